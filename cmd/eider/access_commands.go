@@ -58,7 +58,7 @@ func aclCommands() *cli.Command {
 				"eider acl add --zone example.com --key ddns-key --allow update",
 				"eider acl add --zone example.com --key acme --allow update --owner subtree:_acme-challenge.www.example.com --type TXT",
 				"eider acl add --zone example.com --token acme --allow update --owner subtree:_acme-challenge.example.com --type TXT",
-				"eider acl add --zone example.com --person carol --allow update --owner www.example.com --type A,AAAA",
+				"eider acl add --zone example.com --user carol --allow update --owner www.example.com --type A,AAAA",
 				"eider acl add --zone example.com --key secondary --prefix 192.0.2.0/24 --allow transfer",
 				"eider acl add --zone example.com --key secondary --tls --allow transfer",
 				"eider acl add --zone corp.example.com --prefix 10.0.0.0/8 --allow query --hidden  # others get what example.com says",
@@ -68,7 +68,7 @@ func aclCommands() *cli.Command {
 				zoneNameFlag("`ZONE` that the rule applies to; * for every zone (not for query)"),
 				stringFlag("key", "`NAME` of the TSIG key that must sign the message"),
 				stringFlag("token", "`NAME` of the token with role rules that authenticates HTTP requests"),
-				stringFlag("person", "`NAME` of the user with role rules who is signed in to the web interface"),
+				stringFlag("user", "`NAME` of a user of the web interface with the role rules", "person"),
 				stringFlag("group", "`NAME` of a group at the identity provider"),
 				&cli.StringSliceFlag{Name: "prefix", Usage: "source `PREFIX` of the message, for example 192.0.2.0/24, or an address; repeatable"},
 				boolFlag("tls", "require an encrypted connection"),
@@ -102,38 +102,38 @@ func tokenCommands() *cli.Command {
 			parseNewToken, createToken),
 		clientCommand("list", "list the tokens without their secrets", "",
 			helpText("Expired tokens are listed until you remove them.", "eider token list", "eider token list --json"),
-			requestFlags(), noArgs, printList((*admin.Client).Tokens, "NAME\tROLE\tMADE\tEXPIRES", formatToken)),
+			requestFlags(), noArgs, printList((*admin.Client).Tokens, "NAME\tROLE\tCREATED\tEXPIRES", formatToken)),
 		clientCommand("remove", "remove a token", "NAME",
 			helpText("Nodes reject the token as soon as they have applied the change. Access rules that name it remain and would apply to a new token of that name:\nsee `eider acl list`.", "eider token remove external-dns"),
 			requestFlags(), oneArg("the NAME of a token"), runRemoval((*admin.Client).RemoveToken, ruleToken)))
 }
 
-func personCommands() *cli.Command {
-	return group("person", "manage the users of the web interface",
+func userCommands() *cli.Command {
+	return group("user", "manage the users of the web interface",
 		clientCommand("add", "add a user of the web interface", "NAME",
 			helpText("It prints a link with which the user can set a password, once, within 3 days.\n"+
-				"Roles: admin has full access, read can read everything except secrets, rules sees the zones that access rules grant (eider acl add --person)\n"+
+				"Roles: admin has full access, read can read everything except secrets, rules sees the zones that access rules grant (eider acl add --user)\n"+
 				"and can make the changes they allow. NAME appears in the history of zones and in the audit log.",
-				"eider person add alice",
-				"eider person add bob --role read",
-				"eider person add carol --role rules"),
+				"eider user add alice",
+				"eider user add bob --role read",
+				"eider user add carol --role rules"),
 			requestFlags(&cli.StringFlag{Name: "role", Value: string(tokens.Admin), Usage: "`ROLE`: admin, read or rules"}, webURLFlag()),
 			parseInvitation, inviteUser((*admin.Client).AddPerson)),
 		clientCommand("list", "list the users of the web interface", "",
-			helpText("It shows who has set a password, when invitations expire, and who has a second factor.", "eider person list", "eider person list --json"),
-			requestFlags(), noArgs, printList((*admin.Client).People, "NAME\tROLE\tMADE\tPASSWORD\tSECOND FACTOR", formatUser)),
+			helpText("It shows who has set a password, when invitations expire, and who has a second factor.", "eider user list", "eider user list --json"),
+			requestFlags(), noArgs, printList((*admin.Client).People, "NAME\tROLE\tCREATED\tPASSWORD\tSECOND FACTOR", formatUser)),
 		clientCommand("reset", "reset a user's password", "NAME",
-			helpText("The old password and all sessions of the user become invalid at once. It prints a link to set a new password, as `eider person add` does.", "eider person reset alice"),
+			helpText("The old password and all sessions of the user become invalid at once. It prints a link to set a new password, as `eider user add` does.", "eider user reset alice"),
 			requestFlags(webURLFlag()),
 			parseInvitation, inviteUser(func(node *admin.Client, ctx context.Context, name string, _ tokens.Role) (admin.NewPerson, error) { //nolint:revive // as a method of Client
 				return node.ResetPerson(ctx, name)
 			})),
-		clientCommand("forget-factor", "remove a user's second factor", "NAME",
+		clientCommand("remove-2fa", "remove a user's second factor", "NAME",
 			helpText("For users who have lost their phone and their recovery codes. The password stays valid. Their sessions end, and they sign in with only the password\n"+
-				"until they set up a new second factor. `eider person list` shows who has one.", "eider person forget-factor alice"),
+				"until they set up a new second factor. `eider user list` shows who has one.", "eider user remove-2fa alice"),
 			requestFlags(), oneArg("the NAME of a user"), runChange(removeSecondFactor)),
 		clientCommand("remove", "remove a user of the web interface", "NAME",
-			helpText("Nodes end the user's sessions as soon as they have applied the change. Access rules that name the user remain and would apply to a new user of that name:\nsee `eider acl list`.", "eider person remove alice"),
+			helpText("Nodes end the user's sessions as soon as they have applied the change. Access rules that name the user remain and would apply to a new user of that name:\nsee `eider acl list`.", "eider user remove alice"),
 			requestFlags(), oneArg("the NAME of a user"), runRemoval((*admin.Client).RemovePerson, ruleUser)))
 }
 
@@ -143,7 +143,7 @@ func sessionCommands() *cli.Command {
 			helpText("It shows who signed in, from which address and browser, and when the session expires.", "eider session list", "eider session list --json"),
 			requestFlags(), noArgs, printList(openSessions, "ID\tUSER\tSIGNED IN\tEXPIRES\tADDRESS\tBROWSER", sessionLine)),
 		clientCommand("end", "end sessions of the web interface", "[ID]...",
-			helpText("`eider session list` shows the IDs. The user's password or token stays valid: see `eider person reset` and `eider token remove`.",
+			helpText("`eider session list` shows the IDs. The user's password or token stays valid: see `eider user reset` and `eider token remove`.",
 				"eider session end 5f2b9c31d04e7a86",
 				"eider session end --user alice"),
 			requestFlags(stringFlag("user", "end all sessions of the user `NAME`")),

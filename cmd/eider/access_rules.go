@@ -67,7 +67,7 @@ func parseRule(c *cli.Context) (r access.Rule, err error) {
 		}
 		r.Key = r.Key.Lower()
 	}
-	r.Token, r.Person, r.Group = c.String("token"), c.String("person"), c.String("group")
+	r.Token, r.Person, r.Group = c.String("token"), c.String("user"), c.String("group")
 	for _, text := range splitLists(c.StringSlice("prefix")) {
 		p, err := parsePrefix(text)
 		if err != nil {

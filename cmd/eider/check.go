@@ -14,17 +14,24 @@ import (
 )
 
 func checkCommand() *cli.Command {
-	cmd := localCommand("check", "show pool health checks, or verify a data directory", "[DATA_DIR]",
-		helpText("Without an argument it is `eider check list`.\n"+
-			"With the data directory of a stopped node, it reads every file and verifies page checksums, completeness and consistency. It changes nothing.\n"+
-			"It also predicts what the next start would do with each file. Status 1: files are damaged or do not belong to a node, or a node uses the directory.",
-			"eider check",
-			"eider check eider-data/0",
-			"eider check --json /var/lib/eider/eider-data/0 | jq '.files[] | select(.ok | not)'"),
-		connectionFlags(jsonFlag(), stringFlag(flagRaftDir, "log `DIR`, if it is neither in DATA_DIR nor recorded in its identity.json")),
-		checkDirOrPools)
+	cmd := localCommand("check", "show the health checks of pools, and drain addresses", "",
+		helpText("Without a subcommand it is `eider check list`. With a data directory as its argument it is `eider verify`.", "eider check"),
+		connectionFlags(jsonFlag(), raftDirFlag()), checkDirOrPools)
 	cmd.Subcommands = poolCheckCommands()
 	return cmd
+}
+
+func verifyCommand() *cli.Command {
+	return localCommand("verify", "verify the data directory of a stopped node", "DATA_DIR",
+		helpText("It reads every file, and verifies checksums, completeness and consistency. It changes nothing, and shows what the next start will do with each file.\n"+
+			"Status 1: files are damaged or do not belong to a node, or a node uses the directory.",
+			"eider verify eider-data/0",
+			"eider verify --json /var/lib/eider | jq '.files[] | select(.ok | not)'"),
+		[]cli.Flag{jsonFlag(), raftDirFlag()}, checkDataDir)
+}
+
+func raftDirFlag() cli.Flag {
+	return stringFlag(flagRaftDir, "log `DIR`, if it is neither in DATA_DIR nor recorded in its identity.json")
 }
 
 // dataDirReport is the output of --json.
@@ -89,7 +96,7 @@ func checkDirOrPools(c *cli.Context) error {
 	}
 	err := withNode(c, func(ctx context.Context, node *admin.Client) error { return printChecks(ctx, c, node, struct{}{}) })
 	if err != nil {
-		return usageErrorf(c, "to verify a stopped node, name its DATA_DIR. Cannot show health checks: %w", err)
+		return usageErrorf(c, "cannot show health checks: %w; to verify a stopped node, use `eider verify DATA_DIR`", err)
 	}
 	return nil
 }

@@ -106,7 +106,7 @@ const memberChangeTimeout = 20 * time.Second
 var nodeIDArg = oneArg("the ID of a node")
 
 func joinNode(ctx context.Context, c *cli.Context, node *admin.Client, id string) error {
-	op := cluster.MemberOp{Kind: cluster.MemberJoin, ID: id, Vote: !c.Bool("no-vote")}
+	op := cluster.MemberOp{Kind: cluster.MemberJoin, ID: id, Vote: !c.Bool("non-voter")}
 	isMember := func(m cluster.Member) bool { return m.ID == id && m.In && (op.Vote || !m.Voter) }
 	before, err := node.Members(ctx)
 	var missing memberCondition

@@ -28,7 +28,7 @@ func recoverCluster(c *cli.Context) error {
 // inspect.
 func recoverFromNode(ctx context.Context, c *cli.Context, node *admin.Client) error {
 	if c.Bool("yes") {
-		done, err := node.Recover(ctx, c.Bool("anyway"))
+		done, err := node.Recover(ctx, c.Bool("force"))
 		if err == nil {
 			printLine(c, "OK epoch=%d; former members that restart keep data that matches this history, or quarantine their files and rejoin empty", done.Epoch)
 		}

@@ -101,6 +101,12 @@ func timeoutFlag(value time.Duration) cli.Flag {
 	return &cli.DurationFlag{Name: "timeout", Value: value, Usage: "time limit `DURATION`"}
 }
 
+const flagRetryFor = "retry-for"
+
+func retryFlag(value time.Duration) cli.Flag {
+	return &cli.DurationFlag{Name: flagRetryFor, Aliases: []string{"patience"}, Value: value, Usage: "retry for `DURATION` if there is no leader"}
+}
+
 func zoneNameFlag(usage string) cli.Flag { return &cli.StringFlag{Name: "zone", Usage: usage} }
 
 // connectionFlags adds the flags that select a node and authenticate to it.
@@ -171,8 +177,10 @@ func parseConsistency(c *cli.Context) (l admin.Level, err error) {
 	return l, nil
 }
 
-func boolFlag(name, usage string) cli.Flag {
-	return &cli.BoolFlag{DisableDefaultText: true, Name: name, Usage: usage}
+func boolFlag(name, usage string, formerNames ...string) cli.Flag {
+	return &cli.BoolFlag{DisableDefaultText: true, Name: name, Aliases: formerNames, Usage: usage}
 }
 
-func stringFlag(name, usage string) cli.Flag { return &cli.StringFlag{Name: name, Usage: usage} }
+func stringFlag(name, usage string, formerNames ...string) cli.Flag {
+	return &cli.StringFlag{Name: name, Aliases: formerNames, Usage: usage}
+}

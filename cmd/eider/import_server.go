@@ -42,7 +42,7 @@ func importCommand() *cli.Command {
 			boolFlag("open", "also import zones that existing access rules would open to clients that the old server denies"),
 			&cli.StringSliceFlag{Name: "without", Usage: "do not import access rules for `OPERATION`: transfer, update, notify, query; comma-separated"},
 			lenientFlag(),
-			&cli.DurationFlag{Name: "patience", Value: 30 * time.Second, Usage: "retry for `DURATION` if there is no leader"},
+			retryFlag(30 * time.Second),
 			jsonFlag())...),
 		importServer)
 }
@@ -98,7 +98,7 @@ func runImport(ctx context.Context, c *cli.Context, node *admin.Client, p *plan.
 	}
 	said := time.Now()
 	t := takeover.Takeover{
-		Plan: p, Node: node, Lenient: c.Bool("lenient"), Without: without, Open: c.Bool("open"), Patience: c.Duration("patience"),
+		Plan: p, Node: node, Lenient: c.Bool("lenient"), Without: without, Open: c.Bool("open"), Patience: c.Duration(flagRetryFor),
 		Progress: func(done, of int) {
 			if time.Since(said) > progressInterval {
 				said = time.Now()

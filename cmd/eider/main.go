@@ -19,7 +19,7 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
-// Exit statuses (design.md section 7).
+// Exit statuses.
 const (
 	exitOK     = 0
 	exitFailed = 1 // refused or failed
@@ -126,6 +126,15 @@ type quietError struct{}
 
 func (quietError) Error() string { return "failed" }
 
+// formerNames maps commands to the names that earlier releases used for them.
+var formerNames = map[string][]string{
+	"user":                    {"person"},
+	"user remove-2fa":         {"forget-factor"},
+	"view geoip":              {"map"},
+	"zone propagation":        {"where"},
+	"cluster transfer-leader": {"transfer"},
+}
+
 func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 	app := &cli.App{
 		Name:                      "eider",
@@ -154,7 +163,7 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 			aclCommands(),
 			clusterCommands(),
 			tokenCommands(),
-			personCommands(),
+			userCommands(),
 			sessionCommands(),
 			certificateCommands(),
 			configCommands(),
@@ -163,6 +172,7 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 			backupCommand(),
 			restoreCommand(),
 			checkCommand(),
+			verifyCommand(),
 			webCommand(),
 			consoleCommand(),
 			changesCommand(),
@@ -176,9 +186,11 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 	}
 	for _, cmd := range app.Commands {
 		cmd.OnUsageError = onUsageError
+		cmd.Aliases = formerNames[cmd.Name]
 		setCompletion(cmd)
 		for _, sub := range cmd.Subcommands {
 			sub.OnUsageError = onUsageError
+			sub.Aliases = formerNames[cmd.Name+" "+sub.Name]
 			setCompletion(sub)
 		}
 	}

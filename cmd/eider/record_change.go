@@ -25,7 +25,7 @@ func addRecords(c *cli.Context) error {
 }
 
 func parseAddition(c *cli.Context) ([]string, error) {
-	for _, flag := range []string{"zone", "in-parts"} {
+	for _, flag := range []string{"zone", "split"} {
 		if c.IsSet(flag) {
 			return nil, usageErrorf(c, "--%s requires --file", flag)
 		}

@@ -15,7 +15,7 @@ func recordCommands() *cli.Command {
 			connectionFlags(changeFlags(stringFlag("ttl", "`TTL` of the RRset, for example 300 or 1h"),
 				&cli.StringFlag{Name: "file", Aliases: []string{"f"}, Usage: "add all records of `FILE`; - for standard input"},
 				zoneNameFlag("with --file: add records only to `ZONE`, not to child zones; names without a trailing dot are relative to it"),
-				boolFlag("in-parts", "with --file: use several changes if there are too many records for one"),
+				boolFlag("split", "with --file: use several changes if there are too many records for one", "in-parts"),
 				timeoutFlag(defaultTimeout), jsonFlag())...),
 			addRecords),
 		clientCommand("remove", "remove a record, an RRset, or all records of a name", "OWNER [[TTL] [CLASS] TYPE [RDATA...]]",

@@ -50,8 +50,8 @@ func addRecordsFromFile(c *cli.Context) error {
 		return fmt.Errorf("%w; nothing was added", err)
 	case len(parts) == 0:
 		return fmt.Errorf("%s contains no records", fileName(c))
-	case len(parts) > 1 && !c.Bool("in-parts"):
-		return fmt.Errorf("%s exceeds the limit of one change, %d bytes or %d records; nothing was added. To add the records in %d changes, use --in-parts",
+	case len(parts) > 1 && !c.Bool("split"):
+		return fmt.Errorf("%s exceeds the limit of one change, %d bytes or %d records; nothing was added. To add the records in %d changes, use --split",
 			fileName(c), record.MaxChange, admin.MaxTransaction, len(parts))
 	}
 	return withNode(c, func(ctx context.Context, node *admin.Client) error {
@@ -125,7 +125,7 @@ func readAdditions(c *cli.Context) (parts [][]addition, err error) {
 	return parts, err
 }
 
-// addParts adds the parts in order and stops at the first error. With --in-parts it splits parts
+// addParts adds the parts in order and stops at the first error. With --split it splits parts
 // that would need too many signatures.
 func addParts(ctx context.Context, c *cli.Context, node *admin.Client, parts [][]addition) error {
 	done, marks := 0, changeOptions(c)
@@ -152,7 +152,7 @@ func addParts(ctx context.Context, c *cli.Context, node *admin.Client, parts [][
 				printNotice(c, "%s:%d: %s", fileName(c), part[i].line, what.Reason)
 			}
 		}
-		if len(part) > maxSignedRecords && c.Bool("in-parts") && strings.Contains(reply, signer.TooManySignatures) {
+		if len(part) > maxSignedRecords && c.Bool("split") && strings.Contains(reply, signer.TooManySignatures) {
 			parts = slices.Replace(parts, i, i+1, slices.Collect(slices.Chunk(part, maxSignedRecords))...)
 			i--
 			continue

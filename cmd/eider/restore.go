@@ -41,7 +41,7 @@ func restoreCommand() *cli.Command {
 			stringFlag("as", "restore the zone as `NEWNAME`, unsigned; the existing zone is kept"),
 			boolFlag("exact", "remove zones, keys and access rules that are not in the backup"),
 			boolFlag(withoutKeys, "continue without the secret_file of the backup: signed zones keep their old signatures, which are not renewed"),
-			&cli.DurationFlag{Name: "patience", Value: time.Minute, Usage: "retry for `DURATION` if there is no leader"}),
+			retryFlag(time.Minute)),
 		restore)
 }
 
@@ -194,7 +194,7 @@ func (r *restorer) run(ctx context.Context) error {
 
 // loadZones restores the content of zones.
 func (r *restorer) loadZones(ctx context.Context) error {
-	loader := draft.Loader{Sender: draft.Sender{Proposer: r.forceProposer(), Patience: r.c.Duration("patience"), Signing: signingProgress(r.c)}}
+	loader := draft.Loader{Sender: draft.Sender{Proposer: r.forceProposer(), Patience: r.c.Duration(flagRetryFor), Signing: signingProgress(r.c)}}
 	for _, zone := range slices.Clone(r.zones) {
 		here := r.currentZones[zone.Apex.Lower()]
 		switch {
@@ -261,7 +261,7 @@ func (r *restorer) removeExtraZones(ctx context.Context) error {
 	return err
 }
 
-// propose proposes a change. It retries for up to --patience if there is no leader, and prints a
+// propose proposes a change. It retries for up to --retry-for if there is no leader, and prints a
 // refusal; what describes the change.
 func (r *restorer) propose(ctx context.Context, what string, ops []record.Op) error {
 	var results []record.Result

@@ -145,10 +145,10 @@ func (r *restorer) warnUnreadableTSIGKeys(ctx context.Context) error {
 	return err
 }
 
-// retryWithoutLeader calls do, and repeats it for up to --patience while there is no leader.
+// retryWithoutLeader calls do, and repeats it for up to --retry-for while there is no leader.
 func (r *restorer) retryWithoutLeader(ctx context.Context, do func() error) error {
 	err := do()
-	for end := time.Now().Add(r.c.Duration("patience")); errors.Is(err, admin.ErrNoLeader) && time.Now().Before(end) && ctx.Err() == nil; {
+	for end := time.Now().Add(r.c.Duration(flagRetryFor)); errors.Is(err, admin.ErrNoLeader) && time.Now().Before(end) && ctx.Err() == nil; {
 		select {
 		case <-time.After(leaderRetryInterval):
 		case <-ctx.Done():

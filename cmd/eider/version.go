@@ -6,10 +6,15 @@ import (
 	"regexp"
 	"runtime"
 	"runtime/debug"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
 )
+
+// sourceVersion is the version of this source code, for builds without a git tag. The Makefile reads
+// it, too. The commit of a release removes the suffix -dev.
+const sourceVersion = "v1.0.0-dev"
 
 // Set by the linker: -ldflags "-X main.version=... -X main.commit=... -X main.date=...".
 var version, commit, date string
@@ -45,7 +50,8 @@ func currentBuild() buildInfo {
 var pseudoVersion = regexp.MustCompile(`[.-](\d{14})-([0-9a-f]{12})(\+|$)`)
 
 // completeBuildInfo completes b, as set by the linker, with the module version (go install), the
-// state of the checkout (go build), or the commit in a pseudo-version.
+// state of the checkout (go build), or the commit in a pseudo-version. The default version
+// is sourceVersion.
 func completeBuildInfo(b buildInfo, info *debug.BuildInfo) buildInfo {
 	b.Module = info.Main.Sum
 	fields := []*string{&b.Version, &b.Commit, &b.Date}
@@ -57,7 +63,7 @@ func completeBuildInfo(b buildInfo, info *debug.BuildInfo) buildInfo {
 	if b.Version == "" && info.Main.Version != "(devel)" {
 		b.Version = info.Main.Version
 	}
-	told, changed := b.Commit != "", false
+	linked, changed := b.Commit != "", false
 	for _, s := range info.Settings {
 		switch {
 		case s.Key == "vcs.revision" && b.Commit == "":
@@ -73,8 +79,13 @@ func completeBuildInfo(b buildInfo, info *debug.BuildInfo) buildInfo {
 		if at, err := time.Parse("20060102150405", m[1]); err == nil {
 			b.Date = cmp.Or(b.Date, at.Format(time.RFC3339))
 		}
+		b.Version = ""
 	}
-	if changed && !told && b.Commit != "" {
+	b.Version = cmp.Or(b.Version, sourceVersion)
+	if strings.HasSuffix(b.Version, "-dev") && b.Commit != "" {
+		b.Version += fmt.Sprintf("+%.7s", b.Commit) // distinguishes builds in `eider cluster status`
+	}
+	if changed && !linked && b.Commit != "" {
 		b.Commit += "-dirty" // built with uncommitted changes
 	}
 	for _, field := range fields {

@@ -2,11 +2,15 @@ package main
 
 import (
 	"runtime/debug"
+	"strings"
 	"testing"
 )
 
-// However a binary was built, it says what is known of it, and nothing else.
-func TestBuildOf(t *testing.T) {
+func TestEveryBuildHasAVersion(t *testing.T) {
+	untagged := sourceVersion
+	if strings.HasSuffix(untagged, "-dev") {
+		untagged += "+0123456"
+	}
 	checkout := func(modified string) []debug.BuildSetting {
 		return []debug.BuildSetting{{Key: "vcs.revision", Value: "0123456789abcdef"}, {Key: "vcs.time", Value: "2026-12-01T10:00:00Z"}, {Key: "vcs.modified", Value: modified}}
 	}
@@ -19,10 +23,10 @@ func TestBuildOf(t *testing.T) {
 		want     buildInfo
 	}{
 		{"go install of a release", buildInfo{}, "v1.2.3", "h1:abc=", nil, buildInfo{Version: "v1.2.3", Commit: unknown, Date: unknown, Module: "h1:abc="}},
-		{"go install of a commit", buildInfo{}, "v1.2.4-0.20261201100000-0123456789ab", "h1:abc=", nil, buildInfo{Version: "v1.2.4-0.20261201100000-0123456789ab", Commit: "0123456789ab", Date: "2026-12-01T10:00:00Z", Module: "h1:abc="}},
-		{"go build in a checkout", buildInfo{}, "v0.0.0-20261201100000-0123456789ab", "", checkout("false"), buildInfo{Version: "v0.0.0-20261201100000-0123456789ab", Commit: "0123456789abcdef", Date: "2026-12-01T10:00:00Z"}},
+		{"go install of a commit", buildInfo{}, "v1.2.4-0.20261201100000-0123456789ab", "h1:abc=", nil, buildInfo{Version: untagged, Commit: "0123456789ab", Date: "2026-12-01T10:00:00Z", Module: "h1:abc="}},
+		{"go build in a checkout", buildInfo{}, "v0.0.0-20261201100000-0123456789ab", "", checkout("false"), buildInfo{Version: untagged, Commit: "0123456789abcdef", Date: "2026-12-01T10:00:00Z"}},
 		{"with changes", buildInfo{}, "v1.2.3+dirty", "", checkout("true"), buildInfo{Version: "v1.2.3+dirty", Commit: "0123456789abcdef-dirty", Date: "2026-12-01T10:00:00Z"}},
-		{"go build without git", buildInfo{}, "(devel)", "", nil, buildInfo{Version: unknown, Commit: unknown, Date: unknown}},
+		{"go build without git", buildInfo{}, "(devel)", "", nil, buildInfo{Version: sourceVersion, Commit: unknown, Date: unknown}},
 		{"make build at a tag", buildInfo{Version: "v1.2.3", Commit: "0123456789ab", Date: "2026-12-01T11:00:00+01:00"}, "(devel)", "", checkout("false"), buildInfo{Version: "v1.2.3", Commit: "0123456789ab", Date: "2026-12-01T11:00:00+01:00"}},
 		{"make build without git, of an unpacked module", buildInfo{Version: unknown, Commit: unknown, Date: unknown}, "v1.2.3", "", nil, buildInfo{Version: "v1.2.3", Commit: unknown, Date: unknown}},
 	} {
@@ -32,8 +36,8 @@ func TestBuildOf(t *testing.T) {
 	}
 }
 
-// A release out of the module proxy has no commit to show.
-func TestBuildInWords(t *testing.T) {
+// A release from the module proxy has no commit.
+func TestVersionOmitsUnknownCommit(t *testing.T) {
 	for _, tt := range []struct {
 		rule string
 		b    buildInfo

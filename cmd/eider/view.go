@@ -24,10 +24,10 @@ func viewCommands() *cli.Command {
 				"eider record set www.example.org@office A 10.0.0.10"),
 			connectionFlags(timeoutFlag(defaultTimeout)),
 			parseView, setView),
-		clientCommand("map", "install a GeoIP database, or show the current one", "[FILE.mmdb]",
+		clientCommand("geoip", "install a GeoIP database, or show the current one", "[FILE.mmdb]",
 			helpText("It is required for views by country or continent. The cluster copies it to all nodes; Eider neither includes nor downloads one.\n"+
 				"MaxMind, DB-IP, IPinfo and others publish such files. To update the database, install the new file.",
-				"eider view map GeoLite2-Country.mmdb", "eider view map", "eider view map --remove"),
+				"eider view geoip GeoLite2-Country.mmdb", "eider view geoip", "eider view geoip --remove"),
 			connectionFlags(jsonFlag(), timeoutFlag(uploadTimeout), &cli.BoolFlag{Name: "remove", Usage: "remove the database; views by country then have no clients"}),
 			parseGeoIPFile, updateGeoIP),
 		clientCommand("list", "list the views, or show one with its records", "[NAME]",

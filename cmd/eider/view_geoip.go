@@ -25,7 +25,7 @@ const uploadTimeout = 2 * time.Minute
 func warnNoGeoIP(ctx context.Context, c *cli.Context, node *admin.Client) error {
 	has, err := hasGeoIP(ctx, node)
 	if err == nil && !has {
-		printWarning(c, "without a GeoIP database, views by country have no clients; to install one: eider view map FILE.mmdb")
+		printWarning(c, "without a GeoIP database, views by country have no clients; to install one: eider view geoip FILE.mmdb")
 	}
 	return err
 }

@@ -52,7 +52,7 @@ func loadZones(c *cli.Context) error {
 		shown := time.Now()
 		loader := admin.Loader{
 			Proposer: changeOptions(c).Through(node), IfAbsent: c.Bool("if-absent"), Lenient: c.Bool("lenient"), Strict: c.Bool("strict"),
-			Patience: c.Duration("patience"), Warn: warningPrinter(c), Check: true,
+			Patience: c.Duration(flagRetryFor), Warn: warningPrinter(c), Check: true,
 			Progress: func(p admin.Progress) {
 				if c.Bool("quiet") || time.Since(shown) < time.Second {
 					return
@@ -106,7 +106,7 @@ func reportNoLeader(ctx context.Context, c *cli.Context, node *admin.Client) (en
 		if err != nil || st.Leader != "" {
 			return false
 		}
-		printNotice(c, "no leader; retrying for %s (--patience)", c.Duration("patience"))
+		printNotice(c, "no leader; retrying for %s (--retry-for)", c.Duration(flagRetryFor))
 		return true
 	}
 	if look() {

@@ -54,7 +54,7 @@ sums:
 release-wanted:
 	@test -x $(BIN)/nfpm -a -x $(BIN)/cyclonedx-gomod || { echo "release: make release-tools first, which needs a network"; exit 2; }
 	@command -v buildah >/dev/null || { echo "release: buildah is missing, which makes the image; Debian and Fedora have it"; exit 2; }
-	@echo '$(VERSION)' | grep -v dirty | grep -Eqx 'v[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.]+)?' || { echo "release: $(VERSION) is no version, as there is no tag here, or no clean tree; tag the commit (git tag v1.2.3), or say VERSION=v1.2.3"; exit 2; }
+	@echo '$(VERSION)' | grep -Ev 'dirty|-dev$$' | grep -Eqx 'v[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.]+)?' || { echo "release: $(VERSION) is not a release version; commit all changes and tag the commit (git tag v1.2.3), or set VERSION=v1.2.3"; exit 2; }
 
 release-check: ## make release again from a clone elsewhere, without a build cache, and compare the checksums
 	@test -s $(DIST)/SHA256SUMS || { echo "release-check: make release first"; exit 2; }
