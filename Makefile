@@ -53,7 +53,7 @@ secondaries: ## NSD, Knot, BIND and PowerDNS as secondaries for SECONDARIES (10m
 demo: build ## a story of three nodes that tells itself, in under 30 s
 	@sh examples/demo.sh $(BIN)/eider
 
-docs: ## write docs/commands.md and docs/metrics.md anew, from what the program says of itself
+docs: ## regenerate the command and metric reference in docs/ from the program
 	$(GO) test -count 1 -run TestCommandsPage ./cmd/eider -update
 	$(GO) test -count 1 -run TestMetricsPage ./cluster/admin/metrics -update
 

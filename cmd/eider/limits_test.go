@@ -27,7 +27,7 @@ func TestLimitsInManual(t *testing.T) {
 		limit      int
 	}{
 		{"access.md", "| [tokens](#operators-and-programs) | N |", record.MaxTokens},
-		{"access.md", "| [users](#users) with a password | N |", record.MaxPeople},
+		{"access.md", "| [users](users.md) with a password | N |", record.MaxPeople},
 		{"access.md", "| [access rules](dynamic-update.md#access-rules) | N |", record.MaxAccess},
 		{"access.md", "| TSIG keys | N |", record.MaxAccess},
 		{"access.md", "with a role | N |", config.MaxRoles},
@@ -43,7 +43,7 @@ func TestLimitsInManual(t *testing.T) {
 			t.Fatal(err)
 		}
 		if want := strings.Replace(tt.text, "N", formatNumber(tt.limit), 1); !strings.Contains(string(page), want) {
-			t.Errorf("docs/%s does not say %q", tt.page, want)
+			t.Errorf("docs/%s does not contain %q", tt.page, want)
 		}
 	}
 }

@@ -14,55 +14,83 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
-var updatePage = flag.Bool("update", false, "write what this program's help says into docs/commands.md")
+var updatePage = flag.Bool("update", false, "update the command reference in docs")
 
-const (
-	commandsPage    = "../../docs/commands.md"
-	generatedMarker = "<!-- `make docs` generates the rest of this page from the help of the program. -->\n"
-)
+const generatedMarker = "<!-- `make docs` generates the rest of this page from the help of the program. -->\n"
 
-// docs/commands.md says what the help of each command says. `make docs` renews it.
+// The command reference repeats the help of each command. `make docs` updates it.
 func TestCommandsPage(t *testing.T) {
-	old, err := os.ReadFile(commandsPage)
+	index, err := os.ReadFile("../../docs/commands.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	head, _, ok := strings.Cut(string(old), generatedMarker)
+	head, _, ok := strings.Cut(string(index), generatedMarker)
 	if !ok {
-		t.Fatalf("%s has no line %q", commandsPage, generatedMarker)
+		t.Fatalf("docs/commands.md has no line %q", generatedMarker)
 	}
-	page := head + generatedMarker + describeCommands(newApp(nil, nil, nil))
-	if page == string(old) {
-		return
-	}
-	if !*updatePage {
-		t.Fatalf("%s is outdated: run `make docs` and commit the page", commandsPage)
-	}
-	if err := os.WriteFile(commandsPage, []byte(page), 0o644); err != nil {
-		t.Fatal(err)
+	pages := describeCommands(t, newApp(nil, nil, nil))
+	pages["commands.md"] = head + generatedMarker + pages["commands.md"]
+	for name, page := range pages {
+		if old, _ := os.ReadFile("../../docs/" + name); page == string(old) {
+			continue
+		}
+		if !*updatePage {
+			t.Errorf("docs/%s is outdated: run `make docs` and commit the page", name)
+		} else if err := os.WriteFile("../../docs/"+name, []byte(page), 0o644); err != nil {
+			t.Fatal(err)
+		}
 	}
 }
 
-// describeCommands is a table of all commands, and a section for each.
-func describeCommands(app *cli.App) string {
-	var table, sections strings.Builder
-	table.WriteString("\n## All commands\n\n| command | summary |\n|---|---|\n")
-	var walk func(path string, commands []*cli.Command)
-	walk = func(path string, commands []*cli.Command) {
-		for _, cmd := range commands {
-			name := path + " " + cmd.Name
-			if cmd.Hidden || cmd.Name == "help" {
-				continue
-			}
-			if len(cmd.Subcommands) == 0 || len(cmd.Flags) > 0 { // not a noun alone
-				fmt.Fprintf(&table, "| [`%s`](#%s) | %s |\n", name, strings.ReplaceAll(name, " ", "-"), escapeCell(cmd.Usage))
+// commandGroups assigns each command to a page of the reference.
+var commandGroups = []struct {
+	page, title string
+	commands    []string
+}{
+	{"records", "Record commands", []string{"record", "console", "changes", "confirm"}},
+	{"zones", "Zone commands", []string{"zone", "template"}},
+	{"dnssec", "DNSSEC commands", []string{"dnssec"}},
+	{"views", "View and failover commands", []string{"view", "check"}},
+	{"access", "Access commands", []string{"key", "acl", "token", "user", "session", "web", "certificate"}},
+	{"cluster", "Node and cluster commands", []string{"node", "cluster", "config"}},
+	{"data", "Migration and backup commands", []string{"import", "compare", "backup", "restore", "verify"}},
+	{"tools", "Tools", []string{"query", "tail", "api", "version", "completion"}},
+}
+
+// describeCommands returns the page of each group, and the index for commands.md.
+func describeCommands(t *testing.T, app *cli.App) map[string]string {
+	pages := map[string]string{}
+	var index strings.Builder
+	remaining := slices.DeleteFunc(slices.Clone(app.Commands), func(c *cli.Command) bool { return c.Hidden })
+	for _, group := range commandGroups {
+		page := "commands-" + group.page + ".md"
+		var sections strings.Builder
+		fmt.Fprintf(&sections, "# %s\n\n<!-- `make docs` generates this page from the help of the program. -->\n\nSee also [all commands](commands.md).\n", group.title)
+		fmt.Fprintf(&index, "\n## [%s](%s)\n\n| command | summary |\n|---|---|\n", group.title, page)
+		var describe func(parent string, cmd *cli.Command)
+		describe = func(parent string, cmd *cli.Command) {
+			name := parent + " " + cmd.Name
+			if len(cmd.Subcommands) == 0 || len(cmd.Flags) > 0 { // not only a group
+				fmt.Fprintf(&index, "| [`%s`](%s#%s) | %s |\n", name, page, strings.ReplaceAll(name, " ", "-"), escapeCell(cmd.Usage))
 				describeCommand(&sections, name, cmd)
 			}
-			walk(name, cmd.Subcommands)
+			for _, sub := range cmd.Subcommands {
+				if !sub.Hidden && sub.Name != "help" {
+					describe(name, sub)
+				}
+			}
 		}
+		for _, name := range group.commands {
+			describe("eider", app.Command(name))
+			remaining = slices.DeleteFunc(remaining, func(c *cli.Command) bool { return c.Name == name })
+		}
+		pages[page] = sections.String()
 	}
-	walk("eider", app.Commands)
-	return table.String() + sections.String()
+	for _, cmd := range remaining {
+		t.Errorf("eider %s is on no page of the reference: add it to commandGroups", cmd.Name)
+	}
+	pages["commands.md"] = index.String()
+	return pages
 }
 
 func describeCommand(out *strings.Builder, name string, cmd *cli.Command) {
@@ -72,7 +100,7 @@ func describeCommand(out *strings.Builder, name string, cmd *cli.Command) {
 	}
 	fmt.Fprintf(out, "\n## %s\n\n%s.\n\n```text\n%s\n```\n\n", name, strings.ToUpper(cmd.Usage[:1])+escapeMarkdown(cmd.Usage[1:]), strings.TrimSpace(usage+" "+cmd.ArgsUsage))
 	writeDescription(out, cmd.Description)
-	var shared []string // those of every command that asks a node stand at the head of the page
+	var shared []string // commands.md lists the connection flags once
 	if slices.ContainsFunc(cmd.Flags, func(f cli.Flag) bool { return f.Names()[0] == "socket" }) {
 		for _, f := range connectionFlags() {
 			shared = append(shared, f.Names()[0])
@@ -89,14 +117,14 @@ func describeCommand(out *strings.Builder, name string, cmd *cli.Command) {
 		out.WriteString("\n| option | meaning |\n|---|---|\n" + rows)
 	}
 	if shared != nil {
-		out.WriteString("\nThis command needs a running node: see [select a node](#select-a-node).\n")
+		out.WriteString("\nThis command needs a running node: see [select a node](commands.md#select-a-node).\n")
 	}
 }
 
-// writeDescription writes the description of a command: what is indented in it is an example, or a
-// table of words.
+// writeDescription writes the description of a command: indented lines become
+// code blocks.
 func writeDescription(out *strings.Builder, text string) {
-	block := "" // the language of the block that is open
+	block := "" // the language of the open code block
 	for i, line := range strings.Split(strings.TrimSpace(text), "\n") {
 		indented := strings.HasPrefix(line, "   ")
 		switch {
@@ -128,7 +156,7 @@ func writeDescription(out *strings.Builder, text string) {
 
 var outsideCode = regexp.MustCompile("`[^`]*`|[*<|]")
 
-// escapeMarkdown is text in which nothing but code means something to Markdown.
+// escapeMarkdown escapes Markdown syntax outside code spans.
 func escapeMarkdown(text string) string {
 	return outsideCode.ReplaceAllStringFunc(text, func(s string) string {
 		if len(s) == 1 {
@@ -138,13 +166,13 @@ func escapeMarkdown(text string) string {
 	})
 }
 
-// escapeCell is text in a table, where a bar ends a cell even in code.
+// escapeCell escapes text for a table, where a bar ends a cell even in a code span.
 func escapeCell(text string) string {
 	return strings.ReplaceAll(strings.ReplaceAll(escapeMarkdown(strings.TrimSpace(text)), `\|`, "|"), "|", `\|`)
 }
 
-// docs/architecture.md says what each package owns.
-func TestPackagesPage(t *testing.T) {
+// docs/architecture.md states the responsibility of each package.
+func TestArchitectureListsEveryPackage(t *testing.T) {
 	const name = "../../docs/architecture.md"
 	page, err := os.ReadFile(name)
 	if err != nil {
@@ -156,22 +184,22 @@ func TestPackagesPage(t *testing.T) {
 		whole := strings.Contains(table, "`"+owner+"`")
 		below := strings.Contains(table, "`"+path.Dir(owner)+"`, with ") && strings.Contains(table, "`"+path.Base(owner)+"`")
 		if !whole && !below {
-			t.Errorf("%s does not say what %s owns", name, owner)
+			t.Errorf("%s does not list the package %s", name, owner)
 		}
 	}
 }
 
 var flowStep = regexp.MustCompile("(?m)^\\| `([\\w./-]+\\.go)` \\| `(\\w+)` \\|")
 
-// The ways of a query and of a change name functions that are in the files beside them.
-func TestWaysInArchitecture(t *testing.T) {
+// The query path and the write path refer to existing functions.
+func TestArchitectureRefersToExistingFunctions(t *testing.T) {
 	page, err := os.ReadFile("../../docs/architecture.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	steps := flowStep.FindAllStringSubmatch(string(page), -1)
 	if len(steps) < 10 {
-		t.Errorf("docs/architecture.md has %d steps of its ways, there were 13", len(steps))
+		t.Errorf("docs/architecture.md lists %d functions, want at least 10", len(steps))
 	}
 	for _, step := range steps {
 		code, err := os.ReadFile("../../" + step[1])
@@ -179,18 +207,18 @@ func TestWaysInArchitecture(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !regexp.MustCompile(`(?m)^func (\([^)]*\) )?` + step[2] + `\(`).Match(code) {
-			t.Errorf("docs/architecture.md: there is no function %s in %s", step[2], step[1])
+			t.Errorf("docs/architecture.md: function %s not found in %s", step[2], step[1])
 		}
 	}
 }
 
 var (
 	namedFile   = regexp.MustCompile("`([\\w./-]+\\.go)`")
-	namedFolder = regexp.MustCompile("`([\\w/-]+)/[\\w-]+\\.go`")
+	namedDir = regexp.MustCompile("`([\\w/-]+)/[\\w-]+\\.go`")
 )
 
-// The files of Go that the manual and each DESIGN.md name are there: below the root, beside the
-// page, or where another file of the same line is, as in "`store/view.go`, `apply.go`".
+// The Go files that the manual and each DESIGN.md mention exist: relative to the root, to the
+// page, or to another file in the same line, as in "`store/view.go`, `apply.go`".
 func TestNamedFiles(t *testing.T) {
 	root := os.DirFS("../..")
 	err := fs.WalkDir(root, ".", func(page string, d fs.DirEntry, err error) error {
@@ -208,16 +236,16 @@ func TestNamedFiles(t *testing.T) {
 			return err
 		}
 		for line := range strings.Lines(string(text)) {
-			folders := []string{".", path.Dir(page)}
-			for _, m := range namedFolder.FindAllStringSubmatch(line, -1) {
-				folders = append(folders, m[1], path.Join(path.Dir(page), m[1]))
+			dirs := []string{".", path.Dir(page)}
+			for _, m := range namedDir.FindAllStringSubmatch(line, -1) {
+				dirs = append(dirs, m[1], path.Join(path.Dir(page), m[1]))
 			}
 			for _, m := range namedFile.FindAllStringSubmatch(line, -1) {
-				if !slices.ContainsFunc(folders, func(folder string) bool {
-					_, err := fs.Stat(root, path.Join(folder, m[1]))
+				if !slices.ContainsFunc(dirs, func(dir string) bool {
+					_, err := fs.Stat(root, path.Join(dir, m[1]))
 					return err == nil
 				}) {
-					t.Errorf("%s names %s, which is not there", page, m[1])
+					t.Errorf("%s mentions %s, which does not exist", page, m[1])
 				}
 			}
 		}
@@ -234,7 +262,7 @@ var (
 	codeInBlock = regexp.MustCompile(`(?:^|[|(] *|; *)(?:bin/)?(eider [^|#>&);]*)`)
 )
 
-// The commands that the manual names are there, and have the options it gives them.
+// The commands and options in the manual exist.
 func TestNamedCommands(t *testing.T) {
 	pages, err := fs.Glob(os.DirFS("../.."), "docs/*.md")
 	if err != nil {
@@ -269,7 +297,7 @@ func TestNamedCommands(t *testing.T) {
 	}
 }
 
-// commandLineError says what is wrong with the command or the options of a command line.
+// commandLineError describes an unknown command or option in a command line, or returns "".
 func commandLineError(app *cli.App, words []string) string {
 	commands, flags := app.Commands, []cli.Flag{cli.HelpFlag}
 	at := 1
@@ -282,11 +310,11 @@ func commandLineError(app *cli.App, words []string) string {
 	}
 	switch {
 	case at == 1 && len(words) > 1 && !strings.HasPrefix(words[1], "-"):
-		return "there is no such command"
+		return "unknown command"
 	case at == 1: // the short form of `eider node`
 		flags = append(nodeFlags(), cli.HelpFlag)
 	case at < len(words) && len(commands) > 0 && len(flags) == 1:
-		return "there is no " + words[at]
+		return "unknown command " + words[at]
 	}
 	for _, word := range words[at:] {
 		name, _, _ := strings.Cut(strings.TrimLeft(word, "-"), "=")
@@ -294,7 +322,7 @@ func commandLineError(app *cli.App, words []string) string {
 			continue
 		}
 		if !slices.ContainsFunc(flags, func(f cli.Flag) bool { return slices.Contains(f.Names(), name) }) {
-			return "it has no option " + word
+			return "unknown option " + word
 		}
 	}
 	return ""
