@@ -15,24 +15,24 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// signer is a way to sign a message, or not to.
-type signer struct {
+// tsigSigner describes how to sign a message with TSIG. The zero value does not sign.
+type tsigSigner struct {
 	name, secret string
 	age          time.Duration
-	bad          bool // nobody may believe it
+	invalid      bool // the server must reject the signature
 }
 
-func signersOf(keys []string) []signer {
+func tsigSignersFor(keys []string) []tsigSigner {
 	wrong := base64.StdEncoding.EncodeToString([]byte(strings.Repeat("w", 32)))
-	list := []signer{{}, {name: "nobody", secret: updateSecret, bad: true}}
+	list := []tsigSigner{{}, {name: "nobody", secret: updateSecret, invalid: true}}
 	for _, k := range keys {
-		list = append(list, signer{name: k, secret: updateSecret}, signer{name: k, secret: wrong, bad: true}, signer{name: k, secret: updateSecret, age: time.Hour, bad: true})
+		list = append(list, tsigSigner{name: k, secret: updateSecret}, tsigSigner{name: k, secret: wrong, invalid: true}, tsigSigner{name: k, secret: updateSecret, age: time.Hour, invalid: true})
 	}
 	return list
 }
 
-// pack gives the octets of a message.
-func (s signer) pack(m *dns.Msg) ([]byte, error) {
+// pack signs a message and returns its wire format.
+func (s tsigSigner) pack(m *dns.Msg) ([]byte, error) {
 	if s.name == "" {
 		return m.Pack()
 	}
@@ -41,7 +41,7 @@ func (s signer) pack(m *dns.Msg) ([]byte, error) {
 	return b, err
 }
 
-// askRaw sends a message and gives the first of the reply, signatures not looked at.
+// askRaw sends a packet and returns the first response message without verifying its signature.
 func askRaw(node *eidertest.Node, network string, packet []byte) (*dns.Msg, error) {
 	conn, err := net.DialTimeout(network, node.Query, eidertest.Patience)
 	if err != nil {
@@ -49,12 +49,12 @@ func askRaw(node *eidertest.Node, network string, packet []byte) (*dns.Msg, erro
 	}
 	defer conn.Close()
 	c := &dns.Conn{Conn: conn, UDPSize: 4096}
-	for range 4 { // over UDP a reply may be lost
+	for range 4 { // a UDP response may be lost
 		_ = conn.SetDeadline(time.Now().Add(10 * time.Second))
 		if _, err := c.Write(packet); err != nil {
 			return nil, err
 		}
-		reply, err := c.ReadMsgHeader(nil)
+		response, err := c.ReadMsgHeader(nil)
 		if errors.Is(err, dns.ErrShortRead) || err != nil && network == "udp" {
 			continue
 		}
@@ -62,22 +62,21 @@ func askRaw(node *eidertest.Node, network string, packet []byte) (*dns.Msg, erro
 			return nil, err
 		}
 		m := new(dns.Msg)
-		return m, m.Unpack(reply)
+		return m, m.Unpack(response)
 	}
-	return nil, errors.New("no answer")
+	return nil, errors.New("no response")
 }
 
-// A zone is answered to nobody it was denied to, from the OK of the rule on, at the node that said
-// so; and by everyone again from the OK of its removal on. Data that came while it was denied was
-// never seen by those it was denied to.
-func TestDeniedFromTheAnswerOn(t *testing.T) {
+// An access rule for queries takes effect on a node as soon as that node acknowledges it, and so
+// does its removal. Denied clients never see records that existed only while the rule applied.
+func TestQueryRuleTakesEffectAtOnce(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, nil)
 	run(t, c, "zone", "create", "hidden.test")
 	waitRcode(t, c, "hidden.test", dns.RcodeSuccess)
 	for i := range 12 {
 		n := c.Nodes[i%3]
-		ask := func(rule string, rcode int) {
+		wantRcode := func(rule string, rcode int) {
 			t.Helper()
 			for _, network := range []string{"udp", "tcp"} {
 				r, err := n.Ask(network, "www.hidden.test.", dns.TypeTXT)
@@ -87,18 +86,18 @@ func TestDeniedFromTheAnswerOn(t *testing.T) {
 			}
 		}
 		out := run(t, c, "acl", "add", "--zone", "hidden.test", "--prefix", "192.0.2.0/24", "--allow", "query", "-n", n.ID)
-		ask("after OK", dns.RcodeRefused)
+		wantRcode("after OK", dns.RcodeRefused)
 		id := regexp.MustCompile(`rule=(\d+)`).FindStringSubmatch(out)
 		if id == nil {
-			t.Fatalf("acl add said %q", out)
+			t.Fatalf("acl add printed %q", out)
 		}
 		stop, leaks := make(chan struct{}), make(chan string, 1)
 		go func() {
 			leak := ""
-			for asking := true; asking; {
+			for querying := true; querying; {
 				select {
 				case <-stop:
-					asking = false
+					querying = false
 				default:
 				}
 				if r, err := n.Ask("udp", "www.hidden.test.", dns.TypeTXT); err == nil && strings.Contains(r.String(), "secret") {
@@ -107,20 +106,20 @@ func TestDeniedFromTheAnswerOn(t *testing.T) {
 			}
 			leaks <- leak
 		}()
-		// It is there only while the zone is denied; what a reader sees is all of one state.
+		// The record exists only while the rule applies, and each query sees one consistent state.
 		wantLines(t, n, "ADD: www.hidden.test. 60 TXT secret", "REMOVE: www.hidden.test. TXT")
 		run(t, c, "acl", "remove", id[1], "-n", n.ID)
 		close(stop)
 		if leak := <-leaks; leak != "" {
-			t.Fatalf("round %d: the stranger got %s", i, leak)
+			t.Fatalf("round %d: a denied client got %s", i, leak)
 		}
-		ask("the rule removed", dns.RcodeNameError)
+		wantRcode("after removing the rule", dns.RcodeNameError)
 	}
 }
 
-// Nothing unauthorised succeeds anywhere: every transport, operation, zone and key, good ones, ones
-// with another secret, ones from another time and ones nobody has, at every node.
-func TestNothingUnauthorisedSucceeds(t *testing.T) {
+// No unauthorized request succeeds. The test covers every node, transport, operation, zone and key,
+// with valid signatures, wrong secrets, expired timestamps and an unknown key.
+func TestUnauthorizedRequestsFail(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	keys := []string{"updates", "transfers", "notifies", "queries"}
@@ -137,17 +136,17 @@ func TestNothingUnauthorisedSucceeds(t *testing.T) {
 		run(t, c, strings.Fields(args)...)
 	}
 	for _, n := range c.Nodes {
-		must(t, eidertest.Until("all rules", func() bool {
+		must(t, eidertest.Until("all access rules are replicated", func() bool {
 			var rules []any
 			return n.Get("/v1/rules", &rules) == nil && len(rules) == 4
 		}))
 	}
-	count, good := 0, 0
+	count, allowedCount := 0, 0
 	for _, op := range []struct {
-		name string
-		make func(zone, owner string) *dns.Msg
-		may  func(zone, key string) bool
-		udp  bool
+		name   string
+		make   func(zone, owner string) *dns.Msg
+		allows func(zone, key string) bool
+		udp    bool
 	}{
 		{"UPDATE", func(zone, owner string) *dns.Msg {
 			m := new(dns.Msg).SetUpdate(zone)
@@ -174,22 +173,22 @@ func TestNothingUnauthorisedSucceeds(t *testing.T) {
 		for _, node := range c.Nodes {
 			for _, network := range []string{"udp", "tcp"} {
 				for _, zone := range []string{"zone.test.", "closed.test.", "pulled.test.", "nowhere.test."} {
-					for _, s := range signersOf(keys) {
-						may := op.may(zone, s.name) && !s.bad && (network == "tcp" || op.udp)
+					for _, s := range tsigSignersFor(keys) {
+						allowed := op.allows(zone, s.name) && !s.invalid && (network == "tcp" || op.udp)
 						count++
-						packet, err := s.pack(op.make(zone, fmt.Sprintf("%v-%d", may, count)))
+						packet, err := s.pack(op.make(zone, fmt.Sprintf("%v-%d", allowed, count)))
 						must(t, err)
 						r, err := askRaw(node, network, packet)
 						if err != nil {
 							t.Fatalf("%s of %s over %s signed %+v: %v", op.name, zone, network, s, err)
 						}
-						if may {
-							good++
+						if allowed {
+							allowedCount++
 						}
-						if (r.Rcode == dns.RcodeSuccess) != may || !may && len(r.Answer)+len(r.Ns) > 0 {
-							t.Errorf("%s of %s at node %s over %s signed %+v may %v: got\n%v", op.name, zone, node.ID, network, s, may, r)
+						if (r.Rcode == dns.RcodeSuccess) != allowed || !allowed && len(r.Answer)+len(r.Ns) > 0 {
+							t.Errorf("%s of %s on node %s over %s, signed %+v, allowed %v: got\n%v", op.name, zone, node.ID, network, s, allowed, r)
 						}
-						if ts := r.IsTsig(); (ts != nil) != (s.name != "") || s.bad && (r.Rcode != dns.RcodeNotAuth && (network == "tcp" || op.udp) || ts.Error == 0) {
+						if ts := r.IsTsig(); (ts != nil) != (s.name != "") || s.invalid && (r.Rcode != dns.RcodeNotAuth && (network == "tcp" || op.udp) || ts.Error == 0) {
 							t.Errorf("%s of %s over %s signed %+v: rcode %s, signature %v", op.name, zone, network, s, dns.RcodeToString[r.Rcode], ts)
 						}
 					}
@@ -198,17 +197,17 @@ func TestNothingUnauthorisedSucceeds(t *testing.T) {
 		}
 	}
 	if dump := run(t, c, "zone", "dump", "zone.test"); strings.Contains(dump, "false-") || len(regexp.MustCompile(`(?m)^true-\S+\s+\d+\s+IN\s+A\s`).FindAllString(dump, -1)) != 6 {
-		t.Errorf("after six allowed updates at three nodes the zone is\n%s", dump)
+		t.Errorf("want the six allowed updates of three nodes, got\n%s", dump)
 	}
 	for _, zone := range []string{"closed.test", "pulled.test"} {
 		if dump := run(t, c, "zone", "dump", zone); strings.Contains(dump, "false-") {
-			t.Errorf("an update nobody may make is in\n%s", dump)
+			t.Errorf("an unauthorized update was applied:\n%s", dump)
 		}
 	}
 	for _, node := range c.Nodes {
 		if strings.Contains(node.Log(), updateSecret) {
-			t.Errorf("the log of node %s shows a secret", node.ID)
+			t.Errorf("the log of node %s contains a secret", node.ID)
 		}
 	}
-	t.Logf("%d messages, %d of them allowed", count, good)
+	t.Logf("%d messages, %d of them allowed", count, allowedCount)
 }

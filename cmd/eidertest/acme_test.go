@@ -20,17 +20,16 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-var issuances = flag.Int("acme-issuances", 6, "how many certificates TestACMEWithoutDelay gets")
+var acmeIssuances = flag.Int("acme-issuances", 6, "number of certificates that TestACMEWithoutDelay requests")
 
-// An ACME client with `?wait=all` needs no time between its record and the question of the CA: each
-// certificate is had at the first try, with the record written at one node and looked up at
-// another.
+// With `?wait=all`, an ACME client needs no propagation delay. Every validation succeeds on the
+// first attempt, although the record is written to one node and the CA queries another.
 func TestACMEWithoutDelay(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	requireProgram(t, "pebble", "make clients")
 	c, token := apiCluster(t)
-	var cas []*acme.Client // each asks one node
+	var cas []*acme.Client // each CA queries one node
 	for _, node := range c.Nodes {
 		directory, root := startPebble(t, node)
 		pem, err := os.ReadFile(root)
@@ -44,34 +43,35 @@ func TestACMEWithoutDelay(t *testing.T) {
 		must(t, err)
 		cas = append(cas, ca)
 	}
-	const atOnce = 12
-	begin := time.Now()
+	const concurrency = 12
+	start := time.Now()
 	var clients sync.WaitGroup
-	for worker := range atOnce {
+	for worker := range concurrency {
 		clients.Go(func() {
-			for i := worker; i < *issuances; i += atOnce {
+			for i := worker; i < *acmeIssuances; i += concurrency {
 				a := apiClient{t, c.Nodes[i%3], token}
-				if err := issue(t.Context(), a, cas[(i+1+i/3%2)%3], fmt.Sprintf("h%d.zone.test", i)); err != nil {
+				if err := issueCertificate(t.Context(), a, cas[(i+1+i/3%2)%3], fmt.Sprintf("h%d.zone.test", i)); err != nil {
 					t.Errorf("certificate %d: %v", i, err)
 				}
 			}
 		})
 	}
 	clients.Wait()
-	t.Logf("%d certificates in %v", *issuances, time.Since(begin).Round(time.Millisecond))
+	t.Logf("%d certificates in %v", *acmeIssuances, time.Since(start).Round(time.Millisecond))
 }
 
-// issue gets a certificate for a name by DNS-01 (RFC 8555 section 8.4).
-func issue(ctx context.Context, a apiClient, ca *acme.Client, name string) error {
+// issueCertificate obtains a certificate for a name with the DNS-01 challenge (RFC 8555 section
+// 8.4).
+func issueCertificate(ctx context.Context, a apiClient, ca *acme.Client, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, eidertest.Patience)
 	defer cancel()
 	order, err := ca.AuthorizeOrder(ctx, acme.DomainIDs(name))
 	if err != nil {
-		return fmt.Errorf("the order: %w", err)
+		return fmt.Errorf("create order: %w", err)
 	}
 	authz, err := ca.GetAuthorization(ctx, order.AuthzURLs[0])
 	if err != nil {
-		return fmt.Errorf("its authorization: %w", err)
+		return fmt.Errorf("get authorization: %w", err)
 	}
 	for _, challenge := range authz.Challenges {
 		if challenge.Type != "dns-01" {
@@ -84,20 +84,20 @@ func issue(ctx context.Context, a apiClient, ca *acme.Client, name string) error
 		const format = `{"rrsets":[{"changetype":%q,"name":"_acme-challenge.%s.","type":"TXT","ttl":60,"records":[{"content":"\"%s\""}]}]}`
 		const path = "/api/v1/servers/localhost/zones/zone.test?wait=all"
 		if status, text, _ := a.doAgain("PATCH", path, fmt.Sprintf(format, "REPLACE", name, value)); status != http.StatusNoContent {
-			return fmt.Errorf("the record: %d %s", status, text)
+			return fmt.Errorf("add challenge record: %d %s", status, text)
 		}
 		if _, err := ca.Accept(ctx, challenge); err != nil {
-			return fmt.Errorf("the challenge: %w", err)
+			return fmt.Errorf("accept challenge: %w", err)
 		}
 		if _, err := ca.WaitAuthorization(ctx, authz.URI); err != nil {
-			return fmt.Errorf("the validation: %w", err)
+			return fmt.Errorf("wait for validation: %w", err)
 		}
 		if status, text, _ := a.doAgain("PATCH", path, fmt.Sprintf(format, "DELETE", name, value)); status != http.StatusNoContent {
-			return fmt.Errorf("the record that is to go: %d %s", status, text)
+			return fmt.Errorf("delete challenge record: %d %s", status, text)
 		}
 	}
 	if _, err = ca.WaitOrder(ctx, order.URI); err != nil {
-		return fmt.Errorf("the order, after it: %w", err)
+		return fmt.Errorf("wait for order: %w", err)
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), crand.Reader)
 	if err != nil {
@@ -109,7 +109,7 @@ func issue(ctx context.Context, a apiClient, ca *acme.Client, name string) error
 	}
 	certs, _, err := ca.CreateCertFromOrder(ctx, order, request, true)
 	if err != nil {
-		return fmt.Errorf("the certificate: %w", err)
+		return fmt.Errorf("finalize order: %w", err)
 	}
 	cert, err := x509.ParseCertificate(certs[0])
 	if err != nil {

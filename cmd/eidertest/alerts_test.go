@@ -14,30 +14,30 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// alerting asks Prometheus for what an alert of examples/alerts.yml looks at, as it is now.
-type alerting struct {
+// alertChecker evaluates the alert expressions of examples/alerts.yml in Prometheus.
+type alertChecker struct {
 	*testing.T
 	api   string
 	rules string
 }
 
-// until waits for an alert, or for its end. How long it has to last first is left out.
-func (a alerting) until(alert string, fires bool) {
+// waitAlert waits until an alert fires or resolves. It ignores the alert's "for" duration.
+func (a alertChecker) waitAlert(alert string, fires bool) {
 	a.Helper()
 	expr := regexp.MustCompile(`(?m)alert: ` + alert + `\n +expr: (.+)$`).FindStringSubmatch(a.rules)
 	if expr == nil {
-		a.Fatalf("there is no alert %s", alert)
+		a.Fatalf("unknown alert %s", alert)
 	}
 	if err := eidertest.Until(alert, func() bool {
-		answer := httpBody(a.api + "/query?query=" + url.QueryEscape(expr[1]))
-		return strings.Contains(answer, `"status":"success"`) && strings.Contains(answer, `"metric"`) == fires
+		response := httpBody(a.api + "/query?query=" + url.QueryEscape(expr[1]))
+		return strings.Contains(response, `"status":"success"`) && strings.Contains(response, `"metric"`) == fires
 	}); err != nil {
-		a.Errorf("%v; it is to fire: %v", err, fires)
+		a.Errorf("%v; want firing = %v", err, fires)
 	}
 }
 
-// What docs/operations.md says to do about an alert ends it: each is brought about at a node that
-// Prometheus looks at with the rules of examples/alerts.yml.
+// The advice in docs/operations.md resolves each alert. The test triggers the alerts on a node that
+// Prometheus monitors with examples/alerts.yml.
 func TestManualAlerts(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)
@@ -51,29 +51,29 @@ func TestManualAlerts(t *testing.T) {
 	runEider(t, c, "certificate", "init", "-c", c.Config)
 	must(t, node.Start())
 	leaderIndex(t, c)
-	a := alerting{t, startPrometheus(t, prometheus, node), string(rules)}
+	a := alertChecker{t, startPrometheus(t, prometheus, node), string(rules)}
 	for _, alert := range []string{"EiderNoBackup", "EiderCertificateEnds", "EiderZonesNotPulled", "EiderZonesExpired", "EiderDown", "EiderNoLeader"} {
-		a.until(alert, false)
+		a.waitAlert(alert, false)
 	}
 
 	manualRow(t, "operations", "`EiderNoBackup`")
-	folder := filepath.Join(c.Dir, "backups")
-	kept := func() bool { files, err := os.ReadDir(folder); return err == nil && len(files) > 0 }
-	must(t, eidertest.Until("a first backup", kept))
-	must(t, os.Rename(folder, folder+".away"))
-	must(t, os.WriteFile(folder, nil, 0o600))
-	a.until("EiderNoBackup", true)
-	must(t, os.Remove(folder))
-	must(t, eidertest.Until("a backup", kept))
+	backupDir := filepath.Join(c.Dir, "backups")
+	hasBackup := func() bool { files, err := os.ReadDir(backupDir); return err == nil && len(files) > 0 }
+	must(t, eidertest.Until("the first backup exists", hasBackup))
+	must(t, os.Rename(backupDir, backupDir+".away"))
+	must(t, os.WriteFile(backupDir, nil, 0o600))
+	a.waitAlert("EiderNoBackup", true)
+	must(t, os.Remove(backupDir))
+	must(t, eidertest.Until("a backup exists", hasBackup))
 
-	do := manualRow(t, "operations", "`EiderCertificateEnds`")
-	if !strings.Contains(do, "new certificate](access.md#certificates)") {
-		t.Errorf("the page says %q", do)
+	advice := manualRow(t, "operations", "`EiderCertificateEnds`")
+	if !strings.Contains(advice, "new certificate](access.md#certificates)") {
+		t.Errorf("the manual advises %q", advice)
 	}
 	runShell(t, c, "eider certificate node 0 --days 5 --force -c "+c.Config)
-	a.until("EiderCertificateEnds", true)
+	a.waitAlert("EiderCertificateEnds", true)
 	runShell(t, c, "eider certificate node 0 --force -c "+c.Config)
-	a.until("EiderCertificateEnds", false)
+	a.waitAlert("EiderCertificateEnds", false)
 
 	// A primary that is down.
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -81,12 +81,12 @@ func TestManualAlerts(t *testing.T) {
 	addr := listener.Addr().String()
 	must(t, listener.Close())
 	runShell(t, c, "eider zone create pulled.test primaries="+strings.Replace(addr, ":", "@", 1))
-	a.until("EiderZonesNotPulled", true)
-	a.until("EiderZonesExpired", true)
+	a.waitAlert("EiderZonesNotPulled", true)
+	a.waitAlert("EiderZonesExpired", true)
 	if out := runShell(t, c, "eider cluster status; true"); !strings.Contains(out, "transfer of zone pulled.test. failed") || !strings.Contains(out, "connection refused") {
-		t.Errorf("the status does not say why:\n%s", out)
+		t.Errorf("cluster status does not report the cause:\n%s", out)
 	}
-	answer := dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
+	response := dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
 		m := new(dns.Msg).SetReply(q)
 		m.Authoritative = true
 		for _, text := range []string{"SOA ns. h. 100 60 60 600 60", "NS ns.", "SOA ns. h. 100 60 60 600 60"}[:map[bool]int{true: 3, false: 1}[q.Question[0].Qtype == dns.TypeAXFR]] {
@@ -96,17 +96,17 @@ func TestManualAlerts(t *testing.T) {
 		w.WriteMsg(m)
 	})
 	for _, network := range []string{"tcp", "udp"} {
-		s := &dns.Server{Addr: addr, Net: network, Handler: answer}
+		s := &dns.Server{Addr: addr, Net: network, Handler: response}
 		go s.ListenAndServe()
 		t.Cleanup(func() { s.Shutdown() })
 	}
 	runShell(t, c, "eider zone refresh pulled.test")
-	a.until("EiderZonesNotPulled", false)
-	a.until("EiderZonesExpired", false)
+	a.waitAlert("EiderZonesNotPulled", false)
+	a.waitAlert("EiderZonesExpired", false)
 
 	manualRow(t, "operations", "`EiderDown`")
 	node.Kill()
-	a.until("EiderDown", true)
+	a.waitAlert("EiderDown", true)
 	must(t, node.Start())
-	a.until("EiderDown", false)
+	a.waitAlert("EiderDown", false)
 }

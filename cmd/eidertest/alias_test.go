@@ -14,13 +14,13 @@ import (
 	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
 )
 
-// externalServer is a resolver that knows one name elsewhere, with the addresses the test gives it.
+// externalServer is a fake resolver for one external name, lb.provider.test.
 type externalServer struct {
 	mu    sync.Mutex
-	addrs []string // without any there is no such name
+	addrs []string // if empty, the response is NXDOMAIN
 }
 
-func (p *externalServer) has(addrs ...string) {
+func (p *externalServer) setAddresses(addrs ...string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.addrs = addrs
@@ -40,14 +40,14 @@ func (p *externalServer) answer(q dns.Question, m *dns.Msg) {
 	}
 }
 
-// An ALIAS at the apex, as external-dns writes it, has the addresses of a name elsewhere at every
-// node. It keeps them when that name is gone, and another leader goes on.
+// An ALIAS at the apex, as written by external-dns, returns the addresses of an external name on
+// every node. It survives a leader change and keeps the last addresses if the target disappears.
 func TestAlias(t *testing.T) {
 	t.Parallel()
 	p := new(externalServer)
-	p.has("192.0.2.1", "2001:db8::1")
+	p.setAddresses("192.0.2.1", "2001:db8::1")
 	c := startCluster(t, 3, map[string]any{"resolvers": []string{resolvertest.Serve(t, p.answer).String()}})
-	answers := func(name string, want ...string) {
+	waitAnswers := func(name string, want ...string) {
 		t.Helper()
 		for _, node := range c.Nodes {
 			waitData(t, node, name, dns.TypeA, want...)
@@ -55,37 +55,37 @@ func TestAlias(t *testing.T) {
 	}
 	a := apiClient{t, c.Nodes[1], apiToken(t, c, "external-dns", "admin")}
 	body := `{"rrsets":[{"name":"zone.test.","type":"ALIAS","ttl":60,"changetype":"REPLACE","records":[{"content":"lb.provider.test."}]}]}`
-	if status, answer, _ := a.do("PATCH", "/api/v1/servers/localhost/zones/zone.test.", body); status != 204 {
-		t.Fatalf("PATCH: %d %s", status, answer)
+	if status, response, _ := a.do("PATCH", "/api/v1/servers/localhost/zones/zone.test.", body); status != 204 {
+		t.Fatalf("PATCH: %d %s", status, response)
 	}
-	answers("zone.test.", "192.0.2.1")
+	waitAnswers("zone.test.", "192.0.2.1")
 	waitData(t, c.Nodes[0], "zone.test.", dns.TypeAAAA, "2001:db8::1")
 
-	p.has("192.0.2.2")
+	p.setAddresses("192.0.2.2")
 	leader := c.Nodes[leaderIndex(t, c)]
 	leader.Signal(syscall.SIGKILL)
 	leader.Wait(eidertest.Patience)
 	must(t, leader.Start())
-	answers("zone.test.", "192.0.2.2")
+	waitAnswers("zone.test.", "192.0.2.2")
 
-	p.has()
+	p.setAddresses()
 	leader = c.Nodes[leaderIndex(t, c)]
 	leader.Signal(syscall.SIGTERM)
 	leader.Wait(eidertest.Patience)
 	must(t, leader.Start())
-	must(t, eidertest.Until("status names the target that is gone", func() bool {
+	must(t, eidertest.Until("cluster status reports the missing target", func() bool {
 		out, _ := c.Run("cluster", "status")
 		return strings.Contains(out, "lb.provider.test")
 	}))
-	answers("zone.test.", "192.0.2.2")
+	waitAnswers("zone.test.", "192.0.2.2")
 
-	// A target in a zone of this cluster is followed at once.
+	// A target in a zone of this cluster is followed immediately.
 	wantLine(t, c.Nodes[0], "ADD: www.zone.test. 60 ALIAS target.zone.test.", "OK")
 	wantLine(t, c.Nodes[0], "ADD: target.zone.test. 60 A 192.0.2.3", "OK")
-	answers("www.zone.test.", "192.0.2.3")
+	waitAnswers("www.zone.test.", "192.0.2.3")
 }
 
-// The page's example, with a target in the zone itself.
+// The ALIAS example of the manual works, here with a target in the same zone.
 func TestManualAlias(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1, nil)
@@ -97,14 +97,14 @@ func TestManualAlias(t *testing.T) {
 	waitData(t, c.Nodes[0], "zone.test.", dns.TypeA, "192.0.2.4")
 }
 
-// What PowerDNS answers by looking further comes along, and is answered here.
+// The ALIAS and LUA records of PowerDNS are imported and served.
 func TestTakeOverAliasAndLUA(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	tables(sqliteZone{apex: "old.test", kind: "NATIVE", records: []string{
 		"'', 'ALIAS', 'lb.APEX'", "'lb.', 'A', '192.0.2.9'", `'www.', 'LUA', 'A "ifportup(443, {''192.0.2.10'', ''192.0.2.11''})"'`,
 	}})(t, dir)
-	if out, err := runProgram(t, nil, "DELETE FROM tsigkeys;", requireProgram(t, "sqlite3", "Debian: sqlite3"), dir+"/db"); err != nil { // they need a secret_file
+	if out, err := runProgram(t, nil, "DELETE FROM tsigkeys;", requireProgram(t, "sqlite3", "Debian: sqlite3"), dir+"/db"); err != nil { // TSIG keys need a secret_file
 		t.Fatalf("%v: %s", err, out)
 	}
 	config := filepath.Join(dir, "pdns.conf")

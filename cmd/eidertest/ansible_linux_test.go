@@ -12,7 +12,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// A wrong config ends the play of docs/install.md here, before any machine is spoken to.
+// An invalid configuration stops the playbook of docs/install.md before it contacts any host.
 func TestManualAnsible(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)
@@ -24,30 +24,30 @@ func TestManualAnsible(t *testing.T) {
 	files, play, _ := strings.Cut(strings.TrimSpace(manualBlock(t, "ansible:")), "\n")
 	cmd := exec.Command("bash", "-c", strings.Join([]string{files, `sed -i 's/"cluster"/"auto_zoen": true, &/' prod/cluster-config.json`, play}, " &&\n"))
 	cmd.Dir = dir
-	cmd.Env = append(ansibleEnv(dir), "ANSIBLE_SSH_COMMON_ARGS=-o ProxyCommand=false") // no way leads to a machine
+	cmd.Env = append(ansibleEnv(dir), "ANSIBLE_SSH_COMMON_ARGS=-o ProxyCommand=false") // no host is reachable
 	out, err := cmd.CombinedOutput()
 	for _, want := range []string{"auto_zoen: unknown key", "unreachable=0    failed=1 "} {
 		if err == nil || !strings.Contains(string(out), want) {
-			t.Errorf("%v, without %q:\n%s", err, want, out)
+			t.Errorf("%v; output lacks %q:\n%s", err, want, out)
 		}
 	}
 }
 
-// ansibleEnv is the environment of Ansible, whose own files go to home.
+// ansibleEnv returns the environment for Ansible, which writes its own files to home.
 func ansibleEnv(home string) []string {
 	return append(os.Environ(), "PATH="+filepath.Dir(eider)+":"+os.Getenv("PATH"), "HOME="+home,
 		"ANSIBLE_SSH_TRANSFER_METHOD=piped", "ANSIBLE_PIPELINING=1", "ANSIBLE_NOCOLOR=1", "ANSIBLE_PYTHON_INTERPRETER=/usr/bin/python3")
 }
 
-// The role in examples/ansible makes machines nodes, by the lines of docs/install.md. Run again, it
-// brings a changed config, and restarts a node for a key that counts at the next start; a wrong
-// config reaches no machine.
+// The role in examples/ansible sets up nodes with the commands of docs/install.md. A second run
+// deploys a changed configuration and restarts nodes if a key requires it. An invalid configuration
+// reaches no host.
 func TestLongManualAnsible(t *testing.T) {
 	eidertest.Long(t)
 	nodes := []string{"ns1", "ns2", "ns3"}
 	requireTools(t, "ansible-playbook", "dpkg", "dig", "setpriv", "nsenter")
 	if exec.Command("/usr/bin/python3", "-c", "import apt").Run() != nil {
-		t.Skip("python3-apt is not installed, which Ansible installs packages by")
+		t.Skip("python3-apt is not installed; Ansible needs it to install packages")
 	}
 	dist := os.Getenv(packagesEnv)
 	if dist == "" {
@@ -56,14 +56,14 @@ func TestLongManualAnsible(t *testing.T) {
 	if !runInNamespaces(t, packagesEnv+"="+dist) {
 		return
 	}
-	machines, err := filepath.Abs("testdata/machines.sh")
+	hostsScript, err := filepath.Abs("testdata/machines.sh")
 	must(t, err)
 	examples, err := filepath.Abs("../../examples")
 	must(t, err)
 	must(t, os.Symlink(examples, filepath.Join(dist, "examples")))
 	block := strings.ReplaceAll(manualBlock(t, "ansible:"), "amd64", runtime.GOARCH)
 	_, play, _ := strings.Cut(block, "\n")
-	cmd := exec.Command("bash", machines)
+	cmd := exec.Command("bash", hostsScript)
 	cmd.Dir = dist
 	cmd.Env = ansibleEnv(dist)
 	cmd.Stdin = strings.NewReader(strings.Join([]string{
@@ -85,7 +85,7 @@ func TestLongManualAnsible(t *testing.T) {
 		"unreachable=0    failed=1 ": 1,
 	} {
 		if strings.Count(string(out), want) < times {
-			t.Errorf("not %d times: %q", times, want)
+			t.Errorf("want at least %d occurrences of %q", times, want)
 		}
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// With the files of examples/anycast, BIRD tells a router of the anycast address as long as the
-// node is ready, and while somebody looks whether it is.
+// With the files of examples/anycast, BIRD announces the anycast address to a router only while the
+// node is ready and announce.sh is running.
 func TestAnycast(t *testing.T) {
 	t.Parallel()
 	requireTools(t, "bird", "birdc", "curl")
@@ -24,22 +24,22 @@ func TestAnycast(t *testing.T) {
 	must(t, err)
 	text, err := os.ReadFile("../../examples/anycast/bird.conf")
 	must(t, err)
-	const more = "; multihop; strict bind; connect delay time 1; connect retry time 1;"
+	const bgpOptions = "; multihop; strict bind; connect delay time 1; connect retry time 1;"
 	start := func(name, config string) {
 		path := filepath.Join(dir, name)
 		must(t, os.WriteFile(path+".conf", []byte(config), 0o644))
 		cmd := exec.Command("bird", "-f", "-c", path+".conf", "-s", path+".ctl", "-P", path+".pid")
-		runs(t, cmd)
+		startUntilCleanup(t, cmd)
 	}
 	start("node", strings.NewReplacer(
 		"local 192.0.2.1 as", fmt.Sprintf("local 127.0.0.1 port %d as", ports[0]),
-		"neighbor 192.0.2.254 as 65000;", fmt.Sprintf("neighbor 127.0.0.2 port %d as 65000", ports[1])+more,
+		"neighbor 192.0.2.254 as 65000;", fmt.Sprintf("neighbor 127.0.0.2 port %d as 65000", ports[1])+bgpOptions,
 	).Replace(string(text)))
 	start("router", fmt.Sprintf(`router id 192.0.2.254;
 protocol device {}
 protocol bgp node { local 127.0.0.2 port %d as 65000; neighbor 127.0.0.1 port %d as 65001%s ipv4 { import all; export none; }; }
-`, ports[1], ports[0], more))
-	announced := func(want bool, why string) {
+`, ports[1], ports[0], bgpOptions))
+	waitAnnounced := func(want bool, why string) {
 		t.Helper()
 		var out []byte
 		if err := eidertest.Until(why, func() bool {
@@ -50,29 +50,29 @@ protocol bgp node { local 127.0.0.2 port %d as 65000; neighbor 127.0.0.1 port %d
 		}
 	}
 
-	bin := filepath.Join(dir, "bin") // birdc, of the node's BIRD
+	bin := filepath.Join(dir, "bin") // contains a birdc wrapper for the node's BIRD
 	must(t, os.Mkdir(bin, 0o755))
 	birdc, err := exec.LookPath("birdc")
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(bin, "birdc"), fmt.Appendf(nil, "#!/bin/sh\nexec %s -s %s/node.ctl \"$@\"\n", birdc, dir), 0o755))
-	looks := exec.Command("sh", "../../examples/anycast/announce.sh", "http://"+node.HTTP+"/ready")
-	looks.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"))
-	runs(t, looks)
-	announced(true, "the node is ready")
+	announcer := exec.Command("sh", "../../examples/anycast/announce.sh", "http://"+node.HTTP+"/ready")
+	announcer.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"))
+	startUntilCleanup(t, announcer)
+	waitAnnounced(true, "the node is ready")
 	node.Signal(syscall.SIGSTOP)
-	announced(false, "it hangs")
+	waitAnnounced(false, "the node hangs")
 	node.Signal(syscall.SIGCONT)
-	announced(true, "it goes on")
+	waitAnnounced(true, "the node resumes")
 	node.Kill()
-	announced(false, "it is dead")
+	waitAnnounced(false, "the node is killed")
 	must(t, node.Start())
-	announced(true, "it is back")
-	must(t, looks.Process.Signal(syscall.SIGTERM))
-	announced(false, "nobody looks")
+	waitAnnounced(true, "the node is restarted")
+	must(t, announcer.Process.Signal(syscall.SIGTERM))
+	waitAnnounced(false, "announce.sh is stopped")
 }
 
-// runs starts a program that ends with the test.
-func runs(t *testing.T, cmd *exec.Cmd) {
+// startUntilCleanup starts a program and stops it at the end of the test.
+func startUntilCleanup(t *testing.T, cmd *exec.Cmd) {
 	t.Helper()
 	var out strings.Builder
 	cmd.Stdout, cmd.Stderr = &out, &out

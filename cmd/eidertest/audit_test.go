@@ -11,9 +11,9 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// Every act on members leaves a line with who asked, what, and what came of it; also one that was
-// refused.
-func TestMemberActsAreAudited(t *testing.T) {
+// The audit log records the actor, action and outcome of every membership operation, including
+// refused ones.
+func TestMembershipOperationsAreAudited(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	text, err := os.ReadFile(c.Config)
@@ -28,9 +28,9 @@ func TestMemberActsAreAudited(t *testing.T) {
 	must(t, os.WriteFile(c.Config, text, 0o644))
 	must(t, c.StartAll())
 	leader := c.Nodes[leaderIndex(t, c)]
-	must(t, eidertest.Until("three vote", func() bool { return voterIDs(leader) == "0 1 2" }))
-	asked, other := c.Nodes[(leaderIndex(t, c)+1)%3], c.Nodes[(leaderIndex(t, c)+2)%3]
-	acts := []struct {
+	must(t, eidertest.Until("three nodes are voters", func() bool { return voterIDs(leader) == "0 1 2" }))
+	target, other := c.Nodes[(leaderIndex(t, c)+1)%3], c.Nodes[(leaderIndex(t, c)+2)%3]
+	operations := []struct {
 		what, outcome string
 		args          []string
 	}{
@@ -44,20 +44,20 @@ func TestMemberActsAreAudited(t *testing.T) {
 		{"leadership transfer " + other.ID, "OK", []string{"cluster", "transfer", other.ID}},
 		{"member leave", "OK", []string{"cluster", "leave"}},
 	}
-	for _, a := range acts {
-		out, err := c.Run(append(a.args, socket(asked))...)
+	for _, a := range operations {
+		out, err := c.Run(append(a.args, socket(target))...)
 		if (err == nil) != (a.outcome == "OK") {
 			t.Fatalf("eider %s: %v\n%s", strings.Join(a.args, " "), err, out)
 		}
 	}
-	file := filepath.Join(c.Dir, "audit-"+asked.ID)
-	must(t, eidertest.Until("the last act is in the audit", func() bool {
+	file := filepath.Join(c.Dir, "audit-"+target.ID)
+	must(t, eidertest.Until("the last operation is in the audit log", func() bool {
 		b, err := os.ReadFile(file)
 		return err == nil && strings.Contains(string(b), `"what":"member leave"`)
 	}))
 	b, err := os.ReadFile(file)
 	must(t, err)
-	for _, a := range acts {
+	for _, a := range operations {
 		found := false
 		for line := range strings.Lines(string(b)) {
 			var entry struct {
@@ -69,13 +69,13 @@ func TestMemberActsAreAudited(t *testing.T) {
 			found = found || strings.HasPrefix(entry.What, a.what) && entry.Outcome == a.outcome && entry.Who != "" && !strings.HasPrefix(entry.Who, "node ")
 		}
 		if !found {
-			t.Errorf("no line %q with outcome %s and who asked in\n%s", a.what, a.outcome, b)
+			t.Errorf("no entry %q with outcome %s and an actor in\n%s", a.what, a.outcome, b)
 		}
 	}
 }
 
-// An audit file that is a pipe without a reader holds up neither the start nor, after SIGHUP, the
-// end of a node.
+// An audit file that is a pipe without a reader blocks neither the start of a node nor, after
+// SIGHUP, its shutdown.
 func TestAuditPipeWithoutReader(t *testing.T) {
 	t.Parallel()
 	pipe := filepath.Join(t.TempDir(), "pipe")
@@ -85,15 +85,15 @@ func TestAuditPipeWithoutReader(t *testing.T) {
 	must(t, err)
 	must(t, node.Start())
 	if !node.Wait(eidertest.Patience) || !strings.Contains(node.Log(), "no process reads the pipe") {
-		t.Fatalf("a start without a reader:\n%s", node.Log())
+		t.Fatalf("start without a reader:\n%s", node.Log())
 	}
 	reader, err := os.OpenFile(pipe, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	must(t, err)
 	must(t, node.Start())
 	leaderIndex(t, c)
 	must(t, reader.Close())
-	must(t, eidertest.Until("the node sees that nobody reads", func() bool {
-		node.Signal(syscall.SIGHUP) // a process that another test starts holds the reader for a moment
+	must(t, eidertest.Until("the node detects that the pipe has no reader", func() bool {
+		node.Signal(syscall.SIGHUP) // a child process of another test may briefly inherit the reader
 		return strings.Contains(node.Log(), "failed to reopen the audit file")
 	}))
 	if _, err := node.Stop(); err != nil {

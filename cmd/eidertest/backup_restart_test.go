@@ -11,7 +11,7 @@ import (
 
 // A node that starts while a backup is due does not report a failed backup: it waits until its data
 // is loaded.
-func TestBackupDueAtARestart(t *testing.T) {
+func TestBackupDueAtRestart(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1, map[string]any{"backup": map[string]any{"dir": "backups", "every": "1h", "keep": 1}})
 	node := c.Nodes[0]

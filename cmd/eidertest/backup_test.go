@@ -16,10 +16,10 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// zoneSerial is the serial a node answers.
+// zoneSerial returns the serial that a node serves for a zone.
 func zoneSerial(t *testing.T, n *eidertest.Node, apex string) (serial uint32) {
 	t.Helper()
-	must(t, eidertest.Until("a serial", func() bool {
+	must(t, eidertest.Until("the node serves the SOA record", func() bool {
 		r, err := n.Ask("udp", apex, dns.TypeSOA)
 		if err != nil || len(r.Answer) != 1 {
 			return false
@@ -30,13 +30,14 @@ func zoneSerial(t *testing.T, n *eidertest.Node, apex string) (serial uint32) {
 	return serial
 }
 
-// A backup is taken from one node of three without a quorum; it comes back in a new cluster, and
-// over the old one, where serials go on; a damaged one is refused whole.
+// One node of three creates a backup without a quorum. The backup can be restored into a new
+// cluster and into the original one, where serials keep increasing. A damaged backup is rejected
+// entirely.
 func TestBackupAndRestore(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, nil)
-	at := c.Nodes[(leaderIndex(t, c)+1)%3]
-	wantLine(t, at, "ADD: kept.zone.test TXT kept", "OK")
+	source := c.Nodes[(leaderIndex(t, c)+1)%3]
+	wantLine(t, source, "ADD: kept.zone.test TXT kept", "OK")
 	runEider(t, c, "zone", "create", "-c", c.Config, "two.test")
 	runEider(t, c, "zone", "set", "-c", c.Config, "two.test", "serial=unixtime")
 	runEider(t, c, "acl", "add", "-c", c.Config, "--zone", "zone.test", "--prefix", "198.51.100.0/24", "--allow", "update")
@@ -45,42 +46,42 @@ func TestBackupAndRestore(t *testing.T) {
 	}
 	runEider(t, c, "cluster", "wait", "-c", c.Config, "--all")
 	for _, node := range c.Nodes {
-		if node != at {
+		if node != source {
 			node.Kill()
 		}
 	}
 	file := filepath.Join(t.TempDir(), "eider.backup")
-	runEider(t, c, "backup", "--socket", at.Socket, file)
+	runEider(t, c, "backup", "--socket", source.Socket, file)
 	if out := runEider(t, c, "backup", "verify", file); !strings.Contains(out, "zones=2") {
-		t.Errorf("verify says %s", out)
+		t.Errorf("backup verify printed %s", out)
 	}
-	saved := zoneSerial(t, at, "zone.test.")
+	saved := zoneSerial(t, source, "zone.test.")
 
-	whole, err := os.ReadFile(file)
+	data, err := os.ReadFile(file)
 	must(t, err)
-	whole[len(whole)/2] ^= 1
+	data[len(data)/2] ^= 1
 	bad := file + ".bad"
-	must(t, os.WriteFile(bad, whole, 0o600))
-	for _, args := range [][]string{{"backup", "verify", bad}, {"restore", "--socket", at.Socket, bad}} {
+	must(t, os.WriteFile(bad, data, 0o600))
+	for _, args := range [][]string{{"backup", "verify", bad}, {"restore", "--socket", source.Socket, bad}} {
 		if out, err := c.Run(args...); err == nil || !strings.Contains(out, "no whole backup") {
 			t.Errorf("%v of a damaged backup: %v %s", args, err, out)
 		}
 	}
 
 	for _, node := range c.Nodes {
-		if node != at {
+		if node != source {
 			must(t, node.Start())
 		}
 	}
 	leaderIndex(t, c)
 	for _, line := range []string{"REMOVE: kept.zone.test TXT", "REMOVE: www.zone.test A", "ADD: later.zone.test A 192.0.2.5"} {
-		must(t, eidertest.Until("a change is taken", func() bool {
-			got, err := at.Line(line)
+		must(t, eidertest.Until("a change is accepted", func() bool {
+			got, err := source.Line(line)
 			return err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED") || strings.HasPrefix(got, "NOT-FOUND"))
 		}))
 	}
 	runEider(t, c, "zone", "create", "-c", c.Config, "extra.test")
-	before := zoneSerial(t, at, "zone.test.")
+	before := zoneSerial(t, source, "zone.test.")
 	fresh := newCluster(t, 3, nil)
 	must(t, fresh.StartAll())
 	leaderIndex(t, fresh)
@@ -91,7 +92,7 @@ func TestBackupAndRestore(t *testing.T) {
 			waitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 			waitData(t, node, "kept.zone.test.", dns.TypeTXT, `"kept"`)
 			waitData(t, node, "later.zone.test.", dns.TypeA)
-			must(t, eidertest.Until("the zone that was not in it is gone", func() bool {
+			must(t, eidertest.Until("the zone that is not in the backup is deleted", func() bool {
 				r, err := node.Ask("udp", "extra.test.", dns.TypeSOA)
 				return err == nil && r.Rcode == dns.RcodeRefused
 			}))
@@ -103,24 +104,24 @@ func TestBackupAndRestore(t *testing.T) {
 			t.Errorf("settings after the restore: %s", out)
 		}
 	}
-	if now := zoneSerial(t, at, "zone.test."); now <= before {
-		t.Errorf("restored over serial %d it has serial %d", before, now)
+	if now := zoneSerial(t, source, "zone.test."); now <= before {
+		t.Errorf("serial is %d before and %d after the restore; want an increase", before, now)
 	}
 	if now := zoneSerial(t, fresh.Nodes[0], "zone.test."); now <= saved+1000 {
-		t.Errorf("saved at serial %d, restored into a new cluster it has %d, which others may have for another content", saved, now)
+		t.Errorf("backup has serial %d, new cluster has %d, which secondaries may know with different content", saved, now)
 	}
 }
 
-// Each node makes backups by the schedule, whole ones, and keeps as many as it is told.
+// A node creates complete backups on schedule and keeps the configured number of them.
 func TestScheduledBackups(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "backups")
-	half := filepath.Join(dir, ".eider-0-20260101T000000Z.backup-1234") // of one a crash ended
+	partial := filepath.Join(dir, ".eider-0-20260101T000000Z.backup-1234") // left behind by a crash
 	must(t, os.Mkdir(dir, 0o700))
-	must(t, os.WriteFile(half, []byte("half"), 0o600))
+	must(t, os.WriteFile(partial, []byte("half"), 0o600))
 	c := startCluster(t, 1, map[string]any{"backup": map[string]any{"dir": dir, "every": "1s", "keep": 2}})
 	seen := map[string]bool{}
-	must(t, eidertest.Until("three backups, two of them kept", func() bool {
+	must(t, eidertest.Until("three backups were created and two are kept", func() bool {
 		names, err := filepath.Glob(filepath.Join(dir, "eider-0-*.backup"))
 		for _, name := range names {
 			seen[name] = true
@@ -131,28 +132,28 @@ func TestScheduledBackups(t *testing.T) {
 	must(t, err)
 	names, err := filepath.Glob(filepath.Join(dir, "*"))
 	must(t, err)
-	if slices.Contains(names, half) {
-		t.Error("what a crash left of a backup is there")
+	if slices.Contains(names, partial) {
+		t.Error("the partial backup was not removed")
 	}
 	for _, name := range names {
 		runEider(t, c, "backup", "verify", name)
 	}
 	if len(names) == 0 || !slices.IsSorted(names) {
-		t.Errorf("left: %s", fmt.Sprint(names))
+		t.Errorf("remaining backups: %s", fmt.Sprint(names))
 	}
 	must(t, c.Nodes[0].Start())
 	leaderIndex(t, c)
 }
 
-// A backup that a wrong clock made stops no others, nor takes the place of one.
-func TestBackupOfTheFuture(t *testing.T) {
+// A backup with a timestamp in the future neither blocks new backups nor counts toward the limit.
+func TestBackupWithFutureTimestamp(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	future := filepath.Join(dir, "eider-0-29990101T000000Z.backup")
 	must(t, os.WriteFile(future, nil, 0o600))
 	c := startCluster(t, 1, map[string]any{"backup": map[string]any{"dir": dir, "every": "1s", "keep": 1}})
 	seen := map[string]bool{}
-	must(t, eidertest.Until("two backups, one of them kept", func() bool {
+	must(t, eidertest.Until("new backups are created and one is kept", func() bool {
 		names, err := filepath.Glob(filepath.Join(dir, "eider-0-2*.backup"))
 		for _, name := range names {
 			seen[name] = true
@@ -160,16 +161,16 @@ func TestBackupOfTheFuture(t *testing.T) {
 		return err == nil && len(seen) > 2 && len(names) == 2 && slices.Contains(names, future)
 	}))
 	if n := strings.Count(c.Nodes[0].Log(), "time in the future"); n != 1 {
-		t.Errorf("it was said %d times", n)
+		t.Errorf("the warning was logged %d times, want once", n)
 	}
 	last, err := c.Nodes[0].Figure("eider_backup_last_success_timestamp_seconds")
 	if err != nil || last > float64(time.Now().Unix()) {
-		t.Errorf("the newest is of %v, %v", last, err)
+		t.Errorf("time of the last backup: %v, %v", last, err)
 	}
 }
 
-// Catalogs come back with their members, on both sides of them, and all settings of those; once
-// more changes nothing.
+// Producer and consumer catalogs are restored with their member zones and all settings. Restoring
+// again changes nothing.
 func TestRestoreOfCatalogs(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1, nil)
@@ -192,17 +193,18 @@ func TestRestoreOfCatalogs(t *testing.T) {
 		must(t, err)
 		return n
 	}
-	// Without its member those who follow it must not take it: they would delete that.
+	// Consumers must not transfer the catalog without its member zone, or they would delete that
+	// zone.
 	if out, err := fresh.Run("restore", "-c", fresh.Config, "--zone", "catalog.test", file); err == nil || !strings.Contains(out, "1 of its members were not restored") {
-		t.Errorf("a catalog alone: %v %s", err, out)
+		t.Errorf("restoring only the catalog: %v %s", err, out)
 	}
 	if now := uint32(serial(fresh)); int32(now-uint32(serial(c))) >= 0 { // RFC 1982
 		t.Errorf("a catalog without its member has serial %d", now)
 	}
 	for range 2 {
 		runEider(t, fresh, "restore", "-c", fresh.Config, file)
-		if was, now := serial(c), serial(fresh); now <= was+1000 || now > 1<<30 {
-			t.Errorf("the catalog had serial %d, and has %d", was, now)
+		if original, now := serial(c), serial(fresh); now <= original+1000 || now > 1<<30 {
+			t.Errorf("catalog serial: %d before and %d after the restore", original, now)
 		}
 		for _, zone := range []string{"catalog.test", "member.test", "followed.test", "pulled.test"} {
 			settings := func(c *eidertest.Cluster) (out []string) {
@@ -218,22 +220,22 @@ func TestRestoreOfCatalogs(t *testing.T) {
 			}
 		}
 		if out := runEider(t, fresh, "zone", "dump", "-c", fresh.Config, "catalog.test"); strings.Count(out, "PTR\tmember.test.") != 1 && !strings.Contains(out, "PTR member.test.") {
-			t.Errorf("the catalog is\n%s", out)
+			t.Errorf("restored catalog:\n%s", out)
 		}
 	}
 	runEider(t, fresh, "zone", "create", "-c", fresh.Config, "another.test", "--ns", "invalid", "catalog=producer")
 	runEider(t, fresh, "zone", "create", "-c", fresh.Config, "its.test", "member=another.test")
 	if out, err := fresh.Run("zone", "delete", "-c", fresh.Config, "another.test"); err == nil || !strings.Contains(out, "has members") {
-		t.Errorf("a catalog is deleted with a member in it: %v: %s", err, out)
+		t.Errorf("deleting a catalog that has a member: %v: %s", err, out)
 	}
 	runEider(t, fresh, "restore", "-c", fresh.Config, "--exact", file)
 	if out := runEider(t, fresh, "zone", "list", "-c", fresh.Config); strings.Contains(out, "another.test") || strings.Contains(out, "its.test") {
-		t.Errorf("there are\n%s", out)
+		t.Errorf("zones after restore --exact:\n%s", out)
 	}
 }
 
-// A secondary zone that was never pulled is not answered from the nothing it holds, and one that
-// was expires when it would have.
+// After a restore, a secondary zone that was never transferred still returns SERVFAIL, and a
+// transferred one keeps its expiration time.
 func TestRestoreOfSecondaryZones(t *testing.T) {
 	t.Parallel()
 	primary := startCluster(t, 1, nil)
@@ -266,7 +268,7 @@ func TestRestoreOfSecondaryZones(t *testing.T) {
 			t.Errorf("zone.test expires at %d, want %d", got, want)
 		}
 		if r, err := fresh.Nodes[0].Ask("udp", "www.never.test.", dns.TypeA); err != nil || r.Rcode != dns.RcodeServerFailure {
-			t.Errorf("a zone that was never pulled: %v, %v", r, err)
+			t.Errorf("a zone that was never transferred: %v, %v", r, err)
 		}
 	}
 }

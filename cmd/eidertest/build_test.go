@@ -8,8 +8,8 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// Packages that are tested beside each other get one binary, linked once; each has it under a name
-// of its own, which outlives the next build.
+// Packages that are tested in parallel share one binary, which is linked once. Each gets its own
+// path to it, which stays valid after the next build.
 func TestBuildIsShared(t *testing.T) {
 	t.Parallel()
 	bins := make(chan string, 2)
@@ -28,7 +28,7 @@ func TestBuildIsShared(t *testing.T) {
 	other, err := os.Stat(last)
 	must(t, err)
 	if !os.SameFile(one, other) && one.Size() != other.Size() {
-		t.Errorf("two binaries: %v, %v", one, other)
+		t.Errorf("the binaries differ: %v, %v", one, other)
 	}
 	if out, err := exec.Command(last, "version").CombinedOutput(); err != nil {
 		t.Errorf("%v: %s", err, out)

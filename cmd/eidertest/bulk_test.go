@@ -11,9 +11,9 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// pour sends lines to a node without waiting for answers, and gives these: fewer if the node goes.
-// halfway is called once a third of them are there.
-func pour(n *eidertest.Node, lines []string, halfway func()) (answers []string, err error) {
+// pipelineLines sends lines to a node without waiting and returns the responses, fewer if the node
+// exits. It calls midway after a third of the responses.
+func pipelineLines(n *eidertest.Node, lines []string, midway func()) (responses []string, err error) {
 	conn, err := net.DialTimeout("unix", n.Socket, eidertest.Patience)
 	if err != nil {
 		return nil, err
@@ -22,20 +22,20 @@ func pour(n *eidertest.Node, lines []string, halfway func()) (answers []string, 
 	if err := conn.SetDeadline(time.Now().Add(2 * eidertest.Patience)); err != nil {
 		return nil, err
 	}
-	go func() { _, _ = conn.Write([]byte(strings.Join(lines, "\n") + "\n")) }() // what is not sent has no answer
-	for in := bufio.NewScanner(conn); len(answers) < len(lines) && in.Scan(); {
-		if answers = append(answers, in.Text()); len(answers) == len(lines)/3 && halfway != nil {
-			halfway()
+	go func() { _, _ = conn.Write([]byte(strings.Join(lines, "\n") + "\n")) }() // lines that are not sent get no response
+	for in := bufio.NewScanner(conn); len(responses) < len(lines) && in.Scan(); {
+		if responses = append(responses, in.Text()); len(responses) == len(lines)/3 && midway != nil {
+			midway()
 		}
 	}
-	return answers, nil
+	return responses, nil
 }
 
-// Lines that come many at a time are decided together. Of each it is known what came of it, also
-// when the leader dies meanwhile, and none is done twice.
-func TestLinesTogetherOutliveTheLeader(t *testing.T) {
+// Pipelined lines are committed in batches. Each line gets its own result and none is applied
+// twice, even if the leader dies in between.
+func TestPipelinedLinesSurviveLeaderFailure(t *testing.T) {
 	t.Parallel()
-	skipIfSigned(t, "it counts on few changes")
+	skipIfSigned(t, "it expects few changes")
 	c := startCluster(t, 3, map[string]any{"timeouts": map[string]any{"propose": "30s"}})
 	leader := leaderIndex(t, c)
 	before := wantLine(t, c.Nodes[leader], "ADD: before.zone.test A 192.0.2.1", "OK")
@@ -50,13 +50,13 @@ func TestLinesTogetherOutliveTheLeader(t *testing.T) {
 		}
 	}
 	writer := c.Nodes[(leader+1)%3]
-	answers, err := pour(writer, lines, c.Nodes[leader].Kill)
+	responses, err := pipelineLines(writer, lines, c.Nodes[leader].Kill)
 	must(t, err)
-	if len(answers) != len(lines) {
-		t.Fatalf("%d answers to %d lines", len(answers), len(lines))
+	if len(responses) != len(lines) {
+		t.Fatalf("%d responses to %d lines", len(responses), len(lines))
 	}
-	there, unsure := map[string]bool{}, map[string]bool{}
-	for i, a := range answers {
+	exists, unknown := map[string]bool{}, map[string]bool{}
+	for i, a := range responses {
 		name := strings.Fields(lines[i])[1]
 		switch {
 		case strings.Contains(lines[i], "CNAME"):
@@ -64,32 +64,32 @@ func TestLinesTogetherOutliveTheLeader(t *testing.T) {
 				t.Fatalf("%s: %s", lines[i], a)
 			}
 		case strings.HasPrefix(a, "UNAVAILABLE"):
-			unsure[name] = true
-		case !strings.HasPrefix(a, "OK") && !unsure[name]:
+			unknown[name] = true
+		case !strings.HasPrefix(a, "OK") && !unknown[name]:
 			t.Fatalf("%s: %s", lines[i], a)
 		default:
-			there[name] = strings.HasPrefix(lines[i], "ADD")
+			exists[name] = strings.HasPrefix(lines[i], "ADD")
 		}
 	}
 	must(t, c.Nodes[leader].Start())
 	dump := run(t, c, "zone", "dump", "zone.test", "--consistency", "linearizable", "-n", writer.ID)
-	for name, is := range there {
-		if has := strings.Contains(dump, "\n"+strings.TrimSuffix(name, ".zone.test")) && strings.Contains(dump, name+"."); !unsure[name] && has != is {
-			t.Errorf("%s is there: %t, want %t", name, has, is)
+	for name, want := range exists {
+		if got := strings.Contains(dump, "\n"+strings.TrimSuffix(name, ".zone.test")) && strings.Contains(dump, name+"."); !unknown[name] && got != want {
+			t.Errorf("%s exists: %t, want %t", name, got, want)
 		}
 	}
 	if n := strings.Count(run(t, c, "zone", "history", "zone.test"), "\n"); n > len(lines)/20 {
-		t.Errorf("%d lines of history for %d that came together", n, len(lines))
+		t.Errorf("%d lines of history for %d pipelined lines", n, len(lines))
 	}
 	_, serial, _ := strings.Cut(before, "serial=")
 	run(t, c, "zone", "rollback", "zone.test", strings.Fields(serial)[0])
 	if dump := run(t, c, "zone", "dump", "zone.test"); strings.Contains(dump, "n1.zone.test") || !strings.Contains(dump, "before") {
-		t.Errorf("after going back over them:\n%.1000s", dump)
+		t.Errorf("after the rollback:\n%.1000s", dump)
 	}
 }
 
-// In a signed zone, too.
-func TestLinesTogetherAreSigned(t *testing.T) {
+// Pipelined lines also keep a signed zone valid.
+func TestPipelinedLinesAreSigned(t *testing.T) {
 	t.Parallel()
 	c := startSigningCluster(t, 3, "on")
 	var lines []string
@@ -99,12 +99,12 @@ func TestLinesTogetherAreSigned(t *testing.T) {
 			lines = append(lines, fmt.Sprintf("REMOVE: n%d.example.org", i/2), "ADD: example.org CNAME x.example.org")
 		}
 	}
-	answers, err := pour(followerOf(t, c), lines, nil)
+	responses, err := pipelineLines(followerOf(t, c), lines, nil)
 	must(t, err)
-	if len(answers) != len(lines) {
-		t.Fatalf("%d answers to %d lines", len(answers), len(lines))
+	if len(responses) != len(lines) {
+		t.Fatalf("%d responses to %d lines", len(responses), len(lines))
 	}
-	for i, a := range answers {
+	for i, a := range responses {
 		want := "OK "
 		if strings.Contains(lines[i], "CNAME") {
 			want = "REFUSED: "

@@ -26,10 +26,10 @@ func TestCatalogMove(t *testing.T) {
 			run(t, c, "zone", "create", "old.test", "--ns", "invalid", "catalog=producer", notify)
 			run(t, c, "zone", "create", "new.test", "--ns", "invalid", "catalog=producer", notify)
 			run(t, c, "zone", "create", "m1.test", "member=old.test", notify)
-			at := startCatalogConsumer(t, m, c, ports[0], "old.test", "new.test")
+			addr := startCatalogConsumer(t, m, c, ports[0], "old.test", "new.test")
 			rcode := func(zone string) int {
 				m := new(dns.Msg)
-				r, err := dns.Exchange(m.SetQuestion(zone+".", dns.TypeSOA), at)
+				r, err := dns.Exchange(m.SetQuestion(zone+".", dns.TypeSOA), addr)
 				if err != nil {
 					return -1
 				}
@@ -55,7 +55,7 @@ func TestCatalogMove(t *testing.T) {
 			must(t, eidertest.Until("the consumer serves the zone", func() bool { return rcode("m1.test") == dns.RcodeSuccess }))
 			run(t, c, "record", "add", "www.m1.test", "A", "192.0.2.1")
 			must(t, eidertest.Until("the consumer follows the zone", func() bool {
-				r, err := dns.Exchange(new(dns.Msg).SetQuestion("www.m1.test.", dns.TypeA), at)
+				r, err := dns.Exchange(new(dns.Msg).SetQuestion("www.m1.test.", dns.TypeA), addr)
 				return err == nil && len(r.Answer) == 1
 			}))
 			run(t, c, "zone", "set", "m1.test", "member=")

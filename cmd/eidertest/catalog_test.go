@@ -12,13 +12,13 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
 
-// startCatTestConsumer starts Knot or BIND as secondary of the catalog cat.test and of what it lists.
+// startCatTestConsumer starts Knot or BIND as a consumer of the catalog cat.test.
 func startCatTestConsumer(t *testing.T, m *others.Make, c *eidertest.Cluster, port int) string {
 	t.Helper()
 	return startCatalogConsumer(t, m, c, port, "cat.test")
 }
 
-// startCatalogConsumer is like consumer, for the given catalogs.
+// startCatalogConsumer starts Knot or BIND as a consumer of the catalogs and returns its address.
 func startCatalogConsumer(t *testing.T, m *others.Make, c *eidertest.Cluster, port int, catalogs ...string) string {
 	t.Helper()
 	s := others.Setup{Dir: t.TempDir(), Port: port, Keys: []others.Key{{Name: "out", Secret: updateSecret}}}
@@ -47,7 +47,7 @@ func startCatalogConsumer(t *testing.T, m *others.Make, c *eidertest.Cluster, po
 	return m.For(t, s).Addr
 }
 
-// Knot and BIND follow the catalog by themselves: members come, go and come again.
+// Knot and BIND follow the catalog as member zones are added, removed and added again.
 func TestCatalogProducer(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
@@ -60,14 +60,14 @@ func TestCatalogProducer(t *testing.T) {
 			notify := fmt.Sprintf("notify=127.0.0.1@%d", ports[0])
 			run(t, c, "zone", "create", "cat.test", "--ns", "invalid", "catalog=producer", notify)
 			run(t, c, "zone", "create", "m1.test", "member=cat.test", notify)
-			at := startCatTestConsumer(t, m, c, ports[0])
-			has := func(zone string, want int) {
+			addr := startCatTestConsumer(t, m, c, ports[0])
+			waitConsumerRcode := func(zone string, want int) {
 				t.Helper()
 				var rcode int
 				if err := eidertest.Until(zone+" at the consumer", func() bool {
 					m := new(dns.Msg)
 					m.RecursionDesired = false
-					r, err := dns.Exchange(m.SetQuestion(zone+".", dns.TypeSOA), at)
+					r, err := dns.Exchange(m.SetQuestion(zone+".", dns.TypeSOA), addr)
 					if err != nil {
 						return false
 					}
@@ -77,37 +77,37 @@ func TestCatalogProducer(t *testing.T) {
 					t.Fatalf("%v: rcode %d, want %d", err, rcode, want)
 				}
 			}
-			has("m1.test", dns.RcodeSuccess)
+			waitConsumerRcode("m1.test", dns.RcodeSuccess)
 			run(t, c, "zone", "create", "m2.test", notify)
 			run(t, c, "zone", "set", "m2.test", "member=cat.test,blue", "-n", followerOf(t, c).ID)
-			has("m2.test", dns.RcodeSuccess)
+			waitConsumerRcode("m2.test", dns.RcodeSuccess)
 			run(t, c, "zone", "delete", "m1.test")
-			has("m1.test", dns.RcodeRefused)
+			waitConsumerRcode("m1.test", dns.RcodeRefused)
 			run(t, c, "zone", "set", "m2.test", "member=")
-			has("m2.test", dns.RcodeRefused)
+			waitConsumerRcode("m2.test", dns.RcodeRefused)
 			run(t, c, "zone", "create", "m1.test", "member=cat.test,red", notify)
-			has("m1.test", dns.RcodeSuccess)
+			waitConsumerRcode("m1.test", dns.RcodeSuccess)
 			if out, err := c.Run("zone", "set", "-c", c.Config, "m1.test", "member=m2.test"); err == nil || !strings.Contains(out, "not a catalog") {
-				t.Errorf("a catalog that is none: %v, %q", err, out)
+				t.Errorf("member of a zone that is not a catalog: %v, %q", err, out)
 			}
 		})
 	}
 }
 
-// RFC 9432 section 7: a catalog tells what servers serve, so it is answered to who may transfer it
-// and to whom a rule names, at every node, whichever role it has; and to everyone again when it is
-// a catalog no more.
-func TestCatalogsAreNotForEveryone(t *testing.T) {
+// A catalog reveals which zones a server has (RFC 9432 section 7). On every node, producer and
+// consumer catalogs can be queried only by clients with a transfer or query rule. The restriction
+// ends when the zone is no longer a catalog.
+func TestCatalogQueriesAreRestricted(t *testing.T) {
 	t.Parallel()
 	c := secondaries(t, "made.test", "pulled.test")
 	run(t, c, "zone", "create", "made.test", "--ns", "invalid", "catalog=producer")
 	run(t, c, "zone", "create", "pulled.test", "primaries=127.0.0.9@1", "catalog=consumer")
-	ask := func(n *eidertest.Node, zone, key string) int {
+	querySOA := func(n *eidertest.Node, zone, key string) int {
 		t.Helper()
 		m := new(dns.Msg).SetQuestion(zone+".", dns.TypeSOA)
-		s := signer{}
+		s := tsigSigner{}
 		if key != "" {
-			s = signer{name: key, secret: updateSecret}
+			s = tsigSigner{name: key, secret: updateSecret}
 		}
 		packet, err := s.pack(m)
 		must(t, err)
@@ -118,24 +118,24 @@ func TestCatalogsAreNotForEveryone(t *testing.T) {
 	waitRcode(t, c, "made.test", dns.RcodeRefused)
 	waitRcode(t, c, "pulled.test", dns.RcodeRefused)
 	for _, n := range c.Nodes {
-		must(t, eidertest.Until("who may transfer may ask", func() bool {
-			return ask(n, "made.test", "out") == dns.RcodeSuccess && ask(n, "pulled.test", "out") == dns.RcodeServerFailure
+		must(t, eidertest.Until("a client that may transfer may also query", func() bool {
+			return querySOA(n, "made.test", "out") == dns.RcodeSuccess && querySOA(n, "pulled.test", "out") == dns.RcodeServerFailure
 		}))
-		if rcode := ask(n, "made.test", ""); rcode != dns.RcodeRefused {
-			t.Errorf("node %s answers a stranger with rcode %d", n.ID, rcode)
+		if rcode := querySOA(n, "made.test", ""); rcode != dns.RcodeRefused {
+			t.Errorf("node %s: an unauthorized client got rcode %d", n.ID, rcode)
 		}
-		if rcode := ask(n, "zone.test", ""); rcode != dns.RcodeSuccess {
-			t.Errorf("node %s answers for a zone that is no catalog with rcode %d", n.ID, rcode)
+		if rcode := querySOA(n, "zone.test", ""); rcode != dns.RcodeSuccess {
+			t.Errorf("node %s: a query for an ordinary zone got rcode %d", n.ID, rcode)
 		}
 	}
 	n := c.Nodes[1]
 	run(t, c, "acl", "add", "--zone", "made.test", "--prefix", "127.0.0.0/8", "--allow", "query", "-n", n.ID)
-	if rcode := ask(n, "made.test", ""); rcode != dns.RcodeSuccess {
-		t.Errorf("whom a rule names gets rcode %d", rcode)
+	if rcode := querySOA(n, "made.test", ""); rcode != dns.RcodeSuccess {
+		t.Errorf("a client with a query rule got rcode %d", rcode)
 	}
 	n.Kill()
 	must(t, n.Start())
-	waitRcode(t, c, "pulled.test", dns.RcodeRefused) // from the checkpoint, too
+	waitRcode(t, c, "pulled.test", dns.RcodeRefused) // also after loading the checkpoint
 	run(t, c, "zone", "set", "pulled.test", "catalog=", "-n", n.ID)
-	waitRcode(t, c, "pulled.test", dns.RcodeServerFailure) // it was never pulled
+	waitRcode(t, c, "pulled.test", dns.RcodeServerFailure) // the zone was never transferred
 }

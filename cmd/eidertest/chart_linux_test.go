@@ -13,23 +13,23 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-const chart = "../../examples/kubernetes/eider"
+const chartDir = "../../examples/kubernetes/eider"
 
-// chartTool is a program that `make chart-tools` builds. Without it the test skips.
+// chartTool returns the path of a program that `make chart-tools` builds, or skips the test.
 func chartTool(t *testing.T, name string) string {
 	t.Helper()
 	path, err := filepath.Abs("../../bin/" + name)
 	must(t, err)
 	if _, err := os.Stat(path); err != nil {
-		t.Skipf("bin/%s is not there: make chart-tools", name)
+		t.Skipf("bin/%s is missing: run make chart-tools", name)
 	}
 	return path
 }
 
-// charted is what the chart makes of values, and why it refuses them.
-func charted(t *testing.T, release, values string) (objects, refusal string) {
+// renderChart renders the chart with values. It returns either the objects or helm's error output.
+func renderChart(t *testing.T, release, values string) (objects, helmError string) {
 	t.Helper()
-	cmd := exec.Command(chartTool(t, "helm"), "template", release, chart, "--namespace", "dns", "--kube-version", "1.30.0", "--values", "-")
+	cmd := exec.Command(chartTool(t, "helm"), "template", release, chartDir, "--namespace", "dns", "--kube-version", "1.30.0", "--values", "-")
 	var out, problems bytes.Buffer
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(values), &out, &problems
 	if err := cmd.Run(); err != nil {
@@ -38,8 +38,9 @@ func charted(t *testing.T, release, values string) (objects, refusal string) {
 	return out.String(), ""
 }
 
-// refused is what an API server would not take of objects.
-func refused(t *testing.T, objects string) string {
+// kubecheckErrors returns the reasons why an API server would reject the objects, or "" if there
+// are none.
+func kubecheckErrors(t *testing.T, objects string) string {
 	t.Helper()
 	cmd := exec.Command(chartTool(t, "kubecheck"))
 	cmd.Stdin = strings.NewReader(objects)
@@ -57,21 +58,21 @@ func refused(t *testing.T, objects string) string {
 	return string(out)
 }
 
-const minimalValues = "image: {repository: registry.example.org/eider}\ncertificates: {nodes: eider-nodes}\n"
+const minimalChartValues = "image: {repository: registry.example.org/eider}\ncertificates: {nodes: eider-nodes}\n"
 
-// An API server takes all that the chart makes, and a node each of its configs.
+// An API server accepts all objects of the chart, and eider accepts each generated configuration.
 func TestChart(t *testing.T) {
 	t.Parallel()
-	if out, err := exec.Command(chartTool(t, "helm"), "lint", "--strict", chart, "--set", "image.repository=eider,certificates.nodes=x").CombinedOutput(); err != nil {
+	if out, err := exec.Command(chartTool(t, "helm"), "lint", "--strict", chartDir, "--set", "image.repository=eider,certificates.nodes=x").CombinedOutput(); err != nil {
 		t.Errorf("helm lint: %v\n%s", err, out)
 	}
 	for _, tt := range []struct {
 		name, values string
 		wants        []string
 	}{
-		{"the least there can be", minimalValues, []string{"replicas: 3", "whenScaled: Retain", "startupProbe:", "targetPort: dns-tls", "targetPort: dns-quic", `image: "registry.example.org/eider:0.0.0"`}},
-		{"one node", minimalValues + "replicas: 1\nnetworkPolicy: false\n", nil},
-		{"the manual's way to addresses for the world", minimalValues + manualBlocks(t, "kubernetes: addresses")[0], []string{`name: "eider-2"`, "metallb.io/loadBalancerIPs: 192.0.2.3"}},
+		{"minimal values", minimalChartValues, []string{"replicas: 3", "whenScaled: Retain", "startupProbe:", "targetPort: dns-tls", "targetPort: dns-quic", `image: "registry.example.org/eider:0.0.0"`}},
+		{"one node", minimalChartValues + "replicas: 1\nnetworkPolicy: false\n", nil},
+		{"public addresses as in the manual", minimalChartValues + manualBlocks(t, "kubernetes: addresses")[0], []string{`name: "eider-2"`, "metallb.io/loadBalancerIPs: 192.0.2.3"}},
 		{"all certificates, a port for each protocol", `
 image: {repository: registry.example.org/eider, tag: "1.0", pullPolicy: Always, pullSecrets: [{name: registry}]}
 certificates: {nodes: eider-nodes, dns: ns-example-org, http: ns-example-org}
@@ -80,7 +81,7 @@ service: {type: LoadBalancer, perNode: true, split: true, externalTrafficPolicy:
 api: {type: LoadBalancer, annotations: {a: b}}
 metrics: {annotations: false, serviceMonitor: {enabled: true, labels: {release: prometheus}, endpoint: {interval: 10s}}}
 `, []string{`name: "eider-2-tcp"`, "name: dns-quic", "query_https_loc", "port: 853", "scheme: HTTPS", "insecureSkipVerify: true"}},
-		{"keys of the config, a volume for backups, and where pods go", minimalValues + `
+		{"configuration keys, a backup volume and pod placement", minimalChartValues + `
 replicas: 5
 config:
   cluster: prod
@@ -104,19 +105,19 @@ fullnameOverride: "no"
 `, []string{"no-4.json: |", `"cluster": "prod"`, `"auto_join": false`, `"dir": "/var/backups/eider"`, `"transfer_rate": 67108864`, `storageClassName: "on"`}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			objects, refusal := charted(t, "eider", tt.values)
-			if refusal != "" {
-				t.Fatal(refusal)
+			objects, helmError := renderChart(t, "eider", tt.values)
+			if helmError != "" {
+				t.Fatal(helmError)
 			}
-			if why := refused(t, objects); why != "" {
-				t.Errorf("%s\n%s", why, objects)
+			if problems := kubecheckErrors(t, objects); problems != "" {
+				t.Errorf("%s\n%s", problems, objects)
 			}
 			for _, want := range tt.wants {
 				if !strings.Contains(objects, want) {
 					t.Errorf("no %q in\n%s", want, objects)
 				}
 			}
-			for pod, config := range configs(t, objects) {
+			for pod, config := range podConfigs(t, objects) {
 				path := filepath.Join(t.TempDir(), pod+".json")
 				must(t, os.WriteFile(path, []byte(config), 0o600))
 				if out, err := exec.Command(eider, "config", "check", "-c", path).CombinedOutput(); err != nil {
@@ -127,70 +128,70 @@ fullnameOverride: "no"
 	}
 }
 
-// configs are those of the pods, by name.
-func configs(t *testing.T, objects string) map[string]string {
+// podConfigs returns the configuration of each pod by pod name.
+func podConfigs(t *testing.T, objects string) map[string]string {
 	t.Helper()
 	found := map[string]string{}
 	for _, m := range regexp.MustCompile(`(?m)^  (\S+)\.json: \|\n((?:    .*\n)+)`).FindAllStringSubmatch(objects, -1) {
 		found[m[1]] = strings.ReplaceAll(m[2], "\n    ", "\n")
 	}
 	if len(found) == 0 {
-		t.Fatalf("no configs in\n%s", objects)
+		t.Fatalf("no configurations in\n%s", objects)
 	}
 	return found
 }
 
-// More nodes are no reason to restart those that run; a key of the config is one.
-func TestChartRestartsPodsForTheirConfig(t *testing.T) {
+// Adding replicas does not restart running pods; changing the configuration does.
+func TestChartRestartsPodsOnConfigChange(t *testing.T) {
 	t.Parallel()
-	checksum := func(more string) string {
-		objects, refusal := charted(t, "eider", minimalValues+more)
+	checksum := func(extra string) string {
+		objects, helmError := renderChart(t, "eider", minimalChartValues+extra)
 		m := regexp.MustCompile(`checksum/config: (\w+)`).FindStringSubmatch(objects)
 		if m == nil {
-			t.Fatalf("no checksum: %s%s", refusal, objects)
+			t.Fatalf("no checksum: %s%s", helmError, objects)
 		}
 		return m[1]
 	}
 	three := checksum("replicas: 3\n")
 	if five := checksum("replicas: 5\n"); five != three {
-		t.Errorf("five replicas restart the three there are")
+		t.Errorf("scaling from three to five replicas restarts the existing pods")
 	}
 	if other := checksum("config: {auto_zone: true}\n"); other == three {
-		t.Errorf("another config restarts nothing")
+		t.Errorf("a configuration change does not restart the pods")
 	}
 }
 
-// What is wrong with values is said with what to do instead.
-func TestChartRefuses(t *testing.T) {
+// Invalid values are rejected with a message that explains the fix.
+func TestChartRejectsInvalidValues(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct{ release, values, want string }{
 		{"eider", "", "--set image.repository=registry.example.org/eider"},
 		{"eider", "", "eider cluster init eider-cluster --cluster eider --node eider-0=eider-0.eider-nodes.dns.svc"},
 		{"eider", "", "kubectl -n dns create secret generic eider-nodes --from-file=eider-cluster/secret.key"},
-		{"eider", minimalValues + "replicas: 4\n", "4 nodes survive no more losses than 3 do. Say 3 or 5."},
-		{"eider", minimalValues + "replicas: 0\n", "replicas"},
-		{"eider", minimalValues + "replica: 3\n", "replica"},
-		{"a-name-that-is-much-too-long-for-pods-of-the-chart", minimalValues, "--set fullnameOverride=dns"},
-		{"9dns", minimalValues, "a letter first"},
-		{"eider", minimalValues + "config: {nodes: {}, plaintext: true}\n", "config.plaintext is the chart's to say"},
-		{"eider", minimalValues + "nodeConfig: {http_loc: ':80'}\n", "nodeConfig.http_loc is the chart's to say"},
-		{"eider", minimalValues + "nodeConfig: {voter: false}\n", "eider cluster demote"},
-		{"eider", minimalValues + "service: {nodeAnnotations: [{a: b}]}\n", "--set service.perNode=true"},
-		{"eider", minimalValues + "service: {type: loadbalancer}\n", "service"},
-		{"eider", minimalValues + "storage: {size: 2 GB}\n", "storage"},
+		{"eider", minimalChartValues + "replicas: 4\n", "4 nodes survive no more losses than 3 do. Say 3 or 5."},
+		{"eider", minimalChartValues + "replicas: 0\n", "replicas"},
+		{"eider", minimalChartValues + "replica: 3\n", "replica"},
+		{"a-name-that-is-much-too-long-for-pods-of-the-chart", minimalChartValues, "--set fullnameOverride=dns"},
+		{"9dns", minimalChartValues, "a letter first"},
+		{"eider", minimalChartValues + "config: {nodes: {}, plaintext: true}\n", "config.plaintext is the chart's to say"},
+		{"eider", minimalChartValues + "nodeConfig: {http_loc: ':80'}\n", "nodeConfig.http_loc is the chart's to say"},
+		{"eider", minimalChartValues + "nodeConfig: {voter: false}\n", "eider cluster demote"},
+		{"eider", minimalChartValues + "service: {nodeAnnotations: [{a: b}]}\n", "--set service.perNode=true"},
+		{"eider", minimalChartValues + "service: {type: loadbalancer}\n", "service"},
+		{"eider", minimalChartValues + "storage: {size: 2 GB}\n", "storage"},
 	} {
-		if _, refusal := charted(t, tt.release, tt.values); !strings.Contains(refusal, tt.want) {
-			t.Errorf("release %s, values %q: no %q in %q", tt.release, tt.values, tt.want, refusal)
+		if _, helmError := renderChart(t, tt.release, tt.values); !strings.Contains(helmError, tt.want) {
+			t.Errorf("release %s, values %q: no %q in %q", tt.release, tt.values, tt.want, helmError)
 		}
 	}
 }
 
-// What checks the chart finds mistakes that are there.
-func TestChartMistakesAreFound(t *testing.T) {
+// kubecheck detects mistakes that are injected into the rendered chart.
+func TestChartCheckerFindsMistakes(t *testing.T) {
 	t.Parallel()
-	objects, refusal := charted(t, "eider", minimalValues)
-	if refusal != "" {
-		t.Fatal(refusal)
+	objects, helmError := renderChart(t, "eider", minimalChartValues)
+	if helmError != "" {
+		t.Fatal(helmError)
 	}
 	for _, tt := range []struct{ right, wrong, want string }{
 		{"maxUnavailable: 1", "maxUnavailble: 1", "unknown field"},
@@ -202,25 +203,25 @@ func TestChartMistakesAreFound(t *testing.T) {
 		if !strings.Contains(objects, tt.right) {
 			t.Fatalf("no %q in\n%s", tt.right, objects)
 		}
-		if why := refused(t, strings.Replace(objects, tt.right, tt.wrong, 1)); !strings.Contains(why, tt.want) {
-			t.Errorf("%s: kubecheck says %q, not %q", tt.wrong, why, tt.want)
+		if problems := kubecheckErrors(t, strings.Replace(objects, tt.right, tt.wrong, 1)); !strings.Contains(problems, tt.want) {
+			t.Errorf("%s: kubecheck printed %q, want %q", tt.wrong, problems, tt.want)
 		}
 	}
 }
 
-// The commands of docs/kubernetes.md make a cluster of the chart's pods.
+// The commands of docs/kubernetes.md build a cluster from the chart's pods.
 func TestManualKubernetes(t *testing.T) {
 	t.Parallel()
-	playManual(t, "standins.sh", "HELM="+chartTool(t, "helm"))
+	runKubernetesManual(t, "standins.sh", "HELM="+chartTool(t, "helm"))
 }
 
-// A real API server takes the chart, and an upgrade that turns encrypted DNS on loses no port.
+// A real API server accepts the chart, and an upgrade that enables encrypted DNS keeps all ports.
 func TestLongAPIServer(t *testing.T) {
 	eidertest.Long(t)
 	bin := filepath.Dir(chartTool(t, "kube-apiserver"))
 	chartTool(t, "helm")
 	requireTools(t, "etcd", "kubectl", "openssl", "ip", "unshare")
-	folder, err := filepath.Abs(chart)
+	chartPath, err := filepath.Abs(chartDir)
 	must(t, err)
 	script := `
 kubectl create namespace dns
@@ -238,7 +239,7 @@ echo pod: $(kubectl -n dns get statefulset eider -o jsonpath="${ports/.ports/.sp
 	must(t, err)
 	cmd := exec.Command("unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "--propagation", "private", "bash", path)
 	cmd.Dir, cmd.Stdin = t.TempDir(), strings.NewReader(script)
-	cmd.Env = append(os.Environ(), "BIN="+bin, "CHART="+folder)
+	cmd.Env = append(os.Environ(), "BIN="+bin, "CHART="+chartPath)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
@@ -251,24 +252,24 @@ echo pod: $(kubectl -n dns get statefulset eider -o jsonpath="${ports/.ports/.sp
 	}
 }
 
-// playManual types the commands of docs/kubernetes.md: the cluster begins, grows, restarts pod by
-// pod for another config while changes are made, and gets smaller. None of them is lost.
-func playManual(t *testing.T, machines string, env ...string) {
+// runKubernetesManual runs the commands of docs/kubernetes.md. The cluster starts, grows, restarts
+// pod by pod for a new configuration while it receives changes, and shrinks. No change is lost.
+func runKubernetesManual(t *testing.T, hostsScript string, env ...string) {
 	t.Helper()
 	requireTools(t, "ip", "setpriv", "nsenter", "unshare", "curl")
 	requireStaticBinary(t)
 	namespaces := []string{"--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "--propagation", "private"}
 	if out, err := exec.Command("unshare", append(namespaces, "mount", "-t", "tmpfs", "tmpfs", "/run")...).CombinedOutput(); err != nil {
-		t.Skipf("no namespaces here: %v: %s", err, out)
+		t.Skipf("namespaces are unavailable: %v: %s", err, out)
 	}
 	dir := t.TempDir()
 	if out, err := exec.Command("make", "-C", "../..", "chart", "VERSION=v1.0.0", "DIST="+dir).CombinedOutput(); err != nil {
 		t.Fatalf("make chart: %v\n%s", err, out)
 	}
-	block := func(which string) string {
-		found := manualBlocks(t, "kubernetes: "+which)
+	block := func(name string) string {
+		found := manualBlocks(t, "kubernetes: "+name)
 		if len(found) != 1 {
-			t.Fatalf("docs/kubernetes.md has %d blocks %q", len(found), which)
+			t.Fatalf("docs/kubernetes.md has %d blocks %q", len(found), name)
 		}
 		return found[0]
 	}
@@ -278,9 +279,9 @@ func playManual(t *testing.T, machines string, env ...string) {
 		block("start"), block("first zone"),
 		"printf 'a 60 A 192.0.2.11\n@ 60 SOA ns1 h 1 2 3 4 5\n@ 60 NS ns1\nns1 60 A 192.0.2.1\n' | kubectl -n dns exec -i eider-0 -- eider zone load example.com=/dev/stdin",
 		"echo 'replicas: 5' >> values.yaml", grow,
-		"kubectl -n dns exec eider-0 -- eider config reload", // its file expects five now, which is of no interest any more
+		"kubectl -n dns exec eider-0 -- eider config reload", // the file now expects five nodes, which only matters for bootstrapping
 		"echo five: $(kubectl -n dns exec eider-4 -- eider query @127.0.0.1:10053 a.example.com A | grep -c 192.0.2.11)",
-		// Until the upgrade is done; a node that restarts sends one to the next.
+		// Add records until the upgrade is done. If a node is restarting, try the next one.
 		"(set +x; n=0; until [ -e upgraded ]; do n=$((n+1)); for pod in eider-0 eider-1 eider-2; do kubectl -n dns exec $pod -- eider record add r$n.example.org A 192.0.2.1 && break; done && echo $n >> added; done) > log 2>&1 & adds=$!",
 		"echo 'config: {auto_zone: true}' >> values.yaml", upgrade,
 		"touch upgraded; wait $adds",
@@ -292,7 +293,7 @@ func playManual(t *testing.T, machines string, env ...string) {
 		"wc -l added",
 		"kubectl -n dns exec eider-0 -- eider cluster members",
 	}, "\n")
-	path, err := filepath.Abs("testdata/kubernetes/" + machines)
+	path, err := filepath.Abs("testdata/kubernetes/" + hostsScript)
 	must(t, err)
 	cmd := exec.Command("unshare", append(namespaces, "bash", path)...)
 	cmd.Dir, cmd.Stdin = dir, strings.NewReader(script)

@@ -31,9 +31,9 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
 
-// Programs that people point at a primary, unchanged, pointed at a follower. Each is
-// run again right after the leader was killed. What is not installed is skipped with
-// the reason; `make clients` builds those Debian does not have into bin/.
+// These tests run unmodified third-party clients against a follower, and again right after the
+// leader is killed. A test is skipped if its client is not installed. `make clients` builds those
+// that Debian lacks into bin/.
 
 // requireProgram returns the path of a program on the PATH or in bin/.
 func requireProgram(t *testing.T, name, from string) string {
@@ -50,16 +50,16 @@ func requireProgram(t *testing.T, name, from string) string {
 }
 
 // requireServers skips the test if one of the servers is missing.
-func requireServers(t *testing.T, makes ...*others.Make) {
+func requireServers(t *testing.T, products ...*others.Make) {
 	t.Helper()
-	for _, m := range makes {
+	for _, m := range products {
 		if _, err := m.Path(); err != nil {
 			t.Skip(err)
 		}
 	}
 }
 
-// runProgram runs a program to its end, with more environment.
+// runProgram runs a program with additional environment variables and returns its output.
 func runProgram(t *testing.T, env []string, stdin, name string, args ...string) (string, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 3*eidertest.Patience)
@@ -71,7 +71,7 @@ func runProgram(t *testing.T, env []string, stdin, name string, args ...string) 
 	return string(out), err
 }
 
-// startDaemon starts a program that ends with the test.
+// startDaemon starts a program and kills it at the end of the test.
 func startDaemon(t *testing.T, env []string, dir, name string, args ...string) {
 	t.Helper()
 	cmd := exec.Command(name, args...)
@@ -83,15 +83,16 @@ func startDaemon(t *testing.T, env []string, dir, name string, args ...string) {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
 		if t.Failed() {
-			t.Logf("%s said at the end:\n%s", filepath.Base(name), tail(out.String(), 4000))
+			t.Logf("last output of %s:\n%s", filepath.Base(name), tail(out.String(), 4000))
 		}
 	})
 }
 
-// withAndWithoutFailover runs fn with a follower, and with one whose leader was killed at that moment.
+// withAndWithoutFailover calls fn with a follower twice: normally, and right after killing the
+// leader.
 func withAndWithoutFailover(t *testing.T, c *eidertest.Cluster, fn func(t *testing.T, round int, node *eidertest.Node)) {
 	t.Helper()
-	for round, name := range []string{"quiet", "leader killed"} {
+	for round, name := range []string{"normal", "leader killed"} {
 		if !t.Run(name, func(t *testing.T) {
 			leader := leaderIndex(t, c)
 			node := c.Nodes[(leader+1)%len(c.Nodes)]
@@ -116,7 +117,7 @@ func hostPort(t *testing.T, node *eidertest.Node) (host, port string) {
 func TestDNSPython(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	python := "/usr/bin/python3" // Debian's, where its packages are
+	python := "/usr/bin/python3" // Debian's interpreter, which finds Debian's packages
 	if out, err := runProgram(t, nil, "", python, "-c", "import dns.version; print(dns.version.version)"); err != nil {
 		t.Skipf("dnspython is not installed (Debian: python3-dnspython): %v %s", err, out)
 	}
@@ -147,8 +148,8 @@ for send in (dns.query.udp, dns.query.tcp):
 	})
 }
 
-// startPebble runs pebble, which asks node for challenges, and gives the address of its
-// directory and the file of the certificate that vouches for it.
+// startPebble starts the ACME server pebble, which validates challenges against node. It returns
+// the directory URL and the path of the server's CA certificate.
 func startPebble(t *testing.T, node *eidertest.Node) (directory, ca string) {
 	t.Helper()
 	pebble := requireProgram(t, "pebble", "make clients")
@@ -182,7 +183,7 @@ func startPebble(t *testing.T, node *eidertest.Node) (directory, ca string) {
 	pool := x509.NewCertPool()
 	pool.AppendCertsFromPEM(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
 	client := http.Client{Timeout: time.Second, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: pool}, DisableKeepAlives: true}}
-	must(t, eidertest.Until("the ACME server answers", func() bool {
+	must(t, eidertest.Until("the ACME server responds", func() bool {
 		r, err := client.Get(directory)
 		if err != nil {
 			return false
@@ -192,7 +193,8 @@ func startPebble(t *testing.T, node *eidertest.Node) (directory, ca string) {
 	return directory, ca
 }
 
-// acmeCluster lets a key, of an algorithm that ACME clients use by themselves, make challenges.
+// acmeCluster starts a cluster with a TSIG key that may write ACME challenges. The key has the
+// algorithm that ACME clients use by default.
 func acmeCluster(t *testing.T) (c *eidertest.Cluster, secret string) {
 	t.Helper()
 	c = startCluster(t, 3, map[string]any{"secret_file": "secret.key"})
@@ -204,7 +206,7 @@ func acmeCluster(t *testing.T) (c *eidertest.Cluster, secret string) {
 		run(t, c, strings.Fields(args)...)
 	}
 	for _, n := range c.Nodes {
-		must(t, eidertest.Until("the rule", func() bool {
+		must(t, eidertest.Until("the access rule is replicated", func() bool {
 			var rules []any
 			return n.Get("/v1/rules", &rules) == nil && len(rules) == 1
 		}))
@@ -212,7 +214,7 @@ func acmeCluster(t *testing.T) (c *eidertest.Cluster, secret string) {
 	return c, updateSecret
 }
 
-// waitNoChallenge checks that a client took its challenge away again.
+// waitNoChallenge waits until the client has removed its challenge record.
 func waitNoChallenge(t *testing.T, node *eidertest.Node) {
 	t.Helper()
 	waitData(t, node, "_acme-challenge.www.zone.test.", dns.TypeTXT)
@@ -264,7 +266,7 @@ func TestLego(t *testing.T) {
 	})
 }
 
-// Kea's DHCP-DDNS server, which is told of leases over UDP and updates by RFC 4703.
+// Kea's DHCP-DDNS server receives lease events over UDP and sends updates as in RFC 4703.
 func TestKea(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
@@ -288,35 +290,35 @@ func TestKea(t *testing.T) {
 		must(t, err)
 		defer conn.Close()
 		name := fmt.Sprintf("host%d.zone.test.", round)
-		tell := func(kind int, address string) { // a request is a length and JSON
+		sendLeaseEvent := func(kind int, address string) { // a request is JSON with a length prefix
 			body := fmt.Sprintf(`{"change-type": %d, "forward-change": true, "reverse-change": false, "fqdn": %q, "ip-address": %q, "dhcid": "000001%062d", "lease-expires-on": "20301231235959", "lease-length": 600, "use-conflict-resolution": true}`,
 				kind, name, address, round+1)
 			_, err := conn.Write(append([]byte{byte(len(body) >> 8), byte(len(body))}, body...))
-			if err != nil && !strings.Contains(err.Error(), "refused") { // it is not there yet
+			if err != nil && !strings.Contains(err.Error(), "refused") { // Kea may not be listening yet
 				t.Fatal(err)
 			}
 		}
 		const added, removed = 0, 1
 		must(t, eidertest.Until("the lease is in DNS", func() bool {
-			tell(added, "192.0.2.7")
+			sendLeaseEvent(added, "192.0.2.7")
 			return strings.Join(node.Data(name, dns.TypeA), " ") == "192.0.2.7" && len(node.Data(name, dns.TypeDHCID)) == 1
 		}))
-		must(t, eidertest.Until("the lease is gone", func() bool {
-			tell(removed, "192.0.2.7")
+		must(t, eidertest.Until("the lease is removed from DNS", func() bool {
+			sendLeaseEvent(removed, "192.0.2.7")
 			return len(node.Data(name, dns.TypeA)) == 0 && len(node.Data(name, dns.TypeDHCID)) == 0
 		}))
 	})
 }
 
-// wanted is a record external-dns is to make, as its connector source sends them.
-type wanted struct {
+// externalDNSEndpoint is a desired record in the format of the connector source of external-dns.
+type externalDNSEndpoint struct {
 	DNSName    string
 	Targets    []string
 	RecordType string
 	RecordTTL  int64
 }
 
-// external-dns lists a zone by a signed AXFR at one node, and updates there.
+// external-dns lists a zone with a signed AXFR and sends updates to the same node.
 func TestExternalDNS(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
@@ -324,7 +326,7 @@ func TestExternalDNS(t *testing.T) {
 	c := startUpdateCluster(t)
 	run(t, c, "acl", "add", "--zone", "zone.test", "--key", "ddns", "--allow", "transfer")
 	for _, n := range c.Nodes {
-		must(t, eidertest.Until("all rules", func() bool {
+		must(t, eidertest.Until("all access rules are replicated", func() bool {
 			var rules []any
 			return n.Get("/v1/rules", &rules) == nil && len(rules) == 3
 		}))
@@ -332,7 +334,7 @@ func TestExternalDNS(t *testing.T) {
 	source, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	defer source.Close()
-	var list atomic.Pointer[[]*wanted]
+	var list atomic.Pointer[[]*externalDNSEndpoint]
 	go func() {
 		for {
 			conn, err := source.Accept()
@@ -345,7 +347,7 @@ func TestExternalDNS(t *testing.T) {
 	}()
 	withAndWithoutFailover(t, c, func(t *testing.T, round int, node *eidertest.Node) {
 		host, port := hostPort(t, node)
-		sync := func(records ...*wanted) {
+		sync := func(records ...*externalDNSEndpoint) {
 			t.Helper()
 			list.Store(&records)
 			out, err := runProgram(t, nil, "", externalDNS, "--provider=rfc2136", "--source=connector", "--connector-source-server="+source.Addr().String(), "--once", "--policy=sync",
@@ -356,10 +358,10 @@ func TestExternalDNS(t *testing.T) {
 			}
 		}
 		a, b := fmt.Sprintf("a%d.zone.test", round), fmt.Sprintf("b%d.zone.test", round)
-		sync(&wanted{a, []string{"192.0.2.1", "192.0.2.2"}, "A", 60}, &wanted{b, []string{"www.zone.test"}, "CNAME", 60})
+		sync(&externalDNSEndpoint{a, []string{"192.0.2.1", "192.0.2.2"}, "A", 60}, &externalDNSEndpoint{b, []string{"www.zone.test"}, "CNAME", 60})
 		waitData(t, node, a+".", dns.TypeA, "192.0.2.1", "192.0.2.2")
 		waitData(t, node, b+".", dns.TypeCNAME, "www.zone.test.")
-		sync(&wanted{a, []string{"192.0.2.3"}, "A", 60})
+		sync(&externalDNSEndpoint{a, []string{"192.0.2.3"}, "A", 60})
 		waitData(t, node, a+".", dns.TypeA, "192.0.2.3")
 		waitData(t, node, b+".", dns.TypeCNAME)
 		sync()

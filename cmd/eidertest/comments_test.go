@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// What one door says of records, all others show, and a change that says nothing of it leaves it.
+// Comments that are set through one interface appear in all others. A change without comments keeps
+// them.
 func TestCommentsOnRecords(t *testing.T) {
 	t.Parallel()
 	c, token := apiCluster(t)
@@ -14,7 +15,7 @@ func TestCommentsOnRecords(t *testing.T) {
 	o := &ownAPI{c: c, token: token}
 	o.ask(t, 200, "POST", "changes?wait=all", `{"ops":[{"do":"add","name":"www.zone.test.","type":"A","ttl":60,"records":["192.0.2.1"]},{"do":"comment","name":"www.zone.test.","type":"A","comments":["rack 7"]}]}`, nil)
 	if status, text, _ := pdns.do("GET", zone+"?rrset_name=www.zone.test.", ""); status != 200 || !strings.Contains(text, `"comments":[{"content":"rack 7","account":"token robot","modified_at":`) {
-		t.Errorf("PowerDNS's interface shows %d %s", status, text)
+		t.Errorf("the PowerDNS API returned %d %s", status, text)
 	}
 	if status, text, _ := pdns.do("PATCH", zone, `{"rrsets":[{"name":"www.zone.test.","type":"A","changetype":"REPLACE","comments":[{"content":"rack 7","account":"ann","modified_at":5},{"content":"ask Bob\nfirst"}]}]}`); status != 204 {
 		t.Fatalf("PATCH: %d %s", status, text)
@@ -44,11 +45,11 @@ func TestCommentsOnRecords(t *testing.T) {
 
 	run(t, c, "record", "comment", "www.zone.test", "A", "rack 8", "rack 7", "-n", "0")
 	if _, text, _ := pdns.do("GET", zone+"?rrset_name=www.zone.test.", ""); !strings.Contains(text, `{"content":"rack 7","account":"ann","modified_at":5}`) || !strings.Contains(text, "rack 8") || strings.Contains(text, "Bob") {
-		t.Errorf("what was there keeps its time and account: %s", text)
+		t.Errorf("an unchanged comment must keep its time and account: %s", text)
 	}
 	run(t, c, "record", "comment", "www.zone.test", "A", "-n", "0")
 	if show = run(t, c, "record", "show", "www.zone.test", "A", "-n", "0"); strings.Contains(show, ";") {
-		t.Errorf("comments are still there: %s", show)
+		t.Errorf("the comments were not removed: %s", show)
 	}
 	o.ask(t, 422, "POST", "changes", `{"ops":[{"do":"comment","name":"nobody.zone.test.","type":"A","comments":["x"]}]}`, nil)
 	o.ask(t, 422, "POST", "changes", `{"ops":[{"do":"comment","name":"www.zone.test.","type":"A","records":["192.0.2.1"]}]}`, nil)

@@ -17,7 +17,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
 
-// exampleZone is the zone file with something of everything.
+// exampleZone returns the path of the example zone file, which uses most record types.
 func exampleZone(t *testing.T) string {
 	t.Helper()
 	path, err := filepath.Abs("../../examples/example.org.zone")
@@ -25,8 +25,8 @@ func exampleZone(t *testing.T) string {
 	return path
 }
 
-// startReferenceServer is a server of another make with the zone as a cluster has it: not all makes read
-// $GENERATE.
+// startReferenceServer starts a third-party server with a dump of the cluster's example.org zone.
+// Not all servers can read the original file, which uses $GENERATE.
 func startReferenceServer(t *testing.T, c *eidertest.Cluster, m *others.Make) *others.Server {
 	t.Helper()
 	requireServers(t, m)
@@ -43,31 +43,31 @@ func startReferenceServer(t *testing.T, c *eidertest.Cluster, m *others.Make) *o
 	return s
 }
 
-// A cluster answers as other servers do with the same zone, whatever is asked; a change is found,
-// and by its cause.
+// `eider compare` finds no differences between a cluster and other servers with the same zone.
+// After a change, it reports the differences by cause.
 func TestCompare(t *testing.T) {
 	t.Parallel()
-	skipIfSigned(t, "the others do not sign")
+	skipIfSigned(t, "the other servers do not sign")
 	c := startCluster(t, 1, nil)
 	run(t, c, "zone", "load", exampleZone(t))
-	at := "@" + c.Nodes[0].Query
-	t.Run("alike", func(t *testing.T) {
+	addr := "@" + c.Nodes[0].Query
+	t.Run("no differences", func(t *testing.T) {
 		for _, m := range []*others.Make{others.NSD, others.Knot, others.BIND, others.PowerDNS} {
 			t.Run(m.Name, func(t *testing.T) {
 				t.Parallel()
 				old := startReferenceServer(t, c, m)
-				out := run(t, c, "compare", "@"+old.Addr, at, "--zone", "example.org", "--rate", "0")
+				out := run(t, c, "compare", "@"+old.Addr, addr, "--zone", "example.org", "--rate", "0")
 				if !regexp.MustCompile(`^\d\d\d questions, 0 differences`).MatchString(out) {
 					t.Errorf("got\n%s", out)
 				}
 				if m != others.NSD {
 					return
 				}
-				if all := runEider(t, c, "compare", "@"+old.Addr, at, "--transfer", "example.org"); firstWord(all) != firstWord(out) {
-					t.Errorf("by a transfer it is\n%s\nand not\n%s", all, out)
+				if all := runEider(t, c, "compare", "@"+old.Addr, addr, "--transfer", "example.org"); firstWord(all) != firstWord(out) {
+					t.Errorf("with --transfer: got\n%s\nwant\n%s", all, out)
 				}
-				if all := runEider(t, c, "compare", old.Addr, at, "--zone-file", exampleZone(t)); firstWord(all) != firstWord(out) {
-					t.Errorf("by the zone file it is\n%s\nand not\n%s", all, out)
+				if all := runEider(t, c, "compare", old.Addr, addr, "--zone-file", exampleZone(t)); firstWord(all) != firstWord(out) {
+					t.Errorf("with --zone-file: got\n%s\nwant\n%s", all, out)
 				}
 			})
 		}
@@ -78,7 +78,7 @@ func TestCompare(t *testing.T) {
 	run(t, c, "record", "set", "mail.example.org", "3600", "A", "192.0.2.26")
 	list := filepath.Join(t.TempDir(), "list")
 	writeFile(t, list, "www.example.org A\nwww.example.org A\nweb.example.org A\nmail.example.org A\nwww.example.net A\n")
-	out, err := c.Run("compare", "@"+old.Addr, at, list, "--settle", "0s")
+	out, err := c.Run("compare", "@"+old.Addr, addr, list, "--settle", "0s")
 	for _, want := range []string{
 		"4 questions, 2 differences", "1  rcode (OLD NOERROR, NEW NXDOMAIN)", "- web.example.org. 3600 IN CNAME www.example.org.",
 		"1  answer:", "- mail.example.org. 3600 IN A 192.0.2.25", "+ mail.example.org. 3600 IN A 192.0.2.26",
@@ -88,16 +88,16 @@ func TestCompare(t *testing.T) {
 		}
 	}
 	if code := exitCode(err); code != 1 {
-		t.Errorf("differences end with status %d", code)
+		t.Errorf("exit status with differences is %d, want 1", code)
 	}
-	out, err = c.Run("compare", "@"+old.Addr, at, list, "--settle", "0s", "--json")
+	out, err = c.Run("compare", "@"+old.Addr, addr, list, "--settle", "0s", "--json")
 	lines := strings.Split(strings.TrimSpace(out), "\n")
-	var one struct{ Name, Cause string }
-	var end struct {
+	var difference struct{ Name, Cause string }
+	var summary struct {
 		Summary struct{ Questions, Differences int }
 	}
-	if len(lines) != 3 || json.Unmarshal([]byte(lines[0]), &one) != nil || one.Name == "" || one.Cause == "" || json.Unmarshal([]byte(lines[2]), &end) != nil || end.Summary.Differences != 2 || exitCode(err) != 1 {
-		t.Errorf("with --json it is %v\n%s", err, out)
+	if len(lines) != 3 || json.Unmarshal([]byte(lines[0]), &difference) != nil || difference.Name == "" || difference.Cause == "" || json.Unmarshal([]byte(lines[2]), &summary) != nil || summary.Summary.Differences != 2 || exitCode(err) != 1 {
+		t.Errorf("with --json: %v\n%s", err, out)
 	}
 }
 
@@ -107,20 +107,20 @@ func firstWord(s string) string {
 }
 
 func exitCode(err error) int {
-	var ended *exec.ExitError
-	if errors.As(err, &ended) {
-		return ended.ExitCode()
+	var exitErr *exec.ExitError
+	if errors.As(err, &exitErr) {
+		return exitErr.ExitCode()
 	}
 	return 0
 }
 
-// Questions of clients are put to another server while they come, by dnstap.
+// With --dnstap, live client queries are replayed against another server.
 func TestCompareShadow(t *testing.T) {
 	t.Parallel()
-	skipIfSigned(t, "the other does not sign")
+	skipIfSigned(t, "the other server does not sign")
 	socket := filepath.Join(t.TempDir(), "dnstap.sock")
 	c := newCluster(t, 1, map[string]any{})
-	setNode(t, c, c.Nodes[0].ID, map[string]any{"dnstap": map[string]any{"to": socket}})
+	setNodeConfig(t, c, c.Nodes[0].ID, map[string]any{"dnstap": map[string]any{"to": socket}})
 	must(t, c.StartAll("-z", exampleZone(t)))
 	waitData(t, c.Nodes[0], "sip1.example.org.", dns.TypeA, "192.0.2.31")
 	other := startReferenceServer(t, c, others.Knot)
@@ -128,13 +128,13 @@ func TestCompareShadow(t *testing.T) {
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	must(t, eidertest.StartBound(cmd))
-	must(t, eidertest.Until("the node sends", func() bool { return metricValue(t, c.Nodes[0], "eider_dnstap_connected") == 1 }))
+	must(t, eidertest.Until("the node is connected to dnstap", func() bool { return metricValue(t, c.Nodes[0], "eider_dnstap_connected") == 1 }))
 	for _, name := range []string{"www.example.org.", "sip1.example.org.", "nothing.example.org."} {
 		_, err := c.Nodes[0].Ask("udp", name, dns.TypeA)
 		must(t, err)
 	}
-	// It asks the node, too, which then sends these questions once more: they are known.
-	must(t, eidertest.Until("they were sent", func() bool { return metricValue(t, c.Nodes[0], "eider_dnstap_sent_total") >= 6 }))
+	// `eider compare` queries the node too, so each query is logged twice. It skips the duplicates.
+	must(t, eidertest.Until("the queries were logged", func() bool { return metricValue(t, c.Nodes[0], "eider_dnstap_sent_total") >= 6 }))
 	must(t, cmd.Process.Signal(syscall.SIGINT))
 	if err := cmd.Wait(); err != nil || !strings.Contains(out.String(), " questions, 0 differences") || strings.HasPrefix(out.String(), "0 ") {
 		t.Errorf("%v\n%s", err, out.String())

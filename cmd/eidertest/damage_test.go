@@ -13,7 +13,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// zeroPages wipes a few pages of a file, as a disk that lies does.
+// zeroPages overwrites pages of a file with zeros, as a failing disk might.
 func zeroPages(t *testing.T, path string, pages ...int64) {
 	t.Helper()
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
@@ -25,8 +25,8 @@ func zeroPages(t *testing.T, path string, pages ...int64) {
 	}
 }
 
-// A damaged log ends no process by a stack trace: among others the node puts it
-// aside and is let in again; the only node of a cluster says what helps.
+// A damaged log does not crash a node. In a cluster of three, the node moves the log to quarantine
+// and is admitted again.
 func TestDamagedLog(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, nil)
@@ -39,41 +39,41 @@ func TestDamagedLog(t *testing.T) {
 	zeroPages(t, filepath.Join(node.DataDir, "raft.db"), 2, 3, 4, 5, 6, 7)
 	must(t, node.Start())
 	waitData(t, node, "two.zone.test.", dns.TypeA, "192.0.2.2")
-	must(t, eidertest.Until("the node takes changes again", func() bool {
-		answer, err := node.Line("ADD: three.zone.test A 192.0.2.3")
-		return err == nil && (strings.HasPrefix(answer, "OK") || strings.HasPrefix(answer, "UNCHANGED"))
+	must(t, eidertest.Until("the node accepts changes again", func() bool {
+		response, err := node.Line("ADD: three.zone.test A 192.0.2.3")
+		return err == nil && (strings.HasPrefix(response, "OK") || strings.HasPrefix(response, "UNCHANGED"))
 	}))
 	if !strings.Contains(node.Log(), "file moved to quarantine") {
-		t.Errorf("its log does not say so:\n%s", tail(node.Log(), 2000))
+		t.Errorf("the quarantine is not logged:\n%s", tail(node.Log(), 2000))
 	}
-	if aside, err := filepath.Glob(filepath.Join(node.DataDir, "quarantine", "raft.db-*")); err != nil || len(aside) != 1 {
-		t.Errorf("put aside: %v, %v", aside, err)
+	if quarantined, err := filepath.Glob(filepath.Join(node.DataDir, "quarantine", "raft.db-*")); err != nil || len(quarantined) != 1 {
+		t.Errorf("quarantined files: %v, %v", quarantined, err)
 	}
 }
 
-// rots damages a file so that nothing but its content shows it, as a disk does: a start after a stop
-// in good order does not look for that first.
-func rots(t *testing.T, path string, at int64, with []byte) {
+// corruptSilently overwrites bytes of a file and keeps its modification time, like bit rot. A start
+// after a clean stop does not verify such a file in advance.
+func corruptSilently(t *testing.T, path string, offset int64, data []byte) {
 	t.Helper()
 	info, err := os.Stat(path)
 	must(t, err)
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	must(t, err)
-	_, err = f.WriteAt(with, at)
+	_, err = f.WriteAt(data, offset)
 	must(t, errors.Join(err, f.Close()))
 	must(t, os.Chtimes(path, info.ModTime(), info.ModTime()))
 }
 
-func TestLogThatRotsWhileANodeRests(t *testing.T) {
+func TestSilentCorruptionWhileStopped(t *testing.T) {
 	t.Parallel()
 	segment := filepath.Join("raft.wal", "0000000000000001.seg")
 	for _, tt := range []struct {
 		rule, file string
 		nodes      int
-		with       []byte
+		data       []byte
 	}{
 		{"a segment of a node of three", segment, 3, []byte{0xff}},
-		{"the file with its votes", "raft.db", 3, make([]byte, 16<<10)},
+		{"the file with terms and votes", "raft.db", 3, make([]byte, 16<<10)},
 		{"a segment of the only node", segment, 1, []byte{0xff}},
 		{"the store of the only node", "store.db", 1, nil},
 	} {
@@ -83,34 +83,34 @@ func TestLogThatRotsWhileANodeRests(t *testing.T) {
 			wantLine(t, node, "ADD: one.zone.test A 192.0.2.1", "OK")
 			_, err := node.Stop()
 			must(t, err)
-			at := int64(20)
-			if tt.with == nil { // within a record
+			offset := int64(20)
+			if tt.data == nil { // within a record
 				b, err := os.ReadFile(filepath.Join(node.DataDir, tt.file))
 				must(t, err)
-				at, tt.with = int64(bytes.LastIndex(b, []byte{192, 0, 2, 1})), []byte{193}
+				offset, tt.data = int64(bytes.LastIndex(b, []byte{192, 0, 2, 1})), []byte{193}
 			}
-			rots(t, filepath.Join(node.DataDir, tt.file), at, tt.with)
+			corruptSilently(t, filepath.Join(node.DataDir, tt.file), offset, tt.data)
 			err = node.Start()
 			if tt.nodes > 1 {
 				must(t, err)
-				must(t, eidertest.Until("the node takes changes again", func() bool {
-					answer, err := node.Line("ADD: two.zone.test A 192.0.2.2")
-					return err == nil && (strings.HasPrefix(answer, "OK") || strings.HasPrefix(answer, "UNCHANGED"))
+				must(t, eidertest.Until("the node accepts changes again", func() bool {
+					response, err := node.Line("ADD: two.zone.test A 192.0.2.2")
+					return err == nil && (strings.HasPrefix(response, "OK") || strings.HasPrefix(response, "UNCHANGED"))
 				}))
 				waitData(t, node, "one.zone.test.", dns.TypeA, "192.0.2.1")
 				return
 			}
-			must(t, eidertest.Until("the node gives up", func() bool { return !node.Running() }))
+			must(t, eidertest.Until("the node exits", func() bool { return !node.Running() }))
 			if log := node.Log(); !strings.Contains(log, "this is the only node of its cluster") || !strings.Contains(log, "eider restore") || strings.Contains(log, "goroutine ") {
-				t.Errorf("it says\n%s", tail(log, 1500))
+				t.Errorf("unexpected log:\n%s", tail(log, 1500))
 			}
 		})
 	}
 }
 
-// The only node of a cluster answers with all that is whole before an entry that rotted, and takes
-// no changes: nobody can give it back.
-func TestEntryThatRotsAtALoneNode(t *testing.T) {
+// A single node serves all changes before a corrupt log entry. It refuses new changes, because no
+// other node can supply the entry.
+func TestCorruptEntryOnSingleNode(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1, map[string]any{"log_store": "wal"})
 	node := c.Nodes[0]
@@ -120,33 +120,33 @@ func TestEntryThatRotsAtALoneNode(t *testing.T) {
 		return int64(len(bytes.TrimRight(b, "\x00")))
 	}
 	wantLine(t, node, "ADD: first.zone.test A 192.0.2.1", "OK")
-	at := written()
+	offset := written()
 	wantLine(t, node, "ADD: second.zone.test A 192.0.2.2", "OK")
 	end := written()
 	wantLine(t, node, "ADD: third.zone.test A 192.0.2.3", "OK")
 	node.Kill()
-	rots(t, filepath.Join(node.DataDir, "raft.wal", "0000000000000001.seg"), (at+end)/2, []byte{0xff, 0, 0xff})
+	corruptSilently(t, filepath.Join(node.DataDir, "raft.wal", "0000000000000001.seg"), (offset+end)/2, []byte{0xff, 0, 0xff})
 	must(t, node.Start())
 	waitData(t, node, "first.zone.test.", dns.TypeA, "192.0.2.1")
-	if answer, err := node.Line("ADD: fourth.zone.test A 192.0.2.4"); err != nil || !strings.Contains(answer, "eider restore") {
-		t.Errorf("a change is answered %q, %v", answer, err)
+	if response, err := node.Line("ADD: fourth.zone.test A 192.0.2.4"); err != nil || !strings.Contains(response, "eider restore") {
+		t.Errorf("response to a change: %q, %v", response, err)
 	}
 }
 
-func TestDamagedFilesOfALoneNode(t *testing.T) {
+func TestDamagedFilesOnSingleNode(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
 		rule, file string
 		damage     func(t *testing.T, path string)
-		says       string // of a node that does not start
+		wantLog    string // empty if the node starts
 	}{
-		{"a log with wiped pages", "raft.db", func(t *testing.T, path string) { zeroPages(t, path, 2, 3, 4, 5, 6, 7) }, "if you move it away, the node continues from its checkpoint"},
-		{"a log cut short", "raft.db", func(t *testing.T, path string) { must(t, os.Truncate(path, 8192)) }, "only node of its cluster"},
-		{"a store cut short", "store.db", func(t *testing.T, path string) { must(t, os.Truncate(path, 8192)) }, "move store.db away"},
+		{"a log with zeroed pages", "raft.db", func(t *testing.T, path string) { zeroPages(t, path, 2, 3, 4, 5, 6, 7) }, "if you move it away, the node continues from its checkpoint"},
+		{"a truncated log", "raft.db", func(t *testing.T, path string) { must(t, os.Truncate(path, 8192)) }, "only node of its cluster"},
+		{"a truncated store", "store.db", func(t *testing.T, path string) { must(t, os.Truncate(path, 8192)) }, "move store.db away"},
 		{"no store", "store.db", func(t *testing.T, path string) { must(t, os.Remove(path)) }, ""},
 		{"no log", "raft.db", func(t *testing.T, path string) { must(t, os.Remove(path)) }, ""},
 		{"an empty log", "raft.db", func(t *testing.T, path string) { must(t, os.Truncate(path, 0)) }, "if you move it away, the node continues from its checkpoint"},
-		{"no hint", "commit-hint", func(t *testing.T, path string) { must(t, os.Remove(path)) }, ""},
+		{"no commit hint", "commit-hint", func(t *testing.T, path string) { must(t, os.Remove(path)) }, ""},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			c := startCluster(t, 1, nil)
@@ -156,12 +156,12 @@ func TestDamagedFilesOfALoneNode(t *testing.T) {
 			must(t, err)
 			path := filepath.Join(node.DataDir, tt.file)
 			tt.damage(t, path)
-			if tt.says != "" {
+			if tt.wantLog != "" {
 				if err := node.Start(); err == nil {
-					must(t, eidertest.Until("the node gives up", func() bool { return !node.Running() }))
+					must(t, eidertest.Until("the node exits", func() bool { return !node.Running() }))
 				}
-				if log := node.Log(); !strings.Contains(log, tt.says) || strings.Contains(log, "goroutine ") {
-					t.Errorf("it says\n%s\nwant %q and no stack", tail(log, 1500), tt.says)
+				if log := node.Log(); !strings.Contains(log, tt.wantLog) || strings.Contains(log, "goroutine ") {
+					t.Errorf("log:\n%s\nwant %q and no stack trace", tail(log, 1500), tt.wantLog)
 				}
 				must(t, os.Remove(path))
 			}
@@ -173,8 +173,8 @@ func TestDamagedFilesOfALoneNode(t *testing.T) {
 	}
 }
 
-// A store copied from another cluster is refused: what was built on it would
-// differ from the other nodes for ever, without a word.
+// A node refuses a store that was copied from another cluster. Otherwise it would silently and
+// permanently diverge from the other nodes.
 func TestForeignStore(t *testing.T) {
 	t.Parallel()
 	here, there := startCluster(t, 1, map[string]any{"cluster": "here"}), startCluster(t, 1, map[string]any{"cluster": "there"})
@@ -188,10 +188,10 @@ func TestForeignStore(t *testing.T) {
 	foreign, err := os.ReadFile(filepath.Join(there.Nodes[0].DataDir, "store.db"))
 	must(t, err)
 	must(t, os.WriteFile(own, foreign, 0o600))
-	_ = here.Nodes[0].Start() // it may be gone already
-	must(t, eidertest.Until("the node gives up", func() bool { return !here.Nodes[0].Running() }))
+	_ = here.Nodes[0].Start() // the node may already have exited
+	must(t, eidertest.Until("the node exits", func() bool { return !here.Nodes[0].Running() }))
 	if log := here.Nodes[0].Log(); !strings.Contains(log, "belongs to cluster") {
-		t.Errorf("it says\n%s", tail(log, 1500))
+		t.Errorf("unexpected log:\n%s", tail(log, 1500))
 	}
 	must(t, os.WriteFile(own, b, 0o600))
 	for _, c := range []*eidertest.Cluster{here, there} {

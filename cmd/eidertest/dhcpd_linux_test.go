@@ -17,13 +17,13 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-var networksMade atomic.Int32
+var networkPairCount atomic.Int32
 
-// networks makes two network namespaces with an Ethernet between them, 192.0.2.1 and 192.0.2.2.
+// networks creates two network namespaces, 192.0.2.1 and 192.0.2.2, connected by a veth pair.
 func networks(t *testing.T) (server, client string) {
 	t.Helper()
 	ip := requireProgram(t, "ip", "Debian: iproute2")
-	name := fmt.Sprintf("eider-%d-%d-", os.Getpid(), networksMade.Add(1))
+	name := fmt.Sprintf("eider-%d-%d-", os.Getpid(), networkPairCount.Add(1))
 	server, client = name+"s", name+"c"
 	for _, line := range []string{
 		"netns add " + server, "netns add " + client,
@@ -32,7 +32,7 @@ func networks(t *testing.T) (server, client string) {
 		"-n " + server + " link set lo up", "-n " + server + " link set e0 up", "-n " + client + " link set e0 up",
 	} {
 		if out, err := runProgram(t, nil, "", ip, strings.Fields(line)...); err != nil {
-			t.Skipf("no network namespaces can be made here (root, CAP_SYS_ADMIN): ip %s: %v %s", line, err, out)
+			t.Skipf("cannot create network namespaces (needs root, CAP_SYS_ADMIN): ip %s: %v %s", line, err, out)
 		}
 		if ns, ok := strings.CutPrefix(line, "netns add "); ok {
 			t.Cleanup(func() { _ = exec.Command(ip, "netns", "del", ns).Run() })
@@ -41,17 +41,17 @@ func networks(t *testing.T) (server, client string) {
 	return server, client
 }
 
-// listenIn opens a UDP socket in a network namespace.
-func listenIn(t *testing.T, ns, addr string) net.PacketConn {
+// listenUDPInNamespace opens a UDP socket in a network namespace.
+func listenUDPInNamespace(t *testing.T, ns, addr string) net.PacketConn {
 	t.Helper()
 	c := inNetwork(t, ns, func() (net.PacketConn, error) { return net.ListenPacket("udp4", addr) })
 	t.Cleanup(func() { c.Close() })
 	return c
 }
 
-// relay hands DNS messages on to a node, which is in another namespace and at another port than
-// dhcpd sends to.
-func relay(from net.PacketConn, node *eidertest.Node) {
+// relayDNS forwards DNS messages to a node, which dhcpd cannot reach: it listens in another
+// namespace and on another port.
+func relayDNS(from net.PacketConn, node *eidertest.Node) {
 	for {
 		buf := make([]byte, 4096)
 		n, addr, err := from.ReadFrom(buf)
@@ -76,8 +76,8 @@ func relay(from net.PacketConn, node *eidertest.Node) {
 	}
 }
 
-// lease is a DHCP client behind a relay agent at 192.0.2.2 (RFC 2131).
-type lease struct {
+// dhcpClient is a DHCP client behind a relay agent at 192.0.2.2 (RFC 2131).
+type dhcpClient struct {
 	t    *testing.T
 	c    net.PacketConn
 	mac  byte
@@ -93,8 +93,9 @@ const (
 	dhcpRelease  = 7
 )
 
-// ask sends a message and gives the address of the answer of that kind, if one is waited for.
-func (l *lease) ask(kind, answer byte, options ...byte) {
+// exchange sends a DHCP message. Unless wantReply is 0, it waits for a reply of that type and
+// stores the offered address.
+func (l *dhcpClient) exchange(kind, wantReply byte, options ...byte) {
 	l.t.Helper()
 	m := make([]byte, 240, 300)
 	m[0], m[1], m[2] = 1, 1, 6 // BOOTREQUEST, Ethernet
@@ -108,15 +109,15 @@ func (l *lease) ask(kind, answer byte, options ...byte) {
 	m = append(m, 53, 1, kind, 12, byte(len(l.host)))
 	m = append(append(append(m, l.host...), options...), 255)
 	server := &net.UDPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 67}
-	must(l.t, eidertest.Until(fmt.Sprintf("dhcpd answers message %d of %s", kind, l.host), func() bool {
+	must(l.t, eidertest.Until(fmt.Sprintf("dhcpd replies to message %d of %s", kind, l.host), func() bool {
 		_, err := l.c.WriteTo(m, server)
-		if err != nil || answer == 0 {
+		if err != nil || wantReply == 0 {
 			return err == nil
 		}
 		buf := make([]byte, 1500)
 		_ = l.c.SetReadDeadline(time.Now().Add(time.Second))
 		n, _, err := l.c.ReadFrom(buf)
-		if err != nil || n < 243 || buf[7] != l.mac || buf[242] != answer {
+		if err != nil || n < 243 || buf[7] != l.mac || buf[242] != wantReply {
 			return false
 		}
 		l.addr = net.IP(buf[16:20])
@@ -124,8 +125,7 @@ func (l *lease) ask(kind, answer byte, options ...byte) {
 	}))
 }
 
-// ISC dhcpd, which updates when it gives a lease and when that is given back (RFC 4703), forward
-// and reverse.
+// ISC dhcpd updates forward and reverse records when a lease is granted and released (RFC 4703).
 func TestDHCPD(t *testing.T) {
 	skipIfShort(t)
 	dhcpd := requireProgram(t, "dhcpd", "Debian: isc-dhcp-server")
@@ -135,14 +135,14 @@ func TestDHCPD(t *testing.T) {
 	run(t, c, "zone", "create", reverse)
 	run(t, c, "acl", "add", "--zone", reverse, "--key", "ddns", "--allow", "update")
 	for _, n := range c.Nodes {
-		must(t, eidertest.Until("all rules", func() bool {
+		must(t, eidertest.Until("all access rules are replicated", func() bool {
 			var rules []any
 			return n.Get("/v1/rules", &rules) == nil && len(rules) == 3
 		}))
 	}
-	agent := listenIn(t, client, "192.0.2.2:67")
+	agent := listenUDPInNamespace(t, client, "192.0.2.2:67")
 	withAndWithoutFailover(t, c, func(t *testing.T, round int, node *eidertest.Node) {
-		go relay(listenIn(t, server, "127.0.0.1:53"), node)
+		go relayDNS(listenUDPInNamespace(t, server, "127.0.0.1:53"), node)
 		dir := t.TempDir()
 		conf, leases := filepath.Join(dir, "conf"), filepath.Join(dir, "leases")
 		must(t, os.WriteFile(leases, nil, 0o644))
@@ -157,20 +157,20 @@ zone %s. { primary 127.0.0.1; key ddns; }
 subnet 192.0.2.0 netmask 255.255.255.0 { range 192.0.2.%d 192.0.2.%d; }
 `, updateSecret, reverse, 10+round, 10+round), 0o644))
 		startDaemon(t, nil, dir, requireProgram(t, "ip", "Debian: iproute2"), "netns", "exec", server, dhcpd, "-4", "-f", "-d", "-cf", conf, "-lf", leases, "-pf", filepath.Join(dir, "pid"), "e0")
-		l := &lease{t: t, c: agent, mac: byte(1 + round), host: fmt.Sprintf("dhcp%d", round)}
-		l.ask(dhcpDiscover, dhcpOffer)
-		l.ask(dhcpRequest, dhcpAck, append([]byte{54, 4, 192, 0, 2, 1, 50, 4}, l.addr.To4()...)...)
+		l := &dhcpClient{t: t, c: agent, mac: byte(1 + round), host: fmt.Sprintf("dhcp%d", round)}
+		l.exchange(dhcpDiscover, dhcpOffer)
+		l.exchange(dhcpRequest, dhcpAck, append([]byte{54, 4, 192, 0, 2, 1, 50, 4}, l.addr.To4()...)...)
 		name, ptr := l.host+".zone.test.", fmt.Sprintf("%d.%s.", 10+round, reverse)
 		waitData(t, node, name, dns.TypeA, l.addr.String())
 		waitData(t, node, ptr, dns.TypePTR, name)
 		if len(node.Data(name, dns.TypeDHCID)) != 1 {
-			t.Error("no DHCID beside the address")
+			t.Error("the name has no DHCID record")
 		}
-		must(t, eidertest.Until("dhcpd knows that it is there", func() bool { // or it takes away less than it added
+		must(t, eidertest.Until("dhcpd has recorded the reverse update", func() bool { // otherwise it would not remove all records
 			b, err := os.ReadFile(leases)
 			return err == nil && strings.Contains(string(b), "ddns-rev-name")
 		}))
-		l.ask(dhcpRelease, 0, 54, 4, 192, 0, 2, 1)
+		l.exchange(dhcpRelease, 0, 54, 4, 192, 0, 2, 1)
 		waitData(t, node, ptr, dns.TypePTR)
 		waitData(t, node, name, dns.TypeA)
 		waitData(t, node, name, dns.TypeDHCID)

@@ -18,11 +18,10 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// startSigningCluster starts n nodes that have a secret to seal keys with, and the zone of examples/ signed by
-// one command.
+// startSigningCluster starts n nodes with a secret file and signs the example zone with a policy.
 func startSigningCluster(t *testing.T, n int, policy string) *eidertest.Cluster {
 	t.Helper()
-	skipIfSigned(t, "it signs its zones itself")
+	skipIfSigned(t, "it signs its own zones")
 	c := startCluster(t, n, map[string]any{"secret_file": "secret.key"})
 	run(t, c, "key", "init-secret")
 	run(t, c, "zone", "load", "example.org="+exampleZoneFile(t))
@@ -37,8 +36,8 @@ func exampleZoneFile(t *testing.T) string {
 	return path
 }
 
-// verifiers are programs of others that tell whether a zone file is signed as it should be.
-var verifiers = []struct {
+// zoneVerifiers are third-party programs that verify a signed zone file.
+var zoneVerifiers = []struct {
 	name string
 	args []string
 }{
@@ -47,25 +46,25 @@ var verifiers = []struct {
 	{"kzonecheck", []string{"-d", "on", "-o", "example.org"}},
 }
 
-// verifyZone has the zone verified as each running node serves it, by Eider and by others.
-func verifyZone(t *testing.T, c *eidertest.Cluster, when string) {
+// verifyZone verifies example.org on each running node, with Eider and with third-party tools.
+func verifyZone(t *testing.T, c *eidertest.Cluster, stage string) {
 	t.Helper()
 	for _, node := range c.Nodes {
 		if !node.Running() {
 			continue
 		}
 		if out, err := c.Run("dnssec", "check", "example.org", "-n", node.ID, "-c", c.Config); err != nil || !strings.HasPrefix(out, "OK ") {
-			t.Errorf("%s, node %s: %v %s", when, node.ID, err, out)
+			t.Errorf("%s, node %s: %v %s", stage, node.ID, err, out)
 		}
 		path := filepath.Join(t.TempDir(), "example.org")
 		must(t, os.WriteFile(path, []byte(run(t, c, "zone", "dump", "example.org", "--consistency", "linearizable", "-n", node.ID)), 0o600))
-		for _, v := range verifiers {
+		for _, v := range zoneVerifiers {
 			if _, err := exec.LookPath(v.name); err != nil {
 				t.Logf("%s is missing", v.name)
 				continue
 			}
 			if out, err := exec.Command(v.name, append(v.args, path)...).CombinedOutput(); err != nil {
-				t.Errorf("%s, node %s: %s: %v\n%s", when, node.ID, v.name, err, tail(string(out), 2000))
+				t.Errorf("%s, node %s: %s: %v\n%s", stage, node.ID, v.name, err, tail(string(out), 2000))
 			}
 		}
 		if t.Failed() {
@@ -75,19 +74,19 @@ func verifyZone(t *testing.T, c *eidertest.Cluster, when string) {
 	}
 }
 
-// trustAnchor is a file with the key of a zone, for delv, and its DNSKEY record.
+// trustAnchor returns a trust anchor file for delv and the DNSKEY record of a zone.
 func trustAnchor(t *testing.T, c *eidertest.Cluster, apex string) (file, dnskey string) {
 	t.Helper()
 	m := regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(apex) + `\. IN DNSKEY (\d+ \d+ \d+) (\S+)$`).FindStringSubmatch(run(t, c, "dnssec", "ds", apex))
 	if m == nil {
-		t.Fatal("dnssec ds shows no DNSKEY")
+		t.Fatal("dnssec ds printed no DNSKEY")
 	}
 	file = filepath.Join(t.TempDir(), "anchor")
 	must(t, os.WriteFile(file, fmt.Appendf(nil, "trust-anchors { %s. static-key %s %q; };\n", apex, m[1], m[2]), 0o600))
 	return file, apex + ". IN DNSKEY " + m[1] + " " + m[2]
 }
 
-// runningFollower is a node that runs and does not lead.
+// runningFollower returns a running node that is not the leader.
 func runningFollower(t *testing.T, c *eidertest.Cluster) *eidertest.Node {
 	t.Helper()
 	leader := leaderIndex(t, c)
@@ -96,19 +95,20 @@ func runningFollower(t *testing.T, c *eidertest.Cluster) *eidertest.Node {
 			return node
 		}
 	}
-	t.Fatal("no follower runs")
+	t.Fatal("no follower is running")
 	return nil
 }
 
-// One command signs a zone, and it stays signed whatever door a change comes by, at every node.
-func TestOneCommandSigns(t *testing.T) {
+// One command signs a zone. It stays validly signed on every node after changes through any
+// interface.
+func TestZoneStaysSigned(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)
 	c := startSigningCluster(t, 3, "on")
 	verifyZone(t, c, "signed")
 
 	wantLine(t, followerOf(t, c), "ADD: new.deep.er.example.org 300 A 192.0.2.9", "OK")
-	verifyZone(t, c, "a record more")
+	verifyZone(t, c, "an added record")
 
 	run(t, c, "key", "add", "ddns", "--secret", updateSecret)
 	run(t, c, "acl", "add", "--zone", "example.org", "--key", "ddns", "--allow", "update")
@@ -134,17 +134,17 @@ func TestOneCommandSigns(t *testing.T) {
 
 	c.Nodes[leaderIndex(t, c)].Kill()
 	wantLine(t, runningFollower(t, c), "ADD: later.example.org 300 A 192.0.2.9", "OK")
-	verifyZone(t, c, "a record more at another leader")
+	verifyZone(t, c, "a record added under a new leader")
 
 	run(t, c, "zone", "delete", "--force", "example.org")
 	run(t, c, "zone", "create", "example.org")
 	run(t, c, "zone", "rollback", "example.org", fmt.Sprint(serial))
 	if out := run(t, c, "zone", "dump", "example.org"); !strings.Contains(out, "a.example.org.") || strings.Contains(out, "RRSIG") || strings.Contains(out, "DNSKEY") {
-		t.Errorf("made again, unsigned, and rolled back: %s", out)
+		t.Errorf("recreated without DNSSEC and rolled back: %s", out)
 	}
 }
 
-// exampleSOA is the SOA of example.org as a node serves it.
+// exampleSOA returns the SOA record that a node serves for example.org.
 func exampleSOA(t *testing.T, n *eidertest.Node) *dns.SOA {
 	t.Helper()
 	r, err := n.Ask("udp", "example.org.", dns.TypeSOA)
@@ -158,20 +158,20 @@ func exampleSOA(t *testing.T, n *eidertest.Node) *dns.SOA {
 	return nil
 }
 
-// proofs are one of each kind there is to prove.
-var proofs = []struct{ name, qtype, proves string }{
+// validationQueries has one query for each kind of signed response.
+var validationQueries = []struct{ name, qtype, description string }{
 	{"www.example.org", "A", "data"},
 	{"www.example.org", "MX", "no data"},
 	{"deep.example.org", "A", "no data at an empty non-terminal"},
 	{"nowhere.example.org", "A", "no such name"},
 	{"any.apps.example.org", "A", "a wildcard"},
 	{"any.apps.example.org", "AAAA", "no data at a wildcard"},
-	{"shop.example.org", "A", "a chain of aliases"},
+	{"shop.example.org", "A", "a CNAME chain"},
 	{"example.org", "DNSKEY", "the keys"},
 }
 
-// Validators believe what each node answers, with the key of the zone for an anchor.
-func TestValidatorsAgree(t *testing.T) {
+// Validators accept the responses of every node, with the zone's key as trust anchor.
+func TestValidatorsAcceptResponses(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)
 	c := startSigningCluster(t, 3, "on,ed25519")
@@ -180,34 +180,35 @@ func TestValidatorsAgree(t *testing.T) {
 	for _, node := range c.Nodes {
 		addr, port, err := net.SplitHostPort(node.Query)
 		must(t, err)
-		for _, q := range proofs {
+		for _, q := range validationQueries {
 			out, err := runProgram(t, nil, "", delv, "@"+addr, "-p", port, "-a", file, "+root=example.org", q.name, q.qtype)
 			if err != nil || !strings.Contains(out, "fully validated") {
-				t.Errorf("node %s, %s, by delv: %v %s", node.ID, q.proves, err, out)
+				t.Errorf("node %s, %s, delv: %v %s", node.ID, q.description, err, out)
 			}
 		}
-		at := startResolverFor(t, unbound, node, "example.org", dnskey)
-		for _, q := range proofs {
+		resolver := startResolverFor(t, unbound, node, "example.org", dnskey)
+		for _, q := range validationQueries {
 			m := new(dns.Msg)
 			m.SetQuestion(q.name+".", dns.StringToType[q.qtype])
 			m.SetEdns0(1232, true)
 			m.AuthenticatedData = true
-			r, _, err := (&dns.Client{Timeout: eidertest.Patience}).Exchange(m, at)
+			r, _, err := (&dns.Client{Timeout: eidertest.Patience}).Exchange(m, resolver)
 			if err != nil || r.Rcode == dns.RcodeServerFailure || !r.AuthenticatedData {
-				t.Errorf("node %s, %s, by unbound: %v %v", node.ID, q.proves, err, r)
+				t.Errorf("node %s, %s, unbound: %v %v", node.ID, q.description, err, r)
 			}
 		}
 	}
 }
 
-// startResolverFor starts an unbound that asks one node for all below a zone, and believes its key alone.
+// startResolverFor starts unbound with one node as the server for a zone and the zone's key as its
+// only trust anchor.
 func startResolverFor(t *testing.T, unbound string, node *eidertest.Node, apex, dnskey string) (addr string) {
 	t.Helper()
 	return startResolver(t, unbound, dnskey, [2]string{apex, node.Query})
 }
 
-// startResolver starts an unbound that believes one key, and asks for each zone the server beside it,
-// host:port.
+// startResolver starts unbound with one trust anchor. Each element of zones is a stub zone and the
+// host:port of its server.
 func startResolver(t *testing.T, unbound, dnskey string, zones ...[2]string) (addr string) {
 	t.Helper()
 	dir := t.TempDir()
@@ -236,7 +237,7 @@ remote-control:
 `, free[0], dir, dnskey)+stubs.String())
 	startDaemon(t, nil, dir, unbound, "-d", "-c", config)
 	addr = fmt.Sprintf("127.0.0.1:%d", free[0])
-	must(t, eidertest.Until("unbound answers", func() bool {
+	must(t, eidertest.Until("unbound responds", func() bool {
 		m := new(dns.Msg)
 		m.SetQuestion(zones[0][0]+".", dns.TypeSOA)
 		r, _, err := (&dns.Client{Timeout: time.Second}).Exchange(m, addr)
@@ -245,25 +246,25 @@ remote-control:
 	return addr
 }
 
-// Signatures are renewed long before they end, by whoever leads, also while moves of keys are
-// looked for all the time (propagation=1s).
+// The leader, including a new one, renews signatures long before they expire, even while it
+// constantly checks for key transitions (propagation=1s).
 func TestSignaturesAreRenewed(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)
 	c := startSigningCluster(t, 3, "on,validity=1m,propagation=1s")
 	first := signatureOver(t, c.Nodes[0], "www.example.org.", dns.TypeA)
-	must(t, eidertest.Until("a later signature", func() bool {
+	must(t, eidertest.Until("the signature is renewed", func() bool {
 		return signatureOver(t, c.Nodes[0], "www.example.org.", dns.TypeA).Expiration > first.Expiration
 	}))
 	c.Nodes[leaderIndex(t, c)].Kill()
 	second := signatureOver(t, runningFollower(t, c), "www.example.org.", dns.TypeA)
-	must(t, eidertest.Until("one by another leader", func() bool {
+	must(t, eidertest.Until("a new leader renews the signature", func() bool {
 		return signatureOver(t, runningFollower(t, c), "www.example.org.", dns.TypeA).Expiration > second.Expiration
 	}))
 	verifyZone(t, c, "renewed")
 }
 
-// signatureOver is the RRSIG a node answers with.
+// signatureOver returns the RRSIG record in a node's response.
 func signatureOver(t *testing.T, n *eidertest.Node, name string, qtype uint16) *dns.RRSIG {
 	t.Helper()
 	m := new(dns.Msg)
@@ -280,8 +281,8 @@ func signatureOver(t *testing.T, n *eidertest.Node, name string, qtype uint16) *
 	return nil
 }
 
-// A zone that BIND signed goes on here with its keys, and is never without good signatures.
-func TestSignedZoneMovesHere(t *testing.T) {
+// A zone signed by BIND moves to Eider with its keys and has valid signatures throughout.
+func TestImportSignedZoneWithKeys(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)
 	keygen, signzone := requireProgram(t, "dnssec-keygen", "Debian: bind9-utils"), requireProgram(t, "dnssec-signzone", "Debian: bind9-utils")
@@ -301,37 +302,37 @@ func TestSignedZoneMovesHere(t *testing.T) {
 	run(t, c, args...)
 	before := c.Nodes[0].Data("example.org.", dns.TypeDNSKEY)
 	if out, err := c.Run("zone", "set", "example.org", "dnssec=on", "-c", c.Config); err == nil || !strings.Contains(out, "eider dnssec import") {
-		t.Errorf("signed with other keys: %v %s", err, out)
+		t.Errorf("signing without importing the keys: %v %s", err, out)
 	}
 	if out, err := c.Run(append(imports[:4:4], "-c", c.Config)...); err != nil {
-		t.Errorf("one of two keys: %v %s", err, out)
+		t.Errorf("importing one of two keys: %v %s", err, out)
 	}
 	if out, err := c.Run("zone", "set", "example.org", "dnssec=on", "-c", c.Config); err == nil || !strings.Contains(out, "publishes keys that were not imported") {
-		t.Errorf("signed with half of its keys: %v %s", err, out)
+		t.Errorf("signing with one of two keys: %v %s", err, out)
 	}
 	run(t, c, imports...)
 	run(t, c, "zone", "set", "example.org", "dnssec=on")
 	verifyZone(t, c, "moved")
 	if after := c.Nodes[0].Data("example.org.", dns.TypeDNSKEY); !slices.Equal(slices.Sorted(slices.Values(before)), slices.Sorted(slices.Values(after))) {
-		t.Errorf("its keys were %q, and are %q", before, after)
+		t.Errorf("the keys changed from %q to %q", before, after)
 	}
 	wantLine(t, c.Nodes[0], "ADD: new.example.org 300 A 192.0.2.9", "OK")
 	verifyZone(t, c, "moved and changed")
 	out := filepath.Join(dir, "out")
 	run(t, c, "dnssec", "export", "example.org", out)
 	for _, path := range imports[3:] {
-		was, err := os.ReadFile(path)
+		imported, err := os.ReadFile(path)
 		must(t, err)
-		is, err := os.ReadFile(filepath.Join(out, filepath.Base(path)))
+		exported, err := os.ReadFile(filepath.Join(out, filepath.Base(path)))
 		must(t, err)
 		key := regexp.MustCompile(`(?m)^PrivateKey: .*$`)
-		if key.FindString(string(was)) != key.FindString(string(is)) {
-			t.Errorf("%s is another key now", filepath.Base(path))
+		if key.FindString(string(imported)) != key.FindString(string(exported)) {
+			t.Errorf("the exported key %s differs from the imported one", filepath.Base(path))
 		}
 	}
 }
 
-// A zone that was signed goes on with its keys where a backup is restored.
+// A signed zone keeps its keys when a backup is restored into another cluster.
 func TestBackupOfSignedZone(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)
@@ -345,19 +346,19 @@ func TestBackupOfSignedZone(t *testing.T) {
 	run(t, other, "restore", file)
 	verifyZone(t, other, "restored")
 	if got := other.Nodes[0].Data("example.org.", dns.TypeDNSKEY); !slices.Equal(got, keys) {
-		t.Errorf("its keys were %q, and are %q", keys, got)
+		t.Errorf("the keys changed from %q to %q", keys, got)
 	}
 	wantLine(t, other.Nodes[0], "ADD: new.example.org 300 A 192.0.2.9", "OK")
 	verifyZone(t, other, "restored and changed")
 }
 
-// A secondary that takes differences from one node after the other has what each of them has.
-func TestDifferencesOfSignedZone(t *testing.T) {
+// A secondary that requests IXFR from the nodes in turn always has the same content as an AXFR.
+func TestIXFROfSignedZone(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)
 	c := startSigningCluster(t, 3, "on")
 	run(t, c, "acl", "add", "--zone", "example.org", "--prefix", "127.0.0.1", "--allow", "transfer")
-	have := takeZone(t, c.Nodes[0], 0, nil)
+	incremental := transferExampleZone(t, c.Nodes[0], 0, nil)
 	for i, line := range []string{
 		"ADD: a.example.org 60 A 192.0.2.1", "REMOVE: mail.example.org", "ADD: b.a.example.org 60 TXT x",
 		"ADD: cut.example.org 60 NS ns.elsewhere.test", "REMOVE: a.example.org A", "ADD: *.wild.example.org 60 A 192.0.2.2",
@@ -365,22 +366,23 @@ func TestDifferencesOfSignedZone(t *testing.T) {
 		wantLine(t, c.Nodes[i%3], line, "OK")
 		node := c.Nodes[(i+1)%3]
 		serial := exampleSOA(t, c.Nodes[i%3]).Serial
-		must(t, eidertest.Until("the serial everywhere", func() bool { return exampleSOA(t, node).Serial == serial }))
-		have = takeZone(t, node, have.serial, have.records)
-		whole := takeZone(t, node, 0, nil)
-		if have.serial != whole.serial || !maps.Equal(have.records, whole.records) {
-			t.Fatalf("after %q, node %s: differences lead elsewhere than the whole zone", line, node.ID)
+		must(t, eidertest.Until("the node has the new serial", func() bool { return exampleSOA(t, node).Serial == serial }))
+		incremental = transferExampleZone(t, node, incremental.serial, incremental.records)
+		full := transferExampleZone(t, node, 0, nil)
+		if incremental.serial != full.serial || !maps.Equal(incremental.records, full.records) {
+			t.Fatalf("after %q, node %s: IXFR and AXFR yield different zones", line, node.ID)
 		}
 	}
 }
 
-type content struct {
+type transferredZone struct {
 	serial  uint32
 	records map[string]bool
 }
 
-// takeZone takes a zone by AXFR, or by IXFR on top of what is there.
-func takeZone(t *testing.T, n *eidertest.Node, serial uint32, records map[string]bool) content {
+// transferExampleZone transfers example.org by AXFR if records is nil, or else applies an IXFR to
+// records.
+func transferExampleZone(t *testing.T, n *eidertest.Node, serial uint32, records map[string]bool) transferredZone {
 	t.Helper()
 	m := new(dns.Msg)
 	if records == nil {
@@ -401,11 +403,11 @@ func takeZone(t *testing.T, n *eidertest.Node, serial uint32, records map[string
 		for _, rr := range list {
 			records[rr.String()] = true
 		}
-		return content{last, records}
+		return transferredZone{last, records}
 	}
 	if len(list) > 1 {
-		if _, differences := list[1].(*dns.SOA); !differences {
-			t.Fatalf("node %s gives the whole zone for a difference from serial %d", n.ID, serial)
+		if _, isIncremental := list[1].(*dns.SOA); !isIncremental {
+			t.Fatalf("node %s sent the whole zone for an IXFR from serial %d", n.ID, serial)
 		}
 	}
 	records = maps.Clone(records)
@@ -420,5 +422,5 @@ func takeZone(t *testing.T, n *eidertest.Node, serial uint32, records map[string
 			delete(records, rr.String())
 		}
 	}
-	return content{last, records}
+	return transferredZone{last, records}
 }

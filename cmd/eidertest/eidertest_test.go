@@ -19,22 +19,22 @@ import (
 
 var eider string // the binary under test, built once
 
-// testsPerCPU is how many tests run for each processor. Most have a cluster of three nodes.
+// testsPerCPU is the number of parallel tests per CPU. Most run a cluster of three nodes.
 const testsPerCPU = 4
 
-// logStoreEnv names the log_store of all clusters, for a run of the tests with the other one.
+// logStoreEnv is the environment variable that sets the default log_store of all clusters.
 const logStoreEnv = "EIDER_LOG_STORE"
 
-// namespaceBinaryEnv names the binary under test for the process of a test that has the machine's network
-// and mounts to itself (inside).
+// namespaceBinaryEnv passes the path of the binary under test to a test that runInNamespaces
+// re-executes.
 const namespaceBinaryEnv = "EIDER_TEST_INSIDE"
 
-// Tests call t.Parallel, since they mostly wait for timeouts, elections and refreshes: more of them
-// run at a time than there are processors. What measures, floods or lasts is named TestLong...
-// (eidertest.Long).
+// Tests mostly wait for timeouts, elections and refreshes, so they call t.Parallel and more of them
+// run at once than there are CPUs. Tests that measure, flood or run long are named TestLong... (see
+// eidertest.Long).
 func TestMain(m *testing.M) {
 	eidertest.Alone()
-	_ = flag.Set("test.parallel", strconv.Itoa(testsPerCPU*runtime.GOMAXPROCS(0))) // -parallel goes before it
+	_ = flag.Set("test.parallel", strconv.Itoa(testsPerCPU*runtime.GOMAXPROCS(0))) // -parallel overrides this
 	os.Exit(func() int {
 		if eider = os.Getenv(namespaceBinaryEnv); eider != "" {
 			return m.Run()
@@ -55,14 +55,14 @@ func TestMain(m *testing.M) {
 		}
 		code := m.Run()
 		if missing := untestedOperations(); code == 0 && len(missing) > 0 {
-			fmt.Fprintf(os.Stderr, "in the description of the HTTP interface, and asked by no test: %s\n", strings.Join(missing, ", "))
+			fmt.Fprintf(os.Stderr, "operations of the HTTP API that no test uses: %s\n", strings.Join(missing, ", "))
 			code = 1
 		}
 		return code
 	}())
 }
 
-// zone is what most tests load: one name of each kind they ask for.
+// zone is the zone file that most tests load. It has one name of each kind that they query.
 const zone = `$ORIGIN zone.test.
 $TTL 300
 @      SOA ns1 hostmaster 10 3600 900 1209600 60
@@ -73,10 +73,9 @@ gone   A   192.0.2.99
 *.wild TXT "any"
 `
 
-// startCluster starts n nodes; node 0 has the zone file and any other arguments. All of them have
-// their vote when it returns: the last one to come may get its own after the others began, and
-// until then two of three nodes are no majority without the third. At the end of the test all nodes
-// that run must hold the same.
+// startCluster starts n nodes with args; node 0 imports the zone file. It returns once all nodes
+// are voters. The last node may be promoted late, and until then the cluster cannot tolerate a
+// failure. At the end of the test, all running nodes must have the same content.
 func startCluster(t *testing.T, n int, extra map[string]any, args ...string) *eidertest.Cluster {
 	t.Helper()
 	c := newCluster(t, n, extra)
@@ -106,7 +105,7 @@ func startCluster(t *testing.T, n int, extra map[string]any, args ...string) *ei
 
 func zoneFile(c *eidertest.Cluster) string { return filepath.Join(c.Dir, "zone.test.zone") }
 
-// newCluster lays out n nodes and starts none.
+// newCluster configures n nodes without starting them.
 func newCluster(t *testing.T, n int, extra map[string]any) *eidertest.Cluster {
 	t.Helper()
 	if kind := os.Getenv(logStoreEnv); kind != "" && extra["log_store"] == nil {
@@ -137,20 +136,20 @@ func newCluster(t *testing.T, n int, extra map[string]any) *eidertest.Cluster {
 	return c
 }
 
-// skipIfShort skips a test with -short, which the run with the race detector has: what takes long or
-// runs other programs, and goes no way through the nodes that others do not.
+// skipIfShort skips a test under -short, which the race detector run uses. Call it in tests that
+// are slow or run other programs and cover no additional code in the node.
 func skipIfShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("left out with -short")
+		t.Skip("skipped with -short")
 	}
 }
 
-// skipIfSigned skips a test that cannot hold where every zone is signed (eidertest.Signed).
+// skipIfSigned skips a test that cannot pass when every zone is signed (eidertest.Signed).
 func skipIfSigned(t *testing.T, why string) {
 	t.Helper()
 	if eidertest.Signed() {
-		t.Skipf("not with every zone signed: %s", why)
+		t.Skipf("skipped because every zone is signed: %s", why)
 	}
 }
 
@@ -166,7 +165,7 @@ type digest struct {
 func requireSameStores(t *testing.T, c *eidertest.Cluster) {
 	t.Helper()
 	var digests []digest
-	err := eidertest.Until("all running nodes at one index", func() bool {
+	err := eidertest.Until("all running nodes have applied the same index", func() bool {
 		digests = digests[:0]
 		for _, node := range c.Nodes {
 			if !node.Running() {
@@ -208,7 +207,7 @@ func waitData(t *testing.T, n *eidertest.Node, name string, qtype uint16, want .
 	t.Helper()
 	slices.Sort(want)
 	var got []string
-	err := eidertest.Until("the answer", func() bool {
+	err := eidertest.Until("the expected answer", func() bool {
 		got = n.Data(name, qtype)
 		slices.Sort(got)
 		return slices.Equal(got, want)
@@ -218,9 +217,9 @@ func waitData(t *testing.T, n *eidertest.Node, name string, qtype uint16, want .
 	}
 }
 
-// wantLine sends a line to a node's admin socket; the answer must start with want. What a
-// leader is to answer is asked for again after an election, which a busy machine has when it likes:
-// what is looked at here is the change.
+// wantLine sends a line to a node's admin socket and requires a response that starts with want.
+// Unless want is UNAVAILABLE, it retries during elections, which can happen at any time on a busy
+// host.
 func wantLine(t *testing.T, n *eidertest.Node, line, want string) string {
 	t.Helper()
 	got, err := n.Line(line)
@@ -231,7 +230,7 @@ func wantLine(t *testing.T, n *eidertest.Node, line, want string) string {
 			return err != nil || !strings.HasPrefix(got, "UNAVAILABLE: ")
 		}))
 		if err == nil && (strings.HasPrefix(got, "UNCHANGED") || strings.HasPrefix(got, "NOT-FOUND")) {
-			return got // the first try had done it
+			return got // the first attempt was applied
 		}
 	}
 	if err != nil || !strings.HasPrefix(got, want) {
@@ -240,7 +239,8 @@ func wantLine(t *testing.T, n *eidertest.Node, line, want string) string {
 	return got
 }
 
-// wantLines sends lines at once, again after an election; each must be done, now or before.
+// wantLines sends lines in one batch and retries during elections. Each line must be applied by
+// this attempt or an earlier one.
 func wantLines(t *testing.T, n *eidertest.Node, lines ...string) {
 	t.Helper()
 	var got []string
@@ -257,8 +257,8 @@ func wantLines(t *testing.T, n *eidertest.Node, lines ...string) {
 	}
 }
 
-// runEider runs an eider command, which must succeed; again after an election in which it was surely
-// not done.
+// runEider runs an eider command, which must succeed. It retries if an election interrupted the
+// command and the change was definitely not applied.
 func runEider(t *testing.T, c *eidertest.Cluster, args ...string) string {
 	t.Helper()
 	out, err := c.Run(args...)
@@ -272,10 +272,10 @@ func runEider(t *testing.T, c *eidertest.Cluster, args ...string) string {
 	return out
 }
 
-// maxElectionRetries is how often a command may come into one.
+// maxElectionRetries is the maximum number of attempts of a command that elections interrupt.
 const maxElectionRetries = 5
 
-// status is what a node says of itself.
+// status is the response of /v1/status.
 type status struct {
 	ID           string  `json:"id"`
 	Role         string  `json:"role"`
@@ -286,20 +286,20 @@ type status struct {
 	Staleness    float64 `json:"staleness_seconds"`
 }
 
-// leaderIndex waits for a leader that a running majority of nodes agrees on, and gives its place.
+// leaderIndex waits until a majority agrees on a running leader and returns its index in c.Nodes.
 func leaderIndex(t *testing.T, c *eidertest.Cluster) int {
 	t.Helper()
 	leader := -1
 	must(t, eidertest.Until("one leader", func() bool {
-		votes := map[string]int{}
+		counts := map[string]int{}
 		for _, node := range c.Nodes {
 			var s status
 			if node.Running() && node.Get("/v1/status", &s) == nil {
-				votes[s.Leader]++
+				counts[s.Leader]++
 			}
 		}
 		for i, node := range c.Nodes {
-			if votes[node.ID] > len(c.Nodes)/2 && node.Running() {
+			if counts[node.ID] > len(c.Nodes)/2 && node.Running() {
 				leader = i
 				return true
 			}

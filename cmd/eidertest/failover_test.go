@@ -17,23 +17,23 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// loopbackAllowed has the nodes of a test look at its web servers.
+// loopbackAllowed lets the nodes probe the test's web servers on loopback.
 var loopbackAllowed = map[string]any{"check_allow": []string{"127.0.0.0/8"}}
 
-// webServer is a small web server on loopback that dies and lives as the test says.
+// webServer is an HTTP server on loopback that a test can stop and restart.
 type webServer struct {
 	*testing.T
 	addr string // host:port
 
-	mu     sync.Mutex
-	server *http.Server // nil while it is dead
-	shuns  string       // id of a node that gets no answer
+	mu          sync.Mutex
+	server      *http.Server // nil while stopped
+	droppedNode string       // ID of a node whose probes get no response
 }
 
-// startWebServers are web servers at 127.0.0.1, 127.0.0.2 and so on, all at one port.
+// startWebServers starts n web servers on 127.0.0.1, 127.0.0.2 and so on, all on the same port.
 func startWebServers(t *testing.T, n int) (list []*webServer, port int) {
 	t.Helper()
-	must(t, eidertest.Until("a port that is free at all addresses", func() bool {
+	must(t, eidertest.Until("a port is free on all addresses", func() bool {
 		ports, err := eidertest.FreePorts(1)
 		must(t, err)
 		port, list = ports[0], nil
@@ -63,7 +63,7 @@ func (s *webServer) live() error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.server = &http.Server{Handler: http.HandlerFunc(s.answer), ReadHeaderTimeout: eidertest.Patience}
+	s.server = &http.Server{Handler: http.HandlerFunc(s.handle), ReadHeaderTimeout: eidertest.Patience}
 	go func(server *http.Server) { _ = server.Serve(l) }(s.server) // until it is closed
 	return nil
 }
@@ -77,24 +77,24 @@ func (s *webServer) die() {
 	}
 }
 
-func (s *webServer) shun(id string) {
+func (s *webServer) dropProbesFrom(id string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.shuns = id
+	s.droppedNode = id
 }
 
-func (s *webServer) answer(w http.ResponseWriter, r *http.Request) {
+func (s *webServer) handle(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
-	shunned := s.shuns != "" && strings.Contains(r.UserAgent(), "(node "+s.shuns+")")
+	drop := s.droppedNode != "" && strings.Contains(r.UserAgent(), "(node "+s.droppedNode+")")
 	s.mu.Unlock()
-	if shunned {
-		panic(http.ErrAbortHandler) // the connection breaks
+	if drop {
+		panic(http.ErrAbortHandler) // aborts the connection
 	}
 	fmt.Fprintln(w, "ready")
 }
 
-// checked is an address as GET /eider/v1/checks has it.
-type checked struct {
+// healthCheckStatus is the state of an address in GET /eider/v1/checks.
+type healthCheckStatus struct {
 	Address, State, By, Error string
 	Nodes                     []struct {
 		Node  string
@@ -103,35 +103,35 @@ type checked struct {
 	}
 }
 
-func healthChecks(a apiClient) (out []checked) {
+func healthChecks(a apiClient) (out []healthCheckStatus) {
 	a.Helper()
 	status, body, _ := a.do("GET", "/eider/v1/checks", "")
 	if status != 200 || json.Unmarshal([]byte(body), &out) != nil {
-		a.Fatalf("the checks: %d %s", status, body)
+		a.Fatalf("GET checks: %d %s", status, body)
 	}
 	return out
 }
 
-// A web server that dies leaves the answers of all nodes, and comes back with its life. People and
-// monitoring go before what the nodes see.
+// All nodes remove a failed web server from their responses and add it again when it recovers.
+// Operators and external monitoring can override the health checks.
 func TestFailover(t *testing.T) {
 	t.Parallel()
 	c, token := failoverCluster(t)
 	web, port := startWebServers(t, 2)
 	const name, one, two = "pool.zone.test.", "127.0.0.1", "127.0.0.2"
 	wantLine(t, c.Nodes[1], fmt.Sprintf("ADD: %s 60 POOL %s %s check=http:%d/ word=ready every=2s", name, one, two, port), "OK")
-	answers := func(want ...string) {
+	waitAnswers := func(want ...string) {
 		t.Helper()
 		for _, node := range c.Nodes {
 			waitData(t, node, name, dns.TypeA, want...)
 		}
 	}
-	answers(one, two)
+	waitAnswers(one, two)
 	web[1].die()
-	answers(one)
+	waitAnswers(one)
 	history := runEider(t, c, "zone", "history", "zone.test")
 	if !regexp.MustCompile(`by="check: 127\.0\.0\.2 down, [23] of [23] nodes" -1`).MatchString(history) {
-		t.Errorf("the history does not say why the address went:\n%s", history)
+		t.Errorf("the history does not explain why the address was removed:\n%s", history)
 	}
 	a := apiClient{t, c.Nodes[2], token}
 	for _, s := range healthChecks(a) {
@@ -143,90 +143,91 @@ func TestFailover(t *testing.T) {
 		t.Errorf("GET pools: %d %s", status, body)
 	}
 	must(t, web[1].live())
-	answers(one, two)
+	waitAnswers(one, two)
 
 	runEider(t, c, "check", "drain", one, "--for", "1h")
-	answers(two)
+	waitAnswers(two)
 	runEider(t, c, "check", "undrain", one)
-	answers(one, two)
+	waitAnswers(one, two)
 	for _, tt := range []struct {
 		rule, method, path, body string
 		status                   int
 		then                     []string
 	}{
-		{"monitoring says an address is down", "PUT", two, `{"state":"down","for":"1s"}`, 200, []string{one}},
-		{"an address no pool has", "PUT", "127.0.0.9", `{"state":"down"}`, 404, nil},
-		{"a state there is not", "PUT", two, `{"state":"ill"}`, 422, nil},
-		{"a time that is none", "PUT", two, `{"state":"down","for":"soon"}`, 422, nil},
-		{"what is no address", "DELETE", "www", "", 422, nil},
-		{"its word is taken back", "DELETE", two, "", 200, []string{one, two}},
+		{"monitoring marks an address as down", "PUT", two, `{"state":"down","for":"1s"}`, 200, []string{one}},
+		{"an address that is in no pool", "PUT", "127.0.0.9", `{"state":"down"}`, 404, nil},
+		{"an unknown state", "PUT", two, `{"state":"ill"}`, 422, nil},
+		{"an invalid duration", "PUT", two, `{"state":"down","for":"soon"}`, 422, nil},
+		{"an invalid address", "DELETE", "www", "", 422, nil},
+		{"the override is removed", "DELETE", two, "", 200, []string{one, two}},
 	} {
 		if status, body, _ := a.do(tt.method, "/eider/v1/checks/"+tt.path, tt.body); status != tt.status {
 			t.Errorf("%s: %d %s, want %d", tt.rule, status, body, tt.status)
 		}
-		if tt.then != nil && tt.method == "DELETE" { // else its second may be over
-			answers(tt.then...)
+		if tt.then != nil && tt.method == "DELETE" { // the one-second override may already have expired
+			waitAnswers(tt.then...)
 		}
 	}
 	if out := runEider(t, c, "check"); !strings.Contains(out, name) || !strings.Contains(out, "0:up") {
-		t.Errorf("eider check shows\n%s", out)
+		t.Errorf("eider check printed\n%s", out)
 	}
 }
 
-// failoverCluster has a cluster whose nodes look at loopback, and a token that may do everything.
+// failoverCluster starts three nodes that may probe loopback and returns them with an admin token.
 func failoverCluster(t *testing.T) (*eidertest.Cluster, string) {
 	t.Helper()
 	c := startCluster(t, 3, loopbackAllowed)
 	return c, apiToken(t, c, "monitoring", "admin")
 }
 
-// The first block of the manual's page, which names addresses of documentation: nobody looks at
-// them, and they count as up.
+// The examples of docs/failover.md work. They use documentation addresses, which are never probed
+// and count as healthy.
 func TestManualFailover(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1, nil)
-	here := strings.NewReplacer("www.example.org", "shop.zone.test", "example.org", "zone.test")
+	replacer := strings.NewReplacer("www.example.org", "shop.zone.test", "example.org", "zone.test")
 	for _, marker := range []string{"failover:", "drain:", "weights:"} {
 		for line := range strings.Lines(manualBlock(t, marker)) {
-			words := strings.Fields(here.Replace(line))
+			words := strings.Fields(replacer.Replace(line))
 			runEider(t, c, words[1:]...)
 		}
 	}
 	waitData(t, c.Nodes[0], "shop.zone.test.", dns.TypeA, "192.0.2.10", "192.0.2.11")
 }
 
-// What nodes must never connect to is refused at each door. None of these is looked at.
-func TestNeverLookedAt(t *testing.T) {
+// Every interface refuses a health check of a target that nodes must never connect to. None of
+// these targets is probed.
+func TestForbiddenCheckTargetsAreRefused(t *testing.T) {
 	t.Parallel()
 	c, token := failoverCluster(t)
 	_, raft, err := net.SplitHostPort(c.Nodes[2].Raft)
 	must(t, err)
 	for _, tt := range []struct{ rule, pool string }{
 		{"a private address that is not listed", "10.0.0.1 check=http:/"},
-		{"another port than 80 and 443 of a public address", "9.9.9.9 check=tcp:22"},
+		{"a public address with a port other than 80 or 443", "9.9.9.9 check=tcp:22"},
 		{"a node's own port", "127.0.0.1 check=tcp:" + raft},
 		{"a link-local address", "169.254.169.254 check=http:/"},
 		{"a link-local address through NAT64", "64:ff9b::a9fe:a9fe check=http:/"},
 		{"one of several", "192.0.2.1 else 172.16.0.1 check=http:/"},
 	} {
 		if got, err := c.Nodes[0].Line("ADD: bad.zone.test. 60 POOL " + tt.pool); err != nil || !strings.HasPrefix(got, "REFUSED: ") && !strings.HasPrefix(got, "ERROR: ") {
-			t.Errorf("%s, by a line: %q %v", tt.rule, got, err)
+			t.Errorf("%s, as a line: %q %v", tt.rule, got, err)
 		}
 		body := fmt.Sprintf(`{"changes":[{"op":"set","name":"bad.zone.test","type":"POOL","ttl":60,"records":[%q]}]}`, tt.pool)
-		if status, answer, _ := (apiClient{t, c.Nodes[1], token}).do("POST", "/eider/v1/changes", body); status/100 != 4 {
-			t.Errorf("%s, over HTTP: %d %s", tt.rule, status, answer)
+		if status, response, _ := (apiClient{t, c.Nodes[1], token}).do("POST", "/eider/v1/changes", body); status/100 != 4 {
+			t.Errorf("%s, over HTTP: %d %s", tt.rule, status, response)
 		}
 		if out, err := c.Run("record", "set", "bad.zone.test", "60", "POOL", tt.pool); err == nil {
-			t.Errorf("%s, by record set: %s", tt.rule, out)
+			t.Errorf("%s, with record set: %s", tt.rule, out)
 		}
 	}
 	if got := healthChecks(apiClient{t, c.Nodes[0], token}); len(got) > 0 {
-		t.Errorf("there are checks of what was refused: %+v", got)
+		t.Errorf("refused records have health checks: %+v", got)
 	}
 }
 
-// A node that gets no answer where the others do changes nothing, whether it leads or not.
-func TestOneNodeCutOff(t *testing.T) {
+// Failed probes of a single node, leader or not, do not change the responses.
+func TestOneNodeCannotFailAddress(t *testing.T) {
 	t.Parallel()
 	c, token := failoverCluster(t)
 	web, port := startWebServers(t, 2)
@@ -234,41 +235,42 @@ func TestOneNodeCutOff(t *testing.T) {
 	a := apiClient{t, c.Nodes[0], token}
 	for _, node := range c.Nodes {
 		for _, s := range web {
-			s.shun(node.ID)
+			s.dropProbesFrom(node.ID)
 		}
-		must(t, eidertest.Until("node "+node.ID+" has seen both down three times, and the others have looked since", func() bool {
-			all := 0
+		must(t, eidertest.Until("node "+node.ID+" has failed three probes of both addresses", func() bool {
+			down := 0
 			for _, s := range healthChecks(a) {
 				for _, n := range s.Nodes {
 					if n.Node == node.ID && !n.Up && n.Looks >= 3 {
-						all++
+						down++
 					}
 				}
 			}
-			return all == 2
+			return down == 2
 		}))
 	}
 	for _, node := range c.Nodes {
 		waitData(t, node, "pool.zone.test.", dns.TypeA, "127.0.0.1", "127.0.0.2")
 	}
 	if history := runEider(t, c, "zone", "history", "zone.test"); strings.Contains(history, "check: ") {
-		t.Errorf("one node saw wrongly, and the answers changed:\n%s", history)
+		t.Errorf("the failed probes of one node changed the responses:\n%s", history)
 	}
 }
 
-// The node that leads dies while a verdict is on its way: it comes, once.
-func TestLeaderDiesInFailover(t *testing.T) {
+// If the leader dies while an address is being marked as down, the change is committed exactly
+// once.
+func TestLeaderDiesDuringFailover(t *testing.T) {
 	t.Parallel()
 	c, _ := failoverCluster(t)
 	const deaths = 3
-	web, port := startWebServers(t, 1+deaths) // another one dies each time: who comes and goes is held down
+	web, port := startWebServers(t, 1+deaths) // a different server fails each time, because a flapping one is held down
 	up := []string{"127.0.0.1", "127.0.0.2", "127.0.0.3", "127.0.0.4"}
 	wantLine(t, c.Nodes[0], fmt.Sprintf("ADD: pool.zone.test. 60 POOL %s check=tcp:%d every=2s", strings.Join(up, " "), port), "OK")
 	for round := range deaths {
 		leader := c.Nodes[leaderIndex(t, c)]
 		web[deaths-round].die()
 		up = up[:deaths-round]
-		time.Sleep(time.Duration(round) * 2900 * time.Millisecond) // at another step of the verdict each time
+		time.Sleep(time.Duration(round) * 2900 * time.Millisecond) // a different phase of the failover each time
 		leader.Signal(syscall.SIGKILL)
 		leader.Wait(eidertest.Patience)
 		must(t, leader.Start())
@@ -279,18 +281,19 @@ func TestLeaderDiesInFailover(t *testing.T) {
 	history := runEider(t, c, "zone", "history", "zone.test")
 	for i := range deaths {
 		if n := strings.Count(history, fmt.Sprintf("check: 127.0.0.%d down", i+2)); n != 1 {
-			t.Errorf("%d changes say that 127.0.0.%d is down:\n%s", n, i+2, history)
+			t.Errorf("%d changes mark 127.0.0.%d as down, want 1:\n%s", n, i+2, history)
 		}
 	}
 }
 
-// Without a majority nothing is agreed on: the answers stay, and cluster status says since when.
-func TestNoMajorityNoFailover(t *testing.T) {
+// Without a quorum there is no failover. The responses stay the same, and cluster status reports
+// when the quorum was lost.
+func TestNoFailoverWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	c, _ := failoverCluster(t)
 	web, port := startWebServers(t, 2)
 	wantLine(t, c.Nodes[0], fmt.Sprintf("ADD: pool.zone.test. 60 POOL 127.0.0.1 127.0.0.2 check=tcp:%d every=2s", port), "OK")
-	must(t, eidertest.Until("node 0 has looked, so that a leader has asked it", func() bool {
+	must(t, eidertest.Until("node 0 has probed the addresses for a leader", func() bool {
 		out, _ := c.Run("check")
 		return strings.Contains(out, "0:up")
 	}))
@@ -299,23 +302,23 @@ func TestNoMajorityNoFailover(t *testing.T) {
 	c.Nodes[2].Kill()
 	web[1].die()
 	since := regexp.MustCompile(`node 0: health checks cannot update pools since (\S+): `)
-	var said time.Time
-	must(t, eidertest.Until("cluster status says since when", func() bool {
+	var reported time.Time
+	must(t, eidertest.Until("cluster status reports the time of the quorum loss", func() bool {
 		out, _ := c.Run("cluster", "status")
 		m := since.FindStringSubmatch(out)
 		if m == nil {
 			return false
 		}
 		var err error
-		said, err = time.Parse(time.RFC3339, m[1])
+		reported, err = time.Parse(time.RFC3339, m[1])
 		must(t, err)
 		return true
 	}))
-	if said.Before(lost.Add(-2*time.Second)) || said.After(time.Now()) {
-		t.Errorf("the majority was lost at %v, and status says %v", lost, said)
+	if reported.Before(lost.Add(-2*time.Second)) || reported.After(time.Now()) {
+		t.Errorf("the quorum was lost at %v, but cluster status reports %v", lost, reported)
 	}
 	if got := c.Nodes[0].Data("pool.zone.test.", dns.TypeA); len(got) != 2 {
-		t.Errorf("without a majority the answer became %v", got)
+		t.Errorf("without a quorum, the answer changed to %v", got)
 	}
 	must(t, c.Nodes[1].Start())
 	must(t, c.Nodes[2].Start())

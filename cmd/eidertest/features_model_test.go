@@ -10,13 +10,13 @@ import (
 // zoneModel is a simple model of one zone: what was written, and what a server must answer. Names
 // are absolute and in lower case.
 type zoneModel struct {
-	apex    string
-	records map[string]map[string][]string // by owner, or owner@VIEW, and type
-	down    map[string]bool                // addresses of pools that fail their health check
-	outside map[string][]string            // addresses of names in no zone here
+	apex     string
+	records  map[string]map[string][]string // by owner, or owner@VIEW, and type
+	down     map[string]bool                // addresses of pools that fail their health check
+	external map[string][]string            // addresses of names outside of the cluster's zones
 }
 
-// node returns the data of an owner as clients of a view see it; view "" is everybody else.
+// node returns the data of an owner as clients of a view see it. View "" is the default view.
 func (m *zoneModel) node(owner, view string) map[string][]string {
 	types := map[string][]string{}
 	for t, data := range m.records[owner] {
@@ -24,7 +24,7 @@ func (m *zoneModel) node(owner, view string) map[string][]string {
 	}
 	if view != "" {
 		own := m.records[owner+"@"+view]
-		if len(own) > 0 { // a CNAME is alone, whoever has it
+		if len(own) > 0 { // a CNAME excludes other data, whether in the view or the default
 			delete(types, "CNAME")
 		}
 		if own["CNAME"] != nil {
@@ -48,8 +48,8 @@ func (m *zoneModel) exists(name, view string) bool {
 	return false
 }
 
-// addresses returns what the POOL or ALIAS of an owner generates, and whether it has one. An ALIAS
-// for everybody resolves its target as everybody does, also for clients of a view.
+// addresses returns the addresses that the POOL or ALIAS of an owner generates, and whether it has
+// one. An ALIAS in the default view resolves its target in that view, even for clients of another.
 func (m *zoneModel) addresses(owner, qtype, view string) (list []string, generated bool) {
 	if qtype != "A" && qtype != "AAAA" {
 		return nil, false
@@ -65,7 +65,7 @@ func (m *zoneModel) addresses(owner, qtype, view string) (list []string, generat
 	switch {
 	case types["ALIAS"] != nil:
 		target := types["ALIAS"][0]
-		if list, known := m.outside[target]; known {
+		if list, known := m.external[target]; known {
 			all = list
 		} else {
 			_, all, _ = m.answer(target, qtype, view)

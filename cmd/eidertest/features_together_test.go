@@ -20,63 +20,64 @@ import (
 	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
 )
 
-// Another run of TestLongFeaturesTogether, or a longer one:
+// To run TestLongFeaturesTogether longer or with another seed:
 //
 //	go test -run TestLongFeaturesTogether ./cmd/eidertest -v -together 500000 -together-seed 7
 var (
-	togetherQueries = flag.Int("together", 100_000, "number of random `queries` about a zone that has all features")
-	togetherSeed    = flag.Uint64("together-seed", 1, "the `seed` of its changes and queries")
+	togetherQueries = flag.Int("together", 100_000, "number of random `queries` to a zone that uses all features")
+	togetherSeed    = flag.Uint64("together-seed", 1, "`seed` of the random changes and queries")
 )
 
-// togetherEach is the number of queries after each round of changes.
-const togetherEach = 2000
+// queriesPerRound is the number of queries after each round of changes.
+const queriesPerRound = 2000
 
 // One zone has wildcards, POOL, ALIAS, views, guards, access rules, signatures and loads at once,
-// while nodes are killed. All nodes, a BIND secondary and a secondary of that one answer as a simple
-// model of the zone does.
+// while nodes are killed. All nodes, a BIND secondary and a secondary of that one answer as a
+// simple model of the zone does.
 func TestLongFeaturesTogether(t *testing.T) {
 	eidertest.Long(t)
 	testFeaturesTogether(t, *togetherQueries)
 }
 
-// The same in short.
+// A short version of TestLongFeaturesTogether.
 func TestFeaturesTogether(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	testFeaturesTogether(t, 2*togetherEach)
+	testFeaturesTogether(t, 2*queriesPerRound)
 }
 
 func testFeaturesTogether(t *testing.T, queries int) {
-	f := startTogether(t)
-	for asked := 0; asked < queries && !t.Failed(); asked += togetherEach {
+	f := startFeatureFixture(t)
+	for sent := 0; sent < queries && !t.Failed(); sent += queriesPerRound {
 		for range 4 + f.IntN(9) {
 			f.change()
 		}
-		f.settle()
-		for range togetherEach {
+		f.waitConverged()
+		for range queriesPerRound {
 			f.query()
 		}
 	}
 	t.Logf("changes by outcome: %v", f.outcomes)
 }
 
-// together is a cluster with one zone, the servers that transfer it, and the model of its content.
-type together struct {
+// featureFixture is a cluster with one zone, the servers that transfer it, and the model of its
+// content.
+type featureFixture struct {
 	*testing.T
 	*rand.Rand
-	c        *eidertest.Cluster
-	model    zoneModel
-	servers  map[string]string // addresses of all that answer for the zone, by name
-	copies   map[string]bool   // of them those that know no views and no access rules
-	sites    []*flippedSite    // addresses of POOL records
-	port     int
-	closed   bool // 127.0.0.9 may not query
-	signed   bool
-	outcomes map[string]int
+	c           *eidertest.Cluster
+	model       zoneModel
+	servers     map[string]string // addresses of all servers of the zone, by name
+	secondaries map[string]bool   // the servers without views and access rules
+	sites       []*flappingSite   // addresses of POOL records
+	port        int
+	restricted  bool // 127.0.0.9 may not query
+	signed      bool
+	outcomes    map[string]int
 }
 
-// flippedSite is a site with the times at which its state changed lately.
-type flippedSite struct {
+// flappingSite is a web server with the times of its recent state changes.
+type flappingSite struct {
 	*webServer
 	flips []time.Time
 }
@@ -88,15 +89,15 @@ const (
 	excludedClient = "127.0.0.9"
 )
 
-func startTogether(t *testing.T) *together {
+func startFeatureFixture(t *testing.T) *featureFixture {
 	requireServers(t, others.BIND)
-	f := &together{T: t, Rand: rand.New(rand.NewPCG(*togetherSeed, 0)), outcomes: map[string]int{}}
+	f := &featureFixture{T: t, Rand: rand.New(rand.NewPCG(*togetherSeed, 0)), outcomes: map[string]int{}}
 	lb := new(externalServer)
-	lb.has("192.0.2.200", "2001:db8::200")
+	lb.setAddresses("192.0.2.200", "2001:db8::200")
 	list, port := startWebServers(t, 3)
 	f.port = port
 	for _, s := range list {
-		f.sites = append(f.sites, &flippedSite{webServer: s})
+		f.sites = append(f.sites, &flappingSite{webServer: s})
 	}
 	f.c = newCluster(t, 3, map[string]any{
 		"secret_file": "secret.key", "check_allow": []string{"127.0.0.0/8"},
@@ -111,10 +112,10 @@ func startTogether(t *testing.T) *together {
 	f.startSecondaries()
 	f.model = zoneModel{
 		apex: togetherZone, down: map[string]bool{},
-		outside: map[string][]string{"lb.provider.test.": {"192.0.2.200", "2001:db8::200"}},
-		records: map[string]map[string][]string{togetherZone: {"SOA": nil}},
+		external: map[string][]string{"lb.provider.test.": {"192.0.2.200", "2001:db8::200"}},
+		records:  map[string]map[string][]string{togetherZone: {"SOA": nil}},
 	}
-	// Targets of ALIAS records always have an address: without one, the names keep the last.
+	// ALIAS targets always have an address; otherwise the ALIAS would keep returning the last one.
 	f.set("target1.zone.test.", "A", "192.0.2.101")
 	f.set("target2.zone.test.", "A", "192.0.2.102")
 	f.set("target2.zone.test.", "AAAA", "2001:db8::102")
@@ -122,35 +123,35 @@ func startTogether(t *testing.T) *together {
 }
 
 // startSecondaries starts BIND as secondary of the cluster, and a node as secondary of BIND.
-func (f *together) startSecondaries() {
+func (f *featureFixture) startSecondaries() {
 	f.Helper()
-	far := newCluster(f.T, 1, nil)
-	must(f.T, far.StartAll())
+	downstream := newCluster(f.T, 1, nil)
+	must(f.T, downstream.StartAll())
 	var primaries []string
-	f.servers, f.copies = map[string]string{}, map[string]bool{"bind": true, "secondary": true}
+	f.servers, f.secondaries = map[string]string{}, map[string]bool{"bind": true, "secondary": true}
 	for _, n := range f.c.Nodes {
 		primaries = append(primaries, n.Query)
 		f.servers["node "+n.ID] = n.Query
 	}
-	host, port, err := net.SplitHostPort(far.Nodes[0].Query)
+	host, port, err := net.SplitHostPort(downstream.Nodes[0].Query)
 	must(f.T, err)
 	bind := others.BIND.For(f.T, others.Setup{
 		Dir:     f.TempDir(),
 		Options: fmt.Sprintf("  allow-transfer { 127.0.0.1; };\n  notify explicit;\n  also-notify { %s port %s; };\n  notify-delay 0;\n  serial-query-rate 100;\n", host, port),
 		Zones:   []others.Zone{{Apex: "zone.test", File: "zone.test.zone", Primaries: primaries}},
 	})
-	f.servers["bind"], f.servers["secondary"] = bind.Addr, far.Nodes[0].Query
+	f.servers["bind"], f.servers["secondary"] = bind.Addr, downstream.Nodes[0].Query
 	run(f.T, f.c, "zone", "set", "zone.test", "notify="+strings.Replace(bind.Addr, ":", "@", 1))
-	run(f.T, far, "zone", "create", "zone.test", "primaries="+strings.Replace(bind.Addr, ":", "@", 1))
+	run(f.T, downstream, "zone", "create", "zone.test", "primaries="+strings.Replace(bind.Addr, ":", "@", 1))
 }
 
 var togetherNames = []string{
 	"@", "a", "b", "c", "x.a", "y.x.a", "*", "*.b", "*.x.a", "sub", "www.sub", "web", "lb", "Cap",
 }
 
-func (f *together) pick(list ...string) string { return list[f.IntN(len(list))] }
+func (f *featureFixture) pick(list ...string) string { return list[f.IntN(len(list))] }
 
-func (f *together) owner() string {
+func (f *featureFixture) owner() string {
 	name := strings.ToLower(f.pick(togetherNames...))
 	if name == "@" {
 		return togetherZone
@@ -158,8 +159,8 @@ func (f *together) owner() string {
 	return name + "." + togetherZone
 }
 
-// try has a node apply a line, and reports whether that was done.
-func (f *together) try(line string) bool {
+// applyLine sends a line to a random node and reports whether it was accepted.
+func (f *featureFixture) applyLine(line string) bool {
 	f.Helper()
 	node := f.c.Nodes[f.IntN(len(f.c.Nodes))]
 	var got string
@@ -177,24 +178,24 @@ func (f *together) try(line string) bool {
 	return word != "REFUSED" && word != "ERROR"
 }
 
-// set writes an RRset here and in the model, if the cluster accepts it.
-func (f *together) set(owner, rrtype, data string) {
+// set writes an RRset to the cluster and, if it is accepted, to the model.
+func (f *featureFixture) set(owner, rrtype, data string) {
 	f.Helper()
-	if !f.try(fmt.Sprintf("SET: %s 60 %s %s", owner, rrtype, data)) {
+	if !f.applyLine(fmt.Sprintf("SET: %s 60 %s %s", owner, rrtype, data)) {
 		return
 	}
 	if f.model.records[owner] == nil {
 		f.model.records[owner] = map[string][]string{}
 	}
 	types := f.model.records[owner]
-	if rrtype == "POOL" || rrtype == "ALIAS" { // they take the place of addresses
+	if rrtype == "POOL" || rrtype == "ALIAS" { // they replace address records
 		delete(types, "A")
 		delete(types, "AAAA")
 	}
 	types[rrtype] = []string{data}
 }
 
-func (f *together) run(args ...string) string {
+func (f *featureFixture) run(args ...string) string {
 	f.Helper()
 	out := run(f.T, f.c, args...)
 	f.Logf("eider %s: %.200s", strings.Join(args, " "), out)
@@ -202,7 +203,7 @@ func (f *together) run(args ...string) string {
 }
 
 // change makes one random change.
-func (f *together) change() {
+func (f *featureFixture) change() {
 	f.Helper()
 	owner := f.owner()
 	switch n := f.IntN(100); {
@@ -254,12 +255,12 @@ func (f *together) change() {
 	case n < 91:
 		f.run("zone", "set", "zone.test", "guard="+f.pick("removals<50%", "@ NS", ""))
 	case n < 94:
-		if f.closed {
+		if f.restricted {
 			f.run("acl", "remove", "2") // the first rule is that of the secondary
 		} else {
 			f.run("acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.0/29", "--allow", "query")
 		}
-		f.closed = !f.closed
+		f.restricted = !f.restricted
 	case n < 98: // a dump loads to the same content
 		file := filepath.Join(f.c.Dir, "dumped.zone")
 		must(f.T, os.WriteFile(file, []byte(f.run("zone", "dump", "zone.test")), 0o644))
@@ -274,9 +275,9 @@ func (f *together) change() {
 }
 
 // remove removes all records of a name, also those of views if the owner names none.
-func (f *together) remove(owner string) {
+func (f *featureFixture) remove(owner string) {
 	f.Helper()
-	if !f.try("REMOVE: " + owner) {
+	if !f.applyLine("REMOVE: " + owner) {
 		return
 	}
 	delete(f.model.records, owner)
@@ -287,7 +288,7 @@ func (f *together) remove(owner string) {
 }
 
 // ask returns what a server answers: the response code, and the sorted data of the answer section.
-func (f *together) ask(server, client, name, qtype string) string {
+func (f *featureFixture) ask(server, client, name, qtype string) string {
 	m := new(dns.Msg)
 	m.SetQuestion(name, dns.StringToType[qtype])
 	c := dns.Client{Timeout: eidertest.Patience, Dialer: &net.Dialer{LocalAddr: &net.UDPAddr{IP: net.ParseIP(client)}}}
@@ -303,11 +304,11 @@ func (f *together) ask(server, client, name, qtype string) string {
 	return fmt.Sprint(dns.RcodeToString[r.Rcode], " ", data)
 }
 
-// want returns what a server must answer to ask.
-func (f *together) want(server, client, name, qtype string) string {
+// want returns the expected result of ask.
+func (f *featureFixture) want(server, client, name, qtype string) string {
 	view := ""
-	if !f.copies[server] {
-		if f.closed && client == excludedClient {
+	if !f.secondaries[server] {
+		if f.restricted && client == excludedClient {
 			return "REFUSED []"
 		}
 		if client == officeClient {
@@ -321,19 +322,19 @@ func (f *together) want(server, client, name, qtype string) string {
 	return fmt.Sprint(dns.RcodeToString[rcode], " ", data)
 }
 
-// settle waits until all servers answer for all names as the model does: health checks, aliases and
-// transfers take a moment.
-func (f *together) settle() {
+// waitConverged waits until all servers answer for all names as the model does: health checks,
+// aliases and transfers take a moment.
+func (f *featureFixture) waitConverged() {
 	f.Helper()
 	last := ""
-	err := eidertest.Until("all servers answer as the model", func() bool {
+	err := eidertest.Until("all servers match the model", func() bool {
 		for server, addr := range f.servers {
 			for _, name := range togetherNames {
 				name = strings.TrimPrefix(strings.ToLower(name)+"."+togetherZone, "@.")
 				for _, client := range []string{"127.0.0.1", officeClient} {
 					for _, qtype := range []string{"A", "TXT"} {
 						if got, want := f.ask(addr, client, name, qtype), f.want(server, client, name, qtype); got != want {
-							last = fmt.Sprintf("%s, asked for %s %s from %s: %s, want %s", server, name, qtype, client, got, want)
+							last = fmt.Sprintf("%s, query %s %s from %s: got %s, want %s", server, name, qtype, client, got, want)
 							return false
 						}
 					}
@@ -352,8 +353,8 @@ func (f *together) settle() {
 	}
 }
 
-// query asks all servers one random question.
-func (f *together) query() {
+// query sends one random query to all servers.
+func (f *featureFixture) query() {
 	f.Helper()
 	name := f.owner()
 	for range f.IntN(3) {
@@ -363,7 +364,7 @@ func (f *together) query() {
 	client := f.pick("127.0.0.1", "127.0.0.1", officeClient, excludedClient)
 	for server, addr := range f.servers {
 		if got, want := f.ask(addr, client, name, qtype), f.want(server, client, name, qtype); got != want {
-			f.Errorf("%s, asked for %s %s from %s: %s, want %s", server, name, qtype, client, got, want)
+			f.Errorf("%s, query %s %s from %s: got %s, want %s", server, name, qtype, client, got, want)
 		}
 	}
 }

@@ -13,8 +13,8 @@ import (
 func TestFormerNodeInNSRecords(t *testing.T) {
 	t.Parallel()
 	for i, tt := range []struct {
-		rule string
-		act  func(t *testing.T, c *eidertest.Cluster, n *eidertest.Node) (reply string)
+		rule   string
+		remove func(t *testing.T, c *eidertest.Cluster, n *eidertest.Node) (reply string)
 	}{
 		{"leave", func(t *testing.T, c *eidertest.Cluster, n *eidertest.Node) string {
 			return runEider(t, c, "cluster", "leave", socket(n))
@@ -35,14 +35,14 @@ func TestFormerNodeInNSRecords(t *testing.T) {
 			waitVoters(t, c.Nodes[0], "0 1 2 3")
 			runEider(t, c, "zone", "create", "former.test", "--ns", "ns1.former.test=127.0.0.1", "--ns", "ns3.former.test="+host, socket(c.Nodes[0]))
 			const fix = "eider record remove former.test NS ns3.former.test"
-			if reply := tt.act(t, c, fourth); !strings.Contains(reply, fix) || strings.Contains(reply, "ns1") {
-				t.Errorf("cluster %s says: %s", tt.rule, reply)
+			if reply := tt.remove(t, c, fourth); !strings.Contains(reply, fix) || strings.Contains(reply, "ns1") {
+				t.Errorf("cluster %s printed: %s", tt.rule, reply)
 			}
 			c.Nodes = c.Nodes[:3]
 			status := func() string { return runEider(t, c, "cluster", "status", socket(c.Nodes[0])) }
 			must(t, eidertest.Until("cluster status names the zone", func() bool { return strings.Contains(status(), fix) }))
 			runEider(t, c, append(strings.Fields(fix)[1:], socket(c.Nodes[0]))...)
-			must(t, eidertest.Until("cluster status does not name it any more", func() bool { return !strings.Contains(status(), fix) }))
+			must(t, eidertest.Until("cluster status no longer names the zone", func() bool { return !strings.Contains(status(), fix) }))
 		})
 	}
 }

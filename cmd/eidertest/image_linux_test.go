@@ -16,8 +16,8 @@ import (
 	"testing"
 )
 
-// makeImage puts the binary of these tests into an image, by the makefile that makes releases, for
-// this processor. It gives the archive.
+// makeImage builds a container image of the binary under test for this architecture with the
+// release makefile. It returns the path of the archive.
 func makeImage(t *testing.T, dist, version string) string {
 	t.Helper()
 	requireTools(t, "buildah", "make")
@@ -29,23 +29,23 @@ func makeImage(t *testing.T, dist, version string) string {
 	return filepath.Join(dist, "eider-"+version+"-image.tar")
 }
 
-// theImage is an archive that tests share. It goes with the binary.
-var theImage struct {
+// sharedImageCache is the archive that tests share. It is removed together with the binary.
+var sharedImageCache struct {
 	sync.Mutex
 	archive string
 }
 
 func sharedImage(t *testing.T) string {
 	t.Helper()
-	theImage.Lock()
-	defer theImage.Unlock()
-	if theImage.archive == "" {
-		theImage.archive = makeImage(t, filepath.Join(filepath.Dir(eider), "dist"), "1.2.3")
+	sharedImageCache.Lock()
+	defer sharedImageCache.Unlock()
+	if sharedImageCache.archive == "" {
+		sharedImageCache.archive = makeImage(t, filepath.Join(filepath.Dir(eider), "dist"), "1.2.3")
 	}
-	return theImage.archive
+	return sharedImageCache.archive
 }
 
-// imageConfig is what the OCI image specification calls so.
+// imageConfig is the image configuration of the OCI specification.
 type imageConfig struct {
 	Architecture string
 	Config       struct {
@@ -55,21 +55,22 @@ type imageConfig struct {
 	}
 }
 
-type descriptor struct {
+type ociDescriptor struct {
 	Digest    string
-	Manifests []descriptor
-	Config    *descriptor
-	Layers    []descriptor
+	Manifests []ociDescriptor
+	Config    *ociDescriptor
+	Layers    []ociDescriptor
 }
 
-// readImage gives the config of the only image in an archive, and the path of its only layer.
+// readImage returns the configuration of the only image in an archive and the path of its only
+// layer.
 func readImage(t *testing.T, archive string) (conf imageConfig, layer string) {
 	t.Helper()
 	dir := t.TempDir()
 	if out, err := exec.Command("tar", "-C", dir, "-xf", archive).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	blob := func(d descriptor) string {
+	blob := func(d ociDescriptor) string {
 		return filepath.Join(dir, "blobs", strings.ReplaceAll(d.Digest, ":", "/"))
 	}
 	read := func(path string, v any) {
@@ -78,24 +79,24 @@ func readImage(t *testing.T, archive string) (conf imageConfig, layer string) {
 		must(t, err)
 		must(t, json.Unmarshal(text, v))
 	}
-	var at descriptor
-	read(filepath.Join(dir, "index.json"), &at)
-	for at.Config == nil {
-		if len(at.Manifests) != 1 {
-			t.Fatalf("%s lists %d images, not one", archive, len(at.Manifests))
+	var desc ociDescriptor
+	read(filepath.Join(dir, "index.json"), &desc)
+	for desc.Config == nil {
+		if len(desc.Manifests) != 1 {
+			t.Fatalf("%s lists %d images, want 1", archive, len(desc.Manifests))
 		}
-		path := blob(at.Manifests[0])
-		at = descriptor{}
-		read(path, &at)
+		path := blob(desc.Manifests[0])
+		desc = ociDescriptor{}
+		read(path, &desc)
 	}
-	if len(at.Layers) != 1 {
-		t.Fatalf("the image has %d layers", len(at.Layers))
+	if len(desc.Layers) != 1 {
+		t.Fatalf("the image has %d layers", len(desc.Layers))
 	}
-	read(blob(*at.Config), &conf)
-	return conf, blob(at.Layers[0])
+	read(blob(*desc.Config), &conf)
+	return conf, blob(desc.Layers[0])
 }
 
-// unpackImage makes the root folder of containers.
+// unpackImage unpacks an image into root, for use as the root directory of containers.
 func unpackImage(t *testing.T, archive, root string) imageConfig {
 	t.Helper()
 	conf, layer := readImage(t, archive)
@@ -106,10 +107,10 @@ func unpackImage(t *testing.T, archive, root string) imageConfig {
 	return conf
 }
 
-// The image holds the program, its licence and one config, which belong to root and carry no rights
-// of their own: with some, the program would not start where all are dropped. The data folder is
-// the user's.
-func TestImageIsSound(t *testing.T) {
+// The image contains the program, its license and one configuration file. They belong to root and
+// have no file capabilities, which would keep the program from starting where all capabilities are
+// dropped. The data directory belongs to the container's user.
+func TestImageContents(t *testing.T) {
 	t.Parallel()
 	conf, layer := readImage(t, sharedImage(t))
 	labels := conf.Config.Labels
@@ -117,7 +118,7 @@ func TestImageIsSound(t *testing.T) {
 		t.Errorf("labels: %v", labels)
 	}
 	if conf.Architecture != runtime.GOARCH || conf.Config.User != "65532:65532" {
-		t.Errorf("for %s, as user %s", conf.Architecture, conf.Config.User)
+		t.Errorf("architecture %s, user %s", conf.Architecture, conf.Config.User)
 	}
 	packed, err := os.Open(layer)
 	must(t, err)
@@ -125,7 +126,7 @@ func TestImageIsSound(t *testing.T) {
 	plain, err := gzip.NewReader(packed)
 	must(t, err)
 	var files []string
-	temporary := false
+	hasTmpDir := false
 	for r := tar.NewReader(plain); ; {
 		h, err := r.Next()
 		if errors.Is(err, io.EOF) {
@@ -136,13 +137,13 @@ func TestImageIsSound(t *testing.T) {
 		if h.Typeflag == tar.TypeReg {
 			files = append(files, name)
 		}
-		temporary = temporary || name == "tmp" && h.Mode&0o7777 == 0o1777
-		if own := name == "var/lib/eider"; own != (h.Uid == owner) || own && h.Mode&0o777 != 0o750 || len(h.PAXRecords) > 0 {
-			t.Errorf("%s: of user %d, mode %o, %v", name, h.Uid, h.Mode, h.PAXRecords)
+		hasTmpDir = hasTmpDir || name == "tmp" && h.Mode&0o7777 == 0o1777
+		if isDataDir := name == "var/lib/eider"; isDataDir != (h.Uid == owner) || isDataDir && h.Mode&0o777 != 0o750 || len(h.PAXRecords) > 0 {
+			t.Errorf("%s: owner %d, mode %o, %v", name, h.Uid, h.Mode, h.PAXRecords)
 		}
 	}
-	if !temporary {
-		t.Errorf("there is no folder for temporary files")
+	if !hasTmpDir {
+		t.Errorf("the image has no /tmp with mode 1777")
 	}
 	if slices.Sort(files); !slices.Equal(files, []string{"etc/eider/cluster-config.json", "usr/bin/eider", "usr/share/doc/eider/LICENSE"}) {
 		t.Errorf("files: %v", files)

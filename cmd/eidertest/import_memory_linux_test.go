@@ -31,6 +31,6 @@ func TestImportMemory(t *testing.T) {
 	peak, err := strconv.Atoi(regexp.MustCompile(`VmHWM:\s+(\d+) kB`).FindStringSubmatch(string(status))[1])
 	must(t, err)
 	if t.Logf("%d MB for a file of %d MB", peak>>10, size>>20); peak<<10 > 10*size {
-		t.Errorf("the node took %d MB for a file of %d MB", peak>>10, size>>20)
+		t.Errorf("the node used %d MB for a file of %d MB", peak>>10, size>>20)
 	}
 }

@@ -15,12 +15,12 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// packagesEnv names the folder of the packages, for the process inside.
+// packagesEnv passes the directory of the packages to the test process in the namespaces.
 const packagesEnv = "EIDER_TEST_PACKAGES"
 
-// The commands of docs/install.md make a cluster of three machines, each with the package, which
-// answers on port 53. While they upgrade it, no question goes without an answer and no acknowledged
-// change is lost. Removed, a machine keeps its data.
+// The commands of docs/install.md install the package on three hosts and form a cluster on port 53.
+// During their upgrade, every query is answered and no acknowledged change is lost. Removing the
+// package keeps the data.
 func TestManualInstall(t *testing.T) {
 	t.Parallel()
 	requireTools(t, "dpkg", "dig", "setpriv", "nsenter")
@@ -33,19 +33,19 @@ func TestManualInstall(t *testing.T) {
 	}
 	blocks := manualBlocks(t, "install:")
 	if len(blocks) != 5 {
-		t.Fatalf("docs/install.md has %d blocks, not 5", len(blocks))
+		t.Fatalf("docs/install.md has %d blocks, want 5", len(blocks))
 	}
 	for i := range blocks {
 		blocks[i] = strings.ReplaceAll(blocks[i], "amd64", runtime.GOARCH)
 	}
-	put, files, change, upgrade, remove := blocks[0], blocks[1], blocks[2], blocks[3], blocks[4]
-	machines, err := filepath.Abs("testdata/machines.sh")
+	install, files, change, upgrade, remove := blocks[0], blocks[1], blocks[2], blocks[3], blocks[4]
+	hostsScript, err := filepath.Abs("testdata/machines.sh")
 	must(t, err)
 	c := &eidertest.Cluster{Bin: eider, Dir: dist}
-	run := func(script, of string) string {
+	run := func(script, stdin string) string {
 		t.Helper()
 		cmd := exec.Command("bash", "-c", script)
-		cmd.Dir, cmd.Stdin = dist, strings.NewReader(of)
+		cmd.Dir, cmd.Stdin = dist, strings.NewReader(stdin)
 		cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(eider)+":"+os.Getenv("PATH"))
 		out, err := cmd.CombinedOutput()
 		if err != nil {
@@ -53,11 +53,11 @@ func TestManualInstall(t *testing.T) {
 		}
 		return "\n" + string(out)
 	}
-	const goOn = "set -euo pipefail; . ./env; cd prod; set -x; . /dev/stdin"
-	const newShell = "mkdir -p elsewhere; cp *.deb elsewhere; cd elsewhere; env -i PATH=/run/tools:/usr/sbin:/usr/bin:/sbin:/bin sh -x /dev/stdin" // of somebody who has nothing but the package
+	const sameShell = "set -euo pipefail; . ./env; cd prod; set -x; . /dev/stdin"
+	const newShell = "mkdir -p elsewhere; cp *.deb elsewhere; cd elsewhere; env -i PATH=/run/tools:/usr/sbin:/usr/bin:/sbin:/bin sh -x /dev/stdin" // a shell that has only the package
 
-	run("bash "+machines, strings.Join([]string{
-		put, strings.TrimSpace(files) + " > said",
+	run("bash "+hostsScript, strings.Join([]string{
+		install, strings.TrimSpace(files) + " > said",
 		`sed -n '/^next:$/,/^$/s/^  //p' said > next; . ./next`,
 		change, "cp ../*.deb .", "export -p > ../env",
 	}, "\n"))
@@ -70,49 +70,49 @@ func TestManualInstall(t *testing.T) {
 
 	load := startWorkloadAt(t, rates{changes: 20}, c.Nodes...)
 	load.takenBy(c.Nodes...)
-	asked := askAsResolvers(t, c.Nodes)
-	fewest := fewestUp(hosts)
-	for _, tt := range []struct{ rule, spoil, says, starts, mend string }{
+	stopQueries := startResolverLoad(t, c.Nodes)
+	minRunning := trackMinRunning(hosts)
+	for _, tt := range []struct{ rule, breakScript, wantOutput, starts, repairScript string }{
 		{
-			"a config the new build refuses: the old one runs on",
+			"the new release rejects the configuration: the old one keeps running",
 			`for host in ` + strings.Join(hosts, " ") + `; do ssh $host "sed -i 's/\"cluster\"/\"auto_zoen\": true, &/' /etc/eider/cluster-config.json"; done`,
 			"the node was not restarted", "1 1 1",
 			`for host in ` + strings.Join(hosts, " ") + `; do ! ssh $host systemctl reload eider; ssh $host "sed -i 's/\"auto_zoen\": true, //' /etc/eider/cluster-config.json"; ssh $host systemctl reload eider; done`,
 		},
 		{
-			"a node that cannot start: the others are left as they are",
+			"a node cannot start: the others are not touched",
 			"ssh 192.0.2.1 mv /etc/eider/tls/node-ns1.key /root/", "Job for eider.service failed", "1 1 1",
 			"ssh 192.0.2.1 'mv /root/node-ns1.key /etc/eider/tls/ && systemctl start eider'",
 		},
 		{
-			"a node that was down already: nothing is installed", "ssh 192.0.2.2 systemctl disable --now eider", "node ns2 does not answer", "2 1 1", "ssh 192.0.2.2 systemctl enable --now eider",
+			"a node is already down: nothing is installed", "ssh 192.0.2.2 systemctl disable --now eider", "node ns2 does not answer", "2 1 1", "ssh 192.0.2.2 systemctl enable --now eider",
 		},
 	} {
-		run(goOn, tt.spoil)
+		run(sameShell, tt.breakScript)
 		out := run(newShell, strings.ReplaceAll(upgrade, "2m", "20s")+"echo starts: $(for host in "+strings.Join(hosts, " ")+"; do ssh $host grep -c msg=answering /var/log/eider.log; done)")
-		if strings.Count(out, "+ ssh 192.0.2.") > 2+len(hosts) || !strings.Contains(out, tt.says) || !strings.Contains(out, "\nstarts: "+tt.starts+"\n") {
-			t.Errorf("%s: it did not stop with %q, or at the first node:\n%s", tt.rule, tt.says, out)
+		if strings.Count(out, "+ ssh 192.0.2.") > 2+len(hosts) || !strings.Contains(out, tt.wantOutput) || !strings.Contains(out, "\nstarts: "+tt.starts+"\n") {
+			t.Errorf("%s: want the upgrade to stop at the first node with %q:\n%s", tt.rule, tt.wantOutput, out)
 		}
-		if out := run(goOn, tt.mend); strings.Contains(tt.mend, "reload") && (strings.Count(out, "auto_zoen") < len(hosts) || strings.Count(out, "\nOK /etc/eider/cluster-config.json: 0 changed") != len(hosts)) {
-			t.Errorf("systemctl reload does not tell a wrong config from a sound one:\n%s", out)
+		if out := run(sameShell, tt.repairScript); strings.Contains(tt.repairScript, "reload") && (strings.Count(out, "auto_zoen") < len(hosts) || strings.Count(out, "\nOK /etc/eider/cluster-config.json: 0 changed") != len(hosts)) {
+			t.Errorf("systemctl reload does not distinguish an invalid configuration from a valid one:\n%s", out)
 		}
 	}
 	run(newShell, upgrade)
-	if n := fewest(); n < 2 {
-		t.Errorf("there was a time when %d nodes were up", n)
+	if n := minRunning(); n < 2 {
+		t.Errorf("at one point only %d nodes were running", n)
 	}
 	load.takenBy(c.Nodes...)
-	asked()
+	stopQueries()
 	load.end(c.Nodes...)
 
-	more := manualBlocks(t, "one more machine:")
+	addHost := manualBlocks(t, "one more machine:")
 	conf := filepath.Join(dist, "prod", "cluster-config.json")
 	text, err := os.ReadFile(conf)
 	must(t, err)
-	must(t, os.WriteFile(conf, []byte(strings.Replace(string(text), "\"nodes\": {\n", more[0], 1)), 0o644))
-	run(goOn, strings.Replace(put, strings.Join(hosts, " "), "192.0.2.4", 1)+more[1])
+	must(t, os.WriteFile(conf, []byte(strings.Replace(string(text), "\"nodes\": {\n", addHost[0], 1)), 0o644))
+	run(sameShell, strings.Replace(install, strings.Join(hosts, " "), "192.0.2.4", 1)+addHost[1])
 
-	out := run(goOn, strings.Join([]string{
+	out := run(sameShell, strings.Join([]string{
 		"echo joined $(dig @192.0.2.4 +short new.example.org A)",
 		"for host in " + strings.Join(hosts, " ") + "; do echo after $host $(dig @$host +short new.example.org A) $(dig @$host +short www.example.org A), starts: $(ssh $host grep -c msg=answering /var/log/eider.log); done",
 		`echo "unit: $(ssh 192.0.2.1 'command -v systemd-analyze >/dev/null || exit 0; systemd-analyze verify /usr/lib/systemd/system/eider.service' 2>&1)"`,
@@ -127,12 +127,12 @@ func TestManualInstall(t *testing.T) {
 	}
 }
 
-// fewestUp counts the machines whose service runs. The function it gives ends that, and says how
-// few there were at a time.
-func fewestUp(hosts []string) func() int {
-	stop, least := make(chan struct{}), make(chan int)
+// trackMinRunning keeps counting the hosts whose service is running. The returned function stops it
+// and returns the lowest count.
+func trackMinRunning(hosts []string) func() int {
+	stop, result := make(chan struct{}), make(chan int)
 	go func() {
-		fewest := len(hosts)
+		minRunning := len(hosts)
 		tick := time.NewTicker(5 * time.Millisecond)
 		defer tick.Stop()
 		for {
@@ -144,26 +144,27 @@ func fewestUp(hosts []string) func() int {
 					}
 				}
 			}
-			fewest = min(fewest, up)
+			minRunning = min(minRunning, up)
 			select {
 			case <-tick.C:
 			case <-stop:
-				least <- fewest
+				result <- minRunning
 				return
 			}
 		}
 	}()
-	return func() int { close(stop); return <-least }
+	return func() int { close(stop); return <-result }
 }
 
-// askAsResolvers asks one node after another 50 times a second, and the next one where there is no
-// answer, as resolvers do. The function it gives ends that, and says what no node has answered.
-func askAsResolvers(t *testing.T, nodes []*eidertest.Node) func() {
+// startResolverLoad sends 50 queries per second to the nodes in turn and, like a resolver, tries
+// the next node on failure. The returned function stops it and fails the test if any query was
+// lost.
+func startResolverLoad(t *testing.T, nodes []*eidertest.Node) func() {
 	stop := make(chan struct{})
-	var all sync.WaitGroup
+	var wg sync.WaitGroup
 	var mu sync.Mutex
-	var questions, again, lost int
-	ask := func(first int) {
+	var queries, retried, lost int
+	query := func(first int) {
 		m := new(dns.Msg).SetQuestion("www.example.org.", dns.TypeA)
 		client := dns.Client{Timeout: 2 * time.Second}
 		tries := 0
@@ -176,21 +177,21 @@ func askAsResolvers(t *testing.T, nodes []*eidertest.Node) func() {
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		questions++
+		queries++
 		if tries > 0 {
-			again++
+			retried++
 		}
 		if tries == 2*len(nodes) {
 			lost++
 		}
 	}
-	all.Go(func() {
+	wg.Go(func() {
 		tick := time.NewTicker(20 * time.Millisecond)
 		defer tick.Stop()
 		for i := 0; ; i++ {
 			select {
 			case <-tick.C:
-				all.Go(func() { ask(i) })
+				wg.Go(func() { query(i) })
 			case <-stop:
 				return
 			}
@@ -199,10 +200,10 @@ func askAsResolvers(t *testing.T, nodes []*eidertest.Node) func() {
 	return func() {
 		t.Helper()
 		close(stop)
-		all.Wait()
-		t.Logf("%d questions, %d of them asked again", questions, again)
-		if questions == 0 || lost > 0 {
-			t.Errorf("%d of %d questions were answered by no node", lost, questions)
+		wg.Wait()
+		t.Logf("%d queries, %d of them retried", queries, retried)
+		if queries == 0 || lost > 0 {
+			t.Errorf("no node answered %d of %d queries", lost, queries)
 		}
 	}
 }

@@ -64,15 +64,15 @@ func TestJSONBodies(t *testing.T) {
 					"{\"a\": \"Gr\xfcn\"}": "not UTF-8",
 				} {
 					requests++
-					status, answer := send(endpoint.client, strings.ToUpper(method), endpoint.base+parameters.Replace(path)+endpoint.query, body)
-					if status < 400 || status >= 500 || !strings.Contains(answer, want) {
-						t.Errorf("%s %s %q: %d %s, want %q", method, path, body, status, answer, want)
+					status, response := send(endpoint.client, strings.ToUpper(method), endpoint.base+parameters.Replace(path)+endpoint.query, body)
+					if status < 400 || status >= 500 || !strings.Contains(response, want) {
+						t.Errorf("%s %s %q: %d %s, want %q", method, path, body, status, response, want)
 					}
 				}
 			}
 		}
 		if requests == 0 {
-			t.Errorf("%s: no route takes JSON: %.200s", endpoint.spec, text)
+			t.Errorf("%s: no route accepts JSON: %.200s", endpoint.spec, text)
 		}
 	}
 }

@@ -1,0 +1,24 @@
+package eidertest_test
+
+import (
+	"strings"
+	"testing"
+)
+
+// ALIAS targets are not listed as checked addresses, and do not hide the addresses of pools.
+func TestHealthChecksIgnoreAlias(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	runEider(t, c, "record", "set", "pool.zone.test", "60", "POOL", "192.0.2.10", "192.0.2.11", "check=https:/health")
+	runEider(t, c, "record", "set", "alias.zone.test", "60", "ALIAS", "www.zone.test")
+	if out := runEider(t, c, "check"); !strings.Contains(out, "192.0.2.10") || strings.Contains(out, "www.zone.test") {
+		t.Errorf("eider check printed\n%s", out)
+	}
+	a := apiClient{t, c.Nodes[0], apiToken(t, c, "monitoring", "admin")}
+	if got := healthChecks(a); len(got) != 2 {
+		t.Errorf("health checks: got %+v, want two", got)
+	}
+	if status, body, _ := a.do("GET", "/eider/v1/zones/zone.test/pools", ""); status != 200 || !strings.Contains(body, `"answers":["192.0.2.10","192.0.2.11"]`) {
+		t.Errorf("GET pools: %d %s", status, body)
+	}
+}

@@ -1,0 +1,40 @@
+package eidertest_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+// A node that gets SIGTERM at any point of its startup stops cleanly. The next start then skips
+// verification, which is slow for a large store.
+func TestCleanStopDuringStartup(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	node := c.Nodes[0]
+	_, err := node.Stop()
+	must(t, err)
+	for _, logLine := range []string{"listening for queries", "msg=answering", "state restored", "leader known"} {
+		before := strings.Count(node.Log(), logLine) // the log covers all earlier runs
+		must(t, node.Start())
+		must(t, eidertest.Until(logLine, func() bool { return strings.Count(node.Log(), logLine) > before }))
+		node.Signal(syscall.SIGTERM)
+		if !node.Wait(eidertest.Patience) {
+			t.Fatalf("the node keeps running after SIGTERM at %q", logLine)
+		}
+		if strings.Contains(node.Log(), "unclean stop") {
+			t.Errorf("unclean stop detected in the run that logged %q", logLine)
+		}
+		if _, err := os.Stat(filepath.Join(node.DataDir, "clean-stop")); err != nil {
+			t.Errorf("SIGTERM at %q: %v", logLine, err)
+		}
+	}
+	must(t, node.Start())
+	waitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+}

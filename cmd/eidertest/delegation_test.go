@@ -1,0 +1,38 @@
+package eidertest_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// The delegation queries in docs/zones.md return what its table describes.
+func TestManualDelegation(t *testing.T) {
+	t.Parallel()
+	parent, child := startCluster(t, 1, nil), startCluster(t, 1, nil)
+	run(t, parent, "zone", "create", "com", "--ns", "a.example.net")
+	runQueries := func() string {
+		t.Helper()
+		lines := strings.NewReplacer("@192.0.2.53", "@"+parent.Nodes[0].Query, "@192.0.2.1", "@"+child.Nodes[0].Query).Replace(manualBlock(t, "delegated:"))
+		dir := t.TempDir()
+		must(t, os.Symlink(eider, filepath.Join(dir, "eider")))
+		out, err := runProgram(t, []string{"PATH=" + dir + ":" + os.Getenv("PATH")}, "", "sh", "-eu", "-c", lines)
+		if err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		return out
+	}
+	if out := runQueries(); !strings.Contains(out, "status: NXDOMAIN") || !strings.Contains(out, "status: REFUSED") {
+		t.Errorf("without delegation and zone:\n%s", out)
+	}
+	run(t, child, "zone", "create", "example.com", "--ns", "ns1.example.com=192.0.2.1", "--ns", "ns2.example.com=192.0.2.2")
+	run(t, parent, "record", "add", "example.com", "NS", "ns1.example.com")
+	run(t, parent, "record", "add", "ns1.example.com", "A", "192.0.2.1")
+	out := runQueries()
+	for _, want := range []string{";; AUTHORITY SECTION:\nexample.com.\t3600\tIN\tNS\tns1.example.com.", ";; ADDITIONAL SECTION:\nns1.example.com.\t3600\tIN\tA\t192.0.2.1", "SOA\tns1.example.com."} {
+		if !strings.Contains(out, want) {
+			t.Errorf("with a delegation, the output lacks %q:\n%s", want, out)
+		}
+	}
+}

@@ -1,0 +1,192 @@
+package eidertest_test
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+// The nodes of a released version are upgraded one by one and then downgraded, while clients send
+// queries and changes. In between, the test uses all features that both versions support. The old
+// version must read all data of the new one; every query gets a response, and no change is lost.
+func TestDowngrade(t *testing.T) {
+	t.Parallel()
+	skipIfShort(t)
+	for _, commit := range []string{"f154247", "f4d0e8bb"} {
+		t.Run(commit, func(t *testing.T) {
+			t.Parallel()
+			old, err := eidertest.Released(commit)
+			if err != nil {
+				t.Skipf("release binary unavailable: %v", err)
+			}
+			testDowngrade(t, commit, old)
+		})
+	}
+}
+
+func testDowngrade(t *testing.T, commit, old string) {
+	c := newCluster(t, 3, map[string]any{"secret_file": "secret.key", "timeouts": map[string]any{"propose": "20s"}})
+	restartWith := func(bin string) {
+		for _, node := range c.Nodes {
+			if node.Running() {
+				_, err := node.Stop()
+				must(t, err)
+			}
+			node.Bin = bin
+			must(t, node.Start())
+			runEider(t, c, "cluster", "wait", "--all", "-c", c.Config, "-n", node.ID)
+		}
+	}
+	c.Bin = old // also for CLI commands
+	runEider(t, c, "key", "init-secret", "-c", c.Config)
+	for _, node := range c.Nodes {
+		node.Bin = old
+		must(t, node.Start())
+	}
+	runEider(t, c, "cluster", "wait", "--all", "-c", c.Config)
+	for _, zone := range []string{"load.test", "signed.test", "deleted.test"} {
+		runEider(t, c, "zone", "create", "-c", c.Config, zone)
+	}
+	runEider(t, c, "zone", "set", "-c", c.Config, "signed.test", "dnssec=on")
+	wantLine(t, c.Nodes[0], "ADD: fixed.load.test A 192.0.2.1", "OK")
+	runEider(t, c, "cluster", "wait", "--all", "--zone", "load.test", "-c", c.Config)
+	load := startClientLoad(t, c)
+
+	restartWith(eider)
+	c.Bin = eider
+	must(t, eidertest.Until("cluster status names the release to downgrade to", func() bool {
+		return strings.Contains(runEider(t, c, "cluster", "status", "-c", c.Config), "each node can go back to build "+commit)
+	}))
+	backup := useSharedFeatures(t, c, commit)
+
+	restartWith(old)
+	c.Bin = old
+	load.stop()
+	runEider(t, c, "backup", "verify", backup)
+	for _, node := range c.Nodes {
+		for _, name := range load.acknowledged {
+			if got := node.Data(name, dns.TypeA); len(got) != 1 {
+				t.Fatalf("node %s lacks %s, which was acknowledged", node.ID, name)
+			}
+		}
+		waitData(t, node, "after.signed.test.", dns.TypeA, "192.0.2.20")
+		waitData(t, node, "www.loaded.test.", dns.TypeA, "192.0.2.80")
+	}
+	runEider(t, c, "dnssec", "check", "-c", c.Config, "signed.test")
+	runEider(t, c, "zone", "history", "-c", c.Config, "loaded.test")
+	runEider(t, c, "zone", "delete", "-c", c.Config, "loaded.test")
+	runEider(t, c, "zone", "undelete", "-c", c.Config, "loaded.test")
+}
+
+// useSharedFeatures uses all features that both versions support, and returns the path of a backup.
+func useSharedFeatures(t *testing.T, c *eidertest.Cluster, commit string) (backup string) {
+	t.Helper()
+	file := filepath.Join(c.Dir, "loaded.test")
+	must(t, os.WriteFile(file, []byte(strings.ReplaceAll(zone, "zone.test", "loaded.test")), 0o644))
+	backup = filepath.Join(c.Dir, "backup")
+	for _, args := range [][]string{
+		{"zone", "load", file},
+		{"record", "set", "www.loaded.test", "A", "192.0.2.81"},
+		{"zone", "rollback", "loaded.test", "10"},
+		{"zone", "set", "loaded.test", "serial=dateserial", "journal=count:50", "notify=127.0.0.1"},
+		{"record", "add", "after.signed.test", "A", "192.0.2.20"},
+		{"zone", "delete", "deleted.test"},
+		{"zone", "undelete", "deleted.test"},
+		{"key", "add", "ddns"},
+		{"acl", "add", "--zone", "loaded.test", "--key", "ddns", "--allow", "update"},
+		{"token", "add", "robot", "--role", "read"},
+		{"person", "add", "ann"},
+		{"cluster", "transfer"},
+		{"backup", backup},
+	} {
+		runEider(t, c, append([]string{args[0], args[1], "-c", c.Config}, args[2:]...)...)
+	}
+	pools := filepath.Join(c.Dir, "pools.test")
+	must(t, os.WriteFile(pools, []byte(strings.ReplaceAll(zone, "zone.test", "pools.test")+";$ lb POOL 192.0.2.1\n"), 0o644))
+	for _, args := range [][]string{
+		{"zone", "set", "load.test", "guard=@ NS"},
+		{"record", "set", "pool.loaded.test", "POOL", "192.0.2.1"},
+		{"record", "add", "alias.loaded.test", "ALIAS", "www.loaded.test"},
+		{"acl", "add", "--zone", "loaded.test", "--key", "ddns", "--allow", "update", "--type", "POOL"},
+		{"zone", "load", pools},
+	} {
+		out, err := c.Run(append([]string{args[0], args[1], "-c", c.Config}, args[2:]...)...)
+		if commit != "f154247" { // the next release supports POOL, ALIAS and guards
+			if err != nil {
+				t.Errorf("%v: %v: %s", args, err, out)
+			}
+			continue
+		}
+		if err == nil || !strings.Contains(out, "eider cluster upgrade finish") {
+			t.Errorf("%v: want a refusal, because the old release lacks the feature: %s", args, out)
+		}
+	}
+	return backup
+}
+
+// clientLoad is a pair of clients that send changes and queries to a cluster.
+type clientLoad struct {
+	stop         func()
+	acknowledged []string // names whose ADD was acknowledged; read it after stop
+}
+
+// startClientLoad starts one client that adds names on any node that accepts them, and one that
+// sends queries. Like a resolver, the latter tries the next node if one does not answer.
+func startClientLoad(t *testing.T, c *eidertest.Cluster) *clientLoad {
+	l := &clientLoad{}
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	var queries atomic.Int64
+	running.Go(func() {
+		for i := 0; ctx.Err() == nil; i++ {
+			name := fmt.Sprintf("w%d.load.test.", i)
+			for node := i; ctx.Err() == nil; node++ { // retry the name until it is acknowledged
+				got, err := c.Nodes[node%3].Line("ADD: " + name + " A 192.0.2.9")
+				if err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED")) {
+					l.acknowledged = append(l.acknowledged, name)
+					break
+				}
+				if err == nil && !strings.HasPrefix(got, "UNAVAILABLE") {
+					t.Errorf("%s: %s", name, got)
+					return
+				}
+			}
+		}
+	})
+	running.Go(func() {
+		for i := 0; ctx.Err() == nil; i++ {
+			answered := false
+			for try := range 3 {
+				r, err := c.Nodes[(i+try)%3].Ask("udp", "fixed.load.test.", dns.TypeA)
+				if answered = err == nil && r.Rcode == dns.RcodeSuccess && len(r.Answer) == 1; answered {
+					break
+				}
+			}
+			if !answered {
+				t.Errorf("query %d: no node answered", i)
+			}
+			queries.Add(1)
+			select {
+			case <-ctx.Done():
+			case <-time.After(time.Millisecond):
+			}
+		}
+	})
+	l.stop = sync.OnceFunc(func() {
+		cancel()
+		running.Wait()
+		t.Logf("%d queries, %d changes", queries.Load(), len(l.acknowledged))
+	})
+	t.Cleanup(l.stop)
+	return l
+}

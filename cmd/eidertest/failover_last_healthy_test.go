@@ -1,0 +1,41 @@
+package eidertest_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+)
+
+// Responses contain a drained address until another address is healthy. If all addresses fail their
+// checks, responses contain the last group.
+func TestNoHealthyAddressLeft(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, loopbackAllowed)
+	web, port := startWebServers(t, 3)
+	const one, two, page = "127.0.0.1", "127.0.0.2", "127.0.0.3"
+	check := fmt.Sprintf(" check=http:%d/ every=2s", port)
+	wantLine(t, c.Nodes[0], "ADD: pool.zone.test. 60 POOL "+one+" "+two+check, "OK")
+	wantLine(t, c.Nodes[0], "ADD: page.zone.test. 60 POOL "+one+" "+two+" else "+page+check, "OK")
+	waitAnswers := func(name string, want ...string) {
+		t.Helper()
+		waitData(t, c.Nodes[0], name, dns.TypeA, want...)
+	}
+	web[1].die()
+	web[2].die()
+	waitAnswers("pool.zone.test.", one)
+	if out := runEider(t, c, "check", "drain", one); !strings.Contains(out, "127.0.0.1 remains in the responses for ") {
+		t.Errorf("check drain printed %q", out)
+	}
+	waitAnswers("pool.zone.test.", one)
+	must(t, web[1].live())
+	waitAnswers("pool.zone.test.", two)
+	runEider(t, c, "check", "undrain", one)
+	waitAnswers("pool.zone.test.", one, two)
+
+	web[0].die()
+	web[1].die()
+	waitAnswers("page.zone.test.", page)
+	waitAnswers("pool.zone.test.", one, two)
+}

@@ -1,0 +1,44 @@
+package eidertest_test
+
+import (
+	"flag"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+var flappingDuration = flag.Duration("flapping", time.Minute, "duration of TestLongFlapping, up to an hour")
+
+// A web server goes down or up every 15 s. It is held down for increasing periods, so the zone's
+// serial changes rarely.
+func TestLongFlapping(t *testing.T) {
+	eidertest.Long(t)
+	const period, maxSerials = 15 * time.Second, 20 // per hour
+	c := startCluster(t, 3, map[string]any{"check_allow": []string{"127.0.0.0/8"}})
+	web, port := startWebServers(t, 2)
+	run(t, c, "record", "set", "pool.zone.test", "60", "POOL", "127.0.0.1", "127.0.0.2", fmt.Sprintf("check=http:%d/", port), "every="+probeInterval.String())
+	waitData(t, c.Nodes[0], "pool.zone.test.", dns.TypeA, "127.0.0.1", "127.0.0.2")
+	serial := func() uint32 {
+		r, err := c.Nodes[0].Ask("udp", "zone.test.", dns.TypeSOA)
+		must(t, err)
+		return r.Answer[0].(*dns.SOA).Serial
+	}
+	first, flips := serial(), 0
+	for deadline := time.Now().Add(*flappingDuration); time.Now().Before(deadline); flips++ {
+		if flips%2 == 0 {
+			web[1].die()
+		} else {
+			must(t, web[1].live())
+		}
+		time.Sleep(period)
+	}
+	n := serial() - first
+	t.Logf("%d state changes in %v caused %d serial changes", flips, *flappingDuration, n)
+	if n == 0 || n > maxSerials {
+		t.Errorf("%d serials, want 1 to %d", n, maxSerials)
+	}
+}

@@ -1,0 +1,50 @@
+package eidertest_test
+
+import (
+	"os"
+	"os/exec"
+	"testing"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+// unshareFlags isolates tests that would change the host's network, mounts or processes.
+var unshareFlags = []string{"--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "--propagation", "private"}
+
+// requireNamespaces skips the test if this user cannot create namespaces.
+func requireNamespaces(t *testing.T) {
+	t.Helper()
+	requireTools(t, "unshare", "ip")
+	if out, err := exec.Command("unshare", append(unshareFlags, "mount", "-t", "tmpfs", "tmpfs", "/run")...).CombinedOutput(); err != nil {
+		t.Skipf("namespaces are unavailable: %v: %s", err, out)
+	}
+}
+
+// runInNamespaces re-executes the test in new network, mount and PID namespaces and logs its
+// output. It returns true in the child process, where the test continues, and false in the parent,
+// where the test must return.
+func runInNamespaces(t *testing.T, env ...string) bool {
+	t.Helper()
+	if os.Getenv(namespaceBinaryEnv) != "" {
+		return true
+	}
+	requireNamespaces(t)
+	self, err := os.Executable()
+	must(t, err)
+	// The shell is PID 1 in the namespace and reaps orphaned processes.
+	cmd := exec.Command("unshare", append(unshareFlags, "sh", "-c", `"$@"; exit $?`, "sh", self, "-test.v", "-test.run", "^"+t.Name()+"$")...)
+	cmd.Env = append(append(os.Environ(), namespaceBinaryEnv+"="+eider), env...)
+	output, err := os.CreateTemp(t.TempDir(), "said")
+	must(t, err)
+	defer output.Close()
+	cmd.Stdout, cmd.Stderr = output, output
+	must(t, eidertest.StartBound(cmd))
+	err = cmd.Wait()
+	text, readErr := os.ReadFile(output.Name())
+	must(t, readErr)
+	if err != nil {
+		t.Fatalf("in separate namespaces: %v\n%s", err, text)
+	}
+	t.Logf("%s", text)
+	return false
+}
