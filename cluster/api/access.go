@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"net/http"
 	"strconv"
@@ -11,24 +10,7 @@ import (
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
-	"github.com/eider-dns/eider/store/record"
 )
-
-// accessBackend manages tokens, users and access rules. Changes are attributed to the caller in the
-// context (admin.By).
-type accessBackend interface {
-	Operator(conn *tls.ConnectionState, from string) (admin.Caller, error)
-	Rules() ([]access.Rule, error)
-	AddRule(ctx context.Context, rule access.Rule) (id int, res record.Result, err error)
-	RemoveRule(ctx context.Context, id int) (record.Result, error)
-	Tokens() ([]tokens.Token, error)
-	AddToken(ctx context.Context, in admin.NewToken) (admin.NewToken, error)
-	RemoveToken(ctx context.Context, name string) (record.Result, error)
-	People() ([]tokens.User, error)
-	AddPerson(ctx context.Context, name string, role tokens.Role) (admin.NewPerson, error)
-	ResetPerson(ctx context.Context, name string) (admin.NewPerson, error)
-	RemovePerson(ctx context.Context, name string) (record.Result, error)
-}
 
 // accessError returns the HTTP error for an error about tokens, users or access rules.
 func accessError(err error) error {

@@ -16,16 +16,16 @@ func (s *Server) accessRoutes() []*apiRoute {
 		newRoute(get, "/eider/v1/session", route.Anyone, "show the current user and their permissions", nil, nil, sessionBody{}, 200, s.getSession),
 		newRoute(post, "/eider/v1/session", open, "sign in; the response sets a cookie that is valid on every node for 12 hours", nil, route.Body{Of: signInBody{}, Max: maxSignIn}, sessionBody{}, 200, s.postSession),
 		newRoute(del, "/eider/v1/session", open, "sign out and end the session on all nodes", nil, nil, nil, 204, s.deleteSession),
-		newRoute(get, eiderPath+"/sessions", route.Anyone, "list your browser sessions, newest first; administrators get those of all users", nil, nil, []admin.BrowserSession{}, 200, s.getSessions),
-		newRoute(del, eiderPath+"/sessions/{id}", route.Anyone, "end a browser session on all nodes", nil, nil, nil, 204, s.endSession),
+		newRoute(get, eiderPath+"/sessions", route.Anyone, "list your browser sessions, newest first; administrators get those of all users", nil, nil, []admin.BrowserSession{}, 200, s.getSessions).withAdmin(),
+		newRoute(del, eiderPath+"/sessions/{id}", route.Anyone, "end a browser session on all nodes", nil, nil, nil, 204, s.endSession).withAdmin(),
 
 		newRoute(get, signInPath, open, "list sign-in methods other than passwords, tokens and links", nil, nil, signInMethods{}, 200, s.getSignInMethods),
 		newRoute(get, openIDPath, open, "redirect the browser to the OpenID provider", []parameter{{redirectedParam, "1: the browser was redirected to the external URL"}}, nil, nil, 302, s.startOpenID),
-		newRoute(get, openIDCallbackPath, open, "complete a sign-in at the OpenID provider", []parameter{{"code", "authorization code"}, {"state", "state of the sign-in"}, {"error", "error code of the provider"}}, nil, nil, 302, s.finishOpenID),
+		newRoute(get, openIDCallbackPath, open, "complete a sign-in at the OpenID provider", []parameter{{"code", "authorization code"}, {"state", "state of the sign-in"}, {"error", "error code of the provider"}}, nil, nil, 302, s.finishOpenID).withAdmin(),
 
-		newRoute(get, eiderPath+"/account/factor", route.Anyone, "generate a secret for a new second factor; it is not stored yet", nil, nil, factorEnrollment{}, 200, s.getFactor),
-		newRoute(post, eiderPath+"/account/factor", route.Anyone, "enable the second factor of the current user; only this response contains the recovery codes", nil, factorBody{}, recoveryCodes{}, 200, s.postFactor),
-		newRoute(post, eiderPath+"/account/factor/remove", route.Anyone, "disable the second factor of the current user", nil, factorBody{}, nil, 204, s.removeFactor),
+		newRoute(get, eiderPath+"/account/factor", route.Anyone, "generate a secret for a new second factor; it is not stored yet", nil, nil, factorEnrollment{}, 200, s.getFactor).withAdmin(),
+		newRoute(post, eiderPath+"/account/factor", route.Anyone, "enable the second factor of the current user; only this response contains the recovery codes", nil, factorBody{}, recoveryCodes{}, 200, s.postFactor).withAdmin(),
+		newRoute(post, eiderPath+"/account/factor/remove", route.Anyone, "disable the second factor of the current user", nil, factorBody{}, nil, 204, s.removeFactor).withAdmin(),
 
 		newRoute(get, eiderPath+"/may", all, "list who can change an RRset", []parameter{{"name", "owner name with the final dot"}, {"type", "record type"}}, nil, rrsetPermissions{}, 200, s.getRRsetPermissions),
 		listRoute(eiderPath+"/rules", tokens.Read, "list access rules", Backend.Rules),
@@ -38,7 +38,7 @@ func (s *Server) accessRoutes() []*apiRoute {
 		actionRoute(post, eiderPath+"/people", "add a user; the response contains the link for setting their password", 201, addUser),
 		actionRoute(post, eiderPath+"/people/{name}/reset", "remove a user's password and end their sessions; the response contains the link for setting a new one", 200, resetUser),
 		actionRoute(del, eiderPath+"/people/{name}", "remove a user", 204, removeUser),
-		actionRoute(del, eiderPath+"/people/{name}/factor", "remove the second factor of a user who has lost it", 200, removeLostFactor),
+		actionRoute(del, eiderPath+"/people/{name}/factor", "remove the second factor of a user who has lost it", 200, removeLostFactor).withAdmin(),
 
 		listRoute(eiderPath+"/keys", tokens.Read, "list TSIG keys without their secrets", Backend.Keys),
 		actionRoute(post, eiderPath+"/keys", "add a TSIG key; a missing secret is generated", 201, addKey),

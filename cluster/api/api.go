@@ -11,6 +11,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"hash"
@@ -27,6 +28,7 @@ import (
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/oidc"
 	"github.com/eider-dns/eider/cluster/route"
+	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -51,10 +53,10 @@ const (
 	maxWaiting = 1024
 )
 
-// Backend executes the requests. *admin.Server implements it. Its methods are those of the release;
-// newer ones are in optional interfaces such as callerResolver, trialBackend and signingBackend.
+// Backend executes the requests. It is an *admin.Server, except in tests. The interface is part of
+// a release and gets no further methods: newer routes call the *admin.Server directly, and respond
+// with 404 for any other Backend.
 type Backend interface {
-	accessBackend
 	Redeem(text, from string) (admin.Caller, error)
 	SignIn(ctx context.Context, in admin.SignIn, from string) (admin.SignedIn, error)
 	Resume(session, from string) (admin.SignedIn, error)
@@ -80,12 +82,20 @@ type Backend interface {
 	Applied(ctx context.Context, index uint64) error
 	Members(ctx context.Context) (admin.MemberList, error)
 	ActOnMembers(ctx context.Context, who admin.Caller, act string, q url.Values) (admin.Done, error)
-}
 
-// callerResolver is implemented by a Backend that knows the callers of requests that did not arrive
-// at http_loc.
-type callerResolver interface {
-	Asking(r *http.Request) (who admin.Caller, known bool, err error)
+	// Changes of tokens, users and access rules are attributed to the caller in the context
+	// (admin.WithCaller).
+	Operator(conn *tls.ConnectionState, from string) (admin.Caller, error)
+	Rules() ([]access.Rule, error)
+	AddRule(ctx context.Context, rule access.Rule) (id int, res record.Result, err error)
+	RemoveRule(ctx context.Context, id int) (record.Result, error)
+	Tokens() ([]tokens.Token, error)
+	AddToken(ctx context.Context, in admin.NewToken) (admin.NewToken, error)
+	RemoveToken(ctx context.Context, name string) (record.Result, error)
+	People() ([]tokens.User, error)
+	AddPerson(ctx context.Context, name string, role tokens.Role) (admin.NewPerson, error)
+	ResetPerson(ctx context.Context, name string) (admin.NewPerson, error)
+	RemovePerson(ctx context.Context, name string) (record.Result, error)
 }
 
 // Options of a Server.
@@ -109,6 +119,7 @@ type Options struct {
 type Server struct {
 	Options
 	backend      Backend
+	admin        *admin.Server // backend as its concrete type; nil if it has another one
 	routes       []*apiRoute
 	mux          *http.ServeMux
 	activeSlots  chan struct{}
@@ -145,6 +156,7 @@ func New(o Options) *Server {
 		Options: o, backend: o.Door, mux: http.NewServeMux(), started: time.Now(),
 		activeSlots: make(chan struct{}, maxWorking), waitingSlots: make(chan struct{}, maxWaiting), searchSlot: make(chan struct{}, 1), importSlot: make(chan struct{}, 1),
 	}
+	s.admin, _ = o.Door.(*admin.Server)
 	s.events.backend = o.Door
 	s.routes = s.allRoutes()
 	for _, r := range s.routes {
@@ -250,6 +262,9 @@ func (s *Server) handler(r *apiRoute) http.HandlerFunc {
 		}
 		if err == nil {
 			err = r.checkParameters(req)
+		}
+		if err == nil && r.needsAdmin && s.admin == nil {
+			err = errUnsupported
 		}
 		if err == nil {
 			leave := func() {}

@@ -17,8 +17,8 @@ func (s *Server) authorize(r *http.Request, target *route.Route) (admin.Caller, 
 	var caller admin.Caller
 	var resolved bool
 	var err error
-	if backend, ok := s.backend.(callerResolver); ok {
-		caller, resolved, err = backend.Asking(r)
+	if s.admin != nil {
+		caller, resolved, err = s.admin.Asking(r)
 	}
 	switch {
 	case !resolved:

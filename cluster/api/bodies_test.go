@@ -25,8 +25,6 @@ type storeBackend struct {
 	store *storetest.Store
 }
 
-func (d *storeBackend) Asking(*http.Request) (caller admin.Caller, known bool, err error) { return }
-
 func (d *storeBackend) Redeem(string, string) (admin.Caller, error) {
 	return admin.Caller{Who: "test", Role: tokens.Admin}, nil
 }

@@ -37,6 +37,7 @@ func TestUnknownInputIsRejected(t *testing.T) {
 		{"misspelled dry_run in the PowerDNS API", "PATCH", zones + "/example.org.?dry-run=1", patch, 422, "dry_run"},
 		{"If-Match for a missing zone", "POST", zones, `{"name":"new.test.","kind":"Native","nameservers":["ns."]}`, 412, "zone new.test. does not exist"},
 		{"current records after a failed precondition", "POST", changes, step(`"do":"delete"}],"expect":[{"name":"a.example.org.","type":"A","ttl":60,"records":["192.0.2.1"],"by":"x"}]}`), 412, `"192.0.2.2"`},
+		{"a route that only *admin.Server supports", "DELETE", "/eider/v1/checks/192.0.2.1", "", 404, "does not support"},
 		{"extra members and parameters of PowerDNS clients", "PATCH", zones + "/example.org.?rectify=true", `{"id":"x",` + patch[1:], 204, ""},
 	} {
 		r, w := newRequest(tt.method, tt.path, tt.body), httptest.NewRecorder()

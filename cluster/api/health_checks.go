@@ -13,26 +13,8 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// healthBackend is implemented by a Backend that monitors the addresses of pools.
-type healthBackend interface {
-	CheckedAddresses(ctx context.Context) ([]checks.Address, error)
-	SayOfAddress(ctx context.Context, who admin.Caller, w checks.Override) (record.Result, error)
-}
-
-func (c *call) healthBackend() (healthBackend, error) {
-	backend, ok := c.s.backend.(healthBackend)
-	if !ok {
-		return nil, httpErrorf(http.StatusNotFound, "Not Found: this node does not run health checks")
-	}
-	return backend, nil
-}
-
 func (s *Server) getChecks(c *call) error {
-	backend, err := c.healthBackend()
-	if err != nil {
-		return err
-	}
-	addresses, err := backend.CheckedAddresses(c.r.Context())
+	addresses, err := c.s.admin.CheckedAddresses(c.r.Context())
 	if err != nil {
 		return httpErrorf(http.StatusNotFound, "Not Found: %v", err)
 	}
@@ -77,17 +59,14 @@ func (s *Server) deleteCheck(c *call) error { return c.overrideAddress(checks.Ov
 
 // overrideAddress sets or removes the override of the address in the path.
 func (c *call) overrideAddress(override checks.Override) error {
-	backend, err := c.healthBackend()
-	if err != nil {
-		return err
-	}
+	var err error
 	if override.Address, err = netip.ParseAddr(c.r.PathValue("address")); err != nil {
 		return httpErrorf(http.StatusUnprocessableEntity, "invalid address %.80q", c.r.PathValue("address"))
 	}
 	override.Address = override.Address.Unmap()
 	ctx, cancel := context.WithTimeout(c.r.Context(), writeWait)
 	defer cancel()
-	res, err := backend.SayOfAddress(ctx, c.caller, override)
+	res, err := c.s.admin.SayOfAddress(ctx, c.caller, override)
 	switch {
 	case errors.Is(err, checks.ErrNoPool):
 		return httpErrorf(http.StatusNotFound, "Not Found: %v", err)
@@ -110,16 +89,12 @@ type poolInfo struct {
 }
 
 func (s *Server) getPools(c *call) error {
-	backend, err := c.healthBackend()
-	if err != nil {
-		return err
-	}
 	view, z, err := c.openZone()
 	if err != nil {
 		return err
 	}
 	defer view.Close()
-	addresses, err := backend.CheckedAddresses(c.r.Context())
+	addresses, err := c.s.admin.CheckedAddresses(c.r.Context())
 	if err != nil {
 		return httpErrorf(http.StatusNotFound, "Not Found: %v", err)
 	}

@@ -28,10 +28,7 @@ type signInMethods struct {
 	OpenID string `json:"openid,omitempty"` // host name of the provider; empty: none is configured
 }
 
-// openIDBackend is implemented by a Backend that accepts users of an OpenID provider.
-type openIDBackend interface {
-	SignInElsewhere(name string, groups []string, from string) (admin.SignedIn, error)
-}
+var errNoOpenID = httpErrorf(http.StatusNotFound, `Not Found: OpenID Connect is disabled on this node: set "openid" in the configuration`)
 
 func (s *Server) openIDClient() *oidc.Client {
 	if s.OpenID == nil {
@@ -73,7 +70,7 @@ func (s *Server) callbackURL(r *http.Request) string {
 func (s *Server) startOpenID(c *call) error {
 	provider := s.openIDClient()
 	if provider == nil {
-		return httpErrorf(http.StatusNotFound, "Not Found: OpenID Connect is disabled on this node: set \"openid\" in the configuration")
+		return errNoOpenID
 	}
 	if u := s.externalURL(); u != nil && !strings.EqualFold(u.Host, c.r.Host) && c.r.URL.Query().Get(redirectedParam) == "" {
 		// The provider redirects the browser to the external URL, so the cookie must be set for
@@ -96,12 +93,9 @@ func (s *Server) startOpenID(c *call) error {
 
 // finishOpenID signs in a user whom the provider has redirected back.
 func (s *Server) finishOpenID(c *call) error {
-	provider, backend := s.openIDClient(), openIDBackend(nil)
-	if provider != nil {
-		backend, _ = s.backend.(openIDBackend)
-	}
-	if backend == nil {
-		return httpErrorf(http.StatusNotFound, "Not Found: OpenID Connect is disabled on this node: set \"openid\" in the configuration")
+	provider := s.openIDClient()
+	if provider == nil {
+		return errNoOpenID
 	}
 	cookie := s.pendingCookie(c.r)
 	pending, err := c.r.Cookie(cookie.Name)
@@ -118,7 +112,7 @@ func (s *Server) finishOpenID(c *call) error {
 	if err != nil {
 		return s.redirectOpenIDError(c, err, claimAttrs(&identity)...)
 	}
-	session, err := backend.SignInElsewhere(identity.Name, identity.Groups, c.r.RemoteAddr)
+	session, err := c.s.admin.SignInElsewhere(identity.Name, identity.Groups, c.r.RemoteAddr)
 	if err != nil {
 		return s.redirectOpenIDError(c, err, claimAttrs(&identity)...)
 	}

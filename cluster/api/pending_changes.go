@@ -29,23 +29,12 @@ func (c *call) visibleTrials(view admin.Reader) []admin.Trial {
 	return all
 }
 
-// trialBackend is implemented by a Backend that supports pending changes, which are undone unless
-// they are confirmed.
-type trialBackend interface {
-	ConfirmTrial(ctx context.Context, who admin.Caller, id string) (record.Result, error)
-	UndoTrial(ctx context.Context, who admin.Caller, id string) (record.Result, error)
-}
+func (s *Server) postConfirm(c *call) error { return c.finishTrial(c.s.admin.ConfirmTrial) }
 
-func (s *Server) postConfirm(c *call) error { return c.finishTrial(trialBackend.ConfirmTrial) }
-
-func (s *Server) postUndo(c *call) error { return c.finishTrial(trialBackend.UndoTrial) }
+func (s *Server) postUndo(c *call) error { return c.finishTrial(c.s.admin.UndoTrial) }
 
 // finishTrial confirms or undoes the pending change in the path.
-func (c *call) finishTrial(finish func(trialBackend, context.Context, admin.Caller, string) (record.Result, error)) error {
-	backend, ok := c.s.backend.(trialBackend)
-	if !ok {
-		return httpErrorf(http.StatusNotFound, "Not Found: this node does not support pending changes")
-	}
+func (c *call) finishTrial(finish func(context.Context, admin.Caller, string) (record.Result, error)) error {
 	if c.isRestricted() {
 		view, err := c.openView()
 		if err != nil {
@@ -59,7 +48,7 @@ func (c *call) finishTrial(finish func(trialBackend, context.Context, admin.Call
 	}
 	ctx, cancel := context.WithTimeout(c.r.Context(), largeChangeTimeout)
 	defer cancel()
-	res, err := finish(backend, ctx, c.caller, c.r.PathValue("id"))
+	res, err := finish(ctx, c.caller, c.r.PathValue("id"))
 	switch {
 	case errors.Is(err, admin.ErrNoTrial):
 		return httpErrorf(http.StatusNotFound, "Not Found: %v", err)

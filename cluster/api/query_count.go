@@ -1,19 +1,12 @@
 package api
 
 import (
-	"context"
 	"errors"
 	"net/http"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/admin"
-	"github.com/eider-dns/eider/store/record"
 )
-
-// queryCounter is implemented by a Backend that counts queries.
-type queryCounter interface {
-	AskedOf(ctx context.Context, apex record.Name, d time.Duration) (admin.QueryCounts, error)
-}
 
 // getQueryCount counts the queries of a zone. It releases the slot of the request while it waits.
 func (s *Server) getQueryCount(c *call) error {
@@ -24,17 +17,13 @@ func (s *Server) getQueryCount(c *call) error {
 			return httpErrorf(http.StatusUnprocessableEntity, "for: invalid duration %.40q; expected at most %v, for example 2s", text, admin.MaxAsked)
 		}
 	}
-	backend, ok := s.backend.(queryCounter)
-	if !ok {
-		return httpErrorf(http.StatusNotFound, "Not Found: this node does not count queries")
-	}
 	view, z, err := c.openZone()
 	if err != nil {
 		return err
 	}
 	view.Close()
 	c.releaseSlot()
-	out, err := backend.AskedOf(c.r.Context(), z.Apex, d)
+	out, err := c.s.admin.AskedOf(c.r.Context(), z.Apex, d)
 	switch {
 	case errors.Is(err, admin.ErrTooManyTails):
 		return httpErrorf(http.StatusTooManyRequests, "%v", err)

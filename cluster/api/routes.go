@@ -12,6 +12,7 @@ import (
 type apiRoute struct {
 	route.Route
 	handle         func(*call) error
+	needsAdmin     bool // the handler uses Server.admin
 	allowsVariants bool // accepts IDs of zone variants
 }
 
@@ -32,6 +33,15 @@ func newRoute(method, path string, role tokens.Role, summary string, query []par
 // must not reveal data from other sources than call.openView.
 func (r *apiRoute) allowRules() *apiRoute {
 	r.Ruled = true
+	return r
+}
+
+// errUnsupported is the response of a Backend that is not an *admin.Server to newer routes.
+var errUnsupported = httpErrorf(http.StatusNotFound, "Not Found: the backend of this node does not support this request")
+
+// withAdmin marks a route whose handler uses Server.admin.
+func (r *apiRoute) withAdmin() *apiRoute {
+	r.needsAdmin = true
 	return r
 }
 

@@ -10,17 +10,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/tokens"
-	"github.com/eider-dns/eider/store/record"
 )
-
-// factorBackend is implemented by a Backend that supports second factors.
-type factorBackend interface {
-	Person(who admin.Caller) (tokens.User, bool)
-	NewFactor(who admin.Caller) (tokens.Enrolment, error)
-	SetFactor(ctx context.Context, who admin.Caller, in admin.FactorProof) (paper []string, on admin.SignedIn, err error)
-	DropFactor(ctx context.Context, who admin.Caller, in admin.FactorProof) (on admin.SignedIn, err error)
-	ForgetFactor(ctx context.Context, name string) (record.Result, error)
-}
 
 // factorEnrollment contains the secret of a new second factor.
 type factorEnrollment struct {
@@ -35,30 +25,19 @@ type recoveryCodes struct {
 	Paper []string `json:"paper"`
 }
 
-// user returns the user of the caller, if they signed in with a password.
-func (s *Server) user(caller admin.Caller) (p tokens.User, ok bool) {
-	if backend, found := s.backend.(factorBackend); found {
-		return backend.Person(caller)
+// requirePassword returns an error for callers that did not sign in with a password.
+func (c *call) requirePassword() error {
+	if _, ok := c.s.admin.Person(c.caller); !ok {
+		return httpErrorf(http.StatusForbidden, "a second factor requires a password, and %s signed in without one", c.caller.Who)
 	}
-	return p, false
-}
-
-// factorBackend returns the backend for second factors. It fails for callers that did not sign in
-// with a password.
-func (c *call) factorBackend() (factorBackend, error) {
-	backend, ok := c.s.backend.(factorBackend)
-	if _, found := c.s.user(c.caller); !ok || !found {
-		return nil, httpErrorf(http.StatusForbidden, "a second factor requires a password, and %s signed in without one", c.caller.Who)
-	}
-	return backend, nil
+	return nil
 }
 
 func (s *Server) getFactor(c *call) error {
-	backend, err := c.factorBackend()
-	if err != nil {
+	if err := c.requirePassword(); err != nil {
 		return err
 	}
-	enrollment, err := backend.NewFactor(c.caller)
+	enrollment, err := c.s.admin.NewFactor(c.caller)
 	if err != nil {
 		return err
 	}
@@ -83,8 +62,7 @@ func (s *Server) getFactor(c *call) error {
 }
 
 func (s *Server) postFactor(c *call) error {
-	backend, err := c.factorBackend()
-	if err != nil {
+	if err := c.requirePassword(); err != nil {
 		return err
 	}
 	var in factorBody
@@ -93,7 +71,7 @@ func (s *Server) postFactor(c *call) error {
 	}
 	ctx, cancel := c.writeContext()
 	defer cancel()
-	codes, session, err := backend.SetFactor(ctx, c.caller, in)
+	codes, session, err := c.s.admin.SetFactor(ctx, c.caller, in)
 	if err != nil {
 		return credentialError(err)
 	}
@@ -102,8 +80,7 @@ func (s *Server) postFactor(c *call) error {
 }
 
 func (s *Server) removeFactor(c *call) error {
-	backend, err := c.factorBackend()
-	if err != nil {
+	if err := c.requirePassword(); err != nil {
 		return err
 	}
 	var in factorBody
@@ -112,7 +89,7 @@ func (s *Server) removeFactor(c *call) error {
 	}
 	ctx, cancel := c.writeContext()
 	defer cancel()
-	session, err := backend.DropFactor(ctx, c.caller, in)
+	session, err := c.s.admin.DropFactor(ctx, c.caller, in)
 	if err != nil {
 		return credentialError(err)
 	}
@@ -132,10 +109,6 @@ func credentialError(err error) error {
 }
 
 func removeLostFactor(ctx context.Context, c *call, _ noBody) (admin.Changed, error) {
-	backend, ok := c.s.backend.(factorBackend)
-	if !ok {
-		return admin.Changed{}, httpErrorf(http.StatusNotFound, "Not Found: this node does not support second factors")
-	}
-	res, err := backend.ForgetFactor(ctx, c.r.PathValue("name"))
+	res, err := c.s.admin.ForgetFactor(ctx, c.r.PathValue("name"))
 	return admin.Changed{Index: res.Index}, err
 }

@@ -7,37 +7,17 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/store/record"
 )
 
-// secondaryBackend is implemented by a Backend that knows which secondaries are up to date.
-type secondaryBackend interface {
-	WhereIs(ctx context.Context, view admin.Reader, z record.Zone) (admin.ZoneWhere, error)
-	Arrived(ctx context.Context, zones []record.ZoneSerial) (lacking []notify.Place, err error)
-	BehindAt(ctx context.Context, after string, limit int) (notify.List, error)
-}
-
-func (c *call) secondaryBackend() (secondaryBackend, error) {
-	backend, ok := c.s.backend.(secondaryBackend)
-	if !ok {
-		return nil, httpErrorf(http.StatusNotFound, "Not Found: this node does not notify secondaries")
-	}
-	return backend, nil
-}
-
 func (s *Server) getZoneSerials(c *call) error {
-	backend, err := c.secondaryBackend()
-	if err != nil {
-		return err
-	}
 	view, z, err := c.openZone()
 	if err != nil {
 		return err
 	}
 	defer view.Close()
-	where, err := backend.WhereIs(c.r.Context(), unrestricted(view), z)
+	where, err := c.s.admin.WhereIs(c.r.Context(), unrestricted(view), z)
 	if err != nil {
 		return httpErrorf(http.StatusServiceUnavailable, "%v", err)
 	}
@@ -74,9 +54,8 @@ func parseWithin(q url.Values) (time.Duration, error) {
 // waitForSecondaries waits until the secondaries have the zones, up to the time in the request. It
 // releases the slot of the request.
 func (c *call) waitForSecondaries(zones []record.ZoneSerial) (out secondaryStatus, err error) {
-	backend, err := c.secondaryBackend()
-	if err != nil {
-		return out, err
+	if c.s.admin == nil {
+		return out, errUnsupported
 	}
 	timeout, err := parseWithin(c.r.URL.Query())
 	if err != nil {
@@ -85,7 +64,7 @@ func (c *call) waitForSecondaries(zones []record.ZoneSerial) (out secondaryStatu
 	c.releaseSlot()
 	ctx, cancel := context.WithTimeout(c.r.Context(), timeout)
 	defer cancel()
-	out.Lacking, err = backend.Arrived(ctx, zones)
+	out.Lacking, err = c.s.admin.Arrived(ctx, zones)
 	if out.Arrived = err == nil && len(out.Lacking) == 0; err != nil {
 		out.Error = err.Error()
 	}
@@ -121,17 +100,13 @@ type laggingPage struct {
 }
 
 func (s *Server) getLaggingSecondaries(c *call) error {
-	backend, err := c.secondaryBackend()
-	if err != nil {
-		return err
-	}
 	limit, err := c.rowLimit()
 	if err != nil {
 		return err
 	}
 	ctx, cancel := c.writeContext()
 	defer cancel()
-	list, err := backend.BehindAt(ctx, c.r.URL.Query().Get("after"), limit)
+	list, err := c.s.admin.BehindAt(ctx, c.r.URL.Query().Get("after"), limit)
 	if err != nil {
 		return httpErrorf(http.StatusServiceUnavailable, "cannot get the lagging secondaries from the leader: %v", err)
 	}

@@ -101,8 +101,10 @@ func (c *call) writeSession(session admin.SignedIn) error {
 	if !session.Until.IsZero() {
 		out.Until = session.Until.Format(time.RFC3339)
 	}
-	if caller, ok := c.s.user(session.Caller); ok {
-		out.Password, out.Factor, out.Paper = true, caller.Factor, caller.Paper
+	if c.s.admin != nil {
+		if user, ok := c.s.admin.Person(session.Caller); ok {
+			out.Password, out.Factor, out.Paper = true, user.Factor, user.Paper
+		}
 	}
 	if session.Role == tokens.Admin && c.s.Groups != nil {
 		out.Groups = c.s.Groups()
@@ -180,10 +182,8 @@ func (s *Server) deleteSession(c *call) error {
 	if err := sameOrigin(c.r); err != nil {
 		return err
 	}
-	if session, err := s.browserSession(c.r); err == nil {
-		if backend, ok := s.backend.(sessionBackend); ok {
-			backend.SignOut(c.r.Context(), session)
-		}
+	if session, err := s.browserSession(c.r); err == nil && s.admin != nil {
+		s.admin.SignOut(c.r.Context(), session)
 	}
 	cookie := s.sessionCookie(c.r)
 	cookie.MaxAge = -1

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"context"
 	"errors"
 	"net/http"
 
@@ -9,32 +8,20 @@ import (
 	"github.com/eider-dns/eider/cluster/tokens"
 )
 
-// sessionBackend is implemented by a Backend that can list browser sessions and end them on all nodes.
-type sessionBackend interface {
-	ListSession(on admin.SignedIn, browser string)
-	SignOut(ctx context.Context, on admin.SignedIn)
-	Sessions(who admin.Caller) ([]admin.BrowserSession, error)
-	EndSession(ctx context.Context, who admin.Caller, id string) error
-}
-
 // listSession adds a browser session to the session list of the cluster.
 func (c *call) listSession(session admin.SignedIn) {
-	if backend, ok := c.s.backend.(sessionBackend); ok {
-		backend.ListSession(session, c.r.UserAgent())
+	if c.s.admin != nil {
+		c.s.admin.ListSession(session, c.r.UserAgent())
 	}
 }
 
 func (s *Server) getSessions(c *call) error {
-	backend, ok := s.backend.(sessionBackend)
-	if !ok {
-		return c.writeJSON(http.StatusOK, []admin.BrowserSession{})
-	}
 	view, err := c.openView() // waits until this node is up to date
 	if err != nil {
 		return err
 	}
 	view.Close()
-	out, err := backend.Sessions(c.caller)
+	out, err := c.s.admin.Sessions(c.caller)
 	if err != nil {
 		return accessError(err)
 	}
@@ -48,13 +35,9 @@ func (s *Server) getSessions(c *call) error {
 }
 
 func (s *Server) endSession(c *call) error {
-	backend, ok := s.backend.(sessionBackend)
-	if !ok {
-		return httpErrorf(http.StatusNotFound, "Not Found: this node does not support browser sessions")
-	}
 	ctx, cancel := c.writeContext()
 	defer cancel()
-	err := backend.EndSession(ctx, c.caller, c.r.PathValue("id"))
+	err := c.s.admin.EndSession(ctx, c.caller, c.r.PathValue("id"))
 	var missing *admin.NoSessionError
 	switch {
 	case errors.As(err, &missing):

@@ -10,23 +10,6 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// signingBackend is implemented by a Backend that signs zones, as *admin.Server does.
-type signingBackend interface {
-	Signing(apex record.Name) (admin.SignedZone, error)
-	SigningNeeds() admin.SigningNeeds
-	CheckSigning(apex record.Name) (signer.Report, error)
-	RollKeys(ctx context.Context, who admin.Caller, apex record.Name, roll admin.KeyRoll) error
-	SawDS(ctx context.Context, who admin.Caller, apex record.Name, seen admin.DSSeen) error
-}
-
-// signingBackend returns the backend for DNSSEC.
-func (s *Server) signingBackend() (signingBackend, error) {
-	if d, ok := s.backend.(signingBackend); ok {
-		return d, nil
-	}
-	return nil, httpErrorf(http.StatusNotFound, "Not Found: this node does not sign zones")
-}
-
 // stateUnsigned is the state of zones that the cluster does not sign.
 const stateUnsigned = "unsigned"
 
@@ -42,11 +25,7 @@ func (s *Server) getSigning(c *call) error {
 }
 
 func (c *call) signing(z record.Zone) error {
-	backend, err := c.s.signingBackend()
-	if err != nil {
-		return err
-	}
-	signed, err := backend.Signing(z.Apex)
+	signed, err := c.s.admin.Signing(z.Apex)
 	if errors.Is(err, signer.ErrNotSigned) {
 		signed.Zone, signed.Serial, signed.State, err = z.Apex.String(), z.Serial, stateUnsigned, nil
 	}
@@ -57,24 +36,16 @@ func (c *call) signing(z record.Zone) error {
 }
 
 func (s *Server) getSigningNeeds(c *call) error {
-	backend, err := s.signingBackend()
-	if err != nil {
-		return err
-	}
-	return c.writeJSON(http.StatusOK, backend.SigningNeeds())
+	return c.writeJSON(http.StatusOK, c.s.admin.SigningNeeds())
 }
 
 func (s *Server) getSigningCheck(c *call) error {
-	backend, err := s.signingBackend()
-	if err != nil {
-		return err
-	}
 	view, z, err := c.openZone()
 	if err != nil {
 		return err
 	}
 	view.Close()
-	report, err := backend.CheckSigning(z.Apex)
+	report, err := c.s.admin.CheckSigning(z.Apex)
 	if err != nil {
 		return err
 	}
@@ -82,11 +53,7 @@ func (s *Server) getSigningCheck(c *call) error {
 }
 
 // changeKeys decodes the body into in, performs act, and responds with the resulting DNSSEC status.
-func (c *call) changeKeys(in any, act func(ctx context.Context, backend signingBackend, apex record.Name) error) error {
-	backend, err := c.s.signingBackend()
-	if err != nil {
-		return err
-	}
+func (c *call) changeKeys(in any, act func(ctx context.Context, apex record.Name) error) error {
 	if err := c.readJSON(in); err != nil {
 		return err
 	}
@@ -97,7 +64,7 @@ func (c *call) changeKeys(in any, act func(ctx context.Context, backend signingB
 	view.Close()
 	ctx, cancel := context.WithTimeout(c.r.Context(), writeWait)
 	defer cancel()
-	if err := act(ctx, backend, z.Apex); err != nil {
+	if err := act(ctx, z.Apex); err != nil {
 		return changeError(err)
 	}
 	return c.signing(z)
@@ -105,14 +72,14 @@ func (c *call) changeKeys(in any, act func(ctx context.Context, backend signingB
 
 func (s *Server) postRollKeys(c *call) error {
 	var roll admin.KeyRoll
-	return c.changeKeys(&roll, func(ctx context.Context, backend signingBackend, apex record.Name) error {
-		return backend.RollKeys(ctx, c.caller, apex, roll)
+	return c.changeKeys(&roll, func(ctx context.Context, apex record.Name) error {
+		return c.s.admin.RollKeys(ctx, c.caller, apex, roll)
 	})
 }
 
 func (s *Server) postDSSeen(c *call) error {
 	var seen admin.DSSeen
-	return c.changeKeys(&seen, func(ctx context.Context, backend signingBackend, apex record.Name) error {
-		return backend.SawDS(ctx, c.caller, apex, seen)
+	return c.changeKeys(&seen, func(ctx context.Context, apex record.Name) error {
+		return c.s.admin.SawDS(ctx, c.caller, apex, seen)
 	})
 }
