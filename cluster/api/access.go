@@ -2,44 +2,30 @@ package api
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"strconv"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
 )
 
-// accessError returns the HTTP error for an error about tokens, users or access rules.
-func accessError(err error) error {
-	var httpErr *httpError
-	if errors.As(err, &httpErr) {
-		return err
-	}
-	var noToken *tokens.NotFoundError
-	var noUser *tokens.NoUserError
-	if errors.As(err, &noToken) || errors.As(err, &noUser) {
-		return httpErrorf(http.StatusNotFound, "Not Found: %v", err)
-	}
-	return keyError(err)
-}
-
 // listRoute returns a route that responds with the result of list. It waits until this node is up
 // to date.
-func listRoute[T any](path string, role tokens.Role, summary string, list func(Backend) ([]T, error)) *apiRoute {
-	return newRoute(http.MethodGet, path, role, summary, nil, nil, []T{}, http.StatusOK, func(c *call) error {
-		view, err := c.openView()
+func listRoute[T any](path string, role tokens.Role, summary string, list func(endpoint.Backend) ([]T, error)) *endpoint.Route {
+	return endpoint.NewRoute(http.MethodGet, path, role, summary, nil, nil, []T{}, http.StatusOK, func(c *endpoint.Call) error {
+		view, err := c.OpenView()
 		if err != nil {
 			return err
 		}
 		view.Close()
-		out, err := list(c.s.backend)
+		out, err := list(c.Backend)
 		if err != nil {
-			return accessError(err)
+			return endpoint.AccessError(err)
 		}
-		return c.writeJSON(http.StatusOK, out)
+		return c.WriteJSON(http.StatusOK, out)
 	})
 }
 
@@ -48,7 +34,7 @@ type noBody struct{}
 
 // actionRoute returns a route for administrators that passes the request body to action and
 // responds with its result.
-func actionRoute[In, Out any](method, path, summary string, status int, action func(context.Context, *call, In) (Out, error)) *apiRoute {
+func actionRoute[In, Out any](method, path, summary string, status int, action func(context.Context, *endpoint.Call, In) (Out, error)) *endpoint.Route {
 	var requestBody, responseBody any
 	if v := any(*new(In)); v != any(noBody{}) {
 		requestBody = v
@@ -56,23 +42,23 @@ func actionRoute[In, Out any](method, path, summary string, status int, action f
 	if status != http.StatusNoContent {
 		responseBody = *new(Out)
 	}
-	return newRoute(method, path, tokens.Admin, summary, nil, requestBody, responseBody, status, func(c *call) error {
+	return endpoint.NewRoute(method, path, tokens.Admin, summary, nil, requestBody, responseBody, status, func(c *endpoint.Call) error {
 		var in In
-		if c.r.Method == http.MethodPost && c.r.ContentLength != 0 {
-			if err := c.readJSON(&in); err != nil {
+		if c.R.Method == http.MethodPost && c.R.ContentLength != 0 {
+			if err := c.ReadJSON(&in); err != nil {
 				return err
 			}
 		}
-		ctx, cancel := c.writeContext()
+		ctx, cancel := c.WriteContext()
 		defer cancel()
-		out, err := action(admin.WithCaller(ctx, c.caller), c, in)
+		out, err := action(admin.WithCaller(ctx, c.Caller), c, in)
 		if err != nil {
-			return accessError(err)
+			return endpoint.AccessError(err)
 		}
 		if status == http.StatusNoContent {
-			return c.noContent()
+			return c.NoContent()
 		}
-		return c.writeJSON(status, out)
+		return c.WriteJSON(status, out)
 	})
 }
 
@@ -84,12 +70,12 @@ type tokenBody struct {
 	WaitAll bool   `json:"wait_all"`
 }
 
-func addToken(ctx context.Context, c *call, in tokenBody) (admin.NewToken, error) {
-	return c.s.backend.AddToken(ctx, admin.NewToken{Name: in.Name, Role: tokens.Role(in.Role), Life: in.Life, WaitAll: in.WaitAll})
+func addToken(ctx context.Context, c *endpoint.Call, in tokenBody) (admin.NewToken, error) {
+	return c.Backend.AddToken(ctx, admin.NewToken{Name: in.Name, Role: tokens.Role(in.Role), Life: in.Life, WaitAll: in.WaitAll})
 }
 
-func removeToken(ctx context.Context, c *call, _ noBody) (noBody, error) {
-	_, err := c.s.backend.RemoveToken(ctx, c.r.PathValue("name"))
+func removeToken(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) {
+	_, err := c.Backend.RemoveToken(ctx, c.R.PathValue("name"))
 	return noBody{}, err
 }
 
@@ -99,31 +85,31 @@ type userBody struct {
 	Role string `json:"role"` // admin, read or rules
 }
 
-func addUser(ctx context.Context, c *call, in userBody) (admin.NewPerson, error) {
-	return c.s.backend.AddPerson(ctx, in.Name, tokens.Role(in.Role))
+func addUser(ctx context.Context, c *endpoint.Call, in userBody) (admin.NewPerson, error) {
+	return c.Backend.AddPerson(ctx, in.Name, tokens.Role(in.Role))
 }
 
-func resetUser(ctx context.Context, c *call, _ noBody) (admin.NewPerson, error) {
-	return c.s.backend.ResetPerson(ctx, c.r.PathValue("name"))
+func resetUser(ctx context.Context, c *endpoint.Call, _ noBody) (admin.NewPerson, error) {
+	return c.Backend.ResetPerson(ctx, c.R.PathValue("name"))
 }
 
-func removeUser(ctx context.Context, c *call, _ noBody) (noBody, error) {
-	_, err := c.s.backend.RemovePerson(ctx, c.r.PathValue("name"))
+func removeUser(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) {
+	_, err := c.Backend.RemovePerson(ctx, c.R.PathValue("name"))
 	return noBody{}, err
 }
 
-func addRule(ctx context.Context, c *call, in access.Rule) (access.Rule, error) {
-	id, _, err := c.s.backend.AddRule(ctx, in)
+func addRule(ctx context.Context, c *endpoint.Call, in access.Rule) (access.Rule, error) {
+	id, _, err := c.Backend.AddRule(ctx, in)
 	in.ID = id
 	return in, err
 }
 
-func removeRule(ctx context.Context, c *call, _ noBody) (noBody, error) {
-	id, err := strconv.Atoi(c.r.PathValue("id"))
+func removeRule(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) {
+	id, err := strconv.Atoi(c.R.PathValue("id"))
 	if err != nil {
-		return noBody{}, httpErrorf(http.StatusNotFound, "Not Found: invalid rule ID %.40q; it must be a number", c.r.PathValue("id"))
+		return noBody{}, endpoint.Errorf(http.StatusNotFound, "Not Found: invalid rule ID %.40q; it must be a number", c.R.PathValue("id"))
 	}
-	_, err = c.s.backend.RemoveRule(ctx, id)
+	_, err = c.Backend.RemoveRule(ctx, id)
 	return noBody{}, err
 }
 
@@ -134,24 +120,24 @@ type keyBody struct {
 	Secret    string `json:"secret"` // base64
 }
 
-func addKey(ctx context.Context, c *call, in keyBody) (admin.Key, error) {
-	return c.s.backend.AddKey(ctx, c.caller, admin.Key(in))
+func addKey(ctx context.Context, c *endpoint.Call, in keyBody) (admin.Key, error) {
+	return c.Backend.AddKey(ctx, c.Caller, admin.Key(in))
 }
 
-func showKey(ctx context.Context, c *call, _ noBody) (admin.Key, error) {
-	name, err := parseZoneID(c.r.PathValue("id"))
+func showKey(ctx context.Context, c *endpoint.Call, _ noBody) (admin.Key, error) {
+	name, err := endpoint.ParseZoneID(c.R.PathValue("id"))
 	if err != nil {
 		return admin.Key{}, err
 	}
-	return c.s.backend.Key(ctx, c.caller, name)
+	return c.Backend.Key(ctx, c.Caller, name)
 }
 
-func removeKey(ctx context.Context, c *call, _ noBody) (noBody, error) {
-	name, err := parseZoneID(c.r.PathValue("id"))
+func removeKey(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) {
+	name, err := endpoint.ParseZoneID(c.R.PathValue("id"))
 	if err != nil {
 		return noBody{}, err
 	}
-	return noBody{}, c.s.backend.RemoveKey(ctx, c.caller, name)
+	return noBody{}, c.Backend.RemoveKey(ctx, c.Caller, name)
 }
 
 // rrsetPermissions lists who can change an RRset.
@@ -168,41 +154,46 @@ type permissionRule struct {
 	Text string      `json:"text"`
 }
 
-func (s *Server) getRRsetPermissions(c *call) error {
-	owner, t, err := parseOwnerAndType(c.r.URL.Query().Get("name"), c.r.URL.Query().Get("type"))
+func getRRsetPermissions(c *endpoint.Call) error {
+	owner, t, err := parseOwnerAndType(c.R.URL.Query().Get("name"), c.R.URL.Query().Get("type"))
 	if err != nil {
 		return err
 	}
-	view, err := c.openView()
+	view, err := c.OpenView()
 	if err != nil {
 		return err
 	}
 	defer view.Close()
-	zone, err := zoneContaining(view, owner, t)
+	zone, err := endpoint.ZoneContaining(view, owner, t)
 	if err != nil {
 		return err
 	}
 	out := rrsetPermissions{Zone: zone.String(), Rules: []permissionRule{}, Tokens: []tokens.Token{}, Users: []tokens.User{}}
-	for _, r := range s.Rules(view).Allowing(access.Update, zone, owner, t) {
+	for _, r := range c.Rules(view).Allowing(access.Update, zone, owner, t) {
 		out.Rules = append(out.Rules, permissionRule{r, admin.RuleText(&r)})
 	}
-	list, err := s.backend.Tokens()
+	list, err := c.Backend.Tokens()
 	if err != nil {
-		return accessError(err)
+		return endpoint.AccessError(err)
 	}
 	for _, t := range list {
 		if t.Role == tokens.Admin && !t.Expired(time.Now()) {
 			out.Tokens = append(out.Tokens, t)
 		}
 	}
-	users, err := s.backend.People()
+	users, err := c.Backend.People()
 	if err != nil {
-		return accessError(err)
+		return endpoint.AccessError(err)
 	}
 	for _, p := range users {
 		if p.Role == tokens.Admin && p.Password {
 			out.Users = append(out.Users, p)
 		}
 	}
-	return c.writeJSON(http.StatusOK, out)
+	return c.WriteJSON(http.StatusOK, out)
+}
+
+func removeLostFactor(ctx context.Context, c *endpoint.Call, _ noBody) (admin.Changed, error) {
+	res, err := c.Admin.ForgetFactor(ctx, c.R.PathValue("name"))
+	return admin.Changed{Index: res.Index}, err
 }

@@ -7,11 +7,13 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store/record"
@@ -21,7 +23,7 @@ import (
 
 // storeBackend is a Backend with a store and nothing else.
 type storeBackend struct {
-	Backend
+	endpoint.Backend
 	store *storetest.Store
 }
 
@@ -53,7 +55,7 @@ type electionBackend struct {
 
 func (d electionBackend) View(ctx context.Context) (admin.Reader, bool, error) {
 	end, _ := ctx.Deadline()
-	if patient := time.Until(end) > 2*readWait; !patient || !d.elected {
+	if patient := time.Until(end) > time.Second; !patient || !d.elected {
 		return d.store.View(), false, nil
 	}
 	d.store.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n")
@@ -83,6 +85,41 @@ func TestMissingZoneDuringElection(t *testing.T) {
 			t.Errorf("%s: %d %s, want %d", tt.rule, w.Code, w.Body, tt.status)
 		}
 	}
+}
+
+// notesLevel is the feature level that introduced comments and disabled records.
+const notesLevel = 4
+
+// patchBody contains RRsets in the format of PowerDNS.
+type patchBody struct {
+	RRsets []rrset `json:"rrsets"`
+}
+
+type rrset struct {
+	Name       string            `json:"name"`
+	Type       string            `json:"type"`
+	TTL        seconds           `json:"ttl"`
+	ChangeType string            `json:"changetype,omitempty"`
+	Records    []dnsData         `json:"records"`
+	Comments   []json.RawMessage `json:"comments"`
+}
+
+type dnsData struct {
+	Content  string `json:"content"`
+	Disabled bool   `json:"disabled"`
+}
+
+// seconds is a number that may be quoted, as the server accepts it.
+type seconds float64
+
+func (s *seconds) UnmarshalJSON(b []byte) error {
+	text, err := strconv.Unquote(string(b))
+	if err != nil {
+		text = string(b)
+	}
+	n, _ := strconv.ParseFloat(strings.TrimSpace(text), 64) // null is 0
+	*s = seconds(n)
+	return nil
 }
 
 // Accepted records are returned with the same data, and sending them back changes nothing.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 	"github.com/eider-dns/eider/zonefile/wire"
@@ -14,9 +15,9 @@ import (
 
 // changesBody is a transaction on any number of zones. It is applied completely or not at all.
 type changesBody struct {
-	Ops    boundedList[stepBody]   `json:"ops"`
-	Expect boundedList[expectBody] `json:"expect"`
-	Reason string                  `json:"reason"`
+	Ops    endpoint.BoundedList[stepBody]   `json:"ops"`
+	Expect endpoint.BoundedList[expectBody] `json:"expect"`
+	Reason string                           `json:"reason"`
 }
 
 // stepBody is one operation of a transaction.
@@ -34,6 +35,9 @@ type stepBody struct {
 	Settings map[string]string `json:"settings"` // set-zone: as in `eider zone set`; an empty value removes a setting
 }
 
+// RejectUnknownMembers makes endpoint.BoundedList decode steps strictly.
+func (stepBody) RejectUnknownMembers() {}
+
 // addsRecordsTo reports whether the transaction adds records to the RRset of a step.
 func (b *changesBody) addsRecordsTo(of *stepBody) bool {
 	return slices.ContainsFunc(b.Ops, func(s stepBody) bool {
@@ -41,25 +45,25 @@ func (b *changesBody) addsRecordsTo(of *stepBody) bool {
 	})
 }
 
-func (s *Server) postChanges(c *call) error {
+func postChanges(c *endpoint.Call) error {
 	var body changesBody
-	if err := c.readJSON(&body); err != nil {
+	if err := c.ReadJSON(&body); err != nil {
 		return err
 	}
 	if len(body.Ops) == 0 {
-		return httpErrorf(http.StatusUnprocessableEntity, `ops is empty; for example {"do": "replace", "name": "www.example.org.", "type": "A", "ttl": 300, "records": ["192.0.2.1"]}`)
+		return endpoint.Errorf(http.StatusUnprocessableEntity, `ops is empty; for example {"do": "replace", "name": "www.example.org.", "type": "A", "ttl": 300, "records": ["192.0.2.1"]}`)
 	}
 	change := record.Change{By: record.Author(body.Reason)}
-	var wrong errorList
+	var wrong endpoint.ErrorList
 	for i := range body.Expect {
 		pre, err := body.Expect[i].precondition()
-		wrong.add(fmt.Sprintf("expect[%d]", i), err)
+		wrong.Add(fmt.Sprintf("expect[%d]", i), err)
 		change.Pre = append(change.Pre, pre)
 	}
 	var view admin.Reader
 	if slices.ContainsFunc(body.Ops, func(b stepBody) bool { return b.Do == "comment" || b.Template != "" }) {
 		var err error
-		if view, err = c.openView(); err != nil {
+		if view, err = c.OpenView(); err != nil {
 			return err
 		}
 		defer view.Close()
@@ -70,37 +74,37 @@ func (s *Server) postChanges(c *call) error {
 		switch b := &body.Ops[i]; b.Do {
 		case "comment":
 			ops = make([]record.Op, 1)
-			ops[0], err = c.commentOp(view, b, body.addsRecordsTo(b))
+			ops[0], err = commentOp(c, view, b, body.addsRecordsTo(b))
 		case "create-zone":
 			ops, err = b.createZoneOps(view)
 		default:
 			ops, err = b.ops()
 		}
-		wrong.add(fmt.Sprintf("ops[%d]", i), err)
+		wrong.Add(fmt.Sprintf("ops[%d]", i), err)
 		change.Ops = append(change.Ops, ops...)
 	}
-	if err := wrong.err(); err != nil {
+	if err := wrong.Err(); err != nil {
 		return err
 	}
 	change.Ops = deletionsFirst(change.Ops)
-	apex, err := c.zoneForIfMatch(change.Ops)
+	apex, err := zoneForIfMatch(c, change.Ops)
 	if err != nil {
 		return err
 	}
-	res, err := c.submitForZone(apex, change)
+	res, err := c.SubmitForZone(apex, change)
 	if err != nil {
 		return err
 	}
-	return c.writeJSON(http.StatusOK, c.newChangeResult(res, c.s.backend.Different(res)))
+	return c.WriteJSON(http.StatusOK, c.NewChangeResult(res, c.Backend.Different(res)))
 }
 
 // zoneForIfMatch returns the zone that If-Match refers to, which must be that of all ops. Without
 // the header it returns an empty name.
-func (c *call) zoneForIfMatch(ops []record.Op) (apex record.Name, err error) {
-	if c.r.Header.Get("If-Match") == "" {
+func zoneForIfMatch(c *endpoint.Call, ops []record.Op) (apex record.Name, err error) {
+	if c.R.Header.Get("If-Match") == "" {
 		return "", nil
 	}
-	view, err := c.openView()
+	view, err := c.OpenView()
 	if err != nil {
 		return "", err
 	}
@@ -108,12 +112,12 @@ func (c *call) zoneForIfMatch(ops []record.Op) (apex record.Name, err error) {
 	for i := range ops {
 		zone, _ := record.ZoneFor(view, ops[i].Owner, ops[i].Type)
 		if i > 0 && zone.Apex != apex {
-			return "", httpErrorf(http.StatusUnprocessableEntity, "If-Match refers to one zone, but these ops change %s and %s; use `expect` instead", apex, zone.Apex)
+			return "", endpoint.Errorf(http.StatusUnprocessableEntity, "If-Match refers to one zone, but these ops change %s and %s; use `expect` instead", apex, zone.Apex)
 		}
 		apex = zone.Apex
 	}
 	if apex == "" {
-		return "", httpErrorf(http.StatusPreconditionFailed, "If-Match: no zone contains %s", ops[0].Owner)
+		return "", endpoint.Errorf(http.StatusPreconditionFailed, "If-Match: no zone contains %s", ops[0].Owner)
 	}
 	return apex, nil
 }
@@ -153,12 +157,12 @@ func deletionsFirst(ops []record.Op) []record.Op {
 
 // parseOwnerAndType parses the name and type of an RRset.
 func parseOwnerAndType(name, typ string) (owner record.Name, t record.Type, err error) {
-	if owner, err = parseAbsoluteName("name", name); err != nil {
+	if owner, err = endpoint.ParseAbsoluteName("name", name); err != nil {
 		return owner, 0, err
 	}
 	t, ok := zonefile.ParseType(typ)
 	if !ok || t.Meta() && !t.Local() {
-		return owner, 0, httpErrorf(http.StatusUnprocessableEntity, "%s: unknown record type %.40q", name, typ)
+		return owner, 0, endpoint.Errorf(http.StatusUnprocessableEntity, "%s: unknown record type %.40q", name, typ)
 	}
 	return owner, t, nil
 }
@@ -173,10 +177,10 @@ func parseRecords(owner record.Name, t record.Type, records []string, isNew bool
 			err = wire.Check(owner, t, d)
 		}
 		if err != nil {
-			return nil, httpErrorf(http.StatusUnprocessableEntity, "%s %s %q: %v", owner, zonefile.TypeString(t), text, err)
+			return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "%s %s %q: %v", owner, zonefile.TypeString(t), text, err)
 		}
 		if seen[string(d)] {
-			return nil, httpErrorf(http.StatusUnprocessableEntity, "%s %s: duplicate record %q", owner, zonefile.TypeString(t), text)
+			return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "%s %s: duplicate record %q", owner, zonefile.TypeString(t), text)
 		}
 		seen[string(d)] = true
 		data = append(data, d)
@@ -188,21 +192,21 @@ func parseRecords(owner record.Name, t record.Type, records []string, isNew bool
 func (b *stepBody) ops() ([]record.Op, error) {
 	if b.Do != "set-zone" {
 		if b.Settings != nil {
-			return nil, httpErrorf(http.StatusUnprocessableEntity, "%s: only set-zone has settings", b.Name)
+			return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "%s: only set-zone has settings", b.Name)
 		}
 		op, err := b.op()
 		return []record.Op{op}, err
 	}
 	if b.Type != "" || len(b.Records) > 0 {
-		return nil, httpErrorf(http.StatusUnprocessableEntity, "%s: set-zone only has a name and settings; use separate steps for records", b.Name)
+		return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "%s: set-zone only has a name and settings; use separate steps for records", b.Name)
 	}
-	apex, err := parseAbsoluteName("name", b.Name)
+	apex, err := endpoint.ParseAbsoluteName("name", b.Name)
 	if err != nil {
 		return nil, err
 	}
 	ops, err := admin.SettingOps(apex, b.Settings)
 	if err != nil {
-		return nil, httpErrorf(http.StatusUnprocessableEntity, "%s: %v", b.Name, err)
+		return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "%s: %v", b.Name, err)
 	}
 	return ops, nil
 }
@@ -211,13 +215,13 @@ func (b *stepBody) op() (op record.Op, err error) {
 	switch b.Do {
 	case "delete-zone":
 		if b.Type != "" || len(b.Records) > 0 {
-			return op, httpErrorf(http.StatusUnprocessableEntity, "%s: %s only has a name; use separate steps for records", b.Name, b.Do)
+			return op, endpoint.Errorf(http.StatusUnprocessableEntity, "%s: %s only has a name; use separate steps for records", b.Name, b.Do)
 		}
-		apex, err := parseAbsoluteName("name", b.Name)
-		return deleteZoneOp(apex, b.Force), err
+		apex, err := endpoint.ParseAbsoluteName("name", b.Name)
+		return endpoint.DeleteZoneOp(apex, b.Force), err
 	case "replace", "add", "remove", "delete":
 	default:
-		return op, httpErrorf(http.StatusUnprocessableEntity, "do: unknown operation %.40q; valid operations: replace, add, remove, delete, comment, create-zone, delete-zone, set-zone", b.Do)
+		return op, endpoint.Errorf(http.StatusUnprocessableEntity, "do: unknown operation %.40q; valid operations: replace, add, remove, delete, comment, create-zone, delete-zone, set-zone", b.Do)
 	}
 	owner, t, err := parseOwnerAndType(b.Name, b.Type)
 	if err != nil {
@@ -229,7 +233,7 @@ func (b *stepBody) op() (op record.Op, err error) {
 	}
 	if b.Do == "delete" {
 		if len(b.Records) > 0 {
-			return op, httpErrorf(http.StatusUnprocessableEntity, "%s %s: delete removes all records and must not list any; use remove for single records", b.Name, b.Type)
+			return op, endpoint.Errorf(http.StatusUnprocessableEntity, "%s %s: delete removes all records and must not list any; use remove for single records", b.Name, b.Type)
 		}
 		op.Kind = record.OpRemoveRRset
 		return op, nil
@@ -239,7 +243,7 @@ func (b *stepBody) op() (op record.Op, err error) {
 	}
 	switch {
 	case len(op.Data) == 0:
-		return op, httpErrorf(http.StatusUnprocessableEntity, "%s %s: %s requires records", b.Name, b.Type, b.Do)
+		return op, endpoint.Errorf(http.StatusUnprocessableEntity, "%s %s: %s requires records", b.Name, b.Type, b.Do)
 	case b.Do == "replace":
 		op.Kind = record.OpReplaceRRset
 		if t == record.TypeView { // replaces the records of all views
@@ -256,4 +260,62 @@ func (b *stepBody) op() (op record.Op, err error) {
 		}
 	}
 	return op, nil
+}
+
+// expectBody is a precondition of a change: the serial of a zone, or the records of an RRset.
+type expectBody struct {
+	Zone    string    `json:"zone"`
+	Serial  *uint32   `json:"serial"`
+	Name    string    `json:"name"`
+	Type    string    `json:"type"`
+	Records *[]string `json:"records"` // null or empty: the RRset must not exist
+}
+
+func (b *expectBody) precondition() (p record.Precondition, err error) {
+	if b.Zone != "" {
+		if b.Serial == nil || b.Name != "" {
+			return p, endpoint.Errorf(http.StatusUnprocessableEntity, `%s: expected a zone with its serial, or the name, type and records of an RRset`, b.Zone)
+		}
+		apex, err := endpoint.ParseAbsoluteName("zone", b.Zone)
+		return record.Precondition{Kind: record.PreSerialIs, Owner: apex, Serial: *b.Serial}, err
+	}
+	owner, t, err := parseOwnerAndType(b.Name, b.Type)
+	if err != nil {
+		return p, err
+	}
+	if b.Records == nil || len(*b.Records) == 0 {
+		return record.Precondition{Kind: record.PreRRsetAbsent, Owner: owner, Type: t}, nil
+	}
+	data, err := parseRecords(owner, t, *b.Records, false)
+	return record.Precondition{Kind: record.PreRRsetEquals, Owner: owner, Type: t, Data: data}, err
+}
+
+// createZoneOps returns the ops of a create-zone step.
+func (b *stepBody) createZoneOps(view admin.Reader) ([]record.Op, error) {
+	if b.Type != "" || len(b.Records) > 0 {
+		return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "%s: create-zone only has a name, servers and a template; use separate steps for records", b.Name)
+	}
+	apex, err := endpoint.ParseAbsoluteName("name", b.Name)
+	if err != nil {
+		return nil, err
+	}
+	t := admin.Template{}
+	if b.Template != "" {
+		if t, err = admin.TemplateNamed(admin.Templates(view), b.Template); err != nil {
+			return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "%s: %v", b.Name, err)
+		}
+	}
+	var servers []record.Name
+	for _, text := range b.Servers {
+		name, err := endpoint.ParseAbsoluteName("servers", text)
+		if err != nil {
+			return nil, err
+		}
+		servers = append(servers, name)
+	}
+	ops, err := t.Zone(apex, servers, "")
+	if err != nil {
+		return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "%s: %v", b.Name, err)
+	}
+	return ops, nil
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
 )
 
 type memberList = admin.MemberList
@@ -18,12 +19,12 @@ type clusterBody struct {
 }
 
 // getCluster responds with the status of all nodes, as seen by this one.
-func (s *Server) getCluster(c *call) error {
-	st := s.backend.Cluster(c.r.Context())
-	if c.isRestricted() {
-		return c.writeJSON(http.StatusOK, restrictedStatus(st))
+func getCluster(c *endpoint.Call) error {
+	st := c.Backend.Cluster(c.R.Context())
+	if c.IsRestricted() {
+		return c.WriteJSON(http.StatusOK, restrictedStatus(st))
 	}
-	return c.writeJSON(http.StatusOK, clusterBody{st, admin.OperatorWarnings(st, time.Now())})
+	return c.WriteJSON(http.StatusOK, clusterBody{st, admin.OperatorWarnings(st, time.Now())})
 }
 
 // restrictedStatus returns the part of the status that callers of role rules may see: the nodes,
@@ -38,30 +39,30 @@ func restrictedStatus(st admin.ClusterStatus) clusterBody {
 }
 
 // getMembers responds with the members of the cluster and the nodes that want to join.
-func (s *Server) getMembers(c *call) error {
-	members, err := s.backend.Members(c.r.Context())
+func getMembers(c *endpoint.Call) error {
+	members, err := c.Backend.Members(c.R.Context())
 	if err != nil {
 		return membershipError(err)
 	}
-	return c.writeJSON(http.StatusOK, members)
+	return c.WriteJSON(http.StatusOK, members)
 }
 
 // postMembers adds, changes or removes a member.
-func (s *Server) postMembers(c *call) error {
-	ctx, cancel := context.WithTimeout(c.r.Context(), writeWait)
+func postMembers(c *endpoint.Call) error {
+	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.WriteWait)
 	defer cancel()
-	done, err := s.backend.ActOnMembers(ctx, c.caller, c.r.PathValue("act"), c.r.URL.Query())
+	done, err := c.Backend.ActOnMembers(ctx, c.Caller, c.R.PathValue("act"), c.R.URL.Query())
 	if err != nil {
 		return membershipError(err)
 	}
-	return c.writeJSON(http.StatusOK, done)
+	return c.WriteJSON(http.StatusOK, done)
 }
 
 // membershipError returns the HTTP error for a failed membership change.
 func membershipError(err error) error {
 	var memberErr *admin.StatusError
 	if errors.As(err, &memberErr) {
-		return httpErrorf(memberErr.Status, "%v", err)
+		return endpoint.Errorf(memberErr.Status, "%v", err)
 	}
-	return changeError(err)
+	return endpoint.ChangeError(err)
 }

@@ -8,21 +8,16 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/api/powerdns"
 	"github.com/eider-dns/eider/store/record"
 )
 
-// eiderComment is a comment of an RRset in the Eider API. The PowerDNS API shows the same comments.
-type eiderComment struct {
-	Text string    `json:"text"`
-	By   string    `json:"by,omitempty"`
-	Time time.Time `json:"time,omitzero"`
-}
-
 // eiderComments returns the comments of an RRset.
-func eiderComments(view admin.Reader, apex, owner record.Name, t record.Type) (out []eiderComment) {
+func eiderComments(view admin.Reader, apex, owner record.Name, t record.Type) (out []endpoint.Comment) {
 	note := view.NoteOf(apex, owner, t)
 	for _, c := range note.Said() {
-		r := eiderComment{Text: c.Text, By: c.Account}
+		r := endpoint.Comment{Text: c.Text, By: c.Account}
 		if c.Time > 0 && c.Time <= maxUnix {
 			r.Time = time.Unix(int64(c.Time), 0).UTC()
 		}
@@ -36,9 +31,9 @@ const maxUnix = 253402300799
 
 // commentOp returns the op of a comment step. Comments that exist already keep their time and
 // author. isCreated is true if another step adds records to the RRset.
-func (c *call) commentOp(view admin.Reader, b *stepBody, isCreated bool) (op record.Op, err error) {
+func commentOp(c *endpoint.Call, view admin.Reader, b *stepBody, isCreated bool) (op record.Op, err error) {
 	if len(b.Records) > 0 || b.TTL != nil {
-		return op, httpErrorf(http.StatusUnprocessableEntity, "%s %s: comment does not change records; use separate steps for them", b.Name, b.Type)
+		return op, endpoint.Errorf(http.StatusUnprocessableEntity, "%s %s: comment does not change records; use separate steps for them", b.Name, b.Type)
 	}
 	owner, t, err := parseOwnerAndType(b.Name, b.Type)
 	if err != nil {
@@ -47,25 +42,25 @@ func (c *call) commentOp(view admin.Reader, b *stepBody, isCreated bool) (op rec
 	z, _ := record.ZoneFor(view, owner, t) // if it does not exist and no step creates it, the state machine rejects the change
 	set, _, _ := admin.LookupRRset(view, owner, t)
 	note := view.NoteOf(z.Apex, owner, t)
-	visible, originals := splitComments(note.Comments)
+	visible, originals := powerdns.SplitComments(note.Comments)
 	if len(set.Data) == 0 && len(note.Disabled) == 0 && len(b.Comments) > 0 && !isCreated {
 		inViews := ""
 		if set, _, _ := admin.LookupRRset(view, owner, record.TypeView); len(set.Data) > 0 {
 			inViews = fmt.Sprintf("; records of a view have the type VIEW, and the name %s@VIEW in commands", strings.TrimSuffix(owner.String(), "."))
 		}
-		return op, httpErrorf(http.StatusUnprocessableEntity, "%s %s: cannot comment on an RRset that does not exist%s", owner, b.Type, inViews)
+		return op, endpoint.Errorf(http.StatusUnprocessableEntity, "%s %s: cannot comment on an RRset that does not exist%s", owner, b.Type, inViews)
 	}
 	updated := make([]record.Comment, 0, len(b.Comments)+len(originals))
 	for _, text := range b.Comments {
 		if i := slices.IndexFunc(visible, func(old record.Comment) bool { return old.Text == text }); i >= 0 {
 			updated = append(updated, visible[i])
 		} else if text != "" {
-			updated = append(updated, record.Comment{Account: c.caller.Who, Text: text})
+			updated = append(updated, record.Comment{Account: c.Caller.Who, Text: text})
 		}
 	}
 	op, err = record.NoteOp(z.Apex, owner, t, set.TTL, append(updated, originals...), nil)
 	if err != nil {
-		return op, httpErrorf(http.StatusUnprocessableEntity, "%s %s: %v", owner, b.Type, err)
+		return op, endpoint.Errorf(http.StatusUnprocessableEntity, "%s %s: %v", owner, b.Type, err)
 	}
 	return op, nil
 }

@@ -1,6 +1,8 @@
 package api
 
-// Door is the former name of Backend.
+import "github.com/eider-dns/eider/cluster/api/endpoint"
+
+// Door is the former name of endpoint.Backend.
 //
-// Deprecated: use Backend.
-type Door = Backend
+// Deprecated: Use endpoint.Backend.
+type Door = endpoint.Backend

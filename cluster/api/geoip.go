@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/nameserver/countries"
 	"github.com/eider-dns/eider/nameserver/countries/mmdb"
 	"github.com/eider-dns/eider/store/record"
@@ -22,57 +23,57 @@ const (
 	geoIPTimeout = time.Minute
 )
 
-func (s *Server) getGeoIP(c *call) error {
-	view, err := c.openView()
+func getGeoIP(c *endpoint.Call) error {
+	view, err := c.OpenView()
 	if err != nil {
 		return err
 	}
 	defer view.Close()
 	m, err := countries.Load(view)
 	if err != nil {
-		return httpErrorf(http.StatusInternalServerError, "%v", err)
+		return endpoint.Errorf(http.StatusInternalServerError, "%v", err)
 	}
 	if m == nil {
-		return httpErrorf(http.StatusNotFound, "no GeoIP database is installed; install one: eider view map FILE.mmdb")
+		return endpoint.Errorf(http.StatusNotFound, "no GeoIP database is installed; install one: eider view map FILE.mmdb")
 	}
-	return c.writeJSON(http.StatusOK, m.Summary())
+	return c.WriteJSON(http.StatusOK, m.Summary())
 }
 
-func (s *Server) putGeoIP(c *call) error {
-	release, err := c.acquireImportSlot()
+func (s *Server) putGeoIP(c *endpoint.Call) error {
+	release, err := s.acquireImportSlot(c.R.Context())
 	if err != nil {
 		return err
 	}
 	defer release()
-	packed, err := c.body("a GeoIP database (.mmdb)", "use a database that only contains countries")
+	packed, err := c.ReadBody("a GeoIP database (.mmdb)", "use a database that only contains countries")
 	if err != nil {
 		return err
 	}
 	isPacked := countries.Packed(packed) // as in a backup
 	if !isPacked {
 		if packed, err = mmdb.Pack(packed); err != nil {
-			return httpErrorf(http.StatusUnprocessableEntity, "%v", err)
+			return endpoint.Errorf(http.StatusUnprocessableEntity, "%v", err)
 		}
 	}
 	m, err := countries.Read(packed)
 	if err != nil {
-		return httpErrorf(http.StatusUnprocessableEntity, "%v", err)
+		return endpoint.Errorf(http.StatusUnprocessableEntity, "%v", err)
 	}
 	if !isPacked {
-		if packed, m, err = c.withOtherFamily(packed, m); err != nil {
+		if packed, m, err = withOtherFamily(c, packed, m); err != nil {
 			return err
 		}
 	}
-	if err := c.storeGeoIP(packed); err != nil {
+	if err := storeGeoIP(c, packed); err != nil {
 		return err
 	}
-	return c.writeJSON(http.StatusOK, m.Summary())
+	return c.WriteJSON(http.StatusOK, m.Summary())
 }
 
 // withOtherFamily completes a GeoIP database that contains only IPv4 or IPv6 with the addresses of
 // the other family in the current database.
-func (c *call) withOtherFamily(packed []byte, m *countries.Map) ([]byte, *countries.Map, error) {
-	view, err := c.openView()
+func withOtherFamily(c *endpoint.Call, packed []byte, m *countries.Map) ([]byte, *countries.Map, error) {
+	view, err := c.OpenView()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -88,42 +89,42 @@ func (c *call) withOtherFamily(packed []byte, m *countries.Map) ([]byte, *countr
 	return packed, m, err
 }
 
-func (s *Server) deleteGeoIP(c *call) error {
-	if err := c.storeGeoIP(nil); err != nil {
+func deleteGeoIP(c *endpoint.Call) error {
+	if err := storeGeoIP(c, nil); err != nil {
 		return err
 	}
-	return c.noContent()
+	return c.NoContent()
 }
 
 // storeGeoIP replaces the GeoIP database of the cluster; nil removes it.
-func (c *call) storeGeoIP(packed []byte) error {
-	ctx, cancel := context.WithTimeout(c.r.Context(), geoIPTimeout)
+func storeGeoIP(c *endpoint.Call, packed []byte) error {
+	ctx, cancel := context.WithTimeout(c.R.Context(), geoIPTimeout)
 	defer cancel()
-	ctx = admin.WithCaller(ctx, c.caller)
-	view, err := c.openView()
+	ctx = admin.WithCaller(ctx, c.Caller)
+	view, err := c.OpenView()
 	if err != nil {
 		return err
 	}
 	defer view.Close()
 	setCurrent := func(old, next []byte) error {
-		return c.editVersioned(ctx, "views", func(view admin.Reader) (record.Change, error) { return admin.SetGeoIP(view, old, next) })
+		return c.EditVersioned(ctx, "views", func(view admin.Reader) (record.Change, error) { return admin.SetGeoIP(view, old, next) })
 	}
 	proposeParts := func(expected []byte, ops []record.Op) error {
 		change := record.Change{Pre: []record.Precondition{admin.GeoIPUnchanged(expected)}, Ops: ops}
-		res, err := c.s.backend.Do(ctx, c.caller, change)
+		res, err := c.Backend.Do(ctx, c.Caller, change)
 		if err == nil && res.Status == record.Refused && res.Cause == record.CauseSetting {
 			return countries.ErrSuperseded
 		}
-		return c.checkResult(change.Pre, res, err)
+		return c.CheckResult(change.Pre, res, err)
 	}
 	err = countries.Replace(packed, rand.Text(), view, setCurrent, proposeParts)
 	if errors.Is(err, countries.ErrSuperseded) {
-		return httpErrorf(http.StatusConflict, "%v by another client, and this one was canceled", err)
+		return endpoint.Errorf(http.StatusConflict, "%v by another client, and this one was canceled", err)
 	}
 	if err != nil {
-		return accessError(err)
+		return endpoint.AccessError(err)
 	}
-	current, err := c.openView()
+	current, err := c.OpenView()
 	if err != nil {
 		return err
 	}

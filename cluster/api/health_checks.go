@@ -9,16 +9,17 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/checks"
 	"github.com/eider-dns/eider/store/record"
 )
 
-func (s *Server) getChecks(c *call) error {
-	addresses, err := c.s.admin.CheckedAddresses(c.r.Context())
+func getChecks(c *endpoint.Call) error {
+	addresses, err := c.Admin.CheckedAddresses(c.R.Context())
 	if err != nil {
-		return httpErrorf(http.StatusNotFound, "Not Found: %v", err)
+		return endpoint.Errorf(http.StatusNotFound, "Not Found: %v", err)
 	}
-	return c.writeJSON(http.StatusOK, addresses)
+	return c.WriteJSON(http.StatusOK, addresses)
 }
 
 // stateOverride sets the state of an address, whatever its health checks find.
@@ -30,9 +31,9 @@ type stateOverride struct {
 // maxOverrideTime is the maximum duration of an override. A longer one is probably a wrong unit.
 const maxOverrideTime = 366 * 24 * time.Hour
 
-func (s *Server) putCheck(c *call) error {
+func putCheck(c *endpoint.Call) error {
 	var in stateOverride
-	if err := c.readJSON(&in); err != nil {
+	if err := c.ReadJSON(&in); err != nil {
 		return err
 	}
 	override := checks.Override{}
@@ -44,39 +45,39 @@ func (s *Server) putCheck(c *call) error {
 	case "drained":
 		override.State = record.Drained
 	default:
-		return httpErrorf(http.StatusUnprocessableEntity, "invalid state %.40q; expected up, down or drained; DELETE removes the override", in.State)
+		return endpoint.Errorf(http.StatusUnprocessableEntity, "invalid state %.40q; expected up, down or drained; DELETE removes the override", in.State)
 	}
 	if in.For != "" {
 		var err error
 		if override.For, err = time.ParseDuration(in.For); err != nil || override.For < time.Second || override.For > maxOverrideTime {
-			return httpErrorf(http.StatusUnprocessableEntity, "invalid duration %.40q; expected 1s to %v, for example 10m or 2h", in.For, maxOverrideTime)
+			return endpoint.Errorf(http.StatusUnprocessableEntity, "invalid duration %.40q; expected 1s to %v, for example 10m or 2h", in.For, maxOverrideTime)
 		}
 	}
-	return c.overrideAddress(override)
+	return overrideAddress(c, override)
 }
 
-func (s *Server) deleteCheck(c *call) error { return c.overrideAddress(checks.Override{}) }
+func deleteCheck(c *endpoint.Call) error { return overrideAddress(c, checks.Override{}) }
 
 // overrideAddress sets or removes the override of the address in the path.
-func (c *call) overrideAddress(override checks.Override) error {
+func overrideAddress(c *endpoint.Call, override checks.Override) error {
 	var err error
-	if override.Address, err = netip.ParseAddr(c.r.PathValue("address")); err != nil {
-		return httpErrorf(http.StatusUnprocessableEntity, "invalid address %.80q", c.r.PathValue("address"))
+	if override.Address, err = netip.ParseAddr(c.R.PathValue("address")); err != nil {
+		return endpoint.Errorf(http.StatusUnprocessableEntity, "invalid address %.80q", c.R.PathValue("address"))
 	}
 	override.Address = override.Address.Unmap()
-	ctx, cancel := context.WithTimeout(c.r.Context(), writeWait)
+	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.WriteWait)
 	defer cancel()
-	res, err := c.s.admin.SayOfAddress(ctx, c.caller, override)
+	res, err := c.Admin.SayOfAddress(ctx, c.Caller, override)
 	switch {
 	case errors.Is(err, checks.ErrNoPool):
-		return httpErrorf(http.StatusNotFound, "Not Found: %v", err)
+		return endpoint.Errorf(http.StatusNotFound, "Not Found: %v", err)
 	case err != nil:
-		return changeError(err)
+		return endpoint.ChangeError(err)
 	}
-	if err := refusalError(res); err != nil {
+	if err := endpoint.RefusalError(res); err != nil {
 		return err
 	}
-	return c.writeJSON(http.StatusOK, c.newChangeResult(res, nil))
+	return c.WriteJSON(http.StatusOK, c.NewChangeResult(res, nil))
 }
 
 // poolInfo describes a name with a POOL record.
@@ -88,15 +89,15 @@ type poolInfo struct {
 	Members []checks.Address `json:"members"` // all addresses, in the order of the record
 }
 
-func (s *Server) getPools(c *call) error {
-	view, z, err := c.openZone()
+func getPools(c *endpoint.Call) error {
+	view, z, err := c.OpenZone()
 	if err != nil {
 		return err
 	}
 	defer view.Close()
-	addresses, err := c.s.admin.CheckedAddresses(c.r.Context())
+	addresses, err := c.Admin.CheckedAddresses(c.R.Context())
 	if err != nil {
-		return httpErrorf(http.StatusNotFound, "Not Found: %v", err)
+		return endpoint.Errorf(http.StatusNotFound, "Not Found: %v", err)
 	}
 	members := map[string]*checks.Address{}
 	for i := range addresses {
@@ -117,5 +118,5 @@ func (s *Server) getPools(c *call) error {
 		}
 		out = append(out, pool)
 	}
-	return c.writeJSON(http.StatusOK, out)
+	return c.WriteJSON(http.StatusOK, out)
 }

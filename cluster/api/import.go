@@ -3,12 +3,12 @@ package api
 import (
 	"bytes"
 	"context"
-	"errors"
 	"io"
 	"net/http"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -18,18 +18,16 @@ const (
 	maxImportSize = 64 << 20
 	// maxCheckedImport is the maximum size in bytes of a file that is held in memory and fully checked.
 	maxCheckedImport = 8 << 20
-	// importTimeout limits the commit of an import. A large zone needs many changes.
-	importTimeout = 5 * time.Minute
 )
 
-var importParameters = append([]parameter{
+var importParameters = append([]endpoint.Parameter{
 	{"mode", "replace (default): replace all records of the zone; merge: add the records of the file to the zone"},
 	{"lenient", "1: accept invalid record data with a warning"},
-}, writeQuery...)
+}, endpoint.WriteQuery...)
 
 // importResult is the response to an import or to its dry run.
 type importResult struct {
-	changeResult
+	endpoint.ChangeResult
 	Whole    bool            `json:"whole,omitempty"` // the zone was replaced instead of changed; secondaries need a full transfer
 	Warnings []importWarning `json:"warnings"`
 }
@@ -41,37 +39,37 @@ type importWarning struct {
 	Text   string `json:"text"`
 }
 
-func (s *Server) postImport(c *call) error {
-	q := c.r.URL.Query()
+func (s *Server) postImport(c *endpoint.Call) error {
+	q := c.R.URL.Query()
 	mode := q.Get("mode")
 	if mode != "" && mode != "replace" && mode != "merge" {
-		return httpErrorf(http.StatusUnprocessableEntity, "mode: invalid value %.40q; valid values: replace, merge", mode)
+		return endpoint.Errorf(http.StatusUnprocessableEntity, "mode: invalid value %.40q; valid values: replace, merge", mode)
 	}
-	apex, err := parseZoneID(c.r.PathValue("zone"))
+	apex, err := endpoint.ParseZoneID(c.R.PathValue("zone"))
 	if err != nil {
 		return err
 	}
-	by, err := c.author("import")
+	by, err := c.Author("import")
 	if err != nil {
 		return err
 	}
-	release, err := c.acquireImportSlot()
+	release, err := s.acquireImportSlot(c.R.Context())
 	if err != nil {
 		return err
 	}
 	defer release()
 	file := importFile{apex: apex, part: mode == "merge", lenient: q.Get("lenient") == "1"}
 	defer file.close()
-	if err := c.importBody(&file); err != nil {
+	if err := importBody(c, &file); err != nil {
 		return err
 	}
-	serial, hasSerial, err := parseIfMatch(c.r.Header.Get("If-Match"))
+	serial, hasSerial, err := endpoint.ParseIfMatch(c.R.Header.Get("If-Match"))
 	if err != nil {
 		return err
 	}
-	for ; ; c.attempt++ { // retry after concurrent changes, unless the request requires a serial
-		err := c.applyImport(&file, by, serial, hasSerial)
-		if hasSerial || isPreview(c.r) || !c.shouldRetry(err) {
+	for ; ; c.Attempt++ { // retry after concurrent changes, unless the request requires a serial
+		err := applyImport(c, &file, by, serial, hasSerial)
+		if hasSerial || endpoint.IsPreview(c.R) || !c.ShouldRetry(err) {
 			return err
 		}
 	}
@@ -79,21 +77,21 @@ func (s *Server) postImport(c *call) error {
 
 // acquireImportSlot waits until no other import is in progress, to limit memory use. The caller must
 // call release at the end.
-func (c *call) acquireImportSlot() (release func(), err error) {
+func (s *Server) acquireImportSlot(ctx context.Context) (release func(), err error) {
 	select {
-	case c.s.importSlot <- struct{}{}:
-		return func() { <-c.s.importSlot }, nil
-	case <-time.After(writeWait):
-		return nil, httpErrorf(http.StatusTooManyRequests, "this node is importing another file; try again later")
-	case <-c.r.Context().Done():
-		return nil, c.r.Context().Err()
+	case s.importSlot <- struct{}{}:
+		return func() { <-s.importSlot }, nil
+	case <-time.After(endpoint.WriteWait):
+		return nil, endpoint.Errorf(http.StatusTooManyRequests, "this node is importing another file; try again later")
+	case <-ctx.Done():
+		return nil, ctx.Err()
 	}
 }
 
 // applyImport applies a zone file to the current zone. If hasSerial is set, the zone must have this
 // serial.
-func (c *call) applyImport(file *importFile, author string, serial uint32, hasSerial bool) error {
-	view, err := c.openView()
+func applyImport(c *endpoint.Call, file *importFile, author string, serial uint32, hasSerial bool) error {
+	view, err := c.OpenView()
 	if err != nil {
 		return err
 	}
@@ -106,107 +104,63 @@ func (c *call) applyImport(file *importFile, author string, serial uint32, hasSe
 		change.Pre = append(change.Pre, record.Precondition{Kind: record.PreSerialIs, Owner: file.apex, Serial: serial})
 	}
 	change.By = author
-	if key := c.r.Header.Get("Idempotency-Key"); key != "" {
-		change.ID = c.requestID(key)
+	if key := c.R.Header.Get("Idempotency-Key"); key != "" {
+		change.ID = c.RequestID(key)
 	}
-	return c.commitImport(view, change, file.warnings)
+	return commitImport(c, view, change, file.warnings)
 }
 
 // commitImport commits an import or, for a dry run, responds with its differences.
-func (c *call) commitImport(view admin.Reader, change *draft.Draft, warnings []importWarning) error {
-	ctx, cancel := context.WithTimeout(c.r.Context(), importTimeout)
+func commitImport(c *endpoint.Call, view admin.Reader, change *draft.Draft, warnings []importWarning) error {
+	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.WholeZoneTimeout)
 	defer cancel()
 	response := importResult{Warnings: warnings}
 	var preview *admin.Preview
-	proposer := c.s.backend.As(c.caller)
-	if isPreview(c.r) {
+	proposer := c.Backend.As(c.Caller)
+	if endpoint.IsPreview(c.R) {
 		var err error
-		if preview, err = c.s.backend.Rehearse(view, c.caller); err != nil {
-			return changeError(err)
+		if preview, err = c.Backend.Rehearse(view, c.Caller); err != nil {
+			return endpoint.ChangeError(err)
 		}
 		proposer = preview
 	}
-	options, err := c.changeOptions()
+	options, err := c.ChangeOptions()
 	if err != nil {
 		return err
 	}
 	res, whole, err := change.Commit(ctx, options.Through(proposer))
 	response.Whole = whole
 	if preview == nil {
-		if err := c.checkResult(change.Pre, res, err); err != nil {
+		if err := c.CheckResult(change.Pre, res, err); err != nil {
 			return err
 		}
-		response.changeResult = c.newChangeResult(res, c.s.backend.Different(res))
-		return c.writeJSON(http.StatusOK, response)
+		response.ChangeResult = c.NewChangeResult(res, c.Backend.Different(res))
+		return c.WriteJSON(http.StatusOK, response)
 	}
 	if err != nil {
-		return changeError(err)
+		return endpoint.ChangeError(err)
 	}
-	if err := refusalWithState(view, change.Pre, res); err != nil {
+	if err := endpoint.RefusalWithState(view, change.Pre, res); err != nil {
 		return err
 	}
-	response.changeResult = c.previewResult(view, res, preview.Different())
-	return c.writeJSON(http.StatusOK, response)
+	response.ChangeResult = c.PreviewResult(view, res, preview.Different())
+	return c.WriteJSON(http.StatusOK, response)
 }
 
 // importBody reads the zone file. Only small files are held in memory.
-func (c *call) importBody(file *importFile) error {
+func importBody(c *endpoint.Call, file *importFile) error {
 	const expected, alternative = "a zone file", "load the zone with `eider zone load`"
-	body := c.newBodyStream()
+	body := c.NewBodyStream()
 	text, err := io.ReadAll(io.LimitReader(body, maxCheckedImport+1))
 	if err != nil || len(text) == 0 {
-		return c.bodyError(err, expected, alternative)
+		return c.BodyError(err, expected, alternative)
 	}
 	if file.text = text; !file.part && len(text) <= maxCheckedImport {
 		return file.read()
 	}
 	err = file.readSorted(io.MultiReader(bytes.NewReader(text), body))
-	if body.err != nil {
-		return c.bodyError(body.err, expected, alternative)
+	if body.Err != nil {
+		return c.BodyError(body.Err, expected, alternative)
 	}
 	return err
-}
-
-// bodyStream reads the body of a request. Each read times out after bodyWait.
-type bodyStream struct {
-	c       *call
-	control *http.ResponseController
-	source  io.Reader
-	err     error // the error of the last read, except io.EOF
-}
-
-func (c *call) newBodyStream() *bodyStream {
-	return &bodyStream{c: c, control: http.NewResponseController(c.w), source: http.MaxBytesReader(c.w, c.r.Body, c.bodyLimit)}
-}
-
-func (b *bodyStream) Read(p []byte) (int, error) {
-	_ = b.control.SetReadDeadline(time.Now().Add(bodyWait)) // test recorders do not support it
-	n, err := b.source.Read(p)
-	b.c.bodyHash.Write(p[:n])
-	if err != nil && !errors.Is(err, io.EOF) {
-		b.err = err
-	}
-	return n, err
-}
-
-// bodyError returns the error response for an incomplete or empty body; err is nil if it is empty.
-func (c *call) bodyError(err error, expected, alternative string) error {
-	var tooLarge *http.MaxBytesError
-	switch {
-	case errors.As(err, &tooLarge):
-		return httpErrorf(http.StatusRequestEntityTooLarge, "the body is longer than %d bytes; %s", c.bodyLimit, alternative)
-	case err == nil:
-		return httpErrorf(http.StatusUnprocessableEntity, "the body is empty; send %s", expected)
-	}
-	return httpErrorf(http.StatusBadRequest, "incomplete body: %v", err)
-}
-
-// body reads the entire body.
-func (c *call) body(expected, alternative string) ([]byte, error) {
-	var out bytes.Buffer
-	out.Grow(int(min(max(c.r.ContentLength, 0), c.bodyLimit)) + bytes.MinRead)
-	if _, err := out.ReadFrom(c.newBodyStream()); err != nil || out.Len() == 0 {
-		return nil, c.bodyError(err, expected, alternative)
-	}
-	return out.Bytes(), nil
 }

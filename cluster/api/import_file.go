@@ -8,6 +8,7 @@ import (
 	"net/http"
 
 	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -44,23 +45,23 @@ func (f *importFile) read() error {
 	if err == nil {
 		err = f.content.Check()
 	}
-	var problems errorList
+	var problems endpoint.ErrorList
 	o = f.options()
 	o.Content = bytes.NewReader(f.text)
 	if report, checkErr := zonefile.Check("", o); checkErr == nil {
 		f.warnings = f.warnings[:0]
 		for _, finding := range report.Findings {
 			if finding.Fatal && err != nil {
-				problems.add(fmt.Sprintf("line %d:%d", finding.Line, finding.Column), errors.New(finding.What))
+				problems.Add(fmt.Sprintf("line %d:%d", finding.Line, finding.Column), errors.New(finding.What))
 			} else {
 				f.warnings = append(f.warnings, importWarning{finding.Line, finding.Column, finding.What})
 			}
 		}
 	}
 	if err != nil && len(problems) == 0 {
-		return httpErrorf(http.StatusUnprocessableEntity, "%v", err)
+		return endpoint.Errorf(http.StatusUnprocessableEntity, "%v", err)
 	}
-	return problems.err()
+	return problems.Err()
 }
 
 // readSorted reads a part or a large zone file and sorts its records. Those of a large file are
@@ -84,18 +85,18 @@ func (f *importFile) readSorted(body io.Reader) error {
 		count++
 		size += len(rr.Owner) + len(rr.Data)
 		if count > draft.MaxRecords || size > draft.MaxOctets {
-			return httpErrorf(http.StatusUnprocessableEntity, "the zone has more than %d records or %d bytes of names and data", draft.MaxRecords, draft.MaxOctets)
+			return endpoint.Errorf(http.StatusUnprocessableEntity, "the zone has more than %d records or %d bytes of names and data", draft.MaxRecords, draft.MaxOctets)
 		}
 		return f.records.Add(rr)
 	})
 	var syntaxError *zonefile.Error
 	switch {
 	case errors.As(err, &syntaxError):
-		return httpErrorf(http.StatusUnprocessableEntity, "%v", err)
+		return endpoint.Errorf(http.StatusUnprocessableEntity, "%v", err)
 	case err != nil:
 		return err
 	case !hasNS && !f.part:
-		return httpErrorf(http.StatusUnprocessableEntity, "zone %s has no NS record at its apex", f.apex)
+		return endpoint.Errorf(http.StatusUnprocessableEntity, "zone %s has no NS record at its apex", f.apex)
 	}
 	return f.records.Sort()
 }
@@ -124,7 +125,7 @@ func (f *importFile) change(view admin.Reader) (*draft.Draft, error) {
 		if f.part {
 			z, ok := view.ZoneOf(f.apex)
 			if !ok || !z.Apex.Equal(f.apex) {
-				return nil, httpErrorf(http.StatusNotFound, "Not Found: zone %s does not exist; use mode=replace to create it", f.apex)
+				return nil, endpoint.Errorf(http.StatusNotFound, "Not Found: zone %s does not exist; use mode=replace to create it", f.apex)
 			}
 			content = f.merged(view, z)
 		}

@@ -1,6 +1,10 @@
 package api
 
-import "github.com/eider-dns/eider/cluster/route"
+import (
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/api/signin"
+	"github.com/eider-dns/eider/cluster/route"
+)
 
 // buildOpenAPI generates the OpenAPI document from the routes.
 func (s *Server) buildOpenAPI() []byte {
@@ -9,17 +13,17 @@ func (s *Server) buildOpenAPI() []byte {
 		rows[i] = &r.Route
 	}
 	return route.Describe(route.About{
-		Text: "The PowerDNS API v1 and the Eider API, on every node of a cluster.", Version: s.Version, Failure: errorBody{},
+		Text: "The PowerDNS API v1 and the Eider API, on every node of a cluster.", Version: s.Version, Failure: endpoint.ErrorBody{},
 		Security: route.Object{
 			"key":    route.Object{"type": "apiKey", "in": "header", "name": "X-API-Key"},
 			"bearer": route.Object{"type": "http", "scheme": "bearer"},
-			"cookie": route.Object{"type": "apiKey", "in": "cookie", "name": secureCookie},
+			"cookie": route.Object{"type": "apiKey", "in": "cookie", "name": signin.SecureCookie},
 		},
 	}, rows)
 }
 
-func (s *Server) getOpenAPI(c *call) error {
-	c.w.Header().Set("Content-Type", "application/json")
-	_, _ = c.w.Write(s.openAPI()) // ignore clients that have disconnected
+func (s *Server) getOpenAPI(c *endpoint.Call) error {
+	c.W.Header().Set("Content-Type", "application/json")
+	_, _ = c.W.Write(s.openAPI()) // ignore clients that have disconnected
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -19,20 +20,20 @@ const (
 	maxPageScan     = 100_000 // number of zones or RRsets to scan for matches
 )
 
-var pageQuery = []parameter{
+var pageQuery = []endpoint.Parameter{
 	{"after", "start of the page: the `next` of the previous page"},
 	{"limit", "maximum number of rows, 200 by default, at most 10000"},
 }
 
 // rowLimit returns the requested number of rows.
-func (c *call) rowLimit() (int, error) {
-	text := c.r.URL.Query().Get("limit")
+func rowLimit(c *endpoint.Call) (int, error) {
+	text := c.R.URL.Query().Get("limit")
 	if text == "" {
 		return defaultPageRows, nil
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 1 {
-		return 0, httpErrorf(http.StatusUnprocessableEntity, "limit: invalid number %.40q; for example 200", text)
+		return 0, endpoint.Errorf(http.StatusUnprocessableEntity, "limit: invalid number %.40q; for example 200", text)
 	}
 	return min(n, maxPageRows), nil
 }
@@ -43,19 +44,19 @@ type zonesPage struct {
 	Next  string           `json:"next,omitempty"`
 }
 
-func (s *Server) getEiderZones(c *call) error {
-	limit, err := c.rowLimit()
+func getEiderZones(c *endpoint.Call) error {
+	limit, err := rowLimit(c)
 	if err != nil {
 		return err
 	}
-	q := c.r.URL.Query()
+	q := c.R.URL.Query()
 	var after record.Name
 	if text := q.Get("after"); text != "" {
-		if after, err = parseZoneID(text); err != nil {
+		if after, err = endpoint.ParseZoneID(text); err != nil {
 			return err
 		}
 	}
-	view, err := c.openView()
+	view, err := c.OpenView()
 	if err != nil {
 		return err
 	}
@@ -71,59 +72,59 @@ func (s *Server) getEiderZones(c *call) error {
 			break
 		}
 		if after = z.Apex; match(z.Apex.String()) {
-			out.Zones = append(out.Zones, s.backend.ZoneLine(unrestricted(view), z))
+			out.Zones = append(out.Zones, c.Backend.ZoneLine(endpoint.Unrestricted(view), z))
 		}
 	}
-	return c.writeJSON(http.StatusOK, out)
+	return c.WriteJSON(http.StatusOK, out)
 }
 
-func (s *Server) getEiderZone(c *call) error {
-	view, err := c.openView()
+func getEiderZone(c *endpoint.Call) error {
+	view, err := c.OpenView()
 	if err != nil {
 		return err
 	}
 	defer view.Close()
-	z, err := c.findZone(view)
+	z, err := c.FindZone(view)
 	if err != nil {
 		return err
 	}
-	c.w.Header().Set("ETag", etag(z.Serial))
-	return c.writeJSON(http.StatusOK, s.backend.ZoneLine(unrestricted(view), z))
+	c.W.Header().Set("ETag", endpoint.ETag(z.Serial))
+	return c.WriteJSON(http.StatusOK, c.Backend.ZoneLine(endpoint.Unrestricted(view), z))
 }
 
 // rrsetsPage is a page of RRsets in canonical order; the SOA comes first.
 type rrsetsPage struct {
-	Zone   string       `json:"zone"`
-	Serial uint32       `json:"serial"`
-	Total  int          `json:"total"` // number of RRsets in the zone; 0 while it is unknown after a start
-	RRsets []eiderRRset `json:"rrsets"`
-	Next   string       `json:"next,omitempty"`
+	Zone   string           `json:"zone"`
+	Serial uint32           `json:"serial"`
+	Total  int              `json:"total"` // number of RRsets in the zone; 0 while it is unknown after a start
+	RRsets []endpoint.RRset `json:"rrsets"`
+	Next   string           `json:"next,omitempty"`
 }
 
-func (s *Server) getRRsets(c *call) error {
-	w, err := c.newRRsetSearch()
+func getRRsets(c *endpoint.Call) error {
+	w, err := newRRsetSearch(c)
 	if err != nil {
 		return err
 	}
-	cursor, err := parseCursor(c.r.URL.Query().Get("after"))
+	cursor, err := parseCursor(c.R.URL.Query().Get("after"))
 	if err != nil {
 		return err
 	}
-	view, err := c.openView()
+	view, err := c.OpenView()
 	if err != nil {
 		return err
 	}
 	defer view.Close()
-	z, err := c.findZone(view)
+	z, err := c.FindZone(view)
 	if err != nil {
 		return err
 	}
-	out := rrsetsPage{Zone: z.Apex.String(), Serial: z.Serial, Total: s.backend.ZoneLine(unrestricted(view), z).RRsets, RRsets: []eiderRRset{}}
-	if end, more := w.searchZone(view, z, cursor, func(row eiderRRset) { out.RRsets = append(out.RRsets, row) }); more {
+	out := rrsetsPage{Zone: z.Apex.String(), Serial: z.Serial, Total: c.Backend.ZoneLine(endpoint.Unrestricted(view), z).RRsets, RRsets: []endpoint.RRset{}}
+	if end, more := w.searchZone(view, z, cursor, func(row endpoint.RRset) { out.RRsets = append(out.RRsets, row) }); more {
 		out.Next = end.String()
 	}
-	c.w.Header().Set("ETag", etag(z.Serial))
-	return c.writeJSON(http.StatusOK, out)
+	c.W.Header().Set("ETag", endpoint.ETag(z.Serial))
+	return c.WriteJSON(http.StatusOK, out)
 }
 
 // rrsetCursor is the last RRset of a page.
@@ -142,7 +143,7 @@ func parseCursor(text string) (m rrsetCursor, err error) {
 	name, typ, _ := strings.Cut(text, " ")
 	t, ok := zonefile.ParseType(typ)
 	if m.owner, err = record.ParseName(name); err != nil || !ok {
-		return m, httpErrorf(http.StatusUnprocessableEntity, `after: invalid position %.80q; expected the value of next, "NAME TYPE"`, text)
+		return m, endpoint.Errorf(http.StatusUnprocessableEntity, `after: invalid position %.80q; expected the value of next, "NAME TYPE"`, text)
 	}
 	m.t = t
 	return m, nil
@@ -164,7 +165,7 @@ func parseTypes(text string) (types []record.Type, err error) {
 	for word := range strings.SplitSeq(text, ",") {
 		t, ok := zonefile.ParseType(strings.TrimSpace(word))
 		if !ok {
-			return nil, httpErrorf(http.StatusUnprocessableEntity, "type: unknown record type %.40q; for example A,AAAA", word)
+			return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "type: unknown record type %.40q; for example A,AAAA", word)
 		}
 		types = append(types, t)
 	}
@@ -178,7 +179,7 @@ func newTextFilter(filter string) (func(string) bool, error) {
 	case filter == "":
 		return func(string) bool { return true }, nil
 	case strings.ContainsAny(filter, "*?"):
-		return newWildcardFilter(filter)
+		return endpoint.NewWildcardFilter(filter)
 	}
 	filter = strings.ToLower(filter)
 	return func(text string) bool { return strings.Contains(strings.ToLower(text), filter) }, nil

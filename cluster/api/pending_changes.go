@@ -7,56 +7,57 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/store/record"
 )
 
-func (s *Server) getTrials(c *call) error {
-	view, err := c.openView()
+func getTrials(c *endpoint.Call) error {
+	view, err := c.OpenView()
 	if err != nil {
 		return err
 	}
 	defer view.Close()
-	return c.writeJSON(http.StatusOK, c.visibleTrials(view))
+	return c.WriteJSON(http.StatusOK, visibleTrials(c, view))
 }
 
 // visibleTrials returns the pending changes that the caller may see: with the role rules, only
 // their own.
-func (c *call) visibleTrials(view admin.Reader) []admin.Trial {
-	all := admin.Trials(view, c.caller)
-	if c.isRestricted() {
+func visibleTrials(c *endpoint.Call, view admin.Reader) []admin.Trial {
+	all := admin.Trials(view, c.Caller)
+	if c.IsRestricted() {
 		all = slices.DeleteFunc(all, func(t admin.Trial) bool { return !t.Mine })
 	}
 	return all
 }
 
-func (s *Server) postConfirm(c *call) error { return c.finishTrial(c.s.admin.ConfirmTrial) }
+func postConfirm(c *endpoint.Call) error { return finishTrial(c, c.Admin.ConfirmTrial) }
 
-func (s *Server) postUndo(c *call) error { return c.finishTrial(c.s.admin.UndoTrial) }
+func postUndo(c *endpoint.Call) error { return finishTrial(c, c.Admin.UndoTrial) }
 
 // finishTrial confirms or undoes the pending change in the path.
-func (c *call) finishTrial(finish func(context.Context, admin.Caller, string) (record.Result, error)) error {
-	if c.isRestricted() {
-		view, err := c.openView()
+func finishTrial(c *endpoint.Call, finish func(context.Context, admin.Caller, string) (record.Result, error)) error {
+	if c.IsRestricted() {
+		view, err := c.OpenView()
 		if err != nil {
 			return err
 		}
-		visible := c.visibleTrials(view)
+		visible := visibleTrials(c, view)
 		view.Close()
-		if !slices.ContainsFunc(visible, func(t admin.Trial) bool { return t.ID == c.r.PathValue("id") }) {
-			return httpErrorf(http.StatusNotFound, "Not Found: %.20q: %v", c.r.PathValue("id"), admin.ErrNoTrial)
+		if !slices.ContainsFunc(visible, func(t admin.Trial) bool { return t.ID == c.R.PathValue("id") }) {
+			return endpoint.Errorf(http.StatusNotFound, "Not Found: %.20q: %v", c.R.PathValue("id"), admin.ErrNoTrial)
 		}
 	}
-	ctx, cancel := context.WithTimeout(c.r.Context(), largeChangeTimeout)
+	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.LargeChangeTimeout)
 	defer cancel()
-	res, err := finish(ctx, c.caller, c.r.PathValue("id"))
+	res, err := finish(ctx, c.Caller, c.R.PathValue("id"))
 	switch {
 	case errors.Is(err, admin.ErrNoTrial):
-		return httpErrorf(http.StatusNotFound, "Not Found: %v", err)
+		return endpoint.Errorf(http.StatusNotFound, "Not Found: %v", err)
 	case err != nil:
-		return changeError(err)
+		return endpoint.ChangeError(err)
 	}
-	if err := refusalError(res); err != nil {
+	if err := endpoint.RefusalError(res); err != nil {
 		return err
 	}
-	return c.writeJSON(http.StatusOK, c.newChangeResult(res, c.s.backend.Different(res)))
+	return c.WriteJSON(http.StatusOK, c.NewChangeResult(res, c.Backend.Different(res)))
 }

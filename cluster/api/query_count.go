@@ -6,29 +6,30 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
 )
 
 // getQueryCount counts the queries of a zone. It releases the slot of the request while it waits.
-func (s *Server) getQueryCount(c *call) error {
+func getQueryCount(c *endpoint.Call) error {
 	d := 2 * time.Second
-	if text := c.r.URL.Query().Get("for"); text != "" {
+	if text := c.R.URL.Query().Get("for"); text != "" {
 		var err error
 		if d, err = time.ParseDuration(text); err != nil || d <= 0 || d > admin.MaxAsked {
-			return httpErrorf(http.StatusUnprocessableEntity, "for: invalid duration %.40q; expected at most %v, for example 2s", text, admin.MaxAsked)
+			return endpoint.Errorf(http.StatusUnprocessableEntity, "for: invalid duration %.40q; expected at most %v, for example 2s", text, admin.MaxAsked)
 		}
 	}
-	view, z, err := c.openZone()
+	view, z, err := c.OpenZone()
 	if err != nil {
 		return err
 	}
 	view.Close()
-	c.releaseSlot()
-	out, err := c.s.admin.AskedOf(c.r.Context(), z.Apex, d)
+	c.ReleaseSlot()
+	out, err := c.Admin.AskedOf(c.R.Context(), z.Apex, d)
 	switch {
 	case errors.Is(err, admin.ErrTooManyTails):
-		return httpErrorf(http.StatusTooManyRequests, "%v", err)
+		return endpoint.Errorf(http.StatusTooManyRequests, "%v", err)
 	case err != nil:
-		return httpErrorf(http.StatusNotFound, "Not Found: %v", err)
+		return endpoint.Errorf(http.StatusNotFound, "Not Found: %v", err)
 	}
-	return c.writeJSON(http.StatusOK, out)
+	return c.WriteJSON(http.StatusOK, out)
 }

@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"github.com/eider-dns/eider/cluster/api/endpoint"
 )
 
 const (
@@ -23,7 +25,7 @@ type rateLimiter struct {
 }
 
 // reserve reserves a change and returns how long it must wait. It returns false, and reserves
-// nothing, if that exceeds writeWait.
+// nothing, if that exceeds endpoint.WriteWait.
 func (p *rateLimiter) reserve(caller string, now time.Time) (wait time.Duration, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -42,7 +44,7 @@ func (p *rateLimiter) reserve(caller string, now time.Time) (wait time.Duration,
 		until = now
 	}
 	until = until.Add(changeInterval)
-	if wait = until.Sub(now) - changeBurst*changeInterval; wait > writeWait {
+	if wait = until.Sub(now) - changeBurst*changeInterval; wait > endpoint.WriteWait {
 		return wait, false
 	}
 	p.reservedUntil[caller] = until
@@ -53,7 +55,7 @@ func (p *rateLimiter) reserve(caller string, now time.Time) (wait time.Duration,
 func (p *rateLimiter) wait(ctx context.Context, caller string) error {
 	wait, ok := p.reserve(caller, time.Now())
 	if !ok {
-		return httpErrorf(http.StatusTooManyRequests, "%s has sent more than %d changes, followed by more than %d per second", caller, changeBurst, time.Second/changeInterval)
+		return endpoint.Errorf(http.StatusTooManyRequests, "%s has sent more than %d changes, followed by more than %d per second", caller, changeBurst, time.Second/changeInterval)
 	}
 	if wait == 0 {
 		return nil

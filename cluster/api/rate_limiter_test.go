@@ -3,6 +3,8 @@ package api
 import (
 	"testing"
 	"time"
+
+	"github.com/eider-dns/eider/cluster/api/endpoint"
 )
 
 // A caller can submit 1,000 changes at once, then 100 per second. Further changes wait, or are
@@ -24,7 +26,7 @@ func TestRateLimit(t *testing.T) {
 			t.Fatalf("change %d after the burst waits %v, want %v", n+1, wait, want)
 		}
 	}
-	if want := int(writeWait / changeInterval); n != want {
+	if want := int(endpoint.WriteWait / changeInterval); n != want {
 		t.Errorf("%d changes wait, want %d", n, want)
 	}
 	if wait, ok := p.reserve("other", now); !ok || wait != 0 {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -21,12 +22,12 @@ type rrsetSearch struct {
 }
 
 // newRRsetSearch returns the search for the query parameters of a request.
-func (c *call) newRRsetSearch() (*rrsetSearch, error) {
-	limit, err := c.rowLimit()
+func newRRsetSearch(c *endpoint.Call) (*rrsetSearch, error) {
+	limit, err := rowLimit(c)
 	if err != nil {
 		return nil, err
 	}
-	q := c.r.URL.Query()
+	q := c.R.URL.Query()
 	types, err := parseTypes(q.Get("type"))
 	if err != nil {
 		return nil, err
@@ -37,7 +38,7 @@ func (c *call) newRRsetSearch() (*rrsetSearch, error) {
 	}
 	w := &rrsetSearch{match: match, types: types, limit: limit}
 	if text := q.Get("name"); text != "" {
-		if w.name, err = parseAbsoluteName("name", text); err != nil {
+		if w.name, err = endpoint.ParseAbsoluteName("name", text); err != nil {
 			return nil, err
 		}
 	}
@@ -46,7 +47,7 @@ func (c *call) newRRsetSearch() (*rrsetSearch, error) {
 
 // searchZone calls add for each match in a zone after a cursor. If the page is full, more is true
 // and end is the cursor for the next page.
-func (w *rrsetSearch) searchZone(view admin.Reader, z record.Zone, cursor rrsetCursor, add func(eiderRRset)) (end rrsetCursor, more bool) {
+func (w *rrsetSearch) searchZone(view admin.Reader, z record.Zone, cursor rrsetCursor, add func(endpoint.RRset)) (end rrsetCursor, more bool) {
 	from := cursor.owner
 	if from == "" && !w.name.Equal(z.Apex) { // at the apex, the SOA must come first
 		from = w.name
@@ -69,12 +70,12 @@ func (w *rrsetSearch) searchZone(view admin.Reader, z record.Zone, cursor rrsetC
 		if cursor = (rrsetCursor{set.Owner, set.Type}); len(w.types) > 0 && !slices.Contains(w.types, set.Type) {
 			continue
 		}
-		row := newEiderRRset(set)
-		row.Answered = generatedAddresses(view, &set, addresses)
+		row := endpoint.NewRRset(set)
+		row.Answered = endpoint.GeneratedAddresses(view, &set, addresses)
 		if hasNotes {
 			row.Comments = eiderComments(view, z.Apex, set.Owner, set.Type)
 		}
-		if !w.match(row.Name) && !slices.ContainsFunc(row.Records, w.match) && !slices.ContainsFunc(row.Comments, func(r eiderComment) bool { return w.match(r.Text) }) {
+		if !w.match(row.Name) && !slices.ContainsFunc(row.Records, w.match) && !slices.ContainsFunc(row.Comments, func(r endpoint.Comment) bool { return w.match(r.Text) }) {
 			continue
 		}
 		for _, data := range row.Records {
@@ -96,27 +97,27 @@ type foundPage struct {
 type foundRRset struct {
 	Zone      string `json:"zone"`
 	Secondary bool   `json:"secondary,omitempty"` // the zone can only be changed at its primaries
-	eiderRRset
+	endpoint.RRset
 }
 
 // getAllRRsets searches all zones.
-func (s *Server) getAllRRsets(c *call) error {
-	w, err := c.newRRsetSearch()
+func getAllRRsets(c *endpoint.Call) error {
+	w, err := newRRsetSearch(c)
 	if err != nil {
 		return err
 	}
-	text, rest, _ := strings.Cut(c.r.URL.Query().Get("after"), " ")
+	text, rest, _ := strings.Cut(c.R.URL.Query().Get("after"), " ")
 	cursor, err := parseCursor(rest)
 	if err != nil {
 		return err
 	}
 	var from record.Name
 	if text != "" {
-		if from, err = parseZoneID(text); err != nil {
+		if from, err = endpoint.ParseZoneID(text); err != nil {
 			return err
 		}
 	}
-	view, err := c.openView()
+	view, err := c.OpenView()
 	if err != nil {
 		return err
 	}
@@ -124,7 +125,7 @@ func (s *Server) getAllRRsets(c *call) error {
 	out := foundPage{RRsets: []foundRRset{}}
 	searchZone := func(z record.Zone) bool {
 		secondary := view.ZoneSetting(z.Apex, record.ZoneSecondary) != nil
-		end, more := w.searchZone(view, z, cursor, func(row eiderRRset) {
+		end, more := w.searchZone(view, z, cursor, func(row endpoint.RRset) {
 			out.RRsets = append(out.RRsets, foundRRset{z.Apex.String(), secondary, row})
 		})
 		if cursor = (rrsetCursor{}); more {
@@ -132,16 +133,16 @@ func (s *Server) getAllRRsets(c *call) error {
 				out.Next += " " + end.String()
 			}
 		}
-		return !more && c.r.Context().Err() == nil
+		return !more && c.R.Context().Err() == nil
 	}
 	if w.name != "" {
 		if z, ok := view.ZoneOf(w.name); ok {
 			searchZone(z)
 		}
-		return c.writeJSON(http.StatusOK, out)
+		return c.WriteJSON(http.StatusOK, out)
 	}
 	if z, ok := view.ZoneOf(from); ok && from != "" && z.Apex.Equal(from) && !searchZone(z) {
-		return c.writeJSON(http.StatusOK, out)
+		return c.WriteJSON(http.StatusOK, out)
 	}
 	cursor = rrsetCursor{} // the zone of the cursor may have been deleted
 	for z := range admin.ZonesAfter(view, from) {
@@ -149,5 +150,5 @@ func (s *Server) getAllRRsets(c *call) error {
 			break
 		}
 	}
-	return c.writeJSON(http.StatusOK, out)
+	return c.WriteJSON(http.StatusOK, out)
 }

@@ -8,68 +8,69 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
 
-func (s *Server) getViews(c *call) error {
-	view, err := c.openView()
+func getViews(c *endpoint.Call) error {
+	view, err := c.OpenView()
 	if err != nil {
 		return err
 	}
 	defer view.Close()
-	return c.writeJSON(http.StatusOK, admin.CountedViews(view))
+	return c.WriteJSON(http.StatusOK, admin.CountedViews(view))
 }
 
-func (s *Server) getView(c *call) error {
-	view, err := c.openView()
+func getView(c *endpoint.Call) error {
+	view, err := c.OpenView()
 	if err != nil {
 		return err
 	}
 	defer view.Close()
-	list, name := admin.ClientViews(view), c.r.PathValue("name")
+	list, name := admin.ClientViews(view), c.R.PathValue("name")
 	i := slices.IndexFunc(list, func(v record.ClientView) bool { return v.Name == name })
 	if i < 0 {
-		return httpErrorf(http.StatusNotFound, "view %s does not exist", name)
+		return endpoint.Errorf(http.StatusNotFound, "view %s does not exist", name)
 	}
 	out := admin.ViewRecords{ClientView: list[i], Records: admin.ListViewRecords(view, name, admin.MaxViewRecords+1)}
 	if out.More = len(out.Records) > admin.MaxViewRecords; out.More {
 		out.Records = out.Records[:admin.MaxViewRecords]
 	}
-	return c.writeJSON(http.StatusOK, out)
+	return c.WriteJSON(http.StatusOK, out)
 }
 
 // saveView accepts the format that getViews returns, so that clients can send back what they read.
-func saveView(ctx context.Context, c *call, v admin.CountedView) (record.ClientView, error) {
-	return v.ClientView, c.editVersioned(ctx, "views", func(view admin.Reader) (record.Change, error) { return admin.SetClientView(view, v.ClientView) })
+func saveView(ctx context.Context, c *endpoint.Call, v admin.CountedView) (record.ClientView, error) {
+	return v.ClientView, c.EditVersioned(ctx, "views", func(view admin.Reader) (record.Change, error) { return admin.SetClientView(view, v.ClientView) })
 }
 
-func removeView(ctx context.Context, c *call, _ noBody) (noBody, error) {
-	return noBody{}, c.editVersioned(ctx, "views", func(view admin.Reader) (record.Change, error) {
-		return admin.RemoveClientView(view, c.r.PathValue("name"))
+func removeView(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) {
+	return noBody{}, c.EditVersioned(ctx, "views", func(view admin.Reader) (record.Change, error) {
+		return admin.RemoveClientView(view, c.R.PathValue("name"))
 	})
 }
 
-func (s *Server) getExplained(c *call) error {
-	q := c.r.URL.Query()
+func getExplained(c *endpoint.Call) error {
+	q := c.R.URL.Query()
 	name, err := zonefile.ParseName(q.Get("name"))
 	if err != nil {
-		return httpErrorf(http.StatusUnprocessableEntity, "name: %v", err)
+		return endpoint.Errorf(http.StatusUnprocessableEntity, "name: %v", err)
 	}
 	from, err := netip.ParseAddr(q.Get("from"))
 	if err != nil {
-		return httpErrorf(http.StatusUnprocessableEntity, "from: invalid address %.40q; for example 192.0.2.1", q.Get("from"))
+		return endpoint.Errorf(http.StatusUnprocessableEntity, "from: invalid address %.40q; for example 192.0.2.1", q.Get("from"))
 	}
 	var types []record.Type
 	if text := q.Get("type"); text != "" {
 		t, ok := zonefile.ParseType(text)
 		if !ok {
-			return httpErrorf(http.StatusUnprocessableEntity, "type: unknown record type %.40q; for example AAAA", text)
+			return endpoint.Errorf(http.StatusUnprocessableEntity, "type: unknown record type %.40q; for example AAAA", text)
 		}
 		types = []record.Type{t}
 	}
-	view, err := c.openView()
+	view, err := c.OpenView()
 	if err != nil {
 		return err
 	}
@@ -77,10 +78,10 @@ func (s *Server) getExplained(c *call) error {
 	out, err := admin.Explain(view, name, from, types)
 	var notFound *access.NotFoundError
 	if errors.As(err, &notFound) {
-		return httpErrorf(http.StatusNotFound, "%v", err)
+		return endpoint.Errorf(http.StatusNotFound, "%v", err)
 	}
 	if err != nil {
 		return err
 	}
-	return c.writeJSON(http.StatusOK, out)
+	return c.WriteJSON(http.StatusOK, out)
 }

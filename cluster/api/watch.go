@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/api/signin"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -39,7 +41,7 @@ type event struct {
 
 // eventHub sends events to all subscribers. It only follows the cluster while there are any.
 type eventHub struct {
-	backend Backend
+	backend endpoint.Backend
 
 	mu          sync.Mutex
 	subscribers map[chan []event]struct{}
@@ -52,11 +54,11 @@ func (w *eventHub) subscribe() (events chan []event, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(w.subscribers) == maxWatchers {
-		return nil, httpErrorf(http.StatusTooManyRequests, "there are %d clients already", maxWatchers)
+		return nil, endpoint.Errorf(http.StatusTooManyRequests, "there are %d clients already", maxWatchers)
 	}
 	view, err := w.backend.Now()
 	if err != nil {
-		return nil, httpErrorf(http.StatusServiceUnavailable, "%v", err)
+		return nil, endpoint.Errorf(http.StatusServiceUnavailable, "%v", err)
 	}
 	if w.subscribers == nil {
 		w.subscribers = make(map[chan []event]struct{})
@@ -208,14 +210,14 @@ func changeEvents(changes []history.ChangeEntry, complete bool, after, index uin
 }
 
 // getWatch sends events until the client disconnects.
-func (s *Server) getWatch(c *call) error {
-	after, err := c.uintParam("after", 63)
+func (s *Server) getWatch(c *endpoint.Call) error {
+	after, err := uintParam(c, "after", 63)
 	if err != nil {
 		return err
 	}
-	if text := c.r.Header.Get("Last-Event-ID"); text != "" {
+	if text := c.R.Header.Get("Last-Event-ID"); text != "" {
 		if after, err = strconv.ParseUint(text, 10, 63); err != nil {
-			return httpErrorf(http.StatusUnprocessableEntity, "Last-Event-ID: invalid log index %.40q", text)
+			return endpoint.Errorf(http.StatusUnprocessableEntity, "Last-Event-ID: invalid log index %.40q", text)
 		}
 	}
 	events, err := s.events.subscribe()
@@ -223,24 +225,24 @@ func (s *Server) getWatch(c *call) error {
 		return err
 	}
 	defer s.events.unsubscribe(events)
-	view, err := c.openView()
+	view, err := c.OpenView()
 	if err != nil {
 		return err
 	}
 	index := view.Index()
 	var initial []event
 	if after > 0 && after != index {
-		changes, complete := history.After(unrestricted(view), after)
+		changes, complete := history.After(endpoint.Unrestricted(view), after)
 		initial = changeEvents(changes, complete, after, index)
 	}
 	view.Close()
-	c.releaseSlot() // the request only waits from now on
-	h := c.w.Header()
+	c.ReleaseSlot() // the request only waits from now on
+	h := c.W.Header()
 	h.Set("Content-Type", "text/event-stream")
 	h.Set("X-Accel-Buffering", "no") // disables buffering in proxies
-	c.w.WriteHeader(http.StatusOK)
+	c.W.WriteHeader(http.StatusOK)
 	initial = append([]event{{text: []byte("retry: 1000\n\n")}}, append(initial, event{text: []byte("id: " + strconv.FormatUint(index, 10) + "\n\n")})...)
-	if !c.sendEvents(initial, 0) {
+	if !sendEvents(c, initial, 0) {
 		return nil
 	}
 	ticker := time.NewTicker(accessCheckInterval)
@@ -248,14 +250,14 @@ func (s *Server) getWatch(c *call) error {
 	for {
 		select {
 		case events, ok := <-events:
-			if !ok || !c.sendEvents(events, index) {
+			if !ok || !sendEvents(c, events, index) {
 				return nil
 			}
 		case <-ticker.C:
-			if c.caller, err = s.authorize(c.r, &c.route.Route); err != nil {
+			if c.Caller, err = signin.Authorize(c.Env, c.R, &c.Route.Route); err != nil {
 				return nil
 			}
-		case <-c.r.Context().Done():
+		case <-c.R.Context().Done():
 			return nil
 		}
 	}
@@ -263,22 +265,22 @@ func (s *Server) getWatch(c *call) error {
 
 // sendEvents sends events, except changes up to the log index after and changes of invisible zones.
 // It returns false if the client has disconnected.
-func (c *call) sendEvents(events []event, after uint64) bool {
+func sendEvents(c *endpoint.Call, events []event, after uint64) bool {
 	var b []byte
 	isVisible := func(record.Name) bool { return true }
-	if c.isRestricted() {
-		view, err := c.s.backend.Now()
+	if c.IsRestricted() {
+		view, err := c.Backend.Now()
 		if err != nil {
 			return false
 		}
 		defer view.Close()
-		restricted := c.restrict(view)
-		isVisible = func(apex record.Name) bool { return isZoneVisible(restricted, apex) }
+		restricted := c.Restrict(view)
+		isVisible = func(apex record.Name) bool { return endpoint.IsZoneVisible(restricted, apex) }
 	}
 	for _, e := range events {
 		switch {
 		case e.index != 0 && e.index <= after, e.zone != "" && !isVisible(e.zone):
-		case e.restrictedText != nil && c.isRestricted():
+		case e.restrictedText != nil && c.IsRestricted():
 			b = append(b, e.restrictedText...)
 		default:
 			b = append(b, e.text...)
@@ -287,7 +289,7 @@ func (c *call) sendEvents(events []event, after uint64) bool {
 	if len(b) == 0 {
 		return true
 	}
-	c.extendWriteDeadline()
-	_, err := c.w.Write(b)
-	return err == nil && http.NewResponseController(c.w).Flush() == nil
+	c.ExtendWriteDeadline()
+	_, err := c.W.Write(b)
+	return err == nil && http.NewResponseController(c.W).Flush() == nil
 }

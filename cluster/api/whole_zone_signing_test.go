@@ -52,7 +52,7 @@ func TestWholeZoneSigningDuringConcurrentChanges(t *testing.T) {
 	}{
 		{"no concurrent change", 0, "", []int{200, 200}},
 		{"two concurrent changes", 2, "", []int{200, 200}},
-		{"continuous concurrent changes", maxWholeAttempts + 1, "", []int{503, 200, 200}},
+		{"continuous concurrent changes", 6, "", []int{503, 200, 200}}, // a request makes five attempts
 		{"If-Match", 1, `"1"`, []int{412, 412}},
 	} {
 		st := storetest.Open(t)

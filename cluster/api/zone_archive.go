@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -18,17 +19,17 @@ type exportBody struct {
 }
 
 // getExports responds with an archive of all zones that match the query.
-func (s *Server) getExports(c *call) error {
-	match, err := newTextFilter(c.r.URL.Query().Get("q"))
+func getExports(c *endpoint.Call) error {
+	match, err := newTextFilter(c.R.URL.Query().Get("q"))
 	if err != nil {
 		return err
 	}
-	view, err := c.openView()
+	view, err := c.OpenView()
 	if err != nil {
 		return err
 	}
 	defer view.Close()
-	return c.writeArchive(view, func(yield func(record.Zone) bool) {
+	return writeArchive(c, view, func(yield func(record.Zone) bool) {
 		for z := range view.Zones() {
 			if match(z.Apex.String()) && !yield(z) {
 				return
@@ -38,29 +39,29 @@ func (s *Server) getExports(c *call) error {
 }
 
 // postExports responds with an archive of the given zones.
-func (s *Server) postExports(c *call) error {
+func postExports(c *endpoint.Call) error {
 	var body exportBody
-	if err := c.readJSON(&body); err != nil {
+	if err := c.ReadJSON(&body); err != nil {
 		return err
 	}
-	view, err := c.openView()
+	view, err := c.OpenView()
 	if err != nil {
 		return err
 	}
 	defer view.Close()
 	zones := make([]record.Zone, 0, len(body.Zones))
 	for _, text := range body.Zones {
-		apex, err := parseZoneID(text)
+		apex, err := endpoint.ParseZoneID(text)
 		if err != nil {
 			return err
 		}
 		z, ok := view.ZoneOf(apex)
 		if !ok || !z.Apex.Equal(apex) {
-			return httpErrorf(http.StatusNotFound, "Not Found: zone %s does not exist", apex)
+			return endpoint.Errorf(http.StatusNotFound, "Not Found: zone %s does not exist", apex)
 		}
 		zones = append(zones, z)
 	}
-	return c.writeArchive(view, func(yield func(record.Zone) bool) {
+	return writeArchive(c, view, func(yield func(record.Zone) bool) {
 		for _, z := range zones {
 			if !yield(z) {
 				return
@@ -71,11 +72,11 @@ func (s *Server) postExports(c *call) error {
 
 // writeArchive sends a ZIP file with one zone file for each zone. It streams the zones, so the
 // memory it needs does not depend on their number.
-func (c *call) writeArchive(view admin.Reader, zones func(func(record.Zone) bool)) error {
-	h := c.w.Header()
+func writeArchive(c *endpoint.Call, view admin.Reader, zones func(func(record.Zone) bool)) error {
+	h := c.W.Header()
 	h.Set("Content-Type", "application/zip")
 	h.Set("Content-Disposition", `attachment; filename="zones.zip"`)
-	archive := zip.NewWriter(&deadlineWriter{c})
+	archive := zip.NewWriter(c)
 	now, names := time.Now(), map[string]bool{}
 	for z := range zones {
 		w, err := archive.CreateHeader(&zip.FileHeader{Name: archiveFileName(z.Apex, names), Method: zip.Deflate, Modified: now})

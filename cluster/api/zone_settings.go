@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -14,28 +15,28 @@ type zoneSettings struct {
 	Settings []admin.ZoneSettingInfo `json:"settings"`
 }
 
-func (s *Server) getSettings(c *call) error {
-	view, z, err := c.openZone()
+func getSettings(c *endpoint.Call) error {
+	view, z, err := c.OpenZone()
 	if err != nil {
 		return err
 	}
 	defer view.Close()
-	return c.writeJSON(http.StatusOK, zoneSettings{z.Apex.String(), z.Serial, admin.ZoneSettings(view, z)})
+	return c.WriteJSON(http.StatusOK, zoneSettings{z.Apex.String(), z.Serial, admin.ZoneSettings(view, z)})
 }
 
 // patchSettings changes the settings in the body. null or an empty value removes a setting.
-func (s *Server) patchSettings(c *call) error {
+func patchSettings(c *endpoint.Call) error {
 	var body map[string]string
-	if err := c.readJSON(&body); err != nil {
+	if err := c.ReadJSON(&body); err != nil {
 		return err
 	}
-	apex, err := parseZoneID(c.r.PathValue("zone"))
+	apex, err := endpoint.ParseZoneID(c.R.PathValue("zone"))
 	if err != nil {
 		return err
 	}
 	ops, err := admin.SettingOps(apex, body)
 	if err != nil {
-		return httpErrorf(http.StatusUnprocessableEntity, "%v", err)
+		return endpoint.Errorf(http.StatusUnprocessableEntity, "%v", err)
 	}
-	return c.submitAndRespond(apex, record.Change{Ops: ops})
+	return submitAndRespond(c, apex, record.Change{Ops: ops})
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -15,71 +16,71 @@ const stateUnsigned = "unsigned"
 
 // getSigning responds with the DNSSEC status of a zone, the next step, and the DS records for the
 // parent zone.
-func (s *Server) getSigning(c *call) error {
-	view, z, err := c.openZone()
+func getSigning(c *endpoint.Call) error {
+	view, z, err := c.OpenZone()
 	if err != nil {
 		return err
 	}
 	view.Close()
-	return c.signing(z)
+	return signing(c, z)
 }
 
-func (c *call) signing(z record.Zone) error {
-	signed, err := c.s.admin.Signing(z.Apex)
+func signing(c *endpoint.Call, z record.Zone) error {
+	signed, err := c.Admin.Signing(z.Apex)
 	if errors.Is(err, signer.ErrNotSigned) {
 		signed.Zone, signed.Serial, signed.State, err = z.Apex.String(), z.Serial, stateUnsigned, nil
 	}
 	if err != nil {
 		return err
 	}
-	return c.writeJSON(http.StatusOK, signed)
+	return c.WriteJSON(http.StatusOK, signed)
 }
 
-func (s *Server) getSigningNeeds(c *call) error {
-	return c.writeJSON(http.StatusOK, c.s.admin.SigningNeeds())
+func getSigningNeeds(c *endpoint.Call) error {
+	return c.WriteJSON(http.StatusOK, c.Admin.SigningNeeds())
 }
 
-func (s *Server) getSigningCheck(c *call) error {
-	view, z, err := c.openZone()
+func getSigningCheck(c *endpoint.Call) error {
+	view, z, err := c.OpenZone()
 	if err != nil {
 		return err
 	}
 	view.Close()
-	report, err := c.s.admin.CheckSigning(z.Apex)
+	report, err := c.Admin.CheckSigning(z.Apex)
 	if err != nil {
 		return err
 	}
-	return c.writeJSON(http.StatusOK, report)
+	return c.WriteJSON(http.StatusOK, report)
 }
 
 // changeKeys decodes the body into in, performs act, and responds with the resulting DNSSEC status.
-func (c *call) changeKeys(in any, act func(ctx context.Context, apex record.Name) error) error {
-	if err := c.readJSON(in); err != nil {
+func changeKeys(c *endpoint.Call, in any, act func(ctx context.Context, apex record.Name) error) error {
+	if err := c.ReadJSON(in); err != nil {
 		return err
 	}
-	view, z, err := c.openZone()
+	view, z, err := c.OpenZone()
 	if err != nil {
 		return err
 	}
 	view.Close()
-	ctx, cancel := context.WithTimeout(c.r.Context(), writeWait)
+	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.WriteWait)
 	defer cancel()
 	if err := act(ctx, z.Apex); err != nil {
-		return changeError(err)
+		return endpoint.ChangeError(err)
 	}
-	return c.signing(z)
+	return signing(c, z)
 }
 
-func (s *Server) postRollKeys(c *call) error {
+func postRollKeys(c *endpoint.Call) error {
 	var roll admin.KeyRoll
-	return c.changeKeys(&roll, func(ctx context.Context, apex record.Name) error {
-		return c.s.admin.RollKeys(ctx, c.caller, apex, roll)
+	return changeKeys(c, &roll, func(ctx context.Context, apex record.Name) error {
+		return c.Admin.RollKeys(ctx, c.Caller, apex, roll)
 	})
 }
 
-func (s *Server) postDSSeen(c *call) error {
+func postDSSeen(c *endpoint.Call) error {
 	var seen admin.DSSeen
-	return c.changeKeys(&seen, func(ctx context.Context, apex record.Name) error {
-		return c.s.admin.SawDS(ctx, c.caller, apex, seen)
+	return changeKeys(c, &seen, func(ctx context.Context, apex record.Name) error {
+		return c.Admin.SawDS(ctx, c.Caller, apex, seen)
 	})
 }

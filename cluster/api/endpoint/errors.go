@@ -1,0 +1,158 @@
+package endpoint
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Error is an error with its HTTP status.
+type Error struct {
+	Status    int
+	Text      string
+	details   []string      // all errors, if there are several
+	current   *currentState // with status 412
+	isGuard   bool
+	NeedsCode bool
+}
+
+func (e *Error) Error() string { return e.Text }
+
+// Errorf returns an Error with a formatted text.
+func Errorf(status int, format string, args ...any) error {
+	return &Error{Status: status, Text: fmt.Sprintf(format, args...)}
+}
+
+// ErrorList collects the errors of all parts of a request, so that one response contains them all.
+type ErrorList []string
+
+// maxErrors is the maximum length of an ErrorList.
+const maxErrors = 100
+
+// Add appends an error, unless it is nil, with its position in the request.
+func (f *ErrorList) Add(position string, err error) {
+	if err != nil && len(*f) < maxErrors {
+		*f = append(*f, position+": "+err.Error())
+	}
+}
+
+// Err returns nil if the list is empty.
+func (f ErrorList) Err() error {
+	if len(f) == 0 {
+		return nil
+	}
+	e := &Error{Status: http.StatusUnprocessableEntity, Text: f[0], details: f}
+	if len(f) > 1 {
+		e.Text += fmt.Sprintf("; and %d more", len(f)-1)
+	}
+	return e
+}
+
+// ErrorBody is the JSON of all error responses, in the format of PowerDNS.
+type ErrorBody struct {
+	Error  string        `json:"error"`
+	Errors []string      `json:"errors,omitempty"` // each with its position in the body, such as ops[2]
+	Now    *currentState `json:"now,omitempty"`    // with 412: the current state, where it differs from the expected one
+	Rule   bool          `json:"rule,omitempty"`   // with 409: a guard of the zone rejected the change; users can override it with force=1
+	Code   bool          `json:"code,omitempty"`   // a code of the second factor is required, or the code was wrong
+}
+
+// WriteError sends an error as the response. Errors other than an Error have the status 500.
+func WriteError(w http.ResponseWriter, err error) {
+	var e *Error
+	if !errors.As(err, &e) {
+		e = &Error{Status: http.StatusInternalServerError, Text: err.Error()}
+	}
+	b, _ := json.Marshal(ErrorBody{Error: e.Text, Errors: e.details, Now: e.current, Rule: e.isGuard, Code: e.NeedsCode}) // strings can always be encoded
+	h := w.Header()
+	h.Set("Content-Type", "application/json")
+	switch e.Status {
+	case http.StatusServiceUnavailable, http.StatusTooManyRequests:
+		h.Set("Retry-After", "1")
+	case http.StatusUnauthorized:
+		h.Set("WWW-Authenticate", `Bearer realm="eider"`) // RFC 6750 section 3
+	}
+	w.WriteHeader(e.Status)
+	_, _ = w.Write(b)
+}
+
+// ChangeError returns the HTTP error for a change that was not committed, or whose outcome is
+// unknown.
+func ChangeError(err error) error {
+	switch retryable, outcomeKnown := admin.Retryable(err); {
+	case errors.Is(err, admin.ErrUserRequired):
+		return Errorf(http.StatusForbidden, "%v", err)
+	case errors.Is(err, admin.ErrLevel):
+		return Errorf(http.StatusServiceUnavailable, "not done: %v", err)
+	case retryable:
+		return Errorf(http.StatusServiceUnavailable, "not done, may be repeated: %s", strings.TrimPrefix(err.Error(), "not done: "))
+	case !outcomeKnown:
+		return Errorf(http.StatusGatewayTimeout, "outcome unknown, check before repeating: %s", strings.TrimPrefix(err.Error(), "outcome unknown: "))
+	}
+	return Errorf(http.StatusUnprocessableEntity, "%v", err)
+}
+
+// RefusalWithState is like RefusalError. With a view, errors about preconditions include the
+// current state.
+func RefusalWithState(view admin.Reader, pre []record.Precondition, res record.Result) error {
+	err := RefusalError(res)
+	var e *Error
+	if errors.As(err, &e) && e.Status == http.StatusPreconditionFailed && view != nil {
+		e.current = findCurrentState(view, pre)
+	}
+	return err
+}
+
+// RefusalError returns the error for a change that the state machine rejected, or nil.
+func RefusalError(res record.Result) error {
+	if res.Status != record.Refused {
+		return nil
+	}
+	switch res.Cause {
+	case record.CauseNoZone:
+		return Errorf(http.StatusNotFound, "Not Found: %s", res.Reason)
+	case record.CauseExists:
+		return Errorf(http.StatusConflict, "Conflict: %s", res.Reason)
+	case record.CauseGuard:
+		return &Error{Status: http.StatusConflict, Text: res.Reason, isGuard: true}
+	case record.CauseSerial, record.CauseYXDomain, record.CauseYXRRset, record.CauseNXDomain, record.CauseNXRRset, record.CauseSetting:
+		return Errorf(http.StatusPreconditionFailed, "%s", res.Reason)
+	}
+	return Errorf(http.StatusUnprocessableEntity, "%s", res.Reason)
+}
+
+// AccessError returns the HTTP error for an error about tokens, users or access rules.
+func AccessError(err error) error {
+	var httpErr *Error
+	if errors.As(err, &httpErr) {
+		return err
+	}
+	var noToken *tokens.NotFoundError
+	var noUser *tokens.NoUserError
+	if errors.As(err, &noToken) || errors.As(err, &noUser) {
+		return Errorf(http.StatusNotFound, "Not Found: %v", err)
+	}
+	return KeyError(err)
+}
+
+// KeyError returns the HTTP error for an error about TSIG keys.
+func KeyError(err error) error {
+	var notFound *access.NotFoundError
+	var exists *access.ExistsError
+	switch {
+	case err == nil:
+		return nil
+	case errors.As(err, &notFound):
+		return Errorf(http.StatusNotFound, "Not Found: %v", err)
+	case errors.As(err, &exists):
+		return Errorf(http.StatusConflict, "Conflict: %v", err)
+	}
+	return ChangeError(err)
+}

@@ -1,0 +1,58 @@
+package endpoint
+
+import (
+	"bufio"
+	"encoding/json"
+	"net/http"
+)
+
+// JSONArray streams a JSON array as the response.
+type JSONArray struct {
+	Call   *Call
+	Status int    // HTTP status; 0: 200
+	Prefix string // written before the array
+	out    *bufio.Writer
+	count  int
+}
+
+// listBuffer is the size of the output buffer in bytes.
+const listBuffer = 64 << 10
+
+func (l *JSONArray) writeHeader() {
+	if l.out != nil {
+		return
+	}
+	if l.Status == 0 {
+		l.Status = http.StatusOK
+	}
+	l.Call.ExtendWriteDeadline()
+	l.Call.W.Header().Set("Content-Type", "application/json")
+	l.Call.W.WriteHeader(l.Status)
+	l.out = bufio.NewWriterSize(l.Call.W, listBuffer)
+	_, _ = l.out.WriteString(l.Prefix + "[") // the writer returns the error later
+}
+
+// Add appends an element. It returns false if the client has disconnected.
+func (l *JSONArray) Add(v any) bool {
+	b, err := json.Marshal(v)
+	if err != nil {
+		panic(http.ErrAbortHandler) // the client sees an incomplete body instead of a short list
+	}
+	l.writeHeader()
+	if l.count++; l.count > 1 {
+		_ = l.out.WriteByte(',')
+	}
+	if l.out.Available() < len(b) {
+		l.Call.ExtendWriteDeadline()
+	}
+	_, err = l.out.Write(b)
+	return err == nil
+}
+
+// Finish closes the array and writes the text after it.
+func (l *JSONArray) Finish(after string) error {
+	l.writeHeader()
+	_, _ = l.out.WriteString("]" + after)
+	_ = l.out.Flush() // ignore clients that have disconnected
+	return nil
+}

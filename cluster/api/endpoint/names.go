@@ -1,0 +1,58 @@
+package endpoint
+
+import (
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// ParseZoneID parses a zone ID from a path: the name with or without the final dot, in any case,
+// with special characters as =XX.
+func ParseZoneID(id string) (record.Name, error) {
+	name, err := record.ParseName(DecodeID(id))
+	if err != nil {
+		return "", Errorf(http.StatusUnprocessableEntity, "%v", err)
+	}
+	return name, nil
+}
+
+// DecodeID replaces =XX in an ID.
+func DecodeID(id string) string {
+	var b strings.Builder
+	for i := 0; i < len(id); i++ {
+		if id[i] == '=' && i+2 < len(id) {
+			if c, err := strconv.ParseUint(id[i+1:i+3], 16, 8); err == nil {
+				b.WriteByte(byte(c))
+				i += 2
+				continue
+			}
+		}
+		b.WriteByte(id[i])
+	}
+	return b.String()
+}
+
+// ParseAbsoluteName parses a name that must end in a dot, as in PowerDNS. Internationalized names
+// are converted to A-labels (xn--).
+func ParseAbsoluteName(what, text string) (record.Name, error) {
+	if !strings.HasSuffix(text, ".") {
+		return "", Errorf(http.StatusUnprocessableEntity, "%s %q is not canonical: it must end in a dot", what, text)
+	}
+	name, err := zonefile.ParseName(text)
+	if err != nil {
+		return "", Errorf(http.StatusUnprocessableEntity, "%s: %v", what, err)
+	}
+	return name, nil
+}
+
+// ParseVariantID parses a zone ID with an optional view.
+func ParseVariantID(id string) (apex record.Name, viewName string, err error) {
+	zone, viewName := record.SplitVariant(DecodeID(id))
+	if apex, err = record.ParseName(zone); err != nil {
+		err = Errorf(http.StatusUnprocessableEntity, "%v", err)
+	}
+	return apex, strings.ToLower(viewName), err
+}

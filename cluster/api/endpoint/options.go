@@ -1,0 +1,90 @@
+package endpoint
+
+import (
+	"context"
+	"crypto/tls"
+	"log/slog"
+	"net/url"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/oidc"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Backend executes the requests. It is an *admin.Server, except in tests. The interface is part of
+// a release and gets no further methods: newer routes call the *admin.Server directly, and respond
+// with 404 for any other Backend.
+type Backend interface {
+	Redeem(text, from string) (admin.Caller, error)
+	SignIn(ctx context.Context, in admin.SignIn, from string) (admin.SignedIn, error)
+	Resume(session, from string) (admin.SignedIn, error)
+	View(ctx context.Context) (view admin.Reader, confirmed bool, err error)
+	Here() admin.Reader
+	Do(ctx context.Context, who admin.Caller, c record.Change) (record.Result, error)
+	DoWhole(ctx context.Context, who admin.Caller, c record.Change, res record.Result) (record.Result, error)
+	Try(view admin.Reader, who admin.Caller, c record.Change) (record.Result, []history.ChangeEntry, error)
+	Different(res record.Result) []history.ChangeEntry
+	Rehearse(view admin.Reader, who admin.Caller) (*admin.Preview, error)
+	As(who admin.Caller) admin.Proposer
+	ZoneLine(view admin.Reader, z record.Zone) admin.ZoneLine
+	Refresh(ctx context.Context, apex record.Name) error
+	Keys() ([]access.KeyInfo, error)
+	Key(ctx context.Context, who admin.Caller, name record.Name) (admin.Key, error)
+	AddKey(ctx context.Context, who admin.Caller, k admin.Key) (admin.Key, error)
+	ReplaceKey(ctx context.Context, who admin.Caller, k admin.Key) (admin.Key, error)
+	RemoveKey(ctx context.Context, who admin.Caller, name record.Name) error
+	Served(ctx context.Context, index uint64) (serving, behind []string)
+	Status() admin.NodeStatus
+	Cluster(ctx context.Context) admin.ClusterStatus
+	Now() (admin.Reader, error)
+	Applied(ctx context.Context, index uint64) error
+	Members(ctx context.Context) (admin.MemberList, error)
+	ActOnMembers(ctx context.Context, who admin.Caller, act string, q url.Values) (admin.Done, error)
+
+	// Changes of tokens, users and access rules are attributed to the caller in the context
+	// (admin.WithCaller).
+	Operator(conn *tls.ConnectionState, from string) (admin.Caller, error)
+	Rules() ([]access.Rule, error)
+	AddRule(ctx context.Context, rule access.Rule) (id int, res record.Result, err error)
+	RemoveRule(ctx context.Context, id int) (record.Result, error)
+	Tokens() ([]tokens.Token, error)
+	AddToken(ctx context.Context, in admin.NewToken) (admin.NewToken, error)
+	RemoveToken(ctx context.Context, name string) (record.Result, error)
+	People() ([]tokens.User, error)
+	AddPerson(ctx context.Context, name string, role tokens.Role) (admin.NewPerson, error)
+	ResetPerson(ctx context.Context, name string) (admin.NewPerson, error)
+	RemovePerson(ctx context.Context, name string) (record.Result, error)
+}
+
+// Options configures the HTTP interface of a node.
+type Options struct {
+	Door      Backend
+	Notify    func(ctx context.Context, apex record.Name) error // makes the leader notify the secondaries of a zone
+	Settings  func() map[string]string
+	Rules     func(access.Reader) *access.Snapshot // returns the access rules of a view
+	Figures   func() map[string]uint64             // returns query counters by their PowerDNS names; may be nil
+	Plaintext bool                                 // accept plain HTTP from other hosts: a reverse proxy terminates TLS
+	Version   string
+
+	External func() string // URL of the node behind a reverse proxy; nil or empty: browsers connect directly
+
+	OpenID func() *oidc.Client // returns the OpenID provider; nil: none is configured
+	Groups func() []string     // returns the groups of the OpenID provider that access rules may name; may be nil
+	Log    *slog.Logger        // for failed sign-ins at the OpenID provider; may be nil
+}
+
+// Env contains what all requests of a server share.
+type Env struct {
+	*Options
+	Backend Backend
+	Admin   *admin.Server // Backend as its concrete type; nil if it has another one
+}
+
+// NewEnv returns the Env of a server.
+func NewEnv(o *Options) *Env {
+	server, _ := o.Door.(*admin.Server)
+	return &Env{Options: o, Backend: o.Door, Admin: server}
+}

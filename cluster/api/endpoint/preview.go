@@ -1,0 +1,98 @@
+package endpoint
+
+import (
+	"errors"
+	"net/http"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// ChangeResult is the result of a change, or with dry_run the expected result.
+type ChangeResult struct {
+	Status  string                `json:"status"`            // OK, UNCHANGED, NOT-FOUND
+	DryRun  bool                  `json:"dry_run,omitempty"` // the change was not applied
+	Index   uint64                `json:"index"`             // log index of the change; with dry_run that of the state it was tested on
+	Zones   []zoneSerial          `json:"zones"`             // changed zones with their new serials
+	Diff    []history.ChangeEntry `json:"diff"`              // differences in each zone, if they are in the journal
+	Note    string                `json:"note,omitempty"`
+	Serving []string              `json:"serving,omitempty"` // with wait=all: nodes that serve the change
+	Behind  []string              `json:"behind,omitempty"`  // nodes that do not serve it yet
+
+	Secondaries *SecondaryStatus `json:"secondaries,omitempty"` // with wait=secondaries
+}
+
+// zoneSerial is the current serial of a zone.
+type zoneSerial struct {
+	Zone   string `json:"zone"`
+	Serial uint32 `json:"serial"`
+}
+
+// NewChangeResult returns the part of a result that the caller may see: a change can also affect
+// other zones, such as the parent zone.
+func (c *Call) NewChangeResult(res record.Result, diff []history.ChangeEntry) ChangeResult {
+	out := ChangeResult{Status: res.Status.String(), Index: res.Index, Zones: []zoneSerial{}, Diff: diff, Note: res.Reason, Serving: c.servingNodes, Behind: c.laggingNodes, Secondaries: c.secondaries}
+	if view := c.Backend.Here(); view != nil && c.IsRestricted() {
+		defer view.Close()
+		seen := c.Restrict(view)
+		out.Diff = visibleEntries(seen, diff)
+		res.Zones = slices.DeleteFunc(slices.Clone(res.Zones), func(z record.ZoneSerial) bool { return !IsZoneVisible(seen, z.Zone) })
+	}
+	for _, z := range res.Zones {
+		out.Zones = append(out.Zones, zoneSerial{z.Zone.String(), z.Serial})
+	}
+	return out
+}
+
+// dryRun is the name of the parameter that only tests a change.
+const dryRun = "dry_run"
+
+// IsPreview reports whether the request must not change anything. Any value other than 0 and false
+// enables the parameter.
+func IsPreview(r *http.Request) bool { return IsSet(r, dryRun) }
+
+// IsSet reports whether a parameter is present and neither 0 nor false.
+func IsSet(r *http.Request, name string) bool {
+	q := r.URL.Query()
+	value := q.Get(name)
+	return q.Has(name) && value != "0" && value != "false"
+}
+
+// errAnswered is returned by handlers that have sent a response already.
+var errAnswered = errors.New("answered")
+
+// preview responds with the expected result of a change and returns errAnswered.
+func (c *Call) preview(change record.Change) error {
+	view, err := c.OpenView()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	res, diff, err := c.Backend.Try(Unrestricted(view), c.Caller, change)
+	if err == nil && res.Cause == record.CauseGuard && IsSet(c.R, ForceParam) && !c.IsRestricted() {
+		change.Ops = append(change.Ops[:len(change.Ops):len(change.Ops)], record.Overrule())
+		res, diff, err = c.Backend.Try(Unrestricted(view), c.Caller, change)
+	}
+	if err != nil {
+		return ChangeError(err)
+	}
+	if err := RefusalWithState(view, change.Pre, res); err != nil {
+		return err
+	}
+	if err := c.WriteJSON(http.StatusOK, c.PreviewResult(view, res, diff)); err != nil {
+		return err
+	}
+	return errAnswered
+}
+
+// PreviewResult returns the result of a dry run on the view.
+func (c *Call) PreviewResult(view admin.Reader, res record.Result, diff []history.ChangeEntry) ChangeResult {
+	if len(diff) == 1 && !diff[0].Start {
+		c.W.Header().Set("ETag", ETag(diff[0].From)) // for If-Match of the actual change
+	}
+	out := c.NewChangeResult(res, diff)
+	out.DryRun, out.Index = true, view.Index()
+	return out
+}

@@ -1,0 +1,272 @@
+package endpoint
+
+import (
+	"context"
+	"crypto/sha256"
+	"iter"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// IsRestricted reports whether access rules determine what the caller may see and change.
+func (c *Call) IsRestricted() bool { return c.Caller.Role == tokens.Rules }
+
+// AccessIdentity returns the caller in the form that access rules match.
+func (c *Call) AccessIdentity() access.Who {
+	identity := access.Who{Token: c.Caller.Token, Person: c.Caller.Person, Groups: c.Caller.Groups, TLS: c.R.TLS != nil}
+	if from, err := netip.ParseAddrPort(c.R.RemoteAddr); err == nil {
+		identity.From = from.Addr().Unmap()
+	}
+	return identity
+}
+
+// Restrict returns the part of a view that the caller may see.
+func (c *Call) Restrict(view admin.Reader) admin.Reader {
+	if !c.IsRestricted() {
+		return view
+	}
+	rules, identity := c.Rules(view), c.AccessIdentity()
+	return &restrictedView{view, rules, func(apex record.Name) bool { return rules.Allows(identity, access.Update, apex, "", 0) }}
+}
+
+// restrictedView only contains the zones for which the caller has an access rule. Other zones and
+// deleted zones do not exist in it. A name in an invisible child zone belongs to the parent zone.
+type restrictedView struct {
+	admin.Reader
+	rules     *access.Snapshot
+	isVisible func(apex record.Name) bool
+}
+
+func (v *restrictedView) ZoneOf(name record.Name) (record.Zone, bool) {
+	for {
+		z, ok := v.Reader.ZoneOf(name)
+		if !ok || v.isVisible(z.Apex) {
+			return z, ok
+		}
+		if z.Apex == record.Root {
+			return record.Zone{}, false
+		}
+		name = z.Apex.Parent()
+	}
+}
+
+func (v *restrictedView) Zones() iter.Seq[record.Zone] { return v.visibleZones(v.Reader.Zones()) }
+
+// ZonesAfter returns the zones after an apex.
+func (v *restrictedView) ZonesAfter(apex record.Name) iter.Seq[record.Zone] {
+	return v.visibleZones(admin.ZonesAfter(v.Reader, apex))
+}
+
+func (v *restrictedView) visibleZones(zones iter.Seq[record.Zone]) iter.Seq[record.Zone] {
+	return func(yield func(record.Zone) bool) {
+		for z := range zones {
+			if v.isVisible(z.Apex) && !yield(z) {
+				return
+			}
+		}
+	}
+}
+
+func (v *restrictedView) Kept() iter.Seq[store.ZoneVersion] {
+	return func(yield func(store.ZoneVersion) bool) {
+		for k := range v.Reader.Kept() {
+			if v.isVisible(k.Apex) && !yield(k) {
+				return
+			}
+		}
+	}
+}
+
+func (v *restrictedView) KeptOf(apex record.Name) []store.ZoneVersion {
+	if !v.isVisible(apex) {
+		return nil
+	}
+	return v.Reader.KeptOf(apex)
+}
+
+// Recent returns the last changes of a zone, or of all zones. history.List uses it.
+func (v *restrictedView) Recent(apex record.Name) iter.Seq[store.JournalEntry] {
+	return func(yield func(store.JournalEntry) bool) {
+		recent, ok := v.Reader.(interface {
+			Recent(apex record.Name) iter.Seq[store.JournalEntry]
+		})
+		if !ok {
+			return
+		}
+		for k := range recent.Recent(apex) {
+			if v.isVisible(k.Zone) && !yield(k) {
+				return
+			}
+		}
+	}
+}
+
+// IsZoneVisible reports whether the view may reveal the existence of a zone.
+func IsZoneVisible(view admin.Reader, apex record.Name) bool {
+	v, restricted := view.(*restrictedView)
+	return !restricted || v.isVisible(apex)
+}
+
+// visibleEntries returns the history entries of visible zones.
+func visibleEntries(view admin.Reader, entries []history.ChangeEntry) []history.ChangeEntry {
+	if _, restricted := view.(*restrictedView); !restricted {
+		return entries
+	}
+	return slices.DeleteFunc(entries, func(e history.ChangeEntry) bool {
+		apex, err := record.ParseName(e.Zone)
+		return err != nil || !IsZoneVisible(view, apex)
+	})
+}
+
+// Unrestricted returns the complete view behind a restrictedView.
+func Unrestricted(view admin.Reader) admin.Reader {
+	if v, ok := view.(*restrictedView); ok {
+		return v.Reader
+	}
+	return view
+}
+
+// checkPermission returns an error unless access rules allow the entire change. It adds a
+// precondition that the rules are still the same when the change is applied.
+func (c *Call) checkPermission(change *record.Change) error {
+	if !c.IsRestricted() {
+		return nil
+	}
+	view, err := c.OpenView()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	rules, identity := view.(*restrictedView).rules, c.AccessIdentity()
+	for i := range change.Pre {
+		if err := checkPrecondition(view, &change.Pre[i]); err != nil {
+			return err
+		}
+	}
+	for i := range change.Ops {
+		op := &change.Ops[i]
+		if op.Kind == record.OpConfirm { // callers that may make a change may also have it undone
+			continue
+		}
+		switch op.Kind {
+		case record.OpAdd, record.OpRemove, record.OpRemoveRRset, record.OpReplaceRRset, record.OpNote:
+		default:
+			return Errorf(http.StatusForbidden, "%s can only change records that access rules allow; %s", c.Caller.Who, c.AdminContacts())
+		}
+		if op.Zone == "" {
+			if op.Zone, err = ZoneContaining(view, op.Owner, op.Type); err != nil {
+				return err
+			}
+		} else if z, ok := view.ZoneOf(op.Zone); !ok || !z.Apex.Equal(op.Zone) {
+			return Errorf(http.StatusNotFound, "Not Found: zone %s does not exist", op.Zone)
+		}
+		if op.Type == 0 || !rules.Allows(identity, access.Update, op.Zone, op.Owner, op.Type) {
+			return Errorf(http.StatusForbidden, "no access rule allows %s to change %s %s; %s", c.Caller.Who, op.Owner, zonefile.TypeString(op.Type), c.AdminContacts())
+		}
+	}
+	change.Pre = append(change.Pre, rules.Now())
+	return nil
+}
+
+// checkPrecondition returns an error if a precondition refers to an invisible zone. It sets the
+// zone of the precondition.
+func checkPrecondition(view admin.Reader, pre *record.Precondition) error {
+	if pre.Kind == record.PreSerialIs {
+		if _, ok := record.ZoneAt(view, pre.Owner); !ok {
+			return Errorf(http.StatusNotFound, "Not Found: zone %s does not exist", pre.Owner)
+		}
+		return nil
+	}
+	zone, err := ZoneContaining(view, pre.Owner, pre.Type)
+	if pre.Zone == "" {
+		pre.Zone = zone
+	}
+	return err
+}
+
+// maxAdminContacts is the maximum number of administrators in an error message.
+const maxAdminContacts = 3
+
+// AdminContacts returns a sentence that names who can grant permissions.
+func (env *Env) AdminContacts() string {
+	users, err := env.Backend.People()
+	if err != nil {
+		users = nil
+	}
+	users = slices.DeleteFunc(users, func(p tokens.User) bool { return p.Role != tokens.Admin || !p.Password })
+	names := []string{}
+	for _, p := range users[:min(len(users), maxAdminContacts)] {
+		names = append(names, p.Name)
+	}
+	return strings.Join(append(names, "the operator of the nodes"), " or ") + " can grant the permission"
+}
+
+// ZoneContaining returns the apex of the zone that contains an RRset.
+func ZoneContaining(view admin.Reader, owner record.Name, t record.Type) (record.Name, error) {
+	z, ok := record.ZoneFor(view, owner, t)
+	if !ok {
+		return "", Errorf(http.StatusNotFound, "Not Found: no zone contains %s", owner)
+	}
+	return z.Apex, nil
+}
+
+const (
+	// maxRuleAttempts is the number of attempts when access rules change at the same time.
+	maxRuleAttempts = 4
+	// maxWholeAttempts is the number of attempts to sign and replace the whole zone
+	// (admin.Server.DoWhole) when it changes at the same time.
+	maxWholeAttempts = 5
+)
+
+// propose proposes a change and checks the permissions of the caller. If a concurrent change
+// interferes, it tries again under the next request ID, since a rejected ID stays rejected. A
+// repeated request goes through the same IDs until it finds its result.
+func (c *Call) propose(change record.Change) (record.Result, error) {
+	original := change
+	ctx, cancel := c.changeContext(&change)
+	defer func() { cancel() }()
+	mayOverride := IsSet(c.R, ForceParam)
+	for ruleAttempts, wholeAttempts := 1, 0; ; {
+		change = original
+		change.Pre = append([]record.Precondition(nil), original.Pre...)
+		if err := c.checkPermission(&change); err != nil {
+			return record.Result{}, err
+		}
+		res, err := c.Backend.Do(ctx, c.Caller, change)
+		if err == nil && res.Cause == record.CauseSignatures {
+			ctxWhole, cancelWhole := context.WithTimeout(c.R.Context(), WholeZoneTimeout)
+			res, err = c.Backend.DoWhole(ctxWhole, c.Caller, change, res)
+			cancelWhole()
+			wholeAttempts++
+			cancel()
+			ctx, cancel = c.changeContext(&change) // the next attempt needs a new deadline
+		}
+		switch {
+		case err != nil:
+			return res, ChangeError(err)
+		case res.Cause == record.CauseSetting && c.IsRestricted() && ruleAttempts < maxRuleAttempts:
+			ruleAttempts++
+		case res.Cause == record.CauseGuard && mayOverride:
+			mayOverride = false
+			original.Ops = append(original.Ops[:len(original.Ops):len(original.Ops)], record.Overrule())
+		case !admin.LostRace(&change, res):
+			return res, nil
+		case wholeAttempts == maxWholeAttempts:
+			return res, Errorf(http.StatusServiceUnavailable, "not done, may be repeated: the zone is changed too frequently")
+		}
+		if original.ID != (record.RequestID{}) {
+			sum := sha256.Sum256(original.ID[:])
+			copy(original.ID[:], sum[:])
+		}
+	}
+}

@@ -1,0 +1,106 @@
+package endpoint
+
+import (
+	"crypto/sha256"
+	"errors"
+	"net/http"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/route"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// EiderPath is the path prefix of the Eider API.
+const EiderPath = "/eider/v1"
+
+// isEiderAPI reports whether the request is for the Eider API.
+func isEiderAPI(r *http.Request) bool { return strings.HasPrefix(r.URL.Path, EiderPath+"/") }
+
+// Route is a route and its handler.
+type Route struct {
+	route.Route
+	handle       func(*Call) error
+	needsAdmin   bool         // the handler uses Env.Admin
+	checkVariant variantCheck // nil: the route does not accept IDs of zone variants
+}
+
+// Parameter is a query parameter.
+type Parameter = route.Parameter
+
+// NewRoute returns a route. in and out are values of the types of the request and response body.
+func NewRoute(method, path string, role tokens.Role, summary string, query []Parameter, in, out any, status int, handle func(*Call) error) *Route {
+	r := &Route{Route: route.Route{Method: method, Path: path, Role: role, Sum: summary, Query: query, In: in, Out: out, Status: status}, handle: handle}
+	if r.Takes(dryRun) {
+		r.Preview = ChangeResult{}
+	}
+	return r
+}
+
+// AllowRules also admits callers of role rules. checkPermission decides about their changes, and
+// their views only contain the zones for which they have an access rule. Handlers of such routes
+// must not reveal data from other sources than Call.OpenView.
+func (r *Route) AllowRules() *Route {
+	r.Ruled = true
+	return r
+}
+
+// Check rejects a request that the backend does not support, and parameters of a change that would
+// be ignored, such as a misspelled dry_run. PowerDNS clients may send other unknown parameters.
+func (r *Route) Check(env *Env, req *http.Request) error {
+	if r.needsAdmin && env.Admin == nil {
+		return errUnsupported
+	}
+	if r.Method == http.MethodGet {
+		return nil
+	}
+	for name := range req.URL.Query() {
+		isDryRun := strings.NewReplacer("-", "", "_", "").Replace(strings.ToLower(name)) == "dryrun"
+		switch {
+		case r.Takes(name), name == dryRun && !IsPreview(req):
+		case name == dryRun:
+			return Errorf(http.StatusUnprocessableEntity, "%s %s does not support dry runs; nothing was changed", r.Method, r.Path)
+		case isDryRun:
+			return Errorf(http.StatusUnprocessableEntity, "unknown parameter %.40q, use %s; nothing was changed", name, dryRun)
+		case isEiderAPI(req):
+			return Errorf(http.StatusUnprocessableEntity, "%s %s has no parameter %.40q; nothing was changed", r.Method, r.Path, name)
+		}
+	}
+	wait := req.URL.Query().Get("wait")
+	if r.Takes("wait") && wait != "" && wait != "all" && wait != "secondaries" {
+		return Errorf(http.StatusUnprocessableEntity, "wait: invalid value %.40q, expected all or secondaries; nothing was changed", wait)
+	}
+	if r.Takes("within") {
+		_, err := parseWithin(req.URL.Query())
+		return err
+	}
+	return nil
+}
+
+// Serve runs the handler for an authorized caller. The handler calls releaseSlot before a long wait.
+func (r *Route) Serve(env *Env, w http.ResponseWriter, req *http.Request, caller admin.Caller, releaseSlot func()) error {
+	err := r.handle(&Call{Env: env, W: w, R: req, Caller: caller, bodyHash: sha256.New(), ReleaseSlot: releaseSlot, Route: r, bodyLimit: r.Limit(maxBody)})
+	if errors.Is(err, errAnswered) {
+		return nil
+	}
+	return err
+}
+
+// errUnsupported is the response of a Backend that is not an *admin.Server to newer routes.
+var errUnsupported = Errorf(http.StatusNotFound, "Not Found: the backend of this node does not support this request")
+
+// WithAdmin marks a route whose handler uses Env.Admin.
+func (r *Route) WithAdmin() *Route {
+	r.needsAdmin = true
+	return r
+}
+
+// variantCheck returns an error if a zone has no variant for a view.
+type variantCheck func(view admin.Reader, z record.Zone, viewName string) error
+
+// AllowVariants makes a route accept the IDs of zone variants, such as example.org..office.
+func (r *Route) AllowVariants(check variantCheck) *Route {
+	r.checkVariant = check
+	return r
+}

@@ -1,0 +1,59 @@
+package endpoint
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/store/record"
+)
+
+const (
+	// defaultSecondaryWait and maxSecondaryWait are the default and the maximum of the parameter
+	// within.
+	defaultSecondaryWait = 10 * time.Second
+	maxSecondaryWait     = 10 * time.Minute
+)
+
+// SecondaryStatus is the result of waiting for secondaries.
+type SecondaryStatus struct {
+	Arrived bool           `json:"arrived"`           // all secondaries have the serial
+	Lacking []notify.Place `json:"lacking,omitempty"` // secondaries that do not have it yet
+	Error   string         `json:"error,omitempty"`   // reason why the status is unknown
+}
+
+// parseWithin returns the time to wait for secondaries.
+func parseWithin(q url.Values) (time.Duration, error) {
+	text := q.Get("within")
+	if text == "" {
+		return defaultSecondaryWait, nil
+	}
+	d, err := time.ParseDuration(text)
+	if err != nil || d < 0 || d > maxSecondaryWait {
+		return 0, Errorf(http.StatusUnprocessableEntity, "within: invalid duration %.40q; expected at most %v, for example 30s", text, maxSecondaryWait)
+	}
+	return d, nil
+}
+
+// WaitForSecondaries waits until the secondaries have the zones, up to the time in the request. It
+// releases the slot of the request.
+func (c *Call) WaitForSecondaries(zones []record.ZoneSerial) (out SecondaryStatus, err error) {
+	if c.Admin == nil {
+		return out, errUnsupported
+	}
+	timeout, err := parseWithin(c.R.URL.Query())
+	if err != nil {
+		return out, err
+	}
+	c.ReleaseSlot()
+	ctx, cancel := context.WithTimeout(c.R.Context(), timeout)
+	defer cancel()
+	out.Lacking, err = c.Admin.Arrived(ctx, zones)
+	if out.Arrived = err == nil && len(out.Lacking) == 0; err != nil {
+		out.Error = err.Error()
+	}
+	c.ExtendWriteDeadline()
+	return out, nil
+}

@@ -1,0 +1,277 @@
+package endpoint
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+	"github.com/eider-dns/eider/zonefile/wire"
+)
+
+// MaxServedWait is the time that a change with wait=all waits for the other nodes.
+const MaxServedWait = 2 * time.Second
+
+// maxHeader is the maximum length of Idempotency-Key and Eider-Reason in bytes.
+const maxHeader = 255
+
+// WriteQuery contains the parameters of all changes.
+var WriteQuery = []Parameter{
+	{"wait", "all: wait until all reachable nodes serve the change, at most 2 seconds; secondaries: wait until all notified secondaries have it"},
+	WithinQuery,
+	{dryRun, "1: test the change and return its result without applying it"},
+	{"confirm", "undo the change unless it is confirmed within this time, for example 10m"},
+	{ForceParam, "1: override the guards of a zone (users only, not tokens); delete a zone although the parent zone may have a DS record for it"},
+}
+
+// WithinQuery is the time to wait for secondaries.
+var WithinQuery = Parameter{"within", "time to wait for secondaries, for example 30s; 10s by default, at most 10m"}
+
+// SubmitOps submits ops on one zone, if its serial matches If-Match.
+func (c *Call) SubmitOps(apex record.Name, ops []record.Op) (record.Result, error) {
+	return c.SubmitForZone(apex, record.Change{Ops: ops})
+}
+
+// SubmitForZone submits a change of one zone, if its serial matches If-Match.
+func (c *Call) SubmitForZone(apex record.Name, change record.Change) (record.Result, error) {
+	if serial, ok, err := ParseIfMatch(c.R.Header.Get("If-Match")); err != nil {
+		return record.Result{}, err
+	} else if ok {
+		change.Pre = append(change.Pre, record.Precondition{Kind: record.PreSerialIs, Owner: apex, Serial: serial})
+	}
+	return c.Submit(change)
+}
+
+// Submit submits a change with the options of the request. It returns an error unless the change
+// was applied, or changed nothing.
+func (c *Call) Submit(change record.Change) (record.Result, error) {
+	var err error
+	if change.By, err = c.Author(change.By); err != nil {
+		return record.Result{}, err
+	}
+	if key := c.R.Header.Get("Idempotency-Key"); key != "" {
+		if len(key) > maxHeader {
+			return record.Result{}, Errorf(http.StatusBadRequest, "Idempotency-Key: at most %d bytes", maxHeader)
+		}
+		change.ID = c.RequestID(key)
+	}
+	marks, err := c.ChangeOptions()
+	if err != nil {
+		return record.Result{}, err
+	}
+	admin.ChangeOptions{Confirm: marks.Confirm}.Mark(&change)
+	if IsPreview(c.R) {
+		if err := c.checkPermission(&change); err != nil {
+			return record.Result{}, err
+		}
+		return record.Result{}, c.preview(change)
+	}
+	res, err := c.propose(change)
+	if err != nil {
+		return res, err
+	}
+	c.warnAboutRecords(change.Ops)
+	return res, c.CheckResult(change.Pre, res, nil)
+}
+
+// ChangeOptions returns the options of the request for its change.
+func (c *Call) ChangeOptions() (admin.ChangeOptions, error) {
+	marks, err := admin.ParseChangeOptions(c.R.URL.Query())
+	if err != nil {
+		err = Errorf(http.StatusUnprocessableEntity, "%v", err)
+	}
+	return marks, err
+}
+
+// warnAboutRecords adds a warning about the first added record that PowerDNS secondaries would reject or that
+// is probably a mistake.
+func (c *Call) warnAboutRecords(ops []record.Op) {
+	view := c.Backend.Here()
+	if view != nil {
+		defer view.Close()
+	}
+	for i := range ops {
+		op := &ops[i]
+		if op.Kind != record.OpAdd && op.Kind != record.OpReplaceRRset {
+			continue
+		}
+		for _, data := range op.Data {
+			if f := wire.CheckPowerDNS(op.Owner, op.Type, data); f != nil {
+				c.SetWarning(f.Error())
+				return
+			}
+			warning := zonefile.TextWarning(op.Type, data)
+			if warning == "" && view != nil {
+				warning = admin.LikelyMistake(view, op.Owner, op.Type, data)
+			}
+			if warning != "" {
+				c.SetWarning(warning)
+				return
+			}
+		}
+	}
+}
+
+// SetWarning sets the Eider-Warning header of the response. It escapes characters outside ASCII.
+func (c *Call) SetWarning(text string) {
+	if strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r > '~' }) {
+		text = strings.ReplaceAll(strings.Trim(strconv.QuoteToASCII(text), `"`), `\"`, `"`)
+	}
+	c.W.Header().Set("Eider-Warning", text)
+}
+
+// Author returns the text that follows the caller in the change history: prefix, which describes
+// the change, and the reason from the request.
+func (c *Call) Author(prefix string) (string, error) {
+	reason := c.R.Header.Get("Eider-Reason")
+	if len(reason) > maxHeader || strings.ContainsFunc(reason, func(r rune) bool { return r < ' ' || r > '~' }) {
+		return "", Errorf(http.StatusBadRequest, "Eider-Reason: at most %d ASCII characters", maxHeader)
+	}
+	if prefix != "" && reason != "" {
+		prefix += ": "
+	}
+	return record.Author(prefix + reason), nil
+}
+
+// CheckResult returns an error if a change was rejected or failed. Otherwise it waits for the other
+// nodes and secondaries if requested.
+func (c *Call) CheckResult(pre []record.Precondition, res record.Result, err error) error {
+	if err != nil {
+		return ChangeError(err)
+	}
+	if res.Status == record.Refused {
+		view, err := c.OpenView()
+		if err != nil {
+			return RefusalWithState(nil, pre, res)
+		}
+		defer view.Close()
+		return RefusalWithState(view, pre, res)
+	}
+	if c.Caller.WaitAll || c.R.URL.Query().Get("wait") == "all" {
+		ctx, cancel := context.WithTimeout(c.R.Context(), MaxServedWait)
+		defer cancel()
+		c.servingNodes, c.laggingNodes = c.Backend.Served(ctx, res.Index)
+		c.W.Header().Set("Eider-Serving", strings.Join(c.servingNodes, ","))
+		if len(c.laggingNodes) > 0 {
+			c.W.Header().Set("Eider-Behind", strings.Join(c.laggingNodes, ","))
+		}
+	}
+	if c.R.URL.Query().Get("wait") == "secondaries" {
+		if c.secondaries == nil {
+			c.secondaries = new(SecondaryStatus)
+		}
+		if *c.secondaries, err = c.WaitForSecondaries(res.Zones); err != nil {
+			*c.secondaries = SecondaryStatus{Error: err.Error()} // the change was applied in any case
+		}
+		c.W.Header().Set("Eider-Arrived", strconv.FormatBool(c.secondaries.Arrived))
+	}
+	return nil
+}
+
+const (
+	// largeChangeOps is the number of ops from which a change can take long: in a signed zone, each
+	// op may require three signatures.
+	largeChangeOps = 500
+	// LargeChangeTimeout is the timeout of such a change.
+	LargeChangeTimeout = 30 * time.Second
+	// WholeZoneTimeout limits an import and the signing of a whole zone, which need many changes.
+	WholeZoneTimeout = 5 * time.Minute
+)
+
+// changeContext returns a context with the timeout for a change.
+func (c *Call) changeContext(change *record.Change) (context.Context, context.CancelFunc) {
+	restoresZone := func(op record.Op) bool { return op.Kind == record.OpZoneReturn } // restores a whole zone
+	if len(change.Ops) < largeChangeOps && !slices.ContainsFunc(change.Ops, restoresZone) {
+		return c.WriteContext()
+	}
+	return context.WithTimeout(c.R.Context(), LargeChangeTimeout)
+}
+
+// WriteContext returns a context with the timeout for waiting for a leader.
+func (c *Call) WriteContext() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(c.R.Context(), WriteWait)
+}
+
+// RequestID returns the ID of a change that the client may send again, to any node. It depends on
+// the caller, the key and the request, but not on the resulting change, which depends on the
+// current state.
+func (c *Call) RequestID(key string) (id record.RequestID) {
+	q := c.R.URL.Query()
+	q.Del(dryRun)
+	q.Del("wait")
+	q.Del("within")
+	h := sha256.New()
+	for _, part := range []string{c.Caller.Who, key, c.R.Method, c.R.URL.Path, q.Encode(), string(c.bodyHash.Sum(nil)), strconv.Itoa(c.Attempt)} {
+		fmt.Fprintf(h, "%d:%s", len(part), part)
+	}
+	copy(id[:], h.Sum(nil))
+	return id
+}
+
+// ETag returns the ETag of a zone, which is its serial.
+func ETag(serial uint32) string { return fmt.Sprintf(`"%d"`, serial) }
+
+// ParseIfMatch parses If-Match (RFC 9110 section 13.1.1) with the ETag of a zone.
+func ParseIfMatch(text string) (serial uint32, ok bool, err error) {
+	if text == "" || text == "*" {
+		return 0, false, nil
+	}
+	n, err := strconv.ParseUint(strings.Trim(text, `"`), 10, 32)
+	if err != nil {
+		return 0, false, Errorf(http.StatusPreconditionFailed, `If-Match: invalid zone ETag %.40q; for example "2026122001"`, text)
+	}
+	return uint32(n), true, nil
+}
+
+// maxAttempts is the number of times that a change is rebuilt because other clients changed the
+// zone.
+const maxAttempts = 16
+
+// ShouldRetry reports whether a change failed because of a concurrent change and should be rebuilt.
+func (c *Call) ShouldRetry(err error) bool {
+	var e *Error
+	return errors.As(err, &e) && e.Status == http.StatusPreconditionFailed && c.Attempt < maxAttempts
+}
+
+// EditVersioned submits the change that build returns for settings with a version counter, such as
+// templates. If they change at the same time, build is called again. Nothing is submitted if the
+// change has no ops.
+func (c *Call) EditVersioned(ctx context.Context, kind string, build func(admin.Reader) (record.Change, error)) error {
+	propose := func(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+		if len(changes[0].Ops) == 0 {
+			return []record.Result{{Status: record.Unchanged}}, nil
+		}
+		res, err := c.Backend.Do(ctx, c.Caller, changes[0])
+		return []record.Result{res}, err
+	}
+	_, err := record.Edit(ctx, kind, propose, nil, func() (record.Change, error) {
+		view, err := c.OpenView()
+		if err != nil {
+			return record.Change{}, err
+		}
+		defer view.Close()
+		return build(view)
+	})
+	return err
+}
+
+// ForceParam is the parameter that overrides the guards of a zone. It also allows deleting a zone whose
+// parent zone may have a DS record for it.
+const ForceParam = "force"
+
+// DeleteZoneOp returns the op that deletes a zone. force ignores a DS record in the parent zone.
+func DeleteZoneOp(apex record.Name, force bool) record.Op {
+	op := record.Op{Kind: record.OpZoneDelete, Owner: apex}
+	if force {
+		op.Flags = record.OpLenient
+	}
+	return op
+}

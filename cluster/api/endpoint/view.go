@@ -1,0 +1,95 @@
+package endpoint
+
+import (
+	"context"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// OpenView returns the current state as the caller may see it. It contains every change that any
+// node has acknowledged. If no leader confirms that within readWait, it is the state of this node,
+// and the response says so.
+func (c *Call) OpenView() (admin.Reader, error) {
+	view, confirmed, err := c.openViewWithin(readWait)
+	if err == nil && !confirmed {
+		c.W.Header().Set("Eider-Stale", staleness(c.Backend.Status()))
+	}
+	return view, err
+}
+
+// openViewWithin waits up to the given time for a leader to confirm the view.
+func (c *Call) openViewWithin(wait time.Duration) (view admin.Reader, confirmed bool, err error) {
+	ctx, cancel := context.WithTimeout(c.R.Context(), wait)
+	defer cancel()
+	if view, confirmed, err = c.Backend.View(ctx); err != nil {
+		return nil, false, Errorf(http.StatusServiceUnavailable, "%v", err)
+	}
+	return c.Restrict(view), confirmed, nil
+}
+
+// FindZone returns the zone in the path.
+func (c *Call) FindZone(view admin.Reader) (record.Zone, error) {
+	apex, viewName, err := ParseVariantID(c.R.PathValue("zone"))
+	if err != nil {
+		return record.Zone{}, err
+	}
+	z, ok := view.ZoneOf(apex)
+	switch {
+	case !ok || !z.Apex.Equal(apex):
+		return record.Zone{}, Errorf(http.StatusNotFound, "Not Found: zone %s does not exist", apex)
+	case viewName == "":
+		return z, nil
+	case c.Route.checkVariant == nil:
+		return z, Errorf(http.StatusUnprocessableEntity, "this is the same in all views; use the zone %s", z.Apex)
+	}
+	return z, c.Route.checkVariant(view, z, viewName)
+}
+
+// OpenLocalZone is like OpenZone, but does not ask the leader if this node has the zone. It is for
+// changes that are evaluated when they are applied. Asking the leader took half of the time of a
+// change.
+func (c *Call) OpenLocalZone() (view admin.Reader, z record.Zone, err error) {
+	if view = c.Backend.Here(); view != nil {
+		view = c.Restrict(view)
+		if z, err = c.FindZone(view); err == nil {
+			return view, z, nil
+		}
+		view.Close()
+	}
+	return c.OpenZone()
+}
+
+// OpenZone returns the zone in the path and its view, which the caller must close.
+func (c *Call) OpenZone() (view admin.Reader, z record.Zone, err error) {
+	if view, err = c.OpenView(); err != nil {
+		return nil, z, err
+	}
+	if z, err = c.FindZone(view); err == nil {
+		return view, z, nil
+	}
+	view.Close()
+	if c.R.Method == http.MethodGet || IsPreview(c.R) || c.W.Header().Get("Eider-Stale") == "" {
+		return nil, z, err
+	}
+	// A client would create the missing zone again. During an election it may exist, and only be
+	// missing on this node.
+	c.W.Header().Del("Eider-Stale")
+	view, confirmed, err := c.openViewWithin(WriteWait)
+	if err != nil {
+		return nil, z, err
+	}
+	if z, err = c.FindZone(view); err != nil {
+		view.Close()
+		if !confirmed {
+			err = Errorf(http.StatusServiceUnavailable, "not done, may be repeated: this node has no such zone, and no leader can confirm that it does not exist")
+		}
+	}
+	return view, z, err
+}
+
+// staleness returns the number of seconds since the last contact with a leader, as text.
+func staleness(st admin.NodeStatus) string { return strconv.Itoa(max(int(st.Staleness), 0)) }

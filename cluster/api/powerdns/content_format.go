@@ -1,0 +1,75 @@
+package powerdns
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+	"strings"
+
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// formatContent formats record data exactly as PowerDNS does. Terraform and PowerDNS-Admin compare
+// the texts and would report any difference as a change.
+func formatContent(t record.Type, data []byte) string {
+	text := zonefile.FormatRData(t, data)
+	if strings.HasPrefix(text, `\#`) {
+		return text
+	}
+	switch zonefile.TypeString(t) {
+	case "DS", "CDS", "DLV", "TA", "SSHFP":
+		if i := strings.LastIndexByte(text, ' '); i >= 0 {
+			return text[:i] + strings.ToLower(text[i:])
+		}
+	case "SOA", "NS", "CNAME", "DNAME", "PTR", "MX", "SRV", "RP":
+		return unescapeChars(text, "@$") // the other characters separate words
+	case "NID":
+		return strings.ToUpper(text)
+	case "CERT":
+		if words := strings.Fields(text); len(words) == 4 && len(data) >= 5 { // type, key tag, algorithm, certificate
+			return fmt.Sprintf("%d %s %d %s", binary.BigEndian.Uint16(data), words[1], data[4], words[3])
+		}
+	case "LOC":
+		if len(data) == 16 {
+			return formatLOC(data)
+		}
+	case "SVCB", "HTTPS":
+		return unquoteSvcParams(text)
+	}
+	return text
+}
+
+// formatLOC formats LOC data of version 0 (RFC 1876 section 2) with all fields.
+func formatLOC(data []byte) string {
+	angle := func(b []byte, after, before string) string {
+		v, side := int64(binary.BigEndian.Uint32(b))-1<<31, after // thousandths of a second of arc
+		if v < 0 {
+			v, side = -v, before
+		}
+		return fmt.Sprintf("%d %d %d.%03d %s", v/3600000, v/60000%60, v/1000%60, v%1000, side)
+	}
+	metres := func(b byte) string { return fmt.Sprintf("%.2fm", float64(b>>4)*math.Pow10(int(b&15))/100) }
+	height := float64(int64(binary.BigEndian.Uint32(data[12:]))-100000_00) / 100
+	return fmt.Sprintf("%s %s %.2fm %s %s %s", angle(data[4:], "N", "S"), angle(data[8:], "E", "W"), height, metres(data[1]), metres(data[2]), metres(data[3]))
+}
+
+// unquoteSvcParams removes the quotes of the SVCB parameters (RFC 9460 section 2.1) that PowerDNS
+// writes without quotes. Spaces in values are escaped, so each word is either a parameter, or part
+// of a value that contains a backslash.
+func unquoteSvcParams(text string) string {
+	words := strings.Split(text, " ")
+	for i, word := range words {
+		key, value, _ := strings.Cut(word, "=")
+		if len(value) < 2 || value[0] != '"' || value[len(value)-1] != '"' || strings.Contains(value, `\`) {
+			continue
+		}
+		switch key {
+		case "no-default-alpn":
+			words[i] = key
+		case "mandatory", "alpn", "port", "ipv4hint", "ipv6hint":
+			words[i] = key + "=" + value[1:len(value)-1]
+		}
+	}
+	return strings.Join(words, " ")
+}

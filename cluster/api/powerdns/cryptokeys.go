@@ -1,0 +1,230 @@
+package powerdns
+
+import (
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/route"
+	"github.com/eider-dns/eider/store/dnssec"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// cryptoKey is a DNSSEC key of a zone without its private part.
+type cryptoKey struct {
+	Type      string   `json:"type"` // always "Cryptokey"
+	ID        int      `json:"id"`   // the key tag, which is unique in the zone
+	KeyType   string   `json:"keytype"`
+	Active    bool     `json:"active"`
+	Published bool     `json:"published"` // is in the DNSKEY RRset
+	DNSKEY    string   `json:"dnskey"`
+	DS        []string `json:"ds,omitempty"` // for the parent zone
+	Algorithm string   `json:"algorithm"`
+	Flags     uint16   `json:"flags"`
+	Bits      int      `json:"bits"`
+}
+
+// cryptoKeyBody is the request to create or change a key.
+type cryptoKeyBody struct {
+	KeyType    string       `json:"keytype"` // csk or ksk
+	Active     *bool        `json:"active"`
+	Published  *bool        `json:"published"`
+	Algorithm  keyAlgorithm `json:"algorithm"` // ecdsa256 or ed25519, or its number
+	Bits       number       `json:"bits"`
+	PrivateKey string       `json:"privatekey"` // rejected, like content
+	Content    string       `json:"content"`
+}
+
+// keyAlgorithm is the name or number of an algorithm.
+type keyAlgorithm string
+
+// UnmarshalJSON accepts a string or a number.
+func (w *keyAlgorithm) UnmarshalJSON(b []byte) error {
+	*w = keyAlgorithm(strings.ToLower(strings.Trim(string(b), `"`)))
+	return nil
+}
+
+// Form returns the JSON Schema.
+func (keyAlgorithm) Form(route.Side) route.Object {
+	return route.Object{"type": []string{"string", "integer", "null"}}
+}
+
+// algorithmSettings maps the algorithms of PowerDNS to the values of the zone setting dnssec.
+var algorithmSettings = map[keyAlgorithm]string{
+	"": "", "null": "", "default": "", "ecdsa256": "ecdsa", "ecdsap256sha256": "ecdsa", "13": "ecdsa", "ed25519": "ed25519", "15": "ed25519",
+}
+
+// newKeyBits is the size of new keys.
+const newKeyBits = 256
+
+// dnssecSetting returns the value of the zone setting dnssec that the request asks for.
+func (b *cryptoKeyBody) dnssecSetting() (string, error) {
+	setting, known := algorithmSettings[b.Algorithm]
+	invalid := func(format string, args ...any) (string, error) {
+		return "", endpoint.Errorf(http.StatusUnprocessableEntity, format, args...)
+	}
+	switch kind := strings.ToLower(b.KeyType); {
+	case b.PrivateKey != "" || b.Content != "":
+		return invalid("privatekey: keys cannot be imported by this API; use `eider dnssec import`")
+	case kind == "zsk":
+		return invalid("keytype zsk: zones are signed with a single key (csk); to use two, run `eider zone set ZONE dnssec=ksk+zsk`")
+	case kind != "csk" && kind != "ksk":
+		return invalid("Invalid keytype %.40q; valid types: csk, ksk", b.KeyType)
+	case b.Active != nil && !*b.Active, b.Published != nil && !*b.Published:
+		return invalid("a key cannot be inactive or unpublished; the cluster prepares the next keys automatically")
+	case !known:
+		return invalid("Unknown algorithm: %.40s; valid algorithms: ecdsa256 (13), ed25519 (15)", b.Algorithm)
+	case b.Bits.n != 0 && b.Bits.n != newKeyBits:
+		return invalid("keys have %d bits, not %d", newKeyBits, b.Bits.n)
+	case setting == "":
+		return "on", nil
+	}
+	return "on," + setting, nil
+}
+
+// cryptoKeys returns the keys of a zone, or none if the zone is not signed.
+func cryptoKeys(view admin.Reader, z record.Zone) []cryptoKey {
+	list := []cryptoKey{}
+	if !isSigned(view, z.Apex) {
+		return list
+	}
+	keys, _, _ := admin.LookupRRset(view, z.Apex, record.TypeDNSKEY)
+	publishedKeys := keys.Data
+	hasZSK := false // with separate KSK and ZSK
+	for n := record.ZoneKey; n < record.ZoneKey+record.MaxZoneKeys; n++ {
+		dnskey, _, ok := record.SplitZoneKey(view.ZoneSetting(z.Apex, n))
+		if !ok {
+			continue
+		}
+		published := slices.ContainsFunc(publishedKeys, func(data []byte) bool { return string(data) == string(dnskey) })
+		k := cryptoKey{
+			Type: "Cryptokey", ID: int(dnssec.KeyTag(dnskey)), KeyType: "zsk", Active: published, Published: published,
+			DNSKEY: zonefile.FormatRData(record.TypeDNSKEY, dnskey), Algorithm: dnssec.AlgorithmName(dnssec.KeyAlgorithm(dnskey)),
+			Flags: dnssec.KeyFlags(dnskey), Bits: dnssec.KeyBits(dnskey),
+		}
+		if dnssec.KeyFlags(dnskey)&dnssec.FlagSEP != 0 {
+			k.KeyType = "csk"
+			for _, digest := range []uint8{dnssec.DigestSHA256, dnssec.DigestSHA384} {
+				k.DS = append(k.DS, zonefile.FormatRData(record.TypeDS, dnssec.DS(z.Apex, dnskey, digest)))
+			}
+		}
+		hasZSK = hasZSK || k.KeyType == "zsk"
+		list = append(list, k)
+	}
+	for i := range list {
+		if hasZSK && list[i].KeyType == "csk" {
+			list[i].KeyType = "ksk"
+		}
+	}
+	return list
+}
+
+func getCryptoKeys(c *endpoint.Call) error {
+	view, z, err := c.OpenZone()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	return c.WriteJSON(http.StatusOK, cryptoKeys(view, z))
+}
+
+// findKey returns the key in the path.
+func findKey(c *endpoint.Call, view admin.Reader, z record.Zone) (cryptoKey, error) {
+	for _, k := range cryptoKeys(view, z) {
+		if strconv.Itoa(k.ID) == c.R.PathValue("id") {
+			return k, nil
+		}
+	}
+	return cryptoKey{}, endpoint.Errorf(http.StatusNotFound, "Not Found: %s has no such key", z.Apex)
+}
+
+func getCryptoKey(c *endpoint.Call) error {
+	view, z, err := c.OpenZone()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	k, err := findKey(c, view, z)
+	if err != nil {
+		return err
+	}
+	return c.WriteJSON(http.StatusOK, k)
+}
+
+// postCryptoKey enables DNSSEC for a zone and responds with its first key.
+func postCryptoKey(c *endpoint.Call) error {
+	var body cryptoKeyBody
+	if err := c.ReadJSON(&body); err != nil {
+		return err
+	}
+	policy, err := body.dnssecSetting()
+	if err != nil {
+		return err
+	}
+	err = editZone(c, func(view admin.Reader, z record.Zone) (change record.Change, err error) {
+		if isSigned(view, z.Apex) {
+			return change, endpoint.Errorf(http.StatusUnprocessableEntity, "%s is signed already; the cluster replaces its keys automatically, or when you run `eider dnssec roll`", z.Apex)
+		}
+		return setDNSSEC(view, z, policy)
+	})
+	if err != nil {
+		return err
+	}
+	view, z, err := c.OpenZone()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	keys := cryptoKeys(view, z)
+	if len(keys) == 0 {
+		return endpoint.Errorf(http.StatusNotFound, "DNSSEC of %s was disabled again by another client", z.Apex)
+	}
+	return c.WriteJSON(http.StatusCreated, keys[0])
+}
+
+// putCryptoKey accepts the current state of a key and rejects any change.
+func putCryptoKey(c *endpoint.Call) error {
+	var body cryptoKeyBody
+	if err := c.ReadJSON(&body); err != nil {
+		return err
+	}
+	view, z, err := c.OpenZone()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	k, err := findKey(c, view, z)
+	switch {
+	case err != nil:
+		return err
+	case body.Active != nil && *body.Active != k.Active, body.Published != nil && *body.Published != k.Published:
+		return endpoint.Errorf(http.StatusUnprocessableEntity, "keys cannot be activated or published by this API, since the cluster controls key rollovers; DELETE disables DNSSEC for the zone")
+	}
+	return c.NoContent()
+}
+
+// deleteCryptoKey disables DNSSEC for a zone, whichever key is in the path. The signatures stay
+// until no resolver expects them.
+func deleteCryptoKey(c *endpoint.Call) error {
+	err := editZone(c, func(view admin.Reader, z record.Zone) (change record.Change, err error) {
+		if _, err := findKey(c, view, z); err != nil {
+			return change, err
+		}
+		return setDNSSEC(view, z, "off")
+	})
+	if err != nil {
+		return err
+	}
+	return c.NoContent()
+}
+
+// setDNSSEC returns the change of the zone setting dnssec. It requires that the setting is still as
+// in the view.
+func setDNSSEC(view admin.Reader, z record.Zone, policy string) (record.Change, error) {
+	ops, err := admin.ParseZoneSettings(z.Apex, []string{"dnssec=" + policy})
+	return record.Change{Pre: []record.Precondition{settingUnchanged(view, z.Apex, record.ZoneDNSSEC)}, Ops: ops}, err
+}

@@ -1,0 +1,267 @@
+package powerdns
+
+import (
+	"encoding/json"
+	"maps"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// metadata is a kind of zone metadata and its values.
+type metadata struct {
+	Type     string   `json:"type"`
+	Kind     string   `json:"kind"`
+	Metadata []string `json:"metadata"`
+}
+
+// metadataBody is the request to change metadata.
+type metadataBody struct {
+	Kind     string   `json:"kind"`
+	Metadata []string `json:"metadata"`
+}
+
+// Kinds that have an effect. Other kinds are stored if they begin with customPrefix, and rejected
+// otherwise, so that no setting is silently ignored.
+const (
+	kindPrefixes = "ALLOW-AXFR-FROM"
+	kindKeys     = "TSIG-ALLOW-AXFR"
+	kindNotify   = "ALSO-NOTIFY"
+	customPrefix = "X-"
+)
+
+func metadataOf(view admin.Reader, apex record.Name, kind string) []string {
+	original := clientDataOf(view, apex).Metadata[kind]
+	switch kind {
+	case kindPrefixes, kindKeys:
+		return inClientOrder(transferList(view, apex, kind == kindKeys), original, func(text string) string {
+			entry, _ := parseTransferEntry(text, kind == kindKeys) // the value was validated when it was stored
+			return entry
+		})
+	case kindNotify:
+		return inClientOrder(alsoNotify(view, apex), original, normalizeAddress)
+	}
+	return append([]string{}, original...)
+}
+
+// inClientOrder returns values in the order and spelling in which a client sent them, followed by
+// values that it did not send. normalize converts the client's text to a value.
+func inClientOrder(values, original []string, normalize func(text string) string) []string {
+	out := []string{}
+	for _, text := range original {
+		if i := slices.Index(values, normalize(text)); i >= 0 {
+			out, values = append(out, text), slices.Delete(slices.Clone(values), i, i+1)
+		}
+	}
+	return append(out, values...)
+}
+
+func getAllMetadata(c *endpoint.Call) error {
+	view, z, err := c.OpenZone()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	out := []metadata{}
+	kinds := slices.AppendSeq([]string{kindPrefixes, kindNotify, kindKeys}, maps.Keys(clientDataOf(view, z.Apex).Metadata))
+	slices.Sort(kinds)
+	for _, kind := range slices.Compact(kinds) {
+		if values := metadataOf(view, z.Apex, kind); len(values) > 0 {
+			out = append(out, metadata{"Metadata", kind, values})
+		}
+	}
+	return c.WriteJSON(http.StatusOK, out)
+}
+
+func getMetadata(c *endpoint.Call) error {
+	view, z, err := c.OpenZone()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	kind := strings.ToUpper(c.R.PathValue("kind"))
+	return c.WriteJSON(http.StatusOK, metadata{"Metadata", kind, metadataOf(view, z.Apex, kind)})
+}
+
+var errNoMetadata = endpoint.Errorf(http.StatusUnprocessableEntity, `metadata is not specified or not an array; for example {"metadata": ["192.0.2.0/24"]}`)
+
+func postMetadata(c *endpoint.Call) error {
+	var body metadataBody
+	if err := c.ReadJSON(&body); err != nil {
+		return err
+	}
+	if body.Metadata == nil {
+		return errNoMetadata
+	}
+	kind := strings.ToUpper(body.Kind)
+	values, err := setMetadata(c, kind, func(existing []string) []string {
+		for _, v := range body.Metadata {
+			if !slices.Contains(existing, v) {
+				existing = append(existing, v)
+			}
+		}
+		return existing
+	})
+	if err != nil {
+		return err
+	}
+	return c.WriteJSON(http.StatusCreated, metadata{"Metadata", kind, values})
+}
+
+func putMetadata(c *endpoint.Call) error {
+	var body metadataBody
+	if err := c.ReadJSON(&body); err != nil {
+		return err
+	}
+	if body.Metadata == nil {
+		return errNoMetadata
+	}
+	kind := strings.ToUpper(c.R.PathValue("kind"))
+	if body.Kind != "" && !strings.EqualFold(body.Kind, kind) {
+		return endpoint.Errorf(http.StatusUnprocessableEntity, "the path contains the kind %.80s, the body %.80s", kind, body.Kind)
+	}
+	values, err := setMetadata(c, kind, func([]string) []string { return body.Metadata })
+	if err != nil {
+		return err
+	}
+	return c.WriteJSON(http.StatusOK, metadata{"Metadata", kind, values})
+}
+
+func deleteMetadata(c *endpoint.Call) error {
+	if _, err := setMetadata(c, strings.ToUpper(c.R.PathValue("kind")), func([]string) []string { return nil }); err != nil {
+		return err
+	}
+	return c.NoContent()
+}
+
+// setMetadata replaces the values of a kind by the result of update, and returns the stored values.
+func setMetadata(c *endpoint.Call, kind string, update func(existing []string) []string) (values []string, err error) {
+	if kind != kindPrefixes && kind != kindKeys && kind != kindNotify && (!strings.HasPrefix(kind, customPrefix) || len(kind) == len(customPrefix)) {
+		return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "Unsupported metadata kind '%.80s'; valid kinds: %s, %s, %s and names that begin with %s", kind, kindPrefixes, kindKeys, kindNotify, customPrefix)
+	}
+	err = editZone(c, func(view admin.Reader, z record.Zone) (record.Change, error) {
+		values := update(metadataOf(view, z.Apex, kind))
+		saved, err := clientDataOf(view, z.Apex).withMetadata(kind, values).saveChange(view, z.Apex)
+		if err != nil {
+			return saved, err
+		}
+		var change record.Change
+		switch kind {
+		case kindPrefixes, kindKeys:
+			change, err = setTransferList(view, z.Apex, kind == kindKeys, values)
+		case kindNotify:
+			change, err = setAlsoNotify(view, z.Apex, values)
+		}
+		change.Pre, change.Ops = append(change.Pre, saved.Pre...), append(change.Ops, saved.Ops...)
+		return change, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	view, z, err := c.OpenZone()
+	if err != nil {
+		return nil, err
+	}
+	defer view.Close()
+	return metadataOf(view, z.Apex, kind), nil
+}
+
+// withMetadata returns a copy of the data with new values of a kind.
+func (k clientData) withMetadata(kind string, values []string) clientData {
+	all := map[string][]string{}
+	maps.Copy(all, k.Metadata)
+	if all[kind] = values; len(values) == 0 {
+		delete(all, kind)
+	}
+	k.Metadata = all
+	return k
+}
+
+// saveChange returns the change that stores the data with a zone.
+func (k clientData) saveChange(view admin.Reader, apex record.Name) (record.Change, error) {
+	c := record.Change{Pre: []record.Precondition{settingUnchanged(view, apex, record.ZoneClient)}}
+	op := record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneClient}
+	value, err := json.Marshal(k)
+	switch {
+	case err != nil:
+		return c, err
+	case len(value) > record.MaxSetting:
+		return c, endpoint.Errorf(http.StatusUnprocessableEntity, "kind, account and metadata of the zone are %d bytes long; the limit is %d", len(value), record.MaxSetting)
+	case string(value) == string(view.ZoneSetting(apex, record.ZoneClient)):
+		return c, nil
+	case string(value) != "{}":
+		op.Data = [][]byte{value}
+	}
+	c.Ops = []record.Op{op}
+	return c, nil
+}
+
+// alsoNotify returns the servers that are notified in addition to the name servers of a zone, as
+// ADDR or ADDR:PORT.
+func alsoNotify(view admin.Reader, apex record.Name) []string {
+	out := []string{}
+	told, err := notify.Decode(view.ZoneSetting(apex, record.ZoneNotify))
+	if err != nil {
+		return out
+	}
+	for _, t := range told.Targets {
+		out = append(out, targetText(t))
+	}
+	return out
+}
+
+func targetText(t notify.Target) string { return addressText(t.Addr) }
+
+// addressText formats an address as PowerDNS does: without port 53.
+func addressText(a netip.AddrPort) string {
+	if a.Port() == 53 {
+		return a.Addr().String()
+	}
+	return a.String()
+}
+
+// normalizeAddress formats an address like addressText. It returns invalid addresses unchanged.
+func normalizeAddress(text string) string {
+	if at, err := netip.ParseAddrPort(text); err == nil {
+		return addressText(at)
+	}
+	return text
+}
+
+// setAlsoNotify replaces the additional servers to notify. Servers that are configured already keep
+// their TSIG key, which the PowerDNS API cannot express.
+func setAlsoNotify(view admin.Reader, apex record.Name, values []string) (c record.Change, err error) {
+	existing, err := notify.Decode(view.ZoneSetting(apex, record.ZoneNotify))
+	if err != nil {
+		return c, endpoint.Errorf(http.StatusUnprocessableEntity, "notify: %v", err)
+	}
+	var targets []string
+	for _, text := range values {
+		text = normalizeAddress(text)
+		for _, t := range existing.Targets {
+			if targetText(t) == text {
+				text = t.String()
+				break
+			}
+		}
+		targets = append(targets, text)
+	}
+	text := strings.Join(targets, ",")
+	switch {
+	case existing.Only && text == "", existing.Off && text == "":
+		text = "off"
+	case existing.Only:
+		text = "only:" + text
+	}
+	ops, err := admin.ParseZoneSettings(apex, []string{"notify=" + text})
+	if err != nil {
+		return c, endpoint.Errorf(http.StatusUnprocessableEntity, "%s: %v", kindNotify, err)
+	}
+	return record.Change{Pre: []record.Precondition{settingUnchanged(view, apex, record.ZoneNotify)}, Ops: ops}, nil
+}

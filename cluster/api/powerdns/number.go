@@ -1,0 +1,53 @@
+package powerdns
+
+import (
+	"math"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/route"
+)
+
+// number is a non-negative integer in a format that PowerDNS clients use: 60, 60.0 or "60". It
+// distinguishes a missing number from 0.
+type number struct {
+	n    uint64
+	sent bool
+}
+
+func numberOf[T ~uint32 | ~uint64](n T) number { return number{uint64(n), true} }
+
+// MarshalJSON writes a missing number as 0.
+func (v number) MarshalJSON() ([]byte, error) { return strconv.AppendUint(nil, v.n, 10), nil }
+
+// UnmarshalJSON treats null as missing.
+func (v *number) UnmarshalJSON(b []byte) error {
+	text := string(b)
+	if text == "null" {
+		*v = number{}
+		return nil
+	}
+	if inner, err := strconv.Unquote(text); err == nil {
+		text = strings.TrimSpace(inner)
+	}
+	n, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		f, floatErr := strconv.ParseFloat(text, 64)
+		if floatErr != nil || f != math.Trunc(f) || f < 0 || f >= 1<<53 || strings.ContainsAny(text, "xXpP_nN") {
+			return endpoint.Errorf(http.StatusUnprocessableEntity, "invalid number %.40s; expected a non-negative integer", b)
+		}
+		n = uint64(f)
+	}
+	*v = number{n, true}
+	return nil
+}
+
+// Form returns the JSON Schema.
+func (number) Form(by route.Side) route.Object {
+	if by == route.Requests {
+		return route.Object{"type": []string{"integer", "string", "null"}}
+	}
+	return route.Object{"type": "integer"}
+}

@@ -1,0 +1,187 @@
+package powerdns
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// The same record data has several text forms: a TXT record with one string or several, `ü` or
+// `\195\188`, `;` or `\;`. Clients that compare texts would update such a record on each run.
+// Therefore the text from the client is stored with the RRset, as a comment of a reserved account.
+
+// originalTextAccount is the reserved account.
+const originalTextAccount = "\x00as sent"
+
+// originalText returns a comment that stores the client's text of a record. differs is false if
+// formatContent returns an equivalent text, so that it need not be stored.
+func originalText(t record.Type, data []byte, text string) (c record.Comment, differs bool) {
+	c = record.Comment{Time: 1, Account: originalTextAccount, Text: formatContent(t, data)}
+	if t == record.TypeA || t == record.TypeAAAA || t == record.TypeSOA || strings.EqualFold(text, c.Text) {
+		return c, false
+	}
+	c.Text = text
+	return c, true
+}
+
+// sortAsSent sorts records in the order in which the client sent them. PowerDNS-Admin shows the
+// first comment of an RRset next to its first record.
+func sortAsSent(records []dnsData, originals []record.Comment) {
+	position := make(map[string]int, len(originals))
+	for i, c := range originals {
+		position[c.Text] = i - len(originals) // records without an original text come last
+	}
+	slices.SortStableFunc(records, func(a, b dnsData) int { return position[a.Content] - position[b.Content] })
+}
+
+// SplitComments separates the visible comments from those that store original texts.
+func SplitComments(comments []record.Comment) (visible, originals []record.Comment) {
+	first := slices.IndexFunc(comments, func(c record.Comment) bool { return c.Account == originalTextAccount })
+	if first < 0 {
+		return comments, nil
+	}
+	visible = slices.Clone(comments[:first])
+	for _, c := range comments[first:] {
+		if c.Account == originalTextAccount {
+			originals = append(originals, c)
+		} else {
+			visible = append(visible, c)
+		}
+	}
+	return visible, originals
+}
+
+// newContentFormatter returns a function that formats the data of an RRset in the client's text
+// form.
+func newContentFormatter(owner record.Name, t record.Type, originals []record.Comment) func(data []byte) string {
+	if len(originals) == 0 {
+		return func(data []byte) string { return formatContent(t, data) }
+	}
+	texts := make(map[string]string, len(originals))
+	for _, c := range originals {
+		if data, err := parseContent(t, c.Text); err == nil {
+			for _, form := range record.StoredForms(owner, t, data) {
+				texts[string(form)] = c.Text
+			}
+		}
+	}
+	return func(data []byte) string {
+		if text, ok := texts[string(data)]; ok {
+			return text
+		}
+		return formatContent(t, data)
+	}
+}
+
+// parseContent parses the data of a record. Like PowerDNS, it accepts line breaks in quoted
+// strings.
+func parseContent(t record.Type, text string) ([]byte, error) {
+	if strings.ContainsAny(text, "\r\n") {
+		text = escapeLineEnds(text)
+	}
+	return zonefile.ParseRData(t, text)
+}
+
+// escapeLineEnds replaces line breaks in quoted strings by escape sequences.
+func escapeLineEnds(text string) string {
+	var b strings.Builder
+	quoted := false
+	for i := 0; i < len(text); i++ {
+		switch c := text[i]; {
+		case c == '\\' && i+1 < len(text) && text[i+1] != '\n' && text[i+1] != '\r':
+			b.WriteByte(c)
+			i++
+			b.WriteByte(text[i])
+		case c == '\n' && quoted:
+			b.WriteString(`\010`)
+		case c == '\r' && quoted:
+			b.WriteString(`\013`)
+		default:
+			quoted = quoted != (c == '"')
+			b.WriteByte(c)
+		}
+	}
+	return b.String()
+}
+
+// zoneNotes reads the comments and disabled records of a zone. It is nil until all nodes support
+// them.
+type zoneNotes struct {
+	view        admin.Reader
+	apex        record.Name
+	carriedOver bool // the change contains comments that were read from the view
+}
+
+func zoneNotesOf(view admin.Reader, apex record.Name) *zoneNotes {
+	if !supportsNotes(view) {
+		return nil
+	}
+	return &zoneNotes{view: view, apex: apex}
+}
+
+// commentsAfter returns all comments of an RRset after a change: those in the request, or the
+// existing ones if comments is nil, followed by the original texts of its records. The original
+// texts are omitted if the note would exceed record.MaxNote.
+func (z *zoneNotes) commentsAfter(op *record.Op, kind string, set *rrset, comments, originals []record.Comment, disabled [][]byte) []record.Comment {
+	if z == nil || kind == "PRUNE" || set.Records != nil && len(set.Records) == 0 {
+		return comments
+	}
+	note := z.view.NoteOf(z.apex, op.Owner, op.Type)
+	existing, oldOriginals := SplitComments(note.Comments)
+	if kind == "EXTEND" || set.Records == nil {
+		originals = append(oldOriginals, originals...)
+	}
+	if len(oldOriginals) == 0 && len(originals) == 0 {
+		return comments
+	}
+	result := comments
+	if comments == nil {
+		result = append([]record.Comment{}, existing...)
+	}
+	z.carriedOver = z.carriedOver || comments == nil || set.Records == nil || kind == "EXTEND"
+	updated := record.Note{Comments: append(slices.Clone(result), originals...), Disabled: append(slices.Clone(note.Disabled), disabled...)}
+	if b, err := updated.Append(nil); err != nil || len(b) > record.MaxNote {
+		return result
+	}
+	return updated.Comments
+}
+
+// ttlOf returns the TTL of an RRset, whether it is served or disabled, or that of op if it does not
+// exist.
+func (z *zoneNotes) ttlOf(op *record.Op) uint32 {
+	if z != nil {
+		if set, _, ok := admin.LookupRRset(z.view, op.Owner, op.Type); ok && len(set.Data) > 0 {
+			return set.TTL
+		}
+		if note := z.view.NoteOf(z.apex, op.Owner, op.Type); len(note.Disabled) > 0 {
+			return note.TTL
+		}
+	}
+	return op.TTL
+}
+
+// parseComments returns the comments of a request, or nil if it does not contain the member.
+func parseComments(set *rrset) (list []record.Comment, err error) {
+	if set.Comments == nil {
+		return nil, nil
+	}
+	list = make([]record.Comment, 0, len(set.Comments))
+	for _, c := range set.Comments {
+		if c.Account == originalTextAccount {
+			return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "RRset %s IN %s: invalid comment account %q", set.Name, set.Type, c.Account)
+		}
+		list = append(list, record.Comment{Time: c.ModifiedAt.n, Account: c.Account, Text: c.Content})
+	}
+	return list, nil
+}
+
+// isHidden reports whether a note has neither visible comments nor disabled records.
+func isHidden(n *record.Note) bool {
+	visible, _ := SplitComments(n.Comments)
+	return len(visible) == 0 && len(n.Disabled) == 0
+}

@@ -1,0 +1,50 @@
+package powerdns
+
+import (
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// PowerDNS allows zones without name servers; Eider does not. A zone that is created without them
+// gets the placeholder ns1 below its apex, which is hidden from clients of the API. Otherwise
+// Terraform would create the zone again on each run, or refuse to add the name servers.
+
+// placeholderMark is the comment that marks the NS RRset as a placeholder. It is ignored once the
+// RRset has other data.
+var placeholderMark = record.Comment{Time: 1, Account: originalTextAccount}
+
+// isPlaceholderNS reports whether the RRset is the placeholder.
+func (n *annotatedRRset) isPlaceholderNS(apex record.Name) bool {
+	if n.Type != record.TypeNS || len(n.Data) != 1 || !n.Owner.Equal(apex) || !slices.Contains(n.note.Comments, placeholderMark) {
+		return false
+	}
+	defaults, err := admin.DefaultZoneData(apex)
+	return err == nil && record.EqualRData(record.TypeNS, n.Data[0], defaults[1])
+}
+
+// keepNameServer adds the placeholder if ops would remove the last name server of a zone.
+func keepNameServer(apex record.Name, ops []record.Op, notes *zoneNotes) ([]record.Op, error) {
+	lastNS := -1
+	for i := range ops {
+		if ops[i].Type == record.TypeNS && ops[i].Kind <= record.OpReplaceRRset && ops[i].Owner.Equal(apex) {
+			lastNS = i
+		}
+	}
+	if notes == nil || lastNS < 0 || ops[lastNS].Kind != record.OpRemoveRRset {
+		return ops, nil
+	}
+	data, err := admin.DefaultZoneData(apex)
+	if err != nil {
+		return nil, err
+	}
+	note, err := markPlaceholder(apex)
+	add := record.Op{Kind: record.OpReplaceRRset, Zone: apex, Owner: apex, Type: record.TypeNS, TTL: admin.DefaultTTL, Data: data[1:]}
+	return append(ops, add, note), err
+}
+
+// markPlaceholder returns the op that marks the NS RRset of a zone as a placeholder.
+func markPlaceholder(apex record.Name) (record.Op, error) {
+	return record.NoteOp(apex, apex, record.TypeNS, admin.DefaultTTL, []record.Comment{placeholderMark}, nil)
+}

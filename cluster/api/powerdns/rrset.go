@@ -1,0 +1,163 @@
+package powerdns
+
+import (
+	"bytes"
+	"cmp"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// rrset is an RRset in the format of PowerDNS: names are absolute, and texts are quoted.
+type rrset struct {
+	Name       string                        `json:"name"`
+	Type       string                        `json:"type"`
+	TTL        number                        `json:"ttl"` // in seconds
+	ChangeType string                        `json:"changetype,omitempty"`
+	Records    endpoint.BoundedList[dnsData] `json:"records"`
+	Comments   endpoint.BoundedList[comment] `json:"comments"`
+	Answered   []string                      `json:"answered,omitempty"` // of a POOL or ALIAS: the generated addresses; ignored in requests
+}
+
+// dnsData is the data of one record.
+type dnsData struct {
+	Content  string `json:"content"`
+	Disabled bool   `json:"disabled"`
+	SetPTR   bool   `json:"set-ptr,omitempty"` // rejected: PTR records are only created explicitly
+}
+
+// mergeRRsets merges entries for the same RRset. When creating a zone, PowerDNS clients may send
+// each record as a separate RRset.
+func mergeRRsets(sets []rrset) []rrset {
+	at := make(map[string]int, len(sets))
+	out := make([]rrset, 0, len(sets))
+	for i := range sets {
+		key := strings.ToLower(sets[i].Name + " " + sets[i].Type)
+		if first, exists := at[key]; exists && sets[i].Records != nil {
+			out[first].Records = append(out[first].Records, sets[i].Records...)
+			out[first].Comments = append(out[first].Comments, sets[i].Comments...)
+			continue
+		}
+		at[key] = len(out)
+		out = append(out, sets[i])
+	}
+	return out
+}
+
+// comment is a comment of an RRset.
+type comment struct {
+	Content    string `json:"content"`
+	Account    string `json:"account"`
+	ModifiedAt number `json:"modified_at"` // Unix time in seconds; 0 is replaced by the time of the change
+}
+
+// formatRRset returns an RRset with its comments and disabled records. A record that is both served
+// and disabled is shown as served.
+func formatRRset(set *record.RRset, note *record.Note, disabled bool) rrset {
+	visible, originals := SplitComments(note.Comments)
+	format := newContentFormatter(set.Owner, set.Type, originals)
+	out := rrset{
+		Name: formatName(set.Owner), Type: zonefile.TypeString(set.Type), TTL: numberOf(set.TTL),
+		Records: make([]dnsData, 0, len(set.Data)+len(note.Disabled)), Comments: make([]comment, 0, len(visible)),
+	}
+	for _, data := range set.Data {
+		out.Records = append(out.Records, dnsData{Content: format(data)})
+	}
+	if len(set.Data) == 0 {
+		out.TTL = numberOf(note.TTL)
+	}
+	for _, data := range note.Disabled {
+		served := slices.ContainsFunc(set.Data, func(d []byte) bool { return record.EqualRData(set.Type, d, data) })
+		if disabled && !served {
+			out.Records = append(out.Records, dnsData{Content: format(data), Disabled: true})
+		}
+	}
+	if len(visible) > 1 {
+		sortAsSent(out.Records, originals)
+	}
+	for _, c := range visible {
+		out.Comments = append(out.Comments, comment{c.Text, c.Account, numberOf(c.Time)})
+	}
+	return out
+}
+
+// annotatedRRset is an RRset with its comments and disabled records. Either part may be empty.
+type annotatedRRset struct {
+	record.RRset // without data if no record is served
+	note         record.Note
+	generated    []string // current addresses of a POOL or ALIAS
+}
+
+// annotatedRRsets returns the RRsets of a zone in canonical order, starting at a name. Without a
+// name, the SOA comes first. It omits records that the cluster generates, since clients delete
+// records that they do not know.
+func annotatedRRsets(view admin.Reader, z record.Zone, from record.Name) iter.Seq[annotatedRRset] {
+	return func(yield func(annotatedRRset) bool) {
+		next, stop := iter.Pull(view.Notes(z.Apex, from))
+		defer stop()
+		note, hasNote := next()
+		isSOA := func(s *record.RRset) bool {
+			return from == "" && s.Type == record.TypeSOA && s.Owner.Equal(z.Apex)
+		}
+		for set, addresses := range draft.Written(draft.MadeOf(view, z.Apex).Without(z.Apex, view.RRsets(z.ID, from))) {
+			if len(set.Data) == 0 {
+				continue // only signatures
+			}
+			if isSOA(&set) {
+				if !yield(annotatedRRset{RRset: set, note: view.NoteOf(z.Apex, set.Owner, set.Type)}) {
+					return
+				}
+				continue
+			}
+			current := annotatedRRset{RRset: set, generated: endpoint.GeneratedAddresses(view, &set, addresses)}
+			for hasNote {
+				order := compareRRsets(&note.RRset, &set)
+				if order > 0 {
+					break
+				}
+				if order == 0 {
+					current.note = note.Note
+				} else if !isSOA(&note.RRset) && !isHidden(&note.Note) && !yield(annotatedRRset{RRset: note.RRset, note: note.Note}) {
+					return
+				}
+				note, hasNote = next()
+			}
+			if current.isPlaceholderNS(z.Apex) {
+				if current.Data = nil; isHidden(&current.note) {
+					continue
+				}
+			}
+			if !yield(current) {
+				return
+			}
+		}
+		for ; hasNote; note, hasNote = next() {
+			if !isSOA(&note.RRset) && !isHidden(&note.Note) && !yield(annotatedRRset{RRset: note.RRset, note: note.Note}) {
+				return
+			}
+		}
+	}
+}
+
+// annotationsOnly returns the RRsets of a zone that have comments or disabled records, without
+// their served records.
+func annotationsOnly(view admin.Reader, z record.Zone) iter.Seq[annotatedRRset] {
+	return func(yield func(annotatedRRset) bool) {
+		for set := range view.Notes(z.Apex, "") {
+			if !isHidden(&set.Note) && !yield(annotatedRRset{RRset: set.RRset, note: set.Note}) {
+				return
+			}
+		}
+	}
+}
+
+// compareRRsets orders RRsets by owner, then type.
+func compareRRsets(a, b *record.RRset) int {
+	return cmp.Or(bytes.Compare(a.Owner.Key(), b.Owner.Key()), cmp.Compare(a.Type, b.Type))
+}

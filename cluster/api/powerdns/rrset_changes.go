@@ -1,0 +1,272 @@
+package powerdns
+
+import (
+	"encoding/binary"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+	"github.com/eider-dns/eider/zonefile/wire"
+)
+
+// patchBody is a list of changes of RRsets.
+type patchBody struct {
+	RRsets endpoint.BoundedList[rrset] `json:"rrsets"`
+}
+
+func patchZone(c *endpoint.Call) error {
+	var body patchBody
+	if err := c.ReadJSON(&body); err != nil {
+		return err
+	}
+	z, res, err := applyPatch(c, &body)
+	if err != nil {
+		return err
+	}
+	before, now := z.Serial, z.Serial
+	for _, changed := range res.Zones {
+		if changed.Zone.Equal(z.Apex) {
+			now = changed.Serial
+		}
+	}
+	for _, diff := range c.Backend.Different(res) {
+		before = diff.From
+	}
+	h := c.W.Header()
+	h.Set("X-PDNS-Old-Serial", strconv.FormatUint(uint64(before), 10))
+	h.Set("X-PDNS-New-Serial", strconv.FormatUint(uint64(now), 10))
+	h.Set("ETag", `"`+strconv.FormatUint(uint64(now), 10)+`"`)
+	return c.NoContent()
+}
+
+// applyPatch submits the changes of a PATCH request.
+func applyPatch(c *endpoint.Call, body *patchBody) (z record.Zone, res record.Result, err error) {
+	if viewName := pathViewName(c); viewName != "" {
+		return patchVariant(c, body, viewName)
+	}
+	z, ops, err := patchOps(c, body)
+	if err == nil && (len(ops) > 0 || endpoint.IsPreview(c.R)) {
+		res, err = c.SubmitOps(z.Apex, ops)
+	}
+	return z, res, err
+}
+
+// patchOps returns the ops of a PATCH request and their zone.
+func patchOps(c *endpoint.Call, body *patchBody) (z record.Zone, ops []record.Op, err error) {
+	for open, confirmed := c.OpenLocalZone, false; ; open, confirmed = c.OpenZone, true {
+		view, z, err := open()
+		if err != nil {
+			return z, nil, err
+		}
+		notes := zoneNotesOf(view, z.Apex)
+		if body.RRsets == nil {
+			err = errNoRRsets
+		} else {
+			ops, err = rrsetOps(z.Apex, body.RRsets, notes)
+		}
+		view.Close()
+		if err != nil || confirmed || notes == nil || !notes.carriedOver { // comments that are written back must be up to date, so the second attempt asks the leader
+			return z, ops, err
+		}
+	}
+}
+
+var errNoRRsets = endpoint.Errorf(http.StatusUnprocessableEntity, `No rrsets given in update request: expected {"rrsets": [...]}`)
+
+// supportsNotes reports whether all nodes support comments and disabled records. Before, there are
+// none, and changes only mention them if the client does.
+func supportsNotes(view admin.Reader) bool {
+	level := view.Setting(record.SettingLevel)
+	return len(level) == 2 && binary.BigEndian.Uint16(level) >= notesLevel
+}
+
+// notesLevel is the feature level that introduced comments and disabled records.
+const notesLevel = 4
+
+// rrsetOps returns the ops for the RRsets of a request in their order, except that deletions come
+// first: a CNAME can then replace other records of its name.
+func rrsetOps(apex record.Name, sets []rrset, notes *zoneNotes) ([]record.Op, error) {
+	type key struct {
+		owner string
+		t     record.Type
+	}
+	type step struct {
+		key
+		ops        []record.Op
+		isDeletion bool
+	}
+	steps := make([]step, 0, len(sets))
+	stepCount := map[key]int{}
+	changeTypes := map[key]string{} // DELETE and REPLACE are allowed once for each RRset
+	for i := range sets {
+		set := &sets[i]
+		target, kind, err := parseTarget(apex, set)
+		if err != nil {
+			return nil, err
+		}
+		k := key{target.Owner.Lower().String(), target.Type}
+		if kind == "DELETE" || kind == "REPLACE" {
+			if strings.Contains(changeTypes[k], kind) {
+				return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "Duplicate RRset %s IN %s with changetype %s", set.Name, set.Type, kind)
+			}
+			changeTypes[k] += kind
+		}
+		ops, err := opsForRRset(target, kind, set, notes)
+		if err != nil {
+			return nil, err
+		}
+		if len(ops) == 0 {
+			continue
+		}
+		stepCount[k]++
+		isDeletion := len(ops[0].Data) == 0 && (ops[0].Kind == record.OpRemoveRRset || ops[0].Kind == record.OpReplaceRRset)
+		steps = append(steps, step{k, ops, isDeletion})
+	}
+	ops := make([]record.Op, 0, len(steps))
+	for _, deletions := range []bool{true, false} {
+		for _, st := range steps {
+			if (st.isDeletion && stepCount[st.key] == 1) == deletions {
+				ops = append(ops, st.ops...)
+			}
+		}
+	}
+	return keepNameServer(apex, ops, notes)
+}
+
+// parseTarget returns the RRset to change and the changetype.
+func parseTarget(apex record.Name, set *rrset) (op record.Op, kind string, err error) {
+	owner, err := endpoint.ParseAbsoluteName("RRset", set.Name)
+	if err != nil {
+		return op, "", err
+	}
+	if !owner.In(apex) {
+		return op, "", endpoint.Errorf(http.StatusUnprocessableEntity, "RRset %s IN %s: Name is out of zone %s", set.Name, set.Type, apex)
+	}
+	t, ok := zonefile.ParseType(set.Type)
+	if !ok || t.Meta() && !t.Local() {
+		return op, "", endpoint.Errorf(http.StatusUnprocessableEntity, "RRset %s IN %.40s: unknown type given", set.Name, set.Type)
+	}
+	kind = strings.ToUpper(set.ChangeType)
+	if kind != "DELETE" && kind != "REPLACE" && kind != "EXTEND" && kind != "PRUNE" {
+		return op, kind, endpoint.Errorf(http.StatusUnprocessableEntity, "Changetype %.40q not understood; valid types: REPLACE, DELETE, EXTEND, PRUNE", set.ChangeType)
+	}
+	if set.TTL.n > maxTTL {
+		return op, kind, endpoint.Errorf(http.StatusUnprocessableEntity, "RRset %s IN %s: the ttl is %d, the maximum is %d seconds (RFC 2181 section 8)", set.Name, set.Type, set.TTL.n, maxTTL)
+	}
+	return record.Op{Zone: apex, Owner: owner, Type: t, TTL: uint32(set.TTL.n)}, kind, nil
+}
+
+// maxTTL is the maximum TTL in seconds (RFC 2181 section 8).
+const maxTTL = 1<<31 - 1
+
+// checkComplete returns an error if members are missing that the changetype requires. It sets the
+// default TTL.
+func (set *rrset) checkComplete(op *record.Op, kind string) error {
+	switch {
+	case kind == "REPLACE" && set.Records == nil && set.Comments == nil:
+		return endpoint.Errorf(http.StatusUnprocessableEntity, "No change for RRset %s IN %s: records and comments are missing", set.Name, set.Type)
+	case kind == "REPLACE" && set.Records != nil && !set.TTL.sent:
+		return endpoint.Errorf(http.StatusUnprocessableEntity, "RRset %s IN %s: Key 'ttl' is missing", set.Name, set.Type)
+	case kind != "REPLACE" && len(set.Records) != 1:
+		return endpoint.Errorf(http.StatusUnprocessableEntity, "RRset %s IN %s: %s requires exactly one record", set.Name, set.Type, kind)
+	case !set.TTL.sent:
+		op.TTL = admin.DefaultTTL // for a new RRset
+	}
+	return nil
+}
+
+// opsForRRset returns the ops for one RRset of a request.
+func opsForRRset(op record.Op, kind string, set *rrset, notes *zoneNotes) ([]record.Op, error) {
+	if notes != nil {
+		op.Flags = record.OpNoted
+	}
+	if kind == "DELETE" {
+		if op.Kind = record.OpRemoveRRset; op.Type == record.TypeSOA {
+			return nil, nil // a zone always has a SOA
+		}
+		return []record.Op{op}, nil
+	}
+	if err := set.checkComplete(&op, kind); err != nil {
+		return nil, err
+	}
+	served, disabled, originals, err := parseRecordData(&op, kind, set)
+	if err != nil {
+		return nil, err
+	}
+	var ops []record.Op
+	op.Data = served
+	switch {
+	case kind == "PRUNE":
+		op.Kind, op.Data, disabled = record.OpRemove, append(served, disabled...), nil
+	case kind == "EXTEND" && len(disabled) > 0: // the record may currently be served
+		op.Kind, op.Data = record.OpRemove, disabled
+	case kind == "EXTEND":
+		if op.Kind = record.OpAdd; !set.TTL.sent {
+			op.Flags |= record.OpKeepTTL
+		}
+	case set.Records == nil: // only comments
+	case len(set.Records) == 0:
+		if op.Kind = record.OpRemoveRRset; op.Type == record.TypeSOA {
+			op.Kind = 0
+		}
+	default:
+		op.Kind = record.OpReplaceRRset // without data, because all records are disabled, the comments stay
+		if op.Type == record.TypeView {
+			op.Flags |= record.OpWhole
+		}
+	}
+	if op.Kind != 0 {
+		ops = append(ops, op)
+	}
+	comments, err := parseComments(set)
+	if err != nil {
+		return nil, err
+	}
+	if comments = notes.commentsAfter(&op, kind, set, comments, originals, disabled); len(disabled) == 0 && len(comments) == 0 && (comments == nil || notes == nil) {
+		return ops, nil
+	}
+	if !set.TTL.sent {
+		op.TTL = notes.ttlOf(&op)
+	}
+	note, err := record.NoteOp(op.Zone, op.Owner, op.Type, op.TTL, comments, disabled)
+	if err != nil {
+		return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "RRset %s IN %s: %v", set.Name, set.Type, err)
+	}
+	return append(ops, note), nil
+}
+
+// parseRecordData parses the records of an RRset. It returns the data of served and disabled
+// records, and the texts that the client sent for them.
+func parseRecordData(op *record.Op, kind string, set *rrset) (served, disabled [][]byte, originals []record.Comment, err error) {
+	seen := make(map[string]bool, len(set.Records))
+	for _, rec := range set.Records {
+		if rec.SetPTR {
+			return nil, nil, nil, endpoint.Errorf(http.StatusUnprocessableEntity, "Record %s/%s '%s': set-ptr is not supported; send the PTR record as a separate RRset", set.Name, set.Type, rec.Content)
+		}
+		data, err := parseContent(op.Type, rec.Content)
+		if err == nil && kind != "PRUNE" { // invalid records can still be removed
+			data = record.WithServerName(op.Owner, op.Type, data)
+			err = wire.Check(op.Owner, op.Type, data)
+		}
+		if err != nil {
+			return nil, nil, nil, endpoint.Errorf(http.StatusUnprocessableEntity, "Record %s/%s '%s': %v", set.Name, set.Type, rec.Content, err)
+		}
+		if seen[string(data)] {
+			return nil, nil, nil, endpoint.Errorf(http.StatusUnprocessableEntity, "Duplicate record in RRset %s IN %s with content %q", set.Name, set.Type, rec.Content)
+		}
+		seen[string(data)] = true
+		if c, ok := originalText(op.Type, data, rec.Content); ok || len(set.Comments) > 1 && len(set.Records) > 1 { // for sortAsSent
+			originals = append(originals, c)
+		}
+		if rec.Disabled {
+			disabled = append(disabled, data)
+		} else {
+			served = append(served, data)
+		}
+	}
+	return served, disabled, originals, nil
+}

@@ -1,0 +1,119 @@
+package powerdns
+
+import (
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Access rules determine who may transfer a zone. PowerDNS has two lists instead, one of networks
+// and one of TSIG keys; a match in either list is sufficient.
+
+// isTransferRule reports whether a rule corresponds to an entry in the list of keys (byKey) or
+// networks.
+func isTransferRule(r *access.Rule, apex record.Name, byKey bool) bool {
+	return r.Zone.Equal(apex) && r.Allow&access.Transfer != 0 && !r.TLS && (r.Key != "") == byKey && (!byKey || len(r.Prefixes) == 0)
+}
+
+// transferEntries returns the list entries that correspond to a rule.
+func transferEntries(r *access.Rule) (out []string) {
+	if r.Key != "" {
+		return []string{strings.TrimSuffix(r.Key.String(), ".")}
+	}
+	for _, p := range r.Prefixes {
+		out = append(out, p.String())
+	}
+	return out
+}
+
+// transferList returns one of the lists for a zone.
+func transferList(view admin.Reader, apex record.Name, byKey bool) []string {
+	out := []string{}
+	for _, r := range access.RulesIn(view) {
+		if isTransferRule(&r, apex, byKey) {
+			out = append(out, transferEntries(&r)...)
+		}
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
+// setTransferList returns the change of access rules that makes them match a list. Rules that also
+// allow other operations are not changed, so their entries must be in the list.
+func setTransferList(view admin.Reader, apex record.Name, byKey bool, values []string) (record.Change, error) {
+	missing := map[string]bool{}
+	var entries []string
+	for _, text := range values {
+		entry, err := parseTransferEntry(text, byKey)
+		if err != nil {
+			return record.Change{}, err
+		}
+		if !missing[entry] {
+			entries = append(entries, entry)
+		}
+		missing[entry] = true
+	}
+	for _, r := range access.RulesIn(view) {
+		if !isTransferRule(&r, apex, byKey) || r.Allow == access.Transfer {
+			continue
+		}
+		for _, entry := range transferEntries(&r) {
+			if !missing[entry] {
+				return record.Change{}, endpoint.Errorf(http.StatusUnprocessableEntity, "access rule %d for %s also allows other operations (%s); change it with `eider acl`", r.ID, entry, strings.Join(r.Allow.Names(), ", "))
+			}
+			missing[entry] = false // an existing rule covers it
+		}
+	}
+	var newRules []access.Rule
+	for _, entry := range entries {
+		if !missing[entry] {
+			continue
+		}
+		if byKey {
+			name, err := record.ParseName(entry)
+			if err != nil {
+				return record.Change{}, endpoint.Errorf(http.StatusUnprocessableEntity, "key %q: %v", entry, err)
+			}
+			newRules = append(newRules, access.Rule{Zone: apex, Allow: access.Transfer, Key: name.Lower()})
+			continue
+		}
+		if len(newRules) == 0 || len(newRules[len(newRules)-1].Prefixes) == access.MaxRuleList {
+			newRules = append(newRules, access.Rule{Zone: apex, Allow: access.Transfer})
+		}
+		r := &newRules[len(newRules)-1]
+		r.Prefixes = append(r.Prefixes, netip.MustParsePrefix(entry)) // was formatted by parseTransferEntry
+	}
+	change, err := access.Replace(view, func(r *access.Rule) bool {
+		return isTransferRule(r, apex, byKey) && r.Allow == access.Transfer
+	}, newRules)
+	if err != nil {
+		err = endpoint.Errorf(http.StatusUnprocessableEntity, "%v", err)
+	}
+	return change, err
+}
+
+// parseTransferEntry validates and normalizes a list entry.
+func parseTransferEntry(text string, byKey bool) (string, error) {
+	if byKey {
+		name, err := record.ParseName(text)
+		if err != nil || name == record.Root {
+			return "", endpoint.Errorf(http.StatusUnprocessableEntity, "invalid key name %.80q", text)
+		}
+		return strings.TrimSuffix(name.Lower().String(), "."), nil
+	}
+	if ip, err := netip.ParseAddr(text); err == nil && ip.Zone() == "" {
+		ip = ip.Unmap()
+		return netip.PrefixFrom(ip, ip.BitLen()).String(), nil
+	}
+	p, err := netip.ParsePrefix(text)
+	if err != nil || p.Addr().Is4In6() {
+		return "", endpoint.Errorf(http.StatusUnprocessableEntity, "invalid network %.80q; for example 192.0.2.0/24 or 2001:db8::1. AUTO-NS is not supported", text)
+	}
+	return p.Masked().String(), nil
+}

@@ -1,0 +1,175 @@
+package powerdns
+
+import (
+	"bytes"
+	"maps"
+	"net/http"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// A zone variant is stored as VIEW records, which contain the differences from the default records.
+// To change a variant, the requested changes are applied to the RRsets that clients of the view
+// get, and the result is compared with the default records.
+
+// variantEdit computes the VIEW records for a change of a variant.
+type variantEdit struct {
+	view     admin.Reader
+	zone     record.Zone
+	viewName string
+
+	// pre requires that the VIEW records of the changed names are unchanged. The default records
+	// may change: the effect is the same as if they changed later.
+	pre []record.Precondition
+}
+
+// patch returns the ops that change some RRsets of the variant.
+func (e *variantEdit) patch(sets []rrset) (ops []record.Op, err error) {
+	requested, err := e.opsByOwner(sets)
+	if err != nil {
+		return nil, err
+	}
+	for _, key := range slices.Sorted(maps.Keys(requested)) {
+		n := nameDataAt(e.view, e.zone, requested[key][0].Owner)
+		wanted := slices.Clone(record.SeenInView(e.viewName, n.sets, n.viewData))
+		for i := range requested[key] {
+			wanted = applyOp(wanted, &requested[key][i])
+		}
+		if ops, err = e.appendOps(ops, n, wanted); err != nil {
+			return nil, err
+		}
+	}
+	return ops, nil
+}
+
+// replace returns the ops that replace all RRsets of the variant.
+func (e *variantEdit) replace(sets []rrset) (ops []record.Op, err error) {
+	for i := range sets {
+		sets[i].ChangeType = "REPLACE"
+	}
+	requested, err := e.opsByOwner(sets)
+	if err != nil {
+		return nil, err
+	}
+	next := func(n *nameData) error {
+		var wanted []record.RRset
+		key := n.owner.Lower()
+		for i := range requested[key] {
+			wanted = applyOp(wanted, &requested[key][i])
+		}
+		delete(requested, key)
+		ops, err = e.appendOps(ops, n, wanted)
+		return err
+	}
+	for n := range eachName(e.view, e.zone, "") {
+		if err := next(n); err != nil {
+			return nil, err
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(requested)) {
+		if err := next(&nameData{owner: requested[key][0].Owner}); err != nil {
+			return nil, err
+		}
+	}
+	return ops, nil
+}
+
+// opsByOwner returns the ops that would change the default records in the requested way, by
+// lower-case owner.
+func (e *variantEdit) opsByOwner(sets []rrset) (map[record.Name][]record.Op, error) {
+	ops, err := rrsetOps(e.zone.Apex, sets, nil)
+	if err != nil {
+		return nil, err
+	}
+	out := make(map[record.Name][]record.Op, len(ops))
+	for _, op := range ops {
+		switch {
+		case op.Kind == record.OpNote:
+			return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "RRset %s IN %s: a variant cannot have comments or disabled records; send them to the zone %s", op.Owner, op.Type, e.zone.Apex)
+		case op.Type == record.TypeSOA && !e.sameSOA(&op):
+			return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "the SOA is the same in all views; change it in the zone %s", e.zone.Apex)
+		case op.Type == record.TypeSOA:
+		case op.Type == record.TypeView:
+			return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "RRset %s IN %s: a variant cannot contain VIEW records; send them to the zone %s", op.Owner, op.Type, e.zone.Apex)
+		default:
+			out[op.Owner.Lower()] = append(out[op.Owner.Lower()], op)
+		}
+	}
+	return out, nil
+}
+
+// sameSOA reports whether the op contains the current SOA, ignoring the serial.
+func (e *variantEdit) sameSOA(op *record.Op) bool {
+	soa := e.view.Get(e.zone.ID, e.zone.Apex.Key(), record.TypeSOA)
+	return len(op.Data) == 1 && soa != nil && op.TTL == soa.TTL() &&
+		record.EqualRData(record.TypeSOA, record.WithSerial(op.Data[0], 0), record.WithSerial(soa.First(), 0))
+}
+
+// applyOp applies an op to the RRsets of its owner.
+func applyOp(sets []record.RRset, op *record.Op) []record.RRset {
+	at := slices.IndexFunc(sets, func(s record.RRset) bool { return s.Type == op.Type })
+	if at < 0 {
+		if op.Kind == record.OpRemove || len(op.Data) == 0 {
+			return sets
+		}
+		return append(sets, record.RRset{Type: op.Type, TTL: op.TTL, Data: op.Data})
+	}
+	set := &sets[at]
+	switch op.Kind {
+	case record.OpRemove:
+		set.Data = record.PatchRData(op.Type, set.Data, op.Data, nil)
+	case record.OpAdd:
+		set.Data = record.PatchRData(op.Type, set.Data, op.Data, op.Data)
+		if op.Flags&record.OpKeepTTL == 0 {
+			set.TTL = op.TTL
+		}
+	default:
+		set.TTL, set.Data = op.TTL, op.Data
+	}
+	if len(set.Data) == 0 {
+		return slices.Delete(sets, at, at+1)
+	}
+	return sets
+}
+
+// appendOps appends the ops that give clients of the view the wanted RRsets at a name. The SOA is
+// always the default one, and so are the name servers of the zone if wanted contains none.
+func (e *variantEdit) appendOps(ops []record.Op, n *nameData, wanted []record.RRset) ([]record.Op, error) {
+	for _, set := range n.sets {
+		required := set.Type == record.TypeSOA || set.Type == record.TypeNS && n.owner.Equal(e.zone.Apex)
+		if required && !slices.ContainsFunc(wanted, func(s record.RRset) bool { return s.Type == set.Type }) {
+			wanted = append(wanted, set)
+		}
+	}
+	next, unsupported := record.InsteadInView(e.viewName, n.sets, wanted)
+	if len(unsupported) > 0 {
+		return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "%s: %v", n.owner, record.MayBeInView(unsupported[0].Type))
+	}
+	var current, others [][]byte
+	for _, d := range n.viewData {
+		if v, _ := record.SplitInView(d); v.View == e.viewName {
+			current = append(current, d)
+		} else {
+			others = append(others, bytes.Clone(d))
+		}
+	}
+	if slices.EqualFunc(current, next, bytes.Equal) {
+		return ops, nil
+	}
+	if len(ops) == record.MaxOps {
+		return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "too many names for one change; send some of them first")
+	}
+	pre := record.Precondition{Kind: record.PreRRsetAbsent, Zone: e.zone.Apex, Owner: n.owner, Type: record.TypeView}
+	for _, d := range n.viewData {
+		pre.Kind, pre.Data = record.PreRRsetEquals, append(pre.Data, bytes.Clone(d))
+	}
+	e.pre = append(e.pre, pre)
+	op := record.Op{Kind: record.OpReplaceRRset, Flags: record.OpWhole, Zone: e.zone.Apex, Owner: n.owner, Type: record.TypeView, Data: append(others, next...)}
+	if len(op.Data) == 0 {
+		op.Kind, op.Flags = record.OpRemoveRRset, 0
+	}
+	return append(ops, op), nil
+}

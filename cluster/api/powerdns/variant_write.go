@@ -1,0 +1,216 @@
+package powerdns
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/store/record"
+)
+
+func patchVariant(c *endpoint.Call, body *patchBody, viewName string) (z record.Zone, res record.Result, err error) {
+	if body.RRsets == nil {
+		return z, res, errNoRRsets
+	}
+	res, err = editOpenedZone(c, c.OpenZone, func(view admin.Reader, current record.Zone) (change record.Change, err error) {
+		z = current
+		edit := variantEdit{view: view, zone: z, viewName: viewName}
+		change.Ops, err = edit.patch(body.RRsets)
+		change.Pre = edit.pre
+		return change, err
+	})
+	return z, res, err
+}
+
+// variantChange returns the change that applies the request to a variant.
+func (b *zoneBody) variantChange(view admin.Reader, z record.Zone, viewName string) (change record.Change, err error) {
+	if change, err = b.saveVariant(view, z.Apex, viewName, false); err != nil || b.RRsets == nil {
+		return change, err
+	}
+	ops, err := (&variantEdit{view: view, zone: z, viewName: viewName}).replace(b.RRsets)
+	return addContentOps(change, z, ops), err
+}
+
+// addContentOps adds ops that are only valid for the current serial of the zone.
+func addContentOps(change record.Change, z record.Zone, ops []record.Op) record.Change {
+	change.Ops = append(ops, change.Ops...)
+	change.Pre = append(change.Pre, record.Precondition{Kind: record.PreSerialIs, Owner: z.Apex, Serial: z.Serial})
+	return change
+}
+
+// saveVariant returns the change that stores the settings of a variant. They only matter to API
+// clients.
+func (b *zoneBody) saveVariant(view admin.Reader, apex record.Name, viewName string, created bool) (change record.Change, err error) {
+	if err := b.checkViewSettings(view, apex); err != nil {
+		return change, err
+	}
+	k := clientDataOf(view, apex)
+	v := k.Variants[viewName]
+	if created {
+		v.Created, v.Removed = true, false
+	}
+	if b.Kind != nil {
+		v.Kind = ""
+		if kind := strings.ToLower(*b.Kind); kind == "master" || kind == "primary" {
+			v.Kind = "Master"
+		}
+	}
+	if b.Account != nil {
+		v.Account = *b.Account
+	}
+	if b.SOAEditAPI != nil {
+		if _, err := parseSOAEdit(*b.SOAEditAPI); err != nil {
+			return change, err
+		}
+		v.SOAEditAPI = b.SOAEditAPI
+	}
+	return k.withVariant(viewName, &v).saveChange(view, apex)
+}
+
+// checkViewSettings rejects settings that cannot differ between views.
+func (b *zoneBody) checkViewSettings(view admin.Reader, apex record.Name) error {
+	hasEntries := func(list *[]string) bool { return list != nil && len(*list) > 0 }
+	value := func(s *string) string {
+		if s == nil {
+			return ""
+		}
+		return *s
+	}
+	for _, setting := range []struct {
+		member string
+		sent   bool
+	}{
+		{"kind", !slices.Contains([]string{"", "native", "master", "primary"}, strings.ToLower(value(b.Kind)))},
+		{"masters", hasEntries(b.Masters)},
+		{"slave_tsig_key_ids", hasEntries(b.SecondaryKeys)},
+		{"master_tsig_key_ids", hasEntries(b.PrimaryKeys)},
+		{"catalog", value(b.Catalog) != ""},
+		{"soa_edit", value(b.SOAEdit) != ""},
+		{"dnssec", b.DNSSEC != nil && *b.DNSSEC && !isSigned(view, apex)},
+		{"nsec3param", value(b.NSEC3Param) != "" && value(b.NSEC3Param) != nsec3Param(view, apex)},
+		{"nsec3narrow", b.NSEC3Narrow},
+		{"presigned", b.Presigned},
+	} {
+		if setting.sent {
+			return endpoint.Errorf(http.StatusUnprocessableEntity, "%s is the same in all views; set it for the zone %s", setting.member, apex)
+		}
+	}
+	return nil
+}
+
+// withVariant returns a copy of the data with new settings of a variant; nil removes them.
+func (k clientData) withVariant(viewName string, v *variant) clientData {
+	all := map[string]variant{}
+	maps.Copy(all, k.Variants)
+	if delete(all, viewName); v != nil {
+		all[viewName] = *v
+	}
+	k.Variants = all
+	return k
+}
+
+// postVariant creates a variant, and the view if it does not exist. The variant has the default
+// records, or those in the request.
+func postVariant(c *endpoint.Call, b *zoneBody, zone, viewName string) error {
+	apex, err := endpoint.ParseAbsoluteName("zone", zone)
+	if err != nil {
+		return err
+	}
+	c.R.SetPathValue("zone", formatVariantID(apex, viewName))
+	_, err = editOpenedZone(c, zoneOpener(c, apex), func(view admin.Reader, z record.Zone) (record.Change, error) {
+		exists := hasVariant(view, z, viewName)
+		if exists && c.R.Header.Get("Idempotency-Key") == "" {
+			return record.Change{}, endpoint.Errorf(http.StatusConflict, "Conflict: the zone %s already exists", variantName(apex, viewName))
+		}
+		change, err := b.createVariant(view, z, viewName)
+		if exists { // either this request created it earlier and gets the stored result, or the precondition fails
+			change.Pre = append(change.Pre, record.Precondition{Kind: record.PreZoneAbsent, Owner: apex})
+			change.Ops = append(change.Ops, record.Op{Kind: record.OpTouch, Owner: apex})
+		}
+		return change, err
+	})
+	if err != nil {
+		return err
+	}
+	view, z, err := c.OpenZone()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	return writeZone(c, http.StatusCreated, view, z)
+}
+
+func (b *zoneBody) createVariant(view admin.Reader, z record.Zone, viewName string) (change record.Change, err error) {
+	sets, servers, err := b.initialContent(z.Apex)
+	if err != nil {
+		return change, err
+	}
+	if change, err = b.saveVariant(view, z.Apex, viewName, true); err != nil {
+		return change, err
+	}
+	edit, replaceAll := variantEdit{view: view, zone: z, viewName: viewName}, len(sets) > 0
+	if len(servers) > 0 {
+		ns := rrset{Name: formatName(z.Apex), Type: "NS", TTL: numberOf(uint32(admin.DefaultTTL)), ChangeType: "REPLACE"}
+		if set := view.Get(z.ID, z.Apex.Key(), record.TypeNS); set != nil {
+			ns.TTL = numberOf(set.TTL())
+		}
+		for _, name := range servers {
+			ns.Records = append(ns.Records, dnsData{Content: name.String()})
+		}
+		sets = append(sets, ns)
+	}
+	var ops []record.Op
+	if replaceAll {
+		ops, err = edit.replace(sets)
+	} else {
+		ops, err = edit.patch(sets)
+	}
+	if err != nil || hasView(view, viewName) {
+		return addContentOps(change, z, ops), err
+	}
+	created, err := admin.SetClientView(view, record.ClientView{Name: viewName})
+	if err != nil {
+		return change, endpoint.Errorf(http.StatusUnprocessableEntity, "%v", err)
+	}
+	change = addContentOps(change, z, append(created.Ops, ops...))
+	change.Pre = append(change.Pre, created.Pre...)
+	return change, nil
+}
+
+// deleteVariant deletes a variant. Clients of the view then get the default records.
+func deleteVariant(c *endpoint.Call, viewName string) error {
+	err := editZone(c, func(view admin.Reader, z record.Zone) (record.Change, error) {
+		change, err := clientDataOf(view, z.Apex).withVariant(viewName, nil).saveChange(view, z.Apex)
+		change.Ops = append(admin.RemoveViewRecords(endpoint.Unrestricted(view), z, viewName), change.Ops...)
+		return change, err
+	})
+	if err != nil {
+		return err
+	}
+	removeUnusedView(c, viewName)
+	return c.NoContent()
+}
+
+// removeUnusedView removes a view without networks and zones, as PowerDNS does. Errors are ignored,
+// since the request itself was successful.
+func removeUnusedView(c *endpoint.Call, viewName string) {
+	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.MaxServedWait)
+	defer cancel()
+	_ = c.EditVersioned(ctx, "views", func(view admin.Reader) (unchanged record.Change, err error) {
+		for _, v := range admin.ClientViews(view) {
+			if v.Name == viewName && (len(v.Prefixes) > 0 || v.Placed()) {
+				return unchanged, nil
+			}
+		}
+		for z := range view.Zones() {
+			if zoneNameInView(view, z, viewName) != "" || hasVariant(view, z, viewName) {
+				return unchanged, nil
+			}
+		}
+		return admin.RemoveClientView(view, viewName)
+	})
+}

@@ -1,0 +1,187 @@
+package powerdns
+
+import (
+	"iter"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// PowerDNS stores a separate zone for each view with different records: a variant, with an ID such
+// as example.org..office. Here, it is the zone as clients of the view office see it. What API
+// clients set for a variant, and which views contain a zone, is stored with the zone.
+
+// variant contains the data that API clients set for a variant.
+type variant struct {
+	Created    bool    `json:"made,omitempty"` // created by a client; other variants exist while the view has its own records
+	Removed    bool    `json:"out,omitempty"`  // removed from the view by a client
+	Kind       string  `json:"kind,omitempty"`
+	Account    string  `json:"account,omitempty"`
+	SOAEditAPI *string `json:"soa_edit_api,omitempty"`
+}
+
+// formatVariantID returns the ID of a variant.
+func formatVariantID(apex record.Name, viewName string) string {
+	id := formatZoneID(apex)
+	if apex == record.Root {
+		id = "."
+	}
+	return id + "." + strings.ReplaceAll(viewName, "_", "=5F")
+}
+
+// pathViewName returns the view of the zone ID in the path, or an empty string for the zone itself.
+func pathViewName(c *endpoint.Call) string {
+	_, viewName, _ := endpoint.ParseVariantID(c.R.PathValue("zone")) // was validated by FindZone
+	return viewName
+}
+
+// checkVariant returns an error if a zone has no variant for a view.
+func checkVariant(view admin.Reader, z record.Zone, viewName string) error {
+	if !hasVariant(view, z, viewName) {
+		return endpoint.Errorf(http.StatusNotFound, "Not Found: zone %s does not exist", variantName(z.Apex, viewName))
+	}
+	return nil
+}
+
+func hasVariant(view admin.Reader, z record.Zone, viewName string) bool {
+	return hasView(view, viewName) && (clientDataOf(view, z.Apex).Variants[viewName].Created || admin.HasViewRecords(endpoint.Unrestricted(view), z, viewName))
+}
+
+func hasView(view admin.Reader, name string) bool {
+	return slices.ContainsFunc(admin.ClientViews(view), func(v record.ClientView) bool { return v.Name == name })
+}
+
+// createdVariants returns the views whose variants were created by API clients. Lists of zones only
+// contain these: clients that do not know variants would mistake their records for the default
+// ones.
+func createdVariants(view admin.Reader, z record.Zone) (list []string) {
+	for viewName, v := range clientDataOf(view, z.Apex).Variants {
+		if v.Created && hasView(view, viewName) {
+			list = append(list, viewName)
+		}
+	}
+	slices.Sort(list)
+	return list
+}
+
+// variantInfo returns the summary of a zone, or of its variant for a view.
+func variantInfo(view admin.Reader, z record.Zone, viewName string) zoneInfo {
+	info := newZoneInfo(view, z)
+	if viewName != "" {
+		k := clientDataOf(view, z.Apex)
+		info.setVariant(&k, z.Apex, viewName)
+	}
+	return info
+}
+
+// setVariant replaces the members that are different in a variant.
+func (info *zoneInfo) setVariant(k *clientData, apex record.Name, viewName string) {
+	v := k.Variants[viewName]
+	info.ID, info.Name = formatVariantID(apex, viewName), variantName(apex, viewName)
+	info.URL = zonesURL + info.ID
+	if info.Kind, info.Account = v.Kind, v.Account; info.Kind == "" {
+		info.Kind = "Native"
+	}
+	info.Masters, info.Catalog = []string{}, ""
+}
+
+// variantName returns the name of a variant.
+func variantName(apex record.Name, viewName string) string { return formatName(apex) + "." + viewName }
+
+// nameData contains the records of one name: the default ones, without generated records, and the
+// VIEW records. It is valid until the iteration continues.
+type nameData struct {
+	owner     record.Name
+	sets      []record.RRset
+	addresses []record.RRset // current addresses of POOL and ALIAS records
+	viewData  [][]byte       // data of the VIEW records
+}
+
+// eachName returns the names of a zone in canonical order, starting at a name.
+func eachName(view admin.Reader, z record.Zone, from record.Name) iter.Seq[*nameData] {
+	return func(yield func(*nameData) bool) {
+		n := new(nameData)
+		for set, addresses := range draft.Written(draft.MadeOf(view, z.Apex).Without(z.Apex, view.RRsets(z.ID, from))) {
+			if len(set.Data) == 0 {
+				continue // only signatures
+			}
+			if !n.owner.Equal(set.Owner) {
+				if n.owner != "" && !yield(n) {
+					return
+				}
+				n = &nameData{owner: set.Owner}
+			}
+			if set.Type == record.TypeView {
+				n.viewData = set.Data
+				continue
+			}
+			n.sets, n.addresses = append(n.sets, set), append(n.addresses, addresses...)
+		}
+		if n.owner != "" {
+			yield(n)
+		}
+	}
+}
+
+// nameDataAt returns the records of a name, which may have none.
+func nameDataAt(view admin.Reader, z record.Zone, owner record.Name) *nameData {
+	for n := range eachName(view, z, owner) {
+		if n.owner.Equal(owner) {
+			return n
+		}
+		break
+	}
+	return &nameData{owner: owner}
+}
+
+// rrsetsInView returns the RRsets that clients of a view get. Default records have the text form of
+// the client that sent them. Comments and disabled records belong to the zone, not to the view.
+func rrsetsInView(view admin.Reader, z record.Zone, from record.Name, viewName string) iter.Seq[annotatedRRset] {
+	return func(yield func(annotatedRRset) bool) {
+		for n := range eachName(view, z, from) {
+			for _, set := range record.SeenInView(viewName, n.sets, n.viewData) {
+				annotated := annotatedRRset{RRset: set}
+				if set.Owner == "" {
+					annotated.Owner = n.owner
+				} else {
+					note := view.NoteOf(z.Apex, set.Owner, set.Type)
+					annotated.note = note
+					if annotated.isPlaceholderNS(z.Apex) {
+						continue
+					}
+					_, annotated.note.Comments = SplitComments(note.Comments)
+					annotated.note.Disabled = nil
+				}
+				if set.Type.Maker() && set.Owner != "" {
+					annotated.generated = endpoint.GeneratedAddresses(view, &set, slices.DeleteFunc(record.SeenInView(viewName, n.addresses, n.viewData), func(s record.RRset) bool { return s.Owner == "" }))
+				}
+				if !yield(annotated) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// servedRRsets returns all records that clients of a view get in responses, as in a zone transfer:
+// the SOA first, the others in canonical order.
+func servedRRsets(view admin.Reader, z record.Zone, viewName string) iter.Seq[record.RRset] {
+	return func(yield func(record.RRset) bool) {
+		state, ok := view.(interface {
+			EachInView(zone uint32, view string, fn func(name []byte, t record.Type, set record.Set) bool)
+		})
+		soa := view.Get(z.ID, z.Apex.Key(), record.TypeSOA)
+		if !ok || soa == nil || !yield(soa.RRset(z.Apex, record.TypeSOA)) {
+			return
+		}
+		state.EachInView(z.ID, viewName, func(name []byte, t record.Type, set record.Set) bool {
+			owner, err := record.NameFromKey(name)
+			return err == nil && (t == record.TypeSOA || yield(set.RRset(owner, t)))
+		})
+	}
+}

@@ -1,0 +1,177 @@
+package powerdns
+
+import (
+	"net/http"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// In PowerDNS, a view is a list of zones.
+
+// viewNames lists all views.
+type viewNames struct {
+	Views []string `json:"views"`
+}
+
+// viewZones lists the zones of a view: the variant example.org..office, or example.org. if the zone
+// was added without a variant.
+type viewZones struct {
+	Zones []string `json:"zones"`
+}
+
+// viewZone is the request to add a zone to a view.
+type viewZone struct {
+	Name string `json:"name"`
+}
+
+func getViewNames(c *endpoint.Call) error {
+	view, err := c.OpenView()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	out := viewNames{[]string{}}
+	for _, v := range admin.ClientViews(view) {
+		out.Views = append(out.Views, v.Name)
+	}
+	return c.WriteJSON(http.StatusOK, out)
+}
+
+// viewParam returns the name of the view in the path.
+func viewParam(c *endpoint.Call) string { return endpoint.DecodeID(c.R.PathValue("view")) }
+
+func viewNotFound(name string) error {
+	return endpoint.Errorf(http.StatusNotFound, "Not Found: view %.80s does not exist", name)
+}
+
+func getViewZones(c *endpoint.Call) error {
+	view, err := c.OpenView()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	if !hasView(view, viewParam(c)) {
+		return viewNotFound(viewParam(c))
+	}
+	return c.WriteJSON(http.StatusOK, viewZones{viewZoneNames(view, viewParam(c))})
+}
+
+// viewZoneNames returns the names of the zones in a view.
+func viewZoneNames(view admin.Reader, viewName string) []string {
+	out := []string{}
+	for z := range view.Zones() {
+		if name := zoneNameInView(view, z, viewName); name != "" {
+			out = append(out, name)
+		}
+	}
+	return out
+}
+
+// zoneNameInView returns the name under which a view contains a zone, or an empty string.
+func zoneNameInView(view admin.Reader, z record.Zone, viewName string) string {
+	k := clientDataOf(view, z.Apex)
+	v, stored := k.Variants[viewName]
+	switch {
+	case stored && !v.Removed || admin.HasViewRecords(endpoint.Unrestricted(view), z, viewName):
+		return variantName(z.Apex, viewName)
+	case slices.Contains(k.DefaultViews, viewName):
+		return formatName(z.Apex)
+	}
+	return ""
+}
+
+// postViewZone adds a zone to a view. The variant of the zone follows from the VIEW records, so
+// this only stores what later requests return.
+func postViewZone(c *endpoint.Call) error {
+	var body viewZone
+	if err := c.ReadJSON(&body); err != nil {
+		return err
+	}
+	viewName := viewParam(c)
+	zone, variant := record.SplitVariant(body.Name)
+	apex, err := endpoint.ParseAbsoluteName("zone", zone)
+	switch {
+	case err != nil:
+		return err
+	case variant != "" && variant != viewName:
+		return endpoint.Errorf(http.StatusUnprocessableEntity, "%.300s is a variant for another view than %.80s; use %s", body.Name, viewName, variantName(apex, viewName))
+	}
+	_, err = editOpenedZone(c, zoneOpener(c, apex), func(view admin.Reader, z record.Zone) (change record.Change, err error) {
+		if !hasView(view, viewName) {
+			if change, err = admin.SetClientView(view, record.ClientView{Name: viewName}); err != nil {
+				return change, endpoint.Errorf(http.StatusUnprocessableEntity, "%v", err)
+			}
+		}
+		k := clientDataOf(view, z.Apex)
+		v, stored := k.Variants[viewName]
+		k.DefaultViews = slices.DeleteFunc(slices.Clone(k.DefaultViews), func(name string) bool { return name == viewName })
+		switch {
+		case variant != "":
+			v.Removed = false
+			k = k.withVariant(viewName, &v)
+		case admin.HasViewRecords(endpoint.Unrestricted(view), z, viewName):
+			return change, endpoint.Errorf(http.StatusUnprocessableEntity, "view %s has its own records in %s; DELETE the zone %s first", viewName, z.Apex, variantName(z.Apex, viewName))
+		default:
+			k.DefaultViews = append(k.DefaultViews, viewName)
+			if v.Removed = true; stored {
+				k = k.withVariant(viewName, v.ifCreated())
+			}
+		}
+		saved, err := k.saveChange(view, z.Apex)
+		change.Pre, change.Ops = append(change.Pre, saved.Pre...), append(change.Ops, saved.Ops...)
+		return change, err
+	})
+	if err != nil {
+		return err
+	}
+	return c.NoContent()
+}
+
+// ifCreated returns nil for a variant that was not created by a client.
+func (v *variant) ifCreated() *variant {
+	if !v.Created {
+		return nil
+	}
+	return v
+}
+
+// deleteViewZone removes a zone from a view, whose clients then get the default records. A variant
+// that was created by a client remains, with the same records as the zone.
+func deleteViewZone(c *endpoint.Call) error {
+	viewName := viewParam(c)
+	apex, variant, err := endpoint.ParseVariantID(c.R.PathValue("zone"))
+	if err != nil {
+		return err
+	}
+	view, err := c.OpenView()
+	if err != nil {
+		return err
+	}
+	z, ok := view.ZoneOf(apex)
+	view.Close()
+	if !ok || !z.Apex.Equal(apex) {
+		return c.NoContent()
+	}
+	_, err = editOpenedZone(c, zoneOpener(c, apex), func(view admin.Reader, z record.Zone) (change record.Change, err error) {
+		k := clientDataOf(view, z.Apex)
+		switch variant {
+		case "":
+			k.DefaultViews = slices.DeleteFunc(slices.Clone(k.DefaultViews), func(name string) bool { return name == viewName })
+			return k.saveChange(view, z.Apex)
+		case viewName:
+			v := k.Variants[viewName]
+			v.Removed = true
+			change, err = k.withVariant(viewName, v.ifCreated()).saveChange(view, z.Apex)
+			change.Ops = append(admin.RemoveViewRecords(endpoint.Unrestricted(view), z, viewName), change.Ops...)
+		}
+		return change, err
+	})
+	if err != nil {
+		return err
+	}
+	removeUnusedView(c, viewName)
+	return c.NoContent()
+}

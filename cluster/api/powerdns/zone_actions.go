@@ -1,0 +1,115 @@
+package powerdns
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"net/http"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// result is the response of PowerDNS to an action.
+type result struct {
+	Result string `json:"result"`
+}
+
+// openActionZone returns the zone of an action.
+func openActionZone(c *endpoint.Call) (z record.Zone, isSecondary bool, err error) {
+	view, z, err := c.OpenZone()
+	if err != nil {
+		return z, false, err
+	}
+	defer view.Close()
+	return z, view.ZoneSetting(z.Apex, record.ZoneSecondary) != nil, nil
+}
+
+func putNotify(c *endpoint.Call) error {
+	z, _, err := openActionZone(c)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := c.WriteContext()
+	defer cancel()
+	if err := c.Notify(ctx, z.Apex); err != nil {
+		return endpoint.ChangeError(err)
+	}
+	return c.WriteJSON(http.StatusOK, result{"Notification queued"})
+}
+
+func putRetrieve(c *endpoint.Call) error {
+	z, isSecondary, err := openActionZone(c)
+	if err != nil {
+		return err
+	}
+	if !isSecondary {
+		return endpoint.Errorf(http.StatusUnprocessableEntity, "%s is not a secondary zone, so it has no primaries", z.Apex)
+	}
+	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.WriteWait)
+	defer cancel()
+	if err := c.Backend.Refresh(ctx, z.Apex); err != nil {
+		return endpoint.ChangeError(err)
+	}
+	return c.WriteJSON(http.StatusOK, result{"Added retrieval request for '" + z.Apex.String() + "'"})
+}
+
+func putRectify(c *endpoint.Call) error {
+	if _, _, err := openActionZone(c); err != nil {
+		return err
+	}
+	return c.WriteJSON(http.StatusOK, result{"Rectified"})
+}
+
+// getExport responds with a zone file, either as text or in a JSON object.
+func getExport(c *endpoint.Call) error {
+	view, z, err := c.OpenZone()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	out := io.Writer(c)
+	contentType, suffix := "text/plain", ""
+	if wantsJSON(c.R) {
+		contentType, suffix = "application/json", `"}`
+	}
+	c.W.Header().Set("Content-Type", contentType)
+	if suffix != "" {
+		_, err = io.WriteString(out, `{"zone":"`)
+		out = jsonStringWriter{out}
+	}
+	sets := view.RRsets(z.ID, "")
+	if viewName := pathViewName(c); viewName != "" {
+		sets = servedRRsets(endpoint.Unrestricted(view), z, viewName)
+	}
+	if err == nil {
+		err = zonefile.Format(out, z.Apex, sets) // without comments, as PowerDNS does
+	}
+	if err == nil {
+		_, err = io.WriteString(c, suffix)
+	}
+	if err != nil {
+		panic(http.ErrAbortHandler) // the client sees an incomplete body instead of a short zone
+	}
+	return nil
+}
+
+// wantsJSON reports whether the client prefers JSON to text.
+func wantsJSON(r *http.Request) bool {
+	accept := strings.ToLower(strings.Join(r.Header.Values("Accept"), ","))
+	jsonIndex, textIndex := strings.Index(accept, "application/json"), strings.Index(accept, "text/")
+	return jsonIndex >= 0 && (textIndex < 0 || jsonIndex < textIndex)
+}
+
+// jsonStringWriter escapes text as part of a JSON string. Zone files only contain ASCII.
+type jsonStringWriter struct{ to io.Writer }
+
+func (w jsonStringWriter) Write(b []byte) (int, error) {
+	quoted, err := json.Marshal(string(b))
+	if err == nil {
+		_, err = w.to.Write(quoted[1 : len(quoted)-1])
+	}
+	return len(b), err
+}

@@ -1,0 +1,69 @@
+package powerdns
+
+import (
+	"net/http"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// editZone submits the change that build returns for the zone in the path. The preconditions of the
+// change must ensure that the zone is unchanged. If it has changed, build is called again. Nothing
+// is submitted if the change has no ops.
+func editZone(c *endpoint.Call, build func(view admin.Reader, z record.Zone) (record.Change, error)) error {
+	_, err := editOpenedZone(c, c.OpenZone, build)
+	return err
+}
+
+// editOpenedZone is like editZone for the zone that open returns. It returns the result of the
+// change.
+func editOpenedZone(c *endpoint.Call, open func() (admin.Reader, record.Zone, error), build func(view admin.Reader, z record.Zone) (record.Change, error)) (record.Result, error) {
+	for ; ; c.Attempt++ {
+		view, z, err := open()
+		if err != nil {
+			return record.Result{}, err
+		}
+		change, err := build(view, z)
+		view.Close()
+		if err != nil || len(change.Ops) == 0 && !endpoint.IsPreview(c.R) {
+			return record.Result{}, err
+		}
+		serial, conditional, err := endpoint.ParseIfMatch(c.R.Header.Get("If-Match"))
+		if err != nil {
+			return record.Result{}, err
+		}
+		if conditional {
+			change.Pre = append(change.Pre, record.Precondition{Kind: record.PreSerialIs, Owner: z.Apex, Serial: serial})
+		}
+		res, err := c.Submit(change)
+		if conditional || !c.ShouldRetry(err) {
+			return res, err
+		}
+	}
+}
+
+// settingUnchanged returns the precondition that a zone setting still has the value in the view.
+func settingUnchanged(view admin.Reader, apex record.Name, n record.ZoneSetting) record.Precondition {
+	p := record.Precondition{Kind: record.PreZoneSettingIs, Owner: apex, Type: n}
+	if value := view.ZoneSetting(apex, n); value != nil {
+		p.Data = [][]byte{value}
+	}
+	return p
+}
+
+// zoneOpener returns a function like OpenZone for a zone that is not in the path.
+func zoneOpener(c *endpoint.Call, apex record.Name) func() (admin.Reader, record.Zone, error) {
+	return func() (admin.Reader, record.Zone, error) {
+		view, err := c.OpenView()
+		if err != nil {
+			return nil, record.Zone{}, err
+		}
+		z, ok := view.ZoneOf(apex)
+		if !ok || !z.Apex.Equal(apex) {
+			view.Close()
+			return nil, z, endpoint.Errorf(http.StatusUnprocessableEntity, "zone %s does not exist; create it first, since a variant only contains the differences", apex)
+		}
+		return view, z, nil
+	}
+}

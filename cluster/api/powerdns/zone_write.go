@@ -1,0 +1,318 @@
+package powerdns
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// zoneBody is the request to create or change a zone. Missing members change nothing.
+type zoneBody struct {
+	Name        string                      `json:"name"`
+	Kind        *string                     `json:"kind"`
+	Masters     *[]string                   `json:"masters"`
+	Account     *string                     `json:"account"`
+	Nameservers []string                    `json:"nameservers"`
+	RRsets      endpoint.BoundedList[rrset] `json:"rrsets"`
+	Zone        string                      `json:"zone"` // zone file
+	SOAEditAPI  *string                     `json:"soa_edit_api"`
+	SOAEdit     *string                     `json:"soa_edit"`
+	APIRectify  *bool                       `json:"api_rectify"`
+	Catalog     *string                     `json:"catalog"`
+	Serial      number                      `json:"serial"` // serial of a new zone
+
+	DNSSEC      *bool   `json:"dnssec"`     // false: remove the signatures once no resolver expects them
+	NSEC3Param  *string `json:"nsec3param"` // NSEC3PARAM data; empty: NSEC
+	NSEC3Narrow bool    `json:"nsec3narrow"`
+	Presigned   bool    `json:"presigned"`
+
+	PrimaryKeys   *[]string `json:"master_tsig_key_ids"` // keys that allow clients to transfer the zone
+	SecondaryKeys *[]string `json:"slave_tsig_key_ids"`  // keys for transfers from the primaries
+}
+
+// settingsChange returns the change of the zone settings. isNew is true if the zone is being
+// created.
+func (b *zoneBody) settingsChange(view admin.Reader, apex record.Name, isNew bool) (c record.Change, err error) {
+	settings, err := b.signingSettings(view, apex)
+	if err != nil {
+		return c, err
+	}
+	next := clientDataOf(view, apex)
+	if b.SOAEditAPI != nil {
+		policy, err := parseSOAEdit(*b.SOAEditAPI)
+		if err != nil {
+			return c, err
+		}
+		settings = append(settings, "serial="+string(policy))
+		if next.SOAEditAPI = nil; *b.SOAEditAPI != soaEditName(policy) {
+			next.SOAEditAPI = b.SOAEditAPI
+		}
+	}
+	if b.Kind != nil {
+		catalog, err := next.setKind(*b.Kind, string(view.ZoneSetting(apex, record.ZoneCatalog)))
+		if err != nil {
+			return c, err
+		}
+		settings = append(settings, catalog...)
+		if err := b.checkMasters(view, apex); err != nil {
+			return c, err
+		}
+	}
+	if b.Masters != nil || b.SecondaryKeys != nil {
+		list, err := b.primaries(view, apex)
+		if err != nil {
+			return c, err
+		}
+		if len(list) > 0 {
+			settings = append(settings, "primaries="+secondary.FormatPrimaries(list))
+		} else if view.ZoneSetting(apex, record.ZoneSecondary) != nil {
+			settings = append(settings, "primaries=")
+		}
+	}
+	if b.Catalog != nil && (*b.Catalog != "" || !isNew) {
+		settings = append(settings, "member="+strings.TrimSuffix(*b.Catalog, "."))
+	}
+	if c.Ops, err = admin.ParseZoneSettings(apex, settings); err != nil {
+		return c, endpoint.Errorf(http.StatusUnprocessableEntity, "%v", err)
+	}
+	if b.Account != nil {
+		next.Account = *b.Account
+	}
+	if b.APIRectify != nil {
+		next.APIRectify = *b.APIRectify
+	}
+	if b.SOAEdit != nil {
+		if !slices.Contains(knownSOAEdits, strings.ToUpper(*b.SOAEdit)) {
+			return c, endpoint.Errorf(http.StatusUnprocessableEntity, "invalid soa_edit %.40q; valid values: INCREMENT-WEEKS, INCEPTION-EPOCH, INCEPTION-INCREMENT, EPOCH, NONE", *b.SOAEdit)
+		}
+		next.SOAEdit = *b.SOAEdit
+	}
+	saved, err := next.saveChange(view, apex)
+	if err != nil {
+		return c, err
+	}
+	if c.Ops = append(c.Ops, saved.Ops...); !isNew && len(saved.Ops) > 0 {
+		c.Pre = append(c.Pre, saved.Pre...)
+	}
+	if b.PrimaryKeys == nil {
+		return c, nil
+	}
+	rules, err := setTransferList(view, apex, true, *b.PrimaryKeys)
+	if len(rules.Ops) > 0 {
+		c.Ops, c.Pre = append(c.Ops, rules.Ops...), append(c.Pre, rules.Pre...)
+	}
+	return c, err
+}
+
+// primaries returns the requested primaries. Existing ones keep options that the PowerDNS API
+// cannot express. New ones use the TSIG key of the others.
+func (b *zoneBody) primaries(view admin.Reader, apex record.Name) ([]secondary.Primary, error) {
+	list := primariesOf(view, apex)
+	if b.Masters != nil {
+		existing := list
+		list = nil
+		for _, text := range *b.Masters {
+			p, err := secondary.ParsePrimary(text)
+			if err != nil || strings.ContainsAny(text, "%@#/") {
+				return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "masters: invalid address %.80q; for example 192.0.2.1 or 192.0.2.1:5300", text)
+			}
+			if len(existing) > 0 {
+				p.Key = existing[0].Key
+			}
+			if i := slices.IndexFunc(existing, func(q secondary.Primary) bool { return q.Addr == p.Addr }); i >= 0 {
+				p = existing[i]
+			}
+			list = append(list, p)
+		}
+	}
+	if b.SecondaryKeys == nil {
+		return list, nil
+	}
+	var key record.Name
+	switch ids := *b.SecondaryKeys; {
+	case len(ids) > 1:
+		return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "slave_tsig_key_ids: a zone can only use one key")
+	case len(ids) == 1 && len(list) == 0:
+		return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "slave_tsig_key_ids: the zone has no masters")
+	case len(ids) == 1:
+		name, err := record.ParseName(ids[0])
+		if err != nil || !access.HasKey(view, name) {
+			return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "slave_tsig_key_ids: unknown key %.80q", ids[0])
+		}
+		key = name.Lower()
+	}
+	for i := range list {
+		list[i].Key = key
+	}
+	return list, nil
+}
+
+func putZone(c *endpoint.Call) error {
+	var body zoneBody
+	if err := c.ReadJSON(&body); err != nil {
+		return err
+	}
+	err := editZone(c, func(view admin.Reader, z record.Zone) (record.Change, error) {
+		if viewName := pathViewName(c); viewName != "" {
+			return body.variantChange(view, z, viewName)
+		}
+		change, err := body.settingsChange(view, z.Apex, false)
+		if err != nil || body.RRsets == nil {
+			return change, err
+		}
+		content, err := body.contentOps(view, z)
+		change.Pre = append(change.Pre, record.Precondition{Kind: record.PreSerialIs, Owner: z.Apex, Serial: z.Serial})
+		change.Ops = append(content, change.Ops...)
+		return change, err
+	})
+	if err != nil {
+		return err
+	}
+	return c.NoContent()
+}
+
+func deleteZone(c *endpoint.Call) error {
+	if viewName := pathViewName(c); viewName != "" {
+		return deleteVariant(c, viewName)
+	}
+	apex, err := endpoint.ParseZoneID(c.R.PathValue("zone"))
+	if err != nil {
+		return err
+	}
+	res, err := c.SubmitOps(apex, []record.Op{endpoint.DeleteZoneOp(apex, endpoint.IsSet(c.R, endpoint.ForceParam))})
+	if err != nil {
+		return err
+	}
+	if res.Status == record.NotFound {
+		return endpoint.Errorf(http.StatusNotFound, "Not Found: zone %s does not exist", apex)
+	}
+	return c.NoContent()
+}
+
+func postZone(c *endpoint.Call) error {
+	var body zoneBody
+	if err := c.ReadJSON(&body); err != nil {
+		return err
+	}
+	if zone, viewName := record.SplitVariant(body.Name); viewName != "" {
+		return postVariant(c, &body, zone, viewName)
+	}
+	apex, err := endpoint.ParseAbsoluteName("zone", body.Name)
+	if err != nil {
+		return err
+	}
+	view, err := c.OpenView()
+	if err != nil {
+		return err
+	}
+	change, err := body.createChange(view, apex)
+	if z, ok := view.ZoneOf(apex); err == nil && c.R.Header.Get("If-Match") != "" && !(ok && z.Apex.Equal(apex)) {
+		err = endpoint.Errorf(http.StatusPreconditionFailed, "If-Match: zone %s does not exist", apex)
+	}
+	view.Close()
+	if err != nil {
+		return err
+	}
+	if _, err := c.Submit(change); err != nil {
+		return err
+	}
+	if view, err = c.OpenView(); err != nil {
+		return err
+	}
+	defer view.Close()
+	z, ok := view.ZoneOf(apex)
+	if !ok || !z.Apex.Equal(apex) {
+		return endpoint.Errorf(http.StatusNotFound, "the zone %s was created, but deleted by another client since", apex)
+	}
+	return writeZone(c, http.StatusCreated, view, z)
+}
+
+// createChange returns the change that creates the zone.
+func (b *zoneBody) createChange(view admin.Reader, apex record.Name) (change record.Change, err error) {
+	if b.SOAEditAPI == nil {
+		b.SOAEditAPI = new("DEFAULT")
+	}
+	if change, err = b.settingsChange(view, apex, true); err != nil {
+		return change, err
+	}
+	sets, servers, err := b.initialContent(apex)
+	if err != nil {
+		return change, err
+	}
+	notes := zoneNotesOf(view, apex)
+	ops, err := rrsetOps(apex, sets, notes)
+	if err != nil {
+		return change, err
+	}
+	data, err := admin.ZoneData(apex, "", "", servers)
+	if err != nil {
+		return change, endpoint.Errorf(http.StatusUnprocessableEntity, "%v", err)
+	}
+	data[0] = record.WithSerial(data[0], b.firstSerial())
+	created := admin.CreateZone(record.Op{Kind: record.OpZoneCreate, Owner: apex, TTL: admin.DefaultTTL, Data: data}, change.Ops)
+	change.Ops = append(created, ops...)
+	hasServers := len(servers) > 0 || slices.ContainsFunc(ops, func(op record.Op) bool { return op.Type == record.TypeNS && op.Owner.Equal(apex) })
+	if isSecondary := b.Masters != nil && len(*b.Masters) > 0; hasServers || isSecondary || notes == nil {
+		return change, nil
+	}
+	note, err := markPlaceholder(apex)
+	change.Ops = append(change.Ops, note)
+	return change, err
+}
+
+// initialContent returns the RRsets and name servers of a new zone.
+func (b *zoneBody) initialContent(apex record.Name) (sets []rrset, servers []record.Name, err error) {
+	for _, text := range b.Nameservers {
+		name, err := endpoint.ParseAbsoluteName("nameserver", text)
+		if err != nil {
+			return nil, nil, err
+		}
+		servers = append(servers, name)
+	}
+	sets = mergeRRsets(b.RRsets)
+	for i := range sets {
+		sets[i].ChangeType = "REPLACE"
+		if name, err := record.ParseName(sets[i].Name); len(servers) > 0 && err == nil && name.Equal(apex) && strings.EqualFold(sets[i].Type, "NS") {
+			return nil, nil, endpoint.Errorf(http.StatusUnprocessableEntity, "nameservers and rrsets both contain the name servers; send one of them")
+		}
+	}
+	if b.Zone != "" {
+		if len(sets) > 0 {
+			return nil, nil, endpoint.Errorf(http.StatusUnprocessableEntity, "zone and rrsets both contain the records; send one of them")
+		}
+		sets, err = parseZoneText(apex, b.Zone)
+	}
+	return sets, servers, err
+}
+
+// parseZoneText parses a zone file into RRsets.
+func parseZoneText(apex record.Name, text string) ([]rrset, error) {
+	type key struct {
+		owner string
+		t     record.Type
+	}
+	var out []rrset
+	at := map[key]int{}
+	_, err := zonefile.Read(strings.NewReader(text), zonefile.Options{Name: "zone", Form: zonefile.RFC1035, Origin: apex, DefaultTTL: admin.DefaultTTL}, func(rr zonefile.RR) error {
+		k := key{rr.Owner.Lower().String(), rr.Type}
+		i, ok := at[k]
+		if !ok {
+			i = len(out)
+			at[k] = i
+			out = append(out, rrset{Name: rr.Owner.String(), Type: zonefile.TypeString(rr.Type), TTL: numberOf(rr.TTL), ChangeType: "REPLACE"})
+		}
+		out[i].Records = append(out[i].Records, dnsData{Content: zonefile.FormatRData(rr.Type, rr.Data)})
+		return nil
+	})
+	if err != nil {
+		return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "%v", err)
+	}
+	return slices.Clip(out), nil
+}

@@ -1,0 +1,230 @@
+package powerdns
+
+import (
+	"encoding/json"
+	"net/http"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// zoneInfo is a zone in the list format of PowerDNS. PowerDNS-Admin requires all members.
+type zoneInfo struct {
+	ID             string   `json:"id"`
+	Name           string   `json:"name"`
+	URL            string   `json:"url"`
+	Kind           string   `json:"kind"` // Native, Master, Slave, Producer or Consumer
+	Serial         uint32   `json:"serial"`
+	NotifiedSerial uint32   `json:"notified_serial"`
+	EditedSerial   uint32   `json:"edited_serial"`
+	LastCheck      int64    `json:"last_check"` // Unix time in seconds; only for secondary zones
+	DNSSEC         bool     `json:"dnssec"`
+	Account        string   `json:"account"`
+	Masters        []string `json:"masters"`
+	Catalog        string   `json:"catalog"`
+}
+
+// zoneFull is a zone with all settings and RRsets.
+type zoneFull struct {
+	zoneInfo
+	Type          string   `json:"type"`
+	SOAEdit       string   `json:"soa_edit"`
+	SOAEditAPI    string   `json:"soa_edit_api"`
+	APIRectify    bool     `json:"api_rectify"`
+	NSEC3Param    string   `json:"nsec3param"`
+	NSEC3Narrow   bool     `json:"nsec3narrow"`
+	Presigned     bool     `json:"presigned"`
+	PrimaryKeys   []string `json:"master_tsig_key_ids"`
+	SecondaryKeys []string `json:"slave_tsig_key_ids"`
+	RRsets        []rrset  `json:"rrsets,omitempty"`
+}
+
+// clientData is stored with a zone for API clients and has no effect on Eider (record.ZoneClient).
+type clientData struct {
+	Kind         string              `json:"kind,omitempty"`
+	Account      string              `json:"account,omitempty"`
+	SOAEditAPI   *string             `json:"soa_edit_api,omitempty"` // as sent by the client, if the serial policy has another name
+	SOAEdit      string              `json:"soa_edit,omitempty"`
+	APIRectify   bool                `json:"api_rectify,omitempty"`
+	Metadata     map[string][]string `json:"metadata,omitempty"` // by kind
+	Variants     map[string]variant  `json:"variants,omitempty"` // by view
+	DefaultViews []string            `json:"plain,omitempty"`    // views to which the zone was added without a variant; has no effect
+}
+
+func clientDataOf(view admin.Reader, apex record.Name) (k clientData) {
+	_ = json.Unmarshal(view.ZoneSetting(apex, record.ZoneClient), &k) // only written here; missing data leaves k empty
+	return k
+}
+
+// zonesURL is the path of zones in responses.
+const zonesURL = "/api/v1/servers/localhost/zones/"
+
+func newZoneInfo(view admin.Reader, z record.Zone) zoneInfo {
+	k := clientDataOf(view, z.Apex)
+	info := zoneInfo{
+		ID: formatZoneID(z.Apex), Name: formatName(z.Apex), Kind: k.Kind, Account: k.Account,
+		Serial: z.Serial, NotifiedSerial: z.Serial, EditedSerial: z.Serial, DNSSEC: isSigned(view, z.Apex), Masters: []string{},
+	}
+	info.URL = zonesURL + info.ID
+	if info.Kind == "" {
+		info.Kind = "Native"
+	}
+	if view.ZoneSetting(z.Apex, record.ZoneSecondary) != nil {
+		info.Kind = "Slave"
+		for _, p := range primariesOf(view, z.Apex) {
+			info.Masters = append(info.Masters, addressText(p.Addr))
+		}
+	}
+	if kind := catalogKinds[string(view.ZoneSetting(z.Apex, record.ZoneCatalog))]; kind != "" {
+		info.Kind = kind
+	}
+	if value := view.ZoneSetting(z.Apex, record.ZoneMember); value != nil {
+		if m, err := record.DecodeMember(value); err == nil && endpoint.IsZoneVisible(view, m.Catalog) {
+			info.Catalog = m.Catalog.String()
+		}
+	}
+	return info
+}
+
+// primariesOf returns the primaries of a secondary zone, or nil for other zones.
+func primariesOf(view admin.Reader, apex record.Name) []secondary.Primary {
+	value := view.ZoneSetting(apex, record.ZoneSecondary)
+	if value == nil {
+		return nil
+	}
+	list, _ := secondary.DecodePrimaries(value) // cannot be decoded if it was written by a newer release
+	return list
+}
+
+// primaryKeyIDs returns the IDs of the TSIG keys for transfers from the primaries.
+func primaryKeyIDs(view admin.Reader, apex record.Name) []string {
+	out := []string{}
+	for _, p := range primariesOf(view, apex) {
+		if id := p.Key.String(); p.Key != "" && !slices.Contains(out, id) {
+			out = append(out, id)
+		}
+	}
+	return out
+}
+
+func getZones(c *endpoint.Call) error {
+	view, err := c.OpenView()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	out := endpoint.JSONArray{Call: c}
+	if text := c.R.URL.Query().Get("zone"); text != "" {
+		apex, viewName, err := endpoint.ParseVariantID(text)
+		if err != nil {
+			return err
+		}
+		if z, ok := view.ZoneOf(apex); ok && z.Apex.Equal(apex) && (viewName == "" || hasVariant(view, z, viewName)) {
+			out.Add(variantInfo(view, z, viewName))
+		}
+		return out.Finish("")
+	}
+	for z := range view.Zones() {
+		if !out.Add(newZoneInfo(view, z)) {
+			return nil
+		}
+		for _, viewName := range createdVariants(view, z) {
+			if !out.Add(variantInfo(view, z, viewName)) {
+				return nil
+			}
+		}
+	}
+	return out.Finish("")
+}
+
+func getZone(c *endpoint.Call) error {
+	view, z, err := c.OpenZone()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	c.W.Header().Set("ETag", endpoint.ETag(z.Serial))
+	return writeZone(c, http.StatusOK, view, z)
+}
+
+// writeZone responds with a zone. It streams the RRsets, so the memory it needs does not depend on
+// the size of the zone. VIEW records are only included if the type is requested: some clients fail
+// on unknown types or delete such records.
+func writeZone(c *endpoint.Call, status int, view admin.Reader, z record.Zone) error {
+	q := c.R.URL.Query()
+	k := clientDataOf(view, z.Apex)
+	full := zoneFull{
+		zoneInfo: newZoneInfo(view, z), Type: "Zone", SOAEdit: k.SOAEdit, SOAEditAPI: soaEditAPI(view, z.Apex), APIRectify: k.APIRectify, NSEC3Param: nsec3Param(view, z.Apex),
+		PrimaryKeys: transferList(view, z.Apex, true), SecondaryKeys: primaryKeyIDs(view, z.Apex),
+	}
+	for i := range full.PrimaryKeys {
+		full.PrimaryKeys[i] += "." // the ID of a key ends in a dot
+	}
+	viewName := pathViewName(c)
+	if viewName != "" {
+		full.setVariant(&k, z.Apex, viewName)
+		if original := k.Variants[viewName].SOAEditAPI; original != nil {
+			full.SOAEditAPI = *original
+		}
+	}
+	switch include := q.Get("rrsets"); include {
+	case "false":
+		return c.WriteJSON(status, full)
+	case "", "true":
+	default:
+		return endpoint.Errorf(http.StatusUnprocessableEntity, "rrsets: invalid value %.40q; expected true or false", include)
+	}
+	from, onlyName, t, err := parseRRsetFilter(q.Get("rrset_name"), q.Get("rrset_type"))
+	if err != nil {
+		return err
+	}
+	head, err := json.Marshal(full)
+	if err != nil {
+		return err
+	}
+	out := endpoint.JSONArray{Call: c, Status: status, Prefix: string(head[:len(head)-1]) + `,"rrsets":`}
+	disabled := q.Get("include_disabled") != "false"
+	sets := annotatedRRsets(view, z, from)
+	if viewName != "" {
+		sets = rrsetsInView(view, z, from, viewName)
+	}
+	for set := range sets {
+		if onlyName && !set.Owner.Equal(from) {
+			break
+		}
+		if t != 0 && set.Type != t || t == 0 && set.Type == record.TypeView || !disabled && len(set.Data) == 0 && len(set.note.Comments) == 0 {
+			continue
+		}
+		row := formatRRset(&set.RRset, &set.note, disabled)
+		row.Answered = set.generated
+		if !out.Add(row) {
+			return nil
+		}
+	}
+	return out.Finish("}")
+}
+
+// parseRRsetFilter parses the name and type of the requested RRsets.
+func parseRRsetFilter(name, typ string) (from record.Name, onlyName bool, t record.Type, err error) {
+	if typ != "" {
+		ok := false
+		if t, ok = zonefile.ParseType(typ); !ok {
+			return "", false, 0, endpoint.Errorf(http.StatusUnprocessableEntity, "rrset_type: unknown type %.40q", typ)
+		}
+	}
+	if name == "" {
+		if typ != "" {
+			return "", false, t, nil
+		}
+		return "", false, 0, nil
+	}
+	from, err = record.ParseName(name)
+	if err != nil {
+		err = endpoint.Errorf(http.StatusUnprocessableEntity, "rrset_name: %v", err)
+	}
+	return from, true, t, err
+}

@@ -1,0 +1,38 @@
+package powerdns
+
+import (
+	"net/http/httptest"
+	"testing"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
+)
+
+// A caller with access rules does not see that a zone belongs to an invisible catalog zone.
+func TestInvisibleCatalogIsOmitted(t *testing.T) {
+	st := storetest.Open(t)
+	st.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n", "$ORIGIN catalog.test.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n")
+	for _, set := range []struct {
+		apex    record.Name
+		setting string
+	}{{"\x07catalog\x04test\x00", "catalog=producer"}, {"\x07example\x03org\x00", "member=catalog.test"}} {
+		ops, err := admin.ParseZoneSettings(set.apex, []string{set.setting})
+		if err != nil {
+			t.Fatal(err)
+		}
+		st.Must(ops...)
+	}
+	view := st.View()
+	defer view.Close()
+	z, _ := view.ZoneOf("\x07example\x03org\x00")
+	env := endpoint.NewEnv(&endpoint.Options{Rules: access.NewCache(access.NewSecret("")).At})
+	c := endpoint.Call{Env: env, R: httptest.NewRequest("GET", "/", nil), Caller: admin.Caller{Role: tokens.Rules}}
+	part := c.Restrict(view)
+	if all, seen := newZoneInfo(view, z).Catalog, newZoneInfo(part, z).Catalog; all != "catalog.test." || seen != "" {
+		t.Errorf("catalog %q, with access rules %q", all, seen)
+	}
+}

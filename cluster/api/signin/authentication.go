@@ -1,0 +1,97 @@
+package signin
+
+import (
+	"fmt"
+	"net/http"
+	"net/netip"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/route"
+	"github.com/eider-dns/eider/cluster/tokens"
+)
+
+// Authorize returns the caller of a request, or an error if they may not use the route. Callers at
+// the admin socket and at operator_loc were authenticated there.
+func Authorize(env *endpoint.Env, r *http.Request, target *route.Route) (admin.Caller, error) {
+	var caller admin.Caller
+	var resolved bool
+	var err error
+	if env.Admin != nil {
+		caller, resolved, err = env.Admin.Asking(r)
+	}
+	switch {
+	case !resolved:
+		caller, err = authenticate(env, r, target.Role == route.Open)
+	case err != nil:
+		err = endpoint.Errorf(http.StatusUnauthorized, "Unauthorized: %v", err)
+	}
+	if err != nil {
+		return caller, err
+	}
+	if caller.Role == tokens.FactorRequired && !target.Allows(caller.Role) {
+		return caller, endpoint.Errorf(http.StatusForbidden, "%s must set up a second factor first: open Account in the web interface", caller.Who)
+	}
+	if !target.Allows(caller.Role) {
+		reason := fmt.Sprintf("%s has the role %s, but this requires the role %s", caller.Who, caller.Role, target.Role)
+		if caller.Role == tokens.Rules {
+			reason += "; " + env.AdminContacts()
+		}
+		return caller, endpoint.Errorf(http.StatusForbidden, "%s", reason)
+	}
+	return caller, nil
+}
+
+// authenticate returns the caller of a request at http_loc. On an open route, the caller has no
+// name. A token in the header takes precedence over a browser session.
+func authenticate(env *endpoint.Env, r *http.Request, open bool) (admin.Caller, error) {
+	if r.TLS == nil && !env.Plaintext && !(isLoopback(r.RemoteAddr) && isLoopback(r.Host)) && !isProxied(env, r) {
+		return admin.Caller{}, endpoint.Errorf(http.StatusForbidden, "this interface accepts plain HTTP only from this host; set http_auth with tls, or external_url and http_plaintext behind a proxy that terminates TLS")
+	}
+	if open {
+		return admin.Caller{From: r.RemoteAddr}, nil
+	}
+	return checkCredentials(env, r)
+}
+
+// checkCredentials returns the caller by the token, session cookie or client certificate of the
+// request.
+func checkCredentials(env *endpoint.Env, r *http.Request) (admin.Caller, error) {
+	key := strings.TrimSpace(r.Header.Get("X-API-Key"))
+	if key == "" {
+		key, _ = strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
+	}
+	if key == "" {
+		session, err := browserSession(env, r)
+		if err != nil && r.TLS != nil && len(r.TLS.PeerCertificates) > 0 { // http_auth requested it
+			if err := sameOrigin(r); err != nil {
+				return admin.Caller{}, err
+			}
+			caller, err := env.Backend.Operator(r.TLS, r.RemoteAddr)
+			if err != nil {
+				err = endpoint.Errorf(http.StatusUnauthorized, "Unauthorized: %v", err)
+			}
+			return caller, err
+		}
+		return session.Caller, err
+	}
+	caller, err := env.Backend.Redeem(key, r.RemoteAddr)
+	if err != nil {
+		return caller, endpoint.Errorf(http.StatusUnauthorized, "Unauthorized: %v", err)
+	}
+	return caller, nil
+}
+
+// isLoopback reports whether a host, with or without a port, is this host.
+func isLoopback(host string) bool {
+	if i := strings.LastIndexByte(host, ':'); i >= 0 && !strings.HasSuffix(host, "]") && strings.Count(host, ":") == 1 || strings.HasPrefix(host, "[") && strings.Contains(host, "]:") {
+		host = host[:i]
+	}
+	host = strings.Trim(host, "[]")
+	if strings.EqualFold(host, "localhost") {
+		return true
+	}
+	ip, err := netip.ParseAddr(host)
+	return err == nil && ip.Unmap().IsLoopback()
+}

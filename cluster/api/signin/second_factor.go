@@ -1,0 +1,109 @@
+package signin
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+
+	"github.com/boombuler/barcode/qr"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/tokens"
+)
+
+// factorEnrollment contains the secret of a new second factor.
+type factorEnrollment struct {
+	tokens.Enrolment
+	QR []string `json:"qr"` // QR code of the URL: a string for each row, with 1 for dark modules and 0 for light ones
+}
+
+type factorBody = admin.FactorProof
+
+// recoveryCodes replace the second factor if the device is lost. Each code works once.
+type recoveryCodes struct {
+	Paper []string `json:"paper"`
+}
+
+// requirePassword returns an error for callers that did not sign in with a password.
+func requirePassword(c *endpoint.Call) error {
+	if _, ok := c.Admin.Person(c.Caller); !ok {
+		return endpoint.Errorf(http.StatusForbidden, "a second factor requires a password, and %s signed in without one", c.Caller.Who)
+	}
+	return nil
+}
+
+func getFactor(c *endpoint.Call) error {
+	if err := requirePassword(c); err != nil {
+		return err
+	}
+	enrollment, err := c.Admin.NewFactor(c.Caller)
+	if err != nil {
+		return err
+	}
+	code, err := qr.Encode(enrollment.URL, qr.M, qr.Auto)
+	if err != nil {
+		return err
+	}
+	out := factorEnrollment{Enrolment: enrollment}
+	size := code.Bounds()
+	for y := size.Min.Y; y < size.Max.Y; y++ {
+		row := make([]byte, 0, size.Dx())
+		for x := size.Min.X; x < size.Max.X; x++ {
+			module := byte('0')
+			if dark, _, _, _ := code.At(x, y).RGBA(); dark == 0 {
+				module = '1'
+			}
+			row = append(row, module)
+		}
+		out.QR = append(out.QR, string(row))
+	}
+	return c.WriteJSON(http.StatusOK, out)
+}
+
+func postFactor(c *endpoint.Call) error {
+	if err := requirePassword(c); err != nil {
+		return err
+	}
+	var in factorBody
+	if err := c.ReadJSON(&in); err != nil {
+		return err
+	}
+	ctx, cancel := c.WriteContext()
+	defer cancel()
+	codes, session, err := c.Admin.SetFactor(ctx, c.Caller, in)
+	if err != nil {
+		return credentialError(err)
+	}
+	setSessionCookie(c, session)
+	return c.WriteJSON(http.StatusOK, recoveryCodes{codes})
+}
+
+func removeFactor(c *endpoint.Call) error {
+	if err := requirePassword(c); err != nil {
+		return err
+	}
+	var in factorBody
+	if err := c.ReadJSON(&in); err != nil {
+		return err
+	}
+	ctx, cancel := c.WriteContext()
+	defer cancel()
+	session, err := c.Admin.DropFactor(ctx, c.Caller, in)
+	if err != nil {
+		return credentialError(err)
+	}
+	setSessionCookie(c, session)
+	return c.NoContent()
+}
+
+// credentialError returns the HTTP error for a failed change of a password or second factor. It
+// replaces status 401, which would end the session.
+func credentialError(err error) error {
+	err = signInError(err)
+	var httpErr *endpoint.Error
+	if errors.As(err, &httpErr) && httpErr.Status == http.StatusUnauthorized {
+		httpErr.Status, httpErr.Text = http.StatusForbidden, strings.TrimPrefix(httpErr.Text, "Unauthorized: ")
+	}
+	return err
+}

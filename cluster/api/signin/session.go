@@ -1,0 +1,193 @@
+package signin
+
+import (
+	"errors"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Names of the session cookie. Browsers accept the __Host- prefix only over TLS, and then prevent
+// other hosts from setting the cookie. The other name is for plain HTTP on this host.
+const (
+	SecureCookie = "__Host-eider"
+	plainCookie  = "eider"
+)
+
+// sessionCookie returns an empty cookie with the name and attributes for the client's connection.
+func sessionCookie(env *endpoint.Env, r *http.Request) *http.Cookie {
+	c := &http.Cookie{Name: plainCookie, Path: "/", HttpOnly: true, SameSite: http.SameSiteStrictMode}
+	if r.TLS != nil || env.Plaintext || isProxied(env, r) {
+		c.Name, c.Secure = SecureCookie, true
+	}
+	return c
+}
+
+// externalURL returns the URL of the node behind a reverse proxy, or nil if none is configured.
+func externalURL(env *endpoint.Env) *url.URL {
+	if env.External == nil || env.External() == "" {
+		return nil
+	}
+	u, err := url.Parse(env.External()) // was validated with the configuration
+	if err != nil {
+		return nil
+	}
+	return u
+}
+
+// isProxied reports whether a request came from a reverse proxy on this host that terminates TLS
+// and preserves the Host header.
+func isProxied(env *endpoint.Env, r *http.Request) bool {
+	u := externalURL(env)
+	return u != nil && u.Scheme == "https" && strings.EqualFold(r.Host, u.Host) && isLoopback(r.RemoteAddr)
+}
+
+// browserSession returns the session from the cookie of a request.
+func browserSession(env *endpoint.Env, r *http.Request) (admin.SignedIn, error) {
+	cookie, err := r.Cookie(sessionCookie(env, r).Name)
+	if err != nil {
+		return admin.SignedIn{}, endpoint.Errorf(http.StatusUnauthorized, "Unauthorized: send a token as X-API-Key; create one with `eider token add NAME`, or open the web interface with `eider web`")
+	}
+	if err := sameOrigin(r); err != nil {
+		return admin.SignedIn{}, err
+	}
+	session, err := env.Backend.Resume(cookie.Value, r.RemoteAddr)
+	if err != nil {
+		return session, endpoint.Errorf(http.StatusUnauthorized, "Unauthorized: %v", err)
+	}
+	return session, nil
+}
+
+// sameOrigin returns an error if a page of another origin sent a request that can change data.
+// Browsers add the cookie to requests of any page.
+func sameOrigin(r *http.Request) error {
+	if err := new(http.CrossOriginProtection).Check(r); err != nil {
+		return endpoint.Errorf(http.StatusForbidden, "the request was sent by a page of another origin: %v", err)
+	}
+	return nil
+}
+
+// maxSignIn is the maximum length of the body of an unauthenticated request, in bytes.
+const maxSignIn = 8 << 10
+
+type signInBody = admin.SignIn
+
+// sessionBody describes the caller and their permissions.
+type sessionBody struct {
+	Who      string      `json:"who"` // name in the change history
+	Role     tokens.Role `json:"role"`
+	Until    string      `json:"until,omitempty"`    // expiration of the session; empty for tokens
+	Node     string      `json:"node"`               // ID of the node that responded
+	Password bool        `json:"password,omitempty"` // the caller signed in with a password and can change it
+	Factor   bool        `json:"factor,omitempty"`   // has a second factor
+	Paper    int         `json:"paper_codes"`        // number of unused recovery codes
+
+	Groups []string      `json:"groups,omitempty"` // for role admin: groups of the OpenID provider that access rules may name
+	Rules  []string      `json:"rules,omitempty"`  // for role rules: access rules of the caller, as flags of `eider acl add`
+	May    []access.Rule `json:"may,omitempty"`    // the same access rules as objects
+	Views  []string      `json:"views,omitempty"`  // for role rules: names of all views, if the caller may change VIEW records
+	Ask    string        `json:"ask,omitempty"`    // for role rules: who can grant more permissions
+}
+
+func writeSession(c *endpoint.Call, session admin.SignedIn) error {
+	out := sessionBody{Who: session.Who, Role: session.Role, Node: c.Backend.Status().ID}
+	if !session.Until.IsZero() {
+		out.Until = session.Until.Format(time.RFC3339)
+	}
+	if c.Admin != nil {
+		if user, ok := c.Admin.Person(session.Caller); ok {
+			out.Password, out.Factor, out.Paper = true, user.Factor, user.Paper
+		}
+	}
+	if session.Role == tokens.Admin && c.Groups != nil {
+		out.Groups = c.Groups()
+	}
+	if c.Caller = session.Caller; c.IsRestricted() {
+		view, err := c.OpenView()
+		if err != nil {
+			return err
+		}
+		defer view.Close()
+		out.Ask = c.AdminContacts()
+		for _, r := range c.Rules(view).For(c.AccessIdentity(), access.Update) {
+			out.Rules, out.May = append(out.Rules, admin.RuleText(&r)), append(out.May, r)
+			if out.Views == nil && slices.Contains(r.Types, record.TypeView) {
+				for _, v := range admin.ClientViews(view) {
+					out.Views = append(out.Views, v.Name)
+				}
+			}
+		}
+	}
+	return c.WriteJSON(http.StatusOK, out)
+}
+
+func getSession(c *endpoint.Call) error {
+	session, err := browserSession(c.Env, c.R)
+	if err != nil || session.Who != c.Caller.Who { // the request was authenticated by a token
+		session = admin.SignedIn{Caller: c.Caller}
+	} else {
+		listSession(c, session) // the session may have started without a quorum, or on a node of an earlier release
+	}
+	return writeSession(c, session)
+}
+
+func postSession(c *endpoint.Call) error {
+	if err := sameOrigin(c.R); err != nil {
+		return err
+	}
+	var in signInBody
+	if err := c.ReadJSON(&in); err != nil {
+		return err
+	}
+	session, err := c.Backend.SignIn(c.R.Context(), in, c.R.RemoteAddr)
+	if err != nil {
+		return signInError(err)
+	}
+	setSessionCookie(c, session)
+	return writeSession(c, session)
+}
+
+// setSessionCookie sets the session cookie in the browser.
+func setSessionCookie(c *endpoint.Call, session admin.SignedIn) {
+	cookie := sessionCookie(c.Env, c.R)
+	cookie.Value, cookie.Expires = session.Text, session.Until
+	http.SetCookie(c.W, cookie)
+	listSession(c, session)
+}
+
+// signInError returns the HTTP error for a failed sign-in.
+func signInError(err error) error {
+	retryable, outcomeKnown := admin.Retryable(err)
+	switch {
+	case errors.Is(err, tokens.ErrCodeRequired), errors.Is(err, tokens.ErrWrongCode), errors.Is(err, tokens.ErrUsedCode):
+		return &endpoint.Error{Status: http.StatusUnauthorized, Text: "Unauthorized: " + err.Error(), NeedsCode: true}
+	case errors.Is(err, tokens.ErrTooManyAttempts), errors.Is(err, tokens.ErrTooManyCodes):
+		return endpoint.Errorf(http.StatusTooManyRequests, "%v", err)
+	case errors.Is(err, tokens.ErrInvalidPassword):
+		return endpoint.Errorf(http.StatusUnprocessableEntity, "%v", err)
+	case retryable || !outcomeKnown: // setting a password is a change
+		return endpoint.ChangeError(err)
+	}
+	return endpoint.Errorf(http.StatusUnauthorized, "Unauthorized: %v", err)
+}
+
+func deleteSession(c *endpoint.Call) error {
+	if err := sameOrigin(c.R); err != nil {
+		return err
+	}
+	if session, err := browserSession(c.Env, c.R); err == nil && c.Admin != nil {
+		c.Admin.SignOut(c.R.Context(), session)
+	}
+	cookie := sessionCookie(c.Env, c.R)
+	cookie.MaxAge = -1
+	http.SetCookie(c.W, cookie)
+	return c.NoContent()
+}

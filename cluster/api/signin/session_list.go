@@ -1,0 +1,50 @@
+package signin
+
+import (
+	"errors"
+	"net/http"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/tokens"
+)
+
+// listSession adds a browser session to the session list of the cluster.
+func listSession(c *endpoint.Call, session admin.SignedIn) {
+	if c.Admin != nil {
+		c.Admin.ListSession(session, c.R.UserAgent())
+	}
+}
+
+func getSessions(c *endpoint.Call) error {
+	view, err := c.OpenView() // waits until this node is up to date
+	if err != nil {
+		return err
+	}
+	view.Close()
+	out, err := c.Admin.Sessions(c.Caller)
+	if err != nil {
+		return endpoint.AccessError(err)
+	}
+	if cookie, err := c.R.Cookie(sessionCookie(c.Env, c.R).Name); err == nil {
+		id := tokens.SessionID(cookie.Value)
+		for i := range out {
+			out[i].Current = out[i].ID == id
+		}
+	}
+	return c.WriteJSON(http.StatusOK, out)
+}
+
+func endSession(c *endpoint.Call) error {
+	ctx, cancel := c.WriteContext()
+	defer cancel()
+	err := c.Admin.EndSession(ctx, c.Caller, c.R.PathValue("id"))
+	var missing *admin.NoSessionError
+	switch {
+	case errors.As(err, &missing):
+		return endpoint.Errorf(http.StatusNotFound, "Not Found: %v", err)
+	case err != nil:
+		return endpoint.AccessError(err)
+	}
+	return c.NoContent()
+}
