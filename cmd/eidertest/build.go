@@ -19,32 +19,31 @@ const module = "github.com/eider-dns/eider"
 // nothing.
 const binaryEnv = "EIDER_TEST_BINARY"
 
-// Build builds the eider binary into dir and gives its path. The tests of several packages,
-// which run beside each other, want the same one: without flags or with -race alone it is
-// linked once, kept in bin/test of the source tree, and linked again when the source has changed.
+// Build builds the eider binary into dir and returns its path. A binary without flags, or with only
+// -race, is cached in bin/test of the source tree, so that the tests of several packages share it.
+// It is relinked when the source changes.
 func Build(dir string, flags ...string) (string, error) {
 	bin := filepath.Join(dir, "eider")
-	if given := os.Getenv(binaryEnv); given != "" {
-		return bin, link(given, bin)
+	if prebuilt := os.Getenv(binaryEnv); prebuilt != "" {
+		return bin, linkOrCopy(prebuilt, bin)
 	}
-	top, err := findSource()
+	root, err := findSource()
 	if err != nil {
 		return "", err
 	}
 	if len(flags) == 0 || slices.Equal(flags, []string{"-race"}) {
-		if kept, unlock, err := keep(top, "eider"+strings.Join(flags, "")); err == nil {
+		if cached, unlock, err := lockCachedBinary(root, "eider"+strings.Join(flags, "")); err == nil {
 			defer unlock()
-			if err := build(kept, flags); err != nil {
+			if err := build(cached, flags); err != nil {
 				return "", err
 			}
-			return bin, link(kept, bin)
-		} // a source tree that cannot be written to
+			return bin, linkOrCopy(cached, bin)
+		} // the source tree is read-only
 	}
 	return bin, build(bin, flags)
 }
 
-// build leaves out the tables of debuggers, as releases do: they are a third of what is linked,
-// copied and packed.
+// build omits debug information, as releases do. It makes up a third of the binary.
 func build(bin string, flags []string) error {
 	args := append(append([]string{"build", "-ldflags=-s -w"}, flags...), "-o", bin, module+"/cmd/eider")
 	var out []byte
@@ -56,11 +55,11 @@ func build(bin string, flags []string) error {
 	return nil
 }
 
-// source is all that the binary is made of: files, and folders for those in them.
-var source atomic.Pointer[[]string]
+// sourcePaths lists the files and package directories from which the binary is built.
+var sourcePaths atomic.Pointer[[]string]
 
-// findSource fills source, and gives the folder of the module.
-func findSource() (top string, err error) {
+// findSource sets sourcePaths and returns the root directory of the module.
+func findSource() (root string, err error) {
 	const format = `{{with .Module}}{{if .Main}}{{.GoMod}}{{"\n"}}{{$.Dir}}{{"\n"}}{{range $.EmbedFiles}}{{$.Dir}}/{{.}}{{"\n"}}{{end}}{{end}}{{end}}`
 	var out []byte
 	Fetching(func() { out, err = exec.Command("go", "list", "-deps", "-f", format, module+"/cmd/eider").Output() })
@@ -69,20 +68,19 @@ func findSource() (top string, err error) {
 	}
 	paths := strings.Fields(string(out))
 	if len(paths) == 0 {
-		return "", errors.New("eider is built from its source tree alone")
+		return "", errors.New("cannot build eider outside its source tree")
 	}
-	top = filepath.Dir(paths[0])
+	root = filepath.Dir(paths[0])
 	slices.Sort(paths)
 	paths = slices.Compact(paths)
-	source.Store(&paths)
-	return top, nil
+	sourcePaths.Store(&paths)
+	return root, nil
 }
 
-// lookAtSource has `go test` know what a test depends on: it takes the result of an earlier run as
-// long as the files that the tests of that run looked at are as they were, and knows of none that a
-// process was built from.
-func lookAtSource() {
-	if paths := source.Load(); paths != nil {
+// registerSourceDeps opens the sources of the binary, so that a change to them invalidates cached
+// test results. `go test` tracks only the files that the test process itself opens.
+func registerSourceDeps() {
+	if paths := sourcePaths.Load(); paths != nil {
 		for _, path := range *paths {
 			if f, err := os.Open(path); err == nil {
 				f.Close()
@@ -91,9 +89,9 @@ func lookAtSource() {
 	}
 }
 
-// keep gives the place where a binary is kept, which is the caller's until unlock.
-func keep(top, name string) (path string, unlock func(), err error) {
-	dir := filepath.Join(top, "bin", "test")
+// lockCachedBinary returns the path of a cached binary, which is locked until unlock is called.
+func lockCachedBinary(root, name string) (path string, unlock func(), err error) {
+	dir := filepath.Join(root, "bin", "test")
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", nil, err
 	}
@@ -108,9 +106,9 @@ func keep(top, name string) (path string, unlock func(), err error) {
 	return path, func() { lock.Close() }, nil
 }
 
-// link gives the file a second name, which stays when the first is built anew; on another file
-// system it copies.
-func link(from, to string) error {
+// linkOrCopy creates a hard link, which survives a rebuild of the original. Across file systems it
+// copies the file.
+func linkOrCopy(from, to string) error {
 	_ = os.Remove(to)
 	if os.Link(from, to) == nil {
 		return nil

@@ -1,9 +1,8 @@
-// Package eidertest runs clusters of real eider processes on loopback, for tests
-// and benchmarks that must see what an operator sees.
+// Package eidertest runs clusters of real eider processes on loopback, for end-to-end tests and
+// benchmarks.
 //
-// It owns the build of the binary, ports, data folders, start and end of each
-// process, and the ways to talk to one: DNS, the admin socket, standard input. It
-// knows nothing of what is inside a node.
+// It builds the binary, allocates ports and data directories, and starts and stops processes. It
+// treats a node as a black box, reached through DNS, the admin socket and standard input.
 package eidertest
 
 import (
@@ -24,19 +23,19 @@ import (
 	_ "github.com/eider-dns/eider/cluster/clustertest/testenv" // sets short socket paths and adds the directories of daemons to PATH
 )
 
-// Patience is how long a condition may take to come true on a busy machine.
+// Patience is the timeout for conditions. It allows for a busy host.
 const Patience = 2 * time.Minute
 
-// Cluster is a set of nodes with one config. Its methods are for one goroutine,
-// those of its nodes for any.
+// Cluster is a set of nodes that share a configuration. Its methods are not safe for concurrent
+// use; those of its nodes are.
 type Cluster struct {
 	Bin    string
-	Dir    string // holds the config and the data folders
+	Dir    string // contains the configuration and the data directories
 	Config string // path of cluster-config.json
 	Nodes  []*Node
-	Env    []string // of commands that Run runs, besides that of this process
+	Env    []string // additional environment for Run
 
-	signed []string // apexes of zones that SignZones had signed
+	signed []string // zones that SignZones has signed
 }
 
 // Node is one node of a cluster, running or not.
@@ -47,11 +46,11 @@ type Node struct {
 	HTTP    string
 	DataDir string
 	Socket  string
-	Bin     string   // instead of the cluster's, if set
-	Env     []string // besides that of this process
+	Bin     string   // overrides Cluster.Bin if set
+	Env     []string // additional environment
 
 	cluster *Cluster
-	config  string // path of its config
+	config  string // path of the configuration file
 	mu      sync.Mutex
 	cmd     *exec.Cmd
 	stdin   io.WriteCloser
@@ -60,19 +59,19 @@ type Node struct {
 	status  error
 }
 
-// New lays out a cluster of n nodes in dir: ports, config, data folders. extra are
-// further top-level keys of the config.
+// New configures a cluster of n nodes in dir without starting it. extra contains additional
+// top-level configuration keys.
 func New(bin, dir string, n int, extra map[string]any) (*Cluster, error) {
-	lookAtSource()
+	registerSourceDeps()
 	c := &Cluster{Bin: bin, Dir: dir, Config: filepath.Join(dir, "cluster-config.json")}
 	nodes := map[string]any{}
-	free, err := FreePorts(3 * n)
+	freePorts, err := FreePorts(3 * n)
 	if err != nil {
 		return nil, err
 	}
 	for i := range n {
 		id := strconv.Itoa(i)
-		addr := func(k int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(free[3*i+k])) }
+		addr := func(k int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(freePorts[3*i+k])) }
 		data := filepath.Join(dir, "data"+id)
 		node := &Node{ID: id, Raft: addr(0), Query: addr(1), HTTP: addr(2), DataDir: data, Socket: filepath.Join(data, "admin.sock"), cluster: c, config: c.Config}
 		c.Nodes = append(c.Nodes, node)
@@ -95,43 +94,43 @@ func New(bin, dir string, n int, extra map[string]any) (*Cluster, error) {
 	return c, c.addSecret()
 }
 
-// Top sets further top-level keys of a node that Add laid out.
+// Top sets top-level keys in the node's configuration file. A node created by Add has its own file.
 func (n *Node) Top(keys map[string]any) error {
-	return n.rewrite(func(all map[string]any) { maps.Copy(all, keys) })
+	return n.editConfig(func(config map[string]any) { maps.Copy(config, keys) })
 }
 
-// Own sets further keys of a node that New laid out.
+// Own sets keys in the node's entry under "nodes".
 func (n *Node) Own(keys map[string]any) error {
-	return n.rewrite(func(all map[string]any) {
-		maps.Copy(all["nodes"].(map[string]any)[n.ID].(map[string]any), keys)
+	return n.editConfig(func(config map[string]any) {
+		maps.Copy(config["nodes"].(map[string]any)[n.ID].(map[string]any), keys)
 	})
 }
 
-// rewrite changes the config of a node.
-func (n *Node) rewrite(change func(all map[string]any)) error {
+// editConfig applies change to the node's configuration file.
+func (n *Node) editConfig(change func(config map[string]any)) error {
 	b, err := os.ReadFile(n.config)
 	if err != nil {
 		return err
 	}
-	all := map[string]any{}
-	if err := json.Unmarshal(b, &all); err != nil {
+	config := map[string]any{}
+	if err := json.Unmarshal(b, &config); err != nil {
 		return err
 	}
-	change(all)
-	if b, err = json.MarshalIndent(all, "", "  "); err != nil {
+	change(config)
+	if b, err = json.MarshalIndent(config, "", "  "); err != nil {
 		return err
 	}
 	return os.WriteFile(n.config, b, 0o644)
 }
 
-// Add lays out one more node, whose config names itself alone; extra are further keys of it, nil
-// takes one away, and "data_dir" is another folder. It is to be started with --join.
+// Add configures an additional node, to be started with --join. Its configuration file lists no
+// other node. extra overrides keys of its entry, including "data_dir"; a nil value deletes a key.
 func (c *Cluster) Add(id string, extra map[string]any) (*Node, error) {
-	free, err := FreePorts(3)
+	freePorts, err := FreePorts(3)
 	if err != nil {
 		return nil, err
 	}
-	addr := func(k int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(free[k])) }
+	addr := func(k int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(freePorts[k])) }
 	data := filepath.Join(c.Dir, "data"+id)
 	if other, ok := extra["data_dir"].(string); ok {
 		data = other
@@ -140,14 +139,14 @@ func (c *Cluster) Add(id string, extra map[string]any) (*Node, error) {
 		ID: id, Raft: addr(0), Query: addr(1), HTTP: addr(2), DataDir: data, Socket: filepath.Join(data, "admin.sock"),
 		cluster: c, config: filepath.Join(c.Dir, "node"+id+".json"),
 	}
-	own := map[string]any{"raft_loc": node.Raft, "query_loc": node.Query, "http_loc": node.HTTP, "data_dir": data}
+	nodeConfig := map[string]any{"raft_loc": node.Raft, "query_loc": node.Query, "http_loc": node.HTTP, "data_dir": data}
 	for k, v := range extra {
-		own[k] = v
+		nodeConfig[k] = v
 		if v == nil {
-			delete(own, k)
+			delete(nodeConfig, k)
 		}
 	}
-	config := map[string]any{"nodes": map[string]any{id: own}}
+	config := map[string]any{"nodes": map[string]any{id: nodeConfig}}
 	if Signed() {
 		config["secret_file"] = secretFile
 	}
@@ -159,8 +158,8 @@ func (c *Cluster) Add(id string, extra map[string]any) (*Node, error) {
 	return node, os.WriteFile(node.config, b, 0o644)
 }
 
-// FreePorts finds n ports that are free for TCP and UDP on loopback, and that nobody
-// else who looks here gets, in this process or another.
+// FreePorts returns n loopback ports that are free for TCP and UDP. No other caller receives them,
+// in this process or another.
 func FreePorts(n int) ([]int, error) { return ports.Free(n) }
 
 // StartAll starts all nodes with the same arguments.
@@ -173,7 +172,7 @@ func (c *Cluster) StartAll(args ...string) error {
 	return nil
 }
 
-// StopAll kills what still runs.
+// StopAll kills all running nodes.
 func (c *Cluster) StopAll() {
 	for _, n := range c.Nodes {
 		n.Signal(syscall.SIGKILL)
@@ -184,21 +183,21 @@ func (c *Cluster) StopAll() {
 }
 
 const (
-	// pollFirst is how soon Until looks again, and pollMost the longest it lets pass.
-	pollFirst, pollMost = 5 * time.Millisecond, 25 * time.Millisecond
-	// pollPart is the part of the time waited so far after which it looks again: what takes long is
-	// seen little later, and looking takes the processor from what it waits for.
-	pollPart = 10
+	// Bounds of the polling interval of Until.
+	minPollInterval, maxPollInterval = 5 * time.Millisecond, 25 * time.Millisecond
+	// The interval is the elapsed time divided by pollDivisor, so that polling does not take CPU
+	// time from slow operations.
+	pollDivisor = 10
 )
 
-// Until waits for a condition; what names it in the error.
+// Until waits up to Patience for cond to become true. what describes the condition in the error.
 func Until(what string, cond func() bool) error {
 	for start := time.Now(); !cond(); {
 		waited := time.Since(start)
 		if waited > Patience {
-			return fmt.Errorf("after %v still not so: %s", Patience, what)
+			return fmt.Errorf("timed out after %v waiting for condition: %s", Patience, what)
 		}
-		time.Sleep(min(max(pollFirst, waited/pollPart), pollMost))
+		time.Sleep(min(max(minPollInterval, waited/pollDivisor), maxPollInterval))
 	}
 	return nil
 }

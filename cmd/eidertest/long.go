@@ -12,9 +12,8 @@ type test interface {
 	Skipf(format string, args ...any)
 }
 
-// Long leaves a test out unless it is asked for by -run. What floods, measures or lasts is named
-// TestLong...: it wants the machine for itself, and `make test-long` runs it, one such test after
-// the other.
+// Long skips a test unless -run names it. Floods, measurements and soak tests are named TestLong...
+// and need an idle host, so `make test-long` runs them one at a time.
 func Long(t test) {
 	t.Helper()
 	onlyIfNamed(t, "Long", "make test-long")
@@ -30,6 +29,6 @@ func Matrix(t test) {
 func onlyIfNamed(t test, word, target string) {
 	t.Helper()
 	if run := flag.Lookup("test.run"); run == nil || !strings.Contains(run.Value.String(), word) {
-		t.Skipf("%s runs it, and so does go test -run %s", target, t.Name())
+		t.Skipf("run it with %s or go test -run %s", target, t.Name())
 	}
 }

@@ -170,7 +170,7 @@ func matrixRelays(t *testing.T, primary *eidertest.Cluster, zones []matrixZone) 
 	var notify []string
 	for _, m := range matrixServers {
 		if _, err := m.Path(); err != nil {
-			t.Logf("left out: %v", err)
+			t.Logf("skipped: %v", err)
 			continue
 		}
 		s := others.Setup{Dir: t.TempDir(), Options: m.options}

@@ -16,85 +16,85 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// workload changes and asks at nodes that come and go, and keeps account.
+// workload sends changes and queries to a varying set of nodes and tracks acknowledged changes.
 type workload struct {
-	t     *testing.T
-	rates rates
-	wg    sync.WaitGroup
-	next  atomic.Int64
-	mu    sync.Mutex
-	acked []ack
-	asked int // questions, at nodes that were dropped
-	at    map[*eidertest.Node]*duty
+	t       *testing.T
+	rates   rates
+	wg      sync.WaitGroup
+	next    atomic.Int64
+	mu      sync.Mutex
+	acked   []ackedChange
+	queries int // sent to nodes that have been removed
+	active  map[*eidertest.Node]*nodeWorkload
 }
 
-// ack is a change that was answered OK, and who did.
-type ack struct {
+// ackedChange is a change and the node that acknowledged it.
+type ackedChange struct {
 	change int64
-	by     *eidertest.Node
+	node   *eidertest.Node
 }
 
-// duty is what is under way at one node.
-type duty struct {
+// nodeWorkload is the running workload of one node.
+type nodeWorkload struct {
 	stop  chan struct{}
 	probe *eidertest.Probe
 }
 
-// rates are those at each node, a second. Without questions there is no probe.
-type rates struct{ questions, changes int }
+// workloadRates are per node and second. A query rate of 0 disables the probe.
+type rates struct{ queries, changes int }
 
-// gently is enough to be under way at every step, and little enough for a busy machine.
-var gently = rates{questions: 20, changes: 20}
+// lightLoad is enough to overlap every step of a test without overloading a busy host.
+var lightLoad = rates{queries: 20, changes: 20}
 
 func startWorkload(t *testing.T, nodes ...*eidertest.Node) *workload {
-	return startWorkloadAt(t, gently, nodes...)
+	return startWorkloadAt(t, lightLoad, nodes...)
 }
 
 func startWorkloadAt(t *testing.T, rates rates, nodes ...*eidertest.Node) *workload {
-	l := &workload{t: t, rates: rates, at: map[*eidertest.Node]*duty{}}
+	l := &workload{t: t, rates: rates, active: map[*eidertest.Node]*nodeWorkload{}}
 	for _, n := range nodes {
 		l.add(n)
 	}
 	return l
 }
 
-// add begins changes and questions at a node that answers.
+// add starts sending changes and queries to a running node.
 func (l *workload) add(n *eidertest.Node) {
 	l.t.Helper()
-	d := &duty{stop: make(chan struct{})}
-	if l.rates.questions > 0 {
-		probe, err := n.Probe(l.rates.questions, "www.zone.test.", dns.TypeA, func(m *dns.Msg) bool {
+	d := &nodeWorkload{stop: make(chan struct{})}
+	if l.rates.queries > 0 {
+		probe, err := n.Probe(l.rates.queries, "www.zone.test.", dns.TypeA, func(m *dns.Msg) bool {
 			return m.Rcode == dns.RcodeSuccess && m.Authoritative && len(m.Answer) == 1
 		})
 		must(l.t, err)
 		d.probe = probe
 	}
-	l.at[n] = d
+	l.active[n] = d
 	l.wg.Go(func() {
-		pace := time.NewTicker(time.Second / time.Duration(l.rates.changes))
-		defer pace.Stop()
+		ticker := time.NewTicker(time.Second / time.Duration(l.rates.changes))
+		defer ticker.Stop()
 		for {
 			select {
 			case <-d.stop:
 				return
-			case <-pace.C:
+			case <-ticker.C:
 			}
 			i := l.next.Add(1)
 			if got, err := n.Line(fmt.Sprintf("ADD: load%d.zone.test A 192.0.2.7", i)); err == nil && strings.HasPrefix(got, "OK") {
 				l.mu.Lock()
-				l.acked = append(l.acked, ack{i, n})
+				l.acked = append(l.acked, ackedChange{i, n})
 				l.mu.Unlock()
 			}
 		}
 	})
 }
 
-// drop ends them, before the node is taken away.
-func (l *workload) drop(nodes ...*eidertest.Node) {
+// remove stops the workload on nodes. Call it before stopping them.
+func (l *workload) remove(nodes ...*eidertest.Node) {
 	l.t.Helper()
 	for _, n := range nodes {
-		if d := l.at[n]; d != nil {
-			delete(l.at, n)
+		if d := l.active[n]; d != nil {
+			delete(l.active, n)
 			close(d.stop)
 			if d.probe == nil {
 				continue
@@ -102,50 +102,49 @@ func (l *workload) drop(nodes ...*eidertest.Node) {
 			if err := d.probe.Stop(); err != nil {
 				l.t.Errorf("node %s: %v", n.ID, err)
 			}
-			l.asked += d.probe.Sent
+			l.queries += d.probe.Sent
 		}
 	}
 }
 
-// count is how many changes were acknowledged.
+// count returns the number of acknowledged changes.
 func (l *workload) count() int { l.mu.Lock(); defer l.mu.Unlock(); return len(l.acked) }
 
-// goOn waits until changes get through again.
-func (l *workload) goOn() {
+// waitProgress waits until more changes are acknowledged.
+func (l *workload) waitProgress() {
 	l.t.Helper()
 	n := l.count()
 	must(l.t, eidertest.Until("20 more changes", func() bool { return l.count() >= n+20 }))
 }
 
-// takenBy waits until each of the nodes acknowledges changes, which it does once it knows the
-// leader.
+// waitAckedBy waits until each node acknowledges changes, which implies that it knows the leader.
 func (l *workload) takenBy(nodes ...*eidertest.Node) {
 	l.t.Helper()
 	from := l.count()
-	must(l.t, eidertest.Until("each takes 5 changes", func() bool {
+	must(l.t, eidertest.Until("each node acknowledges 5 changes", func() bool {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		by := map[*eidertest.Node]int{}
 		for _, a := range l.acked[from:] {
-			by[a.by]++
+			by[a.node]++
 		}
 		return !slices.ContainsFunc(nodes, func(n *eidertest.Node) bool { return by[n] < 5 })
 	}))
 }
 
-// without leaves out what nodes acknowledged whose disks are lost: a majority of them may have had
-// it alone.
-func (l *workload) without(lost ...*eidertest.Node) {
+// discardAcksOf forgets the changes acknowledged by nodes whose disks are lost. If those nodes were
+// a majority, no other node may have the changes.
+func (l *workload) discardAcksOf(lost ...*eidertest.Node) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.acked = slices.DeleteFunc(l.acked, func(a ack) bool { return slices.Contains(lost, a.by) })
+	l.acked = slices.DeleteFunc(l.acked, func(a ackedChange) bool { return slices.Contains(lost, a.node) })
 }
 
-// end stops all and looks for every acknowledged change at every node.
+// stopAndVerify stops the workload and checks that each node has every acknowledged change.
 func (l *workload) end(nodes ...*eidertest.Node) {
 	l.t.Helper()
-	for n := range l.at {
-		l.drop(n)
+	for n := range l.active {
+		l.remove(n)
 	}
 	l.wg.Wait()
 	for _, n := range nodes {
@@ -163,7 +162,7 @@ func (l *workload) end(nodes ...*eidertest.Node) {
 			l.t.Errorf("node %s lacks %d of %d acknowledged changes", n.ID, lost, len(l.acked))
 		}
 	}
-	l.t.Logf("%d changes acknowledged, %d questions asked", len(l.acked), l.asked)
+	l.t.Logf("%d changes acknowledged, %d queries sent", len(l.acked), l.queries)
 }
 
 type memberList struct {
@@ -178,7 +177,7 @@ type memberList struct {
 	} `json:"asking"`
 }
 
-// voterIDs are the ids of the nodes that vote, as node n knows it.
+// voterIDs returns the IDs of the voters according to node n.
 func voterIDs(n *eidertest.Node) string {
 	var m memberList
 	if n.Get("/v1/members", &m) != nil {
@@ -193,30 +192,29 @@ func voterIDs(n *eidertest.Node) string {
 	return strings.Join(ids, " ")
 }
 
-// waitVoters waits until a node knows that these nodes vote.
+// waitVoters waits until node n reports exactly these voters.
 func waitVoters(t *testing.T, n *eidertest.Node, ids string) {
 	t.Helper()
 	got := ""
 	if err := eidertest.Until("the voters are "+ids, func() bool { got = voterIDs(n); return got == ids }); err != nil {
-		t.Fatalf("%v: node %s knows %q", err, n.ID, got)
+		t.Fatalf("%v: node %s reports %q", err, n.ID, got)
 	}
 }
 
-// mustFail runs an eider command, which must fail and say why; again after an election, which is
-// another reason.
-func mustFail(t *testing.T, c *eidertest.Cluster, why string, args ...string) {
+// mustFail runs an eider command that must fail with reason. It retries if an election interferes.
+func mustFail(t *testing.T, c *eidertest.Cluster, reason string, args ...string) {
 	t.Helper()
 	out, err := c.Run(args...)
-	for try := 1; err != nil && !strings.Contains(out, why) && strings.Contains(out, "not done") && try < maxElectionRetries; try++ {
+	for try := 1; err != nil && !strings.Contains(out, reason) && strings.Contains(out, "not done") && try < maxElectionRetries; try++ {
 		t.Logf("eider %s: %v\n%s", strings.Join(args, " "), err, out)
 		out, err = c.Run(args...)
 	}
-	if err == nil || !strings.Contains(out, why) {
-		t.Fatalf("eider %s: %v, want a word of %q\n%s", strings.Join(args, " "), err, why, out)
+	if err == nil || !strings.Contains(out, reason) {
+		t.Fatalf("eider %s: %v, want an error containing %q\n%s", strings.Join(args, " "), err, reason, out)
 	}
 }
 
-// addNode starts a node that knows nothing but itself and whom to ask.
+// addNode starts a new node that knows only its own configuration and the join addresses.
 func addNode(t *testing.T, c *eidertest.Cluster, id string, extra map[string]any, join ...*eidertest.Node) *eidertest.Node {
 	t.Helper()
 	node, err := c.Add(id, extra)
@@ -231,8 +229,8 @@ func addNode(t *testing.T, c *eidertest.Cluster, id string, extra map[string]any
 
 func socket(n *eidertest.Node) string { return "--socket=" + n.Socket }
 
-// From one node to five and back to three while changes and questions go on at every node
-// that is in: nothing acknowledged is lost, no question fails.
+// A cluster grows from one node to five and shrinks to three under load. No acknowledged change is
+// lost and no query fails.
 func TestGrowAndShrink(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
@@ -240,14 +238,14 @@ func TestGrowAndShrink(t *testing.T) {
 	l := startWorkload(t, c.Nodes[0])
 	for i := 1; i < 5; i++ {
 		id := fmt.Sprint(i)
-		if i%2 == 1 { // approved before it asks, or after
+		if i%2 == 1 { // approve before the join request; otherwise after it
 			if out := runEider(t, c, "cluster", "join", id, socket(c.Nodes[0])); !strings.Contains(out, "node "+id+" has not requested to join yet; start it with --join "+c.Nodes[0].Raft) {
-				t.Errorf("let in before it asks: %s", out)
+				t.Errorf("approval before the join request: %s", out)
 			}
 		}
 		node := addNode(t, c, id, nil, c.Nodes[i/2])
 		if i%2 == 0 {
-			must(t, eidertest.Until("node "+id+" asks", func() bool {
+			must(t, eidertest.Until("node "+id+" requests to join", func() bool {
 				var m memberList
 				return c.Nodes[i-1].Get("/v1/members", &m) == nil && len(m.Asking) == 1 && m.Asking[0].ID == id
 			}))
@@ -255,122 +253,122 @@ func TestGrowAndShrink(t *testing.T) {
 		}
 		waitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 		l.add(node)
-		must(t, eidertest.Until("all vote", func() bool { return len(strings.Fields(voterIDs(node))) == i+1 }))
-		l.goOn()
+		must(t, eidertest.Until("all nodes are voters", func() bool { return len(strings.Fields(voterIDs(node))) == i+1 }))
+		l.waitProgress()
 	}
 	leader := c.Nodes[leaderIndex(t, c)]
-	rest := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *eidertest.Node) bool { return n == leader })
-	l.drop(leader)
-	runEider(t, c, "cluster", "leave", socket(leader)) // whoever leads can leave, too, right after another got its vote
+	remaining := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *eidertest.Node) bool { return n == leader })
+	l.remove(leader)
+	runEider(t, c, "cluster", "leave", socket(leader)) // the leader can leave, even right after a promotion
 	if !leader.Wait(eidertest.Patience) {
-		t.Fatal("the node that left still runs")
+		t.Fatal("the node that left is still running")
 	}
 	if _, err := leader.Stop(); err != nil {
-		t.Errorf("a node that left ends with %v", err)
+		t.Errorf("the node that left exited with %v", err)
 	}
-	l.goOn()
-	l.drop(rest[0])
-	rest[0].Kill()
-	runEider(t, c, "cluster", "remove", rest[0].ID, socket(rest[1]))
-	rest = rest[1:]
-	l.goOn()
-	for _, n := range rest {
-		must(t, eidertest.Until("node "+n.ID+" knows three voters", func() bool { return len(strings.Fields(voterIDs(n))) == 3 }))
+	l.waitProgress()
+	l.remove(remaining[0])
+	remaining[0].Kill()
+	runEider(t, c, "cluster", "remove", remaining[0].ID, socket(remaining[1]))
+	remaining = remaining[1:]
+	l.waitProgress()
+	for _, n := range remaining {
+		must(t, eidertest.Until("node "+n.ID+" reports three voters", func() bool { return len(strings.Fields(voterIDs(n))) == 3 }))
 	}
-	if _, err := c.Run("cluster", "wait", "--all", socket(rest[0])); err != nil {
-		t.Errorf("the nodes that are gone are waited for: %v", err)
+	if _, err := c.Run("cluster", "wait", "--all", socket(remaining[0])); err != nil {
+		t.Errorf("cluster wait --all waits for removed nodes: %v", err)
 	}
 	before := len(leader.Log())
-	must(t, leader.Start()) // its disk is spent
+	must(t, leader.Start()) // its data directory can never rejoin
 	if !leader.Wait(eidertest.Patience) || !strings.Contains(leader.Log(), "removed from cluster") || strings.Contains(leader.Log()[before:], "msg=answering") {
-		t.Errorf("a node that left runs again:\n%s", tail(leader.Log(), 1000))
+		t.Errorf("the node that left started again:\n%s", tail(leader.Log(), 1000))
 	}
-	if _, err := leader.Stop(); err == nil || err.Error() != "exit status 2" { // examples/eider.service starts it no more
-		t.Errorf("a node that had left ends with %v", err)
+	if _, err := leader.Stop(); err == nil || err.Error() != "exit status 2" { // examples/eider.service does not restart on this status
+		t.Errorf("the restarted node exited with %v, want status 2", err)
 	}
-	l.end(rest...)
+	l.end(remaining...)
 }
 
-// A dead node is replaced by one command, and its disk never comes back in.
-func TestReplaceADeadNode(t *testing.T) {
+// One command replaces a dead node, whose data directory can never rejoin.
+func TestReplaceDeadNode(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, nil)
 	l := startWorkload(t, c.Nodes...)
-	l.goOn()
+	l.waitProgress()
 	dead := c.Nodes[(leaderIndex(t, c)+1)%3]
 	others := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *eidertest.Node) bool { return n == dead })
-	l.drop(dead)
+	l.remove(dead)
 	dead.Kill()
-	fresh := addNode(t, c, "9", nil, others...)
+	replacement := addNode(t, c, "9", nil, others...)
 	runEider(t, c, "cluster", "replace", dead.ID, "9", socket(others[0]))
 	want := fmt.Sprintf("%s %s 9", others[0].ID, others[1].ID)
-	for _, n := range append(others, fresh) {
-		must(t, eidertest.Until("the new one in the old one's place", func() bool { return voterIDs(n) == want }))
+	for _, n := range append(others, replacement) {
+		must(t, eidertest.Until("the new node has replaced the old one", func() bool { return voterIDs(n) == want }))
 	}
-	l.goOn()
+	l.waitProgress()
 	must(t, dead.Start())
 	if !dead.Wait(eidertest.Patience) || !strings.Contains(dead.Log(), "removed") {
-		t.Errorf("the replaced node runs again:\n%s", tail(dead.Log(), 1000))
+		t.Errorf("the replaced node started again:\n%s", tail(dead.Log(), 1000))
 	}
-	must(t, os.RemoveAll(dead.DataDir)) // even emptied it needs an approval
+	must(t, os.RemoveAll(dead.DataDir)) // even an empty node needs approval
 	must(t, dead.Start())
-	must(t, eidertest.Until("it is told what to do", func() bool { return strings.Contains(dead.Log(), "eider cluster join "+dead.ID) }))
+	must(t, eidertest.Until("the log suggests the join command", func() bool { return strings.Contains(dead.Log(), "eider cluster join "+dead.ID) }))
 	dead.Kill()
-	l.end(append(others, fresh)...)
+	l.end(append(others, replacement)...)
 }
 
-// Votes are given and taken while changes go on; a node without one takes changes and answers.
+// Nodes are promoted and demoted under load. A non-voter accepts changes and answers queries.
 func TestPromoteDemoteTransfer(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, nil)
 	l := startWorkload(t, c.Nodes...)
-	reader := addNode(t, c, "read", nil, c.Nodes[0])
+	nonVoter := addNode(t, c, "read", nil, c.Nodes[0])
 	runEider(t, c, "cluster", "join", "read", "--no-vote", "--wait", socket(c.Nodes[1]))
-	waitData(t, reader, "www.zone.test.", dns.TypeA, "192.0.2.80")
-	l.add(reader)
-	wantLine(t, reader, "ADD: at-reader.zone.test A 192.0.2.3", "OK")
-	waitVoters(t, reader, "0 1 2")
+	waitData(t, nonVoter, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	l.add(nonVoter)
+	wantLine(t, nonVoter, "ADD: at-reader.zone.test A 192.0.2.3", "OK")
+	waitVoters(t, nonVoter, "0 1 2")
 	leader := leaderIndex(t, c)
-	runEider(t, c, "cluster", "demote", c.Nodes[leader].ID, socket(reader)) // the leader: it hands over first
-	must(t, eidertest.Until("two vote after one was demoted", func() bool { return len(strings.Fields(voterIDs(reader))) == 2 }))
-	out := runEider(t, c, "cluster", "status", socket(reader))
+	runEider(t, c, "cluster", "demote", c.Nodes[leader].ID, socket(nonVoter)) // the leader transfers leadership first
+	must(t, eidertest.Until("two voters after the demotion", func() bool { return len(strings.Fields(voterIDs(nonVoter))) == 2 }))
+	out := runEider(t, c, "cluster", "status", socket(nonVoter))
 	if !strings.Contains(out, "2 nodes vote") {
 		t.Errorf("no warning about two voters:\n%s", out)
 	}
-	l.goOn()
-	runEider(t, c, "cluster", "promote", c.Nodes[leader].ID, socket(reader))
-	runEider(t, c, "cluster", "transfer", c.Nodes[leader].ID, socket(reader))
-	must(t, eidertest.Until("it leads again", func() bool {
+	l.waitProgress()
+	runEider(t, c, "cluster", "promote", c.Nodes[leader].ID, socket(nonVoter))
+	runEider(t, c, "cluster", "transfer", c.Nodes[leader].ID, socket(nonVoter))
+	must(t, eidertest.Until("the former leader is elected again", func() bool {
 		var s status
-		return reader.Get("/v1/status", &s) == nil && s.Leader == c.Nodes[leader].ID
+		return nonVoter.Get("/v1/status", &s) == nil && s.Leader == c.Nodes[leader].ID
 	}))
-	l.goOn()
-	mustFail(t, c, "there is no node", "cluster", "promote", "nobody", socket(reader))
-	mustFail(t, c, "node read is not a voter", "cluster", "transfer", "read", socket(reader))
-	if out := runEider(t, c, "cluster", "join", "1", socket(reader)); !strings.HasPrefix(out, "UNCHANGED: node 1 is in the cluster already") {
-		t.Errorf("a member joins: %s", out)
+	l.waitProgress()
+	mustFail(t, c, "there is no node", "cluster", "promote", "nobody", socket(nonVoter))
+	mustFail(t, c, "node read is not a voter", "cluster", "transfer", "read", socket(nonVoter))
+	if out := runEider(t, c, "cluster", "join", "1", socket(nonVoter)); !strings.HasPrefix(out, "UNCHANGED: node 1 is in the cluster already") {
+		t.Errorf("joining an existing member: %s", out)
 	}
-	mustFail(t, c, "is no node id", "cluster", "join", "a/b", socket(reader))
+	mustFail(t, c, "is no node id", "cluster", "join", "a/b", socket(nonVoter))
 	l.end(c.Nodes...)
 	paused := c.Nodes[(leader+1)%3]
 	paused.Signal(syscall.SIGSTOP)
-	mustFail(t, c, "node "+paused.ID+" does not respond", "cluster", "transfer", paused.ID, socket(reader))
-	wantLine(t, reader, "ADD: after-transfer.zone.test A 192.0.2.3", "OK")
+	mustFail(t, c, "node "+paused.ID+" does not respond", "cluster", "transfer", paused.ID, socket(nonVoter))
+	wantLine(t, nonVoter, "ADD: after-transfer.zone.test A 192.0.2.3", "OK")
 	paused.Signal(syscall.SIGCONT)
-	// With one voter dead, no vote may be taken, not even before its death was noticed: the one
-	// left could decide nothing.
+	// With one voter dead, demotion is refused even before the failure is detected. The remaining
+	// nodes would have no quorum.
 	c.Nodes[(leader+1)%3].Kill()
-	must(t, eidertest.Until("a vote is refused with the reason", func() bool {
-		out, err := c.Run("cluster", "demote", c.Nodes[(leader+2)%3].ID, socket(reader))
+	must(t, eidertest.Until("demotion is refused with a reason", func() bool {
+		out, err := c.Run("cluster", "demote", c.Nodes[(leader+2)%3].ID, socket(nonVoter))
 		if err == nil {
-			t.Fatalf("a vote was taken that cannot be done without: %s", out)
+			t.Fatalf("demoted a voter that the quorum needs: %s", out)
 		}
 		return strings.Contains(out, "voters is not reachable")
 	}))
 }
 
-// A node that comes back at another address with the same disk is followed.
-func TestNodeMoves(t *testing.T) {
+// The cluster updates the address of a node that restarts elsewhere with the same data directory.
+func TestNodeChangesAddress(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, nil)
 	node := c.Nodes[(leaderIndex(t, c)+1)%3]
@@ -380,22 +378,22 @@ func TestNodeMoves(t *testing.T) {
 	must(t, err)
 	b, err := os.ReadFile(c.Config)
 	must(t, err)
-	was, is := node.Raft, fmt.Sprintf("127.0.0.1:%d", ports[0])
-	must(t, os.WriteFile(c.Config, []byte(strings.ReplaceAll(string(b), was, is)), 0o644))
-	node.Raft = is
+	oldAddr, newAddr := node.Raft, fmt.Sprintf("127.0.0.1:%d", ports[0])
+	must(t, os.WriteFile(c.Config, []byte(strings.ReplaceAll(string(b), oldAddr, newAddr)), 0o644))
+	node.Raft = newAddr
 	must(t, node.Start())
-	must(t, eidertest.Until("a change at it", func() bool {
+	must(t, eidertest.Until("the moved node accepts a change", func() bool {
 		got, err := node.Line("ADD: moved.zone.test A 192.0.2.1")
 		return err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED"))
 	}))
 	out := runEider(t, c, "cluster", "members", socket(c.Nodes[leaderIndex(t, c)]))
-	if !strings.Contains(out, is) || strings.Contains(out, was) {
-		t.Errorf("the members are\n%s, want %s instead of %s", out, is, was)
+	if !strings.Contains(out, newAddr) || strings.Contains(out, oldAddr) {
+		t.Errorf("the members are\n%s, want %s instead of %s", out, newAddr, oldAddr)
 	}
 }
 
-// The rule of clean-up takes dead nodes out, and stops where it would leave too few.
-func TestCleanup(t *testing.T) {
+// Automatic cleanup removes dead nodes, but keeps a minimum number of voters.
+func TestDeadNodeCleanup(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	c := startCluster(t, 4, nil)
@@ -406,13 +404,14 @@ func TestCleanup(t *testing.T) {
 	must(t, eidertest.Until("the dead node is removed", func() bool { return len(strings.Fields(voterIDs(c.Nodes[leader]))) == 3 }))
 	killed := time.Now()
 	c.Nodes[(leader+2)%4].Kill()
-	must(t, eidertest.Until("the rule had its chance", func() bool { return time.Since(killed) > 13*time.Second }))
+	must(t, eidertest.Until("the cleanup delay has passed", func() bool { return time.Since(killed) > 13*time.Second }))
 	if got := len(strings.Fields(voterIDs(c.Nodes[leader]))); got != 3 {
-		t.Errorf("%d voters, the rule must leave 3", got)
+		t.Errorf("%d voters, want cleanup to leave 3", got)
 	}
 }
 
-// A tie-breaker votes and holds everything, and serves no DNS: with it one of two sites may fail.
+// A tie-breaker votes and replicates all data, but serves no DNS. With it, either of two sites may
+// fail.
 func TestTieBreaker(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1, nil)
@@ -426,31 +425,32 @@ func TestTieBreaker(t *testing.T) {
 	}
 	waitVoters(t, third, "0 1 2")
 	if _, err := third.Ask("tcp", "www.zone.test.", dns.TypeA); err == nil {
-		t.Error("the tie-breaker answers")
+		t.Error("the tie-breaker answers queries")
 	}
 	c.Nodes[0].Kill()
-	must(t, eidertest.Until("a change with the vote of the tie-breaker", func() bool {
+	must(t, eidertest.Until("a change commits with the tie-breaker's vote", func() bool {
 		got, err := second.Line("ADD: tie.zone.test A 192.0.2.1")
 		return err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED"))
 	}))
 	waitData(t, second, "tie.zone.test.", dns.TypeA, "192.0.2.1")
 }
 
-// A node that is alive and well leaves; to remove it takes --force. One that is dead needs none.
-func TestRemoveOfANodeThatIsWell(t *testing.T) {
+// Removing a healthy node requires --force, because it should leave instead. Removing a dead node
+// does not.
+func TestRemoveHealthyNodeRequiresForce(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, nil)
-	asked, dead, well := c.Nodes[leaderIndex(t, c)], c.Nodes[(leaderIndex(t, c)+1)%3], c.Nodes[(leaderIndex(t, c)+2)%3]
-	must(t, eidertest.Until("three vote", func() bool { return voterIDs(asked) == "0 1 2" }))
-	out, err := c.Run("cluster", "remove", well.ID, socket(asked))
-	if err == nil || !strings.Contains(out, "eider cluster leave -n "+well.ID) || !strings.Contains(out, "--force") {
-		t.Errorf("a node that is well: %v\n%s", err, out)
+	leader, dead, healthy := c.Nodes[leaderIndex(t, c)], c.Nodes[(leaderIndex(t, c)+1)%3], c.Nodes[(leaderIndex(t, c)+2)%3]
+	must(t, eidertest.Until("three voters", func() bool { return voterIDs(leader) == "0 1 2" }))
+	out, err := c.Run("cluster", "remove", healthy.ID, socket(leader))
+	if err == nil || !strings.Contains(out, "eider cluster leave -n "+healthy.ID) || !strings.Contains(out, "--force") {
+		t.Errorf("removing a healthy node: %v\n%s", err, out)
 	}
-	if out, err := c.Run("cluster", "leave", well.ID, socket(asked)); err == nil || !strings.Contains(out, "connected to node "+asked.ID+",") {
-		t.Errorf("another node than the one that is to leave was asked: %v\n%s", err, out)
+	if out, err := c.Run("cluster", "leave", healthy.ID, socket(leader)); err == nil || !strings.Contains(out, "connected to node "+leader.ID+",") {
+		t.Errorf("leave sent to the wrong node: %v\n%s", err, out)
 	}
 	dead.Kill()
-	runEider(t, c, "cluster", "remove", dead.ID, socket(asked))
-	runEider(t, c, "cluster", "remove", "--force", well.ID, socket(asked))
-	must(t, eidertest.Until("one votes", func() bool { return voterIDs(asked) == asked.ID }))
+	runEider(t, c, "cluster", "remove", dead.ID, socket(leader))
+	runEider(t, c, "cluster", "remove", "--force", healthy.ID, socket(leader))
+	must(t, eidertest.Until("one voter", func() bool { return voterIDs(leader) == leader.ID }))
 }

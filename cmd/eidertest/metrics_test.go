@@ -11,7 +11,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// The HTTP listener shows figures that move, and tells readiness from health.
+// The HTTP listener serves current metrics and separate health and readiness endpoints.
 func TestMetricsAndReadiness(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1, nil)
@@ -34,7 +34,7 @@ func TestMetricsAndReadiness(t *testing.T) {
 	_, err = node.Ask("tcp", "www.zone.test.", dns.TypeA)
 	must(t, err)
 	wantLine(t, node, "ADD: m.zone.test A 192.0.2.1", "OK")
-	// How often the checkpoint was written by now, and whether a question had to be asked again, is a matter of time.
+	// The numbers of checkpoints and of retried queries depend on timing.
 	wants := []string{
 		`eider_dns_replies_total\{rcode="NXDOMAIN",transport="udp",type="MX"\} [1-9]`,
 		`eider_dns_replies_total\{rcode="NOERROR",transport="tcp",type="A"\} [1-9]`,
@@ -42,7 +42,7 @@ func TestMetricsAndReadiness(t *testing.T) {
 	}
 	has := func(body, want string) bool { return regexp.MustCompile("(?m)^" + want).MatchString(body) }
 	var body string
-	if err := eidertest.Until("the figures", func() bool {
+	if err := eidertest.Until("all metrics are present", func() bool {
 		_, body = get("/metrics")
 		for _, want := range wants {
 			if !has(body, want) {

@@ -13,28 +13,28 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
 
-// registry is a signed zone above example.org, at a cluster of its own, which takes the DS that CDS
-// asks for.
-type registry struct {
+// parentRegistry is a separate cluster that serves the signed parent zone of example.org. Tests
+// copy the child's CDS records to it.
+type parentRegistry struct {
 	*eidertest.Cluster
 	t *testing.T
 }
 
-func startRegistry(t *testing.T) *registry {
+func startParentRegistry(t *testing.T) *parentRegistry {
 	t.Helper()
 	c := startCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	run(t, c, "key", "init-secret")
 	file := writeFile(t, filepath.Join(t.TempDir(), "org"), "$ORIGIN org.\n$TTL 1\n@ SOA ns host 1 60 60 3600 1\n@ NS ns\nns A 127.0.0.1\nexample NS ns1.example\nns1.example A 127.0.0.1\n")
 	run(t, c, "zone", "load", "org="+file)
 	run(t, c, "zone", "set", "org", "dnssec=on")
-	return &registry{c, t}
+	return &parentRegistry{c, t}
 }
 
-// ds is what it has for example.org.
-func (r *registry) ds() []string { return sorted(r.Nodes[0].Data("example.org.", dns.TypeDS)) }
+// ds returns the DS records of example.org.
+func (r *parentRegistry) ds() []string { return sorted(r.Nodes[0].Data("example.org.", dns.TypeDS)) }
 
-// take has the DS set be this one.
-func (r *registry) take(ds []string) {
+// setDS replaces the DS RRset unless ds is empty.
+func (r *parentRegistry) setDS(ds []string) {
 	r.t.Helper()
 	if len(ds) > 0 && !slices.Equal(sorted(ds), r.ds()) {
 		run(r.t, r.Cluster, append([]string{"record", "set", "example.org", "--ttl", "1", "DS"}, ds...)...)
@@ -43,8 +43,8 @@ func (r *registry) take(ds []string) {
 
 func sorted(list []string) []string { return slices.Sorted(slices.Values(list)) }
 
-// besideStatus is what a node says of a zone that others sign, too.
-type besideStatus struct {
+// multiSignerStatus is the DNSSEC status of a zone that has other signers.
+type multiSignerStatus struct {
 	Waits string `json:"waits"`
 	Keys  []struct {
 		Other bool `json:"other"`
@@ -56,53 +56,52 @@ type besideStatus struct {
 	} `json:"elsewhere"`
 }
 
-// A zone that BIND or Knot signs with keys nobody gives away moves here, step by step as
-// `dnssec status` says, and a resolver that has the parent's key believes each answer, of whichever
-// server.
-func TestSignedZoneMovesWithoutKeys(t *testing.T) {
+// A zone that BIND or Knot signs with private keys that cannot be exported is migrated by following
+// `dnssec status`. Every response from either side validates.
+func TestMigrateSignedZoneWithoutKeys(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)
-	for _, kind := range providers {
+	for _, kind := range signingProviders {
 		t.Run(kind.make.Name, func(t *testing.T) {
 			t.Parallel()
-			movesWithoutKeys(t, kind)
+			migrateWithoutKeys(t, kind)
 		})
 	}
 }
 
-func movesWithoutKeys(t *testing.T, kind providerKind) {
+func migrateWithoutKeys(t *testing.T, kind signingProviderKind) {
 	unbound := requireProgram(t, "unbound", "Debian: unbound")
-	provider := startProvider(t, kind)
-	above := startRegistry(t)
+	provider := startSigningProvider(t, kind)
+	parent := startParentRegistry(t)
 	var ds []string
-	for _, k := range keysShown(provider.Addr) {
+	for _, k := range exampleDNSKEYs(provider.Addr) {
 		if k.Flags&dns.SEP != 0 {
 			d := k.ToDS(dns.SHA256)
 			ds = append(ds, fmt.Sprintf("%d %d %d %s", d.KeyTag, d.Algorithm, d.DigestType, strings.ToUpper(d.Digest)))
 		}
 	}
-	above.take(ds)
-	_, anchor := trustAnchor(t, above.Cluster, "org")
-	f := startFront(t, provider.Addr)
-	end := monitorValidation(t, startResolver(t, unbound, anchor, [2]string{"example.org", f.addr}, [2]string{"org", above.Nodes[0].Query}))
+	parent.setDS(ds)
+	_, anchor := trustAnchor(t, parent.Cluster, "org")
+	f := startDNSBalancer(t, provider.Addr)
+	stop := monitorValidation(t, startResolver(t, unbound, anchor, [2]string{"example.org", f.addr}, [2]string{"org", parent.Nodes[0].Query}))
 
 	c := startCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	run(t, c, "key", "init-secret")
 	all := []string{c.Nodes[0].Query, c.Nodes[1].Query, c.Nodes[2].Query}
 	at := func(addr string) string { return strings.Replace(addr, ":", "@", 1) }
-	quick := func(policy string) string { return strings.Replace(policy, "dnssec=on", "dnssec=on,propagation=1s", 1) }
-	commands := commandsOf(t, "without keys:", "192.0.2.1", at(provider.Addr), "parent=auto", "parent="+at(above.Nodes[0].Query))
+	withShortPropagation := func(policy string) string { return strings.Replace(policy, "dnssec=on", "dnssec=on,propagation=1s", 1) }
+	commands := manualCommands(t, "without keys:", "192.0.2.1", at(provider.Addr), "parent=auto", "parent="+at(parent.Nodes[0].Query))
 	for _, command := range commands {
-		command[len(command)-1] = quick(command[len(command)-1])
+		command[len(command)-1] = withShortPropagation(command[len(command)-1])
 		run(t, c, command...)
 	}
-	run(t, c, "dnssec", "check", "example.org") // kzonecheck takes no CNAME beside a DNSKEY that does not sign, whoever signed
-	var st besideStatus
+	run(t, c, "dnssec", "check", "example.org") // kzonecheck rejects CNAMEs if a DNSKEY does not sign, whichever the signer
+	var st multiSignerStatus
 	until := func(what string, cond func() bool) {
 		t.Helper()
 		must(t, eidertest.Until(what, func() bool {
-			above.take(c.Nodes[0].Data("example.org.", dns.TypeCDS))
-			var list []besideStatus
+			parent.setDS(c.Nodes[0].Data("example.org.", dns.TypeCDS))
+			var list []multiSignerStatus
 			if c.Nodes[0].Get("/v1/dnssec?zone=example.org", &list) != nil {
 				return false
 			}
@@ -110,20 +109,20 @@ func movesWithoutKeys(t *testing.T, kind providerKind) {
 			return cond()
 		}))
 	}
-	until("what is missing is said", func() bool { return st.Elsewhere != nil && len(st.Elsewhere.Missing) > 0 && st.Waits == "others" })
+	until("the status lists missing keys", func() bool { return st.Elsewhere != nil && len(st.Elsewhere.Missing) > 0 && st.Waits == "others" })
 	if out := run(t, c, "dnssec", "status", "example.org"); !strings.Contains(out, "have the other signers publish the keys") || !strings.Contains(out, "do not direct resolvers") {
-		t.Errorf("the first step is said so:\n%s", out)
+		t.Errorf("unexpected instructions for the first step:\n%s", out)
 	}
-	provider.show(t, run(t, c, "dnssec", "ds", "example.org"))
-	until("resolvers may come", func() bool { return st.Elsewhere.Trusted })
-	if len(above.ds()) != 2 {
-		t.Errorf("the parent has %q", above.ds())
+	provider.publishKeys(t, run(t, c, "dnssec", "ds", "example.org"))
+	until("the cluster's keys are trusted", func() bool { return st.Elsewhere.Trusted })
+	if len(parent.ds()) != 2 {
+		t.Errorf("the parent has %q", parent.ds())
 	}
-	f.to(append(all, provider.Addr)...)
-	must(t, eidertest.Until("questions at both", func() bool { return f.wasAsked(all[2]) > 40 && f.wasAsked(provider.Addr) > 40 }))
+	f.setServers(append(all, provider.Addr)...)
+	must(t, eidertest.Until("both signers receive queries", func() bool { return f.answeredBy(all[2]) > 40 && f.answeredBy(provider.Addr) > 40 }))
 
-	f.to(all...)
-	run(t, c, "zone", "set", "example.org", quick("dnssec=on"))
+	f.setServers(all...)
+	run(t, c, "zone", "set", "example.org", withShortPropagation("dnssec=on"))
 	provider.Stop()
 	until("the provider's keys are gone", func() bool {
 		return st.Elsewhere == nil && st.Waits == "" && !slices.ContainsFunc(st.Keys, func(k struct {
@@ -134,27 +133,27 @@ func movesWithoutKeys(t *testing.T, kind providerKind) {
 			return k.Other && k.Shown
 		})
 	})
-	if ds := above.ds(); len(ds) != 1 {
+	if ds := parent.ds(); len(ds) != 1 {
 		t.Errorf("the parent has %q", ds)
 	}
 	verifyZone(t, c, "moved")
-	so := f.wasAsked(all[0])
-	must(t, eidertest.Until("more questions here", func() bool { return f.wasAsked(all[0]) > so+20 }))
-	t.Logf("%d answers were believed", end())
+	baseline := f.answeredBy(all[0])
+	must(t, eidertest.Until("more queries reach the cluster", func() bool { return f.answeredBy(all[0]) > baseline+20 }))
+	t.Logf("%d responses validated", stop())
 }
 
-// provider is a server that signs example.org with keys it gives nobody, and lets its customers
-// change records.
-type provider struct{ *others.Server }
+// signingProvider is a server that signs example.org, accepts updates and does not export its keys.
+type signingProvider struct{ *others.Server }
 
-// providerKind is how one is set up: with one key, and a DNSKEY set that others may add theirs to.
-type providerKind struct {
+// signingProviderKind configures a provider with one key and a DNSKEY RRset that accepts other
+// keys.
+type signingProviderKind struct {
 	make  *others.Make
 	setup others.Setup
-	more  string // of the zone
+	more  string // per-zone configuration
 }
 
-var providers = []providerKind{
+var signingProviders = []signingProviderKind{
 	{others.BIND, others.Setup{
 		Options: "  allow-transfer { 127.0.0.1; };\n  notify no;\n",
 		Config:  "dnssec-policy own { dnskey-ttl 1; keys { csk lifetime unlimited algorithm ecdsap256sha256; }; };\n",
@@ -165,20 +164,20 @@ var providers = []providerKind{
 	}, "    dnssec-signing: on\n    dnssec-policy: own\n    acl: customers\n    zonefile-sync: -1\n"},
 }
 
-func startProvider(t *testing.T, kind providerKind) provider {
+func startSigningProvider(t *testing.T, kind signingProviderKind) signingProvider {
 	t.Helper()
 	setup := kind.setup
 	setup.Dir = t.TempDir()
-	file := writeFile(t, filepath.Join(setup.Dir, "example.org"), movingZone)
+	file := writeFile(t, filepath.Join(setup.Dir, "example.org"), migrationZone)
 	setup.Zones = []others.Zone{{Apex: "example.org", File: file, More: kind.more}}
 	server := kind.make.For(t, setup)
-	must(t, eidertest.Until("the provider has signed", func() bool { return keysShown(server.Addr) != nil }))
-	return provider{server}
+	must(t, eidertest.Until("the provider has signed the zone", func() bool { return exampleDNSKEYs(server.Addr) != nil }))
+	return signingProvider{server}
 }
 
-// show has the provider's DNSKEY set hold those of `dnssec ds` that are for others who sign the
-// zone, too.
-func (p provider) show(t *testing.T, out string) {
+// publishKeys adds the keys that `dnssec ds` lists for other signers to the provider's DNSKEY
+// RRset.
+func (p signingProvider) publishKeys(t *testing.T, out string) {
 	t.Helper()
 	_, out, _ = strings.Cut(out, "; to be published")
 	out, _, _ = strings.Cut(out, "; for the parent")
@@ -190,10 +189,10 @@ func (p provider) show(t *testing.T, out string) {
 		}
 	}
 	if len(m.Ns) == 0 {
-		t.Fatalf("no DNSKEY for others in %q", out)
+		t.Fatalf("no DNSKEY for other signers in %q", out)
 	}
 	r, _, err := (&dns.Client{Net: "tcp", Timeout: eidertest.Patience}).Exchange(m, p.Addr)
 	if err != nil || r.Rcode != dns.RcodeSuccess {
-		t.Fatalf("the provider takes no DNSKEY: %v %v", err, r)
+		t.Fatalf("the provider rejected the DNSKEY update: %v %v", err, r)
 	}
 }

@@ -54,24 +54,24 @@ func TestOpenIDProviders(t *testing.T) {
 		must(t, n.Top(map[string]any{"openid": settings.OpenID}))
 		run(t, c, "config", "reload", "-n", "0")
 
-		for _, of := range []string{"iss", "aud", "sub", "iat", "exp", "nbf"} {
-			delete(claims.IDToken, of)
+		for _, claim := range []string{"iss", "aud", "sub", "iat", "exp", "nbf"} {
+			delete(claims.IDToken, claim)
 		}
 		p.Is(claims.IDToken)
 		p.TellsLater(claims.UserInfo)
-		v := newVisitor(t)
-		v.get(n, toProvider)
-		var who struct{ Who, Role string }
-		if _, status, text := v.get(n, "/eider/v1/session"); status != http.StatusOK || json.Unmarshal([]byte(text), &who) != nil || who.Who != claims.Who || who.Role != claims.Role {
-			t.Errorf("%s: signed in as %+v, want %s with the role %s: %d %s\n%s", name, who, claims.Who, claims.Role, status, text, tail(n.Log(), 1000))
+		v := newRedirectClient(t)
+		v.get(n, openIDSignInPath)
+		var session struct{ Who, Role string }
+		if _, status, text := v.get(n, "/eider/v1/session"); status != http.StatusOK || json.Unmarshal([]byte(text), &session) != nil || session.Who != claims.Who || session.Role != claims.Role {
+			t.Errorf("%s: signed in as %+v, want %s with the role %s: %d %s\n%s", name, session, claims.Who, claims.Role, status, text, tail(n.Log(), 1000))
 		}
 
 		p.Is(claims.Refused)
-		if at, _, _ := newVisitor(t).get(n, toProvider); !strings.HasPrefix(at.Fragment, "refused=") {
+		if at, _, _ := newRedirectClient(t).get(n, openIDSignInPath); !strings.HasPrefix(at.Fragment, "refused=") {
 			t.Errorf("%s: a user without a role signed in: %s", name, at)
 		}
 		if log := strings.ReplaceAll(n.Log(), `\"`, `"`); !strings.Contains(log, claims.Log) {
-			t.Errorf("%s: the log does not say %q:\n%s", name, claims.Log, tail(log, 1000))
+			t.Errorf("%s: the log lacks %q:\n%s", name, claims.Log, tail(log, 1000))
 		}
 	}
 }
@@ -98,9 +98,9 @@ func TestExternalURL(t *testing.T) {
 
 	p.Is(map[string]any{"preferred_username": "alice", "groups": "staff"})
 	for _, start := range []string{external, "http://" + n.HTTP} {
-		v := newVisitor(t)
+		v := newRedirectClient(t)
 		v.Transport = &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}} //nolint:gosec // the certificate of the proxy above
-		res, err := v.Get(start + toProvider)
+		res, err := v.Get(start + openIDSignInPath)
 		must(t, err)
 		res.Body.Close()
 		if at := res.Request.URL.String(); at != external+"/ui/" {
@@ -125,7 +125,7 @@ func TestExternalURL(t *testing.T) {
 			t.Errorf("the session behind the proxy: %v, %+v", err, res)
 		}
 	}
-	must(t, eidertest.Until("the session to be listed", func() bool {
+	must(t, eidertest.Until("the session is listed", func() bool {
 		return strings.Contains(run(t, c, "session", "list", "-n", "0"), "person sso/alice")
 	}))
 }

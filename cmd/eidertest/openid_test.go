@@ -14,7 +14,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// openIDCluster is a cluster whose people sign in at a provider, too.
+// openIDCluster starts a cluster with an OpenID provider.
 func openIDCluster(t *testing.T, n int) (*eidertest.Cluster, *eidertest.Provider, map[string]any) {
 	t.Helper()
 	p, err := eidertest.StartProvider()
@@ -28,21 +28,21 @@ func openIDCluster(t *testing.T, n int) (*eidertest.Cluster, *eidertest.Provider
 	return c, p, openid
 }
 
-// visitor is a browser with nothing in it, that follows where it is sent.
-type visitor struct {
+// redirectClient is an HTTP client that follows redirects and starts with no cookies.
+type redirectClient struct {
 	*testing.T
 	http.Client
 }
 
-func newVisitor(t *testing.T) *visitor {
+func newRedirectClient(t *testing.T) *redirectClient {
 	t.Helper()
 	jar, err := cookiejar.New(nil)
 	must(t, err)
-	return &visitor{t, http.Client{Jar: jar, Timeout: eidertest.Patience}}
+	return &redirectClient{t, http.Client{Jar: jar, Timeout: eidertest.Patience}}
 }
 
-// get asks a node, and says where that led to.
-func (v *visitor) get(node *eidertest.Node, path string) (at *url.URL, status int, text string) {
+// get requests path from a node and returns the final URL and response.
+func (v *redirectClient) get(node *eidertest.Node, path string) (finalURL *url.URL, status int, text string) {
 	v.Helper()
 	res, err := v.Get("http://" + node.HTTP + path)
 	must(v.T, err)
@@ -52,89 +52,89 @@ func (v *visitor) get(node *eidertest.Node, path string) (at *url.URL, status in
 	return res.Request.URL, res.StatusCode, string(b)
 }
 
-const toProvider = "/eider/v1/signin/openid"
+const openIDSignInPath = "/eider/v1/signin/openid"
 
-// The provider says who somebody is, and the config what their groups may. What cannot be believed
-// lets nobody in, and the page is told why in a word of its own.
-func TestOpenID(t *testing.T) {
+// The provider identifies the user, and the configuration maps groups to roles. An invalid sign-in
+// is refused, and the page receives a reason code.
+func TestOpenIDSignIn(t *testing.T) {
 	t.Parallel()
 	c, p, _ := openIDCluster(t, 1)
 	n := c.Nodes[0]
 	alice := map[string]any{"preferred_username": "alice", "groups": []string{"other", "dns admins"}}
 	for _, tt := range []struct {
-		rule string
-		set  func()
-		why  string // in the address; empty: signed in
-		role string
+		name    string
+		set     func()
+		refusal string // reason in the URL fragment; empty on success
+		role    string
 	}{
 		{"a group with a role", func() {}, "", "admin"},
-		{"two, of which one goes before", func() { p.Is(map[string]any{"preferred_username": "alice", "groups": []string{"staff", "web"}}) }, "", "rules"},
-		{"one, as a text", func() { p.Is(map[string]any{"preferred_username": "alice", "groups": "staff"}) }, "", "read"},
-		{"told by the user info endpoint", func() { p.Is(nil); p.TellsLater(alice) }, "", "admin"},
+		{"two groups, one takes precedence", func() { p.Is(map[string]any{"preferred_username": "alice", "groups": []string{"staff", "web"}}) }, "", "rules"},
+		{"one group as a string", func() { p.Is(map[string]any{"preferred_username": "alice", "groups": "staff"}) }, "", "read"},
+		{"claims from the UserInfo endpoint", func() { p.Is(nil); p.TellsLater(alice) }, "", "admin"},
 		{"no group that has a role", func() { p.Is(map[string]any{"preferred_username": "alice", "groups": []string{"other"}}) }, "nobody", ""},
 		{"no group at all", func() { p.Is(map[string]any{"preferred_username": "alice"}) }, "nobody", ""},
 		{"no name", func() { p.Is(map[string]any{"groups": "staff"}) }, "wrong", ""},
-		{"a name that would be taken for more", func() { p.Is(map[string]any{"preferred_username": "alice: x", "groups": "staff"}) }, "wrong", ""},
-		{"the provider says no", func() { p.Denies("access_denied") }, "denied", ""},
-		{"for another client", func() { p.Spoils(false, func(c map[string]any) { c["aud"] = "other" }) }, "wrong", ""},
-		{"of another issuer", func() { p.Spoils(false, func(c map[string]any) { c["iss"] = "https://other.test" }) }, "wrong", ""},
-		{"for another sign-in", func() { p.Spoils(false, func(c map[string]any) { c["nonce"] = "other" }) }, "wrong", ""},
-		{"too old", func() { p.Spoils(false, func(c map[string]any) { c["exp"] = 1 }) }, "wrong", ""},
-		{"signed by somebody else", func() { p.Spoils(true, nil) }, "wrong", ""},
+		{"name that could forge an author", func() { p.Is(map[string]any{"preferred_username": "alice: x", "groups": "staff"}) }, "wrong", ""},
+		{"provider denies access", func() { p.Denies("access_denied") }, "denied", ""},
+		{"wrong audience", func() { p.Spoils(false, func(c map[string]any) { c["aud"] = "other" }) }, "wrong", ""},
+		{"wrong issuer", func() { p.Spoils(false, func(c map[string]any) { c["iss"] = "https://other.test" }) }, "wrong", ""},
+		{"wrong nonce", func() { p.Spoils(false, func(c map[string]any) { c["nonce"] = "other" }) }, "wrong", ""},
+		{"expired token", func() { p.Spoils(false, func(c map[string]any) { c["exp"] = 1 }) }, "wrong", ""},
+		{"unknown signing key", func() { p.Spoils(true, nil) }, "wrong", ""},
 	} {
 		p.Is(alice)
 		tt.set()
-		v := newVisitor(t)
-		at, _, _ := v.get(n, toProvider)
-		if at.Host != n.HTTP || at.Path != "/ui/" || at.Fragment != strings.TrimSuffix("refused="+tt.why, "refused=") {
-			t.Errorf("%s: it led to %s", tt.rule, at)
+		v := newRedirectClient(t)
+		finalURL, _, _ := v.get(n, openIDSignInPath)
+		if finalURL.Host != n.HTTP || finalURL.Path != "/ui/" || finalURL.Fragment != strings.TrimSuffix("refused="+tt.refusal, "refused=") {
+			t.Errorf("%s: redirected to %s", tt.name, finalURL)
 		}
 		_, status, text := v.get(n, "/eider/v1/session")
-		var who struct{ Who, Role string }
-		if tt.why != "" {
+		var session struct{ Who, Role string }
+		if tt.refusal != "" {
 			if status != http.StatusUnauthorized {
-				t.Errorf("%s: signed in all the same: %d %s", tt.rule, status, text)
+				t.Errorf("%s: signed in despite the refusal: %d %s", tt.name, status, text)
 			}
 			continue
 		}
-		must(t, json.Unmarshal([]byte(text), &who))
-		if who.Who != "person sso/alice" || who.Role != tt.role {
-			t.Errorf("%s: %+v", tt.rule, who)
+		must(t, json.Unmarshal([]byte(text), &session))
+		if session.Who != "person sso/alice" || session.Role != tt.role {
+			t.Errorf("%s: %+v", tt.name, session)
 		}
 	}
 
 	p.Is(alice)
-	for _, path := range []string{toProvider + "/back?code=a&state=b", toProvider + "/back"} {
-		if at, _, _ := newVisitor(t).get(n, path); at.Fragment != "refused=late" {
-			t.Errorf("who did not begin here is led to %s", at)
+	for _, path := range []string{openIDSignInPath + "/back?code=a&state=b", openIDSignInPath + "/back"} {
+		if finalURL, _, _ := newRedirectClient(t).get(n, path); finalURL.Fragment != "refused=late" {
+			t.Errorf("callback without a pending sign-in redirects to %s", finalURL)
 		}
 	}
-	v, back := newVisitor(t), ""
+	v, callback := newRedirectClient(t), ""
 	v.CheckRedirect = func(r *http.Request, _ []*http.Request) error {
 		if strings.HasSuffix(r.URL.Path, "/back") {
-			back = r.URL.RequestURI()
+			callback = r.URL.RequestURI()
 		}
 		return nil
 	}
-	v.get(n, toProvider)
-	if at, _, _ := v.get(n, back); at.Fragment != "refused=late" {
-		t.Errorf("the way back counts twice: %s", at)
+	v.get(n, openIDSignInPath)
+	if finalURL, _, _ := v.get(n, callback); finalURL.Fragment != "refused=late" {
+		t.Errorf("the callback can be replayed: %s", finalURL)
 	}
 	if log := n.Log(); strings.Contains(log, p.Secret) || !strings.Contains(log, "no group of this user has a role") {
-		t.Errorf("the log has a secret, or not the reason:\n%s", log)
+		t.Errorf("the log contains the secret or lacks the reason:\n%s", log)
 	}
 }
 
-// What a group may is said by rules; a session counts at every node, until the config gives the group
-// no role any more; and without the provider local accounts go on.
+// Access rules define the permissions of a group. A session is valid on every node until the group
+// loses its role. Local accounts keep working when the provider is down.
 func TestOpenIDGroups(t *testing.T) {
 	t.Parallel()
 	c, p, openid := openIDCluster(t, 2)
 	run(t, c, "zone", "create", secretWord+".test", "-n", "0")
 	run(t, c, "acl", "add", "--zone", "zone.test", "--group", "web", "--allow", "update", "--owner", "www.zone.test", "--type", "A", "-n", "0")
 	p.Is(map[string]any{"preferred_username": "bob", "groups": []string{"web"}})
-	v := newVisitor(t)
-	v.get(c.Nodes[0], toProvider)
+	v := newRedirectClient(t)
+	v.get(c.Nodes[0], openIDSignInPath)
 	b := &browser{t, map[string]string{}}
 	for _, cookie := range v.Jar.Cookies(&url.URL{Scheme: "http", Host: c.Nodes[0].HTTP, Path: "/"}) {
 		b.cookies[cookie.Name] = cookie.Value
@@ -143,38 +143,38 @@ func TestOpenIDGroups(t *testing.T) {
 		return `{"ops":[{"do":"replace","name":"` + name + `","type":"A","records":["192.0.2.9"]}]}`
 	}
 	for _, tt := range []struct {
-		rule, method, path, body string
+		name, method, path, body string
 		status                   int
 	}{
-		{"what the group may", "POST", "/eider/v1/changes", change("www.zone.test."), 200},
+		{"change allowed for the group", "POST", "/eider/v1/changes", change("www.zone.test."), 200},
 		{"another name", "POST", "/eider/v1/changes", change("other.zone.test."), 403},
 		{"another zone", "GET", "/eider/v1/zones/" + secretWord + ".test", "", 404},
-		{"a second factor of a person whom the provider asks", "GET", "/eider/v1/account/factor", "", 403},
+		{"second factor of an OpenID user", "GET", "/eider/v1/account/factor", "", 403},
 	} {
 		if status, text := b.do(c.Nodes[1], tt.method, tt.path, tt.body); status != tt.status {
-			t.Errorf("%s: %d %s, want %d", tt.rule, status, text, tt.status)
+			t.Errorf("%s: %d %s, want %d", tt.name, status, text, tt.status)
 		}
 	}
 	token := apiToken(t, c, "robot", "admin")
 	if _, text, _ := (apiClient{t, c.Nodes[0], token}).do("GET", "/eider/v1/session", ""); !strings.Contains(text, `"groups":["web"]`) {
-		t.Errorf("who gives rights is not told for which groups: %s", text)
+		t.Errorf("the session response does not list the groups: %s", text)
 	}
 	if text := run(t, c, "zone", "history", "zone.test", "-n", "0"); !strings.Contains(text, "person sso/bob") {
-		t.Errorf("the history does not name him:\n%s", text)
+		t.Errorf("the history does not name the user:\n%s", text)
 	}
 
 	openid["roles"] = map[string]any{"staff": "read"}
 	must(t, c.Nodes[1].Top(map[string]any{"openid": openid}))
 	run(t, c, "config", "reload", "-n", "1")
 	if status, text := b.do(c.Nodes[1], "GET", "/eider/v1/session", ""); status != http.StatusUnauthorized {
-		t.Errorf("once the group has no role any more: %d %s", status, text)
+		t.Errorf("after the group lost its role: %d %s", status, text)
 	}
 	signInNewUser(t, c, "carol", "read")
 	p.Close()
 	must(t, c.Nodes[0].Top(map[string]any{"openid": openid}))
-	run(t, c, "config", "reload", "-n", "0") // forgets what the provider said of itself
-	if at, _, _ := newVisitor(t).get(c.Nodes[0], toProvider); at.Fragment != "refused=away" {
-		t.Errorf("without the provider it led to %s", at)
+	run(t, c, "config", "reload", "-n", "0") // discards the cached discovery document
+	if finalURL, _, _ := newRedirectClient(t).get(c.Nodes[0], openIDSignInPath); finalURL.Fragment != "refused=away" {
+		t.Errorf("with the provider down, redirected to %s", finalURL)
 	}
 	status, text, _ := apiClient{t, c.Nodes[0], ""}.do("POST", "/eider/v1/session", `{"name":"carol","password":"`+goodPassword+`"}`)
 	if status != http.StatusOK {

@@ -15,35 +15,35 @@ import (
 )
 
 const (
-	controlAddress = "127.0.10.1" // who asks while others attack
-	controlUDP     = 100          // questions a second
-	controlTCP     = 10           // the same, each over a connection of its own
+	controlAddress = "127.0.10.1" // of the legitimate client
+	controlUDP     = 100          // queries per second
+	controlTCP     = 10           // queries per second, each on a new connection
 	sampleEvery    = 100 * time.Millisecond
-	countEvery     = 5 // samples, for connections
-	// restFiles are descriptors that may come and go by themselves: connections between
-	// nodes, and of those who ask for their state.
-	restFiles = 8
+	countEvery     = 5 // samples between connection counts
+	// idleFileSlack allows for descriptors that vary in normal operation: connections between nodes
+	// and status requests.
+	idleFileSlack = 8
 )
 
-// Overload is what was seen of a cluster while its leader was attacked.
+// Overload is the result of an attack on the leader of a cluster.
 type Overload struct {
 	Seconds     float64
-	Packets     int  // sent by the attack over UDP
-	Connections int  // it made
-	HalfOpen    Held // connections the attackers had and the node had not closed
-	AtNode      Held // those the node counts, of all clients
+	Packets     int  // UDP packets sent by the attack
+	Connections int  // TCP connections opened by the attack
+	HalfOpen    Held // attack connections that the node had not closed
+	AtNode      Held // connections of all clients, as reported by the node
 	UDP, TCP    Answers
 	TermBefore  uint64
 	TermAfter   uint64
-	Leader      string // the one attacked
+	Leader      string // the attacked node
 	LeaderAfter string
 	Nodes       []Resources
 }
 
-// Held is how many connections were open at a time.
+// Held summarizes the number of concurrently open connections.
 type Held struct{ Median, Most int }
 
-func held(samples []int) (h Held) {
+func summarizeConnections(samples []int) (h Held) {
 	if len(samples) > 0 {
 		slices.Sort(samples)
 		h = Held{samples[len(samples)/2], samples[len(samples)-1]}
@@ -51,26 +51,25 @@ func held(samples []int) (h Held) {
 	return h
 }
 
-// Answers counts the questions of the control client.
+// Answers counts the queries of the control client and the correct responses.
 type Answers struct{ Asked, Right int }
 
-// Share is the part of the questions that were answered right.
+// Share returns the fraction of queries that were answered correctly.
 func (a Answers) Share() float64 { return float64(a.Right) / float64(max(1, a.Asked)) }
 
-// Resources are those of one node before, at most during, and after the attack.
+// Resources is the resource usage of one node before the attack, at its peak, and afterwards.
 type Resources struct {
 	ID                             string
 	Memory, MemoryMost, MemoryIdle int // resident, MB
 	Files, FilesMost, FilesIdle    int // open descriptors
 }
 
-// Overload attacks the leader of a cluster for d: random packets over UDP, about names in
-// zone, and so many half-open connections over TCP at a time, if the node lets them be, all
-// from one prefix. Meanwhile a client of another prefix asks for the A record of name. The
-// nodes are given time to come to rest afterwards. It needs Linux.
+// Overload attacks the leader for d from one prefix, with random UDP queries for names in zone and
+// up to the given number of half-open TCP connections. A control client in another prefix queries
+// the A record of name. Overload returns when the nodes are idle again. It requires Linux.
 func (c *Cluster) Overload(zone, name string, connections int, d time.Duration) (*Overload, error) {
 	var o Overload
-	node, err := c.leaderNode(&o.Leader, &o.TermBefore)
+	node, err := c.waitLeader(&o.Leader, &o.TermBefore)
 	if err != nil {
 		return nil, err
 	}
@@ -83,36 +82,36 @@ func (c *Cluster) Overload(zone, name string, connections int, d time.Duration) 
 	}
 	ctx, cancel := context.WithCancelCause(context.Background())
 	defer cancel(nil)
-	begin := time.Now()
+	start := time.Now()
 	a := attack{node: node, zone: zone, fail: cancel}
 	if err := a.start(ctx, connections); err != nil {
 		return nil, err
 	}
 	tcp := make(chan Answers, 1)
 	go func() { tcp <- node.controlTCP(ctx, name) }()
-	right := func(m *dns.Msg) bool { return m.Rcode == dns.RcodeSuccess && len(m.Answer) == 1 }
-	probe, err := node.ProbeFrom(controlAddress, controlUDP, name, dns.TypeA, right)
+	isCorrect := func(m *dns.Msg) bool { return m.Rcode == dns.RcodeSuccess && len(m.Answer) == 1 }
+	probe, err := node.ProbeFrom(controlAddress, controlUDP, name, dns.TypeA, isCorrect)
 	if err != nil {
 		return nil, err
 	}
-	err = c.sample(ctx, begin.Add(d), &a, &o)
-	_ = probe.Stop() // what was lost is counted
+	err = c.sample(ctx, start.Add(d), &a, &o)
+	_ = probe.Stop() // losses are in the counters
 	cancel(nil)
 	o.UDP, o.TCP = Answers{probe.Sent, probe.Right}, <-tcp
-	o.Seconds = time.Since(begin).Seconds()
+	o.Seconds = time.Since(start).Seconds()
 	a.running.Wait()
 	o.Packets, o.Connections = int(a.packets.Load()), int(a.opened.Load())
 	if err != nil {
 		return &o, err
 	}
-	if _, err = c.leaderNode(&o.LeaderAfter, &o.TermAfter); err != nil {
+	if _, err = c.waitLeader(&o.LeaderAfter, &o.TermAfter); err != nil {
 		return &o, err
 	}
-	return &o, c.rest(&o)
+	return &o, c.waitIdle(&o)
 }
 
-// leaderNode waits for a node that leads, and gives its id and term.
-func (c *Cluster) leaderNode(id *string, term *uint64) (found *Node, err error) {
+// waitLeader waits for a leader and stores its ID and term.
+func (c *Cluster) waitLeader(id *string, term *uint64) (found *Node, err error) {
 	err = Until("a leader", func() bool {
 		for _, n := range c.Nodes {
 			var s struct {
@@ -128,11 +127,11 @@ func (c *Cluster) leaderNode(id *string, term *uint64) (found *Node, err error) 
 	return found, err
 }
 
-// sample notes until the deadline how many connections are held, and the most that each node takes.
+// sample records connection counts and the peak resource usage of each node until the deadline.
 func (c *Cluster) sample(ctx context.Context, deadline time.Time, a *attack, o *Overload) error {
 	tick := time.NewTicker(sampleEvery)
 	defer tick.Stop()
-	var half, node []int
+	var halfOpen, node []int
 	for i := 0; time.Now().Before(deadline); i++ {
 		select {
 		case <-ctx.Done():
@@ -140,8 +139,8 @@ func (c *Cluster) sample(ctx context.Context, deadline time.Time, a *attack, o *
 		case <-tick.C:
 		}
 		if i%countEvery == 0 {
-			half = append(half, a.halfOpen())
-			if n, err := a.node.Figure("eider_dns_tcp_connections"); err == nil { // or it has no time for us
+			halfOpen = append(halfOpen, a.halfOpen())
+			if n, err := a.node.Figure("eider_dns_tcp_connections"); err == nil { // an overloaded node may not respond
 				node = append(node, int(n))
 			}
 		}
@@ -151,18 +150,18 @@ func (c *Cluster) sample(ctx context.Context, deadline time.Time, a *attack, o *
 			}
 		}
 	}
-	o.HalfOpen, o.AtNode = held(half), held(node)
+	o.HalfOpen, o.AtNode = summarizeConnections(halfOpen), summarizeConnections(node)
 	return nil
 }
 
-// rest waits until each node has as many descriptors open as before.
-func (c *Cluster) rest(o *Overload) error {
+// waitIdle waits until the descriptor count of each node is back to its initial value.
+func (c *Cluster) waitIdle(o *Overload) error {
 	err := Until("the connections of the attack are closed", func() bool {
 		done := true
 		for i, n := range c.Nodes {
 			r := &o.Nodes[i]
 			var err error
-			if r.MemoryIdle, r.FilesIdle, err = n.resources(); err != nil || r.FilesIdle > r.Files+restFiles {
+			if r.MemoryIdle, r.FilesIdle, err = n.resources(); err != nil || r.FilesIdle > r.Files+idleFileSlack {
 				done = false
 			}
 		}
@@ -174,7 +173,7 @@ func (c *Cluster) rest(o *Overload) error {
 	return err
 }
 
-// controlTCP asks over a new connection each time until ctx ends.
+// controlTCP sends each query on a new connection until ctx is canceled.
 func (n *Node) controlTCP(ctx context.Context, name string) (a Answers) {
 	client := dns.Client{Net: "tcp", Timeout: probeTimeout, Dialer: &net.Dialer{Timeout: probeTimeout, LocalAddr: &net.TCPAddr{IP: net.ParseIP(controlAddress)}}}
 	tick := time.NewTicker(time.Second / controlTCP)
@@ -194,11 +193,11 @@ func (n *Node) controlTCP(ctx context.Context, name string) (a Answers) {
 	}
 }
 
-// resources are the resident memory of the process, in MB, and its open descriptors.
+// resources returns the resident memory of the process in MB and the number of open descriptors.
 func (n *Node) resources() (memory, files int, err error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.Pid()))
 	if err != nil {
-		return 0, 0, fmt.Errorf("what node %s takes: %w", n.ID, err)
+		return 0, 0, fmt.Errorf("read resource usage of node %s: %w", n.ID, err)
 	}
 	for s := bufio.NewScanner(bytes.NewReader(b)); s.Scan(); {
 		if fields := bytes.Fields(s.Bytes()); len(fields) == 3 && string(fields[0]) == "VmRSS:" {

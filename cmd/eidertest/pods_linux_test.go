@@ -13,33 +13,32 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// podNames is the headless name that stands for all pods; each has its own below it.
-const podNames = "eider-nodes.dns.svc"
+// headlessService resolves to all pods. Each pod has its own name below it.
+const headlessService = "eider-nodes.dns.svc"
 
-// imageEnv names the archive of the image, for the process inside.
+// imageEnv passes the path of the image archive to the process inside the namespaces.
 const imageEnv = "EIDER_TEST_IMAGE"
 
-// owner is the user of the image.
+// imageUID is the user ID in the image.
 const owner = 65532
 
-// pods are nodes as a StatefulSet has them: the image with a read-only root and no rights, a
-// network and a volume each, a name that stays and an address that does not.
+// pods simulates a StatefulSet. Each pod runs the image unprivileged with a read-only root, and has
+// its own network and volume, a stable name and a changing address.
 type pods struct {
-	t       *testing.T
-	c       *eidertest.Cluster
-	image   imageConfig
-	root    string // of all containers
-	names   *eidertest.Node
-	address int // the last one given
+	t           *testing.T
+	c           *eidertest.Cluster
+	image       imageConfig
+	root        string // root file system of all containers
+	clusterDNS  *eidertest.Node
+	lastAddress int // last byte of the most recently assigned address
 }
 
-// newPods begins with a switch and a nameserver, which is what a cluster has before its first pod.
-// It is for a process inside its own namespaces.
+// newPods sets up a bridge and the cluster DNS server. The process must be in its own namespaces.
 func newPods(t *testing.T, archive string) *pods {
 	t.Helper()
 	dir := t.TempDir()
 	must(t, os.Chmod(dir, 0o755))
-	p := &pods{t: t, c: &eidertest.Cluster{Bin: eider, Dir: dir}, root: filepath.Join(dir, "root"), address: 9}
+	p := &pods{t: t, c: &eidertest.Cluster{Bin: eider, Dir: dir}, root: filepath.Join(dir, "root"), lastAddress: 9}
 	p.image = unpackImage(t, archive, p.root)
 	p.run("mount", "-t", "tmpfs", "tmpfs", "/run")
 	must(t, os.Mkdir("/run/netns", 0o755))
@@ -49,15 +48,15 @@ func newPods(t *testing.T, archive string) *pods {
 	must(t, os.WriteFile(p.path("resolv.conf"), []byte("nameserver 192.0.2.254\n"), 0o644))
 
 	kube := newCluster(t, 1, map[string]any{"nodes": map[string]any{"0": map[string]any{"raft_loc": "127.0.0.1:4321", "query_loc": "192.0.2.254:53"}}})
-	p.names = kube.Nodes[0]
-	p.names.Query = "192.0.2.254:53"
-	must(t, p.names.Start("-d", p.names.DataDir))
-	waitLeader(t, p.names)
-	runEider(t, kube, "zone", "create", "svc", socket(p.names))
+	p.clusterDNS = kube.Nodes[0]
+	p.clusterDNS.Query = "192.0.2.254:53"
+	must(t, p.clusterDNS.Start("-d", p.clusterDNS.DataDir))
+	waitLeader(t, p.clusterDNS)
+	runEider(t, kube, "zone", "create", "svc", socket(p.clusterDNS))
 
 	nodes := []string{"cluster", "init", "init", "--cluster", "eider"}
 	for i := range 4 {
-		nodes = append(nodes, "--node", fmt.Sprintf("eider-%d=eider-%d.%s:4321:%d", i, i, podNames, 10053+i))
+		nodes = append(nodes, "--node", fmt.Sprintf("eider-%d=eider-%d.%s:4321:%d", i, i, headlessService, 10053+i))
 	}
 	runEider(t, p.c, nodes...)
 	p.run("chown", "-R", fmt.Sprint(owner), p.path("init"))
@@ -77,8 +76,8 @@ func (p *pods) run(name string, args ...string) string {
 	return string(out)
 }
 
-// add makes the next pod, with an empty volume as a disk has it, and starts it; expect is how many
-// replicas there are.
+// add creates and starts the next pod with a freshly formatted volume. expect is the number of
+// replicas.
 func (p *pods) add(expect int) *eidertest.Node {
 	p.t.Helper()
 	i := len(p.c.Nodes)
@@ -87,20 +86,20 @@ func (p *pods) add(expect int) *eidertest.Node {
 	n.Socket = filepath.Join(n.DataDir, "admin.sock")
 	p.c.Nodes = append(p.c.Nodes, n)
 	must(p.t, os.MkdirAll(filepath.Join(n.DataDir, "lost+found"), 0o700))
-	must(p.t, os.Chown(n.DataDir, 0, owner)) // as fsGroup leaves it
+	must(p.t, os.Chown(n.DataDir, 0, owner)) // as fsGroup sets it
 	must(p.t, os.Chmod(n.DataDir, 0o775|os.ModeSetgid))
 
 	config, err := json.Marshal(map[string]any{
-		"cluster": "eider", "join": []string{podNames + ":4321"}, "expect": expect, "auto_join": true,
+		"cluster": "eider", "join": []string{headlessService + ":4321"}, "expect": expect, "auto_join": true,
 		"tls": map[string]any{"ca_file": "/etc/eider/tls/ca.pem"}, "secret_file": "/etc/eider/secret.key",
-		"limits": map[string]any{"rrl": 0}, // one client asks for all
+		"limits": map[string]any{"rrl": 0}, // all queries come from one client
 		"nodes": map[string]any{n.ID: map[string]any{
-			"raft_loc": n.ID + "." + podNames + ":4321", "raft_listen": ":4321", "query_loc": ":10053", "http_loc": ":9153", "data_dir": "/var/lib/eider",
+			"raft_loc": n.ID + "." + headlessService + ":4321", "raft_listen": ":4321", "query_loc": ":10053", "http_loc": ":9153", "data_dir": "/var/lib/eider",
 		}},
 	})
 	must(p.t, err)
 	must(p.t, os.WriteFile(p.path("init", n.ID+".json"), config, 0o644))
-	p.spec(n)
+	p.writeSpec(n)
 
 	port := fmt.Sprintf("port%d", i)
 	p.run("ip", "netns", "add", n.ID)
@@ -108,13 +107,13 @@ func (p *pods) add(expect int) *eidertest.Node {
 	p.run("ip", "link", "set", port, "master", "switch", "up")
 	p.run("ip", "-n", n.ID, "link", "set", "lo", "up")
 	p.run("ip", "-n", n.ID, "link", "set", "eth0", "up")
-	p.move(n)
+	p.assignAddress(n)
 	p.start(n)
 	return n
 }
 
-// spec writes what runc is to do.
-func (p *pods) spec(n *eidertest.Node) {
+// writeSpec writes the runc configuration of a pod.
+func (p *pods) writeSpec(n *eidertest.Node) {
 	mount := func(to, from string, options ...string) map[string]any {
 		return map[string]any{"destination": to, "type": "bind", "source": from, "options": append(options, "rbind")}
 	}
@@ -142,20 +141,20 @@ func (p *pods) spec(n *eidertest.Node) {
 	must(p.t, os.WriteFile(p.path(n.ID, "config.json"), spec, 0o644))
 }
 
-// move gives a pod that does not run another address, and has its names say so.
-func (p *pods) move(n *eidertest.Node) {
+// assignAddress gives a stopped pod a new address and updates its DNS records.
+func (p *pods) assignAddress(n *eidertest.Node) {
 	p.t.Helper()
 	if n.Query != "" {
 		old := strings.TrimSuffix(n.Query, ":10053")
-		wantLine(p.t, p.names, fmt.Sprintf("REMOVE: %s.%s A %s", n.ID, podNames, old), "OK")
-		wantLine(p.t, p.names, fmt.Sprintf("REMOVE: %s A %s", podNames, old), "OK")
+		wantLine(p.t, p.clusterDNS, fmt.Sprintf("REMOVE: %s.%s A %s", n.ID, headlessService, old), "OK")
+		wantLine(p.t, p.clusterDNS, fmt.Sprintf("REMOVE: %s A %s", headlessService, old), "OK")
 		p.run("ip", "-n", n.ID, "addr", "flush", "dev", "eth0")
 	}
-	p.address++
-	address := fmt.Sprintf("192.0.2.%d", p.address)
+	p.lastAddress++
+	address := fmt.Sprintf("192.0.2.%d", p.lastAddress)
 	p.run("ip", "-n", n.ID, "addr", "add", address+"/24", "dev", "eth0")
-	wantLine(p.t, p.names, fmt.Sprintf("ADD: %s.%s 1 A %s", n.ID, podNames, address), "OK")
-	wantLine(p.t, p.names, fmt.Sprintf("ADD: %s 1 A %s", podNames, address), "OK")
+	wantLine(p.t, p.clusterDNS, fmt.Sprintf("ADD: %s.%s 1 A %s", n.ID, headlessService, address), "OK")
+	wantLine(p.t, p.clusterDNS, fmt.Sprintf("ADD: %s 1 A %s", headlessService, address), "OK")
 	n.Query, n.HTTP = address+":10053", address+":9153"
 }
 
@@ -177,16 +176,16 @@ func (p *pods) log(n *eidertest.Node) string {
 	return tail(string(text), 4000)
 }
 
-// stop sends a signal, waits for the end, and takes the container away.
+// stop signals a pod, waits for it to exit and deletes the container.
 func (p *pods) stop(n *eidertest.Node, signal string) {
 	p.t.Helper()
 	p.run("runc", "--root", "/run/runc", "kill", n.ID, signal)
-	p.ended(n)
+	p.waitExited(n)
 }
 
-func (p *pods) ended(n *eidertest.Node) {
+func (p *pods) waitExited(n *eidertest.Node) {
 	p.t.Helper()
-	if err := eidertest.Until(n.ID+" has ended", func() bool {
+	if err := eidertest.Until(n.ID+" has exited", func() bool {
 		out, err := exec.Command("runc", "--root", "/run/runc", "state", n.ID).Output()
 		return err == nil && strings.Contains(string(out), `"status": "stopped"`)
 	}); err != nil {
@@ -195,8 +194,8 @@ func (p *pods) ended(n *eidertest.Node) {
 	p.run("runc", "--root", "/run/runc", "delete", n.ID)
 }
 
-// ready waits until the readiness probe would let queries in.
-func (p *pods) ready(n *eidertest.Node) {
+// waitReady waits until the readiness probe succeeds.
+func (p *pods) waitReady(n *eidertest.Node) {
 	p.t.Helper()
 	if err := eidertest.Until(n.ID+" is ready", func() bool {
 		code, _ := readiness(n)

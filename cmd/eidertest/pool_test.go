@@ -17,42 +17,42 @@ import (
 
 const poolData = "192.0.2.10 192.0.2.11 else 198.51.100.7 check=https:/health name=www.zone.test"
 
-// A POOL and an ALIAS are written and read like records at every door, the addresses they make are
-// answered by all nodes, and no door changes those.
-func TestPoolAtEveryDoor(t *testing.T) {
+// Every interface reads and writes POOL and ALIAS like other records. All nodes serve the generated
+// addresses, which cannot be changed directly.
+func TestPoolThroughEveryInterface(t *testing.T) {
 	t.Parallel()
 	c, token := apiCluster(t)
-	everywhere := func(name string, want ...string) {
+	waitOnAllNodes := func(name string, want ...string) {
 		t.Helper()
 		for _, node := range c.Nodes {
 			waitData(t, node, name, dns.TypeA, want...)
 		}
 	}
 	run(t, c, append([]string{"record", "set", "www.zone.test", "60", "POOL"}, strings.Fields(poolData)...)...)
-	everywhere("www.zone.test.", "192.0.2.10", "192.0.2.11")
+	waitOnAllNodes("www.zone.test.", "192.0.2.10", "192.0.2.11")
 	if out := run(t, c, "record", "list", "www.zone.test", "--type", "POOL"); !strings.Contains(out, "60\tIN\tPOOL\t"+poolData) {
 		t.Errorf("record list: %s", out)
 	}
 	run(t, c, "record", "ttl", "www.zone.test", "POOL", "30")
 	wantLine(t, c.Nodes[1], "ADD: www.zone.test A 192.0.2.9", "REFUSED: cannot set addresses of www.zone.test.: its POOL record generates them")
 	wantLine(t, c.Nodes[1], "ADD: line.zone.test 60 POOL 192.0.2.12", "OK")
-	everywhere("line.zone.test.", "192.0.2.12")
+	waitOnAllNodes("line.zone.test.", "192.0.2.12")
 	wantLine(t, c.Nodes[2], "REMOVE: line.zone.test", "OK")
-	everywhere("line.zone.test.")
+	waitOnAllNodes("line.zone.test.")
 
 	const path = "/api/v1/servers/localhost/zones/zone.test"
 	a := apiClient{t, c.Nodes[1], token}
 	alias := func(name, changetype string) string {
 		return `{"rrsets":[{"name":"` + name + `","type":"ALIAS","ttl":60,"changetype":"` + changetype + `","records":[{"content":"lb.provider.example."}]}]}`
 	}
-	for range 2 { // clients send it again at each run
+	for range 2 { // clients resend it on each run
 		if status, text, _ := a.do("PATCH", path, alias("gone.zone.test.", "REPLACE")); status != 204 {
 			t.Fatalf("PATCH of an ALIAS: %d %s", status, text)
 		}
 	}
-	everywhere("gone.zone.test.", "192.0.2.99") // what it had, since nobody knows the target yet
+	waitOnAllNodes("gone.zone.test.", "192.0.2.99") // keeps its addresses until the target is resolved
 	if status, text, _ := a.do("PATCH", path, strings.NewReplacer("ALIAS", "A", "lb.provider.example.", "192.0.2.9").Replace(alias("www.zone.test.", "REPLACE"))); status != 422 || !strings.Contains(text, "POOL") {
-		t.Errorf("PATCH of addresses beside a POOL: %d %s", status, text)
+		t.Errorf("PATCH of addresses at a POOL name: %d %s", status, text)
 	}
 	var shown struct {
 		RRsets []struct {
@@ -76,31 +76,31 @@ func TestPoolAtEveryDoor(t *testing.T) {
 	if status, text, _ := a.do("PATCH", path, alias("gone.zone.test.", "DELETE")); status != 204 {
 		t.Errorf("DELETE of an ALIAS: %d %s", status, text)
 	}
-	everywhere("gone.zone.test.")
+	waitOnAllNodes("gone.zone.test.")
 
 	step := `{"ops":[{"do":"replace","name":"own.zone.test.","type":"POOL","ttl":60,"records":["192.0.2.13 else nothing"]}]}`
 	if status, text, _ := a.do("POST", "/eider/v1/changes", step); status != 200 || !strings.Contains(text, "192.0.2.13 else nothing") {
 		t.Errorf("changes: %d %s", status, text)
 	}
-	everywhere("own.zone.test.", "192.0.2.13")
+	waitOnAllNodes("own.zone.test.", "192.0.2.13")
 	if _, text, _ := a.do("GET", "/eider/v1/zones/zone.test/rrsets", ""); !strings.Contains(text, `"records":["192.0.2.13 else nothing"],"answered":["192.0.2.13"]`) {
 		t.Errorf("rrsets: %s", text)
 	}
 
 	serial := zoneSerial(t, c.Nodes[0], "zone.test.")
 	run(t, c, "record", "remove", "www.zone.test", "POOL")
-	everywhere("www.zone.test.")
+	waitOnAllNodes("www.zone.test.")
 	run(t, c, "record", "set", "www.zone.test", "A", "192.0.2.80")
 	run(t, c, "zone", "rollback", "zone.test", fmt.Sprint(serial))
-	everywhere("www.zone.test.", "192.0.2.10", "192.0.2.11")
+	waitOnAllNodes("www.zone.test.", "192.0.2.10", "192.0.2.11")
 	if out := run(t, c, "changes", "--name", "www.zone.test", "--diff"); !strings.Contains(out, "+ www.zone.test. 30 IN POOL "+poolData) {
 		t.Errorf("the history does not name the POOL:\n%s", out)
 	}
 }
 
-// A POOL that is not confirmed goes, and what it took the place of comes back; a deleted zone has
-// its pools again.
-func TestPoolsComeAndGoBack(t *testing.T) {
+// An unconfirmed POOL change is rolled back to the previous records. Undeleting a zone restores its
+// pools.
+func TestPoolRollbackAndUndelete(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1, nil)
 	node := c.Nodes[0]
@@ -117,27 +117,28 @@ func TestPoolsComeAndGoBack(t *testing.T) {
 	wantLine(t, node, "ADD: www.zone.test A 192.0.2.9", "REFUSED: cannot set addresses of www.zone.test.: its POOL record generates them")
 }
 
-// A rule has to name POOL to allow it: one for all types lets nobody have nodes look elsewhere.
-func TestWhoMayMakePools(t *testing.T) {
+// An access rule must list POOL explicitly. A rule for all types does not let users direct health
+// checks at arbitrary hosts.
+func TestPoolRequiresExplicitAccessRule(t *testing.T) {
 	t.Parallel()
 	c, _ := apiCluster(t)
-	for name, more := range map[string][]string{"all": nil, "pools": {"--type", "POOL"}} {
+	for name, extraArgs := range map[string][]string{"all": nil, "pools": {"--type", "POOL"}} {
 		token := apiToken(t, c, name, "rules")
-		run(t, c, append([]string{"acl", "add", "--zone", "zone.test", "--token", name, "--allow", "update"}, more...)...)
-		for kind, data := range map[string]string{"POOL": "192.0.2.10", "A": "192.0.2.10"} {
+		run(t, c, append([]string{"acl", "add", "--zone", "zone.test", "--token", name, "--allow", "update"}, extraArgs...)...)
+		for rrtype, data := range map[string]string{"POOL": "192.0.2.10", "A": "192.0.2.10"} {
 			want := 403
-			if (name == "pools") == (kind == "POOL") {
+			if (name == "pools") == (rrtype == "POOL") {
 				want = 204
 			}
-			body := fmt.Sprintf(`{"rrsets":[{"name":"%s-%s.zone.test.","type":%q,"ttl":60,"changetype":"REPLACE","records":[{"content":%q}]}]}`, name, strings.ToLower(kind), kind, data)
+			body := fmt.Sprintf(`{"rrsets":[{"name":"%s-%s.zone.test.","type":%q,"ttl":60,"changetype":"REPLACE","records":[{"content":%q}]}]}`, name, strings.ToLower(rrtype), rrtype, data)
 			if status, text, _ := (apiClient{t, c.Nodes[0], token}).do("PATCH", "/api/v1/servers/localhost/zones/zone.test", body); status != want {
-				t.Errorf("%s with a rule for %s: %d %s, want %d", kind, name, status, text, want)
+				t.Errorf("%s with a rule for %s: %d %s, want %d", rrtype, name, status, text, want)
 			}
 		}
 	}
 }
 
-// poolZone has an apex with an ALIAS, and what other servers make of it.
+// poolZone has pools, and an apex ALIAS with an address for other servers.
 const poolZone = `$ORIGIN pool.test.
 $TTL 60
 @    SOA ns1 hostmaster 5 3600 900 1209600 60
@@ -150,11 +151,11 @@ www  POOL 192.0.2.10 192.0.2.11 2001:db8::10 else 198.51.100.7 check=https:/heal
 text TXT "any"
 `
 
-// What `eider zone dump` writes loads into NSD, Knot, BIND and PowerDNS as it is and is answered
-// alike there, and comes back here whole.
+// NSD, Knot, BIND and PowerDNS load the output of `eider zone dump` unmodified and give the same
+// responses. Eider reloads it without loss.
 func TestPoolsInZoneFiles(t *testing.T) {
 	t.Parallel()
-	skipIfSigned(t, "the others do not sign")
+	skipIfSigned(t, "the other servers do not sign")
 	c := startCluster(t, 1, nil)
 	run(t, c, "zone", "load", "--lenient", writeFile(t, filepath.Join(t.TempDir(), "pool.test.zone"), poolZone))
 	dump := run(t, c, "zone", "dump", "pool.test")
@@ -170,12 +171,12 @@ func TestPoolsInZoneFiles(t *testing.T) {
 		})
 	}
 	if out := run(t, c, "zone", "replace", "--dry-run", "pool.test", file); out != "" {
-		t.Errorf("the dump differs from what it was made of: %s", out)
+		t.Errorf("the dump differs from the zone: %s", out)
 	}
 	run(t, c, "zone", "delete", "pool.test")
 	run(t, c, "zone", "load", "pool.test="+file)
-	again := run(t, c, "zone", "dump", "pool.test")
-	records := func(text string) (out []string) { // but for the serial
+	reloaded := run(t, c, "zone", "dump", "pool.test")
+	records := func(text string) (out []string) { // without the serial
 		for line := range strings.Lines(text) {
 			if !strings.HasPrefix(line, "; zone") && !strings.Contains(line, "\tSOA\t") {
 				out = append(out, line)
@@ -183,14 +184,14 @@ func TestPoolsInZoneFiles(t *testing.T) {
 		}
 		return out
 	}
-	if !slices.Equal(records(again), records(dump)) || strings.Count(again, "\n;$ ") != 3 {
-		t.Errorf("it came back as\n%s\nand was\n%s", again, dump)
+	if !slices.Equal(records(reloaded), records(dump)) || strings.Count(reloaded, "\n;$ ") != 3 {
+		t.Errorf("dump after reloading:\n%s\nwant\n%s", reloaded, dump)
 	}
 }
 
-// Nobody is sent a POOL or an ALIAS, by whatever question or transfer, signed or not, and a digest of
-// the zone is one of what is sent.
-func TestPoolsNeverLeave(t *testing.T) {
+// No response or transfer contains a POOL or ALIAS record, and ZONEMD covers only the served
+// records.
+func TestPoolRecordsAreNeverServed(t *testing.T) {
 	t.Parallel()
 	c := startSigningCluster(t, 1, "on")
 	run(t, c, "acl", "add", "--zone", "example.org", "--prefix", "127.0.0.1", "--allow", "transfer")
@@ -206,7 +207,7 @@ func TestPoolsNeverLeave(t *testing.T) {
 			must(t, err)
 			r.Question = nil
 			if text := r.String(); strings.Contains(text, "TYPE24") || strings.Contains(text, "health") || strings.Contains(text, "provider") {
-				t.Errorf("asked for type %d of %s it answers\n%s", qtype, name, text)
+				t.Errorf("query for type %d of %s returned\n%s", qtype, name, text)
 			}
 		}
 	}
@@ -242,7 +243,7 @@ func TestPoolsNeverLeave(t *testing.T) {
 	run(t, c, "restore", "--zone", "example.org", backup)
 	waitData(t, node, "pool.example.org.", dns.TypeA, "192.0.2.10", "192.0.2.11")
 	if out := run(t, c, "record", "list", "pool.example.org", "--type", "POOL"); !strings.Contains(out, poolData) {
-		t.Errorf("after a restore there is %q", out)
+		t.Errorf("records after a restore: %q", out)
 	}
 	verifyZone(t, c, "after a restore")
 }

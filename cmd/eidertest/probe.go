@@ -10,8 +10,8 @@ import (
 	"github.com/miekg/dns"
 )
 
-// Probe asks one node the same question at a steady rate and keeps count of what
-// came back. It is how a test sees that answers never stop.
+// Probe sends the same query to one node at a steady rate and counts the outcomes. Tests use it to
+// verify uninterrupted service.
 type Probe struct {
 	Sent, Right, Wrong, Lost int
 	WrongAnswer              string // the first one
@@ -20,31 +20,31 @@ type Probe struct {
 	done sync.WaitGroup
 }
 
-// probeTimeout is how late an answer may come on a busy machine; a later one is lost.
+// probeTimeout is the time after which a response counts as lost.
 const probeTimeout = 2 * time.Second
 
-// Probe starts asking for name and qtype rate times a second. right judges an answer.
-func (n *Node) Probe(rate int, name string, qtype uint16, right func(*dns.Msg) bool) (*Probe, error) {
-	return n.ProbeFrom("", rate, name, qtype, right)
+// Probe starts sending rate queries per second for name and qtype. isCorrect checks each response.
+func (n *Node) Probe(rate int, name string, qtype uint16, isCorrect func(*dns.Msg) bool) (*Probe, error) {
+	return n.ProbeFrom("", rate, name, qtype, isCorrect)
 }
 
-// ProbeFrom is Probe by a client of a certain address, if it is not empty.
-func (n *Node) ProbeFrom(address string, rate int, name string, qtype uint16, right func(*dns.Msg) bool) (*Probe, error) {
+// ProbeFrom is like Probe, but uses the given source address unless it is empty.
+func (n *Node) ProbeFrom(address string, rate int, name string, qtype uint16, isCorrect func(*dns.Msg) bool) (*Probe, error) {
 	conn, err := (&net.Dialer{LocalAddr: &net.UDPAddr{IP: net.ParseIP(address)}}).Dial("udp", n.Query)
 	if err != nil {
 		return nil, err
 	}
 	p := &Probe{stop: make(chan struct{})}
 	p.done.Add(1)
-	go p.run(conn, rate, name, qtype, right)
+	go p.run(conn, rate, name, qtype, isCorrect)
 	return p, nil
 }
 
-// run sends and receives in one goroutine: it is a steady probe, not a load.
-func (p *Probe) run(conn net.Conn, rate int, name string, qtype uint16, right func(*dns.Msg) bool) {
+// run sends queries and counts the responses until the probe is stopped.
+func (p *Probe) run(conn net.Conn, rate int, name string, qtype uint16, isCorrect func(*dns.Msg) bool) {
 	defer p.done.Done()
 	defer conn.Close()
-	waiting := map[uint16]time.Time{}
+	pending := map[uint16]time.Time{}
 	var mu sync.Mutex
 	received := make(chan struct{})
 	go func() {
@@ -57,14 +57,14 @@ func (p *Probe) run(conn net.Conn, rate int, name string, qtype uint16, right fu
 				if errors.As(err, &ne) {
 					return
 				}
-				continue // connection refused while a process is not there
+				continue // connection refused while the process is down
 			}
 			m := new(dns.Msg)
 			err = m.Unpack(buf[:n])
 			mu.Lock()
-			if _, ours := waiting[m.Id]; err == nil && ours {
-				delete(waiting, m.Id)
-				if right(m) {
+			if _, isPending := pending[m.Id]; err == nil && isPending {
+				delete(pending, m.Id)
+				if isCorrect(m) {
 					p.Right++
 				} else {
 					p.Wrong++
@@ -91,7 +91,7 @@ func (p *Probe) run(conn net.Conn, rate int, name string, qtype uint16, right fu
 			}
 			mu.Lock()
 			p.Sent++
-			waiting[m.Id] = time.Now()
+			pending[m.Id] = time.Now()
 			mu.Unlock()
 			_, _ = conn.Write(packet)
 		case <-p.stop:
@@ -99,7 +99,7 @@ func (p *Probe) run(conn net.Conn, rate int, name string, qtype uint16, right fu
 		}
 	}
 	_ = conn.SetReadDeadline(time.Now().Add(probeTimeout))
-	answered := func() bool { mu.Lock(); defer mu.Unlock(); return len(waiting) == 0 }
+	answered := func() bool { mu.Lock(); defer mu.Unlock(); return len(pending) == 0 }
 	for !answered() {
 		select {
 		case <-tick.C:
@@ -110,15 +110,16 @@ func (p *Probe) run(conn net.Conn, rate int, name string, qtype uint16, right fu
 	}
 	_ = conn.SetReadDeadline(time.Now())
 	<-received
-	p.Lost = len(waiting)
+	p.Lost = len(pending)
 }
 
-// Stop ends the probe, waits for late answers and tells what was wrong, if anything.
+// Stop stops the probe and waits for late responses. It returns an error if no query was sent, or
+// if any response was wrong or lost.
 func (p *Probe) Stop() error {
 	close(p.stop)
 	p.done.Wait()
 	if p.Sent == 0 || p.Lost > 0 || p.Wrong > 0 {
-		return fmt.Errorf("of %d questions %d were answered right, %d wrong, %d not at all; the first wrong answer: %s", p.Sent, p.Right, p.Wrong, p.Lost, p.WrongAnswer)
+		return fmt.Errorf("%d queries: %d correct, %d wrong, %d unanswered; first wrong response: %s", p.Sent, p.Right, p.Wrong, p.Lost, p.WrongAnswer)
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ func (n *Node) Start(args ...string) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.cmd != nil {
-		return fmt.Errorf("node %s runs already", n.ID)
+		return fmt.Errorf("node %s is already running", n.ID)
 	}
 	bin := n.cluster.Bin
 	if n.Bin != "" {
@@ -54,31 +54,30 @@ func (n *Node) Start(args ...string) error {
 	return nil
 }
 
-// starts carries processes to start to the one thread that starts them: the
-// kernel ends a node when the thread that started it ends (parentDeath).
-var starts = sync.OnceValue(func() chan func() {
+// startQueue feeds the one thread that starts all processes. The kernel kills a node when the
+// thread that started it exits (see parentDeath).
+var startQueue = sync.OnceValue(func() chan func() {
 	c := make(chan func())
-	go startsProcesses(c)
+	go runStartQueue(c)
 	return c
 })
 
-func startsProcesses(starts <-chan func()) {
+func runStartQueue(starts <-chan func()) {
 	runtime.LockOSThread()
 	for f := range starts {
 		f()
 	}
 }
 
-// StartBound starts a process that ends when this one does, however it ends. (Linux; elsewhere it
-// goes on.)
+// StartBound starts cmd. On Linux, the child is killed when this process exits for any reason.
 func StartBound(cmd *exec.Cmd) error {
 	cmd.SysProcAttr = parentDeath()
 	errc := make(chan error)
-	starts() <- func() { errc <- cmd.Start() }
+	startQueue() <- func() { errc <- cmd.Start() }
 	return <-errc
 }
 
-// Pid is the process id, 0 if the node does not run.
+// Pid returns the process ID, or 0 if the node is not running.
 func (n *Node) Pid() int {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -88,7 +87,7 @@ func (n *Node) Pid() int {
 	return n.cmd.Process.Pid
 }
 
-// Running tells whether the process is there.
+// Running reports whether the process is running.
 func (n *Node) Running() bool { return n.Pid() != 0 }
 
 // Signal sends sig to the process, if there is one.
@@ -98,13 +97,13 @@ func (n *Node) Signal(sig syscall.Signal) {
 	}
 }
 
-// Kill is kill -9, and waits until the process is gone.
+// Kill sends SIGKILL and waits for the process to exit.
 func (n *Node) Kill() {
 	n.Signal(syscall.SIGKILL)
 	n.Wait(Patience)
 }
 
-// Stop is SIGTERM; it gives how long the process took and its exit error.
+// Stop sends SIGTERM and returns the shutdown duration and the exit error.
 func (n *Node) Stop() (time.Duration, error) {
 	start := time.Now()
 	n.Signal(syscall.SIGTERM)
@@ -116,7 +115,7 @@ func (n *Node) Stop() (time.Duration, error) {
 	return time.Since(start), n.status
 }
 
-// Wait waits for the process to end.
+// Wait waits up to d and reports whether the process has exited.
 func (n *Node) Wait(d time.Duration) bool {
 	n.mu.Lock()
 	exited := n.exited
@@ -144,12 +143,12 @@ func (n *Node) Type(lines string) error {
 // CloseInput closes the node's standard input.
 func (n *Node) CloseInput() error { return n.stdin.Close() }
 
-// Output is what the node wrote on standard output, over all its lives.
+// Output returns the node's standard output across all restarts.
 func (n *Node) Output() string { return n.out.String() }
 
-// Log is what the node wrote on standard error, over all its lives.
+// Log returns the node's standard error across all restarts.
 func (n *Node) Log() string {
-	if n.out == nil { // it was not started from here
+	if n.out == nil { // never started
 		return ""
 	}
 	return n.out.stderr.String()
@@ -171,13 +170,12 @@ func (n *Node) Crash() string {
 }
 
 const (
-	// askTimeout is how long Ask waits for an answer. A busy machine may lose a packet, so it asks
-	// askTries times, as any client does.
+	// askTimeout is the timeout of each of the askTries attempts. A busy host may drop packets.
 	askTimeout = 5 * time.Second
 	askTries   = 3
 )
 
-// Ask asks a DNS question over network ("udp" or "tcp"), again if there is no answer in time.
+// Ask sends a query over network ("udp" or "tcp") and retries after a timeout.
 func (n *Node) Ask(network, name string, qtype uint16) (r *dns.Msg, err error) {
 	m := new(dns.Msg)
 	m.SetQuestion(dns.Fqdn(name), qtype)
@@ -185,15 +183,15 @@ func (n *Node) Ask(network, name string, qtype uint16) (r *dns.Msg, err error) {
 	m.SetEdns0(1232, false)
 	c := dns.Client{Net: network, Timeout: askTimeout}
 	for range askTries {
-		var late net.Error
-		if r, _, err = c.Exchange(m, n.Query); !errors.As(err, &late) || !late.Timeout() {
+		var netErr net.Error
+		if r, _, err = c.Exchange(m, n.Query); !errors.As(err, &netErr) || !netErr.Timeout() {
 			break
 		}
 	}
 	return r, err
 }
 
-// output gathers a process's standard output and error.
+// output collects a process's standard output and error.
 type output struct {
 	buffer
 	stderr buffer

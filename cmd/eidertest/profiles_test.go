@@ -39,17 +39,17 @@ func TestProfiles(t *testing.T) {
 	const heap = "/debug/pprof/heap?debug=1"
 	alice := []string{"--socket", operators, "--ca", "tls/ca.pem", "--cert", "tls/operator-alice.pem"}
 	for _, tt := range []struct {
-		rule string
+		name string
 		args []string
 		ok   bool
 	}{
 		{"at the admin socket", []string{"-c", c.Config}, true},
-		{"at operator_loc, to an operator", alice, true},
-		{"at operator_loc, to a token that reads", []string{"--socket", operators, "--ca", "tls/ca.pem", "--token-file", "reader"}, false},
+		{"at operator_loc, as an operator", alice, true},
+		{"at operator_loc, with a read token", []string{"--socket", operators, "--ca", "tls/ca.pem", "--token-file", "reader"}, false},
 	} {
 		out, err := c.Run(append([]string{"api", heap}, tt.args...)...)
 		if served := strings.Contains(out, "heap profile:"); served != tt.ok || (err == nil) != tt.ok {
-			t.Errorf("%s: %v %.300s", tt.rule, err, out)
+			t.Errorf("%s: %v %.300s", tt.name, err, out)
 		}
 	}
 	for _, path := range []string{heap, "/debug/pprof/", "/debug/pprof/cmdline"} {

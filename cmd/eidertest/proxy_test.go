@@ -17,26 +17,26 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
 
-// askAs asks from an address of this machine.
-func askAs(address, over, server string, m *dns.Msg, patience time.Duration) (*dns.Msg, error) {
+// exchangeFromAddress sends m to server from a local source address.
+func exchangeFromAddress(address, network, server string, m *dns.Msg, timeout time.Duration) (*dns.Msg, error) {
 	var local net.Addr = &net.UDPAddr{IP: net.ParseIP(address)}
-	if over == "tcp" {
+	if network == "tcp" {
 		local = &net.TCPAddr{IP: net.ParseIP(address)}
 	}
-	c := dns.Client{Net: over, Dialer: &net.Dialer{LocalAddr: local, Timeout: patience}, Timeout: patience}
+	c := dns.Client{Net: network, Dialer: &net.Dialer{LocalAddr: local, Timeout: timeout}, Timeout: timeout}
 	r, _, err := c.Exchange(m, server)
 	return r, err
 }
 
-// startDnsdist starts it with a config, and gives its address, which the config has as FRONT.
-func startDnsdist(t *testing.T, dir, conf string) (front string) {
+// startDnsdist starts dnsdist and returns its address, which replaces FRONT in conf.
+func startDnsdist(t *testing.T, dir, conf string) (proxyAddr string) {
 	t.Helper()
 	ports, err := eidertest.FreePorts(1)
 	must(t, err)
-	front = fmt.Sprintf("127.0.0.1:%d", ports[0])
+	proxyAddr = fmt.Sprintf("127.0.0.1:%d", ports[0])
 	file := filepath.Join(dir, "dnsdist.conf")
-	must(t, os.WriteFile(file, []byte(strings.ReplaceAll(conf, "FRONT", front)+`setSecurityPollSuffix("")`+"\n"), 0o600))
-	server, err := others.Run("dnsdist", dir, front, requireProgram(t, "dnsdist", "Debian: dnsdist"), "-C", file, "--supervised", "--disable-syslog")
+	must(t, os.WriteFile(file, []byte(strings.ReplaceAll(conf, "FRONT", proxyAddr)+`setSecurityPollSuffix("")`+"\n"), 0o600))
+	server, err := others.Run("dnsdist", dir, proxyAddr, requireProgram(t, "dnsdist", "Debian: dnsdist"), "-C", file, "--supervised", "--disable-syslog")
 	must(t, err)
 	t.Cleanup(func() {
 		server.Stop()
@@ -44,11 +44,11 @@ func startDnsdist(t *testing.T, dir, conf string) (front string) {
 			t.Log(server.Log())
 		}
 	})
-	return front
+	return proxyAddr
 }
 
-// Behind dnsdist, as docs/proxies.md configures it, each client is judged by its own address: by
-// who may ask, and by rules about updates.
+// Behind dnsdist, configured as in docs/proxies.md, the query ACL and update rules apply to the
+// client's own address.
 func TestBehindDnsdist(t *testing.T) {
 	t.Parallel()
 	if runtime.GOOS != "linux" {
@@ -61,21 +61,21 @@ func TestBehindDnsdist(t *testing.T) {
 	c := startCluster(t, 1, map[string]any{"proxy_from": []string{proxy}, "query_acl": map[string]any{"deny": []string{denied}}})
 	node := c.Nodes[0]
 	run(t, c, "acl", "add", "--zone", "zone.test", "--prefix", client, "--allow", "update")
-	front := startDnsdist(t, c.Dir, strings.NewReplacer("192.0.2.5:53", "FRONT", "192.0.2.1:53", node.Query, "example.com.", "zone.test.", "useProxyProtocol=true", `useProxyProtocol=true, source="`+proxy+`"`).
+	proxyAddr := startDnsdist(t, c.Dir, strings.NewReplacer("192.0.2.5:53", "FRONT", "192.0.2.1:53", node.Query, "example.com.", "zone.test.", "useProxyProtocol=true", `useProxyProtocol=true, source="`+proxy+`"`).
 		Replace(manualBlock(t, "proxy: dnsdist")))
 
-	for _, over := range []string{"udp", "tcp"} {
+	for _, network := range []string{"udp", "tcp"} {
 		var r *dns.Msg
-		must(t, eidertest.Until("an answer through dnsdist", func() bool {
-			r, err = askAs(client, over, front, newQuery("www.zone.test.", ""), 5*time.Second)
+		must(t, eidertest.Until("a response through dnsdist", func() bool {
+			r, err = exchangeFromAddress(client, network, proxyAddr, newQuery("www.zone.test.", ""), 5*time.Second)
 			return err == nil && r.Rcode == dns.RcodeSuccess && len(r.Answer) == 1
 		}))
-		must(t, eidertest.Until("an answer to who is denied", func() bool {
-			r, err = askAs(denied, over, front, newQuery("www.zone.test.", ""), 5*time.Second)
+		must(t, eidertest.Until("a response to the denied client", func() bool {
+			r, err = exchangeFromAddress(denied, network, proxyAddr, newQuery("www.zone.test.", ""), 5*time.Second)
 			return err == nil
 		}))
 		if r.Rcode != dns.RcodeRefused {
-			t.Errorf("%s: a denied client got %s through dnsdist", over, dns.RcodeToString[r.Rcode])
+			t.Errorf("%s: a denied client got %s through dnsdist", network, dns.RcodeToString[r.Rcode])
 		}
 	}
 	for address, want := range map[string]int{client: dns.RcodeSuccess, "127.0.0.10": dns.RcodeRefused} {
@@ -85,25 +85,25 @@ func TestBehindDnsdist(t *testing.T) {
 		must(t, err)
 		m.Insert([]dns.RR{rr})
 		var r *dns.Msg
-		must(t, eidertest.Until("an answer to an UPDATE", func() bool {
-			r, err = askAs(address, "tcp", front, m, 10*time.Second)
+		must(t, eidertest.Until("a response to the UPDATE", func() bool {
+			r, err = exchangeFromAddress(address, "tcp", proxyAddr, m, 10*time.Second)
 			return err == nil && r.Rcode != dns.RcodeServerFailure
 		}))
 		if r.Rcode != want {
-			t.Errorf("UPDATE of %s: %s, want %s", address, dns.RcodeToString[r.Rcode], dns.RcodeToString[want])
+			t.Errorf("UPDATE from %s: %s, want %s", address, dns.RcodeToString[r.Rcode], dns.RcodeToString[want])
 		}
 	}
 
-	if r, err := askAs(proxy, "udp", node.Query, newQuery("www.zone.test.", ""), 100*time.Millisecond); err == nil {
-		t.Errorf("a proxy that says nothing of its client got an answer:\n%v", r)
+	if r, err := exchangeFromAddress(proxy, "udp", node.Query, newQuery("www.zone.test.", ""), 100*time.Millisecond); err == nil {
+		t.Errorf("a query from the proxy without a PROXY header was answered:\n%v", r)
 	}
-	must(t, eidertest.Until("it is counted, and the log says why", func() bool {
+	must(t, eidertest.Until("the drop is counted and logged", func() bool {
 		n, err := node.Figure(`eider_dns_dropped_total{reason="proxy"}`)
 		return err == nil && n > 0 && strings.Contains(node.Log(), "the PROXY header is missing, but proxy_from contains the address")
 	}))
 }
 
-// Over TLS dnsdist says who its client is within, and the node takes it there, too.
+// The node also accepts the PROXY header that dnsdist sends inside TLS.
 func TestBehindDnsdistOverTLS(t *testing.T) {
 	t.Parallel()
 	requireProgram(t, "dnsdist", "Debian: dnsdist")
@@ -111,12 +111,12 @@ func TestBehindDnsdistOverTLS(t *testing.T) {
 	c, ports := startEncryptedCluster(t, 1, cert)
 	editConfig(t, c, map[string]any{"proxy_from": []string{"127.0.0.1"}, "query_acl": map[string]any{"deny": []string{"127.0.0.66"}}}, nil)
 	run(t, c, "config", "reload")
-	front := startDnsdist(t, c.Dir, fmt.Sprintf("setLocal(\"FRONT\")\nnewServer({address=\"127.0.0.1:%d\", tls=\"openssl\", caStore=%q, subjectName=%q, useProxyProtocol=true, checkName=\"zone.test.\", checkType=\"SOA\"})\n", ports[0], cert.ca, nameServer))
+	proxyAddr := startDnsdist(t, c.Dir, fmt.Sprintf("setLocal(\"FRONT\")\nnewServer({address=\"127.0.0.1:%d\", tls=\"openssl\", caStore=%q, subjectName=%q, useProxyProtocol=true, checkName=\"zone.test.\", checkType=\"SOA\"})\n", ports[0], cert.ca, nameServer))
 	for address, want := range map[string]int{"127.0.0.9": dns.RcodeSuccess, "127.0.0.66": dns.RcodeRefused} {
 		var r *dns.Msg
 		var err error
-		must(t, eidertest.Until("an answer through dnsdist", func() bool {
-			r, err = askAs(address, "udp", front, newQuery("www.zone.test.", ""), 5*time.Second)
+		must(t, eidertest.Until("a response through dnsdist", func() bool {
+			r, err = exchangeFromAddress(address, "udp", proxyAddr, newQuery("www.zone.test.", ""), 5*time.Second)
 			return err == nil && r.Rcode != dns.RcodeServerFailure
 		}))
 		if r.Rcode != want {

@@ -15,87 +15,86 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// Two of three are lost under load. The one that is left goes on alone, with everything that was
-// acknowledged at it, while it answers; the lost ones come back with what is a beginning of that,
-// or empty, by themselves.
-func TestLostMajority(t *testing.T) {
+// Two of three nodes are lost under load. The survivor is recovered as a single voter and keeps
+// every change it acknowledged. The lost nodes rejoin automatically.
+func TestRecoverFromLostQuorum(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
-		rule string
+		name string
 		live bool
 	}{
-		{"recovered while it runs", true},
-		{"recovered from its folder", false},
+		{"online recovery", true},
+		{"offline recovery", false},
 	} {
-		t.Run(tt.rule, func(t *testing.T) {
+		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			c := startCluster(t, 3, nil)
 			l := startWorkload(t, c.Nodes...)
-			l.goOn()
-			keeper := c.Nodes[(leaderIndex(t, c)+1)%3]
-			lost := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *eidertest.Node) bool { return n == keeper })
-			mustFail(t, c, "there is nothing to recover", "cluster", "recover", "--yes", socket(keeper))
-			l.drop(lost...)
+			l.waitProgress()
+			survivor := c.Nodes[(leaderIndex(t, c)+1)%3]
+			lost := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *eidertest.Node) bool { return n == survivor })
+			mustFail(t, c, "there is nothing to recover", "cluster", "recover", "--yes", socket(survivor))
+			l.remove(lost...)
 			for _, n := range lost {
 				n.Kill()
 			}
-			l.without(lost...)
+			l.discardAcksOf(lost...)
 			if tt.live {
-				recoverLive(t, c, keeper, lost[0])
+				recoverLive(t, c, survivor, lost[0])
 			} else {
-				l.drop(keeper)
-				keeper.Kill()
-				recoverFolder(t, c, keeper)
-				must(t, keeper.Start())
-				waitData(t, keeper, "www.zone.test.", dns.TypeA, "192.0.2.80")
-				l.add(keeper)
+				l.remove(survivor)
+				survivor.Kill()
+				recoverOffline(t, c, survivor)
+				must(t, survivor.Start())
+				waitData(t, survivor, "www.zone.test.", dns.TypeA, "192.0.2.80")
+				l.add(survivor)
 			}
-			must(t, eidertest.Until("it goes on alone", func() bool { return voterIDs(keeper) == keeper.ID }))
-			l.goOn()
-			for _, n := range lost { // two of three of before: a majority, if they were let
+			must(t, eidertest.Until("the survivor is the only voter", func() bool { return voterIDs(survivor) == survivor.ID }))
+			l.waitProgress()
+			for _, n := range lost { // a majority of the old configuration, which must not take effect
 				must(t, n.Start())
 			}
 			for _, n := range lost {
-				must(t, eidertest.Until("node "+n.ID+" is told", func() bool { return strings.Contains(n.Log(), "left behind by a recovery") }))
-				must(t, eidertest.Until("node "+n.ID+" is in again", func() bool {
+				must(t, eidertest.Until("node "+n.ID+" learns of the recovery", func() bool { return strings.Contains(n.Log(), "left behind by a recovery") }))
+				must(t, eidertest.Until("node "+n.ID+" has rejoined", func() bool {
 					var m memberList
 					return n.Get("/v1/members", &m) == nil && m.Epoch == 1
 				}))
 				waitData(t, n, "www.zone.test.", dns.TypeA, "192.0.2.80")
 				l.add(n)
 			}
-			must(t, eidertest.Until("three vote again", func() bool { return voterIDs(keeper) == "0 1 2" }))
-			l.goOn()
+			must(t, eidertest.Until("three voters again", func() bool { return voterIDs(survivor) == "0 1 2" }))
+			l.waitProgress()
 			l.end(c.Nodes...)
 		})
 	}
 }
 
-func recoverLive(t *testing.T, c *eidertest.Cluster, keeper, lost *eidertest.Node) {
+func recoverLive(t *testing.T, c *eidertest.Cluster, survivor, lost *eidertest.Node) {
 	t.Helper()
-	must(t, eidertest.Until("the leader is missed", func() bool {
-		out, err := c.Run("cluster", "recover", socket(keeper))
-		return err == nil && strings.Contains(out, "to recover from node "+keeper.ID)
+	must(t, eidertest.Until("the survivor detects the loss of the leader", func() bool {
+		out, err := c.Run("cluster", "recover", socket(survivor))
+		return err == nil && strings.Contains(out, "to recover from node "+survivor.ID)
 	}))
-	mustFail(t, c, "is in use", "cluster", "recover", keeper.DataDir)
-	if out := runEider(t, c, "cluster", "recover", "--yes", socket(keeper)); !strings.Contains(out, "epoch=1") {
-		t.Errorf("the answer is %q", out)
+	mustFail(t, c, "is in use", "cluster", "recover", survivor.DataDir)
+	if out := runEider(t, c, "cluster", "recover", "--yes", socket(survivor)); !strings.Contains(out, "epoch=1") {
+		t.Errorf("cluster recover printed %q", out)
 	}
 }
 
-func recoverFolder(t *testing.T, c *eidertest.Cluster, keeper *eidertest.Node) {
+func recoverOffline(t *testing.T, c *eidertest.Cluster, survivor *eidertest.Node) {
 	t.Helper()
-	out := runEider(t, c, "cluster", "recover", keeper.DataDir)
+	out := runEider(t, c, "cluster", "recover", survivor.DataDir)
 	if !strings.Contains(out, "most recent") || !strings.Contains(out, "nothing was changed") {
-		t.Errorf("the disk is shown as\n%s", out)
+		t.Errorf("cluster recover printed\n%s", out)
 	}
-	runEider(t, c, "cluster", "recover", "--yes", keeper.DataDir)
+	runEider(t, c, "cluster", "recover", "--yes", survivor.DataDir)
 	mustFail(t, c, "none of these", "cluster", "recover", t.TempDir())
 }
 
-// Before a recovery every disk shows a checksum of its content, running or not, the same where the
-// content is.
-func TestRecoverShowsContent(t *testing.T) {
+// Before a recovery, every running or stopped node shows a checksum. Equal content has equal
+// checksums.
+func TestRecoverShowsChecksums(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, map[string]any{"auto_zone": true})
 	wantLine(t, c.Nodes[0], "ADD: state.zone.test A 192.0.2.1", "OK")
@@ -116,7 +115,7 @@ func TestRecoverShowsContent(t *testing.T) {
 		return seen
 	}
 	for _, n := range c.Nodes {
-		n.Stop() // which writes everything
+		n.Stop() // writes a checkpoint
 	}
 	stopped := sums(c.Nodes[0].DataDir, c.Nodes[1].DataDir, c.Nodes[2].DataDir)
 	for _, n := range c.Nodes {
@@ -125,8 +124,8 @@ func TestRecoverShowsContent(t *testing.T) {
 	leaderIndex(t, c)
 	changed := time.Time{}
 	must(t, eidertest.Until("all running nodes show one checksum", func() bool {
-		// Each writes a checkpoint some time after a change, and one may have done so between two
-		// entries of an election.
+		// Nodes write checkpoints at different times, possibly between two entries of an election.
+		// A new change aligns them.
 		if time.Since(changed) > 5*time.Second {
 			wantLine(t, c.Nodes[0], fmt.Sprintf("ADD: state.zone.test TXT %d", time.Now().UnixNano()), "OK")
 			changed = time.Now()
@@ -135,71 +134,71 @@ func TestRecoverShowsContent(t *testing.T) {
 		return len(seen) == 1 && slices.Contains(slices.Collect(maps.Values(seen)), 3)
 	}))
 	if out := runEider(t, c, "cluster", "recover", socket(c.Nodes[0])); strings.Contains(out, "differs at index") {
-		t.Errorf("the same content differs:\n%s", out)
+		t.Errorf("equal content is reported as different:\n%s", out)
 	}
-	at := map[string]int{}
-	for k, n := range stopped { // nodes may stop at different indexes; at one index there is one content
+	checksumsAtIndex := map[string]int{}
+	for k, n := range stopped { // nodes may stop at different indexes, but each index has one checksum
 		index, _, _ := strings.Cut(k, " ")
-		if at[index]++; at[index] > 1 || n < 1 {
-			t.Errorf("disks that were stopped show %v", stopped)
+		if checksumsAtIndex[index]++; checksumsAtIndex[index] > 1 || n < 1 {
+			t.Errorf("stopped nodes show %v", stopped)
 		}
 	}
 	if len(stopped) == 0 {
-		t.Error("disks that were stopped show no checksum")
+		t.Error("stopped nodes show no checksum")
 	}
 }
 
-// What was answered by the nodes that are lost had serials, which secondaries may hold: no other
-// content gets one of them.
-func TestSerialsAfterARecovery(t *testing.T) {
+// Secondaries may hold serials that the lost nodes issued, so a recovered cluster never reuses
+// them.
+func TestRecoveryNeverReusesSerials(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, nil)
-	keeper, other := c.Nodes[0], c.Nodes[1]
-	keeper.Kill()
+	survivor, other := c.Nodes[0], c.Nodes[1]
+	survivor.Kill()
 	leaderIndex(t, c)
 	wantLine(t, other, "ADD: lost1.zone.test A 192.0.2.1", "OK")
-	serial := serialIn(t, wantLine(t, other, "ADD: lost2.zone.test A 192.0.2.1", "OK"))
+	serial := serialInResponse(t, wantLine(t, other, "ADD: lost2.zone.test A 192.0.2.1", "OK"))
 	other.Kill()
 	c.Nodes[2].Kill()
-	runEider(t, c, "cluster", "recover", "--yes", keeper.DataDir)
-	must(t, keeper.Start())
-	must(t, eidertest.Until("it goes on alone", func() bool { return voterIDs(keeper) == keeper.ID }))
-	must(t, eidertest.Until("secondaries are given a later one, though nothing changes", func() bool { return int(zoneSerial(t, keeper, "zone.test.")) > serial+1000 }))
-	if got := serialIn(t, wantLine(t, keeper, "ADD: new.zone.test A 192.0.2.1", "OK")); got <= serial+1000 {
-		t.Errorf("serial %d after a recovery, and %d was given before", got, serial)
+	runEider(t, c, "cluster", "recover", "--yes", survivor.DataDir)
+	must(t, survivor.Start())
+	must(t, eidertest.Until("the survivor is the only voter", func() bool { return voterIDs(survivor) == survivor.ID }))
+	must(t, eidertest.Until("the serial increases without a change", func() bool { return int(zoneSerial(t, survivor, "zone.test.")) > serial+1000 }))
+	if got := serialInResponse(t, wantLine(t, survivor, "ADD: new.zone.test A 192.0.2.1", "OK")); got <= serial+1000 {
+		t.Errorf("serial %d after a recovery is too close to the earlier %d", got, serial)
 	}
 }
 
-// serialIn is the serial in an answer to a line.
-func serialIn(t *testing.T, answer string) int {
+// serialInResponse returns the serial in the response to an admin line.
+func serialInResponse(t *testing.T, response string) int {
 	t.Helper()
-	_, text, _ := strings.Cut(answer, "serial=")
+	_, text, _ := strings.Cut(response, "serial=")
 	text, _, _ = strings.Cut(text, " ")
 	serial, err := strconv.Atoi(strings.TrimSpace(text))
 	must(t, err)
 	return serial
 }
 
-// A disk that was removed for good stays so when the cluster is recovered: it does not answer from
-// what it had, waiting to be let in.
-func TestRemovedStaysOutAfterARecovery(t *testing.T) {
+// A removed node stays removed after a recovery. It exits instead of serving old data while it
+// waits for approval.
+func TestRemovedNodeStaysOutAfterRecovery(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, nil)
-	keeper, removed := c.Nodes[0], c.Nodes[2]
+	survivor, removed := c.Nodes[0], c.Nodes[2]
 	removed.Kill()
 	leaderIndex(t, c)
-	run(t, c, "cluster", "remove", removed.ID, "-n", keeper.ID)
-	must(t, eidertest.Until("it is out", func() bool { return !strings.Contains(voterIDs(keeper), removed.ID) }))
+	run(t, c, "cluster", "remove", removed.ID, "-n", survivor.ID)
+	must(t, eidertest.Until("the node is removed", func() bool { return !strings.Contains(voterIDs(survivor), removed.ID) }))
 	c.Nodes[1].Kill()
-	keeper.Kill()
-	runEider(t, c, "cluster", "recover", "--yes", keeper.DataDir)
-	must(t, keeper.Start())
-	must(t, eidertest.Until("it goes on alone", func() bool { return voterIDs(keeper) == keeper.ID }))
+	survivor.Kill()
+	runEider(t, c, "cluster", "recover", "--yes", survivor.DataDir)
+	must(t, survivor.Start())
+	must(t, eidertest.Until("the survivor is the only voter", func() bool { return voterIDs(survivor) == survivor.ID }))
 	must(t, removed.Start())
 	if !removed.Wait(eidertest.Patience) {
-		t.Fatal("it runs on")
+		t.Fatal("the removed node keeps running")
 	}
 	if _, err := removed.Stop(); err != nil || !strings.Contains(removed.Log(), "removed from the cluster") {
-		t.Errorf("it ends with %v:\n%s", err, tail(removed.Log(), 1000))
+		t.Errorf("the removed node exited with %v:\n%s", err, tail(removed.Log(), 1000))
 	}
 }

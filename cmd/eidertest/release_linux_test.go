@@ -12,21 +12,21 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// What `make release` makes of a commit is the same to the octet wherever it is made, and needs no
-// network. This looks at the files for this machine; `make release-check` at all of them.
-func TestLongReleaseIsTheSame(t *testing.T) {
+// `make release` is reproducible in any directory and needs no network. This test covers the files
+// for this platform; `make release-check` covers all.
+func TestLongReleaseIsReproducible(t *testing.T) {
 	eidertest.Long(t)
 	requireTools(t, "git", "buildah")
 	requireNamespaces(t)
 	nfpm := releaseTool(t, "nfpm")
-	var made []string
+	var checksums []string
 	source := "../.."
 	for _, path := range []string{"here", "some/where/else"} {
 		tree := filepath.Join(t.TempDir(), path)
 		if out, err := exec.Command("git", "clone", "-q", source, tree).CombinedOutput(); err != nil {
-			t.Skipf("no clone of this tree: %v: %s", err, out)
+			t.Skipf("cannot clone the source tree: %v: %s", err, out)
 		}
-		source = tree // of the same commit, whoever commits meanwhile
+		source = tree // same commit, even if the original tree changes
 		must(t, os.Mkdir(filepath.Join(tree, "bin"), 0o755))
 		must(t, os.Symlink(nfpm, filepath.Join(tree, "bin", "nfpm")))
 		cmd := exec.Command("unshare", "--net", "make", "archives", "packages", "image", "chart", "sums", "VERSION=v1.2.3", "SYSTEMS=linux-"+runtime.GOARCH, "LINUX="+runtime.GOARCH)
@@ -36,7 +36,7 @@ func TestLongReleaseIsTheSame(t *testing.T) {
 		}
 		sums, err := os.ReadFile(filepath.Join(tree, "dist", "SHA256SUMS"))
 		must(t, err)
-		made = append(made, string(sums))
+		checksums = append(checksums, string(sums))
 
 		binary, err := elf.Open(filepath.Join(tree, "dist", "linux-"+runtime.GOARCH, "eider"))
 		must(t, err)
@@ -45,7 +45,7 @@ func TestLongReleaseIsTheSame(t *testing.T) {
 		}
 		binary.Close()
 	}
-	if made[0] != made[1] {
-		t.Errorf("two paths, two releases:\n%s\n%s", made[0], made[1])
+	if checksums[0] != checksums[1] {
+		t.Errorf("releases built in two directories differ:\n%s\n%s", checksums[0], checksums[1])
 	}
 }

@@ -8,32 +8,31 @@ import (
 	"strings"
 )
 
-// Released builds the eider binary of a commit that was released, and gives its path. It is built
-// once, and kept in bin/test of the source tree. An error says what this machine lacks for it: git,
-// or the history, which a shallow clone has not.
+// Released returns the path of the eider binary of a released commit. It is built once and cached
+// in bin/test of the source tree. The build fails without git or in a shallow clone.
 func Released(commit string) (string, error) {
-	top, err := findSource()
+	root, err := findSource()
 	if err != nil {
 		return "", err
 	}
-	kept, unlock, err := keep(top, "eider-"+commit)
+	cached, unlock, err := lockCachedBinary(root, "eider-"+commit)
 	if err != nil {
 		return "", err
 	}
 	defer unlock()
-	if _, err := os.Stat(kept); err == nil {
-		return kept, nil
+	if _, err := os.Stat(cached); err == nil {
+		return cached, nil
 	}
 	dir, err := os.MkdirTemp("", "eider-"+commit)
 	if err != nil {
 		return "", err
 	}
 	defer os.RemoveAll(dir)
-	made := filepath.Join(dir, "eider")
+	built := filepath.Join(dir, "eider")
 	for _, args := range [][]string{
-		{"git", "clone", "--quiet", "--shared", "--no-checkout", top, "source"},
+		{"git", "clone", "--quiet", "--shared", "--no-checkout", root, "source"},
 		{"git", "-C", "source", "checkout", "--quiet", commit},
-		{"go", "build", "-C", "source", "-buildvcs=false", "-o", made, "./cmd/eider"},
+		{"go", "build", "-C", "source", "-buildvcs=false", "-o", built, "./cmd/eider"},
 	} {
 		cmd := exec.Command(args[0], args[1:]...)
 		cmd.Dir = dir
@@ -43,5 +42,5 @@ func Released(commit string) (string, error) {
 			return "", fmt.Errorf("%s: %w: %s", strings.Join(args, " "), err, out)
 		}
 	}
-	return kept, os.Rename(made, kept)
+	return cached, os.Rename(built, cached)
 }

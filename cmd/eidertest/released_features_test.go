@@ -28,7 +28,7 @@ var laterCommands = [][]string{
 // tokenFile contains the API token that was used to write the directory.
 const tokenFile = "api.token"
 
-const madeZone = "/api/v1/servers/localhost/zones/made.test."
+const featureZonePath = "/api/v1/servers/localhost/zones/made.test."
 
 // writeLaterFeatures uses the features that f4d0e8bb introduced: generated addresses, also in a
 // signed zone, views, guards, comments and disabled records. It returns false if the release is
@@ -61,15 +61,15 @@ func writeLaterFeatures(t *testing.T, c *eidertest.Cluster) bool {
 	token := apiToken(t, c, "api", "admin")
 	must(t, os.WriteFile(filepath.Join(c.Dir, tokenFile), []byte(token), 0o600))
 	const disabled = `{"rrsets":[{"name":"off.made.test.","type":"A","ttl":60,"changetype":"REPLACE","records":[{"content":"192.0.2.50","disabled":true},{"content":"192.0.2.51"}]}]}`
-	if status, text, _ := (apiClient{t, c.Nodes[0], token}).do("PATCH", madeZone, disabled); status != 204 {
+	if status, text, _ := (apiClient{t, c.Nodes[0], token}).do("PATCH", featureZonePath, disabled); status != 204 {
 		t.Fatalf("a disabled record: %d %s", status, text)
 	}
 	waitData(t, c.Nodes[0], "made.test.", dns.TypeA, "192.0.2.80")
 	return true
 }
 
-// hasLaterFeatures verifies that the data of writeLaterFeatures still has the same effect.
-func hasLaterFeatures(t *testing.T, c *eidertest.Cluster) {
+// verifyLaterFeatures verifies that the data of writeLaterFeatures still has the same effect.
+func verifyLaterFeatures(t *testing.T, c *eidertest.Cluster) {
 	t.Helper()
 	token, err := os.ReadFile(filepath.Join(c.Dir, tokenFile))
 	must(t, err)
@@ -81,14 +81,14 @@ func hasLaterFeatures(t *testing.T, c *eidertest.Cluster) {
 		t.Errorf("other clients get %q", data)
 	}
 	waitData(t, node, "pool.signed.test.", dns.TypeA, "192.0.2.14", "192.0.2.15")
-	if _, text, _ := (apiClient{t, node, string(token)}).do("GET", madeZone, ""); !strings.Contains(text, `"content":"192.0.2.50","disabled":true`) {
+	if _, text, _ := (apiClient{t, node, string(token)}).do("GET", featureZonePath, ""); !strings.Contains(text, `"content":"192.0.2.50","disabled":true`) {
 		t.Errorf("the disabled record is missing: %s", text)
 	}
 	if out, err := c.Run("record", "remove", "mail.made.test", "A", "-c", c.Config); err == nil {
-		t.Errorf("the guard lets the last address of mail.made.test go: %s", out)
+		t.Errorf("the guard allowed removing the last address of mail.made.test: %s", out)
 	}
 }
 
-func isLater(question []string) bool {
-	return slices.ContainsFunc(laterCommands, func(q []string) bool { return slices.Equal(q, question) })
+func isLaterCommand(command []string) bool {
+	return slices.ContainsFunc(laterCommands, func(q []string) bool { return slices.Equal(q, command) })
 }

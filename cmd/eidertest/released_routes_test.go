@@ -15,18 +15,18 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// releasedRoutes has requests to the admin socket, in order, each with the answer of f154247:
+// releasedRoutes lists requests to the admin socket, in order, each with the response of f154247:
 //
 //	> METHOD PATH BODY
 //	STATUS CONTENT-TYPE
 //	the body
 //
-// To write the answers of another release:
+// To record the responses of another release:
 //
 //	go test -run 'TestReleasedRoutes$' ./cmd/eidertest -released /path/to/eider
 const releasedRoutes = "testdata/released-routes.txt"
 
-// Programs of others ask the admin socket, and commands of the releases do: what they got they get.
+// The admin socket's responses stay compatible with third-party programs and released commands.
 func TestReleasedRoutes(t *testing.T) {
 	t.Parallel()
 	skipIfSigned(t, "it compares serials")
@@ -47,29 +47,29 @@ func TestReleasedRoutes(t *testing.T) {
 		return (&net.Dialer{}).DialContext(ctx, "unix", c.Nodes[0].Socket)
 	}}}
 	defer socket.CloseIdleConnections()
-	var all strings.Builder
+	var recorded strings.Builder
 	for _, part := range strings.Split("\n"+string(text), "\n> ")[1:] {
-		request, then, _ := strings.Cut(part, "\n")
+		request, want, _ := strings.Cut(part, "\n")
 		words := strings.SplitN(request, " ", 3)
-		now := answerAt(t, socket, words[0], words[1], strings.Join(words[2:], ""))
-		fmt.Fprintf(&all, "> %s\n%s\n", request, now)
-		if *released == "" && !sameAnswer(then, now) {
-			t.Errorf("%s\nis answered\n%s\nand was\n%s", request, now, then)
+		got := normalizedResponse(t, socket, words[0], words[1], strings.Join(words[2:], ""))
+		fmt.Fprintf(&recorded, "> %s\n%s\n", request, got)
+		if *released == "" && !isCompatibleOutput(want, got) {
+			t.Errorf("%s\ngot\n%s\nwant\n%s", request, got, want)
 		}
 	}
 	if *released != "" {
-		must(t, os.WriteFile(releasedRoutes, []byte(all.String()), 0o644))
+		must(t, os.WriteFile(releasedRoutes, []byte(recorded.String()), 0o644))
 	}
 }
 
 var (
-	// moment matches the parts of a response that depend on the time, the node or the current user.
-	moment = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:.]+Z|eider_[\w-]+|(http://|#)[^"]*|"file":"[^"]*|file /[^"]*|"index":\d+|user [^"]+`)
-	// why may be said in better words.
-	why = regexp.MustCompile(`^{"error":"(.+)"}$`)
+	// volatileResponsePattern matches the parts of a response that depend on the time, the node or the current user.
+	volatileResponsePattern = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:.]+Z|eider_[\w-]+|(http://|#)[^"]*|"file":"[^"]*|file /[^"]*|"index":\d+|user [^"]+`)
+	// errorBodyPattern matches error messages, whose wording may change.
+	errorBodyPattern = regexp.MustCompile(`^{"error":"(.+)"}$`)
 )
 
-func answerAt(t *testing.T, socket *http.Client, method, path, body string) string {
+func normalizedResponse(t *testing.T, socket *http.Client, method, path, body string) string {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, "http://eider"+path, strings.NewReader(body))
 	must(t, err)
@@ -78,8 +78,8 @@ func answerAt(t *testing.T, socket *http.Client, method, path, body string) stri
 	defer res.Body.Close()
 	text, err := io.ReadAll(bufio.NewReader(res.Body))
 	must(t, err)
-	said := why.ReplaceAllString(strings.TrimSpace(string(text)), `{"error":"~"}`)
-	said = moment.ReplaceAllStringFunc(said, func(s string) string {
+	normalized := errorBodyPattern.ReplaceAllString(strings.TrimSpace(string(text)), `{"error":"~"}`)
+	normalized = volatileResponsePattern.ReplaceAllStringFunc(normalized, func(s string) string {
 		switch name, _, _ := strings.Cut(s, ":"); name {
 		case `"index"`:
 			return `"index":0`
@@ -88,5 +88,5 @@ func answerAt(t *testing.T, socket *http.Client, method, path, body string) stri
 		}
 		return "~"
 	})
-	return fmt.Sprintf("%d %s\n%s", res.StatusCode, res.Header.Get("Content-Type"), said)
+	return fmt.Sprintf("%d %s\n%s", res.StatusCode, res.Header.Get("Content-Type"), normalized)
 }

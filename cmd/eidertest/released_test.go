@@ -22,22 +22,22 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// Data folders that released builds wrote, testdata/released-COMMIT.tar.gz, each with what that
-// build said of it. To write that of another release:
+// Each testdata/released-COMMIT.tar.gz contains a data directory written by a release, and the
+// output of that release's commands. To add another release:
 //
-//	go test -run 'TestReleasedFolder$' ./cmd/eidertest -released /path/to/eider -released-commit COMMIT
+//	go test -run 'TestReleasedDataDir$' ./cmd/eidertest -released /path/to/eider -released-commit COMMIT
 var (
-	released       = flag.String("released", "", "write a folder in testdata with this released `binary`")
-	releasedCommit = flag.String("released-commit", "", "the `commit` it was built of")
+	released       = flag.String("released", "", "regenerate testdata with this released `binary`")
+	releasedCommit = flag.String("released-commit", "", "`commit` of the released binary")
 )
 
-func releasedFolder(commit string) string {
+func releasedArchive(commit string) string {
 	return filepath.Join("testdata", "released-"+commit+".tar.gz")
 }
 
-// questions are asked of the build that wrote the folder and of this one. What a JSON object said
-// must be said again; it may say more. What a build did not say is not asked.
-var questions = [][]string{
+// releasedCommands run with both the release and the current binary. The current JSON output must
+// contain the old output, and may add to it.
+var releasedCommands = [][]string{
 	{"zone", "list", "--json"},
 	{"acl", "list", "--json"},
 	{"key", "list", "--json"},
@@ -52,11 +52,11 @@ var questions = [][]string{
 	{"zone", "show", "--json", "pulled.test"},
 }
 
-func answerFile(question []string) string { return strings.Join(question, "_") }
+func outputFileName(command []string) string { return strings.Join(command, "_") }
 
-// writeReleasedFolder has the released binary make zones, keys, rules, tokens, history, a secondary
-// and a deleted zone.
-func writeReleasedFolder(t *testing.T) {
+// writeReleasedDataDir uses the released binary to create zones, keys, access rules, tokens,
+// history, a secondary zone and a deleted zone.
+func writeReleasedDataDir(t *testing.T) {
 	extra := map[string]any{"secret_file": "secret.key"}
 	primary, err := eidertest.New(*released, t.TempDir(), 1, extra)
 	must(t, err)
@@ -95,26 +95,26 @@ func writeReleasedFolder(t *testing.T) {
 	waitData(t, node, "www.pulled.test.", dns.TypeA, "192.0.2.5")
 	runEider(t, c, "zone", "create", "-c", c.Config, "signed.test")
 	wantLine(t, node, "ADD: www.signed.test A 192.0.2.13", "OK")
-	signs := false
-	if _, err := c.Run("zone", "set", "-c", c.Config, "signed.test", "dnssec=on"); err == nil { // a build that signs
-		signs = true
+	supportsDNSSEC := false
+	if _, err := c.Run("zone", "set", "-c", c.Config, "signed.test", "dnssec=on"); err == nil { // the release supports DNSSEC
+		supportsDNSSEC = true
 		must(t, eidertest.Until("signed.test is signed", func() bool {
 			return strings.Contains(runEider(t, c, "record", "list", "-c", c.Config, "www.signed.test"), "RRSIG")
 		}))
 	}
-	latest := writeLaterFeatures(t, c)
-	for _, q := range slices.Concat(questions, laterCommands) {
-		if latest || slices.Contains(q, "signed.test") && signs || !isLater(q) {
-			must(t, os.WriteFile(filepath.Join(c.Dir, answerFile(q)), []byte(runEider(t, c, append(q, "-c", c.Config)...)), 0o644))
+	hasLaterFeatures := writeLaterFeatures(t, c)
+	for _, q := range slices.Concat(releasedCommands, laterCommands) {
+		if hasLaterFeatures || slices.Contains(q, "signed.test") && supportsDNSSEC || !isLaterCommand(q) {
+			must(t, os.WriteFile(filepath.Join(c.Dir, outputFileName(q)), []byte(runEider(t, c, append(q, "-c", c.Config)...)), 0o644))
 		}
 	}
 	_, err = node.Stop()
 	must(t, err)
 	must(t, os.Remove(c.Config))
-	must(t, pack(c.Dir, releasedFolder(*releasedCommit)))
+	must(t, packTarGz(c.Dir, releasedArchive(*releasedCommit)))
 }
 
-func pack(dir, to string) error {
+func packTarGz(dir, to string) error {
 	var packed bytes.Buffer
 	zip, _ := gzip.NewWriterLevel(&packed, gzip.BestCompression)
 	out := tar.NewWriter(zip)
@@ -139,7 +139,7 @@ func pack(dir, to string) error {
 	return os.WriteFile(to, packed.Bytes(), 0o644)
 }
 
-func unpack(t *testing.T, from, dir string) {
+func unpackTarGz(t *testing.T, from, dir string) {
 	t.Helper()
 	f, err := os.Open(from)
 	must(t, err)
@@ -154,7 +154,7 @@ func unpack(t *testing.T, from, dir string) {
 		}
 		must(t, err)
 		if !filepath.IsLocal(h.Name) {
-			t.Fatalf("%s holds %s", from, h.Name)
+			t.Fatalf("%s contains the non-local path %s", from, h.Name)
 		}
 		path := filepath.Join(dir, h.Name)
 		must(t, os.MkdirAll(filepath.Dir(path), 0o700))
@@ -164,106 +164,105 @@ func unpack(t *testing.T, from, dir string) {
 	}
 }
 
-// saysAgain tells whether now has all that then has, in its order: objects may have more keys,
-// lists more of them. What tells the moment is left out.
-func saysAgain(then, now any) bool {
-	if list, ok := then.([]any); ok {
-		more, ok := now.([]any)
+// isCompatibleJSON reports whether got contains everything in want, in order. Objects may have more
+// keys and lists more elements. Volatile fields are ignored.
+func isCompatibleJSON(want, got any) bool {
+	if list, ok := want.([]any); ok {
+		rest, ok := got.([]any)
 		for _, value := range list {
-			at := slices.IndexFunc(more, func(v any) bool { return saysAgain(value, v) })
+			at := slices.IndexFunc(rest, func(v any) bool { return isCompatibleJSON(value, v) })
 			if at < 0 {
 				return false
 			}
-			more = more[at+1:]
+			rest = rest[at+1:]
 		}
 		return ok
 	}
-	was, ok := then.(map[string]any)
+	wantValue, ok := want.(map[string]any)
 	if !ok {
-		return reflect.DeepEqual(then, now)
+		return reflect.DeepEqual(want, got)
 	}
-	is, ok := now.(map[string]any)
-	for key, value := range was {
-		if key != "secondary" && (key != "index" || was["settings"] == nil) && !saysAgain(value, is[key]) {
+	gotValue, ok := got.(map[string]any)
+	for key, value := range wantValue {
+		if key != "secondary" && (key != "index" || wantValue["settings"] == nil) && !isCompatibleJSON(value, gotValue[key]) {
 			return false
 		}
 	}
 	return ok
 }
 
-// timeless leaves out what becomes another as time goes by: a zone that the cluster signs gets
-// signatures anew, each time with a serial, and asks its parent for a DS once resolvers know the
-// key. The health checks of checked.test fail after some time.
-func timeless(text string) string {
-	return ofTime.ReplaceAllString(text, "")
+// stripTimeDependent removes output that changes over time. A signed zone is re-signed with new
+// serials and eventually publishes CDS records. The health checks of checked.test eventually fail.
+func stripTimeDependent(text string) string {
+	return timeDependentLines.ReplaceAllString(text, "")
 }
 
-var ofTime = regexp.MustCompile(`(?m)^; (zone signed\.test\.|not before).*\n|^signed\.test\.\s.*\sIN\s(SOA|CDS|CDNSKEY)\s.*\n|^\S*signed\.test\.\s.*\sIN\s(RRSIG|NSEC)\s.*\n|^\{"zone":"(signed|checked)\.test\.".*\n`)
+var timeDependentLines = regexp.MustCompile(`(?m)^; (zone signed\.test\.|not before).*\n|^signed\.test\.\s.*\sIN\s(SOA|CDS|CDNSKEY)\s.*\n|^\S*signed\.test\.\s.*\sIN\s(RRSIG|NSEC)\s.*\n|^\{"zone":"(signed|checked)\.test\.".*\n`)
 
-func sameAnswer(then, now string) bool {
-	a, b := strings.Split(strings.TrimSpace(then), "\n"), strings.Split(strings.TrimSpace(now), "\n")
+func isCompatibleOutput(want, got string) bool {
+	a, b := strings.Split(strings.TrimSpace(want), "\n"), strings.Split(strings.TrimSpace(got), "\n")
 	if len(a) != len(b) {
 		return false
 	}
 	for i := range a {
-		var was, is any
-		if json.Unmarshal([]byte(a[i]), &was) != nil || json.Unmarshal([]byte(b[i]), &is) != nil {
-			was, is = strings.Join(strings.Fields(a[i]), " "), strings.Join(strings.Fields(b[i]), " ")
+		var wantValue, gotValue any
+		if json.Unmarshal([]byte(a[i]), &wantValue) != nil || json.Unmarshal([]byte(b[i]), &gotValue) != nil {
+			wantValue, gotValue = strings.Join(strings.Fields(a[i]), " "), strings.Join(strings.Fields(b[i]), " ")
 		}
-		if !saysAgain(was, is) {
+		if !isCompatibleJSON(wantValue, gotValue) {
 			return false
 		}
 	}
 	return true
 }
 
-// The data folder of each release opens whole: zones, history, settings, keys, rules and tokens are
-// what they were.
-func TestReleasedFolder(t *testing.T) {
+// The data directory of each release opens with its zones, history, settings, keys, access rules
+// and tokens unchanged.
+func TestReleasedDataDir(t *testing.T) {
 	if *released != "" {
-		writeReleasedFolder(t)
+		writeReleasedDataDir(t)
 	}
 	t.Parallel()
 	for _, commit := range []string{"28f9352", "f154247", "f4d0e8bb"} {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
-			opensReleased(t, commit)
+			checkReleasedDataDir(t, commit)
 		})
 	}
 }
 
-func opensReleased(t *testing.T, commit string) {
+func checkReleasedDataDir(t *testing.T, commit string) {
 	c := newCluster(t, 1, map[string]any{"secret_file": "secret.key"})
-	unpack(t, releasedFolder(commit), c.Dir)
+	unpackTarGz(t, releasedArchive(commit), c.Dir)
 	node := c.Nodes[0]
 	must(t, node.Start())
 	waitData(t, node, "two.zone.test.", dns.TypeTXT, `"Two"`)
 	waitData(t, node, "www.pulled.test.", dns.TypeA, "192.0.2.5")
 	leaderIndex(t, c)
-	for _, q := range slices.Concat(questions, laterCommands) {
-		then, err := os.ReadFile(filepath.Join(c.Dir, answerFile(q)))
-		if errors.Is(err, fs.ErrNotExist) && isLater(q) {
+	for _, q := range slices.Concat(releasedCommands, laterCommands) {
+		want, err := os.ReadFile(filepath.Join(c.Dir, outputFileName(q)))
+		if errors.Is(err, fs.ErrNotExist) && isLaterCommand(q) {
 			continue
 		}
 		must(t, err)
-		if now := runEider(t, c, append(q, "-c", c.Config)...); !sameAnswer(timeless(string(then)), timeless(now)) {
-			t.Errorf("%s says\n%s\nand the build that wrote the folder said\n%s", strings.Join(q, " "), now, then)
+		if got := runEider(t, c, append(q, "-c", c.Config)...); !isCompatibleOutput(stripTimeDependent(string(want)), stripTimeDependent(got)) {
+			t.Errorf("%s printed\n%s\nthe release printed\n%s", strings.Join(q, " "), got, want)
 		}
 	}
 	if commit == "f4d0e8bb" {
-		hasLaterFeatures(t, c)
+		verifyLaterFeatures(t, c)
 	}
-	// What 28f9352 deleted is gone; what is deleted from now on can come back.
+	// Zones deleted by 28f9352 cannot be restored. Zones deleted later can.
 	runEider(t, c, "cluster", "upgrade", "finish", "-c", c.Config)
 	out, err := c.Run("zone", "undelete", "-c", c.Config, "deleted.test")
 	if gone := err != nil && strings.Contains(out, "cannot restore zone deleted.test.: no deleted version"); gone != (commit == "28f9352") || !gone && err != nil {
-		t.Errorf("a zone that %s deleted is to come back: %v %s", commit, err, out)
+		t.Errorf("undelete a zone that %s deleted: %v %s", commit, err, out)
 	}
 	before := runEider(t, c, "zone", "history", "--limit", "0", "-c", c.Config, "zone.test")
 	runEider(t, c, "zone", "delete", "-c", c.Config, "zone.test")
 	runEider(t, c, "zone", "undelete", "-c", c.Config, "zone.test")
 	waitData(t, node, "two.zone.test.", dns.TypeTXT, `"Two"`)
 	if after := runEider(t, c, "zone", "history", "--limit", "0", "-c", c.Config, "zone.test"); !strings.HasSuffix(after, before) {
-		t.Errorf("the history of before:\n%s\nand after it was deleted and brought back:\n%s", before, after)
+		t.Errorf("history before:\n%s\nafter delete and undelete:\n%s", before, after)
 	}
 }

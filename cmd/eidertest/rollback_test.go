@@ -16,16 +16,16 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
 
-// The commands of docs/secondaries.md have NSD and Knot follow a zone. A thousand random changes
-// are rolled back: that is one more increment with a later serial, after which they have what was
-// there before. Then the zone is deleted and made again: its serial goes on, and they follow.
-func TestSecondariesFollowBack(t *testing.T) {
+// NSD and Knot follow a zone that is set up as in docs/secondaries.md. A rollback of 1,000 random
+// changes reaches them as one IXFR with a higher serial. They also follow when the zone is deleted
+// and re-created, because its serial continues.
+func TestSecondariesFollowRollback(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	names := []string{"nsd", "knot"}
 	requireServers(t, others.NSD, others.Knot)
 	c := newCluster(t, 3, map[string]any{"secret_file": "secret.key"})
-	large := secondaryZone // enough for what is rolled back to be shorter than it
+	large := secondaryZone // large enough that the rollback is smaller than the zone
 	for i := range 200 {
 		large += fmt.Sprintf("rest%d TXT \"%s\"\n", i, strings.Repeat("r", 100))
 	}
@@ -40,11 +40,11 @@ func TestSecondariesFollowBack(t *testing.T) {
 	must(t, err)
 	run(t, c, "key", "init-secret")
 	secret := ""
-	var last []string // what names the addresses to tell
-	swap := strings.NewReplacer("example.com", "zone.test", "198.51.100.7%", fmt.Sprintf("127.0.0.1@%d%%", ports[0]), "198.51.100.8%", fmt.Sprintf("127.0.0.1@%d%%", ports[1]))
+	var notifyCommand []string // the last command, which sets the NOTIFY targets
+	replacer := strings.NewReplacer("example.com", "zone.test", "198.51.100.7%", fmt.Sprintf("127.0.0.1@%d%%", ports[0]), "198.51.100.8%", fmt.Sprintf("127.0.0.1@%d%%", ports[1]))
 	for line := range strings.Lines(manualBlock(t, "transfers:")) {
 		line, _, _ = strings.Cut(line, "#")
-		args := strings.Fields(swap.Replace(strings.TrimPrefix(line, "eider ")))
+		args := strings.Fields(replacer.Replace(strings.TrimPrefix(line, "eider ")))
 		out := run(t, c, args...)
 		if strings.HasPrefix(line, "eider key export") {
 			found := regexp.MustCompile(`secret "?([A-Za-z0-9+/=]+)`).FindStringSubmatch(out)
@@ -53,34 +53,34 @@ func TestSecondariesFollowBack(t *testing.T) {
 			}
 			secret = found[1]
 		}
-		last = args
+		notifyCommand = args
 	}
-	run(t, c, "acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.1", "--allow", "transfer") // for this test
+	run(t, c, "acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.1", "--allow", "transfer") // for listZone
 	var primaries []string
 	for _, node := range c.Nodes {
 		_, port := hostPort(t, node)
 		primaries = append(primaries, port)
 	}
-	var all []*secondaryServer
+	var servers []*secondaryServer
 	for i, name := range names {
-		all = append(all, startSecondary(t, name, strconv.Itoa(ports[i]), secret, append(primaries[i:len(primaries):len(primaries)], primaries[:i]...)))
+		servers = append(servers, startSecondary(t, name, strconv.Itoa(ports[i]), secret, append(primaries[i:len(primaries):len(primaries)], primaries[:i]...)))
 	}
-	// inStep waits until all have what node 0 has, and gives that.
-	inStep := func(what string) (serial uint32, content string) {
+	// waitInSync waits until all secondaries match node 0, and returns the zone.
+	waitInSync := func(what string) (serial uint32, content string) {
 		t.Helper()
 		serial, content, err := listZone(c.Nodes[0].Query, "")
 		must(t, err)
-		for _, s := range all {
+		for _, s := range servers {
 			got := ""
 			must(t, eidertest.Until(fmt.Sprintf("%s, %s has serial %d", what, s.name, serial), func() bool {
 				if serialOf(s.query) != serial {
 					return false
 				}
-				// An nsd from before the last reload may take this connection yet, while a new one
-				// answers over UDP.
-				at, list, err := listZone(s.query, "")
+				// An NSD process from before the last reload may still accept this connection while
+				// its successor answers UDP.
+				gotSerial, list, err := listZone(s.query, "")
 				got = list
-				return err == nil && at == serial
+				return err == nil && gotSerial == serial
 			}))
 			if got != content {
 				t.Fatalf("%s, %s at serial %d has\n%s\nand the cluster\n%s", what, s.name, serial, got, content)
@@ -88,16 +88,16 @@ func TestSecondariesFollowBack(t *testing.T) {
 		}
 		return serial, content
 	}
-	figures := func(outcome string) (n int) {
+	transferCount := func(outcome string) (n int) {
 		for _, node := range c.Nodes {
 			n += metricValue(t, node, `eider_transfers_total{outcome="`+outcome+`"}`)
 		}
 		return n
 	}
-	data := func(content string) string { // without what is about the serial
+	withoutSOASignature := func(content string) string { // it depends on the serial
 		return regexp.MustCompile(`(?m)^.* in rrsig soa .*\n?`).ReplaceAllString(content, "")
 	}
-	first, was := inStep("at first")
+	first, original := waitInSync("at first")
 
 	const changes = 1000
 	rnd := rand.New(rand.NewPCG(20261121, 1))
@@ -114,63 +114,64 @@ func TestSecondariesFollowBack(t *testing.T) {
 			}[rnd.IntN(4)])
 		}
 		lines = append(lines, fmt.Sprintf("ADD: batch%d.zone.test 60 A 192.0.2.1", batch))
-		for part := range slices.Chunk(lines, 50) { // more at once may share a serial
-			answers, err := node.Lines(part...)
+		for part := range slices.Chunk(lines, 50) { // larger batches may share a serial
+			responses, err := node.Lines(part...)
 			must(t, err)
-			for i, answer := range answers {
-				if !strings.HasPrefix(answer, "OK") && !strings.HasPrefix(answer, "UNCHANGED") && !strings.HasPrefix(answer, "NOT-FOUND") {
-					t.Fatalf("%s: %s", part[i], answer)
+			for i, response := range responses {
+				if !strings.HasPrefix(response, "OK") && !strings.HasPrefix(response, "UNCHANGED") && !strings.HasPrefix(response, "NOT-FOUND") {
+					t.Fatalf("%s: %s", part[i], response)
 				}
 			}
 		}
 	}
-	settle := func(serial uint32) {
+	waitSerial := func(serial uint32) {
 		t.Helper()
-		must(t, eidertest.Until("all nodes have it", func() bool {
+		must(t, eidertest.Until("all nodes have the serial", func() bool {
 			return serialOf(c.Nodes[0].Query) == serial && serialOf(c.Nodes[1].Query) == serial && serialOf(c.Nodes[2].Query) == serial
 		}))
 	}
-	settle(max(serialOf(c.Nodes[0].Query), serialOf(c.Nodes[1].Query), serialOf(c.Nodes[2].Query)))
-	changed, now := inStep("after the changes")
-	if changed < first+changes/4 || now == was {
+	waitSerial(max(serialOf(c.Nodes[0].Query), serialOf(c.Nodes[1].Query), serialOf(c.Nodes[2].Query)))
+	changed, modified := waitInSync("after the changes")
+	if changed < first+changes/4 || modified == original {
 		t.Fatalf("from serial %d to %d", first, changed)
 	}
 
-	whole, increments := figures("axfr"), figures("ixfr")
+	axfrBefore, ixfrBefore := transferCount("axfr"), transferCount("ixfr")
 	listed := 0
 	out := run(t, c, "zone", "rollback", "zone.test", strconv.Itoa(int(first)), "-n", followerOf(t, c).ID)
 	_, text, _ := strings.Cut(out, "serial=")
-	back, err := strconv.ParseUint(strings.TrimSpace(text), 10, 32)
+	rollbackSerial, err := strconv.ParseUint(strings.TrimSpace(text), 10, 32)
 	must(t, err)
-	settle(uint32(back))
-	serial, content := inStep("after the rollback")
-	listed += 1 // by inStep itself, from node 0
-	if serial != uint32(back) || serial <= changed || data(content) != data(was) {
-		t.Errorf("back from serial %d to %d, serial %d:\n%s\nwant\n%s", changed, first, serial, content, was)
+	waitSerial(uint32(rollbackSerial))
+	serial, content := waitInSync("after the rollback")
+	listed += 1 // waitInSync transferred the zone from node 0
+	if serial != uint32(rollbackSerial) || serial <= changed || withoutSOASignature(content) != withoutSOASignature(original) {
+		t.Errorf("rollback from serial %d to %d, now serial %d:\n%s\nwant\n%s", changed, first, serial, content, original)
 	}
-	if n := figures("ixfr") - increments; n < len(all) {
-		t.Errorf("%d increments for %d secondaries", n, len(all))
+	if n := transferCount("ixfr") - ixfrBefore; n < len(servers) {
+		t.Errorf("%d IXFRs for %d secondaries", n, len(servers))
 	}
-	if n := figures("axfr") - whole; n != listed {
-		t.Errorf("%d whole zones beside the %d of this test", n-listed, listed)
+	if n := transferCount("axfr") - axfrBefore; n != listed {
+		t.Errorf("%d AXFRs in addition to the %d of this test", n-listed, listed)
 	}
 
 	run(t, c, "zone", "delete", "zone.test")
 	run(t, c, "zone", "create", "zone.test")
-	if len(last) != 4 || last[0] != "zone" || last[1] != "set" {
-		t.Fatalf("the block of docs/secondaries.md does not end with eider zone set ZONE notify=...: %q", last)
+	if len(notifyCommand) != 4 || notifyCommand[0] != "zone" || notifyCommand[1] != "set" {
+		t.Fatalf("the block of docs/secondaries.md does not end with eider zone set ZONE notify=...: %q", notifyCommand)
 	}
-	run(t, c, last...) // the setting went with the zone
+	run(t, c, notifyCommand...) // the setting was deleted with the zone
 	run(t, c, "record", "add", "new.zone.test", "60", "A", "192.0.2.99")
-	settle(max(serialOf(c.Nodes[0].Query), serialOf(c.Nodes[1].Query), serialOf(c.Nodes[2].Query)))
-	again, content := inStep("made again")
-	if again <= serial || !strings.Contains(content, "new.zone.test.") || strings.Contains(content, "www.zone.test.") {
-		t.Errorf("made again after serial %d with %d:\n%s", serial, again, content)
+	waitSerial(max(serialOf(c.Nodes[0].Query), serialOf(c.Nodes[1].Query), serialOf(c.Nodes[2].Query)))
+	recreated, content := waitInSync("after re-creation")
+	if recreated <= serial || !strings.Contains(content, "new.zone.test.") || strings.Contains(content, "www.zone.test.") {
+		t.Errorf("zone re-created after serial %d has serial %d:\n%s", serial, recreated, content)
 	}
 }
 
-// Strangers who send NOTIFY do not learn which names are zones here, or secondary.
-func TestNotifyOfStrangers(t *testing.T) {
+// The response to an unauthorized NOTIFY does not reveal whether a zone exists or is a secondary
+// zone.
+func TestNotifyFromUnknownClients(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1, nil)
 	run(t, c, "zone", "create", "pulled.test", "primaries=127.0.0.9@1")

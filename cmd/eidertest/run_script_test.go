@@ -36,25 +36,25 @@ func TestInterruptThenTerminate(t *testing.T) {
 }
 
 // `make run` immediately reports that a port is in use. Each node writes a log.
-func TestRunWithAPortInUse(t *testing.T) {
+func TestRunScriptWithPortInUse(t *testing.T) {
 	t.Parallel()
-	folder, swap := blockCommand(t, "")
+	workspace, remapPorts := blockCommand(t, "")
 	config, err := os.ReadFile("../../cluster-config.json")
 	must(t, err)
-	text := swap(string(config))
-	must(t, os.WriteFile(filepath.Join(folder.Dir, "cluster-config.json"), []byte(text), 0o644))
+	text := remapPorts(string(config))
+	must(t, os.WriteFile(filepath.Join(workspace.Dir, "cluster-config.json"), []byte(text), 0o644))
 	addrs := regexp.MustCompile(`"raft_loc": "([^"]+)"`).FindAllStringSubmatch(text, -1)
 	other, err := net.Listen("tcp", addrs[1][1])
 	must(t, err)
 	defer other.Close()
 	cmd := exec.Command("sh", "examples/run.sh", "bin/eider")
-	cmd.Dir, cmd.WaitDelay = folder.Dir, 10*time.Second
+	cmd.Dir, cmd.WaitDelay = workspace.Dir, 10*time.Second
 	start := time.Now()
 	out, err := cmd.CombinedOutput()
-	if took := time.Since(start); err == nil || took > 50*time.Second || !regexp.MustCompile(`(?s)a node has exited.*1\.log.*address already in use`).Match(out) {
-		t.Errorf("after %v: %v\n%s", took, err, out)
+	if elapsed := time.Since(start); err == nil || elapsed > 50*time.Second || !regexp.MustCompile(`(?s)a node has exited.*1\.log.*address already in use`).Match(out) {
+		t.Errorf("after %v: %v\n%s", elapsed, err, out)
 	}
-	if log, err := os.ReadFile(filepath.Join(folder.Dir, "eider-data", "2.log")); err != nil || !strings.Contains(string(log), "node=2") {
+	if log, err := os.ReadFile(filepath.Join(workspace.Dir, "eider-data", "2.log")); err != nil || !strings.Contains(string(log), "node=2") {
 		t.Errorf("the log of a node: %q, %v", log, err)
 	}
 }

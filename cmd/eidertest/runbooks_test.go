@@ -9,47 +9,46 @@ import (
 	"testing"
 )
 
-// symptoms are what stands over the first column of a table that is a runbook: each row tells what
-// to do about something that went wrong. choices are the same of tables that tell what to do if one
-// likes.
+// symptomHeaders are the first column headers of runbook tables, whose rows describe how to fix a
+// problem. choiceHeaders are those of tables that describe optional actions.
 var (
-	symptoms = []string{"alert", "correct data", "event", "loss", "message", "symptom"}
-	choices  = []string{"if", "response", "situation"}
+	symptomHeaders = []string{"alert", "correct data", "event", "loss", "message", "symptom"}
+	choiceHeaders  = []string{"if", "response", "situation"}
 )
 
-// runbooks are the rows of such tables and the headings that name a symptom, each by how it begins,
-// with the test that follows it: it brings that about, does what the page says, and sees that it
-// helped. Where none can, the reason stands behind a minus.
+// runbooks maps the prefix of each runbook row or symptom heading to a test that causes the
+// symptom, follows the instructions and verifies the fix. A value that starts with "- " explains
+// why there is no test.
 var runbooks = map[string]string{
 	"access: When a certificate expires": "TestManualAlerts",
 
-	"containers: When a container does not start": "TestFilesOfRoot",
-	"containers: `permission denied`":             "TestFilesOfRoot",
+	"containers: When a container does not start": "TestFilesOwnedByRoot",
+	"containers: `permission denied`":             "TestFilesOwnedByRoot",
 	"containers: `there is no node":               "- the block that it names is run by TestLongManualContainers",
 
-	"dnssec: When something is wrong":                       "TestManualSigningTrouble",
+	"dnssec: When something is wrong":                       "TestManualDNSSECTroubleshooting",
 	"dnssec: `eider_dnssec_expiry_seconds` falls below":     "TestLongSignaturesOutlastTheMajority",
 	"dnssec: a key rollover does not continue":              "TestStatusOfBogusZone",
 	"dnssec: a change is refused because resolvers":         "TestLongNothingBogusIsAnswered",
-	"dnssec: `cluster status` reports that responses":       "TestManualSigningTrouble",
+	"dnssec: `cluster status` reports that responses":       "TestManualDNSSECTroubleshooting",
 	"dnssec: `status` shows `BOGUS`":                        "TestStatusOfBogusZone",
 	"dnssec: the parent zone has a DS record without":       "TestStatusOfBogusZone",
-	"dnssec: `ds-seen` refuses a tag":                       "TestManualSigningTrouble",
-	"dnssec: `status` asks for a lower EXPIRE":              "TestManualSigningTrouble",
-	"dnssec: `status` warns about NSEC3 iterations":         "TestManualSigningTrouble",
-	"dnssec: resolvers reject an unsigned zone":             "TestManualSigningTrouble",
-	"dnssec: a node cannot decrypt the keys of zones":       "TestManualSigningTrouble",
+	"dnssec: `ds-seen` refuses a tag":                       "TestManualDNSSECTroubleshooting",
+	"dnssec: `status` asks for a lower EXPIRE":              "TestManualDNSSECTroubleshooting",
+	"dnssec: `status` warns about NSEC3 iterations":         "TestManualDNSSECTroubleshooting",
+	"dnssec: resolvers reject an unsigned zone":             "TestManualDNSSECTroubleshooting",
+	"dnssec: a node cannot decrypt the keys of zones":       "TestManualDNSSECTroubleshooting",
 	"dnssec: the log reports that a node's clock":           "TestLongSignedZones",
-	"dnssec: the `secret_file` is lost on all nodes":        "TestManualSigningTrouble",
+	"dnssec: the `secret_file` is lost on all nodes":        "TestManualDNSSECTroubleshooting",
 	"dnssec: you restore a [backup]":                        "TestBackupOfSignedZone",
-	"dnssec: resolvers reject a child zone":                 "TestManualSigningTrouble",
-	"dnssec: a change is refused because it needs too many": "TestTrialOfManySignatures",
+	"dnssec: resolvers reject a child zone":                 "TestManualDNSSECTroubleshooting",
+	"dnssec: a change is refused because it needs too many": "TestTrialWithManySignatures",
 
 	"install: `node ID does not answer`":      "TestManualInstall",
 	"install: `the node was not restarted`":   "TestManualInstall",
 	"install: `Job for eider.service failed`": "TestManualInstall",
 
-	"kubernetes: no pod becomes ready":                     "TestFirstStartByCount",
+	"kubernetes: no pod becomes ready":                     "TestBootstrapWithExpectedCount",
 	"kubernetes: a pod restarts repeatedly":                "- it says where a log is",
 	"kubernetes: `forbidden: updates to statefulset spec`": "- it is what a real API server says, and it is undone by the value of before",
 	"kubernetes: port 853 refuses":                         "TestLongAPIServer",
@@ -63,7 +62,7 @@ var runbooks = map[string]string{
 	"members: a host is dead and will be":         "TestManualMembers",
 	"members: a host is dead and will not":        "TestManualMembers",
 	"members: **a node lost its disk**":           "TestWipedAndLaggingNodes",
-	"members: a node has a new address":           "TestNodeMoves",
+	"members: a node has a new address":           "TestNodeChangesAddress",
 	"members: more than half of the nodes":        "TestManualMembers",
 	"operations: `EiderDown`":                     "TestManualAlerts",
 	"operations: `EiderNoLeader`":                 "TestKillTwoOfThree",
@@ -72,7 +71,7 @@ var runbooks = map[string]string{
 	"operations: `EiderHalted`":                   "TestLongRollingUpgrade",
 	"operations: `EiderDiverged`":                 "TestDivergedNodeIsNeverSilent",
 	"operations: `EiderDisk`":                     "TestFullDisks",
-	"operations: `EiderDiskDamage`":               "TestStoreRotsWhileRunning",
+	"operations: `EiderDiskDamage`":               "TestStoreCorruptionIsRepaired",
 	"operations: `EiderConfig`":                   "TestConfigReload",
 	"operations: `EiderDropsQueries`":             "TestLongOverloadOfACluster",
 	"operations: `EiderDnstap`":                   "TestDnstap",
@@ -87,12 +86,12 @@ var runbooks = map[string]string{
 	"operations: `EiderAliasMissing`":             "TestAlias",
 	"operations: `EiderCatalog`":                  "TestCatalogConsumer",
 	"operations: `EiderSignaturesEnd`":            "TestLongSignaturesOutlastTheMajority",
-	"operations: `EiderZoneKeysClosed`":           "TestManualSigningTrouble",
+	"operations: `EiderZoneKeysClosed`":           "TestManualDNSSECTroubleshooting",
 	"operations: `EiderWrongDS`":                  "TestStatusOfBogusZone",
-	"operations: `EiderZoneFaulty`":               "TestManualSigningTrouble",
+	"operations: `EiderZoneFaulty`":               "TestManualDNSSECTroubleshooting",
 	"operations: `EiderKeyRollHeld`":              "TestStatusOfBogusZone",
 	"operations: `EiderSecondariesSilent`":        "TestNoSecondaryStaysBehind",
-	"operations: `EiderSecondariesBehind`":        "TestWhereAZoneIs",
+	"operations: `EiderSecondariesBehind`":        "TestZoneWhereReportsLagCauses",
 	"operations: `EiderCertificateEnds`":          "TestManualAlerts",
 	"operations: `EiderNoBackup`":                 "TestManualAlerts",
 	"recovery: a node was killed, or its host":    "TestKillAllInTheMiddle",
@@ -101,17 +100,17 @@ var runbooks = map[string]string{
 	"recovery: a record, or the previous content": "TestManualWalkthrough",
 	"recovery: a deleted zone":                    "TestManualWalkthrough",
 	"recovery: **everything**":                    "TestManualEverythingIsLost",
-	"recovery: a disk is unreliable":              "TestStoreRotsWhileRunning",
+	"recovery: a disk is unreliable":              "TestStoreCorruptionIsRepaired",
 	"recovery: a node is `diverged`":              "TestDivergedNodeIsNeverSilent",
 	"recovery: When the quorum is lost":           "TestManualMembers",
 	"recovery: One of three hosts is left":        "TestManualEverythingIsLost",
-	"recovery: When a lost node returns":          "TestLostMajority",
+	"recovery: When a lost node returns":          "TestRecoverFromLostQuorum",
 	"recovery: If you recovered twice by mistake": "TestRecoveredTwice",
 	"recovery: on the other cluster":              "TestRecoveredTwice",
 	"recovery: on this cluster":                   "TestRecoveredTwice",
 	"recovery: When everything is lost":           "TestManualEverythingIsLost",
 	"recovery: Without the `secret_file`":         "TestRestoredZoneIsSignedAtOnce",
-	"recovery: Damaged files":                     "TestStoreRotsWhileRunning",
+	"recovery: Damaged files":                     "TestStoreCorruptionIsRepaired",
 	"recovery: Diverged nodes":                    "TestDivergedNodeIsNeverSilent",
 	"recovery: Backup":                            "TestManualWalkthrough",
 	"recovery: Restore one zone":                  "TestRestoreOneZone",
@@ -125,9 +124,8 @@ var runbooks = map[string]string{
 	"secondaries: `the secondary has serial N, which is later`":         "TestManualSecondaryIsBehind",
 }
 
-// What the manual says to do about a symptom is followed by a test. Whoever adds a row writes the
-// test, and its name here.
-func TestManualRunbooksAreFollowed(t *testing.T) {
+// Every symptom in the manual has a test. When you add one, write the test and list it in runbooks.
+func TestManualRunbooksHaveTests(t *testing.T) {
 	t.Parallel()
 	pages, err := filepath.Glob("../../docs/*.md")
 	must(t, err)
@@ -135,9 +133,9 @@ func TestManualRunbooksAreFollowed(t *testing.T) {
 	for _, page := range pages {
 		text, err := os.ReadFile(page)
 		must(t, err)
-		found = append(found, symptomsOf(t, strings.TrimSuffix(filepath.Base(page), ".md"), string(text))...)
+		found = append(found, symptomsInPage(t, strings.TrimSuffix(filepath.Base(page), ".md"), string(text))...)
 	}
-	sources, tests := "", regexp.MustCompile(`(?m)^func (Test\w+)\(t \*testing\.T\)`)
+	testNames, tests := "", regexp.MustCompile(`(?m)^func (Test\w+)\(t \*testing\.T\)`)
 	for _, dir := range []string{".", "../eider-chaos"} {
 		files, err := filepath.Glob(dir + "/*_test.go")
 		must(t, err)
@@ -145,33 +143,33 @@ func TestManualRunbooksAreFollowed(t *testing.T) {
 			text, err := os.ReadFile(file)
 			must(t, err)
 			for _, name := range tests.FindAllStringSubmatch(string(text), -1) {
-				sources += " " + name[1] + " "
+				testNames += " " + name[1] + " "
 			}
 		}
 	}
-	for begins, test := range runbooks {
-		if !slices.ContainsFunc(found, func(s string) bool { return strings.HasPrefix(s, begins) }) {
-			t.Errorf("the manual has no symptom %q", begins)
+	for prefix, test := range runbooks {
+		if !slices.ContainsFunc(found, func(s string) bool { return strings.HasPrefix(s, prefix) }) {
+			t.Errorf("the manual has no symptom %q", prefix)
 		}
-		if !strings.HasPrefix(test, "- ") && !strings.Contains(sources, " "+test+" ") {
-			t.Errorf("%q: there is no test %s", begins, test)
+		if !strings.HasPrefix(test, "- ") && !strings.Contains(testNames, " "+test+" ") {
+			t.Errorf("%q: there is no test %s", prefix, test)
 		}
 	}
 	for _, symptom := range found {
-		followed := false
-		for begins := range runbooks {
-			followed = followed || strings.HasPrefix(symptom, begins)
+		covered := false
+		for prefix := range runbooks {
+			covered = covered || strings.HasPrefix(symptom, prefix)
 		}
-		if !followed {
-			t.Errorf("no test follows what the manual says about %q: write one, and its name into runbooks", symptom)
+		if !covered {
+			t.Errorf("no test covers the symptom %q: write one and add it to runbooks", symptom)
 		}
 	}
 }
 
-// symptomsOf are the symptoms that a page says what to do about, each behind the name of the page.
-func symptomsOf(t *testing.T, page, text string) (list []string) {
+// symptomsInPage returns the symptoms that a page covers, each prefixed with the page name.
+func symptomsInPage(t *testing.T, page, text string) (list []string) {
 	t.Helper()
-	in := false
+	inRunbook := false
 	for line := range strings.Lines(fenced.ReplaceAllString(text, "")) {
 		line = strings.TrimSpace(line)
 		cells := strings.Split(strings.Trim(line, "| "), " | ")
@@ -182,12 +180,12 @@ func symptomsOf(t *testing.T, page, text string) (list []string) {
 				list = append(list, page+": "+title)
 			}
 		case !strings.HasPrefix(line, "|"):
-			in = false
-		case in && !strings.HasPrefix(line, "|--"):
+			inRunbook = false
+		case inRunbook && !strings.HasPrefix(line, "|--"):
 			list = append(list, page+": "+head)
 		case last == "do" || last == "then" || last == "what to do":
-			if in = slices.Contains(symptoms, head); !in && !slices.Contains(choices, head) {
-				t.Errorf("docs/%s.md: a table about %q: is that a symptom or a choice?", page, head)
+			if inRunbook = slices.Contains(symptomHeaders, head); !inRunbook && !slices.Contains(choiceHeaders, head) {
+				t.Errorf("docs/%s.md: table header %q is in neither symptomHeaders nor choiceHeaders", page, head)
 			}
 		}
 	}

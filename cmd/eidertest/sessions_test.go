@@ -19,7 +19,7 @@ type openSession struct {
 // waitSessions waits until the API lists n sessions, and returns them.
 func (b *browser) waitSessions(node *eidertest.Node, n int) (list []openSession) {
 	b.Helper()
-	must(b.T, eidertest.Until("the sessions to be listed", func() bool {
+	must(b.T, eidertest.Until("the sessions are listed", func() bool {
 		status, text := b.do(node, "GET", "/eider/v1/sessions", "")
 		list = nil
 		return status == http.StatusOK && json.Unmarshal([]byte(text), &list) == nil && len(list) == n
@@ -31,7 +31,7 @@ func (b *browser) waitSessions(node *eidertest.Node, n int) (list []openSession)
 func waitSignedOut(t *testing.T, c *eidertest.Cluster, cookies map[string]string) {
 	t.Helper()
 	for _, node := range c.Nodes {
-		must(t, eidertest.Until("the session to end at node "+node.ID, func() bool {
+		must(t, eidertest.Until("the session ends on node "+node.ID, func() bool {
 			status, _ := (&browser{t, maps.Clone(cookies)}).do(node, "GET", "/eider/v1/session", "")
 			return status == http.StatusUnauthorized
 		}))
@@ -41,9 +41,9 @@ func waitSignedOut(t *testing.T, c *eidertest.Cluster, cookies map[string]string
 // signInByLink signs in with a link from `eider web`.
 func signInByLink(t *testing.T, c *eidertest.Cluster, node *eidertest.Node) *browser {
 	t.Helper()
-	var made struct{ Link string }
-	must(t, json.Unmarshal([]byte(run(t, c, "web", "-n", node.ID, "--json")), &made))
-	_, link, _ := strings.Cut(made.Link, "/ui/#link=")
+	var created struct{ Link string }
+	must(t, json.Unmarshal([]byte(run(t, c, "web", "-n", node.ID, "--json")), &created))
+	_, link, _ := strings.Cut(created.Link, "/ui/#link=")
 	b := &browser{t, map[string]string{}}
 	if status, text := b.do(node, "POST", "/eider/v1/session", `{"link": "`+link+`"}`); status != http.StatusOK {
 		t.Fatalf("the link: %d %s", status, text)
@@ -86,31 +86,31 @@ func TestSessions(t *testing.T) {
 	t.Parallel()
 	c := signInCluster(t)
 	admin, alice := signInNewUser(t, c, "root", "admin"), signInNewUser(t, c, "alice", "read")
-	all, hers := admin.waitSessions(c.Nodes[1], 2), alice.waitSessions(c.Nodes[2], 1)
-	if hers[0].Who != "person alice" || !hers[0].Current {
-		t.Errorf("the sessions of alice: %+v", hers)
+	all, aliceSessions := admin.waitSessions(c.Nodes[1], 2), alice.waitSessions(c.Nodes[2], 1)
+	if aliceSessions[0].Who != "person alice" || !aliceSessions[0].Current {
+		t.Errorf("the sessions of alice: %+v", aliceSessions)
 	}
-	var his openSession
+	var adminSession openSession
 	for _, s := range all {
 		if s.Who == "person root" {
-			his = s
+			adminSession = s
 		}
 	}
-	if !his.Current {
-		t.Errorf("the sessions of all: %+v", all)
+	if !adminSession.Current {
+		t.Errorf("all sessions: %+v", all)
 	}
 	for _, tt := range []struct {
-		rule   string
+		name   string
 		b      *browser
 		id     string
 		status int
 	}{
-		{"one that does not exist", admin, "0123456789abcdef", 404},
-		{"a user that of an administrator", alice, his.ID, 404},
-		{"an administrator that of a user", admin, hers[0].ID, 204},
+		{"unknown session", admin, "0123456789abcdef", 404},
+		{"user ends an administrator's session", alice, adminSession.ID, 404},
+		{"administrator ends a user's session", admin, aliceSessions[0].ID, 204},
 	} {
 		if status, text := tt.b.do(c.Nodes[0], "DELETE", "/eider/v1/sessions/"+tt.id, ""); status != tt.status {
-			t.Errorf("%s: %d %s, want %d", tt.rule, status, text, tt.status)
+			t.Errorf("%s: %d %s, want %d", tt.name, status, text, tt.status)
 		}
 	}
 	waitSignedOut(t, c, alice.cookies)
@@ -122,6 +122,6 @@ func TestSessions(t *testing.T) {
 	run(t, c, "session", "end", "--user", "root", "-n", "2")
 	waitSignedOut(t, c, admin.cookies)
 	if out, err := c.Run("session", "end", "--user", "root", "-n", "2", "-c", c.Config); err == nil || !strings.Contains(out, "no open session") {
-		t.Errorf("ending none: %v %s", err, out)
+		t.Errorf("ending sessions when there are none: %v %s", err, out)
 	}
 }

@@ -12,22 +12,22 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// A SIGHUP during the start, as of a log rotation at boot, does not end the node.
-func TestHangUpDuringStart(t *testing.T) {
+// A SIGHUP during startup, for example from log rotation at boot, does not stop the node.
+func TestSIGHUPDuringStart(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, map[string]any{"auto_zone": true})
 	node := c.Nodes[0]
 	must(t, node.Start())
 	must(t, eidertest.Until("its ports are open", func() bool { return strings.Contains(node.Log(), "listening for queries") || !node.Running() }))
 	node.Signal(syscall.SIGHUP)
-	must(t, eidertest.Until("it takes a change", func() bool {
+	must(t, eidertest.Until("the node accepts a change", func() bool {
 		got, err := node.Line("ADD: www.zone.test A 192.0.2.80")
 		return err == nil && strings.HasPrefix(got, "OK") || !node.Running()
 	}))
 	waitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 }
 
-// A node that is told to stop while it starts ends in good order, as at any other time.
+// A node stops cleanly on a SIGTERM during startup.
 func TestStopDuringStart(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1, nil)
@@ -45,8 +45,8 @@ func TestStopDuringStart(t *testing.T) {
 	must(t, err)
 }
 
-// A node whose log nobody reads any more (`eider node 2>&1 | tee log`, and tee ends) goes on, and ends in good order.
-func TestLogReaderGoesAway(t *testing.T) {
+// A node keeps running and stops cleanly after its log reader exits (`eider node 2>&1 | tee log`).
+func TestClosedLogPipe(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, map[string]any{"auto_zone": true})
 	node := c.Nodes[0]
@@ -58,12 +58,12 @@ func TestLogReaderGoesAway(t *testing.T) {
 	defer func() { _ = cmd.Process.Kill() }()
 	must(t, write.Close())
 	must(t, read.Close())
-	must(t, eidertest.Until("a change, which is logged", func() bool {
+	must(t, eidertest.Until("the node accepts and logs a change", func() bool {
 		got, err := node.Line("ADD: www.zone.test A 192.0.2.80")
 		return err == nil && strings.HasPrefix(got, "OK")
 	}))
 	must(t, cmd.Process.Signal(syscall.SIGTERM))
 	if err := cmd.Wait(); err != nil {
-		t.Errorf("it ended with %v", err)
+		t.Errorf("the node exited with %v", err)
 	}
 }

@@ -15,20 +15,20 @@ import (
 
 // signs reports whether the server has signed the NS records of a zone.
 func (o *externalPrimary) signs(zone string) bool {
-	lines, _ := o.is(zone)
+	lines, _ := o.transfer(zone)
 	return strings.Contains(strings.Join(lines, "\n"), "\trrsig\tns ")
 }
 
-// A zone that another server signs arrives with its signatures, and again after each change: of a
-// record, and of the name servers, whose signature then changes, too.
+// A zone that another server signs is transferred with its signatures after each change. This
+// includes changes to the NS RRset, which replace its signature.
 func TestSecondaryOfSignedZone(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	for _, tt := range []struct {
-		signer *others.Make
-		config string
-		ofZone map[string]string // by apex
-		ixfr   bool              // of any zone
+		signer     *others.Make
+		config     string
+		zoneConfig map[string]string // by apex
+		ixfr       bool              // whether IXFR is expected
 	}{
 		{others.BIND, "dnssec-policy nsec3 { keys { csk lifetime unlimited algorithm ecdsap256sha256; }; nsec3param iterations 0 optout no salt-length 0; };\n", map[string]string{
 			"nsec.test":  "dnssec-policy default; inline-signing yes; ",
@@ -40,11 +40,11 @@ func TestSecondaryOfSignedZone(t *testing.T) {
 		}, true},
 		{others.Knot, "", map[string]string{"whole.test": "    dnssec-signing: on\n    provide-ixfr: off\n"}, false},
 	} {
-		zones := slices.Sorted(maps.Keys(tt.ofZone))
+		zones := slices.Sorted(maps.Keys(tt.zoneConfig))
 		t.Run(fmt.Sprintf("%s, IXFR %t", tt.signer.Name, tt.ixfr), func(t *testing.T) {
 			t.Parallel()
 			c := secondaries(t, zones...)
-			primary := startPrimaryWith(t, tt.signer, c, 3600, tt.config, tt.ofZone, zones...)
+			primary := startPrimaryWith(t, tt.signer, c, 3600, tt.config, tt.zoneConfig, zones...)
 			for _, z := range zones {
 				run(t, c, "zone", "create", z, "primaries="+strings.Replace(primary.addr, ":", "@", 1)+"%out")
 			}
@@ -86,8 +86,9 @@ func TestSecondaryOfSignedZone(t *testing.T) {
 	}
 }
 
-// During an upgrade a zone that another server signs stays the same on all nodes, whichever release
-// leads, and follows its primary. f4d0e8bb refuses most signatures that cover NS: there it catches up.
+// During an upgrade, an externally signed secondary zone stays identical on all nodes, whichever
+// release is the leader. f4d0e8bb refuses most signatures that cover NS, so the zone catches up
+// only after the upgrade.
 func TestSignedZoneDuringUpgrade(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
@@ -100,7 +101,7 @@ func TestSignedZoneDuringUpgrade(t *testing.T) {
 			t.Parallel()
 			old, err := eidertest.Released(tt.release)
 			if err != nil {
-				t.Skipf("no binary of a release: %v", err)
+				t.Skipf("cannot build the release: %v", err)
 			}
 			c := newCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 			c.Bin = old

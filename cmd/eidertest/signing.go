@@ -9,25 +9,25 @@ import (
 	"sync"
 )
 
-// signedEnv, set to 1, has the zones of all clusters signed: the tests then show that what nodes
-// promise holds for signed zones, too.
+// signedEnv, if set to 1, signs the zones of all clusters, so that the tests also cover signed
+// zones.
 const signedEnv = "EIDER_TEST_DNSSEC"
 
-// secretFile is what keys are sealed with where a test names no file for it.
+// secretFile contains the secret that encrypts keys, unless a test configures another file.
 const secretFile = "secret.key"
 
-// Signed tells whether the zones of clusters are signed, for tests that cannot hold then.
+// Signed reports whether all zones are signed automatically. Tests that need unsigned zones check
+// it.
 func Signed() bool { return os.Getenv(signedEnv) == "1" }
 
-// unsignable are words of the refusals of zones that are not to be signed here, and of clusters
-// that cannot sign.
-var unsignable = []string{
+// unsignableMessages are fragments of the errors for zones and clusters that cannot be signed.
+var unsignableMessages = []string{
 	"is a secondary zone", "is a catalog", "signed with keys that this cluster does not have", // the zone
 	"it encrypts the keys of zones", "feature level too low", // the cluster
 }
 
-// SignZones has all zones signed that the cluster can sign, if Signed. Those that are signed stay
-// so.
+// SignZones enables DNSSEC for every zone that the cluster can sign. It does nothing unless Signed
+// is true.
 func (c *Cluster) SignZones() error {
 	if !Signed() || len(c.Nodes) == 0 {
 		return nil
@@ -49,7 +49,7 @@ func (c *Cluster) SignZones() error {
 			out, err = c.run("zone", "set", apex, "dnssec=on", "-c", c.Config)
 		}
 		if err != nil {
-			if slices.ContainsFunc(unsignable, func(words string) bool { return strings.Contains(out, words) }) {
+			if slices.ContainsFunc(unsignableMessages, func(fragment string) bool { return strings.Contains(out, fragment) }) {
 				continue
 			}
 			return fmt.Errorf("sign %s: %w\n%s", apex, err, out)
@@ -59,30 +59,30 @@ func (c *Cluster) SignZones() error {
 	return nil
 }
 
-// theSecret is what all clusters seal keys with: a backup of one opens in another.
-var theSecret struct {
+// sharedSecret is the secret of all clusters, so that one can restore the backup of another.
+var sharedSecret struct {
 	sync.Mutex
-	octets []byte
+	data []byte
 }
 
-// addSecret gives the cluster its secret.
+// addSecret writes the cluster's secret file.
 func (c *Cluster) addSecret() error {
-	theSecret.Lock()
-	defer theSecret.Unlock()
+	sharedSecret.Lock()
+	defer sharedSecret.Unlock()
 	path := filepath.Join(c.Dir, secretFile)
-	if theSecret.octets != nil {
-		return os.WriteFile(path, theSecret.octets, 0o600)
+	if sharedSecret.data != nil {
+		return os.WriteFile(path, sharedSecret.data, 0o600)
 	}
 	out, err := c.run("key", "init-secret", "-c", c.Config)
 	if err != nil {
 		return fmt.Errorf("key init-secret: %w\n%s", err, out)
 	}
-	theSecret.octets, err = os.ReadFile(path)
+	sharedSecret.data, err = os.ReadFile(path)
 	return err
 }
 
-// brings tells whether an eider command may have brought zones, or what they are signed with.
-func brings(args []string) bool {
+// mayEnableSigning reports whether an eider command may have created a zone or the secret.
+func mayEnableSigning(args []string) bool {
 	if len(args) < 2 {
 		return false
 	}

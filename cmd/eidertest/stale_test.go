@@ -11,8 +11,8 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// A node that is cut off does what its config says once it is stale, also after a restart, and is
-// fresh again once it hears of a leader.
+// An isolated node applies stale_answer after stale_limit, also across a restart. It recovers on
+// contact with a leader.
 func TestStaleLimit(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
@@ -38,37 +38,37 @@ func TestStaleLimit(t *testing.T) {
 		out, err := c.Run("cluster", "status", "--socket", c.Nodes[2].Socket)
 		return err == nil && strings.Contains(out, " rack=3,site=north ")
 	}))
-	became := func(node *eidertest.Node, rcode int, ede uint16, stale bool) {
+	waitState := func(node *eidertest.Node, rcode int, ede uint16, stale bool) {
 		t.Helper()
 		must(t, eidertest.Until("node "+node.ID+" answers "+dns.RcodeToString[rcode], func() bool {
 			r, err := node.Ask("udp", "www.zone.test", dns.TypeA)
 			var st struct {
 				Stale bool `json:"stale"`
 			}
-			return err == nil && r.Rcode == rcode && extended(r) == ede && node.Get("/v1/status", &st) == nil && st.Stale == stale
+			return err == nil && r.Rcode == rcode && extendedErrorCode(r) == ede && node.Get("/v1/status", &st) == nil && st.Stale == stale
 		}))
 	}
-	must(t, eidertest.Until("the last contact is kept", func() bool {
+	must(t, eidertest.Until("the last leader contact is stored", func() bool {
 		_, err := os.Stat(c.Nodes[2].DataDir + "/leader-contact")
 		return err == nil
 	}))
 	c.Nodes[0].Kill()
 	c.Nodes[1].Kill()
-	became(c.Nodes[2], dns.RcodeServerFailure, dns.ExtendedErrorCodeInvalidData, true)
+	waitState(c.Nodes[2], dns.RcodeServerFailure, dns.ExtendedErrorCodeInvalidData, true)
 	c.Nodes[2].Kill()
 	must(t, c.Nodes[2].Start())
-	became(c.Nodes[2], dns.RcodeServerFailure, dns.ExtendedErrorCodeInvalidData, true)
+	waitState(c.Nodes[2], dns.RcodeServerFailure, dns.ExtendedErrorCodeInvalidData, true)
 	c.Nodes[2].Kill()
 	must(t, c.Nodes[1].Start())
-	became(c.Nodes[1], dns.RcodeSuccess, dns.ExtendedErrorCodeStaleAnswer, true)
+	waitState(c.Nodes[1], dns.RcodeSuccess, dns.ExtendedErrorCodeStaleAnswer, true)
 	must(t, c.Nodes[0].Start())
-	became(c.Nodes[0], dns.RcodeSuccess, 0, false)
-	became(c.Nodes[1], dns.RcodeSuccess, 0, false)
+	waitState(c.Nodes[0], dns.RcodeSuccess, 0, false)
+	waitState(c.Nodes[1], dns.RcodeSuccess, 0, false)
 	must(t, c.Nodes[2].Start())
-	became(c.Nodes[2], dns.RcodeSuccess, 0, false)
+	waitState(c.Nodes[2], dns.RcodeSuccess, 0, false)
 }
 
-func extended(r *dns.Msg) uint16 {
+func extendedErrorCode(r *dns.Msg) uint16 {
 	if opt := r.IsEdns0(); opt != nil {
 		for _, o := range opt.Option {
 			if e, ok := o.(*dns.EDNS0_EDE); ok {

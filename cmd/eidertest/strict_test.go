@@ -13,25 +13,26 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// With --strict a bad zone file ends the node before there is a quorum, too: it
-// must not run for days and end when the others come.
+// With --strict, an invalid zone file stops the node even without a quorum. Otherwise it could run
+// for days and exit when its peers arrive.
 func TestStrictWithoutQuorum(t *testing.T) {
 	t.Parallel()
-	c, err := eidertest.New(eider, t.TempDir(), 3, nil) // whose other nodes never start
+	c, err := eidertest.New(eider, t.TempDir(), 3, nil) // the other nodes never start
 	must(t, err)
 	t.Cleanup(func() { c.Nodes[0].Kill() })
 	bad := filepath.Join(c.Dir, "bad.zone")
 	must(t, os.WriteFile(bad, []byte("$ORIGIN bad.test.\n@ 300 SOA ns hm 1 2 3 4 5\n@ 300 NS ns\nns 300 A 192.0.2\n"), 0o600))
 	node := c.Nodes[0]
-	_ = node.Start("--strict", "-z", bad) // it may be gone already
-	must(t, eidertest.Until("the node ends", func() bool { return !node.Running() }))
+	_ = node.Start("--strict", "-z", bad) // it may have exited already
+	must(t, eidertest.Until("the node exits", func() bool { return !node.Running() }))
 	if log := node.Log(); !strings.Contains(log, "bad.zone:4:") {
-		t.Errorf("it does not say where:\n%s", tail(log, 1000))
+		t.Errorf("the log lacks the position of the error:\n%s", tail(log, 1000))
 	}
 }
 
-// A zone file may be what a command writes, which can be read only once, also where it is looked at before it is loaded.
-func TestZoneFromACommand(t *testing.T) {
+// A zone file may be a pipe, which can be read only once, although --strict validates it before
+// loading.
+func TestZoneFileFromPipe(t *testing.T) {
 	t.Parallel()
 	bash, err := exec.LookPath("bash")
 	if err != nil {
@@ -43,6 +44,6 @@ func TestZoneFromACommand(t *testing.T) {
 	node.Bin = filepath.Join(c.Dir, "from-a-command")
 	must(t, os.WriteFile(node.Bin, fmt.Appendf(nil, "#!%s\nexec %s \"$@\" -z zone.test=<(cat %s)\n", bash, eider, zoneFile(c)), 0o755))
 	must(t, node.Start("--strict"))
-	must(t, eidertest.Until("the zone is there, or the node is not", func() bool { return len(node.Data("www.zone.test.", dns.TypeA)) > 0 || !node.Running() }))
+	must(t, eidertest.Until("the zone is loaded or the node exits", func() bool { return len(node.Data("www.zone.test.", dns.TypeA)) > 0 || !node.Running() }))
 	waitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 }

@@ -12,20 +12,19 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// A service of Type=notify (sd_notify(3)) says that it is up, then what /ready says, and that it
-// stops.
-func TestSystemdIsTold(t *testing.T) {
+// As a Type=notify service (sd_notify(3)), a node reports startup, readiness and shutdown.
+func TestSystemdNotify(t *testing.T) {
 	t.Parallel()
 	if runtime.GOOS == "windows" {
-		t.Skip("there is no systemd on Windows")
+		t.Skip("Windows has no systemd")
 	}
-	dir, err := os.MkdirTemp("", "eider") // the path of a socket is short
+	dir, err := os.MkdirTemp("", "eider") // socket paths must be short
 	must(t, err)
 	defer os.RemoveAll(dir)
 	systemd, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: filepath.Join(dir, "s"), Net: "unixgram"})
 	must(t, err)
 	defer systemd.Close()
-	told := func(want string) {
+	waitNotification := func(want string) {
 		t.Helper()
 		must(t, systemd.SetReadDeadline(time.Now().Add(eidertest.Patience)))
 		b := make([]byte, 4096)
@@ -43,9 +42,9 @@ func TestSystemdIsTold(t *testing.T) {
 	node := c.Nodes[0]
 	node.Env = append(node.Env, "NOTIFY_SOCKET="+filepath.Join(dir, "s"))
 	must(t, node.Start())
-	told("READY=1")
-	told("STATUS=ready")
+	waitNotification("READY=1")
+	waitNotification("STATUS=ready")
 	_, err = node.Stop()
 	must(t, err)
-	told("STOPPING=1")
+	waitNotification("STOPPING=1")
 }

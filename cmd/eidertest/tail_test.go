@@ -15,8 +15,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// `eider tail` shows queries as they are answered, those it was asked for, until Ctrl-C, and ends
-// with how many there were.
+// `eider tail` prints matching queries until Ctrl-C, and then a count.
 func TestTail(t *testing.T) {
 	t.Parallel()
 	node := startCluster(t, 1, nil).Nodes[0]
@@ -50,11 +49,11 @@ func TestTail(t *testing.T) {
 	must(t, cmd.Process.Signal(syscall.SIGINT))
 	for next := range lines {
 		if strings.Contains(next, "www.zone.test") {
-			t.Errorf("another name is shown: %q", next)
+			t.Errorf("a query outside the filter was printed: %q", next)
 		}
 		line = next
 	}
 	if err := cmd.Wait(); err != nil || !regexp.MustCompile(`^; \d+ queries, 0 of them not shown$`).MatchString(line) {
-		t.Errorf("it ends with %q, %v", line, err)
+		t.Errorf("last line %q, exit error %v", line, err)
 	}
 }

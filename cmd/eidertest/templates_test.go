@@ -9,8 +9,8 @@ import (
 	"github.com/miekg/dns"
 )
 
-// A template is kept in the cluster: each node makes zones of it, whichever door asks, and a backup
-// has it.
+// Templates are replicated and included in backups. Any node creates zones from them, through the
+// CLI or the API.
 func TestTemplates(t *testing.T) {
 	t.Parallel()
 	c, token := apiCluster(t)
@@ -28,27 +28,27 @@ func TestTemplates(t *testing.T) {
 		waitData(t, n, "three.test.", dns.TypeNS, "ns1.three.test.")
 	}
 	if out := run(t, c, "zone", "show", "one.test", "-n", "0"); !strings.Contains(out, "unixtime") {
-		t.Errorf("it has not the template's settings: %s", out)
+		t.Errorf("the zone lacks the template's settings: %s", out)
 	}
-	for _, wrong := range []string{"@ SOA a. b. 1 2 3 4 5", "www.example.com. A 192.0.2.1", "www A nonsense"} {
-		must(t, os.WriteFile(file, []byte(wrong), 0o644))
+	for _, invalid := range []string{"@ SOA a. b. 1 2 3 4 5", "www.example.com. A 192.0.2.1", "www A nonsense"} {
+		must(t, os.WriteFile(file, []byte(invalid), 0o644))
 		if out, err := c.Run("template", "set", "bad", file, "-n", "0", "-c", c.Config); err == nil {
-			t.Errorf("%s is taken: %s", wrong, out)
+			t.Errorf("invalid template %s was accepted: %s", invalid, out)
 		}
 	}
 	o.ask(t, 422, "POST", "changes", `{"ops":[{"do":"create-zone","name":"four.test.","template":"none"}]}`, nil)
 
-	saved := filepath.Join(t.TempDir(), "eider.backup")
-	runEider(t, c, "backup", "--socket", c.Nodes[0].Socket, saved)
+	backup := filepath.Join(t.TempDir(), "eider.backup")
+	runEider(t, c, "backup", "--socket", c.Nodes[0].Socket, backup)
 	run(t, c, "template", "remove", "mail", "-n", "0")
 	var list []struct{ Name string }
 	if o.ask(t, 200, "GET", "templates", "", &list); len(list) != 0 {
-		t.Errorf("there are still %v", list)
+		t.Errorf("templates after the removal: %v", list)
 	}
 	o.ask(t, 404, "DELETE", "templates/mail", "", nil)
-	run(t, c, "restore", saved, "-n", "0")
+	run(t, c, "restore", backup, "-n", "0")
 	if o.ask(t, 200, "GET", "templates", "", &list); len(list) != 1 || list[0].Name != "mail" {
-		t.Errorf("after a restore there are %v", list)
+		t.Errorf("templates after the restore: %v", list)
 	}
 	o.ask(t, 204, "DELETE", "templates/mail", "", nil)
 	o.ask(t, 200, "POST", "templates", `{"name":"plain","records":"@ TXT \"x\""}`, nil)

@@ -23,8 +23,8 @@ import (
 
 var tlsConfig = map[string]any{"tls": map[string]any{"ca_file": "tls/ca.pem"}, "limits": map[string]any{"trailing_entries": 50, "snapshot_entries": 50}}
 
-// startTLS starts a cluster whose certificates the binary made.
-func startTLS(t *testing.T, n int) *eidertest.Cluster {
+// startTLSCluster starts a cluster with certificates from `eider certificate init`.
+func startTLSCluster(t *testing.T, n int) *eidertest.Cluster {
 	t.Helper()
 	c := newCluster(t, n, tlsConfig)
 	runEider(t, c, "certificate", "init", "-c", c.Config)
@@ -42,8 +42,8 @@ func startTLS(t *testing.T, n int) *eidertest.Cluster {
 	return c
 }
 
-// expiry is when the certificate ends a running node has in use.
-func expiry(node *eidertest.Node) time.Time {
+// certificateExpiry returns the expiration of the certificate that a node is using.
+func certificateExpiry(node *eidertest.Node) time.Time {
 	var s struct {
 		Expires time.Time `json:"certificate_expires"`
 	}
@@ -53,16 +53,16 @@ func expiry(node *eidertest.Node) time.Time {
 	return s.Expires
 }
 
-// A cluster under mutual TLS loses no change while its leader is killed, a node
-// gets a snapshot, and certificates and the CA are rotated by the documented commands.
+// A cluster with mutual TLS loses no change during a leader failure, a snapshot transfer and the
+// rotation of its certificates and CA.
 func TestTLSKillsAndRotation(t *testing.T) {
 	t.Parallel()
-	c := startTLS(t, 3)
-	var done atomic.Int64
+	c := startTLSCluster(t, 3)
+	var acked atomic.Int64
 	stop := make(chan struct{})
-	var writing sync.WaitGroup
+	var writers sync.WaitGroup
 	for i, node := range c.Nodes {
-		writing.Go(func() {
+		writers.Go(func() {
 			for n := 0; ; n++ {
 				select {
 				case <-stop:
@@ -71,31 +71,31 @@ func TestTLSKillsAndRotation(t *testing.T) {
 				}
 				name := fmt.Sprintf("n%d-%d.zone.test", i, n)
 				if got, err := node.Line("ADD: " + name + " A 192.0.2.1"); err == nil && strings.HasPrefix(got, "OK") {
-					done.Add(1)
+					acked.Add(1)
 				}
 			}
 		})
 	}
-	progress := func(what string) {
+	waitProgress := func(what string) {
 		t.Helper()
-		from := done.Load()
-		must(t, eidertest.Until(what, func() bool { return done.Load() > from+100 }))
+		from := acked.Load()
+		must(t, eidertest.Until(what, func() bool { return acked.Load() > from+100 }))
 	}
-	progress("changes to begin with")
+	waitProgress("initial changes")
 	leader := c.Nodes[leaderIndex(t, c)]
 	leader.Kill()
-	progress("changes without the old leader") // more than the log keeps, so that it needs a snapshot
+	waitProgress("changes without the old leader") // more than the log retains, to force a snapshot
 	must(t, os.RemoveAll(leader.DataDir))
 	must(t, leader.Start())
 	waitData(t, leader, "www.zone.test.", dns.TypeA, "192.0.2.80")
 
 	renew := func() {
 		for _, node := range c.Nodes {
-			before := expiry(node)
+			before := certificateExpiry(node)
 			runEider(t, c, "certificate", "node", node.ID, "--force", "--days", fmt.Sprint(100+rand.IntN(200)), "-c", c.Config)
 			node.Signal(syscall.SIGHUP)
-			must(t, eidertest.Until("the new certificate", func() bool { e := expiry(node); return !e.IsZero() && !e.Equal(before) }))
-			progress("changes while certificates are rotated")
+			must(t, eidertest.Until("the new certificate", func() bool { e := certificateExpiry(node); return !e.IsZero() && !e.Equal(before) }))
+			waitProgress("changes while certificates are rotated")
 		}
 	}
 	renew()
@@ -108,29 +108,29 @@ func TestTLSKillsAndRotation(t *testing.T) {
 		}
 	}
 	for _, node := range c.Nodes {
-		must(t, eidertest.Until("both CAs trusted", reloaded(node, "cas=2"))) // noticed without a signal
+		must(t, eidertest.Until("both CAs trusted", reloaded(node, "cas=2"))) // reloaded without a signal
 	}
 	renew()
 	runEider(t, c, "certificate", "retire-ca", "-c", c.Config)
 	for _, node := range c.Nodes {
 		must(t, eidertest.Until("one CA trusted", reloaded(node, "cas=1")))
 	}
-	progress("changes under the new CA")
+	waitProgress("changes under the new CA")
 	close(stop)
-	writing.Wait()
+	writers.Wait()
 	for _, node := range c.Nodes {
-		must(t, eidertest.Until("every change acknowledged is there", func() bool {
+		must(t, eidertest.Until("the node has every acknowledged change", func() bool {
 			lines, err := c.Run("record", "list", "--zone", "zone.test", "--type", "A", "-c", c.Config, "-n", node.ID)
-			return err == nil && int64(strings.Count(lines, "\n")) >= done.Load()
+			return err == nil && int64(strings.Count(lines, "\n")) >= acked.Load()
 		}))
 	}
 }
 
-// What is not a node's certificate gets no answer from the cluster port, and
-// changes nothing: no term, no leader, no restart.
-func TestTLSNothingElseGetsAnAnswer(t *testing.T) {
+// The cluster port responds only to a node's own certificate. Other connections cause no election
+// and no restart.
+func TestTLSRejectsNonMembers(t *testing.T) {
 	t.Parallel()
-	c := startTLS(t, 3)
+	c := startTLSCluster(t, 3)
 	node := c.Nodes[leaderIndex(t, c)]
 	pid := node.Pid()
 	runEider(t, c, "certificate", "operator", "alice", "-c", c.Config)
@@ -138,9 +138,9 @@ func TestTLSNothingElseGetsAnAnswer(t *testing.T) {
 	must(t, os.WriteFile(filepath.Join(other, "cluster-config.json"), []byte(`{"tls": {"ca_file": "`+other+`/ca.pem"}, "nodes": {"1": {"raft_loc": "127.0.0.1:1", "query_loc": "127.0.0.1:2"}}}`), 0o644))
 	runEider(t, c, "certificate", "init", "-c", filepath.Join(other, "cluster-config.json"))
 	for _, tt := range []struct {
-		rule, dir, name string
-		most            uint16
-		ok              bool
+		name, dir, certFile string
+		maxVersion          uint16
+		ok                  bool
 	}{
 		{"a node's own", filepath.Join(c.Dir, "tls"), "node-1", 0, true},
 		{"the wrong CA", other, "node-1", 0, false},
@@ -148,11 +148,11 @@ func TestTLSNothingElseGetsAnAnswer(t *testing.T) {
 		{"another node's", filepath.Join(c.Dir, "tls"), "node-2", 0, false},
 		{"TLS 1.2", filepath.Join(c.Dir, "tls"), "node-1", tls.VersionTLS12, false},
 	} {
-		t.Run(tt.rule, func(t *testing.T) {
-			pair, err := tls.LoadX509KeyPair(filepath.Join(tt.dir, tt.name+".pem"), filepath.Join(tt.dir, tt.name+".key"))
+		t.Run(tt.name, func(t *testing.T) {
+			pair, err := tls.LoadX509KeyPair(filepath.Join(tt.dir, tt.certFile+".pem"), filepath.Join(tt.dir, tt.certFile+".key"))
 			must(t, err)
 			conn, err := tls.DialWithDialer(&net.Dialer{Timeout: eidertest.Patience}, "tcp", node.Raft, &tls.Config{
-				InsecureSkipVerify: true, MinVersion: tls.VersionTLS12, MaxVersion: tt.most, Certificates: []tls.Certificate{pair}, NextProtos: []string{"eider-cluster"},
+				InsecureSkipVerify: true, MinVersion: tls.VersionTLS12, MaxVersion: tt.maxVersion, Certificates: []tls.Certificate{pair}, NextProtos: []string{"eider-cluster"},
 			})
 			answered := false
 			if err == nil {
@@ -164,10 +164,10 @@ func TestTLSNothingElseGetsAnAnswer(t *testing.T) {
 			}
 		})
 	}
-	for try := 1; ; try++ { // an election may be the machine's fault, not one with each flood
+	for try := 1; ; try++ { // a busy host may cause an election, but not during every flood
 		var before, after status
 		must(t, node.Get("/v1/status", &before))
-		flood(t, node.Raft, 3*time.Second)
+		floodClusterPort(t, node.Raft, 3*time.Second)
 		must(t, node.Get("/v1/status", &after))
 		if after.Term == before.Term && after.Leader == before.Leader {
 			break
@@ -187,13 +187,13 @@ func TestTLSNothingElseGetsAnAnswer(t *testing.T) {
 	must(t, err)
 	for _, want := range []string{`eider_cluster_port_refused_total{reason="certificate"}`, `eider_cluster_port_refused_total{reason="tls"}`, `eider_tls_certificate_expires_seconds{of="ca"}`} {
 		if !strings.Contains(string(body), want) || strings.Contains(string(body), want+" 0\n") {
-			t.Errorf("metrics have no %s, or none was counted", want)
+			t.Errorf("metric %s is missing or zero", want)
 		}
 	}
 	wantLine(t, node, "ADD: after.zone.test A 192.0.2.1", "OK")
 }
 
-// peerResponds sends the first frame of a node that wants in and tells whether a node answers.
+// peerResponds sends a join frame and reports whether a node responds.
 func peerResponds(conn net.Conn, id string) bool {
 	conn.SetDeadline(time.Now().Add(eidertest.Patience))
 	frame := append([]byte("EIDR\x01j"), make([]byte, 16+8+16)...)
@@ -201,16 +201,15 @@ func peerResponds(conn net.Conn, id string) bool {
 	if _, err := conn.Write(append(frame, id...)); err != nil {
 		return false
 	}
-	answer := make([]byte, 4)
-	_, err := io.ReadFull(conn, answer)
-	return err == nil && string(answer) == "EIDR"
+	magic := make([]byte, 4)
+	_, err := io.ReadFull(conn, magic)
+	return err == nil && string(magic) == "EIDR"
 }
 
-// flood sends rubbish to a cluster port: random octets, handshakes cut and
-// changed at random places, and plain frames.
-func flood(t *testing.T, addr string, d time.Duration) {
+// floodClusterPort sends mutated and truncated handshakes, random bytes and plaintext frames.
+func floodClusterPort(t *testing.T, addr string, d time.Duration) {
 	t.Helper()
-	hello := recordHello(t)
+	hello := captureClientHello(t)
 	end := time.Now().Add(d)
 	if long := os.Getenv("EIDER_FLOOD"); long != "" {
 		more, err := time.ParseDuration(long)
@@ -227,7 +226,7 @@ func flood(t *testing.T, addr string, d time.Duration) {
 					continue
 				}
 				conn.SetDeadline(time.Now().Add(2 * time.Second))
-				conn.Write(rubbish(hello))
+				conn.Write(malformedHandshake(hello))
 				if rand.IntN(4) > 0 {
 					conn.(*net.TCPConn).CloseWrite()
 					io.Copy(io.Discard, io.LimitReader(conn, 1<<16))
@@ -238,11 +237,11 @@ func flood(t *testing.T, addr string, d time.Duration) {
 		})
 	}
 	senders.Wait()
-	t.Logf("%d connections with rubbish", sent.Load())
+	t.Logf("%d malformed connections", sent.Load())
 }
 
-// recordHello is what a TLS client sends first.
-func recordHello(t *testing.T) []byte {
+// captureClientHello returns the first bytes that a TLS client sends.
+func captureClientHello(t *testing.T) []byte {
 	t.Helper()
 	client, server := net.Pipe()
 	go func() {
@@ -255,21 +254,21 @@ func recordHello(t *testing.T) []byte {
 	return hello[:n]
 }
 
-func rubbish(hello []byte) []byte {
+func malformedHandshake(hello []byte) []byte {
 	b := append([]byte{}, hello...)
 	switch rand.IntN(4) {
-	case 0: // a hello with octets changed
+	case 0: // mutated ClientHello
 		for range 1 + rand.IntN(8) {
 			b[rand.IntN(len(b))] = byte(rand.Uint32())
 		}
-	case 1: // a hello, and more than anyone may send
+	case 1: // ClientHello followed by up to 100 kB of random bytes
 		b = append(b, make([]byte, rand.IntN(100_000))...)
 		for i := len(hello); i < len(b); i++ {
 			b[i] = byte(rand.Uint32())
 		}
-	case 2: // cut
+	case 2: // truncated ClientHello
 		b = b[:rand.IntN(len(b))]
-	default: // a plain frame, and random octets
+	default: // plaintext frame header followed by random bytes
 		b = append([]byte("EIDR\x01r"), make([]byte, rand.IntN(300))...)
 		for i := 6; i < len(b); i++ {
 			b[i] = byte(rand.Uint32())

@@ -15,42 +15,41 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// undoing is a cluster whose leader is killed with each step, while a writer and a client go on at
-// every node.
-type undoing struct {
+// undoScenario runs commands against a cluster under write load, and kills the leader during each.
+type undoScenario struct {
 	*testing.T
 	c *eidertest.Cluster
 }
 
-// step has a follower run a command while the leader is killed, until done, which looks at the node
-// asked; then the leader comes back.
-func (u *undoing) step(done func(n *eidertest.Node) bool, args ...string) {
+// step kills the leader while it repeats a command on a follower until done is true. It then
+// restarts the leader and waits for done on all nodes.
+func (u *undoScenario) step(done func(n *eidertest.Node) bool, args ...string) {
 	u.Helper()
 	leader := leaderIndex(u.T, u.c)
-	asked := u.c.Nodes[(leader+1)%3]
+	follower := u.c.Nodes[(leader+1)%3]
 	var last string
-	ended := make(chan error, 1)
+	result := make(chan error, 1)
 	go func() {
-		ended <- eidertest.Until(strings.Join(args, " "), func() bool {
-			if done(asked) {
+		result <- eidertest.Until(strings.Join(args, " "), func() bool {
+			if done(follower) {
 				return true
 			}
-			last, _ = u.c.Run(append(args, "-n", asked.ID, "-c", u.c.Config)...)
-			return done(asked)
+			last, _ = u.c.Run(append(args, "-n", follower.ID, "-c", u.c.Config)...)
+			return done(follower)
 		})
 	}()
 	u.c.Nodes[leader].Kill()
-	if err := <-ended; err != nil {
+	if err := <-result; err != nil {
 		u.Fatalf("%v: %s", err, last)
 	}
 	must(u.T, u.c.Nodes[leader].Start())
 	for _, n := range u.c.Nodes {
-		must(u.T, eidertest.Until("it is so at node "+n.ID, func() bool { return done(n) }))
+		must(u.T, eidertest.Until("the change reaches node "+n.ID, func() bool { return done(n) }))
 	}
 }
 
-// hasAddress tells whether a node has an address for a name; with none, that it has no such zone or
-// name.
+// hasAddress returns a condition that a node serves address for name. An empty address means that
+// the name or zone does not exist.
 func hasAddress(name, address string) func(*eidertest.Node) bool {
 	return func(n *eidertest.Node) bool {
 		r, err := n.Ask("udp", name, dns.TypeA)
@@ -64,14 +63,13 @@ func hasAddress(name, address string) func(*eidertest.Node) bool {
 	}
 }
 
-// busy has a writer at each node, whose changes are in a zone of their own, until stop, which looks
-// for all that was answered OK.
-func (u *undoing) busy() (stop func()) {
+// startWriters adds records to zone.test through each node. stop verifies all acknowledged changes.
+func (u *undoScenario) startWriters() (stop func()) {
 	ctx, cancel := context.WithCancel(u.Context())
-	var running sync.WaitGroup
+	var writers sync.WaitGroup
 	written := make([][]string, len(u.c.Nodes))
 	for i, n := range u.c.Nodes {
-		running.Go(func() {
+		writers.Go(func() {
 			for k := 0; ctx.Err() == nil; k++ {
 				owner := fmt.Sprintf("w%d-%d.zone.test.", i, k)
 				if got, err := n.Line("ADD: " + owner + " A 192.0.2.9"); err == nil && strings.HasPrefix(got, "OK") {
@@ -82,22 +80,22 @@ func (u *undoing) busy() (stop func()) {
 	}
 	return func() {
 		cancel()
-		running.Wait()
+		writers.Wait()
 		dump, total := runEider(u.T, u.c, "zone", "dump", "-c", u.c.Config, "zone.test"), 0
 		for _, owners := range written {
 			for _, owner := range owners {
 				if label, _, _ := strings.Cut(owner, "."); !strings.Contains(dump, "\n"+label+"\t") && !strings.Contains(dump, "\n"+label+" ") && !strings.Contains(dump, "\n"+owner) {
-					u.Errorf("%s was answered OK and is not there", owner)
+					u.Errorf("%s was acknowledged but is missing", owner)
 				}
 				total++
 			}
 		}
-		u.Logf("%d changes beside it", total)
+		u.Logf("%d concurrent changes", total)
 	}
 }
 
-// hostsFile writes a zone file with as many hosts.
-func hostsFile(t *testing.T, c *eidertest.Cluster, apex, address string, hosts int) string {
+// writeUniformZone writes a zone file whose hosts all have the same address.
+func writeUniformZone(t *testing.T, c *eidertest.Cluster, apex, address string, hosts int) string {
 	t.Helper()
 	var b strings.Builder
 	fmt.Fprintf(&b, "$ORIGIN %s\n$TTL 300\n@ SOA ns1 hostmaster 10 3600 900 1209600 60\n@ NS ns1\nns1 A 192.0.2.1\n", apex)
@@ -109,35 +107,35 @@ func hostsFile(t *testing.T, c *eidertest.Cluster, apex, address string, hosts i
 	return path
 }
 
-// A zone is deleted, loaded over and replaced, large and small, and each is undone with its history
-// whole, while changes go on and the leader dies with every step.
+// A delete, a load and a replace can each be undone with the history intact, under write load and
+// with a leader failure at every step.
 func TestUndo(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	undo(t, "small.test", 20)
+	runUndoScenario(t, "small.test", 20)
 }
 
-// Of so many hosts no load makes a diff: the content of before is kept instead.
+// The zone is too large for a diff, so the previous content is retained instead.
 func TestLongUndo(t *testing.T) {
 	eidertest.Long(t)
-	undo(t, "big.test", 12_000)
+	runUndoScenario(t, "big.test", 12_000)
 }
 
-func undo(t *testing.T, apex string, hosts int) {
+func runUndoScenario(t *testing.T, apex string, hosts int) {
 	c := startCluster(t, 3, nil)
-	u := &undoing{t, c}
+	u := &undoScenario{t, c}
 	must(t, eidertest.Until("the feature level", func() bool {
 		out, err := c.Run("zone", "undelete", "none.test", "-c", c.Config)
 		return err != nil && strings.Contains(out, "cannot restore zone none.test.: no deleted version")
 	}))
-	stop := u.busy()
+	stop := u.startWriters()
 	host := "h7." + apex + "."
-	good, bad := hostsFile(t, c, apex+".", "192.0.2.70", hosts), hostsFile(t, c, apex+".", "192.0.2.66", hosts)
+	good, bad := writeUniformZone(t, c, apex+".", "192.0.2.70", hosts), writeUniformZone(t, c, apex+".", "192.0.2.66", hosts)
 	runEider(t, c, "zone", "load", "-q", "-c", c.Config, good)
 	runEider(t, c, "zone", "set", "-c", c.Config, apex, "notify=off")
 	runEider(t, c, "acl", "add", "-c", c.Config, "--zone", apex, "--prefix", "192.0.2.0/24", "--allow", "transfer")
 	runEider(t, c, "record", "add", "-c", c.Config, "first."+apex, "A", "192.0.2.71")
-	was := u.dump(apex)
+	original := u.dump(apex)
 	serial := u.serial(apex)
 
 	u.step(hasAddress(host, ""), "zone", "delete", apex)
@@ -145,15 +143,15 @@ func undo(t *testing.T, apex string, hosts int) {
 		t.Errorf("deleted: %s", out)
 	}
 	u.step(hasAddress(host, "192.0.2.70"), "zone", "undelete", apex)
-	u.same(apex, was, "undeleted")
+	u.wantContent(apex, original, "undeleted")
 
 	u.step(hasAddress(host, "192.0.2.66"), "zone", "load", "-q", "--force", bad)
 	u.step(hasAddress(host, "192.0.2.70"), "zone", "rollback", apex, strconv.Itoa(serial))
-	u.same(apex, was, "after a load was rolled back")
+	u.wantContent(apex, original, "after a load was rolled back")
 
 	u.step(hasAddress(host, "192.0.2.66"), "zone", "replace", apex, bad)
 	u.step(hasAddress(host, "192.0.2.70"), "zone", "rollback", apex, strconv.Itoa(serial))
-	u.same(apex, was, "after a replace was rolled back")
+	u.wantContent(apex, original, "after a replace was rolled back")
 
 	history := runEider(t, c, "zone", "history", "--limit", "0", "-c", c.Config, apex)
 	for _, part := range []string{fmt.Sprintf("serial=%d->%d", serial-1, serial), " deleted\n", "created or loaded\n"} {
@@ -162,15 +160,15 @@ func undo(t *testing.T, apex string, hosts int) {
 		}
 	}
 	if out := runEider(t, c, "zone", "diff", "-c", c.Config, apex, strconv.Itoa(serial-1)); !strings.Contains(out, "+ first."+apex+". ") || strings.Contains(out, "192.0.2.66") {
-		t.Errorf("the difference to the first content: %.500s", out)
+		t.Errorf("diff against the first version: %.500s", out)
 	}
 	if out := runEider(t, c, "zone", "show", "-c", c.Config, apex); !strings.Contains(out, "notify     off") {
-		t.Errorf("its settings: %s", out)
+		t.Errorf("zone settings: %s", out)
 	}
 	stop()
 }
 
-func (u *undoing) dump(apex string) string {
+func (u *undoScenario) dump(apex string) string {
 	u.Helper()
 	var out strings.Builder
 	for line := range strings.Lines(runEider(u.T, u.c, "zone", "dump", "-c", u.c.Config, apex)) {
@@ -181,7 +179,7 @@ func (u *undoing) dump(apex string) string {
 	return out.String()
 }
 
-func (u *undoing) serial(apex string) int {
+func (u *undoScenario) serial(apex string) int {
 	u.Helper()
 	soa := u.c.Nodes[0].Data(apex+".", dns.TypeSOA)
 	if len(soa) != 1 {
@@ -192,9 +190,9 @@ func (u *undoing) serial(apex string) int {
 	return n
 }
 
-func (u *undoing) same(apex, was, when string) {
+func (u *undoScenario) wantContent(apex, original, when string) {
 	u.Helper()
-	if now := u.dump(apex); now != was {
-		u.Fatalf("%s, %s: it has %d octets where it had %d:\n%.1000s", apex, when, len(now), len(was), now)
+	if now := u.dump(apex); now != original {
+		u.Fatalf("%s, %s: the dump has %d bytes, want %d:\n%.1000s", apex, when, len(now), len(original), now)
 	}
 }

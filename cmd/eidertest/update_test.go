@@ -24,8 +24,8 @@ import (
 
 const updateSecret = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
 
-// startUpdateCluster starts three nodes that let the key "ddns" change all of zone.test and
-// "acme" TXT records below _acme-challenge.
+// startUpdateCluster starts three nodes. The key "ddns" may update all of zone.test, and "acme" the
+// TXT records under _acme-challenge.
 func startUpdateCluster(t *testing.T) *eidertest.Cluster {
 	t.Helper()
 	c := startCluster(t, 3, map[string]any{"secret_file": "secret.key"})
@@ -62,8 +62,8 @@ func waitRules(t *testing.T, c *eidertest.Cluster) {
 	}
 }
 
-// What other servers would choke on does not get in, and what cannot be understood is told so.
-func TestOddMessages(t *testing.T) {
+// Malformed records and unsupported messages are rejected with the correct rcode.
+func TestMalformedUpdateAndNotify(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1, nil)
 	node := c.Nodes[0]
@@ -74,34 +74,34 @@ func TestOddMessages(t *testing.T) {
 		m.Ns = []dns.RR{&dns.RFC3597{Hdr: dns.RR_Header{Name: "loc.zone.test.", Rrtype: dns.TypeLOC, Class: dns.ClassINET, Ttl: 60}, Rdata: rdata}}
 		return m
 	}
-	const whole = "00121613" + "80000000" + "80000000" + "00989680"
-	newer := func(m *dns.Msg) *dns.Msg {
+	const fullLOC = "00121613" + "80000000" + "80000000" + "00989680"
+	withEDNS1 := func(m *dns.Msg) *dns.Msg {
 		m.SetEdns0(1232, false)
 		m.IsEdns0().SetVersion(1)
 		return m
 	}
 	for _, tt := range []struct {
-		rule  string
+		name  string
 		m     *dns.Msg
 		rcode int
 	}{
-		{"RFC 1876: a whole LOC", loc(whole), dns.RcodeSuccess},
-		{"RFC 1876: half a LOC", loc(whole[:8]), dns.RcodeFormatError},
-		{"RFC 6891 6.1.3: an UPDATE with another version of EDNS", newer(loc(whole)), dns.RcodeBadVers},
-		{"RFC 6891 6.1.3: a NOTIFY with another version of EDNS", newer(new(dns.Msg).SetNotify("zone.test.")), dns.RcodeBadVers},
+		{"RFC 1876: complete LOC", loc(fullLOC), dns.RcodeSuccess},
+		{"RFC 1876: truncated LOC", loc(fullLOC[:8]), dns.RcodeFormatError},
+		{"RFC 6891 6.1.3: an UPDATE with another version of EDNS", withEDNS1(loc(fullLOC)), dns.RcodeBadVers},
+		{"RFC 6891 6.1.3: a NOTIFY with another version of EDNS", withEDNS1(new(dns.Msg).SetNotify("zone.test.")), dns.RcodeBadVers},
 		{"RFC 8490 5.4: DSO has no question", &dns.Msg{MsgHdr: dns.MsgHdr{Opcode: dns.OpcodeStateful}}, dns.RcodeNotImplemented},
 	} {
 		for _, network := range []string{"udp", "tcp"} {
 			r, _, err := (&dns.Client{Net: network, Timeout: eidertest.Patience}).Exchange(tt.m, node.Query)
 			must(t, err)
 			if r.Rcode != tt.rcode {
-				t.Errorf("%s, over %s: %s", tt.rule, network, dns.RcodeToString[r.Rcode])
+				t.Errorf("%s, over %s: %s", tt.name, network, dns.RcodeToString[r.Rcode])
 			}
 		}
 	}
 }
 
-// nsupdate of BIND against a follower, as people type it.
+// BIND's nsupdate works against a follower.
 func TestNsupdate(t *testing.T) {
 	t.Parallel()
 	nsupdate, err := exec.LookPath("nsupdate")
@@ -127,9 +127,9 @@ func TestNsupdate(t *testing.T) {
 	host, port, err := net.SplitHostPort(node.Query)
 	must(t, err)
 	for _, tt := range []struct {
-		rule, key, script string
-		fails             string // what nsupdate says; empty: it worked
-		name              string
+		name, key, script string
+		wantError         string // in the output of nsupdate; empty on success
+		owner             string
 		qtype             uint16
 		data              []string
 	}{
@@ -138,7 +138,7 @@ func TestNsupdate(t *testing.T) {
 		{"delete an RRset", "ddns", "update delete a.zone.test A", "", "a.zone.test.", dns.TypeA, nil},
 		{"delete a name", "ddns", "update delete gone.zone.test", "", "gone.zone.test.", dns.TypeA, nil},
 		{"delete and add in one message", "ddns", "update delete www.zone.test A\nupdate add www.zone.test 60 A 192.0.2.81", "", "www.zone.test.", dns.TypeA, []string{"192.0.2.81"}},
-		{"data, then a CNAME in its place", "ddns", "update delete www.zone.test\nupdate add www.zone.test 60 CNAME ns1.zone.test.", "", "www.zone.test.", dns.TypeCNAME, []string{"ns1.zone.test."}},
+		{"replace data with a CNAME", "ddns", "update delete www.zone.test\nupdate add www.zone.test 60 CNAME ns1.zone.test.", "", "www.zone.test.", dns.TypeCNAME, []string{"ns1.zone.test."}},
 		{"yxdomain holds", "ddns", "prereq yxdomain ns1.zone.test\nupdate add b.zone.test 60 A 192.0.2.3", "", "b.zone.test.", dns.TypeA, []string{"192.0.2.3"}},
 		{"yxdomain fails", "ddns", "prereq yxdomain none.zone.test\nupdate add c.zone.test 60 A 192.0.2.3", "NXDOMAIN", "c.zone.test.", dns.TypeA, nil},
 		{"nxdomain fails", "ddns", "prereq nxdomain ns1.zone.test\nupdate add c.zone.test 60 A 192.0.2.3", "YXDOMAIN", "c.zone.test.", dns.TypeA, nil},
@@ -155,11 +155,11 @@ func TestNsupdate(t *testing.T) {
 		{"a key for another name", "acme", `update add e.zone.test 60 TXT "x"`, "REFUSED", "e.zone.test.", dns.TypeTXT, nil},
 		{"another zone", "ddns", "zone other.test\nupdate add e.other.test 60 A 192.0.2.3", "NOTAUTH", "e.zone.test.", dns.TypeA, nil},
 	} {
-		for _, transport := range []string{"", "-v"} { // UDP, then TCP: what was done is done again
-			if transport == "-v" && tt.fails == "" {
+		for _, transport := range []string{"", "-v"} { // UDP; failing cases also run over TCP
+			if transport == "-v" && tt.wantError == "" {
 				continue
 			}
-			t.Run(tt.rule+transport, func(t *testing.T) {
+			t.Run(tt.name+transport, func(t *testing.T) {
 				args := []string{"-t", "20"}
 				if transport != "" {
 					args = append(args, transport)
@@ -173,19 +173,19 @@ func TestNsupdate(t *testing.T) {
 				cmd := exec.CommandContext(ctx, nsupdate, args...)
 				cmd.Stdin = strings.NewReader(script)
 				out, err := cmd.CombinedOutput()
-				if (err != nil) != (tt.fails != "") || !strings.Contains(string(out), tt.fails) {
-					t.Errorf("nsupdate said %q (%v), want %q", out, err, tt.fails)
+				if (err != nil) != (tt.wantError != "") || !strings.Contains(string(out), tt.wantError) {
+					t.Errorf("nsupdate printed %q (%v), want %q", out, err, tt.wantError)
 				}
-				got := node.Data(tt.name, tt.qtype) // at the node that answered, at once
+				got := node.Data(tt.owner, tt.qtype) // visible immediately on the responding node
 				if strings.Join(got, " ") != strings.Join(tt.data, " ") {
-					t.Errorf("%s: got %q, want %q", tt.name, got, tt.data)
+					t.Errorf("%s: got %q, want %q", tt.owner, got, tt.data)
 				}
 			})
 		}
 	}
-	for _, n := range c.Nodes { // no secret is anywhere on a disk or in a log
+	for _, n := range c.Nodes { // secrets never appear in logs or on disk
 		if strings.Contains(n.Log(), updateSecret) {
-			t.Errorf("the log of node %s shows a secret", n.ID)
+			t.Errorf("the log of node %s contains a secret", n.ID)
 		}
 		must(t, filepath.WalkDir(n.DataDir, func(path string, d os.DirEntry, err error) error {
 			if err != nil || !d.Type().IsRegular() {
@@ -193,17 +193,18 @@ func TestNsupdate(t *testing.T) {
 			}
 			b, err := os.ReadFile(path)
 			if strings.Contains(string(b), updateSecret) || strings.Contains(string(b), "0123456789abcdef0123456789abcdef") {
-				t.Errorf("%s shows a secret", path)
+				t.Errorf("%s contains a secret", path)
 			}
 			return err
 		}))
 	}
-	if taken := metricValue(t, node, `eider_dns_updates_total{event="taken"}`); taken == 0 {
+	if accepted := metricValue(t, node, `eider_dns_updates_total{event="taken"}`); accepted == 0 {
 		t.Error("no UPDATE is counted")
 	}
 }
 
-// signedUpdate is an UPDATE of zone.test signed by the key ddns at a time.
+// signedUpdate returns an UPDATE of zone.test, signed with the key ddns at the given time, and its
+// MAC.
 func signedUpdate(t *testing.T, at time.Time, fill func(m *dns.Msg)) ([]byte, string) {
 	t.Helper()
 	m := new(dns.Msg)
@@ -215,7 +216,7 @@ func signedUpdate(t *testing.T, at time.Time, fill func(m *dns.Msg)) ([]byte, st
 	return b, mac
 }
 
-// sendUDP sends a message over UDP and waits a while for the answer.
+// sendUDP sends a message and returns the response, or nil after a timeout or error.
 func sendUDP(to string, msg []byte, wait time.Duration) (*dns.Msg, []byte) {
 	conn, err := net.Dial("udp", to)
 	if err != nil {
@@ -235,8 +236,9 @@ func sendUDP(to string, msg []byte, wait time.Duration) (*dns.Msg, []byte) {
 	return m, buf[:n]
 }
 
-// askFrom sends a message over a socket and waits a while for the answer from there.
-func askFrom(socket net.PacketConn, to string, msg []byte, wait time.Duration) *dns.Msg {
+// exchangeOnSocket sends a message on an existing socket and returns the matching response, or nil
+// after a timeout or error.
+func exchangeOnSocket(socket net.PacketConn, to string, msg []byte, wait time.Duration) *dns.Msg {
 	at, err := net.ResolveUDPAddr("udp", to)
 	if err != nil {
 		return nil
@@ -258,8 +260,8 @@ func askFrom(socket net.PacketConn, to string, msg []byte, wait time.Duration) *
 	}
 }
 
-// A message signed too long ago is answered with the time of the server, signed.
-func TestUpdateOfAnotherTime(t *testing.T) {
+// A message signed outside the time window gets a signed BADTIME response with the server's time.
+func TestUpdateWithClockSkew(t *testing.T) {
 	t.Parallel()
 	c := startUpdateCluster(t)
 	waitRules(t, c)
@@ -277,21 +279,21 @@ func TestUpdateOfAnotherTime(t *testing.T) {
 	waitData(t, node, "late.zone.test.", dns.TypeA)
 }
 
-// While leaders die, every message is done exactly once, however often and to
-// whichever node it is sent, and no answer is one a client gives up at.
-func TestUpdateWhileLeadersDie(t *testing.T) {
+// While leaders are killed, each UPDATE is applied exactly once, however often and to whichever
+// node it is resent. Clients never receive an error.
+func TestUpdateIsExactlyOnceAcrossFailovers(t *testing.T) {
 	t.Parallel()
 	c := startUpdateCluster(t)
 	waitRules(t, c)
 	first := zoneSerial(t, c.Nodes[0], "zone.test.")
-	const clients, each, kills = 4, 25, 4
+	const clients, perClient, kills = 4, 25, 4
 	var done atomic.Int64
-	var sent, silent atomic.Int64
+	var sent, unanswered atomic.Int64
 	stop := make(chan struct{})
 	var killer, senders sync.WaitGroup
 	killer.Go(func() {
 		for k := range kills {
-			for done.Load() < int64((k+1)*clients*each/(kills+1)) {
+			for done.Load() < int64((k+1)*clients*perClient/(kills+1)) {
 				select {
 				case <-stop:
 					return
@@ -315,7 +317,7 @@ func TestUpdateWhileLeadersDie(t *testing.T) {
 		must(t, err)
 		defer socket.Close()
 		senders.Go(func() {
-			for i := range each {
+			for i := range perClient {
 				name := fmt.Sprintf("c%d-%d.zone.test.", client, i)
 				msg, _ := signedUpdate(t, time.Now(), func(m *dns.Msg) {
 					a := &dns.A{Hdr: dns.RR_Header{Name: name, Rrtype: dns.TypeA, Class: 1, Ttl: 60}, A: net.IPv4(10, 0, byte(client), byte(i))}
@@ -325,11 +327,11 @@ func TestUpdateWhileLeadersDie(t *testing.T) {
 				deadline := time.Now().Add(eidertest.Patience)
 				for {
 					sent.Add(1)
-					reply := askFrom(socket, c.Nodes[rand.IntN(len(c.Nodes))].Query, msg, 500*time.Millisecond) // Kea's patience
+					reply := exchangeOnSocket(socket, c.Nodes[rand.IntN(len(c.Nodes))].Query, msg, 500*time.Millisecond) // Kea's timeout
 					if reply == nil {
-						silent.Add(1)
+						unanswered.Add(1)
 						if time.Now().After(deadline) {
-							t.Errorf("%s: no answer at all", name)
+							t.Errorf("%s: no response", name)
 							return
 						}
 						continue
@@ -348,21 +350,21 @@ func TestUpdateWhileLeadersDie(t *testing.T) {
 	killer.Wait()
 	node := c.Nodes[leaderIndex(t, c)]
 	for client := range clients {
-		for i := range each {
+		for i := range perClient {
 			waitData(t, node, fmt.Sprintf("c%d-%d.zone.test.", client, i), dns.TypeA, fmt.Sprintf("10.0.%d.%d", client, i))
 		}
 	}
-	if serial, want := zoneSerial(t, node, "zone.test."), first+uint32(clients*each); serial != want { // each message moved it by one
+	if serial, want := zoneSerial(t, node, "zone.test."), first+uint32(clients*perClient); serial != want { // one increment per message
 		t.Errorf("the serial is %d, want %d", serial, want)
 	}
-	t.Logf("%d messages in %d packets, %d without an answer in 500 ms, over %d kills", clients*each, sent.Load(), silent.Load(), kills)
+	t.Logf("%d messages in %d packets, %d unanswered after 500 ms, %d kills", clients*perClient, sent.Load(), unanswered.Load(), kills)
 }
 
-var increments = flag.Int("increments", 500, "how often clients count up together in TestCountingTogether")
+var counterIncrements = flag.Int("increments", 500, "number of counter increments in TestUpdatePrerequisitesAreSerializable")
 
-// Clients at different nodes read a number and write the next one if it is still
-// the same (RFC 2136 section 2.4.2), over and over: no step is lost and none is done twice.
-func TestCountingTogether(t *testing.T) {
+// Clients on different nodes increment a counter with compare-and-swap (RFC 2136 section 2.4.2). No
+// increment is lost or applied twice.
+func TestUpdatePrerequisitesAreSerializable(t *testing.T) {
 	t.Parallel()
 	c := startUpdateCluster(t)
 	waitRules(t, c)
@@ -378,7 +380,7 @@ func TestCountingTogether(t *testing.T) {
 		waitData(t, n, name, dns.TypeTXT, `"0"`)
 	}
 	const clients = 6
-	var done, lost atomic.Int64
+	var done, conflicts atomic.Int64
 	var wg sync.WaitGroup
 	for w := range clients {
 		wg.Go(func() {
@@ -389,7 +391,7 @@ func TestCountingTogether(t *testing.T) {
 				return
 			}
 			defer func() { _ = conn.Close() }()
-			for done.Load() < int64(*increments) {
+			for done.Load() < int64(*counterIncrements) {
 				data := node.Data(name, dns.TypeTXT)
 				n := 0
 				if len(data) != 1 {
@@ -400,7 +402,7 @@ func TestCountingTogether(t *testing.T) {
 					t.Error(err)
 					return
 				}
-				if n >= *increments {
+				if n >= *counterIncrements {
 					return
 				}
 				msg, _ := signedUpdate(t, time.Now(), func(m *dns.Msg) {
@@ -421,8 +423,8 @@ func TestCountingTogether(t *testing.T) {
 				switch reply.Rcode {
 				case dns.RcodeSuccess:
 					done.Add(1)
-				case dns.RcodeNXRrset: // another was first
-					lost.Add(1)
+				case dns.RcodeNXRrset: // another client won
+					conflicts.Add(1)
 				default:
 					t.Errorf("answered %s", dns.RcodeToString[reply.Rcode])
 					return
@@ -432,23 +434,23 @@ func TestCountingTogether(t *testing.T) {
 	}
 	wg.Wait()
 	for _, n := range c.Nodes {
-		waitData(t, n, name, dns.TypeTXT, fmt.Sprintf("%q", fmt.Sprint(*increments)))
+		waitData(t, n, name, dns.TypeTXT, fmt.Sprintf("%q", fmt.Sprint(*counterIncrements)))
 	}
-	if done.Load() != int64(*increments) {
-		t.Errorf("%d steps were answered NOERROR, and the counter is %d", done.Load(), *increments)
+	if done.Load() != int64(*counterIncrements) {
+		t.Errorf("%d increments succeeded, but the counter is %d", done.Load(), *counterIncrements)
 	}
-	t.Logf("%d steps by %d clients, %d times another was first", done.Load(), clients, lost.Load())
+	t.Logf("%d increments by %d clients, %d conflicts", done.Load(), clients, conflicts.Load())
 }
 
-// A backup says how many keys it has. Where keys came without the secret they were sealed with, no
-// new secret is made; one that is there already may be overwritten with the right one.
-func TestSecretThatCameLater(t *testing.T) {
+// If the cluster has encrypted keys but the secret is missing, init-secret refuses to create a new
+// one. A wrong secret can be replaced with the right one. A backup reports its number of keys.
+func TestMissingOrWrongSecret(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	run(t, c, "key", "init-secret")
 	run(t, c, "key", "add", "k1", "--secret", updateSecret)
 	path := filepath.Join(filepath.Dir(c.Config), "secret.key")
-	right, err := os.ReadFile(path)
+	original, err := os.ReadFile(path)
 	must(t, err)
 	must(t, os.Remove(path))
 	_, err = c.Nodes[0].Stop()
@@ -456,27 +458,27 @@ func TestSecretThatCameLater(t *testing.T) {
 	must(t, c.Nodes[0].Start())
 	leaderIndex(t, c)
 	if out, err := c.Run("key", "init-secret", "-c", c.Config); err == nil || !strings.Contains(out, "the cluster has TSIG keys already (1), sealed with another secret; copy") {
-		t.Errorf("a new secret beside sealed keys: %v %s", err, out)
+		t.Errorf("init-secret with existing encrypted keys: %v %s", err, out)
 	}
 	file := filepath.Join(t.TempDir(), "eider.backup")
 	if out := run(t, c, "backup", file); !strings.Contains(out, " zones=1 tsig_keys=1 entries=") {
 		t.Errorf("a backup of one zone and one key: %s", out)
 	}
 	if out := runEider(t, c, "backup", "verify", "--json", file); !strings.Contains(out, `"tsig_keys":1`) || !strings.Contains(out, `"keys":`) {
-		t.Errorf("for programs: %s", out)
+		t.Errorf("backup verify --json: %s", out)
 	}
 	must(t, os.WriteFile(path, []byte(strings.Repeat("0f", 32)), 0o600))
 	if out, err := c.Run("key", "export", "k1", "-c", c.Config); err == nil || !strings.Contains(out, "copy the secret_file of the cluster that made its keys to ") {
-		t.Errorf("a key sealed with another secret: %v %s", err, out)
+		t.Errorf("export with the wrong secret: %v %s", err, out)
 	}
-	must(t, os.WriteFile(path, right, 0o600))
+	must(t, os.WriteFile(path, original, 0o600))
 	if out := run(t, c, "key", "export", "k1"); !strings.Contains(out, updateSecret) {
 		t.Errorf("with the right secret: %s", out)
 	}
 }
 
-// The commands about keys and rules, and what they say when something is wrong.
-func TestKeysAndRules(t *testing.T) {
+// The key and ACL commands print the expected output and errors.
+func TestKeyAndACLCommands(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	for _, tt := range []struct {
@@ -537,35 +539,35 @@ func TestKeysAndRules(t *testing.T) {
 		}
 	}
 	if strings.Contains(c.Nodes[0].Log(), updateSecret) {
-		t.Error("the log shows a secret")
+		t.Error("the log contains a secret")
 	}
 }
 
-// A rule names a key that was added at another node a moment ago, of which the node that is asked
-// may have yet to hear.
-func TestRuleRightAfterItsKey(t *testing.T) {
+// A rule may refer to a key that was just added on another node, even if this node has not applied
+// it yet.
+func TestRuleRightAfterKeyCreation(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, map[string]any{"secret_file": "secret.key", "timeouts": map[string]any{"propose": "20s"}})
 	run(t, c, "key", "init-secret")
 	leader := leaderIndex(t, c)
-	at, behind := c.Nodes[leader], c.Nodes[(leader+1)%3]
+	at, lagging := c.Nodes[leader], c.Nodes[(leader+1)%3]
 	for i := range 8 {
 		key := fmt.Sprintf("k%d", i)
-		behind.Signal(syscall.SIGSTOP)
+		lagging.Signal(syscall.SIGSTOP)
 		run(t, c, "key", "add", key, "-n", at.ID)
-		asked := make(chan string, 1)
+		result := make(chan string, 1)
 		go func() {
-			out, err := c.Run("acl", "add", "--zone", "zone.test", "--key", key, "--allow", "update", "-n", behind.ID, "-c", c.Config)
-			asked <- fmt.Sprint(err, " ", out)
+			out, err := c.Run("acl", "add", "--zone", "zone.test", "--key", key, "--allow", "update", "-n", lagging.ID, "-c", c.Config)
+			result <- fmt.Sprint(err, " ", out)
 		}()
-		behind.Signal(syscall.SIGCONT)
-		if said := <-asked; !strings.HasPrefix(said, "<nil> OK index=") {
-			t.Fatalf("rule %d: %s", i, said)
+		lagging.Signal(syscall.SIGCONT)
+		if got := <-result; !strings.HasPrefix(got, "<nil> OK index=") {
+			t.Fatalf("rule %d: %s", i, got)
 		}
 	}
 }
 
-// knsupdate of Knot against a follower.
+// Knot's knsupdate works against a follower.
 func TestKnsupdate(t *testing.T) {
 	t.Parallel()
 	knsupdate, err := exec.LookPath("knsupdate")
@@ -588,9 +590,9 @@ func TestKnsupdate(t *testing.T) {
 	}
 }
 
-// Signed SOA questions wait until a node shows what the others have. Without a quorum that would be
-// a second for each, of thousands that a secondary asks on one connection.
-func TestSignedQuestionsWithoutQuorum(t *testing.T) {
+// A TSIG-signed SOA query waits until the node is current. Without a quorum, it must not wait a
+// second each time, because a secondary may send thousands on one connection.
+func TestSignedQueriesWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	c := startUpdateCluster(t)
 	waitRules(t, c)
@@ -601,10 +603,10 @@ func TestSignedQuestionsWithoutQuorum(t *testing.T) {
 	shared, err := net.Dial("tcp", node.Query)
 	must(t, err)
 	defer shared.Close()
-	const questions = 30
-	began := time.Now()
-	must(t, shared.SetDeadline(began.Add(3*questions*time.Second)))
-	for i := range questions {
+	const queries = 30
+	start := time.Now()
+	must(t, shared.SetDeadline(start.Add(3*queries*time.Second)))
+	for i := range queries {
 		m := new(dns.Msg)
 		m.SetQuestion("zone.test.", dns.TypeSOA)
 		m.SetTsig("ddns.", dns.HmacSHA256, 300, time.Now().Unix())
@@ -613,11 +615,11 @@ func TestSignedQuestionsWithoutQuorum(t *testing.T) {
 		r, err := conn.ReadMsg()
 		must(t, err)
 		if r.Rcode != dns.RcodeSuccess || len(r.Answer) != 1 {
-			t.Fatalf("question %d: %v", i, r)
+			t.Fatalf("query %d: %v", i, r)
 		}
 	}
-	if took := time.Since(began); took > questions*time.Second/2 {
-		t.Errorf("%d questions took %v", questions, took)
+	if elapsed := time.Since(start); elapsed > queries*time.Second/2 {
+		t.Errorf("%d queries took %v", queries, elapsed)
 	}
 	must(t, c.Nodes[leader].Start())
 	must(t, c.Nodes[(leader+1)%3].Start())

@@ -14,7 +14,7 @@ func TestDeleteDuringUpgrade(t *testing.T) {
 	t.Parallel()
 	old, err := eidertest.Released("28f9352")
 	if err != nil {
-		t.Skipf("no binary of a release: %v", err)
+		t.Skipf("cannot build the release: %v", err)
 	}
 	c := newCluster(t, 1, nil)
 	node := c.Nodes[0]
@@ -32,7 +32,7 @@ func TestDeleteDuringUpgrade(t *testing.T) {
 	}
 	for _, args := range [][]string{{"--dry-run"}, nil} {
 		if out := runEider(t, c, append([]string{"zone", "delete", "-c", c.Config, "gone.test"}, args...)...); !strings.Contains(out, "gone.test cannot be brought back") {
-			t.Errorf("zone delete %v says: %s", args, out)
+			t.Errorf("zone delete %v prints: %s", args, out)
 		}
 	}
 	out, err := c.Run("zone", "undelete", "-c", c.Config, "gone.test")

@@ -13,15 +13,15 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// askClient asks a node for a name and a type as a client at another loopback address, with more in
-// the question, and gives the rcode and the data of the answer.
-func askClient(t *testing.T, node *eidertest.Node, from, name string, kind uint16, more ...dns.EDNS0) (rcode string, data []string) {
+// queryFromClient queries a node from a loopback address with the given EDNS options. It returns
+// the rcode and the sorted RDATA of the answer section.
+func askClient(t *testing.T, node *eidertest.Node, from, name string, qtype uint16, options ...dns.EDNS0) (rcode string, data []string) {
 	t.Helper()
 	m := new(dns.Msg)
-	m.SetQuestion(name, kind)
-	if len(more) > 0 {
+	m.SetQuestion(name, qtype)
+	if len(options) > 0 {
 		m.SetEdns0(1232, false)
-		m.IsEdns0().Option = more
+		m.IsEdns0().Option = options
 	}
 	client := dns.Client{Timeout: eidertest.Patience, Dialer: &net.Dialer{LocalAddr: &net.UDPAddr{IP: net.ParseIP(from)}}}
 	r, _, err := client.Exchange(m, node.Query)
@@ -35,14 +35,14 @@ func askClient(t *testing.T, node *eidertest.Node, from, name string, kind uint1
 
 const officeIP, strangerIP = "127.0.0.2", "127.0.0.1"
 
-// Clients of a view get what is written for it, at every node, and nobody else finds out that there
-// is anything, whatever they put into a question.
+// On every node, the clients of a view get its records. Other clients cannot see them, even with a
+// forged client subnet.
 func TestViews(t *testing.T) {
 	t.Parallel()
 	skipIfSigned(t, "a signed zone has the same names in all views")
 	c, token := apiCluster(t)
 	if out, err := c.Run("record", "set", "www.zone.test@office", "A", "10.0.0.10", "-c", c.Config); err == nil || !strings.Contains(out, `unknown view "office"`) {
-		t.Errorf("a record for a view that there is not: %v %s", err, out)
+		t.Errorf("record for an unknown view: %v %s", err, out)
 	}
 	run(t, c, "view", "set", "office", officeIP, "10.0.0.0/8")
 	run(t, c, "record", "set", "www.zone.test@office", "60", "A", "10.0.0.10", "10.0.0.11")
@@ -51,12 +51,12 @@ func TestViews(t *testing.T) {
 	run(t, c, "record", "set", "*.wild.zone.test@office", "CNAME", "www.zone.test")
 	run(t, c, "record", "set", "alias.zone.test@office", "ALIAS", "ns1.zone.test")
 	for _, tt := range []struct {
-		name          string
-		kind          uint16
-		code          string
-		office        []string
-		everybodyCode string
-		everybody     []string
+		name        string
+		qtype       uint16
+		code        string
+		office      []string
+		defaultCode string
+		defaultData []string
 	}{
 		{"www.zone.test.", dns.TypeA, "NOERROR", []string{"10.0.0.10", "10.0.0.11"}, "NOERROR", []string{"192.0.2.80"}},
 		{"secret.zone.test.", dns.TypeTXT, "NOERROR", []string{`"hello"`}, "NXDOMAIN", nil},
@@ -68,13 +68,13 @@ func TestViews(t *testing.T) {
 	} {
 		for _, node := range c.Nodes {
 			must(t, eidertest.Until(tt.name+" in the office", func() bool {
-				code, data := askClient(t, node, officeIP, tt.name, tt.kind)
+				code, data := askClient(t, node, officeIP, tt.name, tt.qtype)
 				return code == tt.code && slices.Equal(data, tt.office)
 			}))
 			inside := &dns.EDNS0_SUBNET{Code: dns.EDNS0SUBNET, Family: 1, SourceNetmask: 32, Address: net.IPv4(10, 0, 0, 1)}
-			for _, more := range [][]dns.EDNS0{nil, {inside}} {
-				if code, data := askClient(t, node, strangerIP, tt.name, tt.kind, more...); code != tt.everybodyCode || !slices.Equal(data, tt.everybody) {
-					t.Errorf("%s for a stranger who says %v: %s %q, want %s %q", tt.name, more, code, data, tt.everybodyCode, tt.everybody)
+			for _, options := range [][]dns.EDNS0{nil, {inside}} {
+				if code, data := askClient(t, node, strangerIP, tt.name, tt.qtype, options...); code != tt.defaultCode || !slices.Equal(data, tt.defaultData) {
+					t.Errorf("%s for an outside client with options %v: %s %q, want %s %q", tt.name, options, code, data, tt.defaultCode, tt.defaultData)
 				}
 			}
 		}
@@ -82,7 +82,7 @@ func TestViews(t *testing.T) {
 
 	run(t, c, "record", "remove", "--name", "alias.zone.test@office")
 
-	// A secondary for the office has the zone as the office sees it.
+	// A secondary for the office receives the office's view of the zone.
 	run(t, c, "acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.3", "--allow", "transfer", "--view", "office")
 	run(t, c, "acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.4", "--allow", "transfer")
 	for from, want := range map[string]string{
@@ -94,50 +94,50 @@ func TestViews(t *testing.T) {
 		}
 	}
 
-	// A dump is a file for all servers, and brings the view back here.
+	// A dump is a standard zone file that also preserves the view.
 	dump := run(t, c, "zone", "dump", "zone.test")
 	file := filepath.Join(c.Dir, "back.zone")
 	must(t, os.WriteFile(file, []byte(dump), 0o600))
 	run(t, c, "zone", "delete", "zone.test")
 	run(t, c, "zone", "load", "zone.test="+file)
 	for _, node := range c.Nodes {
-		must(t, eidertest.Until("the view is back", func() bool {
+		must(t, eidertest.Until("the view is restored", func() bool {
 			_, data := askClient(t, node, officeIP, "www.zone.test.", dns.TypeA)
 			return slices.Equal(data, []string{"10.0.0.10", "10.0.0.11"})
 		}))
 	}
 
-	// So does a backup.
-	saved := filepath.Join(c.Dir, "saved")
-	run(t, c, "backup", saved)
+	// A backup also preserves the view.
+	backup := filepath.Join(c.Dir, "saved")
+	run(t, c, "backup", backup)
 	run(t, c, "zone", "delete", "zone.test")
 	run(t, c, "view", "remove", "office")
-	run(t, c, "restore", saved)
-	must(t, eidertest.Until("the backup brings the view back", func() bool {
+	run(t, c, "restore", backup)
+	must(t, eidertest.Until("the view is restored from the backup", func() bool {
 		_, data := askClient(t, c.Nodes[1], officeIP, "www.zone.test.", dns.TypeA)
 		return slices.Equal(data, []string{"10.0.0.10", "10.0.0.11"})
 	}))
 	if out, err := c.Run("view", "remove", "office", "-c", c.Config); err == nil || !strings.Contains(out, "eider view list office") {
-		t.Errorf("a view with records is removed: %v %s", err, out)
+		t.Errorf("removing a view that has records: %v %s", err, out)
 	}
 	if list := run(t, c, "view", "list", "office"); !strings.Contains(list, "www.zone.test.@office\t60\tIN\tA\t10.0.0.11") {
-		t.Errorf("its records are not listed:\n%s", list)
+		t.Errorf("the view's records are not listed:\n%s", list)
 	}
 	type apiCase struct {
 		method, path, body string
 		want               int
-		says               string
+		wantBody           string
 	}
 	a := apiClient{t, c.Nodes[1], token}
-	asks := func(list []apiCase) {
+	checkAPI := func(list []apiCase) {
 		t.Helper()
 		for _, tt := range list {
-			if status, text, _ := a.do(tt.method, tt.path, tt.body); status != tt.want || !strings.Contains(text, tt.says) {
-				t.Errorf("%s %s %s: %d %s, want %d and %q", tt.method, tt.path, tt.body, status, text, tt.want, tt.says)
+			if status, text, _ := a.do(tt.method, tt.path, tt.body); status != tt.want || !strings.Contains(text, tt.wantBody) {
+				t.Errorf("%s %s %s: %d %s, want %d and %q", tt.method, tt.path, tt.body, status, text, tt.want, tt.wantBody)
 			}
 		}
 	}
-	asks([]apiCase{
+	checkAPI([]apiCase{
 		{"GET", "/eider/v1/explain?name=www.zone.test&type=A&from=127.0.0.2", "", 200, `"rdata":"10.0.0.10","why":"view office"`},
 		{"POST", "/eider/v1/changes", `{"expect":[{"name":"www.zone.test.","type":"VIEW","records":["office 60 A 10.0.0.10","office 60 A 10.0.0.11"]}],"ops":[{"do":"replace","name":"www.zone.test.","type":"VIEW","records":["office 60 A 10.0.0.12"]}]}`, 200, ""},
 		{"GET", "/eider/v1/zones/zone.test./rrsets?name=www.zone.test.", "", 200, `"type":"VIEW","ttl":0,"records":["office 60 A 10.0.0.12"]`},
@@ -150,7 +150,7 @@ func TestViews(t *testing.T) {
 	for _, name := range []string{"www.zone.test@office", "secret.zone.test@office", "gone.zone.test@office", "*.wild.zone.test@office"} {
 		run(t, c, "record", "remove", "--name", name)
 	}
-	asks([]apiCase{
+	checkAPI([]apiCase{
 		{"POST", "/eider/v1/views", `{"name":"home","prefixes":["192.0.2.0/24"]}`, 200, "home"},
 		{"POST", "/eider/v1/views", `{"name":"other","prefixes":["192.0.2.0/24"]}`, 422, "in view home already"},
 		{"POST", "/eider/v1/views", `{"name":"Übersee"}`, 422, "invalid view name"},
@@ -161,13 +161,13 @@ func TestViews(t *testing.T) {
 		{"DELETE", "/eider/v1/views/home", "", 404, "view home does not exist"},
 	})
 	run(t, c, "view", "remove", "office")
-	must(t, eidertest.Until("all get the same", func() bool {
+	must(t, eidertest.Until("the office gets the default records", func() bool {
 		_, data := askClient(t, c.Nodes[0], officeIP, "www.zone.test.", dns.TypeA)
 		return slices.Equal(data, []string{"192.0.2.80"})
 	}))
 }
 
-// transferFrom has a zone transferred to an address, and gives what is below its apex.
+// transferFrom transfers zone.test to the given address and returns the records below the apex.
 func transferFrom(t *testing.T, node *eidertest.Node, from string) string {
 	t.Helper()
 	conn, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(from)}}).Dial("tcp", node.Query)
@@ -175,10 +175,10 @@ func transferFrom(t *testing.T, node *eidertest.Node, from string) string {
 	defer conn.Close()
 	m := new(dns.Msg)
 	m.SetAxfr("zone.test.")
-	all, err := (&dns.Transfer{Conn: &dns.Conn{Conn: conn}}).In(m, node.Query)
+	envelopes, err := (&dns.Transfer{Conn: &dns.Conn{Conn: conn}}).In(m, node.Query)
 	must(t, err)
 	var got []string
-	for part := range all {
+	for part := range envelopes {
 		must(t, part.Error)
 		for _, rr := range part.RR {
 			if owner, below := strings.CutSuffix(rr.Header().Name, ".zone.test."); below {

@@ -20,7 +20,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// inNetwork calls f on a thread of that network namespace, which ends with it.
+// inNetworkNamespace calls f on a temporary thread in the network namespace ns.
 func inNetwork[T any](t *testing.T, ns string, f func() (T, error)) T {
 	t.Helper()
 	type result struct {
@@ -29,7 +29,7 @@ func inNetwork[T any](t *testing.T, ns string, f func() (T, error)) T {
 	}
 	done := make(chan result)
 	go func() {
-		runtime.LockOSThread() // for good: the thread ends with the goroutine, since it is elsewhere now
+		runtime.LockOSThread() // never unlocked, so the thread exits with the goroutine
 		var r result
 		var file *os.File
 		if file, r.err = os.Open(filepath.Join("/var/run/netns", ns)); r.err == nil {
@@ -46,7 +46,7 @@ func inNetwork[T any](t *testing.T, ns string, f func() (T, error)) T {
 	return r.value
 }
 
-// xdpNode is a node in a network namespace that answers past the kernel at e0.
+// xdpNode is a node in a network namespace that serves interface e0 with AF_XDP.
 type xdpNode struct {
 	t              *testing.T
 	server, client string
@@ -75,18 +75,18 @@ func startXDP(t *testing.T) *xdpNode {
 		}
 	})
 	must(t, eidertest.Until("the node answers", func() bool {
-		reply, err := n.ask(server, "udp", "192.0.2.1:53", wireQuestion("www.example.org.", dns.TypeA))
+		reply, err := n.exchange(server, "udp", "192.0.2.1:53", packedQuery("www.example.org.", dns.TypeA))
 		return err == nil && len(reply) > 12 && reply[3]&15 == 0
 	}))
 	if n.metric("eider_dns_xdp_queues", "") == 0 {
-		t.Skip("no AF_XDP here: a kernel without it, or no right to it")
+		t.Skip("AF_XDP is unsupported or not permitted")
 	}
 	return n
 }
 
-func wireQuestion(name string, kind uint16) []byte {
+func packedQuery(name string, qtype uint16) []byte {
 	m := new(dns.Msg)
-	m.SetQuestion(name, kind)
+	m.SetQuestion(name, qtype)
 	m.Id = 77
 	m.SetEdns0(1232, true)
 	b, err := m.Pack()
@@ -96,8 +96,8 @@ func wireQuestion(name string, kind uint16) []byte {
 	return b
 }
 
-// ask sends a message from a namespace, and gives the reply.
-func (n *xdpNode) ask(from, network, to string, message []byte) ([]byte, error) {
+// exchange sends a message from a namespace and returns the response.
+func (n *xdpNode) exchange(from, network, to string, message []byte) ([]byte, error) {
 	n.t.Helper()
 	type answer struct {
 		reply []byte
@@ -122,19 +122,19 @@ func (n *xdpNode) ask(from, network, to string, message []byte) ([]byte, error) 
 	return a.reply, a.err
 }
 
-// answered asks until there is a reply: packets may be lost on a busy machine.
-func (n *xdpNode) answered(from, network, to string, message []byte) (reply []byte) {
+// exchangeWithRetry retries until there is a response, because a busy host may drop packets.
+func (n *xdpNode) exchangeWithRetry(from, network, to string, message []byte) (reply []byte) {
 	n.t.Helper()
-	must(n.t, eidertest.Until("an answer from "+to, func() (ok bool) {
+	must(n.t, eidertest.Until("a response from "+to, func() (ok bool) {
 		var err error
-		reply, err = n.ask(from, network, to, message)
+		reply, err = n.exchange(from, network, to, message)
 		return err == nil
 	}))
 	return reply
 }
 
-// metric is the sum of a metric's values whose line has that in it.
-func (n *xdpNode) metric(name, with string) (sum int) {
+// metric returns the sum of the metric's series that contain label.
+func (n *xdpNode) metric(name, label string) (sum int) {
 	n.t.Helper()
 	page := inNetwork(n.t, n.server, func() (string, error) {
 		c, err := net.DialTimeout("tcp", "127.0.0.1:8080", eidertest.Patience)
@@ -150,7 +150,7 @@ func (n *xdpNode) metric(name, with string) (sum int) {
 		return string(all), err
 	})
 	for line := range strings.Lines(page) {
-		if strings.HasPrefix(line, name) && strings.Contains(line, with) {
+		if strings.HasPrefix(line, name) && strings.Contains(line, label) {
 			v, err := strconv.ParseFloat(line[strings.LastIndexByte(line, ' ')+1:len(line)-1], 64)
 			must(n.t, err)
 			sum += int(v)
@@ -159,7 +159,7 @@ func (n *xdpNode) metric(name, with string) (sum int) {
 	return sum
 }
 
-func (n *xdpNode) taken() int { return n.metric("eider_dns_xdp_packets_total", `"taken"`) }
+func (n *xdpNode) xdpPackets() int { return n.metric("eider_dns_xdp_packets_total", `"taken"`) }
 
 func (n *xdpNode) ip(line string, args ...any) {
 	n.t.Helper()
@@ -170,43 +170,43 @@ func (n *xdpNode) ip(line string, args ...any) {
 	}
 }
 
-// What comes by the rings is answered octet for octet as what comes by the sockets, and what they
-// do not know is answered by those.
-func TestPastTheKernel(t *testing.T) {
+// Responses over AF_XDP are identical to those over sockets. Messages that the XDP path does not
+// handle fall back to the sockets.
+func TestXDPMatchesSockets(t *testing.T) {
 	t.Parallel()
 	n := startXDP(t)
 	n.ip("-n %s addr add 2001:db8::1/64 dev e0 nodad", n.server)
 	n.ip("-n %s addr add 2001:db8::2/64 dev e0 nodad", n.client)
 	const v4, v6 = "192.0.2.1:53", "[2001:db8::1]:53"
-	for _, to := range []string{v4, v6} { // by IPv6 as soon as the address is seen
-		before := n.taken()
-		must(t, eidertest.Until("questions to "+to+" come past the kernel", func() bool {
-			n.answered(n.client, "udp", to, wireQuestion("www.example.org.", dns.TypeA))
-			return n.taken() > before
+	for _, to := range []string{v4, v6} { // IPv6 works once the node notices the address
+		before := n.xdpPackets()
+		must(t, eidertest.Until("queries to "+to+" arrive over AF_XDP", func() bool {
+			n.exchangeWithRetry(n.client, "udp", to, packedQuery("www.example.org.", dns.TypeA))
+			return n.xdpPackets() > before
 		}))
 	}
 	names := []string{"example.org.", "www.example.org.", "nothing.example.org.", "a.b.c.example.org.", "example.net.", "WwW.eXample.ORG."}
-	kinds := []uint16{dns.TypeA, dns.TypeAAAA, dns.TypeMX, dns.TypeTXT, dns.TypeSOA, dns.TypeNS, dns.TypeANY, dns.TypeDS, 65280}
-	before, asked := n.taken(), 0
+	qtypes := []uint16{dns.TypeA, dns.TypeAAAA, dns.TypeMX, dns.TypeTXT, dns.TypeSOA, dns.TypeNS, dns.TypeANY, dns.TypeDS, 65280}
+	before, sent := n.xdpPackets(), 0
 	for _, name := range names {
-		for _, kind := range kinds {
-			m := wireQuestion(name, kind)
-			want := n.answered(n.server, "udp", v4, m) // over lo, by the socket
+		for _, qtype := range qtypes {
+			m := packedQuery(name, qtype)
+			want := n.exchangeWithRetry(n.server, "udp", v4, m) // loopback uses the socket
 			for _, to := range []string{v4, v6} {
-				if got := n.answered(n.client, "udp", to, m); !bytes.Equal(got, want) {
-					t.Errorf("%s %s to %s:\n%x\nby the socket:\n%x", name, dns.TypeToString[kind], to, got, want)
+				if got := n.exchangeWithRetry(n.client, "udp", to, m); !bytes.Equal(got, want) {
+					t.Errorf("%s %s to %s:\n%x\nover the socket:\n%x", name, dns.TypeToString[qtype], to, got, want)
 				}
-				asked++
+				sent++
 			}
 		}
 	}
-	if got := n.taken() - before; got < asked {
-		t.Errorf("%d of %d questions came past the kernel", got, asked)
+	if got := n.xdpPackets() - before; got < sent {
+		t.Errorf("%d of %d queries arrived over AF_XDP", got, sent)
 	}
-	for cut := range 30 { // what makes no sense gets the same, too
-		m := wireQuestion("www.example.org.", dns.TypeA)[:12+cut]
-		if got, want := n.answered(n.client, "udp", v4, m), n.answered(n.server, "udp", v4, m); !bytes.Equal(got, want) {
-			t.Errorf("%d octets: %x, by the socket %x", len(m), got, want)
+	for cut := range 30 { // truncated messages
+		m := packedQuery("www.example.org.", dns.TypeA)[:12+cut]
+		if got, want := n.exchangeWithRetry(n.client, "udp", v4, m), n.exchangeWithRetry(n.server, "udp", v4, m); !bytes.Equal(got, want) {
+			t.Errorf("%d bytes: %x, over the socket %x", len(m), got, want)
 		}
 	}
 
@@ -214,58 +214,58 @@ func TestPastTheKernel(t *testing.T) {
 	update.SetUpdate("example.org.")
 	b, err := update.Pack()
 	must(t, err)
-	if reply := n.answered(n.client, "udp", v4, b); reply[2]>>3&15 != dns.OpcodeUpdate {
+	if reply := n.exchangeWithRetry(n.client, "udp", v4, b); reply[2]>>3&15 != dns.OpcodeUpdate {
 		t.Errorf("UPDATE: %x", reply)
 	}
-	axfr := wireQuestion("example.org.", dns.TypeAXFR)
-	if got, want := n.answered(n.client, "udp", v4, axfr), n.answered(n.server, "udp", v4, axfr); got[3]&15 != want[3]&15 {
-		t.Errorf("AXFR over UDP: %x, by the socket %x", got, want)
+	axfr := packedQuery("example.org.", dns.TypeAXFR)
+	if got, want := n.exchangeWithRetry(n.client, "udp", v4, axfr), n.exchangeWithRetry(n.server, "udp", v4, axfr); got[3]&15 != want[3]&15 {
+		t.Errorf("AXFR over UDP: %x, over the socket %x", got, want)
 	}
-	if reply := n.answered(n.client, "tcp", v4, wireQuestion("www.example.org.", dns.TypeA)); reply[3]&15 != 0 {
+	if reply := n.exchangeWithRetry(n.client, "tcp", v4, packedQuery("www.example.org.", dns.TypeA)); reply[3]&15 != 0 {
 		t.Errorf("TCP: %x", reply)
 	}
 }
 
-// Addresses and links come and go, and a process that is killed leaves nothing behind.
-func TestPastTheKernelOnAMovingNetwork(t *testing.T) {
+// The node follows changes of addresses and links. A killed process leaves no XDP program behind.
+func TestXDPWithNetworkChanges(t *testing.T) {
 	t.Parallel()
 	n := startXDP(t)
-	www := wireQuestion("www.example.org.", dns.TypeA)
+	www := packedQuery("www.example.org.", dns.TypeA)
 	n.ip("-n %s addr add 192.0.2.9/24 dev e0", n.server)
-	n.answered(n.client, "udp", "192.0.2.9:53", www) // at once, by the socket at first
+	n.exchangeWithRetry(n.client, "udp", "192.0.2.9:53", www) // works immediately, initially through the socket
 	n.ip("-n %s link set e0 down", n.server)
 	n.ip("-n %s link set e0 up", n.server)
-	n.answered(n.client, "udp", "192.0.2.1:53", www)
+	n.exchangeWithRetry(n.client, "udp", "192.0.2.1:53", www)
 	n.ip("-n %s addr del 192.0.2.9/24 dev e0", n.server)
-	must(t, eidertest.Until("nobody is at the address that went", func() bool {
-		_, err := n.ask(n.client, "udp", "192.0.2.9:53", www)
+	must(t, eidertest.Until("the removed address stops responding", func() bool {
+		_, err := n.exchange(n.client, "udp", "192.0.2.9:53", www)
 		return err != nil
 	}))
 
 	must(t, n.cmd.Process.Kill())
 	_ = n.cmd.Wait()
-	must(t, eidertest.Until("the kernel has taken the program away", func() bool {
+	must(t, eidertest.Until("the kernel has detached the XDP program", func() bool {
 		out, err := runProgram(t, nil, "", "ip", "-n", n.server, "link", "show", "dev", "e0")
 		return err == nil && !strings.Contains(out, "xdp")
 	}))
 }
 
-func TestPastTheKernelWithVLANs(t *testing.T) {
+func TestXDPWithVLANs(t *testing.T) {
 	t.Parallel()
 	n := startXDP(t)
 	for _, ns := range []string{n.server, n.client} {
 		if _, err := runProgram(t, nil, "", "ip", "-n", ns, "link", "add", "link", "e0", "name", "e0.7", "type", "vlan", "id", "7"); err != nil {
-			t.Skipf("no VLANs here: %v", err)
+			t.Skipf("VLANs are unavailable: %v", err)
 		}
 		n.ip("-n %s link set e0.7 up", ns)
 	}
 	n.ip("-n %s addr add 198.51.100.1/24 dev e0.7", n.server)
 	n.ip("-n %s addr add 198.51.100.2/24 dev e0.7", n.client)
 	for _, to := range []string{"198.51.100.1:53", "192.0.2.1:53"} {
-		n.answered(n.client, "udp", to, wireQuestion("www.example.org.", dns.TypeA))
+		n.exchangeWithRetry(n.client, "udp", to, packedQuery("www.example.org.", dns.TypeA))
 	}
 	n.ip("-n %s link del e0", n.server)
-	must(t, eidertest.Until("an interface that is gone is not shown as one that works", func() bool {
+	must(t, eidertest.Until("a deleted interface has no XDP queues", func() bool {
 		return n.metric("eider_dns_xdp_queues", "") == 0
 	}))
 }

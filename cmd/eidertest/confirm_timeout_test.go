@@ -1,0 +1,210 @@
+package eidertest_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+// trialID returns the ID of the pending change in a response.
+func trialID(t *testing.T, response string) string {
+	t.Helper()
+	_, id, ok := strings.Cut(response, "eider confirm ")
+	if !ok {
+		t.Fatalf("the change does not await confirmation: %s", response)
+	}
+	return id[:8]
+}
+
+// trialDuration returns a confirmation timeout that leaves time for the given number of commands on
+// this host.
+func trialDuration(t *testing.T, c *eidertest.Cluster, commands int) string {
+	t.Helper()
+	start := time.Now()
+	run(t, c, "record", "add", "first.zone.test", "A", "192.0.2.1")
+	return (time.Duration(commands) * max(time.Second/2, 2*time.Since(start))).Round(time.Second).String()
+}
+
+// Unconfirmed changes are undone, even across leader changes and restarts. Later changes by others
+// are preserved, even on the same RRset.
+func TestUnconfirmedChangesAreUndone(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3, nil)
+	timeout := trialDuration(t, c, 20)
+	run(t, c, "record", "add", "shared.zone.test", "A", "192.0.2.1")
+
+	id := trialID(t, run(t, c, "record", "set", "www.zone.test", "A", "192.0.2.9", "--confirm", timeout))
+	run(t, c, "record", "set", "shared.zone.test", "A", "192.0.2.2", "--confirm", timeout)
+	run(t, c, "zone", "set", "zone.test", "serial=unixtime", "--confirm", timeout)
+	run(t, c, "zone", "create", "other.test")
+	run(t, c, "zone", "delete", "other.test", "--confirm", timeout)
+	run(t, c, "zone", "create", "made.test", "--confirm", timeout)
+	if out := run(t, c, "zone", "list", "--deleted"); !strings.Contains(out, "other.test.") || strings.Contains(out, "on trial") {
+		t.Errorf("deleted zones with their authors:\n%s", out)
+	}
+	confirmed := trialID(t, run(t, c, "record", "add", "kept.zone.test", "A", "192.0.2.3", "--confirm", timeout))
+	waitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.9")
+	if out := run(t, c, "confirm", "--list"); strings.Count(out, "(yours)") != 6 {
+		t.Errorf("pending changes:\n%s", out)
+	}
+	run(t, c, "confirm", confirmed)
+	wantLine(t, c.Nodes[1], "SET: shared.zone.test A 192.0.2.4", "OK") // another client
+	wantLine(t, c.Nodes[1], "ADD: more.zone.test A 192.0.2.5", "OK")
+
+	c.Nodes[leaderIndex(t, c)].Kill()
+	leaderIndex(t, c)
+	for _, n := range c.Nodes {
+		if n.Running() {
+			n.Kill()
+		}
+	}
+	for _, n := range c.Nodes {
+		must(t, n.Start())
+	}
+	for _, n := range c.Nodes {
+		waitData(t, n, "www.zone.test.", dns.TypeA, "192.0.2.80")
+		waitData(t, n, "shared.zone.test.", dns.TypeA, "192.0.2.4")
+		waitData(t, n, "kept.zone.test.", dns.TypeA, "192.0.2.3")
+		waitData(t, n, "more.zone.test.", dns.TypeA, "192.0.2.5")
+	}
+	waitRcode(t, c, "other.test", dns.RcodeSuccess)
+	waitRcode(t, c, "made.test", dns.RcodeRefused)
+	must(t, eidertest.Until("the setting is restored", func() bool { return strings.Contains(run(t, c, "zone", "show", "zone.test"), "  serial     increment") }))
+	history := run(t, c, "changes", "--zone", "zone.test")
+	for _, want := range []string{
+		"not confirmed: undo " + id, "but for shared.zone.test A", "www.zone.test. A (undone)", "kept.zone.test. A (confirmed)",
+	} {
+		if !strings.Contains(history, want) {
+			t.Errorf("the history lacks %q:\n%s", want, history)
+		}
+	}
+	if out, err := c.Run("confirm", id, "-c", c.Config); err == nil || !strings.Contains(out, "on trial") {
+		t.Errorf("confirming an undone change: %v %s", err, out)
+	}
+}
+
+// Every interface can start a trial, and a trial can be undone explicitly.
+func TestTrialsThroughEveryInterface(t *testing.T) {
+	t.Parallel()
+	skipIfSigned(t, "it compares zone contents")
+	c, token := apiCluster(t)
+	api := apiClient{t, c.Nodes[1], token}
+	before := run(t, c, "zone", "dump", "zone.test")
+	withoutSOA := func(text string) string {
+		lines := strings.Split(text, "\n")
+		for i, l := range lines {
+			if strings.Contains(l, "SOA") || strings.HasPrefix(l, ";") {
+				lines[i] = ""
+			}
+		}
+		return strings.Join(lines, "\n")
+	}
+	for _, tt := range []struct {
+		name string
+		do   func() string // returns the trial ID
+	}{
+		{"zone load", func() string {
+			return trialID(t, run(t, c, "zone", "load", writeHostsZone(t, c, "zone.test", 1, 0, 5), "--confirm", "1h"))
+		}},
+		{"zone replace", func() string {
+			return trialID(t, run(t, c, "zone", "replace", "zone.test", writeHostsZone(t, c, "zone.test", 1, 0, 5), "--confirm", "1h"))
+		}},
+		{"lines", func() string {
+			got, err := c.Nodes[2].Lines("BEGIN confirm=1h", "REMOVE: www.zone.test", "ADD: x.zone.test A 192.0.2.7", "COMMIT")
+			must(t, err)
+			return trialID(t, got[3])
+		}},
+		{"HTTP", func() string {
+			status, response, _ := api.doAgain("POST", "/eider/v1/changes?confirm=1h", `{"ops":[{"do":"delete","name":"www.zone.test.","type":"A"}]}`)
+			if status != 200 {
+				t.Fatal(response)
+			}
+			return trialID(t, response)
+		}},
+	} {
+		id := tt.do()
+		if now := run(t, c, "zone", "dump", "zone.test"); withoutSOA(now) == withoutSOA(before) {
+			t.Errorf("%s: the zone did not change", tt.name)
+		}
+		must(t, eidertest.Until("node 1 knows the change", func() bool {
+			_, response, _ := api.doAgain("GET", "/eider/v1/trials", "")
+			var list []struct{ ID string }
+			must(t, json.Unmarshal([]byte(response), &list))
+			return len(list) == 1 && list[0].ID == id
+		}))
+		if status, response, _ := api.doAgain("POST", "/eider/v1/trials/"+id+"/undo", ""); status != 200 {
+			t.Errorf("%s: undo: %d %s", tt.name, status, response)
+		}
+		if now := run(t, c, "zone", "dump", "zone.test"); withoutSOA(now) != withoutSOA(before) {
+			t.Errorf("%s: zone before:\n%s\nafter the undo:\n%s", tt.name, before, now)
+		}
+		if status, _, _ := api.doAgain("POST", "/eider/v1/trials/"+id+"/confirm", ""); status != 404 {
+			t.Errorf("%s: confirming an undone change: %d", tt.name, status)
+		}
+	}
+}
+
+// Of two pending changes to one RRset, the later one must end first. Otherwise undoing it would
+// restore unconfirmed data.
+func TestTrialsAreUndoneInReverseOrder(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	first := trialID(t, run(t, c, "record", "set", "www.zone.test", "A", "192.0.2.8", "--confirm", trialDuration(t, c, 5)))
+	last := trialID(t, run(t, c, "record", "set", "www.zone.test", "A", "192.0.2.9", "--confirm", "1h"))
+	if out, err := c.Run("confirm", "--undo", first, "-c", c.Config); err == nil || !strings.Contains(out, last) {
+		t.Errorf("undoing the earlier change first: %v %s", err, out)
+	}
+	run(t, c, "confirm", "--undo", last)
+	run(t, c, "zone", "create", "gone.test")
+	run(t, c, "zone", "delete", "gone.test")
+	run(t, c, "confirm", "--undo", trialID(t, run(t, c, "zone", "undelete", "gone.test", "--confirm", "1h")))
+	waitRcode(t, c, "gone.test", dns.RcodeRefused)
+	waitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
+	if out, err := c.Run("record", "set", "www.zone.test", "A", "192.0.2.9", "--confirm", "0s", "-c", c.Config); err == nil || !strings.Contains(out, "it must be from 1s to 24h") {
+		t.Errorf("zero confirmation timeout: %v %s", err, out)
+	}
+}
+
+// Changes that exceed the signature limit succeed with --in-parts, as the manual says. An
+// unconfirmed removal of all those names is undone one zone at a time.
+func TestTrialWithManySignatures(t *testing.T) {
+	t.Parallel()
+	skipIfShort(t)
+	c := startSigningCluster(t, 1, "on")
+	var lines, removals []string
+	for _, apex := range []string{"a.test", "b.test"} {
+		runShell(t, c, "eider zone create "+apex+" dnssec=on")
+		for i := range 2060 {
+			name := fmt.Sprintf("h%d.%s", i, apex)
+			lines, removals = append(lines, name+". 60 A 192.0.2.1\n"), append(removals, "REMOVE: "+name)
+		}
+	}
+	writeFile(t, filepath.Join(c.Dir, "FILE"), strings.Join(lines, ""))
+	inParts := commandsIn(manualRow(t, "dnssec", "a change is refused because it needs too many signatures"))[0]
+	must(t, eidertest.Until("the single change is refused", func() bool { // a busy host may time out first
+		out, err := tryShell(t, c, strings.Replace(inParts, "--in-parts", "--timeout 1m", 1))
+		if err == nil {
+			t.Fatalf("the single change succeeded: %s", out)
+		}
+		return strings.Contains(out, "too many signatures")
+	}))
+	runShell(t, c, inParts)
+
+	got, err := c.Nodes[0].Lines(append(append([]string{"BEGIN confirm=3s"}, removals...), "COMMIT")...)
+	must(t, err)
+	id := trialID(t, got[len(got)-1])
+	must(t, eidertest.Until("the trial expires", func() bool { return !strings.Contains(run(t, c, "confirm", "--list"), id) }))
+	for _, apex := range []string{"a.test", "b.test"} {
+		waitData(t, c.Nodes[0], "h2059."+apex+".", dns.TypeA, "192.0.2.1")
+	}
+	if out := run(t, c, "changes"); strings.Count(out, "undo "+id) != 2 {
+		t.Errorf("want two undo entries in the history:\n%s", out)
+	}
+}

@@ -1,0 +1,126 @@
+package eidertest_test
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+// serviceUID is the user ID of an unprivileged node.
+const serviceUID = 65534
+
+// runAsServiceUser configures a node to run as serviceUID, which owns its data directory.
+func runAsServiceUser(t *testing.T, c *eidertest.Cluster, n *eidertest.Node) {
+	t.Helper()
+	if os.Geteuid() != 0 {
+		t.Skip("only root can run a node as another user")
+	}
+	for _, dir := range []string{filepath.Dir(eider), c.Dir, filepath.Dir(c.Dir)} { // so that the user can traverse them
+		must(t, os.Chmod(dir, 0o755))
+	}
+	n.Bin = filepath.Join(c.Dir, "as-service")
+	must(t, os.WriteFile(n.Bin, fmt.Appendf(nil, "#!/bin/sh\nexec setpriv --reuid=%d --regid=%d --clear-groups %s \"$@\"\n", serviceUID, serviceUID, eider), 0o755))
+	must(t, os.MkdirAll(n.DataDir, 0o700))
+	must(t, os.Chown(n.DataDir, serviceUID, serviceUID))
+}
+
+// startWithServiceUser starts three nodes. The first one runs as serviceUID.
+func startWithServiceUser(t *testing.T) (*eidertest.Cluster, *eidertest.Node) {
+	t.Helper()
+	c := newCluster(t, 3, nil)
+	node := c.Nodes[0]
+	runAsServiceUser(t, c, node)
+	must(t, os.WriteFile(zoneFile(c), []byte(zone), 0o644))
+	must(t, c.StartAll("-z", zoneFile(c)))
+	waitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	return c, node
+}
+
+// filesNotOwnedByService returns the files under dir that serviceUID does not own.
+func filesNotOwnedByService(t *testing.T, dir string) (list []string) {
+	t.Helper()
+	must(t, filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		info, err := e.Info()
+		if err == nil && info.Sys().(*syscall.Stat_t).Uid != serviceUID {
+			list = append(list, path)
+		}
+		return err
+	}))
+	return list
+}
+
+// A file that is unreadable because root owns it is not treated as corrupt. The node exits, names
+// the owner and quarantines nothing. After chown, it starts with all its data.
+func TestFilesOwnedByRoot(t *testing.T) {
+	t.Parallel()
+	_, node := startWithServiceUser(t)
+	segments, err := filepath.Glob(filepath.Join(node.DataDir, "raft.wal", "*"))
+	must(t, err)
+	for _, path := range append(segments, filepath.Join(node.DataDir, "identity.json"), filepath.Join(node.DataDir, "raft.db"), filepath.Join(node.DataDir, "store.db"), filepath.Join(node.DataDir, "commit-hint")) {
+		name := filepath.Base(path)
+		for _, shutdown := range []string{"stopped", "killed"} {
+			if shutdown == "killed" {
+				node.Kill()
+			} else if _, err := node.Stop(); err != nil {
+				t.Fatal(err)
+			}
+			must(t, os.Chown(path, 0, 0))
+			logOffset := len(node.Log())
+			must(t, node.Start())
+			if !node.Wait(eidertest.Patience) {
+				t.Fatalf("%s owned by root, node %s before: it keeps running", name, shutdown)
+			}
+			if got := node.Log()[logOffset:]; !strings.Contains(got, name+" belongs to root") || !strings.Contains(got, "chown -R") {
+				t.Errorf("%s owned by root, node %s before: log is\n%s", name, shutdown, got)
+			}
+			if _, err := os.Stat(filepath.Join(node.DataDir, "quarantine")); err == nil {
+				t.Fatalf("%s owned by root, node %s before: files were quarantined", name, shutdown)
+			}
+			must(t, os.Chown(path, serviceUID, serviceUID))
+			must(t, node.Start())
+			waitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+		}
+	}
+}
+
+// After root recovers a cluster in a service user's data directory, that user owns all files.
+func TestRecoverAsRoot(t *testing.T) {
+	t.Parallel()
+	c, node := startWithServiceUser(t)
+	_, err := node.Stop()
+	must(t, err)
+	c.StopAll()
+	must(t, os.Remove(filepath.Join(node.DataDir, "raft.db"))) // recovery must recreate it
+	runEider(t, c, "cluster", "recover", "--yes", node.DataDir)
+	if list := filesNotOwnedByService(t, node.DataDir); len(list) > 0 {
+		t.Errorf("wrong owner after a recovery by root: %v", list)
+	}
+	must(t, node.Start())
+	waitLeader(t, node)
+	wantLine(t, node, "ADD: new.zone.test A 192.0.2.3", "OK")
+}
+
+// Files that root creates with `cluster init` in a service user's directory belong to that user.
+// Otherwise the node could not read its key.
+func TestClusterInitAsRoot(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 0, nil)
+	node, err := c.Add("0", nil)
+	must(t, err)
+	runAsServiceUser(t, c, node)
+	runEider(t, c, "cluster", "init", "--node", "ns1=192.0.2.1", node.DataDir)
+	if list := filesNotOwnedByService(t, node.DataDir); len(list) > 0 {
+		t.Errorf("wrong owner: %v", list)
+	}
+}

@@ -1,0 +1,211 @@
+package eidertest_test
+
+import (
+	"fmt"
+	"net"
+	"os/exec"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cmd/eidertest/others"
+)
+
+// waitLeaderKnown waits until the first node knows a leader.
+func takesChanges(t *testing.T, c *eidertest.Cluster) {
+	t.Helper()
+	must(t, eidertest.Until("the node knows a leader", func() bool {
+		var st struct{ Leader string }
+		return c.Nodes[0].Get("/v1/status", &st) == nil && st.Leader != ""
+	}))
+}
+
+// runImport runs `eider import` and returns its output.
+func runImport(t *testing.T, c *eidertest.Cluster, wantError bool, args ...string) string {
+	t.Helper()
+	out, err := c.Run(append([]string{"import", "-c", c.Config}, args...)...)
+	if (err != nil) != wantError {
+		t.Fatalf("import %q: %v\n%s", args, err, out)
+	}
+	return out
+}
+
+// wantTexts checks that out contains each of the strings.
+func wantTexts(t *testing.T, out string, want ...string) {
+	t.Helper()
+	for _, w := range want {
+		if !strings.Contains(out, w) {
+			t.Errorf("missing %q in\n%s", w, out)
+		}
+	}
+}
+
+// The import reads BIND's raw files and includes relative to named's directory. A broken file does
+// not block the other zones, and is imported once it is fixed.
+func TestImportBINDZoneFiles(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	compiler := requireProgram(t, "named-compilezone", "Debian: bind9-utils")
+	c := newCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	must(t, c.StartAll())
+	takesChanges(t, c)
+	dir := t.TempDir()
+	writeFile(t, dir+"/z", oldZone(7))
+	if out, err := exec.Command(compiler, "-i", "none", "-F", "raw", "-o", dir+"/raw", "raw.test", dir+"/z").CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	writeFile(t, dir+"/sub/including", oldZone(8)+"$INCLUDE more/part\n")
+	writeFile(t, dir+"/more/part", "part 60 A 192.0.2.3\n")
+	writeFile(t, dir+"/told", oldZone(6))
+	writeFile(t, dir+"/broken", oldZone(9)+"oops 60 A 192.0.2.300\n")
+	conf := writeFile(t, dir+"/named.conf", fmt.Sprintf(`options { directory %q; allow-transfer { none; }; };
+key mine { algorithm hmac-sha256; secret %q; };
+zone raw.test { type primary; file "raw"; masterfile-format raw; allow-transfer { key mine; }; };
+zone including.test { type primary; file "sub/including"; };
+zone broken.test { type primary; file "broken"; };
+zone signed.test { type primary; file "z"; dnssec-policy default; };
+zone told.test { type primary; file "told"; also-notify { 127.0.0.99 key mine; }; };
+view-less-thing { };
+`, dir, updateSecret))
+	run(t, c, "key", "init-secret")
+	run(t, c, "key", "add", "mine") // with a different secret
+
+	wantTexts(t, runImport(t, c, true, conf), "`view-less-thing` in the config is not known here, so nobody may", "raw.test. serial 2024010107, 5 records from "+dir+"/named.conf:3; nobody may update, transfer, notify, query")
+	const ignoreFlag = "--ignore=view-less-thing"
+	out := runImport(t, c, true, ignoreFlag, conf) // no terminal for the confirmation
+	wantTexts(t, out, "servers are asked or told with the key mine., which has another secret here", "Zones to make: 3", "raw.test. serial 2024010107, 5 records", "including.test. serial 2024010108, 6 records", "broken.test.: "+dir+"/broken:7:11", "signed.test.: the old server signs it, and its keys cannot be read: there is no Ksigned.test.+*.private", "`view-less-thing` in the config counts for nothing", "use --yes", "here with another secret, and stay as they are; no rule is made for them: 1")
+	if r, err := c.Nodes[0].Ask("udp", "raw.test", dns.TypeSOA); err != nil || r.Rcode != dns.RcodeRefused {
+		t.Errorf("the zone was imported without confirmation: %v, %v", r, err)
+	}
+	atTerminal := fmt.Sprintf("%s import -c %s %s %s", c.Bin, c.Config, ignoreFlag, conf)
+	for answer, want := range map[string]string{"no\n": "nothing was imported", "": "use --yes"} {
+		if out, err := runProgram(t, nil, answer, requireProgram(t, "script", "Debian: bsdutils"), "-qec", atTerminal, "/dev/null"); err == nil || !strings.Contains(out, want) {
+			t.Errorf("answered %q at a terminal: %v\n%s", answer, err, out)
+		}
+	}
+	out, err := runProgram(t, nil, "y\n", requireProgram(t, "script", "Debian: bsdutils"), "-qec", atTerminal, "/dev/null")
+	if err == nil {
+		t.Error("exit status 0 despite the broken zone")
+	}
+	wantTexts(t, out, "broken.test", "1 rules for it are left to make once it is the right one: eider acl add --zone raw.test. --key mine. --allow transfer", "Done: 0 keys, 0 rules, 3 zones with 16 records; 0 zones were here already")
+	waitData(t, c.Nodes[0], "part.including.test", dns.TypeA, "192.0.2.3")
+
+	writeFile(t, dir+"/broken", oldZone(9))
+	run(t, c, "record", "add", "mine.raw.test", "60", "A", "192.0.2.4")
+	run(t, c, "zone", "set", "told.test", "notify=off")
+	run(t, c, "key", "remove", "mine")
+	wantTexts(t, runImport(t, c, false, ignoreFlag, conf, "--yes", "--unsigned"), "Done: 1 keys, 0 rules, 2 zones with 10 records; 3 zones were here already")
+	waitData(t, c.Nodes[0], "www.broken.test", dns.TypeA, "10.0.0.9")
+	waitData(t, c.Nodes[0], "www.signed.test", dns.TypeA, "10.0.0.7")
+	waitData(t, c.Nodes[0], "mine.raw.test", dns.TypeA, "192.0.2.4")
+}
+
+// If the node dies during an import, each zone is complete with its settings or absent. Repeating
+// the command imports the rest.
+func TestImportResumesAfterCrash(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	c := newCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	run(t, c, "key", "init-secret")
+	must(t, c.StartAll())
+	takesChanges(t, c)
+	const zones = 5000
+	dir := t.TempDir()
+	writeFile(t, dir+"/z", oldZone(7))
+	text := fmt.Sprintf("options { directory %q; allow-transfer { key k; }; also-notify { 127.0.0.3 key k; }; };\nkey k { algorithm hmac-sha256; secret %q; };\n", dir, updateSecret)
+	for i := range zones {
+		text += fmt.Sprintf("zone z%d.test { type primary; file \"z\"; };\n", i)
+	}
+	conf := writeFile(t, dir+"/named.conf", text)
+	result := make(chan string, 1)
+	go func() {
+		out, err := c.Run("import", "-c", c.Config, conf, "--yes", "--patience", "5s")
+		if err == nil {
+			out = "it did not fail"
+		}
+		result <- out
+	}()
+	must(t, eidertest.Until("some zones are imported or the import has exited", func() bool {
+		return len(result) > 0 || len(c.Nodes[0].Data("z100.test", dns.TypeSOA)) == 1
+	}))
+	c.Nodes[0].Kill()
+	out := <-result
+	if out == "it did not fail" {
+		t.Skip("the import finished before the node was killed")
+	}
+	wantTexts(t, out, "zones remain; repeat the command to continue")
+	must(t, c.StartAll())
+	takesChanges(t, c)
+	start := time.Now()
+	wantTexts(t, runImport(t, c, false, conf, "--yes"), "Done: 0 keys, 0 rules, ")
+	t.Logf("the rest took %v", time.Since(start))
+	wantTexts(t, runImport(t, c, false, conf, "--yes"), "Nothing to import")
+	for _, i := range []int{0, 100, zones - 1} {
+		wantTexts(t, run(t, c, "zone", "show", fmt.Sprintf("z%d.test", i)), "notify     127.0.0.3%k", "serial=2024010107")
+	}
+}
+
+// A secondary zone that BIND signs inline stays a signed secondary zone, with the same keys and a
+// higher serial.
+func TestImportSignedSecondaryZone(t *testing.T) {
+	skipIfShort(t)
+	skipIfSigned(t, "it imports the zone's keys")
+	t.Parallel()
+	requireServers(t, others.BIND)
+	requireProgram(t, "named-compilezone", "Debian: bind9-utils")
+	c := newCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	run(t, c, "key", "init-secret")
+	must(t, c.StartAll())
+	takesChanges(t, c)
+	hidden := others.BIND.For(t, others.Setup{Dir: t.TempDir(), Options: "  allow-transfer { any; };\n", Zones: []others.Zone{{Apex: "pulled.test", File: writeFile(t, t.TempDir()+"/z", oldZone(7))}}})
+	host, port, err := net.SplitHostPort(hidden.Addr)
+	must(t, err)
+	dir := t.TempDir()
+	free, err := eidertest.FreePorts(1)
+	must(t, err)
+	conf := writeFile(t, dir+"/named.conf", strings.NewReplacer("DIR", dir, "PORT", strconv.Itoa(free[0])).Replace("controls { };\noptions {"+bindLoopbackOptions+" allow-transfer { none; }; notify no; };\n")+
+		fmt.Sprintf("zone pulled.test { type secondary; primaries { %s port %s; }; file \"z\"; dnssec-policy default; inline-signing yes; };\n", host, port))
+	old := others.BIND.For(t, others.Setup{Dir: dir, Port: free[0], Own: conf})
+	must(t, eidertest.Until("the old server has signed the zone", func() bool { return servesDenialOfExistence(old.Addr, "pulled.test") }))
+	wantTexts(t, runImport(t, c, false, conf, "--yes"), "pulled.test. secondary primaries="+host+"@"+port, "signed here with its keys: 1", " 1 zones with ")
+	must(t, eidertest.Until("the zone is transferred and signed", func() bool { return servesDenialOfExistence(c.Nodes[0].Query, "pulled.test") }))
+	waitData(t, c.Nodes[0], "www.pulled.test", dns.TypeA, "10.0.0.7")
+	wantTexts(t, run(t, c, "dnssec", "check", "pulled.test"), "OK zone=pulled.test.")
+	if before, after := publicKeysOfZone(t, old.Addr, "pulled.test"), publicKeysOfZone(t, c.Nodes[0].Query, "pulled.test"); before != after || before == "" {
+		t.Errorf("keys changed from %s to %s", before, after)
+	}
+	if before, after := requireSerialAt(t, old.Addr, "pulled.test"), requireSerialAt(t, c.Nodes[0].Query, "pulled.test"); int32(after-before) <= 0 {
+		t.Errorf("serial was %d and is %d, want an increase", before, after)
+	}
+}
+
+// requireSerialAt returns the serial of a zone on a server, or fails the test.
+func requireSerialAt(t *testing.T, server, zone string) uint32 {
+	t.Helper()
+	r, _, err := (&dns.Client{Net: "tcp", Timeout: eidertest.Patience}).Exchange(new(dns.Msg).SetQuestion(zone+".", dns.TypeSOA), server)
+	must(t, err)
+	if len(r.Answer) > 0 {
+		if soa, ok := r.Answer[0].(*dns.SOA); ok {
+			return soa.Serial
+		}
+	}
+	t.Fatalf("%s has no SOA of %s: %v", server, zone, r)
+	return 0
+}
+
+// A dry run reports that the cluster has no secret to store keys with.
+func TestImportWithoutSecret(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, nil)
+	must(t, c.StartAll())
+	takesChanges(t, c)
+	dir := t.TempDir()
+	writeFile(t, dir+"/z", oldZone(7))
+	conf := writeFile(t, dir+"/named.conf", fmt.Sprintf("options { directory %q; allow-transfer { key k; }; };\nkey k { algorithm hmac-sha256; secret %q; };\nzone z0.test { type primary; file \"z\"; };\n", dir, updateSecret))
+	wantTexts(t, runImport(t, c, false, conf, "--dry-run"), "Zones to make: 1", "None of it can be done yet: the node has no secret", "Nothing was changed.")
+	wantTexts(t, runImport(t, c, true, conf, "--yes"), "nothing was done: the node has no secret")
+}

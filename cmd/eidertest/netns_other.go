@@ -1,0 +1,9 @@
+//go:build !linux
+
+package eidertest
+
+// Alone isolates the network of this process on Linux. It does nothing on other systems.
+func Alone() {}
+
+// Fetching calls f, which runs a command that may download modules.
+func Fetching(f func()) { f() }

@@ -1,0 +1,35 @@
+package eidertest_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cmd/eidertest/others"
+)
+
+// A new NOTIFY target is notified immediately, without waiting for the next change.
+func TestNewSecondaryIsNotified(t *testing.T) {
+	t.Parallel()
+	c, nsd := besideNSD(t)
+	must(t, eidertest.Until("NSD has the zone", func() bool { return serialOf(nsd.query) == serialOf(c.Nodes[0].Query) }))
+	run(t, c, "record", "add", "late.zone.test", "A", "192.0.2.9")
+	run(t, c, "zone", "set", "zone.test", "notify=only:"+strings.Replace(nsd.query, ":", "@", 1)+"%"+xfrKey)
+	must(t, eidertest.Until("NSD has the change", func() bool { return serialOf(nsd.query) == serialOf(c.Nodes[0].Query) }))
+}
+
+// startWithNSDSecondary starts a node and an NSD secondary that is not yet a NOTIFY target.
+func besideNSD(t *testing.T) (*eidertest.Cluster, *secondaryServer) {
+	t.Helper()
+	skipIfSigned(t, "NSD has no keys to follow")
+	requireServers(t, others.NSD)
+	c := startCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	run(t, c, "key", "init-secret")
+	run(t, c, "key", "add", xfrKey, "--secret", updateSecret)
+	run(t, c, "acl", "add", "--zone", "zone.test", "--key", xfrKey, "--allow", "transfer")
+	ports, err := eidertest.FreePorts(1)
+	must(t, err)
+	_, port := hostPort(t, c.Nodes[0])
+	return c, startSecondary(t, "nsd", fmt.Sprint(ports[0]), updateSecret, []string{port, port, port})
+}

@@ -1,0 +1,97 @@
+package eidertest_test
+
+import (
+	"os"
+	"slices"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+// Pods of a StatefulSet discover each other through the headless service. They survive a rolling
+// restart under load, scale up and down without an operator, and return at new addresses after all
+// were killed. No acknowledged change is lost, and ready pods answer every query.
+func TestPods(t *testing.T) {
+	t.Parallel()
+	runStatefulSetScenario(t, rates{queries: 20, changes: 10})
+}
+
+// Like TestPods, with 100 changes and 1,000 queries per second.
+func TestLongPods(t *testing.T) {
+	eidertest.Long(t)
+	runStatefulSetScenario(t, rates{queries: 334, changes: 34})
+}
+
+func runStatefulSetScenario(t *testing.T, load rates) {
+	requireTools(t, "runc")
+	image := os.Getenv(imageEnv)
+	if image == "" {
+		image = sharedImage(t)
+	}
+	if !runInNamespaces(t, imageEnv+"="+image) {
+		return
+	}
+	p := newPods(t, image)
+	for range 3 {
+		p.add(3)
+	}
+	for _, n := range p.c.Nodes {
+		p.waitReady(n)
+	}
+	first := p.c.Nodes[0]
+	waitVoters(t, first, "eider-0 eider-1 eider-2")
+	runEider(t, p.c, "zone", "create", "zone.test", socket(first))
+	wantLine(t, first, "ADD: www.zone.test A 192.0.2.80", "OK")
+	for _, n := range p.c.Nodes {
+		waitData(t, n, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	}
+
+	t.Log("rolling restart in reverse order")
+	l := startWorkloadAt(t, load, p.c.Nodes...)
+	l.takenBy(p.c.Nodes...)
+	for _, n := range slices.Backward(slices.Clone(p.c.Nodes)) {
+		l.remove(n) // simulates preStop, which drains queries
+		p.stop(n, "TERM")
+		p.assignAddress(n)
+		p.start(n)
+		p.waitReady(n)
+		l.add(n)
+		l.takenBy(n) // simulates minReadySeconds
+	}
+
+	t.Log("scale up without manual approval")
+	fourth := p.add(4)
+	p.waitReady(fourth)
+	waitVoters(t, first, "eider-0 eider-1 eider-2 eider-3")
+	waitData(t, fourth, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	l.add(fourth)
+	l.takenBy(fourth)
+
+	t.Log("scale down")
+	l.remove(fourth)
+	runEider(t, p.c, "cluster", "leave", socket(fourth))
+	p.waitExited(fourth)
+	waitVoters(t, first, "eider-0 eider-1 eider-2")
+	p.c.Nodes = p.c.Nodes[:3]
+	l.end(p.c.Nodes...)
+
+	t.Log("kill all pods and start them at new addresses")
+	for _, n := range p.c.Nodes {
+		p.stop(n, "KILL")
+	}
+	for _, n := range p.c.Nodes {
+		p.assignAddress(n)
+		p.start(n)
+	}
+	for _, n := range p.c.Nodes {
+		waitData(t, n, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	}
+	wantLine(t, first, "ADD: more.zone.test A 192.0.2.81", "OK")
+	l.end(p.c.Nodes...) // verifies the earlier changes again
+	for _, n := range p.c.Nodes {
+		waitData(t, n, "more.zone.test.", dns.TypeA, "192.0.2.81")
+		p.stop(n, "TERM")
+	}
+}
