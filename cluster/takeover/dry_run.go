@@ -18,8 +18,8 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// dryRun is an empty state machine. Each import first runs there, by the same code as in the
-// cluster, to find out its results before the cluster changes.
+// dryRun is an empty state machine. Each import first runs there, with the same code as in the
+// cluster, to determine its results before the cluster changes.
 type dryRun struct {
 	dir   string
 	store *store.Store
@@ -27,7 +27,7 @@ type dryRun struct {
 }
 
 // newDryRun returns an empty state machine at the feature level of the cluster.
-func (t *Takeover) newDryRun(ctx context.Context) (r *dryRun, err error) {
+func (t *Importer) newDryRun(ctx context.Context) (r *dryRun, err error) {
 	level := uint16(cluster.FeatureLevel)
 	if t.Node != nil {
 		if level, err = t.Node.FeatureLevel(ctx); err != nil {
@@ -35,7 +35,7 @@ func (t *Takeover) newDryRun(ctx context.Context) (r *dryRun, err error) {
 		}
 	}
 	if level < t.Plan.Level {
-		t.lacks = fmt.Errorf("%s need feature level %d, and the cluster is at %d; upgrade all nodes, then run `eider cluster upgrade finish`", t.Plan.LevelFor, t.Plan.Level, max(level, 1))
+		t.blocker = fmt.Errorf("%s need feature level %d, and the cluster is at %d; upgrade all nodes, then run `eider cluster upgrade finish`", t.Plan.LevelFor, t.Plan.Level, max(level, 1))
 	}
 	r = new(dryRun)
 	if r.dir, err = os.MkdirTemp("", "eider-import-"); err != nil {
@@ -87,7 +87,7 @@ const maxDryRunRecords = 2_000_000
 
 // tryImport imports zones into the dry run and stores the result in each task. It skips records
 // that the state machine refuses.
-func (t *Takeover) tryImport(ctx context.Context, r *dryRun, tasks []*task) error {
+func (t *Importer) tryImport(ctx context.Context, r *dryRun, tasks []*task) error {
 	cluster, err := r.preview()
 	if err != nil {
 		return err
@@ -156,7 +156,7 @@ func findError(l admin.Loaded, lenient bool) error {
 	}
 	text := strings.Replace(bad[0].String(), "error: ", "", 1)
 	if more := len(bad) - 1; more > 0 {
-		text += fmt.Sprintf("; and %d more errors, which `eider zone check` shows", more)
+		text += fmt.Sprintf(" (and %d more errors; see `eider zone check`)", more)
 	}
 	return errors.New(text)
 }

@@ -9,7 +9,7 @@ import (
 
 // load loads zones and their settings into a cluster or a dry run, and calls each with the result
 // of every zone.
-func (t *Takeover) load(ctx context.Context, to admin.Proposer, tasks []*task, each func(*task, admin.Loaded)) error {
+func (t *Importer) load(ctx context.Context, importer admin.Proposer, tasks []*task, each func(*task, admin.Loaded)) error {
 	taskOf, settings := make(map[record.Name]*task, len(tasks)), make(map[record.Name][]record.Op, len(tasks))
 	sources := make([]admin.Source, 0, len(tasks))
 	for _, task := range tasks {
@@ -23,11 +23,11 @@ func (t *Takeover) load(ctx context.Context, to admin.Proposer, tasks []*task, e
 			each(task, admin.Loaded{Source: src, Err: err})
 			continue
 		}
-		taskOf[apex], settings[apex] = task, append(ops, task.zone.Notes[:fit(task.zone.Notes)]...)
+		taskOf[apex], settings[apex] = task, append(ops, task.zone.Notes[:countFitting(task.zone.Notes)]...)
 		sources = append(sources, src)
 	}
 	loader := admin.Loader{
-		Proposer: to, Lenient: t.Lenient, Patience: t.Patience,
+		Proposer: importer, Lenient: t.Lenient, Patience: t.Patience,
 		Held:     func(context.Context, record.Name) (admin.ZoneVersion, error) { return admin.ZoneVersion{}, nil }, // keep a zone that was created in the meantime
 		Settings: func(apex record.Name) []record.Op { return settings[apex.Lower()] },
 	}

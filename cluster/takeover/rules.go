@@ -13,83 +13,83 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// manyRules is from how many rules on what all zones share becomes one rule for every zone. It is
-// for later ones, too, so fewer are made for each zone.
+// manyRules is the number of rules above which those that all zones share become one rule for every
+// zone. Such a rule also covers future zones, so small imports avoid it.
 const manyRules = 100
 
-// planRules says which rules are to be made, have being those of the cluster. Where they are many,
-// a rule that all zones share, including those of the cluster, becomes one rule for every zone. It
-// would also apply to skipped zones if they are loaded later, so a remark is added. Existing zones
-// get no rules, since an operator may have removed them.
-func (t *Takeover) planRules(have []access.Rule) error {
-	t.holdClosed(have)
+// planRules determines the access rules to add to the existing ones. If there are many, a rule that
+// all zones share, including those of the cluster, becomes one rule for every zone. It would also
+// apply to skipped zones if they are loaded later, so a remark is added. Existing zones get no
+// rules, since an operator may have removed them.
+func (t *Importer) planRules(existing []access.Rule) error {
+	t.checkExposure(existing)
 	consumer := slices.ContainsFunc(t.tasks, func(task task) bool { return slices.Contains(task.zone.Settings, "catalog="+record.CatalogConsumer) })
-	p, err := t.rulesFor(have, true)
-	if (errors.Is(err, errRules) || len(p.rules) > manyRules) && !consumer {
-		p, err = t.rulesFor(have, false)
-		left := slices.IndexFunc(t.Plan.Remarks, func(r plan.Remark) bool { return r.Zone != "" })
-		if err == nil && left >= 0 && slices.ContainsFunc(p.rules, func(r access.Rule) bool { return r.Zone == access.EveryZone }) {
-			t.Plan.NotImported(t.Plan.Remarks[left].At, "`eider acl list`, before you load one of them", "the rules for every zone are for the zones that are left out, too, once they are here")
+	p, err := t.buildRules(existing, true)
+	if (errors.Is(err, errTooManyRules) || len(p.rules) > manyRules) && !consumer {
+		p, err = t.buildRules(existing, false)
+		skipped := slices.IndexFunc(t.Plan.Remarks, func(r plan.Remark) bool { return r.Zone != "" })
+		if err == nil && skipped >= 0 && slices.ContainsFunc(p.rules, func(r access.Rule) bool { return r.Zone == access.EveryZone }) {
+			t.Plan.NotImported(t.Plan.Remarks[skipped].At, "check `eider acl list` before loading a skipped zone", "access rules for all zones also apply to skipped zones if you load them later")
 		}
 	}
-	if n := len(have) + len(p.rules); err == nil && len(p.rules) > manyRules && n > record.MaxAccess*3/4 {
+	if n := len(existing) + len(p.rules); err == nil && len(p.rules) > manyRules && n > record.MaxAccess*3/4 {
 		t.Plan.Difference(plan.Location{File: "the cluster"}, "one rule with `--zone '*'`, if it suits all zones", "after the import, %d of at most %d access rules are in use", n, record.MaxAccess)
 	}
-	t.rules, t.alike = p.rules, p.alike
+	t.rules, t.existingRules = p.rules, p.existing
 	for i := range t.keys {
-		t.keys[i].unmade = p.unmade[t.keys[i].key.Name]
+		t.keys[i].skippedRules = p.skipped[t.keys[i].key.Name]
 	}
 	return err
 }
 
-// planned are the rules of a plan.
-type planned struct {
-	rules  []access.Rule
-	alike  int
-	unmade map[record.Name][]string // those for keys that are others here
+// rulePlan is the result of buildRules.
+type rulePlan struct {
+	rules    []access.Rule
+	existing int
+	skipped  map[record.Name][]string // by conflicting key
 }
 
-// rulesFor makes the rules of all zones; alone: each has its own.
-func (t *Takeover) rulesFor(have []access.Rule, alone bool) (p planned, err error) {
+// buildRules returns the rules to add. If perZone is set, it creates no new rules for every zone.
+func (t *Importer) buildRules(existing []access.Rule, perZone bool) (p rulePlan, err error) {
 	type zoneRule struct {
 		zone record.Name
 		id   int // from t.ruleID
 	}
-	p.unmade = make(map[record.Name][]string)
-	there := make(map[zoneRule]bool, len(have)) // true: the cluster has it, false: it is planned
-	for i := range have {
-		there[zoneRule{have[i].Zone.Lower(), t.ruleID(&have[i])}] = true
+	p.skipped = make(map[record.Name][]string)
+	inCluster := make(map[zoneRule]bool, len(existing)) // true: the cluster has it, false: it is planned
+	for i := range existing {
+		inCluster[zoneRule{existing[i].Zone.Lower(), t.ruleID(&existing[i])}] = true
 	}
 	counted := make(map[zoneRule]bool)
 	shared := make(map[int]int) // number of zones that have a rule, by its ID
-	for one := range there {
-		if t.others[one.zone] {
-			shared[one.id]++
+	for key := range inCluster {
+		if t.otherZones[key.zone] {
+			shared[key.id]++
 		}
 	}
 	for i := range t.tasks {
 		rules, apex := t.tasks[i].zone.Rules, t.tasks[i].zone.Apex.Lower()
 		for j := range rules {
 			id := t.ruleID(&rules[j])
-			if _, has := there[zoneRule{apex, id}]; rules[j].Allow&access.Query == 0 && (has || !t.tasks[i].here) {
+			if _, has := inCluster[zoneRule{apex, id}]; rules[j].Allow&access.Query == 0 && (has || !t.tasks[i].exists) {
 				shared[id]++
 			}
 		}
 	}
 	add := func(r access.Rule, id int) {
-		one := zoneRule{r.Zone, id}
-		if here, ok := there[one]; ok {
-			if here && !counted[one] {
-				counted[one] = true
-				p.alike++
+		key := zoneRule{r.Zone, id}
+		if exists, ok := inCluster[key]; ok {
+			if exists && !counted[key] {
+				counted[key] = true
+				p.existing++
 			}
 			return
 		}
-		there[one] = false
+		inCluster[key] = false
 		p.rules = append(p.rules, r)
 	}
 	for i := range t.tasks {
-		if t.tasks[i].here || t.tasks[i].err != nil {
+		if t.tasks[i].exists || t.tasks[i].err != nil {
 			continue
 		}
 		for _, r := range t.tasks[i].zone.Rules {
@@ -98,35 +98,35 @@ func (t *Takeover) rulesFor(have []access.Rule, alone bool) (p planned, err erro
 			}
 			id := t.ruleID(&r)
 			r.Zone = t.tasks[i].zone.Apex.Lower()
-			_, every := there[zoneRule{access.EveryZone, id}]
-			if every || shared[id] == len(t.tasks)+len(t.others) && len(t.tasks) > 1 && !alone {
+			_, every := inCluster[zoneRule{access.EveryZone, id}]
+			if every || shared[id] == len(t.tasks)+len(t.otherZones) && len(t.tasks) > 1 && !perZone {
 				r.Zone = access.EveryZone
 			}
 			if err := r.Check(); err != nil {
-				return p, fmt.Errorf("zone %s: a rule for it: %w", t.tasks[i].zone.Apex, err)
+				return p, fmt.Errorf("zone %s: invalid access rule: %w", t.tasks[i].zone.Apex, err)
 			}
-			if k := t.spoiled(r.Key); k != nil {
-				if text := admin.RuleText(&r); !slices.Contains(p.unmade[r.Key], text) {
-					p.unmade[r.Key] = append(p.unmade[r.Key], text)
+			if k := t.conflictingKey(r.Key); k != nil {
+				if text := admin.RuleText(&r); !slices.Contains(p.skipped[r.Key], text) {
+					p.skipped[r.Key] = append(p.skipped[r.Key], text)
 				}
 				continue
 			}
-			if add(r, id); len(have)+len(p.rules) > record.MaxAccess {
-				return p, fmt.Errorf("%w: the import needs more access rules than the limit of %d; transfer and update rules that are the same for all zones become one, so use the same TSIG keys for all; to restrict queries to all zones, set \"query_acl\" in the configuration and add --without query; --without transfer,update skips the other rules, which you can add by `eider acl add`", errRules, record.MaxAccess)
+			if add(r, id); len(existing)+len(p.rules) > record.MaxAccess {
+				return p, fmt.Errorf("%w: the import exceeds the limit of %d access rules; transfer and update rules that are the same for all zones are merged, so use the same TSIG keys for all; to restrict queries to all zones, set \"query_acl\" in the configuration and add --without query; --without transfer,update skips the other rules, which you can add with `eider acl add`", errTooManyRules, record.MaxAccess)
 			}
 		}
 	}
 	return p, nil
 }
 
-// holdClosed leaves zones out that a rule of the cluster opens to people the old server keeps out,
-// unless that is wanted (Open). It names rules for keys that the old server does not know, and what
-// --without opens.
-func (t *Takeover) holdClosed(have []access.Rule) {
-	own := make(map[record.Name][]access.Rule) // of the cluster, by zone
-	for _, r := range have {
-		if !r.OverHTTP() { // these change zones here, whoever asks the old server
-			own[r.Zone.Lower()] = append(own[r.Zone.Lower()], r)
+// checkExposure skips zones that an existing rule would open to clients that the old server denies,
+// unless Open is set. It adds remarks about rules for keys that the old server does not have, and
+// about zones that --without opens.
+func (t *Importer) checkExposure(existing []access.Rule) {
+	byZone := make(map[record.Name][]access.Rule) // existing rules, by zone
+	for _, r := range existing {
+		if !r.OverHTTP() { // rules for the HTTP API do not affect DNS clients
+			byZone[r.Zone.Lower()] = append(byZone[r.Zone.Lower()], r)
 		}
 	}
 	type pair struct{ a, b int }
@@ -134,13 +134,13 @@ func (t *Takeover) holdClosed(have []access.Rule) {
 	covered := func(rules []access.Rule, r *access.Rule) bool {
 		b := t.ruleID(r)
 		for i := range rules {
-			two := pair{t.ruleID(&rules[i]), b}
-			does, known := covering[two]
+			key := pair{t.ruleID(&rules[i]), b}
+			result, known := covering[key]
 			if !known {
-				does = two.a == two.b || covers(&rules[i], r)
-				covering[two] = does
+				result = key.a == key.b || covers(&rules[i], r)
+				covering[key] = result
 			}
-			if does {
+			if result {
 				return true
 			}
 		}
@@ -148,27 +148,27 @@ func (t *Takeover) holdClosed(have []access.Rule) {
 	}
 	for i := range t.tasks {
 		task := &t.tasks[i]
-		if task.here || task.err != nil {
+		if task.exists || task.err != nil {
 			continue
 		}
-		for _, r := range slices.Concat(own[access.EveryZone], own[task.zone.Apex.Lower()]) {
+		for _, r := range slices.Concat(byZone[access.EveryZone], byZone[task.zone.Apex.Lower()]) {
 			if covered(task.zone.Rules, &r) {
 				continue
 			}
 			known := r.Key == "" || slices.ContainsFunc(t.Plan.Keys, func(k plan.Key) bool { return k.Name == r.Key })
 			if known && !t.Open {
-				task.err = fmt.Errorf("the cluster lets in here whom the old server keeps out, by %s; `eider acl remove %d`, or say --open", admin.RuleText(&r), r.ID)
+				task.err = fmt.Errorf("the existing access rule %s allows clients that the old server denies; run `eider acl remove %d`, or use --open", admin.RuleText(&r), r.ID)
 				break
 			}
-			t.Plan.NotImported(task.zone.At, fmt.Sprintf("`eider acl remove %d`, if it is not meant for them", r.ID), "the cluster has a rule that is for these zones, too, and the old server none: %s", admin.RuleText(&r))
+			t.Plan.NotImported(task.zone.At, fmt.Sprintf("`eider acl remove %d`, if it should not apply", r.ID), "an existing access rule also applies to the imported zones: %s", admin.RuleText(&r))
 		}
 		if t.Without&access.Query != 0 && slices.ContainsFunc(task.zone.Rules, func(r access.Rule) bool { return r.Allow&access.Query != 0 }) {
-			t.Plan.NotImported(task.zone.At, "`query_acl` in the config", "zones that not everyone may ask for at the old server, which --without query opens here")
+			t.Plan.NotImported(task.zone.At, "`query_acl` in the configuration", "--without query opens zones to all clients although the old server restricts queries")
 		}
 	}
 }
 
-// covers tells whether all that rule b lets someone do, rule a does, too.
+// covers reports whether rule a grants every permission that rule b grants.
 func covers(a, b *access.Rule) bool {
 	within := func(p netip.Prefix) bool {
 		return slices.ContainsFunc(a.Prefixes, func(q netip.Prefix) bool { return q.Bits() <= p.Bits() && q.Contains(p.Addr()) })
@@ -177,8 +177,8 @@ func covers(a, b *access.Rule) bool {
 		(len(a.Prefixes) == 0 || len(b.Prefixes) > 0 && !slices.ContainsFunc(b.Prefixes, func(p netip.Prefix) bool { return !within(p) }))
 }
 
-// everyZone is the text of a rule as one for every zone.
-func everyZone(r access.Rule) string {
+// everyZoneText formats r as a rule for every zone.
+func everyZoneText(r access.Rule) string {
 	r.Zone = access.EveryZone
 	return admin.RuleText(&r)
 }
@@ -198,7 +198,7 @@ type ruleKey struct {
 
 // ruleID returns a number that identifies the content of a rule without its zone: equal rules have
 // the same ID.
-func (t *Takeover) ruleID(r *access.Rule) int {
+func (t *Importer) ruleID(r *access.Rule) int {
 	key := ruleKey{
 		key: r.Key, owner: r.Owner, token: r.Token, person: r.Person, group: r.Group, view: r.View, tls: r.TLS, hidden: r.Hidden, allow: r.Allow, match: r.Match,
 		prefixes: unsafe.SliceData(r.Prefixes), prefixCount: len(r.Prefixes), types: unsafe.SliceData(r.Types), typeCount: len(r.Types),
@@ -209,7 +209,7 @@ func (t *Takeover) ruleID(r *access.Rule) int {
 	if t.ruleKeys == nil {
 		t.ruleKeys, t.ruleIDs = make(map[ruleKey]int), make(map[string]int)
 	}
-	text := everyZone(*r)
+	text := everyZoneText(*r)
 	id, ok := t.ruleIDs[text]
 	if !ok {
 		id = len(t.ruleIDs)
@@ -219,10 +219,10 @@ func (t *Takeover) ruleID(r *access.Rule) int {
 	return id
 }
 
-// spoiled is the key of that name if the cluster has another one, so that a rule would let in
-// someone else.
-func (t *Takeover) spoiled(key record.Name) *keyTask {
-	if i := slices.IndexFunc(t.keys, func(k keyTask) bool { return k.other && k.key.Name == key }); i >= 0 {
+// conflictingKey returns the task for key if the cluster has a different key of that name,
+// otherwise nil. A rule for such a key would allow the wrong clients.
+func (t *Importer) conflictingKey(key record.Name) *keyTask {
+	if i := slices.IndexFunc(t.keys, func(k keyTask) bool { return k.conflicts && k.key.Name == key }); i >= 0 {
 		return &t.keys[i]
 	}
 	return nil

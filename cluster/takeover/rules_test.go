@@ -22,20 +22,20 @@ func TestSharedRules(t *testing.T) {
 	}
 	for _, tt := range []struct {
 		rule     string
-		left     bool   // a zone of the config is skipped
+		skipped  bool   // a zone of the plan is skipped
 		other    string // a zone of the cluster
-		have     []access.Rule
+		existing []access.Rule
 		rules    int
 		lost     int
 		settings []string
 	}{
 		{rule: "all zones share it", rules: 1},
-		{rule: "a zone is left out", left: true, rules: 1, lost: 1},
+		{rule: "a zone is skipped", skipped: true, rules: 1, lost: 1},
 		{rule: "the cluster has a zone without it", other: "other.", rules: zones},
-		{rule: "the cluster has a zone with it", other: "other.", have: []access.Rule{of("other.")}, rules: 1},
-		{rule: "the cluster has a zone of the config without it", other: "z0.test.", rules: zones - 1},
-		{rule: "the cluster has a zone of the config with it", other: "z0.test.", have: []access.Rule{of("z0.test.")}, rules: 1},
-		{rule: "zones come later by a catalog", settings: []string{"catalog=consumer"}, rules: zones},
+		{rule: "the cluster has a zone with it", other: "other.", existing: []access.Rule{of("other.")}, rules: 1},
+		{rule: "an existing zone of the plan lacks it", other: "z0.test.", rules: zones - 1},
+		{rule: "an existing zone of the plan has it", other: "z0.test.", existing: []access.Rule{of("z0.test.")}, rules: 1},
+		{rule: "a catalog adds zones later", settings: []string{"catalog=consumer"}, rules: zones},
 	} {
 		p := plan.New("x", plan.Options{})
 		for i := range zones {
@@ -47,29 +47,29 @@ func TestSharedRules(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if tt.left {
-			p.SkipZone(plan.Location{}, "left.", "", "it is odd")
+		if tt.skipped {
+			p.SkipZone(plan.Location{}, "left.", "", "unsupported")
 			p.Remarks[0].Lost = false
 		}
-		to := Takeover{Plan: p, others: map[record.Name]bool{}, Open: true}
+		importer := Importer{Plan: p, otherZones: map[record.Name]bool{}, Open: true}
 		for i := range p.Zones {
-			to.tasks = append(to.tasks, task{zone: &p.Zones[i], here: p.Zones[i].Apex.String() == tt.other})
+			importer.tasks = append(importer.tasks, task{zone: &p.Zones[i], exists: p.Zones[i].Apex.String() == tt.other})
 		}
 		if tt.other == "other." {
-			to.others[record.MustName(tt.other)] = true
+			importer.otherZones[record.MustName(tt.other)] = true
 		}
-		err := to.planRules(tt.have)
+		err := importer.planRules(tt.existing)
 		lost := 0
 		for _, r := range p.Remarks {
 			if r.Lost {
 				lost++
 			}
 		}
-		if len(to.ruleKeys) > 2 { // the list is processed once, not for each zone
-			t.Errorf("%s: the text of the shared list was generated %d times", tt.rule, len(to.ruleKeys))
+		if len(importer.ruleKeys) > 2 { // the list is processed once, not for each zone
+			t.Errorf("%s: the text of the shared list was generated %d times", tt.rule, len(importer.ruleKeys))
 		}
-		if err != nil || len(to.rules) != tt.rules || lost != tt.lost {
-			t.Errorf("%s: %d rules, %d remarks, %v", tt.rule, len(to.rules), lost, err)
+		if err != nil || len(importer.rules) != tt.rules || lost != tt.lost {
+			t.Errorf("%s: %d rules, %d remarks, %v", tt.rule, len(importer.rules), lost, err)
 		}
 	}
 }
@@ -91,11 +91,11 @@ func BenchmarkRules(b *testing.B) {
 		}
 	}
 	for b.Loop() {
-		to := Takeover{Plan: p}
+		importer := Importer{Plan: p}
 		for i := range p.Zones {
-			to.tasks = append(to.tasks, task{zone: &p.Zones[i]})
+			importer.tasks = append(importer.tasks, task{zone: &p.Zones[i]})
 		}
-		if err := to.planRules(nil); err != nil {
+		if err := importer.planRules(nil); err != nil {
 			b.Fatal(err)
 		}
 	}

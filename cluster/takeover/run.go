@@ -12,39 +12,39 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Done is what became of a plan.
-type Done struct {
+// Result summarizes a completed or interrupted import.
+type Result struct {
 	Keys     int      `json:"keys"`
 	Rules    int      `json:"rules"`
 	Views    int      `json:"views,omitempty"`
 	Zones    int      `json:"zones"`
 	Records  int      `json:"records"`
-	Signed   int      `json:"signed,omitempty"` // of the zones: they go on with their keys
-	Here     int      `json:"unchanged"`        // zones that were there, and stayed as they were
+	Signed   int      `json:"signed,omitempty"` // zones signed with their existing keys
+	Here     int      `json:"unchanged"`        // zones that existed already
 	Failures []string `json:"failures,omitempty"`
-	Left     int      `json:"left,omitempty"` // zones that were not tried
+	Left     int      `json:"left,omitempty"` // zones that were not attempted
 }
 
 const (
-	// batchZones and batchSize bound how many zones are handed over together, and their text in
-	// octets.
+	// batchZones and batchSize limit the number of zones in a batch and the size of their text in
+	// bytes.
 	batchZones = 1024
 	batchSize  = 64 << 20
-	// batchChanges is how many secondary zones are made by one proposal.
+	// batchChanges is the number of secondary zones per proposal.
 	batchChanges = 256
-	// retryPause is the wait before a cluster without a leader is asked again.
+	// retryPause is the interval between attempts while there is no leader.
 	retryPause = 200 * time.Millisecond
 )
 
-// Run carries the plan out: keys, rules, views, zones, so that nobody finds a zone open that is to
-// be closed. An error ends it; what was done until then is in Done, and another run goes on from
-// there.
-func (t *Takeover) Run(ctx context.Context) (Done, error) {
+// Run adds keys, access rules, views and zones, in this order, so that no zone is ever served
+// without its rules. After an error, the result describes the progress, and another run continues
+// from there.
+func (t *Importer) Run(ctx context.Context) (Result, error) {
 	for i := range t.tasks {
-		if t.tasks[i].here {
-			t.done.Here++
+		if t.tasks[i].exists {
+			t.result.Here++
 		} else {
-			t.done.Left++
+			t.result.Left++
 		}
 	}
 	err := t.addKeys(ctx)
@@ -60,15 +60,15 @@ func (t *Takeover) Run(ctx context.Context) (Done, error) {
 	if err == nil {
 		err = t.addPrimaries(ctx)
 	}
-	return t.done, err
+	return t.result, err
 }
 
-func (t *Takeover) fail(what string, err error) {
-	t.done.Failures = append(t.done.Failures, fmt.Sprintf("%s: %v", what, err))
+func (t *Importer) fail(what string, err error) {
+	t.result.Failures = append(t.result.Failures, fmt.Sprintf("%s: %v", what, err))
 }
 
-// patiently does again what found no leader, for as long as Patience says.
-func (t *Takeover) patiently(ctx context.Context, do func(context.Context) error) error {
+// retry calls do until the cluster has a leader, for up to Patience.
+func (t *Importer) retry(ctx context.Context, do func(context.Context) error) error {
 	end := time.Now().Add(t.Patience)
 	for {
 		err := do(ctx)
@@ -83,102 +83,102 @@ func (t *Takeover) patiently(ctx context.Context, do func(context.Context) error
 	}
 }
 
-func (t *Takeover) addKeys(ctx context.Context) error {
+func (t *Importer) addKeys(ctx context.Context) error {
 	for _, k := range t.keys {
-		if k.other {
-			text := "the cluster has one of that name with another secret, which stays"
-			if len(k.unmade) > 0 {
-				text += fmt.Sprintf("; %d rules for it are left to make once it is the right one: eider acl add %s", len(k.unmade), strings.Join(k.unmade[:min(len(k.unmade), maxShown)], "; eider acl add "))
+		if k.conflicts {
+			text := "the cluster has a key of this name with a different secret, which is unchanged"
+			if len(k.skippedRules) > 0 {
+				text += fmt.Sprintf("; after replacing it, add its %d access rules: eider acl add %s", len(k.skippedRules), strings.Join(k.skippedRules[:min(len(k.skippedRules), maxShown)], "; eider acl add "))
 			}
 			t.fail("key "+k.key.Name.String(), errors.New(text))
 		}
-		if k.here {
+		if k.exists {
 			continue
 		}
-		err := t.patiently(ctx, func(ctx context.Context) error {
+		err := t.retry(ctx, func(ctx context.Context) error {
 			_, err := t.Node.AddKey(ctx, admin.Key{Name: k.key.Name.String(), Algorithm: k.key.Algorithm, Secret: k.key.Secret})
 			return err
 		})
 		if err != nil {
 			return fmt.Errorf("key %s: %w", k.key.Name, err)
 		}
-		t.done.Keys++
+		t.result.Keys++
 	}
 	return nil
 }
 
-func (t *Takeover) addRules(ctx context.Context) error {
+func (t *Importer) addRules(ctx context.Context) error {
 	for _, r := range t.rules {
-		err := t.patiently(ctx, func(ctx context.Context) error {
+		err := t.retry(ctx, func(ctx context.Context) error {
 			_, err := t.Node.AddRule(ctx, r)
 			return err
 		})
 		if err != nil {
 			return fmt.Errorf("rule %s: %w", admin.RuleText(&r), err)
 		}
-		t.done.Rules++
+		t.result.Rules++
 	}
 	return nil
 }
 
-// settings are the ops that give a new zone its settings.
-func (t *Takeover) settings(task *task) ([]record.Op, error) {
-	return settingsOf(task.zone.Apex, task.zone.Settings)
+// settings returns the operations that set the settings of a new zone.
+func (t *Importer) settings(task *task) ([]record.Op, error) {
+	return parseSettings(task.zone.Apex, task.zone.Settings)
 }
 
-func settingsOf(apex record.Name, words []string) ([]record.Op, error) {
+func parseSettings(apex record.Name, words []string) ([]record.Op, error) {
 	return admin.ParseZoneSettings(apex, words)
 }
 
-// change makes a zone that must not be there. It has an id, so that it may be proposed again.
-func change(apex record.Name, by string, ops []record.Op) record.Change {
+// newZoneChange returns a change that requires the zone not to exist. Its ID makes retries safe.
+func newZoneChange(apex record.Name, by string, ops []record.Op) record.Change {
 	c := record.Change{By: record.Author(by), Pre: admin.ZoneVersion{}.Still(apex), Ops: ops}
 	rand.Read(c.ID[:]) //nolint:errcheck // never returns an error
 	return c
 }
 
 // createSecondary returns the change that creates a secondary zone.
-func (t *Takeover) createSecondary(task *task) (c record.Change, err error) {
+func (t *Importer) createSecondary(task *task) (c record.Change, err error) {
 	settings, err := t.settings(task)
 	if err != nil {
 		return c, err
 	}
 	ops := admin.CreateZone(record.Op{Kind: record.OpZoneCreate, Owner: task.zone.Apex}, settings)
-	if task.Serial != 0 { // its secondaries have that
+	if task.Serial != 0 { // downstream secondaries have this serial
 		ops[0].Data[0] = record.WithSerial(ops[0].Data[0], task.Serial)
 	}
-	return change(task.zone.Apex, "file "+task.zone.At.File, ops), nil
+	return newZoneChange(task.zone.Apex, "file "+task.zone.At.File, ops), nil
 }
 
-// addSecondaries makes the zones that are pulled from elsewhere.
-func (t *Takeover) addSecondaries(ctx context.Context) error {
+// addSecondaries creates the secondary zones.
+func (t *Importer) addSecondaries(ctx context.Context) error {
 	var changes []record.Change
-	var made []*task
+	var created []*task
 	flush := func() error {
 		var results []record.Result
-		err := t.patiently(ctx, func(ctx context.Context) error {
+		err := t.retry(ctx, func(ctx context.Context) error {
 			part, err := t.Node.Propose(ctx, changes[len(results):])
 			results = append(results, part...)
 			return err
 		})
 		for i, res := range results {
-			t.done.Left--
+			t.result.Left--
 			if res.Status == record.Refused {
 				t.fail("zone "+changes[i].Pre[0].Owner.String(), errors.New(res.Reason))
 				continue
 			}
-			t.done.Zones++
+			t.result.Zones++
 			if err == nil {
-				err = t.sign(ctx, made[i])
+				err = t.sign(ctx, created[i])
 			}
 		}
-		changes, made = changes[:0], made[:0]
+		changes, created = changes[:0], created[:0]
 		t.progress()
 		return err
 	}
 	for i := range t.tasks {
 		task := &t.tasks[i]
-		if task.here || !task.zone.Secondary() {
+		if task.exists || !task.zone.Secondary() {
 			continue
 		}
 		c, err := t.createSecondary(task)
@@ -186,11 +186,11 @@ func (t *Takeover) addSecondaries(ctx context.Context) error {
 			err = task.err
 		}
 		if err != nil {
-			t.done.Left--
+			t.result.Left--
 			t.fail("zone "+task.zone.Apex.String(), err)
 			continue
 		}
-		made = append(made, task)
+		created = append(created, task)
 		changes = append(changes, c)
 		if len(changes) == batchChanges {
 			if err := flush(); err != nil {
@@ -204,31 +204,31 @@ func (t *Takeover) addSecondaries(ctx context.Context) error {
 	return flush()
 }
 
-func (t *Takeover) progress() {
+func (t *Importer) progress() {
 	if t.Progress != nil {
-		t.Progress(t.done.Zones, t.done.Zones+t.done.Left)
+		t.Progress(t.result.Zones, t.result.Zones+t.result.Left)
 	}
 }
 
-// addPrimaries loads the zones that have a content, in batches.
-func (t *Takeover) addPrimaries(ctx context.Context) error {
+// addPrimaries loads the primary zones in batches.
+func (t *Importer) addPrimaries(ctx context.Context) error {
 	var batch []*task
 	size := 0
 	flush := func() error {
-		var made []*task
+		var created []*task
 		err := t.load(ctx, t.Node, batch, func(task *task, l admin.Loaded) {
-			t.done.Left--
+			t.result.Left--
 			if l.Err != nil {
 				t.fail("zone "+task.zone.Apex.String(), l.Err)
 				return
 			}
-			t.done.Zones++
-			t.done.Records += l.Records
-			made = append(made, task)
+			t.result.Zones++
+			t.result.Records += l.Records
+			created = append(created, task)
 		})
-		for _, task := range made {
+		for _, task := range created {
 			if err == nil {
-				err = t.addNotes(ctx, task.zone.Apex, task.zone.Notes[fit(task.zone.Notes):])
+				err = t.addNotes(ctx, task.zone.Apex, task.zone.Notes[countFitting(task.zone.Notes):])
 			}
 			if err == nil {
 				err = t.sign(ctx, task)
@@ -241,15 +241,15 @@ func (t *Takeover) addPrimaries(ctx context.Context) error {
 	for i := range t.tasks {
 		task := &t.tasks[i]
 		switch {
-		case task.here || task.zone.Secondary():
+		case task.exists || task.zone.Secondary():
 			continue
 		case task.err != nil:
-			t.done.Left--
+			t.result.Left--
 			t.fail("zone "+task.zone.Apex.String(), task.err)
 			continue
 		}
 		batch = append(batch, task)
-		if task.text || task.zone.Unsigned {
+		if task.fromText || task.zone.Unsigned {
 			size += task.Records * recordSize
 		}
 		if len(batch) == batchZones || size > batchSize {
@@ -261,12 +261,12 @@ func (t *Takeover) addPrimaries(ctx context.Context) error {
 	return flush()
 }
 
-// notesSize is how many octets of comments and disabled records go into one change, with what else
-// it holds below record.MaxChange.
+// notesSize is the maximum size in bytes of comments and disabled records in one change. It leaves
+// room for other operations within record.MaxChange.
 const notesSize = record.MaxChange / 2
 
-// fit is how many of ops one change takes.
-func fit(ops []record.Op) int {
+// countFitting returns the number of leading ops that fit into one change.
+func countFitting(ops []record.Op) int {
 	size := 0
 	for i := range ops {
 		size += 32 + 2*record.MaxName
@@ -280,13 +280,13 @@ func fit(ops []record.Op) int {
 	return len(ops)
 }
 
-// addNotes keeps what did not fit the change that made a zone.
-func (t *Takeover) addNotes(ctx context.Context, apex record.Name, ops []record.Op) error {
+// addNotes adds the comments and disabled records that did not fit into the zone's first change.
+func (t *Importer) addNotes(ctx context.Context, apex record.Name, ops []record.Op) error {
 	for len(ops) > 0 {
-		n := fit(ops)
+		n := countFitting(ops)
 		c := record.Change{Ops: ops[:n]}
 		rand.Read(c.ID[:]) //nolint:errcheck // never returns an error
-		err := t.patiently(ctx, func(ctx context.Context) error {
+		err := t.retry(ctx, func(ctx context.Context) error {
 			results, err := t.Node.Propose(ctx, []record.Change{c})
 			if err == nil && results[0].Status == record.Refused {
 				t.fail("comments and disabled records of zone "+apex.String(), errors.New(results[0].Reason))
@@ -301,5 +301,5 @@ func (t *Takeover) addNotes(ctx context.Context, apex record.Name, ops []record.
 	return nil
 }
 
-// recordSize is about what a record takes as text, in octets.
+// recordSize is the estimated size of a record as text, in bytes.
 const recordSize = 64

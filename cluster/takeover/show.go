@@ -13,11 +13,11 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 )
 
-// maxShown is how many things of a kind are shown to a person; --json shows all.
+// maxShown is the maximum length of a list in Show. WriteJSON has no limit.
 const maxShown = 20
 
-// Bad is how many zones cannot be taken.
-func (t *Takeover) Bad() (n int) {
+// InvalidZones returns the number of zones that cannot be imported.
+func (t *Importer) InvalidZones() (n int) {
 	for i := range t.tasks {
 		if t.tasks[i].err != nil {
 			n++
@@ -26,96 +26,96 @@ func (t *Takeover) Bad() (n int) {
 	return n
 }
 
-// Show writes what is to be done, for people.
-func (t *Takeover) Show(w io.Writer) {
-	var made, here, bad []string
+// Show writes the plan as human-readable text.
+func (t *Importer) Show(w io.Writer) {
+	var created, existing, invalid []string
 	records := 0
 	for i := range t.tasks {
 		task := &t.tasks[i]
 		switch {
-		case task.here:
-			here = append(here, fmt.Sprintf("%s serial %d", task.zone.Apex, task.serial))
+		case task.exists:
+			existing = append(existing, fmt.Sprintf("%s serial %d", task.zone.Apex, task.serial))
 		case task.err != nil:
-			bad = append(bad, fmt.Sprintf("%s: %s", task.zone.Apex, task.err))
+			invalid = append(invalid, fmt.Sprintf("%s: %s", task.zone.Apex, task.err))
 		default:
 			records += task.Records
-			made = append(made, task.line(t.Without))
+			created = append(created, task.describe(t.Without))
 		}
 	}
-	fmt.Fprintf(w, "From %s: %d zones, %d records.\n", t.Plan.Server, len(made), records)
-	list(w, "Zones to make", made)
-	list(w, "Zones that are here already, and stay as they are", here)
-	list(w, "Zones that cannot be taken, and are left out", bad)
-	var keys, same, other, rules []string
+	fmt.Fprintf(w, "From %s: %d zones, %d records.\n", t.Plan.Server, len(created), records)
+	showList(w, "Zones to create", created)
+	showList(w, "Existing zones (unchanged)", existing)
+	showList(w, "Zones that cannot be imported", invalid)
+	var keys, same, conflicting, rules []string
 	for _, k := range t.keys {
 		text := k.key.Name.String()
 		switch {
-		case k.other:
-			other = append(other, text+"; `eider key remove` it first, or give one of them another name")
-		case k.here:
+		case k.conflicts:
+			conflicting = append(conflicting, text+"; run `eider key remove` first, or rename one of the keys")
+		case k.exists:
 			same = append(same, text)
 		default:
 			keys = append(keys, text+" "+k.key.Algorithm)
 		}
 	}
-	list(w, "Keys to add, with their secrets", keys)
-	list(w, "Keys that are here already", same)
-	list(w, "Keys that are here with another secret, and stay as they are; no rule is made for them", other)
+	showList(w, "TSIG keys to add", keys)
+	showList(w, "Existing TSIG keys (unchanged)", same)
+	showList(w, "Existing TSIG keys with a different secret (unchanged; their access rules are skipped)", conflicting)
 	for i := range t.rules {
 		text := admin.RuleText(&t.rules[i])
-		if isNobody(t.rules[i]) {
-			text += "  # no packet comes from there: nobody may query"
+		if deniesQueries(t.rules[i]) {
+			text += "  # denies all queries"
 		}
 		if except := plan.ExceptAddresses(t.rules[i].Prefixes); except != "" {
-			text += "  # all but " + except
+			text += "  # all except " + except
 		}
 		rules = append(rules, text)
 	}
-	list(w, "Rules to add (--zone '*' is every zone, later ones too)", rules)
-	if t.alike > 0 {
-		fmt.Fprintf(w, "%d rules are here already.\n", t.alike)
+	showList(w, "Access rules to add (--zone '*' means all zones, including future ones)", rules)
+	if t.existingRules > 0 {
+		fmt.Fprintf(w, "%d access rules exist already.\n", t.existingRules)
 	}
 	var views, old []string
 	for i := range t.views {
-		if v := &t.views[i]; v.here {
+		if v := &t.views[i]; v.exists {
 			old = append(old, v.Name)
 		} else {
 			views = append(views, v.String())
 		}
 	}
-	list(w, "Views to make, with who is in them", views)
-	list(w, "Views that are here already", old)
-	t.remarks(w)
-	if t.lacks != nil {
-		fmt.Fprintf(w, "\nNone of it can be done yet: %v\n", t.lacks)
+	showList(w, "Views to create, with their clients", views)
+	showList(w, "Existing views (unchanged)", old)
+	t.showRemarks(w)
+	if t.blocker != nil {
+		fmt.Fprintf(w, "\nThe import cannot run yet: %v\n", t.blocker)
 	}
 }
 
-// isNobody tells whether a rule is there to close a zone to queries.
-func isNobody(r access.Rule) bool {
+// deniesQueries reports whether r is plan.DenyQueries.
+func deniesQueries(r access.Rule) bool {
 	return r.Allow == access.Query && r.Key == "" && slices.Equal(r.Prefixes, plan.DenyQueries().Prefixes)
 }
 
-// line is a zone to make, with what nobody may do there. without are operations whose rules are
-// left out.
-func (t *task) line(without access.Operation) string {
-	end := ""
+// describe formats a new zone and its denied operations. without are the operations whose rules are
+// not imported.
+func (t *task) describe(without access.Operation) string {
+	suffix := ""
 	if n := len(t.keys); n > 0 {
-		end = fmt.Sprintf(", signed here with its keys: %d", n)
+		suffix = fmt.Sprintf(", signed with its existing keys: %d", n)
 	}
 	closed := t.zone.Closed
-	if slices.ContainsFunc(t.zone.Rules, isNobody) {
+	if slices.ContainsFunc(t.zone.Rules, deniesQueries) {
 		closed |= access.Query
 	}
-	if closed &^= without & access.Query; closed != 0 { // without a rule everyone may query
-		end += "; nobody may " + strings.Join(closed.Names(), ", ")
+	if closed &^= without & access.Query; closed != 0 { // queries are allowed by default
+		suffix += "; denied to all clients: " + strings.Join(closed.Names(), ", ")
 	}
 	if t.zone.Secondary() {
-		return fmt.Sprintf("%s secondary %s", t.zone.Apex, strings.Join(t.zone.Settings, " ")) + end
+		return fmt.Sprintf("%s secondary %s", t.zone.Apex, strings.Join(t.zone.Settings, " ")) + suffix
 	}
 	text := fmt.Sprintf("%s serial %d, %d records from %s", t.zone.Apex, t.Serial, t.Records, t.zone.Source())
-	if t.viewed != nil {
-		text += t.viewed.words()
+	if t.merged != nil {
+		text += t.merged.summary()
 	}
 	if len(t.zone.Settings) > 0 {
 		text += ", " + strings.Join(t.zone.Settings, " ")
@@ -127,26 +127,26 @@ func (t *task) line(without access.Operation) string {
 	case t.zone.Unsigned:
 		text += ", without signatures"
 	case t.Signed && t.keys == nil:
-		text += ", with its signatures, which end from " + t.Until.UTC().Format(time.DateOnly) + " on"
+		text += ", presigned, first signature expires on " + t.Until.UTC().Format(time.DateOnly) + " UTC"
 	}
-	return text + end
+	return text + suffix
 }
 
-func list(w io.Writer, title string, lines []string) {
+func showList(w io.Writer, title string, lines []string) {
 	if len(lines) == 0 {
 		return
 	}
 	fmt.Fprintf(w, "\n%s: %d\n", title, len(lines))
 	for _, l := range lines[:min(len(lines), maxShown)] {
-		fmt.Fprintf(w, "   %s\n", clean(l))
+		fmt.Fprintf(w, "   %s\n", sanitize(l))
 	}
 	if more := len(lines) - maxShown; more > 0 {
 		fmt.Fprintf(w, "   and %d more; --json lists all\n", more)
 	}
 }
 
-// remarks writes what differs, alike things together.
-func (t *Takeover) remarks(w io.Writer) {
+// showRemarks writes the remarks and groups those that differ only in their location.
+func (t *Importer) showRemarks(w io.Writer) {
 	type group struct {
 		plan.Remark
 		more int
@@ -164,11 +164,11 @@ func (t *Takeover) remarks(w io.Writer) {
 		groups = append(groups, index[key])
 	}
 	for _, lost := range [2]bool{true, false} {
-		title := "What is otherwise here, or has no counterpart"
+		title := "Differences in behavior"
 		if lost {
-			title = "What does NOT come over"
+			title = "NOT imported"
 		}
-		var order []string // of what there is instead, each said once
+		var order []string // distinct values of Instead
 		lines := make(map[string][]string)
 		n := 0
 		for _, g := range groups {
@@ -189,18 +189,18 @@ func (t *Takeover) remarks(w io.Writer) {
 			fmt.Fprintf(w, "\n%s: %d\n", title, n)
 		}
 		for _, instead := range order {
-			for _, l := range lines[instead] { // all of them: nothing is passed over
-				fmt.Fprintf(w, "   %s\n", clean(l))
+			for _, l := range lines[instead] { // never truncated
+				fmt.Fprintf(w, "   %s\n", sanitize(l))
 			}
 			if instead != "" {
-				fmt.Fprintf(w, "      instead: %s\n", clean(instead))
+				fmt.Fprintf(w, "      instead: %s\n", sanitize(instead))
 			}
 		}
 	}
 }
 
-// clean keeps control characters of a foreign config away from a terminal.
-func clean(s string) string {
+// sanitize replaces control characters, so that a configuration cannot control the terminal.
+func sanitize(s string) string {
 	return strings.Map(func(r rune) rune {
 		if r < ' ' || r >= 0x7f && r < 0xa0 {
 			return '?'
@@ -209,7 +209,7 @@ func clean(s string) string {
 	}, s)
 }
 
-// zoneJSON and the others are the lines of WriteJSON.
+// zoneJSON is a zone in the output of WriteJSON.
 type zoneJSON struct {
 	Zone     string        `json:"zone"`
 	At       plan.Location `json:"at"`
@@ -221,14 +221,14 @@ type zoneJSON struct {
 	Reason   string        `json:"reason,omitempty"`
 }
 
-// WriteJSON writes the plan for programs, an object a line: zones, keys, rules, remarks.
-func (t *Takeover) WriteJSON(w io.Writer) error {
+// WriteJSON writes the plan as one JSON object per line: zones, keys, views, rules and remarks.
+func (t *Importer) WriteJSON(w io.Writer) error {
 	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)
 	for i := range t.tasks {
 		task := &t.tasks[i]
 		j := zoneJSON{Zone: task.zone.Apex.String(), At: task.zone.At, State: "make", Serial: task.Serial, Records: task.Records, Settings: task.zone.Settings, Signed: task.Signed && !task.zone.Unsigned}
-		if task.here {
+		if task.exists {
 			j.State, j.Serial = "here", task.serial
 		} else if task.err != nil {
 			j.State, j.Reason = "bad", task.err.Error()
@@ -238,17 +238,17 @@ func (t *Takeover) WriteJSON(w io.Writer) error {
 		}
 	}
 	for _, k := range t.keys {
-		if err := enc.Encode(map[string]any{"key": k.key.Name.String(), "algorithm": k.key.Algorithm, "at": k.key.At, "here": k.here, "other_secret": k.other}); err != nil {
+		if err := enc.Encode(map[string]any{"key": k.key.Name.String(), "algorithm": k.key.Algorithm, "at": k.key.At, "here": k.exists, "other_secret": k.conflicts}); err != nil {
 			return err
 		}
 	}
-	if t.lacks != nil {
-		if err := enc.Encode(map[string]any{"lacks": t.lacks.Error()}); err != nil {
+	if t.blocker != nil {
+		if err := enc.Encode(map[string]any{"lacks": t.blocker.Error()}); err != nil {
 			return err
 		}
 	}
 	for i := range t.views {
-		if err := enc.Encode(map[string]any{"view": t.views[i].Name, "prefixes": t.views[i].Prefixes, "here": t.views[i].here}); err != nil {
+		if err := enc.Encode(map[string]any{"view": t.views[i].Name, "prefixes": t.views[i].Prefixes, "here": t.views[i].exists}); err != nil {
 			return err
 		}
 	}

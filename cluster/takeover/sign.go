@@ -10,9 +10,9 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// sign has the cluster go on signing a zone with the keys of the old server. Until then it has the
-// signatures it came with, if it came with any.
-func (t *Takeover) sign(ctx context.Context, task *task) error {
+// sign imports the DNSSEC keys of a zone and enables signing. Until then, the zone is served with
+// its imported signatures, if any.
+func (t *Importer) sign(ctx context.Context, task *task) error {
 	if task.keys == nil {
 		return nil
 	}
@@ -28,32 +28,32 @@ func (t *Takeover) sign(ctx context.Context, task *task) error {
 			return err
 		}
 	}
-	ops, err := settingsOf(apex, []string{"dnssec=" + cmp.Or(task.zone.DNSSEC, "on")})
+	ops, err := parseSettings(apex, []string{"dnssec=" + cmp.Or(task.zone.DNSSEC, "on")})
 	if err == nil {
-		err = t.patiently(ctx, func(ctx context.Context) error { return t.Node.ImportZoneKeys(ctx, apex, task.keys) })
+		err = t.retry(ctx, func(ctx context.Context) error { return t.Node.ImportZoneKeys(ctx, apex, task.keys) })
 	}
 	if err == nil {
-		err = t.patiently(ctx, do(ops...))
+		err = t.retry(ctx, do(ops...))
 	}
-	if err == nil && task.viewed != nil {
-		for ops := task.viewed.later; len(ops) > 0 && err == nil; {
-			n := fit(ops)
-			if err = t.patiently(ctx, do(ops[:n]...)); err == nil {
-				t.done.Records += n
+	if err == nil && task.merged != nil {
+		for ops := task.merged.deferred; len(ops) > 0 && err == nil; {
+			n := countFitting(ops)
+			if err = t.retry(ctx, do(ops[:n]...)); err == nil {
+				t.result.Records += n
 			}
 			ops = ops[n:]
 		}
 	}
-	if err == nil && task.notes {
-		err = t.patiently(ctx, do(record.Op{Kind: record.OpRemoveRRset, Owner: apex, Type: typeSigning}))
+	if err == nil && task.hasSigningState {
+		err = t.retry(ctx, do(record.Op{Kind: record.OpRemoveRRset, Owner: apex, Type: typeSigning}))
 	}
 	if ctx.Err() != nil {
 		return err
 	}
 	if err != nil {
-		t.fail("zone "+apex.String(), fmt.Errorf("it is here, and not signed here yet: %w; bring its keys by `eider dnssec import`, then `eider zone set %s dnssec=on`", err, apex))
+		t.fail("zone "+apex.String(), fmt.Errorf("imported, but not signed yet: %w; run `eider dnssec import`, then `eider zone set %s dnssec=on`", err, apex))
 		return nil
 	}
-	t.done.Signed++
+	t.result.Signed++
 	return nil
 }

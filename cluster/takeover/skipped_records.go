@@ -23,10 +23,10 @@ type skippedRecord struct {
 	reason string
 }
 
-// skipInvalid removes the records because of which the state machine refuses a zone. If that does
-// not help, item.err is the reason. It does not change a file that the old server itself rejects.
-func (t *Takeover) skipInvalid(ctx context.Context, r *dryRun, item *task) {
-	if z := item.zone; z.File != "" && z.Text != nil && !item.text {
+// skipInvalid removes the records that make the state machine refuse a zone. If that does not help,
+// item.err is the reason. It does not change a file that the old server itself rejects.
+func (t *Importer) skipInvalid(ctx context.Context, r *dryRun, item *task) {
+	if z := item.zone; z.File != "" && z.Text != nil && !item.fromText {
 		if _, err := z.Text(ctx); err != nil && !errors.Is(err, exec.ErrNotFound) {
 			return
 		}
@@ -36,7 +36,7 @@ func (t *Takeover) skipInvalid(ctx context.Context, r *dryRun, item *task) {
 		return // item.err is set already
 	}
 	at := func(file string, line int) plan.Location {
-		if item.text { // generated text has no line numbers that the operator could look up
+		if item.fromText { // generated text has no line numbers that the operator could look up
 			return item.zone.At
 		}
 		return plan.Location{File: file, Line: line}
@@ -71,7 +71,7 @@ func (t *Takeover) skipInvalid(ctx context.Context, r *dryRun, item *task) {
 		return
 	}
 	content := Content{filtered: bytes.NewReader(text), skipped: out}
-	if content.err = content.take(item.zone, item.zone.Source(), content.filtered, t.Lenient); content.err != nil {
+	if content.err = content.summarize(item.zone, item.zone.Source(), content.filtered, t.Lenient); content.err != nil {
 		return
 	}
 	item.Content = content
@@ -88,14 +88,14 @@ func (t *Takeover) skipInvalid(ctx context.Context, r *dryRun, item *task) {
 func readRecords(ctx context.Context, task *task, lenient bool) (records []zonefile.RR, out []skippedRecord, err error) {
 	z := task.zone
 	path, content := z.File, io.ReaderAt(nil)
-	if task.text || path == "" {
+	if task.fromText || path == "" {
 		b, err := z.Text(ctx)
 		if err != nil {
 			return nil, nil, err
 		}
 		path, content = z.Source(), bytes.NewReader(b)
 	}
-	o := options(z, content, lenient)
+	o := readOptions(z, content, lenient)
 	o.Unread = func(u zonefile.Unread) error {
 		out = append(out, skippedRecord{plan.Location{File: u.File, Line: u.Line}, u.Name(), u.What})
 		return nil
@@ -111,7 +111,7 @@ func readRecords(ctx context.Context, task *task, lenient bool) (records []zonef
 
 // findRefused adds the records of a zone one by one. For each record it returns the reason why the
 // state machine refuses it, or an empty string if the record is valid.
-func (t *Takeover) findRefused(ctx context.Context, r *dryRun, z *plan.Zone, records []zonefile.RR) ([]string, error) {
+func (t *Importer) findRefused(ctx context.Context, r *dryRun, z *plan.Zone, records []zonefile.RR) ([]string, error) {
 	var apex []byte
 	var order [3][]int // delegations, then POOL and ALIAS, then the records that may conflict with these
 	for i := range records {
@@ -133,7 +133,7 @@ func (t *Takeover) findRefused(ctx context.Context, r *dryRun, z *plan.Zone, rec
 	if err != nil {
 		return nil, err
 	}
-	zone := &task{zone: &plan.Zone{At: z.At, Apex: z.Apex, Text: func(context.Context) ([]byte, error) { return apex, nil }}, Content: Content{text: true}}
+	zone := &task{zone: &plan.Zone{At: z.At, Apex: z.Apex, Text: func(context.Context) ([]byte, error) { return apex, nil }}, Content: Content{fromText: true}}
 	if bad := t.load(ctx, cluster, []*task{zone}, func(_ *task, l admin.Loaded) { err = l.Err }); bad != nil || err != nil {
 		return nil, errors.Join(bad, err)
 	}
@@ -175,12 +175,12 @@ func (t *Takeover) findRefused(ctx context.Context, r *dryRun, z *plan.Zone, rec
 	return reasons, nil
 }
 
-// remarkSkipped adds a remark for each skipped record of a zone.
-func (t *Takeover) remarkSkipped(task *task) {
+// reportSkipped adds a remark for each skipped record of a zone.
+func (t *Importer) reportSkipped(task *task) {
 	if task.err != nil {
 		return
 	}
 	for _, out := range task.skipped {
-		t.Plan.NotImported(out.at, "", "the record %s: %s", out.record, out.reason)
+		t.Plan.NotImported(out.at, "", "record %s: %s", out.record, out.reason)
 	}
 }

@@ -1,9 +1,8 @@
-// Package takeover makes zones, keys and rules of another nameserver's those of a cluster, as a
-// plan says.
+// Package takeover imports the zones, TSIG keys and access rules of another nameserver into a
+// cluster.
 //
-// It owns what is looked at before anything is done, how a plan is shown, and the order in which it
-// is carried out, by what any admin.Client can ask. It must never know which server a plan is from:
-// the packages below read those.
+// It validates a plan.Plan, displays it, and runs it through an admin.Client. It must not depend on
+// a particular server: its subpackages read the configurations.
 package takeover
 
 import (
@@ -20,65 +19,66 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Takeover is a plan and what a cluster has of it. It is for one goroutine.
-type Takeover struct {
+// Importer imports a plan into a cluster. Call Prepare before any other method. It is not safe for
+// concurrent use.
+type Importer struct {
 	Plan *plan.Plan
-	Node *admin.Client // nil: it is shown as for an empty cluster
+	Node *admin.Client // if nil, the cluster is assumed to be empty
 
-	Lenient  bool             // as admin.Loader
-	Without  access.Operation // who may do these is left out
-	Open     bool             // zones are taken that rules of the cluster open to more than the old server lets in
+	Lenient  bool             // see admin.Loader
+	Without  access.Operation // operations whose access rules are not imported
+	Open     bool             // import zones even if existing access rules allow clients that the old server denies
 	Patience time.Duration
-	// Progress is told now and then how many zones are done; nil: it is not.
+	// Progress, if not nil, is called after each batch of zones.
 	Progress func(done, of int)
 
-	tasks  []task
-	keys   []keyTask
-	views  []viewTask
-	rules  []access.Rule        // to be made
-	alike  int                  // rules that are there already
-	others map[record.Name]bool // zones of the cluster that are not in the plan, in lower case
-	lacks  error                // what has to be there first
+	tasks         []task
+	keys          []keyTask
+	views         []viewTask
+	rules         []access.Rule        // to add
+	existingRules int                  // number of planned rules that exist already
+	otherZones    map[record.Name]bool // zones of the cluster that are not in the plan, in lower case
+	blocker       error                // unmet prerequisite
 
 	ruleKeys map[ruleKey]int
 	ruleIDs  map[string]int // by the text of a rule for every zone
-	done     Done
+	result   Result
 }
 
-// task is a zone of the plan.
+// task is the import state of one zone.
 type task struct {
 	zone   *plan.Zone
-	here   bool // the cluster has a zone of that name
+	exists bool // the cluster already has the zone
 	serial uint32
-	viewed *viewed // the zone, if it is made of what several views have
+	merged *mergedZone // nil unless the zone is merged from several views
 	Content
 }
 
-// keyTask is a key of the plan.
+// keyTask is the import state of one TSIG key.
 type keyTask struct {
-	key   *plan.Key
-	here  bool
-	other bool // what is here of that name has another secret
+	key       *plan.Key
+	exists    bool
+	conflicts bool // the existing key has a different secret or algorithm
 
-	unmade []string // rules that would name it
+	skippedRules []string // rules that are skipped because of the conflict
 }
 
-// Look finds out what the cluster has already and reads the content of all other zones, so that
-// what cannot be done is known before anything is.
-func (t *Takeover) Look(ctx context.Context) error {
-	here := make(map[record.Name]uint32)
+// Prepare compares the plan with the cluster and validates all new zones, so that problems are
+// known before anything changes.
+func (t *Importer) Prepare(ctx context.Context) error {
+	existing := make(map[record.Name]uint32)
 	var rules []access.Rule
 	if t.Node != nil {
 		_, err := t.Node.Zones(ctx, func(z admin.ZoneInfo) error {
 			apex, err := record.ParseName(z.Zone)
-			here[apex.Lower()] = z.Serial
+			existing[apex.Lower()] = z.Serial
 			return err
 		})
 		if err == nil {
 			rules, err = t.Node.Rules(ctx)
 		}
 		if err == nil {
-			err = t.lookKeys(ctx)
+			err = t.compareKeys(ctx)
 		}
 		if err != nil {
 			return err
@@ -91,89 +91,89 @@ func (t *Takeover) Look(ctx context.Context) error {
 	t.tasks = make([]task, len(t.Plan.Zones))
 	for i := range t.tasks {
 		z := &t.Plan.Zones[i]
-		serial, ok := here[z.Apex.Lower()]
-		t.tasks[i] = task{zone: z, here: ok, serial: serial}
+		serial, ok := existing[z.Apex.Lower()]
+		t.tasks[i] = task{zone: z, exists: ok, serial: serial}
 		if len(z.InViews) > 0 {
-			t.tasks[i].viewed = overViews(z, t.Lenient)
-			t.tasks[i].zone = &t.tasks[i].viewed.Zone
+			t.tasks[i].merged = mergeViews(z, t.Lenient)
+			t.tasks[i].zone = &t.tasks[i].merged.Zone
 		}
 	}
-	t.others = make(map[record.Name]bool)
-	for apex := range here {
-		t.others[apex] = true
+	t.otherZones = make(map[record.Name]bool)
+	for apex := range existing {
+		t.otherZones[apex] = true
 	}
 	for i := range t.tasks {
-		delete(t.others, t.tasks[i].zone.Apex.Lower())
+		delete(t.otherZones, t.tasks[i].zone.Apex.Lower())
 	}
-	if err := t.look(ctx); err != nil {
+	if err := t.validateZones(ctx); err != nil {
 		return err
 	}
 	for i := range t.tasks {
-		t.remarkSkipped(&t.tasks[i])
-		t.remarkViews(&t.tasks[i])
-		if task := &t.tasks[i]; task.zone.Secondary() && !task.here && task.err == nil {
-			t.Plan.Difference(task.zone.At, "`allow-transfer` and `also-notify` at the primaries, or what they call it", "secondary zones are pulled by the nodes, from their own addresses, and answered from then on; their primaries have to let them")
+		t.reportSkipped(&t.tasks[i])
+		t.reportViews(&t.tasks[i])
+		if task := &t.tasks[i]; task.zone.Secondary() && !task.exists && task.err == nil {
+			t.Plan.Difference(task.zone.At, "add the nodes to `allow-transfer` and `also-notify`, or their equivalents, on the primaries", "each node transfers secondary zones from its own address and serves them after the first transfer; the primaries must allow that")
 		}
-		if task := &t.tasks[i]; task.keys != nil && len(task.shown) == 0 && task.err == nil {
-			t.Plan.Difference(task.zone.At, "`eider dnssec ds-seen ZONE TAG`, if `dig DS ZONE` shows one", "zones that come without signatures are signed here with the keys they had; the cluster does not know yet which DS their parent has")
+		if task := &t.tasks[i]; task.keys != nil && len(task.dnskeys) == 0 && task.err == nil {
+			t.Plan.Difference(task.zone.At, "`eider dnssec ds-seen ZONE TAG`, if `dig DS ZONE` shows one", "zones without stored signatures are signed with their existing keys; the cluster does not know yet which DS records the parent zone has")
 		}
 		if task := &t.tasks[i]; task.Signed && task.keys == nil && !task.zone.Unsigned && task.err == nil {
-			t.Plan.Difference(task.zone.At, "sign it again before they end, then `eider zone replace ZONE FILE`; or pull it from its signer", "signatures in a zone file are served as they are, and no longer fit after the first change of the zone here")
+			t.Plan.Difference(task.zone.At, "re-sign the file before they expire and run `eider zone replace ZONE FILE`; or make the zone a secondary of its signer", "signatures in zone files are served unchanged and become invalid when the zone is modified")
 		}
 	}
-	t.remarkSpoiled()
-	if err := t.lookViews(ctx); err != nil {
+	t.reportKeyConflicts()
+	if err := t.compareViews(ctx); err != nil {
 		return err
 	}
 	if err := t.planRules(rules); err != nil {
 		return err
 	}
-	return t.lookSecret(ctx)
+	return t.checkSecret(ctx)
 }
 
-// remarkSpoiled names zones that are pulled, or told of, with a key that is another one here.
-func (t *Takeover) remarkSpoiled() {
+// reportKeyConflicts adds a remark for each zone whose primaries or NOTIFY targets use a key that
+// has a different secret in the cluster.
+func (t *Importer) reportKeyConflicts() {
 	for _, k := range t.keys {
 		name := "%" + strings.TrimSuffix(k.key.Name.String(), ".")
 		for i := range t.tasks {
 			task := &t.tasks[i]
-			if k.other && !task.here && task.err == nil && slices.ContainsFunc(task.zone.Settings, func(s string) bool {
+			if k.conflicts && !task.exists && task.err == nil && slices.ContainsFunc(task.zone.Settings, func(s string) bool {
 				return slices.ContainsFunc(strings.FieldsFunc(s, func(r rune) bool { return r == ',' || r == '#' }), func(server string) bool { return strings.HasSuffix(server, name) })
 			}) {
-				t.Plan.NotImported(task.zone.At, "`eider key remove` it first, or give one of them another name", "servers are asked or told with the key %s, which has another secret here, so they will refuse it", k.key.Name)
+				t.Plan.NotImported(task.zone.At, "run `eider key remove` first, or rename one of the keys", "key %s has a different secret in the cluster, so primaries and NOTIFY targets will reject it", k.key.Name)
 			}
 		}
 	}
 }
 
-// Lacks says what the cluster has to have before the plan can be carried out, nil if nothing is
-// missing.
-func (t *Takeover) Lacks() error { return t.lacks }
+// CheckPrerequisites returns an error if the cluster cannot run the import yet.
+func (t *Importer) CheckPrerequisites() error { return t.blocker }
 
-// lookSecret finds out whether keys can be kept, if there are any.
-func (t *Takeover) lookSecret(ctx context.Context) error {
-	if t.lacks != nil {
+// checkSecret verifies that the node can seal keys, if the import adds any.
+func (t *Importer) checkSecret(ctx context.Context) error {
+	if t.blocker != nil {
 		return nil
 	}
-	needs := slices.ContainsFunc(t.keys, func(k keyTask) bool { return !k.here }) || slices.ContainsFunc(t.tasks, func(task task) bool { return task.keys != nil })
+	needs := slices.ContainsFunc(t.keys, func(k keyTask) bool { return !k.exists }) || slices.ContainsFunc(t.tasks, func(task task) bool { return task.keys != nil })
 	if !needs || t.Node == nil {
 		return nil
 	}
 	st, err := t.Node.Status(ctx)
 	if err == nil && st.SecretID == "none" {
-		t.lacks = errors.New("the node has no secret to seal keys with; run `eider key init-secret`, and copy the file to every node")
+		t.blocker = errors.New("the node has no secret to seal keys with; run `eider key init-secret`, and copy the file to every node")
 	}
 	return err
 }
 
-// lookKeys compares the keys of the plan with those of the cluster.
-func (t *Takeover) lookKeys(ctx context.Context) error {
-	have, err := t.Node.Keys(ctx)
+// compareKeys compares the TSIG keys of the plan with those of the cluster.
+func (t *Importer) compareKeys(ctx context.Context) error {
+	existing, err := t.Node.Keys(ctx)
 	if err != nil {
 		return err
 	}
 	names := make(map[record.Name]bool)
-	for _, k := range have {
+	for _, k := range existing {
 		name, err := record.ParseName(k.Name)
 		if err != nil {
 			return err
@@ -182,37 +182,37 @@ func (t *Takeover) lookKeys(ctx context.Context) error {
 	}
 	for _, key := range t.Plan.Refused {
 		if names[key] {
-			t.Plan.NotImported(plan.Location{File: "the cluster"}, "`eider key remove`, or another cluster", "the key %s is here, and the old server refuses who signs with it: what is open without a key is open to them", key)
+			t.Plan.NotImported(plan.Location{File: "the cluster"}, "`eider key remove`, or import into another cluster", "key %s exists in the cluster, but the old server refuses it; requests signed with it get the same access as unsigned ones", key)
 		}
 	}
 	for i := range t.Plan.Keys {
-		k := keyTask{key: &t.Plan.Keys[i], here: names[t.Plan.Keys[i].Name]}
-		if k.here {
-			held, err := t.Node.Key(ctx, k.key.Name)
+		k := keyTask{key: &t.Plan.Keys[i], exists: names[t.Plan.Keys[i].Name]}
+		if k.exists {
+			stored, err := t.Node.Key(ctx, k.key.Name)
 			if err != nil {
 				return fmt.Errorf("key %s: %w", k.key.Name, err)
 			}
-			k.other = held.Secret != k.key.Secret || held.Algorithm != k.key.Algorithm
+			k.conflicts = stored.Secret != k.key.Secret || stored.Algorithm != k.key.Algorithm
 		}
 		t.keys = append(t.keys, k)
 	}
 	return nil
 }
 
-// Nothing tells whether there is nothing to do.
-func (t *Takeover) Nothing() bool {
+// IsEmpty reports whether there is nothing to import.
+func (t *Importer) IsEmpty() bool {
 	for i := range t.tasks {
-		if !t.tasks[i].here && t.tasks[i].err == nil {
+		if !t.tasks[i].exists && t.tasks[i].err == nil {
 			return false
 		}
 	}
 	for _, k := range t.keys {
-		if !k.here {
+		if !k.exists {
 			return false
 		}
 	}
-	return len(t.rules) == 0 && !slices.ContainsFunc(t.views, func(v viewTask) bool { return !v.here })
+	return len(t.rules) == 0 && !slices.ContainsFunc(t.views, func(v viewTask) bool { return !v.exists })
 }
 
-// errRules: the rules would not fit.
-var errRules = errors.New("too many rules")
+// errTooManyRules means that the import would exceed record.MaxAccess.
+var errTooManyRules = errors.New("too many rules")

@@ -12,19 +12,19 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// viewsRoute has the views of a cluster; viewsLevel is the feature level they need.
+// The API route for views, and the feature level that they require.
 const (
 	viewsRoute = "/eider/v1/views"
 	viewsLevel = 5
 )
 
-// viewTask is a view of the plan.
+// viewTask is the import state of one view.
 type viewTask struct {
 	record.ClientView
-	here bool
+	exists bool
 }
 
-func sorted(list []netip.Prefix) []netip.Prefix {
+func sortedPrefixes(list []netip.Prefix) []netip.Prefix {
 	return slices.SortedFunc(slices.Values(list), netip.Prefix.Compare)
 }
 
@@ -36,43 +36,43 @@ func (v *viewTask) String() string {
 	return strings.Join(words, " ")
 }
 
-// lookViews finds out which views the cluster has. One of the same name for other clients would
-// show them what they did not see before.
-func (t *Takeover) lookViews(ctx context.Context) error {
+// compareViews compares the views of the plan with those of the cluster. An existing view of the
+// same name with other clients blocks the import, since it would expose records to them.
+func (t *Importer) compareViews(ctx context.Context) error {
 	if len(t.Plan.Views) == 0 {
 		return nil
 	}
-	var have []record.ClientView
+	var existing []record.ClientView
 	if t.Node != nil {
 		level, err := t.Node.FeatureLevel(ctx)
 		if err != nil {
 			return err
 		}
 		if level < viewsLevel {
-			t.lacks = fmt.Errorf("views need feature level %d, and the cluster is at %d; upgrade all nodes, then `eider cluster upgrade`", viewsLevel, max(level, 1))
-		} else if have, err = admin.Call[[]record.ClientView](ctx, t.Node, "GET", viewsRoute, nil); err != nil {
+			t.blocker = fmt.Errorf("views need feature level %d, and the cluster is at %d; upgrade all nodes, then run `eider cluster upgrade finish`", viewsLevel, max(level, 1))
+		} else if existing, err = admin.Call[[]record.ClientView](ctx, t.Node, "GET", viewsRoute, nil); err != nil {
 			return err
 		}
 	}
 	for _, v := range t.Plan.Views {
 		task := viewTask{ClientView: v}
-		for _, other := range have {
+		for _, other := range existing {
 			switch {
 			case other.Name != v.Name:
 				for _, p := range v.Prefixes {
 					if slices.Contains(other.Prefixes, p) {
-						t.lacks = inAnother(p.String(), other.Name, v.Name)
+						t.blocker = viewConflict(p.String(), other.Name, v.Name)
 					}
 				}
 				for _, p := range v.Places() {
 					if slices.Contains(other.Places(), p) {
-						t.lacks = inAnother(p, other.Name, v.Name)
+						t.blocker = viewConflict(p, other.Name, v.Name)
 					}
 				}
-			case slices.Equal(sorted(other.Prefixes), sorted(v.Prefixes)) && slices.Equal(slices.Sorted(slices.Values(other.Places())), slices.Sorted(slices.Values(v.Places()))):
-				task.here = true
+			case slices.Equal(sortedPrefixes(other.Prefixes), sortedPrefixes(v.Prefixes)) && slices.Equal(slices.Sorted(slices.Values(other.Places())), slices.Sorted(slices.Values(v.Places()))):
+				task.exists = true
 			default:
-				t.lacks = errors.New("the cluster has a view " + v.Name + " for other clients; `eider view remove " + v.Name + "` first, or give the view another name in the config")
+				t.blocker = errors.New("view " + v.Name + " exists in the cluster with different clients; run `eider view remove " + v.Name + "` first, or rename the view in the configuration")
 			}
 		}
 		t.views = append(t.views, task)
@@ -80,24 +80,24 @@ func (t *Takeover) lookViews(ctx context.Context) error {
 	return nil
 }
 
-func inAnother(clients, here, there string) error {
-	return fmt.Errorf("the clients of %s are in view %s of the cluster, and would be in view %s: `eider view set` or `eider view remove` one of them first", clients, here, there)
+func viewConflict(clients, existing, imported string) error {
+	return fmt.Errorf("clients in %s belong to the existing view %s and to the imported view %s; run `eider view set` or `eider view remove` first", clients, existing, imported)
 }
 
-// addViews makes the views, which records for their clients need.
-func (t *Takeover) addViews(ctx context.Context) error {
+// addViews creates the views. They must exist before their records.
+func (t *Importer) addViews(ctx context.Context) error {
 	for _, v := range t.views {
-		if v.here {
+		if v.exists {
 			continue
 		}
-		err := t.patiently(ctx, func(ctx context.Context) error {
+		err := t.retry(ctx, func(ctx context.Context) error {
 			_, err := admin.Call[record.ClientView](ctx, t.Node, "POST", viewsRoute, v.ClientView)
 			return err
 		})
 		if err != nil {
 			return fmt.Errorf("view %s: %w", v.Name, err)
 		}
-		t.done.Views++
+		t.result.Views++
 	}
 	return nil
 }

@@ -1,8 +1,7 @@
 // Package bind reads BIND's named.conf into a plan.
 //
-// It owns the grammar of the file, what its statements mean with their defaults and how they are
-// inherited, and the way to zone files that only BIND's own programs read. It must never know
-// nodes, nor other servers.
+// It implements the grammar, defaults and inheritance of the statements, and runs BIND's tools for
+// files in binary formats. It must not depend on nodes or on other servers.
 package bind
 
 import (
@@ -16,25 +15,25 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// scope holds the options of one level, over those of the level above it.
+// scope holds the statements of an options, view or zone block, and inherits from its parent.
 type scope struct {
-	own   map[string]*statement // by name
-	above *scope
+	statements map[string]*statement // by name
+	parent     *scope
 }
 
-func newScope(block []statement, above *scope) *scope {
-	s := &scope{own: make(map[string]*statement, len(block)), above: above}
+func newScope(block []statement, parent *scope) *scope {
+	s := &scope{statements: make(map[string]*statement, len(block)), parent: parent}
 	for i := range block {
-		s.own[block[i].name()] = &block[i]
+		s.statements[block[i].name()] = &block[i]
 	}
 	return s
 }
 
-// find is the statement that counts, of the names it goes by, nil if there is none.
+// find returns the innermost statement with one of the names, or nil.
 func (s *scope) find(names ...string) *statement {
-	for ; s != nil; s = s.above {
+	for ; s != nil; s = s.parent {
 		for _, name := range names {
-			if st := s.own[name]; st != nil {
+			if st := s.statements[name]; st != nil {
 				return st
 			}
 		}
@@ -42,7 +41,7 @@ func (s *scope) find(names ...string) *statement {
 	return nil
 }
 
-// value is the first word behind the name that counts, in lower case.
+// value returns the first argument of that statement in lower case, or "".
 func (s *scope) value(names ...string) string {
 	if st := s.find(names...); st != nil {
 		return strings.ToLower(st.text(1))
@@ -50,35 +49,35 @@ func (s *scope) value(names ...string) string {
 	return ""
 }
 
-// reader makes the plan of one config.
+// reader builds the plan for one configuration or view.
 type reader struct {
 	plan.Options
 	plan *plan.Plan
-	dir  string // the folder other files are relative to
+	dir  string // base of relative paths
 
-	acls       map[string]*statement
-	lists      map[string]*statement    // of primaries and others
-	tls        map[string][]statement   // how servers are to prove who they are
-	policies   map[string][]statement   // of signing
-	template   map[string]*statement    // of zones
-	peers      []peer                   // keys that go with addresses
-	rules      map[string][]access.Rule // made already, by operation and list
-	rulesByKey map[ruleKey][]access.Rule
-	follow     map[record.Name]statement
-	unwanted   map[record.Name]bool // keys that are only turned away, in lower case
+	acls         map[string]*statement
+	lists        map[string]*statement // primaries and remote-servers statements
+	tls          map[string][]statement
+	policies     map[string][]statement   // dnssec-policy statements
+	templates    map[string]*statement    // zone templates
+	peers        []peer                   // server statements with a key
+	rules        map[string][]access.Rule // cache, by operation and list
+	rulesByKey   map[ruleKey][]access.Rule
+	catalogZones map[record.Name]statement
+	refusedKeys  map[record.Name]bool // keys that grant no access, in lower case
 
-	gate   gate             // who gets to the zones at all
-	entry  plan.Location    // where that is said
-	closed access.Operation // what nobody may do in any zone
-	left   int              // how many elements of the list at hand may follow
-	merged bool             // the plan becomes part of one of all views
-	placed bool             // a view may be for the clients of a country
+	gate      gate             // clients that reach the zones
+	viewAt    plan.Location    // location of the view
+	closed    access.Operation // operations denied in all zones
+	budget    int              // remaining number of elements for the current list
+	merged    bool             // the plan will be merged with those of other views
+	byCountry bool             // views may match clients by country
 }
 
-// defaultDir is where named runs, unless it is told.
+// defaultDir is the default working directory of named.
 const defaultDir = "/var/cache/bind"
 
-// Read reads a named.conf and all it includes.
+// Read reads a named.conf and its includes.
 func Read(path string, o plan.Options) (*plan.Plan, error) {
 	r := newReader(o)
 	text, err := r.Files.Read(path)
@@ -95,14 +94,14 @@ func Read(path string, o plan.Options) (*plan.Plan, error) {
 func newReader(o plan.Options) *reader {
 	return &reader{
 		Options: o, plan: plan.New("BIND", o), acls: map[string]*statement{}, lists: map[string]*statement{}, tls: map[string][]statement{},
-		policies: map[string][]statement{}, template: map[string]*statement{}, rules: map[string][]access.Rule{}, rulesByKey: map[ruleKey][]access.Rule{}, follow: map[record.Name]statement{}, unwanted: map[record.Name]bool{},
+		policies: map[string][]statement{}, templates: map[string]*statement{}, rules: map[string][]access.Rule{}, rulesByKey: map[ruleKey][]access.Rule{}, catalogZones: map[record.Name]statement{}, refusedKeys: map[record.Name]bool{},
 	}
 }
 
-// parse reads a file with those it includes. named reads them relative to the folder it is in by
-// then; a copy of the files may have them beside the one that names them.
+// parse parses a file and its includes. Like named, it resolves them against the directory option;
+// before that option, against the including file.
 func (r *reader) parse(path string, text []byte, depth int) ([]statement, error) {
-	p := parser{file: path, text: text, seen: func(s *statement) {
+	p := parser{file: path, text: text, onTopLevel: func(s *statement) {
 		if s.name() == "options" {
 			if dir := newScope(s.block(), nil).find("directory"); dir != nil {
 				r.dir = r.Files.Path(filepath.Dir(path), dir.text(1))
@@ -120,37 +119,37 @@ func (r *reader) parse(path string, text []byte, depth int) ([]statement, error)
 	return p.parse()
 }
 
-// read takes in the statements of the top level.
+// read processes the top-level statements.
 func (r *reader) read(all []statement) error {
 	global := &scope{}
 	var views []*statement
-	var zones []found
+	var zones []scopedZone
 	for i := range all {
 		switch s := &all[i]; s.name() {
 		case "options":
-			if global.own != nil {
-				return fmt.Errorf("%s: there are `options` already; a config has them once", s.at)
+			if global.statements != nil {
+				return fmt.Errorf("%s: duplicate `options` statement", s.at)
 			}
 			global = newScope(s.block(), nil)
 		case "view":
-			if inClass(s) {
+			if isClassIN(s) {
 				views = append(views, s)
 			}
 		}
 	}
 	r.dir = cmp.Or(r.dir, r.Files.Path("", defaultDir))
 	if len(views) > 1 && r.View == "" {
-		return r.allViews(all, views, global)
+		return r.readAllViews(all, views, global)
 	}
-	view, err := r.view(views)
+	view, err := r.selectView(views)
 	if err != nil {
 		return err
 	}
 	for i := range all {
 		if s := &all[i]; s.name() == "zone" {
-			zones = append(zones, found{s, global})
+			zones = append(zones, scopedZone{s, global})
 		} else if !r.define(s) && !r.ZonesOnly {
-			r.closed |= r.plan.CheckOption(s.at, top, s.name(), "the config")
+			r.closed |= r.plan.CheckOption(s.at, topLevelOptions, s.name(), "the configuration")
 		}
 	}
 	if view != nil {
@@ -160,49 +159,49 @@ func (r *reader) read(all []statement) error {
 	}
 	for i := range all {
 		if all[i].name() == "options" {
-			r.closed |= r.judge(all[i].block(), "options")
+			r.closed |= r.checkOptions(all[i].block(), "options")
 		}
 	}
-	r.gate = everyone
-	within := global
+	r.gate = openGate
+	enclosing := global
 	if !r.ZonesOnly {
 		closed := r.closed
-		r.dropUnwanted(all, view, func() {
+		r.refuseUselessKeys(all, view, func() {
 			r.closed = closed
-			r.enter(global, views, view)
+			r.buildGate(global, views, view)
 		})
 	}
 	if view != nil {
-		within = newScope(view.block(), global)
-		r.closed |= r.judge(view.block(), "view")
-		zones = append(zones, r.zonesOf(views, view, global)...)
+		enclosing = newScope(view.block(), global)
+		r.closed |= r.checkOptions(view.block(), "view")
+		zones = append(zones, r.viewZones(views, view, global)...)
 	}
-	r.catalogs(within)
-	added, err := r.added(within)
+	r.findCatalogs(enclosing)
+	added, err := r.addedZones(enclosing)
 	if err != nil {
 		return err
 	}
-	for _, z := range append(added, zones...) { // named takes what was changed by rndc, too
-		if err := r.zone(z.statement, z.within); err != nil {
+	for _, z := range append(added, zones...) { // zones changed by rndc take precedence, as in named
+		if err := r.addZone(z.statement, z.enclosing); err != nil {
 			return err
 		}
 	}
-	r.dropControls(all)
-	r.listens(all)
+	r.dropControlKeys(all)
+	r.addListeners(all)
 	return nil
 }
 
-// dropControls leaves the keys of rndc out.
-func (r *reader) dropControls(all []statement) {
+// dropControlKeys removes the keys that only rndc uses.
+func (r *reader) dropControlKeys(all []statement) {
 	for i := range all {
 		if all[i].name() != "controls" {
 			continue
 		}
 		for _, channel := range all[i].block() {
 			for _, w := range channel.words {
-				for _, k := range w.block { // who may, and the keys
+				for _, k := range w.block { // the allow and keys lists
 					if key, err := record.ParseName(k.text(0)); err == nil && r.plan.DropUnused(key) {
-						r.plan.Difference(k.at, ofControl, "the key %q is for rndc alone", k.text(0))
+						r.plan.Difference(k.at, hintControl, "key %q is only used by rndc and is skipped", k.text(0))
 					}
 				}
 			}
@@ -210,7 +209,7 @@ func (r *reader) dropControls(all []statement) {
 	}
 }
 
-// define takes in what zones refer to by its name; false: it is something else.
+// define registers a statement that others refer to by name, and reports whether s is one.
 func (r *reader) define(s *statement) bool {
 	name := strings.ToLower(s.text(1))
 	switch s.name() {
@@ -221,9 +220,9 @@ func (r *reader) define(s *statement) bool {
 	case "tls":
 		r.tls[name] = s.block()
 	case "template":
-		r.template[name] = s
+		r.templates[name] = s
 	case "dnssec-policy":
-		if !s.hasBlock() { // of a view
+		if !s.hasBlock() { // a view refers to a policy
 			return false
 		}
 		r.policies[name] = s.block()
@@ -251,15 +250,15 @@ func (r *reader) define(s *statement) bool {
 	return true
 }
 
-// catalogs notes which zones are catalogs that named follows.
-func (r *reader) catalogs(in *scope) {
+// findCatalogs records the zones listed in catalog-zones.
+func (r *reader) findCatalogs(in *scope) {
 	s := in.find("catalog-zones")
 	if s == nil {
 		return
 	}
 	for _, c := range s.block() {
 		if apex, err := record.ParseName(c.text(1)); err == nil {
-			r.follow[apex.Lower()] = c
+			r.catalogZones[apex.Lower()] = c
 		}
 	}
 }

@@ -6,63 +6,61 @@ import (
 	"strings"
 )
 
-// topNames begin the statements outside of all blocks.
-var topNames = strings.Fields("acl controls dlz dnssec-policy dyndb http include key key-store logging managed-keys options parental-agents plugin primaries masters remote-servers server statistics-channels template tls trust-anchors trusted-keys view zone")
+// topLevelNames are the names of top-level statements.
+var topLevelNames = strings.Fields("acl controls dlz dnssec-policy dyndb http include key key-store logging managed-keys options parental-agents plugin primaries masters remote-servers server statistics-channels template tls trust-anchors trusted-keys view zone")
 
-// within are words that stand within a statement, though others begin with them.
-var within = strings.Fields("port tls http dscp dnsrps-enable")
+// inlineKeywords are statement names that also occur inside other statements.
+var inlineKeywords = strings.Fields("port tls http dscp dnsrps-enable")
 
-// whole tells whether a statement is one, or two without the semicolon between them: what the
-// second says would be passed over, and it may be what keeps people out. named refuses such a file,
-// too.
-func (p *parser) whole(s *statement, depth int) error {
-	names := topNames
+// checkSemicolon returns an error if s is two statements with a missing semicolon. The second would
+// be ignored, and it might restrict access. named also rejects such a file.
+func (p *parser) checkSemicolon(s *statement, depth int) error {
+	names := topLevelNames
 	if depth > 0 {
-		if _, known := options[s.name()]; !known {
+		if _, known := blockOptions[s.name()]; !known {
 			return nil
 		}
 		names = nil
 	}
-	ended := false // by a block, which is the end of most
+	afterBlock := false // the previous word is a block, which ends most statements
 	for i := range s.words {
 		w := &s.words[i]
-		begins := i > 1 && !w.quoted && !w.braces && !slices.Contains(within, strings.ToLower(w.text))
-		if begins && names == nil {
-			_, begins = options[strings.ToLower(w.text)]
-		} else if begins {
-			begins = slices.Contains(names, strings.ToLower(w.text))
+		startsStatement := i > 1 && !w.quoted && !w.braces && !slices.Contains(inlineKeywords, strings.ToLower(w.text))
+		if startsStatement && names == nil {
+			_, startsStatement = blockOptions[strings.ToLower(w.text)]
+		} else if startsStatement {
+			startsStatement = slices.Contains(names, strings.ToLower(w.text))
 		}
-		if begins || ended && depth == 0 || s.name() == "include" && i > 1 {
-			return p.errorAt(int(w.line), int(w.column), "a \";\" is missing before %q", clip(w.label()))
+		if startsStatement || afterBlock && depth == 0 || s.name() == "include" && i > 1 {
+			return p.errorAt(int(w.line), int(w.column), "missing \";\" before %q", truncate(w.label()))
 		}
-		ended = w.braces
+		afterBlock = w.braces
 	}
 	return nil
 }
 
-// isOnce tells whether a block has one of a statement: which of two counts would be a guess, and
-// they say who may do what.
-func isOnce(name string) bool {
+// mustBeUnique reports whether a statement may occur only once in a block. These statements affect
+// access, so the reader must not guess which one applies.
+func mustBeUnique(name string) bool {
 	return strings.HasPrefix(name, "allow-") || strings.HasPrefix(name, "match-") || slices.Contains([]string{"blackhole", "update-policy", "type", "file", "primaries", "masters"}, name)
 }
 
-// single tells whether a block has two of a statement that can be there once. named refuses such a
-// file, too.
-func (p *parser) single(block []statement) error {
+// checkDuplicates returns an error if block repeats a statement that must be unique, as named does.
+func (p *parser) checkDuplicates(block []statement) error {
 	for i := range block {
 		name := block[i].name()
-		if !isOnce(name) || block[i].words[0].quoted {
+		if !mustBeUnique(name) || block[i].words[0].quoted {
 			continue
 		}
 		if k := slices.IndexFunc(block[:i], func(s statement) bool { return s.name() == name }); k >= 0 {
 			w := block[i].words[0]
-			return fmt.Errorf("%s:%d:%d: %q is there already, in line %d; a block has one", block[i].at.File, w.line, w.column, name, block[k].at.Line)
+			return fmt.Errorf("%s:%d:%d: duplicate %q, first defined in line %d", block[i].at.File, w.line, w.column, name, block[k].at.Line)
 		}
 	}
 	return nil
 }
 
-// label names a word in a message.
+// label returns the text of w for messages.
 func (w *word) label() string {
 	if w.braces {
 		return "{"

@@ -9,77 +9,78 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// keyNames finds out what keys are named for.
-type keyNames struct {
-	acls   map[string]*statement
-	seen   map[string]bool      // lists that were looked through, by name and whether to turn away
-	denied map[record.Name]bool // somebody is turned away who signs with it; lower case
-	wanted map[record.Name]bool // it is named for anything else
-	sent   map[record.Name]bool // what is sent to other servers is signed with it
+// keyUsage records how a configuration uses its TSIG keys, by lower-case name.
+type keyUsage struct {
+	acls     map[string]*statement
+	seen     map[string]bool      // visited ACLs; negated ones have the prefix "!"
+	denied   map[record.Name]bool // used to deny access
+	allowed  map[record.Name]bool // used to allow access
+	outgoing map[record.Name]bool // signs requests to other servers
 }
 
-// dropUnwanted leaves keys out that let nobody in: they are named to turn away who signs with them,
-// or do not lead into the view. Without the key they are refused here, too.
-func (r *reader) dropUnwanted(all []statement, view *statement, enter func()) {
-	n := keyNames{r.acls, map[string]bool{}, map[record.Name]bool{}, map[record.Name]bool{}, map[record.Name]bool{}}
+// refuseUselessKeys removes the keys that grant no access: those that are only denied, and those
+// that do not match the view. Requests with an unknown key are refused, as they were before. enter
+// computes r.gate; it runs again after the removal.
+func (r *reader) refuseUselessKeys(all []statement, view *statement, enter func()) {
+	n := keyUsage{r.acls, map[string]bool{}, map[record.Name]bool{}, map[record.Name]bool{}, map[record.Name]bool{}}
 	for i := range all {
 		switch s := &all[i]; s.name() {
 		case "controls", "key", "acl":
 		case "view":
 			if s == view {
-				n.take(s.block(), false)
+				n.scan(s.block(), false)
 			}
 		default:
-			n.take(all[i:i+1], false)
+			n.scan(all[i:i+1], false)
 		}
 	}
 	remarks := len(r.plan.Remarks)
 	enter()
 	for _, k := range slices.Clone(r.plan.Keys) {
-		if n.sent[k.Name] || (n.wanted[k.Name] || !n.denied[k.Name]) && plan.MayAllowKey(r.gate.list, k.Name) {
+		if n.outgoing[k.Name] || (n.allowed[k.Name] || !n.denied[k.Name]) && plan.MayAllowKey(r.gate.list, k.Name) {
 			continue
 		}
 		r.plan.RefuseKey(k.Name)
-		r.unwanted[k.Name] = true
+		r.refusedKeys[k.Name] = true
 	}
 	r.plan.Remarks = r.plan.Remarks[:remarks]
-	for _, key := range slices.Sorted(maps.Keys(r.unwanted)) {
+	for _, key := range slices.Sorted(maps.Keys(r.refusedKeys)) {
 		r.plan.Remarks = append(r.plan.Remarks, plan.RefusedKeyRemark(key))
 	}
 	enter()
 }
 
-// take looks through blocks. not: who matches is turned away.
-func (n *keyNames) take(block []statement, not bool) {
+// scan records the keys in block. not means that the block is negated.
+func (n *keyUsage) scan(block []statement, not bool) {
 	for i := range block {
 		s := &block[i]
-		turned, words := not, s.words
+		negated, words := not, s.words
 		for len(words) > 0 && words[0].text == "!" {
-			turned, words = !turned, words[1:]
+			negated, words = !negated, words[1:]
 		}
 		if len(words) == 1 && !words[0].braces {
-			n.list(words[0].text, turned)
+			n.scanACL(words[0].text, negated)
 		}
 		for k := range words {
 			w := &words[k]
 			switch {
-			case w.braces && s.name() == "keys": // of a server
+			case w.braces && s.name() == "keys": // in a server statement
 				for _, key := range w.block {
-					n.signs(key.text(0))
+					n.addOutgoing(key.text(0))
 				}
 			case w.braces:
-				n.take(w.block, turned)
+				n.scan(w.block, negated)
 			case k == 1 && (words[0].is("key") || words[0].is("grant")):
-				n.key(w.text, turned)
+				n.addUse(w.text, negated)
 			case k > 0 && (words[k-1].is("key") || words[k-1].is("keys")): // ADDRESS key NAME
-				n.signs(w.text)
+				n.addOutgoing(w.text)
 			}
 		}
 	}
 }
 
-// list looks through an acl.
-func (n *keyNames) list(name string, not bool) {
+// scanACL records the keys in a named ACL.
+func (n *keyUsage) scanACL(name string, not bool) {
 	name = strings.ToLower(name)
 	acl, id := n.acls[name], name
 	if not {
@@ -87,23 +88,23 @@ func (n *keyNames) list(name string, not bool) {
 	}
 	if acl != nil && !n.seen[id] {
 		n.seen[id] = true
-		n.take(acl.block(), not)
+		n.scan(acl.block(), not)
 	}
 }
 
-func (n *keyNames) signs(text string) {
+func (n *keyUsage) addOutgoing(text string) {
 	if name, err := record.ParseName(text); err == nil {
-		n.sent[name.Lower()] = true
+		n.outgoing[name.Lower()] = true
 	}
 }
 
-func (n *keyNames) key(text string, not bool) {
+func (n *keyUsage) addUse(text string, not bool) {
 	name, err := record.ParseName(text)
 	switch {
 	case err != nil:
 	case not:
 		n.denied[name.Lower()] = true
 	default:
-		n.wanted[name.Lower()] = true
+		n.allowed[name.Lower()] = true
 	}
 }

@@ -2,11 +2,11 @@ package bind
 
 import "strings"
 
-// listens notes where named answers in plain DNS: `listen-on`, which may be there several times,
-// and else everywhere.
-func (r *reader) listens(all []statement) {
-	port, told := "", false
-	var at [][2]string
+// addListeners records the addresses for unencrypted DNS in all listen-on statements. The default
+// is all addresses.
+func (r *reader) addListeners(all []statement) {
+	port, hasListenOn := "", false
+	var addrs [][2]string
 	for i := range all {
 		if all[i].name() != "options" {
 			continue
@@ -16,33 +16,33 @@ func (r *reader) listens(all []statement) {
 			case "port":
 				port = s.text(1)
 			case "listen-on", "listen-on-v6":
-				told = told || s.name() == "listen-on"
-				own, plain := "", true
+				hasListenOn = hasListenOn || s.name() == "listen-on"
+				ownPort, plain := "", true
 				for k := 1; k < len(s.words) && !s.words[k].braces; k++ {
 					switch strings.ToLower(s.text(k)) {
 					case "port":
-						own = s.text(k + 1)
+						ownPort = s.text(k + 1)
 					case "tls", "http", "proxy":
 						plain = false
 					}
 				}
-				for _, one := range s.block() {
-					host := one.text(0)
+				for _, element := range s.block() {
+					host := element.text(0)
 					if host == "none" || !plain {
 						continue
 					}
 					if host == "any" || host == "localhost" || host == "localnets" {
 						host = map[string]string{"listen-on": "0.0.0.0", "listen-on-v6": "::"}[s.name()]
 					}
-					at = append(at, [2]string{host, own})
+					addrs = append(addrs, [2]string{host, ownPort})
 				}
 			}
 		}
 	}
-	if !told {
+	if !hasListenOn {
 		r.plan.AddListener("", port)
 	}
-	for _, a := range at {
+	for _, a := range addrs {
 		if a[1] == "" {
 			a[1] = port
 		}

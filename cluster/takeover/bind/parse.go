@@ -8,29 +8,29 @@ import (
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 )
 
-// word is one word of a statement, or a block in braces.
+// word is a token of a statement, or a block in braces.
 type word struct {
 	text   string
 	quoted bool
-	block  []statement // of a block; text is empty
-	braces bool        // it is a block
+	block  []statement // if braces is set; text is then empty
+	braces bool
 
-	line, column int32 // where it begins, from 1
+	line, column int32 // 1-based start position
 }
 
-// is tells whether the word is one of the config's own, not a name or value somebody chose.
+// is reports whether w is the given keyword. Quoted strings are never keywords.
 func (w *word) is(text string) bool { return !w.quoted && strings.EqualFold(w.text, text) }
 
-// statement is what ends in a semicolon.
+// statement is a sequence of words that ends with a semicolon.
 type statement struct {
 	at    plan.Location
 	words []word
 }
 
-// name is the first word in lower case, by which named knows a statement; empty for a block.
+// name returns the first word in lower case, or "" if it is a block.
 func (s *statement) name() string { return strings.ToLower(s.text(0)) }
 
-// text is word i, empty if there is none or it is a block.
+// text returns word i, or "" if it is missing or a block.
 func (s *statement) text(i int) string {
 	if i < len(s.words) {
 		return s.words[i].text
@@ -38,12 +38,12 @@ func (s *statement) text(i int) string {
 	return ""
 }
 
-// hasBlock tells whether the statement has a block, which may be empty.
+// hasBlock reports whether s has a block, which may be empty.
 func (s *statement) hasBlock() bool {
 	return slices.ContainsFunc(s.words, func(w word) bool { return w.braces })
 }
 
-// block is the first block of the statement, nil if it has none.
+// block returns the first block of s, or nil.
 func (s *statement) block() []statement {
 	for _, w := range s.words {
 		if w.braces {
@@ -53,42 +53,42 @@ func (s *statement) block() []statement {
 	return nil
 }
 
-// maxNesting is how deep blocks stand in one another.
+// maxNesting is the maximum nesting depth of blocks.
 const maxNesting = 64
 
-// parser reads the text of one file.
+// parser parses one file.
 type parser struct {
-	file string
-	text []byte
-	pos  int
-	line int
-	from int // where the line begins
-	// include gives the statements of what an include statement names; nil: it stays a statement.
+	file      string
+	text      []byte
+	pos       int
+	line      int
+	lineStart int // offset of the current line
+	// include returns the statements of included files. If it is nil, includes are not expanded.
 	include func(at plan.Location, pattern string) ([]statement, error)
-	// seen is told of each statement of the top as soon as it has been read; it may be nil.
-	seen func(*statement)
+	// onTopLevel, if not nil, is called as soon as a top-level statement is parsed.
+	onTopLevel func(*statement)
 }
 
 func (p *parser) at() plan.Location { return plan.Location{File: p.file, Line: p.line} }
 
 func (p *parser) errorf(format string, a ...any) error {
-	return p.errorAt(p.line, p.pos-p.from+1, format, a...)
+	return p.errorAt(p.line, p.pos-p.lineStart+1, format, a...)
 }
 
 func (p *parser) errorAt(line, column int, format string, a ...any) error {
 	return fmt.Errorf("%s:%d:%d: %s", p.file, line, column, fmt.Sprintf(format, a...))
 }
 
-// parse reads all statements of the file.
+// parse returns all statements of the file.
 func (p *parser) parse() ([]statement, error) {
 	p.line = 1
 	return p.statements(0)
 }
 
-// statements reads up to the end of the block at depth, or of the file at depth 0.
+// statements parses up to the end of the current block, or of the file at depth 0.
 func (p *parser) statements(depth int) ([]statement, error) {
 	if depth > maxNesting {
-		return nil, p.errorf("blocks stand in one another more than %d deep", maxNesting)
+		return nil, p.errorf("blocks are nested more than %d deep", maxNesting)
 	}
 	var all []statement
 	for {
@@ -110,20 +110,20 @@ func (p *parser) statements(depth int) ([]statement, error) {
 		if len(s.words) == 0 {
 			continue
 		}
-		if err := p.whole(&s, depth); err != nil {
+		if err := p.checkSemicolon(&s, depth); err != nil {
 			return nil, err
 		}
-		if depth == 0 && p.seen != nil {
-			p.seen(&s)
+		if depth == 0 && p.onTopLevel != nil {
+			p.onTopLevel(&s)
 		}
 		all = append(all, s)
 	}
 }
 
-// statement reads one; end tells that there was only the end of the block or file.
+// statement parses one statement. end is set if the block or file ends instead.
 func (p *parser) statement(depth int) (s statement, end bool, err error) {
 	for {
-		if err := p.space(); err != nil {
+		if err := p.skipSpace(); err != nil {
 			return s, false, err
 		}
 		if len(s.words) == 0 {
@@ -132,13 +132,13 @@ func (p *parser) statement(depth int) (s statement, end bool, err error) {
 		if p.pos == len(p.text) {
 			switch {
 			case depth > 0:
-				return s, false, p.errorf("the file ends within a block; a \"}\" is missing")
+				return s, false, p.errorf("unexpected end of file: missing \"}\"")
 			case len(s.words) > 0:
-				return s, false, p.errorAt(int(s.words[0].line), int(s.words[0].column), "the file ends within a statement; a \";\" is missing behind %q", clip(s.text(0)))
+				return s, false, p.errorAt(int(s.words[0].line), int(s.words[0].column), "unexpected end of file: missing \";\" after the %q statement", truncate(s.text(0)))
 			}
 			return s, true, nil
 		}
-		next := word{line: int32(p.line), column: int32(p.pos - p.from + 1)}
+		next := word{line: int32(p.line), column: int32(p.pos - p.lineStart + 1)}
 		switch c := p.text[p.pos]; c {
 		case ';':
 			p.pos++
@@ -147,7 +147,7 @@ func (p *parser) statement(depth int) (s statement, end bool, err error) {
 			p.pos++
 			block, err := p.statements(depth + 1)
 			if err == nil && depth <= 1 && len(s.words) > 0 && slices.Contains([]string{"options", "view", "zone", "template"}, s.name()) {
-				err = p.single(block)
+				err = p.checkDuplicates(block)
 			}
 			if err != nil {
 				return s, false, err
@@ -156,10 +156,10 @@ func (p *parser) statement(depth int) (s statement, end bool, err error) {
 			s.words = append(s.words, next)
 		case '}':
 			if depth == 0 {
-				return s, false, p.errorf("a \"}\" without a \"{\"")
+				return s, false, p.errorf("unexpected \"}\"")
 			}
 			if len(s.words) > 0 {
-				return s, false, p.errorf("a \"}\" within a statement; a \";\" is missing behind %q", clip(s.text(0)))
+				return s, false, p.errorf("unexpected \"}\": missing \";\" after the %q statement", truncate(s.text(0)))
 			}
 			p.pos++
 			return s, true, nil
@@ -175,14 +175,14 @@ func (p *parser) statement(depth int) (s statement, end bool, err error) {
 			next.text = "!"
 			s.words = append(s.words, next)
 		default:
-			next.text = p.plain()
+			next.text = p.unquoted()
 			s.words = append(s.words, next)
 		}
 	}
 }
 
-// space passes over white space and comments: /* */, // and #.
-func (p *parser) space() error {
+// skipSpace skips white space and comments: /* */, // and #.
+func (p *parser) skipSpace() error {
 	for p.pos < len(p.text) {
 		rest := p.text[p.pos:]
 		switch c := rest[0]; {
@@ -195,11 +195,11 @@ func (p *parser) space() error {
 				p.pos++
 			}
 		case len(rest) > 1 && c == '/' && rest[1] == '*':
-			line, column := p.line, p.pos-p.from+1
+			line, column := p.line, p.pos-p.lineStart+1
 			p.pos += 2
 			for !strings.HasPrefix(string(p.text[p.pos:min(p.pos+2, len(p.text))]), "*/") {
 				if p.pos == len(p.text) {
-					return p.errorAt(line, column, "the comment does not end; a \"*/\" is missing")
+					return p.errorAt(line, column, "unterminated comment: missing \"*/\"")
 				}
 				if p.text[p.pos] == '\n' {
 					p.newline()
@@ -218,12 +218,12 @@ func (p *parser) space() error {
 func (p *parser) newline() {
 	p.line++
 	p.pos++
-	p.from = p.pos
+	p.lineStart = p.pos
 }
 
-// quoted reads a text in quotes; a backslash keeps the octet behind it.
+// quoted parses a quoted string. A backslash escapes the next byte.
 func (p *parser) quoted() (string, error) {
-	line, column := p.line, p.pos-p.from+1
+	line, column := p.line, p.pos-p.lineStart+1
 	var b []byte
 	for p.pos++; p.pos < len(p.text); p.pos++ {
 		switch c := p.text[p.pos]; {
@@ -231,7 +231,7 @@ func (p *parser) quoted() (string, error) {
 			p.pos++
 			return string(b), nil
 		case c == '\n':
-			return "", p.errorAt(line, column, "the text in quotes does not end on its line")
+			return "", p.errorAt(line, column, "unterminated quoted string")
 		case c == '\\' && p.pos+1 < len(p.text) && p.text[p.pos+1] != '\n':
 			p.pos++
 			b = append(b, p.text[p.pos])
@@ -239,11 +239,11 @@ func (p *parser) quoted() (string, error) {
 			b = append(b, c)
 		}
 	}
-	return "", p.errorAt(line, column, "the text in quotes does not end")
+	return "", p.errorAt(line, column, "unterminated quoted string")
 }
 
-// plain reads a word without quotes.
-func (p *parser) plain() string {
+// unquoted parses an unquoted word.
+func (p *parser) unquoted() string {
 	from := p.pos
 	for p.pos < len(p.text) {
 		c := p.text[p.pos]
@@ -255,14 +255,14 @@ func (p *parser) plain() string {
 		}
 		p.pos++
 	}
-	if p.pos == from { // an octet no rule above takes
+	if p.pos == from { // always make progress
 		p.pos++
 	}
 	return string(p.text[from:p.pos])
 }
 
-// clip shortens a text for a message.
-func clip(s string) string {
+// truncate shortens a text for a message.
+func truncate(s string) string {
 	if len(s) > 60 {
 		return s[:60] + "..."
 	}

@@ -14,41 +14,41 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// signs tells whether named signs the zone itself.
+// signs reports whether named signs the zone.
 func (r *reader) signs(in *scope) bool {
 	policy := in.value("dnssec-policy")
 	if r.ZonesOnly {
 		return false
 	}
-	if policy == "insecure" { // it is on its way back, or was never signed
+	if policy == "insecure" { // the zone is unsigned or becoming so
 		return false
 	}
 	return policy != "" && policy != "none" || in.value("auto-dnssec") == "maintain" || policy == "" && isYes(in.value("inline-signing"))
 }
 
-// signing is how the zone is signed, as `eider zone set ZONE dnssec=` takes it.
-func (r *reader) signing(in *scope) string {
-	how := "on"
+// dnssecSetting returns the value for `eider zone set ZONE dnssec=`.
+func (r *reader) dnssecSetting(in *scope) string {
+	setting := "on"
 	policy := newScope(r.policies[in.value("dnssec-policy")], nil)
 	if keys := policy.find("keys"); keys != nil {
 		for _, k := range keys.block() {
 			if k.name() == "zsk" {
-				how = "on,ksk+zsk"
+				setting = "on,ksk+zsk"
 			}
 		}
 	}
 	if param := policy.find("nsec3param"); param != nil {
-		if how += ",nsec3"; isYes(after(param.words, "optout")) {
-			how += "-optout"
+		if setting += ",nsec3"; isYes(argumentOf(param.words, "optout")) {
+			setting += "-optout"
 		}
 	}
-	return how
+	return setting
 }
 
-// says tells whether the zone itself says one of the words. A policy for all zones is for those
-// that are pulled only if named signs them, which its keys show.
-func says(in *scope, names ...string) bool {
-	return slices.ContainsFunc(names, func(name string) bool { return in.own[name] != nil })
+// definesAny reports whether the zone itself has one of the statements. An inherited policy applies
+// to a secondary zone only if key files show that named signs it.
+func definesAny(in *scope, names ...string) bool {
+	return slices.ContainsFunc(names, func(name string) bool { return in.statements[name] != nil })
 }
 
 func (r *reader) hasKeys(apex record.Name, in *scope) bool {
@@ -56,34 +56,33 @@ func (r *reader) hasKeys(apex record.Name, in *scope) bool {
 	return err == nil && len(paths) > 0
 }
 
-// keyFiles is the pattern of the files with the keys of a zone: K*.private, each beside its K*.key,
-// in the folder for them.
+// keyFiles returns the glob pattern for the K*.private files of a zone.
 func (r *reader) keyFiles(apex record.Name, in *scope) string {
 	dir := r.dir
 	if s := in.find("key-directory"); s != nil {
 		dir = r.Files.Path(r.dir, s.text(1))
 	}
-	return filepath.Join(globText(dir), "K"+globText(strings.ReplaceAll(apex.Lower().String(), "/", "\\047"))+"+*.private")
+	return filepath.Join(escapeGlob(dir), "K"+escapeGlob(strings.ReplaceAll(apex.Lower().String(), "/", "\\047"))+"+*.private")
 }
 
-// keysOf reads the keys of a zone.
-func (r *reader) keysOf(z *plan.Zone, in *scope) func([][]byte) ([]dnssec.Key, error) {
+// keyLoader returns the function for plan.Zone.Keys.
+func (r *reader) keyLoader(z *plan.Zone, in *scope) func([][]byte) ([]dnssec.Key, error) {
 	apex, files := z.Apex, r.keyFiles(z.Apex, in)
-	return func(shown [][]byte) (keys []dnssec.Key, err error) {
+	return func(published [][]byte) (keys []dnssec.Key, err error) {
 		paths, err := filepath.Glob(files)
 		if err != nil {
 			return nil, err
 		}
 		if len(paths) == 0 {
-			return nil, fmt.Errorf("there is no %s in %s", filepath.Base(files), filepath.Dir(files))
+			return nil, fmt.Errorf("no file %s in %s", filepath.Base(files), filepath.Dir(files))
 		}
 		for _, path := range paths {
-			k, err := plan.ReadZoneKey(path, apex, shown)
+			k, err := plan.ReadZoneKey(path, apex, published)
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", path, err)
 			}
-			if len(shown) > 0 && !isShown(shown, k.DNSKEY) {
-				continue // one that is gone, or to come
+			if len(published) > 0 && !isPublished(published, k.DNSKEY) {
+				continue // retired, or not published yet
 			}
 			keys = append(keys, k)
 		}
@@ -91,16 +90,16 @@ func (r *reader) keysOf(z *plan.Zone, in *scope) func([][]byte) ([]dnssec.Key, e
 	}
 }
 
-// signedSerial reads the serial of a zone that named pulls and signs: the file beside the one it
-// was pulled to has it.
+// signedSerial returns the function for plan.Zone.Serial. It reads the .signed file of a secondary
+// zone.
 func (r *reader) signedSerial(apex record.Name, in *scope) func(context.Context) uint32 {
-	file := textOf(in.own["file"])
+	file := firstArgument(in.statements["file"])
 	if file == "" {
 		return nil
 	}
 	signed := r.Files.Path(r.dir, file) + ".signed"
 	return func(ctx context.Context) (serial uint32) {
-		c := compile{apex: apex, path: signed, format: "raw", dir: r.dir}
+		c := compileJob{apex: apex, path: signed, format: "raw", dir: r.dir}
 		if exists(signed + ".jnl") {
 			c.journal = signed + ".jnl"
 		}
@@ -121,8 +120,8 @@ func (r *reader) signedSerial(apex record.Name, in *scope) func(context.Context)
 	}
 }
 
-func isShown(shown [][]byte, key []byte) bool {
-	for _, d := range shown {
+func isPublished(published [][]byte, key []byte) bool {
+	for _, d := range published {
 		if string(d) == string(key) {
 			return true
 		}
@@ -130,7 +129,7 @@ func isShown(shown [][]byte, key []byte) bool {
 	return false
 }
 
-// globText is a text as a pattern that it alone matches.
-func globText(text string) string {
+// escapeGlob escapes the glob metacharacters in text.
+func escapeGlob(text string) string {
 	return strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`).Replace(text)
 }

@@ -12,201 +12,204 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// entry is one element of the list by which Knot decides: the first that matches counts.
+// entry is an element of an ACL. The first match decides.
 type entry struct {
 	plan.Match
-	tls bool // it is about who asks encrypted
+	tls bool // matches only encrypted requests
 }
 
-// aclKeys are the items of an acl that are gone by.
+// aclKeys are the supported options of an ACL.
 var aclKeys = strings.Fields("address key remote action deny protocol update-type update-owner update-owner-match update-owner-name comment")
 
-// rules are those of the zone's acl.
-func (r *reader) rules(apex record.Name, in zoneItem) (out []access.Rule) {
+// accessRules converts the ACLs of a zone.
+func (r *reader) accessRules(apex record.Name, in zoneItem) (out []access.Rule) {
 	for _, op := range [...]access.Operation{access.Transfer, access.Notify, access.Update} {
-		same := fmt.Sprint(op, in.all("acl"), in.all("notify")) // most zones share their ACLs
-		if rules, known := r.rulesByACL[same]; known && op != access.Update {
+		key := fmt.Sprint(op, in.all("acl"), in.all("notify")) // most zones share their ACLs
+		if rules, known := r.rulesByACL[key]; known && op != access.Update {
 			out = append(out, rules...)
 			continue
 		}
-		list := r.automatically(op, in)
+		list := r.automaticEntries(op, in)
 		for _, id := range in.all("acl") {
 			it := r.named["acl"][id]
-			if it == nil { // it may have turned someone away
-				r.lose(in.own.at, "", "there is no acl %q", clip(id))
+			if it == nil { // it might have denied clients
+				r.notImportedOnce(in.own.at, "", "unknown acl %q", truncate(id))
 				list = append(list, entry{Match: plan.Match{Not: true, Unknown: true}})
 				continue
 			}
-			actions, deny := it.all("action"), yes(it.one("deny"))
+			actions, deny := it.all("action"), isOn(it.last("deny"))
 			if len(actions) > 0 && !slices.Contains(actions, op.Names()[0]) {
 				continue
 			}
-			if deny && op == access.Update && it.narrow() && len(actions) > 0 {
-				continue // exceptions sees to it
+			if deny && op == access.Update && it.isScoped() && len(actions) > 0 {
+				continue // handled by deniedClients
 			}
-			who, whole := r.who(it)
-			if deny || len(actions) == 0 { // without an action nobody may do anything
-				list = append(list, turned(who, whole)...)
+			clients, complete := r.clientsOf(it)
+			if deny || len(actions) == 0 { // an ACL without an action denies everything
+				list = append(list, negate(clients, complete)...)
 				continue
 			}
-			if !r.understood(it) {
+			if !r.isSupported(it) {
 				continue
 			}
 			if op == access.Update && len(in.all("master")) > 0 {
-				r.lose(it.at, "updates sent to the primary", "acl %q: Knot hands updates of secondary zones to their primaries, and here they are refused", it.id)
+				r.notImportedOnce(it.at, "send updates to the primary", "acl %q: Knot DNS forwards updates of secondary zones to the primary; Eider refuses them", it.id)
 			} else if op == access.Update {
-				out = append(out, r.updates(apex, in, it, list, who)...)
+				out = append(out, r.updateRules(apex, in, it, list, clients)...)
 			} else {
-				list = append(list, who...)
+				list = append(list, clients...)
 			}
 		}
 		if op != access.Update {
-			r.rulesByACL[same] = r.made(list, op)
-			out = append(out, r.rulesByACL[same]...)
+			r.rulesByACL[key] = r.buildRules(list, op)
+			out = append(out, r.rulesByACL[key]...)
 		}
 	}
 	return out
 }
 
-// turned turns away those a list is about; whole: that is all of them.
-func turned(who []entry, whole bool) (out []entry) {
-	for _, m := range who {
+// negate returns entries that deny the clients. If the list is incomplete, it adds an unknown
+// entry.
+func negate(clients []entry, complete bool) (out []entry) {
+	for _, m := range clients {
 		m.Not = true
 		out = append(out, m)
 	}
-	if !whole {
+	if !complete {
 		out = append(out, entry{Match: plan.Match{Not: true, Unknown: true}})
 	}
 	return out
 }
 
-// certificates are the items of an acl or a remote by which people are known over TLS.
-var certificates = []string{"cert-key", "cert-hostname", "cert-validate"}
+// certificateKeys are the options of an ACL or remote that authenticate TLS peers.
+var certificateKeys = []string{"cert-key", "cert-hostname", "cert-validate"}
 
-// understood tells whether all that an acl asks of people can be asked of them here. Otherwise
-// nobody is let in by it.
-func (r *reader) understood(it *item) bool {
-	const ofKeys = "a key: `eider key add`, then `eider acl add --key KEY`"
-	odd, instead := "", ofKeys
-	for _, l := range it.own {
+// isSupported reports whether access rules can express all conditions of an ACL. If not, it adds a
+// remark, and the ACL allows no client.
+func (r *reader) isSupported(it *item) bool {
+	const hintKey = "a TSIG key: `eider key add`, then `eider acl add --key KEY`"
+	unsupported, instead := "", hintKey
+	for _, l := range it.lines {
 		switch {
-		case slices.Contains(aclKeys, l.key), empty(l.values), slices.Contains(r.Ignore, l.key):
-		case slices.Contains(certificates, l.key):
-			odd = l.key
+		case slices.Contains(aclKeys, l.key), isEmpty(l.values), slices.Contains(r.Ignore, l.key):
+		case slices.Contains(certificateKeys, l.key):
+			unsupported = l.key
 		default:
-			odd, instead = l.key, ofKeys+"; or `--ignore "+clip(l.key)+"`, if it keeps nobody out"
+			unsupported, instead = l.key, hintKey+"; or `--ignore "+truncate(l.key)+"`, if it does not restrict access"
 		}
 	}
 	for _, p := range it.all("protocol") {
 		if !slices.Contains([]string{"udp", "tcp", "tls", "quic"}, p) {
-			odd = "protocol: " + p
+			unsupported = "protocol: " + p
 		}
 	}
-	if odd != "" {
-		r.lose(it.at, instead, "acl %q asks for `%s`, which no rule here can, so nobody is let in by it", it.id, clip(odd))
+	if unsupported != "" {
+		r.notImportedOnce(it.at, instead, "acl %q requires `%s`, which access rules cannot express, so it allows no client", it.id, truncate(unsupported))
 	}
-	return odd == ""
+	return unsupported == ""
 }
 
-// automatically are those `automatic-acl` lets in: who is told of changes takes the zone. That
-// primaries tell of them needs no rule here.
-func (r *reader) automatically(op access.Operation, in zoneItem) []entry {
+// automaticEntries returns the entries of `automatic-acl`: NOTIFY targets may transfer the zone.
+// NOTIFY messages from primaries need no rule in Eider.
+func (r *reader) automaticEntries(op access.Operation, in zoneItem) []entry {
 	if !r.automatic || op != access.Transfer {
 		return nil
 	}
-	out, _ := r.matches(r.remotes(in.own.at, slices.DeleteFunc(r.group(in.all("notify")), func(id string) bool {
-		own := r.named["remote"][id].one("automatic-acl")
-		return own != "" && !yes(own)
+	out, _ := r.remoteEntries(r.remotes(in.own.at, slices.DeleteFunc(r.expandGroups(in.all("notify")), func(id string) bool {
+		own := r.named["remote"][id].last("automatic-acl")
+		return own != "" && !isOn(own)
 	})))
 	return out
 }
 
-// made are the rules a list comes to: for all, and for those who ask encrypted.
-func (r *reader) made(list []entry, op access.Operation) []access.Rule {
-	var open, encrypted []plan.Match
-	asked := false
+// buildRules converts list to rules for all transports, and additional rules that require TLS.
+func (r *reader) buildRules(list []entry, op access.Operation) []access.Rule {
+	var plain, encrypted []plan.Match
+	hasTLS := false
 	for _, m := range list {
 		encrypted = append(encrypted, m.Match)
 		if m.tls && !m.Not {
-			asked = true
+			hasTLS = true
 		} else {
-			open = append(open, m.Match)
+			plain = append(plain, m.Match)
 		}
 	}
-	rules, _, err := plan.Rules(open, op)
-	if asked {
-		more, _, again := plan.Rules(encrypted, op)
+	rules, _, err := plan.Rules(plain, op)
+	if hasTLS {
+		more, _, tlsErr := plan.Rules(encrypted, op)
 		if err == nil {
-			err = again
+			err = tlsErr
 		}
 		for _, rule := range more {
-			if !slices.ContainsFunc(rules, func(have access.Rule) bool { return have.Key == rule.Key && slices.Equal(have.Prefixes, rule.Prefixes) }) {
+			if !slices.ContainsFunc(rules, func(existing access.Rule) bool {
+				return existing.Key == rule.Key && slices.Equal(existing.Prefixes, rule.Prefixes)
+			}) {
 				rule.TLS = true
 				rules = append(rules, rule)
 			}
 		}
 	}
 	if err != nil {
-		r.lose(plan.Location{File: "acl"}, "give the key a rule of its own: `eider acl add`", "%s: %v; here neither is let in from there", op.Names()[0], err)
+		r.notImportedOnce(plan.Location{File: "acl"}, "a separate rule for the key: `eider acl add`", "%s: %v; signed and unsigned requests from these clients are denied", op.Names()[0], err)
 	}
 	return rules
 }
 
-// matches are remotes by their addresses, with their keys; whole: that is all of them.
-func (r *reader) matches(list []remote, whole bool) (out []entry, _ bool) {
+// remoteEntries converts remotes to entries. It reports whether the result is complete.
+func (r *reader) remoteEntries(list []remote, complete bool) (out []entry, _ bool) {
 	for _, m := range list {
 		addr, _, _ := strings.Cut(m.addr, "@")
 		p, ok := plan.ParsePrefix(addr)
 		if !ok || m.certificate {
 			if m.certificate {
-				r.lose(m.at, "a key: `eider key add`, then `eider acl add --key KEY --prefix "+addr+"`", "remote %q shows a certificate, which no rule here can ask for, so it is not let in", m.id)
+				r.notImportedOnce(m.at, "a TSIG key: `eider key add`, then `eider acl add --key KEY --prefix "+addr+"`", "remote %q is denied: it authenticates with a certificate, which access rules cannot express", m.id)
 			}
-			whole = false
+			complete = false
 			continue
 		}
 		out = append(out, entry{Match: plan.Match{Set: plan.Addresses(p), Key: m.key}, tls: m.tls})
 	}
-	return out, whole
+	return out, complete
 }
 
-// who are those an acl is about; whole: that is all of them.
-func (r *reader) who(it *item) (out []entry, whole bool) {
+// clientsOf returns the clients that an ACL matches, and whether the list is complete.
+func (r *reader) clientsOf(it *item) (out []entry, complete bool) {
 	if it.clients == nil {
-		out, whole := r.findClients(it)
-		it.clients = &aclClients{out, whole}
+		out, complete := r.findClients(it)
+		it.clients = &aclClients{out, complete}
 	}
-	return it.clients.list, it.clients.whole
+	return it.clients.list, it.clients.complete
 }
 
 // aclClients are the clients that an ACL matches.
 type aclClients struct {
-	list  []entry
-	whole bool // the list is complete
+	list     []entry
+	complete bool
 }
 
-func (r *reader) findClients(it *item) (out []entry, whole bool) {
+func (r *reader) findClients(it *item) (out []entry, complete bool) {
 	if ids := it.all("remote"); len(ids) > 0 {
-		return r.matches(r.remotes(it.at, ids))
+		return r.remoteEntries(r.remotes(it.at, ids))
 	}
-	whole = true
+	complete = true
 	tls := it.all("protocol")
 	encrypted := len(tls) > 0 && !slices.Contains(tls, "udp") && !slices.Contains(tls, "tcp")
 	var set *netipx.IPSet
 	if list := it.all("address"); len(list) > 0 {
-		set, whole = r.addresses(it.at, list)
+		set, complete = r.parseAddresses(it.at, list)
 	}
 	keys := it.all("key")
 	if len(keys) == 0 {
-		return []entry{{Match: plan.Match{Set: set}, tls: encrypted}}, whole
+		return []entry{{Match: plan.Match{Set: set}, tls: encrypted}}, complete
 	}
 	for _, text := range keys {
 		key, err := record.ParseName(text)
 		if err != nil || !r.plan.HasKey(key) {
-			whole = false
-			r.lose(it.at, "`eider key add`, then `eider acl add`", "acl %q: its key %q is not taken over", it.id, text)
+			complete = false
+			r.notImportedOnce(it.at, "`eider key add`, then `eider acl add`", "acl %q: its key %q is not imported", it.id, text)
 			continue
 		}
 		out = append(out, entry{Match: plan.Match{Set: set, Key: key.Lower()}, tls: encrypted})
 	}
-	return out, whole
+	return out, complete
 }

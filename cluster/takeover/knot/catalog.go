@@ -15,33 +15,33 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// follow has the members of a catalog that is pulled made here, by its first template; false: it is
-// left out.
-func (r *reader) follow(z *plan.Zone, in zoneItem) bool {
+// setConsumer makes a secondary zone a catalog consumer, using its first catalog-template. It
+// returns false if the zone is skipped.
+func (r *reader) setConsumer(z *plan.Zone, in zoneItem) bool {
 	for _, id := range in.all("catalog-template") {
 		t := r.named["template"][id]
 		member := plan.Zone{At: z.At, Apex: z.Apex}
-		r.modules(&member, zoneItem{own: &item{at: z.At}, template: t})
-		if member.Closed|r.closedBy(t) != 0 || yes(t.one("dnssec-signing")) || slices.ContainsFunc(member.Rules, func(rule access.Rule) bool { return rule.Allow&access.Query != 0 }) {
-			r.plan.SkipZone(z.At, z.Apex.String(), "`eider acl add --zone MEMBER --prefix PREFIX --allow query` for each member, then `eider zone create ZONE primaries=ADDR catalog=consumer`", "by the template %q its members are signed, or keep people out, and here members are neither by themselves", clip(id))
+		r.applyModules(&member, zoneItem{own: &item{at: z.At}, template: t})
+		if member.Closed|r.checkZoneOptions(t) != 0 || isOn(t.last("dnssec-signing")) || slices.ContainsFunc(member.Rules, func(rule access.Rule) bool { return rule.Allow&access.Query != 0 }) {
+			r.plan.SkipZone(z.At, z.Apex.String(), "`eider acl add --zone MEMBER --prefix PREFIX --allow query` for each member, then `eider zone create ZONE primaries=ADDR catalog=consumer`", "template %q signs or restricts the member zones, which a catalog in Eider cannot do", truncate(id))
 			return false
 		}
 	}
 	z.Settings = append(z.Settings, "catalog="+record.CatalogConsumer)
 	if list := in.all("catalog-template"); len(list) > 0 {
 		t := r.named["template"][list[0]]
-		if template := r.primaries(z.At, t.all("master")); len(template) > 0 {
+		if template := r.formatPrimaries(z.At, t.all("master")); len(template) > 0 {
 			z.Settings = append(z.Settings, "template="+strings.Join(template, ","))
 		}
 		if len(t.all("acl"))+len(t.all("notify")) > 0 || len(list) > 1 {
-			r.plan.NotImported(z.At, "`eider acl add --zone MEMBER` and `eider zone set MEMBER notify=ADDR`", "catalog %s: who may transfer its members and is told of their changes", z.Apex)
+			r.plan.NotImported(z.At, "`eider acl add --zone MEMBER` and `eider zone set MEMBER notify=ADDR`", "catalog %s: transfer ACLs and NOTIFY targets of its member zones", z.Apex)
 		}
 	}
 	return true
 }
 
-// members takes in the zones of a catalog that Knot reads from a file: each is as a template says.
-func (r *reader) members(z *plan.Zone, in zoneItem) error {
+// addMembers adds the member zones of a catalog that Knot reads from a file.
+func (r *reader) addMembers(z *plan.Zone, in zoneItem) error {
 	templates := in.all("catalog-template")
 	var content io.ReaderAt
 	var err error
@@ -51,7 +51,7 @@ func (r *reader) members(z *plan.Zone, in zoneItem) error {
 		content = bytes.NewReader(text)
 	}
 	groups, found := map[string]string{}, []zonefile.RR{}
-	take := func(rr zonefile.RR) error {
+	collect := func(rr zonefile.RR) error {
 		switch owner := strings.ToLower(rr.Owner.String()); {
 		case rr.Type == record.TypePTR && strings.HasSuffix(owner, ".zones."+strings.ToLower(z.Apex.String())):
 			found = append(found, rr)
@@ -61,13 +61,13 @@ func (r *reader) members(z *plan.Zone, in zoneItem) error {
 		return nil
 	}
 	if err == nil {
-		_, err = zonefile.ReadFile(z.File, zonefile.Options{Name: z.Source(), Form: zonefile.RFC1035, Origin: z.Apex, Content: content}, take)
+		_, err = zonefile.ReadFile(z.File, zonefile.Options{Name: z.Source(), Form: zonefile.RFC1035, Origin: z.Apex, Content: content}, collect)
 	}
 	if err == nil && len(templates) == 0 {
-		err = errors.New("there is no catalog-template")
+		err = errors.New("catalog-template is missing")
 	}
 	if err != nil {
-		r.plan.NotImported(z.At, "", "catalog %s: its members: %v", z.Apex, err)
+		r.plan.NotImported(z.At, "", "catalog %s: cannot list its member zones: %v", z.Apex, err)
 		return nil
 	}
 	for _, rr := range found {
@@ -79,7 +79,7 @@ func (r *reader) members(z *plan.Zone, in zoneItem) error {
 		if name, err := record.ParseName(member); err != nil || r.configured[name.Lower()] {
 			continue
 		}
-		if err := r.zone(&item{at: plan.Location{File: z.Source()}, id: member, own: []line{{key: "template", values: []string{template}}}}); err != nil {
+		if err := r.addZone(&item{at: plan.Location{File: z.Source()}, id: member, lines: []line{{key: "template", values: []string{template}}}}); err != nil {
 			return fmt.Errorf("catalog %s: %w", z.Apex, err)
 		}
 	}

@@ -16,49 +16,49 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// printer is the program of Knot's that reads its journal.
-const printer = "kjournalprint"
+// journalProgram prints Knot's journal.
+const journalProgram = "kjournalprint"
 
-// journal has a zone read with what Knot has of it in the journal alone, as it does where
-// `zonefile-sync` is not 0; alone: its file counts for nothing. false: the zone is left out.
-func (r *reader) journal(z *plan.Zone, sync string, alone bool) bool {
-	dir := r.database("journal-db", "journal")
-	if _, err := plan.LookPath(printer); err != nil {
-		if alone {
-			r.plan.SkipZone(z.At, z.Apex.String(), "`eider zone load ZONE --from-primary ADDR` from the running server", "Knot has it in its journal alone (`zonefile-load: none`), and %s, which reads that, is not installed here", printer)
+// useJournal makes the content of a zone include the changes that are only in the journal, because
+// `zonefile-sync` is not 0. journalOnly ignores the zone file. It returns false if the zone is
+// skipped.
+func (r *reader) useJournal(z *plan.Zone, sync string, journalOnly bool) bool {
+	dir := r.databasePath("journal-db", "journal")
+	if _, err := plan.LookPath(journalProgram); err != nil {
+		if journalOnly {
+			r.plan.SkipZone(z.At, z.Apex.String(), "`eider zone load ZONE --from-primary ADDR` from the running server", "the zone is only in the journal (`zonefile-load: none`); reading it requires %s, which is not installed", journalProgram)
 			return false
 		}
-		r.plan.NotImported(z.At, "`knotc zone-flush`, then the import", "with `zonefile-sync: %s` zone files lack the last changes, and %s, which reads them, is not installed here", sync, printer)
+		r.plan.NotImported(z.At, "run `knotc zone-flush`, then import again", "recent changes may be missing from zone files (`zonefile-sync: %s`); reading the journal requires %s, which is not installed", sync, journalProgram)
 		return true
 	}
 	if r.journaled == nil {
-		r.journaled, r.unreadable = journaled(dir)
+		r.journaled, r.journalErr = journaledZones(dir)
 	}
-	if err := r.unreadable; err != nil { // the file may be older than what secondaries have
+	if err := r.journalErr; err != nil { // the file may be older than the zone on the secondaries
 		z.File, z.Text = "", func(context.Context) ([]byte, error) { return nil, err }
 		return true
 	}
-	if !r.journaled[z.Apex.Lower()] && !alone {
+	if !r.journaled[z.Apex.Lower()] && !journalOnly {
 		return true
 	}
 	j := journal{apex: z.Apex, file: z.File, ttl: z.FileTTL, dir: dir}
-	if alone {
+	if journalOnly {
 		j.file = ""
 	}
 	z.File, z.Text = "", j.text
 	return true
 }
 
-// journaled are the zones of which a journal has anything: one call for all, since each takes a
-// process.
-func journaled(dir string) (map[record.Name]bool, error) {
+// journaledZones returns the zones that have a journal. One call for all avoids a process per zone.
+func journaledZones(dir string) (map[record.Name]bool, error) {
 	zones := make(map[record.Name]bool)
 	if _, err := os.Stat(dir); errors.Is(err, os.ErrNotExist) {
 		return zones, nil // Knot has not written one yet
 	}
-	out, err := plan.Command(context.Background(), printer, "-D", dir, "-x", "-z").CombinedOutput()
+	out, err := plan.Command(context.Background(), journalProgram, "-D", dir, "-x", "-z").CombinedOutput()
 	if err != nil {
-		return zones, fmt.Errorf("the journal of Knot in %s: %w: %s", dir, err, strings.TrimSpace(string(out)))
+		return zones, fmt.Errorf("cannot read the journal in %s: %w: %s", dir, err, strings.TrimSpace(string(out)))
 	}
 	for line := range strings.Lines(string(out)) {
 		if apex, err := record.ParseName(strings.TrimSpace(line)); err == nil {
@@ -68,32 +68,32 @@ func journaled(dir string) (map[record.Name]bool, error) {
 	return zones, nil
 }
 
-// journal makes the content of a zone of its file and the changes after it.
+// journal reconstructs a zone from its file and the later changes.
 type journal struct {
 	apex      record.Name
-	file, dir string // file: empty, the zone is in the journal alone
+	file, dir string // file is empty if the zone is only in the journal
 	ttl       uint32
 
-	serial  uint32
-	records []string // in text; empty: it went
-	have    map[string]int
-	whole   bool // the journal has all of the zone, whatever is in the file
+	serial      uint32
+	records     []string // in zone file format; empty if removed
+	index       map[string]int
+	hasFullZone bool // the journal contains the whole zone
 }
 
 func (j journal) text(ctx context.Context) ([]byte, error) {
-	j.have, j.records = map[string]int{}, nil
-	unread := j.read()
-	out, err := plan.Command(ctx, printer, "-D", j.dir, "-x", j.apex.String()).Output()
+	j.index, j.records = map[string]int{}, nil
+	fileErr := j.read()
+	out, err := plan.Command(ctx, journalProgram, "-D", j.dir, "-x", j.apex.String()).Output()
 	if err == nil {
 		err = j.apply(out)
 	} else if len(j.records) > 0 {
-		err = nil // nothing of the zone is in the journal
+		err = nil // the zone has no journal
 	}
-	if unread != nil && !j.whole && !errors.Is(unread, os.ErrNotExist) {
-		return nil, unread
+	if fileErr != nil && !j.hasFullZone && !errors.Is(fileErr, os.ErrNotExist) {
+		return nil, fileErr
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the journal of Knot in %s: %w; run `knotc zone-flush %s`, then import again", j.dir, err, j.apex)
+		return nil, fmt.Errorf("cannot read the journal in %s: %w; run `knotc zone-flush %s`, then import again", j.dir, err, j.apex)
 	}
 	return []byte(strings.Join(slices.DeleteFunc(j.records, func(s string) bool { return s == "" }), "\n") + "\n"), nil
 }
@@ -106,8 +106,8 @@ func (j *journal) read() error {
 	return err
 }
 
-// key tells records apart; the TTL is not part of it.
-func key(rr zonefile.RR) string {
+// recordKey identifies a record, regardless of its TTL.
+func recordKey(rr zonefile.RR) string {
 	return string(rr.Owner.Lower()) + string(rune(rr.Type)) + string(rr.Data)
 }
 
@@ -116,38 +116,39 @@ func (j *journal) add(rr zonefile.RR) error {
 		numbers, _ := record.ParseSOA(rr.Data)
 		j.serial = numbers.Serial
 	}
-	k := key(rr)
-	if i, ok := j.have[k]; ok {
+	k := recordKey(rr)
+	if i, ok := j.index[k]; ok {
 		j.records[i] = ""
 	}
-	j.have[k] = len(j.records)
+	j.index[k] = len(j.records)
 	j.records = append(j.records, zonefile.FormatRR(rr))
 	return nil
 }
 
-// apply takes in what the journal has: the whole zone, if it is there, or the changes from the
-// serial of the file on. A file that is newer than all of them was edited since, and counts alone.
+// apply applies the output of journalProgram: the whole zone if present, otherwise the changes
+// since the serial of the file. A file that is newer than all changes was edited and is used as it
+// is.
 func (j *journal) apply(printed []byte) error {
 	lines := bufio.NewScanner(bytes.NewReader(printed))
 	lines.Buffer(nil, zonefile.MaxLine+1024)
 	skip, removing := true, false
-	last := j.serial // that the journal leads to
+	last := j.serial // final serial of the journal
 	for lines.Scan() {
 		line := lines.Text()
 		if comment, ok := strings.CutPrefix(line, ";; "); ok {
 			switch {
 			case strings.HasPrefix(comment, "Zone-in-journal"):
-				j.have, j.records, j.serial = map[string]int{}, nil, 0
-				j.whole, skip, removing = true, false, false
+				j.index, j.records, j.serial = map[string]int{}, nil, 0
+				j.hasFullZone, skip, removing = true, false, false
 			case strings.HasPrefix(comment, "Changes between zone versions: "):
 				words := strings.Fields(strings.TrimPrefix(comment, "Changes between zone versions: "))
 				from, err := strconv.ParseUint(words[0], 10, 32)
 				if err != nil || len(words) < 3 {
-					return fmt.Errorf("%q is not understood", comment)
+					return fmt.Errorf("invalid changeset header %q", comment)
 				}
 				to, err := strconv.ParseUint(strings.TrimSuffix(words[2], ","), 10, 32)
 				if err != nil {
-					return fmt.Errorf("%q is not understood", comment)
+					return fmt.Errorf("invalid changeset header %q", comment)
 				}
 				skip, last = uint32(from) != j.serial, uint32(to)
 			case comment == "Removed", comment == "Added":
@@ -160,12 +161,12 @@ func (j *journal) apply(printed []byte) error {
 		}
 		rr, err := zonefile.ParseRR(line, zonefile.LineOptions{})
 		if err != nil {
-			return fmt.Errorf("%q: %w", clip(line), err)
+			return fmt.Errorf("%q: %w", truncate(line), err)
 		}
 		if removing {
-			if i, ok := j.have[key(rr)]; ok {
+			if i, ok := j.index[recordKey(rr)]; ok {
 				j.records[i] = ""
-				delete(j.have, key(rr))
+				delete(j.index, recordKey(rr))
 			}
 			continue
 		}
@@ -176,8 +177,8 @@ func (j *journal) apply(printed []byte) error {
 	if lines.Err() != nil {
 		return lines.Err()
 	}
-	if newer := !j.whole && int32(j.serial-last) >= 0; len(j.records) == 0 || last != j.serial && !newer { // RFC 1982
-		return fmt.Errorf("it does not go on from the zone file, which has serial %d", j.serial)
+	if newer := !j.hasFullZone && int32(j.serial-last) >= 0; len(j.records) == 0 || last != j.serial && !newer { // RFC 1982
+		return fmt.Errorf("no changeset starts at serial %d of the zone file", j.serial)
 	}
 	return nil
 }

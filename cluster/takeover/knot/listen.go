@@ -2,8 +2,8 @@ package knot
 
 import "strings"
 
-// listens notes where Knot answers: at each `listen`, else nowhere that it says.
-func (r *reader) listens() {
+// addListeners records the `listen` addresses. Knot has no default.
+func (r *reader) addListeners() {
 	for _, s := range r.items["server"] {
 		for _, l := range s.all("listen") {
 			host, port, _ := strings.Cut(l, "@")

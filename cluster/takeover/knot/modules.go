@@ -10,92 +10,94 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 )
 
-// makers are modules that make answers when asked, with what they make.
-var makers = map[string]string{
-	"synthrecord": "names made of addresses", "geoip": "answers that depend on where one asks from", "dnsproxy": "answers of another server", "authsignal": "signals for DNSSEC bootstrapping", "whoami": "the address one asks from",
+// dynamicModules describes the answers that modules generate at query time.
+var dynamicModules = map[string]string{
+	"synthrecord": "records synthesized from addresses", "geoip": "location-dependent answers", "dnsproxy": "proxied answers", "authsignal": "signals for DNSSEC bootstrapping", "whoami": "answers with the client address",
 }
 
-// modules goes by the modules of a zone, those for all queries first.
-func (r *reader) modules(z *plan.Zone, in zoneItem) {
-	asked := plan.AllAddresses // from where one may ask
+// applyModules converts the global modules, then those of the zone.
+func (r *reader) applyModules(z *plan.Zone, in zoneItem) {
+	allowed := plan.AllAddresses // addresses that may query the zone
 	for _, ref := range append(r.named["template"]["default"].all("global-module"), in.all("module")...) {
 		name, id, _ := strings.Cut(ref, "/")
 		kind := strings.TrimPrefix(name, "mod-")
-		z.Closed |= r.once(ref, func() access.Operation { return r.plan.CheckOption(z.At, modules, kind, "modules") })
+		z.Closed |= r.checkOnce(ref, func() access.Operation { return r.plan.CheckOption(z.At, moduleOptions, kind, "modules") })
 		it := r.named[name][id]
 		if id == "" && len(r.items[name]) > 0 {
 			it = r.items[name][0]
 		}
-		if what := makers[kind]; what != "" {
-			r.plan.NotImported(z.At, ofRecords, "zone %s: %s (%s), which no record stands for", z.Apex, what, clip(ref))
+		if what := dynamicModules[kind]; what != "" {
+			r.plan.NotImported(z.At, hintRecords, "zone %s: %s (%s) have no equivalent records", z.Apex, what, truncate(ref))
 		}
 		if kind != "queryacl" {
 			continue
 		}
 		if it == nil {
-			z.Closed |= r.once(ref, func() access.Operation { return r.plan.CloseZones(z.At, access.Query, "", "there is no %q", clip(ref)) })
+			z.Closed |= r.checkOnce(ref, func() access.Operation {
+				return r.plan.CloseZones(z.At, access.Query, "", "unknown module %q", truncate(ref))
+			})
 			continue
 		}
 		if list := it.all("address"); len(list) > 0 {
-			set, _ := r.addresses(it.at, list)
-			asked = both(asked, set)
+			set, _ := r.parseAddresses(it.at, list)
+			allowed = intersect(allowed, set)
 		}
-		for _, l := range it.own {
+		for _, l := range it.lines {
 			if l.key != "address" && l.key != "comment" && !slices.Contains(r.Ignore, l.key) {
-				z.Closed |= r.once(ref+" "+l.key, func() access.Operation {
-					return r.plan.CloseZones(l.at, access.Query, "`eider acl add --zone ZONE --prefix PREFIX --allow query`", "`%s` of mod-queryacl keeps out whom no rule here can", clip(l.key))
+				z.Closed |= r.checkOnce(ref+" "+l.key, func() access.Operation {
+					return r.plan.CloseZones(l.at, access.Query, "`eider acl add --zone ZONE --prefix PREFIX --allow query`", "`%s` in mod-queryacl has no equivalent access rule", truncate(l.key))
 				})
 			}
 		}
 	}
-	if !asked.Equal(plan.AllAddresses) {
-		rules, _, _ := plan.Rules([]plan.Match{{Set: asked}}, access.Query) //nolint:errcheck // no key is in the list
+	if !allowed.Equal(plan.AllAddresses) {
+		rules, _, _ := plan.Rules([]plan.Match{{Set: allowed}}, access.Query) //nolint:errcheck // the list has no keys
 		z.Rules = append(z.Rules, rules...)
 	}
 }
 
-// once judges what many zones have in common for the first of them.
-func (r *reader) once(what string, judge func() access.Operation) access.Operation {
-	ops, done := r.judged[what]
+// checkOnce caches the result of check, so that a shared option causes only one remark.
+func (r *reader) checkOnce(key string, check func() access.Operation) access.Operation {
+	ops, done := r.checked[key]
 	if !done {
-		ops = judge()
-		r.judged[what] = ops
+		ops = check()
+		r.checked[key] = ops
 	}
 	return ops
 }
 
-// both are the addresses that are in both sets.
-func both(a, b *netipx.IPSet) *netipx.IPSet {
+// intersect returns the intersection of a and b.
+func intersect(a, b *netipx.IPSet) *netipx.IPSet {
 	var s netipx.IPSetBuilder
 	s.AddSet(a)
 	s.Intersect(b)
 	set, err := s.IPSet()
-	if err != nil { // sets of valid addresses make no invalid one
+	if err != nil { // cannot happen: all inputs are valid sets
 		return &netipx.IPSet{}
 	}
 	return set
 }
 
-// addresses are those of a list; whole: all of it was understood.
-func (r *reader) addresses(at plan.Location, list []string) (set *netipx.IPSet, whole bool) {
+// parseAddresses parses addresses, prefixes and ranges, and reports whether all were valid.
+func (r *reader) parseAddresses(at plan.Location, list []string) (set *netipx.IPSet, complete bool) {
 	var b netipx.IPSetBuilder
-	whole = true
+	complete = true
 	for _, text := range list {
 		if p, ok := plan.ParsePrefix(text); ok {
 			b.AddPrefix(p)
 		} else if span, err := netipx.ParseIPRange(text); err == nil {
 			b.AddRange(span)
 			if r.plan.ReportRange(at, span) {
-				r.notTwice()
+				r.dropDuplicateRemark()
 			}
 		} else {
-			whole = false
-			r.lose(at, "`eider acl add --prefix PREFIX`", "%q are no addresses that are known here", text)
+			complete = false
+			r.notImportedOnce(at, "`eider acl add --prefix PREFIX`", "invalid address %q", text)
 		}
 	}
 	set, err := b.IPSet()
 	if err != nil {
 		return &netipx.IPSet{}, false
 	}
-	return set, whole
+	return set, complete
 }

@@ -7,34 +7,34 @@ import (
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 )
 
-// line is one "key: value" of a config. Knot's form looks like YAML, and is simpler: sections at
-// the margin, items that begin with a dash, keys below them; a key may be there several times.
+// line is one "key: value" pair. The format is a subset of YAML: sections start in the first
+// column, items start with a dash, and keys may be repeated.
 type line struct {
-	at     plan.Location
-	margin bool // it begins a section
-	dash   bool // it begins an item
-	key    string
-	values []string
+	at        plan.Location
+	isSection bool // starts a section
+	isItem    bool // starts an item
+	key       string
+	values    []string
 }
 
-// parse reads the lines of a file.
+// parse returns the lines of a file.
 func parse(file string, text []byte) (all []line, err error) {
 	n := 0
 	for s := range strings.SplitSeq(string(text), "\n") {
 		n++
-		l := line{at: plan.Location{File: file, Line: n}, margin: s != "" && s[0] != ' ' && s[0] != '\t' && s[0] != '-'}
+		l := line{at: plan.Location{File: file, Line: n}, isSection: s != "" && s[0] != ' ' && s[0] != '\t' && s[0] != '-'}
 		rest := strings.TrimLeft(s, " \t\r")
 		if rest == "" || rest[0] == '#' || strings.TrimSpace(s) == "---" || strings.TrimSpace(s) == "..." {
 			continue
 		}
 		if after, ok := strings.CutPrefix(rest, "-"); ok {
-			l.dash, rest = true, strings.TrimLeft(after, " \t")
+			l.isItem, rest = true, strings.TrimLeft(after, " \t")
 		}
 		key, value, ok := strings.Cut(rest, ":")
 		if l.key = strings.TrimSpace(key); !ok || l.key == "" || strings.ContainsAny(l.key, " \"#[]") {
-			return nil, fmt.Errorf("%s: expected \"key: value\", got %q", l.at, clip(rest))
+			return nil, fmt.Errorf("%s: expected \"key: value\", got %q", l.at, truncate(rest))
 		}
-		if l.values, err = values(value); err != nil {
+		if l.values, err = parseValues(value); err != nil {
 			return nil, fmt.Errorf("%s: %s: %w", l.at, l.key, err)
 		}
 		all = append(all, l)
@@ -42,8 +42,8 @@ func parse(file string, text []byte) (all []line, err error) {
 	return all, nil
 }
 
-// values reads a value, or several in brackets with commas between, up to a comment.
-func values(s string) (out []string, err error) {
+// parseValues parses a value or a bracketed list, up to a comment.
+func parseValues(s string) (out []string, err error) {
 	list, closed := false, false
 	for i := 0; i < len(s); {
 		switch c := s[i]; {
@@ -52,7 +52,7 @@ func values(s string) (out []string, err error) {
 		case c == '#':
 			i = len(s)
 		case closed:
-			return nil, fmt.Errorf("%q stands behind the value", clip(s[i:]))
+			return nil, fmt.Errorf("unexpected %q after the value", truncate(s[i:]))
 		case c == '[' && !list && len(out) == 0:
 			list = true
 			i++
@@ -60,9 +60,9 @@ func values(s string) (out []string, err error) {
 			closed = true
 			i++
 		case len(out) > 0 && !list:
-			return nil, fmt.Errorf("%q stands behind the value; several values stand in [ ], with commas between", clip(s[i:]))
+			return nil, fmt.Errorf("unexpected %q after the value; write lists as [a, b]", truncate(s[i:]))
 		default:
-			value, n, err := one(s[i:], list)
+			value, n, err := parseValue(s[i:], list)
 			if err != nil {
 				return nil, err
 			}
@@ -71,14 +71,13 @@ func values(s string) (out []string, err error) {
 		}
 	}
 	if list && !closed {
-		return nil, fmt.Errorf("a \"]\" is missing")
+		return nil, fmt.Errorf("missing \"]\"")
 	}
 	return out, nil
 }
 
-// one reads a single value and gives how many octets it takes; a backslash keeps the octet behind
-// it.
-func one(s string, list bool) (value string, n int, err error) {
+// parseValue parses one value and returns its length in s. A backslash escapes the next byte.
+func parseValue(s string, list bool) (value string, n int, err error) {
 	quoted := s[0] == '"'
 	if quoted {
 		n = 1
@@ -98,12 +97,12 @@ func one(s string, list bool) (value string, n int, err error) {
 		}
 	}
 	if quoted {
-		return "", n, fmt.Errorf("the text in quotes does not end")
+		return "", n, fmt.Errorf("unterminated quoted string")
 	}
 	return string(b), n, nil
 }
 
-func clip(s string) string {
+func truncate(s string) string {
 	if len(s) > 60 {
 		return s[:60] + "..."
 	}

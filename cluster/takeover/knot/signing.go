@@ -15,16 +15,16 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// lister is the program of Knot's that tells which keys a zone has.
-const lister = "keymgr"
+// keyProgram lists the DNSSEC keys of a zone.
+const keyProgram = "keymgr"
 
-// signing has a zone that Knot signs go on with the same keys.
-func (r *reader) signing(z *plan.Zone, in zoneItem) {
-	policy := r.named["policy"][in.one("dnssec-policy")]
-	on := yes(in.one("dnssec-signing"))
+// setSigning makes a zone that Knot signs keep its keys.
+func (r *reader) setSigning(z *plan.Zone, in zoneItem) {
+	policy := r.named["policy"][in.last("dnssec-policy")]
+	on := isOn(in.last("dnssec-signing"))
 	for _, ref := range in.all("module") {
 		if name, id, _ := strings.Cut(ref, "/"); name == "mod-onlinesign" || name == "mod-online-sign" {
-			on, policy = true, r.named["policy"][r.named[name][id].one("policy")]
+			on, policy = true, r.named["policy"][r.named[name][id].last("policy")]
 		}
 	}
 	switch {
@@ -33,16 +33,16 @@ func (r *reader) signing(z *plan.Zone, in zoneItem) {
 	case r.Unsigned:
 		z.Unsigned = true
 		return
-	case yes(policy.one("nsec3-opt-out")):
+	case isOn(policy.last("nsec3-opt-out")):
 		z.DNSSEC = "on,nsec3-optout"
-	case yes(policy.one("nsec3")):
+	case isOn(policy.last("nsec3")):
 		z.DNSSEC = "on,nsec3"
 	}
 	apex := z.Apex
 	z.Keys = func([][]byte) ([]dnssec.Key, error) { return r.signingKeys(apex, policy) }
 }
 
-// keyInfo is what the program tells of a key; times are in seconds, 0 if there is none.
+// keyInfo is a key in the output of keyProgram. Times are Unix seconds, or 0 if unset.
 type keyInfo struct {
 	ID         string
 	KSK        bool
@@ -53,25 +53,25 @@ type keyInfo struct {
 	Remove     int64
 }
 
-// signingKeys are the keys a zone shows at this time.
+// signingKeys returns the currently published keys of a zone.
 func (r *reader) signingKeys(apex record.Name, policy *item) (keys []dnssec.Key, err error) {
-	dir := r.database("kasp-db", "keys")
+	dir := r.databasePath("kasp-db", "keys")
 	if _, err := os.Stat(dir); err != nil {
 		return nil, err
 	}
-	store := r.named["keystore"][policy.one("keystore")]
-	if kind := store.one("backend"); kind != "" && kind != "pem" {
-		return nil, fmt.Errorf("they are in a keystore of kind %s", clip(kind))
+	store := r.named["keystore"][policy.last("keystore")]
+	if kind := store.last("backend"); kind != "" && kind != "pem" {
+		return nil, fmt.Errorf("unsupported keystore backend %s", truncate(kind))
 	}
-	files := r.Files.Path(dir, cmp.Or(store.one("config"), "keys"))
-	cmd := plan.Command(context.Background(), lister, "-D", dir, "-j", apex.String(), "list")
+	files := r.Files.Path(dir, cmp.Or(store.last("config"), "keys"))
+	cmd := plan.Command(context.Background(), keyProgram, "-D", dir, "-j", apex.String(), "list")
 	out, err := cmd.Output()
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w (Debian: knot)", lister, err)
+		return nil, fmt.Errorf("%s: %w (Debian: knot)", keyProgram, err)
 	}
 	var list []keyInfo
 	if err := json.Unmarshal(out, &list); err != nil {
-		return nil, fmt.Errorf("%s: %w", lister, err)
+		return nil, fmt.Errorf("%s: %w", keyProgram, err)
 	}
 	now := time.Now().Unix()
 	for _, info := range list {
@@ -79,13 +79,13 @@ func (r *reader) signingKeys(apex record.Name, policy *item) (keys []dnssec.Key,
 			continue
 		}
 		if info.PublicOnly {
-			return nil, fmt.Errorf("the private half of key %d is elsewhere", info.Tag)
+			return nil, fmt.Errorf("key %d has no private key in the keystore", info.Tag)
 		}
 		text, err := os.ReadFile(filepath.Join(files, filepath.Base(info.ID)+".pem"))
 		if err != nil {
 			return nil, err
 		}
-		key, err := keyOf(text, info)
+		key, err := parseKey(text, info)
 		if err != nil {
 			return nil, fmt.Errorf("key %d: %w", info.Tag, err)
 		}
@@ -94,9 +94,9 @@ func (r *reader) signingKeys(apex record.Name, policy *item) (keys []dnssec.Key,
 	return keys, nil
 }
 
-// keyOf makes a key of its file. The flag that leads there from the parent is set for a KSK, unless
-// its tag says otherwise.
-func keyOf(text []byte, info keyInfo) (key dnssec.Key, err error) {
+// parseKey parses a PEM file. It sets the SEP flag for a KSK, unless only the other choice gives
+// the expected key tag.
+func parseKey(text []byte, info keyInfo) (key dnssec.Key, err error) {
 	flags := [2]uint16{dnssec.FlagZone, dnssec.FlagZone | dnssec.FlagSEP}
 	if info.KSK {
 		flags[0], flags[1] = flags[1], flags[0]
@@ -106,5 +106,5 @@ func keyOf(text []byte, info keyInfo) (key dnssec.Key, err error) {
 			return key, err
 		}
 	}
-	return key, fmt.Errorf("its file is of another key")
+	return key, fmt.Errorf("the file contains a different key")
 }

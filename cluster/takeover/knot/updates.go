@@ -10,68 +10,68 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// changes are what an acl about updates is about.
-type changes struct {
-	types  []record.Type // none: all
-	owners []string      // as `eider acl add --owner` takes them
+// updateScope is the set of types and owners that an update ACL covers.
+type updateScope struct {
+	types  []record.Type // empty means all
+	owners []string      // as for `eider acl add --owner`
 }
 
-// updates are the rules of an acl that allows updates, for the names and types it is about. before
-// are those turned away from all updates.
-func (r *reader) updates(apex record.Name, in zoneItem, it *item, before, who []entry) (out []access.Rule) {
-	rejected := r.exceptions(apex, in, it, before, who)
+// updateRules converts an ACL that allows updates. before lists the clients that earlier ACLs deny
+// all updates.
+func (r *reader) updateRules(apex record.Name, in zoneItem, it *item, before, clients []entry) (out []access.Rule) {
+	rejected := r.deniedClients(apex, in, it, before, clients)
 	rules := it.updates
 	if rules == nil || len(rejected) > 0 {
-		rules = r.made(append(rejected, who...), access.Update)
+		rules = r.buildRules(append(rejected, clients...), access.Update)
 	}
 	if len(rejected) == 0 {
 		it.updates = rules
 	}
 	for _, rule := range rules {
-		c, err := r.changes(apex, it, rule.Key)
+		c, err := r.scopeOf(apex, it, rule.Key)
 		if err != "" {
-			r.lose(it.at, "`eider acl add --owner OWNER --type TYPE --allow update`, for each name", "acl %q for the zone %s: %s", it.id, apex, err)
+			r.notImportedOnce(it.at, "`eider acl add --owner OWNER --type TYPE --allow update`, for each name", "acl %q in zone %s: %s", it.id, apex, err)
 		}
 		for _, owner := range c.owners {
-			one := rule
+			scoped := rule
 			var err error
-			if one.Match, one.Owner, err = access.ParseOwner(owner); err == nil {
-				one.Zone, one.Types = apex, c.types
-				err = one.Check()
+			if scoped.Match, scoped.Owner, err = access.ParseOwner(owner); err == nil {
+				scoped.Zone, scoped.Types = apex, c.types
+				err = scoped.Check()
 			}
 			if err != nil {
-				r.lose(it.at, "", "acl %q for the zone %s: %v", it.id, apex, err)
+				r.notImportedOnce(it.at, "", "acl %q in zone %s: %v", it.id, apex, err)
 				continue
 			}
-			one.Zone = ""
-			out = append(out, one)
+			scoped.Zone = ""
+			out = append(out, scoped)
 		}
 	}
 	return out
 }
 
-// exceptions are those who are turned away before an acl: from all updates, or from some that it
-// would allow. Rules cannot except names, so the latter may make none of what it allows.
-func (r *reader) exceptions(apex record.Name, in zoneItem, allow *item, before, who []entry) []entry {
+// deniedClients returns the clients that ACLs before allow deny any update that it covers. Access
+// rules have no exceptions, so these clients lose all of its permissions.
+func (r *reader) deniedClients(apex record.Name, in zoneItem, allow *item, before, clients []entry) []entry {
 	out := slices.Clone(before)
 	for _, id := range in.all("acl") {
 		it := r.named["acl"][id]
 		if it == allow {
 			break
 		}
-		if it == nil || !it.narrow() || !yes(it.one("deny")) || !slices.Contains(it.all("action"), "update") {
+		if it == nil || !it.isScoped() || !isOn(it.last("deny")) || !slices.Contains(it.all("action"), "update") {
 			continue
 		}
-		denied, whole := r.who(it)
-		narrowed := slices.DeleteFunc(turned(denied, whole), func(m entry) bool {
-			return !m.Unknown && r.apart(apex, it, allow, m.Key)
+		denied, complete := r.clientsOf(it)
+		narrowed := slices.DeleteFunc(negate(denied, complete), func(m entry) bool {
+			return !m.Unknown && r.disjoint(apex, it, allow, m.Key)
 		})
 		if len(narrowed) == 0 {
 			continue
 		}
-		open, closed := r.made(append(slices.Clone(out), who...), access.Update), r.made(append(append(slices.Clone(out), narrowed...), who...), access.Update)
+		open, closed := r.buildRules(append(slices.Clone(out), clients...), access.Update), r.buildRules(append(append(slices.Clone(out), narrowed...), clients...), access.Update)
 		if !sameRules(open, closed) {
-			r.lose(it.at, "`eider acl add --owner OWNER --type TYPE --allow update`, for what may be changed", "acl %q turns away from some of what acl %q allows, and rules here only allow, so whom both are about may change nothing of it", it.id, allow.id)
+			r.notImportedOnce(it.at, "`eider acl add --owner OWNER --type TYPE --allow update` for the permitted updates", "acl %q denies part of what acl %q allows; access rules can only allow, so clients that match both are denied all of it", it.id, allow.id)
 		}
 		out = append(out, narrowed...)
 	}
@@ -84,14 +84,16 @@ func sameRules(a, b []access.Rule) bool {
 	})
 }
 
-// narrow tells whether an acl is about some updates alone.
-func (it *item) narrow() bool { return len(it.all("update-type")) > 0 || it.one("update-owner") != "" }
+// isScoped reports whether an ACL covers only some types or owners.
+func (it *item) isScoped() bool {
+	return len(it.all("update-type")) > 0 || it.last("update-owner") != ""
+}
 
-// apart tells whether no change is one that both acls are about, made with a key.
-func (r *reader) apart(apex record.Name, a, b *item, key record.Name) bool {
-	x, oddX := r.changes(apex, a, key)
-	y, oddY := r.changes(apex, b, key)
-	if oddX+oddY != "" {
+// disjoint reports whether no update signed with key is covered by both ACLs.
+func (r *reader) disjoint(apex record.Name, a, b *item, key record.Name) bool {
+	x, problemX := r.scopeOf(apex, a, key)
+	y, problemY := r.scopeOf(apex, b, key)
+	if problemX+problemY != "" {
 		return false
 	}
 	if len(x.types) > 0 && len(y.types) > 0 && !slices.ContainsFunc(x.types, func(t record.Type) bool { return slices.Contains(y.types, t) }) {
@@ -101,7 +103,7 @@ func (r *reader) apart(apex record.Name, a, b *item, key record.Name) bool {
 		for _, other := range y.owners {
 			m, name, err := access.ParseOwner(one)
 			n, second, err2 := access.ParseOwner(other)
-			if err != nil || err2 != nil || meet(m, name, n, second) {
+			if err != nil || err2 != nil || ownersOverlap(m, name, n, second) {
 				return false
 			}
 		}
@@ -109,10 +111,10 @@ func (r *reader) apart(apex record.Name, a, b *item, key record.Name) bool {
 	return true
 }
 
-// meet tells whether there may be a name that both owners match.
-func meet(m access.Match, name record.Name, n access.Match, other record.Name) bool {
-	matches := func(m access.Match, above, name record.Name) bool {
-		return name.Equal(above) && m != access.MatchWildcard || name.In(above) && !name.Equal(above) && m != access.MatchExact
+// ownersOverlap reports whether two owner patterns may match the same name.
+func ownersOverlap(m access.Match, name record.Name, n access.Match, other record.Name) bool {
+	matches := func(m access.Match, root, name record.Name) bool {
+		return name.Equal(root) && m != access.MatchWildcard || name.In(root) && !name.Equal(root) && m != access.MatchExact
 	}
 	switch {
 	case m == access.MatchAny || n == access.MatchAny:
@@ -125,24 +127,25 @@ func meet(m access.Match, name record.Name, n access.Match, other record.Name) b
 	return name.In(other) || other.In(name)
 }
 
-// changes says what an acl lets someone change who signs with key; odd tells why that is not all.
-func (r *reader) changes(apex record.Name, it *item, key record.Name) (c changes, odd string) {
+// scopeOf returns the scope of an ACL for updates signed with key. problem explains why it is
+// incomplete, if it is.
+func (r *reader) scopeOf(apex record.Name, it *item, key record.Name) (c updateScope, problem string) {
 	for _, text := range it.all("update-type") {
 		t, ok := zonefile.ParseType(text)
 		if !ok {
-			return c, "there is no type " + clip(text)
+			return c, "unknown type " + truncate(text)
 		}
 		c.types = append(c.types, t)
 	}
-	match := it.one("update-owner-match")
+	match := it.last("update-owner-match")
 	var names []string
-	switch owner := it.one("update-owner"); owner {
+	switch owner := it.last("update-owner"); owner {
 	case "":
 		c.owners = []string{"any"}
 		return c, ""
 	case "key":
 		if key == "" {
-			return c, "it is about the name of a key, and names none"
+			return c, "`update-owner: key` requires a key"
 		}
 		names = []string{key.String()}
 	case "zone":
@@ -154,7 +157,7 @@ func (r *reader) changes(apex record.Name, it *item, key record.Name) (c changes
 			return c, ""
 		}
 	default:
-		return c, "`update-owner: " + clip(owner) + "` is not known here"
+		return c, "`update-owner: " + truncate(owner) + "` is unsupported"
 	}
 	for _, n := range names {
 		if !strings.HasSuffix(n, ".") {
@@ -166,12 +169,12 @@ func (r *reader) changes(apex record.Name, it *item, key record.Name) (c changes
 		}
 		switch below := match != "equal" && match != "pattern"; {
 		case match == "pattern" && (strings.HasPrefix(n, "*.") || strings.Contains(n, ".*.")):
-			odd = "it is about names like " + clip(n) + ", which no rule here can say"
+			problem = "the owner pattern " + truncate(n) + " has no equivalent access rule"
 		case !slices.Contains([]string{"", "sub-or-equal", "equal", "sub", "pattern"}, match):
-			return c, "`update-owner-match: " + clip(match) + "` is not known here"
+			return c, "`update-owner-match: " + truncate(match) + "` is unsupported"
 		case below && apex.In(name) && (match != "sub" || !apex.Equal(name)):
 			c.owners = append(c.owners, "any")
-		case !name.In(apex): // it is of another zone that has the same acl
+		case !name.In(apex): // for another zone that shares the ACL
 		case match == "sub":
 			c.owners = append(c.owners, "wildcard:*."+strings.TrimPrefix(n, "."))
 		case below:
@@ -180,21 +183,22 @@ func (r *reader) changes(apex record.Name, it *item, key record.Name) (c changes
 			c.owners = append(c.owners, "exact:"+n)
 		}
 	}
-	return c, odd
+	return c, problem
 }
 
-// lose says once what does not come over: many zones share an acl.
-func (r *reader) lose(at plan.Location, instead, what string, a ...any) {
+// notImportedOnce is like plan.Plan.NotImported, but omits duplicates, since many zones share an
+// ACL.
+func (r *reader) notImportedOnce(at plan.Location, instead, what string, a ...any) {
 	r.plan.NotImported(at, instead, what, a...)
-	r.notTwice()
+	r.dropDuplicateRemark()
 }
 
-// notTwice takes the last remark away if it was said before.
-func (r *reader) notTwice() {
+// dropDuplicateRemark removes the last remark if it was added before.
+func (r *reader) dropDuplicateRemark() {
 	n := len(r.plan.Remarks) - 1
 	last := r.plan.Remarks[n]
-	if r.said[last] {
+	if r.reported[last] {
 		r.plan.Remarks = r.plan.Remarks[:n]
 	}
-	r.said[last] = true
+	r.reported[last] = true
 }

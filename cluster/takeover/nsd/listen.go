@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// listens notes where NSD answers: at each `ip-address`, or everywhere.
-func (r *reader) listens() {
+// addListeners records the `ip-address` attributes. The default is all addresses.
+func (r *reader) addListeners() {
 	port := ""
 	var hosts []string
 	for i := range r.sections {
@@ -15,7 +15,7 @@ func (r *reader) listens() {
 			continue
 		}
 		port = cmp.Or(s.first("port"), port)
-		for _, a := range s.own {
+		for _, a := range s.attrs {
 			if a.name == "ip-address" || a.name == "interface" {
 				hosts = append(hosts, a.value(0))
 			}
@@ -25,7 +25,7 @@ func (r *reader) listens() {
 		r.plan.AddListener("", port)
 	}
 	for _, h := range hosts {
-		host, own, _ := strings.Cut(h, "@")
-		r.plan.AddListener(host, cmp.Or(own, port))
+		host, ownPort, _ := strings.Cut(h, "@")
+		r.plan.AddListener(host, cmp.Or(ownPort, port))
 	}
 }

@@ -1,7 +1,7 @@
-// Package nsd reads nsd.conf into a plan, with the zones that were added while NSD ran.
+// Package nsd reads nsd.conf and NSD's list of added zones into a plan.
 //
-// It owns the grammar of the file, patterns, and what the attributes mean. It must never know
-// nodes, nor other servers.
+// It implements the grammar, patterns and the meaning of the attributes. It must not depend on
+// nodes or on other servers.
 package nsd
 
 import (
@@ -19,123 +19,122 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 )
 
-// folders are where NSD has its files, unless it is told.
-type folders struct{ zones, list string }
+// defaultPaths are the defaults of zonesdir and zonelistfile.
+type defaultPaths struct{ zones, list string }
 
-// usual are the folders on most systems, others those of systems that have the config elsewhere.
+// The defaults on most systems, and on the BSDs by directory of nsd.conf.
 var (
-	usual  = folders{"/etc/nsd", "/var/lib/nsd/zone.list"}
-	others = map[string]folders{
+	commonDefaults = defaultPaths{"/etc/nsd", "/var/lib/nsd/zone.list"}
+	bsdDefaults    = map[string]defaultPaths{
 		"/var/nsd/etc":       {"/var/nsd/zones", "/var/nsd/db/zone.list"}, // OpenBSD
 		"/usr/local/etc/nsd": {"/usr/local/etc/nsd", "/var/db/nsd/zone.list"},
 		"/usr/pkg/etc/nsd":   {"/usr/pkg/etc/nsd", "/var/db/nsd/zone.list"},
 	}
 )
 
-// foldersOf are those that go with the place of a config.
-func foldersOf(path string) folders {
-	for dir, f := range others {
+// defaultsFor returns the defaults of the system that has nsd.conf at path.
+func defaultsFor(path string) defaultPaths {
+	for dir, f := range bsdDefaults {
 		if strings.HasSuffix(filepath.Dir(path), dir) {
 			return f
 		}
 	}
-	return usual
+	return commonDefaults
 }
 
-// section is what stands behind "server:", "zone:" and the like.
+// section is a clause such as "server:" or "zone:".
 type section struct {
-	at   plan.Location
-	kind string
-	own  []attribute
+	at    plan.Location
+	kind  string
+	attrs []attribute
 }
 
-// first is the first value of an attribute, empty if it is not there.
+// first returns the first value of an attribute, or "".
 func (s *section) first(name string) string {
-	text, _ := s.look(name)
+	text, _ := s.lookup(name)
 	return text
 }
 
-// look gives the first value of an attribute, if that is there.
-func (s *section) look(name string) (value string, ok bool) {
-	for i := range s.own {
-		if s.own[i].name == name {
-			return s.own[i].value(0), true
+// lookup returns the first value of an attribute and whether it is present.
+func (s *section) lookup(name string) (value string, ok bool) {
+	for i := range s.attrs {
+		if s.attrs[i].name == name {
+			return s.attrs[i].value(0), true
 		}
 	}
 	return "", false
 }
 
-// reader makes the plan of one config.
+// reader builds the plan for one configuration.
 type reader struct {
 	plan.Options
 	plan         *plan.Plan
 	sections     []section
 	patterns     map[string]*section
-	tls          map[string]string        // names that servers prove over TLS
-	dir          string                   // of zone files
-	left         int                      // how many attributes of the zone at hand may follow
-	rules        map[string][]access.Rule // made already, by the lines they are from
+	tls          map[string]string        // auth-domain-name by tls-auth name
+	dir          string                   // zonesdir
+	budget       int                      // remaining number of attributes for the current zone
+	rules        map[string][]access.Rule // cache, by the text of the attributes
 	byPatterns   map[string]*attributes   // attributes of zones, by their patterns
 	rulesByLines map[linesKey][]access.Rule
 	closed       access.Operation // operations denied to all clients in all zones
 }
 
-// Read reads an nsd.conf and all it includes.
+// Read reads an nsd.conf and its includes.
 func Read(path string, o plan.Options) (*plan.Plan, error) {
 	r := &reader{Options: o, plan: plan.New("NSD", o), patterns: map[string]*section{}, tls: map[string]string{}, rules: map[string][]access.Rule{}, byPatterns: map[string]*attributes{}, rulesByLines: map[linesKey][]access.Rule{}}
 	text, err := r.Files.Read(path)
 	if err == nil {
-		err = r.file(path, text, 0)
+		err = r.readFile(path, text, 0)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return r.plan, r.read(foldersOf(path))
+	return r.plan, r.read(defaultsFor(path))
 }
 
-// sectionNames begin a section wherever they stand.
+// sectionNames are the attributes that start a section.
 var sectionNames = []string{"server", "remote-control", "key", "pattern", "zone", "tls-auth", "verify", "dnstap"}
 
-// file takes in the attributes of a file; one that is included may go on with the section of the
-// one that names it.
-func (r *reader) file(path string, text []byte, depth int) error {
+// readFile adds the attributes of a file. An included file may continue the current section.
+func (r *reader) readFile(path string, text []byte, depth int) error {
 	all, err := parse(path, text)
 	if err != nil {
 		return err
 	}
 	for _, a := range all {
-		if err := a.whole(); err != nil {
+		if err := a.checkValueCount(); err != nil {
 			return err
 		}
 		switch {
 		case a.name == "include":
 			for _, pattern := range a.values {
-				if err := r.Files.Include(a.at, filepath.Dir(path), pattern, depth, r.file); err != nil {
+				if err := r.Files.Include(a.at, filepath.Dir(path), pattern, depth, r.readFile); err != nil {
 					return err
 				}
 			}
 		case slices.Contains(sectionNames, a.name) && len(a.values) == 0:
 			r.sections = append(r.sections, section{at: a.at, kind: a.name})
 		case len(r.sections) == 0:
-			return fmt.Errorf("%s: \"%s:\" stands in no section; it belongs behind \"server:\", \"zone:\" or another", a.at, a.name)
+			return fmt.Errorf("%s: \"%s:\" is outside any section, such as \"server:\" or \"zone:\"", a.at, a.name)
 		default:
 			last := &r.sections[len(r.sections)-1]
-			last.own = append(last.own, a)
+			last.attrs = append(last.attrs, a)
 		}
 	}
 	return nil
 }
 
-func (r *reader) read(dirs folders) error {
+func (r *reader) read(dirs defaultPaths) error {
 	for i := range r.sections {
 		s := &r.sections[i]
 		switch s.kind {
 		case "server":
-			if dir, ok := s.look("zonesdir"); ok {
-				dirs.zones = cmp.Or(dir, "/") // where services run
+			if dir, ok := s.lookup("zonesdir"); ok {
+				dirs.zones = cmp.Or(dir, "/") // the working directory of services
 			}
 			dirs.list = cmp.Or(s.first("zonelistfile"), dirs.list)
-			r.closed |= r.judge(s.own, serverWords, "server")
+			r.closed |= r.checkOptions(s.attrs, serverOptions, "server")
 		case "key":
 			r.plan.AddKey(s.at, s.first("name"), cmp.Or(s.first("algorithm"), "hmac-sha256"), s.first("secret"))
 		case "pattern":
@@ -143,42 +142,42 @@ func (r *reader) read(dirs folders) error {
 		case "tls-auth":
 			r.tls[s.first("name")] = s.first("auth-domain-name")
 			if s.first("client-cert") != "" {
-				r.plan.NotImported(s.at, "a TSIG key in the place of the certificate", "tls-auth %q shows primaries a certificate, and nodes show none", s.first("name"))
+				r.plan.NotImported(s.at, "a TSIG key instead of the certificate", "tls-auth %q has a client certificate; nodes do not present one to primaries", s.first("name"))
 			}
 		case "zone":
 		default:
-			r.closed |= r.plan.CheckOption(s.at, sectionWords, s.kind, "the config")
+			r.closed |= r.plan.CheckOption(s.at, sectionOptions, s.kind, "the configuration")
 		}
 	}
 	r.dir = r.Files.Path("", dirs.zones)
-	r.listens()
+	r.addListeners()
 	for i := range r.sections {
 		if s := &r.sections[i]; s.kind == "zone" {
-			if err := r.zone(s.at, s.first("name"), s.own); err != nil {
+			if err := r.addZone(s.at, s.first("name"), s.attrs); err != nil {
 				return err
 			}
 		}
 	}
-	return r.added(r.Files.Path(r.dir, dirs.list))
+	return r.addZoneList(r.Files.Path(r.dir, dirs.list))
 }
 
-// added takes in the zones `nsd-control addzone` made: "add ZONE PATTERN" a line.
-func (r *reader) added(path string) error {
+// addZoneList adds the zones created by `nsd-control addzone`. Each line is "add ZONE PATTERN".
+func (r *reader) addZoneList(path string) error {
 	text, err := r.Files.Read(path)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("the zones added while NSD ran: %w", err)
+		return fmt.Errorf("cannot read the zone list: %w", err)
 	}
 	scan := bufio.NewScanner(bytes.NewReader(text))
 	for line := 1; scan.Scan(); line++ {
 		words := strings.Fields(scan.Text())
 		if len(words) < 3 || words[0] != "add" {
-			continue // comments, and zones that are gone
+			continue // comment or deleted zone
 		}
 		at := plan.Location{File: path, Line: line}
-		if err := r.zone(at, words[1], []attribute{{at: at, name: "include-pattern", values: words[2:3]}}); err != nil {
+		if err := r.addZone(at, words[1], []attribute{{at: at, name: "include-pattern", values: words[2:3]}}); err != nil {
 			return err
 		}
 	}

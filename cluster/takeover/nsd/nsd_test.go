@@ -11,35 +11,35 @@ import (
 	"github.com/eider-dns/eider/cluster/takeover/plan/plantest"
 )
 
-const begin = "server:\n zonesdir: DIR\n zonelistfile: DIR/zone.list\nkey:\n name: k\n algorithm: hmac-sha256\n secret: \"c2VjcmV0\"\n"
+const preamble = "server:\n zonesdir: DIR\n zonelistfile: DIR/zone.list\nkey:\n name: k\n algorithm: hmac-sha256\n secret: \"c2VjcmV0\"\n"
 
 func TestRead(t *testing.T) {
 	for _, tt := range []struct{ rule, text, want string }{
 		{
-			"a zone of a pattern within a pattern, with its name in the file's", "pattern: name: a provide-xfr: 10.0.0.0/8 k\npattern: name: b include-pattern: a zonefile: \"%1/%z/%s.zone\"\nzone: name: example.org include-pattern: b notify: 192.0.2.1@5353 k notify: 192.0.2.2 NOKEY",
+			"nested patterns and a file name pattern", "pattern: name: a provide-xfr: 10.0.0.0/8 k\npattern: name: b include-pattern: a zonefile: \"%1/%z/%s.zone\"\nzone: name: example.org include-pattern: b notify: 192.0.2.1@5353 k notify: 192.0.2.2 NOKEY",
 			"example.org. example.org.zone notify=only:192.0.2.1@5353%k,192.0.2.2\n  --key k. --prefix 10.0.0.0/8 --allow transfer\n",
 		},
-		{"BLOCKED supersedes, wherever it stands", "zone:\n name: z\n zonefile: z\n provide-xfr: 192.0.2.0/30 NOKEY\n provide-xfr: 192.0.2.1 BLOCKED", "z. z\n  --prefix 192.0.2.0/32 --prefix 192.0.2.2/31 --allow transfer\n"},
+		{"BLOCKED takes precedence at any position", "zone:\n name: z\n zonefile: z\n provide-xfr: 192.0.2.0/30 NOKEY\n provide-xfr: 192.0.2.1 BLOCKED", "z. z\n  --prefix 192.0.2.0/32 --prefix 192.0.2.2/31 --allow transfer\n"},
 		{"ranges and masks", "zone:\n name: z\n zonefile: z\n provide-xfr: 192.0.2.2-192.0.2.3 NOKEY\n provide-xfr: 10.0.0.0&255.0.0.0 NOKEY", "z. z\n  --prefix 10.0.0.0/8 --prefix 192.0.2.2/31 --allow transfer\n"},
-		{"a range that NSD takes for another one", "zone:\n name: z\n zonefile: z\n provide-xfr: 192.0.2.254-192.0.3.0 NOKEY", "z. z\n  --prefix 192.0.2.254/31 --prefix 192.0.3.0/32 --allow transfer\n~11 `192.0.2.254-192.0.3.0` means every address from the first to the last; versions of NSD compare them in another way, and may have kept some of these out\n"},
-		{"who asks from a port, or shows a certificate", "zone:\n name: z\n zonefile: z\n provide-xfr: 10.0.0.0/8@53 NOKEY\n provide-xfr: 10.0.0.0/8 k cert\n provide-xfr: 10.0.0.0/8 NOKEY cert", "z. z\n!11 `provide-xfr` lets in who asks from port 53, which no rule can say\n!12 `provide-xfr` lets in who shows the certificate of \"cert\", which no rule can say\n!13 `provide-xfr` lets in who shows the certificate of \"cert\", which no rule can say\n"},
-		{"nobody may ask", "zone:\n name: z\n zonefile: z\n allow-query: 0.0.0.0/0 BLOCKED\n allow-query: ::0/0 BLOCKED", "z. z\n  --prefix 255.255.255.255/32 --allow query\n"},
-		{"addresses nobody knows that are blocked", "zone:\n name: z\n zonefile: z\n allow-query: 10.0.0.0/8 NOKEY\n allow-query: eth0 BLOCKED", "z. z\n  --prefix 255.255.255.255/32 --allow query\n!12 \"eth0\" are no addresses that are known here, so `allow-query` lets nobody in\n"},
-		{"transfers by certificate alone", "server:\n tls-auth-xfr-only: yes\nzone:\n name: z\n zonefile: z\n provide-xfr: 10.0.0.0/8 NOKEY", "z. z\n!9 `tls-auth-xfr-only` in server keeps out whom no rule here can, so nobody may transfer\n"},
-		{"a word nobody knows closes the zone", "zone:\n name: z\n zonefile: z\n allow-geo: DE\n provide-xfr: 10.0.0.0/8 NOKEY", "z. z\n  --prefix 255.255.255.255/32 --allow query\n!11 `allow-geo` in zone is not known here, so nobody may update, transfer, notify, query\n"},
-		{"a colon without a space behind it", "zone:\n name: z\n zonefile: z allow-query:10.0.0.0/8 NOKEY", "ERROR DIR/nsd.conf:10: \"allow-query:10.0.0.0/8\" is too much behind \"zonefile:\"; attributes end in a colon and a space"},
-		{"a catalog whose zones are not for everyone", "pattern:\n name: p\n allow-query: 10.0.0.0/8 NOKEY\nzone:\n name: c\n request-xfr: 192.0.2.1 NOKEY\n catalog: consumer\n catalog-member-pattern: p", "c. . primaries=192.0.2.1\n!10 the zones that the catalog c. lists: not everyone may ask for them, and here everyone might\n"},
-		{"a secondary, by TLS too", "tls-auth:\n name: t\n auth-domain-name: ns1.example.net\nzone:\n name: z\n zonefile: z\n request-xfr: AXFR 192.0.2.1@5353 k\n request-xfr: 2001:db8:: NOKEY t", "z. . primaries=192.0.2.1@5353%k,tls://2001:db8::#ns1.example.net\n"},
-		{"a key that is not there", "zone:\n name: z\n zonefile: z\n provide-xfr: ::/0 other", "z. z\n!11 the key \"other\" is not taken over, nor what it is for\n"},
-		{"zones added while it ran", "pattern:\n name: p\n zonefile: \"%s\"\ninclude: \"more/*.conf\"", "inc. inc\nadded.test. added.test\n"},
-		{"a value before all else", "", "ERROR DIR/nsd.conf:1: \"x\" stands before any attribute; a config begins with \"server:\", \"zone:\" and so on"},
-		{"an attribute in no section", "", "ERROR DIR/nsd.conf:1: \"zonefile:\" stands in no section; it belongs behind \"server:\", \"zone:\" or another"},
+		{"a range that NSD interprets differently", "zone:\n name: z\n zonefile: z\n provide-xfr: 192.0.2.254-192.0.3.0 NOKEY", "z. z\n  --prefix 192.0.2.254/31 --prefix 192.0.3.0/32 --allow transfer\n~11 `192.0.2.254-192.0.3.0` is imported as the whole range; some versions of NSD compare addresses differently and deny part of it\n"},
+		{"source port or client certificate", "zone:\n name: z\n zonefile: z\n provide-xfr: 10.0.0.0/8@53 NOKEY\n provide-xfr: 10.0.0.0/8 k cert\n provide-xfr: 10.0.0.0/8 NOKEY cert", "z. z\n!11 `provide-xfr` is limited to source port 53, which access rules cannot express\n!12 `provide-xfr` requires the certificate of \"cert\", which access rules cannot express\n!13 `provide-xfr` requires the certificate of \"cert\", which access rules cannot express\n"},
+		{"all queries blocked", "zone:\n name: z\n zonefile: z\n allow-query: 0.0.0.0/0 BLOCKED\n allow-query: ::0/0 BLOCKED", "z. z\n  --prefix 255.255.255.255/32 --allow query\n"},
+		{"an invalid blocked address", "zone:\n name: z\n zonefile: z\n allow-query: 10.0.0.0/8 NOKEY\n allow-query: eth0 BLOCKED", "z. z\n  --prefix 255.255.255.255/32 --allow query\n!12 invalid address \"eth0\", so `allow-query` allows no client\n"},
+		{"tls-auth-xfr-only", "server:\n tls-auth-xfr-only: yes\nzone:\n name: z\n zonefile: z\n provide-xfr: 10.0.0.0/8 NOKEY", "z. z\n!9 `tls-auth-xfr-only` in server has no equivalent access rule; denied to all clients: transfer\n"},
+		{"an unknown access attribute closes the zone", "zone:\n name: z\n zonefile: z\n allow-geo: DE\n provide-xfr: 10.0.0.0/8 NOKEY", "z. z\n  --prefix 255.255.255.255/32 --allow query\n!11 `allow-geo` in zone is unknown; denied to all clients: update, transfer, notify, query\n"},
+		{"missing space after a colon", "zone:\n name: z\n zonefile: z allow-query:10.0.0.0/8 NOKEY", "ERROR DIR/nsd.conf:10: unexpected \"allow-query:10.0.0.0/8\" after \"zonefile:\"; an attribute name must end with a colon and a space"},
+		{"a catalog with restricted member zones", "pattern:\n name: p\n allow-query: 10.0.0.0/8 NOKEY\nzone:\n name: c\n request-xfr: 192.0.2.1 NOKEY\n catalog: consumer\n catalog-member-pattern: p", "c. . primaries=192.0.2.1\n!10 member zones of catalog c.: queries to them are restricted, but Eider would allow all clients\n"},
+		{"a secondary with a TLS primary", "tls-auth:\n name: t\n auth-domain-name: ns1.example.net\nzone:\n name: z\n zonefile: z\n request-xfr: AXFR 192.0.2.1@5353 k\n request-xfr: 2001:db8:: NOKEY t", "z. . primaries=192.0.2.1@5353%k,tls://2001:db8::#ns1.example.net\n"},
+		{"unknown key", "zone:\n name: z\n zonefile: z\n provide-xfr: ::/0 other", "z. z\n!11 key \"other\" is not imported, nor are the settings that use it\n"},
+		{"zones added by nsd-control", "pattern:\n name: p\n zonefile: \"%s\"\ninclude: \"more/*.conf\"", "inc. inc\nadded.test. added.test\n"},
+		{"a value before any attribute", "", "ERROR DIR/nsd.conf:1: unexpected \"x\"; expected a section such as \"server:\" or \"zone:\""},
+		{"an attribute outside any section", "", "ERROR DIR/nsd.conf:1: \"zonefile:\" is outside any section, such as \"server:\" or \"zone:\""},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			text := begin + tt.text
+			text := preamble + tt.text
 			if strings.Contains(tt.want, "\"x\"") {
 				text = "x"
-			} else if strings.Contains(tt.want, "stands in no section") {
+			} else if strings.Contains(tt.want, "outside any section") {
 				text = "zonefile: z"
 			}
 			files := map[string]string{"nsd.conf": text, "more/a.conf": "zone:\n name: inc\n zonefile: inc\n"}
@@ -55,8 +55,8 @@ func TestRead(t *testing.T) {
 	}
 }
 
-// Each system has NSD's files elsewhere.
-func TestFolders(t *testing.T) {
+// The default zonesdir depends on the operating system.
+func TestDefaultDirectories(t *testing.T) {
 	for conf, want := range map[string]string{"/etc/nsd/nsd.conf": "/etc/nsd/z", "/var/nsd/etc/nsd.conf": "/var/nsd/zones/z", "/usr/local/etc/nsd/nsd.conf": "/usr/local/etc/nsd/z"} {
 		dir := plantest.Write(t, map[string]string{conf: "zone: name: z zonefile: z"})
 		p, err := Read(dir+conf, plan.Options{Files: plan.Files{Root: dir}})
@@ -66,9 +66,9 @@ func TestFolders(t *testing.T) {
 	}
 }
 
-// A few lines that would mean billions of attributes are refused at once.
-func TestDoublingPatterns(t *testing.T) {
-	text := begin + "zone: name: z include-pattern: p0\n"
+// Patterns that would expand to billions of attributes are rejected quickly.
+func TestExponentialPatterns(t *testing.T) {
+	text := preamble + "zone: name: z include-pattern: p0\n"
 	for i := range 40 {
 		text += fmt.Sprintf("pattern: name: p%d include-pattern: p%d include-pattern: p%d\n", i, i+1, i+1)
 	}
@@ -79,7 +79,7 @@ func TestDoublingPatterns(t *testing.T) {
 	}
 }
 
-// No text ends the process, and what is made of it can be carried out.
+// No input causes a panic or an invalid plan.
 func FuzzRead(f *testing.F) {
 	f.Add("key: name: k algorithm: hmac-sha256 secret: c2VjcmV0\nzone: name: z zonefile: \"%s\" provide-xfr: 10.0.0.0&255.0.0.0 k notify: ::1@5 k")
 	f.Add("pattern: name: p include-pattern: p zone: name: z include-pattern: p request-xfr: AXFR 192.0.2.1 NOKEY t")

@@ -7,14 +7,14 @@ import (
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 )
 
-// attribute is a word that ends in a colon, with the values behind it.
+// attribute is a word that ends with a colon, and the values after it.
 type attribute struct {
 	at     plan.Location
-	name   string // without the colon, as it is written
+	name   string // without the colon
 	values []string
 }
 
-// value is value i, empty if there is none.
+// value returns value i, or "".
 func (a *attribute) value(i int) string {
 	if i < len(a.values) {
 		return a.values[i]
@@ -22,7 +22,7 @@ func (a *attribute) value(i int) string {
 	return ""
 }
 
-// parse reads the attributes of a file; white space parts words, and # begins a comment.
+// parse returns the attributes of a file. White space separates words, and # starts a comment.
 func parse(file string, text []byte) (all []attribute, err error) {
 	line := 1
 	for i := 0; i < len(text); {
@@ -43,10 +43,10 @@ func parse(file string, text []byte) (all []attribute, err error) {
 				end++
 			}
 			if end == len(text) || text[end] == '\n' {
-				return nil, fmt.Errorf("%s: the text in quotes does not end on its line", at)
+				return nil, fmt.Errorf("%s: unterminated quoted string", at)
 			}
 			if len(all) == 0 {
-				return nil, fmt.Errorf("%s: a value stands before any attribute; a config begins with \"server:\", \"zone:\" and so on", at)
+				return nil, fmt.Errorf("%s: unexpected value; expected a section such as \"server:\" or \"zone:\"", at)
 			}
 			last := &all[len(all)-1]
 			last.values = append(last.values, string(text[i+1:end]))
@@ -62,7 +62,7 @@ func parse(file string, text []byte) (all []attribute, err error) {
 				continue
 			}
 			if len(all) == 0 {
-				return nil, fmt.Errorf("%s: %q stands before any attribute; a config begins with \"server:\", \"zone:\" and so on", at, clip(word))
+				return nil, fmt.Errorf("%s: unexpected %q; expected a section such as \"server:\" or \"zone:\"", at, truncate(word))
 			}
 			last := &all[len(all)-1]
 			last.values = append(last.values, word)
@@ -71,13 +71,13 @@ func parse(file string, text []byte) (all []attribute, err error) {
 	return all, nil
 }
 
-// isAttribute tells an attribute from a value that ends in a colon, such as 2001:db8::.
+// isAttribute distinguishes an attribute from a value that ends with a colon, such as 2001:db8::.
 func isAttribute(word string) bool {
 	name, ok := strings.CutSuffix(word, ":")
 	return ok && name != "" && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-") == "" && name[0] >= 'a'
 }
 
-func clip(s string) string {
+func truncate(s string) string {
 	if len(s) > 60 {
 		return s[:60] + "..."
 	}

@@ -15,46 +15,46 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Match is one element of a list that is gone through until one matches who asks, as BIND's address
-// match lists are.
+// Match is an element of an access list. As in BIND's address match lists, the first element that
+// matches a client decides.
 type Match struct {
-	Not  bool          // who matches is turned away
-	Set  *netipx.IPSet // their address is one of these; nil: any
-	Key  record.Name   // they signed with this key, lower case; empty: signed or not
-	List []Match       // in the place of Set and Key: the list lets them in
-	// Unknown, in the place of all these: whom it matches cannot be said here. Nobody is let in by it,
-	// nor by what stands behind one that turns away.
+	Not  bool          // matching clients are denied
+	Set  *netipx.IPSet // client addresses; nil matches any
+	Key  record.Name   // TSIG key, in lower case; empty matches signed and unsigned requests
+	List []Match       // replaces Set and Key: matches the clients that this list allows
+	// Unknown marks an element that cannot be converted. It allows no client; if it is negated,
+	// neither do the elements after it.
 	Unknown bool
 }
 
-// MatchBoth matches those whom both lists let in.
+// MatchBoth returns a list that allows the clients that both a and b allow.
 func MatchBoth(a, b []Match) []Match {
 	return append([]Match{{Not: true, List: []Match{{Not: true, List: a}, {}}}}, b...)
 }
 
-// MatchNone matches nobody.
+// MatchNone returns an element that matches no client.
 func MatchNone() Match { return Match{Set: &netipx.IPSet{}} }
 
-// AllAddresses has every address there is.
+// AllAddresses contains all IPv4 and IPv6 addresses.
 var AllAddresses = Addresses(netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0"))
 
-// Loopback has the addresses a machine speaks to itself from.
+// Loopback contains the loopback addresses.
 var Loopback = Addresses(netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128"))
 
-// Addresses are the addresses of prefixes.
+// Addresses returns the union of the prefixes.
 func Addresses(prefixes ...netip.Prefix) *netipx.IPSet {
 	var b netipx.IPSetBuilder
 	for _, p := range prefixes {
 		b.AddPrefix(p)
 	}
 	set, err := b.IPSet()
-	if err != nil { // a prefix that is none adds nothing
+	if err != nil { // an invalid prefix matches nothing
 		return &netipx.IPSet{}
 	}
 	return set
 }
 
-// ParsePrefix reads an address or a prefix; missing octets of an IPv4 prefix are 0, as in 10/8.
+// ParsePrefix parses an address or prefix. An IPv4 prefix may be abbreviated, as in 10/8.
 func ParsePrefix(text string) (netip.Prefix, bool) {
 	if a, err := netip.ParseAddr(text); err == nil {
 		a = a.Unmap().WithZone("")
@@ -67,132 +67,134 @@ func ParsePrefix(text string) (netip.Prefix, bool) {
 	return p.Masked(), err == nil
 }
 
-// ReportRange remarks a range of addresses that other servers may take for another one, and tells
-// whether it did. NSD 4.6 and Knot DNS 3.2 compare addresses as numbers of the machine, so on most
-// machines the last octet counts most: 127.0.1.1 is not in their 127.0.0.2-127.0.1.9.
+// ReportRange adds a remark if the old server may interpret an address range differently, and
+// reports whether it did. NSD 4.6 and Knot DNS 3.2 compare addresses in host byte order, so on
+// little-endian hosts their 127.0.0.2-127.0.1.9 excludes 127.0.1.1.
 func (p *Plan) ReportRange(at Location, span netipx.IPRange) bool {
 	from, to := span.From().AsSlice(), span.To().AsSlice()
 	for len(from) > 0 && from[0] == to[0] {
 		from, to = from[1:], to[1:]
 	}
 	if len(from) == 0 || bytes.Count(from[1:], []byte{0}) == len(from)-1 && bytes.Count(to[1:], []byte{255}) == len(to)-1 {
-		return false // they let in all that is meant
+		return false // the old server matches the whole range
 	}
-	p.Difference(at, "`eider acl list` shows whom it lets in", "`%s` means every address from the first to the last; versions of %s compare them in another way, and may have kept some of these out", span, p.Server)
+	p.Difference(at, "check the allowed clients with `eider acl list`", "`%s` is imported as the whole range; some versions of %s compare addresses differently and deny part of it", span, p.Server)
 	return true
 }
 
-// maxDepth bounds lists within lists.
+// maxDepth is the maximum nesting depth of lists.
 const maxDepth = 32
 
-// reach is a set of addresses of which some may not be known to belong to it.
-type reach struct{ sure, maybe *netipx.IPSet }
+// addrBounds is the lower and upper bound of an address set that depends on unknown elements.
+type addrBounds struct{ certain, possible *netipx.IPSet }
 
-// hit are those whom an element matches that sign with key, or not at all.
-func (m *Match) hit(key record.Name, depth int) reach {
+// matching returns the addresses from which m matches requests signed with key, or unsigned
+// requests if key is empty.
+func (m *Match) matching(key record.Name, depth int) addrBounds {
 	switch {
 	case m.Unknown, m.List != nil && depth >= maxDepth:
-		return reach{&netipx.IPSet{}, AllAddresses}
+		return addrBounds{&netipx.IPSet{}, AllAddresses}
 	case m.List != nil:
-		return allowed(m.List, key, depth+1)
+		return allowedFrom(m.List, key, depth+1)
 	case m.Key != "" && m.Key != key:
-		return reach{&netipx.IPSet{}, &netipx.IPSet{}}
+		return addrBounds{&netipx.IPSet{}, &netipx.IPSet{}}
 	case m.Set != nil:
-		return reach{m.Set, m.Set}
+		return addrBounds{m.Set, m.Set}
 	}
-	return reach{AllAddresses, AllAddresses}
+	return addrBounds{AllAddresses, AllAddresses}
 }
 
-// allowed are the addresses from which the list lets someone in who signs with key, or not at all.
-func allowed(list []Match, key record.Name, depth int) reach {
-	in := reach{&netipx.IPSet{}, &netipx.IPSet{}}
-	left := reach{AllAddresses, AllAddresses} // whom no element has matched yet
+// allowedFrom returns the addresses from which list allows requests signed with key, or unsigned
+// requests if key is empty.
+func allowedFrom(list []Match, key record.Name, depth int) addrBounds {
+	allowed := addrBounds{&netipx.IPSet{}, &netipx.IPSet{}}
+	unmatched := addrBounds{AllAddresses, AllAddresses} // not matched by any element yet
 	for len(list) > 0 {
-		var sure, maybe netipx.IPSetBuilder
+		var certain, possible netipx.IPSetBuilder
 		n := 0
-		for ; n < len(list) && list[n].Not == list[0].Not; n++ { // whichever of them matches decides alike
-			hit := list[n].hit(key, depth)
-			sure.AddSet(hit.sure)
-			maybe.AddSet(hit.maybe)
+		for ; n < len(list) && list[n].Not == list[0].Not; n++ { // consecutive elements with the same effect
+			matched := list[n].matching(key, depth)
+			certain.AddSet(matched.certain)
+			possible.AddSet(matched.possible)
 		}
-		hit := reach{built(&sure), built(&maybe)}
+		matched := addrBounds{buildSet(&certain), buildSet(&possible)}
 		if !list[0].Not {
-			in.sure = union(in.sure, common(left.sure, hit.sure))
-			in.maybe = union(in.maybe, common(left.maybe, hit.maybe))
+			allowed.certain = union(allowed.certain, intersect(unmatched.certain, matched.certain))
+			allowed.possible = union(allowed.possible, intersect(unmatched.possible, matched.possible))
 		}
-		left.sure, left.maybe = minus(left.sure, hit.maybe), minus(left.maybe, hit.sure)
+		unmatched.certain, unmatched.possible = subtract(unmatched.certain, matched.possible), subtract(unmatched.possible, matched.certain)
 		list = list[n:]
 	}
-	return in
+	return allowed
 }
 
 func union(a, b *netipx.IPSet) *netipx.IPSet {
-	return combined(a, func(s *netipx.IPSetBuilder) { s.AddSet(b) })
+	return combine(a, func(s *netipx.IPSetBuilder) { s.AddSet(b) })
 }
 
-func common(a, b *netipx.IPSet) *netipx.IPSet {
-	return combined(a, func(s *netipx.IPSetBuilder) { s.Intersect(b) })
+func intersect(a, b *netipx.IPSet) *netipx.IPSet {
+	return combine(a, func(s *netipx.IPSetBuilder) { s.Intersect(b) })
 }
 
-func minus(a, b *netipx.IPSet) *netipx.IPSet {
-	return combined(a, func(s *netipx.IPSetBuilder) { s.RemoveSet(b) })
+func subtract(a, b *netipx.IPSet) *netipx.IPSet {
+	return combine(a, func(s *netipx.IPSetBuilder) { s.RemoveSet(b) })
 }
 
-func combined(a *netipx.IPSet, with func(*netipx.IPSetBuilder)) *netipx.IPSet {
+func combine(a *netipx.IPSet, apply func(*netipx.IPSetBuilder)) *netipx.IPSet {
 	var b netipx.IPSetBuilder
 	b.AddSet(a)
-	with(&b)
-	return built(&b)
+	apply(&b)
+	return buildSet(&b)
 }
 
-func built(b *netipx.IPSetBuilder) *netipx.IPSet {
+func buildSet(b *netipx.IPSetBuilder) *netipx.IPSet {
 	set, err := b.IPSet()
-	if err != nil { // sets of valid addresses make no invalid one
+	if err != nil { // cannot happen: all inputs are valid sets
 		return &netipx.IPSet{}
 	}
 	return set
 }
 
-func keysOf(list []Match, keys []record.Name, depth int) []record.Name {
+func collectKeys(list []Match, keys []record.Name, depth int) []record.Name {
 	for _, m := range list {
 		if m.Key != "" && !slices.Contains(keys, m.Key) {
 			keys = append(keys, m.Key)
 		}
 		if depth < maxDepth {
-			keys = keysOf(m.List, keys, depth+1)
+			keys = collectKeys(m.List, keys, depth+1)
 		}
 	}
 	return keys
 }
 
-// ErrKeyDenied: the list turns a key away that has more rights unsigned, which no rule can say.
-// Nobody is let in unsigned from where that is so.
-var ErrKeyDenied = errors.New("it turns away who signs with a key, and lets the same in who does not")
+// ErrKeyDenied means that a list allows unsigned requests from addresses where it denies a key.
+// Access rules cannot express that, so they deny unsigned requests from those addresses.
+var ErrKeyDenied = errors.New("the list denies a key but allows unsigned requests from the same clients")
 
-// Rules are the rules, without their zone, that let those in whom the list does, to do op. Everyone
-// is true if that is everyone, however they ask. A list about queries that lets nobody in gives a
-// rule that closes the zone, one that lets everyone in gives none.
+// Rules converts list to access rules, without a zone, that allow op. everyone reports whether the
+// list allows all clients, signed or not. Queries are allowed by default, so for them the result is
+// empty if the list allows all clients, and DenyQueries if it allows none.
 func Rules(list []Match, op access.Operation) (rules []access.Rule, everyone bool, err error) {
-	open := allowed(list, "", 0).sure
-	keys := keysOf(list, nil, 0)
+	unsigned := allowedFrom(list, "", 0).certain
+	keys := collectKeys(list, nil, 0)
 	signed := make([]*netipx.IPSet, len(keys))
 	for i, key := range keys {
-		signed[i] = allowed(list, key, 0).sure
-		if !contains(signed[i], open) {
+		signed[i] = allowedFrom(list, key, 0).certain
+		if !contains(signed[i], unsigned) {
 			err = ErrKeyDenied
 		}
 	}
 	for _, set := range signed {
-		open = common(open, set)
+		unsigned = intersect(unsigned, set)
 	}
-	everyone = open.Equal(AllAddresses)
+	everyone = unsigned.Equal(AllAddresses)
 	if everyone && op == access.Query {
 		return nil, true, err
 	}
-	rules = rulesOf(open, "", op)
+	rules = rulesForSet(unsigned, "", op)
 	for i, key := range keys {
-		if !contains(open, signed[i]) {
-			rules = append(rules, rulesOf(signed[i], key, op)...)
+		if !contains(unsigned, signed[i]) {
+			rules = append(rules, rulesForSet(signed[i], key, op)...)
 		}
 	}
 	if len(rules) == 0 && op == access.Query {
@@ -201,14 +203,15 @@ func Rules(list []Match, op access.Operation) (rules []access.Rule, everyone boo
 	return rules, everyone, err
 }
 
-// MayAllowKey tells whether the list may let in someone who signs with key.
+// MayAllowKey reports whether list may allow any request signed with key.
 func MayAllowKey(list []Match, key record.Name) bool {
-	return len(allowed(list, key, 0).maybe.Ranges()) > 0
+	return len(allowedFrom(list, key, 0).possible.Ranges()) > 0
 }
 
-// RestrictRule gives the rule for those of its key whom the list lets in, too; none, if that is nobody.
+// RestrictRule limits rule to the addresses from which list allows its key. The result is empty if
+// there are none.
 func RestrictRule(rule access.Rule, list []Match) (rules []access.Rule) {
-	set := allowed(list, rule.Key, 0).sure
+	set := allowedFrom(list, rule.Key, 0).certain
 	if set.Equal(AllAddresses) {
 		return []access.Rule{rule}
 	}
@@ -219,13 +222,13 @@ func RestrictRule(rule access.Rule, list []Match) (rules []access.Rule) {
 	return rules
 }
 
-// contains tells whether every address of b is in a.
+// contains reports whether b is a subset of a.
 func contains(a, b *netipx.IPSet) bool {
 	return !slices.ContainsFunc(b.Ranges(), func(r netipx.IPRange) bool { return !a.ContainsRange(r) })
 }
 
-// rulesOf lets key in from a set of addresses, in as few rules as have room for them.
-func rulesOf(set *netipx.IPSet, key record.Name, op access.Operation) (rules []access.Rule) {
+// rulesForSet returns as few rules as possible that allow op with key from the addresses in set.
+func rulesForSet(set *netipx.IPSet, key record.Name, op access.Operation) (rules []access.Rule) {
 	if key != "" && set.Equal(AllAddresses) {
 		return []access.Rule{{Key: key, Allow: op}}
 	}
@@ -235,29 +238,30 @@ func rulesOf(set *netipx.IPSet, key record.Name, op access.Operation) (rules []a
 	return rules
 }
 
-// KeysThatExtendAccess are the keys with which the list lets someone in from where it does not let them in
-// unsigned.
+// KeysThatExtendAccess returns the keys that list allows from addresses where it denies unsigned
+// requests.
 func KeysThatExtendAccess(list []Match) (keys []record.Name) {
-	for _, key := range keysOf(list, nil, 0) {
-		if !contains(UnsignedClients(list), allowed(list, key, 0).sure) {
+	for _, key := range collectKeys(list, nil, 0) {
+		if !contains(UnsignedClients(list), allowedFrom(list, key, 0).certain) {
 			keys = append(keys, key)
 		}
 	}
 	return keys
 }
 
-// UnsignedClients are the addresses from which the list lets someone in who does not sign.
-func UnsignedClients(list []Match) *netipx.IPSet { return allowed(list, "", 0).sure }
+// UnsignedClients returns the addresses from which list allows unsigned requests.
+func UnsignedClients(list []Match) *netipx.IPSet { return allowedFrom(list, "", 0).certain }
 
-// shortList is how many prefixes a person reads at a glance.
+// shortList is the number of prefixes that can be read at a glance.
 const shortList = 4
 
-// ExceptAddresses names the addresses that a long list of prefixes leaves out, if these are easier to read.
+// ExceptAddresses formats the complement of a long list of prefixes if it is short. Otherwise it
+// returns "".
 func ExceptAddresses(prefixes []netip.Prefix) string {
 	if len(prefixes) <= 2*shortList {
 		return ""
 	}
-	rest := minus(AllAddresses, Addresses(prefixes...)).Prefixes()
+	rest := subtract(AllAddresses, Addresses(prefixes...)).Prefixes()
 	if len(rest) > shortList {
 		return ""
 	}
@@ -268,7 +272,7 @@ func ExceptAddresses(prefixes []netip.Prefix) string {
 	return strings.Join(words, ", ")
 }
 
-// fillOctets adds the octets a prefix leaves out.
+// fillOctets expands an abbreviated IPv4 prefix.
 func fillOctets(text string) string {
 	head, bits, _ := strings.Cut(text, "/")
 	for dots := strings.Count(head, "."); dots < 3; dots++ {
@@ -277,19 +281,19 @@ func fillOctets(text string) string {
 	return head + "/" + bits
 }
 
-// canonicalKey gives algorithm and secret as Eider writes them.
+// canonicalKey returns the algorithm and secret in Eider's notation.
 func canonicalKey(algorithm, secret string) (string, string, error) {
 	if !strings.HasPrefix(strings.ToLower(algorithm), "hmac-") {
-		algorithm = "hmac-" + algorithm // as NSD and PowerDNS may have it
+		algorithm = "hmac-" + algorithm // NSD and PowerDNS allow omitting the prefix
 	}
-	a, least, err := tsig.ParseAlgorithm(algorithm)
+	a, minMAC, err := tsig.ParseAlgorithm(algorithm)
 	if err != nil {
 		return "", "", err
 	}
 	b, err := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(secret), ""))
 	if err != nil {
-		return "", "", errors.New("its secret is not base64") // err would show part of it
+		return "", "", errors.New("the secret is not valid base64") // err would reveal part of the secret
 	}
-	k := tsig.Key{Name: "\x01k\x00", Algorithm: a, MinMAC: least, Secret: b}
+	k := tsig.Key{Name: "\x01k\x00", Algorithm: a, MinMAC: minMAC, Secret: b}
 	return k.AlgorithmText(), base64.StdEncoding.EncodeToString(b), k.Check()
 }

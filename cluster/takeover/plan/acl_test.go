@@ -13,17 +13,17 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// first is who a list lets in, by its definition: the first element that matches decides, and a
-// list within it matches those it lets in. odd says whom the elements match that cannot be said.
-func first(list []Match, from netip.Addr, key record.Name, odd func(m *Match) bool) bool {
+// referenceAllows evaluates a list by definition: the first matching element decides, and a nested
+// list matches the clients it allows. unknown decides whether an unknown element matches.
+func referenceAllows(list []Match, from netip.Addr, key record.Name, unknown func(m *Match) bool) bool {
 	for i := range list {
 		m := &list[i]
 		hit := m.Set == nil || m.Set.Contains(from)
 		switch {
 		case m.Unknown:
-			hit = odd(m)
+			hit = unknown(m)
 		case m.List != nil:
-			hit = first(m.List, from, key, odd)
+			hit = referenceAllows(m.List, from, key, unknown)
 		case m.Key != "" && m.Key != key:
 			hit = false
 		}
@@ -34,13 +34,12 @@ func first(list []Match, from netip.Addr, key record.Name, odd func(m *Match) bo
 	return false
 }
 
-// Whoever a list lets in is let in by its rules, and nobody else. Only if an error says that a key
-// is turned away, or if it cannot be said whom an element matches, fewer are let in, and never
-// more.
-func TestRulesAreTheList(t *testing.T) {
+// The rules allow exactly the clients that the list allows. With ErrKeyDenied or unknown elements
+// they may allow fewer, but never more.
+func TestRulesAllowSameClientsAsList(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	keys := []record.Name{"", "\x01a\x00", "\x01b\x00"}
-	strange := false
+	hasUnknown := false
 	var build func(depth int) []Match
 	build = func(depth int) []Match {
 		list := []Match{}
@@ -48,7 +47,7 @@ func TestRulesAreTheList(t *testing.T) {
 			m := Match{Not: random.IntN(3) == 0}
 			switch {
 			case random.IntN(20) == 0:
-				m.Unknown, strange = true, true
+				m.Unknown, hasUnknown = true, true
 			case depth < 2 && random.IntN(4) == 0:
 				m.List = build(depth + 1)
 			default:
@@ -63,43 +62,43 @@ func TestRulesAreTheList(t *testing.T) {
 	}
 	exact := 0
 	for range 3000 {
-		strange = false
+		hasUnknown = false
 		list := build(0)
 		rules, everyone, err := Rules(list, access.Transfer)
-		same := err == nil && !strange
+		same := err == nil && !hasUnknown
 		if same {
 			exact++
 		}
 		for i := range 17 {
 			from := netip.AddrFrom4([4]byte{10, 0, 0, byte(i)})
 			for _, key := range keys {
-				want := first(list, from, key, func(*Match) bool { return random.IntN(2) == 0 })
+				want := referenceAllows(list, from, key, func(*Match) bool { return random.IntN(2) == 0 })
 				got := slices.ContainsFunc(rules, func(r access.Rule) bool {
 					return (r.Key == "" || r.Key == key) && (len(r.Prefixes) == 0 || slices.ContainsFunc(r.Prefixes, func(p netip.Prefix) bool { return p.Contains(from) }))
 				})
 				if got != want && (same || got) || everyone && !want {
-					t.Fatalf("%v with key %q: the list says %v, its rules %v (%v)\n%s", from, key, want, got, err, fmt.Sprint(list))
+					t.Fatalf("%v with key %q: list allows: %v, rules allow: %v (%v)\n%s", from, key, want, got, err, fmt.Sprint(list))
 				}
 			}
 		}
 	}
 	if exact < 500 {
-		t.Errorf("only %d lists had no key to keep out", exact)
+		t.Errorf("only %d lists were converted exactly", exact)
 	}
 }
 
-// A list about queries closes a zone if it lets nobody in, and is no rule if it lets in everyone.
+// A query list that allows no client gives DenyQueries; one that allows all gives no rule.
 func TestQueryRules(t *testing.T) {
 	for _, tt := range []struct {
 		rule string
 		list []Match
 		want []access.Rule
 	}{
-		{"nobody", nil, []access.Rule{DenyQueries()}},
-		{"everyone is turned away", []Match{{Not: true}}, []access.Rule{DenyQueries()}},
-		{"it cannot be said who", []Match{{Unknown: true}}, []access.Rule{DenyQueries()}},
-		{"it cannot be said who is turned away", []Match{{Not: true, Unknown: true}, {}}, []access.Rule{DenyQueries()}},
-		{"everyone", []Match{{}}, nil},
+		{"empty list", nil, []access.Rule{DenyQueries()}},
+		{"all denied", []Match{{Not: true}}, []access.Rule{DenyQueries()}},
+		{"unknown element", []Match{{Unknown: true}}, []access.Rule{DenyQueries()}},
+		{"negated unknown element", []Match{{Not: true, Unknown: true}, {}}, []access.Rule{DenyQueries()}},
+		{"all allowed", []Match{{}}, nil},
 		{"both lists", MatchBoth([]Match{{Set: Loopback}}, []Match{{Not: true, Set: Addresses(netip.MustParsePrefix("::1/128"))}, {}}), []access.Rule{{Prefixes: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, Allow: access.Query}}},
 	} {
 		if got, _, err := Rules(tt.list, access.Query); err != nil || !reflect.DeepEqual(got, tt.want) {
@@ -108,20 +107,20 @@ func TestQueryRules(t *testing.T) {
 	}
 }
 
-// Who was kept out by a word that no rule can say stays out, and it is named.
-func TestJudge(t *testing.T) {
-	words := OptionTable{"file": Supported, "journal": Unrestrictive("near"), "geoip": Restrictive(access.Query|access.Transfer, "instead")}
+// Options that access rules cannot express deny access and cause a remark.
+func TestCheckOption(t *testing.T) {
+	table := OptionTable{"file": Supported, "journal": Unrestrictive("near"), "geoip": Restrictive(access.Query|access.Transfer, "instead")}
 	for _, tt := range []struct{ word, rules, remark string }{
 		{"file", "[update transfer]", ""},
-		{"journal", "[update transfer]", "`journal` in zone"},
-		{"geoip", "[update] [query]", "!`geoip` in zone keeps out whom no rule here can, so nobody may transfer, query"},
-		{"allow-strange", "[query]", "!`allow-strange` in zone is not known here, so nobody may update, transfer, notify, query"},
+		{"journal", "[update transfer]", "`journal` in zone is ignored"},
+		{"geoip", "[update] [query]", "!`geoip` in zone has no equivalent access rule; denied to all clients: transfer, query"},
+		{"allow-strange", "[query]", "!`allow-strange` in zone is unknown; denied to all clients: update, transfer, notify, query"},
 		{"strange-timeout", "[update transfer]", "`strange-timeout` in zone is unknown and ignored; its name does not suggest access control"},
-		{"known-to-the-user", "[update transfer]", "`known-to-the-user` in zone counts for nothing, as --ignore says"},
+		{"known-to-the-user", "[update transfer]", "`known-to-the-user` in zone is ignored because of --ignore"},
 	} {
 		p := New("x", Options{Ignore: []string{"known-to-the-user"}})
 		shared := []access.Rule{{Key: "\x01a\x00", Allow: access.Update | access.Transfer}}
-		z := Zone{Apex: record.MustName("z."), Rules: shared, Closed: p.CheckOption(Location{}, words, tt.word, "zone")}
+		z := Zone{Apex: record.MustName("z."), Rules: shared, Closed: p.CheckOption(Location{}, table, tt.word, "zone")}
 		if err := p.Add(z); err != nil {
 			t.Fatal(err)
 		}
@@ -139,7 +138,7 @@ func TestJudge(t *testing.T) {
 			t.Errorf("%s: %s %q", tt.word, got, remarks)
 		}
 		if shared[0].Allow != access.Update|access.Transfer {
-			t.Errorf("%s: the rules of other zones are others, too", tt.word)
+			t.Errorf("%s: rules shared with other zones were modified", tt.word)
 		}
 	}
 }
@@ -153,8 +152,7 @@ func TestParsePrefix(t *testing.T) {
 	}
 }
 
-// A file that includes itself ends with an error, and the folder of a copy stands before absolute
-// paths.
+// Absolute paths are resolved below Root, and recursive includes fail.
 func TestFiles(t *testing.T) {
 	dir := t.TempDir()
 	f := Files{Root: dir}
@@ -166,12 +164,12 @@ func TestFiles(t *testing.T) {
 	}
 	f.Root = ""
 	n := 0
-	var again func(path string, content []byte, depth int) error
-	again = func(_ string, _ []byte, depth int) error {
+	var include func(path string, content []byte, depth int) error
+	include = func(_ string, _ []byte, depth int) error {
 		n++
-		return f.Include(Location{File: "a", Line: 3}, ".", "files.go", depth, again)
+		return f.Include(Location{File: "a", Line: 3}, ".", "files.go", depth, include)
 	}
-	if err := again("", nil, 0); err == nil || err.Error() != "a:3: files include one another more than 16 deep" || n != MaxInclude+1 {
+	if err := include("", nil, 0); err == nil || err.Error() != "a:3: includes are nested more than 16 deep" || n != MaxInclude+1 {
 		t.Errorf("after %d files: %v", n, err)
 	}
 }

@@ -10,85 +10,85 @@ import (
 
 // Both is the former name of MatchBoth.
 //
-// Deprecated: use MatchBoth.
+// Deprecated: Use MatchBoth.
 func Both(a []Match, b []Match) []Match { return MatchBoth(a, b) }
 
 // None is the former name of MatchNone.
 //
-// Deprecated: use MatchNone.
+// Deprecated: Use MatchNone.
 func None() Match { return MatchNone() }
 
 // Everywhere is the former name of AllAddresses.
 //
-// Deprecated: use AllAddresses.
+// Deprecated: Use AllAddresses.
 var Everywhere = AllAddresses
 
 // LetsIn is the former name of MayAllowKey.
 //
-// Deprecated: use MayAllowKey.
+// Deprecated: Use MayAllowKey.
 func LetsIn(list []Match, key record.Name) bool { return MayAllowKey(list, key) }
 
 // Limit is the former name of RestrictRule.
 //
-// Deprecated: use RestrictRule.
+// Deprecated: Use RestrictRule.
 func Limit(rule access.Rule, list []Match) []access.Rule { return RestrictRule(rule, list) }
 
 // ByKey is the former name of KeysThatExtendAccess.
 //
-// Deprecated: use KeysThatExtendAccess.
+// Deprecated: Use KeysThatExtendAccess.
 func ByKey(list []Match) []record.Name { return KeysThatExtendAccess(list) }
 
 // Reach is the former name of UnsignedClients.
 //
-// Deprecated: use UnsignedClients.
+// Deprecated: Use UnsignedClients.
 func Reach(list []Match) *netipx.IPSet { return UnsignedClients(list) }
 
 // AllBut is the former name of ExceptAddresses.
 //
-// Deprecated: use ExceptAddresses.
+// Deprecated: Use ExceptAddresses.
 func AllBut(prefixes []netip.Prefix) string { return ExceptAddresses(prefixes) }
 
 // Place is the former name of Location.
 //
-// Deprecated: use Location.
+// Deprecated: Use Location.
 type Place = Location
 
 // Places is the former name of Regions.
 //
-// Deprecated: use Regions.
+// Deprecated: Use Regions.
 type Places = Regions
 
 // Unwanted is the former name of RefusedKeyRemark.
 //
-// Deprecated: use RefusedKeyRemark.
+// Deprecated: Use RefusedKeyRemark.
 func Unwanted(key record.Name) Remark { return RefusedKeyRemark(key) }
 
 // Words is the former name of OptionTable.
 //
-// Deprecated: use OptionTable.
+// Deprecated: Use OptionTable.
 type Words = OptionTable
 
 // Word is the former name of OptionEffect.
 //
-// Deprecated: use OptionEffect.
+// Deprecated: Use OptionEffect.
 type Word = OptionEffect
 
 // Read is the former name of Supported.
 //
-// Deprecated: use Supported.
+// Deprecated: Use Supported.
 var Read = Supported
 
 // Harmless is the former name of Unrestrictive.
 //
-// Deprecated: use Unrestrictive.
-func Harmless(near string) Word { return Unrestrictive(near) }
+// Deprecated: Use Unrestrictive.
+func Harmless(instead string) Word { return Unrestrictive(instead) }
 
 // Closes is the former name of Restrictive.
 //
-// Deprecated: use Restrictive.
-func Closes(ops access.Operation, near string) Word { return Restrictive(ops, near) }
+// Deprecated: Use Restrictive.
+func Closes(ops access.Operation, instead string) Word { return Restrictive(ops, instead) }
 
 // Nobody is the former name of DenyQueries.
 //
-// Deprecated: use DenyQueries.
+// Deprecated: Use DenyQueries.
 func Nobody() access.Rule { return DenyQueries() }

@@ -7,11 +7,10 @@ import (
 	"strconv"
 )
 
-// dnsPort is where nameservers answer, unless they are told.
 const dnsPort = 53
 
-// AddListener notes that the old server answers at host, an address or empty for all there are, and a
-// port, empty for that of DNS. What is no address, as the name of an interface, is left out.
+// AddListener records a listen address of the old server. An empty host means all addresses, an
+// empty port 53. Hosts that are not IP addresses, such as interface names, are ignored.
 func (p *Plan) AddListener(host, port string) {
 	n, err := strconv.ParseUint(cmp.Or(port, strconv.Itoa(dnsPort)), 10, 16)
 	if err != nil || n == 0 {

@@ -1,38 +1,37 @@
-// Package plan is what a cluster is to take over from another nameserver: zones, keys, who may do
-// what, and what has no counterpart, as plain values. The readers of configs make one, and takeover
-// shows it and carries it out.
+// Package plan describes an import from another nameserver as plain values: zones, TSIG keys,
+// access rules, and remarks about anything without an equivalent. The configuration readers build a
+// Plan; package takeover shows and runs it.
 //
-// It owns what all readers share besides: bounded reading of config files (Files), address match
-// lists turned into rules (Rules), and the rule that who was kept out stays out. It must never know
-// which server a plan is from, nor ask a node.
+// The package also contains the code that all readers share: bounded reading of configuration files
+// (Files) and the conversion of address match lists to access rules (Rules). It must not depend on
+// a particular server or contact a node.
 //
-// # Who was kept out stays out
+// # An import never grants new access
 //
-// A reader begins with New, and hands every word it meets to Plan.Judge, with a table of those it
-// knows:
+// A reader calls New and passes every option to Plan.CheckOption, with a table of known options:
 //
-//	var zoneWords = plan.Words{
-//		"acl":         plan.Read,                                    // the reader goes by it
-//		"max-journal": plan.Harmless("`eider zone set ZONE journal=...`"), // keeps nobody out
-//		"geoip":       plan.Closes(access.Query, "`eider acl add`"), // keeps someone out, and no rule can
+//	var zoneOptions = plan.OptionTable{
+//		"acl":         plan.Supported,
+//		"max-journal": plan.Unrestrictive("`eider zone set ZONE journal=...`"),
+//		"geoip":       plan.Restrictive(access.Query, "`eider acl add`"),
 //	}
 //	...
-//	z.Closed |= p.Judge(at, zoneWords, word, "zone")
+//	z.Closed |= p.CheckOption(at, zoneOptions, name, "zone")
 //
-// What Judge gives is what nobody may do any longer; Plan.Add sees to it. A word that is in no
-// table closes the zone to all operations if its name suggests access control, and a remark says
-// so. What closes all zones of a config is added to Closed of each. Where more than a word decides,
-// Plan.Close does the same with a text of one's own.
+// CheckOption returns the operations to deny to all clients, and Plan.Add removes them from the
+// access rules of the zone. An unknown option denies all operations if its name suggests access
+// control. The reader adds the result for global options to Closed of every zone. If more than the
+// name of an option matters, it calls Plan.CloseZones with its own message.
 //
-// Who is meant by a list is a Match; one that cannot be understood is Match{Odd: true}, and Rules
-// lets in nobody by it, whether it stood for letting in or for turning away. Rules closes a zone to
-// queries if its list lets nobody in. A zone that is not taken over at all is named by Plan.Leave.
+// An access list is a slice of Match. An element that cannot be converted is Match{Unknown: true},
+// which never grants access, whether or not it is negated. Plan.SkipZone reports a zone that is not
+// imported at all.
 //
-// # Zones that the old server signs
+// # Signed zones
 //
-// go on with its keys: Zone.Keys reads them. Where they are out of reach the zone is left out,
-// since it would be bogus without signatures for as long as its parent has a DS. That holds for
-// zones it pulls and signs, too.
+// A zone that the old server signs, primary or secondary, keeps its DNSSEC keys (Zone.Keys). If the
+// keys cannot be read, the zone is skipped: without signatures it would be bogus while the parent
+// zone has a DS record.
 package plan
 
 import (
@@ -46,13 +45,13 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// MaxZones is the most zones of one plan: ten times what a large server has today.
+// MaxZones is the maximum number of zones in a plan, ten times that of a large server.
 const MaxZones = 1_000_000
 
-// Location is where something stands.
+// Location is a position in a file.
 type Location struct {
 	File string `json:"file"`
-	Line int    `json:"line,omitempty"` // from 1; 0: the file as a whole
+	Line int    `json:"line,omitempty"` // 1-based; 0 means the whole file
 }
 
 func (p Location) String() string {
@@ -62,15 +61,15 @@ func (p Location) String() string {
 	return fmt.Sprintf("%s:%d", p.File, p.Line)
 }
 
-// Plan is what is to be taken over. It is for one goroutine.
+// Plan lists everything to import. It is not safe for concurrent use.
 type Plan struct {
-	Server  string // "BIND", as its users call it
+	Server  string // product name, such as "BIND"
 	Zones   []Zone
 	Keys    []Key
 	Remarks []Remark
-	Refused []record.Name    // keys that must not be there, in lower case
-	Listens []netip.AddrPort // where the old server answers, as far as its config says
-	// Views are who gets other answers, for Zone.InViews.
+	Refused []record.Name    // TSIG keys that must not exist in the cluster, in lower case
+	Listens []netip.AddrPort // listen addresses of the old server
+	// Views defines the clients of the views in Zone.InViews.
 	Views []record.ClientView
 
 	// Level is the feature level that the zones require, or 0. LevelFor is the feature that
@@ -78,11 +77,11 @@ type Plan struct {
 	Level    uint16
 	LevelFor string
 
-	ignore []string            // words that count for nothing
-	have   map[record.Name]int // index in Zones, by apex in lower case
+	ignore    []string            // see Options.Ignore
+	zoneIndex map[record.Name]int // index in Zones, by apex in lower case
 }
 
-// New begins the plan of a server's config.
+// New returns an empty plan for the named server.
 func New(server string, o Options) *Plan { return &Plan{Server: server, ignore: o.Ignore} }
 
 // RequireLevel raises Level if a feature requires a higher one.
@@ -92,44 +91,44 @@ func (p *Plan) RequireLevel(level uint16, feature string) {
 	}
 }
 
-// Zone is a zone to make. Those that are alike may share Settings and Rules, so nobody changes
-// them.
+// Zone is a zone to create. Zones may share Settings and Rules, so these must not be modified.
 type Zone struct {
 	At   Location
 	Apex record.Name
-	// File is its zone file, or Text gives what would stand in one. Neither: it is a secondary
-	// zone, which begins empty.
+	// File is the path of the zone file; Text returns the content in zone file format. A secondary
+	// zone has neither and starts empty.
 	File string
 	Text func(context.Context) ([]byte, error)
-	// FileTTL and LastTTL are the $TTL and the TTL of a record, in seconds, that the old server takes
-	// for written before the first line of File; 0: none.
+	// FileTTL and LastTTL are the $TTL and the previous record's TTL, in seconds, that the old
+	// server assumes at the start of File, or 0.
 	FileTTL, LastTTL uint32
-	// Include gives the path of a file that an $INCLUDE names; nil: it is relative to the file that
-	// names it.
+	// Include resolves the path in an $INCLUDE directive. If it is nil, paths are relative to the
+	// including file.
 	Include func(name string) string
 
-	Settings []string      // KEY=VALUE, as `eider zone set` takes them
-	Rules    []access.Rule // without Zone, which is this one
+	Settings []string      // KEY=VALUE, as for `eider zone set`
+	Rules    []access.Rule // their Zone field is empty
 	Notes    []record.Op   // OpNotes: comments and disabled records
-	// Closed is what nobody may do, whatever Rules say: something kept people out there that no rule
-	// can say.
+	// Closed is the set of operations denied to all clients, regardless of Rules, because the old
+	// server restricts them in a way that access rules cannot express.
 	Closed access.Operation
-	// InViews are contents that clients of some views get in the place of this one.
+	// InViews are the versions of the zone in other views.
 	InViews []InView
-	// Unsigned: what DNSSEC added is left out of the content.
+	// Unsigned removes the DNSSEC records from the content.
 	Unsigned bool
-	// Keys gives the keys that the old server signs the zone with, or why they cannot be read, which
-	// leaves the zone out. The cluster goes on with them, as DNSSEC says ("on,nsec3"; empty: "on").
-	// shown is the DNSKEY rdata in the content; there is none in a content without signatures, nor in
-	// a secondary zone. Nil: it does not sign the zone.
+	// Keys returns the keys with which the old server signs the zone; it is nil if the server does
+	// not sign it. If it fails, the zone is skipped. published is the RDATA of the zone's DNSKEY
+	// records, which is empty for unsigned content and for secondary zones. DNSSEC is the value of
+	// the dnssec setting, such as "on,nsec3"; empty means "on".
 	Keys   func(shown [][]byte) ([]dnssec.Key, error)
 	DNSSEC string
-	// Serial gives the serial that a zone has there which the old server pulls and signs: it is its
-	// own, and its secondaries go on from it. Nil, or 0: it is not known.
+	// Serial returns the serial of a secondary zone that the old server signs, or 0 if unknown. It
+	// differs from the primary's serial, and downstream secondaries depend on it. Serial may be
+	// nil.
 	Serial func(context.Context) uint32
 }
 
-// Secondary tells whether the zone has primaries, and no content yet.
+// Secondary reports whether the zone is transferred from primaries.
 func (z *Zone) Secondary() bool { return z.File == "" && z.Text == nil }
 
 // Key is a TSIG key.
@@ -137,73 +136,73 @@ type Key struct {
 	At        Location
 	Name      record.Name // lower case
 	Algorithm string      // "hmac-sha256"
-	Secret    string      // base64; shown nowhere
+	Secret    string      // base64; never displayed
 
-	used bool // something names it
+	used bool // referenced by the configuration
 }
 
-// Remark says what is not taken as it stands.
+// Remark describes something that is not imported or that behaves differently in Eider.
 type Remark struct {
 	At      Location `json:"at"`
 	What    string   `json:"what"`
-	Instead string   `json:"instead,omitempty"` // the nearest thing here
-	// Lost: a zone, a key or a permission does not come over, so that someone has to act before the
-	// old server goes.
+	Instead string   `json:"instead,omitempty"` // the closest equivalent, or a remedy
+	// Lost means that a zone, key or permission is not imported, so the operator must act before
+	// shutting down the old server.
 	Lost bool `json:"lost,omitempty"`
-	// Zone is the name of a zone that is left out.
+	// Zone is the name of the skipped zone, if any.
 	Zone string `json:"zone,omitempty"`
 }
 
-// Difference adds a remark about something that differs.
+// Difference adds a remark about a difference in behavior.
 func (p *Plan) Difference(at Location, instead, what string, a ...any) {
 	p.Remarks = append(p.Remarks, Remark{At: at, What: fmt.Sprintf(what, a...), Instead: instead})
 }
 
-// NotImported adds a remark about something that does not come over.
+// NotImported adds a remark about something that is not imported.
 func (p *Plan) NotImported(at Location, instead, what string, a ...any) {
 	p.Remarks = append(p.Remarks, Remark{At: at, What: fmt.Sprintf(what, a...), Instead: instead, Lost: true})
 }
 
-// SkipZone remarks that a zone is not taken over, why, and what would do instead.
+// SkipZone adds a remark about a zone that is not imported.
 func (p *Plan) SkipZone(at Location, zone, instead, why string, a ...any) {
 	p.Remarks = append(p.Remarks, Remark{At: at, Zone: zone, What: "zone " + zone + ": " + fmt.Sprintf(why, a...), Instead: instead, Lost: true})
 }
 
-// Add takes a zone in, unless one of that name is there already, which is remarked.
+// Add adds a zone. For a duplicate, it only adds a remark.
 func (p *Plan) Add(z Zone) error {
 	if len(p.Zones) >= MaxZones {
-		return fmt.Errorf("%s: more than %d zones; take them over in parts", z.At, MaxZones)
+		return fmt.Errorf("%s: more than %d zones; import them in several parts", z.At, MaxZones)
 	}
-	if p.have == nil {
-		p.have = make(map[record.Name]int)
+	if p.zoneIndex == nil {
+		p.zoneIndex = make(map[record.Name]int)
 	}
 	apex := z.Apex.Lower()
-	if i, ok := p.have[apex]; ok {
-		p.NotImported(z.At, "", "zone %s is there twice; the one at %s is taken", z.Apex, p.Zones[i].At)
+	if i, ok := p.zoneIndex[apex]; ok {
+		p.NotImported(z.At, "", "duplicate zone %s; using the one at %s", z.Apex, p.Zones[i].At)
 		return nil
 	}
 	if z.Closed != 0 {
-		z.Rules = without(z.Rules, z.Closed)
+		z.Rules = denyOperations(z.Rules, z.Closed)
 	}
-	p.have[apex] = len(p.Zones)
+	p.zoneIndex[apex] = len(p.Zones)
 	p.Zones = append(p.Zones, z)
 	return nil
 }
 
-// AddKey takes a key in, and tells whether it can be one here.
+// AddKey adds a TSIG key and reports whether it is valid.
 func (p *Plan) AddKey(at Location, name, algorithm, secret string) bool {
 	apex, err := record.ParseName(name)
 	if err == nil {
 		algorithm, secret, err = canonicalKey(algorithm, secret)
 	}
 	if err != nil {
-		p.NotImported(at, "`eider key add NAME --secret SECRET`", "key %q is left out: %v", name, err)
+		p.NotImported(at, "`eider key add NAME --secret SECRET`", "key %q is skipped: %v", name, err)
 		return false
 	}
 	apex = apex.Lower()
 	if i := slices.IndexFunc(p.Keys, func(k Key) bool { return k.Name == apex }); i >= 0 {
 		if k := p.Keys[i]; k.Secret != secret || k.Algorithm != algorithm {
-			p.NotImported(at, "give one of them another name, here and at its clients", "key %q is there twice, with another secret or algorithm; the one at %s is taken", name, k.At)
+			p.NotImported(at, "rename one of the keys, on the server and on its clients", "duplicate key %q with a different secret or algorithm; using the one at %s", name, k.At)
 		}
 		return true
 	}
@@ -211,7 +210,7 @@ func (p *Plan) AddKey(at Location, name, algorithm, secret string) bool {
 	return true
 }
 
-// HasKey tells whether a key of that name is taken over. It counts as used from then on.
+// HasKey reports whether the plan contains the key, and marks it as used.
 func (p *Plan) HasKey(name record.Name) bool {
 	i := slices.IndexFunc(p.Keys, func(k Key) bool { return k.Name.Equal(name) })
 	if i >= 0 {
@@ -220,21 +219,21 @@ func (p *Plan) HasKey(name record.Name) bool {
 	return i >= 0
 }
 
-// DropUnused leaves a key out that nothing names.
+// DropUnused removes the key unless HasKey has marked it as used.
 func (p *Plan) DropUnused(name record.Name) (dropped bool) {
 	n := len(p.Keys)
 	p.Keys = slices.DeleteFunc(p.Keys, func(k Key) bool { return k.Name.Equal(name) && !k.used })
 	return len(p.Keys) < n
 }
 
-// RefuseKey leaves a key out that lets nobody in, so that who signs with it is refused.
+// RefuseKey removes a key that grants no access, so that requests signed with it are refused.
 func (p *Plan) RefuseKey(name record.Name) {
 	p.Refused = append(p.Refused, name.Lower())
 	p.Keys = slices.DeleteFunc(p.Keys, func(k Key) bool { return k.Name.Equal(name) })
 }
 
-// LocalZone tells whether a zone is one that packages bring for resolvers (RFC 6303, RFC 6761): an
-// authoritative server has no use for it.
+// LocalZone reports whether apex is one of the zones that distributions configure for resolvers
+// (RFC 6303, RFC 6761). Authoritative servers do not need them.
 func LocalZone(apex record.Name) bool {
 	switch apex.Lower() {
 	case record.MustName("localhost."), record.MustName("127.in-addr.arpa."), record.MustName("0.in-addr.arpa."), record.MustName("255.in-addr.arpa."):
@@ -243,20 +242,19 @@ func LocalZone(apex record.Name) bool {
 	return false
 }
 
-// Options say how a config is read.
+// Options control how a configuration is read.
 type Options struct {
 	Files    Files
-	View     string   // the one view to take of a config that has several
-	Unsigned bool     // zones the server signs itself are taken, without signatures
-	Ignore   []string // words of the config that keep nobody out, as the user says
-	APIKey   string   // of the HTTP API of PowerDNS
-	// ZonesOnly: a config of BIND's is read by PowerDNS, for which who may do what counts for
-	// nothing.
+	View     string   // import only this view
+	Unsigned bool     // import zones that the server signs without their signatures
+	Ignore   []string // options that the user declares irrelevant to access control
+	APIKey   string   // for the HTTP API of PowerDNS
+	// ZonesOnly ignores access control in named.conf, as the BIND backend of PowerDNS does.
 	ZonesOnly bool
-	Networks  []netip.Prefix // those this machine is in, for configs that say so
+	Networks  []netip.Prefix // networks of this host, for "localnets"
 }
 
-// Source says where the content of the zone stands.
+// Source returns the origin of the zone's content, for messages.
 func (z *Zone) Source() string {
 	if z.File != "" {
 		return z.File

@@ -21,10 +21,10 @@ func TestLookPath(t *testing.T) {
 	}
 	for program, want := range map[string]string{"both": onPath + "/both", "daemon": daemons + "/daemon"} {
 		if got, err := LookPath(program); got != want || err != nil {
-			t.Errorf("%s is at %q (%v), want %s", program, got, err, want)
+			t.Errorf("LookPath(%s) = %q, %v; want %s", program, got, err, want)
 		}
 		if out, err := Command(t.Context(), program).Output(); string(out) != want+"\n" || err != nil {
-			t.Errorf("%s says %q (%v), want %s", program, out, err, want)
+			t.Errorf("%s printed %q (%v), want %s", program, out, err, want)
 		}
 	}
 	if err := Command(t.Context(), "missing").Run(); !errors.Is(err, exec.ErrNotFound) {

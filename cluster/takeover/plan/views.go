@@ -13,71 +13,71 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// View is a config as those meet it who are in one of its views.
+// View is the plan for one view of a configuration.
 type View struct {
-	*Plan // its rules let in nobody who does not get to the view
+	*Plan // its rules allow only clients of the view
 	At    Location
 	Name  string
-	// Clients are the addresses of those who are in it, apart from those of all other views.
+	// Clients are the addresses that select the view. They are disjoint from those of other views.
 	Clients *netipx.IPSet
-	Regions // of clients whose address is in no view
-	// Recursive: what it has no zone of its clients get from elsewhere, by the same server.
+	Regions // for clients whose address selects no view
+	// Recursive means that the old server resolves other names for these clients.
 	Recursive bool
 }
 
-// Regions are countries and continents, as record.ClientView has them.
+// Regions lists countries and continents, as in record.ClientView.
 type Regions struct{ Countries, Continents []string }
 
-// RestrictToClients has the rules of all zones let in nobody but the clients of the view, as those of a reader
-// do that knows who gets to it.
+// RestrictToClients limits the access rules of all zones to the clients of the view. It is for
+// readers that build the rules without regard to views.
 func (v *View) RestrictToClients() {
 	for i := range v.Zones {
 		z := &v.Zones[i]
 		var rules []access.Rule
-		asked := false
+		hasQueryRule := false
 		for _, r := range z.Rules {
-			asked = asked || r.Allow == access.Query
-			if isNobody(r) {
+			hasQueryRule = hasQueryRule || r.Allow == access.Query
+			if deniesQueries(r) {
 				rules = append(rules, r)
 				continue
 			}
 			set := v.Clients
 			if len(r.Prefixes) > 0 {
-				set = common(set, Addresses(r.Prefixes...))
+				set = intersect(set, Addresses(r.Prefixes...))
 			}
 			for prefixes := range slices.Chunk(set.Prefixes(), access.MaxRuleList) {
 				r.Prefixes = prefixes
 				rules = append(rules, r)
 			}
 		}
-		if !asked {
-			rules = append(rules, rulesOf(v.Clients, "", access.Query)...)
+		if !hasQueryRule {
+			rules = append(rules, rulesForSet(v.Clients, "", access.Query)...)
 		}
 		z.Rules = rules
 	}
 }
 
-func isNobody(r access.Rule) bool { return fmt.Sprint(r) == fmt.Sprint(DenyQueries()) }
+func deniesQueries(r access.Rule) bool { return fmt.Sprint(r) == fmt.Sprint(DenyQueries()) }
 
-// InView is a zone as the clients of a view have it, where others have another one.
+// InView is the version of a zone in one view.
 type InView struct {
-	View string // its name here
+	View string // name in the cluster
 	Zone *Zone
 }
 
-// Merge makes one plan of the views of a config. The zones are as most clients have them; what is
-// otherwise in a view is in Zone.InViews.
+// Merge adds the plans of all views to p. The view with the most clients becomes the default; the
+// versions of zones in other views go to Zone.InViews.
 func (p *Plan) Merge(views []View) error {
-	m := merger{p: p, views: views, names: make([]string, len(views)), rules: map[string][]access.Rule{}, noted: map[int]bool{}}
+	m := merger{p: p, views: views, names: make([]string, len(views)), queryRuleCache: map[string][]access.Rule{}, reported: map[int]bool{}}
 	for i := range views {
-		if i == 0 || widest(views[i].Clients, views[m.most].Clients) >= 0 {
-			m.most = i
+		if i == 0 || compareSize(views[i].Clients, views[m.defaultView].Clients) >= 0 {
+			m.defaultView = i
 		}
 	}
-	if err := m.clients(); err != nil {
+	if err := m.assignClients(); err != nil {
 		return err
 	}
-	m.keys()
+	m.mergeKeys()
 	for i := range views {
 		for _, r := range views[i].Remarks {
 			if !slices.Contains(p.Remarks, r) && !slices.ContainsFunc(p.Keys, func(k Key) bool { return r == RefusedKeyRemark(k.Name) }) {
@@ -86,43 +86,43 @@ func (p *Plan) Merge(views []View) error {
 		}
 	}
 	p.Listens = views[0].Listens
-	return m.zones()
+	return m.mergeZones()
 }
 
-// RefusedKeyRemark is the remark about a key that is not made.
+// RefusedKeyRemark returns the remark for a key removed by RefuseKey.
 func RefusedKeyRemark(key record.Name) Remark {
-	return Remark{At: Location{File: "named.conf"}, What: fmt.Sprintf("the key %s lets nobody in, and is not made: whoever signs with it is refused, as before", key)}
+	return Remark{At: Location{File: "named.conf"}, What: fmt.Sprintf("key %s grants no access and is not created; requests signed with it are still refused", key)}
 }
 
-// merger is the work of Merge.
+// merger holds the state of Merge.
 type merger struct {
-	p     *Plan
-	views []View
-	names []string // of the views here, for their records; that of most has none
-	most  int      // the view that most clients are in: it is everybody's
-	rules map[string][]access.Rule
-	noted map[int]bool // views whose clients get zones that these had not
+	p              *Plan
+	views          []View
+	names          []string // view names in the cluster; empty for the default view
+	defaultView    int      // index of the view with the most clients
+	queryRuleCache map[string][]access.Rule
+	reported       map[int]bool // views for which reportMissing has added a remark
 }
 
-// clients says who is in which view.
-func (m *merger) clients() error {
+// assignClients sets Plan.Views.
+func (m *merger) assignClients() error {
 	var sets []*netipx.IPSet
-	of := []int{m.most}
+	viewOf := []int{m.defaultView}
 	for i := range m.views {
-		if i != m.most {
-			sets, of = append(sets, m.views[i].Clients), append(of, i)
+		if i != m.defaultView {
+			sets, viewOf = append(sets, m.views[i].Clients), append(viewOf, i)
 		}
 	}
 	tooMany := func(v *View, n int) error {
-		return fmt.Errorf("%s: the clients of view %q take %d prefixes here, and a view has at most %d; name larger networks, or take the views one by one with --view NAME, into a cluster each", v.At, v.Name, n, record.MaxViewPrefixes)
+		return fmt.Errorf("%s: view %q needs %d prefixes, but the limit is %d; use larger networks, or import each view into its own cluster with --view NAME", v.At, v.Name, n, record.MaxViewPrefixes)
 	}
 	for k, set := range sets {
-		if n := len(set.Prefixes()); n > maxParts {
-			return tooMany(&m.views[of[k+1]], n)
+		if n := len(set.Prefixes()); n > maxSetPrefixes {
+			return tooMany(&m.views[viewOf[k+1]], n)
 		}
 	}
-	for k, prefixes := range longest(sets) {
-		v := &m.views[of[k]]
+	for k, prefixes := range minimalPrefixes(sets) {
+		v := &m.views[viewOf[k]]
 		switch n := len(prefixes); {
 		case n > record.MaxViewPrefixes:
 			return tooMany(v, n)
@@ -131,29 +131,29 @@ func (m *merger) clients() error {
 		}
 		name := viewName(v.Name, m.names)
 		if name != v.Name {
-			m.p.Difference(v.At, "", "the view %q is called %s here", v.Name, name)
+			m.p.Difference(v.At, "", "view %q is renamed to %s", v.Name, name)
 		}
 		view := record.ClientView{Name: name, Prefixes: prefixes, Countries: v.Countries, Continents: v.Continents}
 		m.p.Views = append(m.p.Views, view)
 		if view.Placed() {
-			m.p.Difference(v.At, "`eider view map FILE.mmdb`, of the file in `geoip-directory`", "clients are in view %q by their country, for which the cluster needs a map", v.Name)
+			m.p.Difference(v.At, "`eider view map FILE.mmdb`, with the file from `geoip-directory`", "view %q matches clients by country, so the cluster needs a GeoIP database", v.Name)
 		}
 		switch {
 		case k == 0:
-			m.p.Difference(v.At, "", "clients of view %q within networks of other views are in a view %s, which has no records: they get what everybody does", v.Name, name)
+			m.p.Difference(v.At, "", "clients of view %q inside networks of other views are assigned to the empty view %s and get the default records", v.Name, name)
 			continue
 		case len(prefixes) == 0 && !view.Placed():
-			m.p.NotImported(v.At, "`eider view set "+name+" PREFIX`, for who is to be in it", "no address is known to be in view %q alone; its records come along for nobody", v.Name)
+			m.p.NotImported(v.At, "`eider view set "+name+" PREFIX`, to add clients", "no address selects view %q; its records are imported, but no client sees them", v.Name)
 		}
-		m.names[of[k]] = name
+		m.names[viewOf[k]] = name
 	}
 	if n := len(m.p.Views); n > record.MaxViews {
-		return fmt.Errorf("there are %d views, and a cluster has at most %d; take some of them with --view NAME, into a cluster of its own each", n, record.MaxViews)
+		return fmt.Errorf("found %d views, but the limit is %d; import some into separate clusters with --view NAME", n, record.MaxViews)
 	}
 	return nil
 }
 
-// viewName is a name that a view may have here, other than those taken.
+// viewName converts text to a valid view name that is not in taken.
 func viewName(text string, taken []string) string {
 	name := strings.Trim(strings.Map(func(r rune) rune {
 		if r >= 'a' && r <= 'z' || r >= '0' && r <= '9' || r == '_' || r == '-' {
@@ -162,16 +162,16 @@ func viewName(text string, taken []string) string {
 		return '-'
 	}, strings.ToLower(text)), "-_")
 	name = cmp.Or(strings.TrimRight(name[:min(len(name), record.MaxViewName-3)], "-_"), "view")
-	for one, i := name, 2; ; i++ {
-		if !slices.Contains(taken, one) {
-			return one
+	for candidate, i := name, 2; ; i++ {
+		if !slices.Contains(taken, candidate) {
+			return candidate
 		}
-		one = fmt.Sprintf("%s-%d", name, i)
+		candidate = fmt.Sprintf("%s-%d", name, i)
 	}
 }
 
-// keys takes all keys over that let somebody into some view.
-func (m *merger) keys() {
+// mergeKeys adds the TSIG keys that grant access in any view.
+func (m *merger) mergeKeys() {
 	for i := range m.views {
 		for _, k := range m.views[i].Keys {
 			m.p.AddKey(k.At, k.Name.String(), k.Algorithm, k.Secret)
@@ -186,22 +186,22 @@ func (m *merger) keys() {
 	}
 }
 
-// inView is a zone of a view.
-type inView struct {
+// viewZone is a zone and the index of its view.
+type viewZone struct {
 	view int
 	*Zone
 }
 
-// zones brings those of one name together, that of most clients first.
-func (m *merger) zones() error {
-	order := []int{m.most}
+// mergeZones merges zones of the same name, ordered by the size of their views.
+func (m *merger) mergeZones() error {
+	order := []int{m.defaultView}
 	for i := range m.views {
-		if i != m.most {
+		if i != m.defaultView {
 			order = append(order, i)
 		}
 	}
-	slices.SortStableFunc(order[1:], func(a, b int) int { return widest(m.views[b].Clients, m.views[a].Clients) })
-	all := make(map[record.Name][]inView)
+	slices.SortStableFunc(order[1:], func(a, b int) int { return compareSize(m.views[b].Clients, m.views[a].Clients) })
+	all := make(map[record.Name][]viewZone)
 	var names []record.Name
 	for _, i := range order {
 		for k := range m.views[i].Zones {
@@ -210,34 +210,34 @@ func (m *merger) zones() error {
 			if all[apex] == nil {
 				names = append(names, apex)
 			}
-			all[apex] = append(all[apex], inView{i, z})
+			all[apex] = append(all[apex], viewZone{i, z})
 		}
 	}
 	for _, apex := range names {
-		if err := m.p.Add(m.zone(all[apex])); err != nil {
+		if err := m.p.Add(m.mergeZone(all[apex])); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// zone is one zone of all views that have it, the first of which counts for everybody.
-func (m *merger) zone(list []inView) Zone {
+// mergeZone merges the versions of a zone. The first provides the default records.
+func (m *merger) mergeZone(list []viewZone) Zone {
 	z := *list[0].Zone
 	rules := slices.Clone(z.Rules)
 	for _, other := range list[1:] {
-		z.Closed &= other.Closed // the rules of each view are without what is closed there
+		z.Closed &= other.Closed // the rules of each version already exclude its closed operations
 	}
 	for _, other := range list[1:] {
 		name, from := m.views[other.view].Name, m.views[list[0].view].Name
 		switch {
-		case same(&z, other.Zone):
+		case sameContent(&z, other.Zone):
 			rules = append(rules, other.Rules...)
 			continue
 		case z.Secondary():
-			m.p.NotImported(other.At, "`eider view set`, and records with @"+m.names[other.view]+" in a zone that is primary here", "zones that are pulled are the same for all here: clients of view %q get what those of view %q do", name, from)
+			m.p.NotImported(other.At, "make the zone primary, then use `eider view set` and records with @"+m.names[other.view]+" in the owner", "secondary zones cannot differ by view: clients of view %q get the data of view %q", name, from)
 		case other.Secondary():
-			m.p.NotImported(other.At, "`eider zone load` of its content in a cluster of its own, or records with @"+m.names[other.view], "zones that view %q pulls from elsewhere, and view %q has a file of: clients of both get the latter", name, from)
+			m.p.NotImported(other.At, "`eider zone load` into a separate cluster, or records with @"+m.names[other.view], "zones that are secondary in view %q and primary in view %q: clients of both get the primary version", name, from)
 		default:
 			z.InViews = append(z.InViews, InView{m.names[other.view], other.Zone})
 			for _, r := range other.Rules {
@@ -246,60 +246,59 @@ func (m *merger) zone(list []inView) Zone {
 					rules = append(rules, r)
 				}
 			}
-			z.Settings = told(z.Settings, other.Settings)
+			z.Settings = mergeNotify(z.Settings, other.Settings)
 		}
 		if slices.ContainsFunc(other.Rules, func(r access.Rule) bool { return r.Allow&access.Update != 0 }) {
-			m.p.NotImported(other.At, "`eider record set NAME@"+m.names[other.view]+"`, or the HTTP API", "who updates zones as view %q has them: an UPDATE here changes what everybody gets", name)
+			m.p.NotImported(other.At, "`eider record set NAME@"+m.names[other.view]+"`, or the HTTP API", "dynamic updates in view %q: an UPDATE in Eider changes the default records", name)
 		}
 	}
-	m.lacking(list)
+	m.reportMissing(list)
 	rules = slices.DeleteFunc(rules, func(r access.Rule) bool { return r.Allow == access.Query })
 	if len(list) > 1 {
-		rules = joined(rules)
+		rules = mergePrefixes(rules)
 	}
-	z.Rules = append(rules, m.asked(list)...)
+	z.Rules = append(rules, m.queryRules(list)...)
 	return z
 }
 
-// lacking says what becomes of a zone that only some views have, where others go by country: who may
-// ask goes by addresses alone.
-func (m *merger) lacking(list []inView) {
-	has := func(i int) bool { return slices.ContainsFunc(list, func(z inView) bool { return z.view == i }) }
-	if !slices.ContainsFunc(list, func(z inView) bool { return !m.views[z.view].byPlace() }) {
-		m.p.NotImported(list[0].At, "`eider acl list`, and `eider acl remove` of the rule about its questions, if all may see it", "a zone that clients in some countries alone had: nobody gets it here")
+// reportMissing adds remarks for a zone that exists only in some views, if views match by country.
+// Access rules match addresses only.
+func (m *merger) reportMissing(list []viewZone) {
+	has := func(i int) bool { return slices.ContainsFunc(list, func(z viewZone) bool { return z.view == i }) }
+	if !slices.ContainsFunc(list, func(z viewZone) bool { return !m.views[z.view].isRegional() }) {
+		m.p.NotImported(list[0].At, "to serve it to all clients, find its query rule with `eider acl list` and run `eider acl remove`", "a zone that was visible only in some countries is denied to all clients")
 	}
 	for i := range m.views {
-		if v := &m.views[i]; !m.noted[i] && has(m.most) && !has(i) && v.byPlace() {
-			m.noted[i] = true
-			m.p.Difference(v.At, "", "clients of view %q get zones that it did not have, as everybody does", v.Name)
+		if v := &m.views[i]; !m.reported[i] && has(m.defaultView) && !has(i) && v.isRegional() {
+			m.reported[i] = true
+			m.p.Difference(v.At, "", "clients of view %q also see zones of the default view that their view did not have", v.Name)
 		}
 	}
 }
 
-// byPlace tells whether clients are in a view by their country alone.
-func (v *View) byPlace() bool {
+// isRegional reports whether the view matches clients only by country or continent.
+func (v *View) isRegional() bool {
 	return len(v.Countries)+len(v.Continents) > 0 && len(v.Clients.Prefixes()) == 0
 }
 
-// told adds the servers that are told of changes by other settings of a zone: the secondaries of
-// another view.
-func told(settings, other []string) []string {
-	const word = "notify="
-	is := func(s string) bool { return strings.HasPrefix(s, word) }
-	i, k := slices.IndexFunc(settings, is), slices.IndexFunc(other, is)
-	if k < 0 || other[k] == word+"off" {
+// mergeNotify returns settings with the NOTIFY targets of other added.
+func mergeNotify(settings, other []string) []string {
+	const prefix = "notify="
+	isNotify := func(s string) bool { return strings.HasPrefix(s, prefix) }
+	i, k := slices.IndexFunc(settings, isNotify), slices.IndexFunc(other, isNotify)
+	if k < 0 || other[k] == prefix+"off" {
 		return settings
 	}
 	settings = slices.Clone(settings)
 	if i < 0 {
-		return append(settings, word+strings.TrimPrefix(other[k][len(word):], "only:"))
+		return append(settings, prefix+strings.TrimPrefix(other[k][len(prefix):], "only:"))
 	}
-	list, only := strings.CutPrefix(settings[i][len(word):], "only:")
+	list, only := strings.CutPrefix(settings[i][len(prefix):], "only:")
 	if list == "off" {
 		list, only = "", true
 	}
 	all := strings.Split(list, ",")
-	for _, server := range strings.Split(strings.TrimPrefix(other[k][len(word):], "only:"), ",") {
+	for _, server := range strings.Split(strings.TrimPrefix(other[k][len(prefix):], "only:"), ",") {
 		if !slices.Contains(all, server) {
 			all = append(all, server)
 		}
@@ -309,20 +308,20 @@ func told(settings, other []string) []string {
 	if only {
 		text = "only:" + text
 	}
-	settings[i] = word + text
+	settings[i] = prefix + text
 	return settings
 }
 
-// same tells whether two zones have one content: that of one file, or of the same primaries.
-func same(a, b *Zone) bool {
+// sameContent reports whether two zones have the same file or the same primaries.
+func sameContent(a, b *Zone) bool {
 	if a.Secondary() && b.Secondary() {
 		return slices.Equal(a.Settings, b.Settings)
 	}
 	return a.File == b.File && (a.File != "" || a.At == b.At)
 }
 
-// joined makes one rule of those that are alike but for where somebody asks from.
-func joined(rules []access.Rule) (out []access.Rule) {
+// mergePrefixes merges rules that differ only in their prefixes.
+func mergePrefixes(rules []access.Rule) (out []access.Rule) {
 	from := make(map[string]*netipx.IPSet)
 	var order []access.Rule
 	for _, r := range rules {
@@ -351,8 +350,9 @@ func joined(rules []access.Rule) (out []access.Rule) {
 	return out
 }
 
-// asked are the rules for who may ask for a zone in some view; none, if that is everyone.
-func (m *merger) asked(list []inView) []access.Rule {
+// queryRules returns rules that allow the clients of any version of a zone to query it, or nil if
+// all clients may.
+func (m *merger) queryRules(list []viewZone) []access.Rule {
 	var all []access.Rule
 	has := make([]bool, len(m.views))
 	for _, z := range list {
@@ -368,12 +368,12 @@ func (m *merger) asked(list []inView) []access.Rule {
 		}
 	}
 	for i := range m.views {
-		if !has[i] && has[m.most] && m.views[i].Recursive { // they have it from elsewhere, as everybody
-			all = append(all, rulesOf(m.views[i].Clients, "", access.Query)...)
+		if !has[i] && has[m.defaultView] && m.views[i].Recursive { // they resolved the zone by recursion
+			all = append(all, rulesForSet(m.views[i].Clients, "", access.Query)...)
 		}
 	}
 	id := fmt.Sprint(all, slices.Contains(has, false))
-	if rules, ok := m.rules[id]; ok {
+	if rules, ok := m.queryRuleCache[id]; ok {
 		return rules
 	}
 	var b netipx.IPSetBuilder
@@ -381,7 +381,7 @@ func (m *merger) asked(list []inView) []access.Rule {
 	signed := make(map[record.Name]*netipx.IPSet)
 	for _, r := range all {
 		switch {
-		case isNobody(r):
+		case deniesQueries(r):
 		case r.Key != "":
 			if signed[r.Key] == nil {
 				keys, signed[r.Key] = append(keys, r.Key), &netipx.IPSet{}
@@ -397,25 +397,25 @@ func (m *merger) asked(list []inView) []access.Rule {
 			}
 		}
 	}
-	open := built(&b)
-	if open.Equal(AllAddresses) {
-		m.rules[id] = nil
+	unsigned := buildSet(&b)
+	if unsigned.Equal(AllAddresses) {
+		m.queryRuleCache[id] = nil
 		return nil
 	}
-	rules := rulesOf(open, "", access.Query)
+	rules := rulesForSet(unsigned, "", access.Query)
 	for _, key := range keys {
-		if set := union(open, signed[key]); !contains(open, set) {
-			rules = append(rules, rulesOf(set, key, access.Query)...)
+		if set := union(unsigned, signed[key]); !contains(unsigned, set) {
+			rules = append(rules, rulesForSet(set, key, access.Query)...)
 		}
 	}
 	if len(rules) == 0 {
 		rules = []access.Rule{DenyQueries()}
 	}
-	if slices.Contains(has, false) { // clients of other views get what the zone above says
+	if slices.Contains(has, false) { // clients of other views are answered from the parent zone
 		for i := range rules {
 			rules[i].Hidden = true
 		}
 	}
-	m.rules[id] = rules
+	m.queryRuleCache[id] = rules
 	return rules
 }

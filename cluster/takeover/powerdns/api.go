@@ -18,26 +18,25 @@ import (
 )
 
 const (
-	// apiTimeout is how long one answer of the API may take.
+	// apiTimeout is the timeout of one API request.
 	apiTimeout = time.Minute
-	// maxAnswer bounds it in octets: a zone of ten million records.
-	maxAnswer = 1 << 30
+	// maxResponse is the maximum size of a response in bytes, enough for ten million records.
+	maxResponse = 1 << 30
 )
 
-// IsURL tells whether something is the address of an HTTP API.
+// IsURL reports whether s is an HTTP or HTTPS URL.
 func IsURL(s string) bool { return strings.HasPrefix(s, "http://") || strings.HasPrefix(s, "https://") }
 
-// api asks one server by its HTTP API.
-type api struct {
+// apiClient is a client of the PowerDNS HTTP API.
+type apiClient struct {
 	base, key string
 	http      http.Client
 }
 
-// errAnswer is wrapped by errors about what a server answered, which is not to say that it does not
-// answer.
-var errAnswer = errors.New("the server has no good answer")
+// errBadResponse marks an error status or an invalid body, as opposed to a connection failure.
+var errBadResponse = errors.New("invalid API response")
 
-func (a *api) get(ctx context.Context, path string, out any) error {
+func (a *apiClient) get(ctx context.Context, path string, out any) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, a.base+path, nil)
 	if err != nil {
 		return err
@@ -50,17 +49,17 @@ func (a *api) get(ctx context.Context, path string, out any) error {
 	defer resp.Body.Close()
 	switch {
 	case resp.StatusCode == http.StatusUnauthorized:
-		return fmt.Errorf("%s: the API does not take the key; it is `api-key` in pdns.conf, and --api-key-file names a file that holds it", a.base)
+		return fmt.Errorf("%s: the API key was rejected; put the `api-key` of pdns.conf into a file and pass it with --api-key-file", a.base)
 	case resp.StatusCode != http.StatusOK:
-		return fmt.Errorf("%w for %s: %s", errAnswer, path, resp.Status)
+		return fmt.Errorf("%w for %s: %s", errBadResponse, path, resp.Status)
 	}
-	if err := json.NewDecoder(io.LimitReader(resp.Body, maxAnswer)).Decode(out); err != nil {
-		return fmt.Errorf("%w for %s: %w", errAnswer, path, err)
+	if err := json.NewDecoder(io.LimitReader(resp.Body, maxResponse)).Decode(out); err != nil {
+		return fmt.Errorf("%w for %s: %w", errBadResponse, path, err)
 	}
 	return nil
 }
 
-// What the API answers, as far as it is used here.
+// The parts of API responses that the reader uses.
 type (
 	apiSetting struct{ Name, Value string }
 	apiKey     struct{ ID, Name, Algorithm, Key string }
@@ -95,15 +94,15 @@ type (
 	}
 )
 
-// fromAPI reads all a server tells of itself.
-func (r *reader) fromAPI(ctx context.Context, at, key string) error {
+// readAPI reads settings, TSIG keys, zones and views from the API.
+func (r *reader) readAPI(ctx context.Context, at, key string) error {
 	u, err := url.Parse(at)
 	if err != nil || u.Host == "" {
-		return fmt.Errorf("%q is no address of an HTTP API; for example http://127.0.0.1:8081", at)
+		return fmt.Errorf("invalid API URL %q; for example http://127.0.0.1:8081", at)
 	}
-	a := &api{base: u.Scheme + "://" + u.Host, key: strings.TrimSpace(key), http: http.Client{
+	a := &apiClient{base: u.Scheme + "://" + u.Host, key: strings.TrimSpace(key), http: http.Client{
 		Timeout: apiTimeout, CheckRedirect: func(*http.Request, []*http.Request) error {
-			return errors.New("it sends elsewhere, where the key does not belong")
+			return errors.New("redirect refused: it would disclose the API key")
 		},
 	}}
 	const server = "/api/v1/servers/localhost"
@@ -111,18 +110,18 @@ func (r *reader) fromAPI(ctx context.Context, at, key string) error {
 	if err := a.get(ctx, server+"/config", &settings); err != nil {
 		return err
 	}
-	eider := slices.ContainsFunc(settings, func(s apiSetting) bool { return strings.Contains(s.Name, ".") })
-	if eider { // no name of PowerDNS has a dot, and the others of an Eider node keep nobody out
+	isEider := slices.ContainsFunc(settings, func(s apiSetting) bool { return strings.Contains(s.Name, ".") })
+	if isEider { // only Eider has settings with dots, and its settings do not restrict access
 		settings = slices.DeleteFunc(settings, func(s apiSetting) bool { return s.Name != "views" })
 	}
 	for _, s := range settings {
-		name := cmp.Or(older[s.Name], s.Name) // it tells both
-		if have, ok := r.settings[name]; !ok || have.told && name == s.Name {
+		name := cmp.Or(renamedSettings[s.Name], s.Name) // the API reports both names
+		if existing, ok := r.settings[name]; !ok || existing.fromAPI && name == s.Name {
 			r.settings[name] = setting{plan.Location{File: a.base}, s.Value, true}
 		}
 	}
-	r.whole = !eider
-	r.remarks(true)
+	r.knowsDefaults = !isEider
+	r.checkSettings(true)
 	var keys []apiKey
 	if err := a.get(ctx, server+"/tsigkeys", &keys); err != nil {
 		return err
@@ -137,39 +136,39 @@ func (r *reader) fromAPI(ctx context.Context, at, key string) error {
 	if err := a.get(ctx, server+"/zones", &zones); err != nil {
 		return err
 	}
-	if eider && r.is("views") {
+	if isEider && r.isOn("views") {
 		if zones, err = a.withVariants(ctx, server, zones); err != nil {
 			return err
 		}
 	}
 	var all []domain
 	for _, z := range zones {
-		d, err := r.zoneOf(ctx, a, z.URL)
+		d, err := r.fetchZone(ctx, a, z.URL)
 		switch {
-		case errors.Is(err, errAnswer): // the others come
-			r.plan.SkipZone(plan.Location{File: a.base}, z.Name, "`pdnsutil check-zone ZONE` there, then the import again", "%v", err)
+		case errors.Is(err, errBadResponse): // continue with the other zones
+			r.plan.SkipZone(plan.Location{File: a.base}, z.Name, "run `pdnsutil check-zone ZONE` on the old server, then import again", "%v", err)
 		case err != nil:
 			return err
 		default:
 			all = append(all, d)
 		}
 	}
-	if err := r.spool.done(); err != nil {
+	if err := r.spool.flush(); err != nil {
 		return err
 	}
-	if r.is("views") && slices.ContainsFunc(all, func(d domain) bool { return strings.Contains(d.name, "..") }) {
-		return r.views(ctx, a, server, all)
+	if r.isOn("views") && slices.ContainsFunc(all, func(d domain) bool { return strings.Contains(d.name, "..") }) {
+		return r.readViews(ctx, a, server, all)
 	}
 	for i := range all {
-		if err := r.zone(&all[i], nil); err != nil {
+		if err := r.addZone(&all[i], nil); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// zoneOf reads one zone with its records, metadata and keys.
-func (r *reader) zoneOf(ctx context.Context, a *api, path string) (d domain, err error) {
+// fetchZone reads a zone with its records, metadata and keys.
+func (r *reader) fetchZone(ctx context.Context, a *apiClient, path string) (d domain, err error) {
 	if !strings.HasPrefix(path, "/") {
 		path = "/" + path
 	}
@@ -185,38 +184,38 @@ func (r *reader) zoneOf(ctx context.Context, a *api, path string) (d domain, err
 	for _, m := range metas {
 		d.meta[strings.ToUpper(m.Kind)] = m.Metadata
 	}
-	if z.SOAEditAPI != "" { // it is not among the metadata
+	if z.SOAEditAPI != "" { // the API omits it from the metadata
 		d.meta["SOA-EDIT-API"] = []string{z.SOAEditAPI}
 	}
 	if z.Presigned {
 		d.meta["PRESIGNED"] = []string{"1"}
 	}
 	if z.DNSSEC {
-		if d.keys, err = signingKeys(ctx, a, path+"/cryptokeys"); err != nil {
+		if d.keys, err = fetchSigningKeys(ctx, a, path+"/cryptokeys"); err != nil {
 			return d, err
 		}
 	}
 	d.soaEdit = r.soaEdit(&d)
 	start := r.spool.size
-	r.begin()
+	r.beginZone()
 	for _, set := range z.RRsets {
 		for _, rr := range set.Records {
-			r.record(&d, row{set.Name, set.Type, rr.Content, set.TTL, rr.Disabled})
+			r.addRecord(&d, row{set.Name, set.Type, rr.Content, set.TTL, rr.Disabled})
 		}
 		for _, c := range set.Comments {
-			aside := d.aside(set.Name, set.Type)
-			aside.comments = append(aside.comments, record.Comment{Time: c.ModifiedAt, Account: c.Account, Text: c.Content})
+			note := d.noteFor(set.Name, set.Type)
+			note.comments = append(note.comments, record.Comment{Time: c.ModifiedAt, Account: c.Account, Text: c.Content})
 		}
 	}
-	r.end(&d)
+	r.endZone(&d)
 	if len(z.RRsets) > 0 {
 		d.text = r.spool.from(start)
 	}
 	return d, nil
 }
 
-// signingKeys are the keys of a zone, whose private halves are told one by one.
-func signingKeys(ctx context.Context, a *api, path string) (keys []signingKey, err error) {
+// fetchSigningKeys returns the active keys of a zone. Each private key needs its own request.
+func fetchSigningKeys(ctx context.Context, a *apiClient, path string) (keys []signingKey, err error) {
 	var list []apiSigningKey
 	if err := a.get(ctx, path, &list); err != nil {
 		return nil, err

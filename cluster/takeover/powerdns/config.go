@@ -1,8 +1,7 @@
-// Package powerdns reads what a PowerDNS authoritative server has into a plan: by its pdns.conf,
-// from its SQLite database or the files of its BIND backend; or by its HTTP API, whatever its
-// backend.
+// Package powerdns reads a PowerDNS Authoritative Server into a plan: from pdns.conf and its SQLite
+// database or BIND backend, or from the HTTP API for any backend.
 //
-// It owns settings, zone metadata and records as PowerDNS writes them. It must never know nodes.
+// It converts settings, zone metadata and records. It must not depend on nodes.
 package powerdns
 
 import (
@@ -23,28 +22,28 @@ import (
 
 // setting is a line of pdns.conf.
 type setting struct {
-	at    plan.Location
-	value string
-	told  bool // by the server, which tells all it has
+	at      plan.Location
+	value   string
+	fromAPI bool // reported by the API, which includes defaults
 }
 
-// reader makes the plan of one server.
+// reader builds the plan for one server.
 type reader struct {
 	plan.Options
 	plan            *plan.Plan
-	settings        map[string]setting // by name, as PowerDNS 4.5 and later has them
-	whole           bool               // those that are not there are as they are by default
+	settings        map[string]setting // by name as of PowerDNS 4.5
+	knowsDefaults   bool               // missing settings have their default values
 	spool           *spool
-	beside          map[record.Name]*beside  // what the database beside the BIND backend has of its zones
-	closed          access.Operation         // operations denied to all clients in all zones
-	rulesByMetadata map[string][]access.Rule // by operation and metadata
-	start           int64                    // offset of the current zone in the spool
+	bindExtras      map[record.Name]*zoneExtras // from bind-dnssec-db
+	closed          access.Operation            // operations denied to all clients in all zones
+	rulesByMetadata map[string][]access.Rule    // by operation and metadata
+	start           int64                       // offset of the current zone in the spool
 }
 
-// older are names of settings from before 4.5.
-var older = map[string]string{"master": "primary", "slave": "secondary", "slave-cycle-interval": "xfr-cycle-interval", "slave-renotify": "secondary-do-renotify", "superslave": "autosecondary", "supermaster": "autosecondary"}
+// renamedSettings maps names from before PowerDNS 4.5 to the current ones.
+var renamedSettings = map[string]string{"master": "primary", "slave": "secondary", "slave-cycle-interval": "xfr-cycle-interval", "slave-renotify": "secondary-do-renotify", "superslave": "autosecondary", "supermaster": "autosecondary"}
 
-// Read reads a pdns.conf, a SQLite database, or, if path is a URL, what the HTTP API there tells.
+// Read reads a pdns.conf, a SQLite database, or the HTTP API if path is a URL.
 func Read(path string, o plan.Options) (*plan.Plan, error) {
 	r := &reader{Options: o, plan: plan.New("PowerDNS", o), settings: map[string]setting{}}
 	var err error
@@ -54,38 +53,38 @@ func Read(path string, o plan.Options) (*plan.Plan, error) {
 	ctx := context.Background()
 	switch {
 	case IsURL(path):
-		return r.plan, r.fromAPI(ctx, path, o.APIKey)
+		return r.plan, r.readAPI(ctx, path, o.APIKey)
 	case IsDatabase(path):
 		r.settings["allow-axfr-ips"] = setting{}
-		r.plan.Difference(plan.Location{File: path}, "import pdns.conf, which names the database", "a database does not say who else may transfer, and whether updates are taken; nobody may here")
-		return r.plan, r.fromDatabase(ctx, path, false, true)
+		r.plan.Difference(plan.Location{File: path}, "import pdns.conf instead of the database", "the database lacks the global settings for transfers and updates; only transfers that zone metadata permits are allowed")
+		return r.plan, r.readDatabase(ctx, path, false, true)
 	}
-	r.whole = true
+	r.knowsDefaults = true
 	text, err := r.Files.Read(path)
 	if err == nil {
-		err = r.config(path, text, 0)
+		err = r.readConfig(path, text, 0)
 	}
 	if err != nil {
 		return nil, err
 	}
-	r.remarks(false)
-	r.listens()
-	return r.plan, r.backends(ctx, path)
+	r.checkSettings(false)
+	r.addListeners()
+	return r.plan, r.readBackends(ctx, path)
 }
 
-// config takes in the settings of a file, and of those in its include-dir.
-func (r *reader) config(path string, text []byte, depth int) error {
-	n, first, begun := 0, 1, ""
+// readConfig reads the settings of a file and of its include-dir.
+func (r *reader) readConfig(path string, text []byte, depth int) error {
+	n, first, pending := 0, 1, ""
 	for line := range strings.SplitSeq(string(text), "\n") {
 		n++
-		line = begun + strings.TrimRight(line, " \t\r")
-		if more, ok := strings.CutSuffix(line, "\\"); ok { // it goes on
-			begun = more
+		line = pending + strings.TrimRight(line, " \t\r")
+		if more, ok := strings.CutSuffix(line, "\\"); ok { // continuation line
+			pending = more
 			continue
 		}
 		at := plan.Location{File: path, Line: first}
-		first, begun = n+1, ""
-		if i := comment(line); i >= 0 {
+		first, pending = n+1, ""
+		if i := commentStart(line); i >= 0 {
 			line = line[:i]
 		}
 		if line = strings.TrimSpace(line); line == "" {
@@ -94,23 +93,23 @@ func (r *reader) config(path string, text []byte, depth int) error {
 		name, value, ok := strings.Cut(line, "=")
 		more := strings.HasSuffix(name, "+")
 		name = strings.TrimSpace(strings.TrimSuffix(name, "+"))
-		if value = strings.TrimSpace(value); !ok { // a switch alone
+		if value = strings.TrimSpace(value); !ok { // a flag without a value
 			value = "yes"
 		}
-		name = cmp.Or(older[name], name)
+		name = cmp.Or(renamedSettings[name], name)
 		if old := r.settings[name].value; more && old != "" {
 			value = old + "," + value
 		}
 		r.settings[name] = setting{at: at, value: value}
 	}
 	if dir := r.settings["include-dir"]; dir.value != "" && depth == 0 {
-		return r.Files.Include(dir.at, filepath.Dir(path), filepath.Join(dir.value, "*.conf"), depth, r.config)
+		return r.Files.Include(dir.at, filepath.Dir(path), filepath.Join(dir.value, "*.conf"), depth, r.readConfig)
 	}
 	return nil
 }
 
-// comment is where one begins in a line, below 0 if there is none: a # within a word is none.
-func comment(line string) int {
+// commentStart returns the offset of the comment in a line, or -1. A # inside a word starts none.
+func commentStart(line string) int {
 	for i := range len(line) {
 		if line[i] == '#' && (i == 0 || line[i-1] == ' ' || line[i-1] == '\t') {
 			return i
@@ -119,31 +118,31 @@ func comment(line string) int {
 	return -1
 }
 
-// is tells whether something is on, as it was meant: to PowerDNS, `false` and `0` are not off.
-func (r *reader) is(name string) bool {
+// isOn reports whether a setting is meant to be on. PowerDNS itself treats `false` and `0` as on.
+func (r *reader) isOn(name string) bool {
 	v := strings.ToLower(r.settings[name].value)
 	return v != "" && v != "no" && v != "off" && v != "false" && v != "0"
 }
 
-// answers tells whether PowerDNS answers records that need one of some switches, which are off by
-// default. Of a database alone nobody knows.
-func (r *reader) answers(switches ...string) bool {
-	return !r.whole || slices.ContainsFunc(switches, r.is)
+// mayServe reports whether PowerDNS may serve records that require one of the settings, which are
+// off by default. Without pdns.conf, it assumes so.
+func (r *reader) mayServe(settings ...string) bool {
+	return !r.knowsDefaults || slices.ContainsFunc(settings, r.isOn)
 }
 
-// keeps tells whether a switch that keeps people out is on, as PowerDNS takes it.
-func (r *reader) keeps(name string) bool {
-	s, there := r.settings[name]
-	return there && s.value != "no" && s.value != "off"
+// restricts reports whether a restrictive setting is on, as PowerDNS interprets it.
+func (r *reader) restricts(name string) bool {
+	s, present := r.settings[name]
+	return present && s.value != "no" && s.value != "off"
 }
 
-// list is a setting of several values.
+// list returns the values of a setting.
 func (r *reader) list(name string) []string { return fields(r.settings[name].value) }
 
-// listOr is a setting of several values, or those it has where nothing is said.
-func (r *reader) listOr(name string, without ...string) []string {
-	if _, there := r.settings[name]; !there {
-		return without
+// listOr returns the values of a setting, or the defaults if it is missing.
+func (r *reader) listOr(name string, defaults ...string) []string {
+	if _, present := r.settings[name]; !present {
+		return defaults
 	}
 	return r.list(name)
 }
@@ -152,40 +151,40 @@ func fields(s string) []string {
 	return strings.FieldsFunc(s, func(c rune) bool { return c == ',' || c == ' ' || c == ';' || c == '\t' })
 }
 
-// backends reads what the server launches.
-func (r *reader) backends(ctx context.Context, path string) error {
+// readBackends reads the backends listed in `launch`.
+func (r *reader) readBackends(ctx context.Context, path string) error {
 	launch := r.list("launch")
 	if len(launch) == 0 {
-		return fmt.Errorf("%s: it launches no backend", path)
+		return fmt.Errorf("%s: `launch` lists no backend", path)
 	}
-	if r.is("chroot") { // databases and zone files are opened within
+	if r.isOn("chroot") { // databases and zone files are inside the chroot
 		r.Files.Root = r.Files.Path("", r.settings["chroot"].value)
 	}
 	if others := slices.DeleteFunc(slices.Clone(launch), isGeoIP); len(others) > 0 {
-		r.remarkGeoIP()
+		r.reportGeoIP()
 		launch = others
 	}
 	for _, name := range launch {
-		why := r.byAPI(name)
+		why := r.needsAPI(name)
 		if why == "" {
 			continue
 		}
-		if !r.is("api") && !r.is("webserver") {
-			return fmt.Errorf("%s: the backend %s %s, so it is read by the HTTP API alone; set `api=yes`, `webserver=yes` and `api-key` there, and import again", path, name, why)
+		if !r.isOn("api") && !r.isOn("webserver") {
+			return fmt.Errorf("%s: backend %s %s, so it can only be read through the HTTP API; set `api=yes`, `webserver=yes` and `api-key`, then import again", path, name, why)
 		}
 		host, port := cmp.Or(r.settings["webserver-address"].value, "127.0.0.1"), cmp.Or(r.settings["webserver-port"].value, "8081")
-		return r.fromAPI(ctx, "http://"+net.JoinHostPort(host, port), cmp.Or(r.APIKey, r.settings["api-key"].value)) // it has all backends
+		return r.readAPI(ctx, "http://"+net.JoinHostPort(host, port), cmp.Or(r.APIKey, r.settings["api-key"].value)) // the API covers all backends
 	}
 	for _, name := range launch {
 		var err error
-		if prefix := prefixOf(name); prefix == "bind-" {
-			err = r.fromBIND(ctx, r.Files.Path("", r.settings["bind-config"].value), r.settings["bind-dnssec-db"].value)
+		if prefix := settingPrefix(name); prefix == "bind-" {
+			err = r.readBIND(ctx, r.Files.Path("", r.settings["bind-config"].value), r.settings["bind-dnssec-db"].value)
 		} else {
 			db := r.settings[prefix+"database"].value
 			if db == "" {
 				return fmt.Errorf("%s: %sdatabase is missing", path, prefix)
 			}
-			err = r.fromDatabase(ctx, r.Files.Path("", db), false, r.is(prefix+"dnssec"))
+			err = r.readDatabase(ctx, r.Files.Path("", db), false, r.isOn(prefix+"dnssec"))
 		}
 		if err != nil {
 			return err
@@ -194,36 +193,35 @@ func (r *reader) backends(ctx context.Context, path string) error {
 	return nil
 }
 
-// prefixOf is what the settings of a backend begin with: KIND- or KIND-INSTANCE-.
-func prefixOf(launched string) string { return strings.ReplaceAll(launched, ":", "-") + "-" }
+// settingPrefix returns the prefix of a backend's settings: KIND- or KIND-INSTANCE-.
+func settingPrefix(launched string) string { return strings.ReplaceAll(launched, ":", "-") + "-" }
 
-// byAPI tells why only the server itself can say what a backend has; empty: it can be read here.
-func (r *reader) byAPI(launched string) string {
+// needsAPI returns the reason why a backend can only be read through the API, or "".
+func (r *reader) needsAPI(launched string) string {
 	switch kind, _, _ := strings.Cut(launched, ":"); kind {
 	case "gsqlite3":
 		for name := range r.settings {
-			if strings.HasPrefix(name, prefixOf(launched)) && strings.HasSuffix(name, "-query") {
-				return "has queries of its own (`" + name + "`)"
+			if strings.HasPrefix(name, settingPrefix(launched)) && strings.HasSuffix(name, "-query") {
+				return "has custom queries (`" + name + "`)"
 			}
 		}
 		return ""
 	case "bind":
-		if r.is("bind-hybrid") {
-			return "has its metadata in another one (`bind-hybrid`)"
+		if r.isOn("bind-hybrid") {
+			return "stores its metadata in another backend (`bind-hybrid`)"
 		}
 		return ""
 	}
-	return "has a form of its own"
+	return "has no built-in reader"
 }
 
-// fileTTL is that of records without one in files of the BIND backend, in seconds.
+// fileTTL is the default TTL in zone files of the BIND backend, in seconds.
 const fileTTL = 3600
 
-// fromBIND takes the zones of a named.conf; keys and who may do what are in a database beside it,
-// if there is one.
-func (r *reader) fromBIND(ctx context.Context, path, db string) error {
+// readBIND reads the zones of a named.conf, and their keys and metadata from the optional database.
+func (r *reader) readBIND(ctx context.Context, path, db string) error {
 	if db != "" {
-		if err := r.fromDatabase(ctx, r.Files.Path("", db), true, true); err != nil {
+		if err := r.readDatabase(ctx, r.Files.Path("", db), true, true); err != nil {
 			return err
 		}
 	}
@@ -245,14 +243,14 @@ func (r *reader) fromBIND(ctx context.Context, path, db string) error {
 		if z.Secondary() {
 			d.kind = "SLAVE"
 		}
-		if b := r.beside[z.Apex.Lower()]; b != nil {
+		if b := r.bindExtras[z.Apex.Lower()]; b != nil {
 			d.meta, d.keys = b.meta, b.keys
 		}
 		if z.File != "" {
 			z.Text = nil // BIND's tools do not support the records of PowerDNS
 			r.convertFile(&d, &z)
 		}
-		all = append(all, r.zone(&d, &z))
+		all = append(all, r.addZone(&d, &z))
 	}
-	return errors.Join(append(all, r.spool.done())...)
+	return errors.Join(append(all, r.spool.flush())...)
 }

@@ -15,17 +15,17 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// sqlite is the program that reads the database: SQLite within Eider would make it a fifth larger,
-// for a command that is run once.
+// sqlite is the program that reads the database. Linking SQLite would enlarge Eider by a fifth, for
+// a command that is run once.
 const sqlite = "sqlite3"
 
-// lockWait has the program wait for PowerDNS to end what it writes, in milliseconds.
+// lockWait makes sqlite wait for write locks of PowerDNS, in milliseconds.
 const lockWait = ".timeout 10000"
 
-// magic is what a SQLite database begins with.
+// magic is the header of a SQLite database.
 const magic = "SQLite format 3\x00"
 
-// IsDatabase tells whether a file is a SQLite database.
+// IsDatabase reports whether path is a SQLite database.
 func IsDatabase(path string) bool {
 	f, err := os.Open(path)
 	if err != nil {
@@ -37,17 +37,17 @@ func IsDatabase(path string) bool {
 	return err == nil && string(b) == magic
 }
 
-// query calls each for every row of what a statement selects.
+// query calls each for every row that statement selects.
 func query[T any](ctx context.Context, path, statement string, each func(T) error) error {
 	program, err := exec.LookPath(sqlite)
 	if err != nil {
-		return fmt.Errorf("%s: the program %s reads it, and is not installed here (Debian: sqlite3); the HTTP API of PowerDNS needs no program: eider import http://127.0.0.1:8081 --api-key-file FILE", path, sqlite)
+		return fmt.Errorf("%s: reading it requires %s, which is not installed (Debian: sqlite3); or use the HTTP API: eider import http://127.0.0.1:8081 --api-key-file FILE", path, sqlite)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	var said strings.Builder
+	var stderr strings.Builder
 	cmd := exec.CommandContext(ctx, program, "-init", os.DevNull, "-cmd", lockWait, "-batch", "-readonly", "-json", path, statement)
-	cmd.Stderr = &said
+	cmd.Stderr = &stderr
 	out, err := cmd.StdoutPipe()
 	if err == nil {
 		err = cmd.Start()
@@ -57,7 +57,7 @@ func query[T any](ctx context.Context, path, statement string, each func(T) erro
 	}
 	rows := json.NewDecoder(out)
 	_, err = rows.Token()
-	if errors.Is(err, io.EOF) { // no row is no text
+	if errors.Is(err, io.EOF) { // an empty result produces no output
 		err = nil
 	}
 	for err == nil && rows.More() {
@@ -69,8 +69,8 @@ func query[T any](ctx context.Context, path, statement string, each func(T) erro
 	if err != nil {
 		cancel()
 	}
-	if ended := cmd.Wait(); ended != nil && (err == nil || said.Len() > 0) {
-		err = fmt.Errorf("%w: %s", ended, strings.TrimSpace(said.String()))
+	if exitErr := cmd.Wait(); exitErr != nil && (err == nil || stderr.Len() > 0) {
+		err = fmt.Errorf("%w: %s", exitErr, strings.TrimSpace(stderr.String()))
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
@@ -78,7 +78,7 @@ func query[T any](ctx context.Context, path, statement string, each func(T) erro
 	return nil
 }
 
-// Rows as the tables have them.
+// Rows of the PowerDNS tables.
 type (
 	domainRow struct {
 		ID     int64
@@ -87,7 +87,7 @@ type (
 		Master string
 	}
 	metaRow struct {
-		Domain  string // an id, or a name in the database of the BIND backend
+		Domain  string // an ID, or a name in bind-dnssec-db
 		Kind    string
 		Content string
 	}
@@ -105,28 +105,28 @@ type (
 	}
 )
 
-// beside is what a database has of a zone beside its records.
-type beside struct {
+// zoneExtras are the metadata and DNSSEC keys of a zone.
+type zoneExtras struct {
 	meta metadata
 	keys []signingKey
 }
 
-// optional is query for a table that not every version of PowerDNS has.
-func optional[T any](ctx context.Context, path, table, statement string, each func(T) error) error {
-	there := false
+// queryOptional is like query, for a table that some versions of PowerDNS lack.
+func queryOptional[T any](ctx context.Context, path, table, statement string, each func(T) error) error {
+	present := false
 	err := query(ctx, path, "SELECT name FROM sqlite_master WHERE type = 'table' AND name = '"+table+"'", func(struct{ Name string }) error {
-		there = true
+		present = true
 		return nil
 	})
-	if err != nil || !there {
+	if err != nil || !present {
 		return err
 	}
 	return query(ctx, path, statement, each)
 }
 
-// fromDatabase reads a database; bind: that beside the BIND backend, which has no zones. signs
-// tells whether the server signs zones with the keys that are in it.
-func (r *reader) fromDatabase(ctx context.Context, path string, bind, signs bool) error {
+// readDatabase reads a database. bind means that it is bind-dnssec-db, which has no zones. signs
+// means that the server uses its DNSSEC keys.
+func (r *reader) readDatabase(ctx context.Context, path string, bind, signs bool) error {
 	at := plan.Location{File: path}
 	err := query(ctx, path, "SELECT name, algorithm, secret FROM tsigkeys ORDER BY name", func(k keyRow) error {
 		r.plan.AddKey(at, k.Name, k.Algorithm, k.Secret)
@@ -136,24 +136,24 @@ func (r *reader) fromDatabase(ctx context.Context, path string, bind, signs bool
 	if bind {
 		column = "domain"
 	}
-	all := map[string]*beside{}
-	of := func(domain string) *beside {
+	all := map[string]*zoneExtras{}
+	extrasOf := func(domain string) *zoneExtras {
 		id := strings.ToLower(domain)
 		if all[id] == nil {
-			all[id] = &beside{meta: metadata{}}
+			all[id] = &zoneExtras{meta: metadata{}}
 		}
 		return all[id]
 	}
 	if err == nil {
 		err = query(ctx, path, "SELECT "+column+" AS domain, upper(kind) AS kind, coalesce(content, '') AS content FROM domainmetadata ORDER BY id", func(m metaRow) error {
-			b := of(m.Domain)
+			b := extrasOf(m.Domain)
 			b.meta[m.Kind] = append(b.meta[m.Kind], m.Content)
 			return nil
 		})
 	}
 	if err == nil && signs {
 		err = query(ctx, path, "SELECT *, "+column+" AS zone FROM cryptokeys", func(k signingKey) error {
-			b := of(k.Zone)
+			b := extrasOf(k.Zone)
 			b.keys = append(b.keys, k)
 			return nil
 		})
@@ -162,19 +162,19 @@ func (r *reader) fromDatabase(ctx context.Context, path string, bind, signs bool
 		return err
 	}
 	if bind {
-		r.beside = map[record.Name]*beside{}
+		r.bindExtras = map[record.Name]*zoneExtras{}
 		for name, b := range all {
 			if apex, err := record.ParseName(name); err == nil {
-				r.beside[apex.Lower()] = b
+				r.bindExtras[apex.Lower()] = b
 			}
 		}
 		return nil
 	}
-	return r.domains(ctx, path, all)
+	return r.readDomains(ctx, path, all)
 }
 
-// domains reads the zones with their records, in one pass.
-func (r *reader) domains(ctx context.Context, path string, known map[string]*beside) error {
+// readDomains reads all zones and their records in one pass.
+func (r *reader) readDomains(ctx context.Context, path string, known map[string]*zoneExtras) error {
 	var all []domain
 	index := map[int64]int{}
 	err := query(ctx, path, "SELECT id, name, coalesce(type, 'NATIVE') AS type, coalesce(master, '') AS master FROM domains ORDER BY id", func(row domainRow) error {
@@ -185,7 +185,7 @@ func (r *reader) domains(ctx context.Context, path string, known map[string]*bes
 		}
 		d.soaEdit = r.soaEdit(&d)
 		if d.name != strings.ToLower(d.name) {
-			r.plan.Difference(d.at, "`eider acl add --zone ZONE --prefix PREFIX --allow query`, if it is not for everyone", "zone %s: the database has its name with capitals, so PowerDNS refuses all questions about it; here it is answered", d.name)
+			r.plan.Difference(d.at, "`eider acl add --zone ZONE --prefix PREFIX --allow query`, to restrict it", "zone %s: PowerDNS refuses all queries because the stored name has upper-case letters; Eider serves the zone", d.name)
 		}
 		all = append(all, d)
 		return nil
@@ -197,7 +197,7 @@ func (r *reader) domains(ctx context.Context, path string, known map[string]*bes
 	start := r.spool.size
 	end := func() {
 		if last >= 0 {
-			r.end(&all[last])
+			r.endZone(&all[last])
 			all[last].text = r.spool.from(start)
 		}
 	}
@@ -208,40 +208,40 @@ func (r *reader) domains(ctx context.Context, path string, known map[string]*bes
 	err = query(ctx, path, "SELECT domain_id AS domain, name, type, coalesce(content, '') AS content, coalesce(ttl, "+ttl+") AS ttl, coalesce(prio, 0) AS prio, coalesce(disabled, 0) AS disabled FROM records WHERE type IS NOT NULL AND type <> '' ORDER BY domain_id, id", func(rr recordRow) error {
 		i, ok := index[rr.Domain]
 		if !ok {
-			return nil // of a zone that is gone
+			return nil // the zone was deleted
 		}
 		if i != last {
 			end()
 			last, start = i, r.spool.size
-			r.begin()
+			r.beginZone()
 		}
 		if rr.Type == "MX" || rr.Type == "SRV" {
 			rr.Content = fmt.Sprint(rr.Prio, " ", rr.Content)
 		}
-		r.record(&all[i], row{rr.Name, rr.Type, rr.Content, rr.TTL, rr.Disabled != 0})
+		r.addRecord(&all[i], row{rr.Name, rr.Type, rr.Content, rr.TTL, rr.Disabled != 0})
 		return nil
 	})
 	end()
 	if err == nil {
-		err = optional(ctx, path, "comments", "SELECT domain_id AS domain, name, type, coalesce(account, '') AS account, comment, modified_at AS time FROM comments ORDER BY domain_id, id", func(row commentRow) error {
+		err = queryOptional(ctx, path, "comments", "SELECT domain_id AS domain, name, type, coalesce(account, '') AS account, comment, modified_at AS time FROM comments ORDER BY domain_id, id", func(row commentRow) error {
 			if i, ok := index[row.Domain]; ok {
-				set := all[i].aside(row.Name, row.Type)
+				set := all[i].noteFor(row.Name, row.Type)
 				set.comments = append(set.comments, record.Comment{Time: row.Time, Account: row.Account, Text: row.Comment})
 			}
 			return nil
 		})
 	}
-	if err == nil && r.is("autosecondary") {
-		err = optional(ctx, path, "supermasters", "SELECT ip FROM supermasters", func(row struct{ IP string }) error {
-			r.plan.NotImported(plan.Location{File: path}, ofCatalog, "zones that the primary %s tells of are no longer made by themselves", row.IP)
+	if err == nil && r.isOn("autosecondary") {
+		err = queryOptional(ctx, path, "supermasters", "SELECT ip FROM supermasters", func(row struct{ IP string }) error {
+			r.plan.NotImported(plan.Location{File: path}, hintCatalog, "autoprimary %s: its NOTIFY messages no longer create zones", row.IP)
 			return nil
 		})
 	}
 	if err == nil {
-		err = r.spool.done()
+		err = r.spool.flush()
 	}
 	for i := 0; err == nil && i < len(all); i++ {
-		err = r.zone(&all[i], nil)
+		err = r.addZone(&all[i], nil)
 	}
 	return err
 }

@@ -20,16 +20,16 @@ func (r *reader) convertFile(d *domain, z *plan.Zone) {
 	if _, err := zonefile.ReadFile(z.File, o, nil); err != nil || !special { // the import reports the error
 		return
 	}
-	start := r.begin()
+	start := r.beginZone()
 	o.Unread = func(u zonefile.Unread) error {
 		content := strings.Join(u.Words[min(1, len(u.Words)):], " ")
 		switch {
 		case !isPowerDNSOnly(u):
-			r.plan.NotImported(plan.Location{File: u.File, Line: u.Line}, "", "the record %s: %s", u.Name(), u.What)
+			r.plan.NotImported(plan.Location{File: u.File, Line: u.Line}, "", "record %s: %s", u.Name(), u.What)
 		case strings.EqualFold(u.Words[0], "LUA"):
 			at := d.at
 			d.at = plan.Location{File: u.File, Line: u.Line}
-			if r.compute(d, row{name: u.Owner.String(), kind: "LUA", content: content, ttl: u.TTL}) && !r.answers("enable-lua-records") && d.meta.one("ENABLE-LUA-RECORDS") != "1" {
+			if r.convertLUA(d, row{name: u.Owner.String(), kind: "LUA", content: content, ttl: u.TTL}) && !r.mayServe("enable-lua-records") && d.meta.first("ENABLE-LUA-RECORDS") != "1" {
 				// Unlike a database, a zone file is written for one server, so the record is
 				// intentional.
 				r.plan.Difference(d.at, "`eider record remove`, to keep it disabled", "the LUA record of %s is enabled by the import; in PowerDNS it is disabled, as `enable-lua-records` is off", u.Owner)
@@ -49,7 +49,7 @@ func (r *reader) convertFile(d *domain, z *plan.Zone) {
 	}); err != nil {
 		return
 	}
-	r.end(d)
+	r.endZone(d)
 	z.File, z.Include, z.Text = "", nil, r.spool.from(start)
 }
 

@@ -17,9 +17,9 @@ func isGeoIP(launched string) bool {
 // geoDomain matches the zone names in a geoip-zones-file, which is YAML.
 var geoDomain = regexp.MustCompile(`(?m)^[ \t-]*domain:[ \t]*["']?([^"'\s#]+)`)
 
-// remarkGeoIP lists the zones of the GeoIP backend, which are not imported because their answers
+// reportGeoIP lists the zones of the GeoIP backend, which are not imported because their answers
 // depend on the location of the client.
-func (r *reader) remarkGeoIP() {
+func (r *reader) reportGeoIP() {
 	const instead = "a zone with views: docs/views.md"
 	file := r.settings["geoip-zones-file"]
 	if file.value == "" {

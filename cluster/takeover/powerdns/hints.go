@@ -28,7 +28,7 @@ func (r *reader) addAutoHints(d *domain, start int64) {
 		return
 	}
 	addresses := map[record.Name][]netip.Addr{}
-	if r.is("svc-autohints") && r.spool.done() == nil {
+	if r.isOn("svc-autohints") && r.spool.flush() == nil {
 		text, _ := r.spool.from(start)(context.Background()) //nolint:errcheck // the import reads the same text and reports the error
 		_, _ = zonefile.Read(strings.NewReader(string(text)), zonefile.Options{Form: zonefile.RFC1035, Part: true, Unread: func(zonefile.Unread) error { return nil }}, func(rr zonefile.RR) error {
 			if a, ok := netip.AddrFromSlice(rr.Data); ok && rr.Type.MadeBy() {
@@ -47,14 +47,14 @@ func (r *reader) addAutoHints(d *domain, start int64) {
 			target, err = zonefile.ParseName(words[1])
 		}
 		if err != nil {
-			r.remarkInvalid(d, h.name, err)
+			r.reportInvalid(d, h.name, err)
 			continue
 		}
-		kept := words[:0]
+		params := words[:0]
 		for _, w := range words {
 			key, auto := strings.CutSuffix(w, "hint=auto")
 			if !auto {
-				kept = append(kept, w)
+				params = append(params, w)
 				continue
 			}
 			var list []string
@@ -64,12 +64,12 @@ func (r *reader) addAutoHints(d *domain, start int64) {
 				}
 			}
 			if len(list) > 0 {
-				kept = append(kept, key+"hint="+strings.Join(list, ","))
+				params = append(params, key+"hint="+strings.Join(list, ","))
 			}
 		}
-		h.content = strings.Join(kept, " ")
+		h.content = strings.Join(params, " ")
 		r.plan.Difference(d.at, "`eider record set`, when the addresses change", "%s records with automatic hints: the hints become the current addresses and are not updated automatically", h.kind)
-		r.record(d, h.row)
+		r.addRecord(d, h.row)
 	}
 	d.autoHints = nil
 }

@@ -5,8 +5,8 @@ import (
 	"strconv"
 )
 
-// listens notes where PowerDNS answers: at each `local-address`, or everywhere.
-func (r *reader) listens() {
+// addListeners records the addresses in `local-address`. The default is all addresses.
+func (r *reader) addListeners() {
 	port := r.settings["local-port"].value
 	hosts := r.list("local-address")
 	if len(hosts) == 0 {

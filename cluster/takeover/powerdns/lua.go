@@ -15,55 +15,54 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// choice is what a LUA record of A or AAAA answers, if it is one of the usual calls.
-type choice struct {
-	groups  [][]netip.Addr     // the first one with an address that is up is answered
-	weights map[netip.Addr]int // each client gets one of them; nil: all are answered
-	nothing bool               // if no address is healthy, the answer is empty
-	check   record.Check       // without a Kind nobody looks
-	loses   string             // what Eider does not do of it; empty: nothing
+// luaAnswer describes the answer of a LUA record of type A or AAAA that calls a known function.
+type luaAnswer struct {
+	groups      [][]netip.Addr     // the first group with a healthy address is served
+	weights     map[netip.Addr]int // each client gets one address; if nil, all are served
+	emptyIfDown bool               // if no address is healthy, the answer is empty
+	check       record.Check       // no health check if Kind is empty
+	warnings    string             // describes the parts that Eider ignores
 }
 
-// addLoss adds an option that Eider does not support to c.loses.
-func (c *choice) addLoss(format string, a ...any) {
-	if c.loses != "" {
-		c.loses += "; "
+// addWarning appends a message to c.warnings.
+func (c *luaAnswer) addWarning(format string, a ...any) {
+	if c.warnings != "" {
+		c.warnings += "; "
 	}
-	c.loses += fmt.Sprintf(format, a...)
+	c.warnings += fmt.Sprintf(format, a...)
 }
 
-// Why a LUA record does not come over.
+// Reasons why a LUA record is not imported.
 var (
-	errProgram   = errors.New("it is a program that only PowerDNS can run")
-	errDisabled  = errors.New("it is disabled")
-	errTwoChecks = errors.New("the one for the other type of address looks in another way whether they are up")
+	errUnsupportedCode = errors.New("only PowerDNS can run its code")
+	errDisabled        = errors.New("the record is disabled")
+	errDifferentChecks = errors.New("the LUA record for the other address family has a different health check")
 )
 
-// readLUA reads the content of a LUA record: the type that it answers, and a program in quotes, of
-// which PowerDNS returns what it gives. Nothing of it is run.
-func readLUA(content string) (kind string, c choice, err error) {
+// parseLUA parses the content of a LUA record: a type and quoted code. It never runs the code.
+func parseLUA(content string) (kind string, c luaAnswer, err error) {
 	kind, quoted, _ := strings.Cut(strings.TrimSpace(content), " ")
 	kind = strings.ToUpper(kind)
 	if kind != "A" && kind != "AAAA" {
-		return kind, c, errProgram
+		return kind, c, errUnsupportedCode
 	}
-	code, ok := unquoted(quoted)
+	code, ok := joinStrings(quoted)
 	if !ok {
-		return kind, c, errProgram
+		return kind, c, errUnsupportedCode
 	}
 	call, ok := parseCall(code)
 	if !ok {
-		return kind, c, errProgram
+		return kind, c, errUnsupportedCode
 	}
 	name, ok := call.Func.(*ast.IdentExpr)
 	if !ok {
-		return kind, c, errProgram
+		return kind, c, errUnsupportedCode
 	}
-	c, err = choose(strings.ToLower(name.Value), call.Args)
+	c, err = convertCall(strings.ToLower(name.Value), call.Args)
 	for _, group := range c.groups {
 		for _, a := range group {
 			if a.Is4() != (kind == "A") {
-				return kind, c, fmt.Errorf("%v is no address of type %s", a, kind)
+				return kind, c, fmt.Errorf("%v is not a valid address for type %s", a, kind)
 			}
 		}
 	}
@@ -92,11 +91,11 @@ func parseCall(code string) (*ast.FuncCallExpr, bool) {
 			values[name] = local.Exprs[i]
 		}
 	}
-	back, ok := chunk[len(chunk)-1].(*ast.ReturnStmt)
-	if !ok || len(back.Exprs) != 1 {
+	ret, ok := chunk[len(chunk)-1].(*ast.ReturnStmt)
+	if !ok || len(ret.Exprs) != 1 {
 		return nil, false
 	}
-	call, ok := back.Exprs[0].(*ast.FuncCallExpr)
+	call, ok := ret.Exprs[0].(*ast.FuncCallExpr)
 	if !ok {
 		return nil, false
 	}
@@ -108,8 +107,8 @@ func parseCall(code string) (*ast.FuncCallExpr, bool) {
 	return call, true
 }
 
-// unquoted joins the strings of a record's content.
-func unquoted(text string) (string, bool) {
+// joinStrings concatenates the quoted strings of a record.
+func joinStrings(text string) (string, bool) {
 	var b strings.Builder
 	for text = strings.Trim(text, " \t()"); text != ""; text = strings.TrimLeft(text, " \t") {
 		if text[0] != '"' {
@@ -130,8 +129,8 @@ func unquoted(text string) (string, bool) {
 	return b.String(), b.Len() > 0
 }
 
-// choose reads a call of one of PowerDNS's functions.
-func choose(function string, args []ast.Expr) (c choice, err error) {
+// convertCall converts a call of a PowerDNS function.
+func convertCall(function string, args []ast.Expr) (c luaAnswer, err error) {
 	arg := func(i int) ast.Expr {
 		if i < len(args) {
 			return args[i]
@@ -140,34 +139,34 @@ func choose(function string, args []ast.Expr) (c choice, err error) {
 	}
 	switch function {
 	case "all", "pickrandom", "pickhashed":
-		c.groups, err = groupsOf(arg(0))
+		c.groups, err = parseGroups(arg(0))
 	case "pickrandomsample":
-		c.groups, err = groupsOf(arg(1))
+		c.groups, err = parseGroups(arg(1))
 	case "pickwrandom", "pickwhashed":
-		err = c.weighted(arg(0))
+		err = c.parseWeights(arg(0))
 	case "ifportup":
-		port, _ := number(arg(0))
-		if c.groups, err = groupsOf(arg(1)); err == nil {
+		port, _ := intLiteral(arg(0))
+		if c.groups, err = parseGroups(arg(1)); err == nil {
 			c.check, err = record.ParseCheck(fmt.Sprintf("tcp:%d", port))
 		}
-		c.options(arg(2))
+		c.applyOptions(arg(2))
 	case "ifurlup":
-		target, _ := text(arg(0))
-		if c.groups, err = groupsOf(arg(1)); err == nil {
-			c.check, err = checkOf(target)
+		target, _ := stringLiteral(arg(0))
+		if c.groups, err = parseGroups(arg(1)); err == nil {
+			c.check, err = urlCheck(target)
 		}
-		c.options(arg(2))
+		c.applyOptions(arg(2))
 	default:
-		return c, errProgram
+		return c, errUnsupportedCode
 	}
 	return c, err
 }
 
-// checkOf returns the health check that requests a URL. It follows redirects, as PowerDNS does.
-func checkOf(target string) (record.Check, error) {
+// urlCheck returns the health check that requests a URL. It follows redirects, as PowerDNS does.
+func urlCheck(target string) (record.Check, error) {
 	u, err := url.Parse(target)
 	if err != nil || u.Hostname() == "" {
-		return record.Check{}, fmt.Errorf("%.80q is no URL", target)
+		return record.Check{}, fmt.Errorf("invalid URL %.80q", target)
 	}
 	port := u.Port()
 	check := u.Scheme + ":" + port + "/" + strings.TrimPrefix(u.RequestURI(), "/")
@@ -177,18 +176,18 @@ func checkOf(target string) (record.Check, error) {
 	return record.ParseCheck(check + fmt.Sprintf(" status=200 redirects=%d", record.MaxCheckRedirects))
 }
 
-// options takes over what a call says of how it looks. Those about who is answered are left out:
-// all that are up are.
-func (c *choice) options(e ast.Expr) {
+// applyOptions converts the health check options of a call. Selectors are ignored: Eider serves all
+// healthy addresses.
+func (c *luaAnswer) applyOptions(e ast.Expr) {
 	table, ok := e.(*ast.TableExpr)
 	if !ok {
 		return
 	}
 	for _, f := range table.Fields {
-		key, _ := text(f.Key)
-		value, ok := text(f.Value)
+		key, _ := stringLiteral(f.Key)
+		value, ok := stringLiteral(f.Value)
 		if !ok {
-			n, _ := number(f.Value)
+			n, _ := intLiteral(f.Value)
 			value = strconv.Itoa(n)
 		}
 		more := ""
@@ -202,46 +201,46 @@ func (c *choice) options(e ast.Expr) {
 		case "selector", "backupSelector":
 			switch {
 			case key == "backupSelector" && value == "empty":
-				c.nothing = true
+				c.emptyIfDown = true
 			case value != "all" && value != "random" && value != "hashed":
-				c.addLoss("the client's place does not count")
+				c.addWarning("the client's location is ignored")
 			}
 			continue
 		case "timeout", "source": // Eider has its own timeout and source address for probes
 			continue
 		default:
-			c.addLoss("%.40s does not count", key)
+			c.addWarning("option %.40s is ignored", key)
 			continue
 		}
-		with := c.check
+		base := c.check
 		if key == "httpcode" {
-			with.From, with.To = 0, 0
+			base.From, base.To = 0, 0
 		}
-		check, err := record.ParseCheck(with.String() + more)
-		if err != nil || strings.ContainsAny(value, " \t\r\n") { // what stands behind a space would be another option
-			c.addLoss("%s=%.40q does not count", key, value)
+		check, err := record.ParseCheck(base.String() + more)
+		if err != nil || strings.ContainsAny(value, " \t\r\n") { // text after a space would be parsed as another option
+			c.addWarning("option %s=%.40q is ignored", key, value)
 			continue
 		}
 		c.check = check
 	}
 }
 
-// groupsOf reads addresses, or several tables of them.
-func groupsOf(e ast.Expr) (groups [][]netip.Addr, err error) {
+// parseGroups parses a table of addresses, or a table of such tables.
+func parseGroups(e ast.Expr) (groups [][]netip.Addr, err error) {
 	table, ok := e.(*ast.TableExpr)
 	if !ok || len(table.Fields) == 0 {
-		return nil, errProgram
+		return nil, errUnsupportedCode
 	}
 	if _, nested := table.Fields[0].Value.(*ast.TableExpr); !nested {
-		group, err := addressesOf(table)
+		group, err := parseAddresses(table)
 		return [][]netip.Addr{group}, err
 	}
 	for _, f := range table.Fields {
 		inner, ok := f.Value.(*ast.TableExpr)
 		if !ok {
-			return nil, errProgram
+			return nil, errUnsupportedCode
 		}
-		group, err := addressesOf(inner)
+		group, err := parseAddresses(inner)
 		if err != nil {
 			return nil, err
 		}
@@ -250,9 +249,9 @@ func groupsOf(e ast.Expr) (groups [][]netip.Addr, err error) {
 	return groups, nil
 }
 
-func addressesOf(table *ast.TableExpr) (out []netip.Addr, err error) {
+func parseAddresses(table *ast.TableExpr) (out []netip.Addr, err error) {
 	for _, f := range table.Fields {
-		a, err := addressOf(f)
+		a, err := parseAddress(f)
 		if err != nil {
 			return nil, err
 		}
@@ -261,55 +260,55 @@ func addressesOf(table *ast.TableExpr) (out []netip.Addr, err error) {
 	return out, nil
 }
 
-func addressOf(f *ast.Field) (netip.Addr, error) {
-	value, ok := text(f.Value)
+func parseAddress(f *ast.Field) (netip.Addr, error) {
+	value, ok := stringLiteral(f.Value)
 	if !ok || f.Key != nil {
-		return netip.Addr{}, errProgram
+		return netip.Addr{}, errUnsupportedCode
 	}
 	return netip.ParseAddr(value)
 }
 
-// weighted reads {{15, '192.0.2.1'}, {100, '198.51.100.5'}}. Each client keeps the address it gets,
-// also where PowerDNS throws dice for each question.
-func (c *choice) weighted(e ast.Expr) error {
+// parseWeights parses {{15, '192.0.2.1'}, {100, '198.51.100.5'}}. In Eider, a client always gets
+// the same address, even if PowerDNS picks one at random for each query.
+func (c *luaAnswer) parseWeights(e ast.Expr) error {
 	table, ok := e.(*ast.TableExpr)
 	if !ok || len(table.Fields) == 0 {
-		return errProgram
+		return errUnsupportedCode
 	}
 	var group []netip.Addr
 	c.weights = make(map[netip.Addr]int)
-	most := 0
+	maxWeight := 0
 	for _, f := range table.Fields {
 		pair, ok := f.Value.(*ast.TableExpr)
 		if !ok || len(pair.Fields) != 2 {
-			return errProgram
+			return errUnsupportedCode
 		}
-		weight, ok := number(pair.Fields[0].Value)
+		weight, ok := intLiteral(pair.Fields[0].Value)
 		if !ok || weight < 0 {
-			return errProgram
+			return errUnsupportedCode
 		}
-		a, err := addressOf(pair.Fields[1])
+		a, err := parseAddress(pair.Fields[1])
 		if err != nil {
 			return err
 		}
 		group = append(group, a)
 		c.weights[a] = weight
-		most = max(most, weight)
+		maxWeight = max(maxWeight, weight)
 	}
 	c.groups = [][]netip.Addr{group}
-	if most <= record.MaxWeight {
+	if maxWeight <= record.MaxWeight {
 		return nil
 	}
 	for a, weight := range c.weights {
-		if weight > 0 { // or it would lose its few clients
-			c.weights[a] = max(1, int(math.Round(float64(weight)*record.MaxWeight/float64(most))))
+		if weight > 0 { // must not be rounded to zero
+			c.weights[a] = max(1, int(math.Round(float64(weight)*record.MaxWeight/float64(maxWeight))))
 		}
 	}
-	c.addLoss("weights go up to %d, so these are rounded", record.MaxWeight)
+	c.addWarning("weights are scaled to at most %d and rounded", record.MaxWeight)
 	return nil
 }
 
-func text(e ast.Expr) (string, bool) {
+func stringLiteral(e ast.Expr) (string, bool) {
 	s, ok := e.(*ast.StringExpr)
 	if !ok {
 		return "", false
@@ -317,7 +316,7 @@ func text(e ast.Expr) (string, bool) {
 	return s.Value, true
 }
 
-func number(e ast.Expr) (int, bool) {
+func intLiteral(e ast.Expr) (int, bool) {
 	n, ok := e.(*ast.NumberExpr)
 	if !ok {
 		return 0, false

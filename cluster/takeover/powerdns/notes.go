@@ -10,32 +10,33 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// asideSet is an RRset with what PowerDNS keeps of it and does not serve, in its own words.
-type asideSet struct {
+// rawNote holds the comments and disabled records of an RRset, unparsed.
+type rawNote struct {
 	name, kind string
-	disabled   []string // lines of a zone file
+	disabled   []string // in zone file format
 	comments   []record.Comment
 }
 
-// aside finds the RRset of a zone that something is kept with.
-func (d *domain) aside(name, kind string) *asideSet {
+// noteFor returns the note of an RRset, and creates it if necessary.
+func (d *domain) noteFor(name, kind string) *rawNote {
 	key := strings.ToLower(strings.TrimSuffix(name, ".")) + " " + kind
-	if d.asides == nil {
-		d.asides = map[string]*asideSet{}
+	if d.notes == nil {
+		d.notes = map[string]*rawNote{}
 	}
-	if d.asides[key] == nil {
-		d.asides[key] = &asideSet{name: name, kind: kind}
+	if d.notes[key] == nil {
+		d.notes[key] = &rawNote{name: name, kind: kind}
 	}
-	return d.asides[key]
+	return d.notes[key]
 }
 
-// notes are the ops that keep comments and disabled records of a zone. What cannot be kept is said.
-func (r *reader) notes(d *domain, apex record.Name) (ops []record.Op) {
-	for _, set := range d.asides {
+// noteOps returns the operations that store the comments and disabled records of a zone. It adds
+// remarks about invalid ones.
+func (r *reader) noteOps(d *domain, apex record.Name) (ops []record.Op) {
+	for _, set := range d.notes {
 		owner, err := record.ParseName(set.name)
 		t, ok := zonefile.ParseType(set.kind)
 		if err != nil || !ok || t.Meta() || !owner.In(apex) {
-			r.plan.NotImported(d.at, "", "comments and disabled records of %s %s: a zone here has no such RRset", set.name, set.kind)
+			r.plan.NotImported(d.at, "", "comments and disabled records of %s %s: invalid name or type for this zone", set.name, set.kind)
 			continue
 		}
 		note := record.Note{Comments: set.comments}
@@ -52,7 +53,7 @@ func (r *reader) notes(d *domain, apex record.Name) (ops []record.Op) {
 			continue
 		}
 		if size, err := note.Append(nil); err != nil || len(size) > record.MaxNote {
-			r.plan.NotImported(d.at, "", "comments and disabled records of %s %s: together they are longer than %d octets", set.name, set.kind, record.MaxNote)
+			r.plan.NotImported(d.at, "", "comments and disabled records of %s %s: longer than %d bytes in total", set.name, set.kind, record.MaxNote)
 			continue
 		}
 		op, err := record.NoteOp(apex, owner, t, note.TTL, note.Comments, note.Disabled)

@@ -13,56 +13,56 @@ import (
 // redirectsLevel is the feature level that health checks with redirects require.
 const redirectsLevel = 6
 
-// computed is what the LUA records of one name answer, those of A and AAAA together.
-type computed struct {
-	choice
+// luaRecord combines the LUA records for A and AAAA of one name.
+type luaRecord struct {
+	luaAnswer
 	ttl uint32
 }
 
-// compute converts a LUA record and reports whether Eider has an equivalent. The result is written
-// at the end of the zone, since a name may have a LUA record for each address type.
-func (r *reader) compute(d *domain, row row) bool {
-	kind, c, err := readLUA(row.content)
+// convertLUA converts a LUA record and reports whether Eider has an equivalent. The result is
+// written at the end of the zone, since a name may have a LUA record for each address type.
+func (r *reader) convertLUA(d *domain, row row) bool {
+	kind, c, err := parseLUA(row.content)
 	if err == nil && row.disabled {
 		err = errDisabled
 	}
 	name := strings.ToLower(strings.TrimSuffix(row.name, "."))
-	was, double := d.computed[name]
-	if err == nil && double && was.check != c.check {
-		err = errTwoChecks
+	previous, hasPrevious := d.luaRecords[name]
+	if err == nil && hasPrevious && previous.check != c.check {
+		err = errDifferentChecks
 	}
 	if err != nil {
-		r.plan.NotImported(d.at, "`eider record set` with a POOL, or a program that changes records by DNS UPDATE", "the LUA record of %s for %s in zone %s: %v", row.name, kind, d.name, err)
+		r.plan.NotImported(d.at, "`eider record set` with a POOL, or a program that changes records by DNS UPDATE", "LUA record of %s for %s in zone %s: %v", row.name, kind, d.name, err)
 		return false
 	}
-	if c.loses != "" {
-		r.plan.Difference(d.at, "", "the LUA record of %s for %s in zone %s: %s", row.name, kind, d.name, c.loses)
+	if c.warnings != "" {
+		r.plan.Difference(d.at, "", "LUA record of %s for %s in zone %s: %s", row.name, kind, d.name, c.warnings)
 	}
-	if double {
-		c.weights = weightsOf(&was.choice, &c)
+	if hasPrevious {
+		c.weights = mergeWeights(&previous.luaAnswer, &c)
 		for i, group := range c.groups {
-			if i == len(was.groups) {
-				was.groups = append(was.groups, nil)
+			if i == len(previous.groups) {
+				previous.groups = append(previous.groups, nil)
 			}
-			was.groups[i] = append(was.groups[i], group...)
+			previous.groups[i] = append(previous.groups[i], group...)
 		}
-		c.groups, c.nothing = was.groups, c.nothing || was.nothing
+		c.groups, c.emptyIfDown = previous.groups, c.emptyIfDown || previous.emptyIfDown
 	}
-	if d.computed == nil {
-		d.computed = make(map[string]computed)
+	if d.luaRecords == nil {
+		d.luaRecords = make(map[string]luaRecord)
 	}
-	d.computed[name] = computed{c, row.ttl}
+	d.luaRecords[name] = luaRecord{c, row.ttl}
 	return true
 }
 
-// weightsOf are those of all addresses of two records, nil if neither has any. Where one has none
-// its addresses are alike.
-func weightsOf(a, b *choice) map[netip.Addr]int {
+// mergeWeights returns the weights of the addresses of both records, or nil if neither has weights.
+// The default weight is 1.
+func mergeWeights(a, b *luaAnswer) map[netip.Addr]int {
 	if a.weights == nil && b.weights == nil {
 		return nil
 	}
 	out := make(map[netip.Addr]int)
-	for _, c := range [...]*choice{a, b} {
+	for _, c := range [...]*luaAnswer{a, b} {
 		for _, address := range slices.Concat(c.groups...) {
 			if out[address] = 1; c.weights != nil {
 				out[address] = c.weights[address]
@@ -72,17 +72,17 @@ func weightsOf(a, b *choice) map[netip.Addr]int {
 	return out
 }
 
-// end writes what was kept until all records of the zone are known.
-func (r *reader) end(d *domain) {
+// endZone writes the records that depend on the rest of the zone.
+func (r *reader) endZone(d *domain) {
 	others := r.addressesNextToLUA(d)
-	for _, name := range slices.Sorted(maps.Keys(d.computed)) {
-		c := d.computed[name]
-		pools := c.check.Kind != "" || c.weights != nil
-		if pools && d.servers[name] {
-			r.plan.Difference(d.at, "", "the LUA record of %s in zone %s: a name server needs addresses that stay, so it gets all of them", name, d.name)
-			pools = false
+	for _, name := range slices.Sorted(maps.Keys(d.luaRecords)) {
+		c := d.luaRecords[name]
+		needsPool := c.check.Kind != "" || c.weights != nil
+		if needsPool && d.servers[name] {
+			r.plan.Difference(d.at, "", "LUA record of %s in zone %s: a name server needs fixed addresses, so all are imported as static records", name, d.name)
+			needsPool = false
 		}
-		if pools {
+		if needsPool {
 			for _, other := range others[name] {
 				if slices.Contains(slices.Concat(c.groups...), other.Addr) {
 					continue
@@ -91,9 +91,9 @@ func (r *reader) end(d *domain) {
 					c.weights[other.Addr] = 1
 				}
 			}
-			pool := record.Pool{Groups: c.groups, Weights: c.weights, Nothing: c.nothing, Check: c.check}
+			pool := record.Pool{Groups: c.groups, Weights: c.weights, Nothing: c.emptyIfDown, Check: c.check}
 			if _, err := record.ParsePool(pool.String()); err != nil {
-				r.plan.NotImported(d.at, "`eider record set` with a POOL", "the LUA record of %s in zone %s: %v", name, d.name, err)
+				r.plan.NotImported(d.at, "`eider record set` with a POOL", "LUA record of %s in zone %s: %v", name, d.name, err)
 				continue
 			}
 			if c.check.Redirects > 0 {
@@ -101,7 +101,7 @@ func (r *reader) end(d *domain) {
 			}
 			for _, other := range others[name] {
 				r.spool.commentOut(other.at)
-				r.plan.Difference(d.at, "", "the address %v of %s, next to its LUA record, becomes part of the POOL and is health-checked, too", other.Addr, name)
+				r.plan.Difference(d.at, "", "address %v of %s becomes part of the POOL for its LUA record and is also health-checked", other.Addr, name)
 			}
 			r.spool.add("%s. %d IN POOL %s", name, c.ttl, pool.String())
 			continue
@@ -128,7 +128,7 @@ type writtenAddress struct {
 // addressesNextToLUA returns the A and AAAA records of names that also have LUA records. They must
 // become part of the POOL, which generates all addresses of its name.
 func (r *reader) addressesNextToLUA(d *domain) map[string][]writtenAddress {
-	if len(d.computed) == 0 || r.spool.done() != nil {
+	if len(d.luaRecords) == 0 || r.spool.flush() != nil {
 		return nil
 	}
 	text, err := r.spool.from(r.start)(context.Background())
@@ -140,7 +140,7 @@ func (r *reader) addressesNextToLUA(d *domain) map[string][]writtenAddress {
 	for line := range strings.Lines(string(text)) {
 		if words := strings.Fields(line); len(words) == 5 && (words[3] == "A" || words[3] == "AAAA") {
 			name := strings.ToLower(strings.TrimSuffix(words[0], "."))
-			if a, err := netip.ParseAddr(words[4]); err == nil && d.computed[name].groups != nil {
+			if a, err := netip.ParseAddr(words[4]); err == nil && d.luaRecords[name].groups != nil {
 				out[name] = append(out[name], writtenAddress{a, at})
 			}
 		}

@@ -16,8 +16,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// tables are those of a database, as far as they are read; BIND's backend has names in the place of
-// numbers.
+// tables creates the columns that the reader uses. bind-dnssec-db has names instead of IDs.
 const tables = `CREATE TABLE domains (id, name, type, master);
 CREATE TABLE records (id INTEGER PRIMARY KEY, domain_id, name, type, content, ttl, prio, disabled);
 CREATE TABLE domainmetadata (id INTEGER PRIMARY KEY, domain_id, kind, content);
@@ -27,7 +26,7 @@ CREATE TABLE tsigkeys (name, algorithm, secret);
 INSERT INTO tsigkeys VALUES ('k', 'hmac-sha256', 'c2VjcmV0');
 `
 
-func database(t *testing.T, path, sql string) {
+func createDatabase(t *testing.T, path, sql string) {
 	t.Helper()
 	if _, err := exec.LookPath(sqlite); err != nil {
 		t.Skip("sqlite3 is not installed (Debian: sqlite3)")
@@ -39,8 +38,8 @@ func database(t *testing.T, path, sql string) {
 	}
 }
 
-// texts are the contents of the zones of a plan.
-func texts(t *testing.T, p *plan.Plan) string {
+// zoneTexts returns the content of all zones in a plan.
+func zoneTexts(t *testing.T, p *plan.Plan) string {
 	t.Helper()
 	var all strings.Builder
 	for _, z := range p.Zones {
@@ -57,7 +56,7 @@ func texts(t *testing.T, p *plan.Plan) string {
 
 func TestDatabase(t *testing.T) {
 	dir := t.TempDir()
-	database(t, dir+"/db", tables+`
+	createDatabase(t, dir+"/db", tables+`
 INSERT INTO domains VALUES (1000000, 'a.test', 'MASTER', NULL), (2, 'b.test', 'SLAVE', '192.0.2.1, 192.0.2.2:5353'), (3, 'c.test', 'NATIVE', NULL);
 INSERT INTO records (domain_id, name, type, content, ttl, prio, disabled) VALUES (1000000, 'a.test', 'SOA', 'ns.a.test h.a.test 7', 60, 0, 0), (3, 'c.test', 'SOA', 'ns h 1 2 3 4 5', 60, 0, 0),
  (1000000, 'a.test', 'MX', 'mail.a.test', 60, 5, 0), (1000000, 'x.a.test', 'A', '192.0.2.1', 60, 0, 1), (1000000, 'y.a.test', 'ALIAS', 'z', 60, 0, 0),
@@ -86,17 +85,17 @@ a.test. . notify=192.0.2.9@5300%k serial=unixtime
   --prefix 127.0.0.0/8 --prefix 192.0.2.0/24 --prefix ::1/128 --allow transfer
   --key k. --allow transfer
   --key k. --prefix 10.0.0.0/8 --prefix 127.0.0.0/8 --prefix ::1/128 --allow update
-~6 ` + "`local-port` in pdns.conf" + `
-!0 the LUA record of who.a.test for TXT in zone a.test: it is a program that only PowerDNS can run
-~0 the LUA record of ns.a.test in zone a.test: a name server needs addresses that stay, so it gets all of them
-!0 PowerDNS hands updates of secondary zones to their primaries, and here they are refused
-!0 zone signed.test.: it is signed elsewhere, and PowerDNS keeps its signatures without the NSEC records they are about
-!0 zone a.test: ALLOW-AXFR-FROM: "AUTO-NS" is no address
+~6 ` + "`local-port` in pdns.conf is ignored" + `
+!0 LUA record of who.a.test for TXT in zone a.test: only PowerDNS can run its code
+~0 LUA record of ns.a.test in zone a.test: a name server needs fixed addresses, so all are imported as static records
+!0 PowerDNS forwards updates of secondary zones to the primary; Eider refuses them
+!0 zone signed.test.: the zone is presigned, and PowerDNS does not store the NSEC records that its signatures cover
+!0 zone a.test: ALLOW-AXFR-FROM: unsupported address "AUTO-NS"
 `
 	if got := plantest.Text(p, err, dir); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
-	if got, want := texts(t, p), "$ORIGIN .\nc.test.\t60\tIN\tSOA\tns. h. 1 2 3 4 5\n$ORIGIN .\na.test.\t60\tIN\tSOA\tns.a.test. h.a.test. 7 10800 3600 604800 3600\na.test.\t60\tIN\tMX\t5 mail.a.test.\n"+
+	if got, want := zoneTexts(t, p), "$ORIGIN .\nc.test.\t60\tIN\tSOA\tns. h. 1 2 3 4 5\n$ORIGIN .\na.test.\t60\tIN\tSOA\tns.a.test. h.a.test. 7 10800 3600 604800 3600\na.test.\t60\tIN\tMX\t5 mail.a.test.\n"+
 		"y.a.test.\t60\tIN\tALIAS\tz.\na.test.\t60\tIN\tNS\tns.a.test.\nany.a.test. 60 IN POOL 192.0.2.5*1 192.0.2.6*9 2001:db8::5*1\nlua.a.test. 60 IN POOL 192.0.2.1 192.0.2.2 2001:db8::1 check=tcp:443\nns.a.test. 60 IN A 192.0.2.7\nns.a.test. 60 IN A 192.0.2.8\n"; got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
@@ -105,15 +104,15 @@ a.test. . notify=192.0.2.9@5300%k serial=unixtime
 	}
 }
 
-// The BIND backend has its zones in a named.conf, whose permissions count for nothing, and the rest
-// in a database.
+// The BIND backend reads zones from named.conf, ignores its access lists, and reads metadata from a
+// database.
 func TestBINDBackend(t *testing.T) {
 	dir := plantest.Write(t, map[string]string{
 		"pdns.conf":     "launch=bind\nbind-config=DIR/named.conf\nbind-dnssec-db=DIR/db\nallow-axfr-ips=192.0.2.1\ninclude-dir=DIR/pdns.d\n",
 		"pdns.d/a.conf": "also-notify+=192.0.2.2\n",
 		"named.conf":    `options { directory "DIR"; allow-transfer { any; }; }; zone a { type master; file "a"; }; zone b { type slave; masters { 192.0.2.3; }; };`,
 	})
-	database(t, dir+"/db", strings.ReplaceAll(tables, "domain_id", "domain")+"INSERT INTO domainmetadata (domain, kind, content) VALUES ('a', 'TSIG-ALLOW-AXFR', 'k');")
+	createDatabase(t, dir+"/db", strings.ReplaceAll(tables, "domain_id", "domain")+"INSERT INTO domainmetadata (domain, kind, content) VALUES ('a', 'TSIG-ALLOW-AXFR', 'k');")
 	p, err := Read(dir+"/pdns.conf", plan.Options{})
 	want := "a. a notify=192.0.2.2%k\n  --prefix 192.0.2.1/32 --allow transfer\n  --key k. --allow transfer\nb. . primaries=192.0.2.3 notify=192.0.2.2\n  --prefix 192.0.2.1/32 --allow transfer\n"
 	if got := plantest.Text(p, err, dir); got != want {
@@ -121,17 +120,17 @@ func TestBINDBackend(t *testing.T) {
 	}
 }
 
-// Who may do what to a zone named a, by the settings and its metadata.
-func TestWhoMay(t *testing.T) {
+// Settings and zone metadata determine the access rules.
+func TestAccessRules(t *testing.T) {
 	for _, tt := range []struct{ rule, conf, meta, want string }{
-		{"nothing is said: those on the machine", "dnsupdate=yes\n", "", "  --prefix 127.0.0.0/8 --prefix ::1/128 --allow transfer\n  --prefix 127.0.0.0/8 --prefix ::1/128 --allow update\n"},
-		{"empty lists: nobody, with a key neither", "dnsupdate\nallow-axfr-ips=\nallow-dnsupdate-from=\n", "('1', 'TSIG-ALLOW-DNSUPDATE', 'k')", ""},
-		{"disable-axfr is on unless it is no or off", "disable-axfr=\nallow-axfr-ips=0.0.0.0/0\n", "('1', 'TSIG-ALLOW-AXFR', 'k')", ""},
-		{"dnsupdate-require-tsig, and no key is named", "dnsupdate=yes\ndnsupdate-require-tsig=true\nallow-axfr-ips=\n", "", "~0 with `dnsupdate-require-tsig` updates take a key, and zones name none in `TSIG-ALLOW-DNSUPDATE`\n"},
-		{"the most specific prefix counts", "allow-axfr-ips=10.1.0.0/16, !10.0.0.0/8, 10.0.0.0/7 \\\n  ,192.0.2.1 # on two lines\n", "", "  --prefix 10.1.0.0/16 --prefix 11.0.0.0/8 --prefix 192.0.2.1/32 --allow transfer\n"},
-		{"an unknown setting about access closes all zones", "allow-moon=full\nstars-from=no#ne\nignore-unknown-settings=sun\nsun=1\n", "", "  --prefix 255.255.255.255/32 --allow query\n!2 `allow-moon` in pdns.conf is not known here, so nobody may update, transfer, notify, query\n!3 `stars-from` in pdns.conf is not known here, so nobody may update, transfer, notify, query\n"},
-		{"a script that decides on updates", "dnsupdate=yes\nallow-axfr-ips=\nlua-dnsupdate-policy-script=x\n", "", "!4 `lua-dnsupdate-policy-script` in pdns.conf keeps out whom no rule here can, so nobody may update\n"},
-		{"unknown metadata about access closes the zone", "", "('1', 'ALLOW-MOON', 'full'), ('1', 'X-other', 'y')", "  --prefix 255.255.255.255/32 --allow query\n!0 `ALLOW-MOON` in the metadata of a zone is not known here, so nobody may update, transfer, notify, query\n"},
+		{"the default is loopback", "dnsupdate=yes\n", "", "  --prefix 127.0.0.0/8 --prefix ::1/128 --allow transfer\n  --prefix 127.0.0.0/8 --prefix ::1/128 --allow update\n"},
+		{"empty lists deny all clients, even with a key", "dnsupdate\nallow-axfr-ips=\nallow-dnsupdate-from=\n", "('1', 'TSIG-ALLOW-DNSUPDATE', 'k')", ""},
+		{"disable-axfr is on for any value except no and off", "disable-axfr=\nallow-axfr-ips=0.0.0.0/0\n", "('1', 'TSIG-ALLOW-AXFR', 'k')", ""},
+		{"dnsupdate-require-tsig without a key", "dnsupdate=yes\ndnsupdate-require-tsig=true\nallow-axfr-ips=\n", "", "~0 updates remain denied: `dnsupdate-require-tsig` is on, and zones have no `TSIG-ALLOW-DNSUPDATE`\n"},
+		{"the most specific prefix decides", "allow-axfr-ips=10.1.0.0/16, !10.0.0.0/8, 10.0.0.0/7 \\\n  ,192.0.2.1 # on two lines\n", "", "  --prefix 10.1.0.0/16 --prefix 11.0.0.0/8 --prefix 192.0.2.1/32 --allow transfer\n"},
+		{"an unknown setting about access closes all zones", "allow-moon=full\nstars-from=no#ne\nignore-unknown-settings=sun\nsun=1\n", "", "  --prefix 255.255.255.255/32 --allow query\n!2 `allow-moon` in pdns.conf is unknown; denied to all clients: update, transfer, notify, query\n!3 `stars-from` in pdns.conf is unknown; denied to all clients: update, transfer, notify, query\n"},
+		{"update policy script", "dnsupdate=yes\nallow-axfr-ips=\nlua-dnsupdate-policy-script=x\n", "", "!4 `lua-dnsupdate-policy-script` in pdns.conf has no equivalent access rule; denied to all clients: update\n"},
+		{"unknown metadata about access closes the zone", "", "('1', 'ALLOW-MOON', 'full'), ('1', 'X-other', 'y')", "  --prefix 255.255.255.255/32 --allow query\n!0 `ALLOW-MOON` in zone metadata is unknown; denied to all clients: update, transfer, notify, query\n"},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			dir := plantest.Write(t, map[string]string{"pdns.conf": "launch=gsqlite3\n" + tt.conf + "gsqlite3-database=DIR/db\n"})
@@ -139,7 +138,7 @@ func TestWhoMay(t *testing.T) {
 			if tt.meta != "" {
 				sql += "INSERT INTO domainmetadata (domain_id, kind, content) VALUES " + tt.meta + ";\n"
 			}
-			database(t, dir+"/db", sql)
+			createDatabase(t, dir+"/db", sql)
 			p, err := Read(dir+"/pdns.conf", plan.Options{})
 			if got := plantest.Text(p, err, dir); got != "a. .\n"+tt.want {
 				t.Errorf("got\n%s\nwant\na. .\n%s", got, tt.want)
@@ -148,8 +147,7 @@ func TestWhoMay(t *testing.T) {
 	}
 }
 
-// The serial that is answered is another than that in the database, by SOA-EDIT; asked of PowerDNS
-// 4.7.3 at that time.
+// SOA-EDIT changes the served serial. The expected values were observed with PowerDNS 4.7.3.
 func TestEditedSerial(t *testing.T) {
 	now := time.Unix(1797901696, 0).UTC() // 22 December 2026
 	for _, tt := range []struct {
@@ -174,8 +172,7 @@ func TestEditedSerial(t *testing.T) {
 	}
 }
 
-// The API is asked with the key, and never sent on with it; a backend that nothing else reads is
-// read by it.
+// Backends without a reader are read through the API. The API key is not sent to redirect targets.
 func TestAPI(t *testing.T) {
 	const base = "/api/v1/servers/localhost"
 	answers := map[string]string{
@@ -199,27 +196,27 @@ func TestAPI(t *testing.T) {
 		case text == "elsewhere":
 			http.Redirect(w, r, "/other", http.StatusFound)
 		default:
-			w.Write([]byte(text)) //nolint:errcheck // the client tells
+			w.Write([]byte(text)) //nolint:errcheck // the client reports the error
 		}
 	}))
 	defer server.Close()
 	_, port, _ := strings.Cut(strings.TrimPrefix(server.URL, "http://"), ":")
 	dir := plantest.Write(t, map[string]string{"pdns.conf": "launch=gmysql\napi=yes\napi-key=secret\nwebserver-port=" + port + "\n"})
 	p, err := Read(dir+"/pdns.conf", plan.Options{})
-	if got, want := plantest.Text(p, err, dir), "a.test. .\n  note m.a.test. MX \"x\" by \"\" at 7 disabled 60 5 m.\n  --prefix 127.0.0.0/8 --prefix ::1/128 --allow transfer\n  --key k. --allow transfer\n~2 `api` in pdns.conf\n!0 zone bad.test.: the server has no good answer for /api/v1/servers/localhost/zones/bad.test.: 500 Internal Server Error\n"; got != want {
+	if got, want := plantest.Text(p, err, dir), "a.test. .\n  note m.a.test. MX \"x\" by \"\" at 7 disabled 60 5 m.\n  --prefix 127.0.0.0/8 --prefix ::1/128 --allow transfer\n  --key k. --allow transfer\n~2 `api` in pdns.conf is ignored\n!0 zone bad.test.: invalid API response for /api/v1/servers/localhost/zones/bad.test.: 500 Internal Server Error\n"; got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 	if _, err := Read(server.URL, plan.Options{APIKey: "wrong"}); err == nil || !strings.Contains(err.Error(), "--api-key-file") || strings.Contains(err.Error(), "wrong") {
 		t.Errorf("with another key: %v", err)
 	}
 	answers[base+"/zones"] = "elsewhere"
-	if _, err := Read(server.URL, plan.Options{APIKey: "secret"}); err == nil || !strings.Contains(err.Error(), "does not belong") {
-		t.Errorf("sent elsewhere: %v", err)
+	if _, err := Read(server.URL, plan.Options{APIKey: "secret"}); err == nil || !strings.Contains(err.Error(), "redirect refused") {
+		t.Errorf("redirect: %v", err)
 	}
 }
 
-// PowerDNS 5 has variants of zones for views. The answers are as its documentation has them:
-// Debian's version has none.
+// Zone variants of PowerDNS 5 become views. The responses follow its documentation, since Debian's
+// version has no views.
 func TestVariants(t *testing.T) {
 	const base = "/api/v1/servers/localhost"
 	answers := map[string]string{
@@ -242,7 +239,7 @@ func TestVariants(t *testing.T) {
 	answers[base+"/zones"] = "[" + strings.Join(zones, ",") + "]"
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if text, ok := answers[r.URL.Path]; ok {
-			w.Write([]byte(text)) //nolint:errcheck // the client tells
+			w.Write([]byte(text)) //nolint:errcheck // the client reports the error
 			return
 		}
 		http.NotFound(w, r)
@@ -264,16 +261,17 @@ only.test. .
 view everybody [10.9.9.0/24]
 view inner [10.0.0.0/8]
 view lab [10.9.0.0/16]
-!0 zone b.test..unused: it is in no view, so nobody gets it
-~0 views go by the address a question comes from, and not by the client subnet in it, which anybody may write
-~0 clients of view "everybody" within networks of other views are in a view everybody, which has no records: they get what everybody does
+!0 zone b.test..unused: the variant is not in any view
+~0 views are selected by the source address, not by EDNS Client Subnet, which clients can forge
+~0 clients of view "everybody" inside networks of other views are assigned to the empty view everybody and get the default records
 `
 	if got := plantest.Text(p, err, dir); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }
 
-// No text ends the process. It launches nothing, so that no database and no server is asked.
+// No configuration causes a panic. The backends are not read, so no database or server is
+// contacted.
 func FuzzConfig(f *testing.F) {
 	f.Add("local-port=53 # a\nslave\nallow-axfr-ips+=10/8\n")
 	f.Fuzz(func(t *testing.T, text string) {
@@ -282,17 +280,17 @@ func FuzzConfig(f *testing.F) {
 			t.Fatal(err)
 		}
 		r := &reader{plan: plan.New("PowerDNS", plan.Options{}), settings: map[string]setting{}}
-		if r.config(path, []byte(text), 1) == nil {
-			r.remarks(false)
+		if r.readConfig(path, []byte(text), 1) == nil {
+			r.checkSettings(false)
 			plantest.Check(t, r.plan)
 		}
 	})
 }
 
-// What PowerDNS has and does not answer by its settings is not answered here either, but named.
-func TestRecordsThatAreOff(t *testing.T) {
+// Records that a setting disables in PowerDNS are not imported.
+func TestDisabledRecordTypes(t *testing.T) {
 	dir := t.TempDir()
-	database(t, dir+"/db", tables+`
+	createDatabase(t, dir+"/db", tables+`
 INSERT INTO domains VALUES (1, 'a.test', 'NATIVE', NULL);
 INSERT INTO records (domain_id, name, type, content, ttl, prio, disabled) VALUES (1, 'a.test', 'SOA', 'ns.a.test h.a.test 7', 60, 0, 0),
  (1, 'y.a.test', 'ALIAS', 'z.test', 60, 0, 0), (1, 'l.a.test', 'LUA', 'A "ifportup(443, {''192.0.2.1''})"', 60, 0, 0);`)
@@ -302,7 +300,7 @@ INSERT INTO records (domain_id, name, type, content, ttl, prio, disabled) VALUES
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := texts(t, p)
+		got := zoneTexts(t, p)
 		for _, kind := range []string{"ALIAS", "POOL"} {
 			if strings.Contains(got, kind) != (kind == want) {
 				t.Errorf("with %q:\n%s", settings, got)

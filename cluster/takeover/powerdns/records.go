@@ -10,39 +10,39 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// begin writes the first line of a zone's text and returns its offset in the spool. Names are
+// beginZone writes the first line of a zone's text and returns its offset in the spool. Names are
 // absolute and have no final dot.
-func (r *reader) begin() (start int64) {
+func (r *reader) beginZone() (start int64) {
 	r.start = r.spool.size
 	r.spool.add("$ORIGIN .")
 	return r.start
 }
 
-// row is one record as PowerDNS keeps it.
+// row is a record as PowerDNS stores it.
 type row struct {
 	name, kind, content string
 	ttl                 uint32
 	disabled            bool
 }
 
-// record writes one record of a zone. One that PowerDNS has and does not answer is left out, so
-// that the others come.
-func (r *reader) record(d *domain, row row) {
-	if d.pulled() {
-		return // it comes anew
+// addRecord converts a record. It skips records that PowerDNS does not serve, so that the rest of
+// the zone is imported.
+func (r *reader) addRecord(d *domain, row row) {
+	if d.isSecondary() {
+		return // the zone will be transferred again
 	}
 	row.kind = strings.ToUpper(row.kind)
 	switch row.kind {
 	case "LUA":
-		if r.answers("enable-lua-records") || d.meta.one("ENABLE-LUA-RECORDS") == "1" {
-			r.compute(d, row)
+		if r.mayServe("enable-lua-records") || d.meta.first("ENABLE-LUA-RECORDS") == "1" {
+			r.convertLUA(d, row)
 		} else {
-			r.unanswered(d, row, "enable-lua-records")
+			r.reportDisabled(d, row, "enable-lua-records")
 		}
 		return
 	case "ALIAS":
-		if !r.answers("expand-alias", "outgoing-axfr-expand-alias") { // by its secondaries, maybe
-			r.unanswered(d, row, "expand-alias")
+		if !r.mayServe("expand-alias", "outgoing-axfr-expand-alias") { // secondaries may serve the expanded records
+			r.reportDisabled(d, row, "expand-alias")
 			return
 		}
 		if !row.disabled {
@@ -55,11 +55,11 @@ func (r *reader) record(d *domain, row row) {
 			return
 		}
 	case "SOA":
-		row.content = d.soa(row.content)
+		row.content = d.completeSOA(row.content)
 	case "NSEC", "NSEC3":
-		d.proves = true
+		d.hasNSEC = true
 	case "TXT":
-		row.content = quoted(row.content)
+		row.content = quoteTXT(row.content)
 	case "NS":
 		d.addNameServer(row.content)
 	}
@@ -85,37 +85,39 @@ func (r *reader) addAlias(d *domain, next row) {
 func (r *reader) writeRecord(d *domain, row row) {
 	line := fmt.Sprintf("%s. %d IN %s %s", strings.TrimSuffix(row.name, "."), row.ttl, row.kind, row.content)
 	rr, err := zonefile.ParseRR(line, zonefile.LineOptions{})
-	apex, bad := record.ParseName(d.name)
+	apex, nameErr := record.ParseName(d.name)
 	switch {
-	case err != nil && !lenient(line):
-		r.remarkInvalid(d, row.name, err)
+	case err != nil && !validIfLenient(line):
+		r.reportInvalid(d, row.name, err)
 		return
-	case err == nil && bad == nil && !rr.Owner.In(apex):
-		r.plan.Difference(d.at, "", "records that are kept with a zone and are not below its name, which PowerDNS does not answer: %s of zone %s", row.name, d.name)
+	case err == nil && nameErr == nil && !rr.Owner.In(apex):
+		r.plan.Difference(d.at, "", "record %s is outside zone %s and is skipped; PowerDNS does not serve it either", row.name, d.name)
 		return
 	case err == nil:
 		line = zonefile.FormatRR(rr)
 	}
 	if row.disabled {
-		set := d.aside(row.name, row.kind)
+		set := d.noteFor(row.name, row.kind)
 		set.disabled = append(set.disabled, line)
 		return
 	}
 	r.spool.add("%s", line)
 }
 
-// remarkInvalid adds a remark about an invalid record, which is not imported.
-func (r *reader) remarkInvalid(d *domain, name string, err error) {
-	r.plan.NotImported(d.at, "`eider record add`, with the right value", "a record of %s in zone %s is invalid, and PowerDNS does not answer it either: %v", name, d.name, err)
+// reportInvalid adds a remark about an invalid record, which is not imported.
+func (r *reader) reportInvalid(d *domain, name string, err error) {
+	r.plan.NotImported(d.at, "`eider record add`, with a valid value", "invalid record of %s in zone %s, which PowerDNS does not serve either: %v", name, d.name, err)
 }
 
-// unanswered leaves out a record that PowerDNS has and does not answer, since a setting is off.
-func (r *reader) unanswered(d *domain, row row, off string) {
-	r.plan.NotImported(d.at, "`eider record set` with a POOL or an ALIAS, if clients are to get it", "the %s record of %s in zone %s, which PowerDNS does not answer: `%s` is off", row.kind, row.name, d.name, off)
+// reportDisabled adds a remark about a record that PowerDNS does not serve because a setting is
+// off.
+func (r *reader) reportDisabled(d *domain, row row, setting string) {
+	r.plan.NotImported(d.at, "`eider record set` with a POOL or an ALIAS, to serve it", "%s record of %s in zone %s: PowerDNS does not serve it because `%s` is off", row.kind, row.name, d.name, setting)
 }
 
-// lenient tells whether a line is a record by `--lenient`, which is for the user to say.
-func lenient(line string) bool {
+// validIfLenient reports whether line is a valid record with --lenient. The import decides later
+// whether to accept it.
+func validIfLenient(line string) bool {
 	if strings.ContainsAny(line, "\r\n") {
 		return false
 	}
@@ -123,12 +125,12 @@ func lenient(line string) bool {
 	return err == nil
 }
 
-// quoted is the content of a TXT as a zone file has it. Without quotes at its beginning PowerDNS
-// takes all of it for one text.
-func quoted(content string) string {
-	one := !strings.HasPrefix(content, `"`)
+// quoteTXT converts TXT content to zone file format. PowerDNS treats content that does not start
+// with a quote as one string.
+func quoteTXT(content string) string {
+	bare := !strings.HasPrefix(content, `"`)
 	var b strings.Builder
-	if one {
+	if bare {
 		b.WriteByte('"')
 	}
 	for i := 0; i < len(content); i++ {
@@ -137,7 +139,7 @@ func quoted(content string) string {
 			i++
 			b.WriteByte(c)
 			b.WriteByte(content[i])
-		case c == '"' && one, c == '\\':
+		case c == '"' && bare, c == '\\':
 			b.WriteByte('\\')
 			b.WriteByte(c)
 		case c < ' ':
@@ -146,33 +148,32 @@ func quoted(content string) string {
 			b.WriteByte(c)
 		}
 	}
-	if one {
+	if bare {
 		b.WriteByte('"')
 	}
 	return b.String()
 }
 
-// soa completes a SOA whose last numbers are left out, and gives it the serial that is answered.
-func (d *domain) soa(content string) string {
-	have := strings.Fields(content)
-	if len(have) == 0 || len(have) > 7 {
+// completeSOA adds the missing fields of an SOA record and sets the serial that PowerDNS serves.
+func (d *domain) completeSOA(content string) string {
+	parts := strings.Fields(content)
+	if len(parts) == 0 || len(parts) > 7 {
 		return content
 	}
-	have = append(have, []string{"", "hostmaster." + d.name, "0", "10800", "3600", "604800", "3600"}[len(have):]...)
-	if serial, err := strconv.ParseUint(have[2], 10, 32); err == nil {
-		have[2] = fmt.Sprint(editedSerial(uint32(serial), d.soaEdit, time.Now()))
+	parts = append(parts, []string{"", "hostmaster." + d.name, "0", "10800", "3600", "604800", "3600"}[len(parts):]...)
+	if serial, err := strconv.ParseUint(parts[2], 10, 32); err == nil {
+		parts[2] = fmt.Sprint(editedSerial(uint32(serial), d.soaEdit, time.Now()))
 	}
-	return strings.Join(have, " ")
+	return strings.Join(parts, " ")
 }
 
-// week is the pace at which PowerDNS renews signatures, in seconds.
+// week is the interval at which PowerDNS renews signatures, in seconds.
 const week = 7 * 24 * 60 * 60
 
-// editedSerial is the serial that is answered for a zone whose database has serial, by the rule of
-// `SOA-EDIT`: secondaries have seen that one.
+// editedSerial applies a SOA-EDIT rule to the stored serial. Secondaries have seen the result.
 func editedSerial(serial uint32, rule string, now time.Time) uint32 {
 	weeks := uint32(now.Unix() / week)
-	began := time.Unix(int64(weeks)*week, 0)
+	weekStart := time.Unix(int64(weeks)*week, 0)
 	day := func(t time.Time) uint32 {
 		y, m, d := t.Date()
 		return uint32(y*1000000 + int(m)*10000 + d*100)
@@ -183,14 +184,14 @@ func editedSerial(serial uint32, rule string, now time.Time) uint32 {
 	case "EPOCH":
 		return uint32(now.Unix())
 	case "INCEPTION-EPOCH":
-		return max(serial, uint32(began.Unix()))
-	case "INCEPTION-INCREMENT": // the first two of a day are for the signatures
-		switch first := day(began) + 1; {
+		return max(serial, uint32(weekStart.Unix()))
+	case "INCEPTION-INCREMENT": // the first two serials of a day are reserved for re-signing
+		switch first := day(weekStart) + 1; {
 		case serial < first-1:
 			return first
 		case serial < first+1:
 			return first + 1
-		case serial <= day(began.Add(48*time.Hour))+99:
+		case serial <= day(weekStart.Add(48*time.Hour))+99:
 			return serial + 1
 		}
 	}

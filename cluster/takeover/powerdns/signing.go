@@ -9,16 +9,16 @@ import (
 	"github.com/eider-dns/eider/store/dnssec"
 )
 
-// signingKey is a key PowerDNS signs a zone with, as its tables have it.
+// signingKey is a row of the cryptokeys table.
 type signingKey struct {
 	Zone    string
 	Flags   uint16
 	Active  int
-	Content string // as a K*.private file of BIND
+	Content string // in the format of BIND's K*.private files
 }
 
-// sign has a zone that PowerDNS signs go on with the same keys. Its database has no signatures.
-func (r *reader) sign(z *plan.Zone, d *domain) {
+// setSigning makes a zone that PowerDNS signs keep its keys. The database has no signatures.
+func (r *reader) setSigning(z *plan.Zone, d *domain) {
 	if !d.signed() {
 		return
 	}
@@ -26,7 +26,7 @@ func (r *reader) sign(z *plan.Zone, d *domain) {
 		z.Unsigned = true
 		return
 	}
-	z.DNSSEC = "on" + nsec3(d.meta.one("NSEC3PARAM"))
+	z.DNSSEC = "on" + nsec3Option(d.meta.first("NSEC3PARAM"))
 	active := slices.DeleteFunc(slices.Clone(d.keys), func(k signingKey) bool { return k.Active == 0 })
 	z.Keys = func([][]byte) (keys []dnssec.Key, err error) {
 		for _, k := range active {
@@ -40,8 +40,8 @@ func (r *reader) sign(z *plan.Zone, d *domain) {
 	}
 }
 
-// nsec3 is how names are proved not to be there, in the words of `dnssec=`.
-func nsec3(param string) string {
+// nsec3Option converts NSEC3PARAM metadata to a suffix for the dnssec setting.
+func nsec3Option(param string) string {
 	fields := strings.Fields(param) // algorithm, flags, iterations, salt
 	if len(fields) < 2 {
 		return ""

@@ -8,9 +8,8 @@ import (
 	"os"
 )
 
-// spool keeps the content of zones as text in a file without a name, since a database gives all
-// records at once and they may be more than memory holds. Its readers may be any goroutines, once
-// all was written.
+// spool stores the text of all zones in an unlinked temporary file, since the records of a database
+// may not fit into memory. Once writing is finished, it is safe for concurrent reads.
 type spool struct {
 	file *os.File
 	w    *bufio.Writer
@@ -22,27 +21,27 @@ func newSpool() (*spool, error) {
 	if err != nil {
 		return nil, err
 	}
-	os.Remove(f.Name()) //nolint:errcheck // it goes with the process, too
+	os.Remove(f.Name()) //nolint:errcheck // at worst, a temporary file remains
 	return &spool{file: f, w: bufio.NewWriterSize(f, 1<<20)}, nil
 }
 
-// add writes a line that belongs to the zone at hand.
+// add writes a line of the current zone.
 func (s *spool) add(format string, a ...any) {
-	n, _ := fmt.Fprintf(s.w, format+"\n", a...) //nolint:errcheck // done tells
+	n, _ := fmt.Fprintf(s.w, format+"\n", a...) //nolint:errcheck // flush returns the error
 	s.size += int64(n)
 }
 
 // commentOut turns the line at an offset into a comment.
 func (s *spool) commentOut(at int64) {
-	if s.w.Flush() == nil { // done returns the error
+	if s.w.Flush() == nil { // flush returns the error
 		s.file.WriteAt([]byte{';'}, at) //nolint:errcheck // the record then remains, and the import reports the conflict
 	}
 }
 
-// done ends writing.
-func (s *spool) done() error { return s.w.Flush() }
+// flush writes buffered lines and returns the first write error.
+func (s *spool) flush() error { return s.w.Flush() }
 
-// from gives what was added since size was at, when asked for.
+// from returns a function that reads the text between offset at and the current end.
 func (s *spool) from(at int64) func(context.Context) ([]byte, error) {
 	end := s.size
 	return func(context.Context) ([]byte, error) {

@@ -14,12 +14,12 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// PowerDNS 5 has zones several times: example.org. for everybody, and variants such as
-// example.org..office. A view names variants, a network the view of its clients; the longest prefix
-// counts. What a view names no variant of, its clients get as everybody.
+// In PowerDNS 5, a zone such as example.org. can have variants such as example.org..office. A view
+// lists variants, and the longest matching network selects the view of a client. For zones without
+// a variant in the view, clients get the default zone.
 
-// views takes in the zones of a server that has views, as the clients of each get them.
-func (r *reader) views(ctx context.Context, a *api, server string, all []domain) error {
+// readViews builds a plan for each view and merges them.
+func (r *reader) readViews(ctx context.Context, a *apiClient, server string, all []domain) error {
 	var names struct{ Views []string }
 	var networks struct {
 		Networks []struct{ Network, View string }
@@ -32,7 +32,7 @@ func (r *reader) views(ctx context.Context, a *api, server string, all []domain)
 	}
 	at := plan.Location{File: a.base}
 	parts := []plan.View{{At: at, Name: "everybody"}}
-	variants := []map[string]bool{{}} // of each view
+	variants := []map[string]bool{{}} // by view
 	named := map[string]bool{}
 	for _, name := range names.Views {
 		var in struct{ Zones []string }
@@ -45,7 +45,7 @@ func (r *reader) views(ctx context.Context, a *api, server string, all []domain)
 				own[strings.ToLower(z)], named[strings.ToLower(z)] = true, true
 			}
 		}
-		if len(own) > 0 { // else its clients get what everybody does
+		if len(own) > 0 { // otherwise the view equals the default
 			parts, variants = append(parts, plan.View{At: at, Name: name}), append(variants, own)
 		}
 	}
@@ -58,13 +58,13 @@ func (r *reader) views(ctx context.Context, a *api, server string, all []domain)
 	for _, n := range networks.Networks {
 		p, ok := plan.ParsePrefix(n.Network)
 		if !ok {
-			r.plan.NotImported(at, "`eider view set "+n.View+" PREFIX`", "the network %q of view %q is none", n.Network, n.View)
+			r.plan.NotImported(at, "`eider view set "+n.View+" PREFIX`", "invalid network %q in view %q", n.Network, n.View)
 			continue
 		}
 		list = append(list, network{p, max(0, slices.IndexFunc(parts, func(v plan.View) bool { return v.Name == n.View }))})
 	}
 	slices.SortStableFunc(list, func(a, b network) int { return cmp.Compare(a.Bits(), b.Bits()) })
-	for _, n := range list { // the longest last: it takes its clients from all others
+	for _, n := range list { // longer prefixes override shorter ones
 		for i := range clients {
 			if clients[i].RemovePrefix(n.Prefix); i == n.view {
 				clients[i].AddPrefix(n.Prefix)
@@ -76,10 +76,10 @@ func (r *reader) views(ctx context.Context, a *api, server string, all []domain)
 		if err != nil {
 			return err
 		}
-		one := *r
-		one.plan = plan.New(r.plan.Server, r.Options)
-		one.plan.Keys = slices.Clone(r.plan.Keys)
-		varied := map[string]bool{} // zones that clients of the view have a variant of
+		sub := *r
+		sub.plan = plan.New(r.plan.Server, r.Options)
+		sub.plan.Keys = slices.Clone(r.plan.Keys)
+		varied := map[string]bool{} // zones with a variant in this view
 		for k := range all {
 			if variants[i][strings.ToLower(all[k].name)] {
 				zone, _ := record.SplitVariant(all[k].name)
@@ -93,24 +93,24 @@ func (r *reader) views(ctx context.Context, a *api, server string, all []domain)
 				continue
 			}
 			d.name = zone
-			if err := one.zone(&d, nil); err != nil {
+			if err := sub.addZone(&d, nil); err != nil {
 				return err
 			}
 		}
-		parts[i].Plan, parts[i].Clients = one.plan, set
+		parts[i].Plan, parts[i].Clients = sub.plan, set
 		parts[i].RestrictToClients()
 	}
 	for i := range all {
 		if _, variant := record.SplitVariant(all[i].name); variant != "" && !named[strings.ToLower(all[i].name)] {
-			r.plan.SkipZone(all[i].at, all[i].name, "", "it is in no view, so nobody gets it")
+			r.plan.SkipZone(all[i].at, all[i].name, "", "the variant is not in any view")
 		}
 	}
-	r.plan.Difference(at, "", "views go by the address a question comes from, and not by the client subnet in it, which anybody may write")
+	r.plan.Difference(at, "", "views are selected by the source address, not by EDNS Client Subnet, which clients can forge")
 	return r.plan.Merge(parts)
 }
 
-// withVariants adds the variants to a list of zones that only the views of an Eider node name.
-func (a *api) withVariants(ctx context.Context, server string, zones []apiZone) ([]apiZone, error) {
+// withVariants adds the variants to zones. An Eider node lists them only in its views.
+func (a *apiClient) withVariants(ctx context.Context, server string, zones []apiZone) ([]apiZone, error) {
 	var names struct{ Views []string }
 	if err := a.get(ctx, server+"/views", &names); err != nil {
 		return nil, err

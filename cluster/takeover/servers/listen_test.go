@@ -10,15 +10,15 @@ import (
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 )
 
-// Where the old server answers is read in its config, so that it can be asked what the cluster is
-// asked.
+// The listen addresses of the old server are read, so that its responses can be compared with the
+// cluster's.
 func TestListens(t *testing.T) {
 	for _, tt := range []struct{ rule, file, text, want string }{
-		{"named listens everywhere", "named.conf", `options { directory "/"; };`, "[127.0.0.1:53]"},
-		{"a port for all", "named.conf", `options { port 5300; listen-on { 192.0.2.1; !192.0.2.9; }; };`, "[192.0.2.1:5300]"},
-		{"several, not in plain DNS all", "named.conf", `options { listen-on port 5300 { 192.0.2.1; }; listen-on port 853 tls x { any; }; listen-on-v6 { any; }; };`, "[192.0.2.1:5300 [::1]:53]"},
+		{"BIND default", "named.conf", `options { directory "/"; };`, "[127.0.0.1:53]"},
+		{"global port", "named.conf", `options { port 5300; listen-on { 192.0.2.1; !192.0.2.9; }; };`, "[192.0.2.1:5300]"},
+		{"encrypted listeners are ignored", "named.conf", `options { listen-on port 5300 { 192.0.2.1; }; listen-on port 853 tls x { any; }; listen-on-v6 { any; }; };`, "[192.0.2.1:5300 [::1]:53]"},
 		{"nsd.conf", "nsd.conf", "server:\n  ip-address: 192.0.2.1\n  ip-address: 2001:db8::1@5301\n  port: 5300\n", "[192.0.2.1:5300 [2001:db8::1]:5301]"},
-		{"NSD listens everywhere", "nsd.conf", "server:\n  verbosity: 1\n", "[127.0.0.1:53]"},
+		{"NSD default", "nsd.conf", "server:\n  verbosity: 1\n", "[127.0.0.1:53]"},
 		{"knot.conf", "knot.conf", "server:\n  listen: [ 0.0.0.0@5300, /run/knot.sock, ::@53 ]\n", "[127.0.0.1:5300 [::1]:53]"},
 		{"pdns.conf", "pdns.conf", "launch=bind\nbind-config=DIR/named.conf\nlocal-address=192.0.2.1, 192.0.2.2:54 [::1]:55\nlocal-port=5300\n", "[192.0.2.1:5300 192.0.2.2:54 [::1]:55]"},
 	} {

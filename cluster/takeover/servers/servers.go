@@ -1,4 +1,4 @@
-// Package servers knows the nameservers that can be taken over, and which of them a config is of.
+// Package servers detects which nameserver a configuration belongs to and calls its reader.
 package servers
 
 import (
@@ -16,11 +16,11 @@ import (
 	"github.com/eider-dns/eider/cluster/takeover/powerdns"
 )
 
-// server is one make of nameserver.
+// server is a supported nameserver.
 type server struct {
 	name  string
-	files []string // what its config is called
-	paths []string // where it is as a rule
+	files []string // base names of its configuration file
+	paths []string // default locations of that file
 	read  func(path string, o plan.Options) (*plan.Plan, error)
 }
 
@@ -31,7 +31,7 @@ var all = []server{
 	{"powerdns", []string{"pdns.conf"}, []string{"/etc/powerdns/pdns.conf", "/etc/pdns/pdns.conf", "/usr/local/etc/pdns/pdns.conf"}, powerdns.Read},
 }
 
-// Names are those Read takes.
+// Names returns the names of the supported servers.
 func Names() (names []string) {
 	for _, s := range all {
 		names = append(names, s.name)
@@ -39,13 +39,13 @@ func Names() (names []string) {
 	return names
 }
 
-// Read reads the config at path, or the one of the server it names, where that is as a rule. from
-// is the name of the server, or empty, if the file is called as such a config is.
+// Read reads the configuration at path. If path is the name of a server, its default locations are
+// searched. from names the server; if it is empty, the file name decides.
 func Read(path, from string, o plan.Options) (*plan.Plan, error) {
 	if powerdns.IsURL(path) {
 		return powerdns.Read(path, o)
 	}
-	// The programs that read files of other servers run in folders of these.
+	// External programs run in other directories, so paths must be absolute.
 	if o.Files.Root != "" {
 		root, err := filepath.Abs(o.Files.Root)
 		if err != nil {
@@ -62,7 +62,7 @@ func Read(path, from string, o plan.Options) (*plan.Plan, error) {
 					return s.read(at, o)
 				}
 			}
-			return nil, fmt.Errorf("no config of %s at %s; name the file", s.name, strings.Join(s.paths, ", "))
+			return nil, fmt.Errorf("no %s configuration found at %s; specify its path", s.name, strings.Join(s.paths, ", "))
 		}
 	}
 	path, err := filepath.Abs(path)
@@ -75,18 +75,18 @@ func Read(path, from string, o plan.Options) (*plan.Plan, error) {
 		}
 	}
 	if from != "" {
-		return nil, fmt.Errorf("--from: %q is no server that can be taken over; there are %s", from, strings.Join(Names(), ", "))
+		return nil, fmt.Errorf("--from: unknown server %q; supported servers: %s", from, strings.Join(Names(), ", "))
 	}
 	switch {
 	case !exists(path):
-		return nil, fmt.Errorf("there is no file %s", path)
+		return nil, fmt.Errorf("file %s does not exist", path)
 	case powerdns.IsDatabase(path):
 		return powerdns.Read(path, o)
 	}
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
-		return nil, fmt.Errorf("%s is a folder; name the config file of a nameserver. Zone files without one are loaded by `eider zone load %s`", path, path)
+		return nil, fmt.Errorf("%s is a directory; specify the configuration file of a nameserver, or load zone files with `eider zone load %s`", path, path)
 	}
-	return nil, fmt.Errorf("%s: its name does not tell which server it is of; say --from %s", path, strings.Join(Names(), "|"))
+	return nil, fmt.Errorf("%s: cannot detect the server from the file name; use --from %s", path, strings.Join(Names(), "|"))
 }
 
 func exists(path string) bool {

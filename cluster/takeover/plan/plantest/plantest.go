@@ -1,4 +1,4 @@
-// Package plantest shows plans as text, for the tests of those who read configs.
+// Package plantest helps to test configuration readers.
 package plantest
 
 import (
@@ -15,8 +15,8 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// Write writes files below a folder of the test and gives its path. DIR in their text stands for
-// it.
+// Write creates files in a temporary directory and returns its path, which also replaces DIR in
+// their content.
 func Write(t testing.TB, files map[string]string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -32,8 +32,8 @@ func Write(t testing.TB, files map[string]string) string {
 	return dir
 }
 
-// Text is a plan, or the error there was: zones with settings, files and rules, then remarks with
-// their lines, ~ for what differs and ! for what does not come over. DIR stands for dir.
+// Text formats err, or a plan: zones with their files, settings and rules, then remarks with their
+// line numbers. "~" marks a difference, "!" something that is not imported. dir is replaced by DIR.
 func Text(p *plan.Plan, err error, dir string) string {
 	var b strings.Builder
 	if err != nil {
@@ -78,7 +78,7 @@ func Text(p *plan.Plan, err error, dir string) string {
 	return strings.ReplaceAll(b.String(), dir, "DIR")
 }
 
-// Check tells what is wrong with a plan that was made of any text.
+// Check verifies that all settings and rules of a plan are valid.
 func Check(t *testing.T, p *plan.Plan) {
 	t.Helper()
 	for _, z := range p.Zones {

@@ -9,12 +9,11 @@ import (
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 )
 
-// lister is the program of BIND's that shows the zones of a database of them as text.
-const lister = "named-nzd2nzf"
+// nzdProgram converts BIND's database of added zones to text.
+const nzdProgram = "named-nzd2nzf"
 
-// added are the zones `rndc addzone` made, which named keeps beside its config: in a database, or
-// as text.
-func (r *reader) added(in *scope) (zones []found, err error) {
+// addedZones returns the zones created by `rndc addzone`, from the .nzd database or the .nzf file.
+func (r *reader) addedZones(in *scope) (zones []scopedZone, err error) {
 	if v := in.value("allow-new-zones"); v != "yes" && v != "true" && v != "1" {
 		return nil, nil
 	}
@@ -25,11 +24,11 @@ func (r *reader) added(in *scope) (zones []found, err error) {
 	base := r.Files.Path(dir, cmp.Or(r.View, "_default"))
 	path := base + ".nzf"
 	text, err := r.Files.Read(path)
-	if _, none := os.Stat(base + ".nzd"); none == nil {
+	if _, statErr := os.Stat(base + ".nzd"); statErr == nil {
 		path = base + ".nzd"
-		program, missing := plan.LookPath(lister)
-		if missing != nil {
-			r.plan.NotImported(plan.Location{File: path}, "install bind9-utils", "zones that `rndc addzone` made are in a database that %s reads, and it is not installed here", lister)
+		program, lookErr := plan.LookPath(nzdProgram)
+		if lookErr != nil {
+			r.plan.NotImported(plan.Location{File: path}, "install bind9-utils", "zones created by `rndc addzone`: reading their database requires %s, which is not installed", nzdProgram)
 			return nil, nil
 		}
 		text, err = exec.Command(program, path).Output()
@@ -43,7 +42,7 @@ func (r *reader) added(in *scope) (zones []found, err error) {
 	all, err := r.parse(path, text, 0)
 	for i := range all {
 		if all[i].name() == "zone" {
-			zones = append(zones, found{&all[i], in})
+			zones = append(zones, scopedZone{&all[i], in})
 		}
 	}
 	return zones, err

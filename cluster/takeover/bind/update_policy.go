@@ -11,59 +11,60 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// updates are the rules for who may update the zone: they may ask for it, too, or are refused.
-func (r *reader) updates(apex record.Name, in *scope) []access.Rule {
-	policy := in.own["update-policy"]
-	_, who := r.queries(in)
+// updateRules returns the rules for dynamic updates. named also requires that the client may query
+// the zone.
+func (r *reader) updateRules(apex record.Name, in *scope) []access.Rule {
+	policy := in.statements["update-policy"]
+	_, clients := r.queryGate(in)
 	if policy == nil {
 		if s := in.find("allow-update"); s != nil {
-			return r.allow(s, access.Update, who)
+			return r.allow(s, access.Update, clients)
 		}
 		return nil
 	}
 	if !policy.hasBlock() {
-		r.plan.NotImported(policy.at, "`eider key add`, `eider acl add --zone ZONE --key KEY --allow update`, and `nsupdate -k` with that key", "`update-policy local` lets in who reads the key named makes at each start")
+		r.plan.NotImported(policy.at, "`eider key add`, `eider acl add --zone ZONE --key KEY --allow update`, and `nsupdate -k` with that key", "`update-policy local` uses a session key that named generates at each start")
 		return nil
 	}
 	var rules, denied []access.Rule
 	for i := range policy.block() {
 		s := &policy.block()[i]
-		made, err := r.grant(apex, s)
+		converted, err := r.grant(apex, s)
 		if err != nil {
-			if s.name() == "deny" { // whom the rest would let in again
-				r.plan.NotImported(s.at, noMatch, "%q: %v; what stands behind it in `update-policy` is left out", textOfWords(s), err)
+			if s.name() == "deny" { // later grants might allow the denied clients
+				r.plan.NotImported(s.at, hintUseKey, "%q: %v; the rest of `update-policy` is skipped", statementText(s), err)
 				break
 			}
-			r.plan.NotImported(s.at, noMatch, "%q: %v", textOfWords(s), err)
+			r.plan.NotImported(s.at, hintUseKey, "%q: %v", statementText(s), err)
 			continue
 		}
 		if s.name() == "deny" {
-			denied = append(denied, made...)
+			denied = append(denied, converted...)
 			continue
 		}
-		for _, rule := range made {
-			if i := overlap(denied, rule); i >= 0 {
-				r.plan.NotImported(s.at, "narrower rules, with --owner and --type", "rules here only allow, so what a `deny` before it takes out of %q would be allowed; it is left out", textOfWords(s))
+		for _, rule := range converted {
+			if i := firstOverlap(denied, rule); i >= 0 {
+				r.plan.NotImported(s.at, "narrower rules, with --owner and --type", "%q is skipped: it overlaps an earlier `deny`, and access rules can only allow", statementText(s))
 				continue
 			}
-			rules = append(rules, plan.RestrictRule(rule, who.list)...)
+			rules = append(rules, plan.RestrictRule(rule, clients.list)...)
 		}
 	}
 	return rules
 }
 
-func textOfWords(s *statement) string {
+func statementText(s *statement) string {
 	var b strings.Builder
-	listText(&b, []statement{*s})
+	writeBlock(&b, []statement{*s})
 	return strings.TrimSuffix(b.String(), " ; ")
 }
 
-// noMatch says what comes nearest to rules by something else than a key.
-const noMatch = "`eider acl add --key KEY --allow update`, with a TSIG key in the place of who is meant"
+// hintUseKey is the alternative to identities that are not TSIG keys.
+const hintUseKey = "`eider acl add --key KEY --allow update`, with a TSIG key for each client"
 
-// usualTypes are those a rule without types is for: all but SOA, NS and what a signer makes. Of
-// types that are seldom seen there are none.
-var usualTypes = func() (types []record.Type) {
+// commonTypes are the types of a grant without a type list. BIND allows all but SOA, NS and DNSSEC
+// types; this list also omits rare types.
+var commonTypes = func() (types []record.Type) {
 	for _, text := range strings.Fields(`A AAAA AFSDB APL CAA CERT CNAME CSYNC DHCID DNAME DS EUI48 EUI64 HINFO HIP HTTPS IPSECKEY KX L32 L64 LOC LP MX
 		NAPTR NID OPENPGPKEY PTR RP RT SMIMEA SPF SRV SSHFP SVCB TLSA TXT URI X25 ISDN PX GPOS AVC TALINK`) {
 		if t, ok := zonefile.ParseType(text); ok {
@@ -73,7 +74,7 @@ var usualTypes = func() (types []record.Type) {
 	return types
 }()
 
-// grant makes rules of "grant IDENTITY TYPE [NAME] [TYPES]", one for each key that is meant.
+// grant converts "grant|deny IDENTITY RULETYPE [NAME] [TYPES]" to one rule per matching key.
 func (r *reader) grant(apex record.Name, s *statement) (rules []access.Rule, err error) {
 	identity, kind := s.text(1), strings.ToLower(s.text(2))
 	name, types := s.text(3), s.words[min(4, len(s.words)):]
@@ -82,15 +83,15 @@ func (r *reader) grant(apex record.Name, s *statement) (rules []access.Rule, err
 	}
 	deny := s.name() == "deny"
 	if !deny && s.name() != "grant" {
-		return nil, errors.New("neither grant nor deny")
+		return nil, errors.New("expected grant or deny")
 	}
-	list, wide, err := typesOf(types, deny)
+	list, implicit, err := parseTypes(types, deny)
 	if err != nil {
 		return nil, err
 	}
 	keys := r.identities(identity)
 	if len(keys) == 0 && !deny {
-		return nil, errors.New("it names no key that is taken over")
+		return nil, errors.New("the identity matches no imported TSIG key")
 	}
 	for _, key := range keys {
 		rule := access.Rule{Zone: apex, Key: key, Allow: access.Update, Types: list}
@@ -110,19 +111,19 @@ func (r *reader) grant(apex record.Name, s *statement) (rules []access.Rule, err
 		case "selfwild":
 			text = "wildcard:*." + key.String()
 		default: // krb5-self, ms-subdomain, tcp-self, 6to4-self, external, ...
-			return nil, fmt.Errorf("rules of the type %q are not for keys", kind)
+			return nil, fmt.Errorf("unsupported rule type %q", kind)
 		}
 		if rule.Match, rule.Owner, err = access.ParseOwner(text); err == nil {
 			if rule.Match == access.MatchSubtree && rule.Owner.Equal(apex) {
 				rule.Match, rule.Owner = access.MatchAny, ""
 			}
-			if rule.Match == access.MatchSubtree && apex.In(rule.Owner) { // a name above the zone has all of it
+			if rule.Match == access.MatchSubtree && apex.In(rule.Owner) { // an ancestor covers the whole zone
 				rule.Match, rule.Owner = access.MatchAny, ""
 			}
 			err = rule.Check()
 		}
 		switch {
-		case err != nil && deny: // nothing of this zone is denied
+		case err != nil && deny: // the rule does not apply to this zone
 			continue
 		case err != nil:
 			return nil, err
@@ -130,13 +131,13 @@ func (r *reader) grant(apex record.Name, s *statement) (rules []access.Rule, err
 		rule.Zone = ""
 		rules = append(rules, rule)
 	}
-	if wide && !deny {
-		r.plan.Difference(s.at, "`eider acl add --type TYPE` for others", "a rule of update-policy without types is for all but NS and SOA; here it is for those in use")
+	if implicit && !deny {
+		r.plan.Difference(s.at, "`eider acl add --type TYPE` for other types", "an update-policy rule without types is imported for the common types, not for all except NS and SOA")
 	}
 	return rules, nil
 }
 
-// identities are the keys an identity stands for, which may be a wildcard.
+// identities returns the keys that match an identity, which may be a wildcard.
 func (r *reader) identities(text string) (keys []record.Name) {
 	name, err := record.ParseName(text)
 	if err != nil {
@@ -151,16 +152,16 @@ func (r *reader) identities(text string) (keys []record.Name) {
 	return keys
 }
 
-// typesOf reads the types of a rule; wide: it names none, which leaves some out. To deny, it is for
-// all then.
-func typesOf(words []word, deny bool) (types []record.Type, wide bool, err error) {
+// parseTypes parses the type list of a rule. implicit means that the list is empty: a grant then
+// covers commonTypes, a deny all types.
+func parseTypes(words []word, deny bool) (types []record.Type, implicit bool, err error) {
 	for _, w := range words {
-		text, count, limited := strings.Cut(w.text, "(") // TXT(3): so many of them
+		text, count, limited := strings.Cut(w.text, "(") // TXT(3) limits the number of records
 		switch {
 		case strings.EqualFold(text, "ANY") && !limited:
 			return nil, false, nil
 		case limited && !deny:
-			return nil, false, fmt.Errorf("no rule here counts records, as in %s(%s", text, count)
+			return nil, false, fmt.Errorf("limits on the number of records are unsupported: %s(%s", text, count)
 		}
 		t, ok := zonefile.ParseType(text)
 		if !ok {
@@ -169,22 +170,22 @@ func typesOf(words []word, deny bool) (types []record.Type, wide bool, err error
 		types = append(types, t)
 	}
 	if len(types) == 0 && !deny {
-		return usualTypes, true, nil
+		return commonTypes, true, nil
 	}
 	return types, len(types) == 0, nil
 }
 
 type unknownType struct{ text string }
 
-func (e *unknownType) Error() string { return "there is no type " + e.text }
+func (e *unknownType) Error() string { return "unknown type " + e.text }
 
-// overlap is the first of rules that may be for something that rule is for, too; -1: none is.
-func overlap(rules []access.Rule, rule access.Rule) int {
+// firstOverlap returns the index of the first of rules that may overlap rule, or -1.
+func firstOverlap(rules []access.Rule, rule access.Rule) int {
 	for i, d := range rules {
-		if d.Key != rule.Key || !sameTypes(d.Types, rule.Types) {
+		if d.Key != rule.Key || !typesOverlap(d.Types, rule.Types) {
 			continue
 		}
-		a, b := span(&d), span(&rule)
+		a, b := ownerRoot(&d), ownerRoot(&rule)
 		if a == "" || b == "" || a.In(b) || b.In(a) {
 			return i
 		}
@@ -192,15 +193,15 @@ func overlap(rules []access.Rule, rule access.Rule) int {
 	return -1
 }
 
-// span is a name that all owners of a rule are at or below, empty for any.
-func span(r *access.Rule) record.Name {
+// ownerRoot returns the common ancestor of all owners that r matches, or "" for any owner.
+func ownerRoot(r *access.Rule) record.Name {
 	if r.Match == access.MatchSelf {
 		return r.Key
 	}
 	return r.Owner
 }
 
-func sameTypes(a, b []record.Type) bool {
+func typesOverlap(a, b []record.Type) bool {
 	for _, t := range a {
 		for _, u := range b {
 			if t == u {

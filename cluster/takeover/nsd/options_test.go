@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// Whatever the manual of the NSD that is installed lists is known: a word that is not closes zones.
-func TestEveryWordOfTheManualIsKnown(t *testing.T) {
+// All attributes in the manual of the installed NSD are known. An unknown one might deny access.
+func TestAllDocumentedOptionsAreKnown(t *testing.T) {
 	cmd := exec.Command("man", "nsd.conf")
 	cmd.Env = append(cmd.Environ(), "MANWIDTH=1000", "MANPAGER=cat", "LC_ALL=C")
 	text, err := cmd.Output()
@@ -28,11 +28,11 @@ func TestEveryWordOfTheManualIsKnown(t *testing.T) {
 		case m == nil:
 			continue
 		case section == "Server":
-			for w := range serverWords {
+			for w := range serverOptions {
 				words[w] = nil
 			}
 		case section == "Zone":
-			for w := range zoneWords {
+			for w := range zoneOptions {
 				words[w] = nil
 			}
 		default:
@@ -40,10 +40,10 @@ func TestEveryWordOfTheManualIsKnown(t *testing.T) {
 		}
 		n++
 		if _, known := words[strings.Replace(m[1], "server-N-", "", 1)]; !known {
-			t.Errorf("%s of %s", m[1], section)
+			t.Errorf("unknown attribute %s in %s", m[1], section)
 		}
 	}
 	if n < 60 {
-		t.Errorf("only %d words were found in the manual", n)
+		t.Errorf("found only %d attributes in the manual", n)
 	}
 }

@@ -7,9 +7,8 @@ import (
 	"testing"
 )
 
-// Whatever the manual of the BIND that is installed lists is known: a word that is not closes
-// zones.
-func TestEveryWordOfTheManualIsKnown(t *testing.T) {
+// All statements in the manual of the installed BIND are known. An unknown one might deny access.
+func TestAllDocumentedOptionsAreKnown(t *testing.T) {
 	cmd := exec.Command("man", "named.conf")
 	cmd.Env = append(cmd.Environ(), "MANWIDTH=1000", "MANPAGER=cat", "LC_ALL=C")
 	text, err := cmd.Output()
@@ -26,12 +25,12 @@ func TestEveryWordOfTheManualIsKnown(t *testing.T) {
 			continue
 		case len(m[1]) == 10:
 			block = m[2]
-			_, known := top[block]
-			if _, ofZones := options[block]; !known && !ofZones && block != "dnssec-policy" {
-				t.Errorf("%s outside of all blocks", block)
+			_, known := topLevelOptions[block]
+			if _, ofZones := blockOptions[block]; !known && !ofZones && block != "dnssec-policy" {
+				t.Errorf("unknown top-level statement %s", block)
 			}
 		case block == "options", block == "view", block == "zone":
-			if _, known := options[m[2]]; !known {
+			if _, known := blockOptions[m[2]]; !known {
 				t.Errorf("%s in %s", m[2], block)
 			}
 		default:
@@ -40,6 +39,6 @@ func TestEveryWordOfTheManualIsKnown(t *testing.T) {
 		n++
 	}
 	if n < 200 {
-		t.Errorf("only %d words were found in the manual", n)
+		t.Errorf("found only %d statements in the manual", n)
 	}
 }

@@ -1,0 +1,109 @@
+package plan
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/nameserver/access"
+)
+
+// OptionTable maps the names of known statements, options and attributes to their effects.
+type OptionTable map[string]OptionEffect
+
+// OptionEffect describes how an option is imported. The zero value is an unsupported option that
+// does not restrict access.
+type OptionEffect struct {
+	instead string // the closest equivalent
+	denies  access.Operation
+	silent  bool
+}
+
+// Supported marks an option that the reader converts or that needs no conversion. It causes no
+// remark.
+var Supported = OptionEffect{silent: true}
+
+// Unrestrictive marks an unsupported option that does not restrict access. instead is its closest
+// equivalent.
+func Unrestrictive(instead string) OptionEffect { return OptionEffect{instead: instead} }
+
+// Restrictive marks an option that restricts ops in a way that access rules cannot express, so ops
+// are denied to all clients. instead explains how to restore access.
+func Restrictive(ops access.Operation, instead string) OptionEffect {
+	return OptionEffect{instead: instead, denies: ops}
+}
+
+// UnknownOption is the entry for options that a table does not contain. Without it, an unknown option
+// closes zones only if its name suggests access control.
+const UnknownOption = ""
+
+// accessWords are the parts of option names that suggest access control.
+var accessWords = strings.Fields(`access acl allow allowed auth authorized blackhole blacklist block blocked blocklist client clients deny denied denylist disable drop exclude
+	filter forbid from geoip hidden hide match only password permit plugin policy private prohibit protect provide refuse reject restrict restricted script secure security trust trusted tsig view whitelist`)
+
+// suggestsAccessControl reports whether the name of an option suggests that it restricts access.
+func suggestsAccessControl(name string) bool {
+	parts := strings.FieldsFunc(strings.ToLower(name), func(r rune) bool { return r == '-' || r == '_' })
+	return slices.ContainsFunc(parts, func(part string) bool { return slices.Contains(accessWords, part) })
+}
+
+// AllOperations contains all operations that can be denied.
+const AllOperations = access.Update | access.Transfer | access.Notify | access.Query
+
+// CheckOption adds a remark for an option in a section, such as "zone", unless it is Supported. It
+// returns the operations to deny in the affected zones. An unknown option denies all operations if
+// its name suggests access control.
+func (p *Plan) CheckOption(at Location, table OptionTable, name, section string) access.Operation {
+	effect, known := table[name]
+	switch {
+	case effect.silent:
+		return 0
+	case slices.Contains(p.ignore, name):
+		p.Difference(at, "", "`%s` in %s is ignored because of --ignore", truncate(name), section)
+		return 0
+	case !known && table[UnknownOption].denies != 0:
+		return p.CloseZones(at, table[UnknownOption].denies, table[UnknownOption].instead, "`%s` in %s is unknown", truncate(name), section)
+	case !known && suggestsAccessControl(name):
+		return p.CloseZones(at, AllOperations, "`--ignore "+truncate(name)+"`, if it does not restrict access", "`%s` in %s is unknown", truncate(name), section)
+	case !known:
+		p.Difference(at, "", "`%s` in %s is unknown and ignored; its name does not suggest access control", truncate(name), section)
+		return 0
+	case effect.denies != 0:
+		return p.CloseZones(at, effect.denies, effect.instead, "`%s` in %s has no equivalent access rule", name, section)
+	}
+	p.Difference(at, effect.instead, "`%s` in %s is ignored", name, section)
+	return 0
+}
+
+// CloseZones adds a remark that explains why ops are denied to all clients. It returns ops, for
+// Zone.Closed.
+func (p *Plan) CloseZones(at Location, ops access.Operation, instead, why string, a ...any) access.Operation {
+	p.NotImported(at, instead, why+"; denied to all clients: %s", append(a, strings.Join(ops.Names(), ", "))...)
+	return ops
+}
+
+// DenyQueries returns a rule that denies all queries by allowing only the broadcast address, which
+// is never a source. Other operations are denied by default.
+func DenyQueries() access.Rule {
+	return access.Rule{Prefixes: []netip.Prefix{netip.MustParsePrefix("255.255.255.255/32")}, Allow: access.Query}
+}
+
+// denyOperations returns a copy of rules that allows none of ops.
+func denyOperations(rules []access.Rule, ops access.Operation) (out []access.Rule) {
+	for _, r := range rules {
+		if r.Allow &^= ops; r.Allow != 0 {
+			out = append(out, r)
+		}
+	}
+	if ops&access.Query != 0 {
+		out = append(out, DenyQueries())
+	}
+	return out
+}
+
+func truncate(s string) string {
+	if len(s) > 60 {
+		return s[:60] + "..."
+	}
+	return s
+}

@@ -1,0 +1,203 @@
+package takeover
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/takeover/plan"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// viewDiff describes how a zone in one view differs from the default.
+type viewDiff struct {
+	view        string
+	records     int  // number of view records, including NOTHING
+	soaDiffers  bool // the SOA differs in more than the serial
+	unsupported int  // number of records whose type cannot differ by view
+	typesDiffer int  // number of names in a signed zone that are skipped because their types differ
+	presigned   bool // the zone is presigned, so all view records are skipped
+}
+
+// mergedZone is a zone that consists of the default records and the records of its views.
+type mergedZone struct {
+	plan.Zone
+	original *plan.Zone
+	lenient  bool
+	diffs    []viewDiff  // set by Text
+	serials  int         // number of distinct serials
+	deferred []record.Op // view records to add after the cluster has signed the zone
+}
+
+// mergeViews returns a zone whose Text includes the records of z.InViews.
+func mergeViews(z *plan.Zone, lenient bool) *mergedZone {
+	v := &mergedZone{Zone: *z, original: z, lenient: lenient}
+	v.File, v.Include, v.FileTTL, v.LastTTL = "", nil, 0, 0
+	v.Text = v.text
+	return v
+}
+
+// summary formats the number of records per view.
+func (v *mergedZone) summary() (text string) {
+	for _, d := range v.diffs {
+		if d.records > 0 && !d.presigned {
+			text += fmt.Sprintf(", including %d for view %s", d.records, d.view)
+		}
+	}
+	return text
+}
+
+// text returns the merged zone in zone file format.
+func (v *mergedZone) text(ctx context.Context) ([]byte, error) {
+	v.diffs, v.deferred = v.diffs[:0], nil
+	base, err := loadZoneData(ctx, v.original, v.lenient)
+	if err != nil {
+		return nil, err
+	}
+	signed, presigned := v.Keys != nil && !v.Unsigned, false
+	for _, rr := range base.records {
+		presigned = presigned || rr.Type == record.TypeRRSIG && !v.Unsigned && !signed
+	}
+	var viewText []byte
+	serial, serials := base.serial, map[uint32]bool{base.serial: true}
+	for _, in := range v.original.InViews {
+		other, err := loadZoneData(ctx, in.Zone, v.lenient)
+		if err != nil {
+			return nil, fmt.Errorf("in view %s: %w", in.View, err)
+		}
+		d := viewDiff{view: in.View, presigned: presigned, soaDiffers: !bytes.Equal(record.WithSerial(other.soa, base.serial), base.soa)}
+		if serials[other.serial] = true; int32(other.serial-serial) > 0 { // keep the highest (RFC 1982), so that the secondaries of all views follow
+			serial = other.serial
+		}
+		for _, rr := range base.viewRecords(other, &d, signed) {
+			switch d.records++; {
+			case signed:
+				v.deferred = append(v.deferred, record.Op{Kind: record.OpAdd, Owner: rr.Owner, Type: rr.Type, Data: [][]byte{rr.Data}})
+			case !presigned:
+				viewText = append(zonefile.AppendRR(viewText, rr), '\n')
+			}
+		}
+		v.diffs = append(v.diffs, d)
+	}
+	if v.serials = len(serials); presigned || signed { // the signature covers the serial
+		v.serials = 1
+	}
+	var b []byte
+	for _, rr := range base.records {
+		if rr.Type == record.TypeSOA && !presigned && !signed {
+			rr.Data = record.WithSerial(rr.Data, serial)
+		}
+		b = append(zonefile.AppendRR(b, rr), '\n')
+	}
+	return append(b, viewText...), nil
+}
+
+// zoneData is the parsed content of one version of a zone.
+type zoneData struct {
+	records []zonefile.RR
+	soa     []byte
+	serial  uint32
+	names   map[record.Name][]record.RRset // by lower-case owner, sorted by type; without SOA and DNSSEC records
+}
+
+// loadZoneData parses a zone from the same source as readContent.
+func loadZoneData(ctx context.Context, z *plan.Zone, lenient bool) (*zoneData, error) {
+	if z.File != "" {
+		c, err := parseZoneData(z, z.File, nil, lenient)
+		if err == nil || z.Text == nil {
+			return c, err
+		}
+	}
+	b, err := z.Text(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return parseZoneData(z, z.Source(), b, lenient)
+}
+
+func parseZoneData(z *plan.Zone, path string, text []byte, lenient bool) (*zoneData, error) {
+	c := &zoneData{names: make(map[record.Name][]record.RRset)}
+	o := readOptions(z, nil, lenient)
+	if text != nil {
+		o.Content = bytes.NewReader(text)
+	}
+	_, err := zonefile.ReadFile(path, o, func(rr zonefile.RR) error {
+		c.records = append(c.records, rr)
+		if soa, ok := record.ParseSOA(rr.Data); ok && rr.Type == record.TypeSOA {
+			c.soa, c.serial = rr.Data, soa.Serial
+		}
+		if rr.Type == record.TypeSOA || rr.Type == typeSigning || record.MadeBySigning(rr.Type, rr.Owner.Equal(z.Apex)) {
+			return nil
+		}
+		owner := rr.Owner.Lower()
+		sets := c.names[owner]
+		at, found := slices.BinarySearchFunc(sets, rr.Type, func(s record.RRset, t record.Type) int { return cmp.Compare(s.Type, t) })
+		if !found {
+			sets = slices.Insert(sets, at, record.RRset{Type: rr.Type, TTL: rr.TTL})
+			c.names[owner] = sets
+		}
+		if i, found := record.SearchRData(rr.Type, sets[at].Data, rr.Data); !found {
+			sets[at].Data = slices.Insert(sets[at].Data, i, rr.Data)
+		}
+		return nil
+	})
+	return c, err
+}
+
+// viewRecords returns the records that turn c into other for the clients of a view. In a signed
+// zone, a name must have the same types in all views.
+func (c *zoneData) viewRecords(other *zoneData, d *viewDiff, signed bool) (out []zonefile.RR) {
+	owners := make([]record.Name, 0, len(c.names))
+	for owner := range c.names {
+		owners = append(owners, owner)
+	}
+	for owner := range other.names {
+		if c.names[owner] == nil {
+			owners = append(owners, owner)
+		}
+	}
+	slices.Sort(owners)
+	for _, owner := range owners {
+		existing, want := c.names[owner], other.names[owner]
+		if signed && !slices.EqualFunc(existing, want, func(a, b record.RRset) bool { return a.Type == b.Type }) {
+			d.typesDiffer++
+			continue
+		}
+		own, lost := record.InsteadInView(d.view, existing, want)
+		for _, set := range lost {
+			d.unsupported += len(set.Data)
+		}
+		for _, data := range own {
+			out = append(out, zonefile.RR{Owner: owner, Type: record.TypeView, Data: data})
+		}
+	}
+	return out
+}
+
+// reportViews adds remarks about differences between views that are not imported.
+func (t *Importer) reportViews(task *task) {
+	if task.merged == nil || task.err != nil {
+		return
+	}
+	task.Records += len(task.merged.deferred)
+	for _, d := range task.merged.diffs {
+		at := task.zone.At
+		switch {
+		case d.presigned && d.records > 0:
+			t.Plan.NotImported(at, "provide the keys, so that the cluster signs the zone; or remove the DS record from the parent zone and use --unsigned", "presigned zones cannot differ by view: clients of view %s get the default records", d.view)
+		case d.typesDiffer > 0:
+			t.Plan.NotImported(at, "a separate zone with `eider acl add --allow query --hidden`; or remove the DS record from the parent zone and use --unsigned", "in a signed zone, a name must have the same types in all views: %d names differ in view %s and get the default records", d.typesDiffer, d.view)
+		case d.unsupported > 0:
+			t.Plan.NotImported(at, "", "some types, such as DS, cannot differ by view: clients of view %s get the default records", d.view)
+		}
+		if d.soaDiffers {
+			t.Plan.Difference(at, "", "the SOA record cannot differ by view: clients of view %s get the default one", d.view)
+		}
+	}
+	if task.merged.serials > 1 {
+		t.Plan.Difference(task.zone.At, "", "the serial cannot differ by view: the highest is used, so that the secondaries of all views keep updating")
+	}
+}
