@@ -11,20 +11,19 @@ import (
 	"time"
 )
 
-// maxTimeout is the longest timeout; a longer one is a slip of the unit.
+// maxTimeout is the maximum timeout. A larger value probably has the wrong unit.
 const maxTimeout = 5 * time.Minute
 
-// check finds what no single key can show: addresses that collide, timeouts that
-// contradict each other, a cluster nobody votes in.
+// check validates the relations between keys, such as address conflicts and inconsistent timeouts.
 func (d *decoder) check(c *Config) {
-	if len(c.Cluster) > MaxID || strings.ContainsFunc(c.Cluster, badIDRune) {
-		d.problem("cluster: %q is no cluster name: 1 to %d letters, digits, '.', '-' or '_'; for example \"eider\"", c.Cluster, MaxID)
+	if len(c.Cluster) > MaxID || strings.ContainsFunc(c.Cluster, isInvalidIDRune) {
+		d.problem("cluster: invalid name %q; use 1 to %d letters, digits, '.', '-' or '_', for example \"eider\"", c.Cluster, MaxID)
 	}
 	if len(c.Nodes) > 0 && c.Voters() == 0 {
-		d.problem("nodes: every node has \"voter\": false, so no change could ever be made; leave it out on at least one")
+		d.problem("nodes: every node has \"voter\": false, so no change could be committed; remove it from at least one")
 	}
 	if c.SecondFactor != "" && c.SecretFile == "" {
-		d.problem("second_factor: %q without \"secret_file\", which seals second factors; for example \"secret_file\": \"secret.key\"", c.SecondFactor)
+		d.problem("second_factor: %q requires \"secret_file\", which seals second factors; for example \"secret_file\": \"secret.key\"", c.SecondFactor)
 	}
 	d.checkTLS(c)
 	for _, n := range c.Nodes {
@@ -32,16 +31,16 @@ func (d *decoder) check(c *Config) {
 		d.checkHTTPTLS(join("nodes", n.ID), c, n)
 	}
 	if len(c.Nodes) > 0 && len(c.Join) == 0 && !slices.ContainsFunc(c.Nodes, func(n Node) bool { return len(n.QueryLoc) > 0 || n.QueryLoc == nil }) {
-		d.problem("nodes: every node has \"query_loc\": [], so nobody would answer; give at least one an address, for example \"127.0.0.1:10053\"")
+		d.problem("nodes: every node has \"query_loc\": [], so none would serve DNS; give at least one an address, for example \"127.0.0.1:10053\"")
 	}
 	if c.Expect > 0 && len(c.Join) == 0 {
-		d.problem("expect: %d without \"join\", which says where to look for the other nodes; for example \"join\": [\"eider.default.svc:4321\"]", c.Expect)
+		d.problem("expect: %d requires \"join\", the addresses of the other nodes; for example \"join\": [\"eider.default.svc:4321\"]", c.Expect)
 	}
 	if c.Expect > 0 && len(c.Nodes) > 1 {
-		d.problem("expect: %d beside a list of %d nodes; either list all nodes, or name this one alone and set \"expect\"", c.Expect, len(c.Nodes))
+		d.problem("expect: %d conflicts with a list of %d nodes; either list all nodes, or list only this one and set \"expect\"", c.Expect, len(c.Nodes))
 	}
 	d.checkTimeouts(c.Timeouts)
-	var used []taken
+	var used []listener
 	dirs := map[string]string{}
 	for _, n := range c.Nodes {
 		path := join("nodes", n.ID)
@@ -54,13 +53,13 @@ func (d *decoder) check(c *Config) {
 				d.problem("%s.%s: %q %s; for example %q", path, key, loc, why, example)
 				return
 			}
-			t.path, t.loc, t.machine = path+"."+key, loc, machineOf(n.RaftLoc)
-			// raft_listen may well be a wildcard over its own raft_loc, or the same.
-			collides := func(other taken) bool {
+			t.path, t.loc, t.nodeHost = path+"."+key, loc, hostOf(n.RaftLoc)
+			// raft_listen may overlap the node's own raft_loc.
+			collides := func(other listener) bool {
 				return t.overlaps(other) && (key != "raft_listen" || other.path != path+".raft_loc")
 			}
 			if i := slices.IndexFunc(used, collides); i >= 0 {
-				d.problem("%s: %q is taken by %s (%q); every listener needs its own, for example %q", t.path, loc, used[i].path, used[i].loc, t.free(used))
+				d.problem("%s: %q is already used by %s (%q); every listener needs its own address, for example %q", t.path, loc, used[i].path, used[i].loc, t.nextFree(used))
 			}
 			used = append(used, t)
 		}
@@ -84,44 +83,44 @@ func (d *decoder) check(c *Config) {
 		}
 		if IsSocketPath(n.AdminLoc) {
 			d.checkSocket(path+".admin_loc", n.AdminLoc)
-			d.once(dirs, "admin_loc", path, filepath.Clean(n.AdminLoc))
+			d.checkUnique(dirs, "admin_loc", path, filepath.Clean(n.AdminLoc))
 		} else {
 			use("admin_loc", n.AdminLoc, "tcp", "127.0.0.1:8053", true)
 		}
 		use("operator_loc", n.OperatorLoc, "tcp", "192.0.2.1:8053", true)
 		use("http_loc", n.HTTPLoc, "tcp", "127.0.0.1:8080", true)
 		if n.AuditFile != "" {
-			d.once(dirs, "audit_file", path, filepath.Clean(n.AuditFile))
+			d.checkUnique(dirs, "audit_file", path, filepath.Clean(n.AuditFile))
 		}
-		d.folders(dirs, path, n)
+		d.checkDirs(dirs, path, n)
 	}
 }
 
-// folders reports a data_dir or raft_dir that is one of another node.
-func (d *decoder) folders(seen map[string]string, path string, n Node) {
-	d.onceAs(seen, "folder", path+".data_dir", filepath.Clean(n.DataDir))
+// checkDirs reports a data_dir or raft_dir that another node uses.
+func (d *decoder) checkDirs(seen map[string]string, path string, n Node) {
+	d.checkUniqueKind(seen, "directory", path+".data_dir", filepath.Clean(n.DataDir))
 	if dir := filepath.Clean(n.RaftDir); n.RaftDir != "" && dir != filepath.Clean(n.DataDir) {
-		d.onceAs(seen, "folder", path+".raft_dir", dir)
+		d.checkUniqueKind(seen, "directory", path+".raft_dir", dir)
 	}
 }
 
-// once reports a path two nodes share.
-func (d *decoder) once(seen map[string]string, key, path, value string) {
-	d.onceAs(seen, key, path+"."+key, value)
+// checkUnique reports a file that two nodes use for the same key.
+func (d *decoder) checkUnique(seen map[string]string, key, path, value string) {
+	d.checkUniqueKind(seen, key, path+"."+key, value)
 }
 
-// onceAs is once for a path that has another name than what is shared.
-func (d *decoder) onceAs(seen map[string]string, key, path, value string) {
-	if first, there := seen[key+"\x00"+value]; there {
-		d.problem("%s: %q is also %s; every node needs its own, for example %q", path, value, first, value+"-2")
+// checkUniqueKind is like checkUnique, for keys that must differ from all others of a kind.
+func (d *decoder) checkUniqueKind(seen map[string]string, kind, path, value string) {
+	if first, exists := seen[kind+"\x00"+value]; exists {
+		d.problem("%s: %q is already used by %s; every node needs its own, for example %q", path, value, first, value+"-2")
 		return
 	}
-	seen[key+"\x00"+value] = path
+	seen[kind+"\x00"+value] = path
 }
 
 func (d *decoder) checkSocket(path, loc string) {
 	if len(loc) > MaxSocketPath {
-		d.problem("%s: %q has %d octets and the path of a unix socket at most %d; set a shorter one, for example \"/run/eider.sock\", or host:port, for example \"127.0.0.1:8053\"",
+		d.problem("%s: %q has %d bytes, but the limit for a Unix socket is %d; use a shorter path, for example \"/run/eider.sock\", or host:port, for example \"127.0.0.1:8053\"",
 			path, loc, len(loc), MaxSocketPath)
 	}
 }
@@ -151,7 +150,7 @@ func (d *decoder) checkTimeouts(t Timeouts) {
 	}
 }
 
-// checkJoin says what is wrong with addresses of nodes to join.
+// checkJoin validates a list of join addresses.
 func checkJoin(list []string) error {
 	if len(list) > MaxJoin {
 		return fmt.Errorf("%d addresses, at most %d are allowed", len(list), MaxJoin)
@@ -164,7 +163,7 @@ func checkJoin(list []string) error {
 	return nil
 }
 
-// IsSocketPath says whether an admin_loc is the path of a unix socket; else it is host:port.
+// IsSocketPath reports whether loc is the path of a Unix socket rather than host:port.
 func IsSocketPath(loc string) bool {
 	if strings.ContainsAny(loc, "/\\") {
 		return true
@@ -173,24 +172,24 @@ func IsSocketPath(loc string) bool {
 	return err != nil && !strings.Contains(loc, ":")
 }
 
-// taken is an address some key of the file takes.
-type taken struct {
+// listener is a listen address in the configuration.
+type listener struct {
 	path, loc string
-	network   string // "udp" stands for UDP and TCP, "quic" for UDP alone
-	host      string // lower case; "" is every address
+	network   string // "udp" means UDP and TCP, "quic" only UDP
+	host      string // lower case; empty means all addresses
 	port      int
-	machine   string // of the node (machineOf)
+	nodeHost  string // see hostOf
 }
 
-// parseLoc takes loc apart; why says what is wrong with it.
-func parseLoc(loc, network string, anyHost bool) (t taken, why string) {
+// parseLoc parses host:port. If it is invalid, why is a predicate for the error message.
+func parseLoc(loc, network string, anyHost bool) (t listener, why string) {
 	host, port, err := net.SplitHostPort(loc)
 	if err != nil {
 		return t, "is not host:port"
 	}
-	t = taken{network: network, host: strings.ToLower(strings.TrimSuffix(host, "."))}
+	t = listener{network: network, host: strings.ToLower(strings.TrimSuffix(host, "."))}
 	if t.port, err = strconv.Atoi(port); err != nil || t.port < 1 || t.port > 65535 {
-		return t, fmt.Sprintf("has the port %q, a number from 1 to 65535 is needed", port)
+		return t, fmt.Sprintf("has the invalid port %q (must be from 1 to 65535)", port)
 	}
 	ip, err := netip.ParseAddr(t.host)
 	switch {
@@ -198,45 +197,43 @@ func parseLoc(loc, network string, anyHost bool) (t taken, why string) {
 		t.host = ""
 	case err == nil:
 		t.host = ip.Unmap().String()
-	case t.host != "" && !hostName(t.host):
-		return t, "has neither an IP address nor a host name before the port"
+	case t.host != "" && !isHostName(t.host):
+		return t, "has an invalid IP address or host name"
 	}
 	if t.host == "" && !anyHost {
-		return t, "names no host, and the other nodes could not reach it"
+		return t, "has no host that other nodes can reach"
 	}
 	return t, ""
 }
 
-func hostName(s string) bool {
+func isHostName(s string) bool {
 	if len(s) > 253 || strings.Trim(s, "0123456789.") == "" {
-		return false // digits and dots only: an IPv4 address with a slip in it
+		return false // a mistyped IPv4 address
 	}
 	for label := range strings.SplitSeq(s, ".") {
-		if label == "" || len(label) > 63 || strings.ContainsFunc(label, badIDRune) {
+		if label == "" || len(label) > 63 || strings.ContainsFunc(label, isInvalidIDRune) {
 			return false
 		}
 	}
 	return true
 }
 
-// overlaps says whether both cannot be listened on. Wildcards and loopback addresses are those of
-// one machine, and nodes are on one if their raft_loc has the same host. Two host names are taken
-// for one machine only if they are equal text.
-func (t taken) overlaps(other taken) bool {
+// overlaps reports whether two listeners conflict. Wildcard and loopback addresses only conflict on
+// the same host. Host names are compared as text.
+func (t listener) overlaps(other listener) bool {
 	switch {
 	case t.port != other.port || t.network == "quic" && other.network == "tcp" || t.network == "tcp" && other.network == "quic":
 		return false
 	case t.host == "" || other.host == "":
-		return t.machine == other.machine
+		return t.nodeHost == other.nodeHost
 	case isLoopback(t.host):
-		return t.host == other.host && t.machine == other.machine
+		return t.host == other.host && t.nodeHost == other.nodeHost
 	}
 	return t.host == other.host
 }
 
-// machineOf is what tells the machine of a node from others: the host of its raft_loc, in lower
-// case.
-func machineOf(raftLoc string) string {
+// hostOf identifies the host of a node by its raft_loc.
+func hostOf(raftLoc string) string {
 	t, _ := parseLoc(raftLoc, "tcp", false)
 	if isLoopback(t.host) {
 		return "localhost"
@@ -249,8 +246,8 @@ func isLoopback(host string) bool {
 	return host == "localhost" || err == nil && ip.IsLoopback()
 }
 
-// free is an address like t with the next port nobody has, for the message.
-func (t taken) free(list []taken) string {
+// nextFree returns t with the next unused port, as a suggestion.
+func (t listener) nextFree(list []listener) string {
 	host, _, _ := net.SplitHostPort(t.loc)
 	for port := t.port + 1; port < 65536; port++ {
 		next := t

@@ -5,9 +5,8 @@ import (
 	"slices"
 )
 
-// strictJSON writes spaces for what people put into a JSON file and JSON has no
-// room for: comments (//, # and /* */) and the comma behind the last item. Every
-// other octet stays where it was, so that errors point into the file.
+// strictJSON replaces comments (//, # and /* */) and trailing commas with spaces. All other bytes
+// keep their position, so that errors point to the right line and column.
 func strictJSON(data []byte) []byte {
 	data = slices.Clone(data)
 	blank := func(from, to int) {
@@ -17,8 +16,8 @@ func strictJSON(data []byte) []byte {
 			}
 		}
 	}
-	comma := -1       // where one stands with nothing but comments behind it; -1: none does
-	before := byte(0) // the last octet that is neither white space nor comment
+	comma := -1       // offset of a comma that may be trailing, or -1
+	before := byte(0) // last byte that is neither white space nor comment
 	for i := 0; i < len(data); i++ {
 		end := commentEnd(data[i:])
 		if end > 0 {
@@ -54,8 +53,7 @@ func strictJSON(data []byte) []byte {
 	return data
 }
 
-// commentEnd is how long the comment at the start of text is, without the end of its line; 0: there
-// is none.
+// commentEnd returns the length of the comment at the start of text, without the newline, or 0.
 func commentEnd(text []byte) int {
 	if text[0] == '#' || bytes.HasPrefix(text, []byte("//")) {
 		if i := bytes.IndexByte(text, '\n'); i >= 0 {

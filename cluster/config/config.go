@@ -1,11 +1,10 @@
-// Package config reads cluster-config.json: which nodes a cluster has, where each
-// of them listens, and the few settings all of them share.
+// Package config reads cluster-config.json: the nodes of a cluster, their listen addresses, and the
+// settings they share.
 //
-// It owns the form of that file, its defaults and its rules, and reports all that
-// is wrong with one at once, each with its path, its value and an example.
+// It defines the format, the defaults and the validation rules. All problems in a file are reported
+// at once, each with its path, its value and an example.
 //
-// It must never know any other package of Eider but that of text: it opens no socket and starts
-// nothing.
+// The package opens no sockets and must not import any Eider package except zonefile/text.
 package config
 
 import (
@@ -22,195 +21,196 @@ import (
 	"time"
 )
 
-// What is taken where the file is silent.
+// Default values.
 const (
 	DefaultCluster = "eider"
-	// DefaultUpgradeAfter has a week's everyday use go by before the way back to the build of before
-	// ends.
+	// DefaultUpgradeAfter allows a week of regular use before a downgrade becomes impossible.
 	DefaultUpgradeAfter = 7 * 24 * time.Hour
-	// DefaultWorkerNice has a worker wait behind one busy thread a tenth of its time where it
-	// waited half of it.
+	// DefaultWorkerNice makes a worker that shares a CPU with one busy thread wait a tenth of the
+	// time instead of half.
 	DefaultWorkerNice = -10
 	DefaultID         = "0"
 	DefaultRaftLoc    = "127.0.0.1:4321"
 	DefaultQueryLoc   = "127.0.0.1:10053"
-	DefaultDataDir    = "./eider-data" // of the one node that needs no file
-	DataDirParent     = "eider-data"   // others: eider-data/<id> below the working directory
-	AdminSocketName   = "admin.sock"   // within the data directory
-	SecretFileName    = "secret.key"   // of the one node that needs no file, within the data directory
+	DefaultDataDir    = "./eider-data" // for the default configuration
+	DataDirParent     = "eider-data"   // otherwise eider-data/<id> in the working directory
+	AdminSocketName   = "admin.sock"   // in the data directory
+	SecretFileName    = "secret.key"   // in the data directory, for the default configuration
 )
 
-// Bounds of the file.
+// Limits of the file.
 const (
-	// MaxFile is the largest file read, in octets: a cluster of a hundred nodes has 20 KB.
+	// MaxFile is the maximum file size in bytes. 100 nodes need 20 KB.
 	MaxFile = 1 << 20
-	// MinBackupEvery keeps a typing error from copying the store all the time.
+	// MinBackupEvery prevents a typo from causing continuous backups.
 	MinBackupEvery = time.Second
-	// MaxNodes is the most nodes of a cluster; Raft with more voters than a dozen is slow for
-	// nothing.
+	// MaxNodes is the maximum number of nodes. More than a dozen voters only slow Raft down.
 	MaxNodes = 100
-	// MaxID is the longest node id and cluster name in octets; both travel in every handshake.
+	// MaxID is the maximum length of a node ID or cluster name in bytes. Both are sent in every
+	// handshake.
 	MaxID = 63
-	// MaxSocketPath is the longest path of a unix socket in octets (sun_path has 108 on
-	// Linux, 104 on macOS and the BSDs, the final zero included).
+	// MaxSocketPath is the maximum length of a Unix socket path in bytes. Including the final zero,
+	// sun_path has 108 bytes on Linux and 104 on macOS and the BSDs.
 	MaxSocketPath = 103
-	// MaxLabels is the most labels of a node.
+	// MaxLabels is the maximum number of labels of a node.
 	MaxLabels = 64
-	// MaxLabel is the longest name, and the longest value, of a label, in octets.
+	// MaxLabel is the maximum length of a label's name or value in bytes.
 	MaxLabel = 256
-	// MaxJoin is the most addresses to look for a cluster at.
+	// MaxJoin is the maximum number of join addresses.
 	MaxJoin = 32
-	// MaxPrefixes is the most prefixes in one list of clients; more belong into a firewall.
+	// MaxPrefixes is the maximum length of a prefix list. Longer lists belong in a firewall.
 	MaxPrefixes = 1024
 )
 
-// Config is a whole cluster-config.json with its defaults filled in. It is not
-// changed once loaded and may be shared between goroutines.
+// Config is a cluster-config.json with all defaults filled in. It is immutable once loaded and safe
+// for concurrent use.
 type Config struct {
 	Cluster   string // name of the cluster
-	Nodes     []Node // by id, in the order of SortIDs
-	AutoZone  bool   // an ADD to a name in no zone creates the zone
-	AutoJoin  bool   // who proves by certificate to be a node of the cluster is let in; needs TLS
-	Plaintext bool   // the cluster port may leave loopback in plain text
-	// CAFile holds the CA certificates of mutual TLS on the cluster port and on admin ports
-	// over TCP; empty: plain text, on loopback.
+	Nodes     []Node // sorted by SortIDs
+	AutoZone  bool   // adding a record outside all zones creates a zone
+	AutoJoin  bool   // admit nodes with a valid certificate automatically; requires TLS
+	Plaintext bool   // allow an unencrypted cluster port on other addresses than loopback
+	// CAFile contains the CA certificates for mutual TLS on the cluster port and on TCP admin
+	// ports. If it is empty, they are unencrypted and limited to loopback.
 	CAFile string
-	// Join are host:port of nodes of a cluster to join. A node that has them starts no cluster of
-	// its own.
+	// Join lists nodes of a cluster to join, as host:port. If it is set, the node does not
+	// bootstrap a cluster alone.
 	Join []string
-	// Expect is how many nodes begin a cluster together, none of which knows the others but by
-	// Join; 0: the nodes listed do.
+	// Expect is the number of nodes, found through Join, that are required to bootstrap the
+	// cluster. If it is 0, the nodes in Nodes bootstrap it.
 	Expect int
-	// HTTPAuth: http_loc speaks TLS, and metrics are for operators and tokens.
+	// HTTPAuth enables TLS on http_loc and restricts metrics to operators and tokens.
 	HTTPAuth bool
-	// HTTPPlaintext: the API at http_loc answers in plain HTTP off loopback, too, for a proxy in
-	// front of it ends TLS.
+	// HTTPPlaintext allows the API over plain HTTP on other addresses than loopback, for a proxy
+	// that terminates TLS.
 	HTTPPlaintext bool
-	// SecretFile holds what seals TSIG keys, alike on all nodes; empty: no keys.
+	// SecretFile contains the secret that seals TSIG keys. It must be the same on all nodes.
+	// Without it, keys cannot be stored.
 	SecretFile   string
-	SecondFactor string // who has to have one to sign in: FactorAdmins or FactorEveryone; empty: nobody
+	SecondFactor string // users who need a second factor: FactorAdmins, FactorEveryone, or empty for none
 	OpenID       OpenID
-	// PrimaryCAFile holds the CAs of primaries that zones are pulled from over TLS; empty: those
-	// the system trusts.
+	// PrimaryCAFile contains the CA certificates for zone transfers from primaries over TLS. The
+	// default is the system's.
 	PrimaryCAFile string
 	QueryACL      QueryACL
-	// Resolvers are asked for what is elsewhere: the target of an ALIAS, the name servers of a signed
-	// zone's parent. nil: those of the system.
+	// Resolvers resolve ALIAS targets and the name servers of parent zones. The default is the
+	// system's.
 	Resolvers  []netip.AddrPort
-	CheckAllow []CheckTarget // what checks of pools may look at besides; nil: nothing
-	// UpgradeAfter is how long all nodes run a later build before the cluster makes use of it, after
-	// which none can go back. That of the leader counts.
+	CheckAllow []CheckTarget // additional targets that health checks may probe
+	// UpgradeAfter is the time for which all nodes must run a newer release before the feature
+	// level is raised, which prevents downgrades. The leader's value applies.
 	UpgradeAfter time.Duration
 	Backup       Backup
 	Timeouts     Timeouts
 	Limits       Limits
 }
 
-// Node is what the file says of one node.
+// Node is the configuration of one node.
 type Node struct {
 	ID      string
-	RaftLoc string // host:port of the cluster port, as the others reach it
-	// RaftListen is the host:port the cluster port is opened at where that is not
-	// RaftLoc: behind address translation, in a container, behind a proxy. Empty: RaftLoc.
+	RaftLoc string // host:port at which other nodes reach the cluster port
+	// RaftListen is the listen address of the cluster port if it differs from RaftLoc, for example
+	// behind NAT or a proxy, or in a container.
 	RaftListen    string
-	QueryLoc      []string       // host:port of DNS, UDP and TCP; an empty host is all addresses
-	ProxyFrom     []netip.Prefix // who must say by the PROXY protocol whom it asks for; nil: nobody
-	QueryTLSLoc   []string       // host:port of DNS over TLS; nil: none
-	QueryQUICLoc  []string       // host:port of DNS over QUIC; nil: none
-	QueryHTTPSLoc []string       // host:port of DNS over HTTPS; nil: none
-	QueryCert     string         // files of the certificate shown there, and of its key
+	QueryLoc      []string       // host:port for DNS over UDP and TCP; an empty host means all addresses
+	ProxyFrom     []netip.Prefix // proxies that must use the PROXY protocol
+	QueryTLSLoc   []string       // host:port for DNS over TLS
+	QueryQUICLoc  []string       // host:port for DNS over QUIC
+	QueryHTTPSLoc []string       // host:port for DNS over HTTPS
+	QueryCert     string         // certificate and key files for these three transports
 	QueryKey      string
-	QueryXDP      []string // network interfaces whose UDP questions come past the kernel
-	AdminLoc      string   // path of a unix socket, or host:port
-	OperatorLoc   string   // host:port of operators on other machines, over TLS; empty: none
-	HTTPCert      string   // files of the certificate browsers and programs see at HTTPLoc, and of its key; empty: none of its own
+	QueryXDP      []string // network interfaces on which UDP queries bypass the kernel's network stack
+	AdminLoc      string   // path of a Unix socket, or host:port
+	OperatorLoc   string   // host:port for remote operators, over TLS; optional
+	HTTPCert      string   // certificate and key files for HTTPLoc; optional
 	HTTPKey       string
-	HTTPLoc       string // host:port of metrics and health; empty: none
-	ExternalURL   string // URL of HTTPLoc behind a reverse proxy; empty: no proxy
+	HTTPLoc       string // host:port for metrics and health; optional
+	ExternalURL   string // URL of HTTPLoc behind a reverse proxy; optional
 	DataDir       string
-	RaftDir       string // folder of the Raft log; empty: DataDir
-	LogStore      string // LogBolt or LogWAL; empty: LogWAL
-	AuditFile     string // who had what done; empty: in the log
-	CertFile      string // of TLS; empty without it
+	RaftDir       string // directory of the Raft log; defaults to DataDir
+	LogStore      string // LogBolt or LogWAL; defaults to LogWAL
+	AuditFile     string // audit log; defaults to the node's log
+	CertFile      string // certificate and key files for the cluster port; empty without TLS
 	KeyFile       string
 	Voter         bool
 	Labels        map[string]string
-	Stale         Stale // what it does while cut off
+	Stale         Stale
 	Dnstap        Dnstap
 }
 
-// Stale says what a node does that has heard of no leader for long.
+// Stale defines how a node answers after a long time without contact to a leader.
 type Stale struct {
-	Limit  time.Duration // its answers are stale after so long; 0: never, unless Expire
-	Expire bool          // those of each zone after the EXPIRE of its SOA
+	Limit  time.Duration // time until answers are stale; 0 means never, unless Expire is set
+	Expire bool          // use the EXPIRE value of each zone's SOA as the limit
 	Answer string        // StaleAnswer, StaleEDE or StaleServfail
 }
 
-// What the entries of the Raft log are kept in. Terms and votes are in a file of bbolt with either.
+// Storage engines for Raft log entries. With both, the term and vote are stored in a bbolt file.
 const (
-	LogBolt = "bolt" // a file of bbolt
-	LogWAL  = "wal"  // segments that are written one behind the other, with one sync for an append
+	LogBolt = "bolt" // a bbolt file
+	LogWAL  = "wal"  // append-only segments, with one sync per append
 )
 
-// What becomes of stale answers.
+// Responses from stale data.
 const (
-	StaleAnswer   = "answer"   // they go out as they are
-	StaleEDE      = "ede"      // they go out with EDE 3, stale answer (RFC 8914)
-	StaleServfail = "servfail" // SERVFAIL with EDE 24, invalid data
-	staleExpire   = "expire"   // in the place of a limit
+	StaleAnswer   = "answer"   // unchanged
+	StaleEDE      = "ede"      // with EDE 3, Stale Answer (RFC 8914)
+	StaleServfail = "servfail" // SERVFAIL with EDE 24, Invalid Data
+	staleExpire   = "expire"   // value of stale_limit that sets Stale.Expire
 )
 
-// Backup is the schedule of backups each node makes of what it has.
+// Backup is the schedule of each node's local backups.
 type Backup struct {
-	Dir   string        // where to; empty: none
-	Every time.Duration // how often
-	Keep  int           // how many of each node stay
+	Dir   string // empty disables backups
+	Every time.Duration
+	Keep  int // number of backups to retain per node
 }
 
-// Timeouts of the cluster. Every node must have the same.
+// Timeouts are the Raft timeouts. They must be the same on all nodes.
 type Timeouts struct {
-	Propose     time.Duration // how long a change may take when its sender sets no deadline
-	Heartbeat   time.Duration // a follower that heard nothing for so long asks for an election
-	Election    time.Duration // a candidate that won nothing after so long tries again
-	LeaderLease time.Duration // a leader without a quorum steps down after so long
-	Commit      time.Duration // how soon followers learn what was committed when nothing more comes
+	Propose     time.Duration // for changes without a deadline
+	Heartbeat   time.Duration // time without contact to the leader until a follower starts an election
+	Election    time.Duration // time until a candidate retries an election
+	LeaderLease time.Duration // time without a quorum until the leader steps down
+	Commit      time.Duration // maximum delay until idle followers learn of a commit
 }
 
-// Limits of one node.
+// Limits are the resource limits of each node.
 type Limits struct {
-	UDPSize        int  // largest UDP answer in octets (RFC 9715 section 3.2 recommends 1232 to 1400)
-	TCPConnections int  // DNS over TCP, all clients
-	TCPPerClient   int  // DNS over TCP, one address
-	Transfers      int  // zones sent out at once (AXFR, IXFR)
-	TransferRate   int  // octets a second of all transfers out; 0: no bound
-	PullMemory     int  // octets all zones together take while they are pulled from their primaries
-	Workers        int  // threads that answer UDP, and as many that answer TCP; 0: one for each CPU
-	WorkerNice     int  // by how much their nice value goes down; 0: they are as other threads
-	TuneThreads    bool // threads that answer go ahead of others; false: all is left to the schedulers
+	UDPSize        int  // maximum UDP response size in bytes (RFC 9715 section 3.2 recommends 1232 to 1400)
+	TCPConnections int  // DNS connections over TCP, in total
+	TCPPerClient   int  // DNS connections over TCP per client address
+	Transfers      int  // concurrent outgoing zone transfers (AXFR, IXFR)
+	TransferRate   int  // bytes per second for all outgoing transfers; 0 means unlimited
+	PullMemory     int  // bytes of memory for all incoming transfers
+	Workers        int  // number of UDP workers, and of TCP workers; 0 means one per CPU
+	WorkerNice     int  // added to the nice value of workers; 0 leaves it unchanged
+	TuneThreads    bool // raise the scheduling priority of workers
 
-	TrailingEntries int // log entries kept for nodes that were away; one that missed more gets a snapshot
-	SnapshotEntries int // log entries after which the log is cut, at the latest
+	TrailingEntries int // log entries retained for lagging nodes, which otherwise need a snapshot
+	SnapshotEntries int // maximum number of log entries between compactions
 
-	VerifyEvery time.Duration // the store's file is read whole so often
+	VerifyEvery time.Duration // interval between full verifications of the store file
 
-	DeletedFor    time.Duration // deleted zones can be brought back for so long; 0: nothing is kept. That of the leader counts
-	DeletedMemory int           // octets all of them take at the most, with what loads replaced
+	DeletedFor    time.Duration // retention of deleted zones; 0 disables it; the leader's value applies
+	DeletedMemory int           // maximum bytes for deleted zones and for versions replaced by loads
 
-	RRL       int            // alike UDP answers a second to one client prefix (/24, /56); 0: no limit
-	RRLSlip   int            // every so-many-th of those over the limit goes out, truncated; 0: none
-	RRLExempt []netip.Prefix // clients without that limit
+	RRL       int            // identical UDP responses per second and client prefix (/24, /56); 0 means unlimited
+	RRLSlip   int            // every nth response over the limit is sent truncated; 0 means none
+	RRLExempt []netip.Prefix // clients exempt from RRL
 }
 
-// QueryACL says who may ask: the longest prefix that holds the address decides,
-// and Deny where both have it. An address in neither may ask, unless Allow names any.
+// QueryACL restricts which clients may query. The longest matching prefix decides, and Deny wins a
+// tie. Other addresses are allowed only if Allow is empty.
 type QueryACL struct {
 	Allow []netip.Prefix
 	Deny  []netip.Prefix
 }
 
-// Lease is the leader lease in force. One as long as the heartbeat was allowed, and is what a
-// config has that sets a heartbeat of 500ms alone; but a follower that learns that its leader died
-// can stand for election at once only if the lease is shorter, so it is a millisecond less then.
+// Lease returns the effective leader lease. A follower that detects the leader's failure can start
+// an election immediately only if the lease is shorter than the heartbeat timeout. Equal values
+// remain valid, and result from setting only "heartbeat": "500ms", so the lease is then shortened
+// by a millisecond.
 func (t Timeouts) Lease() time.Duration {
 	if t.LeaderLease == t.Heartbeat {
 		return t.LeaderLease - time.Millisecond
@@ -235,10 +235,10 @@ func defaultLimits() Limits {
 	}
 }
 
-// everyone may ask; the lists are empty and not nil, as those of a file are.
-func everyone() QueryACL { return QueryACL{Allow: []netip.Prefix{}, Deny: []netip.Prefix{}} }
+// allowAll returns the default ACL. Its lists are empty but not nil, like those parsed from a file.
+func allowAll() QueryACL { return QueryACL{Allow: []netip.Prefix{}, Deny: []netip.Prefix{}} }
 
-// Default is the cluster that needs no file: one node, on loopback.
+// Default returns the configuration that is used without a file: one node on loopback.
 func Default() *Config {
 	return &Config{
 		Cluster: DefaultCluster,
@@ -250,42 +250,41 @@ func Default() *Config {
 			DataDir:  DefaultDataDir,
 			Voter:    true,
 		}},
-		QueryACL: everyone(), UpgradeAfter: DefaultUpgradeAfter,
+		QueryACL: allowAll(), UpgradeAfter: DefaultUpgradeAfter,
 		SecretFile: filepath.Join(DefaultDataDir, SecretFileName),
 		Timeouts:   defaultTimeouts(),
 		Limits:     defaultLimits(),
 	}
 }
 
-// Load reads the file at path. Its error is an *Error that lists all problems, or
-// that of the operating system.
+// Load reads the file at path. If the content is invalid, the error is an *Error.
 func Load(path string) (*Config, error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return nil, fmt.Errorf("read the cluster config: %w", err)
+		return nil, fmt.Errorf("read the cluster configuration: %w", err)
 	}
 	defer f.Close()
 	data, err := io.ReadAll(io.LimitReader(f, MaxFile+1))
 	if err != nil {
-		return nil, fmt.Errorf("read the cluster config: %w", err)
+		return nil, fmt.Errorf("read the cluster configuration: %w", err)
 	}
 	if len(data) > MaxFile {
-		return nil, fmt.Errorf("read the cluster config: %s is larger than %d octets", path, MaxFile)
+		return nil, fmt.Errorf("read the cluster configuration: %s is larger than %d bytes", path, MaxFile)
 	}
 	return Parse(data, path)
 }
 
-// Node returns the node called id. The error lists the ids there are.
+// Node returns the node with the given ID. The error lists the valid IDs.
 func (c *Config) Node(id string) (Node, error) {
 	for _, n := range c.Nodes {
 		if n.ID == id {
 			return n, nil
 		}
 	}
-	return Node{}, fmt.Errorf("nodes: there is no node %q; the nodes are %s", id, strings.Join(quoteAll(c.IDs()), ", "))
+	return Node{}, fmt.Errorf("nodes: unknown node %q; configured nodes: %s", id, strings.Join(quoteAll(c.IDs()), ", "))
 }
 
-// RaftBind is where the node opens its cluster port.
+// RaftBind returns the listen address of the cluster port.
 func (n Node) RaftBind() string {
 	if n.RaftListen != "" {
 		return n.RaftListen
@@ -293,7 +292,7 @@ func (n Node) RaftBind() string {
 	return n.RaftLoc
 }
 
-// LogDir is the folder of the Raft log of a node that runs on a data directory.
+// LogDir returns the directory of the Raft log, given the node's data directory.
 func (n Node) LogDir(dataDir string) string {
 	if n.RaftDir != "" {
 		return n.RaftDir
@@ -301,18 +300,18 @@ func (n Node) LogDir(dataDir string) string {
 	return dataDir
 }
 
-// KeptIn is LogStore with its default.
-func (n Node) KeptIn() string {
+// LogEngine returns LogStore or its default.
+func (n Node) LogEngine() string {
 	if n.LogStore == "" {
 		return LogWAL
 	}
 	return n.LogStore
 }
 
-// TLS says whether the nodes speak TLS to each other.
+// TLS reports whether the cluster port uses TLS.
 func (c *Config) TLS() bool { return c.CAFile != "" }
 
-// IDs are the ids of all nodes, in order.
+// IDs returns the IDs of all nodes, in order.
 func (c *Config) IDs() []string {
 	ids := make([]string, len(c.Nodes))
 	for i, n := range c.Nodes {
@@ -321,18 +320,18 @@ func (c *Config) IDs() []string {
 	return ids
 }
 
-// CheckJoin says what is wrong with Join, which may have come from elsewhere than a file.
+// CheckJoin validates Join and Expect, which flags may have overridden.
 func (c *Config) CheckJoin() error {
 	if err := checkJoin(c.Join); err != nil {
 		return fmt.Errorf("join: %w", err)
 	}
 	if c.Expect > 0 && len(c.Join) == 0 {
-		return errors.New("expect: it needs \"join\", where to look for the other nodes; for example [\"eider.default.svc:4321\"]")
+		return errors.New("expect: requires \"join\", the addresses of the other nodes; for example [\"eider.default.svc:4321\"]")
 	}
 	return nil
 }
 
-// Voters is how many nodes vote.
+// Voters returns the number of voters.
 func (c *Config) Voters() int {
 	voters := 0
 	for _, n := range c.Nodes {
@@ -343,25 +342,25 @@ func (c *Config) Voters() int {
 	return voters
 }
 
-// Warnings lists what is allowed and unwise.
+// Warnings describes settings that are valid but not recommended.
 func (c *Config) Warnings() []string {
 	var out []string
 	if v := c.Voters(); v%2 == 0 {
-		out = append(out, fmt.Sprintf("%d nodes vote: an even number survives no more losses than %d would; add one voter, or set \"voter\": false on one", v, v-1))
+		out = append(out, fmt.Sprintf("%d voters: an even number tolerates no more failures than %d would; add one voter, or set \"voter\": false on one", v, v-1))
 	}
 	if v := c.Voters(); v > 7 {
-		out = append(out, fmt.Sprintf("%d nodes vote: every change waits for %d of them; 5 voters and \"voter\": false on the rest are faster and as safe", v, v/2+1))
+		out = append(out, fmt.Sprintf("%d voters: every change waits for %d of them; 5 voters and \"voter\": false on the rest are faster and as safe", v, v/2+1))
 	}
 	if t := c.Timeouts; t.LeaderLease == t.Heartbeat {
-		out = append(out, fmt.Sprintf("timeouts.leader_lease is as long as timeouts.heartbeat (\"%v\"), with which a dead leader would be missed late; \"%v\" is used, set it to that or less", t.Heartbeat, t.Lease()))
+		out = append(out, fmt.Sprintf("timeouts.leader_lease equals timeouts.heartbeat (\"%v\"), which would delay failover; using \"%v\", set it to that or less", t.Heartbeat, t.Lease()))
 	}
 	if c.Plaintext {
-		out = append(out, "\"plaintext\" is true: whoever can reach or read the cluster port can read and change everything")
+		out = append(out, "\"plaintext\" is true: anyone with access to the cluster port or its traffic can read and change all data")
 	}
 	return out
 }
 
-// Error holds everything that is wrong with a file.
+// Error lists all problems in a file.
 type Error struct {
 	File     string
 	Problems []string
@@ -374,13 +373,13 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("%s: %d problems:\n  %s", e.File, len(e.Problems), strings.Join(e.Problems, "\n  "))
 }
 
-// IsProblem says whether err is about the content of a file.
+// IsProblem reports whether err is caused by the content of a configuration.
 func IsProblem(err error) bool {
 	var e *Error
 	return errors.As(err, &e) || errors.Is(err, errPlainText)
 }
 
-// SortIDs sorts ids: numbers by value, before all that are none.
+// SortIDs sorts node IDs: first numbers by value, then the others as strings.
 func SortIDs(ids []string) {
 	slices.SortFunc(ids, func(a, b string) int {
 		x, errX := strconv.ParseUint(a, 10, 32)

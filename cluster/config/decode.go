@@ -14,7 +14,7 @@ import (
 	"github.com/eider-dns/eider/zonefile/text"
 )
 
-// Parse reads a file's content; file is its name for messages.
+// Parse parses the content of a configuration file. file is its name, for messages.
 func Parse(data []byte, file string) (*Config, error) {
 	data, err := text.Decode(data)
 	if err != nil {
@@ -25,13 +25,13 @@ func Parse(data []byte, file string) (*Config, error) {
 		return nil, &Error{File: file, Problems: []string{err.Error()}}
 	}
 	d := &decoder{}
-	tree, err := parseTree(data, func(path string) { d.problem("%s: the key is there twice; keep one of them", path) })
+	tree, err := parseTree(data, func(path string) { d.problem("%s: duplicate key; remove one", path) })
 	if err != nil {
 		return nil, &Error{File: file, Problems: []string{err.Error()}}
 	}
 	root, ok := tree.(*object)
 	if !ok {
-		return nil, &Error{File: file, Problems: []string{fmt.Sprintf("%s is no object; for example %s", show(tree), nodesExample)}}
+		return nil, &Error{File: file, Problems: []string{fmt.Sprintf("%s is not an object; for example %s", describe(tree), nodesExample)}}
 	}
 	c := d.config(root)
 	if len(d.problems) == 0 || len(c.Nodes) > 0 {
@@ -57,13 +57,13 @@ func (d *decoder) problem(format string, args ...any) {
 	d.problems = append(d.problems, fmt.Sprintf(format, args...))
 }
 
-// field is one key of an object of the file.
+// field is a key of a JSON object.
 type field struct {
 	name string
 	read func(path string, v any)
 }
 
-// object reads the keys of o that fields names and refuses all others.
+// object decodes the fields of o and rejects unknown keys.
 func (d *decoder) object(path string, o *object, fields []field) {
 	for _, key := range o.keys {
 		i := slices.IndexFunc(fields, func(f field) bool { return f.name == key })
@@ -72,7 +72,7 @@ func (d *decoder) object(path string, o *object, fields []field) {
 			for i, f := range fields {
 				names[i] = f.name
 			}
-			d.problem("%s: unknown key, its value is %s; the keys here are %s", join(path, key), show(o.values[key]), strings.Join(names, ", "))
+			d.problem("%s: unknown key with the value %s; valid keys: %s", join(path, key), describe(o.values[key]), strings.Join(names, ", "))
 			continue
 		}
 		fields[i].read(join(path, key), o.values[key])
@@ -80,7 +80,7 @@ func (d *decoder) object(path string, o *object, fields []field) {
 }
 
 func (d *decoder) config(root *object) *Config {
-	c := &Config{Cluster: DefaultCluster, UpgradeAfter: DefaultUpgradeAfter, QueryACL: everyone(), Timeouts: defaultTimeouts(), Limits: defaultLimits()}
+	c := &Config{Cluster: DefaultCluster, UpgradeAfter: DefaultUpgradeAfter, QueryACL: allowAll(), Timeouts: defaultTimeouts(), Limits: defaultLimits()}
 	nodes, logs, proxies, external := false, "", []netip.Prefix(nil), ""
 	d.object("", root, []field{
 		{"nodes", func(path string, v any) { nodes = true; d.nodes(path, v, c) }},
@@ -92,7 +92,7 @@ func (d *decoder) config(root *object) *Config {
 		{"tls", func(path string, v any) {
 			d.sub(path, v, tlsExample, []field{{"ca_file", d.string(&c.CAFile, `"tls/ca.pem"`)}})
 			if o, ok := v.(*object); ok && o.values["ca_file"] == nil {
-				d.problem("%s.ca_file: missing; for example \"tls/ca.pem\", which `eider certificate init` makes", path)
+				d.problem("%s.ca_file: missing; for example \"tls/ca.pem\", which `eider certificate init` creates", path)
 			}
 		}},
 		{"upgrade_after", d.span(&c.UpgradeAfter, maxUpgradeAfter, "168h")},
@@ -125,7 +125,7 @@ func (d *decoder) config(root *object) *Config {
 				d.problem("%s.dir: missing; for example %s", path, backupExample)
 			}
 			if c.Backup.Every < MinBackupEvery {
-				d.problem("%s.every: %v is too often, each costs a copy of the store; at least %v", path, c.Backup.Every, MinBackupEvery)
+				d.problem("%s.every: %v is too short, since each backup copies the store; the minimum is %v", path, c.Backup.Every, MinBackupEvery)
 			}
 		}},
 		{"timeouts", func(path string, v any) {
@@ -167,7 +167,7 @@ func (d *decoder) config(root *object) *Config {
 		if c.Nodes[i].ProxyFrom == nil {
 			c.Nodes[i].ProxyFrom = proxies
 		}
-		if len(c.Nodes[i].ProxyFrom) == 0 { // [] is that of a node without proxies, where others have some
+		if len(c.Nodes[i].ProxyFrom) == 0 { // [] overrides the cluster's list
 			c.Nodes[i].ProxyFrom = nil
 		}
 		c.Nodes[i].ExternalURL = cmp.Or(c.Nodes[i].ExternalURL, external)
@@ -181,11 +181,11 @@ func (d *decoder) config(root *object) *Config {
 func (d *decoder) nodes(path string, v any, c *Config) {
 	list, ok := v.(*object)
 	if !ok {
-		d.problem("%s: %s is no object of node ids; for example %s", path, show(v), nodesExample)
+		d.problem("%s: %s is not an object with node IDs as keys; for example %s", path, describe(v), nodesExample)
 		return
 	}
 	if n := len(list.keys); n == 0 || n > MaxNodes {
-		d.problem("%s: %d nodes, a cluster has 1 to %d; for example %s", path, n, MaxNodes, nodesExample)
+		d.problem("%s: %d nodes, but a cluster needs 1 to %d; for example %s", path, n, MaxNodes, nodesExample)
 		return
 	}
 	for _, id := range sortedKeys(list.values) {
@@ -196,27 +196,27 @@ func (d *decoder) nodes(path string, v any, c *Config) {
 		}
 		value := list.values[id]
 		if old, ok := value.(string); ok {
-			d.problem("%s: %q is the oldest form, which named only the Raft address; write %q: {\"raft_loc\": %q, \"query_loc\": \"127.0.0.1:10053\"}", path, old, id, old)
+			d.problem("%s: %q is the obsolete form with only the Raft address; write %q: {\"raft_loc\": %q, \"query_loc\": \"127.0.0.1:10053\"}", path, old, id, old)
 			continue
 		}
 		o, ok := value.(*object)
 		if !ok {
-			d.problem("%s: %s is no object; for example %s", path, show(value), nodeExample)
+			d.problem("%s: %s is not an object; for example %s", path, describe(value), nodeExample)
 			continue
 		}
 		c.Nodes = append(c.Nodes, d.node(path, id, o))
 	}
 }
 
-// CheckID says what is wrong with a node id.
+// CheckID validates a node ID.
 func CheckID(id string) error {
-	if id == "" || len(id) > MaxID || strings.ContainsFunc(id, badIDRune) {
-		return fmt.Errorf("%q is no node id: 1 to %d letters, digits, '.', '-' or '_'; for example \"0\" or \"ns1\"", id, MaxID)
+	if id == "" || len(id) > MaxID || strings.ContainsFunc(id, isInvalidIDRune) {
+		return fmt.Errorf("invalid node ID %q; use 1 to %d letters, digits, '.', '-' or '_', for example \"0\" or \"ns1\"", id, MaxID)
 	}
 	return nil
 }
 
-func badIDRune(r rune) bool {
+func isInvalidIDRune(r rune) bool {
 	return !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '.' || r == '-' || r == '_')
 }
 
@@ -227,7 +227,7 @@ func (d *decoder) node(path, id string, o *object) Node {
 		{"raft_listen", d.string(&n.RaftListen, `"0.0.0.0:4321"`)},
 		{"query_loc", func(path string, v any) {
 			if list, ok := v.([]any); ok && len(list) == 0 {
-				n.QueryLoc = []string{} // said in so many words: it serves no DNS
+				n.QueryLoc = []string{} // the node explicitly serves no DNS
 				return
 			}
 			d.strings(path, v, &n.QueryLoc)
@@ -258,12 +258,12 @@ func (d *decoder) node(path, id string, o *object) Node {
 		{"dnstap", func(path string, v any) { d.dnstap(path, v, &n.Dnstap) }},
 	})
 	for _, need := range []struct{ key, example string }{{"raft_loc", "127.0.0.1:4321"}, {"query_loc", "127.0.0.1:10053"}} {
-		if _, there := o.values[need.key]; !there {
+		if _, exists := o.values[need.key]; !exists {
 			d.problem("%s.%s: missing; for example %q", path, need.key, need.example)
 		}
 	}
 	if len(n.QueryXDP) > 0 && n.QueryLoc != nil && len(n.QueryLoc) == 0 {
-		d.problem("%s.query_xdp: %q, and query_loc is [], so the node serves no DNS; give it an address there, too, for example \"127.0.0.1:10053\"", path, n.QueryXDP)
+		d.problem("%s.query_xdp: %q has no effect, since query_loc is []; set an address there, for example \"127.0.0.1:10053\"", path, n.QueryXDP)
 	}
 	d.stale(path, &n.Stale)
 	if n.AdminLoc == "" {
@@ -272,18 +272,18 @@ func (d *decoder) node(path, id string, o *object) Node {
 	return n
 }
 
-// logStore reads what the log is kept in.
+// logStore decodes log_store.
 func (d *decoder) logStore(to *string) func(string, any) {
 	return func(path string, v any) {
 		if v != LogBolt && v != LogWAL {
-			d.problem("%s: %s is neither %q nor %q", path, show(v), LogBolt, LogWAL)
+			d.problem("%s: %s is neither %q nor %q", path, describe(v), LogBolt, LogWAL)
 			return
 		}
 		*to = v.(string)
 	}
 }
 
-// staleLimit reads a duration, or that the SOA of each zone decides.
+// staleLimit decodes a duration or "expire".
 func (d *decoder) staleLimit(path string, v any, to *Stale) {
 	if v == staleExpire {
 		to.Expire = true
@@ -291,11 +291,11 @@ func (d *decoder) staleLimit(path string, v any, to *Stale) {
 	}
 	d.duration(&to.Limit, "1h")(path, v)
 	if to.Limit != 0 && to.Limit < time.Second {
-		d.problem("%s: \"%v\" is less than 1s, and so long an election may take; for example \"1h\", or \"expire\" for the EXPIRE of each zone's SOA", path, to.Limit)
+		d.problem("%s: \"%v\" is less than 1s, which an election may take; for example \"1h\", or \"expire\" for the EXPIRE of each zone's SOA", path, to.Limit)
 	}
 }
 
-// stale fills in what becomes of stale answers.
+// stale validates stale_answer and sets its default.
 func (d *decoder) stale(path string, s *Stale) {
 	limited := s.Limit > 0 || s.Expire
 	switch {
@@ -303,16 +303,16 @@ func (d *decoder) stale(path string, s *Stale) {
 		s.Answer = StaleEDE
 	case s.Answer == "":
 	case s.Answer != StaleAnswer && s.Answer != StaleEDE && s.Answer != StaleServfail:
-		d.problem("%s.stale_answer: %q is none of %q, %q, %q", path, s.Answer, StaleAnswer, StaleEDE, StaleServfail)
+		d.problem("%s.stale_answer: %q is not one of %q, %q, %q", path, s.Answer, StaleAnswer, StaleEDE, StaleServfail)
 	case s.Answer != StaleAnswer && !limited:
-		d.problem("%s.stale_answer: %q needs a stale_limit; for example \"1h\"", path, s.Answer)
+		d.problem("%s.stale_answer: %q requires stale_limit; for example \"1h\"", path, s.Answer)
 	}
 }
 
 func (d *decoder) labels(path string, v any, n *Node) {
 	o, ok := v.(*object)
 	if !ok {
-		d.problem("%s: %s is no object; for example {\"site\": \"north\"}", path, show(v))
+		d.problem("%s: %s is not an object; for example {\"site\": \"north\"}", path, describe(v))
 		return
 	}
 	if len(o.keys) > MaxLabels {
@@ -326,14 +326,14 @@ func (d *decoder) labels(path string, v any, n *Node) {
 		value := ""
 		d.string(&value, `"north"`)(join(path, key), o.values[key])
 		if !isLabel(key) || value != "" && !isLabel(value) {
-			d.problem("%s: %s: names and values of labels have 1 to %d printable octets", path, show(key+"="+value), MaxLabel)
+			d.problem("%s: %s: label names and values must have 1 to %d printable bytes", path, describe(key+"="+value), MaxLabel)
 			return
 		}
 		n.Labels[key] = value
 	}
 }
 
-// isLabel holds for text that a table of the status can show.
+// isLabel reports whether s can be displayed in a status table.
 func isLabel(s string) bool {
 	return s != "" && len(s) <= MaxLabel && !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) })
 }
@@ -341,7 +341,7 @@ func isLabel(s string) bool {
 func (d *decoder) sub(path string, v any, example string, fields []field) {
 	o, ok := v.(*object)
 	if !ok {
-		d.problem("%s: %s is no object; for example %s", path, show(v), example)
+		d.problem("%s: %s is not an object; for example %s", path, describe(v), example)
 		return
 	}
 	d.object(path, o, fields)
@@ -351,7 +351,7 @@ func (d *decoder) string(to *string, example string) func(string, any) {
 	return func(path string, v any) {
 		s, ok := v.(string)
 		if !ok || s == "" {
-			d.problem("%s: %s is not a string with something in it; for example %s", path, show(v), example)
+			d.problem("%s: %s is not a non-empty string; for example %s", path, describe(v), example)
 			return
 		}
 		*to = s
@@ -362,10 +362,11 @@ func (d *decoder) strings(path string, v any, to *[]string) {
 	if *to = oneOrMore(v); *to != nil {
 		return
 	}
-	d.problem("%s: %s is neither an address nor a list of them; for example \"127.0.0.1:10053\" or [\"127.0.0.1:10053\", \"[::1]:10053\"]", path, show(v))
+	d.problem("%s: %s is neither an address nor a list of them; for example \"127.0.0.1:10053\" or [\"127.0.0.1:10053\", \"[::1]:10053\"]", path, describe(v))
 }
 
-// oneOrMore is a text or a list of them; nil if it is neither, or one of them is empty.
+// oneOrMore converts a string or a list of strings. It returns nil for other values and if a string
+// is empty.
 func oneOrMore(v any) (out []string) {
 	list, ok := v.([]any)
 	if !ok {
@@ -381,22 +382,22 @@ func oneOrMore(v any) (out []string) {
 	return out
 }
 
-// interfaces reads names of network interfaces, as Linux takes them.
+// interfaces decodes the names of Linux network interfaces.
 func (d *decoder) interfaces(path string, v any, to *[]string) {
-	const maxName = 15 // octets
+	const maxName = 15 // bytes
 	*to = oneOrMore(v)
 	if *to == nil || slices.ContainsFunc(*to, func(s string) bool { return len(s) > maxName || strings.ContainsAny(s, "/: \t") }) {
-		d.problem("%s: %s is neither a network interface nor a list of them; for example [\"eth0\"], `ip link` shows what there is", path, show(v))
+		d.problem("%s: %s is neither a network interface nor a list of them; for example [\"eth0\"], see `ip link`", path, describe(v))
 		return
 	}
 	for i, name := range *to {
 		if slices.Contains((*to)[:i], name) {
-			d.problem("%s: %q is there twice; once is enough, for example [\"eth0\", \"eth1\"]", path, name)
+			d.problem("%s: duplicate interface %q; for example [\"eth0\", \"eth1\"]", path, name)
 		}
 	}
 }
 
-// join reads the addresses of nodes to join.
+// join decodes the join addresses.
 func (d *decoder) join(path string, v any, to *[]string) {
 	d.strings(path, v, to)
 	if err := checkJoin(*to); err != nil {
@@ -404,12 +405,12 @@ func (d *decoder) join(path string, v any, to *[]string) {
 	}
 }
 
-// prefixes reads a list of prefixes; an address stands for itself alone.
+// prefixes decodes a list of prefixes and addresses.
 func (d *decoder) prefixes(to *[]netip.Prefix) func(string, any) {
 	return func(path string, v any) {
 		list, ok := v.([]any)
 		if !ok || len(list) > MaxPrefixes {
-			d.problem("%s: %s is no list of at most %d prefixes; for example [\"192.0.2.0/24\", \"2001:db8::/32\"]", path, show(v), MaxPrefixes)
+			d.problem("%s: %s is not a list of at most %d prefixes; for example [\"192.0.2.0/24\", \"2001:db8::/32\"]", path, describe(v), MaxPrefixes)
 			return
 		}
 		*to = make([]netip.Prefix, 0, len(list))
@@ -425,7 +426,7 @@ func (d *decoder) prefixes(to *[]netip.Prefix) func(string, any) {
 	}
 }
 
-// parsePrefix reads a prefix, or an address, which stands for itself alone.
+// parsePrefix parses a prefix or a single address.
 func parsePrefix(text string) (netip.Prefix, error) {
 	p, err := netip.ParsePrefix(text)
 	if addr, addrErr := netip.ParseAddr(text); addrErr == nil && addr.Zone() == "" {
@@ -433,9 +434,9 @@ func parsePrefix(text string) (netip.Prefix, error) {
 	}
 	switch {
 	case err != nil || p.Addr().Is4In6():
-		return p, fmt.Errorf("%q is no prefix; for example \"192.0.2.0/24\"", text)
+		return p, fmt.Errorf("invalid prefix %q; for example \"192.0.2.0/24\"", text)
 	case p != p.Masked():
-		return p, fmt.Errorf("%q has bits set behind its length; for example %q", text, p.Masked())
+		return p, fmt.Errorf("%q has host bits set; for example %q", text, p.Masked())
 	}
 	return p, nil
 }
@@ -444,38 +445,38 @@ func (d *decoder) bool(to *bool, example string) func(string, any) {
 	return func(path string, v any) {
 		b, ok := v.(bool)
 		if !ok {
-			d.problem("%s: %s is neither true nor false; for example %s", path, show(v), example)
+			d.problem("%s: %s is neither true nor false; for example %s", path, describe(v), example)
 			return
 		}
 		*to = b
 	}
 }
 
-func (d *decoder) int(to *int, least, most int64, example string) func(string, any) {
+func (d *decoder) int(to *int, minimum, maximum int64, example string) func(string, any) {
 	return func(path string, v any) {
 		number, ok := v.(json.Number)
 		n, err := number.Int64()
-		if !ok || err != nil || n < least || n > most {
-			d.problem("%s: %s is not a whole number from %d to %d; for example %s", path, show(v), least, most, example)
+		if !ok || err != nil || n < minimum || n > maximum {
+			d.problem("%s: %s is not an integer from %d to %d; for example %s", path, describe(v), minimum, maximum, example)
 			return
 		}
 		*to = int(n)
 	}
 }
 
-// maxUpgradeAfter is the longest time between an upgrade and its end: a year.
+// maxUpgradeAfter is the maximum of upgrade_after.
 const maxUpgradeAfter = 366 * 24 * time.Hour
 
-// maxDeletedFor is the longest time deleted zones are kept for: ten years.
+// maxDeletedFor is the maximum of limits.deleted_for.
 const maxDeletedFor = 10 * 366 * 24 * time.Hour
 
-// span is a duration that may be 0, up to most.
-func (d *decoder) span(to *time.Duration, most time.Duration, example string) func(string, any) {
+// span decodes a duration from 0 to limit.
+func (d *decoder) span(to *time.Duration, limit time.Duration, example string) func(string, any) {
 	return func(path string, v any) {
 		s, _ := v.(string)
 		t, err := time.ParseDuration(s)
-		if err != nil || t < 0 || t > most {
-			d.problem("%s: %s is not a duration from 0s to %s; for example %q", path, show(v), most, example)
+		if err != nil || t < 0 || t > limit {
+			d.problem("%s: %s is not a duration from 0s to %s; for example %q", path, describe(v), limit, example)
 			return
 		}
 		*to = t
@@ -487,7 +488,7 @@ func (d *decoder) duration(to *time.Duration, example string) func(string, any) 
 		s, _ := v.(string)
 		t, err := time.ParseDuration(s)
 		if err != nil || t <= 0 {
-			d.problem("%s: %s is not a duration above zero; for example %q", path, show(v), example)
+			d.problem("%s: %s is not a positive duration; for example %q", path, describe(v), example)
 			return
 		}
 		*to = t

@@ -5,19 +5,19 @@ import (
 	"strings"
 )
 
-// Dnstap says where a node sends the queries it answers, with their replies.
+// Dnstap configures where a node sends its queries and responses.
 type Dnstap struct {
-	To     string // path of a unix socket, or host:port; empty: nowhere
-	Sample int    // one query of so many
+	To     string // path of a Unix socket, or host:port; empty disables dnstap
+	Sample int    // send every nth query
 }
 
 const (
 	dnstapExample = `{"to": "/run/dnstap.sock"}`
-	// maxSample keeps a slip from sampling nothing.
+	// maxSample prevents a typo from effectively disabling dnstap.
 	maxSample = 1_000_000
 )
 
-// Address is where the reader listens, as net.Dial has it.
+// Address returns the arguments for net.Dial.
 func (t Dnstap) Address() (network, address string) {
 	if IsSocketPath(t.To) {
 		return "unix", t.To
@@ -38,24 +38,24 @@ func (d *decoder) dnstap(path string, v any, to *Dnstap) {
 		}
 		return
 	}
-	if kind, address, there := strings.Cut(to.To, "://"); there { // CoreDNS has it so
-		d.problem("%s.to: %q begins with %q, which is not needed; for example %q", path, to.To, kind+"://", address)
+	if kind, address, exists := strings.Cut(to.To, "://"); exists { // the syntax of CoreDNS
+		d.problem("%s.to: %q must not start with %q; for example %q", path, to.To, kind+"://", address)
 		return
 	}
 	if IsSocketPath(to.To) {
 		if len(to.To) > MaxSocketPath {
-			d.problem("%s.to: %q has %d octets and the path of a unix socket at most %d; for example \"/run/dnstap.sock\"", path, to.To, len(to.To), MaxSocketPath)
+			d.problem("%s.to: %q has %d bytes, but the limit for a Unix socket is %d; for example \"/run/dnstap.sock\"", path, to.To, len(to.To), MaxSocketPath)
 		}
 		return
 	}
 	if host, _, err := net.SplitHostPort(to.To); err == nil && strings.TrimSpace(host) == "" {
-		d.problem("%s.to: %q names no host to send to; for example \"127.0.0.1:6000\"", path, to.To)
+		d.problem("%s.to: %q has no host; for example \"127.0.0.1:6000\"", path, to.To)
 	} else if _, why := parseLoc(to.To, "tcp", true); why != "" {
 		d.problem("%s.to: %q %s; for example \"192.0.2.9:6000\", or the path of a socket", path, to.To, why)
 	}
 }
 
-// dnstap is Dnstap in the file.
+// dnstap is the JSON form of Dnstap.
 type dnstap struct {
 	To     string `json:"to"`
 	Sample int    `json:"sample"`

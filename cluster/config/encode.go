@@ -6,8 +6,8 @@ import (
 	"net/netip"
 )
 
-// MarshalJSON writes the effective configuration in the form of the file, defaults
-// included; Parse reads it back to an equal Config.
+// MarshalJSON returns the effective configuration, including defaults, in the format of the file.
+// Parse turns it into an equal Config.
 func (c *Config) MarshalJSON() ([]byte, error) {
 	type node struct {
 		RaftLoc  string            `json:"raft_loc"`
@@ -38,7 +38,7 @@ func (c *Config) MarshalJSON() ([]byte, error) {
 		Answer   string            `json:"stale_answer,omitempty"`
 		Dnstap   *dnstap           `json:"dnstap,omitempty"`
 	}
-	var nodes bytes.Buffer // by hand, since a map would lose the order of ids
+	var nodes bytes.Buffer // a map would lose the order of the IDs
 	nodes.WriteByte('{')
 	for i, n := range c.Nodes {
 		key, err := json.Marshal(n.ID)
@@ -103,11 +103,11 @@ func (c *Config) MarshalJSON() ([]byte, error) {
 		Every string `json:"every"`
 		Keep  int    `json:"keep"`
 	}
-	var kept *backup
+	var backups *backup
 	if b := c.Backup; b.Dir != "" {
-		kept = &backup{b.Dir, b.Every.String(), b.Keep}
+		backups = &backup{b.Dir, b.Every.String(), b.Keep}
 	}
-	upgrade := "" // builds that do not know the key read what was made without it
+	upgrade := "" // omitted by default, so that older releases can read the output
 	if c.UpgradeAfter != DefaultUpgradeAfter {
 		upgrade = c.UpgradeAfter.String()
 	}
@@ -135,7 +135,7 @@ func (c *Config) MarshalJSON() ([]byte, error) {
 		Timeouts  timeouts         `json:"timeouts"`
 		Limits    limits           `json:"limits"`
 	}{
-		c.Cluster, nodes.Bytes(), c.AutoZone, c.AutoJoin, upgrade, c.Plaintext, secure, c.Join, c.Expect, c.HTTPAuth, c.HTTPPlaintext, c.SecretFile, c.SecondFactor, c.OpenID.json(), c.PrimaryCAFile, acl(c.QueryACL), c.CheckAllow, c.Resolvers, kept,
+		c.Cluster, nodes.Bytes(), c.AutoZone, c.AutoJoin, upgrade, c.Plaintext, secure, c.Join, c.Expect, c.HTTPAuth, c.HTTPPlaintext, c.SecretFile, c.SecondFactor, c.OpenID.json(), c.PrimaryCAFile, acl(c.QueryACL), c.CheckAllow, c.Resolvers, backups,
 		timeouts{t.Propose.String(), t.Heartbeat.String(), t.Election.String(), t.LeaderLease.String(), t.Commit.String()},
 		limits{
 			l.UDPSize, l.TCPConnections, l.TCPPerClient, l.Transfers, l.TransferRate, l.PullMemory, l.Workers, l.WorkerNice, l.TuneThreads,
@@ -144,7 +144,7 @@ func (c *Config) MarshalJSON() ([]byte, error) {
 	})
 }
 
-// oneOrAll writes a list of one as what is in it.
+// oneOrAll encodes a list with one element as that element.
 func oneOrAll(list []string) any {
 	if len(list) == 1 {
 		return list[0]
@@ -152,7 +152,7 @@ func oneOrAll(list []string) any {
 	return list
 }
 
-// oneOrNone is oneOrAll for a list that is left out when it is empty.
+// oneOrNone is like oneOrAll, but returns nil for an empty list.
 func oneOrNone(list []string) any {
 	if len(list) == 0 {
 		return nil
@@ -160,7 +160,7 @@ func oneOrNone(list []string) any {
 	return oneOrAll(list)
 }
 
-// limit is the value of stale_limit, empty if there is none.
+// limit returns the value of stale_limit, or "".
 func (s Stale) limit() string {
 	switch {
 	case s.Expire:

@@ -12,49 +12,49 @@ import (
 	"strings"
 )
 
-// What a new cluster listens at unless told otherwise.
+// Default ports of a new cluster.
 const (
 	initialRaftPort     = 4321
 	initialQueryPort    = 53
-	initialOperatorPort = 8053 // further nodes of one machine take the next ones
-	initialHTTPPort     = 8080 // so do they here
+	initialOperatorPort = 8053 // further nodes on the same host use the following ports
+	initialHTTPPort     = 8080 // likewise
 )
 
-// Names of the files of a new cluster, within one folder.
+// File names of a new cluster, relative to its directory.
 const (
 	InitialCAFile = "tls/ca.pem"
 	FileName      = "cluster-config.json"
 )
 
-// ParseInitialNode reads ID=HOST[:RAFTPORT[:DNSPORT[:OPERATORPORT]]], a node of a new cluster. An IPv6
-// address stands in brackets.
+// ParseInitialNode parses a node of a new cluster: ID=HOST[:RAFTPORT[:DNSPORT[:OPERATORPORT]]]. An
+// IPv6 address must be in brackets.
 func ParseInitialNode(text string) (Node, error) {
-	bad := func(why string) (Node, error) {
-		return Node{}, fmt.Errorf("%q %s; it is ID=HOST[:RAFTPORT[:DNSPORT[:OPERATORPORT]]], for example ns1=192.0.2.1, or ns1=[2001:db8::1]:4321:53", text, why)
+	invalid := func(why string) (Node, error) {
+		return Node{}, fmt.Errorf("%q %s; expected ID=HOST[:RAFTPORT[:DNSPORT[:OPERATORPORT]]], for example ns1=192.0.2.1 or ns1=[2001:db8::1]:4321:53", text, why)
 	}
-	id, place, ok := strings.Cut(text, "=")
+	id, addr, ok := strings.Cut(text, "=")
 	if !ok {
-		return bad("has no =")
+		return invalid("has no =")
 	}
 	if err := CheckID(id); err != nil {
 		return Node{}, err
 	}
 	var host, ports string
-	if rest, bracket := strings.CutPrefix(place, "["); bracket {
+	if rest, bracket := strings.CutPrefix(addr, "["); bracket {
 		if host, ports, ok = strings.Cut(rest, "]"); !ok || ports != "" && ports[0] != ':' {
-			return bad("has an address without its ]")
+			return invalid("has an address without a closing ]")
 		}
 		if ip, err := netip.ParseAddr(host); err != nil || !ip.Is6() {
-			return bad("has no IPv6 address in its brackets")
+			return invalid("has no IPv6 address in its brackets")
 		}
 		ports = strings.TrimPrefix(ports, ":")
-	} else if _, err := netip.ParseAddr(place); err == nil && strings.Contains(place, ":") {
-		return bad("has an IPv6 address without brackets")
+	} else if _, err := netip.ParseAddr(addr); err == nil && strings.Contains(addr, ":") {
+		return invalid("has an IPv6 address without brackets")
 	} else {
-		host, ports, _ = strings.Cut(place, ":")
+		host, ports, _ = strings.Cut(addr, ":")
 	}
 	if host == "" {
-		return bad("names no host")
+		return invalid("has no host")
 	}
 	n := Node{ID: id, Voter: true}
 	raft, query := strconv.Itoa(initialRaftPort), strconv.Itoa(initialQueryPort)
@@ -66,22 +66,21 @@ func ParseInitialNode(text string) (Node, error) {
 			n.OperatorLoc = net.JoinHostPort(host, list[2])
 		}
 		if len(list) > 3 {
-			return bad("has more than three ports (an IPv6 address needs brackets)")
+			return invalid("has more than three ports (an IPv6 address needs brackets)")
 		}
 	}
 	n.RaftLoc = net.JoinHostPort(host, raft)
 	if ip, err := netip.ParseAddr(host); err == nil && ip.IsUnspecified() {
-		return bad("names no address the other nodes could reach it at")
+		return invalid("has no address that other nodes can reach")
 	} else if err != nil && host != "localhost" {
-		host = "" // a name may stand for several addresses: DNS is answered at all the machine has
+		host = "" // a name may have several addresses, so listen on all
 	}
 	n.QueryLoc = []string{net.JoinHostPort(host, query)}
 	return n, nil
 }
 
-// InitialConfig is the text of the config of a new cluster, one and the same for all its nodes: mutual
-// TLS, a port for operators on each node, and a secret for keys. It is read back before it is
-// given, so all that is wrong with nodes is in the error.
+// InitialConfig returns the configuration file for all nodes of a new cluster, with mutual TLS,
+// operator ports and a secret file. It parses the result, so the error lists all problems of nodes.
 func InitialConfig(cluster string, nodes []Node) ([]byte, *Config, error) {
 	if len(nodes) == 0 {
 		return nil, nil, errors.New("a cluster needs a node")
@@ -89,12 +88,12 @@ func InitialConfig(cluster string, nodes []Node) ([]byte, *Config, error) {
 	seen := map[string]bool{}
 	for _, n := range nodes {
 		if seen[n.ID] {
-			return nil, nil, fmt.Errorf("node %q is there twice; every node has an id of its own", n.ID)
+			return nil, nil, fmt.Errorf("duplicate node ID %q; every node needs its own", n.ID)
 		}
 		seen[n.ID] = true
 	}
 	nodes = slices.Clone(nodes)
-	slices.SortFunc(nodes, func(a, b Node) int { // SortIDs knows the order of two
+	slices.SortFunc(nodes, func(a, b Node) int { // in the order of SortIDs
 		if ids := []string{a.ID, b.ID}; a.ID != b.ID {
 			if SortIDs(ids); ids[0] == a.ID {
 				return -1
@@ -120,8 +119,7 @@ func InitialConfig(cluster string, nodes []Node) ([]byte, *Config, error) {
 	return b.Bytes(), conf, err
 }
 
-// setOperatorLocs gives each node without one a port for operators that no other listener of its
-// machine has.
+// setOperatorLocs assigns a free operator port to each node that has none.
 func setOperatorLocs(nodes []Node) {
 	used := map[string]bool{}
 	for _, n := range nodes {
@@ -138,18 +136,17 @@ func setOperatorLocs(nodes []Node) {
 		if loc != "" {
 			continue
 		}
-		for port := initialOperatorPort; loc == "" || used[loc]; port++ { // at most three times as often as there are nodes
+		for port := initialOperatorPort; loc == "" || used[loc]; port++ { // at most three iterations per node
 			loc = net.JoinHostPort(host, strconv.Itoa(port))
 		}
 		nodes[i].OperatorLoc, used[loc] = loc, true
 	}
 }
 
-// setHTTPLocs gives each node a port on loopback for metrics and health that no other listener of
-// its machine has.
+// setHTTPLocs assigns each node a loopback port for metrics and health that is free on its host.
 func setHTTPLocs(nodes []Node) {
-	used := map[string]bool{} // by machine and port
-	at := func(n *Node, port string) string { return net.JoinHostPort(machineOf(n.RaftLoc), port) }
+	used := map[string]bool{} // by host and port
+	at := func(n *Node, port string) string { return net.JoinHostPort(hostOf(n.RaftLoc), port) }
 	for i := range nodes {
 		for _, loc := range []string{nodes[i].RaftLoc, nodes[i].QueryLoc[0], nodes[i].OperatorLoc} {
 			_, port, _ := net.SplitHostPort(loc)
@@ -158,7 +155,7 @@ func setHTTPLocs(nodes []Node) {
 	}
 	for i := range nodes {
 		port := initialHTTPPort
-		for used[at(&nodes[i], strconv.Itoa(port))] { // at most four times as often as there are nodes
+		for used[at(&nodes[i], strconv.Itoa(port))] { // at most four iterations per node
 			port++
 		}
 		used[at(&nodes[i], strconv.Itoa(port))] = true

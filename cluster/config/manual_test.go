@@ -12,8 +12,8 @@ import (
 
 const manualPage = "../../docs/configuration.md"
 
-// manualKeys are the keys in the first column of the page's tables, with their default if that is a
-// value.
+// manualKeys returns the keys in the tables of manualPage, with their defaults if these are literal
+// values.
 func manualKeys(t *testing.T) map[string]string {
 	t.Helper()
 	text, err := os.ReadFile(manualPage)
@@ -43,21 +43,20 @@ func manualKeys(t *testing.T) map[string]string {
 	return keys
 }
 
-// docs/configuration.md has every key the file may have, and no other. The keys are those an error
-// about an unknown one names.
+// docs/configuration.md lists exactly the valid keys, as the errors for unknown keys name them.
 func TestManualHasEveryKey(t *testing.T) {
 	const unknown = `{"?": 0}`
 	_, err := Parse([]byte(`{"?": 0, "nodes": {"ID": {"?": 0, "dnstap": `+unknown+`}}, "tls": `+unknown+`, "openid": `+unknown+`, "query_acl": `+unknown+`, "backup": `+unknown+`, "timeouts": `+unknown+`, "limits": `+unknown+`}`), "f")
 	if err == nil {
-		t.Fatal("unknown keys were taken")
+		t.Fatal("unknown keys were accepted")
 	}
 	read := map[string]bool{}
-	for _, m := range regexp.MustCompile(`(\S*)\?: unknown key.*the keys here are (.*)`).FindAllStringSubmatch(err.Error(), -1) {
+	for _, m := range regexp.MustCompile(`(\S*)\?: unknown key.*valid keys: (.*)`).FindAllStringSubmatch(err.Error(), -1) {
 		for _, key := range strings.Split(m[2], ", ") {
 			read[m[1]+key] = true
 		}
 	}
-	for key := range maps.Clone(read) { // an object is named by what is in it
+	for key := range maps.Clone(read) { // the manual lists only the keys inside an object
 		if parent, _, ok := strings.Cut(key, "."); ok && parent != "nodes" {
 			delete(read, parent)
 		}
@@ -71,12 +70,12 @@ func TestManualHasEveryKey(t *testing.T) {
 	}
 	for _, key := range got {
 		if !slices.Contains(want, key) {
-			t.Errorf("%s explains %s, and no file may have it", manualPage, key)
+			t.Errorf("%s explains the unknown key %s", manualPage, key)
 		}
 	}
 }
 
-// A file with all the defaults the page names is one that says nothing.
+// A file with all documented defaults is equal to a minimal file.
 func TestManualHasTheDefaults(t *testing.T) {
 	groups := map[string][]string{}
 	for key, value := range manualKeys(t) {
@@ -91,7 +90,7 @@ func TestManualHasTheDefaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	bare.Nodes[0].LogStore = bare.Nodes[0].KeptIn()
+	bare.Nodes[0].LogStore = bare.Nodes[0].LogEngine()
 	for group, values := range groups {
 		if list := strings.Join(values, ", "); group == "" {
 			file += ", " + list
@@ -104,6 +103,6 @@ func TestManualHasTheDefaults(t *testing.T) {
 		t.Fatalf("the defaults in the page: %v\n%s", err, file)
 	}
 	if !reflect.DeepEqual(full, bare) {
-		t.Errorf("the defaults of %s give\n%+v\nand a file that says nothing\n%+v", manualPage, full, bare)
+		t.Errorf("the defaults of %s give\n%+v\nbut a minimal file gives\n%+v", manualPage, full, bare)
 	}
 }

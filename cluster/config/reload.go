@@ -7,14 +7,13 @@ import (
 	"slices"
 )
 
-// Reloaded is c with all of next that node id takes over while it runs; what else next says waits
-// for its next start. It is the one place that says which is which: the page docs/configuration.md
-// is held to it.
+// Reloaded returns c with those settings of next that node id can apply while it runs. The others
+// require a restart. A test compares this list with docs/configuration.md.
 func (c *Config) Reloaded(next *Config, id string) *Config {
 	out := *c
 	out.QueryACL, out.CheckAllow, out.Backup, out.AutoZone = next.QueryACL, next.CheckAllow, next.Backup, next.AutoZone
 	out.SecondFactor, out.OpenID, out.Resolvers = next.SecondFactor, next.OpenID, next.Resolvers
-	out.AutoJoin = next.AutoJoin && c.TLS() // as checkTLS has it: the cluster port is in plain text until the next start
+	out.AutoJoin = next.AutoJoin && c.TLS() // the cluster port stays unencrypted until a restart
 	from, to := &next.Limits, &out.Limits
 	to.RRL, to.RRLSlip, to.RRLExempt = from.RRL, from.RRLSlip, from.RRLExempt
 	to.TCPConnections, to.TCPPerClient = from.TCPConnections, from.TCPPerClient
@@ -28,8 +27,8 @@ func (c *Config) Reloaded(next *Config, id string) *Config {
 	return &out
 }
 
-// reload takes over what a node does of next. Certificates are taken where there were some: with
-// the first one listeners change, and those of the cluster port go with its CA.
+// reload copies the reloadable settings of next. Certificates can only be replaced: adding the
+// first changes listeners, and those of the cluster port depend on the CA.
 func (n *Node) reload(next *Node, sameCA bool) {
 	n.ProxyFrom, n.Stale, n.Labels, n.Dnstap, n.AuditFile = next.ProxyFrom, next.Stale, next.Labels, next.Dnstap, next.AuditFile
 	n.ExternalURL = next.ExternalURL
@@ -44,14 +43,13 @@ func (n *Node) reload(next *Node, sameCA bool) {
 	}
 }
 
-// Difference is one key that two configs have different values of.
+// Difference is a key whose value differs between two configurations.
 type Difference struct {
-	Key      string // as "limits.rrl"; of a node "nodes.0.labels"
-	From, To string // JSON; empty: it is not there, nor has it a default
+	Key      string // such as "limits.rrl" or "nodes.0.labels"
+	From, To string // JSON; empty if the key is unset and has no default
 }
 
-// Differences are those that mean something to node id, in the order of their keys: what is said of
-// other nodes is for them.
+// Differences returns the differences that affect node id, sorted by key. It ignores other nodes.
 func Differences(from, to *Config, id string) []Difference {
 	a, b := from.flat(id), to.flat(id)
 	keys := maps.Clone(a)
@@ -65,18 +63,18 @@ func Differences(from, to *Config, id string) []Difference {
 	return out
 }
 
-// flat is the value of each key, as JSON.
+// flat returns the JSON value of each key, without other nodes than id.
 func (c *Config) flat(id string) map[string]string {
 	one := *c
 	one.Nodes = slices.DeleteFunc(slices.Clone(c.Nodes), func(n Node) bool { return n.ID != id })
 	out := map[string]string{}
 	text, err := json.Marshal(&one)
 	if err != nil {
-		panic(fmt.Sprintf("config: a config has no JSON: %v", err)) // it has texts, numbers and lists alone
+		panic(fmt.Sprintf("config: cannot encode the configuration: %v", err)) // all its types are encodable
 	}
 	var tree map[string]json.RawMessage
 	if err := json.Unmarshal(text, &tree); err != nil {
-		panic(fmt.Sprintf("config: its own JSON cannot be read: %v", err))
+		panic(fmt.Sprintf("config: cannot decode the encoded configuration: %v", err))
 	}
 	flatten(out, "", tree)
 	return out
@@ -84,9 +82,9 @@ func (c *Config) flat(id string) map[string]string {
 
 func flatten(out map[string]string, path string, tree map[string]json.RawMessage) {
 	for key, value := range tree {
-		var within map[string]json.RawMessage
-		if key != "labels" && json.Unmarshal(value, &within) == nil && within != nil {
-			flatten(out, join(path, key), within)
+		var nested map[string]json.RawMessage
+		if key != "labels" && json.Unmarshal(value, &nested) == nil && nested != nil {
+			flatten(out, join(path, key), nested)
 			continue
 		}
 		out[join(path, key)] = string(value)

@@ -10,16 +10,16 @@ import (
 	"testing"
 )
 
-// everything is a config with all that a running node may be told anew.
-const everything = `{
+// baseConfig is a configuration in which all reloadable features are in use.
+const baseConfig = `{
 	"cluster": "a", "secret_file": "a", "openid": {"issuer": "https://a.test", "client_id": "a", "secret_file": "a", "roles": {"a": "admin"}}, "primary_ca_file": "a", "query_acl": {"deny": ["192.0.2.1"]}, "backup": {"dir": "a"}, "tls": {"ca_file": "a/ca.pem"},
 	"nodes": {
 		"0": {"raft_loc": "127.0.0.1:1", "query_loc": "127.0.0.1:2", "query_tls_loc": "127.0.0.1:3", "query_cert_file": "a", "query_key_file": "a",
 			"operator_loc": "127.0.0.1:4", "http_loc": "127.0.0.1:5", "http_cert_file": "a", "http_key_file": "a", "dnstap": {"to": "/a"}, "stale_limit": "1h"},
 		"1": {"raft_loc": "127.0.0.1:11", "query_loc": "127.0.0.1:12"}}}`
 
-// another is for each key of docs/configuration.md a value that is not that of everything.
-var another = map[string]string{
+// changedValues has, for each key in docs/configuration.md, a value that differs from baseConfig.
+var changedValues = map[string]string{
 	"nodes": `{"0": {"raft_loc": "127.0.0.1:1", "query_loc": "127.0.0.1:9"}}`, "cluster": `"b"`, "tls.ca_file": `"b/ca.pem"`, "plaintext": `true`, "secret_file": `"b"`,
 	"external_url":  `"https://b.test"`,
 	"second_factor": `"admins"`, "auto_zone": `true`, "auto_join": `true`, "upgrade_after": `"9h"`, "join": `["127.0.0.1:9"]`, "expect": `1`, "log_store": `"bolt"`, "http_plaintext": `true`, "http_auth": `true`,
@@ -43,11 +43,11 @@ var another = map[string]string{
 	"limits.trailing_entries": `9`, "limits.snapshot_entries": `9`, "limits.verify_every": `"9h"`, "limits.deleted_for": `"9h"`, "limits.deleted_memory": `67108864`,
 }
 
-// with is everything with another value of one key.
-func with(t *testing.T, key, value string) *Config {
+// withValue returns baseConfig with one key changed.
+func withValue(t *testing.T, key, value string) *Config {
 	t.Helper()
 	var tree map[string]any
-	if err := json.Unmarshal([]byte(everything), &tree); err != nil {
+	if err := json.Unmarshal([]byte(baseConfig), &tree); err != nil {
 		t.Fatal(err)
 	}
 	at, parts := tree, strings.Split(strings.Replace(key, ".ID.", ".0.", 1), ".")
@@ -59,7 +59,7 @@ func with(t *testing.T, key, value string) *Config {
 	}
 	at[parts[len(parts)-1]] = json.RawMessage(value)
 	nodes, _ := tree["nodes"].(map[string]any)
-	switch key { // that need others
+	switch key { // keys that depend on others
 	case "plaintext":
 		delete(tree, "tls")
 		delete(nodes["0"].(map[string]any), "operator_loc")
@@ -81,8 +81,8 @@ func with(t *testing.T, key, value string) *Config {
 	return c
 }
 
-// docs/configuration.md says of each key whether a running node takes it over, and it is so.
-func TestManualSaysWhatIsReloaded(t *testing.T) {
+// docs/configuration.md lists exactly the keys that Reloaded applies.
+func TestManualListsReloadedKeys(t *testing.T) {
 	page, err := os.ReadFile(manualPage)
 	if err != nil {
 		t.Fatal(err)
@@ -96,66 +96,66 @@ func TestManualSaysWhatIsReloaded(t *testing.T) {
 	for _, name := range regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(list, -1) {
 		listed = append(listed, name[1])
 	}
-	old, err := Parse([]byte(everything), "everything")
+	old, err := Parse([]byte(baseConfig), "base")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for key := range manualKeys(t) {
-		value, ok := another[key]
+		value, ok := changedValues[key]
 		if !ok {
-			t.Errorf("%s: give it a value in `another`, so that it is seen whether a running node takes it over", key)
+			t.Errorf("%s: add a value to changedValues, to test whether the key is reloaded", key)
 			continue
 		}
-		next := with(t, key, value)
+		next := withValue(t, key, value)
 		if len(Differences(old, next, "0")) == 0 {
-			t.Errorf("%s: the value in `another` makes no difference", key)
+			t.Errorf("%s: the value in changedValues makes no difference", key)
 		}
-		now := len(Differences(old.Reloaded(next, "0"), next, "0")) == 0
+		reloaded := len(Differences(old.Reloaded(next, "0"), next, "0")) == 0
 		name := strings.TrimPrefix(key, "nodes.ID.")
 		group, _, _ := strings.Cut(name, ".")
-		if said := slices.Contains(listed, name) || slices.Contains(listed, group); said != now {
-			t.Errorf("%s: that a running node takes it over is %t, and %s says %t", key, now, manualPage, said)
+		if documented := slices.Contains(listed, name) || slices.Contains(listed, group); documented != reloaded {
+			t.Errorf("%s: reloaded is %t, but %s says %t", key, reloaded, manualPage, documented)
 		}
 	}
 	for _, name := range listed {
 		if !slices.ContainsFunc(slices.Collect(func(yield func(string) bool) {
-			for key := range another {
+			for key := range changedValues {
 				if !yield(strings.TrimPrefix(key, "nodes.ID.")) {
 					return
 				}
 			}
 		}), func(key string) bool { return key == name || strings.HasPrefix(key, name+".") }) {
-			t.Errorf("%s lists %s, which is no key", manualPage, name)
+			t.Errorf("%s lists the unknown key %s", manualPage, name)
 		}
 	}
 }
 
 func TestDifferences(t *testing.T) {
-	old, err := Parse([]byte(everything), "everything")
+	old, err := Parse([]byte(baseConfig), "base")
 	if err != nil {
 		t.Fatal(err)
 	}
-	next := with(t, "limits.rrl", "9")
+	next := withValue(t, "limits.rrl", "9")
 	next.Nodes[1].QueryLoc = []string{"127.0.0.1:99"} // another node's
 	next.Nodes[0].Labels = map[string]string{"site": "b"}
 	next.Nodes[0].CertFile, next.CAFile = "b", "b"
-	kept := old.Reloaded(next, "0")
-	if got, want := fmt.Sprint(Differences(old, kept, "0")), `[{limits.rrl 200 9} {nodes.0.labels  {"site":"b"}}]`; got != want {
+	reloaded := old.Reloaded(next, "0")
+	if got, want := fmt.Sprint(Differences(old, reloaded, "0")), `[{limits.rrl 200 9} {nodes.0.labels  {"site":"b"}}]`; got != want {
 		t.Errorf("now:\n got %s\nwant %s", got, want)
 	}
-	if got, want := fmt.Sprint(Differences(kept, next, "0")), `[{nodes.0.cert_file "a/node-0.pem" "b"} {tls.ca_file "a/ca.pem" "b"}]`; got != want {
+	if got, want := fmt.Sprint(Differences(reloaded, next, "0")), `[{nodes.0.cert_file "a/node-0.pem" "b"} {tls.ca_file "a/ca.pem" "b"}]`; got != want {
 		t.Errorf("at the next start:\n got %s\nwant %s", got, want)
 	}
 }
 
-// Who adds "tls" and "auto_join" to a running cluster in plain text must not let anybody in before
-// it speaks TLS.
+// If "tls" and "auto_join" are added to a running cluster, auto_join waits for the restart that
+// enables TLS.
 func TestAutoJoinWaitsForTLS(t *testing.T) {
-	plain, err := Parse([]byte(top(`"auto_zone": false`)), "plain")
+	plain, err := Parse([]byte(withGlobal(`"auto_zone": false`)), "plain")
 	if err != nil {
 		t.Fatal(err)
 	}
-	next, err := Parse([]byte(top(`"auto_zone": true, "auto_join": true, "tls": {"ca_file": "tls/ca.pem"}`)), "next")
+	next, err := Parse([]byte(withGlobal(`"auto_zone": true, "auto_join": true, "tls": {"ca_file": "tls/ca.pem"}`)), "next")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -163,7 +163,7 @@ func TestAutoJoinWaitsForTLS(t *testing.T) {
 	if got.AutoJoin || !got.AutoZone {
 		t.Errorf("auto_join is %v, auto_zone %v", got.AutoJoin, got.AutoZone)
 	}
-	if waits := Differences(got, next, "0"); !slices.ContainsFunc(waits, func(d Difference) bool { return d.Key == "auto_join" }) {
-		t.Errorf("it is not said that auto_join waits: %v", waits)
+	if pending := Differences(got, next, "0"); !slices.ContainsFunc(pending, func(d Difference) bool { return d.Key == "auto_join" }) {
+		t.Errorf("auto_join is not reported as pending: %v", pending)
 	}
 }

@@ -2,17 +2,17 @@ package config
 
 import "net/netip"
 
-// MaxResolvers is the most resolvers of a config. They are asked one after the other.
+// MaxResolvers is the maximum number of resolvers. They are tried in order.
 const MaxResolvers = 8
 
 const resolversExample = `["192.0.2.53", "[2001:db8::53]:5353"]`
 
-// resolvers reads addresses, with a port if it is not 53.
+// resolvers decodes addresses with an optional port; the default is 53.
 func (d *decoder) resolvers(to *[]netip.AddrPort) func(string, any) {
 	return func(path string, v any) {
 		list, ok := v.([]any)
 		if !ok || len(list) > MaxResolvers {
-			d.problem("%s: %s is no list of at most %d addresses; for example %s", path, show(v), MaxResolvers, resolversExample)
+			d.problem("%s: %s is not a list of at most %d addresses; for example %s", path, describe(v), MaxResolvers, resolversExample)
 			return
 		}
 		*to = nil
@@ -23,7 +23,7 @@ func (d *decoder) resolvers(to *[]netip.AddrPort) func(string, any) {
 				at, err = netip.AddrPortFrom(a, 53), nil
 			}
 			if err != nil || at.Port() == 0 {
-				d.problem("%s[%d]: %s is no address, or one with a port; for example %s", path, i, show(item), resolversExample)
+				d.problem("%s[%d]: %s is not an IP address with an optional port; for example %s", path, i, describe(item), resolversExample)
 				continue
 			}
 			*to = append(*to, at)

@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// Who has to have a second factor to sign in by name and password.
+// Users who need a second factor to sign in with a password.
 const (
-	FactorAdmins   = "admins" // those who may do everything
+	FactorAdmins   = "admins" // users with the role admin
 	FactorEveryone = "everyone"
-	factorOptional = "optional" // nobody, as the file has it
+	factorOptional = "optional" // none; only used in the file
 )
 
 func (d *decoder) secondFactor(to *string) func(string, any) {
@@ -22,34 +22,34 @@ func (d *decoder) secondFactor(to *string) func(string, any) {
 		case FactorAdmins, FactorEveryone:
 			*to = v.(string)
 		default:
-			d.problem("%s: %s is none of \"optional\", \"admins\" and \"everyone\"", path, show(v))
+			d.problem("%s: %s is not one of \"optional\", \"admins\", \"everyone\"", path, describe(v))
 		}
 	}
 }
 
-// OpenID says which OpenID provider people sign in at, and what it has them do here.
+// OpenID configures sign-in through an OpenID Connect identity provider.
 type OpenID struct {
-	Issuer     string // its URL; empty: there is none
+	Issuer     string // URL; empty disables OpenID
 	ClientID   string
-	SecretFile string            // holds the secret of the client
-	Name       string            // the claim that names a person
-	Groups     string            // the claim that has their groups
-	Scopes     []string          // asked for besides openid
+	SecretFile string            // contains the client secret
+	Name       string            // claim with the user name
+	Groups     string            // claim with the user's groups
+	Scopes     []string          // requested in addition to openid
 	Roles      map[string]string // by group: admin, read or rules
-	Session    time.Duration     // how long somebody stays signed in
+	Session    time.Duration     // session lifetime
 }
 
 const (
 	openIDExample = `{"issuer": "https://id.example.org", "client_id": "eider", "secret_file": "openid.secret", "roles": {"dns-admins": "admin"}}`
-	// maxSession is a day's work; what the provider says later is not heard of before.
+	// maxSession limits the time until changes at the identity provider take effect.
 	maxSession = 24 * time.Hour
-	// DefaultSession is how long somebody stays signed in whom a provider vouches for.
+	// DefaultSession is the default lifetime of an OpenID session.
 	DefaultSession = 12 * time.Hour
-	// MaxRoles is the most groups that have a role.
+	// MaxRoles is the maximum number of groups with a role.
 	MaxRoles = 64
 )
 
-// openIDRoles are those that people may have, the one that goes before the others first.
+// openIDRoles are the valid roles, in order of precedence.
 var openIDRoles = []string{"admin", "rules", "read"}
 
 func (d *decoder) openID(path string, v any, to *OpenID) {
@@ -62,7 +62,7 @@ func (d *decoder) openID(path string, v any, to *OpenID) {
 		{"groups", d.string(&to.Groups, `"groups"`)},
 		{"scopes", func(path string, v any) {
 			if to.Scopes = oneOrMore(v); to.Scopes == nil {
-				d.problem("%s: %s is no list of scopes; for example [\"profile\", \"groups\"]", path, show(v))
+				d.problem("%s: %s is not a list of scopes; for example [\"profile\", \"groups\"]", path, describe(v))
 			}
 		}},
 		{"session", d.duration(&to.Session, "8h")},
@@ -79,53 +79,53 @@ func (d *decoder) openID(path string, v any, to *OpenID) {
 	}
 	u, err := url.Parse(to.Issuer)
 	if to.Issuer != "" && (err != nil || u.Host == "" || u.Scheme != "https" && !(u.Scheme == "http" && isLoopback(u.Hostname()))) {
-		d.problem("%s.issuer: %q is no https URL; for example \"https://id.example.org\"", path, to.Issuer)
+		d.problem("%s.issuer: %q is not an https URL; for example \"https://id.example.org\"", path, to.Issuer)
 	}
 	if to.Session > maxSession {
-		d.problem("%s.session: %v is too long, at most %v; groups are read when it begins", path, to.Session, maxSession)
+		d.problem("%s.session: %v is too long; the maximum is %v, since groups are only read at sign-in", path, to.Session, maxSession)
 	}
 }
 
 func (d *decoder) roles(path string, v any, to *OpenID) {
 	o, ok := v.(*object)
 	if !ok || len(o.keys) == 0 || len(o.keys) > MaxRoles {
-		d.problem("%s: %s is no object of 1 to %d groups with their roles; for example {\"dns-admins\": \"admin\"}", path, show(v), MaxRoles)
+		d.problem("%s: %s is not an object that maps 1 to %d groups to roles; for example {\"dns-admins\": \"admin\"}", path, describe(v), MaxRoles)
 		return
 	}
 	to.Roles = map[string]string{}
 	for _, group := range o.keys {
 		role, _ := o.values[group].(string)
 		if !slices.Contains(openIDRoles, role) {
-			d.problem("%s: %s is none of the roles admin, read and rules", join(path, group), show(o.values[group]))
+			d.problem("%s: unknown role %s; valid roles: admin, read, rules", join(path, group), describe(o.values[group]))
 			continue
 		}
 		to.Roles[group] = role
 	}
 }
 
-// RoleOf is the role of who is in these groups, and those of them that have one: admin goes before
-// rules, and that before read. Without a role they may not sign in.
-func (o *OpenID) RoleOf(groups []string) (role string, count []string) {
-	at := len(openIDRoles)
+// RoleOf returns the highest role of the groups (admin, rules, read) and the groups that have a
+// role. Users without a role cannot sign in.
+func (o *OpenID) RoleOf(groups []string) (role string, matched []string) {
+	best := len(openIDRoles)
 	for _, group := range groups {
-		if has, ok := o.Roles[group]; ok {
-			count = append(count, group)
-			at = min(at, slices.Index(openIDRoles, has))
+		if role, ok := o.Roles[group]; ok {
+			matched = append(matched, group)
+			best = min(best, slices.Index(openIDRoles, role))
 		}
 	}
-	if at < len(openIDRoles) {
-		role = openIDRoles[at]
+	if best < len(openIDRoles) {
+		role = openIDRoles[best]
 	}
-	return role, count
+	return role, matched
 }
 
-// Equal tells whether both say the same.
+// Equal reports whether o and other are equal.
 func (o *OpenID) Equal(other *OpenID) bool {
 	return o.Issuer == other.Issuer && o.ClientID == other.ClientID && o.SecretFile == other.SecretFile && o.Name == other.Name && o.Groups == other.Groups &&
 		o.Session == other.Session && slices.Equal(o.Scopes, other.Scopes) && maps.Equal(o.Roles, other.Roles)
 }
 
-// openID is OpenID in the file.
+// openID is the JSON form of OpenID.
 type openID struct {
 	Issuer     string            `json:"issuer"`
 	ClientID   string            `json:"client_id"`

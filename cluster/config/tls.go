@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// Names of the files `eider certificate` makes, beside the CA's.
+// Names of the files that `eider certificate` creates next to the CA certificate.
 const (
 	CAKeyName          = "ca.key"
 	nodeCertPrefix     = "node-"
@@ -19,22 +19,21 @@ const (
 	keySuffix          = ".key"
 )
 
-// NodeFiles are the certificate and the key of a node in dir, unless its keys
-// cert_file and key_file say otherwise.
+// NodeFiles returns the default certificate and key files of a node in dir.
 func NodeFiles(dir, id string) (cert, key string) {
 	base := filepath.Join(dir, nodeCertPrefix+id)
 	return base + certSuffix, base + keySuffix
 }
 
-// OperatorFiles are those of an operator.
+// OperatorFiles returns the certificate and key files of an operator in dir.
 func OperatorFiles(dir, name string) (cert, key string) {
 	base := filepath.Join(dir, operatorCertPrefix+name)
 	return base + certSuffix, base + keySuffix
 }
 
-// Operators are the names of those who have a certificate in dir.
+// Operators returns the names of the operators that have a certificate in dir.
 func Operators(dir string) (names []string) {
-	files, _ := os.ReadDir(dir) // without the folder nobody has one
+	files, _ := os.ReadDir(dir) // a missing directory has none
 	for _, f := range files {
 		name, ok := strings.CutPrefix(f.Name(), operatorCertPrefix)
 		if name, pem := strings.CutSuffix(name, certSuffix); ok && pem {
@@ -44,7 +43,7 @@ func Operators(dir string) (names []string) {
 	return names
 }
 
-// fillTLS sets the files of nodes that name none: those beside the CA's.
+// fillTLS sets the default certificate and key files, next to the CA certificate.
 func (c *Config) fillTLS() {
 	if !c.TLS() {
 		return
@@ -61,19 +60,19 @@ func (c *Config) fillTLS() {
 	}
 }
 
-// checkTLS finds keys that contradict each other.
+// checkTLS reports settings that conflict with TLS or require it.
 func (d *decoder) checkTLS(c *Config) {
 	if c.TLS() && c.Plaintext {
-		d.problem("plaintext: true, and tls.ca_file is %q; take one of them out: with TLS nothing is in plain text", c.CAFile)
+		d.problem("plaintext: true conflicts with tls.ca_file (%q); remove one of them", c.CAFile)
 	}
 	if c.HTTPAuth && c.HTTPPlaintext {
-		d.problem("http_plaintext: true, and http_auth is, too, so http_loc speaks TLS; take one of them out")
+		d.problem("http_plaintext: true conflicts with http_auth, which enables TLS on http_loc; remove one of them")
 	}
 	if c.HTTPAuth && !c.TLS() {
-		d.problem("http_auth: true, and there is no \"tls\", so tokens would be seen on the way; add it, for example %s", tlsExample)
+		d.problem("http_auth: true requires \"tls\", or tokens would be sent unencrypted; add it, for example %s", tlsExample)
 	}
 	if c.AutoJoin && !c.TLS() {
-		d.problem("auto_join: true, and there is no \"tls\", so anybody could join; add it, for example %s, or take auto_join out and let nodes in by `eider cluster join`", tlsExample)
+		d.problem("auto_join: true requires \"tls\", or any host could join; add it, for example %s, or remove auto_join and admit nodes with `eider cluster join`", tlsExample)
 	}
 	dirs := map[string]string{}
 	for _, n := range c.Nodes {
@@ -81,23 +80,23 @@ func (d *decoder) checkTLS(c *Config) {
 		if !c.TLS() {
 			for _, k := range [3]struct{ key, value string }{{"cert_file", n.CertFile}, {"key_file", n.KeyFile}, {"operator_loc", n.OperatorLoc}} {
 				if k.value != "" {
-					d.problem("%s.%s: %q, and there is no \"tls\"; add it, for example %s", path, k.key, k.value, tlsExample)
+					d.problem("%s.%s: %q requires \"tls\"; add it, for example %s", path, k.key, k.value, tlsExample)
 				}
 			}
 			continue
 		}
-		d.once(dirs, "cert_file", path, filepath.Clean(n.CertFile))
-		d.once(dirs, "key_file", path, filepath.Clean(n.KeyFile))
+		d.checkUnique(dirs, "cert_file", path, filepath.Clean(n.CertFile))
+		d.checkUnique(dirs, "key_file", path, filepath.Clean(n.KeyFile))
 	}
 }
 
-// encryptedQueries is where a node answers over one encrypted transport.
+// encryptedQueries lists the addresses of a node for one encrypted DNS transport.
 type encryptedQueries struct {
 	key, network, example string
 	locs                  []string
 }
 
-// encrypted lists where a node shows the certificate for queries.
+// encrypted returns the transports that use the query certificate.
 func (n Node) encrypted() []encryptedQueries {
 	return []encryptedQueries{
 		{"query_tls_loc", "tcp", "192.0.2.1:853", n.QueryTLSLoc},
@@ -106,74 +105,73 @@ func (n Node) encrypted() []encryptedQueries {
 	}
 }
 
-// checkEncrypted finds what lacks for DNS over encrypted transports, or is of no use without them.
+// checkEncrypted verifies that encrypted DNS transports and their certificate are set together.
 func (d *decoder) checkEncrypted(path string, n Node) {
-	var asks encryptedQueries // the first there is
+	var enabled encryptedQueries // the first enabled transport
 	for _, e := range n.encrypted() {
 		if len(e.locs) > 0 {
-			asks = e
+			enabled = e
 			break
 		}
 	}
 	for _, f := range [2]struct{ key, value, example string }{{"query_cert_file", n.QueryCert, "fullchain.pem"}, {"query_key_file", n.QueryKey, "privkey.pem"}} {
 		switch {
-		case asks.key != "" && f.value == "":
-			d.problem("%s.%s: missing, and %s is %q; for example %q", path, f.key, asks.key, asks.locs, f.example)
-		case asks.key == "" && f.value != "":
-			d.problem("%s.%s: %q, and there is no query_tls_loc, query_quic_loc or query_https_loc to show it at; for example \"192.0.2.1:853\"", path, f.key, f.value)
+		case enabled.key != "" && f.value == "":
+			d.problem("%s.%s: missing, but %s is %q; for example %q", path, f.key, enabled.key, enabled.locs, f.example)
+		case enabled.key == "" && f.value != "":
+			d.problem("%s.%s: %q requires query_tls_loc, query_quic_loc or query_https_loc; for example \"192.0.2.1:853\"", path, f.key, f.value)
 		}
 	}
-	if asks.key != "" && n.QueryLoc != nil && len(n.QueryLoc) == 0 {
-		d.problem("%s.%s: %q, and query_loc is [], so the node serves no DNS; give it an address there, too, for example \"127.0.0.1:10053\"", path, asks.key, asks.locs)
+	if enabled.key != "" && n.QueryLoc != nil && len(n.QueryLoc) == 0 {
+		d.problem("%s.%s: %q has no effect, since query_loc is []; set an address there, for example \"127.0.0.1:10053\"", path, enabled.key, enabled.locs)
 	}
 }
 
-// checkHTTPTLS finds what lacks for a certificate at http_loc, or contradicts it.
+// checkHTTPTLS validates the certificate settings for http_loc.
 func (d *decoder) checkHTTPTLS(path string, c *Config, n Node) {
 	if n.HTTPCert == "" && n.HTTPKey == "" {
 		return
 	}
 	for _, f := range [2]struct{ key, value, example string }{{"http_cert_file", n.HTTPCert, "fullchain.pem"}, {"http_key_file", n.HTTPKey, "privkey.pem"}} {
 		if f.value == "" {
-			d.problem("%s.%s: missing, and the other of the two is there; for example %q", path, f.key, f.example)
+			d.problem("%s.%s: missing; certificate and key must be set together, for example %q", path, f.key, f.example)
 		}
 	}
 	switch {
 	case n.HTTPLoc == "":
-		d.problem("%s.http_cert_file: %q, and there is no http_loc to show it at; for example \"192.0.2.1:443\"", path, n.HTTPCert)
+		d.problem("%s.http_cert_file: %q requires http_loc; for example \"192.0.2.1:443\"", path, n.HTTPCert)
 	case c.HTTPPlaintext:
-		d.problem("%s.http_cert_file: %q, and http_plaintext is true, for a proxy that ends TLS; take one of them out", path, n.HTTPCert)
+		d.problem("%s.http_cert_file: %q conflicts with http_plaintext, which is for a proxy that terminates TLS; remove one of them", path, n.HTTPCert)
 	}
 }
 
-var errPlainText = errors.New("not on loopback, and its connections are in plain text")
+var errPlainText = errors.New("not a loopback address, and its connections are unencrypted")
 
-// PlaintextError is the error about cluster ports that may be reached from other machines, though
-// nothing protects them.
+// PlaintextError returns the error for unencrypted cluster ports that other hosts can reach.
 func PlaintextError(what string) error {
-	return fmt.Errorf("%s: %w; make certificates (eider certificate init) and set \"tls\", or set \"plaintext\": true if the network between the nodes is private, or use a loopback address", what, errPlainText)
+	return fmt.Errorf("%s: %w; create certificates (eider certificate init) and set \"tls\", or set \"plaintext\": true if the network between the nodes is private, or use a loopback address", what, errPlainText)
 }
 
-// CheckPlainText finds the nodes that would not start because of that. It is no part of Load:
-// commands read the config of such nodes, too, not least to make their certificates. A host that is
-// a name may be any address, and only the node itself can tell.
+// CheckPlainText returns a PlaintextError for the nodes that would refuse to start. Load does not
+// call it, because commands must read such a file to create the certificates. Host names are
+// skipped: only the node itself knows their address.
 func (c *Config) CheckPlainText() error {
 	if c.TLS() || c.Plaintext {
 		return nil
 	}
-	var off []string
+	var exposed []string
 	for _, n := range c.Nodes {
 		key := "raft_loc"
 		if n.RaftListen != "" {
 			key = "raft_listen"
 		}
-		host, _, _ := net.SplitHostPort(n.RaftBind()) // Load has looked at its form
+		host, _, _ := net.SplitHostPort(n.RaftBind()) // validated by Load
 		if ip, err := netip.ParseAddr(host); host == "" || err == nil && !ip.Unmap().IsLoopback() {
-			off = append(off, join(join("nodes", n.ID), key))
+			exposed = append(exposed, join(join("nodes", n.ID), key))
 		}
 	}
-	if len(off) == 0 {
+	if len(exposed) == 0 {
 		return nil
 	}
-	return PlaintextError(strings.Join(off, ", "))
+	return PlaintextError(strings.Join(exposed, ", "))
 }

@@ -9,25 +9,24 @@ import (
 	"strings"
 )
 
-// maxDepth is how deep the file may nest; its own form needs five.
+// maxDepth is the maximum nesting depth. A valid file needs five levels.
 const maxDepth = 16
 
-// object is a JSON object that remembers the order of its keys. encoding/json
-// keeps the last of two equal keys in silence, and the first is what was meant.
+// object is a JSON object with ordered keys. Unlike encoding/json, the parser detects duplicates.
 type object struct {
 	keys   []string
 	values map[string]any // string, json.Number, bool, nil, []any, *object
 }
 
-// parseTree reads one JSON value. Doubled keys go to dup with their path; an
-// error is about syntax and says where.
+// parseTree parses one JSON value and calls dup with the path of each duplicate key. Syntax errors
+// include the line and column.
 func parseTree(data []byte, dup func(path string)) (any, error) {
 	dec := json.NewDecoder(bytes.NewReader(data))
 	dec.UseNumber()
 	v, err := parseValue(dec, "", 0, dup)
 	if err == nil {
 		if _, more := dec.Token(); !errors.Is(more, io.EOF) {
-			err = errors.New("there is something behind the closing brace")
+			err = errors.New("unexpected data after the closing brace")
 		}
 	}
 	if err != nil {
@@ -38,9 +37,9 @@ func parseTree(data []byte, dup func(path string)) (any, error) {
 		}
 		line, column := position(data, offset)
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-			err = errors.New("the file ends too early")
+			err = errors.New("unexpected end of file")
 		}
-		return nil, fmt.Errorf("line %d, column %d: not JSON: %w", line, column, err)
+		return nil, fmt.Errorf("line %d, column %d: invalid JSON: %w", line, column, err)
 	}
 	return v, nil
 }
@@ -78,13 +77,13 @@ func parseValue(dec *json.Decoder, path string, depth int, dup func(string)) (an
 			}
 			key, ok := token.(string)
 			if !ok {
-				return nil, fmt.Errorf("a key must be a string, this is %v", token)
+				return nil, fmt.Errorf("expected a string as key, got %v", token)
 			}
 			v, err := parseValue(dec, join(path, key), depth+1, dup)
 			if err != nil {
 				return nil, err
 			}
-			if _, there := o.values[key]; there {
+			if _, exists := o.values[key]; exists {
 				dup(join(path, key))
 				continue
 			}
@@ -110,8 +109,8 @@ func position(data []byte, offset int64) (line, column int) {
 	return line, len(head) - strings.LastIndexByte(head, '\n')
 }
 
-// show writes a value for a message, shortened.
-func show(v any) string {
+// describe formats a value for a message, truncated if necessary.
+func describe(v any) string {
 	var b []byte
 	switch v := v.(type) {
 	case *object:
@@ -121,9 +120,9 @@ func show(v any) string {
 	default:
 		b, _ = json.Marshal(v)
 	}
-	const most = 80
-	if len(b) > most {
-		return string(b[:most]) + "..."
+	const maxLength = 80
+	if len(b) > maxLength {
+		return string(b[:maxLength]) + "..."
 	}
 	return string(b)
 }

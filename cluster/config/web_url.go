@@ -32,8 +32,8 @@ func (d *decoder) externalURL(to *string) func(string, any) {
 	}
 }
 
-// WebURL is where a browser finds the web interface of a node, as "http://127.0.0.1:8080"; empty:
-// nowhere. A node that listens at all addresses is named by this machine's.
+// WebURL returns the URL of a node's web interface, such as "http://127.0.0.1:8080", or "" if it
+// has none. A wildcard address becomes localhost.
 func (c *Config) WebURL(n Node) string {
 	host, port, err := net.SplitHostPort(n.HTTPLoc)
 	if err != nil {
