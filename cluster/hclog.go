@@ -46,6 +46,9 @@ func (l *raftLog) Log(level hclog.Level, msg string, args ...any) {
 		if key == "error" {
 			key = "err"
 		}
+		if key == "last-leader-id" && fmt.Sprint(args[i+1]) == "" {
+			to = slog.LevelDebug // an election without a previous leader, as at every start
+		}
 		attrs = append(attrs, attr(key, args[i+1]))
 	}
 	l.log.LogAttrs(ctx, to, msg, attrs...) //nolint:sloglint // the message is the library's
