@@ -29,7 +29,7 @@ export function chart(title, lines, format, every = 1) {
       h('svg', { viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none' },
         h('path.grid', { d: `M0 1H${width}M0 ${height - 1}H${width}` }),
         lines.map((l, i) => h('path', { key: l.name, class: `line n${i % 6}`, d: path(l.values, most) }))),
-      h('span', null, t.ago((Math.max(0, ...lines.map((l) => l.values.length)) - 1) * every)), h('span', null, t.now)),
+      h('span', null, t.ago((Math.max(0, ...lines.map((l) => l.values.length)) - 1) * every)), h('span', null, t.chartNow)),
     h('p.sr', null, said),
     h('ul', { 'aria-hidden': 'true' }, last.map((l, i) => h('li', { key: l.name }, h('i', { class: `n${i % 6}` }), h('span', null, l.name), h('b.mono', null, l.value === null ? '-' : format(l.value))))));
 }

@@ -109,5 +109,5 @@ export function nodesPage() {
     } }, icon('add'), t.addNode)),
     loadError(view.why),
     (m?.asking ?? []).map((a) => notice('', t.asks(nodeName(a.id), a.address), h('button', { type: 'button', onclick: () => changeMember('join', a.id, { title: t.admitTitle(nodeName(a.id)), text: t.admitText, button: t.admit }) }, t.admit))),
-    m && table('members', t.nodes, [t.node, t.now, t.address, t.colActions], m.nodes.map(memberRow)));
+    m && table('members', t.nodes, [t.node, t.status, t.address, t.colActions], m.nodes.map(memberRow)));
 }

@@ -4,6 +4,7 @@ import { get, shortError } from './api.js';
 import { chart } from './chart.js';
 import { displayName } from './dns.js';
 import { h } from './dom.js';
+import { firstSteps } from './first_steps.js';
 import { latestChanges, summarize, historyError, splitAuthor } from './history.js';
 import { leader, statusHistory } from './cluster_status.js';
 import { timeAgo, notice, row, table, pageHeader } from './components.js';
@@ -65,7 +66,7 @@ function charts() {
     chart(t.lag, line((n) => n.lag), (n) => number(n)));
 }
 
-const nodesTable = () => table('nodes-list', t.nodes, [t.node, t.now, t.zones, t.address], (state.cluster?.nodes ?? []).map((n) => row({ key: n.id, class: n.role === 'unreachable' ? 'down' : '' },
+const nodesTable = () => table('nodes-list', t.nodes, [t.node, t.status, t.zones, t.address], (state.cluster?.nodes ?? []).map((n) => row({ key: n.id, class: n.role === 'unreachable' ? 'down' : '' },
   capitalizeNode(nodeName(n.id)), nodeStatus(n), n.role !== 'unreachable' && [number(n.zones), h('span.unit', null, ` ${t.zones.toLowerCase()}`)], h('span.mono', null, (n.query_addrs ?? []).join(' ')))));
 
 function changesSection() {
@@ -80,10 +81,11 @@ export function overviewPage() {
   load();
   const up = cluster.nodes.filter((n) => n.role !== 'unreachable').length;
   const first = leader();
+  const hasNoZones = Boolean(first) && cluster.nodes.every((n) => !n.zones);
   return h('div', { key: 'overview' },
     pageHeader('', t.overview, !state.nodeDown && h('p.muted', null, t.answer(up, cluster.nodes.length), first && `, ${t.leaderIs(first)}`)),
     (cluster.needs ?? []).map((need) => notice('', t.needsAttention, shortError(need))),
     historyError(),
-    isRestricted() ? rightsSection() : [signingSection(), charts(), nodesTable()], changesSection(),
+    isRestricted() ? rightsSection() : [hasNoZones && firstSteps(), signingSection(), charts(), nodesTable()], changesSection(),
     h('p.me', null, state.session?.who, h('a.button', { href: '#/account' }, t.account)));
 }

@@ -173,7 +173,7 @@ const algorithms = { 8: 'RSA/SHA-256', 10: 'RSA/SHA-512', 13: 'ECDSA P-256', 14:
 
 /** @param {Signing} z */
 const keys = (z) => (z.keys ?? []).length > 0 && h('section', { key: 'keys' }, h('h2', null, t.signingKeys),
-  table('', t.signingKeys, [t.keyTag, t.keyFor, t.algorithm, t.now, t.keyMade], (z.keys ?? []).map((k) =>
+  table('', t.signingKeys, [t.keyTag, t.keyFor, t.algorithm, t.status, t.keyMade], (z.keys ?? []).map((k) =>
     row({ key: `${k.tag} ${k.algorithm}` }, h('span.mono', null, k.tag), keyPurpose(k), algorithms[k.algorithm] ?? k.algorithm, keyStatus(k), k.made && timeAgo(k.made)))));
 
 /** @param {Signing} z */

@@ -6,6 +6,7 @@ import { get, download, zonePath } from './api.js';
 import { withoutDot, displayName } from './dns.js';
 import { h } from './dom.js';
 import * as everywhere from './record_search.js';
+import { firstSteps } from './first_steps.js';
 import { icon } from './icons.js';
 import { openImport } from './import.js';
 import { asciiIfDifferent, toUnicode } from './idna.js';
@@ -163,7 +164,7 @@ export function zonesPage() {
     some.length > 0 && table(some),
     q && everywhere.resultsSection(),
     nothing && !list.zones.length && isRestricted() && rightsSection(),
-    nothing && !list.zones.length && !isRestricted() && emptyState(t.noZones, t.noZonesHow, ...(state.session?.role === 'admin' ? [newZone, importZone] : [])),
+    nothing && !list.zones.length && !isRestricted() && firstSteps(),
     nothing && list.zones.length > 0 && (everywhere.results.done || q.length < 2) && emptyState(t.noZoneFound, ''),
     !q && deletedZones());
 }
