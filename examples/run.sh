@@ -67,7 +67,7 @@ wait "$waiter" || failed "the nodes did not start in time"
 
 set -- $pids
 cat <<TEXT
-Three nodes answer, each a primary. The web interface (this link signs in, and is good for 10 minutes):
+Three nodes are running, and each accepts changes. This link signs you in to the web interface for the next 10 minutes:
 
   $("$eider" web -c "$config" -n 0 2>/dev/null)
 

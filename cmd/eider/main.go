@@ -151,38 +151,15 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 		ExitErrHandler:            func(*cli.Context, error) {}, // run determines the exit status
 		OnUsageError:              onUsageError,
 		Action:                    unknownCommand,
-		Commands: []*cli.Command{
-			nodeCommand(),
-			recordCommands(),
-			zoneCommands(),
-			viewCommands(),
-			templateCommands(),
-			confirmCommand(),
-			dnssecCommands(),
-			keyCommands(),
-			aclCommands(),
-			clusterCommands(),
-			tokenCommands(),
-			userCommands(),
-			sessionCommands(),
-			certificateCommands(),
-			configCommands(),
-			importCommand(),
-			compareCommand(),
-			backupCommand(),
-			restoreCommand(),
-			checkCommand(),
-			verifyCommand(),
-			webCommand(),
-			consoleCommand(),
-			changesCommand(),
-			tailCommand(),
-			apiCommand(),
-			queryCommand(),
-			versionCommand(),
-			completionCommand(),
-			manCommand(),
-		},
+		// Help sorts the categories by name.
+		Commands: slices.Concat(
+			category("Basics", nodeCommand(), zoneCommands(), recordCommands(), queryCommand(), webCommand(), changesCommand()),
+			category("DNS features", dnssecCommands(), viewCommands(), checkCommand(), templateCommands(), confirmCommand()),
+			category("Migration and backup", importCommand(), compareCommand(), backupCommand(), restoreCommand()),
+			category("Operation", clusterCommands(), configCommands(), tailCommand(), verifyCommand()),
+			category("Security", keyCommands(), aclCommands(), tokenCommands(), userCommands(), sessionCommands(), certificateCommands()),
+			category("Tools", consoleCommand(), apiCommand(), versionCommand(), completionCommand(), manCommand()),
+		),
 	}
 	for _, cmd := range app.Commands {
 		cmd.OnUsageError = onUsageError
@@ -195,6 +172,14 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 		}
 	}
 	return app
+}
+
+// category puts commands under a heading of the help.
+func category(name string, commands ...*cli.Command) []*cli.Command {
+	for _, cmd := range commands {
+		cmd.Category = name
+	}
+	return commands
 }
 
 // group returns a command that only has subcommands.

@@ -23,7 +23,9 @@ import (
 
 func nodeCommand() *cli.Command {
 	return localCommand("node", "run a node", "",
-		`Without flags it runs a single-node cluster on 127.0.0.1:10053 with its data in ./eider-data.
+		`Without flags it runs a single-node cluster on 127.0.0.1:10053 with its data in ./eider-data,
+and the web interface on 127.0.0.1:10083. On a terminal it then prints a sign-in link and first steps,
+and logs only warnings and errors.
 With -c and -n it runs the node ID of a cluster configuration.
 
 Each zone file given with -z is loaded once, if its zone has never existed in the cluster. Restarts
@@ -78,6 +80,9 @@ func runNode(c *cli.Context) error {
 	if err != nil {
 		return nodeError(err)
 	}
+	if wantsWelcome(c) {
+		printWelcome(ctx, c.App.ErrWriter, settings.Node)
+	}
 	ended := make(chan error, 1)
 	go func() { ended <- n.Run(ctx, c.App.Reader, c.App.Writer) }()
 	for running := true; running; {
@@ -88,17 +93,22 @@ func runNode(c *cli.Context) error {
 			running = false
 		}
 	}
-	anew := errors.Is(err, node.ErrAnew)
-	if anew {
+	restart := errors.Is(err, node.ErrAnew)
+	if restart {
 		err = nil
 	}
 	if stopping := n.Stop(); stopping != nil {
 		return errors.Join(prefixError("node", err), prefixError("stop", stopping))
 	}
-	if anew {
+	if restart {
 		return restartProcess()
 	}
 	return prefixError("node", err)
+}
+
+// wantsWelcome reports whether a user started a single node without a configuration on a terminal.
+func wantsWelcome(c *cli.Context) bool {
+	return c.String(flagConfig) == "" && !c.IsSet(flagJoin) && !c.Bool(flagSilent) && isTerminal(c.App.ErrWriter)
 }
 
 // nodeError adds the command name to an error. It returns a usageError if a restart does not help.
@@ -146,6 +156,9 @@ func localNodeID(conf *config.Config) string {
 
 // settingsFromFlags returns the settings of the node from flags and configuration.
 func settingsFromFlags(c *cli.Context) (s node.Settings, err error) {
+	if wantsWelcome(c) && !c.IsSet(flagLogLevel) {
+		_ = c.Set(flagLogLevel, "warn") // the start would push the first steps off the screen
+	}
 	log, err := newLogger(c, c.App.ErrWriter)
 	if err != nil {
 		return s, newUsageError("node", err)
@@ -162,6 +175,8 @@ func settingsFromFlags(c *cli.Context) (s node.Settings, err error) {
 			return s, nodeError(cluster.ExplainPermission(err))
 		}
 		s.File = path
+	} else {
+		s.Config.Nodes[0].HTTPLoc = freeWebLoc()
 	}
 	if err := addJoinAddresses(c, s.Config); err != nil {
 		return s, newUsageError("node", err)

@@ -94,6 +94,7 @@ type newZone struct {
 	addresses []record.Op   // add the addresses of the servers
 	rname     record.Name   // mailbox in the SOA; "" for the default
 	settings  []record.Op
+	networks  []netip.Prefix // get reverse zones
 }
 
 func parseNewZone(c *cli.Context) (z newZone, err error) {
@@ -108,6 +109,15 @@ func parseNewZone(c *cli.Context) (z newZone, err error) {
 	}
 	if z.servers, z.addresses, err = parseNameServers(z.apex, c.StringSlice("ns")); err != nil {
 		return z, usageErrorf(c, "--ns: %w", err)
+	}
+	for _, text := range c.StringSlice("reverse") {
+		network, err := parseReverseNetwork(text)
+		if err != nil {
+			return z, usageErrorf(c, "--reverse: %w", err)
+		}
+		if !slices.Contains(z.networks, network) {
+			z.networks = append(z.networks, network)
+		}
 	}
 	if text := c.String("rname"); text != "" {
 		z.rname, err = parseNameArg(c, "--rname", strings.Replace(text, "@", ".", 1))
@@ -133,7 +143,11 @@ func createZone(ctx context.Context, c *cli.Context, node *admin.Client, z newZo
 	if c.Bool("if-absent") {
 		ops[0].Flags |= record.OpIfAbsent
 	}
-	if err := proposeZoneChange(ctx, c, node, z.apex, append(ops, z.addresses...), "already existed and apply to it now"); err != nil {
+	ops = append(ops, z.addresses...)
+	for _, network := range z.networks {
+		ops = append(ops, reverseZoneOps(network, ops[0], z.addresses)...)
+	}
+	if err := proposeZoneChange(ctx, c, node, z.apex, ops, "already existed and apply to it now"); err != nil {
 		return err
 	}
 	ctx, cancel := hintContext(c)
