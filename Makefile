@@ -43,7 +43,7 @@ FOLDERS  ?= 1000
 DAMAGESEED ?= 1
 
 damage: ## start FOLDERS (1000) damaged data folders, drawn from DAMAGESEED, against running clusters
-	$(GO) test -run TestLongDamagedFolders -v -parallel 6 -timeout 0 ./cmd/eidertest -folders $(FOLDERS) -folder-clusters 6 -folder-seed $(DAMAGESEED)
+	$(GO) test -run TestLongDamagedDataDirs -v -parallel 6 -timeout 0 ./cmd/eidertest -folders $(FOLDERS) -folder-clusters 6 -folder-seed $(DAMAGESEED)
 
 SECONDARIES ?= 10m
 
@@ -108,7 +108,7 @@ $(BIN)/golangci-lint:
 # Tests through the binary take several times as long with the race detector; of them run those that
 # between them go all ways through a node.
 PROCESSES := cmd/eider-chaos|cmd/eider-conformance$$|cmd/eider-bench|cmd/eidertest
-RACED     := HistoryIsLinearizable|KillAllInTheMiddle|TLSKillsAndRotation|TestNsupdate|KeysAndRules|CatalogConsumer|SecondaryExpires|PullOverTLS|OperatorsOverTheNetwork|RollbackThroughTheBinary|BackupAndRestore|GarbageOnEveryInput|LeftBehindStartsAnew|QueriesDuringReloads
+RACED     := HistoryIsLinearizable|KillAllInTheMiddle|TLSKillsAndRotation|TestNsupdate|KeyAndACLCommands|CatalogConsumer|SecondaryExpires|TransferInOverTLS|RemoteOperators|RollbackOfManyChanges|BackupAndRestore|GarbageOnEveryInput|LeftBehindNodeDiscardsDivergentState|QueriesDuringReloads
 
 # A process with the race detector sleeps for a second before it exits, in case that what still
 # runs then has a race. The tests start hundreds of commands, each of which would take that second.

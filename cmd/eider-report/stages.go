@@ -54,7 +54,7 @@ var stages = []stage{
 		name: "damage", share: 2, again: true,
 		shows: "a node whose files were damaged comes back by itself, and gives no wrong answer meanwhile",
 		command: func(r request) []string {
-			return []string{"go", "test", "-count", "1", "-v", "-timeout", "0", "-run", "TestLongDamagedFolders", "./cmd/eidertest", "-folders", "18", "-folder-seed", decimal(r.seed)}
+			return []string{"go", "test", "-count", "1", "-v", "-timeout", "0", "-run", "TestLongDamagedDataDirs", "./cmd/eidertest", "-folders", "18", "-folder-seed", decimal(r.seed)}
 		},
 		says: tested,
 	},
@@ -71,7 +71,7 @@ var stages = []stage{
 		name: "compatibility", share: 1,
 		shows: "data folders of earlier releases open whole, and a cluster is upgraded, and goes back, under load",
 		command: func(request) []string {
-			return []string{"go", "test", "-count", "1", "-v", "-timeout", "0", "-run", "'TestReleasedFolder|TestGoBack|TestLongRollingUpgrade'", "./cmd/eidertest", "./cmd/eider-chaos"}
+			return []string{"go", "test", "-count", "1", "-v", "-timeout", "0", "-run", "'TestReleasedDataDir|TestDowngrade|TestLongRollingUpgrade'", "./cmd/eidertest", "./cmd/eider-chaos"}
 		},
 		says: tested,
 	},

@@ -12,7 +12,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
 
-// The commands in docs/moving.md work with BIND as the old server.
+// The commands in docs/migration.md work with BIND as the old server.
 func TestManualMigration(t *testing.T) {
 	t.Parallel()
 	skipIfSigned(t, "it creates a secondary zone")

@@ -65,7 +65,7 @@ release-check: ## make release again from a clone elsewhere, without a build cac
 	diff $(DIST)/SHA256SUMS $$tmp/elsewhere/$(DIST)/SHA256SUMS && echo "release-check: the same $$(wc -l < $(DIST)/SHA256SUMS) files"
 
 packages-check: $(BIN)/nfpm ## have lintian and rpm look at the packages, and install three machines as docs/install.md says
-	$(GO) test -count 1 -v -run 'TestLongPackagesAreSound|TestManualInstall' ./cmd/eidertest
+	$(GO) test -count 1 -v -run 'TestLongPackagesPassLinters|TestManualInstall' ./cmd/eidertest
 
 # Tests pack the binary they have BUILT.
 $(SYSTEMS:%=$(DIST)/%): $(DIST)/%:
