@@ -28,7 +28,7 @@ func (n *Node) Alone() bool {
 	if s := n.servers(); len(s) > 0 {
 		return len(s) == 1 && string(s[0].ID) == n.id
 	}
-	return len(n.config.Nodes) == 1 && len(n.config.Join) == 0 && len(n.identity.get().PreRecoveryPeers) == 0
+	return len(n.config.Nodes) == 1 && len(n.config.Join) == 0 && len(n.identity.Get().PreRecoveryPeers) == 0
 }
 
 // memberAddresses returns the address of each node by ID. Before the first start, the nodes are
@@ -64,7 +64,7 @@ func (n *Node) peerAddresses() map[string]string {
 			out[string(s.Address)] = string(s.ID)
 		}
 	}
-	for _, peer := range n.identity.get().PreRecoveryPeers {
+	for _, peer := range n.identity.Get().PreRecoveryPeers {
 		if _, known := out[peer.Address]; !known && peer.ID != n.id {
 			out[peer.Address] = peer.ID
 		}
@@ -90,3 +90,6 @@ func resolveAddress(ctx context.Context, address, id string) []string {
 	}
 	return out
 }
+
+// Addresses returns the addresses of the cluster ports of all nodes, by ID.
+func (n *Node) Addresses() map[string]string { return n.memberAddresses() }

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
 )
 
 // admit adds a node with a new disk to the cluster. If the node's ID is known, the votes and
@@ -30,7 +31,7 @@ func (m *memberManager) admit(ctx context.Context, r *raftInstance, peer peerInf
 	if err := m.checkAdmission(ctx, r, configuration, peer); err != nil {
 		return err
 	}
-	switch known := n.identity.get().Nodes[peer.ID]; {
+	switch known := n.identity.Get().Nodes[peer.ID]; {
 	case server != nil && known == peer.Incarnation && string(server.Address) == peer.Address:
 		return nil // already admitted, and the response was lost: keep its vote
 	case server == nil && len(configuration.Servers) >= config.MaxNodes:
@@ -42,7 +43,7 @@ func (m *memberManager) admit(ctx context.Context, r *raftInstance, peer peerInf
 		}
 		index = removed.Index()
 	}
-	if err := n.identity.change(func(i *identity) { i.Nodes[peer.ID] = peer.Incarnation }); err != nil {
+	if err := n.identity.Change(func(i *datadir.Identity) { i.Nodes[peer.ID] = peer.Incarnation }); err != nil {
 		return err
 	}
 	added := r.raft.AddNonvoter(id, raft.ServerAddress(peer.Address), index, changeTimeout)
@@ -60,7 +61,7 @@ func (m *memberManager) admit(ctx context.Context, r *raftInstance, peer peerInf
 // checkAdmission returns an error if a node must not join.
 func (m *memberManager) checkAdmission(ctx context.Context, r *raftInstance, c raft.Configuration, peer peerInfo) error {
 	n, server := m.node, findServer(c, peer.ID)
-	local := n.identity.get()
+	local := n.identity.Get()
 	if isMember := peer.State == helloRunning || peer.State == helloFresh; isMember && (peer.Cluster != local.Cluster || peer.Epoch != local.Epoch || peer.Recovery != local.Recovery) {
 		return fmt.Errorf("node %s belongs to cluster %.8s at epoch %d, and this is cluster %.8s at epoch %d; to let it join, move its data directory away", peer.ID, peer.Cluster, peer.Epoch, local.Cluster, local.Epoch)
 	}
@@ -82,7 +83,7 @@ func (m *memberManager) checkAdmission(ctx context.Context, r *raftInstance, c r
 		if err := t.checkAdmission(peer); err != nil {
 			return err
 		}
-	} else if peer.State == helloWaiting && peer.Founding == (token{}) && local.Epoch > 0 {
+	} else if peer.State == helloWaiting && peer.Founding == (datadir.Token{}) && local.Epoch > 0 {
 		return fmt.Errorf("node %s may have data from before the recovery of the cluster; move its data directory away to let it join as a new node", peer.ID)
 	} else if err := t.checkAdmission(peer); errors.Is(err, errNotExpected) && n.autoJoin.Load() {
 		if err := m.autoExpect(ctx, r, peer.ID); err != nil {
@@ -96,7 +97,7 @@ func (m *memberManager) checkAdmission(ctx context.Context, r *raftInstance, c r
 	}
 	// A wrong ID in a configuration file must not evict a running node, whatever address it claims.
 	known := local.Nodes[peer.ID]
-	if server != nil && known != (token{}) {
+	if server != nil && known != (datadir.Token{}) {
 		ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 		defer cancel()
 		if answer, err := n.sendHello(ctx, string(server.Address), callHello, n.peerInfo()); err == nil && answer.ID == peer.ID && answer.Incarnation == known && answer.Process != peer.Process {
@@ -108,7 +109,7 @@ func (m *memberManager) checkAdmission(ctx context.Context, r *raftInstance, c r
 
 // checkAdmission returns an error if the table of members excludes a node.
 func (t *appliedTable) checkAdmission(peer peerInfo) error {
-	if peer.Founding != (token{}) && peer.Founding != t.table.Founding {
+	if peer.Founding != (datadir.Token{}) && peer.Founding != t.table.Founding {
 		return fmt.Errorf("node %s belongs to another cluster that was started from the same list of nodes (founding %.8s, here %.8s): a majority lost its disks and started again, or this cluster was recovered without it; see \"When a majority is lost\" in docs/recovery.md", peer.ID, peer.Founding, t.table.Founding)
 	}
 	if t.table.fenced(peer.Incarnation) {
@@ -144,7 +145,7 @@ func (m *memberManager) confirmMember(r *raftInstance, peer peerInfo) bool {
 	defer m.mu.Unlock()
 	c, index := r.configuration()
 	server := findServer(c, peer.ID)
-	known, hasIncarnation := m.node.identity.get().Nodes[peer.ID]
+	known, hasIncarnation := m.node.identity.Get().Nodes[peer.ID]
 	if t := m.node.table(); server == nil || hasIncarnation && known != peer.Incarnation || t != nil && t.checkAdmission(peer) != nil {
 		return false
 	}

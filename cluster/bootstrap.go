@@ -7,6 +7,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/raftlog"
 )
 
@@ -68,7 +70,7 @@ func (n *Node) bootstrap(r *raftInstance, c raft.Configuration) error {
 		return fmt.Errorf("bootstrap: %w", err)
 	}
 	n.log.Info("cluster bootstrapped", slog.String("cluster", n.config.Cluster), slog.Int("nodes", len(c.Servers)))
-	return n.identity.change(func(i *identity) { i.Admitted = true })
+	return n.identity.Change(func(i *datadir.Identity) { i.Admitted = true })
 }
 
 func newServer(id, address string, voter bool) raft.Server {
@@ -77,4 +79,100 @@ func newServer(id, address string, voter bool) raft.Server {
 		s.Suffrage = raft.Nonvoter
 	}
 	return s
+}
+
+// Bootstrap with an expected number of nodes ("expect"): the nodes know where to look for each
+// other and how many there will be, but not the list of nodes. The node with the lowest ID proposes
+// a list. The cluster starts when each node on the list has saved its agreement. Since a node
+// agrees to only one list, two lists with a common node cannot both start a cluster. The lists are
+// exchanged in peerInfo.
+
+// tryBootstrapExpect makes one attempt to start a cluster with the expected number of nodes.
+func (n *Node) tryBootstrapExpect(r *raftInstance, local peerInfo, answers map[string]peerInfo) (bool, error) {
+	list := n.identity.Get().BootstrapList
+	if list == nil {
+		var reason string
+		if list, reason = n.chooseBootstrapList(local, answers); list == nil {
+			n.setState(stateJoining, reason)
+			return false, nil
+		}
+		id := list.ClusterID()
+		if err := n.identity.Change(func(i *datadir.Identity) { i.BootstrapList, i.Cluster = list, id }); err != nil {
+			return false, err
+		}
+		n.log.Info("agreed to bootstrap the cluster", slog.String("decided_by", list.Nodes[0].ID), slog.Int("nodes", len(list.Nodes)))
+		return false, nil // the other nodes see it in the next peerInfo
+	}
+	id := list.ClusterID()
+	agreed, present, started := 1, 1, false
+	for _, node := range list.Nodes {
+		peer, ok := answers[node.ID]
+		if !ok || node.ID == n.id {
+			continue
+		}
+		present++
+		if peer.Incarnation != node.Incarnation || peer.Cluster != id {
+			continue
+		}
+		agreed++
+		started = started || peer.State == helloFresh || peer.State == helloRunning
+	}
+	first := list.Nodes[0]
+	switch {
+	case started || first.ID == n.id && agreed == len(list.Nodes):
+		return true, n.bootstrapFrom(r, list)
+	case present == len(list.Nodes) && answers[first.ID].Incarnation != first.Incarnation && first.ID != n.id:
+		// All nodes are present and none has started, but the node that proposed the list lost its
+		// disk.
+		n.log.Warn("restarted the bootstrap: the node that proposed the list has an empty disk", slog.String("peer", first.ID))
+		return false, n.identity.Change(func(i *datadir.Identity) { i.BootstrapList, i.Cluster = nil, datadir.ClusterToken(n.config) })
+	}
+	n.setState(stateJoining, fmt.Sprintf("bootstrap: %d of %d nodes have agreed to the list of node %s; all are required", agreed, len(list.Nodes), first.ID))
+	return false, nil
+}
+
+// chooseBootstrapList returns the list to which this node agrees: one that another node agreed to
+// and that includes this node, or its own if this node has the lowest ID of enough nodes.
+// Otherwise, it returns the reason for waiting.
+func (n *Node) chooseBootstrapList(local peerInfo, answers map[string]peerInfo) (*datadir.BootstrapList, string) {
+	list := &datadir.BootstrapList{Name: local.Name, Nodes: []datadir.BootstrapNode{{ID: local.ID, Address: local.Address, Voter: local.Voter, Incarnation: local.Incarnation}}}
+	mismatch := ""
+	for id, peer := range answers {
+		switch {
+		case peer.Name != local.Name:
+			mismatch = fmt.Sprintf("; node %s belongs to cluster %q", id, peer.Name)
+		case peer.BootstrapList.Valid(local.Name) && peer.BootstrapList.Has(local.ID, local.Incarnation):
+			return peer.BootstrapList, ""
+		case peer.State != helloEmpty || peer.BootstrapList != nil:
+		case peer.Expect != local.Expect:
+			mismatch = fmt.Sprintf("; node %s expects %d nodes, this one %d", id, peer.Expect, local.Expect)
+		default:
+			list.Nodes = append(list.Nodes, datadir.BootstrapNode{ID: peer.ID, Address: peer.Address, Voter: peer.Voter, Incarnation: peer.Incarnation})
+		}
+	}
+	if len(list.Nodes) < local.Expect {
+		return nil, fmt.Sprintf("found %d of %d nodes; all are required to bootstrap the cluster%s", len(list.Nodes), local.Expect, mismatch)
+	}
+	ids := make([]string, len(list.Nodes))
+	byID := map[string]datadir.BootstrapNode{}
+	for i, node := range list.Nodes {
+		ids[i], byID[node.ID] = node.ID, node
+	}
+	config.SortIDs(ids)
+	list.Nodes = list.Nodes[:0]
+	for _, id := range ids[:local.Expect] {
+		list.Nodes = append(list.Nodes, byID[id])
+	}
+	if list.Nodes[0].ID != n.id {
+		return nil, fmt.Sprintf("waiting for node %s, which has the lowest ID, to bootstrap the cluster%s", list.Nodes[0].ID, mismatch)
+	}
+	return list, ""
+}
+
+func (n *Node) bootstrapFrom(r *raftInstance, list *datadir.BootstrapList) error {
+	var c raft.Configuration
+	for _, node := range list.Nodes {
+		c.Servers = append(c.Servers, newServer(node.ID, node.Address, node.Voter))
+	}
+	return n.bootstrap(r, c)
 }

@@ -56,7 +56,11 @@ func (n *Node) handleCall(ctx context.Context, from port.Hello, m port.Method, p
 	case callRequest:
 		return n.onRequest(payload)
 	case callSnapshot:
-		return n.onSnapshotPiece(ctx, payload)
+		r := n.running.Load()
+		if r == nil {
+			return nil, n.notRunningError()
+		}
+		return r.trans.ReceiveSnapshot(ctx, payload)
 	case callLeaderSilence:
 		return n.onLeaderSilence()
 	case callTransfer:
@@ -70,5 +74,5 @@ func (n *Node) handleCall(ctx context.Context, from port.Hello, m port.Method, p
 	case callMember:
 		return n.onMember(ctx, from, payload)
 	}
-	return nil, fmt.Errorf("unknown call %q", byte(m)) // other releases recognize this text (sendSnapshot)
+	return nil, fmt.Errorf("unknown call %q", byte(m)) // other releases recognize this text (replication.Transport.InstallSnapshot)
 }

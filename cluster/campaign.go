@@ -38,12 +38,12 @@ func (r *raftInstance) campaignIfLeaderLost(lastContact time.Time) {
 		if wait := time.Until(deadline); wait > 0 && !r.sleep(wait) || !r.hasLostLeader(lastContact) {
 			return
 		}
-		if r.trans.checkMayCampaign() != nil {
+		if r.trans.CheckMayCampaign() != nil {
 			return
 		}
-		switch wins, yields := canWin(r.node.id, r.leaderSilence(), r.voterCount(), silent, deadline, timeout, roundTrip); {
+		switch wins, yields := canWin(r.node.id, r.leaderSilence(), countVoters(r.servers()), silent, deadline, timeout, roundTrip); {
 		case wins && (!yields || waited):
-			if err := r.startElection(); err != nil {
+			if err := r.trans.StartElection(); err != nil {
 				r.node.log.Debug("failed to start an election", slog.Any("err", err))
 			}
 			return
@@ -62,15 +62,6 @@ func (r *raftInstance) campaignIfLeaderLost(lastContact time.Time) {
 // lastContact.
 func (r *raftInstance) hasLostLeader(lastContact time.Time) bool {
 	return r.ctx.Err() == nil && r.raft.State() == raft.Follower && !r.raft.LastContact().After(lastContact)
-}
-
-func (r *raftInstance) voterCount() (n int) {
-	for _, s := range r.servers() {
-		if s.Suffrage == raft.Voter {
-			n++
-		}
-	}
-	return n
 }
 
 func (r *raftInstance) sleep(d time.Duration) bool {
@@ -101,7 +92,7 @@ func (r *raftInstance) querySilentVoters(lastContact, deadline time.Time, roundT
 	}
 	ctx, cancel := context.WithTimeout(r.ctx, timeout)
 	defer cancel()
-	answers, pending, needed := make(chan *silentVoter), 0, r.voterCount()/2
+	answers, pending, needed := make(chan *silentVoter), 0, countVoters(r.servers())/2
 	for _, s := range r.servers() {
 		if s.Suffrage != raft.Voter || string(s.ID) == r.node.id {
 			continue
@@ -163,18 +154,4 @@ func canWin(id string, local leaderSilence, voters int, list []silentVoter, now 
 		}
 	}
 	return votes > voters/2, yields
-}
-
-// startElection starts an election without a pre-vote, since the other voters have been queried. It
-// uses the message with which a leader transfers leadership.
-func (r *raftInstance) startElection() error {
-	transport := r.localTransport(transportTimeout)
-	defer transport.Close()
-	return transport.TimeoutNow(raft.ServerID(r.node.id), r.trans.LocalAddr(), &raft.TimeoutNowRequest{RPCHeader: r.trans.notifier.header}, new(raft.TimeoutNowResponse))
-}
-
-// localTransport returns a transport to the Raft instance of this node. A timeout of 0 means none.
-// The caller must close it.
-func (r *raftInstance) localTransport(timeout time.Duration) *raft.NetworkTransport {
-	return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: r.stream.Here(), MaxPool: 1, MaxRPCsInFlight: 1, Timeout: timeout, Logger: newRaftLog(r.node.log)})
 }

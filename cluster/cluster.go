@@ -1,10 +1,10 @@
 // Package cluster runs this node's part of the Raft cluster: the log, the connections to other
 // nodes, membership, leadership, and forwarding of changes to the leader.
 //
-// It owns the cluster port, the files identity.json, raft.db (with raft.wal) and commit-hint of the
-// data directory, and the order of changes. A change that succeeds is committed on a majority and
-// applied exactly once on the node that was called. An error states whether the change was
-// certainly not made (ErrNoLeader) or may have been made (ErrUnknown).
+// It owns the cluster port, the log and the identity in the data directory (packages raftlog and
+// datadir), and the order of changes. A change that succeeds is committed on a majority and applied
+// exactly once on the node that was called. An error states whether the change was certainly not
+// made (ErrNoLeader) or may have been made (ErrUnknown).
 //
 // The package does not depend on what records mean, how the state machine stores its state, or how
 // queries are answered: it takes a StateMachine and a raft.SnapshotStore, and imports neither store
@@ -12,7 +12,6 @@
 package cluster
 
 import (
-	"errors"
 	"log/slog"
 	"net"
 	"time"
@@ -21,6 +20,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/batch"
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cluster/port"
 	"github.com/eider-dns/eider/store/record"
@@ -53,10 +53,10 @@ var (
 	// ErrNoLeader.
 	ErrBusy = batch.ErrBusy
 	// ErrForeign means that the data directory belongs to another node or cluster.
-	ErrForeign = errors.New("foreign data directory")
+	ErrForeign = datadir.ErrForeign
 	// ErrDamaged means that a file is damaged and cannot be moved to quarantine, or belongs to the
 	// only node of a cluster.
-	ErrDamaged = errors.New("damaged file")
+	ErrDamaged = datadir.ErrDamaged
 )
 
 // Options configures a node. ID, Config, StateMachine and Snapshots are required.
@@ -72,8 +72,8 @@ type Options struct {
 	Log          *slog.Logger                          // nil: no logging
 	Keys         *pki.Keeper                           // certificates for mutual TLS; required if the configuration has "tls"
 
-	// Found is the result of a preceding Inspect of Dir. If it is nil, Open calls Inspect.
-	Found *Inspection
+	// Found is the result of a preceding datadir.Inspect of Dir. If it is nil, Open calls it.
+	Found *datadir.Inspection
 	// Load sets StateMachine and Snapshots once their state is in memory, while Open reads the log.
 	// If it returns an error, Open fails. If it is nil, they are already set.
 	Load func(*Options) error

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"log/slog"
 	"time"
+
+	"github.com/eider-dns/eider/cluster/datadir"
 )
 
 // If a cluster is recovered on two disks that cannot reach each other, there are two clusters with
@@ -26,24 +28,17 @@ const (
 
 // conflictingRecoveryError wraps errConflictingRecovery.
 type conflictingRecoveryError struct {
-	winner token
+	winner datadir.Token
 	error
 }
 
 func (e *conflictingRecoveryError) Unwrap() error { return e.error }
 
-func (i *identity) recoveryText() string {
-	if i.Recovery == (token{}) {
-		return ""
-	}
-	return i.Recovery.String()
-}
-
 // isConflictingRecovery reports whether a node belongs to another recovery with the same epoch and
 // has not yielded.
 func (n *Node) isConflictingRecovery(peer peerInfo) bool {
-	local := n.identity.get()
-	return peer.Cluster == local.Cluster && peer.Epoch == local.Epoch && peer.Recovery != local.Recovery && peer.YieldedTo == (token{}) && local.YieldedTo == (token{}) &&
+	local := n.identity.Get()
+	return peer.Cluster == local.Cluster && peer.Epoch == local.Epoch && peer.Recovery != local.Recovery && peer.YieldedTo == (datadir.Token{}) && local.YieldedTo == (datadir.Token{}) &&
 		(peer.State == helloRunning || peer.State == helloFresh)
 }
 
@@ -54,7 +49,7 @@ func (n *Node) isConflictingRecovery(peer peerInfo) bool {
 // tryReclaim corrects it. The decision is saved immediately, so that no node yields to one that has
 // yielded.
 func (n *Node) resolveConflict(peer peerInfo) error {
-	local := n.identity.get()
+	local := n.identity.Get()
 	l, _ := n.knownLeader()
 	voters := countVoters(n.servers())
 	yields := bytes.Compare(peer.Recovery[:], local.Recovery[:]) > 0
@@ -75,19 +70,19 @@ func (n *Node) resolveConflict(peer peerInfo) error {
 // yieldedToUs reports whether a node yielded to this recovery. It may have done so while this node
 // did not reach it.
 func (n *Node) yieldedToUs(peer peerInfo) bool {
-	local := n.identity.get()
-	return peer.Cluster == local.Cluster && peer.Epoch == local.Epoch && peer.YieldedTo != (token{}) && peer.YieldedTo == local.Recovery
+	local := n.identity.Get()
+	return peer.Cluster == local.Cluster && peer.Epoch == local.Epoch && peer.YieldedTo != (datadir.Token{}) && peer.YieldedTo == local.Recovery
 }
 
 // yieldedError returns the error for a disk whose recovery yielded.
-func (n *Node) yieldedError(id string, winner token) error {
-	epoch := n.identity.get().Epoch
+func (n *Node) yieldedError(id string, winner datadir.Token) error {
+	epoch := n.identity.Get().Epoch
 	return &conflictingRecoveryError{winner, fmt.Errorf("%w: the cluster was recovered on this disk and independently on another one (node %s), both to epoch %d; the other recovery is active, and the two cannot be merged. To keep the other one, save what only this node has (`eider zone dump`), move its data directory %s away and start it. To keep this one, stop the other cluster and run: eider cluster recover --yes %s",
 		errConflictingRecovery, id, epoch, n.dir, n.dir)}
 }
 
-func (n *Node) saveYielded(winner token) {
-	if err := n.identity.change(func(i *identity) { i.YieldedTo = winner }); err != nil {
+func (n *Node) saveYielded(winner datadir.Token) {
+	if err := n.identity.Change(func(i *datadir.Identity) { i.YieldedTo = winner }); err != nil {
 		n.log.Warn("failed to save the conflicting recovery", slog.Any("err", err))
 	}
 }
@@ -97,14 +92,14 @@ func (n *Node) saveYielded(winner token) {
 // resumes. Both have saved that they yielded, and only this function reverts it, so they never both
 // resume.
 func (n *Node) tryReclaim() *raftInstance {
-	local := n.identity.get()
+	local := n.identity.Get()
 	for _, peer := range n.queryPeers(n.peerInfo(), peerTimeout) {
 		if !n.yieldedToUs(peer) || peer.Recovery != local.YieldedTo || bytes.Compare(local.Recovery[:], peer.Recovery[:]) < 0 {
 			continue
 		}
 		r, err := n.reopenLog()
 		if err == nil {
-			err = n.identity.change(func(i *identity) { i.YieldedTo = token{} })
+			err = n.identity.Change(func(i *datadir.Identity) { i.YieldedTo = datadir.Token{} })
 		}
 		if err != nil {
 			if r != nil {
@@ -132,8 +127,8 @@ func (n *Node) checkConflict(peer peerInfo) {
 // findConflictingRecovery searches for conflicting recoveries. The leader calls it after each poll.
 func (m *memberManager) findConflictingRecovery(ctx context.Context, r *raftInstance) {
 	n := m.node
-	id := n.identity.get()
-	if id.Recovery == (token{}) || time.Since(m.lastConflictCheck) < conflictCheckInterval || !m.checkingConflict.CompareAndSwap(false, true) {
+	id := n.identity.Get()
+	if id.Recovery == (datadir.Token{}) || time.Since(m.lastConflictCheck) < conflictCheckInterval || !m.checkingConflict.CompareAndSwap(false, true) {
 		return
 	}
 	m.lastConflictCheck = time.Now()

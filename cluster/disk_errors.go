@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/raftlog"
 	"github.com/eider-dns/eider/nameserver/scheduling"
 )
@@ -22,8 +23,8 @@ func (n *Node) diskErrors() []string {
 			out = append(out, "the last write to "+r.logs.Target()+" failed; the node retries it")
 		}
 	}
-	if err := n.identity.writeError(); err != nil {
-		out = append(out, fmt.Sprintf("failed to write %s: %v; until this succeeds, replaced disks of other nodes are rejected", identityFile, err))
+	if err := n.identity.WriteError(); err != nil {
+		out = append(out, fmt.Sprintf("failed to write %s: %v; until this succeeds, replaced disks of other nodes are rejected", datadir.IdentityFile, err))
 	}
 	if err := n.fsm.hint.Trouble(); err != nil {
 		out = append(out, fmt.Sprintf("failed to write %s: %v; after a restart without a quorum, the node would answer from its last checkpoint", raftlog.HintFile, err))
@@ -55,7 +56,7 @@ func (n *Node) retryWrites() {
 			n.log.Info("disk errors resolved")
 		}
 		if hadErrors = len(diskErrs) > 0; hadErrors {
-			n.identity.retryWrite()
+			n.identity.RetryWrite()
 			n.fsm.hint.Again()
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/raftlog"
 	"github.com/eider-dns/eider/store/boltfile"
 )
@@ -107,23 +108,15 @@ func (n *Node) Disks(ctx context.Context) []Disk {
 	return out
 }
 
-// Checkpoint describes the checkpoint of a state machine.
-type Checkpoint struct {
-	Index, Term   uint64 // position in the log
-	Applied       uint64 // index of the last command or configuration in it
-	Configuration []byte // in Raft's encoding
-	Sum           uint64
-}
-
 // InspectDisk reads the data directory of a stopped node without changing it.
-func InspectDisk(dir string, checkpoint Checkpoint) (Disk, error) {
+func InspectDisk(dir string, checkpoint datadir.Checkpoint) (Disk, error) {
 	d := Disk{Where: dir, Checkpoint: checkpoint.Applied, LastTerm: checkpoint.Term, LastIndex: checkpoint.Index, Applied: max(raftlog.AppliedBefore(dir), checkpoint.Applied), StateSum: checkpoint.Sum}
 	id, err := readIdentityOf(dir)
 	if err != nil {
 		return d, err
 	}
 	d.ID, d.Cluster, d.ClusterID, d.Epoch = id.ID, id.Name, id.Cluster.String(), id.Epoch
-	d.Recovery = id.recoveryText()
+	d.Recovery = id.RecoveryText()
 	switch lost, err := inspectLog(dir, id, checkpoint.Index); {
 	case err != nil:
 		return d, err
@@ -132,7 +125,7 @@ func InspectDisk(dir string, checkpoint Checkpoint) (Disk, error) {
 	case lost:
 		return d, d.setConfiguration(checkpoint.Configuration)
 	}
-	logs, err := raftlog.OpenReadOnly(id.logDir(dir))
+	logs, err := raftlog.OpenReadOnly(id.LogDir(dir))
 	if err != nil {
 		return d, err
 	}
@@ -169,11 +162,11 @@ func decodeConfiguration(b []byte) (c raft.Configuration, err error) {
 	return raft.DecodeConfiguration(b), nil
 }
 
-func readIdentityOf(dir string) (id identity, err error) {
-	id, err = readIdentity(filepath.Join(dir, identityFile))
+func readIdentityOf(dir string) (id datadir.Identity, err error) {
+	id, err = datadir.ReadIdentity(filepath.Join(dir, datadir.IdentityFile))
 	switch {
 	case err != nil:
-		return id, fmt.Errorf("%s is not the data directory of a node: %s: %w", dir, identityFile, err)
+		return id, fmt.Errorf("%s is not the data directory of a node: %s: %w", dir, datadir.IdentityFile, err)
 	case id.Removed:
 		return id, fmt.Errorf("%w: the disk in %s", ErrRemoved, dir)
 	}
@@ -182,18 +175,18 @@ func readIdentityOf(dir string) (id identity, err error) {
 
 // inspectLog checks the log of a disk before bbolt opens it, because some damage makes bbolt panic.
 // It reports whether the log is missing or was never written.
-func inspectLog(dir string, id identity, durable uint64) (lost bool, err error) {
-	path := filepath.Join(id.logDir(dir), raftlog.File)
-	facts, err := raftlog.ReadFacts(id.logDir(dir))
+func inspectLog(dir string, id datadir.Identity, durable uint64) (lost bool, err error) {
+	path := filepath.Join(id.LogDir(dir), raftlog.File)
+	facts, err := raftlog.ReadFacts(id.LogDir(dir))
 	switch {
 	case errors.Is(err, boltfile.ErrLocked):
 		return false, fmt.Errorf("%s is in use; stop the node, or query it while it is running (-c and -n, or --socket, and no directory)", path)
 	case err != nil:
 		return false, fmt.Errorf("the log %s: %w; if you move it away, the disk still has its checkpoint", path, err)
-	case !facts.There || facts.ID == (token{}) && facts.Last == 0:
+	case !facts.There || facts.ID == (datadir.Token{}) && facts.Last == 0:
 		return true, nil
 	case facts.ID != id.LogID:
-		return false, fmt.Errorf("the log %s does not match %s of this disk", path, identityFile)
+		return false, fmt.Errorf("the log %s does not match %s of this disk", path, datadir.IdentityFile)
 	}
 	if err := facts.Short(dir, durable); err != nil {
 		return false, fmt.Errorf("the log %s: %w; if you move it away, the disk still has its checkpoint", path, err)
@@ -203,14 +196,14 @@ func inspectLog(dir string, id identity, durable uint64) (lost bool, err error) 
 
 // logEnd returns the position of the last entry in the log or checkpoint, and the newest
 // configuration.
-func logEnd(logs raft.LogStore, checkpoint Checkpoint) (index, term uint64, config []byte, err error) {
+func logEnd(logs raft.LogStore, checkpoint datadir.Checkpoint) (index, term uint64, config []byte, err error) {
 	index, term, config = checkpoint.Index, checkpoint.Term, checkpoint.Configuration
 	first, last, err := raftlog.Span(logs)
 	if err != nil || last <= checkpoint.Index {
 		return index, term, config, err
 	}
 	if first > checkpoint.Index+1 {
-		return index, term, config, errors.New(missingEntries(checkpoint.Index, first))
+		return index, term, config, errors.New(datadir.MissingEntries(checkpoint.Index, first))
 	}
 	for i := checkpoint.Index + 1; i <= last; i++ {
 		var e raft.Log

@@ -3,6 +3,11 @@ package cluster
 import (
 	"reflect"
 	"testing"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
 )
 
 func TestDifferingDisks(t *testing.T) {
@@ -25,5 +30,19 @@ func TestDifferingDisks(t *testing.T) {
 				t.Errorf("got %v, want %v", got, tt.want)
 			}
 		})
+	}
+}
+
+func TestInspectDiskFindsLogInSeparateDirectory(t *testing.T) {
+	dir, logDir := t.TempDir(), t.TempDir()
+	s, err := datadir.OpenIdentity(dir, logDir, "0", config.Default())
+	must(t, err)
+	logs, logID := openLog(t, logDir, config.LogBolt), datadir.NewToken()
+	must(t, logs.SetID(logID))
+	must(t, logs.StoreLog(&raft.Log{Index: 1, Term: 1, Type: raft.LogNoop}))
+	must(t, logs.Close())
+	must(t, s.Change(func(i *datadir.Identity) { i.LogID, i.RaftDir = logID, logDir }))
+	if d, err := InspectDisk(dir, datadir.Checkpoint{}); err != nil || d.LastIndex != 1 {
+		t.Errorf("got %+v, %v", d, err)
 	}
 }

@@ -168,8 +168,8 @@ func (e *failedElections) timeout(r *raftInstance, state raft.RaftState) time.Du
 		minimum = roundUpTimeout(roundTrips)
 	}
 	if _, leader := r.raft.LeaderWithID(); leader != "" {
-		e.count, e.term = 0, r.trans.lastCampaignTerm.Load()
-	} else if term := r.trans.lastCampaignTerm.Load(); term != e.term && state == raft.Candidate {
+		e.count, e.term = 0, r.trans.LastCampaignTerm()
+	} else if term := r.trans.LastCampaignTerm(); term != e.term && state == raft.Candidate {
 		e.term = term
 		e.count++
 	}

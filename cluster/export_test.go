@@ -7,12 +7,11 @@ import (
 	"io"
 	"log/slog"
 	"path/filepath"
-	"slices"
-	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/raftlog"
 )
 
@@ -22,7 +21,7 @@ func (n *Node) FailLog() { n.running.Load().logs.Failed <- errors.New("no space 
 // TermOnly leaves the files of a node that was killed while bootstrapping, between the two writes
 // of raft.BootstrapCluster.
 func TermOnly(dir string, c *config.Config) error {
-	s, err := openIdentity(dir, dir, c.Nodes[0].ID, c)
+	s, err := datadir.OpenIdentity(dir, dir, c.Nodes[0].ID, c)
 	if err != nil {
 		return err
 	}
@@ -30,11 +29,11 @@ func TermOnly(dir string, c *config.Config) error {
 	if err != nil {
 		return err
 	}
-	id := newToken()
+	id := datadir.NewToken()
 	if err := l.SetID(id); err != nil {
 		return err
 	}
-	if err := s.change(func(i *identity) { i.LogID = id }); err != nil {
+	if err := s.Change(func(i *datadir.Identity) { i.LogID = id }); err != nil {
 		return err
 	}
 	if err := l.SetUint64([]byte(raftlog.KeyCurrentTerm), 1); err != nil {
@@ -45,19 +44,19 @@ func TermOnly(dir string, c *config.Config) error {
 
 // YieldToEachOther changes two data directories as if their recoveries had yielded to each other.
 func YieldToEachOther(a, b string) error {
-	var ids [2]identity
+	var ids [2]datadir.Identity
 	for i, dir := range []string{a, b} {
 		var err error
-		if ids[i], err = readIdentity(filepath.Join(dir, identityFile)); err != nil {
+		if ids[i], err = datadir.ReadIdentity(filepath.Join(dir, datadir.IdentityFile)); err != nil {
 			return err
 		}
 	}
 	ids[0].YieldedTo, ids[1].YieldedTo = ids[1].Recovery, ids[0].Recovery
-	return errors.Join(ids[0].write(filepath.Join(a, identityFile)), ids[1].write(filepath.Join(b, identityFile)))
+	return errors.Join(ids[0].Write(filepath.Join(a, datadir.IdentityFile)), ids[1].Write(filepath.Join(b, datadir.IdentityFile)))
 }
 
 // OldSnapshot copies the leader's newest snapshot. The returned function sends it to another node.
-func (n *Node) OldSnapshot(ctx context.Context) (send func(to *Node) error, err error) {
+func (n *Node) OldSnapshot() (send func(to *Node) error, err error) {
 	meta, body, err := n.snaps.Open(newestSnapshot(n.snaps).ID)
 	if err != nil {
 		return nil, err
@@ -68,20 +67,14 @@ func (n *Node) OldSnapshot(ctx context.Context) (send func(to *Node) error, err 
 		return nil, err
 	}
 	return func(to *Node) error {
-		r, snapshotID := n.running.Load(), newToken()
-		s := &snapshotSender{
-			args: &raft.InstallSnapshotRequest{
-				RPCHeader: r.trans.notifier.header, SnapshotVersion: meta.Version, Term: r.raft.CurrentTerm(),
-				LastLogIndex: meta.Index, LastLogTerm: meta.Term, Size: int64(len(data)),
-				Configuration: raft.EncodeConfiguration(meta.Configuration), ConfigurationIndex: meta.ConfigurationIndex,
-			},
-			data: bytes.NewReader(data), window: initialSendWindow, minLatency: time.Hour, recentLatency: time.Hour,
-			call: func(ctx context.Context, op byte, payload []byte) ([]byte, error) {
-				return to.onSnapshotPiece(ctx, slices.Concat([]byte{op}, snapshotID[:], payload))
-			},
+		r := n.running.Load()
+		args := &raft.InstallSnapshotRequest{
+			RPCHeader:       raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(n.id), Addr: []byte(n.self.RaftLoc)},
+			SnapshotVersion: meta.Version, Term: r.raft.CurrentTerm(), LastLogIndex: meta.Index, LastLogTerm: meta.Term, Size: int64(len(data)),
+			Configuration: raft.EncodeConfiguration(meta.Configuration), ConfigurationIndex: meta.ConfigurationIndex,
 		}
 		var resp raft.InstallSnapshotResponse
-		if err := s.sendOnce(ctx, &resp); err != nil {
+		if err := r.trans.InstallSnapshot(raft.ServerID(to.id), raft.ServerAddress(to.self.RaftLoc), args, &resp, bytes.NewReader(data)); err != nil {
 			return err
 		}
 		if !resp.Success {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -179,7 +180,7 @@ func (n *Node) proposeSetting(ctx context.Context, unchanged record.Setting, ops
 	if b := sm.Setting(unchanged); b != nil {
 		pre.Data = [][]byte{b}
 	}
-	c := record.Change{ID: record.RequestID(newToken()), Pre: []record.Precondition{pre}, Ops: ops}
+	c := record.Change{ID: record.RequestID(datadir.NewToken()), Pre: []record.Precondition{pre}, Ops: ops}
 	encoded, err := c.AppendBinary(nil)
 	if err != nil {
 		return 0, err

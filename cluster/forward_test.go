@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/batch"
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/port"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -26,7 +27,7 @@ func FuzzCall(f *testing.F) {
 	f.Add(appendForward(nil, time.Second, 0, [][]byte{[]byte("x"), nil}))
 	f.Add(appendForwardResult(nil, proposeResult{Outcome: batch.Outcome{Results: []record.Result{{Status: record.OK, Index: 1}}}}))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		n := &Node{identity: &identityStore{}}
+		n := &Node{identity: &datadir.IdentityStore{}}
 		n.handleCall(t.Context(), port.Hello{Service: port.ServiceJoin, ID: "x"}, port.Method('?'), data)
 		if timeout, _, changes, err := parseForward(data); err == nil && !bytes.Equal(appendForward(nil, timeout, 0, changes)[4:], data[4:]) {
 			t.Fatalf("encoding of forwarded changes is not canonical: %x", data)

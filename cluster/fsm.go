@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/eider-dns/eider/cluster/raftlog"
+	"github.com/eider-dns/eider/cluster/replication"
 	"github.com/eider-dns/eider/nameserver/scheduling"
 )
 
@@ -88,7 +89,7 @@ func (m *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	return localSnapshot{s}, nil
+	return replication.LocalSnapshot{FSMSnapshot: s}, nil
 }
 
 func (m *fsm) Restore(r io.ReadCloser) error {
@@ -197,9 +198,12 @@ func (w *indexWaiters) wait(ctx context.Context, index uint64, stop <-chan struc
 
 type waiterHeap []*waiter
 
-func (h waiterHeap) Len() int           { return len(h) }
+func (h waiterHeap) Len() int { return len(h) }
+
 func (h waiterHeap) Less(i, j int) bool { return h[i].index < h[j].index }
-func (h waiterHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i]; h[i].heapIndex, h[j].heapIndex = i, j }
+
+func (h waiterHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i]; h[i].heapIndex, h[j].heapIndex = i, j }
+
 func (h *waiterHeap) Push(x any) {
 	w := x.(*waiter)
 	w.heapIndex = len(*h)

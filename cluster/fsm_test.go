@@ -8,13 +8,14 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/raftlog"
 )
 
 // If the process is killed while the state machine applies entries, the commit hint already
 // includes them.
 func TestHintIsWrittenBeforeApplying(t *testing.T) {
-	h, err := raftlog.OpenHint(t.TempDir(), newToken())
+	h, err := raftlog.OpenHint(t.TempDir(), datadir.NewToken())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -74,19 +74,32 @@ func attr(key string, v any) slog.Attr {
 	return slog.Any(key, v)
 }
 
-func (l *raftLog) Trace(string, ...any)           {}
-func (l *raftLog) Debug(msg string, args ...any)  { l.Log(hclog.Debug, msg, args...) }
-func (l *raftLog) Info(msg string, args ...any)   { l.Log(hclog.Info, msg, args...) }
-func (l *raftLog) Warn(msg string, args ...any)   { l.Log(hclog.Warn, msg, args...) }
-func (l *raftLog) Error(msg string, args ...any)  { l.Log(hclog.Error, msg, args...) }
-func (l *raftLog) Named(string) hclog.Logger      { return l }
+func (l *raftLog) Trace(string, ...any) {}
+
+func (l *raftLog) Debug(msg string, args ...any) { l.Log(hclog.Debug, msg, args...) }
+
+func (l *raftLog) Info(msg string, args ...any) { l.Log(hclog.Info, msg, args...) }
+
+func (l *raftLog) Warn(msg string, args ...any) { l.Log(hclog.Warn, msg, args...) }
+
+func (l *raftLog) Error(msg string, args ...any) { l.Log(hclog.Error, msg, args...) }
+
+func (l *raftLog) Named(string) hclog.Logger { return l }
+
 func (l *raftLog) ResetNamed(string) hclog.Logger { return l }
-func (l *raftLog) GetLevel() hclog.Level          { return hclog.Debug }
-func (l *raftLog) ImpliedArgs() []any             { return l.args }
-func (l *raftLog) IsDebug() bool                  { return l.log.Enabled(context.Background(), slog.LevelDebug) }
-func (l *raftLog) IsInfo() bool                   { return l.IsDebug() }
-func (l *raftLog) IsWarn() bool                   { return true }
-func (l *raftLog) IsError() bool                  { return true }
+
+func (l *raftLog) GetLevel() hclog.Level { return hclog.Debug }
+
+func (l *raftLog) ImpliedArgs() []any { return l.args }
+
+func (l *raftLog) IsDebug() bool { return l.log.Enabled(context.Background(), slog.LevelDebug) }
+
+func (l *raftLog) IsInfo() bool { return l.IsDebug() }
+
+func (l *raftLog) IsWarn() bool { return true }
+
+func (l *raftLog) IsError() bool { return true }
+
 func (l *raftLog) With(args ...any) hclog.Logger {
 	return &raftLog{Logger: l.Logger, log: l.log, args: append(l.args[:len(l.args):len(l.args)], args...)}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/raftlog"
 )
 
@@ -32,14 +33,14 @@ const (
 // with an empty disk does not bootstrap alone unless it is the only voter, since it cannot
 // distinguish a new cluster from one that it has forgotten.
 func (n *Node) waitForMembership(r *raftInstance) error {
-	if id := n.identity.get(); id.Admitted {
+	if id := n.identity.Get(); id.Admitted {
 		if id.SupersededBy > id.Epoch { // reported at an earlier start; the nodes that know it may be down now
 			return n.supersededError("of the recovered cluster", id.SupersededBy)
 		}
-		if id.YieldedTo != (token{}) { // as above
+		if id.YieldedTo != (datadir.Token{}) { // as above
 			return n.yieldedError("of the other recovery", id.YieldedTo)
 		}
-		if n.Alone() && len(n.config.Join) == 0 && id.Recovery == (token{}) {
+		if n.Alone() && len(n.config.Join) == 0 && id.Recovery == (datadir.Token{}) {
 			return nil
 		}
 		return n.checkDiskValid(n.queryPeers(n.peerInfo(), startupCheckTimeout))
@@ -109,8 +110,8 @@ func (n *Node) resumeFromCheckpoint(r *raftInstance) error {
 	if err := r.logs.SetUint64([]byte(raftlog.KeyCurrentTerm), latest.Term); err != nil {
 		return fmt.Errorf("resume from the checkpoint: %w", err)
 	}
-	id := n.identity.get()
-	if stateCluster := clusterOf(n.fsm.sm); stateCluster != (token{}) {
+	id := n.identity.Get()
+	if stateCluster := clusterOf(n.fsm.sm); stateCluster != (datadir.Token{}) {
 		id.Cluster = stateCluster // the configuration may have changed
 	}
 	entry, err := serialJumpEntry(id)
@@ -121,7 +122,7 @@ func (n *Node) resumeFromCheckpoint(r *raftInstance) error {
 		return fmt.Errorf("resume from the checkpoint: %w", err)
 	}
 	n.log.Error("log lost: resumed from the checkpoint; later changes are lost", slog.Uint64("index", latest.Index))
-	return n.identity.change(func(i *identity) { i.Admitted, i.Cluster = true, id.Cluster })
+	return n.identity.Change(func(i *datadir.Identity) { i.Admitted, i.Cluster = true, id.Cluster })
 }
 
 // requestAdmission asks the leader, if there is one, to admit this node.
@@ -156,12 +157,12 @@ func (n *Node) requestAdmissionFrom(leaderAddress string) error {
 	if err != nil {
 		return fmt.Errorf("not admitted yet: %w", err)
 	}
-	if stateCluster := clusterOf(n.fsm.sm); stateCluster != (token{}) && stateCluster != leader.Cluster {
+	if stateCluster := clusterOf(n.fsm.sm); stateCluster != (datadir.Token{}) && stateCluster != leader.Cluster {
 		return fmt.Errorf("the state in %s belongs to cluster %.8s, and this is cluster %.8s; move the data directory away to let this node join", n.dir, stateCluster, leader.Cluster)
 	}
 	n.log.Info("admitted to the cluster", slog.String("leader", leader.ID))
 	n.fsm.setHasVote(false)
-	return n.identity.change(func(i *identity) {
+	return n.identity.Change(func(i *datadir.Identity) {
 		i.Admitted, i.Cluster, i.Epoch, i.Recovery = true, leader.Cluster, leader.Epoch, leader.Recovery
 		i.Nodes[leader.ID] = leader.Incarnation
 		i.NeedsAdmission, i.PreRecoveryPeers = false, nil
@@ -176,7 +177,7 @@ func (n *Node) contactPeers() {
 		n.requestHalt(err)
 		return
 	}
-	local := n.identity.get()
+	local := n.identity.Get()
 	for _, id := range slices.Sorted(maps.Keys(answers)) {
 		peer := answers[id]
 		if !peer.Leads || peer.Cluster != local.Cluster {
@@ -200,10 +201,10 @@ func (n *Node) contactPeers() {
 // the cluster.
 func (n *Node) acceptLeaderDisk(leader peerInfo) {
 	local := n.peerInfo()
-	if leader.Founding == (token{}) || leader.Founding != local.Founding || leader.Cluster != local.Cluster || leader.Epoch != local.Epoch || leader.Recovery != local.Recovery || n.identity.get().Nodes[leader.ID] == leader.Incarnation {
+	if leader.Founding == (datadir.Token{}) || leader.Founding != local.Founding || leader.Cluster != local.Cluster || leader.Epoch != local.Epoch || leader.Recovery != local.Recovery || n.identity.Get().Nodes[leader.ID] == leader.Incarnation {
 		return
 	}
-	if err := n.identity.change(func(i *identity) { i.Nodes[leader.ID] = leader.Incarnation }); err != nil {
+	if err := n.identity.Change(func(i *datadir.Identity) { i.Nodes[leader.ID] = leader.Incarnation }); err != nil {
 		n.log.Warn("failed to save the leader's new incarnation", slog.String("leader", leader.ID), slog.Any("err", err))
 		return
 	}

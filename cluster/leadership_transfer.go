@@ -135,7 +135,7 @@ func (r *raftInstance) transferTo(ctx context.Context, successors []raft.Server)
 	// The node responded recently. If it does not respond now, it is slow and will start the
 	// election later. Returning early would lead to another attempt, which would disturb the next
 	// leader.
-	if err := r.triggerElection(ctx, successor); err != nil {
+	if err := r.trans.TriggerElection(ctx, successor); err != nil {
 		return fmt.Errorf("node %s failed to take over: %w", id, err)
 	}
 	ctx, cancel = context.WithTimeout(ctx, r.transferStepTimeout())
@@ -163,10 +163,10 @@ func (r *raftInstance) waitReady(ctx context.Context, successors []raft.Server) 
 		return raft.Server{}, fmt.Errorf("no majority confirms that node %s is the leader: %w", r.node.id, err)
 	}
 	term, last := r.raft.CurrentTerm(), r.raft.LastIndex()
-	hasAnswered := func(s raft.Server) bool { return r.trans.answeredSince(s.ID, start) }
+	hasAnswered := func(s raft.Server) bool { return r.trans.AnsweredSince(s.ID, start) }
 	at := -1
 	err := r.pollUntil(ctx, func() bool {
-		at = slices.IndexFunc(successors, func(s raft.Server) bool { return hasAnswered(s) && r.trans.notifier.hasEntries(s.ID, term, last) })
+		at = slices.IndexFunc(successors, func(s raft.Server) bool { return hasAnswered(s) && r.trans.Notifier.HasEntries(s.ID, term, last) })
 		return at >= 0
 	})
 	switch {

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
 )
 
 // execute performs an operation at the leader.
@@ -45,7 +46,7 @@ func (m *memberManager) execute(ctx context.Context, r *raftInstance, op MemberO
 // updateTable changes the table of members after adding all nodes of Raft's configuration. It
 // returns the index at which the change was applied.
 func (m *memberManager) updateTable(ctx context.Context, r *raftInstance, f func(*memberTable) error) (uint64, error) {
-	id := m.node.identity.get()
+	id := m.node.identity.Get()
 	formerIDs := id.PreRecoveryIDs
 	err := m.node.changeTable(ctx, func(t *memberTable) error {
 		addServers(t, r.servers())
@@ -55,7 +56,7 @@ func (m *memberManager) updateTable(ctx context.Context, r *raftInstance, f func
 			}
 		}
 		if len(formerIDs) > 0 { // reject checkpoints from before the recovery: they may contain changes that it lost
-			t.Founding = newToken()
+			t.Founding = datadir.NewToken()
 			if id.RecoveryPoint != nil {
 				t.Recovered = id.RecoveryPoint
 			}
@@ -63,15 +64,15 @@ func (m *memberManager) updateTable(ctx context.Context, r *raftInstance, f func
 		return f(t)
 	})
 	if err == nil && len(formerIDs) > 0 {
-		err = m.node.identity.change(func(i *identity) { i.PreRecoveryIDs, i.RecoveryPoint = nil, nil })
+		err = m.node.identity.Change(func(i *datadir.Identity) { i.PreRecoveryIDs, i.RecoveryPoint = nil, nil })
 	}
 	return m.node.Applied(), err
 }
 
 // addServers adds the nodes of Raft's configuration to a table.
 func addServers(t *memberTable, servers []raft.Server) {
-	if t.Founding == (token{}) {
-		t.Founding = newToken()
+	if t.Founding == (datadir.Token{}) {
+		t.Founding = datadir.NewToken()
 	}
 	for _, s := range servers {
 		if _, ok := t.Nodes[string(s.ID)]; !ok {
@@ -133,7 +134,7 @@ func (m *memberManager) removeMember(ctx context.Context, r *raftInstance, id st
 			return 0, err
 		}
 	}
-	incarnation := m.node.identity.get().Nodes[id]
+	incarnation := m.node.identity.Get().Nodes[id]
 	done, err := m.updateTable(ctx, r, func(t *memberTable) error {
 		if _, ok := t.Nodes[id]; !ok {
 			return unknownMemberError(id)

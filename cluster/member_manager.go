@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/nameserver/scheduling"
 )
 
@@ -58,9 +59,9 @@ func newMembers(n *Node) *memberManager {
 
 // leaderUpdate is sent by the leader when it queries the status of a node.
 type leaderUpdate struct {
-	Term  uint64           `json:"term"`
-	Safe  uint64           `json:"safe"`
-	Nodes map[string]token `json:"nodes"`
+	Term  uint64                   `json:"term"`
+	Safe  uint64                   `json:"safe"`
+	Nodes map[string]datadir.Token `json:"nodes"`
 	// Diverged contains the nodes with a different state. It is nil before the first comparison.
 	Diverged map[string]uint64 `json:"diverged"`
 	// Voteless contains the non-voters. A node that returns may still have an older configuration
@@ -164,8 +165,8 @@ func (m *memberManager) poll(r *raftInstance) {
 	}
 	m.reconcile(r)
 	m.findConflictingRecovery(r.ctx, r)
-	if len(servers) == 1 && len(n.identity.get().Nodes) > 0 { // the other nodes have left and cannot readmit this one
-		if err := n.identity.change(func(i *identity) { clear(i.Nodes) }); err != nil {
+	if len(servers) == 1 && len(n.identity.Get().Nodes) > 0 { // the other nodes have left and cannot readmit this one
+		if err := n.identity.Change(func(i *datadir.Identity) { clear(i.Nodes) }); err != nil {
 			n.log.Warn("failed to remove former members from the node's identity", slog.Any("err", err))
 		}
 	}
@@ -188,9 +189,9 @@ func (m *memberManager) encodeLeaderUpdate(r *raftInstance) ([]byte, error) {
 }
 
 // incarnations returns the incarnations of all nodes, including this one.
-func (m *memberManager) incarnations() map[string]token {
-	id := m.node.identity.get()
-	nodes := make(map[string]token, len(id.Nodes)+1)
+func (m *memberManager) incarnations() map[string]datadir.Token {
+	id := m.node.identity.Get()
+	nodes := make(map[string]datadir.Token, len(id.Nodes)+1)
 	for _, s := range m.node.servers() {
 		if t, ok := id.Nodes[string(s.ID)]; ok {
 			nodes[string(s.ID)] = t

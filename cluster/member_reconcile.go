@@ -56,7 +56,7 @@ func (m *memberManager) nextReconciliation(r *raftInstance) (id, reason string) 
 	if t == nil {
 		return "", "the table of members is created"
 	}
-	if len(m.node.identity.get().PreRecoveryIDs) > 0 {
+	if len(m.node.identity.Get().PreRecoveryIDs) > 0 {
 		return "", "the nodes from before the recovery may rejoin"
 	}
 	known := m.incarnations()

@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -41,12 +42,12 @@ type memberTable struct {
 	// Founding is a random ID drawn by the first leader and again after a recovery. It
 	// distinguishes clusters that were started from the same configuration and thus have the same
 	// cluster ID, for example after a majority lost its disks, and state from before a recovery.
-	Founding token                     `json:"founding"`
+	Founding datadir.Token             `json:"founding"`
 	Nodes    map[string]expectedMember `json:"nodes"`
-	Fenced   []token                   `json:"fenced,omitempty"` // incarnations of permanently removed disks, oldest first
+	Fenced   []datadir.Token           `json:"fenced,omitempty"` // incarnations of permanently removed disks, oldest first
 	// Recovered is the position at which the latest recovery separated from the previous history.
-	Recovered *recoveryPoint `json:"recovered,omitempty"`
-	Cleanup   time.Duration  `json:"cleanup,omitempty"` // time after which an unreachable node is removed; 0: never
+	Recovered *datadir.RecoveryPoint `json:"recovered,omitempty"`
+	Cleanup   time.Duration          `json:"cleanup,omitempty"` // time after which an unreachable node is removed; 0: never
 	// Left contains the hosts of nodes that left or were removed, by node ID. NS records may still
 	// refer to them.
 	Left map[string]string `json:"left,omitempty"`
@@ -74,10 +75,12 @@ const (
 	voteNo  = "no"
 )
 
-func (t *memberTable) fenced(incarnation token) bool { return slices.Contains(t.Fenced, incarnation) }
+func (t *memberTable) fenced(incarnation datadir.Token) bool {
+	return slices.Contains(t.Fenced, incarnation)
+}
 
-func (t *memberTable) fence(incarnation token) {
-	if incarnation == (token{}) || t.fenced(incarnation) {
+func (t *memberTable) fence(incarnation datadir.Token) {
+	if incarnation == (datadir.Token{}) || t.fenced(incarnation) {
 		return
 	}
 	if len(t.Fenced) == maxFenced {

@@ -207,7 +207,7 @@ func (m *memberManager) handle(ctx context.Context, r *raftInstance, op MemberOp
 
 // list returns the members that this node knows.
 func (m *memberManager) list() Members {
-	id := m.node.identity.get()
+	id := m.node.identity.Get()
 	out := Members{Cluster: id.Name, ClusterID: id.Cluster.String(), Epoch: id.Epoch, Index: m.node.fsm.configIndex.Load()}
 	nodes := map[string]Member{}
 	for _, s := range m.node.servers() {

@@ -13,8 +13,10 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/port"
 	"github.com/eider-dns/eider/cluster/raftlog"
+	"github.com/eider-dns/eider/cluster/replication"
 )
 
 // Node is this node's part of the cluster. Its methods are safe for concurrent use.
@@ -32,13 +34,14 @@ type Node struct {
 	onAppRequest  func(question []byte) ([]byte, error)
 	snaps         raft.SnapshotStore
 	fsm           *fsm
-	identity      *identityStore
+	identity      *datadir.IdentityStore
 	port          *port.Port
 	calls         *port.Calls
 	snapshotCalls *port.Calls // sends snapshots on separate connections, so that other calls do not wait
 	members       *memberManager
 
-	roundTrips        roundTrips
+	roundTrips        replication.RoundTrips
+	measureRequests   chan struct{}                // requests a measurement of the round trips; has room for one
 	running           atomic.Pointer[raftInstance] // nil while Raft is not running
 	safe              atomic.Uint64                // entries up to this index are in the checkpoints of all live nodes
 	lastLeaderContact atomic.Int64                 // last contact with a leader, in Unix nanoseconds; 0: never
@@ -52,7 +55,7 @@ type Node struct {
 
 	lastTable        atomic.Pointer[appliedTable] // latest table of members
 	haltRequests     chan error                   // reasons to stop Raft permanently on this disk
-	process          token                        // random ID of this process, to detect copies of a data directory
+	process          datadir.Token                // random ID of this process, to detect copies of a data directory
 	recoveryRequests chan recoveryRequest         // requests to make this node the only voter
 	removed          chan struct{}                // closed when this node was removed from the cluster
 	restartRequired  chan struct{}                // closed when this node must restart with an empty disk
@@ -60,7 +63,7 @@ type Node struct {
 	mu            sync.Mutex
 	state         string // state while Raft is not running: stateJoining, stateFailed, ...
 	reason        string
-	quarantined   []Aside // files moved to quarantine since the start
+	quarantined   []datadir.Aside // files moved to quarantine since the start
 	currentLeader leader
 	leaderChanged chan struct{} // closed when currentLeader changes
 
@@ -93,8 +96,8 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	n := &Node{
 		id: o.ID, self: self, config: o.Config, dir: o.Dir, tuning: o.Tuning.withDefaults(o.Config.Limits), log: o.Log, report: o.Report, onMessage: o.Told, onAppRequest: o.Asked,
 		state: stateStarting, leaderChanged: make(chan struct{}), stopped: make(chan struct{}), done: make(chan struct{}),
-		haltRequests: make(chan error, 1), removed: make(chan struct{}), restartRequired: make(chan struct{}), recoveryRequests: make(chan recoveryRequest), process: newToken(),
-		roundTrips: roundTrips{requested: make(chan struct{}, 1)},
+		haltRequests: make(chan error, 1), removed: make(chan struct{}), restartRequired: make(chan struct{}), recoveryRequests: make(chan recoveryRequest), process: datadir.NewToken(),
+		measureRequests: make(chan struct{}, 1),
 	}
 	n.autoJoin.Store(o.Config.AutoJoin)
 	if n.dir == "" {
@@ -112,7 +115,7 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	}
 	inspection := o.Found
 	if inspection == nil {
-		if inspection, err = Inspect(n.dir, n.id, n.config, false, n.log); err != nil {
+		if inspection, err = datadir.Inspect(n.dir, n.id, n.config, false, n.log); err != nil {
 			return nil, err
 		}
 	}
@@ -120,7 +123,7 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	if lastContact := LastContact(n.dir); !lastContact.IsZero() {
 		n.lastLeaderContact.Store(lastContact.UnixNano())
 	}
-	if n.identity, err = openIdentity(n.dir, n.raftDir, n.id, n.config); err != nil {
+	if n.identity, err = datadir.OpenIdentity(n.dir, n.raftDir, n.id, n.config); err != nil {
 		return nil, err
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
@@ -136,7 +139,7 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	}
 	n.port = port.New(port.Options{
 		Listener: listener, Advertise: self.RaftLoc, Plaintext: n.config.Plaintext, Keys: o.Keys, Handle: n.handleCall, Log: n.log, Dial: o.Dial,
-		Gate: &peerAdmission{identity: n.identity, log: n.log, isFenced: func(t token) bool { table := n.table(); return table != nil && table.table.fenced(t) }, onConnect: n.roundTrips.requestMeasurement},
+		Gate: &peerAdmission{identity: n.identity, log: n.log, isFenced: func(t datadir.Token) bool { table := n.table(); return table != nil && table.table.fenced(t) }, onConnect: n.requestMeasurement},
 	})
 	if o.Keys != nil {
 		o.Keys.OnChange(n.port.Recheck)
@@ -151,11 +154,11 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 
 // clusterOf returns the cluster to which the state of a state machine belongs, or zero if it is
 // unknown.
-func clusterOf(sm StateMachine) token {
+func clusterOf(sm StateMachine) datadir.Token {
 	if b, ok := sm.(interface{ Cluster() [16]byte }); ok {
 		return b.Cluster()
 	}
-	return token{}
+	return datadir.Token{}
 }
 
 // prepare opens the log while the state machine loads its state. It then checks that both belong to
@@ -181,7 +184,7 @@ func (n *Node) prepare(o *Options) (*raftInstance, error) {
 	if r, err = n.replaceDamagedLog(r, err); err != nil {
 		return nil, err
 	}
-	if id, stateCluster := n.identity.get(), clusterOf(sm); id.Admitted && stateCluster != (token{}) && stateCluster != id.Cluster {
+	if id, stateCluster := n.identity.Get(), clusterOf(sm); id.Admitted && stateCluster != (datadir.Token{}) && stateCluster != id.Cluster {
 		err := fmt.Errorf("%w: the state in %s belongs to cluster %.8s, but this node to cluster %.8s; move it away to rebuild it from the log or from other nodes", ErrForeign, n.dir, stateCluster, id.Cluster)
 		return nil, errors.Join(err, r.close())
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/raftlog"
 	"github.com/eider-dns/eider/cluster/raftlog/segments"
 	"github.com/eider-dns/eider/store/boltfile"
@@ -32,7 +33,7 @@ func (n *Node) ensureLogUsable(r *raftInstance) (*raftInstance, error) {
 	if closeErr := r.close(); closeErr != nil {
 		n.log.Warn("failed to close the log", slog.Any("err", closeErr))
 	}
-	if err := n.quarantineLog(Quarantine, err); err != nil {
+	if err := n.quarantineLog(datadir.Quarantine, err); err != nil {
 		return nil, err
 	}
 	if r, err = n.reopenLog(); err != nil {
@@ -55,7 +56,7 @@ func (n *Node) replaceDamagedLog(r *raftInstance, err error) (*raftInstance, err
 	if n.Alone() {
 		return nil, fmt.Errorf("%w: %w; this is the only node of its cluster, so no other node can replace the log; load a backup with `eider restore`, or move %s away to continue from the checkpoint without later changes", ErrDamaged, err, raftlog.File)
 	}
-	if err := n.quarantineLog(Quarantine, err); err != nil {
+	if err := n.quarantineLog(datadir.Quarantine, err); err != nil {
 		return nil, err
 	}
 	return n.openLog()
@@ -68,7 +69,7 @@ func (n *Node) reopenLog() (*raftInstance, error) {
 		if n.Alone() {
 			return nil, err
 		}
-		if err := n.quarantineLog(Quarantine, err); err != nil {
+		if err := n.quarantineLog(datadir.Quarantine, err); err != nil {
 			return nil, err
 		}
 	}
@@ -77,7 +78,7 @@ func (n *Node) reopenLog() (*raftInstance, error) {
 		return nil, err
 	}
 	if _, hasID := r.logs.ID(); hasID { // Raft needs a writable log; otherwise it would fail again, possibly after a vote that it could not store
-		mark := n.identity.get().StartMark
+		mark := n.identity.Get().StartMark
 		if err := r.logs.Mark(mark, mark); err != nil {
 			return nil, errors.Join(fmt.Errorf("the log is not writable: %w", err), r.close())
 		}
@@ -95,11 +96,11 @@ func (n *Node) reopenLog() (*raftInstance, error) {
 // is restored from an older copy, the next start detects it; votes would be lost. If a write fails,
 // the node starts without the mark. It reopens the log, as after any failed write.
 func (n *Node) markStart(r *raftInstance) (*raftInstance, error) {
-	mark, prior := newToken(), n.identity.get().StartMark
+	mark, prior := datadir.NewToken(), n.identity.Get().StartMark
 	err := r.logs.Mark(mark, prior)
 	if err == nil {
-		if err := n.identity.change(func(i *identity) { i.StartMark, i.RaftDir = mark, separateLogDir(n.dir, n.raftDir) }); err != nil {
-			n.log.Warn("failed to store the start mark in "+identityFile, slog.Any("err", err))
+		if err := n.identity.Change(func(i *datadir.Identity) { i.StartMark, i.RaftDir = mark, datadir.SeparateLogDir(n.dir, n.raftDir) }); err != nil {
+			n.log.Warn("failed to store the start mark in "+datadir.IdentityFile, slog.Any("err", err))
 			return r, nil
 		}
 		err = r.logs.Mark(mark, mark) // the previous mark is no longer valid
@@ -131,18 +132,18 @@ func (n *Node) openLog() (*raftInstance, error) {
 
 // claimLog assigns the log to this identity. If the log is not the known one, its terms and votes
 // were lost, and the node must be readmitted as if its disk were new.
-func (n *Node) claimLog(logs *raftlog.Store, sm StateMachine) (token, error) {
-	id := n.identity.get()
+func (n *Node) claimLog(logs *raftlog.Store, sm StateMachine) (datadir.Token, error) {
+	id := n.identity.Get()
 	logID, hasID := logs.ID()
 	if hasID && logID == id.LogID {
 		last, err := logs.LastIndex()
 		if err == nil && last == bootstrapIndex && !id.Admitted {
-			err = n.identity.change(func(i *identity) { i.Admitted = true }) // the bootstrap was interrupted
+			err = n.identity.Change(func(i *datadir.Identity) { i.Admitted = true }) // the bootstrap was interrupted
 		}
 		return logID, err
 	}
-	if hasID && id.LogID != (token{}) {
-		return logID, fmt.Errorf("%w: the log in %s does not match %s of this node; move it away to let this node rejoin", ErrForeign, n.raftDir, identityFile)
+	if hasID && id.LogID != (datadir.Token{}) {
+		return logID, fmt.Errorf("%w: the log in %s does not match %s of this node; move it away to let this node rejoin", ErrForeign, n.raftDir, datadir.IdentityFile)
 	}
 	if !hasID {
 		last, err := logs.LastIndex()
@@ -152,19 +153,19 @@ func (n *Node) claimLog(logs *raftlog.Store, sm StateMachine) (token, error) {
 		if last > 0 {
 			return logID, fmt.Errorf("%w: the log in %s has no ID", ErrForeign, n.raftDir)
 		}
-		logID = newToken()
+		logID = datadir.NewToken()
 		if err := logs.SetID(logID); err != nil {
 			return logID, fmt.Errorf("store the ID of the log: %w", err)
 		}
 	}
-	lost := id.LogID != (token{})
+	lost := id.LogID != (datadir.Token{})
 	if lost {
 		n.log.Warn("log lost: rejoining the cluster", slog.Uint64("index", sm.Applied()))
 	}
-	return logID, n.identity.change(func(i *identity) {
+	return logID, n.identity.Change(func(i *datadir.Identity) {
 		i.LogID = logID
 		if lost {
-			i.Admitted, i.Incarnation = false, newToken()
+			i.Admitted, i.Incarnation = false, datadir.NewToken()
 		}
 	})
 }
@@ -191,7 +192,7 @@ func (n *Node) preflight(logs *raftlog.Store) error {
 	}
 	durable := n.durable()
 	if first > durable+1 {
-		return fmt.Errorf("%w: %s", errLogMismatch, missingEntries(durable, first))
+		return fmt.Errorf("%w: %s", errLogMismatch, datadir.MissingEntries(durable, first))
 	}
 	switch missing, err := logs.Gap(durable); {
 	case err != nil:
@@ -202,7 +203,14 @@ func (n *Node) preflight(logs *raftlog.Store) error {
 	return nil
 }
 
-// missingEntries describes a log that starts after the end of the checkpoint.
-func missingEntries(checkpoint, first uint64) string {
-	return fmt.Sprintf("the checkpoint ends at index %d, and the log starts at %d; the entries between them are lost on this node", checkpoint, first)
+// quarantineLog moves the log of this node to quarantine and adds it to the status.
+func (n *Node) quarantineLog(quarantine datadir.QuarantineFunc, reason error) error {
+	list, err := datadir.QuarantineLog(quarantine, n.raftDir, reason, n.log)
+	n.mu.Lock()
+	n.quarantined = append(n.quarantined, list...)
+	n.mu.Unlock()
+	if err != nil {
+		return fmt.Errorf("quarantine the log: %w", err)
+	}
+	return nil
 }

@@ -4,14 +4,15 @@ import (
 	"fmt"
 	"log/slog"
 
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/port"
 )
 
 // peerAdmission decides for the cluster port which nodes may connect: nodes of the same cluster and
 // recovery, with known disks.
 type peerAdmission struct {
-	identity  *identityStore
-	isFenced  func(incarnation token) bool // reports whether a disk was permanently removed
+	identity  *datadir.IdentityStore
+	isFenced  func(incarnation datadir.Token) bool // reports whether a disk was permanently removed
 	log       *slog.Logger
 	onConnect func()          // called after a connection to or from another node is accepted
 	logLimit  port.LogLimiter // limits warnings about a later epoch
@@ -19,34 +20,34 @@ type peerAdmission struct {
 
 // Self returns the handshake message of this node.
 func (g *peerAdmission) Self() port.Hello {
-	id := g.identity.get()
-	return port.Hello{Cluster: id.Cluster, Epoch: id.handshakeEpoch(), Incarnation: id.Incarnation, ID: id.ID}
+	id := g.identity.Get()
+	return port.Hello{Cluster: id.Cluster, Epoch: id.HandshakeEpoch(), Incarnation: id.Incarnation, ID: id.ID}
 }
 
 // Refused is called when another node rejects this one.
 func (g *peerAdmission) Refused(peer *port.Hello) {
-	id := g.identity.get()
+	id := g.identity.Get()
 	g.warnLaterEpoch(&id, peer)
 }
 
 // Admit checks that both nodes belong to the same cluster and know each other.
 func (g *peerAdmission) Admit(peer *port.Hello) error {
-	id := g.identity.get()
+	id := g.identity.Get()
 	switch {
 	case !id.Admitted:
 		return fmt.Errorf("node %q is not admitted to a cluster yet", id.ID)
 	case peer.Cluster != id.Cluster:
-		return fmt.Errorf("different clusters: this node belongs to %.8s, and yours to %.8s", id.Cluster, token(peer.Cluster))
-	case epochFromHandshake(peer.Epoch) != id.Epoch:
+		return fmt.Errorf("different clusters: this node belongs to %.8s, and yours to %.8s", id.Cluster, datadir.Token(peer.Cluster))
+	case datadir.EpochFromHandshake(peer.Epoch) != id.Epoch:
 		g.warnLaterEpoch(&id, peer)
-		return fmt.Errorf("different epochs: this node is at %d, and yours at %d; the cluster was recovered without one of them", id.Epoch, epochFromHandshake(peer.Epoch))
-	case peer.Epoch != id.handshakeEpoch():
+		return fmt.Errorf("different epochs: this node is at %d, and yours at %d; the cluster was recovered without one of them", id.Epoch, datadir.EpochFromHandshake(peer.Epoch))
+	case peer.Epoch != id.HandshakeEpoch():
 		return fmt.Errorf("%w: both nodes are at epoch %d, but of different recoveries", errConflictingRecovery, id.Epoch)
 	}
 	if g.isFenced(peer.Incarnation) {
 		return fmt.Errorf("the disk of node %q was permanently removed from the cluster", peer.ID)
 	}
-	if err := g.identity.verifyPeer(peer.ID, peer.Incarnation); err != nil {
+	if err := g.identity.VerifyPeer(peer.ID, peer.Incarnation); err != nil {
 		return err
 	}
 	g.onConnect()
@@ -56,10 +57,10 @@ func (g *peerAdmission) Admit(peer *port.Hello) error {
 // warnLaterEpoch logs an error about a known node with a later epoch: the cluster was recovered
 // there while this one was running. The operator must decide which one to keep. A node that starts
 // or looks for its leader yields automatically (checkDiskValid).
-func (g *peerAdmission) warnLaterEpoch(id *identity, peer *port.Hello) {
-	if epochFromHandshake(peer.Epoch) <= id.Epoch || peer.Cluster != id.Cluster || id.Nodes[peer.ID] != peer.Incarnation || !g.logLimit.Now() {
+func (g *peerAdmission) warnLaterEpoch(id *datadir.Identity, peer *port.Hello) {
+	if datadir.EpochFromHandshake(peer.Epoch) <= id.Epoch || peer.Cluster != id.Cluster || id.Nodes[peer.ID] != peer.Incarnation || !g.logLimit.Now() {
 		return
 	}
 	g.log.Error("the cluster was recovered on another node while this one is running; changes of one of them will be lost, so stop one",
-		slog.String("peer", peer.ID), slog.Uint64("epoch", epochFromHandshake(peer.Epoch)))
+		slog.String("peer", peer.ID), slog.Uint64("epoch", datadir.EpochFromHandshake(peer.Epoch)))
 }

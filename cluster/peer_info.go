@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/port"
 )
 
@@ -22,25 +23,25 @@ const (
 
 // peerInfo is the request and response of callHello, and the request of callAdmit.
 type peerInfo struct {
-	ID            string         `json:"id"`
-	Name          string         `json:"name"` // name of the cluster
-	Cluster       token          `json:"cluster"`
-	Epoch         uint64         `json:"epoch"`
-	Recovery      token          `json:"recovery,omitzero"` // ID of the recovery that started the epoch
-	YieldedTo     token          `json:"gave_way,omitzero"` // ID of the recovery to which this disk yielded
-	Level         uint16         `json:"level,omitempty"`   // highest supported feature level; 0: level 1, or a release without levels
-	Voters        int            `json:"voters,omitempty"`  // number of voters in its cluster, if known
-	Incarnation   token          `json:"incarnation"`
-	State         string         `json:"state"`
-	Process       token          `json:"process"`           // random ID of the process
-	Address       string         `json:"address"`           // raft_loc
-	Voter         bool           `json:"voter"`             // according to its configuration
-	Expect        int            `json:"expect,omitempty"`  // expected number of nodes for the bootstrap
-	BootstrapList *bootstrapList `json:"promise,omitempty"` // the list to which this node agreed
-	Applied       uint64         `json:"applied,omitempty"` // last applied index of a node that wants to join with its state
-	Term          uint64         `json:"term,omitempty"`    // term of that entry
-	Chain         []byte         `json:"chain,omitempty"`   // hash chain up to it
-	Founding      token          `json:"founding,omitzero"` // of its cluster, if known
+	ID            string                 `json:"id"`
+	Name          string                 `json:"name"` // name of the cluster
+	Cluster       datadir.Token          `json:"cluster"`
+	Epoch         uint64                 `json:"epoch"`
+	Recovery      datadir.Token          `json:"recovery,omitzero"` // ID of the recovery that started the epoch
+	YieldedTo     datadir.Token          `json:"gave_way,omitzero"` // ID of the recovery to which this disk yielded
+	Level         uint16                 `json:"level,omitempty"`   // highest supported feature level; 0: level 1, or a release without levels
+	Voters        int                    `json:"voters,omitempty"`  // number of voters in its cluster, if known
+	Incarnation   datadir.Token          `json:"incarnation"`
+	State         string                 `json:"state"`
+	Process       datadir.Token          `json:"process"`           // random ID of the process
+	Address       string                 `json:"address"`           // raft_loc
+	Voter         bool                   `json:"voter"`             // according to its configuration
+	Expect        int                    `json:"expect,omitempty"`  // expected number of nodes for the bootstrap
+	BootstrapList *datadir.BootstrapList `json:"promise,omitempty"` // the list to which this node agreed
+	Applied       uint64                 `json:"applied,omitempty"` // last applied index of a node that wants to join with its state
+	Term          uint64                 `json:"term,omitempty"`    // term of that entry
+	Chain         []byte                 `json:"chain,omitempty"`   // hash chain up to it
+	Founding      datadir.Token          `json:"founding,omitzero"` // of its cluster, if known
 
 	// The following fields are only used in responses.
 	Leader        string `json:"leader,omitempty"`
@@ -53,7 +54,7 @@ type peerInfo struct {
 
 // peerInfo returns the information about this node.
 func (n *Node) peerInfo() peerInfo {
-	id := n.identity.get()
+	id := n.identity.Get()
 	info := peerInfo{
 		ID: n.id, Name: id.Name, Cluster: id.Cluster, Epoch: id.Epoch, Incarnation: id.Incarnation,
 		Address: n.self.RaftLoc, Voter: n.self.Voter, State: helloEmpty, Process: n.process,

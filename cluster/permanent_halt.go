@@ -7,12 +7,14 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+
+	"github.com/eider-dns/eider/cluster/datadir"
 )
 
 // Errors that permanently stop Raft on a disk.
 var (
 	// ErrRemoved means that an operator removed the node from the cluster.
-	ErrRemoved = errors.New("removed from the cluster")
+	ErrRemoved = datadir.ErrRemoved
 	// errSuperseded means that the cluster was recovered without this disk.
 	errSuperseded = errors.New("left behind by a recovery of the cluster")
 	// errConflictingRecovery means that the cluster was also recovered on another disk, and that
@@ -32,7 +34,7 @@ func isPermanentHalt(err error) bool {
 
 // supersededError returns the error for a disk without which the cluster was recovered.
 func (n *Node) supersededError(id string, epoch uint64) error {
-	return &supersededError{epoch, fmt.Errorf("%w: node %s is at epoch %d and this disk at epoch %d; this node accepts no changes and answers from its old state until it rejoins automatically, which requires contact with a leader of that cluster", errSuperseded, id, epoch, n.identity.get().Epoch)}
+	return &supersededError{epoch, fmt.Errorf("%w: node %s is at epoch %d and this disk at epoch %d; this node accepts no changes and answers from its old state until it rejoins automatically, which requires contact with a leader of that cluster", errSuperseded, id, epoch, n.identity.Get().Epoch)}
 }
 
 // supersededError wraps errSuperseded.
@@ -47,7 +49,7 @@ func (e *supersededError) Unwrap() error { return e.error }
 // because the cluster was recovered without it, or because another process is running with a copy
 // of it. Only nodes of the same cluster are considered.
 func (n *Node) checkDiskValid(answers map[string]peerInfo) error {
-	local := n.identity.get()
+	local := n.identity.Get()
 	for _, id := range slices.Sorted(maps.Keys(answers)) {
 		peer := answers[id]
 		switch {
@@ -77,7 +79,7 @@ func (n *Node) removedError(id string) error {
 // isRunningAt reports whether another process responds at an address with the identity of this
 // node. Such a process rejects this node, but its handshake contains its identity. If the address
 // leads back to this process (a host with two names), the cluster port has detected this.
-func (n *Node) isRunningAt(address string, local identity) bool {
+func (n *Node) isRunningAt(address string, local datadir.Identity) bool {
 	ctx, cancel := context.WithTimeout(n.ctx, peerTimeout)
 	defer cancel()
 	before := n.port.Mirrored()
@@ -98,7 +100,7 @@ func (n *Node) persistHalt(reason error) {
 	n.setState(stateFailed, reason.Error())
 	var superseded *supersededError
 	if errors.As(reason, &superseded) {
-		if err := n.identity.change(func(i *identity) { i.SupersededBy = max(i.SupersededBy, superseded.epoch) }); err != nil {
+		if err := n.identity.Change(func(i *datadir.Identity) { i.SupersededBy = max(i.SupersededBy, superseded.epoch) }); err != nil {
 			n.log.Warn("failed to save that the cluster was recovered without this disk", slog.Any("err", err))
 		}
 	}
@@ -109,7 +111,7 @@ func (n *Node) persistHalt(reason error) {
 	if !errors.Is(reason, ErrRemoved) {
 		return
 	}
-	if err := n.identity.change(func(i *identity) { i.Removed = true }); err != nil {
+	if err := n.identity.Change(func(i *datadir.Identity) { i.Removed = true }); err != nil {
 		n.log.Warn("failed to save the removal of this node", slog.Any("err", err))
 	}
 	close(n.removed)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/batch"
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -40,7 +41,7 @@ func (n *Node) Propose(ctx context.Context, changes []record.Change) ([]record.R
 	for i := range changes {
 		c := changes[i]
 		if c.ID == (record.RequestID{}) {
-			c.ID = record.RequestID(newToken())
+			c.ID = record.RequestID(datadir.NewToken())
 		}
 		b, err := c.AppendProposal(make([]byte, 0, 1+len(c.By)+c.Size()))
 		if err != nil {

@@ -297,7 +297,7 @@ func TestOlderSnapshotIsRejected(t *testing.T) {
 		return nil
 	})
 	old := c.Checkpoint(leader).Index
-	send, err := c.Node(leader).OldSnapshot(t.Context())
+	send, err := c.Node(leader).OldSnapshot()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cluster/batch"
 	"github.com/eider-dns/eider/cluster/port"
 	"github.com/eider-dns/eider/cluster/raftlog"
+	"github.com/eider-dns/eider/cluster/replication"
 )
 
 const (
@@ -35,16 +37,14 @@ type raftInstance struct {
 	cancel      func()
 	logs        *raftlog.Store
 	stream      *port.Stream
-	trans       *transport
+	trans       *replication.Transport
 	raft        *raft.Raft
 	batcher     *batch.Batcher
 	reads       *readBarriers
 	wg          sync.WaitGroup
 	started     time.Time
 	successor   atomic.Pointer[string] // ID of the next leader during a leadership transfer, otherwise nil
-	receiverMu  sync.Mutex
-	receiver    *snapshotReceiver // latest snapshot received in pieces
-	oldestEntry atomic.Int64      // lower limit for the time of the oldest entry without a snapshot, in Unix nanoseconds
+	oldestEntry atomic.Int64           // lower limit for the time of the oldest entry without a snapshot, in Unix nanoseconds
 }
 
 func (n *Node) raftConfig() *raft.Config {
@@ -72,26 +72,23 @@ func (r *raftInstance) start() error {
 	}
 	r.stream = port.NewStream(n.port)
 	c := n.raftConfig()
-	r.trans = newTransport(r.stream, r.logs, &raft.NetworkTransportConfig{Logger: c.Logger, MsgpackUseNewTimeFormat: true})
-	r.trans.isReplicating, r.trans.done = r.isReplicating, r.ctx.Done()
-	r.trans.roundTrips, r.trans.heartbeatInterval = &n.roundTrips, n.config.Timeouts.Heartbeat/heartbeatsPerTimeout
-	r.trans.sendSnapshot = r.sendSnapshot
-	r.trans.halted = func() bool { return n.haltedAt.Load() != 0 }
-	self := r.trans.EncodePeer(c.LocalID, r.trans.LocalAddr())
-	r.trans.notifier = &commitNotifier{
-		trans: r.trans, spawn: r.wg.Go, followers: map[raft.ServerID]*follower{}, logs: r.logs, onFirstEntry: r.startPipelines,
-		header: raft.RPCHeader{ProtocolVersion: c.ProtocolVersion, ID: []byte(c.LocalID), Addr: self},
-	}
-	n.fsm.onInstall, n.fsm.onCommit = r.logs.DropStale, r.trans.notifier.onCommit
-	r.logs.Early = r.trans.notifier.appendParallel
+	applied := func() uint64 { return r.raft.AppliedIndex() } // called only after Raft has started
+	r.trans = replication.NewTransport(r.ctx, r.stream, c, replication.Options{
+		Health: r.logs, Entries: r.logs, RoundTrips: &n.roundTrips, Log: n.log, Spawn: r.wg.Go,
+		Halted: func() bool { return n.haltedAt.Load() != 0 }, IsReplicating: r.isReplicating, Followers: r.followers, Applied: applied,
+		CallSnapshot: func(ctx context.Context, to raft.ServerAddress, payload []byte) ([]byte, error) {
+			return n.snapshotCalls.Ask(ctx, string(to), callSnapshot, payload)
+		},
+	})
+	n.fsm.onInstall, n.fsm.onCommit = r.logs.DropStale, r.trans.Notifier.OnCommit
+	r.logs.Early = r.trans.Notifier.AppendParallel
 	var err error
-	snaps := snapshotStore{n.snaps, func() uint64 { return r.raft.AppliedIndex() }} // called only after Raft has started
-	r.raft, err = raft.NewRaft(c, n.fsm, r.logs, r.logs, snaps, r.trans)
+	r.raft, err = raft.NewRaft(c, n.fsm, r.logs, r.logs, replication.RejectOlderSnapshots(n.snaps, applied), r.trans)
 	if err != nil {
 		r.trans.Close()
 		return fmt.Errorf("start raft: %w", err)
 	}
-	r.batcher, r.reads = batch.New(r.ctx, n.identity.get().Cluster, FeatureLevel, n.fsm.sm), newBarriers()
+	r.batcher, r.reads = batch.New(r.ctx, n.identity.Get().Cluster, FeatureLevel, n.fsm.sm), newBarriers()
 	r.started = time.Now()
 	r.oldestEntry.Store(r.started.UnixNano())
 	n.port.Attach(r.stream)
@@ -124,11 +121,7 @@ func (r *raftInstance) mayAppend() error {
 	if r.logs.Degraded() {
 		return errors.New("the log of the leader is not writable")
 	}
-	now, lease := time.Now(), r.node.config.Timeouts.Lease()
-	inTime := func(id raft.ServerID, exchange exchange) bool {
-		return now.Sub(exchange.finished) < lease+r.trans.contactAllowance(id)
-	}
-	if !r.trans.hasQuorum(r.raft.GetConfiguration().Configuration(), raft.ServerID(r.node.id), inTime) {
+	if !r.trans.HasLease(r.raft.GetConfiguration().Configuration()) {
 		return errors.New("the leader has no contact with a majority of the nodes")
 	}
 	return nil
@@ -152,6 +145,14 @@ func (r *raftInstance) configuration() (raft.Configuration, uint64) {
 
 func (r *raftInstance) servers() []raft.Server {
 	return r.raft.GetConfiguration().Configuration().Servers
+}
+
+// followers returns the other nodes if this one is the leader.
+func (r *raftInstance) followers() []raft.Server {
+	if r.node.running.Load() != r || r.raft.State() != raft.Leader { // r.raft may not be set yet
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(r.servers()), func(s raft.Server) bool { return string(s.ID) == r.node.id })
 }
 
 // close stops Raft, then closes its connections and its log.
@@ -181,4 +182,10 @@ func (r *raftInstance) await(f raft.Future) error {
 		return ErrStopped
 	}
 	return err
+}
+
+// isReplicating reports whether this node is the leader of a term and replicates to a node.
+func (r *raftInstance) isReplicating(id raft.ServerID, term uint64) bool {
+	return r.ctx.Err() == nil && r.node.running.Load() == r && // r.raft may not be set yet
+		r.raft.State() == raft.Leader && r.raft.CurrentTerm() == term && findServer(r.raft.GetConfiguration().Configuration(), string(id)) != nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/raftlog"
 	"github.com/eider-dns/eider/store/newfile"
 	"github.com/eider-dns/eider/store/record"
@@ -28,7 +29,7 @@ import (
 // index 1, which a checkpoint with a newer configuration ignores, and it clears the log.
 
 // RecoverDisk makes a stopped node the only voter of its cluster, at the next epoch.
-func RecoverDisk(dir string, checkpoint Checkpoint, log *slog.Logger) error {
+func RecoverDisk(dir string, checkpoint datadir.Checkpoint, log *slog.Logger) error {
 	id, err := readIdentityOf(dir)
 	if err != nil {
 		return err
@@ -37,15 +38,15 @@ func RecoverDisk(dir string, checkpoint Checkpoint, log *slog.Logger) error {
 	if err != nil {
 		return err
 	}
-	s := &identityStore{path: filepath.Join(dir, identityFile), id: id}
-	defer preserveLogOwner(s.path, id.logDir(dir))()
+	s := datadir.NewIdentityStore(dir, id)
+	defer preserveLogOwner(s.Path, id.LogDir(dir))()
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	logs, err := raftlog.Open(ctx, raftlog.Options{Dir: id.logDir(dir), StallAfter: time.Hour, Log: log})
+	logs, err := raftlog.Open(ctx, raftlog.Options{Dir: id.LogDir(dir), StallAfter: time.Hour, Log: log})
 	if err != nil {
 		return err
 	}
-	if lost && id.LogID != (token{}) { // keep the ID: the lost votes belong to an epoch that ends
+	if lost && id.LogID != (datadir.Token{}) { // keep the ID: the lost votes belong to an epoch that ends
 		if err := os.Remove(filepath.Join(dir, raftlog.HintFile)); err != nil && !errors.Is(err, fs.ErrNotExist) { // it refers to the lost log
 			return errors.Join(fmt.Errorf("remove the commit hint: %w", err), logs.Close())
 		}
@@ -78,7 +79,7 @@ func preserveLogOwner(identity, dir string) func() {
 // writeRecovery writes the configuration with a single voter and starts the next epoch. It changes
 // the epoch first: if it were last, a crash in between would leave two clusters that accept each
 // other's nodes.
-func writeRecovery(logs *raftlog.Store, s *identityStore, checkpoint Checkpoint) error {
+func writeRecovery(logs *raftlog.Store, s *datadir.IdentityStore, checkpoint datadir.Checkpoint) error {
 	if err := logs.DropStale(checkpoint.Index); err != nil { // the process may have stopped after installing a snapshot
 		return err
 	}
@@ -90,7 +91,7 @@ func writeRecovery(logs *raftlog.Store, s *identityStore, checkpoint Checkpoint)
 	if err != nil {
 		return err
 	}
-	id := s.get()
+	id := s.Get()
 	self := findServer(c, id.ID)
 	if self == nil {
 		return fmt.Errorf("the configuration at index %d does not contain node %s, so its address is unknown; this disk was never a member of the cluster", last, id.ID)
@@ -99,21 +100,21 @@ func writeRecovery(logs *raftlog.Store, s *identityStore, checkpoint Checkpoint)
 	if err != nil && err.Error() != raftboltdb.ErrKeyNotFound.Error() {
 		return fmt.Errorf("read the term: %w", err)
 	}
-	if id.LogID == (token{}) {
+	if id.LogID == (datadir.Token{}) {
 		return fmt.Errorf("this disk has no log; start node %s first and let it look for the others", id.ID)
 	}
 	var formerIDs []string
-	var formerPeers []formerPeer
+	var formerPeers []datadir.FormerPeer
 	for _, server := range c.Servers {
 		formerIDs = append(formerIDs, string(server.ID))
 		if string(server.ID) != id.ID {
-			formerPeers = append(formerPeers, formerPeer{string(server.ID), string(server.Address)})
+			formerPeers = append(formerPeers, datadir.FormerPeer{ID: string(server.ID), Address: string(server.Address)})
 		}
 	}
-	point := recoveryPoint{FromEpoch: id.Epoch, FromRecovery: id.Recovery, Index: last, Committed: max(checkpoint.Index, raftlog.CommittedBefore(filepath.Dir(s.path), id.LogID))}
-	err = s.change(func(i *identity) {
-		i.Epoch, i.Recovery, i.YieldedTo = max(i.Epoch, i.SupersededBy)+1, newToken(), token{}
-		i.Admitted, i.NeedsAdmission, i.PreRecoveryIDs, i.PreRecoveryPeers, i.Nodes = true, false, formerIDs, formerPeers, map[string]token{}
+	point := datadir.RecoveryPoint{FromEpoch: id.Epoch, FromRecovery: id.Recovery, Index: last, Committed: max(checkpoint.Index, raftlog.CommittedBefore(filepath.Dir(s.Path), id.LogID))}
+	err = s.Change(func(i *datadir.Identity) {
+		i.Epoch, i.Recovery, i.YieldedTo = max(i.Epoch, i.SupersededBy)+1, datadir.NewToken(), datadir.Token{}
+		i.Admitted, i.NeedsAdmission, i.PreRecoveryIDs, i.PreRecoveryPeers, i.Nodes = true, false, formerIDs, formerPeers, map[string]datadir.Token{}
 		point.Epoch, point.Recovery = i.Epoch, i.Recovery
 		i.RecoveryPoint = &point
 	})
@@ -125,7 +126,7 @@ func writeRecovery(logs *raftlog.Store, s *identityStore, checkpoint Checkpoint)
 		return fmt.Errorf("write the term: %w", err)
 	}
 	configuration := raft.Configuration{Servers: []raft.Server{newServer(id.ID, string(self.Address), true)}}
-	serialJump, err := serialJumpEntry(s.get())
+	serialJump, err := serialJumpEntry(s.Get())
 	if err != nil {
 		return err
 	}
@@ -138,9 +139,9 @@ func writeRecovery(logs *raftlog.Store, s *identityStore, checkpoint Checkpoint)
 // serialJumpEntry returns an entry that increases the serials of all zones, so that none from the
 // lost part of the history is used again: secondaries may have transferred it. It does not change
 // the feature level, since the operator may want to return to the previous release.
-func serialJumpEntry(id identity) ([]byte, error) {
-	mark := newToken()
-	c := record.Change{ID: record.RequestID(newToken()), Ops: []record.Op{
+func serialJumpEntry(id datadir.Identity) ([]byte, error) {
+	mark := datadir.NewToken()
+	c := record.Change{ID: record.RequestID(datadir.NewToken()), Ops: []record.Op{
 		{Kind: record.OpSetting, Type: record.SettingLeap, Data: [][]byte{mark[:]}},
 	}}
 	encoded, err := c.AppendBinary(nil)
@@ -171,7 +172,7 @@ func (n *Node) Recover(ctx context.Context, force bool) (epoch uint64, err error
 		if d.ID == n.id {
 			self = i
 		}
-		if d.Error == "" && d.Voter && d.Epoch == n.identity.get().Epoch {
+		if d.Error == "" && d.Voter && d.Epoch == n.identity.Get().Epoch {
 			reachable++
 		}
 	}
@@ -198,7 +199,7 @@ func (n *Node) Recover(ctx context.Context, force bool) (epoch uint64, err error
 	case <-ctx.Done():
 		err = fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())
 	}
-	return n.identity.get().Epoch, err
+	return n.identity.Get().Epoch, err
 }
 
 // waitLeaderless waits until this node has lost its leader, since a failed leader is only detected
@@ -234,7 +235,7 @@ func (n *Node) recoverInstance(r *raftInstance, request recoveryRequest) (*raftI
 	err = writeRecovery(next.logs, n.identity, n.currentCheckpoint())
 	n.port.CutAll()
 	if err == nil {
-		n.log.Warn("cluster recovered: this node is its only voter", slog.Uint64("epoch", n.identity.get().Epoch), slog.Uint64("index", n.Applied()))
+		n.log.Warn("cluster recovered: this node is its only voter", slog.Uint64("epoch", n.identity.Get().Epoch), slog.Uint64("index", n.Applied()))
 	}
 	request.done <- err
 	return next, nil

@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/raftlog"
 )
 
@@ -25,18 +26,18 @@ func TestRecoverWithLogBehindCheckpoint(t *testing.T) {
 				c.Nodes = append(c.Nodes, n)
 				conf.Servers = append(conf.Servers, newServer(id, n.RaftLoc, true))
 			}
-			s, err := openIdentity(dir, dir, "0", c)
+			s, err := datadir.OpenIdentity(dir, dir, "0", c)
 			must(t, err)
 			open := func() *raftlog.Store { return openLog(t, dir, kind) }
-			l, id := open(), newToken()
+			l, id := open(), datadir.NewToken()
 			must(t, l.SetID(id))
-			must(t, s.change(func(i *identity) { i.LogID, i.Admitted = id, true }))
+			must(t, s.Change(func(i *datadir.Identity) { i.LogID, i.Admitted = id, true }))
 			must(t, l.SetUint64([]byte(raftlog.KeyCurrentTerm), 1))
 			for i := uint64(1); i <= 5; i++ {
 				must(t, l.StoreLog(&raft.Log{Index: i, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(conf)}))
 			}
 			must(t, l.Close())
-			must(t, RecoverDisk(dir, Checkpoint{Index: 100, Term: 2, Configuration: raft.EncodeConfiguration(conf)}, slog.New(slog.DiscardHandler)))
+			must(t, RecoverDisk(dir, datadir.Checkpoint{Index: 100, Term: 2, Configuration: raft.EncodeConfiguration(conf)}, slog.New(slog.DiscardHandler)))
 			l = open()
 			defer l.Close()
 			if first, last, err := raftlog.Span(l); err != nil || first != 101 || last != 102 {

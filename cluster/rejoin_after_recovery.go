@@ -10,25 +10,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/store/record"
 )
-
-// After a cluster was recovered without a disk, the disk's node rejoins automatically. Everything
-// it had applied was committed in the previous epoch. If the recovered history contains all of it,
-// the node keeps its checkpoint and discards its log, whose end may be missing in the recovered
-// history. Otherwise, or if this is uncertain, the node moves its log and checkpoint to quarantine
-// and joins with an empty disk.
-
-// recoveryPoint is the position at which the history of a recovered cluster separates from the
-// previous one.
-type recoveryPoint struct {
-	Epoch        uint64 `json:"epoch"`
-	Recovery     token  `json:"recovery"`
-	FromEpoch    uint64 `json:"from"`                   // previous epoch
-	FromRecovery token  `json:"from_recovery,omitzero"` // ID of the recovery that started it
-	Index        uint64 `json:"index"`                  // last entry common to both histories
-	Committed    uint64 `json:"committed"`              // last entry known to have been committed in the previous epoch
-}
 
 // rejoinInterval is the interval at which a node looks for the recovered cluster.
 const rejoinInterval = time.Second
@@ -53,7 +37,7 @@ func (n *Node) onCheckHistory(peer peerInfo) ([]byte, error) {
 	if r == nil || r.mayAppend() != nil {
 		return nil, fmt.Errorf("node %s is not the leader", n.id)
 	}
-	if local := n.identity.get(); len(local.PreRecoveryIDs) > 0 || n.table() == nil {
+	if local := n.identity.Get(); len(local.PreRecoveryIDs) > 0 || n.table() == nil {
 		return nil, errors.New("the cluster membership is not initialized yet")
 	}
 	var a historyAnswer
@@ -67,7 +51,7 @@ func (n *Node) onCheckHistory(peer peerInfo) ([]byte, error) {
 // across the latest recovery.
 func (m *memberManager) checkHistory(peer peerInfo) error {
 	n := m.node
-	local, t := n.identity.get(), n.table()
+	local, t := n.identity.Get(), n.table()
 	if peer.Applied == 0 {
 		return nil // an empty history is a prefix of any other
 	}
@@ -114,9 +98,9 @@ func (n *Node) rejoinAfterRecovery() *raftInstance {
 	tick := time.NewTicker(rejoinInterval)
 	defer tick.Stop()
 	for {
-		try, id := n.tryRejoin, n.identity.get()
+		try, id := n.tryRejoin, n.identity.Get()
 		if id.SupersededBy <= id.Epoch {
-			if id.YieldedTo == (token{}) {
+			if id.YieldedTo == (datadir.Token{}) {
 				break
 			}
 			try = n.tryReclaim
@@ -136,7 +120,7 @@ func (n *Node) rejoinAfterRecovery() *raftInstance {
 
 // tryRejoin makes one attempt to rejoin. It returns nil if it must be repeated.
 func (n *Node) tryRejoin() *raftInstance {
-	local := n.identity.get()
+	local := n.identity.Get()
 	leader := peerInfo{}
 	for _, peer := range n.queryPeers(n.peerInfo(), peerTimeout) {
 		switch {
@@ -148,7 +132,7 @@ func (n *Node) tryRejoin() *raftInstance {
 		case peer.Epoch == local.Epoch && peer.Recovery == local.Recovery && peer.Leader != "":
 			n.setState(stateFailed, fmt.Sprintf("%v: node %s is at epoch %d and has a leader, but the cluster was recovered at epoch %d; decide which one to keep, and stop the other", errSuperseded, peer.ID, peer.Epoch, local.SupersededBy))
 			return nil
-		case peer.Leads && peer.Epoch >= local.SupersededBy && peer.YieldedTo == (token{}):
+		case peer.Leads && peer.Epoch >= local.SupersededBy && peer.YieldedTo == (datadir.Token{}):
 			leader = peer
 		}
 	}
@@ -178,13 +162,13 @@ func (n *Node) tryRejoin() *raftInstance {
 		n.discardState(leader, peer.Reason)
 		return nil
 	}
-	if err := n.quarantineLog(QuarantineLeftBehind, fmt.Errorf("%w at epoch %d; the checkpoint, up to index %d, is part of the recovered history and is kept", errSuperseded, leader.Epoch, info.Applied)); err != nil {
+	if err := n.quarantineLog(datadir.QuarantineLeftBehind, fmt.Errorf("%w at epoch %d; the checkpoint, up to index %d, is part of the recovered history and is kept", errSuperseded, leader.Epoch, info.Applied)); err != nil {
 		n.log.Warn("failed to rejoin the recovered cluster", slog.Any("err", err))
 		return nil
 	}
 	r, err := n.reopenLog()
 	if err == nil {
-		err = n.identity.change(func(i *identity) { i.SupersededBy, i.NeedsAdmission = 0, true })
+		err = n.identity.Change(func(i *datadir.Identity) { i.SupersededBy, i.NeedsAdmission = 0, true })
 	}
 	if err != nil {
 		if r != nil {
@@ -199,14 +183,14 @@ func (n *Node) tryRejoin() *raftInstance {
 
 // discardState requests a restart that moves the log and checkpoint to quarantine.
 func (n *Node) discardState(leader peerInfo, reason string) {
-	peers := []formerPeer{{leader.ID, leader.Address}}
+	peers := []datadir.FormerPeer{{ID: leader.ID, Address: leader.Address}}
 	for _, s := range n.servers() {
 		if string(s.ID) != n.id && string(s.ID) != leader.ID {
-			peers = append(peers, formerPeer{string(s.ID), string(s.Address)})
+			peers = append(peers, datadir.FormerPeer{ID: string(s.ID), Address: string(s.Address)})
 		}
 	}
 	text := fmt.Sprintf("%v at epoch %d, and its state is not part of the recovered history: %s", errSuperseded, leader.Epoch, reason)
-	if err := n.identity.change(func(i *identity) { i.DiscardReason, i.PreRecoveryPeers = text, peers }); err != nil {
+	if err := n.identity.Change(func(i *datadir.Identity) { i.DiscardReason, i.PreRecoveryPeers = text, peers }); err != nil {
 		n.log.Warn("failed to rejoin the recovered cluster", slog.Any("err", err))
 		return
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"slices"
 	"sync"
 	"time"
 
@@ -21,9 +20,6 @@ const (
 	remeasureDelay = time.Second
 	// measureTimeout limits a measurement. The first one may wait for handshakes.
 	measureTimeout = 10 * time.Second
-	// roundTripSamples is the number of recent measurements of which the shortest is used. The
-	// others include delays by disks and lost packets.
-	roundTripSamples = 8
 	// electionRoundTrips is the number of round trips that an election may take: a pre-vote and a
 	// vote, each up to twice as long as usual.
 	electionRoundTrips = 4
@@ -32,73 +28,12 @@ const (
 	callRoundTrips = 4
 )
 
-// roundTrips measures the round-trip times to other nodes. It is safe for concurrent use.
-type roundTrips struct {
-	mu        sync.Mutex
-	peers     map[raft.ServerID]*tripSamples
-	requested chan struct{} // requests a measurement; has room for one
-}
-
 // requestMeasurement schedules a measurement soon.
-func (d *roundTrips) requestMeasurement() {
+func (n *Node) requestMeasurement() {
 	select {
-	case d.requested <- struct{}{}:
+	case n.measureRequests <- struct{}{}:
 	default:
 	}
-}
-
-// tripSamples contains the latest round-trip times to a node, in any order.
-type tripSamples struct {
-	samples [roundTripSamples]time.Duration
-	count   int // number of samples ever added
-}
-
-func (d *roundTrips) add(id raft.ServerID, roundTrip time.Duration) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.peers == nil {
-		d.peers = map[raft.ServerID]*tripSamples{}
-	}
-	samples := d.peers[id]
-	if samples == nil {
-		samples = new(tripSamples)
-		d.peers[id] = samples
-	}
-	samples.samples[samples.count%roundTripSamples] = roundTrip
-	samples.count++
-}
-
-// shortest returns the shortest recent round trip to a node, or 0 if it is unknown.
-func (d *roundTrips) shortest(id raft.ServerID) time.Duration {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	samples := d.peers[id]
-	if samples == nil {
-		return 0
-	}
-	return slices.Min(samples.samples[:min(samples.count, roundTripSamples)])
-}
-
-// toQuorum returns the round trip to the most distant voter that an election needs if the excluded
-// node is down. Other voters of the majority may be closer.
-func (d *roundTrips) toQuorum(servers []raft.Server, self, excluded raft.ServerID) time.Duration {
-	var trips []time.Duration
-	voters := 0
-	for _, s := range servers {
-		if s.Suffrage != raft.Voter {
-			continue
-		}
-		voters++
-		if s.ID != self && s.ID != excluded {
-			trips = append(trips, d.shortest(s.ID))
-		}
-	}
-	others := voters / 2 // voters of a majority other than this node
-	if others == 0 || len(trips) == 0 {
-		return 0
-	}
-	slices.Sort(trips)
-	return trips[min(others, len(trips))-1]
 }
 
 // quorumRoundTrip returns the round trip to the most distant node on which a change or an election
@@ -106,7 +41,7 @@ func (d *roundTrips) toQuorum(servers []raft.Server, self, excluded raft.ServerI
 func (r *raftInstance) quorumRoundTrip() time.Duration {
 	_, leader := r.raft.LeaderWithID()
 	servers, self := r.servers(), raft.ServerID(r.node.id)
-	return max(r.node.roundTrips.toQuorum(servers, self, leader), r.node.roundTrips.shortest(leader))
+	return max(r.node.roundTrips.ToQuorum(servers, self, leader), r.node.roundTrips.Shortest(leader))
 }
 
 // Patience returns the timeout for an operation that may take the given time on nearby nodes. It
@@ -118,7 +53,7 @@ func (n *Node) Patience(near time.Duration) time.Duration {
 	}
 	farthest := time.Duration(0)
 	for _, s := range r.servers() {
-		farthest = max(farthest, n.roundTrips.shortest(s.ID))
+		farthest = max(farthest, n.roundTrips.Shortest(s.ID))
 	}
 	return near + callRoundTrips*farthest
 }
@@ -132,7 +67,7 @@ func (r *raftInstance) measureRoundTrips() {
 	for {
 		select {
 		case <-timer.C:
-		case <-r.node.roundTrips.requested:
+		case <-r.node.measureRequests:
 			timer.Reset(remeasureDelay - time.Since(last))
 			continue
 		case <-r.ctx.Done():
@@ -148,18 +83,12 @@ func (r *raftInstance) measureRoundTrips() {
 	}
 }
 
-// measurePeer measures the round trip with an AppendEntries message of term 0, which has no effect.
-// It starts with two connections, since a new leader needs two: one for Raft and one for calls. It
-// then measures again, since the first message may have waited for a connection.
+// measurePeer measures the round trip to a node. It starts with two connections, since a new leader
+// needs two: one for Raft and one for calls. It then measures again, since the first message may
+// have waited for a connection.
 func (r *raftInstance) measurePeer(s raft.Server) {
 	var calls sync.WaitGroup
-	sendAppend := func() {
-		start := time.Now()
-		err := r.trans.NetworkTransport.AppendEntries(s.ID, s.Address, &raft.AppendEntriesRequest{RPCHeader: r.trans.notifier.header}, new(raft.AppendEntriesResponse))
-		if err == nil {
-			r.node.roundTrips.add(s.ID, time.Since(start))
-		}
-	}
+	sendAppend := func() { r.trans.Measure(s) }
 	calls.Go(sendAppend)
 	calls.Go(func() {
 		ctx, cancel := context.WithTimeout(r.ctx, measureTimeout)
@@ -191,7 +120,7 @@ func (r *raftInstance) leaderSilence() leaderSilence {
 	if r.raft.State() == raft.Leader {
 		return s
 	}
-	if r.trans.checkMayCampaign() == nil { // otherwise, other nodes must not wait for this node's election
+	if r.trans.CheckMayCampaign() == nil { // otherwise, other nodes must not wait for this node's election
 		_, last := r.logs.Ends()
 		s.Term, s.Index = last.Term, last.Index
 	}

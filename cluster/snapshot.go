@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/eider-dns/eider/cluster/batch"
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/nameserver/scheduling"
 )
 
@@ -43,7 +44,7 @@ func (n *Node) durable() uint64 {
 }
 
 // currentCheckpoint returns the position and configuration of the newest snapshot.
-func (n *Node) currentCheckpoint() (checkpoint Checkpoint) {
+func (n *Node) currentCheckpoint() (checkpoint datadir.Checkpoint) {
 	if last := newestSnapshot(n.snaps); last != nil {
 		checkpoint.Index, checkpoint.Term = last.Index, last.Term
 		if len(last.Configuration.Servers) > 0 {

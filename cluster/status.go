@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/port"
 )
 
@@ -72,7 +73,7 @@ type Status struct {
 
 	Troubles []string `json:"troubles,omitempty"` // current disk errors; each disappears when its cause is resolved
 
-	Aside []Aside `json:"aside,omitempty"` // files moved to quarantine since the start
+	Aside []datadir.Aside `json:"aside,omitempty"` // files moved to quarantine since the start
 }
 
 // Staleness returns the maximum age of the node's data. ok is false if it never had contact with a
@@ -96,12 +97,12 @@ type NodeStatus struct {
 func (n *Node) Status() Status { return n.status() }
 
 func (n *Node) status() Status {
-	id := n.identity.get()
+	id := n.identity.Get()
 	l, _ := n.knownLeader()
 	n.mu.Lock()
 	s := Status{
 		ID: n.id, Address: n.self.RaftLoc, Cluster: id.Name, ClusterID: id.Cluster.String(), Incarnation: id.Incarnation.String(),
-		State: n.state, Reason: n.reason, Leader: l.id, LeaderAddr: l.address, WantsVote: n.self.Voter, Epoch: id.Epoch, Recovery: id.recoveryText(),
+		State: n.state, Reason: n.reason, Leader: l.id, LeaderAddr: l.address, WantsVote: n.self.Voter, Epoch: id.Epoch, Recovery: id.RecoveryText(),
 		Applied: n.fsm.waiters.applied.Load(), Safe: n.safe.Load(), StalenessMS: -1, Level: FeatureLevel, ClusterLevel: n.clusterLevel(), Aside: slices.Clone(n.quarantined), Diverged: n.diverged.Load(),
 	}
 	n.mu.Unlock()
@@ -111,7 +112,7 @@ func (n *Node) status() Status {
 	switch {
 	case id.SupersededBy > id.Epoch:
 		s.LeftBehind = id.SupersededBy
-	case id.YieldedTo != (token{}):
+	case id.YieldedTo != (datadir.Token{}):
 		s.LeftBehind = id.Epoch
 	case s.Reason == "":
 		s.Reason = n.recentConflict()
@@ -256,7 +257,7 @@ func (n *Node) applyLeaderUpdate(from port.Hello, update leaderUpdate) {
 	if update.Diverged != nil {
 		n.setDiverged(update.Diverged[n.id])
 	}
-	_ = errors.Join(n.identity.updatePeers(update.Nodes), n.identity.prunePeers(r.servers())) // diskErrors reports it
+	_ = errors.Join(n.identity.UpdatePeers(update.Nodes), n.identity.PrunePeers(r.servers())) // diskErrors reports it
 }
 
 func (n *Node) currentReport() []byte {
@@ -316,4 +317,11 @@ func (n *Node) ClusterStatus(ctx context.Context) []NodeStatus {
 	}
 	calls.Wait()
 	return out
+}
+
+// NoteAside adds a quarantined file to the status.
+func (n *Node) NoteAside(a datadir.Aside) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.quarantined = append(n.quarantined, a)
 }

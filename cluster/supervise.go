@@ -4,6 +4,8 @@ import (
 	"errors"
 	"log/slog"
 	"time"
+
+	"github.com/eider-dns/eider/cluster/datadir"
 )
 
 // Limits of the pause before Raft restarts after a failure of its log.
@@ -116,8 +118,8 @@ func (n *Node) reopen(r *raftInstance, pause time.Duration) (*raftInstance, time
 
 // freeSpace removes quarantined files from both directories of this node if the disk is full.
 func (n *Node) freeSpace(failed error) {
-	FreeQuarantineSpace(n.dir, failed, n.log)
+	datadir.FreeQuarantineSpace(n.dir, failed, n.log)
 	if n.raftDir != n.dir {
-		FreeQuarantineSpace(n.raftDir, failed, n.log)
+		datadir.FreeQuarantineSpace(n.raftDir, failed, n.log)
 	}
 }

@@ -170,7 +170,7 @@ func (n *Node) clearUpgrade(ctx context.Context) error {
 // noteOlderRelease records that a member was started with the release before the upgrade. If that
 // node becomes the next leader, its release does not know that the upgrade must start again.
 func (m *memberManager) noteOlderRelease(peer peerInfo) {
-	local := m.node.identity.get()
+	local := m.node.identity.Get()
 	if mark := m.node.upgradeMark(); mark != nil && peer.Level < mark.Level && peer.State == helloRunning && peer.Cluster == local.Cluster && peer.Epoch == local.Epoch {
 		m.sawOlderRelease.Store(true)
 	}

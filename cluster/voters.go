@@ -123,7 +123,7 @@ func (r *raftInstance) waitQuorum(ctx context.Context, c raft.Configuration, sel
 	defer cancel()
 	tick := time.NewTicker(quorumPollInterval)
 	defer tick.Stop()
-	for !r.trans.hasQuorum(c, self, func(_ raft.ServerID, exchange exchange) bool { return exchange.answered.After(start) }) {
+	for !r.trans.HasQuorumSince(c, self, start) {
 		if r.raft.State() != raft.Leader {
 			return false
 		}

@@ -24,6 +24,7 @@ import (
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/clustertest/ports"
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/pki"
 )
 
@@ -472,7 +473,7 @@ func (c *Cluster) dialer(i int) func(network, address string, timeout time.Durat
 }
 
 // Checkpoint returns the latest snapshot of node i, which must be stopped.
-func (c *Cluster) Checkpoint(i int) (checkpoint cluster.Checkpoint) {
+func (c *Cluster) Checkpoint(i int) (checkpoint datadir.Checkpoint) {
 	c.tb.Helper()
 	m, err := c.options.Factory(c.Dir(i))
 	if err != nil {
@@ -483,7 +484,7 @@ func (c *Cluster) Checkpoint(i int) (checkpoint cluster.Checkpoint) {
 		c.tb.Fatal(err)
 	}
 	if len(list) > 0 {
-		checkpoint = cluster.Checkpoint{Index: list[0].Index, Applied: m.StateMachine.Applied(), Term: list[0].Term, Configuration: raft.EncodeConfiguration(list[0].Configuration)}
+		checkpoint = datadir.Checkpoint{Index: list[0].Index, Applied: m.StateMachine.Applied(), Term: list[0].Term, Configuration: raft.EncodeConfiguration(list[0].Configuration)}
 	}
 	if m.Close != nil {
 		if err := m.Close(); err != nil {

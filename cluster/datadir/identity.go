@@ -1,0 +1,273 @@
+// Package datadir manages the files that make a data directory that of a cluster member: it stores
+// the identity of the node, checks that the identity, the log and the commit hint belong together,
+// and moves unusable files to quarantine.
+//
+// It must not depend on a running Raft instance or on the files of the state machine.
+package datadir
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/raftlog"
+)
+
+// Identity identifies a node and its disk. It is stored in identity.json, which is created with the
+// data directory.
+type Identity struct {
+	ID               string           `json:"id"`
+	Incarnation      Token            `json:"incarnation"`        // random ID of this data directory; changes when it is wiped
+	Name             string           `json:"name"`               // name of the cluster
+	Cluster          Token            `json:"cluster"`            // ID of the cluster; provisional until Admitted is set
+	Epoch            uint64           `json:"epoch"`              // incremented by each forced recovery of the cluster
+	Recovery         Token            `json:"recovery,omitzero"`  // random ID of the recovery that started the epoch; the same epoch of another recovery is another cluster
+	PreRecoveryPeers []FormerPeer     `json:"before,omitempty"`   // the other members before that recovery, to look for conflicting recoveries
+	RecoveryPoint    *RecoveryPoint   `json:"point,omitempty"`    // of that recovery, until the table of members contains it
+	DiscardReason    string           `json:"discard,omitempty"`  // why the next start moves the log and checkpoint to quarantine
+	NeedsAdmission   bool             `json:"outside,omitempty"`  // the node must be readmitted and does not bootstrap, even if it is empty
+	YieldedTo        Token            `json:"gave_way,omitzero"`  // the active recovery of the same epoch, if this disk yielded to it
+	Admitted         bool             `json:"admitted"`           // the node took part in the bootstrap or was admitted by a leader
+	LogID            Token            `json:"log"`                // also stored in the Raft log; a mismatch means that the log was lost
+	Nodes            map[string]Token `json:"nodes"`              // incarnations of the other nodes
+	BootstrapList    *BootstrapList   `json:"promise,omitempty"`  // bootstrap list to which this node agreed
+	PreRecoveryIDs   []string         `json:"former,omitempty"`   // members before a recovery, until the table of members contains them
+	Removed          bool             `json:"removed,omitempty"`  // permanently removed from the cluster
+	SupersededBy     uint64           `json:"behind,omitempty"`   // epoch of a recovery that took place without this disk
+	RaftDir          string           `json:"raft_dir,omitempty"` // directory of the log, if it is not that of this file
+	StartMark        Token            `json:"boot"`               // random ID of the latest start; the log contains it as well, to detect that either was restored from a copy
+	Checksum         string           `json:"sum"`                // of this text with zeros in its place (identityChecksum); must be the last field
+}
+
+// removedError returns the error of a start in dir after the node was removed from the cluster.
+func (i *Identity) removedError(dir string) error {
+	return fmt.Errorf("%w: the disk in %s was permanently removed from cluster %q; to let this node join as a new one, move the directory away and run on a member of the cluster: eider cluster join %s", ErrRemoved, dir, i.Name, i.ID)
+}
+
+// checkOwner returns an error if the identity in dir does not belong to node id of the configured
+// cluster.
+func (i *Identity) checkOwner(dir, id string, config *config.Config) error {
+	switch {
+	case i.ID != id:
+		return fmt.Errorf("%w: %s belongs to node %q, but this is node %q; use a separate directory for each node", ErrForeign, dir, i.ID, id)
+	case i.Name != config.Cluster:
+		return fmt.Errorf("%w: %s belongs to cluster %q, but the configuration names cluster %q", ErrForeign, dir, i.Name, config.Cluster)
+	}
+	return nil
+}
+
+// FormerPeer is a member of the cluster before it was recovered.
+type FormerPeer struct {
+	ID      string `json:"id"`
+	Address string `json:"address"`
+}
+
+// HandshakeEpoch returns the value that nodes of a cluster must have in common in the handshake:
+// the epoch and a part of the recovery ID.
+func (i *Identity) HandshakeEpoch() uint64 {
+	return uint64(binary.BigEndian.Uint32(i.Recovery[:]))<<32 | uint64(uint32(i.Epoch))
+}
+
+// EpochFromHandshake returns the epoch of a HandshakeEpoch.
+func EpochFromHandshake(value uint64) uint64 { return uint64(uint32(value)) }
+
+// IdentityStore stores the identity in its file. It is safe for concurrent use, and reads never
+// wait for the disk.
+type IdentityStore struct {
+	Path    string
+	writeMu sync.Mutex // held during each change
+	mu      sync.Mutex // protects the fields below
+	id      Identity
+	lastErr error // error of the last write, whose changes were not made; callers must retry them
+}
+
+// NewIdentityStore returns a store for an identity that was read from the data directory dir.
+func NewIdentityStore(dir string, id Identity) *IdentityStore {
+	return &IdentityStore{Path: filepath.Join(dir, IdentityFile), id: id}
+}
+
+// OpenIdentity reads the identity in dir. It creates one if the directory contains no log.
+func OpenIdentity(dir, raftDir, id string, c *config.Config) (*IdentityStore, error) {
+	s := &IdentityStore{Path: filepath.Join(dir, IdentityFile)}
+	var err error
+	s.id, err = ReadIdentity(s.Path)
+	if errors.Is(err, fs.ErrNotExist) {
+		if _, err := os.Stat(filepath.Join(raftDir, raftlog.File)); err == nil {
+			return nil, fmt.Errorf("%w: %s contains a log, but %s has no %s, so its owner is unknown; move %s away to let this node rejoin", ErrForeign, raftDir, dir, IdentityFile, raftlog.File)
+		}
+		s.id = Identity{ID: id, Incarnation: NewToken(), Name: c.Cluster, Cluster: ClusterToken(c), Nodes: map[string]Token{}}
+		return s, s.Change(func(*Identity) {})
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the node's identity: %s: %w; if you cannot restore it, move the data directory away to let this node rejoin", s.Path, err)
+	}
+	if s.id.Nodes == nil {
+		s.id.Nodes = map[string]Token{}
+	}
+	if s.id.Removed {
+		return nil, s.id.removedError(dir)
+	}
+	if err := s.id.checkOwner(dir, id, c); err != nil {
+		return nil, err
+	}
+	if s.id.DiscardReason != "" { // the log and checkpoint have been moved to quarantine
+		return s, s.Change(func(i *Identity) {
+			i.Incarnation, i.LogID, i.StartMark = NewToken(), Token{}, Token{}
+			i.Admitted, i.NeedsAdmission, i.DiscardReason, i.SupersededBy = false, true, "", 0
+		})
+	}
+	if current := ClusterToken(c); !s.id.Admitted && !s.id.NeedsAdmission && s.id.BootstrapList == nil && s.id.Cluster != current {
+		return s, s.Change(func(i *Identity) { i.Cluster = current }) // the list of nodes was changed before the bootstrap
+	}
+	return s, nil
+}
+
+// Get returns a copy of the identity.
+func (s *IdentityStore) Get() Identity {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	id := s.id
+	id.Nodes = maps.Clone(s.id.Nodes)
+	return id
+}
+
+// Change applies f and writes the file. If this fails, the identity remains unchanged.
+func (s *IdentityStore) Change(f func(*Identity)) error {
+	s.writeMu.Lock()
+	defer s.writeMu.Unlock()
+	id := s.Get()
+	f(&id)
+	err := id.Write(s.Path)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lastErr = err
+	if err != nil {
+		return fmt.Errorf("write the node's identity: %w", err)
+	}
+	s.id = id
+	return nil
+}
+
+// RetryWrite writes the file again after a failed write, since it may differ from the identity in
+// memory.
+func (s *IdentityStore) RetryWrite() {
+	if s.WriteError() != nil {
+		_ = s.Change(func(*Identity) {}) // WriteError returns the error
+	}
+}
+
+// WriteError returns the error of the last write, or nil.
+func (s *IdentityStore) WriteError() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.lastErr
+}
+
+// VerifyPeer compares the incarnation of another node with the known one, and remembers that of a
+// new node. A known node with a wiped disk is rejected until a leader readmits it and
+// changes Identity.Nodes.
+func (s *IdentityStore) VerifyPeer(id string, incarnation Token) error {
+	s.mu.Lock()
+	known, ok := s.id.Nodes[id]
+	s.mu.Unlock()
+	if ok && known != incarnation {
+		return fmt.Errorf("node %q has a different data directory (incarnation %.8s, expected %.8s); a leader must readmit it first", id, incarnation, known)
+	}
+	if !ok {
+		return s.Change(func(i *Identity) { i.Nodes[id] = incarnation })
+	}
+	return nil
+}
+
+// UpdatePeers stores the incarnations received from the leader.
+func (s *IdentityStore) UpdatePeers(nodes map[string]Token) error {
+	s.mu.Lock()
+	changed := false
+	for id, t := range nodes {
+		if id != s.id.ID && s.id.Nodes[id] != t {
+			changed = true
+		}
+	}
+	s.mu.Unlock()
+	if !changed || len(nodes) > config.MaxNodes {
+		return nil
+	}
+	return s.Change(func(i *Identity) {
+		for _, id := range slices.Sorted(maps.Keys(nodes)) {
+			if id != i.ID {
+				i.Nodes[id] = nodes[id]
+			}
+		}
+	})
+}
+
+// PrunePeers removes the incarnations of former members when there are many, which limits the sizes
+// of the file and of the leader's polls.
+func (s *IdentityStore) PrunePeers(servers []raft.Server) error {
+	s.mu.Lock()
+	excessive := len(s.id.Nodes) > config.MaxNodes/2+len(servers)
+	s.mu.Unlock()
+	if !excessive {
+		return nil
+	}
+	return s.Change(func(i *Identity) {
+		maps.DeleteFunc(i.Nodes, func(id string, _ Token) bool {
+			return !slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == id })
+		})
+	})
+}
+
+// LogDir returns the directory of the log that belongs to the data directory.
+func (i *Identity) LogDir(dir string) string {
+	if i.RaftDir != "" {
+		return i.RaftDir
+	}
+	return dir
+}
+
+// SeparateLogDir returns the absolute path of the log directory, or "" if it is the data directory.
+func SeparateLogDir(dir, raftDir string) string {
+	dataPath, err := filepath.Abs(dir)
+	if err != nil {
+		return raftDir
+	}
+	logPath, err := filepath.Abs(raftDir)
+	if err != nil || logPath == dataPath {
+		return ""
+	}
+	return logPath
+}
+
+// RecoveryText returns the recovery ID as text, or "" if the cluster was never recovered.
+func (i *Identity) RecoveryText() string {
+	if i.Recovery == (Token{}) {
+		return ""
+	}
+	return i.Recovery.String()
+}
+
+// After a cluster was recovered without a disk, the disk's node rejoins automatically. Everything
+// it had applied was committed in the previous epoch. If the recovered history contains all of it,
+// the node keeps its checkpoint and discards its log, whose end may be missing in the recovered
+// history. Otherwise, or if this is uncertain, the node moves its log and checkpoint to quarantine
+// and joins with an empty disk.
+
+// RecoveryPoint is the position at which the history of a recovered cluster separates from the
+// previous one.
+type RecoveryPoint struct {
+	Epoch        uint64 `json:"epoch"`
+	Recovery     Token  `json:"recovery"`
+	FromEpoch    uint64 `json:"from"`                   // previous epoch
+	FromRecovery Token  `json:"from_recovery,omitzero"` // ID of the recovery that started it
+	Index        uint64 `json:"index"`                  // last entry common to both histories
+	Committed    uint64 `json:"committed"`              // last entry known to have been committed in the previous epoch
+}

@@ -1,0 +1,99 @@
+package replication
+
+import (
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// The shortest of the latest round trips is used, since the others include delays.
+func TestShortestRoundTrip(t *testing.T) {
+	var d RoundTrips
+	if got := d.Shortest("a"); got != 0 {
+		t.Errorf("round trip without measurements: %v", got)
+	}
+	for _, took := range []time.Duration{900, 210, 200, 1400} {
+		d.add("a", took*time.Millisecond)
+	}
+	if got := d.Shortest("a"); got != 200*time.Millisecond {
+		t.Errorf("got %v, want 200 ms", got)
+	}
+	for range roundTripSamples { // the route has changed
+		d.add("a", 300*time.Millisecond)
+	}
+	if got := d.Shortest("a"); got != 300*time.Millisecond {
+		t.Errorf("got %v after the change, want 300 ms", got)
+	}
+}
+
+func TestRoundTripToQuorum(t *testing.T) {
+	var d RoundTrips
+	var servers []raft.Server
+	for i, id := range []raft.ServerID{"a", "b", "c", "d", "e", "reader"} {
+		s := raft.Server{ID: id}
+		if id == "reader" {
+			s.Suffrage = raft.Nonvoter
+		}
+		servers = append(servers, s)
+		d.add(id, time.Duration(i)*time.Second)
+	}
+	for _, tt := range []struct {
+		rule    string
+		servers []raft.Server
+		without raft.ServerID
+		want    time.Duration
+	}{
+		{"alone", servers[:1], "", 0},
+		{"two nodes", servers[:2], "", time.Second},
+		{"the closer one of two nodes completes the majority", servers[:3], "", time.Second},
+		{"the closer one is excluded", servers[:3], "b", 2 * time.Second},
+		{"two of four nodes", servers, "", 2 * time.Second},
+		{"two of the three remaining nodes", servers, "b", 3 * time.Second},
+	} {
+		if got := d.ToQuorum(tt.servers, "a", tt.without); got != tt.want {
+			t.Errorf("%s: %v, want %v", tt.rule, got, tt.want)
+		}
+	}
+}
+
+// Heartbeats to distant nodes are sent without waiting for the previous response. A response
+// completes all waiting calls, and for some time afterwards, no call waits.
+func TestHeartbeatsToDistantNodesOverlap(t *testing.T) {
+	a, b := testTransport(t, "a"), testTransport(t, "b")
+	a.RoundTrips.add("b", time.Second)
+	a.heartbeatInterval = time.Millisecond
+	heartbeat := func() chan error {
+		done := make(chan error, 1)
+		go func() {
+			args := raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{Addr: []byte("a")}, Term: 7}
+			var resp raft.AppendEntriesResponse
+			err := a.AppendEntries("b", b.LocalAddr(), &args, &resp)
+			if err == nil && !resp.Success {
+				t.Error("heartbeat failed")
+			}
+			done <- err
+		}()
+		return done
+	}
+	next := func() raft.RPC {
+		select {
+		case rpc := <-b.Consumer():
+			return rpc
+		case <-time.After(patience):
+			t.Fatal("received no heartbeat")
+			return raft.RPC{}
+		}
+	}
+	first := heartbeat()
+	firstRPC, secondRPC := next(), next() // the second heartbeat arrives although the first one was not answered
+	select {
+	case err := <-first:
+		t.Fatalf("returned without a response: %v", err)
+	default:
+	}
+	secondRPC.Respond(&raft.AppendEntriesResponse{Term: 7, Success: true}, nil)
+	must(t, <-first)
+	must(t, <-heartbeat()) // completes without waiting, since the distant node responded recently
+	firstRPC.Respond(&raft.AppendEntriesResponse{Term: 7, Success: true}, nil)
+}

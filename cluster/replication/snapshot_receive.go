@@ -1,0 +1,199 @@
+package replication
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// receiveWindow is the maximum number of bytes accepted ahead of the next missing byte.
+const receiveWindow = 2 * maxSendWindow * pieceSize
+
+// snapshotReceiver reassembles a snapshot that arrives in pieces (snapshot_send.go). Raft reads it
+// like a single message.
+type snapshotReceiver struct {
+	id   [16]byte
+	size int64
+
+	mu       sync.Mutex
+	consumed int64            // number of bytes that Raft has read
+	pending  map[int64][]byte // pieces that Raft has not read, by offset
+	progress chan struct{}    // closed when a piece arrives or Raft reads one
+
+	cancel context.CancelCauseFunc
+	ctx    context.Context
+	done   chan struct{} // closed when Raft has responded
+	resp   raft.InstallSnapshotResponse
+	err    error
+}
+
+var (
+	errOtherSnapshot = errors.New("replaced by another snapshot")
+	errInvalidPiece  = errors.New("invalid call")
+)
+
+// ReceiveSnapshot answers Options.CallSnapshot of another node.
+func (t *Transport) ReceiveSnapshot(ctx context.Context, payload []byte) ([]byte, error) {
+	if len(payload) < 17 {
+		return nil, fmt.Errorf("%w: truncated", errInvalidPiece)
+	}
+	op, snapshotID, payload := payload[0], [16]byte(payload[1:17]), payload[17:]
+	if op == opBegin {
+		receiver, err := t.startReceiver(ctx, snapshotID, payload)
+		if err != nil {
+			return nil, err
+		}
+		return binary.BigEndian.AppendUint64(nil, uint64(receiver.received())), nil
+	}
+	t.receiverMu.Lock()
+	receiver := t.receiver
+	t.receiverMu.Unlock()
+	switch {
+	case receiver == nil || receiver.id != snapshotID:
+		return nil, errOtherSnapshot
+	case op == opEnd:
+		select {
+		case <-receiver.done:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+		if receiver.err != nil {
+			return nil, receiver.err
+		}
+		return json.Marshal(receiver.resp)
+	case op != opPiece || len(payload) < 8:
+		return nil, fmt.Errorf("%w: truncated", errInvalidPiece)
+	}
+	return nil, receiver.addPiece(ctx, int64(binary.BigEndian.Uint64(payload)), payload[8:])
+}
+
+// startReceiver returns the receiver of a snapshot. It starts a new one if necessary, and cancels
+// that of any other snapshot.
+func (t *Transport) startReceiver(ctx context.Context, snapshotID [16]byte, message []byte) (*snapshotReceiver, error) {
+	t.receiverMu.Lock()
+	defer t.receiverMu.Unlock()
+	if receiver := t.receiver; receiver != nil {
+		if receiver.id == snapshotID {
+			return receiver, nil
+		}
+		receiver.cancel(errOtherSnapshot)
+		select {
+		case <-receiver.done:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+	var args raft.InstallSnapshotRequest
+	if err := json.Unmarshal(message, &args); err != nil {
+		return nil, fmt.Errorf("%w: %w", errInvalidPiece, err)
+	}
+	receiver := newSnapshotReceiver(t.ctx, snapshotID, args.Size)
+	t.receiver = receiver
+	go func() {
+		defer close(receiver.done)
+		local := t.localTransport(0) // the receiver has a timeout of its own
+		defer local.Close()
+		receiver.err = local.InstallSnapshot(t.config.LocalID, t.LocalAddr(), &args, &receiver.resp, receiver)
+		if receiver.err != nil && t.Applied() >= args.LastLogIndex { // everything in the snapshot is applied here: the leader continues after it
+			receiver.err, receiver.resp = nil, raft.InstallSnapshotResponse{RPCHeader: args.RPCHeader, Term: args.Term, Success: true}
+		}
+	}()
+	return receiver, nil
+}
+
+func newSnapshotReceiver(ctx context.Context, snapshotID [16]byte, size int64) *snapshotReceiver {
+	a := &snapshotReceiver{id: snapshotID, size: size, pending: map[int64][]byte{}, progress: make(chan struct{}), done: make(chan struct{})}
+	a.ctx, a.cancel = context.WithCancelCause(ctx)
+	return a
+}
+
+// received returns the number of bytes received without a gap.
+func (a *snapshotReceiver) received() int64 {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	end := a.consumed
+	for len(a.pending[end]) > 0 {
+		end += int64(len(a.pending[end]))
+	}
+	return end
+}
+
+// signalProgress wakes all waiting goroutines. The caller holds a.mu.
+func (a *snapshotReceiver) signalProgress() {
+	close(a.progress)
+	a.progress = make(chan struct{})
+}
+
+// addPiece stores a piece. It waits while the piece is outside the receive window.
+func (a *snapshotReceiver) addPiece(ctx context.Context, offset int64, data []byte) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if len(data) == 0 || offset < 0 || offset+int64(len(data)) > a.size {
+		return fmt.Errorf("%w: data beyond the end", errInvalidPiece)
+	}
+	for offset >= a.consumed+receiveWindow {
+		progress := a.progress
+		a.mu.Unlock()
+		var err error
+		select {
+		case <-progress:
+		case <-a.done:
+			err = errors.Join(errOtherSnapshot, a.err)
+		case <-ctx.Done():
+			err = ctx.Err()
+		}
+		a.mu.Lock()
+		if err != nil {
+			return err
+		}
+	}
+	if offset >= a.consumed {
+		a.pending[offset] = data
+		a.signalProgress()
+	}
+	return nil
+}
+
+// Read implements io.Reader for Raft. It waits for the next piece.
+func (a *snapshotReceiver) Read(buf []byte) (int, error) {
+	timeout := time.NewTimer(snapshotIdleTimeout)
+	defer timeout.Stop()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for {
+		if a.consumed == a.size {
+			return 0, io.EOF
+		}
+		if data := a.pending[a.consumed]; len(data) > 0 {
+			n := copy(buf, data)
+			delete(a.pending, a.consumed)
+			a.consumed += int64(n)
+			if n < len(data) {
+				a.pending[a.consumed] = data[n:]
+			}
+			a.signalProgress()
+			return n, nil
+		}
+		progress := a.progress
+		a.mu.Unlock()
+		var err error
+		select {
+		case <-progress:
+		case <-a.ctx.Done():
+			err = context.Cause(a.ctx)
+		case <-timeout.C:
+			err = fmt.Errorf("received nothing more of the snapshot for %v", snapshotIdleTimeout)
+		}
+		a.mu.Lock()
+		if err != nil {
+			return 0, err
+		}
+	}
+}

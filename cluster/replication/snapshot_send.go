@@ -1,0 +1,220 @@
+package replication
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/cluster/port"
+)
+
+// A snapshot is sent to a follower in pieces, each as a separate call on a dedicated connection.
+// The Raft library would send it as a single message, and all of it again when the connection
+// breaks.
+const (
+	pieceSize = 60 << 10
+	// initialSendWindow and maxSendWindow are the initial and maximum numbers of pieces in flight.
+	// The maximum is 15 MiB, which saturates 600 Mbit/s with a round trip of 200 ms.
+	initialSendWindow, maxSendWindow = 16, 256
+	// minSendWindow is the minimum number of pieces in flight on a slow connection.
+	minSendWindow = 4
+	// maxQueueDelay is the time for which a piece may wait on the connection behind others. It also
+	// delays other traffic to the follower.
+	maxQueueDelay = 50 * time.Millisecond
+	// snapshotIdleTimeout is the time for which either side waits for the other to reconnect.
+	snapshotIdleTimeout = 20 * time.Second
+	// sendRetryDelay is the pause between attempts.
+	sendRetryDelay = 250 * time.Millisecond
+)
+
+// Operations of Options.CallSnapshot. The payload is op[1] id[16], followed by:
+const (
+	opBegin byte = iota // Raft's message as JSON; the response is the number of bytes received so far[8]
+	opPiece             // offset[8] data; the response is empty
+	opEnd               // nothing; the response, after the snapshot is installed, is that of Raft as JSON
+)
+
+// snapshotPiece is a piece that is in flight or must be sent again.
+type snapshotPiece struct {
+	offset int64
+	data   []byte
+	sent   time.Time
+	err    error
+}
+
+// snapshotSender sends a snapshot to a follower.
+type snapshotSender struct {
+	call   func(ctx context.Context, op byte, payload []byte) ([]byte, error)
+	args   *raft.InstallSnapshotRequest
+	data   io.Reader
+	read   int64           // number of bytes read from data
+	pieces []snapshotPiece // pieces read from data, starting with the first unacknowledged one; the data of acknowledged pieces is nil
+	window int             // maximum number of pieces in flight
+
+	minLatency    time.Duration // minimum response time
+	recentLatency time.Duration // minimum response time of the current samples
+	samples       int
+}
+
+// errPiecesUnsupported means that the follower runs an older release.
+var errPiecesUnsupported = errors.New("the node does not accept snapshots in pieces")
+
+// InstallSnapshot sends a snapshot in pieces or, if the follower's release does not support this,
+// as a single message. It handles failures like AppendEntries.
+func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+	err := errPiecesUnsupported
+	if t.CallSnapshot != nil {
+		err = t.sendSnapshot(id, target, args, resp, data)
+	}
+	if errors.Is(err, errPiecesUnsupported) {
+		err = t.NetworkTransport.InstallSnapshot(id, target, args, resp, data)
+	}
+	if err != nil {
+		t.waitUntilReachable(id, args.Term)
+	}
+	return err
+}
+
+// sendSnapshot sends a snapshot. If the connection breaks, it continues where it stopped.
+func (t *Transport) sendSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+	var snapshotID [16]byte
+	rand.Read(snapshotID[:]) // never fails
+	s := &snapshotSender{args: args, data: data, window: initialSendWindow, minLatency: time.Hour, recentLatency: time.Hour, call: func(ctx context.Context, op byte, payload []byte) ([]byte, error) {
+		request := append(append(make([]byte, 0, 17+len(payload)), op), snapshotID[:]...)
+		return t.CallSnapshot(ctx, target, append(request, payload...))
+	}}
+	var remote port.RemoteError
+	for lastProgress := time.Now(); ; {
+		readBefore := s.read
+		err := s.sendOnce(t.ctx, resp)
+		switch {
+		case err == nil:
+			return nil
+		case errors.As(err, &remote) && strings.HasPrefix(string(remote), "unknown call"):
+			return errPiecesUnsupported
+		case errors.As(err, &remote):
+			return err
+		case s.read > readBefore:
+			lastProgress = time.Now()
+		}
+		if time.Since(lastProgress) > snapshotIdleTimeout || !t.IsReplicating(id, args.Term) {
+			return err
+		}
+		t.Log.Info("resuming the transfer of a snapshot", slog.String("to", string(id)), slog.Int64("bytes", s.read), slog.Int64("total", args.Size), slog.Any("err", err))
+		select {
+		case <-time.After(sendRetryDelay):
+		case <-t.ctx.Done():
+			return port.ErrClosed
+		}
+	}
+}
+
+// sendOnce sends the remaining pieces and waits until the snapshot is installed. It returns when
+// the connection breaks.
+func (s *snapshotSender) sendOnce(ctx context.Context, resp *raft.InstallSnapshotResponse) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	message, err := json.Marshal(s.args)
+	if err != nil {
+		return err
+	}
+	beginCtx, cancelBegin := context.WithTimeout(ctx, snapshotIdleTimeout)
+	defer cancelBegin()
+	answer, err := s.call(beginCtx, opBegin, message)
+	if err != nil {
+		return err
+	}
+	if len(answer) != 8 {
+		return fmt.Errorf("%w: %d bytes", errInvalidPiece, len(answer))
+	}
+	for received := int64(binary.BigEndian.Uint64(answer)); len(s.pieces) > 0 && s.pieces[0].offset < received; {
+		s.pieces = s.pieces[1:]
+	}
+	if err := s.sendPieces(ctx); err != nil {
+		return err
+	}
+	if answer, err = s.call(ctx, opEnd, nil); err != nil {
+		return err
+	}
+	return json.Unmarshal(answer, resp)
+}
+
+// sendPieces sends all pieces that the follower has not acknowledged.
+func (s *snapshotSender) sendPieces(ctx context.Context) error {
+	sent := make(chan snapshotPiece, maxSendWindow)
+	inFlight := 0
+	for next := 0; ; {
+		for inFlight < s.window {
+			if next < len(s.pieces) && s.pieces[next].data == nil { // acknowledged before the connection broke
+				next++
+				continue
+			}
+			if next == len(s.pieces) {
+				data := make([]byte, min(pieceSize, s.args.Size-s.read))
+				if len(data) == 0 {
+					break
+				}
+				if _, err := io.ReadFull(s.data, data); err != nil {
+					return fmt.Errorf("read the snapshot: %w", err)
+				}
+				s.pieces = append(s.pieces, snapshotPiece{offset: s.read, data: data})
+				s.read += int64(len(data))
+			}
+			piece := s.pieces[next]
+			next++
+			inFlight++
+			go func() {
+				piece.sent = time.Now()
+				ctx, cancel := context.WithTimeout(ctx, snapshotIdleTimeout)
+				defer cancel()
+				_, piece.err = s.call(ctx, opPiece, append(binary.BigEndian.AppendUint64(make([]byte, 0, 8+len(piece.data)), uint64(piece.offset)), piece.data...))
+				sent <- piece
+			}()
+		}
+		if inFlight == 0 {
+			return nil
+		}
+		piece := <-sent // the call has a timeout
+		inFlight--
+		if piece.err != nil {
+			return piece.err
+		}
+		s.adjustWindow(time.Since(piece.sent))
+		for i := range s.pieces {
+			if s.pieces[i].offset == piece.offset {
+				s.pieces[i].data = nil
+				break
+			}
+		}
+		for len(s.pieces) > 0 && s.pieces[0].data == nil {
+			s.pieces = s.pieces[1:]
+			next--
+		}
+	}
+}
+
+// adjustWindow adapts the number of pieces in flight to the connection, so that the queue remains
+// short. It uses the fastest response in each window: a queue delays all pieces, while a busy host
+// delays only some.
+func (s *snapshotSender) adjustWindow(latency time.Duration) {
+	s.minLatency, s.recentLatency = min(s.minLatency, latency), min(s.recentLatency, latency)
+	if s.samples++; s.samples < s.window {
+		return
+	}
+	switch queueDelay := s.recentLatency - s.minLatency; {
+	case queueDelay < maxQueueDelay/2:
+		s.window = min(s.window*3/2+1, maxSendWindow)
+	case queueDelay > maxQueueDelay:
+		s.window = max(s.window*4/5, minSendWindow)
+	}
+	s.samples, s.recentLatency = 0, time.Hour
+}

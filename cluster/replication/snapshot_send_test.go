@@ -1,0 +1,115 @@
+package replication
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"io"
+	"math/rand/v2"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// A snapshot arrives complete, and pieces received before a connection broke are not sent again.
+func TestSnapshotTransferResumes(t *testing.T) {
+	const size = 5<<20 + 7
+	original := make([]byte, size)
+	for i := range original {
+		original[i] = byte(rand.Uint32())
+	}
+	a := newSnapshotReceiver(t.Context(), [16]byte{}, size)
+	got := make(chan []byte, 1)
+	go func() {
+		data, err := io.ReadAll(a)
+		if err != nil {
+			t.Error(err)
+		}
+		got <- data
+		a.resp.Success = true
+		close(a.done)
+	}()
+	errLost := errors.New("connection lost")
+	var sent, pieces atomic.Int64
+	s := &snapshotSender{
+		args: &raft.InstallSnapshotRequest{Size: size}, data: bytes.NewReader(original), window: initialSendWindow, minLatency: time.Hour, recentLatency: time.Hour,
+		call: func(ctx context.Context, op byte, payload []byte) ([]byte, error) {
+			switch op {
+			case opBegin:
+				return binary.BigEndian.AppendUint64(nil, uint64(a.received())), nil
+			case opEnd:
+				<-a.done
+				return json.Marshal(a.resp)
+			}
+			sent.Add(int64(len(payload) - 8))
+			if pieces.Add(1)%20 == 0 {
+				return nil, errLost
+			}
+			return nil, a.addPiece(ctx, int64(binary.BigEndian.Uint64(payload)), payload[8:])
+		},
+	}
+	var resp raft.InstallSnapshotResponse
+	failures := 0
+	for err := s.sendOnce(t.Context(), &resp); err != nil; err = s.sendOnce(t.Context(), &resp) {
+		if failures++; !errors.Is(err, errLost) || failures > size/pieceSize {
+			t.Fatal(err)
+		}
+	}
+	if !resp.Success || !bytes.Equal(<-got, original) {
+		t.Error("received a different snapshot")
+	}
+	if failures == 0 || sent.Load() > size+int64(failures*maxSendWindow*pieceSize/4) {
+		t.Errorf("sent %d bytes for a snapshot of %d bytes, with %d connections", sent.Load(), size, failures+1)
+	}
+}
+
+// The receiver rejects data beyond the end of the snapshot, and delays data outside its window.
+func TestSnapshotReceiverLimits(t *testing.T) {
+	a := newSnapshotReceiver(t.Context(), [16]byte{}, 3*receiveWindow)
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for _, tt := range []struct {
+		rule   string
+		offset int64
+		length int
+		want   error
+	}{
+		{"first piece", 0, 10, nil},
+		{"repeated piece", 0, 10, nil},
+		{"nothing", 10, 0, errInvalidPiece},
+		{"negative offset", -1, 1, errInvalidPiece},
+		{"beyond the end", 3*receiveWindow - 1, 2, errInvalidPiece},
+		{"outside the window", receiveWindow, 1, context.Canceled},
+	} {
+		if err := a.addPiece(ctx, tt.offset, make([]byte, tt.length)); !errors.Is(err, tt.want) {
+			t.Errorf("%s: %v", tt.rule, err)
+		}
+	}
+	if received := a.received(); received != 10 {
+		t.Errorf("received %d bytes, want 10", received)
+	}
+	a.cancel(errOtherSnapshot)
+	if _, err := io.ReadAll(a); !errors.Is(err, errOtherSnapshot) {
+		t.Errorf("replaced by another snapshot: %v", err)
+	}
+}
+
+// The window grows until the connection is saturated. Delays of single pieces have no effect.
+func TestSendWindowAdaptsToLatency(t *testing.T) {
+	const trip, each = 200 * time.Millisecond, 5 * time.Millisecond // 40 pieces saturate it
+	s := &snapshotSender{window: initialSendWindow, minLatency: time.Hour, recentLatency: time.Hour}
+	for i := range 5000 {
+		took := max(trip, time.Duration(s.window)*each)
+		if i%3 > 0 { // delay on a busy host
+			took += time.Second
+		}
+		s.adjustWindow(took)
+	}
+	if least, most := int(trip/each), int((trip+2*maxQueueDelay)/each); s.window < least || s.window > most {
+		t.Errorf("%d pieces in flight, want %d to %d", s.window, least, most)
+	}
+}

@@ -1,0 +1,280 @@
+// Package replication carries the Raft messages of a node: entries, commit notifications,
+// heartbeats, votes and snapshots. Its Transport wraps that of the Raft library, and adapts it to
+// distant nodes, slow disks and broken connections.
+//
+// It must not depend on membership or on the state machine.
+package replication
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/cluster/port"
+	"github.com/eider-dns/eider/cluster/raftlog"
+)
+
+const (
+	// maxAnswerAge limits the age of a response on the pipeline that is returned to the Raft
+	// library for a new message, since the library regards it as a sign of life.
+	maxAnswerAge = 100 * time.Millisecond
+	// transportTimeout is the timeout of a Raft message. Snapshots have their own.
+	transportTimeout = 5 * time.Second
+	// transportPool is the maximum number of idle connections to a node. Nearby nodes need less
+	// than half of them.
+	transportPool = 8
+)
+
+var (
+	errStalled  = errors.New("the log of this node is not writable, so it must not be the leader")
+	errDegraded = errors.New("the log of this node has failed, so it must not start an election")
+	errHalted   = errors.New("the state machine of this node has stopped, so it must not be the leader")
+)
+
+// Options connects a Transport to its node and Raft instance.
+type Options struct {
+	Health     LogHealth
+	Entries    raft.LogStore // log of this node; nil: pipelines do not send missing entries
+	RoundTrips *RoundTrips
+	Log        *slog.Logger
+	Spawn      func(func()) // starts a goroutine that ends when the Raft instance is closed
+
+	Halted        func() bool                              // reports whether the state machine has stopped; nil: never
+	IsReplicating func(id raft.ServerID, term uint64) bool // reports whether this leader still replicates to a follower; nil: never
+	Followers     func() []raft.Server                     // returns the other nodes if this one is the leader; may be nil
+	Applied       func() uint64                            // returns the index that Raft has applied
+
+	// CallSnapshot passes a payload to Transport.ReceiveSnapshot of another node. If it is nil, the
+	// library sends each snapshot as a single message.
+	CallSnapshot func(ctx context.Context, to raft.ServerAddress, payload []byte) ([]byte, error)
+}
+
+// Transport wraps Raft's transport. Heartbeats have no fast path. A leader with a stalled disk
+// sends nothing. A node whose log has failed does not start an election. A node whose state machine
+// has stopped does neither, since it could commit changes but not return their results. All
+// optional interfaces remain available through embedding.
+type Transport struct {
+	*raft.NetworkTransport
+	Options
+	Notifier *CommitNotifier
+
+	ctx              context.Context // canceled when the Raft instance is closed
+	stream           *port.Stream
+	config           *raft.Config
+	lastCampaignTerm atomic.Uint64 // latest term in which this node started an election
+
+	receiverMu sync.Mutex
+	receiver   *snapshotReceiver // latest snapshot received in pieces
+
+	heartbeatInterval time.Duration // interval of heartbeats to distant nodes
+
+	mu           sync.Mutex
+	lastExchange map[raft.ServerID]exchange
+	heartbeats   map[raft.ServerID]*heartbeatState
+	reachable    map[raft.ServerID]chan struct{} // closed when an unreachable follower responds (unreachable_follower.go)
+}
+
+// LogHealth reports problems of the local log.
+type LogHealth interface {
+	Stalled() bool  // a write has not completed in time
+	Degraded() bool // stalled, or the last write failed
+}
+
+// exchange is the latest communication of a leader with a follower.
+type exchange struct {
+	sent, finished time.Time // start and end of the latest exchange
+	ok             bool
+	answered       time.Time // when the latest answered message was sent
+	heard          time.Time // when the latest response arrived
+}
+
+// NewTransport returns the transport of a Raft instance with the configuration c. ctx must be
+// canceled when the instance is closed.
+func NewTransport(ctx context.Context, s *port.Stream, c *raft.Config, o Options) *Transport {
+	t := &Transport{
+		Options: o, ctx: ctx, stream: s, config: c, heartbeatInterval: c.HeartbeatTimeout / heartbeatsPerTimeout,
+		lastExchange: map[raft.ServerID]exchange{}, heartbeats: map[raft.ServerID]*heartbeatState{}, reachable: map[raft.ServerID]chan struct{}{},
+	}
+	t.NetworkTransport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+		Stream: s, MaxPool: transportPool, MaxRPCsInFlight: pipelineDepth, Timeout: transportTimeout, Logger: c.Logger, MsgpackUseNewTimeFormat: true,
+	})
+	header := raft.RPCHeader{ProtocolVersion: c.ProtocolVersion, ID: []byte(c.LocalID), Addr: t.EncodePeer(c.LocalID, t.LocalAddr())}
+	t.Notifier = &CommitNotifier{trans: t, header: header, followers: map[raft.ServerID]*follower{}}
+	return t
+}
+
+// SetHeartbeatHandler intentionally does nothing. With a handler, heartbeats change the term and
+// state on the goroutine of a connection, concurrently with the main loop. An old leader could then
+// assign the term of the new leader to its clients' entries, and logs would silently diverge
+// (hashicorp/raft issue 695).
+func (t *Transport) SetHeartbeatHandler(func(rpc raft.RPC)) {}
+
+// AppendEntriesPipeline is disabled for the Raft library, whose pipelining can block a follower
+// until the leader restarts (hashicorp/raft issues 611 and 612). appendPipeline uses the embedded
+// transport's method.
+func (t *Transport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
+	return nil, raft.ErrPipelineReplicationNotSupported
+}
+
+// AppendEntries fails while the local log is stalled. Otherwise, the messages sent after each
+// commit timeout would keep the followers attached to a leader that cannot commit anything.
+func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	for _, e := range args.Entries {
+		if err := raftlog.CheckSendable(e); err != nil {
+			return err
+		}
+	}
+	err, sent := errStalled, time.Now()
+	switch {
+	case t.isHalted():
+		err = errHalted
+	case t.Health.Stalled():
+	case isHeartbeat(args) && t.isDistant(id):
+		return t.sendHeartbeats(id, target, args, resp)
+	case t.Notifier.answerFromPipeline(id, target, args, resp):
+		return nil
+	default:
+		err = t.NetworkTransport.AppendEntries(id, target, args, resp)
+	}
+	t.recordExchange(id, sent, err)
+	switch {
+	case err == nil && resp.Success:
+		t.Notifier.recordAppended(id, target, args)
+	case err != nil && (args.PrevLogEntry > 0 || len(args.Entries) > 0): // heartbeats have neither
+		t.waitUntilReachable(id, args.Term)
+	}
+	return err
+}
+
+// recordExchange records whether a node responded to a message.
+func (t *Transport) recordExchange(id raft.ServerID, sent time.Time, err error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	exchange, now := t.lastExchange[id], time.Now()
+	if err != nil && sent.Before(exchange.answered) {
+		return // a later message was answered on another connection
+	}
+	exchange.finished, exchange.ok = now, err == nil
+	if sent.After(exchange.sent) {
+		exchange.sent = sent
+	}
+	if exchange.ok {
+		if sent.After(exchange.answered) {
+			exchange.answered = sent
+		}
+		exchange.heard = now
+		t.signalReachable(id)
+	}
+	t.lastExchange[id] = exchange
+}
+
+// hasFreshAnswer reports whether a node responded recently, considering its distance.
+func (t *Transport) hasFreshAnswer(id raft.ServerID) bool {
+	t.mu.Lock()
+	heard := t.lastExchange[id].heard
+	t.mu.Unlock()
+	return time.Since(heard) < maxAnswerAge+t.contactAllowance(id)
+}
+
+func (t *Transport) isHalted() bool { return t.Halted != nil && t.Halted() }
+
+// CheckMayCampaign returns an error if this node must not start an election.
+func (t *Transport) CheckMayCampaign() error {
+	switch {
+	case t.isHalted():
+		return errHalted
+	case t.Health.Degraded():
+		return errDegraded
+	}
+	return nil
+}
+
+// RequestVote fails if the local log has failed.
+func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+	if err := t.CheckMayCampaign(); err != nil {
+		return err
+	}
+	t.lastCampaignTerm.Store(args.Term)
+	sent := time.Now()
+	err := retryStaleConns(func() error { return t.NetworkTransport.RequestVote(id, target, args, resp) })
+	if err == nil { // the new leader then has contact with the voter immediately
+		t.recordExchange(id, sent, nil)
+	}
+	return err
+}
+
+// retryStaleConns sends an idempotent message again as long as it fails because of a stale idle
+// connection. After a node restarts, the first message on each old connection fails, which would
+// lose an election.
+func retryStaleConns(send func() error) (err error) {
+	for range transportPool + 1 {
+		if err = send(); !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET) && !errors.Is(err, syscall.EPIPE) {
+			break
+		}
+	}
+	return err
+}
+
+// TimeoutNow makes a node start an election.
+func (t *Transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
+	return retryStaleConns(func() error { return t.NetworkTransport.TimeoutNow(id, target, args, resp) })
+}
+
+// RequestPreVote fails like RequestVote, before the term is incremented.
+func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	if err := t.CheckMayCampaign(); err != nil {
+		return err
+	}
+	return retryStaleConns(func() error { return t.NetworkTransport.RequestPreVote(id, target, args, resp) })
+}
+
+// LastCampaignTerm returns the latest term in which this node started an election.
+func (t *Transport) LastCampaignTerm() uint64 { return t.lastCampaignTerm.Load() }
+
+// AnsweredSince reports whether a node responded to a message that was sent after the given time.
+func (t *Transport) AnsweredSince(id raft.ServerID, moment time.Time) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.lastExchange[id].answered.After(moment)
+}
+
+// HasQuorumSince reports whether a majority of the voters, including self, responded to messages
+// that were sent after the given time.
+func (t *Transport) HasQuorumSince(c raft.Configuration, self raft.ServerID, moment time.Time) bool {
+	return t.hasQuorum(c, self, func(_ raft.ServerID, e exchange) bool { return e.answered.After(moment) })
+}
+
+// HasLease reports whether a majority of the voters, including this node, responded within the
+// lease of a leader. Distant nodes have more time.
+func (t *Transport) HasLease(c raft.Configuration) bool {
+	now := time.Now()
+	return t.hasQuorum(c, t.config.LocalID, func(id raft.ServerID, e exchange) bool {
+		return now.Sub(e.finished) < t.config.LeaderLeaseTimeout+t.contactAllowance(id)
+	})
+}
+
+// hasQuorum reports whether a majority of the voters, including self, responded to the latest
+// message within the time that inTime checks. An idle leader sends a message to each follower every
+// tenth to fifth of the heartbeat timeout, so that failed nodes are detected quickly.
+func (t *Transport) hasQuorum(c raft.Configuration, self raft.ServerID, inTime func(raft.ServerID, exchange) bool) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	voters, answered := 0, 0
+	for _, s := range c.Servers {
+		if s.Suffrage != raft.Voter {
+			continue
+		}
+		voters++
+		if exchange := t.lastExchange[s.ID]; s.ID == self || exchange.ok && inTime(s.ID, exchange) {
+			answered++
+		}
+	}
+	return answered > voters/2
+}

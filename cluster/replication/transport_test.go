@@ -1,0 +1,113 @@
+package replication
+
+import (
+	"errors"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/cluster/port"
+)
+
+// patience exceeds the time that a busy host needs for a message.
+const patience = 2 * time.Minute
+
+// fixedHealth is a LogHealth with a constant state.
+type fixedHealth struct{ stalled bool }
+
+func (d *fixedHealth) Stalled() bool { return d.stalled }
+
+func (d *fixedHealth) Degraded() bool { return d.stalled }
+
+// openGate admits every node.
+type openGate struct{ id string }
+
+func (g openGate) Self() port.Hello { return port.Hello{ID: g.id} }
+
+func (openGate) Admit(*port.Hello) error { return nil }
+
+func (openGate) Refused(*port.Hello) {}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func testTransport(t *testing.T, id string) *Transport {
+	t.Helper()
+	l, err := port.Listen("127.0.0.1:0", false)
+	must(t, err)
+	p := port.New(port.Options{Listener: l, Advertise: l.Addr().String(), Log: slog.New(slog.DiscardHandler), Gate: openGate{id}})
+	p.Start()
+	t.Cleanup(p.Close)
+	s := port.NewStream(p)
+	p.Attach(s)
+	c := raft.DefaultConfig()
+	c.LocalID, c.Logger = raft.ServerID(id), hclog.NewNullLogger()
+	trans := NewTransport(t.Context(), s, c, Options{Health: new(fixedHealth), RoundTrips: new(RoundTrips)})
+	t.Cleanup(func() {
+		trans.Close()
+		trans.CloseStreams()
+	})
+	return trans
+}
+
+// With the fast path, heartbeats would run the handler on the goroutine of their connection,
+// concurrently with the main loop (hashicorp/raft issue 695). They must be delivered by Consumer
+// like all messages, which the main loop reads.
+func TestHeartbeatsUseMainLoop(t *testing.T) {
+	a, b := testTransport(t, "a"), testTransport(t, "b")
+	fast := make(chan struct{}, 1)
+	raft.Transport(b).SetHeartbeatHandler(func(rpc raft.RPC) {
+		fast <- struct{}{}
+		rpc.Respond(&raft.AppendEntriesResponse{}, nil)
+	})
+	answered := make(chan error, 1)
+	go func() {
+		heartbeat := raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{Addr: []byte("a")}, Term: 7} // the library recognizes this as a heartbeat
+		answered <- a.AppendEntries("b", b.LocalAddr(), &heartbeat, new(raft.AppendEntriesResponse))
+	}()
+	select {
+	case rpc := <-b.Consumer():
+		rpc.Respond(&raft.AppendEntriesResponse{Term: 7, Success: true}, nil)
+	case <-fast:
+		t.Fatal("a heartbeat used the fast path")
+	case <-time.After(patience):
+		t.Fatal("received no heartbeat")
+	}
+	if err := <-answered; err != nil {
+		t.Fatal(err)
+	}
+}
+
+// The wrapper must implement the optional interfaces of Raft transports.
+func TestTransportKeepsOptionalInterfaces(t *testing.T) {
+	var trans raft.Transport = testTransport(t, "a")
+	if _, ok := trans.(raft.WithPreVote); !ok {
+		t.Error("no pre-vote: returning nodes would disturb the leader")
+	}
+	if _, ok := trans.(raft.WithClose); !ok {
+		t.Error("Close is not available")
+	}
+	if _, err := trans.AppendEntriesPipeline("b", "127.0.0.1:1"); !errors.Is(err, raft.ErrPipelineReplicationNotSupported) {
+		t.Errorf("pipelining is enabled: %v", err)
+	}
+}
+
+// A leader with a stalled disk must not send messages (hashicorp/raft issue 503).
+func TestStalledLogSilencesTheLeader(t *testing.T) {
+	a, b := testTransport(t, "a"), testTransport(t, "b")
+	a.Health = &fixedHealth{stalled: true}
+	err := a.AppendEntries("b", b.LocalAddr(), &raft.AppendEntriesRequest{}, new(raft.AppendEntriesResponse))
+	if !errors.Is(err, errStalled) {
+		t.Errorf("AppendEntries: %v", err)
+	}
+	if err := a.RequestPreVote("b", b.LocalAddr(), &raft.RequestPreVoteRequest{}, new(raft.RequestPreVoteResponse)); !errors.Is(err, errDegraded) {
+		t.Errorf("RequestPreVote: %v", err)
+	}
+}
