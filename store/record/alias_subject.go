@@ -11,32 +11,32 @@ type Audience struct {
 }
 
 const (
-	viewWord = " view="
-	zoneWord = " zone="
+	viewOption = " view="
+	zoneOption = " zone="
 )
 
 // SubjectOfAlias returns the subject for the target of an ALIAS and its audience.
 func SubjectOfAlias(target Name, a Audience) Subject {
 	s := SubjectOfTarget(target)
 	if a.View != "" {
-		s += Subject(viewWord + a.View)
+		s += Subject(viewOption + a.View)
 	}
 	if a.Zone != "" {
-		s += Subject(zoneWord + a.Zone.Lower().String())
+		s += Subject(zoneOption + a.Zone.Lower().String())
 	}
 	return s
 }
 
 // Alias is the inverse of SubjectOfAlias. ok is false if the subject is an address.
 func (s Subject) Alias() (target Name, a Audience, ok bool) {
-	text, zone, ofZone := strings.Cut(string(s), zoneWord)
-	text, a.View, _ = strings.Cut(text, viewWord)
+	text, zone, hasZone := strings.Cut(string(s), zoneOption)
+	text, a.View, _ = strings.Cut(text, viewOption)
 	if _, _, target, err := Subject(text).Split(); err == nil && target != "" {
-		var bad error
-		if ofZone {
-			a.Zone, bad = ParseName(zone)
+		var zoneErr error
+		if hasZone {
+			a.Zone, zoneErr = ParseName(zone)
 		}
-		if bad == nil && (a.View == "" || ValidViewName(a.View)) && SubjectOfAlias(target, a) == s {
+		if zoneErr == nil && (a.View == "" || ValidViewName(a.View)) && SubjectOfAlias(target, a) == s {
 			return target, a, true
 		}
 	}

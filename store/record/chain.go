@@ -7,47 +7,47 @@ import (
 )
 
 const (
-	// ChainStretch is how many log indexes make one stretch of a Chain: nodes that apply at their own
-	// pace meet at the ends of stretches.
+	// ChainStretch is the number of log indexes in one section of a Chain. Nodes apply entries at
+	// different speeds, so they are compared at the ends of sections.
 	ChainStretch = 256
-	// ChainPoints is how many ends are kept: two nodes are compared if one is less than 16,384 entries behind.
+	// ChainPoints is the number of section ends that are stored. Two nodes can be compared while
+	// they are within 16,384 entries.
 	ChainPoints = 64
 )
 
-// Chain is a running hash over the entries a state machine has applied and what it decided about them. It is
-// equal on all nodes that applied the same entries to the same state, however they were batched. A copy is
-// a Chain of its own.
+// Chain is a running hash over the applied entries and their results. It is equal on all nodes that
+// applied the same entries to the same state, regardless of batching. Copies are independent.
 type Chain struct {
-	Since uint64 // a multiple of ChainStretch; entries up to it are not in the hash
-	Index uint64 // of the last entry in it
-	Open  uint64 // hash over the stretch Index is in, so far
-	Sum   uint64 // hash over all stretches before that one
-	count uint64 // points ever made; the newest are kept
+	Since uint64 // a multiple of ChainStretch; entries up to this index are not covered
+	Index uint64 // index of the last covered entry
+	Open  uint64 // running hash of the current section
+	Sum   uint64 // hash over all earlier sections
+	count uint64 // total number of points; ring holds the newest
 	ring  [ChainPoints]ChainPoint
 }
 
-// ChainPoint is a Chain at the end of a stretch.
+// ChainPoint is the state of a Chain at the end of a section.
 type ChainPoint struct {
 	Index   uint64 // a multiple of ChainStretch
-	Stretch uint64 // hash over the entries of the stretch alone
-	Sum     uint64 // hash over all stretches since Chain.Since
+	Stretch uint64 // hash over the entries of this section
+	Sum     uint64 // hash over all sections after Chain.Since
 }
 
-// NewChain begins behind a state at index, which may have been made by a build without chains: at the
-// next end of a stretch, so that nodes that begin at about the same time can be compared.
+// NewChain returns a chain for a state at index, which may come from a release without chains. It
+// starts at the next section end, so that nodes that start at about the same time can be compared.
 func NewChain(index uint64) Chain {
 	return Chain{Since: (index + ChainStretch - 1) / ChainStretch * ChainStretch}
 }
 
-func stretchEnd(index uint64) uint64 { return (index + ChainStretch - 1) / ChainStretch * ChainStretch }
+func sectionEnd(index uint64) uint64 { return (index + ChainStretch - 1) / ChainStretch * ChainStretch }
 
-// Begin is called before an entry is added. It gives the hash to go on from; ok is false if the entry is
-// before the chain's beginning.
+// Begin must be called before Add. It returns the running hash; ok is false if the entry precedes
+// the start of the chain.
 func (c *Chain) Begin(index uint64) (open uint64, ok bool) {
 	if index <= c.Since {
 		return 0, false
 	}
-	if end := stretchEnd(c.Index); c.Index > 0 && index > end {
+	if end := sectionEnd(c.Index); c.Index > 0 && index > end {
 		var b [24]byte
 		binary.BigEndian.PutUint64(b[:], c.Sum)
 		binary.BigEndian.PutUint64(b[8:], end)
@@ -61,66 +61,66 @@ func (c *Chain) Begin(index uint64) (open uint64, ok bool) {
 	return c.Open, true
 }
 
-// Add adds the entry at index; open is the hash over what Begin gave and the entry.
+// Add adds the entry at index. open is the hash over the result of Begin and the entry.
 func (c *Chain) Add(index, open uint64) { c.Index, c.Open = index, open }
 
-// Points are those kept, oldest first.
+// Points returns the stored points, oldest first.
 func (c *Chain) Points() []ChainPoint {
-	kept := min(c.count, ChainPoints)
-	out := make([]ChainPoint, 0, kept)
-	for i := c.count - kept; i < c.count; i++ {
+	n := min(c.count, ChainPoints)
+	out := make([]ChainPoint, 0, n)
+	for i := c.count - n; i < c.count; i++ {
 		out = append(out, c.ring[i%ChainPoints])
 	}
 	return out
 }
 
-// Agreement is what two chains say about two nodes.
+// Agreement is the result of comparing the chains of two nodes.
 type Agreement int
 
-// NotComparable: they have no index in common.
+// Results of Compare. NotComparable means that the chains have no index in common.
 const (
 	NotComparable Agreement = iota
 	Agree
 	Differ
 )
 
-// Compare compares two chains at the indexes they have in common. If they differ it gives the first such index: the
-// nodes parted at or before it.
+// Compare compares two chains at their common indexes. If they differ, it returns the first such
+// index: the nodes diverged at or before it.
 func (c *Chain) Compare(o *Chain) (Agreement, uint64) {
-	whole := c.Since == o.Since // else stretches can be compared, and what was before cannot
-	found := NotComparable
-	theirs := o.Points()
+	sameStart := c.Since == o.Since // otherwise only single sections are comparable
+	result := NotComparable
+	otherPoints := o.Points()
 	for _, p := range c.Points() {
-		for len(theirs) > 0 && theirs[0].Index < p.Index {
-			theirs = theirs[1:]
+		for len(otherPoints) > 0 && otherPoints[0].Index < p.Index {
+			otherPoints = otherPoints[1:]
 		}
-		if len(theirs) == 0 {
+		if len(otherPoints) == 0 {
 			break
 		}
-		q := theirs[0]
+		q := otherPoints[0]
 		if q.Index != p.Index {
 			continue
 		}
-		if p.Stretch != q.Stretch || whole && p.Sum != q.Sum {
+		if p.Stretch != q.Stretch || sameStart && p.Sum != q.Sum {
 			return Differ, p.Index
 		}
-		found = Agree
+		result = Agree
 	}
 	if c.Index != o.Index || c.Index == 0 {
-		return found, 0
+		return result, 0
 	}
-	if c.Open != o.Open || whole && c.Sum != o.Sum {
+	if c.Open != o.Open || sameStart && c.Sum != o.Sum {
 		return Differ, c.Index
 	}
 	return Agree, 0
 }
 
-// chainVersion is the first octet of an encoded Chain.
+// chainVersion is the first byte of an encoded Chain.
 const chainVersion = 1
 
 const (
-	chainHeader = 1 + 5*8
-	chainPoint  = 3 * 8
+	chainHeaderSize = 1 + 5*8
+	chainPointSize  = 3 * 8
 )
 
 // AppendBinary appends the encoded chain.
@@ -139,21 +139,21 @@ func (c *Chain) AppendBinary(dst []byte) ([]byte, error) {
 
 // DecodeChain is the inverse of AppendBinary.
 func DecodeChain(b []byte) (c Chain, err error) {
-	if len(b) < chainHeader || b[0] != chainVersion {
-		return c, errors.New("a hash chain of another version, or cut short")
+	if len(b) < chainHeaderSize || b[0] != chainVersion {
+		return c, errors.New("hash chain is truncated or has an unsupported version")
 	}
 	for i, p := range [...]*uint64{&c.Since, &c.Index, &c.Open, &c.Sum, &c.count} {
 		*p = binary.BigEndian.Uint64(b[1+8*i:])
 	}
-	b = b[chainHeader:]
-	kept := min(c.count, ChainPoints)
-	if uint64(len(b)) != kept*chainPoint {
-		return Chain{}, errors.New("a hash chain with another number of points than it says")
+	b = b[chainHeaderSize:]
+	n := min(c.count, ChainPoints)
+	if uint64(len(b)) != n*chainPointSize {
+		return Chain{}, errors.New("hash chain has the wrong number of points")
 	}
-	for i := c.count - kept; i < c.count; i++ {
+	for i := c.count - n; i < c.count; i++ {
 		p := &c.ring[i%ChainPoints]
 		p.Index, p.Stretch, p.Sum = binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:]), binary.BigEndian.Uint64(b[16:])
-		b = b[chainPoint:]
+		b = b[chainPointSize:]
 	}
 	return c, nil
 }

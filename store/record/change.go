@@ -5,90 +5,89 @@ import (
 	"fmt"
 )
 
-// OpKind says what an Op does.
+// OpKind is the kind of an Op.
 type OpKind uint8
 
-// The ops of a change. Every one names its zone, or leaves Zone empty to mean the
-// zone of the cluster whose apex is the closest to Owner from above.
+// The kinds of ops. If Op.Zone is empty, an op applies to the closest zone that encloses Owner.
 const (
-	// OpAdd adds the records Data to the RRset Owner/Type and gives the whole
-	// RRset the TTL, unless OpKeepTTL is set and the RRset exists. RRSIGs join
-	// the RRset they cover. A SOA replaces the SOA.
+	// OpAdd adds the records Data to the RRset Owner/Type. It sets the TTL of the whole RRset,
+	// unless OpKeepTTL is set and the RRset exists. RRSIGs join the RRset they cover. An SOA
+	// replaces the SOA.
 	OpAdd OpKind = iota + 1
-	// OpRemove takes the records Data out of the RRset Owner/Type.
+	// OpRemove removes the records Data from the RRset Owner/Type.
 	OpRemove
-	// OpRemoveRRset takes the RRset Owner/Type away, its RRSIGs too.
+	// OpRemoveRRset removes the RRset Owner/Type and its RRSIGs.
 	OpRemoveRRset
-	// OpRemoveName takes all RRsets of Owner away (at an apex all but SOA and NS).
+	// OpRemoveName removes all RRsets of Owner, except SOA and NS at an apex.
 	OpRemoveName
-	// OpReplaceRRset makes Data the records of the RRset Owner/Type.
+	// OpReplaceRRset replaces the records of the RRset Owner/Type with Data.
 	OpReplaceRRset
-	// OpZoneCreate makes an empty zone with apex Owner. Data holds the rdata of
-	// its SOA, then that of each of its NS records; TTL is theirs.
+	// OpZoneCreate creates an empty zone with apex Owner. Data holds the rdata of its SOA, followed
+	// by that of its NS records. TTL applies to all of them.
 	OpZoneCreate
-	// OpZoneEnsure is OpZoneCreate if no zone holds Owner or a name above it; else it does nothing.
-	// Zone is the apex to create.
+	// OpZoneEnsure creates the zone with apex Zone like OpZoneCreate, unless a zone encloses Owner.
 	OpZoneEnsure
-	// OpZoneDelete deletes the zone with apex Owner and keeps its serial as a tombstone, and its
-	// content for a while (SettingKept).
+	// OpZoneDelete deletes the zone with apex Owner. Its serial remains as a tombstone, and its
+	// content is retained for a while (SettingKept).
 	OpZoneDelete
-	// OpLoadBegin opens the load Load of a zone with apex Owner. Nothing of a load
-	// is visible before OpLoadCommit.
+	// OpLoadBegin opens the load Load for the zone with apex Owner. A load is invisible until
+	// OpLoadCommit.
 	OpLoadBegin
-	// OpLoadAdd adds an RRset, or part of one, to the load Load. With OpSigner it is by who signs
-	// the zone, and Data takes the place of the RRset there, or, with the type RRSIG, of its
-	// signatures; without Data the RRset goes, or, if others brought it, its signatures. RRSIG
-	// without Data takes over what the zone has by now, for TTL names from Owner on.
+	// OpLoadAdd adds an RRset, or part of one, to the load Load.
+	//
+	// With OpSigner, Data replaces the RRset in the load, or its signatures if Type is RRSIG. Empty
+	// Data removes the RRset, or only its signatures if the signer did not add it. RRSIG without
+	// Data reuses the current signatures of the zone, for TTL names starting at Owner.
 	OpLoadAdd
-	// OpLoadCommit puts what was loaded in the place of the zone, wholly.
-	// OpIfAbsent on the OpLoadBegin still counts here. TTL, if not 0, is how many
-	// records were sent; the commit is refused if another number arrived.
+	// OpLoadCommit replaces the whole zone with the load. OpIfAbsent on the OpLoadBegin is checked
+	// again. A nonzero TTL is the number of records sent; the commit is refused if a different
+	// number arrived.
 	OpLoadCommit
-	// OpLoadAbort forgets a load.
+	// OpLoadAbort discards a load.
 	OpLoadAbort
-	// OpSetting gives the setting numbered Type the one value in Data, or, without
-	// Data, takes it away. It belongs to no zone and names no owner.
+	// OpSetting sets the setting Type to the single value in Data, or deletes it if Data is empty.
+	// The op has no zone and no owner.
 	OpSetting
-	// OpZoneSetting gives the zone with apex Owner the one value in Data for the setting
-	// numbered Type, or, without Data, takes it away. It moves no serial.
+	// OpZoneSetting is like OpSetting for a setting of the zone with apex Owner. It does not change
+	// the serial.
 	OpZoneSetting
-	// OpZoneUndelete makes a deleted content of the zone with apex Owner the zone again, with the
-	// settings it had. TTL, if not 0, is the serial it was deleted at; else it is the one deleted
-	// last. There must be no such zone.
+	// OpZoneUndelete restores the deleted zone with apex Owner and its settings. A nonzero TTL
+	// selects the version by its last serial; the default is the one deleted last. The zone must
+	// not exist.
 	OpZoneUndelete
-	// OpZoneReturn puts a content that the zone with apex Owner had, and that is kept, in the place
-	// of its present one. TTL is the serial it ended with.
+	// OpZoneReturn replaces the content of the zone with apex Owner with a retained version. TTL is
+	// the last serial of that version.
 	OpZoneReturn
-	// OpNote keeps comments and disabled records with the RRset Owner/Type, whether there is one or
-	// not (Note; NoteOp makes it). It moves no serial. The first of Data are comments that take the
-	// place of those there, or nothing; the others are rdata of records to be disabled, and TTL is
-	// theirs. Without Type and Data all notes of the zone with apex Owner go.
+	// OpNote stores comments and disabled records for the RRset Owner/Type, which need not exist
+	// (see Note and NoteOp). It does not change the serial. Data[0], unless empty, replaces the
+	// comments. The other elements are the rdata of records to disable, and TTL applies to them.
+	// Without Type and Data, the op deletes all notes of the zone with apex Owner.
 	OpNote
-	// OpSign makes Data, which are RRSIGs that cover Type, all the signatures of the RRset
-	// Owner/Type; without Data it has none. It stands in signing changes alone (SignedBy).
+	// OpSign replaces all signatures of the RRset Owner/Type with the RRSIGs in Data, which may be
+	// empty. It is only valid in signing changes (SignedBy).
 	OpSign
-	// OpTouch gives the zone with apex Owner its next serial, and does nothing else.
+	// OpTouch only advances the serial of the zone with apex Owner.
 	OpTouch
-	// OpZoneImport makes the zone with apex Owner with all it holds (ImportZone), if there never
-	// was one. It stands beside its like alone, in changes with Each. With OpIfAbsent it does
-	// nothing to a zone that exists or did, or else it is refused.
+	// OpZoneImport creates the zone with apex Owner and all its records (ImportZone), if the zone
+	// has never existed. Otherwise it is refused, or ignored with OpIfAbsent. It is only valid in
+	// changes with Each that have no other kind of op.
 	OpZoneImport
-	// OpLoadSets adds RRsets to the load Load of the zone with apex Owner, as an OpLoadAdd of each
-	// would, and at a fraction of the price if they come in canonical order. Data holds an
-	// ImportedSet for each, and nothing before them; it may be empty.
+	// OpLoadSets adds RRsets to the load Load of the zone with apex Owner. It equals one OpLoadAdd
+	// per RRset, but is much cheaper if they are in canonical order. Data holds one ImportedSet per
+	// RRset and may be empty.
 	OpLoadSets
-	// OpOverrule, which is a marker (Marker), has the rules that zones keep (ZoneGuard) not count for
-	// the change. People alone may ask for it, which who proposes the change has seen to.
+	// OpOverrule is a marker (OpKind.Marker) that overrides guards (ZoneGuard) for the change. Only
+	// users may request it; the proposer enforces this.
 	OpOverrule
-	// OpConfirm, which is a marker, has the change undone unless somebody confirms it within TTL
-	// seconds (Trial).
+	// OpConfirm is a marker that undoes the change unless it is confirmed within TTL seconds
+	// (Trial).
 	OpConfirm
-	// OpObserve sets what the cluster agreed on about an address or a name elsewhere (Observation;
-	// Observe makes it). It moves no zone. Data holds the Subject, the value there has to be until
-	// then and the one from then on, each empty for none.
+	// OpObserve sets the Observation of an address or an ALIAS target (see Observe). It changes no
+	// zone. Data holds the Subject, the expected value and the new value. An empty value means no
+	// observation.
 	OpObserve
-	// OpRemake makes the addresses of Owner again from its POOL or ALIAS and the observations of
-	// now (Remake makes it).
+	// OpRemake regenerates the addresses of Owner from its POOL or ALIAS and the current
+	// observations (see Remake).
 	OpRemake
 
 	opKinds // one more than the last
@@ -110,182 +109,179 @@ func (k OpKind) String() string {
 
 // Flags of an Op.
 const (
-	// OpKeepTTL: the TTL counts only if the RRset does not exist yet.
+	// OpKeepTTL applies the TTL only if the RRset does not exist yet.
 	OpKeepTTL uint8 = 1 << iota
-	// OpLenient: keep what the rules of data refuse (CNAME beside other data, too
-	// many records); the one who sends it has warned. On OpZoneDelete: the zone goes though its
-	// parent may have a DS of it.
+	// OpLenient accepts data that is normally refused (a CNAME with other data, too many records);
+	// the sender has warned the user. On OpZoneDelete, it deletes the zone even if its parent may
+	// have a DS record for it.
 	OpLenient
-	// OpIfAbsent: on OpZoneCreate and OpLoadBegin, a zone that exists or ever did
-	// (its tombstone is there) makes the change UNCHANGED. It is how a zone file is
-	// imported once.
+	// OpIfAbsent, on OpZoneCreate and OpLoadBegin, makes the change UNCHANGED if the zone exists or
+	// has a tombstone. It is used to import a zone file only once.
 	OpIfAbsent
-	// OpUpdate, on OpAdd, OpRemove and OpRemoveRRset: where the rules of DNS UPDATE
-	// say so (RFC 2136 section 3.4.2) the op is passed over or takes the place of what is
-	// there, instead of having the change refused: CNAME beside other data, a second
-	// CNAME or DNAME, an SOA that is not later, the SOA and the last NS of a zone.
+	// OpUpdate, on OpAdd, OpRemove and OpRemoveRRset, selects the rules of DNS UPDATE (RFC 2136
+	// section 3.4.2). Instead of being refused, the op is ignored or replaces the existing record
+	// in these cases: a CNAME with other data, a second CNAME or DNAME, an SOA without a later
+	// serial, and removal of the SOA or the last NS record.
 	OpUpdate
-	// OpPulled: the op brings a secondary zone (ZoneSecondary) what its primary has. Such a
-	// zone takes no other ops on its data, other zones take none of these. The serial is the
-	// primary's own; a change brings a later one, a load any. What an OpRemove takes away must be
-	// there.
+	// OpPulled marks data that was transferred from the primary of a secondary zone
+	// (ZoneSecondary). Secondary zones accept only such ops on their data, and other zones refuse
+	// them. The serial is that of the primary: a change must increase it, a load may have any.
+	// Records removed by OpRemove must exist.
 	OpPulled
-	// OpNoted, on OpAdd, OpRemove, OpRemoveRRset and OpReplaceRRset: what is kept with the RRset
-	// and not served (Note) is meant, too. The records named are disabled no more, OpReplaceRRset
-	// leaves none disabled, and OpRemoveRRset takes the comments as well.
+	// OpNoted, on OpAdd, OpRemove, OpRemoveRRset and OpReplaceRRset, extends the op to the Note of
+	// the RRset. The given records are removed from the disabled ones. OpReplaceRRset removes all
+	// disabled records, and OpRemoveRRset also the comments.
 	OpNoted
-	// OpSigner: the op is of who signs the zone (ZoneDNSSEC), who alone writes NSEC, NSEC3,
-	// NSEC3PARAM, ZONEMD and the cluster's own DNSKEY, CDS and CDNSKEY there, and the settings
-	// ZoneSigning and ZoneKey.
+	// OpSigner marks an op of the signer (ZoneDNSSEC). In a zone that the cluster signs, only the
+	// signer writes NSEC, NSEC3, NSEC3PARAM, ZONEMD, the cluster's DNSKEY, CDS and CDNSKEY records,
+	// and the settings ZoneSigning and ZoneKey.
 	OpSigner
 
-	// OpWhole, on OpReplaceRRset of VIEW records: they are all that the name has from then on. Else
-	// those of the views and types that Data names alone give way (MergeInViews).
+	// OpWhole, on OpReplaceRRset of VIEW records, replaces all VIEW records of the name. Without
+	// it, only those of the views and types in Data are replaced (MergeInViews).
 	OpWhole
 
 	opFlags = OpKeepTTL | OpLenient | OpIfAbsent | OpUpdate | OpPulled | OpNoted | OpSigner | OpWhole
 )
 
-// SignedBy is the By of signing changes. One stands behind the changes of its log entry and makes a
-// zone whole again that these moved: its first precondition is PreSerialIs of the serial the zone
-// has by then, all its ops are OpSign or have OpSigner, and it moves no serial. A zone may have
-// several in an entry. If one is refused, or a signed zone moved without any, no change of the
-// entry that moves the zone is done (CauseSigning).
+// SignedBy is the author of signing changes. A signing change follows the other changes of its log
+// entry and re-signs a zone that they modified. Its first precondition is PreSerialIs with the
+// resulting serial, all its ops are OpSign or have OpSigner, and it does not change the serial. An
+// entry may have several per zone. If one is refused, or a modified signed zone has none, all
+// changes of the entry that modify the zone are refused (CauseSigning).
 const SignedBy = "dnssec"
 
-// RequestID names a change for good: a change proposed again under the same id
-// is applied once (cluster/DESIGN.md). The zero id is never remembered.
+// RequestID identifies a change. A change that is proposed again with the same ID is applied only
+// once (cluster/DESIGN.md). No result is stored for the zero ID.
 type RequestID [16]byte
 
-// A request that anybody may send again, octet for octet, has an id made by SenderID: of what
-// it says, a mark, and of who sent it, 0 if that does not count. One from 0 is the same
-// as any there was, and one from a sender the same as one from 0 there was, but two
-// senders that say the same are two (RequestID.Others).
+// A request that any client can replay byte for byte gets its ID from SenderID: a hash of the
+// content, a tag, and the sender, or 0 if the sender is irrelevant. A request from sender 0 is a
+// duplicate of any earlier one with that hash, and any request is a duplicate of an earlier one
+// from sender 0. Requests of two different senders are distinct (RequestID.Equivalents).
 const (
-	senderAt    = 12
-	senderMark  = 0x53
-	senderFirst = 1<<32 - 1 // stands for the first of all senders
+	senderOffset = 12
+	senderTag    = 0x53
+	firstSender  = 1<<32 - 1 // in the ID that stores the result for the first sender
 )
 
-// SenderID is the id of a request with that hash from sender, which is neither 0 nor the largest
-// number, or from whomever: 0.
-func SenderID(hash [senderAt - 1]byte, sender uint32) (id RequestID) {
+// SenderID returns the ID of a request with the given hash. sender is 0 for any sender, and must
+// not be the largest uint32.
+func SenderID(hash [senderOffset - 1]byte, sender uint32) (id RequestID) {
 	copy(id[:], hash[:])
-	id[senderAt-1] = senderMark
-	binary.BigEndian.PutUint32(id[senderAt:], sender)
+	id[senderOffset-1] = senderTag
+	binary.BigEndian.PutUint32(id[senderOffset:], sender)
 	return id
 }
 
-// Others gives the id under which an answer is looked for too, and the one under which
-// the first is to be remembered too, the zero id for none. One in 256 ids that are random
-// passes for one with a sender, which costs it a place.
-func (id RequestID) Others() (same, first RequestID) {
-	if id[senderAt-1] != senderMark {
+// Equivalents returns a second ID to look up, and a second ID to store the first result under.
+// Either may be zero. One in 256 random IDs looks like a SenderID, which costs one more stored
+// result.
+func (id RequestID) Equivalents() (same, first RequestID) {
+	if id[senderOffset-1] != senderTag {
 		return same, first
 	}
 	other := id
-	if binary.BigEndian.Uint32(id[senderAt:]) == 0 {
-		binary.BigEndian.PutUint32(other[senderAt:], senderFirst)
+	if binary.BigEndian.Uint32(id[senderOffset:]) == 0 {
+		binary.BigEndian.PutUint32(other[senderOffset:], firstSender)
 		return other, first
 	}
-	clear(other[senderAt:])
+	clear(other[senderOffset:])
 	same = other
-	binary.BigEndian.PutUint32(other[senderAt:], senderFirst)
+	binary.BigEndian.PutUint32(other[senderOffset:], firstSender)
 	return same, other
 }
 
-// LoadID names a load: the RequestID of the change that began it.
+// LoadID identifies a load. It is the RequestID of the change that opened it.
 type LoadID = RequestID
 
 // Op is one step of a Change.
 type Op struct {
 	Kind  OpKind
 	Flags uint8
-	Zone  Name // empty: the closest zone above Owner
+	Zone  Name // empty: the closest zone that encloses Owner
 	Owner Name
 	Type  Type
 	TTL   uint32   // seconds
 	Data  [][]byte // canonical rdata
-	Load  LoadID   // of the OpLoad kinds
+	Load  LoadID   // for the OpLoad kinds
 }
 
-// PreKind says what a Precondition asks for.
+// PreKind is the kind of a Precondition.
 type PreKind uint8
 
-// The preconditions: the five of RFC 2136 section 2.4, and what Eider's own
-// interfaces ask for.
+// The kinds of preconditions: the five of RFC 2136 section 2.4, followed by those of Eider.
 const (
-	PreRRsetExists   PreKind = iota + 1 // Owner/Type exists, whatever its data
+	PreRRsetExists   PreKind = iota + 1 // Owner/Type exists with any data
 	PreRRsetEquals                      // Owner/Type holds exactly Data
 	PreRRsetAbsent                      // Owner/Type does not exist
 	PreNameExists                       // Owner owns some data
 	PreNameAbsent                       // Owner owns no data
 	PreZoneExists                       // Owner is the apex of a zone
 	PreZoneAbsent                       // Owner is not the apex of a zone
-	PreSerialIs                         // the zone with apex Owner has serial Serial, or data of that serial with newer signatures of the cluster's
-	PreSettingIs                        // the setting numbered Type has the one value in Data, or, without Data, none
-	PreZoneSettingIs                    // the same, of the setting of the zone with apex Owner
+	PreSerialIs                         // the zone with apex Owner has serial Serial, or has only been re-signed since
+	PreSettingIs                        // the setting Type has the single value in Data, or is unset if Data is empty
+	PreZoneSettingIs                    // the same for a setting of the zone with apex Owner
 	preKinds
 )
 
-// Setting numbers a value all nodes share that belongs to no zone. An Op or
-// Precondition about one carries it in Type. The numbers are kept for good.
+// Setting identifies a replicated value that belongs to no zone. Ops and preconditions carry it in
+// Type. The numbers must never change.
 type Setting = Type
 
 // The settings.
 const (
-	// SettingCluster is the id of the cluster whose entries made the state. The first
-	// entry sets it, and no op may.
+	// SettingCluster is the ID of the cluster that owns the state. The first entry sets it, and no
+	// op may change it.
 	SettingCluster Setting = 0
-	// SettingCookies are the secrets of DNS Cookies (cluster/secrets has their form).
+	// SettingCookies holds the secrets for DNS Cookies, as encoded by cluster/secrets.
 	SettingCookies Setting = 1
-	// SettingAccess counts the changes of keys and rules, so that they come one
-	// after the other and a reader sees that there was one (nameserver/access).
+	// SettingAccess is the version counter of TSIG keys and access rules. It serializes their
+	// changes and lets readers detect them (nameserver/access).
 	SettingAccess Setting = 2
-	// SettingTokens counts the changes of tokens, as SettingAccess does of keys (cluster/tokens).
+	// SettingTokens is the version counter of tokens (cluster/tokens).
 	SettingTokens Setting = 3
-	// SettingLevel is the feature level every node of the cluster can apply, two octets; cluster
+	// SettingLevel is the feature level that all nodes support, in two bytes. Package cluster
 	// raises it.
 	SettingLevel Setting = 4
-	// SettingLeap is set anew, to any value, when the end of the history was lost: the next serial
-	// of each zone leaps over those that were served with what went, so that no serial has two
-	// contents.
+	// SettingLeap is set to any new value after the end of the log was lost. The next serial of
+	// each zone then skips those that may have been served, so that no serial identifies two
+	// versions.
 	SettingLeap Setting = 5
-	// SettingKept are the KeptBounds of contents that were deleted or replaced.
+	// SettingKept holds the KeptBounds for deleted and replaced content.
 	SettingKept Setting = 6
-	// SettingPeople counts the changes of people, as SettingTokens does of tokens (cluster/tokens).
-	SettingPeople Setting = 7
-	// SettingUpgrade is an upgrade whose end is yet to come (cluster has its form).
+	// SettingUsers is the version counter of users (cluster/tokens).
+	SettingUsers Setting = 7
+	// SettingUpgrade describes an unfinished upgrade, as encoded by package cluster.
 	SettingUpgrade Setting = 8
-	// SettingTemplates counts the changes of templates, as SettingTokens does of tokens.
+	// SettingTemplates is the version counter of templates.
 	SettingTemplates Setting = 9
-	// SettingViews counts the changes of views, as SettingTokens does of tokens.
+	// SettingViews is the version counter of views.
 	SettingViews Setting = 10
-	// SettingMap says which map of countries the cluster has (nameserver/countries has its form).
+	// SettingMap identifies the GeoIP database, as encoded by nameserver/countries.
 	SettingMap Setting = 11
-	// SettingSessions is the number of changes to sessions, as SettingTokens is for tokens.
+	// SettingSessions is the version counter of sessions.
 	SettingSessions Setting = 12
-	// SettingKeys is the first of MaxAccess settings that hold a TSIG key each,
-	// SettingRules the first of as many that hold a rule of who may do what each.
+	// SettingKeys is the first of MaxAccess settings with one TSIG key each. SettingRules is the
+	// same for access rules.
 	SettingKeys  Setting = 0x1000
 	SettingRules Setting = 0x2000
-	// SettingMembers is the first of MaxMemberParts settings that together hold the
-	// table of the cluster's members (cluster has its form).
+	// SettingMembers is the first of MaxMemberParts settings that together hold the member table,
+	// as encoded by package cluster.
 	SettingMembers Setting = 0x3000
-	// SettingToken is the first of MaxTokens settings that hold a token each.
+	// SettingToken is the first of MaxTokens settings with one token each.
 	SettingToken Setting = 0x4000
-	// SettingPerson is the first of MaxPeople settings that hold a person each.
-	SettingPerson Setting = 0x5000
-	// SettingTrials is the first of MaxTrials settings that hold a Trial each. The state machine
-	// alone sets one; to take it away is to confirm the change.
+	// SettingUser is the first of MaxUsers settings with one user each.
+	SettingUser Setting = 0x5000
+	// SettingTrials is the first of MaxTrials settings with one Trial each. Only the state machine
+	// sets them. Deleting one confirms its change.
 	SettingTrials Setting = 0x6000
-	// SettingTemplate is the first of MaxTemplates settings that hold a template for new zones each
-	// (admin.Template).
+	// SettingTemplate is the first of MaxTemplates settings with one zone template each.
 	SettingTemplate Setting = 0x7000
-	// SettingView is the first of MaxViews settings that hold a ClientView each.
+	// SettingView is the first of MaxViews settings with one ClientView each.
 	SettingView Setting = 0x8000
-	// SettingMapParts is the first of 2 * MaxMapParts settings that hold maps of countries: that of
-	// now, and one that is being brought.
+	// SettingMapParts is the first of 2 * MaxMapParts settings that hold two GeoIP databases: the
+	// current one, and one that is being uploaded.
 	SettingMapParts Setting = 0x9000
 	// SettingSession is the first of MaxSessions settings, each of which describes a browser
 	// session (cluster/tokens). Releases up to f4d0e8bb store and ignore them.
@@ -296,32 +292,32 @@ const (
 // it expires, which takes at most a day.
 const MaxSessions = 4096
 
-// MaxTemplates is the most templates of a cluster: people choose one out of a list.
+// MaxTemplates is the maximum number of templates. Users choose one from a list.
 const MaxTemplates = 64
 
-// MaxPeople is the most people who sign in to a cluster by name.
-const MaxPeople = 256
+// MaxUsers is the maximum number of users who sign in by name.
+const MaxUsers = 256
 
-// MaxMemberParts is how many settings the table of members may take: 100 nodes with the
-// longest ids and the disks that were removed need five.
+// MaxMemberParts is the maximum number of settings for the member table. 100 nodes with the longest
+// IDs, plus the removed disks, need five.
 const MaxMemberParts = 8
 
-// MaxMapParts is how many settings a map of countries may take, 4 MiB in all: one of all countries
-// takes a quarter of that.
+// MaxMapParts is the maximum number of settings for a GeoIP database, 4 MiB in total. A database of
+// all countries needs a quarter of that.
 const MaxMapParts = 1024
 
-// MaxAccess is the most TSIG keys, and the most rules, of a cluster.
+// MaxAccess is the maximum number of TSIG keys, and of access rules.
 const MaxAccess = 1000
 
-// MaxTokens is the most tokens of a cluster: one for each program that asks nodes, and each is
-// compared with what is shown.
+// MaxTokens is the maximum number of tokens. Each client program needs one, and a presented token
+// is compared with all of them.
 const MaxTokens = 256
 
-// MaxSetting is the longest value of a setting in octets. Settings are read
-// whole and travel in every snapshot: keys and switches, not data.
+// MaxSetting is the maximum length of a setting in bytes. Settings are read completely and are part
+// of every snapshot, so they are meant for keys and options, not bulk data.
 const MaxSetting = 4096
 
-// Precondition must hold in the state a change is applied to, before any op.
+// Precondition must hold before any op of its change is applied.
 type Precondition struct {
 	Kind   PreKind
 	Zone   Name
@@ -331,25 +327,23 @@ type Precondition struct {
 	Data   [][]byte
 }
 
-// Change is a list of ops that is applied wholly or not at all, in order, if all
-// preconditions hold.
+// Change is a list of ops that are applied in order and atomically, if all preconditions hold.
 type Change struct {
 	ID   RequestID
-	By   string // who asked for it, as Author makes it; kept with the diffs
+	By   string // the author, as returned by Author; stored with the diffs
 	Pre  []Precondition
 	Ops  []Op
-	Each bool // each op is done or refused by itself (each.go)
+	Each bool // the ops succeed or fail independently (independent_ops.go)
 }
 
 // Limits of a change.
 const (
-	// MaxChange is the largest encoded Change in octets; it leaves an Entry under
-	// MaxEntry for one change of any permitted size.
+	// MaxChange is the maximum size of an encoded Change in bytes.
 	MaxChange = 256 << 10
-	// MaxEntry is the size in octets a log entry is filled up to; only a single
-	// larger change goes beyond (raft.md: large entries delay heartbeats).
+	// MaxEntry is the size in bytes up to which a log entry is filled. Only a single larger change
+	// exceeds it, since large entries delay heartbeats.
 	MaxEntry = 64 << 10
-	// MaxOps is the most ops, and the most preconditions, in one change.
+	// MaxOps is the maximum number of ops, and of preconditions, in one change.
 	MaxOps = 65535
 )
 
@@ -359,9 +353,9 @@ type Status uint8
 // The outcomes. They are the same on every node.
 const (
 	OK        Status = iota + 1 // applied
-	Unchanged                   // what was asked for was so already
-	NotFound                    // nothing of what was to be removed was there
-	Refused                     // a rule or a precondition was against it; nothing was done
+	Unchanged                   // the state was already as requested
+	NotFound                    // none of the data to remove existed
+	Refused                     // a rule or precondition failed; nothing was applied
 	statuses
 )
 
@@ -374,52 +368,52 @@ func (s Status) String() string {
 	return fmt.Sprintf("status %d", s)
 }
 
-// Cause says which kind of rule refused a change, for those who answer in rcodes.
+// Cause classifies refusals, for example to choose an RCODE.
 type Cause uint8
 
-// Why a change was refused. The causes of RFC 2136 section 3 come as they are named there.
+// The causes of refusals. Those of RFC 2136 section 3 have the names of its RCODEs.
 const (
 	CauseNone       Cause = iota
-	CauseRule             // a rule of data: CNAME, apex, caps
-	CauseNoZone           // no zone holds the name (NOTAUTH)
-	CauseNotZone          // the name is outside the zone named (NOTZONE)
+	CauseRule             // a rule for DNS data: CNAME, apex, limits
+	CauseNoZone           // no zone encloses the name (NOTAUTH)
+	CauseNotZone          // the name is outside the given zone (NOTZONE)
 	CauseYXDomain         // PreNameAbsent failed
 	CauseYXRRset          // PreRRsetAbsent failed
 	CauseNXDomain         // PreNameExists failed
 	CauseNXRRset          // PreRRsetExists or PreRRsetEquals failed
 	CauseSerial           // PreSerialIs failed
 	CauseExists           // the zone or load exists already
-	CauseFormat           // the change itself makes no sense
+	CauseFormat           // the change is malformed
 	CauseSetting          // PreSettingIs or PreZoneSettingIs failed
-	CauseSigning          // the zone could not be signed after the change, or not yet; it is not remembered, and may be proposed again
-	CauseSignatures       // the zone would need more signatures than one change gets; a load may bring the same
-	CauseGuard            // a rule that the zone always keeps (ZoneGuard)
+	CauseSigning          // the zone could not be signed, or not yet; the result is not stored, so the change can be retried
+	CauseSignatures       // the change needs too many signatures; use a load instead
+	CauseGuard            // a guard of the zone (ZoneGuard)
 	causes
 )
 
-// KnownCauses is one more than the last cause there is.
+// KnownCauses is one more than the last Cause.
 const KnownCauses = causes
 
-// ZoneSerial is a zone a change touched and the serial it has from then on.
+// ZoneSerial is a zone that a change affected, and its resulting serial.
 type ZoneSerial struct {
 	Zone   Name
 	Serial uint32
 }
 
-// Result is the answer to a change. It is replicated state for as long as the
-// request id is remembered.
+// Result is the outcome of a change. It is replicated state for as long as its request ID is
+// stored.
 type Result struct {
 	Status Status
 	Cause  Cause
-	Index  uint64 // of the log entry it was decided in
+	Index  uint64 // index of the log entry that contains the change
 	Zones  []ZoneSerial
-	Reason string  // why it was refused, or a warning; empty if Coded is set
-	Coded  string  // the same in replicated state from CorrectedLevel on (EncodeReason), until FormatReasons
-	Each   []Ended // of a change with Each: what became of ops that were not plainly done
+	Reason string      // the reason for a refusal, or a warning; empty if Coded is set
+	Coded  string      // the encoded reason (EncodeReason), from CorrectedLevel on; FormatReasons replaces it
+	Each   []OpOutcome // for a change with Each: the ops with a status other than OK, or with a warning
 }
 
-// Refusal is the error of who refuses a change before it is proposed: it gets a Result with this
-// cause and reason, and is in no log entry.
+// Refusal is an error that refuses a change before it is proposed. The change gets a Result with
+// this cause and reason, and never enters the log.
 type Refusal struct {
 	Cause  Cause
 	Reason string
@@ -427,16 +421,16 @@ type Refusal struct {
 
 func (r *Refusal) Error() string { return r.Reason }
 
-// MaxReason is the longest Reason in octets; a longer one is cut.
+// MaxReason is the maximum length of a reason in bytes. Longer ones are truncated.
 const MaxReason = 400
 
-// MaxResultZones is the most zones a Result lists; the rest are left out.
+// MaxResultZones is the maximum number of zones in a Result. Further ones are omitted.
 const MaxResultZones = 16
 
-// Entry is one log entry: changes that came together, each on its own.
+// Entry is a log entry: a batch of independent changes.
 type Entry struct {
-	Cluster [16]byte // the cluster it was made for
+	Cluster [16]byte // cluster ID
 	Time    int64    // the leader's clock when it was proposed, Unix nanoseconds
 	Level   uint16   // feature level needed to apply it
-	Changes [][]byte // each an encoded Change
+	Changes [][]byte // encoded changes
 }

@@ -9,25 +9,25 @@ import (
 	"slices"
 )
 
-// ErrEncoding is wrapped by every error about bytes that are no encoded Change,
-// Entry or Result.
+// ErrEncoding is wrapped by all errors about an invalid encoding of a Change, Entry or Result.
 var ErrEncoding = errors.New("bad encoding")
 
-// A change is written in the oldest version that can say it, so that older builds go on
-// reading what concerns them and each change has one encoding.
+// A change is encoded in the oldest version that can express it, so that older releases can read it
+// where possible and each change has exactly one encoding. The version is also the feature level
+// that the change requires. Setting SettingLevel to 3 or higher requires that level.
 const (
-	changePlain   = 1
-	changeBy      = 2 // with By, ops and preconditions from OpZoneSetting on
-	changeRules   = 3 // the same, and sets SettingLevel to that or more or SettingLeap, or has a zone pulled over TLS
-	changeKept    = 4 // the same, and sets SettingLevel to that or more: from then on letters keep their case, and what is deleted is kept; or has OpNoted, or a zone signed, or Each
-	changeGuarded = 5 // the same, and sets SettingLevel to that or more: from then on SettingLeap passes what was served since the last change, too
-	// changeCorrected is the version of a change that sets SettingLevel to 6 or higher. From then
+	version1 = 1
+	version2 = 2 // adds By, and ops and preconditions from OpZoneSetting on
+	version3 = 3 // adds SettingLeap and transfers over TLS
+	version4 = 4 // adds OpNoted, signing and Each; rdata keeps its case, and deleted zones are retained
+	version5 = 5 // adds guards, trials, POOL, ALIAS and views; SettingLeap also skips serials served after the last change
+	// version6 is the version of a change that sets SettingLevel to 6 or higher. From then
 	// on, the state machine no longer reproduces the bugs of earlier releases.
-	changeCorrected = 6
-	entryVersion    = 1
-	resultVersion   = 1
-	resultEach      = 2 // with Each
-	resultCoded     = 3 // with Coded instead of Reason, and with Each unless that is empty
+	version6      = 6
+	entryVersion  = 1
+	resultVersion = 1
+	resultEach    = 2 // with Each
+	resultCoded   = 3 // with Coded instead of Reason, and with Each unless that is empty
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -45,29 +45,29 @@ func (c *Change) checkLimits() error {
 		return fmt.Errorf("a change has %d ops and %d preconditions, at most %d are allowed", len(c.Ops), len(c.Pre), MaxOps)
 	}
 	if c.Each && (len(c.Ops) > MaxEach || len(c.Pre) > 0) {
-		return fmt.Errorf("a change of ops that are each on their own has %d of them and %d preconditions, at most %d and none are allowed", len(c.Ops), len(c.Pre), MaxEach)
+		return fmt.Errorf("a change of independent ops has %d ops and %d preconditions, at most %d ops and no preconditions are allowed", len(c.Ops), len(c.Pre), MaxEach)
 	}
-	if !validBy(c.By) {
-		return fmt.Errorf("the author %q of a change is not as Author makes it", c.By)
+	if !validAuthor(c.By) {
+		return fmt.Errorf("invalid author %q of a change: too long or not printable ASCII", c.By)
 	}
 	for i := range c.Pre {
-		if err := fits(c.Pre[i].Data); err != nil {
+		if err := checkDataLimits(c.Pre[i].Data); err != nil {
 			return err
 		}
 	}
 	for i := range c.Ops {
-		if err := fits(c.Ops[i].Data); err != nil {
+		if err := checkDataLimits(c.Ops[i].Data); err != nil {
 			return err
 		}
 	}
 	if n := c.Size(); n > MaxChange {
-		return fmt.Errorf("a change is %d octets long, at most %d are allowed; split it", n, MaxChange)
+		return fmt.Errorf("a change is %d bytes long, at most %d are allowed; split it", n, MaxChange)
 	}
 	return nil
 }
 
-// fits is Fits for the records of an op or a precondition.
-func fits(data [][]byte) error {
+// checkDataLimits checks the number and size of the records of an op or precondition.
+func checkDataLimits(data [][]byte) error {
 	if len(data) > MaxRecords {
 		return NewReason(ReasonOpRecords, len(data), MaxRecords)
 	}
@@ -79,7 +79,7 @@ func fits(data [][]byte) error {
 	return nil
 }
 
-// AppendBinary appends the one encoding of c, or returns an error if that exceeds a limit.
+// AppendBinary appends the canonical encoding of c, or returns an error if c exceeds a limit.
 func (c *Change) AppendBinary(dst []byte) ([]byte, error) {
 	if err := c.checkLimits(); err != nil {
 		return dst, err
@@ -87,10 +87,10 @@ func (c *Change) AppendBinary(dst []byte) ([]byte, error) {
 	version := c.version()
 	dst = append(dst, version)
 	dst = append(dst, c.ID[:]...)
-	if version >= changeBy {
+	if version >= version2 {
 		dst = append(append(dst, byte(len(c.By))), c.By...)
 	}
-	dst = binary.BigEndian.AppendUint16(dst, c.preconditions())
+	dst = binary.BigEndian.AppendUint16(dst, c.preconditionCount())
 	for i := range c.Pre {
 		p := &c.Pre[i]
 		dst = append(dst, byte(p.Kind))
@@ -106,7 +106,7 @@ func (c *Change) AppendBinary(dst []byte) ([]byte, error) {
 		dst = appendName(appendName(dst, o.Zone), o.Owner)
 		dst = binary.BigEndian.AppendUint16(dst, uint16(o.Type))
 		dst = binary.BigEndian.AppendUint32(dst, o.TTL)
-		if o.Kind.load() {
+		if o.Kind.isLoad() {
 			dst = append(dst, o.Load[:]...)
 		}
 		dst = appendData(dst, o.Data)
@@ -114,16 +114,16 @@ func (c *Change) AppendBinary(dst []byte) ([]byte, error) {
 	return dst, nil
 }
 
-// version is the oldest version of the encoding that can say c.
+// version returns the oldest encoding version that can express c.
 func (c *Change) version() byte {
-	version := byte(changePlain)
+	version := byte(version1)
 	if c.By != "" {
-		version = changeBy
+		version = version2
 	}
 	if c.Each {
-		version = changeKept
+		version = version4
 		for i := range c.Ops {
-			if c.Ops[i].ofMaker() {
+			if c.Ops[i].hasLocalType() {
 				version = max(version, c.Ops[i].version())
 			}
 		}
@@ -131,7 +131,7 @@ func (c *Change) version() byte {
 	}
 	for i := range c.Pre {
 		if c.Pre[i].Kind >= PreZoneSettingIs {
-			version = changeBy
+			version = version2
 		}
 	}
 	for i := range c.Ops {
@@ -140,47 +140,47 @@ func (c *Change) version() byte {
 	return version
 }
 
-// version is the oldest version of a change that can hold o.
+// version returns the oldest encoding version that can express o.
 func (o *Op) version() byte {
 	switch {
-	case o.ofMaker() && slices.ContainsFunc(o.Data, followsRedirects):
-		return changeCorrected
-	case o.Kind >= OpOverrule || o.ofMaker() || o.Kind == OpZoneSetting && o.Type == ZoneGuard || o.Kind == OpSetting && OfTrial(o.Type):
-		return changeGuarded
-	case o.Kind == OpSetting && (o.Type == SettingViews || o.Type == SettingMap || o.Type >= SettingView && o.Type < SettingView+MaxViews || OfMap(o.Type)):
-		return changeGuarded // an older build gives everybody the same answers
-	case o.Kind == OpSetting && len(o.Data) == 1 && ofFewRights(o.Type, o.Data[0]):
-		return changeGuarded // an older build would let them in by rules for everybody, or without the second factor
+	case o.hasLocalType() && slices.ContainsFunc(o.Data, followsRedirects):
+		return version6
+	case o.Kind >= OpOverrule || o.hasLocalType() || o.Kind == OpZoneSetting && o.Type == ZoneGuard || o.Kind == OpSetting && IsTrialSetting(o.Type):
+		return version5
+	case o.Kind == OpSetting && (o.Type == SettingViews || o.Type == SettingMap || o.Type >= SettingView && o.Type < SettingView+MaxViews || IsGeoIPSetting(o.Type)):
+		return version5 // older releases would ignore views
+	case o.Kind == OpSetting && len(o.Data) == 1 && isRestrictedUser(o.Type, o.Data[0]):
+		return version5 // older releases would apply the access rules for all clients, or skip the second factor
 	case o.Kind >= OpZoneUndelete || o.Flags&(OpNoted|OpSigner) != 0:
-		return changeKept
+		return version4
 	case o.Kind == OpZoneSetting && (o.Type == ZoneDNSSEC || o.Type == ZonePrimarySerial):
-		return changeKept
-	case o.Kind == OpSetting && (o.Type == SettingPeople || o.Type >= SettingPerson && o.Type < SettingPerson+MaxPeople):
-		return changeKept
-	case o.Kind == OpSetting && len(o.Data) == 1 && ofMakerRule(o.Type, o.Data[0]):
-		return changeGuarded // the same
-	case o.Kind == OpSetting && len(o.Data) == 1 && ofRuledToken(o.Type, o.Data[0]):
-		return changeKept // an older build would let nobody in by it
+		return version4
+	case o.Kind == OpSetting && (o.Type == SettingUsers || o.Type >= SettingUser && o.Type < SettingUser+MaxUsers):
+		return version4
+	case o.Kind == OpSetting && len(o.Data) == 1 && isLocalTypeRule(o.Type, o.Data[0]):
+		return version5 // older releases would misread the access rule
+	case o.Kind == OpSetting && len(o.Data) == 1 && isRestrictedToken(o.Type, o.Data[0]):
+		return version4 // older releases would reject the token
 	case o.Kind == OpSetting && o.Type == SettingLeap:
-		return changeRules
+		return version3
 	case o.Kind == OpSetting && o.Type == SettingLevel && len(o.Data) == 1 && len(o.Data[0]) == 2:
-		if level := binary.BigEndian.Uint16(o.Data[0]); level >= changeRules {
-			return byte(min(level, changeCorrected)) // a release without support for that level must stop here
+		if level := binary.BigEndian.Uint16(o.Data[0]); level >= version3 {
+			return byte(min(level, version6)) // a release without support for that level must stop here
 		}
 	case o.Kind == OpZoneSetting && (o.Type == ZoneSecondary || o.Type == ZoneTemplate) && len(o.Data) == 1 && hasPrimaryTLS(o.Data[0]):
-		return changeRules // an older build could not pull the zone if it led
+		return version3 // an older leader could not transfer the zone
 	}
 	if o.Kind >= OpZoneSetting || o.Flags&OpPulled != 0 {
-		return changeBy
+		return version2
 	}
-	return changePlain
+	return version1
 }
 
-// OfMap tells whether a setting holds a part of a map of countries.
-func OfMap(t Setting) bool { return t >= SettingMapParts && t < SettingMapParts+2*MaxMapParts }
+// IsGeoIPSetting reports whether a setting holds a part of a GeoIP database.
+func IsGeoIPSetting(t Setting) bool { return t >= SettingMapParts && t < SettingMapParts+2*MaxMapParts }
 
-// ofMaker tells whether an op is about a POOL, an ALIAS or a VIEW.
-func (o *Op) ofMaker() bool {
+// hasLocalType reports whether o affects POOL, ALIAS or VIEW records.
+func (o *Op) hasLocalType() bool {
 	return o.Type.Local() && (o.Kind <= OpReplaceRRset || o.Kind == OpLoadAdd || o.Kind == OpNote)
 }
 
@@ -188,29 +188,28 @@ func (o *Op) ofMaker() bool {
 // redirects.
 func followsRedirects(data []byte) bool { return bytes.Contains(data, []byte(redirectsOption)) }
 
-// hasPrimaryTLS tells whether the value of ZoneSecondary names a primary that is asked over TLS.
-// Within a string of JSON no quote follows a bracket or comma, so that no other text of a value is
-// taken for it.
+// hasPrimaryTLS reports whether a value of ZoneSecondary lists a primary that uses TLS. Quotes
+// inside JSON strings are escaped, so no other text can match.
 func hasPrimaryTLS(value []byte) bool {
 	return bytes.Contains(value, []byte(`["tls://`)) || bytes.Contains(value, []byte(`,"tls://`))
 }
 
-// ofMakerRule tells whether a setting holds a rule about a view, or one that names POOL, ALIAS or
-// VIEW among its types, which stand last.
-func ofMakerRule(t Setting, value []byte) bool {
+// isLocalTypeRule reports whether a setting holds an access rule for a view, or for the type POOL,
+// ALIAS or VIEW. The types are the last field of the JSON value.
+func isLocalTypeRule(t Setting, value []byte) bool {
 	if t < SettingRules || t >= SettingRules+MaxAccess {
 		return false
 	}
 	if bytes.Contains(value, []byte(`,"view":"`)) {
-		return true // an older build would take the rule for none
+		return true // older releases would ignore the rule
 	}
 	_, types, _ := bytes.Cut(value, []byte(`,"types":[`))
 	return bytes.Contains(types, []byte(`"POOL"`)) || bytes.Contains(types, []byte(`"ALIAS"`)) || bytes.Contains(types, []byte(`"VIEW"`))
 }
 
-// ofRuledToken tells whether a setting holds a token that rules are for, or a rule that names one.
-// Within a string of JSON no quote stands without a backslash, so that no name is taken for it.
-func ofRuledToken(t Setting, value []byte) bool {
+// isRestrictedToken reports whether a setting holds a token with the role "rules", or an access
+// rule for a token. Quotes inside JSON strings are escaped, so no name can match.
+func isRestrictedToken(t Setting, value []byte) bool {
 	switch {
 	case t >= SettingToken && t < SettingToken+MaxTokens:
 		return bytes.Contains(value, []byte(`,"role":"rules"`))
@@ -222,16 +221,16 @@ func ofRuledToken(t Setting, value []byte) bool {
 
 // CorrectedLevel is the feature level from which on the state machine no longer reproduces the bugs
 // of earlier releases.
-const CorrectedLevel = changeCorrected
+const CorrectedLevel = version6
 
-// FactorLevel is the feature level that people with a second factor need.
-const FactorLevel = changeGuarded
+// FactorLevel is the feature level that users with a second factor require.
+const FactorLevel = version5
 
-// ofFewRights tells whether a setting holds a person whom rules are for or who has a second factor,
-// or a rule that names a person or a group.
-func ofFewRights(t Setting, value []byte) bool {
+// isRestrictedUser reports whether a setting holds a user with the role "rules" or a second factor,
+// or an access rule for a user or group.
+func isRestrictedUser(t Setting, value []byte) bool {
 	switch {
-	case t >= SettingPerson && t < SettingPerson+MaxPeople:
+	case t >= SettingUser && t < SettingUser+MaxUsers:
 		return bytes.Contains(value, []byte(`,"role":"rules"`)) || bytes.Contains(value, []byte(`,"factor":`))
 	case t >= SettingRules && t < SettingRules+MaxAccess:
 		return bytes.Contains(value, []byte(`,"person":"`)) || bytes.Contains(value, []byte(`,"group":"`))
@@ -239,7 +238,7 @@ func ofFewRights(t Setting, value []byte) bool {
 	return false
 }
 
-// Size is how many octets of c's encoding count for MaxChange: all but the author.
+// Size returns the number of bytes that count towards MaxChange: the encoding without the author.
 func (c *Change) Size() int {
 	size := 1 + len(c.ID) + 2 + 2
 	for i := range c.Pre {
@@ -248,8 +247,8 @@ func (c *Change) Size() int {
 	}
 	for i := range c.Ops {
 		o := &c.Ops[i]
-		size += minOp + len(o.Zone) + len(o.Owner) - 2 + dataSize(o.Data)
-		if o.Kind.load() {
+		size += minOpSize + len(o.Zone) + len(o.Owner) - 2 + dataSize(o.Data)
+		if o.Kind.isLoad() {
 			size += len(o.Load)
 		}
 	}
@@ -264,28 +263,28 @@ func dataSize(data [][]byte) int {
 	return size
 }
 
-// sizeOf is what of the octets of c's encoding counts for MaxChange: the author does not, so that
-// no change gets too long on its way by getting one.
-func (c *Change) sizeOf(octets int) int {
-	if c.version() < changeBy {
-		return octets
+// sizeWithoutAuthor returns Size, given the length of the encoding. The author is excluded so that
+// adding one never makes a change too large.
+func (c *Change) sizeWithoutAuthor(size int) int {
+	if c.version() < version2 {
+		return size
 	}
-	return octets - 1 - len(c.By)
+	return size - 1 - len(c.By)
 }
 
-// Level is the feature level (Entry.Level) a node needs for an encoded change: the version it is
-// written in. Octets that are no change may give any.
+// Level returns the feature level (Entry.Level) that an encoded change requires, which is its
+// version. The result is arbitrary for invalid input.
 func Level(encoded []byte) uint16 {
 	if len(encoded) == 0 {
-		return changePlain
+		return version1
 	}
 	return uint16(encoded[0])
 }
 
-// MaxBy is the longest author of a change in octets: a key's name and an address.
+// MaxBy is the maximum length of an author in bytes, enough for a key name and an address.
 const MaxBy = 255
 
-// Author makes s fit for the By of a change: printable ASCII, no longer than MaxBy.
+// Author returns s as a valid Change.By: printable ASCII of at most MaxBy bytes.
 func Author(s string) string {
 	out := []byte(s[:min(len(s), MaxBy)])
 	for i, c := range out {
@@ -296,8 +295,8 @@ func Author(s string) string {
 	return string(out)
 }
 
-// validBy tells whether s is as Author makes it.
-func validBy(s string) bool {
+// validAuthor reports whether Author would leave s unchanged.
+func validAuthor(s string) bool {
 	for i := range len(s) {
 		if s[i] < ' ' || s[i] > '~' {
 			return false
@@ -306,7 +305,7 @@ func validBy(s string) bool {
 	return len(s) <= MaxBy
 }
 
-func (k OpKind) load() bool { return k >= OpLoadBegin && k <= OpLoadAbort || k == OpLoadSets }
+func (k OpKind) isLoad() bool { return k >= OpLoadBegin && k <= OpLoadAbort || k == OpLoadSets }
 
 func appendName(dst []byte, n Name) []byte {
 	return append(append(dst, byte(len(n))), n...)
@@ -320,14 +319,14 @@ func appendData(dst []byte, data [][]byte) []byte {
 	return dst
 }
 
-// reader takes an encoding apart; after the first fault all it gives is zero.
+// reader decodes a byte slice. After the first error, all methods return zero values.
 type reader struct {
 	b     []byte
 	err   error
-	lists [][]byte // room for lists of records
+	lists [][]byte // preallocated space for lists of records
 }
 
-func (r *reader) take(n int) []byte {
+func (r *reader) next(n int) []byte {
 	if r.err != nil {
 		return nil
 	}
@@ -340,43 +339,43 @@ func (r *reader) take(n int) []byte {
 	return out
 }
 
-func (r *reader) fail(why string) {
+func (r *reader) fail(reason string) {
 	if r.err == nil {
-		r.err = fmt.Errorf("%w: %s", ErrEncoding, why)
+		r.err = fmt.Errorf("%w: %s", ErrEncoding, reason)
 	}
 }
 
 func (r *reader) u8() uint8 {
-	if b := r.take(1); b != nil {
+	if b := r.next(1); b != nil {
 		return b[0]
 	}
 	return 0
 }
 
 func (r *reader) u16() uint16 {
-	if b := r.take(2); b != nil {
+	if b := r.next(2); b != nil {
 		return binary.BigEndian.Uint16(b)
 	}
 	return 0
 }
 
 func (r *reader) u32() uint32 {
-	if b := r.take(4); b != nil {
+	if b := r.next(4); b != nil {
 		return binary.BigEndian.Uint32(b)
 	}
 	return 0
 }
 
 func (r *reader) u64() uint64 {
-	if b := r.take(8); b != nil {
+	if b := r.next(8); b != nil {
 		return binary.BigEndian.Uint64(b)
 	}
 	return 0
 }
 
-// name reads a name; empty ones are for fields that may be left out.
+// name reads a name, which is empty for optional fields.
 func (r *reader) name() Name {
-	n := Name(r.take(int(r.u8())))
+	n := Name(r.next(int(r.u8())))
 	if n != "" && !n.Valid() {
 		r.fail("a name is not in wire form")
 	}
@@ -384,15 +383,15 @@ func (r *reader) name() Name {
 }
 
 const (
-	// minOp is the least octets an op is encoded in.
-	minOp = 1 + 1 + 1 + 1 + 2 + 4 + 2
-	// listsRoom is for how many records room is made at a time.
-	listsRoom = 64
+	// minOpSize is the minimum size of an encoded op in bytes.
+	minOpSize = 1 + 1 + 1 + 1 + 2 + 4 + 2
+	// listBatch is the number of list elements that are allocated at once.
+	listBatch = 64
 )
 
 func (r *reader) data() [][]byte {
 	n := int(r.u16())
-	if n*2 > len(r.b) { // before allocating by a count from outside
+	if n*2 > len(r.b) { // check an untrusted count before allocating
 		r.fail("more records counted than there are octets")
 		return nil
 	}
@@ -400,12 +399,12 @@ func (r *reader) data() [][]byte {
 		return nil
 	}
 	if n > len(r.lists) { // most ops have one record
-		r.lists = make([][]byte, max(n, min(listsRoom, len(r.b)/(minOp+2))))
+		r.lists = make([][]byte, max(n, min(listBatch, len(r.b)/(minOpSize+2))))
 	}
 	out := r.lists[:n:n]
 	r.lists = r.lists[n:]
 	for i := range out {
-		out[i] = r.take(int(r.u16()))
+		out[i] = r.next(int(r.u16()))
 		if out[i] == nil {
 			out[i] = []byte{}
 		}
@@ -413,8 +412,11 @@ func (r *reader) data() [][]byte {
 	return out
 }
 
-// DecodeChange is the inverse of AppendBinary: what it accepts encodes to the
-// same octets. The result shares b.
+// DecodeChange is the inverse of AppendBinary, and only accepts canonical encodings. The result
+// shares memory with b.
+//
+// Below CorrectedLevel, its error messages, including those of reader, become results of the state
+// machine. They must equal those of earlier releases: do not reword them.
 func DecodeChange(b []byte) (Change, error) {
 	var c Change
 	if len(b) > MaxChange+1+MaxBy {
@@ -422,17 +424,17 @@ func DecodeChange(b []byte) (Change, error) {
 	}
 	r := reader{b: b}
 	version := r.u8()
-	if version < changePlain || version > changeCorrected {
-		r.fail(fmt.Sprintf("change version %d, this build knows up to %d", version, changeCorrected))
+	if version < version1 || version > version6 {
+		r.fail(fmt.Sprintf("change version %d, this build knows up to %d", version, version6))
 	}
-	copy(c.ID[:], r.take(len(c.ID)))
-	if version >= changeBy {
-		if c.By = string(r.take(int(r.u8()))); !validBy(c.By) {
+	copy(c.ID[:], r.next(len(c.ID)))
+	if version >= version2 {
+		if c.By = string(r.next(int(r.u8()))); !validAuthor(c.By) {
 			r.fail("the author of a change is not printable")
 		}
 	}
 	pre := r.u16()
-	if c.Each = version >= changeKept && pre == eachMark; c.Each {
+	if c.Each = version >= version4 && pre == eachMark; c.Each {
 		pre = 0
 	}
 	for n := int(pre); n > 0 && r.err == nil; n-- {
@@ -446,16 +448,16 @@ func DecodeChange(b []byte) (Change, error) {
 	if c.Each && ops > MaxEach {
 		r.fail(fmt.Sprintf("%d ops that are each on their own, at most %d are allowed", ops, MaxEach))
 	}
-	if most := len(r.b) / minOp; ops > 0 && most > 0 {
-		c.Ops = make([]Op, 0, min(ops, most))
+	if limit := len(r.b) / minOpSize; ops > 0 && limit > 0 {
+		c.Ops = make([]Op, 0, min(ops, limit))
 	}
 	for n := ops; n > 0 && r.err == nil; n-- {
 		o := Op{Kind: OpKind(r.u8()), Flags: r.u8(), Zone: r.name(), Owner: r.name(), Type: Type(r.u16()), TTL: r.u32()}
 		if o.Kind == 0 || o.Kind >= opKinds || o.Flags&^opFlags != 0 {
 			r.fail(fmt.Sprintf("unknown %v with flags %#x", o.Kind, o.Flags))
 		}
-		if o.Kind.load() {
-			copy(o.Load[:], r.take(len(o.Load)))
+		if o.Kind.isLoad() {
+			copy(o.Load[:], r.next(len(o.Load)))
 		}
 		o.Data = r.data()
 		c.Ops = append(c.Ops, o)
@@ -463,7 +465,7 @@ func DecodeChange(b []byte) (Change, error) {
 	if r.err == nil && len(r.b) > 0 {
 		r.fail(fmt.Sprintf("%d octets too many", len(r.b)))
 	}
-	if r.err == nil && c.sizeOf(len(b)) > MaxChange {
+	if r.err == nil && c.sizeWithoutAuthor(len(b)) > MaxChange {
 		r.fail(fmt.Sprintf("a change of %d octets, at most %d are allowed", len(b), MaxChange))
 	}
 	if r.err == nil && version != c.version() {
@@ -475,13 +477,13 @@ func DecodeChange(b []byte) (Change, error) {
 	return c, nil
 }
 
-// entryHeader is version, CRC, cluster, time, level, count.
+// entryHeader is the size of the version, CRC, cluster ID, time, level and count.
 const entryHeader = 1 + 4 + 16 + 8 + 2 + 4
 
-// EntryOverhead is what an Entry adds to the size of its changes, in octets, for each change.
+// EntryOverhead is the number of bytes that an Entry adds to each change.
 const EntryOverhead = 4
 
-// AppendBinary appends the encoding of e, with a CRC-32C over all that follows it.
+// AppendBinary appends the encoding of e. A CRC-32C after the version covers the rest.
 func (e *Entry) AppendBinary(dst []byte) ([]byte, error) {
 	start, size := len(dst), entryHeader
 	for _, c := range e.Changes {
@@ -500,33 +502,33 @@ func (e *Entry) AppendBinary(dst []byte) ([]byte, error) {
 	return dst, nil
 }
 
-// DecodeEntry is the inverse of AppendBinary. It checks the CRC and the frame,
-// not the changes within. The result shares b.
+// DecodeEntry is the inverse of AppendBinary. It checks the CRC and the framing, but not the
+// changes. The result shares memory with b.
 func DecodeEntry(b []byte) (Entry, error) {
 	var e Entry
 	if len(b) < entryHeader {
-		return e, fmt.Errorf("%w: a log entry of %d octets", ErrEncoding, len(b))
+		return e, fmt.Errorf("%w: log entry has only %d bytes", ErrEncoding, len(b))
 	}
 	if b[0] != entryVersion {
-		return e, fmt.Errorf("%w: log entry version %d, this build knows %d", ErrEncoding, b[0], entryVersion)
+		return e, fmt.Errorf("%w: log entry version %d, this release supports %d", ErrEncoding, b[0], entryVersion)
 	}
 	if crc32.Checksum(b[5:], castagnoli) != binary.BigEndian.Uint32(b[1:]) {
 		return e, fmt.Errorf("%w: the checksum of a log entry does not match", ErrEncoding)
 	}
 	r := reader{b: b[5:]}
-	copy(e.Cluster[:], r.take(len(e.Cluster)))
+	copy(e.Cluster[:], r.next(len(e.Cluster)))
 	e.Time = int64(r.u64())
 	e.Level = r.u16()
 	n := int(r.u32())
 	if n*EntryOverhead > len(r.b) {
-		return Entry{}, fmt.Errorf("%w: a log entry counts %d changes in %d octets", ErrEncoding, n, len(r.b))
+		return Entry{}, fmt.Errorf("%w: log entry declares %d changes in %d bytes", ErrEncoding, n, len(r.b))
 	}
 	e.Changes = make([][]byte, 0, n)
 	for range n {
-		e.Changes = append(e.Changes, r.take(int(r.u32())))
+		e.Changes = append(e.Changes, r.next(int(r.u32())))
 	}
 	if r.err == nil && len(r.b) > 0 {
-		r.fail(fmt.Sprintf("%d octets too many", len(r.b)))
+		r.fail(fmt.Sprintf("%d trailing bytes", len(r.b)))
 	}
 	if r.err != nil {
 		return Entry{}, r.err
@@ -534,7 +536,7 @@ func DecodeEntry(b []byte) (Entry, error) {
 	return e, nil
 }
 
-// AppendBinary appends the encoding of res; what is over its limits is cut.
+// AppendBinary appends the encoding of res. It truncates reasons and zones to their limits.
 func (res *Result) AppendBinary(dst []byte) ([]byte, error) {
 	coded := res.isCoded()
 	version := byte(resultVersion)
@@ -552,12 +554,12 @@ func (res *Result) AppendBinary(dst []byte) ([]byte, error) {
 		dst = appendName(dst, z.Zone)
 		dst = binary.BigEndian.AppendUint32(dst, z.Serial)
 	}
-	return appendEnded(appendReason(dst, res.Reason, res.Coded, coded), res.Each, coded), nil
+	return appendOutcomes(appendReason(dst, res.Reason, res.Coded, coded), res.Each, coded), nil
 }
 
 // isCoded reports whether res has a coded reason.
 func (res *Result) isCoded() bool {
-	return res.Coded != "" || slices.ContainsFunc(res.Each, func(e Ended) bool { return e.Coded != "" })
+	return res.Coded != "" || slices.ContainsFunc(res.Each, func(e OpOutcome) bool { return e.Coded != "" })
 }
 
 // appendReason appends a reason, as text or coded.
@@ -575,7 +577,7 @@ func (r *reader) reason(coded bool) (text, code string) {
 	if n > MaxReason {
 		r.fail(fmt.Sprintf("a reason of %d bytes, at most %d are allowed", n, MaxReason))
 	}
-	if text = string(r.take(n)); coded {
+	if text = string(r.next(n)); coded {
 		return "", text
 	}
 	return text, ""
@@ -586,7 +588,7 @@ func DecodeResult(b []byte) (Result, error) {
 	r := reader{b: b}
 	version := r.u8()
 	if version < resultVersion || version > resultCoded {
-		r.fail(fmt.Sprintf("result version %d, this build knows up to %d", version, resultCoded))
+		r.fail(fmt.Sprintf("result version %d, this release supports up to %d", version, resultCoded))
 	}
 	res := Result{Status: Status(r.u8()), Cause: Cause(r.u8()), Index: r.u64()}
 	if res.Status == 0 || res.Status >= statuses || res.Cause >= causes {
@@ -602,13 +604,13 @@ func DecodeResult(b []byte) (Result, error) {
 	coded := version == resultCoded
 	res.Reason, res.Coded = r.reason(coded)
 	if version == resultEach || coded && len(r.b) > 0 {
-		res.Each = r.ended(coded)
+		res.Each = r.outcomes(coded)
 	}
 	if r.err == nil && coded != res.isCoded() {
 		r.fail("a coded result without any code")
 	}
 	if r.err == nil && len(r.b) > 0 {
-		r.fail(fmt.Sprintf("%d octets too many", len(r.b)))
+		r.fail(fmt.Sprintf("%d trailing bytes", len(r.b)))
 	}
 	if r.err != nil {
 		return Result{}, r.err

@@ -33,11 +33,11 @@ func TestChangeRoundTrip(t *testing.T) {
 	}
 	for n := range len(b) - 4 {
 		if _, err := DecodeChange(b[4 : 4+n]); !errors.Is(err, ErrEncoding) {
-			t.Errorf("cut to %d octets: %v", n, err)
+			t.Errorf("truncated to %d bytes: %v", n, err)
 		}
 	}
 	if _, err := DecodeChange(append(b[4:], 0)); !errors.Is(err, ErrEncoding) {
-		t.Errorf("an octet too many: %v", err)
+		t.Errorf("trailing byte: %v", err)
 	}
 }
 
@@ -45,7 +45,7 @@ func primaries(value string) Op {
 	return Op{Kind: OpZoneSetting, Owner: MustName("example.org"), Type: ZoneSecondary, Data: [][]byte{[]byte(value)}}
 }
 
-// Each change has one version, and what older builds wrote is read for good.
+// Each change has one version, and encodings of older releases remain readable.
 func TestChangeVersions(t *testing.T) {
 	setting := Op{Kind: OpZoneSetting, Owner: MustName("example.org"), Type: ZoneSerialPolicy, Data: [][]byte{[]byte("unixtime")}}
 	for _, tt := range []struct {
@@ -53,31 +53,31 @@ func TestChangeVersions(t *testing.T) {
 		change Change
 		level  uint16
 	}{
-		{"what the first builds wrote", fullChange, 1},
+		{"the first version", fullChange, 1},
 		{"an author", Change{By: "key ddns", Ops: fullChange.Ops}, 2},
-		{"a setting of a zone", Change{Ops: []Op{setting}}, 2},
-		{"a precondition about one", Change{Pre: []Precondition{{Kind: PreZoneSettingIs, Owner: Root, Type: ZoneNotify}}}, 2},
-		{"the level of those before", Change{Ops: []Op{{Kind: OpSetting, Type: SettingLevel, Data: [][]byte{{0, 2}}}}}, 1},
-		{"a level with rules of its own", Change{Ops: []Op{{Kind: OpSetting, Type: SettingLevel, Data: [][]byte{{0, 3}}}}}, 3},
-		{"the next level with rules of its own", Change{Ops: []Op{{Kind: OpSetting, Type: SettingLevel, Data: [][]byte{{0, 4}}}}}, 4},
+		{"a zone setting", Change{Ops: []Op{setting}}, 2},
+		{"a precondition on a zone setting", Change{Pre: []Precondition{{Kind: PreZoneSettingIs, Owner: Root, Type: ZoneNotify}}}, 2},
+		{"level 2", Change{Ops: []Op{{Kind: OpSetting, Type: SettingLevel, Data: [][]byte{{0, 2}}}}}, 1},
+		{"level 3", Change{Ops: []Op{{Kind: OpSetting, Type: SettingLevel, Data: [][]byte{{0, 3}}}}}, 3},
+		{"level 4", Change{Ops: []Op{{Kind: OpSetting, Type: SettingLevel, Data: [][]byte{{0, 4}}}}}, 4},
 		{"level 5", Change{Ops: []Op{{Kind: OpSetting, Type: SettingLevel, Data: [][]byte{{0, 5}}}}}, 5},
 		{"the newest level", Change{Ops: []Op{{Kind: OpSetting, Type: SettingLevel, Data: [][]byte{{0, 6}}}}}, 6},
-		{"rules that a zone keeps", Change{Ops: []Op{{Kind: OpZoneSetting, Type: ZoneGuard}}}, 5},
-		{"to go over them", Change{Ops: []Op{{Kind: OpTouch, Owner: Root}, Overrule()}}, 5},
+		{"a guard", Change{Ops: []Op{{Kind: OpZoneSetting, Type: ZoneGuard}}}, 5},
+		{"overriding a guard", Change{Ops: []Op{{Kind: OpTouch, Owner: Root}, Overrule()}}, 5},
 		{"a POOL", Change{Ops: []Op{{Kind: OpAdd, Owner: Root, Type: TypePool, Data: [][]byte{[]byte("192.0.2.1")}}}}, 5},
-		{"one among ops on their own", Change{Each: true, Ops: []Op{{Kind: OpRemoveRRset, Owner: Root, Type: TypeAlias}}}, 5},
-		{"what was seen of an address", Change{Ops: []Op{Observe("192.0.2.1", nil, &Observation{State: Down})}}, 5},
-		{"addresses that are made again", Change{Ops: []Op{Remake(Root, Root)}}, 5},
-		{"a person who may do everything", Change{Ops: []Op{{Kind: OpSetting, Type: SettingPerson, Data: [][]byte{[]byte(`{"name":"a","role":"admin"}`)}}}}, 4},
-		{"a person whom rules are for", Change{Ops: []Op{{Kind: OpSetting, Type: SettingPerson, Data: [][]byte{[]byte(`{"name":"a","role":"rules"}`)}}}}, 5},
-		{"a second factor", Change{Ops: []Op{{Kind: OpSetting, Type: SettingPerson, Data: [][]byte{[]byte(`{"name":"a","factor":{}}`)}}}}, 5},
-		{"a rule for a person", Change{Ops: []Op{{Kind: OpSetting, Type: SettingRules, Data: [][]byte{[]byte(`{"zone":".","person":"a"}`)}}}}, 5},
-		{"a rule for a group", Change{Ops: []Op{{Kind: OpSetting, Type: SettingRules, Data: [][]byte{[]byte(`{"zone":".","group":"a"}`)}}}}, 5},
+		{"an ALIAS in independent ops", Change{Each: true, Ops: []Op{{Kind: OpRemoveRRset, Owner: Root, Type: TypeAlias}}}, 5},
+		{"an observation", Change{Ops: []Op{Observe("192.0.2.1", nil, &Observation{State: Down})}}, 5},
+		{"regenerating addresses", Change{Ops: []Op{Remake(Root, Root)}}, 5},
+		{"an administrator", Change{Ops: []Op{{Kind: OpSetting, Type: SettingUser, Data: [][]byte{[]byte(`{"name":"a","role":"admin"}`)}}}}, 4},
+		{"a user with access rules", Change{Ops: []Op{{Kind: OpSetting, Type: SettingUser, Data: [][]byte{[]byte(`{"name":"a","role":"rules"}`)}}}}, 5},
+		{"a second factor", Change{Ops: []Op{{Kind: OpSetting, Type: SettingUser, Data: [][]byte{[]byte(`{"name":"a","factor":{}}`)}}}}, 5},
+		{"an access rule for a user", Change{Ops: []Op{{Kind: OpSetting, Type: SettingRules, Data: [][]byte{[]byte(`{"zone":".","person":"a"}`)}}}}, 5},
+		{"an access rule for a group", Change{Ops: []Op{{Kind: OpSetting, Type: SettingRules, Data: [][]byte{[]byte(`{"zone":".","group":"a"}`)}}}}, 5},
 		{"a primary in plain text", Change{Ops: []Op{primaries(`{"primaries":["192.0.2.1%[\\"tls://"]}`)}}, 2},
 		{"a primary over TLS", Change{Ops: []Op{primaries(`{"primaries":["tls://192.0.2.1"]}`)}}, 3},
-		{"one of several", Change{Ops: []Op{primaries(`{"primaries":["192.0.2.1","tls://192.0.2.1"]}`)}}, 3},
-		{"RRsets of a load together", Change{Ops: []Op{{Kind: OpLoadSets, Owner: MustName("example.org"), Load: LoadID{9}, Data: [][]byte{{1, 2}}}}}, 4},
-		{"ops on their own", Change{Each: true, Ops: fullChange.Ops}, 4},
+		{"one of several primaries over TLS", Change{Ops: []Op{primaries(`{"primaries":["192.0.2.1","tls://192.0.2.1"]}`)}}, 3},
+		{"many RRsets in a load op", Change{Ops: []Op{{Kind: OpLoadSets, Owner: MustName("example.org"), Load: LoadID{9}, Data: [][]byte{{1, 2}}}}}, 4},
+		{"independent ops", Change{Each: true, Ops: fullChange.Ops}, 4},
 		{"the longest author", Change{By: strings.Repeat("x", MaxBy)}, 2},
 	} {
 		b, err := tt.change.AppendBinary(nil)
@@ -89,17 +89,17 @@ func TestChangeVersions(t *testing.T) {
 		}
 	}
 	b, _ := fullChange.AppendBinary(nil)
-	newer := append([]byte{changeBy}, b[1:1+len(RequestID{})]...)
+	newer := append([]byte{version2}, b[1:1+len(RequestID{})]...)
 	newer = append(append(newer, 0), b[1+len(RequestID{}):]...)
 	if _, err := DecodeChange(newer); !errors.Is(err, ErrEncoding) {
-		t.Errorf("a second encoding of one change was read: %v", err)
+		t.Errorf("a non-canonical encoding was accepted: %v", err)
 	}
 	for _, by := range []string{"a\nb", strings.Repeat("x", MaxBy+1), "\xff"} {
 		if _, err := (&Change{By: by}).AppendBinary(nil); err == nil {
 			t.Errorf("the author %q was encoded", by)
 		}
 		if _, err := (&Change{By: Author(by)}).AppendBinary(nil); err != nil {
-			t.Errorf("the author %q is not made fit: %v", by, err)
+			t.Errorf("Author(%q) is invalid: %v", by, err)
 		}
 	}
 }
@@ -112,7 +112,7 @@ func TestChangeLimits(t *testing.T) {
 		{"over MaxChange", Change{Ops: []Op{{Kind: OpAdd, Data: [][]byte{make([]byte, 65535), make([]byte, 65535), make([]byte, 65535), make([]byte, 65535), make([]byte, 65535)}}}}},
 		{"over MaxOps", Change{Ops: make([]Op, MaxOps+1)}},
 		{"over MaxEach", Change{Each: true, Ops: make([]Op, MaxEach+1)}},
-		{"ops on their own with a precondition", Change{Each: true, Pre: fullChange.Pre}},
+		{"independent ops with a precondition", Change{Each: true, Pre: fullChange.Pre}},
 		{"over MaxRecords", Change{Ops: []Op{{Kind: OpAdd, Data: make([][]byte, MaxRecords+1)}}}},
 		{"over MaxRData", Change{Ops: []Op{{Kind: OpAdd, Data: [][]byte{make([]byte, MaxRData+1)}}}}},
 	} {
@@ -139,7 +139,7 @@ func TestEntryRoundTrip(t *testing.T) {
 		bad := bytes.Clone(b)
 		bad[i] ^= 0x10
 		if _, err := DecodeEntry(bad); !errors.Is(err, ErrEncoding) {
-			t.Errorf("a flipped bit in octet %d went unseen: %v", i, err)
+			t.Errorf("a flipped bit in byte %d was not detected: %v", i, err)
 		}
 	}
 }
@@ -156,16 +156,15 @@ func TestResultRoundTrip(t *testing.T) {
 	}
 	b, _ = long.AppendBinary(nil)
 	if got, err := DecodeResult(b); err != nil || len(got.Reason) != MaxReason || len(got.Zones) != MaxResultZones {
-		t.Fatalf("what is over the limits is not cut: %v", err)
+		t.Fatalf("the result was not truncated to its limits: %v", err)
 	}
 	many := append([]byte{resultVersion, byte(OK), 0, 0, 0, 0, 0, 0, 0, 0, 0, MaxResultZones + 1}, bytes.Repeat([]byte{1, 0, 0, 0, 0, 0}, MaxResultZones+1)...)
 	if _, err := DecodeResult(append(many, 0, 0)); !errors.Is(err, ErrEncoding) {
-		t.Errorf("more zones than encode again were decoded: %v", err)
+		t.Errorf("too many zones were accepted: %v", err)
 	}
 }
 
-// What the decoder accepts must encode to the same bytes, or two nodes could
-// keep two logs of one change.
+// A decoded change must encode to the same bytes, or nodes could store different logs.
 func FuzzDecodeChange(f *testing.F) {
 	b, _ := fullChange.AppendBinary(nil)
 	f.Add(b)
@@ -178,12 +177,12 @@ func FuzzDecodeChange(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		c, err := DecodeChange(data)
 		if err != nil {
-			return // refused, not crashed
+			return
 		}
 		if again, err := c.AppendBinary(nil); err != nil || !bytes.Equal(again, data) {
 			t.Fatalf("decoded %x, encoded %x, %v", data, again, err)
 		}
-		if got, want := c.Size(), c.sizeOf(len(data)); got != want {
+		if got, want := c.Size(), c.sizeWithoutAuthor(len(data)); got != want {
 			t.Fatalf("%x has size %d, want %d", data, got, want)
 		}
 	})
@@ -206,9 +205,9 @@ func FuzzDecodeEntry(f *testing.F) {
 func FuzzDecodeResult(f *testing.F) {
 	b, _ := (&Result{Status: OK, Zones: []ZoneSerial{{Root, 5}}, Reason: "why"}).AppendBinary(nil)
 	f.Add(b)
-	b, _ = (&Result{Status: OK, Each: []Ended{{0, 2, Unchanged, 0, "", ""}, {7, 1, Refused, CauseRule, "why", ""}}}).AppendBinary(nil)
+	b, _ = (&Result{Status: OK, Each: []OpOutcome{{0, 2, Unchanged, 0, "", ""}, {7, 1, Refused, CauseRule, "why", ""}}}).AppendBinary(nil)
 	f.Add(b)
-	b, _ = (&Result{Status: OK, Each: []Ended{{0, 2, Refused, CauseRule, "", EncodeReason(NewReason(ReasonNoZone, Root))}}}).AppendBinary(nil)
+	b, _ = (&Result{Status: OK, Each: []OpOutcome{{0, 2, Refused, CauseRule, "", EncodeReason(NewReason(ReasonNoZone, Root))}}}).AppendBinary(nil)
 	f.Add(b)
 	b, _ = (&Result{Status: Refused, Coded: EncodeReason(NewReason(ReasonNoZone, Root))}).AppendBinary(nil)
 	f.Add(b)
@@ -229,7 +228,7 @@ func FuzzDecodeNote(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		n, err := DecodeNote(data)
 		if err != nil {
-			return // refused, not crashed
+			return
 		}
 		if again, err := n.Append(nil); err != nil || !bytes.Equal(again, data) {
 			t.Fatalf("decoded %x, encoded %x, %v", data, again, err)

@@ -6,7 +6,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// BenchmarkChange: what a change of one record costs on its way, as a line makes it.
+// BenchmarkChange measures encoding and decoding a change of one record.
 func BenchmarkChange(b *testing.B) {
 	c := record.Change{ID: record.RequestID{1}, By: "line from uid 1000", Ops: []record.Op{{
 		Kind: record.OpAdd, Owner: record.MustName("www.example.org."), Type: record.TypeA, TTL: 300, Data: [][]byte{{192, 0, 2, 1}},

@@ -5,12 +5,12 @@ import (
 	"slices"
 )
 
-// Records are kept in the letters they were written in, and are compared by their canonical form
-// (RFC 4034 section 6.2): two are the same if type, owner without case, and canonical rdata are.
+// Records keep the case they were written in, but are compared in canonical form (RFC 4034 section
+// 6.2): two records are equal if their type, case-folded owner and canonical rdata are.
 
-// folding has a bit for each type with names that fold in canonical form. All of them are older
-// than type 64.
-var folding = func() (bits uint64) {
+// foldedTypes has a bit for each type whose rdata has names that are lower case in canonical form.
+// All of these types are below 64.
+var foldedTypes = func() (bits uint64) {
 	for t, layout := range layouts {
 		if slices.Contains(layout, fieldName) {
 			bits |= 1 << t
@@ -19,35 +19,34 @@ var folding = func() (bits uint64) {
 	return bits
 }()
 
-func (t Type) folds() bool { return t < 64 && folding>>t&1 != 0 }
+func (t Type) foldsCase() bool { return t < 64 && foldedTypes>>t&1 != 0 }
 
-// CompareRData orders the rdata of two records of type t as their canonical forms are ordered (RFC
-// 4034 section
-// 6.3): less than 0, 0, or more. It allocates nothing, and takes any octets.
+// CompareRData compares rdata of type t in canonical order (RFC 4034 section 6.3), and returns a
+// negative number, 0 or a positive number. It does not allocate and accepts any input.
 func CompareRData(t Type, a, b []byte) int {
-	if !t.folds() {
+	if !t.foldsCase() {
 		return bytes.Compare(a, b)
 	}
-	both := min(len(a), len(b))
+	n := min(len(a), len(b))
 	i := 0
-	for i < both && a[i] == b[i] {
+	for i < n && a[i] == b[i] {
 		i++
 	}
-	if i == both {
+	if i == n {
 		return len(a) - len(b)
 	}
 	if x, y := a[i], b[i]; lowerOctet(x) == x && lowerOctet(y) == y {
-		return int(x) - int(y) // no capital, so it does not matter what they are part of
+		return int(x) - int(y) // neither is upper case, so the field does not matter
 	}
 	return compareFolded(t.layout(), a, b)
 }
 
-// compareFolded is CompareRData field by field. As long as no difference was met, both have the
-// same fields at the same places.
+// compareFolded compares rdata field by field. Up to the first difference, a and b have the same
+// fields at the same offsets.
 func compareFolded(layout []field, a, b []byte) int {
 	at := 0
 	for _, f := range layout {
-		n := min(len(a), len(b)) - at // fieldRest, or of what is cut short
+		n := min(len(a), len(b)) - at // for fieldRest and truncated fields
 		switch f {
 		case fieldName, fieldNameCase:
 			n = min(n, nameExtent(a[at:]))
@@ -73,7 +72,7 @@ func compareFolded(layout []field, a, b []byte) int {
 	return bytes.Compare(a[at:], b[at:])
 }
 
-// nameExtent is how many octets of b a name takes, or would if it were whole.
+// nameExtent returns the length of the name at the start of b, or len(b) if it is truncated.
 func nameExtent(b []byte) int {
 	for i := 0; i < len(b); i += int(b[i]) + 1 {
 		if b[i] == 0 {
@@ -83,24 +82,22 @@ func nameExtent(b []byte) int {
 	return len(b)
 }
 
-// EqualRData tells whether two records of type t have the same canonical rdata. It allocates
-// nothing.
+// EqualRData reports whether a and b have the same canonical form. It does not allocate.
 func EqualRData(t Type, a, b []byte) bool { return len(a) == len(b) && CompareRData(t, a, b) == 0 }
 
-// Canonical is the canonical form of rdata that passed CheckRData: rdata itself where that is it,
-// else a copy.
+// Canonical returns the canonical form of rdata, which must have passed CheckRData. It only copies
+// rdata if that may be necessary.
 func Canonical(t Type, rdata []byte) []byte {
-	if !t.folds() || !slices.ContainsFunc(rdata, func(c byte) bool { return lowerOctet(c) != c }) {
+	if !t.foldsCase() || !slices.ContainsFunc(rdata, func(c byte) bool { return lowerOctet(c) != c }) {
 		return rdata
 	}
 	out := bytes.Clone(rdata)
-	_ = CanonicalRData(t, out) // it passed before
+	_ = CanonicalRData(t, out) // already checked
 	return out
 }
 
-// SortRData brings a list of rdata of type t into canonical order without doubles; of those that
-// differ in letters alone the first stays. It gives the list itself where nothing is to be done,
-// and leaves it as it was.
+// SortRData returns the list in canonical order without duplicates. Of records that differ only in
+// case, the first remains. It never modifies list, and returns it if it is already in that form.
 func SortRData(t Type, list [][]byte) [][]byte {
 	for i := 1; i < len(list); i++ {
 		if CompareRData(t, list[i-1], list[i]) >= 0 {
@@ -113,14 +110,14 @@ func SortRData(t Type, list [][]byte) [][]byte {
 	return list
 }
 
-// SearchRData finds rdata in a list in canonical order: where it is, whatever its letters, or would
-// be.
+// SearchRData is a binary search for rdata in a list in canonical order. It ignores the case of
+// names.
 func SearchRData(t Type, sorted [][]byte, rdata []byte) (at int, found bool) {
 	return slices.BinarySearchFunc(sorted, rdata, func(a, b []byte) int { return CompareRData(t, a, b) })
 }
 
-// WithoutRData gives what of the list a, in canonical order, is not in the list b, in canonical
-// order, octet for octet: one that is there in other letters is not there.
+// WithoutRData returns the elements of a that are not in b. Both must be in canonical order.
+// Records that differ in case count as different.
 func WithoutRData(t Type, a, b [][]byte) (out [][]byte) {
 	for _, d := range a {
 		if i, found := SearchRData(t, b, d); !found || !bytes.Equal(b[i], d) {
@@ -130,13 +127,13 @@ func WithoutRData(t Type, a, b [][]byte) (out [][]byte) {
 	return out
 }
 
-// PatchRData gives a list in canonical order without what went, in whatever letters, and with what
-// came.
-func PatchRData(t Type, list, went, came [][]byte) (out [][]byte) {
+// PatchRData returns list without removed and with added, in canonical order. Removal ignores the
+// case of names.
+func PatchRData(t Type, list, removed, added [][]byte) (out [][]byte) {
 	for _, d := range list {
-		if !slices.ContainsFunc(went, func(g []byte) bool { return EqualRData(t, g, d) }) {
+		if !slices.ContainsFunc(removed, func(g []byte) bool { return EqualRData(t, g, d) }) {
 			out = append(out, d)
 		}
 	}
-	return SortRData(t, append(out, came...))
+	return SortRData(t, append(out, added...))
 }

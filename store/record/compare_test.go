@@ -8,8 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// drawRData draws rdata of a type as CheckRData takes it, with names of few letters in both cases,
-// so that many are alike.
+// drawRData draws valid rdata. Its names use few letters in both cases, so that many are equal.
 func drawRData(t *rapid.T, typ Type, what string) []byte {
 	octets := func(low, high int) []byte {
 		return rapid.SliceOfN(rapid.SampledFrom([]byte{0, 1, 'A', 'a', 'B', 'b', '[', 0xff}), low, high).Draw(t, what)
@@ -39,9 +38,8 @@ func drawRData(t *rapid.T, typ Type, what string) []byte {
 	return out
 }
 
-// RFC 4034 section 6.3: records in whatever letters are the same, and are ordered, as their
-// canonical forms are.
-func TestCompareRDataIsThatOfCanonicalForms(t *testing.T) {
+// Records compare like their canonical forms, regardless of case (RFC 4034 section 6.3).
+func TestCompareRDataMatchesCanonicalForms(t *testing.T) {
 	types := []Type{TypeTXT, 65400}
 	for typ, layout := range layouts {
 		if layout != nil {
@@ -70,7 +68,7 @@ func TestCompareRDataIsThatOfCanonicalForms(t *testing.T) {
 			t.Fatalf("%v %q and %q: got %d, want %d", typ, a, b, got, want)
 		}
 		if got, want := EqualRData(typ, a, b), bytes.Equal(canonical(a), canonical(b)); got != want {
-			t.Fatalf("%v %q and %q are the same: got %v", typ, a, b, got)
+			t.Fatalf("EqualRData(%v, %q, %q) = %v", typ, a, b, got)
 		}
 		if got := Canonical(typ, a); !bytes.Equal(got, canonical(a)) {
 			t.Fatalf("%v %q: canonical %q", typ, a, got)
@@ -86,13 +84,13 @@ func TestCompareRDataIsThatOfCanonicalForms(t *testing.T) {
 		if !slices.EqualFunc(got, want, func(a, b []byte) bool { return bytes.Equal(canonical(a), b) }) {
 			t.Fatalf("%v: sorted %q, want %q", typ, got, want)
 		}
-		for _, d := range got { // of those alike the first stays
+		for _, d := range got { // the first of equal records remains
 			if i := slices.IndexFunc(before, func(o []byte) bool { return EqualRData(typ, o, d) }); !bytes.Equal(before[i], d) {
-				t.Fatalf("%v: %q stays of %q", typ, d, before)
+				t.Fatalf("%v: %q remains of %q", typ, d, before)
 			}
 		}
 		if !slices.EqualFunc(before, list, bytes.Equal) {
-			t.Fatalf("%v: the list given was changed", typ)
+			t.Fatalf("%v: the input was modified", typ)
 		}
 	})
 }
@@ -107,13 +105,13 @@ func sign(n int) int {
 	return 0
 }
 
-// A Set from a damaged file is compared, too: no octets bring that to panic.
+// CompareRData must not panic on any input, such as a Set from a damaged file.
 func FuzzCompareRData(f *testing.F) {
 	f.Add(uint16(TypeMX), []byte("\x00\x05\x04Mail\x00"), []byte("\x00\x05\x04mail\x00"))
 	f.Add(uint16(TypeNAPTR), []byte("ABCD\x01S\x00\x02XY\x01A\x00"), []byte("ABCD\x01S\x00\x02XY\x01"))
 	f.Fuzz(func(t *testing.T, typ uint16, a, b []byte) {
 		if x, y := sign(CompareRData(Type(typ), a, b)), sign(CompareRData(Type(typ), b, a)); x != -y {
-			t.Fatalf("%d %q and %q: %d, and the other way %d", typ, a, b, x, y)
+			t.Fatalf("%d %q and %q: %d, reversed %d", typ, a, b, x, y)
 		}
 	})
 }

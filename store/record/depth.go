@@ -2,37 +2,36 @@ package record
 
 import "math/bits"
 
-// DepthSet is a set of numbers of labels, the root label not counted. Numbers from 63
-// on are one: a set may hold more than was added, never less.
+// DepthSet is a set of label counts, excluding the root label. All counts from 63 on share one bit,
+// so a set may have false positives, but no false negatives.
 type DepthSet uint64
 
-// AnyDepth is what is said of a zone nothing is known of.
+// AnyDepth contains all label counts.
 const AnyDepth = ^DepthSet(0)
 
-const deepest = 63
+const maxDepthBit = 63
 
-// Add adds a number of labels.
-func (d *DepthSet) Add(labels int) { *d |= 1 << min(labels, deepest) }
+// Add adds a label count.
+func (d *DepthSet) Add(labels int) { *d |= 1 << min(labels, maxDepthBit) }
 
-// Has tells whether the number was added, or may have been.
-func (d DepthSet) Has(labels int) bool { return d>>min(labels, deepest)&1 != 0 }
+// Has reports whether the label count may have been added.
+func (d DepthSet) Has(labels int) bool { return d>>min(labels, maxDepthBit)&1 != 0 }
 
-// Deepest is a number no number that was added is above; -1: none was.
+// Deepest returns an upper bound of the label counts in the set, or -1 if it is empty.
 func (d DepthSet) Deepest() int {
-	if d>>deepest != 0 {
+	if d>>maxDepthBit != 0 {
 		return MaxName / 2
 	}
 	return bits.Len64(uint64(d)) - 1
 }
 
-// Depths tells how deep in a zone the names are that decide over names beside or
-// below them, so that a query need not look for them where there are none. What was once there
-// may still be told of.
+// Depths holds the label counts of the names in a zone that affect the resolution of other names,
+// so that a query can skip the other depths. It may include names that no longer exist.
 type Depths struct {
-	Cuts      DepthSet // names with NS, the apex among them
+	Cuts      DepthSet // names with NS, including the apex
 	DNAMEs    DepthSet // names with DNAME
 	Wildcards DepthSet // names whose first label is "*"
 }
 
-// AnyDepths is what is said of a zone nothing is known of.
+// AnyDepths is used for zones whose depths are unknown.
 var AnyDepths = Depths{AnyDepth, AnyDepth, AnyDepth}

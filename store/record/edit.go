@@ -6,17 +6,16 @@ import (
 	"fmt"
 )
 
-// editTries is how often Edit makes a change again before its maker is told: more than
-// that come between only if someone does nothing else.
+// editTries is the maximum number of attempts of Edit. Only a client that writes continuously
+// causes that many conflicts.
 const editTries = 16
 
-// Edit changes settings that many may change: it proposes what plan makes of them, on condition that
-// they are still so (PreSettingIs), and has it made again if another came between. what names them in
-// errors. An error of plan or propose ends it, a refusal for another reason too, and
-// then comes with its Result; nothing was done.
+// Edit changes settings with optimistic concurrency. It proposes the change that plan returns,
+// which must use PreSettingIs, and calls plan again after a conflict. what names the settings in
+// errors. Edit stops at any other error or refusal, and returns a refusal together with its Result.
 //
-// An error of plan may be the fault of a node that has not seen yet what another one answered: before it
-// counts, catchUp waits for that, once, and plan is called again. It is nil where plan always sees all.
+// plan may fail because this node lags behind. After its first error, Edit therefore calls catchUp
+// and retries. catchUp may be nil if plan always sees the latest state.
 func Edit(ctx context.Context, what string, propose func(context.Context, []Change) ([]Result, error), catchUp func(context.Context), plan func() (Change, error)) (Result, error) {
 	for range editTries {
 		change, err := plan()
@@ -38,5 +37,5 @@ func Edit(ctx context.Context, what string, propose func(context.Context, []Chan
 			return results[0], errors.New(results[0].Reason)
 		}
 	}
-	return Result{}, fmt.Errorf("others change %s all the time; nothing was done, try again", what)
+	return Result{}, fmt.Errorf("cannot change %s: too many concurrent changes; try again", what)
 }

@@ -9,23 +9,23 @@ import (
 
 func TestEdit(t *testing.T) {
 	lost := errors.New("lost")
-	between := Result{Status: Refused, Cause: CauseSetting}
+	conflict := Result{Status: Refused, Cause: CauseSetting}
 	for _, tt := range []struct {
 		rule     string
-		results  []Result // of one proposal after the other; the last again and again
+		results  []Result // for successive proposals; the last one repeats
 		propose  error
 		plan     error
 		proposed int
 		want     Status
-		err      string // part of it
+		err      string // substring
 	}{
-		{"what is done is done once", []Result{{Status: OK}}, nil, nil, 1, OK, ""},
-		{"that it is so already is no error", []Result{{Status: Unchanged}}, nil, nil, 1, Unchanged, ""},
-		{"another came between twice", []Result{between, between, {Status: OK}}, nil, nil, 3, OK, ""},
-		{"others come between for ever", []Result{between}, nil, nil, editTries, 0, "others change things all the time"},
-		{"a rule is against it", []Result{{Status: Refused, Cause: CauseRule, Reason: "a rule"}}, nil, nil, 1, Refused, "a rule"},
-		{"it could not be proposed", []Result{{}}, lost, nil, 1, 0, "lost"},
-		{"there is nothing to propose", []Result{{}}, nil, lost, 0, 0, "lost"},
+		{"success is not retried", []Result{{Status: OK}}, nil, nil, 1, OK, ""},
+		{"UNCHANGED is not an error", []Result{{Status: Unchanged}}, nil, nil, 1, Unchanged, ""},
+		{"two conflicts", []Result{conflict, conflict, {Status: OK}}, nil, nil, 3, OK, ""},
+		{"endless conflicts", []Result{conflict}, nil, nil, editTries, 0, "cannot change things: too many concurrent changes"},
+		{"refused by a rule", []Result{{Status: Refused, Cause: CauseRule, Reason: "a rule"}}, nil, nil, 1, Refused, "a rule"},
+		{"proposing fails", []Result{{}}, lost, nil, 1, 0, "lost"},
+		{"planning fails", []Result{{}}, nil, lost, 0, 0, "lost"},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			proposed, planned := 0, 0
@@ -46,9 +46,9 @@ func TestEdit(t *testing.T) {
 	}
 }
 
-// What a node says there is none of may have been made at another one: it counts once the node has caught up.
+// A missing object may have been created on another node, so Edit catches up before it fails.
 func TestEditCatchesUp(t *testing.T) {
-	none := errors.New("there is none")
+	notFound := errors.New("not found")
 	propose := func(context.Context, []Change) ([]Result, error) { return []Result{{Status: OK}}, nil }
 	for _, tt := range []struct {
 		rule    string
@@ -56,21 +56,21 @@ func TestEditCatchesUp(t *testing.T) {
 		waits   int
 		refused bool
 	}{
-		{"it is there after all", true, 1, false},
-		{"there is none anywhere", false, 1, true},
+		{"exists after catching up", true, 1, false},
+		{"does not exist", false, 1, true},
 	} {
 		waits := 0
 		res, err := Edit(t.Context(), "things", propose, func(context.Context) { waits++ }, func() (Change, error) {
 			if tt.behind && waits > 0 {
 				return Change{}, nil
 			}
-			return Change{}, none
+			return Change{}, notFound
 		})
-		if waits != tt.waits || errors.Is(err, none) != tt.refused || (res.Status == OK) == tt.refused {
+		if waits != tt.waits || errors.Is(err, notFound) != tt.refused || (res.Status == OK) == tt.refused {
 			t.Errorf("%s: waited %d times, %v, %v", tt.rule, waits, res.Status, err)
 		}
 	}
-	if _, err := Edit(t.Context(), "things", propose, func(context.Context) { t.Error("waited for nothing") }, func() (Change, error) { return Change{}, nil }); err != nil {
+	if _, err := Edit(t.Context(), "things", propose, func(context.Context) { t.Error("caught up without an error") }, func() (Change, error) { return Change{}, nil }); err != nil {
 		t.Error(err)
 	}
 }

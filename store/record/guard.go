@@ -7,35 +7,35 @@ import (
 	"time"
 )
 
-// GuardWindow is the time within which Guard.Removals counts what went.
+// GuardWindow is the period over which Guard.Removals counts removed RRsets.
 const GuardWindow = time.Hour
 
-// MaxGuard is the most rules of a Guard, and the most types in one of them.
+// MaxGuard is the maximum number of required RRsets in a Guard, and of types in each of them.
 const MaxGuard = 32
 
-// Guard are the rules that a zone keeps, whoever changes it: the value of ZoneGuard.
+// Guard holds the conditions that a zone enforces for all changes. It is the value of ZoneGuard.
 type Guard struct {
-	Keeps    []Keep
-	Removals int    // so many of a hundred RRsets, or more, do not go within GuardWindow; 0: any number may
-	By       string // who set the rules, which the state machine notes
+	Keeps    []RequiredRRset
+	Removals int    // removing this percentage of RRsets, or more, within GuardWindow is refused; 0: no limit
+	By       string // the author of the guard, set by the state machine
 }
 
-// Keep is the rule that a name always has an RRset of one of some types.
-type Keep struct {
-	Text  string // as people write it: "www A|AAAA"
-	Name  Name   // relative to the apex: its labels, and the root behind them
+// RequiredRRset is the condition that a name always has an RRset of one of the given types.
+type RequiredRRset struct {
+	Text  string // as written by the user: "www A|AAAA"
+	Name  Name   // relative to the apex, followed by the root label
 	Types []Type
 }
 
-// Under is the name in the zone with that apex; empty if it would be too long.
-func (k *Keep) Under(apex Name) Name {
+// Under returns the absolute name in the zone apex, or "" if it would be too long.
+func (k *RequiredRRset) Under(apex Name) Name {
 	if out := k.Name[:len(k.Name)-1] + apex; out.Valid() {
 		return out
 	}
 	return ""
 }
 
-// String gives the rules as people write them.
+// String returns the guard in the syntax that users write.
 func (g *Guard) String() string {
 	list := make([]string, 0, len(g.Keeps)+1)
 	for i := range g.Keeps {
@@ -47,7 +47,7 @@ func (g *Guard) String() string {
 	return strings.Join(list, ", ")
 }
 
-// RemovalsText is the rule about removals alone.
+// RemovalsText returns the text of the removal limit.
 func (g *Guard) RemovalsText() string { return fmt.Sprintf("removals<%d%%", g.Removals) }
 
 type guardJSON struct {
@@ -72,7 +72,7 @@ func (g *Guard) Encode() []byte {
 	return b
 }
 
-// DecodeGuard reads the value of ZoneGuard.
+// DecodeGuard decodes the value of ZoneGuard.
 func DecodeGuard(value []byte) (g Guard, err error) {
 	var in guardJSON
 	if err := json.Unmarshal(value, &in); err != nil {
@@ -85,7 +85,7 @@ func DecodeGuard(value []byte) (g Guard, err error) {
 		return g, NewReason(ReasonGuardCount, MaxGuard)
 	case in.Removals < 0 || in.Removals > 100:
 		return g, NewReason(ReasonGuardPercent, in.Removals)
-	case !validBy(in.By):
+	case !validAuthor(in.By):
 		return g, NewReason(ReasonGuardBy)
 	}
 	g.Removals, g.By = in.Removals, in.By
@@ -94,22 +94,22 @@ func DecodeGuard(value []byte) (g Guard, err error) {
 		if err != nil {
 			return g, err
 		}
-		if !validBy(k.Text) {
+		if !validAuthor(k.Text) {
 			return g, NewReason(ReasonGuardText, k.Text)
 		}
 		if len(k.Types) == 0 || len(k.Types) > MaxGuard {
 			return g, NewReason(ReasonGuardTypes, k.Text, len(k.Types), MaxGuard)
 		}
-		g.Keeps = append(g.Keeps, Keep{Text: k.Text, Name: name, Types: k.Types})
+		g.Keeps = append(g.Keeps, RequiredRRset{Text: k.Text, Name: name, Types: k.Types})
 	}
 	return g, nil
 }
 
-// Marker tells whether an op does nothing itself, and says how the whole change is to be taken.
-// Markers stand behind all other ops.
+// Marker reports whether ops of this kind only modify how the whole change is applied. Markers
+// follow all other ops.
 func (k OpKind) Marker() bool { return k == OpOverrule || k == OpConfirm }
 
-// Marked tells whether a change has a marker of that kind.
+// Marked reports whether c has a marker of the given kind.
 func (c *Change) Marked(kind OpKind) bool {
 	for i := len(c.Ops) - 1; i >= 0 && c.Ops[i].Kind.Marker(); i-- {
 		if c.Ops[i].Kind == kind {
@@ -119,5 +119,5 @@ func (c *Change) Marked(kind OpKind) bool {
 	return false
 }
 
-// Overrule is the op that has rules of zones not count for the change it stands in.
+// Overrule returns the marker that overrides guards.
 func Overrule() Op { return Op{Kind: OpOverrule, Owner: Root} }

@@ -7,28 +7,27 @@ import (
 	"slices"
 )
 
-// The key of a name is its labels from the root down, lower case, each ended by
-// keyEnd. Octets 0 and 1 inside a label are escaped as keyEscape and the octet
-// plus one, so that comparing keys as bytes is comparing names in the canonical
-// order of RFC 4034 section 6.1, the key of an ancestor is a prefix of the key
-// of its descendants, and the next octet after a name's own key tells its own
-// data (keyEnd) from its descendants (anything greater).
+// The key of a name is its labels in reverse order and lower case, each terminated by keyEnd. The
+// bytes 0 and 1 in a label are escaped as keyEscape followed by the byte plus one. As a result:
+//   - keys compare bytewise in the canonical order of names (RFC 4034 section 6.1);
+//   - the key of an ancestor is a prefix of the keys of its descendants;
+//   - the byte after the key of a name distinguishes its data (keyEnd) from its descendants.
 const (
 	keyEnd    = 0x00
 	keyEscape = 0x01
 )
 
-// AppendKey appends the key of n to dst; it is at most MaxKey octets long.
+// AppendKey appends the key of n, at most MaxKey bytes, to dst.
 func (n Name) AppendKey(dst []byte) []byte { return AppendWireKey(dst, []byte(n)) }
 
-// AppendWireKey is AppendKey for a name that is valid uncompressed wire form in
-// any case. It does not allocate if dst has room for MaxKey more octets.
+// AppendWireKey is like AppendKey for a valid uncompressed name in wire format. It does not
+// allocate if dst has room for MaxKey more bytes.
 func AppendWireKey(dst, wire []byte) []byte {
 	size := 0
 	for size < len(wire) && wire[size] != 0 {
 		size += int(wire[size]) + 1
 	}
-	// Label by label from the left, the key from its end, if nothing in it is escaped.
+	// Fast path without escapes: read labels from the left and fill the key from its end.
 	start := len(dst)
 	dst = slices.Grow(dst, size)[:start+size]
 	for at := 0; at < size; {
@@ -45,7 +44,7 @@ func AppendWireKey(dst, wire []byte) []byte {
 	return dst
 }
 
-// keyOctets are the octets of labels in keys: in lower case, and 0 for those that are escaped.
+// keyOctets maps label bytes to lower case, or to 0 if they must be escaped.
 var keyOctets = func() (t [256]byte) {
 	for i := keyEscape + 1; i < len(t); i++ {
 		t[i] = byte(i)
@@ -56,10 +55,10 @@ var keyOctets = func() (t [256]byte) {
 	return t
 }()
 
-// KeyOctet is what stands in a key for an octet of a label; 0 if it must be escaped, which takes two.
+// KeyOctet returns the key byte for a label byte, or 0 if it needs a two-byte escape.
 func KeyOctet(c byte) byte { return keyOctets[c] }
 
-// appendEscapedKey is AppendWireKey for any name.
+// appendEscapedKey is the slow path of AppendWireKey.
 func appendEscapedKey(dst, wire []byte) []byte {
 	var starts [128]uint8
 	labels := 0
@@ -82,20 +81,20 @@ func appendEscapedKey(dst, wire []byte) []byte {
 	return dst
 }
 
-// Key is AppendKey into a new slice.
+// Key returns the key of n in a new slice.
 func (n Name) Key() []byte { return n.AppendKey(make([]byte, 0, len(n)+4)) }
 
-// NameFromKey is the name, in lower case, whose key is key.
+// NameFromKey returns the name of a key, in lower case.
 func NameFromKey(key []byte) (Name, error) {
 	var buf [MaxName]byte
 	wire, err := AppendKeyName(buf[:0], key)
 	return Name(wire), err
 }
 
-// AppendKeyName is NameFromKey, appended to dst.
+// AppendKeyName is like NameFromKey, but appends the name to dst.
 func AppendKeyName(dst, key []byte) ([]byte, error) {
 	var wire [MaxName + 1]byte
-	at := len(wire) - 1 // wire[at] is the root label; labels are put before it
+	at := len(wire) - 1 // wire[at] is the root label; labels are prepended
 	for len(key) > 0 {
 		end := 0
 		for end < len(key) && key[end] > keyEscape { // labels are short
@@ -111,15 +110,15 @@ func AppendKeyName(dst, key []byte) ([]byte, error) {
 			}
 		}
 		if end < 0 || end == len(key) {
-			return dst[:0], fmt.Errorf("%w: its key %x is cut short", ErrName, key)
+			return dst[:0], fmt.Errorf("%w: key %x is truncated", ErrName, key)
 		}
 		key = key[end+1:]
 		n := len(label)
 		if n > MaxLabel {
-			return dst[:0], fmt.Errorf("%w: a label in its key is longer than %d octets", ErrName, MaxLabel)
+			return dst[:0], fmt.Errorf("%w: key has a label longer than %d bytes", ErrName, MaxLabel)
 		}
 		if n == 0 || at-n-1 < 1 {
-			return dst[:0], fmt.Errorf("%w: its key has an empty label or is too long", ErrName)
+			return dst[:0], fmt.Errorf("%w: key has an empty label or is too long", ErrName)
 		}
 		at -= n + 1
 		wire[at] = byte(n)
@@ -128,14 +127,14 @@ func AppendKeyName(dst, key []byte) ([]byte, error) {
 	return append(dst, wire[at:]...), nil
 }
 
-// unescapeLabel is a label of a key as it is in the name.
+// unescapeLabel reverses the escaping of a label in a key.
 func unescapeLabel(label []byte) ([]byte, error) {
 	out := make([]byte, 0, len(label))
 	for i := 0; i < len(label); i++ {
 		c := label[i]
 		if c == keyEscape {
 			if i++; i == len(label) || label[i] > keyEscape+1 {
-				return nil, fmt.Errorf("%w: its key has a bad escape", ErrName)
+				return nil, fmt.Errorf("%w: key has an invalid escape", ErrName)
 			}
 			c = label[i] - 1
 		}
@@ -144,8 +143,8 @@ func unescapeLabel(label []byte) ([]byte, error) {
 	return out, nil
 }
 
-// ParentKey is the prefix of key that is the key of the parent name. The key of
-// the root is empty, and its own parent.
+// ParentKey returns the key of the parent name, which is a prefix of key. The key of the root is
+// empty and is its own parent.
 func ParentKey(key []byte) []byte {
 	if len(key) == 0 {
 		return key
@@ -158,7 +157,7 @@ func ParentKey(key []byte) []byte {
 	return key[:0]
 }
 
-// KeyLabels counts the labels of the name whose key is key.
+// KeyLabels returns the number of labels in a key.
 func KeyLabels(key []byte) int {
 	n := 0
 	for _, c := range key {
@@ -169,8 +168,8 @@ func KeyLabels(key []byte) int {
 	return n
 }
 
-// AppendTypeKey appends to the key of a name what makes it the key of the name's
-// RRset of type t: it sorts after the name and before every descendant.
+// AppendTypeKey extends the key of a name to the key of its RRset of type t, which sorts after the
+// name and before all its descendants.
 func AppendTypeKey(dst []byte, t Type) []byte {
 	return binary.BigEndian.AppendUint16(append(dst, keyEnd), uint16(t))
 }

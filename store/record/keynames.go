@@ -1,21 +1,21 @@
 package record
 
-// KeyNames turns the keys of names into names, one after the other. Where they come in order most
-// are siblings of the one before, and cost little. The zero value is ready; one goroutine uses it.
+// KeyNames converts a sequence of keys to names. It is fast for sorted keys, most of which are
+// siblings of their predecessor. The zero value is ready to use. It is not safe for concurrent use.
 type KeyNames struct {
-	key    []byte        // the last one
-	parent int           // how many octets of it are the key of its parent
-	wire   [MaxName]byte // its name, up to the end
-	at     int           // where in wire that begins; 0: there is none, or it is as long as names can be
+	key    []byte        // the previous key
+	parent int           // length of the key of its parent
+	wire   [MaxName]byte // its name, right-aligned
+	at     int           // offset of the name in wire; 0: no name, or one of maximum length
 }
 
-// Name is the name whose key is key, in lower case and wire form. It is good until the next call.
+// Name returns the name of a key, in lower case and wire format. It is valid until the next call.
 func (k *KeyNames) Name(key []byte) ([]byte, error) {
 	if k.at > 0 {
 		if string(key) == string(k.key) {
 			return k.wire[k.at:], nil
 		}
-		if k.sibling(key) {
+		if k.replaceFirstLabel(key) {
 			return k.wire[k.at:], nil
 		}
 	}
@@ -31,19 +31,19 @@ func (k *KeyNames) Name(key []byte) ([]byte, error) {
 	return k.wire[k.at:], nil
 }
 
-// sibling writes the first label of a name before the parent of the last one, if it has the same
-// parent and nothing in its key is escaped.
-func (k *KeyNames) sibling(key []byte) bool {
+// replaceFirstLabel converts key by replacing the first label of the previous name. It reports
+// false unless both have the same parent and the label has no escapes.
+func (k *KeyNames) replaceFirstLabel(key []byte) bool {
 	if len(key) < k.parent+2 || string(key[:k.parent]) != string(k.key[:k.parent]) {
 		return false
 	}
 	label := key[k.parent : len(key)-1]
 	for _, c := range label {
-		if c <= keyEscape { // or it is more than one label
+		if c <= keyEscape { // an escape, or more than one label
 			return false
 		}
 	}
-	at := k.at + int(k.wire[k.at]) - len(label) // the parent is behind the label of the last name
+	at := k.at + int(k.wire[k.at]) - len(label) // the parent follows the first label of the previous name
 	if key[len(key)-1] != keyEnd || len(label) > MaxLabel || at <= 0 || k.wire[k.at] == 0 {
 		return false
 	}

@@ -6,7 +6,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Keys become the names they are of, whichever came before.
+// Each key yields its name, regardless of the previous key.
 func TestKeyNames(t *testing.T) {
 	label := rapid.OneOf(
 		rapid.SampledFrom([]string{"a", "ab", "b", "\x00", "\x01", "a\x01", "org"}),
@@ -33,7 +33,7 @@ func TestKeyNames(t *testing.T) {
 			}
 		}
 		if got, err := names.Name([]byte("a")); err == nil {
-			t.Fatalf("half a key became %x", got)
+			t.Fatalf("a truncated key became %x", got)
 		}
 	})
 }

@@ -7,27 +7,27 @@ import (
 )
 
 const (
-	// MaxName is the longest name in octets, root label included (RFC 1035 section 2.3.4).
+	// MaxName is the maximum length of a name in bytes, including the root label (RFC 1035 section
+	// 2.3.4).
 	MaxName = 255
-	// MaxLabel is the longest label in octets (RFC 1035 section 2.3.4).
+	// MaxLabel is the maximum length of a label in bytes (RFC 1035 section 2.3.4).
 	MaxLabel = 63
-	// MaxKey is the longest key of a name: every octet of the longest name escaped.
+	// MaxKey is the maximum length of the key of a name, with all bytes escaped.
 	MaxKey = 2 * MaxName
 )
 
-// Name is an absolute domain name in uncompressed wire form, root label
-// included, in the case it was written. The zero value is no name at all; Root
-// is the root. A Name is immutable and may be shared between goroutines.
+// Name is an absolute domain name in uncompressed wire format, in its original case. The zero value
+// means no name, not the root. A Name is immutable and safe for concurrent use.
 type Name string
 
 // Root is the name of the DNS root.
 const Root Name = "\x00"
 
-// ErrName is wrapped by every error about a name that is none.
+// ErrName is wrapped by all errors about invalid names.
 var ErrName = errors.New("not a domain name")
 
-// ParseName reads a name in presentation format (RFC 1035 section 5.1, escapes
-// \X and \DDD included). With or without the final dot it is absolute.
+// ParseName parses a name in presentation format, including the escapes \X and \DDD (RFC 1035
+// section 5.1). The name is absolute with or without the final dot.
 func ParseName(s string) (Name, error) {
 	if s == "." {
 		return Root, nil
@@ -36,7 +36,7 @@ func ParseName(s string) (Name, error) {
 		return "", NewReason(ReasonNameEmpty)
 	}
 	wire := make([]byte, 1, len(s)+2)
-	start := 0 // where the length octet of the current label stands
+	start := 0 // offset of the length byte of the current label
 	endLabel := func(last bool) error {
 		n := len(wire) - start - 1
 		switch {
@@ -79,7 +79,8 @@ func ParseName(s string) (Name, error) {
 	return Name(wire), nil
 }
 
-// unescape reads what follows a backslash: the octet and how many characters it took.
+// unescape parses the text after a backslash. It returns the byte and the number of characters
+// consumed.
 func unescape(s string) (octet byte, n int, ok bool) {
 	if s == "" {
 		return 0, 0, false
@@ -94,7 +95,7 @@ func unescape(s string) (octet byte, n int, ok bool) {
 	return byte(v), 3, v <= 255
 }
 
-// MustName is ParseName for names known to be right; it panics on others.
+// MustName is like ParseName, but panics on errors.
 func MustName(s string) Name {
 	n, err := ParseName(s)
 	if err != nil {
@@ -103,8 +104,7 @@ func MustName(s string) Name {
 	return n
 }
 
-// NameFromWire reads the uncompressed name at the start of b and tells how many
-// octets it took.
+// NameFromWire returns the uncompressed name at the start of b and its length.
 func NameFromWire(b []byte) (Name, int, error) {
 	n, err := wireNameLen(b)
 	if err != nil {
@@ -113,7 +113,7 @@ func NameFromWire(b []byte) (Name, int, error) {
 	return Name(b[:n]), n, nil
 }
 
-// wireNameLen is the length in octets of the uncompressed name b starts with.
+// wireNameLen returns the length of the uncompressed name at the start of b.
 func wireNameLen(b []byte) (int, error) {
 	for i := 0; i < len(b) && i < MaxName; i += int(b[i]) + 1 {
 		if b[i] == 0 {
@@ -126,14 +126,14 @@ func wireNameLen(b []byte) (int, error) {
 	return 0, NewReason(ReasonWireEnd, min(len(b), MaxName))
 }
 
-// Valid tells whether n is a whole name in wire form.
+// Valid reports whether n is exactly one name in wire format.
 func (n Name) Valid() bool {
 	l, err := wireNameLen([]byte(n))
 	return err == nil && l == len(n)
 }
 
-// String gives the presentation format with the final dot, escaping what RFC
-// 4343 section 2.1 says must be.
+// String returns the presentation format with the final dot, escaped according to RFC 4343 section
+// 2.1.
 func (n Name) String() string {
 	if n == Root || n == "" {
 		return "."
@@ -162,8 +162,8 @@ func (n Name) String() string {
 	return b.String()
 }
 
-// Lower folds the ASCII letters of n to lower case (RFC 4343); length octets
-// are below 'A' and stay as they are.
+// Lower returns n with ASCII letters in lower case (RFC 4343). Length bytes are below 'A' and are
+// not affected.
 func (n Name) Lower() Name {
 	for i := 0; i < len(n); i++ {
 		if c := n[i]; c >= 'A' && c <= 'Z' {
@@ -182,7 +182,7 @@ func LowerASCII(b []byte) {
 	}
 }
 
-// Labels counts the labels of n, the root label not among them.
+// Labels returns the number of labels, excluding the root label.
 func (n Name) Labels() int {
 	count := 0
 	for i := 0; i < len(n) && n[i] != 0; i += int(n[i]) + 1 {
@@ -191,7 +191,7 @@ func (n Name) Labels() int {
 	return count
 }
 
-// Parent is n without its first label; the parent of the root is the root.
+// Parent returns n without its first label. The parent of the root is the root.
 func (n Name) Parent() Name {
 	if len(n) <= 1 {
 		return Root
@@ -199,8 +199,8 @@ func (n Name) Parent() Name {
 	return n[int(n[0])+1:]
 }
 
-// EqualFold compares names or labels in wire form without regard to ASCII case (RFC 4343 section 3). It
-// allocates nothing.
+// EqualFold reports whether two names or labels in wire format are equal, ignoring ASCII case (RFC
+// 4343 section 3). It does not allocate.
 func EqualFold(a, b []byte) bool {
 	if len(a) != len(b) {
 		return false
@@ -220,10 +220,10 @@ func lowerOctet(c byte) byte {
 	return c
 }
 
-// Equal compares without regard to ASCII case.
+// Equal reports whether the names are equal, ignoring ASCII case.
 func (n Name) Equal(m Name) bool { return len(n) == len(m) && n.Lower() == m.Lower() }
 
-// In tells whether n is apex or a name below it, without regard to case.
+// In reports whether n is at or below apex, ignoring case.
 func (n Name) In(apex Name) bool {
 	for len(n) > len(apex) {
 		n = n.Parent()
@@ -231,5 +231,5 @@ func (n Name) In(apex Name) bool {
 	return n.Equal(apex)
 }
 
-// Wildcard tells whether the first label of n is "*" (RFC 4592 section 2.1.1).
+// Wildcard reports whether the first label of n is "*" (RFC 4592 section 2.1.1).
 func (n Name) Wildcard() bool { return len(n) >= 3 && n[0] == 1 && n[1] == '*' }

@@ -19,7 +19,7 @@ func TestParseName(t *testing.T) {
 		{"RFC 1035 5.1: \\DDD", `a\000\255.c`, `a\000\255.c.`},
 		{"RFC 1035 5.1: \\DDD of a letter is the letter", `\097.c`, `a.c.`},
 		{"RFC 1035 5.1: \\X of a letter is the letter", `\x.c`, `x.c.`},
-		{"RFC 4343 2.1: what must be escaped is", `\@\$\;\(\)\"\\.c`, `\@\$\;\(\)\"\\.c.`},
+		{"RFC 4343 2.1: special characters are escaped", `\@\$\;\(\)\"\\.c`, `\@\$\;\(\)\"\\.c.`},
 		{"a label of 63 octets", label63 + ".c", label63 + ".c."},
 		{"a name of 255 octets", name253, name253 + "."},
 		{"RFC 4592 2.1.1: a wildcard is a name", "*.example.org", "*.example.org."},
@@ -37,10 +37,10 @@ func TestParseName(t *testing.T) {
 		{"two final dots", "a.."},
 		{"a label of 64 octets", label63 + "a.c"},
 		{"a name of 256 octets", name253 + "a"},
-		{"an escape cut short", `a\`},
+		{"a truncated escape", `a\`},
 		{"two digits", `a\12`},
 		{"over 255", `a\256`},
-		{"digits and no digits", `a\1x3`},
+		{"a letter among the digits", `a\1x3`},
 	} {
 		if n, err := ParseName(tt.in); !errors.Is(err, ErrName) {
 			t.Errorf("%s: got %v, %v", tt.rule, n, err)
@@ -52,15 +52,15 @@ func TestNameFromWire(t *testing.T) {
 	for _, tt := range []struct {
 		rule string
 		in   string
-		n    int // octets; 0: refused
+		n    int // bytes; 0: refused
 	}{
-		{"a name with more behind it", "\x01a\x00\x05", 3},
+		{"trailing data", "\x01a\x00\x05", 3},
 		{"the root", "\x00", 1},
-		{"cut short", "\x03ab", 0},
-		{"no end", "\x01a", 0},
+		{"truncated", "\x03ab", 0},
+		{"no root label", "\x01a", 0},
 		{"nothing", "", 0},
-		{"RFC 1035 4.1.4: a pointer is no uncompressed name", "\x01a\xc0\x00", 0},
-		{"RFC 6891 5: nor is an extended label", "\x41a\x00", 0},
+		{"RFC 1035 4.1.4: a pointer is refused", "\x01a\xc0\x00", 0},
+		{"RFC 6891 5: an extended label is refused", "\x41a\x00", 0},
 		{"255 octets", strings.Repeat("\x01a", 127) + "\x00", 255},
 		{"257 octets", strings.Repeat("\x01a", 128) + "\x00", 0},
 	} {
@@ -79,15 +79,15 @@ func TestNameRelations(t *testing.T) {
 		want bool
 	}{
 		{"RFC 4343: equal without regard to case", n.Equal(MustName("A.b.EXAMPLE.org")), true},
-		{"another is not equal", n.Equal(MustName("b.b.example.org")), false},
+		{"a different name", n.Equal(MustName("b.b.example.org")), false},
 		{"in its apex", n.In(MustName("Example.org")), true},
 		{"in itself", n.In(n), true},
 		{"in the root", n.In(Root), true},
-		{"not in what only ends alike", MustName("xexample.org").In(MustName("example.org")), false},
-		{"not in a name below", MustName("example.org").In(n), false},
+		{"not in a suffix that splits a label", MustName("xexample.org").In(MustName("example.org")), false},
+		{"not in a descendant", MustName("example.org").In(n), false},
 		{"a wildcard", MustName("*.a").Wildcard(), true},
-		{"a star within a label is none", MustName("*a.a").Wildcard(), false},
-		{"nor one further up", MustName("a.*.a").Wildcard(), false},
+		{"not a wildcard: star within a label", MustName("*a.a").Wildcard(), false},
+		{"not a wildcard: star in a later label", MustName("a.*.a").Wildcard(), false},
 		{"the zero Name is not valid", Name("").Valid(), false},
 	} {
 		if tt.got != tt.want {
@@ -142,17 +142,17 @@ func TestKeys(t *testing.T) {
 	}
 	longest := Name(strings.Repeat("\x01\x00", 127) + "\x00")
 	if n := len(longest.Key()); n > MaxKey {
-		t.Errorf("the longest key has %d octets, MaxKey is %d", n, MaxKey)
+		t.Errorf("the longest key has %d bytes, MaxKey is %d", n, MaxKey)
 	}
 	for _, bad := range []string{"a", "\x00", "a\x00\x00", "\x01", "\x01\x00", "\x01\x03\x00", strings.Repeat("a", 64) + "\x00", strings.Repeat("a\x00", 128)} {
 		if n, err := NameFromKey([]byte(bad)); err == nil {
 			t.Errorf("key %q: got %v", bad, n)
 		}
 	}
-	// Own data sorts behind the name and before every descendant.
+	// The RRsets of a name sort after the name and before all its descendants.
 	own := AppendTypeKey(slices.Clone(key), 65535)
 	if below := MustName(`\000.a.example.org`).Key(); bytes.Compare(own, below) >= 0 || bytes.Compare(key, own) >= 0 {
-		t.Error("the key of an RRset is out of place")
+		t.Error("the key of an RRset is out of order")
 	}
 }
 
@@ -163,8 +163,8 @@ func TestAppendKeyDoesNotAllocate(t *testing.T) {
 	}
 }
 
-// A name in presentation format reads back as itself, its key leads back to it,
-// and keys order as names do label by label.
+// Names survive a round trip through presentation format and keys, and keys sort in canonical
+// order.
 func FuzzName(f *testing.F) {
 	f.Add("www.example.org.", "*.example.org")
 	f.Add(`a\.b\000\255.c`, ".")
@@ -172,7 +172,7 @@ func FuzzName(f *testing.F) {
 		n, err := ParseName(a)
 		if err != nil {
 			if !errors.Is(err, ErrName) {
-				t.Fatalf("an error of another kind: %v", err)
+				t.Fatalf("error is not ErrName: %v", err)
 			}
 			return
 		}
@@ -198,7 +198,7 @@ func FuzzName(f *testing.F) {
 	})
 }
 
-// compareNames is RFC 4034 6.1 to the letter.
+// compareNames is a literal implementation of RFC 4034 section 6.1.
 func compareNames(a, b Name) int {
 	split := func(n Name) (labels []string) {
 		for n = n.Lower(); n != Root; n = n.Parent() {
@@ -210,7 +210,7 @@ func compareNames(a, b Name) int {
 	return slices.Compare(split(a), split(b))
 }
 
-// What is read as a key is the key of the name it is read as.
+// A decoded key encodes to the same key.
 func FuzzKey(f *testing.F) {
 	f.Add([]byte("org\x00example\x00"))
 	f.Add([]byte("x\x00\x01\x01\x01\x02\x02\x00"))
@@ -220,7 +220,7 @@ func FuzzKey(f *testing.F) {
 			return
 		}
 		if !n.Valid() {
-			t.Fatalf("key %q gives %q, which is no name", key, string(n))
+			t.Fatalf("key %q gives %q, an invalid name", key, string(n))
 		}
 		if again := n.Key(); n == n.Lower() && !bytes.Equal(again, key) {
 			t.Fatalf("key %q gives %v, whose key is %q", key, n, again)

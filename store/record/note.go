@@ -5,12 +5,12 @@ import (
 	"fmt"
 )
 
-// MaxNote is the longest encoding of a Note in octets. Notes travel in the log and in every
-// snapshot, and lie in the memory of each node.
+// MaxNote is the maximum size of an encoded Note in bytes. Notes are part of the log, of every
+// snapshot and of the memory of each node.
 const MaxNote = 16 << 10
 
-// Note is what clients keep with an RRset and nobody is served: comments, and records that are
-// disabled. An RRset may have one without having data.
+// Note holds the comments and disabled records of an RRset, which are never served. The RRset need
+// not exist.
 type Note struct {
 	TTL      uint32 // of the disabled records, seconds
 	Comments []Comment
@@ -19,17 +19,17 @@ type Note struct {
 
 // Comment is a remark about an RRset.
 type Comment struct {
-	Time    uint64 // of its last change, Unix seconds; in an OpNote 0 means when it is decided
-	Account string // whose it is
+	Time    uint64 // last modification, Unix seconds; in an OpNote, 0 means the time of the entry
+	Account string // the author
 	Text    string
 }
 
-// Empty tells whether there is nothing to keep.
+// Empty reports whether n has neither comments nor disabled records.
 func (n *Note) Empty() bool { return len(n.Comments) == 0 && len(n.Disabled) == 0 }
 
-// Said are the comments that people and programs have made. Under accounts that begin with a zero
-// octet, which nobody can have, interfaces keep what is for themselves.
-func (n *Note) Said() []Comment {
+// UserComments returns the comments of users and programs. It omits accounts that start with a zero
+// byte, under which APIs store internal data.
+func (n *Note) UserComments() []Comment {
 	var out []Comment
 	for _, c := range n.Comments {
 		if len(c.Account) == 0 || c.Account[0] != 0 {
@@ -39,16 +39,16 @@ func (n *Note) Said() []Comment {
 	return out
 }
 
-// Append appends the encoding of n, which AppendComments may refuse.
+// Append appends the encoding of n, or returns an error if n exceeds a limit.
 func (n *Note) Append(dst []byte) ([]byte, error) {
-	if err := fits(n.Disabled); err != nil {
+	if err := checkDataLimits(n.Disabled); err != nil {
 		return dst, err
 	}
 	return AppendComments(appendData(binary.BigEndian.AppendUint32(dst, n.TTL), n.Disabled), n.Comments)
 }
 
-// DecodeNote is the inverse of Append: what it accepts encodes to the same octets. The rdata shares
-// b.
+// DecodeNote is the inverse of Append, and only accepts canonical encodings. The rdata shares
+// memory with b.
 func DecodeNote(b []byte) (Note, error) {
 	if len(b) > MaxNote {
 		return Note{}, NewReason(ReasonNoteLong, len(b), MaxNote)
@@ -57,7 +57,7 @@ func DecodeNote(b []byte) (Note, error) {
 	n := Note{TTL: r.u32(), Disabled: r.data()}
 	n.Comments = r.comments()
 	if r.err == nil && len(r.b) > 0 {
-		r.fail(fmt.Sprintf("%d octets too many", len(r.b)))
+		r.fail(fmt.Sprintf("%d trailing bytes", len(r.b)))
 	}
 	if r.err != nil {
 		return Note{}, r.err
@@ -65,17 +65,18 @@ func DecodeNote(b []byte) (Note, error) {
 	return n, nil
 }
 
-// DisabledIn counts the disabled records of an encoded Note, without looking at the rest.
+// DisabledIn returns the number of disabled records in an encoded Note without decoding it.
 func DisabledIn(b []byte) int {
 	r := reader{b: b}
 	r.u32()
 	return int(r.u16())
 }
 
-// commentHeader is time, and the lengths of account and text.
+// commentHeader is the size of the time and the lengths of the account and text.
 const commentHeader = 8 + 2 + 2
 
-// AppendComments appends the encoding of a list of comments. It refuses what no Note could hold.
+// AppendComments appends the encoding of a list of comments, or returns an error if it exceeds
+// MaxNote.
 func AppendComments(dst []byte, list []Comment) ([]byte, error) {
 	size := 2
 	for _, c := range list {
@@ -106,21 +107,21 @@ func DecodeComments(b []byte) ([]Comment, error) {
 
 func (r *reader) comments() (list []Comment) {
 	n := int(r.u16())
-	if n*commentHeader > len(r.b) { // before allocating by a count from outside
+	if n*commentHeader > len(r.b) { // check an untrusted count before allocating
 		r.err = NewReason(ReasonCommentCount)
 		return nil
 	}
 	for range n {
 		c := Comment{Time: r.u64()}
 		account, text := int(r.u16()), int(r.u16())
-		c.Account, c.Text = string(r.take(account)), string(r.take(text))
+		c.Account, c.Text = string(r.next(account)), string(r.next(text))
 		list = append(list, c)
 	}
 	return list
 }
 
-// NoteOp is the OpNote that gives the RRset owner/t of the zone comments, in the place of those it
-// has unless comments is nil, and disabled records beside those it has.
+// NoteOp returns an OpNote for the RRset owner/t. It adds the disabled records, and replaces the
+// comments unless comments is nil.
 func NoteOp(zone, owner Name, t Type, ttl uint32, comments []Comment, disabled [][]byte) (Op, error) {
 	op := Op{Kind: OpNote, Zone: zone, Owner: owner, Type: t, TTL: ttl, Data: [][]byte{{}}}
 	if comments != nil {

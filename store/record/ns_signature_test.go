@@ -28,7 +28,7 @@ func TestNoProposedOpBeginsWithSignatureCoveringNS(t *testing.T) {
 		{"set", op(OpReplaceRRset, 0, ns), "REPLACE REMOVE"},
 		{"removed", op(OpRemove, 0, ns), "REMOVE"},
 		{"removed by the primary", op(OpRemove, OpPulled, ns), "ADD REMOVE"},
-		{"behind another", op(OpAdd, 0, soa, ns), ""},
+		{"after another", op(OpAdd, 0, soa, ns), ""},
 		{"by the signer", op(OpAdd, OpSigner, ns), ""},
 		{"all signatures of a name", op(OpRemoveRRset, 0), ""},
 		{"records of NS", Op{Kind: OpAdd, Owner: owner, Type: TypeNS, Data: [][]byte{[]byte(owner)}}, ""},
@@ -64,7 +64,7 @@ func TestNoProposedOpBeginsWithSignatureCoveringNS(t *testing.T) {
 }
 
 // A change that passes Fits can be encoded when it is proposed.
-func TestFitsCountsWhatIsProposed(t *testing.T) {
+func TestFitsMatchesAppendProposal(t *testing.T) {
 	c := Change{Ops: []Op{{Kind: OpAdd, Owner: MustName("example.org"), Type: TypeRRSIG, Data: [][]byte{signatureFor(TypeNS)}}}}
 	rest := MaxChange - c.Size() - 20
 	for rest > 0 {

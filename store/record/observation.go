@@ -7,13 +7,12 @@ import (
 	"strings"
 )
 
-// Subject is what an Observation is about, as text: an address as one Check of it sees it
-// ("192.0.2.10 https:/health"), an address whatever checks say ("192.0.2.10"), or the target of an
-// ALIAS ("lb.provider.example.").
+// Subject identifies what an Observation describes: an address with a health check ("192.0.2.10
+// https:/health"), an address regardless of checks ("192.0.2.10"), or the target of an ALIAS
+// ("lb.provider.example.").
 type Subject string
 
-// SubjectOf is an address as a check sees it, or, by one without a Kind, the address whatever
-// checks say.
+// SubjectOf returns the subject for an address and its check, which may be nil or empty.
 func SubjectOf(a netip.Addr, c *Check) Subject {
 	if c == nil || c.Kind == "" {
 		return Subject(a.String())
@@ -21,11 +20,11 @@ func SubjectOf(a netip.Addr, c *Check) Subject {
 	return Subject(a.String() + " " + c.String())
 }
 
-// SubjectOfTarget is the target of an ALIAS.
+// SubjectOfTarget returns the subject for the target of an ALIAS.
 func SubjectOfTarget(target Name) Subject { return Subject(target.Lower().String()) }
 
-// Split is the inverse of SubjectOf and SubjectOfTarget: target is empty for an address, and c has
-// no Kind for one whatever checks say.
+// Split is the inverse of SubjectOf and SubjectOfTarget. For an address, target is empty. Without a
+// check, c.Kind is empty.
 func (s Subject) Split() (a netip.Addr, c Check, target Name, err error) {
 	address, check, checked := strings.Cut(string(s), " ")
 	if a, err = netip.ParseAddr(address); err != nil {
@@ -46,17 +45,17 @@ func (s Subject) Split() (a netip.Addr, c Check, target Name, err error) {
 	return a, c, "", nil
 }
 
-// State is how an address is.
+// State is the health state of an address.
 type State uint8
 
-// The states of an address. One that nobody has looked at counts as up.
+// The states of an address. An address that has not been probed counts as up.
 const (
 	Up      State = iota + 1
-	Down          // it does not answer as it should
-	Drained       // somebody took it out, for maintenance
+	Down          // fails its health check
+	Drained       // taken out of service for maintenance
 )
 
-// String is the word that people read.
+// String returns the name of the state.
 func (s State) String() string {
 	switch s {
 	case Up:
@@ -69,17 +68,16 @@ func (s State) String() string {
 	return "unknown"
 }
 
-// Observation is what the cluster agreed on about a Subject. It is replicated, and belongs to no
-// zone.
+// Observation is the replicated state of a Subject. It belongs to no zone.
 type Observation struct {
 	State     State        // of an address. For the target of an ALIAS: 0, or Down if its audience may not query it
-	Since     int64        // Unix seconds, by the clock of who proposed it
-	Until     int64        // Unix seconds, when who leads takes it away; 0: never
-	By        string       // who says so, as Author makes it
-	Addresses []netip.Addr // the target of an ALIAS has, sorted
+	Since     int64        // Unix seconds, by the proposer's clock
+	Until     int64        // Unix seconds at which the leader removes it; 0: never
+	By        string       // the author, as returned by Author
+	Addresses []netip.Addr // addresses of an ALIAS target, sorted
 }
 
-// MaxObserved is the most addresses of a target that are kept.
+// MaxObserved is the maximum number of stored addresses of an ALIAS target.
 const MaxObserved = MaxPoolAddresses
 
 const observationHeader = 1 + 8 + 8 + 1
@@ -92,46 +90,46 @@ func (o *Observation) Encode() []byte {
 	by := Author(o.By)
 	b = append(append(b, byte(len(by))), by...)
 	for _, a := range o.Addresses {
-		octets := a.AsSlice()
-		b = append(append(b, byte(len(octets))), octets...)
+		raw := a.AsSlice()
+		b = append(append(b, byte(len(raw))), raw...)
 	}
 	return b
 }
 
-// DecodeObservation reads an observation about a subject.
+// DecodeObservation is the inverse of Encode.
 func DecodeObservation(b []byte) (o Observation, err error) {
-	bad := func(n ReasonNumber) (Observation, error) { return Observation{}, NewReason(n) }
+	fail := func(n ReasonNumber) (Observation, error) { return Observation{}, NewReason(n) }
 	if len(b) < observationHeader || len(b) < observationHeader+int(b[observationHeader-1]) {
-		return bad(ReasonObservationShort)
+		return fail(ReasonObservationShort)
 	}
 	o.State = State(b[0])
 	o.Since, o.Until = int64(binary.BigEndian.Uint64(b[1:])), int64(binary.BigEndian.Uint64(b[9:]))
 	rest := b[observationHeader:]
 	n := int(b[observationHeader-1])
 	o.By, rest = string(rest[:n]), rest[n:]
-	if o.State > Drained || !validBy(o.By) {
-		return bad(ReasonObservationState)
+	if o.State > Drained || !validAuthor(o.By) {
+		return fail(ReasonObservationState)
 	}
 	for len(rest) > 0 {
 		n := int(rest[0])
 		if n != 4 && n != 16 || len(rest) < 1+n {
-			return bad(ReasonObservationAddress)
+			return fail(ReasonObservationAddress)
 		}
 		a, _ := netip.AddrFromSlice(rest[1 : 1+n])
 		if k := len(o.Addresses); k > 0 && a.Compare(o.Addresses[k-1]) <= 0 || k == MaxObserved {
-			return bad(ReasonObservationOrder)
+			return fail(ReasonObservationOrder)
 		}
 		o.Addresses, rest = append(o.Addresses, a), rest[1+n:]
 	}
 	if (o.State == 0) != (len(o.Addresses) > 0) {
-		return bad(ReasonObservationEmpty)
+		return fail(ReasonObservationEmpty)
 	}
 	return o, nil
 }
 
-// Observe is the op that sets the observation about a subject, on condition that it is was until
-// then; nil is none.
-func Observe(s Subject, was, is *Observation) Op {
+// Observe returns an op that changes the observation of s from prev to next (compare-and-set). nil
+// means no observation.
+func Observe(s Subject, prev, next *Observation) Op {
 	encode := func(o *Observation) []byte {
 		if o == nil {
 			return []byte{}
@@ -139,8 +137,8 @@ func Observe(s Subject, was, is *Observation) Op {
 		slices.SortFunc(o.Addresses, netip.Addr.Compare)
 		return o.Encode()
 	}
-	return Op{Kind: OpObserve, Owner: Root, Data: [][]byte{[]byte(s), encode(was), encode(is)}}
+	return Op{Kind: OpObserve, Owner: Root, Data: [][]byte{[]byte(s), encode(prev), encode(next)}}
 }
 
-// Remake is the op that makes the addresses of a name again, by the observations of now.
+// Remake returns an op that regenerates the addresses of a name from the current observations.
 func Remake(zone, owner Name) Op { return Op{Kind: OpRemake, Zone: zone, Owner: owner} }

@@ -31,12 +31,12 @@ func TestSubjects(t *testing.T) {
 			again = SubjectOf(a, &c)
 		}
 		if err != nil || again != tt.subject {
-			t.Errorf("%q was taken apart as %q, %v", tt.subject, again, err)
+			t.Errorf("%q was split as %q, %v", tt.subject, again, err)
 		}
 	}
 	for _, bad := range []Subject{"", "lb.provider.example", "LB.example.", "192.0.2.10 ", "192.0.2.10 https", "192.0.2.10 icmp:"} {
 		if _, _, _, err := bad.Split(); err == nil {
-			t.Errorf("%q is a subject", bad)
+			t.Errorf("%q was accepted", bad)
 		}
 	}
 }
@@ -54,13 +54,13 @@ func TestObservationRoundTrip(t *testing.T) {
 		}
 		for n := range len(b) {
 			if got, err := DecodeObservation(b[:n]); err == nil && !bytes.Equal(got.Encode(), b[:n]) {
-				t.Errorf("%d of %d octets were read as %+v", n, len(b), got)
+				t.Errorf("%d of %d bytes were read as %+v", n, len(b), got)
 			}
 		}
 	}
 }
 
-// What decodes encodes to the same octets, or two nodes could keep two forms of one observation.
+// A decoded observation must encode to the same bytes, or nodes could store different forms.
 func FuzzDecodeObservation(f *testing.F) {
 	f.Add((&Observation{State: Down, By: "a", Since: 1}).Encode())
 	f.Add((&Observation{Addresses: []netip.Addr{netip.MustParseAddr("192.0.2.1")}}).Encode())

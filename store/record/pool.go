@@ -7,16 +7,16 @@ import (
 	"strings"
 )
 
-// A maker is what the A and AAAA records of its name are made from: a POOL of addresses that may be
-// checked, or the ALIAS of a name elsewhere. It is written like a record and never sent: its type
-// has a number of those that are never data (RFC 6895 section 3.1), so that no record from outside
-// can bear it.
+// An address source generates the A and AAAA records of its name. It is either a POOL of addresses
+// with an optional health check, or an ALIAS of another name. It is written like a record but never
+// sent. Its type is in the range of meta-types (RFC 6895 section 3.1), so no external record can
+// have it.
 
-// Maker tells whether t is POOL or ALIAS.
-func (t Type) Maker() bool { return t == TypePool || t == TypeAlias }
+// IsAddressSource reports whether t is POOL or ALIAS.
+func (t Type) IsAddressSource() bool { return t == TypePool || t == TypeAlias }
 
-// MadeBy reports whether a POOL or an ALIAS at the same name generates the records of type t.
-func (t Type) MadeBy() bool { return t.Address() || t == TypeNoAddress }
+// IsGenerated reports whether a POOL or an ALIAS at the same name generates the records of type t.
+func (t Type) IsGenerated() bool { return t.Address() || t == TypeNoAddress }
 
 // Address reports whether records of type t hold an address.
 func (t Type) Address() bool { return t == TypeA || t == TypeAAAA }
@@ -32,22 +32,21 @@ const TypeNoAddress Type = 65300
 var NoAddressData = []byte{0}
 
 const (
-	// MaxPoolAddresses is the most addresses of a Pool.
+	// MaxPoolAddresses is the maximum number of addresses in a Pool.
 	MaxPoolAddresses = 64
-	// MaxPoolGroups is the most groups of a Pool: the first, and those behind each else.
+	// MaxPoolGroups is the maximum number of groups in a Pool, including the first.
 	MaxPoolGroups = 4
-	// MaxWeight is the largest weight of an address: one client in a thousand is as few as a TTL
-	// and the caches of resolvers let anybody tell from none.
+	// MaxWeight is the maximum weight of an address. TTLs and resolver caches make shares below one
+	// in a thousand indistinguishable from zero.
 	MaxWeight = 1000
 )
 
-// Pool is the data of a POOL record: the addresses of its name, of which those that are up are
-// answered.
+// Pool is the rdata of a POOL record: a set of addresses, of which the healthy ones are served.
 type Pool struct {
-	Groups  [][]netip.Addr     // the first that has addresses up is answered
-	Weights map[netip.Addr]int // of all addresses: each client gets one, by its share (Lot); nil: all that are up
-	Nothing bool               // if none is up there is no address, instead of those of the first group
-	Check   Check              // how nodes look whether they are up; without a Kind they do not
+	Groups  [][]netip.Addr     // the first group with a healthy address is served
+	Weights map[netip.Addr]int // each client gets one address, by weight (Client.Lot); nil: all healthy ones
+	Nothing bool               // serve no address if none is healthy, instead of a fallback
+	Check   Check              // no health check if Kind is empty
 }
 
 const (
@@ -56,8 +55,8 @@ const (
 	poolExample = "for example: POOL 192.0.2.10 192.0.2.11 else 198.51.100.7 check=https:/health"
 )
 
-// ParsePool reads the data of a POOL record: addresses, each with a weight behind * if it has one,
-// else and those that step in, or nothing, and a Check behind check=.
+// ParsePool parses the rdata of a POOL record: addresses with an optional *WEIGHT, fallback groups
+// after "else", optionally "else nothing", and a Check after check=.
 func ParsePool(text string) (p Pool, err error) {
 	words := strings.Fields(text)
 	if at := slices.IndexFunc(words, func(w string) bool { return strings.Contains(w, "=") }); at >= 0 {
@@ -72,7 +71,7 @@ func ParsePool(text string) (p Pool, err error) {
 	}
 	p.Groups = make([][]netip.Addr, 1)
 	var all []netip.Addr
-	var weights []int // of all
+	var weights []int // parallel to all
 	weighted := false
 	for i, w := range words {
 		last := len(p.Groups) - 1
@@ -124,7 +123,7 @@ func ParsePool(text string) (p Pool, err error) {
 	return p, nil
 }
 
-// parseWeight reads what stands behind the * of an address.
+// parseWeight parses the text after the * of an address.
 func parseWeight(a netip.Addr, text string) (int, error) {
 	n, err := strconv.ParseUint(text, 10, 32)
 	if err != nil || n > MaxWeight || strconv.FormatUint(n, 10) != text {
@@ -133,8 +132,8 @@ func parseWeight(a netip.Addr, text string) (int, error) {
 	return int(n), nil
 }
 
-// parsePoolAddress reads an address that clients could be sent to. Those that a node would reach
-// another thing by than a client are refused, whatever a config allows.
+// parsePoolAddress parses an address that can be served to clients. Addresses that could mean
+// different hosts to a node and a client are refused, regardless of the configuration.
 func parsePoolAddress(w string) (a netip.Addr, err error) {
 	a, err = netip.ParseAddr(w)
 	switch {
@@ -150,7 +149,7 @@ func parsePoolAddress(w string) (a netip.Addr, err error) {
 	return a, nil
 }
 
-// String is the inverse of ParsePool, and the rdata of the record.
+// String returns the canonical text of the pool, which is its rdata.
 func (p *Pool) String() string {
 	var b strings.Builder
 	for i, group := range p.Groups {
@@ -177,8 +176,8 @@ func (p *Pool) String() string {
 	return b.String()
 }
 
-// checkMaker verifies rdata of a maker; only the text that String gives is one.
-func checkMaker(t Type, rdata []byte) error {
+// checkAddressSource verifies the rdata of a POOL or an ALIAS. A POOL must be in canonical form.
+func checkAddressSource(t Type, rdata []byte) error {
 	if t == TypeAlias {
 		if _, n, err := NameFromWire(rdata); err != nil || n != len(rdata) {
 			return NewReason(ReasonAliasRData)

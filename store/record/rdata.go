@@ -5,25 +5,25 @@ import (
 	"errors"
 )
 
-// ErrRData is wrapped by every error about rdata that does not fit its type.
+// ErrRData is wrapped by all errors about rdata that is invalid for its type.
 var ErrRData = errors.New("bad rdata")
 
-// MaxRData is the largest rdata in octets (RFC 1035 section 3.2.1, RDLENGTH).
+// MaxRData is the maximum length of rdata in bytes (RFC 1035 section 3.2.1, RDLENGTH).
 const MaxRData = 65535
 
-// field is a part of the rdata of a type, as far as names in it matter.
+// field is the kind of a part of rdata, in enough detail to locate names.
 type field uint8
 
 const (
 	fieldName     field = iota + 1 // a name, folded to lower case in canonical form
 	fieldNameCase                  // a name that keeps its case (RFC 6840 section 5.1, NSEC; later types)
-	fieldString                    // a character-string: a length octet and that many octets
-	fieldRest                      // all that follows
-	fieldOctets                    // fieldOctets+n stands for n octets of no interest here
+	fieldString                    // a character-string: a length byte and its content
+	fieldRest                      // the rest of the rdata
+	fieldOctets                    // fieldOctets+n means n opaque bytes
 )
 
-// layouts tells where the names are in the rdata of the types that have any
-// (RFC 4034 section 6.2 lists those that fold). Types not listed are opaque.
+// layouts holds the fields of the types that have names in their rdata. RFC 4034 section 6.2 lists
+// those whose names are case-folded. Other types are opaque.
 var layouts = [...][]field{
 	TypeNS: {fieldName}, 3: {fieldName}, 4: {fieldName}, TypeCNAME: {fieldName}, // MD, MF
 	TypeSOA: {fieldName, fieldName, fieldOctets + 20},
@@ -47,7 +47,7 @@ var layouts = [...][]field{
 	107:       {fieldOctets + 2, fieldNameCase}, // LP
 }
 
-// layout is what layouts has of t, nil if it is opaque.
+// layout returns the fields of t, or nil if its rdata is opaque.
 func (t Type) layout() []field {
 	if int(t) < len(layouts) {
 		return layouts[t]
@@ -55,18 +55,18 @@ func (t Type) layout() []field {
 	return nil
 }
 
-// fixedSizes are the types whose rdata has one size in octets, which is not 0.
+// fixedSizes holds the rdata length of types with a fixed one.
 var fixedSizes = [len(layouts)]int{TypeA: 4, TypeAAAA: 16}
 
-// minSizes are the types whose rdata has at least so many octets.
+// minSizes holds the minimum rdata length of some types.
 var minSizes = [len(layouts)]int{TypeDS: 5, TypeDNSKEY: 5, TypeCDS: 5, TypeCDNSKEY: 5, TypeNSEC3: 8, TypeNSEC3PARAM: 5, TypeTXT: 1}
 
-// CheckRData checks the uncompressed rdata of a record of type t as far as its names and sizes go.
-// The names in it keep their letters; to compare records use CompareRData.
+// CheckRData checks the names and sizes in uncompressed rdata of type t. It does not change the
+// case of names; use CompareRData to compare records.
 func CheckRData(t Type, rdata []byte) error { return walkRData(t, rdata, false) }
 
-// CanonicalRData is CheckRData, and folds the names that fold to lower case (RFC 4034
-// section 6.2), in place.
+// CanonicalRData is like CheckRData, but also converts rdata to canonical form in place (RFC 4034
+// section 6.2).
 func CanonicalRData(t Type, rdata []byte) error { return walkRData(t, rdata, true) }
 
 func walkRData(t Type, rdata []byte, fold bool) error {
@@ -75,8 +75,8 @@ func walkRData(t Type, rdata []byte, fold bool) error {
 	}
 	if int(t) >= len(layouts) {
 		switch {
-		case t.Maker():
-			return checkMaker(t, rdata)
+		case t.IsAddressSource():
+			return checkAddressSource(t, rdata)
 		case t == TypeView:
 			return checkInView(rdata)
 		}
@@ -126,9 +126,8 @@ func walkRData(t Type, rdata []byte, fold bool) error {
 	return nil
 }
 
-// TargetOffset is where in the uncompressed rdata of a record of type t the name
-// starts whose addresses belong into the additional section (RFC 1035 section
-// 3.3, RFC 2782, RFC 9460), or -1 if the type has none.
+// TargetOffset returns the offset in uncompressed rdata of the name whose addresses belong in the
+// additional section (RFC 1035 section 3.3, RFC 2782, RFC 9460), or -1 if the type has none.
 func TargetOffset(t Type) int {
 	switch t {
 	case TypeNS:
@@ -141,9 +140,8 @@ func TargetOffset(t Type) int {
 	return -1
 }
 
-// CompressibleNames tells how the names in the rdata of a record of type t may
-// be compressed (RFC 3597 section 4: only the types of RFC 1035): how many
-// octets stand before them and how many names follow one another there.
+// CompressibleNames returns the offset and number of the consecutive names in rdata of type t that
+// may be compressed. Only the types of RFC 1035 have any (RFC 3597 section 4).
 func CompressibleNames(t Type) (offset, count int) {
 	switch t {
 	case TypeNS, TypeCNAME, TypePTR, 3, 4, 7, 8, 9:
@@ -156,7 +154,7 @@ func CompressibleNames(t Type) (offset, count int) {
 	return 0, 0
 }
 
-// Covered is the type an RRSIG signs (RFC 4034 section 3.1.1); rdata is that of an RRSIG.
+// Covered returns the Type Covered field of RRSIG rdata (RFC 4034 section 3.1.1).
 func Covered(rdata []byte) Type {
 	if len(rdata) < 2 {
 		return 0
@@ -164,15 +162,15 @@ func Covered(rdata []byte) Type {
 	return Type(binary.BigEndian.Uint16(rdata))
 }
 
-// SOA are the numbers of an SOA record (RFC 1035 section 3.3.13); the times are seconds.
+// SOA holds the numeric fields of an SOA record (RFC 1035 section 3.3.13). Times are in seconds.
 type SOA struct {
 	Serial, Refresh, Retry, Expire, Minimum uint32
 }
 
-// soaNumbers is the size in octets of the five numbers at the end of SOA rdata.
+// soaNumbers is the size in bytes of the five numbers at the end of SOA rdata.
 const soaNumbers = 20
 
-// ParseSOA reads the numbers at the end of uncompressed SOA rdata.
+// ParseSOA returns the numeric fields of uncompressed SOA rdata.
 func ParseSOA(rdata []byte) (soa SOA, ok bool) {
 	if len(rdata) < soaNumbers+2 {
 		return SOA{}, false
@@ -187,7 +185,7 @@ func ParseSOA(rdata []byte) (soa SOA, ok bool) {
 	}, true
 }
 
-// WithSerial is a copy of SOA rdata with another serial.
+// WithSerial returns a copy of SOA rdata with the given serial.
 func WithSerial(rdata []byte, serial uint32) []byte {
 	out := append([]byte(nil), rdata...)
 	if len(out) >= soaNumbers {
@@ -196,5 +194,5 @@ func WithSerial(rdata []byte, serial uint32) []byte {
 	return out
 }
 
-// SerialLess tells whether serial a comes before b (RFC 1982 section 3.2).
+// SerialLess reports whether serial a precedes b (RFC 1982 section 3.2).
 func SerialLess(a, b uint32) bool { return a != b && b-a < 1<<31 }

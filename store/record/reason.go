@@ -151,12 +151,12 @@ func decodeReason(encoded string) *Reason {
 	return r
 }
 
-// omitted stands for an argument that was not encoded, whatever the verb.
+// omitted replaces an argument that was not encoded. It fits any format verb.
 type omitted struct{}
 
 func (omitted) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, "...") }
 
-// FormatReasons sets the messages of results of the state machine, for people and programs.
+// FormatReasons replaces the coded reasons in results with messages.
 func FormatReasons(results []Result) []Result {
 	for i := range results {
 		results[i].formatReasons()

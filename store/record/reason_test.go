@@ -37,7 +37,7 @@ func TestReasonRoundTrip(t *testing.T) {
 // Reasons of newer releases are shown by their cause and arguments.
 func TestUnknownReasonIsShown(t *testing.T) {
 	code := EncodeReason(NewReason(60000, MustName("example.org"), 5))
-	res := FormatReasons([]Result{{Status: Refused, Cause: CauseGuard, Coded: code, Each: []Ended{{Coded: code}}}})[0]
+	res := FormatReasons([]Result{{Status: Refused, Cause: CauseGuard, Coded: code, Each: []OpOutcome{{Coded: code}}}})[0]
 	if want := "refused because of a guard of the zone: reason 60000 of a newer release, about [example.org. 5]"; res.Reason != want {
 		t.Errorf("%s, want %s", res.Reason, want)
 	}

@@ -1,26 +1,26 @@
-// Package record is the ground of Eider: what is stored, replicated and answered.
+// Package record defines the data that Eider stores, replicates and serves: names and their order,
+// types, RRsets and changes.
 //
-// It owns names and their order, types, RRsets, and the changes made to them, and
-// one encoding of each. An encoding is canonical: what decodes encodes to the same
-// octets, so that two nodes can never keep two forms of one thing.
+// Each has one canonical encoding: a decoded value encodes to the same bytes, so nodes never store
+// different forms of the same data.
 //
-// It must never know a file, a socket, a clock or another package of Eider.
+// The package uses no files, sockets, clocks or other packages of Eider.
 package record
 
-// Zone is what the store keeps of a zone beside its records.
+// Zone holds the metadata of a stored zone.
 type Zone struct {
-	Apex   Name   // in the case it was written
-	ID     uint32 // of this content of the zone; a replaced or re-created zone has another
-	Serial uint32 // that of its SOA
+	Apex   Name   // in its original case
+	ID     uint32 // content ID; changes when the zone is replaced or created again
+	Serial uint32 // SOA serial
 }
 
-// ZoneRef points a query at a zone: its ID, how many octets of the key asked for
-// are the key of the apex, and what need not be looked for in it.
+// ZoneRef is the zone that a query belongs to. KeyLen is the length of the key of the apex, which
+// is a prefix of the key of the query name.
 type ZoneRef struct {
 	ID     uint32
 	KeyLen int
 	Depths Depths
-	Down   bool // it is here, and may not be answered from
+	Down   bool // the zone exists but must not be served
 }
 
 // TypeSet is one RRset of a name.

@@ -1,7 +1,7 @@
 package record
 
-// Under is the name n, which is at or below from, at the same place below to; empty if it would be
-// too long. Other names stay as they are.
+// Under returns n with its suffix from replaced by to, or "" if that would be too long. Names
+// outside from are returned unchanged.
 func (n Name) Under(from, to Name) Name {
 	if !n.In(from) {
 		return n
@@ -13,8 +13,8 @@ func (n Name) Under(from, to Name) Name {
 	return out
 }
 
-// RDataUnder is a copy of the rdata of a record of type t in which the names at or below from are
-// below to instead; nil if one would be too long, or the rdata does not fit its type.
+// RDataUnder returns a copy of rdata with Name.Under applied to its names. It returns nil if a name
+// would be too long or the rdata is invalid.
 func RDataUnder(t Type, rdata []byte, from, to Name) (out []byte) {
 	if CheckRData(t, rdata) != nil {
 		return nil

@@ -15,14 +15,14 @@ func TestRDataUnder(t *testing.T) {
 		t       Type
 		in, out []byte
 	}{
-		{"a name within", TypeNS, join(inside), join(moved)},
-		{"a name elsewhere", TypeNS, join(outside), join(outside)},
-		{"behind a number", TypeMX, join("\x00\x05", inside), join("\x00\x05", moved)},
-		{"both of an SOA", TypeSOA, join(inside, inside, strings.Repeat("\x01", 20)), join(moved, moved, strings.Repeat("\x01", 20))},
+		{"a name inside", TypeNS, join(inside), join(moved)},
+		{"a name outside", TypeNS, join(outside), join(outside)},
+		{"after a number", TypeMX, join("\x00\x05", inside), join("\x00\x05", moved)},
+		{"both names of an SOA", TypeSOA, join(inside, inside, strings.Repeat("\x01", 20)), join(moved, moved, strings.Repeat("\x01", 20))},
 		{"before parameters", TypeSVCB, join("\x00\x01", inside, "\x00\x03\x00\x02\x01\xbb"), join("\x00\x01", moved, "\x00\x03\x00\x02\x01\xbb")},
-		{"behind strings", TypeNAPTR, join("\x00\x01\x00\x01", "\x01u", "\x01e", "\x00", inside), join("\x00\x01\x00\x01", "\x01u", "\x01e", "\x00", moved)},
+		{"after strings", TypeNAPTR, join("\x00\x01\x00\x01", "\x01u", "\x01e", "\x00", inside), join("\x00\x01\x00\x01", "\x01u", "\x01e", "\x00", moved)},
 		{"no names", TypeA, join("\x01\x02\x03\x04"), join("\x01\x02\x03\x04")},
-		{"what does not fit its type", TypeMX, join("\x00"), nil},
+		{"invalid rdata", TypeMX, join("\x00"), nil},
 	} {
 		if got := RDataUnder(tt.t, tt.in, from, to); !bytes.Equal(got, tt.out) {
 			t.Errorf("%s: got %q, want %q", tt.rule, got, tt.out)
@@ -33,6 +33,6 @@ func TestRDataUnder(t *testing.T) {
 		t.Errorf("a name that is too long: %q", got)
 	}
 	if got := MustName("x.OLD.test").Under(from, to); got != MustName("x.new.example") {
-		t.Errorf("letters of another case: %v", got)
+		t.Errorf("different case: %v", got)
 	}
 }

@@ -13,14 +13,14 @@ import (
 
 // The wording of messages is neither in results nor in the state or its hash chain.
 func TestWordingIsNotReplicated(t *testing.T) {
-	decide := func() (results [][]record.Result, digest [32]byte, chain record.Chain, message string) {
+	apply := func() (results [][]record.Result, digest [32]byte, chain record.Chain, message string) {
 		s := storetest.Open(t)
 		add := record.Change{ID: record.RequestID{1}, Ops: storetest.Add(t, "www.example.org. 60 A 192.0.2.1")}
 		encoded, err := add.AppendBinary(nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for i := range uint64(2) { // the second result is the remembered one
+		for i := range uint64(2) { // the second result is the stored one
 			results = append(results, s.Store.Apply([]store.Entry{{Index: i + 1, Term: 1, Level: record.CorrectedLevel, Changes: [][]byte{encoded}}})[0])
 		}
 		if results[0][0].Coded == "" || results[0][0].Reason != "" {
@@ -30,9 +30,9 @@ func TestWordingIsNotReplicated(t *testing.T) {
 		defer v.Close()
 		return results, v.Digest(), s.Current().Chain, record.FormatReasons([]record.Result{results[1][0]})[0].Reason
 	}
-	results, digest, chain, message := decide()
+	results, digest, chain, message := apply()
 	record.SetReasonText(t, record.ReasonNoZoneOf, "no zone for %v in %v")
-	again, digestAgain, chainAgain, reworded := decide()
+	again, digestAgain, chainAgain, reworded := apply()
 	if !reflect.DeepEqual(results, again) || digest != digestAgain || !reflect.DeepEqual(chain, chainAgain) {
 		t.Errorf("results %+v and %+v, digests %x and %x", results, again, digest, digestAgain)
 	}

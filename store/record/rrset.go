@@ -9,40 +9,39 @@ import (
 const (
 	// MaxTTL is the largest TTL in seconds (RFC 2181 section 8).
 	MaxTTL = 1<<31 - 1
-	// MaxRecords is the most records, and the most signatures, one RRset can hold:
-	// the count in its encoding has 16 bits. The state machine sets a lower cap.
+	// MaxRecords is the maximum number of records, and of signatures, in an encoded RRset, whose
+	// counts have 16 bits. The state machine enforces a lower limit.
 	MaxRecords = 65535
-	// MaxSet is the largest encoded RRset in octets: it must fit one DNS message.
+	// MaxSet is the maximum size of an encoded RRset in bytes. It must fit in one DNS message.
 	MaxSet = 65535
 )
 
-// ErrSet is wrapped by every error about bytes that are no encoded RRset.
+// ErrSet is wrapped by all errors about an invalid encoding of an RRset.
 var ErrSet = errors.New("not an encoded RRset")
 
-// RRset is an RRset taken apart: all records of one owner and type, and the
-// RRSIGs that cover it (RFC 9499 section 5). Data and Sigs are uncompressed rdata as it was
-// written, in the canonical order of RFC 4034 section 6.3, without doubles (CompareRData).
+// RRset is a decoded RRset (RFC 9499 section 5) with the RRSIGs that cover it. Data and Sigs hold
+// uncompressed rdata in its original case, in canonical order (RFC 4034 section 6.3) and without
+// duplicates (CompareRData).
 type RRset struct {
 	Owner Name
 	Type  Type
 	TTL   uint32   // seconds; also that of the RRSIGs (RFC 4034 section 3)
-	Data  [][]byte // may be empty while only Sigs are there
+	Data  [][]byte // empty if there are only signatures
 	Sigs  [][]byte
 }
 
-// Set is an RRset without owner and type, as it is stored and as queries read
-// it: flags, TTL, counts, the owner in the case it was written (only if that is
-// not lower case), the rdata and the RRSIGs' rdata, each after a 16-bit length.
-// A Set is immutable.
+// Set is an encoded RRset without its key, as it is stored and read by queries: flags, TTL, counts,
+// the owner in its original case (unless that is lower case), and the rdata of the records and
+// RRSIGs, each with a 16-bit length. A Set is immutable.
 type Set []byte
 
 const (
-	setFlagOwner = 1 << 0 // the owner's case follows the header
+	setFlagOwner = 1 << 0 // the owner follows the header
 	setHeader    = 1 + 4 + 2 + 2
 )
 
-// Append appends the encoding of s. Data and Sigs must pass CheckRData; they are
-// sorted and stripped of doubles here.
+// Append sorts and deduplicates Data and Sigs, which must pass CheckRData, and appends the encoding
+// of s.
 func (s *RRset) Append(dst []byte) Set {
 	s.Data, s.Sigs = SortRData(s.Type, s.Data), SortRData(TypeRRSIG, s.Sigs)
 	flags := byte(0)
@@ -66,18 +65,17 @@ func (s *RRset) Append(dst []byte) Set {
 	return dst
 }
 
-// TTL is the TTL in seconds.
+// TTL returns the TTL in seconds.
 func (v Set) TTL() uint32 { return binary.BigEndian.Uint32(v[1:]) }
 
-// Count is the number of records, the RRSIGs not among them. A set of none
-// only keeps RRSIGs that arrived before what they cover, and does not exist for queries.
+// Count returns the number of records, excluding RRSIGs. A set without records holds RRSIGs that
+// arrived before their RRset, and is invisible to queries.
 func (v Set) Count() int { return int(binary.BigEndian.Uint16(v[5:])) }
 
-// SigCount is the number of RRSIGs.
+// SigCount returns the number of RRSIGs.
 func (v Set) SigCount() int { return int(binary.BigEndian.Uint16(v[7:])) }
 
-// Owner is the owner name as it was written, or lower, the owner in lower case,
-// if it was written so.
+// Owner returns the owner in its original case. lower must be the owner in lower case.
 func (v Set) Owner(lower Name) Name {
 	if v[0]&setFlagOwner == 0 {
 		return lower
@@ -85,7 +83,7 @@ func (v Set) Owner(lower Name) Name {
 	return Name(v[setHeader+1 : setHeader+1+int(v[setHeader])])
 }
 
-// WireOwner is Owner in wire form, without a copy: lower, or a part of v.
+// WireOwner is like Owner, but does not copy: it returns lower or a part of v.
 func (v Set) WireOwner(lower []byte) []byte {
 	if v[0]&setFlagOwner == 0 {
 		return lower
@@ -94,9 +92,9 @@ func (v Set) WireOwner(lower []byte) []byte {
 	return v[setHeader+1 : n : n]
 }
 
-// Alike tells whether two sets differ in nothing but the case their owners are written in,
-// which is no difference in the DNS (RFC 4343 section 3).
-func (v Set) Alike(o Set) bool {
+// EqualFold reports whether two sets are equal except for the case of their owners (RFC 4343
+// section 3).
+func (v Set) EqualFold(o Set) bool {
 	return bytes.Equal(v[1:setHeader], o[1:setHeader]) && bytes.Equal(v.body(), o.body())
 }
 
@@ -107,8 +105,8 @@ func (v Set) body() []byte {
 	return v[setHeader+1+int(v[setHeader]):]
 }
 
-// RDatas walks over rdata; it is a value and never allocates. Declared in the head of a loop it
-// would be copied each time round.
+// RDatas is an iterator over rdata that never allocates. Declare it before the loop: as a loop
+// variable, it would be copied in each iteration.
 //
 //	it := set.Data()
 //	for it.Next() {
@@ -120,10 +118,10 @@ type RDatas struct {
 	left  int
 }
 
-// Data walks over the records.
+// Data returns an iterator over the records.
 func (v Set) Data() RDatas { return RDatas{rest: v.body(), left: v.Count()} }
 
-// Sigs walks over the RRSIGs' rdata.
+// Sigs returns an iterator over the RRSIGs.
 func (v Set) Sigs() RDatas {
 	it := v.Data()
 	for it.Next() {
@@ -131,7 +129,7 @@ func (v Set) Sigs() RDatas {
 	return RDatas{rest: it.rest, left: v.SigCount()}
 }
 
-// Next moves on; it returns false behind the last one.
+// Next advances to the next rdata and reports whether there is one.
 func (it *RDatas) Next() bool {
 	if it.left == 0 {
 		return false
@@ -142,25 +140,25 @@ func (it *RDatas) Next() bool {
 	return true
 }
 
-// RData is the current rdata, part of the Set.
+// RData returns the current rdata, which shares memory with the Set.
 func (it *RDatas) RData() []byte { return it.rdata }
 
-// First is the rdata of the first record, nil if there is none.
+// First returns the rdata of the first record, or nil.
 func (v Set) First() []byte {
 	it := v.Data()
 	it.Next()
 	return it.rdata
 }
 
-// SetSerial writes a serial into the one record of an SOA's Set that is not shared yet.
+// SetSerial overwrites the serial in an SOA set, which must not be shared yet.
 func (v Set) SetSerial(serial uint32) {
 	if rdata := v.First(); len(rdata) >= soaNumbers {
 		binary.BigEndian.PutUint32(rdata[len(rdata)-soaNumbers:], serial)
 	}
 }
 
-// Check verifies that v is a whole encoding, so that the methods above cannot
-// fail on it. What is read from a disk or a network goes through here once.
+// Check verifies the encoding, so that the other methods cannot panic. Call it once for data from a
+// disk or the network.
 func (v Set) Check() error {
 	if len(v) < setHeader || v[0]&^setFlagOwner != 0 {
 		return NewReason(ReasonSetHeader, len(v))
@@ -186,7 +184,7 @@ func (v Set) Check() error {
 	return nil
 }
 
-// RRset takes v apart. The rdata are parts of v.
+// RRset decodes v. The rdata shares memory with v.
 func (v Set) RRset(lower Name, t Type) RRset {
 	s := RRset{Owner: v.Owner(lower), Type: t, TTL: v.TTL()}
 	it := v.Data()

@@ -14,8 +14,8 @@ func TestSetRoundTrip(t *testing.T) {
 	}{
 		{"lower case owner", RRset{Owner: MustName("www.example.org"), Type: TypeA, TTL: 300, Data: [][]byte{{1, 2, 3, 4}, {2, 2, 3, 4}}}},
 		{"the owner's case is kept", RRset{Owner: MustName("WWW.Example.org"), Type: TypeA, TTL: MaxTTL, Data: [][]byte{{1, 2, 3, 4}}}},
-		{"signatures beside", RRset{Owner: MustName("x"), Type: TypeTXT, Data: [][]byte{{1, 'a'}}, Sigs: [][]byte{{0, 16}, {0, 16, 1}}}},
-		{"signatures alone", RRset{Owner: MustName("x"), Type: TypeTXT, TTL: 1, Sigs: [][]byte{{0, 16}}}},
+		{"records and signatures", RRset{Owner: MustName("x"), Type: TypeTXT, Data: [][]byte{{1, 'a'}}, Sigs: [][]byte{{0, 16}, {0, 16, 1}}}},
+		{"only signatures", RRset{Owner: MustName("x"), Type: TypeTXT, TTL: 1, Sigs: [][]byte{{0, 16}}}},
 		{"empty rdata (RFC 3597 5)", RRset{Owner: Root, Type: 65400, TTL: 1, Data: [][]byte{{}}}},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
@@ -31,18 +31,18 @@ func TestSetRoundTrip(t *testing.T) {
 			}
 			for n := range len(set) {
 				if err := set[:n].Check(); !errors.Is(err, ErrSet) {
-					t.Errorf("cut to %d octets: %v", n, err)
+					t.Errorf("truncated to %d bytes: %v", n, err)
 				}
 			}
 			if err := Set(append(bytes.Clone(set), 0)).Check(); !errors.Is(err, ErrSet) {
-				t.Errorf("an octet too many: %v", err)
+				t.Errorf("trailing byte: %v", err)
 			}
 		})
 	}
 }
 
 func TestSetIsCanonical(t *testing.T) {
-	// RFC 4034 6.3: sorted, without doubles; the caller's slice stays.
+	// RFC 4034 6.3: sorted and without duplicates. The caller's slice is not modified.
 	data := [][]byte{{2}, {1}, {2}, {1, 0}}
 	s := RRset{Owner: MustName("x"), Data: data}
 	set := s.Append(nil)
@@ -51,16 +51,16 @@ func TestSetIsCanonical(t *testing.T) {
 		t.Errorf("got %x, want %x", set, want)
 	}
 	if !reflect.DeepEqual(data, [][]byte{{2}, {1}, {2}, {1, 0}}) {
-		t.Errorf("the caller's records were moved: %v", data)
+		t.Errorf("the caller's records were modified: %v", data)
 	}
-	doubles := [][]byte{{1}, {1}, {2}}
-	(&RRset{Owner: MustName("x"), Data: doubles}).Append(nil)
-	if !reflect.DeepEqual(doubles, [][]byte{{1}, {1}, {2}}) {
-		t.Errorf("the caller's records were moved: %v", doubles)
+	duplicates := [][]byte{{1}, {1}, {2}}
+	(&RRset{Owner: MustName("x"), Data: duplicates}).Append(nil)
+	if !reflect.DeepEqual(duplicates, [][]byte{{1}, {1}, {2}}) {
+		t.Errorf("the caller's records were modified: %v", duplicates)
 	}
 }
 
-func TestSetWalksDoNotAllocate(t *testing.T) {
+func TestSetIterationDoesNotAllocate(t *testing.T) {
 	set := (&RRset{Owner: MustName("X.org"), Data: [][]byte{{1}, {2}}, Sigs: [][]byte{{3}}}).Append(nil)
 	n := 0
 	if allocs := testing.AllocsPerRun(100, func() {
@@ -83,7 +83,7 @@ func FuzzSet(f *testing.F) {
 		if set.Check() != nil {
 			return
 		}
-		s := set.RRset(Root, TypeA) // what passes Check never panics
+		s := set.RRset(Root, TypeA) // must not panic after Check
 		if len(s.Data) != set.Count() || len(s.Sigs) != set.SigCount() {
 			t.Fatalf("%d and %d records, counts %d and %d", len(s.Data), len(s.Sigs), set.Count(), set.SigCount())
 		}
@@ -101,23 +101,23 @@ func TestCanonicalRData(t *testing.T) {
 		in, want string // want empty: refused
 	}{
 		{"RFC 4034 6.2: NS folds", TypeNS, upper, lower},
-		{"RFC 4034 6.2: MX folds behind the preference", TypeMX, "\x00\x41" + upper, "\x00\x41" + lower},
+		{"RFC 4034 6.2: MX folds after the preference", TypeMX, "\x00\x41" + upper, "\x00\x41" + lower},
 		{"RFC 4034 6.2: SOA folds both names and leaves the numbers", TypeSOA, upper + upper + "ABCDEFGHIJKLMNOPQRST", lower + lower + "ABCDEFGHIJKLMNOPQRST"},
-		{"SRV folds behind three numbers", TypeSRV, "ABCDEF" + upper, "ABCDEF" + lower},
-		{"NAPTR folds behind three strings", TypeNAPTR, "ABCD\x01S\x00\x02XY" + upper, "ABCD\x01S\x00\x02XY" + lower},
+		{"SRV folds after three numbers", TypeSRV, "ABCDEF" + upper, "ABCDEF" + lower},
+		{"NAPTR folds after three strings", TypeNAPTR, "ABCD\x01S\x00\x02XY" + upper, "ABCD\x01S\x00\x02XY" + lower},
 		{"RRSIG folds the signer", TypeRRSIG, "ABCDEFGHIJKLMNOPQR" + upper + "SIG", "ABCDEFGHIJKLMNOPQR" + lower + "SIG"},
 		{"RFC 6840 5.1: NSEC does not fold", TypeNSEC, upper + "\x00\x01\x40", upper + "\x00\x01\x40"},
 		{"RFC 9460: SVCB does not fold", TypeSVCB, "\x00\x01" + upper, "\x00\x01" + upper},
-		{"TXT is left alone", TypeTXT, "\x01A", "\x01A"},
+		{"TXT is unchanged", TypeTXT, "\x01A", "\x01A"},
 		{"RFC 3597: an unknown type is opaque", 65400, upper, upper},
 		{"A takes four octets", TypeA, "abc", ""},
 		{"AAAA takes sixteen", TypeAAAA, "abcd", ""},
 		{"NS without a name", TypeNS, "", ""},
-		{"a name cut short", TypeNS, "\x03ab", ""},
-		{"octets behind the name", TypeNS, lower + "x", ""},
-		{"SOA cut short", TypeSOA, lower + lower + "ABC", ""},
-		{"NAPTR with a string cut short", TypeNAPTR, "ABCD\x09S", ""},
-		{"a pointer is no name in rdata here", TypeNS, "\xc0\x0c", ""},
+		{"a truncated name", TypeNS, "\x03ab", ""},
+		{"bytes after the name", TypeNS, lower + "x", ""},
+		{"a truncated SOA", TypeSOA, lower + lower + "ABC", ""},
+		{"NAPTR with a truncated string", TypeNAPTR, "ABCD\x09S", ""},
+		{"a compression pointer", TypeNS, "\xc0\x0c", ""},
 		{"over 65535 octets", 65400, string(make([]byte, MaxRData+1)), ""},
 	} {
 		got := []byte(tt.in)
@@ -171,9 +171,9 @@ func TestSerialLess(t *testing.T) {
 	}{
 		{"RFC 1982 3.2: counting up", 1, 2, true},
 		{"RFC 1982 3.2: equal is not less", 2, 2, false},
-		{"RFC 1982 3.2: round the end", 0xffffffff, 1, true},
-		{"RFC 1982 3.2: just less than half the way", 0, 1<<31 - 1, true},
-		{"RFC 1982 3.2: more than half the way is behind", 0, 1<<31 + 1, false},
+		{"RFC 1982 3.2: wraparound", 0xffffffff, 1, true},
+		{"RFC 1982 3.2: just less than half the range", 0, 1<<31 - 1, true},
+		{"RFC 1982 3.2: more than half the range is earlier", 0, 1<<31 + 1, false},
 		{"RFC 1982 3.2: exactly half is undefined, here not less", 0, 1 << 31, false},
 	} {
 		if got := SerialLess(tt.a, tt.b); got != tt.want {
@@ -190,7 +190,7 @@ func TestSOA(t *testing.T) {
 	}
 	other := WithSerial(rdata, 99)
 	if soa, _ := ParseSOA(other); soa.Serial != 99 || rdata[9] != 1 {
-		t.Error("WithSerial is wrong, or changed what it was given")
+		t.Error("WithSerial is wrong, or modified its input")
 	}
 	if _, ok := ParseSOA(rdata[6:]); ok {
 		t.Error("an SOA without names was read")

@@ -1,10 +1,10 @@
 package record
 
-// Which records a zone has because it is signed. All who tell them from its data ask here.
+// These functions are the only definition of which records result from signing a zone.
 
-// OfSigner tells whether RRsets of the type are made by who signs a zone, at any name: signatures,
-// the proofs that something is not there, and the digest of the zone (RFC 4034, 5155, 8976).
-func (t Type) OfSigner() bool {
+// IsSignerOutput reports whether the signer generates all RRsets of type t, at any name:
+// signatures, denial of existence and the zone digest (RFC 4034, 5155, 8976).
+func (t Type) IsSignerOutput() bool {
 	switch t {
 	case TypeRRSIG, TypeNSEC, TypeNSEC3, TypeNSEC3PARAM, TypeZONEMD:
 		return true
@@ -12,9 +12,9 @@ func (t Type) OfSigner() bool {
 	return false
 }
 
-// OfKeys tells whether RRsets of the type, at an apex, say which keys sign the zone (RFC 4034,
-// 7344). Some of their records may be those of others who sign it, too (RFC 8901).
-func (t Type) OfKeys() bool { return t == TypeDNSKEY || t == TypeCDS || t == TypeCDNSKEY }
+// IsKey reports whether RRsets of type t at an apex publish the keys of the zone (RFC 4034, 7344).
+// Some of their records may belong to other signers (RFC 8901).
+func (t Type) IsKey() bool { return t == TypeDNSKEY || t == TypeCDS || t == TypeCDNSKEY }
 
-// MadeBySigning tells whether an RRset of the type comes with signing the zone.
-func MadeBySigning(t Type, atApex bool) bool { return t.OfSigner() || atApex && t.OfKeys() }
+// MadeBySigning reports whether an RRset of type t results from signing the zone.
+func MadeBySigning(t Type, atApex bool) bool { return t.IsSignerOutput() || atApex && t.IsKey() }

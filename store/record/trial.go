@@ -8,19 +8,19 @@ import (
 	"time"
 )
 
-// Bounds of changes on trial.
+// Limits of changes that need confirmation.
 const (
-	// MaxTrials is the most changes on trial at a time.
+	// MaxTrials is the maximum number of unconfirmed changes.
 	MaxTrials = 64
-	// MaxTrial is the longest time a change is on trial.
+	// MaxTrial is the longest time to wait for a confirmation.
 	MaxTrial = 24 * time.Hour
 )
 
-// OfTrial tells whether a setting is one that holds a Trial.
-func OfTrial(n Setting) bool { return n >= SettingTrials && n < SettingTrials+MaxTrials }
+// IsTrialSetting reports whether a setting holds a Trial.
+func IsTrialSetting(n Setting) bool { return n >= SettingTrials && n < SettingTrials+MaxTrials }
 
-// Trial is a change that is undone unless somebody confirms it in time (OpConfirm): the value of a
-// setting from SettingTrials on, for as long as it is open.
+// Trial is a change that is undone unless it is confirmed in time (OpConfirm). Until then, it is
+// the value of a setting from SettingTrials on.
 type Trial struct {
 	ID    string      `json:"id"`
 	By    string      `json:"by,omitempty"`
@@ -29,19 +29,19 @@ type Trial struct {
 	Zones []TrialZone `json:"zones"`
 }
 
-// TrialZone is what a change on trial did to one zone.
+// TrialZone holds the effects of a trial on one zone.
 type TrialZone struct {
 	Zone     string         `json:"zone"`
-	From     uint32         `json:"from"` // the serial before
+	From     uint32         `json:"from"` // the previous serial
 	To       uint32         `json:"to"`
-	Made     bool           `json:"made,omitempty"`    // there was no such zone
-	Deleted  bool           `json:"deleted,omitempty"` // there is none any more
+	Made     bool           `json:"made,omitempty"`    // the change created the zone
+	Deleted  bool           `json:"deleted,omitempty"` // the change deleted the zone
 	Settings []TrialSetting `json:"settings,omitempty"`
 	Notes    []TrialNote    `json:"notes,omitempty"`
 }
 
-// TrialNote holds the comments and disabled records of an RRset before and after a change on trial.
-// Each value is an encoded Note, or nil if there is none.
+// TrialNote holds the comments and disabled records of an RRset before and after a trial. Each
+// value is an encoded Note, or nil.
 type TrialNote struct {
 	Owner string `json:"owner"`
 	Type  Type   `json:"type"`
@@ -49,7 +49,7 @@ type TrialNote struct {
 	Is    []byte `json:"is,omitempty"`
 }
 
-// TrialSetting is a setting of a zone that a change on trial has changed; nil is none.
+// TrialSetting holds a zone setting before and after a trial. nil means unset.
 type TrialSetting struct {
 	Number ZoneSetting `json:"number"`
 	Was    []byte      `json:"was,omitempty"`
@@ -62,42 +62,42 @@ func (t *Trial) Encode() []byte {
 	return b
 }
 
-// DecodeTrial reads the value of a setting from SettingTrials on.
+// DecodeTrial decodes the value of a setting from SettingTrials on.
 func DecodeTrial(value []byte) (t Trial, err error) {
 	if err = json.Unmarshal(value, &t); err != nil {
-		err = fmt.Errorf("a change on trial that cannot be read: %w", err)
+		err = fmt.Errorf("decode unconfirmed change: %w", err)
 	}
 	return t, err
 }
 
-// TrialID names a change on trial, for people.
+// TrialID returns the short ID that users see for a trial.
 func TrialID(id RequestID) string { return hex.EncodeToString(id[:4]) }
 
 const trialMark = " [on trial: "
 
-// TrialBy is the author of a change that is on trial as journals have it, so that its history can
-// be told when the trial is over.
+// TrialBy returns the author of a trial as stored in journals. It includes the trial ID, so that
+// the history shows it after the trial has ended.
 func TrialBy(by, id string) string {
 	mark := trialMark + id + "]"
 	return by[:min(len(by), MaxBy-len(mark))] + mark
 }
 
-// CutTrial is the inverse of TrialBy; id is empty if the change was on no trial.
-func CutTrial(by string) (who, id string) {
-	who, id, ok := strings.Cut(by, trialMark)
+// CutTrial is the inverse of TrialBy. id is empty if the change needed no confirmation.
+func CutTrial(by string) (author, id string) {
+	author, id, ok := strings.Cut(by, trialMark)
 	if !ok || !strings.HasSuffix(id, "]") {
 		return by, ""
 	}
-	return who, strings.TrimSuffix(id, "]")
+	return author, strings.TrimSuffix(id, "]")
 }
 
-// Confirm is the marker that has a change undone unless it is confirmed within that time.
+// Confirm returns the marker that undoes a change unless it is confirmed in time.
 func Confirm(within time.Duration) Op {
 	return Op{Kind: OpConfirm, Owner: Root, TTL: uint32(within / time.Second)}
 }
 
-// ConfirmWithin is the time, in seconds, within which a change has to be confirmed; 0: it is on no
-// trial.
+// ConfirmWithin returns the number of seconds within which c must be confirmed, or 0 if it needs no
+// confirmation.
 func (c *Change) ConfirmWithin() uint32 {
 	for i := len(c.Ops) - 1; i >= 0 && c.Ops[i].Kind.Marker(); i-- {
 		if c.Ops[i].Kind == OpConfirm {

@@ -5,12 +5,11 @@ import (
 	"strings"
 )
 
-// Type is an RR type (RFC 1035 section 3.2.2). Every value but the meta-types
-// may be stored; the ones without a name here are opaque (RFC 3597).
+// Type is an RR type (RFC 1035 section 3.2.2). All values except meta-types can be stored. Those
+// without a constant here are opaque (RFC 3597).
 type Type uint16
 
-// The types some rule of Eider knows by number. The presentation names of all
-// the others live in package zonefile.
+// The types that Eider treats specially. Package zonefile has the mnemonics of all others.
 const (
 	TypeA          Type = 1
 	TypeNS         Type = 2
@@ -37,9 +36,9 @@ const (
 	TypeSVCB       Type = 64
 	TypeHTTPS      Type = 65
 	TypeNXNAME     Type = 128 // RFC 9824
-	TypePool       Type = 240 // Eider's own, never sent (Type.Maker)
-	TypeAlias      Type = 241 // the same
-	TypeView       Type = 242 // the same (InView)
+	TypePool       Type = 240 // specific to Eider and never sent (Pool)
+	TypeAlias      Type = 241 // likewise
+	TypeView       Type = 242 // likewise (InView)
 	TypeTKEY       Type = 249
 	TypeTSIG       Type = 250
 	TypeIXFR       Type = 251
@@ -55,8 +54,8 @@ func (t Type) Meta() bool {
 	return t == 0 || t == TypeOPT || t >= 128 && t <= 255 || t == 65535
 }
 
-// Local tells whether t is written like a type, and is Eider's own: POOL, ALIAS or VIEW. Nothing of
-// it leaves the cluster by the DNS.
+// Local reports whether t is POOL, ALIAS or VIEW. These types are specific to Eider and never
+// appear in DNS messages.
 func (t Type) Local() bool { return t >= TypePool && t <= TypeView }
 
 var typeNames = map[Type]string{
@@ -69,8 +68,8 @@ var typeNames = map[Type]string{
 	TypeMAILB: "MAILB", TypeMAILA: "MAILA", TypeANY: "ANY",
 }
 
-// String gives the mnemonic, or TYPEnnn (RFC 3597 section 5) for a type this
-// package has no rule for.
+// String returns the mnemonic, or TYPEnnn (RFC 3597 section 5) for a type without a constant in
+// this package.
 func (t Type) String() string {
 	if s, ok := typeNames[t]; ok {
 		return s
@@ -78,7 +77,7 @@ func (t Type) String() string {
 	return "TYPE" + strconv.Itoa(int(t))
 }
 
-// ParseType reads a mnemonic this package knows, or TYPEnnn, in any case.
+// ParseType parses the output of String, in any case.
 func ParseType(s string) (Type, bool) {
 	up := strings.ToUpper(s)
 	for t, name := range typeNames {

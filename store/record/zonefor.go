@@ -1,44 +1,44 @@
 package record
 
-// Zones finds the deepest zone whose apex is a name or above it. Views of the store do.
+// Zones finds the closest zone that encloses a name. Views of the store implement it.
 type Zones interface {
 	ZoneOf(name Name) (Zone, bool)
 }
 
-// ZoneFinder does the same by the key of a name.
+// ZoneFinder is like Zones, but takes the key of a name.
 type ZoneFinder interface {
 	Zone(key []byte) (ZoneRef, bool)
 }
 
-// ZoneFor finds the zone that an RRset belongs to: the deepest one that holds its owner. The DS of
-// an apex belongs to the zone above, if that is here, too (RFC 4035 section 2.4). All who ask for
-// the zone of an RRset ask here, or ZoneForKey.
+// ZoneFor returns the zone that an RRset belongs to: the closest one that encloses its owner. The
+// DS RRset of an apex belongs to the parent zone, if that is also hosted (RFC 4035 section 2.4).
+// Always use ZoneFor or ZoneForKey to find the zone of an RRset.
 func ZoneFor(zones Zones, owner Name, t Type) (Zone, bool) {
 	z, ok := zones.ZoneOf(owner)
-	if ofParent(t, ok && z.Apex.Equal(owner), len(owner) > 1) {
-		if above, is := zones.ZoneOf(owner.Parent()); is {
-			return above, true
+	if belongsToParent(t, ok && z.Apex.Equal(owner), len(owner) > 1) {
+		if parent, found := zones.ZoneOf(owner.Parent()); found {
+			return parent, true
 		}
 	}
 	return z, ok
 }
 
-// ZoneAt finds the zone with that apex.
+// ZoneAt returns the zone with the given apex.
 func ZoneAt(zones Zones, apex Name) (Zone, bool) {
 	z, ok := zones.ZoneOf(apex)
 	return z, ok && z.Apex.Equal(apex)
 }
 
-// ZoneForKey is ZoneFor by the key of the owner.
+// ZoneForKey is like ZoneFor, but takes the key of the owner.
 func ZoneForKey(zones ZoneFinder, ownerKey []byte, t Type) (ZoneRef, bool) {
 	ref, ok := zones.Zone(ownerKey)
-	if ofParent(t, ref.KeyLen == len(ownerKey), len(ownerKey) > 0) { // also of one that is hidden from who asks
-		if above, is := zones.Zone(ParentKey(ownerKey)); is {
-			return above, true
+	if belongsToParent(t, ref.KeyLen == len(ownerKey), len(ownerKey) > 0) { // even if the child zone is hidden from the client
+		if parent, found := zones.Zone(ParentKey(ownerKey)); found {
+			return parent, true
 		}
 	}
 	return ref, ok
 }
 
-// ofParent tells whether an RRset is data of the zone above that whose apex owns it.
-func ofParent(t Type, atApex, belowRoot bool) bool { return t == TypeDS && atApex && belowRoot }
+// belongsToParent reports whether an RRset is data of the parent zone.
+func belongsToParent(t Type, atApex, belowRoot bool) bool { return t == TypeDS && atApex && belowRoot }

@@ -6,22 +6,22 @@ import (
 	"slices"
 )
 
-// OpZoneImport holds a whole small zone, for changes with Each that bring hundreds. Its RRsets are
-// as the state machine keeps them and in its order, so that it has little to do for each. Data[0]
-// is what of the author the change does not say, which all its zones begin with; behind it is an
-// ImportedSet for each RRset.
+// An OpZoneImport holds a complete small zone, so that a change with Each can import hundreds. Its
+// RRsets have the encoding and order of the store, which saves work in the state machine. Data[0]
+// is the suffix of the author, whose common prefix is in Change.By. One ImportedSet per RRset
+// follows.
 
-// ImportedSet is an RRset of an OpZoneImport as it is encoded: the owner without the apex, in lower
-// case and with its length before it, the type and the Set.
+// ImportedSet is an encoded RRset of an OpZoneImport: the length-prefixed owner in lower case and
+// relative to the apex, the type, and the Set.
 type ImportedSet []byte
 
-// ImportZone makes the op that brings a zone that was never there, of ops that each add records to
-// an RRset of it (OpLoadAdd). by is for Data[0]. False: the zone has something that takes more than
-// that, such as signatures, or one RRset in several ways; it is to be loaded by itself.
+// ImportZone converts the OpLoadAdd ops of a new zone to one OpZoneImport, with by as Data[0]. It
+// returns false if the zone needs a separate load, for example because it has signatures, or an
+// RRset with different TTLs or owner spellings.
 func ImportZone(apex Name, by string, ops []Op) (Op, bool) {
 	out := Op{Kind: OpZoneImport, Owner: apex, Data: make([][]byte, 1, 1+len(ops))}
 	out.Data[0] = []byte(by)
-	sets := make([]importing, len(ops))
+	sets := make([]keyedOp, len(ops))
 	keys := make([]byte, 0, 32*len(ops))
 	size := 0
 	for i := range ops {
@@ -31,7 +31,7 @@ func ImportZone(apex Name, by string, ops []Op) (Op, bool) {
 		}
 		start := len(keys)
 		keys = AppendTypeKey(o.Owner.AppendKey(keys), o.Type)
-		sets[i] = importing{op: o, key: keys[start:len(keys):len(keys)]}
+		sets[i] = keyedOp{op: o, key: keys[start:len(keys):len(keys)]}
 		size += 1 + len(o.Owner) + 2 + setHeader
 		for _, d := range o.Data {
 			size += 2 + len(d)
@@ -40,8 +40,8 @@ func ImportZone(apex Name, by string, ops []Op) (Op, bool) {
 			size += 1 + len(o.Owner)
 		}
 	}
-	slices.SortStableFunc(sets, func(a, b importing) int { return bytes.Compare(a.key, b.key) })
-	room := make([]byte, 0, size)
+	slices.SortStableFunc(sets, func(a, b keyedOp) int { return bytes.Compare(a.key, b.key) })
+	buf := make([]byte, 0, size)
 	for i := 0; i < len(sets); {
 		first := sets[i].op
 		set := RRset{Owner: first.Owner, Type: first.Type, TTL: first.TTL, Data: first.Data}
@@ -52,18 +52,18 @@ func ImportZone(apex Name, by string, ops []Op) (Op, bool) {
 			}
 			set.Data = append(slices.Clip(set.Data), o.Data...)
 		}
-		start, ok := len(room), false
-		if room, ok = AppendImportedSet(room, apex, &set); !ok {
+		start, ok := len(buf), false
+		if buf, ok = AppendImportedSet(buf, apex, &set); !ok {
 			return out, false
 		}
-		out.Data = append(out.Data, room[start:len(room):len(room)])
+		out.Data = append(out.Data, buf[start:len(buf):len(buf)])
 	}
 	return out, true
 }
 
-// AppendImportedSet appends the ImportedSet of an RRset in the zone at apex. False: there is none
-// of its type, or it has signatures, doubles or too many octets; what is behind dst is of no use
-// then.
+// AppendImportedSet appends the ImportedSet of an RRset in the zone apex. It returns false if the
+// type cannot be imported, or the RRset has signatures or duplicates or is too large. The appended
+// bytes must then be discarded.
 func AppendImportedSet(dst []byte, apex Name, set *RRset) (to []byte, ok bool) {
 	if !importable(set.Type) || len(set.Sigs) > 0 {
 		return dst, false
@@ -75,9 +75,8 @@ func AppendImportedSet(dst []byte, apex Name, set *RRset) (to []byte, ok bool) {
 	return dst, n > 0 && len(set.Data) == n && len(dst)-start <= MaxRData
 }
 
-// LoadSets makes one OpLoadSets of OpLoadAdd ops that follow each other, which are of one load of
-// the zone at apex, and leaves those as they are that bring something else than a new RRset or more
-// than it takes.
+// LoadSets merges consecutive OpLoadAdd ops of one load of the zone apex into OpLoadSets ops. Ops
+// that continue an RRset or cannot be imported remain unchanged.
 func LoadSets(apex Name, ops []Op) (out []Op) {
 	size := 0
 	for i := range ops {
@@ -86,27 +85,27 @@ func LoadSets(apex Name, ops []Op) (out []Op) {
 			size += 2 + len(d)
 		}
 	}
-	room := make([]byte, 0, size)
+	buf := make([]byte, 0, size)
 	for i := range ops {
 		o := &ops[i]
 		if i == 0 || o.Type != ops[i-1].Type || !o.Owner.Equal(ops[i-1].Owner) {
-			set, start, ok := RRset{Owner: o.Owner, Type: o.Type, TTL: o.TTL, Data: o.Data}, len(room), false
-			if room, ok = AppendImportedSet(room, apex, &set); ok {
+			set, start, ok := RRset{Owner: o.Owner, Type: o.Type, TTL: o.TTL, Data: o.Data}, len(buf), false
+			if buf, ok = AppendImportedSet(buf, apex, &set); ok {
 				if n := len(out); n == 0 || out[n-1].Kind != OpLoadSets {
 					out = append(out, Op{Kind: OpLoadSets, Flags: o.Flags, Owner: apex, Load: o.Load, Data: make([][]byte, 0, len(ops)-i)})
 				}
 				last := &out[len(out)-1]
-				last.Data = append(last.Data, room[start:len(room):len(room)])
+				last.Data = append(last.Data, buf[start:len(buf):len(buf)])
 				continue
 			}
-			room = room[:start]
+			buf = buf[:start]
 		}
 		out = append(out, *o)
 	}
 	return out
 }
 
-// ImportedBy is the author of an OpZoneImport in a change by that one.
+// ImportedBy returns the author of an OpZoneImport, given the author of its change.
 func (o *Op) ImportedBy(by string) string {
 	if len(o.Data) == 0 {
 		return by
@@ -114,7 +113,7 @@ func (o *Op) ImportedBy(by string) string {
 	return Author(by + string(o.Data[0]))
 }
 
-// ByOf is the author of op i.
+// ByOf returns the author of op i.
 func (c *Change) ByOf(i int) string {
 	if o := &c.Ops[i]; o.Kind == OpZoneImport {
 		return o.ImportedBy(c.By)
@@ -122,20 +121,20 @@ func (c *Change) ByOf(i int) string {
 	return c.By
 }
 
-// importing is an op on its way into an OpZoneImport, with the key of its RRset.
-type importing struct {
+// keyedOp is an op with the key of its RRset.
+type keyedOp struct {
 	op  *Op
 	key []byte
 }
 
-// importable tells whether an OpZoneImport may have RRsets of type t: not what belongs to
-// signatures, and not a digest, which is one of a serial.
+// importable reports whether an OpZoneImport may contain type t. DNSSEC records are excluded, and
+// so is ZONEMD, which depends on the serial.
 func importable(t Type) bool {
-	return !t.OfSigner() && !t.Meta()
+	return !t.IsSignerOutput() && !t.Meta()
 }
 
-// Split gives the owner without the apex, the type and the Set. It refuses all that ImportZone
-// would not have made, but for the order of the whole.
+// Split returns the relative owner, the type and the Set. It rejects anything that ImportZone would
+// not produce, but does not check the order of RRsets.
 func (s ImportedSet) Split() (relative []byte, t Type, set Set, err error) {
 	if len(s) == 0 || len(s) < 1+int(s[0])+2 {
 		return nil, 0, nil, NewReason(ReasonImportCut)

@@ -3,14 +3,13 @@ package record
 import "encoding/binary"
 
 // AppendZoneKey appends the value of the setting ZoneKey: the DNSKEY rdata, which the state machine
-// goes by, and the private key in whatever form who signs keeps it. A key of others who sign the
-// zone, too, has none.
+// uses, and the private key in the signer's format. Keys of other signers have no private key.
 func AppendZoneKey(dst, dnskey, private []byte) []byte {
 	dst = binary.BigEndian.AppendUint16(dst, uint16(len(dnskey)))
 	return append(append(dst, dnskey...), private...)
 }
 
-// SplitZoneKey is the inverse of AppendZoneKey. The two are parts of value.
+// SplitZoneKey is the inverse of AppendZoneKey. The results share memory with value.
 func SplitZoneKey(value []byte) (dnskey, private []byte, ok bool) {
 	if len(value) < 2 {
 		return nil, nil, false

@@ -5,82 +5,79 @@ import (
 	"time"
 )
 
-// ZoneSetting numbers a value that belongs to a zone: it stays while the zone's content is
-// replaced, and goes with the zone. An Op or Precondition about one carries it in Type.
-// A value is up to MaxSetting octets. The numbers are kept for good.
+// ZoneSetting identifies a value of up to MaxSetting bytes that belongs to a zone. It remains when
+// the content is replaced, and is deleted with the zone. Ops and preconditions carry it in Type.
+// The numbers must never change.
 type ZoneSetting = Type
 
 // The settings of a zone.
 const (
-	// ZoneSecondary are the primaries a secondary zone is pulled from.
+	// ZoneSecondary lists the primaries of a secondary zone.
 	ZoneSecondary ZoneSetting = 1
-	// ZoneRefresh is how far the pulling of a secondary zone has come.
+	// ZoneRefresh holds the transfer state of a secondary zone.
 	ZoneRefresh ZoneSetting = 2
-	// ZoneNotify are the addresses told of each change, beside the zone's name servers.
+	// ZoneNotify lists the addresses to notify in addition to the name servers of the zone.
 	ZoneNotify ZoneSetting = 3
 	// ZoneSerialPolicy is a SerialPolicy.
 	ZoneSerialPolicy ZoneSetting = 4
-	// ZoneJournal are the bounds of the zone's journal.
+	// ZoneJournal holds the JournalBounds of the zone.
 	ZoneJournal ZoneSetting = 5
-	// ZoneZONEMD says whether the zone has a ZONEMD record made for it, and how.
+	// ZoneZONEMD enables the generation of a ZONEMD record and selects its algorithm.
 	ZoneZONEMD ZoneSetting = 6
-	// ZoneCatalog makes the zone a catalog, and says which side of it the cluster is.
+	// ZoneCatalog makes the zone a catalog: CatalogProducer or CatalogConsumer.
 	ZoneCatalog ZoneSetting = 7
 	// ZoneMember is the catalog the zone is a member of.
 	ZoneMember ZoneSetting = 8
-	// ZoneTemplate are the primaries of the zones that a catalog made elsewhere lists, in the form
-	// of ZoneSecondary.
+	// ZoneTemplate lists the primaries for the members of a consumed catalog, in the format of
+	// ZoneSecondary.
 	ZoneTemplate ZoneSetting = 9
-	// ZoneOrigin is the Origin of a zone that is here because a catalog made elsewhere lists it.
+	// ZoneOrigin is the Origin of a zone that was created for a consumed catalog.
 	ZoneOrigin ZoneSetting = 10
-	// ZoneConfirmed is the serial of a catalog made elsewhere up to which many may be removed at
-	// once, in digits.
+	// ZoneConfirmed is the decimal serial of a consumed catalog up to which mass removals of
+	// members are confirmed.
 	ZoneConfirmed ZoneSetting = 11
-	// ZoneLeap is there while the next serial of the zone has to be far from the last one
-	// (SettingLeap). The state machine alone sets it.
+	// ZoneLeap is set while the next serial of the zone must skip ahead (SettingLeap). Only the
+	// state machine sets it.
 	ZoneLeap ZoneSetting = 12
-	// ZoneNotes is the id under which the Notes of the zone are kept. The state machine alone sets
-	// it.
+	// ZoneNotes is the content ID of the notes of the zone. Only the state machine sets it.
 	ZoneNotes ZoneSetting = 13
-	// ZoneDNSSEC has the cluster sign the zone, and says how. Another value moves the serial.
+	// ZoneDNSSEC enables and configures signing. Changing it advances the serial.
 	ZoneDNSSEC ZoneSetting = 14
-	// ZoneSigning is how far the signing has come. Who signs writes it, with OpSigner.
+	// ZoneSigning holds the state of the signer, which writes it with OpSigner.
 	ZoneSigning ZoneSetting = 15
-	// ZoneParent says who is asked which DS records the parent of a signed zone has
+	// ZoneParent selects the servers to query for the DS records in the parent zone
 	// (nameserver/signer).
 	ZoneParent ZoneSetting = 16
-	// ZonePrimarySerial is the serial, four octets, that the primary of a secondary zone has for
-	// what is here. While it is there the zone has serials of its own, since the cluster signs it,
-	// or did.
+	// ZonePrimarySerial is the primary's serial for the current content of a secondary zone, in
+	// four bytes. While it is set, the zone has its own serials, because the cluster signs or
+	// signed it.
 	ZonePrimarySerial ZoneSetting = 17
-	// ZoneClient is what clients of the HTTP interface keep with a zone and Eider has no use for,
-	// as JSON.
+	// ZoneClient holds JSON that clients of the HTTP API store with a zone. Eider does not use it.
 	ZoneClient ZoneSetting = 20
-	// ZoneGuard is the Guard of the zone: rules that it keeps, whoever changes it.
+	// ZoneGuard is the Guard of the zone.
 	ZoneGuard ZoneSetting = 21
-	// ZoneWent is what went of the zone lately, for a rule about that. The state machine alone sets
-	// it.
-	ZoneWent ZoneSetting = 22
-	// ZoneKey is the first of MaxZoneKeys settings that hold a key each that the cluster signs the
-	// zone with. Who signs writes them, with OpSigner.
+	// ZoneRemovals counts recent removals for Guard.Removals. Only the state machine sets it.
+	ZoneRemovals ZoneSetting = 22
+	// ZoneKey is the first of MaxZoneKeys settings with one signing key each. The signer writes
+	// them with OpSigner.
 	ZoneKey ZoneSetting = 0x100
 )
 
-// MaxZoneKeys is the most keys a zone has, those published and those to come among them.
+// MaxZoneKeys is the maximum number of keys of a zone, including published and future ones.
 const MaxZoneKeys = 16
 
-// SerialPolicy says which serial the next content of a zone gets. Whatever it says, the
-// next serial is later than the last one (RFC 1982 section 3.2).
+// SerialPolicy selects the next serial of a zone. With every policy, it is later than the previous
+// one (RFC 1982 section 3.2).
 type SerialPolicy string
 
-// The policies. Their text is what is stored.
+// The serial policies. Their values are stored.
 const (
-	SerialIncrement SerialPolicy = "increment" // one more; what a zone without a policy does
+	SerialIncrement SerialPolicy = "increment" // the default
 	SerialUnixTime  SerialPolicy = "unixtime"  // seconds since 1970
 	SerialDate      SerialPolicy = "dateserial"
 )
 
-// ParseSerialPolicy reads the text of a policy.
+// ParseSerialPolicy parses the name of a policy.
 func ParseSerialPolicy(s string) (SerialPolicy, error) {
 	switch p := SerialPolicy(s); p {
 	case SerialIncrement, SerialUnixTime, SerialDate:
@@ -89,12 +86,12 @@ func ParseSerialPolicy(s string) (SerialPolicy, error) {
 	return "", NewReason(ReasonSerialPolicy, s, SerialIncrement, SerialUnixTime, SerialDate)
 }
 
-// lastDateSerial is the last day whose YYYYMMDD00 is a serial.
+// lastDateSerial is the last date for which YYYYMMDD00 fits in a serial.
 const lastDateSerial = 42949672
 
-// Next is the serial after last at the time now, in nanoseconds since 1970. Where the
-// policy's own serial would not be later than last, or there is none, it is one more: a
-// dateserial runs on into the numbers of the next day after a hundred changes.
+// Next returns the serial after last at the time now, in Unix nanoseconds. If the policy yields no
+// later serial, Next increments last. A date serial thus continues with those of the next day after
+// 100 changes.
 func (p SerialPolicy) Next(last uint32, now int64) uint32 {
 	at := time.Unix(0, now).UTC()
 	var want int64
@@ -113,9 +110,8 @@ func (p SerialPolicy) Next(last uint32, now int64) uint32 {
 	return nextSerial(last)
 }
 
-// Leap is Next for a zone of which later contents may have been served that nobody here knows of:
-// the serial is beyond any that they had, 65,536 changes, or for a date a thousand, which are ten
-// days.
+// Leap is like Next for a zone whose latest versions may have been served and then lost. It skips
+// 65,536 serials, or 1000 (ten days) for date serials.
 func (p SerialPolicy) Leap(last uint32, now int64) uint32 {
 	if p == SerialDate {
 		return p.Next(last+999, now)
@@ -124,31 +120,32 @@ func (p SerialPolicy) Leap(last uint32, now int64) uint32 {
 }
 
 const (
-	// restoredChanges is how many changes a second of one zone a restore reckons with.
-	restoredChanges = 64
-	// restoredMost bounds what it reckons with: half of what would make an earlier serial of it.
-	restoredMost = 1 << 29
+	// restoredRate is the number of changes per second and zone that Restored assumes.
+	restoredRate = 64
+	// maxRestoredChanges limits the assumed changes, well below the 2^31 that would make the serial
+	// an earlier one.
+	maxRestoredChanges = 1 << 29
 )
 
-// Restored is the serial of a zone that comes back from a backup, made at a time, in which it has
-// the serial last. Secondaries may hold any that it was given since, wherever that was, so it is as
-// far ahead as Leap is, and farther the older the backup is. Who restores that backup once more
-// gets a later one.
-func (p SerialPolicy) Restored(last uint32, made, now time.Time) uint32 {
-	age := uint32(min(max(0, now.Sub(made)/time.Second), restoredMost/4))
+// Restored returns the serial for a zone that is restored from a backup, in which it has the serial
+// last. Secondaries may have any serial that was assigned after the backup was created, so Restored
+// skips at least as many as Leap, and more for older backups. Restoring the same backup again later
+// yields a later serial.
+func (p SerialPolicy) Restored(last uint32, created, now time.Time) uint32 {
+	age := uint32(min(max(0, now.Sub(created)/time.Second), maxRestoredChanges/4))
 	switch p {
-	case SerialUnixTime: // the clock has counted most changes, unless last is ahead of it
+	case SerialUnixTime: // the clock covers most changes, unless last is ahead of it
 		last = p.Next(last+age, now.UnixNano()) + 8*age + 1<<16
-	case SerialDate: // 10,000 are a month: many at once, and few a day
+	case SerialDate: // 10,000 serials are a month: allow for a burst, then a few per day
 		last = p.Next(last, now.UnixNano()) + uint32(30*math.Sqrt(float64(age))) + 1000
 	default:
-		last += min(age, restoredMost/restoredChanges)*restoredChanges + age + 1<<16
+		last += min(age, maxRestoredChanges/restoredRate)*restoredRate + age + 1<<16
 	}
 	return nextSerial(last - 1)
 }
 
-// nextSerial counts a serial up by one (RFC 1982 section 3.1), leaving 0 out:
-// some secondaries take it for no serial at all.
+// nextSerial increments a serial (RFC 1982 section 3.1). It skips 0, which some secondaries treat
+// as no serial.
 func nextSerial(s uint32) uint32 {
 	if s++; s == 0 {
 		s = 1

@@ -24,11 +24,11 @@ func TestSerialPolicy(t *testing.T) {
 	}{
 		{"no policy: one more", "", 7, noon, 8},
 		{"increment: one more", SerialIncrement, 7, noon, 8},
-		{"increment: 0 is left out", SerialIncrement, 0xffffffff, noon, 1},
+		{"increment: 0 is skipped", SerialIncrement, 0xffffffff, noon, 1},
 		{"unixtime: the entry's time", SerialUnixTime, 7, noon, unix},
 		{"unixtime: within the same second", SerialUnixTime, unix, noon + 5e8, unix + 1},
 		{"unixtime: the leader's clock went back", SerialUnixTime, unix + 90, noon, unix + 91},
-		{"unixtime: a dateserial before is larger", SerialUnixTime, 2026112100, noon, 2026112101},
+		{"unixtime: the previous date serial is larger", SerialUnixTime, 2026112100, noon, 2026112101},
 		{"unixtime: RFC 1982, forward over the wrap", SerialUnixTime, 4294967295, noon, unix},
 		{"unixtime: no time", SerialUnixTime, 7, 0, 8},
 		{"unixtime: before 1970", SerialUnixTime, 7, -5e9, 8},
@@ -40,7 +40,7 @@ func TestSerialPolicy(t *testing.T) {
 		{"dateserial: the day after that", SerialDate, 2026112205, day("2026-11-22T00:00:00Z"), 2026112206},
 		{"dateserial: the day is that of UTC", SerialDate, 1, day("2026-11-21T23:59:59+01:00"), 2026112100},
 		{"dateserial: from an increment", SerialDate, 7, noon, 2026112100},
-		{"dateserial: RFC 1982, half the ring away is not forward", SerialDate, 2026112100 + 1<<31, noon, 2026112101 + 1<<31},
+		{"dateserial: RFC 1982, half the range away is not later", SerialDate, 2026112100 + 1<<31, noon, 2026112101 + 1<<31},
 		{"unknown: one more", "other", 7, noon, 8},
 	} {
 		got := tt.policy.Next(tt.last, tt.now)
@@ -53,25 +53,25 @@ func TestSerialPolicy(t *testing.T) {
 	}
 }
 
-// Whatever a zone was given since a backup, restored it has a later serial (RFC 1982 section 3.2),
-// and restored once more a later one than after that.
+// A restored zone has a later serial than any assigned after the backup (RFC 1982 section 3.2).
+// Restoring it again yields a later one still.
 func TestRestoredSerial(t *testing.T) {
-	made := time.Date(2026, 11, 21, 23, 30, 0, 0, time.UTC)
+	created := time.Date(2026, 11, 21, 23, 30, 0, 0, time.UTC)
 	for _, p := range []SerialPolicy{"", SerialIncrement, SerialUnixTime, SerialDate} {
-		for _, last := range []uint32{7, 2026112103, uint32(made.Unix()) - 5, 0x7fffffff, 0xffffffff} {
+		for _, last := range []uint32{7, 2026112103, uint32(created.Unix()) - 5, 0x7fffffff, 0xffffffff} {
 			for _, age := range []time.Duration{-time.Hour, 0, 20 * time.Minute, 26 * time.Hour, 40 * 24 * time.Hour, 400 * 24 * time.Hour} {
 				served := last
-				for i := range 300 { // changes at all times until the loss, the last ones together
-					at := made.Add(max(0, age) * time.Duration(min(i, 200)) / 200)
+				for i := range 300 { // changes spread over the period, then a burst
+					at := created.Add(max(0, age) * time.Duration(min(i, 200)) / 200)
 					served = p.Next(served, at.UnixNano())
 				}
-				now := made.Add(age)
-				first := p.Restored(last, made, now)
+				now := created.Add(age)
+				first := p.Restored(last, created, now)
 				if !SerialLess(served, first) || first == 0 {
 					t.Errorf("%q, %d after %s: %d was served, and restored it is %d", p, last, age, served, first)
 				}
 				served = p.Next(p.Next(first, now.UnixNano()), now.UnixNano())
-				if again := p.Restored(last, made, now.Add(time.Hour)); age >= 0 && !SerialLess(served, again) {
+				if again := p.Restored(last, created, now.Add(time.Hour)); age >= 0 && !SerialLess(served, again) {
 					t.Errorf("%q, %d after %s: restored twice it goes from %d to %d", p, last, age, served, again)
 				}
 			}

@@ -4,22 +4,22 @@ import (
 	"encoding/binary"
 )
 
-// JournalBounds say how much of a zone's history is kept. A bound of 0 is not set.
+// JournalBounds limits the history of a zone. Zero fields are unset.
 type JournalBounds struct {
 	Count uint32 // diffs
-	Age   uint32 // seconds, by the times of log entries
-	Bytes uint32 // octets of diffs
+	Age   uint32 // seconds, measured by the times of log entries
+	Bytes uint32 // total size of the diffs
 }
 
-// The most a zone may ask for. All journals together are bounded too (store.MaxJournal);
-// they are held in memory.
+// The largest limits that a zone may set. Journals are held in memory, so their total size is also
+// limited (store.MaxJournal).
 const (
 	MaxJournalCount = 100_000
 	MaxJournalAge   = 10 * 366 * 24 * 3600
 	MaxJournalBytes = 64 << 20
 )
 
-// Check tells whether b is within what a zone may ask for.
+// Check returns an error if a limit is too large.
 func (b JournalBounds) Check() error {
 	switch {
 	case b.Count > MaxJournalCount:
@@ -42,7 +42,7 @@ func (b JournalBounds) Append(dst []byte) []byte {
 	return dst
 }
 
-// DecodeJournalBounds is the inverse of Append. No value is no bounds.
+// DecodeJournalBounds is the inverse of Append. An empty value sets no limits.
 func DecodeJournalBounds(value []byte) (b JournalBounds, err error) {
 	if len(value) == 0 {
 		return b, nil

@@ -10,16 +10,16 @@ import (
 
 // The kinds of a Check.
 const (
-	CheckTCP   = "tcp"   // a connection comes about
-	CheckHTTP  = "http"  // an answer with Status, and Word in it, comes to a GET
+	CheckTCP   = "tcp"   // a connection is established
+	CheckHTTP  = "http"  // a GET returns an accepted status and a body that contains Word
 	CheckHTTPS = "https" // the same over TLS
 )
 
 // Limits of a Check.
 const (
-	// DefaultEvery is how often an address is looked at if the Check does not say.
+	// DefaultEvery is the default interval between probes.
 	DefaultEvery = 10 * time.Second
-	// MinEvery and MaxEvery bound what it may say.
+	// MinEvery and MaxEvery are the limits of the interval.
 	MinEvery = 2 * time.Second
 	MaxEvery = time.Hour
 
@@ -35,19 +35,19 @@ const (
 // not support it.
 const redirectsOption = " redirects="
 
-// Check is how nodes look whether an address is up.
+// Check describes the health check of an address.
 type Check struct {
-	Kind       string // CheckTCP, CheckHTTP or CheckHTTPS; empty: nobody looks
+	Kind       string // CheckTCP, CheckHTTP or CheckHTTPS; empty: no check
 	Port       uint16
-	Path       string        // of CheckHTTP and CheckHTTPS, with its query
-	Name       string        // asked for in HTTP and TLS, in lower case; empty: the address
-	From, To   int           // the least and the greatest status that is good; 0: from 200 to 299
-	Word       string        // what the beginning of the answer has; empty: anything
+	Path       string        // URL path and query, for HTTP and HTTPS
+	Name       string        // Host header and TLS server name, in lower case; empty: the address
+	From, To   int           // inclusive range of accepted status codes; 0: 200 to 299
+	Word       string        // text that must occur near the start of the body; may be empty
 	Redirects  int           // the maximum number of redirects to follow
-	EveryOther time.Duration // from one look to the next; 0: DefaultEvery
+	EveryOther time.Duration // interval between probes; 0: DefaultEvery
 }
 
-// Every is the time from one look to the next.
+// Every returns the interval between probes.
 func (c *Check) Every() time.Duration {
 	if c.EveryOther == 0 {
 		return DefaultEvery
@@ -55,19 +55,19 @@ func (c *Check) Every() time.Duration {
 	return c.EveryOther
 }
 
-// Good tells whether a status of HTTP is one that says the address is up.
-func (c *Check) Good(status int) bool {
+// AcceptsStatus reports whether an HTTP status code counts as healthy.
+func (c *Check) AcceptsStatus(status int) bool {
 	if c.From == 0 {
 		return status >= 200 && status <= 299
 	}
 	return status >= c.From && status <= c.To
 }
 
-// standardPorts are those that need not be written.
+// standardPorts are the ports that may be omitted.
 var standardPorts = map[string]uint16{CheckHTTP: 80, CheckHTTPS: 443}
 
-// ParseCheck reads what stands behind check= in a POOL: tcp:443, http:/health, https:8443/health,
-// and behind that, in any order, name=, status=, word=, redirects= and every=.
+// ParseCheck parses the text after check= in a POOL: a target such as tcp:443, http:/health or
+// https:8443/health, followed by name=, status=, word=, redirects= and every= in any order.
 func ParseCheck(text string) (c Check, err error) {
 	words := strings.Fields(text)
 	if len(words) == 0 {
@@ -90,7 +90,7 @@ func ParseCheck(text string) (c Check, err error) {
 	return c, nil
 }
 
-// parseTarget reads kind, port and path.
+// parseTarget parses the kind, port and path.
 func (c *Check) parseTarget(w string) error {
 	kind, rest, _ := strings.Cut(w, ":")
 	c.Kind = strings.ToLower(kind)
@@ -113,7 +113,7 @@ func (c *Check) parseTarget(w string) error {
 	default:
 		return NewReason(ReasonCheckKind, w)
 	}
-	if !checkText(path, maxCheckPath) && path != "" {
+	if !isPlainText(path, maxCheckPath) && path != "" {
 		return NewReason(ReasonCheckPathText, maxCheckPath)
 	}
 	c.Path, c.Port = path, standardPorts[c.Kind]
@@ -127,7 +127,7 @@ func (c *Check) parseTarget(w string) error {
 	return nil
 }
 
-// parseOption reads one of the words behind the target.
+// parseOption parses one of the options after the target.
 func (c *Check) parseOption(key, value string) error {
 	if c.Kind == CheckTCP && key != "every" {
 		return NewReason(ReasonCheckTCPOption, key+"="+value)
@@ -136,13 +136,13 @@ func (c *Check) parseOption(key, value string) error {
 	case "name":
 		n, err := ParseName(strings.TrimSuffix(value, "."))
 		name := strings.TrimSuffix(n.Lower().String(), ".")
-		if err != nil || !checkText(name, MaxName) || strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-_.") != "" {
+		if err != nil || !isPlainText(name, MaxName) || strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-_.") != "" {
 			return NewReason(ReasonCheckName, value)
 		}
 		c.Name = name
 	case "status":
-		from, to, several := strings.Cut(value, "-")
-		if !several {
+		from, to, isRange := strings.Cut(value, "-")
+		if !isRange {
 			to = from
 		}
 		a, errA := strconv.Atoi(from)
@@ -154,7 +154,7 @@ func (c *Check) parseOption(key, value string) error {
 			c.From, c.To = 0, 0
 		}
 	case "word":
-		if !checkText(value, maxCheckWord) {
+		if !isPlainText(value, maxCheckWord) {
 			return NewReason(ReasonCheckWord, maxCheckWord)
 		}
 		c.Word = value
@@ -178,14 +178,14 @@ func (c *Check) parseOption(key, value string) error {
 	return nil
 }
 
-// checkText tells whether text stands in a line of a zone file as it is.
-func checkText(text string, most int) bool {
-	return text != "" && len(text) <= most && strings.IndexFunc(text, func(r rune) bool {
+// isPlainText reports whether text has 1 to limit bytes and needs no escaping in a zone file.
+func isPlainText(text string, limit int) bool {
+	return text != "" && len(text) <= limit && strings.IndexFunc(text, func(r rune) bool {
 		return r <= ' ' || r > '~' || strings.ContainsRune(`"';()\`, r)
 	}) < 0
 }
 
-// String is the inverse of ParseCheck: the same check has one text, whoever wrote it.
+// String returns the canonical text of the check. It is the inverse of ParseCheck.
 func (c *Check) String() string {
 	var b strings.Builder
 	b.WriteString(c.Kind + ":")

@@ -24,7 +24,7 @@ func TestSplitVariant(t *testing.T) {
 	}
 }
 
-// setsOf makes an RRset of each word, TYPE/DATA or TYPE.
+// setsOf returns an RRset for each word, TYPE/DATA or TYPE.
 func setsOf(text string) (sets []RRset) {
 	data := map[string][]byte{"1": {1}, "2": {2}}
 	types := map[string]Type{"A": TypeA, "AAAA": TypeAAAA, "CNAME": TypeCNAME, "TXT": TypeTXT, "POOL": TypePool, "ALIAS": TypeAlias, "DS": TypeDS, "SOA": TypeSOA}
@@ -44,28 +44,27 @@ func textOf(sets []RRset) string {
 	return strings.Join(words, " ")
 }
 
-// Whatever everybody gets at a name, a view can have anything else there, and has records of its own
-// only for what differs.
-func TestInsteadInView(t *testing.T) {
+// A view can override any default RRsets with any others, and only has records for the differences.
+func TestViewOverrides(t *testing.T) {
 	contents := []string{
 		"", "A/1", "A/2", "AAAA/1", "A/1 AAAA/1", "A/2 AAAA/1", "A/1 TXT/1", "TXT/1", "TXT/2", "CNAME/1", "CNAME/2",
 		"POOL/1", "POOL/2", "ALIAS/1", "POOL/1 TXT/1", "POOL/1 TXT/2", "ALIAS/1 TXT/1",
 	}
 	other := (&InView{View: "lab", Type: TypeTXT, TTL: 5, RData: []byte{9}}).RDataOf()
-	for _, have := range contents {
+	for _, defaults := range contents {
 		for _, want := range contents {
-			own, lost := InsteadInView("office", setsOf(have), setsOf(want))
-			if got := textOf(SeenInView("office", setsOf(have), append(own, other))); got != textOf(setsOf(want)) || len(lost) > 0 {
-				t.Errorf("everybody gets %q: the view gets %q, want %q", have, got, want)
+			records, unsupported := ViewOverrides("office", setsOf(defaults), setsOf(want))
+			if got := textOf(RRsetsInView("office", setsOf(defaults), append(records, other))); got != textOf(setsOf(want)) || len(unsupported) > 0 {
+				t.Errorf("default %q: the view gets %q, want %q", defaults, got, want)
 			}
-			if have == want && len(own) > 0 {
-				t.Errorf("%q is the same for all, and has %d records of a view", have, len(own))
+			if defaults == want && len(records) > 0 {
+				t.Errorf("%q equals the default, but has %d VIEW records", defaults, len(records))
 			}
 		}
 	}
 	for _, tt := range []struct {
-		have, want string
-		own, lost  int
+		defaults, want       string
+		records, unsupported int
 	}{
 		{"A/1 TXT/1", "A/2 TXT/1", 1, 0},
 		{"A/1 TXT/1", "A/1", 2, 0}, // NOTHING, and the A again
@@ -76,8 +75,8 @@ func TestInsteadInView(t *testing.T) {
 		{"DS/1", "DS/2", 0, 1},
 		{"DS/1 A/1", "DS/1", 1, 1},
 	} {
-		if own, lost := InsteadInView("office", setsOf(tt.have), setsOf(tt.want)); len(own) != tt.own || len(lost) != tt.lost {
-			t.Errorf("%q instead of %q takes %d records and %d cannot be, want %d and %d", tt.want, tt.have, len(own), len(lost), tt.own, tt.lost)
+		if records, unsupported := ViewOverrides("office", setsOf(tt.defaults), setsOf(tt.want)); len(records) != tt.records || len(unsupported) != tt.unsupported {
+			t.Errorf("%q instead of %q needs %d records, with %d unsupported, want %d and %d", tt.want, tt.defaults, len(records), len(unsupported), tt.records, tt.unsupported)
 		}
 	}
 }

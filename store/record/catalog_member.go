@@ -4,17 +4,18 @@ import (
 	"encoding/json"
 )
 
-// CatalogProducer is the value of ZoneCatalog of a zone that lists members for others (RFC 9432).
+// CatalogProducer is the value of ZoneCatalog for a catalog that the cluster produces (RFC 9432).
 const CatalogProducer = "producer"
 
-// CatalogConsumer is the value of ZoneCatalog of a secondary zone whose members are made zones here.
+// CatalogConsumer is the value of ZoneCatalog for a secondary catalog whose member zones the
+// cluster creates.
 const CatalogConsumer = "consumer"
 
-// MaxGroup is the longest name of a group in octets: one character-string.
+// MaxGroup is the maximum length of a group name in bytes: one character-string.
 const MaxGroup = 255
 
-// Member is the value of ZoneMember: the catalog that lists a zone, with which group, and under which
-// label, which the state machine makes.
+// Member is the value of ZoneMember: the catalog that lists a zone, its group, and its member label
+// (ID), which the state machine generates.
 type Member struct {
 	Catalog Name
 	Group   string
@@ -53,7 +54,7 @@ func (m Member) Encode() []byte {
 	return b
 }
 
-// DecodeMember reads the value of ZoneMember.
+// DecodeMember decodes the value of ZoneMember.
 func DecodeMember(value []byte) (m Member, err error) {
 	var j memberJSON
 	if err := json.Unmarshal(value, &j); err != nil {
@@ -78,11 +79,11 @@ func DecodeMember(value []byte) (m Member, err error) {
 	return m, nil
 }
 
-// MaxOriginID is the longest ID of an Origin in octets: a label, each octet of it escaped.
+// MaxOriginID is the maximum length of Origin.ID in bytes: a label with all bytes escaped.
 const MaxOriginID = 4 * MaxLabel
 
-// Origin is the value of ZoneOrigin: the catalog made elsewhere that lists a zone, under which label,
-// in presentation format, and in which group.
+// Origin is the value of ZoneOrigin: the consumed catalog that lists a zone, its member label (ID)
+// in presentation format, and its group.
 type Origin struct {
 	Catalog Name
 	ID      string
@@ -95,7 +96,7 @@ func (o Origin) Encode() []byte {
 	return b
 }
 
-// DecodeOrigin reads the value of ZoneOrigin.
+// DecodeOrigin decodes the value of ZoneOrigin.
 func DecodeOrigin(value []byte) (o Origin, err error) {
 	var j memberJSON
 	if err := json.Unmarshal(value, &j); err != nil {
@@ -114,7 +115,7 @@ func DecodeOrigin(value []byte) (o Origin, err error) {
 	return o, nil
 }
 
-// Below is the name with these labels below n; empty if it would be too long.
+// Below returns n with the labels prepended, or "" if that would be too long.
 func (n Name) Below(labels ...string) Name {
 	var b []byte
 	for _, l := range labels {

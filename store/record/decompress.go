@@ -2,12 +2,12 @@ package record
 
 import "fmt"
 
-// AppendExpanded appends the rdata of a record of type t that is msg[at:end] with
-// the names in it uncompressed (RFC 1035 section 4.1.4, RFC 3597 section 4). It
-// checks no more than it needs to; CanonicalRData does the rest.
+// AppendExpanded appends the rdata of type t at msg[at:end] with its names decompressed (RFC 1035
+// section 4.1.4, RFC 3597 section 4). It only checks what decompression needs; CanonicalRData
+// checks the rest.
 func AppendExpanded(dst []byte, t Type, msg []byte, at, end int) ([]byte, error) {
 	if at < 0 || end > len(msg) || at > end {
-		return dst, fmt.Errorf("%w: %s is cut short", ErrRData, t)
+		return dst, fmt.Errorf("%w: %s is truncated", ErrRData, t)
 	}
 	for _, f := range t.layout() {
 		n := 0
@@ -21,7 +21,7 @@ func AppendExpanded(dst []byte, t Type, msg []byte, at, end int) ([]byte, error)
 			continue
 		case fieldString:
 			if at >= end {
-				return dst, fmt.Errorf("%w: %s is cut short", ErrRData, t)
+				return dst, fmt.Errorf("%w: %s is truncated", ErrRData, t)
 			}
 			n = 1 + int(msg[at])
 		case fieldRest:
@@ -30,21 +30,21 @@ func AppendExpanded(dst []byte, t Type, msg []byte, at, end int) ([]byte, error)
 			n = int(f - fieldOctets)
 		}
 		if at+n > end {
-			return dst, fmt.Errorf("%w: %s is cut short", ErrRData, t)
+			return dst, fmt.Errorf("%w: %s is truncated", ErrRData, t)
 		}
 		dst, at = append(dst, msg[at:at+n]...), at+n
 	}
 	return append(dst, msg[at:end]...), nil
 }
 
-// AppendExpandedName appends the name at msg[at:], which may be compressed, in
-// wire form, and tells where in msg it ends. Pointers lead back only, so that
-// every message ends (RFC 1035 section 4.1.4: "a prior occurrence").
+// AppendExpandedName appends the decompressed name at msg[at:] and returns the offset of its end in
+// msg. Pointers must point backwards, which prevents loops (RFC 1035 section 4.1.4: "a prior
+// occurrence").
 func AppendExpandedName(dst, msg []byte, at int) (out []byte, end int, err error) {
 	start, limit := len(dst), at
 	for {
 		if at >= len(msg) {
-			return dst, 0, fmt.Errorf("%w: cut short", ErrName)
+			return dst, 0, fmt.Errorf("%w: truncated", ErrName)
 		}
 		n := int(msg[at])
 		switch {
@@ -53,12 +53,12 @@ func AppendExpandedName(dst, msg []byte, at int) (out []byte, end int, err error
 				end = at + 1
 			}
 			if len(dst)-start > MaxName {
-				return dst, 0, fmt.Errorf("%w: longer than %d octets", ErrName, MaxName)
+				return dst, 0, fmt.Errorf("%w: longer than %d bytes", ErrName, MaxName)
 			}
 			return dst, end, nil
 		case n <= MaxLabel:
 			if at+1+n > len(msg) || len(dst)-start+1+n >= MaxName {
-				return dst, 0, fmt.Errorf("%w: cut short, or longer than %d octets", ErrName, MaxName)
+				return dst, 0, fmt.Errorf("%w: truncated, or longer than %d bytes", ErrName, MaxName)
 			}
 			dst = append(dst, msg[at:at+1+n]...)
 			at += 1 + n
@@ -68,7 +68,7 @@ func AppendExpandedName(dst, msg []byte, at int) (out []byte, end int, err error
 				end = at + 2
 			}
 			if to >= limit {
-				return dst, 0, fmt.Errorf("%w: a compression pointer that does not lead back", ErrName)
+				return dst, 0, fmt.Errorf("%w: compression pointer does not point backwards", ErrName)
 			}
 			at, limit = to, to
 		default:

@@ -7,18 +7,18 @@ import (
 	"testing"
 )
 
-// drawn is the address that a client gets of some with weights.
-func drawn(from netip.Addr, weights map[string]int) (least string) {
+// chosenAddress returns the address that a client gets from a pool with weights.
+func chosenAddress(from netip.Addr, weights map[string]int) (chosen string) {
 	lowest := uint64(math.MaxUint64)
 	for a, w := range weights {
 		if lot := ClientOf(from).Lot(SeedOf(netip.MustParseAddr(a)), w); lot < lowest {
-			lowest, least = lot, a
+			lowest, chosen = lot, a
 		}
 	}
-	return least
+	return chosen
 }
 
-// clients are addresses that follow each other, as those of real clients do.
+// clients returns consecutive addresses, like those of real clients.
 func clients(n int) (list []netip.Addr) {
 	for i := range n / 2 {
 		list = append(list, netip.AddrFrom4([4]byte{10, byte(i >> 16), byte(i >> 8), byte(i)}),
@@ -27,9 +27,8 @@ func clients(n int) (list []netip.Addr) {
 	return list
 }
 
-// Each address has as many clients as its weight says, give or take what chance does (four standard
-// deviations).
-func TestSharesGoByWeight(t *testing.T) {
+// The clients of each address are proportional to its weight, within four standard deviations.
+func TestSharesAreProportionalToWeights(t *testing.T) {
 	all := clients(200_000)
 	for _, weights := range []map[string]int{
 		{"192.0.2.10": 9, "192.0.2.11": 1},
@@ -42,48 +41,48 @@ func TestSharesGoByWeight(t *testing.T) {
 			sum += w
 		}
 		for _, from := range all {
-			got[drawn(from, weights)]++
+			got[chosenAddress(from, weights)]++
 		}
 		for a, w := range weights {
 			part := float64(w) / float64(sum)
-			want, chance := part*float64(len(all)), 4*math.Sqrt(part*(1-part)*float64(len(all)))
-			if math.Abs(float64(got[a])-want) > chance {
-				t.Errorf("%v: %s has %d of %d clients, want %.0f, give or take %.0f", weights, a, got[a], len(all), want, chance)
+			want, tolerance := part*float64(len(all)), 4*math.Sqrt(part*(1-part)*float64(len(all)))
+			if math.Abs(float64(got[a])-want) > tolerance {
+				t.Errorf("%v: %s has %d of %d clients, want %.0f ± %.0f", weights, a, got[a], len(all), want, tolerance)
 			}
 		}
 	}
 }
 
-// Who need not go elsewhere stays.
-func TestSharesStay(t *testing.T) {
+// A change of one address only moves clients from or to that address.
+func TestOnlyAffectedClientsMove(t *testing.T) {
 	before := map[string]int{"192.0.2.1": 5, "192.0.2.2": 30, "192.0.2.3": 15}
 	for _, tt := range []struct {
-		rule, of string // whose clients alone may come or go
-		after    map[string]int
+		rule, changed string // only clients of this address may move
+		after         map[string]int
 	}{
-		{"one dies", "192.0.2.2", map[string]int{"192.0.2.1": 5, "192.0.2.3": 15}},
-		{"one comes", "192.0.2.4", map[string]int{"192.0.2.1": 5, "192.0.2.2": 30, "192.0.2.3": 15, "192.0.2.4": 9}},
-		{"one gets more weight", "192.0.2.1", map[string]int{"192.0.2.1": 50, "192.0.2.2": 30, "192.0.2.3": 15}},
-		{"one gets less weight", "192.0.2.2", map[string]int{"192.0.2.1": 5, "192.0.2.2": 3, "192.0.2.3": 15}},
-		{"all weights grow alike", "", map[string]int{"192.0.2.1": 50, "192.0.2.2": 300, "192.0.2.3": 150}},
+		{"an address fails", "192.0.2.2", map[string]int{"192.0.2.1": 5, "192.0.2.3": 15}},
+		{"an address is added", "192.0.2.4", map[string]int{"192.0.2.1": 5, "192.0.2.2": 30, "192.0.2.3": 15, "192.0.2.4": 9}},
+		{"a weight increases", "192.0.2.1", map[string]int{"192.0.2.1": 50, "192.0.2.2": 30, "192.0.2.3": 15}},
+		{"a weight decreases", "192.0.2.2", map[string]int{"192.0.2.1": 5, "192.0.2.2": 3, "192.0.2.3": 15}},
+		{"all weights are scaled", "", map[string]int{"192.0.2.1": 50, "192.0.2.2": 300, "192.0.2.3": 150}},
 	} {
 		moved := 0
 		for _, from := range clients(20_000) {
-			was, is := drawn(from, before), drawn(from, tt.after)
-			if was == is {
+			prev, next := chosenAddress(from, before), chosenAddress(from, tt.after)
+			if prev == next {
 				continue
 			}
-			if moved++; was != tt.of && is != tt.of {
-				t.Errorf("%s: %v went from %s to %s", tt.rule, from, was, is)
+			if moved++; prev != tt.changed && next != tt.changed {
+				t.Errorf("%s: %v moved from %s to %s", tt.rule, from, prev, next)
 			}
 		}
-		if (moved == 0) != (tt.of == "") {
+		if (moved == 0) != (tt.changed == "") {
 			t.Errorf("%s: %d clients moved", tt.rule, moved)
 		}
 	}
 }
 
-// A client is the same in both ways to write an address of IPv4, and in all of an IPv6 /64.
+// IPv4-mapped addresses equal their IPv4 address, and all addresses of an IPv6 /64 are one client.
 func TestClientOf(t *testing.T) {
 	for _, tt := range []struct {
 		a, b string
@@ -100,8 +99,8 @@ func TestClientOf(t *testing.T) {
 	}
 }
 
-// The lots decide what each node answers, so no build may draw others.
-func TestLotsStay(t *testing.T) {
+// Scores determine responses, so they must be equal in all releases.
+func TestScoresAreStable(t *testing.T) {
 	got := ""
 	for _, from := range []string{"192.0.2.1", "198.51.100.200", "2001:db8:1:2::3"} {
 		c := ClientOf(netip.MustParseAddr(from))

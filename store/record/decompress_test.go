@@ -16,13 +16,13 @@ func TestAppendExpanded(t *testing.T) {
 	}{
 		{"RFC 1035 4.1.4: a pointer", TypeNS, 5, 7, "\x01b\x00"},
 		{"a label, then a pointer", TypeCNAME, 7, 11, "\x01c\x01a\x01b\x00"},
-		{"a name as it stands", TypePTR, 0, 5, "\x01a\x01b\x00"},
-		{"a type without names stays as it is", TypeTXT, 5, 7, "\xc0\x02"},
-		{"RFC 1035 4.1.4: pointers lead back", TypeNS, 11, 13, ""},
-		{"octets before the name", TypeMX, 13, 16, ""},
-		{"cut short", TypeNS, 7, 9, ""},
-		{"nothing at all", TypeNS, 7, 7, ""},
-		{"behind the end", TypeNS, 7, 99, ""},
+		{"an uncompressed name", TypePTR, 0, 5, "\x01a\x01b\x00"},
+		{"a type without names is unchanged", TypeTXT, 5, 7, "\xc0\x02"},
+		{"RFC 1035 4.1.4: pointers point backwards", TypeNS, 11, 13, ""},
+		{"bytes before the name", TypeMX, 13, 16, ""},
+		{"truncated", TypeNS, 7, 9, ""},
+		{"empty", TypeNS, 7, 7, ""},
+		{"past the end", TypeNS, 7, 99, ""},
 	} {
 		got, err := AppendExpanded(nil, tt.t, msg, tt.at, tt.end)
 		if (err != nil) != (tt.want == "") || err == nil && string(got) != tt.want {
@@ -31,7 +31,7 @@ func TestAppendExpanded(t *testing.T) {
 	}
 }
 
-// What comes out is a name, and no input takes for ever.
+// The output is a valid name, and no input causes an endless loop.
 func FuzzAppendExpandedName(f *testing.F) {
 	f.Add([]byte("\x01a\x01b\x00\xc0\x02"), 5)
 	f.Fuzz(func(t *testing.T, msg []byte, at int) {

@@ -1,0 +1,188 @@
+package record
+
+import (
+	"encoding/binary"
+	"slices"
+)
+
+// A change with Each combines independent ops on RRsets at the cost of one change: one ID, and one
+// serial and diff per zone. The ops are applied in order, and each succeeds or fails separately.
+// Such a change has no preconditions.
+
+const (
+	// MaxEach is the maximum number of ops in a change with Each.
+	MaxEach = 1024
+	// EachLevel is the feature level that Each requires.
+	EachLevel = version4
+)
+
+// eachMark replaces the number of preconditions in a change with Each. No change has room for that
+// many.
+const eachMark = 1 << 15
+
+// preconditionCount returns the encoded number of preconditions.
+func (c *Change) preconditionCount() uint16 {
+	if c.Each {
+		return eachMark
+	}
+	return uint16(len(c.Pre))
+}
+
+// OpOutcome is the common outcome of consecutive ops in a change with Each.
+type OpOutcome struct {
+	First  int // index of the first op
+	Count  int
+	Status Status
+	Cause  Cause
+	Reason string
+	Coded  string // as in Result
+}
+
+// AddOutcome records the outcome of op i. Ops must be added in order.
+func (res *Result) AddOutcome(i int, e OpOutcome) {
+	if e.Status == OK && e.Reason+e.Coded == "" {
+		return
+	}
+	if n := len(res.Each); n > 0 {
+		last := &res.Each[n-1]
+		if last.First+last.Count == i && last.Status == e.Status && last.Cause == e.Cause && last.Reason == e.Reason && last.Coded == e.Coded {
+			last.Count++
+			return
+		}
+	}
+	e.First, e.Count = i, 1
+	res.Each = append(res.Each, e)
+}
+
+// ForOp returns the result of op i of a change with Each, as if it had been a separate change.
+func (res *Result) ForOp(i int, op *Op) Result {
+	if res.Status == Refused {
+		return *res // the whole change was refused
+	}
+	out := Result{Status: OK, Index: res.Index, Reason: res.Reason, Coded: res.Coded}
+	at, found := slices.BinarySearchFunc(res.Each, i, func(e OpOutcome, i int) int {
+		if i >= e.First && i < e.First+e.Count {
+			return 0
+		}
+		return e.First - i
+	})
+	if found {
+		e := &res.Each[at]
+		out.Status, out.Cause = e.Status, e.Cause
+		if e.Reason+e.Coded != "" || e.Status != OK {
+			out.Reason, out.Coded = e.Reason, e.Coded
+		}
+	}
+	if out.Status != Refused {
+		out.Zones = res.zoneOf(op)
+	}
+	return out
+}
+
+// zoneOf returns the element of res.Zones that op applied to.
+func (res *Result) zoneOf(op *Op) []ZoneSerial {
+	if len(res.Zones) < 2 {
+		return res.Zones
+	}
+	z, ok := ZoneFor(zonesOfOp{op, res.Zones}, op.Owner, op.Type)
+	if !ok {
+		return nil
+	}
+	return res.Zones[z.ID : z.ID+1 : z.ID+1]
+}
+
+// zonesOfOp holds the zones that an op may have applied to. The ID of a zone is its index.
+type zonesOfOp struct {
+	op    *Op
+	zones []ZoneSerial
+}
+
+// ZoneOf returns the closest zone that encloses name.
+func (o zonesOfOp) ZoneOf(name Name) (best Zone, ok bool) {
+	for i, z := range o.zones {
+		if name.In(z.Zone) && (o.op.Zone == "" || o.op.Zone.Equal(z.Zone)) && (!ok || len(z.Zone) > len(best.Apex)) {
+			best, ok = Zone{Apex: z.Zone, ID: uint32(i), Serial: z.Serial}, true
+		}
+	}
+	return best, ok
+}
+
+// outcomeSize is the size of an encoded OpOutcome without its reason, in bytes.
+const outcomeSize = 2 + 2 + 1 + 1 + 2
+
+// Slots returns the number of stored results that res counts as, so that many ops with long reasons
+// use no more memory than separate changes.
+func (res *Result) Slots() uint64 {
+	size := 0
+	for i := range res.Each {
+		size += outcomeSize + len(res.Each[i].Reason) + len(res.Each[i].Coded)
+	}
+	return 1 + uint64(size/MaxReason)
+}
+
+// IsEach reports whether an encoded change has Each. The result is arbitrary for invalid input.
+func IsEach(encoded []byte) bool {
+	_, each := countIndependentOps(encoded)
+	return each
+}
+
+// Outcomes returns the number of outcomes of an encoded change: one per op with Each, otherwise 1.
+func Outcomes(encoded []byte) int {
+	if n, each := countIndependentOps(encoded); each {
+		return n
+	}
+	return 1
+}
+
+func countIndependentOps(encoded []byte) (n int, each bool) {
+	const by = 1 + len(RequestID{}) // offset of the length of the author
+	if Level(encoded) < version4 || len(encoded) <= by || len(encoded) < by+1+int(encoded[by])+4 {
+		return 0, false
+	}
+	counts := encoded[by+1+int(encoded[by]):]
+	return int(binary.BigEndian.Uint16(counts[2:])), binary.BigEndian.Uint16(counts) == eachMark
+}
+
+// MaxResultSize returns the maximum size in bytes of the result of an encoded change.
+func MaxResultSize(encoded []byte) int {
+	size := 1 + 1 + 1 + 8 + 1 + MaxResultZones*(1+MaxName+4) + 2 + MaxReason
+	if IsEach(encoded) {
+		size += 2 + min(len(encoded)/minOpSize, MaxEach)*(outcomeSize+MaxReason)
+	}
+	return size
+}
+
+func appendOutcomes(dst []byte, list []OpOutcome, coded bool) []byte {
+	if len(list) == 0 {
+		return dst
+	}
+	dst = binary.BigEndian.AppendUint16(dst, uint16(len(list)))
+	for i := range list {
+		e := &list[i]
+		dst = binary.BigEndian.AppendUint16(dst, uint16(e.First))
+		dst = binary.BigEndian.AppendUint16(dst, uint16(e.Count))
+		dst = append(dst, byte(e.Status), byte(e.Cause))
+		dst = appendReason(dst, e.Reason, e.Coded, coded)
+	}
+	return dst
+}
+
+// outcomes reads a nonempty list written by appendOutcomes.
+func (r *reader) outcomes(coded bool) []OpOutcome {
+	n := int(r.u16())
+	if n == 0 || n > min(MaxEach, len(r.b)/outcomeSize) {
+		r.fail("invalid number of op outcomes")
+		return nil
+	}
+	out := make([]OpOutcome, 0, n)
+	for next := 0; n > 0 && r.err == nil; n-- {
+		e := OpOutcome{First: int(r.u16()), Count: int(r.u16()), Status: Status(r.u8()), Cause: Cause(r.u8())}
+		if e.First < next || e.Count == 0 || e.First+e.Count > MaxEach || e.Status == 0 || e.Status >= statuses || e.Cause >= causes {
+			r.fail("invalid op outcome")
+		}
+		e.Reason, e.Coded = r.reason(coded)
+		next = e.First + e.Count
+		out = append(out, e)
+	}
+	return out
+}

@@ -1,0 +1,119 @@
+package record
+
+import (
+	"slices"
+	"strings"
+)
+
+// The clients of a view see the default RRsets of a name, overridden by those of the view. The
+// functions in this file take RRsets as users write them: a POOL or an ALIAS represents its
+// generated addresses.
+
+// SplitVariant splits a PowerDNS zone variant such as example.org..office into zone and variant.
+// variant is empty for a plain zone.
+func SplitVariant(id string) (zone, variant string) {
+	i := strings.LastIndex(id, "..")
+	if i < 0 || i+2 == len(id) || strings.Contains(id[i+2:], ".") {
+		return id, ""
+	}
+	if escapes := i - len(strings.TrimRight(id[:i], `\`)); escapes%2 == 1 { // \. is part of a label
+		return id, ""
+	}
+	return id[:i+1], id[i+2:]
+}
+
+// RRsetsInView returns the RRsets that clients of a view get at a name, given its default RRsets
+// and the rdata of its VIEW records. RRsets of the view have no Owner.
+func RRsetsInView(view string, defaults []RRset, viewRecords [][]byte) []RRset {
+	var types []Type
+	var sets []RRset
+	for _, d := range viewRecords {
+		v, ok := SplitInView(d)
+		if !ok || v.View != view {
+			continue
+		}
+		if !slices.Contains(types, v.Type) {
+			if types = append(types, v.Type); v.Type != Nothing {
+				sets = append(sets, RRset{Type: v.Type, TTL: v.TTL})
+			}
+		}
+		if v.Type != Nothing {
+			last := &sets[len(sets)-1] // records are grouped by type
+			last.Data = append(last.Data, v.RData)
+		}
+	}
+	if len(types) == 0 {
+		return defaults
+	}
+	for i := range defaults {
+		if !overridden(types, defaults[i].Type) {
+			sets = append(sets, defaults[i])
+		}
+	}
+	slices.SortStableFunc(sets, func(a, b RRset) int { return int(a.Type) - int(b.Type) })
+	return sets
+}
+
+// ViewOverrides returns the rdata of the fewest VIEW records that give clients of a view the RRsets
+// want at a name. RRsets that equal the defaults need none. unsupported lists the RRsets that a
+// view cannot have.
+func ViewOverrides(view string, defaults, want []RRset) (viewRecords [][]byte, unsupported []RRset) {
+	var differing []RRset
+	var types []Type
+	for i := range want {
+		if j := indexOfType(defaults, want[i].Type); j < 0 || !defaults[j].sameData(&want[i]) {
+			differing, types = append(differing, want[i]), append(types, want[i].Type)
+		}
+	}
+	for i := range defaults {
+		t := defaults[i].Type
+		if wanted := indexOfType(want, t) >= 0; t != TypeSOA && !slices.Contains(types, t) && wanted == overridden(types, t) {
+			differing = want // hide all defaults and list everything
+			viewRecords = append(viewRecords, (&InView{View: view, Type: Nothing}).RDataOf())
+			break
+		}
+	}
+	for _, set := range differing {
+		switch {
+		case sameInAllViews(set.Type) && !slices.Contains(types, set.Type):
+			continue
+		case CheckViewType(set.Type) != nil:
+			unsupported = append(unsupported, set)
+			continue
+		}
+		for _, d := range set.Data {
+			viewRecords = append(viewRecords, (&InView{View: view, Type: set.Type, TTL: set.TTL, RData: d}).RDataOf())
+		}
+	}
+	return SortRData(TypeView, viewRecords), unsupported
+}
+
+// indexOfType returns the index of the RRset of type t, or -1.
+func indexOfType(sets []RRset, t Type) int {
+	return slices.IndexFunc(sets, func(s RRset) bool { return s.Type == t })
+}
+
+// sameData reports whether two RRsets of one type have the same TTL and records.
+func (s *RRset) sameData(other *RRset) bool {
+	return s.TTL == other.TTL && slices.EqualFunc(SortRData(s.Type, s.Data), SortRData(s.Type, other.Data), func(a, b []byte) bool { return EqualRData(s.Type, a, b) })
+}
+
+// overridden is like HiddenInView for types as users write them.
+func overridden(viewTypes []Type, t Type) bool {
+	for _, served := range servedTypes(t) {
+		if sameInAllViews(served) || !slices.ContainsFunc(viewTypes, func(o Type) bool {
+			return served == TypeCNAME && o != Nothing || slices.ContainsFunc(servedTypes(o), func(o Type) bool { return hides(o, served) })
+		}) {
+			return false
+		}
+	}
+	return true
+}
+
+// servedTypes returns the types that responses contain for records written with type t.
+func servedTypes(t Type) []Type {
+	if t.IsAddressSource() {
+		return []Type{TypeA, TypeAAAA}
+	}
+	return []Type{t}
+}
