@@ -1,11 +1,9 @@
-// Package backup is the form of a backup: the checkpoint of a store in one file,
-// with a description before it and a checksum behind it.
+// Package backup reads and writes backup files. A backup holds the checkpoint of a store:
 //
-//	"eider-backup 1\n", a line of JSON (Header), the store's file (Header.Size octets), SHA-256 of all before it
+//	"eider-backup 1\n", a line of JSON (Header), the store file (Header.Size bytes), SHA-256 of all preceding bytes
 //
-// It owns that form and promises that what Open gives was verified wholly: the checksum, the pages and values of
-// the store's file, and that it is what the description says. It must never know where a backup comes from, or
-// how one is brought back.
+// Open verifies a backup completely: its checksums, the pages and values of the store file, and
+// that these match the header. Scheduling and restoring backups is left to callers.
 package backup
 
 import (
@@ -28,32 +26,32 @@ import (
 
 const (
 	magic = "eider-backup 1\n"
-	// maxHeader is the longest line of JSON, in octets.
+	// maxHeader is the maximum length of the JSON line in bytes.
 	maxHeader = 64 << 10
-	// maxSize is the largest store in a backup: what a node maps at once.
+	// maxSize is the maximum size of the store file, which a node must map at once.
 	maxSize = 1 << 40
 )
 
-// ErrDamaged is wrapped by every error about a file that is not what was written.
-var ErrDamaged = errors.New("it is no whole backup")
+// ErrDamaged is wrapped by all errors about an invalid backup file.
+var ErrDamaged = errors.New("damaged or incomplete backup")
 
 // Header describes a backup.
 type Header struct {
 	Cluster   string    `json:"cluster"`    // name
 	ClusterID string    `json:"cluster_id"` // hexadecimal
-	Node      string    `json:"node"`       // that made it
-	Version   string    `json:"version"`    // of the build
+	Node      string    `json:"node"`       // the node that created it
+	Version   string    `json:"version"`    // the release that created it
 	Made      time.Time `json:"made"`
-	Index     uint64    `json:"index"` // of the last entry in it
+	Index     uint64    `json:"index"` // index of the last log entry
 	Term      uint64    `json:"term"`
 	Zones     int       `json:"zones"`
-	Keys      uint64    `json:"keys"` // of the store: records, settings and all else; TSIG keys are some of them
-	Size      int64     `json:"size"` // of the store's file, octets
+	Keys      uint64    `json:"keys"` // number of keys in the store: records, settings and everything else
+	Size      int64     `json:"size"` // size of the store file in bytes
 	SHA256    string    `json:"sha256"`
 }
 
-// Write writes the checkpoint of st, which should have been folded just now, to w, after it was verified. h says where it comes from; the rest of it
-// is filled in.
+// Write verifies the checkpoint of st and writes it to w as a backup. The caller should fold st
+// first. h describes the origin; Write returns it with the other fields filled in.
 func Write(st *store.Store, h Header, w io.Writer) (Header, error) {
 	file, err := st.Snapshot()
 	if err != nil {
@@ -61,7 +59,7 @@ func Write(st *store.Store, h Header, w io.Writer) (Header, error) {
 	}
 	defer file.Close()
 	if _, h.Zones, err = store.Examine(file.Name()); err != nil {
-		return h, fmt.Errorf("the store is not fit to be backed up: %w", err)
+		return h, fmt.Errorf("verify the store before the backup: %w", err)
 	}
 	sum := sha256.New()
 	if _, err := io.Copy(sum, file); err != nil {
@@ -87,15 +85,15 @@ func Write(st *store.Store, h Header, w io.Writer) (Header, error) {
 	return h, err
 }
 
-// File is a backup that was verified.
+// File is a verified backup.
 type File struct {
 	Header
-	Store *store.Store // loaded, of a copy; only to be read
+	Store *store.Store // a loaded copy; read-only
 	dir   string
 }
 
-// Open verifies the backup at path, whole, and opens a copy of the store in it, within dir (empty: where
-// temporary files go). Close removes the copy.
+// Open verifies the backup at path and opens a copy of its store in dir, or in the default
+// directory for temporary files if dir is empty. Close removes the copy.
 func Open(path, dir string) (f *File, err error) {
 	in, err := os.Open(path)
 	if err != nil {
@@ -103,7 +101,7 @@ func Open(path, dir string) (f *File, err error) {
 	}
 	defer in.Close()
 	if info, err := in.Stat(); err == nil && info.IsDir() {
-		return nil, fmt.Errorf("%s is a folder, and no backup; if it is a copy of a data folder, a node can go on from it: eider cluster recover %s", path, path)
+		return nil, fmt.Errorf("%s is a directory, not a backup; if it is a copy of a data directory, use: eider cluster recover %s", path, path)
 	}
 	f = &File{}
 	if f.dir, err = os.MkdirTemp(dir, "eider-backup-"); err != nil {
@@ -124,7 +122,7 @@ func Open(path, dir string) (f *File, err error) {
 		return f, fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	if meta.Index != f.Index || meta.Term != f.Term || meta.Entries != f.Keys || zones != f.Zones {
-		return f, fmt.Errorf("%w: it says it holds %d entries and %d zones at index %d, and holds %d and %d at %d", ErrDamaged, f.Keys, f.Zones, f.Index, meta.Entries, zones, meta.Index)
+		return f, fmt.Errorf("%w: the header declares %d entries and %d zones at index %d, but the store has %d and %d at %d", ErrDamaged, f.Keys, f.Zones, f.Index, meta.Entries, zones, meta.Index)
 	}
 	if f.Store, err = store.Open(copied, store.Options{NoSync: true}); err != nil {
 		return f, err
@@ -141,7 +139,7 @@ func (f *File) Close() error {
 	return errors.Join(err, os.RemoveAll(f.dir))
 }
 
-// extract copies the store's file out of a backup, and verifies both checksums.
+// extract copies the store file out of a backup and verifies both checksums.
 func extract(in io.Reader, to string) (h Header, err error) {
 	all := sha256.New()
 	r := bufio.NewReaderSize(in, 1<<20)
@@ -154,10 +152,10 @@ func extract(in io.Reader, to string) (h Header, err error) {
 		return h, err
 	}
 	if err := json.Unmarshal(line, &h); err != nil {
-		return h, fmt.Errorf("%w: its description: %w", ErrDamaged, err)
+		return h, fmt.Errorf("%w: invalid header: %w", ErrDamaged, err)
 	}
 	if h.Size <= 0 || h.Size > maxSize {
-		return h, fmt.Errorf("%w: it says its store has %d octets", ErrDamaged, h.Size)
+		return h, fmt.Errorf("%w: the header declares a store of %d bytes", ErrDamaged, h.Size)
 	}
 	all.Write(head)
 	all.Write(line)
@@ -184,7 +182,7 @@ func readLine(r *bufio.Reader) ([]byte, error) {
 		}
 		line = append(line, c)
 	}
-	return nil, fmt.Errorf("%w: its description does not end", ErrDamaged)
+	return nil, fmt.Errorf("%w: its header is truncated or too long", ErrDamaged)
 }
 
 func copyBody(r io.Reader, to string, h Header, all hash.Hash) error {
@@ -194,12 +192,12 @@ func copyBody(r io.Reader, to string, h Header, all hash.Hash) error {
 	}
 	sum := sha256.New()
 	_, err = io.CopyN(io.MultiWriter(out, all, sum), r, h.Size)
-	if closing := out.Close(); err == nil {
-		err = closing
+	if closeErr := out.Close(); err == nil {
+		err = closeErr
 	}
 	switch {
 	case errors.Is(err, io.EOF):
-		return fmt.Errorf("%w: it is cut short", ErrDamaged)
+		return fmt.Errorf("%w: it is truncated", ErrDamaged)
 	case err != nil:
 		return err
 	case hex.EncodeToString(sum.Sum(nil)) != h.SHA256:

@@ -17,7 +17,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// What is read back is what was there; whatever octet is damaged, and wherever it is cut, it is refused whole.
+// A backup reads back unchanged, and is refused if any byte is damaged or it is truncated.
 func TestBackup(t *testing.T) {
 	s := storetest.Open(t)
 	s.LoadText("example.org. 300 IN SOA ns.example.org. h.example.org. 7 1 1 1 1\nexample.org. 300 IN NS ns.example.org.\nns.example.org. 300 IN A 192.0.2.1\n")
@@ -40,32 +40,32 @@ func TestBackup(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	have, want := f.Store.View(), s.View()
-	if f.Header != wrote || have.Digest() != want.Digest() {
-		t.Errorf("%+v came back as %+v", wrote, f.Header)
+	got, want := f.Store.View(), s.View()
+	if f.Header != wrote || got.Digest() != want.Digest() {
+		t.Errorf("%+v was read as %+v", wrote, f.Header)
 	}
-	have.Close()
+	got.Close()
 	want.Close()
 	if err := f.Close(); err != nil {
 		t.Error(err)
 	}
-	whole := b.Bytes()
-	for at := 0; at < len(whole); at += 97 {
-		bad := bytes.Clone(whole)
+	intact := b.Bytes()
+	for at := 0; at < len(intact); at += 97 {
+		bad := bytes.Clone(intact)
 		bad[at] ^= 1
 		if _, err := open(bad); !errors.Is(err, backup.ErrDamaged) {
-			t.Errorf("octet %d damaged: %v", at, err)
+			t.Errorf("byte %d damaged: %v", at, err)
 		}
 	}
-	for _, n := range []int{0, 3, 20, len(whole) / 2, len(whole) - 1} {
-		if _, err := open(whole[:n]); !errors.Is(err, backup.ErrDamaged) {
-			t.Errorf("cut at %d: %v", n, err)
+	for _, n := range []int{0, 3, 20, len(intact) / 2, len(intact) - 1} {
+		if _, err := open(intact[:n]); !errors.Is(err, backup.ErrDamaged) {
+			t.Errorf("truncated at %d: %v", n, err)
 		}
 	}
-	if _, err := open(append(bytes.Clone(whole), 'x')); !errors.Is(err, backup.ErrDamaged) {
-		t.Errorf("with an octet more: %v", err)
+	if _, err := open(append(bytes.Clone(intact), 'x')); !errors.Is(err, backup.ErrDamaged) {
+		t.Errorf("trailing byte: %v", err)
 	}
 	if _, err := backup.Open(t.TempDir(), ""); err == nil || !strings.Contains(err.Error(), "eider cluster recover") {
-		t.Errorf("a folder: %v", err)
+		t.Errorf("a directory: %v", err)
 	}
 }

@@ -1,11 +1,12 @@
-// Package boltfile reads a bbolt file without bbolt, to find out whether bbolt may
-// open it, and writes a new one whose keys come in order (Writer).
+// Package boltfile verifies and writes bbolt files without using bbolt.
 //
-// On damage bbolt panics, in places in a goroutine of its own, follows pages in circles, or touches
-// what is beyond the end of the file, which ends the process. This reader takes octets by plain
-// reads, checks every length before it uses it, and visits a page once at the most, so any file
-// gives an error or its content, in time and memory bounded by its size. It knows the format (bbolt
-// v1.5.0, whose version is pinned) and must never know what keys and values mean.
+// On a damaged file, bbolt may panic (sometimes in its own goroutine), loop over pages forever, or
+// access memory past the end of the file, which kills the process. Walk uses plain reads, checks
+// every length, and visits each page at most once. For any file it returns the content or an error,
+// in time and memory bounded by the file size. Writer creates a new file from sorted keys.
+//
+// The package implements the format of bbolt v1.5.0, whose version is pinned. It does not interpret
+// keys and values.
 package boltfile
 
 import (
@@ -21,20 +22,20 @@ import (
 	"github.com/eider-dns/eider/store/disk"
 )
 
-// Errors that callers branch on.
+// Errors of Walk.
 var (
-	// ErrDamaged: the file is not what bbolt wrote.
+	// ErrDamaged means that the file is not a valid bbolt file.
 	ErrDamaged = errors.New("it is damaged")
-	// ErrLocked: a process has it open, so it changes while it is read.
+	// ErrLocked means that a process has the file open and may change it.
 	ErrLocked = errors.New("it is in use by another process")
 )
 
-// The format: internal/common of bbolt v1.5.0.
+// The file format, from internal/common of bbolt v1.5.0.
 const (
 	magic         = 0xED0CDAED
 	version       = 2
 	pageHeader    = 16 // id u64, flags u16, count u16, overflow u32
-	element       = 16 // branch: position u32, key u32, child u64; leaf: flags, position, key, value, u32 each
+	elementSize   = 16 // branch: position u32, key u32, child u64; leaf: flags, position, key, value, u32 each
 	metaLength    = pageHeader + 64
 	flagBranch    = 0x01
 	flagLeaf      = 0x02
@@ -42,44 +43,45 @@ const (
 	leafBucket    = 0x01 // flag of a leaf element whose value is a bucket
 	bucketHeader  = 16   // root u64, sequence u64; root 0: the page follows in the value
 	noFreelist    = ^uint64(0)
-	manyFree      = 0xFFFF // as count of a freelist page: the count is its first id
+	manyFree      = 0xFFFF // in the count of a freelist page: the real count precedes the IDs
 	minPage       = 512
 	maxPage       = 64 << 10
 	firstDataPage = 2
-	// maxDepth bounds pages within pages. Two children each would fill a file of 2^40 pages before.
+	// maxDepth limits the depth of the tree. Even a binary tree of this depth has 2^40 pages.
 	maxDepth = 40
-	// maxSpan is the largest page with its overflow, in octets: larger than any value stored here.
+	// maxSpan is the maximum size of a page with its overflow in bytes. It exceeds any stored
+	// value.
 	maxSpan = 256 << 20
 )
 
-// Info is what the newest meta page says.
+// Info describes a file according to its newest meta page.
 type Info struct {
 	PageSize int
-	Pages    uint64 // in use, with those of the free list
+	Pages    uint64 // total, including free pages
 	TxID     uint64
-	Free     uint64 // pages in the free list; 0 if none is kept in the file
-	OneMeta  bool   // one of its two meta pages is damaged: the last transaction may be lost
+	Free     uint64 // pages in the free list; 0 if the file stores no free list
+	OneMeta  bool   // one of the two meta pages is damaged, so the last transaction may be lost
 }
 
-// file is one walk.
-type file struct {
+// walker holds the state of one Walk.
+type walker struct {
 	Info
 	r       io.ReaderAt
 	size    uint64
-	visited []uint64 // bits
+	visited []uint64 // bitmap of pages
 	fn      Func
-	path    []byte // names of the bucket, each behind a /
+	path    []byte // path of the current bucket, as passed to fn
 }
 
-// Func gets every key of every bucket in order. bucket is the names from the root, with
-// a / before each. The slices are good until it returns.
+// Func is called for every key of every bucket, in order. bucket is the path from the root, with a
+// / before each name. The slices are only valid during the call.
 type Func func(bucket, key, value []byte) error
 
-// Walk reads the file at path whole and calls fn for each key. It holds the lock bbolt takes, and
-// gives ErrLocked if another does. An error of fn ends the walk and is returned as it is.
+// Walk reads the whole file at path and calls fn for each key. It takes bbolt's file lock, and
+// returns ErrLocked if that is held. An error from fn stops the walk and is returned unchanged.
 func Walk(path string, fn Func) (Info, error) { return WalkOn(disk.System{}, path, fn) }
 
-// WalkOn is Walk of a file on another disk.
+// WalkOn is like Walk, but opens the file on d.
 func WalkOn(d disk.Disk, path string, fn Func) (Info, error) {
 	f, err := d.OpenFile(path, os.O_RDONLY, 0)
 	if err != nil {
@@ -91,12 +93,12 @@ func WalkOn(d disk.Disk, path string, fn Func) (Info, error) {
 		return Info{}, err
 	}
 	if !info.Mode().IsRegular() {
-		return Info{}, fmt.Errorf("%w: it is no regular file", ErrDamaged)
+		return Info{}, fmt.Errorf("%w: it is not a regular file", ErrDamaged)
 	}
 	if err := lock(disk.Of(f)); err != nil {
 		return Info{}, err
 	}
-	w := &file{r: f, size: uint64(info.Size()), fn: fn}
+	w := &walker{r: f, size: uint64(info.Size()), fn: fn}
 	if err := w.walk(); err != nil {
 		if errors.Is(err, syscall.EIO) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 			err = fmt.Errorf("%w: %w", ErrDamaged, err)
@@ -106,15 +108,15 @@ func WalkOn(d disk.Disk, path string, fn Func) (Info, error) {
 	return w.Info, nil
 }
 
-// Begins is ErrDamaged if a file has no meta page a transaction could begin with: bbolt would panic
-// in DB.Begin and keep a lock of its own for ever. What it cannot look at, a file that was closed,
-// it does not judge.
-func Begins(f *os.File) error {
+// CheckMeta returns ErrDamaged if f has no valid meta page. In that case bbolt's DB.Begin would
+// panic and never release its lock. CheckMeta returns nil if it cannot examine f, for example
+// because f is closed.
+func CheckMeta(f *os.File) error {
 	info, err := f.Stat()
 	if err != nil {
 		return nil //nolint:nilerr // as above
 	}
-	_, _, err = (&file{r: f, size: uint64(info.Size())}).meta()
+	_, _, err = (&walker{r: f, size: uint64(info.Size())}).readMeta()
 	if errors.Is(err, syscall.EIO) {
 		err = fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
@@ -128,30 +130,30 @@ func damaged(page uint64, format string, args ...any) error {
 	return fmt.Errorf("%w: page %d %s", ErrDamaged, page, fmt.Sprintf(format, args...))
 }
 
-func (w *file) walk() error {
-	root, freelist, err := w.meta()
+func (w *walker) walk() error {
+	root, freelist, err := w.readMeta()
 	if err != nil {
 		return err
 	}
 	w.visited = make([]uint64, w.Pages/64+1)
-	if err := w.tree(root, nil, nil, 0); err != nil {
+	if err := w.walkTree(root, nil, nil, 0); err != nil {
 		return err
 	}
 	if freelist != noFreelist {
-		return w.freelist(freelist)
+		return w.checkFreelist(freelist)
 	}
 	return nil
 }
 
-// meta finds the newest good meta page. Where the second is depends on the page size, which the
-// first says.
-func (w *file) meta() (root, freelist uint64, err error) {
-	places := []int64{0}
+// readMeta finds the newest valid meta page. The offset of the second one depends on the page size,
+// and the first may be damaged, so it tries all sizes.
+func (w *walker) readMeta() (root, freelist uint64, err error) {
+	offsets := []int64{0}
 	for size := int64(minPage); size <= maxPage; size *= 2 {
-		places = append(places, size)
+		offsets = append(offsets, size)
 	}
 	found := 0
-	for _, at := range places {
+	for _, at := range offsets {
 		m := make([]byte, metaLength)
 		if _, err := w.r.ReadAt(m, at); err != nil {
 			if errors.Is(err, io.EOF) {
@@ -174,17 +176,17 @@ func (w *file) meta() (root, freelist uint64, err error) {
 		}
 	}
 	if found == 0 {
-		return 0, 0, fmt.Errorf("%w: neither of its meta pages is whole", ErrDamaged)
+		return 0, 0, fmt.Errorf("%w: neither of its meta pages is valid", ErrDamaged)
 	}
 	w.OneMeta = found == 1
 	if w.Pages > w.size/uint64(w.PageSize) {
-		return 0, 0, fmt.Errorf("%w: it has %d octets and must have %d pages of %d", ErrDamaged, w.size, w.Pages, w.PageSize)
+		return 0, 0, fmt.Errorf("%w: it has %d bytes, but needs %d pages of %d", ErrDamaged, w.size, w.Pages, w.PageSize)
 	}
 	return root, freelist, nil
 }
 
-// page reads one page with its overflow, and marks all of it as visited.
-func (w *file) page(id uint64) ([]byte, error) {
+// readPage reads a page with its overflow pages and marks them as visited.
+func (w *walker) readPage(id uint64) ([]byte, error) {
 	if id < firstDataPage || id >= w.Pages {
 		return nil, damaged(id, "is beyond the %d in use", w.Pages)
 	}
@@ -193,12 +195,12 @@ func (w *file) page(id uint64) ([]byte, error) {
 	if _, err := w.r.ReadAt(p, at); err != nil {
 		return nil, err
 	}
-	if has := binary.LittleEndian.Uint64(p); has != id {
-		return nil, damaged(id, "says it is page %d", has)
+	if storedID := binary.LittleEndian.Uint64(p); storedID != id {
+		return nil, damaged(id, "has the ID %d", storedID)
 	}
 	span := uint64(binary.LittleEndian.Uint32(p[12:])) + 1
 	if span > w.Pages-id || span*uint64(w.PageSize) > maxSpan {
-		return nil, damaged(id, "says it is %d pages long", span)
+		return nil, damaged(id, "has an invalid length of %d pages", span)
 	}
 	for i := id; i < id+span; i++ {
 		if w.visited[i/64]>>(i%64)&1 != 0 {
@@ -207,55 +209,56 @@ func (w *file) page(id uint64) ([]byte, error) {
 		w.visited[i/64] |= 1 << (i % 64)
 	}
 	if span > 1 {
-		more := make([]byte, span*uint64(w.PageSize))
-		if _, err := w.r.ReadAt(more, at); err != nil {
+		full := make([]byte, span*uint64(w.PageSize))
+		if _, err := w.r.ReadAt(full, at); err != nil {
 			return nil, err
 		}
-		p = more
+		p = full
 	}
 	return p, nil
 }
 
-// tree walks the pages of a bucket below id, whose keys are from low on and below high (nil: any).
-func (w *file) tree(id uint64, low, high []byte, depth int) error {
+// walkTree walks the subtree at page id, whose keys must be in [low, high). nil means unbounded.
+func (w *walker) walkTree(id uint64, low, high []byte, depth int) error {
 	if depth > maxDepth {
 		return damaged(id, "is more than %d deep", maxDepth)
 	}
-	p, err := w.page(id)
+	p, err := w.readPage(id)
 	if err != nil {
 		return err
 	}
-	return w.content(id, p, low, high, depth)
+	return w.walkPage(id, p, low, high, depth)
 }
 
-func (w *file) content(id uint64, p, low, high []byte, depth int) error {
+func (w *walker) walkPage(id uint64, p, low, high []byte, depth int) error {
 	flags, count := binary.LittleEndian.Uint16(p[8:]), int(binary.LittleEndian.Uint16(p[10:]))
-	if (flags != flagBranch && flags != flagLeaf) || pageHeader+count*element > len(p) {
+	if (flags != flagBranch && flags != flagLeaf) || pageHeader+count*elementSize > len(p) {
 		return damaged(id, "has the kind %#x and %d elements", flags, count)
 	}
 	if flags == flagBranch {
 		if count == 0 {
-			return damaged(id, "leads nowhere")
+			return damaged(id, "is a branch without children")
 		}
-		return w.branch(id, p, count, low, high, depth)
+		return w.walkBranch(id, p, count, low, high, depth)
 	}
-	return w.leaf(id, p, count, low, high, depth)
+	return w.walkLeaf(id, p, count, low, high, depth)
 }
 
-// ordered checks a key against the one before it in its page, or against the least it may be.
-func ordered(id uint64, i int, key, before, high []byte) error {
-	switch c := bytes.Compare(before, key); {
-	case i > 0 && c >= 0, i == 0 && before != nil && c > 0:
+// checkOrder checks the i-th key of a page against high and prev, which is the previous key or the
+// lower bound of the page.
+func checkOrder(id uint64, i int, key, prev, high []byte) error {
+	switch c := bytes.Compare(prev, key); {
+	case i > 0 && c >= 0, i == 0 && prev != nil && c > 0:
 		return damaged(id, "has keys out of order")
 	case high != nil && bytes.Compare(key, high) >= 0:
-		return damaged(id, "has keys that belong behind it")
+		return damaged(id, "has keys above its upper bound")
 	}
 	return nil
 }
 
-func (w *file) branch(id uint64, p []byte, count int, low, high []byte, depth int) error {
+func (w *walker) walkBranch(id uint64, p []byte, count int, low, high []byte, depth int) error {
 	key := func(i int) []byte {
-		at := pageHeader + i*element
+		at := pageHeader + i*elementSize
 		from := uint64(at) + uint64(binary.LittleEndian.Uint32(p[at:]))
 		to := from + uint64(binary.LittleEndian.Uint32(p[at+4:]))
 		if to > uint64(len(p)) {
@@ -263,34 +266,34 @@ func (w *file) branch(id uint64, p []byte, count int, low, high []byte, depth in
 		}
 		return p[from:to:to]
 	}
-	before := low
+	prev := low
 	for i := range count {
 		k := key(i)
 		if k == nil {
 			return damaged(id, "has keys beyond its end")
 		}
-		if err := ordered(id, i, k, before, high); err != nil {
+		if err := checkOrder(id, i, k, prev, high); err != nil {
 			return err
 		}
-		before = k
+		prev = k
 	}
 	for i := range count {
 		next := high
 		if i+1 < count {
 			next = key(i + 1)
 		}
-		if err := w.tree(binary.LittleEndian.Uint64(p[pageHeader+i*element+8:]), key(i), next, depth+1); err != nil {
+		if err := w.walkTree(binary.LittleEndian.Uint64(p[pageHeader+i*elementSize+8:]), key(i), next, depth+1); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (w *file) leaf(id uint64, p []byte, count int, low, high []byte, depth int) error {
-	before := low
+func (w *walker) walkLeaf(id uint64, p []byte, count int, low, high []byte, depth int) error {
+	prev := low
 	for i := range count {
-		at := pageHeader + i*element
-		e := p[at : at+element]
+		at := pageHeader + i*elementSize
+		e := p[at : at+elementSize]
 		from := uint64(at) + uint64(binary.LittleEndian.Uint32(e[4:]))
 		mid := from + uint64(binary.LittleEndian.Uint32(e[8:]))
 		to := mid + uint64(binary.LittleEndian.Uint32(e[12:]))
@@ -298,17 +301,17 @@ func (w *file) leaf(id uint64, p []byte, count int, low, high []byte, depth int)
 			return damaged(id, "has values beyond its end")
 		}
 		key, val := p[from:mid:mid], p[mid:to:to]
-		if err := ordered(id, i, key, before, high); err != nil {
+		if err := checkOrder(id, i, key, prev, high); err != nil {
 			return err
 		}
-		before = key
+		prev = key
 		switch binary.LittleEndian.Uint32(e) {
 		case 0:
 			if err := w.fn(w.path, key, val); err != nil {
 				return err
 			}
 		case leafBucket:
-			if err := w.bucket(id, key, val, depth+1); err != nil {
+			if err := w.walkBucket(id, key, val, depth+1); err != nil {
 				return err
 			}
 		default:
@@ -318,27 +321,27 @@ func (w *file) leaf(id uint64, p []byte, count int, low, high []byte, depth int)
 	return nil
 }
 
-func (w *file) bucket(id uint64, name, val []byte, depth int) error {
+func (w *walker) walkBucket(id uint64, name, val []byte, depth int) error {
 	if len(val) < bucketHeader || depth > maxDepth {
-		return damaged(id, "has a bucket cut short or too deep")
+		return damaged(id, "has a bucket that is truncated or nested too deeply")
 	}
 	length := len(w.path)
 	w.path = append(append(w.path, '/'), name...)
 	defer func() { w.path = w.path[:length] }()
 	root := binary.LittleEndian.Uint64(val)
 	if root != 0 {
-		return w.tree(root, nil, nil, depth)
+		return w.walkTree(root, nil, nil, depth)
 	}
 	inline := val[bucketHeader:]
 	if len(inline) < pageHeader || binary.LittleEndian.Uint16(inline[8:]) != flagLeaf {
-		return damaged(id, "has a bucket within it that is no leaf")
+		return damaged(id, "has an inline bucket that is not a leaf")
 	}
-	return w.content(id, inline, nil, nil, depth)
+	return w.walkPage(id, inline, nil, nil, depth)
 }
 
-// freelist checks that no page is free and in use: bbolt would write over it.
-func (w *file) freelist(id uint64) error {
-	p, err := w.page(id)
+// checkFreelist checks that no page is both free and in use, since bbolt would overwrite it.
+func (w *walker) checkFreelist(id uint64) error {
+	p, err := w.readPage(id)
 	if err != nil {
 		return err
 	}
@@ -349,7 +352,7 @@ func (w *file) freelist(id uint64) error {
 	count := uint64(binary.LittleEndian.Uint16(p[10:]))
 	if count == manyFree {
 		if len(ids) < 8 {
-			return damaged(id, "has a free list cut short")
+			return damaged(id, "has a truncated free list")
 		}
 		count, ids = binary.LittleEndian.Uint64(ids), ids[8:]
 	}

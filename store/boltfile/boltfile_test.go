@@ -14,8 +14,9 @@ import (
 	"github.com/eider-dns/eider/store/boltfile"
 )
 
-// made is a file of several levels, with large values, an inline bucket, a nested one, and free pages.
-func made(t testing.TB, o *bbolt.Options) (path string, keys int) {
+// createFile creates a file with several levels, large values, an inline bucket, a nested bucket
+// and free pages.
+func createFile(t testing.TB, o *bbolt.Options) (path string, keys int) {
 	t.Helper()
 	path = filepath.Join(t.TempDir(), "f")
 	db, err := bbolt.Open(path, 0o600, o)
@@ -67,10 +68,10 @@ func must(t testing.TB, err error) {
 	}
 }
 
-// It finds what bbolt finds, in the same order.
+// Walk finds the same keys and values as bbolt.
 func TestWalkReadsWhatBboltWrote(t *testing.T) {
 	for _, o := range []*bbolt.Options{{NoSync: true}, {NoSync: true, NoFreelistSync: true}, {NoSync: true, PageSize: 16384}} {
-		path, keys := made(t, o)
+		path, keys := createFile(t, o)
 		got := map[string]string{}
 		info, err := boltfile.Walk(path, func(bucket, key, value []byte) error {
 			got[string(bucket)+" "+string(key)] = string(value)
@@ -91,22 +92,22 @@ func TestWalkReadsWhatBboltWrote(t *testing.T) {
 			})
 		}))
 		if _, err := boltfile.Walk(path, nil); !errors.Is(err, boltfile.ErrLocked) {
-			t.Errorf("of a file that is open: %v", err)
+			t.Errorf("open file: %v", err)
 		}
 		must(t, db.Close())
 	}
 }
 
-// Any damage gives an error, or keys that are all there; never a panic, and no walk without end.
+// Damage never causes a panic, an endless walk or additional keys.
 func TestWalkSurvivesDamage(t *testing.T) {
-	path, keys := made(t, &bbolt.Options{NoSync: true})
-	whole, err := os.ReadFile(path)
+	path, keys := createFile(t, &bbolt.Options{NoSync: true})
+	intact, err := os.ReadFile(path)
 	must(t, err)
 	r := rand.New(rand.NewPCG(1, 2))
 	refused := 0
 	const tries = 400
 	for range tries {
-		bad := bytes.Clone(whole)
+		bad := bytes.Clone(intact)
 		page := r.IntN(len(bad)/4096) * 4096
 		switch r.IntN(4) {
 		case 0:
@@ -114,7 +115,7 @@ func TestWalkSurvivesDamage(t *testing.T) {
 		case 1:
 			clear(bad[page : page+4096])
 		case 2:
-			copy(bad[page:page+4096], whole[r.IntN(len(bad)/4096)*4096:]) // a write that went astray
+			copy(bad[page:page+4096], intact[r.IntN(len(bad)/4096)*4096:]) // a misdirected write
 		default:
 			for range 3 {
 				bad[page+r.IntN(80)] ^= 1 << r.IntN(8)
@@ -125,7 +126,7 @@ func TestWalkSurvivesDamage(t *testing.T) {
 		_, err := boltfile.Walk(path, func(_, _, _ []byte) error { n++; return nil })
 		switch {
 		case err != nil && !errors.Is(err, boltfile.ErrDamaged):
-			t.Errorf("another error: %v", err)
+			t.Errorf("error is not ErrDamaged: %v", err)
 		case err != nil:
 			refused++
 		case n > keys:
@@ -138,12 +139,12 @@ func TestWalkSurvivesDamage(t *testing.T) {
 }
 
 func FuzzWalk(f *testing.F) {
-	path, _ := made(f, &bbolt.Options{NoSync: true})
-	whole, err := os.ReadFile(path)
+	path, _ := createFile(f, &bbolt.Options{NoSync: true})
+	intact, err := os.ReadFile(path)
 	must(f, err)
 	f.Add(uint32(3*4096), []byte{1, 2, 3})
 	f.Fuzz(func(t *testing.T, at uint32, patch []byte) {
-		bad := bytes.Clone(whole)
+		bad := bytes.Clone(intact)
 		copy(bad[int(at)%len(bad):], patch)
 		p := filepath.Join(t.TempDir(), "f")
 		must(t, os.WriteFile(p, bad, 0o600))
@@ -152,7 +153,7 @@ func FuzzWalk(f *testing.F) {
 }
 
 func BenchmarkWalk(b *testing.B) {
-	path, _ := made(b, &bbolt.Options{NoSync: true})
+	path, _ := createFile(b, &bbolt.Options{NoSync: true})
 	info, err := os.Stat(path)
 	must(b, err)
 	b.SetBytes(info.Size())

@@ -4,5 +4,5 @@ package boltfile
 
 import "os"
 
-// lock takes no lock: bbolt's own is not shared with other kinds here.
+// lock does nothing: on these systems, bbolt uses another kind of lock.
 func lock(*os.File) error { return nil }

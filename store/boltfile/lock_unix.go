@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// lock takes the lock that bbolt takes, for as long as f is open.
+// lock takes bbolt's file lock until f is closed.
 func lock(f *os.File) error {
 	err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 	if errors.Is(err, syscall.EWOULDBLOCK) {

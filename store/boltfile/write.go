@@ -11,78 +11,79 @@ import (
 
 const (
 	flagMeta = 0x04
-	// writeFill is how full in percent pages are made: what goes between their keys later splits
-	// none of them at once.
+	// writeFill is the percentage to which pages are filled, so that later inserts do not split
+	// them at once.
 	writeFill = 90
-	// writeBlock is how many octets are gathered for one write, and writeSync after how many the
-	// disk is waited for: who syncs another file beside it waits for what is on its way.
+	// writeBlock is the number of bytes per write, and writeSync the number between syncs. Unsynced
+	// data would delay the syncs of other files.
 	writeBlock = 1 << 20
 	writeSync  = 16 << 20
-	// leastKids is the fewest children of a branch page but the root, as in bbolt.
-	leastKids = 2
+	// minChildren is the minimum number of children of a branch page other than the root, as in
+	// bbolt.
+	minChildren = 2
 )
 
-// File is what a Writer writes to.
+// File is the output of a Writer.
 type File interface {
 	io.WriterAt
 	Sync() error
 }
 
-// Writer writes a new bbolt file from its first page to its last, of buckets with keys that come in
-// order: for each level of the tree it holds one page. bbolt reads the file, and writes to it, as
-// if it were its own. Not for concurrent use.
+// Writer writes a new bbolt file sequentially from sorted buckets and keys. It holds one page per
+// tree level in memory. bbolt can read and modify the result. A Writer is not safe for concurrent
+// use.
 type Writer struct {
 	f        File
-	size     int // of a page, in octets
+	size     int // page size in bytes
 	noSync   bool
-	next     uint64 // page
-	buf      []byte // pages before next that are not written yet
+	next     uint64 // ID of the next page
+	buf      []byte // buffered pages, which end at next
 	unsynced int
-	levels   []level // of the bucket being written, leaves first
-	buckets  level   // the leaf of the root
+	levels   []level // of the current bucket, leaves first
+	buckets  level   // the leaf page of the root bucket
 	name     []byte
-	last     []byte // key
+	last     []byte // the previous key
 }
 
-// level is the page that grows at one level of a tree.
+// level is the unfinished page at one level of a tree.
 type level struct {
-	flag     uint16
-	elements []byte // their positions are those in data until the page is whole
-	data     []byte // keys and values
-	count    int
-	cut      int // where the last element begins in data
+	flag       uint16
+	elements   []byte // positions are relative to data until the page is written
+	data       []byte // keys and values
+	count      int
+	lastOffset int // offset of the last element in data
 }
 
-// NewWriter begins a file in f, which is empty, with pages of size octets. noSync leaves it
-// unsynced.
+// NewWriter returns a Writer for the empty file f, with pages of size bytes. noSync disables
+// syncing.
 func NewWriter(f *os.File, size int, noSync bool) *Writer { return NewWriterOn(f, size, noSync) }
 
-// NewWriterOn is NewWriter for a file on any disk.
+// NewWriterOn is like NewWriter for any File.
 func NewWriterOn(f File, size int, noSync bool) *Writer {
 	return &Writer{f: f, size: size, noSync: noSync, next: firstDataPage, buckets: level{flag: flagLeaf}}
 }
 
-// Bucket ends the bucket before and begins another one, whose name is behind that.
+// Bucket finishes the current bucket and starts a new one. Names must be in ascending order.
 func (w *Writer) Bucket(name string) error {
 	if err := w.endBucket(); err != nil {
 		return err
 	}
 	if len(name) == 0 || string(w.name) >= name && w.name != nil {
-		return fmt.Errorf("bucket %q does not come behind %q", name, w.name)
+		return fmt.Errorf("bucket %q does not sort after %q", name, w.name)
 	}
 	w.name, w.last = []byte(name), w.last[:0]
 	w.levels = []level{{flag: flagLeaf}}
 	return nil
 }
 
-// Put adds a key to the bucket, behind those before. Neither slice is kept.
+// Put adds a key to the current bucket. Keys must be in ascending order. Both slices are copied.
 func (w *Writer) Put(key, value []byte) error {
 	if len(key) == 0 || string(key) <= string(w.last) {
-		return fmt.Errorf("key %x does not come behind %x", key, w.last)
+		return fmt.Errorf("key %x does not sort after %x", key, w.last)
 	}
 	w.last = append(w.last[:0], key...)
 	l := &w.levels[0]
-	if l.count > 0 && l.with(len(key)+len(value)) > w.size*writeFill/100 {
+	if l.count > 0 && l.sizeWith(len(key)+len(value)) > w.size*writeFill/100 {
 		if err := w.flush(0); err != nil {
 			return err
 		}
@@ -92,25 +93,25 @@ func (w *Writer) Put(key, value []byte) error {
 	return nil
 }
 
-// Close ends the file and syncs it. The file stays open.
+// Close finishes and syncs the file, but does not close it.
 func (w *Writer) Close() error {
 	if err := w.endBucket(); err != nil {
 		return err
 	}
-	root, err := w.page(&w.buckets)
+	root, err := w.writePage(&w.buckets)
 	if err != nil {
 		return err
 	}
-	freelist, err := w.page(&level{flag: flagFreelist})
+	freelist, err := w.writePage(&level{flag: flagFreelist})
 	if err != nil {
 		return err
 	}
-	if err := w.write(); err != nil {
+	if err := w.writeBuffered(); err != nil {
 		return err
 	}
 	metas := make([]byte, firstDataPage*w.size)
 	for tx := range uint64(firstDataPage) {
-		w.meta(metas[int(tx)*w.size:], tx, root, freelist)
+		w.encodeMeta(metas[int(tx)*w.size:], tx, root, freelist)
 	}
 	if _, err := w.f.WriteAt(metas, 0); err != nil {
 		return err
@@ -118,8 +119,9 @@ func (w *Writer) Close() error {
 	return w.sync()
 }
 
-// meta lays out the meta page of a transaction. Both of a new file say the same.
-func (w *Writer) meta(p []byte, tx, root, freelist uint64) {
+// encodeMeta encodes the meta page of a transaction. Both meta pages of a new file describe the
+// same state.
+func (w *Writer) encodeMeta(p []byte, tx, root, freelist uint64) {
 	le := binary.LittleEndian
 	le.PutUint64(p, tx)
 	le.PutUint16(p[8:], flagMeta)
@@ -136,7 +138,7 @@ func (w *Writer) meta(p []byte, tx, root, freelist uint64) {
 	le.PutUint64(b[56:], sum.Sum64())
 }
 
-// endBucket writes what has grown at each level, up to the root, and notes where that is.
+// endBucket writes the unfinished page of each level and adds the bucket to the root bucket.
 func (w *Writer) endBucket() error {
 	if w.name == nil {
 		return nil
@@ -146,7 +148,7 @@ func (w *Writer) endBucket() error {
 			return err
 		}
 	}
-	root, err := w.page(&w.levels[len(w.levels)-1])
+	root, err := w.writePage(&w.levels[len(w.levels)-1])
 	if err != nil {
 		return err
 	}
@@ -154,23 +156,22 @@ func (w *Writer) endBucket() error {
 	return nil
 }
 
-// flush writes the page of level i and puts it below the one above, which is written first if it is
-// full.
+// flush writes the page of level i and adds it to its parent, which is flushed first if it is full.
 func (w *Writer) flush(i int) error {
 	if i+1 == len(w.levels) {
 		w.levels = append(w.levels, level{flag: flagBranch})
 	}
 	l, up := &w.levels[i], &w.levels[i+1]
 	first := l.firstKey()
-	if up.count > leastKids && up.with(len(first)) > w.size*writeFill/100 {
-		spare := up.takeLast() // or the page at the end might have one child alone
+	if up.count > minChildren && up.sizeWith(len(first)) > w.size*writeFill/100 {
+		spare := up.removeLast() // otherwise the last page might have only one child
 		if err := w.flush(i + 1); err != nil {
 			return err
 		}
 		l, up = &w.levels[i], &w.levels[i+1]
 		up.addBranch(spare.child, spare.key)
 	}
-	id, err := w.page(l)
+	id, err := w.writePage(l)
 	if err != nil {
 		return err
 	}
@@ -179,8 +180,8 @@ func (w *Writer) flush(i int) error {
 	return nil
 }
 
-// page writes l as the next page, with as many behind it as it needs, and gives its id.
-func (w *Writer) page(l *level) (id uint64, err error) {
+// writePage writes l as the next page, with overflow pages if needed, and returns its ID.
+func (w *Writer) writePage(l *level) (id uint64, err error) {
 	id = w.next
 	length := pageHeader + len(l.elements) + len(l.data)
 	span := (length + w.size - 1) / w.size
@@ -192,25 +193,25 @@ func (w *Writer) page(l *level) (id uint64, err error) {
 	w.buf = le.AppendUint16(w.buf, l.flag)
 	w.buf = le.AppendUint16(w.buf, uint16(l.count))
 	w.buf = le.AppendUint32(w.buf, uint32(span-1))
-	at := 0 // of the position in an element
+	at := 0 // offset of the position in an element
 	if l.flag == flagLeaf {
 		at = 4
 	}
-	for i := range l.count { // they count from the element on
-		p := l.elements[i*element+at:]
-		le.PutUint32(p, le.Uint32(p)+uint32((l.count-i)*element))
+	for i := range l.count { // positions are relative to their element
+		p := l.elements[i*elementSize+at:]
+		le.PutUint32(p, le.Uint32(p)+uint32((l.count-i)*elementSize))
 	}
 	w.buf = append(append(w.buf, l.elements...), l.data...)
 	w.buf = append(w.buf, make([]byte, span*w.size-length)...)
 	w.next += uint64(span)
 	if len(w.buf) >= writeBlock {
-		err = w.write()
+		err = w.writeBuffered()
 	}
 	return id, err
 }
 
-// write writes the pages that were gathered.
-func (w *Writer) write() error {
+// writeBuffered writes the buffered pages.
+func (w *Writer) writeBuffered() error {
 	at := int64(w.next)*int64(w.size) - int64(len(w.buf))
 	if _, err := w.f.WriteAt(w.buf, at); err != nil {
 		return err
@@ -231,20 +232,20 @@ func (w *Writer) sync() error {
 	return w.f.Sync()
 }
 
-// with is how long the page is with one more element, whose key and value have so many octets.
-func (l *level) with(more int) int {
-	return pageHeader + len(l.elements) + element + len(l.data) + more
+// sizeWith returns the size of the page with another element, whose key and value have more bytes.
+func (l *level) sizeWith(more int) int {
+	return pageHeader + len(l.elements) + elementSize + len(l.data) + more
 }
 
 func (l *level) addLeaf(flag uint32, key []byte, value ...[]byte) {
 	le, length := binary.LittleEndian, 0
-	l.cut = len(l.data)
+	l.lastOffset = len(l.data)
 	l.data = append(l.data, key...)
 	for _, v := range value {
 		l.data, length = append(l.data, v...), length+len(v)
 	}
 	l.elements = le.AppendUint32(l.elements, flag)
-	l.elements = le.AppendUint32(l.elements, uint32(l.cut))
+	l.elements = le.AppendUint32(l.elements, uint32(l.lastOffset))
 	l.elements = le.AppendUint32(l.elements, uint32(len(key)))
 	l.elements = le.AppendUint32(l.elements, uint32(length))
 	l.count++
@@ -252,20 +253,20 @@ func (l *level) addLeaf(flag uint32, key []byte, value ...[]byte) {
 
 func (l *level) addBranch(child uint64, key []byte) {
 	le := binary.LittleEndian
-	l.cut = len(l.data)
+	l.lastOffset = len(l.data)
 	l.data = append(l.data, key...)
-	l.elements = le.AppendUint32(l.elements, uint32(l.cut))
+	l.elements = le.AppendUint32(l.elements, uint32(l.lastOffset))
 	l.elements = le.AppendUint32(l.elements, uint32(len(key)))
 	l.elements = le.AppendUint64(l.elements, child)
 	l.count++
 }
 
-// firstKey is a copy of the first key, nil if there is none.
+// firstKey returns a copy of the first key, or nil.
 func (l *level) firstKey() []byte {
 	if l.count == 0 {
 		return nil
 	}
-	at := 4 // of the length of the key
+	at := 4 // offset of the key length
 	if l.flag == flagLeaf {
 		at = 8
 	}
@@ -278,11 +279,11 @@ type branch struct {
 	key   []byte
 }
 
-// takeLast takes the last element out of a branch page.
-func (l *level) takeLast() branch {
-	at := len(l.elements) - element
-	b := branch{binary.LittleEndian.Uint64(l.elements[at+8:]), append([]byte(nil), l.data[l.cut:]...)}
-	l.elements, l.data = l.elements[:at], l.data[:l.cut]
+// removeLast removes and returns the last element of a branch page.
+func (l *level) removeLast() branch {
+	at := len(l.elements) - elementSize
+	b := branch{binary.LittleEndian.Uint64(l.elements[at+8:]), append([]byte(nil), l.data[l.lastOffset:]...)}
+	l.elements, l.data = l.elements[:at], l.data[:l.lastOffset]
 	l.count--
 	return b
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/eider-dns/eider/store/boltfile"
 )
 
-// written is a new file with one bucket that holds pairs, and another one behind it.
-func written(t testing.TB, pageSize int, keys []string, value func(key string) []byte) (path string) {
+// writeFile writes a file with the keys in the bucket "data", followed by a second bucket.
+func writeFile(t testing.TB, pageSize int, keys []string, value func(key string) []byte) (path string) {
 	t.Helper()
 	path = filepath.Join(t.TempDir(), "new")
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
@@ -32,9 +32,8 @@ func written(t testing.TB, pageSize int, keys []string, value func(key string) [
 	return path
 }
 
-// checked compares the bucket "data" with what it should hold, by bbolt and by Walk, and has bbolt
-// check the pages.
-func checked(t testing.TB, db *bbolt.DB, want map[string][]byte) {
+// checkContent runs bbolt's consistency check and compares the bucket "data" with want.
+func checkContent(t testing.TB, db *bbolt.DB, want map[string][]byte) {
 	t.Helper()
 	must(t, db.View(func(tx *bbolt.Tx) error {
 		for err := range tx.Check() {
@@ -46,7 +45,7 @@ func checked(t testing.TB, db *bbolt.DB, want map[string][]byte) {
 		n := 0
 		return tx.Bucket([]byte("data")).ForEach(func(k, v []byte) error {
 			if n++; !bytes.Equal(v, want[string(k)]) {
-				return fmt.Errorf("%q has %d octets, want %d", k, len(v), len(want[string(k)]))
+				return fmt.Errorf("%q has %d bytes, want %d", k, len(v), len(want[string(k)]))
 			}
 			if n > len(want) {
 				return fmt.Errorf("more than %d keys", len(want))
@@ -56,12 +55,12 @@ func checked(t testing.TB, db *bbolt.DB, want map[string][]byte) {
 	}))
 }
 
-// bbolt reads what Writer wrote, finds nothing wrong with it, and goes on writing there.
+// bbolt can read, check and modify the output of Writer.
 func TestWriterAgainstBbolt(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
 		rule                 string
-		keys, longest, large int // one value in so many is large
+		keys, longest, large int // one in large values is large
 		pageSize             int
 	}{
 		{"no key", 0, 1, 1, 4096},
@@ -88,7 +87,7 @@ func TestWriterAgainstBbolt(t *testing.T) {
 				keys = append(keys, k)
 			}
 			slices.Sort(keys)
-			path := written(t, tt.pageSize, keys, func(k string) []byte { return want[k] })
+			path := writeFile(t, tt.pageSize, keys, func(k string) []byte { return want[k] })
 			found := 0
 			info, err := boltfile.Walk(path, func(bucket, k, v []byte) error {
 				if string(bucket) == "/data" {
@@ -102,8 +101,8 @@ func TestWriterAgainstBbolt(t *testing.T) {
 			db, err := bbolt.Open(path, 0o600, &bbolt.Options{NoSync: true})
 			must(t, err)
 			defer db.Close()
-			checked(t, db, want)
-			for range 3 { // random changes, by which pages split, merge and are free
+			checkContent(t, db, want)
+			for range 3 { // random changes that split, merge and free pages
 				must(t, db.Update(func(tx *bbolt.Tx) error {
 					b := tx.Bucket([]byte("data"))
 					for i := range 1 + len(keys)/3 {
@@ -118,7 +117,7 @@ func TestWriterAgainstBbolt(t *testing.T) {
 					}
 					return nil
 				}))
-				checked(t, db, want)
+				checkContent(t, db, want)
 			}
 		})
 	}
@@ -133,6 +132,6 @@ func TestWriterRefusesKeysOutOfOrder(t *testing.T) {
 	must(t, w.Bucket("b"))
 	must(t, w.Put([]byte("k"), nil))
 	if w.Put([]byte("k"), nil) == nil || w.Put([]byte("j"), nil) == nil || w.Put(nil, nil) == nil || w.Bucket("a") == nil {
-		t.Error("it took a key that does not come behind the one before")
+		t.Error("a key out of order was accepted")
 	}
 }

@@ -1,9 +1,5 @@
-// Package disk is what the store, snapshots and the log ask of a file system, so that tests can
-// have each of it fail.
-//
-// It owns three calls and the form of an open file, and promises that the usual disk is that of the
-// system, with nothing between. It must never know what is in a file, nor any other package of
-// Eider.
+// Package disk abstracts the file system for the store, snapshots and the log, so that tests can
+// make any call fail. The default implementation calls package os directly.
 package disk
 
 import (
@@ -20,7 +16,7 @@ type Disk interface {
 	Remove(name string) error
 }
 
-// File is an open file or folder. An *os.File is one.
+// File is an open file or directory. *os.File implements it.
 type File interface {
 	io.ReadWriteSeeker
 	io.ReaderAt
@@ -31,25 +27,25 @@ type File interface {
 	Sync() error
 }
 
-// System is the disk of the system.
+// System is the file system of the operating system.
 type System struct{}
 
-// OpenFile is that of package os.
+// OpenFile calls os.OpenFile.
 func (System) OpenFile(name string, flag int, mode fs.FileMode) (File, error) {
 	f, err := os.OpenFile(name, flag, mode)
 	if err != nil {
-		return nil, err // and no File that holds a nil
+		return nil, err // avoid a non-nil File that holds a nil pointer
 	}
 	return f, nil
 }
 
-// Rename is that of package os.
+// Rename calls os.Rename.
 func (System) Rename(from, to string) error { return os.Rename(from, to) }
 
-// Remove is that of package os.
+// Remove calls os.Remove.
 func (System) Remove(name string) error { return os.Remove(name) }
 
-// Or is d, or the disk of the system if that is nil.
+// Or returns d, or System if d is nil.
 func Or(d Disk) Disk {
 	if d == nil {
 		return System{}
@@ -57,10 +53,11 @@ func Or(d Disk) Disk {
 	return d
 }
 
-// Wrapped is a File around one of the system.
+// Wrapped is implemented by files that wrap an *os.File.
 type Wrapped interface{ Unwrap() *os.File }
 
-// Of is the system's file, for what the system alone can do with it: lock it, map it, give it away.
+// Of returns the underlying *os.File, for operations such as locking, mapping and changing the
+// mode.
 func Of(f File) *os.File {
 	if w, ok := f.(Wrapped); ok {
 		return w.Unwrap()
@@ -68,7 +65,7 @@ func Of(f File) *os.File {
 	return f.(*os.File)
 }
 
-// SyncDir makes the names in a folder durable.
+// SyncDir makes the entries of a directory durable.
 func SyncDir(d Disk, dir string) error {
 	f, err := d.OpenFile(dir, os.O_RDONLY, 0)
 	if err != nil {
@@ -77,7 +74,7 @@ func SyncDir(d Disk, dir string) error {
 	return errors.Join(f.Sync(), f.Close())
 }
 
-// RemoveIfThere removes a file that need not be there.
+// RemoveIfThere removes a file if it exists.
 func RemoveIfThere(d Disk, name string) error {
 	if err := d.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err

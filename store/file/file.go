@@ -1,11 +1,11 @@
-// Package file keeps an ordered map of keys and values in one bbolt file.
+// Package file stores an ordered map of keys and values in one bbolt file.
 //
-// It owns the file at its path, the checksums in it, and the names of what it writes beside it. It
-// promises that the file is always one whole state with its place in the log, whatever fails or
-// dies meanwhile, and that nothing is given out of it that was not written.
+// The file always holds one complete state with its log position, regardless of errors and crashes.
+// All data that is read is verified by checksums. The package also manages the temporary files next
+// to it.
 //
-// It never knows what a value means, nor why it changed: Options say whether a value is sound, and
-// which contents a state still uses.
+// It does not interpret values: Options provides functions that validate a value and list the
+// contents in use.
 package file
 
 import (
@@ -23,57 +23,56 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// Errors that callers branch on.
+// Errors of the store file.
 var (
-	// ErrLocked: another process has the file open.
+	// ErrLocked means that another process has the file open.
 	ErrLocked = errors.New("the store's file is in use by another process")
-	// ErrDamaged is wrapped by every error about a file whose content is not what was written.
+	// ErrDamaged is wrapped by all errors about a corrupt file.
 	ErrDamaged = errors.New("the store's file is damaged")
-	// ErrFormat: the file was written by a build with another format.
-	ErrFormat = errors.New("the store's file has a format this build does not know")
+	// ErrFormat means that the file has an unsupported format version.
+	ErrFormat = errors.New("the store's file has a format this release does not support")
 )
 
-// Options of a file. Check and InUse are all it is told of the content.
+// Options configures a File.
 type Options struct {
-	Disk   disk.Disk // nil: the disk of the system. bbolt writes to its file past it
+	Disk   disk.Disk // nil: disk.System. The writes of bbolt bypass it
 	NoSync bool      // folds are not synced
 
-	// Check says what is wrong with a value that has the checksum it was written with. Any number
-	// of goroutines call it.
+	// Check validates a value whose checksum is correct. It must be safe for concurrent use.
 	Check func(key, val []byte) error
-	// InUse gives the ids of all contents that a state leads to. Keys of others are garbage, which
-	// folds delete in steps.
+	// InUse returns the IDs of all contents that a state refers to. The keys of other contents are
+	// garbage, which folds delete incrementally.
 	InUse func(root *tree.Node) map[uint32]bool
 }
 
-// State is what a file is brought to: a map, and its place in the log.
+// State is a map with its log position.
 type State struct {
 	Root    *tree.Node // frozen
-	Entries int        // keys in it
-	At      Meta       // whose Entries and Sum do not matter
+	Entries int        // number of keys
+	At      Meta       // its Entries and Sum are ignored
 }
 
-// File is the file of one store. Durable, Scrub and the Views may be used by any goroutine at any
-// time, all else by one at a time.
+// File is the file of one store. Durable, Scrub and Views are safe for concurrent use. All other
+// calls must be serialized.
 type File struct {
 	path string
 	o    Options
 
-	db       atomic.Pointer[handle]
-	durable  atomic.Pointer[Meta]
-	folded   *tree.Node     // what the file holds, as a root; nil before Load
-	sum      uint64         // Meta.Sum of that
-	unnamed  *Meta          // of a file that took the place of another, and may lose it in a crash; else nil
-	closings sync.WaitGroup // of handles that were replaced
-	together uint64         // from how many keys on it is read by several goroutines
+	db             atomic.Pointer[handle]
+	durable        atomic.Pointer[Meta]
+	folded         *tree.Node     // the state in the file; nil before Load
+	sum            uint64         // Meta.Sum of folded
+	unsyncedRename *Meta          // state of a replacement file whose rename is not durable yet; otherwise nil
+	closing        sync.WaitGroup // closing of replaced handles
+	parallelKeys   uint64         // minimum number of keys for reading in parallel
 }
 
-// Open opens the file at path, or makes an empty one, at once, whatever its size. One that another
-// process holds is ErrLocked after a second, one that is damaged ErrDamaged.
+// Open opens or creates the file at path, without reading its content. It returns ErrLocked if
+// another process holds the file for more than a second, and ErrDamaged if it is corrupt.
 func Open(path string, o Options) (*File, error) {
 	o.Disk = disk.Or(o.Disk)
 	_, statErr := os.Stat(path)
-	if errors.Is(statErr, os.ErrNotExist) { // nobody has it open, and what is made may need the room
+	if errors.Is(statErr, os.ErrNotExist) { // no process has it open, and the new file may need the space
 		if err := removeLeftovers(o.Disk, path); err != nil {
 			return nil, err
 		}
@@ -82,7 +81,7 @@ func Open(path string, o Options) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := removeLeftovers(o.Disk, path); err != nil { // now that they are nobody else's
+	if err := removeLeftovers(o.Disk, path); err != nil { // safe now that this process holds the lock
 		db.Close()
 		return nil, err
 	}
@@ -90,14 +89,14 @@ func Open(path string, o Options) (*File, error) {
 		if err := initFile(db); err != nil {
 			db.Close()
 			o.Disk.Remove(path)
-			return nil, fmt.Errorf("make store file %s: %w", path, err)
+			return nil, fmt.Errorf("create store file %s: %w", path, err)
 		}
 		if err := syncDir(o.Disk, filepath.Dir(path)); err != nil {
 			db.Close()
 			return nil, err
 		}
 	}
-	f := &File{path: path, o: o, together: readTogether}
+	f := &File{path: path, o: o, parallelKeys: parallelReadKeys}
 	f.db.Store(db)
 	var at Meta
 	err = db.view(func(tx *bbolt.Tx) error {
@@ -115,11 +114,11 @@ func Open(path string, o Options) (*File, error) {
 
 // removeLeftovers deletes the spool files of snapshots that a crash left behind.
 func removeLeftovers(d disk.Disk, path string) error {
-	left, err := filepath.Glob(globEscape(path) + spoolSuffix + "*")
+	leftovers, err := filepath.Glob(globEscape(path) + spoolSuffix + "*")
 	if err != nil {
 		return fmt.Errorf("look for old spool files: %w", err)
 	}
-	for _, name := range left {
+	for _, name := range leftovers {
 		if err := disk.RemoveIfThere(d, name); err != nil {
 			return fmt.Errorf("remove old spool file: %w", err)
 		}
@@ -138,22 +137,22 @@ func globEscape(path string) string {
 	return string(b)
 }
 
-// syncDir makes the names in a folder durable.
+// syncDir makes the entries of a directory durable.
 func syncDir(d disk.Disk, dir string) error {
 	if err := disk.SyncDir(d, dir); err != nil {
-		return fmt.Errorf("sync folder %s: %w", dir, err)
+		return fmt.Errorf("sync directory %s: %w", dir, err)
 	}
 	return nil
 }
 
-// Durable tells what the file holds: what a node that loses its power now starts with.
+// Durable returns the metadata of the state that would survive a power failure.
 func (f *File) Durable() Meta { return *f.durable.Load() }
 
-// checkEvery is how many keys are read between looks at the context.
+// checkEvery is the number of keys read between checks of the context.
 const checkEvery = 1 << 14
 
-// Load reads the file whole and verifies all of it. Then each is called for every key but garbage,
-// in their order; nil: nobody needs that. Folds begin at what it returns.
+// Load reads and verifies the whole file. Then it calls each, if not nil, for all keys except
+// garbage, in order. The returned tree is the base for the next fold.
 func (f *File) Load(ctx context.Context, each func(key, val []byte)) (tree.Tree, Meta, error) {
 	t, m, err := f.read(ctx, f.db.Load(), each)
 	if err != nil {
@@ -164,31 +163,30 @@ func (f *File) Load(ctx context.Context, each func(key, val []byte)) (tree.Tree,
 	return t, m, nil
 }
 
-// Folded is the state the file holds, as a root.
+// Folded returns the root of the state in the file.
 func (f *File) Folded() *tree.Node { return f.folded }
 
-// Moved tells that the pages of a state lie elsewhere now, and that nothing else is different.
+// Moved records that the state at root before was copied unchanged to root after.
 func (f *File) Moved(before, after *tree.Node) {
 	if f.folded == before {
 		f.folded = after
 	}
 }
 
-// swap takes another handle for the one there is, which is closed once those who read through it
-// are done.
+// swap replaces the handle. The old one is closed when its readers have finished.
 func (f *File) swap(db *handle) {
 	old := f.db.Swap(db)
-	f.closings.Add(1)
+	f.closing.Add(1)
 	go func() {
-		defer f.closings.Done()
+		defer f.closing.Done()
 		defer func() { _ = recover() }() // it may be damaged
 		_ = old.Close()
 	}()
 }
 
-// reopen takes a fresh handle.
+// reopen closes the file and opens it again.
 func (f *File) reopen() error {
-	_ = f.db.Load().Close() // its error is that of the failed commit, or of no more use
+	_ = f.db.Load().Close() // any error is due to the failed commit
 	db, err := openFile(f.path, f.o)
 	if err != nil {
 		return err
@@ -197,10 +195,10 @@ func (f *File) reopen() error {
 	return nil
 }
 
-// Close closes the file without a fold, once all Views have ended.
+// Close waits for all Views to end and closes the file. It does not fold.
 func (f *File) Close() error {
 	err := f.db.Load().Close()
-	f.closings.Wait()
+	f.closing.Wait()
 	if err != nil {
 		return fmt.Errorf("close store file: %w", err)
 	}

@@ -14,24 +14,24 @@ import (
 )
 
 const (
-	// purgePerFold bounds the keys of garbage one fold deletes from the file: a
-	// replaced zone of a million names goes over many folds, none of them long.
+	// purgePerFold limits the garbage keys that one fold deletes, so that removing a zone of a
+	// million names is spread over many short folds.
 	purgePerFold = 20000
-	// foldFill is how full bbolt fills the pages it splits: most keys of a fold
-	// follow each other (loads, journal, requests).
+	// foldFill is the fill factor of the pages that bbolt splits. It is high, since most keys of a
+	// fold are sequential (loads, journals, requests).
 	foldFill = 0.9
-	// foldFirst and foldBlock are the least and the largest size in octets of the blocks that values
-	// are laid out in for bbolt, which keeps them until the transaction ends; each is foldGrows times
-	// the one before. Most folds have a few changes to write.
-	foldFirst, foldBlock = 4 << 10, 1 << 20
-	foldGrows            = 4
+	// minValueBlock and maxValueBlock limit the size in bytes of the buffers for values, which
+	// bbolt retains until the transaction ends. Each buffer is valueBlockGrowth times larger than
+	// the previous one, since most folds are small.
+	minValueBlock, maxValueBlock = 4 << 10, 1 << 20
+	valueBlockGrowth             = 4
 )
 
-// Fold brings the file to a state, in one synced transaction with its place in the log, and gives how
-// many keys were different. Where much is, it writes a new file instead.
+// Fold updates the file to a state and its log position in one synced transaction, and returns the
+// number of changed keys. If many have changed, it rewrites the file instead.
 //
-// If the commit fails, the file holds the state of before: it is opened anew, since bbolt's handle is
-// not to be trusted after a failed sync, and the error is reported.
+// If the commit fails, the file keeps the previous state. Fold then reopens it, since a bbolt
+// handle is unreliable after a failed sync, and returns the error.
 func (f *File) Fold(to State) (written int, err error) {
 	if err := f.SyncName(); err != nil {
 		return 0, err
@@ -46,15 +46,15 @@ func (f *File) Fold(to State) (written int, err error) {
 }
 
 func (f *File) foldTo(to State) (written int, err error) {
-	if changed, worth := f.worthAnew(to); worth {
-		if err := f.anew(to, func(string) {}); err == nil || f.unnamed != nil {
+	if changed, worth := f.shouldRewrite(to); worth {
+		if err := f.rewrite(to, func(string) {}); err == nil || f.unsyncedRename != nil {
 			return changed, err
-		} // else there may be room for what has changed
+		} // otherwise there may still be space for a transaction
 	}
-	run := fold{meta: fileMeta{Meta: to.At}, from: f.folded, to: to, sum: f.sum, inUse: f.o.InUse}
+	run := foldRun{meta: fileMeta{Meta: to.At}, from: f.folded, to: to, sum: f.sum, inUse: f.o.InUse}
 	if err := f.commit(run.write); err != nil {
-		if again := f.reopen(); again != nil {
-			return 0, fmt.Errorf("%w; and the file does not open again: %w", err, again)
+		if reopenErr := f.reopen(); reopenErr != nil {
+			return 0, fmt.Errorf("%w; cannot reopen the file: %w", err, reopenErr)
 		}
 		return 0, err
 	}
@@ -63,9 +63,9 @@ func (f *File) foldTo(to State) (written int, err error) {
 	return run.written, nil
 }
 
-// commit runs a transaction, and ends it with Rollback if bbolt panics on damage. bbolt's own
-// Update would read the list of free pages then. If that is damaged, too, it panics again and keeps
-// its locks for ever. Rollback reads nothing.
+// commit runs a write transaction, and rolls it back if bbolt panics on damage. DB.Update would
+// read the free list in that case. If that is also damaged, it panics again and never releases its
+// locks. Rollback reads nothing.
 func (f *File) commit(write func(*bbolt.Tx) error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	tx, err := f.db.Load().begin(true)
@@ -85,42 +85,42 @@ func (f *File) commit(write func(*bbolt.Tx) error) (err error) {
 	return tx.Commit()
 }
 
-// fold is one run of Fold.
-type fold struct {
-	meta  fileMeta
-	from  *tree.Node
-	to    State
-	sum   uint64
-	inUse func(root *tree.Node) map[uint32]bool
-	live  map[uint32]bool // what that gives, once a key of a content was taken out
-	block []byte
-	last  uint32 // the garbage id met last
+// foldRun holds the state of one Fold.
+type foldRun struct {
+	meta        fileMeta
+	from        *tree.Node
+	to          State
+	sum         uint64
+	inUse       func(root *tree.Node) map[uint32]bool
+	live        map[uint32]bool // result of inUse, computed when first needed
+	block       []byte
+	lastGarbage uint32 // the most recent garbage ID
 
-	written int // keys
+	written int // number of changed keys
 }
 
-func (f *fold) write(tx *bbolt.Tx) error {
+func (f *foldRun) write(tx *bbolt.Tx) error {
 	old, data, err := readMeta(tx)
 	if err != nil {
 		return err
 	}
 	if old.Sum != f.sum {
-		// A commit whose last sync failed may be in the file all the same, and the difference at hand
-		// is one to the state before it.
-		return fmt.Errorf("%w: it holds another state than the one written last", ErrDamaged)
+		// A commit whose last sync failed may have reached the file anyway, but this diff is
+		// relative to the state before it.
+		return fmt.Errorf("%w: its state differs from the last one written", ErrDamaged)
 	}
 	f.meta.garbage = old.garbage
 	data.FillPercent = foldFill
-	err = tree.Diff(f.from, f.to.Root, func(key, was, val []byte, had, has bool) error {
+	err = tree.Diff(f.from, f.to.Root, func(key, oldVal, val []byte, had, has bool) error {
 		f.written++
 		if had {
-			f.sum -= spread(sum(key, was))
+			f.sum -= mixCRC(sum(key, oldVal))
 		}
 		if has {
-			f.sum += spread(sum(key, val))
-			return data.Put(key, f.summed(key, val))
+			f.sum += mixCRC(sum(key, val))
+			return data.Put(key, f.encodeValue(key, val))
 		}
-		if layout.IsContent(key[0]) && !f.uses(binary.BigEndian.Uint32(key[1:])) {
+		if layout.IsContent(key[0]) && !f.isLive(binary.BigEndian.Uint32(key[1:])) {
 			return nil // purged later
 		}
 		return data.Delete(key)
@@ -135,19 +135,19 @@ func (f *fold) write(tx *bbolt.Tx) error {
 	return putMeta(tx, &f.meta)
 }
 
-// summed lays out a value as it is stored.
-func (f *fold) summed(key, val []byte) []byte {
+// encodeValue returns a value with its checksum, as it is stored.
+func (f *foldRun) encodeValue(key, val []byte) []byte {
 	if n := crcSize + len(val); cap(f.block)-len(f.block) < n {
-		f.block = make([]byte, 0, max(min(foldGrows*cap(f.block), foldBlock), foldFirst, n))
+		f.block = make([]byte, 0, max(min(valueBlockGrowth*cap(f.block), maxValueBlock), minValueBlock, n))
 	}
 	start := len(f.block)
-	f.block = appendSummed(f.block, key, val)
+	f.block = appendWithCRC(f.block, key, val)
 	return f.block[start:len(f.block):len(f.block)]
 }
 
-// uses tells whether the state leads to the content id; one that it does not becomes garbage.
-func (f *fold) uses(id uint32) bool {
-	if id == f.last && id != 0 {
+// isLive reports whether the state refers to the content id. If not, it marks the ID as garbage.
+func (f *foldRun) isLive(id uint32) bool {
+	if id == f.lastGarbage && id != 0 {
 		return false
 	}
 	if f.live == nil {
@@ -156,23 +156,23 @@ func (f *fold) uses(id uint32) bool {
 	if f.live[id] {
 		return true
 	}
-	f.last = id
+	f.lastGarbage = id
 	if at, found := slices.BinarySearch(f.meta.garbage, id); !found {
 		f.meta.garbage = slices.Insert(f.meta.garbage, at, id)
 	}
 	return false
 }
 
-// purge deletes a bounded number of the keys of garbage ids.
-func (f *fold) purge(data *bbolt.Bucket) error {
-	left := purgePerFold
+// purge deletes up to purgePerFold keys of garbage contents.
+func (f *foldRun) purge(data *bbolt.Bucket) error {
+	budget := purgePerFold
 	for len(f.meta.garbage) > 0 {
 		id := f.meta.garbage[0]
 		for _, space := range layout.OfContent {
 			prefix := layout.AppendID(nil, space, id)
-			for left > 0 {
-				// Deleting through a cursor upsets its place; collect, then delete.
-				keys := prefixKeys(data, prefix, min(left, 1000))
+			for budget > 0 {
+				// Deleting invalidates the position of a cursor, so collect the keys first.
+				keys := prefixKeys(data, prefix, min(budget, 1000))
 				if len(keys) == 0 {
 					break
 				}
@@ -181,10 +181,10 @@ func (f *fold) purge(data *bbolt.Bucket) error {
 						return err
 					}
 				}
-				left -= len(keys)
+				budget -= len(keys)
 			}
 		}
-		if left == 0 {
+		if budget == 0 {
 			return nil
 		}
 		f.meta.garbage = f.meta.garbage[1:]
@@ -192,9 +192,9 @@ func (f *fold) purge(data *bbolt.Bucket) error {
 	return nil
 }
 
-func prefixKeys(data *bbolt.Bucket, prefix []byte, most int) (keys [][]byte) {
+func prefixKeys(data *bbolt.Bucket, prefix []byte, limit int) (keys [][]byte) {
 	c := data.Cursor()
-	for k, _ := c.Seek(prefix); k != nil && len(keys) < most && bytes.HasPrefix(k, prefix); k, _ = c.Next() {
+	for k, _ := c.Seek(prefix); k != nil && len(keys) < limit && bytes.HasPrefix(k, prefix); k, _ = c.Next() {
 		keys = append(keys, bytes.Clone(k))
 	}
 	return keys

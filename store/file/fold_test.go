@@ -11,14 +11,14 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// content is a map that a test writes and folds; its keys are in a space without contents.
-type content struct {
+// testFile is a map that a test writes and folds. Its keys belong to no content.
+type testFile struct {
 	*File
 	tree.Tree
 	index uint64
 }
 
-func open(t *testing.T, o Options) *content {
+func openTestFile(t *testing.T, o Options) *testFile {
 	t.Helper()
 	o.Check = func(_, _ []byte) error { return nil }
 	o.InUse = func(*tree.Node) map[uint32]bool { return nil }
@@ -35,21 +35,21 @@ func open(t *testing.T, o Options) *content {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &content{File: f, Tree: m}
+	return &testFile{File: f, Tree: m}
 }
 
-// state is what the map holds now, at the next index.
-func (c *content) state() State {
+// state returns the current map at the next index.
+func (c *testFile) state() State {
 	c.index++
 	return State{Root: c.Freeze(), Entries: c.Entries, At: Meta{Index: c.index}}
 }
 
-func (c *content) fold() error {
+func (c *testFile) fold() error {
 	_, err := c.Fold(c.state())
 	return err
 }
 
-func (c *content) holds(t *testing.T, want map[string]string) {
+func (c *testFile) checkContent(t *testing.T, want map[string]string) {
 	t.Helper()
 	got := map[string]string{}
 	if _, _, err := c.read(t.Context(), c.db.Load(), func(key, val []byte) { got[string(key)] = string(val) }); err != nil || !maps.Equal(got, want) {
@@ -57,11 +57,11 @@ func (c *content) holds(t *testing.T, want map[string]string) {
 	}
 }
 
-// A commit whose last sync fails may stand in the file nevertheless. The next fold, which knows of
-// the state before it alone, must not go on from there: a key that came with the failed one and has
-// gone since would stay for good.
-func TestFoldAfterOneThatFailedAtItsLastSync(t *testing.T) {
-	c := open(t, Options{})
+// A commit whose last sync fails may reach the file anyway. The next fold must detect this, since
+// it only knows the earlier state: a key that the failed commit added, and that was deleted later,
+// would remain forever.
+func TestFoldDetectsFailedCommitThatReachedDisk(t *testing.T) {
+	c := openTestFile(t, Options{})
 	if err := c.fold(); err != nil {
 		t.Fatal(err)
 	}
@@ -75,21 +75,21 @@ func TestFoldAfterOneThatFailedAtItsLastSync(t *testing.T) {
 	c.Delete([]byte("S1"))
 	c.Put([]byte("S2"), []byte("stays"))
 	if err := c.fold(); !errors.Is(err, ErrDamaged) {
-		t.Fatalf("the next fold says %v", err)
+		t.Fatalf("next fold: got %v, want ErrDamaged", err)
 	}
 	if err := c.Rewrite(c.state(), func(string) {}); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.fold(); err != nil {
-		t.Errorf("and the one after the file was written anew %v", err)
+		t.Errorf("fold after the rewrite: %v", err)
 	}
-	c.holds(t, map[string]string{"S2": "stays"})
+	c.checkContent(t, map[string]string{"S2": "stays"})
 }
 
-// What a file holds that took the place of another, written anew or sent by another node, is durable
-// once its name is, and not before.
-func TestNewFileIsDurableOnceItsNameIs(t *testing.T) {
-	sent := open(t, Options{})
+// The content of a replacement file, rewritten or received from another node, is only durable once
+// the rename is.
+func TestReplacementIsDurableAfterDirectorySync(t *testing.T) {
+	sent := openTestFile(t, Options{})
 	sent.index = 100
 	sent.Put([]byte("S"), []byte("sent"))
 	if err := sent.fold(); err != nil {
@@ -97,11 +97,11 @@ func TestNewFileIsDurableOnceItsNameIs(t *testing.T) {
 	}
 	for _, tt := range []struct {
 		rule string
-		do   func(t *testing.T, c *content) error
+		do   func(t *testing.T, c *testFile) error
 		want uint64
 	}{
-		{"written anew", func(_ *testing.T, c *content) error { return c.Rewrite(c.state(), func(string) {}) }, 2},
-		{"sent", func(t *testing.T, c *content) error {
+		{"rewritten", func(_ *testing.T, c *testFile) error { return c.Rewrite(c.state(), func(string) {}) }, 2},
+		{"sent", func(t *testing.T, c *testFile) error {
 			copied, err := sent.Snapshot()
 			if err != nil {
 				t.Fatal(err)
@@ -118,9 +118,9 @@ func TestNewFileIsDurableOnceItsNameIs(t *testing.T) {
 		}, 101},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			for n := 1; ; n++ { // until it is the sync of the folder that fails
+			for n := 1; ; n++ { // until the sync of the directory fails
 				d := new(disktest.Disk)
-				c := open(t, Options{Disk: d})
+				c := openTestFile(t, Options{Disk: d})
 				if err := c.fold(); err != nil {
 					t.Fatal(err)
 				}
@@ -129,11 +129,11 @@ func TestNewFileIsDurableOnceItsNameIs(t *testing.T) {
 				if d.Disarm() == "" {
 					t.Fatalf("none of %d calls left a file without a durable name", n-1)
 				}
-				if c.unnamed == nil {
+				if c.unsyncedRename == nil {
 					continue
 				}
 				if got := c.Durable().Index; err == nil || got != 1 {
-					t.Errorf("it says %v, and that index %d is durable", err, got)
+					t.Errorf("error %v, durable index %d; want an error and index 1", err, got)
 				}
 				if err := c.SyncName(); err != nil || c.Durable().Index != tt.want {
 					t.Errorf("index %d is durable in the end, want %d: %v", c.Durable().Index, tt.want, err)

@@ -15,18 +15,18 @@ import (
 )
 
 const (
-	// lockTimeout is how long Open waits for another process to let go of the file.
+	// lockTimeout is the time that Open waits for another process to release the file.
 	lockTimeout = time.Second
-	// mmapSize is the address space reserved for the file, so that a growing file
-	// is never mapped anew while a reader holds it (a remap waits for all
-	// readers, and all new readers wait for it). It costs no memory, but 64-bit addresses.
+	// mmapSize is the address space reserved for the file, so that growth never needs a remap. A
+	// remap waits for all readers and blocks new ones. The reservation uses no memory, but requires
+	// 64-bit addresses.
 	mmapSize = 16 << 30
 )
 
-// handle is a database of bbolt whose file may rot while it is open.
+// handle is a bbolt database whose file may become corrupt while it is open.
 type handle struct {
 	*bbolt.DB
-	file *os.File // the one it reads and writes, whatever name that has by now
+	file *os.File // the open file, even after a rename
 }
 
 func openFile(path string, o Options) (db *handle, err error) {
@@ -59,31 +59,31 @@ func openFile(path string, o Options) (db *handle, err error) {
 	})
 	switch {
 	case errors.Is(err, bolterrors.ErrTimeout):
-		return nil, fmt.Errorf("open store file %s: %w; is another node running with this data folder?", path, ErrLocked)
+		return nil, fmt.Errorf("open store file %s: %w; is another node running with this data directory?", path, ErrLocked)
 	case errors.Is(err, bolterrors.ErrInvalid), errors.Is(err, bolterrors.ErrChecksum), errors.Is(err, bolterrors.ErrVersionMismatch):
 		return nil, fmt.Errorf("open store file %s: %w: %w", path, ErrDamaged, err)
 	case err != nil:
 		return nil, fmt.Errorf("open store file %s: %w", path, err)
 	case !db.isAt(path):
 		db.Close()
-		return nil, fmt.Errorf("open store file %s: %w, which has just written it anew", path, ErrLocked)
+		return nil, fmt.Errorf("open store file %s: %w, which has just rewritten it", path, ErrLocked)
 	}
 	return db, nil
 }
 
-// isAt tells whether path still names this file. Another process may have put a new one there while
-// this one waited for the lock.
+// isAt reports whether path still names this file. Another process may have replaced it while this
+// one waited for the lock.
 func (h *handle) isAt(path string) bool {
-	there, err := os.Stat(path)
-	return err == nil && h.is(there)
+	info, err := os.Stat(path)
+	return err == nil && h.isFile(info)
 }
 
-func (h *handle) is(file os.FileInfo) bool {
-	own, err := h.file.Stat()
-	return err == nil && os.SameFile(file, own)
+func (h *handle) isFile(file os.FileInfo) bool {
+	opened, err := h.file.Stat()
+	return err == nil && os.SameFile(file, opened)
 }
 
-// view is a transaction that reads. bbolt panics on some damage, which is ErrDamaged.
+// view runs a read transaction. It converts panics of bbolt to ErrDamaged.
 func (h *handle) view(fn func(*bbolt.Tx) error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
@@ -91,24 +91,24 @@ func (h *handle) view(fn func(*bbolt.Tx) error) (err error) {
 			err = fmt.Errorf("%w: %v", ErrDamaged, p)
 		}
 	}()
-	if err := h.sound(); err != nil {
+	if err := h.checkMeta(); err != nil {
 		return err
 	}
 	return h.View(fn)
 }
 
-// begin is bbolt's Begin.
+// begin calls DB.Begin after checking the meta pages.
 func (h *handle) begin(writable bool) (*bbolt.Tx, error) {
-	if err := h.sound(); err != nil {
+	if err := h.checkMeta(); err != nil {
 		return nil, err
 	}
 	return h.Begin(writable)
 }
 
-// sound is ErrDamaged if the file has no good meta page. There bbolt would panic while it holds a
-// lock, and never give it back.
-func (h *handle) sound() error {
-	if err := boltfile.Begins(h.file); err != nil {
+// checkMeta returns ErrDamaged if the file has no valid meta page. bbolt would panic in that case
+// and never release its lock.
+func (h *handle) checkMeta() error {
+	if err := boltfile.CheckMeta(h.file); err != nil {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	return nil

@@ -9,27 +9,25 @@ import (
 	"github.com/eider-dns/eider/store/disk"
 )
 
-// The fields of a bbolt meta page that say how long the file must be (bbolt
-// v1.5.0, internal/common/meta.go; the version is pinned). A page has a header
-// of 16 octets.
+// Offsets in a bbolt meta page of the fields that determine the file size (internal/common/meta.go
+// of bbolt v1.5.0, whose version is pinned).
 const (
 	boltMagic      = 0xED0CDAED
 	boltHeader     = 16
 	boltPageSize   = boltHeader + 8
-	boltHighWater  = boltHeader + 40 // pages in use, as an id one beyond the last
+	boltHighWater  = boltHeader + 40 // number of pages in use
 	boltTxID       = boltHeader + 48
 	boltChecksum   = boltHeader + 56
 	boltMetaLength = boltHeader + 64
 )
 
-// checkFileLength refuses a file that is shorter than its newest meta page says. bbolt
-// maps the file and does not look: the first touch of a page that is not there
-// is a SIGBUS, which ends the process. A file without any meta page is left to
-// bbolt, which reports it.
+// checkFileLength refuses a file that is shorter than its newest meta page declares. bbolt does not
+// check this, and accessing a missing page of the mapping kills the process with SIGBUS. bbolt
+// itself reports a file without meta pages.
 func checkFileLength(d disk.Disk, path string) error {
 	f, err := d.OpenFile(path, os.O_RDONLY, 0)
 	if os.IsNotExist(err) {
-		return nil // to be made
+		return nil // it will be created
 	}
 	if err != nil {
 		return fmt.Errorf("open store file %s: %w", path, err)
@@ -40,7 +38,7 @@ func checkFileLength(d disk.Disk, path string) error {
 		return fmt.Errorf("open store file %s: %w", path, err)
 	}
 	if info.IsDir() {
-		return fmt.Errorf("open store file %s: it is a folder", path)
+		return fmt.Errorf("open store file %s: it is a directory", path)
 	}
 	var need, newest uint64
 	for _, at := range []int64{0, int64(os.Getpagesize())} {
@@ -59,7 +57,7 @@ func checkFileLength(d disk.Disk, path string) error {
 		}
 	}
 	if size := uint64(info.Size()); size < need {
-		return fmt.Errorf("open store file %s: %w: it has %d octets and must have %d", path, ErrDamaged, size, need)
+		return fmt.Errorf("open store file %s: %w: it has %d bytes, but needs %d", path, ErrDamaged, size, need)
 	}
 	return nil
 }

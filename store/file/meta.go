@@ -12,37 +12,37 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// The file: one bucket with the keys of the map and, before each value, its
-// CRC-32C; one bucket with the meta value and the hash chain.
+// The file has two buckets. One holds the map, with a CRC-32C before each value. The other holds
+// the metadata and the hash chain.
 var (
 	dataBucket = []byte("data")
 	metaBucket = []byte("meta")
 	metaKey    = []byte("meta")
 )
 
-// Versions of the file: the first octet of the meta value. A file is written in the oldest one that
-// can say what is in it. So builds of the last release read what this one keeps and sends until the
-// feature level rises. It never goes back.
+// Format versions, stored in the first byte of the meta value. A file uses the oldest version that
+// can express its content, so the previous release can read files and snapshots until the feature
+// level rises. The version never decreases.
 const (
 	FormatFirst    = 1
-	FormatSettings = 2 // of zones, and authors in the journal
-	FormatKept     = 3 // contents that are kept
-	FormatMade     = 4 // POOL and ALIAS, and what was observed
+	FormatSettings = 2 // adds zone settings, and authors in the journal
+	FormatKept     = 3 // adds retained versions
+	FormatMade     = 4 // adds POOL, ALIAS and observations
 )
 
-var errNoMeta = fmt.Errorf("%w: it is not a store file, or its making was interrupted", ErrDamaged)
+var errNoMeta = fmt.Errorf("%w: it is not a store file, or its creation was interrupted", ErrDamaged)
 
-// Meta is where in the log a state stands and what a file of it holds.
+// Meta describes the log position and the content of a stored state.
 type Meta struct {
 	Index       uint64 // position in the log; see Applied for the last entry in the state
-	Term        uint64 // of the entry there
-	ConfigIndex uint64 // of the entry that made Config
+	Term        uint64 // term of the entry at Index
+	ConfigIndex uint64 // index of the entry that set Config
 	Config      []byte // the cluster configuration, opaque here
-	Entries     uint64 // keys in the file, garbage not among them
-	Sum         uint64 // over all keys and values, whatever their order
+	Entries     uint64 // number of keys, excluding garbage
+	Sum         uint64 // order-independent checksum of all keys and values
 	Chain       record.Chain
-	Level       uint16 // the highest feature level of an entry in the state; 0: of builds that noted none
-	Format      byte   // the version a file needs to say what was applied; 0: FormatFirst
+	Level       uint16 // the highest feature level of any applied entry; 0 if the release did not record it
+	Format      byte   // the format version that the state requires; 0: FormatFirst
 }
 
 // Applied returns the index of the last entry in the state: one with changes or a cluster
@@ -55,8 +55,8 @@ func (m *Meta) Applied() uint64 {
 	return max(m.Chain.Index, m.ConfigIndex)
 }
 
-// fileMeta is the meta value: Meta, and the zone ids whose keys are still in
-// the file though nothing points to them. Those keys are no part of the state.
+// fileMeta is the meta value: Meta, and the IDs of unreferenced contents whose keys are still in
+// the file. These keys are not part of the state.
 type fileMeta struct {
 	Meta
 	garbage []uint32 // ascending
@@ -78,10 +78,10 @@ func (m *fileMeta) append(dst []byte) []byte {
 
 func decodeFileMeta(v []byte) (m fileMeta, err error) {
 	if len(v) > 0 && (v[0] < FormatFirst || v[0] > FormatMade) {
-		return m, fmt.Errorf("%w: version %d, this build knows %d to %d", ErrFormat, v[0], FormatFirst, FormatMade)
+		return m, fmt.Errorf("%w: version %d, this release supports %d to %d", ErrFormat, v[0], FormatFirst, FormatMade)
 	}
 	if len(v) < fileMetaHeader {
-		return m, fmt.Errorf("%w: its meta value is %d octets long", ErrDamaged, len(v))
+		return m, fmt.Errorf("%w: its meta value is %d bytes long", ErrDamaged, len(v))
 	}
 	m.Format = v[0]
 	for i, p := range [5]*uint64{&m.Index, &m.Term, &m.ConfigIndex, &m.Entries, &m.Sum} {
@@ -90,7 +90,7 @@ func decodeFileMeta(v []byte) (m fileMeta, err error) {
 	n := int(binary.BigEndian.Uint32(v[fileMetaHeader-4:]))
 	v = v[fileMetaHeader:]
 	if n > len(v)/4 {
-		return m, fmt.Errorf("%w: its meta value is cut short", ErrDamaged)
+		return m, fmt.Errorf("%w: its meta value is truncated", ErrDamaged)
 	}
 	for i := range n {
 		m.garbage = append(m.garbage, binary.BigEndian.Uint32(v[4*i:]))
@@ -101,7 +101,7 @@ func decodeFileMeta(v []byte) (m fileMeta, err error) {
 	return m, nil
 }
 
-// isGarbage tells whether key belongs to content that nothing points to.
+// isGarbage reports whether key belongs to an unreferenced content.
 func (m *fileMeta) isGarbage(key []byte) bool {
 	if len(m.garbage) == 0 || len(key) < layout.IDLen || !layout.IsContent(key[0]) {
 		return false
@@ -110,7 +110,7 @@ func (m *fileMeta) isGarbage(key []byte) bool {
 	return found
 }
 
-// initFile makes the buckets of a new file and the state before the first entry.
+// initFile creates the buckets and the empty state in a new file.
 func initFile(db *handle) error {
 	return db.Update(func(tx *bbolt.Tx) error {
 		if _, err := tx.CreateBucket(dataBucket); err != nil {
@@ -125,10 +125,10 @@ func initFile(db *handle) error {
 
 func putMeta(tx *bbolt.Tx, m *fileMeta) error {
 	meta := tx.Bucket(metaBucket)
-	return m.each(func(key, val []byte) error { return meta.Put(key, appendSummed(nil, key, val)) })
+	return m.each(func(key, val []byte) error { return meta.Put(key, appendWithCRC(nil, key, val)) })
 }
 
-// each calls fn for what the meta bucket holds, in the order of its keys.
+// each calls fn for the keys of the meta bucket, in order.
 func (m *fileMeta) each(fn func(key, val []byte) error) error {
 	if err := fn(chainKey, m.appendChain(nil)); err != nil {
 		return err
@@ -139,17 +139,16 @@ func (m *fileMeta) each(fn func(key, val []byte) error) error {
 	return fn(metaKey, m.append(nil))
 }
 
-// levelKey is where the highest feature level in use stands, beside the meta value: a build that
-// knows no such key passes over it.
+// levelKey holds Meta.Level. It is separate from the meta value, so that older releases ignore it.
 var levelKey = []byte("level")
 
-// setLevel takes the level from what is stored for levelKey, nil if nothing is.
+// setLevel decodes the stored value of levelKey, which may be nil.
 func (m *Meta) setLevel(stored []byte) error {
 	if stored == nil {
 		return nil
 	}
-	v, _, err := checkSummed(levelKey, stored)
-	if err == nil && len(v) == 2 { // else of a later build, which says so by the format, too
+	v, _, err := verifyValue(levelKey, stored)
+	if err == nil && len(v) == 2 { // other sizes come from a newer release, which also has a newer format
 		m.Level = binary.BigEndian.Uint16(v)
 	}
 	return err
@@ -162,7 +161,7 @@ func readMeta(tx *bbolt.Tx) (m fileMeta, data *bbolt.Bucket, err error) {
 	if data == nil || meta == nil {
 		return m, nil, errNoMeta
 	}
-	v, _, err := checkSummed(metaKey, meta.Get(metaKey))
+	v, _, err := verifyValue(metaKey, meta.Get(metaKey))
 	if err != nil {
 		return m, nil, err
 	}
@@ -172,35 +171,33 @@ func readMeta(tx *bbolt.Tx) (m fileMeta, data *bbolt.Bucket, err error) {
 	return m, data, err
 }
 
-// matches compares what was found in a file with what was written.
-func (m *fileMeta) matches(entries, total uint64) error {
+// checkTotals compares the number and sum of the keys in a file with the metadata.
+func (m *fileMeta) checkTotals(entries, total uint64) error {
 	if entries != m.Entries || total != m.Sum {
-		return fmt.Errorf("%w: it holds %d keys with sum %016x where %d with sum %016x were written",
+		return fmt.Errorf("%w: it holds %d keys with sum %016x but should have %d with sum %016x",
 			ErrDamaged, entries, total, m.Entries, m.Sum)
 	}
 	return nil
 }
 
-// chainKey is where the hash chain stands, beside the meta value, with the index it is for. A build
-// that knows no chains leaves it as it is when it folds. So a chain at an older index does not
-// count.
+// chainKey holds the hash chain and the index it belongs to. Releases without chains do not update
+// it, so a chain with an older index is ignored.
 var chainKey = []byte("chain")
 
-// appendChain appends the value of chainKey: the index of the meta value it belongs to, and the
-// chain.
+// appendChain appends the value of chainKey: m.Index and the chain.
 func (m *Meta) appendChain(dst []byte) []byte {
-	dst, _ = m.Chain.AppendBinary(binary.BigEndian.AppendUint64(dst, m.Index)) // never an error
+	dst, _ = m.Chain.AppendBinary(binary.BigEndian.AppendUint64(dst, m.Index)) // never fails
 	return dst
 }
 
-// setChain takes the chain from what is stored for chainKey. It begins a new one if there is none,
-// or if that is of another index or in another form. Damage is an error.
+// setChain decodes the stored value of chainKey. It starts a new chain if the value is missing, or
+// has another index or version. A wrong checksum is an error.
 func (m *Meta) setChain(stored []byte) error {
 	m.Chain = record.NewChain(m.Index)
 	if stored == nil {
 		return nil
 	}
-	v, _, err := checkSummed(chainKey, stored)
+	v, _, err := verifyValue(chainKey, stored)
 	if err != nil {
 		return err
 	}

@@ -15,16 +15,16 @@ import (
 )
 
 const (
-	// readTogether is from how many keys on a file is read by several goroutines.
-	readTogether = 100_000
-	// readers is how many those are at most: the other processors answer queries meanwhile.
-	readers = 4
-	// readParts is how many parts contents are read in for each key space.
+	// parallelReadKeys is the minimum number of keys for reading a file in parallel.
+	parallelReadKeys = 100_000
+	// maxReaders limits the reading goroutines, so that other processors can answer queries.
+	maxReaders = 4
+	// readParts is the number of ranges into which a key space of contents is split.
 	readParts = 16
 )
 
-// part is a range of keys on its way into memory.
-type part struct {
+// keyRange is a range of keys that one goroutine reads into memory.
+type keyRange struct {
 	from, to []byte // nil: to the end
 	tree     tree.Builder
 	entries  uint64
@@ -32,50 +32,50 @@ type part struct {
 	err      error
 }
 
-// read brings a whole file into memory and verifies all of it. Nobody may write to it meanwhile.
+// read loads and verifies a whole file. It must not be written concurrently.
 func (f *File) read(ctx context.Context, db *handle, each func(key, val []byte)) (t tree.Tree, at Meta, err error) {
 	var m fileMeta
-	var parts []part
+	var ranges []keyRange
 	if err := db.view(func(tx *bbolt.Tx) (err error) {
 		var data *bbolt.Bucket
 		if m, data, err = readMeta(tx); err == nil {
-			parts = partsOf(data, m.Entries >= f.together)
+			ranges = splitRanges(data, m.Entries >= f.parallelKeys)
 		}
 		return err
 	}); err != nil {
 		return t, at, err
 	}
-	var left atomic.Int64 // the last part is the largest, and must not be begun last
-	left.Store(int64(len(parts)))
+	var remaining atomic.Int64 // start with the last range, which is the largest
+	remaining.Store(int64(len(ranges)))
 	var reading, ahead sync.WaitGroup
 	done := make(chan struct{})
 	ahead.Go(func() { readAhead(db.file, done) })
 	defer ahead.Wait()
 	defer close(done)
-	for range min(len(parts), readers, runtime.GOMAXPROCS(0)) {
+	for range min(len(ranges), maxReaders, runtime.GOMAXPROCS(0)) {
 		reading.Go(func() {
-			for i := left.Add(-1); i >= 0; i = left.Add(-1) {
-				if f.readPart(ctx, db, &m, &parts[i]) != nil {
-					left.Store(0) // the rest is of no use
+			for i := remaining.Add(-1); i >= 0; i = remaining.Add(-1) {
+				if f.readRange(ctx, db, &m, &ranges[i]) != nil {
+					remaining.Store(0) // skip the remaining ranges
 				}
 			}
 		})
 	}
 	reading.Wait()
-	var whole tree.Builder
+	var builder tree.Builder
 	var entries, sum uint64
-	for i := range parts {
-		p := &parts[i]
+	for i := range ranges {
+		p := &ranges[i]
 		if p.err != nil {
 			return t, at, p.err
 		}
-		whole.Join(&p.tree)
+		builder.Join(&p.tree)
 		entries, sum = entries+p.entries, sum+p.sum
 	}
-	if err := m.matches(entries, sum); err != nil {
+	if err := m.checkTotals(entries, sum); err != nil {
 		return t, at, err
 	}
-	t = whole.Finish()
+	t = builder.Finish()
 	if each != nil {
 		var c tree.Cursor
 		for ok := c.First(t.Root); ok; ok = c.Next() {
@@ -85,24 +85,24 @@ func (f *File) read(ctx context.Context, db *handle, each func(key, val []byte))
 	return t, m.Meta, nil
 }
 
-// partsOf cuts a file into ranges that can be read side by side. Contents are cut by their ids: the
-// names of a very large zone are read one after the other.
-func partsOf(data *bbolt.Bucket, several bool) (parts []part) {
-	if !several {
-		return make([]part, 1)
+// splitRanges splits a file into ranges that can be read in parallel. It splits by content ID, so a
+// single large zone is read sequentially.
+func splitRanges(data *bbolt.Bucket, parallel bool) (ranges []keyRange) {
+	if !parallel {
+		return make([]keyRange, 1)
 	}
 	var from []byte
 	cut := func(to []byte) {
-		parts = append(parts, part{from: from, to: to})
+		ranges = append(ranges, keyRange{from: from, to: to})
 		from = to
 	}
 	c := data.Cursor()
 	for _, space := range [2]byte{layout.Journal, layout.RRset} {
-		last, _ := before(c, []byte{space + 1})
+		last, _ := seekFloor(c, []byte{space + 1})
 		if len(last) < layout.IDLen || last[0] != space {
 			continue
 		}
-		first, _ := c.Seek([]byte{space}) // there is one
+		first, _ := c.Seek([]byte{space}) // exists, since last does
 		lo, hi := uint64(binary.BigEndian.Uint32(first[1:])), uint64(binary.BigEndian.Uint32(last[1:]))
 		for i := range uint64(readParts) {
 			if at := layout.AppendID(nil, space, uint32(lo+(hi-lo)*i/readParts)); bytes.Compare(from, at) < 0 {
@@ -112,11 +112,11 @@ func partsOf(data *bbolt.Bucket, several bool) (parts []part) {
 	}
 	cut([]byte{layout.Zone})
 	cut(nil)
-	return parts
+	return ranges
 }
 
-// readPart reads the keys of a part, garbage left out.
-func (f *File) readPart(ctx context.Context, db *handle, m *fileMeta, p *part) error {
+// readRange reads the keys of a range, skipping garbage.
+func (f *File) readRange(ctx context.Context, db *handle, m *fileMeta, p *keyRange) error {
 	p.err = db.view(func(tx *bbolt.Tx) error {
 		c := tx.Bucket(dataBucket).Cursor()
 		n := 0
@@ -128,7 +128,7 @@ func (f *File) readPart(ctx context.Context, db *handle, m *fileMeta, p *part) e
 			if m.isGarbage(key) {
 				continue
 			}
-			val, crc, err := checkSummed(key, stored)
+			val, crc, err := verifyValue(key, stored)
 			if err != nil {
 				return err
 			}
@@ -137,9 +137,9 @@ func (f *File) readPart(ctx context.Context, db *handle, m *fileMeta, p *part) e
 			}
 			p.tree.Add(key, val)
 			p.entries++
-			p.sum += spread(crc)
+			p.sum += mixCRC(crc)
 		}
-		p.tree.Settle() // the keys are the file's
+		p.tree.Settle() // the keys are only valid during the transaction
 		return nil
 	})
 	return p.err

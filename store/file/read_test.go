@@ -12,8 +12,8 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// A large file is read in parts, side by side, and gives the same as one that is read in a row.
-func TestPartsAreTheWhole(t *testing.T) {
+// Reading a file in parallel ranges yields the same map as reading it sequentially.
+func TestParallelReadIsComplete(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for _, tt := range []struct {
 		rule   string
@@ -29,7 +29,7 @@ func TestPartsAreTheWhole(t *testing.T) {
 		{"many contents", []byte{layout.Setting, layout.Journal, layout.Order, layout.Note, layout.RRset, layout.NSEC, layout.Zone}, 3000},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			c := open(t, Options{NoSync: true})
+			c := openTestFile(t, Options{NoSync: true})
 			want := map[string]string{}
 			for i := range 5000 * min(1, len(tt.spaces)) {
 				key := binary.BigEndian.AppendUint32([]byte{tt.spaces[r.IntN(len(tt.spaces))]}, 7+r.Uint32N(tt.ids))
@@ -40,7 +40,7 @@ func TestPartsAreTheWhole(t *testing.T) {
 			if err := c.fold(); err != nil {
 				t.Fatal(err)
 			}
-			c.together = 0
+			c.parallelKeys = 0
 			read, _, err := c.read(t.Context(), c.db.Load(), nil)
 			if err != nil || read.Entries != len(want) {
 				t.Fatalf("%d keys, %v; want %d", read.Entries, err, len(want))

@@ -8,10 +8,9 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// Scrub reads all keys of the file as it stands, through a transaction that holds up nobody, and
-// compares them with their checksums, their order, their number and their sum. What it finds is
-// ErrDamaged. It does not see damage in pages without keys, nor on a disk whose content the system
-// still has in its cache.
+// Scrub verifies the checksums, order, number and sum of all keys in a read transaction, which
+// blocks nothing. It returns ErrDamaged for any mismatch. It cannot detect damage in pages without
+// keys, or on disk while the pages are cached.
 func (f *File) Scrub(ctx context.Context) error {
 	err := f.db.Load().view(func(tx *bbolt.Tx) error {
 		m, data, err := readMeta(tx)
@@ -25,21 +24,21 @@ func (f *File) Scrub(ctx context.Context) error {
 			if entries%checkEvery == 0 && ctx.Err() != nil {
 				return ctx.Err()
 			}
-			if last != nil && string(key) <= string(last) { // it may go round in circles
+			if last != nil && string(key) <= string(last) { // damaged pages may form a cycle
 				return fmt.Errorf("%w: its keys are not in order", ErrDamaged)
 			}
 			last = key
 			if m.isGarbage(key) {
 				continue
 			}
-			_, crc, err := checkSummed(key, stored)
+			_, crc, err := verifyValue(key, stored)
 			if err != nil {
 				return err
 			}
 			entries++
-			total += spread(crc)
+			total += mixCRC(crc)
 		}
-		return m.matches(entries, total)
+		return m.checkTotals(entries, total)
 	})
 	switch {
 	case err == nil || ctx.Err() != nil:
@@ -47,5 +46,5 @@ func (f *File) Scrub(ctx context.Context) error {
 	case errors.Is(err, ErrDamaged):
 		return fmt.Errorf("verify store file %s: %w", f.path, err)
 	}
-	return nil // closed, or put in another's place meanwhile: the next one looks at that
+	return nil // closed or replaced in the meantime; the next scrub checks the new file
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// spoolSuffix follows the store's path in the names of copies. Open removes those that a crash
-// left.
+// spoolSuffix is appended to the path of the store for temporary copies. Open removes those left by
+// a crash.
 const spoolSuffix = ".spool-"
 
 // Copy is a copy of the store's file, open for reading. Close deletes it.
@@ -23,7 +23,7 @@ type Copy struct {
 	*os.File
 	disk disk.Disk
 	Meta Meta
-	Size int64 // in octets
+	Size int64 // in bytes
 }
 
 // Close deletes the copy.
@@ -32,13 +32,13 @@ func (c *Copy) Close() error {
 	return errors.Join(err, c.disk.Remove(c.Name()))
 }
 
-// Snapshot copies the file as it stands now, in whole, to a temporary file. Its
-// transaction ends with the copy, so a slow reader holds up nobody. A file that cannot be copied is
-// ErrDamaged; Verify tells whether the copy itself is whole.
+// Snapshot copies the file to a temporary file. Its transaction ends with the copy, so a slow
+// reader blocks nothing. It returns ErrDamaged if the file cannot be read; use Verify to check the
+// copy.
 func (f *File) Snapshot() (*Copy, error) {
 	spool, err := f.o.Disk.OpenFile(f.path+spoolSuffix+rand.Text(), os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("make spool file: %w", err)
+		return nil, fmt.Errorf("create spool file: %w", err)
 	}
 	c := &Copy{File: disk.Of(spool), disk: f.o.Disk}
 	err = f.db.Load().view(func(tx *bbolt.Tx) error {
@@ -59,9 +59,9 @@ func (f *File) Snapshot() (*Copy, error) {
 	return c, nil
 }
 
-// Replace puts the file at path, a Snapshot of another node that Verify found whole, in the place of
-// this one, and reads it as Load does. Before the rename any error leaves all as it was. The new file
-// is durable once SyncName says so.
+// Replace replaces the file with the one at path, a Snapshot of another node that has passed
+// Verify, and reads it like Load. On error, nothing changes. The replacement is durable after
+// SyncName succeeds.
 func (f *File) Replace(path string, each func(key, val []byte)) (tree.Tree, Meta, error) {
 	if err := syncFile(f.o.Disk, path); err != nil {
 		return tree.Tree{}, Meta{}, err
@@ -79,7 +79,7 @@ func (f *File) Replace(path string, each func(key, val []byte)) (tree.Tree, Meta
 		return tree.Tree{}, Meta{}, fmt.Errorf("replace store file %s: %w", f.path, err)
 	}
 	f.swap(db)
-	f.folded, f.sum, f.unnamed = t.Freeze(), at.Sum, &at // before its name is durable nobody may drop log entries behind it
+	f.folded, f.sum, f.unsyncedRename = t.Freeze(), at.Sum, &at // log entries must be retained until the rename is durable
 	return t, at, nil
 }
 

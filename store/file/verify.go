@@ -11,10 +11,10 @@ import (
 	"github.com/eider-dns/eider/store/layout"
 )
 
-// Verify reads the file at path whole: the structure of its pages, every checksum, every value, by
-// check, the number and the sum of all. It does not use bbolt, which ends the process on some
-// damage (package boltfile), so that it may be given any file. ErrLocked: a process has it open. d
-// may be nil.
+// Verify checks the whole file at path: the page structure, all checksums, all values (by calling
+// check), and the number and sum of the keys. It is safe for any file, since it does not use bbolt,
+// which crashes on some damage (see package boltfile). It returns ErrLocked if a process has the
+// file open. d may be nil.
 func Verify(d disk.Disk, path string, check func(key, val []byte) error) (Meta, error) {
 	m, err := verify(disk.Or(d), path, check)
 	switch {
@@ -34,14 +34,14 @@ func verify(d disk.Disk, path string, check func(key, val []byte) error) (m file
 	data, meta := "/"+string(dataBucket), "/"+string(metaBucket)
 	found := false
 	var chain, level []byte
-	// What is garbage stands in the meta value, which comes behind the data.
+	// The list of garbage is in the meta value, which follows the data.
 	_, err = boltfile.WalkOn(d, path, func(bucket, key, stored []byte) error {
 		if string(bucket) == data {
 			return t.add(key, stored)
 		}
 		switch inMeta := string(bucket) == meta; {
 		case inMeta && bytes.Equal(key, metaKey):
-			v, _, err := checkSummed(key, stored)
+			v, _, err := verifyValue(key, stored)
 			if err != nil {
 				return err
 			}
@@ -67,28 +67,28 @@ func verify(d disk.Disk, path string, check func(key, val []byte) error) (m file
 	return m, t.compare(&m)
 }
 
-// tally counts the keys of a file and sums them up. What is garbage is not known yet, so it does so
-// for each stretch of keys of one content: there may be millions, and a map of them would take as
-// long as all else.
+// tally counts and sums the keys of a file. The garbage is not known yet, so it keeps totals for
+// each run of keys with one content ID. There may be millions of runs, and a map would double the
+// time.
 type tally struct {
-	all       figures
-	stretches [][]stretch // each but the last of stretchesMade
+	all  totals
+	runs [][]contentRun // in blocks of runsPerBlock
 
 	check func(key, val []byte) error
 }
 
-type figures struct{ entries, sum uint64 }
+type totals struct{ entries, sum uint64 }
 
-type stretch struct {
+type contentRun struct {
 	id uint32
-	figures
+	totals
 }
 
-// stretchesMade is how many there is room made for at a time: none is ever moved.
-const stretchesMade = 1 << 14
+// runsPerBlock is the number of runs allocated at once, so that they are never copied.
+const runsPerBlock = 1 << 14
 
 func (t *tally) add(key, stored []byte) error {
-	val, crc, err := checkSummed(key, stored)
+	val, crc, err := verifyValue(key, stored)
 	if err == nil && len(key) == 0 {
 		err = fmt.Errorf("%w: it holds an empty key", ErrDamaged)
 	}
@@ -100,25 +100,25 @@ func (t *tally) add(key, stored []byte) error {
 	}
 	c := &t.all
 	if len(key) >= layout.IDLen && layout.IsContent(key[0]) {
-		c = t.of(binary.BigEndian.Uint32(key[1:]))
+		c = t.totalsOf(binary.BigEndian.Uint32(key[1:]))
 	}
 	c.entries++
-	c.sum += spread(crc)
+	c.sum += mixCRC(crc)
 	return nil
 }
 
-// of is what a content is summed up in.
-func (t *tally) of(id uint32) *figures {
-	last := len(t.stretches) - 1
-	if last < 0 || len(t.stretches[last]) == stretchesMade {
-		t.stretches = append(t.stretches, make([]stretch, 0, stretchesMade))
+// totalsOf returns the totals of the current run of a content.
+func (t *tally) totalsOf(id uint32) *totals {
+	last := len(t.runs) - 1
+	if last < 0 || len(t.runs[last]) == runsPerBlock {
+		t.runs = append(t.runs, make([]contentRun, 0, runsPerBlock))
 		last++
 	}
-	list := &t.stretches[last]
+	list := &t.runs[last]
 	if n := len(*list); n == 0 || (*list)[n-1].id != id {
-		*list = append(*list, stretch{id: id})
+		*list = append(*list, contentRun{id: id})
 	}
-	return &(*list)[len(*list)-1].figures
+	return &(*list)[len(*list)-1].totals
 }
 
 func (t *tally) compare(m *fileMeta) error {
@@ -127,7 +127,7 @@ func (t *tally) compare(m *fileMeta) error {
 		garbage[id] = true
 	}
 	total := t.all
-	for _, list := range t.stretches {
+	for _, list := range t.runs {
 		for _, s := range list {
 			if !garbage[s.id] {
 				total.entries += s.entries
@@ -135,5 +135,5 @@ func (t *tally) compare(m *fileMeta) error {
 			}
 		}
 	}
-	return m.matches(total.entries, total.sum)
+	return m.checkTotals(total.entries, total.sum)
 }

@@ -14,12 +14,12 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// View is the state of a file for reading, from one read transaction. Once it meets damage it finds
-// no zone any more, so that queries are refused rather than answered wrongly. Any number of
-// goroutines may use it; what it gives lives until End.
+// View reads the state of a file in one read transaction. After it has detected damage it finds no
+// zones, so that queries are refused rather than answered wrongly. It is safe for concurrent use,
+// and its results are valid until End.
 //
-// bbolt calls a Tx not for concurrent use; that holds for what writes. Reading the
-// pages of a read-only one through cursors of their own touches nothing shared.
+// bbolt documents a Tx as unsafe for concurrent use, but separate cursors of a read-only Tx share
+// no mutable state.
 type View struct {
 	tx      *bbolt.Tx
 	data    *bbolt.Bucket
@@ -27,7 +27,7 @@ type View struct {
 	damaged atomic.Bool
 }
 
-// View begins to read the file as it is now. Close waits for its End.
+// View returns a view of the current state. Close waits until it has ended.
 func (f *File) View() (v *View, at Meta, err error) {
 	tx, err := f.db.Load().begin(false)
 	if err != nil {
@@ -52,25 +52,24 @@ func (f *File) View() (v *View, at Meta, err error) {
 // End ends the transaction.
 func (v *View) End() { _ = v.tx.Rollback() }
 
-// Damaged tells whether damage was met.
+// Damaged reports whether the view has detected damage.
 func (v *View) Damaged() bool { return v.damaged.Load() }
 
-// guard ends a read that met damage bbolt panics on, or a page that is not
-// there: nothing is answered any more, and the process lives to say so. Use it
-// as `defer v.guard(debug.SetPanicOnFault(true))`.
-func (v *View) guard(before bool) {
-	debug.SetPanicOnFault(before)
+// recoverDamage marks the view as damaged if a read panics or faults, so that the process survives
+// and can report it. Use it as `defer v.recoverDamage(debug.SetPanicOnFault(true))`.
+func (v *View) recoverDamage(panicOnFault bool) {
+	debug.SetPanicOnFault(panicOnFault)
 	if r := recover(); r != nil {
 		v.damaged.Store(true)
 	}
 }
 
-// value checks what a cursor gave; nil if there is nothing or it is damaged.
+// value verifies and returns a stored value. It returns nil if key is nil or the value is damaged.
 func (v *View) value(key, stored []byte) []byte {
 	if key == nil {
 		return nil
 	}
-	val, _, err := checkSummed(key, stored)
+	val, _, err := verifyValue(key, stored)
 	if err == nil {
 		err = v.check(key, val)
 	}
@@ -81,48 +80,48 @@ func (v *View) value(key, stored []byte) []byte {
 	return val
 }
 
-// Cursor goes over the keys of the file. What is damaged is passed over; where bbolt cannot go
-// on, the keys end, and nothing is answered any more.
+// Cursor iterates over the keys of the file and skips damaged values. If bbolt cannot continue, the
+// iteration ends. In both cases the view is marked as damaged.
 type Cursor struct {
-	of   *View
+	view *View
 	c    *bbolt.Cursor
-	last []byte // key
+	last []byte // the previous key
 }
 
-// Cursor is before the first key.
-func (v *View) Cursor() Cursor { return Cursor{of: v, c: v.data.Cursor()} }
+// Cursor returns a cursor positioned before the first key.
+func (v *View) Cursor() Cursor { return Cursor{view: v, c: v.data.Cursor()} }
 
-// Seek finds the first key not less than from; nil if there is none.
+// Seek returns the first key not less than from, or nil.
 func (c *Cursor) Seek(from []byte) (key, val []byte) {
-	return c.sound(func() ([]byte, []byte) { return c.c.Seek(from) })
+	return c.advance(func() ([]byte, []byte) { return c.c.Seek(from) })
 }
 
-// Next goes on to the next key; nil if there is none.
-func (c *Cursor) Next() (key, val []byte) { return c.sound(c.c.Next) }
+// Next returns the next key, or nil.
+func (c *Cursor) Next() (key, val []byte) { return c.advance(c.c.Next) }
 
-// sound goes one step, and on to the first key whose value is good.
-func (c *Cursor) sound(step func() (key, stored []byte)) (key, val []byte) {
-	defer c.of.guard(debug.SetPanicOnFault(true))
+// advance calls step and continues to the first key with a valid value.
+func (c *Cursor) advance(step func() (key, stored []byte)) (key, val []byte) {
+	defer c.view.recoverDamage(debug.SetPanicOnFault(true))
 	for k, stored := step(); k != nil; k, stored = c.c.Next() {
-		if c.last != nil && string(k) <= string(c.last) { // it may go round in circles
-			c.of.damaged.Store(true)
+		if c.last != nil && string(k) <= string(c.last) { // damaged pages may form a cycle
+			c.view.damaged.Store(true)
 			return nil, nil
 		}
 		c.last = append(c.last[:0], k...)
-		if v := c.of.value(k, stored); v != nil {
+		if v := c.view.value(k, stored); v != nil {
 			return k, v
 		}
 	}
 	return nil, nil
 }
 
-// storedBefore finds the last key not behind k.
-func (v *View) storedBefore(k []byte) (key, val []byte) {
-	return before(v.data.Cursor(), k)
+// storedFloor returns the last key not greater than k, with its unverified value.
+func (v *View) storedFloor(k []byte) (key, val []byte) {
+	return seekFloor(v.data.Cursor(), k)
 }
 
-// before is the last key not behind k, as it is stored.
-func before(c *bbolt.Cursor, k []byte) (key, val []byte) {
+// seekFloor moves c to the last key not greater than k.
+func seekFloor(c *bbolt.Cursor, k []byte) (key, val []byte) {
 	key, val = c.Seek(k)
 	if key == nil {
 		return c.Last()
@@ -133,32 +132,32 @@ func before(c *bbolt.Cursor, k []byte) (key, val []byte) {
 	return key, val
 }
 
-// Zone finds the deepest zone whose apex is the name of key or above it.
+// Zone returns the closest zone that encloses the name of key.
 func (v *View) Zone(key []byte) (ref record.ZoneRef, ok bool) {
-	defer v.guard(debug.SetPanicOnFault(true))
+	defer v.recoverDamage(debug.SetPanicOnFault(true))
 	if v.damaged.Load() {
 		return record.ZoneRef{}, false
 	}
 	for k := append([]byte{layout.Zone}, key...); ; {
-		apex, stored := v.storedBefore(k)
-		same := tree.CommonPrefix(apex, k)
-		if same == 0 {
+		apex, stored := v.storedFloor(k)
+		common := tree.CommonPrefix(apex, k)
+		if common == 0 {
 			return record.ZoneRef{}, false
 		}
-		if same == len(apex) {
+		if common == len(apex) {
 			val := v.value(apex, stored)
 			if val == nil {
 				return record.ZoneRef{}, false
 			}
-			return record.ZoneRef{ID: layout.ZoneID(val), KeyLen: same - 1, Depths: record.AnyDepths}, true
+			return record.ZoneRef{ID: layout.ZoneID(val), KeyLen: common - 1, Depths: record.AnyDepths}, true
 		}
-		k = k[:1+len(names.AncestorWithin(k[1:], same-1))]
+		k = k[:1+len(names.AncestorWithin(k[1:], common-1))]
 	}
 }
 
-// Get is the RRset of a name and type in a zone, nil if there is none.
+// Get returns the RRset of a name and type in a zone, or nil.
 func (v *View) Get(zone uint32, key []byte, t record.Type) record.Set {
-	defer v.guard(debug.SetPanicOnFault(true))
+	defer v.recoverDamage(debug.SetPanicOnFault(true))
 	k := layout.AppendSet(nil, layout.Of(t), zone, key, t)
 	found, stored := v.data.Cursor().Seek(k)
 	if !bytes.Equal(found, k) {
@@ -167,18 +166,18 @@ func (v *View) Get(zone uint32, key []byte, t record.Type) record.Set {
 	return v.value(found, stored)
 }
 
-// Node gives all RRsets of a name but NSEC and NSEC3, appended to dst, and whether it or a name
-// below it owns data.
+// Node appends all RRsets of a name except NSEC and NSEC3 to dst. exists reports whether the name
+// or a descendant has data.
 func (v *View) Node(zone uint32, key []byte, dst []record.TypeSet) (sets []record.TypeSet, exists bool) {
-	defer v.guard(debug.SetPanicOnFault(true))
+	defer v.recoverDamage(debug.SetPanicOnFault(true))
 	name := append(layout.AppendID(nil, layout.RRset, zone), key...)
-	own := append(name, 0)
+	prefix := append(name, 0)
 	c := v.data.Cursor()
-	k, stored := c.Seek(own)
+	k, stored := c.Seek(prefix)
 	if !bytes.HasPrefix(k, name) {
 		return dst, false
 	}
-	for ; bytes.HasPrefix(k, own); k, stored = c.Next() {
+	for ; bytes.HasPrefix(k, prefix); k, stored = c.Next() {
 		if set := v.value(k, stored); set != nil {
 			_, _, t, _ := layout.SplitSet(k)
 			dst = append(dst, record.TypeSet{Type: t, Set: set})
@@ -187,14 +186,15 @@ func (v *View) Node(zone uint32, key []byte, dst []record.TypeSet) (sets []recor
 	return dst, true
 }
 
-// Before finds the owner of type t, which is NSEC or NSEC3, at key or the last one before it; if
-// none is before, the last one of the zone. The owner's key is appended to dst.
+// Before returns the last NSEC or NSEC3 RRset, according to t, whose owner is not greater than key.
+// If there is none, it wraps around to the last one of the zone. The key of the owner is appended
+// to dst.
 func (v *View) Before(zone uint32, key []byte, t record.Type, dst []byte) (owner []byte, set record.Set) {
-	defer v.guard(debug.SetPanicOnFault(true))
+	defer v.recoverDamage(debug.SetPanicOnFault(true))
 	space := layout.Of(t)
-	k, stored := v.storedBefore(layout.AppendSet(nil, space, zone, key, t))
+	k, stored := v.storedFloor(layout.AppendSet(nil, space, zone, key, t))
 	if !bytes.HasPrefix(k, layout.AppendID(nil, space, zone)) {
-		k, stored = v.storedBefore(layout.AppendID(nil, space, zone+1))
+		k, stored = v.storedFloor(layout.AppendID(nil, space, zone+1))
 		if !bytes.HasPrefix(k, layout.AppendID(nil, space, zone)) {
 			return dst, nil
 		}
@@ -203,9 +203,9 @@ func (v *View) Before(zone uint32, key []byte, t record.Type, dst []byte) (owner
 	return append(dst, name...), v.value(k, stored)
 }
 
-// Floor is the last key not behind k with its value, checked.
+// Floor returns the last key not greater than k, with its verified value.
 func (v *View) Floor(k []byte) (key, val []byte) {
-	defer v.guard(debug.SetPanicOnFault(true))
-	key, stored := v.storedBefore(k)
+	defer v.recoverDamage(debug.SetPanicOnFault(true))
+	key, stored := v.storedFloor(k)
 	return bytes.Clone(key), v.value(key, stored)
 }

@@ -8,17 +8,17 @@ import (
 	"path/filepath"
 )
 
-// Create makes a file that is there wholly or not at all, after a crash too, and never in the place
-// of another, which is fs.ErrExist. It belongs to the owner of its folder.
+// Create creates a file atomically, even across a crash. It returns fs.ErrExist if the file exists.
+// The file gets the owner of its directory.
 func Create(path string, data []byte, mode fs.FileMode) error {
 	dir := filepath.Dir(path)
 	tmp := filepath.Join(dir, "."+filepath.Base(path)+"-"+rand.Text())
 	if err := write(tmp, data, mode); err != nil {
 		return err
 	}
-	err := os.Link(tmp, path) // unlike a rename it overwrites nothing
+	err := os.Link(tmp, path) // unlike a rename, this never overwrites
 	if err != nil && !errors.Is(err, fs.ErrExist) {
-		err = write(path, data, mode) // file systems without links: a crash may leave half of it
+		err = write(path, data, mode) // on file systems without links, a crash may leave a partial file
 	}
 	if err := errors.Join(err, os.Remove(tmp)); err != nil {
 		return err
@@ -26,7 +26,7 @@ func Create(path string, data []byte, mode fs.FileMode) error {
 	return SyncDir(dir)
 }
 
-// write makes a file at path, which stays only if it is whole.
+// write creates a file at path, and removes it if writing fails.
 func write(path string, data []byte, mode fs.FileMode) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
@@ -36,11 +36,11 @@ func write(path string, data []byte, mode fs.FileMode) error {
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return errors.Join(err, os.Remove(path))
 	}
-	Give(path, filepath.Dir(path))
+	ChownLike(path, filepath.Dir(path))
 	return nil
 }
 
-// SyncDir makes the names in a folder durable.
+// SyncDir makes the entries of a directory durable.
 func SyncDir(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {

@@ -23,7 +23,7 @@ func TestCreate(t *testing.T) {
 				t.Fatal(err)
 			}
 			if err := tt.make(path, []byte("second"), 0o600); !errors.Is(err, fs.ErrExist) {
-				t.Errorf("over another: %v", err)
+				t.Errorf("existing file: %v", err)
 			}
 			b, err := os.ReadFile(path)
 			info, _ := os.Stat(path)
@@ -31,7 +31,7 @@ func TestCreate(t *testing.T) {
 				t.Errorf("it holds %q, mode %v, %v", b, info.Mode(), err)
 			}
 			if left, _ := os.ReadDir(dir); len(left) != 1 {
-				t.Errorf("left in the folder: %v", left)
+				t.Errorf("left in the directory: %v", left)
 			}
 		})
 	}

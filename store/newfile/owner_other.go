@@ -2,5 +2,5 @@
 
 package newfile
 
-// Owner is whose a file is, which only unix tells by numbers.
+// Owner returns false: only Unix has numeric owners.
 func Owner(string) (uid, gid int, ok bool) { return 0, 0, false }

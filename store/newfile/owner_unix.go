@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// Owner is whose a file is; ok is false if that cannot be told.
+// Owner returns the owner of a file. ok is false if it cannot be determined.
 func Owner(path string) (uid, gid int, ok bool) {
 	info, err := os.Stat(path)
 	if err != nil {

@@ -8,11 +8,11 @@ import (
 	"path/filepath"
 )
 
-// maxLinks is how many symbolic links are followed from one to the next, as Linux has it.
+// maxLinks is the maximum length of a chain of symbolic links, as in Linux.
 const maxLinks = 40
 
-// Replace writes a file that is there wholly or not at all. A symbolic link stays one, and what it
-// leads to is written. A pipe or a device is written into as it is; write gets no *os.File then.
+// Replace writes a file atomically. If path is a symbolic link, it replaces the target. A pipe or
+// device is written directly; the writer passed to write is then not an *os.File.
 func Replace(path string, mode os.FileMode, write func(io.Writer) error) error {
 	switch info, err := os.Stat(path); {
 	case err == nil && !info.Mode().IsRegular():
@@ -36,7 +36,7 @@ func Replace(path string, mode os.FileMode, write func(io.Writer) error) error {
 		err = closeErr
 	}
 	if err == nil {
-		Give(f.Name(), path)
+		ChownLike(f.Name(), path)
 		err = os.Rename(f.Name(), path)
 	}
 	if err != nil {
@@ -54,15 +54,15 @@ func writeInto(path string, write func(io.Writer) error) error {
 	return errors.Join(write(struct{ io.Writer }{f}), f.Close())
 }
 
-// followLinks is the file a path leads to, which need not be there.
+// followLinks returns the final target of a path, which need not exist.
 func followLinks(path string) string {
 	for range maxLinks {
 		to, err := os.Readlink(path)
-		if err != nil { // it is no link
+		if err != nil { // not a link
 			break
 		}
 		if !filepath.IsAbs(to) {
-			to = filepath.Dir(path) + string(filepath.Separator) + to // not cleaned: "..", behind a link, is where that leads
+			to = filepath.Dir(path) + string(filepath.Separator) + to // not cleaned: ".." after a link is relative to its target
 		}
 		path = to
 	}

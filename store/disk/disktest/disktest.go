@@ -1,7 +1,5 @@
-// Package disktest is a disk on which a call fails that a test chooses by its number.
-//
-// It owns the counting and the faults, and promises that all other calls are those of the system.
-// It must never know who calls.
+// Package disktest provides a disk.Disk that fails the nth call. All other calls go to the
+// operating system.
 package disktest
 
 import (
@@ -15,29 +13,29 @@ import (
 	"github.com/eider-dns/eider/store/disk"
 )
 
-// ErrFault is the cause of what fails, where a test names no other. It says nothing about what is
-// on the disk.
+// ErrFault is the default error of failing calls. It implies nothing about the data on disk.
 const ErrFault = syscall.ENOMEM
 
-// Disk counts calls from Arm on. The zero value fails none.
+// Disk counts calls after Arm. The zero value never fails.
 type Disk struct {
-	Err error // what fails fails with it; nil: ErrFault
+	Err error // error of failing calls; nil: ErrFault
 
-	mu     sync.Mutex
-	calls  []string // since Arm
-	failAt int      // number of the call that fails, from 1 on; 0: none
-	after  bool     // all that write fail from then on, too
+	mu        sync.Mutex
+	calls     []string // since Arm
+	failAt    int      // number of the failing call, starting at 1; 0: none
+	permanent bool     // all later writes also fail
 }
 
-// Arm has the nth call from now on fail; with forGood all that write do so from then on, as on a
-// disk that is full or gone.
-func (d *Disk) Arm(n int, forGood bool) {
+// Arm makes the nth call from now on fail. If permanent is set, all later writes also fail, as on a
+// full or lost disk.
+func (d *Disk) Arm(n int, permanent bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.calls, d.failAt, d.after = nil, n, forGood
+	d.calls, d.failAt, d.permanent = nil, n, permanent
 }
 
-// Disarm has all calls succeed again, and tells which one failed first; empty: there were fewer.
+// Disarm makes all calls succeed again. It returns the first call that failed, or "" if there were
+// fewer than n.
 func (d *Disk) Disarm() (failed string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -48,12 +46,12 @@ func (d *Disk) Disarm() (failed string) {
 	return failed
 }
 
-func (d *Disk) call(what, name string, writes bool) error {
+func (d *Disk) call(op, name string, writes bool) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.calls = append(d.calls, fmt.Sprintf("%s %s", what, name))
-	if n := len(d.calls); d.failAt > 0 && (n == d.failAt || n > d.failAt && d.after && writes) {
-		return &fs.PathError{Op: what, Path: name, Err: cmp.Or[error](d.Err, ErrFault)}
+	d.calls = append(d.calls, fmt.Sprintf("%s %s", op, name))
+	if n := len(d.calls); d.failAt > 0 && (n == d.failAt || n > d.failAt && d.permanent && writes) {
+		return &fs.PathError{Op: op, Path: name, Err: cmp.Or[error](d.Err, ErrFault)}
 	}
 	return nil
 }
@@ -86,7 +84,7 @@ func (d *Disk) Remove(name string) error {
 	return os.Remove(name)
 }
 
-// file has its reads, writes and syncs counted. A write that fails writes half.
+// file counts reads, writes and syncs. A failing write writes half of the data.
 type file struct {
 	*os.File
 	d *Disk
@@ -124,8 +122,8 @@ func (f *file) ReadAt(b []byte, at int64) (int, error) {
 	return f.File.ReadAt(b, at)
 }
 
-// Sync waits for no disk: no test takes the power away.
+// Sync does not reach the disk, since no test simulates a power failure.
 func (f *file) Sync() error { return f.d.call("sync", f.Name(), true) }
 
-// SyncData is Sync of what was written alone.
+// SyncData is the same as Sync.
 func (f *file) SyncData() error { return f.Sync() }

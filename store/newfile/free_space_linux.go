@@ -2,8 +2,8 @@ package newfile
 
 import "syscall"
 
-// Room is how many octets a file in dir may grow by; ok is false if that cannot be told.
-func Room(dir string) (octets uint64, ok bool) {
+// FreeSpace returns the free space in dir in bytes. ok is false if it cannot be determined.
+func FreeSpace(dir string) (size uint64, ok bool) {
 	var s syscall.Statfs_t
 	if err := syscall.Statfs(dir, &s); err != nil {
 		return 0, false

@@ -4,5 +4,5 @@ package file
 
 import "os"
 
-// readAhead leaves it to the system what it keeps of a file.
+// readAhead does nothing on this system.
 func readAhead(*os.File, <-chan struct{}) {}

@@ -9,7 +9,7 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// Pages beyond 2 GiB, and beyond 4, are where their ids say. The file has a hole before them.
+// Pages beyond 2 GiB and 4 GiB are written at the right offsets. The file is sparse.
 func TestWriterBeyondFourGiB(t *testing.T) {
 	t.Parallel()
 	for _, from := range []uint64{2 << 30, 4 << 30} {
@@ -21,7 +21,7 @@ func TestWriterBeyondFourGiB(t *testing.T) {
 		defer f.Close()
 		const keys, size = 5000, 4096
 		w := NewWriter(f, size, true)
-		w.next = from/size - 20 // the first pages before it, the rest behind
+		w.next = from/size - 20 // start just before the boundary
 		err = w.Bucket("data")
 		for i := 0; i < keys && err == nil; i++ {
 			err = w.Put(fmt.Appendf(nil, "%08d", i), make([]byte, 100))
@@ -43,7 +43,7 @@ func TestWriterBeyondFourGiB(t *testing.T) {
 		defer db.Close()
 		_ = db.View(func(tx *bbolt.Tx) error {
 			if n := tx.Bucket([]byte("data")).Stats().KeyN; n != keys {
-				t.Errorf("bbolt finds %d keys beyond %d octets", n, from)
+				t.Errorf("bbolt finds %d keys beyond %d bytes", n, from)
 			}
 			return nil
 		})

@@ -1,0 +1,6 @@
+//go:build !linux
+
+package newfile
+
+// FreeSpace returns false: free space is only determined on Linux.
+func FreeSpace(string) (size uint64, ok bool) { return 0, false }
