@@ -1,9 +1,7 @@
-// Package layout is how all replicated state stands in one ordered map of byte keys.
+// Package layout defines the keys of the ordered map that holds all replicated state.
 //
-// It owns the key spaces and the forms of keys, and promises that names in them are in canonical
-// order, so that a zone, and a name with all below it, is a range.
-//
-// It must never know what holds the map, nor the rules by which it changes.
+// Names in keys sort in canonical order, so a zone, or a name with its descendants, is a range of
+// keys. The package does not depend on how the map is stored or changed.
 package layout
 
 import (
@@ -13,34 +11,34 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// The key spaces: the first octet of every key. A name in a key is always its record key. The
-// values are those of package store, in the files named here.
+// The key spaces, identified by the first byte of a key. Names are encoded as record keys. Package
+// store defines the values, in the files named here.
 const (
-	Observation = 'a' // record.Subject -> record.Observation: what the cluster agreed on about the world (observe.go)
+	Observation = 'a' // record.Subject -> record.Observation (observe.go)
 	Setting     = 'c' // number -> value (setting.go)
-	Tombstone   = 'd' // apex -> serial, apex as written: a zone that was deleted
+	Tombstone   = 'd' // apex -> serial and original spelling of a deleted zone
 	ZoneSetting = 'e' // apex, 0x00, number -> value (zonesetting.go)
 	Journal     = 'j' // zone id, sequence -> Diff; zone id alone -> journalHead
 	Order       = 'k' // sequence -> zone id: the diffs of all zones, oldest first
 	Load        = 'l' // load id -> loadValue
 	Meta        = 'm' // the counters
 	Note        = 'n' // notes id, owner, 0x00, type -> record.Note (note.go)
-	Orphan      = 'o' // as RRset: signatures whose RRset is not there (Count()==0)
-	Maker       = 'p' // as RRset: POOL, ALIAS and VIEW alone, so that no query, transfer or signature meets them
+	Orphan      = 'o' // like RRset: signatures without their RRset (Count()==0)
+	Maker       = 'p' // like RRset: POOL, ALIAS and VIEW, hidden from queries, transfers and signing
 	Request     = 'q' // sequence -> request id, result
 	RRset       = 'r' // zone id, owner, 0x00, type -> record.Set
-	NSEC        = 's' // as RRset: NSEC alone, so that the last owner before a name is one seek away
-	NSEC3       = 't' // as RRset: NSEC3 alone
-	InView      = 'u' // zone id, owner, 0x00, view, 0x00, type -> record.Set: what clients of a view get, made of VIEW records (client_view_records.go), or by their share (weighted_shares.go)
+	NSEC        = 's' // like RRset: only NSEC, so that one seek finds the predecessor of a name
+	NSEC3       = 't' // like RRset: only NSEC3
+	InView      = 'u' // zone id, owner, 0x00, view, 0x00, type -> record.Set: RRsets of views (client_view_records.go) and weighted addresses (weighted_shares.go)
 	Kept        = 'v' // apex, 0x00, zone id -> retainedVersion (retained_version.go)
-	KeptAge     = 'w' // log index, zone id -> apex: the same, oldest first; alone -> keptSum
+	KeptAge     = 'w' // log index, zone id -> apex: retained versions, oldest first; no suffix -> their total size
 	Zone        = 'z' // apex -> zoneValue
 )
 
-// OfContent hold what is keyed by a zone id: a zone's content, or its notes.
+// OfContent lists the key spaces whose keys start with a content ID: those of zone data and notes.
 var OfContent = [...]byte{Journal, Note, Orphan, Maker, RRset, NSEC, NSEC3, InView}
 
-// IsContent tells whether keys of space begin with a zone id.
+// IsContent reports whether space is in OfContent.
 func IsContent(space byte) bool {
 	switch space {
 	case Journal, Note, Orphan, Maker, RRset, NSEC, NSEC3, InView:
@@ -49,12 +47,12 @@ func IsContent(space byte) bool {
 	return false
 }
 
-// HoldsSet tells whether space holds the RRsets that zones are written with.
+// HoldsSet reports whether space holds RRsets that were written to zones.
 func HoldsSet(space byte) bool {
 	return IsContent(space) && space != Journal && space != Note && space != InView
 }
 
-// Of is where the RRsets of type t live.
+// Of returns the key space for RRsets of type t.
 func Of(t record.Type) byte {
 	switch t {
 	case record.TypeNSEC:
@@ -67,13 +65,13 @@ func Of(t record.Type) byte {
 	return RRset
 }
 
-// IDLen is the length in octets of a space and a zone id.
+// IDLen is the length in bytes of a key space and a content ID.
 const IDLen = 1 + 4
 
-// MaxKey is the length in octets of the longest key.
+// MaxKey is the maximum length of a key in bytes.
 const MaxKey = IDLen + record.MaxKey + 3 + record.MaxViewName + 1 + shareLen
 
-// AppendID appends what all keys of a content begin with in a space.
+// AppendID appends the key prefix of a content in a key space.
 func AppendID(dst []byte, space byte, zone uint32) []byte {
 	return binary.BigEndian.AppendUint32(append(dst, space), zone)
 }
@@ -83,8 +81,8 @@ func AppendSet(dst []byte, space byte, zone uint32, name []byte, t record.Type) 
 	return record.AppendTypeKey(append(AppendID(dst, space, zone), name...), t)
 }
 
-// AppendInView appends what the keys of all RRsets begin with that clients of a view get at a name;
-// the type follows. Without a view it is what those of all views begin with.
+// AppendInView appends the key prefix of the RRsets of a view at a name; the type follows it. If
+// view is empty, it appends the prefix for all views.
 func AppendInView(dst []byte, zone uint32, name []byte, view string) []byte {
 	dst = append(append(AppendID(dst, InView, zone), name...), 0)
 	if view == "" {
@@ -93,22 +91,22 @@ func AppendInView(dst []byte, zone uint32, name []byte, view string) []byte {
 	return append(append(dst, view...), 0)
 }
 
-// SplitInView takes the key of such an RRset apart.
+// SplitInView parses a key in InView.
 func SplitInView(key []byte) (zone uint32, name []byte, view string, t record.Type, ok bool) {
 	if len(key) < IDLen+4 || key[len(key)-3] != 0 {
 		return 0, nil, "", 0, false
 	}
 	rest := key[IDLen : len(key)-3]
-	at := bytes.LastIndexByte(rest, 0) // no view has such an octet in its name
+	at := bytes.LastIndexByte(rest, 0) // view names contain no zero byte
 	if at < 0 {
 		return 0, nil, "", 0, false
 	}
 	return binary.BigEndian.Uint32(key[1:]), rest[:at:at], string(rest[at+1:]), record.Type(binary.BigEndian.Uint16(key[len(key)-2:])), true
 }
 
-// TypeInView gives the type of such an RRset if it is of a view. It does not allocate.
+// TypeInView returns the type in an InView key, if the key belongs to view. It does not allocate.
 func TypeInView(key []byte, view string) (t record.Type, ok bool) {
-	end := len(key) - 3 // the octet before the type
+	end := len(key) - 3 // the byte before the type
 	from := end - len(view)
 	if from <= IDLen || key[from-1] != 0 || string(key[from:end]) != view {
 		return 0, false
@@ -135,5 +133,5 @@ func SplitSet(key []byte) (zone uint32, name []byte, t record.Type, ok bool) {
 	return binary.BigEndian.Uint32(key[1:]), key[IDLen:n:n], record.Type(binary.BigEndian.Uint16(key[n+1:])), key[n] == 0
 }
 
-// ZoneID reads the id alone.
+// ZoneID returns the content ID from a value in the Zone space.
 func ZoneID(v []byte) uint32 { return binary.BigEndian.Uint32(v) }

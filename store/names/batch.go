@@ -9,35 +9,35 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// batchRoom is how many octets of entries are made until they go in.
-const batchRoom = 8 << 20
+// maxBatchBytes is the size at which a batch of entries is inserted.
+const maxBatchBytes = 8 << 20
 
-// entryBatch are entries of names on their way into the index, many at a time and in the order of
-// its buckets: one by one, each would copy what leads to its bucket, and wait for memory.
+// entryBatch collects entries to insert them in bucket order. Inserting them individually would
+// copy the path to each bucket and stall on cache misses.
 type entryBatch struct {
-	entries []byte   // each behind its length
-	order   []uint64 // the bucket of each and where in entries it is
+	entries []byte   // each prefixed by its length
+	order   []uint64 // bucket number << 32 | offset in entries
 }
 
-// bring has the names of a content go into the index that a zone leads to, if they are not there:
-// of a zone that was made, loaded or brought back. Nobody asks for them before.
-func (x *Indexer) bring(root *tree.Node, id uint32, apex []byte) {
+// addContent indexes the names of a content that a zone refers to, unless they are indexed already.
+// This happens when a zone is created, loaded or restored; no query needs them earlier.
+func (x *Indexer) addContent(root *tree.Node, id uint32, apex []byte) {
 	if _, known := x.contents[id]; known {
 		return
 	}
-	garbage := x.dead[id] || x.deadNext[id] // of when a zone led there before: part of what it holds
+	garbage := x.dead[id] || x.deadNext[id] // entries remain from an earlier time when a zone referred to it
 	delete(x.dead, id)
 	delete(x.deadNext, id)
-	c := indexed{apex: len(apex)}
+	c := contentInfo{apex: len(apex)}
 	if x.isLarge(root, id) {
 		if garbage {
 			x.purge(id)
 		}
-		x.bringLarge(root, id, apex)
+		x.startLarge(root, id, apex)
 		return
 	}
 	if !garbage {
-		c.whole = x.turn
+		c.completeIn = x.generation
 	}
 	x.contents[id] = c
 	for name, sets := range EachNameOf(root, id, len(apex)) {
@@ -45,15 +45,15 @@ func (x *Indexer) bring(root *tree.Node, id uint32, apex []byte) {
 	}
 }
 
-// addEntry makes the entry of a name; putEntries brings all that were made into their buckets.
+// addEntry adds the entry of a name to the batch, which putEntries inserts.
 func (x *Indexer) addEntry(id uint32, name []byte, sets []record.TypeSet) {
-	x.noteDepths(id, name, sets)
+	x.updateDepths(id, name, sets)
 	b := &x.batch
 	start := len(b.entries)
 	b.entries = appendNameEntry(append(b.entries, 0, 0, 0, 0), id, name, sets)
 	binary.LittleEndian.PutUint32(b.entries[start:], uint32(len(b.entries)-start-4))
-	b.order = append(b.order, uint64(at(hashName(name), x.buckets))<<32|uint64(start))
-	if len(b.entries) > batchRoom {
+	b.order = append(b.order, uint64(bucketIndex(hashName(name), x.buckets))<<32|uint64(start))
+	if len(b.entries) > maxBatchBytes {
 		x.putEntries()
 	}
 }
@@ -70,7 +70,7 @@ func (x *Indexer) putEntries() {
 		x.put(binary.LittleEndian.Uint32(e), entryKey(e), e)
 	}
 	b.entries, b.order = b.entries[:0], b.order[:0]
-	if cap(b.entries) > scratchKept {
+	if cap(b.entries) > maxScratch {
 		b.entries, b.order = nil, nil
 	}
 }
@@ -79,13 +79,13 @@ func entryKey(e []byte) []byte {
 	return e[entryHeader : entryHeader+int(binary.LittleEndian.Uint16(e[4:]))]
 }
 
-// warmBuckets has the buckets of entries brought near.
+// warmBuckets prefetches the buckets of batch entries.
 func (x *Indexer) warmBuckets(order []uint64) {
-	var near [maxWarm]unsafe.Pointer
+	var addrs [maxWarm]unsafe.Pointer
 	for i, o := range order {
-		if b := uint32(o >> 32); b < x.buckets { // they may have become fewer
-			near[i] = unsafe.Pointer(x.head(b))
+		if b := uint32(o >> 32); b < x.buckets { // the table may have shrunk
+			addrs[i] = unsafe.Pointer(x.head(b))
 		}
 	}
-	prefetch(&near[0], len(order))
+	prefetch(&addrs[0], len(order))
 }

@@ -11,11 +11,11 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// Check compares the index with its root, for tests: every name and zone is there once, with what
-// it owns, and nothing else is but garbage of contents that are gone.
+// Check compares the index with root, for tests. Every name and zone must occur once with its data.
+// Any other entries must be garbage of deleted contents.
 func (n *Index) Check(root *tree.Node) error {
-	if n.none {
-		return nil // what views find they find in the tree
+	if n.empty {
+		return nil // views use the tree
 	}
 	want, zones := 0, 0
 	live := map[uint32]bool{0: true}
@@ -28,41 +28,41 @@ func (n *Index) Check(root *tree.Node) error {
 		var d record.Depths
 		for name, sets := range EachNameOf(root, id, len(apex)) {
 			d = depthsWith(d, name, sets)
-			if slices.Contains(n.inTree, id) {
-				continue // all of its names are to come, so none may be there
+			if slices.Contains(n.pending, id) {
+				continue // its names are pending, so none may be indexed
 			}
 			want++
-			if wrong := n.checkName(id, name, sets); wrong != nil {
-				err = wrong
+			if problem := n.checkName(id, name, sets); problem != nil {
+				err = problem
 			}
 		}
-		if wrong := n.checkZone(apex, id, d); wrong != nil {
-			err = wrong
+		if problem := n.checkZone(apex, id, d); problem != nil {
+			err = problem
 		}
 	}
-	if few := zones <= maxFew; few != (n.few != nil) || few && len(n.few) != zones {
-		err = fmt.Errorf("%d zones are gone through, there are %d", len(n.few), zones)
+	if listed := zones <= maxListedZones; listed != (n.zoneList != nil) || listed && len(n.zoneList) != zones {
+		err = fmt.Errorf("the list has %d zones, want %d", len(n.zoneList), zones)
 	}
-	have, size := 0, 0
+	got, size := 0, 0
 	for b := range n.buckets {
 		p := n.bucket(b)
 		size += len(p)
 		for i := range p.count() {
 			id, key := p.zoneOf(i), p.keyOf(i)
-			if at(hashName(key), n.buckets) != b {
+			if bucketIndex(hashName(key), n.buckets) != b {
 				err = fmt.Errorf("content %d: %q is in the wrong bucket", id, key)
 			}
 			if live[id] {
-				have++
+				got++
 			}
 		}
 	}
 	switch {
 	case err != nil:
-	case have != want:
-		err = fmt.Errorf("%d names and zones in the index, want %d", have, want)
+	case got != want:
+		err = fmt.Errorf("%d names and zones in the index, want %d", got, want)
 	case size > int(n.buckets)*bucketSize:
-		err = fmt.Errorf("%d octets in %d buckets", size, n.buckets)
+		err = fmt.Errorf("%d bytes in %d buckets", size, n.buckets)
 	}
 	return err
 }
@@ -70,38 +70,38 @@ func (n *Index) Check(root *tree.Node) error {
 // checkName compares the entry of a name with its RRsets.
 func (n *Index) checkName(id uint32, name []byte, sets []record.TypeSet) error {
 	h := hashName(name)
-	p := n.bucket(at(h, n.buckets))
+	p := n.bucket(bucketIndex(h, n.buckets))
 	i, _ := p.find(h, id, name)
 	if i < 0 {
 		return fmt.Errorf("content %d: %q is not in the index", id, name)
 	}
 	if bytes.HasPrefix(p[p.start(i):], appendEntryHeader(nil, id, name, moreInTree)) {
-		return nil // all sets are left to the tree
+		return nil // all sets are only in the tree
 	}
-	if e := appendNameEntry(nil, id, name, sets); !p.same(i, e) {
+	if e := appendNameEntry(nil, id, name, sets); !p.entryEquals(i, e) {
 		return fmt.Errorf("content %d: %q has other sets in the index: %q, want %q", id, name, p[p.start(i):p.start(i+1)], e)
 	}
 	return nil
 }
 
-// checkZone compares what the index says of a zone, by both its ways, with what is there.
+// checkZone checks the entry of a zone in both the list and the hash table.
 func (n *Index) checkZone(apex []byte, id uint32, d record.Depths) error {
 	ref, ok := n.Zone(apex)
 	if !ok || ref.ID != id || ref.KeyLen != len(apex) {
 		return fmt.Errorf("zone %q: got %v %v, want content %d", apex, ref, ok, id)
 	}
 	table := *n
-	table.few = nil
+	table.zoneList = nil
 	if other, _ := table.Zone(apex); other != ref {
 		return fmt.Errorf("zone %q: got %v, in the table %v", apex, ref, other)
 	}
 	if d.Cuts&^ref.Depths.Cuts|d.DNAMEs&^ref.Depths.DNAMEs|d.Wildcards&^ref.Depths.Wildcards != 0 {
-		return fmt.Errorf("zone %q: told %b, there is %b", apex, ref.Depths, d)
+		return fmt.Errorf("zone %q: depths %b, want at least %b", apex, ref.Depths, d)
 	}
 	return nil
 }
 
-// Garbage counts the entries of contents that are gone.
+// Garbage returns the number of entries of deleted contents.
 func (n *Index) Garbage(root *tree.Node) (entries int) {
 	for b := range n.buckets {
 		p := n.bucket(b)
@@ -116,12 +116,12 @@ func (n *Index) Garbage(root *tree.Node) (entries int) {
 	return entries
 }
 
-// EachBucket calls fn for all buckets: for who measures them.
+// EachBucket calls fn for all buckets, for memory statistics.
 func (n *Index) EachBucket(fn func(bucket []byte)) {
 	for b := range n.buckets {
 		fn(n.bucket(b))
 	}
 }
 
-// ToCome counts the contents whose names are not here yet.
-func (n *Index) ToCome() int { return len(n.inTree) }
+// ToCome returns the number of contents whose names are not indexed yet.
+func (n *Index) ToCome() int { return len(n.pending) }

@@ -1,10 +1,8 @@
-// Package names finds what a query asks for: the zone a name is in, and the RRsets of the name.
+// Package names finds the zone of a name and the RRsets of that name, for queries.
 //
-// It owns an index of all names of all zones, a hash table beside the tree, and promises that it
-// says what the tree says, that one who reads it waits for nobody and allocates nothing, and that
-// what was published never changes.
-//
-// It must never know how changes are decided, nor that there is a file.
+// It maintains a hash table of all names in all zones, which is derived from the tree. Reads take
+// no locks and do not allocate, and a published Index is immutable. The package does not depend on
+// the rules for changes or on the store file.
 package names
 
 import (
@@ -18,73 +16,72 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Index is what a resident view finds names with: a hash table of all names of all contents,
-// empty non-terminals from the apex down too, and of all zones. It is derived from the tree, which
-// stays the truth and the ordered access, and it never changes once published.
+// Index is a hash table of all zones and their names, including the empty non-terminals from the
+// apex down. It is derived from the tree, which remains authoritative and serves ordered access. A
+// published Index is immutable.
 //
-// A query costs two misses of the cache: the head of a bucket, and the name's entry in it. The
-// table is in buckets of a few names without pointers, reached over shelves and chunks; a writer
-// copies the bucket, the chunk and the shelf it changes. It grows by linear hashing, one bucket
-// after the other, so no commit pays for more than its own names.
+// A lookup costs two cache misses: the head of a bucket, and the entry in it. Buckets hold a few
+// names and no pointers. They are reached through directories and chunks; a writer copies the
+// bucket, chunk and directory that it changes. The table grows by linear hashing, one bucket at a
+// time, so the cost of a commit only depends on its own names.
 type Index struct {
-	top     []*shelf
-	buckets uint32
-	apexes  record.DepthSet // how many labels the apexes of zones have, or had
-	zones   int
-	few     []fewZone // all zones; nil if there are more than maxFew; never changed in place
-	inTree  []uint32  // contents whose names are not here yet (large.go); never changed in place
-	others  *others   // names that views have something else for (client_view_records.go); nil: none
-	none    bool      // nothing else is here yet (whole.go)
+	dirs       []*directory
+	buckets    uint32
+	apexes     record.DepthSet // label counts of current and former apexes
+	zones      int
+	zoneList   []listedZone // all zones; nil if there are more than maxListedZones; copied on write
+	pending    []uint32     // contents whose names are not indexed yet (large_content.go); copied on write
+	viewFilter *viewFilter  // names that differ in views (view_filter.go); nil if there are none
+	empty      bool         // only viewFilter is available so far (background_build.go)
 }
 
-// maxFew is how many zones are gone through one by one, which takes less than to find one among
-// many.
-const maxFew = 8
+// maxListedZones is the number of zones up to which a linear search is faster than the hash table.
+const maxListedZones = 8
 
-// fewZone is one of them.
-type fewZone struct {
-	key []byte // of the apex
+// listedZone is an element of Index.zoneList.
+type listedZone struct {
+	key []byte // key of the apex
 	ref record.ZoneRef
 }
 
-// chunkSize is how many buckets a chunk has, and shelfSize how many chunks a shelf: with them a
-// name costs half a KiB of pointers to copy, and a commit as much and 8 octets for each shelf, of
-// which there are a hundred when there are a million names.
+// chunkSize is the number of buckets per chunk, and dirSize the number of chunks per directory. A
+// changed name copies 512 bytes of pointers. A commit copies as much again, plus 8 bytes per
+// directory; a million names need a hundred directories.
 const (
 	chunkSize = 64
-	shelfSize = 64
+	dirSize   = 64
 )
 
-// chunk has of each bucket where it begins, nil for one without octets: how long it is says the
-// bucket itself, so that what leads to all of them is a third as large, and near more often.
+// chunk holds pointers to buckets, nil for unused ones. Buckets store their own length, so a chunk
+// is a third of the size of one with slices, and is more often in the cache.
 type chunk struct {
-	turn    uint64 // of the indexer that may change it in place
-	buckets [chunkSize]*byte
+	generation uint64 // the generation that may modify it in place
+	buckets    [chunkSize]*byte
 }
 
-// shelf has the chunks, nil behind the last one.
-type shelf struct {
-	turn   uint64 // as that of a chunk
-	chunks [shelfSize]*chunk
+// directory holds pointers to chunks, nil after the last one.
+type directory struct {
+	generation uint64 // as in chunk
+	chunks     [dirSize]*chunk
 }
 
-// bucket is the names of one value of the hash:
+// bucket holds the entries with one hash value:
 //
 //	0  count u16
-//	2  size  u16, in units of four octets
-//	4  for each entry 16 bits of its hash; three more without meaning
-//	   for each entry where it begins, u16, in units of four octets
-//	   the entries, each at a multiple of four octets
+//	2  size  u16, in units of four bytes
+//	4  tags: 16 bits of the hash of each entry, then three of padding
+//	   slots: the offset of each entry, u16, in units of four bytes
+//	   the entries, each aligned to four bytes
 //
-// An entry is
+// An entry is:
 //
-//	0  zone  u32  id of the content; 0: the name is the apex of a zone
+//	0  zone  u32  content ID; 0 for the entry of a zone
 //	4  key   u16  length of the key
 //	6  sets  u16  number of RRsets, and moreInTree
 //	8  the key; for each set its type u16 and length u16; the sets
 //
-// A set of length 0 is large, and is in the tree alone. The entry of a zone has
-// behind its key, instead of sets, id u32 and its Depths.
+// A set of length 0 is too large and is only in the tree. Instead of sets, the entry of a zone has
+// its content ID (u32) and its Depths.
 type bucket []byte
 
 const (
@@ -92,25 +89,23 @@ const (
 	slotUnit    = 4
 	maxBucket   = slotUnit * (1<<16 - 1)
 
-	moreInTree  = 1 << 15
-	maxSetsHere = 1 << 8 // of one entry; a name with more has none here
+	moreInTree     = 1 << 15
+	maxIndexedSets = 1 << 8 // per entry; the sets of a name with more are only in the tree
 
-	// maxSetHere and maxEntry keep buckets small to copy: what is longer, in octets, is in the tree
-	// alone.
-	maxSetHere = 1 << 10
-	maxEntry   = 4 << 10
+	// maxIndexedSet and maxEntry keep buckets cheap to copy. Sets that exceed these sizes in bytes
+	// are only in the tree.
+	maxIndexedSet = 1 << 10
+	maxEntry      = 4 << 10
 )
 
 var nameSeed = maphash.MakeSeed()
 
-// hashName leaves the zone out: what is to be looked for can be brought near before the zone is
-// known, and a name is in few zones. The seed keeps anyone from choosing names that meet in one
-// bucket.
+// hashName does not include the zone, so a bucket can be prefetched before the zone is known. A
+// name is only in a few zones. The random seed prevents deliberate collisions.
 func hashName(key []byte) uint64 { return maphash.Bytes(nameSeed, key) }
 
-// at is the number of the bucket for a hash, when there are n: as many low bits as make a number
-// below n.
-func at(h uint64, n uint32) uint32 {
+// bucketIndex returns the bucket for a hash in a table of n buckets (linear hashing).
+func bucketIndex(h uint64, n uint32) uint32 {
 	mask := uint32(1)<<bits.Len32(n-1) - 1
 	if b := uint32(h) & mask; b < n {
 		return b
@@ -120,12 +115,13 @@ func at(h uint64, n uint32) uint32 {
 
 func (p bucket) count() int { return int(binary.LittleEndian.Uint16(p)) }
 
-const tagsAt = 4 // where the first tag stands
+const tagsAt = 4 // offset of the first tag
 
-// slotsAt is where the slots begin, when there are count: the tags are read four at a time.
+// slotsAt returns the offset of the slots for count entries. The padding allows reading four tags
+// at once.
 func slotsAt(count int) int { return tagsAt + 2*count + 6 }
 
-// headSize is what is before the entries.
+// headSize returns the offset of the first entry.
 func headSize(count int) int { return padded(slotsAt(count) + 2*count) }
 
 func padded(n int) int { return (n + slotUnit - 1) &^ (slotUnit - 1) }
@@ -134,7 +130,7 @@ func tagOf(h uint64) uint16 { return uint16(h >> 48) }
 
 func (p bucket) tag(i int) uint16 { return binary.LittleEndian.Uint16(p[tagsAt+2*i:]) }
 
-// start is where entry i begins, or what is behind the last one.
+// start returns the offset of entry i, or the size of the bucket if i is the count.
 func (p bucket) start(i int) int {
 	count := p.count()
 	if i == count {
@@ -143,7 +139,7 @@ func (p bucket) start(i int) int {
 	return int(binary.LittleEndian.Uint16(p[slotsAt(count)+2*i:])) * slotUnit
 }
 
-// find gives the number of an entry and what follows its key; -1 if there is none.
+// find returns the index and content of an entry, or -1.
 func (p bucket) find(h uint64, zone uint32, key []byte) (int, Entry) {
 	count := p.count()
 	for i := 0; i < count; i += 4 {
@@ -162,38 +158,38 @@ func (p bucket) find(h uint64, zone uint32, key []byte) (int, Entry) {
 	return -1, Entry{}
 }
 
-// Entry is what the index has of a name.
+// Entry holds the indexed RRsets of a name.
 type Entry struct {
-	rest []byte // behind the key
+	rest []byte // the bytes after the key
 	sets uint16
 }
 
-// Whole tells whether all RRsets of the name are in the index; else get tells of each.
+// Whole reports whether all RRsets of the name are in the index. Otherwise use Get for each type.
 func (e *Entry) Whole() bool { return e.sets&moreInTree == 0 }
 
-// LeavesToTree tells whether the names of a content are not in the index yet.
+// LeavesToTree reports whether the names of a content are not indexed yet.
 func (n *Index) LeavesToTree(zone uint32) bool {
-	return n.none || n.inTree != nil && slices.Contains(n.inTree, zone)
+	return n.empty || n.pending != nil && slices.Contains(n.pending, zone)
 }
 
-// Zones counts the zones that are here.
+// Zones returns the number of indexed zones.
 func (n *Index) Zones() int { return n.zones }
 
-// Find gives what the index has of a name of a content.
+// Find returns the entry of a name in a content.
 func (n *Index) Find(zone uint32, key []byte) (e Entry, ok bool) {
 	h := hashName(key)
-	i, e := n.bucket(at(h, n.buckets)).find(h, zone, key)
+	i, e := n.bucket(bucketIndex(h, n.buckets)).find(h, zone, key)
 	return e, i >= 0
 }
 
 func (n *Index) bucket(b uint32) bucket { return bucketAt(n.head(b)) }
 
-// head is where a bucket begins.
+// head returns a pointer to the start of bucket b.
 func (n *Index) head(b uint32) *byte {
-	return n.top[b/(shelfSize*chunkSize)].chunks[b/chunkSize%shelfSize].buckets[b%chunkSize]
+	return n.dirs[b/(dirSize*chunkSize)].chunks[b/chunkSize%dirSize].buckets[b%chunkSize]
 }
 
-// bucketAt is the bucket that begins at first, made by newBucket.
+// bucketAt returns the bucket that starts at first, which must come from newBucket.
 func bucketAt(first *byte) bucket {
 	if first == nil {
 		return nil
@@ -202,12 +198,12 @@ func bucketAt(first *byte) bucket {
 	return unsafe.Slice(first, slotUnit*int(binary.LittleEndian.Uint16(head[2:])))
 }
 
-// maxWarm is how many keys warm looks at: as many as a processor's misses under way, and more.
+// maxWarm is the number of keys that Warm handles. It exceeds the number of cache misses that a
+// processor can have in flight.
 const maxWarm = 32
 
-// Warm has what find will read for each key and for the name above it brought near, so that it is
-// in the cache by then. One after another the misses would be waited for; here none is waited for
-// but those of heads, which all are under way by then.
+// Warm prefetches what Find will read for each key and its parent. The cache misses overlap instead
+// of being sequential; Warm only waits for the bucket heads, after requesting all of them.
 func (n *Index) Warm(keys [][]byte) {
 	var hashes [2 * maxWarm]uint64
 	var heads, entries [2 * maxWarm]unsafe.Pointer
@@ -222,12 +218,12 @@ func (n *Index) Warm(keys [][]byte) {
 		}
 	}
 	for i := range m {
-		heads[i] = unsafe.Pointer(n.head(at(hashes[i], n.buckets)))
+		heads[i] = unsafe.Pointer(n.head(bucketIndex(hashes[i], n.buckets)))
 	}
 	prefetch(&heads[0], m)
 	found := 0
 	for i := range m {
-		if e := bucketAt((*byte)(heads[i])).first(hashes[i]); e != nil {
+		if e := bucketAt((*byte)(heads[i])).firstMatch(hashes[i]); e != nil {
 			entries[found] = unsafe.Pointer(e)
 			found++
 		}
@@ -235,8 +231,8 @@ func (n *Index) Warm(keys [][]byte) {
 	prefetch(&entries[0], found)
 }
 
-// first is where the first entry begins that find would look at, nil if it would look at none.
-func (p bucket) first(h uint64) *byte {
+// firstMatch returns the first entry whose tag matches h, or nil.
+func (p bucket) firstMatch(h uint64) *byte {
 	count := p.count()
 	for i := 0; i < count; i += 4 {
 		if m := p.match(h, i); m != 0 {
@@ -248,15 +244,15 @@ func (p bucket) first(h uint64) *byte {
 	return nil
 }
 
-// match has bits set where the tags of four entries from i are that of h; above the first it may
-// have others.
+// match compares the four tags from index i with that of h, and sets the high bit of each 16-bit
+// lane that matches. Lanes above the first match may be false positives.
 func (p bucket) match(h uint64, i int) uint64 {
 	const ones, highs = 0x0001000100010001, 0x8000800080008000
 	x := binary.LittleEndian.Uint64(p[tagsAt+2*i:]) ^ uint64(tagOf(h))*ones
 	return (x - ones) &^ x & highs
 }
 
-// Append appends all sets, if none is in the tree alone.
+// Append appends all sets to dst. It requires e.Whole().
 func (e *Entry) Append(dst []record.TypeSet) []record.TypeSet {
 	heads := e.rest[:4*int(e.sets)]
 	sets := e.rest[len(heads):]
@@ -268,7 +264,7 @@ func (e *Entry) Append(dst []record.TypeSet) []record.TypeSet {
 	return dst
 }
 
-// Get finds a set; inTree if it may be in the tree alone.
+// Get returns the set of type t. inTree reports whether it may be only in the tree.
 func (e *Entry) Get(t record.Type) (set record.Set, inTree bool) {
 	inTree = e.sets&moreInTree != 0
 	heads := e.rest[:4*int(e.sets&^moreInTree)]
@@ -283,19 +279,19 @@ func (e *Entry) Get(t record.Type) (set record.Set, inTree bool) {
 	return nil, inTree
 }
 
-// Zone is View.Zone.
+// Zone returns the closest zone that encloses the name of key.
 func (n *Index) Zone(key []byte) (ref record.ZoneRef, ok bool) {
-	if n.few != nil {
-		for i := range n.few {
-			z := &n.few[i]
+	if n.zoneList != nil {
+		for i := range n.zoneList {
+			z := &n.zoneList[i]
 			if len(key) >= len(z.key) && string(key[:len(z.key)]) == string(z.key) && (!ok || len(z.key) > ref.KeyLen) {
 				ref, ok = z.ref, true
 			}
 		}
 		return ref, ok
 	}
-	// First to where the deepest apex could end, from the left, since that is mostly near; then
-	// upwards.
+	// Start at the depth of the deepest apex, which is usually near the start of the key, and walk
+	// up.
 	labels, at := 0, 0
 	for deepest := n.apexes.Deepest(); labels < deepest && at < len(key); labels++ {
 		at += bytes.IndexByte(key[at:], 0) + 1
@@ -313,7 +309,7 @@ func (n *Index) Zone(key []byte) (ref record.ZoneRef, ok bool) {
 	}
 }
 
-// labelEnd ends each label of a key, and is nowhere else in it.
+// labelEnd terminates each label of a key and occurs nowhere else in it.
 var labelEnd = []byte{0}
 
 func (e *Entry) zone(keyLen int) record.ZoneRef {
@@ -341,9 +337,9 @@ func appendEntryHeader(dst []byte, zone uint32, key []byte, sets int) []byte {
 	return append(dst, key...)
 }
 
-// appendNameEntry makes the entry of a name with all its sets.
+// appendNameEntry appends the entry of a name with its sets.
 func appendNameEntry(dst []byte, zone uint32, key []byte, sets []record.TypeSet) []byte {
-	if len(sets) > maxSetsHere {
+	if len(sets) > maxIndexedSets {
 		return appendEntryHeader(dst, zone, key, moreInTree)
 	}
 	start := len(dst)
@@ -353,7 +349,7 @@ func appendNameEntry(dst []byte, zone uint32, key []byte, sets []record.TypeSet)
 	for i, s := range sets {
 		h := dst[heads+4*i:]
 		binary.LittleEndian.PutUint16(h, uint16(s.Type))
-		if len(s.Set) > maxSetHere || len(dst)-start+len(s.Set) > maxEntry {
+		if len(s.Set) > maxIndexedSet || len(dst)-start+len(s.Set) > maxEntry {
 			binary.LittleEndian.PutUint16(dst[start+6:], uint16(len(sets))|moreInTree)
 			continue
 		}

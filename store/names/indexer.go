@@ -13,102 +13,102 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// Indexer keeps an Index in step with the tree. It belongs to the state machine's goroutine.
+// Indexer keeps an Index consistent with the tree. Only the goroutine of the state machine may use
+// it.
 //
-// What it makes of a name depends on the tree as it stands alone, so that it may be told of
-// more names than have changed: those of changes rolled back do no harm.
+// The entry of a name depends only on the current tree, so it is harmless to report unchanged
+// names, such as those of changes that were rolled back.
 type Indexer struct {
 	Index
-	turn     uint64
-	owned    bool               // top was copied in this turn
-	size     int                // octets of all buckets
-	contents map[uint32]indexed // those of zones; others have no names here
+	generation uint64
+	dirsCopied bool                   // top was copied in this generation
+	size       int                    // total size of the buckets in bytes
+	contents   map[uint32]contentInfo // the contents that zones refer to; no others are indexed
 
-	// Entries of contents that were dropped are garbage: no zone leads there. They go as the sweep
-	// comes by. Those dropped during a round go in the next one.
+	// The entries of dropped contents are garbage, which an incremental sweep removes. Contents
+	// that are dropped during a pass wait in deadNext for the next one.
 	dead, deadNext map[uint32]bool
-	sweep          uint32 // bucket the round comes to next
+	sweep          uint32 // the next bucket to sweep
 
-	whole     *Whole            // what it is to be, while nothing is there; nil: it is
-	large     map[uint32]*Large // contents whose names go in beside the state machine
-	largeFrom int               // pages a content has at least to be one of them
-	beside    func(l *Large)    // begins with one; nil: there are none
+	wholeBuild *Whole            // the background build of the whole index; nil when it is done
+	large      map[uint32]*Large // contents that are being indexed in the background
+	largeFrom  int               // minimum number of pages for indexing in the background
+	startBuild func(l *Large)    // starts a background build; nil disables them
 
 	batch entryBatch
 	sets  []record.TypeSet // scratch
 	buf   []byte           // scratch
 }
 
-// indexed is what the indexer knows of a content with names in the index, or on their way there.
-type indexed struct {
-	apex   int    // length of the key of the apex
-	whole  uint64 // the turn in which all names went in; 0: some may be there of before, or are to come
-	depths record.Depths
+// contentInfo describes a content that is indexed or being indexed.
+type contentInfo struct {
+	apex       int    // length of the key of the apex
+	completeIn uint64 // the generation that inserted all its names; 0 if old entries may exist or names are pending
+	depths     record.Depths
 }
 
 const (
-	// bucketSize is the mean size of a bucket in octets, some 3 names: its head and what it leads
-	// to are near each other, mostly in the two lines of memory the processor reads at once. Larger
-	// ones cost a query more and more to copy, smaller ones more memory for the way there.
+	// bucketSize is the mean size of a bucket in bytes, about 3 names. The head and the entry are
+	// then usually within the two cache lines that a processor fetches together. Larger buckets
+	// slow down queries and copying; smaller ones need more pointers.
 	bucketSize = 256
-	// scratchKept is the most octets of scratch kept from one commit to the next.
-	scratchKept = 1 << 20
-	// bucketSparse is the mean size below which buckets are put together again.
+	// maxScratch is the maximum size in bytes of a buffer that is reused for the next commit.
+	maxScratch = 1 << 20
+	// bucketSparse is the mean size below which buckets are merged.
 	bucketSparse = bucketSize / 4
-	// bucketCrowded is the size from which on a bucket gives its garbage away at once: a zone that
-	// is made anew over and over leaves entries for the same names, so in the same buckets, faster
-	// than the sweep comes by.
+	// bucketCrowded is the size above which put removes the garbage of a bucket at once. A zone
+	// that is replaced repeatedly leaves entries in the same buckets faster than the sweep removes
+	// them.
 	bucketCrowded = 64 * bucketSize
-	// bucketFull is the size from which on RRsets are left to the tree: a name may be in as many
-	// contents as it has ancestors, and in loads beside them.
+	// bucketFull is the size above which RRsets are left in the tree only. A name may be in one
+	// content per ancestor, and also in loads.
 	bucketFull = maxBucket / 8
-	// sweepStep is how many buckets a commit looks for garbage in, beside one for each name it
-	// changed or loaded.
+	// sweepStep is the number of buckets that a commit sweeps, plus one per changed or loaded name.
 	sweepStep = 64
 )
 
-// New is the index of an empty tree.
+// New returns the indexer of an empty tree.
 func New() *Indexer {
-	x := &Indexer{contents: make(map[uint32]indexed), dead: make(map[uint32]bool), deadNext: make(map[uint32]bool), turn: 1}
-	x.buckets, x.few = 1, []fewZone{}
+	x := &Indexer{contents: make(map[uint32]contentInfo), dead: make(map[uint32]bool), deadNext: make(map[uint32]bool), generation: 1}
+	x.buckets, x.zoneList = 1, []listedZone{}
 	x.set(0, emptyBucket)
 	return x
 }
 
 var emptyBucket = newBucket(0, 0)
 
-// Freeze ends a turn: what it gives never changes again.
+// Freeze ends the current generation and returns an immutable Index.
 func (x *Indexer) Freeze() Index {
-	x.turn++
-	x.owned = false
+	x.generation++
+	x.dirsCopied = false
 	return x.Index
 }
 
-// Written are the names and zones whose keys were written, or may have been.
+// Written collects the names and zones whose keys may have been written.
 type Written struct {
 	keys    []byte
-	ends    []int    // of each in keys
-	dropped []uint32 // contents, or what was to be dropped
+	ends    []int    // end offset of each key in keys
+	dropped []uint32 // contents that may have been dropped
 	moved   []movedContent
-	load    uint32   // content of a load that was written to last; its names are not noted
-	loaded  int      // keys of such
+	load    uint32   // content ID of the most recent load, whose names are not recorded
+	loaded  int      // number of keys written to loads
 	inViews [][]byte // keys in layout.InView
 	list    [][]byte // scratch
 }
 
-// movedContent is a content that was put aside or came back (retained_version.go), or was to be.
+// movedContent is a content that may have been retained or restored (store/retained_version.go).
 type movedContent struct {
 	id   uint32
 	apex []byte // key
 }
 
-// Note remembers a key that is written: of an RRset its name.
+// Note records a written key. For an RRset it records the name.
 func (w *Written) Note(key []byte) {
 	switch {
 	case len(key) >= layout.IDLen+3 && key[0] == layout.RRset:
 		if w.load != 0 && binary.BigEndian.Uint32(key[1:]) == w.load {
 			w.loaded++
-			return // if a zone leads there in the end, all names go in (bring)
+			return // addContent indexes all its names once a zone refers to it
 		}
 		key = key[:len(key)-3]
 	case len(key) > 0 && key[0] == layout.Zone:
@@ -121,7 +121,7 @@ func (w *Written) Note(key []byte) {
 	w.add(key)
 }
 
-// add remembers the key of a name or zone.
+// add records the key of a name or zone, unless it repeats the previous one.
 func (w *Written) add(key []byte) {
 	start := 0
 	if n := len(w.ends); n > 1 {
@@ -134,30 +134,30 @@ func (w *Written) add(key []byte) {
 	w.ends = append(w.ends, len(w.keys))
 }
 
-// NoteLoaded notes so many keys of the load.
+// NoteLoaded records that a number of keys were written to the load.
 func (w *Written) NoteLoaded(keys int) { w.loaded += keys }
 
-// Loading says that what is written from now on under an id is of a load.
+// Loading records that further writes to the content id belong to a load.
 func (w *Written) Loading(id uint32) { w.load = id }
 
-// Drop notes that a content is gone, or was to be.
+// Drop records that a content may have been dropped.
 func (w *Written) Drop(id uint32) { w.dropped = append(w.dropped, id) }
 
-// Move notes that a content was put aside or came back, or was to be. apex is the key of its zone.
+// Move records that a content may have been retained or restored. apex is the key of its zone.
 func (w *Written) Move(id uint32, apex []byte) {
 	w.moved = append(w.moved, movedContent{id, bytes.Clone(apex)})
 }
 
-// Reset forgets all that was noted.
+// Reset empties w.
 func (w *Written) Reset() {
-	if cap(w.keys) > scratchKept {
+	if cap(w.keys) > maxScratch {
 		*w = Written{}
 	}
 	w.keys, w.ends, w.dropped, w.moved, w.load, w.loaded, w.inViews = w.keys[:0], w.ends[:0], w.dropped[:0], w.moved[:0], 0, 0, nil
 }
 
-// sorted lists the keys, each once: those of RRsets before those of zones. It is good until the
-// next note.
+// sorted returns the distinct keys in order, so RRsets precede zones. The result is valid until w
+// changes.
 func (w *Written) sorted() [][]byte {
 	w.list = w.list[:0]
 	start := 0
@@ -169,9 +169,9 @@ func (w *Written) sorted() [][]byte {
 	return slices.CompactFunc(w.list, bytes.Equal)
 }
 
-// Update brings the index in step with root, given what was written since the last time.
+// Update updates the index to root, given the writes since the last update. It resets w.
 func (x *Indexer) Update(root *tree.Node, w *Written) {
-	if x.boundWhole(root, w) {
+	if x.deferWrites(root, w) {
 		return
 	}
 	for _, id := range w.dropped {
@@ -181,73 +181,73 @@ func (x *Indexer) Update(root *tree.Node, w *Written) {
 	zones := keys[sort.Search(len(keys), func(i int) bool { return keys[i][0] >= layout.Zone }):]
 	for _, key := range zones {
 		if val, ok := root.Get(key); ok {
-			x.bring(root, layout.ZoneID(val), key[1:])
+			x.addContent(root, layout.ZoneID(val), key[1:])
 		}
 	}
 	x.putEntries()
 	for _, key := range keys[:len(keys)-len(zones)] {
 		id := binary.BigEndian.Uint32(key[1:])
 		if l := x.large[id]; l != nil {
-			l.since.add(key)
-		} else if c, ok := x.contents[id]; ok && c.whole != x.turn {
-			x.nameAt(root, id, key[layout.IDLen:])
+			l.pending.add(key)
+		} else if c, ok := x.contents[id]; ok && c.completeIn != x.generation {
+			x.updateName(root, id, key[layout.IDLen:])
 		}
 	}
 	for _, key := range zones {
-		x.zoneAt(root, key)
+		x.updateZone(root, key)
 	}
-	for _, m := range w.moved { // last, so that what is left of a content in the index is what it holds
-		if !leadsTo(root, m) {
+	for _, m := range w.moved { // last, so that the remaining entries of a content match its data
+		if !isReferenced(root, m) {
 			x.forget(m.id)
 		}
 	}
-	if x.few == nil && x.zones <= maxFew {
-		x.few = []fewZone{}
+	if x.zoneList == nil && x.zones <= maxListedZones {
+		x.zoneList = []listedZone{}
 		for apex, val := range EachZone(root) {
-			x.putFew(apex, layout.ZoneID(val))
+			x.putListed(apex, layout.ZoneID(val))
 		}
 	}
-	x.noteInViews(root, w.inViews)
-	x.boundLarge(root)
+	x.updateViewFilter(root, w.inViews)
+	x.awaitLarge(root)
 	if len(x.dead)+len(x.deadNext) > 0 {
-		x.collect(sweepStep + len(keys) + w.loaded) // a load takes out what is left of the one before
+		x.collect(sweepStep + len(keys) + w.loaded) // a load pays for sweeping the content it replaced
 	}
 	w.Reset()
 }
 
-// drop takes note that a content is gone, if it is.
+// drop forgets a content, unless it still exists in root.
 func (x *Indexer) drop(root *tree.Node, id uint32) {
 	prefix := layout.AppendID(nil, layout.RRset, id)
 	var c tree.Cursor
 	if c.Seek(root, prefix) && c.HasPrefix(prefix) {
-		return // the change was refused, or the id has another content
+		return // the change was refused, or the ID was reused
 	}
 	x.forget(id)
 }
 
-// forget leaves the names of a content to the sweep, if there are any.
+// forget marks the entries of a content, if any, as garbage.
 func (x *Indexer) forget(id uint32) {
 	if x.large[id] != nil {
-		x.giveUp(id)
+		x.endLarge(id)
 	} else if _, ok := x.contents[id]; ok {
 		x.deadNext[id] = true
 	}
 	delete(x.contents, id)
 }
 
-func leadsTo(root *tree.Node, m movedContent) bool {
+func isReferenced(root *tree.Node, m movedContent) bool {
 	val, ok := root.Get(append([]byte{layout.Zone}, m.apex...))
 	return ok && layout.ZoneID(val) == m.id
 }
 
-// zoneAt brings the entry of a zone in step.
-func (x *Indexer) zoneAt(root *tree.Node, key []byte) {
+// updateZone updates the entry of a zone.
+func (x *Indexer) updateZone(root *tree.Node, key []byte) {
 	val, ok := root.Get(key)
 	apex := key[1:]
 	if !ok {
 		if x.put(0, apex, nil) {
 			x.zones--
-			x.dropFew(apex)
+			x.dropListed(apex)
 		}
 		return
 	}
@@ -257,55 +257,54 @@ func (x *Indexer) zoneAt(root *tree.Node, key []byte) {
 	if !x.put(0, apex, x.buf) {
 		x.zones++
 	}
-	x.putFew(apex, id)
+	x.putListed(apex, id)
 }
 
-// putFew brings a zone in step with its entry, if there are few; dropFew takes it out.
-func (x *Indexer) putFew(apex []byte, id uint32) {
-	if x.few == nil {
+// putListed updates a zone in zoneList, if that is in use.
+func (x *Indexer) putListed(apex []byte, id uint32) {
+	if x.zoneList == nil {
 		return
 	}
-	if x.zones > maxFew {
-		x.few = nil
+	if x.zones > maxListedZones {
+		x.zoneList = nil
 		return
 	}
 	ref := record.ZoneRef{ID: id, KeyLen: len(apex), Depths: x.contents[id].depths}
-	i := x.fewAt(apex)
-	if i >= 0 && x.few[i].ref == ref {
-		return // most often: of a zone only the serial has changed
+	i := x.indexInList(apex)
+	if i >= 0 && x.zoneList[i].ref == ref {
+		return // the common case: only the serial changed
 	}
-	few := slices.Clone(x.few)
+	list := slices.Clone(x.zoneList)
 	if i < 0 {
-		few = append(few, fewZone{key: bytes.Clone(apex)})
-		i = len(few) - 1
+		list = append(list, listedZone{key: bytes.Clone(apex)})
+		i = len(list) - 1
 	}
-	few[i].ref = ref
-	x.few = few
+	list[i].ref = ref
+	x.zoneList = list
 }
 
-func (x *Indexer) dropFew(apex []byte) {
-	if i := x.fewAt(apex); i >= 0 {
-		x.few = slices.Delete(slices.Clone(x.few), i, i+1)
+func (x *Indexer) dropListed(apex []byte) {
+	if i := x.indexInList(apex); i >= 0 {
+		x.zoneList = slices.Delete(slices.Clone(x.zoneList), i, i+1)
 	}
 }
 
-func (x *Indexer) fewAt(apex []byte) int {
-	return slices.IndexFunc(x.few, func(z fewZone) bool { return bytes.Equal(z.key, apex) })
+func (x *Indexer) indexInList(apex []byte) int {
+	return slices.IndexFunc(x.zoneList, func(z listedZone) bool { return bytes.Equal(z.key, apex) })
 }
 
-// nameAt brings the entry of a name in step, and those of the empty non-terminals above it. There
-// are none above the apex: every zone would have one for the root, and all those would be in one
-// bucket.
-func (x *Indexer) nameAt(root *tree.Node, id uint32, name []byte) {
+// updateName updates the entries of a name and of the empty non-terminals above it. It stops at the
+// apex: otherwise every zone would have an entry for the root, all in one bucket.
+func (x *Indexer) updateName(root *tree.Node, id uint32, name []byte) {
 	apex := x.contents[id].apex
 	if len(name) < apex {
 		return
 	}
 	sets, exists := NodeIn(root, id, name, x.sets[:0])
 	for exists {
-		had := x.putName(id, name, sets)
-		if had || len(name) <= apex {
-			break // what has an entry has entries above it
+		existed := x.putName(id, name, sets)
+		if existed || len(name) <= apex {
+			break // its ancestors already have entries
 		}
 		name = record.ParentKey(name)
 		if _, ok := x.Find(id, name); ok {
@@ -314,8 +313,8 @@ func (x *Indexer) nameAt(root *tree.Node, id uint32, name []byte) {
 		sets, exists = NodeIn(root, id, name, sets[:0])
 	}
 	for !exists {
-		had := x.put(id, name, nil)
-		if !had || len(name) <= apex {
+		existed := x.put(id, name, nil)
+		if !existed || len(name) <= apex {
 			break
 		}
 		name = record.ParentKey(name)
@@ -325,22 +324,22 @@ func (x *Indexer) nameAt(root *tree.Node, id uint32, name []byte) {
 	x.sets = sets[:0]
 }
 
-// putName makes the entry of a name and tells whether there was one.
-func (x *Indexer) putName(id uint32, name []byte, sets []record.TypeSet) (had bool) {
-	x.noteDepths(id, name, sets)
+// putName stores the entry of a name and reports whether one existed.
+func (x *Indexer) putName(id uint32, name []byte, sets []record.TypeSet) (existed bool) {
+	x.updateDepths(id, name, sets)
 	x.buf = appendNameEntry(x.buf[:0], id, name, sets)
 	return x.put(id, name, x.buf)
 }
 
-func (x *Indexer) noteDepths(id uint32, name []byte, sets []record.TypeSet) {
-	had := x.contents[id]
-	if d := depthsWith(had.depths, name, sets); d != had.depths {
-		had.depths = d
-		x.contents[id] = had
+func (x *Indexer) updateDepths(id uint32, name []byte, sets []record.TypeSet) {
+	info := x.contents[id]
+	if d := depthsWith(info.depths, name, sets); d != info.depths {
+		info.depths = d
+		x.contents[id] = info
 	}
 }
 
-// depthsWith is d with a name of these RRsets.
+// depthsWith returns d updated for a name with these RRsets.
 func depthsWith(d record.Depths, name []byte, sets []record.TypeSet) record.Depths {
 	labels := record.KeyLabels(name)
 	for _, s := range sets {
@@ -357,11 +356,11 @@ func depthsWith(d record.Depths, name []byte, sets []record.TypeSet) record.Dept
 	return d
 }
 
-// put puts an entry in the place of that with the same zone and key, or beside
-// the others; nil takes it out. It tells whether there was one.
-func (x *Indexer) put(zone uint32, key, e []byte) (had bool) {
+// put inserts or replaces the entry for a zone and key, or deletes it if e is nil. It reports
+// whether one existed.
+func (x *Indexer) put(zone uint32, key, e []byte) (existed bool) {
 	h := hashName(key)
-	b := at(h, x.buckets)
+	b := bucketIndex(h, x.buckets)
 	p := x.bucket(b)
 	if len(p) > bucketCrowded && len(x.dead)+len(x.deadNext) > 0 {
 		if q := p.filter(x.alive); len(q) != len(p) {
@@ -374,7 +373,7 @@ func (x *Indexer) put(zone uint32, key, e []byte) (had bool) {
 		e = appendEntryHeader(nil, zone, key, moreInTree)
 	}
 	switch {
-	case i >= 0 && e != nil && p.same(i, e): // most often that of a zone, of which only the serial has changed
+	case i >= 0 && e != nil && p.entryEquals(i, e): // usually a zone whose serial changed
 	case i >= 0:
 		x.set(b, p.splice(i, 1, h, e))
 	case e != nil:
@@ -384,45 +383,45 @@ func (x *Indexer) put(zone uint32, key, e []byte) (had bool) {
 	return i >= 0
 }
 
-// alive tells whether an entry is of a content that is there.
+// alive reports whether an entry is not garbage.
 func (x *Indexer) alive(_ uint64, zone uint32) bool { return !x.dead[zone] && !x.deadNext[zone] }
 
-// set puts a bucket in its place.
+// set stores bucket b.
 func (x *Indexer) set(b uint32, p bucket) {
-	slot := &x.chunk(b).buckets[b%chunkSize]
+	slot := &x.writableChunk(b).buckets[b%chunkSize]
 	x.size += len(p) - len(bucketAt(*slot))
 	*slot = unsafe.SliceData(p)
 }
 
-// chunk is that of bucket b, or a copy of it, which this turn may change.
-func (x *Indexer) chunk(b uint32) *chunk {
-	if !x.owned {
-		x.top, x.owned = slices.Clone(x.top), true
+// writableChunk returns the chunk of bucket b, copying it unless it belongs to this generation.
+func (x *Indexer) writableChunk(b uint32) *chunk {
+	if !x.dirsCopied {
+		x.dirs, x.dirsCopied = slices.Clone(x.dirs), true
 	}
-	at := int(b / (shelfSize * chunkSize))
-	if at == len(x.top) {
-		x.top = append(x.top, &shelf{turn: x.turn})
+	at := int(b / (dirSize * chunkSize))
+	if at == len(x.dirs) {
+		x.dirs = append(x.dirs, &directory{generation: x.generation})
 	}
-	s := &x.top[at]
-	if (*s).turn != x.turn {
+	s := &x.dirs[at]
+	if (*s).generation != x.generation {
 		copied := **s
-		copied.turn = x.turn
+		copied.generation = x.generation
 		*s = &copied
 	}
-	c := &(*s).chunks[b/chunkSize%shelfSize]
+	c := &(*s).chunks[b/chunkSize%dirSize]
 	switch {
 	case *c == nil:
-		*c = &chunk{turn: x.turn}
-	case (*c).turn != x.turn:
+		*c = &chunk{generation: x.generation}
+	case (*c).generation != x.generation:
 		copied := **c
-		copied.turn = x.turn
+		copied.generation = x.generation
 		*c = &copied
 	}
 	return *c
 }
 
-// balance splits and joins buckets until their mean size is right again. Each step pays with
-// what was put in or taken out before.
+// balance splits and merges buckets until their mean size is in range. The cost is amortized over
+// the insertions and deletions.
 func (x *Indexer) balance() {
 	for x.size > int(x.buckets)*bucketSize {
 		x.split()
@@ -432,28 +431,28 @@ func (x *Indexer) balance() {
 	}
 }
 
-// split makes one bucket more, of half of what the one has that stood for both.
+// split adds a bucket and moves about half of the entries of its sibling there.
 func (x *Indexer) split() {
 	n := x.buckets
 	from := n - 1<<(bits.Len32(n)-1) // n without its highest bit
 	x.buckets++
 	p := x.bucket(from)
-	x.set(from, p.filter(func(h uint64, zone uint32) bool { return at(h, n+1) == from && !x.dead[zone] }))
-	x.set(n, p.filter(func(h uint64, zone uint32) bool { return at(h, n+1) == n && !x.dead[zone] }))
+	x.set(from, p.filter(func(h uint64, zone uint32) bool { return bucketIndex(h, n+1) == from && !x.dead[zone] }))
+	x.set(n, p.filter(func(h uint64, zone uint32) bool { return bucketIndex(h, n+1) == n && !x.dead[zone] }))
 }
 
-// join puts the last bucket together with the one it was split from.
+// join merges the last bucket into the one it was split from.
 func (x *Indexer) join() {
 	n := x.buckets - 1
 	from := n - 1<<(bits.Len32(n)-1)
 	p, q := x.bucket(from).filter(x.alive), x.bucket(n).filter(x.alive)
 	x.set(n, nil)
 	x.buckets--
-	x.set(from, p.with(q))
-	if n%(shelfSize*chunkSize) == 0 {
-		x.top = x.top[: len(x.top)-1 : len(x.top)-1]
+	x.set(from, p.concat(q))
+	if n%(dirSize*chunkSize) == 0 {
+		x.dirs = x.dirs[: len(x.dirs)-1 : len(x.dirs)-1]
 	} else if n%chunkSize == 0 {
-		x.top[len(x.top)-1].chunks[n/chunkSize%shelfSize] = nil
+		x.dirs[len(x.dirs)-1].chunks[n/chunkSize%dirSize] = nil
 	}
 }
 
@@ -464,7 +463,7 @@ func (x *Indexer) Sweep(buckets int) (more bool) {
 	return len(x.dead)+len(x.deadNext) > 0
 }
 
-// collect looks for garbage in the next buckets.
+// collect removes garbage from the next buckets.
 func (x *Indexer) collect(steps int) {
 	for ; steps > 0 && len(x.dead)+len(x.deadNext) > 0; steps-- {
 		if x.sweep >= x.buckets || len(x.dead) == 0 {
@@ -481,13 +480,13 @@ func (x *Indexer) collect(steps int) {
 	x.balance()
 }
 
-// same tells whether e is what entry i holds; what pads it is 0.
-func (p bucket) same(i int, e []byte) bool {
-	have := p[p.start(i):p.start(i+1)]
-	return len(have) == padded(len(e)) && string(have[:len(e)]) == string(e)
+// entryEquals reports whether entry i equals e, ignoring padding.
+func (p bucket) entryEquals(i int, e []byte) bool {
+	stored := p[p.start(i):p.start(i+1)]
+	return len(stored) == padded(len(e)) && string(stored[:len(e)]) == string(e)
 }
 
-// zoneOf and keyOf read an entry.
+// zoneOf returns the content ID of entry i.
 func (p bucket) zoneOf(i int) uint32 { return binary.LittleEndian.Uint32(p[p.start(i):]) }
 
 func (p bucket) keyOf(i int) []byte {
@@ -495,13 +494,13 @@ func (p bucket) keyOf(i int) []byte {
 	return e[entryHeader : entryHeader+int(binary.LittleEndian.Uint16(e[4:]))]
 }
 
-// newBucket makes room for entries of so many octets, each padded.
+// newBucket allocates a bucket for count entries with a total padded size.
 func newBucket(count, size int) bucket {
 	size += headSize(count)
 	if size > maxBucket {
-		panic("store: a bucket of the names index is full, against all odds")
+		panic("store: a bucket of the names index overflowed")
 	}
-	p := make(bucket, size, tree.Lined(size)) // sizes of Go's allocator that are whole lines begin at one
+	p := make(bucket, size, tree.Lined(size)) // Go aligns allocations of whole cache lines
 	binary.LittleEndian.PutUint16(p, uint16(count))
 	binary.LittleEndian.PutUint16(p[2:], uint16(size/slotUnit))
 	return p
@@ -512,7 +511,8 @@ func (p bucket) setSlot(i int, tag uint16, start int) {
 	binary.LittleEndian.PutUint16(p[slotsAt(p.count())+2*i:], uint16(start/slotUnit))
 }
 
-// splice is a copy of p where entry i, if replace is 1, gave way to e, if that is not nil.
+// splice returns a copy of p in which replace entries (0 or 1) at i are replaced by e, which may be
+// nil.
 func (p bucket) splice(i, replace int, h uint64, e []byte) bucket {
 	added := 0
 	if e != nil {
@@ -521,30 +521,30 @@ func (p bucket) splice(i, replace int, h uint64, e []byte) bucket {
 	head, from, to := p.start(0), p.start(i), p.start(i+replace)
 	q := newBucket(p.count()+added-replace, len(p)-head-(to-from)+padded(len(e)))
 	shift := headSize(q.count()) - head
-	q.takeSlots(0, p, 0, i, shift)
+	q.copySlots(0, p, 0, i, shift)
 	copy(q[head+shift:], p[head:from])
 	if e != nil {
 		q.setSlot(i, tagOf(h), from+shift)
 		copy(q[from+shift:], e)
 	}
 	shift += padded(len(e)) - (to - from)
-	q.takeSlots(i+added, p, i+replace, p.count(), shift)
+	q.copySlots(i+added, p, i+replace, p.count(), shift)
 	copy(q[to+shift:], p[to:])
 	return q
 }
 
-// takeSlots copies the slots [from, to) of another bucket to those from at on; their entries are
-// shift octets, a multiple of slotUnit, further behind here.
-func (p bucket) takeSlots(at int, of bucket, from, to, shift int) {
-	copy(p[tagsAt+2*at:], of[tagsAt+2*from:tagsAt+2*to])
+// copySlots copies the tags and slots [from, to) of src to index at. It adds shift, a multiple of
+// slotUnit, to their offsets.
+func (p bucket) copySlots(at int, src bucket, from, to, shift int) {
+	copy(p[tagsAt+2*at:], src[tagsAt+2*from:tagsAt+2*to])
 	slots := p[slotsAt(p.count())+2*at:]
-	old := of[slotsAt(of.count())+2*from : slotsAt(of.count())+2*to]
+	old := src[slotsAt(src.count())+2*from : slotsAt(src.count())+2*to]
 	for k := 0; k+1 < len(old); k += 2 {
 		binary.LittleEndian.PutUint16(slots[k:], binary.LittleEndian.Uint16(old[k:])+uint16(shift/slotUnit))
 	}
 }
 
-// filter is p, or a copy of it with what keep keeps.
+// filter returns the entries of p that keep accepts. It returns p itself if that is all of them.
 func (p bucket) filter(keep func(h uint64, zone uint32) bool) bucket {
 	var kept []int
 	size := 0
@@ -567,8 +567,8 @@ func (p bucket) filter(keep func(h uint64, zone uint32) bool) bucket {
 	return q
 }
 
-// with is p and q in one.
-func (p bucket) with(q bucket) bucket {
+// concat returns a bucket with the entries of p and q.
+func (p bucket) concat(q bucket) bucket {
 	heads := [2]int{p.start(0), q.start(0)}
 	out := newBucket(p.count()+q.count(), len(p)-heads[0]+len(q)-heads[1])
 	end, n := headSize(out.count()), 0
@@ -582,8 +582,8 @@ func (p bucket) with(q bucket) bucket {
 	return out
 }
 
-// MoveBuckets has move copy the buckets of chunk c, and tells whether there are more. Nothing else
-// changes.
+// MoveBuckets replaces the buckets of chunk c with copies made by move, and reports whether more
+// chunks follow.
 func (x *Indexer) MoveBuckets(c int, move func(bucket []byte) []byte) (more bool) {
 	from := uint32(c) * chunkSize
 	for b := from; b < min(from+chunkSize, x.buckets); b++ {
@@ -592,6 +592,6 @@ func (x *Indexer) MoveBuckets(c int, move func(bucket []byte) []byte) (more bool
 	return from+chunkSize < x.buckets
 }
 
-// MakeLarge has contents of so many pages and more go in beside the state machine: begin begins
-// with each.
-func (x *Indexer) MakeLarge(from int, begin func(l *Large)) { x.largeFrom, x.beside = from, begin }
+// MakeLarge enables background indexing for contents with at least from pages. begin is called to
+// start each build.
+func (x *Indexer) MakeLarge(from int, begin func(l *Large)) { x.largeFrom, x.startBuild = from, begin }

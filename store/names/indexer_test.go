@@ -11,19 +11,19 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// set is an RRset of one A record.
-func set(last byte) record.Set {
+// addressSet returns an RRset with one A record.
+func addressSet(last byte) record.Set {
 	s := record.RRset{Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, last}}}
 	return s.Append(nil)
 }
 
-// The index says what the tree says while names and zones come and go, kept in step and made anew.
-func TestIndexIsThatOfTheTree(t *testing.T) {
+// Both an updated and a rebuilt index match the tree while names and zones are added and removed.
+func TestIndexMatchesTree(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
 	tr, x, w := tree.New(), New(), new(Written)
 	put := func(key, val []byte) { w.Note(key); tr.Put(key, val) }
 	apexes, ids, next := []string{"a.test.", "b.a.test.", "test."}, []uint32{1, 2, 3}, uint32(4)
-	for turn := range 400 {
+	for round := range 400 {
 		for range rnd.IntN(20) {
 			i := rnd.IntN(len(apexes))
 			id := ids[i]
@@ -31,48 +31,48 @@ func TestIndexIsThatOfTheTree(t *testing.T) {
 			name := record.MustName(fmt.Sprintf("n%d.x%d.%s", rnd.IntN(50), rnd.IntN(5), apexes[i]))
 			key := layout.AppendSet(nil, layout.RRset, id, name.Key(), record.TypeA)
 			switch rnd.IntN(30) {
-			case 0: // the zone goes, with all that is in it
+			case 0: // delete the zone and its content
 				w.Drop(id)
 				w.Note(zone)
 				tr.Delete(zone)
 				tr.DeleteRange(layout.AppendID(nil, layout.RRset, id), layout.AppendID(nil, layout.RRset, id+1))
-				ids[i] = next // none is used twice
+				ids[i] = next // IDs are never reused
 				next++
 			case 1, 2, 3:
 				w.Note(key)
 				tr.Delete(key)
 			default:
 				put(zone, binary.BigEndian.AppendUint32(nil, id))
-				put(key, set(byte(turn)))
+				put(key, addressSet(byte(round)))
 			}
 		}
 		root := tr.Freeze()
 		x.Update(root, w)
-		kept, anew := x.Freeze(), Of(root).Freeze()
-		for how, n := range map[string]*Index{"kept in step": &kept, "made anew": &anew} {
+		updated, rebuilt := x.Freeze(), Of(root).Freeze()
+		for kind, n := range map[string]*Index{"updated": &updated, "rebuilt": &rebuilt} {
 			if err := n.Check(root); err != nil {
-				t.Fatalf("turn %d, %s: %v", turn, how, err)
+				t.Fatalf("round %d, %s: %v", round, kind, err)
 			}
 		}
 	}
 }
 
-// Buckets may have become fewer since an entry was meant for one.
-func TestBucketsBecomeFewer(*testing.T) { New().warmBuckets([]uint64{5 * chunkSize << 32}) }
+// The table may shrink after the bucket of a batch entry was computed.
+func TestPrefetchAfterTableShrinks(*testing.T) { New().warmBuckets([]uint64{5 * chunkSize << 32}) }
 
-// Who closes a store does not wait until an index that nobody wants has gone through all names.
-func TestBuildEndsSoon(t *testing.T) {
+// Closing a store does not wait for a background build to finish.
+func TestBuildStopsPromptly(t *testing.T) {
 	tr := tree.New()
 	for id := range uint32(100) {
 		apex := record.MustName(fmt.Sprintf("z%d.test.", id))
 		tr.Put(apex.AppendKey([]byte{layout.Zone}), binary.BigEndian.AppendUint32(nil, id+1))
-		tr.Put(layout.AppendSet(nil, layout.RRset, id+1, apex.Key(), record.TypeA), set(1))
+		tr.Put(layout.AppendSet(nil, layout.RRset, id+1, apex.Key(), record.TypeA), addressSet(1))
 	}
 	root := tr.Freeze()
 	x, whole := Later(root)
-	asked := 0
-	whole.Build(func() bool { asked++; return asked > 10 })
-	if asked > 15 || x.Take(root, whole) {
-		t.Errorf("it went on for %d names, or gave an index", asked-10)
+	calls := 0
+	whole.Build(func() bool { calls++; return calls > 10 })
+	if calls > 15 || x.Take(root, whole) {
+		t.Errorf("the build continued for %d names, or produced an index", calls-10)
 	}
 }

@@ -4,8 +4,8 @@ package names
 
 import "unsafe"
 
-// prefetch has the processor bring the two lines of memory that begin at each of n addresses near,
-// and waits for none. Any address will do.
+// prefetch requests the two cache lines at each of n addresses without waiting. The addresses need
+// not be valid.
 //
 //go:noescape
 func prefetch(at *unsafe.Pointer, n int)

@@ -4,5 +4,5 @@ package names
 
 import "unsafe"
 
-// prefetch is for processors we know how to ask.
+// prefetch does nothing on this architecture.
 func prefetch(*unsafe.Pointer, int) {}

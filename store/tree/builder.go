@@ -1,21 +1,20 @@
 package tree
 
-// Builder makes a tree from keys in ascending order, with pages packed full and
-// not a byte longer than needed.
+// Builder builds a tree with fully packed pages from keys in ascending order.
 type Builder struct {
 	items  []Item
-	sizeKV int // heap octets of items as if there were no prefix
-	prefix int // of the items so far
+	sizeKV int // size of items in bytes without prefix compression
+	prefix int // length of the common prefix of items
 	pages  []page
-	seps   [][]byte // before each page but the first
+	seps   [][]byte // separator before each page except the first
 	first  []byte   // key of the first entry
 	last   []byte   // key of the last entry of the last page
 	count  int
 	key    []byte
 }
 
-// Add takes the next entry. key and val must stay unchanged until 64 KiB more
-// were added or Finish was called: they are copied when their page is full.
+// Add adds the next entry. key and val are copied when their page is full, so they must remain
+// unchanged until 64 KiB more were added or Finish was called.
 func (b *Builder) Add(key, val []byte) {
 	prefix := len(key)
 	if len(b.items) > 0 {
@@ -38,7 +37,7 @@ func (b *Builder) flush() {
 	}
 	first := b.items[0].Suffix
 	if len(b.pages) > 0 {
-		b.separate(first)
+		b.addSeparator(first)
 	} else {
 		b.first = append([]byte(nil), first...)
 	}
@@ -48,17 +47,17 @@ func (b *Builder) flush() {
 	b.items, b.sizeKV = b.items[:0], 0
 }
 
-// separate sets what stands before the page that begins with a key.
-func (b *Builder) separate(first []byte) {
+// addSeparator adds the separator before a page that starts with the key first.
+func (b *Builder) addSeparator(first []byte) {
 	n := CommonPrefix(b.last, first) + 1
 	b.seps = append(b.seps, append([]byte(nil), first[:n]...))
 }
 
-// Settle copies what was added and not copied yet: its keys and values may change from then on.
+// Settle copies all pending entries, so that the caller may reuse their memory.
 func (b *Builder) Settle() { b.flush() }
 
-// Join adds what was added to next, whose keys all come behind those of b. Next is not to be used
-// any more. So parts of a tree can be built side by side.
+// Join appends the entries of next, whose keys must all be greater than those of b. next must not
+// be used afterwards. This allows building parts of a tree in parallel.
 func (b *Builder) Join(next *Builder) {
 	b.flush()
 	next.flush()
@@ -69,12 +68,12 @@ func (b *Builder) Join(next *Builder) {
 		*b = *next
 		return
 	}
-	b.separate(next.first)
+	b.addSeparator(next.first)
 	b.pages, b.seps = append(b.pages, next.pages...), append(b.seps, next.seps...)
 	b.last, b.count = next.last, b.count+next.count
 }
 
-// Finish gives the tree of all that was added.
+// Finish returns the tree.
 func (b *Builder) Finish() Tree {
 	b.flush()
 	if len(b.pages) == 0 {
@@ -105,5 +104,5 @@ func (b *Builder) Finish() Tree {
 		}
 		level, seps = up, upSeps
 	}
-	return Tree{Root: level[0], owner: 1, Entries: b.count}
+	return Tree{Root: level[0], generation: 1, Entries: b.count}
 }

@@ -1,6 +1,6 @@
 package tree
 
-// entriesBelow counts what n reaches.
+// entriesBelow returns the number of keys in the subtree n.
 func (n *Node) entriesBelow() (count int) {
 	for _, k := range n.kids {
 		count += k.entriesBelow()
@@ -11,7 +11,7 @@ func (n *Node) entriesBelow() (count int) {
 	return count
 }
 
-// Count is how many keys are in [lo, hi).
+// Count returns the number of keys in [lo, hi).
 func (n *Node) Count(lo, hi []byte) (keys int) {
 	a, b := n.find(lo), n.find(hi)
 	for i := a; i <= b; i++ {
@@ -32,9 +32,9 @@ func (n *Node) Count(lo, hi []byte) (keys int) {
 	return keys
 }
 
-// CountPages is how many pages may hold keys from from to to, nil for those before all and behind
-// all; it counts no further than it has to, to tell that there are most.
-func CountPages(n *Node, from, to []byte, most int) (count int) {
+// CountPages returns the number of pages that may hold keys between from and to; nil means
+// unbounded. It may stop counting once it has reached limit.
+func CountPages(n *Node, from, to []byte, limit int) (count int) {
 	first, last := 0, n.len()-1
 	if from != nil {
 		first = n.find(from)
@@ -45,7 +45,7 @@ func CountPages(n *Node, from, to []byte, most int) (count int) {
 	if n.kids == nil {
 		return last - first + 1
 	}
-	for i := first; i <= last && count < most; i++ {
+	for i := first; i <= last && count < limit; i++ {
 		lo, hi := from, to
 		if i > first {
 			lo = nil
@@ -53,23 +53,23 @@ func CountPages(n *Node, from, to []byte, most int) (count int) {
 		if i < last {
 			hi = nil
 		}
-		count += CountPages(n.kids[i], lo, hi, most-count)
+		count += CountPages(n.kids[i], lo, hi, limit-count)
 	}
 	return count
 }
 
-// PagesSince counts the pages below n, and those of them that were written after the turn that made
-// an earlier root.
-func (n *Node) PagesSince(before *Node) (changed, all int) { return n.pagesAfter(before.owner) }
+// PagesSince returns the number of pages in n that were written after the generation of the earlier
+// root before, and the total number of pages.
+func (n *Node) PagesSince(before *Node) (changed, all int) { return n.pagesAfter(before.generation) }
 
-func (n *Node) pagesAfter(turn uint64) (changed, all int) {
+func (n *Node) pagesAfter(gen uint64) (changed, all int) {
 	for _, k := range n.kids {
-		c, a := k.pagesAfter(turn)
+		c, a := k.pagesAfter(gen)
 		changed, all = changed+c, all+a
 	}
-	if n.owner > turn {
+	if n.generation > gen {
 		for _, p := range n.leaves {
-			if p.owner() > turn {
+			if p.generation() > gen {
 				changed++
 			}
 		}
@@ -77,7 +77,7 @@ func (n *Node) pagesAfter(turn uint64) (changed, all int) {
 	return changed, all + len(n.leaves)
 }
 
-// EachPage calls fn for all pages below n, with what their keys begin with: for who measures them.
+// EachPage calls fn for all pages in n with their key prefix, for memory statistics.
 func (n *Node) EachPage(fn func(prefix, page []byte)) {
 	for _, k := range n.kids {
 		k.EachPage(fn)

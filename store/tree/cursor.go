@@ -2,16 +2,16 @@ package tree
 
 import "encoding/binary"
 
-// Cursor walks over a root in key order. It is a value and does not allocate;
-// it stays right as long as its root is not written to.
+// Cursor iterates over a root in key order without allocating. It is valid as long as the root is
+// not modified.
 type Cursor struct {
 	depth int // levels in path
 	p     page
-	i     int // entry in p; -1 before the first, count behind the last
+	i     int // entry in p; -1 before the first, count after the last
 	path  [maxDepth]step
 }
 
-// Seek moves to the first key not less than key and tells whether there is one.
+// Seek moves to the first key not less than key and reports whether there is one.
 func (c *Cursor) Seek(n *Node, key []byte) bool {
 	c.depth = 0
 	for {
@@ -34,7 +34,7 @@ func (c *Cursor) Seek(n *Node, key []byte) bool {
 // First moves to the smallest key.
 func (c *Cursor) First(n *Node) bool { return c.Seek(n, nil) }
 
-// Next moves on by one.
+// Next moves to the next key and reports whether there is one.
 func (c *Cursor) Next() bool {
 	c.i++
 	if c.i < c.p.count() {
@@ -43,7 +43,7 @@ func (c *Cursor) Next() bool {
 	return c.nextPage()
 }
 
-// nextPage moves to the first entry of the next page; at the end it stays behind the last entry.
+// nextPage moves to the first entry of the next page, or past the last entry if there is none.
 func (c *Cursor) nextPage() bool {
 	for d := c.depth - 1; d >= 0; d-- {
 		if s := &c.path[d]; s.i+1 < s.n.len() {
@@ -58,14 +58,14 @@ func (c *Cursor) nextPage() bool {
 			if c.p.count() > 0 {
 				return true
 			}
-			d = c.depth // try on from here
+			d = c.depth // the page is empty; continue from here
 		}
 	}
 	c.i = c.p.count()
 	return false
 }
 
-// Prev moves back by one, also from behind the end.
+// Prev moves to the previous key and reports whether there is one. It also works past the end.
 func (c *Cursor) Prev() bool {
 	c.i--
 	if c.i >= 0 {
@@ -92,17 +92,18 @@ func (c *Cursor) Prev() bool {
 	return false
 }
 
-// Val is the value of the current key.
+// Val returns the current value.
 func (c *Cursor) Val() []byte {
 	_, v := c.p.at(c.i)
 	return v
 }
 
-// Entry gives what the current key has behind prefix, and the value. Both are parts of the page.
+// Entry returns the current key without the prefix of its page, and the value. Both share memory
+// with the page.
 func (c *Cursor) Entry() (suffix, val []byte) { return c.p.at(c.i) }
 
-// Tail is the two octets that the current key ends with, from its octet at on. suffix is as Entry
-// gives it.
+// Tail returns the last two bytes of the current key, which start at offset at. suffix must be the
+// result of Entry.
 func (c *Cursor) Tail(suffix []byte, at int) uint16 {
 	if len(suffix) >= 2 {
 		return binary.BigEndian.Uint16(suffix[len(suffix)-2:])
@@ -115,7 +116,7 @@ func (c *Cursor) Tail(suffix []byte, at int) uint16 {
 	return uint16(hi)<<8 | uint16(prefix[at+1])
 }
 
-// KeyLen is how many octets the current key has.
+// KeyLen returns the length of the current key.
 func (c *Cursor) KeyLen() int {
 	suffix, _ := c.p.at(c.i)
 	return c.p.prefixLen() + len(suffix)
@@ -127,7 +128,7 @@ func (c *Cursor) AppendKey(dst []byte) []byte {
 	return append(append(dst, c.p.prefix()...), suffix...)
 }
 
-// HasPrefix tells whether the current key begins with b.
+// HasPrefix reports whether the current key starts with b.
 func (c *Cursor) HasPrefix(b []byte) bool {
 	pl := c.p.prefixLen()
 	if len(b) <= pl {
@@ -141,21 +142,21 @@ func (c *Cursor) HasPrefix(b []byte) bool {
 	return len(suffix) >= len(b) && string(suffix[:len(b)]) == string(b)
 }
 
-// Read gives the current key and its value to who walks: last is the key of the step before, or
-// nil, and is written over.
+// Read returns the current key and value during a forward iteration. last must be the previous key
+// or nil, and is overwritten.
 func (c *Cursor) Read(last []byte) (key, val []byte) {
 	pre := c.p.prefixLen()
-	if c.i == 0 || last == nil { // another page; else what keys of a page begin with is there
+	if c.i == 0 || last == nil { // otherwise last already has the prefix of this page
 		last = append(last[:0], c.p.prefix()...)
 	}
 	suffix, val := c.p.at(c.i)
 	return append(last[:pre], suffix...), val
 }
 
-// Equal tells whether the current key is k.
+// Equal reports whether the current key is k.
 func (c *Cursor) Equal(k []byte) bool { return c.KeyLen() == len(k) && c.HasPrefix(k) }
 
-// Common is how many octets the current key and k begin with alike.
+// Common returns the length of the common prefix of the current key and k.
 func (c *Cursor) Common(k []byte) int {
 	prefix := c.p.prefix()
 	n := CommonPrefix(prefix, k)

@@ -2,14 +2,14 @@ package tree
 
 import "bytes"
 
-// Diff calls fn for every key whose value differs between two frozen roots, in
-// key order; had and has tell on which side the key is. Pages and subtrees that
-// both share are skipped, so the cost is that of what changed. It ends at the first error of fn.
+// Diff calls fn, in key order, for every key whose value differs between two frozen roots. had and
+// has report whether the key exists in from and to. Shared pages and subtrees are skipped, so the
+// cost depends on the size of the difference. Diff stops at the first error of fn.
 func Diff(from, to *Node, fn func(key, old, val []byte, had, has bool) error) error {
 	return DiffFrom(from, to, nil, fn)
 }
 
-// DiffFrom is diff for the keys not less than start.
+// DiffFrom is like Diff for the keys not less than start.
 func DiffFrom(from, to *Node, start []byte, fn func(key, old, val []byte, had, has bool) error) error {
 	if from == to {
 		return nil
@@ -59,10 +59,10 @@ func DiffFrom(from, to *Node, start []byte, fn func(key, old, val []byte, had, h
 	return nil
 }
 
-// skipShared moves both cursors, which stand at the start of one shared page,
-// behind the largest subtree they share from here.
+// skipShared moves both cursors from the start of a shared page past the largest shared subtree
+// that starts there.
 func skipShared(a, b *Cursor) (okA, okB bool) {
-	up := 1 // levels above the page whose node is shared too and entered at its start
+	up := 1 // levels above the page whose node is also shared and starts here
 	for up < a.depth && up < b.depth {
 		sa, sb := &a.path[a.depth-up], &b.path[b.depth-up]
 		if sa.n != sb.n || sa.i != 0 || sb.i != 0 {
@@ -70,7 +70,7 @@ func skipShared(a, b *Cursor) (okA, okB bool) {
 		}
 		up++
 	}
-	// The nodes at distance up-1 and below are wholly shared: go to their last page.
+	// The nodes up to height up-1 are shared completely: move to their last page.
 	for _, c := range [2]*Cursor{a, b} {
 		for l := c.depth - up + 1; l < c.depth; l++ {
 			if l > c.depth-up+1 {

@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// Trees of several levels: changes in few places, in many, at the ends, and of the shape.
+// Diff finds few and many changes, changes at the ends, and structural changes in multi-level
+// trees.
 func TestDiffOfLargeTrees(t *testing.T) {
 	key := func(i int) []byte { return binary.BigEndian.AppendUint32([]byte("key"), uint32(i)) }
 	for _, tt := range []struct {
@@ -27,9 +28,9 @@ func TestDiffOfLargeTrees(t *testing.T) {
 				tr.Delete(key(rnd.IntN(200_000)))
 			}
 		}},
-		{"a range gone", func(tr *Tree, _ *rand.Rand) { tr.DeleteRange(key(50_000), key(150_000)) }},
-		{"nearly all gone", func(tr *Tree, _ *rand.Rand) { tr.DeleteRange(key(10), key(199_990)) }},
-		{"many more at one place", func(tr *Tree, _ *rand.Rand) {
+		{"a deleted range", func(tr *Tree, _ *rand.Rand) { tr.DeleteRange(key(50_000), key(150_000)) }},
+		{"nearly all deleted", func(tr *Tree, _ *rand.Rand) { tr.DeleteRange(key(10), key(199_990)) }},
+		{"many inserts at one position", func(tr *Tree, _ *rand.Rand) {
 			for i := range 50_000 {
 				tr.Put(binary.BigEndian.AppendUint32(key(70_000), uint32(i)), []byte("new"))
 			}
@@ -44,7 +45,7 @@ func TestDiffOfLargeTrees(t *testing.T) {
 			from := tr.Freeze()
 			tt.change(&tr, rand.New(rand.NewPCG(1, 2)))
 			to := tr.Freeze()
-			// What is to come out: a walk over both.
+			// Compute the expected differences by iterating over both roots.
 			type entry struct{ old, val string }
 			want := map[string]entry{}
 			var c Cursor
@@ -73,11 +74,11 @@ func TestDiffOfLargeTrees(t *testing.T) {
 					t.Fatal(err)
 				}
 				if len(want) > 0 {
-					t.Fatalf("%d differences were not seen", len(want))
+					t.Fatalf("%d differences were missed", len(want))
 				}
 			}
 			check(from, nil)
-			for _, i := range []int{0, 49_999, 70_000, 199_999} { // of what is before, From keeps nothing
+			for _, i := range []int{0, 49_999, 70_000, 199_999} { // From drops the earlier pages
 				check(from.From(key(i)), key(i))
 			}
 		})

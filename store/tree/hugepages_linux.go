@@ -10,25 +10,26 @@ import (
 )
 
 const (
-	hugePage  = 2 << 20 // octets, on all systems this is for
+	hugePage  = 2 << 20 // bytes, on all supported systems
 	smallPage = 4 << 10
-	// madvCollapse is MADV_COLLAPSE (Linux 6.1): the pages of a range become a huge one now, once, and
-	// nothing is asked for what comes later, so that memory the runtime gives back stays given back.
+	// madvCollapse is MADV_COLLAPSE (Linux 6.1). It collapses a range into a huge page once and
+	// does not affect later allocations, so memory that the runtime releases stays released.
 	madvCollapse = 25
-	// maxCollapse bounds the work: no heap of ours has more huge pages.
+	// maxCollapse limits the number of huge pages. It exceeds any realistic heap.
 	maxCollapse = 1 << 15
-	// hugeSetting is where the operator says whether there are to be huge pages.
+	// hugeSetting is the system setting for transparent huge pages.
 	hugeSetting = "/sys/kernel/mm/transparent_hugepage/enabled"
-	// hugeUse is how many of the 512 small pages must be in use: what is not would be, afterwards.
-	hugeUse = 496
+	// minResidentPages is the number of the 512 small pages that must be resident, since collapsing
+	// makes all of them resident.
+	minResidentPages = 496
 )
 
-// CollapseHeap puts huge pages beneath those parts of the runtime's heap that are wholly in use: of
-// the mapping that holds the address inside, which is all of it but for more than a process has. It
-// is a wish: where the kernel cannot, or the operator has said "never", nothing changes. It ends
-// soon when stop tells so.
+// CollapseHeap backs the fully used parts of the Go heap with huge pages. It only considers the
+// mapping that contains the address inside, which is normally the whole heap. It is best effort:
+// nothing changes if the kernel lacks support or huge pages are set to "never". It returns soon
+// after stop returns true.
 func CollapseHeap(inside unsafe.Pointer, stop func() bool) {
-	if os.Getpagesize() != smallPage || !hugeWanted(hugeSetting) {
+	if os.Getpagesize() != smallPage || !hugePagesEnabled(hugeSetting) {
 		return
 	}
 	maps, err := os.ReadFile("/proc/self/maps")
@@ -38,7 +39,7 @@ func CollapseHeap(inside unsafe.Pointer, stop func() bool) {
 	var resident [hugePage / smallPage]byte
 	left := maxCollapse
 	for s := bufio.NewScanner(bytes.NewReader(maps)); s.Scan(); {
-		from, to, ok := mapping(s.Bytes(), uintptr(inside))
+		from, to, ok := parseMapping(s.Bytes(), uintptr(inside))
 		if !ok {
 			continue
 		}
@@ -50,35 +51,34 @@ func CollapseHeap(inside unsafe.Pointer, stop func() bool) {
 			for _, r := range resident {
 				used += int(r & 1)
 			}
-			if used < hugeUse {
+			if used < minResidentPages {
 				continue
 			}
 			left--
-			if _, _, errno := syscall.Syscall(syscall.SYS_MADVISE, at, hugePage, madvCollapse); collapseEnds(errno) {
+			if _, _, errno := syscall.Syscall(syscall.SYS_MADVISE, at, hugePage, madvCollapse); isPermanentCollapseError(errno) {
 				return
 			}
 		}
 	}
 }
 
-// collapseEnds tells of errors that the next page would meet, too (madvise(2)): this kernel or
-// process has no huge pages, or there is no memory for one, in the machine or its cgroup. To ask on
-// would have the kernel look for some, page after page.
-func collapseEnds(errno syscall.Errno) bool {
+// isPermanentCollapseError reports whether further pages would fail too (madvise(2)): the kernel or
+// process has no huge pages, or the host or cgroup lacks memory. Continuing would make the kernel
+// search for memory for every page.
+func isPermanentCollapseError(errno syscall.Errno) bool {
 	return errno == syscall.EINVAL || errno == syscall.EPERM || errno == syscall.ENOSYS || errno == syscall.ENOMEM || errno == syscall.EBUSY
 }
 
-// hugeWanted tells whether the file of the setting, "always [madvise] never", chooses anything but
-// never. MADV_COLLAPSE itself goes by no such setting, and whoever has memory counted or moved
-// pages wants it kept.
-func hugeWanted(file string) bool {
+// hugePagesEnabled reports whether the setting in file, such as "always [madvise] never", is not
+// "never". MADV_COLLAPSE ignores the setting, but operators expect it to be respected.
+func hugePagesEnabled(file string) bool {
 	b, err := os.ReadFile(file)
 	return err == nil && !bytes.Contains(b, []byte("[never]"))
 }
 
-// mapping reads a line of /proc/PID/maps; ok if it is memory of no file that holds the address
-// inside.
-func mapping(line []byte, inside uintptr) (from, to uintptr, ok bool) {
+// parseMapping parses a line of /proc/PID/maps. ok reports whether it is an anonymous mapping that
+// contains the address inside.
+func parseMapping(line []byte, inside uintptr) (from, to uintptr, ok bool) {
 	// 3a99e5c00000-3a99f8c00000 rw-p 00000000 00:00 0
 	fields := bytes.Fields(line)
 	if len(fields) < 5 || string(fields[1]) != "rw-p" || string(fields[4]) != "0" {

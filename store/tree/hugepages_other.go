@@ -4,5 +4,5 @@ package tree
 
 import "unsafe"
 
-// CollapseHeap: only Linux can be asked.
+// CollapseHeap does nothing on this system.
 func CollapseHeap(unsafe.Pointer, func() bool) {}

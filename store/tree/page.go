@@ -5,40 +5,39 @@ import (
 	"encoding/binary"
 )
 
-// A page is a leaf of the tree: one flat block of memory without pointers, so
-// that a million names cost the garbage collector nothing to mark.
+// page is a leaf of the tree. It is one block of memory without pointers, so the garbage collector
+// need not scan it.
 //
-//	0  owner     u64  batch that may change the page in place; others copy it first
-//	8  count     u16  entries
-//	10 prefix    u16  octets that all keys of the page begin with
-//	12 heap      u32  octets of the heap, which grows down from the end of the page
-//	16 dead      u32  of them, those that no slot points to any more
-//	20 the prefix, then count slots of 8 octets, then free space, then the heap
+//	0  generation u64  the generation that may modify the page in place; others copy it
+//	8  count      u16  number of entries
+//	10 prefix     u16  length of the common prefix of all keys
+//	12 heap       u32  size of the heap, which grows down from the end of the page
+//	16 dead       u32  bytes of the heap that no slot points to
+//	20 the prefix, count slots of 8 bytes, free space, the heap
 //
-// A slot is the first four octets of a key behind the prefix (padded with zeros)
-// and where its entry begins, counted from the END of the page, so that a page
-// grows without its slots changing. An entry is uvarint length of the rest of the key,
-// uvarint length of the value, the rest of the key, the value.
+// A slot holds the first four bytes of a key after the prefix, padded with zeros, and the offset of
+// its entry from the end of the page, so that growing a page does not change its slots. An entry is
+// the uvarint lengths of the key suffix and the value, followed by both.
 type page []byte
 
 const (
 	pageHeader = 20
 	slotSize   = 8
-	// PageSize is what pages are filled up to, in octets; an entry that is larger
-	// has a page of its own. 4 KiB is a size class of Go's allocator and copies in
-	// well under a microsecond. A page that holds less is smaller: those that came of
-	// a split would be half empty for as long as they are not written to.
+	// PageSize is the size in bytes up to which pages are filled; a larger entry gets its own page.
+	// 4 KiB is a size class of Go's allocator and is copied in well under a microsecond. Pages with
+	// less data are allocated smaller, since split pages would otherwise stay half empty.
 	PageSize = 4096
-	// pageSparse is the use in octets below which a page is joined to a neighbour.
+	// pageSparse is the number of used bytes below which a page is merged with a neighbor.
 	pageSparse = PageSize / 4
-	// pageDead is from how many octets of no more use on a page is laid out anew when it is copied.
+	// pageDead is the number of dead bytes from which a page is compacted when it is copied.
 	pageDead = PageSize / 8
-	// pageJoined is the most a joined page may hold, so that the next insert does not split it again.
+	// pageJoined is the maximum size of a merged page, so that the next insert does not split it
+	// again.
 	pageJoined = PageSize * 3 / 4
 )
 
-func (p page) owner() uint64 { return binary.LittleEndian.Uint64(p) }
-func (p page) count() int    { return int(binary.LittleEndian.Uint16(p[8:])) }
+func (p page) generation() uint64 { return binary.LittleEndian.Uint64(p) }
+func (p page) count() int         { return int(binary.LittleEndian.Uint16(p[8:])) }
 func (p page) prefixLen() int {
 	return int(binary.LittleEndian.Uint16(p[10:]))
 }
@@ -59,7 +58,7 @@ func (p page) setSlot(i int, head uint32, fromEnd int) {
 	binary.LittleEndian.PutUint64(p[pageHeader+p.prefixLen()+i*slotSize:], uint64(head)<<32|uint64(uint32(fromEnd)))
 }
 
-// at gives entry i: its key behind the prefix, and its value. Both are parts of the page.
+// at returns the key suffix and the value of entry i. Both share memory with the page.
 func (p page) at(i int) (suffix, val []byte) {
 	return p.entry(uint32(p.slot(i)))
 }
@@ -77,7 +76,7 @@ func (p page) entry(fromEnd uint32) (suffix, val []byte) {
 	return e[n : n+kl : n+kl], e[n+kl : n+kl+vl : n+kl+vl]
 }
 
-// size is what entry i takes in the heap, in octets.
+// size returns the heap size of entry i in bytes.
 func (p page) size(i int) int {
 	suffix, val := p.at(i)
 	return entrySize(len(suffix), len(val))
@@ -94,7 +93,7 @@ func uvarintLen(n int) int {
 
 func entrySize(suffix, val int) int { return uvarintLen(suffix) + uvarintLen(val) + suffix + val }
 
-// head4 is the first four octets of b as a number that orders like b.
+// head4 returns the first four bytes of b as a number with the same order.
 func head4(b []byte) uint32 {
 	if len(b) >= 4 {
 		return binary.BigEndian.Uint32(b)
@@ -106,7 +105,7 @@ func head4(b []byte) uint32 {
 	return h
 }
 
-// find gives the first entry whose key is not less than key, and whether it is key.
+// find returns the index of the first entry not less than key, and whether it equals key.
 func (p page) find(key []byte) (int, bool) {
 	count, pl := p.count(), p.prefixLen()
 	if pl > 0 {
@@ -145,41 +144,39 @@ func (p page) find(key []byte) (int, bool) {
 	return lo, false
 }
 
-// line is how many octets a line of memory has, which a processor reads at once.
-const line = 64
+// cacheLine is the size of a cache line in bytes.
+const cacheLine = 64
 
-// Lined is the size of whole lines for so many octets: what the allocator gives of such a size
-// begins at one.
-func Lined(n int) int { return (n + line - 1) &^ (line - 1) }
+// Lined rounds n up to whole cache lines. Go aligns allocations of such sizes to a cache line.
+func Lined(n int) int { return (n + cacheLine - 1) &^ (cacheLine - 1) }
 
-// blank makes a page of at least size octets, and of all that Go's allocator would set aside for
-// it.
-func blank(size int) page {
+// allocPage returns a page of at least size bytes that fills its allocator size class.
+func allocPage(size int) page {
 	p := append(page(nil), make([]byte, size)...)
 	return p[:cap(p)]
 }
 
-// grown copies p into a new page of size octets at least; slots stay as they are.
-func (p page) grown(size int, owner uint64) page {
-	q := blank(max(size, p.slotsEnd()+p.heap()))
+// resized returns a copy of p for generation gen with at least size bytes. Slots are unchanged.
+func (p page) resized(size int, gen uint64) page {
+	q := allocPage(max(size, p.slotsEnd()+p.heap()))
 	copy(q, p[:p.slotsEnd()])
 	copy(q[len(q)-p.heap():], p[len(p)-p.heap():])
-	binary.LittleEndian.PutUint64(q, owner)
+	binary.LittleEndian.PutUint64(q, gen)
 	return q
 }
 
-// sizeFor is the size in octets of a copy of p for the turn owner with need octets more, which it
-// may hold. A page that grows for the second time in a turn will grow again.
-func (p page) sizeFor(need int, owner uint64) int {
+// sizeFor returns the size for a copy of p with need more bytes. It doubles the size if the page
+// already belongs to generation gen, since it is likely to grow again.
+func (p page) sizeFor(need int, gen uint64) int {
 	size := p.slotsEnd() + p.heap() + need
-	if p.owner() == owner {
+	if p.generation() == gen {
 		size *= 2
 	}
 	return min(size, PageSize)
 }
 
-// push writes an entry to the heap and gives its distance from the end of the
-// page. There must be room.
+// push writes an entry to the heap and returns its offset from the end of the page. There must be
+// room.
 func (p page) push(suffix, val []byte) int {
 	n := p.heap() + entrySize(len(suffix), len(val))
 	e := p[len(p)-n:]
@@ -191,7 +188,7 @@ func (p page) push(suffix, val []byte) int {
 	return n
 }
 
-// overwrite puts val in the place of entry i's value if it takes the same room.
+// overwrite replaces the value of entry i in place if the length is the same.
 func (p page) overwrite(i int, val []byte) bool {
 	_, old := p.at(i)
 	if len(old) != len(val) {
@@ -201,7 +198,7 @@ func (p page) overwrite(i int, val []byte) bool {
 	return true
 }
 
-// insert makes room for slot i and puts an entry there; p has the room.
+// insert inserts an entry at slot i. There must be room.
 func (p page) insert(i int, suffix, val []byte) {
 	n := p.push(suffix, val)
 	base := pageHeader + p.prefixLen()
@@ -211,14 +208,14 @@ func (p page) insert(i int, suffix, val []byte) {
 	p.setSlot(i, head4(suffix), n)
 }
 
-// replace points slot i to a new entry with the same key; p has the room.
+// replace points slot i to a new entry with the same key. There must be room.
 func (p page) replace(i int, val []byte) {
 	suffix, _ := p.at(i)
 	p.setDead(p.dead() + p.size(i))
 	p.setSlot(i, head4(suffix), p.push(suffix, val))
 }
 
-// remove takes slot i out.
+// remove deletes slot i.
 func (p page) remove(i int) {
 	p.setDead(p.dead() + p.size(i))
 	base := pageHeader + p.prefixLen()
@@ -226,7 +223,7 @@ func (p page) remove(i int) {
 	p.setCount(p.count() - 1)
 }
 
-// Item is an entry on its way into a page; its key is Prefix followed by Suffix.
+// Item is an entry to store in a page. Its key is Prefix followed by Suffix.
 type Item struct{ Prefix, Suffix, Val []byte }
 
 func (it *Item) keyLen() int { return len(it.Prefix) + len(it.Suffix) }
@@ -243,6 +240,7 @@ func (p page) items(dst []Item) []Item {
 	return dst
 }
 
+// CommonPrefix returns the length of the common prefix of a and b.
 func CommonPrefix(a, b []byte) int {
 	n := min(len(a), len(b))
 	for i := range n {
@@ -253,8 +251,8 @@ func CommonPrefix(a, b []byte) int {
 	return n
 }
 
-// itemsPrefix is how many octets all keys of the sorted items have in common.
-// A page's prefix length has 16 bits, and keys are far shorter.
+// itemsPrefix returns the length of the common key prefix of sorted items. It fits the 16 bits of a
+// page header, since keys are much shorter.
 func itemsPrefix(items []Item, scratch []byte) int {
 	if len(items) == 0 {
 		return 0
@@ -265,7 +263,7 @@ func itemsPrefix(items []Item, scratch []byte) int {
 	return CommonPrefix(scratch[:n], scratch[n:])
 }
 
-// itemsSize is the size in octets of a page of items with a common prefix.
+// itemsSize returns the size in bytes of a page with these items and prefix length.
 func itemsSize(items []Item, prefix int) int {
 	size := pageHeader + prefix
 	for i := range items {
@@ -274,11 +272,11 @@ func itemsSize(items []Item, prefix int) int {
 	return size
 }
 
-// newPage lays out sorted items in a page.
-func newPage(items []Item, owner uint64, scratch []byte) page {
+// newPage returns a page with the sorted items.
+func newPage(items []Item, gen uint64, scratch []byte) page {
 	pl := itemsPrefix(items, scratch)
-	p := blank(itemsSize(items, pl))
-	binary.LittleEndian.PutUint64(p, owner)
+	p := allocPage(itemsSize(items, pl))
+	binary.LittleEndian.PutUint64(p, gen)
 	binary.LittleEndian.PutUint16(p[10:], uint16(pl))
 	for i := range items {
 		it := &items[i]

@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// DeleteRange takes all keys in [lo, hi) out. Whole subtrees go at once: the
-// work is that of two deletes and of counting what went.
+// DeleteRange deletes all keys in [lo, hi). It drops whole subtrees, so it costs two deletes plus
+// counting the deleted keys.
 func (t *Tree) DeleteRange(lo, hi []byte) (deleted int) {
 	if bytes.Compare(lo, hi) >= 0 {
 		return 0
 	}
-	t.Root = t.own(t.Root)
-	deleted = t.cutNode(t.Root, lo, hi)
+	t.Root = t.writable(t.Root)
+	deleted = t.deleteRangeIn(t.Root, lo, hi)
 	t.Entries -= deleted
 	for len(t.Root.kids) == 1 {
 		t.Root = t.Root.kids[0]
@@ -27,10 +27,11 @@ func (n *Node) empty() bool {
 	return len(n.kids) == 0 && (len(n.leaves) == 0 || len(n.leaves) == 1 && n.leaves[0].count() == 0)
 }
 
-// cutNode takes the keys in [lo, hi) out of the owned node n, which may be left without children.
-func (t *Tree) cutNode(n *Node, lo, hi []byte) (deleted int) {
+// deleteRangeIn deletes the keys in [lo, hi) from the writable node n, which may lose all its
+// children.
+func (t *Tree) deleteRangeIn(n *Node, lo, hi []byte) (deleted int) {
 	a, b := n.find(lo), n.find(hi)
-	gone := make([]bool, n.len())
+	removed := make([]bool, n.len())
 	for i := a; i <= b; i++ {
 		if n.kids == nil {
 			p := n.leaves[i]
@@ -38,36 +39,35 @@ func (t *Tree) cutNode(n *Node, lo, hi []byte) (deleted int) {
 			to, _ := p.find(hi)
 			deleted += to - from
 			if to-from == p.count() {
-				gone[i] = true
+				removed[i] = true
 			} else if to > from {
 				items := p.items(nil)
-				n.leaves[i] = newPage(slices.Delete(items, from, to), t.owner, t.key)
+				n.leaves[i] = newPage(slices.Delete(items, from, to), t.generation, t.key)
 			}
 			continue
 		}
 		if i > a && i < b {
 			deleted += n.kids[i].entriesBelow()
-			gone[i] = true
+			removed[i] = true
 			continue
 		}
-		kid := t.own(n.kids[i])
-		deleted += t.cutNode(kid, lo, hi)
+		kid := t.writable(n.kids[i])
+		deleted += t.deleteRangeIn(kid, lo, hi)
 		n.kids[i] = kid
-		gone[i] = kid.empty()
+		removed[i] = kid.empty()
 	}
-	n.removeChildren(gone)
+	n.removeChildren(removed)
 	return deleted
 }
 
-// removeChildren takes the marked children away; the separator to the left of a
-// kept child stays with it.
-func (n *Node) removeChildren(gone []bool) {
-	if !slices.Contains(gone, true) {
+// removeChildren removes the marked children. Each remaining child keeps its left separator.
+func (n *Node) removeChildren(removed []bool) {
+	if !slices.Contains(removed, true) {
 		return
 	}
 	var seps [][]byte
 	kids, leaves := n.kids[:0], n.leaves[:0]
-	for i, g := range gone {
+	for i, g := range removed {
 		if g {
 			continue
 		}

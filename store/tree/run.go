@@ -1,42 +1,42 @@
 package tree
 
-// PutRun puts entries in order, between the first and the last of which the tree has no key: in
-// pages that are as full as they get, but for the first one.
+// PutRun inserts sorted items. The tree must have no key between the first and the last of them.
+// All new pages except the first are filled completely.
 func (t *Tree) PutRun(items []Item) {
-	last := items[0].appendKey(nil) // the key put last, behind which the others go
+	last := items[0].appendKey(nil) // the last key inserted
 	t.Put(last, items[0].Val)
 	items = items[1:]
 	t.Entries += len(items)
-	f := filler{items: t.items[:0]}
+	f := pageFiller{items: t.items[:0]}
 	for len(items) > 0 {
 		depth := t.descend(last)
 		n, at := t.path[depth-1].n, t.path[depth-1].i
 		p := n.leaves[at]
-		if i, _ := p.find(last); i+1 < p.count() { // what comes behind the run gets a page of its own
-			there := p.items(f.items)
-			n.leaves[at] = newPage(there[:i+1], t.owner, t.key)
-			t.insertPage(depth, last, there[i+1:])
-			clear(there)
+		if i, _ := p.find(last); i+1 < p.count() { // move the keys after the run to a new page
+			existing := p.items(f.items)
+			n.leaves[at] = newPage(existing[:i+1], t.generation, t.key)
+			t.insertPage(depth, last, existing[i+1:])
+			clear(existing)
 			continue
 		}
 		f.reset()
-		more := false // of p, which there is room in
+		extend := false // p has room for more items
 		if p.used() <= pageJoined {
 			for _, it := range p.items(nil) {
-				f.take(it)
+				f.add(it)
 			}
-			if more = f.add(items[0]); !more {
+			if extend = f.tryAdd(items[0]); !extend {
 				f.reset()
 			}
 		}
-		if !more {
-			f.take(items[0])
+		if !extend {
+			f.add(items[0])
 		}
-		for items = items[1:]; len(items) > 0 && f.add(items[0]); {
+		for items = items[1:]; len(items) > 0 && f.tryAdd(items[0]); {
 			items = items[1:]
 		}
-		if more {
-			n.leaves[at] = newPage(f.items, t.owner, t.key)
+		if extend {
+			n.leaves[at] = newPage(f.items, t.generation, t.key)
 		} else {
 			t.insertPage(depth, last, f.items)
 		}
@@ -46,40 +46,40 @@ func (t *Tree) PutRun(items []Item) {
 	t.items = f.items
 }
 
-// filler takes entries in order for as long as they fit a page.
-type filler struct {
+// pageFiller collects sorted items while they fit in a page.
+type pageFiller struct {
 	items  []Item
-	first  []byte // key
+	first  []byte // the first key
 	key    []byte // scratch
-	prefix int    // what all keys begin with, in octets
-	octets int    // of a page where they begin with nothing
+	prefix int    // length of the common key prefix
+	size   int    // page size without prefix compression
 }
 
-func (f *filler) reset() {
+func (f *pageFiller) reset() {
 	clear(f.items)
-	f.items, f.octets = f.items[:0], pageHeader
+	f.items, f.size = f.items[:0], pageHeader
 }
 
-// add takes an entry if it fits.
-func (f *filler) add(it Item) bool {
-	prefix, octets, n := f.prefix, f.octets, len(f.items)
-	f.take(it)
-	if f.octets-n*f.prefix <= PageSize {
+// tryAdd adds an item if it fits, and reports whether it did.
+func (f *pageFiller) tryAdd(it Item) bool {
+	prefix, size, n := f.prefix, f.size, len(f.items)
+	f.add(it)
+	if f.size-n*f.prefix <= PageSize {
 		return true
 	}
 	f.items[n] = Item{}
-	f.prefix, f.octets, f.items = prefix, octets, f.items[:n]
+	f.prefix, f.size, f.items = prefix, size, f.items[:n]
 	return false
 }
 
-// take takes an entry whatever its size.
-func (f *filler) take(it Item) {
+// add adds an item regardless of its size.
+func (f *pageFiller) add(it Item) {
 	f.key = it.appendKey(f.key[:0])
 	if len(f.items) == 0 {
 		f.first = append(f.first[:0], f.key...)
 		f.prefix = len(f.key)
 	}
 	f.prefix = CommonPrefix(f.first[:f.prefix], f.key)
-	f.octets += slotSize + entrySize(len(f.key), len(it.Val))
+	f.size += slotSize + entrySize(len(f.key), len(it.Val))
 	f.items = append(f.items, it)
 }

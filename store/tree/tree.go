@@ -1,11 +1,9 @@
-// Package tree is a map from byte keys to byte values in the order of its keys, as a persistent
-// B+tree in flat pages.
+// Package tree implements an ordered map from byte keys to byte values as a persistent B+tree with
+// flat pages.
 //
-// It owns pages and nodes, the walk over them, what is different between two states, and the memory
-// all that lies in. A state that was frozen never changes again, for any number of readers, and
-// what a writer does costs what it writes.
-//
-// It must never know what a key or a value means, nor that there is a file.
+// A frozen root is immutable and safe for any number of readers. The cost of a write does not
+// depend on the number of frozen roots. The package does not interpret keys and values, and uses no
+// store file.
 package tree
 
 import (
@@ -14,47 +12,45 @@ import (
 	"slices"
 )
 
-// Tree is what the one writer of a map holds. Whoever holds a root sees one state for ever; the
-// writer copies what it changes, but only once: nodes and pages carry the number of the writer's
-// turn that made them (owner), and what the current turn made it changes in place. Freeze ends a
-// turn.
+// Tree is the writer's handle of a map. Writes copy nodes and pages, but only once per generation:
+// each carries the generation that created it, and those of the current generation are modified in
+// place. Freeze ends a generation.
 //
-// Slices that Get and cursors give are parts of pages: those of a frozen root stay for ever, those
-// of a root still written to only until the next write.
+// Slices returned by Get and cursors share memory with pages. Those of a frozen root remain valid;
+// others only until the next write.
 //
-// Any number of goroutines may read frozen roots; one may write.
+// Any number of goroutines may read frozen roots, but only one may write.
 type Tree struct {
-	Root    *Node // the state of now. Back alone sets it, and Entries
-	Entries int   // keys in it
-	owner   uint64
-	items   []Item         // scratch of the writer
-	key     []byte         // scratch of the writer
-	path    [maxDepth]step // of the writer, until the end of its turn
+	Root       *Node // the current state; callers set Root and Entries only through Back
+	Entries    int   // number of keys
+	generation uint64
+	items      []Item         // scratch of the writer
+	key        []byte         // scratch of the writer
+	path       [maxDepth]step // path of the current write; cleared by Freeze
 }
 
 const (
-	// maxFan is the most children of a node: a copy of the child slice stays at 3
-	// KiB, and three levels reach over a hundred million entries.
+	// maxFan is the maximum number of children of a node. Copying them takes 3 KiB, and three
+	// levels hold over a hundred million entries.
 	maxFan = 128
-	// NodeSize is what the pages of one node take at most in octets, but for what is too large for
-	// any page.
+	// NodeSize is the maximum size in bytes of the pages of one node, except for oversized entries.
 	NodeSize = maxFan * PageSize
-	// packedFan is how many children a node gets when a tree is built at once.
+	// packedFan is the number of children per node in a tree from a Builder.
 	packedFan = 112
-	// maxDepth bounds the levels of nodes; splitting at half of maxFan, it holds 64^8 pages.
+	// maxDepth limits the levels of nodes. Even half-full nodes allow for 64^8 pages.
 	maxDepth = 10
 )
 
-// Node is an inner node, and as a root a state of the map. Above pages it has leaves, above nodes
-// kids. A separator is not more than any key of the child to its right, and more than any to its
-// left. prefix, heads and seps are never changed in place, so copies share them.
+// Node is an inner node. A root represents a state of the map. The children are either pages
+// (leaves) or nodes (kids). A separator is greater than all keys to its left and not greater than
+// any to its right. prefix, heads and seps are never modified in place, so copies share them.
 type Node struct {
-	owner  uint64
-	prefix []byte   // what all separators begin with
-	heads  []uint64 // of each separator, its first octets behind prefix
-	seps   [][]byte
-	kids   []*Node
-	leaves []page
+	generation uint64
+	prefix     []byte   // common prefix of all separators
+	heads      []uint64 // first 8 bytes of each separator after prefix
+	seps       [][]byte
+	kids       []*Node
+	leaves     []page
 }
 
 type step struct {
@@ -62,41 +58,42 @@ type step struct {
 	i int
 }
 
-// New is an empty map.
+// New returns an empty map.
 func New() Tree {
-	return Tree{Root: &Node{leaves: []page{newPage(nil, 0, nil)}}, owner: 1}
+	return Tree{Root: &Node{leaves: []page{newPage(nil, 0, nil)}}, generation: 1}
 }
 
-// forkTurn is the first turn of a fork: pages that another writer made are never its own, so it
-// copies what it changes.
-const forkTurn = 1 << 63
+// forkGeneration is the first generation of a fork. It differs from all generations of the original
+// tree, so a fork copies the pages it changes.
+const forkGeneration = 1 << 63
 
-// Fork is a tree that begins with a frozen root, which has so many entries, and is written to
-// beside the one that is from.
+// Fork returns a tree that starts with a frozen root and its number of entries. It can be modified
+// independently of the original tree.
 func Fork(root *Node, entries int) Tree {
-	return Tree{Root: root, Entries: entries, owner: forkTurn}
+	return Tree{Root: root, Entries: entries, generation: forkGeneration}
 }
 
-// Fork is the same for a tree that may be a fork itself. It is not written to meanwhile.
+// Fork is like the function Fork, but t may itself be a fork. t must not be modified while the
+// result is in use.
 func (t *Tree) Fork() Tree {
-	return Tree{Root: t.Root, Entries: t.Entries, owner: max(forkTurn, t.owner+1)}
+	return Tree{Root: t.Root, Entries: t.Entries, generation: max(forkGeneration, t.generation+1)}
 }
 
-// Freeze ends the writer's turn: what root reaches now never changes again.
+// Freeze ends the current generation and returns the root, which is now immutable.
 func (t *Tree) Freeze() *Node {
-	t.owner++
-	clear(t.path[:]) // it may be all that holds old nodes
+	t.generation++
+	clear(t.path[:]) // do not keep old nodes alive
 	return t.Root
 }
 
-// Back returns to a frozen root of before, which held so many entries.
+// Back reverts to an earlier frozen root with the given number of entries.
 func (t *Tree) Back(root *Node, entries int) {
 	t.Root, t.Entries = root, entries
-	t.owner++
+	t.generation++
 }
 
-// From is a root of the pages from the one on that key belongs into. Of what is before, it holds no
-// memory.
+// From returns a root with the page for key and all later pages. It does not keep earlier pages
+// alive.
 func (n *Node) From(key []byte) *Node {
 	at := n.find(key)
 	c := &Node{prefix: n.prefix, heads: n.heads[at:], seps: n.seps[at:]}
@@ -122,7 +119,7 @@ func head8(b []byte) uint64 {
 	return h
 }
 
-// find is the child that holds key if any does.
+// find returns the index of the child whose range contains key.
 func (n *Node) find(key []byte) int {
 	if pl := len(n.prefix); pl > 0 {
 		if len(key) < pl || !bytes.Equal(key[:pl], n.prefix) {
@@ -147,7 +144,7 @@ func (n *Node) find(key []byte) int {
 	return lo
 }
 
-// setSeps gives n new separators.
+// setSeps replaces the separators of n.
 func (n *Node) setSeps(seps [][]byte) {
 	n.seps = seps
 	n.prefix = nil
@@ -160,7 +157,7 @@ func (n *Node) setSeps(seps [][]byte) {
 	}
 }
 
-// Get is the value of key, and whether there is one.
+// Get returns the value of key and whether it exists.
 func (n *Node) Get(key []byte) ([]byte, bool) {
 	for n.kids != nil {
 		n = n.kids[n.find(key)]
@@ -174,20 +171,20 @@ func (n *Node) Get(key []byte) ([]byte, bool) {
 	return val, true
 }
 
-// own is n, or a copy of it that this turn may change.
-func (t *Tree) own(n *Node) *Node {
-	if n.owner == t.owner {
+// writable returns n, or a copy if n belongs to an earlier generation.
+func (t *Tree) writable(n *Node) *Node {
+	if n.generation == t.generation {
 		return n
 	}
 	c := *n
-	c.owner = t.owner
+	c.generation = t.generation
 	c.kids, c.leaves = slices.Clone(n.kids), slices.Clone(n.leaves)
 	return &c
 }
 
-// descend owns the way to the node whose page holds key and records it in t.path.
+// descend makes the nodes on the path to key writable and records them in t.path.
 func (t *Tree) descend(key []byte) (depth int) {
-	t.Root = t.own(t.Root)
+	t.Root = t.writable(t.Root)
 	n := t.Root
 	for {
 		i := n.find(key)
@@ -196,13 +193,13 @@ func (t *Tree) descend(key []byte) (depth int) {
 		if n.kids == nil {
 			return depth
 		}
-		kid := t.own(n.kids[i])
+		kid := t.writable(n.kids[i])
 		n.kids[i] = kid
 		n = kid
 	}
 }
 
-// Get is that of the state of now.
+// Get returns the value of key in the current state.
 func (t *Tree) Get(key []byte) ([]byte, bool) { return t.Root.Get(key) }
 
 // Put sets key to val; both are copied.
@@ -223,14 +220,14 @@ func (t *Tree) Put(key, val []byte) {
 		} else if _, old := p.at(i); len(old) == len(val) {
 			need = 0
 		}
-		same := need == 0
-		if same || PageSize-p.heap()-p.slotsEnd() >= need && (p.owner() == t.owner || p.dead() < pageDead) {
-			if p.owner() != t.owner || p.free() < need && !same {
-				p = p.grown(p.sizeFor(need, t.owner), t.owner)
+		sameSize := need == 0
+		if sameSize || PageSize-p.heap()-p.slotsEnd() >= need && (p.generation() == t.generation || p.dead() < pageDead) {
+			if p.generation() != t.generation || p.free() < need && !sameSize {
+				p = p.resized(p.sizeFor(need, t.generation), t.generation)
 				n.leaves[at] = p
 			}
 			switch {
-			case same:
+			case sameSize:
 				p.overwrite(i, val)
 			case exact:
 				p.replace(i, val)
@@ -243,11 +240,11 @@ func (t *Tree) Put(key, val []byte) {
 	t.rebuild(depth, i, exact, key, val)
 }
 
-// rebuild lays out the page at the end of the path anew with key in it, as one or two pages.
+// rebuild replaces the page at the end of the path with one or two new pages that include key.
 func (t *Tree) rebuild(depth, i int, exact bool, key, val []byte) {
 	n, at := t.path[depth-1].n, t.path[depth-1].i
 	if p := n.leaves[at]; !exact && i > 0 && i == p.count() && p.used()+pageHeader+slotSize+len(key)+len(val) > PageSize {
-		t.grow(depth, key, val)
+		t.appendPage(depth, key, val)
 		return
 	}
 	items := n.leaves[at].items(t.items[:0])
@@ -259,12 +256,12 @@ func (t *Tree) rebuild(depth, i int, exact bool, key, val []byte) {
 	}
 	defer func() { clear(items); t.items = items[:0] }()
 	if itemsSize(items, itemsPrefix(items, t.key)) <= PageSize || len(items) == 1 {
-		n.leaves[at] = newPage(items, t.owner, t.key)
+		n.leaves[at] = newPage(items, t.generation, t.key)
 		return
 	}
-	cut := t.cut(items, atEnd)
-	left := newPage(items[:cut], t.owner, t.key)
-	right := newPage(items[cut:], t.owner, t.key)
+	cut := t.splitPoint(items, atEnd)
+	left := newPage(items[:cut], t.generation, t.key)
+	right := newPage(items[cut:], t.generation, t.key)
 	a := items[cut-1].appendKey(nil)
 	b := items[cut].appendKey(nil)
 	n.leaves[at] = left
@@ -272,9 +269,9 @@ func (t *Tree) rebuild(depth, i int, exact bool, key, val []byte) {
 	t.addSep(depth, at, b[:CommonPrefix(a, b)+1:CommonPrefix(a, b)+1])
 }
 
-// grow puts key behind the full page at the end of the path, in a page of its own. In keys that
-// come in order it is where cut would split, and the full page stays as it is.
-func (t *Tree) grow(depth int, key, val []byte) {
+// appendPage puts key into a new page after the full page at the end of the path. For sequential
+// keys, splitPoint would choose the same split, and the full page need not be copied.
+func (t *Tree) appendPage(depth int, key, val []byte) {
 	n, at := t.path[depth-1].n, t.path[depth-1].i
 	p := n.leaves[at]
 	last, _ := p.at(p.count() - 1)
@@ -286,17 +283,18 @@ func (t *Tree) grow(depth int, key, val []byte) {
 	t.items = t.items[:0]
 }
 
-// insertPage puts a page of items behind that at the end of the path, whose last key is before.
+// insertPage inserts a page with items after the one at the end of the path, whose last key is
+// before.
 func (t *Tree) insertPage(depth int, before []byte, items []Item) {
 	n, at := t.path[depth-1].n, t.path[depth-1].i
-	n.leaves = slices.Insert(n.leaves, at+1, newPage(items, t.owner, nil))
+	n.leaves = slices.Insert(n.leaves, at+1, newPage(items, t.generation, nil))
 	first := items[0].appendKey(nil)
 	t.addSep(depth, at, bytes.Clone(first[:CommonPrefix(before, first)+1]))
 }
 
-// cut chooses where to split items: behind everything old if keys come in
-// order, as they do in loads and journals, so that pages stay full; else in the middle.
-func (t *Tree) cut(items []Item, atEnd bool) int {
+// splitPoint returns the index at which to split items. It is the middle, unless the new key is
+// last: sequential keys, as in loads and journals, then leave full pages.
+func (t *Tree) splitPoint(items []Item, atEnd bool) int {
 	if atEnd {
 		return len(items) - 1
 	}
@@ -310,8 +308,8 @@ func (t *Tree) cut(items []Item, atEnd bool) int {
 	return len(items) - 1
 }
 
-// addSep puts sep behind child i of the last node of the path, whose children
-// already have the new one, and splits nodes up the path as needed.
+// addSep inserts sep after child i of the last node of the path, which already has the new child.
+// It splits nodes up the path as needed.
 func (t *Tree) addSep(depth, i int, sep []byte) {
 	for {
 		depth--
@@ -323,7 +321,7 @@ func (t *Tree) addSep(depth, i int, sep []byte) {
 			return
 		}
 		m := len(seps) / 2
-		right := &Node{owner: t.owner}
+		right := &Node{generation: t.generation}
 		if n.kids != nil {
 			right.kids = slices.Clone(n.kids[m+1:])
 			n.kids = slices.Clone(n.kids[:m+1])
@@ -335,7 +333,7 @@ func (t *Tree) addSep(depth, i int, sep []byte) {
 		n.setSeps(slices.Clip(seps[:m]))
 		sep = seps[m]
 		if depth == 0 {
-			t.Root = &Node{owner: t.owner, kids: []*Node{n, right}}
+			t.Root = &Node{generation: t.generation, kids: []*Node{n, right}}
 			t.Root.setSeps([][]byte{sep})
 			return
 		}
@@ -345,15 +343,15 @@ func (t *Tree) addSep(depth, i int, sep []byte) {
 	}
 }
 
-// Delete takes key out and tells whether it was there.
+// Delete deletes key and reports whether it existed.
 func (t *Tree) Delete(key []byte) bool {
 	if _, ok := t.Root.Get(key); !ok {
-		return false // before owning anything
+		return false // avoid copying the path
 	}
 	return t.Drop(key)
 }
 
-// Drop is Delete of a key that is there, as nearly all are: it looks for it once.
+// Drop is like Delete, but is faster if the key exists, since it searches only once.
 func (t *Tree) Drop(key []byte) bool {
 	depth := t.descend(key)
 	n, at := t.path[depth-1].n, t.path[depth-1].i
@@ -362,8 +360,8 @@ func (t *Tree) Drop(key []byte) bool {
 	if !ok {
 		return false
 	}
-	if p.owner() != t.owner {
-		p = p.grown(0, t.owner)
+	if p.generation() != t.generation {
+		p = p.resized(0, t.generation)
 		n.leaves[at] = p
 	}
 	p.remove(i)
@@ -376,7 +374,7 @@ func (t *Tree) Drop(key []byte) bool {
 	return true
 }
 
-// dropChild takes the empty child at the end of the path away, and nodes left empty by that.
+// dropChild removes the empty child at the end of the path, and any nodes that become empty.
 func (t *Tree) dropChild(depth int) {
 	for depth--; ; depth-- {
 		n, i := t.path[depth].n, t.path[depth].i
@@ -394,7 +392,7 @@ func (t *Tree) dropChild(depth int) {
 	}
 }
 
-// removeChild takes child i of an owned node away.
+// removeChild removes child i of a writable node.
 func (n *Node) removeChild(i int) {
 	if n.kids != nil {
 		n.kids = slices.Delete(n.kids, i, i+1)
@@ -405,16 +403,16 @@ func (n *Node) removeChild(i int) {
 	n.setSeps(slices.Delete(slices.Clone(n.seps), s, s+1))
 }
 
-// join puts the sparse page at the end of the path together with a neighbour if both fit.
+// join merges the sparse page at the end of the path with a neighbor if both fit.
 func (t *Tree) join(depth int) {
 	n, at := t.path[depth-1].n, t.path[depth-1].i
-	for _, l := range [2]int{at, at - 1} { // the left one of the two pages
+	for _, l := range [2]int{at, at - 1} { // index of the left page
 		if l < 0 || l+1 >= len(n.leaves) || n.leaves[l].used()+n.leaves[l+1].used() > pageJoined {
 			continue
 		}
 		items := n.leaves[l+1].items(n.leaves[l].items(t.items[:0]))
 		if itemsSize(items, itemsPrefix(items, t.key)) <= pageJoined {
-			n.leaves[l] = newPage(items, t.owner, t.key)
+			n.leaves[l] = newPage(items, t.generation, t.key)
 			n.removeChild(l + 1)
 			clear(items)
 			t.items = items[:0]
@@ -426,8 +424,8 @@ func (t *Tree) join(depth int) {
 	}
 }
 
-// MovePages has move copy the pages of one node, the one that holds key, and gives the first key
-// behind it. Nothing else changes.
+// MovePages replaces the pages of the node that holds key with copies made by move. It returns the
+// first key after that node, if there is one.
 func (t *Tree) MovePages(key []byte, move func(page []byte) []byte) (next []byte, more bool) {
 	depth := t.descend(key)
 	n := t.path[depth-1].n

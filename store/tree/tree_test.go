@@ -12,8 +12,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// checkTree verifies that a root holds exactly what a map does, forwards,
-// backwards and by key, and that separators and pages are well formed.
+// checkTree verifies that a root has exactly the content of want: forwards, backwards and by key.
 func checkTree(t *rapid.T, root *Node, want map[string]string) {
 	keys := slices.Sorted(maps.Keys(want))
 	var c Cursor
@@ -49,7 +48,7 @@ func checkTree(t *rapid.T, root *Node, want map[string]string) {
 	}
 }
 
-// keyGen makes keys that share prefixes of many lengths, as names do.
+// keyGen generates keys with common prefixes of many lengths, like names.
 func keyGen() *rapid.Generator[string] {
 	return rapid.Custom(func(t *rapid.T) string {
 		switch rapid.IntRange(0, 3).Draw(t, "form") {
@@ -90,7 +89,7 @@ func TestTreeIsASortedMap(t *testing.T) {
 					put(fmt.Sprintf("r\x00org\x00example\x00host%d\x00", n), string(bytes.Repeat([]byte{'v'}, rnd.IntN(60))))
 				}
 			},
-			"putRun": func(t *rapid.T) { // between two neighbours
+			"putRun": func(t *rapid.T) { // between two neighbors
 				base, rnd := keyGen().Draw(t, "key"), rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 3))
 				var items []Item
 				for i := range rapid.IntRange(1, 1500).Draw(t, "n") {
@@ -99,7 +98,7 @@ func TestTreeIsASortedMap(t *testing.T) {
 				first, last := string(items[0].appendKey(nil)), string(items[len(items)-1].appendKey(nil))
 				for k := range want {
 					if k >= first && k <= last {
-						t.Skip("something is there")
+						t.Skip("the range is not empty")
 					}
 				}
 				tr.PutRun(items)
@@ -158,9 +157,9 @@ func TestTreeIsASortedMap(t *testing.T) {
 					part.Add([]byte(k), []byte(want[k]))
 				}
 				b.Join(part)
-				owner := tr.owner
+				gen := tr.generation
 				tr = b.Finish()
-				tr.owner = owner + 1
+				tr.generation = gen + 1
 			},
 			"seek": func(t *rapid.T) {
 				k := keyGen().Draw(t, "key")
@@ -184,7 +183,7 @@ func TestTreeIsASortedMap(t *testing.T) {
 			},
 		})
 		for i, s := range snaps {
-			checkTree(t, s.root, s.want) // whatever happened since
+			checkTree(t, s.root, s.want) // unaffected by later writes
 			later := want
 			root := tr.Root
 			if i+1 < len(snaps) {
@@ -195,8 +194,8 @@ func TestTreeIsASortedMap(t *testing.T) {
 	})
 }
 
-func checkDiff(t *rapid.T, from, to *Node, was, is map[string]string) {
-	got := maps.Clone(was)
+func checkDiff(t *rapid.T, from, to *Node, before, after map[string]string) {
+	got := maps.Clone(before)
 	last := ""
 	err := Diff(from, to, func(key, old, val []byte, had, has bool) error {
 		k := string(key)
@@ -204,7 +203,7 @@ func checkDiff(t *rapid.T, from, to *Node, was, is map[string]string) {
 			t.Fatalf("diff: %q comes after %q", k, last)
 		}
 		last = k
-		if v, ok := was[k]; ok != had || v != string(old) {
+		if v, ok := before[k]; ok != had || v != string(old) {
 			t.Fatalf("diff: %q had %v %.20q, want %v %.20q", k, had, old, ok, v)
 		}
 		if had && has && bytes.Equal(old, val) {
@@ -219,7 +218,7 @@ func checkDiff(t *rapid.T, from, to *Node, was, is map[string]string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !maps.Equal(got, is) {
-		t.Fatalf("the diff does not lead from %d keys to %d keys, but to %d", len(was), len(is), len(got))
+	if !maps.Equal(got, after) {
+		t.Fatalf("the diff does not lead from %d keys to %d keys, but to %d", len(before), len(after), len(got))
 	}
 }

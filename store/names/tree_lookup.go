@@ -6,7 +6,7 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// ZoneIn finds the deepest zone of a root whose apex is the name of key or above it.
+// ZoneIn returns the closest zone in root that encloses the name of key.
 func ZoneIn(root *tree.Node, key []byte) (record.ZoneRef, bool) {
 	var buf [layout.MaxKey]byte
 	var c tree.Cursor
@@ -18,17 +18,17 @@ func ZoneIn(root *tree.Node, key []byte) (record.ZoneRef, bool) {
 				return record.ZoneRef{}, false
 			}
 		}
-		// The last apex not behind k: if it is no ancestor, the ancestors of k
-		// that are left are those that both have.
+		// This is the last apex not greater than k. Unless it is an ancestor, only their common
+		// ancestors remain as candidates.
 		apex := c.KeyLen()
-		same := c.Common(k)
-		if same == apex {
+		common := c.Common(k)
+		if common == apex {
 			return record.ZoneRef{ID: layout.ZoneID(c.Val()), KeyLen: apex - 1, Depths: record.AnyDepths}, apex > 0
 		}
-		if same == 0 {
-			return record.ZoneRef{}, false // in another space
+		if common == 0 {
+			return record.ZoneRef{}, false // in another key space
 		}
-		n = len(AncestorWithin(k[1:], same-1))
+		n = len(AncestorWithin(k[1:], common-1))
 		if n == 0 {
 			root, ok := root.Get(k[:1])
 			if !ok {
@@ -39,7 +39,7 @@ func ZoneIn(root *tree.Node, key []byte) (record.ZoneRef, bool) {
 	}
 }
 
-// AncestorWithin is the key of the deepest ancestor of key that ends within its first n octets.
+// AncestorWithin returns the key of the closest ancestor that fits in the first n bytes of key.
 func AncestorWithin(key []byte, n int) []byte {
 	for n > 0 && key[n-1] != 0 {
 		n--
@@ -47,7 +47,7 @@ func AncestorWithin(key []byte, n int) []byte {
 	return key[:n]
 }
 
-// SetIn is the RRset of a name and type in a content, nil if there is none.
+// SetIn returns the RRset of a name and type in a content, or nil.
 func SetIn(root *tree.Node, zone uint32, key []byte, t record.Type) record.Set {
 	if len(key) > record.MaxKey {
 		return nil
@@ -60,7 +60,8 @@ func SetIn(root *tree.Node, zone uint32, key []byte, t record.Type) record.Set {
 	return val
 }
 
-// NodeIn gives all RRsets of a name but NSEC and NSEC3, and whether the name exists.
+// NodeIn appends all RRsets of a name except NSEC and NSEC3 to dst, and reports whether the name
+// exists.
 func NodeIn(root *tree.Node, zone uint32, key []byte, dst []record.TypeSet) ([]record.TypeSet, bool) {
 	if len(key) > record.MaxKey {
 		return dst, false
@@ -68,19 +69,19 @@ func NodeIn(root *tree.Node, zone uint32, key []byte, dst []record.TypeSet) ([]r
 	var buf [layout.MaxKey]byte
 	var c tree.Cursor
 	name := append(layout.AppendID(buf[:0], layout.RRset, zone), key...)
-	own := append(name, 0)
-	if !c.Seek(root, own) || !c.HasPrefix(name) {
+	prefix := append(name, 0)
+	if !c.Seek(root, prefix) || !c.HasPrefix(name) {
 		return dst, false
 	}
-	for ok := true; ok && c.HasPrefix(own); ok = c.Next() {
+	for ok := true; ok && c.HasPrefix(prefix); ok = c.Next() {
 		suffix, val := c.Entry()
-		dst = append(dst, record.TypeSet{Type: record.Type(c.Tail(suffix, len(own))), Set: val})
+		dst = append(dst, record.TypeSet{Type: record.Type(c.Tail(suffix, len(prefix))), Set: val})
 	}
 	return dst, true
 }
 
-// BeforeIn finds the owner of type t, which is NSEC or NSEC3, at key or the last one before it in
-// the ring of a content.
+// BeforeIn returns the last NSEC or NSEC3 RRset, according to t, whose owner is not greater than
+// key, wrapping around within the content. The key of the owner is appended to dst.
 func BeforeIn(root *tree.Node, zone uint32, key []byte, t record.Type, dst []byte) ([]byte, record.Set) {
 	if len(key) > record.MaxKey {
 		return dst, nil
@@ -101,7 +102,7 @@ func BeforeIn(root *tree.Node, zone uint32, key []byte, t record.Type, dst []byt
 	return AppendOwner(dst, &c), c.Val()
 }
 
-// AppendOwner appends the name of the current key, which is that of an RRset.
+// AppendOwner appends the owner part of the current key, which must be that of an RRset.
 func AppendOwner(dst []byte, c *tree.Cursor) []byte {
 	start := len(dst)
 	dst = c.AppendKey(dst)

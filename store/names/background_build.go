@@ -1,0 +1,94 @@
+package names
+
+import (
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/tree"
+)
+
+// The index of a large tree is built in the background after loading, since it would take three
+// quarters of the startup time. Until it is ready, views use the tree, and writes are recorded.
+
+// maxPendingWrites is the number of names and zones that may be written during the build. Beyond
+// it, the state machine waits for the build.
+const maxPendingWrites = 1 << 20
+
+// Whole is a background build of the index of all zones.
+type Whole struct {
+	root    *tree.Node // the source of the build
+	pending Written    // writes during the build
+	built   chan struct{}
+	result  *Indexer // nil if the build was canceled
+}
+
+// Later is like Of, but leaves the work to Whole.Build. The Indexer is empty until Take.
+func Later(root *tree.Node) (*Indexer, *Whole) {
+	x := New()
+	x.zoneList, x.empty = nil, true
+	x.rebuildViewFilter(root)
+	x.wholeBuild = &Whole{root: root, built: make(chan struct{})}
+	return x, x.wholeBuild
+}
+
+// Build builds the index. It may run on any goroutine, and returns soon after stop returns true.
+func (w *Whole) Build(stop func() bool) {
+	defer close(w.built)
+	x := build(w.root, stop)
+	w.root = nil
+	if !stop() {
+		w.result = x
+	}
+}
+
+// Take installs the finished build w in x and applies the writes made in the meantime. Both must
+// come from one call of Later. It returns false if w was already installed or was canceled.
+func (x *Indexer) Take(root *tree.Node, w *Whole) bool {
+	if x.wholeBuild != w || w.result == nil {
+		return false
+	}
+	old := *x
+	*x = *w.result
+	x.viewFilter = old.viewFilter
+	x.MakeLarge(old.largeFrom, old.startBuild)
+	x.Update(root, &w.pending)
+	return true
+}
+
+// addWrites records writes for Take.
+func (w *Whole) addWrites(o *Written) {
+	start := 0
+	for _, end := range o.ends {
+		w.pending.add(o.keys[start:end])
+		start = end
+	}
+	w.pending.dropped = append(w.pending.dropped, o.dropped...)
+	w.pending.moved = append(w.pending.moved, o.moved...)
+	w.pending.loaded += o.loaded
+}
+
+// deferWrites records the writes if a background build is pending, and reports whether it did. If
+// there are too many, it waits for the build and installs it.
+func (x *Indexer) deferWrites(root *tree.Node, w *Written) bool {
+	if x.wholeBuild == nil {
+		return false
+	}
+	x.updateViewFilter(root, w.inViews)
+	whole := x.wholeBuild
+	whole.addWrites(w)
+	w.Reset()
+	if len(whole.pending.ends) <= maxPendingWrites {
+		return true
+	}
+	<-whole.built
+	if !x.Take(root, whole) {
+		whole.pending.Reset() // the store is closed
+	}
+	return true
+}
+
+// None reports whether the index is still empty, except for the filter of views.
+func (n *Index) None() bool { return n.empty }
+
+// CountZones returns the number of zones in a tree, using the page headers.
+func CountZones(root *tree.Node) int {
+	return root.Count([]byte{layout.Zone}, []byte{layout.Zone + 1})
+}

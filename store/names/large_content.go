@@ -1,0 +1,157 @@
+package names
+
+import (
+	"slices"
+	"sync/atomic"
+
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/tree"
+)
+
+// The names of a large content are indexed in the background. A goroutine builds a separate index
+// from the tree as it was when a zone first referred to the content. Until that is merged, views
+// use the tree, which is slower, and writes to the content are recorded.
+
+const (
+	// LargeFrom is the number of tree pages from which a content is large, about 50,000 names.
+	// Smaller contents are indexed within 30 ms.
+	LargeFrom = 1 << 10
+	// maxPendingNames is the number of names that may be written during the build. Beyond it, the
+	// state machine waits for the build.
+	maxPendingNames = 1 << 16
+)
+
+// Large is a background build of the index of one content.
+type Large struct {
+	id         uint32
+	apex       []byte     // key
+	root       *tree.Node // the source of the build
+	extraBytes int        // size in bytes of the main index
+	pending    Written    // names written during the build
+	canceled   atomic.Bool
+
+	built  chan struct{} // closed when the build has ended
+	result *Indexer      // nil if the build was canceled
+}
+
+// isLarge reports whether a content is indexed in the background.
+func (x *Indexer) isLarge(root *tree.Node, id uint32) bool {
+	from, to := layout.AppendID(nil, layout.RRset, id), layout.AppendID(nil, layout.RRset, id+1)
+	return x.startBuild != nil && tree.CountPages(root, from, to, x.largeFrom) >= x.largeFrom
+}
+
+// startLarge starts the background build for a content.
+func (x *Indexer) startLarge(root *tree.Node, id uint32, apex []byte) {
+	x.contents[id] = contentInfo{apex: len(apex), depths: record.AnyDepths}
+	l := &Large{id: id, apex: slices.Clone(apex), root: root, extraBytes: x.size, built: make(chan struct{})}
+	if x.large == nil {
+		x.large = make(map[uint32]*Large)
+	}
+	x.large[id] = l
+	x.pending = append(slices.Clip(x.pending), id)
+	x.startBuild(l)
+}
+
+// endLarge stops tracking a build that is finished or no longer needed.
+func (x *Indexer) endLarge(id uint32) {
+	x.large[id].canceled.Store(true)
+	delete(x.large, id)
+	x.pending = slices.DeleteFunc(slices.Clone(x.pending), func(other uint32) bool { return other == id })
+}
+
+// Build builds the index. It may run on any goroutine, and returns soon after stop returns true or
+// the build is no longer needed.
+func (l *Large) Build(stop func() bool) {
+	defer close(l.built)
+	x := New()
+	x.contents[l.id] = contentInfo{apex: len(l.apex)}
+	ended := func() bool { return l.canceled.Load() || stop() }
+	x.fillFrom(l.extraBytes, func(fn entryFunc) (complete bool) {
+		var w nameWalker
+		w.seek(l.root, l.id)
+		return !w.valid || w.id != l.id || x.eachEntryOf(&w, x.contents[l.id], ended, fn)
+	})
+	l.root = nil
+	if !ended() {
+		l.result = x
+	}
+}
+
+// Drop is called instead of Build if the index is no longer needed.
+func (l *Large) Drop() { close(l.built) }
+
+// TakeBuilt merges a finished build into the main index, and reports whether it was still needed.
+func (x *Indexer) TakeBuilt(root *tree.Node, l *Large) bool {
+	wanted := x.large[l.id] == l && l.result != nil
+	if wanted {
+		x.mergeLarge(root, l)
+	}
+	return wanted
+}
+
+// mergeLarge merges a finished build into the main index and applies the writes made in the
+// meantime.
+func (x *Indexer) mergeLarge(root *tree.Node, l *Large) {
+	part := l.result
+	for part.buckets < x.buckets {
+		part.split()
+	}
+	for x.buckets < part.buckets {
+		x.split()
+	}
+	var full []bucket
+	for b := range part.buckets {
+		p, q := x.bucket(b), part.bucket(b)
+		switch {
+		case q.count() == 0:
+		case p.count() == 0:
+			x.set(b, q)
+		case len(p)+len(q) <= bucketFull:
+			x.set(b, p.concat(q))
+		default:
+			full = append(full, q) // put may move entries between buckets, so do it afterwards
+		}
+	}
+	for _, q := range full {
+		for i := range q.count() {
+			x.put(q.zoneOf(i), q.keyOf(i), q[q.start(i):q.start(i+1)])
+		}
+	}
+	x.balance()
+	x.endLarge(l.id)
+	x.contents[l.id] = part.contents[l.id]
+	for _, key := range l.pending.sorted() {
+		x.updateName(root, l.id, key[layout.IDLen:])
+	}
+	x.updateZone(root, append([]byte{layout.Zone}, l.apex...)) // updates the depths
+}
+
+// awaitLarge waits for the builds during which too many names were written.
+func (x *Indexer) awaitLarge(root *tree.Node) {
+	for _, l := range x.large {
+		if len(l.pending.ends) <= maxPendingNames {
+			continue
+		}
+		<-l.built
+		if l.result != nil {
+			x.mergeLarge(root, l)
+		} else { // the store is closed
+			l.pending.Reset()
+		}
+	}
+}
+
+// purge removes all entries of a content at once.
+func (x *Indexer) purge(id uint32) {
+	for b := range x.buckets {
+		p := x.bucket(b)
+		for i := range p.count() {
+			if p.zoneOf(i) == id {
+				x.set(b, p.filter(func(_ uint64, zone uint32) bool { return zone != id }))
+				break
+			}
+		}
+	}
+	x.balance()
+}

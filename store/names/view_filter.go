@@ -1,0 +1,144 @@
+package names
+
+import (
+	"bytes"
+	"math/bits"
+	"sync/atomic"
+
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/tree"
+)
+
+// viewFilter is a Bloom filter of the names that differ in some view, so that most queries can skip
+// the lookup. The state machine only ever sets bits, before it publishes the state that needs them,
+// so readers of older states can share the filter.
+type viewFilter struct {
+	bits   []atomic.Uint64 // the length is a power of two
+	count  int             // number of insertions; only used by the state machine
+	shares atomic.Bool     // some name has weighted addresses
+}
+
+const (
+	// filterBitsPerName gives a false positive rate of about 1%.
+	filterBitsPerName = 16
+	minFilterBits     = 1 << 12
+)
+
+// subtreeKey marks a content in which a view has a zone cut, a DNAME or a wildcard. It is not the
+// key of any name.
+var subtreeKey = []byte{0}
+
+// filterKind is the kind of fact that the filter stores about a name.
+type filterKind uint64
+
+const (
+	kindName       filterKind = iota // the name differs in some view
+	kindDescendant                   // a descendant does
+	kindWeighted                     // the name has weighted addresses
+)
+
+func (o *viewFilter) bitPositions(zone uint32, key []byte, kind filterKind) (a, b uint64) {
+	h := hashName(key) + (uint64(zone)<<2|uint64(kind))*0x9e3779b97f4a7c15
+	mask := uint64(len(o.bits)*64 - 1)
+	return h & mask, bits.RotateLeft64(h, 32) & mask
+}
+
+func (o *viewFilter) has(zone uint32, key []byte, kind filterKind) bool {
+	a, b := o.bitPositions(zone, key, kind)
+	return o.bits[a/64].Load()&(1<<(a%64)) != 0 && o.bits[b/64].Load()&(1<<(b%64)) != 0
+}
+
+func (o *viewFilter) add(zone uint32, key []byte, kind filterKind) {
+	if o.has(zone, key, kind) {
+		return
+	}
+	a, b := o.bitPositions(zone, key, kind)
+	o.bits[a/64].Or(1 << (a % 64))
+	o.bits[b/64].Or(1 << (b % 64))
+	o.count++
+}
+
+// addKey adds the name of a key in layout.InView, and its ancestors.
+func (o *viewFilter) addKey(key []byte) {
+	zone, name, _, t, ok := layout.SplitInView(key)
+	if !ok {
+		return
+	}
+	if layout.IsShare(key) {
+		o.add(zone, name, kindWeighted)
+		o.shares.Store(true)
+		return // the name also has a regular RRset of this type
+	}
+	if t == record.TypeNS || t == record.TypeDNAME || bytes.HasSuffix(name, []byte("*\x00")) {
+		o.add(zone, subtreeKey, kindName)
+	}
+	o.add(zone, name, kindName)
+	for len(name) > 0 {
+		name = record.ParentKey(name)
+		o.add(zone, name, kindDescendant)
+	}
+}
+
+// InViews reports whether a name may have other records in some view. False is always correct.
+func (n *Index) InViews(zone uint32, key []byte) bool {
+	return n.viewFilter != nil && n.viewFilter.has(zone, key, kindName)
+}
+
+// BelowInViews is like InViews for the descendants of a name.
+func (n *Index) BelowInViews(zone uint32, key []byte) bool {
+	return n.viewFilter != nil && n.viewFilter.has(zone, key, kindDescendant)
+}
+
+// DeepInViews reports whether some view may have a zone cut, a DNAME or a wildcard in a content.
+func (n *Index) DeepInViews(zone uint32) bool {
+	return n.viewFilter != nil && n.viewFilter.has(zone, subtreeKey, kindName)
+}
+
+// Shares reports whether a name may have weighted addresses. False is always correct.
+func (n *Index) Shares(zone uint32, key []byte) bool {
+	return n.viewFilter != nil && n.viewFilter.shares.Load() && n.viewFilter.has(zone, key, kindWeighted)
+}
+
+// AnyShares reports whether any name may have weighted addresses.
+func (n *Index) AnyShares() bool { return n.viewFilter != nil && n.viewFilter.shares.Load() }
+
+// updateViewFilter adds written keys of layout.InView to the filter.
+func (x *Indexer) updateViewFilter(root *tree.Node, keys [][]byte) {
+	if len(keys) == 0 {
+		return
+	}
+	if x.viewFilter == nil || x.viewFilter.count*filterBitsPerName > 64*len(x.viewFilter.bits) {
+		x.rebuildViewFilter(root) // includes keys
+		return
+	}
+	space := []byte{layout.InView}
+	if c := new(tree.Cursor); !c.Seek(root, space) || !c.HasPrefix(space) {
+		x.viewFilter = nil // the last keys were deleted, so queries can skip the filter
+		return
+	}
+	for _, key := range keys {
+		x.viewFilter.addKey(key)
+	}
+}
+
+// rebuildViewFilter builds a new filter with room for twice the current names.
+func (x *Indexer) rebuildViewFilter(root *tree.Node) {
+	space := []byte{layout.InView}
+	n := root.Count(space, []byte{layout.InView + 1})
+	if x.viewFilter = nil; n == 0 {
+		return
+	}
+	for size := max(minFilterBits, 1<<bits.Len(uint(2*filterBitsPerName*n))); ; size *= 2 {
+		o := &viewFilter{bits: make([]atomic.Uint64, size/64)}
+		var c tree.Cursor
+		var key []byte
+		for ok := c.Seek(root, space); ok && c.HasPrefix(space); ok = c.Next() {
+			key = c.AppendKey(key[:0])
+			o.addKey(key)
+		}
+		if x.viewFilter = o; 2*o.count*filterBitsPerName <= size { // ancestors also count
+			return
+		}
+	}
+}
