@@ -11,38 +11,38 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Bounds of a Content. They hold against a source that never ends (CVE-2016-6171).
+// Limits of a Content. They protect against an endless source (CVE-2016-6171).
 const (
-	// MaxRecords is the most records of a zone gathered here, some 80 octets each beside their
-	// names and data.
+	// MaxRecords is the maximum number of records. Each uses about 80 bytes plus its name and
+	// rdata.
 	MaxRecords = 10_000_000
-	// MaxOctets is the most octets their names and data take.
+	// MaxOctets is the maximum total size of names and rdata in bytes.
 	MaxOctets = 1 << 30
 )
 
-// ErrTooLarge is wrapped by the error about a content that goes beyond its bounds.
+// ErrTooLarge is wrapped by the error for a Content that exceeds its bounds.
 var ErrTooLarge = errors.New("too large")
 
-// ErrContent is wrapped by every error about records that make no zone.
+// ErrContent is wrapped by all errors about records that do not form a valid zone.
 var ErrContent = errors.New("not a zone")
 
-// Bounds limit a Content; 0 stands for MaxRecords and MaxOctets.
+// Bounds limits a Content. Zero fields mean MaxRecords and MaxOctets.
 type Bounds struct {
 	Records, Octets int
 }
 
 // entry is one record.
 type entry struct {
-	key   []byte      // of the owner
+	key   []byte      // key of the owner
 	owner record.Name // as written
-	t     record.Type // of the RRset it belongs to
+	t     record.Type // type of its RRset
 	sig   bool        // an RRSIG of that RRset
 	ttl   uint32
-	came  uint32 // how many records were added before it
+	seq   uint32 // order of insertion
 	data  []byte
 }
 
-// dataType is the type of the record itself.
+// dataType returns the type of the record, which is RRSIG for signatures.
 func (e *entry) dataType() record.Type {
 	if e.sig {
 		return record.TypeRRSIG
@@ -50,18 +50,17 @@ func (e *entry) dataType() record.Type {
 	return e.t
 }
 
-// Content is all records of a zone, gathered one after the other in any order.
-// One goroutine uses it.
+// Content collects all records of a zone, in any order. It is not safe for concurrent use.
 type Content struct {
 	apex    record.Name
 	bounds  Bounds
 	entries []entry
-	octets  int
+	size    int
 	sorted  bool
 	soa     []byte
 }
 
-// Effective are the bounds that count: those given, or the greatest there are.
+// Effective returns b with zero or excessive fields set to the maximum.
 func (b Bounds) Effective() Bounds {
 	if b.Records <= 0 || b.Records > MaxRecords {
 		b.Records = MaxRecords
@@ -72,28 +71,28 @@ func (b Bounds) Effective() Bounds {
 	return b
 }
 
-// New is an empty content of the zone with that apex.
+// New returns an empty Content for the zone apex.
 func New(apex record.Name, bounds Bounds) *Content {
 	return &Content{apex: apex.Lower(), bounds: bounds.Effective()}
 }
 
-// Apex is that of the zone, in lower case.
+// Apex returns the apex in lower case.
 func (c *Content) Apex() record.Name { return c.apex }
 
-// Records is how many records were added.
+// Records returns the number of records added.
 func (c *Content) Records() int { return len(c.entries) }
 
-// SOA is the rdata of the SOA, nil before it was added.
+// SOA returns the rdata of the SOA record, or nil if none was added.
 func (c *Content) SOA() []byte { return c.soa }
 
-// Serial is that of the SOA.
+// Serial returns the SOA serial.
 func (c *Content) Serial() uint32 {
 	soa, _ := record.ParseSOA(c.soa)
 	return soa.Serial
 }
 
-// Add adds a record with rdata that passed record.CheckRData, which is kept. It refuses what is not
-// in the zone, what is no data, a second SOA, and what is beyond the bounds.
+// Add adds a record and retains data, which must have passed record.CheckRData. It refuses names
+// outside the zone, meta-types, a second SOA, and records that exceed the bounds.
 func (c *Content) Add(owner record.Name, t record.Type, ttl uint32, data []byte) error {
 	if err := CheckRecord(c.apex, owner, t, data); err != nil {
 		return err
@@ -107,7 +106,7 @@ func (c *Content) Add(owner record.Name, t record.Type, ttl uint32, data []byte)
 		}
 		c.soa = data
 	}
-	e := entry{owner: owner, t: t, ttl: ttl, came: uint32(len(c.entries)), data: data}
+	e := entry{owner: owner, t: t, ttl: ttl, seq: uint32(len(c.entries)), data: data}
 	if t == record.TypeRRSIG {
 		e.t, e.sig = record.Covered(data), true
 	}
@@ -115,11 +114,11 @@ func (c *Content) Add(owner record.Name, t record.Type, ttl uint32, data []byte)
 		e.owner, e.key = c.entries[n-1].owner, c.entries[n-1].key
 	} else {
 		e.key = owner.Key()
-		c.octets += len(owner) + len(e.key)
+		c.size += len(owner) + len(e.key)
 	}
-	c.octets += len(data)
-	if len(c.entries) == c.bounds.Records || c.octets > c.bounds.Octets {
-		return fmt.Errorf("zone %v is %w: more than %d records or %d octets", c.apex, ErrTooLarge, c.bounds.Records, c.bounds.Octets)
+	c.size += len(data)
+	if len(c.entries) == c.bounds.Records || c.size > c.bounds.Octets {
+		return fmt.Errorf("zone %v is %w: more than %d records or %d bytes", c.apex, ErrTooLarge, c.bounds.Records, c.bounds.Octets)
 	}
 	c.entries, c.sorted = append(c.entries, e), false
 	return nil
@@ -131,7 +130,7 @@ func CheckRecord(apex, owner record.Name, t record.Type, data []byte) error {
 	case !owner.In(apex):
 		return fmt.Errorf("%w: %v is not inside %v", ErrContent, owner, apex)
 	case t.Meta() && !t.Local():
-		return fmt.Errorf("%w: %v of %v is no type of data", ErrContent, t, owner)
+		return fmt.Errorf("%w: %v at %v is a meta-type", ErrContent, t, owner)
 	case t == record.TypeSOA && !owner.Equal(apex):
 		return errSecondSOA(apex, owner)
 	case t == record.TypeRRSIG:
@@ -143,10 +142,10 @@ func CheckRecord(apex, owner record.Name, t record.Type, data []byte) error {
 }
 
 func errSecondSOA(apex, owner record.Name) error {
-	return fmt.Errorf("%w: an SOA at %v beside that of %v", ErrContent, owner, apex)
+	return fmt.Errorf("%w: additional SOA record at %v in zone %v", ErrContent, owner, apex)
 }
 
-// Check tells whether the records are a zone: one SOA and an NS at the apex.
+// Check returns an error unless the apex has an SOA and an NS record.
 func (c *Content) Check() error {
 	if c.soa == nil {
 		return fmt.Errorf("%w: %v has no SOA", ErrContent, c.apex)
@@ -159,9 +158,9 @@ func (c *Content) Check() error {
 	return fmt.Errorf("%w: %v has no NS at its apex", ErrContent, c.apex)
 }
 
-// RRsets walks over the RRsets in canonical order of names, then by type, as a view of
-// the store gives them but for the SOA, which stands at its place. An RRset whose
-// records came with several TTLs has that of the first one added (RFC 2181 section 5.2).
+// RRsets iterates over the RRsets in canonical order of names, then by type. This is the order of a
+// view of the store, except that the SOA is not first. If the records of an RRset have different
+// TTLs, the first one added wins (RFC 2181 section 5.2).
 func (c *Content) RRsets() iter.Seq[record.RRset] {
 	if !c.sorted {
 		slices.SortFunc(c.entries, func(a, b entry) int {
@@ -172,16 +171,16 @@ func (c *Content) RRsets() iter.Seq[record.RRset] {
 	return func(yield func(record.RRset) bool) {
 		for i := 0; i < len(c.entries); {
 			first := &c.entries[i]
-			set, came := record.RRset{Owner: first.owner, Type: first.t, TTL: first.ttl}, first.came
+			set, seq := record.RRset{Owner: first.owner, Type: first.t, TTL: first.ttl}, first.seq
 			for ; i < len(c.entries) && c.entries[i].t == first.t && bytes.Equal(c.entries[i].key, first.key); i++ {
 				switch e := &c.entries[i]; {
 				case !e.sig:
-					if e.came < came {
-						set.TTL, came = e.ttl, e.came
+					if e.seq < seq {
+						set.TTL, seq = e.ttl, e.seq
 					}
-					set.Data = appendNew(e.t, set.Data, e.data)
+					set.Data = appendUnique(e.t, set.Data, e.data)
 				default:
-					set.Sigs = appendNew(record.TypeRRSIG, set.Sigs, e.data)
+					set.Sigs = appendUnique(record.TypeRRSIG, set.Sigs, e.data)
 				}
 			}
 			if !yield(set) {
@@ -201,8 +200,8 @@ func cmpBool(a, b bool) int {
 	return 1
 }
 
-// appendNew appends d to a sorted list, unless it is its last already, in whatever letters.
-func appendNew(t record.Type, list [][]byte, d []byte) [][]byte {
+// appendUnique appends d to a sorted list, unless it equals the last element in canonical form.
+func appendUnique(t record.Type, list [][]byte, d []byte) [][]byte {
 	if n := len(list); n > 0 && record.EqualRData(t, list[n-1], d) {
 		return list
 	}

@@ -9,21 +9,21 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Diff is what leads from one content of a zone to another.
+// Diff is the difference between two versions of a zone.
 type Diff struct {
 	Apex    record.Name
-	Removed []record.RRset // only the records that go; all, if the TTL is another
-	Added   []record.RRset // only those that come
+	Removed []record.RRset // only the removed records; all records if the TTL changes
+	Added   []record.RRset // only the added records; all records if the TTL changes
 
 	removes, adds []record.Op
 }
 
-// Empty tells that the contents are the same.
+// Empty reports whether the versions are equal.
 func (d *Diff) Empty() bool { return len(d.Removed)+len(d.Added) == 0 }
 
-// Compare finds the difference of two contents, each in the order of Content.RRsets. flags
-// are those of the ops that will be made of it. An SOA that differs in nothing but an
-// earlier serial is the same, unless exact is set.
+// Compare returns the difference between two versions, each in the order of Content.RRsets. flags
+// are set on the resulting ops. Unless exact is set, an SOA that only differs by an earlier serial
+// counts as unchanged.
 func Compare(apex record.Name, from, to iter.Seq[record.RRset], flags uint8, exact bool) *Diff {
 	return compare(apex, from, to, flags, exact, math.MaxInt)
 }
@@ -49,13 +49,13 @@ func compare(apex record.Name, from, to iter.Seq[record.RRset], flags uint8, exa
 		}
 		switch {
 		case order < 0:
-			d.name(a, nil, flags, exact)
+			d.compareOwner(a, nil, flags, exact)
 			a, okA = nextFrom()
 		case order > 0:
-			d.name(nil, b, flags, exact)
+			d.compareOwner(nil, b, flags, exact)
 			b, okB = nextTo()
 		default:
-			d.name(a, b, flags, exact)
+			d.compareOwner(a, b, flags, exact)
 			a, okA = nextFrom()
 			b, okB = nextTo()
 		}
@@ -66,30 +66,30 @@ func compare(apex record.Name, from, to iter.Seq[record.RRset], flags uint8, exa
 	return d
 }
 
-// name notes how the RRsets of one owner change.
-func (d *Diff) name(was, is []record.RRset, flags uint8, exact bool) {
-	was, is = unmade(was, is)
-	for len(was) > 0 || len(is) > 0 {
+// compareOwner records the differences between the RRsets of one owner.
+func (d *Diff) compareOwner(prev, next []record.RRset, flags uint8, exact bool) {
+	prev, next = withoutGeneratedAddresses(prev, next)
+	for len(prev) > 0 || len(next) > 0 {
 		switch {
-		case len(is) == 0 || len(was) > 0 && was[0].Type < is[0].Type:
-			d.add(&was[0], nil, flags)
-			was = was[1:]
-		case len(was) == 0 || was[0].Type > is[0].Type:
-			d.add(nil, &is[0], flags)
-			is = is[1:]
+		case len(next) == 0 || len(prev) > 0 && prev[0].Type < next[0].Type:
+			d.compareRRset(&prev[0], nil, flags)
+			prev = prev[1:]
+		case len(prev) == 0 || prev[0].Type > next[0].Type:
+			d.compareRRset(nil, &next[0], flags)
+			next = next[1:]
 		default:
-			if was[0].Type == record.TypeSOA && !exact {
-				alike(&was[0], &is[0])
+			if prev[0].Type == record.TypeSOA && !exact {
+				ignoreEarlierSerial(&prev[0], &next[0])
 			}
-			d.add(&was[0], &is[0], flags)
-			was, is = was[1:], is[1:]
+			d.compareRRset(&prev[0], &next[0], flags)
+			prev, next = prev[1:], next[1:]
 		}
 	}
 }
 
-// alike gives the SOA of b the serial of a if nothing else differs and it is not later, so
-// that the two compare as equal.
-func alike(a, b *record.RRset) {
+// ignoreEarlierSerial gives the SOA b the serial of a, if they only differ by a serial that is not
+// later.
+func ignoreEarlierSerial(a, b *record.RRset) {
 	if len(a.Data) != 1 || len(b.Data) != 1 || a.TTL != b.TTL {
 		return
 	}
@@ -98,93 +98,93 @@ func alike(a, b *record.RRset) {
 	if !ok || !okNext || record.SerialLess(soa.Serial, next.Serial) {
 		return
 	}
-	if with := record.WithSerial(b.Data[0], soa.Serial); bytes.Equal(with, a.Data[0]) {
-		b.Data = [][]byte{with}
+	if adjusted := record.WithSerial(b.Data[0], soa.Serial); bytes.Equal(adjusted, a.Data[0]) {
+		b.Data = [][]byte{adjusted}
 	}
 }
 
-// add notes how one RRset changes; nil is none. A record in other letters goes and comes. Removing
-// comes first in the change, so that what cannot stand side by side (CNAME and other data) follows
-// one another.
-func (d *Diff) add(was, is *record.RRset, flags uint8) {
-	op := func(kind record.OpKind, s *record.RRset, t record.Type, data [][]byte) record.Op {
-		o := record.Op{Kind: kind, Flags: flags, Zone: d.Apex, Owner: s.Owner, Type: t, Data: data}
+// compareRRset records the change of one RRset; nil means absent. A record whose case changes is
+// removed and added. Removals precede additions, so that a CNAME can replace other data and vice
+// versa.
+func (d *Diff) compareRRset(prev, next *record.RRset, flags uint8) {
+	op := func(kind record.OpKind, s *record.RRset, t record.Type, removedData [][]byte) record.Op {
+		o := record.Op{Kind: kind, Flags: flags, Zone: d.Apex, Owner: s.Owner, Type: t, Data: removedData}
 		if kind == record.OpAdd || kind == record.OpReplaceRRset {
 			o.TTL = s.TTL
 		}
 		return o
 	}
-	if was == nil || is == nil {
-		if is == nil {
-			d.Removed = append(d.Removed, *was)
-			d.removes = append(d.removes, op(record.OpRemoveRRset, was, was.Type, nil))
+	if prev == nil || next == nil {
+		if next == nil {
+			d.Removed = append(d.Removed, *prev)
+			d.removes = append(d.removes, op(record.OpRemoveRRset, prev, prev.Type, nil))
 			return
 		}
-		d.Added = append(d.Added, *is)
-		if len(is.Data) > 0 {
-			d.adds = append(d.adds, op(record.OpAdd, is, is.Type, is.Data))
+		d.Added = append(d.Added, *next)
+		if len(next.Data) > 0 {
+			d.adds = append(d.adds, op(record.OpAdd, next, next.Type, next.Data))
 		}
-		if len(is.Sigs) > 0 {
-			d.adds = append(d.adds, op(record.OpAdd, is, record.TypeRRSIG, is.Sigs))
+		if len(next.Sigs) > 0 {
+			d.adds = append(d.adds, op(record.OpAdd, next, record.TypeRRSIG, next.Sigs))
 		}
 		return
 	}
-	gone, come := *was, *is
-	if was.TTL == is.TTL {
-		gone.Data, come.Data = record.WithoutRData(was.Type, was.Data, is.Data), record.WithoutRData(was.Type, is.Data, was.Data)
-		gone.Sigs, come.Sigs = record.WithoutRData(record.TypeRRSIG, was.Sigs, is.Sigs), record.WithoutRData(record.TypeRRSIG, is.Sigs, was.Sigs)
+	removed, added := *prev, *next
+	if prev.TTL == next.TTL {
+		removed.Data, added.Data = record.WithoutRData(prev.Type, prev.Data, next.Data), record.WithoutRData(prev.Type, next.Data, prev.Data)
+		removed.Sigs, added.Sigs = record.WithoutRData(record.TypeRRSIG, prev.Sigs, next.Sigs), record.WithoutRData(record.TypeRRSIG, next.Sigs, prev.Sigs)
 	}
-	if len(gone.Data)+len(gone.Sigs) > 0 {
-		d.Removed = append(d.Removed, gone)
+	if len(removed.Data)+len(removed.Sigs) > 0 {
+		d.Removed = append(d.Removed, removed)
 	}
-	if len(come.Data)+len(come.Sigs) > 0 {
-		d.Added = append(d.Added, come)
+	if len(added.Data)+len(added.Sigs) > 0 {
+		d.Added = append(d.Added, added)
 	}
-	data := record.WithoutRData(was.Type, was.Data, is.Data) // what of the records themselves goes, whatever the TTL
-	sigsGone, sigsCome := record.WithoutRData(record.TypeRRSIG, was.Sigs, is.Sigs), record.WithoutRData(record.TypeRRSIG, is.Sigs, was.Sigs)
+	removedData := record.WithoutRData(prev.Type, prev.Data, next.Data) // the removed records, regardless of the TTL
+	removedSigs, addedSigs := record.WithoutRData(record.TypeRRSIG, prev.Sigs, next.Sigs), record.WithoutRData(record.TypeRRSIG, next.Sigs, prev.Sigs)
 	stripped := false
 	switch {
-	case len(gone.Data)+len(come.Data) == 0:
-		if was.TTL != is.TTL { // signatures alone
-			sigsGone, sigsCome = was.Sigs, is.Sigs
+	case len(removed.Data)+len(added.Data) == 0:
+		if prev.TTL != next.TTL { // the RRset has only signatures
+			removedSigs, addedSigs = prev.Sigs, next.Sigs
 		}
-	case len(is.Data) == 0:
-		d.removes = append(d.removes, op(record.OpRemoveRRset, was, was.Type, nil))
+	case len(next.Data) == 0:
+		d.removes = append(d.removes, op(record.OpRemoveRRset, prev, prev.Type, nil))
 		stripped = true
-	case was.TTL == is.TTL && len(data) < len(was.Data) && was.Type != record.TypeSOA:
-		if len(data) > 0 {
-			d.removes = append(d.removes, op(record.OpRemove, was, was.Type, data))
+	case prev.TTL == next.TTL && len(removedData) < len(prev.Data) && prev.Type != record.TypeSOA:
+		if len(removedData) > 0 {
+			d.removes = append(d.removes, op(record.OpRemove, prev, prev.Type, removedData))
 		}
-		if more := record.WithoutRData(was.Type, is.Data, was.Data); len(more) > 0 {
-			d.adds = append(d.adds, op(record.OpAdd, is, is.Type, more))
+		if addedData := record.WithoutRData(prev.Type, next.Data, prev.Data); len(addedData) > 0 {
+			d.adds = append(d.adds, op(record.OpAdd, next, next.Type, addedData))
 		}
 	default:
-		replace := op(record.OpReplaceRRset, is, is.Type, is.Data)
-		if is.Type == record.TypeView {
+		replace := op(record.OpReplaceRRset, next, next.Type, next.Data)
+		if next.Type == record.TypeView {
 			replace.Flags |= record.OpWhole
 		}
 		d.adds = append(d.adds, replace)
-		// The store drops the signatures of records that are replaced, unless by the same in other
-		// letters; an SOA keeps none.
-		same := slices.EqualFunc(was.Data, is.Data, func(a, b []byte) bool { return record.EqualRData(was.Type, a, b) })
-		stripped = len(was.Data) > 0 && !same || was.Type == record.TypeSOA
+		// The store drops the signatures of replaced records unless only their case changes, and
+		// always those of an SOA.
+		same := slices.EqualFunc(prev.Data, next.Data, func(a, b []byte) bool { return record.EqualRData(prev.Type, a, b) })
+		stripped = len(prev.Data) > 0 && !same || prev.Type == record.TypeSOA
 	}
 	if stripped {
-		sigsGone, sigsCome = nil, is.Sigs
+		removedSigs, addedSigs = nil, next.Sigs
 	}
-	if len(sigsGone) > 0 {
-		d.removes = append(d.removes, op(record.OpRemove, was, record.TypeRRSIG, sigsGone))
+	if len(removedSigs) > 0 {
+		d.removes = append(d.removes, op(record.OpRemove, prev, record.TypeRRSIG, removedSigs))
 	}
-	if len(sigsCome) > 0 {
-		d.adds = append(d.adds, op(record.OpAdd, is, record.TypeRRSIG, sigsCome))
+	if len(addedSigs) > 0 {
+		d.adds = append(d.adds, op(record.OpAdd, next, record.TypeRRSIG, addedSigs))
 	}
 }
 
-// Ops are those that make the difference, for one change.
+// Ops returns the ops that apply the difference in one change.
 func (d *Diff) Ops() []record.Op { return slices.Concat(d.removes, d.adds) }
 
-// Change makes them one change with preconditions and further ops; ok is false if it is
-// larger than a change may be. Then the whole content is to be loaded.
+// Change returns the difference as one change, with the given preconditions and further ops. ok is
+// false if it is too large; the caller must then load the whole zone.
 func (d *Diff) Change(pre []record.Precondition, more ...record.Op) (c record.Change, ok bool) {
 	c = record.Change{Pre: pre, Ops: append(d.Ops(), more...)}
 	if len(c.Ops) > record.MaxOps {
@@ -193,7 +193,7 @@ func (d *Diff) Change(pre []record.Precondition, more ...record.Op) (c record.Ch
 	return c, c.Fits() == nil
 }
 
-// Count is how many records the difference takes away and adds, signatures among them.
+// Count returns the number of removed and added records, including signatures.
 func (d *Diff) Count() (removed, added int) {
 	for i := range d.Removed {
 		removed += len(d.Removed[i].Data) + len(d.Removed[i].Sigs)

@@ -1,12 +1,10 @@
-// Package draft gives a zone another content: by the difference to what it holds where
-// that fits one change, else by a load of the whole.
+// Package draft replaces the content of a zone: by a diff if that fits in one change, otherwise by
+// loading the whole zone.
 //
-// It owns Content, a zone gathered in memory within bounds, the order of ops that leads
-// from one content to another, and Loader, by which whole zones travel. Whoever has a zone
-// from elsewhere, a file or a primary, brings it in this way, so that the journal has a diff
-// and secondaries get an IXFR. What one door decides all others decide, too.
-//
-// It must never know files, sockets, or why one content follows another.
+// Content collects a zone in memory, Diff computes the ops between two versions, and Loader sends
+// whole zones to the cluster. All sources of zones, such as files and primaries, use this package,
+// so they follow the same rules, the journal gets a diff, and secondaries get an IXFR. The package
+// uses no files or sockets.
 package draft
 
 import (
@@ -16,46 +14,46 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Draft is a zone as it will be. One goroutine uses it.
+// Draft is a proposed version of a zone. It is not safe for concurrent use.
 type Draft struct {
-	Diff  *Diff    // to what the zone holds; nil: the whole is loaded
+	Diff  *Diff    // from the current version; nil: load the whole zone
 	Whole *Content // loaded if the difference is too large for one change
 	// Source provides the new content if it is not in memory. Whole is nil then.
 	Source Source
-	Flags  uint8 // of the ops
+	Flags  uint8 // flags of the ops
 	Pre    []record.Precondition
 	More   []record.Op      // further operations of the same change
 	By     string           // the author of the change (record.Change)
 	ID     record.RequestID // repeated requests with the same ID are applied once; zero: a new ID
 
-	Signing func(how string) // as that of Load
+	Signing func(how string) // see Load.Signing
 
-	apex record.Name // of Source
+	apex record.Name // apex of Source
 }
 
-// Of is the draft that gives a zone the next content in the place of held, which it has at a
-// serial: it is refused if that is another one by then. What the cluster makes of the zone itself
-// is left out of the difference, since it follows the rest.
-func Of(held iter.Seq[record.RRset], serial uint32, made Made, next *Content, flags uint8) *Draft {
-	from, to := made.Without(next.apex, held), made.Without(next.apex, next.RRsets())
+// Of returns a draft that replaces the current content of a zone, at the given serial, with next.
+// The draft is refused if the serial has changed in the meantime. Records that the cluster
+// generates are excluded from the diff.
+func Of(current iter.Seq[record.RRset], serial uint32, generated Generated, next *Content, flags uint8) *Draft {
+	from, to := generated.Without(next.apex, current), generated.Without(next.apex, next.RRsets())
 	return &Draft{
 		Diff: Compare(next.apex, from, to, flags, false), Whole: next, Flags: flags,
 		Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: next.apex, Serial: serial}},
 	}
 }
 
-// Commit makes the difference as one change, or loads the content whole if that is too large for
-// one, or needs more signatures than one gets; whole tells which. Secondaries transfer a zone that
-// was loaded whole. A result that is Refused is no error.
+// Commit proposes the diff as one change. If that is too large or needs too many signatures, it
+// loads the whole zone, which secondaries must then transfer completely; whole reports this. A
+// refusal is returned as a result, not an error.
 func (d *Draft) Commit(ctx context.Context, p Proposer) (res record.Result, whole bool, err error) {
 	steps := false
 	if d.Diff != nil {
-		if change, ok := d.Diff.Change(d.Pre, d.More...); ok && fits(&change, d.By) {
+		if change, ok := d.Diff.Change(d.Pre, d.More...); ok && fitsWithAuthor(&change, d.By) {
 			if change.ID = d.ID; change.ID == (record.RequestID{}) {
 				change.ID = newID()
 			}
 			sender := Sender{Proposer: p, Patience: DefaultTimeout, Signing: d.Signing}
-			res, err := sender.one(ctx, change)
+			res, err := sender.proposeOne(ctx, change)
 			if err != nil || res.Cause != record.CauseSignatures {
 				return res, false, err
 			}
@@ -71,8 +69,8 @@ func (d *Draft) Commit(ctx context.Context, p Proposer) (res record.Result, whol
 	return res, true, err
 }
 
-// fits gives a change its author, and tells whether it is not too large with that.
-func fits(c *record.Change, by string) bool {
+// fitsWithAuthor sets the author of c and reports whether c is within the limits.
+func fitsWithAuthor(c *record.Change, by string) bool {
 	c.By = by
 	return c.Fits() == nil
 }

@@ -38,7 +38,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// dump is a content in one form, without the serial.
+// dump returns a canonical text of a zone, without the serial.
 func dump(sets iter.Seq[record.RRset]) string {
 	var lines []string
 	for set := range sets {
@@ -58,8 +58,8 @@ func sig(name, covered string, ttl, n int) string {
 	return fmt.Sprintf("%s %d RRSIG %s 13 2 60 20300101000000 20200101000000 %d zone.test. AAAA\n", name, ttl, covered, n)
 }
 
-// random is the text of a zone that has much in common with others made so.
-func random(rnd *rand.Rand, serial int) string {
+// randomZone returns the text of a random zone. Its results overlap a lot.
+func randomZone(rnd *rand.Rand, serial int) string {
 	b := fmt.Sprintf(head, serial)
 	if rnd.IntN(2) == 0 {
 		b += fmt.Sprintf("zone.test. 300 NS ns%d.zone.test.\n", rnd.IntN(3))
@@ -98,7 +98,7 @@ func random(rnd *rand.Rand, serial int) string {
 	return b
 }
 
-func held(t *testing.T, v *store.View, zone uint32) *draft.Content {
+func storedContent(t *testing.T, v *store.View, zone uint32) *draft.Content {
 	t.Helper()
 	c := draft.New(apex, draft.Bounds{})
 	for set := range v.RRsets(zone, "") {
@@ -112,18 +112,18 @@ func held(t *testing.T, v *store.View, zone uint32) *draft.Content {
 	return c
 }
 
-// Of any two contents the difference leads from one to the other, in one change with one
-// serial and one diff in the journal.
-func TestDifferenceLeadsThere(t *testing.T) {
+// The diff between any two versions turns one into the other, with one serial and one diff in the
+// journal.
+func TestDiffYieldsNewContent(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
 	s := storetest.Open(t)
-	s.LoadText(random(rnd, 1))
+	s.LoadText(randomZone(rnd, 1))
 	for round := range 300 {
-		text := random(rnd, rnd.IntN(1000))
+		text := randomZone(rnd, rnd.IntN(1000))
 		next := content(t, text)
 		v := s.View()
 		z, _ := v.FindZone(apex)
-		d := draft.Compare(apex, held(t, v, z.ID).RRsets(), next.RRsets(), 0, false)
+		d := draft.Compare(apex, storedContent(t, v, z.ID).RRsets(), next.RRsets(), 0, false)
 		v.Close()
 		change, ok := d.Change([]record.Precondition{{Kind: record.PreSerialIs, Owner: apex, Serial: z.Serial}})
 		if !ok {
@@ -146,17 +146,17 @@ func TestDifferenceLeadsThere(t *testing.T) {
 		}
 		v.Close()
 		if same := draft.Compare(apex, next.RRsets(), content(t, text).RRsets(), 0, false); !same.Empty() {
-			t.Errorf("round %d: a content differs from itself by %v", round, same.Ops())
+			t.Errorf("round %d: a zone differs from itself by %v", round, same.Ops())
 		}
 	}
 }
 
-// A load puts any content in the place of any other.
+// A load replaces any content with any other.
 func TestLoad(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(3, 4))
 	s := storetest.Open(t)
 	for round := range 20 {
-		next := content(t, random(rnd, rnd.IntN(1000)))
+		next := content(t, randomZone(rnd, rnd.IntN(1000)))
 		res, err := draft.Load{}.Run(t.Context(), proposer{s}, next)
 		must(t, err)
 		v := s.View()
@@ -167,8 +167,8 @@ func TestLoad(t *testing.T) {
 		v.Close()
 	}
 	stale := draft.Load{Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: apex, Serial: 77777}}}
-	if res, err := stale.Run(t.Context(), proposer{s}, content(t, random(rnd, 5))); err != nil || res.Cause != record.CauseSerial {
-		t.Errorf("a load over another serial: %v, %v", res, err)
+	if res, err := stale.Run(t.Context(), proposer{s}, content(t, randomZone(rnd, 5))); err != nil || res.Cause != record.CauseSerial {
+		t.Errorf("a load with a stale serial: %v, %v", res, err)
 	}
 }
 
@@ -179,17 +179,17 @@ func (p proposer) Propose(_ context.Context, changes []record.Change) ([]record.
 	return p.s.Apply(changes...), nil
 }
 
-func TestSerialOfTheNextContent(t *testing.T) {
+func TestEarlierSerialIsNotADifference(t *testing.T) {
 	for _, tt := range []struct {
 		rule   string
 		serial int
 		more   string
 		empty  bool
 	}{
-		{"an earlier serial alone is no difference", 4, "", true},
-		{"the same", 5, "", true},
-		{"a later serial is", 6, "", false},
-		{"an earlier one beside a record", 4, "a.zone.test. 60 A 192.0.2.1\n", false},
+		{"an earlier serial is not a difference", 4, "", true},
+		{"the same serial", 5, "", true},
+		{"a later serial is a difference", 6, "", false},
+		{"an earlier serial with a new record", 4, "a.zone.test. 60 A 192.0.2.1\n", false},
 	} {
 		d := draft.Compare(apex, content(t, fmt.Sprintf(head, 5)).RRsets(), content(t, fmt.Sprintf(head, tt.serial)+tt.more).RRsets(), 0, false)
 		if d.Empty() != tt.empty {
@@ -198,7 +198,7 @@ func TestSerialOfTheNextContent(t *testing.T) {
 	}
 }
 
-func TestContentRefuses(t *testing.T) {
+func TestContentRefusesInvalidRecords(t *testing.T) {
 	soa := []byte("\x00\x00" + strings.Repeat("\x00", 20))
 	for _, tt := range []struct {
 		rule  string
@@ -208,11 +208,11 @@ func TestContentRefuses(t *testing.T) {
 		err   error
 	}{
 		{"a name outside", "zone.example", record.TypeA, []byte{1, 2, 3, 4}, draft.ErrContent},
-		{"a name that only ends alike", "xzone.test", record.TypeA, []byte{1, 2, 3, 4}, draft.ErrContent},
+		{"a name whose suffix splits a label", "xzone.test", record.TypeA, []byte{1, 2, 3, 4}, draft.ErrContent},
 		{"a meta-type", "a.zone.test", record.TypeANY, nil, draft.ErrContent},
 		{"OPT", "a.zone.test", record.TypeOPT, nil, draft.ErrContent},
 		{"a second SOA", "zone.test", record.TypeSOA, soa, draft.ErrContent},
-		{"an SOA elsewhere", "a.zone.test", record.TypeSOA, soa, draft.ErrContent},
+		{"an SOA below the apex", "a.zone.test", record.TypeSOA, soa, draft.ErrContent},
 		{"a signature of a signature", "a.zone.test", record.TypeRRSIG, []byte{0, 46}, draft.ErrContent},
 		{"one record too many", "a.zone.test", record.TypeTXT, []byte{0}, draft.ErrTooLarge},
 	} {

@@ -8,24 +8,23 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Load puts a content in the place of a zone, through as many changes as it takes; nothing of
-// it is visible before the last. Flags are those of the ops; pre and more belong to the last
-// change.
+// Load replaces the content of a zone, in as many changes as needed. Nothing is visible before the
+// last change. Flags apply to all ops; Pre and More belong to the last change.
 type Load struct {
 	Flags uint8
-	By    string // who asked for it (record.Change)
+	By    string // the author (record.Change)
 	Pre   []record.Precondition
 	More  []record.Op
-	ID    record.RequestID // of the last change, so that a load that comes again is done once; zero: a new one
-	Steps bool             // as that of Zone
+	ID    record.RequestID // ID of the last change, so that a repeated load is applied once; zero: a new ID
+	Steps bool             // see Zone.Steps
 
-	// Signing is called now and then while the cluster signs what was sent, before it can take the
-	// place of the zone, and told how far that is, in words. May be nil.
+	// Signing, if not nil, is called periodically with a progress message while the cluster signs
+	// the loaded zone.
 	Signing func(how string)
 }
 
-// Run loads c. A result that is Refused is no error. If there is an error the load may
-// have been left open, invisible; the store forgets it.
+// Run loads c. A refusal is returned as a result, not an error. After an error, an invisible open
+// load may remain, which the store eventually discards.
 func (l Load) Run(ctx context.Context, p Proposer, c *Content) (record.Result, error) {
 	if err := c.Check(); err != nil {
 		return record.Result{}, err
@@ -33,21 +32,21 @@ func (l Load) Run(ctx context.Context, p Proposer, c *Content) (record.Result, e
 	z := &Zone{Apex: c.apex, Flags: l.Flags, By: l.By, Pre: l.Pre, More: l.More, ID: l.ID, Steps: l.Steps}
 	loader := Loader{Sender: Sender{Proposer: p, Patience: DefaultTimeout, Signing: l.Signing}}
 	if err := loader.Load(ctx, z, c.RRsets()); err == nil {
-		_ = loader.Flush(ctx) // z.Err says the same
+		_ = loader.Flush(ctx) // the same error is in z.Err
 	}
 	return z.Result, z.Err
 }
 
-// Load loads a zone that has these RRsets, in canonical order: as Add does if they fit one change,
-// else as InParts does. They may be walked over twice.
+// Load loads a zone from RRsets in canonical order: by Add if they fit in one change, otherwise by
+// InParts. It may iterate over sets twice.
 func (l *Loader) Load(ctx context.Context, z *Zone, sets iter.Seq[record.RRset]) error {
-	few := !z.Steps && EachRecord(sets, func(r Record) error {
+	small := !z.Steps && EachRecord(sets, func(r Record) error {
 		if z.Add(r); !z.Fits() {
 			return errTooMany
 		}
 		return nil
 	}) == nil
-	if few {
+	if small {
 		return l.Add(ctx, z)
 	}
 	z.Pack = Pack{}
@@ -56,7 +55,7 @@ func (l *Loader) Load(ctx context.Context, z *Zone, sets iter.Seq[record.RRset])
 	})
 }
 
-var errTooMany = errors.New("more than a change is to hold")
+var errTooMany = errors.New("too many records for one change")
 
 // EachRecord calls fn with the records of RRsets, signatures after the records they sign. It stops
 // at the first error of fn and returns it.

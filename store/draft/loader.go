@@ -8,44 +8,44 @@ import (
 )
 
 const (
-	// queueZones is how many zones that fit one change each are proposed together, and queueOctets
-	// bounds them in octets.
-	queueZones  = 1024
-	queueOctets = 512 << 10
-	// queueSingly is how many those are that go one by one.
-	queueSingly = 64
-	// fewestTogether is how many zones have to wait for a change of many.
-	fewestTogether = 16
-	// importSize is the size in octets a change of many zones is filled up to: one fills a log
+	// queueZones and queueBytes limit the number and size of the small zones that are proposed
+	// together.
+	queueZones = 1024
+	queueBytes = 512 << 10
+	// queueZonesLegacy replaces queueZones if each zone needs its own change.
+	queueZonesLegacy = 64
+	// minImportZones is the minimum number of queued zones for using record.OpZoneImport.
+	minImportZones = 16
+	// importSize is the size in bytes up to which a change with many zones is filled: one log
 	// entry.
 	importSize = record.MaxEntry - 2<<10
 )
 
-// Zone is a whole zone that takes the place of what the cluster has at its apex, all at once.
+// Zone is a whole zone that atomically replaces the one at its apex.
 type Zone struct {
 	Apex  record.Name
-	Flags uint8 // of the ops
+	Flags uint8 // flags of the ops
 	By    string
-	Pre   []record.Precondition // of the change that puts it in its place
-	More  []record.Op           // done in the same step
-	ID    record.RequestID      // of that change: what comes again under it is done once; zero: a new one
-	Steps bool                  // in several changes, even if one holds it all: that would need more signatures than it gets
+	Pre   []record.Precondition // preconditions of the final change
+	More  []record.Op           // further ops of the final change
+	ID    record.RequestID      // ID of the final change, so that a repeated load is applied once; zero: a new ID
+	Steps bool                  // use several changes even for a small zone, since it needs too many signatures for one
 
-	Pack // its records, if they fit one change
+	Pack // its records, if they fit in one change
 
-	Result record.Result // of the change that should have put it in its place; without a Status it was not decided
-	Err    error         // why it was not decided
-	Took   time.Duration // from when it was proposed
+	Result record.Result // result of the final change; Status is 0 if there is none
+	Err    error         // the reason why there is no result
+	Took   time.Duration // time from proposal to result
 
-	// Done is told once it is decided, or will not be; its error ends the load. Zones are told in the
-	// order they came. May be nil.
+	// Done, if not nil, is called when the zone has a result or has failed. Zones are reported in
+	// the order they were added. An error stops the Loader.
 	Done func(z *Zone) error
 
-	part *part
+	load *zoneLoad
 }
 
-// end tells what became of a zone that was proposed at start.
-func (z *Zone) end(start time.Time, err error) error {
+// finish records the outcome of a zone that was proposed at start, and calls Done.
+func (z *Zone) finish(start time.Time, err error) error {
 	if z.Took = time.Since(start); z.Result.Status == 0 {
 		z.Err = err
 	}
@@ -55,21 +55,21 @@ func (z *Zone) end(start time.Time, err error) error {
 	return z.Done(z)
 }
 
-// Loader takes whole zones to the cluster: a small one as one change, or with hundreds of others in
-// one, a large one in as many as it takes, of which nothing is visible before the last. What the
-// cluster refuses ends a load: no more of it is sent than was on its way. One goroutine uses it.
+// Loader sends whole zones to the cluster. A small zone takes one change, or shares one with
+// hundreds of others. A large zone takes many, and is invisible until the last. A refusal stops the
+// load of a zone after the changes in flight. A Loader is not safe for concurrent use.
 type Loader struct {
 	Sender
-	Sent func(records int) // how many are, after each part of zones that take several; may be nil
+	Sent func(records int) // called with the number of records sent after each part of large zones; may be nil
 
-	old bool // the cluster is below feature level 4: it takes neither many zones in a change nor many RRsets in an op
+	legacy bool // the cluster is below feature level 4 and supports neither OpZoneImport nor OpLoadSets
 
-	queue  []*Zone // not proposed yet
-	octets int     // in queue, about
-	queued map[record.Name]bool
+	queue     []*Zone // not proposed yet
+	queueSize int     // approximate size of queue
+	queued    map[record.Name]bool
 }
 
-// Add has a zone loaded whose records fit one change, with those that come next.
+// Add queues a zone whose records fit in one change.
 func (l *Loader) Add(ctx context.Context, z *Zone) error {
 	if err := l.Settle(ctx, z.Apex); err != nil {
 		return err
@@ -79,18 +79,18 @@ func (l *Loader) Add(ctx context.Context, z *Zone) error {
 	}
 	l.queued[z.Apex.Lower()] = true
 	l.queue = append(l.queue, z)
-	l.octets += z.size
-	most := queueZones
-	if l.old {
-		most = queueSingly
+	l.queueSize += z.size
+	limit := queueZones
+	if l.legacy {
+		limit = queueZonesLegacy
 	}
-	if len(l.queue) >= most || l.octets >= queueOctets {
+	if len(l.queue) >= limit || l.queueSize >= queueBytes {
 		return l.Flush(ctx)
 	}
 	return nil
 }
 
-// Settle has a zone of that apex decided, if Add took one in: what comes next builds on it.
+// Settle flushes the queue if it contains the zone apex, so that later changes can depend on it.
 func (l *Loader) Settle(ctx context.Context, apex record.Name) error {
 	if !l.queued[apex.Lower()] {
 		return nil
@@ -98,39 +98,40 @@ func (l *Loader) Settle(ctx context.Context, apex record.Name) error {
 	return l.Flush(ctx)
 }
 
-// Flush has the zones loaded that Add took in. Its error is that of a cluster that takes no
-// changes, or of a Done.
+// Flush loads the queued zones. It returns an error if the cluster does not accept changes or a
+// Done function fails.
 func (l *Loader) Flush(ctx context.Context) error {
 	if len(l.queue) == 0 {
 		return nil
 	}
 	start := time.Now()
 	zones := l.queue
-	l.queue, l.octets = nil, 0
+	l.queue, l.queueSize = nil, 0
 	clear(l.queued)
-	err := l.together(ctx, zones)
+	err := l.importZones(ctx, zones)
 	if err == nil {
-		err = l.oneByOne(ctx, zones)
+		err = l.loadSeparately(ctx, zones)
 	}
 	for _, z := range zones {
-		if bad := z.end(start, err); bad != nil {
-			return bad
+		if doneErr := z.finish(start, err); doneErr != nil {
+			return doneErr
 		}
 	}
 	return err
 }
 
-// together proposes the zones that are new as few changes, and notes which are made. Why another
-// one is not is told as ever, when it is proposed by itself.
-func (l *Loader) together(ctx context.Context, zones []*Zone) error {
-	if l.old || len(zones) < fewestTogether {
+// importZones proposes the new zones in as few changes as possible, and sets the results of those
+// that were created. The others are proposed separately later, which yields the usual reason for a
+// refusal.
+func (l *Loader) importZones(ctx context.Context, zones []*Zone) error {
+	if l.legacy || len(zones) < minImportZones {
 		return nil
 	}
 	var changes []record.Change
-	var of [][]*Zone // in each
+	var zonesOf [][]*Zone // the zones of each change
 	by, size := commonAuthor(zones), importSize
 	for _, z := range zones {
-		op, ok := z.imported(len(by))
+		op, ok := z.importOp(len(by))
 		if !ok {
 			continue
 		}
@@ -139,47 +140,47 @@ func (l *Loader) together(ctx context.Context, zones []*Zone) error {
 			n += 2 + len(d)
 		}
 		if size += n + opOverhead + len(op.Owner); size > importSize {
-			changes, of = append(changes, record.Change{ID: newID(), By: by, Each: true}), append(of, nil)
+			changes, zonesOf = append(changes, record.Change{ID: newID(), By: by, Each: true}), append(zonesOf, nil)
 			size = n
 		}
 		last := len(changes) - 1
-		changes[last].Ops, of[last] = append(changes[last].Ops, op), append(of[last], z)
+		changes[last].Ops, zonesOf[last] = append(changes[last].Ops, op), append(zonesOf[last], z)
 	}
 	if len(changes) == 0 {
 		return nil
 	}
 	results, err := l.Propose(ctx, changes)
 	for i := range results {
-		for j, z := range of[i] {
-			if res := results[i].Of(j, &changes[i].Ops[j]); res.Status == record.OK {
+		for j, z := range zonesOf[i] {
+			if res := results[i].ForOp(j, &changes[i].Ops[j]); res.Status == record.OK {
 				res.Zones = []record.ZoneSerial{{Zone: z.Apex, Serial: z.serial()}}
 				z.Result = res
 			}
 		}
 	}
-	if err != nil && !mayRepeat(err) {
-		l.old, err = true, nil
+	if err != nil && !isRetryable(err) {
+		l.legacy, err = true, nil
 	}
 	return err
 }
 
-// imported is the op that makes a zone, without the first octets of its author. False: it takes
-// more than that.
-func (z *Zone) imported(by int) (op record.Op, ok bool) {
+// importOp returns the op that creates z, omitting the first prefixLen bytes of the author. ok is
+// false if z needs a separate load.
+func (z *Zone) importOp(prefixLen int) (op record.Op, ok bool) {
 	if len(z.More) > 0 || z.ID != (record.RequestID{}) || z.Flags&^(record.OpIfAbsent|record.OpLenient) != 0 {
 		return op, false
 	}
 	for _, pre := range z.Pre {
-		if pre.Kind != record.PreZoneAbsent || !pre.Owner.Equal(z.Apex) { // which goes without saying
+		if pre.Kind != record.PreZoneAbsent || !pre.Owner.Equal(z.Apex) { // OpZoneImport implies this precondition
 			return op, false
 		}
 	}
-	op, ok = record.ImportZone(z.Apex, z.By[by:], z.ops)
+	op, ok = record.ImportZone(z.Apex, z.By[prefixLen:], z.ops)
 	op.Flags = z.Flags & record.OpIfAbsent
 	return op, ok
 }
 
-// commonAuthor is what the authors of all zones begin with.
+// commonAuthor returns the common prefix of the authors of all zones.
 func commonAuthor(zones []*Zone) string {
 	common := zones[0].By
 	for _, z := range zones[1:] {
@@ -192,7 +193,7 @@ func commonAuthor(zones []*Zone) string {
 	return common
 }
 
-// serial is that of the SOA.
+// serial returns the SOA serial.
 func (z *Zone) serial() uint32 {
 	for i := range z.ops {
 		if z.ops[i].Type == record.TypeSOA {
@@ -203,14 +204,14 @@ func (z *Zone) serial() uint32 {
 	return 0
 }
 
-// oneByOne proposes a change for each zone that is not decided yet. One that needs more signatures
-// than a change gets comes in parts.
-func (l *Loader) oneByOne(ctx context.Context, zones []*Zone) error {
+// loadSeparately proposes one change for each zone without a result. A zone that needs too many
+// signatures is loaded in parts.
+func (l *Loader) loadSeparately(ctx context.Context, zones []*Zone) error {
 	var changes []record.Change
-	var of []*Zone
+	var pending []*Zone
 	for _, z := range zones {
 		if z.Result.Status == 0 {
-			changes, of = append(changes, z.change()), append(of, z)
+			changes, pending = append(changes, z.change()), append(pending, z)
 		}
 	}
 	if len(changes) == 0 {
@@ -218,13 +219,13 @@ func (l *Loader) oneByOne(ctx context.Context, zones []*Zone) error {
 	}
 	results, err := l.Propose(ctx, changes)
 	for i, res := range results {
-		of[i].Result = res
+		pending[i].Result = res
 	}
 	for i := range results {
 		if err == nil && results[i].Cause == record.CauseSignatures {
-			z := of[i]
+			z := pending[i]
 			z.Result = record.Result{}
-			err = l.inParts(ctx, of[i:i+1], func(add Adder) error {
+			err = l.loadParts(ctx, pending[i:i+1], func(add Adder) error {
 				return z.Each(func(r Record) error { return add(z, r) })
 			})
 		}
@@ -232,27 +233,27 @@ func (l *Loader) oneByOne(ctx context.Context, zones []*Zone) error {
 	return err
 }
 
-// change is the one that loads a zone by itself.
+// change returns the change that loads the whole zone.
 func (z *Zone) change() record.Change {
-	last := z.commit(newID(), z.records)
-	ops := append(append(make([]record.Op, 0, len(z.ops)+len(last.Ops)+1), z.begin(last.Ops[0].Load)), z.ops...)
+	last := z.commitChange(newID(), z.records)
+	ops := append(append(make([]record.Op, 0, len(z.ops)+len(last.Ops)+1), z.beginOp(last.Ops[0].Load)), z.ops...)
 	for i := range ops[1:] {
-		ops[1+i].Load, ops[1+i].Flags = ops[0].Load, z.kept()
+		ops[1+i].Load, ops[1+i].Flags = ops[0].Load, z.recordFlags()
 	}
 	last.Ops = append(ops, last.Ops...)
 	return last
 }
 
-// begin is the op that opens a load.
-func (z *Zone) begin(load record.LoadID) record.Op {
+// beginOp returns the op that opens a load.
+func (z *Zone) beginOp(load record.LoadID) record.Op {
 	return record.Op{Kind: record.OpLoadBegin, Flags: z.Flags, Owner: z.Apex, Load: load}
 }
 
-// kept are the flags of the records, but for record.OpKeepTTL.
-func (z *Zone) kept() uint8 { return z.Flags&^record.OpIfAbsent | record.OpKeepTTL }
+// recordFlags returns the flags of the ops that add records.
+func (z *Zone) recordFlags() uint8 { return z.Flags&^record.OpIfAbsent | record.OpKeepTTL }
 
-// commit is the change that puts a zone in its place which came by a load.
-func (z *Zone) commit(load record.LoadID, records int) record.Change {
+// commitChange returns the final change of a load.
+func (z *Zone) commitChange(load record.LoadID, records int) record.Change {
 	c := record.Change{ID: z.ID, By: z.By, Pre: z.Pre}
 	if c.ID == (record.RequestID{}) {
 		c.ID = newID()

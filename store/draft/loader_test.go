@@ -13,7 +13,7 @@ import (
 	"github.com/eider-dns/eider/store/storetest"
 )
 
-// hosts is a zone of so many.
+// hosts returns a zone with n hosts.
 func hosts(n int) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, head, 1)
@@ -23,20 +23,20 @@ func hosts(n int) string {
 	return b.String()
 }
 
-// cluster is a proposer that some things happen to.
-type cluster struct {
+// faultyCluster is a proposer that simulates failures.
+type faultyCluster struct {
 	proposer
-	old      bool // below feature level 4
-	lost     bool // every other answer is
-	refuses  bool // all records
+	legacy   bool // below feature level 4
+	lost     bool // every other response is lost
+	refuses  bool // all records are refused
 	calls    int
 	proposed []record.Change
 }
 
-func (c *cluster) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+func (c *faultyCluster) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 	for _, change := range changes {
-		if c.old && slices.ContainsFunc(change.Ops, func(op record.Op) bool { return op.Kind == record.OpLoadSets }) {
-			return nil, errors.New("it knows no such op")
+		if c.legacy && slices.ContainsFunc(change.Ops, func(op record.Op) bool { return op.Kind == record.OpLoadSets }) {
+			return nil, errors.New("unsupported op")
 		}
 	}
 	c.proposed = append(c.proposed, changes...)
@@ -47,26 +47,27 @@ func (c *cluster) Propose(ctx context.Context, changes []record.Change) ([]recor
 		}
 	}
 	if c.calls++; c.lost && c.calls%2 == 1 {
-		return nil, fmt.Errorf("the answer is lost: %w", record.ErrUnknown)
+		return nil, fmt.Errorf("response lost: %w", record.ErrUnknown)
 	}
 	return results, err
 }
 
-// Whatever happens to a load on its way, a zone comes whole or not at all, and is told so.
-func TestLoadOnItsWay(t *testing.T) {
+// Whatever fails during a load, the zone is loaded completely or not at all, and the result says
+// which.
+func TestLoadIsAtomicDespiteFailures(t *testing.T) {
 	for _, tt := range []struct {
-		rule    string
-		hosts   int
-		cluster cluster
-		want    record.Status
-		most    int // changes proposed
+		rule       string
+		hosts      int
+		cluster    faultyCluster
+		want       record.Status
+		maxChanges int // maximum number of proposed changes
 	}{
-		{"a small zone is one change", 100, cluster{}, record.OK, 1},
-		{"many RRsets share an op", 20_000, cluster{}, record.OK, 40},
-		{"a cluster of older nodes gets an op for each", 20_000, cluster{old: true}, record.OK, 60},
-		{"a change whose answer is lost comes again under its id", 20_000, cluster{lost: true}, record.OK, 80},
-		{"so does that of a small zone", 100, cluster{lost: true}, record.OK, 2},
-		{"no more is sent of what is refused than was on its way", 50_000, cluster{refuses: true}, record.Refused, 1 + 2*16 + 1},
+		{"a small zone is one change", 100, faultyCluster{}, record.OK, 1},
+		{"many RRsets share an op", 20_000, faultyCluster{}, record.OK, 40},
+		{"a cluster of older nodes gets an op for each", 20_000, faultyCluster{legacy: true}, record.OK, 60},
+		{"a change whose response is lost is retried with its ID", 20_000, faultyCluster{lost: true}, record.OK, 80},
+		{"the change of a small zone is retried too", 100, faultyCluster{lost: true}, record.OK, 2},
+		{"a refusal stops the load after the changes in flight", 50_000, faultyCluster{refuses: true}, record.Refused, 1 + 2*16 + 1},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			t.Parallel()
@@ -78,14 +79,14 @@ func TestLoadOnItsWay(t *testing.T) {
 			if err != nil || res.Status != tt.want {
 				t.Fatalf("%+v, %v", res, err)
 			}
-			if len(c.proposed) > tt.most {
-				t.Errorf("%d changes, not %d", len(c.proposed), tt.most)
+			if len(c.proposed) > tt.maxChanges {
+				t.Errorf("%d changes, want at most %d", len(c.proposed), tt.maxChanges)
 			}
 			v := s.View()
 			defer v.Close()
 			z, ok := v.FindZone(apex)
 			if ok != (tt.want == record.OK) || ok && dump(v.RRsets(z.ID, "")) != dump(next.RRsets()) {
-				t.Errorf("the zone is there: %t, with another content than was loaded", ok)
+				t.Errorf("zone exists: %t; its existence or content is wrong", ok)
 			}
 			for open := range v.OpenLoads() {
 				t.Errorf("left open: %+v", open)
@@ -94,8 +95,8 @@ func TestLoadOnItsWay(t *testing.T) {
 	}
 }
 
-// What comes again under the id of a load is answered as it was then, and does nothing.
-func TestSameIDIsDoneOnce(t *testing.T) {
+// A load that is repeated with the same ID returns the first result and has no effect.
+func TestLoadWithSameIDIsAppliedOnce(t *testing.T) {
 	s := storetest.Open(t)
 	for _, n := range []int{10, 5000} {
 		load := draft.Load{ID: record.RequestID{byte(n), 1}}

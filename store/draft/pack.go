@@ -3,25 +3,25 @@ package draft
 import "github.com/eider-dns/eider/store/record"
 
 const (
-	// loadChunk is the size in octets a change of a load is filled up to: two of them fill a log
-	// entry (record.MaxEntry).
+	// loadChunk is the size in bytes up to which a change of a load is filled. Two fill a log entry
+	// (record.MaxEntry).
 	loadChunk = 30 << 10
-	// opOverhead is about what an op of a load adds to its names and data in a change: kind, flags,
-	// lengths, type, TTL, load id and count.
+	// opOverhead is the approximate size of a load op without its names and rdata: kind, flags,
+	// lengths, type, TTL, load ID and count.
 	opOverhead = 30
 )
 
-// Pack collects records as ops of a load. Those of one RRset that follow one another share an op.
+// Pack collects records as ops of a load. Consecutive records of one RRset share an op.
 type Pack struct {
 	ops     []record.Op
-	size    int // octets, about
+	size    int // approximate size in bytes
 	records int
 
 	flags uint8
 	load  record.LoadID
 }
 
-// Record is one record on its way to the cluster.
+// Record is a resource record to load.
 type Record struct {
 	Owner record.Name
 	Type  record.Type
@@ -29,7 +29,7 @@ type Record struct {
 	Data  []byte
 }
 
-// Add takes a record in; it keeps r.Data.
+// Add adds a record and retains r.Data.
 func (p *Pack) Add(r Record) {
 	p.records++
 	if n := len(p.ops); n > 0 {
@@ -47,13 +47,13 @@ func (p *Pack) Add(r Record) {
 	p.size += len(r.Owner) + len(r.Data) + opOverhead
 }
 
-// Fits tells whether all records fit one change.
+// Fits reports whether all records fit in one change.
 func (p *Pack) Fits() bool { return p.size <= loadChunk }
 
-// Records is how many were added.
+// Records returns the number of records added.
 func (p *Pack) Records() int { return p.records }
 
-// Each gives the records in the order they came.
+// Each calls fn with the records in the order they were added.
 func (p *Pack) Each(fn func(Record) error) error {
 	for i := range p.ops {
 		op := &p.ops[i]
@@ -66,15 +66,15 @@ func (p *Pack) Each(fn func(Record) error) error {
 	return nil
 }
 
-// full tells whether a change should end before a record of that owner: not between the RRsets of a
-// name, unless they are large.
-func (p *Pack) full(next record.Name) bool {
+// isFull reports whether the change should end before a record of the owner next. The RRsets of a
+// name stay together unless they are large.
+func (p *Pack) isFull(next record.Name) bool {
 	return p.size >= loadChunk && (p.size >= 2*loadChunk || p.ops[len(p.ops)-1].Owner != next)
 }
 
-// take is the change of what was collected since the last one; with apex as few ops as can be,
-// which a cluster knows from feature level 4 on.
-func (p *Pack) take(apex record.Name) record.Change {
+// flush returns a change with the collected ops and empties p. If apex is not empty, it merges them
+// into OpLoadSets, which requires feature level 4.
+func (p *Pack) flush(apex record.Name) record.Change {
 	c := record.Change{ID: newID(), Ops: p.ops}
 	if apex != "" {
 		c.Ops = record.LoadSets(apex, p.ops)
@@ -82,6 +82,6 @@ func (p *Pack) take(apex record.Name) record.Change {
 		p.ops, p.size = p.ops[:0], 0
 		return c
 	}
-	p.ops, p.size = make([]record.Op, 0, len(p.ops)+len(p.ops)/8), 0 // the next change is much like this one
+	p.ops, p.size = make([]record.Op, 0, len(p.ops)+len(p.ops)/8), 0 // the next change will be similar
 	return c
 }

@@ -12,47 +12,45 @@ import (
 )
 
 const (
-	// DefaultTimeout is how long one proposal of a load may take, through an election too.
+	// DefaultTimeout is the timeout of one proposal. It allows for an election.
 	DefaultTimeout = 30 * time.Second
-	// retryPause is the wait before a proposal is repeated, if nobody tells when there is a leader
-	// again.
+	// retryPause is the minimum delay before a proposal is retried.
 	retryPause = 100 * time.Millisecond
-	// signingPause is how long to wait before the last change of a load that is being signed is made
-	// again.
+	// signingPause is the delay before retrying the commit of a load that is being signed.
 	signingPause = time.Second
 )
 
-// Proposer takes changes to the cluster; *cluster.Node is one. It decides them in their order. On
-// an error the results are those of the first changes; the error wraps record.ErrNotDone or
-// record.ErrUnknown if the others may be proposed again.
+// Proposer applies changes to the cluster in order; *cluster.Node implements it. On error, the
+// results are those of the first changes. The error wraps record.ErrNotDone or record.ErrUnknown if
+// the others may be proposed again.
 type Proposer interface {
 	Propose(ctx context.Context, changes []record.Change) ([]record.Result, error)
 }
 
-// Sender proposes changes until each is decided.
+// Sender retries changes until each has a result.
 type Sender struct {
 	Proposer Proposer
 
-	// Timeout is that of one proposal, DefaultTimeout if 0. Patience is how long one is repeated
-	// while there is no leader; 0 means as long as ctx lasts.
+	// Timeout limits one attempt; 0 means DefaultTimeout. Patience limits the retries while there
+	// is no leader; 0 means until ctx is done.
 	Timeout, Patience time.Duration
 
-	Ready   func(ctx context.Context) error // waits until the cluster takes changes; may be nil
-	Signing func(how string)                // called now and then while the cluster signs what was sent: how far that is, in words; may be nil
+	Ready   func(ctx context.Context) error // waits until the cluster accepts changes; may be nil
+	Signing func(progress string)           // called periodically with a progress message while the cluster signs a load; may be nil
 }
 
-// Propose proposes changes again while there is no leader, under the same ids, so that none is done
-// twice. Loads that the cluster signs before they can end take as long as that takes: Patience is
-// for a cluster that takes no changes. It fails with the results it has when Patience or ctx ends
-// or the cluster will not take a change.
+// Propose proposes changes, and retries while there is no leader. Retries use the same IDs, so no
+// change is applied twice. Time spent waiting for a load to be signed does not count towards
+// Patience. If Patience expires, ctx is done or the error is permanent, Propose returns the results
+// so far and an error.
 func (s *Sender) Propose(ctx context.Context, changes []record.Change) (results []record.Result, err error) {
 	for {
-		part, err := s.decide(ctx, changes[len(results):])
+		part, err := s.proposeAll(ctx, changes[len(results):])
 		at := slices.IndexFunc(part, BeingSigned)
 		if at < 0 {
 			return append(results, part...), err
 		}
-		results = append(results, part[:at]...) // those behind it are answered again as they were
+		results = append(results, part[:at]...) // later changes return their stored results on retry
 		if s.Signing != nil {
 			s.Signing(part[at].Reason)
 		}
@@ -62,8 +60,8 @@ func (s *Sender) Propose(ctx context.Context, changes []record.Change) (results 
 	}
 }
 
-// decide proposes changes until each has a result.
-func (s *Sender) decide(ctx context.Context, changes []record.Change) (results []record.Result, err error) {
+// proposeAll proposes changes until each has a result.
+func (s *Sender) proposeAll(ctx context.Context, changes []record.Change) (results []record.Result, err error) {
 	if s.Patience > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, s.Patience)
@@ -82,8 +80,8 @@ func (s *Sender) decide(ctx context.Context, changes []record.Change) (results [
 		case len(results) == len(changes):
 			return results, nil
 		case err == nil:
-			return results, fmt.Errorf("%w: the cluster gave %d results for %d changes", record.ErrUnknown, len(results), len(changes))
-		case !mayRepeat(err) || ctx.Err() != nil:
+			return results, fmt.Errorf("%w: the cluster returned %d results for %d changes", record.ErrUnknown, len(results), len(changes))
+		case !isRetryable(err) || ctx.Err() != nil:
 			return results, err
 		}
 		if s.waitReady(ctx) != nil {
@@ -92,8 +90,8 @@ func (s *Sender) decide(ctx context.Context, changes []record.Change) (results [
 	}
 }
 
-// one proposes one change.
-func (s *Sender) one(ctx context.Context, c record.Change) (res record.Result, err error) {
+// proposeOne proposes a single change.
+func (s *Sender) proposeOne(ctx context.Context, c record.Change) (res record.Result, err error) {
 	results, err := s.Propose(ctx, []record.Change{c})
 	if len(results) == 1 {
 		return results[0], nil
@@ -101,14 +99,14 @@ func (s *Sender) one(ctx context.Context, c record.Change) (res record.Result, e
 	return res, err
 }
 
-// mayRepeat tells whether changes that an error left without a result may be proposed again. An
-// error that says nothing of itself after a deadline may have come after the append.
-func mayRepeat(err error) bool {
+// isRetryable reports whether changes without a result may be proposed again after err. After a
+// context error they may already be in the log, as with record.ErrUnknown.
+func isRetryable(err error) bool {
 	return errors.Is(err, record.ErrNotDone) || errors.Is(err, record.ErrUnknown) ||
 		errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
 }
 
-// waitReady waits until it makes sense to propose again.
+// waitReady waits until a retry may succeed.
 func (s *Sender) waitReady(ctx context.Context) error {
 	if err := sleep(ctx, retryPause); err != nil || s.Ready == nil {
 		return err
@@ -116,13 +114,13 @@ func (s *Sender) waitReady(ctx context.Context) error {
 	return s.Ready(ctx)
 }
 
-// BeingSigned tells of the last change of a load that it is not done yet, since the cluster signs
-// what came: it has to be made again, after AwaitSigning.
+// BeingSigned reports whether the commit of a load was refused because the cluster is still signing
+// it. Retry it after AwaitSigning.
 func BeingSigned(res record.Result) bool {
 	return res.Status == record.Refused && res.Cause == record.CauseSigning
 }
 
-// AwaitSigning waits for a while; the error is that of ctx.
+// AwaitSigning waits briefly. It returns an error if ctx is done.
 func AwaitSigning(ctx context.Context) error { return sleep(ctx, signingPause) }
 
 func sleep(ctx context.Context, d time.Duration) error {

@@ -23,9 +23,9 @@ func OnSource(view View, apex record.Name, next Source, flags uint8) (*Draft, er
 		d.Pre = []record.Precondition{{Kind: record.PreZoneAbsent, Owner: d.apex}}
 		return d, nil
 	}
-	made := MadeOf(view, zone.Apex)
+	generated := GeneratedIn(view, zone.Apex)
 	var failed error
-	d.Diff = compare(d.apex, made.Without(d.apex, view.RRsets(zone.ID, zone.Apex)), made.Without(d.apex, next.rrsets(d.apex, &failed)), flags, false, record.MaxOps)
+	d.Diff = compare(d.apex, generated.Without(d.apex, view.RRsets(zone.ID, zone.Apex)), generated.Without(d.apex, next.rrsets(d.apex, &failed)), flags, false, record.MaxOps)
 	d.Pre = []record.Precondition{{Kind: record.PreSerialIs, Owner: d.apex, Serial: zone.Serial}}
 	return d, failed
 }
@@ -44,7 +44,7 @@ func (s Source) rrsets(apex record.Name, failed *error) iter.Seq[record.RRset] {
 					return errStopped
 				}
 			}
-			c.entries, c.octets, c.soa, c.sorted = c.entries[:0], 0, nil, false
+			c.entries, c.size, c.soa, c.sorted = c.entries[:0], 0, nil, false
 			return nil
 		}
 		err := s(func(r Record) error {

@@ -11,16 +11,16 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Sign gives the signing changes for an entry, as a signer would that has no keys: each RRset gets a
-// signature that is a hash of what it holds, and each name with data an NSEC that leads to itself.
+// Sign returns fake signing changes for an entry. Each RRset gets a hash of its data as its
+// signature, and each name with data gets an NSEC record that points to itself.
 func Sign(p *store.PreviewedEntry) (changes []record.Change) {
 	for i := range p.Zones {
 		z := &p.Zones[i]
-		s := signing{z: z}
+		s := fakeSigner{z: z}
 		if z.Whole || z.Setting == nil || z.Was == nil {
-			s.all()
+			s.signAll()
 		} else {
-			s.touched()
+			s.signTouched()
 		}
 		changes = append(changes, record.Change{
 			By: record.SignedBy, Ops: s.ops,
@@ -30,24 +30,24 @@ func Sign(p *store.PreviewedEntry) (changes []record.Change) {
 	return changes
 }
 
-type signing struct {
+type fakeSigner struct {
 	z   *store.PreviewedZone
 	ops []record.Op
 }
 
-// all signs what has no signature, and what was touched: those that are there are good, or the entry
-// would say so. Of a zone that was not signed nobody knows that.
-func (s *signing) all() {
+// signAll signs unsigned and modified RRsets; other signatures are still valid. If the zone was not
+// signed before, it signs all RRsets.
+func (s *fakeSigner) signAll() {
 	known := s.z.Was != nil && s.z.Setting != nil
 	touched := make(map[string]bool, len(s.z.Touched))
 	for _, t := range s.z.Touched {
 		touched[string(record.AppendTypeKey(bytes.Clone(t.Key), t.Type))] = true
 	}
 	for key := s.z.After(dnssec.OfNSEC, nil, nil); key != nil; key = s.z.After(dnssec.OfNSEC, key, nil) {
-		s.denial(key)
+		s.updateNSEC(key)
 	}
-	for key := s.first(); key != nil; key = s.z.After(dnssec.OfData, key, nil) {
-		s.denial(key)
+	for key := s.firstOwner(); key != nil; key = s.z.After(dnssec.OfData, key, nil) {
+		s.updateNSEC(key)
 		for _, set := range s.z.Node(key, nil) {
 			if !known || set.Set.SigCount() == 0 || touched[string(record.AppendTypeKey(bytes.Clone(key), set.Type))] {
 				s.sign(key, set.Type, set.Set)
@@ -56,14 +56,14 @@ func (s *signing) all() {
 	}
 }
 
-// first is the first owner, which for the zone of the root is the empty key.
-func (s *signing) first() []byte { return s.z.Apex.Key() }
+// firstOwner returns the key of the apex, which is empty for the root zone.
+func (s *fakeSigner) firstOwner() []byte { return s.z.Apex.Key() }
 
-func (s *signing) touched() {
+func (s *fakeSigner) signTouched() {
 	var last []byte
 	for _, t := range s.z.Touched {
 		if last == nil || !bytes.Equal(last, t.Key) {
-			s.denial(t.Key)
+			s.updateNSEC(t.Key)
 		}
 		last = t.Key
 		if t.Type.Local() {
@@ -75,8 +75,8 @@ func (s *signing) touched() {
 	}
 }
 
-// denial has a name own an NSEC if it owns data.
-func (s *signing) denial(key []byte) {
+// updateNSEC adds or removes the NSEC record of a name, depending on whether it has data.
+func (s *fakeSigner) updateNSEC(key []byte) {
 	owner, _ := record.NameFromKey(key)
 	has, want := s.z.Get(key, record.TypeNSEC) != nil, len(s.z.Node(key, nil)) > 0 && s.z.Setting != nil
 	op := record.Op{Kind: record.OpReplaceRRset, Flags: record.OpSigner, Zone: s.z.Apex, Owner: owner, Type: record.TypeNSEC, TTL: 60}
@@ -91,7 +91,7 @@ func (s *signing) denial(key []byte) {
 	}
 }
 
-func (s *signing) sign(key []byte, t record.Type, set record.Set) {
+func (s *fakeSigner) sign(key []byte, t record.Type, set record.Set) {
 	owner, _ := record.NameFromKey(key)
 	op := record.Op{Kind: record.OpSign, Zone: s.z.Apex, Owner: owner, Type: t}
 	if s.z.Setting != nil {
@@ -100,10 +100,10 @@ func (s *signing) sign(key []byte, t record.Type, set record.Set) {
 	s.ops = append(s.ops, op)
 }
 
-// SignLoad gives the ops that sign an open load as Sign signs a zone.
+// SignLoad is like Sign, but returns the ops for an open load.
 func SignLoad(v *store.View, open store.OpenLoad) []record.Op {
-	s := signing{z: &store.PreviewedZone{Apex: open.Apex, Setting: []byte("on"), Content: v.Content(open.ID)}}
-	s.all()
+	s := fakeSigner{z: &store.PreviewedZone{Apex: open.Apex, Setting: []byte("on"), Content: v.Content(open.ID)}}
+	s.signAll()
 	for i := range s.ops {
 		op := &s.ops[i]
 		if op.Kind == record.OpSign {
@@ -114,7 +114,7 @@ func SignLoad(v *store.View, open store.OpenLoad) []record.Op {
 	return s.ops
 }
 
-// signature is an RRSIG over a set that says no more than that.
+// signature returns a fake RRSIG with only the covered type and a hash of the set.
 func signature(t record.Type, set record.Set) []byte {
 	h := sha256.New()
 	h.Write(binary.BigEndian.AppendUint32(nil, set.TTL()))
@@ -124,8 +124,8 @@ func signature(t record.Type, set record.Set) []byte {
 	return h.Sum(append(binary.BigEndian.AppendUint16(nil, uint16(t)), make([]byte, 17)...))
 }
 
-// CheckSigned says what of a zone is not as Sign leaves one that is signed, or, without the
-// setting, one that is not.
+// CheckSigned returns an error unless a signed zone is signed as by Sign, or an unsigned zone has
+// no signatures.
 func CheckSigned(v *store.View, z record.Zone) error {
 	signed := v.ZoneSetting(z.Apex, record.ZoneDNSSEC) != nil
 	c := v.Content(z.ID)
@@ -133,7 +133,7 @@ func CheckSigned(v *store.View, z record.Zone) error {
 		key := set.Owner.Key()
 		if set.Type.Local() {
 			if len(set.Sigs) > 0 {
-				return fmt.Errorf("%v %v is signed, and is no data", set.Owner, set.Type)
+				return fmt.Errorf("%v %v is signed, but is never served", set.Owner, set.Type)
 			}
 			continue
 		}
@@ -142,10 +142,10 @@ func CheckSigned(v *store.View, z record.Zone) error {
 		encoded := data.Append(nil)
 		switch {
 		case !signed && (len(set.Sigs) > 0 || set.Type == record.TypeNSEC):
-			return fmt.Errorf("%v %v is signed, and the zone is not", set.Owner, set.Type)
+			return fmt.Errorf("%v %v is signed, but the zone is not", set.Owner, set.Type)
 		case !signed:
 		case len(set.Sigs) != 1 || !bytes.Equal(set.Sigs[0], signature(set.Type, encoded)):
-			return fmt.Errorf("%v %v has no good signature at serial %d", set.Owner, set.Type, z.Serial)
+			return fmt.Errorf("%v %v has no valid signature at serial %d", set.Owner, set.Type, z.Serial)
 		case set.Type == record.TypeNSEC && len(c.Node(key, nil)) == 0:
 			return fmt.Errorf("%v has an NSEC and no data at serial %d", set.Owner, z.Serial)
 		case c.Get(key, record.TypeNSEC) == nil:

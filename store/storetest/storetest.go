@@ -1,7 +1,5 @@
-// Package storetest opens stores and views for tests, from records written in
-// presentation format, and verifies them when the test ends.
-//
-// It must never be imported by anything but tests.
+// Package storetest opens stores and views for tests, from records in presentation format, and
+// verifies them when the test ends. Only tests may import it.
 package storetest
 
 import (
@@ -23,8 +21,8 @@ type Store struct {
 	index uint64
 }
 
-// Open makes an empty store in a folder of the test and loads it. At the end of the test
-// it is folded, closed and its file verified.
+// Open creates and loads an empty store in a temporary directory. When the test ends, it folds and
+// closes the store and verifies its file.
 func Open(tb testing.TB) *Store {
 	tb.Helper()
 	path := filepath.Join(tb.TempDir(), "store.db")
@@ -43,7 +41,7 @@ func Open(tb testing.TB) *Store {
 	return s
 }
 
-// Reopen opens the store at path and loads it. Closing it is the caller's.
+// Reopen opens and loads the store at path. The caller must close it.
 func Reopen(tb testing.TB, path string) *store.Store {
 	tb.Helper()
 	s, err := store.Open(path, store.Options{NoSync: true, Panicked: func(reason string, stack []byte) {
@@ -58,8 +56,8 @@ func Reopen(tb testing.TB, path string) *store.Store {
 	return s
 }
 
-// Rot flips a bit of text wherever it stands in the file at path, in pages of before, too. It must
-// stand there.
+// Rot flips a bit in every occurrence of text in the file at path, including freed pages. It fails
+// the test if there is none.
 func Rot(tb testing.TB, path string, text []byte) {
 	tb.Helper()
 	b, err := os.ReadFile(path)
@@ -88,7 +86,7 @@ func Rot(tb testing.TB, path string, text []byte) {
 	}
 }
 
-// Apply applies changes as the next log entry. Zones that are signed get the signatures of Sign.
+// Apply applies changes as the next log entry. Signed zones are signed by Sign.
 func (s *Store) Apply(changes ...record.Change) []record.Result {
 	s.tb.Helper()
 	s.index = max(s.index, s.Current().Index) + 1
@@ -127,9 +125,8 @@ func (s *Store) Must(ops ...record.Op) record.Result {
 // maxLoadBytes keeps the changes of a load under record.MaxChange.
 const maxLoadBytes = record.MaxChange / 2
 
-// LoadZones loads RRsets as zones, one for each SOA among them; every RRset goes into
-// the deepest zone that holds its owner. What the rules of data refuse is kept,
-// as a lenient import does.
+// LoadZones loads one zone for each SOA in sets. Each RRset goes into the closest zone that
+// encloses its owner. Loads are lenient (record.OpLenient).
 func (s *Store) LoadZones(sets []record.RRset) {
 	s.tb.Helper()
 	var apexes []record.Name
@@ -144,7 +141,7 @@ func (s *Store) LoadZones(sets []record.RRset) {
 		var ops []record.Op
 		size := 0
 		for _, set := range sets {
-			if !owns(apex, apexes, set) {
+			if !belongsTo(apex, apexes, set) {
 				continue
 			}
 			for _, part := range [2]record.Op{
@@ -168,8 +165,8 @@ func (s *Store) LoadZones(sets []record.RRset) {
 	}
 }
 
-// owns tells whether apex is the zone that a set belongs to; a DS belongs to the parent.
-func owns(apex record.Name, apexes []record.Name, set record.RRset) bool {
+// belongsTo reports whether a set belongs to the zone apex. A DS RRset belongs to the parent zone.
+func belongsTo(apex record.Name, apexes []record.Name, set record.RRset) bool {
 	best := record.Name("")
 	for _, a := range apexes {
 		if set.Owner.In(a) && len(a) > len(best) && !(set.Type == record.TypeDS && set.Owner.Equal(a)) {

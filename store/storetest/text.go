@@ -9,7 +9,7 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// View gives a view of zones written as zone files, one string for each, until the test ends.
+// View returns a view of zones, given as one zone file each. It is closed when the test ends.
 func View(tb testing.TB, zones ...string) *store.View {
 	tb.Helper()
 	s := Open(tb)
@@ -19,7 +19,7 @@ func View(tb testing.TB, zones ...string) *store.View {
 	return v
 }
 
-// LoadText loads zones written as zone files (RFC 1035 section 5), one string for each.
+// LoadText loads zones, given as one zone file each (RFC 1035 section 5).
 func (s *Store) LoadText(zones ...string) {
 	s.tb.Helper()
 	var sets []record.RRset
@@ -29,7 +29,7 @@ func (s *Store) LoadText(zones ...string) {
 	s.LoadZones(sets)
 }
 
-// RRsets reads the RRsets of a zone file.
+// RRsets parses a zone file.
 func RRsets(tb testing.TB, text string) []record.RRset {
 	tb.Helper()
 	type key struct {
@@ -63,7 +63,7 @@ func RRsets(tb testing.TB, text string) []record.RRset {
 	return sets
 }
 
-// Op makes an op of a record written on one line, `owner [ttl] type rdata`.
+// Op returns an op for a record in the form `owner [ttl] type rdata`.
 func Op(tb testing.TB, kind record.OpKind, line string) record.Op {
 	tb.Helper()
 	rr, err := zonefile.ParseRR(line, zonefile.LineOptions{})
@@ -73,7 +73,7 @@ func Op(tb testing.TB, kind record.OpKind, line string) record.Op {
 	return record.Op{Kind: kind, Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}}
 }
 
-// Add makes an ADD of each line.
+// Add returns an OpAdd for each line.
 func Add(tb testing.TB, lines ...string) (ops []record.Op) {
 	tb.Helper()
 	for _, line := range lines {
@@ -82,7 +82,7 @@ func Add(tb testing.TB, lines ...string) (ops []record.Op) {
 	return ops
 }
 
-// Remove makes a REMOVE of each line.
+// Remove returns an OpRemove for each line.
 func Remove(tb testing.TB, lines ...string) (ops []record.Op) {
 	tb.Helper()
 	for _, line := range lines {
@@ -91,7 +91,7 @@ func Remove(tb testing.TB, lines ...string) (ops []record.Op) {
 	return ops
 }
 
-// Dump writes the zone with that apex, one record a line, in the order of RRsets.
+// Dump returns the zone apex as text, with one record per line in the order of View.RRsets.
 func Dump(v *store.View, apex string) string {
 	z, ok := v.FindZone(record.MustName(apex))
 	if !ok {
@@ -104,5 +104,5 @@ func Dump(v *store.View, apex string) string {
 	return Spaces(string(b))
 }
 
-// Spaces turns tabs into spaces, so that tests can be written without tabs.
+// Spaces replaces tabs with spaces, for easier comparisons.
 func Spaces(text string) string { return strings.ReplaceAll(text, "\t", " ") }

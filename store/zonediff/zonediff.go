@@ -1,6 +1,4 @@
-// Package zonediff is the old name of store/draft. Programs that were written for it go on to work.
-//
-// Deprecated: use store/draft.
+// Package zonediff is the former name of store/draft. It remains for existing programs.
 package zonediff
 
 import (

@@ -1,8 +1,5 @@
-// Package zonemd makes and verifies digests of zones (ZONEMD, RFC 8976, scheme SIMPLE).
-//
-// It owns which records count, in which form and order they are digested, and when a digest
-// verifies. It promises the same octets for the same zone, however its RRsets were grouped.
-// It must never know where records come from: it imports nothing but store/record.
+// Package zonemd computes and verifies zone digests (ZONEMD, RFC 8976, scheme SIMPLE). The digest
+// of a zone does not depend on how its records are grouped into RRsets.
 package zonemd
 
 import (
@@ -21,7 +18,7 @@ import (
 // Algorithm is a hash algorithm of RFC 8976 section 5.3.
 type Algorithm uint8
 
-// The algorithms known here.
+// The supported algorithms.
 const (
 	SHA384 Algorithm = 1
 	SHA512 Algorithm = 2
@@ -30,10 +27,10 @@ const (
 // schemeSimple is the digest over the whole zone (RFC 8976 section 3.3).
 const schemeSimple = 1
 
-// rdataHeader is serial, scheme and algorithm.
+// rdataHeader is the size of the serial, scheme and algorithm.
 const rdataHeader = 4 + 1 + 1
 
-// ParseAlgorithm reads the name of an algorithm.
+// ParseAlgorithm parses the name of an algorithm.
 func ParseAlgorithm(s string) (Algorithm, error) {
 	switch s {
 	case "sha384":
@@ -54,13 +51,13 @@ func (a Algorithm) new() hash.Hash {
 	return nil
 }
 
-// Hasher digests a zone. Add takes its RRsets, those of one owner after the other in
-// canonical order (RFC 4034 section 6.1); within an owner any order and grouping will do.
+// Hasher computes the digest of a zone. Owners must be added in canonical order (RFC 4034 section
+// 6.1); the records of one owner may have any order and grouping.
 type Hasher struct {
 	hash  hash.Hash
 	apex  record.Name // lower case
 	owner record.Name // lower case
-	rrs   []rr        // of owner
+	rrs   []rr        // records of owner
 	count int
 	buf   []byte
 }
@@ -71,7 +68,7 @@ type rr struct {
 	data []byte
 }
 
-// NewHasher makes a Hasher of the zone at apex; nil if the algorithm is not known.
+// NewHasher returns a Hasher for the zone apex, or nil if the algorithm is unsupported.
 func NewHasher(a Algorithm, apex record.Name) *Hasher {
 	h := a.new()
 	if h == nil {
@@ -80,8 +77,8 @@ func NewHasher(a Algorithm, apex record.Name) *Hasher {
 	return &Hasher{hash: h, apex: apex.Lower()}
 }
 
-// Add takes an RRset, or part of one, in whatever letters. Its data must stay as they are until
-// the next owner comes. POOL and ALIAS are no part of what others get, nor of its digest.
+// Add adds an RRset or part of one, in any case. Its data must remain unchanged until the next
+// owner is added. POOL, ALIAS and VIEW records are never transferred, so they are ignored.
 func (h *Hasher) Add(set record.RRset) {
 	if set.Type.Local() {
 		return
@@ -98,7 +95,7 @@ func (h *Hasher) Add(set record.RRset) {
 	}
 }
 
-// add leaves out the digest itself and what signs it (RFC 8976 section 3.3.1).
+// add skips the ZONEMD RRset of the apex and its signatures (RFC 8976 section 3.3.1).
 func (h *Hasher) add(t record.Type, ttl uint32, data []byte) {
 	covered := t
 	if t == record.TypeRRSIG {
@@ -110,7 +107,8 @@ func (h *Hasher) add(t record.Type, ttl uint32, data []byte) {
 	h.rrs = append(h.rrs, rr{t, ttl, record.Canonical(t, data)})
 }
 
-// flush digests the records of one owner: by type, then rdata, each once (RFC 8976 section 3.3.1).
+// flush hashes the distinct records of one owner, sorted by type and rdata (RFC 8976 section
+// 3.3.1).
 func (h *Hasher) flush() {
 	slices.SortFunc(h.rrs, func(a, b rr) int {
 		if a.t != b.t {
@@ -134,35 +132,36 @@ func (h *Hasher) flush() {
 	h.rrs = h.rrs[:0]
 }
 
-// Count is how many records of the owners before the last one were digested.
+// Count returns the number of records hashed so far. Those of the last owner only count after Sum.
 func (h *Hasher) Count() int { return h.count }
 
-// Sum ends the digest.
+// Sum returns the digest.
 func (h *Hasher) Sum() []byte {
 	h.flush()
 	return h.hash.Sum(nil)
 }
 
-// RData is the ZONEMD of a zone with that serial and digest.
+// RData returns the rdata of a ZONEMD record.
 func RData(serial uint32, a Algorithm, digest []byte) []byte {
 	return append(append(binary.BigEndian.AppendUint32(nil, serial), schemeSimple, byte(a)), digest...)
 }
 
-// Outcome says what is known of a zone that is not known to be wrong.
+// Outcome is the result of a verification that found no mismatch.
 type Outcome uint8
 
 // The outcomes of Verify.
 const (
 	Absent   Outcome = iota // the zone has no ZONEMD
-	Unknown                 // it has some, of schemes and algorithms that are not known here
+	Unknown                 // all its ZONEMD records have unsupported schemes or algorithms
 	Verified                // one of them matches
 )
 
-// ErrMismatch is wrapped by the error about a zone that is not what its ZONEMD says.
-var ErrMismatch = errors.New("the zone is not what its ZONEMD says")
+// ErrMismatch is wrapped by errors about a zone that does not match its ZONEMD record.
+var ErrMismatch = errors.New("the zone does not match its ZONEMD record")
 
-// Verify compares a zone with its ZONEMD records (RFC 8976 section 4): one that matches is
-// enough. Signatures are not looked at. sets are as Hasher.Add wants them, the apex first; they are walked over up to three times.
+// Verify checks a zone against its ZONEMD records (RFC 8976 section 4). One match is sufficient. It
+// does not validate signatures. sets must be in the order that Hasher requires, and is iterated up
+// to three times.
 func Verify(apex record.Name, sets iter.Seq[record.RRset]) (Outcome, error) {
 	var soas, digests [][]byte
 	for set := range sets {
@@ -183,9 +182,9 @@ func Verify(apex record.Name, sets iter.Seq[record.RRset]) (Outcome, error) {
 		return Absent, fmt.Errorf("%w: %d SOA records at %s", ErrMismatch, len(soas), apex)
 	}
 	soa, _ := record.ParseSOA(soas[0])
-	out, why := Unknown, error(nil)
+	out, lastErr := Unknown, error(nil)
 	for i, d := range digests {
-		a, err := usable(d, i, digests, soa.Serial)
+		a, err := checkRecord(d, i, digests, soa.Serial)
 		if a == 0 && err == nil {
 			continue
 		}
@@ -197,18 +196,18 @@ func Verify(apex record.Name, sets iter.Seq[record.RRset]) (Outcome, error) {
 			if bytes.Equal(h.Sum(), d[rdataHeader:]) {
 				return Verified, nil
 			}
-			err = fmt.Errorf("%w: its records digest to something else", ErrMismatch)
+			err = fmt.Errorf("%w: the digests differ", ErrMismatch)
 		}
-		why = err
+		lastErr = err
 	}
-	return out, why
+	return out, lastErr
 }
 
-// usable gives the algorithm of a ZONEMD to compare with: 0 if it says nothing to us, an
-// error if it cannot be right (RFC 8976 section 4).
-func usable(d []byte, at int, all [][]byte, serial uint32) (Algorithm, error) {
+// checkRecord returns the algorithm of the ZONEMD record d, or 0 if it is unsupported. It returns
+// an error if the record is invalid (RFC 8976 section 4).
+func checkRecord(d []byte, at int, all [][]byte, serial uint32) (Algorithm, error) {
 	if len(d) <= rdataHeader {
-		return 0, fmt.Errorf("%w: a ZONEMD of %d octets", ErrMismatch, len(d))
+		return 0, fmt.Errorf("%w: the record has only %d bytes", ErrMismatch, len(d))
 	}
 	a := Algorithm(d[5])
 	h := a.new()
@@ -217,14 +216,14 @@ func usable(d []byte, at int, all [][]byte, serial uint32) (Algorithm, error) {
 	}
 	for i, other := range all {
 		if i != at && len(other) > rdataHeader && other[4] == d[4] && other[5] == d[5] && !bytes.Equal(other, d) {
-			return 0, fmt.Errorf("%w: two ZONEMD records of one scheme and algorithm", ErrMismatch)
+			return 0, fmt.Errorf("%w: two ZONEMD records with the same scheme and algorithm", ErrMismatch)
 		}
 	}
 	switch got := binary.BigEndian.Uint32(d); {
 	case got != serial:
-		return 0, fmt.Errorf("%w: it is for serial %d and the zone has %d", ErrMismatch, got, serial)
+		return 0, fmt.Errorf("%w: it is for serial %d but the zone has %d", ErrMismatch, got, serial)
 	case len(d)-rdataHeader != h.Size():
-		return 0, fmt.Errorf("%w: a digest of %d octets, %d are right", ErrMismatch, len(d)-rdataHeader, h.Size())
+		return 0, fmt.Errorf("%w: the digest has %d bytes, expected %d", ErrMismatch, len(d)-rdataHeader, h.Size())
 	}
 	return a, nil
 }

@@ -46,39 +46,39 @@ func TestVerify(t *testing.T) {
 	second := "     86400 IN ZONEMD 2018031900 1 1 " + zero + zero + "\n"
 	unknown := "     86400 IN ZONEMD 2018031900 1 240 " + zero + "\n"
 	for _, tt := range []struct {
-		rule string
-		zone string
-		want zonemd.Outcome
-		bad  string // of the error
+		rule    string
+		zone    string
+		want    zonemd.Outcome
+		wantErr string // substring of the error
 	}{
 		{"appendix A.1", example, zonemd.Verified, ""},
-		{"3.3.1: the case of an owner does not count", edit("ns1  3600", "NS1  3600"), zonemd.Verified, ""},
-		{"3.3.1: a record twice counts once", example + "ns1 3600 IN A 203.0.113.63\n", zonemd.Verified, ""},
-		{"3.3.1: the signature of the ZONEMD is left out", edit("ns1  3600", "@ 86400 IN RRSIG ZONEMD 13 1 86400 20300101000000 20200101000000 1 example. AAAA\nns1 3600"), zonemd.Verified, ""},
-		{"3.3.1: any other signature counts", edit("ns1  3600", "@ 86400 IN RRSIG NS 13 1 86400 20300101000000 20200101000000 1 example. AAAA\nns1 3600"), 0, "something else"},
-		{"3.3.1: a ZONEMD elsewhere counts", example + "x 60 IN ZONEMD 2018031900 1 1 " + zero + zero + "\n", 0, "something else"},
-		{"a TTL", edit("ns1  3600", "ns1 3601"), 0, "something else"},
-		{"a record more", example + "x 60 IN A 192.0.2.1\n", 0, "something else"},
-		{"a record less", edit("ns2  3600  IN AAAA   2001:db8::63\n", ""), 0, "something else"},
+		{"3.3.1: the case of an owner is ignored", edit("ns1  3600", "NS1  3600"), zonemd.Verified, ""},
+		{"3.3.1: duplicate records count once", example + "ns1 3600 IN A 203.0.113.63\n", zonemd.Verified, ""},
+		{"3.3.1: the signature of the ZONEMD is excluded", edit("ns1  3600", "@ 86400 IN RRSIG ZONEMD 13 1 86400 20300101000000 20200101000000 1 example. AAAA\nns1 3600"), zonemd.Verified, ""},
+		{"3.3.1: any other signature counts", edit("ns1  3600", "@ 86400 IN RRSIG NS 13 1 86400 20300101000000 20200101000000 1 example. AAAA\nns1 3600"), 0, "digests differ"},
+		{"3.3.1: a ZONEMD below the apex counts", example + "x 60 IN ZONEMD 2018031900 1 1 " + zero + zero + "\n", 0, "digests differ"},
+		{"a TTL", edit("ns1  3600", "ns1 3601"), 0, "digests differ"},
+		{"an added record", example + "x 60 IN A 192.0.2.1\n", 0, "digests differ"},
+		{"a removed record", edit("ns2  3600  IN AAAA   2001:db8::63\n", ""), 0, "digests differ"},
 		{"4: no ZONEMD", bare, zonemd.Absent, ""},
 		{"4: another serial", edit("ZONEMD 2018031900", "ZONEMD 2018031901"), 0, "for serial 2018031901"},
 		{"4: two of one scheme and algorithm: neither is used", edit("ns1  3600", second+"ns1 3600"), 0, "two ZONEMD"},
-		{"4: an unknown algorithm beside a good one", edit("ns1  3600", unknown+"ns1 3600"), zonemd.Verified, ""},
-		{"4: an unknown algorithm alone", edit("2018031900 1 1 (", "2018031900 1 240 ("), zonemd.Unknown, ""},
-		{"4: an unknown scheme alone", edit("2018031900 1 1 (", "2018031900 240 1 ("), zonemd.Unknown, ""},
-		{"4: a digest of another length", edit("2018031900 1 1 (", "2018031900 1 2 ("), 0, "48 octets, 64"},
+		{"4: an unknown algorithm with a valid record", edit("ns1  3600", unknown+"ns1 3600"), zonemd.Verified, ""},
+		{"4: only an unknown algorithm", edit("2018031900 1 1 (", "2018031900 1 240 ("), zonemd.Unknown, ""},
+		{"4: only an unknown scheme", edit("2018031900 1 1 (", "2018031900 240 1 ("), zonemd.Unknown, ""},
+		{"4: a digest of another length", edit("2018031900 1 1 (", "2018031900 1 2 ("), 0, "48 bytes, expected 64"},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			got, err := zonemd.Verify(record.MustName("Example."), slices.Values(sets(t, tt.zone)))
-			if tt.bad == "" && (err != nil || got != tt.want) || tt.bad != "" && (!errors.Is(err, zonemd.ErrMismatch) || !strings.Contains(err.Error(), tt.bad)) {
-				t.Errorf("got %v, %v; want %v %s", got, err, tt.want, tt.bad)
+			if tt.wantErr == "" && (err != nil || got != tt.want) || tt.wantErr != "" && (!errors.Is(err, zonemd.ErrMismatch) || !strings.Contains(err.Error(), tt.wantErr)) {
+				t.Errorf("got %v, %v; want %v %s", got, err, tt.want, tt.wantErr)
 			}
 		})
 	}
 }
 
-// What is made verifies, with both algorithms; SHA-512 beside SHA-384 in one zone too.
-func TestMadeVerifies(t *testing.T) {
+// Generated digests verify with both algorithms.
+func TestGeneratedDigestsVerify(t *testing.T) {
 	apex := record.MustName("example.")
 	all := sets(t, example)
 	for _, name := range []string{"sha384", "sha512"} {
@@ -90,17 +90,17 @@ func TestMadeVerifies(t *testing.T) {
 		for _, set := range all {
 			h.Add(set)
 		}
-		made := record.RRset{Owner: apex, Type: record.TypeZONEMD, TTL: 60, Data: [][]byte{zonemd.RData(2018031900, a, h.Sum())}}
+		digest := record.RRset{Owner: apex, Type: record.TypeZONEMD, TTL: 60, Data: [][]byte{zonemd.RData(2018031900, a, h.Sum())}}
 		zone := slices.DeleteFunc(slices.Clone(all), func(s record.RRset) bool { return s.Type == record.TypeZONEMD })
-		zone = slices.Insert(zone, 1, made)
+		zone = slices.Insert(zone, 1, digest)
 		if got, err := zonemd.Verify(apex, slices.Values(zone)); err != nil || got != zonemd.Verified || h.Count() != 5 {
 			t.Errorf("%s: %v, %v, %d records", name, got, err, h.Count())
 		}
 	}
 	if _, err := zonemd.ParseAlgorithm("md5"); err == nil {
-		t.Error("md5 is taken")
+		t.Error("md5 was accepted")
 	}
 	if zonemd.NewHasher(240, apex) != nil {
-		t.Error("an unknown algorithm is taken")
+		t.Error("an unknown algorithm was accepted")
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/eider-dns/eider/store/zonemd"
 )
 
-// A digest is that of what others get, who have no POOL and no ALIAS.
-func TestMakersAreNotDigested(t *testing.T) {
+// The digest covers the zone as transferred, without POOL and ALIAS.
+func TestAddressSourcesAreNotDigested(t *testing.T) {
 	sum := func(types ...record.Type) []byte {
 		h := zonemd.NewHasher(zonemd.SHA384, record.MustName("z.test"))
 		for _, kind := range types {
@@ -18,6 +18,6 @@ func TestMakersAreNotDigested(t *testing.T) {
 		return h.Sum()
 	}
 	if !bytes.Equal(sum(record.TypeA), sum(record.TypeA, record.TypePool, record.TypeAlias)) {
-		t.Error("a zone with a POOL has another digest than what is sent of it")
+		t.Error("a POOL or an ALIAS changed the digest")
 	}
 }

@@ -6,16 +6,15 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Made is what the cluster makes itself of what a zone holds beside its data, with each change. Who
-// compares contents of the zone leaves that out.
-type Made struct {
+// Generated lists the kinds of records that the cluster generates for a zone with each change.
+// Comparisons of versions exclude them.
+type Generated struct {
 	Digest     bool // the ZONEMD
-	Signatures bool // all of DNSSEC
+	Signatures bool // all DNSSEC records
 }
 
-// Without leaves out of a zone what the cluster makes. What is left of a set lives as long as it
-// does.
-func (m Made) Without(apex record.Name, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
+// Without returns sets without the generated records. The results share memory with sets.
+func (m Generated) Without(apex record.Name, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
 	if !m.Digest && !m.Signatures {
 		return sets
 	}

@@ -11,10 +11,9 @@ import (
 	"github.com/eider-dns/eider/store/storetest"
 )
 
-// Whatever a name had and is to have, a difference and a load lead there alike: a POOL or an ALIAS
-// brings its addresses and takes them with it, and those that a file lists beside it count for
-// nothing.
-func TestNamesWithMakers(t *testing.T) {
+// A diff and a load have the same effect: a POOL or an ALIAS adds and removes its generated
+// addresses, and other addresses that a file lists for the name are ignored.
+func TestGeneratedAddressesFollowTheirSource(t *testing.T) {
 	lb := record.SubjectOfTarget(record.MustName("lb.test"))
 	forms := []struct{ text, addresses string }{
 		{"", ""},
@@ -30,9 +29,9 @@ func TestNamesWithMakers(t *testing.T) {
 		s := storetest.Open(t)
 		s.Must(record.Observe(lb, nil, &record.Observation{Addresses: []netip.Addr{netip.MustParseAddr("198.51.100.1")}}))
 		s.LoadText(fmt.Sprintf(head, 1))
-		for _, was := range forms {
-			for _, is := range forms {
-				for _, form := range []struct{ text, addresses string }{was, is} {
+		for _, prev := range forms {
+			for _, next := range forms {
+				for _, form := range []struct{ text, addresses string }{prev, next} {
 					v := s.View()
 					next := content(t, "$TTL 60\n"+fmt.Sprintf(head, 1)+form.text)
 					d, ok := draft.On(v, next, 0)
@@ -45,10 +44,10 @@ func TestNamesWithMakers(t *testing.T) {
 					res, _, err := d.Commit(t.Context(), proposer{s})
 					v.Close()
 					if err != nil || res.Status == record.Refused {
-						t.Fatalf("whole %v: from %q to %q: %v %s, %v", whole, was.text, form.text, res.Status, res.Reason, err)
+						t.Fatalf("whole %v: from %q to %q: %v %s, %v", whole, prev.text, form.text, res.Status, res.Reason, err)
 					}
 					if got := addressesOf(s, "w.zone.test"); got != form.addresses {
-						t.Errorf("whole %v: from %q to %q: got %q, want %q", whole, was.text, form.text, got, form.addresses)
+						t.Errorf("whole %v: from %q to %q: got %q, want %q", whole, prev.text, form.text, got, form.addresses)
 					}
 				}
 			}
@@ -56,8 +55,8 @@ func TestNamesWithMakers(t *testing.T) {
 	}
 }
 
-// A name is never without addresses because its ALIAS is not known yet.
-func TestAliasThatIsNotKnownYet(t *testing.T) {
+// A name keeps its addresses while its ALIAS is unresolved.
+func TestUnresolvedAliasKeepsAddresses(t *testing.T) {
 	s := storetest.Open(t)
 	s.LoadText("$TTL 60\n" + fmt.Sprintf(head, 1) + "@ A 192.0.2.9\n")
 	v := s.View()

@@ -1,0 +1,261 @@
+package draft
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+const (
+	// MaxTogether is the maximum number of zones for InParts. The store allows 64 open loads, which
+	// other clients also use.
+	MaxTogether = 16
+	// loadGroup is the number of changes that are proposed together. The next group is collected at
+	// the same time, so a load holds two groups in memory.
+	loadGroup = 16
+	// abortTimeout is the timeout for aborting a failed load.
+	abortTimeout = 5 * time.Second
+)
+
+// Adder adds a record to a zone that is loaded in parts. It retains r.Data.
+type Adder func(z *Zone, r Record) error
+
+// multiLoad is a set of zones that are loaded concurrently.
+type multiLoad struct {
+	l     *Loader
+	zones []*zoneLoad
+
+	groupRecords int // records in group
+	sent         int
+	group        []record.Change
+	owners       []*zoneLoad          // the zone of each change in group
+	reply        chan proposalOutcome // outcome of the group in flight; nil if there is none
+	inFlight     []*zoneLoad
+	cancel       context.CancelFunc
+}
+
+// zoneLoad is the state of one zone in a multiLoad.
+type zoneLoad struct {
+	*Zone
+	pack      Pack
+	flushed   int // records that were moved into changes
+	opened    bool
+	committed bool // the final change was applied
+	finished  bool // committed or refused; further records are dropped
+}
+
+// errAllFinished stops reading records once all zones have a result.
+var errAllFinished = errors.New("all zones are finished")
+
+type proposalOutcome struct {
+	results []record.Result
+	err     error
+}
+
+// InParts loads up to MaxTogether zones in as many changes as needed. records must pass their
+// records to add, in any order. If records fails, its error becomes the Err of the unfinished
+// zones. InParts returns an error if the cluster does not accept changes or a Done function fails.
+func (l *Loader) InParts(ctx context.Context, zones []*Zone, records func(add Adder) error) error {
+	if err := l.Flush(ctx); err != nil { // keep the order
+		return err
+	}
+	start := time.Now()
+	err := l.loadParts(ctx, zones, records)
+	for _, z := range zones {
+		if doneErr := z.finish(start, err); doneErr != nil {
+			return doneErr
+		}
+	}
+	if err != nil && isRetryable(err) {
+		return err // the next zone would also fail
+	}
+	return nil
+}
+
+// loadParts is InParts without the calls of Done.
+func (l *Loader) loadParts(ctx context.Context, zones []*Zone, records func(add Adder) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	p := &multiLoad{l: l, zones: make([]*zoneLoad, len(zones))}
+	for i, z := range zones {
+		p.zones[i] = &zoneLoad{Zone: z, pack: Pack{flags: z.recordFlags(), load: newID()}}
+		z.load = p.zones[i]
+	}
+	err := p.begin(ctx)
+	if err == nil && p.anyActive() {
+		err = records(func(z *Zone, r Record) error { return p.add(ctx, z.load, r) })
+		if err == nil {
+			err = p.finish(ctx)
+		} else if errors.Is(err, errAllFinished) {
+			err = nil
+		}
+	}
+	p.drain()
+	p.abort(ctx)
+	return err
+}
+
+// begin opens all loads. An empty OpLoadSets detects a cluster that does not support that op.
+func (p *multiLoad) begin(ctx context.Context) error {
+	begins := make([]record.Change, len(p.zones))
+	for i, z := range p.zones {
+		begins[i] = record.Change{ID: z.pack.load, Ops: []record.Op{z.beginOp(z.pack.load)}}
+		if !p.l.legacy {
+			begins[i].Ops = append(begins[i].Ops, record.Op{Kind: record.OpLoadSets, Owner: z.Apex, Load: z.pack.load})
+		}
+	}
+	results, err := p.l.Propose(ctx, begins)
+	if !p.l.legacy && len(results) == 0 && err != nil && !isRetryable(err) {
+		p.l.legacy = true
+		return p.begin(ctx)
+	}
+	for i, res := range results {
+		if z := p.zones[i]; res.Status == record.OK {
+			z.opened = true
+		} else {
+			z.finished, z.Result = true, res
+		}
+	}
+	return err
+}
+
+// anyActive reports whether any zone is still being loaded.
+func (p *multiLoad) anyActive() bool {
+	return slices.ContainsFunc(p.zones, func(z *zoneLoad) bool { return !z.finished })
+}
+
+func (p *multiLoad) add(ctx context.Context, z *zoneLoad, r Record) error {
+	if z.finished {
+		if !p.anyActive() {
+			return errAllFinished
+		}
+		return nil
+	}
+	if z.pack.isFull(r.Owner) {
+		if err := p.push(ctx, z); err != nil {
+			return err
+		}
+	}
+	z.pack.Add(r)
+	return nil
+}
+
+// push queues the collected records of a zone, and proposes the group when it is full.
+func (p *multiLoad) push(ctx context.Context, z *zoneLoad) error {
+	if len(z.pack.ops) == 0 {
+		return nil
+	}
+	apex := z.Apex
+	if p.l.legacy {
+		apex = ""
+	}
+	p.group, p.owners = append(p.group, z.pack.flush(apex)), append(p.owners, z)
+	p.groupRecords += z.pack.records - z.flushed
+	z.flushed = z.pack.records
+	if len(p.group) < loadGroup {
+		return nil
+	}
+	return p.send(ctx)
+}
+
+// send waits for the previous group and proposes the current one in the background.
+func (p *multiLoad) send(ctx context.Context) error {
+	if err := p.collect(); err != nil {
+		return err
+	}
+	if len(p.group) == 0 {
+		return nil
+	}
+	group := p.group
+	p.inFlight, p.group, p.owners = p.owners, nil, nil
+	p.reply = make(chan proposalOutcome, 1)
+	ctx, p.cancel = context.WithCancel(ctx)
+	go func(reply chan<- proposalOutcome) {
+		results, err := p.l.Propose(ctx, group)
+		reply <- proposalOutcome{results, err}
+	}(p.reply)
+	p.sent += p.groupRecords
+	p.groupRecords = 0
+	return nil
+}
+
+// collect waits for the results of the group in flight.
+func (p *multiLoad) collect() error {
+	if p.reply == nil {
+		return nil
+	}
+	got := <-p.reply
+	p.cancel()
+	p.reply = nil
+	if p.l.Sent != nil {
+		p.l.Sent(p.sent)
+	}
+	for i, res := range got.results {
+		if z := p.inFlight[i]; res.Status == record.Refused && !z.finished {
+			z.finished, z.Result = true, res
+		}
+	}
+	return got.err
+}
+
+// drain cancels the group in flight and waits for it.
+func (p *multiLoad) drain() {
+	if p.reply != nil {
+		p.cancel()
+		<-p.reply
+		p.reply = nil
+	}
+}
+
+// finish sends the remaining records and commits the loads.
+func (p *multiLoad) finish(ctx context.Context) error {
+	for _, z := range p.zones {
+		if !z.finished {
+			if err := p.push(ctx, z); err != nil {
+				return err
+			}
+		}
+	}
+	if err := p.send(ctx); err != nil {
+		return err
+	}
+	if err := p.collect(); err != nil {
+		return err
+	}
+	var commits []record.Change
+	var pending []*zoneLoad
+	for _, z := range p.zones {
+		if !z.finished {
+			commits, pending = append(commits, z.commitChange(z.pack.load, z.pack.records)), append(pending, z)
+		}
+	}
+	if len(commits) == 0 {
+		return nil
+	}
+	results, err := p.l.Propose(ctx, commits)
+	for i, res := range results {
+		z := pending[i]
+		z.finished, z.committed, z.Result, z.records = true, res.Status != record.Refused, res, z.pack.records
+	}
+	return err
+}
+
+// abort discards the uncommitted loads, if the cluster is available. It also aborts committed loads
+// with an ID: their result may be that of an earlier attempt, which leaves this one open.
+func (p *multiLoad) abort(ctx context.Context) {
+	var aborts []record.Change
+	for _, z := range p.zones {
+		if z.opened && (!z.committed || z.ID != (record.RequestID{})) {
+			aborts = append(aborts, record.Change{ID: newID(), By: z.By, Ops: []record.Op{{Kind: record.OpLoadAbort, Owner: z.Apex, Load: z.pack.load}}})
+		}
+	}
+	if len(aborts) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout)
+	defer cancel()
+	p.l.Proposer.Propose(ctx, aborts) //nolint:errcheck // an unfinished load is invisible, and the store purges it
+}
