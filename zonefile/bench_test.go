@@ -11,8 +11,8 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// million is the zone of the benchmarks: five types, as hosting zones have them.
-func million(records int) []byte {
+// hostingZone returns a zone with the five record types that are typical for web hosting.
+func hostingZone(records int) []byte {
 	var b bytes.Buffer
 	b.WriteString("$ORIGIN example.org.\n$TTL 1h\n@ IN SOA ns1 hostmaster 1 2h 15m 2w 5m\n@ NS ns1\n@ NS ns2\nns1 A 192.0.2.1\nns2 A 192.0.2.2\n")
 	for i := 0; i < records-5; i += 5 {
@@ -26,7 +26,7 @@ func BenchmarkRead(b *testing.B) {
 	signed := "$ORIGIN example.org.\n@ 3600 IN SOA ns1 hostmaster 1 2h 15m 2w 5m\n" + strings.Repeat(
 		"host 3600 IN RRSIG A 8 3 3600 20300101000000 20260101000000 12345 example.org. bmV2ZXIgdmVyaWZpZWQgYnV0IGxvbmcgZW5vdWdoIHRvIGJlIGEgc2lnbmF0dXJl\nhost NSEC www A RRSIG NSEC\n", 5000)
 	var old strings.Builder
-	old.WriteString("# the ancestor's\nexample.org SOA [\"ns1.example.org\", \"h.example.org\"]\nexample.org NS ns1.example.org\n")
+	old.WriteString("# legacy format\nexample.org SOA [\"ns1.example.org\", \"h.example.org\"]\nexample.org NS ns1.example.org\n")
 	for i := range 100000 {
 		fmt.Fprintf(&old, "host%d.example.org  A  10.0.0.1\nhost%d.example.org  MX  [\"mail.example.org\", 5]\n", i, i)
 	}
@@ -35,7 +35,7 @@ func BenchmarkRead(b *testing.B) {
 		records int
 		text    []byte
 	}{
-		{"zone=plain/records=1e6", 1000000, million(1000000)},
+		{"zone=plain/records=1e6", 1000000, hostingZone(1000000)},
 		{"zone=signed/records=1e4", 10000, []byte(signed)},
 		{"zone=ancestor/records=2e5", 200000, []byte(old.String())},
 	} {
@@ -53,31 +53,31 @@ func BenchmarkRead(b *testing.B) {
 	}
 }
 
-// BenchmarkReadMemory shows the most memory in use while a million records stream by.
+// BenchmarkReadMemory reports the peak live heap while a million records are parsed.
 func BenchmarkReadMemory(b *testing.B) {
-	text := million(1000000)
+	text := hostingZone(1000000)
 	var before, now runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&before)
-	most, n := uint64(0), 0
+	limit, n := uint64(0), 0
 	for b.Loop() {
 		if _, err := Read(bytes.NewReader(text), Options{}, func(RR) error {
 			if n++; n%100000 == 0 {
 				runtime.GC()
 				runtime.ReadMemStats(&now)
-				most = max(most, now.HeapAlloc)
+				limit = max(limit, now.HeapAlloc)
 			}
 			return nil
 		}); err != nil {
 			b.Fatal(err)
 		}
 	}
-	b.ReportMetric(float64(int64(most)-int64(before.HeapAlloc))/1024, "KiB-live")
+	b.ReportMetric(float64(int64(limit)-int64(before.HeapAlloc))/1024, "KiB-live")
 }
 
 func BenchmarkFormat(b *testing.B) {
 	var rrs []RR
-	if _, err := Read(bytes.NewReader(million(10000)), Options{}, func(rr RR) error { rrs = append(rrs, rr); return nil }); err != nil {
+	if _, err := Read(bytes.NewReader(hostingZone(10000)), Options{}, func(rr RR) error { rrs = append(rrs, rr); return nil }); err != nil {
 		b.Fatal(err)
 	}
 	var buf []byte
@@ -91,8 +91,8 @@ func BenchmarkFormat(b *testing.B) {
 	b.ReportMetric(float64(len(rrs))*float64(b.N)/b.Elapsed().Seconds(), "records/s")
 }
 
-// BenchmarkRData reads the rdata of one record of a type: the first four by a table of fields, the
-// others by parts.
+// BenchmarkRData parses the rdata of one record per type. The first four use fields, the others
+// parts.
 func BenchmarkRData(b *testing.B) {
 	for _, t := range []record.Type{
 		record.TypeA, record.TypeMX, record.TypeTXT, record.TypeSOA, record.TypeDS, record.TypeRRSIG, record.TypeNSEC, record.TypeSVCB,
@@ -102,7 +102,7 @@ func BenchmarkRData(b *testing.B) {
 			tokens = append(tokens, token{text: []byte(w)})
 		}
 		b.Run("type="+TypeString(t), func(b *testing.B) {
-			var r rdata
+			var r rdataParser
 			b.ReportAllocs()
 			for b.Loop() {
 				if _, err := r.parse(t, token{}, tokens); err != nil {

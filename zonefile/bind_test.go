@@ -16,8 +16,8 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// oddities are texts people write and generators miss, beside odd.
-var oddities = []string{
+// edgeCases are unusual records that mutations does not generate.
+var edgeCases = []string{
 	"LOC 42 21 N 71 6 W -24m", "LOC 42 N 71 W 0", "LOC 42 21 54.5 N 71 06 18.123 W -24m 30m", "LOC 42 21 54 N 71 06 18 W -24.5m 30m 15m 2.5m", "LOC 90 0 0 S 180 0 0 E 42849672.95m 90000000m 0.01m 0.5m",
 	"LOC 90 0 1 N 0 0 0 E 0m", "LOC 1 2 3.0001 N 1 E 0", "LOC 1 2 3.001 N 1 2 59.999 E 10.01", "LOC 1 2 3 n 1 2 3 e 1", "LOC 1 2 3 N 1 2 3 E 1m 1m 1m 1m 1m", "LOC 1 60 0 N 1 2 3 E 1m", "LOC 1 2 3 N 1 2 3 E -100000m", "LOC 1 2 3 N 1 2 3 E -100000.01m",
 	`SVCB 1 . alpn="h2,h3" key7="/dns-query{?dns}"`, "SVCB 1 . key1=h2", `SVCB 1 . key1="\002h2"`, "SVCB 1 . key3=8443", `SVCB 1 . key3="\000\053"`, "SVCB 1 . key65280", "SVCB 1 . key65280=", `SVCB 1 . key65280=""`,
@@ -49,10 +49,10 @@ var oddities = []string{
 	`NULL \# 1 00`, `A \# 4 01020304`, `A \# 4 01 02 0304`, `A \# 3 010203`, `TYPE1 \# 4 01020304`, `TYPE1 1.2.3.4`, `TYPE65280 \# 0`, `TYPE65280 \# 1`, `TYPE65280 x`, `TXT \# 2 0161`, `TXT "\#" 2 0161`, "RP a b", "MINFO a b", "AFSDB 1 a", "RT 1 a", "PX 1 a b", "KX 1 a", "LP 1 a", "L32 1 1.2.3.4", "L32 1 ::1", "NSAP-PTR a", "MB a", "DNAME a", "DLV 1 8 1 2BB183AF5F22588179A53B0A98631FAD1A292118", "TA 1 8 1 2BB183AF5F22588179A53B0A98631FAD1A292118", "TA 1 8 9 2B",
 }
 
-// odd makes other texts of one rdata: words left out, doubled, quoted, split, in other cases, and
-// other numbers.
-func odd(text string) (out []string) {
-	r := records{}
+// mutations returns variants of rdata with words omitted, duplicated, quoted, split, changed in
+// case or replaced.
+func mutations(text string) (out []string) {
+	r := tokenizer{}
 	if _, err := r.split([]byte(text), 0, &token{}); err != nil {
 		return nil
 	}
@@ -62,76 +62,75 @@ func odd(text string) (out []string) {
 			words[i] = `"` + words[i] + `"`
 		}
 	}
-	with := func(i int, instead ...string) {
-		out = append(out, strings.Join(slices.Concat(words[:i], instead, words[i+1:]), " "))
+	replace := func(i int, replacement ...string) {
+		out = append(out, strings.Join(slices.Concat(words[:i], replacement, words[i+1:]), " "))
 	}
 	out = append(out, text, text+" 1", text+" x", text+` "x"`, text+" ( ; c\n )")
 	for i, w := range words {
 		plain := strings.Trim(w, `"`)
-		with(i)
-		with(i, w, w)
-		with(i, `"`+plain+`"`)
-		with(i, plain)
-		with(i, strings.ToUpper(w))
-		with(i, strings.ToLower(w))
+		replace(i)
+		replace(i, w, w)
+		replace(i, `"`+plain+`"`)
+		replace(i, plain)
+		replace(i, strings.ToUpper(w))
+		replace(i, strings.ToLower(w))
 		for _, s := range []string{".", "-", "@", `""`, "0", "-1", "1h", "256", "65536", "4294967296", "0x10", "1e3", "+1", "1.5", "a\\046b", `\#`} {
-			with(i, s)
+			replace(i, s)
 		}
-		with(i, "0"+w)
-		with(i, w+",")
-		with(i, plain[:len(plain)/2], plain[len(plain)/2:])
+		replace(i, "0"+w)
+		replace(i, w+",")
+		replace(i, plain[:len(plain)/2], plain[len(plain)/2:])
 	}
 	return out
 }
 
-// refused are those of oddities that BIND takes and Eider does not.
-var refused = map[string]string{
-	"APL 01:192.0.2.0/24": "nobody writes a family like that", "EUI48 0-0-5e-0-53-2a": "RFC 7043 section 3.2 has pairs", "KEY 0xc000 3 8": "RFC 4034 section 2.2 has decimal numbers",
-	"NSEC a. TYPE0": "there is no such type", `SVCB 1 . alpn="h2"port=1`: "RFC 9460 section 2.1 has white space between", "SVCB 1 . key65535=x": "RFC 9460 section 14.3.2 reserves it",
+// rejectedCases lists the edgeCases that BIND accepts and Eider rejects, with the reason.
+var rejectedCases = map[string]string{
+	"APL 01:192.0.2.0/24": "leading zero in the family", "EUI48 0-0-5e-0-53-2a": "RFC 7043 section 3.2 has pairs", "KEY 0xc000 3 8": "RFC 4034 section 2.2 has decimal numbers",
+	"NSEC a. TYPE0": "there is no such type", `SVCB 1 . alpn="h2"port=1`: "RFC 9460 section 2.1 requires white space", "SVCB 1 . key65535=x": "RFC 9460 section 14.3.2 reserves it",
 	"SVCB 1 . key8=x": "RFC 9540 section 3 gives ohttp no value",
-	`TXT a"b"`:        "it may be one string, two or a slip",
+	`TXT a"b"`:        "ambiguous: one string, two or a typo",
 }
 
-// TestBIND reads texts of all types as named-compilezone does, where that is installed: whatever
-// both take gives the same octets.
-func TestBIND(t *testing.T) {
+// Text that both Eider and named-compilezone accept yields the same bytes.
+func TestRDataMatchesBIND(t *testing.T) {
 	if _, err := exec.LookPath("named-compilezone"); err != nil {
 		t.Skip("named-compilezone is not installed")
 	}
-	texts := slices.Clone(oddities)
+	texts := slices.Clone(edgeCases)
 	for typ, text := range examples {
-		for _, s := range odd(text) {
-			if typ != record.TypeSOA && typ != record.TypeNS { // they are about the zone
+		for _, s := range mutations(text) {
+			if typ != record.TypeSOA && typ != record.TypeNS { // they would change the zone itself
 				texts = append(texts, TypeString(typ)+" "+s)
 			}
 		}
 	}
 	slices.Sort(texts)
 	texts = slices.Compact(texts)
-	theirs := compile(t, "c%d %s\n", texts)
-	both := 0
+	theirs := compileWithBIND(t, "c%d %s\n", texts)
+	compared := 0
 	for i, text := range texts {
 		var ours []byte
 		o := Options{Name: "z", Form: RFC1035, Lenient: true}
 		_, err := Read(strings.NewReader("$TTL 1\n$ORIGIN e.\n@ SOA . . 1 1 1 1 1\nx "+text+"\n"), o, func(rr RR) error { ours = rr.Data; return nil })
-		want, taken := theirs[i]
+		want, accepted := theirs[i]
 		switch {
-		case taken && err != nil && refused[text] == "" && slices.Contains(oddities, text):
+		case accepted && err != nil && rejectedCases[text] == "" && slices.Contains(edgeCases, text):
 			t.Errorf("%.150s: %v, BIND reads %x", text, err, want)
-		case !taken || err != nil:
+		case !accepted || err != nil:
 		case !bytes.Equal(ours, want):
 			t.Errorf("%.150s:\n got %x\nwant %x", text, ours, want)
 		default:
-			both++
+			compared++
 		}
 	}
-	if both < len(texts)/4 {
-		t.Errorf("both read %d of %d texts, so little was compared", both, len(texts))
+	if compared < len(texts)/4 {
+		t.Errorf("both read %d of %d texts, so little was compared", compared, len(texts))
 	}
 }
 
-// TestGenerateQuoted: $GENERATE reads quoted rdata of every type as named-compilezone does.
-func TestGenerateQuoted(t *testing.T) {
+// $GENERATE parses quoted rdata of every type like named-compilezone.
+func TestGenerateQuotedRDataMatchesBIND(t *testing.T) {
 	if _, err := exec.LookPath("named-compilezone"); err != nil {
 		t.Skip("named-compilezone is not installed")
 	}
@@ -144,7 +143,7 @@ func TestGenerateQuoted(t *testing.T) {
 			texts = append(texts, TypeString(typ)+` "`+strings.ReplaceAll(strings.ReplaceAll(text, "$", `\$`), `"`, `\"`)+`"`)
 		}
 	}
-	theirs := compile(t, "$GENERATE 1-1 c%d %s\n", texts)
+	theirs := compileWithBIND(t, "$GENERATE 1-1 c%d %s\n", texts)
 	if len(theirs) < len(texts)*3/4 {
 		t.Errorf("named-compilezone reads %d of %d texts, so little is compared", len(theirs), len(texts))
 	}
@@ -157,25 +156,25 @@ func TestGenerateQuoted(t *testing.T) {
 	}
 }
 
-// compile has named-compilezone read a record of each text, written by form, and gives the octets
-// of those it took.
-func compile(t *testing.T, form string, texts []string) map[int][]byte {
+// compileWithBIND runs named-compilezone on one record per text, formatted with format. It returns
+// the rdata of the accepted ones by index.
+func compileWithBIND(t *testing.T, format string, texts []string) map[int][]byte {
 	dir := t.TempDir()
 	zone, raw := filepath.Join(dir, "z"), filepath.Join(dir, "raw")
-	bad := map[int]bool{}
+	rejected := map[int]bool{}
 	for round := 0; ; round++ {
 		if round > 20 {
-			t.Fatal("named-compilezone refuses more and more")
+			t.Fatal("named-compilezone still rejects records after 20 rounds")
 		}
 		var b strings.Builder
 		b.WriteString("$TTL 1\n$ORIGIN e.\n@ SOA . . 1 1 1 1 1\n@ NS n.f.\n")
-		of := map[int]int{} // by line
+		textAtLine := map[int]int{} // index in texts by line number
 		line := 5
 		for i, text := range texts {
-			if !bad[i] {
-				fmt.Fprintf(&b, form, i, text)
+			if !rejected[i] {
+				fmt.Fprintf(&b, format, i, text)
 				for range 1 + strings.Count(text, "\n") {
-					of[line] = i
+					textAtLine[line] = i
 					line++
 				}
 			}
@@ -187,14 +186,14 @@ func compile(t *testing.T, form string, texts []string) map[int][]byte {
 		if err == nil {
 			break
 		}
-		before := len(bad)
+		before := len(rejected)
 		for _, m := range regexp.MustCompile(regexp.QuoteMeta(zone)+`:(\d+): `).FindAllStringSubmatch(string(out), -1) {
 			n, _ := strconv.Atoi(m[1])
-			if i, ok := of[n]; ok {
-				bad[i] = true
+			if i, ok := textAtLine[n]; ok {
+				rejected[i] = true
 			}
 		}
-		if len(bad) == before {
+		if len(rejected) == before {
 			t.Fatalf("named-compilezone: %v: %s", err, out)
 		}
 	}
@@ -203,7 +202,7 @@ func compile(t *testing.T, form string, texts []string) map[int][]byte {
 		t.Fatal(err)
 	}
 	got := map[int][]byte{}
-	for at := 24; at < len(data); { // behind the header: RRsets
+	for at := 24; at < len(data); { // RRsets follow the header
 		size := int(binary.BigEndian.Uint32(data[at:]))
 		set := data[at : at+size]
 		typ := record.Type(binary.BigEndian.Uint16(set[6:]))

@@ -1,6 +1,9 @@
 package zonefile
 
 import (
+	"io"
+	"iter"
+
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -23,3 +26,15 @@ func SignedAsIs(soa record.RRset, keys record.RRset) bool { return SOASignatureV
 //
 // Deprecated: use QuoteArgs.
 func Words(args []string) []string { return QuoteArgs(args) }
+
+// Ancestor is the former name of Legacy.
+//
+// Deprecated: Use Legacy.
+const Ancestor = Legacy
+
+// FormatNoted is the former name of FormatWithComments.
+//
+// Deprecated: Use FormatWithComments.
+func FormatNoted(w io.Writer, apex record.Name, sets iter.Seq[record.RRset], comments func(*record.RRset) []string) error {
+	return FormatWithComments(w, apex, sets, comments)
+}

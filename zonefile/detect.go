@@ -6,27 +6,25 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// DetectWindow is how much of a file Detect wants to see, in octets.
+// DetectWindow is the number of bytes that Detect needs.
 const DetectWindow = 64 << 10
 
-// Detect tells which format a file has by its first octets. Line by line, the
-// first of these decides:
+// Detect returns the format of a file from its first bytes. The first line with one of these
+// features decides:
 //
-//   - RFC 1035: a directive ($TTL ...), the owner @, or a SOA with plain numbers or a
-//     parenthesis
-//   - ancestor: a value that starts with [
+//   - RFC1035: a directive, the owner @, or an SOA with plain numbers or a parenthesis
+//   - Legacy: a value that starts with [
 //
-// If there is none of them, a line that starts with # means ancestor. If there is none
-// either, RFC 1035 is meant by a comment that starts with ;, a line that starts
-// with white space, a class, a TTL, a parenthesis or a quote. A file that has
-// nothing of all that, only lines of name, type and value, is the ancestor's if an
-// owner without final dot could not be relative: no origin is known, or the owner ends in it.
+// Otherwise, a line that starts with # means Legacy. Failing that, a ; comment, an indented line, a
+// class, a TTL, a parenthesis or a quote means RFC1035. A file with only names, types and values is
+// Legacy if an owner without a final dot cannot be relative, because there is no origin or the
+// owner ends with it.
 func Detect(window []byte, origin record.Name) Form {
-	cut := len(window) >= DetectWindow
-	hash, master, absolute := false, false, false
+	truncated := len(window) >= DetectWindow
+	hasHashComment, master, absolute := false, false, false
 	for len(window) > 0 {
-		line, rest, whole := bytes.Cut(window, []byte{'\n'})
-		if window = rest; !whole && cut {
+		line, rest, complete := bytes.Cut(window, []byte{'\n'})
+		if window = rest; !complete && truncated {
 			break
 		}
 		line = bytes.TrimRight(line, "\r")
@@ -35,7 +33,7 @@ func Detect(window []byte, origin record.Name) Form {
 		}
 		switch line[0] {
 		case '#':
-			hash = true
+			hasHashComment = true
 			continue
 		case ';', ' ', '\t', '(':
 			master = true
@@ -45,37 +43,36 @@ func Detect(window []byte, origin record.Name) Form {
 		case '$':
 			return RFC1035
 		}
-		c := clue(line)
+		c := cluesOf(line)
 		switch {
-		case c.ancestor:
-			return Ancestor
+		case c.legacy:
+			return Legacy
 		case c.master:
 			return RFC1035
 		}
 		master = master || c.hint
-		absolute = absolute || c.undotted(origin)
+		absolute = absolute || c.isUndottedAbsolute(origin)
 	}
 	switch {
-	case hash:
-		return Ancestor
+	case hasHashComment:
+		return Legacy
 	case master:
 		return RFC1035
 	case absolute:
-		return Ancestor
+		return Legacy
 	}
 	return RFC1035
 }
 
-// clues are what a line says of the format.
-type clues struct {
-	ancestor, master bool // for sure
-	hint             bool // of a master file, if no # says otherwise
-	owner            []byte
+// formatClues are the features of a line that indicate its format.
+type formatClues struct {
+	legacy, master bool // conclusive
+	hint           bool // suggests a master file, unless there is a # comment
+	owner          []byte
 }
 
-// undotted tells whether the owner has no final dot and cannot be meant relative
-// to origin.
-func (c clues) undotted(origin record.Name) bool {
+// isUndottedAbsolute reports whether the owner has no final dot but cannot be relative to origin.
+func (c formatClues) isUndottedAbsolute(origin record.Name) bool {
 	if len(c.owner) == 0 || c.owner[len(c.owner)-1] == '.' {
 		return false
 	}
@@ -86,11 +83,11 @@ func (c clues) undotted(origin record.Name) bool {
 	return err == nil && name.In(origin)
 }
 
-func clue(line []byte) (c clues) {
+func cluesOf(line []byte) (c formatClues) {
 	words := bytes.Fields(line)
 	if line[0] != ' ' && line[0] != '\t' {
 		if c.owner = words[0]; len(c.owner) == 1 && c.owner[0] == '@' {
-			return clues{master: true}
+			return formatClues{master: true}
 		}
 		words = words[1:]
 	}
@@ -102,11 +99,11 @@ func clue(line []byte) (c clues) {
 			c.hint = true
 			continue
 		}
-		if _, ok := duration(w); ok {
+		if _, ok := parseDuration(w); ok {
 			c.hint = true
 			continue
 		}
-		t, ok := typeOf(w)
+		t, ok := lookupType(w)
 		if !ok {
 			return c
 		}
@@ -116,7 +113,7 @@ func clue(line []byte) (c clues) {
 		}
 		switch {
 		case value[0][0] == '[':
-			c.ancestor = true
+			c.legacy = true
 		case t == record.TypeSOA && (len(value) >= 7 || bytes.ContainsRune(line, '(')):
 			c.master = true
 		case t != record.TypeTXT && bytes.ContainsAny(line, "(\""), value[0][0] == '"':

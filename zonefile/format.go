@@ -16,27 +16,27 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Format writes a zone as a master file that reads back to the same zone: every name absolute,
-// every TTL and class stated. POOL and ALIAS stand in comments (madeMark), behind the addresses
-// they make, and so does what views have, so that other servers load the file as it is. sets gives
-// the SOA first, as a View does; each RRset is followed by its RRSIGs.
+// Format writes a zone as a master file with absolute names and explicit TTLs and classes. POOL,
+// ALIAS and view records are written as comments (localPrefix) after the generated addresses, so
+// that other servers can load the file. sets must yield the SOA first. Each RRset is followed by
+// its RRSIGs.
 func Format(w io.Writer, apex record.Name, sets iter.Seq[record.RRset]) error {
-	return FormatNoted(w, apex, sets, nil)
+	return FormatWithComments(w, apex, sets, nil)
 }
 
-// FormatNoted is Format with comments before the RRsets they are on. Without comments it takes nil.
-func FormatNoted(w io.Writer, apex record.Name, sets iter.Seq[record.RRset], comments func(*record.RRset) []string) error {
+// FormatWithComments is like Format, but writes comments before each RRset. comments may be nil.
+func FormatWithComments(w io.Writer, apex record.Name, sets iter.Seq[record.RRset], comments func(*record.RRset) []string) error {
 	out := bufio.NewWriterSize(w, 64<<10)
 	var buf []byte
-	first, failed := true, error(nil)
+	first, err := true, error(nil)
 	for set := range sets {
 		if first {
 			if set.Type != record.TypeSOA || len(set.Data) == 0 || !set.Owner.Equal(apex) {
-				return fmt.Errorf("the zone %s is written from its SOA on, not from the %s of %s", apex, TypeString(set.Type), set.Owner)
+				return fmt.Errorf("cannot write the zone %s: it must start with its SOA, not with the %s of %s", apex, TypeString(set.Type), set.Owner)
 			}
 			soa, _ := record.ParseSOA(set.Data[0])
 			buf = fmt.Appendf(buf[:0], "; zone %s, serial %d\n$ORIGIN ", apex, soa.Serial)
-			buf = append(appendText(buf, apex), '\n')
+			buf = append(appendNameText(buf, apex), '\n')
 			first = false
 		} else {
 			buf = buf[:0]
@@ -51,8 +51,8 @@ func FormatNoted(w io.Writer, apex record.Name, sets iter.Seq[record.RRset], com
 		} else {
 			buf = AppendRRset(buf, set)
 		}
-		if _, failed = out.Write(buf); failed != nil {
-			return failed
+		if _, err = out.Write(buf); err != nil {
+			return err
 		}
 	}
 	if first {
@@ -61,8 +61,8 @@ func FormatNoted(w io.Writer, apex record.Name, sets iter.Seq[record.RRset], com
 	return out.Flush()
 }
 
-// AppendComment appends a text as comment, a line for each of its lines. What would move a
-// terminal's cursor, or hide what is beside it, becomes a question mark.
+// AppendComment appends each line of text as a comment. Control and formatting characters, which
+// could move the cursor or hide text in a terminal, are replaced with question marks.
 func AppendComment(dst []byte, text string) []byte {
 	for line := range strings.Lines(text) {
 		dst = append(dst, "; "...)
@@ -77,16 +77,16 @@ func AppendComment(dst []byte, text string) []byte {
 	return dst
 }
 
-// appendLocal appends records of Eider's own so that others pass over them.
+// appendLocal appends Eider-specific records as comments that other servers ignore.
 func appendLocal(dst []byte, set record.RRset) []byte {
 	rr := RR{Owner: set.Owner, TTL: set.TTL, Type: set.Type}
 	for _, rr.Data = range set.Data {
-		dst = append(AppendRR(append(dst, madeMark...), rr), '\n')
+		dst = append(AppendRR(append(dst, localPrefix...), rr), '\n')
 	}
 	return dst
 }
 
-// AppendRRset appends the records of a set, then its RRSIGs, a line each.
+// AppendRRset appends the records of set and then its RRSIGs, one per line.
 func AppendRRset(dst []byte, set record.RRset) []byte {
 	rr := RR{Owner: set.Owner, TTL: set.TTL}
 	for _, rr.Data = range set.Data {
@@ -100,17 +100,17 @@ func AppendRRset(dst []byte, set record.RRset) []byte {
 	return dst
 }
 
-// FormatRR is rr on one line, as ParseRR and Read accept it.
+// FormatRR returns rr as a line that ParseRR and Read accept.
 func FormatRR(rr RR) string { return string(AppendRR(nil, rr)) }
 
-// AppendRR is FormatRR onto dst.
+// AppendRR appends the result of FormatRR to dst.
 func AppendRR(dst []byte, rr RR) []byte {
 	if rr.Type == record.TypeView {
 		if dst, ok := appendInView(dst, rr.Owner, rr.Data); ok {
 			return dst
 		}
 	}
-	dst = appendText(dst, rr.Owner)
+	dst = appendNameText(dst, rr.Owner)
 	dst = append(dst, '\t')
 	dst = strconv.AppendUint(dst, uint64(rr.TTL), 10)
 	dst = append(dst, "\tIN\t"...)
@@ -119,11 +119,11 @@ func AppendRR(dst []byte, rr RR) []byte {
 	return AppendRData(dst, rr.Type, rr.Data)
 }
 
-// FormatRData is the text of canonical rdata, in the form of RFC 3597 if the type
-// has no other or the other would not read back to the same octets.
+// FormatRData returns the presentation format of canonical rdata. It uses the generic form of RFC
+// 3597 if the type has no other, or if that would not parse back to the same bytes.
 func FormatRData(t record.Type, data []byte) string { return string(AppendRData(nil, t, data)) }
 
-// AppendRData is FormatRData onto dst.
+// AppendRData appends the result of FormatRData to dst.
 func AppendRData(dst []byte, t record.Type, data []byte) []byte {
 	start := len(dst)
 	if layout := layoutOf(t); layout != nil {
@@ -136,13 +136,13 @@ func AppendRData(dst []byte, t record.Type, data []byte) []byte {
 	switch t {
 	case record.TypePool:
 		return append(dst, data...)
-	case record.TypeView: // as a record of its own; AppendRR writes it as people do
+	case record.TypeView: // explicit form; AppendRR writes owner@view instead
 		if v, ok := record.SplitInView(data); ok {
 			dst = append(append(dst, v.View...), ' ')
 			return appendTyped(append(strconv.AppendUint(dst, uint64(v.TTL), 10), ' '), ' ', &v)
 		}
 	}
-	if text, ok := libraryText(t, data); ok {
+	if text, ok := miekgText(t, data); ok {
 		return append(dst, text...)
 	}
 	return appendGeneric(dst, data)
@@ -169,7 +169,7 @@ func appendFields(dst []byte, layout []field, data []byte) ([]byte, bool) {
 			if err != nil {
 				return dst, false
 			}
-			dst, n = appendText(dst, name), l
+			dst, n = appendNameText(dst, name), l
 		case kindIPv4:
 			n = 4
 		case kindIPv6:
@@ -214,7 +214,7 @@ func appendStrings(dst, data []byte) ([]byte, bool) {
 			case c == '"' || c == '\\':
 				dst = append(dst, '\\', c)
 			case c < ' ' || c > '~':
-				dst = appendDDD(dst, c)
+				dst = appendDecimalEscape(dst, c)
 			default:
 				dst = append(dst, c)
 			}
@@ -225,14 +225,13 @@ func appendStrings(dst, data []byte) ([]byte, bool) {
 	return dst, true
 }
 
-func appendDDD(dst []byte, c byte) []byte {
+func appendDecimalEscape(dst []byte, c byte) []byte {
 	return append(dst, '\\', '0'+c/100, '0'+c/10%10, '0'+c%10)
 }
 
-// appendText appends a name in presentation format. It escapes what RFC 4343
-// section 2.1 says must be, and at the start what a line or file could take for
-// something else: #, [ and $.
-func appendText(dst []byte, n record.Name) []byte {
+// appendNameText appends a name in presentation format. It escapes the characters of RFC 4343
+// section 2.1, as well as $ and a leading # or [, which the parsers would misinterpret.
+func appendNameText(dst []byte, n record.Name) []byte {
 	if len(n) <= 1 {
 		return append(dst, '.')
 	}
@@ -248,13 +247,13 @@ func appendText(dst []byte, n record.Name) []byte {
 				dst = append(dst, '\\', c)
 			case '#', '[':
 				if first {
-					dst = appendDDD(dst, c)
+					dst = appendDecimalEscape(dst, c)
 				} else {
 					dst = append(dst, c)
 				}
 			default:
 				if c <= ' ' || c >= 0x7f {
-					dst = appendDDD(dst, c)
+					dst = appendDecimalEscape(dst, c)
 				} else {
 					dst = append(dst, c)
 				}

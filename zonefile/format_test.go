@@ -12,30 +12,30 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// readBack reads the text of a record in a file, in a zone that holds it.
-func readBack(rr RR) (RR, error) { return readHere(FormatRR(rr)) }
+// readBack formats a record and parses it as part of a zone file.
+func readBack(rr RR) (RR, error) { return readInZone(FormatRR(rr)) }
 
-func readHere(text string) (RR, error) {
+func readInZone(text string) (RR, error) {
 	var got RR
 	text = "$ORIGIN .\n. 5 SOA . . 1 2 3 4 5\n" + text + "\n"
 	_, err := Read(strings.NewReader(text), Options{Form: RFC1035, Lenient: true}, func(rr RR) error { got = rr; return nil })
 	return got, err
 }
 
-// Every type the library has a text form for has an example here, and that form is
-// what is written: none falls back to RFC 3597.
+// Every type that miekg/dns can format has an example, and is written without the generic form of
+// RFC 3597.
 func TestEveryTypeRoundTrips(t *testing.T) {
 	for v := range dns.TypeToRR {
 		typ := record.Type(v)
 		text, ok := examples[typ]
 		if typ.Meta() || typ == typeNULL {
-			continue // queries only, or no text form
+			continue // no presentation format
 		}
 		if !ok {
 			t.Errorf("%s has no example", TypeString(typ))
 			continue
 		}
-		read := readHere // which takes what other servers do not
+		read := readInZone // lenient
 		if typ == record.TypeSOA {
 			read = func(text string) (RR, error) { return ParseRR(text, LineOptions{}) }
 		}
@@ -44,7 +44,7 @@ func TestEveryTypeRoundTrips(t *testing.T) {
 			t.Errorf("%s: %v", TypeString(typ), err)
 			continue
 		}
-		if v == dns.TypeNXT { // the library takes it for an NSEC, whose types look otherwise
+		if v == dns.TypeNXT { // miekg/dns parses it as NSEC, which has a different bitmap
 			continue
 		}
 		if strings.Contains(FormatRR(rr), `\#`) {
@@ -59,16 +59,16 @@ func TestEveryTypeRoundTrips(t *testing.T) {
 		if again, err := readBack(rr); typ != record.TypeSOA && (err != nil || !sameRR(again, rr)) {
 			t.Errorf("%s reads back from a file as %s, %v", FormatRR(rr), FormatRR(again), err)
 		}
-		// The library agrees on what the text means.
+		// miekg/dns must parse the text to the same bytes.
 		lib, err := dns.NewRR(strings.ReplaceAll(FormatRR(rr), "\t", " "))
 		if err != nil || lib == nil {
-			t.Errorf("%s: the library says %v", FormatRR(rr), err)
+			t.Errorf("%s: miekg/dns returned %v", FormatRR(rr), err)
 			continue
 		}
 		msg := make([]byte, 1024)
 		n, err := dns.PackRR(lib, msg, 0, nil, false)
 		if head := len(rr.Owner) + 10; err != nil || string(msg[head:n]) != string(rr.Data) {
-			t.Errorf("%s: the library has %x, not %x, %v", FormatRR(rr), msg[head:n], rr.Data, err)
+			t.Errorf("%s: miekg/dns has %x, not %x, %v", FormatRR(rr), msg[head:n], rr.Data, err)
 		}
 	}
 }
@@ -85,7 +85,7 @@ func genName(t *rapid.T, label string) record.Name {
 	return record.Name(append(wire, 0))
 }
 
-// Whatever octets an owner and rdata have, the text reads back to the same.
+// Any owner and rdata survive formatting and parsing.
 func TestFormatRoundTrip(t *testing.T) {
 	var types []record.Type
 	for v := range dns.TypeToRR {
@@ -119,9 +119,9 @@ func TestFormatRoundTrip(t *testing.T) {
 			rr.Data = rapid.SliceOf(rapid.Byte()).Draw(t, "rdata")
 		}
 		if record.CheckRData(rr.Type, rr.Data) != nil {
-			t.Skip("no rdata of that type")
+			t.Skip("invalid rdata")
 		}
-		if again, err := ParseTarget(FormatRR(rr)); err != nil || !names(again, rr) {
+		if again, err := ParseTarget(FormatRR(rr)); err != nil || !targetMatches(again, rr) {
 			t.Fatalf("%x is written %s and reads back as %x, %v", rr.Data, FormatRR(rr), again.Data, err)
 		}
 		if rr.Type == record.TypeSOA {
@@ -133,8 +133,8 @@ func TestFormatRoundTrip(t *testing.T) {
 	})
 }
 
-// sets groups records as a View gives them: SOA first, signatures with what they sign.
-func sets(rrs []RR) []record.RRset {
+// groupRRsets groups records into RRsets with their signatures, in order of appearance.
+func groupRRsets(rrs []RR) []record.RRset {
 	var out []record.RRset
 	find := func(owner record.Name, typ record.Type, ttl uint32) *record.RRset {
 		for i := range out {
@@ -177,7 +177,7 @@ alone RRSIG A 8 2 60 20300101000000 20260101000000 12345 a. AAECAw==
 	}
 	for _, zone := range [][]RR{rrs, example} {
 		var dump bytes.Buffer
-		if err := Format(&dump, zone[0].Owner, slices.Values(sets(zone))); err != nil {
+		if err := Format(&dump, zone[0].Owner, slices.Values(groupRRsets(zone))); err != nil {
 			t.Fatal(err)
 		}
 		var again []RR
@@ -186,15 +186,15 @@ alone RRSIG A 8 2 60 20300101000000 20260101000000 12345 a. AAECAw==
 			t.Fatalf("%v %v\n%s", sum.Form, err, &dump)
 		}
 		var second bytes.Buffer
-		if err := Format(&second, again[0].Owner, slices.Values(sets(again))); err != nil || second.String() != dump.String() {
-			t.Errorf("it was\n%s\nand is\n%s", &dump, &second)
+		if err := Format(&second, again[0].Owner, slices.Values(groupRRsets(again))); err != nil || second.String() != dump.String() {
+			t.Errorf("first dump:\n%s\nsecond dump:\n%s", &dump, &second)
 		}
 		if len(again) != len(zone) {
 			t.Errorf("%d records became %d", len(zone), len(again))
 		}
 	}
-	for rule, bad := range map[string][]record.RRset{"no records": nil, "no SOA in front": sets(rrs)[1:]} {
-		if err := Format(&bytes.Buffer{}, rrs[0].Owner, slices.Values(bad)); err == nil {
+	for rule, invalid := range map[string][]record.RRset{"no records": nil, "SOA not first": groupRRsets(rrs)[1:]} {
+		if err := Format(&bytes.Buffer{}, rrs[0].Owner, slices.Values(invalid)); err == nil {
 			t.Errorf("%s: written without an error", rule)
 		}
 	}

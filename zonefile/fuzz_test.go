@@ -14,8 +14,7 @@ import (
 	"github.com/eider-dns/eider/zonefile/wire"
 )
 
-// Whatever a line is, it is refused or what it means can be written and reads
-// back to the same.
+// Any line is either rejected or survives formatting and parsing.
 func FuzzParseRR(f *testing.F) {
 	for t, s := range examples {
 		f.Add("a.b 60 IN " + TypeString(t) + " " + s)
@@ -27,7 +26,7 @@ func FuzzParseRR(f *testing.F) {
 	} {
 		f.Add(s)
 	}
-	for _, s := range oddities {
+	for _, s := range edgeCases {
 		f.Add("a.b 60 IN " + s)
 	}
 	f.Add("büro.例え。test A 192.0.2.1")
@@ -57,8 +56,8 @@ func FuzzParseRR(f *testing.F) {
 	})
 }
 
-// Whatever the judge of rdata takes can be written, and reads back to the same octets.
-func FuzzTakenRData(f *testing.F) {
+// Any rdata that wire.Check accepts survives formatting and parsing.
+func FuzzAcceptedRData(f *testing.F) {
 	for _, form := range forms.All() {
 		if len(form.Data) < 1000 {
 			f.Add(uint16(form.Type), form.Data)
@@ -78,8 +77,7 @@ func FuzzTakenRData(f *testing.F) {
 	})
 }
 
-// Whatever a file is, it is refused with a place, or each of its records can be
-// written and reads back, and reading it again gives the same.
+// Any file is either rejected with a position, or all its records survive formatting and parsing.
 func FuzzRead(f *testing.F) {
 	files, err := filepath.Glob("testdata/*.txtar")
 	if err != nil || len(files) == 0 {
@@ -102,7 +100,7 @@ func FuzzRead(f *testing.F) {
 	f.Add("0\x00s")
 	f.Fuzz(func(t *testing.T, text string) {
 		if strings.Contains(strings.ToUpper(text), "$GENERATE") && len(text) > 200 {
-			return // thousands of records are nothing new
+			return // too slow
 		}
 		for _, o := range []Options{{Name: "z"}, {Name: "z", Origin: record.MustName("a."), Lenient: true}} {
 			var rrs []RR
@@ -113,7 +111,7 @@ func FuzzRead(f *testing.F) {
 			if err != nil {
 				e := &Error{}
 				ok := errors.As(err, &e)
-				whole := errors.Is(err, text16.ErrInvalidUTF16) // it is said of the file, which has no lines that could be told
+				whole := errors.Is(err, text16.ErrInvalidUTF16) // applies to the whole file, so it has no line
 				if !ok || e.File == "" || e.Line < 1 && !whole || strings.Contains(err.Error(), "\n") {
 					t.Fatalf("%q is refused with %#v", text, err)
 				}
@@ -130,7 +128,7 @@ func FuzzRead(f *testing.F) {
 					t.Fatalf("%q: %s is in none of %v", text, rr.Owner, sum.Apexes)
 				}
 				again, err := ParseTarget(FormatRR(rr))
-				if err != nil || !names(again, rr) {
+				if err != nil || !targetMatches(again, rr) {
 					t.Fatalf("%q is written %q and reads back as %+v, %v", text, FormatRR(rr), again, err)
 				}
 			}

@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// Nibbles in reverse order: a digit and a dot count one each, and dots go on while width or value remain. So an even width ends with a
-// dot, and a name for ip6.arpa can be written behind it.
+// Both digits and dots count toward the width of nibbles. An even width ends with a dot, so that
+// the rest of an ip6.arpa name can follow.
 func TestGenerateNibbles(t *testing.T) {
 	for _, tt := range []struct {
 		spec string
@@ -28,14 +28,14 @@ func TestGenerateNibbles(t *testing.T) {
 		{"0,5,n", 0x1a, "a.1.0"},
 		{"1,2,n", 0xff, "0.0.1"},
 	} {
-		if got, ok := modified(nil, tt.spec, tt.n); !ok || string(got) != tt.want {
+		if got, ok := appendModified(nil, tt.spec, tt.n); !ok || string(got) != tt.want {
 			t.Errorf("${%s} of %#x: got %q, want %q", tt.spec, tt.n, got, tt.want)
 		}
 	}
 }
 
-// Every base and many widths make the names that BIND makes of them.
-func TestGenerateAsBIND(t *testing.T) {
+// All bases and many widths generate the same names as in BIND.
+func TestGenerateNamesMatchBIND(t *testing.T) {
 	checkzone, err := exec.LookPath("named-checkzone")
 	if err != nil {
 		t.Skip("no named-checkzone (Debian: bind9-utils)")
@@ -58,16 +58,16 @@ func TestGenerateAsBIND(t *testing.T) {
 	}
 	got, want := ownersOf(t, ours), ownersOf(t, theirs)
 	if len(got) != len(want) {
-		t.Errorf("%d records, BIND makes %d", len(got), len(want))
+		t.Errorf("%d records, BIND generates %d", len(got), len(want))
 	}
 	for _, name := range got {
 		if _, found := slices.BinarySearch(want, name); !found {
-			t.Errorf("BIND does not make %s", name)
+			t.Errorf("BIND does not generate %s", name)
 		}
 	}
 }
 
-// ownersOf are the owners of all records in a zone file, in order.
+// ownersOf returns the sorted owners of all records in a zone file.
 func ownersOf(t *testing.T, path string) []string {
 	rrs, err := readAll(path)
 	if err != nil {

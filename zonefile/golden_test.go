@@ -11,11 +11,10 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// TestGolden reads the zones of testdata/*.txtar. The first line of an archive is the
-// rule it pins down; lines "lenient" and "origin NAME" behind it are options.
-// zone.db is read, the files it includes stand beside it, and what comes of it stands
-// in want (records, white space does not count), apexes, warnings, or check
-// (findings). What is read must also read back from its own text.
+// TestGolden parses zone.db of each archive in testdata. The first line of an archive describes the
+// rule under test; the lines "lenient" and "origin NAME" set options. The expected results are in
+// the files want (records), apexes, warnings and check (findings); all other files may be included.
+// Each record must also survive formatting and parsing.
 func TestGolden(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txtar")
 	if err != nil || len(files) == 0 {
@@ -63,7 +62,7 @@ func golden(t *testing.T, file string) {
 		for _, f := range report.Findings {
 			fmt.Fprintln(&got, f)
 		}
-		same(t, "findings", got.String(), want)
+		compareLines(t, "findings", got.String(), want)
 		return
 	}
 	var got, warnings, apexes strings.Builder
@@ -80,15 +79,15 @@ func golden(t *testing.T, file string) {
 	if sum.Records != len(rrs) || sum.Warnings != strings.Count(warnings.String(), "\n") {
 		t.Errorf("the summary counts %d records and %d warnings, there were %d and %s", sum.Records, sum.Warnings, len(rrs), &warnings)
 	}
-	same(t, "records", got.String(), expect["want"])
+	compareLines(t, "records", got.String(), expect["want"])
 	if want, ok := expect["warnings"]; ok {
-		same(t, "warnings", warnings.String(), want)
+		compareLines(t, "warnings", warnings.String(), want)
 	}
 	for _, a := range sum.Apexes {
 		fmt.Fprintln(&apexes, a)
 	}
 	if want, ok := expect["apexes"]; ok {
-		same(t, "apexes", apexes.String(), want)
+		compareLines(t, "apexes", apexes.String(), want)
 	}
 	for _, rr := range rrs {
 		again, err := ParseRR(FormatRR(rr), LineOptions{})
@@ -105,12 +104,12 @@ func sameRR(a, b RR) bool {
 	return a.Owner == b.Owner && a.Type == b.Type && a.TTL == b.TTL && string(a.Data) == string(b.Data)
 }
 
-// names tells whether a REMOVE of t is about rr.
-func names(t Target, rr RR) bool {
+// targetMatches reports whether t selects exactly rr.
+func targetMatches(t Target, rr RR) bool {
 	return t.Owner == rr.Owner && t.HasType && t.Type == rr.Type && t.HasData && string(t.Data) == string(rr.Data)
 }
 
-func same(t *testing.T, what, got, want string) {
+func compareLines(t *testing.T, what, got, want string) {
 	t.Helper()
 	g, w := strings.Split(strings.TrimSpace(got), "\n"), strings.Split(strings.TrimSpace(want), "\n")
 	for i := range max(len(g), len(w)) {
@@ -127,10 +126,10 @@ func same(t *testing.T, what, got, want string) {
 	}
 }
 
-type archived struct{ name, text string }
+type archiveFile struct{ name, text string }
 
-// readArchive reads a txtar file: a comment, and files behind lines "-- NAME --".
-func readArchive(t *testing.T, path string) (comment string, files []archived) {
+// readArchive reads a txtar file: a comment, then files that start with "-- NAME --" lines.
+func readArchive(t *testing.T, path string) (comment string, files []archiveFile) {
 	data, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -138,7 +137,7 @@ func readArchive(t *testing.T, path string) (comment string, files []archived) {
 	for _, line := range strings.SplitAfter(string(data), "\n") {
 		name, ok := strings.CutPrefix(line, "-- ")
 		if name, end := strings.CutSuffix(strings.TrimSpace(name), " --"); ok && end {
-			files = append(files, archived{name: name})
+			files = append(files, archiveFile{name: name})
 			continue
 		}
 		if len(files) == 0 {

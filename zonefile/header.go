@@ -8,14 +8,14 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// header reads what may stand between the owner and the rdata: a TTL and a
-// class in either order, then the type (RFC 1035 section 5.1).
+// header holds the fields between owner and rdata: an optional TTL and class in either order, then
+// the type (RFC 1035 section 5.1).
 type header struct {
-	ttl    uint32
-	hasTTL bool
-	typ    record.Type
-	typeAt token
-	inView bool // the record is for the clients of a view
+	ttl       uint32
+	hasTTL    bool
+	typ       record.Type
+	typeToken token
+	inView    bool // the record belongs to a view
 }
 
 func (h *header) ttlOr(otherwise uint32) uint32 {
@@ -25,17 +25,17 @@ func (h *header) ttlOr(otherwise uint32) uint32 {
 	return otherwise
 }
 
-// aging begins when a dynamic record was last refreshed, which Windows DNS writes before its TTL:
-// [AGE:3614123].
-var aging = []byte("[AGE:")
+// agePrefix starts the refresh timestamp that Windows DNS writes before the TTL of a dynamic
+// record: [AGE:3614123].
+var agePrefix = []byte("[AGE:")
 
-// take reads one token; done tells that it was the type.
-func (h *header) take(t token, hasClass *bool) (done bool, err *Error) {
+// parseToken parses the next token of the header. done is true after the type.
+func (h *header) parseToken(t token, hasClass *bool) (done bool, err *Error) {
 	if t.quoted || len(t.text) == 0 {
-		return false, t.wants("a type such as A, MX or TXT")
+		return false, t.expected("a type such as A, MX or TXT")
 	}
 	if c := t.text[0]; c >= '0' && c <= '9' && !h.hasTTL {
-		if h.ttl, err = ttl(t); err != nil {
+		if h.ttl, err = parseTTL(t); err != nil {
 			return false, err
 		}
 		h.hasTTL = true
@@ -43,30 +43,30 @@ func (h *header) take(t token, hasClass *bool) (done bool, err *Error) {
 	}
 	if class, ok := parseClass(t.text); ok && !*hasClass {
 		if class != classIN {
-			return false, t.errorf("expected class IN, got %s; Eider serves no other class", t)
+			return false, t.errorf("expected class IN, got %s; other classes are not supported", t)
 		}
 		*hasClass = true
 		return false, nil
 	}
 	if h.inView && equalFold(t.text, record.NothingText) {
-		h.typ, h.typeAt = record.Nothing, t
+		h.typ, h.typeToken = record.Nothing, t
 		return true, nil
 	}
 	if h.typ, err = parseType(t); err != nil {
-		if bytes.HasPrefix(t.text, aging) && t.text[len(t.text)-1] == ']' {
+		if bytes.HasPrefix(t.text, agePrefix) && t.text[len(t.text)-1] == ']' {
 			err = nil
 		}
 		return false, err
 	}
-	h.typeAt = t
+	h.typeToken = t
 	return true, nil
 }
 
-// ttl reads a TTL: seconds or units, at most record.MaxTTL (RFC 2181 section 8).
-func ttl(t token) (uint32, *Error) {
-	v, ok := duration(t.text)
+// parseTTL parses a TTL, optionally with units, of at most record.MaxTTL (RFC 2181 section 8).
+func parseTTL(t token) (uint32, *Error) {
+	v, ok := parseDuration(t.text)
 	if !ok || t.quoted {
-		return 0, t.wants("a TTL in seconds or with units, such as 3600 or 1h30m")
+		return 0, t.expected("a TTL in seconds or with units, such as 3600 or 1h30m")
 	}
 	if v > record.MaxTTL {
 		return 0, t.errorf("expected a TTL of at most %d seconds, got %s", record.MaxTTL, t)
@@ -76,7 +76,7 @@ func ttl(t token) (uint32, *Error) {
 
 const classIN = 1
 
-// parseClass reads a class mnemonic or CLASSnnn.
+// parseClass parses a class mnemonic or CLASSnnn.
 func parseClass(text []byte) (class uint16, ok bool) {
 	switch len(text) {
 	case 2:
@@ -93,33 +93,33 @@ func parseClass(text []byte) (class uint16, ok bool) {
 	case 0, 1, 3, 4, 5:
 	default:
 		if equalFold(text[:5], "CLASS") {
-			v, ok := number(text[5:], math.MaxUint16)
+			v, ok := parseNumber(text[5:], math.MaxUint16)
 			return uint16(v), ok
 		}
 	}
 	return 0, false
 }
 
-// privateTypes are what other servers answer in their own way from, and give to no secondary as it
-// stands.
-var privateTypes = map[string]string{
-	"WINS":  "has Windows DNS ask a WINS server; leave it out",
-	"WINSR": "has Windows DNS ask for NetBIOS names; leave it out",
-	"ANAME": "has a server look up addresses, as ALIAS does here",
-	"LUA":   "has PowerDNS run a program; write the records it gives",
+// vendorTypes has hints for the proprietary types of other servers, which are never transferred
+// unchanged.
+var vendorTypes = map[string]string{
+	"WINS":  "Windows DNS uses it to query a WINS server; remove the record",
+	"WINSR": "Windows DNS uses it to look up NetBIOS names; remove the record",
+	"ANAME": "use ALIAS instead",
+	"LUA":   "PowerDNS uses it to run a script; replace it with the records that the script returns",
 }
 
-// parseType reads the type of a record, which can be no meta-type.
+// parseType parses the type of a record and rejects meta-types.
 func parseType(t token) (record.Type, *Error) {
-	typ, ok := typeOf(t.text)
+	typ, ok := lookupType(t.text)
 	if !ok {
-		if instead, known := privateTypes[strings.ToUpper(string(t.text))]; known {
-			return 0, t.errorf("expected a type of the DNS, got %s, which %s", t, instead)
+		if hint, known := vendorTypes[strings.ToUpper(string(t.text))]; known {
+			return 0, t.errorf("unsupported type %s: %s", t, hint)
 		}
-		return 0, t.wants("a TTL, class IN or a type such as A, MX or TYPE65280")
+		return 0, t.expected("a TTL, class IN or a type such as A, MX or TYPE65280")
 	}
 	if typ.Meta() && !typ.Local() {
-		return 0, t.errorf("expected a type of data, got %s, which exists in queries only", t)
+		return 0, t.errorf("expected a data type, got %s, which is a query type or meta-type", t)
 	}
 	return typ, nil
 }

@@ -10,27 +10,25 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// idn turns a label in any script into what the DNS has for it: IDNA 2008 with the mapping of UTS
-// 46, as browsers do.
-var idn = idna.New(idna.MapForLookup(), idna.Transitional(false), idna.StrictDomainName(false), idna.BidiRule())
+// idnProfile converts labels as browsers do: IDNA 2008 with the mapping of UTS 46.
+var idnProfile = idna.New(idna.MapForLookup(), idna.Transitional(false), idna.StrictDomainName(false), idna.BidiRule())
 
-// fullStops are what stands for a dot in other scripts (UTS 46 section 2.3).
+// fullStops replaces the label separators of other scripts with dots (UTS 46 section 2.3).
 var fullStops = strings.NewReplacer("\u3002", ".", "\uff0e", ".", "\uff61", ".")
 
-// ParseName reads an absolute name in presentation format, as record.ParseName does, and one in
-// another script in its xn-- form.
+// ParseName is like record.ParseName, but converts internationalized names to their xn-- form.
 func ParseName(s string) (record.Name, error) {
-	if ascii(s) {
+	if isASCII(s) {
 		return record.ParseName(s)
 	}
-	text, what := ToASCII(s)
-	if what != "" {
-		return "", fmt.Errorf("%w: %q: %s", record.ErrName, s, what)
+	text, problem := ToASCII(s)
+	if problem != "" {
+		return "", fmt.Errorf("%w: %q: %s", record.ErrName, s, problem)
 	}
 	return record.ParseName(text)
 }
 
-func ascii[T string | []byte](s T) bool {
+func isASCII[T string | []byte](s T) bool {
 	for i := range len(s) {
 		if s[i] >= utf8.RuneSelf {
 			return false
@@ -39,28 +37,28 @@ func ascii[T string | []byte](s T) bool {
 	return true
 }
 
-// hostLetters are what the mapping may leave of a name.
-const hostLetters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_*"
+// hostChars are the characters that a converted label may contain.
+const hostChars = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_*"
 
-// ToASCII is a name in presentation format with each label that is not ASCII in its xn-- form, or
-// what is wrong with it. The name of an instance of a service, as in Büro._ipp._tcp, stays UTF-8
-// (RFC 6763 section 4.1.1), and so does what is written \DDD.
-func ToASCII(s string) (text, what string) {
+// ToASCII converts the non-ASCII labels of a name in presentation format to their xn-- form, or
+// describes the problem that prevents it. Service instance names such as Büro._ipp._tcp remain
+// UTF-8 (RFC 6763 section 4.1.1), and \DDD escapes are unchanged.
+func ToASCII(s string) (text, problem string) {
 	if !utf8.ValidString(s) {
-		return "", `expected UTF-8; save the text as that, or write each octet as \DDD`
+		return "", `expected UTF-8; save the text as UTF-8 or escape each byte as \DDD`
 	}
 	labels := splitLabels(fullStops.Replace(s))
 	for i, label := range labels {
 		switch {
-		case ascii(label):
+		case isASCII(label):
 		case i+2 < len(labels) && strings.HasPrefix(labels[i+1], "_") && (strings.EqualFold(labels[i+2], "_tcp") || strings.EqualFold(labels[i+2], "_udp")):
-			labels[i] = escaped(label)
+			labels[i] = escapeNonASCII(label)
 		case strings.Contains(label, `\`):
-			return "", fmt.Sprintf("expected a label without a backslash where it has other letters than ASCII, got %q", label)
+			return "", fmt.Sprintf("expected a non-ASCII label without a backslash, got %q", label)
 		default:
-			ace, err := idn.ToASCII(label)
-			if err != nil || ace == "" || strings.Trim(ace, hostLetters) != "" { // a full-width backslash, say, is mapped to one
-				return "", fmt.Sprintf("expected letters and digits of a language, got %q, which can be no name (IDNA 2008)", label)
+			ace, err := idnProfile.ToASCII(label)
+			if err != nil || ace == "" || strings.Trim(ace, hostChars) != "" { // for example, a full-width backslash is mapped to \
+				return "", fmt.Sprintf("expected a valid internationalized label (IDNA 2008), got %q", label)
 			}
 			labels[i] = ace
 		}
@@ -68,7 +66,7 @@ func ToASCII(s string) (text, what string) {
 	return strings.Join(labels, "."), ""
 }
 
-// splitLabels splits a name at its dots, but not at those that are escaped.
+// splitLabels splits a name at unescaped dots.
 func splitLabels(s string) (labels []string) {
 	start := 0
 	for i := 0; i < len(s); i++ {
@@ -83,35 +81,35 @@ func splitLabels(s string) (labels []string) {
 	return append(labels, s[start:])
 }
 
-// escaped writes what is not ASCII as \DDD.
-func escaped(s string) string {
+// escapeNonASCII replaces non-ASCII bytes with \DDD.
+func escapeNonASCII(s string) string {
 	var out []byte
 	for _, c := range []byte(s) {
 		if c < utf8.RuneSelf {
 			out = append(out, c)
 		} else {
-			out = appendDDD(out, c)
+			out = appendDecimalEscape(out, c)
 		}
 	}
 	return string(out)
 }
 
-// foreign counts the names of a file that were not ASCII.
-type foreign struct {
+// convertedNames counts the names of a file that were converted to their xn-- form.
+type convertedNames struct {
 	count int
-	first string // as written, and as read
+	first string // original and converted form
 }
 
-func (f *foreign) add(t token, name []byte) {
+func (f *convertedNames) add(t token, name []byte) {
 	if f.count++; f.count == 1 {
 		f.first = fmt.Sprintf("%s is %s", t.text, record.Name(name))
 	}
 }
 
-// String says that of all of them in a warning.
-func (f *foreign) String() string {
+// String returns a single warning for all names.
+func (f *convertedNames) String() string {
 	if f.count == 1 {
 		return f.first + " in the DNS"
 	}
-	return fmt.Sprintf("%d names are not ASCII, and in the DNS in their xn-- form; the first, %s", f.count, f.first)
+	return fmt.Sprintf("%d non-ASCII names were converted to their xn-- form; for example, %s", f.count, f.first)
 }

@@ -5,19 +5,18 @@ import (
 	"testing"
 )
 
-// Names in any script have the form the DNS has for them; octets that are written as such stay
-// octets.
-func TestForeignNames(t *testing.T) {
+// Internationalized names are converted to their xn-- form. Escaped bytes are unchanged.
+func TestInternationalizedNames(t *testing.T) {
 	for _, tt := range []struct{ rule, in, want string }{
 		{"IDNA 2008: an umlaut", "müller.example", "xn--mller-kva.example."},
 		{"UTS 46: capitals and the full stop of other scripts", "MÜLLER。Example.", "xn--mller-kva.Example."},
 		{"IDNA 2008 keeps the sharp s", "straße.example", "xn--strae-oqa.example."},
-		{"an accent as a character of its own, as macOS has it", "mu\u0308ller.example", "xn--mller-kva.example."},
+		{"a combining accent, as on macOS", "mu\u0308ller.example", "xn--mller-kva.example."},
 		{"below an underscore", "_dmarc.müller.example", "_dmarc.xn--mller-kva.example."},
 		{"a wildcard", "*.東京.example", "*.xn--1lqs71d.example."},
-		{"RFC 6763 4.1.1: an instance of a service is UTF-8", "Büro._ipp._tcp.example", `B\195\188ro._ipp._tcp.example.`},
-		{"RFC 8616: a selector of DKIM is not", "büro._domainkey.example", "xn--bro-hoa._domainkey.example."},
-		{"octets as \\DDD", `b\252ro.example`, `b\252ro.example.`},
+		{"RFC 6763 4.1.1: a service instance name stays UTF-8", "Büro._ipp._tcp.example", `B\195\188ro._ipp._tcp.example.`},
+		{"RFC 8616: a DKIM selector is converted", "büro._domainkey.example", "xn--bro-hoa._domainkey.example."},
+		{"bytes escaped as \\DDD", `b\252ro.example`, `b\252ro.example.`},
 		{"ASCII", "www.example", "www.example."},
 	} {
 		name, err := ParseName(tt.in)
@@ -26,16 +25,16 @@ func TestForeignNames(t *testing.T) {
 		}
 		var note string
 		rr, err := ParseRR(tt.in+" A 192.0.2.1", LineOptions{Warn: func(s string) { note = s }})
-		if err != nil || rr.Owner != name || (note == "") != ascii(tt.in) {
+		if err != nil || rr.Owner != name || (note == "") != isASCII(tt.in) {
 			t.Errorf("%s: a line has %v, %v, note %q", tt.rule, rr.Owner, err, note)
 		}
 	}
 	for in, want := range map[string]string{
 		"m\xfcller.example":                         "expected UTF-8",
-		"a\u00a0b.example":                          "can be no name",
-		"ü＼.example":                                "can be no name",
+		"a\u00a0b.example":                          "valid internationalized label",
+		"ü＼.example":                                "valid internationalized label",
 		`m\195ü.example`:                            "without a backslash",
-		"\u200f.example":                            "can be no name",
+		"\u200f.example":                            "valid internationalized label",
 		strings.Repeat("東", 63) + ".example":        "",
 		strings.Repeat("ü", 80) + "._ipp._tcp.test": "63",
 	} {
@@ -45,7 +44,7 @@ func TestForeignNames(t *testing.T) {
 	}
 }
 
-func TestForeignFile(t *testing.T) {
+func TestInternationalizedNamesInFile(t *testing.T) {
 	var got []string
 	var warned []string
 	_, err := Read(strings.NewReader("$ORIGIN müller.example.\n$TTL 60\n@ SOA ns h 1 2 3 4 5\nbüro CNAME www.東京.example.\n"),
@@ -55,16 +54,16 @@ func TestForeignFile(t *testing.T) {
 	if err != nil || len(got) != 2 || got[1] != want {
 		t.Errorf("got %q, %v; want %q", got, err, want)
 	}
-	if text := "z: 2 names are not ASCII, and in the DNS in their xn-- form; the first, büro is xn--bro-hoa.xn--mller-kva.example."; len(warned) != 1 || warned[0] != text {
+	if text := "z: 2 non-ASCII names were converted to their xn-- form; for example, büro is xn--bro-hoa.xn--mller-kva.example."; len(warned) != 1 || warned[0] != text {
 		t.Errorf("warned %q, want %q", warned, text)
 	}
 }
 
-// A text in a code page, or with a no-break space, is kept and said.
-func TestOddTexts(t *testing.T) {
+// A text in another encoding or with a no-break space is kept with a warning.
+func TestTextWarnings(t *testing.T) {
 	for _, tt := range []struct{ text, want string }{
-		{"a TXT \"Zo\xeb\"\nb TXT \"\xeb\"\n", `z:4:7: the text "Zo\xeb" is not UTF-8; its octets are kept as they are; similar warnings omitted: 1`},
-		{"a TXT \"v=spf1\u00a0-all\"\n", `z:4:7: the text "v=spf1\u00a0-all" has a no-break space (U+00A0), which is no space`},
+		{"a TXT \"Zo\xeb\"\nb TXT \"\xeb\"\n", `z:4:7: the text "Zo\xeb" is not UTF-8; its bytes are stored unchanged; similar warnings omitted: 1`},
+		{"a TXT \"v=spf1\u00a0-all\"\n", `z:4:7: the text "v=spf1\u00a0-all" has a no-break space (U+00A0) instead of a space`},
 		{"a TXT \"Zoë\"\n; Zo\xeb\n", ""},
 	} {
 		got := ""

@@ -13,17 +13,17 @@ import (
 	"github.com/eider-dns/eider/zonefile/text"
 )
 
-// include reads another file in place of the directive. Origin and owner are
-// afterwards what they were before (RFC 1035 section 5.1); $TTL stays.
-func (r *reader) include(src *source, at token, args []token) error {
+// include processes an $INCLUDE directive. Afterwards, origin and owner are restored (RFC 1035
+// section 5.1), but $TTL is not.
+func (r *masterReader) include(src *source, at token, args []token) error {
 	if len(args) < 1 || len(args) > 2 {
-		return at.errorf("expected a file and, maybe, an origin after $INCLUDE, got %d words; for example: $INCLUDE hosts.zone", len(args))
+		return at.errorf("expected a file and an optional origin after $INCLUDE, got %d words; for example: $INCLUDE hosts.zone", len(args))
 	}
 	if src.depth+1 >= MaxIncludeDepth {
-		return at.errorf("expected files included at most %d deep, got one more; do they include each other?", MaxIncludeDepth)
+		return at.errorf("$INCLUDE is nested more than %d levels deep; check for files that include each other", MaxIncludeDepth)
 	}
 	if r.includes++; r.includes > MaxIncludes {
-		return at.errorf("expected at most %d $INCLUDEs in all", MaxIncludes)
+		return at.errorf("expected at most %d $INCLUDE directives in total", MaxIncludes)
 	}
 	origin := r.origin
 	if len(args) == 2 {
@@ -33,32 +33,32 @@ func (r *reader) include(src *source, at token, args []token) error {
 		}
 		origin = record.Name(name)
 	}
-	f, path, bad := r.open(src, args[0])
-	if bad != nil {
-		return bad
+	f, path, parseErr := r.openInclude(src, args[0])
+	if parseErr != nil {
+		return parseErr
 	}
 	defer f.Close()
 	sub := &source{name: path, dir: filepath.Dir(path), depth: src.depth + 1}
-	sub.recs.lines.br = bufio.NewReaderSize(text.NewReader(f), includeBuffer)
-	beforeOrigin, beforeOwner, beforeView := r.origin, r.owner, r.view
+	sub.scanner.lines.br = bufio.NewReaderSize(text.NewReader(f), includeBuffer)
+	savedOrigin, savedOwner, savedView := r.origin, r.owner, r.view
 	r.origin = origin
 	err := r.read(sub)
-	r.origin, r.owner, r.view, r.ownerText = beforeOrigin, beforeOwner, beforeView, r.ownerText[:0]
+	r.origin, r.owner, r.view, r.ownerText = savedOrigin, savedOwner, savedView, r.ownerText[:0]
 	return err
 }
 
-// includeBuffer is the read buffer of an included file in octets.
+// includeBuffer is the size of the read buffer for an included file, in bytes.
 const includeBuffer = 16 << 10
 
-// ErrInclude is wrapped by the error about a file that cannot be included: it is not there, or not
-// below a folder that Options name.
-var ErrInclude = errors.New("not to be included")
+// ErrInclude is wrapped by the error for an included file that is missing or outside the allowed
+// directories.
+var ErrInclude = errors.New("cannot include the file")
 
-// open opens a file to include: relative to the one that names it, and if there is none to a folder
-// that may be included from beside Options.Dir, since BIND begins at its working directory.
-func (r *reader) open(src *source, at token) (_ *os.File, path string, bad *Error) {
-	if r.o.Include != nil {
-		path := r.o.Include(string(at.text))
+// openInclude opens an included file. A relative path is resolved against the including file first,
+// and then against Options.IncludeDirs, since BIND resolves it against its working directory.
+func (r *masterReader) openInclude(src *source, at token) (_ *os.File, path string, parseErr *Error) {
+	if r.opts.Include != nil {
+		path := r.opts.Include(string(at.text))
 		if !filepath.IsAbs(path) {
 			path = filepath.Join(src.dir, path)
 		}
@@ -68,75 +68,75 @@ func (r *reader) open(src *source, at token) (_ *os.File, path string, bad *Erro
 		}
 		return f, path, nil
 	}
-	folders := r.o.IncludeDirs
-	if r.o.Dir != "" {
-		folders = append([]string{r.o.Dir}, folders...)
+	dirs := r.opts.IncludeDirs
+	if r.opts.Dir != "" {
+		dirs = append([]string{r.opts.Dir}, dirs...)
 	}
-	if len(folders) == 0 && !r.o.IncludeAny {
-		return nil, "", at.errorf("expected no $INCLUDE here: no folder is known to include from")
+	if len(dirs) == 0 && !r.opts.IncludeAny {
+		return nil, "", at.errorf("$INCLUDE is not allowed here: there is no directory to include files from")
 	}
 	text := string(at.text)
 	paths := []string{text}
 	if !filepath.IsAbs(text) {
 		paths[0] = filepath.Join(src.dir, text)
-		for _, dir := range r.o.IncludeDirs {
+		for _, dir := range r.opts.IncludeDirs {
 			paths = append(paths, filepath.Join(dir, text))
 		}
-		if r.o.IncludeAny {
+		if r.opts.IncludeAny {
 			paths = append(paths, text)
 		}
 	}
-	var failed error
+	var firstErr error
 	for _, path := range paths {
-		f, err := r.openBelow(folders, path)
+		f, err := r.openWithin(dirs, path)
 		if err == nil {
 			return f, path, nil
 		}
-		if failed == nil {
-			failed = err
+		if firstErr == nil {
+			firstErr = err
 		}
 	}
 	what := "a file"
-	if !r.o.IncludeAny {
-		what += " below " + strings.Join(folders, " or ")
+	if !r.opts.IncludeAny {
+		what += " in " + strings.Join(dirs, " or ")
 	}
 	return nil, "", &Error{
-		Line: at.line, Column: at.column, Err: fmt.Errorf("%w: %w", ErrInclude, failed),
-		What: fmt.Sprintf("expected %s to include, got %s: %v", what, at, failed),
+		Line: at.line, Column: at.column, Err: fmt.Errorf("%w: %w", ErrInclude, firstErr),
+		What: fmt.Sprintf("expected %s to include, got %s: %v", what, at, firstErr),
 	}
 }
 
-// openBelow opens a file that is below one of folders, by way of a root that keeps symbolic links
-// there too; or any, if that is allowed.
-func (r *reader) openBelow(folders []string, path string) (*os.File, error) {
-	if r.o.IncludeAny {
+// openWithin opens a file within one of dirs. os.Root prevents escapes through symbolic links. With
+// Options.IncludeAny, it opens any file.
+func (r *masterReader) openWithin(dirs []string, path string) (*os.File, error) {
+	if r.opts.IncludeAny {
 		return os.Open(path)
 	}
-	var failed error
-	for _, dir := range folders {
+	var firstErr error
+	for _, dir := range dirs {
 		root := r.roots[dir]
 		if root == nil {
 			var err error
 			if root, err = os.OpenRoot(dir); err != nil {
-				failed = cmp.Or(failed, err)
+				firstErr = cmp.Or(firstErr, err)
 				continue
 			}
 			r.roots[dir] = root
 		}
-		rel, err := relative(dir, path)
+		rel, err := relativePath(dir, path)
 		if err == nil {
 			var f *os.File
 			if f, err = root.Open(rel); err == nil {
 				return f, nil
 			}
 		}
-		failed = cmp.Or(failed, err)
+		firstErr = cmp.Or(firstErr, err)
 	}
-	return nil, failed
+	return nil, firstErr
 }
 
-// relative is path as seen from dir.
-func relative(dir, path string) (string, error) {
+// relativePath returns path relative to dir.
+func relativePath(dir, path string) (string, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return "", err

@@ -4,8 +4,8 @@ package zonefile
 
 import "os"
 
-// open leaves all of a file to be read.
-func open(path string, _ []byte) (n int, f *os.File, err error) {
+// openOrRead opens a file without reading from it.
+func openOrRead(path string, _ []byte) (n int, f *os.File, err error) {
 	f, err = os.Open(path)
 	return 0, f, err
 }

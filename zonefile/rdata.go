@@ -10,38 +10,37 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// rdata turns the tokens of a record's rdata into uncompressed wire form, its letters as they are
-// written: that of the types zones are full of by a table of fields, which serves to write them
-// too, all others by their parts.
-type rdata struct {
-	origin   record.Name // for relative names; empty: none known
-	absolute bool        // every name is absolute, with final dot or without
-	wire     []byte      // of the last record
-	scratch  []byte
-	foreign  foreign
-	odd      oddTexts
-	generic  bool // the last record was written in the form of RFC 3597
+// rdataParser converts rdata tokens to uncompressed wire form, preserving case. The most common
+// types use a table of fields that also serves for formatting; all others use parts.
+type rdataParser struct {
+	origin    record.Name // for relative names; may be empty
+	absolute  bool        // names are absolute even without a final dot
+	wire      []byte      // of the last record
+	scratch   []byte
+	converted convertedNames
+	warnings  textWarnings
+	generic   bool // the last record was in the generic form of RFC 3597
 }
 
-// kind is what a field of rdata holds.
-type kind uint8
+// fieldKind is the data type of an rdata field.
+type fieldKind uint8
 
 const (
-	kindName kind = iota
+	kindName fieldKind = iota
 	kindIPv4
 	kindIPv6
 	kindU16
 	kindU32
 	kindTime    // seconds, units allowed
-	kindStrings // all that is left, as character-strings
+	kindStrings // all remaining tokens, as character-strings
 )
 
 type field struct {
-	kind kind
+	kind fieldKind
 	what string // for errors: "expected ..."
 }
 
-// Layouts of the types read here.
+// Fields of the most common types.
 var (
 	layoutA     = []field{{kindIPv4, "an IPv4 address"}}
 	layoutAAAA  = []field{{kindIPv6, "an IPv6 address"}}
@@ -88,28 +87,27 @@ func layoutOf(t record.Type) []field {
 	return nil
 }
 
-// parse reads the rdata of a record of type t, whose type stands at head. What
-// it returns lives until the next call.
-func (r *rdata) parse(t record.Type, head token, tokens []token) ([]byte, *Error) {
+// parse parses rdata of type t. head is the type token. The result is valid until the next call.
+func (r *rdataParser) parse(t record.Type, head token, tokens []token) ([]byte, *Error) {
 	r.wire = r.wire[:0]
 	var err *Error
 	r.generic = len(tokens) > 0 && !tokens[0].quoted && string(tokens[0].text) == `\#`
 	switch layout := layoutOf(t); {
 	case t == record.Nothing:
 		if len(tokens) > 0 {
-			return nil, tokens[0].errorf("expected the end of the record behind %s, got %s", record.NothingText, tokens[0])
+			return nil, tokens[0].errorf("expected the end of the record after %s, got %s", record.NothingText, tokens[0])
 		}
 		return r.wire, nil
 	case r.generic:
-		err = r.octets(t, tokens)
+		err = r.parseGeneric(t, tokens)
 	case t == record.TypePool:
-		err = r.pool(head, tokens)
+		err = r.parsePool(head, tokens)
 	case t == record.TypeView:
-		err = r.inView(head, tokens)
+		err = r.parseView(head, tokens)
 	case layout != nil:
-		err = r.fields(t, layout, head, tokens)
+		err = r.parseFields(t, layout, head, tokens)
 	default:
-		err = r.parts(t, head, tokens)
+		err = r.parseParts(t, head, tokens)
 	}
 	if err != nil {
 		return nil, err
@@ -127,8 +125,8 @@ func (r *rdata) parse(t record.Type, head token, tokens []token) ([]byte, *Error
 	return r.wire, nil
 }
 
-// end is where a token is missing: behind the last one.
-func end(head token, tokens []token) token {
+// endOf returns the position after the last token.
+func endOf(head token, tokens []token) token {
 	last := head
 	if len(tokens) > 0 {
 		last = tokens[len(tokens)-1]
@@ -136,28 +134,28 @@ func end(head token, tokens []token) token {
 	return token{line: last.line, column: last.column + len(last.text)}
 }
 
-// tooMany is the error for a token behind the rdata.
-func tooMany(t record.Type, at token) *Error {
-	return at.errorf("expected the end of the record, got %s; a record is written as in: %s", at, example(t))
+// extraToken returns the error for a token after the end of the rdata.
+func extraToken(t record.Type, at token) *Error {
+	return at.errorf("expected the end of the record, got %s; for example: %s", at, example(t))
 }
 
-// parts reads the types that layouts has.
-func (r *rdata) parts(t record.Type, head token, tokens []token) *Error {
+// parseParts parses the types in layouts.
+func (r *rdataParser) parseParts(t record.Type, head token, tokens []token) *Error {
 	layout, ok := layouts[uint16(t)]
 	if !ok {
-		at := end(head, tokens)
+		at := endOf(head, tokens)
 		if len(tokens) > 0 {
 			at = tokens[0]
 		}
-		return at.wants(`\# and the rdata in hexadecimal, as ` + TypeString(t) + ` has no text form (RFC 3597): \# 4 0a000001`)
+		return at.expected(`\# and the rdata in hexadecimal, as ` + TypeString(t) + ` has no text form (RFC 3597): \# 4 0a000001`)
 	}
 	rest := tokens
 	for _, p := range layout {
 		if len(rest) == 0 {
-			if p.maybe {
+			if p.optional {
 				continue
 			}
-			return end(head, tokens).errorf("expected %s, got the end of the record; for example: %s", p.what, example(t))
+			return endOf(head, tokens).errorf("expected %s, got the end of the record; for example: %s", p.what, example(t))
 		}
 		n, err := p.read(r, p.what, rest)
 		if err != nil {
@@ -166,28 +164,28 @@ func (r *rdata) parts(t record.Type, head token, tokens []token) *Error {
 		rest = rest[n:]
 	}
 	if len(rest) > 0 {
-		return tooMany(t, rest[0])
+		return extraToken(t, rest[0])
 	}
 	return nil
 }
 
-func (r *rdata) fields(t record.Type, layout []field, head token, tokens []token) (err *Error) {
+func (r *rdataParser) parseFields(t record.Type, layout []field, head token, tokens []token) (err *Error) {
 	for i, f := range layout {
 		if i >= len(tokens) {
-			return end(head, tokens).errorf("expected %s, got the end of the record; for example: %s", f.what, example(t))
+			return endOf(head, tokens).errorf("expected %s, got the end of the record; for example: %s", f.what, example(t))
 		}
 		at := tokens[i]
 		switch f.kind {
 		case kindName:
-			start, strange := len(r.wire), false
-			if r.wire, strange, err = scanName(r.wire, at, r.origin, r.absolute, f.what); err != nil {
+			start, converted := len(r.wire), false
+			if r.wire, converted, err = scanName(r.wire, at, r.origin, r.absolute, f.what); err != nil {
 				return err
 			}
-			if strange {
-				r.foreign.add(at, r.wire[start:])
+			if converted {
+				r.converted.add(at, r.wire[start:])
 			}
 		case kindStrings:
-			r.odd.checkTexts(tokens[i:])
+			r.warnings.checkTexts(tokens[i:])
 			for _, at := range tokens[i:] {
 				if r.wire, err = appendString(r.wire, at); err != nil {
 					return err
@@ -195,57 +193,57 @@ func (r *rdata) fields(t record.Type, layout []field, head token, tokens []token
 			}
 			return nil
 		default:
-			if err := r.value(f, at); err != nil {
+			if err := r.appendValue(f, at); err != nil {
 				return err
 			}
 		}
 	}
 	if len(tokens) > len(layout) {
-		return tooMany(t, tokens[len(layout)])
+		return extraToken(t, tokens[len(layout)])
 	}
 	return nil
 }
 
-// value appends an address or a number.
-func (r *rdata) value(f field, at token) *Error {
+// appendValue appends an address or a number.
+func (r *rdataParser) appendValue(f field, at token) *Error {
 	switch f.kind {
 	case kindIPv4:
-		ip, ok := ipv4(at.text)
+		ip, ok := parseIPv4(at.text)
 		if !ok {
-			return at.wants(f.what)
+			return at.expected(f.what)
 		}
 		r.wire = append(r.wire, ip[:]...)
 	case kindIPv6:
 		ip, err := netip.ParseAddr(string(at.text))
 		if err != nil || !ip.Is6() || ip.Zone() != "" {
-			return at.wants(f.what)
+			return at.expected(f.what)
 		}
 		a := ip.As16()
 		r.wire = append(r.wire, a[:]...)
 	case kindU16:
-		v, ok := number(at.text, math.MaxUint16)
+		v, ok := parseNumber(at.text, math.MaxUint16)
 		if !ok {
-			return at.wants(f.what)
+			return at.expected(f.what)
 		}
 		r.wire = binary.BigEndian.AppendUint16(r.wire, uint16(v))
 	case kindU32:
-		v, ok := number(at.text, math.MaxUint32)
+		v, ok := parseNumber(at.text, math.MaxUint32)
 		if !ok {
-			return at.wants(f.what)
+			return at.expected(f.what)
 		}
 		r.wire = binary.BigEndian.AppendUint32(r.wire, uint32(v))
 	case kindTime:
-		v, ok := duration(at.text)
+		v, ok := parseDuration(at.text)
 		if !ok || v > math.MaxUint32 {
-			return at.wants(f.what)
+			return at.expected(f.what)
 		}
 		r.wire = binary.BigEndian.AppendUint32(r.wire, uint32(v))
 	}
 	return nil
 }
 
-// ipv4 reads dotted decimal; octets have no leading zeros, which some read as octal.
-func ipv4(s []byte) (ip [4]byte, ok bool) {
+// parseIPv4 parses dotted decimal. It rejects leading zeros, which some parsers treat as octal.
+func parseIPv4(s []byte) (ip [4]byte, ok bool) {
 	part, digits, v := 0, 0, 0
 	for _, c := range s {
 		switch {
@@ -269,20 +267,20 @@ func ipv4(s []byte) (ip [4]byte, ok bool) {
 	return ip, part == 3 && digits > 0
 }
 
-// octets reads \# LENGTH HEX (RFC 3597 section 5), for types with a text form of their own too.
-func (r *rdata) octets(t record.Type, tokens []token) *Error {
+// parseGeneric parses \# LENGTH HEX (RFC 3597 section 5), which is valid for all types.
+func (r *rdataParser) parseGeneric(t record.Type, tokens []token) *Error {
 	if len(tokens) < 2 {
-		return end(tokens[0], nil).errorf(`expected the length of the rdata in octets, got the end of the record; for example: %s \# 4 0a000001`, TypeString(t))
+		return endOf(tokens[0], nil).errorf(`expected the length of the rdata in bytes, got the end of the record; for example: %s \# 4 0a000001`, TypeString(t))
 	}
-	length, ok := number(tokens[1].text, record.MaxRData)
+	length, ok := parseNumber(tokens[1].text, record.MaxRData)
 	if !ok {
-		return tokens[1].wants("the length of the rdata in octets, from 0 to 65535")
+		return tokens[1].expected("the length of the rdata in bytes, from 0 to 65535")
 	}
 	r.scratch = r.scratch[:0]
 	for _, at := range tokens[2:] {
 		for _, c := range at.text {
 			if !(c >= '0' && c <= '9' || c >= 'a' && c <= 'f' || c >= 'A' && c <= 'F') {
-				return at.wants("hexadecimal digits")
+				return at.expected("hexadecimal digits")
 			}
 		}
 		r.scratch = append(r.scratch, at.text...)
@@ -293,7 +291,7 @@ func (r *rdata) octets(t record.Type, tokens []token) *Error {
 	r.wire = append(r.wire, make([]byte, length)...)
 	_, err := hex.Decode(r.wire, r.scratch)
 	if err != nil {
-		return tokens[1].wants("hexadecimal digits")
+		return tokens[1].expected("hexadecimal digits")
 	}
 	return nil
 }

@@ -11,27 +11,27 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// mnemonics are the names of the types, both ways.
+// Mappings between types and their mnemonics.
 var (
-	mnemonics = map[record.Type]string{}
-	typesBy   = map[string]record.Type{}
+	mnemonics      = map[record.Type]string{}
+	typeByMnemonic = map[string]record.Type{}
 )
 
 func init() {
 	for t, name := range dns.TypeToString {
 		if t == dns.TypeNone || t == dns.TypeReserved {
-			continue // no types, and "None" is nobody's mnemonic
+			continue // not real types
 		}
 		mnemonics[record.Type(t)] = name
-		typesBy[strings.ToUpper(name)] = record.Type(t)
+		typeByMnemonic[strings.ToUpper(name)] = record.Type(t)
 	}
-	maps.Copy(typesBy, named)
+	maps.Copy(typeByMnemonic, extraMnemonics)
 	for _, t := range [...]record.Type{record.TypePool, record.TypeAlias, record.TypeView} {
-		mnemonics[t], typesBy[t.String()] = t.String(), t
+		mnemonics[t], typeByMnemonic[t.String()] = t.String(), t
 	}
 }
 
-// TypeString is the mnemonic of t, or TYPEnnn (RFC 3597 section 5) if it has none.
+// TypeString returns the mnemonic of t, or TYPEnnn (RFC 3597 section 5) if it has none.
 func TypeString(t record.Type) string {
 	if s, ok := mnemonics[t]; ok {
 		return s
@@ -39,14 +39,13 @@ func TypeString(t record.Type) string {
 	return "TYPE" + strconv.Itoa(int(t))
 }
 
-// ParseType reads a mnemonic or TYPEnnn, in any case. Meta-types such as ANY are
-// types here too.
-func ParseType(s string) (record.Type, bool) { return typeOf([]byte(s)) }
+// ParseType parses a mnemonic or TYPEnnn, ignoring case. It accepts meta-types such as ANY.
+func ParseType(s string) (record.Type, bool) { return lookupType([]byte(s)) }
 
 // maxMnemonic is longer than every mnemonic.
 const maxMnemonic = 16
 
-func typeOf(text []byte) (record.Type, bool) {
+func lookupType(text []byte) (record.Type, bool) {
 	if len(text) > maxMnemonic {
 		return 0, false
 	}
@@ -58,7 +57,7 @@ func typeOf(text []byte) (record.Type, bool) {
 		upper[i] = c
 	}
 	up := upper[:len(text)]
-	switch string(up) { // the ones a zone is full of
+	switch string(up) { // fast path for the most common types
 	case "A":
 		return record.TypeA, true
 	case "AAAA":
@@ -66,20 +65,20 @@ func typeOf(text []byte) (record.Type, bool) {
 	case "NS":
 		return record.TypeNS, true
 	}
-	if t, ok := typesBy[string(up)]; ok {
+	if t, ok := typeByMnemonic[string(up)]; ok {
 		return t, true
 	}
 	if len(up) > 4 && string(up[:4]) == "TYPE" {
-		v, ok := number(up[4:], math.MaxUint16)
+		v, ok := parseNumber(up[4:], math.MaxUint16)
 		if record.Type(v).Local() {
-			return 0, false // who writes a number means one of the DNS, where these are none
+			return 0, false // the numbers of Eider-specific types are internal
 		}
 		return record.Type(v), ok
 	}
 	return 0, false
 }
 
-// examples are one rdata of each type that has a text form. Errors show them.
+// examples has sample rdata for each type with a presentation format, for error messages.
 var examples = map[record.Type]string{
 	record.TypeA: "192.0.2.1", record.TypeAAAA: "2001:db8::1", record.TypeNS: "ns1.example.org.",
 	record.TypeCNAME: "www.example.org.", record.TypePTR: "host.example.org.", record.TypeDNAME: "example.net.",
@@ -127,7 +126,7 @@ var examples = map[record.Type]string{
 	32769:           "60485 5 1 2BB183AF5F22588179A53B0A98631FAD1A292118", // DLV
 }
 
-// example is how rdata of type t is written, for the end of an error.
+// example returns type t and sample rdata, for an error message.
 func example(t record.Type) string {
 	if s, ok := examples[t]; ok {
 		return TypeString(t) + " " + s

@@ -1,14 +1,12 @@
-// Package zonefile reads and writes records as text: zone files (RFC 1035
-// section 5 and its successors), the ancestor's format, and the single lines
-// operators type.
+// Package zonefile parses and formats DNS records as text: master files (RFC 1035 section 5 and its
+// successors), the legacy format of distributed-dns, and single input lines.
 //
-// It owns the presentation format in both directions. It promises that what it accepts fits its
-// type (record.CheckRData) and keeps its letters, that what it writes reads back to the same
-// records, and that an error names file, line, column and what was expected there. It keeps nothing
-// of a file but the record it is at, so a file may be larger than memory (the ancestor's format
-// costs memory for each owner; see DESIGN.md).
+// Parsed rdata passes record.CheckRData and keeps its case. Formatted records parse back to the
+// same records. Errors contain the file, line, column and what was expected there. Master files are
+// streamed, so they may be larger than memory; the legacy format needs memory for each owner.
 //
-// It must never know the store, Raft or a socket: it does not know which zones exist.
+// The package does not depend on the store, Raft or the network, and does not know which zones
+// exist.
 package zonefile
 
 import (
@@ -24,107 +22,106 @@ import (
 	"github.com/eider-dns/eider/zonefile/text"
 )
 
-// Limits of what is read. There is no limit on the number of records.
+// Input limits. The number of records is unlimited.
 const (
-	// MaxRecordText is the longest text of one record in octets, over all its
-	// lines: the largest rdata with every octet written \DDD, and half as much again.
+	// MaxRecordText is the maximum text size of a record in bytes, over all its lines: 1.5 times
+	// the largest rdata with every byte escaped as \DDD.
 	MaxRecordText = 384 << 10
-	// MaxIncludeDepth is how many files may include one another: a loop ends here.
+	// MaxIncludeDepth is the maximum nesting depth of $INCLUDE. It stops include loops.
 	MaxIncludeDepth = 10
-	// MaxIncludes is how many $INCLUDEs one Read follows, so that files that
-	// include each other twice do not read for ever.
+	// MaxIncludes is the maximum number of $INCLUDE directives in one Read. It prevents exponential
+	// work when files include each other twice.
 	MaxIncludes = 4096
-	// MaxGenerate is the most records one $GENERATE makes.
+	// MaxGenerate is the maximum number of records of one $GENERATE.
 	MaxGenerate = 65536
-	// MaxOwners is the most owners a file in the ancestor's format may have: they
-	// are kept in memory, some 150 octets each.
+	// MaxOwners is the maximum number of owners in a legacy file. Each takes about 150 bytes of
+	// memory.
 	MaxOwners = 2 << 20
-	// DefaultTTL in seconds is what a record gets where neither the file nor
-	// Options name a TTL.
+	// DefaultTTL is the TTL in seconds if neither the file nor Options specify one.
 	DefaultTTL = 3600
 )
 
-// Form is one of the formats a zone file can have.
+// Form is the format of a zone file.
 type Form uint8
 
-// The formats. Detect tells them apart.
+// Zone file formats.
 const (
-	Auto     Form = iota // not known; Read finds out
-	RFC1035              // a master file: RFC 1035 section 5, RFC 2308 section 4, RFC 3597 section 5
-	Ancestor             // one record a line: name, type, value or JSON list
+	Auto    Form = iota // Read calls Detect
+	RFC1035             // a master file: RFC 1035 section 5, RFC 2308 section 4, RFC 3597 section 5
+	Legacy              // the format of distributed-dns, one record per line: name, type, value or JSON list
 )
 
 func (f Form) String() string {
 	switch f {
 	case RFC1035:
 		return "RFC 1035"
-	case Ancestor:
+	case Legacy:
 		return "ancestor"
 	}
 	return "auto"
 }
 
-// RR is one record as it was read.
+// RR is a parsed resource record.
 type RR struct {
-	Owner  record.Name // absolute, in the case it was written
+	Owner  record.Name // absolute, in its original case
 	Type   record.Type
-	TTL    uint32 // seconds, at most record.MaxTTL
-	HasTTL bool   // the record itself states the TTL
-	Data   []byte // uncompressed rdata, in the letters it was written in; the receiver may keep it
-	File   string // where it stands; Options.Name or an included file
-	Line   int    // from 1; that of the first line of the record
-	Column int    // from 1, in octets
+	TTL    uint32 // in seconds, at most record.MaxTTL
+	HasTTL bool   // the record has an explicit TTL
+	Data   []byte // uncompressed rdata in its original case; the receiver may retain it
+	File   string // Options.Name or an included file
+	Line   int    // first line of the record, starting at 1
+	Column int    // in bytes, starting at 1
 }
 
-// Options say how to read. The zero value reads a file that brings all it needs.
+// Options configure Read. The zero value reads a self-contained file.
 type Options struct {
-	Name        string      // of the file, for messages
-	Form        Form        // Auto: found out by Detect
-	Origin      record.Name // the first $ORIGIN; empty: there is none until the file names one
-	DefaultTTL  uint32      // seconds; 0: DefaultTTL
-	Before      Before      // what the file leaves out
-	Lenient     bool        // keep, with a warning, rdata no other server reads; skip, with a warning, records outside the zone
-	Dir         string      // $INCLUDE may read below this folder and nowhere else; empty: not at all (ReadFile: the file's own folder)
-	IncludeDirs []string    // further folders it may read below
-	IncludeAny  bool        // it may read whatever the process may
-	// Include, if set, gives the path of the file that an $INCLUDE names, and all may be read: files
-	// of another nameserver mean its folders. Relative paths are relative
-	// to the including file, with and without Include.
+	Name        string // file name for messages
+	Form        Form
+	Origin      record.Name // initial $ORIGIN; may be empty
+	DefaultTTL  uint32      // in seconds; 0 means DefaultTTL
+	Before      Before      // implicit TTLs at the start of the file
+	Lenient     bool        // warn instead of failing: keep rdata that other servers reject, skip out-of-zone records
+	Dir         string      // directory that $INCLUDE is confined to; if empty, Read rejects $INCLUDE and ReadFile uses the file's directory
+	IncludeDirs []string    // additional directories for $INCLUDE
+	IncludeAny  bool        // $INCLUDE may read any file
+	// Include, if set, maps the argument of $INCLUDE to a path, for files that refer to the
+	// directories of another name server. Any resulting path may be read. Relative paths are always
+	// relative to the including file.
 	Include func(name string) string
 	// Unread, if set, is called with each record that cannot be parsed, for example because only
 	// another server supports its type. Reading continues with the next record unless Unread
 	// returns an error. Errors that may affect other records, such as a missing parenthesis, still
 	// stop it. With Unread, addresses next to a POOL or an ALIAS are emitted.
 	Unread  func(Unread) error
-	Warn    func(Warning) // may be nil; called from within Read
-	Part    bool          // records of zones that exist, not a zone: there need be no SOA, and HasTTL also tells of $TTL and the record before
-	Content io.ReaderAt   // what ReadFile reads in the place of the file, which may be a pipe; nil: the file
+	Warn    func(Warning) // called during Read; may be nil
+	Part    bool          // the file has records for existing zones: no SOA is required, and HasTTL includes inherited TTLs
+	Content io.ReaderAt   // if set, ReadFile reads it instead of the file, which may be a pipe
 
-	path      string            // of the file, which includes are relative to; empty: they are relative to Dir
-	keepCNAME bool              // CNAME beside other data is somebody else's to judge
-	broken    func(*Error) bool // if set, told of each error within a record; true: go on with the next record
+	path           string            // base of relative includes; if empty, Dir is used
+	skipCNAMECheck bool              // the caller checks for CNAME and other data
+	onError        func(*Error) bool // called for each error within a record; returns true to continue; may be nil
 }
 
-// Before stands in the place of lines before the first of a zone file, for files that other servers
-// read without them. Both are TTLs in seconds; 0: no line.
+// Before describes lines that other servers assume before the first line of a zone file. Both
+// fields are TTLs in seconds; 0 means no such line.
 type Before struct {
-	TTL  uint32 // a $TTL
-	Last uint32 // a record with this TTL, which those behind it take
+	TTL  uint32 // a $TTL directive
+	Last uint32 // a previous record, whose TTL the following records inherit
 }
 
-// Summary is what Read found.
+// Summary describes a file after Read.
 type Summary struct {
 	Form        Form
-	Apexes      []record.Name // of the zones in the file: one for RFC1035, in order of appearance for Ancestor
-	Records     int           // emitted ones, the synthesised among them
-	Synthesized []RR          // SOA and NS records made up where the ancestor's format has none; emitted last
+	Apexes      []record.Name // one for RFC1035; in order of appearance for Legacy
+	Records     int           // number of emitted records, including synthesized ones
+	Synthesized []RR          // SOA and NS records that a legacy file lacks; emitted last
 	Warnings    int
 	TTL         uint32 // the value of the last $TTL, in seconds; 0 if there is none
 
-	sources sources
+	sources addressSources
 }
 
-// ApexOf is the deepest of the zones found that holds name.
+// ApexOf returns the apex of the closest zone in the file that contains name.
 func (s *Summary) ApexOf(name record.Name) (apex record.Name, ok bool) {
 	for _, a := range s.Apexes {
 		if len(a) > len(apex) && name.In(a) {
@@ -134,28 +131,28 @@ func (s *Summary) ApexOf(name record.Name) (apex record.Name, ok bool) {
 	return apex, ok
 }
 
-// Error says what is wrong with a file or line, and where.
+// Error is an error at a position in a file or line.
 type Error struct {
 	File   string // empty for a single line
-	Line   int    // from 1; 0 for a single line
-	Column int    // from 1, in octets; 0: the whole file
-	What   string // what was expected, and what is there instead
-	Err    error  // the cause, if there is one beside What
+	Line   int    // starting at 1; 0 for a single line
+	Column int    // in bytes, starting at 1; 0 for the whole file
+	What   string // the message without the position
+	Err    error  // the underlying error, if any
 }
 
-func (e *Error) Error() string { return position(e.File, e.Line, e.Column) + e.What }
+func (e *Error) Error() string { return formatPosition(e.File, e.Line, e.Column) + e.What }
 func (e *Error) Unwrap() error { return e.Err }
 
-// Warning is about something odd that was accepted.
+// Warning describes suspicious input that was accepted.
 type Warning struct {
 	File         string
 	Line, Column int
 	What         string
 }
 
-func (w Warning) String() string { return position(w.File, w.Line, w.Column) + w.What }
+func (w Warning) String() string { return formatPosition(w.File, w.Line, w.Column) + w.What }
 
-func position(file string, line, column int) string {
+func formatPosition(file string, line, column int) string {
 	switch {
 	case file == "" && line == 0 && column == 0:
 		return ""
@@ -169,33 +166,33 @@ func position(file string, line, column int) string {
 	return fmt.Sprintf("%s:%d:%d: ", file, line, column)
 }
 
-// rawHead is the number of BIND's raw format, which it keeps the zones of a secondary in.
-const rawHead = "\x00\x00\x00\x02"
+// rawMagic starts a file in BIND's raw format, which BIND uses for secondary zones.
+const rawMagic = "\x00\x00\x00\x02"
 
-// IsRaw tells BIND's raw format, which Read refuses, by the start of a file.
-func IsRaw(head []byte) bool { return bytes.HasPrefix(head, []byte(rawHead)) }
+// IsRaw reports whether head is the start of a file in BIND's raw format, which Read rejects.
+func IsRaw(head []byte) bool { return bytes.HasPrefix(head, []byte(rawMagic)) }
 
-// readers are bufio.Readers of DetectWindow octets: to clear new ones took a sixth of the time of
-// small zone files.
-var readers = sync.Pool{New: func() any { return bufio.NewReaderSize(nil, DetectWindow) }}
+// readerPool holds bufio.Readers of DetectWindow bytes. Zeroing new ones would take a sixth of the
+// time for small zone files.
+var readerPool = sync.Pool{New: func() any { return bufio.NewReaderSize(nil, DetectWindow) }}
 
-// Read reads a zone file in either format and hands each record to emit, in
-// order. emit may be nil, to verify only: reading twice is how to load
-// something only if all of it is right. An error of emit ends the reading and is
-// returned as it is; every error about the text is an *Error. What is wrong may
-// show only at the end, after records were emitted.
+// Read parses a zone file in either format and calls emit for each record, in order. An error from
+// emit stops Read and is returned unchanged; all errors in the text are of type *Error.
+//
+// Some errors are only detected after records were emitted. To load all or nothing, first validate
+// the file with a nil emit.
 func Read(r io.Reader, o Options, emit func(RR) error) (Summary, error) {
 	if emit == nil {
 		emit = func(RR) error { return nil }
 	}
-	br := readers.Get().(*bufio.Reader)
+	br := readerPool.Get().(*bufio.Reader)
 	br.Reset(text.NewReader(r))
 	defer func() {
 		br.Reset(nil)
-		readers.Put(br)
+		readerPool.Put(br)
 	}()
-	if head, _ := br.Peek(len(rawHead)); IsRaw(head) {
-		return Summary{}, &Error{File: o.Name, Line: 1, Column: 1, What: "expected text, got BIND's raw format; this writes it as text: named-compilezone -f raw -F text -o FILE.zone ZONE FILE"}
+	if head, _ := br.Peek(len(rawMagic)); IsRaw(head) {
+		return Summary{}, &Error{File: o.Name, Line: 1, Column: 1, What: "expected text, got BIND's raw format; convert it with: named-compilezone -f raw -F text -o FILE.zone ZONE FILE"}
 	}
 	form := o.Form
 	if form == Auto {
@@ -205,14 +202,14 @@ func Read(r io.Reader, o Options, emit func(RR) error) (Summary, error) {
 		}
 		form = Detect(window, o.Origin)
 	}
-	if form == Ancestor {
-		return readAncestor(br, o, emit)
+	if form == Legacy {
+		return readLegacy(br, o, emit)
 	}
 	return readRFC1035(br, o, emit)
 }
 
-// ReadFile is Read of a file; it names the file in messages, and $INCLUDE may
-// read in the file's folder if Options do not say otherwise.
+// ReadFile is like Read for the file at path. By default, messages contain the path and $INCLUDE
+// may read from the file's directory.
 func ReadFile(path string, o Options, emit func(RR) error) (Summary, error) {
 	sum, err := readFile(path, o, emit)
 	if err == nil && len(sum.sources) > 0 && o.Unread == nil {
@@ -225,15 +222,15 @@ func readFile(path string, o Options, emit func(RR) error) (Summary, error) {
 	if o.Name == "" {
 		o.Name = path
 	}
-	if o.path = path; o.Dir == "" && path != "" { // content that came from elsewhere has no folder
+	if o.path = path; o.Dir == "" && path != "" { // uploaded content has no directory
 		o.Dir = filepath.Dir(path)
 	}
 	if o.Content != nil {
 		return Read(io.NewSectionReader(o.Content, 0, math.MaxInt64), o, emit)
 	}
-	b := smallFiles.Get().(*[smallFile]byte)
-	defer smallFiles.Put(b)
-	n, f, err := open(path, b[:])
+	b := smallFilePool.Get().(*[smallFileSize]byte)
+	defer smallFilePool.Put(b)
+	n, f, err := openOrRead(path, b[:])
 	switch {
 	case err != nil:
 		return Summary{}, err
@@ -242,19 +239,19 @@ func readFile(path string, o Options, emit func(RR) error) (Summary, error) {
 	}
 	defer f.Close()
 	if info, err := f.Stat(); err == nil && info.IsDir() {
-		return Summary{}, &Error{File: path, What: "expected a zone file, got a folder"}
+		return Summary{}, &Error{File: path, What: "expected a zone file, got a directory"}
 	}
 	return Read(io.MultiReader(bytes.NewReader(b[:n]), f), o, emit)
 }
 
-// ReadSmall gives the content of a small file, for Options.Content: at most 16 KiB. False: it is
-// larger, or cannot be read.
+// ReadSmall returns the content of a file smaller than 16 KiB, for Options.Content. ok is false if
+// the file is larger or unreadable.
 func ReadSmall(path string) (content []byte, ok bool) {
-	b := smallFiles.Get().(*[smallFile]byte)
-	defer smallFiles.Put(b)
-	n, f, err := open(path, b[:])
+	b := smallFilePool.Get().(*[smallFileSize]byte)
+	defer smallFilePool.Put(b)
+	n, f, err := openOrRead(path, b[:])
 	if f != nil {
-		_ = f.Close() // only read from
+		_ = f.Close() // read-only
 	}
 	if err != nil || f != nil {
 		return nil, false
@@ -262,8 +259,7 @@ func ReadSmall(path string) (content []byte, ok bool) {
 	return bytes.Clone(b[:n]), true
 }
 
-// smallFile is from how many octets on a file is not read at once.
-const smallFile = 16 << 10
+// smallFileSize is the size in bytes below which a file is read with a single system call.
+const smallFileSize = 16 << 10
 
-// smallFiles are where small files are read to.
-var smallFiles = sync.Pool{New: func() any { return new([smallFile]byte) }}
+var smallFilePool = sync.Pool{New: func() any { return new([smallFileSize]byte) }}

@@ -9,74 +9,74 @@ import (
 )
 
 const (
-	// writeSize is in how many octets at a time runs are written.
+	// writeSize is the size of the write buffer, in bytes.
 	writeSize = 1 << 20
-	// readSize is how many octets of each run are in memory while runs are merged. It is more than
-	// the largest record.
+	// readSize is the size of each run's buffer during the merge, in bytes. It exceeds the largest
+	// record.
 	readSize = 128 << 10
 )
 
-// run is a part of the file that is in order.
+// run is a sorted section of the temporary file.
 type run struct {
 	start, end int64
-	last       []byte // order of its last record
+	lastKey    []byte // sort key of its last record
 }
 
-// reader reads a run.
-type reader struct {
-	from     io.ReaderAt
-	at, end  int64 // what of the run is not in buf
-	buf      []byte
-	read     int // octets of buf that are done with
-	number   int // of the run
-	atRecord []byte
+// runReader iterates over the records of a run.
+type runReader struct {
+	file        io.ReaderAt
+	offset, end int64 // file range that is not buffered yet
+	buf         []byte
+	consumed    int // number of bytes of buf
+	index       int // of the run
+	current     []byte
 }
 
-// next moves to the next record; false: there is none.
-func (r *reader) next() (ok bool, err error) {
-	if r.atRecord != nil {
-		r.read += len(r.atRecord)
+// next advances to the next record and reports whether there is one.
+func (r *runReader) next() (ok bool, err error) {
+	if r.current != nil {
+		r.consumed += len(r.current)
 	}
-	if left := r.buf[r.read:]; (len(left) < header || len(left) < sizeAt(left)) && r.at < r.end {
+	if left := r.buf[r.consumed:]; (len(left) < headerSize || len(left) < sizeAt(left)) && r.offset < r.end {
 		n := copy(r.buf[:cap(r.buf)], left)
-		more := min(int64(cap(r.buf)-n), r.end-r.at)
-		r.buf, r.read = r.buf[:n+int(more)], 0
-		if _, err := r.from.ReadAt(r.buf[n:], r.at); err != nil {
-			return false, fmt.Errorf("sort a zone file: %w", err)
+		more := min(int64(cap(r.buf)-n), r.end-r.offset)
+		r.buf, r.consumed = r.buf[:n+int(more)], 0
+		if _, err := r.file.ReadAt(r.buf[n:], r.offset); err != nil {
+			return false, fmt.Errorf("cannot sort the zone file: %w", err)
 		}
-		r.at += more
+		r.offset += more
 	}
-	left := r.buf[r.read:]
+	left := r.buf[r.consumed:]
 	if len(left) == 0 {
 		return false, nil
 	}
-	r.atRecord = left[:sizeAt(left)]
+	r.current = left[:sizeAt(left)]
 	return true, nil
 }
 
-// before tells whether the record r is at comes before that of o.
-func (r *reader) before(o *reader) bool {
-	c := bytes.Compare(orderAt(r.atRecord), orderAt(o.atRecord))
-	return c < 0 || c == 0 && r.number < o.number
+// before reports whether the current record of r sorts before that of o.
+func (r *runReader) before(o *runReader) bool {
+	c := bytes.Compare(sortKeyAt(r.current), sortKeyAt(o.current))
+	return c < 0 || c == 0 && r.index < o.index
 }
 
-// merge gives the records of all runs in order. The readers are a heap.
+// merge calls fn for the records of all runs in order, using a min-heap of readers.
 func (r *Records) merge(fn func(zonefile.RR) error) error {
-	var heap []*reader
+	var heap []*runReader
 	for i := range r.runs {
-		in := &reader{from: r.file, at: r.runs[i].start, end: r.runs[i].end, buf: make([]byte, 0, readSize), number: i}
+		in := &runReader{file: r.file, offset: r.runs[i].start, end: r.runs[i].end, buf: make([]byte, 0, readSize), index: i}
 		if _, err := in.next(); err != nil {
 			return err
 		}
 		heap = append(heap, in)
 	}
 	for i := len(heap)/2 - 1; i >= 0; i-- {
-		sink(heap, i)
+		siftDown(heap, i)
 	}
-	var m maker
+	var d decoder
 	for len(heap) > 0 {
 		first := heap[0]
-		if err := fn(m.rr(first.atRecord)); err != nil {
+		if err := fn(d.decode(first.current)); err != nil {
 			return err
 		}
 		switch ok, err := first.next(); {
@@ -86,18 +86,18 @@ func (r *Records) merge(fn func(zonefile.RR) error) error {
 			heap[0] = heap[len(heap)-1]
 			heap = heap[:len(heap)-1]
 		}
-		sink(heap, 0)
+		siftDown(heap, 0)
 	}
 	return nil
 }
 
-// sink moves reader i down to its place in the heap.
-func sink(heap []*reader, i int) {
+// siftDown restores the heap order below element i.
+func siftDown(heap []*runReader, i int) {
 	for {
 		least := i
-		for _, kid := range [2]int{2*i + 1, 2*i + 2} {
-			if kid < len(heap) && heap[kid].before(heap[least]) {
-				least = kid
+		for _, child := range [2]int{2*i + 1, 2*i + 2} {
+			if child < len(heap) && heap[child].before(heap[least]) {
+				least = child
 			}
 		}
 		if least == i {

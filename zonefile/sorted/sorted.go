@@ -1,9 +1,7 @@
-// Package sorted brings the records of a zone file into the canonical order of their owners (RFC
-// 4034 section 6.1), in which a store takes them at a fraction of the cost.
+// Package sorted sorts the records of a zone file into canonical order (RFC 4034 section 6.1), in
+// which the store loads them much faster. Large zones are sorted externally in a temporary file.
 //
-// It owns the order and the file in which those wait that are more than a bound of memory holds. It
-// promises that records of one RRset stay in the order they came in, signatures behind what they
-// sign. It must never know what a record means or where it goes.
+// The records of an RRset keep their input order and are followed by their signatures.
 package sorted
 
 import (
@@ -18,58 +16,58 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// runSize is how many octets of records are sorted in memory. Of more each so many are a run in a
-// file, sorted and written while the next ones come: twice as many are in memory then.
+// runSize is the number of bytes that are sorted in memory. Larger inputs are split into runs. One
+// run is sorted and written while the next is collected, so memory use is twice this size.
 const runSize = 16 << 20
 
-// blockSize is how many octets a block of them has, of which there are as many as it takes: one
-// that grew would be copied again and again. It holds at least one record of any size.
+// Records are stored in fixed-size blocks, to avoid copying a growing buffer. Any record fits into
+// a block.
 const (
 	blockBits = 20
 	blockSize = 1 << blockBits
 )
 
-// Records are those of a zone file. The zero value is ready; one goroutine uses it.
+// Records collects and sorts records. The zero value is ready to use. It is not safe for concurrent
+// use.
 type Records struct {
-	batch         // that grows, or all there are
-	last    batch // being written, or to be used again
-	writing chan error
+	batch          // being filled
+	previous batch // being written, or available for reuse
+	writing  chan error
 
-	runs  []run    // those in file, in the order they came in
-	file  *os.File // with runs and size, of who writes until writing has told
+	runs  []run    // in input order
+	file  *os.File // file, runs and size belong to the writing goroutine until it sends on writing
 	size  int64    // of file
-	limit int      // runSize, but in tests
+	limit int      // overrides runSize in tests
 }
 
-// batch are records in memory.
+// batch holds records in memory.
 type batch struct {
-	blocks [][]byte // records one after the other, as appendRecord writes them
-	at     int      // the block that is being filled; those behind it are empty
-	octets int      // in all blocks
-	places []place  // of each record
-	prefix int      // what all their keys begin with, in octets
-	behind int      // places from here on have the head that goes with prefix
-	spare  []place  // scratch
+	blocks  [][]byte // encoded by appendRecord
+	current int      // index of the block being filled; later ones are empty
+	bytes   int      // total bytes in blocks
+	entries []entry  // one per record
+	prefix  int      // length of the common prefix of all sort keys
+	stale   int      // entries before this index have a head for a longer prefix
+	spare   []entry  // scratch
 }
 
-// place is where a record stands, its block and where in that, and what its key has behind the
-// common prefix.
-type place struct {
+// entry locates a record by block and offset. head is the start of its sort key after the common
+// prefix.
+type entry struct {
 	head uint64
 	at   uint32
 }
 
-// from is what the blocks hold from the record at a place on.
+// from returns the rest of the block, starting with the record at the given position.
 func (b *batch) from(at uint32) []byte { return b.blocks[at>>blockBits][at&(blockSize-1):] }
 
-// A record is in a block as its size and that of its order (u32, u16), type (u16), TTL (u32), the
-// length of its owner (u8) and whether it states its TTL (u8); then the order, the owner as it was
-// written and the rdata.
-const header = 4 + 2 + 2 + 4 + 1 + 1
+// headerSize is the size of an encoded record's header: total size (u32), sort key size (u16), type
+// (u16), TTL (u32), owner length (u8) and HasTTL (u8). The sort key, the owner in its original case
+// and the rdata follow.
+const headerSize = 4 + 2 + 2 + 4 + 1 + 1
 
-// appendOrder appends what records are sorted by as octets: the owner, then the type of the RRset,
-// with its signatures at its end.
-func appendOrder(dst []byte, rr *zonefile.RR) []byte {
+// appendSortKey appends the owner, the type of the RRset, and a byte that sorts signatures last.
+func appendSortKey(dst []byte, rr *zonefile.RR) []byte {
 	t, signature := rr.Type, byte(0)
 	if t == record.TypeRRSIG && len(rr.Data) >= 2 {
 		t, signature = record.Covered(rr.Data), 1
@@ -79,9 +77,9 @@ func appendOrder(dst []byte, rr *zonefile.RR) []byte {
 
 func appendRecord(dst []byte, rr *zonefile.RR) []byte {
 	start := len(dst)
-	dst = appendOrder(append(dst, make([]byte, header)...), rr)
+	dst = appendSortKey(append(dst, make([]byte, headerSize)...), rr)
 	h := dst[start:]
-	binary.LittleEndian.PutUint16(h[4:], uint16(len(h)-header))
+	binary.LittleEndian.PutUint16(h[4:], uint16(len(h)-headerSize))
 	binary.LittleEndian.PutUint16(h[6:], uint16(rr.Type))
 	binary.LittleEndian.PutUint32(h[8:], rr.TTL)
 	h[12] = byte(len(rr.Owner))
@@ -93,44 +91,46 @@ func appendRecord(dst []byte, rr *zonefile.RR) []byte {
 	return dst
 }
 
-// sizeAt and orderAt read a record at the start of b.
-func sizeAt(b []byte) int     { return int(binary.LittleEndian.Uint32(b)) }
-func orderAt(b []byte) []byte { return b[header : header+int(binary.LittleEndian.Uint16(b[4:]))] }
+// sizeAt and sortKeyAt decode the record at the start of b.
+func sizeAt(b []byte) int { return int(binary.LittleEndian.Uint32(b)) }
+func sortKeyAt(b []byte) []byte {
+	return b[headerSize : headerSize+int(binary.LittleEndian.Uint16(b[4:]))]
+}
 
-// Add takes a record in. Its error is that of the file: the records given so far are lost then.
+// Add adds a record. After an error of the temporary file, all records are lost.
 func (r *Records) Add(rr zonefile.RR) error {
 	r.add(&rr)
-	if r.octets < cmp.Or(r.limit, runSize) {
+	if r.bytes < cmp.Or(r.limit, runSize) {
 		return nil
 	}
-	return r.write()
+	return r.startWrite()
 }
 
 func (b *batch) add(rr *zonefile.RR) {
-	if len(b.blocks) > 0 && len(b.blocks[b.at])+mostOf(rr) > blockSize {
-		b.at++
+	if len(b.blocks) > 0 && len(b.blocks[b.current])+maxEncodedSize(rr) > blockSize {
+		b.current++
 	}
-	if b.at == len(b.blocks) {
+	if b.current == len(b.blocks) {
 		b.blocks = append(b.blocks, make([]byte, 0, blockSize))
 	}
-	block := b.blocks[b.at]
+	block := b.blocks[b.current]
 	start := len(block)
 	block = appendRecord(block, rr)
-	b.blocks[b.at] = block
-	b.octets += len(block) - start
-	if len(b.places) == cap(b.places) {
-		b.places = slices.Grow(b.places, max(len(b.places), 1<<10))
+	b.blocks[b.current] = block
+	b.bytes += len(block) - start
+	if len(b.entries) == cap(b.entries) {
+		b.entries = slices.Grow(b.entries, max(len(b.entries), 1<<10))
 	}
-	order := orderAt(block[start:])
-	if first := orderAt(b.blocks[0]); len(b.places) == 0 {
-		b.prefix, b.behind = len(first), 0
-	} else if n := common(first[:b.prefix], order); n < b.prefix {
-		b.prefix, b.behind = n, len(b.places)
+	key := sortKeyAt(block[start:])
+	if first := sortKeyAt(b.blocks[0]); len(b.entries) == 0 {
+		b.prefix, b.stale = len(first), 0
+	} else if n := commonPrefixLen(first[:b.prefix], key); n < b.prefix {
+		b.prefix, b.stale = n, len(b.entries)
 	}
-	b.places = append(b.places, place{headOf(order[b.prefix:]), uint32(b.at<<blockBits | start)})
+	b.entries = append(b.entries, entry{headOf(key[b.prefix:]), uint32(b.current<<blockBits | start)})
 }
 
-// headOf is the first eight octets of key as a number that orders like them.
+// headOf returns the first eight bytes of key as a number with the same order.
 func headOf(key []byte) uint64 {
 	if len(key) >= 8 {
 		return binary.BigEndian.Uint64(key)
@@ -140,11 +140,11 @@ func headOf(key []byte) uint64 {
 	return binary.BigEndian.Uint64(head[:])
 }
 
-// mostOf is no less than what a record takes: a key has up to two octets for each of its owner, and
-// behind them the type and whether it is a signature.
-func mostOf(rr *zonefile.RR) int { return header + 3*len(rr.Owner) + 8 + len(rr.Data) }
+// maxEncodedSize returns an upper bound for the encoded size of rr. The sort key has up to two
+// bytes per byte of the owner, plus the type and the signature flag.
+func maxEncodedSize(rr *zonefile.RR) int { return headerSize + 3*len(rr.Owner) + 8 + len(rr.Data) }
 
-func common(a, b []byte) int {
+func commonPrefixLen(a, b []byte) int {
 	n := 0
 	for n < len(a) && n < len(b) && a[n] == b[n] {
 		n++
@@ -152,113 +152,114 @@ func common(a, b []byte) int {
 	return n
 }
 
-// Sort is called once all were added. Its error is that of Add.
+// Sort must be called after the last Add. It returns the same errors.
 func (r *Records) Sort() error {
 	if r.writing == nil {
-		r.order()
+		r.sort()
 		return nil
 	}
-	if len(r.places) > 0 {
-		if err := r.write(); err != nil {
+	if len(r.entries) > 0 {
+		if err := r.startWrite(); err != nil {
 			return err
 		}
 	}
-	err := r.written()
-	r.batch, r.last = batch{}, batch{}
+	err := r.waitForWrite()
+	r.batch, r.previous = batch{}, batch{}
 	return err
 }
 
-// order brings the places into order.
-func (b *batch) order() {
-	for i := range b.places[:b.behind] {
-		p := &b.places[i]
-		p.head = headOf(orderAt(b.from(p.at))[b.prefix:])
+// sort sorts the entries.
+func (b *batch) sort() {
+	for i := range b.entries[:b.stale] {
+		e := &b.entries[i]
+		e.head = headOf(sortKeyAt(b.from(e.at))[b.prefix:])
 	}
-	b.behind = 0
-	b.byHead()
-	for i := 0; i < len(b.places); { // those of one head, by their whole keys
+	b.stale = 0
+	b.sortByHead()
+	for i := 0; i < len(b.entries); { // sort entries with equal heads by their full keys
 		first := i
-		for i++; i < len(b.places) && b.places[i].head == b.places[first].head; i++ {
+		for i++; i < len(b.entries) && b.entries[i].head == b.entries[first].head; i++ {
 		}
 		if i-first > 1 {
-			slices.SortFunc(b.places[first:i], func(x, y place) int {
-				return cmp.Or(bytes.Compare(orderAt(b.from(x.at)), orderAt(b.from(y.at))), cmp.Compare(x.at, y.at))
+			slices.SortFunc(b.entries[first:i], func(x, y entry) int {
+				return cmp.Or(bytes.Compare(sortKeyAt(b.from(x.at)), sortKeyAt(b.from(y.at))), cmp.Compare(x.at, y.at))
 			})
 		}
 	}
 }
 
 const (
-	// fewPlaces are sorted by comparing them.
-	fewPlaces = 1 << 10
-	digitBits = 11 // of a head that are sorted by at a time
+	// minRadixSort is the number of entries from which radix sort is used.
+	minRadixSort = 1 << 10
+	digitBits    = 11 // per radix sort pass
 )
 
-// byHead sorts the places by their heads: digit by digit, the last one first, which takes a tenth
-// of what comparing does.
-func (b *batch) byHead() {
-	from := b.places
-	if len(from) < fewPlaces {
-		slices.SortFunc(from, func(x, y place) int { return cmp.Compare(x.head, y.head) })
+// sortByHead sorts the entries by head with an LSD radix sort, which is ten times as fast as a
+// comparison sort.
+func (b *batch) sortByHead() {
+	from := b.entries
+	if len(from) < minRadixSort {
+		slices.SortFunc(from, func(x, y entry) int { return cmp.Compare(x.head, y.head) })
 		return
 	}
 	to := slices.Grow(b.spare[:0], len(from))[:len(from)]
 	for shift := 0; shift < 64; shift += digitBits {
-		var ends [1 << digitBits]uint32 // of the places with each digit, then of those put there
+		var ends [1 << digitBits]uint32 // count per digit, then the next output index
 		for i := range from {
 			ends[from[i].head>>shift&(1<<digitBits-1)]++
 		}
 		if ends[from[0].head>>shift&(1<<digitBits-1)] == uint32(len(from)) {
-			continue // all have the same
+			continue // all entries have the same digit
 		}
 		sum := uint32(0)
 		for i, n := range ends {
 			ends[i] = sum
 			sum += n
 		}
-		for _, p := range from {
-			end := &ends[p.head>>shift&(1<<digitBits-1)]
-			to[*end] = p
+		for _, e := range from {
+			end := &ends[e.head>>shift&(1<<digitBits-1)]
+			to[*end] = e
 			*end++
 		}
 		from, to = to, from
 	}
-	b.places, b.spare = from, to
+	b.entries, b.spare = from, to
 }
 
-// write has what is in memory go into the file, and goes on without it.
-func (r *Records) write() error {
-	if err := r.written(); err != nil {
+// startWrite writes the current batch in the background and starts a new one.
+func (r *Records) startWrite() error {
+	if err := r.waitForWrite(); err != nil {
 		return err
 	}
-	r.batch, r.last = r.last, r.batch
+	r.batch, r.previous = r.previous, r.batch
 	r.writing = make(chan error, 1)
-	go func() { r.writing <- r.writeRun(&r.last) }()
+	go func() { r.writing <- r.writeRun(&r.previous) }()
 	return nil
 }
 
-// written waits for what is being written.
-func (r *Records) written() error {
+// waitForWrite waits for the background write and returns its error.
+func (r *Records) waitForWrite() error {
 	if r.writing == nil {
 		return nil
 	}
 	err := <-r.writing
-	r.writing <- err // for who asks next
+	r.writing <- err // for the next call
 	return err
 }
 
-// writeRun puts a batch into the file, as a run of its own or behind the last one, and empties it.
+// writeRun sorts a batch, appends it to the file and empties it. If it continues the last run, the
+// two are merged.
 func (r *Records) writeRun(b *batch) error {
 	if r.file == nil {
 		f, err := os.CreateTemp("", "eider-zone-")
 		if err != nil {
-			return fmt.Errorf("sort a zone file: %w", err)
+			return fmt.Errorf("cannot sort the zone file: %w", err)
 		}
-		_ = os.Remove(f.Name()) // where an open file cannot be removed it is left to who cleans the folder
+		_ = os.Remove(f.Name()) // fails on systems that cannot remove open files
 		r.file = f
 	}
-	b.order()
-	out := make([]byte, 0, writeSize+b.octets/max(1, len(b.places)))
+	b.sort()
+	out := make([]byte, 0, writeSize+b.bytes/max(1, len(b.entries)))
 	flush := func() error {
 		n, err := r.file.WriteAt(out, r.size)
 		r.size += int64(n)
@@ -266,79 +267,78 @@ func (r *Records) writeRun(b *batch) error {
 		return err
 	}
 	start := r.size
-	for _, p := range b.places {
-		rec := b.from(p.at)
+	for _, e := range b.entries {
+		rec := b.from(e.at)
 		if out = append(out, rec[:sizeAt(rec)]...); len(out) >= writeSize {
 			if err := flush(); err != nil {
-				return fmt.Errorf("sort a zone file: %w", err)
+				return fmt.Errorf("cannot sort the zone file: %w", err)
 			}
 		}
 	}
 	if err := flush(); err != nil {
-		return fmt.Errorf("sort a zone file: %w", err)
+		return fmt.Errorf("cannot sort the zone file: %w", err)
 	}
-	first, last := orderAt(b.from(b.places[0].at)), orderAt(b.from(b.places[len(b.places)-1].at))
-	if n := len(r.runs); n > 0 && bytes.Compare(r.runs[n-1].last, first) <= 0 {
-		r.runs[n-1].end, r.runs[n-1].last = r.size, bytes.Clone(last)
+	first, last := sortKeyAt(b.from(b.entries[0].at)), sortKeyAt(b.from(b.entries[len(b.entries)-1].at))
+	if n := len(r.runs); n > 0 && bytes.Compare(r.runs[n-1].lastKey, first) <= 0 {
+		r.runs[n-1].end, r.runs[n-1].lastKey = r.size, bytes.Clone(last)
 	} else {
-		r.runs = append(r.runs, run{start: start, end: r.size, last: bytes.Clone(last)})
+		r.runs = append(r.runs, run{start: start, end: r.size, lastKey: bytes.Clone(last)})
 	}
 	for i := range b.blocks {
 		b.blocks[i] = b.blocks[i][:0]
 	}
-	b.at, b.octets, b.places = 0, 0, b.places[:0]
+	b.current, b.bytes, b.entries = 0, 0, b.entries[:0]
 	return nil
 }
 
-// Each gives all records in order, as often as it is called after Sort, without where in the file
-// they stood. It ends at the first error of fn.
+// Each calls fn for all records in order, without their file positions, and stops at the first
+// error. It may be called repeatedly after Sort.
 func (r *Records) Each(fn func(zonefile.RR) error) error {
 	if len(r.runs) > 0 {
 		return r.merge(fn)
 	}
-	var m maker
-	for _, p := range r.places {
-		if err := fn(m.rr(r.from(p.at))); err != nil {
+	var d decoder
+	for _, e := range r.entries {
+		if err := fn(d.decode(r.from(e.at))); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// Close lets go of the file.
+// Close releases the memory and the temporary file.
 func (r *Records) Close() error {
-	_ = r.written() // nothing of it is needed
-	r.batch, r.last = batch{}, batch{}
+	_ = r.waitForWrite() // the result is no longer needed
+	r.batch, r.previous = batch{}, batch{}
 	if r.file == nil {
 		return nil
 	}
 	return r.file.Close()
 }
 
-// maker makes records of what is in a block, with one owner for those that follow each other and
-// have the same.
-type maker struct {
+// decoder decodes records. Consecutive records with the same owner share its memory.
+type decoder struct {
 	owner record.Name
-	data  []byte // room for rdata
+	data  []byte // arena for rdata
 }
 
-// dataBlock is in how many octets at a time room for rdata is made.
+// dataBlock is the allocation size of the arena, in bytes.
 const dataBlock = 16 << 10
 
-func (m *maker) rr(b []byte) zonefile.RR {
+func (d *decoder) decode(b []byte) zonefile.RR {
 	b = b[:sizeAt(b)]
-	rest := b[header+len(orderAt(b)):]
+	rest := b[headerSize+len(sortKeyAt(b)):]
 	owner, data := rest[:b[12]], rest[b[12]:]
-	if string(owner) != string(m.owner) {
-		m.owner = record.Name(owner)
+	if string(owner) != string(d.owner) {
+		d.owner = record.Name(owner)
 	}
-	if cap(m.data)-len(m.data) < len(data) {
-		m.data = make([]byte, 0, max(dataBlock, len(data)))
+	if cap(d.data)-len(d.data) < len(data) {
+		d.data = make([]byte, 0, max(dataBlock, len(data)))
 	}
-	at := len(m.data)
-	m.data = append(m.data, data...)
+	at := len(d.data)
+	d.data = append(d.data, data...)
 	return zonefile.RR{
-		Owner: m.owner, Type: record.Type(binary.LittleEndian.Uint16(b[6:])),
-		TTL: binary.LittleEndian.Uint32(b[8:]), HasTTL: b[13] != 0, Data: m.data[at:len(m.data):len(m.data)],
+		Owner: d.owner, Type: record.Type(binary.LittleEndian.Uint16(b[6:])),
+		TTL: binary.LittleEndian.Uint32(b[8:]), HasTTL: b[13] != 0, Data: d.data[at:len(d.data):len(d.data)],
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// All records come back, in order, be they in memory or in many runs, and as often as asked.
-func TestEach(t *testing.T) {
+// Each repeatedly returns all records in order, from memory or from several runs.
+func TestEachReturnsSortedRecords(t *testing.T) {
 	for _, tt := range []struct{ limit, records int }{{0, 200}, {1 << 16, 200}, {1, 200}, {0, 5000}, {1 << 22, 5000}} {
 		limit := tt.limit
 		t.Run(fmt.Sprintf("limit=%d/records=%d", limit, tt.records), func(t *testing.T) {
@@ -37,7 +37,7 @@ func TestEach(t *testing.T) {
 			if err := r.Sort(); err != nil {
 				t.Fatal(err)
 			}
-			slices.SortStableFunc(want, func(a, b zonefile.RR) int { return bytes.Compare(appendOrder(nil, &a), appendOrder(nil, &b)) })
+			slices.SortStableFunc(want, func(a, b zonefile.RR) int { return bytes.Compare(appendSortKey(nil, &a), appendSortKey(nil, &b)) })
 			for range 2 {
 				at := 0
 				err := r.Each(func(rr zonefile.RR) error {

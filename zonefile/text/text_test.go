@@ -12,7 +12,7 @@ import (
 	"unicode/utf16"
 )
 
-// encode writes s as UTF-16.
+// encode returns s in UTF-16.
 func encode(s string, little bool) string {
 	var out []byte
 	for _, u := range utf16.Encode([]rune(s)) {
@@ -29,26 +29,26 @@ func TestReader(t *testing.T) {
 	const plain = "$TTL 1h\n@ TXT \"Zoë 東京 😀\"\n"
 	for _, tt := range []struct{ name, in, want string }{
 		{"UTF-8", plain, plain},
-		{"UTF-8 with a mark, as Notepad and Excel write", "\ufeff" + plain, plain},
-		{"UTF-16, as Notepad's Unicode and PowerShell", encode("\ufeff"+plain, true), plain},
+		{"UTF-8 with BOM, from Notepad or Excel", "\ufeff" + plain, plain},
+		{"UTF-16, from Notepad or PowerShell", encode("\ufeff"+plain, true), plain},
 		{"UTF-16, big endian", encode("\ufeff"+plain, false), plain},
-		{"UTF-16 without a mark", encode(plain, true), plain},
-		{"UTF-16, big endian, without a mark", encode(plain, false), plain},
+		{"UTF-16 without BOM", encode(plain, true), plain},
+		{"UTF-16, big endian, without BOM", encode(plain, false), plain},
 		{"UTF-16 that starts with an empty line", encode("\ufeff\n"+plain, true), "\n" + plain},
-		{"a code page stays as it is", "; Zo\xeb\n", "; Zo\xeb\n"},
+		{"other encodings are unchanged", "; Zo\xeb\n", "; Zo\xeb\n"},
 		{"CR LF", "a\r\nb\r\n", "a\nb\n"},
-		{"CR alone", "a\rb\r", "a\nb\n"},
-		{"both", "a\r\r\nb\rc\r\n\r\n", "a\n\nb\nc\n\n"},
-		{"nothing", "", ""},
-		{"nothing but a mark", "\ufeff", ""},
-		{"one octet", "a", "a"},
+		{"bare CR", "a\rb\r", "a\nb\n"},
+		{"mixed line endings", "a\r\r\nb\rc\r\n\r\n", "a\n\nb\nc\n\n"},
+		{"empty", "", ""},
+		{"only a BOM", "\ufeff", ""},
+		{"one byte", "a", "a"},
 		{"one line end", "\n", "\n"},
-		{"the start of a mark", "\xef\xbb", "\xef\xbb"},
+		{"partial BOM", "\xef\xbb", "\xef\xbb"},
 	} {
 		for how, r := range map[string]io.Reader{
-			"whole":              strings.NewReader(tt.in),
-			"octet by octet":     iotest.OneByteReader(strings.NewReader(tt.in)),
-			"the end comes with": iotest.DataErrReader(strings.NewReader(tt.in)),
+			"whole":         strings.NewReader(tt.in),
+			"byte by byte":  iotest.OneByteReader(strings.NewReader(tt.in)),
+			"EOF with data": iotest.DataErrReader(strings.NewReader(tt.in)),
 		} {
 			got, err := io.ReadAll(NewReader(r))
 			if got := strings.ReplaceAll(string(got), "\r\n", "\n"); got != tt.want || err != nil {
@@ -58,10 +58,10 @@ func TestReader(t *testing.T) {
 	}
 }
 
-func TestDamaged(t *testing.T) {
+func TestInvalidUTF16(t *testing.T) {
 	for name, in := range map[string]string{
-		"half a character at the end": encode("\ufeffwww A 192.0.2.1\n", true) + "x",
-		"half a surrogate pair":       "\xff\xfea\x00\x3d\xd8b\x00",
+		"truncated character": encode("\ufeffwww A 192.0.2.1\n", true) + "x",
+		"unpaired surrogate":  "\xff\xfea\x00\x3d\xd8b\x00",
 	} {
 		if got, err := Decode([]byte(in)); !errors.Is(err, ErrInvalidUTF16) {
 			t.Errorf("%s: got %q, %v", name, got, err)
@@ -73,8 +73,8 @@ func TestDamaged(t *testing.T) {
 	}
 }
 
-// A line from a terminal is there as soon as it was typed.
-func TestNoWait(t *testing.T) {
+// A line from a terminal is returned without waiting for more input.
+func TestLineIsReturnedImmediately(t *testing.T) {
 	for _, line := range []string{"\n", "a\n", "QUIT\n", "\ufeffQUIT\n", "a\r", encode("\ufeffQUIT\n", true)} {
 		r, w, err := os.Pipe()
 		if err != nil {
@@ -99,7 +99,7 @@ func TestNoWait(t *testing.T) {
 	}
 }
 
-func TestUnmarked(t *testing.T) {
+func TestTrimBOM(t *testing.T) {
 	for in, want := range map[string]string{"\ufeffa": "a", "a": "a", "": "", "\xef\xbb": "\xef\xbb", "ïab": "ïab"} {
 		if got := TrimBOM([]byte(in)); string(got) != want {
 			t.Errorf("%q: got %q, want %q", in, got, want)

@@ -4,113 +4,113 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-var preference = octets(2, "a preference")
+var preference = fixed(2, "a preference")
 
-// addresses are the types that tell about hosts, places and people.
-var addresses = map[record.Type]rule{
-	1:   {"A", "RFC 1035 section 3.4.1", []step{octets(4, "an address")}},
-	28:  {"AAAA", "RFC 3596 section 2.2", []step{octets(16, "an address")}},
-	10:  {"NULL", "RFC 1035 section 3.3.10", []step{some(1, "data")}}, // Knot refuses none
-	11:  {"WKS", "RFC 1035 section 3.4.2", []step{octets(4, "an address"), octets(1, "a protocol"), ports}},
+// addressRules covers the types for addresses, locations and descriptions of hosts.
+var addressRules = map[record.Type]rule{
+	1:   {"A", "RFC 1035 section 3.4.1", []step{fixed(4, "an address")}},
+	28:  {"AAAA", "RFC 3596 section 2.2", []step{fixed(16, "an address")}},
+	10:  {"NULL", "RFC 1035 section 3.3.10", []step{remainder(1, "data")}}, // Knot DNS rejects empty rdata
+	11:  {"WKS", "RFC 1035 section 3.4.2", []step{fixed(4, "an address"), fixed(1, "a protocol"), portBitmap}},
 	13:  {"HINFO", "RFC 1035 section 3.3.2", []step{text("the hardware", nil), text("the operating system", nil)}},
 	16:  {"TXT", "RFC 1035 section 3.3.14", []step{texts(0)}},
-	19:  {"X25", "RFC 1183 section 3.1", []step{text("an address of at least 4 digits", func(s []byte) bool { return len(s) >= 4 && digits(s) })}},
-	20:  {"ISDN", "RFC 1183 section 3.2", []step{text("an ISDN address", nil), maybe(text("a subaddress", nil))}},
-	22:  {"NSAP", "RFC 1706 section 5", []step{some(1, "an address")}},
+	19:  {"X25", "RFC 1183 section 3.1", []step{text("an address of at least 4 digits", func(s []byte) bool { return len(s) >= 4 && isDigits(s) })}},
+	20:  {"ISDN", "RFC 1183 section 3.2", []step{text("an ISDN address", nil), optional(text("a subaddress", nil))}},
+	22:  {"NSAP", "RFC 1706 section 5", []step{remainder(1, "an address")}},
 	27:  {"GPOS", "RFC 1712 section 3", []step{text("a longitude", nil), text("a latitude", nil), text("an altitude", nil)}},
 	29:  {"LOC", "RFC 1876 section 2", []step{location}},
-	31:  {"EID", "draft-ietf-nimrod-dns-02 section 3", []step{some(1, "an identifier")}},
-	32:  {"NIMLOC", "draft-ietf-nimrod-dns-02 section 3", []step{some(1, "a locator")}},
-	34:  {"ATMA", "af-saa-0069 section 5", []step{atm}},
-	38:  {"A6", "RFC 6563 section 3.1", []step{chained}},
-	40:  {"SINK", "draft-eastlake-kitchen-sink-02 section 2", []step{some(3, "a meaning, a coding and a subcoding")}},
+	31:  {"EID", "draft-ietf-nimrod-dns-02 section 3", []step{remainder(1, "an identifier")}},
+	32:  {"NIMLOC", "draft-ietf-nimrod-dns-02 section 3", []step{remainder(1, "a locator")}},
+	34:  {"ATMA", "af-saa-0069 section 5", []step{atmAddress}},
+	38:  {"A6", "RFC 6563 section 3.1", []step{a6Address}},
+	40:  {"SINK", "draft-eastlake-kitchen-sink-02 section 2", []step{remainder(3, "a meaning, a coding and a subcoding")}},
 	42:  {"APL", "RFC 3123 section 4", []step{prefixes}},
-	49:  {"DHCID", "RFC 4701 section 3", []step{some(1, "an identifier")}},
+	49:  {"DHCID", "RFC 4701 section 3", []step{remainder(1, "an identifier")}},
 	56:  {"NINFO", "draft-reid-dnsext-zs-01 section 2", []step{texts(0)}},
-	67:  {"HHIT", "RFC 9886 section 5.1", []step{some(1, "data")}},
-	68:  {"BRID", "RFC 9886 section 5.2", []step{some(1, "data")}},
-	99:  {"SPF", "RFC 4408 section 3.1.1", []step{texts(64)}}, // NSD takes no more
-	104: {"NID", "RFC 6742 section 2.1", []step{preference, octets(8, "a node identifier")}},
-	105: {"L32", "RFC 6742 section 2.2", []step{preference, octets(4, "a locator")}},
-	106: {"L64", "RFC 6742 section 2.3", []step{preference, octets(8, "a locator")}},
-	108: {"EUI48", "RFC 7043 section 3.1", []step{octets(6, "an address")}},
-	109: {"EUI64", "RFC 7043 section 4.1", []step{octets(8, "an address")}},
+	67:  {"HHIT", "RFC 9886 section 5.1", []step{remainder(1, "data")}},
+	68:  {"BRID", "RFC 9886 section 5.2", []step{remainder(1, "data")}},
+	99:  {"SPF", "RFC 4408 section 3.1.1", []step{texts(64)}}, // limit of NSD
+	104: {"NID", "RFC 6742 section 2.1", []step{preference, fixed(8, "a node identifier")}},
+	105: {"L32", "RFC 6742 section 2.2", []step{preference, fixed(4, "a locator")}},
+	106: {"L64", "RFC 6742 section 2.3", []step{preference, fixed(8, "a locator")}},
+	108: {"EUI48", "RFC 7043 section 3.1", []step{fixed(6, "an address")}},
+	109: {"EUI64", "RFC 7043 section 4.1", []step{fixed(8, "an address")}},
 	258: {"AVC", "RFC 1035 section 3.3.14", []step{texts(0)}},
-	259: {"DOA", "draft-durand-doa-over-dns-02 section 3.1", []step{octets(9, "an enterprise, a type and a location"), text("a media type", nil), some(0, "data")}},
+	259: {"DOA", "draft-durand-doa-over-dns-02 section 3.1", []step{fixed(9, "an enterprise, a type and a location"), text("a media type", nil), remainder(0, "data")}},
 	261: {"RESINFO", "RFC 9606 section 4", []step{texts(0)}},
 	262: {"WALLET", "RFC 1035 section 3.3.14", []step{texts(0)}},
 }
 
-// ports are the services of a WKS as a bitmap, as short as it can be.
-func ports(b []byte) ([]byte, *Error) {
+// portBitmap matches the service bitmap of a WKS, without trailing zeros.
+func portBitmap(b []byte) ([]byte, *Error) {
 	if len(b) > 8192 || len(b) > 0 && b[len(b)-1] == 0 {
-		return nil, wants("a bitmap of at most 8192 octets with no zeros at its end")
+		return nil, expected("a bitmap of at most 8192 bytes without trailing zeros")
 	}
 	return nil, nil
 }
 
-// location is a LOC: its numbers have a meaning where the version is 0.
+// location matches a LOC. Only the values of version 0 are checked.
 func location(b []byte) ([]byte, *Error) {
 	if len(b) < 16 {
-		return nil, broken("16 octets, got %d", len(b))
+		return nil, malformed("16 bytes, got %d", len(b))
 	}
 	if b[0] != 0 {
 		return b[16:], nil
 	}
 	for i, what := range [...]string{"size", "horizontal precision", "vertical precision"} {
 		if n := b[1+i]; n>>4 > 9 || n&15 > 9 || n>>4 == 0 && n != 0 {
-			return nil, wants("a %s of a digit from 1 to 9 and a power of ten, got 0x%02x", what, n)
+			return nil, expected("a %s encoded as a digit from 1 to 9 and a power of ten, got 0x%02x", what, n)
 		}
 	}
-	for i, most := range [...]int64{90, 180} { // in thousandths of a second of arc, with the equator and the meridian at 2^31
+	for i, limit := range [...]int64{90, 180} { // in thousandths of an arc second, offset by 2^31
 		n := int64(u16(b[4+4*i:]))<<16 | int64(u16(b[6+4*i:]))
-		if n -= 1 << 31; n > most*3600000 || -n > most*3600000 {
-			return nil, wants("a %s of at most %d degrees", [...]string{"latitude", "longitude"}[i], most)
+		if n -= 1 << 31; n > limit*3600000 || -n > limit*3600000 {
+			return nil, expected("a %s of at most %d degrees", [...]string{"latitude", "longitude"}[i], limit)
 		}
 	}
 	return b[16:], nil
 }
 
-// atm is an ATMA: its format, and an address, which is of digits in format 1.
-func atm(b []byte) ([]byte, *Error) {
-	if len(b) < 2 || b[0] == 1 && !digits(b[1:]) {
-		return nil, wants("an address, of digits if its format is 1")
+// atmAddress matches an ATMA: a format and an address, which consists of digits in format 1.
+func atmAddress(b []byte) ([]byte, *Error) {
+	if len(b) < 2 || b[0] == 1 && !isDigits(b[1:]) {
+		return nil, expected("an address, which must consist of digits in format 1")
 	}
 	return nil, nil
 }
 
-// maxPrefixes is how many items of an APL NSD takes.
+// maxPrefixes is the maximum number of APL items in NSD.
 const maxPrefixes = 64
 
-// prefixes are the items of an APL.
+// prefixes matches the items of an APL.
 func prefixes(b []byte) ([]byte, *Error) {
 	for n := 0; len(b) > 0; n++ {
 		if n == maxPrefixes {
-			return nil, wants("at most %d prefixes", maxPrefixes)
+			return nil, expected("at most %d prefixes", maxPrefixes)
 		}
 		if len(b) < 4 || len(b) < 4+int(b[3]&0x7f) {
-			return nil, broken("whole prefixes, got one that is cut short")
+			return nil, malformed("complete prefixes, got a truncated one")
 		}
 		size, family := int(b[3]&0x7f), u16(b)
-		octets, known := map[uint16]int{1: 4, 2: 16}[family]
+		maxBytes, known := map[uint16]int{1: 4, 2: 16}[family]
 		switch {
-		case known && (int(b[2]) > 8*octets || size > octets):
-			return nil, wants("a prefix of at most %d bits, got /%d in %d octets", 8*octets, b[2], size)
+		case known && (int(b[2]) > 8*maxBytes || size > maxBytes):
+			return nil, expected("a prefix of at most %d bits, got /%d in %d bytes", 8*maxBytes, b[2], size)
 		case size > 0 && b[3+size] == 0:
-			return nil, wants("prefixes without zeros at their end")
+			return nil, expected("prefixes without trailing zeros")
 		}
 		b = b[4+size:]
 	}
 	return nil, nil
 }
 
-// chained is an A6 (RFC 2874 section 3.1): the length of a prefix, the rest of the address, and
-// whose prefix it is if there is one.
-func chained(b []byte) ([]byte, *Error) {
+// a6Address matches an A6 (RFC 2874 section 3.1): prefix length, address suffix and, unless the
+// length is 0, prefix name.
+func a6Address(b []byte) ([]byte, *Error) {
 	if len(b) == 0 || b[0] > 128 {
-		return nil, wants("a prefix of at most 128 bits")
+		return nil, expected("a prefix of at most 128 bits")
 	}
-	rest, f := octets((135-int(b[0]))/8, "the rest of an address")(b[1:])
+	rest, f := fixed((135-int(b[0]))/8, "an address suffix")(b[1:])
 	if f != nil || b[0] == 0 {
 		return rest, f
 	}

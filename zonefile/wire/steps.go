@@ -7,53 +7,54 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// octets is a field of that many, whatever they are.
-func octets(n int, what string) step {
+// fixed matches any n bytes.
+func fixed(n int, what string) step {
 	return func(b []byte) ([]byte, *Error) {
 		if len(b) < n {
-			return nil, broken("%s of %d octets, got %d", what, n, len(b))
+			return nil, malformed("%s of %d bytes, got %d", what, n, len(b))
 		}
 		return b[n:], nil
 	}
 }
 
-// some is all that is left, of at least so many octets.
-func some(least int, what string) step {
+// remainder matches the rest of the rdata, which must have at least minLen bytes.
+func remainder(minLen int, what string) step {
 	return func(b []byte) ([]byte, *Error) {
-		if len(b) < least {
-			return nil, broken("%s of at least %d octets, got %d", what, least, len(b))
+		if len(b) < minLen {
+			return nil, malformed("%s of at least %d bytes, got %d", what, minLen, len(b))
 		}
 		return nil, nil
 	}
 }
 
-// name is a domain name.
+// name matches a domain name.
 func name(what string) step {
 	return func(b []byte) ([]byte, *Error) {
 		_, n, err := record.NameFromWire(b)
 		if err != nil {
-			return nil, broken("%s as a name, got one that is cut short, compressed or too long", what)
+			return nil, malformed("%s as a name, got one that is truncated, compressed or too long", what)
 		}
 		return b[n:], nil
 	}
 }
 
-// text is a character-string that fits, if there is something it must fit.
-func text(what string, fits func(s []byte) bool) step {
+// text matches a character-string for which valid, unless nil, returns true.
+func text(what string, valid func(s []byte) bool) step {
 	return func(b []byte) ([]byte, *Error) {
 		if len(b) == 0 || len(b) < 1+int(b[0]) {
-			return nil, broken("%s, got one that is cut short", what)
+			return nil, malformed("%s, got a truncated one", what)
 		}
 		s := b[1 : 1+int(b[0])]
-		if fits != nil && !fits(s) {
-			return nil, wants("%s, got %q", what, s)
+		if valid != nil && !valid(s) {
+			return nil, expected("%s, got %q", what, s)
 		}
 		return b[1+len(s):], nil
 	}
 }
 
-// texts are character-strings up to the end: at least one, at most most if that is not 0.
-func texts(most int) step {
+// texts matches one or more character-strings up to the end of the rdata. A limit of 0 means any
+// number.
+func texts(limit int) step {
 	one := text("a text", nil)
 	return func(b []byte) (_ []byte, f *Error) {
 		n := 0
@@ -62,15 +63,15 @@ func texts(most int) step {
 				return nil, f
 			}
 		}
-		if most > 0 && n > most {
-			return nil, wants("at most %d texts, got %d", most, n)
+		if limit > 0 && n > limit {
+			return nil, expected("at most %d texts, got %d", limit, n)
 		}
 		return nil, nil
 	}
 }
 
-// maybe is a step that may be missing, with all behind it.
-func maybe(s step) step {
+// optional matches s or the end of the rdata.
+func optional(s step) step {
 	return func(b []byte) ([]byte, *Error) {
 		if len(b) == 0 {
 			return nil, nil
@@ -79,38 +80,38 @@ func maybe(s step) step {
 	}
 }
 
-// digest is the octet that tells the kind of a digest, and the digest: as long as sizes say, else
-// of at least least octets.
-func digest(sizes map[byte]int, least int) step {
+// digest matches a digest type and a digest. sizes has the lengths for known types; other digests
+// need at least minLen bytes.
+func digest(sizes map[byte]int, minLen int) step {
 	return func(b []byte) ([]byte, *Error) {
 		switch {
 		case len(b) < 2:
-			return nil, broken("a digest, got none")
+			return nil, malformed("a digest, got none")
 		case sizes[b[0]] != 0 && len(b)-1 != sizes[b[0]]:
-			return nil, wants("a digest of %d octets for its type %d, got %d", sizes[b[0]], b[0], len(b)-1)
-		case len(b)-1 < least:
-			return nil, wants("a digest of at least %d octets, got %d", least, len(b)-1)
+			return nil, expected("a digest of %d bytes for digest type %d, got %d", sizes[b[0]], b[0], len(b)-1)
+		case len(b)-1 < minLen:
+			return nil, expected("a digest of at least %d bytes, got %d", minLen, len(b)-1)
 		}
 		return nil, nil
 	}
 }
 
-// types is a bitmap of types (RFC 4034 section 4.1.2): windows that rise, each of 1 to 32 octets,
-// the last of which is not 0.
-func types(empty bool) step {
+// typeBitmap matches a type bitmap (RFC 4034 section 4.1.2): ascending windows of 1 to 32 bytes
+// without trailing zeros.
+func typeBitmap(allowEmpty bool) step {
 	return func(b []byte) ([]byte, *Error) {
-		if len(b) == 0 && !empty {
-			return nil, broken("a list of types, got none")
+		if len(b) == 0 && !allowEmpty {
+			return nil, malformed("a type bitmap, got none")
 		}
 		for last := -1; len(b) > 0; {
 			if len(b) < 2 || b[1] == 0 || b[1] > 32 || len(b) < 2+int(b[1]) {
-				return nil, broken("windows of 1 to 32 octets in its list of types")
+				return nil, malformed("windows of 1 to 32 bytes in the type bitmap")
 			}
 			if int(b[0]) <= last {
-				return nil, wants("the windows of its list of types in order, each once")
+				return nil, expected("type bitmap windows in ascending order, without duplicates")
 			}
 			if b[1+int(b[1])] == 0 {
-				return nil, wants("a list of types without zeros at the end of a window")
+				return nil, expected("type bitmap windows without trailing zeros")
 			}
 			last, b = int(b[0]), b[2+int(b[1]):]
 		}
@@ -118,10 +119,10 @@ func types(empty bool) step {
 	}
 }
 
-func digits(s []byte) bool { return strings.Trim(string(s), "0123456789") == "" }
+func isDigits(s []byte) bool { return strings.Trim(string(s), "0123456789") == "" }
 
-// letters tells whether s has at least one, and only letters and digits.
-func letters(s []byte) bool {
+// isAlphanumeric reports whether s is not empty and has only letters and digits.
+func isAlphanumeric(s []byte) bool {
 	for _, c := range s {
 		if !(c >= '0' && c <= '9' || c|0x20 >= 'a' && c|0x20 <= 'z') {
 			return false

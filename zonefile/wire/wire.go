@@ -1,11 +1,9 @@
-// Package wire judges records that are to be added: whether BIND, Knot, NSD and PowerDNS take a
-// zone that has them.
+// Package wire checks whether BIND, Knot DNS, NSD and PowerDNS accept a record in wire form.
 //
-// One record that a secondary refuses in a transfer keeps the whole zone from it, so lines, zone
-// files, updates and the HTTP API all ask Check. What is right by its RFC and refused by PowerDNS
-// alone is taken, with the warning that Doubt gives. The tables say for each type what its rdata
-// holds, and the section that wants it so. What is there already, or comes from a primary, is not
-// judged here but served as it is.
+// A secondary that rejects one record of a transfer rejects the whole zone, so input lines, zone
+// files, dynamic updates and the HTTP API all call Check. Valid records that only PowerDNS rejects
+// are accepted with the warning of CheckPowerDNS. Records that are already stored or transferred
+// from a primary are served unchecked.
 package wire
 
 import (
@@ -15,46 +13,46 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Error is why a record would keep its zone from secondaries.
+// Error describes why secondaries would reject a record.
 type Error struct {
-	Type  string // its mnemonic
-	Wants string // what would do, and what is there instead
-	Rule  string // the section that says so
+	Type  string // mnemonic
+	Wants string // what was expected, and what was found
+	Rule  string // RFC section
 
-	Broken   bool // the rdata end too early or too late: nobody can read them
-	powerDNS bool // it alone refuses the record
+	Broken       bool // the rdata is too short or too long to be parsed
+	onlyPowerDNS bool // only PowerDNS rejects the record
 }
 
-func (f *Error) Error() string {
-	if f.powerDNS {
-		return fmt.Sprintf("PowerDNS as a secondary refuses this record, and with it the zone: it expects %s (%s, %s)", f.Wants, f.Type, f.Rule)
+func (e *Error) Error() string {
+	if e.onlyPowerDNS {
+		return fmt.Sprintf("a PowerDNS secondary would reject the whole zone because of this record: it expects %s (%s, %s)", e.Wants, e.Type, e.Rule)
 	}
-	return fmt.Sprintf("expected %s (%s, %s); other servers refuse this record, and with it the zone", f.Wants, f.Type, f.Rule)
+	return fmt.Sprintf("expected %s (%s, %s); other servers would reject the whole zone because of this record", e.Wants, e.Type, e.Rule)
 }
 
-// Unwrap makes a Fault a kind of record.ErrRData.
-func (f *Error) Unwrap() error { return record.ErrRData }
+// Unwrap returns record.ErrRData.
+func (e *Error) Unwrap() error { return record.ErrRData }
 
-// rule is what the rdata of a type holds, in its order. Behind the last step nothing may be left.
+// rule lists the rdata fields of a type in order. The steps must consume all of the rdata.
 type rule struct {
-	name  string
-	from  string // section
-	steps []step
+	name    string
+	section string // RFC section
+	steps   []step
 }
 
-// step looks at what it is about at the start of b and gives what is behind it, or what it wants.
-// The type, and the section if the fault has none of its own, are those of the rule.
+// step checks a field at the start of b and returns the remaining bytes. CheckRData fills in the
+// Type and the default Rule of the error.
 type step func(b []byte) (rest []byte, f *Error)
 
-func wants(format string, args ...any) *Error { return &Error{Wants: fmt.Sprintf(format, args...)} }
+func expected(format string, args ...any) *Error { return &Error{Wants: fmt.Sprintf(format, args...)} }
 
-// broken is wants for rdata that nobody can read.
-func broken(format string, args ...any) *Error {
+// malformed is like expected, for rdata that cannot be parsed.
+func malformed(format string, args ...any) *Error {
 	return &Error{Wants: fmt.Sprintf(format, args...), Broken: true}
 }
 
-// Check is nil if NSD, Knot and BIND take a zone for having this record, else a *Fault. rdata is
-// uncompressed; it need not be canonical. Types without a rule may hold anything (RFC 3597).
+// Check returns an *Error if NSD, Knot DNS or BIND would reject the record. rdata must be
+// uncompressed, but need not be canonical. Unknown types may have any rdata (RFC 3597).
 func Check(owner record.Name, t record.Type, rdata []byte) error {
 	if err := CheckOwner(owner, t); err != nil {
 		return err
@@ -62,7 +60,7 @@ func Check(owner record.Name, t record.Type, rdata []byte) error {
 	return CheckRData(t, rdata)
 }
 
-// CheckRData is Check for the rdata alone.
+// CheckRData is like Check, but ignores the owner.
 func CheckRData(t record.Type, rdata []byte) error {
 	r, ok := rules[t]
 	if !ok {
@@ -75,19 +73,19 @@ func CheckRData(t record.Type, rdata []byte) error {
 		}
 	}
 	if f == nil && len(rest) > 0 {
-		f = broken("nothing behind its last field, got %d octets more", len(rest))
+		f = malformed("no data after the last field, got %d extra bytes", len(rest))
 	}
 	if f == nil {
 		return nil
 	}
-	f.Type, f.Rule = r.name, cmp.Or(f.Rule, r.from)
+	f.Type, f.Rule = r.name, cmp.Or(f.Rule, r.section)
 	return f
 }
 
-// rules are all types that some server looks into.
-var rules = join(addresses, names, services, security)
+// rules covers all types that at least one of these servers validates.
+var rules = mergeRules(addressRules, nameRules, serviceRules, securityRules)
 
-func join(tables ...map[record.Type]rule) map[record.Type]rule {
+func mergeRules(tables ...map[record.Type]rule) map[record.Type]rule {
 	all := map[record.Type]rule{}
 	for _, table := range tables {
 		for t, r := range table {

@@ -23,71 +23,71 @@ func TestCheck(t *testing.T) {
 		rule string
 		t    record.Type
 		data string
-		want string // in the error; empty: it is taken
+		want string // part of the error; empty if the record is valid
 	}{
-		{"RFC 9460 7.1.1: no-default-alpn stands beside alpn", 64, service + h2 + svcParam(2, ""), ""},
-		{"RFC 9460 7.1.1: and not alone", 64, service + svcParam(2, ""), "alpn beside no-default-alpn"},
-		{"RFC 9460 7.1.1: no protocol is empty", 65, service + svcParam(1, "\x02h2\x00"), "none of them empty"},
-		{"RFC 9460 8: what is mandatory is there", 65, service + svcParam(0, "\x00\x03") + h2, "got no key3"},
-		{"RFC 9460 8: and in order", 65, service + svcParam(0, "\x00\x03\x00\x01") + h2 + svcParam(3, "\x01\xbb"), "in order"},
-		{"RFC 9460 8: and not mandatory itself", 65, service + svcParam(0, "\x00\x00"), "not itself"},
-		{"RFC 9460 2.2: keys are in order", 64, service + svcParam(3, "\x01\xbb") + h2, "got key1 behind key3"},
-		{"RFC 9460 2.2: each once", 64, service + h2 + h2, "got key1 behind key1"},
+		{"RFC 9460 7.1.1: no-default-alpn with alpn", 64, service + h2 + svcParam(2, ""), ""},
+		{"RFC 9460 7.1.1: no-default-alpn without alpn", 64, service + svcParam(2, ""), "alpn together with no-default-alpn"},
+		{"RFC 9460 7.1.1: empty protocol", 65, service + svcParam(1, "\x02h2\x00"), "none of them empty"},
+		{"RFC 9460 8: missing mandatory key", 65, service + svcParam(0, "\x00\x03") + h2, "got no key3"},
+		{"RFC 9460 8: unsorted mandatory keys", 65, service + svcParam(0, "\x00\x03\x00\x01") + h2 + svcParam(3, "\x01\xbb"), "ascending order"},
+		{"RFC 9460 8: mandatory lists itself", 65, service + svcParam(0, "\x00\x00"), "other keys"},
+		{"RFC 9460 2.2: unsorted keys", 64, service + svcParam(3, "\x01\xbb") + h2, "got key1 after key3"},
+		{"RFC 9460 2.2: duplicate key", 64, service + h2 + h2, "got key1 after key1"},
 		{"RFC 9460 2.4.2: an alias", 64, "\x00\x00\x01a\x00", ""},
 		{"RFC 9461 5: a template with the variable dns", 64, service + svcParam(7, "/dns-query{?dns}"), ""},
-		{"RFC 9461 5: not without", 64, service + svcParam(7, "/dns-query"), "/dns-query{?dns}"},
-		{"RFC 6570 2.1: % begins an escape", 64, service + svcParam(7, "/%4{?dns}"), "dohpath"},
-		{"RFC 8659 4.1: a tag is of letters and digits", 257, "\x00\x05issue;", ""},
-		{"RFC 8659 4.1: nothing else", 257, "\x00\x03a-bx", `got "a-b"`},
+		{"RFC 9461 5: template without the variable dns", 64, service + svcParam(7, "/dns-query"), "/dns-query{?dns}"},
+		{"RFC 6570 2.1: invalid escape", 64, service + svcParam(7, "/%4{?dns}"), "dohpath"},
+		{"RFC 8659 4.1: alphanumeric tag", 257, "\x00\x05issue;", ""},
+		{"RFC 8659 4.1: tag with a hyphen", 257, "\x00\x03a-bx", `got "a-b"`},
 		{"RFC 3402 3.2: an expression", 35, naptr("!^.*$!sip:info@example.org!"), ""},
 		{"RFC 3402 3.2: with a group and flags", 35, naptr(`!^\+44(.*)$!tel:\1!i`), ""},
-		{"RFC 3402 3.2: none", 35, naptr(""), ""},
-		{"RFC 3402 3.2: without an end", 35, naptr("!^.*$!x"), "an expression"},
-		{"RFC 3402 3.2: a group that is not there", 35, naptr(`!a!\1!`), "an expression"},
-		{"RFC 3402 3.2: another flag", 35, naptr(`!a!b!g`), "an expression"},
+		{"RFC 3402 3.2: empty expression", 35, naptr(""), ""},
+		{"RFC 3402 3.2: missing final delimiter", 35, naptr("!^.*$!x"), "an expression"},
+		{"RFC 3402 3.2: reference to a missing group", 35, naptr(`!a!\1!`), "an expression"},
+		{"RFC 3402 3.2: unknown flag", 35, naptr(`!a!b!g`), "an expression"},
 		{"RFC 1183 3.1: at least four digits", 19, "\x03123", "4 digits"},
-		{"RFC 1876 2: within the poles", 29, "\x00\x12\x16\x13" + "\xff\xff\xff\xff" + "\x80\x00\x00\x00" + "\x00\x98\x96\x80", "at most 90 degrees"},
-		{"RFC 1876 2: a digit and a power", 29, "\x00\x1a\x16\x13" + "\x80\x00\x00\x00" + "\x80\x00\x00\x00" + "\x00\x98\x96\x80", "got 0x1a"},
-		{"RFC 4025 2.4: a key of an algorithm", 45, "\x0a\x00\x00key", "other than 0"},
-		{"RFC 3123 4: no zeros at the end", 42, "\x00\x01\x18\x04\xc0\x00\x02\x00", "zeros"},
-		{"RFC 4034 4.1.2: windows in order", 47, "\x00\x01\x01\x40\x00\x01\x40", "in order"},
-		{"RFC 4034 4.1.2: no zeros at the end of a window", 62, "\x00\x00\x00\x01\x00\x03\x00\x02\x40\x00", "zeros"},
-		{"RFC 4509 2.1: SHA-256 has 32 octets", 43, "\x00\x01\x0d\x02" + strings.Repeat("d", 20), "32 octets for its type 2, got 20"},
+		{"RFC 1876 2: latitude out of range", 29, "\x00\x12\x16\x13" + "\xff\xff\xff\xff" + "\x80\x00\x00\x00" + "\x00\x98\x96\x80", "at most 90 degrees"},
+		{"RFC 1876 2: invalid size", 29, "\x00\x1a\x16\x13" + "\x80\x00\x00\x00" + "\x80\x00\x00\x00" + "\x00\x98\x96\x80", "got 0x1a"},
+		{"RFC 4025 2.4: algorithm 0", 45, "\x0a\x00\x00key", "other than 0"},
+		{"RFC 3123 4: trailing zeros", 42, "\x00\x01\x18\x04\xc0\x00\x02\x00", "zeros"},
+		{"RFC 4034 4.1.2: unsorted windows", 47, "\x00\x01\x01\x40\x00\x01\x40", "ascending order"},
+		{"RFC 4034 4.1.2: trailing zeros in a window", 62, "\x00\x00\x00\x01\x00\x03\x00\x02\x40\x00", "zeros"},
+		{"RFC 4509 2.1: SHA-256 has 32 bytes", 43, "\x00\x01\x0d\x02" + strings.Repeat("d", 20), "32 bytes for digest type 2, got 20"},
 		{"RFC 5155 10.3: at most 2500 iterations", 51, "\x01\x00\x09\xc5\x00", "2500, got 2501"},
-		{"RFC 2874 3.1: an address of 128 bits", 38, "\x40\x01\x02\x03\x04\x05\x06\x07", "8 octets, got 7"},
-		{"RFC 5155 3.2: a hash of SHA-1", 50, "\x01\x00\x00\x00\x00\x01h", "20 octets"},
-		{"RFC 1035 3.4.1: nothing behind the last field", 1, "\xc0\x00\x02\x01\x00", "1 octets more"},
-		{"RFC 3597: anything in unknown types", 65300, "", ""},
+		{"RFC 2874 3.1: truncated address", 38, "\x40\x01\x02\x03\x04\x05\x06\x07", "8 bytes, got 7"},
+		{"RFC 5155 3.2: wrong SHA-1 length", 50, "\x01\x00\x00\x00\x00\x01h", "20 bytes"},
+		{"RFC 1035 3.4.1: trailing bytes", 1, "\xc0\x00\x02\x01\x00", "1 extra bytes"},
+		{"RFC 3597: unknown type", 65300, "", ""},
 	} {
 		err := CheckRData(tt.t, []byte(tt.data))
-		if fault := (*Error)(nil); (err == nil) != (tt.want == "") || err != nil && (!errors.As(err, &fault) || !errors.Is(err, record.ErrRData) || !strings.Contains(err.Error(), tt.want)) {
+		if wireErr := (*Error)(nil); (err == nil) != (tt.want == "") || err != nil && (!errors.As(err, &wireErr) || !errors.Is(err, record.ErrRData) || !strings.Contains(err.Error(), tt.want)) {
 			t.Errorf("%s: %v, want %q", tt.rule, err, tt.want)
 		}
 	}
 }
 
-// What is right by its RFC and refused by PowerDNS alone is taken, and there is a warning.
-func TestDoubt(t *testing.T) {
+// Valid records that only PowerDNS rejects are accepted with a warning.
+func TestCheckPowerDNS(t *testing.T) {
 	const service, h2 = "\x00\x01\x00", "\x00\x01\x00\x03\x02h2"
 	for _, tt := range []struct {
 		rule, owner string
 		t           record.Type
 		data        string
-		want        string // in the warning; empty: there is none
+		want        string // part of the warning; empty for none
 	}{
-		{"RFC 1035 5.1: $ is a letter like others", `\$a.example.org`, 1, "\xc0\x00\x02\x01", "begin with $"},
-		{"RFC 1035 5.1: within a name", `a\$.example.org`, 1, "\xc0\x00\x02\x01", ""},
+		{"RFC 1035 5.1: leading $", `\$a.example.org`, 1, "\xc0\x00\x02\x01", "begin with $"},
+		{"RFC 1035 5.1: $ within a name", `a\$.example.org`, 1, "\xc0\x00\x02\x01", ""},
 		{"RFC 2181 11: a dot at the end of a label", `x.a\..example.org`, 1, "\xc0\x00\x02\x01", "end with a dot"},
-		{"RFC 2181 11: in the middle of one", `a\.b.example.org`, 1, "\xc0\x00\x02\x01", ""},
+		{"RFC 2181 11: a dot within a label", `a\.b.example.org`, 1, "\xc0\x00\x02\x01", ""},
 		{"RFC 6895 3.1: private use", "example.org", 65400, "x", "ADDR, ALIAS and LUA"},
 		{"RFC 6895 3.1: other private use", "example.org", 65399, "x", ""},
 		{"RFC 8659 4.1: an empty value", "example.org", 257, "\x00\x05issue", `";"`},
 		{"RFC 8659 4.1: a value", "example.org", 257, "\x00\x05issue;", ""},
 		{"RFC 9460 2.4.2: an alias with parameters", "example.org", 64, "\x00\x00\x01a\x00" + h2, "an alias"},
-		{"RFC 9460 7.1: an id of any octets", "example.org", 65, service + svcParam(1, "\x02a\xff"), "printable"},
-		{"RFC 9460 7.1: a usual id", "example.org", 65, service + h2, ""},
-		{"RFC 9460 2.2: any octets in other values", "example.org", 65, service + svcParam(667, "("), "key667"},
-		{"RFC 4025 2.4: an algorithm of later", "example.org", 45, "\x0a\x00\x04key", "got 4"},
+		{"RFC 9460 7.1: binary protocol ID", "example.org", 65, service + svcParam(1, "\x02a\xff"), "printable"},
+		{"RFC 9460 7.1: printable protocol ID", "example.org", 65, service + h2, ""},
+		{"RFC 9460 2.2: parenthesis in a value", "example.org", 65, service + svcParam(667, "("), "key667"},
+		{"RFC 4025 2.4: newer algorithm", "example.org", 45, "\x0a\x00\x04key", "got 4"},
 		{"RFC 5155 10.3: many iterations", "example.org", 51, "\x01\x00\x00\x65\x00", "at most 100, got 101"},
 		{"RFC 3123 4: another family", "example.org", 42, "\x00\x03\x18\x02\xc0\x01", "got 3"},
 		{"RFC 2874 3.1: an A6", "example.org", 38, "\x80\x01a\x00", "AAAA"},
@@ -116,7 +116,7 @@ func TestCheckOwner(t *testing.T) {
 		{"*.example.org", record.TypeDNAME, true},
 		{"a.*.example.org", record.TypeNS, true},
 		{"2t7b4g4vsa5smi47k61mv5bv1a22bojr.example.org", record.TypeNSEC3, true},
-		{"odd.example.org", record.TypeNSEC3, false}, // no octets are written so
+		{"odd.example.org", record.TypeNSEC3, false}, // invalid base32hex
 		{`\$a.example.org`, record.TypeA, true},
 		{`a\$.example.org`, record.TypeA, true},
 		{`x.a\..example.org`, record.TypeA, true},
@@ -129,8 +129,8 @@ func TestCheckOwner(t *testing.T) {
 	}
 }
 
-// Whatever comes, the judge ends; what it takes is canonical, or can be made so, and is taken then,
-// too.
+// CheckRData terminates for any input. Accepted rdata can be canonicalized and is then still
+// accepted.
 func FuzzCheck(f *testing.F) {
 	for _, form := range odd.All() {
 		if len(form.Data) < 1000 {
@@ -138,16 +138,16 @@ func FuzzCheck(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, typ uint16, data []byte) {
-		r, ruled := rules[record.Type(typ)]
-		if CheckRData(record.Type(typ), data) != nil || !ruled {
+		r, hasRule := rules[record.Type(typ)]
+		if CheckRData(record.Type(typ), data) != nil || !hasRule {
 			return
 		}
 		c := append([]byte(nil), data...)
 		if err := record.CanonicalRData(record.Type(typ), c); err != nil {
-			t.Fatalf("%s %x is taken, and not canonical: %v", r.name, data, err)
+			t.Fatalf("%s %x is accepted but cannot be canonicalized: %v", r.name, data, err)
 		}
 		if err := CheckRData(record.Type(typ), c); err != nil {
-			t.Fatalf("%s %x is taken, and its canonical form is not: %v", r.name, data, err)
+			t.Fatalf("%s %x is accepted, but its canonical form is not: %v", r.name, data, err)
 		}
 		CheckPowerDNS(record.Root, record.Type(typ), data)
 	})

@@ -1,0 +1,360 @@
+package zonefile
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// LineOptions configure the parsing of a single line.
+type LineOptions struct {
+	Origin     record.Name       // for @ and relative names; if empty, all names are absolute
+	DefaultTTL uint32            // in seconds; 0 means the constant DefaultTTL
+	Warn       func(what string) // called for converted IDNs and suspicious texts; may be nil
+}
+
+func (o LineOptions) warn(rd *rdataParser) {
+	if o.Warn != nil && rd.converted.count > 0 {
+		o.Warn(rd.converted.String())
+	}
+	for i := range rd.warnings {
+		if o.Warn != nil {
+			o.Warn(rd.warnings[i].String())
+		}
+	}
+}
+
+// MaxLine is the maximum length of a line for ParseRR and ParseTarget, in bytes.
+const MaxLine = MaxRecordText
+
+const (
+	exampleRecord = "www.example.org 3600 A 192.0.2.1"
+	exampleTarget = "www.example.org A 192.0.2.1"
+)
+
+// ParseRR parses a record on a single line:
+//
+//	owner [ttl] [class] type rdata
+//
+// Unless o.Origin is set, all names are absolute, with or without a final dot. The rdata may be a
+// JSON list, in which the name of an MX may come first, as in ["mail.example.org.", 5], and an SOA
+// may omit its last numbers. An unquoted TXT is a single string up to the end of the line.
+//
+// Outside quotes and JSON lists, a ; or a # at the start of a word starts a comment; in an unquoted
+// TXT, only after white space. Errors are of type *Error, without file and line.
+func ParseRR(s string, o LineOptions) (RR, error) {
+	p := lineParser{s: []byte(s)}
+	p.rdata.origin, p.rdata.absolute = o.Origin, o.Origin == ""
+	rr, err := p.parseRR(o)
+	if err != nil {
+		return RR{}, err
+	}
+	o.warn(&p.rdata)
+	if o.Warn != nil && p.ownerHasAt {
+		o.Warn(fmt.Sprintf("the @ is part of the name %s; to select a view, put it at the end, as in www.example.org@office", rr.Owner))
+	}
+	return rr, nil
+}
+
+// Target is the argument of a REMOVE line: a record, an RRset or all records of a name.
+type Target struct {
+	Owner   record.Name
+	HasType bool
+	Type    record.Type // 0 means all types
+	HasData bool
+	Data    []byte // uncompressed rdata; nil means the whole RRset
+}
+
+// ParseTarget parses
+//
+//	owner [[ttl] [class] type [rdata]]
+//
+// with the syntax of ParseRR. TTL and class are ignored, so that records can be pasted. The type
+// ANY, like an omitted type, means all types.
+func ParseTarget(s string) (Target, error) { return LineOptions{}.ParseTarget(s) }
+
+// ParseTarget is like the function ParseTarget, but uses the options.
+func (o LineOptions) ParseTarget(s string) (Target, error) {
+	p := lineParser{s: []byte(s)}
+	p.rdata.origin, p.rdata.absolute = o.Origin, o.Origin == ""
+	t, err := p.parseTarget()
+	if err != nil {
+		return Target{}, err
+	}
+	o.warn(&p.rdata)
+	return t, nil
+}
+
+// lineParser parses a line token by token, since tokenization depends on the type: an unquoted TXT
+// extends to the end of the line.
+type lineParser struct {
+	s              []byte
+	i              int
+	commentAt      int          // index of the comment that ended the line, or 0
+	line           int          // for messages
+	view           string       // empty for all clients
+	ownerHasAt     bool         // the owner contains an @, which may be a misplaced view
+	onInteropError func(*Error) // if set, records that secondaries reject are passed to it instead of failing
+	legacy         bool         // legacy format: an unquoted TXT has no comment, and any SOA may be incomplete
+	rdata          rdataParser
+}
+
+func (p *lineParser) parseRR(o LineOptions) (RR, *Error) {
+	owner, err := p.parseOwner(exampleRecord)
+	if err != nil {
+		return RR{}, err
+	}
+	h, err := p.parseHeader(exampleRecord)
+	if err != nil {
+		return RR{}, err
+	}
+	tokens, err := p.rdataTokens(h.typ)
+	if err != nil {
+		return RR{}, err
+	}
+	if p.legacy && h.typ == record.TypeSOA {
+		tokens = completeSOA(tokens)
+	}
+	data, err := p.rdata.parse(h.typ, h.typeToken, tokens)
+	if err == nil {
+		if err = p.rdata.checkInterop(owner, h.typ, h.typeToken); err != nil && p.onInteropError != nil {
+			p.onInteropError(err)
+			err = nil
+		}
+	}
+	if err != nil {
+		return RR{}, err
+	}
+	data = record.WithServerName(owner, h.typ, data)
+	rr := RR{Owner: owner, Type: h.typ, TTL: h.ttl, HasTTL: h.hasTTL, Data: append([]byte{}, data...), Line: p.line, Column: 1}
+	if !h.hasTTL {
+		if rr.TTL = o.DefaultTTL; rr.TTL == 0 {
+			rr.TTL = DefaultTTL
+		}
+	}
+	if p.view != "" {
+		rr.Type, rr.Data, err = wrapInView(p.view, &h, rr.TTL, data)
+	} else if v, ok := record.SplitInView(data); h.typ == record.TypeView && ok { // the TTL is in the rdata
+		rr.TTL, rr.HasTTL = v.TTL, true
+	}
+	return rr, err
+}
+
+func (p *lineParser) parseTarget() (t Target, err *Error) {
+	if t.Owner, err = p.parseOwner(exampleTarget); err != nil {
+		return t, err
+	}
+	if p.skipSpace(); p.i == len(p.s) {
+		return t.inView(p.view, 0), nil
+	}
+	if t.HasType = true; p.consumeAny() {
+		t.HasType = false
+		t = t.inView(p.view, 0)
+		if p.skipSpace(); p.i < len(p.s) {
+			at := token{text: p.s[p.i:], line: p.line, column: p.i + 1}
+			return t, at.errorf("expected the end of the line after ANY, got %s", at)
+		}
+		return t, nil
+	}
+	h, err := p.parseHeader(exampleTarget)
+	if err != nil {
+		return t, err
+	}
+	t.Type = h.typ
+	if rest := bytes.TrimLeft(p.s[p.i:], " \t"); h.typ == record.TypeTXT && len(rest) > 0 && (rest[0] == '#' || rest[0] == ';') {
+		at := token{text: rest, line: p.line, column: len(p.s) - len(rest) + 1}
+		return t, at.errorf("expected a text in quotes, or nothing for all TXT records of the name, got %s, which may be a text or a comment", at)
+	}
+	if p.skipSpace(); p.i == len(p.s) {
+		return t.inView(p.view, h.ttlOr(DefaultTTL)), nil
+	}
+	tokens, err := p.rdataTokens(h.typ)
+	if err != nil {
+		return t, err
+	}
+	data, err := p.rdata.parse(h.typ, h.typeToken, tokens)
+	if err != nil {
+		return t, err
+	}
+	t.HasData, t.Data = true, append([]byte{}, record.WithServerName(t.Owner, h.typ, data)...)
+	return t.inView(p.view, h.ttlOr(DefaultTTL)), nil
+}
+
+// inView converts a target in a view to the corresponding VIEW records.
+func (t Target) inView(view string, ttl uint32) Target {
+	if view == "" {
+		return t
+	}
+	v := record.InView{View: view, Type: t.Type, TTL: ttl, RData: t.Data}
+	if !t.HasType {
+		v.Type = record.AllInView
+	}
+	t.HasType, t.Type, t.HasData, t.Data = true, record.TypeView, true, v.RDataOf()
+	return t
+}
+
+// consumeAny skips the next word if it is ANY, and reports whether it was.
+func (p *lineParser) consumeAny() bool {
+	if n, problem := scanWord(p.s[p.i:]); problem == "" && equalFold(p.s[p.i:p.i+n], "ANY") {
+		p.i += n
+		return true
+	}
+	return false
+}
+
+func (p *lineParser) parseOwner(example string) (record.Name, *Error) {
+	if len(p.s) > MaxLine {
+		return "", &Error{Line: p.line, Column: MaxLine, What: fmt.Sprintf("expected a line of at most %d bytes", MaxLine)}
+	}
+	if i := bytes.IndexAny(p.s, "\n\x00"); i >= 0 && !p.legacy {
+		return "", &Error{Line: p.line, Column: i + 1, What: "expected one line of text"}
+	}
+	t, ok, err := p.next()
+	if err != nil {
+		return "", err
+	}
+	if !ok {
+		return "", t.errorf("expected an owner name, got nothing; for example: %s", example)
+	}
+	if !p.legacy {
+		t, p.view = splitView(t)
+		p.ownerHasAt = p.view == "" && !t.quoted && len(t.text) > 1 && hasViewSeparator(t.text)
+	}
+	name, converted, err := scanName(nil, t, p.rdata.origin, p.rdata.absolute, "an owner name")
+	if err != nil {
+		return "", err
+	}
+	if converted {
+		p.rdata.converted.add(t, name)
+	}
+	return record.Name(name), nil
+}
+
+func (p *lineParser) parseHeader(example string) (h header, err *Error) {
+	h.inView = p.view != ""
+	hasClass := false
+	for {
+		t, ok, err := p.next()
+		if err != nil {
+			return h, err
+		}
+		if !ok {
+			return h, t.errorf("expected a type, got the end of the line; for example: %s", example)
+		}
+		if done, err := h.parseToken(t, &hasClass); err != nil || done {
+			return h, err
+		}
+	}
+}
+
+// skipSpace advances to the next word, or to the end of the line if a comment follows.
+func (p *lineParser) skipSpace() {
+	for p.i < len(p.s) {
+		switch p.s[p.i] {
+		case ' ', '\t', '\r':
+			p.i++
+			continue
+		case ';', '#':
+			p.commentAt, p.i = p.i, len(p.s)
+		}
+		return
+	}
+}
+
+// next returns the next token. At the end of the line, t has only a position and ok is false.
+func (p *lineParser) next() (t token, ok bool, err *Error) {
+	p.skipSpace()
+	t = token{line: p.line, column: p.i + 1}
+	if p.i == len(p.s) {
+		return t, false, nil
+	}
+	switch rest := p.s[p.i:]; rest[0] {
+	case '(', ')':
+		return t, false, t.errorf("expected a record on one line without parentheses, got %q", rest[0])
+	case '"':
+		n, problem := scanQuoted(rest[1:])
+		if problem != "" {
+			return t, false, t.errorf("%s", problem)
+		}
+		t.text, t.quoted = rest[1:1+n], true
+		p.i += n + 2
+	default:
+		n, problem := scanWord(rest)
+		if problem != "" {
+			return t, false, t.errorf("%s", problem)
+		}
+		t.text = rest[:n]
+		p.i += n
+	}
+	return t, true, nil
+}
+
+// rdataTokens tokenizes the rdata, which is a JSON list, an unquoted TXT or a sequence of words.
+func (p *lineParser) rdataTokens(t record.Type) ([]token, *Error) {
+	for p.i < len(p.s) && (p.s[p.i] == ' ' || p.s[p.i] == '\t' || p.s[p.i] == '\r') {
+		p.i++
+	}
+	rest := p.s[p.i:]
+	switch {
+	case len(rest) > 0 && rest[0] == '[':
+		tokens, n, err := parseJSONList(rest, t, token{line: p.line, column: p.i + 1})
+		if err != nil {
+			return nil, err
+		}
+		p.i += n
+		extra, ok, err := p.next()
+		if err != nil {
+			return nil, err
+		}
+		if ok {
+			return nil, extra.errorf("expected the end of the line after the JSON list, got %s", extra)
+		}
+		if t == record.TypeSOA {
+			tokens = completeSOA(tokens)
+		}
+		return tokens, nil
+	case t == record.TypeTXT && len(rest) > 0 && rest[0] != '"' && !isGeneric(rest):
+		if text := p.restOfLine(rest); len(text) > 0 {
+			return []token{{text: text, raw: true, line: p.line, column: p.i + 1}}, nil
+		}
+		return nil, nil
+	}
+	var tokens []token
+	p.commentAt = 0
+	for {
+		next, ok, err := p.next()
+		if err == nil && ok {
+			tokens = append(tokens, next)
+			continue
+		}
+		if n := len(tokens); p.commentAt > 0 && p.s[p.commentAt] == ';' && n > 0 && isTextType(t) {
+			if c := newComment(p.s, p.commentAt, p.line, tokens[n-1], n-1); c.cutsText() {
+				p.rdata.warnings.add("comment", c.warning(), c.at)
+			}
+		}
+		return tokens, err
+	}
+}
+
+// isGeneric reports whether rdata is in the generic form of RFC 3597.
+func isGeneric(rest []byte) bool {
+	return len(rest) > 2 && rest[0] == '\\' && rest[1] == '#' && (rest[2] == ' ' || rest[2] == '\t')
+}
+
+// restOfLine returns the text of an unquoted TXT without trailing white space and, except in the
+// legacy format, without a comment.
+func (p *lineParser) restOfLine(rest []byte) []byte {
+	if !p.legacy {
+		for i, c := range rest {
+			if (c == ';' || c == '#') && (i == 0 || rest[i-1] == ' ' || rest[i-1] == '\t') {
+				if i > 0 {
+					p.rdata.warnings.add("comment", fmt.Sprintf("the text ends before the %c, which starts a comment; in quotes it is part of the text", c), token{line: p.line, column: p.i + i + 1})
+				}
+				rest = rest[:i]
+				break
+			}
+		}
+	}
+	return bytes.TrimRight(rest, " \t\r\n")
+}

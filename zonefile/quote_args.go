@@ -1,0 +1,70 @@
+package zonefile
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// QuoteArgs converts command arguments to words for ParseRR and ParseTarget. It restores the quotes
+// that the shell removed and protects comment characters. The first argument is the owner.
+// Arguments that contain quotes, the generic form (RFC 3597) and JSON lists are unchanged.
+//
+// The arguments of a TXT form a single string, unless one contains a space: then each is a separate
+// string.
+func QuoteArgs(args []string) []string {
+	at := 1 + slices.IndexFunc(args[1:], func(w string) bool { _, is := ParseType(w); return is })
+	data := args[at+1:]
+	if at == 0 || len(data) == 0 || data[0] == `\#` || strings.HasPrefix(data[0], "[") {
+		return args
+	}
+	t, _ := ParseType(args[at])
+	out := slices.Clone(args[:at+1])
+	if layout := layoutOf(t); layout != nil && layout[0].kind == kindStrings {
+		return append(out, quoteTXTArgs(data)...)
+	}
+	for i, w := range data {
+		switch {
+		case strings.Contains(w, `"`):
+		case isTextField(t, i) && (startsComment(w) || strings.ContainsAny(w, " \t;")):
+			w = quote(w)
+		case !startsComment(w):
+			w = strings.ReplaceAll(strings.ReplaceAll(w, `\;`, ";"), ";", `\;`)
+		}
+		out = append(out, w)
+	}
+	return out
+}
+
+// quoteTXTArgs implements QuoteArgs for the rdata of a TXT.
+func quoteTXTArgs(data []string) []string {
+	isSeparate := func(w string) bool { return strings.ContainsAny(w, " \t") || strings.HasPrefix(w, `"`) }
+	if !slices.ContainsFunc(data, isSeparate) {
+		if slices.ContainsFunc(data, startsComment) {
+			return []string{quote(strings.Join(data, " "))}
+		}
+		return data // ParseRR joins them
+	}
+	out := slices.Clone(data)
+	for i, w := range data {
+		if !strings.HasPrefix(w, `"`) {
+			out[i] = quote(w)
+		}
+	}
+	return out
+}
+
+// startsComment reports whether w would start a comment in a line.
+func startsComment(w string) bool { return strings.HasPrefix(w, ";") || strings.HasPrefix(w, "#") }
+
+// quote returns w in quotes, with backslashes and quotes escaped.
+func quote(w string) string {
+	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(w) + `"`
+}
+
+// isTextField reports whether field i of type t is free text.
+func isTextField(t record.Type, i int) bool {
+	layout := layouts[uint16(t)]
+	return i < len(layout) && layout[i].text
+}

@@ -1,0 +1,135 @@
+package zonefile
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// textWarnings collects the texts of a file that probably differ from what their author intended,
+// grouped by problem: wrong character encodings, and quotes, spaces and hyphens changed by web
+// pages or word processors. The texts themselves are stored unchanged.
+type textWarnings []textWarning
+
+// textWarning is a problem found in one or more texts.
+type textWarning struct {
+	kind    string
+	count   int
+	message string // the warning for the first text
+	at      token  // the position of the first text
+}
+
+// check records the problem of a text, if any.
+func (o *textWarnings) check(t token) {
+	if isASCII(t.text) {
+		return
+	}
+	if problem := textProblem(t); problem != "" {
+		o.add(problem, fmt.Sprintf("the text %s %s", t, problem), t)
+	}
+}
+
+const (
+	typographicQuotes = "“”„‟«»″"
+	singleQuotes      = "‘’‚‛‹›′" // a single one may be an apostrophe
+)
+
+// invisible lists characters that are not displayed and that no script needs: zero-width spaces and
+// the soft hyphen. Zero-width joiners are not included, since emojis and some languages need them.
+const invisible = "\u00ad\u200b\u2060\ufeff"
+
+// textProblem describes the problem of a text, or returns an empty string.
+func textProblem(t token) string {
+	if !utf8.Valid(t.text) {
+		return "is not UTF-8; its bytes are stored unchanged"
+	}
+	text := string(t.text)
+	first, _ := utf8.DecodeRuneInString(text)
+	last, _ := utf8.DecodeLastRuneInString(text)
+	switch {
+	case strings.ContainsRune(text, '\u00a0'):
+		return "has a no-break space (U+00A0) instead of a space"
+	case strings.ContainsAny(text, invisible):
+		return "has an invisible character, such as a zero-width space (U+200B)"
+	case strings.ContainsRune(typographicQuotes, first), strings.ContainsRune(typographicQuotes, last),
+		strings.ContainsRune(singleQuotes, first) && strings.ContainsRune(singleQuotes, last):
+		return "has typographic quotes, which become part of the text; use \" to quote it"
+	case dashOption(text):
+		return "has a dash (U+2013) instead of a hyphen"
+	}
+	return ""
+}
+
+// TextWarning returns a warning about a text in rdata that was not read from a zone file or a line, or
+// an empty string. For files and lines, Options.Warn reports the same problems.
+func TextWarning(t record.Type, data []byte) string {
+	var texts [][]byte
+	switch {
+	case layoutOf(t) != nil && layoutOf(t)[0].kind == kindStrings:
+		for rest := data; len(rest) > 0 && len(rest) > int(rest[0]); rest = rest[1+int(rest[0]):] {
+			if texts = append(texts, rest[1:1+int(rest[0])]); len(rest) == 1+int(rest[0]) {
+				break
+			}
+		}
+	case uint16(t) == dns.TypeCAA && len(data) > 1 && len(data) >= 2+int(data[1]):
+		texts = [][]byte{data[2+int(data[1]):]}
+	}
+	var warnings textWarnings
+	for _, text := range texts {
+		warnings.check(token{text: text, quoted: true})
+	}
+	if len(warnings) == 0 {
+		return ""
+	}
+	return warnings[0].message
+}
+
+// dashOption reports whether a word of text starts with a dash, like -all in an SPF policy after a
+// word processor has replaced the hyphen.
+func dashOption(text string) bool {
+	before := ' '
+	for i, c := range text {
+		if before == ' ' && (c >= '\u2010' && c <= '\u2015' || c == '\u2212') {
+			rest := text[i+utf8.RuneLen(c):]
+			if rest != "" && (rest[0] >= 'a' && rest[0] <= 'z' || rest[0] >= 'A' && rest[0] <= 'Z') {
+				return true
+			}
+		}
+		before = c
+	}
+	return false
+}
+
+// checkTexts records the problems of all strings of a text.
+func (o *textWarnings) checkTexts(texts []token) {
+	for _, t := range texts {
+		o.check(t)
+	}
+	if len(texts) > 1 && !texts[0].quoted && !texts[0].raw && bytes.HasPrefix(texts[0].text, []byte("v=")) {
+		o.add("words", fmt.Sprintf("the text starting with %s has no quotes, so each word is a separate string; clients join the strings without spaces", texts[0]), texts[0])
+	}
+}
+
+// add records a problem at the position of t.
+func (o *textWarnings) add(kind, message string, t token) {
+	for i := range *o {
+		if (*o)[i].kind == kind {
+			(*o)[i].count++
+			return
+		}
+	}
+	*o = append(*o, textWarning{kind: kind, count: 1, message: message, at: token{line: t.line, column: t.column}})
+}
+
+// String returns the warning and the number of other texts with the same problem.
+func (o *textWarning) String() string {
+	if o.count == 1 {
+		return o.message
+	}
+	return fmt.Sprintf("%s; similar warnings omitted: %d", o.message, o.count-1)
+}

@@ -1,0 +1,249 @@
+package zonefile
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+)
+
+// lineReader reads a file line by line.
+type lineReader struct {
+	br   *bufio.Reader
+	line int // number of the current line, starting at 1
+	long []byte
+}
+
+// next returns the next line without its CR LF or LF, or io.EOF. The line is valid until the next
+// call.
+func (l *lineReader) next() ([]byte, error) {
+	part, err := l.br.ReadSlice('\n')
+	if err == io.EOF && len(part) == 0 {
+		return nil, io.EOF
+	}
+	l.line++
+	if errors.Is(err, bufio.ErrBufferFull) {
+		l.long = append(l.long[:0], part...)
+		for errors.Is(err, bufio.ErrBufferFull) {
+			if len(l.long) > MaxRecordText {
+				return nil, &Error{Line: l.line, Column: len(l.long), What: fmt.Sprintf("expected the end of the line within %d bytes", MaxRecordText)}
+			}
+			part, err = l.br.ReadSlice('\n')
+			l.long = append(l.long, part...)
+		}
+		part = l.long
+	}
+	if err != nil && err != io.EOF {
+		return nil, &Error{Line: l.line, What: err.Error(), Err: err}
+	}
+	part = bytes.TrimSuffix(part, []byte{'\n'})
+	return bytes.TrimSuffix(part, []byte{'\r'}), nil
+}
+
+// token is a word of a record, with its escapes but without surrounding quotes.
+type token struct {
+	text   []byte
+	quoted bool
+	raw    bool // the text is literal, without escapes: from a JSON list or an unquoted TXT
+	line   int
+	column int
+}
+
+// maxShown is the maximum number of bytes of a token in a message.
+const maxShown = 64
+
+func (t token) String() string {
+	if len(t.text) > maxShown {
+		return fmt.Sprintf("%q...", t.text[:maxShown])
+	}
+	return fmt.Sprintf("%q", t.text)
+}
+
+func (t token) errorf(format string, args ...any) *Error {
+	return &Error{Line: t.line, Column: t.column, What: fmt.Sprintf(format, args...)}
+}
+
+// expected returns the error for a token that is not what was expected.
+func (t token) expected(what string) *Error {
+	if t.text == nil {
+		return t.errorf("expected %s, got the end of the record", what)
+	}
+	return t.errorf("expected %s, got %s%s", what, t, t.noBreakSpace())
+}
+
+// noBreakSpace returns a hint for error messages if a token contains a no-break space, which is
+// common in text copied from web pages.
+func (t token) noBreakSpace() string {
+	if bytes.Contains(t.text, []byte("\u00a0")) {
+		return "; replace the no-break space (U+00A0) with a space"
+	}
+	return ""
+}
+
+// is reports whether t is the unquoted upper-case word, ignoring case.
+func (t token) is(word string) bool { return !t.quoted && equalFold(t.text, word) }
+
+func equalFold(text []byte, upper string) bool {
+	if len(text) != len(upper) {
+		return false
+	}
+	for i, c := range text {
+		if c >= 'a' && c <= 'z' {
+			c -= 'a' - 'A'
+		}
+		if c != upper[i] {
+			return false
+		}
+	}
+	return true
+}
+
+// msgControlChar is the error for an unquoted control character, such as padding or a terminal
+// color code.
+const msgControlChar = `expected a word, got a control character; if it is intended, escape it as \DDD`
+
+// msgNUL is the error for a NUL byte, which indicates a binary file, another encoding or padding.
+const msgNUL = `expected text, got a NUL byte; if it is intended, escape it as \000`
+
+// scanWord returns the length of the word at the start of text, or a problem. A word ends at white
+// space, a parenthesis or a comment, unless these are escaped or within quotes, as in alpn="h2,h3"
+// (RFC 9460 section 2.1).
+func scanWord(text []byte) (n int, problem string) {
+	for n < len(text) {
+		switch text[n] {
+		case ' ', '\t', '\r', ';', '(', ')':
+			return n, ""
+		case '\\':
+			n++
+			if n == len(text) {
+				return n - 1, "expected a character after the backslash, got the end of the line"
+			}
+		case 0, 1, 2, 3, 4, 5, 6, 7, 8, 11, 12, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 127:
+			return n, msgControlChar
+		case '"':
+			m, problem := scanQuoted(text[n+1:])
+			if problem != "" {
+				return n, problem
+			}
+			n += m + 1
+		}
+		n++
+	}
+	return n, ""
+}
+
+// scanQuoted returns the index of the closing quote in text, which starts after the opening one.
+func scanQuoted(text []byte) (n int, problem string) {
+	for ; n < len(text); n++ {
+		switch text[n] {
+		case '"':
+			return n, ""
+		case '\\':
+			n++
+		case 0:
+			return n, msgNUL
+		}
+	}
+	return 0, `expected the closing quote on the same line`
+}
+
+// tokenizer splits a master file into records. A record ends with its line unless parentheses are
+// open (RFC 1035 section 5.1).
+type tokenizer struct {
+	lines      lineReader
+	tokens     []token
+	comments   []lineComment // on the lines of the record, after its first word
+	local      bool          // the record starts with localPrefix
+	skip       int           // number of bytes to skip in the next line
+	indented   bool          // the record is indented and inherits the previous owner
+	singleLine bool          // the error of next affects only a record on a single line
+	text       []byte        // backing array of the tokens
+}
+
+// next tokenizes the next non-empty record, or returns io.EOF. The tokens are valid until the next
+// call.
+func (r *tokenizer) next() error {
+	for {
+		r.tokens, r.comments, r.text = r.tokens[:0], r.comments[:0], r.text[:0]
+		depth, open, first := 0, token{}, true
+		for first || depth > 0 {
+			line, err := r.lines.next()
+			if errors.Is(err, io.EOF) && depth > 0 {
+				return open.errorf("expected a ) to close this (, got the end of the file")
+			}
+			if err != nil {
+				return err
+			}
+			if len(r.text)+len(line) > MaxRecordText {
+				return &Error{Line: r.lines.line, Column: 1, What: fmt.Sprintf("expected the end of the record within %d bytes", MaxRecordText)}
+			}
+			if first {
+				if r.local = bytes.HasPrefix(line, localPrefix); r.local {
+					r.skip = len(localPrefix)
+				}
+				r.indented = len(line) > r.skip && (line[r.skip] == ' ' || line[r.skip] == '\t')
+				first = false
+			}
+			r.singleLine = depth == 0
+			if depth, err = r.split(line, depth, &open); err != nil {
+				return err
+			}
+			r.singleLine = false
+		}
+		if r.local && len(r.tokens) == 0 {
+			return &Error{Line: r.lines.line, Column: 1, What: "expected a POOL or an ALIAS after ;$, got nothing"}
+		}
+		if len(r.tokens) > 0 {
+			return nil
+		}
+	}
+}
+
+// split appends the tokens of a line. depth is the number of open parentheses.
+func (r *tokenizer) split(line []byte, depth int, open *token) (int, error) {
+	start := len(r.text)
+	r.text = append(r.text, line...) // after a reallocation, earlier tokens keep the old array
+	line = r.text[start:]
+	at := func(i int) token { return token{line: r.lines.line, column: i + 1} }
+	i := r.skip
+	r.skip = 0
+	for i < len(line) {
+		switch line[i] {
+		case ' ', '\t', '\r':
+			i++
+		case ';':
+			if n := len(r.tokens); n > 0 {
+				r.comments = append(r.comments, newComment(line, i, r.lines.line, r.tokens[n-1], n-1))
+			}
+			return depth, nil
+		case '(':
+			if depth == 0 {
+				*open = at(i)
+			}
+			depth++
+			i++
+		case ')':
+			if depth == 0 {
+				return 0, at(i).errorf("expected a ( before this )")
+			}
+			depth--
+			i++
+		case '"':
+			n, problem := scanQuoted(line[i+1:])
+			if problem != "" {
+				return 0, at(i).errorf("%s", problem)
+			}
+			r.tokens = append(r.tokens, token{text: line[i+1 : i+1+n], quoted: true, line: r.lines.line, column: i + 1})
+			i += n + 2
+		default:
+			n, problem := scanWord(line[i:])
+			if problem != "" {
+				return 0, at(i+n).errorf("%s", problem)
+			}
+			r.tokens = append(r.tokens, token{text: line[i : i+n], line: r.lines.line, column: i + 1})
+			i += n
+		}
+	}
+	return depth, nil
+}

@@ -1,0 +1,87 @@
+package zonefile
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Unread is a record of a zone file that cannot be parsed.
+type Unread struct {
+	*Error
+	Owner  record.Name // empty if it cannot be parsed
+	Origin record.Name // the origin of relative names
+	TTL    uint32      // seconds
+	Words  []string    // the type and the rdata as written in the file, including quotes
+}
+
+// Name returns the owner and type of the record, as far as they can be parsed.
+func (u *Unread) Name() string {
+	switch {
+	case u.Owner != "" && len(u.Words) > 0:
+		return u.Owner.String() + " " + u.Words[0]
+	case len(u.Words) > 0:
+		return strings.Join(u.Words, " ")
+	}
+	return "at this position"
+}
+
+// reportUnread passes a record that cannot be parsed to Options.Unread. It returns errors that
+// affect more than this record: those of emit, files, directives, parentheses and the SOA record.
+func (r *masterReader) reportUnread(src *source, err error) error {
+	var e *Error
+	tokens, indented := src.scanner.tokens, src.scanner.indented
+	if !errors.As(err, &e) || e.Err != nil && !errors.Is(e.Err, record.ErrRData) {
+		return err
+	}
+	directive := !indented && len(tokens) > 0 && !tokens[0].quoted && len(tokens[0].text) > 1 && tokens[0].text[0] == '$'
+	if directive && !tokens[0].is("$GENERATE") {
+		return err
+	}
+	if e.File == "" {
+		e.File = src.name
+	}
+	u := Unread{Error: e, Origin: r.origin}
+	if directive {
+		u.Words = wordsOf(tokens)
+		return r.opts.Unread(u)
+	}
+	if len(tokens) == 0 {
+		if !indented { // following records without an owner must not get the previous one
+			r.owner, r.ownerText = "", r.ownerText[:0]
+		}
+		return r.opts.Unread(u)
+	}
+	if !indented {
+		if r.readOwner(tokens[0]) != nil { // following records without an owner must not get the previous one
+			r.owner, r.ownerText = "", r.ownerText[:0]
+		}
+		tokens = tokens[1:]
+	}
+	u.Owner = r.owner
+	h := header{inView: r.view != ""}
+	for hasClass := false; len(tokens) > 0; tokens = tokens[1:] {
+		if done, parseErr := h.parseToken(tokens[0], &hasClass); done || parseErr != nil {
+			break
+		}
+	}
+	if h.typ == record.TypeSOA && r.zone.apex == "" {
+		return err
+	}
+	u.TTL = r.ttlOf(h, nil)
+	u.Words = wordsOf(tokens)
+	return r.opts.Unread(u)
+}
+
+// wordsOf returns tokens as written in the file.
+func wordsOf(tokens []token) (words []string) {
+	for _, t := range tokens {
+		if t.quoted {
+			words = append(words, `"`+string(t.text)+`"`)
+		} else {
+			words = append(words, string(t.text))
+		}
+	}
+	return words
+}

@@ -1,0 +1,65 @@
+package zonefile
+
+import (
+	"bytes"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// zoneBounds checks that a master file has exactly one SOA and no records outside its zone. The SOA
+// may follow other records. To report an earlier out-of-zone record, it remembers those that
+// shortened the common suffix of all owners: at most one per label.
+type zoneBounds struct {
+	apex    record.Name
+	soa     []byte // rdata
+	soaLine int
+	suffix  record.Name // common suffix of all owners before the SOA
+	seen    []RR        // the first record, and each that shortened the suffix
+}
+
+// check checks a record, whose rdata is in data instead of rr.Data. skip is true for a repeated
+// SOA, as at the end of a zone transfer.
+func (e *zoneBounds) check(rr *RR, data []byte) (skip bool, parseErr *Error) {
+	at := token{line: rr.Line, column: rr.Column}
+	if e.apex != "" {
+		if !rr.Owner.In(e.apex) {
+			return false, at.errorf("expected a name in the zone %s (the owner of the SOA in line %d), got %s", e.apex, e.soaLine, rr.Owner)
+		}
+		if rr.Type != record.TypeSOA {
+			return false, nil
+		}
+		if rr.Owner.Equal(e.apex) && record.EqualRData(rr.Type, data, e.soa) {
+			return true, nil
+		}
+		return false, at.errorf("expected one SOA, got a second one that differs from line %d", e.soaLine)
+	}
+	if rr.Type != record.TypeSOA {
+		e.narrow(rr)
+		return false, nil
+	}
+	for _, other := range e.seen {
+		if !other.Owner.In(rr.Owner) {
+			at := token{line: other.Line, column: other.Column}
+			parseErr := at.errorf("expected a name in the zone %s (the owner of the SOA in line %d), got %s", rr.Owner, rr.Line, other.Owner)
+			parseErr.File = other.File
+			return false, parseErr
+		}
+	}
+	e.apex, e.soa, e.soaLine, e.seen = rr.Owner, bytes.Clone(data), rr.Line, nil
+	return false, nil
+}
+
+// narrow shortens the common suffix to include the owner of rr.
+func (e *zoneBounds) narrow(rr *RR) {
+	if e.suffix == "" {
+		e.suffix, e.seen = rr.Owner, append(e.seen, *rr)
+		return
+	}
+	if rr.Owner.In(e.suffix) {
+		return
+	}
+	for !rr.Owner.In(e.suffix) {
+		e.suffix = e.suffix.Parent()
+	}
+	e.seen = append(e.seen, *rr)
+}
