@@ -8,26 +8,26 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// ownSet is an RRset at the apex that signing makes.
-type ownSet struct {
+// apexSet is an RRset at the apex that the signer manages.
+type apexSet struct {
 	t    record.Type
 	ttl  uint32
-	data [][]byte // canonical order; none: there is to be no such RRset
+	data [][]byte // in canonical order; empty if the RRset must not exist
 }
 
-// ownTypes are those signing makes RRsets of at the apex.
-var ownTypes = [...]record.Type{record.TypeDNSKEY, record.TypeCDS, record.TypeCDNSKEY, record.TypeNSEC3PARAM}
+// managedTypes are the types that the signer manages at the apex.
+var managedTypes = [...]record.Type{record.TypeDNSKEY, record.TypeCDS, record.TypeCDNSKEY, record.TypeNSEC3PARAM}
 
-func owned(t record.Type) bool { return slices.Contains(ownTypes[:], t) }
+func isManaged(t record.Type) bool { return slices.Contains(managedTypes[:], t) }
 
-// signedByKSK tells whether the keys of the DNSKEY set sign an RRset at the apex (RFC 7344 section
-// 4.1).
+// signedByKSK reports whether an RRset at the apex is signed by the KSKs (RFC 7344 section 4.1).
 func signedByKSK(t record.Type) bool {
 	return t == record.TypeDNSKEY || t == record.TypeCDS || t == record.TypeCDNSKEY
 }
 
-// ownSets are the RRsets the apex is to have: ours, and the keys of other signers that are there.
-func (z *Zone) ownSets(c Content, apex []byte) []ownSet {
+// wantedApexSets returns the managed RRsets with our records and the existing ones of other
+// signers.
+func (z *Zone) wantedApexSets(c Content, apex []byte) []apexSet {
 	ours := slices.Concat(z.Published, z.Withdrawn)
 	digests := [][]byte{DeleteCDS}
 	for _, k := range ours {
@@ -37,7 +37,7 @@ func (z *Zone) ownSets(c Content, apex []byte) []ownSet {
 	if ttl == 0 {
 		ttl = DefaultKeyTTL
 	}
-	sets := []ownSet{
+	sets := []apexSet{
 		{t: record.TypeDNSKEY, ttl: ttl, data: z.Published},
 		{t: record.TypeCDS, ttl: ttl, data: z.CDS},
 		{t: record.TypeCDNSKEY, ttl: ttl, data: z.CDNSKEY},
@@ -48,16 +48,16 @@ func (z *Zone) ownSets(c Content, apex []byte) []ownSet {
 	} else if z.Denial != NSEC {
 		sets[3].data = [][]byte{z.param()}
 	}
-	for i, mine := range [][][]byte{ours, digests, append(ours, DeleteCDNSKEY)} {
+	for i, ourData := range [][][]byte{ours, digests, append(ours, DeleteCDNSKEY)} {
 		s := &sets[i]
 		if len(s.data) == 1 && (bytes.Equal(s.data[0], DeleteCDS) || bytes.Equal(s.data[0], DeleteCDNSKEY)) {
-			continue // it stands alone (RFC 8078 section 4)
+			continue // it must be the only record (RFC 8078 section 4)
 		}
 		s.data = slices.Clone(s.data)
-		if have := c.Get(apex, s.t); have != nil {
-			it := have.Data()
+		if existing := c.Get(apex, s.t); existing != nil {
+			it := existing.Data()
 			for it.Next() {
-				if !slices.ContainsFunc(mine, func(d []byte) bool { return bytes.Equal(d, it.RData()) }) {
+				if !slices.ContainsFunc(ourData, func(d []byte) bool { return bytes.Equal(d, it.RData()) }) {
 					s.data = append(s.data, it.RData())
 				}
 			}
@@ -67,10 +67,10 @@ func (z *Zone) ownSets(c Content, apex []byte) []ownSet {
 	return sets
 }
 
-// Shows is what the apex shows once the zone is signed so: DNSKEY rdata, and that of the
-// NSEC3PARAM, nil if there is none.
-func (z *Zone) Shows(c Content) (keys [][]byte, param []byte) {
-	for _, o := range z.ownSets(c, z.Apex.Key()) {
+// ApexRData returns the DNSKEY and NSEC3PARAM rdata that the apex will have after signing. param is
+// nil for NSEC.
+func (z *Zone) ApexRData(c Content) (keys [][]byte, param []byte) {
+	for _, o := range z.wantedApexSets(c, z.Apex.Key()) {
 		switch {
 		case o.t == record.TypeDNSKEY:
 			keys = o.data
@@ -81,40 +81,40 @@ func (z *Zone) Shows(c Content) (keys [][]byte, param []byte) {
 	return keys, param
 }
 
-// apexSets brings the RRsets in order that signing makes at the apex.
-func (s *signing) apexSets(touched []Touched) {
-	for _, o := range s.own {
-		keys := s.zoneKeys
+// updateApex updates and signs the managed RRsets.
+func (s *signing) updateApex(touched []Touched) {
+	for _, o := range s.apexSets {
+		keys := s.zsks
 		if signedByKSK(o.t) {
-			keys = s.keyKeys
+			keys = s.ksks
 		}
-		have := s.c.Get(s.apex, o.t)
+		existing := s.c.Get(s.apex, o.t)
 		forced := slices.ContainsFunc(touched, func(t Touched) bool { return t.Type == o.t && len(t.Key) == len(s.apex) })
 		switch {
-		case len(o.data) == 0 && have == nil:
+		case len(o.data) == 0 && existing == nil:
 		case len(o.data) == 0:
 			s.remove(s.apexName, o.t)
-		case len(keys) == 0: // keys of others alone, with signatures of theirs
-		case have == nil || have.TTL() != o.ttl || !sameData(have, o.data):
+		case len(keys) == 0: // only keys of other signers, with their signatures
+		case existing == nil || existing.TTL() != o.ttl || !sameData(existing, o.data):
 			s.replace(s.apex, s.apexName, o.t, o.ttl, keys, o.data...)
-		case forced || !s.good(have, keys):
-			s.sign(s.apex, s.apexName, record.TypeSet{Type: o.t, Set: have}, keys)
+		case forced || !s.isCurrent(existing, keys):
+			s.sign(s.apex, s.apexName, record.TypeSet{Type: o.t, Set: existing}, keys)
 		}
 	}
 }
 
-// SignDigest gives the ops that put a ZONEMD at the apex, and its signatures: neither is part of
-// what it digests (RFC 8976 section 3.3.1), so that both can be made last.
+// SignDigest returns the operations that add a ZONEMD and its signatures. Neither is part of the
+// digest (RFC 8976 section 3.3.1), so they can be added last.
 func (z *Zone) SignDigest(c Content, zonemd []byte, now int64) ([]record.Op, error) {
-	s, err := z.signing(c, now, math.MaxInt)
+	s, err := z.newSigning(c, now, math.MaxInt)
 	if err != nil {
 		return nil, err
 	}
-	s.replace(s.apex, s.apexName, record.TypeZONEMD, c.Get(s.apex, record.TypeSOA).TTL(), s.zoneKeys, zonemd)
+	s.replace(s.apex, s.apexName, record.TypeZONEMD, c.Get(s.apex, record.TypeSOA).TTL(), s.zsks, zonemd)
 	return s.finish()
 }
 
-// sameData tells whether an RRset has these rdata, in canonical order, octet for octet.
+// sameData reports whether set has exactly the given rdata, which must be in canonical order.
 func sameData(set record.Set, data [][]byte) bool {
 	if set.Count() != len(data) {
 		return false

@@ -10,7 +10,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// frozen is a content that stays as it is, and is walked over as fast as the store's.
+// frozen is an immutable content with an index, which iterates as fast as the store.
 type frozen struct {
 	content
 	keys [3][]string
@@ -43,10 +43,10 @@ func (f frozen) Before(of dnssec.Owners, key, buf []byte) []byte {
 	return append(buf[:0], f.keys[of][i-1]...)
 }
 
-// benchZone has 10,000 names, and is signed whole.
+// benchZone returns a signed zone with 10,000 names.
 func benchZone(b *testing.B, z *dnssec.Zone) frozen {
 	b.Helper()
-	c := zoneOf(b, bare)
+	c := zoneOf(b, minimalZone)
 	var touched []dnssec.Touched
 	for i := range 10_000 {
 		owner := record.MustName(fmt.Sprintf("h%05d.example.", i))
@@ -61,7 +61,7 @@ func benchZone(b *testing.B, z *dnssec.Zone) frozen {
 	return freeze(c)
 }
 
-// A change of one new name: four signatures with NSEC, on one processor.
+// BenchmarkSignOneName signs a new name, which takes four signatures with NSEC.
 func BenchmarkSignOneName(b *testing.B) {
 	for _, denial := range []dnssec.Denial{dnssec.NSEC, dnssec.NSEC3} {
 		b.Run(fmt.Sprintf("denial=%d", denial), func(b *testing.B) {
@@ -90,7 +90,7 @@ func BenchmarkSignOneName(b *testing.B) {
 	}
 }
 
-// A walk of the refresh that finds nothing.
+// BenchmarkDue walks over a zone without due signatures.
 func BenchmarkDue(b *testing.B) {
 	z := testZone(b)
 	c := benchZone(b, z)

@@ -2,14 +2,14 @@ package dnssec
 
 import "bytes"
 
-// Chains says which chain a zone has, and which it goes to. It is a value to be kept with the zone.
+// Chains is the state of a transition between denial chains. It is stored with the zone.
 type Chains struct {
-	Shown  Denial  `json:"shown,omitempty"`  // what answers are proved with
-	Coming *Denial `json:"coming,omitempty"` // the one that is being made beside it
-	Param  []byte  `json:"param,omitempty"`  // Zone.Param of the NSEC3 chain, if the zone came with it
+	Shown  Denial  `json:"shown,omitempty"`  // the chain used in responses
+	Coming *Denial `json:"coming,omitempty"` // the chain being built
+	Param  []byte  `json:"param,omitempty"`  // Zone.Param of an imported NSEC3 chain
 }
 
-// Use has a zone signed so.
+// Use configures z for these chains.
 func (c Chains) Use(z *Zone) {
 	z.Denial, z.Param = c.Shown, c.Param
 	if z.Besides = nil; c.Coming != nil {
@@ -17,13 +17,14 @@ func (c Chains) Use(z *Zone) {
 	}
 }
 
-// Next is the next step to the chain that is wanted, and whether there is one (RFC 5155 section
-// 10.4). whole tells that a walk of Due over the zone, signed as c says, found nothing. The new
-// chain is made beside the old one, then one change shows it, and the next walks take the old one
-// away. NSEC3 of one kind becomes that of another by way of NSEC, since both would be one chain.
-func (c Chains) Next(want Denial, whole bool) (next Chains, step bool) {
+// Next returns the next state of the transition to want, and whether it differs from c (RFC 5155
+// section 10.4). complete is true if a walk of Due with the chains of c found nothing to do.
+//
+// The new chain is built alongside the old one and activated in a single change; later walks remove
+// the old one. Two NSEC3 chains cannot coexist, so NSEC is used between them.
+func (c Chains) Next(want Denial, complete bool) (next Chains, changed bool) {
 	hashed := func(d Denial) bool { return d != NSEC }
-	salted := c.Param != nil && !bytes.Equal(c.Param, nsec3Param)
+	salted := c.Param != nil && !bytes.Equal(c.Param, defaultNSEC3Param)
 	if c.Shown == want && !(hashed(want) && salted) {
 		next = c
 		next.Coming = nil
@@ -34,8 +35,8 @@ func (c Chains) Next(want Denial, whole bool) (next Chains, step bool) {
 	}
 	switch {
 	case c.Coming == nil || *c.Coming != want:
-		if hashed(want) && c.Coming == nil && !whole {
-			return c, false // of the chain that was there before something may be left
+		if hashed(want) && c.Coming == nil && !complete {
+			return c, false // records of an earlier NSEC3 chain may remain
 		}
 		next = c
 		next.Coming = &want
@@ -43,7 +44,7 @@ func (c Chains) Next(want Denial, whole bool) (next Chains, step bool) {
 			next.Param = nil
 		}
 		return next, true
-	case whole:
+	case complete:
 		return Chains{Shown: want}, true
 	}
 	return c, false

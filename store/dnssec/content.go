@@ -2,20 +2,19 @@ package dnssec
 
 import "github.com/eider-dns/eider/store/dnssec/validator"
 
-// What a zone holds is told once, where it is looked at.
+// Types shared with the validator.
 type (
-	// Owners says which owner names a walk over a Content goes over.
+	// Owners selects the owner names of an iteration over a Content.
 	Owners = validator.Owners
-	// Content is what a zone holds at one moment.
+	// Content is a snapshot of a zone.
 	Content = validator.Content
-	// Touched is an RRset that a change made another, or took away, or that Due found to lack
-	// something.
+	// Touched identifies an RRset that was changed or removed, or that Due reported.
 	Touched = validator.Touched
 )
 
-// The owners of a zone, by what they own.
+// Kinds of owner names.
 const (
-	OfData  = validator.OfData  // any RRset but NSEC and NSEC3
-	OfNSEC  = validator.OfNSEC  // an NSEC
-	OfNSEC3 = validator.OfNSEC3 // an NSEC3
+	OfData  = validator.OfData // owners of any type except NSEC and NSEC3
+	OfNSEC  = validator.OfNSEC
+	OfNSEC3 = validator.OfNSEC3
 )

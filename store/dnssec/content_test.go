@@ -12,7 +12,7 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// content is a zone in memory, as simple as can be.
+// content is a minimal in-memory implementation of dnssec.Content.
 type content map[string]map[record.Type]record.Set
 
 func (c content) Get(key []byte, t record.Type) record.Set { return c[string(key)][t] }
@@ -82,7 +82,7 @@ func (c content) rrset(owner record.Name, t record.Type) record.RRset {
 	return record.RRset{Owner: owner, Type: t}
 }
 
-// apply does ops as the state machine does them.
+// apply applies ops like the state machine.
 func (c content) apply(t testing.TB, ops []record.Op) {
 	t.Helper()
 	for _, op := range ops {
@@ -95,12 +95,12 @@ func (c content) apply(t testing.TB, ops []record.Op) {
 			set = record.RRset{Type: op.Type, TTL: op.TTL, Data: op.Data}
 		case record.OpRemoveRRset:
 			if len(set.Data) == 0 {
-				t.Fatalf("%v %v is taken away and not there", op.Owner, op.Type)
+				t.Fatalf("%v %v is removed but does not exist", op.Owner, op.Type)
 			}
 			set.Data = nil
 		case record.OpSign:
 			if len(set.Data) == 0 {
-				t.Fatalf("%v %v is signed and not there", op.Owner, op.Type)
+				t.Fatalf("%v %v is signed but does not exist", op.Owner, op.Type)
 			}
 			set.Sigs = op.Data
 		default:
@@ -118,7 +118,7 @@ func (c content) clone() content {
 	return out
 }
 
-// sets are all RRsets in canonical order.
+// sets yields all RRsets in canonical order.
 func (c content) sets(yield func(record.RRset) bool) {
 	for _, key := range slices.Sorted(maps.Keys(c)) {
 		owner, _ := record.NameFromKey([]byte(key))

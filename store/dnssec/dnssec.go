@@ -1,11 +1,11 @@
-// Package dnssec signs zones: keys, signatures, and the chains that prove what is not there
-// (RFC 4033, 4034, 4035, 5155).
+// Package dnssec signs zones. It handles keys, signatures and the NSEC and NSEC3 chains for denial
+// of existence (RFC 4033, 4034, 4035, 5155).
 //
-// It owns what a signed zone has to hold beside its data, and tells what of it a change has made
-// wrong. The same content, keys and time give the same octets, whoever signs.
+// It determines which DNSSEC records a zone needs and which of them a change invalidates. Signing
+// is deterministic: the same content, keys and time produce the same bytes on any node.
 //
-// It must never know where content comes from, who leads, or what time it is: it imports nothing
-// but store/record, and the form of a content, and takes randomness for new keys alone.
+// The package does not depend on the store, Raft or a clock, and uses randomness only to generate
+// keys.
 package dnssec
 
 import (
@@ -15,60 +15,59 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Denial is how a zone proves that something is not there.
+// Denial is a method of authenticated denial of existence.
 type Denial uint8
 
-// The ways of denial.
+// Denial methods.
 const (
 	NSEC   Denial = iota // RFC 4034 section 4
 	NSEC3                // RFC 5155
-	OptOut               // NSEC3 that passes over delegations without a DS (RFC 5155 section 6)
+	OptOut               // NSEC3 that omits delegations without a DS (RFC 5155 section 6)
 )
 
-// Zone is how a zone is to be signed.
+// Zone holds the signing parameters of a zone.
 type Zone struct {
 	Apex record.Name
-	// Keys are those that sign now. Each signs what its Role says.
+	// Keys are the active keys. Each signs the RRsets of its Role.
 	Keys []Key
-	// Published are the DNSKEY rdata of ours that the apex shows. Without any the zone is not
-	// signed to the end yet: its apex has no DNSKEY, CDS, CDNSKEY of ours.
+	// Published is the DNSKEY rdata of our keys to publish. It is empty until the initial signing
+	// is complete; the apex then has none of our DNSKEY, CDS or CDNSKEY records.
 	Published [][]byte
-	// Withdrawn are the DNSKEY rdata of ours that the apex shows no more. What it shows beside the
-	// two are keys of others (RFC 8901), and stay.
+	// Withdrawn is the DNSKEY rdata of our keys to remove. Keys that are neither published nor
+	// withdrawn belong to other signers (RFC 8901) and are preserved.
 	Withdrawn [][]byte
-	// CDS and CDNSKEY are the rdata of ours the apex shows (RFC 7344). The delete forms stand
-	// alone.
+	// CDS and CDNSKEY are our rdata to publish (RFC 7344). The delete forms replace the whole
+	// RRset.
 	CDS, CDNSKEY [][]byte
-	// KeyTTL is the TTL of DNSKEY, CDS and CDNSKEY in seconds; 0 stands for DefaultKeyTTL.
+	// KeyTTL is the TTL of DNSKEY, CDS and CDNSKEY in seconds; 0 means DefaultKeyTTL.
 	KeyTTL uint32
-	// Denial is the chain that answers are proved with.
+	// Denial is the chain used in responses.
 	Denial Denial
-	// Besides are other chains the zone has, while it goes from one to another: first the new one
-	// is made beside the old one, then it becomes Denial and the old one goes from here. NSEC3 and
-	// OptOut are one chain, so that NSEC comes between them.
+	// Besides lists additional chains during a transition. The new chain is built here, then
+	// becomes Denial, and the old one is removed. NSEC3 and OptOut cannot coexist, so a transition
+	// between them uses NSEC as an intermediate step.
 	Besides []Denial
-	// Param is the NSEC3PARAM rdata of the NSEC3 chain of a zone that came signed; nil stands for
-	// no iterations and no salt.
+	// Param is the NSEC3PARAM rdata of an imported NSEC3 chain; nil means no iterations and no
+	// salt.
 	Param []byte
-	// Digested says that the apex gets a ZONEMD after all else (SignDigest). Its NSEC names it
-	// before.
+	// Digested is set if SignDigest adds a ZONEMD afterwards. The type bitmap of the apex must
+	// already list it.
 	Digested bool
-	// Validity is how long a signature holds; 0 stands for DefaultValidity.
+	// Validity is the signature validity period; 0 means DefaultValidity.
 	Validity time.Duration
-	// Late has signatures count as good for as long as they are there, whatever time they hold: for
-	// what cannot wait until all that are due are made anew.
+	// Late accepts existing signatures regardless of their validity period, for changes that cannot
+	// wait until all due signatures are renewed.
 	Late bool
 }
 
 // DefaultKeyTTL is in seconds.
 const DefaultKeyTTL = 3600
 
-// DefaultValidity leaves 15 to 31 days at any time.
+// DefaultValidity gives signatures a remaining validity of 15 to 31 days at any time.
 const DefaultValidity = 31 * 24 * time.Hour
 
-// ErrTooMany is what Sign gives when a change asks for more signatures than it may make.
+// ErrTooMany is returned by Sign if a change needs more signatures than the limit.
 var ErrTooMany = errors.New("too many signatures for one change")
 
-// ErrLongName is what Sign gives for a zone that can have no NSEC3, whose owners are names with 32
-// octets more.
+// ErrLongName is returned by Sign if the apex leaves no room for the 32-byte hash label of NSEC3.
 var ErrLongName = errors.New("the name is too long for NSEC3; use NSEC")

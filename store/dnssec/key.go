@@ -7,7 +7,7 @@ import (
 	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/rsa"
-	"crypto/sha1" // which DS records of others may be by
+	"crypto/sha1" // for DS records of other signers
 	"crypto/sha256"
 	"crypto/sha512"
 	"crypto/x509"
@@ -20,8 +20,8 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// The algorithms that zones are signed with (RFC 8624 section 3.1, and RSA/SHA-512 for zones that
-// come with it). New keys are of the ones GenerateKey names.
+// Signing algorithms: those of RFC 8624 section 3.1, and RSA/SHA-512 for imported zones.
+// GenerateKey supports only some of them.
 const (
 	RSASHA256       = 8
 	RSASHA512       = 10
@@ -34,37 +34,37 @@ const (
 const (
 	FlagZone   = 256
 	FlagRevoke = 128
-	FlagSEP    = 1 // a KSK, or a key for everything
+	FlagSEP    = 1 // a KSK or CSK
 )
 
-// Role is what a key signs.
+// Role selects the RRsets that a key signs.
 type Role uint8
 
-// The roles. A key for everything (a CSK) has both.
+// Key roles. A combined signing key (CSK) has both.
 const (
-	SignsKeys Role = 1 << iota // DNSKEY, CDS and CDNSKEY at the apex: a KSK
-	SignsZone                  // all else: a ZSK
+	SignsKeys Role = 1 << iota // KSK: DNSKEY, CDS and CDNSKEY at the apex
+	SignsZone                  // ZSK: all other RRsets
 )
 
-// Key is a key pair of a zone. It may be used by many goroutines at once.
+// Key is a key pair of a zone. It is safe for concurrent use.
 type Key struct {
 	DNSKEY  []byte        // rdata: flags, protocol, algorithm, public key
-	Private crypto.Signer // makes the same signature of the same octets each time
+	Private crypto.Signer // must be deterministic
 	Signs   Role
 }
 
 const dnskeyHeader = 4
 
-// ErrKey is wrapped by all errors about octets or text that are no key for zones.
-var ErrKey = errors.New("not a usable key")
+// ErrKey is wrapped by all errors for invalid or unsupported keys.
+var ErrKey = errors.New("unusable key")
 
-// Tag is the key tag.
+// Tag returns the key tag.
 func (k *Key) Tag() uint16 { return KeyTag(k.DNSKEY) }
 
-// Algorithm is the algorithm's number.
+// Algorithm returns the algorithm number.
 func (k *Key) Algorithm() uint8 { return KeyAlgorithm(k.DNSKEY) }
 
-// KeyTag is the key tag of DNSKEY rdata (RFC 4034 appendix B).
+// KeyTag returns the key tag of DNSKEY rdata (RFC 4034 appendix B).
 func KeyTag(dnskey []byte) uint16 {
 	var sum uint32
 	for i, c := range dnskey {
@@ -77,7 +77,7 @@ func KeyTag(dnskey []byte) uint16 {
 	return uint16(sum + sum>>16)
 }
 
-// KeyAlgorithm is the algorithm of DNSKEY rdata, 0 if there is none.
+// KeyAlgorithm returns the algorithm of DNSKEY rdata, or 0 if it is too short.
 func KeyAlgorithm(dnskey []byte) uint8 {
 	if len(dnskey) < dnskeyHeader {
 		return 0
@@ -85,7 +85,7 @@ func KeyAlgorithm(dnskey []byte) uint8 {
 	return dnskey[3]
 }
 
-// KeyFlags are the flags of DNSKEY rdata.
+// KeyFlags returns the flags of DNSKEY rdata, or 0 if it is too short.
 func KeyFlags(dnskey []byte) uint16 {
 	if len(dnskey) < dnskeyHeader {
 		return 0
@@ -93,7 +93,7 @@ func KeyFlags(dnskey []byte) uint16 {
 	return binary.BigEndian.Uint16(dnskey)
 }
 
-// KeyBits is the size of the key in a DNSKEY: that of its modulus for RSA, of its curve for others.
+// KeyBits returns the key size of DNSKEY rdata: the size of the RSA modulus or of the curve.
 func KeyBits(dnskey []byte) int {
 	if len(dnskey) <= dnskeyHeader {
 		return 0
@@ -115,8 +115,8 @@ func KeyBits(dnskey []byte) int {
 	return new(big.Int).SetBytes(key[skip:]).BitLen()
 }
 
-// GenerateKey makes a key of algorithm 13 or 15 with these flags, whose tag, revoked or not, is
-// none of avoid. A key with FlagSEP signs keys, one without the zone; for both set Signs.
+// GenerateKey generates a key of algorithm 13 or 15 whose key tag is not in avoid, even after
+// revocation. The key is a KSK if flags include FlagSEP, and otherwise a ZSK. For a CSK, set Signs.
 func GenerateKey(algorithm uint8, flags uint16, avoid []uint16) (Key, error) {
 	for {
 		var private crypto.Signer
@@ -127,7 +127,7 @@ func GenerateKey(algorithm uint8, flags uint16, avoid []uint16) (Key, error) {
 		case ED25519:
 			_, private, err = ed25519.GenerateKey(rand.Reader)
 		default:
-			return Key{}, fmt.Errorf("%w: keys are made for algorithms %d (ECDSA P-256) and %d (Ed25519), not %d", ErrKey, ECDSAP256SHA256, ED25519, algorithm)
+			return Key{}, fmt.Errorf("%w: only algorithms %d (ECDSA P-256) and %d (Ed25519) can be generated, not %d", ErrKey, ECDSAP256SHA256, ED25519, algorithm)
 		}
 		if err != nil {
 			return Key{}, err
@@ -144,9 +144,9 @@ func GenerateKey(algorithm uint8, flags uint16, avoid []uint16) (Key, error) {
 	}
 }
 
-// NewKey makes the Key of a key pair.
+// NewKey returns the Key for a private key.
 func NewKey(algorithm uint8, flags uint16, private crypto.Signer) (Key, error) {
-	public, err := publicKey(algorithm, private.Public())
+	public, err := encodePublicKey(algorithm, private.Public())
 	if err != nil {
 		return Key{}, err
 	}
@@ -159,12 +159,12 @@ func NewKey(algorithm uint8, flags uint16, private crypto.Signer) (Key, error) {
 	return k, nil
 }
 
-// Bounds of RSA keys, in bits: what RFC 8624 and resolvers take.
+// RSA key sizes in bits that RFC 8624 and resolvers accept.
 const minRSA, maxRSA = 1024, 4096
 
-// publicKey is the public key as a DNSKEY has it (RFC 3110 section 2, RFC 6605 section 4, RFC 8080
-// section 3).
-func publicKey(algorithm uint8, public crypto.PublicKey) ([]byte, error) {
+// encodePublicKey returns the public key field of a DNSKEY (RFC 3110 section 2, RFC 6605 section 4,
+// RFC 8080 section 3).
+func encodePublicKey(algorithm uint8, public crypto.PublicKey) ([]byte, error) {
 	switch p := public.(type) {
 	case *ecdsa.PublicKey:
 		if algorithm == ECDSAP256SHA256 && p.Curve == elliptic.P256() || algorithm == ECDSAP384SHA384 && p.Curve == elliptic.P384() {
@@ -172,7 +172,7 @@ func publicKey(algorithm uint8, public crypto.PublicKey) ([]byte, error) {
 			if err != nil {
 				return nil, fmt.Errorf("%w: %w", ErrKey, err)
 			}
-			return b[1:], nil // without the octet that says: uncompressed
+			return b[1:], nil // without the marker for uncompressed points
 		}
 	case ed25519.PublicKey:
 		if algorithm == ED25519 {
@@ -183,20 +183,18 @@ func publicKey(algorithm uint8, public crypto.PublicKey) ([]byte, error) {
 			break
 		}
 		if n := p.N.BitLen(); n < minRSA || n > maxRSA {
-			return nil, fmt.Errorf("%w: an RSA key of %d bits; %d to %d are signed with", ErrKey, n, minRSA, maxRSA)
+			return nil, fmt.Errorf("%w: unsupported RSA key size of %d bits; supported: %d to %d", ErrKey, n, minRSA, maxRSA)
 		}
 		e := big.NewInt(int64(p.E)).Bytes()
 		return append(append([]byte{byte(len(e))}, e...), p.N.Bytes()...), nil
 	}
-	return nil, fmt.Errorf("%w: a private key of type %T is not for algorithm %d; zones are signed with 8, 10, 13, 14 and 15", ErrKey, public, algorithm)
+	return nil, fmt.Errorf("%w: a private key of type %T does not match algorithm %d; supported algorithms: 8, 10, 13, 14 and 15", ErrKey, public, algorithm)
 }
 
-// MarshalPrivate gives the private key as PKCS 8. Where it is in a device there are no octets to
-// give.
+// MarshalPrivate returns the private key in PKCS #8. It fails for keys in a hardware module.
 func (k *Key) MarshalPrivate() ([]byte, error) { return x509.MarshalPKCS8PrivateKey(k.Private) }
 
-// ParsePrivate makes a Key of DNSKEY rdata and its private key as PKCS 8, which must belong
-// together.
+// ParsePrivate returns the Key for DNSKEY rdata and the matching private key in PKCS #8.
 func ParsePrivate(dnskey, pkcs8 []byte) (Key, error) {
 	private, err := x509.ParsePKCS8PrivateKey(pkcs8)
 	if err != nil {
@@ -204,35 +202,35 @@ func ParsePrivate(dnskey, pkcs8 []byte) (Key, error) {
 	}
 	signer, ok := private.(crypto.Signer)
 	if !ok {
-		return Key{}, fmt.Errorf("%w: a private key of type %T does not sign", ErrKey, private)
+		return Key{}, fmt.Errorf("%w: a private key of type %T cannot sign", ErrKey, private)
 	}
-	return matching(dnskey, signer)
+	return matchKey(dnskey, signer)
 }
 
-// matching is NewKey for a DNSKEY that is there.
-func matching(dnskey []byte, private crypto.Signer) (Key, error) {
+// matchKey returns the Key for existing DNSKEY rdata, which must match private.
+func matchKey(dnskey []byte, private crypto.Signer) (Key, error) {
 	if len(dnskey) < dnskeyHeader || dnskey[2] != 3 || KeyFlags(dnskey)&FlagZone == 0 {
-		return Key{}, fmt.Errorf("%w: its DNSKEY is not one of a zone (flags 256 or 257, protocol 3)", ErrKey)
+		return Key{}, fmt.Errorf("%w: the DNSKEY is not a zone key (flags 256 or 257, protocol 3)", ErrKey)
 	}
 	k, err := NewKey(KeyAlgorithm(dnskey), KeyFlags(dnskey), private)
 	if err != nil {
 		return Key{}, err
 	}
 	if !slices.Equal(k.DNSKEY, dnskey) {
-		return Key{}, fmt.Errorf("%w: the private key is not that of DNSKEY %d", ErrKey, KeyTag(dnskey))
+		return Key{}, fmt.Errorf("%w: the private key does not match DNSKEY %d", ErrKey, KeyTag(dnskey))
 	}
 	return k, nil
 }
 
-// Digest types of a DS (RFC 4034, RFC 4509, RFC 6605). None is made of SHA-1 here.
+// DS digest types (RFC 4034, RFC 4509, RFC 6605). Eider never publishes SHA-1 digests.
 const (
 	DigestSHA1   = 1
 	DigestSHA256 = 2
 	DigestSHA384 = 4
 )
 
-// DS is the DS rdata for a key of the zone at apex (RFC 4034 section 5.1.4), which is that of the
-// CDS, too. It is nil for a digest type other than those here.
+// DS returns the DS or CDS rdata for a key of the zone at apex (RFC 4034 section 5.1.4), or nil for
+// an unsupported digest type.
 func DS(apex record.Name, dnskey []byte, digest uint8) []byte {
 	text := append([]byte(apex.Lower()), dnskey...)
 	ds := append(binary.BigEndian.AppendUint16(nil, KeyTag(dnskey)), KeyAlgorithm(dnskey), digest)
@@ -250,7 +248,7 @@ func DS(apex record.Name, dnskey []byte, digest uint8) []byte {
 	return nil
 }
 
-// DeleteCDS and DeleteCDNSKEY ask the parent to take all DS away (RFC 8078 section 4).
+// DeleteCDS and DeleteCDNSKEY ask the parent zone to remove all DS records (RFC 8078 section 4).
 var (
 	DeleteCDS     = []byte{0, 0, 0, 0, 0}
 	DeleteCDNSKEY = []byte{0, 0, 3, 0, 0}

@@ -17,7 +17,7 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// rfcKeys are the examples of the RFCs, as files of BIND.
+// rfcKeys are the example keys of the RFCs as BIND key files.
 var rfcKeys = []struct {
 	rule, public, private string
 	tag                   uint16
@@ -40,7 +40,7 @@ example.com. 3600 IN RRSIG MX 15 2 3600 1440021600 1438207200 3613 example.com. 
 	},
 }
 
-func TestKeysOfTheRFCs(t *testing.T) {
+func TestRFCExampleKeys(t *testing.T) {
 	for _, tt := range rfcKeys {
 		t.Run(tt.rule, func(t *testing.T) {
 			owner, k, err := dnssec.ParseBIND([]byte(tt.public), []byte(tt.private))
@@ -50,12 +50,12 @@ func TestKeysOfTheRFCs(t *testing.T) {
 			if k.Tag() != tt.tag {
 				t.Errorf("tag %d, not %d", k.Tag(), tt.tag)
 			}
-			if alone, err := dnssec.ParsePrivateFile([]byte(tt.private), dnssec.KeyFlags(k.DNSKEY)); err != nil || !bytes.Equal(alone.DNSKEY, k.DNSKEY) {
-				t.Errorf("without its .key file: %x, %v", alone.DNSKEY, err)
+			if fromPrivate, err := dnssec.ParsePrivateFile([]byte(tt.private), dnssec.KeyFlags(k.DNSKEY)); err != nil || !bytes.Equal(fromPrivate.DNSKEY, k.DNSKEY) {
+				t.Errorf("without its .key file: %x, %v", fromPrivate.DNSKEY, err)
 			}
 			ds := dnssec.DS(owner, k.DNSKEY, dnssec.DigestSHA256)
-			if got := fmt.Sprintf("%x", ds[4:]); got != tt.ds {
-				t.Errorf("DS %s, not %s", got, tt.ds)
+			if found := fmt.Sprintf("%x", ds[4:]); found != tt.ds {
+				t.Errorf("DS %s, not %s", found, tt.ds)
 			}
 			c := zoneOf(t, fmt.Sprintf("%s 3600 SOA ns.example. a.example. 1 2 3 4 5\n%s 3600 DNSKEY %s\n%s\n", owner, owner, zonefile.FormatRData(record.TypeDNSKEY, k.DNSKEY), tt.signed))
 			what, _, _ := strings.Cut(tt.signed, " 3600")
@@ -66,7 +66,7 @@ func TestKeysOfTheRFCs(t *testing.T) {
 			}
 			good, problems := validator.Verify(c, owner, at*1e9, 20)
 			if good != 1 {
-				t.Errorf("%d good signatures: %v", good, problems)
+				t.Errorf("%d valid signatures: %v", good, problems)
 			}
 			for _, p := range problems {
 				if strings.HasPrefix(p, what+" "+set.Type.String()+" ") {
@@ -77,8 +77,8 @@ func TestKeysOfTheRFCs(t *testing.T) {
 	}
 }
 
-// Each algorithm signs so that its signatures verify, also with a key that went through its octets
-// and through the files of BIND.
+// Each algorithm creates valid signatures, after a round trip of the key through PKCS #8 and BIND
+// key files.
 func TestAlgorithms(t *testing.T) {
 	for _, algorithm := range []string{"RSASHA256 -b 2048", "RSASHA512 -b 1024", "ECDSAP256SHA256", "ECDSAP384SHA384", "ED25519"} {
 		t.Run(algorithm, func(t *testing.T) {
@@ -98,21 +98,21 @@ func TestAlgorithms(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := k.BINDName(apex); got != strings.TrimSpace(out) {
-				t.Errorf("BIND calls it %s, and Eider %s", out, got)
+			if found := k.BINDName(apex); found != strings.TrimSpace(out) {
+				t.Errorf("BIND calls it %s, and Eider %s", out, found)
 			}
-			octets, err := k.MarshalPrivate()
+			pkcs8, err := k.MarshalPrivate()
 			if err != nil {
 				t.Fatal(err)
 			}
-			if k, err = dnssec.ParsePrivate(k.DNSKEY, octets); err != nil {
+			if k, err = dnssec.ParsePrivate(k.DNSKEY, pkcs8); err != nil {
 				t.Fatal(err)
 			}
 			public, private, err := k.FormatBIND(apex)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if theirs, _, _ := bytes.Cut(read(".private"), []byte("Created")); !bytes.Equal(bareNumbers(t, theirs), bareNumbers(t, private)) {
+			if theirs, _, _ := bytes.Cut(read(".private"), []byte("Created")); !bytes.Equal(trimLeadingZeros(t, theirs), trimLeadingZeros(t, private)) {
 				t.Errorf("the .private file is\n%s\nand BIND's is\n%s", private, theirs)
 			}
 			if _, k, err = dnssec.ParseBIND(public, private); err != nil {
@@ -120,22 +120,22 @@ func TestAlgorithms(t *testing.T) {
 			}
 			k.Signs = dnssec.SignsKeys | dnssec.SignsZone
 			z := &dnssec.Zone{Apex: apex, Keys: []dnssec.Key{k}, Published: [][]byte{k.DNSKEY}}
-			c := zoneOf(t, bare)
-			repair(t, z, c, testTime)
+			c := zoneOf(t, minimalZone)
+			signAllDue(t, z, c, testTime)
 			if good, problems := validator.Verify(c, apex, testTime, 5); good != 4 || len(problems) > 0 {
-				t.Errorf("%d good signatures: %v", good, problems)
+				t.Errorf("%d valid signatures: %v", good, problems)
 			}
-			again := zoneOf(t, bare)
-			if repair(t, z, again, testTime); !equal(c, again) {
-				t.Error("signed again the zone has other octets")
+			again := zoneOf(t, minimalZone)
+			if signAllDue(t, z, again, testTime); !equal(c, again) {
+				t.Error("signing is not deterministic")
 			}
 		})
 	}
 }
 
-// bareNumbers is a .private file without the zeros that its numbers begin with: BIND leaves them out
-// where RFC 6605 section 6 has them, in one ECDSA key of 256.
-func bareNumbers(t *testing.T, private []byte) []byte {
+// trimLeadingZeros removes leading zeros from the numbers in a .private file. BIND omits them,
+// unlike RFC 6605 section 6, which affects one in 256 ECDSA keys.
+func trimLeadingZeros(t *testing.T, private []byte) []byte {
 	t.Helper()
 	var out []byte
 	for line := range bytes.Lines(private) {
@@ -148,20 +148,19 @@ func bareNumbers(t *testing.T, private []byte) []byte {
 	return out
 }
 
-// A private number that begins with a zero octet is the same key with and without it, and is written
-// with it.
-func TestKeyThatBeginsWithZero(t *testing.T) {
+// A private scalar is parsed with or without its leading zero byte, and always written with it.
+func TestPrivateKeyWithLeadingZero(t *testing.T) {
 	const head = "Private-key-format: v1.3\nAlgorithm: 13 (ECDSAP256SHA256)\nPrivateKey: "
-	whole := head + "AE2NmDZkge0WxhCdx+IJ47/lSQ0N7to63QMN9BN/9Xc=\n"
-	ofBIND := head + "TY2YNmSB7RbGEJ3H4gnjv+VJDQ3u2jrdAw30E3/1dw==\n"
+	padded := head + "AE2NmDZkge0WxhCdx+IJ47/lSQ0N7to63QMN9BN/9Xc=\n"
+	trimmed := head + "TY2YNmSB7RbGEJ3H4gnjv+VJDQ3u2jrdAw30E3/1dw==\n"
 	var keys [][]byte
-	for _, text := range []string{whole, ofBIND} {
+	for _, text := range []string{padded, trimmed} {
 		k, err := dnssec.ParsePrivateFile([]byte(text), 257)
 		if err != nil {
 			t.Fatal(err)
 		}
 		keys = append(keys, k.DNSKEY)
-		if _, private, err := k.FormatBIND(apex); err != nil || string(private) != whole {
+		if _, private, err := k.FormatBIND(apex); err != nil || string(private) != padded {
 			t.Errorf("written as\n%s\n%v", private, err)
 		}
 	}
@@ -170,7 +169,7 @@ func TestKeyThatBeginsWithZero(t *testing.T) {
 	}
 }
 
-// Knot's key, made with: keymgr example. generate algorithm=13 ksk=yes zsk=yes.
+// knotPEM was created with: keymgr example. generate algorithm=13 ksk=yes zsk=yes.
 const knotPEM = `-----BEGIN PRIVATE KEY-----
 MIGTAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBHkwdwIBAQQgSi2C+8pdlXWG2kv0
 QsTZMW1gQkMp+JzyxTXzOrLvVKugCgYIKoZIzj0DAQehRANCAARCEfKFE0XPnS68
@@ -183,7 +182,7 @@ func TestParsePEM(t *testing.T) {
 	public, _ := base64.StdEncoding.DecodeString("QhHyhRNFz50uvGm437hCONuEqd78JUr7+AkLhXILuUZ2RKROV9EGlHvo1/ApPRH7S2yPe9taRa9OVp3pMdnQmA==")
 	dnskey := append([]byte{1, 1, 3, 13}, public...)
 	other := testKey(t, "other").DNSKEY
-	for name, text := range map[string]string{"as it is": knotPEM, "saved on Windows": strings.ReplaceAll(knotPEM, "\n", "\r\n")} {
+	for name, text := range map[string]string{"unchanged": knotPEM, "saved on Windows": strings.ReplaceAll(knotPEM, "\n", "\r\n")} {
 		if k, err := dnssec.ParsePEM([]byte(text), [][]byte{other, dnskey}); err != nil || !bytes.Equal(k.DNSKEY, dnskey) {
 			t.Errorf("%s: %x, %v", name, k.DNSKEY, err)
 		}
@@ -196,18 +195,18 @@ func TestParsePEM(t *testing.T) {
 	}
 }
 
-func TestRefusedKeys(t *testing.T) {
+func TestInvalidKeyFiles(t *testing.T) {
 	k := rfcKeys[0]
 	for _, tt := range []struct{ rule, public, private, want string }{
-		{"the files in the wrong order", k.private, k.public, "a .key file has one record"},
-		{"no record", "; nothing\n", k.private, "a .key file has one record"},
-		{"the files of two keys of two algorithms", k.public, rfcKeys[1].private, "both must be of one key"},
-		{"the files of two keys", strings.Replace(k.public, "GojI", "AAAA", 1), k.private, "the private key is not that of DNSKEY"},
-		{"a key in a device", k.public, strings.Replace(k.private, "PrivateKey", "Engine", 1), "in a device"},
-		{"a field that is missing", k.public, strings.Replace(k.private, "PrivateKey", "Key", 1), "has no PrivateKey in base64"},
-		{"a key of no zone (RFC 4034 2.1.1)", strings.Replace(k.public, "257", "1", 1), k.private, "not one of a zone"},
-		{"an algorithm that is not signed with", "example. DNSKEY 257 3 5 AwEAAQ==", strings.Replace(k.private, "13 (", "5 (", 1), "zones are signed with"},
-		{"a file that is none", strings.Repeat("x", dnssec.MaxKeyFile+1), k.private, "at most 65536"},
+		{"swapped files", k.private, k.public, "a .key file must contain one DNSKEY record"},
+		{"no record", "; nothing\n", k.private, "a .key file must contain one DNSKEY record"},
+		{"files with different algorithms", k.public, rfcKeys[1].private, "both must belong to the same key"},
+		{"files of different keys", strings.Replace(k.public, "GojI", "AAAA", 1), k.private, "the private key does not match DNSKEY"},
+		{"a key in a hardware module", k.public, strings.Replace(k.private, "PrivateKey", "Engine", 1), "in a hardware module"},
+		{"a missing field", k.public, strings.Replace(k.private, "PrivateKey", "Key", 1), "has no PrivateKey in base64"},
+		{"not a zone key (RFC 4034 2.1.1)", strings.Replace(k.public, "257", "1", 1), k.private, "not a zone key"},
+		{"an unsupported algorithm", "example. DNSKEY 257 3 5 AwEAAQ==", strings.Replace(k.private, "13 (", "5 (", 1), "supported algorithms"},
+		{"an oversized file", strings.Repeat("x", dnssec.MaxKeyFile+1), k.private, "at most 65536"},
 	} {
 		if _, _, err := dnssec.ParseBIND([]byte(tt.public), []byte(tt.private)); !errors.Is(err, dnssec.ErrKey) || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%s: %v; want %q", tt.rule, err, tt.want)
@@ -217,7 +216,7 @@ func TestRefusedKeys(t *testing.T) {
 
 func TestGenerateKey(t *testing.T) {
 	for _, algorithm := range []uint8{dnssec.ECDSAP256SHA256, dnssec.ED25519} {
-		// All tags but those of one octet are avoided, so that it has to try again.
+		// Avoid seven of eight tags, to force retries.
 		avoid := make([]uint16, 0, 1<<16)
 		for tag := range 1 << 16 {
 			if tag&7 != 0 {
@@ -234,7 +233,7 @@ func TestGenerateKey(t *testing.T) {
 	}
 }
 
-// What is read as a key signs, and comes out as it went in.
+// Any parsed key survives formatting and parsing.
 func FuzzParseBIND(f *testing.F) {
 	for _, k := range rfcKeys {
 		f.Add([]byte(k.public), []byte(k.private))
@@ -259,7 +258,7 @@ func FuzzParsePEM(f *testing.F) {
 	f.Add([]byte(knotPEM))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		if _, err := dnssec.ParsePEM(text, [][]byte{{1, 1, 3, 13}, {1, 1, 3, 8, 0}, nil}); err == nil {
-			t.Fatal("a key without public half was matched")
+			t.Fatal("a DNSKEY without a public key matched")
 		}
 	})
 }

@@ -19,12 +19,12 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// MaxKeyFile is the largest file of a key that is read, in octets: those of the longest RSA keys
-// take a tenth of it.
+// MaxKeyFile is the maximum size of a key file in bytes, about ten times that of the largest RSA
+// key.
 const MaxKeyFile = 64 << 10
 
-// ParseBIND makes a Key of the two files that BIND has of one, K*.key with the DNSKEY record and
-// K*.private. Its dates are not used. owner is the zone the record is of.
+// ParseBIND parses the K*.key and K*.private files of a BIND key and ignores their timing metadata.
+// owner is the owner of the DNSKEY record.
 func ParseBIND(public, private []byte) (owner record.Name, k Key, err error) {
 	owner, dnskey, err := parsePublic(public)
 	if err != nil {
@@ -34,12 +34,11 @@ func ParseBIND(public, private []byte) (owner record.Name, k Key, err error) {
 	if err != nil {
 		return "", Key{}, err
 	}
-	k, err = matching(dnskey, signer)
+	k, err = matchKey(dnskey, signer)
 	return owner, k, err
 }
 
-// parsePublic reads the one DNSKEY record of a K*.key file, which may go on over lines in
-// parentheses.
+// parsePublic parses the DNSKEY record of a K*.key file, which may span several lines.
 func parsePublic(text []byte) (record.Name, []byte, error) {
 	lines, err := keyLines(text)
 	if err != nil {
@@ -52,7 +51,7 @@ func parsePublic(text []byte) (record.Name, []byte, error) {
 	}
 	at := slices.IndexFunc(words, func(w string) bool { return strings.EqualFold(w, "DNSKEY") })
 	if at < 1 || len(words) < at+5 {
-		return "", nil, fmt.Errorf("%w: a .key file has one record, as in \"example.org. IN DNSKEY 257 3 13 mdsswUyr...\"", ErrKey)
+		return "", nil, fmt.Errorf("%w: a .key file must contain one DNSKEY record, as in \"example.org. IN DNSKEY 257 3 13 mdsswUyr...\"", ErrKey)
 	}
 	owner, err := record.ParseName(words[0])
 	if err != nil {
@@ -63,22 +62,22 @@ func parsePublic(text []byte) (record.Name, []byte, error) {
 	algorithm, err3 := strconv.ParseUint(words[at+3], 10, 8)
 	key, err4 := base64.StdEncoding.DecodeString(strings.Join(words[at+4:], ""))
 	if err1 != nil || err2 != nil || err3 != nil || err4 != nil {
-		return "", nil, fmt.Errorf("%w: the DNSKEY of %s is not flags, protocol, algorithm and key in base64", ErrKey, owner)
+		return "", nil, fmt.Errorf("%w: the DNSKEY of %s must consist of flags, protocol, algorithm and a base64 key", ErrKey, owner)
 	}
 	return owner, append([]byte{byte(flags >> 8), byte(flags), byte(protocol), byte(algorithm)}, key...), nil
 }
 
-// keyLines are the lines of a text file, however it was saved.
+// keyLines splits a key file into lines. It accepts a byte order mark and any line ending.
 func keyLines(text []byte) ([]string, error) {
 	if len(text) > MaxKeyFile {
-		return nil, fmt.Errorf("%w: a file of %d octets; the files of a key have at most %d", ErrKey, len(text), MaxKeyFile)
+		return nil, fmt.Errorf("%w: the file has %d bytes; a key file may have at most %d", ErrKey, len(text), MaxKeyFile)
 	}
 	text = bytes.TrimPrefix(text, []byte("\xef\xbb\xbf"))
 	return strings.FieldsFunc(string(text), func(r rune) bool { return r == '\n' || r == '\r' }), nil
 }
 
-// ParsePrivateFile makes a Key of the text of a K*.private file alone, as PowerDNS keeps keys, for
-// a DNSKEY record with flags.
+// ParsePrivateFile parses a K*.private file without its K*.key file, as stored by PowerDNS. flags
+// are those of the DNSKEY.
 func ParsePrivateFile(private []byte, flags uint16) (Key, error) {
 	lines, err := keyLines(private)
 	if err != nil {
@@ -88,7 +87,7 @@ func ParsePrivateFile(private []byte, flags uint16) (Key, error) {
 	for _, line := range lines {
 		if name, value, ok := strings.Cut(line, ":"); ok && strings.EqualFold(strings.TrimSpace(name), "Algorithm") {
 			number, _, _ := strings.Cut(strings.TrimSpace(value), " ")
-			algorithm, _ = strconv.ParseUint(number, 10, 8) //nolint:errcheck // 0 is none that is known
+			algorithm, _ = strconv.ParseUint(number, 10, 8) // 0 is rejected as unsupported
 		}
 	}
 	signer, err := parsePrivate(private, uint8(algorithm))
@@ -98,7 +97,7 @@ func ParsePrivateFile(private []byte, flags uint16) (Key, error) {
 	return NewKey(uint8(algorithm), flags, signer)
 }
 
-// parsePrivate reads a K*.private file of a key of that algorithm.
+// parsePrivate parses a K*.private file, which must have the given algorithm.
 func parsePrivate(text []byte, algorithm uint8) (crypto.Signer, error) {
 	lines, err := keyLines(text)
 	if err != nil {
@@ -111,14 +110,14 @@ func parsePrivate(text []byte, algorithm uint8) (crypto.Signer, error) {
 		}
 	}
 	if !strings.HasPrefix(fields["private-key-format"], "v1.") {
-		return nil, fmt.Errorf("%w: a .private file begins with: Private-key-format: v1.3", ErrKey)
+		return nil, fmt.Errorf("%w: a .private file must start with: Private-key-format: v1.3", ErrKey)
 	}
 	number, _, _ := strings.Cut(fields["algorithm"], " ")
 	if n, err := strconv.Atoi(number); err != nil || n != int(algorithm) {
-		return nil, fmt.Errorf("%w: the .private file is of algorithm %.20q and the .key file of %d; both must be of one key", ErrKey, number, algorithm)
+		return nil, fmt.Errorf("%w: the .private file has algorithm %.20q and the .key file has %d; both must belong to the same key", ErrKey, number, algorithm)
 	}
 	if _, ok := fields["engine"]; ok {
-		return nil, fmt.Errorf("%w: its private half is in a device (Engine:), not in the file", ErrKey)
+		return nil, fmt.Errorf("%w: the private key is in a hardware module (Engine:), not in the file", ErrKey)
 	}
 	missing := ""
 	get := func(name string) []byte {
@@ -136,12 +135,12 @@ func parsePrivate(text []byte, algorithm uint8) (crypto.Signer, error) {
 		if seed := get("PrivateKey"); len(seed) == ed25519.SeedSize {
 			signer = ed25519.NewKeyFromSeed(seed)
 		} else {
-			err = fmt.Errorf("a private key of %d octets, %d are right", len(seed), ed25519.SeedSize)
+			err = fmt.Errorf("the private key has %d bytes instead of %d", len(seed), ed25519.SeedSize)
 		}
 	case RSASHA256, RSASHA512:
 		signer, err = rawRSA(get("Modulus"), get("PublicExponent"), get("PrivateExponent"), get("Prime1"), get("Prime2"))
 	default:
-		return nil, fmt.Errorf("%w: algorithm %d; zones are signed with 8, 10, 13, 14 and 15", ErrKey, algorithm)
+		return nil, fmt.Errorf("%w: unsupported algorithm %d; supported algorithms: 8, 10, 13, 14 and 15", ErrKey, algorithm)
 	}
 	if missing != "" {
 		return nil, fmt.Errorf("%w: the .private file has no %s in base64", ErrKey, missing)
@@ -152,7 +151,7 @@ func parsePrivate(text []byte, algorithm uint8) (crypto.Signer, error) {
 	return signer, nil
 }
 
-// rawECDSA makes a key of its number, whose leading zeros may be missing.
+// rawECDSA returns the key for a private scalar, which may lack its leading zeros.
 func rawECDSA(algorithm uint8, number []byte) (crypto.Signer, error) {
 	curve := elliptic.P256()
 	if algorithm == ECDSAP384SHA384 {
@@ -160,7 +159,7 @@ func rawECDSA(algorithm uint8, number []byte) (crypto.Signer, error) {
 	}
 	size := curve.Params().BitSize / 8
 	if len(number) > size {
-		return nil, fmt.Errorf("a private key of %d octets, %d are right", len(number), size)
+		return nil, fmt.Errorf("the private key has %d bytes instead of %d", len(number), size)
 	}
 	k, err := ecdsa.ParseRawPrivateKey(curve, append(make([]byte, size-len(number)), number...))
 	if err != nil {
@@ -171,7 +170,7 @@ func rawECDSA(algorithm uint8, number []byte) (crypto.Signer, error) {
 
 func rawRSA(modulus, public, private, prime1, prime2 []byte) (crypto.Signer, error) {
 	if bits := len(modulus) * 8; bits > maxRSA || len(private) > len(modulus) || len(prime1)+len(prime2) > len(modulus)+2 || len(public) > 4 {
-		return nil, fmt.Errorf("an RSA key of %d bits, with exponent of %d octets; up to %d bits and 4 octets are signed with", bits, len(public), maxRSA)
+		return nil, fmt.Errorf("unsupported RSA key of %d bits with a %d-byte exponent; supported: up to %d bits and 4 bytes", bits, len(public), maxRSA)
 	}
 	number := func(b []byte) *big.Int { return new(big.Int).SetBytes(b) }
 	k := &rsa.PrivateKey{
@@ -185,26 +184,25 @@ func rawRSA(modulus, public, private, prime1, prime2 []byte) (crypto.Signer, err
 	return k, nil
 }
 
-// ErrNoDNSKEY: a key in PEM belongs to no DNSKEY of the zone.
-var ErrNoDNSKEY = fmt.Errorf("%w: none of the zone's DNSKEY records belongs to it", ErrKey)
+// ErrNoDNSKEY is returned by ParsePEM if the key matches no DNSKEY of the zone.
+var ErrNoDNSKEY = fmt.Errorf("%w: none of the zone's DNSKEY records matches it", ErrKey)
 
-// ParsePEM makes a Key of a private key as Knot keeps it (PKCS 8 in PEM). What else a key is says
-// the one of the zone's DNSKEYs that belongs to it; the error is ErrNoDNSKEY if none does.
+// ParsePEM parses a private key as stored by Knot DNS (PKCS #8 in PEM). It takes algorithm and
+// flags from the matching DNSKEY rdata, or returns ErrNoDNSKEY.
 func ParsePEM(text []byte, dnskeys [][]byte) (Key, error) {
 	signer, err := parsePEM(text)
 	if err != nil {
 		return Key{}, err
 	}
 	for _, d := range dnskeys {
-		if k, err := matching(d, signer); err == nil {
+		if k, err := matchKey(d, signer); err == nil {
 			return k, nil
 		}
 	}
 	return Key{}, ErrNoDNSKEY
 }
 
-// ParsePEMAs makes a Key of a private key as Knot keeps it, for a DNSKEY record of that algorithm
-// and with flags.
+// ParsePEMAs is like ParsePEM, but with explicit algorithm and flags.
 func ParsePEMAs(text []byte, algorithm uint8, flags uint16) (Key, error) {
 	signer, err := parsePEM(text)
 	if err != nil {
@@ -215,11 +213,11 @@ func ParsePEMAs(text []byte, algorithm uint8, flags uint16) (Key, error) {
 
 func parsePEM(text []byte) (crypto.Signer, error) {
 	if len(text) > MaxKeyFile {
-		return nil, fmt.Errorf("%w: a file of %d octets; the files of a key have at most %d", ErrKey, len(text), MaxKeyFile)
+		return nil, fmt.Errorf("%w: the file has %d bytes; a key file may have at most %d", ErrKey, len(text), MaxKeyFile)
 	}
 	block, _ := pem.Decode(bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")))
 	if block == nil || block.Type != "PRIVATE KEY" {
-		return nil, fmt.Errorf("%w: not a private key in PEM, which begins with -----BEGIN PRIVATE KEY-----", ErrKey)
+		return nil, fmt.Errorf("%w: expected a PEM private key, which starts with -----BEGIN PRIVATE KEY-----", ErrKey)
 	}
 	private, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	if err != nil {
@@ -227,26 +225,26 @@ func parsePEM(text []byte) (crypto.Signer, error) {
 	}
 	signer, ok := private.(crypto.Signer)
 	if !ok {
-		return nil, fmt.Errorf("%w: a private key of type %T does not sign", ErrKey, private)
+		return nil, fmt.Errorf("%w: a private key of type %T cannot sign", ErrKey, private)
 	}
 	return signer, nil
 }
 
-// algorithmNames are those BIND writes.
+// algorithmNames are the mnemonics that BIND writes.
 var algorithmNames = map[uint8]string{
 	RSASHA256: "RSASHA256", RSASHA512: "RSASHA512", ECDSAP256SHA256: "ECDSAP256SHA256", ECDSAP384SHA384: "ECDSAP384SHA384", ED25519: "ED25519",
 }
 
-// AlgorithmName is the mnemonic of an algorithm that zones are signed with, "" for another.
+// AlgorithmName returns the mnemonic of a signing algorithm, or "" if it is unsupported.
 func AlgorithmName(n uint8) string { return algorithmNames[n] }
 
-// BINDName is what BIND calls the files of a key, without .key and .private.
+// BINDName returns BIND's file name for the key, without the extension.
 func (k *Key) BINDName(apex record.Name) string {
-	name := strings.ReplaceAll(apex.Lower().String(), "/", "\\047") // no folder
+	name := strings.ReplaceAll(apex.Lower().String(), "/", "\\047") // avoid a path separator
 	return fmt.Sprintf("K%s+%03d+%05d", name, k.Algorithm(), k.Tag())
 }
 
-// FormatBIND gives the two files of a key as BIND has them.
+// FormatBIND returns the content of the K*.key and K*.private files.
 func (k *Key) FormatBIND(apex record.Name) (public, private []byte, err error) {
 	public = fmt.Appendf(nil, "%s IN DNSKEY %d %d %d %s\n", apex, KeyFlags(k.DNSKEY), k.DNSKEY[2], k.Algorithm(), base64.StdEncoding.EncodeToString(k.DNSKEY[dnskeyHeader:]))
 	private = fmt.Appendf(nil, "Private-key-format: v1.3\nAlgorithm: %d (%s)\n", k.Algorithm(), algorithmNames[k.Algorithm()])
@@ -264,7 +262,7 @@ func (k *Key) FormatBIND(apex record.Name) (public, private []byte, err error) {
 		field("PrivateKey", p.Seed())
 	case *rsa.PrivateKey:
 		if len(p.Primes) != 2 {
-			return nil, nil, fmt.Errorf("%w: an RSA key of %d primes, BIND has two", ErrKey, len(p.Primes))
+			return nil, nil, fmt.Errorf("%w: the RSA key has %d primes; BIND supports only two", ErrKey, len(p.Primes))
 		}
 		p.Precompute()
 		field("Modulus", p.N.Bytes())
@@ -276,7 +274,7 @@ func (k *Key) FormatBIND(apex record.Name) (public, private []byte, err error) {
 			field(f.name, f.value.Bytes())
 		}
 	default:
-		return nil, nil, fmt.Errorf("%w: its private half is in a device, and has no octets", ErrKey)
+		return nil, nil, fmt.Errorf("%w: the private key is in a hardware module and cannot be exported", ErrKey)
 	}
 	return public, private, nil
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// edit makes random changes to a zone and tells what they touched, as the state machine would.
+// edit makes random changes to a zone and returns the touched RRsets, like the state machine.
 func edit(t *rapid.T, c content, n int) []dnssec.Touched {
 	labels := rapid.SampledFrom([]string{"a", "b", "*", "d", "\\000", "A"})
 	rdata := map[record.Type][][]byte{
@@ -56,8 +56,8 @@ func edit(t *rapid.T, c content, n int) []dnssec.Touched {
 	return touched
 }
 
-// repair does what is due until nothing is.
-func repair(t testing.TB, z *dnssec.Zone, c content, now int64) (signed int) {
+// signAllDue signs RRsets until none is due, and returns their number.
+func signAllDue(t testing.TB, z *dnssec.Zone, c content, now int64) (signed int) {
 	t.Helper()
 	for round, next := 0, []byte(nil); ; round++ {
 		var touched []dnssec.Touched
@@ -74,13 +74,13 @@ func repair(t testing.TB, z *dnssec.Zone, c content, now int64) (signed int) {
 			return signed
 		}
 		if round > 10_000 {
-			t.Fatal("there is no end of what is due")
+			t.Fatal("the walk does not terminate")
 		}
 	}
 }
 
-// plain is a zone without what signing made.
-func plain(t testing.TB, z *dnssec.Zone, c content) content {
+// unsignedCopy returns a copy of c after Unsign.
+func unsignedCopy(t testing.TB, z *dnssec.Zone, c content) content {
 	t.Helper()
 	out := c.clone()
 	for next := []byte(nil); ; {
@@ -94,7 +94,7 @@ func plain(t testing.TB, z *dnssec.Zone, c content) content {
 	for key, sets := range out {
 		for kind, set := range sets {
 			if set.SigCount() > 0 || kind == record.TypeNSEC || kind == record.TypeNSEC3 || kind == record.TypeDNSKEY {
-				t.Fatalf("%x has %v after all was taken away", key, kind)
+				t.Fatalf("%x has %v after Unsign", key, kind)
 			}
 		}
 	}
@@ -107,15 +107,15 @@ func equal(a, b content) bool {
 	})
 }
 
-const bare = `
+const minimalZone = `
 example. 300 SOA ns.example.net. admin.example. 1 1800 900 604800 60
 example. 3600 NS ns.example.net.
 `
 
 const testTime = 1_800_000_000 * 1e9
 
-// A zone signed change by change is the zone signed anew, octet for octet.
-func TestChangesGiveTheZoneSignedAnew(t *testing.T) {
+// Signing a zone change by change yields the same bytes as signing it from scratch.
+func TestIncrementalSigningEqualsFullSigning(t *testing.T) {
 	z := testZone(t)
 	for name, denial := range map[string][]dnssec.Denial{
 		"NSEC": {dnssec.NSEC}, "NSEC3": {dnssec.NSEC3}, "opt-out": {dnssec.OptOut}, "NSEC and NSEC3": {dnssec.NSEC, dnssec.NSEC3},
@@ -123,16 +123,16 @@ func TestChangesGiveTheZoneSignedAnew(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			z := *z
 			z.Denial, z.Besides = denial[0], denial[1:]
-			changesGiveTheZoneSignedAnew(t, &z)
+			checkIncrementalSigning(t, &z)
 		})
 	}
 }
 
-func changesGiveTheZoneSignedAnew(t *testing.T, z *dnssec.Zone) {
+func checkIncrementalSigning(t *testing.T, z *dnssec.Zone) {
 	rapid.Check(t, func(rt *rapid.T) {
-		c := zoneOf(t, bare)
+		c := zoneOf(t, minimalZone)
 		edit(rt, c, rapid.IntRange(0, 12).Draw(rt, "size"))
-		repair(t, z, c, testTime)
+		signAllDue(t, z, c, testTime)
 		for range rapid.IntRange(1, 4).Draw(rt, "changes") {
 			touched := edit(rt, c, rapid.IntRange(1, 4).Draw(rt, "edits"))
 			ops, err := z.Sign(c, touched, testTime, 1000)
@@ -141,13 +141,13 @@ func changesGiveTheZoneSignedAnew(t *testing.T, z *dnssec.Zone) {
 			}
 			c.apply(t, ops)
 			if due, _ := z.Due(c, nil, testTime, 1000); len(due) > 0 {
-				rt.Fatalf("after Sign this is due: %v\n%s", due, c.text(t, apex))
+				rt.Fatalf("due after Sign: %v\n%s", due, c.text(t, apex))
 			}
 		}
-		anew := plain(t, z, c)
-		repair(t, z, anew, testTime)
-		if !equal(c, anew) {
-			rt.Fatalf("change by change:\n%s\nanew:\n%s", c.text(t, apex), anew.text(t, apex))
+		fromScratch := unsignedCopy(t, z, c)
+		signAllDue(t, z, fromScratch, testTime)
+		if !equal(c, fromScratch) {
+			rt.Fatalf("change by change:\n%s\nfrom scratch:\n%s", c.text(t, apex), fromScratch.text(t, apex))
 		}
 	})
 }

@@ -10,27 +10,27 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// nsec3Param are the parameters of the chains that are begun here (RFC 9276 section 3.1): SHA-1, no
-// flags, no iterations, no salt.
-var nsec3Param = []byte{1, 0, 0, 0, 0}
+// defaultNSEC3Param is the NSEC3PARAM rdata of new chains: SHA-1, no flags, no iterations and no
+// salt (RFC 9276 section 3.1).
+var defaultNSEC3Param = []byte{1, 0, 0, 0, 0}
 
-// nsec3Header is the size in octets of NSEC3PARAM rdata without the salt, and of what an NSEC3 has
-// before it (RFC 5155 sections 3.2 and 4.2).
+// nsec3Header is the number of bytes before the salt in NSEC3 and NSEC3PARAM rdata (RFC 5155
+// sections 3.2 and 4.2).
 const nsec3Header = 5
 
 const flagOptOut = 1
 
-// maxIterations is from where on validators may take a zone for insecure (RFC 9276 section 3.2),
-// and what a hash may cost here.
+// maxIterations limits the cost of hashing. Above it, validators may treat a zone as insecure (RFC
+// 9276 section 3.2).
 const maxIterations = 150
 
-// hashSize is the size in octets of the hash of a name.
+// hashSize is the size of an NSEC3 hash in bytes.
 const hashSize = sha1.Size
 
-// base32Hex is that of owner names, in lower case as all keys.
+// base32Hex encodes hashed owner names in lower case, as required for lookup keys.
 var base32Hex = base32.NewEncoding("0123456789abcdefghijklmnopqrstuv").WithPadding(base32.NoPadding)
 
-// hashName is the hash of a name in lower case (RFC 5155 section 5).
+// hashName returns the NSEC3 hash of a lower-case name (RFC 5155 section 5).
 func hashName(param []byte, name record.Name) [hashSize]byte {
 	salt := param[nsec3Header:]
 	h := sha1.Sum(append([]byte(name), salt...))
@@ -40,16 +40,16 @@ func hashName(param []byte, name record.Name) [hashSize]byte {
 	return h
 }
 
-// iterations is how many times the hash of a name is hashed again.
+// iterations returns the number of additional hash iterations.
 func iterations(param []byte) int { return int(param[2])<<8 | int(param[3]) }
 
-// hashKey is the key of the NSEC3 for a hash.
+// hashKey returns the lookup key of the NSEC3 for a hash.
 func (s *signing) hashKey(hash [hashSize]byte) []byte {
 	key := append(make([]byte, 0, len(s.apex)+base32Hex.EncodedLen(hashSize)+1), s.apex...)
 	return append(base32Hex.AppendEncode(key, hash[:]), 0)
 }
 
-// hashOf is the hash an NSEC3's key is of, nil if it is none.
+// hashOf is the inverse of hashKey. It returns nil for other keys.
 func (s *signing) hashOf(key []byte) []byte {
 	label := key[len(s.apex):]
 	hash, err := base32Hex.DecodeString(string(label[:max(len(label)-1, 0)]))
@@ -59,16 +59,16 @@ func (s *signing) hashOf(key []byte) []byte {
 	return hash
 }
 
-// param are the parameters of the zone's NSEC3 chain.
+// param returns the NSEC3PARAM rdata of the zone's NSEC3 chain.
 func (z *Zone) param() []byte {
 	if len(z.Param) < nsec3Header || len(z.Param) != nsec3Header+int(z.Param[4]) || z.Param[0] != 1 {
-		return nsec3Param
+		return defaultNSEC3Param
 	}
 	return z.Param
 }
 
-// DenialOf tells which chain a zone proves with what is not there, and the NSEC3PARAM rdata of it:
-// how a zone that comes signed goes on. There must be one at most.
+// DenialOf returns the denial method and NSEC3PARAM rdata of a signed zone, so that an imported
+// zone can keep its chain. The zone must have at most one NSEC3PARAM.
 func DenialOf(c Content, apex record.Name) (d Denial, param []byte, err error) {
 	s := signing{names: names{c: c, apex: apex.Key()}, apexName: apex.Lower()}
 	set := c.Get(s.apex, record.TypeNSEC3PARAM)
@@ -77,10 +77,10 @@ func DenialOf(c Content, apex record.Name) (d Denial, param []byte, err error) {
 	}
 	z := Zone{Param: set.First()}
 	if s.param = z.param(); set.Count() != 1 || !bytes.Equal(s.param, set.First()) {
-		return 0, nil, fmt.Errorf("%s has %d NSEC3PARAM records; zones are signed with one, of hash algorithm 1", apex, set.Count())
+		return 0, nil, fmt.Errorf("%s has %d NSEC3PARAM records; signing requires exactly one, with hash algorithm 1", apex, set.Count())
 	}
 	if n := iterations(s.param); n > maxIterations {
-		return 0, nil, fmt.Errorf("%s has NSEC3 of %d iterations; validators take a zone with more than %d for unsigned", apex, n, maxIterations)
+		return 0, nil, fmt.Errorf("%s uses %d NSEC3 iterations; resolvers treat a zone with more than %d as insecure", apex, n, maxIterations)
 	}
 	if s.hasOptOut() {
 		return OptOut, s.param, nil
@@ -88,13 +88,13 @@ func DenialOf(c Content, apex record.Name) (d Denial, param []byte, err error) {
 	return NSEC3, s.param, nil
 }
 
-// hasOptOut tells whether the chain is opt-out: the NSEC3 of the apex says it.
+// hasOptOut reports whether the NSEC3 of the apex has the opt-out flag.
 func (s *signing) hasOptOut() bool {
-	set := s.ours(s.hashKey(hashName(s.param, s.apexName)))
+	set := s.nsec3At(s.hashKey(hashName(s.param, s.apexName)))
 	return set != nil && len(set.First()) > 1 && set.First()[1]&flagOptOut != 0
 }
 
-// splitNSEC3 gives the next hash and the bitmap of an NSEC3; nil if it is of other parameters.
+// splitNSEC3 returns the next hash and type bitmap of an NSEC3, or nil if it has other parameters.
 func (s *signing) splitNSEC3(rdata []byte) (next, bitmap []byte) {
 	at := len(s.param) + 1
 	if len(rdata) < at+hashSize || !bytes.Equal(rdata[2:at-1], s.param[2:]) || rdata[at-1] != hashSize {
@@ -103,35 +103,36 @@ func (s *signing) splitNSEC3(rdata []byte) (next, bitmap []byte) {
 	return rdata[at : at+hashSize], rdata[at+hashSize:]
 }
 
-// link is a name's place in the chain of hashes.
+// link is the wanted state of a name in the NSEC3 chain.
 type link struct {
 	key    []byte // of the NSEC3
 	bitmap []byte
-	exists bool // the chain is to have it
+	exists bool // the name needs an NSEC3
 }
 
-// addLinks notes a name, whose RRsets s.nodes has, and the empty non-terminals above it for link.
-func (s *signing) addLinks(key []byte, p place) {
-	s.links = append(s.links, s.linkOf(key, p, len(s.nodes) > 0))
+// addLinks queues a name and the empty non-terminals above it for updateNSEC3Chain. s.nodes must
+// hold the RRsets of the name.
+func (s *signing) addLinks(key []byte, kind nameKind) {
+	s.links = append(s.links, s.linkOf(key, kind, len(s.nodes) > 0))
 	for at := record.ParentKey(key); len(at) > len(s.apex); at = record.ParentKey(at) {
 		if s.nodes = s.c.Node(at, s.nodes[:0]); len(s.nodes) == 0 {
-			p, _ = s.placeOf(at)
-			s.links = append(s.links, s.linkOf(at, p, false))
+			kind, _ = s.kindOf(at)
+			s.links = append(s.links, s.linkOf(at, kind, false))
 		}
 	}
 }
 
-// linkOf is the place of a name, with data or without.
-func (s *signing) linkOf(key []byte, p place, data bool) link {
+// linkOf returns the link of a name.
+func (s *signing) linkOf(key []byte, kind nameKind, hasData bool) link {
 	l := link{key: s.hashKey(hashName(s.param, s.owner(key)))}
 	switch {
-	case p == occluded:
-	case !data: // an empty non-terminal, if something is below it
+	case kind == occluded:
+	case !hasData: // an empty non-terminal if it has descendants
 		s.key = s.c.After(OfData, key, s.key)
 		l.exists = bytes.HasPrefix(s.key, key) && len(s.key) > 0
 	default:
-		types := s.types(key, p)
-		secure := p == inside || slices.Contains(types, record.TypeDS)
+		types := s.bitmapTypes(key, kind)
+		secure := kind == authoritative || slices.Contains(types, record.TypeDS)
 		if secure {
 			types = append(types, record.TypeRRSIG)
 		}
@@ -141,11 +142,11 @@ func (s *signing) linkOf(key []byte, p place, data bool) link {
 	return l
 }
 
-// gap is what the chain has between two links that follow each other: its first and last NSEC3.
+// gap holds the keys of the first and last existing NSEC3 between two consecutive links.
 type gap struct{ first, last []byte }
 
-// link brings the NSEC3 of the names noted in order, and those that lead to them.
-func (s *signing) link() {
+// updateNSEC3Chain updates the NSEC3 records of the queued names and of their predecessors.
+func (s *signing) updateNSEC3Chain() {
 	if len(s.links) == 0 {
 		return
 	}
@@ -155,33 +156,33 @@ func (s *signing) link() {
 	links = slices.CompactFunc(links, func(a, b link) bool { return bytes.Equal(a.key, b.key) })
 	gaps := make([]gap, len(links))
 	for i, l := range links {
-		gaps[i] = s.gap(l.key, links[(i+1)%len(links)].key)
+		gaps[i] = s.findGap(l.key, links[(i+1)%len(links)].key)
 	}
-	// From the end to the beginning, the next one is known. The chain is a circle, so that a first
-	// turn finds what the last one leads to.
+	// Iterate backward, so that each successor is known. The chain is circular: the first pass only
+	// finds the successor of the last record.
 	var next []byte
-	for turn := range 2 {
+	for pass := range 2 {
 		for i := len(links) - 1; i >= 0; i-- {
 			if g := gaps[i]; g.first != nil {
-				if turn == 1 {
+				if pass == 1 {
 					s.relink(g.last, next)
 				}
 				next = g.first
 			}
 			if l := links[i]; l.exists {
-				if turn == 1 {
-					s.nsec3(l, next)
+				if pass == 1 {
+					s.setNSEC3(l, next)
 				}
 				next = l.key
-			} else if turn == 1 && s.ours(l.key) != nil {
+			} else if pass == 1 && s.nsec3At(l.key) != nil {
 				s.remove(s.owner(l.key), record.TypeNSEC3)
 			}
 		}
 	}
 }
 
-// gap finds the NSEC3 between two keys, in the circle.
-func (s *signing) gap(from, to []byte) (g gap) {
+// findGap returns the gap between two keys, wrapping around at the end of the chain.
+func (s *signing) findGap(from, to []byte) (g gap) {
 	between := func(key []byte) bool {
 		if bytes.Compare(from, to) < 0 {
 			return bytes.Compare(from, key) < 0 && bytes.Compare(key, to) < 0
@@ -200,11 +201,11 @@ func (s *signing) gap(from, to []byte) (g gap) {
 	return g
 }
 
-// ours is the NSEC3 at a key.
-func (s *signing) ours(key []byte) record.Set { return s.c.Get(key, record.TypeNSEC3) }
+// nsec3At returns the NSEC3 RRset at key, or nil.
+func (s *signing) nsec3At(key []byte) record.Set { return s.c.Get(key, record.TypeNSEC3) }
 
-// nsec3 gives a link its NSEC3, which leads to next.
-func (s *signing) nsec3(l link, next []byte) {
+// setNSEC3 sets the NSEC3 of l, with the successor next.
+func (s *signing) setNSEC3(l link, next []byte) {
 	rdata := append(make([]byte, 0, len(s.param)+1+hashSize+len(l.bitmap)), s.param...)
 	if s.optOut {
 		rdata[1] |= flagOptOut
@@ -213,26 +214,26 @@ func (s *signing) nsec3(l link, next []byte) {
 	s.putNSEC3(l.key, append(rdata, l.bitmap...))
 }
 
-// relink has the NSEC3 at a key lead to next; the rest of it stays.
+// relink changes only the successor of the NSEC3 at key.
 func (s *signing) relink(key, next []byte) {
-	rdata := bytes.Clone(s.ours(key).First())
-	had, _ := s.splitNSEC3(rdata)
-	copy(had, s.hashOf(next))
+	rdata := bytes.Clone(s.nsec3At(key).First())
+	existing, _ := s.splitNSEC3(rdata)
+	copy(existing, s.hashOf(next))
 	s.putNSEC3(key, rdata)
 }
 
 func (s *signing) putNSEC3(key, rdata []byte) {
-	had := s.ours(key)
+	existing := s.nsec3At(key)
 	owner := s.owner(key)
-	if had == nil || had.TTL() != s.denial || had.Count() != 1 || !bytes.Equal(had.First(), rdata) {
-		s.replace(key, owner, record.TypeNSEC3, s.denial, s.zoneKeys, rdata)
-	} else if !s.good(had, s.zoneKeys) {
-		s.sign(key, owner, record.TypeSet{Type: record.TypeNSEC3, Set: had}, s.zoneKeys)
+	if existing == nil || existing.TTL() != s.denialTTL || existing.Count() != 1 || !bytes.Equal(existing.First(), rdata) {
+		s.replace(key, owner, record.TypeNSEC3, s.denialTTL, s.zsks, rdata)
+	} else if !s.isCurrent(existing, s.zsks) {
+		s.sign(key, owner, record.TypeSet{Type: record.TypeNSEC3, Set: existing}, s.zsks)
 	}
 }
 
-// NSEC3Key is the key of the NSEC3 of a name in the zone with that apex and NSEC3PARAM rdata; nil
-// if that takes more than one hash, which nobody should have (RFC 9276).
+// NSEC3Key returns the lookup key of the NSEC3 for the name with the given key. It returns nil if
+// param has additional iterations, which RFC 9276 forbids.
 func NSEC3Key(apexKey, key, param []byte) []byte {
 	if len(param) < nsec3Header || len(param) != nsec3Header+int(param[4]) || iterations(param) > 0 {
 		return nil

@@ -10,30 +10,29 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Sign gives the ops that make the zone whole again after a change: NSEC, apex sets, signatures.
-// c is the content after the change, touched what it touched, in key order, now Unix nanoseconds.
-// What touched names and is not there any more is passed over. The SOA is signed whatever was
-// touched, since each change gives it another serial. The error is ErrTooMany where more than limit
-// signatures would be made or taken away.
+// Sign returns the operations that update signatures, denial chains and apex RRsets after a change.
+// c is the content after the change, touched lists the changed or removed RRsets in key order, and
+// now is in Unix nanoseconds. The SOA is always signed, since every change has a new serial. Sign
+// returns ErrTooMany if more than limit signatures would be created or removed.
 func (z *Zone) Sign(c Content, touched []Touched, now int64, limit int) ([]record.Op, error) {
-	s, err := z.signing(c, now, limit)
+	s, err := z.newSigning(c, now, limit)
 	if err != nil {
 		return nil, err
 	}
-	s.apexSets(touched)
+	s.updateApex(touched)
 	for _, n := range s.affected(touched) {
-		s.name(n)
+		s.updateName(n)
 		if s.count > limit {
 			return nil, ErrTooMany
 		}
 	}
-	if s.link(); s.count > limit {
+	if s.updateNSEC3Chain(); s.count > limit {
 		return nil, ErrTooMany
 	}
 	return s.finish()
 }
 
-// finish makes the signatures, and gives all ops.
+// finish creates the queued signatures and returns all operations.
 func (s *signing) finish() ([]record.Op, error) {
 	if err := signAll(s.apexName, s.sets); err != nil {
 		return nil, err
@@ -48,50 +47,51 @@ func (s *signing) finish() ([]record.Op, error) {
 	return s.ops, nil
 }
 
-// signing is one run over names of a zone: what is to be there, beside what is.
+// signing holds the state of one signing run, which compares the existing DNSSEC records of some
+// names with the required ones.
 type signing struct {
 	names
-	zone     *Zone
-	apexName record.Name // lower case
-	terms    terms
-	denial   uint32 // TTL of NSEC and NSEC3
-	keyKeys  []*Key // that sign the DNSKEY set
-	zoneKeys []*Key
-	own      []ownSet // at the apex
-	nsec     bool     // the zone is to have NSEC
-	param    []byte   // of its NSEC3; nil: it is to have none
-	optOut   bool
-	links    []link
+	zone      *Zone
+	apexName  record.Name // lower case
+	schedule  schedule
+	denialTTL uint32 // TTL of NSEC and NSEC3
+	ksks      []*Key
+	zsks      []*Key
+	apexSets  []apexSet
+	nsec      bool   // the zone needs an NSEC chain
+	param     []byte // of the NSEC3 chain; nil if the zone needs none
+	optOut    bool
+	links     []link
 
-	limit, count int // signatures made and taken away
+	limit, count int // signatures created or removed
 	ops          []record.Op
-	sets         []*rrset // to be signed
-	key          []byte   // scratch space
+	sets         []*pendingSet // to be signed
+	key          []byte        // scratch space
 }
 
-func (z *Zone) signing(c Content, now int64, limit int) (*signing, error) {
+func (z *Zone) newSigning(c Content, now int64, limit int) (*signing, error) {
 	s := &signing{
 		names: names{c: c, apex: z.Apex.Key()}, zone: z, apexName: z.Apex.Lower(),
-		terms: newTerms(z.Validity, now), limit: limit,
+		schedule: newSchedule(z.Validity, now), limit: limit,
 	}
 	soa := c.Get(s.apex, record.TypeSOA)
 	if soa == nil {
-		return nil, fmt.Errorf("signing %s: it has no SOA", z.Apex)
+		return nil, fmt.Errorf("cannot sign %s: the zone has no SOA", z.Apex)
 	}
-	s.denial = denialTTL(soa)
+	s.denialTTL = denialTTL(soa)
 	for i := range z.Keys {
 		k := &z.Keys[i]
 		if k.Signs&SignsKeys != 0 {
-			s.keyKeys = append(s.keyKeys, k)
+			s.ksks = append(s.ksks, k)
 		}
 		if k.Signs&SignsZone != 0 {
-			s.zoneKeys = append(s.zoneKeys, k)
+			s.zsks = append(s.zsks, k)
 		}
 	}
-	if len(s.zoneKeys) == 0 || len(z.Published) > 0 && len(s.keyKeys) == 0 {
-		return nil, errors.New("signing " + z.Apex.String() + ": there is no key for it")
+	if len(s.zsks) == 0 || len(z.Published) > 0 && len(s.ksks) == 0 {
+		return nil, errors.New("cannot sign " + z.Apex.String() + ": the zone has no signing key")
 	}
-	s.own = z.ownSets(c, s.apex)
+	s.apexSets = z.wantedApexSets(c, s.apex)
 	for _, d := range append([]Denial{z.Denial}, z.Besides...) {
 		if d == NSEC {
 			s.nsec = true
@@ -100,33 +100,33 @@ func (z *Zone) signing(c Content, now int64, limit int) (*signing, error) {
 		}
 	}
 	if s.param != nil && len(s.apexName)+1+base32Hex.EncodedLen(hashSize) > record.MaxName {
-		return nil, fmt.Errorf("signing %s: %w", z.Apex, ErrLongName)
+		return nil, fmt.Errorf("cannot sign %s: %w", z.Apex, ErrLongName)
 	}
 	return s, nil
 }
 
-// suspect is a name that may lack something, and its RRsets whose signatures are of other data.
-type suspect struct {
+// candidate is a name to check. types lists its changed RRsets, whose signatures are stale.
+type candidate struct {
 	key   []byte
 	types []record.Type
 }
 
-// affected gives the names a change may have made wrong: those it touched and the ones before them
-// in the chain, the apex, and all below a name that became a delegation, or none any more.
-func (s *signing) affected(touched []Touched) []suspect {
-	names := make([]suspect, 1, 2*len(touched)+1)
-	names[0] = suspect{s.apex, []record.Type{record.TypeSOA}}
+// affected returns the names whose DNSSEC records a change may invalidate: the touched names, their
+// predecessors, the apex, and the descendants of an added or removed delegation or DNAME.
+func (s *signing) affected(touched []Touched) []candidate {
+	names := make([]candidate, 1, 2*len(touched)+1)
+	names[0] = candidate{s.apex, []record.Type{record.TypeSOA}}
 	for i, t := range touched {
-		names = append(names, suspect{t.Key, []record.Type{t.Type}})
+		names = append(names, candidate{t.Key, []record.Type{t.Type}})
 		if i == 0 || !bytes.Equal(t.Key, touched[i-1].Key) {
-			s.key = s.before(t.Key, s.key)
-			names = append(names, suspect{key: bytes.Clone(s.key)})
+			s.key = s.prev(t.Key, s.key)
+			names = append(names, candidate{key: bytes.Clone(s.key)})
 		}
 		if t.Type == record.TypeDNAME || t.Type == record.TypeNS && len(t.Key) > len(s.apex) {
-			names = s.below(names, t.Key)
+			names = s.appendDescendants(names, t.Key)
 		}
 	}
-	slices.SortStableFunc(names, func(a, b suspect) int { return bytes.Compare(a.key, b.key) })
+	slices.SortStableFunc(names, func(a, b candidate) int { return bytes.Compare(a.key, b.key) })
 	out := names[:1]
 	for _, n := range names[1:] {
 		if last := &out[len(out)-1]; bytes.Equal(last.key, n.key) {
@@ -138,101 +138,102 @@ func (s *signing) affected(touched []Touched) []suspect {
 	return out
 }
 
-// below appends the names below key, if key closes them off now and did not before, or the other
-// way round. Its NSEC or NSEC3 still tells what was.
-func (s *signing) below(list []suspect, key []byte) []suspect {
-	if p, _ := s.placeOf(key); p == occluded {
+// appendDescendants appends the names below key if the change has occluded or exposed them. The
+// existing NSEC or NSEC3 of key shows the previous state.
+func (s *signing) appendDescendants(list []candidate, key []byte) []candidate {
+	if kind, _ := s.kindOf(key); kind == occluded {
 		return list
 	}
-	if bitmap := s.shownTypes(key); bitmap != nil && s.closes(key) == (inBitmap(bitmap, record.TypeDNAME) || len(key) > len(s.apex) && inBitmap(bitmap, record.TypeNS)) {
+	if bitmap := s.existingBitmap(key); bitmap != nil && s.occludes(key) == (inBitmap(bitmap, record.TypeDNAME) || len(key) > len(s.apex) && inBitmap(bitmap, record.TypeNS)) {
 		return list
 	}
 	at := key
-	for n := 0; n <= s.limit; n++ { // each needs something, so more of them are too many
+	for n := 0; n <= s.limit; n++ { // each needs an update, so more would exceed the limit
 		if at = s.c.After(OfData, at, nil); at == nil || !bytes.HasPrefix(at, key) {
 			break
 		}
-		list = append(list, suspect{key: at})
+		list = append(list, candidate{key: at})
 	}
 	return list
 }
 
-// shownTypes is the bitmap of the NSEC or NSEC3 a name has, nil if it has none.
-func (s *signing) shownTypes(key []byte) (bitmap []byte) {
-	if had := s.c.Get(key, record.TypeNSEC); had != nil {
-		_, bitmap = splitNSEC(had.First())
+// existingBitmap returns the type bitmap of a name's current NSEC or NSEC3, or nil.
+func (s *signing) existingBitmap(key []byte) (bitmap []byte) {
+	if existing := s.c.Get(key, record.TypeNSEC); existing != nil {
+		_, bitmap = splitNSEC(existing.First())
 	} else if s.param != nil {
-		if had := s.c.Get(s.hashKey(hashName(s.param, s.owner(key))), record.TypeNSEC3); had != nil {
-			_, bitmap = s.splitNSEC3(had.First())
+		if existing := s.c.Get(s.hashKey(hashName(s.param, s.owner(key))), record.TypeNSEC3); existing != nil {
+			_, bitmap = s.splitNSEC3(existing.First())
 		}
 	}
 	return bitmap
 }
 
-// name brings a name's signatures and NSEC in order.
-func (s *signing) name(n suspect) {
-	p, _ := s.placeOf(n.key)
+// updateName updates the signatures and the NSEC of a name, and queues its NSEC3.
+func (s *signing) updateName(n candidate) {
+	kind, _ := s.kindOf(n.key)
 	s.nodes = s.c.Node(n.key, s.nodes[:0])
 	owner := s.owner(n.key)
 	for _, ts := range s.nodes {
 		switch {
-		case len(n.key) == len(s.apex) && owned(ts.Type):
-		case !p.signs(ts.Type):
+		case len(n.key) == len(s.apex) && isManaged(ts.Type):
+		case !kind.signs(ts.Type):
 			s.strip(owner, ts)
-		case slices.Contains(n.types, ts.Type) || !s.good(ts.Set, s.zoneKeys):
-			s.sign(n.key, owner, ts, s.zoneKeys)
+		case slices.Contains(n.types, ts.Type) || !s.isCurrent(ts.Set, s.zsks):
+			s.sign(n.key, owner, ts, s.zsks)
 		}
 	}
 	validator.InViews(s.c, n.key, func(view string, t record.Type, set record.Set) {
 		switch {
-		case !p.signs(t):
+		case !kind.signs(t):
 			s.stripInView(owner, view, t, set)
-		case !s.good(set, s.zoneKeys): // one with other data has no signature
-			s.sign(n.key, owner, record.TypeSet{Type: t, Set: set}, s.zoneKeys)
+		case !s.isCurrent(set, s.zsks): // changed RRsets of a view have no signatures
+			s.sign(n.key, owner, record.TypeSet{Type: t, Set: set}, s.zsks)
 			if s.count <= s.limit {
 				s.sets[len(s.sets)-1].view = view
 			}
 		}
 	})
-	had := s.c.Get(n.key, record.TypeNSEC)
-	want := s.nsecOf(n.key, p)
+	existing := s.c.Get(n.key, record.TypeNSEC)
+	want := s.wantedNSEC(n.key, kind)
 	switch {
-	case want == nil && had == nil:
+	case want == nil && existing == nil:
 	case want == nil:
 		s.remove(owner, record.TypeNSEC)
-	case had == nil || had.TTL() != s.denial || !bytes.Equal(had.First(), want):
-		s.replace(n.key, owner, record.TypeNSEC, s.denial, s.zoneKeys, want)
-	case slices.Contains(n.types, record.TypeNSEC) || !s.good(had, s.zoneKeys):
-		s.sign(n.key, owner, record.TypeSet{Type: record.TypeNSEC, Set: had}, s.zoneKeys)
+	case existing == nil || existing.TTL() != s.denialTTL || !bytes.Equal(existing.First(), want):
+		s.replace(n.key, owner, record.TypeNSEC, s.denialTTL, s.zsks, want)
+	case slices.Contains(n.types, record.TypeNSEC) || !s.isCurrent(existing, s.zsks):
+		s.sign(n.key, owner, record.TypeSet{Type: record.TypeNSEC, Set: existing}, s.zsks)
 	}
 	if s.param != nil {
-		s.addLinks(n.key, p)
+		s.addLinks(n.key, kind)
 	} else if s.c.Get(n.key, record.TypeNSEC3) != nil {
 		s.remove(owner, record.TypeNSEC3)
 	}
 }
 
-// nsecOf is the rdata of the NSEC of the name whose RRsets s.nodes has, nil if it is to have none.
-func (s *signing) nsecOf(key []byte, p place) []byte {
-	if p == occluded || len(s.nodes) == 0 || !s.nsec {
+// wantedNSEC returns the NSEC rdata of a name, or nil if it needs none. s.nodes must hold its
+// RRsets.
+func (s *signing) wantedNSEC(key []byte, kind nameKind) []byte {
+	if kind == occluded || len(s.nodes) == 0 || !s.nsec {
 		return nil
 	}
 	s.key = s.next(key, s.key)
 	rdata := append(make([]byte, 0, len(s.key)+32), s.owner(s.key)...)
-	return appendBitmap(rdata, append(s.types(key, p), record.TypeNSEC, record.TypeRRSIG))
+	return appendBitmap(rdata, append(s.bitmapTypes(key, kind), record.TypeNSEC, record.TypeRRSIG))
 }
 
-// types are those a bitmap shows of the name whose RRsets s.nodes has.
-func (s *signing) types(key []byte, p place) []record.Type {
+// bitmapTypes returns the types for the bitmap of a name. s.nodes must hold its RRsets.
+func (s *signing) bitmapTypes(key []byte, kind nameKind) []record.Type {
 	atApex := len(key) == len(s.apex)
 	types := make([]record.Type, 0, len(s.nodes)+8)
 	for _, ts := range s.nodes {
-		if !(atApex && owned(ts.Type)) && (p == inside || ts.Type == record.TypeNS || ts.Type == record.TypeDS) {
+		if !(atApex && isManaged(ts.Type)) && (kind == authoritative || ts.Type == record.TypeNS || ts.Type == record.TypeDS) {
 			types = append(types, ts.Type)
 		}
 	}
 	if atApex {
-		for _, o := range s.own {
+		for _, o := range s.apexSets {
 			if len(o.data) > 0 {
 				types = append(types, o.t)
 			}
@@ -256,7 +257,7 @@ func (s *signing) op(kind record.OpKind, owner record.Name, t record.Type, ttl u
 	return record.Op{Kind: kind, Flags: record.OpSigner, Zone: s.zone.Apex, Owner: owner, Type: t, TTL: ttl, Data: data}
 }
 
-// strip takes signatures away from what is not the zone's.
+// strip removes the signatures of an RRset.
 func (s *signing) strip(owner record.Name, ts record.TypeSet) {
 	if ts.Set.SigCount() > 0 {
 		s.count++
@@ -264,7 +265,7 @@ func (s *signing) strip(owner record.Name, ts record.TypeSet) {
 	}
 }
 
-// stripInView is strip for what clients of a view have.
+// stripInView is like strip for an RRset of a view.
 func (s *signing) stripInView(owner record.Name, view string, t record.Type, set record.Set) {
 	if set.SigCount() > 0 {
 		s.count++
@@ -272,13 +273,13 @@ func (s *signing) stripInView(owner record.Name, view string, t record.Type, set
 	}
 }
 
-// remove takes an RRset of ours away.
+// remove removes an RRset that the signer manages.
 func (s *signing) remove(owner record.Name, t record.Type) {
 	s.count++
 	s.ops = append(s.ops, s.op(record.OpRemoveRRset, owner, t, 0, nil))
 }
 
-// replace gives a name an RRset of ours, and has it signed.
+// replace sets an RRset that the signer manages and queues it for signing.
 func (s *signing) replace(key []byte, owner record.Name, t record.Type, ttl uint32, keys []*Key, data ...[]byte) {
 	s.ops = append(s.ops, s.op(record.OpReplaceRRset, owner, t, ttl, data))
 	s.sign(key, owner, record.TypeSet{Type: t, Set: rdataSet(t, ttl, data...)}, keys)
@@ -287,26 +288,26 @@ func (s *signing) replace(key []byte, owner record.Name, t record.Type, ttl uint
 func (s *signing) sign(key []byte, owner record.Name, ts record.TypeSet, keys []*Key) {
 	s.count += len(keys)
 	if s.count <= s.limit {
-		s.sets = append(s.sets, &rrset{owner: owner, t: ts.Type, ttl: ts.Set.TTL(), data: ts.Set.Data(), keys: keys, term: s.terms.of(key, ts.Type)})
+		s.sets = append(s.sets, &pendingSet{owner: owner, t: ts.Type, ttl: ts.Set.TTL(), data: ts.Set.Data(), keys: keys, period: s.schedule.periodFor(key, ts.Type)})
 	}
 }
 
-// good tells whether an RRset has a signature of each of keys, none that is due, and none of a key
-// that signs no more. Signatures are not verified.
-func (s *signing) good(set record.Set, keys []*Key) bool {
-	var by uint64
+// isCurrent reports whether an RRset has a signature from each of keys, none that is due, and none
+// from an inactive key. It does not verify the signatures.
+func (s *signing) isCurrent(set record.Set, keys []*Key) bool {
+	var signedBy uint64
 	it := set.Sigs()
 	for it.Next() {
 		sig, ok := parseSig(it.RData())
-		if !ok || sig.ttl != set.TTL() || !s.zone.Late && s.terms.due(sig.term) {
+		if !ok || sig.ttl != set.TTL() || !s.zone.Late && s.schedule.due(sig.period) {
 			return false
 		}
-		is := func(k *Key) bool { return k.Tag() == sig.tag && k.Algorithm() == sig.algorithm }
-		if i := slices.IndexFunc(keys, is); i >= 0 {
-			by |= 1 << i
-		} else if !slices.ContainsFunc(s.zone.Keys, func(k Key) bool { return is(&k) }) {
+		matches := func(k *Key) bool { return k.Tag() == sig.tag && k.Algorithm() == sig.algorithm }
+		if i := slices.IndexFunc(keys, matches); i >= 0 {
+			signedBy |= 1 << i
+		} else if !slices.ContainsFunc(s.zone.Keys, func(k Key) bool { return matches(&k) }) {
 			return false
 		}
 	}
-	return by == 1<<len(keys)-1
+	return signedBy == 1<<len(keys)-1
 }

@@ -17,7 +17,7 @@ import (
 
 var apex = record.MustName("example.")
 
-// testKey is the key of that name, the same in every run.
+// testKey returns a deterministic key for name.
 func testKey(t testing.TB, name string) dnssec.Key {
 	t.Helper()
 	seed := sha256.Sum256([]byte(name))
@@ -33,7 +33,7 @@ func testKey(t testing.TB, name string) dnssec.Key {
 	return k
 }
 
-// testZone has one key for everything.
+// testZone returns a zone with a single CSK.
 func testZone(t testing.TB) *dnssec.Zone {
 	k := testKey(t, "csk")
 	return &dnssec.Zone{
@@ -42,8 +42,8 @@ func testZone(t testing.TB) *dnssec.Zone {
 	}
 }
 
-// outline is a zone, one name a line, each type with how many signatures it has, and the rdata of
-// NSEC and NSEC3 below.
+// outline formats a zone with one name per line. Each type has a + per signature; NSEC and NSEC3
+// include their rdata.
 func outline(c content) string {
 	var b strings.Builder
 	last := record.Name("")
@@ -60,8 +60,8 @@ func outline(c content) string {
 	return strings.TrimPrefix(b.String(), "\n")
 }
 
-// lines takes the indentation away.
-func lines(text string) string {
+// dedent removes the indentation of each line.
+func dedent(text string) string {
 	all := strings.Split(strings.TrimSpace(text), "\n")
 	for i := range all {
 		all[i] = strings.TrimSpace(all[i])
@@ -74,8 +74,8 @@ func TestSign(t *testing.T) {
 		rule, zone, want string
 		edit             func(z *dnssec.Zone)
 	}{
-		{"RFC 4035 2.3: the last NSEC leads to the apex", "", "example. NS+ SOA+ NSEC+ (example. ns soa rrsig nsec dnskey cds cdnskey) DNSKEY+ CDS+ CDNSKEY+", nil},
-		{"RFC 4035 2.2, 2.3: of a delegation only DS and NSEC are signed, glue not at all", `
+		{"RFC 4035 2.3: the last NSEC points to the apex", "", "example. NS+ SOA+ NSEC+ (example. ns soa rrsig nsec dnskey cds cdnskey) DNSKEY+ CDS+ CDNSKEY+", nil},
+		{"RFC 4035 2.2, 2.3: at a delegation only DS and NSEC are signed, and glue is not", `
 d.example. 60 NS ns.d.example.
 d.example. 60 DS 1 13 2 0000000000000000000000000000000000000000000000000000000000000000
 d.example. 60 A 192.0.2.1
@@ -83,19 +83,19 @@ ns.d.example. 60 A 192.0.2.1`, `
 example. NS+ SOA+ NSEC+ (d.example. ns soa rrsig nsec dnskey cds cdnskey) DNSKEY+ CDS+ CDNSKEY+
 d.example. A NS DS+ NSEC+ (example. ns ds rrsig nsec)
 ns.d.example. A`, nil},
-		{"RFC 4035 2.3: an empty non-terminal has no NSEC; RFC 4592 2.1.1: a wildcard is a name as any", `
+		{"RFC 4035 2.3: an empty non-terminal has no NSEC; RFC 4592 2.1.1: a wildcard is an ordinary name", `
 a.e.example. 60 A 192.0.2.1
 *.w.example. 60 A 192.0.2.1`, `
 example. NS+ SOA+ NSEC+ (a.e.example. ns soa rrsig nsec dnskey cds cdnskey) DNSKEY+ CDS+ CDNSKEY+
 a.e.example. A+ NSEC+ (*.w.example. a rrsig nsec)
 *.w.example. A+ NSEC+ (example. a rrsig nsec)`, nil},
-		{"RFC 6672 2.4: what a DNAME hides is not the zone's", `
+		{"RFC 6672 2.4: names below a DNAME are not signed", `
 d.example. 60 DNAME example.net.
 a.d.example. 60 A 192.0.2.1`, `
 example. NS+ SOA+ NSEC+ (d.example. ns soa rrsig nsec dnskey cds cdnskey) DNSKEY+ CDS+ CDNSKEY+
 d.example. DNAME+ NSEC+ (example. dname rrsig nsec)
 a.d.example. A`, nil},
-		{"RFC 4034 4.1.2: a type of another window", "a.example. 60 TYPE1234 \\# 0", `
+		{"RFC 4034 4.1.2: a type in a second bitmap window", "a.example. 60 TYPE1234 \\# 0", `
 example. NS+ SOA+ NSEC+ (a.example. ns soa rrsig nsec dnskey cds cdnskey) DNSKEY+ CDS+ CDNSKEY+
 a.example. NSEC+ (example. rrsig nsec type1234) TYPE1234+`, nil},
 		{"RFC 4035 2.2: each algorithm signs everything", "a.example. 60 A 192.0.2.1", `
@@ -109,7 +109,7 @@ a.example. A++ NSEC++ (example. a rrsig nsec)`, func(z *dnssec.Zone) {
 			z.Keys, z.Published = append(z.Keys, k), append(z.Published, k.DNSKEY)
 		}},
 		{"RFC 6781 4.1: keys come last when a zone is signed for the first time", "", "example. NS+ SOA+ NSEC+ (example. ns soa rrsig nsec)", func(z *dnssec.Zone) { z.Published = nil }},
-		{"RFC 8078 4: the delete form stands alone", "example. 60 CDS 1 13 2 0000000000000000000000000000000000000000000000000000000000000000", `
+		{"RFC 8078 4: the delete form replaces other records", "example. 60 CDS 1 13 2 0000000000000000000000000000000000000000000000000000000000000000", `
 example. NS+ SOA+ NSEC+ (example. ns soa rrsig nsec dnskey cds cdnskey) DNSKEY+ CDS+ CDNSKEY+`, func(z *dnssec.Zone) { z.CDS, z.CDNSKEY = [][]byte{dnssec.DeleteCDS}, [][]byte{dnssec.DeleteCDNSKEY} }},
 		{"RFC 5155 7.1 and appendix A: hashes, also of empty non-terminals", `
 ns1.example. 60 A 192.0.2.1
@@ -127,38 +127,38 @@ ns1.example. A+
 x.y.w.example. A+`, func(z *dnssec.Zone) {
 			z.Denial, z.Param = dnssec.NSEC3, []byte{1, 0, 0, 12, 4, 0xaa, 0xbb, 0xcc, 0xdd}
 		}},
-		{"RFC 5155 6: opt-out passes over delegations without DS", "a.example. 60 NS ns1.example.net.", `
+		{"RFC 5155 6: opt-out omits delegations without DS", "a.example. 60 NS ns1.example.net.", `
 example. NS+ SOA+ DNSKEY+ NSEC3PARAM+ CDS+ CDNSKEY+
 3msev9usmd4br9s97v51r2tdvmr9iqo1.example. NSEC3+ (1 1 0 - 3msev9usmd4br9s97v51r2tdvmr9iqo1 ns soa rrsig dnskey nsec3param cds cdnskey)
 a.example. NS`, func(z *dnssec.Zone) { z.Denial = dnssec.OptOut }},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			c, z := zoneOf(t, bare+tt.zone), testZone(t)
+			c, z := zoneOf(t, minimalZone+tt.zone), testZone(t)
 			if tt.edit != nil {
 				tt.edit(z)
 			}
-			repair(t, z, c, testTime)
-			if got := outline(c); got != lines(tt.want) {
-				t.Errorf("got\n%s\nwant\n%s", got, lines(tt.want))
+			signAllDue(t, z, c, testTime)
+			if found := outline(c); found != dedent(tt.want) {
+				t.Errorf("got\n%s\nwant\n%s", found, dedent(tt.want))
 			}
 		})
 	}
 }
 
-// RFC 8976 section 3.3.1: the digest comes last, and the NSEC it covers names it.
+// RFC 8976 section 3.3.1: the ZONEMD is added last, but the NSEC that it covers already lists it.
 func TestSignDigest(t *testing.T) {
-	z, c := testZone(t), zoneOf(t, bare)
+	z, c := testZone(t), zoneOf(t, minimalZone)
 	z.Digested = true
-	repair(t, z, c, testTime)
+	signAllDue(t, z, c, testTime)
 	ops, err := z.SignDigest(c, append([]byte{0, 0, 0, 1, 1, 1}, make([]byte, 48)...), testTime)
 	if err != nil {
 		t.Fatal(err)
 	}
 	c.apply(t, ops)
-	if got, want := outline(c), "example. NS+ SOA+ NSEC+ (example. ns soa rrsig nsec dnskey cds cdnskey zonemd) DNSKEY+ CDS+ CDNSKEY+ ZONEMD+"; got != want {
-		t.Errorf("got %s, want %s", got, want)
+	if found, want := outline(c), "example. NS+ SOA+ NSEC+ (example. ns soa rrsig nsec dnskey cds cdnskey zonemd) DNSKEY+ CDS+ CDNSKEY+ ZONEMD+"; found != want {
+		t.Errorf("got %s, want %s", found, want)
 	}
-	if due := repair(t, z, c, testTime); due != 0 {
+	if due := signAllDue(t, z, c, testTime); due != 0 {
 		t.Errorf("%d RRsets are due at once", due)
 	}
 	if _, problems := validator.Verify(c, apex, testTime, 3); len(problems) > 0 {
@@ -166,21 +166,21 @@ func TestSignDigest(t *testing.T) {
 	}
 }
 
-// A zone that comes signed goes on with its chain.
+// An imported zone keeps its denial chain.
 func TestDenialOf(t *testing.T) {
 	for _, denial := range []dnssec.Denial{dnssec.NSEC, dnssec.NSEC3, dnssec.OptOut} {
-		z, c := testZone(t), zoneOf(t, bare)
+		z, c := testZone(t), zoneOf(t, minimalZone)
 		if z.Denial = denial; denial != dnssec.NSEC {
 			z.Param = []byte{1, 0, 0, 3, 2, 0xab, 0xcd}
 		}
-		repair(t, z, c, testTime)
-		if got, param, err := dnssec.DenialOf(c, apex); got != denial || !bytes.Equal(param, z.Param) || err != nil {
-			t.Errorf("denial %d with %x shows as %d with %x: %v", denial, z.Param, got, param, err)
+		signAllDue(t, z, c, testTime)
+		if found, param, err := dnssec.DenialOf(c, apex); found != denial || !bytes.Equal(param, z.Param) || err != nil {
+			t.Errorf("denial %d with %x is detected as %d with %x: %v", denial, z.Param, found, param, err)
 		}
 	}
 }
 
-// The key of the root is empty, and all others begin with it.
+// The root zone is a special case: its key is empty and thus a prefix of all others.
 func TestRoot(t *testing.T) {
 	for _, denial := range []dnssec.Denial{dnssec.NSEC, dnssec.NSEC3, dnssec.OptOut} {
 		z := testZone(t)
@@ -193,32 +193,32 @@ org. 60 NS a.org.
 a.org. 60 A 192.0.2.1
 x.y.z. 60 TXT "x"
 `)
-		repair(t, z, c, testTime)
+		signAllDue(t, z, c, testTime)
 		if good, problems := validator.Verify(c, record.Root, testTime, 9); len(problems) > 0 || good < 10 {
-			t.Errorf("denial %d: %d good signatures: %v\n%s", denial, good, problems, outline(c))
+			t.Errorf("denial %d: %d valid signatures: %v\n%s", denial, good, problems, outline(c))
 		}
-		anew := plain(t, z, c)
-		if repair(t, z, anew, testTime); !equal(c, anew) {
-			t.Errorf("denial %d: signed anew it is another zone", denial)
+		fromScratch := unsignedCopy(t, z, c)
+		if signAllDue(t, z, fromScratch, testTime); !equal(c, fromScratch) {
+			t.Errorf("denial %d: signing from scratch gives another result", denial)
 		}
 	}
 }
 
-func TestNSEC3NeedsRoomInNames(t *testing.T) {
+func TestNSEC3RejectsLongApex(t *testing.T) {
 	label := strings.Repeat("a", 63) + "."
 	z := testZone(t)
 	z.Apex, z.Denial = record.MustName(label+label+label+strings.Repeat("b", 32)), dnssec.NSEC3
 	c := zoneOf(t, z.Apex.String()+" 60 SOA a.example. a.example. 1 2 3 4 5\n")
 	if _, err := z.Sign(c, nil, testTime, 100); err == nil || !strings.Contains(err.Error(), "use NSEC") {
-		t.Errorf("an apex of %d octets: %v", len(z.Apex), err)
+		t.Errorf("an apex of %d bytes: %v", len(z.Apex), err)
 	}
 }
 
 func TestTooManySignatures(t *testing.T) {
-	z, c := testZone(t), zoneOf(t, bare+"a.example. 60 A 192.0.2.1\n")
+	z, c := testZone(t), zoneOf(t, minimalZone+"a.example. 60 A 192.0.2.1\n")
 	touched := []dnssec.Touched{{Key: record.MustName("a.example.").Key(), Type: record.TypeA}}
 	if _, err := z.Sign(c, touched, testTime, 7); !errors.Is(err, dnssec.ErrTooMany) {
-		t.Errorf("8 signatures where 7 may be made: %v", err)
+		t.Errorf("8 signatures with a limit of 7: %v", err)
 	}
 	if _, err := z.Sign(c, touched, testTime, 8); err != nil {
 		t.Error(err)

@@ -14,35 +14,35 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// signatureHeader is the size in octets of what an RRSIG has before the signer's name (RFC 4034
-// section 3.1).
+// signatureHeader is the number of bytes before the signer's name in RRSIG rdata (RFC 4034 section
+// 3.1).
 const signatureHeader = 18
 
-// rrset is an RRset to be signed, or verified.
-type rrset struct {
-	owner record.Name // lower case
-	t     record.Type
-	view  string // whose clients get it; empty: everybody
-	ttl   uint32
-	data  record.RDatas // in canonical order
-	keys  []*Key        // that sign it
-	term  term
-	sigs  [][]byte // an RRSIG of each key, once signed
+// pendingSet is an RRset that is queued for signing.
+type pendingSet struct {
+	owner  record.Name // lower case
+	t      record.Type
+	view   string // empty for all clients
+	ttl    uint32
+	data   record.RDatas // in canonical order
+	keys   []*Key
+	period period
+	sigs   [][]byte // result: one RRSIG per key
 }
 
 // appendHeader appends the rdata of an RRSIG up to the signature.
-func (s *rrset) appendHeader(dst []byte, apex record.Name, algorithm uint8, tag uint16) []byte {
+func (s *pendingSet) appendHeader(dst []byte, apex record.Name, algorithm uint8, tag uint16) []byte {
 	dst = binary.BigEndian.AppendUint16(dst, uint16(s.t))
 	dst = append(dst, algorithm, signedLabels(s.owner))
 	dst = binary.BigEndian.AppendUint32(dst, s.ttl)
-	dst = binary.BigEndian.AppendUint32(dst, s.term.expiration)
-	dst = binary.BigEndian.AppendUint32(dst, s.term.inception)
+	dst = binary.BigEndian.AppendUint32(dst, s.period.expiration)
+	dst = binary.BigEndian.AppendUint32(dst, s.period.inception)
 	dst = binary.BigEndian.AppendUint16(dst, tag)
 	return append(dst, apex...)
 }
 
-// signedLabels is the Labels field of signatures at owner: a wildcard's asterisk does not count
-// (RFC 4034 section 3.1.3).
+// signedLabels returns the Labels field of an RRSIG, which excludes the asterisk of a wildcard (RFC
+// 4034 section 3.1.3).
 func signedLabels(owner record.Name) uint8 {
 	n := owner.Labels()
 	if owner.Wildcard() {
@@ -65,8 +65,9 @@ func appendRecords(dst []byte, owner record.Name, t record.Type, ttl uint32, dat
 	return dst
 }
 
-// sign makes the signatures of s; apex is in lower case. buf is scratch space, and returned.
-func (s *rrset) sign(apex record.Name, buf []byte) ([]byte, error) {
+// sign creates the signatures of s. apex must be in lower case. buf is scratch space and is
+// returned for reuse.
+func (s *pendingSet) sign(apex record.Name, buf []byte) ([]byte, error) {
 	header := signatureHeader + len(apex)
 	buf = appendRecords(append(buf[:0], make([]byte, header)...), s.owner, s.t, s.ttl, s.data)
 	s.sigs = make([][]byte, 0, len(s.keys))
@@ -76,7 +77,7 @@ func (s *rrset) sign(apex record.Name, buf []byte) ([]byte, error) {
 		copy(sig, buf)
 		sig, err := k.sign(sig, buf)
 		if err != nil {
-			return buf, fmt.Errorf("signing %s %s with key %d: %w", s.owner, s.t, k.Tag(), err)
+			return buf, fmt.Errorf("cannot sign %s %s with key %d: %w", s.owner, s.t, k.Tag(), err)
 		}
 		s.sigs = append(s.sigs, sig)
 	}
@@ -96,21 +97,21 @@ func signatureSize(k *Key) int {
 // sign appends the signature of text to dst.
 func (k *Key) sign(dst, text []byte) ([]byte, error) {
 	digest, hash := digestOf(k.Algorithm(), text)
-	// Without a source of randomness ECDSA is that of RFC 6979; RSA and Ed25519 need none.
+	// Without a random source, ECDSA is deterministic (RFC 6979). RSA and Ed25519 always are.
 	sig, err := k.Private.Sign(nil, digest, hash)
 	if err != nil {
 		return dst, err
 	}
 	switch k.Algorithm() {
 	case ECDSAP256SHA256:
-		return appendPair(dst, sig, 32)
+		return appendECDSA(dst, sig, 32)
 	case ECDSAP384SHA384:
-		return appendPair(dst, sig, 48)
+		return appendECDSA(dst, sig, 48)
 	}
 	return append(dst, sig...), nil
 }
 
-// digestOf is what an algorithm signs of a text: a digest, or with Ed25519 the text.
+// digestOf returns the input of the signing algorithm: a digest or, for Ed25519, the text itself.
 func digestOf(algorithm uint8, text []byte) ([]byte, crypto.Hash) {
 	switch algorithm {
 	case RSASHA256, ECDSAP256SHA256:
@@ -126,17 +127,17 @@ func digestOf(algorithm uint8, text []byte) ([]byte, crypto.Hash) {
 	return text, 0
 }
 
-// appendPair appends the two numbers of an ECDSA signature in ASN.1, each in size octets (RFC 6605
-// section 4). With the curves here all lengths take one octet.
-func appendPair(dst, der []byte, size int) ([]byte, error) {
+// appendECDSA converts an ASN.1 signature to r and s of size bytes each (RFC 6605 section 4). With
+// the supported curves, all ASN.1 lengths fit into one byte.
+func appendECDSA(dst, der []byte, size int) ([]byte, error) {
 	rest := der
 	if len(rest) < 2 || rest[0] != 0x30 || int(rest[1]) != len(rest)-2 {
-		return dst, errors.New("the key gave no ECDSA signature in ASN.1")
+		return dst, errors.New("the key returned an ECDSA signature that is not valid ASN.1")
 	}
 	rest = rest[2:]
 	for range 2 {
 		if len(rest) < 2 || rest[0] != 0x02 || int(rest[1]) > len(rest)-2 {
-			return dst, errors.New("the key gave an ECDSA signature without two numbers")
+			return dst, errors.New("the key returned an ECDSA signature without two integers")
 		}
 		number := rest[2 : 2+int(rest[1])]
 		rest = rest[2+len(number):]
@@ -144,7 +145,7 @@ func appendPair(dst, der []byte, size int) ([]byte, error) {
 			number = number[1:]
 		}
 		if len(number) > size {
-			return dst, fmt.Errorf("the key gave an ECDSA signature for another curve: %d octets", len(number))
+			return dst, fmt.Errorf("the key returned an ECDSA signature for another curve: %d bytes", len(number))
 		}
 		dst = append(dst, make([]byte, size-len(number))...)
 		dst = append(dst, number...)
@@ -152,8 +153,8 @@ func appendPair(dst, der []byte, size int) ([]byte, error) {
 	return dst, nil
 }
 
-// signAll signs many at once, on half the processors: queries need the others.
-func signAll(apex record.Name, sets []*rrset) error {
+// signAll signs sets in parallel. It leaves half of the CPUs to queries.
+func signAll(apex record.Name, sets []*pendingSet) error {
 	return parallel(len(sets), max(1, runtime.GOMAXPROCS(0)/2), func() func(i int) error {
 		var buf []byte
 		return func(i int) (err error) {
@@ -163,13 +164,13 @@ func signAll(apex record.Name, sets []*rrset) error {
 	})
 }
 
-// parallel does n pieces of work with up to workers goroutines, each with a function of its own,
-// and gives the error of the first piece that has one.
-func parallel(n, workers int, worker func() func(i int) error) error {
+// parallel runs n tasks on up to workers goroutines, each with its own function from newWorker. It
+// starts no further tasks after an error.
+func parallel(n, workers int, newWorker func() func(i int) error) error {
 	errs := make([]error, min(n, workers))
 	var next atomic.Int64
 	work := func(w int) {
-		do := worker()
+		do := newWorker()
 		for {
 			i := int(next.Add(1)) - 1
 			if i >= n {

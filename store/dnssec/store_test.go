@@ -14,7 +14,7 @@ import (
 	"github.com/eider-dns/eider/store/storetest"
 )
 
-// leader applies entries as a leader does that signs what they touch.
+// leader signs and applies entries like the leader of a cluster.
 type leader struct {
 	t     testing.TB
 	z     *dnssec.Zone
@@ -22,7 +22,7 @@ type leader struct {
 	index uint64
 }
 
-// apply applies one entry, and gives what became of its changes.
+// apply applies one entry and returns the results of its changes.
 func (l *leader) apply(changes ...record.Change) []record.Result {
 	l.t.Helper()
 	l.index = max(l.index, l.s.Applied()) + 1
@@ -51,9 +51,9 @@ func (l *leader) apply(changes ...record.Change) []record.Result {
 		if err != nil {
 			l.t.Fatal(err)
 		}
-		looked := validator.Zone{Content: z, Apex: apex, Now: testTime}
-		if faults := looked.Check(&validator.Signing{Ops: ops, Touched: z.Touched, Whole: z.Whole, Most: 1000}); len(faults) > 0 {
-			l.t.Fatalf("before an entry that leaves the zone whole: %v\ntouched: %v", faults, z.Touched)
+		checked := validator.Zone{Content: z, Apex: apex, Now: testTime}
+		if problems := checked.Check(&validator.Signing{Ops: ops, Touched: z.Touched, Whole: z.Whole, Most: 1000}); len(problems) > 0 {
+			l.t.Fatalf("problems in a correctly signed entry: %v\ntouched: %v", problems, z.Touched)
 		}
 		add(record.Change{By: record.SignedBy, Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: z.Apex, Serial: z.Serial}}, Ops: ops})
 	}
@@ -66,7 +66,7 @@ func (l *leader) apply(changes ...record.Change) []record.Result {
 	return results[:len(changes)]
 }
 
-// verify has all of the zone verified, as it is served.
+// verify validates the whole zone as it is served.
 func (l *leader) verify(when string) {
 	l.t.Helper()
 	v := l.s.View()
@@ -79,27 +79,27 @@ func (l *leader) verify(when string) {
 	if _, problems := validator.Verify(c, apex, testTime, 5); len(problems) > 0 {
 		l.t.Fatalf("%s: %s\n%s", when, strings.Join(problems, "\n"), storetest.Dump(v, "example."))
 	}
-	for owner := range v.InViews() { // one chain proves what there is not, for all clients
+	for owner := range v.InViews() { // all views share one denial chain
 		sets, _ := v.InView(zone.ID, owner.Key(), "office", nil)
 		for _, s := range sets {
-			everybody := c.Get(owner.Key(), s.Type)
-			if everybody == nil || s.Set.Count() == 0 || (s.Set.SigCount() > 0) != (everybody.SigCount() > 0) {
-				l.t.Fatalf("%s: %v %v in the view is of a type that others have not, or not signed as theirs", when, owner, s.Type)
+			defaultSet := c.Get(owner.Key(), s.Type)
+			if defaultSet == nil || s.Set.Count() == 0 || (s.Set.SigCount() > 0) != (defaultSet.SigCount() > 0) {
+				l.t.Fatalf("%s: %v %v in the view differs from the default in existence or signing", when, owner, s.Type)
 			}
 		}
 	}
 	if due, _ := l.z.Due(c, nil, testTime, 5); len(due) > 0 {
-		l.t.Fatalf("%s: this is due: %v", when, due)
+		l.t.Fatalf("%s: due: %v", when, due)
 	}
 }
 
-// What the store plans is enough to sign a zone by, whatever an entry does to it.
-func TestSignsWhatTheStorePlans(t *testing.T) {
+// The preview of the store suffices to sign any entry.
+func TestSignsStorePreview(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		z := testZone(t)
 		z.Denial = dnssec.Denial(rapid.IntRange(0, 2).Draw(rt, "denial"))
 		s := storetest.Open(t)
-		s.LoadText(bare)
+		s.LoadText(minimalZone)
 		l := &leader{t: t, z: z, s: s}
 		on := record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneDNSSEC, Data: [][]byte{[]byte("on")}}
 		office := record.Op{Kind: record.OpSetting, Type: record.SettingView, Data: [][]byte{[]byte(`{"name":"office"}`)}}
@@ -109,24 +109,24 @@ func TestSignsWhatTheStorePlans(t *testing.T) {
 		l.verify("turned on")
 		for range rapid.IntRange(1, 6).Draw(rt, "entries") {
 			var changes []record.Change
-			said := ""
+			description := ""
 			for range rapid.IntRange(1, 3).Draw(rt, "changes") {
 				var c record.Change
 				for range rapid.IntRange(1, 3).Draw(rt, "ops") {
 					op := drawOp(rt)
-					said += fmt.Sprintf("%v %v %v %x\n", op.Kind, op.Owner, op.Type, op.Data)
+					description += fmt.Sprintf("%v %v %v %x\n", op.Kind, op.Owner, op.Type, op.Data)
 					c.Ops = append(c.Ops, op)
 				}
 				changes = append(changes, c)
 			}
 			l.apply(changes...) // some are refused
-			l.verify(said)
+			l.verify(description)
 		}
 	})
 }
 
 func drawOp(t *rapid.T) record.Op {
-	if rapid.IntRange(0, 9).Draw(t, "observed") == 0 { // refused if something else is known already
+	if rapid.IntRange(0, 9).Draw(t, "observed") == 0 { // refused if the previous observation differs
 		o := &record.Observation{State: record.Down, By: "ann"}
 		if rapid.Bool().Draw(t, "up again") {
 			return record.Observe("10.0.0.1", o, nil)
@@ -171,11 +171,11 @@ func drawOp(t *rapid.T) record.Op {
 	return op
 }
 
-// What is loaded into a signed zone and needs many signatures gets them while the load is open,
-// those of views and of shares, too.
+// A large load into a signed zone is signed while it is open, including the RRsets of views and
+// weighted pools.
 func TestSignsALoadInSteps(t *testing.T) {
 	s := storetest.Open(t)
-	s.LoadText(bare)
+	s.LoadText(minimalZone)
 	l := &leader{t: t, z: testZone(t), s: s}
 	must := func(ops ...record.Op) {
 		t.Helper()
@@ -187,7 +187,7 @@ func TestSignsALoadInSteps(t *testing.T) {
 		record.Op{Kind: record.OpSetting, Type: record.SettingView, Data: [][]byte{[]byte(`{"name":"office"}`)}})
 	id := record.LoadID{1}
 	ops := []record.Op{{Kind: record.OpLoadBegin, Owner: apex, Load: id}}
-	for _, set := range storetest.RRsets(t, bare+"www.example. 60 POOL 192.0.2.1*9 192.0.2.2*1\nwww.example.@office 60 POOL 10.0.0.1*9 10.0.0.2*1\n") {
+	for _, set := range storetest.RRsets(t, minimalZone+"www.example. 60 POOL 192.0.2.1*9 192.0.2.2*1\nwww.example.@office 60 POOL 10.0.0.1*9 10.0.0.2*1\n") {
 		ops = append(ops, record.Op{Kind: record.OpLoadAdd, Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: set.Data, Load: id})
 	}
 	must(ops...)
@@ -213,7 +213,7 @@ func TestSignsALoadInSteps(t *testing.T) {
 	v = s.View()
 	for open := range v.OpenLoads() {
 		if due, _ := l.z.Due(v.Content(open.ID), nil, testTime, 1000); len(due) > 0 {
-			t.Errorf("after it was signed this of the load is due: %v", due)
+			t.Errorf("due after signing the load: %v", due)
 		}
 	}
 	v.Close()

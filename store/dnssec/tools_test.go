@@ -16,7 +16,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// run runs a tool, or skips the test where it is not installed.
+// run runs a tool, or skips the test if it is not installed.
 func run(t testing.TB, dir string, command ...string) (string, error) {
 	t.Helper()
 	path, err := exec.LookPath(command[0])
@@ -36,8 +36,8 @@ func write(t testing.TB, dir, name string, text []byte) {
 	}
 }
 
-// accepted asks three validators whether a zone is signed as it should be.
-func accepted(t testing.TB, z *dnssec.Zone, c content) {
+// checkWithTools validates a zone with ldns, BIND and Knot DNS.
+func checkWithTools(t testing.TB, z *dnssec.Zone, c content) {
 	t.Helper()
 	dir := t.TempDir()
 	text := c.text(t, z.Apex)
@@ -53,7 +53,7 @@ func accepted(t testing.TB, z *dnssec.Zone, c content) {
 	}
 }
 
-// signers are others that sign a zone with our key.
+// signers are the commands with which other tools sign a zone with our key.
 var signers = []struct {
 	name    string
 	denial  dnssec.Denial
@@ -66,12 +66,12 @@ var signers = []struct {
 	{"ldns-signzone NSEC3", dnssec.NSEC3, "ldns-signzone -n -t 0 -i 20270101000000 -e 20270301000000 -o example. -f signed zone KEY"},
 }
 
-// shape is what a zone holds, and which RRsets are signed, without the signatures.
-func shape(c content) map[string]string {
+// summarize describes each RRset and whether it is signed, without the signatures.
+func summarize(c content) map[string]string {
 	out := map[string]string{}
 	for set := range c.sets {
 		if set.Type == record.TypeNSEC3PARAM {
-			set.TTL = 0 // nobody asks for it
+			set.TTL = 0 // signers differ, and resolvers never query it
 		}
 		for i := range set.Data {
 			set.Data[i] = record.Canonical(set.Type, set.Data[i])
@@ -81,8 +81,8 @@ func shape(c content) map[string]string {
 	return out
 }
 
-// tidy leaves out what other signers refuse, or do not sign as RFC 4035 says.
-func tidy(c content) {
+// removeEdgeCases removes records that other signers reject or do not sign according to RFC 4035.
+func removeEdgeCases(c content) {
 	for key, sets := range c {
 		owner, _ := record.NameFromKey([]byte(key))
 		atApex := owner == apex
@@ -97,20 +97,20 @@ func tidy(c content) {
 	}
 }
 
-// large is a random zone of some hundred names, the same for each seed.
-func large(t testing.TB, seed int) content {
+// largeZone returns a deterministic random zone with a few hundred names.
+func largeZone(t testing.TB, seed int) content {
 	return rapid.Custom(func(rt *rapid.T) content {
-		c := zoneOf(t, bare)
+		c := zoneOf(t, minimalZone)
 		edit(rt, c, 400)
 		if seed > 0 {
-			c.put(apex, record.RRset{Type: record.TypeDNAME}) // it hides all other names
+			c.put(apex, record.RRset{Type: record.TypeDNAME}) // it would occlude all other names
 		}
 		return c
 	}).Example(seed)
 }
 
-// unsigned is a zone with its keys, and without what another signer has to make.
-func unsigned(c content) content {
+// signerInput returns a copy of c with its keys, but without signatures and denial records.
+func signerInput(c content) content {
 	out := c.clone()
 	for key, sets := range c {
 		owner, _ := record.NameFromKey([]byte(key))
@@ -129,8 +129,8 @@ func unsigned(c content) content {
 	return out
 }
 
-// openDNAMEs takes the names below a DNAME away, with which Knot refuses a zone.
-func openDNAMEs(c content) {
+// removeBelowDNAMEs removes the names below a DNAME, for which Knot DNS rejects a zone.
+func removeBelowDNAMEs(c content) {
 	for key := range c {
 		for other := range c {
 			if _, dname := c[other][record.TypeDNAME]; dname && len(key) > len(other) && strings.HasPrefix(key, other) {
@@ -142,21 +142,21 @@ func openDNAMEs(c content) {
 
 func TestValidatorsAccept(t *testing.T) {
 	z := testZone(t)
-	now := time.Now().UnixNano() // dnssec-verify takes no other
+	now := time.Now().UnixNano() // dnssec-verify always uses the current time
 	for seed := range 3 {
 		z.Denial = dnssec.Denial(seed)
-		c := large(t, seed+1)
-		tidy(c)
-		openDNAMEs(c)
-		repair(t, z, c, now)
-		accepted(t, z, c)
+		c := largeZone(t, seed+1)
+		removeEdgeCases(c)
+		removeBelowDNAMEs(c)
+		signAllDue(t, z, c, now)
+		checkWithTools(t, z, c)
 		if _, problems := validator.Verify(c, apex, now, 5); len(problems) > 0 {
 			t.Error(problems)
 		}
 	}
 }
 
-// knotConfig has kzonesign sign with the one key it was given.
+// knotConfig makes kzonesign use only the imported key.
 const knotConfig = `
 server:
   rundir: "."
@@ -181,7 +181,7 @@ zone:
     dnssec-signing: on
 `
 
-func TestKnotSignsAlike(t *testing.T) {
+func TestMatchesKnotSigner(t *testing.T) {
 	for name, denial := range map[string]dnssec.Denial{"NSEC": dnssec.NSEC, "NSEC3": dnssec.NSEC3, "opt-out": dnssec.OptOut} {
 		t.Run(name, func(t *testing.T) {
 			z, dir := testZone(t), t.TempDir()
@@ -193,11 +193,11 @@ func TestKnotSignsAlike(t *testing.T) {
 			write(t, dir, z.Keys[0].BINDName(apex)+".key", public)
 			write(t, dir, z.Keys[0].BINDName(apex)+".private", private)
 			write(t, dir, "knot.conf", fmt.Appendf(nil, knotConfig, denial != dnssec.NSEC, denial == dnssec.OptOut))
-			c := large(t, 2)
-			tidy(c)
-			openDNAMEs(c)
-			repair(t, z, c, testTime)
-			write(t, dir, "zone", []byte(unsigned(c).text(t, apex)))
+			c := largeZone(t, 2)
+			removeEdgeCases(c)
+			removeBelowDNAMEs(c)
+			signAllDue(t, z, c, testTime)
+			write(t, dir, "zone", []byte(signerInput(c).text(t, apex)))
 			for _, command := range []string{
 				"keymgr -c knot.conf example. import-bind " + z.Keys[0].BINDName(apex) + ".key",
 				fmt.Sprintf("keymgr -c knot.conf example. set %d ksk=yes zsk=yes created=1000000000 publish=1000000000 ready=1000000000 active=1000000000", z.Keys[0].Tag()),
@@ -208,32 +208,32 @@ func TestKnotSignsAlike(t *testing.T) {
 					t.Fatalf("%s: %v\n%s", command, err, out)
 				}
 			}
-			alike(t, c, filepath.Join(dir, "out", "zone"))
+			compareWithFile(t, c, filepath.Join(dir, "out", "zone"))
 		})
 	}
 }
 
-// alike compares a zone with what another signer made of it.
-func alike(t *testing.T, c content, file string) {
+// compareWithFile compares a zone with the output of another signer.
+func compareWithFile(t *testing.T, c content, file string) {
 	t.Helper()
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	theirs := shape(zoneOf(t, string(text)))
-	for what, ours := range shape(c) {
+	theirs := summarize(zoneOf(t, string(text)))
+	for what, ours := range summarize(c) {
 		if ours != theirs[what] {
-			t.Errorf("%s is %s, and signed by others %s", what, ours, theirs[what])
+			t.Errorf("%s is %s; the other signer has %s", what, ours, theirs[what])
 		}
 		delete(theirs, what)
 	}
 	for what, set := range theirs {
-		t.Errorf("%s is not there, and signed by others %s", what, set)
+		t.Errorf("%s is missing; the other signer has %s", what, set)
 	}
 }
 
-// A zone signed here is what other signers make of the same data, but for the signatures.
-func TestOthersSignAlike(t *testing.T) {
+// BIND and ldns create the same records from the same data, except for the signature bytes.
+func TestMatchesOtherSigners(t *testing.T) {
 	z := testZone(t)
 	dir := t.TempDir()
 	public, private, err := z.Keys[0].FormatBIND(apex)
@@ -249,17 +249,17 @@ func TestOthersSignAlike(t *testing.T) {
 			z.Denial = tt.denial
 			seeds := []int{1, 2}
 			if tt.denial == dnssec.NSEC {
-				seeds[0] = 0 // with NSEC3 BIND signs what a DNAME at the apex hides
+				seeds[0] = 0 // with NSEC3, BIND signs names below a DNAME at the apex
 			}
 			for _, seed := range seeds {
-				c := large(t, seed)
-				tidy(c)
-				repair(t, &z, c, testTime)
-				write(t, dir, "zone", []byte(unsigned(c).text(t, apex)))
+				c := largeZone(t, seed)
+				removeEdgeCases(c)
+				signAllDue(t, &z, c, testTime)
+				write(t, dir, "zone", []byte(signerInput(c).text(t, apex)))
 				if out, err := run(t, dir, strings.Fields(strings.ReplaceAll(tt.command, "KEY", key))...); err != nil {
 					t.Fatalf("%v\n%s", err, out)
 				}
-				alike(t, c, filepath.Join(dir, "signed"))
+				compareWithFile(t, c, filepath.Join(dir, "signed"))
 			}
 		})
 	}

@@ -8,46 +8,44 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// maxWalk is how many names a step of a walk looks at: some 20 ms, after which the caller may do
-// something else.
+// maxWalk is the maximum number of names in one step of a walk. It takes about 20 ms.
 const maxWalk = 10_000
 
-// Due walks on from where next of the last call says, nil for the beginning, and gives RRsets that
-// lack something, in key order: signatures that are missing, due, or of a key that signs no more,
-// NSEC that are missing, wrong or surplus. Sign makes them whole. After limit of them no further
-// name is looked at. next is nil at the end; a step is bounded, and may find nothing yet.
+// Due performs one step of a walk over the zone. It returns, in key order, the RRsets that Sign
+// must update: those with missing or due signatures, signatures of inactive keys, or a missing,
+// wrong or superfluous NSEC or NSEC3. The step ends after limit RRsets or maxWalk names, so it may
+// find nothing. from is nil for the first step and then the previous next, which is nil at the end.
 //
-// So a zone is signed for the first time: Due and Sign, over and over, with no key Published; then
-// with them.
+// To sign a zone initially, alternate Due and Sign with no Published keys, then publish the keys.
 func (z *Zone) Due(c Content, from []byte, now int64, limit int) (touched []Touched, next []byte) {
-	s, err := z.signing(c, now, math.MaxInt)
+	s, err := z.newSigning(c, now, math.MaxInt)
 	if err != nil {
-		return nil, nil // Sign says why
+		return nil, nil // Sign reports the error
 	}
 	if from == nil {
-		s.apexSets(nil)
-		touched = s.lacking(touched, s.apex)
+		s.updateApex(nil)
+		touched = s.takePending(touched, s.apex)
 	}
 	next = s.walk(from, s.param == nil, func(key []byte, _ byte) bool {
-		s.name(suspect{key: key})
-		s.link()
-		touched = s.lacking(touched, key)
+		s.updateName(candidate{key: key})
+		s.updateNSEC3Chain()
+		touched = s.takePending(touched, key)
 		return len(touched) < limit
 	})
 	return touched, next
 }
 
-// Reached is the key of the name that Due stands at, by the position it gave; nil at the beginning
-// and the end, and in the part of the walk that goes over hashes.
-func Reached(next []byte) []byte {
-	if len(next) == 0 || next[0] != walkNames {
+// CursorKey returns the key of the name at a cursor returned by Due. It is nil at the start and end
+// of a walk, and while the walk is in the NSEC3 chain.
+func CursorKey(cursor []byte) []byte {
+	if len(cursor) == 0 || cursor[0] != walkNames {
 		return nil
 	}
-	return next[1:]
+	return cursor[1:]
 }
 
-// lacking appends what s would do at a name, and forgets it.
-func (s *signing) lacking(touched []Touched, key []byte) []Touched {
+// takePending appends the RRsets for which s has queued work at a name, and clears the queue.
+func (s *signing) takePending(touched []Touched, key []byte) []Touched {
 	if len(s.sets)+len(s.ops) == 0 {
 		return touched
 	}
@@ -65,7 +63,7 @@ func (s *signing) lacking(touched []Touched, key []byte) []Touched {
 		add(set.t)
 	}
 	for _, op := range s.ops {
-		if op.Kind != record.OpReplaceRRset { // which is signed, too
+		if op.Kind != record.OpReplaceRRset { // already in s.sets
 			add(op.Type)
 		}
 	}
@@ -73,39 +71,39 @@ func (s *signing) lacking(touched []Touched, key []byte) []Touched {
 	return touched
 }
 
-// walk goes over the names with data or NSEC, from the apex on if from is nil, then, if hashes is
-// set, over those with NSEC3, until visit says no or the step is over. It gives where to go on, nil
-// at the end.
-func (s *signing) walk(from []byte, hashes bool, visit func(key []byte, in byte) bool) (next []byte) {
-	at, in := s.apex, byte(walkNames)
+// walk visits the owners of data or NSEC records and then, if hashes is set, those of NSEC3
+// records. It starts after the cursor from, or at the apex if that is nil, and stops when visit
+// returns false or after maxWalk names. It returns the next cursor, or nil at the end.
+func (s *signing) walk(from []byte, hashes bool, visit func(key []byte, phase byte) bool) (next []byte) {
+	at, phase := s.apex, byte(walkNames)
 	if from != nil {
-		in = from[0]
-		at = s.following(from[1:], in)
+		phase = from[0]
+		at = s.nextOwner(from[1:], phase)
 	}
 	for n := 1; ; n++ {
-		if at == nil && in == walkNames && hashes {
-			in = walkHashes
-			at = s.following(s.apex, in)
+		if at == nil && phase == walkNames && hashes {
+			phase = walkHashes
+			at = s.nextOwner(s.apex, phase)
 		}
 		if at == nil {
 			return nil
 		}
-		if !visit(at, in) || n >= maxWalk {
-			return append([]byte{in}, at...)
+		if !visit(at, phase) || n >= maxWalk {
+			return append([]byte{phase}, at...)
 		}
-		at = s.following(at, in)
+		at = s.nextOwner(at, phase)
 	}
 }
 
-// What the position of a walk begins with.
+// Phases of a walk, stored in the first byte of a cursor.
 const (
 	walkNames  = 'n'
 	walkHashes = 'h'
 )
 
-// following is the next name with data or NSEC, or with NSEC3.
-func (s *signing) following(key []byte, in byte) []byte {
-	if in == walkHashes {
+// nextOwner returns the owner after key in a phase of the walk.
+func (s *signing) nextOwner(key []byte, phase byte) []byte {
+	if phase == walkHashes {
 		return s.c.After(OfNSEC3, key, nil)
 	}
 	data, nsec := s.c.After(OfData, key, nil), s.c.After(OfNSEC, key, nil)
@@ -115,35 +113,35 @@ func (s *signing) following(key []byte, in byte) []byte {
 	return data
 }
 
-// Unsign gives the ops that take away all that signing made, in steps as Due goes: signatures,
-// NSEC, NSEC3, and of the keys at the apex those that are ours.
+// Unsign returns the operations that remove signatures, NSEC and NSEC3 records and our keys. It
+// works in steps like Due.
 func (z *Zone) Unsign(c Content, from []byte, limit int) (ops []record.Op, next []byte) {
-	off := *z
-	off.Published, off.Withdrawn = nil, append(z.Withdrawn[:len(z.Withdrawn):len(z.Withdrawn)], z.Published...)
-	s := &signing{names: names{c: c, apex: z.Apex.Key()}, zone: &off, apexName: z.Apex.Lower()}
+	withoutKeys := *z
+	withoutKeys.Published, withoutKeys.Withdrawn = nil, append(z.Withdrawn[:len(z.Withdrawn):len(z.Withdrawn)], z.Published...)
+	s := &signing{names: names{c: c, apex: z.Apex.Key()}, zone: &withoutKeys, apexName: z.Apex.Lower()}
 	if from == nil {
-		for _, o := range off.ownSets(c, s.apex) {
-			switch have := c.Get(s.apex, o.t); {
-			case have == nil:
+		for _, o := range withoutKeys.wantedApexSets(c, s.apex) {
+			switch existing := c.Get(s.apex, o.t); {
+			case existing == nil:
 			case len(o.data) == 0:
 				s.remove(s.apexName, o.t)
-			default: // keys of others stay
-				s.ops = append(s.ops, s.op(record.OpReplaceRRset, s.apexName, o.t, have.TTL(), o.data))
-				s.strip(s.apexName, record.TypeSet{Type: o.t, Set: have})
+			default: // keep the keys of other signers
+				s.ops = append(s.ops, s.op(record.OpReplaceRRset, s.apexName, o.t, existing.TTL(), o.data))
+				s.strip(s.apexName, record.TypeSet{Type: o.t, Set: existing})
 			}
 		}
 	}
-	next = s.walk(from, true, func(key []byte, in byte) bool {
+	next = s.walk(from, true, func(key []byte, phase byte) bool {
 		owner := s.owner(key)
 		s.nodes = c.Node(key, s.nodes[:0])
 		for _, ts := range s.nodes {
-			if !(len(key) == len(s.apex) && owned(ts.Type)) {
+			if !(len(key) == len(s.apex) && isManaged(ts.Type)) {
 				s.strip(owner, ts)
 			}
 		}
 		validator.InViews(c, key, func(view string, t record.Type, set record.Set) { s.stripInView(owner, view, t, set) })
 		t := record.TypeNSEC
-		if in == walkHashes {
+		if phase == walkHashes {
 			t = record.TypeNSEC3
 		}
 		if c.Get(key, t) != nil {

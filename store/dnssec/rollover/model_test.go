@@ -7,38 +7,37 @@ import (
 	"testing"
 )
 
-// A model of the world: three nodes that answer by what they have applied, a parent that takes CDS
-// from any of them when it likes, and resolvers that may hold everything anybody answered until its
-// TTL is over.
+// world simulates three nodes that serve the state they have applied, a parent zone that polls CDS
+// from any node at random times, and resolvers that cache every response until its TTL expires.
 type world struct {
-	r     *rand.Rand
-	t     int64
-	log   []State
-	nodes [3]node
-	sweep int64 // when the signatures of before will be gone
-	ds    Set   // at the parent
-	seen  *look // at the parent, last
+	r          *rand.Rand
+	t          int64
+	log        []State
+	nodes      [3]node
+	resignedAt int64        // when re-signing finishes
+	ds         Set          // in the parent zone
+	seen       *observation // latest observation of the parent zone
 
-	ttl               struct{ ds, keys, zone uint32 }
-	dsSeen, keysSeen  map[Set]int64 // when they were answered last
-	signaturesSeen    map[Set]int64
-	lieApplied, noTTL bool // the leader takes no heed of nodes that are away, or of caches
+	ttl                  struct{ ds, addKeys, zone uint32 }
+	dsSeen, keysSeen     map[Set]int64 // when each was last served
+	signaturesSeen       map[Set]int64
+	ignoreLag, ignoreTTL bool // simulated bugs: the leader ignores lagging nodes, or caches
 }
 
-// look is what the leader saw at the parent. It goes by it until it looks again.
-type look struct {
+// observation is the DS RRset that the leader saw in the parent zone.
+type observation struct {
 	at int64
 	ds Set
 }
 
 type node struct {
-	applied int   // place in the log
-	off, on int64 // it applies nothing between these, and answers
+	applied int   // log index
+	off, on int64 // during this interval, it serves without applying entries
 }
 
 func newWorld(seed uint64) *world {
 	w := &world{r: rand.New(rand.NewPCG(seed, 1)), dsSeen: map[Set]int64{}, keysSeen: map[Set]int64{}, signaturesSeen: map[Set]int64{}}
-	w.ttl.ds, w.ttl.keys, w.ttl.zone = uint32(1+w.r.IntN(40)), uint32(1+w.r.IntN(20)), uint32(1+w.r.IntN(30))
+	w.ttl.ds, w.ttl.addKeys, w.ttl.zone = uint32(1+w.r.IntN(40)), uint32(1+w.r.IntN(20)), uint32(1+w.r.IntN(30))
 	for i := range w.nodes {
 		if n := &w.nodes[i]; w.r.IntN(2) == 0 {
 			n.off = w.r.Int64N(150)
@@ -48,8 +47,8 @@ func newWorld(seed uint64) *world {
 	return w
 }
 
-// keys adds new keys to s: one for all, or a KSK and a ZSK.
-func (w *world) keys(s *State, algorithm uint8) (all Set) {
+// addKeys adds a CSK, or a KSK and a ZSK, to s.
+func (w *world) addKeys(s *State, algorithm uint8) (all Set) {
 	if algorithm == 0 {
 		algorithm = []uint8{8, 13, 15}[w.r.IntN(3)]
 	}
@@ -60,15 +59,15 @@ func (w *world) keys(s *State, algorithm uint8) (all Set) {
 	for _, k := range shape {
 		id, err := s.Add(k)
 		if err != nil {
-			return s.Want // no place: the goal stays
+			return s.Want // no free ID: keep the goal
 		}
 		all |= 1 << id
 	}
 	return all
 }
 
-// goal sends s somewhere else.
-func (w *world) goal(s State) State {
+// changeGoal gives s a random new goal.
+func (w *world) changeGoal(s State) State {
 	roll := func(zsk bool) {
 		for _, k := range s.Keys {
 			if s.Want&(1<<k.ID) != 0 && (zsk && !k.KSK || !zsk && k.KSK) {
@@ -87,7 +86,7 @@ func (w *world) goal(s State) State {
 	case 2:
 		s.Want = 0
 	default:
-		s.Want = w.keys(&s, 0)
+		s.Want = w.addKeys(&s, 0)
 	}
 	return s
 }
@@ -95,18 +94,18 @@ func (w *world) goal(s State) State {
 func (w *world) propose(s State) { w.log = append(w.log, s) }
 
 func (w *world) facts() Facts {
-	f := Facts{Now: w.t, Applied: true, Swept: w.t >= w.sweep, KeyTTL: w.ttl.keys, ZoneTTL: w.ttl.zone}
+	f := Facts{Now: w.t, Applied: true, Swept: w.t >= w.resignedAt, KeyTTL: w.ttl.addKeys, ZoneTTL: w.ttl.zone}
 	for i := range w.nodes {
 		f.Applied = f.Applied && w.nodes[i].applied == len(w.log)-1
 	}
-	f.Applied = f.Applied || w.lieApplied
-	if w.noTTL {
+	f.Applied = f.Applied || w.ignoreLag
+	if w.ignoreTTL {
 		f.KeyTTL, f.ZoneTTL = 0, 0
 	}
 	return f
 }
 
-// tick is a second. It gives what a resolver may take for bogus.
+// tick advances by one second. It describes a bogus combination in caches, if there is one.
 func (w *world) tick() string {
 	w.t++
 	for i := range w.nodes {
@@ -125,29 +124,29 @@ func (w *world) tick() string {
 	w.dsSeen[w.ds] = w.t
 	now := &w.log[len(w.log)-1]
 	for d, at := range w.dsSeen {
-		for k, kept := range w.keysSeen {
+		for k, keysAt := range w.keysSeen {
 			for s, signed := range w.signaturesSeen {
-				if w.t-at <= int64(w.ttl.ds) && w.t-kept <= int64(w.ttl.keys) && w.t-signed <= int64(w.ttl.zone) && !validates(now.Keys, d, k, s) {
+				if w.t-at <= int64(w.ttl.ds) && w.t-keysAt <= int64(w.ttl.addKeys) && w.t-signed <= int64(w.ttl.zone) && !validates(now.Keys, d, k, s) {
 					return fmt.Sprintf("second %d: DS %b, DNSKEY %b, signed by %b of %+v", w.t, d, k, s, now.Keys)
 				}
 			}
 		}
 	}
 	if w.r.IntN(5) == 0 {
-		w.seen = &look{w.t, w.ds}
+		w.seen = &observation{w.t, w.ds}
 	}
-	if w.r.IntN(10) < 7 { // else there is no leader
+	if w.r.IntN(10) < 7 { // otherwise there is no leader
 		s := *now
 		if w.seen != nil {
 			ttl := w.ttl.ds
-			if w.noTTL {
+			if w.ignoreTTL {
 				ttl = 0
 			}
-			s = s.SawDS(w.facts(), w.seen.at, w.seen.ds, false, ttl)
+			s = s.ObserveDS(w.facts(), w.seen.at, w.seen.ds, false, ttl)
 		}
 		if next, move := s.Next(w.facts()); move != None || w.r.IntN(4) == 0 {
 			if move == Resign {
-				w.sweep = w.t + w.r.Int64N(15)
+				w.resignedAt = w.t + w.r.Int64N(15)
 			}
 			w.propose(next)
 		}
@@ -158,7 +157,7 @@ func (w *world) tick() string {
 	return ""
 }
 
-// validates is what a resolver finds, by the words of RFC 4035 section 5 and RFC 6840 section 5.11.
+// validates models a resolver according to RFC 4035 section 5 and RFC 6840 section 5.11.
 func validates(all []Key, ds, published, signing Set) bool {
 	if ds == 0 {
 		return true
@@ -183,18 +182,18 @@ func validates(all []Key, ds, published, signing Set) bool {
 	return true
 }
 
-// run plays one roll, half of the time sent elsewhere in its middle, to its end.
+// run simulates a rollover. In half of the runs, the goal changes midway.
 func run(seed uint64, change func(*world)) (bogus string, done bool, w *world) {
 	w = newWorld(seed)
 	change(w)
 	s := New(0)
 	if w.r.IntN(5) > 0 {
-		w.keys(&s, 0)
+		w.addKeys(&s, 0)
 		s = Adopt(0, s.Keys, 0)
 		w.ds = s.KSKs(s.Want)
 		s.DS[0].Keys = w.ds
 	}
-	w.propose(w.goal(s))
+	w.propose(w.changeGoal(s))
 	again := int64(-1)
 	if w.r.IntN(2) == 0 {
 		again = 1 + w.r.Int64N(200)
@@ -204,7 +203,7 @@ func run(seed uint64, change func(*world)) (bogus string, done bool, w *world) {
 			return bogus, false, w
 		}
 		if w.t == again {
-			w.propose(w.goal(w.log[len(w.log)-1]))
+			w.propose(w.changeGoal(w.log[len(w.log)-1]))
 		}
 		if w.t > again && w.log[len(w.log)-1].Done() {
 			return "", true, w
@@ -213,9 +212,9 @@ func run(seed uint64, change func(*world)) (bogus string, done bool, w *world) {
 	return "", false, w
 }
 
-var rolls = flag.Uint64("rolls", 300, "key rolls the model plays")
+var rolls = flag.Uint64("rolls", 300, "number of simulated key rollovers")
 
-func TestNoRollIsEverBogus(t *testing.T) {
+func TestRolloverIsNeverBogus(t *testing.T) {
 	for seed := range *rolls {
 		bogus, done, w := run(seed, func(*world) {})
 		if bogus != "" {
@@ -223,28 +222,28 @@ func TestNoRollIsEverBogus(t *testing.T) {
 		}
 		if !done {
 			s := w.log[len(w.log)-1]
-			next, reason, until := s.Waits(w.facts())
+			next, reason, until := s.WaitsFor(w.facts())
 			t.Fatalf("seed %d: not done at second %d, waits for %v to %v until %d: %+v", seed, w.t, reason, next, until, s)
 		}
 	}
 }
 
-// A leader that forgets what the rule stands on breaks zones, or the test above proves nothing.
+// A leader that ignores lagging nodes or caches breaks zones. This shows that the model can fail.
 func TestWaitsAreNeeded(t *testing.T) {
-	for name, forget := range map[string]func(*world){
-		"nodes that are away": func(w *world) { w.lieApplied = true },
-		"caches":              func(w *world) { w.noTTL = true },
+	for name, addBug := range map[string]func(*world){
+		"lagging nodes": func(w *world) { w.ignoreLag = true },
+		"caches":        func(w *world) { w.ignoreTTL = true },
 	} {
 		t.Run(name, func(t *testing.T) {
 			bad := 0
 			for seed := range uint64(100) {
-				if bogus, _, _ := run(seed, forget); bogus != "" {
+				if bogus, _, _ := run(seed, addBug); bogus != "" {
 					bad++
 				}
 			}
-			t.Logf("%d of 100 rolls went bogus", bad)
+			t.Logf("%d of 100 rollovers went bogus", bad)
 			if bad < 5 {
-				t.Errorf("only %d of 100 rolls went bogus", bad)
+				t.Errorf("only %d of 100 rollovers went bogus", bad)
 			}
 		})
 	}

@@ -2,44 +2,44 @@ package rollover
 
 import "slices"
 
-// Move is a step that resolvers see.
+// Move is a rollover step that is visible to resolvers.
 type Move uint8
 
-// The moves.
+// Rollover steps.
 const (
 	None    Move = iota
 	Publish      // DNSKEY records are added
-	Resign       // signatures are made with other keys from now on, and those there are replaced
-	Ask          // the parent is asked for another DS set
-	Retire       // a DNSKEY record goes
+	Resign       // other keys sign, and existing signatures are replaced
+	Ask          // CDS and CDNSKEY request another DS RRset
+	Retire       // DNSKEY records are removed
 )
 
 var moveNames = [...]string{"none", "publish", "resign", "ask", "retire"}
 
 func (m Move) String() string { return moveNames[m] }
 
-// Next gives the state to go on with, and the move that is in it. Without anything to do it is s as
-// it was. One step at a time: propose it, then call Next again with new facts.
+// Next returns the next state and the move that it includes, if any. The caller proposes that state
+// and then calls Next again with new facts.
 func (s State) Next(f Facts) (State, Move) {
-	s = s.settled(f)
+	s = s.withFacts(f)
 	return s.move(f)
 }
 
-// settled notes what has come to pass since the last step.
-func (s State) settled(f Facts) State {
-	s.DNSKEY, s.Signing, s.DS, s.Others = ended(s.DNSKEY, f), ended(s.Signing, f), ended(s.DS, f), s.settledOthers(f)
+// withFacts returns s updated with the events since the last step.
+func (s State) withFacts(f Facts) State {
+	s.DNSKEY, s.Signing, s.DS, s.Others = expireVersions(s.DNSKEY, f), expireVersions(s.Signing, f), expireVersions(s.DS, f), s.cachedOthers(f)
 	if s.AskedAt == 0 && f.Applied {
 		s.AskedAt = f.Now
 	}
-	if now := &s.DNSKEY[len(s.DNSKEY)-1]; now.TTL < f.KeyTTL {
-		now.TTL = f.KeyTTL
+	if current := &s.DNSKEY[len(s.DNSKEY)-1]; current.TTL < f.KeyTTL {
+		current.TTL = f.KeyTTL
 	}
 	for i := range s.Signing {
 		if v := &s.Signing[i]; v.Stopped == 0 && v.TTL < f.ZoneTTL {
 			v.TTL = f.ZoneTTL
 		}
 	}
-	if s.Sweeping() && f.Swept {
+	if s.Resigning() && f.Swept {
 		s.Signing[len(s.Signing)-2].Stopped = f.Now
 	}
 	used := s.Want | s.Ask
@@ -63,9 +63,9 @@ func (s State) settled(f Facts) State {
 	return s
 }
 
-// ended gives the versions that somebody may still hold, with the end of those that all nodes have
-// left behind.
-func ended(list []Version, f Facts) []Version {
+// expireVersions marks stopped versions as ended once all nodes have applied the state, and drops
+// those that are no longer cached.
+func expireVersions(list []Version, f Facts) []Version {
 	list = slices.Clone(list)
 	for i := range list {
 		if v := &list[i]; v.Stopped != 0 && v.Ended == 0 && f.Applied {
@@ -73,10 +73,10 @@ func ended(list []Version, f Facts) []Version {
 		}
 	}
 	n := len(list)
-	return append(slices.DeleteFunc(list[:n-1:n-1], func(v Version) bool { return !v.held(f) }), list[n-1])
+	return append(slices.DeleteFunc(list[:n-1:n-1], func(v Version) bool { return !v.mayBeCached(f) }), list[n-1])
 }
 
-// move takes the first step towards the goal that the rule allows.
+// move makes the first safe move toward the goal.
 func (s State) move(f Facts) (State, Move) {
 	published := s.Published()
 	if add := s.Want &^ published; add != 0 && s.mayPublish(published|add, f) {
@@ -95,8 +95,8 @@ func (s State) move(f Facts) (State, Move) {
 	}
 	for _, k := range s.Keys {
 		leaving := Set(1) << k.ID & published &^ s.Want
-		if same := s.with(1 << (k.Algorithm & 31)); leaving != 0 && same&s.Want == 0 {
-			leaving = same & published // a set with one of them needs the signatures of the other (RFC 4035 section 2.2)
+		if same := s.keysOf(1 << (k.Algorithm & 31)); leaving != 0 && same&s.Want == 0 {
+			leaving = same & published // each published algorithm needs its signatures (RFC 4035 section 2.2)
 		}
 		if leaving != 0 && s.mayPublish(published&^leaving, f) {
 			return s.publish(published&^leaving, f), Retire
@@ -111,33 +111,33 @@ func (s State) publish(keys Set, f Facts) State {
 	return s
 }
 
-// nextSigners gives the keys to sign with next: all that are wanted, or else those of one algorithm
-// in the place of the ones it has, or else more than are wanted, where an algorithm is to come that
-// the DNSKEY set does not have yet. Each RRset is signed twice then, so it comes last.
+// nextSigners returns the next safe set of signing keys. In order of preference, these are the
+// wanted keys, the current keys with those of one algorithm replaced, or the current keys plus
+// those of a new algorithm. The last option signs each RRset twice.
 func (s *State) nextSigners(f Facts) (Set, bool) {
-	now, want := s.Signers(), s.ZSKs(s.Want)
-	if now == want || s.Sweeping() {
+	current, want := s.Signers(), s.ZSKs(s.Want)
+	if current == want || s.Resigning() {
 		return 0, false
 	}
 	if s.maySign(want, f) {
 		return want, true
 	}
-	for rest := s.algorithms(now); rest != 0; rest &= rest - 1 {
-		one := s.with(rest & -rest)
-		if next := now&^one | want&one; next != now && want&one != 0 && s.maySign(next, f) {
+	for rest := s.algorithms(current); rest != 0; rest &= rest - 1 {
+		one := s.keysOf(rest & -rest)
+		if next := current&^one | want&one; next != current && want&one != 0 && s.maySign(next, f) {
 			return next, true
 		}
 	}
-	if more := want &^ now; s.algorithms(more)&^s.algorithms(s.Published()) != 0 && s.maySign(now|more, f) {
-		return now | more, true
+	if more := want &^ current; s.algorithms(more)&^s.algorithms(s.Published()) != 0 && s.maySign(current|more, f) {
+		return current | more, true
 	}
 	return 0, false
 }
 
-// with are the keys of an algorithm, given as in algorithms.
-func (s *State) with(algorithm uint32) (out Set) {
+// keysOf returns the keys whose algorithm is in the given bit mask.
+func (s *State) keysOf(algorithms uint32) (out Set) {
 	for _, k := range s.Keys {
-		if algorithm&(1<<(k.Algorithm&31)) != 0 {
+		if algorithms&(1<<(k.Algorithm&31)) != 0 {
 			out |= 1 << k.ID
 		}
 	}

@@ -8,8 +8,8 @@ import (
 
 const day = 86400
 
-// settle goes on in hourly steps while nothing but time is in the way, and gives the moves.
-func settle(s *State, f *Facts) (moves []Move) {
+// advance calls Next hourly for 90 days and returns the moves.
+func advance(s *State, f *Facts) (moves []Move) {
 	for range 24 * 90 {
 		next, move := s.Next(*f)
 		if move != None {
@@ -25,20 +25,20 @@ func facts() Facts {
 	return Facts{Now: 1_800_000_000, Applied: true, Swept: true, KeyTTL: 3600, ZoneTTL: day, Propagation: 3600}
 }
 
-func TestRolls(t *testing.T) {
+func TestRolloverSequences(t *testing.T) {
 	csk := []Key{{ID: 0, Algorithm: 13, KSK: true, ZSK: true}}
 	both := []Key{{ID: 0, Algorithm: 13, KSK: true}, {ID: 1, Algorithm: 13, ZSK: true}}
 	for _, tt := range []struct {
 		rule    string
 		from    []Key
-		replace uint8 // by a key like it
-		to      uint8 // of this algorithm
+		replace uint8 // index of the key to replace
+		to      uint8 // algorithm of the new key
 		before  []Move
-		after   []Move // the parent has the DS asked for
+		after   []Move // once the parent zone has the requested DS
 	}{
-		{"RFC 6781 4.1.1.1: a ZSK is published before it signs, and the parent hears nothing", both, 1, 13, []Move{Publish, Resign, Retire}, nil},
+		{"RFC 6781 4.1.1.1: a ZSK is published before it signs, without involving the parent zone", both, 1, 13, []Move{Publish, Resign, Retire}, nil},
 		{"RFC 6781 4.1.2: two KSKs sign until the parent has the new DS", both, 0, 13, []Move{Publish, Ask}, []Move{Retire}},
-		{"RFC 6781 4.1.3: a key for all waits for the parent, too", csk, 0, 13, []Move{Publish, Resign, Ask}, []Move{Retire}},
+		{"RFC 6781 4.1.3: a CSK also waits for the parent zone", csk, 0, 13, []Move{Publish, Resign, Ask}, []Move{Retire}},
 		{"RFC 6781 4.1.4: signatures of a new algorithm come before its key", csk, 0, 15, []Move{Resign, Publish, Ask}, []Move{Retire, Resign}},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
@@ -51,31 +51,31 @@ func TestRolls(t *testing.T) {
 				t.Fatal(err)
 			}
 			s.Want = s.Want&^(1<<tt.replace) | 1<<id
-			if got := settle(&s, &f); !reflect.DeepEqual(got, tt.before) {
+			if got := advance(&s, &f); !reflect.DeepEqual(got, tt.before) {
 				t.Fatalf("moves %v, want %v: %+v", got, tt.before, s)
 			}
 			if tt.after != nil {
-				if _, reason, _ := s.Waits(f); reason != Parent {
+				if _, reason, _ := s.WaitsFor(f); reason != Parent {
 					t.Errorf("waits for %v: %+v", reason, s)
 				}
-				s = s.SawDS(f, f.Now, s.Ask, false, 3600)
-				if next, reason, until := s.Waits(f); reason != Caches || until <= f.Now {
+				s = s.ObserveDS(f, f.Now, s.Ask, false, 3600)
+				if next, reason, until := s.WaitsFor(f); reason != Caches || until <= f.Now {
 					t.Errorf("waits for %v with %v until %d", reason, next, until)
 				}
 			}
-			if got := settle(&s, &f); !reflect.DeepEqual(got, tt.after) {
+			if got := advance(&s, &f); !reflect.DeepEqual(got, tt.after) {
 				t.Errorf("moves %v, want %v: %+v", got, tt.after, s)
 			}
-			s = s.SawDS(f, f.Now, s.Ask, false, 3600)
-			if next, reason, _ := s.Waits(f); !s.Done() || reason != Nothing {
+			s = s.ObserveDS(f, f.Now, s.Ask, false, 3600)
+			if next, reason, _ := s.WaitsFor(f); !s.Done() || reason != Nothing {
 				t.Errorf("not done, %v waits for %v: %+v", next, reason, s)
 			}
 		})
 	}
 }
 
-// A zone comes and goes without a moment at which a DS leads nowhere.
-func TestOnAndOff(t *testing.T) {
+// Signing starts and stops without a DS ever pointing to a missing key.
+func TestEnableAndDisableSigning(t *testing.T) {
 	f := facts()
 	s := New(f.Now)
 	id, _ := s.Add(Key{Algorithm: 13, KSK: true, ZSK: true})
@@ -84,54 +84,53 @@ func TestOnAndOff(t *testing.T) {
 	if _, more := s.Next(f); move != Publish || more != Resign {
 		t.Fatalf("first %v, then %v", move, more)
 	}
-	if got := settle(&s, &f); !reflect.DeepEqual(got, []Move{Resign, Ask}) {
+	if got := advance(&s, &f); !reflect.DeepEqual(got, []Move{Resign, Ask}) {
 		t.Fatalf("on: %v", got)
 	}
-	s = s.SawDS(f, f.Now, s.Ask, false, day)
-	if secure, _ := s.Believed(); !secure || !s.Done() {
+	s = s.ObserveDS(f, f.Now, s.Ask, false, day)
+	if secure, _ := s.SecurityStatus(); !secure || !s.Done() {
 		t.Fatalf("not secure: %+v", s)
 	}
 	s.Want = 0
-	if got := settle(&s, &f); !reflect.DeepEqual(got, []Move{Ask}) {
+	if got := advance(&s, &f); !reflect.DeepEqual(got, []Move{Ask}) {
 		t.Fatalf("off, with a DS at the parent: %v", got)
 	}
-	s = s.SawDS(f, f.Now, 0, false, day)
-	if got := settle(&s, &f); !reflect.DeepEqual(got, []Move{Resign, Retire}) {
+	s = s.ObserveDS(f, f.Now, 0, false, day)
+	if got := advance(&s, &f); !reflect.DeepEqual(got, []Move{Resign, Retire}) {
 		t.Fatalf("off: %v", got)
 	}
 	if !s.Done() || s.Published() != 0 || s.Signers() != 0 {
 		t.Errorf("left: %+v", s)
 	}
 	if s.Keys[0].Unused == 0 {
-		t.Error("the key is not noted as out of use")
+		t.Error("the key is not marked as unused")
 	}
 }
 
-// A DS that leads to no key is no reason to keep a zone as it is, unless another leads to one.
-func TestBrokenZonesCanBeMended(t *testing.T) {
+// A DS for an unknown key does not block a rollover, but a DS for a published key still protects
+// that key.
+func TestBrokenZoneCanBeRepaired(t *testing.T) {
 	f := facts()
 	s := Adopt(f.Now, []Key{{ID: 0, Algorithm: 13, KSK: true, ZSK: true}}, 0)
-	s = s.SawDS(f, f.Now, 0, true, 3600)
+	s = s.ObserveDS(f, f.Now, 0, true, 3600)
 	id, _ := s.Add(Key{Algorithm: 13, KSK: true, ZSK: true})
 	s.Want = 1 << id
 	if _, move := s.Next(f); move != Publish {
 		t.Errorf("first move: %v", move)
 	}
 	s = Adopt(f.Now, []Key{{ID: 0, Algorithm: 13, KSK: true, ZSK: true}}, 1)
-	s = s.SawDS(f, f.Now, 1, true, 3600)
+	s = s.ObserveDS(f, f.Now, 1, true, 3600)
 	s.Want = 0
 	for range 100 {
 		f.Now += 3600
 		if s, _ = s.Next(f); s.Published() != 1 {
-			t.Fatalf("the key went while a DS leads to it: %+v", s)
+			t.Fatalf("the key was removed while it has a DS: %+v", s)
 		}
 	}
 }
 
-// What a roll waits for, and since when: with a parent that does nothing, and with a node that is
-// away.
-// The zone may have been served after its backup was made, so resolvers may hold what had ended
-// then.
+// A zone may have been served after its backup, so versions that had ended then may be cached
+// again.
 func TestRestored(t *testing.T) {
 	f := facts()
 	s := Adopt(f.Now, []Key{{ID: 0, Algorithm: 13, KSK: true}, {ID: 1, Algorithm: 13, ZSK: true}}, 1)
@@ -148,22 +147,23 @@ func TestRestored(t *testing.T) {
 		}
 		f.Now++
 	}
-	s, _ = s.Next(f) // every node has that
+	s, _ = s.Next(f) // all nodes have applied it
 	f.Now += 30 * day
 	if _, move := s.Next(f); move != Resign {
-		t.Fatalf("a month later comes %v: %+v", move, s)
+		t.Fatalf("move after a month: %v: %+v", move, s)
 	}
 	s = s.Restored(f.Now)
 	if _, move := s.Next(f); move != None {
-		t.Errorf("restored, %v comes at once: %+v", move, s)
+		t.Errorf("move immediately after the restore: %v: %+v", move, s)
 	}
-	if got := settle(&s, &f); !reflect.DeepEqual(got, []Move{Resign, Retire}) {
+	if got := advance(&s, &f); !reflect.DeepEqual(got, []Move{Resign, Retire}) {
 		t.Errorf("moves %v: %+v", got, s)
 	}
 }
 
-func TestHeld(t *testing.T) {
-	const patience = 120
+// A blocked rollover reports what it waits for and since when: an idle parent zone or a lagging node.
+func TestBlockedRolloverReportsReason(t *testing.T) {
+	const timeout = 120
 	start := facts()
 	begin := func() (State, Facts) {
 		s := Adopt(start.Now, []Key{{ID: 0, Algorithm: 13, KSK: true, ZSK: true}}, 1)
@@ -175,26 +175,26 @@ func TestHeld(t *testing.T) {
 		return s, start
 	}
 	s, f := begin()
-	settle(&s, &f)
-	if _, reason, _ := s.Waits(f); reason != Parent || !s.Pending() || s.Stuck(f.Now, patience) {
-		t.Errorf("pending %t, stuck %t, waits for %v", s.Pending(), s.Stuck(f.Now, patience), reason)
+	advance(&s, &f)
+	if _, reason, _ := s.WaitsFor(f); reason != Parent || !s.Pending() || s.Stuck(f.Now, timeout) {
+		t.Errorf("pending %t, stuck %t, waits for %v", s.Pending(), s.Stuck(f.Now, timeout), reason)
 	}
 	if days := (f.Now - s.Since(f)) / day; days < 85 || days > 90 {
-		t.Errorf("a parent that did nothing for 90 days is waited for since %d", days)
+		t.Errorf("waited %d days for the parent zone, want about 90", days)
 	}
 
 	s, f = begin()
 	f.Applied = false
-	settle(&s, &f)
-	if _, reason, _ := s.Waits(f); reason != Nodes || !s.Pending() || !s.Stuck(f.Now, patience) {
-		t.Errorf("pending %t, stuck %t, waits for %v", s.Pending(), s.Stuck(f.Now, patience), reason)
+	advance(&s, &f)
+	if _, reason, _ := s.WaitsFor(f); reason != Nodes || !s.Pending() || !s.Stuck(f.Now, timeout) {
+		t.Errorf("pending %t, stuck %t, waits for %v", s.Pending(), s.Stuck(f.Now, timeout), reason)
 	}
 	if days := (f.Now - s.Since(f)) / day; days < 85 || days > 90 {
-		t.Errorf("a node that was away for 90 days is waited for since %d", days)
+		t.Errorf("waited %d days for a node, want about 90", days)
 	}
 }
 
-// The longest state fits into a setting, and comes back as it was.
+// A state with the maximum number of keys fits into a setting and survives encoding.
 func TestStateAsJSON(t *testing.T) {
 	f := facts()
 	s := New(f.Now)
@@ -204,7 +204,7 @@ func TestStateAsJSON(t *testing.T) {
 		}
 	}
 	if _, err := s.Add(Key{}); err == nil {
-		t.Error("a key more than there is place for")
+		t.Error("Add accepted more than MaxKeys keys")
 	}
 	s.Want = 0xffff
 	data, err := json.Marshal(s)
@@ -216,12 +216,12 @@ func TestStateAsJSON(t *testing.T) {
 		t.Errorf("%v: %+v", err, again)
 	}
 	if len(data) > 2000 {
-		t.Errorf("%d octets with %d keys and one version of each", len(data), MaxKeys)
+		t.Errorf("%d bytes with %d keys and one version of each", len(data), MaxKeys)
 	}
 }
 
-// RFC 4035 section 2.2: a DNSKEY set never has an algorithm without a key that signs keys with it.
-func TestKeysOfAnAlgorithmLeaveTogether(t *testing.T) {
+// RFC 4035 section 2.2: each algorithm in the DNSKEY RRset always has a KSK.
+func TestKeysOfAnAlgorithmRetireTogether(t *testing.T) {
 	f := facts()
 	s := Adopt(f.Now, []Key{{ID: 0, Algorithm: 13, KSK: true}, {ID: 1, Algorithm: 13, ZSK: true}}, 1)
 	s.Want = 0
@@ -235,9 +235,9 @@ func TestKeysOfAnAlgorithmLeaveTogether(t *testing.T) {
 	for range 24 * 30 {
 		f.Now += 3600
 		s, _ = s.Next(f)
-		s = s.SawDS(f, f.Now, s.Ask, false, 3600)
+		s = s.ObserveDS(f, f.Now, s.Ask, false, 3600)
 		if p := s.Published(); s.algorithms(p) != s.algorithms(s.KSKs(p)) {
-			t.Fatalf("published are %b, of which %b sign keys", p, s.KSKs(p))
+			t.Fatalf("published keys %b, KSKs %b", p, s.KSKs(p))
 		}
 	}
 	if !s.Done() {

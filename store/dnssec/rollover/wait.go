@@ -2,35 +2,34 @@ package rollover
 
 import "slices"
 
-// Reason is what the next move waits for.
+// Reason is the condition that the next move waits for.
 type Reason uint8
 
-// The reasons.
+// Reasons for waiting.
 const (
-	Nothing    Reason = iota // all is as wanted
-	Leader                   // it can be made now
-	Caches                   // until resolvers have forgotten what was published before
-	Nodes                    // until every node has applied what was done
-	Signatures               // until all of the zone is signed anew
-	Parent                   // until the parent shows the DS set it is asked for
-	Elsewhere                // until others who sign the zone, too, show our keys, or we theirs
+	Nothing      Reason = iota // the goal is reached
+	Leader                     // the move is possible now
+	Caches                     // earlier versions must expire from caches
+	Nodes                      // all nodes must apply the last step
+	Signatures                 // the zone must be re-signed completely
+	Parent                     // the parent zone must publish the requested DS RRset
+	OtherSigners               // the cluster and other signers must publish each other's keys
 )
 
 var reasonNames = [...]string{"", "leader", "caches", "nodes", "signatures", "parent", "others"}
 
 func (r Reason) String() string { return reasonNames[r] }
 
-// Reasons are what a move may wait for.
-func Reasons() []Reason { return []Reason{Leader, Caches, Nodes, Signatures, Parent, Elsewhere} }
+// Reasons returns all reasons except Nothing.
+func Reasons() []Reason { return []Reason{Leader, Caches, Nodes, Signatures, Parent, OtherSigners} }
 
-// Pending tells whether a move is still to come. A zone that its parent has no DS for yet needs
-// none.
+// Pending reports whether further moves are needed. Waiting for the first DS does not count.
 func (s *State) Pending() bool {
-	return s.Published() != s.Want || s.Signers() != s.ZSKs(s.Want) || s.Sweeping() || s.Ask != s.KSKs(s.Want)
+	return s.Published() != s.Want || s.Signers() != s.ZSKs(s.Want) || s.Resigning() || s.Ask != s.KSKs(s.Want)
 }
 
-// Since is when the last thing happened that the next move had to wait for, Unix seconds: a step,
-// or that resolvers had forgotten something.
+// Since returns the time of the last progress in Unix seconds: a step, or the expiration of a
+// version from caches.
 func (s *State) Since(f Facts) (at int64) {
 	at = s.AskedAt
 	for _, k := range s.Keys {
@@ -39,35 +38,34 @@ func (s *State) Since(f Facts) (at int64) {
 	for _, list := range [][]Version{s.DNSKEY, s.Signing, s.DS} {
 		for i := range list {
 			v := &list[i]
-			if at = max(at, v.Since, v.Stopped, v.Ended); v.Ended != 0 && !v.held(f) {
-				at = max(at, v.Forgotten(f)+1)
+			if at = max(at, v.Since, v.Stopped, v.Ended); v.Ended != 0 && !v.mayBeCached(f) {
+				at = max(at, v.CachedUntil(f)+1)
 			}
 		}
 	}
 	return at
 }
 
-// Stuck tells whether something has waited for longer than patience, in seconds, that the leader
-// notes by itself as soon as it is so: that every node has applied the last step, or that all of
-// the zone is signed anew.
-func (s *State) Stuck(now, patience int64) bool {
+// Stuck reports whether the state has waited more than timeout seconds for an event within the
+// cluster: for all nodes to apply the last step, or for re-signing to finish.
+func (s *State) Stuck(now, timeout int64) bool {
 	waits := func(list []Version) bool {
-		return slices.ContainsFunc(list, func(v Version) bool { return v.Stopped != 0 && v.Ended == 0 && now-v.Stopped > patience })
+		return slices.ContainsFunc(list, func(v Version) bool { return v.Stopped != 0 && v.Ended == 0 && now-v.Stopped > timeout })
 	}
-	return waits(s.DNSKEY) || waits(s.Signing) || s.Sweeping() && now-last(s.Signing).Since > patience
+	return waits(s.DNSKEY) || waits(s.Signing) || s.Resigning() && now-last(s.Signing).Since > timeout
 }
 
-// Waits tells what the next move is and what it waits for. With Caches, until is when it can be
-// made, Unix seconds, if nothing else gets in its way.
-func (s State) Waits(f Facts) (next Move, reason Reason, until int64) {
-	s = s.settled(f)
+// WaitsFor returns the next move and its condition. For Caches, until is the earliest time of the
+// move in Unix seconds.
+func (s State) WaitsFor(f Facts) (next Move, reason Reason, until int64) {
+	s = s.withFacts(f)
 	if _, next = s.move(f); next != None {
 		return next, Leader, f.Now
 	}
-	for _, t := range s.endings(f) {
+	for _, t := range s.expirations(f) {
 		later := f
 		later.Now, later.Swept, later.Applied = t, false, false
-		if _, next = s.settled(later).move(later); next != None {
+		if _, next = s.withFacts(later).move(later); next != None {
 			return next, Caches, t
 		}
 	}
@@ -76,24 +74,24 @@ func (s State) Waits(f Facts) (next Move, reason Reason, until int64) {
 			return None, Nodes, 0
 		}
 	}
-	ours, theirs := s.Unknown()
+	ours, theirs := s.MissingKeys()
 	switch {
-	case s.Sweeping():
+	case s.Resigning():
 		return None, Signatures, 0
 	case ours != 0 || theirs:
-		return None, Elsewhere, 0
+		return None, OtherSigners, 0
 	case last(s.DS).Keys != s.Ask || len(s.Asked) > 0:
 		return None, Parent, 0
 	}
 	return None, Nothing, 0
 }
 
-// endings are the times at which versions that have ended will be forgotten, Unix seconds.
-func (s *State) endings(f Facts) (times []int64) {
+// expirations returns the sorted times at which ended versions expire from caches, in Unix seconds.
+func (s *State) expirations(f Facts) (times []int64) {
 	for _, list := range [][]Version{s.DNSKEY, s.Signing, s.DS, s.Others} {
 		for i := range list {
-			if v := &list[i]; v.Ended != 0 && v.held(f) {
-				times = append(times, v.Forgotten(f)+1)
+			if v := &list[i]; v.Ended != 0 && v.mayBeCached(f) {
+				times = append(times, v.CachedUntil(f)+1)
 			}
 		}
 	}
@@ -101,8 +99,8 @@ func (s *State) endings(f Facts) (times []int64) {
 	return times
 }
 
-// Done tells whether all is as wanted, at the parent, too.
+// Done reports whether the goal is reached, including the DS in the parent zone.
 func (s *State) Done() bool {
-	return s.Published() == s.Want && s.Signers() == s.ZSKs(s.Want) && !s.Sweeping() &&
+	return s.Published() == s.Want && s.Signers() == s.ZSKs(s.Want) && !s.Resigning() &&
 		s.Ask == s.KSKs(s.Want) && last(s.DS).Keys == s.Ask && len(s.Asked) == 0
 }

@@ -8,14 +8,14 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// chain is what a zone proves with that something is not there.
+// chain describes the zone's denial chain.
 type chain struct {
-	param  []byte // NSEC3PARAM rdata; nil: it has NSEC
-	costly bool   // nobody makes so many hashes, so the chain is not looked at
-	optOut bool   // NSEC3 pass over delegations without a DS (RFC 5155 section 6)
+	param  []byte // NSEC3PARAM rdata; nil for NSEC
+	skip   bool   // the NSEC3 parameters are invalid or too expensive, so the chain is not checked
+	optOut bool   // delegations without a DS may be omitted (RFC 5155 section 6)
 
-	last    []byte // name looked at before, whose ancestors were, too
-	matched int    // names that have an NSEC3
+	last    []byte // the previous name, whose ancestors are already checked
+	matched int    // number of names with an NSEC3
 }
 
 // Offsets in the rdata of NSEC3PARAM and NSEC3 (RFC 5155 sections 3.2 and 4.2).
@@ -26,152 +26,153 @@ const (
 
 const optOutFlag = 1
 
-// maxIterations is from where on validators take a zone for unsigned (RFC 9276 section 3.2).
+// maxIterations is the NSEC3 iteration count above which validators treat a zone as insecure (RFC
+// 9276 section 3.2).
 const maxIterations = 150
 
-var hashText = base32.HexEncoding.WithPadding(base32.NoPadding)
+var base32Hex = base32.HexEncoding.WithPadding(base32.NoPadding)
 
-// readChain reads which chain an NSEC3PARAM is of; nil is none.
-func (r *reader) readChain(p []byte) {
+// readChain initializes the chain from NSEC3PARAM rdata, which is nil for NSEC.
+func (c *checker) readChain(p []byte) {
 	if p == nil {
 		return
 	}
-	if r.param = p; len(p) < saltAt || len(p) != saltAt+int(p[4]) || p[0] != 1 {
-		r.costly = true
-		r.fault(r.Apex, record.TypeNSEC3PARAM, " is of no kind that is known")
+	if c.param = p; len(p) < saltAt || len(p) != saltAt+int(p[4]) || p[0] != 1 {
+		c.skip = true
+		c.report(c.Apex, record.TypeNSEC3PARAM, " is malformed or uses an unknown hash algorithm")
 		return
 	}
 	if n := int(p[2])<<8 | int(p[3]); n > maxIterations {
-		r.costly = true
-		r.fault(r.Apex, 0, " has NSEC3 of %d iterations: validators take it for unsigned", n)
+		c.skip = true
+		c.report(c.Apex, 0, " uses %d NSEC3 iterations, so resolvers treat it as insecure", n)
 		return
 	}
-	if top := r.Get(r.hashed(r.top), record.TypeNSEC3); top != nil && len(top.First()) > flagsAt {
-		r.optOut = top.First()[flagsAt]&optOutFlag != 0
+	if apexNSEC3 := c.Get(c.nsec3Key(c.apexKey), record.TypeNSEC3); apexNSEC3 != nil && len(apexNSEC3.First()) > flagsAt {
+		c.optOut = apexNSEC3.First()[flagsAt]&optOutFlag != 0
 	}
 }
 
-// nsec looks at the NSEC of a name whose RRsets r.nodes has, and has it verified.
-func (r *reader) nsec(key []byte, s standing) {
-	owner, set := r.owner(key), r.Get(key, record.TypeNSEC)
-	wanted := s != hidden && len(r.nodes) > 0
+// checkNSEC checks the NSEC of a name. c.nodes must hold its RRsets.
+func (c *checker) checkNSEC(key []byte, kind nameKind) {
+	owner, set := c.owner(key), c.Get(key, record.TypeNSEC)
+	wanted := kind != occluded && len(c.nodes) > 0
 	switch {
 	case set == nil && wanted:
-		r.fault(owner, 0, " has no NSEC, so it can be denied")
+		c.report(owner, 0, " has no NSEC, so its existence can be denied")
 	case set != nil && !wanted:
-		r.fault(owner, 0, " has an NSEC and should have none")
+		c.report(owner, 0, " has a superfluous NSEC")
 	}
 	if set == nil || !wanted {
 		return
 	}
 	next, n, err := record.NameFromWire(set.First())
 	if err != nil || set.Count() != 1 {
-		r.fault(owner, record.TypeNSEC, " is not one record that can be read")
+		c.report(owner, record.TypeNSEC, " is malformed or has more than one record")
 		return
 	}
-	if follower := r.owner(r.follower(key)); !next.Equal(follower) {
-		r.fault(owner, 0, ": its NSEC leads to %s, and the next name is %s", shown(next), shown(follower))
-	} else if !sameTypes(set.First()[n:], r.types(s, true)) {
-		r.fault(owner, 0, ": its NSEC lists other types than there are")
+	if successor := c.owner(c.successor(key)); !next.Equal(successor) {
+		c.report(owner, 0, ": its NSEC points to %s, but the next name is %s", displayName(next), displayName(successor))
+	} else if !sameTypes(set.First()[n:], c.bitmapTypes(kind, true)) {
+		c.report(owner, 0, ": its NSEC has the wrong type bitmap")
 	}
 }
 
-// hashed is the key of the NSEC3 of a name (RFC 5155 section 5).
-func (r *reader) hashed(key []byte) []byte {
-	salt := r.param[saltAt:]
-	sum := sha1.Sum(append([]byte(r.owner(key).Lower()), salt...))
-	for n := int(r.param[2])<<8 | int(r.param[3]); n > 0; n-- {
+// nsec3Key returns the lookup key of the NSEC3 for a name (RFC 5155 section 5).
+func (c *checker) nsec3Key(key []byte) []byte {
+	salt := c.param[saltAt:]
+	sum := sha1.Sum(append([]byte(c.owner(key).Lower()), salt...))
+	for n := int(c.param[2])<<8 | int(c.param[3]); n > 0; n-- {
 		sum = sha1.Sum(append(sum[:], salt...))
 	}
-	out := append(make([]byte, 0, len(r.top)+33), r.top...)
-	out = hashText.AppendEncode(out, sum[:])
-	record.LowerASCII(out[len(r.top):])
+	out := append(make([]byte, 0, len(c.apexKey)+33), c.apexKey...)
+	out = base32Hex.AppendEncode(out, sum[:])
+	record.LowerASCII(out[len(c.apexKey):])
 	return append(out, 0)
 }
 
-// hashes3 looks whether a name, whose RRsets r.nodes has, is in the chain of hashes as it should
-// be, and the empty non-terminals above it that were not looked at with the name before.
-func (r *reader) hashes3(key []byte, s standing) {
-	r.match(key, s, len(r.nodes) > 0)
-	for at := record.ParentKey(key); len(at) > len(r.top) && !bytes.HasPrefix(r.last, at); at = record.ParentKey(at) {
-		if r.nodes = r.Node(at, r.nodes[:0]); len(r.nodes) == 0 {
-			s, _ = r.stands(at)
-			r.match(at, s, false)
+// checkHashedName checks the NSEC3 records of a name and of the empty non-terminals above it that
+// the previous name did not cover. c.nodes must hold the RRsets of the name.
+func (c *checker) checkHashedName(key []byte, kind nameKind) {
+	c.matchNSEC3(key, kind, len(c.nodes) > 0)
+	for at := record.ParentKey(key); len(at) > len(c.apexKey) && !bytes.HasPrefix(c.last, at); at = record.ParentKey(at) {
+		if c.nodes = c.Node(at, c.nodes[:0]); len(c.nodes) == 0 {
+			kind, _ = c.kindOf(at)
+			c.matchNSEC3(at, kind, false)
 		}
 	}
-	r.last = append(r.last[:0], key...)
+	c.last = append(c.last[:0], key...)
 }
 
-// match compares the NSEC3 of a name with what it should be. In an opt-out chain delegations
-// without DS, and empty non-terminals, may have one or not (RFC 5155 section 7.1).
-func (r *reader) match(key []byte, s standing, data bool) {
-	exists, free := s != hidden, r.optOut && !data
-	if !data && exists { // an empty non-terminal has something below it
-		below := r.After(OfData, key, nil)
+// matchNSEC3 checks the existence and type bitmap of a name's NSEC3. With opt-out, it is optional
+// for delegations without a DS and for empty non-terminals (RFC 5155 section 7.1).
+func (c *checker) matchNSEC3(key []byte, kind nameKind, hasData bool) {
+	exists, optional := kind != occluded, c.optOut && !hasData
+	if !hasData && exists { // an empty non-terminal needs a descendant
+		below := c.After(OfData, key, nil)
 		exists = len(below) > len(key) && bytes.HasPrefix(below, key)
 	}
 	var types []record.Type
-	if data && exists {
-		types = r.types(s, false)
-		free = r.optOut && s == delegated && !has(types, record.TypeDS)
+	if hasData && exists {
+		types = c.bitmapTypes(kind, false)
+		optional = c.optOut && kind == delegation && !has(types, record.TypeDS)
 	}
-	set := r.Get(r.hashed(key), record.TypeNSEC3)
+	set := c.Get(c.nsec3Key(key), record.TypeNSEC3)
 	if set == nil {
-		if exists && !free {
-			r.fault(r.owner(key), 0, " has no NSEC3, so it can be denied")
+		if exists && !optional {
+			c.report(c.owner(key), 0, " has no NSEC3, so its existence can be denied")
 		}
 		return
 	}
-	r.matched++
+	c.matched++
 	if !exists {
-		if !free {
-			r.fault(r.owner(key), 0, " has an NSEC3 and should have none")
+		if !optional {
+			c.report(c.owner(key), 0, " has a superfluous NSEC3")
 		}
 		return
 	}
-	if _, bitmap := r.parts(set.First()); !sameTypes(bitmap, types) {
-		r.fault(r.owner(key), 0, ": its NSEC3 lists other types than there are")
+	if _, bitmap := c.splitNSEC3(set.First()); !sameTypes(bitmap, types) {
+		c.report(c.owner(key), 0, ": its NSEC3 has the wrong type bitmap")
 	}
 }
 
 func has(list []record.Type, t record.Type) bool {
-	for _, is := range list {
-		if is == t {
+	for _, listed := range list {
+		if listed == t {
 			return true
 		}
 	}
 	return false
 }
 
-// parts gives the next hash and the bitmap of an NSEC3 of the zone's chain; next is nil if it is of
-// another.
-func (r *reader) parts(rdata []byte) (next, bitmap []byte) {
-	at := len(r.param) + 1
-	if len(rdata) < at+sha1.Size || rdata[0] != r.param[0] || !bytes.Equal(rdata[2:at-1], r.param[2:]) || rdata[at-1] != sha1.Size {
+// splitNSEC3 returns the next hash and type bitmap of an NSEC3, or nil if it has other parameters
+// than the chain.
+func (c *checker) splitNSEC3(rdata []byte) (next, bitmap []byte) {
+	at := len(c.param) + 1
+	if len(rdata) < at+sha1.Size || rdata[0] != c.param[0] || !bytes.Equal(rdata[2:at-1], c.param[2:]) || rdata[at-1] != sha1.Size {
 		return nil, nil
 	}
 	return rdata[at : at+sha1.Size], rdata[at+sha1.Size:]
 }
 
-// nsec3 looks at an NSEC3 by its place in the chain.
-func (r *reader) nsec3(key []byte) {
-	set, owner := r.Get(key, record.TypeNSEC3), r.owner(key)
+// checkNSEC3Link checks the parameters and the successor of an NSEC3.
+func (c *checker) checkNSEC3Link(key []byte) {
+	set, owner := c.Get(key, record.TypeNSEC3), c.owner(key)
 	if set == nil {
 		return
 	}
-	after := r.After(OfNSEC3, key, nil)
+	after := c.After(OfNSEC3, key, nil)
 	if after == nil {
-		after = r.After(OfNSEC3, r.top, nil)
+		after = c.After(OfNSEC3, c.apexKey, nil)
 	}
-	next, _ := r.parts(set.First())
-	text := append(hashText.AppendEncode(nil, next), 0)
+	next, _ := c.splitNSEC3(set.First())
+	text := append(base32Hex.AppendEncode(nil, next), 0)
 	record.LowerASCII(text)
 	switch {
 	case next == nil || set.Count() != 1:
-		r.fault(owner, record.TypeNSEC3, " has other parameters than the zone's NSEC3PARAM")
-	case !bytes.Equal(text, after[len(r.top):]):
-		r.fault(owner, record.TypeNSEC3, " does not lead to the next one, which is %s", shown(r.owner(after)))
-	case r.optOut != (set.First()[flagsAt]&optOutFlag != 0):
-		r.fault(owner, record.TypeNSEC3, " has another opt-out flag than that of the apex")
+		c.report(owner, record.TypeNSEC3, " does not match the zone's NSEC3PARAM")
+	case !bytes.Equal(text, after[len(c.apexKey):]):
+		c.report(owner, record.TypeNSEC3, " does not point to the next NSEC3, which is %s", displayName(c.owner(after)))
+	case c.optOut != (set.First()[flagsAt]&optOutFlag != 0):
+		c.report(owner, record.TypeNSEC3, " differs from the NSEC3 of the apex in its opt-out flag")
 	}
 }

@@ -2,59 +2,59 @@ package validator
 
 import "github.com/eider-dns/eider/store/record"
 
-// Owners says which owner names a walk over a Content goes over.
+// Owners selects the owner names of an iteration over a Content.
 type Owners uint8
 
-// The owners of a zone, by what they own.
+// Kinds of owner names.
 const (
-	OfData  Owners = iota // any RRset but NSEC and NSEC3
-	OfNSEC                // an NSEC
-	OfNSEC3               // an NSEC3
+	OfData Owners = iota // owners of any type except NSEC and NSEC3
+	OfNSEC
+	OfNSEC3
 )
 
-// Content is what a zone holds at one moment. Names go by their keys (record.Name.Key), those of
-// the zone alone. It is asked by one goroutine at a time; Sets stay as they are.
+// Content is a snapshot of a zone. Names are identified by their lookup keys (record.Name.Key). It
+// need not be safe for concurrent use. The returned Sets never change.
 type Content interface {
-	// Get gives an RRset of any type, nil if there is none.
+	// Get returns an RRset of any type, or nil.
 	Get(key []byte, t record.Type) record.Set
-	// Node appends all RRsets of a name but NSEC and NSEC3, by type.
+	// Node appends all RRsets of a name except NSEC and NSEC3, sorted by type.
 	Node(key []byte, dst []record.TypeSet) []record.TypeSet
-	// After gives the first owner whose key is greater than key, appended to buf[:0], nil if there
-	// is none. key need not be there, nor be the key of a name.
+	// After returns the first owner whose key is greater than key, appended to buf[:0], or nil. key
+	// may be any byte string.
 	After(of Owners, key, buf []byte) []byte
-	// Before gives the last owner whose key is less than key in the same way.
+	// Before is like After, but returns the last owner whose key is less than key.
 	Before(of Owners, key, buf []byte) []byte
 }
 
-// Touched is an RRset that a change made another, or took away, or that lacks something.
+// Touched identifies an RRset that was changed or removed, or that needs signing.
 type Touched struct {
 	Key  []byte // of its owner
 	Type record.Type
 }
 
-// ViewContent is a Content that may have other RRsets for the clients of views. Those of its names
-// are signed by the same keys, and have the types that the names have for everybody.
+// ViewContent is a Content with alternative RRsets for the clients of views. They are signed with
+// the same keys, and a name has the same types in all views.
 type ViewContent interface {
 	Content
-	// InViews calls fn for each such RRset of a name, in the order of views, then types.
+	// InViews calls fn for each such RRset of a name, sorted by view and type.
 	InViews(key []byte, fn func(view string, t record.Type, set record.Set))
 }
 
-// InViews is the method of that name, if c has it.
+// InViews calls c.InViews if c is a ViewContent.
 func InViews(c Content, key []byte, fn func(view string, t record.Type, set record.Set)) {
 	if v, ok := c.(ViewContent); ok {
 		v.InViews(key, fn)
 	}
 }
 
-// SignInView gives the data of an OpSign with the type VIEW: which RRset is signed, and the
-// signatures. SplitInView is its inverse.
+// SignInView returns the data of an OpSign of type VIEW, which identifies the RRset and holds its
+// signatures.
 func SignInView(view string, t record.Type, sigs [][]byte) [][]byte {
 	of := record.InView{View: view, Type: t}
 	return append([][]byte{of.RDataOf()}, sigs...)
 }
 
-// SplitInView takes the data of such an op apart.
+// SplitInView is the inverse of SignInView.
 func SplitInView(data [][]byte) (of record.InView, sigs [][]byte, ok bool) {
 	if len(data) == 0 {
 		return of, nil, false

@@ -15,13 +15,13 @@ import (
 	"math/rand/v2"
 )
 
-// Algorithms that signatures are verified of (RFC 8624 section 3.1).
+// Supported algorithms (RFC 8624 section 3.1).
 const (
-	rsaSHA256 = 8
-	rsaSHA512 = 10
-	p256      = 13
-	p384      = 14
-	edwards   = 15
+	algRSASHA256 = 8
+	algRSASHA512 = 10
+	algP256      = 13
+	algP384      = 14
+	algEd25519   = 15
 )
 
 // Offsets in DNSKEY rdata (RFC 4034 section 2.1).
@@ -37,20 +37,20 @@ const (
 	sepFlag  = 1
 )
 
-// Key verifies signatures of one DNSKEY. Any goroutine may use it.
+// Key verifies the signatures of a DNSKEY. It is safe for concurrent use.
 type Key struct {
 	dnskey    []byte
 	algorithm uint8
 	tag       uint16
-	public    crypto.PublicKey // nil: of an algorithm, or a form, that is not verified here
+	public    crypto.PublicKey // nil if the algorithm or encoding is unsupported
 
-	// With the private half a signature is verified in less time, and passes or not alike.
+	// The private key allows faster verification with the same result.
 	curve  *curve
-	scalar *big.Int // and a multiple of the order, so that no time it takes tells of it
+	scalar *big.Int // blinded with a multiple of the order against timing attacks
 	seed   ed25519.PrivateKey
 }
 
-// NewKey reads DNSKEY rdata.
+// NewKey parses DNSKEY rdata.
 func NewKey(dnskey []byte) *Key {
 	k := &Key{dnskey: dnskey, tag: tagOf(dnskey)}
 	if len(dnskey) <= publicAt {
@@ -59,33 +59,33 @@ func NewKey(dnskey []byte) *Key {
 	k.algorithm = dnskey[algorithmAt]
 	key := dnskey[publicAt:]
 	switch k.algorithm {
-	case p256, p384:
+	case algP256, algP384:
 		curve := elliptic.P256()
-		if k.algorithm == p384 {
+		if k.algorithm == algP384 {
 			curve = elliptic.P384()
 		}
 		if p, err := ecdsa.ParseUncompressedPublicKey(curve, append([]byte{4}, key...)); err == nil {
 			k.public = p
 		}
-	case edwards:
+	case algEd25519:
 		if len(key) == ed25519.PublicKeySize {
 			k.public = ed25519.PublicKey(key)
 		}
-	case rsaSHA256, rsaSHA512:
-		if p := readRSA(key); p != nil {
+	case algRSASHA256, algRSASHA512:
+		if p := parseRSA(key); p != nil {
 			k.public = p
 		}
 	}
 	return k
 }
 
-// NewKeyPair is NewKey for who has the private half, too. One that is of another key is not used.
+// NewKeyPair is like NewKey, but uses the private key for faster verification if it matches.
 func NewKeyPair(dnskey []byte, private crypto.Signer) *Key {
 	k := NewKey(dnskey)
 	switch p := private.(type) {
 	case *ecdsa.PrivateKey:
 		c := &curve{Curve: ecdh.P256(), p: p.Params().P, n: p.Params().N, b: p.Params().B}
-		if k.algorithm == p384 {
+		if k.algorithm == algP384 {
 			c.Curve = ecdh.P384()
 		}
 		scalar, err := p.Bytes()
@@ -105,7 +105,7 @@ func NewKeyPair(dnskey []byte, private crypto.Signer) *Key {
 	return k
 }
 
-// tagOf is the key tag (RFC 4034 appendix B).
+// tagOf returns the key tag (RFC 4034 appendix B).
 func tagOf(dnskey []byte) uint16 {
 	var sum uint32
 	for len(dnskey) > 1 {
@@ -118,11 +118,11 @@ func tagOf(dnskey []byte) uint16 {
 	return uint16(sum + sum>>16)
 }
 
-// maxRSA is the largest modulus that is verified, in octets (RFC 3110 section 2).
+// maxRSA is the maximum size of an RSA modulus in bytes (RFC 3110 section 2).
 const maxRSA = 512
 
-// readRSA reads an RSA key (RFC 3110 section 2): nil if it is none that is verified.
-func readRSA(key []byte) *rsa.PublicKey {
+// parseRSA parses an RSA key (RFC 3110 section 2). It returns nil if the key is unsupported.
+func parseRSA(key []byte) *rsa.PublicKey {
 	size := int(key[0])
 	if size == 0 || size > 4 || len(key) <= 1+size || len(key) > 1+size+maxRSA {
 		return nil
@@ -134,9 +134,9 @@ func readRSA(key []byte) *rsa.PublicKey {
 	return &rsa.PublicKey{N: new(big.Int).SetBytes(key[1+size:]), E: e}
 }
 
-// digest is what an ECDSA key signs of a text.
+// digest returns the hash of text for an ECDSA key.
 func (k *Key) digest(text []byte) []byte {
-	if k.algorithm == p256 {
+	if k.algorithm == algP256 {
 		sum := sha256.Sum256(text)
 		return sum[:]
 	}
@@ -144,19 +144,19 @@ func (k *Key) digest(text []byte) []byte {
 	return sum[:]
 }
 
-// verifies tells whether sig is the key's signature of text.
+// verifies reports whether sig is the key's signature of text.
 func (k *Key) verifies(text, sig []byte) bool {
 	switch p := k.public.(type) {
 	case *ecdsa.PublicKey:
 		half := len(sig) / 2
 		return len(sig) == p.Params().BitSize/4 && ecdsa.Verify(p, k.digest(text), new(big.Int).SetBytes(sig[:half]), new(big.Int).SetBytes(sig[half:]))
 	case ed25519.PublicKey:
-		if k.seed != nil { // there is one signature of a text (RFC 8032 section 5.1.6)
+		if k.seed != nil { // Ed25519 is deterministic (RFC 8032 section 5.1.6)
 			return bytes.Equal(ed25519.Sign(k.seed, text), sig)
 		}
 		return ed25519.Verify(p, text, sig)
 	case *rsa.PublicKey:
-		if k.algorithm == rsaSHA256 {
+		if k.algorithm == algRSASHA256 {
 			sum := sha256.Sum256(text)
 			return rsa.VerifyPKCS1v15(p, crypto.SHA256, sum[:], sig) == nil
 		}

@@ -10,16 +10,15 @@ import (
 	"testing"
 )
 
-// A signature passes or not alike with the private half of its key and without, alone and beside
-// another one.
-func TestPrivateHalfFindsTheSame(t *testing.T) {
+// Verification has the same result with and without the private key, singly and in pairs.
+func TestPrivateKeyVerificationMatchesPublic(t *testing.T) {
 	type pair struct {
 		algorithm uint8
 		private   crypto.Signer
 		public    []byte
 	}
 	var pairs []pair
-	for algorithm, curve := range map[uint8]elliptic.Curve{p256: elliptic.P256(), p384: elliptic.P384()} {
+	for algorithm, curve := range map[uint8]elliptic.Curve{algP256: elliptic.P256(), algP384: elliptic.P384()} {
 		k, err := ecdsa.GenerateKey(curve, rand.Reader)
 		if err != nil {
 			t.Fatal(err)
@@ -34,23 +33,23 @@ func TestPrivateHalfFindsTheSame(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	pairs = append(pairs, pair{edwards, private, public})
+	pairs = append(pairs, pair{algEd25519, private, public})
 	for _, p := range pairs {
 		dnskey := append([]byte{1, 1, 3, p.algorithm}, p.public...)
 		with, without := NewKeyPair(dnskey, p.private), NewKey(dnskey)
 		if with.curve == nil && with.seed == nil {
-			t.Fatalf("algorithm %d: the private half is not used", p.algorithm)
+			t.Fatalf("algorithm %d: the private key is not used", p.algorithm)
 		}
-		if p.algorithm == edwards {
+		if p.algorithm == algEd25519 {
 			text := []byte("text")
 			sig := ed25519.Sign(private, text)
 			other := append([]byte{1}, sig[1:]...)
 			if !with.verifies(text, sig) || !without.verifies(text, sig) || with.verifies(text, other) || without.verifies(text, other) {
-				t.Error("algorithm 15: not alike")
+				t.Error("algorithm 15: results differ")
 			}
 			continue
 		}
-		var good, bad []claim
+		var valid, bad []claim
 		for i := range 9 {
 			text := fmt.Append(nil, "text", i)
 			r, s, err := ecdsa.Sign(rand.Reader, p.private.(*ecdsa.PrivateKey), with.digest(text))
@@ -64,32 +63,32 @@ func TestPrivateHalfFindsTheSame(t *testing.T) {
 				if at >= 0 {
 					sig[at]++
 				}
-				c, ok := with.claim(with.digest(text), sig)
-				c.of = &signedSet{good: 1}
-				if is := without.verifies(text, sig); !ok || is != c.holds() || is != (at < 0) {
-					t.Errorf("algorithm %d, octet %d another: %v without the private half", p.algorithm, at, is)
+				c, ok := with.newClaim(with.digest(text), sig)
+				c.set = &signedSet{valid: 1}
+				if accepted := without.verifies(text, sig); !ok || accepted != c.holds() || accepted != (at < 0) {
+					t.Errorf("algorithm %d, byte %d modified: valid = %v without the private key", p.algorithm, at, accepted)
 				}
 				if at < 0 {
-					good = append(good, c)
+					valid = append(valid, c)
 				} else {
 					bad = append(bad, c)
 				}
 			}
 		}
-		for i := range good[1:] {
-			if !both(&good[i], &good[i+1]) || both(&good[i], &bad[i]) || both(&bad[i], &good[i]) || both(&bad[i], &bad[i+1]) {
-				t.Errorf("algorithm %d: two signatures do not pass as each does", p.algorithm)
+		for i := range valid[1:] {
+			if !bothHold(&valid[i], &valid[i+1]) || bothHold(&valid[i], &bad[i]) || bothHold(&bad[i], &valid[i]) || bothHold(&bad[i], &bad[i+1]) {
+				t.Errorf("algorithm %d: a pair has another result than its signatures", p.algorithm)
 			}
 		}
-		settle(append(good, bad...))
-		for _, c := range good {
-			if c.of.good != 1 || len(c.of.says) != 0 {
-				t.Errorf("algorithm %d: a good signature is refused: %v", p.algorithm, c.of.says)
+		verifyClaims(append(valid, bad...))
+		for _, c := range valid {
+			if c.set.valid != 1 || len(c.set.messages) != 0 {
+				t.Errorf("algorithm %d: a valid signature is rejected: %v", p.algorithm, c.set.messages)
 			}
 		}
 		for _, c := range bad {
-			if c.of.good != 0 || len(c.of.says) != 1 {
-				t.Errorf("algorithm %d: a bad signature passes", p.algorithm)
+			if c.set.valid != 0 || len(c.set.messages) != 1 {
+				t.Errorf("algorithm %d: an invalid signature is accepted", p.algorithm)
 			}
 		}
 	}

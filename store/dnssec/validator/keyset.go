@@ -2,7 +2,7 @@ package validator
 
 import (
 	"bytes"
-	"crypto/sha1" // which DS records of others may be by
+	"crypto/sha1" // for DS records of other signers
 	"crypto/sha256"
 	"crypto/sha512"
 	"encoding/binary"
@@ -11,73 +11,73 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// keySet looks at the DNSKEY set a zone is to show, and at what leads to it: before is the one it
-// showed, nil if it did not.
-func (r *reader) keySet(shown, before record.Set) {
-	signers := signersOf(shown)
-	var entries, signing []uint8  // algorithms of keys a DS may lead to, and of those that sign the set
-	seen := make(map[uint32]bool) // whether one with that tag was there before
-	for it := shown.Data(); it.Next(); {
+// checkKeySet checks a new DNSKEY RRset and the DS, CDS and CDNSKEY records that refer to it.
+// previous is the RRset before the change, or nil.
+func (c *checker) checkKeySet(keys, previous record.Set) {
+	signers := signersOf(keys)
+	var sepAlgorithms, signing []uint8 // algorithms of all SEP keys, and of those that sign the RRset
+	seen := make(map[uint32]bool)      // by key ID: whether the key is in previous
+	for it := keys.Data(); it.Next(); {
 		k := NewKey(it.RData())
-		id := idOf(k.algorithm, k.tag)
-		had := before != nil && holds(before, it.RData())
-		was, known := seen[id]
+		id := keyID(k.algorithm, k.tag)
+		existed := previous != nil && contains(previous, it.RData())
+		firstExisted, known := seen[id]
 		switch flags := binary.BigEndian.Uint16(k.dnskey); {
-		case had && (was || !known):
+		case existed && (firstExisted || !known):
 		case flags&zoneFlag == 0 || k.dnskey[protocolAt] != 3:
-			r.fault(r.Apex, record.TypeDNSKEY, " has key %d, which is none for zones", k.tag)
+			c.report(c.Apex, record.TypeDNSKEY, " has key %d, which is not a zone key", k.tag)
 		case known:
-			r.fault(r.Apex, record.TypeDNSKEY, " has two keys with the tag %d: resolvers refuse a zone that has them try many", k.tag)
+			c.report(c.Apex, record.TypeDNSKEY, " has two keys with key tag %d; resolvers may reject zones with key tag collisions", k.tag)
 		}
-		if seen[id] = had; k.dnskey[1]&sepFlag != 0 {
-			if entries = append(entries, k.algorithm); signers[id] {
+		if seen[id] = existed; k.dnskey[1]&sepFlag != 0 {
+			if sepAlgorithms = append(sepAlgorithms, k.algorithm); signers[id] {
 				signing = append(signing, k.algorithm)
 			}
 		}
 	}
-	for _, a := range entries {
+	for _, a := range sepAlgorithms {
 		if !slices.Contains(signing, a) {
-			r.fault(r.Apex, record.TypeDNSKEY, " is signed by no key of algorithm %d that a DS may lead to", a)
+			c.report(c.Apex, record.TypeDNSKEY, " is not signed by a KSK of algorithm %d", a)
 			break
 		}
 	}
-	if before != nil && Leads(r.Apex, r.DS, before) { // else it was so before, and may be mended
-		r.entered()
+	if previous != nil && MatchesDS(c.Apex, c.DS, previous) { // an already broken zone may still be changed
+		c.checkParentDS()
 	}
-	r.asked(shown)
+	c.checkCDS(keys)
 }
 
-// entered looks whether who comes by the DS finds a key of the zone.
-func (r *reader) entered() {
-	if shown := r.Get(r.top, record.TypeDNSKEY); len(r.DS) > 0 && shown != nil && !Leads(r.Apex, r.DS, shown) {
-		r.fault(r.Apex, record.TypeDNSKEY, " has no key that signs it and that the DS in the zone above leads to")
+// checkParentDS checks that the DS RRset in the parent zone matches a key of the zone.
+func (c *checker) checkParentDS() {
+	if keys := c.Get(c.apexKey, record.TypeDNSKEY); len(c.DS) > 0 && keys != nil && !MatchesDS(c.Apex, c.DS, keys) {
+		c.report(c.Apex, record.TypeDNSKEY, " is not signed by any key that matches the DS in the parent zone")
 	}
 }
 
-// Leads tells whether a DS of some leads to a key of a DNSKEY set, and that key signs the set (RFC
-// 4035 section 5.2). nil is no set.
-func Leads(apex record.Name, ds [][]byte, keys record.Set) bool {
+// MatchesDS reports whether one of the DS records matches a key that is in the DNSKEY RRset and
+// signs it (RFC 4035 section 5.2). keys may be nil.
+func MatchesDS(apex record.Name, ds [][]byte, keys record.Set) bool {
 	if keys == nil {
 		return false
 	}
 	signers := signersOf(keys)
-	return slices.ContainsFunc(ds, func(ds []byte) bool { return leads(apex, ds, keys, signers) })
+	return slices.ContainsFunc(ds, func(ds []byte) bool { return dsMatchesKey(apex, ds, keys, signers) })
 }
 
-// signersOf are the keys that a set is signed by.
+// signersOf returns the IDs of the keys that sign set.
 func signersOf(set record.Set) map[uint32]bool {
 	signers := make(map[uint32]bool)
 	for it := set.Sigs(); it.Next(); {
 		if sig := it.RData(); len(sig) > signerAt {
-			signers[idOf(sig[2], binary.BigEndian.Uint16(sig[tagAt:]))] = true
+			signers[keyID(sig[2], binary.BigEndian.Uint16(sig[tagAt:]))] = true
 		}
 	}
 	return signers
 }
 
-func idOf(algorithm uint8, tag uint16) uint32 { return uint32(algorithm)<<16 | uint32(tag) }
+func keyID(algorithm uint8, tag uint16) uint32 { return uint32(algorithm)<<16 | uint32(tag) }
 
-func holds(set record.Set, rdata []byte) bool {
+func contains(set record.Set, rdata []byte) bool {
 	for it := set.Data(); it.Next(); {
 		if bytes.Equal(it.RData(), rdata) {
 			return true
@@ -86,33 +86,33 @@ func holds(set record.Set, rdata []byte) bool {
 	return false
 }
 
-// asked looks at what the zone asks its parent for: a DS that leads to no key would have all of it
-// refused (RFC 7344 section 4.1).
-func (r *reader) asked(shown record.Set) {
-	if cds := r.Get(r.top, record.TypeCDS); cds != nil && !deletes(cds, 5) {
-		if !anyOf(cds, func(ds []byte) bool { return leads(r.Apex, ds, shown, nil) }) {
-			r.fault(r.Apex, record.TypeCDS, " leads to no key of the zone")
+// checkCDS checks that CDS and CDNSKEY match a published key. Otherwise, the resulting DS would
+// make the zone bogus (RFC 7344 section 4.1).
+func (c *checker) checkCDS(keys record.Set) {
+	if cds := c.Get(c.apexKey, record.TypeCDS); cds != nil && !isDeleteRequest(cds, 5) {
+		if !anyOf(cds, func(ds []byte) bool { return dsMatchesKey(c.Apex, ds, keys, nil) }) {
+			c.report(c.Apex, record.TypeCDS, " matches no key of the zone")
 		}
 	}
-	if keys := r.Get(r.top, record.TypeCDNSKEY); keys != nil && !deletes(keys, 5) {
-		if !anyOf(keys, func(key []byte) bool { return holds(shown, key) }) {
-			r.fault(r.Apex, record.TypeCDNSKEY, " is no key of the zone")
+	if cdnskey := c.Get(c.apexKey, record.TypeCDNSKEY); cdnskey != nil && !isDeleteRequest(cdnskey, 5) {
+		if !anyOf(cdnskey, func(key []byte) bool { return contains(keys, key) }) {
+			c.report(c.Apex, record.TypeCDNSKEY, " matches no key of the zone")
 		}
 	}
 }
 
-func anyOf(set record.Set, is func(rdata []byte) bool) bool {
+func anyOf(set record.Set, match func(rdata []byte) bool) bool {
 	for it := set.Data(); it.Next(); {
-		if is(it.RData()) {
+		if match(it.RData()) {
 			return true
 		}
 	}
 	return false
 }
 
-// deletes tells whether a CDS or CDNSKEY asks for the end of the DS: its algorithm is 0 (RFC 8078
-// section 4).
-func deletes(set record.Set, size int) bool {
+// isDeleteRequest reports whether a CDS or CDNSKEY has algorithm 0, which requests removal of the
+// DS (RFC 8078 section 4).
+func isDeleteRequest(set record.Set, size int) bool {
 	rdata := set.First()
 	return len(rdata) == size && (rdata[2] == 0 || rdata[algorithmAt] == 0)
 }
@@ -123,14 +123,15 @@ const (
 	digestAt     = 4
 )
 
-// leads tells whether a DS, or CDS, leads to a key of the set; with signers, to one that signs it.
-func leads(apex record.Name, ds []byte, shown record.Set, signers map[uint32]bool) bool {
+// dsMatchesKey reports whether a DS or CDS matches one of keys. Unless signers is nil, that key
+// must be in it.
+func dsMatchesKey(apex record.Name, ds []byte, keys record.Set, signers map[uint32]bool) bool {
 	if len(ds) <= digestAt {
 		return false
 	}
-	return anyOf(shown, func(dnskey []byte) bool {
+	return anyOf(keys, func(dnskey []byte) bool {
 		tag := tagOf(dnskey)
-		if tag != binary.BigEndian.Uint16(ds) || dnskey[algorithmAt] != ds[2] || signers != nil && !signers[idOf(ds[2], tag)] {
+		if tag != binary.BigEndian.Uint16(ds) || dnskey[algorithmAt] != ds[2] || signers != nil && !signers[keyID(ds[2], tag)] {
 			return false
 		}
 		text := append([]byte(apex.Lower()), dnskey...)

@@ -6,96 +6,98 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// standing is what a name is to its zone.
-type standing uint8
+// nameKind classifies a name by the zone's authority over it.
+type nameKind uint8
 
 const (
-	answered  standing = iota // the zone answers for it
-	delegated                 // its NS records lead elsewhere; the zone answers for its DS and what denies one
-	hidden                    // below a delegation or a DNAME: nothing of it is the zone's (RFC 6672 section 2.4)
+	authoritative nameKind = iota
+	delegation             // only its DS and denial records are authoritative
+	occluded               // below a delegation or DNAME (RFC 6672 section 2.4)
 )
 
-// behindAll is greater than what may follow the key of a name in the keys of names below it.
-var behindAll = bytes.Repeat([]byte{0xff}, record.MaxLabel+1)
+// pastSubtree, appended to the key of a name, sorts after all its descendants.
+var pastSubtree = bytes.Repeat([]byte{0xff}, record.MaxLabel+1)
 
-// stands tells what a name is, and of one that is hidden the highest name that hides it.
-func (r *reader) stands(key []byte) (s standing, by []byte) {
-	for i := len(r.top); i < len(key); i++ {
-		if i > len(r.top) && key[i-1] != 0 {
+// kindOf classifies a name. For an occluded name, it also returns the highest name that occludes
+// it.
+func (c *checker) kindOf(key []byte) (kind nameKind, occluder []byte) {
+	for i := len(c.apexKey); i < len(key); i++ {
+		if i > len(c.apexKey) && key[i-1] != 0 {
 			continue // within a label
 		}
 		above := key[:i]
-		if r.Get(above, record.TypeDNAME) != nil || i > len(r.top) && r.Get(above, record.TypeNS) != nil {
-			return hidden, above
+		if c.Get(above, record.TypeDNAME) != nil || i > len(c.apexKey) && c.Get(above, record.TypeNS) != nil {
+			return occluded, above
 		}
 	}
-	if len(key) > len(r.top) && r.Get(key, record.TypeNS) != nil {
-		return delegated, nil
+	if len(key) > len(c.apexKey) && c.Get(key, record.TypeNS) != nil {
+		return delegation, nil
 	}
-	return answered, nil
+	return authoritative, nil
 }
 
-// follower is the first name behind key that has data and is not hidden; the apex behind the last.
-func (r *reader) follower(key []byte) []byte {
+// successor returns the first name after key that has data and is not occluded, wrapping around to
+// the apex.
+func (c *checker) successor(key []byte) []byte {
 	for {
-		next := r.After(OfData, key, nil)
+		next := c.After(OfData, key, nil)
 		if next == nil {
-			return r.top
+			return c.apexKey
 		}
-		s, by := r.stands(next)
-		if s != hidden {
+		kind, occluder := c.kindOf(next)
+		if kind != occluded {
 			return next
 		}
-		key = append(bytes.Clone(by), behindAll...)
+		key = append(bytes.Clone(occluder), pastSubtree...)
 	}
 }
 
-// leader is the last name before key that has data and is not hidden; the last one before the apex.
-func (r *reader) leader(key []byte) []byte {
-	last := r.Before(OfData, key, nil)
+// predecessor returns the last name before key that has data and is not occluded, wrapping around
+// at the apex.
+func (c *checker) predecessor(key []byte) []byte {
+	last := c.Before(OfData, key, nil)
 	if last == nil {
-		if last = r.Before(OfData, behindAll, nil); last == nil {
-			return r.top
+		if last = c.Before(OfData, pastSubtree, nil); last == nil {
+			return c.apexKey
 		}
 	}
-	if s, by := r.stands(last); s == hidden {
-		return by
+	if kind, occluder := c.kindOf(last); kind == occluded {
+		return occluder
 	}
 	return last
 }
 
-// signs tells whether an RRset at a name of that standing has signatures of the zone (RFC 4035
-// section 2.2).
-func (s standing) signs(t record.Type) bool {
-	switch s {
-	case answered:
+// signs reports whether an RRset of type t is signed at such a name (RFC 4035 section 2.2).
+func (k nameKind) signs(t record.Type) bool {
+	switch k {
+	case authoritative:
 		return t != record.TypeRRSIG
-	case delegated:
+	case delegation:
 		return t == record.TypeDS || t == record.TypeNSEC
 	}
 	return false
 }
 
-// types are those at a name that has the RRsets in r.nodes, as its denial has to list them, in
-// order (RFC 4034 section 4.1.2, RFC 5155 section 7.1).
-func (r *reader) types(s standing, nsec bool) (list []record.Type) {
+// bitmapTypes returns the sorted types that the NSEC or NSEC3 must list for the name in c.nodes
+// (RFC 4034 section 4.1.2, RFC 5155 section 7.1).
+func (c *checker) bitmapTypes(kind nameKind, nsec bool) (list []record.Type) {
 	secure := nsec
-	for _, ts := range r.nodes {
-		if s == answered || ts.Type == record.TypeNS || ts.Type == record.TypeDS {
+	for _, ts := range c.nodes {
+		if kind == authoritative || ts.Type == record.TypeNS || ts.Type == record.TypeDS {
 			list = append(list, ts.Type)
-			secure = secure || s.signs(ts.Type)
+			secure = secure || kind.signs(ts.Type)
 		}
 	}
 	if secure {
-		list = insert(list, record.TypeRRSIG)
+		list = insertSorted(list, record.TypeRRSIG)
 	}
 	if nsec {
-		list = insert(list, record.TypeNSEC)
+		list = insertSorted(list, record.TypeNSEC)
 	}
 	return list
 }
 
-func insert(list []record.Type, t record.Type) []record.Type {
+func insertSorted(list []record.Type, t record.Type) []record.Type {
 	at := len(list)
 	for at > 0 && list[at-1] > t {
 		at--
@@ -106,20 +108,19 @@ func insert(list []record.Type, t record.Type) []record.Type {
 	return list
 }
 
-// sameTypes tells whether a bitmap is that of the types listed, and in the one form it may have
-// (RFC 4034 section 4.1.2).
+// sameTypes reports whether bitmap is the canonical encoding of list (RFC 4034 section 4.1.2).
 func sameTypes(bitmap []byte, list []record.Type) bool {
 	for len(bitmap) > 0 {
 		if len(bitmap) < 2 || bitmap[1] < 1 || bitmap[1] > 32 || len(bitmap) < 2+int(bitmap[1]) {
 			return false
 		}
-		window, octets := record.Type(bitmap[0])<<8, bitmap[2:2+int(bitmap[1])]
-		if octets[len(octets)-1] == 0 {
+		window, bits := record.Type(bitmap[0])<<8, bitmap[2:2+int(bitmap[1])]
+		if bits[len(bits)-1] == 0 {
 			return false
 		}
-		for i, octet := range octets {
+		for i, b := range bits {
 			for bit := range 8 {
-				if octet&(0x80>>bit) == 0 {
+				if b&(0x80>>bit) == 0 {
 					continue
 				}
 				if len(list) == 0 || list[0] != window|record.Type(i*8+bit) {
@@ -128,7 +129,7 @@ func sameTypes(bitmap []byte, list []record.Type) bool {
 				list = list[1:]
 			}
 		}
-		bitmap = bitmap[2+len(octets):]
+		bitmap = bitmap[2+len(bits):]
 	}
 	return len(list) == 0
 }

@@ -1,11 +1,8 @@
-// Package validator looks at a signed zone as those do who validate its answers (RFC 4034, 4035,
-// 5155, 6840): signatures, the keys they are of, and the chains that prove what is not there.
+// Package validator checks a signed zone as a validating resolver would: its signatures, keys and
+// denial of existence (RFC 4034, 4035, 5155, 6840).
 //
-// It owns what makes a zone bogus, in words. It reads zones and makes nothing of one, so that a
-// fault in what signs them does not hide itself.
-//
-// It must never know how a zone is signed: it shares no code with store/dnssec, not even where both
-// say the same. It imports store/record alone.
+// It deliberately shares no code with store/dnssec, so that a bug in the signer cannot hide itself.
+// It imports only store/record and never modifies a zone.
 package validator
 
 import (
@@ -16,117 +13,120 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Zone is a signed zone to be looked at.
+// Zone is a signed zone to validate.
 type Zone struct {
 	Content
 	Apex record.Name
 	Now  int64 // Unix nanoseconds
-	// Coming are keys that sign the zone beside those it shows: one that shows none yet is made
-	// good by them.
+	// Coming are keys that sign the zone but are not published yet. They allow validating a zone
+	// during its initial signing.
 	Coming []*Key
-	// Next is what the apex will show, if that is another chain or other keys: then all but the apex
-	// is looked at as it will be seen. nil: what it shows.
-	Next *Shown
-	// Ring finds a key by its DNSKEY rdata, for who keeps keys; nil: each is read anew.
+	// Next, if set, is the future state of the apex with other keys or another chain. All other
+	// names are validated against it.
+	Next *ApexState
+	// Ring, if set, returns a cached key for DNSKEY rdata. Otherwise, keys are parsed each time.
 	Ring func(dnskey []byte) *Key
-	// DS is what the zone above has of it, as rdata, as far as resolvers go by it.
+	// DS is the usable DS rdata in the parent zone.
 	DS [][]byte
-	// Lost tells whether the DS set of a name leads to no key of the zone there; nil: nobody knows.
+	// Lost, if set, reports whether the DS RRset of a delegation matches no key of the child zone.
 	Lost func(owner record.Name, ds record.Set) bool
-	// Verified: signatures were verified when they were made, so that it is looked at alone whose
-	// they are.
+	// Verified skips cryptographic verification and the validity period for existing signatures,
+	// which were verified when they were created.
 	Verified bool
-	// Least is for how long a signature has to be good yet; 0 stands for a third of its time.
+	// Least is the minimum remaining validity of a signature; 0 means a third of its validity
+	// period.
 	Least time.Duration
 }
 
-// Shown is what an apex shows of how its zone is signed.
-type Shown struct {
+// ApexState holds the records at the apex that determine how a zone is validated.
+type ApexState struct {
 	Keys  [][]byte // DNSKEY rdata
-	Param []byte   // NSEC3PARAM rdata; nil: the zone has NSEC
+	Param []byte   // NSEC3PARAM rdata; nil for NSEC
 }
 
-// Fault is something that has those who validate refuse answers, or soon will.
-type Fault struct {
+// Problem is a defect that makes responses bogus, now or soon.
+type Problem struct {
 	Owner record.Name
-	Type  record.Type // 0: it is about the name
-	Text  string      // what is wrong, behind the two
+	Type  record.Type // 0 if it concerns the name
+	Text  string      // the message after owner and type
 }
 
-// String is a sentence about it without a full stop.
-func (f Fault) String() string {
-	if f.Type == 0 {
-		return shown(f.Owner) + f.Text
+// String returns a sentence without a final period.
+func (p Problem) String() string {
+	if p.Type == 0 {
+		return displayName(p.Owner) + p.Text
 	}
-	return shown(f.Owner) + " " + f.Type.String() + f.Text
+	return displayName(p.Owner) + " " + p.Type.String() + p.Text
 }
 
-// lostDS is what is wrong with a DS set of a zone that is here and has no such key.
-const lostDS = " leads to no key of that zone, which is here, too"
+// msgUnmatchedDS describes a DS RRset that matches no key of a child zone in the same cluster.
+const msgUnmatchedDS = " matches no key of the child zone in this cluster"
 
-// LostDS tells whether the fault is a DS set that leads to no key, which no signature mends.
-func (f Fault) LostDS() bool { return f.Type == record.TypeDS && f.Text == lostDS }
+// IsUnmatchedDS reports whether the problem is a DS RRset that matches no key. Re-signing cannot
+// fix it.
+func (p Problem) IsUnmatchedDS() bool { return p.Type == record.TypeDS && p.Text == msgUnmatchedDS }
 
-// maxShown is how much of a name a fault shows, in characters.
-const maxShown = 120
+// maxNameLen is the maximum number of characters of a name in a message.
+const maxNameLen = 120
 
-func shown(n record.Name) string {
+func displayName(n record.Name) string {
 	s := n.String()
-	if len(s) > maxShown {
-		return s[:maxShown] + "..."
+	if len(s) > maxNameLen {
+		return s[:maxNameLen] + "..."
 	}
 	return s
 }
 
-// reader is one run over names of a zone.
-type reader struct {
+// checker holds the state of one validation run.
+type checker struct {
 	*Zone
-	top        []byte // key of the apex
-	clock      uint32 // now, as RRSIGs have it
+	apexKey    []byte
+	now        uint32 // Unix seconds, as in RRSIGs
 	keys       []*Key
-	algorithms []uint8 // of the DNSKEY set: each must sign all (RFC 4035 section 2.2)
+	algorithms []uint8 // of the DNSKEY RRset; each must sign every RRset (RFC 4035 section 2.2)
 	chain
 
-	fresh  map[string]struct{} // keys of RRsets that were signed now
-	sets   []signedSet         // whose signatures are to be verified
-	good   int
-	faults []Fault
-	nodes  []record.TypeSet
+	fresh    map[string]struct{} // keys of newly signed RRsets
+	sets     []signedSet         // queued for verification
+	valid    int
+	problems []Problem
+	nodes    []record.TypeSet
 }
 
-// reader reads what is at the apex; nil: the zone shows no keys, and none are coming.
-func (z *Zone) reader() *reader {
-	r := &reader{Zone: z, top: z.Apex.Key(), clock: uint32(z.Now / int64(time.Second)), sets: make([]signedSet, 0, 16)}
-	shown := z.shown(r.top)
-	for _, dnskey := range shown.Keys {
+// newChecker reads the apex. It returns nil if the zone has no SOA, or neither published nor coming
+// keys.
+func (z *Zone) newChecker() *checker {
+	c := &checker{Zone: z, apexKey: z.Apex.Key(), now: uint32(z.Now / int64(time.Second)), sets: make([]signedSet, 0, 16)}
+	state := z.apexState(c.apexKey)
+	for _, dnskey := range state.Keys {
 		k := z.key(dnskey)
-		if r.keys = append(r.keys, k); !slices.Contains(r.algorithms, k.algorithm) {
-			r.algorithms = append(r.algorithms, k.algorithm)
+		if c.keys = append(c.keys, k); !slices.Contains(c.algorithms, k.algorithm) {
+			c.algorithms = append(c.algorithms, k.algorithm)
 		}
 	}
 	for _, k := range z.Coming {
-		if !slices.ContainsFunc(r.keys, func(have *Key) bool { return string(have.dnskey) == string(k.dnskey) }) {
-			r.keys = append(r.keys, k)
+		if !slices.ContainsFunc(c.keys, func(known *Key) bool { return string(known.dnskey) == string(k.dnskey) }) {
+			c.keys = append(c.keys, k)
 		}
 	}
-	if len(r.keys) == 0 || z.Get(r.top, record.TypeSOA) == nil {
+	if len(c.keys) == 0 || z.Get(c.apexKey, record.TypeSOA) == nil {
 		return nil
 	}
-	r.readChain(shown.Param)
-	return r
+	c.readChain(state.Param)
+	return c
 }
 
-// shown is what the apex shows, or will.
-func (z *Zone) shown(top []byte) (s Shown) {
+// apexState returns z.Next or the current state of the apex.
+func (z *Zone) apexState(apexKey []byte) (s ApexState) {
 	if z.Next != nil {
 		return *z.Next
 	}
-	if keys := z.Get(top, record.TypeDNSKEY); keys != nil {
+	if keys := z.Get(apexKey, record.TypeDNSKEY); keys != nil {
 		for it := keys.Data(); it.Next(); {
 			s.Keys = append(s.Keys, it.RData())
 		}
 	}
-	if param := z.Get(top, record.TypeNSEC3PARAM); param != nil {
+	if param := z.Get(apexKey, record.TypeNSEC3PARAM); param != nil {
 		s.Param = param.First()
 	}
 	return s
@@ -139,13 +139,13 @@ func (z *Zone) key(dnskey []byte) *Key {
 	return NewKey(dnskey)
 }
 
-func (r *reader) fault(owner record.Name, t record.Type, format string, args ...any) {
-	r.faults = append(r.faults, Fault{owner, t, fmt.Sprintf(format, args...)})
+func (c *checker) report(owner record.Name, t record.Type, format string, args ...any) {
+	c.problems = append(c.problems, Problem{owner, t, fmt.Sprintf(format, args...)})
 }
 
-func (r *reader) owner(key []byte) record.Name {
-	if len(key) == len(r.top) {
-		return r.Apex.Lower()
+func (c *checker) owner(key []byte) record.Name {
+	if len(key) == len(c.apexKey) {
+		return c.Apex.Lower()
 	}
 	name, _ := record.NameFromKey(key)
 	return name

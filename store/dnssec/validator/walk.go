@@ -7,161 +7,161 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Walk goes over a zone in steps, between which the zone may change. The zero value stands at the
+// Walk validates a zone in steps, between which the zone may change. The zero value starts at the
 // apex.
 type Walk struct {
-	from    []byte // the name to go on with; nil: the first
-	hashes  bool   // it goes over NSEC3
-	content any    // that was looked at first
-	moved   bool   // another one was, later
+	from    []byte // the next name; nil before the first step
+	hashes  bool   // the walk is in the NSEC3 chain
+	version any    // version of the zone in the first step
+	changed bool   // the zone has changed since
 	last    []byte
-	matched int // names with an NSEC3
-	all     int // NSEC3
+	matched int // number of names with an NSEC3
+	total   int // number of NSEC3 records
 }
 
-// Step looks at the next names, up to most, and gives how many signatures are good, what is wrong,
-// and whether the zone is through; then the Walk stands at the apex again. content tells one
-// content of the zone from another, as its serial does.
-func (w *Walk) Step(z *Zone, content any, most int) (good int, faults []Fault, done bool) {
-	r := z.reader()
-	if r == nil {
+// Step validates the next names, up to limit. It returns the number of valid signatures, the
+// problems, and whether the walk is complete, in which case it restarts at the apex. version
+// identifies the content of the zone, for example by its serial.
+func (w *Walk) Step(z *Zone, version any, limit int) (valid int, problems []Problem, done bool) {
+	c := z.newChecker()
+	if c == nil {
 		*w = Walk{}
-		return 0, []Fault{{z.Apex, 0, " is not signed: it has no DNSKEY"}}, true
+		return 0, []Problem{{z.Apex, 0, " is not signed: it has no DNSKEY"}}, true
 	}
-	if w.hashes && (r.param == nil || r.costly) { // another chain is shown meanwhile
+	if w.hashes && (c.param == nil || c.skip) { // the chain has changed
 		*w = Walk{}
 	}
 	if w.from == nil {
-		*w = Walk{from: r.top, content: content}
+		*w = Walk{from: c.apexKey, version: version}
 		if z.Next == nil {
-			r.entered()
-		} else { // the apex will be another one
-			if r.param != nil && !r.costly && r.Get(r.hashed(r.top), record.TypeNSEC3) != nil {
+			c.checkParentDS()
+		} else { // skip the apex, which will change
+			if c.param != nil && !c.skip && c.Get(c.nsec3Key(c.apexKey), record.TypeNSEC3) != nil {
 				w.matched++
 			}
-			done = !w.next(r)
+			done = !w.advance(c)
 		}
 	} else {
-		r.faults = r.faults[:0] // those of the apex were told
+		c.problems = c.problems[:0] // those of the apex were reported in the first step
 	}
-	w.moved = w.moved || w.content != content
-	r.last = w.last
-	if r.matched = w.matched; done || w.over(r, most) {
+	w.changed = w.changed || w.version != version
+	c.last = w.last
+	if c.matched = w.matched; done || w.checkNames(c, limit) {
 		done = true
 		*w = Walk{}
 	} else {
-		w.last, w.matched = r.last, r.matched
+		w.last, w.matched = c.last, c.matched
 	}
-	r.verify()
-	return r.good, r.faults, done
+	c.verifyQueued()
+	return c.valid, c.problems, done
 }
 
-// over goes over up to most names, and tells whether the zone is through.
-func (w *Walk) over(r *reader, most int) (done bool) {
-	for n := 0; n < most && !done; n++ {
+// checkNames checks up to limit names and reports whether the walk is complete.
+func (w *Walk) checkNames(c *checker, limit int) (done bool) {
+	for n := 0; n < limit && !done; n++ {
 		if w.hashes {
-			w.all++
-			r.nsec3(w.from)
-			r.gather(w.from, record.TypeNSEC3)
+			w.total++
+			c.checkNSEC3Link(w.from)
+			c.queue(w.from, record.TypeNSEC3)
 		} else {
-			r.name(w.from)
+			c.checkName(w.from)
 		}
-		done = !w.next(r)
+		done = !w.advance(c)
 	}
-	if surplus := w.all - r.matched; done && surplus > 0 && !w.moved {
-		r.fault(r.Apex, 0, " has %d NSEC3 that belong to no name", surplus)
+	if surplus := w.total - c.matched; done && surplus > 0 && !w.changed {
+		c.report(c.Apex, 0, " has %d NSEC3 records that match no name", surplus)
 	}
 	return done
 }
 
-// next goes to the next name, and says whether there is one.
-func (w *Walk) next(r *reader) bool {
+// advance moves to the next name and reports whether there is one.
+func (w *Walk) advance(c *checker) bool {
 	if w.hashes {
-		w.from = r.After(OfNSEC3, w.from, nil)
+		w.from = c.After(OfNSEC3, w.from, nil)
 		return w.from != nil
 	}
-	data := r.After(OfData, w.from, nil)
-	if r.param == nil { // else none of them is shown
-		if nsec := r.After(OfNSEC, w.from, nil); data == nil || nsec != nil && bytes.Compare(nsec, data) < 0 {
+	data := c.After(OfData, w.from, nil)
+	if c.param == nil { // with NSEC3, NSEC records are not served
+		if nsec := c.After(OfNSEC, w.from, nil); data == nil || nsec != nil && bytes.Compare(nsec, data) < 0 {
 			data = nsec
 		}
 	}
 	if w.from = data; data != nil {
 		return true
 	}
-	if r.param == nil || r.costly {
+	if c.param == nil || c.skip {
 		return false
 	}
-	w.from, w.hashes = r.After(OfNSEC3, r.top, nil), true
+	w.from, w.hashes = c.After(OfNSEC3, c.apexKey, nil), true
 	return w.from != nil
 }
 
-// name looks at all there is at a name.
-func (r *reader) name(key []byte) {
-	s, _ := r.stands(key)
-	r.nodes = r.Node(key, r.nodes[:0])
-	owner := r.owner(key)
-	for _, ts := range r.nodes {
-		if r.Lost != nil && s == delegated && ts.Type == record.TypeDS && r.Lost(owner, ts.Set) {
-			r.fault(owner, ts.Type, lostDS)
+// checkName checks all records of a name.
+func (c *checker) checkName(key []byte) {
+	kind, _ := c.kindOf(key)
+	c.nodes = c.Node(key, c.nodes[:0])
+	owner := c.owner(key)
+	for _, ts := range c.nodes {
+		if c.Lost != nil && kind == delegation && ts.Type == record.TypeDS && c.Lost(owner, ts.Set) {
+			c.report(owner, ts.Type, msgUnmatchedDS)
 		}
-		if s.signs(ts.Type) {
-			r.gathered(key, owner, ts)
+		if kind.signs(ts.Type) {
+			c.queueSet(key, owner, ts)
 		} else if ts.Set.SigCount() > 0 {
-			r.fault(owner, ts.Type, " is signed and is not the zone's: there is a delegation or DNAME at or above it")
+			c.report(owner, ts.Type, " is signed but not authoritative: there is a delegation or DNAME at or above it")
 		}
 	}
-	InViews(r.Content, key, func(_ string, t record.Type, set record.Set) {
-		if s.signs(t) {
-			r.sets = append(r.sets, signedSet{owner: owner, t: t, set: set, fresh: r.isFresh(key, record.TypeView)})
+	InViews(c.Content, key, func(_ string, t record.Type, set record.Set) {
+		if kind.signs(t) {
+			c.sets = append(c.sets, signedSet{owner: owner, t: t, set: set, fresh: c.isFresh(key, record.TypeView)})
 		}
 	})
 	switch {
-	case r.costly:
-	case r.param != nil:
-		r.hashes3(key, s)
+	case c.skip:
+	case c.param != nil:
+		c.checkHashedName(key, kind)
 	default:
-		r.nsec(key, s)
-		r.gather(key, record.TypeNSEC)
+		c.checkNSEC(key, kind)
+		c.queue(key, record.TypeNSEC)
 	}
 }
 
-// gather has the signatures of an RRset verified, if it is there.
-func (r *reader) gather(key []byte, t record.Type) {
-	if set := r.Get(key, t); set != nil {
-		r.gathered(key, r.owner(key), record.TypeSet{Type: t, Set: set})
+// queue queues an RRset for verification if it exists.
+func (c *checker) queue(key []byte, t record.Type) {
+	if set := c.Get(key, t); set != nil {
+		c.queueSet(key, c.owner(key), record.TypeSet{Type: t, Set: set})
 	}
 }
 
-func (r *reader) gathered(key []byte, owner record.Name, ts record.TypeSet) {
-	r.sets = append(r.sets, signedSet{owner: owner, t: ts.Type, set: ts.Set, fresh: r.isFresh(key, ts.Type)})
+func (c *checker) queueSet(key []byte, owner record.Name, ts record.TypeSet) {
+	c.sets = append(c.sets, signedSet{owner: owner, t: ts.Type, set: ts.Set, fresh: c.isFresh(key, ts.Type)})
 }
 
-// isFresh tells whether an RRset was signed anew, or is about to be.
-func (r *reader) isFresh(key []byte, t record.Type) bool {
-	var room [record.MaxKey + 3]byte
-	_, fresh := r.fresh[string(record.AppendTypeKey(append(room[:0], key...), t))]
+// isFresh reports whether an RRset is newly signed.
+func (c *checker) isFresh(key []byte, t record.Type) bool {
+	var buf [record.MaxKey + 3]byte
+	_, fresh := c.fresh[string(record.AppendTypeKey(append(buf[:0], key...), t))]
 	return fresh
 }
 
-// step is how many names are looked at before their signatures are verified.
-const step = 10_000
+// namesPerStep is the number of names that Verify checks before it verifies their signatures.
+const namesPerStep = 10_000
 
-// Verify looks at all of a zone, now in Unix nanoseconds. It gives how many signatures are good,
-// and up to limit sentences about what is missing, wrong, surplus, expired, or will be soon; if
-// there is more, the last one says how much.
+// Verify validates a whole zone at the time now, in Unix nanoseconds. It returns the number of
+// valid signatures and up to limit messages about missing, wrong, superfluous or expiring records.
+// A final message counts the omitted ones.
 func Verify(c Content, apex record.Name, now int64, limit int) (signatures int, problems []string) {
 	z := &Zone{Content: c, Apex: apex, Now: now}
 	var w Walk
 	more := 0
 	for done := false; !done; {
-		var good int
-		var faults []Fault
-		good, faults, done = w.Step(z, nil, step)
-		signatures += good
-		for _, f := range faults {
+		var valid int
+		var found []Problem
+		valid, found, done = w.Step(z, nil, namesPerStep)
+		signatures += valid
+		for _, p := range found {
 			if len(problems) < max(limit, 1) {
-				problems = append(problems, f.String())
+				problems = append(problems, p.String())
 			} else {
 				more++
 			}

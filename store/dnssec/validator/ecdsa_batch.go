@@ -5,26 +5,26 @@ import (
 	"math/big"
 )
 
-// With the private half d of an ECDSA key Q = dG a signature (r, s) of a digest e is verified by
+// With the private key d of the ECDSA key Q = dG, verifying a signature (r, s) of a digest e takes
 // one multiplication of the generator: the point (e/s)G + (r/s)Q of FIPS 186-5 section 6.4.2 is kG
-// with k = (e+rd)/s, and r has to be its x. Two signatures take one such multiplication together,
-// which is a quarter of the time that making them takes.
+// with k = (e+rd)/s, and r must be its x-coordinate. Two signatures can share one multiplication,
+// which takes a quarter of the time needed to create them.
 
-// curve is a curve y^2 = x^3 - 3x + b over the field of p, with points of the order n.
+// curve is the curve y^2 = x^3 - 3x + b over the prime field p, with group order n.
 type curve struct {
 	ecdh.Curve
 	p, n, b *big.Int
 }
 
-// claim says that r is the x of (e/s)G, where e is e+rd.
+// claim is a deferred check that r is the x-coordinate of (e/s)G. The field e holds e+rd.
 type claim struct {
 	e, s, r *big.Int
-	of      *signedSet
+	set     *signedSet
 	key     *Key
 }
 
-// claim gives what remains to be shown of a signature; ok is false if it is none.
-func (k *Key) claim(digest, sig []byte) (c claim, ok bool) {
+// newClaim returns the deferred check for a signature. ok is false if r or s is out of range.
+func (k *Key) newClaim(digest, sig []byte) (c claim, ok bool) {
 	n := k.curve.n
 	r, s := new(big.Int).SetBytes(sig[:len(sig)/2]), new(big.Int).SetBytes(sig[len(sig)/2:])
 	if r.Sign() == 0 || s.Sign() == 0 || r.Cmp(n) >= 0 || s.Cmp(n) >= 0 {
@@ -34,7 +34,7 @@ func (k *Key) claim(digest, sig []byte) (c claim, ok bool) {
 	return claim{e: e.Add(e, new(big.Int).SetBytes(digest)).Mod(e, n), s: s, r: r, key: k}, true
 }
 
-// x is that of (e/s)G; nil if e is 0.
+// x returns the x-coordinate of (e/s)G, or nil if e is 0.
 func (c *curve) x(e, s *big.Int) *big.Int {
 	size := (c.n.BitLen() + 7) / 8
 	k := new(big.Int).ModInverse(s, c.n)
@@ -46,16 +46,16 @@ func (c *curve) x(e, s *big.Int) *big.Int {
 	return new(big.Int).SetBytes(point.PublicKey().Bytes()[1 : 1+size])
 }
 
-// holds tells whether a claim is right.
+// holds reports whether the claim is true.
 func (c *claim) holds() bool {
 	x := c.key.curve.x(c.e, c.s)
 	return x != nil && x.Mod(x, c.key.curve.n).Cmp(c.r) == 0
 }
 
-// both tells whether two claims are right, by one multiplication: the x of P+Q and of P-Q are the
-// roots of a polynomial that takes the x of P and Q alone. A fault passes as likely as a number of
-// the field is guessed. That false says nothing: then each is to be looked at by itself.
-func both(a, b *claim) bool {
+// bothHold checks two claims with one multiplication: the x-coordinates of P+Q and P-Q are the
+// roots of a polynomial in those of P and Q. A false positive is as likely as guessing a field
+// element. A false result is inconclusive; the claims must then be checked individually.
+func bothHold(a, b *claim) bool {
 	c := a.key.curve
 	if c != b.key.curve {
 		return false
@@ -81,15 +81,15 @@ func both(a, b *claim) bool {
 	return first.Add(first, last).Mod(first, c.p).Sign() == 0
 }
 
-// settle says which of some claims are wrong.
-func settle(claims []claim) {
+// verifyClaims checks claims in pairs and reports the false ones to their RRsets.
+func verifyClaims(claims []claim) {
 	for len(claims) > 0 {
 		n := min(len(claims), 2)
-		if n < 2 || !both(&claims[0], &claims[1]) {
+		if n < 2 || !bothHold(&claims[0], &claims[1]) {
 			for i := range claims[:n] {
 				if c := &claims[i]; !c.holds() {
-					c.of.good--
-					c.of.say(wrongSignature, c.key.tag)
+					c.set.valid--
+					c.set.report(msgInvalidSignature, c.key.tag)
 				}
 			}
 		}
