@@ -16,11 +16,9 @@ import (
 // to date.
 func listRoute[T any](path string, role tokens.Role, summary string, list func(endpoint.Backend) ([]T, error)) *endpoint.Route {
 	return endpoint.NewRoute(http.MethodGet, path, role, summary, nil, nil, []T{}, http.StatusOK, func(c *endpoint.Call) error {
-		view, err := c.OpenView()
-		if err != nil {
+		if err := c.CatchUp(); err != nil {
 			return err
 		}
-		view.Close()
 		out, err := list(c.Backend)
 		if err != nil {
 			return endpoint.AccessError(err)
@@ -107,7 +105,7 @@ func addRule(ctx context.Context, c *endpoint.Call, in access.Rule) (access.Rule
 func removeRule(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) {
 	id, err := strconv.Atoi(c.R.PathValue("id"))
 	if err != nil {
-		return noBody{}, endpoint.Errorf(http.StatusNotFound, "Not Found: invalid rule ID %.40q; it must be a number", c.R.PathValue("id"))
+		return noBody{}, endpoint.NotFoundf("invalid rule ID %.40q; it must be a number", c.R.PathValue("id"))
 	}
 	_, err = c.Backend.RemoveRule(ctx, id)
 	return noBody{}, err

@@ -51,7 +51,7 @@ func postChanges(c *endpoint.Call) error {
 		return err
 	}
 	if len(body.Ops) == 0 {
-		return endpoint.Errorf(http.StatusUnprocessableEntity, `ops is empty; for example {"do": "replace", "name": "www.example.org.", "type": "A", "ttl": 300, "records": ["192.0.2.1"]}`)
+		return endpoint.Invalidf(`ops is empty; for example {"do": "replace", "name": "www.example.org.", "type": "A", "ttl": 300, "records": ["192.0.2.1"]}`)
 	}
 	change := record.Change{By: record.Author(body.Reason)}
 	var wrong endpoint.ErrorList
@@ -91,11 +91,16 @@ func postChanges(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
+	return submitAndRespond(c, apex, change)
+}
+
+// submitAndRespond submits a change of one zone and responds with the result.
+func submitAndRespond(c *endpoint.Call, apex record.Name, change record.Change) error {
 	res, err := c.SubmitForZone(apex, change)
 	if err != nil {
 		return err
 	}
-	return c.WriteJSON(http.StatusOK, c.NewChangeResult(res, c.Backend.Different(res)))
+	return c.WriteResult(res)
 }
 
 // zoneForIfMatch returns the zone that If-Match refers to, which must be that of all ops. Without
@@ -112,7 +117,7 @@ func zoneForIfMatch(c *endpoint.Call, ops []record.Op) (apex record.Name, err er
 	for i := range ops {
 		zone, _ := record.ZoneFor(view, ops[i].Owner, ops[i].Type)
 		if i > 0 && zone.Apex != apex {
-			return "", endpoint.Errorf(http.StatusUnprocessableEntity, "If-Match refers to one zone, but these ops change %s and %s; use `expect` instead", apex, zone.Apex)
+			return "", endpoint.Invalidf("If-Match refers to one zone, but these ops change %s and %s; use `expect` instead", apex, zone.Apex)
 		}
 		apex = zone.Apex
 	}
@@ -162,7 +167,7 @@ func parseOwnerAndType(name, typ string) (owner record.Name, t record.Type, err 
 	}
 	t, ok := zonefile.ParseType(typ)
 	if !ok || t.Meta() && !t.Local() {
-		return owner, 0, endpoint.Errorf(http.StatusUnprocessableEntity, "%s: unknown record type %.40q", name, typ)
+		return owner, 0, endpoint.Invalidf("%s: unknown record type %.40q", name, typ)
 	}
 	return owner, t, nil
 }
@@ -177,10 +182,10 @@ func parseRecords(owner record.Name, t record.Type, records []string, isNew bool
 			err = wire.Check(owner, t, d)
 		}
 		if err != nil {
-			return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "%s %s %q: %v", owner, zonefile.TypeString(t), text, err)
+			return nil, endpoint.Invalidf("%s %s %q: %v", owner, zonefile.TypeString(t), text, err)
 		}
 		if seen[string(d)] {
-			return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "%s %s: duplicate record %q", owner, zonefile.TypeString(t), text)
+			return nil, endpoint.Invalidf("%s %s: duplicate record %q", owner, zonefile.TypeString(t), text)
 		}
 		seen[string(d)] = true
 		data = append(data, d)
@@ -192,13 +197,13 @@ func parseRecords(owner record.Name, t record.Type, records []string, isNew bool
 func (b *stepBody) ops() ([]record.Op, error) {
 	if b.Do != "set-zone" {
 		if b.Settings != nil {
-			return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "%s: only set-zone has settings", b.Name)
+			return nil, endpoint.Invalidf("%s: only set-zone has settings", b.Name)
 		}
 		op, err := b.op()
 		return []record.Op{op}, err
 	}
 	if b.Type != "" || len(b.Records) > 0 {
-		return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "%s: set-zone only has a name and settings; use separate steps for records", b.Name)
+		return nil, endpoint.Invalidf("%s: set-zone only has a name and settings; use separate steps for records", b.Name)
 	}
 	apex, err := endpoint.ParseAbsoluteName("name", b.Name)
 	if err != nil {
@@ -206,7 +211,7 @@ func (b *stepBody) ops() ([]record.Op, error) {
 	}
 	ops, err := admin.SettingOps(apex, b.Settings)
 	if err != nil {
-		return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "%s: %v", b.Name, err)
+		return nil, endpoint.Invalidf("%s: %v", b.Name, err)
 	}
 	return ops, nil
 }
@@ -215,13 +220,13 @@ func (b *stepBody) op() (op record.Op, err error) {
 	switch b.Do {
 	case "delete-zone":
 		if b.Type != "" || len(b.Records) > 0 {
-			return op, endpoint.Errorf(http.StatusUnprocessableEntity, "%s: %s only has a name; use separate steps for records", b.Name, b.Do)
+			return op, endpoint.Invalidf("%s: %s only has a name; use separate steps for records", b.Name, b.Do)
 		}
 		apex, err := endpoint.ParseAbsoluteName("name", b.Name)
 		return endpoint.DeleteZoneOp(apex, b.Force), err
 	case "replace", "add", "remove", "delete":
 	default:
-		return op, endpoint.Errorf(http.StatusUnprocessableEntity, "do: unknown operation %.40q; valid operations: replace, add, remove, delete, comment, create-zone, delete-zone, set-zone", b.Do)
+		return op, endpoint.Invalidf("do: unknown operation %.40q; valid operations: replace, add, remove, delete, comment, create-zone, delete-zone, set-zone", b.Do)
 	}
 	owner, t, err := parseOwnerAndType(b.Name, b.Type)
 	if err != nil {
@@ -233,7 +238,7 @@ func (b *stepBody) op() (op record.Op, err error) {
 	}
 	if b.Do == "delete" {
 		if len(b.Records) > 0 {
-			return op, endpoint.Errorf(http.StatusUnprocessableEntity, "%s %s: delete removes all records and must not list any; use remove for single records", b.Name, b.Type)
+			return op, endpoint.Invalidf("%s %s: delete removes all records and must not list any; use remove for single records", b.Name, b.Type)
 		}
 		op.Kind = record.OpRemoveRRset
 		return op, nil
@@ -243,7 +248,7 @@ func (b *stepBody) op() (op record.Op, err error) {
 	}
 	switch {
 	case len(op.Data) == 0:
-		return op, endpoint.Errorf(http.StatusUnprocessableEntity, "%s %s: %s requires records", b.Name, b.Type, b.Do)
+		return op, endpoint.Invalidf("%s %s: %s requires records", b.Name, b.Type, b.Do)
 	case b.Do == "replace":
 		op.Kind = record.OpReplaceRRset
 		if t == record.TypeView { // replaces the records of all views
@@ -274,7 +279,7 @@ type expectBody struct {
 func (b *expectBody) precondition() (p record.Precondition, err error) {
 	if b.Zone != "" {
 		if b.Serial == nil || b.Name != "" {
-			return p, endpoint.Errorf(http.StatusUnprocessableEntity, `%s: expected a zone with its serial, or the name, type and records of an RRset`, b.Zone)
+			return p, endpoint.Invalidf(`%s: expected a zone with its serial, or the name, type and records of an RRset`, b.Zone)
 		}
 		apex, err := endpoint.ParseAbsoluteName("zone", b.Zone)
 		return record.Precondition{Kind: record.PreSerialIs, Owner: apex, Serial: *b.Serial}, err
@@ -293,7 +298,7 @@ func (b *expectBody) precondition() (p record.Precondition, err error) {
 // createZoneOps returns the ops of a create-zone step.
 func (b *stepBody) createZoneOps(view admin.Reader) ([]record.Op, error) {
 	if b.Type != "" || len(b.Records) > 0 {
-		return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "%s: create-zone only has a name, servers and a template; use separate steps for records", b.Name)
+		return nil, endpoint.Invalidf("%s: create-zone only has a name, servers and a template; use separate steps for records", b.Name)
 	}
 	apex, err := endpoint.ParseAbsoluteName("name", b.Name)
 	if err != nil {
@@ -302,7 +307,7 @@ func (b *stepBody) createZoneOps(view admin.Reader) ([]record.Op, error) {
 	t := admin.Template{}
 	if b.Template != "" {
 		if t, err = admin.TemplateNamed(admin.Templates(view), b.Template); err != nil {
-			return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "%s: %v", b.Name, err)
+			return nil, endpoint.Invalidf("%s: %v", b.Name, err)
 		}
 	}
 	var servers []record.Name
@@ -315,7 +320,7 @@ func (b *stepBody) createZoneOps(view admin.Reader) ([]record.Op, error) {
 	}
 	ops, err := t.Zone(apex, servers, "")
 	if err != nil {
-		return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "%s: %v", b.Name, err)
+		return nil, endpoint.Invalidf("%s: %v", b.Name, err)
 	}
 	return ops, nil
 }

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"context"
 	"errors"
 	"net/http"
 	"time"
@@ -49,7 +48,7 @@ func getMembers(c *endpoint.Call) error {
 
 // postMembers adds, changes or removes a member.
 func postMembers(c *endpoint.Call) error {
-	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.WriteWait)
+	ctx, cancel := c.WriteContext()
 	defer cancel()
 	done, err := c.Backend.ActOnMembers(ctx, c.Caller, c.R.PathValue("act"), c.R.URL.Query())
 	if err != nil {

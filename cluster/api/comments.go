@@ -2,7 +2,6 @@ package api
 
 import (
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -33,7 +32,7 @@ const maxUnix = 253402300799
 // author. isCreated is true if another step adds records to the RRset.
 func commentOp(c *endpoint.Call, view admin.Reader, b *stepBody, isCreated bool) (op record.Op, err error) {
 	if len(b.Records) > 0 || b.TTL != nil {
-		return op, endpoint.Errorf(http.StatusUnprocessableEntity, "%s %s: comment does not change records; use separate steps for them", b.Name, b.Type)
+		return op, endpoint.Invalidf("%s %s: comment does not change records; use separate steps for them", b.Name, b.Type)
 	}
 	owner, t, err := parseOwnerAndType(b.Name, b.Type)
 	if err != nil {
@@ -48,7 +47,7 @@ func commentOp(c *endpoint.Call, view admin.Reader, b *stepBody, isCreated bool)
 		if set, _, _ := admin.LookupRRset(view, owner, record.TypeView); len(set.Data) > 0 {
 			inViews = fmt.Sprintf("; records of a view have the type VIEW, and the name %s@VIEW in commands", strings.TrimSuffix(owner.String(), "."))
 		}
-		return op, endpoint.Errorf(http.StatusUnprocessableEntity, "%s %s: cannot comment on an RRset that does not exist%s", owner, b.Type, inViews)
+		return op, endpoint.Invalidf("%s %s: cannot comment on an RRset that does not exist%s", owner, b.Type, inViews)
 	}
 	updated := make([]record.Comment, 0, len(b.Comments)+len(originals))
 	for _, text := range b.Comments {
@@ -60,7 +59,7 @@ func commentOp(c *endpoint.Call, view admin.Reader, b *stepBody, isCreated bool)
 	}
 	op, err = record.NoteOp(z.Apex, owner, t, set.TTL, append(updated, originals...), nil)
 	if err != nil {
-		return op, endpoint.Errorf(http.StatusUnprocessableEntity, "%s %s: %v", owner, b.Type, err)
+		return op, endpoint.Invalidf("%s %s: %v", owner, b.Type, err)
 	}
 	return op, nil
 }

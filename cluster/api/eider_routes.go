@@ -38,7 +38,7 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 	return []*endpoint.Route{
 		endpoint.NewRoute(post, endpoint.EiderPath+"/changes", all, "change records and zones in one transaction", endpoint.WriteQuery, changesBody{}, endpoint.ChangeResult{}, 200, postChanges).AllowRules(),
 		endpoint.NewRoute(get, endpoint.EiderPath+"/zones", read, "list zones in canonical order, in pages", append([]endpoint.Parameter{textQuery}, pageQuery...), nil, zonesPage{}, 200, getEiderZones).AllowRules(),
-		endpoint.NewRoute(get, eiderZonePath, read, "show a summary of a zone", nil, nil, admin.ZoneLine{}, 200, getEiderZone).AllowRules(),
+		endpoint.NewRoute(get, eiderZonePath, read, "show a summary of a zone", nil, nil, admin.ZoneLine{}, 200, endpoint.OnZone(getEiderZone)).AllowRules(),
 		endpoint.NewRoute(get, eiderZonePath+"/rrsets", read, "list the RRsets of a zone in canonical order, in pages", rrsetQuery, nil, rrsetsPage{}, 200, getRRsets).AllowRules(),
 
 		endpoint.NewRoute(get, endpoint.EiderPath+"/rrsets", read, "list the RRsets of all zones, zone by zone in canonical order, in pages", rrsetQuery, nil, foundPage{}, 200, getAllRRsets).AllowRules(),
@@ -49,12 +49,12 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 		endpoint.NewRoute(get, eiderZonePath+"/history", read, "list the last changes of a zone, newest first", changesQuery, nil, changesPage{}, 200, getHistory).AllowRules(),
 		endpoint.NewRoute(get, eiderZonePath+"/diff", read, "compare two serials of a zone", []endpoint.Parameter{{"from", "earlier serial"}, {"to", "later serial, by default the current one"}}, nil, history.ChangeEntry{}, 200, getDiff).AllowRules(),
 		endpoint.NewRoute(post, eiderZonePath+"/rollback", all, "restore the records that a zone had at a serial, with a new serial", append([]endpoint.Parameter{{"serial", "serial to roll back to"}}, endpoint.WriteQuery...), nil, endpoint.ChangeResult{}, 200, postRollback).AllowRules(),
-		endpoint.NewRoute(get, endpoint.EiderPath+"/trials", read, "list changes that are undone unless they are confirmed, earliest deadline first", nil, nil, []admin.Trial{}, 200, getTrials).AllowRules(),
+		endpoint.NewRoute(get, endpoint.EiderPath+"/trials", read, "list changes that are undone unless they are confirmed, earliest deadline first", nil, nil, []admin.Trial{}, 200, endpoint.OnView(getTrials)).AllowRules(),
 		endpoint.NewRoute(post, endpoint.EiderPath+"/trials/{id}/confirm", all, "confirm a pending change", nil, nil, endpoint.ChangeResult{}, 200, postConfirm).WithAdmin().AllowRules(),
 		endpoint.NewRoute(post, endpoint.EiderPath+"/trials/{id}/undo", all, "undo a pending change now", nil, nil, endpoint.ChangeResult{}, 200, postUndo).WithAdmin().AllowRules(),
-		endpoint.NewRoute(get, endpoint.EiderPath+"/deleted", read, "list deleted zones that can be restored", nil, nil, []history.DeletedZone{}, 200, getDeleted),
+		endpoint.NewRoute(get, endpoint.EiderPath+"/deleted", read, "list deleted zones that can be restored", nil, nil, []history.DeletedZone{}, 200, endpoint.OnView(getDeleted)),
 		endpoint.NewRoute(post, eiderZonePath+"/undelete", all, "restore a deleted zone", append([]endpoint.Parameter{{"serial", "serial at its deletion, by default the most recent one"}}, endpoint.WriteQuery...), nil, endpoint.ChangeResult{}, 200, postUndelete),
-		endpoint.NewRoute(get, eiderZonePath+"/settings", read, "list the settings of a zone with descriptions", nil, nil, zoneSettings{}, 200, getSettings),
+		endpoint.NewRoute(get, eiderZonePath+"/settings", read, "list the settings of a zone with descriptions", nil, nil, zoneSettings{}, 200, endpoint.OnZone(getSettings)),
 		endpoint.NewRoute(patch, eiderZonePath+"/settings", all, "change settings of a zone; an empty value removes a setting", endpoint.WriteQuery, map[string]string{}, endpoint.ChangeResult{}, 200, patchSettings),
 		endpoint.NewRoute(post, eiderZonePath+"/import", all, "import a zone file from the body; only differences are applied", importParameters, route.Body{Type: "text/dns", Max: maxImportSize}, importResult{}, 200, s.postImport),
 
@@ -63,14 +63,14 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 		endpoint.NewRoute(get, eiderZonePath+"/queries", read, "count the queries of a zone on this node, starting now", []endpoint.Parameter{{"for", "duration, for example 2s; at most 10s"}}, nil, admin.QueryCounts{}, 200, getQueryCount).WithAdmin(),
 
 		endpoint.NewRoute(get, endpoint.EiderPath+"/explain", read, "explain which response a client gets for a name", []endpoint.Parameter{{"name", "query name"}, {"from", "address of the client"}, {"type", "query type, by default all types of the name"}}, nil, admin.Explained{}, 200, getExplained),
-		endpoint.NewRoute(get, endpoint.EiderPath+"/views", read, "list views, which give some clients other responses", nil, nil, []admin.CountedView{}, 200, getViews),
-		endpoint.NewRoute(get, endpoint.EiderPath+"/views/{name}", read, "show a view and its records", nil, nil, admin.ViewRecords{}, 200, getView),
+		endpoint.NewRoute(get, endpoint.EiderPath+"/views", read, "list views, which give some clients other responses", nil, nil, []admin.CountedView{}, 200, endpoint.OnView(getViews)),
+		endpoint.NewRoute(get, endpoint.EiderPath+"/views/{name}", read, "show a view and its records", nil, nil, admin.ViewRecords{}, 200, endpoint.OnView(getView)),
 		actionRoute(post, endpoint.EiderPath+"/views", "create or replace a view", 200, saveView),
 		actionRoute(http.MethodDelete, endpoint.EiderPath+"/views/{name}", "remove a view that has no records", 204, removeView),
-		endpoint.NewRoute(get, endpoint.EiderPath+"/countries", read, "show the GeoIP database, which maps addresses to countries", nil, nil, countries.Summary{}, 200, getGeoIP),
+		endpoint.NewRoute(get, endpoint.EiderPath+"/countries", read, "show the GeoIP database, which maps addresses to countries", nil, nil, countries.Summary{}, 200, endpoint.OnView(getGeoIP)),
 		endpoint.NewRoute(http.MethodPut, endpoint.EiderPath+"/countries", all, "replace the GeoIP database by the body, in MaxMind DB format (.mmdb)", nil, route.Body{Type: "application/octet-stream", Max: maxGeoIPFile}, countries.Summary{}, 200, s.putGeoIP),
 		endpoint.NewRoute(http.MethodDelete, endpoint.EiderPath+"/countries", all, "remove the GeoIP database; views then match no countries", nil, nil, nil, 204, deleteGeoIP),
-		endpoint.NewRoute(get, endpoint.EiderPath+"/templates", read, "list templates for new zones", nil, nil, []admin.Template{}, 200, getTemplates),
+		endpoint.NewRoute(get, endpoint.EiderPath+"/templates", read, "list templates for new zones", nil, nil, []admin.Template{}, 200, endpoint.OnView(getTemplates)),
 		actionRoute(post, endpoint.EiderPath+"/templates", "create or replace a template", 200, saveTemplate),
 		actionRoute(http.MethodDelete, endpoint.EiderPath+"/templates/{name}", "remove a template; zones created from it stay", 204, removeTemplate),
 
@@ -80,14 +80,14 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 		endpoint.NewRoute(post, eiderZonePath+"/dnssec/roll", all, "start a key rollover", nil, admin.KeyRoll{}, admin.SignedZone{}, 200, postRollKeys).WithAdmin(),
 		endpoint.NewRoute(post, eiderZonePath+"/dnssec/ds-seen", all, "confirm which DS records the parent zone has", nil, admin.DSSeen{}, admin.SignedZone{}, 200, postDSSeen).WithAdmin(),
 
-		endpoint.NewRoute(get, eiderZonePath+"/where", read, "show the serial of a zone on each node and secondary; queries all secondaries", nil, nil, admin.ZoneWhere{}, 200, getZoneSerials).WithAdmin(),
+		endpoint.NewRoute(get, eiderZonePath+"/where", read, "show the serial of a zone on each node and secondary; queries all secondaries", nil, nil, admin.ZoneWhere{}, 200, endpoint.OnZone(getZoneSerials)).WithAdmin(),
 		endpoint.NewRoute(get, eiderZonePath+"/arrived", read, "wait until all secondaries of a zone have a serial, and list those that do not", []endpoint.Parameter{{"serial", "minimum serial, by default the current one"}, endpoint.WithinQuery}, nil, endpoint.SecondaryStatus{}, 200, getSecondaryStatus).WithAdmin(),
 		endpoint.NewRoute(get, endpoint.EiderPath+"/behind", read, "list zones with lagging secondaries, one row for each secondary, in pages", pageQuery, nil, laggingPage{}, 200, getLaggingSecondaries).WithAdmin(),
 
 		endpoint.NewRoute(get, endpoint.EiderPath+"/checks", read, "list the addresses of pools with their state and the last result of each node", nil, nil, []checks.Address{}, 200, getChecks).WithAdmin(),
 		endpoint.NewRoute(http.MethodPut, endpoint.EiderPath+"/checks/{address}", all, "override the state of an address, for maintenance or external monitoring", nil, stateOverride{}, endpoint.ChangeResult{}, 200, putCheck).WithAdmin(),
 		endpoint.NewRoute(http.MethodDelete, endpoint.EiderPath+"/checks/{address}", all, "remove the override of an address", nil, nil, endpoint.ChangeResult{}, 200, deleteCheck).WithAdmin(),
-		endpoint.NewRoute(get, eiderZonePath+"/pools", read, "list names with a pool, their current responses and the state of each address", nil, nil, []poolInfo{}, 200, getPools).WithAdmin(),
+		endpoint.NewRoute(get, eiderZonePath+"/pools", read, "list names with a pool, their current responses and the state of each address", nil, nil, []poolInfo{}, 200, endpoint.OnZone(getPools)).WithAdmin(),
 
 		endpoint.NewRoute(get, endpoint.EiderPath+"/members", read, "list cluster members and nodes that want to join", nil, nil, memberList{}, 200, getMembers),
 		endpoint.NewRoute(post, endpoint.EiderPath+"/members/{act}", all, admin.MemberActs, admin.MemberQuery, nil, admin.Done{}, 200, postMembers),

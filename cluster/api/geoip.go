@@ -23,12 +23,7 @@ const (
 	geoIPTimeout = time.Minute
 )
 
-func getGeoIP(c *endpoint.Call) error {
-	view, err := c.OpenView()
-	if err != nil {
-		return err
-	}
-	defer view.Close()
+func getGeoIP(c *endpoint.Call, view admin.Reader) error {
 	m, err := countries.Load(view)
 	if err != nil {
 		return endpoint.Errorf(http.StatusInternalServerError, "%v", err)
@@ -52,12 +47,12 @@ func (s *Server) putGeoIP(c *endpoint.Call) error {
 	isPacked := countries.Packed(packed) // as in a backup
 	if !isPacked {
 		if packed, err = mmdb.Pack(packed); err != nil {
-			return endpoint.Errorf(http.StatusUnprocessableEntity, "%v", err)
+			return endpoint.Invalidf("%v", err)
 		}
 	}
 	m, err := countries.Read(packed)
 	if err != nil {
-		return endpoint.Errorf(http.StatusUnprocessableEntity, "%v", err)
+		return endpoint.Invalidf("%v", err)
 	}
 	if !isPacked {
 		if packed, m, err = withOtherFamily(c, packed, m); err != nil {

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"context"
 	"errors"
 	"net/http"
 	"net/netip"
@@ -17,7 +16,7 @@ import (
 func getChecks(c *endpoint.Call) error {
 	addresses, err := c.Admin.CheckedAddresses(c.R.Context())
 	if err != nil {
-		return endpoint.Errorf(http.StatusNotFound, "Not Found: %v", err)
+		return endpoint.NotFoundf("%v", err)
 	}
 	return c.WriteJSON(http.StatusOK, addresses)
 }
@@ -45,12 +44,12 @@ func putCheck(c *endpoint.Call) error {
 	case "drained":
 		override.State = record.Drained
 	default:
-		return endpoint.Errorf(http.StatusUnprocessableEntity, "invalid state %.40q; expected up, down or drained; DELETE removes the override", in.State)
+		return endpoint.Invalidf("invalid state %.40q; expected up, down or drained; DELETE removes the override", in.State)
 	}
 	if in.For != "" {
 		var err error
 		if override.For, err = time.ParseDuration(in.For); err != nil || override.For < time.Second || override.For > maxOverrideTime {
-			return endpoint.Errorf(http.StatusUnprocessableEntity, "invalid duration %.40q; expected 1s to %v, for example 10m or 2h", in.For, maxOverrideTime)
+			return endpoint.Invalidf("invalid duration %.40q; expected 1s to %v, for example 10m or 2h", in.For, maxOverrideTime)
 		}
 	}
 	return overrideAddress(c, override)
@@ -62,15 +61,15 @@ func deleteCheck(c *endpoint.Call) error { return overrideAddress(c, checks.Over
 func overrideAddress(c *endpoint.Call, override checks.Override) error {
 	var err error
 	if override.Address, err = netip.ParseAddr(c.R.PathValue("address")); err != nil {
-		return endpoint.Errorf(http.StatusUnprocessableEntity, "invalid address %.80q", c.R.PathValue("address"))
+		return endpoint.Invalidf("invalid address %.80q", c.R.PathValue("address"))
 	}
 	override.Address = override.Address.Unmap()
-	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.WriteWait)
+	ctx, cancel := c.WriteContext()
 	defer cancel()
 	res, err := c.Admin.SayOfAddress(ctx, c.Caller, override)
 	switch {
 	case errors.Is(err, checks.ErrNoPool):
-		return endpoint.Errorf(http.StatusNotFound, "Not Found: %v", err)
+		return endpoint.NotFoundf("%v", err)
 	case err != nil:
 		return endpoint.ChangeError(err)
 	}
@@ -89,15 +88,10 @@ type poolInfo struct {
 	Members []checks.Address `json:"members"` // all addresses, in the order of the record
 }
 
-func getPools(c *endpoint.Call) error {
-	view, z, err := c.OpenZone()
-	if err != nil {
-		return err
-	}
-	defer view.Close()
+func getPools(c *endpoint.Call, view admin.Reader, z record.Zone) error {
 	addresses, err := c.Admin.CheckedAddresses(c.R.Context())
 	if err != nil {
-		return endpoint.Errorf(http.StatusNotFound, "Not Found: %v", err)
+		return endpoint.NotFoundf("%v", err)
 	}
 	members := map[string]*checks.Address{}
 	for i := range addresses {

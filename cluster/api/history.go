@@ -35,7 +35,7 @@ func uintParam(c *endpoint.Call, name string, bits int) (uint64, error) {
 	}
 	n, err := strconv.ParseUint(text, 10, bits)
 	if err != nil {
-		return 0, endpoint.Errorf(http.StatusUnprocessableEntity, "%s: invalid number %.40q; expected 0 to %d", name, text, uint64(1)<<bits-1)
+		return 0, endpoint.Invalidf("%s: invalid number %.40q; expected 0 to %d", name, text, uint64(1)<<bits-1)
 	}
 	return n, nil
 }
@@ -58,7 +58,7 @@ func listChanges(c *endpoint.Call, apex record.Name) error {
 	}
 	f, err := admin.ParseChangesFilter(c.R.URL.Query())
 	if err != nil {
-		return endpoint.Errorf(http.StatusUnprocessableEntity, "%v", err)
+		return endpoint.Invalidf("%v", err)
 	}
 	if f.Before, err = uintParam(c, "before", 63); err != nil {
 		return err
@@ -73,7 +73,7 @@ func listChanges(c *endpoint.Call, apex record.Name) error {
 	defer view.Close()
 	all, err := history.List(view, f)
 	if err != nil {
-		return endpoint.Errorf(http.StatusNotFound, "Not Found: %v", err)
+		return endpoint.NotFoundf("%v", err)
 	}
 	out, lines := changesPage{Changes: []history.ChangeEntry{}}, 0
 	last := uint64(0)
@@ -105,25 +105,16 @@ func getDiff(c *endpoint.Call) error {
 	defer view.Close()
 	q := c.R.URL.Query()
 	if q.Get("from") == "" {
-		return endpoint.Errorf(http.StatusUnprocessableEntity, "from: missing serial; the current serial is %d", z.Serial)
+		return endpoint.Invalidf("from: missing serial; the current serial is %d", z.Serial)
 	}
 	if q.Get("to") == "" {
 		to = uint64(z.Serial)
 	}
 	diff, err := history.Between(endpoint.Unrestricted(view), z, uint32(from), uint32(to))
 	if err != nil {
-		return endpoint.Errorf(http.StatusUnprocessableEntity, "%v", err)
+		return endpoint.Invalidf("%v", err)
 	}
 	return c.WriteJSON(http.StatusOK, diff)
-}
-
-// submitAndRespond submits a change of one zone and responds with the result.
-func submitAndRespond(c *endpoint.Call, apex record.Name, change record.Change) error {
-	res, err := c.SubmitForZone(apex, change)
-	if err != nil {
-		return err
-	}
-	return c.WriteJSON(http.StatusOK, c.NewChangeResult(res, c.Backend.Different(res)))
 }
 
 func postRollback(c *endpoint.Call) error {
@@ -137,21 +128,16 @@ func postRollback(c *endpoint.Call) error {
 	}
 	defer view.Close()
 	if c.R.URL.Query().Get("serial") == "" {
-		return endpoint.Errorf(http.StatusUnprocessableEntity, "serial: missing serial to roll back to; the current serial is %d", z.Serial)
+		return endpoint.Invalidf("serial: missing serial to roll back to; the current serial is %d", z.Serial)
 	}
 	change, err := history.Rollback(endpoint.Unrestricted(view), z, uint32(serial))
 	if err != nil {
-		return endpoint.Errorf(http.StatusUnprocessableEntity, "%v", err)
+		return endpoint.Invalidf("%v", err)
 	}
 	return submitAndRespond(c, z.Apex, change)
 }
 
-func getDeleted(c *endpoint.Call) error {
-	view, err := c.OpenView()
-	if err != nil {
-		return err
-	}
-	defer view.Close()
+func getDeleted(c *endpoint.Call, view admin.Reader) error {
 	out := endpoint.JSONArray{Call: c}
 	for z := range history.DeletedZones(view) {
 		if !out.Add(z) {

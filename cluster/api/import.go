@@ -43,7 +43,7 @@ func (s *Server) postImport(c *endpoint.Call) error {
 	q := c.R.URL.Query()
 	mode := q.Get("mode")
 	if mode != "" && mode != "replace" && mode != "merge" {
-		return endpoint.Errorf(http.StatusUnprocessableEntity, "mode: invalid value %.40q; valid values: replace, merge", mode)
+		return endpoint.Invalidf("mode: invalid value %.40q; valid values: replace, merge", mode)
 	}
 	apex, err := endpoint.ParseZoneID(c.R.PathValue("zone"))
 	if err != nil {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
@@ -59,7 +58,7 @@ func (f *importFile) read() error {
 		}
 	}
 	if err != nil && len(problems) == 0 {
-		return endpoint.Errorf(http.StatusUnprocessableEntity, "%v", err)
+		return endpoint.Invalidf("%v", err)
 	}
 	return problems.Err()
 }
@@ -85,18 +84,18 @@ func (f *importFile) readSorted(body io.Reader) error {
 		count++
 		size += len(rr.Owner) + len(rr.Data)
 		if count > draft.MaxRecords || size > draft.MaxOctets {
-			return endpoint.Errorf(http.StatusUnprocessableEntity, "the zone has more than %d records or %d bytes of names and data", draft.MaxRecords, draft.MaxOctets)
+			return endpoint.Invalidf("the zone has more than %d records or %d bytes of names and data", draft.MaxRecords, draft.MaxOctets)
 		}
 		return f.records.Add(rr)
 	})
 	var syntaxError *zonefile.Error
 	switch {
 	case errors.As(err, &syntaxError):
-		return endpoint.Errorf(http.StatusUnprocessableEntity, "%v", err)
+		return endpoint.Invalidf("%v", err)
 	case err != nil:
 		return err
 	case !hasNS && !f.part:
-		return endpoint.Errorf(http.StatusUnprocessableEntity, "zone %s has no NS record at its apex", f.apex)
+		return endpoint.Invalidf("zone %s has no NS record at its apex", f.apex)
 	}
 	return f.records.Sort()
 }
@@ -123,9 +122,9 @@ func (f *importFile) change(view admin.Reader) (*draft.Draft, error) {
 	if f.records != nil {
 		content := f.source
 		if f.part {
-			z, ok := view.ZoneOf(f.apex)
-			if !ok || !z.Apex.Equal(f.apex) {
-				return nil, endpoint.Errorf(http.StatusNotFound, "Not Found: zone %s does not exist; use mode=replace to create it", f.apex)
+			z, ok := record.ZoneAt(view, f.apex)
+			if !ok {
+				return nil, endpoint.NotFoundf("zone %s does not exist; use mode=replace to create it", f.apex)
 			}
 			content = f.merged(view, z)
 		}

@@ -33,7 +33,7 @@ func rowLimit(c *endpoint.Call) (int, error) {
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 1 {
-		return 0, endpoint.Errorf(http.StatusUnprocessableEntity, "limit: invalid number %.40q; for example 200", text)
+		return 0, endpoint.Invalidf("limit: invalid number %.40q; for example 200", text)
 	}
 	return min(n, maxPageRows), nil
 }
@@ -78,16 +78,7 @@ func getEiderZones(c *endpoint.Call) error {
 	return c.WriteJSON(http.StatusOK, out)
 }
 
-func getEiderZone(c *endpoint.Call) error {
-	view, err := c.OpenView()
-	if err != nil {
-		return err
-	}
-	defer view.Close()
-	z, err := c.FindZone(view)
-	if err != nil {
-		return err
-	}
+func getEiderZone(c *endpoint.Call, view admin.Reader, z record.Zone) error {
 	c.W.Header().Set("ETag", endpoint.ETag(z.Serial))
 	return c.WriteJSON(http.StatusOK, c.Backend.ZoneLine(endpoint.Unrestricted(view), z))
 }
@@ -110,15 +101,11 @@ func getRRsets(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
-	view, err := c.OpenView()
+	view, z, err := c.OpenZone()
 	if err != nil {
 		return err
 	}
 	defer view.Close()
-	z, err := c.FindZone(view)
-	if err != nil {
-		return err
-	}
 	out := rrsetsPage{Zone: z.Apex.String(), Serial: z.Serial, Total: c.Backend.ZoneLine(endpoint.Unrestricted(view), z).RRsets, RRsets: []endpoint.RRset{}}
 	if end, more := w.searchZone(view, z, cursor, func(row endpoint.RRset) { out.RRsets = append(out.RRsets, row) }); more {
 		out.Next = end.String()
@@ -143,7 +130,7 @@ func parseCursor(text string) (m rrsetCursor, err error) {
 	name, typ, _ := strings.Cut(text, " ")
 	t, ok := zonefile.ParseType(typ)
 	if m.owner, err = record.ParseName(name); err != nil || !ok {
-		return m, endpoint.Errorf(http.StatusUnprocessableEntity, `after: invalid position %.80q; expected the value of next, "NAME TYPE"`, text)
+		return m, endpoint.Invalidf(`after: invalid position %.80q; expected the value of next, "NAME TYPE"`, text)
 	}
 	m.t = t
 	return m, nil
@@ -165,7 +152,7 @@ func parseTypes(text string) (types []record.Type, err error) {
 	for word := range strings.SplitSeq(text, ",") {
 		t, ok := zonefile.ParseType(strings.TrimSpace(word))
 		if !ok {
-			return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "type: unknown record type %.40q; for example A,AAAA", word)
+			return nil, endpoint.Invalidf("type: unknown record type %.40q; for example A,AAAA", word)
 		}
 		types = append(types, t)
 	}

@@ -11,12 +11,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-func getTrials(c *endpoint.Call) error {
-	view, err := c.OpenView()
-	if err != nil {
-		return err
-	}
-	defer view.Close()
+func getTrials(c *endpoint.Call, view admin.Reader) error {
 	return c.WriteJSON(http.StatusOK, visibleTrials(c, view))
 }
 
@@ -44,7 +39,7 @@ func finishTrial(c *endpoint.Call, finish func(context.Context, admin.Caller, st
 		visible := visibleTrials(c, view)
 		view.Close()
 		if !slices.ContainsFunc(visible, func(t admin.Trial) bool { return t.ID == c.R.PathValue("id") }) {
-			return endpoint.Errorf(http.StatusNotFound, "Not Found: %.20q: %v", c.R.PathValue("id"), admin.ErrNoTrial)
+			return endpoint.NotFoundf("%.20q: %v", c.R.PathValue("id"), admin.ErrNoTrial)
 		}
 	}
 	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.LargeChangeTimeout)
@@ -52,12 +47,12 @@ func finishTrial(c *endpoint.Call, finish func(context.Context, admin.Caller, st
 	res, err := finish(ctx, c.Caller, c.R.PathValue("id"))
 	switch {
 	case errors.Is(err, admin.ErrNoTrial):
-		return endpoint.Errorf(http.StatusNotFound, "Not Found: %v", err)
+		return endpoint.NotFoundf("%v", err)
 	case err != nil:
 		return endpoint.ChangeError(err)
 	}
 	if err := endpoint.RefusalError(res); err != nil {
 		return err
 	}
-	return c.WriteJSON(http.StatusOK, c.NewChangeResult(res, c.Backend.Different(res)))
+	return c.WriteResult(res)
 }

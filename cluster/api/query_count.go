@@ -15,21 +15,20 @@ func getQueryCount(c *endpoint.Call) error {
 	if text := c.R.URL.Query().Get("for"); text != "" {
 		var err error
 		if d, err = time.ParseDuration(text); err != nil || d <= 0 || d > admin.MaxAsked {
-			return endpoint.Errorf(http.StatusUnprocessableEntity, "for: invalid duration %.40q; expected at most %v, for example 2s", text, admin.MaxAsked)
+			return endpoint.Invalidf("for: invalid duration %.40q; expected at most %v, for example 2s", text, admin.MaxAsked)
 		}
 	}
-	view, z, err := c.OpenZone()
+	z, err := c.Zone()
 	if err != nil {
 		return err
 	}
-	view.Close()
 	c.ReleaseSlot()
 	out, err := c.Admin.AskedOf(c.R.Context(), z.Apex, d)
 	switch {
 	case errors.Is(err, admin.ErrTooManyTails):
 		return endpoint.Errorf(http.StatusTooManyRequests, "%v", err)
 	case err != nil:
-		return endpoint.Errorf(http.StatusNotFound, "Not Found: %v", err)
+		return endpoint.NotFoundf("%v", err)
 	}
 	return c.WriteJSON(http.StatusOK, out)
 }

@@ -4,17 +4,13 @@ import (
 	"net/http"
 	"strconv"
 
+	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/store/record"
 )
 
-func getZoneSerials(c *endpoint.Call) error {
-	view, z, err := c.OpenZone()
-	if err != nil {
-		return err
-	}
-	defer view.Close()
+func getZoneSerials(c *endpoint.Call, view admin.Reader, z record.Zone) error {
 	where, err := c.Admin.WhereIs(c.R.Context(), endpoint.Unrestricted(view), z)
 	if err != nil {
 		return endpoint.Errorf(http.StatusServiceUnavailable, "%v", err)
@@ -23,15 +19,14 @@ func getZoneSerials(c *endpoint.Call) error {
 }
 
 func getSecondaryStatus(c *endpoint.Call) error {
-	view, z, err := c.OpenZone()
+	z, err := c.Zone()
 	if err != nil {
 		return err
 	}
-	view.Close()
 	if text := c.R.URL.Query().Get("serial"); text != "" {
 		n, err := strconv.ParseUint(text, 10, 32)
 		if err != nil {
-			return endpoint.Errorf(http.StatusUnprocessableEntity, "serial: invalid number %.40q", text)
+			return endpoint.Invalidf("serial: invalid number %.40q", text)
 		}
 		z.Serial = uint32(n)
 	}

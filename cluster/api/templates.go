@@ -9,12 +9,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-func getTemplates(c *endpoint.Call) error {
-	view, err := c.OpenView()
-	if err != nil {
-		return err
-	}
-	defer view.Close()
+func getTemplates(c *endpoint.Call, view admin.Reader) error {
 	return c.WriteJSON(http.StatusOK, admin.Templates(view))
 }
 

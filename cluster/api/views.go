@@ -14,21 +14,11 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-func getViews(c *endpoint.Call) error {
-	view, err := c.OpenView()
-	if err != nil {
-		return err
-	}
-	defer view.Close()
+func getViews(c *endpoint.Call, view admin.Reader) error {
 	return c.WriteJSON(http.StatusOK, admin.CountedViews(view))
 }
 
-func getView(c *endpoint.Call) error {
-	view, err := c.OpenView()
-	if err != nil {
-		return err
-	}
-	defer view.Close()
+func getView(c *endpoint.Call, view admin.Reader) error {
 	list, name := admin.ClientViews(view), c.R.PathValue("name")
 	i := slices.IndexFunc(list, func(v record.ClientView) bool { return v.Name == name })
 	if i < 0 {
@@ -56,17 +46,17 @@ func getExplained(c *endpoint.Call) error {
 	q := c.R.URL.Query()
 	name, err := zonefile.ParseName(q.Get("name"))
 	if err != nil {
-		return endpoint.Errorf(http.StatusUnprocessableEntity, "name: %v", err)
+		return endpoint.Invalidf("name: %v", err)
 	}
 	from, err := netip.ParseAddr(q.Get("from"))
 	if err != nil {
-		return endpoint.Errorf(http.StatusUnprocessableEntity, "from: invalid address %.40q; for example 192.0.2.1", q.Get("from"))
+		return endpoint.Invalidf("from: invalid address %.40q; for example 192.0.2.1", q.Get("from"))
 	}
 	var types []record.Type
 	if text := q.Get("type"); text != "" {
 		t, ok := zonefile.ParseType(text)
 		if !ok {
-			return endpoint.Errorf(http.StatusUnprocessableEntity, "type: unknown record type %.40q; for example AAAA", text)
+			return endpoint.Invalidf("type: unknown record type %.40q; for example AAAA", text)
 		}
 		types = []record.Type{t}
 	}

@@ -140,8 +140,8 @@ func trimView(view admin.Reader) admin.Reader {
 // pollNodes publishes the status of the nodes.
 func (w *eventHub) pollNodes(ctx context.Context) {
 	for {
-		asking, cancel := context.WithTimeout(ctx, nodeInterval)
-		status := w.backend.Cluster(asking)
+		pollCtx, cancel := context.WithTimeout(ctx, nodeInterval)
+		status := w.backend.Cluster(pollCtx)
 		cancel()
 		nodes := newEvent("nodes", 0, clusterBody{status, admin.OperatorWarnings(status, time.Now())})
 		nodes.restrictedText = newEvent("nodes", 0, restrictedStatus(status)).text
@@ -217,7 +217,7 @@ func (s *Server) getWatch(c *endpoint.Call) error {
 	}
 	if text := c.R.Header.Get("Last-Event-ID"); text != "" {
 		if after, err = strconv.ParseUint(text, 10, 63); err != nil {
-			return endpoint.Errorf(http.StatusUnprocessableEntity, "Last-Event-ID: invalid log index %.40q", text)
+			return endpoint.Invalidf("Last-Event-ID: invalid log index %.40q", text)
 		}
 	}
 	events, err := s.events.subscribe()

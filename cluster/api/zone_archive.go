@@ -2,7 +2,9 @@ package api
 
 import (
 	"archive/zip"
+	"iter"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -55,24 +57,18 @@ func postExports(c *endpoint.Call) error {
 		if err != nil {
 			return err
 		}
-		z, ok := view.ZoneOf(apex)
-		if !ok || !z.Apex.Equal(apex) {
-			return endpoint.Errorf(http.StatusNotFound, "Not Found: zone %s does not exist", apex)
+		z, ok := record.ZoneAt(view, apex)
+		if !ok {
+			return endpoint.ZoneNotFound(apex)
 		}
 		zones = append(zones, z)
 	}
-	return writeArchive(c, view, func(yield func(record.Zone) bool) {
-		for _, z := range zones {
-			if !yield(z) {
-				return
-			}
-		}
-	})
+	return writeArchive(c, view, slices.Values(zones))
 }
 
 // writeArchive sends a ZIP file with one zone file for each zone. It streams the zones, so the
 // memory it needs does not depend on their number.
-func writeArchive(c *endpoint.Call, view admin.Reader, zones func(func(record.Zone) bool)) error {
+func writeArchive(c *endpoint.Call, view admin.Reader, zones iter.Seq[record.Zone]) error {
 	h := c.W.Header()
 	h.Set("Content-Type", "application/zip")
 	h.Set("Content-Disposition", `attachment; filename="zones.zip"`)

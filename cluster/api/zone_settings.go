@@ -15,12 +15,7 @@ type zoneSettings struct {
 	Settings []admin.ZoneSettingInfo `json:"settings"`
 }
 
-func getSettings(c *endpoint.Call) error {
-	view, z, err := c.OpenZone()
-	if err != nil {
-		return err
-	}
-	defer view.Close()
+func getSettings(c *endpoint.Call, view admin.Reader, z record.Zone) error {
 	return c.WriteJSON(http.StatusOK, zoneSettings{z.Apex.String(), z.Serial, admin.ZoneSettings(view, z)})
 }
 
@@ -36,7 +31,7 @@ func patchSettings(c *endpoint.Call) error {
 	}
 	ops, err := admin.SettingOps(apex, body)
 	if err != nil {
-		return endpoint.Errorf(http.StatusUnprocessableEntity, "%v", err)
+		return endpoint.Invalidf("%v", err)
 	}
 	return submitAndRespond(c, apex, record.Change{Ops: ops})
 }

@@ -17,11 +17,10 @@ const stateUnsigned = "unsigned"
 // getSigning responds with the DNSSEC status of a zone, the next step, and the DS records for the
 // parent zone.
 func getSigning(c *endpoint.Call) error {
-	view, z, err := c.OpenZone()
+	z, err := c.Zone()
 	if err != nil {
 		return err
 	}
-	view.Close()
 	return signing(c, z)
 }
 
@@ -41,11 +40,10 @@ func getSigningNeeds(c *endpoint.Call) error {
 }
 
 func getSigningCheck(c *endpoint.Call) error {
-	view, z, err := c.OpenZone()
+	z, err := c.Zone()
 	if err != nil {
 		return err
 	}
-	view.Close()
 	report, err := c.Admin.CheckSigning(z.Apex)
 	if err != nil {
 		return err
@@ -58,12 +56,11 @@ func changeKeys(c *endpoint.Call, in any, act func(ctx context.Context, apex rec
 	if err := c.ReadJSON(in); err != nil {
 		return err
 	}
-	view, z, err := c.OpenZone()
+	z, err := c.Zone()
 	if err != nil {
 		return err
 	}
-	view.Close()
-	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.WriteWait)
+	ctx, cancel := c.WriteContext()
 	defer cancel()
 	if err := act(ctx, z.Apex); err != nil {
 		return endpoint.ChangeError(err)

@@ -38,7 +38,7 @@ func (c *Call) BodyError(err error, expected, alternative string) error {
 	case errors.As(err, &tooLarge):
 		return Errorf(http.StatusRequestEntityTooLarge, "the body is longer than %d bytes; %s", c.bodyLimit, alternative)
 	case err == nil:
-		return Errorf(http.StatusUnprocessableEntity, "the body is empty; send %s", expected)
+		return Invalidf("the body is empty; send %s", expected)
 	}
 	return Errorf(http.StatusBadRequest, "incomplete body: %v", err)
 }

@@ -96,9 +96,9 @@ func (c *Call) ReadJSON(v any) error {
 	case errors.As(err, &tooLarge):
 		return Errorf(http.StatusRequestEntityTooLarge, "the body is longer than %d bytes; send it in parts, or load a zone by `eider zone load`", c.bodyLimit)
 	case errors.As(err, &wrongType):
-		return Errorf(http.StatusUnprocessableEntity, "%s: unexpected JSON %s", cmp.Or(wrongType.Field, "the body"), wrongType.Value)
+		return Invalidf("%s: unexpected JSON %s", cmp.Or(wrongType.Field, "the body"), wrongType.Value)
 	case err != nil && strings.HasPrefix(err.Error(), "json: unknown field "):
-		return Errorf(http.StatusUnprocessableEntity, "unknown member %s; see %s/openapi.json", strings.TrimPrefix(err.Error(), "json: unknown field "), EiderPath)
+		return Invalidf("unknown member %s; see %s/openapi.json", strings.TrimPrefix(err.Error(), "json: unknown field "), EiderPath)
 	case err != nil:
 		return Errorf(http.StatusBadRequest, "invalid JSON body: %v", err)
 	case dec.More():

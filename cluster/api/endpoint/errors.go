@@ -30,6 +30,19 @@ func Errorf(status int, format string, args ...any) error {
 	return &Error{Status: status, Text: fmt.Sprintf(format, args...)}
 }
 
+// Invalidf returns the Error for a request with invalid content.
+func Invalidf(format string, args ...any) error {
+	return Errorf(http.StatusUnprocessableEntity, format, args...)
+}
+
+// NotFoundf returns the Error for a missing object. Its text starts like that of PowerDNS.
+func NotFoundf(format string, args ...any) error {
+	return Errorf(http.StatusNotFound, "Not Found: "+format, args...)
+}
+
+// ZoneNotFound returns the Error for a missing zone or zone variant.
+func ZoneNotFound(name any) error { return NotFoundf("zone %s does not exist", name) }
+
 // ErrorList collects the errors of all parts of a request, so that one response contains them all.
 type ErrorList []string
 
@@ -96,7 +109,7 @@ func ChangeError(err error) error {
 	case !outcomeKnown:
 		return Errorf(http.StatusGatewayTimeout, "outcome unknown, check before repeating: %s", strings.TrimPrefix(err.Error(), "outcome unknown: "))
 	}
-	return Errorf(http.StatusUnprocessableEntity, "%v", err)
+	return Invalidf("%v", err)
 }
 
 // RefusalWithState is like RefusalError. With a view, errors about preconditions include the
@@ -117,7 +130,7 @@ func RefusalError(res record.Result) error {
 	}
 	switch res.Cause {
 	case record.CauseNoZone:
-		return Errorf(http.StatusNotFound, "Not Found: %s", res.Reason)
+		return NotFoundf("%s", res.Reason)
 	case record.CauseExists:
 		return Errorf(http.StatusConflict, "Conflict: %s", res.Reason)
 	case record.CauseGuard:
@@ -125,7 +138,7 @@ func RefusalError(res record.Result) error {
 	case record.CauseSerial, record.CauseYXDomain, record.CauseYXRRset, record.CauseNXDomain, record.CauseNXRRset, record.CauseSetting:
 		return Errorf(http.StatusPreconditionFailed, "%s", res.Reason)
 	}
-	return Errorf(http.StatusUnprocessableEntity, "%s", res.Reason)
+	return Invalidf("%s", res.Reason)
 }
 
 // AccessError returns the HTTP error for an error about tokens, users or access rules.
@@ -137,7 +150,7 @@ func AccessError(err error) error {
 	var noToken *tokens.NotFoundError
 	var noUser *tokens.NoUserError
 	if errors.As(err, &noToken) || errors.As(err, &noUser) {
-		return Errorf(http.StatusNotFound, "Not Found: %v", err)
+		return NotFoundf("%v", err)
 	}
 	return KeyError(err)
 }
@@ -150,7 +163,7 @@ func KeyError(err error) error {
 	case err == nil:
 		return nil
 	case errors.As(err, &notFound):
-		return Errorf(http.StatusNotFound, "Not Found: %v", err)
+		return NotFoundf("%v", err)
 	case errors.As(err, &exists):
 		return Errorf(http.StatusConflict, "Conflict: %v", err)
 	}

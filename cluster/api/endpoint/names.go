@@ -1,7 +1,6 @@
 package endpoint
 
 import (
-	"net/http"
 	"strconv"
 	"strings"
 
@@ -14,7 +13,7 @@ import (
 func ParseZoneID(id string) (record.Name, error) {
 	name, err := record.ParseName(DecodeID(id))
 	if err != nil {
-		return "", Errorf(http.StatusUnprocessableEntity, "%v", err)
+		return "", Invalidf("%v", err)
 	}
 	return name, nil
 }
@@ -39,11 +38,11 @@ func DecodeID(id string) string {
 // are converted to A-labels (xn--).
 func ParseAbsoluteName(what, text string) (record.Name, error) {
 	if !strings.HasSuffix(text, ".") {
-		return "", Errorf(http.StatusUnprocessableEntity, "%s %q is not canonical: it must end in a dot", what, text)
+		return "", Invalidf("%s %q is not canonical: it must end in a dot", what, text)
 	}
 	name, err := zonefile.ParseName(text)
 	if err != nil {
-		return "", Errorf(http.StatusUnprocessableEntity, "%s: %v", what, err)
+		return "", Invalidf("%s: %v", what, err)
 	}
 	return name, nil
 }
@@ -52,7 +51,7 @@ func ParseAbsoluteName(what, text string) (record.Name, error) {
 func ParseVariantID(id string) (apex record.Name, viewName string, err error) {
 	zone, viewName := record.SplitVariant(DecodeID(id))
 	if apex, err = record.ParseName(zone); err != nil {
-		err = Errorf(http.StatusUnprocessableEntity, "%v", err)
+		err = Invalidf("%v", err)
 	}
 	return apex, strings.ToLower(viewName), err
 }

@@ -36,14 +36,19 @@ func (c *Call) NewChangeResult(res record.Result, diff []history.ChangeEntry) Ch
 	out := ChangeResult{Status: res.Status.String(), Index: res.Index, Zones: []zoneSerial{}, Diff: diff, Note: res.Reason, Serving: c.servingNodes, Behind: c.laggingNodes, Secondaries: c.secondaries}
 	if view := c.Backend.Here(); view != nil && c.IsRestricted() {
 		defer view.Close()
-		seen := c.Restrict(view)
-		out.Diff = visibleEntries(seen, diff)
-		res.Zones = slices.DeleteFunc(slices.Clone(res.Zones), func(z record.ZoneSerial) bool { return !IsZoneVisible(seen, z.Zone) })
+		restricted := c.Restrict(view)
+		out.Diff = visibleEntries(restricted, diff)
+		res.Zones = slices.DeleteFunc(slices.Clone(res.Zones), func(z record.ZoneSerial) bool { return !IsZoneVisible(restricted, z.Zone) })
 	}
 	for _, z := range res.Zones {
 		out.Zones = append(out.Zones, zoneSerial{z.Zone.String(), z.Serial})
 	}
 	return out
+}
+
+// WriteResult responds with the result of a change and its differences.
+func (c *Call) WriteResult(res record.Result) error {
+	return c.WriteJSON(http.StatusOK, c.NewChangeResult(res, c.Backend.Different(res)))
 }
 
 // dryRun is the name of the parameter that only tests a change.

@@ -155,7 +155,7 @@ func (c *Call) checkPermission(change *record.Change) error {
 	}
 	for i := range change.Ops {
 		op := &change.Ops[i]
-		if op.Kind == record.OpConfirm { // callers that may make a change may also have it undone
+		if op.Kind == record.OpConfirm { // callers that may make a change may also make it a pending change
 			continue
 		}
 		switch op.Kind {
@@ -167,8 +167,8 @@ func (c *Call) checkPermission(change *record.Change) error {
 			if op.Zone, err = ZoneContaining(view, op.Owner, op.Type); err != nil {
 				return err
 			}
-		} else if z, ok := view.ZoneOf(op.Zone); !ok || !z.Apex.Equal(op.Zone) {
-			return Errorf(http.StatusNotFound, "Not Found: zone %s does not exist", op.Zone)
+		} else if _, ok := record.ZoneAt(view, op.Zone); !ok {
+			return ZoneNotFound(op.Zone)
 		}
 		if op.Type == 0 || !rules.Allows(identity, access.Update, op.Zone, op.Owner, op.Type) {
 			return Errorf(http.StatusForbidden, "no access rule allows %s to change %s %s; %s", c.Caller.Who, op.Owner, zonefile.TypeString(op.Type), c.AdminContacts())
@@ -183,7 +183,7 @@ func (c *Call) checkPermission(change *record.Change) error {
 func checkPrecondition(view admin.Reader, pre *record.Precondition) error {
 	if pre.Kind == record.PreSerialIs {
 		if _, ok := record.ZoneAt(view, pre.Owner); !ok {
-			return Errorf(http.StatusNotFound, "Not Found: zone %s does not exist", pre.Owner)
+			return ZoneNotFound(pre.Owner)
 		}
 		return nil
 	}
@@ -215,7 +215,7 @@ func (env *Env) AdminContacts() string {
 func ZoneContaining(view admin.Reader, owner record.Name, t record.Type) (record.Name, error) {
 	z, ok := record.ZoneFor(view, owner, t)
 	if !ok {
-		return "", Errorf(http.StatusNotFound, "Not Found: no zone contains %s", owner)
+		return "", NotFoundf("no zone contains %s", owner)
 	}
 	return z.Apex, nil
 }

@@ -60,16 +60,16 @@ func (r *Route) Check(env *Env, req *http.Request) error {
 		switch {
 		case r.Takes(name), name == dryRun && !IsPreview(req):
 		case name == dryRun:
-			return Errorf(http.StatusUnprocessableEntity, "%s %s does not support dry runs; nothing was changed", r.Method, r.Path)
+			return Invalidf("%s %s does not support dry runs; nothing was changed", r.Method, r.Path)
 		case isDryRun:
-			return Errorf(http.StatusUnprocessableEntity, "unknown parameter %.40q, use %s; nothing was changed", name, dryRun)
+			return Invalidf("unknown parameter %.40q, use %s; nothing was changed", name, dryRun)
 		case isEiderAPI(req):
-			return Errorf(http.StatusUnprocessableEntity, "%s %s has no parameter %.40q; nothing was changed", r.Method, r.Path, name)
+			return Invalidf("%s %s has no parameter %.40q; nothing was changed", r.Method, r.Path, name)
 		}
 	}
 	wait := req.URL.Query().Get("wait")
 	if r.Takes("wait") && wait != "" && wait != "all" && wait != "secondaries" {
-		return Errorf(http.StatusUnprocessableEntity, "wait: invalid value %.40q, expected all or secondaries; nothing was changed", wait)
+		return Invalidf("wait: invalid value %.40q, expected all or secondaries; nothing was changed", wait)
 	}
 	if r.Takes("within") {
 		_, err := parseWithin(req.URL.Query())
@@ -88,7 +88,7 @@ func (r *Route) Serve(env *Env, w http.ResponseWriter, req *http.Request, caller
 }
 
 // errUnsupported is the response of a Backend that is not an *admin.Server to newer routes.
-var errUnsupported = Errorf(http.StatusNotFound, "Not Found: the backend of this node does not support this request")
+var errUnsupported = NotFoundf("the backend of this node does not support this request")
 
 // WithAdmin marks a route whose handler uses Env.Admin.
 func (r *Route) WithAdmin() *Route {

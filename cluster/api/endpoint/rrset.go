@@ -59,7 +59,7 @@ func findCurrentState(view admin.Reader, pre []record.Precondition) *currentStat
 		p := &pre[i]
 		switch p.Kind {
 		case record.PreSerialIs:
-			if z, ok := view.ZoneOf(p.Owner); ok && z.Apex.Equal(p.Owner) && z.Serial != p.Serial {
+			if z, ok := record.ZoneAt(view, p.Owner); ok && z.Serial != p.Serial {
 				out.Zones = append(out.Zones, zoneSerial{z.Apex.String(), z.Serial})
 			}
 		case record.PreRRsetEquals, record.PreRRsetAbsent:

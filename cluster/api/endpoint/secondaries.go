@@ -2,7 +2,6 @@ package endpoint
 
 import (
 	"context"
-	"net/http"
 	"net/url"
 	"time"
 
@@ -32,7 +31,7 @@ func parseWithin(q url.Values) (time.Duration, error) {
 	}
 	d, err := time.ParseDuration(text)
 	if err != nil || d < 0 || d > maxSecondaryWait {
-		return 0, Errorf(http.StatusUnprocessableEntity, "within: invalid duration %.40q; expected at most %v, for example 30s", text, maxSecondaryWait)
+		return 0, Invalidf("within: invalid duration %.40q; expected at most %v, for example 30s", text, maxSecondaryWait)
 	}
 	return d, nil
 }

@@ -63,11 +63,11 @@ func (c *Call) Submit(change record.Change) (record.Result, error) {
 		}
 		change.ID = c.RequestID(key)
 	}
-	marks, err := c.ChangeOptions()
+	options, err := c.ChangeOptions()
 	if err != nil {
 		return record.Result{}, err
 	}
-	admin.ChangeOptions{Confirm: marks.Confirm}.Mark(&change)
+	admin.ChangeOptions{Confirm: options.Confirm}.Mark(&change)
 	if IsPreview(c.R) {
 		if err := c.checkPermission(&change); err != nil {
 			return record.Result{}, err
@@ -84,11 +84,11 @@ func (c *Call) Submit(change record.Change) (record.Result, error) {
 
 // ChangeOptions returns the options of the request for its change.
 func (c *Call) ChangeOptions() (admin.ChangeOptions, error) {
-	marks, err := admin.ParseChangeOptions(c.R.URL.Query())
+	options, err := admin.ParseChangeOptions(c.R.URL.Query())
 	if err != nil {
-		err = Errorf(http.StatusUnprocessableEntity, "%v", err)
+		err = Invalidf("%v", err)
 	}
-	return marks, err
+	return options, err
 }
 
 // warnAboutRecords adds a warning about the first added record that PowerDNS secondaries would reject or that

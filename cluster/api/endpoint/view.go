@@ -31,20 +31,20 @@ func (c *Call) openViewWithin(wait time.Duration) (view admin.Reader, confirmed 
 	return c.Restrict(view), confirmed, nil
 }
 
-// FindZone returns the zone in the path.
-func (c *Call) FindZone(view admin.Reader) (record.Zone, error) {
+// findZone returns the zone in the path.
+func (c *Call) findZone(view admin.Reader) (record.Zone, error) {
 	apex, viewName, err := ParseVariantID(c.R.PathValue("zone"))
 	if err != nil {
 		return record.Zone{}, err
 	}
-	z, ok := view.ZoneOf(apex)
+	z, ok := record.ZoneAt(view, apex)
 	switch {
-	case !ok || !z.Apex.Equal(apex):
-		return record.Zone{}, Errorf(http.StatusNotFound, "Not Found: zone %s does not exist", apex)
+	case !ok:
+		return record.Zone{}, ZoneNotFound(apex)
 	case viewName == "":
 		return z, nil
 	case c.Route.checkVariant == nil:
-		return z, Errorf(http.StatusUnprocessableEntity, "this is the same in all views; use the zone %s", z.Apex)
+		return z, Invalidf("this is the same in all views; use the zone %s", z.Apex)
 	}
 	return z, c.Route.checkVariant(view, z, viewName)
 }
@@ -55,7 +55,7 @@ func (c *Call) FindZone(view admin.Reader) (record.Zone, error) {
 func (c *Call) OpenLocalZone() (view admin.Reader, z record.Zone, err error) {
 	if view = c.Backend.Here(); view != nil {
 		view = c.Restrict(view)
-		if z, err = c.FindZone(view); err == nil {
+		if z, err = c.findZone(view); err == nil {
 			return view, z, nil
 		}
 		view.Close()
@@ -68,7 +68,7 @@ func (c *Call) OpenZone() (view admin.Reader, z record.Zone, err error) {
 	if view, err = c.OpenView(); err != nil {
 		return nil, z, err
 	}
-	if z, err = c.FindZone(view); err == nil {
+	if z, err = c.findZone(view); err == nil {
 		return view, z, nil
 	}
 	view.Close()
@@ -82,13 +82,55 @@ func (c *Call) OpenZone() (view admin.Reader, z record.Zone, err error) {
 	if err != nil {
 		return nil, z, err
 	}
-	if z, err = c.FindZone(view); err != nil {
+	if z, err = c.findZone(view); err != nil {
 		view.Close()
 		if !confirmed {
 			err = Errorf(http.StatusServiceUnavailable, "not done, may be repeated: this node has no such zone, and no leader can confirm that it does not exist")
 		}
 	}
 	return view, z, err
+}
+
+// Zone returns the zone in the path, for handlers that need no view.
+func (c *Call) Zone() (record.Zone, error) {
+	view, z, err := c.OpenZone()
+	if err == nil {
+		view.Close()
+	}
+	return z, err
+}
+
+// CatchUp waits like OpenView until this node is up to date, for handlers that need no view.
+func (c *Call) CatchUp() error {
+	view, err := c.OpenView()
+	if err == nil {
+		view.Close()
+	}
+	return err
+}
+
+// OnView returns a handler that calls h with the result of Call.OpenView.
+func OnView(h func(*Call, admin.Reader) error) func(*Call) error {
+	return func(c *Call) error {
+		view, err := c.OpenView()
+		if err != nil {
+			return err
+		}
+		defer view.Close()
+		return h(c, view)
+	}
+}
+
+// OnZone returns a handler that calls h with the result of Call.OpenZone.
+func OnZone(h func(*Call, admin.Reader, record.Zone) error) func(*Call) error {
+	return func(c *Call) error {
+		view, z, err := c.OpenZone()
+		if err != nil {
+			return err
+		}
+		defer view.Close()
+		return h(c, view, z)
+	}
 }
 
 // staleness returns the number of seconds since the last contact with a leader, as text.

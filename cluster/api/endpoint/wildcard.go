@@ -1,9 +1,6 @@
 package endpoint
 
-import (
-	"net/http"
-	"strings"
-)
+import "strings"
 
 // maxPattern is the maximum length of a search text in bytes. The cost of a search is proportional
 // to this length times the length of the scanned text.
@@ -12,7 +9,7 @@ const maxPattern = 256
 // NewWildcardFilter returns a filter that compares whole texts, ignoring case and the final dot.
 func NewWildcardFilter(q string) (func(string) bool, error) {
 	if len(q) > maxPattern {
-		return nil, Errorf(http.StatusUnprocessableEntity, "q: a text with * or ? can have at most %d characters", maxPattern)
+		return nil, Invalidf("q: a text with * or ? can have at most %d characters", maxPattern)
 	}
 	q = strings.ToLower(q)
 	withoutDot := strings.TrimSuffix(q, ".")

@@ -64,22 +64,19 @@ const newKeyBits = 256
 // dnssecSetting returns the value of the zone setting dnssec that the request asks for.
 func (b *cryptoKeyBody) dnssecSetting() (string, error) {
 	setting, known := algorithmSettings[b.Algorithm]
-	invalid := func(format string, args ...any) (string, error) {
-		return "", endpoint.Errorf(http.StatusUnprocessableEntity, format, args...)
-	}
 	switch kind := strings.ToLower(b.KeyType); {
 	case b.PrivateKey != "" || b.Content != "":
-		return invalid("privatekey: keys cannot be imported by this API; use `eider dnssec import`")
+		return "", endpoint.Invalidf("privatekey: keys cannot be imported by this API; use `eider dnssec import`")
 	case kind == "zsk":
-		return invalid("keytype zsk: zones are signed with a single key (csk); to use two, run `eider zone set ZONE dnssec=ksk+zsk`")
+		return "", endpoint.Invalidf("keytype zsk: zones are signed with a single key (csk); to use two, run `eider zone set ZONE dnssec=ksk+zsk`")
 	case kind != "csk" && kind != "ksk":
-		return invalid("Invalid keytype %.40q; valid types: csk, ksk", b.KeyType)
+		return "", endpoint.Invalidf("Invalid keytype %.40q; valid types: csk, ksk", b.KeyType)
 	case b.Active != nil && !*b.Active, b.Published != nil && !*b.Published:
-		return invalid("a key cannot be inactive or unpublished; the cluster prepares the next keys automatically")
+		return "", endpoint.Invalidf("a key cannot be inactive or unpublished; the cluster prepares the next keys automatically")
 	case !known:
-		return invalid("Unknown algorithm: %.40s; valid algorithms: ecdsa256 (13), ed25519 (15)", b.Algorithm)
+		return "", endpoint.Invalidf("Unknown algorithm: %.40s; valid algorithms: ecdsa256 (13), ed25519 (15)", b.Algorithm)
 	case b.Bits.n != 0 && b.Bits.n != newKeyBits:
-		return invalid("keys have %d bits, not %d", newKeyBits, b.Bits.n)
+		return "", endpoint.Invalidf("keys have %d bits, not %d", newKeyBits, b.Bits.n)
 	case setting == "":
 		return "on", nil
 	}
@@ -123,12 +120,7 @@ func cryptoKeys(view admin.Reader, z record.Zone) []cryptoKey {
 	return list
 }
 
-func getCryptoKeys(c *endpoint.Call) error {
-	view, z, err := c.OpenZone()
-	if err != nil {
-		return err
-	}
-	defer view.Close()
+func getCryptoKeys(c *endpoint.Call, view admin.Reader, z record.Zone) error {
 	return c.WriteJSON(http.StatusOK, cryptoKeys(view, z))
 }
 
@@ -139,15 +131,10 @@ func findKey(c *endpoint.Call, view admin.Reader, z record.Zone) (cryptoKey, err
 			return k, nil
 		}
 	}
-	return cryptoKey{}, endpoint.Errorf(http.StatusNotFound, "Not Found: %s has no such key", z.Apex)
+	return cryptoKey{}, endpoint.NotFoundf("%s has no such key", z.Apex)
 }
 
-func getCryptoKey(c *endpoint.Call) error {
-	view, z, err := c.OpenZone()
-	if err != nil {
-		return err
-	}
-	defer view.Close()
+func getCryptoKey(c *endpoint.Call, view admin.Reader, z record.Zone) error {
 	k, err := findKey(c, view, z)
 	if err != nil {
 		return err
@@ -167,7 +154,7 @@ func postCryptoKey(c *endpoint.Call) error {
 	}
 	err = editZone(c, func(view admin.Reader, z record.Zone) (change record.Change, err error) {
 		if isSigned(view, z.Apex) {
-			return change, endpoint.Errorf(http.StatusUnprocessableEntity, "%s is signed already; the cluster replaces its keys automatically, or when you run `eider dnssec roll`", z.Apex)
+			return change, endpoint.Invalidf("%s is signed already; the cluster replaces its keys automatically, or when you run `eider dnssec roll`", z.Apex)
 		}
 		return setDNSSEC(view, z, policy)
 	})
@@ -202,7 +189,7 @@ func putCryptoKey(c *endpoint.Call) error {
 	case err != nil:
 		return err
 	case body.Active != nil && *body.Active != k.Active, body.Published != nil && *body.Published != k.Published:
-		return endpoint.Errorf(http.StatusUnprocessableEntity, "keys cannot be activated or published by this API, since the cluster controls key rollovers; DELETE disables DNSSEC for the zone")
+		return endpoint.Invalidf("keys cannot be activated or published by this API, since the cluster controls key rollovers; DELETE disables DNSSEC for the zone")
 	}
 	return c.NoContent()
 }

@@ -1,7 +1,6 @@
 package powerdns
 
 import (
-	"net/http"
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/admin"
@@ -35,14 +34,11 @@ func nsec3Param(view admin.Reader, apex record.Name) string {
 
 // signingSettings returns the zone settings that the request requires for DNSSEC.
 func (b *zoneBody) signingSettings(view admin.Reader, apex record.Name) (settings []string, err error) {
-	invalid := func(format string, args ...any) ([]string, error) {
-		return nil, endpoint.Errorf(http.StatusUnprocessableEntity, format, args...)
-	}
 	if b.NSEC3Narrow {
-		return invalid("nsec3narrow is not supported; use nsec3param alone")
+		return nil, endpoint.Invalidf("nsec3narrow is not supported; use nsec3param alone")
 	}
 	if b.Presigned {
-		return invalid("presigned is not supported: zones that contain signatures are served unchanged")
+		return nil, endpoint.Invalidf("presigned is not supported: zones that contain signatures are served unchanged")
 	}
 	policy, signed := admin.PolicyOf(view, apex)
 	isOn := signed && !policy.Off
@@ -63,9 +59,9 @@ func (b *zoneBody) signingSettings(view admin.Reader, apex record.Name) (setting
 	denial, ok := denialByParam[param]
 	switch {
 	case !ok:
-		return invalid("nsec3param %.80q is not supported; use `1 0 0 -`, or `1 1 0 -` for opt-out: no iterations, no salt (RFC 9276 section 3.1)", *b.NSEC3Param)
+		return nil, endpoint.Invalidf("nsec3param %.80q is not supported; use `1 0 0 -`, or `1 1 0 -` for opt-out: no iterations, no salt (RFC 9276 section 3.1)", *b.NSEC3Param)
 	case !shouldSign && param != "":
-		return invalid("nsec3param: %s is not signed; also send \"dnssec\": true", apex)
+		return nil, endpoint.Invalidf("nsec3param: %s is not signed; also send \"dnssec\": true", apex)
 	case !shouldSign && isOn:
 		return []string{"dnssec=off"}, nil
 	case !shouldSign || isOn && (denial == policy.Denial || param == "" && policy.Denial == ""):

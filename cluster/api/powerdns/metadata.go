@@ -62,12 +62,7 @@ func inClientOrder(values, original []string, normalize func(text string) string
 	return append(out, values...)
 }
 
-func getAllMetadata(c *endpoint.Call) error {
-	view, z, err := c.OpenZone()
-	if err != nil {
-		return err
-	}
-	defer view.Close()
+func getAllMetadata(c *endpoint.Call, view admin.Reader, z record.Zone) error {
 	out := []metadata{}
 	kinds := slices.AppendSeq([]string{kindPrefixes, kindNotify, kindKeys}, maps.Keys(clientDataOf(view, z.Apex).Metadata))
 	slices.Sort(kinds)
@@ -79,17 +74,12 @@ func getAllMetadata(c *endpoint.Call) error {
 	return c.WriteJSON(http.StatusOK, out)
 }
 
-func getMetadata(c *endpoint.Call) error {
-	view, z, err := c.OpenZone()
-	if err != nil {
-		return err
-	}
-	defer view.Close()
+func getMetadata(c *endpoint.Call, view admin.Reader, z record.Zone) error {
 	kind := strings.ToUpper(c.R.PathValue("kind"))
 	return c.WriteJSON(http.StatusOK, metadata{"Metadata", kind, metadataOf(view, z.Apex, kind)})
 }
 
-var errNoMetadata = endpoint.Errorf(http.StatusUnprocessableEntity, `metadata is not specified or not an array; for example {"metadata": ["192.0.2.0/24"]}`)
+var errNoMetadata = endpoint.Invalidf(`metadata is not specified or not an array; for example {"metadata": ["192.0.2.0/24"]}`)
 
 func postMetadata(c *endpoint.Call) error {
 	var body metadataBody
@@ -124,7 +114,7 @@ func putMetadata(c *endpoint.Call) error {
 	}
 	kind := strings.ToUpper(c.R.PathValue("kind"))
 	if body.Kind != "" && !strings.EqualFold(body.Kind, kind) {
-		return endpoint.Errorf(http.StatusUnprocessableEntity, "the path contains the kind %.80s, the body %.80s", kind, body.Kind)
+		return endpoint.Invalidf("the path contains the kind %.80s, the body %.80s", kind, body.Kind)
 	}
 	values, err := setMetadata(c, kind, func([]string) []string { return body.Metadata })
 	if err != nil {
@@ -143,7 +133,7 @@ func deleteMetadata(c *endpoint.Call) error {
 // setMetadata replaces the values of a kind by the result of update, and returns the stored values.
 func setMetadata(c *endpoint.Call, kind string, update func(existing []string) []string) (values []string, err error) {
 	if kind != kindPrefixes && kind != kindKeys && kind != kindNotify && (!strings.HasPrefix(kind, customPrefix) || len(kind) == len(customPrefix)) {
-		return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "Unsupported metadata kind '%.80s'; valid kinds: %s, %s, %s and names that begin with %s", kind, kindPrefixes, kindKeys, kindNotify, customPrefix)
+		return nil, endpoint.Invalidf("Unsupported metadata kind '%.80s'; valid kinds: %s, %s, %s and names that begin with %s", kind, kindPrefixes, kindKeys, kindNotify, customPrefix)
 	}
 	err = editZone(c, func(view admin.Reader, z record.Zone) (record.Change, error) {
 		values := update(metadataOf(view, z.Apex, kind))
@@ -192,7 +182,7 @@ func (k clientData) saveChange(view admin.Reader, apex record.Name) (record.Chan
 	case err != nil:
 		return c, err
 	case len(value) > record.MaxSetting:
-		return c, endpoint.Errorf(http.StatusUnprocessableEntity, "kind, account and metadata of the zone are %d bytes long; the limit is %d", len(value), record.MaxSetting)
+		return c, endpoint.Invalidf("kind, account and metadata of the zone are %d bytes long; the limit is %d", len(value), record.MaxSetting)
 	case string(value) == string(view.ZoneSetting(apex, record.ZoneClient)):
 		return c, nil
 	case string(value) != "{}":
@@ -206,17 +196,15 @@ func (k clientData) saveChange(view admin.Reader, apex record.Name) (record.Chan
 // ADDR or ADDR:PORT.
 func alsoNotify(view admin.Reader, apex record.Name) []string {
 	out := []string{}
-	told, err := notify.Decode(view.ZoneSetting(apex, record.ZoneNotify))
+	setting, err := notify.Decode(view.ZoneSetting(apex, record.ZoneNotify))
 	if err != nil {
 		return out
 	}
-	for _, t := range told.Targets {
-		out = append(out, targetText(t))
+	for _, t := range setting.Targets {
+		out = append(out, addressText(t.Addr))
 	}
 	return out
 }
-
-func targetText(t notify.Target) string { return addressText(t.Addr) }
 
 // addressText formats an address as PowerDNS does: without port 53.
 func addressText(a netip.AddrPort) string {
@@ -239,13 +227,13 @@ func normalizeAddress(text string) string {
 func setAlsoNotify(view admin.Reader, apex record.Name, values []string) (c record.Change, err error) {
 	existing, err := notify.Decode(view.ZoneSetting(apex, record.ZoneNotify))
 	if err != nil {
-		return c, endpoint.Errorf(http.StatusUnprocessableEntity, "notify: %v", err)
+		return c, endpoint.Invalidf("notify: %v", err)
 	}
 	var targets []string
 	for _, text := range values {
 		text = normalizeAddress(text)
 		for _, t := range existing.Targets {
-			if targetText(t) == text {
+			if addressText(t.Addr) == text {
 				text = t.String()
 				break
 			}
@@ -261,7 +249,7 @@ func setAlsoNotify(view admin.Reader, apex record.Name, values []string) (c reco
 	}
 	ops, err := admin.ParseZoneSettings(apex, []string{"notify=" + text})
 	if err != nil {
-		return c, endpoint.Errorf(http.StatusUnprocessableEntity, "%s: %v", kindNotify, err)
+		return c, endpoint.Invalidf("%s: %v", kindNotify, err)
 	}
 	return record.Change{Pre: []record.Precondition{settingUnchanged(view, apex, record.ZoneNotify)}, Ops: ops}, nil
 }

@@ -45,12 +45,7 @@ func listNetworks(view admin.Reader) []network {
 	return out
 }
 
-func getNetworks(c *endpoint.Call) error {
-	view, err := c.OpenView()
-	if err != nil {
-		return err
-	}
-	defer view.Close()
+func getNetworks(c *endpoint.Call, view admin.Reader) error {
 	return c.WriteJSON(http.StatusOK, networkList{listNetworks(view)})
 }
 
@@ -59,7 +54,7 @@ func networkParam(c *endpoint.Call) (netip.Prefix, error) {
 	text := endpoint.DecodeID(c.R.PathValue("ip")) + "/" + c.R.PathValue("prefixlen")
 	p, err := netip.ParsePrefix(text)
 	if err != nil || p.Addr().Is4In6() {
-		return p, endpoint.Errorf(http.StatusUnprocessableEntity, "invalid network %.80s; for example 10.0.0.0/8 or 2001:db8::/32", text)
+		return p, endpoint.Invalidf("invalid network %.80s; for example 10.0.0.0/8 or 2001:db8::/32", text)
 	}
 	return p.Masked(), nil
 }
@@ -79,7 +74,7 @@ func getNetwork(c *endpoint.Call) error {
 			return c.WriteJSON(http.StatusOK, networkResponse{n, networkList{[]network{n}}})
 		}
 	}
-	return endpoint.Errorf(http.StatusNotFound, "Not Found: no view contains the network %v", p)
+	return endpoint.NotFoundf("no view contains the network %v", p)
 }
 
 func putNetwork(c *endpoint.Call) error {
@@ -92,7 +87,7 @@ func putNetwork(c *endpoint.Call) error {
 		return err
 	}
 	if body.View == nil {
-		return endpoint.Errorf(http.StatusUnprocessableEntity, `Key 'view' is missing; for example {"view": "office"}, or "" for none`)
+		return endpoint.Invalidf(`Key 'view' is missing; for example {"view": "office"}, or "" for none`)
 	}
 	oldView := ""
 	ctx, cancel := c.WriteContext()

@@ -2,7 +2,6 @@ package powerdns
 
 import (
 	"math"
-	"net/http"
 	"strconv"
 	"strings"
 
@@ -36,7 +35,7 @@ func (v *number) UnmarshalJSON(b []byte) error {
 	if err != nil {
 		f, floatErr := strconv.ParseFloat(text, 64)
 		if floatErr != nil || f != math.Trunc(f) || f < 0 || f >= 1<<53 || strings.ContainsAny(text, "xXpP_nN") {
-			return endpoint.Errorf(http.StatusUnprocessableEntity, "invalid number %.40s; expected a non-negative integer", b)
+			return endpoint.Invalidf("invalid number %.40s; expected a non-negative integer", b)
 		}
 		n = uint64(f)
 	}

@@ -1,7 +1,6 @@
 package powerdns
 
 import (
-	"net/http"
 	"slices"
 	"strings"
 
@@ -173,7 +172,7 @@ func parseComments(set *rrset) (list []record.Comment, err error) {
 	list = make([]record.Comment, 0, len(set.Comments))
 	for _, c := range set.Comments {
 		if c.Account == originalTextAccount {
-			return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "RRset %s IN %s: invalid comment account %q", set.Name, set.Type, c.Account)
+			return nil, endpoint.Invalidf("RRset %s IN %s: invalid comment account %q", set.Name, set.Type, c.Account)
 		}
 		list = append(list, record.Comment{Time: c.ModifiedAt.n, Account: c.Account, Text: c.Content})
 	}

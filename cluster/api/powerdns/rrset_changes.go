@@ -2,7 +2,6 @@ package powerdns
 
 import (
 	"encoding/binary"
-	"net/http"
 	"strconv"
 	"strings"
 
@@ -39,7 +38,7 @@ func patchZone(c *endpoint.Call) error {
 	h := c.W.Header()
 	h.Set("X-PDNS-Old-Serial", strconv.FormatUint(uint64(before), 10))
 	h.Set("X-PDNS-New-Serial", strconv.FormatUint(uint64(now), 10))
-	h.Set("ETag", `"`+strconv.FormatUint(uint64(now), 10)+`"`)
+	h.Set("ETag", endpoint.ETag(now))
 	return c.NoContent()
 }
 
@@ -75,7 +74,7 @@ func patchOps(c *endpoint.Call, body *patchBody) (z record.Zone, ops []record.Op
 	}
 }
 
-var errNoRRsets = endpoint.Errorf(http.StatusUnprocessableEntity, `No rrsets given in update request: expected {"rrsets": [...]}`)
+var errNoRRsets = endpoint.Invalidf(`No rrsets given in update request: expected {"rrsets": [...]}`)
 
 // supportsNotes reports whether all nodes support comments and disabled records. Before, there are
 // none, and changes only mention them if the client does.
@@ -111,7 +110,7 @@ func rrsetOps(apex record.Name, sets []rrset, notes *zoneNotes) ([]record.Op, er
 		k := key{target.Owner.Lower().String(), target.Type}
 		if kind == "DELETE" || kind == "REPLACE" {
 			if strings.Contains(changeTypes[k], kind) {
-				return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "Duplicate RRset %s IN %s with changetype %s", set.Name, set.Type, kind)
+				return nil, endpoint.Invalidf("Duplicate RRset %s IN %s with changetype %s", set.Name, set.Type, kind)
 			}
 			changeTypes[k] += kind
 		}
@@ -144,18 +143,18 @@ func parseTarget(apex record.Name, set *rrset) (op record.Op, kind string, err e
 		return op, "", err
 	}
 	if !owner.In(apex) {
-		return op, "", endpoint.Errorf(http.StatusUnprocessableEntity, "RRset %s IN %s: Name is out of zone %s", set.Name, set.Type, apex)
+		return op, "", endpoint.Invalidf("RRset %s IN %s: Name is out of zone %s", set.Name, set.Type, apex)
 	}
 	t, ok := zonefile.ParseType(set.Type)
 	if !ok || t.Meta() && !t.Local() {
-		return op, "", endpoint.Errorf(http.StatusUnprocessableEntity, "RRset %s IN %.40s: unknown type given", set.Name, set.Type)
+		return op, "", endpoint.Invalidf("RRset %s IN %.40s: unknown type given", set.Name, set.Type)
 	}
 	kind = strings.ToUpper(set.ChangeType)
 	if kind != "DELETE" && kind != "REPLACE" && kind != "EXTEND" && kind != "PRUNE" {
-		return op, kind, endpoint.Errorf(http.StatusUnprocessableEntity, "Changetype %.40q not understood; valid types: REPLACE, DELETE, EXTEND, PRUNE", set.ChangeType)
+		return op, kind, endpoint.Invalidf("Changetype %.40q not understood; valid types: REPLACE, DELETE, EXTEND, PRUNE", set.ChangeType)
 	}
 	if set.TTL.n > maxTTL {
-		return op, kind, endpoint.Errorf(http.StatusUnprocessableEntity, "RRset %s IN %s: the ttl is %d, the maximum is %d seconds (RFC 2181 section 8)", set.Name, set.Type, set.TTL.n, maxTTL)
+		return op, kind, endpoint.Invalidf("RRset %s IN %s: the ttl is %d, the maximum is %d seconds (RFC 2181 section 8)", set.Name, set.Type, set.TTL.n, maxTTL)
 	}
 	return record.Op{Zone: apex, Owner: owner, Type: t, TTL: uint32(set.TTL.n)}, kind, nil
 }
@@ -168,11 +167,11 @@ const maxTTL = 1<<31 - 1
 func (set *rrset) checkComplete(op *record.Op, kind string) error {
 	switch {
 	case kind == "REPLACE" && set.Records == nil && set.Comments == nil:
-		return endpoint.Errorf(http.StatusUnprocessableEntity, "No change for RRset %s IN %s: records and comments are missing", set.Name, set.Type)
+		return endpoint.Invalidf("No change for RRset %s IN %s: records and comments are missing", set.Name, set.Type)
 	case kind == "REPLACE" && set.Records != nil && !set.TTL.sent:
-		return endpoint.Errorf(http.StatusUnprocessableEntity, "RRset %s IN %s: Key 'ttl' is missing", set.Name, set.Type)
+		return endpoint.Invalidf("RRset %s IN %s: Key 'ttl' is missing", set.Name, set.Type)
 	case kind != "REPLACE" && len(set.Records) != 1:
-		return endpoint.Errorf(http.StatusUnprocessableEntity, "RRset %s IN %s: %s requires exactly one record", set.Name, set.Type, kind)
+		return endpoint.Invalidf("RRset %s IN %s: %s requires exactly one record", set.Name, set.Type, kind)
 	case !set.TTL.sent:
 		op.TTL = admin.DefaultTTL // for a new RRset
 	}
@@ -234,7 +233,7 @@ func opsForRRset(op record.Op, kind string, set *rrset, notes *zoneNotes) ([]rec
 	}
 	note, err := record.NoteOp(op.Zone, op.Owner, op.Type, op.TTL, comments, disabled)
 	if err != nil {
-		return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "RRset %s IN %s: %v", set.Name, set.Type, err)
+		return nil, endpoint.Invalidf("RRset %s IN %s: %v", set.Name, set.Type, err)
 	}
 	return append(ops, note), nil
 }
@@ -245,7 +244,7 @@ func parseRecordData(op *record.Op, kind string, set *rrset) (served, disabled [
 	seen := make(map[string]bool, len(set.Records))
 	for _, rec := range set.Records {
 		if rec.SetPTR {
-			return nil, nil, nil, endpoint.Errorf(http.StatusUnprocessableEntity, "Record %s/%s '%s': set-ptr is not supported; send the PTR record as a separate RRset", set.Name, set.Type, rec.Content)
+			return nil, nil, nil, endpoint.Invalidf("Record %s/%s '%s': set-ptr is not supported; send the PTR record as a separate RRset", set.Name, set.Type, rec.Content)
 		}
 		data, err := parseContent(op.Type, rec.Content)
 		if err == nil && kind != "PRUNE" { // invalid records can still be removed
@@ -253,10 +252,10 @@ func parseRecordData(op *record.Op, kind string, set *rrset) (served, disabled [
 			err = wire.Check(op.Owner, op.Type, data)
 		}
 		if err != nil {
-			return nil, nil, nil, endpoint.Errorf(http.StatusUnprocessableEntity, "Record %s/%s '%s': %v", set.Name, set.Type, rec.Content, err)
+			return nil, nil, nil, endpoint.Invalidf("Record %s/%s '%s': %v", set.Name, set.Type, rec.Content, err)
 		}
 		if seen[string(data)] {
-			return nil, nil, nil, endpoint.Errorf(http.StatusUnprocessableEntity, "Duplicate record in RRset %s IN %s with content %q", set.Name, set.Type, rec.Content)
+			return nil, nil, nil, endpoint.Invalidf("Duplicate record in RRset %s IN %s with content %q", set.Name, set.Type, rec.Content)
 		}
 		seen[string(data)] = true
 		if c, ok := originalText(op.Type, data, rec.Content); ok || len(set.Comments) > 1 && len(set.Records) > 1 { // for sortAsSent

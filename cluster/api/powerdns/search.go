@@ -33,16 +33,16 @@ func (s *server) getSearch(c *endpoint.Call) error {
 	if text := q.Get("max"); text != "" {
 		n, err := strconv.Atoi(text)
 		if err != nil || n < 1 {
-			return endpoint.Errorf(http.StatusUnprocessableEntity, "max: invalid number %.40q", text)
+			return endpoint.Invalidf("max: invalid number %.40q", text)
 		}
 		limit = min(n, maxSearchResults)
 	}
 	kind := q.Get("object_type")
 	if kind != "" && kind != "all" && kind != "zone" && kind != "record" && kind != "comment" {
-		return endpoint.Errorf(http.StatusUnprocessableEntity, "object_type: invalid value %.40q; expected all, zone, record or comment", kind)
+		return endpoint.Invalidf("object_type: invalid value %.40q; expected all, zone, record or comment", kind)
 	}
 	if q.Get("q") == "" {
-		return endpoint.Errorf(http.StatusUnprocessableEntity, "q: missing search text; * matches any text, ? one character")
+		return endpoint.Invalidf("q: missing search text; * matches any text, ? one character")
 	}
 	match, err := endpoint.NewWildcardFilter(q.Get("q"))
 	if err != nil {

@@ -55,7 +55,7 @@ func newServerInfo(eiderVersion string) serverInfo {
 // CheckServerID returns an error unless the server in the path is localhost, the only one.
 func CheckServerID(r *http.Request) error {
 	if id := r.PathValue("server"); id != "" && id != "localhost" { // paths of the Eider API contain no server
-		return endpoint.Errorf(http.StatusNotFound, "Not Found: unknown server %.80q; the only server is localhost", id)
+		return endpoint.NotFoundf("unknown server %.80q; the only server is localhost", id)
 	}
 	return nil
 }
@@ -114,7 +114,7 @@ func (s *server) getStatistics(c *endpoint.Call) error {
 		}
 	}
 	if only != "" && len(out) == 0 {
-		return endpoint.Errorf(http.StatusUnprocessableEntity, "Unknown statistic name %.80q", only)
+		return endpoint.Invalidf("Unknown statistic name %.80q", only)
 	}
 	return c.WriteJSON(http.StatusOK, out)
 }

@@ -1,7 +1,6 @@
 package powerdns
 
 import (
-	"net/http"
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/admin"
@@ -18,7 +17,7 @@ var soaEditPolicies = map[string]record.SerialPolicy{
 func parseSOAEdit(name string) (record.SerialPolicy, error) {
 	policy, ok := soaEditPolicies[strings.ToUpper(name)]
 	if !ok {
-		return "", endpoint.Errorf(http.StatusUnprocessableEntity, "invalid soa_edit_api %.40q; valid values: DEFAULT, INCREASE, EPOCH, SOA-EDIT, SOA-EDIT-INCREASE, NONE, OFF", name)
+		return "", endpoint.Invalidf("invalid soa_edit_api %.40q; valid values: DEFAULT, INCREASE, EPOCH, SOA-EDIT, SOA-EDIT-INCREASE, NONE, OFF", name)
 	}
 	return policy, nil
 }

@@ -1,7 +1,6 @@
 package powerdns
 
 import (
-	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
@@ -65,7 +64,7 @@ func setTransferList(view admin.Reader, apex record.Name, byKey bool, values []s
 		}
 		for _, entry := range transferEntries(&r) {
 			if !missing[entry] {
-				return record.Change{}, endpoint.Errorf(http.StatusUnprocessableEntity, "access rule %d for %s also allows other operations (%s); change it with `eider acl`", r.ID, entry, strings.Join(r.Allow.Names(), ", "))
+				return record.Change{}, endpoint.Invalidf("access rule %d for %s also allows other operations (%s); change it with `eider acl`", r.ID, entry, strings.Join(r.Allow.Names(), ", "))
 			}
 			missing[entry] = false // an existing rule covers it
 		}
@@ -78,7 +77,7 @@ func setTransferList(view admin.Reader, apex record.Name, byKey bool, values []s
 		if byKey {
 			name, err := record.ParseName(entry)
 			if err != nil {
-				return record.Change{}, endpoint.Errorf(http.StatusUnprocessableEntity, "key %q: %v", entry, err)
+				return record.Change{}, endpoint.Invalidf("key %q: %v", entry, err)
 			}
 			newRules = append(newRules, access.Rule{Zone: apex, Allow: access.Transfer, Key: name.Lower()})
 			continue
@@ -93,7 +92,7 @@ func setTransferList(view admin.Reader, apex record.Name, byKey bool, values []s
 		return isTransferRule(r, apex, byKey) && r.Allow == access.Transfer
 	}, newRules)
 	if err != nil {
-		err = endpoint.Errorf(http.StatusUnprocessableEntity, "%v", err)
+		err = endpoint.Invalidf("%v", err)
 	}
 	return change, err
 }
@@ -103,7 +102,7 @@ func parseTransferEntry(text string, byKey bool) (string, error) {
 	if byKey {
 		name, err := record.ParseName(text)
 		if err != nil || name == record.Root {
-			return "", endpoint.Errorf(http.StatusUnprocessableEntity, "invalid key name %.80q", text)
+			return "", endpoint.Invalidf("invalid key name %.80q", text)
 		}
 		return strings.TrimSuffix(name.Lower().String(), "."), nil
 	}
@@ -113,7 +112,7 @@ func parseTransferEntry(text string, byKey bool) (string, error) {
 	}
 	p, err := netip.ParsePrefix(text)
 	if err != nil || p.Addr().Is4In6() {
-		return "", endpoint.Errorf(http.StatusUnprocessableEntity, "invalid network %.80q; for example 192.0.2.0/24 or 2001:db8::1. AUTO-NS is not supported", text)
+		return "", endpoint.Invalidf("invalid network %.80q; for example 192.0.2.0/24 or 2001:db8::1. AUTO-NS is not supported", text)
 	}
 	return p.Masked().String(), nil
 }

@@ -39,16 +39,10 @@ func keyNameAsSent(sent, fallback string) string {
 	return fallback
 }
 
-func keyParam(c *endpoint.Call) (record.Name, error) {
-	return endpoint.ParseZoneID(c.R.PathValue("id"))
-}
-
 func getKeys(c *endpoint.Call) error {
-	view, err := c.OpenView() // waits until this node is up to date
-	if err != nil {
+	if err := c.CatchUp(); err != nil {
 		return err
 	}
-	view.Close()
 	keys, err := c.Backend.Keys()
 	if err != nil {
 		return endpoint.KeyError(err)
@@ -61,15 +55,13 @@ func getKeys(c *endpoint.Call) error {
 }
 
 func getKey(c *endpoint.Call) error {
-	name, err := keyParam(c)
+	name, err := endpoint.ParseZoneID(c.R.PathValue("id"))
 	if err != nil {
 		return err
 	}
-	view, err := c.OpenView()
-	if err != nil {
+	if err := c.CatchUp(); err != nil {
 		return err
 	}
-	view.Close()
 	key, err := c.Backend.Key(c.R.Context(), c.Caller, name)
 	if err != nil {
 		return endpoint.KeyError(err)
@@ -83,7 +75,7 @@ func postKey(c *endpoint.Call) error {
 		return err
 	}
 	if body.Name == "" || body.Algorithm == "" {
-		return endpoint.Errorf(http.StatusUnprocessableEntity, `name and algorithm are required; for example {"name": "transfer", "algorithm": "hmac-sha256"}`)
+		return endpoint.Invalidf(`name and algorithm are required; for example {"name": "transfer", "algorithm": "hmac-sha256"}`)
 	}
 	ctx, cancel := c.WriteContext()
 	defer cancel()
@@ -95,7 +87,7 @@ func postKey(c *endpoint.Call) error {
 }
 
 func putKey(c *endpoint.Call) error {
-	name, err := keyParam(c)
+	name, err := endpoint.ParseZoneID(c.R.PathValue("id"))
 	if err != nil {
 		return err
 	}
@@ -105,7 +97,7 @@ func putKey(c *endpoint.Call) error {
 	}
 	if body.Name != "" {
 		if other, err := record.ParseName(body.Name); err != nil || !other.Equal(name) {
-			return endpoint.Errorf(http.StatusUnprocessableEntity, "a TSIG key cannot be renamed, since access rules and zones refer to its name; add a new one")
+			return endpoint.Invalidf("a TSIG key cannot be renamed, since access rules and zones refer to its name; add a new one")
 		}
 	}
 	ctx, cancel := c.WriteContext()
@@ -128,7 +120,7 @@ func putKey(c *endpoint.Call) error {
 }
 
 func deleteKey(c *endpoint.Call) error {
-	name, err := keyParam(c)
+	name, err := endpoint.ParseZoneID(c.R.PathValue("id"))
 	if err != nil {
 		return err
 	}

@@ -3,7 +3,6 @@ package powerdns
 import (
 	"bytes"
 	"maps"
-	"net/http"
 	"slices"
 
 	"github.com/eider-dns/eider/cluster/admin"
@@ -88,12 +87,12 @@ func (e *variantEdit) opsByOwner(sets []rrset) (map[record.Name][]record.Op, err
 	for _, op := range ops {
 		switch {
 		case op.Kind == record.OpNote:
-			return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "RRset %s IN %s: a variant cannot have comments or disabled records; send them to the zone %s", op.Owner, op.Type, e.zone.Apex)
+			return nil, endpoint.Invalidf("RRset %s IN %s: a variant cannot have comments or disabled records; send them to the zone %s", op.Owner, op.Type, e.zone.Apex)
 		case op.Type == record.TypeSOA && !e.sameSOA(&op):
-			return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "the SOA is the same in all views; change it in the zone %s", e.zone.Apex)
+			return nil, endpoint.Invalidf("the SOA is the same in all views; change it in the zone %s", e.zone.Apex)
 		case op.Type == record.TypeSOA:
 		case op.Type == record.TypeView:
-			return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "RRset %s IN %s: a variant cannot contain VIEW records; send them to the zone %s", op.Owner, op.Type, e.zone.Apex)
+			return nil, endpoint.Invalidf("RRset %s IN %s: a variant cannot contain VIEW records; send them to the zone %s", op.Owner, op.Type, e.zone.Apex)
 		default:
 			out[op.Owner.Lower()] = append(out[op.Owner.Lower()], op)
 		}
@@ -146,7 +145,7 @@ func (e *variantEdit) appendOps(ops []record.Op, n *nameData, wanted []record.RR
 	}
 	next, unsupported := record.InsteadInView(e.viewName, n.sets, wanted)
 	if len(unsupported) > 0 {
-		return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "%s: %v", n.owner, record.MayBeInView(unsupported[0].Type))
+		return nil, endpoint.Invalidf("%s: %v", n.owner, record.MayBeInView(unsupported[0].Type))
 	}
 	var current, others [][]byte
 	for _, d := range n.viewData {
@@ -160,7 +159,7 @@ func (e *variantEdit) appendOps(ops []record.Op, n *nameData, wanted []record.RR
 		return ops, nil
 	}
 	if len(ops) == record.MaxOps {
-		return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "too many names for one change; send some of them first")
+		return nil, endpoint.Invalidf("too many names for one change; send some of them first")
 	}
 	pre := record.Precondition{Kind: record.PreRRsetAbsent, Zone: e.zone.Apex, Owner: n.owner, Type: record.TypeView}
 	for _, d := range n.viewData {

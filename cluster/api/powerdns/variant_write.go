@@ -96,7 +96,7 @@ func (b *zoneBody) checkViewSettings(view admin.Reader, apex record.Name) error 
 		{"presigned", b.Presigned},
 	} {
 		if setting.sent {
-			return endpoint.Errorf(http.StatusUnprocessableEntity, "%s is the same in all views; set it for the zone %s", setting.member, apex)
+			return endpoint.Invalidf("%s is the same in all views; set it for the zone %s", setting.member, apex)
 		}
 	}
 	return nil
@@ -174,7 +174,7 @@ func (b *zoneBody) createVariant(view admin.Reader, z record.Zone, viewName stri
 	}
 	created, err := admin.SetClientView(view, record.ClientView{Name: viewName})
 	if err != nil {
-		return change, endpoint.Errorf(http.StatusUnprocessableEntity, "%v", err)
+		return change, endpoint.Invalidf("%v", err)
 	}
 	change = addContentOps(change, z, append(created.Ops, ops...))
 	change.Pre = append(change.Pre, created.Pre...)

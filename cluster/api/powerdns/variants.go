@@ -2,7 +2,6 @@ package powerdns
 
 import (
 	"iter"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -43,7 +42,7 @@ func pathViewName(c *endpoint.Call) string {
 // checkVariant returns an error if a zone has no variant for a view.
 func checkVariant(view admin.Reader, z record.Zone, viewName string) error {
 	if !hasVariant(view, z, viewName) {
-		return endpoint.Errorf(http.StatusNotFound, "Not Found: zone %s does not exist", variantName(z.Apex, viewName))
+		return endpoint.ZoneNotFound(variantName(z.Apex, viewName))
 	}
 	return nil
 }

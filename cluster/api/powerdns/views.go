@@ -27,12 +27,7 @@ type viewZone struct {
 	Name string `json:"name"`
 }
 
-func getViewNames(c *endpoint.Call) error {
-	view, err := c.OpenView()
-	if err != nil {
-		return err
-	}
-	defer view.Close()
+func getViewNames(c *endpoint.Call, view admin.Reader) error {
 	out := viewNames{[]string{}}
 	for _, v := range admin.ClientViews(view) {
 		out.Views = append(out.Views, v.Name)
@@ -44,15 +39,10 @@ func getViewNames(c *endpoint.Call) error {
 func viewParam(c *endpoint.Call) string { return endpoint.DecodeID(c.R.PathValue("view")) }
 
 func viewNotFound(name string) error {
-	return endpoint.Errorf(http.StatusNotFound, "Not Found: view %.80s does not exist", name)
+	return endpoint.NotFoundf("view %.80s does not exist", name)
 }
 
-func getViewZones(c *endpoint.Call) error {
-	view, err := c.OpenView()
-	if err != nil {
-		return err
-	}
-	defer view.Close()
+func getViewZones(c *endpoint.Call, view admin.Reader) error {
 	if !hasView(view, viewParam(c)) {
 		return viewNotFound(viewParam(c))
 	}
@@ -97,12 +87,12 @@ func postViewZone(c *endpoint.Call) error {
 	case err != nil:
 		return err
 	case variant != "" && variant != viewName:
-		return endpoint.Errorf(http.StatusUnprocessableEntity, "%.300s is a variant for another view than %.80s; use %s", body.Name, viewName, variantName(apex, viewName))
+		return endpoint.Invalidf("%.300s is a variant for another view than %.80s; use %s", body.Name, viewName, variantName(apex, viewName))
 	}
 	_, err = editOpenedZone(c, zoneOpener(c, apex), func(view admin.Reader, z record.Zone) (change record.Change, err error) {
 		if !hasView(view, viewName) {
 			if change, err = admin.SetClientView(view, record.ClientView{Name: viewName}); err != nil {
-				return change, endpoint.Errorf(http.StatusUnprocessableEntity, "%v", err)
+				return change, endpoint.Invalidf("%v", err)
 			}
 		}
 		k := clientDataOf(view, z.Apex)
@@ -113,7 +103,7 @@ func postViewZone(c *endpoint.Call) error {
 			v.Removed = false
 			k = k.withVariant(viewName, &v)
 		case admin.HasViewRecords(endpoint.Unrestricted(view), z, viewName):
-			return change, endpoint.Errorf(http.StatusUnprocessableEntity, "view %s has its own records in %s; DELETE the zone %s first", viewName, z.Apex, variantName(z.Apex, viewName))
+			return change, endpoint.Invalidf("view %s has its own records in %s; DELETE the zone %s first", viewName, z.Apex, variantName(z.Apex, viewName))
 		default:
 			k.DefaultViews = append(k.DefaultViews, viewName)
 			if v.Removed = true; stored {

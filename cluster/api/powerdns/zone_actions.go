@@ -1,12 +1,12 @@
 package powerdns
 
 import (
-	"context"
 	"encoding/json"
 	"io"
 	"net/http"
 	"strings"
 
+	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -17,18 +17,8 @@ type result struct {
 	Result string `json:"result"`
 }
 
-// openActionZone returns the zone of an action.
-func openActionZone(c *endpoint.Call) (z record.Zone, isSecondary bool, err error) {
-	view, z, err := c.OpenZone()
-	if err != nil {
-		return z, false, err
-	}
-	defer view.Close()
-	return z, view.ZoneSetting(z.Apex, record.ZoneSecondary) != nil, nil
-}
-
 func putNotify(c *endpoint.Call) error {
-	z, _, err := openActionZone(c)
+	z, err := c.Zone()
 	if err != nil {
 		return err
 	}
@@ -41,14 +31,16 @@ func putNotify(c *endpoint.Call) error {
 }
 
 func putRetrieve(c *endpoint.Call) error {
-	z, isSecondary, err := openActionZone(c)
+	view, z, err := c.OpenZone()
 	if err != nil {
 		return err
 	}
+	isSecondary := view.ZoneSetting(z.Apex, record.ZoneSecondary) != nil
+	view.Close()
 	if !isSecondary {
-		return endpoint.Errorf(http.StatusUnprocessableEntity, "%s is not a secondary zone, so it has no primaries", z.Apex)
+		return endpoint.Invalidf("%s is not a secondary zone, so it has no primaries", z.Apex)
 	}
-	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.WriteWait)
+	ctx, cancel := c.WriteContext()
 	defer cancel()
 	if err := c.Backend.Refresh(ctx, z.Apex); err != nil {
 		return endpoint.ChangeError(err)
@@ -57,19 +49,15 @@ func putRetrieve(c *endpoint.Call) error {
 }
 
 func putRectify(c *endpoint.Call) error {
-	if _, _, err := openActionZone(c); err != nil {
+	if _, err := c.Zone(); err != nil {
 		return err
 	}
 	return c.WriteJSON(http.StatusOK, result{"Rectified"})
 }
 
 // getExport responds with a zone file, either as text or in a JSON object.
-func getExport(c *endpoint.Call) error {
-	view, z, err := c.OpenZone()
-	if err != nil {
-		return err
-	}
-	defer view.Close()
+func getExport(c *endpoint.Call, view admin.Reader, z record.Zone) error {
+	var err error
 	out := io.Writer(c)
 	contentType, suffix := "text/plain", ""
 	if wantsJSON(c.R) {

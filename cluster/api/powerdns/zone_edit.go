@@ -1,8 +1,6 @@
 package powerdns
 
 import (
-	"net/http"
-
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/store/record"
@@ -59,10 +57,10 @@ func zoneOpener(c *endpoint.Call, apex record.Name) func() (admin.Reader, record
 		if err != nil {
 			return nil, record.Zone{}, err
 		}
-		z, ok := view.ZoneOf(apex)
-		if !ok || !z.Apex.Equal(apex) {
+		z, ok := record.ZoneAt(view, apex)
+		if !ok {
 			view.Close()
-			return nil, z, endpoint.Errorf(http.StatusUnprocessableEntity, "zone %s does not exist; create it first, since a variant only contains the differences", apex)
+			return nil, z, endpoint.Invalidf("zone %s does not exist; create it first, since a variant only contains the differences", apex)
 		}
 		return view, z, nil
 	}

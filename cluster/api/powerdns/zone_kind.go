@@ -1,7 +1,6 @@
 package powerdns
 
 import (
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -29,13 +28,13 @@ func (k *clientData) setKind(kind, current string) (settings []string, err error
 	case "consumer":
 		k.Kind, role = "", record.CatalogConsumer
 	default:
-		return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "invalid kind %.40q; valid kinds: Native, Master, Slave, Producer, Consumer", kind)
+		return nil, endpoint.Invalidf("invalid kind %.40q; valid kinds: Native, Master, Slave, Producer, Consumer", kind)
 	}
 	switch role {
 	case current:
 		return nil, nil
 	case "":
-		return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "the zone is a catalog of kind %s; to change that, run `eider zone set ZONE catalog=`", catalogKinds[current])
+		return nil, endpoint.Invalidf("the zone is a catalog of kind %s; to change that, run `eider zone set ZONE catalog=`", catalogKinds[current])
 	}
 	return []string{"catalog=" + role}, nil
 }
@@ -50,9 +49,9 @@ func (b *zoneBody) checkMasters(view admin.Reader, apex record.Name) error {
 	}
 	switch {
 	case isSecondary && !hasMasters:
-		return endpoint.Errorf(http.StatusUnprocessableEntity, "kind %s requires masters: the addresses of the primaries", *b.Kind)
+		return endpoint.Invalidf("kind %s requires masters: the addresses of the primaries", *b.Kind)
 	case !isSecondary && hasMasters && b.Masters != nil:
-		return endpoint.Errorf(http.StatusUnprocessableEntity, "masters: a zone of kind %s has no primaries; use kind Slave", *b.Kind)
+		return endpoint.Invalidf("masters: a zone of kind %s has no primaries; use kind Slave", *b.Kind)
 	case !isSecondary && hasMasters:
 		b.Masters = &[]string{}
 	}
@@ -90,7 +89,7 @@ func (b *zoneBody) contentOps(view admin.Reader, z record.Zone) ([]record.Op, er
 		}
 		sent[key{op.Owner.Lower().String(), op.Type}] = true
 	}
-	role, err := rrsetOps(z.Apex, b.RRsets, notes)
+	replacements, err := rrsetOps(z.Apex, b.RRsets, notes)
 	if err != nil {
 		return nil, err
 	}
@@ -99,8 +98,8 @@ func (b *zoneBody) contentOps(view admin.Reader, z record.Zone) ([]record.Op, er
 		if set.Type == record.TypeSOA || set.Type == record.TypeView || sent[key{set.Owner.Lower().String(), set.Type}] {
 			continue
 		}
-		if len(ops)+len(role) >= record.MaxOps {
-			return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "the zone has too many RRsets to replace them in one change; use `eider zone replace`, or POST the zone file to %s/%s/import", endpoint.EiderPath+"/zones", formatZoneID(z.Apex))
+		if len(ops)+len(replacements) >= record.MaxOps {
+			return nil, endpoint.Invalidf("the zone has too many RRsets to replace them in one change; use `eider zone replace`, or POST the zone file to %s/%s/import", endpoint.EiderPath+"/zones", formatZoneID(z.Apex))
 		}
 		op := record.Op{Kind: record.OpRemoveRRset, Zone: z.Apex, Owner: set.Owner, Type: set.Type}
 		if notes != nil {
@@ -108,5 +107,5 @@ func (b *zoneBody) contentOps(view admin.Reader, z record.Zone) ([]record.Op, er
 		}
 		ops = append(ops, op)
 	}
-	return keepNameServer(z.Apex, append(ops, role...), notes)
+	return keepNameServer(z.Apex, append(ops, replacements...), notes)
 }

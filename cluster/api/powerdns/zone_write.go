@@ -80,7 +80,7 @@ func (b *zoneBody) settingsChange(view admin.Reader, apex record.Name, isNew boo
 		settings = append(settings, "member="+strings.TrimSuffix(*b.Catalog, "."))
 	}
 	if c.Ops, err = admin.ParseZoneSettings(apex, settings); err != nil {
-		return c, endpoint.Errorf(http.StatusUnprocessableEntity, "%v", err)
+		return c, endpoint.Invalidf("%v", err)
 	}
 	if b.Account != nil {
 		next.Account = *b.Account
@@ -90,7 +90,7 @@ func (b *zoneBody) settingsChange(view admin.Reader, apex record.Name, isNew boo
 	}
 	if b.SOAEdit != nil {
 		if !slices.Contains(knownSOAEdits, strings.ToUpper(*b.SOAEdit)) {
-			return c, endpoint.Errorf(http.StatusUnprocessableEntity, "invalid soa_edit %.40q; valid values: INCREMENT-WEEKS, INCEPTION-EPOCH, INCEPTION-INCREMENT, EPOCH, NONE", *b.SOAEdit)
+			return c, endpoint.Invalidf("invalid soa_edit %.40q; valid values: INCREMENT-WEEKS, INCEPTION-EPOCH, INCEPTION-INCREMENT, EPOCH, NONE", *b.SOAEdit)
 		}
 		next.SOAEdit = *b.SOAEdit
 	}
@@ -121,7 +121,7 @@ func (b *zoneBody) primaries(view admin.Reader, apex record.Name) ([]secondary.P
 		for _, text := range *b.Masters {
 			p, err := secondary.ParsePrimary(text)
 			if err != nil || strings.ContainsAny(text, "%@#/") {
-				return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "masters: invalid address %.80q; for example 192.0.2.1 or 192.0.2.1:5300", text)
+				return nil, endpoint.Invalidf("masters: invalid address %.80q; for example 192.0.2.1 or 192.0.2.1:5300", text)
 			}
 			if len(existing) > 0 {
 				p.Key = existing[0].Key
@@ -138,13 +138,13 @@ func (b *zoneBody) primaries(view admin.Reader, apex record.Name) ([]secondary.P
 	var key record.Name
 	switch ids := *b.SecondaryKeys; {
 	case len(ids) > 1:
-		return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "slave_tsig_key_ids: a zone can only use one key")
+		return nil, endpoint.Invalidf("slave_tsig_key_ids: a zone can only use one key")
 	case len(ids) == 1 && len(list) == 0:
-		return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "slave_tsig_key_ids: the zone has no masters")
+		return nil, endpoint.Invalidf("slave_tsig_key_ids: the zone has no masters")
 	case len(ids) == 1:
 		name, err := record.ParseName(ids[0])
 		if err != nil || !access.HasKey(view, name) {
-			return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "slave_tsig_key_ids: unknown key %.80q", ids[0])
+			return nil, endpoint.Invalidf("slave_tsig_key_ids: unknown key %.80q", ids[0])
 		}
 		key = name.Lower()
 	}
@@ -191,7 +191,7 @@ func deleteZone(c *endpoint.Call) error {
 		return err
 	}
 	if res.Status == record.NotFound {
-		return endpoint.Errorf(http.StatusNotFound, "Not Found: zone %s does not exist", apex)
+		return endpoint.ZoneNotFound(apex)
 	}
 	return c.NoContent()
 }
@@ -227,8 +227,8 @@ func postZone(c *endpoint.Call) error {
 		return err
 	}
 	defer view.Close()
-	z, ok := view.ZoneOf(apex)
-	if !ok || !z.Apex.Equal(apex) {
+	z, ok := record.ZoneAt(view, apex)
+	if !ok {
 		return endpoint.Errorf(http.StatusNotFound, "the zone %s was created, but deleted by another client since", apex)
 	}
 	return writeZone(c, http.StatusCreated, view, z)
@@ -253,7 +253,7 @@ func (b *zoneBody) createChange(view admin.Reader, apex record.Name) (change rec
 	}
 	data, err := admin.ZoneData(apex, "", "", servers)
 	if err != nil {
-		return change, endpoint.Errorf(http.StatusUnprocessableEntity, "%v", err)
+		return change, endpoint.Invalidf("%v", err)
 	}
 	data[0] = record.WithSerial(data[0], b.firstSerial())
 	created := admin.CreateZone(record.Op{Kind: record.OpZoneCreate, Owner: apex, TTL: admin.DefaultTTL, Data: data}, change.Ops)
@@ -280,12 +280,12 @@ func (b *zoneBody) initialContent(apex record.Name) (sets []rrset, servers []rec
 	for i := range sets {
 		sets[i].ChangeType = "REPLACE"
 		if name, err := record.ParseName(sets[i].Name); len(servers) > 0 && err == nil && name.Equal(apex) && strings.EqualFold(sets[i].Type, "NS") {
-			return nil, nil, endpoint.Errorf(http.StatusUnprocessableEntity, "nameservers and rrsets both contain the name servers; send one of them")
+			return nil, nil, endpoint.Invalidf("nameservers and rrsets both contain the name servers; send one of them")
 		}
 	}
 	if b.Zone != "" {
 		if len(sets) > 0 {
-			return nil, nil, endpoint.Errorf(http.StatusUnprocessableEntity, "zone and rrsets both contain the records; send one of them")
+			return nil, nil, endpoint.Invalidf("zone and rrsets both contain the records; send one of them")
 		}
 		sets, err = parseZoneText(apex, b.Zone)
 	}
@@ -312,7 +312,7 @@ func parseZoneText(apex record.Name, text string) ([]rrset, error) {
 		return nil
 	})
 	if err != nil {
-		return nil, endpoint.Errorf(http.StatusUnprocessableEntity, "%v", err)
+		return nil, endpoint.Invalidf("%v", err)
 	}
 	return slices.Clip(out), nil
 }

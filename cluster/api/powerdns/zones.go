@@ -111,19 +111,14 @@ func primaryKeyIDs(view admin.Reader, apex record.Name) []string {
 	return out
 }
 
-func getZones(c *endpoint.Call) error {
-	view, err := c.OpenView()
-	if err != nil {
-		return err
-	}
-	defer view.Close()
+func getZones(c *endpoint.Call, view admin.Reader) error {
 	out := endpoint.JSONArray{Call: c}
 	if text := c.R.URL.Query().Get("zone"); text != "" {
 		apex, viewName, err := endpoint.ParseVariantID(text)
 		if err != nil {
 			return err
 		}
-		if z, ok := view.ZoneOf(apex); ok && z.Apex.Equal(apex) && (viewName == "" || hasVariant(view, z, viewName)) {
+		if z, ok := record.ZoneAt(view, apex); ok && (viewName == "" || hasVariant(view, z, viewName)) {
 			out.Add(variantInfo(view, z, viewName))
 		}
 		return out.Finish("")
@@ -141,12 +136,7 @@ func getZones(c *endpoint.Call) error {
 	return out.Finish("")
 }
 
-func getZone(c *endpoint.Call) error {
-	view, z, err := c.OpenZone()
-	if err != nil {
-		return err
-	}
-	defer view.Close()
+func getZone(c *endpoint.Call, view admin.Reader, z record.Zone) error {
 	c.W.Header().Set("ETag", endpoint.ETag(z.Serial))
 	return writeZone(c, http.StatusOK, view, z)
 }
@@ -176,7 +166,7 @@ func writeZone(c *endpoint.Call, status int, view admin.Reader, z record.Zone) e
 		return c.WriteJSON(status, full)
 	case "", "true":
 	default:
-		return endpoint.Errorf(http.StatusUnprocessableEntity, "rrsets: invalid value %.40q; expected true or false", include)
+		return endpoint.Invalidf("rrsets: invalid value %.40q; expected true or false", include)
 	}
 	from, onlyName, t, err := parseRRsetFilter(q.Get("rrset_name"), q.Get("rrset_type"))
 	if err != nil {
@@ -213,18 +203,15 @@ func parseRRsetFilter(name, typ string) (from record.Name, onlyName bool, t reco
 	if typ != "" {
 		ok := false
 		if t, ok = zonefile.ParseType(typ); !ok {
-			return "", false, 0, endpoint.Errorf(http.StatusUnprocessableEntity, "rrset_type: unknown type %.40q", typ)
+			return "", false, 0, endpoint.Invalidf("rrset_type: unknown type %.40q", typ)
 		}
 	}
 	if name == "" {
-		if typ != "" {
-			return "", false, t, nil
-		}
-		return "", false, 0, nil
+		return "", false, t, nil
 	}
 	from, err = record.ParseName(name)
 	if err != nil {
-		err = endpoint.Errorf(http.StatusUnprocessableEntity, "rrset_name: %v", err)
+		err = endpoint.Invalidf("rrset_name: %v", err)
 	}
 	return from, true, t, err
 }

@@ -172,7 +172,7 @@ func signInError(err error) error {
 	case errors.Is(err, tokens.ErrTooManyAttempts), errors.Is(err, tokens.ErrTooManyCodes):
 		return endpoint.Errorf(http.StatusTooManyRequests, "%v", err)
 	case errors.Is(err, tokens.ErrInvalidPassword):
-		return endpoint.Errorf(http.StatusUnprocessableEntity, "%v", err)
+		return endpoint.Invalidf("%v", err)
 	case retryable || !outcomeKnown: // setting a password is a change
 		return endpoint.ChangeError(err)
 	}

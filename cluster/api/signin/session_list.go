@@ -17,11 +17,9 @@ func listSession(c *endpoint.Call, session admin.SignedIn) {
 }
 
 func getSessions(c *endpoint.Call) error {
-	view, err := c.OpenView() // waits until this node is up to date
-	if err != nil {
+	if err := c.CatchUp(); err != nil {
 		return err
 	}
-	view.Close()
 	out, err := c.Admin.Sessions(c.Caller)
 	if err != nil {
 		return endpoint.AccessError(err)
@@ -42,7 +40,7 @@ func endSession(c *endpoint.Call) error {
 	var missing *admin.NoSessionError
 	switch {
 	case errors.As(err, &missing):
-		return endpoint.Errorf(http.StatusNotFound, "Not Found: %v", err)
+		return endpoint.NotFoundf("%v", err)
 	case err != nil:
 		return endpoint.AccessError(err)
 	}
