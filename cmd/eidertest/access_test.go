@@ -41,8 +41,8 @@ func (s tsigSigner) pack(m *dns.Msg) ([]byte, error) {
 	return b, err
 }
 
-// askRaw sends a packet and returns the first response message without verifying its signature.
-func askRaw(node *eidertest.Node, network string, packet []byte) (*dns.Msg, error) {
+// exchangeRaw sends a packet and returns the first response message without verifying its signature.
+func exchangeRaw(node *eidertest.Node, network string, packet []byte) (*dns.Msg, error) {
 	conn, err := net.DialTimeout(network, node.Query, eidertest.Patience)
 	if err != nil {
 		return nil, err
@@ -178,7 +178,7 @@ func TestUnauthorizedRequestsFail(t *testing.T) {
 						count++
 						packet, err := s.pack(op.make(zone, fmt.Sprintf("%v-%d", allowed, count)))
 						must(t, err)
-						r, err := askRaw(node, network, packet)
+						r, err := exchangeRaw(node, network, packet)
 						if err != nil {
 							t.Fatalf("%s of %s over %s signed %+v: %v", op.name, zone, network, s, err)
 						}

@@ -83,7 +83,7 @@ func issueCertificate(ctx context.Context, a apiClient, ca *acme.Client, name st
 		}
 		const format = `{"rrsets":[{"changetype":%q,"name":"_acme-challenge.%s.","type":"TXT","ttl":60,"records":[{"content":"\"%s\""}]}]}`
 		const path = "/api/v1/servers/localhost/zones/zone.test?wait=all"
-		if status, text, _ := a.doAgain("PATCH", path, fmt.Sprintf(format, "REPLACE", name, value)); status != http.StatusNoContent {
+		if status, text, _ := a.doWithRetry("PATCH", path, fmt.Sprintf(format, "REPLACE", name, value)); status != http.StatusNoContent {
 			return fmt.Errorf("add challenge record: %d %s", status, text)
 		}
 		if _, err := ca.Accept(ctx, challenge); err != nil {
@@ -92,7 +92,7 @@ func issueCertificate(ctx context.Context, a apiClient, ca *acme.Client, name st
 		if _, err := ca.WaitAuthorization(ctx, authz.URI); err != nil {
 			return fmt.Errorf("wait for validation: %w", err)
 		}
-		if status, text, _ := a.doAgain("PATCH", path, fmt.Sprintf(format, "DELETE", name, value)); status != http.StatusNoContent {
+		if status, text, _ := a.doWithRetry("PATCH", path, fmt.Sprintf(format, "DELETE", name, value)); status != http.StatusNoContent {
 			return fmt.Errorf("delete challenge record: %d %s", status, text)
 		}
 	}

@@ -101,7 +101,7 @@ func TestManualAlias(t *testing.T) {
 func TestTakeOverAliasAndLUA(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	tables(sqliteZone{apex: "old.test", kind: "NATIVE", records: []string{
+	createPDNSDatabase(sqliteZone{apex: "old.test", kind: "NATIVE", records: []string{
 		"'', 'ALIAS', 'lb.APEX'", "'lb.', 'A', '192.0.2.9'", `'www.', 'LUA', 'A "ifportup(443, {''192.0.2.10'', ''192.0.2.11''})"'`,
 	}})(t, dir)
 	if out, err := runProgram(t, nil, "DELETE FROM tsigkeys;", requireProgram(t, "sqlite3", "Debian: sqlite3"), dir+"/db"); err != nil { // TSIG keys need a secret_file

@@ -40,7 +40,7 @@ func TestAliasRespectsViewsAndAccessRules(t *testing.T) {
 	} {
 		var got []string
 		err := eidertest.Until("the expected response", func() bool {
-			_, got = askClient(t, c.Nodes[0], tt.from, tt.name, dns.TypeA)
+			_, got = queryFromClient(t, c.Nodes[0], tt.from, tt.name, dns.TypeA)
 			return slices.Equal(got, slices.DeleteFunc([]string{tt.want}, func(s string) bool { return s == "" }))
 		})
 		if err != nil {

@@ -37,9 +37,9 @@ func (a apiClient) do(method, path, body string, headers ...string) (status int,
 	return res.StatusCode, string(b), res.Header
 }
 
-// doAgain is like do, but retries when the request times out during an election. The request must
+// doWithRetry is like do, but retries when the request times out during an election. The request must
 // be idempotent or have an Idempotency-Key.
-func (a apiClient) doAgain(method, path, body string, headers ...string) (status int, response string, header http.Header) {
+func (a apiClient) doWithRetry(method, path, body string, headers ...string) (status int, response string, header http.Header) {
 	a.Helper()
 	for range maxElectionRetries {
 		status, response, header = a.do(method, path, body, headers...)

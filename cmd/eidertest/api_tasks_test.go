@@ -28,8 +28,8 @@ func apiTasks(t *testing.T) (tasks []apiTask) {
 // apiTaskSeparator is printed before the output of each task.
 const apiTaskSeparator = "== task"
 
-// scriptOf returns a shell script that runs the tasks in order.
-func scriptOf(tasks []apiTask) string {
+// apiTaskScript returns a shell script that runs the tasks in order.
+func apiTaskScript(tasks []apiTask) string {
 	var b strings.Builder
 	for _, task := range tasks {
 		b.WriteString("echo '" + apiTaskSeparator + "'\n" + task.lines)
@@ -37,8 +37,8 @@ func scriptOf(tasks []apiTask) string {
 	return b.String()
 }
 
-// checkTasks checks that each task printed its expected output.
-func checkTasks(t *testing.T, tasks []apiTask, out string) {
+// checkAPITasks checks that each task printed its expected output.
+func checkAPITasks(t *testing.T, tasks []apiTask, out string) {
 	t.Helper()
 	parts := strings.Split(out, apiTaskSeparator+"\n")[1:]
 	if len(parts) != len(tasks) || len(tasks) != 13 {

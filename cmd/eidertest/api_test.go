@@ -208,7 +208,7 @@ func TestAPICommentsAndDisabledRecords(t *testing.T) {
 
 	fresh := newCluster(t, 1, nil)
 	must(t, fresh.StartAll())
-	takesChanges(t, fresh)
+	waitLeaderKnown(t, fresh)
 	runEider(t, fresh, "restore", "-c", fresh.Config, saved)
 	if _, text, _ := (apiClient{t, fresh.Nodes[0], apiToken(t, fresh, "robot", "admin")}).do("GET", path, ""); !strings.Contains(text, kept) || !strings.Contains(text, off) {
 		t.Errorf("restored into another cluster: %s", text)
@@ -298,7 +298,7 @@ func TestAPIReadModifyWrite(t *testing.T) {
 						return
 					}
 				}
-				status, text, _ := a.doAgain("PATCH", path, fmt.Sprintf(`{"rrsets":[{"changetype":"REPLACE","name":"count.zone.test.","type":"TXT","ttl":%d,"records":[{"content":"\"%d\""}]}]}`, 60+i, count+1), "If-Match", header.Get("ETag"), "Idempotency-Key", fmt.Sprintf("%d, try %d", i, tries))
+				status, text, _ := a.doWithRetry("PATCH", path, fmt.Sprintf(`{"rrsets":[{"changetype":"REPLACE","name":"count.zone.test.","type":"TXT","ttl":%d,"records":[{"content":"\"%d\""}]}]}`, 60+i, count+1), "If-Match", header.Get("ETag"), "Idempotency-Key", fmt.Sprintf("%d, try %d", i, tries))
 				switch status {
 				case http.StatusNoContent:
 					done++
@@ -322,7 +322,7 @@ func TestAPIWaitForAll(t *testing.T) {
 	var late atomic.Int64 // counts nodes that missed the 2 seconds that a change waits
 	step := func(client, i int, nodes []*eidertest.Node) (behind string) {
 		name, want := fmt.Sprintf("all%d.zone.test.", client), fmt.Sprintf("%q", fmt.Sprint(i))
-		status, text, header := apiClient{t, nodes[client%len(nodes)], token}.doAgain("PATCH", path, fmt.Sprintf(`{"rrsets":[{"changetype":"REPLACE","name":%q,"type":"TXT","ttl":60,"records":[{"content":"\"%d\""}]}]}`, name, i))
+		status, text, header := apiClient{t, nodes[client%len(nodes)], token}.doWithRetry("PATCH", path, fmt.Sprintf(`{"rrsets":[{"changetype":"REPLACE","name":%q,"type":"TXT","ttl":60,"records":[{"content":"\"%d\""}]}]}`, name, i))
 		if status != http.StatusNoContent {
 			t.Errorf("client %d, step %d: %d %s", client, i, status, text)
 			return ""

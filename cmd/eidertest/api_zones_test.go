@@ -162,7 +162,7 @@ func TestImportFromPowerDNSAPI(t *testing.T) {
 	t.Parallel()
 	from, to := startCluster(t, 1, map[string]any{"secret_file": "secret.key"}), newCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	must(t, to.StartAll())
-	takesChanges(t, to)
+	waitLeaderKnown(t, to)
 	for _, c := range []*eidertest.Cluster{from, to} {
 		run(t, c, "key", "init-secret")
 	}

@@ -14,7 +14,7 @@ import (
 // rejoin with its old data directory.
 func TestAutoJoin(t *testing.T) {
 	t.Parallel()
-	conf := map[string]any{"tls": tlsConfig["tls"], "auto_join": true}
+	conf := map[string]any{"tls": clusterTLSConfig["tls"], "auto_join": true}
 	c := newCluster(t, 1, conf)
 	first := c.Nodes[0]
 	runEider(t, c, "certificate", "init", "-c", c.Config)

@@ -31,7 +31,7 @@ func TestStoreCorruptionIsRepaired(t *testing.T) {
 		must(t, err)
 		storetest.Rot(t, storeFile(n), []byte(rotText))
 		must(t, eidertest.Until("store.db is rewritten", func() bool { return metricValue(t, n, "eider_store_rewrites_total") >= 1 }))
-		if metricValue(t, n, "eider_files_set_aside") != 1 || countSetAside(t, n, "store.db") != 1 {
+		if metricValue(t, n, "eider_files_set_aside") != 1 || countQuarantined(t, n, "store.db") != 1 {
 			t.Error("the damaged file was not quarantined or not reported")
 		}
 		wantLine(t, n, "ADD: after.zone.test A 192.0.2.1", "OK")

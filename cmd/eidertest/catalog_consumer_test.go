@@ -84,13 +84,13 @@ func (o *externalPrimary) changeCatalog(t *testing.T, lines ...string) {
 // confirmation, and a catalog with an unknown version changes nothing.
 func TestCatalogConsumer(t *testing.T) {
 	t.Parallel()
-	c := secondaries(t, "cat.test", "m1.test", "m2.test")
+	c := startSecondaryCluster(t, "cat.test", "m1.test", "m2.test")
 	o := startPrimary(t, others.BIND, c, 3600, "cat.test", "m1.test", "m2.test")
 	primaries := "primaries=" + strings.Replace(o.addr, ":", "@", 1) + "%out"
 	o.changeCatalog(t, `version TXT "2"`, "a.zones PTR m1.test.", "own.zones PTR zone.test.")
 	run(t, c, "zone", "create", "cat.test", primaries, "catalog=consumer")
 	waitRcode(t, c, "m1.test", dns.RcodeSuccess)
-	o.same(t, c, "m1.test")
+	o.waitInSync(t, c, "m1.test")
 	o.changeCatalog(t, "b.zones PTR m2.test.", `group.b.zones TXT "blue"`)
 	waitRcode(t, c, "m2.test", dns.RcodeSuccess)
 	if out := run(t, c, "zone", "show", "m2.test"); !strings.Contains(out, "cat.test.,b,blue") {
@@ -114,7 +114,7 @@ func TestCatalogConsumer(t *testing.T) {
 		return resets > 0
 	}))
 	waitRcode(t, c, "m1.test", dns.RcodeSuccess)
-	o.same(t, c, "m1.test")
+	o.waitInSync(t, c, "m1.test")
 	if resets != 1 {
 		t.Errorf("%d resets after a member's label changed, want 1", resets)
 	}
@@ -168,10 +168,10 @@ func TestCatalogConsumer(t *testing.T) {
 // The cluster follows a catalog that Knot generates from the zones in its configuration.
 func TestCatalogFromKnot(t *testing.T) {
 	t.Parallel()
-	c := secondaries(t, "cat.test", "m1.test", "m2.test")
+	c := startSecondaryCluster(t, "cat.test", "m1.test", "m2.test")
 	o := startPrimary(t, others.Knot, c, 3600, "idle.test")
 	for _, z := range []string{"m1.test", "m2.test"} {
-		must(t, os.WriteFile(filepath.Join(o.dir, z+".zone"), fmt.Appendf(nil, outsideZone, z, 3600), 0o600))
+		must(t, os.WriteFile(filepath.Join(o.dir, z+".zone"), fmt.Appendf(nil, externalZone, z, 3600), 0o600))
 	}
 	original, err := os.ReadFile(o.Config)
 	must(t, err)
@@ -190,7 +190,7 @@ func TestCatalogFromKnot(t *testing.T) {
 	waitRcode(t, c, "m1.test", dns.RcodeSuccess)
 	setMembers("m1.test", "m2.test")
 	waitRcode(t, c, "m2.test", dns.RcodeSuccess)
-	o.same(t, c, "m2.test")
+	o.waitInSync(t, c, "m2.test")
 	setMembers("m2.test")
 	waitRcode(t, c, "m1.test", dns.RcodeRefused)
 	leader := c.Nodes[leaderIndex(t, c)]
@@ -209,7 +209,7 @@ func TestManualSecondaryZones(t *testing.T) {
 	t.Parallel()
 	skipIfSigned(t, "it converts a zone to a secondary zone")
 	blocks := manualBlock(t, "primaries:") + manualBlock(t, "catalog here:") + manualBlock(t, "catalog elsewhere:")
-	c := secondaries(t, "example.net", "m1.test")
+	c := startSecondaryCluster(t, "example.net", "m1.test")
 	o := startPrimary(t, others.BIND, c, 3600, "example.net", "example.org", "catalog.net", "m1.test")
 	run(t, c, "zone", "create", "example.org")
 	addr := strings.Replace(o.addr, ":", "@", 1)
@@ -225,7 +225,7 @@ func TestManualSecondaryZones(t *testing.T) {
 	if commands != 11 {
 		t.Errorf("%d commands were run", commands)
 	}
-	o.same(t, c, "example.net")
+	o.waitInSync(t, c, "example.net")
 	waitRcode(t, c, "example.org", dns.RcodeSuccess)
 	out := run(t, c, "zone", "dump", "catalog.example")
 	for _, member := range []string{"example.com.", "example.net."} {
@@ -241,5 +241,5 @@ func TestManualSecondaryZones(t *testing.T) {
 		}
 	})
 	waitRcode(t, c, "m1.test", dns.RcodeSuccess)
-	o.same(t, c, "m1.test")
+	o.waitInSync(t, c, "m1.test")
 }

@@ -19,7 +19,7 @@ func TestCatalogMove(t *testing.T) {
 	for _, m := range []*others.Make{others.BIND, others.Knot} {
 		t.Run(m.Name, func(t *testing.T) {
 			t.Parallel()
-			c := secondaries(t, "old.test", "new.test", "m1.test", "m2.test")
+			c := startSecondaryCluster(t, "old.test", "new.test", "m1.test", "m2.test")
 			ports, err := eidertest.FreePorts(1)
 			must(t, err)
 			notify := fmt.Sprintf("notify=127.0.0.1@%d", ports[0])

@@ -54,7 +54,7 @@ func TestCatalogProducer(t *testing.T) {
 	for _, m := range []*others.Make{others.Knot, others.BIND} {
 		t.Run(m.Name, func(t *testing.T) {
 			t.Parallel()
-			c := secondaries(t, "cat.test", "m1.test", "m2.test")
+			c := startSecondaryCluster(t, "cat.test", "m1.test", "m2.test")
 			ports, err := eidertest.FreePorts(1)
 			must(t, err)
 			notify := fmt.Sprintf("notify=127.0.0.1@%d", ports[0])
@@ -99,7 +99,7 @@ func TestCatalogProducer(t *testing.T) {
 // ends when the zone is no longer a catalog.
 func TestCatalogQueriesAreRestricted(t *testing.T) {
 	t.Parallel()
-	c := secondaries(t, "made.test", "pulled.test")
+	c := startSecondaryCluster(t, "made.test", "pulled.test")
 	run(t, c, "zone", "create", "made.test", "--ns", "invalid", "catalog=producer")
 	run(t, c, "zone", "create", "pulled.test", "primaries=127.0.0.9@1", "catalog=consumer")
 	querySOA := func(n *eidertest.Node, zone, key string) int {
@@ -111,7 +111,7 @@ func TestCatalogQueriesAreRestricted(t *testing.T) {
 		}
 		packet, err := s.pack(m)
 		must(t, err)
-		r, err := askRaw(n, "udp", packet)
+		r, err := exchangeRaw(n, "udp", packet)
 		must(t, err)
 		return r.Rcode
 	}

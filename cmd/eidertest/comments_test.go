@@ -12,8 +12,8 @@ func TestCommentsOnRecords(t *testing.T) {
 	c, token := apiCluster(t)
 	pdns := apiClient{t, c.Nodes[1], token}
 	const zone = "/api/v1/servers/localhost/zones/zone.test."
-	o := &ownAPI{c: c, token: token}
-	o.ask(t, 200, "POST", "changes?wait=all", `{"ops":[{"do":"add","name":"www.zone.test.","type":"A","ttl":60,"records":["192.0.2.1"]},{"do":"comment","name":"www.zone.test.","type":"A","comments":["rack 7"]}]}`, nil)
+	o := &nativeAPI{c: c, token: token}
+	o.request(t, 200, "POST", "changes?wait=all", `{"ops":[{"do":"add","name":"www.zone.test.","type":"A","ttl":60,"records":["192.0.2.1"]},{"do":"comment","name":"www.zone.test.","type":"A","comments":["rack 7"]}]}`, nil)
 	if status, text, _ := pdns.do("GET", zone+"?rrset_name=www.zone.test.", ""); status != 200 || !strings.Contains(text, `"comments":[{"content":"rack 7","account":"token robot","modified_at":`) {
 		t.Errorf("the PowerDNS API returned %d %s", status, text)
 	}
@@ -37,7 +37,7 @@ func TestCommentsOnRecords(t *testing.T) {
 		}
 	}
 	for _, path := range []string{"rrsets?q=ask+bob", "zones/zone.test/rrsets?q=rack", "rrsets?name=WWW.zone.test.&type=A"} {
-		o.ask(t, 200, "GET", path, "", &found)
+		o.request(t, 200, "GET", path, "", &found)
 		if len(found.RRsets) != 1 || len(found.RRsets[0].Comments) != 2 || found.RRsets[0].Comments[0].By != "ann" {
 			t.Errorf("%s: %+v", path, found)
 		}
@@ -51,6 +51,6 @@ func TestCommentsOnRecords(t *testing.T) {
 	if show = run(t, c, "record", "show", "www.zone.test", "A", "-n", "0"); strings.Contains(show, ";") {
 		t.Errorf("the comments were not removed: %s", show)
 	}
-	o.ask(t, 422, "POST", "changes", `{"ops":[{"do":"comment","name":"nobody.zone.test.","type":"A","comments":["x"]}]}`, nil)
-	o.ask(t, 422, "POST", "changes", `{"ops":[{"do":"comment","name":"www.zone.test.","type":"A","records":["192.0.2.1"]}]}`, nil)
+	o.request(t, 422, "POST", "changes", `{"ops":[{"do":"comment","name":"nobody.zone.test.","type":"A","comments":["x"]}]}`, nil)
+	o.request(t, 422, "POST", "changes", `{"ops":[{"do":"comment","name":"www.zone.test.","type":"A","records":["192.0.2.1"]}]}`, nil)
 }

@@ -122,7 +122,7 @@ func TestTrialsThroughEveryInterface(t *testing.T) {
 			return trialID(t, got[3])
 		}},
 		{"HTTP", func() string {
-			status, response, _ := api.doAgain("POST", "/eider/v1/changes?confirm=1h", `{"ops":[{"do":"delete","name":"www.zone.test.","type":"A"}]}`)
+			status, response, _ := api.doWithRetry("POST", "/eider/v1/changes?confirm=1h", `{"ops":[{"do":"delete","name":"www.zone.test.","type":"A"}]}`)
 			if status != 200 {
 				t.Fatal(response)
 			}
@@ -134,18 +134,18 @@ func TestTrialsThroughEveryInterface(t *testing.T) {
 			t.Errorf("%s: the zone did not change", tt.name)
 		}
 		must(t, eidertest.Until("node 1 knows the change", func() bool {
-			_, response, _ := api.doAgain("GET", "/eider/v1/trials", "")
+			_, response, _ := api.doWithRetry("GET", "/eider/v1/trials", "")
 			var list []struct{ ID string }
 			must(t, json.Unmarshal([]byte(response), &list))
 			return len(list) == 1 && list[0].ID == id
 		}))
-		if status, response, _ := api.doAgain("POST", "/eider/v1/trials/"+id+"/undo", ""); status != 200 {
+		if status, response, _ := api.doWithRetry("POST", "/eider/v1/trials/"+id+"/undo", ""); status != 200 {
 			t.Errorf("%s: undo: %d %s", tt.name, status, response)
 		}
 		if now := run(t, c, "zone", "dump", "zone.test"); withoutSOA(now) != withoutSOA(before) {
 			t.Errorf("%s: zone before:\n%s\nafter the undo:\n%s", tt.name, before, now)
 		}
-		if status, _, _ := api.doAgain("POST", "/eider/v1/trials/"+id+"/confirm", ""); status != 404 {
+		if status, _, _ := api.doWithRetry("POST", "/eider/v1/trials/"+id+"/confirm", ""); status != 404 {
 			t.Errorf("%s: confirming an undone change: %d", tt.name, status)
 		}
 	}

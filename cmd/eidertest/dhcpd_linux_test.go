@@ -19,8 +19,8 @@ import (
 
 var networkPairCount atomic.Int32
 
-// networks creates two network namespaces, 192.0.2.1 and 192.0.2.2, connected by a veth pair.
-func networks(t *testing.T) (server, client string) {
+// createNetworkPair creates two network namespaces, 192.0.2.1 and 192.0.2.2, connected by a veth pair.
+func createNetworkPair(t *testing.T) (server, client string) {
 	t.Helper()
 	ip := requireProgram(t, "ip", "Debian: iproute2")
 	name := fmt.Sprintf("eider-%d-%d-", os.Getpid(), networkPairCount.Add(1))
@@ -44,7 +44,7 @@ func networks(t *testing.T) (server, client string) {
 // listenUDPInNamespace opens a UDP socket in a network namespace.
 func listenUDPInNamespace(t *testing.T, ns, addr string) net.PacketConn {
 	t.Helper()
-	c := inNetwork(t, ns, func() (net.PacketConn, error) { return net.ListenPacket("udp4", addr) })
+	c := inNetworkNamespace(t, ns, func() (net.PacketConn, error) { return net.ListenPacket("udp4", addr) })
 	t.Cleanup(func() { c.Close() })
 	return c
 }
@@ -129,7 +129,7 @@ func (l *dhcpClient) exchange(kind, wantReply byte, options ...byte) {
 func TestDHCPD(t *testing.T) {
 	skipIfShort(t)
 	dhcpd := requireProgram(t, "dhcpd", "Debian: isc-dhcp-server")
-	server, client := networks(t)
+	server, client := createNetworkPair(t)
 	c := startUpdateCluster(t)
 	const reverse = "2.0.192.in-addr.arpa"
 	run(t, c, "zone", "create", reverse)

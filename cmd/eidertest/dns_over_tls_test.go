@@ -22,8 +22,8 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
 
-// nameServer is the name in the certificates of docs/dns-over-tls.md.
-const nameServer = "ns1.example.com"
+// tlsServerName is the name in the certificates of docs/dns-over-tls.md.
+const tlsServerName = "ns1.example.com"
 
 // serverCertificate holds the files of a certificate for the name server and of its CA.
 type serverCertificate struct {
@@ -47,7 +47,7 @@ func newServerCertificate(t *testing.T) *serverCertificate {
 // renew replaces the certificate files and returns the new expiration time.
 func (c *serverCertificate) renew(t *testing.T, lifetime time.Duration) time.Time {
 	t.Helper()
-	cert, key, err := c.authority.Issue(pki.Name{Cluster: "anyone", Role: pki.RoleNode, ID: "ns1"}, []string{nameServer}, time.Now(), lifetime)
+	cert, key, err := c.authority.Issue(pki.Name{Cluster: "anyone", Role: pki.RoleNode, ID: "ns1"}, []string{tlsServerName}, time.Now(), lifetime)
 	must(t, err)
 	must(t, pki.WritePair(c.cert, c.key, []*x509.Certificate{cert}, key, true))
 	sum := sha256.Sum256(cert.RawSubjectPublicKeyInfo)
@@ -106,7 +106,7 @@ func TestKdigOverTLS(t *testing.T) {
 		}
 		return out
 	}
-	tls, quic, tcp := []string{"+tls", "+tls-ca=" + cert.ca, "+tls-hostname=" + nameServer}, []string{"+quic"}, []string{"+tcp"} // kdig 3.2 cannot check certificates over QUIC
+	tls, quic, tcp := []string{"+tls", "+tls-ca=" + cert.ca, "+tls-hostname=" + tlsServerName}, []string{"+quic"}, []string{"+tcp"} // kdig 3.2 cannot check certificates over QUIC
 	https := [][]string{append([]string{"+https"}, tls[1:]...), append([]string{"+https-get"}, tls[1:]...)}
 	for _, query := range [][]string{{"www.zone.test", "A"}, {"a.wild.zone.test", "TXT"}, {"x.child.zone.test", "A"}, {"none.zone.test", "A"}, {"zone.test", "SOA", "+dnssec"}} {
 		query = append(query, "+noall", "+header", "+answer", "+authority", "+additional", "+noheader")
@@ -121,7 +121,7 @@ func TestKdigOverTLS(t *testing.T) {
 		t.Errorf("the certificate was accepted for a wrong name:\n%s", out)
 	}
 
-	block := strings.NewReplacer(nameServer, nameServer, "kdig +tls", fmt.Sprintf("%s -p %d +tls +tls-ca=%s", kdig, ports[0], cert.ca), "kdig +quic", fmt.Sprintf("%s -p %d +quic", kdig, ports[0]),
+	block := strings.NewReplacer(tlsServerName, tlsServerName, "kdig +tls", fmt.Sprintf("%s -p %d +tls +tls-ca=%s", kdig, ports[0], cert.ca), "kdig +quic", fmt.Sprintf("%s -p %d +quic", kdig, ports[0]),
 		"kdig +https", fmt.Sprintf("%s -p %d +https +tls-ca=%s", kdig, ports[1], cert.ca), "192.0.2.1", "127.0.0.1", "example.com", "zone.test",
 		"eider acl add", fmt.Sprintf("%s acl add -c %s", eider, c.Config)).Replace(manualBlock(t, "over tls: commands"))
 	if out, err := runProgram(t, nil, "", "sh", "-euc", block); err != nil || strings.Count(out, "192.0.2.80") != 3 || !strings.Contains(out, "OK index=") {
@@ -233,7 +233,7 @@ func TestSecondariesOverTLS(t *testing.T) {
 			}
 			follower := (leaderIndex(t, c) + 1) % len(c.Nodes)
 			dir := t.TempDir()
-			replacer := strings.NewReplacer("DIR", dir, nameServer, nameServer, "192.0.2.1 port 853", fmt.Sprintf("127.0.0.1 port %d", ports[follower]), "AXFR 192.0.2.1", fmt.Sprintf("AXFR 127.0.0.1@%d", ports[follower]),
+			replacer := strings.NewReplacer("DIR", dir, tlsServerName, tlsServerName, "192.0.2.1 port 853", fmt.Sprintf("127.0.0.1 port %d", ports[follower]), "AXFR 192.0.2.1", fmt.Sprintf("AXFR 127.0.0.1@%d", ports[follower]),
 				"192.0.2.0/24", "127.0.0.1", "example.com", "zone.test", "/etc/ssl/certs/ca-certificates.crt", cert.ca, "PORT", strconv.Itoa(ports[follower]))
 			server := tool.For(t, others.Setup{Dir: dir, Keys: []others.Key{{Name: xfrKey, Secret: updateSecret}}, Options: replacer.Replace(tool.options), Config: replacer.Replace(tool.config + block)})
 			port := server.Addr[strings.LastIndexByte(server.Addr, ':')+1:]
@@ -283,7 +283,7 @@ func TestTransferInOverTLS(t *testing.T) {
 		}
 	}
 	run(t, source, "zone", "set", "zone.test", "notify="+strings.Replace(followerOf(t, c).Query, ":", "@", 1)+"%"+xfrKey)
-	for i, server := range []string{"#" + nameServer, "#" + cert.pin, ""} {
+	for i, server := range []string{"#" + tlsServerName, "#" + cert.pin, ""} {
 		run(t, c, "zone", "set", "zone.test", "primaries="+primary+server)
 		waitRcode(t, c, "zone.test", dns.RcodeSuccess)
 		name := fmt.Sprintf("n%d.zone.test.", i)
@@ -295,7 +295,7 @@ func TestTransferInOverTLS(t *testing.T) {
 			t.Errorf("zone show with %q:\n%s", server, out)
 		}
 	}
-	if out, err := c.Run("zone", "load", "-c", c.Config, "copy.test", "--from-primary", primary+"#"+nameServer, "--ca-file", cert.ca); err == nil || !strings.Contains(out, "NOTAUTH") {
+	if out, err := c.Run("zone", "load", "-c", c.Config, "copy.test", "--from-primary", primary+"#"+tlsServerName, "--ca-file", cert.ca); err == nil || !strings.Contains(out, "NOTAUTH") {
 		t.Errorf("zone load of a zone that the primary lacks: %v, %s", err, out)
 	}
 
@@ -319,9 +319,9 @@ func TestTransferInOverTLS(t *testing.T) {
 				s.Zones = make([]others.Zone, 1)
 			}
 			s.Zones[0].Apex, s.Zones[0].File = apex, "zone"
-			must(t, os.WriteFile(filepath.Join(s.Dir, "zone"), fmt.Appendf(nil, outsideZone, apex, 3600), 0o644))
+			must(t, os.WriteFile(filepath.Join(s.Dir, "zone"), fmt.Appendf(nil, externalZone, apex, 3600), 0o644))
 			server := m.For(t, s)
-			run(t, c, "zone", "create", apex, fmt.Sprintf("primaries=tls://127.0.0.1@%d%%%s#%s", free[0], xfrKey, nameServer))
+			run(t, c, "zone", "create", apex, fmt.Sprintf("primaries=tls://127.0.0.1@%d%%%s#%s", free[0], xfrKey, tlsServerName))
 			waitRcode(t, c, apex, dns.RcodeSuccess)
 			if lines, serial := transferOf(server.Addr, apex, xfrKey+"."); m == others.BIND && (len(lines) > 0 || serial != 0) {
 				t.Error("the server allows a transfer in plain text, so the test proves nothing")

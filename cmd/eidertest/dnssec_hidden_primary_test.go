@@ -17,7 +17,7 @@ import (
 func TestSecondaryZoneIsSigned(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)
-	c := secondaries(t, "example.org", "cat.test")
+	c := startSecondaryCluster(t, "example.org", "cat.test")
 	o := startPrimary(t, others.BIND, c, 3600, "example.org", "cat.test")
 	o.changeCatalog(t, `version TXT "2"`, "a.zones PTR example.org.")
 	run(t, c, "zone", "create", "cat.test", "primaries="+strings.Replace(o.addr, ":", "@", 1)+"%out", "catalog=consumer")
@@ -71,7 +71,7 @@ func TestSecondaryZoneIsSigned(t *testing.T) {
 	run(t, c, "dnssec", "ds-seen", "--ttl", "1s", "example.org", "none")
 	run(t, c, "zone", "set", "example.org", "dnssec=off,force")
 	update("example.org. 60 SOA ns.example.org. h.example.org. 100000 1 1 3600 1")
-	o.same(t, c, "example.org")
+	o.waitInSync(t, c, "example.org")
 	update("last.example.org. 60 A 192.0.2.9")
-	o.same(t, c, "example.org")
+	o.waitInSync(t, c, "example.org")
 }

@@ -41,7 +41,7 @@ func newEncryptedClient(t *testing.T, node *eidertest.Node, ports []int, cert *s
 	t.Helper()
 	pem, err := os.ReadFile(cert.ca)
 	must(t, err)
-	a := &encryptedClient{from: netip.MustParseAddr(from), addrs: map[string]string{"udp": node.Query, "tcp": node.Query}, tlsConfig: &tls.Config{RootCAs: x509.NewCertPool(), ServerName: nameServer}}
+	a := &encryptedClient{from: netip.MustParseAddr(from), addrs: map[string]string{"udp": node.Query, "tcp": node.Query}, tlsConfig: &tls.Config{RootCAs: x509.NewCertPool(), ServerName: tlsServerName}}
 	a.tlsConfig.RootCAs.AppendCertsFromPEM(pem)
 	for transport, port := range map[string]int{"tls": ports[0], "quic": ports[0], "https": ports[len(ports)/2]} {
 		a.addrs[transport] = fmt.Sprintf("127.0.0.1:%d", port)
@@ -118,7 +118,7 @@ func (a *encryptedClient) exchange(transport string, packet []byte) (*dns.Msg, e
 			return a.dial(ctx, a.addrs["https"], nil)
 		}}
 		defer transport.CloseIdleConnections()
-		r, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+nameServer+"/dns-query", bytes.NewReader(packet))
+		r, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+tlsServerName+"/dns-query", bytes.NewReader(packet))
 		if err != nil {
 			return nil, err
 		}

@@ -14,7 +14,7 @@ import (
 // node, and in the leader's metrics. Refused NOTIFY messages are logged.
 func TestFailedTransferIsReported(t *testing.T) {
 	t.Parallel()
-	c := secondaries(t)
+	c := startSecondaryCluster(t)
 	free, err := eidertest.FreePorts(1)
 	must(t, err)
 	for i := range 7 {

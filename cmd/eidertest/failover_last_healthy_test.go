@@ -22,20 +22,20 @@ func TestNoHealthyAddressLeft(t *testing.T) {
 		t.Helper()
 		waitData(t, c.Nodes[0], name, dns.TypeA, want...)
 	}
-	web[1].die()
-	web[2].die()
+	web[1].stop()
+	web[2].stop()
 	waitAnswers("pool.zone.test.", one)
 	if out := runEider(t, c, "check", "drain", one); !strings.Contains(out, "127.0.0.1 remains in the responses for ") {
 		t.Errorf("check drain printed %q", out)
 	}
 	waitAnswers("pool.zone.test.", one)
-	must(t, web[1].live())
+	must(t, web[1].start())
 	waitAnswers("pool.zone.test.", two)
 	runEider(t, c, "check", "undrain", one)
 	waitAnswers("pool.zone.test.", one, two)
 
-	web[0].die()
-	web[1].die()
+	web[0].stop()
+	web[1].stop()
 	waitAnswers("page.zone.test.", page)
 	waitAnswers("pool.zone.test.", one, two)
 }

@@ -67,7 +67,7 @@ func TestLongFailover(t *testing.T) {
 		}
 		time.Sleep(rand.N(probeInterval)) // a random moment between two probes
 		start, limit, longest, latest := time.Now(), failoverLimit, &slowest, &secondary
-		victim.die()
+		victim.stop()
 		killed := -1
 		if i%3 == 2 {
 			time.Sleep(rand.N(3 * probeInterval))
@@ -187,7 +187,7 @@ func TestLongSiteFailure(t *testing.T) {
 	idle := stop()
 	stop = startBackgroundWriter(t, c)
 	start := time.Now()
-	web[0].die()
+	web[0].stop()
 	time.Sleep(3 * interval)
 	var delay [3]time.Duration
 	var watching sync.WaitGroup

@@ -39,9 +39,9 @@ func startWebServers(t *testing.T, n int) (list []*webServer, port int) {
 		port, list = ports[0], nil
 		for i := range n {
 			s := &webServer{T: t, addr: fmt.Sprintf("127.0.0.%d:%d", i+1, port)}
-			if list = append(list, s); s.live() != nil {
+			if list = append(list, s); s.start() != nil {
 				for _, s := range list {
-					s.die()
+					s.stop()
 				}
 				return false
 			}
@@ -50,13 +50,13 @@ func startWebServers(t *testing.T, n int) (list []*webServer, port int) {
 	}))
 	t.Cleanup(func() {
 		for _, s := range list {
-			s.die()
+			s.stop()
 		}
 	})
 	return list, port
 }
 
-func (s *webServer) live() error {
+func (s *webServer) start() error {
 	l, err := net.Listen("tcp", s.addr)
 	if err != nil {
 		return err
@@ -68,7 +68,7 @@ func (s *webServer) live() error {
 	return nil
 }
 
-func (s *webServer) die() {
+func (s *webServer) stop() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.server != nil {
@@ -127,7 +127,7 @@ func TestFailover(t *testing.T) {
 		}
 	}
 	waitAnswers(one, two)
-	web[1].die()
+	web[1].stop()
 	waitAnswers(one)
 	history := runEider(t, c, "zone", "history", "zone.test")
 	if !regexp.MustCompile(`by="check: 127\.0\.0\.2 down, [23] of [23] nodes" -1`).MatchString(history) {
@@ -142,7 +142,7 @@ func TestFailover(t *testing.T) {
 	if status, body, _ := a.do("GET", "/eider/v1/zones/zone.test/pools", ""); status != 200 || !strings.Contains(body, `"answers":["127.0.0.1"]`) {
 		t.Errorf("GET pools: %d %s", status, body)
 	}
-	must(t, web[1].live())
+	must(t, web[1].start())
 	waitAnswers(one, two)
 
 	runEider(t, c, "check", "drain", one, "--for", "1h")
@@ -268,7 +268,7 @@ func TestLeaderDiesDuringFailover(t *testing.T) {
 	wantLine(t, c.Nodes[0], fmt.Sprintf("ADD: pool.zone.test. 60 POOL %s check=tcp:%d every=2s", strings.Join(up, " "), port), "OK")
 	for round := range deaths {
 		leader := c.Nodes[leaderIndex(t, c)]
-		web[deaths-round].die()
+		web[deaths-round].stop()
 		up = up[:deaths-round]
 		time.Sleep(time.Duration(round) * 2900 * time.Millisecond) // a different phase of the failover each time
 		leader.Signal(syscall.SIGKILL)
@@ -300,7 +300,7 @@ func TestNoFailoverWithoutQuorum(t *testing.T) {
 	lost := time.Now().Truncate(time.Second)
 	c.Nodes[1].Kill()
 	c.Nodes[2].Kill()
-	web[1].die()
+	web[1].stop()
 	since := regexp.MustCompile(`node 0: health checks cannot update pools since (\S+): `)
 	var reported time.Time
 	must(t, eidertest.Until("cluster status reports the time of the quorum loss", func() bool {

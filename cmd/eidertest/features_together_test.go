@@ -238,11 +238,11 @@ func (f *featureFixture) change() {
 		s.flips = append(s.flips, time.Now())
 		if a, _, _ := net.SplitHostPort(s.addr); f.model.down[a] {
 			f.Logf("%s is up", a)
-			must(f.T, s.live())
+			must(f.T, s.start())
 			delete(f.model.down, a)
 		} else {
 			f.Logf("%s is down", a)
-			s.die()
+			s.stop()
 			f.model.down[a] = true
 		}
 	case n < 88:

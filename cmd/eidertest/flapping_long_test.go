@@ -30,9 +30,9 @@ func TestLongFlapping(t *testing.T) {
 	first, flips := serial(), 0
 	for deadline := time.Now().Add(*flappingDuration); time.Now().Before(deadline); flips++ {
 		if flips%2 == 0 {
-			web[1].die()
+			web[1].stop()
 		} else {
-			must(t, web[1].live())
+			must(t, web[1].start())
 		}
 		time.Sleep(period)
 	}

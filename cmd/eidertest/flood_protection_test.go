@@ -235,9 +235,9 @@ func TestNodeQueryACL(t *testing.T) {
 	}
 }
 
-// floods is the number of attempts per flood test. An overloaded host sometimes loses packets and
+// floodAttempts is the number of attempts per flood test. An overloaded host sometimes loses packets and
 // leaders anyway; a node without flood protection loses them every time.
-const floods = 3
+const floodAttempts = 3
 
 // After the first second of a flood from one prefix, at least 95% of the queries from another
 // prefix are answered.
@@ -259,7 +259,7 @@ func TestLongFloodFromOnePrefix(t *testing.T) {
 				packets = append(packets, p)
 			}
 			lost := 0
-			for range floods {
+			for range floodAttempts {
 				// The filter samples four times per second and engages after two samples. How long
 				// that takes depends on the CPU load.
 				if lost = lostDuringFlood(t, node, packets, queries, rate); lost <= (queries-rate)*5/100 {
@@ -365,7 +365,7 @@ func overloadCluster(t *testing.T, maxConns int) {
 		// The client should have sent 500 UDP and 50 TCP queries. Far fewer queries or connections
 		// mean that it was starved of CPU.
 		if o.UDP.Asked < 100 || o.TCP.Asked < 10 || o.HalfOpen.Most < min(halfOpen, maxConns)/2 {
-			if try == floods {
+			if try == floodAttempts {
 				t.Skip("the host is overloaded: nothing was measured")
 			}
 			continue
@@ -374,7 +374,7 @@ func overloadCluster(t *testing.T, maxConns int) {
 		if served && sameLeader {
 			break
 		}
-		if try < floods { // the host may be overloaded
+		if try < floodAttempts { // the host may be overloaded
 			continue
 		}
 		if !served && !raceEnabled { // the race detector slows the node down too much

@@ -46,7 +46,7 @@ func TestGeoIPViews(t *testing.T) {
 				if client != "" {
 					options = []dns.EDNS0{&dns.EDNS0_SUBNET{Code: dns.EDNS0SUBNET, Family: 1, SourceNetmask: 24, Address: net.ParseIP(client).To4()}}
 				}
-				_, data := askClient(t, node, from, "www.zone.test.", dns.TypeA, options...)
+				_, data := queryFromClient(t, node, from, "www.zone.test.", dns.TypeA, options...)
 				return slices.Equal(data, []string{want})
 			}))
 		}
@@ -60,8 +60,8 @@ func TestGeoIPViews(t *testing.T) {
 	}
 	waitAnswer("the country selects the view", german, "192.0.2.2", "")
 	waitAnswer("the continent is the fallback", french, "192.0.2.3", "")
-	waitAnswer("other clients get the default records", strangerIP, "192.0.2.80", "")
-	waitAnswer("the client subnet selects the view", strangerIP, "192.0.2.2", "198.51.100.0")
+	waitAnswer("other clients get the default records", outsideIP, "192.0.2.80", "")
+	waitAnswer("the client subnet selects the view", outsideIP, "192.0.2.2", "198.51.100.0")
 	if out, err := c.Run("view", "set", "uk", "country=UK", "-c", c.Config); err == nil || !strings.Contains(out, "no address in UK") {
 		t.Errorf("an unknown country: %v %s", err, out)
 	}

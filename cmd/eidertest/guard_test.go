@@ -71,13 +71,13 @@ func TestGuardsApplyToEveryInterface(t *testing.T) {
 		}
 		body := `{"rrsets":[` + strings.Join(sets, ",") + `]}`
 		const path = "/api/v1/servers/localhost/zones/big.test."
-		if status, response, _ := api.doAgain("PATCH", path, body); status != 409 || !strings.Contains(response, `"rule":true`) {
+		if status, response, _ := api.doWithRetry("PATCH", path, body); status != 409 || !strings.Contains(response, `"rule":true`) {
 			t.Errorf("got %d %s", status, response)
 		}
-		if status, response, _ := api.doAgain("PATCH", path+"?force=1", body); status != 403 || !strings.Contains(response, "only users") {
+		if status, response, _ := api.doWithRetry("PATCH", path+"?force=1", body); status != 403 || !strings.Contains(response, "only users") {
 			t.Errorf("a token with force=1: %d %s", status, response)
 		}
-		if status, response, _ := api.doAgain("PATCH", "/eider/v1/zones/big.test/settings", `{"guard":""}`); status != 403 {
+		if status, response, _ := api.doWithRetry("PATCH", "/eider/v1/zones/big.test/settings", `{"guard":""}`); status != 403 {
 			t.Errorf("a token removes the guards: %d %s", status, response)
 		}
 	})

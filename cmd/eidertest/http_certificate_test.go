@@ -45,7 +45,7 @@ func TestHTTPCertificate(t *testing.T) {
 	request := func(method, path, body string) response {
 		t.Helper()
 		client := http.Client{Timeout: eidertest.Patience, Transport: &http.Transport{
-			DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: roots, ServerName: nameServer, MaxVersion: tls.VersionTLS12},
+			DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: roots, ServerName: tlsServerName, MaxVersion: tls.VersionTLS12},
 		}}
 		req, err := http.NewRequest(method, "https://"+node.HTTP+path, strings.NewReader(body))
 		must(t, err)
@@ -63,7 +63,7 @@ func TestHTTPCertificate(t *testing.T) {
 	must(t, json.Unmarshal([]byte(run(t, c, "web", "--json")), &created))
 	_, port, _ := net.SplitHostPort(node.HTTP)
 	base, link, _ := strings.Cut(created.Link, "/ui/#link=")
-	if base != "https://"+nameServer+":"+port {
+	if base != "https://"+tlsServerName+":"+port {
 		t.Errorf("the link is %s", created.Link)
 	}
 	cookies := request("POST", "/eider/v1/session", `{"link":"`+link+`"}`).cookies

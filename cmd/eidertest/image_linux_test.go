@@ -138,7 +138,7 @@ func TestImageContents(t *testing.T) {
 			files = append(files, name)
 		}
 		hasTmpDir = hasTmpDir || name == "tmp" && h.Mode&0o7777 == 0o1777
-		if isDataDir := name == "var/lib/eider"; isDataDir != (h.Uid == owner) || isDataDir && h.Mode&0o777 != 0o750 || len(h.PAXRecords) > 0 {
+		if isDataDir := name == "var/lib/eider"; isDataDir != (h.Uid == imageUID) || isDataDir && h.Mode&0o777 != 0o750 || len(h.PAXRecords) > 0 {
 			t.Errorf("%s: owner %d, mode %o, %v", name, h.Uid, h.Mode, h.PAXRecords)
 		}
 	}

@@ -135,7 +135,7 @@ func TestImportKeepsAccessOfBINDAndNSD(t *testing.T) {
 	c := newCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	run(t, c, "key", "init-secret")
 	must(t, c.StartAll())
-	takesChanges(t, c)
+	waitLeaderKnown(t, c)
 	for _, o := range slices.Concat(bindImportCases, nsdImportCases) {
 		t.Run(o.make.Name+" "+o.name, func(t *testing.T) { o.test(t, c) })
 	}

@@ -125,7 +125,7 @@ INSERT INTO records (domain_id, name, type, content, ttl) VALUES (1, 'ns1.a.test
 			t.Parallel()
 			c := newCluster(t, 1, nil)
 			must(t, c.StartAll())
-			takesChanges(t, c)
+			waitLeaderKnown(t, c)
 			dir := t.TempDir()
 			for name, text := range tt.files {
 				writeFile(t, dir+"/"+name, strings.ReplaceAll(text, "DIR", dir))

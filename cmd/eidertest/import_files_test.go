@@ -16,7 +16,7 @@ import (
 )
 
 // waitLeaderKnown waits until the first node knows a leader.
-func takesChanges(t *testing.T, c *eidertest.Cluster) {
+func waitLeaderKnown(t *testing.T, c *eidertest.Cluster) {
 	t.Helper()
 	must(t, eidertest.Until("the node knows a leader", func() bool {
 		var st struct{ Leader string }
@@ -52,7 +52,7 @@ func TestImportBINDZoneFiles(t *testing.T) {
 	compiler := requireProgram(t, "named-compilezone", "Debian: bind9-utils")
 	c := newCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	must(t, c.StartAll())
-	takesChanges(t, c)
+	waitLeaderKnown(t, c)
 	dir := t.TempDir()
 	writeFile(t, dir+"/z", oldZone(7))
 	if out, err := exec.Command(compiler, "-i", "none", "-F", "raw", "-o", dir+"/raw", "raw.test", dir+"/z").CombinedOutput(); err != nil {
@@ -112,7 +112,7 @@ func TestImportResumesAfterCrash(t *testing.T) {
 	c := newCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	run(t, c, "key", "init-secret")
 	must(t, c.StartAll())
-	takesChanges(t, c)
+	waitLeaderKnown(t, c)
 	const zones = 5000
 	dir := t.TempDir()
 	writeFile(t, dir+"/z", oldZone(7))
@@ -139,7 +139,7 @@ func TestImportResumesAfterCrash(t *testing.T) {
 	}
 	wantTexts(t, out, "zones remain; repeat the command to continue")
 	must(t, c.StartAll())
-	takesChanges(t, c)
+	waitLeaderKnown(t, c)
 	start := time.Now()
 	wantTexts(t, runImport(t, c, false, conf, "--yes"), "Done: 0 keys, 0 rules, ")
 	t.Logf("the rest took %v", time.Since(start))
@@ -160,7 +160,7 @@ func TestImportSignedSecondaryZone(t *testing.T) {
 	c := newCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	run(t, c, "key", "init-secret")
 	must(t, c.StartAll())
-	takesChanges(t, c)
+	waitLeaderKnown(t, c)
 	hidden := others.BIND.For(t, others.Setup{Dir: t.TempDir(), Options: "  allow-transfer { any; };\n", Zones: []others.Zone{{Apex: "pulled.test", File: writeFile(t, t.TempDir()+"/z", oldZone(7))}}})
 	host, port, err := net.SplitHostPort(hidden.Addr)
 	must(t, err)
@@ -202,7 +202,7 @@ func TestImportWithoutSecret(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, nil)
 	must(t, c.StartAll())
-	takesChanges(t, c)
+	waitLeaderKnown(t, c)
 	dir := t.TempDir()
 	writeFile(t, dir+"/z", oldZone(7))
 	conf := writeFile(t, dir+"/named.conf", fmt.Sprintf("options { directory %q; allow-transfer { key k; }; };\nkey k { algorithm hmac-sha256; secret %q; };\nzone z0.test { type primary; file \"z\"; };\n", dir, updateSecret))

@@ -15,7 +15,7 @@ func TestImportMemory(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, nil)
 	must(t, c.StartAll())
-	takesChanges(t, c)
+	waitLeaderKnown(t, c)
 	const size = 24 << 20
 	var text strings.Builder
 	text.WriteString("$TTL 60\n@ SOA ns.example. h.example. 1 2 3 4 5\n@ NS ns.example.\n")

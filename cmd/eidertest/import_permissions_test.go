@@ -103,7 +103,7 @@ func TestImportKeepsAccessOfKnotAndPowerDNS(t *testing.T) {
 	c := newCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	run(t, c, "key", "init-secret")
 	must(t, c.StartAll())
-	takesChanges(t, c)
+	waitLeaderKnown(t, c)
 	run(t, c, "zone", "create", "another.test") // prevents the import from creating rules for all zones
 	for _, old := range slices.Concat(knotImportCases, powerDNSImportCases) {
 		dir := t.TempDir()

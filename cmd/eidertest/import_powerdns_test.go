@@ -30,7 +30,7 @@ type sqliteZone struct {
 }
 
 // createPDNSDatabase returns a function that fills DIR/db with the zones and the keys k1 and k2.
-func tables(zones ...sqliteZone) func(t *testing.T, dir string) {
+func createPDNSDatabase(zones ...sqliteZone) func(t *testing.T, dir string) {
 	return func(t *testing.T, dir string) {
 		t.Helper()
 		schema, err := os.ReadFile("/usr/share/doc/pdns-backend-sqlite3/schema.sqlite3.sql")
@@ -73,7 +73,7 @@ var powerDNSImportCases = []multiZoneImportCase{
 	{
 		name: "PowerDNS: SQLite with permissions in metadata", Make: others.PowerDNS,
 		files: map[string]string{"pdns.conf": powerDNSBaseConfig + "launch=gsqlite3\ngsqlite3-database=DIR/db\ndnsupdate=yes\nallow-dnsupdate-from=\nallow-axfr-ips=127.0.0.2, !127.0.1.1/32, \\\n  127.0.1.0/30 # two lines\n"},
-		prepare: tables(
+		prepare: createPDNSDatabase(
 			sqliteZone{apex: "plain.meta.test", kind: "NATIVE"},
 			sqliteZone{apex: "axfr.meta.test", kind: "MASTER", meta: [][2]string{{"ALLOW-AXFR-FROM", "127.9.9.9"}, {"TSIG-ALLOW-AXFR", "k1"}}},
 			sqliteZone{apex: "update.meta.test", kind: "MASTER", meta: [][2]string{{"ALLOW-DNSUPDATE-FROM", "127.0.0.0/24"}, {"TSIG-ALLOW-DNSUPDATE", "k1"}}},
@@ -85,7 +85,7 @@ var powerDNSImportCases = []multiZoneImportCase{
 	{
 		name: "PowerDNS: SQLite with loosely formatted records", Make: others.PowerDNS,
 		files: map[string]string{"pdns.conf": powerDNSBaseConfig + "include-dir=DIR/pdns.d\nlaunch=\n", "pdns.d/gsqlite3.conf": "launch+=gsqlite3\ngsqlite3-database=DIR/db\ngsqlite3-dnssec=yes\ndefault-soa-edit=INCREMENT-WEEKS\n"},
-		prepare: tables(
+		prepare: createPDNSDatabase(
 			sqliteZone{apex: "text.data.test", kind: "NATIVE", records: []string{
 				"'', 'TXT', 'v=spf1 mx -all'", "'_dmarc.', 'TXT', 'v=DMARC1; p=reject ; pct=100 # all'", "'k1._domainkey.', 'TXT', 'v=DKIM1; k=rsa; p=' || replace(hex(zeroblob(200)), '00', 'AbC')", "'two.', 'TXT', '\"a\" \"b;c\"'",
 				"'back.', 'TXT', 'a\\;b \\065'", "'', 'MX', 'mail.APEX'", "'s.', 'SRV', '5 80 ns1.APEX'", "'*.w.', 'CNAME', 'elsewhere.test'", "'caa.', 'CAA', '0 issue \"letsencrypt.org; x=y\"'",
@@ -117,13 +117,13 @@ var powerDNSImportCases = []multiZoneImportCase{
 	{
 		name: "PowerDNS: transfers and updates disabled", Make: others.PowerDNS,
 		files:   map[string]string{"pdns.conf": powerDNSBaseConfig + "launch=gsqlite3:one\ngsqlite3-one-database=DIR/db\ndisable-axfr\ndnsupdate=no\nallow-axfr-ips=0.0.0.0/0\n"},
-		prepare: tables(sqliteZone{apex: "off.test", kind: "MASTER", meta: [][2]string{{"TSIG-ALLOW-AXFR", "k1"}, {"TSIG-ALLOW-DNSUPDATE", "k1"}, {"ALLOW-DNSUPDATE-FROM", "127.0.0.1"}}}),
+		prepare: createPDNSDatabase(sqliteZone{apex: "off.test", kind: "MASTER", meta: [][2]string{{"TSIG-ALLOW-AXFR", "k1"}, {"TSIG-ALLOW-DNSUPDATE", "k1"}, {"ALLOW-DNSUPDATE-FROM", "127.0.0.1"}}}),
 		zones:   []importedZone{{apex: "off.test"}},
 	},
 	{
 		name: "PowerDNS: HTTP API with signed zones and a broken zone", Make: others.PowerDNS,
 		files: map[string]string{"pdns.conf": powerDNSBaseConfig + "launch=gsqlite3\ngsqlite3-database=DIR/db\ngsqlite3-dnssec=yes\nallow-axfr-ips=127.0.0.1\ndnsupdate=yes\nwebserver=yes\nwebserver-port=WEB\napi=yes\napi-key=the-key#1\n", "key": "the-key#1\n"},
-		prepare: withPdnsutil(tables(
+		prepare: withPdnsutil(createPDNSDatabase(
 			sqliteZone{apex: "signed.api.test", kind: "NATIVE", records: []string{"'www.', 'A', '192.0.2.2'"}},
 			sqliteZone{apex: "nsec3.api.test", kind: "MASTER"},
 			sqliteZone{apex: "plain.api.test", kind: "NATIVE", meta: [][2]string{{"TSIG-ALLOW-DNSUPDATE", "k2"}}},

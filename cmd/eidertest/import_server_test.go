@@ -128,7 +128,7 @@ func importServer(t *testing.T, old oldServer) {
 	own := strconv.Quote(c.Nodes[0].Query)
 	writeFile(t, c.Config, strings.Replace(string(config), own, "["+own+", "+strconv.Quote(net.JoinHostPort(newServerAddr, port))+"]", 1))
 	must(t, c.StartAll())
-	takesChanges(t, c)
+	waitLeaderKnown(t, c)
 	dir := t.TempDir()
 	own, conf := old.write(t, dir, port, ports)
 	before := old.For(t, others.Setup{Dir: dir, Addr: oldServerAddr, Port: oldPort, Own: own})

@@ -257,7 +257,7 @@ func importViews(t *testing.T, all []splitHorizon, queries int) {
 			c := newCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 			run(t, c, "key", "init-secret")
 			must(t, c.StartAll())
-			takesChanges(t, c)
+			waitLeaderKnown(t, c)
 			if out := run(t, c, "import", "--yes", conf); !strings.Contains(out, "as 127.0.0.1 gets it") || !strings.Contains(out, " questions, 0 differences") {
 				t.Errorf("import output:\n%s", out)
 			}
@@ -306,7 +306,7 @@ func TestImportGeoIPViews(t *testing.T) {
 	old := others.BIND.For(t, others.Setup{Dir: h.dir, Port: h.port, Own: conf})
 	c := newCluster(t, 1, nil)
 	must(t, c.StartAll())
-	takesChanges(t, c)
+	waitLeaderKnown(t, c)
 	if out := run(t, c, "import", "--yes", conf); !strings.Contains(out, "eider view map FILE.mmdb") {
 		t.Errorf("the plan does not ask for a GeoIP database:\n%s", out)
 	}
@@ -332,7 +332,7 @@ func TestImportSignedViews(t *testing.T) {
 	c := newCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	run(t, c, "key", "init-secret")
 	must(t, c.StartAll())
-	takesChanges(t, c)
+	waitLeaderKnown(t, c)
 	out := run(t, c, "import", "--yes", "--no-compare", conf)
 	for _, want := range []string{"signed here with its keys: 1", "2 of them for view inside", "2 names have others in view inside, and are there as for everybody"} {
 		if !strings.Contains(out, want) {
@@ -348,7 +348,7 @@ func TestImportSignedViews(t *testing.T) {
 	} {
 		for from, want := range map[string]string{h.clients[0]: tt.inside, h.clients[1]: tt.outside} {
 			must(t, eidertest.Until(fmt.Sprintf("%s from %s is %q", tt.name, from, want), func() bool {
-				_, data := askClient(t, node, from, tt.name, dns.TypeA)
+				_, data := queryFromClient(t, node, from, tt.name, dns.TypeA)
 				return strings.Join(data, " ") == want
 			}))
 		}
@@ -397,17 +397,17 @@ func TestImportZoneVariants(t *testing.T) {
 	skipIfSigned(t, "a signed zone has the same names in all views")
 	c := newCluster(t, 1, nil)
 	must(t, c.StartAll())
-	takesChanges(t, c)
+	waitLeaderKnown(t, c)
 	run(t, c, "import", "--yes", "--no-compare", startVariantsAPI(t))
 	for _, tt := range []struct{ name, from, code, want string }{
 		{"www.example.org.", "127.60.0.1", "NOERROR", "10.0.0.80"},
-		{"www.example.org.", strangerIP, "NOERROR", "192.0.2.80"},
+		{"www.example.org.", outsideIP, "NOERROR", "192.0.2.80"},
 		{"wiki.example.org.", "127.60.0.1", "NOERROR", "10.0.0.80 www.example.org."},
-		{"wiki.example.org.", strangerIP, "NXDOMAIN", ""},
+		{"wiki.example.org.", outsideIP, "NXDOMAIN", ""},
 		{"shop.example.org.", "127.60.0.1", "NXDOMAIN", ""},
-		{"shop.example.org.", strangerIP, "NOERROR", "192.0.2.81"},
+		{"shop.example.org.", outsideIP, "NOERROR", "192.0.2.81"},
 	} {
-		if code, data := askClient(t, c.Nodes[0], tt.from, tt.name, dns.TypeA); code != tt.code || strings.Join(data, " ") != tt.want {
+		if code, data := queryFromClient(t, c.Nodes[0], tt.from, tt.name, dns.TypeA); code != tt.code || strings.Join(data, " ") != tt.want {
 			t.Errorf("%s from %s: %s %q, want %s %q", tt.name, tt.from, code, data, tt.code, tt.want)
 		}
 	}
@@ -426,11 +426,11 @@ func TestImportViewsFromEider(t *testing.T) {
 	c := newCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	run(t, c, "key", "init-secret")
 	must(t, c.StartAll())
-	takesChanges(t, c)
+	waitLeaderKnown(t, c)
 	run(t, c, "import", "--yes", "--no-compare", "--api-key-file", writeFile(t, filepath.Join(t.TempDir(), "key"), token), "http://"+from.Nodes[0].HTTP)
 	waitAddressesFrom(t, c, officeIP, "www.zone.test.", "10.0.0.10")
 	waitAddressesFrom(t, c, officeIP, "gone.zone.test.")
-	waitAddressesFrom(t, c, strangerIP, "www.zone.test.", "192.0.2.80")
+	waitAddressesFrom(t, c, outsideIP, "www.zone.test.", "192.0.2.80")
 	if before, after := run(t, from, "zone", "dump", "zone.test"), run(t, c, "zone", "dump", "zone.test"); before != after {
 		t.Errorf("imported zone:\n%s\nwant\n%s", after, before)
 	}

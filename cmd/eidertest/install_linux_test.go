@@ -68,8 +68,8 @@ func TestManualInstall(t *testing.T) {
 	}
 	runEider(t, c, "zone", "create", "zone.test", socket(c.Nodes[0]))
 
-	load := startWorkloadAt(t, rates{changes: 20}, c.Nodes...)
-	load.takenBy(c.Nodes...)
+	load := startWorkloadAt(t, workloadRates{changes: 20}, c.Nodes...)
+	load.waitAckedBy(c.Nodes...)
 	stopQueries := startResolverLoad(t, c.Nodes)
 	minRunning := trackMinRunning(hosts)
 	for _, tt := range []struct{ rule, breakScript, wantOutput, starts, repairScript string }{
@@ -101,9 +101,9 @@ func TestManualInstall(t *testing.T) {
 	if n := minRunning(); n < 2 {
 		t.Errorf("at one point only %d nodes were running", n)
 	}
-	load.takenBy(c.Nodes...)
+	load.waitAckedBy(c.Nodes...)
 	stopQueries()
-	load.end(c.Nodes...)
+	load.stopAndVerify(c.Nodes...)
 
 	addHost := manualBlocks(t, "one more machine:")
 	conf := filepath.Join(dist, "prod", "cluster-config.json")

@@ -38,7 +38,7 @@ func TestInterfacesAgree(t *testing.T) {
 func (d *zoneInterfaces) nativeRequest(t *testing.T, status int, method, path, body string, headers ...string) string {
 	t.Helper()
 	d.api.T = t
-	got, response, _ := d.api.doAgain(method, "/eider/v1/"+path, body, headers...)
+	got, response, _ := d.api.doWithRetry(method, "/eider/v1/"+path, body, headers...)
 	if got != status {
 		t.Fatalf("%s %s %s: %d %s, want %d", method, path, body, got, response, status)
 	}

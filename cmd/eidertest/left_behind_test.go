@@ -24,8 +24,8 @@ func epochOf(n *eidertest.Node) uint64 {
 	return m.Epoch
 }
 
-// countSetAside counts the quarantined copies of a file, including those from a recovery.
-func countSetAside(t *testing.T, n *eidertest.Node, file string) int {
+// countQuarantined counts the quarantined copies of a file, including those from a recovery.
+func countQuarantined(t *testing.T, n *eidertest.Node, file string) int {
 	t.Helper()
 	return len(quarantinedFiles(t, n, file, "")) + len(quarantinedFiles(t, n, file, cluster.LeftBehindDir))
 }
@@ -72,7 +72,7 @@ func TestLeftBehindNodeRejoins(t *testing.T) {
 	waitLeader(t, recovered)
 	must(t, second.Start()) // it has the complete recovered history
 	must(t, eidertest.Until("the second node rejoins as a voter", func() bool { return voterIDs(second) == "0 1" && epochOf(second) == 1 }))
-	if countSetAside(t, second, "store.db") != 0 || countSetAside(t, second, "raft.db") != 1 {
+	if countQuarantined(t, second, "store.db") != 0 || countQuarantined(t, second, "raft.db") != 1 {
 		t.Errorf("want only the log in quarantine:\n%s", tail(second.Log(), 2000))
 	}
 
@@ -103,7 +103,7 @@ func TestLeftBehindNodeRejoins(t *testing.T) {
 	must(t, second.Start())
 	must(t, eidertest.Until("three nodes are voters again", func() bool { return voterIDs(absent) == "0 1 2" && epochOf(absent) == 1 }))
 	waitData(t, absent, "two.zone.test.", dns.TypeA, "192.0.2.2")
-	if absent.Pid() != pid || countSetAside(t, absent, "store.db") != 0 || !strings.Contains(absent.Log(), "rejoining the recovered cluster with the existing checkpoint") {
+	if absent.Pid() != pid || countQuarantined(t, absent, "store.db") != 0 || !strings.Contains(absent.Log(), "rejoining the recovered cluster with the existing checkpoint") {
 		t.Errorf("the node did not keep its data:\n%s", tail(absent.Log(), 2000))
 	}
 	must(t, eidertest.Until("the node is ready", func() bool { code, text := readiness(absent); return code == http.StatusOK && text == "ready" }))

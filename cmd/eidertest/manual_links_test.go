@@ -11,7 +11,7 @@ import (
 var (
 	markdownLink    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	markdownHeading = regexp.MustCompile(`(?m)^#+ +(.+?) *$`)
-	fenced          = regexp.MustCompile("(?ms)^```.*?^```$")
+	fencedBlock     = regexp.MustCompile("(?ms)^```.*?^```$")
 	nonSlugChars    = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 )
 
@@ -26,7 +26,7 @@ func TestManualLinks(t *testing.T) {
 	for _, page := range pages {
 		text, err := os.ReadFile(page)
 		must(t, err)
-		texts[page] = fenced.ReplaceAllString(string(text), "")
+		texts[page] = fencedBlock.ReplaceAllString(string(text), "")
 		anchors[page] = map[string]bool{}
 		for _, h := range markdownHeading.FindAllStringSubmatch(texts[page], -1) {
 			anchors[page][strings.ReplaceAll(nonSlugChars.ReplaceAllString(strings.ToLower(h[1]), ""), " ", "-")] = true

@@ -210,7 +210,7 @@ func TestManualWalkthrough(t *testing.T) {
 	}
 	if _, err := exec.LookPath("curl"); err == nil {
 		tasks = apiTasks(t)
-		block += manualBlock(t, "api:") + scriptOf(tasks)
+		block += manualBlock(t, "api:") + apiTaskScript(tasks)
 		wants = append(wants, `"object_type":"record"`, `"name":"example.net."`)
 	}
 	config, err := os.ReadFile(filepath.Join(root, "cluster-config.json"))
@@ -243,7 +243,7 @@ func TestManualWalkthrough(t *testing.T) {
 	}
 	t.Logf("%s", out)
 	if tasks != nil {
-		checkTasks(t, tasks, string(out))
+		checkAPITasks(t, tasks, string(out))
 	}
 	for _, want := range wants {
 		if !strings.Contains(string(out), want) {

@@ -19,7 +19,7 @@ import (
 // workload sends changes and queries to a varying set of nodes and tracks acknowledged changes.
 type workload struct {
 	t       *testing.T
-	rates   rates
+	rates   workloadRates
 	wg      sync.WaitGroup
 	next    atomic.Int64
 	mu      sync.Mutex
@@ -41,16 +41,16 @@ type nodeWorkload struct {
 }
 
 // workloadRates are per node and second. A query rate of 0 disables the probe.
-type rates struct{ queries, changes int }
+type workloadRates struct{ queries, changes int }
 
 // lightLoad is enough to overlap every step of a test without overloading a busy host.
-var lightLoad = rates{queries: 20, changes: 20}
+var lightLoad = workloadRates{queries: 20, changes: 20}
 
 func startWorkload(t *testing.T, nodes ...*eidertest.Node) *workload {
 	return startWorkloadAt(t, lightLoad, nodes...)
 }
 
-func startWorkloadAt(t *testing.T, rates rates, nodes ...*eidertest.Node) *workload {
+func startWorkloadAt(t *testing.T, rates workloadRates, nodes ...*eidertest.Node) *workload {
 	l := &workload{t: t, rates: rates, active: map[*eidertest.Node]*nodeWorkload{}}
 	for _, n := range nodes {
 		l.add(n)
@@ -118,7 +118,7 @@ func (l *workload) waitProgress() {
 }
 
 // waitAckedBy waits until each node acknowledges changes, which implies that it knows the leader.
-func (l *workload) takenBy(nodes ...*eidertest.Node) {
+func (l *workload) waitAckedBy(nodes ...*eidertest.Node) {
 	l.t.Helper()
 	from := l.count()
 	must(l.t, eidertest.Until("each node acknowledges 5 changes", func() bool {
@@ -141,7 +141,7 @@ func (l *workload) discardAcksOf(lost ...*eidertest.Node) {
 }
 
 // stopAndVerify stops the workload and checks that each node has every acknowledged change.
-func (l *workload) end(nodes ...*eidertest.Node) {
+func (l *workload) stopAndVerify(nodes ...*eidertest.Node) {
 	l.t.Helper()
 	for n := range l.active {
 		l.remove(n)
@@ -286,7 +286,7 @@ func TestGrowAndShrink(t *testing.T) {
 	if _, err := leader.Stop(); err == nil || err.Error() != "exit status 2" { // examples/eider.service does not restart on this status
 		t.Errorf("the restarted node exited with %v, want status 2", err)
 	}
-	l.end(remaining...)
+	l.stopAndVerify(remaining...)
 }
 
 // One command replaces a dead node, whose data directory can never rejoin.
@@ -314,7 +314,7 @@ func TestReplaceDeadNode(t *testing.T) {
 	must(t, dead.Start())
 	must(t, eidertest.Until("the log suggests the join command", func() bool { return strings.Contains(dead.Log(), "eider cluster join "+dead.ID) }))
 	dead.Kill()
-	l.end(append(others, replacement)...)
+	l.stopAndVerify(append(others, replacement)...)
 }
 
 // Nodes are promoted and demoted under load. A non-voter accepts changes and answers queries.
@@ -349,7 +349,7 @@ func TestPromoteDemoteTransfer(t *testing.T) {
 		t.Errorf("joining an existing member: %s", out)
 	}
 	mustFail(t, c, "is no node id", "cluster", "join", "a/b", socket(nonVoter))
-	l.end(c.Nodes...)
+	l.stopAndVerify(c.Nodes...)
 	paused := c.Nodes[(leader+1)%3]
 	paused.Signal(syscall.SIGSTOP)
 	mustFail(t, c, "node "+paused.ID+" does not respond", "cluster", "transfer", paused.ID, socket(nonVoter))

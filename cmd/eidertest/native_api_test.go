@@ -18,14 +18,14 @@ import (
 )
 
 // nativeAPI is a client for /eider/v1 that rotates over three nodes.
-type ownAPI struct {
+type nativeAPI struct {
 	c        *eidertest.Cluster
 	token    string
 	requests int
 }
 
 // request sends a request to the next node, checks the status and decodes the response.
-func (o *ownAPI) ask(t *testing.T, status int, method, path, body string, into any, headers ...string) http.Header {
+func (o *nativeAPI) request(t *testing.T, status int, method, path, body string, into any, headers ...string) http.Header {
 	t.Helper()
 	o.requests++
 	got, text, header := apiClient{t, o.c.Nodes[o.requests%3], o.token}.do(method, "/eider/v1/"+path, body, headers...)
@@ -42,7 +42,7 @@ func (o *ownAPI) ask(t *testing.T, status int, method, path, body string, into a
 func TestNativeAPI(t *testing.T) {
 	t.Parallel()
 	c, token := apiCluster(t)
-	o := &ownAPI{c: c, token: token}
+	o := &nativeAPI{c: c, token: token}
 	t.Run("concurrent edits", o.concurrentEdits)
 	t.Run("pagination", o.pagination)
 	t.Run("history", o.history)
@@ -55,7 +55,7 @@ func TestNativeAPI(t *testing.T) {
 
 // Two edits conflict only on the same RRset. The loser receives the current records and their
 // author.
-func (o *ownAPI) concurrentEdits(t *testing.T) {
+func (o *nativeAPI) concurrentEdits(t *testing.T) {
 	const www = `{"ops":[{"do":"replace","name":"desk.zone.test.","type":"A","ttl":60,"records":["%"]}],"expect":[{"name":"desk.zone.test.","type":"A","records":%%}]}`
 	edit := func(to, from string) string {
 		return strings.Replace(strings.Replace(www, "%%", from, 1), "%", to, 1)
@@ -64,12 +64,12 @@ func (o *ownAPI) concurrentEdits(t *testing.T) {
 		Zones []struct{ Serial uint32 }
 		Diff  []struct{ By string }
 	}
-	o.ask(t, 200, "POST", "changes", edit("192.0.2.1", "null"), nil)
-	o.ask(t, 200, "POST", "changes?wait=all", edit("192.0.2.2", `["192.0.2.1"]`), &result, "Eider-Reason", "CHG-1")
+	o.request(t, 200, "POST", "changes", edit("192.0.2.1", "null"), nil)
+	o.request(t, 200, "POST", "changes?wait=all", edit("192.0.2.2", `["192.0.2.1"]`), &result, "Eider-Reason", "CHG-1")
 	if len(result.Diff) != 1 || result.Diff[0].By != "token robot: CHG-1" {
 		t.Errorf("result of the change: %+v", result)
 	}
-	o.ask(t, 200, "POST", "changes", `{"ops":[{"do":"add","name":"post.zone.test.","type":"A","records":["192.0.2.9"]}],"expect":[{"name":"post.zone.test.","type":"A","records":[]}]}`, nil)
+	o.request(t, 200, "POST", "changes", `{"ops":[{"do":"add","name":"post.zone.test.","type":"A","records":["192.0.2.9"]}],"expect":[{"name":"post.zone.test.","type":"A","records":[]}]}`, nil)
 	type refusal struct {
 		Errors []string
 		Now    struct {
@@ -85,31 +85,31 @@ func (o *ownAPI) concurrentEdits(t *testing.T) {
 	}
 	for _, dry := range []string{"", "?dry_run=1"} {
 		var rejected refusal
-		o.ask(t, 412, "POST", "changes"+dry, edit("192.0.2.3", `["192.0.2.1"]`), &rejected)
+		o.request(t, 412, "POST", "changes"+dry, edit("192.0.2.3", `["192.0.2.1"]`), &rejected)
 		if now := rejected.Now.RRsets; len(now) != 1 || now[0].Name != "desk.zone.test." || now[0].Records[0] != "192.0.2.2" || now[0].By != "token robot: CHG-1" {
 			t.Errorf("conflict response: %+v", rejected)
 		}
 	}
 	var rejected refusal
-	o.ask(t, 412, "POST", "changes", `{"ops":[{"do":"delete","name":"desk.zone.test.","type":"A"}],"expect":[{"zone":"zone.test.","serial":1}]}`, &rejected)
+	o.request(t, 412, "POST", "changes", `{"ops":[{"do":"delete","name":"desk.zone.test.","type":"A"}],"expect":[{"zone":"zone.test.","serial":1}]}`, &rejected)
 	if now := rejected.Now.Zones; len(now) != 1 || now[0].Serial != result.Zones[0].Serial+1 {
 		t.Errorf("conflict on an old serial: %+v, after %+v", rejected, result)
 	}
-	o.ask(t, 422, "POST", "changes", `{"ops":[{"do":"add","name":"a.zone.test.","type":"A","records":["192.0.2.300"]},{"do":"delete","name":"b.zone.test.","type":"A"},{"do":"swap","name":"c.zone.test."}],"expect":[{"zone":"zone.test."}]}`, &rejected)
+	o.request(t, 422, "POST", "changes", `{"ops":[{"do":"add","name":"a.zone.test.","type":"A","records":["192.0.2.300"]},{"do":"delete","name":"b.zone.test.","type":"A"},{"do":"swap","name":"c.zone.test."}],"expect":[{"zone":"zone.test."}]}`, &rejected)
 	if len(rejected.Errors) != 3 || !strings.HasPrefix(rejected.Errors[0], "expect[0]: ") || !strings.HasPrefix(rejected.Errors[1], "ops[0]: ") || !strings.HasPrefix(rejected.Errors[2], "ops[2]: ") {
 		t.Errorf("want all errors with their positions, got %q", rejected.Errors)
 	}
-	o.ask(t, 200, "POST", "changes", `{"ops":[{"do":"replace","name":"post.zone.test.","type":"CNAME","records":["desk.zone.test."]},{"do":"delete","name":"post.zone.test.","type":"A"}]}`, nil)
+	o.request(t, 200, "POST", "changes", `{"ops":[{"do":"replace","name":"post.zone.test.","type":"CNAME","records":["desk.zone.test."]},{"do":"delete","name":"post.zone.test.","type":"A"}]}`, nil)
 }
 
 // With any page size, each zone and RRset is listed once, in canonical order. Searches work across
 // pages.
-func (o *ownAPI) pagination(t *testing.T) {
+func (o *nativeAPI) pagination(t *testing.T) {
 	var ops []string
 	for _, name := range []string{"b.page.test.", "a.page.test.", "page.test.", "x.a.page.test.", "*.page.test."} {
 		ops = append(ops, fmt.Sprintf(`{"do":"add","name":%q,"type":"A","records":["192.0.2.1"]},{"do":"add","name":%[1]q,"type":"TXT","records":["\"Some text\""]}`, name))
 	}
-	o.ask(t, 200, "POST", "changes?wait=all", `{"ops":[{"do":"create-zone","name":"page.test."},`+strings.Join(ops, ",")+`]}`, nil)
+	o.request(t, 200, "POST", "changes?wait=all", `{"ops":[{"do":"create-zone","name":"page.test."},`+strings.Join(ops, ",")+`]}`, nil)
 	type page struct {
 		Total  int
 		RRsets []struct {
@@ -121,7 +121,7 @@ func (o *ownAPI) pagination(t *testing.T) {
 	walk := func(query string) (names []string) {
 		for after := ""; ; {
 			var p page
-			o.ask(t, 200, "GET", "zones/page.test/rrsets?"+query+"&after="+url.QueryEscape(after), "", &p)
+			o.request(t, 200, "GET", "zones/page.test/rrsets?"+query+"&after="+url.QueryEscape(after), "", &p)
 			if p.Total != 12 {
 				t.Fatalf("total is %d RRsets", p.Total)
 			}
@@ -155,7 +155,7 @@ func (o *ownAPI) pagination(t *testing.T) {
 		Type, Example string
 		Parts         []struct{ What string }
 	}
-	o.ask(t, 200, "GET", "types", "", &types)
+	o.request(t, 200, "GET", "types", "", &types)
 	for _, kind := range types {
 		if kind.Type == "MX" && (len(kind.Parts) != 2 || kind.Parts[0].What != "a preference from 0 to 65535" || kind.Example == "") {
 			t.Errorf("%+v", kind)
@@ -173,7 +173,7 @@ func (o *ownAPI) pagination(t *testing.T) {
 			}
 			Next string
 		}
-		o.ask(t, 200, "GET", "zones?limit=1&after="+after, "", &p)
+		o.request(t, 200, "GET", "zones?limit=1&after="+after, "", &p)
 		for _, z := range p.Zones {
 			zones = append(zones, z.Name)
 			if z.RRsets == 0 || z.By == "" {
@@ -193,7 +193,7 @@ func (o *ownAPI) pagination(t *testing.T) {
 				RRsets []struct{ Zone, Name, Type string }
 				Next   string
 			}
-			o.ask(t, 200, "GET", fmt.Sprintf("rrsets?type=SOA,NS&limit=%d&after=%s", limit, url.QueryEscape(after)), "", &p)
+			o.request(t, 200, "GET", fmt.Sprintf("rrsets?type=SOA,NS&limit=%d&after=%s", limit, url.QueryEscape(after)), "", &p)
 			for _, set := range p.RRsets {
 				found = append(found, set.Zone+set.Name+set.Type)
 			}
@@ -205,11 +205,11 @@ func (o *ownAPI) pagination(t *testing.T) {
 	if all := searchAllZones(100); len(all) != 4 || !slices.Equal(searchAllZones(1), all) || !slices.Equal(searchAllZones(2), all) {
 		t.Errorf("across zones: %q, with limit 1: %q", all, searchAllZones(1))
 	}
-	if header := o.ask(t, 200, "GET", "zones/page.test", "", nil); header.Get("ETag") == "" {
+	if header := o.request(t, 200, "GET", "zones/page.test", "", nil); header.Get("ETag") == "" {
 		t.Error("a zone has no ETag")
 	}
-	o.ask(t, 404, "GET", "zones/none.test/rrsets", "", nil)
-	o.ask(t, 422, "GET", "zones/page.test/rrsets?limit=none", "", nil)
+	o.request(t, 404, "GET", "zones/none.test/rrsets", "", nil)
+	o.request(t, 422, "GET", "zones/page.test/rrsets?limit=none", "", nil)
 }
 
 // zoneChange is the effect of one change on a zone.
@@ -223,7 +223,7 @@ type zoneChange struct {
 }
 
 // Changes are listed per zone and across zones. Rollback and undelete work, also as dry runs.
-func (o *ownAPI) history(t *testing.T) {
+func (o *nativeAPI) history(t *testing.T) {
 	type page struct {
 		Changes []zoneChange
 		Next    uint64
@@ -232,18 +232,18 @@ func (o *ownAPI) history(t *testing.T) {
 		Zones []struct{ Serial uint32 }
 		Diff  []zoneChange
 	}
-	o.ask(t, 200, "POST", "changes", `{"ops":[{"do":"create-zone","name":"past.test."}]}`, nil)
+	o.request(t, 200, "POST", "changes", `{"ops":[{"do":"create-zone","name":"past.test."}]}`, nil)
 	serials := []uint32{}
 	for i := range 4 {
 		var d result
-		o.ask(t, 200, "POST", "changes?wait=all", fmt.Sprintf(`{"ops":[{"do":"replace","name":"www.past.test.","type":"A","ttl":60,"records":["192.0.2.%d"]}],"reason":"step %[1]d"}`, i+1), &d)
+		o.request(t, 200, "POST", "changes?wait=all", fmt.Sprintf(`{"ops":[{"do":"replace","name":"www.past.test.","type":"A","ttl":60,"records":["192.0.2.%d"]}],"reason":"step %[1]d"}`, i+1), &d)
 		serials = append(serials, d.Zones[0].Serial)
 	}
 	for _, path := range []string{"zones/past.test/history?", "changes?since=2026-01-01T00:00:00Z&by=ROBOT&", "changes?name=WWW.past.test&type=a&until=2200-01-01T00:00:00Z&"} {
 		var all []zoneChange
 		for before := uint64(0); ; {
 			var p page
-			o.ask(t, 200, "GET", path+fmt.Sprintf("limit=1&diff=1&before=%d", before), "", &p)
+			o.request(t, 200, "GET", path+fmt.Sprintf("limit=1&diff=1&before=%d", before), "", &p)
 			all = append(all, p.Changes...)
 			if before = p.Next; before == 0 || len(all) == 4 {
 				break
@@ -256,55 +256,55 @@ func (o *ownAPI) history(t *testing.T) {
 		}
 	}
 	var diff zoneChange
-	o.ask(t, 200, "GET", fmt.Sprintf("zones/past.test/diff?from=%d&to=%d", serials[0], serials[2]), "", &diff)
+	o.request(t, 200, "GET", fmt.Sprintf("zones/past.test/diff?from=%d&to=%d", serials[0], serials[2]), "", &diff)
 	if diff.Removed != 1 || diff.Added != 1 || diff.From != serials[0] || diff.To != serials[2] {
 		t.Errorf("diff is %+v", diff)
 	}
-	o.ask(t, 422, "GET", "zones/past.test/diff?from=77", "", nil)
-	o.ask(t, 422, "GET", "changes?type=CHEESE", "", nil)
+	o.request(t, 422, "GET", "zones/past.test/diff?from=77", "", nil)
+	o.request(t, 422, "GET", "changes?type=CHEESE", "", nil)
 	var warned struct{ Diff []struct{ Warnings []string } } // a dry run includes the warnings of `eider zone check`
-	o.ask(t, 200, "POST", "changes?dry_run=1", `{"ops":[{"do":"add","name":"past.test.","type":"MX","records":["10 nobody.past.test."]}]}`, &warned)
+	o.request(t, 200, "POST", "changes?dry_run=1", `{"ops":[{"do":"add","name":"past.test.","type":"MX","records":["10 nobody.past.test."]}]}`, &warned)
 	if len(warned.Diff) != 1 || len(warned.Diff[0].Warnings) != 1 || !strings.Contains(warned.Diff[0].Warnings[0], "which has no A or AAAA") {
 		t.Errorf("MX target without an address: %+v", warned)
 	}
 	rollback := fmt.Sprintf("zones/past.test/rollback?serial=%d", serials[1])
 	for _, dry := range []string{"&dry_run=1", "&wait=all"} {
 		var d result
-		o.ask(t, 200, "POST", rollback+dry, "", &d, "Eider-Reason", "was better", "If-Match", fmt.Sprintf(`"%d"`, serials[3]))
+		o.request(t, 200, "POST", rollback+dry, "", &d, "Eider-Reason", "was better", "If-Match", fmt.Sprintf(`"%d"`, serials[3]))
 		if len(d.Diff) != 1 || d.Diff[0].Added != 1 || d.Diff[0].By != fmt.Sprintf("token robot: rollback to %d: was better", serials[1]) {
 			t.Errorf("rollback%s: %+v", dry, d)
 		}
 	}
-	o.ask(t, 412, "POST", rollback, "", nil, "If-Match", `"1"`)
+	o.request(t, 412, "POST", rollback, "", nil, "If-Match", `"1"`)
 	var p struct{ RRsets []struct{ Records []string } }
-	o.ask(t, 200, "GET", "zones/past.test/rrsets?type=A", "", &p)
+	o.request(t, 200, "GET", "zones/past.test/rrsets?type=A", "", &p)
 	if p.RRsets[0].Records[0] != "192.0.2.2" {
 		t.Errorf("after the rollback: %+v", p)
 	}
-	o.ask(t, 200, "POST", "changes?wait=all", `{"ops":[{"do":"delete-zone","name":"past.test."}]}`, nil)
+	o.request(t, 200, "POST", "changes?wait=all", `{"ops":[{"do":"delete-zone","name":"past.test."}]}`, nil)
 	var deleted []struct{ Zone string }
-	o.ask(t, 200, "GET", "deleted", "", &deleted)
+	o.request(t, 200, "GET", "deleted", "", &deleted)
 	if len(deleted) != 1 || deleted[0].Zone != "past.test." {
 		t.Errorf("deleted zones: %+v", deleted)
 	}
 	var deletedHistory page
-	if o.ask(t, 200, "GET", "zones/past.test/history?limit=1", "", &deletedHistory); !deletedHistory.Changes[0].Deleted {
+	if o.request(t, 200, "GET", "zones/past.test/history?limit=1", "", &deletedHistory); !deletedHistory.Changes[0].Deleted {
 		t.Errorf("last change of a deleted zone: %+v", deletedHistory)
 	}
-	o.ask(t, 200, "POST", "zones/past.test/undelete?dry_run=1", "", nil)
-	o.ask(t, 404, "GET", "zones/past.test", "", nil)
-	o.ask(t, 200, "POST", "zones/past.test/undelete?wait=all", "", nil)
-	o.ask(t, 200, "GET", "zones/past.test", "", nil)
-	o.ask(t, 409, "POST", "zones/past.test/undelete", "", nil)
+	o.request(t, 200, "POST", "zones/past.test/undelete?dry_run=1", "", nil)
+	o.request(t, 404, "GET", "zones/past.test", "", nil)
+	o.request(t, 200, "POST", "zones/past.test/undelete?wait=all", "", nil)
+	o.request(t, 200, "GET", "zones/past.test", "", nil)
+	o.request(t, 409, "POST", "zones/past.test/undelete", "", nil)
 }
 
 // Zone settings and cluster members can be managed as with the commands.
-func (o *ownAPI) settings(t *testing.T) {
+func (o *nativeAPI) settings(t *testing.T) {
 	value := func(key string) (found string) {
 		var z struct {
 			Settings []struct{ Key, Value, Help string }
 		}
-		o.ask(t, 200, "GET", "zones/zone.test/settings", "", &z)
+		o.request(t, 200, "GET", "zones/zone.test/settings", "", &z)
 		for _, s := range z.Settings {
 			if s.Key == key {
 				found = s.Value
@@ -315,31 +315,31 @@ func (o *ownAPI) settings(t *testing.T) {
 		}
 		return found
 	}
-	o.ask(t, 200, "PATCH", "zones/zone.test/settings?dry_run=1", `{"serial":"unixtime"}`, nil)
+	o.request(t, 200, "PATCH", "zones/zone.test/settings?dry_run=1", `{"serial":"unixtime"}`, nil)
 	if got := value("serial"); got != "increment" {
 		t.Errorf("setting after a dry run: %q", got)
 	}
-	o.ask(t, 200, "PATCH", "zones/zone.test/settings?wait=all", `{"serial":"unixtime","journal":"count:5"}`, nil)
-	o.ask(t, 200, "PATCH", "zones/zone.test/settings?wait=all", `{"journal":null}`, nil)
+	o.request(t, 200, "PATCH", "zones/zone.test/settings?wait=all", `{"serial":"unixtime","journal":"count:5"}`, nil)
+	o.request(t, 200, "PATCH", "zones/zone.test/settings?wait=all", `{"journal":null}`, nil)
 	if got := value("serial"); got != "unixtime" {
 		t.Errorf("the setting is %q", got)
 	}
 	if got := value("journal"); strings.Contains(got, "count:5,") {
 		t.Errorf("setting after a reset: %q", got)
 	}
-	o.ask(t, 422, "PATCH", "zones/zone.test/settings", `{"serials":"unixtime"}`, nil)
-	o.ask(t, 404, "PATCH", "zones/none.test/settings", `{"serial":"unixtime"}`, nil)
+	o.request(t, 422, "PATCH", "zones/zone.test/settings", `{"serials":"unixtime"}`, nil)
+	o.request(t, 404, "PATCH", "zones/none.test/settings", `{"serial":"unixtime"}`, nil)
 	var m struct{ Nodes []struct{ Voter bool } }
-	if o.ask(t, 200, "GET", "members", "", &m); len(m.Nodes) != 3 || !m.Nodes[0].Voter {
+	if o.request(t, 200, "GET", "members", "", &m); len(m.Nodes) != 3 || !m.Nodes[0].Voter {
 		t.Errorf("members are %+v", m)
 	}
-	o.ask(t, 200, "POST", "members/transfer?id=1", "", nil)
-	o.ask(t, 404, "POST", "members/sing", "", nil)
+	o.request(t, 200, "POST", "members/transfer?id=1", "", nil)
+	o.request(t, 404, "POST", "members/sing", "", nil)
 }
 
 // An import preview lists the warnings. The import is conditional on the previewed serial, whether
 // or not it fits into one change.
-func (o *ownAPI) imports(t *testing.T) {
+func (o *nativeAPI) imports(t *testing.T) {
 	type result struct {
 		DryRun   bool `json:"dry_run"`
 		Whole    bool
@@ -371,11 +371,11 @@ func (o *ownAPI) imports(t *testing.T) {
 		before := ""
 		path := "zones/in.test/import?mode=" + tt.mode
 		var preview, applied result
-		header := o.ask(t, 200, "POST", path+"&dry_run=1", tt.file, &preview)
+		header := o.request(t, 200, "POST", path+"&dry_run=1", tt.file, &preview)
 		if len(preview.Diff) > 0 {
 			before = header.Get("ETag")
 		}
-		o.ask(t, 200, "POST", path+"&wait=all", tt.file, &applied, "If-Match", before)
+		o.request(t, 200, "POST", path+"&wait=all", tt.file, &applied, "If-Match", before)
 		if !preview.DryRun || applied.DryRun || preview.Whole != tt.whole || applied.Whole != tt.whole {
 			t.Errorf("%s: dry run has whole=%+v", tt.name, preview.Whole)
 		}
@@ -387,36 +387,36 @@ func (o *ownAPI) imports(t *testing.T) {
 			t.Errorf("%s: -%d +%d, want -%d +%d", tt.name, removed, added, tt.removed, tt.added)
 		}
 		var p struct{ Total int }
-		if o.ask(t, 200, "GET", "zones/in.test/rrsets?limit=1", "", &p); p.Total != tt.total {
+		if o.request(t, 200, "GET", "zones/in.test/rrsets?limit=1", "", &p); p.Total != tt.total {
 			t.Errorf("%s: %d RRsets, want %d", tt.name, p.Total, tt.total)
 		}
 	}
 	var warned result
-	o.ask(t, 200, "POST", "zones/in.test/import?dry_run=1", file("a 60 A 192.0.2.1", "a 90 A 192.0.2.2"), &warned)
+	o.request(t, 200, "POST", "zones/in.test/import?dry_run=1", file("a 60 A 192.0.2.1", "a 90 A 192.0.2.2"), &warned)
 	if len(warned.Warnings) != 1 || warned.Warnings[0].Line != 6 || warned.Warnings[0].Column == 0 {
 		t.Errorf("warnings are %+v", warned.Warnings)
 	}
-	o.ask(t, 422, "POST", "zones/in.test/import", file("a A 192.0.2.300", "b A 192.0.2.1", "c MX mail"), &warned)
+	o.request(t, 422, "POST", "zones/in.test/import", file("a A 192.0.2.300", "b A 192.0.2.1", "c MX mail"), &warned)
 	if len(warned.Errors) != 2 || !strings.HasPrefix(warned.Errors[0], "line 5:") || !strings.HasPrefix(warned.Errors[1], "line 7:") {
 		t.Errorf("errors are %q", warned.Errors)
 	}
-	o.ask(t, 422, "POST", "zones/in.test/import", file("$INCLUDE /etc/hosts"), &warned)
+	o.request(t, 422, "POST", "zones/in.test/import", file("$INCLUDE /etc/hosts"), &warned)
 	for _, records := range [][]string{large[:3], large} { // applied as a difference, and as a full load
 		var first, retried struct{ Index uint64 }
 		key := []string{"Idempotency-Key", fmt.Sprint(len(records))}
-		o.ask(t, 200, "POST", "zones/in.test/import", file(records...), &first, key...)
-		o.ask(t, 200, "POST", "changes", `{"ops":[{"do":"delete","name":"h1.in.test.","type":"A"}]}`, nil)
-		if o.ask(t, 200, "POST", "zones/in.test/import", file(records...), &retried, key...); retried.Index != first.Index {
+		o.request(t, 200, "POST", "zones/in.test/import", file(records...), &first, key...)
+		o.request(t, 200, "POST", "changes", `{"ops":[{"do":"delete","name":"h1.in.test.","type":"A"}]}`, nil)
+		if o.request(t, 200, "POST", "zones/in.test/import", file(records...), &retried, key...); retried.Index != first.Index {
 			t.Errorf("retry committed at index %d, want %d", retried.Index, first.Index)
 		}
 	}
-	o.ask(t, 412, "POST", "zones/in.test/import", file("a A 192.0.2.1"), nil, "If-Match", `"1"`)
-	o.ask(t, 404, "POST", "zones/none.test/import?mode=merge", "a 60 A 192.0.2.1\n", nil)
-	o.ask(t, 422, "POST", "zones/in.test/import?mode=mix", file(), nil)
+	o.request(t, 412, "POST", "zones/in.test/import", file("a A 192.0.2.1"), nil, "If-Match", `"1"`)
+	o.request(t, 404, "POST", "zones/none.test/import?mode=merge", "a 60 A 192.0.2.1\n", nil)
+	o.request(t, 422, "POST", "zones/in.test/import?mode=mix", file(), nil)
 }
 
 // An export is one archive with a valid zone file for each zone.
-func (o *ownAPI) exports(t *testing.T) {
+func (o *nativeAPI) exports(t *testing.T) {
 	files := func(method, path, body string) (names []string) {
 		status, text, _ := apiClient{t, o.c.Nodes[0], o.token}.do(method, "/eider/v1/"+path, body)
 		if status != 200 {
@@ -435,19 +435,19 @@ func (o *ownAPI) exports(t *testing.T) {
 		}
 		return names
 	}
-	o.ask(t, 200, "POST", "changes?wait=all", `{"ops":[{"do":"create-zone","name":"a_b.export.test."},{"do":"create-zone","name":"a\\/b.export.test."}]}`, nil)
+	o.request(t, 200, "POST", "changes?wait=all", `{"ops":[{"do":"create-zone","name":"a_b.export.test."},{"do":"create-zone","name":"a\\/b.export.test."}]}`, nil)
 	if got := files("GET", "export?q=export.test", ""); !slices.Equal(got, []string{"a_b.export.test.zone", "a_b.export.test-2.zone"}) && !slices.Equal(got, []string{"a_b.export.test.zone", "a__b.export.test.zone"}) {
 		t.Errorf("export by search: %q", got)
 	}
 	if got := files("POST", "export", `{"zones":["zone.test.","page.test"]}`); !slices.Equal(got, []string{"zone.test.zone", "page.test.zone"}) {
 		t.Errorf("export by name: %q", got)
 	}
-	o.ask(t, 404, "POST", "export", `{"zones":["none.test."]}`, nil)
+	o.request(t, 404, "POST", "export", `{"zones":["none.test."]}`, nil)
 }
 
 // Queries are counted only for the requested zone, and only during the request.
-func (o *ownAPI) queries(t *testing.T) {
-	o.ask(t, 422, "GET", "zones/zone.test/queries?for=1h", "", nil)
+func (o *nativeAPI) queries(t *testing.T) {
+	o.request(t, 422, "GET", "zones/zone.test/queries?for=1h", "", nil)
 	must(t, eidertest.Until("the queries of a zone", func() bool {
 		var got struct {
 			Queries       uint64
@@ -467,7 +467,7 @@ func (o *ownAPI) queries(t *testing.T) {
 				}
 			}
 		}()
-		o.ask(t, 200, "GET", "zones/zone.test/queries?for=1s", "", &got)
+		o.request(t, 200, "GET", "zones/zone.test/queries?for=1s", "", &got)
 		<-sent
 		return got.Queries > 0 && len(got.Names) == 1 && got.Names[0].Of == "www.zone.test. AAAA" && got.Names[0].Queries == got.Queries && len(got.Rcodes) == 1
 	}))

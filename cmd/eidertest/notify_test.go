@@ -12,7 +12,7 @@ import (
 // A new NOTIFY target is notified immediately, without waiting for the next change.
 func TestNewSecondaryIsNotified(t *testing.T) {
 	t.Parallel()
-	c, nsd := besideNSD(t)
+	c, nsd := startWithNSDSecondary(t)
 	must(t, eidertest.Until("NSD has the zone", func() bool { return serialOf(nsd.query) == serialOf(c.Nodes[0].Query) }))
 	run(t, c, "record", "add", "late.zone.test", "A", "192.0.2.9")
 	run(t, c, "zone", "set", "zone.test", "notify=only:"+strings.Replace(nsd.query, ":", "@", 1)+"%"+xfrKey)
@@ -20,7 +20,7 @@ func TestNewSecondaryIsNotified(t *testing.T) {
 }
 
 // startWithNSDSecondary starts a node and an NSD secondary that is not yet a NOTIFY target.
-func besideNSD(t *testing.T) (*eidertest.Cluster, *secondaryServer) {
+func startWithNSDSecondary(t *testing.T) (*eidertest.Cluster, *secondaryServer) {
 	t.Helper()
 	skipIfSigned(t, "NSD has no keys to follow")
 	requireServers(t, others.NSD)

@@ -21,7 +21,7 @@ func TestRefusedAddressesAreReported(t *testing.T) {
 	valid, err := os.ReadFile(secret)
 	must(t, err)
 	must(t, c.StartAll())
-	takesChanges(t, c)
+	waitLeaderKnown(t, c)
 	run(t, c, "zone", "create", "signed.test")
 	run(t, c, "zone", "set", "signed.test", "dnssec=on")
 	run(t, c, "zone", "create", "plain.test")
@@ -38,7 +38,7 @@ func TestRefusedAddressesAreReported(t *testing.T) {
 		}
 		must(t, os.WriteFile(secret, key, 0o600))
 		must(t, c.StartAll())
-		takesChanges(t, c)
+		waitLeaderKnown(t, c)
 	}
 	invalid := strings.Map(func(r rune) rune {
 		if r == 'a' {

@@ -102,7 +102,7 @@ func (s retryTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 }
 
 // pdnsKeyIDPattern matches the ID of a key. Zone IDs are strings and do not match.
-var keyID = regexp.MustCompile(`"id": ?(\d+)`)
+var pdnsKeyIDPattern = regexp.MustCompile(`"id": ?(\d+)`)
 
 // send sends the request and describes any problem with the response.
 func (r pdnsRequest) send(ctx context.Context, httpClient *http.Client, url, key string, header [2]string, id *string) (problem string) {
@@ -125,7 +125,7 @@ func (r pdnsRequest) send(ctx context.Context, httpClient *http.Client, url, key
 	if err != nil {
 		return err.Error()
 	}
-	if m := keyID.FindSubmatch(text); m != nil {
+	if m := pdnsKeyIDPattern.FindSubmatch(text); m != nil {
 		*id = string(m[1])
 	}
 	if res.StatusCode != r.status {

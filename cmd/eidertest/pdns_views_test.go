@@ -41,7 +41,7 @@ func waitAddressesFrom(t *testing.T, c *eidertest.Cluster, from, name string, wa
 	t.Helper()
 	for _, node := range c.Nodes {
 		must(t, eidertest.Until(fmt.Sprintf("%s from %s is %q", name, from, want), func() bool {
-			_, data := askClient(t, node, from, name, dns.TypeA)
+			_, data := queryFromClient(t, node, from, name, dns.TypeA)
 			return slices.Equal(data, want)
 		}))
 	}
@@ -109,8 +109,8 @@ func TestPowerDNSViews(t *testing.T) {
 	waitAddressesFrom(t, c, officeIP, "www.zone.test.", "10.0.0.10")
 	waitAddressesFrom(t, c, officeIP, "printer.zone.test.", "10.0.0.20")
 	waitAddressesFrom(t, c, officeIP, "gone.zone.test.")
-	waitAddressesFrom(t, c, strangerIP, "www.zone.test.", "192.0.2.80")
-	waitAddressesFrom(t, c, strangerIP, "printer.zone.test.")
+	waitAddressesFrom(t, c, outsideIP, "www.zone.test.", "192.0.2.80")
+	waitAddressesFrom(t, c, outsideIP, "printer.zone.test.")
 
 	sendViewSteps(t, c, token, []viewStep{
 		{"PATCH", "/zones/zone.test..office", rrsetPatch(`{"name":"www.zone.test.","type":"A","changetype":"EXTEND","records":[{"content":"10.0.0.11"}]}`), 204, ""},

@@ -20,7 +20,7 @@ const headlessService = "eider-nodes.dns.svc"
 const imageEnv = "EIDER_TEST_IMAGE"
 
 // imageUID is the user ID in the image.
-const owner = 65532
+const imageUID = 65532
 
 // pods simulates a StatefulSet. Each pod runs the image unprivileged with a read-only root, and has
 // its own network and volume, a stable name and a changing address.
@@ -59,7 +59,7 @@ func newPods(t *testing.T, archive string) *pods {
 		nodes = append(nodes, "--node", fmt.Sprintf("eider-%d=eider-%d.%s:4321:%d", i, i, headlessService, 10053+i))
 	}
 	runEider(t, p.c, nodes...)
-	p.run("chown", "-R", fmt.Sprint(owner), p.path("init"))
+	p.run("chown", "-R", fmt.Sprint(imageUID), p.path("init"))
 	return p
 }
 
@@ -86,7 +86,7 @@ func (p *pods) add(expect int) *eidertest.Node {
 	n.Socket = filepath.Join(n.DataDir, "admin.sock")
 	p.c.Nodes = append(p.c.Nodes, n)
 	must(p.t, os.MkdirAll(filepath.Join(n.DataDir, "lost+found"), 0o700))
-	must(p.t, os.Chown(n.DataDir, 0, owner)) // as fsGroup sets it
+	must(p.t, os.Chown(n.DataDir, 0, imageUID)) // as fsGroup sets it
 	must(p.t, os.Chmod(n.DataDir, 0o775|os.ModeSetgid))
 
 	config, err := json.Marshal(map[string]any{
@@ -123,7 +123,7 @@ func (p *pods) writeSpec(n *eidertest.Node) {
 		"process": map[string]any{
 			"args": append(p.image.Config.Entrypoint, "node", "--node", n.ID, "--config", "/etc/eider/"+n.ID+".json"),
 			"env":  p.image.Config.Env, "cwd": p.image.Config.WorkingDir,
-			"user": map[string]any{"uid": owner, "gid": owner}, "noNewPrivileges": true, "capabilities": map[string]any{},
+			"user": map[string]any{"uid": imageUID, "gid": imageUID}, "noNewPrivileges": true, "capabilities": map[string]any{},
 		},
 		"mounts": []any{
 			map[string]any{"destination": "/proc", "type": "proc", "source": "proc"},

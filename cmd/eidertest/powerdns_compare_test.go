@@ -116,7 +116,7 @@ func (s comparedServer) send(r *comparedRequest) (a comparedResponse, err error)
 	}
 	defer res.Body.Close()
 	b, err := io.ReadAll(res.Body)
-	if m := keyID.FindSubmatch(b); m != nil {
+	if m := pdnsKeyIDPattern.FindSubmatch(b); m != nil {
 		*id = string(m[1])
 	}
 	return comparedResponse{res.StatusCode, res.Header.Get("Content-Type"), string(b)}, err

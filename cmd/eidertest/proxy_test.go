@@ -111,7 +111,7 @@ func TestBehindDnsdistOverTLS(t *testing.T) {
 	c, ports := startEncryptedCluster(t, 1, cert)
 	editConfig(t, c, map[string]any{"proxy_from": []string{"127.0.0.1"}, "query_acl": map[string]any{"deny": []string{"127.0.0.66"}}}, nil)
 	run(t, c, "config", "reload")
-	proxyAddr := startDnsdist(t, c.Dir, fmt.Sprintf("setLocal(\"FRONT\")\nnewServer({address=\"127.0.0.1:%d\", tls=\"openssl\", caStore=%q, subjectName=%q, useProxyProtocol=true, checkName=\"zone.test.\", checkType=\"SOA\"})\n", ports[0], cert.ca, nameServer))
+	proxyAddr := startDnsdist(t, c.Dir, fmt.Sprintf("setLocal(\"FRONT\")\nnewServer({address=\"127.0.0.1:%d\", tls=\"openssl\", caStore=%q, subjectName=%q, useProxyProtocol=true, checkName=\"zone.test.\", checkType=\"SOA\"})\n", ports[0], cert.ca, tlsServerName))
 	for address, want := range map[string]int{"127.0.0.9": dns.RcodeSuccess, "127.0.0.66": dns.RcodeRefused} {
 		var r *dns.Msg
 		var err error

@@ -16,7 +16,7 @@ import (
 // responses as the nodes and keeps serving when they are down.
 func TestManualPublicSecondary(t *testing.T) {
 	t.Parallel()
-	c, nsd := besideNSD(t)
+	c, nsd := startWithNSDSecondary(t)
 	run(t, c, "zone", "set", "zone.test", "notify=only:"+strings.Replace(nsd.query, ":", "@", 1)+"%"+xfrKey)
 
 	dir := t.TempDir()

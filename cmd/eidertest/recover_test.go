@@ -65,7 +65,7 @@ func TestRecoverFromLostQuorum(t *testing.T) {
 			}
 			must(t, eidertest.Until("three voters again", func() bool { return voterIDs(survivor) == "0 1 2" }))
 			l.waitProgress()
-			l.end(c.Nodes...)
+			l.stopAndVerify(c.Nodes...)
 		})
 	}
 }

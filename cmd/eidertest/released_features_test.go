@@ -74,10 +74,10 @@ func verifyLaterFeatures(t *testing.T, c *eidertest.Cluster) {
 	token, err := os.ReadFile(filepath.Join(c.Dir, tokenFile))
 	must(t, err)
 	node := c.Nodes[0]
-	if _, data := askClient(t, node, officeIP, "www.made.test.", dns.TypeA); !slices.Equal(data, []string{"10.0.0.10"}) {
+	if _, data := queryFromClient(t, node, officeIP, "www.made.test.", dns.TypeA); !slices.Equal(data, []string{"10.0.0.10"}) {
 		t.Errorf("a client in the view gets %q", data)
 	}
-	if _, data := askClient(t, node, strangerIP, "www.made.test.", dns.TypeA); !slices.Equal(data, []string{"192.0.2.10", "192.0.2.11"}) {
+	if _, data := queryFromClient(t, node, outsideIP, "www.made.test.", dns.TypeA); !slices.Equal(data, []string{"192.0.2.10", "192.0.2.11"}) {
 		t.Errorf("other clients get %q", data)
 	}
 	waitData(t, node, "pool.signed.test.", dns.TypeA, "192.0.2.14", "192.0.2.15")

@@ -179,7 +179,7 @@ func TestNotifyFromUnknownClients(t *testing.T) {
 		for _, zone := range []string{"pulled.test.", "zone.test.", "none.test.", "www.zone.test."} {
 			packet, err := new(dns.Msg).SetNotify(zone).Pack()
 			must(t, err)
-			r, err := askRaw(c.Nodes[0], network, packet)
+			r, err := exchangeRaw(c.Nodes[0], network, packet)
 			must(t, err)
 			r.Question, r.Id = nil, 0
 			if want := (dns.MsgHdr{Response: true, Opcode: dns.OpcodeNotify, Authoritative: true, Rcode: dns.RcodeRefused}); r.MsgHdr != want || len(r.Answer)+len(r.Ns)+len(r.Extra) > 0 {

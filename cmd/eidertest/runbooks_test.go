@@ -170,7 +170,7 @@ func TestManualRunbooksHaveTests(t *testing.T) {
 func symptomsInPage(t *testing.T, page, text string) (list []string) {
 	t.Helper()
 	inRunbook := false
-	for line := range strings.Lines(fenced.ReplaceAllString(text, "")) {
+	for line := range strings.Lines(fencedBlock.ReplaceAllString(text, "")) {
 		line = strings.TrimSpace(line)
 		cells := strings.Split(strings.Trim(line, "| "), " | ")
 		head, last := cells[0], cells[len(cells)-1]

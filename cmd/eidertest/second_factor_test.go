@@ -59,7 +59,7 @@ func TestSecondFactor(t *testing.T) {
 	}
 	signIn := func(rule string, node int, otp string, want int) {
 		t.Helper()
-		status, text, _ := apiClient{t, c.Nodes[node], ""}.doAgain("POST", "/eider/v1/session", `{"name":"alice","password":"`+goodPassword+`","code":"`+otp+`"}`)
+		status, text, _ := apiClient{t, c.Nodes[node], ""}.doWithRetry("POST", "/eider/v1/session", `{"name":"alice","password":"`+goodPassword+`","code":"`+otp+`"}`)
 		if status != want {
 			t.Errorf("%s: %d %s, want %d", rule, status, text, want)
 		}

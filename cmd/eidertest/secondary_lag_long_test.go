@@ -113,7 +113,7 @@ func changeLagTestZones(t *testing.T, a apiClient, zones []int, steps func(zone 
 		for _, i := range list {
 			ops = append(ops, steps(lagTestZone(i)))
 		}
-		status, body, _ := a.doAgain("POST", "/eider/v1/changes", `{"ops":[`+strings.Join(ops, ",")+`]}`)
+		status, body, _ := a.doWithRetry("POST", "/eider/v1/changes", `{"ops":[`+strings.Join(ops, ",")+`]}`)
 		if status != http.StatusOK {
 			t.Fatalf("%d %s", status, body)
 		}

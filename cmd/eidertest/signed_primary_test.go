@@ -43,14 +43,14 @@ func TestSecondaryOfSignedZone(t *testing.T) {
 		zones := slices.Sorted(maps.Keys(tt.zoneConfig))
 		t.Run(fmt.Sprintf("%s, IXFR %t", tt.signer.Name, tt.ixfr), func(t *testing.T) {
 			t.Parallel()
-			c := secondaries(t, zones...)
+			c := startSecondaryCluster(t, zones...)
 			primary := startPrimaryWith(t, tt.signer, c, 3600, tt.config, tt.zoneConfig, zones...)
 			for _, z := range zones {
 				run(t, c, "zone", "create", z, "primaries="+strings.Replace(primary.addr, ":", "@", 1)+"%out")
 			}
 			requireSigned := func(zone string) {
 				t.Helper()
-				primary.same(t, c, zone)
+				primary.waitInSync(t, c, zone)
 				if !primary.signs(zone) {
 					t.Fatalf("%s does not sign %s", tt.signer.Name, zone)
 				}
@@ -123,7 +123,7 @@ func TestSignedZoneDuringUpgrade(t *testing.T) {
 			for _, node := range c.Nodes {
 				addServer("ns" + node.ID + ".example.net.")
 				if tt.follows {
-					primary.same(t, c, zone)
+					primary.waitInSync(t, c, zone)
 				}
 				_, err := node.Stop()
 				must(t, err)
@@ -133,7 +133,7 @@ func TestSignedZoneDuringUpgrade(t *testing.T) {
 			}
 			c.Bin = eider
 			addServer("last.example.net.")
-			primary.same(t, c, zone)
+			primary.waitInSync(t, c, zone)
 			requireSameStores(t, c)
 		})
 	}

@@ -15,16 +15,16 @@ import (
 // were killed. No acknowledged change is lost, and ready pods answer every query.
 func TestPods(t *testing.T) {
 	t.Parallel()
-	runStatefulSetScenario(t, rates{queries: 20, changes: 10})
+	runStatefulSetScenario(t, workloadRates{queries: 20, changes: 10})
 }
 
 // Like TestPods, with 100 changes and 1,000 queries per second.
 func TestLongPods(t *testing.T) {
 	eidertest.Long(t)
-	runStatefulSetScenario(t, rates{queries: 334, changes: 34})
+	runStatefulSetScenario(t, workloadRates{queries: 334, changes: 34})
 }
 
-func runStatefulSetScenario(t *testing.T, load rates) {
+func runStatefulSetScenario(t *testing.T, load workloadRates) {
 	requireTools(t, "runc")
 	image := os.Getenv(imageEnv)
 	if image == "" {
@@ -50,7 +50,7 @@ func runStatefulSetScenario(t *testing.T, load rates) {
 
 	t.Log("rolling restart in reverse order")
 	l := startWorkloadAt(t, load, p.c.Nodes...)
-	l.takenBy(p.c.Nodes...)
+	l.waitAckedBy(p.c.Nodes...)
 	for _, n := range slices.Backward(slices.Clone(p.c.Nodes)) {
 		l.remove(n) // simulates preStop, which drains queries
 		p.stop(n, "TERM")
@@ -58,7 +58,7 @@ func runStatefulSetScenario(t *testing.T, load rates) {
 		p.start(n)
 		p.waitReady(n)
 		l.add(n)
-		l.takenBy(n) // simulates minReadySeconds
+		l.waitAckedBy(n) // simulates minReadySeconds
 	}
 
 	t.Log("scale up without manual approval")
@@ -67,7 +67,7 @@ func runStatefulSetScenario(t *testing.T, load rates) {
 	waitVoters(t, first, "eider-0 eider-1 eider-2 eider-3")
 	waitData(t, fourth, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	l.add(fourth)
-	l.takenBy(fourth)
+	l.waitAckedBy(fourth)
 
 	t.Log("scale down")
 	l.remove(fourth)
@@ -75,7 +75,7 @@ func runStatefulSetScenario(t *testing.T, load rates) {
 	p.waitExited(fourth)
 	waitVoters(t, first, "eider-0 eider-1 eider-2")
 	p.c.Nodes = p.c.Nodes[:3]
-	l.end(p.c.Nodes...)
+	l.stopAndVerify(p.c.Nodes...)
 
 	t.Log("kill all pods and start them at new addresses")
 	for _, n := range p.c.Nodes {
@@ -89,7 +89,7 @@ func runStatefulSetScenario(t *testing.T, load rates) {
 		waitData(t, n, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	}
 	wantLine(t, first, "ADD: more.zone.test A 192.0.2.81", "OK")
-	l.end(p.c.Nodes...) // verifies the earlier changes again
+	l.stopAndVerify(p.c.Nodes...) // verifies the earlier changes again
 	for _, n := range p.c.Nodes {
 		waitData(t, n, "more.zone.test.", dns.TypeA, "192.0.2.81")
 		p.stop(n, "TERM")

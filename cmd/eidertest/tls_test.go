@@ -21,12 +21,12 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-var tlsConfig = map[string]any{"tls": map[string]any{"ca_file": "tls/ca.pem"}, "limits": map[string]any{"trailing_entries": 50, "snapshot_entries": 50}}
+var clusterTLSConfig = map[string]any{"tls": map[string]any{"ca_file": "tls/ca.pem"}, "limits": map[string]any{"trailing_entries": 50, "snapshot_entries": 50}}
 
 // startTLSCluster starts a cluster with certificates from `eider certificate init`.
 func startTLSCluster(t *testing.T, n int) *eidertest.Cluster {
 	t.Helper()
-	c := newCluster(t, n, tlsConfig)
+	c := newCluster(t, n, clusterTLSConfig)
 	runEider(t, c, "certificate", "init", "-c", c.Config)
 	must(t, os.WriteFile(zoneFile(c), []byte(zone), 0o644))
 	for i, node := range c.Nodes {
@@ -172,7 +172,7 @@ func TestTLSRejectsNonMembers(t *testing.T) {
 		if after.Term == before.Term && after.Leader == before.Leader {
 			break
 		}
-		if try == floods {
+		if try == floodAttempts {
 			t.Errorf("before %+v, after %+v", before, after)
 			break
 		}

@@ -26,7 +26,7 @@ type externalPrimary struct {
 	dir  string
 }
 
-const outsideZone = `$ORIGIN %[1]s.
+const externalZone = `$ORIGIN %[1]s.
 @ 60 SOA ns.%[1]s. h.%[1]s. 100 1 1 %[2]d 1
 @ 60 NS ns.%[1]s.
 ns 60 A 192.0.2.53
@@ -50,7 +50,7 @@ func startPrimaryWith(t *testing.T, m *others.Make, c *eidertest.Cluster, expire
 		s.Options, s.Config = bindPrimaryOptions(c), config
 	}
 	for _, z := range zones {
-		must(t, os.WriteFile(filepath.Join(s.Dir, z+".zone"), fmt.Appendf(nil, outsideZone, z, expire), 0o644))
+		must(t, os.WriteFile(filepath.Join(s.Dir, z+".zone"), fmt.Appendf(nil, externalZone, z, expire), 0o644))
 		s.Zones = append(s.Zones, others.Zone{Apex: z, File: z + ".zone", More: zoneOptions + zoneConfig[z]})
 	}
 	server := m.For(t, s)
@@ -136,7 +136,7 @@ func (o *externalPrimary) transfer(zone string) ([]string, uint32) {
 }
 
 // startSecondaryCluster starts three nodes that allow transfers of zones with the key "out".
-func secondaries(t *testing.T, zones ...string) *eidertest.Cluster {
+func startSecondaryCluster(t *testing.T, zones ...string) *eidertest.Cluster {
 	t.Helper()
 	c := startCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	run(t, c, "key", "init-secret")
@@ -163,7 +163,7 @@ func zoneDetails(t *testing.T, c *eidertest.Cluster, n *eidertest.Node, zone str
 }
 
 // waitInSync waits until every running node has the primary's serial, and compares the content.
-func (o *externalPrimary) same(t *testing.T, c *eidertest.Cluster, zone string) {
+func (o *externalPrimary) waitInSync(t *testing.T, c *eidertest.Cluster, zone string) {
 	t.Helper()
 	for _, n := range c.Nodes {
 		if !n.Running() {
@@ -192,10 +192,10 @@ func TestSecondaryFollowsPrimary(t *testing.T) {
 	for _, m := range []*others.Make{others.Knot, others.BIND} {
 		t.Run(m.Name, func(t *testing.T) {
 			t.Parallel()
-			c := secondaries(t, "out.test")
+			c := startSecondaryCluster(t, "out.test")
 			o := startPrimary(t, m, c, 3600, "out.test")
 			run(t, c, "zone", "create", "out.test", "primaries="+strings.Replace(o.addr, ":", "@", 1)+"%out")
-			o.same(t, c, "out.test")
+			o.waitInSync(t, c, "out.test")
 			rnd := rand.New(rand.NewPCG(1, uint64(len(m.Program))))
 			for round := range 60 {
 				o.update(t, "out.test", func(m *dns.Msg) {
@@ -220,14 +220,14 @@ func TestSecondaryFollowsPrimary(t *testing.T) {
 						rr, _ := dns.NewRR(fmt.Sprintf("k%d.out.test. 60 A 192.0.2.1", round))
 						m.Insert([]dns.RR{rr})
 					})
-					o.same(t, c, "out.test")
+					o.waitInSync(t, c, "out.test")
 					must(t, leader.Start())
 				}
 				if round%6 == 0 {
-					o.same(t, c, "out.test")
+					o.waitInSync(t, c, "out.test")
 				}
 			}
-			o.same(t, c, "out.test")
+			o.waitInSync(t, c, "out.test")
 			ixfr := 0
 			for _, n := range c.Nodes {
 				ixfr += metricValue(t, n, `eider_secondary_transfers_total{by="ixfr"}`)
@@ -247,7 +247,7 @@ func TestSecondaryFollowsPrimary(t *testing.T) {
 func TestSecondaryExpires(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	c := secondaries(t, "out.test", "never.test")
+	c := startSecondaryCluster(t, "out.test", "never.test")
 	o := startPrimary(t, others.BIND, c, 6, "out.test")
 	primaryAddr := strings.Replace(o.addr, ":", "@", 1) + "%out"
 	run(t, c, "zone", "create", "out.test", "primaries="+primaryAddr)
@@ -263,7 +263,7 @@ func TestSecondaryExpires(t *testing.T) {
 		}
 		return r.Rcode, ede
 	}
-	o.same(t, c, "out.test")
+	o.waitInSync(t, c, "out.test")
 	for _, n := range c.Nodes {
 		if rcode, ede := query(n, "never.test"); rcode != dns.RcodeServerFailure || !ede {
 			t.Errorf("zone that was never transferred: rcode %d, EDE %v", rcode, ede)
@@ -289,11 +289,11 @@ func TestSecondaryExpires(t *testing.T) {
 		t.Errorf("after a restart: rcode %d", rcode)
 	}
 
-	newZone := strings.Replace(fmt.Sprintf(outsideZone, "out.test", 3600), " 100 ", " 50 ", 1) + "anew 60 A 192.0.2.50\n"
+	newZone := strings.Replace(fmt.Sprintf(externalZone, "out.test", 3600), " 100 ", " 50 ", 1) + "anew 60 A 192.0.2.50\n"
 	must(t, os.WriteFile(filepath.Join(o.dir, "out.test.zone"), []byte(newZone), 0o644))
 	must(t, o.Again())
 	must(t, o.Await())
-	o.same(t, c, "out.test") // like BIND, accept the lower serial
+	o.waitInSync(t, c, "out.test") // like BIND, accept the lower serial
 	for _, n := range c.Nodes {
 		waitData(t, n, "anew.out.test.", dns.TypeA, "192.0.2.50")
 	}
@@ -307,14 +307,14 @@ func TestLoadFromPrimary(t *testing.T) {
 	for _, m := range []*others.Make{others.Knot, others.BIND} {
 		t.Run(m.Name, func(t *testing.T) {
 			t.Parallel()
-			c := secondaries(t, "out.test")
+			c := startSecondaryCluster(t, "out.test")
 			o := startPrimary(t, m, c, 3600, "out.test")
 			primaryAddr := strings.Replace(o.addr, ":", "@", 1)
 			out := run(t, c, "zone", "load", "out.test", "--from-primary", primaryAddr, "--key", "out")
 			if !strings.Contains(out, "serial=100") {
 				t.Errorf("loaded: %q", out)
 			}
-			o.same(t, c, "out.test")
+			o.waitInSync(t, c, "out.test")
 			run(t, c, "record", "add", "x.out.test", "60", "A", "192.0.2.1")
 			for _, tt := range []struct {
 				name, want string

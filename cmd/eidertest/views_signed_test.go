@@ -129,7 +129,7 @@ func TestSignedViews(t *testing.T) {
 	}
 	_, dnskey := trustAnchor(t, c, "zone.test")
 	inside := startValidatorsFrom(t, officeIP, c.Nodes[1].Query, dnskey)
-	outside := startValidatorsFrom(t, strangerIP, c.Nodes[2].Query, dnskey)
+	outside := startValidatorsFrom(t, outsideIP, c.Nodes[2].Query, dnskey)
 
 	stop, validated := make(chan struct{}), 0
 	var mu sync.Mutex

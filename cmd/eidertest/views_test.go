@@ -15,7 +15,7 @@ import (
 
 // queryFromClient queries a node from a loopback address with the given EDNS options. It returns
 // the rcode and the sorted RDATA of the answer section.
-func askClient(t *testing.T, node *eidertest.Node, from, name string, qtype uint16, options ...dns.EDNS0) (rcode string, data []string) {
+func queryFromClient(t *testing.T, node *eidertest.Node, from, name string, qtype uint16, options ...dns.EDNS0) (rcode string, data []string) {
 	t.Helper()
 	m := new(dns.Msg)
 	m.SetQuestion(name, qtype)
@@ -33,7 +33,7 @@ func askClient(t *testing.T, node *eidertest.Node, from, name string, qtype uint
 	return dns.RcodeToString[r.Rcode], data
 }
 
-const officeIP, strangerIP = "127.0.0.2", "127.0.0.1"
+const officeIP, outsideIP = "127.0.0.2", "127.0.0.1"
 
 // On every node, the clients of a view get its records. Other clients cannot see them, even with a
 // forged client subnet.
@@ -68,12 +68,12 @@ func TestViews(t *testing.T) {
 	} {
 		for _, node := range c.Nodes {
 			must(t, eidertest.Until(tt.name+" in the office", func() bool {
-				code, data := askClient(t, node, officeIP, tt.name, tt.qtype)
+				code, data := queryFromClient(t, node, officeIP, tt.name, tt.qtype)
 				return code == tt.code && slices.Equal(data, tt.office)
 			}))
 			inside := &dns.EDNS0_SUBNET{Code: dns.EDNS0SUBNET, Family: 1, SourceNetmask: 32, Address: net.IPv4(10, 0, 0, 1)}
 			for _, options := range [][]dns.EDNS0{nil, {inside}} {
-				if code, data := askClient(t, node, strangerIP, tt.name, tt.qtype, options...); code != tt.defaultCode || !slices.Equal(data, tt.defaultData) {
+				if code, data := queryFromClient(t, node, outsideIP, tt.name, tt.qtype, options...); code != tt.defaultCode || !slices.Equal(data, tt.defaultData) {
 					t.Errorf("%s for an outside client with options %v: %s %q, want %s %q", tt.name, options, code, data, tt.defaultCode, tt.defaultData)
 				}
 			}
@@ -102,7 +102,7 @@ func TestViews(t *testing.T) {
 	run(t, c, "zone", "load", "zone.test="+file)
 	for _, node := range c.Nodes {
 		must(t, eidertest.Until("the view is restored", func() bool {
-			_, data := askClient(t, node, officeIP, "www.zone.test.", dns.TypeA)
+			_, data := queryFromClient(t, node, officeIP, "www.zone.test.", dns.TypeA)
 			return slices.Equal(data, []string{"10.0.0.10", "10.0.0.11"})
 		}))
 	}
@@ -114,7 +114,7 @@ func TestViews(t *testing.T) {
 	run(t, c, "view", "remove", "office")
 	run(t, c, "restore", backup)
 	must(t, eidertest.Until("the view is restored from the backup", func() bool {
-		_, data := askClient(t, c.Nodes[1], officeIP, "www.zone.test.", dns.TypeA)
+		_, data := queryFromClient(t, c.Nodes[1], officeIP, "www.zone.test.", dns.TypeA)
 		return slices.Equal(data, []string{"10.0.0.10", "10.0.0.11"})
 	}))
 	if out, err := c.Run("view", "remove", "office", "-c", c.Config); err == nil || !strings.Contains(out, "eider view list office") {
@@ -162,7 +162,7 @@ func TestViews(t *testing.T) {
 	})
 	run(t, c, "view", "remove", "office")
 	must(t, eidertest.Until("the office gets the default records", func() bool {
-		_, data := askClient(t, c.Nodes[0], officeIP, "www.zone.test.", dns.TypeA)
+		_, data := queryFromClient(t, c.Nodes[0], officeIP, "www.zone.test.", dns.TypeA)
 		return slices.Equal(data, []string{"192.0.2.80"})
 	}))
 }

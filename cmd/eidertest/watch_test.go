@@ -21,7 +21,7 @@ type serverSentEvent struct {
 }
 
 // watch streams a node's events after lastID until stop is called or the test ends.
-func (o *ownAPI) watch(t *testing.T, node *eidertest.Node, lastID string) (events chan serverSentEvent, stop func()) {
+func (o *nativeAPI) watch(t *testing.T, node *eidertest.Node, lastID string) (events chan serverSentEvent, stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	req, err := http.NewRequestWithContext(ctx, "GET", "http://"+node.HTTP+"/eider/v1/watch", nil)
@@ -66,7 +66,7 @@ func (o *ownAPI) watch(t *testing.T, node *eidertest.Node, lastID string) (event
 }
 
 // nextEvent returns the next event with the given name and updates lastID.
-func next(t *testing.T, events chan serverSentEvent, name string, lastID *string) serverSentEvent {
+func nextEvent(t *testing.T, events chan serverSentEvent, name string, lastID *string) serverSentEvent {
 	t.Helper()
 	seconds := 0
 	for e := range events {
@@ -91,18 +91,18 @@ func next(t *testing.T, events chan serverSentEvent, name string, lastID *string
 
 // A watcher receives each change once and in order, even after it reconnects to another node. It
 // gets a gap event if the journal is too short.
-func (o *ownAPI) watches(t *testing.T) {
-	o.ask(t, 200, "POST", "changes?wait=all", `{"ops":[{"do":"create-zone","name":"seen.test."}]}`, nil)
+func (o *nativeAPI) watches(t *testing.T) {
+	o.request(t, 200, "POST", "changes?wait=all", `{"ops":[{"do":"create-zone","name":"seen.test."}]}`, nil)
 	lastID, n := "", 0
 	step := func(zone string) {
 		n++
-		o.ask(t, 200, "POST", "changes?wait=all", fmt.Sprintf(`{"ops":[{"do":"replace","name":"www.%s","type":"A","ttl":60,"records":["192.0.2.%d"]}],"reason":"step %[2]d"}`, zone, n), nil)
+		o.request(t, 200, "POST", "changes?wait=all", fmt.Sprintf(`{"ops":[{"do":"replace","name":"www.%s","type":"A","ttl":60,"records":["192.0.2.%d"]}],"reason":"step %[2]d"}`, zone, n), nil)
 	}
 	wantChanges := func(events chan serverSentEvent, from int) {
 		t.Helper()
 		for i := from; i <= n; i++ {
 			var c zoneChange
-			must(t, json.Unmarshal([]byte(next(t, events, "change", &lastID).Data), &c))
+			must(t, json.Unmarshal([]byte(nextEvent(t, events, "change", &lastID).Data), &c))
 			if want := fmt.Sprintf("token robot: step %d", i); c.Zone != "seen.test." || c.By != want || c.Added != 1 {
 				t.Fatalf("event for change %d: %+v", i, c)
 			}
@@ -121,7 +121,7 @@ func (o *ownAPI) watches(t *testing.T) {
 	}
 	must(t, eidertest.Until("the nodes event has rcode counts", func() bool {
 		o.c.Nodes[0].Data("www.seen.test.", dns.TypeA)
-		must(t, json.Unmarshal([]byte(next(t, events, "nodes", &lastID).Data), &nodes))
+		must(t, json.Unmarshal([]byte(nextEvent(t, events, "nodes", &lastID).Data), &nodes))
 		return len(nodes.Nodes) == 3 && nodes.Nodes[0].Rcodes["NOERROR"] > 0
 	}))
 	stop()
@@ -133,16 +133,16 @@ func (o *ownAPI) watches(t *testing.T) {
 	step("seen.test.")
 	wantChanges(events, n)
 	stop()
-	o.ask(t, 200, "PATCH", "zones/seen.test/settings?wait=all", `{"journal":"count:2"}`, nil)
+	o.request(t, 200, "PATCH", "zones/seen.test/settings?wait=all", `{"journal":"count:2"}`, nil)
 	for range 4 {
 		step("seen.test.")
 	}
 	events, stop = o.watch(t, o.c.Nodes[2], lastID)
-	next(t, events, "gap", &lastID)
+	nextEvent(t, events, "gap", &lastID)
 	step("seen.test.")
 	wantChanges(events, n)
 	stop()
-	o.ask(t, 422, "GET", "watch?after=now", "", nil)
+	o.request(t, 422, "GET", "watch?after=now", "", nil)
 	for range 16 {
 		o.watch(t, o.c.Nodes[0], "")
 	}

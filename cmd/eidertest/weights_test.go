@@ -22,7 +22,7 @@ func addressesByClient(t *testing.T, c *eidertest.Cluster, name string) map[stri
 	for i := range 1000 {
 		from := fmt.Sprintf("127.1.%d.%d", i/250, i%250+1)
 		for _, node := range c.Nodes {
-			_, data := askClient(t, node, from, name, dns.TypeA)
+			_, data := queryFromClient(t, node, from, name, dns.TypeA)
 			if len(data) != 1 {
 				t.Fatalf("%s gets %q, want one address", from, data)
 			}
@@ -52,12 +52,12 @@ func TestWeights(t *testing.T) {
 		t.Helper()
 		for _, node := range c.Nodes {
 			must(t, eidertest.Until(what, func() bool {
-				_, data := askClient(t, node, from, name, dns.TypeA)
+				_, data := queryFromClient(t, node, from, name, dns.TypeA)
 				return len(data) == 1 && is(data[0])
 			}))
 		}
 	}
-	waitOnAllNodes("the pool", strangerIP, func(string) bool { return true })
+	waitOnAllNodes("the pool", outsideIP, func(string) bool { return true })
 
 	first := addressesByClient(t, c, name)
 	share := map[string][]string{}
@@ -86,10 +86,10 @@ func TestWeights(t *testing.T) {
 		}
 	}
 
-	web[1].die()
+	web[1].stop()
 	waitOnAllNodes("the client of the failed server gets another address", share[middle][0], func(a string) bool { return a != middle })
 	wantMovedOnly("after a failure", first, addressesByClient(t, c, name), middle)
-	must(t, web[1].live())
+	must(t, web[1].start())
 	waitOnAllNodes("the client returns to the recovered server", share[middle][0], func(a string) bool { return a == middle })
 	if again := addressesByClient(t, c, name); !maps.Equal(again, first) {
 		t.Error("not all clients returned to their original address")
@@ -168,7 +168,7 @@ func TestSignedWeights(t *testing.T) {
 	clients := map[string]string{} // one for each address
 	for i := 2; len(clients) < 2 && i < 100; i++ {
 		from := fmt.Sprintf("127.0.0.%d", i)
-		if _, data := askClient(t, c.Nodes[0], from, "a.zone.test.", dns.TypeA); len(data) == 1 {
+		if _, data := queryFromClient(t, c.Nodes[0], from, "a.zone.test.", dns.TypeA); len(data) == 1 {
 			clients[data[0]] = from
 		}
 	}

@@ -21,7 +21,7 @@ import (
 )
 
 // inNetworkNamespace calls f on a temporary thread in the network namespace ns.
-func inNetwork[T any](t *testing.T, ns string, f func() (T, error)) T {
+func inNetworkNamespace[T any](t *testing.T, ns string, f func() (T, error)) T {
 	t.Helper()
 	type result struct {
 		value T
@@ -56,7 +56,7 @@ type xdpNode struct {
 
 func startXDP(t *testing.T) *xdpNode {
 	t.Helper()
-	server, client := networks(t)
+	server, client := createNetworkPair(t)
 	n := &xdpNode{t: t, server: server, client: client, log: new(bytes.Buffer)}
 	dir := t.TempDir()
 	config := `{"nodes": {"0": {"raft_loc": "127.0.0.1:4321", "query_loc": ":53", "http_loc": "127.0.0.1:8080", "query_xdp": ["e0"]}}}`
@@ -103,7 +103,7 @@ func (n *xdpNode) exchange(from, network, to string, message []byte) ([]byte, er
 		reply []byte
 		err   error
 	}
-	a := inNetwork(n.t, from, func() (a answer, _ error) {
+	a := inNetworkNamespace(n.t, from, func() (a answer, _ error) {
 		c, err := net.DialTimeout(network, to, time.Second)
 		if err != nil {
 			return answer{err: err}, nil
@@ -136,7 +136,7 @@ func (n *xdpNode) exchangeWithRetry(from, network, to string, message []byte) (r
 // metric returns the sum of the metric's series that contain label.
 func (n *xdpNode) metric(name, label string) (sum int) {
 	n.t.Helper()
-	page := inNetwork(n.t, n.server, func() (string, error) {
+	page := inNetworkNamespace(n.t, n.server, func() (string, error) {
 		c, err := net.DialTimeout("tcp", "127.0.0.1:8080", eidertest.Patience)
 		if err != nil {
 			return "", err

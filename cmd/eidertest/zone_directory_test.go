@@ -18,11 +18,11 @@ func TestNodeWithZoneDirectory(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"db.kept.example":       "$ORIGIN kept.example.\n" + soa + "www A 192.0.2.2\nalias CNAME www.other.example\n",
-		"db.kept.example~":      "$ORIGIN kept.example.\n" + soa + "www A 192.0.2.1\n",
-		"kept.example-old.zone": "$ORIGIN kept.example.\n" + soa + "www A 192.0.2.1\n",
-		"first.zone":            "$ORIGIN twice.example.\n" + soa + "www A 192.0.2.3\n",
-		"second.zone":           "$ORIGIN twice.example.\n" + soa + "www A 192.0.2.4\n",
+		"db.kept.example":       "$ORIGIN kept.example.\n" + zoneFileHeader + "www A 192.0.2.2\nalias CNAME www.other.example\n",
+		"db.kept.example~":      "$ORIGIN kept.example.\n" + zoneFileHeader + "www A 192.0.2.1\n",
+		"kept.example-old.zone": "$ORIGIN kept.example.\n" + zoneFileHeader + "www A 192.0.2.1\n",
+		"first.zone":            "$ORIGIN twice.example.\n" + zoneFileHeader + "www A 192.0.2.3\n",
+		"second.zone":           "$ORIGIN twice.example.\n" + zoneFileHeader + "www A 192.0.2.4\n",
 	} {
 		must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// soa starts the zone files in these tests. The origin comes from the file name.
-const soa = "$TTL 300\n@ SOA ns.elsewhere.example. h.elsewhere.example. 1 7200 900 1209600 300\n@ NS ns.elsewhere.example.\n"
+// zoneFileHeader starts the zone files in these tests. The origin comes from the file name.
+const zoneFileHeader = "$TTL 300\n@ SOA ns.elsewhere.example. h.elsewhere.example. 1 7200 900 1209600 300\n@ NS ns.elsewhere.example.\n"
 
 // matchesPattern reports whether text contains a match of a regular expression.
 func matchesPattern(pattern, text string) bool { return regexp.MustCompile(pattern).MatchString(text) }
@@ -32,7 +32,7 @@ func TestZoneFiles(t *testing.T) {
 		return path
 	}
 	var utf16File []byte
-	for _, u := range utf16.Encode([]rune("\ufeff" + soa + "www A 192.0.2.16\r\n")) {
+	for _, u := range utf16.Encode([]rune("\ufeff" + zoneFileHeader + "www A 192.0.2.16\r\n")) {
 		utf16File = append(utf16File, byte(u), byte(u>>8))
 	}
 	var many strings.Builder
@@ -43,7 +43,7 @@ func TestZoneFiles(t *testing.T) {
 	must(t, os.WriteFile(outside, []byte("host A 192.0.2.7\n"), 0o644))
 	dir := filepath.Join(c.Dir, "folder")
 	for _, name := range []string{"192.168.1.db", "db.two.example", "four.example", "one.example.zone", "three.example.hosts", "notes.txt"} {
-		write("folder/"+name, soa)
+		write("folder/"+name, zoneFileHeader)
 	}
 	for _, tt := range []struct {
 		rule string
@@ -53,9 +53,9 @@ func TestZoneFiles(t *testing.T) {
 	}{
 		{"a directory with a file that is skipped", []string{dir}, []string{"zone=1.168.192.in-addr.arpa.", "zone=one.example.", "zone=two.example.", "zone=three.example.", "zone=four.example.", "left out, .*notes.txt"}, true},
 		{"UTF-16, as saved by Notepad", []string{write("wide.example.zone", string(utf16File))}, []string{"OK .*zone=wide.example. .*records=3"}, true},
-		{"more records of one type than BIND accepts", []string{write("many.example.zone", soa+many.String())}, []string{"warning: .*more than 100 A records", "records=103"}, true},
-		{"$INCLUDE of a file in another directory", []string{write("inc.example.zone", soa+"$INCLUDE "+outside+"\n")}, []string{"records=3"}, true},
-		{"the warnings of zone check", []string{write("mx.example.zone", soa+"@ MX 5 mail\n")}, []string{"warning: .*mail.mx.example., which has no A or AAAA"}, true},
+		{"more records of one type than BIND accepts", []string{write("many.example.zone", zoneFileHeader+many.String())}, []string{"warning: .*more than 100 A records", "records=103"}, true},
+		{"$INCLUDE of a file in another directory", []string{write("inc.example.zone", zoneFileHeader+"$INCLUDE "+outside+"\n")}, []string{"records=3"}, true},
+		{"the warnings of zone check", []string{write("mx.example.zone", zoneFileHeader+"@ MX 5 mail\n")}, []string{"warning: .*mail.mx.example., which has no A or AAAA"}, true},
 		{"records without an SOA, in the legacy format", []string{write("fragment.txt", "new.zone.test A 192.0.2.50\n")}, []string{"no SOA record.*eider record add -f "}, false},
 		{"the same with --force", []string{"--force", filepath.Join(c.Dir, "fragment.txt")}, []string{"no SOA record.*eider record add -f "}, false},
 		{"records without an SOA, in a master file", []string{write("fragment.zone", "$ORIGIN zone.test.\nnew 60 IN A 192.0.2.50\n")}, []string{"expected an SOA record.*eider record add -f "}, false},
