@@ -36,7 +36,7 @@ func (a alertChecker) waitAlert(alert string, fires bool) {
 	}
 }
 
-// The advice in docs/operations.md resolves each alert. The test triggers the alerts on a node that
+// The advice in docs/alerts.md resolves each alert. The test triggers the alerts on a node that
 // Prometheus monitors with examples/alerts.yml.
 func TestManualAlerts(t *testing.T) {
 	t.Parallel()
@@ -56,7 +56,7 @@ func TestManualAlerts(t *testing.T) {
 		a.waitAlert(alert, false)
 	}
 
-	manualRow(t, "operations", "`EiderNoBackup`")
+	manualRow(t, "alerts", "`EiderNoBackup`")
 	backupDir := filepath.Join(c.Dir, "backups")
 	hasBackup := func() bool { files, err := os.ReadDir(backupDir); return err == nil && len(files) > 0 }
 	must(t, eidertest.Until("the first backup exists", hasBackup))
@@ -66,7 +66,7 @@ func TestManualAlerts(t *testing.T) {
 	must(t, os.Remove(backupDir))
 	must(t, eidertest.Until("a backup exists", hasBackup))
 
-	advice := manualRow(t, "operations", "`EiderCertificateEnds`")
+	advice := manualRow(t, "alerts", "`EiderCertificateEnds`")
 	if !strings.Contains(advice, "new certificate](access.md#certificates)") {
 		t.Errorf("the manual advises %q", advice)
 	}
@@ -104,7 +104,7 @@ func TestManualAlerts(t *testing.T) {
 	a.waitAlert("EiderZonesNotPulled", false)
 	a.waitAlert("EiderZonesExpired", false)
 
-	manualRow(t, "operations", "`EiderDown`")
+	manualRow(t, "alerts", "`EiderDown`")
 	node.Kill()
 	a.waitAlert("EiderDown", true)
 	must(t, node.Start())

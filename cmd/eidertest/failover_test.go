@@ -206,15 +206,15 @@ func TestForbiddenCheckTargetsAreRefused(t *testing.T) {
 		{"a private address that is not listed", "10.0.0.1 check=http:/"},
 		{"a public address with a port other than 80 or 443", "9.9.9.9 check=tcp:22"},
 		{"a node's own port", "127.0.0.1 check=tcp:" + raft},
-		{"a link-local address", "169.254.169.254 check=http:/"},
-		{"a link-local address through NAT64", "64:ff9b::a9fe:a9fe check=http:/"},
+		{"a link-local address", "169.254.1.1 check=http:/"},
+		{"a link-local address through NAT64", "64:ff9b::a9fe:101 check=http:/"},
 		{"one of several", "192.0.2.1 else 172.16.0.1 check=http:/"},
 	} {
 		if got, err := c.Nodes[0].Line("ADD: bad.zone.test. 60 POOL " + tt.pool); err != nil || !strings.HasPrefix(got, "REFUSED: ") && !strings.HasPrefix(got, "ERROR: ") {
 			t.Errorf("%s, as a line: %q %v", tt.rule, got, err)
 		}
-		body := fmt.Sprintf(`{"changes":[{"op":"set","name":"bad.zone.test","type":"POOL","ttl":60,"records":[%q]}]}`, tt.pool)
-		if status, response, _ := (apiClient{t, c.Nodes[1], token}).do("POST", "/eider/v1/changes", body); status/100 != 4 {
+		body := fmt.Sprintf(`{"ops":[{"do":"replace","name":"bad.zone.test.","type":"POOL","ttl":60,"records":[%q]}]}`, tt.pool)
+		if status, response, _ := (apiClient{t, c.Nodes[1], token}).do("POST", "/eider/v1/changes", body); status/100 != 4 || !strings.Contains(string(response), "check") {
 			t.Errorf("%s, over HTTP: %d %s", tt.rule, status, response)
 		}
 		if out, err := c.Run("record", "set", "bad.zone.test", "60", "POOL", tt.pool); err == nil {

@@ -48,24 +48,24 @@ func TestManualLinks(t *testing.T) {
 			} else if anchor != "" && !anchors[target][anchor] {
 				t.Errorf("%s links to %s, but that heading does not exist", page, l[1])
 			}
-			if page == "../../README.md" {
+			if page == "../../README.md" || page == "../../docs/commands.md" {
 				linked[target] = true
 			}
 		}
 	}
 	for _, page := range pages[:len(pages)-1] {
-		if !linked[page] {
+		if !linked[page] && !strings.HasPrefix(texts[page], "This page has moved") {
 			t.Errorf("README.md does not link to %s", page)
 		}
 	}
 }
 
-// docs/operations.md has advice for every alert in examples/alerts.yml.
+// docs/alerts.md has advice for every alert in examples/alerts.yml.
 func TestManualHasEveryAlert(t *testing.T) {
 	t.Parallel()
 	rules, err := os.ReadFile("../../examples/alerts.yml")
 	must(t, err)
-	page, err := os.ReadFile("../../docs/operations.md")
+	page, err := os.ReadFile("../../docs/alerts.md")
 	must(t, err)
 	alerts := regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(string(rules), -1)
 	if len(alerts) == 0 {
@@ -73,7 +73,7 @@ func TestManualHasEveryAlert(t *testing.T) {
 	}
 	for _, alert := range alerts {
 		if !strings.Contains(string(page), "| `"+alert[1]+"` |") {
-			t.Errorf("docs/operations.md has no advice for %s", alert[1])
+			t.Errorf("docs/alerts.md has no advice for %s", alert[1])
 		}
 	}
 }

@@ -77,7 +77,7 @@ func manualBlocks(t *testing.T, marker string) (blocks []string) {
 // an argument, so they must not contain comments.
 func TestManualBlocksArePortable(t *testing.T) {
 	t.Parallel()
-	for _, page := range []string{"install", "first-cluster", "containers", "kubernetes", "operations", "zones", "records"} {
+	for _, page := range []string{"install", "first-cluster", "containers", "kubernetes", "monitoring", "zones", "zone-files", "history", "guards", "records", "input-lines", "migrate-hosted"} {
 		text, err := os.ReadFile("../../docs/" + page + ".md")
 		must(t, err)
 		for _, rest := range strings.Split(string(text), "\n```sh\n")[1:] {
@@ -172,7 +172,7 @@ func TestManualQuickStart(t *testing.T) {
 			t.Errorf("make run exited with %v", err)
 		}
 	}()
-	must(t, eidertest.Until("three nodes", printed("Three nodes answer")))
+	must(t, eidertest.Until("three nodes", printed("Three nodes are running")))
 	_, err = stdin.Write([]byte(manualBlock(t, "first change:")))
 	must(t, err)
 	must(t, eidertest.Until("OK", printed("OK index=")))
