@@ -16,12 +16,11 @@ var features = []struct {
 	{version5, "client-specific responses (views)"},
 	{version5, "users with access rules, and second factors"},
 	{version5, "date serials that skip all of today's serials after cluster recover"},
-	{version6, "zones that secondaries follow from one catalog to another (member=)"},
 	{version6, "health checks that follow redirects (redirects=)"},
 	{version6, "ALIAS records that follow views and access rules"},
 	{version6, "names that exist while their POOL or ALIAS has no address"},
-	{version6, "failover in spite of guards, and redirects in health checks (redirects=)"},
-	{version6, "zones that move between catalogs without interruption"},
+	{version6, "failover in spite of guards"},
+	{version6, "zones that move between catalogs without interruption (member=)"},
 }
 
 // FeaturesUpTo returns the features that become available when the feature level rises from one
