@@ -26,6 +26,8 @@ import (
 var (
 	// ErrDamaged means that the file is not a valid bbolt file.
 	ErrDamaged = errors.New("it is damaged")
+	// ErrTruncated is wrapped, in addition to ErrDamaged, if pages are missing at the end of the file.
+	ErrTruncated = errors.New("it is truncated")
 	// ErrLocked means that a process has the file open and may change it.
 	ErrLocked = errors.New("it is in use by another process")
 )
@@ -180,7 +182,7 @@ func (w *walker) readMeta() (root, freelist uint64, err error) {
 	}
 	w.OneMeta = found == 1
 	if w.Pages > w.size/uint64(w.PageSize) {
-		return 0, 0, fmt.Errorf("%w: it has %d bytes, but needs %d pages of %d", ErrDamaged, w.size, w.Pages, w.PageSize)
+		return 0, 0, fmt.Errorf("%w: %w: it has %d bytes, but needs %d pages of %d", ErrDamaged, ErrTruncated, w.size, w.Pages, w.PageSize)
 	}
 	return root, freelist, nil
 }

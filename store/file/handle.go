@@ -31,7 +31,7 @@ type handle struct {
 
 func openFile(path string, o Options) (db *handle, err error) {
 	if err := checkFileLength(o.Disk, path); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("open store file %s: %w", path, err)
 	}
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() { // bbolt panics on some damage
@@ -109,6 +109,31 @@ func (h *handle) begin(writable bool) (*bbolt.Tx, error) {
 // and never release its lock.
 func (h *handle) checkMeta() error {
 	if err := boltfile.CheckMeta(h.file); err != nil {
+		return fmt.Errorf("%w: %w", ErrDamaged, err)
+	}
+	return nil
+}
+
+// checkFileLength refuses a file that is shorter than its newest meta page declares. bbolt does not
+// check this, and accessing a missing page of the mapping kills the process with SIGBUS. bbolt
+// itself reports a file without meta pages.
+func checkFileLength(d disk.Disk, path string) error {
+	f, err := d.OpenFile(path, os.O_RDONLY, 0)
+	if os.IsNotExist(err) {
+		return nil // it will be created
+	}
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	if info.IsDir() {
+		return errors.New("it is a directory")
+	}
+	if err := boltfile.CheckMeta(disk.Of(f)); errors.Is(err, boltfile.ErrTruncated) {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	return nil

@@ -115,11 +115,6 @@ func (c *Cursor) advance(step func() (key, stored []byte)) (key, val []byte) {
 	return nil, nil
 }
 
-// storedFloor returns the last key not greater than k, with its unverified value.
-func (v *View) storedFloor(k []byte) (key, val []byte) {
-	return seekFloor(v.data.Cursor(), k)
-}
-
 // seekFloor moves c to the last key not greater than k.
 func seekFloor(c *bbolt.Cursor, k []byte) (key, val []byte) {
 	key, val = c.Seek(k)
@@ -139,7 +134,7 @@ func (v *View) Zone(key []byte) (ref record.ZoneRef, ok bool) {
 		return record.ZoneRef{}, false
 	}
 	for k := append([]byte{layout.Zone}, key...); ; {
-		apex, stored := v.storedFloor(k)
+		apex, stored := seekFloor(v.data.Cursor(), k)
 		common := tree.CommonPrefix(apex, k)
 		if common == 0 {
 			return record.ZoneRef{}, false
@@ -192,9 +187,9 @@ func (v *View) Node(zone uint32, key []byte, dst []record.TypeSet) (sets []recor
 func (v *View) Before(zone uint32, key []byte, t record.Type, dst []byte) (owner []byte, set record.Set) {
 	defer v.recoverDamage(debug.SetPanicOnFault(true))
 	space := layout.Of(t)
-	k, stored := v.storedFloor(layout.AppendSet(nil, space, zone, key, t))
+	k, stored := seekFloor(v.data.Cursor(), layout.AppendSet(nil, space, zone, key, t))
 	if !bytes.HasPrefix(k, layout.AppendID(nil, space, zone)) {
-		k, stored = v.storedFloor(layout.AppendID(nil, space, zone+1))
+		k, stored = seekFloor(v.data.Cursor(), layout.AppendID(nil, space, zone+1))
 		if !bytes.HasPrefix(k, layout.AppendID(nil, space, zone)) {
 			return dst, nil
 		}
@@ -206,6 +201,6 @@ func (v *View) Before(zone uint32, key []byte, t record.Type, dst []byte) (owner
 // Floor returns the last key not greater than k, with its verified value.
 func (v *View) Floor(k []byte) (key, val []byte) {
 	defer v.recoverDamage(debug.SetPanicOnFault(true))
-	key, stored := v.storedFloor(k)
+	key, stored := seekFloor(v.data.Cursor(), k)
 	return bytes.Clone(key), v.value(key, stored)
 }
