@@ -147,9 +147,9 @@ func extract(in io.Reader, to string) (h Header, err error) {
 	if _, err := io.ReadFull(r, head); err != nil || !bytes.Equal(head, []byte(magic)) {
 		return h, fmt.Errorf("%w: it does not begin with %q", ErrDamaged, magic[:len(magic)-1])
 	}
-	line, err := readLine(r)
-	if err != nil {
-		return h, err
+	line, err := r.ReadSlice('\n') // valid until the next read
+	if err != nil || len(line) > maxHeader+1 {
+		return h, fmt.Errorf("%w: its header is truncated or too long", ErrDamaged)
 	}
 	if err := json.Unmarshal(line, &h); err != nil {
 		return h, fmt.Errorf("%w: invalid header: %w", ErrDamaged, err)
@@ -159,7 +159,6 @@ func extract(in io.Reader, to string) (h Header, err error) {
 	}
 	all.Write(head)
 	all.Write(line)
-	all.Write([]byte{'\n'})
 	if err := copyBody(r, to, h, all); err != nil {
 		return h, err
 	}
@@ -168,21 +167,6 @@ func extract(in io.Reader, to string) (h Header, err error) {
 		return h, fmt.Errorf("%w: its checksum is missing or wrong", ErrDamaged)
 	}
 	return h, nil
-}
-
-func readLine(r *bufio.Reader) ([]byte, error) {
-	var line []byte
-	for len(line) <= maxHeader {
-		c, err := r.ReadByte()
-		if err != nil {
-			break
-		}
-		if c == '\n' {
-			return line, nil
-		}
-		line = append(line, c)
-	}
-	return nil, fmt.Errorf("%w: its header is truncated or too long", ErrDamaged)
 }
 
 func copyBody(r io.Reader, to string, h Header, all hash.Hash) error {

@@ -489,10 +489,7 @@ func (p bucket) entryEquals(i int, e []byte) bool {
 // zoneOf returns the content ID of entry i.
 func (p bucket) zoneOf(i int) uint32 { return binary.LittleEndian.Uint32(p[p.start(i):]) }
 
-func (p bucket) keyOf(i int) []byte {
-	e := p[p.start(i):]
-	return e[entryHeader : entryHeader+int(binary.LittleEndian.Uint16(e[4:]))]
-}
+func (p bucket) keyOf(i int) []byte { return entryKey(p[p.start(i):]) }
 
 // newBucket allocates a bucket for count entries with a total padded size.
 func newBucket(count, size int) bucket {

@@ -1,8 +1,6 @@
 package record
 
-import (
-	"encoding/json"
-)
+import "encoding/json"
 
 // CatalogProducer is the value of ZoneCatalog for a catalog that the cluster produces (RFC 9432).
 const CatalogProducer = "producer"

@@ -36,7 +36,7 @@ type ChainPoint struct {
 // NewChain returns a chain for a state at index, which may come from a release without chains. It
 // starts at the next section end, so that nodes that start at about the same time can be compared.
 func NewChain(index uint64) Chain {
-	return Chain{Since: (index + ChainStretch - 1) / ChainStretch * ChainStretch}
+	return Chain{Since: sectionEnd(index)}
 }
 
 func sectionEnd(index uint64) uint64 { return (index + ChainStretch - 1) / ChainStretch * ChainStretch }

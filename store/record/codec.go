@@ -345,6 +345,14 @@ func (r *reader) fail(reason string) {
 	}
 }
 
+// finish returns the first error, or an error if bytes remain.
+func (r *reader) finish() error {
+	if len(r.b) > 0 {
+		r.fail(fmt.Sprintf("%d trailing bytes", len(r.b)))
+	}
+	return r.err
+}
+
 func (r *reader) u8() uint8 {
 	if b := r.next(1); b != nil {
 		return b[0]
@@ -527,10 +535,7 @@ func DecodeEntry(b []byte) (Entry, error) {
 	for range n {
 		e.Changes = append(e.Changes, r.next(int(r.u32())))
 	}
-	if r.err == nil && len(r.b) > 0 {
-		r.fail(fmt.Sprintf("%d trailing bytes", len(r.b)))
-	}
-	if r.err != nil {
+	if r.finish() != nil {
 		return Entry{}, r.err
 	}
 	return e, nil
@@ -609,10 +614,7 @@ func DecodeResult(b []byte) (Result, error) {
 	if r.err == nil && coded != res.isCoded() {
 		r.fail("a coded result without any code")
 	}
-	if r.err == nil && len(r.b) > 0 {
-		r.fail(fmt.Sprintf("%d trailing bytes", len(r.b)))
-	}
-	if r.err != nil {
+	if r.finish() != nil {
 		return Result{}, r.err
 	}
 	return res, nil

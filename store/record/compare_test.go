@@ -2,6 +2,7 @@ package record
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"testing"
 
@@ -95,15 +96,7 @@ func TestCompareRDataMatchesCanonicalForms(t *testing.T) {
 	})
 }
 
-func sign(n int) int {
-	switch {
-	case n < 0:
-		return -1
-	case n > 0:
-		return 1
-	}
-	return 0
-}
+func sign(n int) int { return cmp.Compare(n, 0) }
 
 // CompareRData must not panic on any input, such as a Set from a damaged file.
 func FuzzCompareRData(f *testing.F) {

@@ -110,13 +110,16 @@ func DecodeGuard(value []byte) (g Guard, err error) {
 func (k OpKind) Marker() bool { return k == OpOverrule || k == OpConfirm }
 
 // Marked reports whether c has a marker of the given kind.
-func (c *Change) Marked(kind OpKind) bool {
+func (c *Change) Marked(kind OpKind) bool { return c.marker(kind) != nil }
+
+// marker returns the last marker of the given kind, or nil.
+func (c *Change) marker(kind OpKind) *Op {
 	for i := len(c.Ops) - 1; i >= 0 && c.Ops[i].Kind.Marker(); i-- {
 		if c.Ops[i].Kind == kind {
-			return true
+			return &c.Ops[i]
 		}
 	}
-	return false
+	return nil
 }
 
 // Overrule returns the marker that overrides guards.

@@ -1,8 +1,6 @@
 package record
 
-import (
-	"encoding/binary"
-)
+import "encoding/binary"
 
 // JournalBounds limits the history of a zone. Zero fields are unset.
 type JournalBounds struct {

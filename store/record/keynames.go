@@ -11,13 +11,8 @@ type KeyNames struct {
 
 // Name returns the name of a key, in lower case and wire format. It is valid until the next call.
 func (k *KeyNames) Name(key []byte) ([]byte, error) {
-	if k.at > 0 {
-		if string(key) == string(k.key) {
-			return k.wire[k.at:], nil
-		}
-		if k.replaceFirstLabel(key) {
-			return k.wire[k.at:], nil
-		}
+	if k.at > 0 && (string(key) == string(k.key) || k.replaceFirstLabel(key)) {
+		return k.wire[k.at:], nil
 	}
 	var buf [MaxName]byte
 	name, err := AppendKeyName(buf[:0], key)

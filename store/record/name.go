@@ -37,7 +37,7 @@ func ParseName(s string) (Name, error) {
 	}
 	wire := make([]byte, 1, len(s)+2)
 	start := 0 // offset of the length byte of the current label
-	endLabel := func(last bool) error {
+	endLabel := func() error {
 		n := len(wire) - start - 1
 		switch {
 		case n == 0:
@@ -56,7 +56,7 @@ func ParseName(s string) (Name, error) {
 	for i := 0; i < len(s); i++ {
 		switch c := s[i]; c {
 		case '.':
-			if err := endLabel(false); err != nil {
+			if err := endLabel(); err != nil {
 				return "", err
 			}
 			if i == len(s)-1 {
@@ -73,7 +73,7 @@ func ParseName(s string) (Name, error) {
 			wire = append(wire, c)
 		}
 	}
-	if err := endLabel(true); err != nil {
+	if err := endLabel(); err != nil {
 		return "", err
 	}
 	return Name(wire), nil

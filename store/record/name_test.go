@@ -2,6 +2,7 @@ package record
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -108,21 +109,11 @@ func TestKeyOrderIsCanonical(t *testing.T) {
 	for i := range order {
 		for j := range order {
 			a, b := MustName(order[i]).Key(), MustName(order[j]).Key()
-			if got := bytes.Compare(a, b); got != cmp(i, j) {
+			if got := bytes.Compare(a, b); got != cmp.Compare(i, j) {
 				t.Errorf("%s and %s: compare %d", order[i], order[j], got)
 			}
 		}
 	}
-}
-
-func cmp(i, j int) int {
-	switch {
-	case i < j:
-		return -1
-	case i > j:
-		return 1
-	}
-	return 0
 }
 
 func TestKeys(t *testing.T) {

@@ -1,9 +1,6 @@
 package record
 
-import (
-	"encoding/binary"
-	"fmt"
-)
+import "encoding/binary"
 
 // MaxNote is the maximum size of an encoded Note in bytes. Notes are part of the log, of every
 // snapshot and of the memory of each node.
@@ -56,10 +53,7 @@ func DecodeNote(b []byte) (Note, error) {
 	r := reader{b: b}
 	n := Note{TTL: r.u32(), Disabled: r.data()}
 	n.Comments = r.comments()
-	if r.err == nil && len(r.b) > 0 {
-		r.fail(fmt.Sprintf("%d trailing bytes", len(r.b)))
-	}
-	if r.err != nil {
+	if r.finish() != nil {
 		return Note{}, r.err
 	}
 	return n, nil

@@ -99,10 +99,8 @@ func Confirm(within time.Duration) Op {
 // ConfirmWithin returns the number of seconds within which c must be confirmed, or 0 if it needs no
 // confirmation.
 func (c *Change) ConfirmWithin() uint32 {
-	for i := len(c.Ops) - 1; i >= 0 && c.Ops[i].Kind.Marker(); i-- {
-		if c.Ops[i].Kind == OpConfirm {
-			return c.Ops[i].TTL
-		}
+	if op := c.marker(OpConfirm); op != nil {
+		return op.TTL
 	}
 	return 0
 }

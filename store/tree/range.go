@@ -14,9 +14,7 @@ func (t *Tree) DeleteRange(lo, hi []byte) (deleted int) {
 	t.Root = t.writable(t.Root)
 	deleted = t.deleteRangeIn(t.Root, lo, hi)
 	t.Entries -= deleted
-	for len(t.Root.kids) == 1 {
-		t.Root = t.Root.kids[0]
-	}
+	t.collapseRoot()
 	if t.Root.empty() {
 		t.Root = New().Root
 	}

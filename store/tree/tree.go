@@ -387,6 +387,11 @@ func (t *Tree) dropChild(depth int) {
 			return
 		}
 	}
+	t.collapseRoot()
+}
+
+// collapseRoot removes roots that have only one child node.
+func (t *Tree) collapseRoot() {
 	for len(t.Root.kids) == 1 {
 		t.Root = t.Root.kids[0]
 	}
@@ -419,9 +424,7 @@ func (t *Tree) join(depth int) {
 			break
 		}
 	}
-	for len(t.Root.kids) == 1 {
-		t.Root = t.Root.kids[0]
-	}
+	t.collapseRoot()
 }
 
 // MovePages replaces the pages of the node that holds key with copies made by move. It returns the
