@@ -38,8 +38,7 @@ func (s addressSources) check(path string, o Options) error {
 		if source == nil || !rr.Type.Address() {
 			return nil
 		}
-		e := &Error{File: rr.File, Line: rr.Line, Column: rr.Column}
-		e.What = source.conflictWith(&rr)
+		e := &Error{File: rr.File, Line: rr.Line, Column: rr.Column, What: source.conflictWith(&rr)}
 		switch {
 		case !o.Lenient && (onError == nil || !onError(e)):
 			return e

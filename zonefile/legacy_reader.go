@@ -3,6 +3,7 @@ package zonefile
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -269,11 +270,7 @@ func (r *legacyReader) synthesizeZone(apex record.Name, info *ownerInfo) error {
 
 func (r *legacyReader) synthesize(rr RR) {
 	rr.File, rr.Column = r.opts.Name, 1
-	if rr.TTL == 0 {
-		if rr.TTL = min(r.opts.DefaultTTL, record.MaxTTL); rr.TTL == 0 {
-			rr.TTL = DefaultTTL
-		}
-	}
+	rr.TTL = cmp.Or(rr.TTL, min(r.opts.DefaultTTL, record.MaxTTL), DefaultTTL)
 	r.sum.Synthesized = append(r.sum.Synthesized, rr)
 }
 

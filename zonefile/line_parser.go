@@ -2,6 +2,7 @@ package zonefile
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 
 	"github.com/eider-dns/eider/store/record"
@@ -129,9 +130,7 @@ func (p *lineParser) parseRR(o LineOptions) (RR, *Error) {
 	data = record.WithServerName(owner, h.typ, data)
 	rr := RR{Owner: owner, Type: h.typ, TTL: h.ttl, HasTTL: h.hasTTL, Data: append([]byte{}, data...), Line: p.line, Column: 1}
 	if !h.hasTTL {
-		if rr.TTL = o.DefaultTTL; rr.TTL == 0 {
-			rr.TTL = DefaultTTL
-		}
+		rr.TTL = cmp.Or(o.DefaultTTL, DefaultTTL)
 	}
 	if p.view != "" {
 		rr.Type, rr.Data, err = wrapInView(p.view, &h, rr.TTL, data)

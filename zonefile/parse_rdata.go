@@ -26,12 +26,12 @@ func ParseRData(t record.Type, text string) ([]byte, error) {
 			p.i++
 		}
 		if p.i < len(p.s) && p.s[p.i] == ';' {
-			return nil, (&token{column: p.i + 1}).errorf("expected a value, got a comment; put a text that contains a semicolon in quotes")
+			return nil, token{column: p.i + 1}.errorf("expected a value, got a comment; put a text that contains a semicolon in quotes")
 		}
 		if p.i < len(p.s) && p.s[p.i] == '#' { // not a comment here
 			n, problem := scanWord(p.s[p.i:])
 			if problem != "" {
-				return nil, (&token{column: p.i + 1}).errorf("%s", problem)
+				return nil, token{column: p.i + 1}.errorf("%s", problem)
 			}
 			tokens = append(tokens, token{text: p.s[p.i : p.i+n], column: p.i + 1})
 			p.i += n
@@ -44,7 +44,7 @@ func ParseRData(t record.Type, text string) ([]byte, error) {
 		if !ok {
 			break
 		}
-		if (t == record.TypeTXT || t == 99 /* SPF */) && !tok.quoted && !isGeneric(p.s) {
+		if (t == record.TypeTXT || t == typeSPF) && !tok.quoted && !isGeneric(p.s) {
 			return nil, tok.errorf(`expected a quoted text, for example "v=spf1 -all", got %s`, tok)
 		}
 		tokens = append(tokens, tok)

@@ -1,8 +1,8 @@
 package zonefile
 
 import (
+	"bytes"
 	"encoding/binary"
-	"encoding/hex"
 	"fmt"
 	"math"
 	"net/netip"
@@ -77,7 +77,7 @@ func layoutOf(t record.Type) []field {
 		return layoutName
 	case record.TypeMX:
 		return layoutMX
-	case record.TypeTXT, 99: // SPF
+	case record.TypeTXT, typeSPF:
 		return layoutTexts
 	case record.TypeSRV:
 		return layoutSRV
@@ -214,12 +214,11 @@ func (r *rdataParser) appendValue(f field, at token) *Error {
 		}
 		r.wire = append(r.wire, ip[:]...)
 	case kindIPv6:
-		ip, err := netip.ParseAddr(string(at.text))
-		if err != nil || !ip.Is6() || ip.Zone() != "" {
+		ip, ok := parseIPv6(at.text)
+		if !ok {
 			return at.expected(f.what)
 		}
-		a := ip.As16()
-		r.wire = append(r.wire, a[:]...)
+		r.wire = append(r.wire, ip[:]...)
 	case kindU16:
 		v, ok := parseNumber(at.text, math.MaxUint16)
 		if !ok {
@@ -267,6 +266,12 @@ func parseIPv4(s []byte) (ip [4]byte, ok bool) {
 	return ip, part == 3 && digits > 0
 }
 
+// parseIPv6 parses an IPv6 address without a zone.
+func parseIPv6(s []byte) (ip [16]byte, ok bool) {
+	addr, err := netip.ParseAddr(string(s))
+	return addr.As16(), err == nil && addr.Is6() && addr.Zone() == ""
+}
+
 // parseGeneric parses \# LENGTH HEX (RFC 3597 section 5), which is valid for all types.
 func (r *rdataParser) parseGeneric(t record.Type, tokens []token) *Error {
 	if len(tokens) < 2 {
@@ -276,22 +281,14 @@ func (r *rdataParser) parseGeneric(t record.Type, tokens []token) *Error {
 	if !ok {
 		return tokens[1].expected("the length of the rdata in bytes, from 0 to 65535")
 	}
-	r.scratch = r.scratch[:0]
 	for _, at := range tokens[2:] {
-		for _, c := range at.text {
-			if !(c >= '0' && c <= '9' || c >= 'a' && c <= 'f' || c >= 'A' && c <= 'F') {
-				return at.expected("hexadecimal digits")
-			}
+		if len(bytes.Trim(at.text, hexChars)) > 0 {
+			return at.expected("hexadecimal digits")
 		}
-		r.scratch = append(r.scratch, at.text...)
 	}
-	if len(r.scratch) != 2*int(length) {
-		return tokens[1].errorf("expected %d hexadecimal digits after a length of %d, got %d", 2*length, length, len(r.scratch))
+	if n := len(r.concat(tokens[2:])); n != 2*int(length) {
+		return tokens[1].errorf("expected %d hexadecimal digits after a length of %d, got %d", 2*length, length, n)
 	}
-	r.wire = append(r.wire, make([]byte, length)...)
-	_, err := hex.Decode(r.wire, r.scratch)
-	if err != nil {
-		return tokens[1].expected("hexadecimal digits")
-	}
-	return nil
+	_, err := readHex(r, "hexadecimal digits", tokens[2:])
+	return err
 }

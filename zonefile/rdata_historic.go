@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"math"
 	"net"
-	"net/netip"
 	"strings"
 )
 
@@ -98,11 +97,10 @@ func readA6(r *rdataParser, what string, tokens []token) (_ int, parseErr *Error
 		if len(tokens) == consumed {
 			return 0, missingToken(tokens, "an IPv6 address")
 		}
-		ip, err := netip.ParseAddr(string(tokens[consumed].text))
-		if err != nil || !ip.Is6() || ip.Zone() != "" {
+		address, ok := parseIPv6(tokens[consumed].text)
+		if !ok {
 			return 0, tokens[consumed].expected("an IPv6 address")
 		}
-		address := ip.As16()
 		first := int(bits / 8)
 		address[first] &= 0xff >> (bits % 8)
 		r.wire = append(r.wire, address[first:]...)

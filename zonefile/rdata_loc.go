@@ -42,7 +42,7 @@ func readLOC(r *rdataParser, what string, tokens []token) (int, *Error) {
 		return 0, err
 	}
 	if n += m; n == len(tokens) {
-		return 0, endOf(token{}, tokens).errorf("expected an altitude in meters such as 10m, got the end of the record")
+		return 0, missingToken(tokens, "an altitude in meters such as 10m")
 	}
 	height, ok := parseDecimal(trimMeters(tokens[n]), 2)
 	if !ok || height < -zeroAltitude || height > 1<<32-1-zeroAltitude {
@@ -75,12 +75,12 @@ func trimMeters(t token) string {
 }
 
 // parseAngle parses degrees, minutes, seconds and a direction into thousandths of an arc second.
-func parseAngle(tokens []token, most int64, positive, negative, what string) (v uint32, consumed int, err *Error) {
+func parseAngle(tokens []token, maxDegrees int64, positive, negative, what string) (v uint32, consumed int, err *Error) {
 	sum, unit := int64(0), int64(60*60*1000)
 	for i, at := range tokens {
 		if i > 0 && (at.is(positive) || at.is(negative)) {
-			if sum > most*60*60*1000 {
-				return 0, 0, tokens[0].errorf("expected at most %d degrees, got more", most)
+			if sum > maxDegrees*60*60*1000 {
+				return 0, 0, tokens[0].errorf("expected at most %d degrees, got more", maxDegrees)
 			}
 			if at.is(negative) {
 				sum = -sum
@@ -90,7 +90,7 @@ func parseAngle(tokens []token, most int64, positive, negative, what string) (v 
 		places, limit := 0, int64(60)
 		switch i {
 		case 0:
-			limit = most + 1
+			limit = maxDegrees + 1
 		case 2:
 			places, limit = 3, 60*1000
 		case 3:
@@ -106,7 +106,7 @@ func parseAngle(tokens []token, most int64, positive, negative, what string) (v 
 		sum += part * unit
 		unit /= 60
 	}
-	return 0, 0, endOf(token{}, tokens).errorf("expected %s, got the end of the record", what)
+	return 0, 0, missingToken(tokens, what)
 }
 
 // parsePrecision encodes a length in centimeters as a digit and a power of ten. Like BIND, it drops

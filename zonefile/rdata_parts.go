@@ -195,7 +195,7 @@ func (r *rdataParser) concat(tokens []token) []byte {
 func readHex(r *rdataParser, what string, tokens []token) (int, *Error) {
 	wire, err := hex.AppendDecode(r.wire, r.concat(tokens))
 	if err != nil {
-		return 0, encodingError(tokens, what, "0123456789abcdefABCDEF")
+		return 0, encodingError(tokens, what, hexChars)
 	}
 	r.wire = wire
 	return len(tokens), nil
@@ -215,12 +215,15 @@ func encodingError(tokens []token, what, digits string) *Error {
 	return tokens[0].errorf("expected %s, got %d words starting with %s, which together have an invalid length or padding", what, len(tokens), tokens[0])
 }
 
-const base64Digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/="
+const (
+	hexChars    = "0123456789abcdefABCDEF"
+	base64Chars = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/="
+)
 
 func readBase64(r *rdataParser, what string, tokens []token) (int, *Error) {
 	wire, err := base64.StdEncoding.Strict().AppendDecode(r.wire, r.concat(tokens))
 	if err != nil {
-		return 0, encodingError(tokens, what, base64Digits)
+		return 0, encodingError(tokens, what, base64Chars)
 	}
 	r.wire = wire
 	return len(tokens), nil

@@ -6,7 +6,6 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"math"
-	"net/netip"
 	"slices"
 	"strings"
 )
@@ -217,11 +216,11 @@ func paramIPv4(dst, value []byte) ([]byte, string) {
 
 func paramIPv6(dst, value []byte) ([]byte, string) {
 	for item := range bytes.SplitSeq(value, []byte(",")) {
-		ip, err := netip.ParseAddr(string(item))
-		if err != nil || !ip.Is6() || ip.Zone() != "" {
+		ip, ok := parseIPv6(item)
+		if !ok {
 			return nil, "ipv6hint= and comma-separated IPv6 addresses"
 		}
-		dst = append(dst, ip.AsSlice()...)
+		dst = append(dst, ip[:]...)
 	}
 	return dst, ""
 }

@@ -72,9 +72,7 @@ func TextWarning(t record.Type, data []byte) string {
 	switch {
 	case layoutOf(t) != nil && layoutOf(t)[0].kind == kindStrings:
 		for rest := data; len(rest) > 0 && len(rest) > int(rest[0]); rest = rest[1+int(rest[0]):] {
-			if texts = append(texts, rest[1:1+int(rest[0])]); len(rest) == 1+int(rest[0]) {
-				break
-			}
+			texts = append(texts, rest[1:1+int(rest[0])])
 		}
 	case uint16(t) == dns.TypeCAA && len(data) > 1 && len(data) >= 2+int(data[1]):
 		texts = [][]byte{data[2+int(data[1]):]}

@@ -9,6 +9,7 @@ package wire
 import (
 	"cmp"
 	"fmt"
+	"maps"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -88,9 +89,7 @@ var rules = mergeRules(addressRules, nameRules, serviceRules, securityRules)
 func mergeRules(tables ...map[record.Type]rule) map[record.Type]rule {
 	all := map[record.Type]rule{}
 	for _, table := range tables {
-		for t, r := range table {
-			all[t] = r
-		}
+		maps.Copy(all, table)
 	}
 	return all
 }
