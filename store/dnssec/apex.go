@@ -2,6 +2,7 @@ package dnssec
 
 import (
 	"bytes"
+	"cmp"
 	"math"
 	"slices"
 
@@ -33,10 +34,7 @@ func (z *Zone) wantedApexSets(c Content, apex []byte) []apexSet {
 	for _, k := range ours {
 		digests = append(digests, DS(z.Apex, k, DigestSHA256), DS(z.Apex, k, DigestSHA384))
 	}
-	ttl := z.KeyTTL
-	if ttl == 0 {
-		ttl = DefaultKeyTTL
-	}
+	ttl := cmp.Or(z.KeyTTL, DefaultKeyTTL)
 	sets := []apexSet{
 		{t: record.TypeDNSKEY, ttl: ttl, data: z.Published},
 		{t: record.TypeCDS, ttl: ttl, data: z.CDS},

@@ -196,15 +196,23 @@ func (k *Key) MarshalPrivate() ([]byte, error) { return x509.MarshalPKCS8Private
 
 // ParsePrivate returns the Key for DNSKEY rdata and the matching private key in PKCS #8.
 func ParsePrivate(dnskey, pkcs8 []byte) (Key, error) {
-	private, err := x509.ParsePKCS8PrivateKey(pkcs8)
+	signer, err := parsePKCS8(pkcs8)
 	if err != nil {
-		return Key{}, fmt.Errorf("%w: %w", ErrKey, err)
+		return Key{}, err
+	}
+	return matchKey(dnskey, signer)
+}
+
+func parsePKCS8(der []byte) (crypto.Signer, error) {
+	private, err := x509.ParsePKCS8PrivateKey(der)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrKey, err)
 	}
 	signer, ok := private.(crypto.Signer)
 	if !ok {
-		return Key{}, fmt.Errorf("%w: a private key of type %T cannot sign", ErrKey, private)
+		return nil, fmt.Errorf("%w: a private key of type %T cannot sign", ErrKey, private)
 	}
-	return matchKey(dnskey, signer)
+	return signer, nil
 }
 
 // matchKey returns the Key for existing DNSKEY rdata, which must match private.

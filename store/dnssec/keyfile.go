@@ -7,7 +7,6 @@ import (
 	"crypto/ed25519"
 	"crypto/elliptic"
 	"crypto/rsa"
-	"crypto/x509"
 	"encoding/base64"
 	"encoding/pem"
 	"fmt"
@@ -30,7 +29,11 @@ func ParseBIND(public, private []byte) (owner record.Name, k Key, err error) {
 	if err != nil {
 		return "", Key{}, err
 	}
-	signer, err := parsePrivate(private, KeyAlgorithm(dnskey))
+	fields, err := privateFields(private)
+	if err != nil {
+		return "", Key{}, err
+	}
+	signer, err := parsePrivate(fields, KeyAlgorithm(dnskey))
 	if err != nil {
 		return "", Key{}, err
 	}
@@ -79,26 +82,21 @@ func keyLines(text []byte) ([]string, error) {
 // ParsePrivateFile parses a K*.private file without its K*.key file, as stored by PowerDNS. flags
 // are those of the DNSKEY.
 func ParsePrivateFile(private []byte, flags uint16) (Key, error) {
-	lines, err := keyLines(private)
+	fields, err := privateFields(private)
 	if err != nil {
 		return Key{}, err
 	}
-	var algorithm uint64
-	for _, line := range lines {
-		if name, value, ok := strings.Cut(line, ":"); ok && strings.EqualFold(strings.TrimSpace(name), "Algorithm") {
-			number, _, _ := strings.Cut(strings.TrimSpace(value), " ")
-			algorithm, _ = strconv.ParseUint(number, 10, 8) // 0 is rejected as unsupported
-		}
-	}
-	signer, err := parsePrivate(private, uint8(algorithm))
+	number, _, _ := strings.Cut(fields["algorithm"], " ")
+	algorithm, _ := strconv.ParseUint(number, 10, 8) //nolint:errcheck // 0 is rejected as unsupported
+	signer, err := parsePrivate(fields, uint8(algorithm))
 	if err != nil {
 		return Key{}, err
 	}
 	return NewKey(uint8(algorithm), flags, signer)
 }
 
-// parsePrivate parses a K*.private file, which must have the given algorithm.
-func parsePrivate(text []byte, algorithm uint8) (crypto.Signer, error) {
+// privateFields returns the fields of a K*.private file by their lower-case names.
+func privateFields(text []byte) (map[string]string, error) {
 	lines, err := keyLines(text)
 	if err != nil {
 		return nil, err
@@ -109,6 +107,12 @@ func parsePrivate(text []byte, algorithm uint8) (crypto.Signer, error) {
 			fields[strings.ToLower(strings.TrimSpace(name))] = strings.TrimSpace(value)
 		}
 	}
+	return fields, nil
+}
+
+// parsePrivate returns the key in the fields of a K*.private file, which must have the given
+// algorithm.
+func parsePrivate(fields map[string]string, algorithm uint8) (crypto.Signer, error) {
 	if !strings.HasPrefix(fields["private-key-format"], "v1.") {
 		return nil, fmt.Errorf("%w: a .private file must start with: Private-key-format: v1.3", ErrKey)
 	}
@@ -128,6 +132,7 @@ func parsePrivate(text []byte, algorithm uint8) (crypto.Signer, error) {
 		return b
 	}
 	var signer crypto.Signer
+	var err error
 	switch algorithm {
 	case ECDSAP256SHA256, ECDSAP384SHA384:
 		signer, err = rawECDSA(algorithm, get("PrivateKey"))
@@ -219,15 +224,7 @@ func parsePEM(text []byte) (crypto.Signer, error) {
 	if block == nil || block.Type != "PRIVATE KEY" {
 		return nil, fmt.Errorf("%w: expected a PEM private key, which starts with -----BEGIN PRIVATE KEY-----", ErrKey)
 	}
-	private, err := x509.ParsePKCS8PrivateKey(block.Bytes)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrKey, err)
-	}
-	signer, ok := private.(crypto.Signer)
-	if !ok {
-		return nil, fmt.Errorf("%w: a private key of type %T cannot sign", ErrKey, private)
-	}
-	return signer, nil
+	return parsePKCS8(block.Bytes)
 }
 
 // algorithmNames are the mnemonics that BIND writes.

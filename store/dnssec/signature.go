@@ -153,32 +153,15 @@ func appendECDSA(dst, der []byte, size int) ([]byte, error) {
 	return dst, nil
 }
 
-// signAll signs sets in parallel. It leaves half of the CPUs to queries.
+// signAll signs sets in parallel and stops after an error. It leaves half of the CPUs to queries.
 func signAll(apex record.Name, sets []*pendingSet) error {
-	return parallel(len(sets), max(1, runtime.GOMAXPROCS(0)/2), func() func(i int) error {
-		var buf []byte
-		return func(i int) (err error) {
-			buf, err = sets[i].sign(apex, buf)
-			return err
-		}
-	})
-}
-
-// parallel runs n tasks on up to workers goroutines, each with its own function from newWorker. It
-// starts no further tasks after an error.
-func parallel(n, workers int, newWorker func() func(i int) error) error {
-	errs := make([]error, min(n, workers))
+	errs := make([]error, max(1, min(len(sets), runtime.GOMAXPROCS(0)/2)))
 	var next atomic.Int64
 	work := func(w int) {
-		do := newWorker()
-		for {
-			i := int(next.Add(1)) - 1
-			if i >= n {
-				return
-			}
-			if err := do(i); err != nil {
-				errs[w] = err
-				next.Store(int64(n))
+		var buf []byte
+		for i := next.Add(1) - 1; i < int64(len(sets)); i = next.Add(1) - 1 {
+			if buf, errs[w] = sets[i].sign(apex, buf); errs[w] != nil {
+				next.Store(int64(len(sets)))
 				return
 			}
 		}
@@ -187,9 +170,7 @@ func parallel(n, workers int, newWorker func() func(i int) error) error {
 	for w := 1; w < len(errs); w++ {
 		wg.Go(func() { work(w) })
 	}
-	if len(errs) > 0 {
-		work(0)
-	}
+	work(0)
 	wg.Wait()
 	return errors.Join(errs...)
 }

@@ -11,14 +11,7 @@ import "slices"
 type keySet struct{ keys, signers Set }
 
 // ExternalKeys returns the keys of other signers.
-func (s *State) ExternalKeys() (out Set) {
-	for _, k := range s.Keys {
-		if k.Other {
-			out |= 1 << k.ID
-		}
-	}
-	return out
-}
+func (s *State) ExternalKeys() Set { return s.keysWhere(func(k Key) bool { return k.Other }) }
 
 // IsMultiSigner reports whether other signers currently sign the zone.
 func (s *State) IsMultiSigner() bool { return len(s.Others) > 0 && last(s.Others).Ended == 0 }
@@ -61,12 +54,7 @@ func (s State) PublishExternal(keys Set, f Facts) (next State, ok bool) {
 // ObserveOthers records the DNSKEY RRset of the other signers at the time at: its known keys,
 // whether it has others, and its TTL. It is idempotent.
 func (s State) ObserveOthers(at int64, keys Set, hasUnknown bool, ttl uint32) State {
-	s.Others = slices.Clone(s.Others)
-	current := &s.Others[len(s.Others)-1]
-	if current.TTL = max(current.TTL, ttl); current.Keys != keys || current.Strange != hasUnknown {
-		current.Stopped, current.Ended = at, at
-		s.Others = append(s.Others, Version{Keys: keys, Strange: hasUnknown, Since: at, TTL: ttl})
-	}
+	s.Others = observe(s.Others, at, keys, hasUnknown, ttl)
 	return s
 }
 

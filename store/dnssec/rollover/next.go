@@ -135,11 +135,6 @@ func (s *State) nextSigners(f Facts) (Set, bool) {
 }
 
 // keysOf returns the keys whose algorithm is in the given bit mask.
-func (s *State) keysOf(algorithms uint32) (out Set) {
-	for _, k := range s.Keys {
-		if algorithms&(1<<(k.Algorithm&31)) != 0 {
-			out |= 1 << k.ID
-		}
-	}
-	return out
+func (s *State) keysOf(algorithms uint32) Set {
+	return s.keysWhere(func(k Key) bool { return algorithms&(1<<(k.Algorithm&31)) != 0 })
 }

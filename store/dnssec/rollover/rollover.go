@@ -200,12 +200,7 @@ func (s *State) WrongDS() bool {
 // ObserveDS records the DS RRset of the parent zone at the time at: the keys that it matches,
 // whether it has other records, and its TTL or negative TTL. It is idempotent.
 func (s State) ObserveDS(f Facts, at int64, keys Set, hasUnknown bool, ttl uint32) State {
-	s.DS = slices.Clone(s.DS)
-	current := &s.DS[len(s.DS)-1]
-	if current.TTL = max(current.TTL, ttl); current.Keys != keys || current.Strange != hasUnknown {
-		current.Stopped, current.Ended = at, at
-		s.DS = append(s.DS, Version{Keys: keys, Strange: hasUnknown, Since: at, TTL: ttl})
-	}
+	s.DS = observe(s.DS, at, keys, hasUnknown, ttl)
 	// If the parent zone has the latest requested DS after all nodes served the request, it will
 	// not act on older requests once pending updates have propagated. Until then, it may publish
 	// any of them unobserved, so they count as cached.
@@ -225,6 +220,17 @@ func (s State) ObserveDS(f Facts, at int64, keys Set, hasUnknown bool, ttl uint3
 	return s
 }
 
+// observe returns a copy of list whose last version matches an observation at the time at.
+func observe(list []Version, at int64, keys Set, hasUnknown bool, ttl uint32) []Version {
+	list = slices.Clone(list)
+	current := &list[len(list)-1]
+	if current.TTL = max(current.TTL, ttl); current.Keys != keys || current.Strange != hasUnknown {
+		current.Stopped, current.Ended = at, at
+		list = append(list, Version{Keys: keys, Strange: hasUnknown, Since: at, TTL: ttl})
+	}
+	return list
+}
+
 // Restored returns the state of a zone that was restored from a backup. The cache times of ended
 // versions restart now, since the zone may have been served after the backup.
 func (s State) Restored(now int64) State {
@@ -240,23 +246,22 @@ func (s State) Restored(now int64) State {
 }
 
 // KSKs returns the subset of keys that signs the DNSKEY RRset.
-func (s *State) KSKs(keys Set) (out Set) {
-	for _, k := range s.Keys {
-		if k.KSK {
-			out |= 1 << k.ID
-		}
-	}
-	return out & keys
+func (s *State) KSKs(keys Set) Set {
+	return keys & s.keysWhere(func(k Key) bool { return k.KSK })
 }
 
 // ZSKs returns the subset of keys with which the cluster signs the zone data.
-func (s *State) ZSKs(keys Set) (out Set) {
+func (s *State) ZSKs(keys Set) Set {
+	return keys & s.keysWhere(func(k Key) bool { return k.ZSK && !k.Other })
+}
+
+func (s *State) keysWhere(match func(Key) bool) (out Set) {
 	for _, k := range s.Keys {
-		if k.ZSK && !k.Other {
+		if match(k) {
 			out |= 1 << k.ID
 		}
 	}
-	return out & keys
+	return out
 }
 
 // algorithms returns a bit mask of the algorithms of keys.

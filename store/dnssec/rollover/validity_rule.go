@@ -1,5 +1,7 @@
 package rollover
 
+import "slices"
+
 // dsSet is a DS RRset that may be cached.
 type dsSet struct {
 	keys       Set
@@ -64,7 +66,7 @@ func (s *State) mayPublish(keys Set, f Facts) bool {
 	before, ours := cachedKeys(s.DNSKEY, f), ^s.ExternalKeys()
 	for _, d := range s.possibleDS(f) {
 		for _, signing := range s.cachedSigners(f) {
-			if !s.valid(d, keySet{keys, ours}, signing) && some(before, func(k Set) bool { return s.valid(d, keySet{k, ours}, signing) }) {
+			if !s.valid(d, keySet{keys, ours}, signing) && slices.ContainsFunc(before, func(k Set) bool { return s.valid(d, keySet{k, ours}, signing) }) {
 				return false
 			}
 		}
@@ -76,7 +78,7 @@ func (s *State) maySign(signing Set, f Facts) bool {
 	before := cachedKeys(s.Signing, f)
 	for _, d := range s.possibleDS(f) {
 		for _, keys := range s.cachedKeySets(f) {
-			if !s.valid(d, keys, signing) && some(before, func(sg Set) bool { return s.valid(d, keys, sg) }) {
+			if !s.valid(d, keys, signing) && slices.ContainsFunc(before, func(sg Set) bool { return s.valid(d, keys, sg) }) {
 				return false
 			}
 		}
@@ -93,13 +95,4 @@ func (s *State) mayAsk(keys Set, f Facts) bool {
 		}
 	}
 	return true
-}
-
-func some(sets []Set, ok func(Set) bool) bool {
-	for _, x := range sets {
-		if ok(x) {
-			return true
-		}
-	}
-	return false
 }

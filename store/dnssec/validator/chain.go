@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/sha1" // the only hash of RFC 5155
 	"encoding/base32"
+	"slices"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -114,7 +115,7 @@ func (c *checker) matchNSEC3(key []byte, kind nameKind, hasData bool) {
 	var types []record.Type
 	if hasData && exists {
 		types = c.bitmapTypes(kind, false)
-		optional = c.optOut && kind == delegation && !has(types, record.TypeDS)
+		optional = c.optOut && kind == delegation && !slices.Contains(types, record.TypeDS)
 	}
 	set := c.Get(c.nsec3Key(key), record.TypeNSEC3)
 	if set == nil {
@@ -133,15 +134,6 @@ func (c *checker) matchNSEC3(key []byte, kind nameKind, hasData bool) {
 	if _, bitmap := c.splitNSEC3(set.First()); !sameTypes(bitmap, types) {
 		c.report(c.owner(key), 0, ": its NSEC3 has the wrong type bitmap")
 	}
-}
-
-func has(list []record.Type, t record.Type) bool {
-	for _, listed := range list {
-		if listed == t {
-			return true
-		}
-	}
-	return false
 }
 
 // splitNSEC3 returns the next hash and type bitmap of an NSEC3, or nil if it has other parameters

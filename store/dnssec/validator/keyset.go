@@ -78,23 +78,18 @@ func signersOf(set record.Set) map[uint32]bool {
 func keyID(algorithm uint8, tag uint16) uint32 { return uint32(algorithm)<<16 | uint32(tag) }
 
 func contains(set record.Set, rdata []byte) bool {
-	for it := set.Data(); it.Next(); {
-		if bytes.Equal(it.RData(), rdata) {
-			return true
-		}
-	}
-	return false
+	return anyOf(set, func(other []byte) bool { return bytes.Equal(other, rdata) })
 }
 
 // checkCDS checks that CDS and CDNSKEY match a published key. Otherwise, the resulting DS would
 // make the zone bogus (RFC 7344 section 4.1).
 func (c *checker) checkCDS(keys record.Set) {
-	if cds := c.Get(c.apexKey, record.TypeCDS); cds != nil && !isDeleteRequest(cds, 5) {
+	if cds := c.Get(c.apexKey, record.TypeCDS); cds != nil && !isDeleteRequest(cds) {
 		if !anyOf(cds, func(ds []byte) bool { return dsMatchesKey(c.Apex, ds, keys, nil) }) {
 			c.report(c.Apex, record.TypeCDS, " matches no key of the zone")
 		}
 	}
-	if cdnskey := c.Get(c.apexKey, record.TypeCDNSKEY); cdnskey != nil && !isDeleteRequest(cdnskey, 5) {
+	if cdnskey := c.Get(c.apexKey, record.TypeCDNSKEY); cdnskey != nil && !isDeleteRequest(cdnskey) {
 		if !anyOf(cdnskey, func(key []byte) bool { return contains(keys, key) }) {
 			c.report(c.Apex, record.TypeCDNSKEY, " matches no key of the zone")
 		}
@@ -112,9 +107,9 @@ func anyOf(set record.Set, match func(rdata []byte) bool) bool {
 
 // isDeleteRequest reports whether a CDS or CDNSKEY has algorithm 0, which requests removal of the
 // DS (RFC 8078 section 4).
-func isDeleteRequest(set record.Set, size int) bool {
+func isDeleteRequest(set record.Set) bool {
 	rdata := set.First()
-	return len(rdata) == size && (rdata[2] == 0 || rdata[algorithmAt] == 0)
+	return len(rdata) == 5 && (rdata[2] == 0 || rdata[algorithmAt] == 0)
 }
 
 // Offsets in DS rdata (RFC 4034 section 5.1).

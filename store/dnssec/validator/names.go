@@ -2,6 +2,7 @@ package validator
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -89,22 +90,12 @@ func (c *checker) bitmapTypes(kind nameKind, nsec bool) (list []record.Type) {
 		}
 	}
 	if secure {
-		list = insertSorted(list, record.TypeRRSIG)
+		list = append(list, record.TypeRRSIG)
 	}
 	if nsec {
-		list = insertSorted(list, record.TypeNSEC)
+		list = append(list, record.TypeNSEC)
 	}
-	return list
-}
-
-func insertSorted(list []record.Type, t record.Type) []record.Type {
-	at := len(list)
-	for at > 0 && list[at-1] > t {
-		at--
-	}
-	list = append(list, 0)
-	copy(list[at+1:], list[at:])
-	list[at] = t
+	slices.Sort(list)
 	return list
 }
 

@@ -80,25 +80,25 @@ func (o *overlay) Get(key []byte, t record.Type) record.Set {
 func (o *overlay) Node(key []byte, dst []record.TypeSet) []record.TypeSet {
 	from := len(dst)
 	dst = o.Content.Node(key, dst)
-	kept := dst[:from]
+	sets := dst[:from]
 	for _, ts := range dst[from:] {
 		if ts.Set = o.Get(key, ts.Type); ts.Set != nil {
-			kept = append(kept, ts)
+			sets = append(sets, ts)
 		}
 	}
 	for _, t := range [...]record.Type{record.TypeDNSKEY, record.TypeNSEC3PARAM, record.TypeCDS, record.TypeCDNSKEY, record.TypeZONEMD} {
 		at := from
-		for at < len(kept) && kept[at].Type < t {
+		for at < len(sets) && sets[at].Type < t {
 			at++
 		}
-		if at < len(kept) && kept[at].Type == t {
+		if at < len(sets) && sets[at].Type == t {
 			continue
 		}
 		if set := o.Get(key, t); set != nil {
-			kept = slices.Insert(kept, at, record.TypeSet{Type: t, Set: set})
+			sets = slices.Insert(sets, at, record.TypeSet{Type: t, Set: set})
 		}
 	}
-	return kept
+	return sets
 }
 
 var denialType = [...]record.Type{OfNSEC: record.TypeNSEC, OfNSEC3: record.TypeNSEC3}
