@@ -111,8 +111,8 @@ func FuzzRead(f *testing.F) {
 			if err != nil {
 				e := &Error{}
 				ok := errors.As(err, &e)
-				whole := errors.Is(err, text16.ErrInvalidUTF16) // applies to the whole file, so it has no line
-				if !ok || e.File == "" || e.Line < 1 && !whole || strings.Contains(err.Error(), "\n") {
+				fileWide := errors.Is(err, text16.ErrInvalidUTF16) // applies to the whole file, so it has no line
+				if !ok || e.File == "" || e.Line < 1 && !fileWide || strings.Contains(err.Error(), "\n") {
 					t.Fatalf("%q is refused with %#v", text, err)
 				}
 				continue

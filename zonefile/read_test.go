@@ -87,7 +87,7 @@ func TestDetect(t *testing.T) {
 	}{
 		{"a directive", "# x\n\n$TTL 1\n", "", RFC1035},
 		{"the owner @", "# x\n@ A 192.0.2.1\n", "", RFC1035},
-		{"an SOA with parentheses", "a SOA b c (\n", "", RFC1035},
+		{"an SOA with parentheses", "an SOA b c (\n", "", RFC1035},
 		{"an SOA with numbers", "# x\na SOA b c 1 2 3 4 5\n", "", RFC1035},
 		{"a JSON list", "a.b 5 IN MX [\"c\", 5]\n$TTL 1\n", "", Legacy},
 		{"the first conclusive line wins", "$TTL 1\na.b MX [\"c\", 5]\n", "", RFC1035},

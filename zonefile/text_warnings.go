@@ -65,8 +65,8 @@ func textProblem(t token) string {
 	return ""
 }
 
-// TextWarning returns a warning about a text in rdata that was not read from a zone file or a line, or
-// an empty string. For files and lines, Options.Warn reports the same problems.
+// TextWarning returns a warning about a text in rdata that was not read from a zone file or a line,
+// or an empty string. For files and lines, Options.Warn reports the same problems.
 func TextWarning(t record.Type, data []byte) string {
 	var texts [][]byte
 	switch {

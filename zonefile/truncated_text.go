@@ -77,8 +77,8 @@ func isOnlyVersion(text []byte) bool {
 	return bytes.HasPrefix(text, []byte("v=")) && !bytes.ContainsAny(text, " ;")
 }
 
-// warnTruncatedText warns about each text of a record that is cut off by a comment. from is the index
-// of the first token of the rdata.
+// warnTruncatedText warns about each text of a record that is cut off by a comment. from is the
+// index of the first token of the rdata.
 func (r *masterReader) warnTruncatedText(src *source, t record.Type, from int) {
 	if !isTextType(t) {
 		return

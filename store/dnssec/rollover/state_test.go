@@ -161,7 +161,8 @@ func TestRestored(t *testing.T) {
 	}
 }
 
-// A blocked rollover reports what it waits for and since when: an idle parent zone or a lagging node.
+// A blocked rollover reports what it waits for and since when: an idle parent zone or a lagging
+// node.
 func TestBlockedRolloverReportsReason(t *testing.T) {
 	const timeout = 120
 	start := facts()
