@@ -30,7 +30,7 @@ func (d *decoder) check(c *Config) {
 		d.checkEncrypted(join("nodes", n.ID), n)
 		d.checkHTTPTLS(join("nodes", n.ID), c, n)
 	}
-	if len(c.Nodes) > 0 && len(c.Join) == 0 && !slices.ContainsFunc(c.Nodes, func(n Node) bool { return len(n.QueryLoc) > 0 || n.QueryLoc == nil }) {
+	if len(c.Nodes) > 0 && len(c.Join) == 0 && !slices.ContainsFunc(c.Nodes, func(n Node) bool { return !n.servesNoDNS() }) {
 		d.problem("nodes: every node has \"query_loc\": [], so none would serve DNS; give at least one an address, for example \"127.0.0.1:10053\"")
 	}
 	if c.Expect > 0 && len(c.Join) == 0 {
@@ -65,14 +65,7 @@ func (d *decoder) check(c *Config) {
 		}
 		use("raft_loc", n.RaftLoc, "tcp", "127.0.0.1:4321", false)
 		use("raft_listen", n.RaftListen, "tcp", "0.0.0.0:4321", true)
-		for i, loc := range n.QueryLoc {
-			key := "query_loc"
-			if len(n.QueryLoc) > 1 {
-				key = fmt.Sprintf("query_loc[%d]", i)
-			}
-			use(key, loc, "udp", "127.0.0.1:10053", true)
-		}
-		for _, e := range n.encrypted() {
+		for _, e := range append([]queryTransport{{"query_loc", "udp", "127.0.0.1:10053", n.QueryLoc}}, n.encrypted()...) {
 			for i, loc := range e.locs {
 				key := e.key
 				if len(e.locs) > 1 {

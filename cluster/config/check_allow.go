@@ -46,23 +46,3 @@ func (t CheckTarget) String() string {
 
 // MarshalText is the inverse of ParseCheckTarget.
 func (t CheckTarget) MarshalText() ([]byte, error) { return []byte(t.String()), nil }
-
-func (d *decoder) checkTargets(to *[]CheckTarget) func(string, any) {
-	return func(path string, v any) {
-		list, ok := v.([]any)
-		if !ok || len(list) > MaxPrefixes {
-			d.problem("%s: %s is not a list of at most %d prefixes and ports; for example %s", path, describe(v), MaxPrefixes, checkExample)
-			return
-		}
-		*to = nil
-		for i, item := range list {
-			text, _ := item.(string)
-			t, err := ParseCheckTarget(text)
-			if err != nil {
-				d.problem("%s[%d]: %v", path, i, err)
-				continue
-			}
-			*to = append(*to, t)
-		}
-	}
-}

@@ -8,10 +8,11 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
+	"math"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -58,6 +59,8 @@ const (
 	MaxLabel = 256
 	// MaxJoin is the maximum number of join addresses.
 	MaxJoin = 32
+	// MaxResolvers is the maximum number of resolvers. They are tried in order.
+	MaxResolvers = 8
 	// MaxPrefixes is the maximum length of a prefix list. Longer lists belong in a firewall.
 	MaxPrefixes = 1024
 )
@@ -285,28 +288,13 @@ func (c *Config) Node(id string) (Node, error) {
 }
 
 // RaftBind returns the listen address of the cluster port.
-func (n Node) RaftBind() string {
-	if n.RaftListen != "" {
-		return n.RaftListen
-	}
-	return n.RaftLoc
-}
+func (n Node) RaftBind() string { return cmp.Or(n.RaftListen, n.RaftLoc) }
 
 // LogDir returns the directory of the Raft log, given the node's data directory.
-func (n Node) LogDir(dataDir string) string {
-	if n.RaftDir != "" {
-		return n.RaftDir
-	}
-	return dataDir
-}
+func (n Node) LogDir(dataDir string) string { return cmp.Or(n.RaftDir, dataDir) }
 
 // LogEngine returns LogStore or its default.
-func (n Node) LogEngine() string {
-	if n.LogStore == "" {
-		return LogWAL
-	}
-	return n.LogStore
-}
+func (n Node) LogEngine() string { return cmp.Or(n.LogStore, LogWAL) }
 
 // TLS reports whether the cluster port uses TLS.
 func (c *Config) TLS() bool { return c.CAFile != "" }
@@ -380,29 +368,16 @@ func IsProblem(err error) bool {
 }
 
 // SortIDs sorts node IDs: first numbers by value, then the others as strings.
-func SortIDs(ids []string) {
-	slices.SortFunc(ids, func(a, b string) int {
-		x, errX := strconv.ParseUint(a, 10, 32)
-		y, errY := strconv.ParseUint(b, 10, 32)
-		switch {
-		case errX == nil && errY == nil && x != y:
-			if x < y {
-				return -1
-			}
-			return 1
-		case errX == nil && errY != nil:
-			return -1
-		case errX != nil && errY == nil:
-			return 1
-		}
-		return strings.Compare(a, b)
-	})
-}
+func SortIDs(ids []string) { slices.SortFunc(ids, compareIDs) }
 
-func sortedKeys[V any](m map[string]V) []string {
-	ids := slices.Collect(maps.Keys(m))
-	SortIDs(ids)
-	return ids
+func compareIDs(a, b string) int {
+	rank := func(id string) uint64 {
+		if n, err := strconv.ParseUint(id, 10, 32); err == nil {
+			return n
+		}
+		return math.MaxUint64
+	}
+	return cmp.Or(cmp.Compare(rank(a), rank(b)), strings.Compare(a, b))
 }
 
 func quoteAll(list []string) []string {

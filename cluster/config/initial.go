@@ -93,15 +93,7 @@ func InitialConfig(cluster string, nodes []Node) ([]byte, *Config, error) {
 		seen[n.ID] = true
 	}
 	nodes = slices.Clone(nodes)
-	slices.SortFunc(nodes, func(a, b Node) int { // in the order of SortIDs
-		if ids := []string{a.ID, b.ID}; a.ID != b.ID {
-			if SortIDs(ids); ids[0] == a.ID {
-				return -1
-			}
-			return 1
-		}
-		return 0
-	})
+	slices.SortFunc(nodes, func(a, b Node) int { return compareIDs(a.ID, b.ID) })
 	setOperatorLocs(nodes)
 	setHTTPLocs(nodes)
 	var b bytes.Buffer

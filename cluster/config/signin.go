@@ -14,17 +14,12 @@ const (
 	factorOptional = "optional" // none; only used in the file
 )
 
-func (d *decoder) secondFactor(to *string) func(string, any) {
-	return func(path string, v any) {
-		switch v {
-		case factorOptional:
+func secondFactorValue(to *string) value {
+	return enumValue(to, factorOptional, FactorAdmins, FactorEveryone).then(func(*decoder, string) {
+		if *to == factorOptional {
 			*to = ""
-		case FactorAdmins, FactorEveryone:
-			*to = v.(string)
-		default:
-			d.problem("%s: %s is not one of \"optional\", \"admins\", \"everyone\"", path, describe(v))
 		}
-	}
+	})
 }
 
 // OpenID configures sign-in through an OpenID Connect identity provider.
@@ -52,54 +47,44 @@ const (
 // openIDRoles are the valid roles, in order of precedence.
 var openIDRoles = []string{"admin", "rules", "read"}
 
-func (d *decoder) openID(path string, v any, to *OpenID) {
-	*to = OpenID{Name: "preferred_username", Groups: "groups", Scopes: []string{"profile", "email"}, Session: DefaultSession}
-	d.sub(path, v, openIDExample, []field{
-		{"issuer", d.string(&to.Issuer, `"https://id.example.org"`)},
-		{"client_id", d.string(&to.ClientID, `"eider"`)},
-		{"secret_file", d.string(&to.SecretFile, `"openid.secret"`)},
-		{"name", d.string(&to.Name, `"email"`)},
-		{"groups", d.string(&to.Groups, `"groups"`)},
-		{"scopes", func(path string, v any) {
-			if to.Scopes = oneOrMore(v); to.Scopes == nil {
-				d.problem("%s: %s is not a list of scopes; for example [\"profile\", \"groups\"]", path, describe(v))
-			}
-		}},
-		{"session", d.duration(&to.Session, "8h")},
-		{"roles", func(path string, v any) { d.roles(path, v, to) }},
-	})
-	o, ok := v.(*object)
-	if !ok {
-		return
+func (o *OpenID) value() value {
+	defaults := OpenID{Name: "preferred_username", Groups: "groups", Scopes: []string{"profile", "email"}, Session: DefaultSession}
+	return withDefaults(o, defaults, objectValue(openIDExample, fields{
+		{"issuer", stringValue(&o.Issuer, `"https://id.example.org"`).required(openIDExample)},
+		{"client_id", stringValue(&o.ClientID, `"eider"`).required(openIDExample)},
+		{"secret_file", stringValue(&o.SecretFile, `"openid.secret"`).required(openIDExample)},
+		{"name", stringValue(&o.Name, `"email"`)},
+		{"groups", stringValue(&o.Groups, `"groups"`)},
+		{"scopes", stringsValue(&o.Scopes, `not a list of scopes; for example ["profile", "groups"]`, nil)},
+		{"roles", value{encoded: o.Roles, decode: o.decodeRoles}.required(openIDExample)},
+		{"session", durationValue(&o.Session, "8h")},
+	})).omitIf(o.Issuer == "").then(o.check)
+}
+
+func (o *OpenID) check(d *decoder, path string) {
+	u, err := url.Parse(o.Issuer)
+	if o.Issuer != "" && (err != nil || u.Host == "" || u.Scheme != "https" && !(u.Scheme == "http" && isLoopback(u.Hostname()))) {
+		d.problem("%s.issuer: %q is not an https URL; for example \"https://id.example.org\"", path, o.Issuer)
 	}
-	for _, key := range []string{"issuer", "client_id", "secret_file", "roles"} {
-		if o.values[key] == nil {
-			d.problem("%s.%s: missing; for example %s", path, key, openIDExample)
-		}
-	}
-	u, err := url.Parse(to.Issuer)
-	if to.Issuer != "" && (err != nil || u.Host == "" || u.Scheme != "https" && !(u.Scheme == "http" && isLoopback(u.Hostname()))) {
-		d.problem("%s.issuer: %q is not an https URL; for example \"https://id.example.org\"", path, to.Issuer)
-	}
-	if to.Session > maxSession {
-		d.problem("%s.session: %v is too long; the maximum is %v, since groups are only read at sign-in", path, to.Session, maxSession)
+	if o.Session > maxSession {
+		d.problem("%s.session: %v is too long; the maximum is %v, since groups are only read at sign-in", path, o.Session, maxSession)
 	}
 }
 
-func (d *decoder) roles(path string, v any, to *OpenID) {
-	o, ok := v.(*object)
-	if !ok || len(o.keys) == 0 || len(o.keys) > MaxRoles {
+func (o *OpenID) decodeRoles(d *decoder, path string, v any) {
+	roles, ok := v.(*object)
+	if !ok || len(roles.keys) == 0 || len(roles.keys) > MaxRoles {
 		d.problem("%s: %s is not an object that maps 1 to %d groups to roles; for example {\"dns-admins\": \"admin\"}", path, describe(v), MaxRoles)
 		return
 	}
-	to.Roles = map[string]string{}
-	for _, group := range o.keys {
-		role, _ := o.values[group].(string)
+	o.Roles = map[string]string{}
+	for _, group := range roles.keys {
+		role, _ := roles.values[group].(string)
 		if !slices.Contains(openIDRoles, role) {
-			d.problem("%s: unknown role %s; valid roles: admin, read, rules", join(path, group), describe(o.values[group]))
+			d.problem("%s: unknown role %s; valid roles: admin, read, rules", join(path, group), describe(roles.values[group]))
 			continue
 		}
-		to.Roles[group] = role
+		o.Roles[group] = role
 	}
 }
 
@@ -123,23 +108,4 @@ func (o *OpenID) RoleOf(groups []string) (role string, matched []string) {
 func (o *OpenID) Equal(other *OpenID) bool {
 	return o.Issuer == other.Issuer && o.ClientID == other.ClientID && o.SecretFile == other.SecretFile && o.Name == other.Name && o.Groups == other.Groups &&
 		o.Session == other.Session && slices.Equal(o.Scopes, other.Scopes) && maps.Equal(o.Roles, other.Roles)
-}
-
-// openID is the JSON form of OpenID.
-type openID struct {
-	Issuer     string            `json:"issuer"`
-	ClientID   string            `json:"client_id"`
-	SecretFile string            `json:"secret_file"`
-	Name       string            `json:"name"`
-	Groups     string            `json:"groups"`
-	Scopes     []string          `json:"scopes"`
-	Roles      map[string]string `json:"roles"`
-	Session    string            `json:"session"`
-}
-
-func (o *OpenID) json() *openID {
-	if o.Issuer == "" {
-		return nil
-	}
-	return &openID{o.Issuer, o.ClientID, o.SecretFile, o.Name, o.Groups, o.Scopes, o.Roles, o.Session.String()}
 }

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -51,12 +52,7 @@ func (c *Config) fillTLS() {
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
 		cert, key := NodeFiles(filepath.Dir(c.CAFile), n.ID)
-		if n.CertFile == "" {
-			n.CertFile = cert
-		}
-		if n.KeyFile == "" {
-			n.KeyFile = key
-		}
+		n.CertFile, n.KeyFile = cmp.Or(n.CertFile, cert), cmp.Or(n.KeyFile, key)
 	}
 }
 
@@ -90,15 +86,15 @@ func (d *decoder) checkTLS(c *Config) {
 	}
 }
 
-// encryptedQueries lists the addresses of a node for one encrypted DNS transport.
-type encryptedQueries struct {
+// queryTransport lists the addresses of a node for one DNS transport.
+type queryTransport struct {
 	key, network, example string
 	locs                  []string
 }
 
 // encrypted returns the transports that use the query certificate.
-func (n Node) encrypted() []encryptedQueries {
-	return []encryptedQueries{
+func (n Node) encrypted() []queryTransport {
+	return []queryTransport{
 		{"query_tls_loc", "tcp", "192.0.2.1:853", n.QueryTLSLoc},
 		{"query_quic_loc", "quic", "192.0.2.1:853", n.QueryQUICLoc},
 		{"query_https_loc", "tcp", "192.0.2.1:443", n.QueryHTTPSLoc},
@@ -107,7 +103,7 @@ func (n Node) encrypted() []encryptedQueries {
 
 // checkEncrypted verifies that encrypted DNS transports and their certificate are set together.
 func (d *decoder) checkEncrypted(path string, n Node) {
-	var enabled encryptedQueries // the first enabled transport
+	var enabled queryTransport // the first enabled transport
 	for _, e := range n.encrypted() {
 		if len(e.locs) > 0 {
 			enabled = e
@@ -122,7 +118,7 @@ func (d *decoder) checkEncrypted(path string, n Node) {
 			d.problem("%s.%s: %q requires query_tls_loc, query_quic_loc or query_https_loc; for example \"192.0.2.1:853\"", path, f.key, f.value)
 		}
 	}
-	if enabled.key != "" && n.QueryLoc != nil && len(n.QueryLoc) == 0 {
+	if enabled.key != "" && n.servesNoDNS() {
 		d.problem("%s.%s: %q has no effect, since query_loc is []; set an address there, for example \"127.0.0.1:10053\"", path, enabled.key, enabled.locs)
 	}
 }

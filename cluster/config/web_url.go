@@ -18,18 +18,13 @@ func CheckURL(text string) error {
 	return nil
 }
 
-func (d *decoder) externalURL(to *string) func(string, any) {
-	read := d.string(to, `"https://dns.example.org"`)
-	return func(path string, v any) {
-		read(path, v)
-		if *to == "" {
-			return
-		}
-		if err := CheckURL(*to); err != nil {
+func urlValue(to *string) value {
+	return stringValue(to, `"https://dns.example.org"`).then(func(d *decoder, path string) {
+		if err := CheckURL(*to); err != nil && *to != "" {
 			d.problem("%s: %v", path, err)
 		}
 		*to = strings.TrimRight(*to, "/")
-	}
+	})
 }
 
 // WebURL returns the URL of a node's web interface, such as "http://127.0.0.1:8080", or "" if it

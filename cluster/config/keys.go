@@ -1,0 +1,142 @@
+package config
+
+import (
+	"net/netip"
+	"time"
+)
+
+const (
+	nodesExample  = `{"nodes": {"0": {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:10053"}}}`
+	nodeExample   = `{"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:10053"}`
+	tlsExample    = `{"ca_file": "tls/ca.pem"}`
+	backupExample = `{"dir": "/var/backups/eider", "every": "24h", "keep": 7}`
+	certExample   = `"/etc/letsencrypt/live/ns1.example.org/fullchain.pem"`
+	keyExample    = `"/etc/letsencrypt/live/ns1.example.org/privkey.pem"`
+
+	maxUpgradeAfter = 366 * 24 * time.Hour
+	maxDeletedFor   = 10 * 366 * 24 * time.Hour
+)
+
+// MarshalJSON returns the effective configuration, including defaults, in the format of the file.
+// Parse turns it into an equal Config.
+func (c *Config) MarshalJSON() ([]byte, error) { return c.fields(&Node{}).MarshalJSON() }
+
+// fields returns the top-level keys. Those that are defaults for all nodes are bound to shared.
+func (c *Config) fields(shared *Node) fields {
+	return fields{
+		{"cluster", stringValue(&c.Cluster, `"eider"`)},
+		{"nodes", nodesValue(&c.Nodes).required(nodesExample)},
+		{"auto_zone", boolValue(&c.AutoZone, "true")},
+		{"auto_join", boolValue(&c.AutoJoin, "true").omitEmpty()},
+		// The default is omitted, so that older releases can read the output.
+		{"upgrade_after", durationUpTo(&c.UpgradeAfter, maxUpgradeAfter, "168h").omitIf(c.UpgradeAfter == DefaultUpgradeAfter)},
+		{"plaintext", boolValue(&c.Plaintext, "false")},
+		{"tls", objectValue(tlsExample, fields{
+			{"ca_file", stringValue(&c.CAFile, `"tls/ca.pem"`).required("\"tls/ca.pem\", which `eider certificate init` creates")},
+		}).omitIf(!c.TLS())},
+		{"join", joinValue(&c.Join).omitEmpty()},
+		{"expect", intValue(&c.Expect, 1, MaxNodes, 3).omitEmpty()},
+		{"http_auth", boolValue(&c.HTTPAuth, "true").omitEmpty()},
+		{"http_plaintext", boolValue(&c.HTTPPlaintext, "true").omitEmpty()},
+		{"secret_file", stringValue(&c.SecretFile, `"secret.key"`)},
+		{"second_factor", secondFactorValue(&c.SecondFactor)},
+		{"openid", c.OpenID.value()},
+		{"primary_ca_file", stringValue(&c.PrimaryCAFile, `"primaries-ca.pem"`)},
+		{"query_acl", objectValue(`{"deny": ["192.0.2.0/24"]}`, fields{
+			{"allow", prefixesValue(&c.QueryACL.Allow)},
+			{"deny", prefixesValue(&c.QueryACL.Deny)},
+		})},
+		{"check_allow", listValue(&c.CheckAllow, MaxPrefixes, "prefixes and ports", checkExample, ParseCheckTarget).omitEmpty()},
+		{"resolvers", listValue(&c.Resolvers, MaxResolvers, "addresses", resolversExample, parseResolver).omitEmpty()},
+		{"backup", c.Backup.value()},
+		{"timeouts", objectValue(`{"propose": "2s"}`, c.Timeouts.fields())},
+		{"limits", objectValue(`{"udp_size": 1232}`, c.Limits.fields())},
+		{"log_store", enumValue(&shared.LogStore, LogBolt, LogWAL)},
+		{"external_url", urlValue(&shared.ExternalURL)},
+		{"proxy_from", prefixesValue(&shared.ProxyFrom).omitEmpty()},
+	}
+}
+
+func (n *Node) fields() fields {
+	return fields{
+		{"raft_loc", stringValue(&n.RaftLoc, `"127.0.0.1:4321"`).required(`"127.0.0.1:4321"`)},
+		{"raft_listen", stringValue(&n.RaftListen, `"0.0.0.0:4321"`)},
+		{"query_loc", queryLocValue(&n.QueryLoc).required(`"127.0.0.1:10053"`)},
+		{"query_tls_loc", locsValue(&n.QueryTLSLoc).omitEmpty()},
+		{"query_quic_loc", locsValue(&n.QueryQUICLoc).omitEmpty()},
+		{"query_https_loc", locsValue(&n.QueryHTTPSLoc).omitEmpty()},
+		{"proxy_from", prefixesValue(&n.ProxyFrom).omitEmpty()},
+		{"query_cert_file", stringValue(&n.QueryCert, certExample)},
+		{"query_key_file", stringValue(&n.QueryKey, keyExample)},
+		{"query_xdp", interfacesValue(&n.QueryXDP).omitEmpty()},
+		{"admin_loc", stringValue(&n.AdminLoc, `"/run/eider/0.sock" or "127.0.0.1:8053"`)},
+		{"operator_loc", stringValue(&n.OperatorLoc, `"192.0.2.1:8053"`)},
+		{"http_loc", stringValue(&n.HTTPLoc, `"127.0.0.1:8080"`)},
+		{"external_url", urlValue(&n.ExternalURL)},
+		{"http_cert_file", stringValue(&n.HTTPCert, certExample)},
+		{"http_key_file", stringValue(&n.HTTPKey, keyExample)},
+		{"data_dir", stringValue(&n.DataDir, `"/var/lib/eider"`)},
+		{"raft_dir", stringValue(&n.RaftDir, `"/ssd/eider-log"`)},
+		{"log_store", enumValue(&n.LogStore, LogBolt, LogWAL)},
+		{"audit_file", stringValue(&n.AuditFile, `"/var/log/eider/audit.log"`)},
+		{"cert_file", stringValue(&n.CertFile, `"tls/node-0.pem"`)},
+		{"key_file", stringValue(&n.KeyFile, `"tls/node-0.key"`)},
+		{"voter", boolValue(&n.Voter, "true")},
+		{"labels", labelsValue(&n.Labels)},
+		{"stale_limit", n.Stale.limitValue()},
+		{"stale_answer", enumValue(&n.Stale.Answer, StaleAnswer, StaleEDE, StaleServfail)},
+		{"dnstap", n.Dnstap.value()},
+	}
+}
+
+func (t *Timeouts) fields() fields {
+	return fields{
+		{"propose", durationValue(&t.Propose, "2s")},
+		{"heartbeat", durationValue(&t.Heartbeat, "750ms")},
+		{"election", durationValue(&t.Election, "750ms")},
+		{"leader_lease", durationValue(&t.LeaderLease, "500ms")},
+		{"commit", durationValue(&t.Commit, "50ms")},
+	}
+}
+
+func (l *Limits) fields() fields {
+	return fields{
+		{"udp_size", intValue(&l.UDPSize, 512, 65535, 1232)},
+		{"tcp_connections", intValue(&l.TCPConnections, 1, 1<<20, 1024)},
+		{"tcp_per_client", intValue(&l.TCPPerClient, 1, 1<<20, 64)},
+		{"transfers", intValue(&l.Transfers, 1, 1000, 16)},
+		{"transfer_rate", intValue(&l.TransferRate, 0, 1<<40, 64<<20)},
+		{"pull_memory", intValue(&l.PullMemory, 16<<20, 1<<40, 2560<<20)},
+		{"workers", intValue(&l.Workers, 0, 1024, 0)},
+		{"worker_nice", intValue(&l.WorkerNice, -20, 0, -10)},
+		{"tune_threads", boolValue(&l.TuneThreads, "false")},
+		{"trailing_entries", intValue(&l.TrailingEntries, 1, 1<<30, 20480)},
+		{"snapshot_entries", intValue(&l.SnapshotEntries, 1, 1<<30, 8192)},
+		{"verify_every", durationValue(&l.VerifyEvery, "1h")},
+		{"deleted_for", durationUpTo(&l.DeletedFor, maxDeletedFor, "720h")},
+		{"deleted_memory", intValue(&l.DeletedMemory, 1<<20, 1<<40, 256<<20)},
+		{"rrl", intValue(&l.RRL, 0, 100_000, 200)},
+		{"rrl_slip", intValue(&l.RRLSlip, 0, 1000, 2)},
+		{"rrl_exempt", prefixesValue(&l.RRLExempt)},
+	}
+}
+
+func (b *Backup) value() value {
+	return withDefaults(b, Backup{Every: 24 * time.Hour, Keep: 7}, objectValue(backupExample, fields{
+		{"dir", stringValue(&b.Dir, `"/var/backups/eider"`).required(backupExample)},
+		{"every", durationValue(&b.Every, "24h")},
+		{"keep", intValue(&b.Keep, 1, 10_000, 7)},
+	})).omitIf(b.Dir == "").then(func(d *decoder, path string) {
+		if b.Every < MinBackupEvery {
+			d.problem("%s.every: %v is too short, since each backup copies the store; the minimum is %v", path, b.Every, MinBackupEvery)
+		}
+	})
+}
+
+// prefixesValue binds a list of prefixes and addresses. An empty list is not nil, so that it
+// differs from an unset key.
+func prefixesValue(to *[]netip.Prefix) value {
+	return listValue(to, MaxPrefixes, "prefixes", `["192.0.2.0/24", "2001:db8::/32"]`, parsePrefix).then(func(*decoder, string) {
+		*to = append([]netip.Prefix{}, *to...)
+	})
+}
