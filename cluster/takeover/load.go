@@ -14,7 +14,7 @@ func (t *Importer) load(ctx context.Context, importer admin.Proposer, tasks []*t
 	sources := make([]admin.Source, 0, len(tasks))
 	for _, task := range tasks {
 		apex := task.zone.Apex.Lower()
-		ops, err := t.settings(task)
+		ops, err := admin.ParseZoneSettings(task.zone.Apex, task.zone.Settings)
 		var src admin.Source
 		if err == nil {
 			src, err = task.source(ctx, t.Lenient)

@@ -121,25 +121,29 @@ func (t *Importer) addRules(ctx context.Context) error {
 	return nil
 }
 
-// settings returns the operations that set the settings of a new zone.
-func (t *Importer) settings(task *task) ([]record.Op, error) {
-	return parseSettings(task.zone.Apex, task.zone.Settings)
-}
-
-func parseSettings(apex record.Name, words []string) ([]record.Op, error) {
-	return admin.ParseZoneSettings(apex, words)
-}
-
-// newZoneChange returns a change that requires the zone not to exist. Its ID makes retries safe.
-func newZoneChange(apex record.Name, by string, ops []record.Op) record.Change {
-	c := record.Change{By: record.Author(by), Pre: admin.ZoneVersion{}.Still(apex), Ops: ops}
+// newChange returns a change with a random ID, which makes retries safe.
+func newChange(ops ...record.Op) record.Change {
+	c := record.Change{Ops: ops}
 	rand.Read(c.ID[:]) //nolint:errcheck // never returns an error
 	return c
 }
 
+// propose proposes ops as one change. If the cluster refuses it, refused is the reason.
+func (t *Importer) propose(ctx context.Context, ops ...record.Op) (refused, err error) {
+	c := newChange(ops...)
+	err = t.retry(ctx, func(ctx context.Context) error {
+		results, err := t.Node.Propose(ctx, []record.Change{c})
+		if err == nil && results[0].Status == record.Refused {
+			refused = errors.New(results[0].Reason)
+		}
+		return err
+	})
+	return refused, err
+}
+
 // createSecondary returns the change that creates a secondary zone.
 func (t *Importer) createSecondary(task *task) (c record.Change, err error) {
-	settings, err := t.settings(task)
+	settings, err := admin.ParseZoneSettings(task.zone.Apex, task.zone.Settings)
 	if err != nil {
 		return c, err
 	}
@@ -147,7 +151,9 @@ func (t *Importer) createSecondary(task *task) (c record.Change, err error) {
 	if task.Serial != 0 { // downstream secondaries have this serial
 		ops[0].Data[0] = record.WithSerial(ops[0].Data[0], task.Serial)
 	}
-	return newZoneChange(task.zone.Apex, "file "+task.zone.At.File, ops), nil
+	c = newChange(ops...)
+	c.By, c.Pre = record.Author("file "+task.zone.At.File), admin.ZoneVersion{}.Still(task.zone.Apex) // the zone must not exist
+	return c, nil
 }
 
 // addSecondaries creates the secondary zones.
@@ -284,15 +290,10 @@ func countFitting(ops []record.Op) int {
 func (t *Importer) addNotes(ctx context.Context, apex record.Name, ops []record.Op) error {
 	for len(ops) > 0 {
 		n := countFitting(ops)
-		c := record.Change{Ops: ops[:n]}
-		rand.Read(c.ID[:]) //nolint:errcheck // never returns an error
-		err := t.retry(ctx, func(ctx context.Context) error {
-			results, err := t.Node.Propose(ctx, []record.Change{c})
-			if err == nil && results[0].Status == record.Refused {
-				t.fail("comments and disabled records of zone "+apex.String(), errors.New(results[0].Reason))
-			}
-			return err
-		})
+		refused, err := t.propose(ctx, ops[:n]...)
+		if refused != nil {
+			t.fail("comments and disabled records of zone "+apex.String(), refused)
+		}
 		if err != nil {
 			return fmt.Errorf("comments and disabled records of zone %s: %w", apex, err)
 		}

@@ -3,10 +3,9 @@ package takeover
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
-	"errors"
 	"fmt"
 
+	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -17,35 +16,25 @@ func (t *Importer) sign(ctx context.Context, task *task) error {
 		return nil
 	}
 	apex := task.zone.Apex
-	do := func(ops ...record.Op) func(context.Context) error {
-		c := record.Change{Ops: ops}
-		rand.Read(c.ID[:]) //nolint:errcheck // never returns an error
-		return func(ctx context.Context) error {
-			results, err := t.Node.Propose(ctx, []record.Change{c})
-			if err == nil && results[0].Status == record.Refused {
-				err = errors.New(results[0].Reason)
-			}
-			return err
-		}
-	}
-	ops, err := parseSettings(apex, []string{"dnssec=" + cmp.Or(task.zone.DNSSEC, "on")})
+	propose := func(ops ...record.Op) error { return cmp.Or(t.propose(ctx, ops...)) }
+	ops, err := admin.ParseZoneSettings(apex, []string{"dnssec=" + cmp.Or(task.zone.DNSSEC, "on")})
 	if err == nil {
 		err = t.retry(ctx, func(ctx context.Context) error { return t.Node.ImportZoneKeys(ctx, apex, task.keys) })
 	}
 	if err == nil {
-		err = t.retry(ctx, do(ops...))
+		err = propose(ops...)
 	}
 	if err == nil && task.merged != nil {
 		for ops := task.merged.deferred; len(ops) > 0 && err == nil; {
 			n := countFitting(ops)
-			if err = t.retry(ctx, do(ops[:n]...)); err == nil {
+			if err = propose(ops[:n]...); err == nil {
 				t.result.Records += n
 			}
 			ops = ops[n:]
 		}
 	}
 	if err == nil && task.hasSigningState {
-		err = t.retry(ctx, do(record.Op{Kind: record.OpRemoveRRset, Owner: apex, Type: typeSigning}))
+		err = propose(record.Op{Kind: record.OpRemoveRRset, Owner: apex, Type: typeSigning})
 	}
 	if ctx.Err() != nil {
 		return err

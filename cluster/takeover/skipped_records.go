@@ -3,7 +3,6 @@ package takeover
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -140,8 +139,8 @@ func (t *Importer) findRefused(ctx context.Context, r *dryRun, z *plan.Zone, rec
 	reasons := make([]string, len(records))
 	var add func(part []int) error
 	add = func(part []int) error {
-		c := record.Change{Each: true}
-		rand.Read(c.ID[:]) //nolint:errcheck // never returns an error
+		c := newChange()
+		c.Each = true
 		for _, i := range part {
 			rr := &records[i]
 			c.Ops = append(c.Ops, record.Op{Kind: record.OpAdd, Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}})

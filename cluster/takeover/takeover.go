@@ -135,7 +135,7 @@ func (t *Importer) Prepare(ctx context.Context) error {
 // has a different secret in the cluster.
 func (t *Importer) reportKeyConflicts() {
 	for _, k := range t.keys {
-		name := "%" + strings.TrimSuffix(k.key.Name.String(), ".")
+		name := plan.KeySuffix(k.key.Name)
 		for i := range t.tasks {
 			task := &t.tasks[i]
 			if k.conflicts && !task.exists && task.err == nil && slices.ContainsFunc(task.zone.Settings, func(s string) bool {

@@ -201,7 +201,7 @@ func (r *reader) dropControlKeys(all []statement) {
 			for _, w := range channel.words {
 				for _, k := range w.block { // the allow and keys lists
 					if key, err := record.ParseName(k.text(0)); err == nil && r.plan.DropUnused(key) {
-						r.plan.Difference(k.at, hintControl, "key %q is only used by rndc and is skipped", k.text(0))
+						r.plan.Difference(k.at, plan.HintControl, "key %q is only used by rndc and is skipped", k.text(0))
 					}
 				}
 			}

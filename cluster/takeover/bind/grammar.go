@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/eider-dns/eider/cluster/takeover/plan"
 )
 
 // topLevelNames are the names of top-level statements.
@@ -32,7 +34,7 @@ func (p *parser) checkSemicolon(s *statement, depth int) error {
 			startsStatement = slices.Contains(names, strings.ToLower(w.text))
 		}
 		if startsStatement || afterBlock && depth == 0 || s.name() == "include" && i > 1 {
-			return p.errorAt(int(w.line), int(w.column), "missing \";\" before %q", truncate(w.label()))
+			return p.errorAt(int(w.line), int(w.column), "missing \";\" before %q", plan.Truncate(w.label()))
 		}
 		afterBlock = w.braces
 	}

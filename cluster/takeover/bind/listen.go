@@ -1,6 +1,9 @@
 package bind
 
-import "strings"
+import (
+	"cmp"
+	"strings"
+)
 
 // addListeners records the addresses for unencrypted DNS in all listen-on statements. The default
 // is all addresses.
@@ -43,9 +46,6 @@ func (r *reader) addListeners(all []statement) {
 		r.plan.AddListener("", port)
 	}
 	for _, a := range addrs {
-		if a[1] == "" {
-			a[1] = port
-		}
-		r.plan.AddListener(a[0], a[1])
+		r.plan.AddListener(a[0], cmp.Or(a[1], port))
 	}
 }

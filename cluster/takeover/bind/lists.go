@@ -286,7 +286,7 @@ func (r *reader) expandRemote(at plan.Location, words []word, port string, depth
 	if key == "" {
 		key = r.peerKey(addr)
 	}
-	if name, err := record.ParseName(key); key != "" && (err != nil || !r.plan.HasKey(name)) {
+	if _, ok := r.plan.UseKey(key); key != "" && !ok {
 		r.plan.NotImported(at, "`eider key add`, then `eider zone set`", "server %s is skipped: its key %q is not imported", text, key)
 		return nil
 	}

@@ -10,19 +10,7 @@ import (
 // Closest equivalents that several statements share.
 const (
 	hintResolver = "a separate resolver, such as Unbound or BIND"
-	hintSigning  = "`eider zone set ZONE dnssec=...`"
-	hintListen   = "`query_loc` of each node in the configuration"
-	hintFiles    = "`data_dir` of each node; Eider writes no other files"
-	hintLimits   = "`limits` in the configuration"
-	hintTimers   = "the timers in the SOA record"
-	hintSource   = "the operating system selects the source address"
-	hintJournal  = "`eider zone set ZONE journal=...`"
-	hintChecks   = "`eider zone check FILE`"
 	hintHTTPS    = "`query_https_loc` of each node in the configuration"
-	hintMetrics  = "`http_loc` in the configuration: /metrics"
-	hintDnstap   = "`dnstap` of the node in the configuration; `eider tail` shows live queries"
-	hintLogs     = "`--log-level` and `--log-format` of `eider node`, `audit_file` in the configuration"
-	hintControl  = "the `eider` command, through the admin socket"
 	hintAccess   = "`eider acl add --zone ZONE --prefix PREFIX --allow query` for the clients to allow"
 	hintLoad     = "`eider zone load ZONE=FILE`"
 )
@@ -51,33 +39,33 @@ var unrestrictiveNames = map[string]string{
 		fetches-per-server fetches-per-zone fetch-quota-params deny-answer-addresses deny-answer-aliases delegation-only root-delegation-only nxdomain-redirect max-rsa-exponent-size
 		dns64 dns64-contact dns64-server resolver-use-dns64 min-delegation-ttl max-delegation-ttl ipv4only-enable ipv4only-server ipv4only-contact preferred-glue additional-from-auth additional-from-cache allow-v6-synthesis
 		server-addresses server-names dnsrps-enable dnsrps-options dnsrps-library`,
-	hintSigning: `sig-validity-interval dnskey-sig-validity dnssec-update-mode dnssec-dnskey-kskonly dnssec-loadkeys-interval dnssec-secure-to-insecure update-check-ksk
+	plan.HintSigning: `sig-validity-interval dnskey-sig-validity dnssec-update-mode dnssec-dnskey-kskonly dnssec-loadkeys-interval dnssec-secure-to-insecure update-check-ksk
 		sig-signing-nodes sig-signing-signatures sig-signing-type parental-agents parental-source parental-source-v6 checkds key-store`,
-	hintListen: `listen-on listen-on-v6 port interface-interval tls-port https-port http-port allow-proxy allow-proxy-on`,
-	hintFiles: `pid-file session-keyfile session-keyname session-keyalg lock-file dump-file secroots-file recursing-file cache-file lmdb-mapsize
+	plan.HintListen: `listen-on listen-on-v6 port interface-interval tls-port https-port http-port allow-proxy allow-proxy-on`,
+	plan.HintFiles: `pid-file session-keyfile session-keyname session-keyalg lock-file dump-file secroots-file recursing-file cache-file lmdb-mapsize
 		flush-zones-on-shutdown named-xfer ixfr-tmp-file ixfr-base initial-file`,
-	hintLimits: `tcp-clients transfers-out transfers-in transfers-per-ns max-udp-size edns-udp-size tcp-listen-queue serial-query-rate notify-rate startup-notify-rate update-quota
+	plan.HintLimits: `tcp-clients transfers-out transfers-in transfers-per-ns max-udp-size edns-udp-size tcp-listen-queue serial-query-rate notify-rate startup-notify-rate update-quota
 		tcp-idle-timeout tcp-keepalive-timeout tcp-advertised-timeout tcp-initial-timeout tcp-primaries-timeout tcp-reuse-timeout tcp-receive-buffer tcp-send-buffer udp-receive-buffer udp-send-buffer response-padding
 		max-transfer-idle-in max-transfer-idle-out max-transfer-time-in max-transfer-time-out min-transfer-rate-in http-listener-clients http-streams-per-connection
 		sig0checks-quota sig0checks-quota-exempt sig0key-checks-limit sig0message-checks-limit coresize datasize files stacksize reserved-sockets rate-limit`,
-	hintTimers:  `min-refresh-time max-refresh-time min-retry-time max-retry-time dialup heartbeat-interval`,
-	hintSource:  `transfer-source transfer-source-v6 alt-transfer-source alt-transfer-source-v6 use-alt-transfer-source notify-source notify-source-v6 query-source query-source-v6 avoid-v4-udp-ports avoid-v6-udp-ports use-v4-udp-ports use-v6-udp-ports use-queryport-pool queryport-pool-ports queryport-pool-updateinterval v6-bias`,
-	hintJournal: `max-journal-size max-ixfr-ratio max-ixfr-log-size`,
-	hintChecks:  `check-names check-mx check-integrity check-sibling check-srv-cname check-mx-cname check-wildcard check-dup-records check-spf check-svcb max-zone-ttl max-records max-records-per-type max-types-per-name`,
-	hintMetrics: `statistics-file memstatistics memstatistics-file zone-statistics`,
-	hintDnstap:  `querylog responselog dnstap dnstap-output dnstap-identity dnstap-version fstrm-set-buffer-hint fstrm-set-flush-timeout fstrm-set-input-queue-size fstrm-set-output-notify-threshold fstrm-set-output-queue-model fstrm-set-output-queue-size fstrm-set-reopen-interval`,
-	hintLoad:    `database`,
+	plan.HintTimers:  `min-refresh-time max-refresh-time min-retry-time max-retry-time dialup heartbeat-interval`,
+	plan.HintSource:  `transfer-source transfer-source-v6 alt-transfer-source alt-transfer-source-v6 use-alt-transfer-source notify-source notify-source-v6 query-source query-source-v6 avoid-v4-udp-ports avoid-v6-udp-ports use-v4-udp-ports use-v6-udp-ports use-queryport-pool queryport-pool-ports queryport-pool-updateinterval v6-bias`,
+	plan.HintJournal: `max-journal-size max-ixfr-ratio max-ixfr-log-size`,
+	plan.HintChecks:  `check-names check-mx check-integrity check-sibling check-srv-cname check-mx-cname check-wildcard check-dup-records check-spf check-svcb max-zone-ttl max-records max-records-per-type max-types-per-name`,
+	plan.HintMetrics: `statistics-file memstatistics memstatistics-file zone-statistics`,
+	plan.HintDnstap:  `querylog responselog dnstap dnstap-output dnstap-identity dnstap-version fstrm-set-buffer-hint fstrm-set-flush-timeout fstrm-set-input-queue-size fstrm-set-output-notify-threshold fstrm-set-output-queue-model fstrm-set-output-queue-size fstrm-set-reopen-interval`,
+	hintLoad:         `database`,
 
 	"":                            "sortlist send-report-channel log-report-channel",
 	"primaries are tried in turn": "multi-master",
 	"`eider zone replace ZONE FILE`, which applies the difference":                  "ixfr-from-differences",
 	"`eider zone set ZONE notify=ADDR`":                                             "notify-to-soa notify-cfg",
-	"send updates to the primary; secondary zones refuse them":                      "allow-update-forwarding",
+	plan.HintForwarding:                                                             "allow-update-forwarding",
 	"`eider acl add --key KEY --allow update`, with a TSIG key instead of Kerberos": "tkey-gssapi-credential tkey-gssapi-keytab",
 }
 
 // blockOptions are the statements in options, view and zone blocks. See also hasEffect.
-var blockOptions = table(unrestrictiveNames, plan.OptionTable{
+var blockOptions = plan.NewOptionTable(supportedNames, unrestrictiveNames, plan.OptionTable{
 	"allow-query-on":       plan.Restrictive(access.Query|access.Update, hintAccess+"; `query_loc` sets the listen addresses"),
 	"match-destinations":   plan.Restrictive(plan.AllOperations, hintAccess+"; `query_loc` sets the listen addresses"),
 	"match-recursive-only": plan.Restrictive(plan.AllOperations, hintAccess),
@@ -91,22 +79,10 @@ var blockOptions = table(unrestrictiveNames, plan.OptionTable{
 })
 
 // topLevelOptions are the top-level statements that the reader does not convert.
-var topLevelOptions = table(map[string]string{
-	hintLogs: "logging", hintControl: "controls", hintMetrics: "statistics-channels", hintHTTPS: "http", hintSigning: "parental-agents key-store",
+var topLevelOptions = plan.NewOptionTable(supportedNames, map[string]string{
+	plan.HintLogs: "logging", plan.HintControl: "controls", plan.HintMetrics: "statistics-channels", hintHTTPS: "http", plan.HintSigning: "parental-agents key-store",
 	hintResolver: "trusted-keys managed-keys trust-anchors",
 }, plan.OptionTable{"plugin": blockOptions["plugin"], "dlz": blockOptions["dlz"], "dyndb": blockOptions["dyndb"]})
-
-func table(near map[string]string, words plan.OptionTable) plan.OptionTable {
-	for _, w := range strings.Fields(supportedNames) {
-		words[w] = plan.Supported
-	}
-	for what, list := range near {
-		for _, w := range strings.Fields(list) {
-			words[w] = plan.Unrestrictive(what)
-		}
-	}
-	return words
-}
 
 // checkOptions calls plan.Plan.CheckOption for each statement and returns the operations to deny.
 func (r *reader) checkOptions(block []statement, where string) (closed access.Operation) {

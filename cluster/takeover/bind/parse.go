@@ -134,7 +134,7 @@ func (p *parser) statement(depth int) (s statement, end bool, err error) {
 			case depth > 0:
 				return s, false, p.errorf("unexpected end of file: missing \"}\"")
 			case len(s.words) > 0:
-				return s, false, p.errorAt(int(s.words[0].line), int(s.words[0].column), "unexpected end of file: missing \";\" after the %q statement", truncate(s.text(0)))
+				return s, false, p.errorAt(int(s.words[0].line), int(s.words[0].column), "unexpected end of file: missing \";\" after the %q statement", plan.Truncate(s.text(0)))
 			}
 			return s, true, nil
 		}
@@ -159,7 +159,7 @@ func (p *parser) statement(depth int) (s statement, end bool, err error) {
 				return s, false, p.errorf("unexpected \"}\"")
 			}
 			if len(s.words) > 0 {
-				return s, false, p.errorf("unexpected \"}\": missing \";\" after the %q statement", truncate(s.text(0)))
+				return s, false, p.errorf("unexpected \"}\": missing \";\" after the %q statement", plan.Truncate(s.text(0)))
 			}
 			p.pos++
 			return s, true, nil
@@ -259,12 +259,4 @@ func (p *parser) unquoted() string {
 		p.pos++
 	}
 	return string(p.text[from:p.pos])
-}
-
-// truncate shortens a text for a message.
-func truncate(s string) string {
-	if len(s) > 60 {
-		return s[:60] + "..."
-	}
-	return s
 }

@@ -81,7 +81,7 @@ func (r *reader) keyLoader(z *plan.Zone, in *scope) func([][]byte) ([]dnssec.Key
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", path, err)
 			}
-			if len(published) > 0 && !isPublished(published, k.DNSKEY) {
+			if len(published) > 0 && !slices.ContainsFunc(published, func(d []byte) bool { return bytes.Equal(d, k.DNSKEY) }) {
 				continue // retired, or not published yet
 			}
 			keys = append(keys, k)
@@ -118,15 +118,6 @@ func (r *reader) signedSerial(apex record.Name, in *scope) func(context.Context)
 		}
 		return serial
 	}
-}
-
-func isPublished(published [][]byte, key []byte) bool {
-	for _, d := range published {
-		if string(d) == string(key) {
-			return true
-		}
-	}
-	return false
 }
 
 // escapeGlob escapes the glob metacharacters in text.

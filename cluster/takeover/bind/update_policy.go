@@ -3,6 +3,7 @@ package bind
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/takeover/plan"
@@ -114,10 +115,7 @@ func (r *reader) grant(apex record.Name, s *statement) (rules []access.Rule, err
 			return nil, fmt.Errorf("unsupported rule type %q", kind)
 		}
 		if rule.Match, rule.Owner, err = access.ParseOwner(text); err == nil {
-			if rule.Match == access.MatchSubtree && rule.Owner.Equal(apex) {
-				rule.Match, rule.Owner = access.MatchAny, ""
-			}
-			if rule.Match == access.MatchSubtree && apex.In(rule.Owner) { // an ancestor covers the whole zone
+			if rule.Match == access.MatchSubtree && apex.In(rule.Owner) { // the apex or an ancestor covers the whole zone
 				rule.Match, rule.Owner = access.MatchAny, ""
 			}
 			err = rule.Check()
@@ -165,7 +163,7 @@ func parseTypes(words []word, deny bool) (types []record.Type, implicit bool, er
 		}
 		t, ok := zonefile.ParseType(text)
 		if !ok {
-			return nil, false, &unknownType{text}
+			return nil, false, fmt.Errorf("unknown type %s", text)
 		}
 		types = append(types, t)
 	}
@@ -174,10 +172,6 @@ func parseTypes(words []word, deny bool) (types []record.Type, implicit bool, er
 	}
 	return types, len(types) == 0, nil
 }
-
-type unknownType struct{ text string }
-
-func (e *unknownType) Error() string { return "unknown type " + e.text }
 
 // firstOverlap returns the index of the first of rules that may overlap rule, or -1.
 func firstOverlap(rules []access.Rule, rule access.Rule) int {
@@ -201,13 +195,7 @@ func ownerRoot(r *access.Rule) record.Name {
 	return r.Owner
 }
 
+// typesOverlap reports whether two lists share a type. An empty list means all types.
 func typesOverlap(a, b []record.Type) bool {
-	for _, t := range a {
-		for _, u := range b {
-			if t == u {
-				return true
-			}
-		}
-	}
-	return len(a) == 0 || len(b) == 0
+	return len(a) == 0 || len(b) == 0 || slices.ContainsFunc(a, func(t record.Type) bool { return slices.Contains(b, t) })
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/nameserver/access"
-	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -117,7 +116,7 @@ var zoneTypeHints = map[string]string{
 func (r *reader) setContent(z *plan.Zone, in *scope) bool {
 	file := firstArgument(in.statements["file"])
 	if file == "" {
-		r.plan.SkipZone(z.At, z.Apex.String(), "`eider zone load ZONE --from-primary ADDR` from the running server", "no zone file is configured")
+		r.plan.SkipZone(z.At, z.Apex.String(), plan.HintTransfer, "no zone file is configured")
 		return false
 	}
 	file = strings.NewReplacer("$name", strings.TrimSuffix(z.Apex.Lower().String(), "."), "$view", cmp.Or(r.View, "_default"), "$type", firstArgument(in.statements["type"])).Replace(file) // variables of templates
@@ -184,7 +183,7 @@ func (c compileJob) text(ctx context.Context) ([]byte, error) {
 		cmd = plan.Command(ctx, compileProgram, append(args[1:], c.apex.String(), c.path)...)
 		cmd.Stdout = nil
 		why, _ := cmd.CombinedOutput()
-		return nil, errors.New(compileProgram + ": " + strings.Join(strings.Fields(truncate(string(why))), " "))
+		return nil, errors.New(compileProgram + ": " + strings.Join(strings.Fields(plan.Truncate(string(why))), " "))
 	}
 	return out, err
 }
@@ -196,16 +195,12 @@ func (r *reader) setPrimaries(z *plan.Zone, in *scope) bool {
 		r.plan.SkipZone(z.At, z.Apex.String(), "", "secondary zone without primaries")
 		return false
 	}
-	list := r.remotes(s, 0)
-	texts := r.formatPrimaries(s.at, list)
-	if len(texts) == 0 {
-		r.plan.SkipZone(z.At, z.Apex.String(), "`eider zone create ZONE primaries=ADDR`", "no usable primary")
+	if !r.plan.SetPrimaries(z, r.formatPrimaries(s.at, r.remotes(s, 0))) {
 		return false
 	}
-	z.Settings = append(z.Settings, "primaries="+strings.Join(texts, ","))
 	c, ok := r.catalogZones[z.Apex.Lower()]
 	if ok && (len(r.queryRules(in.parent)) > 0 || r.closed&access.Query != 0) {
-		r.plan.NotImported(z.At, "`eider acl add --zone MEMBER --allow query` for each, then `eider zone set CATALOG catalog=consumer`", "member zones of catalog %s: queries to them are restricted, but Eider would allow all clients", z.Apex)
+		r.plan.RestrictedMembers(z.At, z.Apex)
 		ok = false
 	}
 	if ok {
@@ -286,11 +281,7 @@ func (r *reader) notifyTargets(also *statement) string {
 		}
 		texts = append(texts, m.String())
 	}
-	if len(texts) > notify.MaxTargets {
-		r.plan.NotImported(also.at, "let a secondary notify the remaining servers", "%d NOTIFY targets; only the first %d are imported", len(texts), notify.MaxTargets)
-		texts = texts[:notify.MaxTargets]
-	}
-	return strings.Join(texts, ",")
+	return r.plan.JoinTargets(also.at, texts)
 }
 
 // transferRules returns the rules for outgoing zone transfers.

@@ -33,7 +33,7 @@ func (r *reader) accessRules(apex record.Name, in zoneItem) (out []access.Rule) 
 		for _, id := range in.all("acl") {
 			it := r.named["acl"][id]
 			if it == nil { // it might have denied clients
-				r.notImportedOnce(in.own.at, "", "unknown acl %q", truncate(id))
+				r.notImportedOnce(in.own.at, "", "unknown acl %q", plan.Truncate(id))
 				list = append(list, entry{Match: plan.Match{Not: true, Unknown: true}})
 				continue
 			}
@@ -95,7 +95,7 @@ func (r *reader) isSupported(it *item) bool {
 		case slices.Contains(certificateKeys, l.key):
 			unsupported = l.key
 		default:
-			unsupported, instead = l.key, hintKey+"; or `--ignore "+truncate(l.key)+"`, if it does not restrict access"
+			unsupported, instead = l.key, hintKey+"; or `--ignore "+plan.Truncate(l.key)+"`, if it does not restrict access"
 		}
 	}
 	for _, p := range it.all("protocol") {
@@ -104,7 +104,7 @@ func (r *reader) isSupported(it *item) bool {
 		}
 	}
 	if unsupported != "" {
-		r.notImportedOnce(it.at, instead, "acl %q requires `%s`, which access rules cannot express, so it allows no client", it.id, truncate(unsupported))
+		r.notImportedOnce(it.at, instead, "acl %q requires `%s`, which access rules cannot express, so it allows no client", it.id, plan.Truncate(unsupported))
 	}
 	return unsupported == ""
 }
@@ -203,13 +203,13 @@ func (r *reader) findClients(it *item) (out []entry, complete bool) {
 		return []entry{{Match: plan.Match{Set: set}, tls: encrypted}}, complete
 	}
 	for _, text := range keys {
-		key, err := record.ParseName(text)
-		if err != nil || !r.plan.HasKey(key) {
+		key, ok := r.plan.UseKey(text)
+		if !ok {
 			complete = false
 			r.notImportedOnce(it.at, "`eider key add`, then `eider acl add`", "acl %q: its key %q is not imported", it.id, text)
 			continue
 		}
-		out = append(out, entry{Match: plan.Match{Set: set, Key: key.Lower()}, tls: encrypted})
+		out = append(out, entry{Match: plan.Match{Set: set, Key: key}, tls: encrypted})
 	}
 	return out, complete
 }

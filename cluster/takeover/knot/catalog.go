@@ -23,7 +23,7 @@ func (r *reader) setConsumer(z *plan.Zone, in zoneItem) bool {
 		member := plan.Zone{At: z.At, Apex: z.Apex}
 		r.applyModules(&member, zoneItem{own: &item{at: z.At}, template: t})
 		if member.Closed|r.checkZoneOptions(t) != 0 || isOn(t.last("dnssec-signing")) || slices.ContainsFunc(member.Rules, func(rule access.Rule) bool { return rule.Allow&access.Query != 0 }) {
-			r.plan.SkipZone(z.At, z.Apex.String(), "`eider acl add --zone MEMBER --prefix PREFIX --allow query` for each member, then `eider zone create ZONE primaries=ADDR catalog=consumer`", "template %q signs or restricts the member zones, which a catalog in Eider cannot do", truncate(id))
+			r.plan.SkipZone(z.At, z.Apex.String(), "`eider acl add --zone MEMBER --prefix PREFIX --allow query` for each member, then `eider zone create ZONE primaries=ADDR catalog=consumer`", "template %q signs or restricts the member zones, which a catalog in Eider cannot do", plan.Truncate(id))
 			return false
 		}
 	}

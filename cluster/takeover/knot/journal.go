@@ -26,7 +26,7 @@ func (r *reader) useJournal(z *plan.Zone, sync string, journalOnly bool) bool {
 	dir := r.databasePath("journal-db", "journal")
 	if _, err := plan.LookPath(journalProgram); err != nil {
 		if journalOnly {
-			r.plan.SkipZone(z.At, z.Apex.String(), "`eider zone load ZONE --from-primary ADDR` from the running server", "the zone is only in the journal (`zonefile-load: none`); reading it requires %s, which is not installed", journalProgram)
+			r.plan.SkipZone(z.At, z.Apex.String(), plan.HintTransfer, "the zone is only in the journal (`zonefile-load: none`); reading it requires %s, which is not installed", journalProgram)
 			return false
 		}
 		r.plan.NotImported(z.At, "run `knotc zone-flush`, then import again", "recent changes may be missing from zone files (`zonefile-sync: %s`); reading the journal requires %s, which is not installed", sync, journalProgram)
@@ -161,7 +161,7 @@ func (j *journal) apply(printed []byte) error {
 		}
 		rr, err := zonefile.ParseRR(line, zonefile.LineOptions{})
 		if err != nil {
-			return fmt.Errorf("%q: %w", truncate(line), err)
+			return fmt.Errorf("%q: %w", plan.Truncate(line), err)
 		}
 		if removing {
 			if i, ok := j.index[recordKey(rr)]; ok {

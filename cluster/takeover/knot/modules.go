@@ -27,25 +27,25 @@ func (r *reader) applyModules(z *plan.Zone, in zoneItem) {
 			it = r.items[name][0]
 		}
 		if what := dynamicModules[kind]; what != "" {
-			r.plan.NotImported(z.At, hintRecords, "zone %s: %s (%s) have no equivalent records", z.Apex, what, truncate(ref))
+			r.plan.NotImported(z.At, hintRecords, "zone %s: %s (%s) have no equivalent records", z.Apex, what, plan.Truncate(ref))
 		}
 		if kind != "queryacl" {
 			continue
 		}
 		if it == nil {
 			z.Closed |= r.checkOnce(ref, func() access.Operation {
-				return r.plan.CloseZones(z.At, access.Query, "", "unknown module %q", truncate(ref))
+				return r.plan.CloseZones(z.At, access.Query, "", "unknown module %q", plan.Truncate(ref))
 			})
 			continue
 		}
 		if list := it.all("address"); len(list) > 0 {
 			set, _ := r.parseAddresses(it.at, list)
-			allowed = intersect(allowed, set)
+			allowed = plan.Intersect(allowed, set)
 		}
 		for _, l := range it.lines {
 			if l.key != "address" && l.key != "comment" && !slices.Contains(r.Ignore, l.key) {
 				z.Closed |= r.checkOnce(ref+" "+l.key, func() access.Operation {
-					return r.plan.CloseZones(l.at, access.Query, "`eider acl add --zone ZONE --prefix PREFIX --allow query`", "`%s` in mod-queryacl has no equivalent access rule", truncate(l.key))
+					return r.plan.CloseZones(l.at, access.Query, "`eider acl add --zone ZONE --prefix PREFIX --allow query`", "`%s` in mod-queryacl has no equivalent access rule", plan.Truncate(l.key))
 				})
 			}
 		}
@@ -64,18 +64,6 @@ func (r *reader) checkOnce(key string, check func() access.Operation) access.Ope
 		r.checked[key] = ops
 	}
 	return ops
-}
-
-// intersect returns the intersection of a and b.
-func intersect(a, b *netipx.IPSet) *netipx.IPSet {
-	var s netipx.IPSetBuilder
-	s.AddSet(a)
-	s.Intersect(b)
-	set, err := s.IPSet()
-	if err != nil { // cannot happen: all inputs are valid sets
-		return &netipx.IPSet{}
-	}
-	return set
 }
 
 // parseAddresses parses addresses, prefixes and ranges, and reports whether all were valid.

@@ -32,7 +32,7 @@ func parse(file string, text []byte) (all []line, err error) {
 		}
 		key, value, ok := strings.Cut(rest, ":")
 		if l.key = strings.TrimSpace(key); !ok || l.key == "" || strings.ContainsAny(l.key, " \"#[]") {
-			return nil, fmt.Errorf("%s: expected \"key: value\", got %q", l.at, truncate(rest))
+			return nil, fmt.Errorf("%s: expected \"key: value\", got %q", l.at, plan.Truncate(rest))
 		}
 		if l.values, err = parseValues(value); err != nil {
 			return nil, fmt.Errorf("%s: %s: %w", l.at, l.key, err)
@@ -52,7 +52,7 @@ func parseValues(s string) (out []string, err error) {
 		case c == '#':
 			i = len(s)
 		case closed:
-			return nil, fmt.Errorf("unexpected %q after the value", truncate(s[i:]))
+			return nil, fmt.Errorf("unexpected %q after the value", plan.Truncate(s[i:]))
 		case c == '[' && !list && len(out) == 0:
 			list = true
 			i++
@@ -60,7 +60,7 @@ func parseValues(s string) (out []string, err error) {
 			closed = true
 			i++
 		case len(out) > 0 && !list:
-			return nil, fmt.Errorf("unexpected %q after the value; write lists as [a, b]", truncate(s[i:]))
+			return nil, fmt.Errorf("unexpected %q after the value; write lists as [a, b]", plan.Truncate(s[i:]))
 		default:
 			value, n, err := parseValue(s[i:], list)
 			if err != nil {
@@ -100,11 +100,4 @@ func parseValue(s string, list bool) (value string, n int, err error) {
 		return "", n, fmt.Errorf("unterminated quoted string")
 	}
 	return string(b), n, nil
-}
-
-func truncate(s string) string {
-	if len(s) > 60 {
-		return s[:60] + "..."
-	}
-	return s
 }

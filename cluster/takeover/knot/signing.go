@@ -61,7 +61,7 @@ func (r *reader) signingKeys(apex record.Name, policy *item) (keys []dnssec.Key,
 	}
 	store := r.named["keystore"][policy.last("keystore")]
 	if kind := store.last("backend"); kind != "" && kind != "pem" {
-		return nil, fmt.Errorf("unsupported keystore backend %s", truncate(kind))
+		return nil, fmt.Errorf("unsupported keystore backend %s", plan.Truncate(kind))
 	}
 	files := r.Files.Path(dir, cmp.Or(store.last("config"), "keys"))
 	cmd := plan.Command(context.Background(), keyProgram, "-D", dir, "-j", apex.String(), "list")

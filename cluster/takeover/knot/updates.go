@@ -133,7 +133,7 @@ func (r *reader) scopeOf(apex record.Name, it *item, key record.Name) (c updateS
 	for _, text := range it.all("update-type") {
 		t, ok := zonefile.ParseType(text)
 		if !ok {
-			return c, "unknown type " + truncate(text)
+			return c, "unknown type " + plan.Truncate(text)
 		}
 		c.types = append(c.types, t)
 	}
@@ -157,7 +157,7 @@ func (r *reader) scopeOf(apex record.Name, it *item, key record.Name) (c updateS
 			return c, ""
 		}
 	default:
-		return c, "`update-owner: " + truncate(owner) + "` is unsupported"
+		return c, "`update-owner: " + plan.Truncate(owner) + "` is unsupported"
 	}
 	for _, n := range names {
 		if !strings.HasSuffix(n, ".") {
@@ -169,9 +169,9 @@ func (r *reader) scopeOf(apex record.Name, it *item, key record.Name) (c updateS
 		}
 		switch below := match != "equal" && match != "pattern"; {
 		case match == "pattern" && (strings.HasPrefix(n, "*.") || strings.Contains(n, ".*.")):
-			problem = "the owner pattern " + truncate(n) + " has no equivalent access rule"
+			problem = "the owner pattern " + plan.Truncate(n) + " has no equivalent access rule"
 		case !slices.Contains([]string{"", "sub-or-equal", "equal", "sub", "pattern"}, match):
-			return c, "`update-owner-match: " + truncate(match) + "` is unsupported"
+			return c, "`update-owner-match: " + plan.Truncate(match) + "` is unsupported"
 		case below && apex.In(name) && (match != "sub" || !apex.Equal(name)):
 			c.owners = append(c.owners, "any")
 		case !name.In(apex): // for another zone that shares the ACL

@@ -8,28 +8,13 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 )
 
-// Closest equivalents that several attributes share.
-const (
-	hintListen  = "`query_loc` of each node in the configuration"
-	hintTLS     = "`query_tls_loc`, `query_cert_file` and `query_key_file` of each node in the configuration"
-	hintLimits  = "`limits` in the configuration"
-	hintJournal = "`eider zone set ZONE journal=...`; IXFR is always enabled"
-	hintTimers  = "the timers in the SOA record"
-	hintChecks  = "`eider zone check FILE` before loading"
-	hintMetrics = "`http_loc` in the configuration: /metrics"
-	hintLogs    = "standard error, `--log-level` and `--log-format` of `eider node`"
-	hintDnstap  = "`dnstap` of the node in the configuration"
-	hintControl = "the `eider` command, through the admin socket"
-	hintFiles   = "`data_dir` of each node; Eider writes no other files"
-)
-
 // zoneOptions are the attributes of zones and patterns.
-var zoneOptions = table(`name zonefile request-xfr provide-xfr allow-notify notify allow-query include-pattern allow-axfr-fallback notify-retry catalog catalog-member-pattern`, map[string]string{
-	"the operating system selects the source address": "outgoing-interface",
-	hintJournal: "store-ixfr create-ixfr ixfr-number ixfr-size",
-	hintTimers:  "max-refresh-time min-refresh-time max-retry-time min-retry-time min-expire-time",
-	hintChecks:  "verify-zone verifier verifier-feed-zone verifier-timeout",
-	hintMetrics: "zonestats",
+var zoneOptions = plan.NewOptionTable(`name zonefile request-xfr provide-xfr allow-notify notify allow-query include-pattern allow-axfr-fallback notify-retry catalog catalog-member-pattern`, map[string]string{
+	plan.HintSource:  "outgoing-interface",
+	plan.HintJournal: "store-ixfr create-ixfr ixfr-number ixfr-size",
+	plan.HintTimers:  "max-refresh-time min-refresh-time max-retry-time min-retry-time min-expire-time",
+	plan.HintChecks:  "verify-zone verifier verifier-feed-zone verifier-timeout",
+	plan.HintMetrics: "zonestats",
 	"`limits.pull_memory` in the configuration": "size-limit-xfr",
 	"`limits.rrl_exempt` in the configuration":  "rrl-whitelist",
 	"primaries are tried in turn":               "multi-master-check multi-primary-check",
@@ -37,40 +22,25 @@ var zoneOptions = table(`name zonefile request-xfr provide-xfr allow-notify noti
 }, nil)
 
 // serverOptions are the attributes of the server section.
-var serverOptions = table(`zonesdir zonelistfile hide-version hide-identity minimal-responses refuse-any round-robin drop-updates confine-to-zone answer-cookie reuseport ip-transparent ip-freebind debug-mode
+var serverOptions = plan.NewOptionTable(`zonesdir zonelistfile hide-version hide-identity minimal-responses refuse-any round-robin drop-updates confine-to-zone answer-cookie reuseport ip-transparent ip-freebind debug-mode
 	database difffile chroot username pidfile xfrdfile xfrdir zonefiles-check zonefiles-write xfrd-reload-timeout server-count cpu-affinity xfrd-cpu-affinity use-systemd reload-config
 	send-buffer-size receive-buffer-size tcp-mss outgoing-tcp-mss rrl-size xdp-interface xdp-program-path xdp-program-load xdp-bpffs-path xdp-force-copy`, map[string]string{
-	hintListen:  "ip-address interface port do-ip4 do-ip6 ip4-only ip6-only",
-	hintTLS:     "tls-service-key tls-service-pem tls-service-ocsp tls-port",
-	hintLimits:  "tcp-count tcp-listen-queue tcp-query-count tcp-timeout tcp-reject-overflow ipv4-edns-size ipv6-edns-size xfrd-tcp-max xfrd-tcp-pipeline rrl-ratelimit rrl-slip rrl-whitelist-ratelimit rrl-ipv4-prefix-length rrl-ipv6-prefix-length",
-	hintMetrics: "statistics metrics-enable metrics-interface metrics-port metrics-path",
-	hintLogs:    "logfile log-only-syslog log-time-ascii log-time-iso verbosity",
+	plan.HintListen: "ip-address interface port do-ip4 do-ip6 ip4-only ip6-only",
+	"`query_tls_loc`, `query_cert_file` and `query_key_file` of each node in the configuration": "tls-service-key tls-service-pem tls-service-ocsp tls-port",
+	plan.HintLimits:  "tcp-count tcp-listen-queue tcp-query-count tcp-timeout tcp-reject-overflow ipv4-edns-size ipv6-edns-size xfrd-tcp-max xfrd-tcp-pipeline rrl-ratelimit rrl-slip rrl-whitelist-ratelimit rrl-ipv4-prefix-length rrl-ipv6-prefix-length",
+	plan.HintMetrics: "statistics metrics-enable metrics-interface metrics-port metrics-path",
+	plan.HintLogs:    "logfile log-only-syslog log-time-ascii log-time-iso verbosity",
 	"cookie secrets are rotated automatically, or by `eider cluster rotate-cookies`": "cookie-secret cookie-secret-file cookie-staging-secret",
-	"the system's CA certificates":      "tls-cert-bundle",
-	"`proxy_from` in the configuration": "proxy-protocol-port allow-proxy",
-	"":                                  "identity version nsid",
+	"the system's CA certificates": "tls-cert-bundle",
+	plan.HintProxy:                 "proxy-protocol-port allow-proxy",
+	"":                             "identity version nsid",
 }, plan.OptionTable{
 	"tls-auth-port":     plan.Supported, // only admits clients by certificate
 	"tls-auth-xfr-only": plan.Restrictive(access.Transfer, "`eider acl add --zone ZONE --key KEY --tls --allow transfer`, with a TSIG key instead of the certificate"),
 })
 
 // sectionOptions are the sections that the reader does not convert.
-var sectionOptions = table("", map[string]string{hintControl: "remote-control", hintChecks: "verify", hintDnstap: "dnstap"}, nil)
-
-func table(read string, harmless map[string]string, words plan.OptionTable) plan.OptionTable {
-	if words == nil {
-		words = plan.OptionTable{}
-	}
-	for _, w := range strings.Fields(read) {
-		words[w] = plan.Supported
-	}
-	for near, list := range harmless {
-		for _, w := range strings.Fields(list) {
-			words[w] = plan.Unrestrictive(near)
-		}
-	}
-	return words
-}
+var sectionOptions = plan.NewOptionTable("", map[string]string{plan.HintControl: "remote-control", plan.HintChecks: "verify", plan.HintDnstap: "dnstap"}, nil)
 
 // checkOptions calls plan.Plan.CheckOption for each attribute and returns the operations to deny.
 func (r *reader) checkOptions(attrs []attribute, options plan.OptionTable, section string) (closed access.Operation) {
@@ -98,7 +68,7 @@ var maxValues = map[string]int{
 func (a *attribute) checkValueCount() error {
 	limit := max(maxValues[a.name], 1)
 	if len(a.values) > limit {
-		return fmt.Errorf("%s: unexpected %q after %q; an attribute name must end with a colon and a space", a.at, truncate(a.values[limit]), a.name+":")
+		return fmt.Errorf("%s: unexpected %q after %q; an attribute name must end with a colon and a space", a.at, plan.Truncate(a.values[limit]), a.name+":")
 	}
 	return nil
 }

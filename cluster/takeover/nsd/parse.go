@@ -62,7 +62,7 @@ func parse(file string, text []byte) (all []attribute, err error) {
 				continue
 			}
 			if len(all) == 0 {
-				return nil, fmt.Errorf("%s: unexpected %q; expected a section such as \"server:\" or \"zone:\"", at, truncate(word))
+				return nil, fmt.Errorf("%s: unexpected %q; expected a section such as \"server:\" or \"zone:\"", at, plan.Truncate(word))
 			}
 			last := &all[len(all)-1]
 			last.values = append(last.values, word)
@@ -75,11 +75,4 @@ func parse(file string, text []byte) (all []attribute, err error) {
 func isAttribute(word string) bool {
 	name, ok := strings.CutSuffix(word, ":")
 	return ok && name != "" && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-") == "" && name[0] >= 'a'
-}
-
-func truncate(s string) string {
-	if len(s) > 60 {
-		return s[:60] + "..."
-	}
-	return s
 }

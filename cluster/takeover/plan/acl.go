@@ -47,11 +47,7 @@ func Addresses(prefixes ...netip.Prefix) *netipx.IPSet {
 	for _, p := range prefixes {
 		b.AddPrefix(p)
 	}
-	set, err := b.IPSet()
-	if err != nil { // an invalid prefix matches nothing
-		return &netipx.IPSet{}
-	}
-	return set
+	return buildSet(&b)
 }
 
 // ParsePrefix parses an address or prefix. An IPv4 prefix may be abbreviated, as in 10/8.
@@ -119,8 +115,8 @@ func allowedFrom(list []Match, key record.Name, depth int) addrBounds {
 		}
 		matched := addrBounds{buildSet(&certain), buildSet(&possible)}
 		if !list[0].Not {
-			allowed.certain = union(allowed.certain, intersect(unmatched.certain, matched.certain))
-			allowed.possible = union(allowed.possible, intersect(unmatched.possible, matched.possible))
+			allowed.certain = union(allowed.certain, Intersect(unmatched.certain, matched.certain))
+			allowed.possible = union(allowed.possible, Intersect(unmatched.possible, matched.possible))
 		}
 		unmatched.certain, unmatched.possible = subtract(unmatched.certain, matched.possible), subtract(unmatched.possible, matched.certain)
 		list = list[n:]
@@ -132,7 +128,8 @@ func union(a, b *netipx.IPSet) *netipx.IPSet {
 	return combine(a, func(s *netipx.IPSetBuilder) { s.AddSet(b) })
 }
 
-func intersect(a, b *netipx.IPSet) *netipx.IPSet {
+// Intersect returns the addresses that are in both a and b.
+func Intersect(a, b *netipx.IPSet) *netipx.IPSet {
 	return combine(a, func(s *netipx.IPSetBuilder) { s.Intersect(b) })
 }
 
@@ -149,7 +146,7 @@ func combine(a *netipx.IPSet, apply func(*netipx.IPSetBuilder)) *netipx.IPSet {
 
 func buildSet(b *netipx.IPSetBuilder) *netipx.IPSet {
 	set, err := b.IPSet()
-	if err != nil { // cannot happen: all inputs are valid sets
+	if err != nil { // an invalid prefix matches nothing
 		return &netipx.IPSet{}
 	}
 	return set
@@ -185,7 +182,7 @@ func Rules(list []Match, op access.Operation) (rules []access.Rule, everyone boo
 		}
 	}
 	for _, set := range signed {
-		unsigned = intersect(unsigned, set)
+		unsigned = Intersect(unsigned, set)
 	}
 	everyone = unsigned.Equal(AllAddresses)
 	if everyone && op == access.Query {
@@ -210,16 +207,29 @@ func MayAllowKey(list []Match, key record.Name) bool {
 
 // RestrictRule limits rule to the addresses from which list allows its key. The result is empty if
 // there are none.
-func RestrictRule(rule access.Rule, list []Match) (rules []access.Rule) {
+func RestrictRule(rule access.Rule, list []Match) []access.Rule {
 	set := allowedFrom(list, rule.Key, 0).certain
 	if set.Equal(AllAddresses) {
 		return []access.Rule{rule}
 	}
+	return withPrefixes(rule, set)
+}
+
+// withPrefixes returns as few copies of rule as are needed to list the addresses in set.
+func withPrefixes(rule access.Rule, set *netipx.IPSet) (rules []access.Rule) {
 	for prefixes := range slices.Chunk(set.Prefixes(), access.MaxRuleList) {
 		rule.Prefixes = prefixes
 		rules = append(rules, rule)
 	}
 	return rules
+}
+
+// sourcesOf returns the client addresses that rule matches.
+func sourcesOf(rule access.Rule) *netipx.IPSet {
+	if len(rule.Prefixes) == 0 {
+		return AllAddresses
+	}
+	return Addresses(rule.Prefixes...)
 }
 
 // contains reports whether b is a subset of a.
@@ -232,10 +242,7 @@ func rulesForSet(set *netipx.IPSet, key record.Name, op access.Operation) (rules
 	if key != "" && set.Equal(AllAddresses) {
 		return []access.Rule{{Key: key, Allow: op}}
 	}
-	for prefixes := range slices.Chunk(set.Prefixes(), access.MaxRuleList) {
-		rules = append(rules, access.Rule{Key: key, Prefixes: prefixes, Allow: op})
-	}
-	return rules
+	return withPrefixes(access.Rule{Key: key, Allow: op}, set)
 }
 
 // KeysThatExtendAccess returns the keys that list allows from addresses where it denies unsigned

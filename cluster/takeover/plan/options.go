@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -10,6 +11,22 @@ import (
 
 // OptionTable maps the names of known statements, options and attributes to their effects.
 type OptionTable map[string]OptionEffect
+
+// NewOptionTable returns a table of the supported options, the unrestrictive options by their
+// closest equivalent, and others. Names in a string are separated by white space.
+func NewOptionTable(supported string, unrestrictive map[string]string, others OptionTable) OptionTable {
+	table := OptionTable{}
+	for name := range strings.FieldsSeq(supported) {
+		table[name] = Supported
+	}
+	for instead, names := range unrestrictive {
+		for name := range strings.FieldsSeq(names) {
+			table[name] = Unrestrictive(instead)
+		}
+	}
+	maps.Copy(table, others)
+	return table
+}
 
 // OptionEffect describes how an option is imported. The zero value is an unsupported option that
 // does not restrict access.
@@ -59,14 +76,14 @@ func (p *Plan) CheckOption(at Location, table OptionTable, name, section string)
 	case effect.silent:
 		return 0
 	case slices.Contains(p.ignore, name):
-		p.Difference(at, "", "`%s` in %s is ignored because of --ignore", truncate(name), section)
+		p.Difference(at, "", "`%s` in %s is ignored because of --ignore", Truncate(name), section)
 		return 0
 	case !known && table[UnknownOption].denies != 0:
-		return p.CloseZones(at, table[UnknownOption].denies, table[UnknownOption].instead, "`%s` in %s is unknown", truncate(name), section)
+		return p.CloseZones(at, table[UnknownOption].denies, table[UnknownOption].instead, "`%s` in %s is unknown", Truncate(name), section)
 	case !known && suggestsAccessControl(name):
-		return p.CloseZones(at, AllOperations, "`--ignore "+truncate(name)+"`, if it does not restrict access", "`%s` in %s is unknown", truncate(name), section)
+		return p.CloseZones(at, AllOperations, "`--ignore "+Truncate(name)+"`, if it does not restrict access", "`%s` in %s is unknown", Truncate(name), section)
 	case !known:
-		p.Difference(at, "", "`%s` in %s is unknown and ignored; its name does not suggest access control", truncate(name), section)
+		p.Difference(at, "", "`%s` in %s is unknown and ignored; its name does not suggest access control", Truncate(name), section)
 		return 0
 	case effect.denies != 0:
 		return p.CloseZones(at, effect.denies, effect.instead, "`%s` in %s has no equivalent access rule", name, section)
@@ -101,7 +118,8 @@ func denyOperations(rules []access.Rule, ops access.Operation) (out []access.Rul
 	return out
 }
 
-func truncate(s string) string {
+// Truncate shortens a value from a configuration for a message.
+func Truncate(s string) string {
 	if len(s) > 60 {
 		return s[:60] + "..."
 	}

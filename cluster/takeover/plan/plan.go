@@ -219,6 +219,12 @@ func (p *Plan) HasKey(name record.Name) bool {
 	return i >= 0
 }
 
+// UseKey is like HasKey for a name in text form, which it returns in lower case.
+func (p *Plan) UseKey(text string) (record.Name, bool) {
+	name, err := record.ParseName(text)
+	return name.Lower(), err == nil && p.HasKey(name)
+}
+
 // DropUnused removes the key unless HasKey has marked it as used.
 func (p *Plan) DropUnused(name record.Name) (dropped bool) {
 	n := len(p.Keys)

@@ -41,14 +41,7 @@ func (v *View) RestrictToClients() {
 				rules = append(rules, r)
 				continue
 			}
-			set := v.Clients
-			if len(r.Prefixes) > 0 {
-				set = intersect(set, Addresses(r.Prefixes...))
-			}
-			for prefixes := range slices.Chunk(set.Prefixes(), access.MaxRuleList) {
-				r.Prefixes = prefixes
-				rules = append(rules, r)
-			}
+			rules = append(rules, withPrefixes(r, Intersect(v.Clients, sourcesOf(r)))...)
 		}
 		if !hasQueryRule {
 			rules = append(rules, rulesForSet(v.Clients, "", access.Query)...)
@@ -325,10 +318,7 @@ func mergePrefixes(rules []access.Rule) (out []access.Rule) {
 	from := make(map[string]*netipx.IPSet)
 	var order []access.Rule
 	for _, r := range rules {
-		set := AllAddresses
-		if len(r.Prefixes) > 0 {
-			set = Addresses(r.Prefixes...)
-		}
+		set := sourcesOf(r)
 		r.Prefixes = nil
 		id := fmt.Sprint(r)
 		if from[id] == nil {
@@ -342,10 +332,7 @@ func mergePrefixes(rules []access.Rule) (out []access.Rule) {
 			out = append(out, r)
 			continue
 		}
-		for prefixes := range slices.Chunk(set.Prefixes(), access.MaxRuleList) {
-			r.Prefixes = prefixes
-			out = append(out, r)
-		}
+		out = append(out, withPrefixes(r, set)...)
 	}
 	return out
 }
@@ -386,11 +373,7 @@ func (m *merger) queryRules(list []viewZone) []access.Rule {
 			if signed[r.Key] == nil {
 				keys, signed[r.Key] = append(keys, r.Key), &netipx.IPSet{}
 			}
-			set := AllAddresses
-			if len(r.Prefixes) > 0 {
-				set = Addresses(r.Prefixes...)
-			}
-			signed[r.Key] = union(signed[r.Key], set)
+			signed[r.Key] = union(signed[r.Key], sourcesOf(r))
 		default:
 			for _, p := range r.Prefixes {
 				b.AddPrefix(p)
