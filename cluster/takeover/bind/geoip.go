@@ -20,7 +20,7 @@ func (r *reader) hasCatchAll(views []*statement) bool {
 }
 
 // splitRegions separates the geoip elements from match-clients, if views may match by country.
-func (r *reader) splitRegions(clients *statement) (rest *statement, regions plan.Regions) {
+func (r *reader) splitRegions(clients *statement) (rest *statement, regions plan.Places) {
 	if clients == nil || !r.byCountry {
 		return clients, regions
 	}

@@ -52,11 +52,11 @@ func (r *reader) readAllViews(all []statement, views []*statement, global *scope
 		if err := sub.read(all); err != nil {
 			return err
 		}
-		parts[i] = plan.View{Plan: sub.plan, At: v.at, Name: o.View, Clients: plan.UnsignedClients(sub.gate.list), Recursive: allowsRecursion(newScope(v.block(), global))}
+		parts[i] = plan.View{Plan: sub.plan, At: v.at, Name: o.View, Clients: plan.UnsignedClients(sub.gate.list), Resolves: allowsRecursion(newScope(v.block(), global))}
 		if r.matchesByRequest(v) {
 			parts[i].Clients = plan.UnsignedClients(nil)
 		} else {
-			_, parts[i].Regions = r.splitRegions(newScope(v.block(), nil).find("match-clients"))
+			_, parts[i].Places = r.splitRegions(newScope(v.block(), nil).find("match-clients"))
 		}
 		for _, key := range plan.KeysThatExtendAccess(sub.gate.list) {
 			sub.plan.NotImported(v.at, "`eider view set NAME PREFIX`, with the addresses of these clients", "key %s selects view %q from any address; Eider selects views by address only", key, o.View)

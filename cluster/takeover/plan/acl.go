@@ -25,6 +25,10 @@ type Match struct {
 	// Unknown marks an element that cannot be converted. It allows no client; if it is negated,
 	// neither do the elements after it.
 	Unknown bool
+	// Odd is the former name of Unknown.
+	//
+	// Deprecated: Use Unknown.
+	Odd bool
 }
 
 // MatchBoth returns a list that allows the clients that both a and b allow.
@@ -88,7 +92,7 @@ type addrBounds struct{ certain, possible *netipx.IPSet }
 // requests if key is empty.
 func (m *Match) matching(key record.Name, depth int) addrBounds {
 	switch {
-	case m.Unknown, m.List != nil && depth >= maxDepth:
+	case m.Unknown, m.Odd, m.List != nil && depth >= maxDepth:
 		return addrBounds{&netipx.IPSet{}, AllAddresses}
 	case m.List != nil:
 		return allowedFrom(m.List, key, depth+1)

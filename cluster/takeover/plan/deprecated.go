@@ -53,11 +53,6 @@ func AllBut(prefixes []netip.Prefix) string { return ExceptAddresses(prefixes) }
 // Deprecated: Use Location.
 type Place = Location
 
-// Places is the former name of Regions.
-//
-// Deprecated: Use Regions.
-type Places = Regions
-
 // Unwanted is the former name of RefusedKeyRemark.
 //
 // Deprecated: Use RefusedKeyRemark.
@@ -92,3 +87,63 @@ func Closes(ops access.Operation, instead string) Word { return Restrictive(ops,
 //
 // Deprecated: Use DenyQueries.
 func Nobody() access.Rule { return DenyQueries() }
+
+// Note is the former name of Difference.
+//
+// Deprecated: Use Difference.
+func (p *Plan) Note(at Location, instead, what string, a ...any) {
+	p.Difference(at, instead, what, a...)
+}
+
+// Lose is the former name of NotImported.
+//
+// Deprecated: Use NotImported.
+func (p *Plan) Lose(at Location, instead, what string, a ...any) {
+	p.NotImported(at, instead, what, a...)
+}
+
+// Leave is the former name of SkipZone.
+//
+// Deprecated: Use SkipZone.
+func (p *Plan) Leave(at Location, zone, instead, why string, a ...any) {
+	p.SkipZone(at, zone, instead, why, a...)
+}
+
+// Judge is the former name of CheckOption.
+//
+// Deprecated: Use CheckOption.
+func (p *Plan) Judge(at Location, table OptionTable, name, section string) access.Operation {
+	return p.CheckOption(at, table, name, section)
+}
+
+// Close is the former name of CloseZones.
+//
+// Deprecated: Use CloseZones.
+func (p *Plan) Close(at Location, ops access.Operation, instead, why string, a ...any) access.Operation {
+	return p.CloseZones(at, ops, instead, why, a...)
+}
+
+// Listen is the former name of AddListener.
+//
+// Deprecated: Use AddListener.
+func (p *Plan) Listen(host, port string) { p.AddListener(host, port) }
+
+// NoteRange is the former name of ReportRange.
+//
+// Deprecated: Use ReportRange.
+func (p *Plan) NoteRange(at Location, span netipx.IPRange) bool { return p.ReportRange(at, span) }
+
+// DropKey is the former name of RefuseKey.
+//
+// Deprecated: Use RefuseKey.
+func (p *Plan) DropKey(name record.Name) { p.RefuseKey(name) }
+
+// From is the former name of Source.
+//
+// Deprecated: Use Source.
+func (z *Zone) From() string { return z.Source() }
+
+// Limit is the former name of RestrictToClients.
+//
+// Deprecated: Use RestrictToClients.
+func (v *View) Limit() { v.RestrictToClients() }

@@ -20,13 +20,13 @@ type View struct {
 	Name  string
 	// Clients are the addresses that select the view. They are disjoint from those of other views.
 	Clients *netipx.IPSet
-	Regions // for clients whose address selects no view
-	// Recursive means that the old server resolves other names for these clients.
-	Recursive bool
+	Places  // for clients whose address selects no view
+	// Resolves means that the old server resolves other names for these clients.
+	Resolves bool
 }
 
-// Regions lists countries and continents, as in record.ClientView.
-type Regions struct{ Countries, Continents []string }
+// Places lists countries and continents, as in record.ClientView.
+type Places struct{ Countries, Continents []string }
 
 // RestrictToClients limits the access rules of all zones to the clients of the view. It is for
 // readers that build the rules without regard to views.
@@ -355,7 +355,7 @@ func (m *merger) queryRules(list []viewZone) []access.Rule {
 		}
 	}
 	for i := range m.views {
-		if !has[i] && has[m.defaultView] && m.views[i].Recursive { // they resolved the zone by recursion
+		if !has[i] && has[m.defaultView] && m.views[i].Resolves { // they resolved the zone by recursion
 			all = append(all, rulesForSet(m.views[i].Clients, "", access.Query)...)
 		}
 	}
