@@ -10,6 +10,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -18,7 +19,6 @@ import (
 	"net"
 	"net/http"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/pki"
@@ -88,7 +88,7 @@ type Options struct {
 	Tap func(tap.Options) *tap.Tap // observes answered queries; nil if this node answers none
 
 	Members     Membership
-	Tokens      *tokens.Keeper         // API tokens
+	Tokens      *tokens.Store          // API tokens
 	Sessions    *tokens.Signer         // signs web sessions; nil: the web interface is disabled
 	NeedsFactor func(tokens.Role) bool // reports whether users with a role need a second factor; nil: never
 	// Elsewhere maps the groups of a user of the identity provider to a role ("" if none applies),
@@ -121,8 +121,10 @@ type Options struct {
 
 // Server serves the operator interfaces of a node. Its methods are safe for concurrent use.
 type Server struct {
+	*Manager // authenticates callers, and manages tokens, users and sessions
+
 	proposer      Proposer
-	currentView   func() Reader
+	reader        func() Reader // returns the current view, or nil if there is none yet
 	wait          func(ctx context.Context, index uint64) error
 	readIndex     func(ctx context.Context) (uint64, error)
 	localStatus   func() NodeStatus
@@ -140,15 +142,12 @@ type Server struct {
 	rotateCookies func(ctx context.Context) (record.Result, error)
 	reload        func() (Reloaded, error)
 	version       string
-	autoZone      atomic.Bool
 	timeout       time.Duration
 	scaleTimeout  func(time.Duration) time.Duration
 	log           *slog.Logger
-	queryRate     queryRate
-	trafficRates  trafficRates
-	zoneCounts    zoneCounter
-	incompatible  compatibilityScanner
-	formerServers formerCache
+	console       Console
+	collector     Collector
+	observer      Observer
 
 	http    *http.Server
 	mux     *http.ServeMux
@@ -159,22 +158,6 @@ type Server struct {
 	leaving chan struct{} // holds a value while a request to leave the cluster is being answered
 
 	backingUp sync.Mutex // allows one backup at a time
-
-	tokens      *tokens.Keeper
-	users       *tokens.People
-	sessions    *tokens.Signer
-	sessionList *tokens.SessionList
-	cluster     string
-	keys        *pki.Keeper
-	webURL      atomic.Pointer[string]
-
-	needsFactor func(tokens.Role) bool
-	ssoRole     func(groups []string) (tokens.Role, []string, time.Duration)
-
-	tap         func(tap.Options) *tap.Tap
-	activeTails atomic.Int32 // number of running query tails
-
-	refused atomic.Uint64 // rejected requests and connections without valid credentials
 
 	mu                    sync.Mutex
 	listeners             []net.Listener
@@ -195,39 +178,40 @@ func New(o Options) (*Server, error) {
 		return nil, errors.New("admin: Options.Proposer and Options.Reader are required")
 	}
 	s := &Server{
-		proposer: o.Proposer, currentView: o.Reader, wait: o.Wait, readIndex: o.ReadIndex, localStatus: o.Local, nodes: o.Nodes, rotateCookies: o.RotateCookies, backup: o.Backup,
-		version: o.Version, timeout: o.Timeout, scaleTimeout: o.Patience, log: o.Log,
-		conns: make(map[net.Conn]struct{}), unauthenticatedByHost: make(map[string]int), tokens: o.Tokens, leaving: make(chan struct{}, 1),
+		proposer: o.Proposer, reader: o.Reader, wait: o.Wait, readIndex: o.ReadIndex, localStatus: o.Local, nodes: o.Nodes,
+		members: o.Members, access: o.Access, audit: o.Audit, transfers: o.Puller, catalogs: o.Catalogs, signer: o.Signer, checks: o.Checks,
+		aliases: o.Aliases, secondaries: o.Arrivals, backup: o.Backup, rotateCookies: o.RotateCookies, reload: o.Reload,
+		version: o.Version, timeout: o.Timeout, scaleTimeout: o.Patience, log: cmp.Or(o.Log, slog.New(slog.DiscardHandler)),
+		collector: Collector{Reader: o.Reader, Queries: o.Queries, Traffic: o.Traffic},
+		observer:  Observer{Reader: o.Reader, Tap: o.Tap},
+		httpIn:    newConnListener(), leaving: make(chan struct{}, 1),
+		conns: make(map[net.Conn]struct{}), unauthenticatedByHost: make(map[string]int),
 	}
-	s.autoZone.Store(o.AutoZone)
-	s.reload = o.Reload
-	s.queryRate.total, s.trafficRates.read = o.Queries, o.Traffic
-	s.sessions, s.keys = o.Sessions, o.Keys
-	s.SetWebURL(o.WebURL)
-	s.needsFactor, s.ssoRole, s.cluster = o.NeedsFactor, o.Elsewhere, o.Cluster
-	s.audit, s.tap = o.Audit, o.Tap
-	if o.Tokens != nil {
-		s.users, s.sessionList = tokens.NewPeople(o.Tokens), tokens.NewSessionList(o.Tokens)
-	}
-	s.access, s.members, s.transfers, s.catalogs, s.signer, s.checks, s.aliases = o.Access, o.Members, o.Puller, o.Catalogs, o.Signer, o.Checks, o.Aliases
-	s.secondaries = o.Arrivals
 	if s.timeout <= 0 {
 		s.timeout = DefaultTimeout
 	}
-	if s.log == nil {
-		s.log = slog.New(slog.DiscardHandler)
-	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.httpIn = newConnListener()
+	s.Manager = NewManager(s.ctx, ManagerOptions{Tokens: o.Tokens, Sessions: o.Sessions, NeedsFactor: o.NeedsFactor, SSORole: o.Elsewhere, Cluster: o.Cluster, Keys: o.Keys, Log: s.log})
+	s.console = Console{Proposer: o.Proposer, Reader: o.Reader, Timeout: s.changeTimeout, Status: s.Status, Log: s.log}
+	s.SetWebURL(o.WebURL)
+	s.SetAutoZone(o.AutoZone)
 	s.http = s.httpServer()
 	return s, nil
 }
 
-// SetWebURL sets the URL of this node's web interface; empty: it is disabled.
-func (s *Server) SetWebURL(url string) { s.webURL.Store(&url) }
+// SetAutoZone changes Options.AutoZone.
+func (s *Server) SetAutoZone(enabled bool) { s.console.AutoZone.Store(enabled) }
 
-// reader returns the current view, or nil if there is none yet.
-func (s *Server) reader() Reader { return s.currentView() }
+// ServeLines serves the line protocol on r and w, with ConsoleAuthor as the author of the changes.
+// See console.Console.Serve.
+func (s *Server) ServeLines(ctx context.Context, r io.Reader, w io.Writer) error {
+	return s.console.Serve(ctx, ConsoleAuthor, r, w)
+}
+
+// AskedOf counts the queries for a zone that this node answers. See tail.Observer.Count.
+func (s *Server) AskedOf(ctx context.Context, apex record.Name, duration time.Duration) (QueryCounts, error) {
+	return s.observer.Count(ctx, apex, duration)
+}
 
 // appliedIndex returns the index of the current view, or 0 if there is none yet.
 func (s *Server) appliedIndex() uint64 {

@@ -11,14 +11,13 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// rollBack proposes a change, like do. If it needs too many signatures for one change, it uses
-// DoWhole.
-func (s *Server) rollBack(ctx context.Context, c record.Change) (record.Result, error) {
-	res, err := s.do(ctx, c)
+// doAnySize is like Do, but uses DoWhole if the change needs too many signatures.
+func (s *Server) doAnySize(ctx context.Context, caller Caller, c record.Change) (record.Result, error) {
+	res, err := s.Do(ctx, caller, c)
 	if err != nil || res.Cause != record.CauseSignatures {
 		return res, err
 	}
-	return s.DoWhole(ctx, callerOf(ctx), c, res)
+	return s.DoWhole(ctx, caller, c, res)
 }
 
 // DoWhole applies a change of one zone that was refused with the result res, since it needs more

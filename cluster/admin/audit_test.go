@@ -23,7 +23,7 @@ func TestAuditFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer a.Close()
-	ctx := withCaller(t.Context(), Caller{Who: "token ci", Role: tokens.Admin, From: "192.0.2.1:5"})
+	ctx := WithCaller(t.Context(), Caller{Who: "token ci", Role: tokens.Admin, From: "192.0.2.1:5"})
 	owner := record.MustName("a.test.")
 	manyOps := make([]record.Op, maxAuditOps+3)
 	for i := range manyOps {

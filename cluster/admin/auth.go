@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/pki"
+	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/tokens"
 )
 
@@ -37,23 +38,25 @@ type callerKey struct{}
 
 // callerOf returns the caller of a request. Without one, the request came from the admin socket.
 func callerOf(ctx context.Context) Caller {
-	if c, ok := ctx.Value(callerKey{}).(Caller); ok {
+	if c, ok := lookupCaller(ctx); ok {
 		return c
 	}
 	return localCaller
 }
 
+// lookupCaller returns the caller that WithCaller added to ctx.
+func lookupCaller(ctx context.Context) (c Caller, ok bool) {
+	c, ok = ctx.Value(callerKey{}).(Caller)
+	return c, ok
+}
+
 // Asking returns the caller of a request at the admin socket or operator_loc. err is set if its
 // credentials are no longer valid. For other requests, known is false.
 func (s *Server) Asking(r *http.Request) (caller Caller, known bool, err error) {
-	if caller, known = r.Context().Value(callerKey{}).(Caller); known {
+	if caller, known = lookupCaller(r.Context()); known {
 		err = s.recheckRequest(r)
 	}
 	return caller, known, err
-}
-
-func withCaller(ctx context.Context, c Caller) context.Context {
-	return context.WithValue(ctx, callerKey{}, c)
 }
 
 var (
@@ -71,24 +74,7 @@ func (s *Server) authenticate(r *http.Request) (Caller, error) {
 	if !ok {
 		return c, errNoCredentials
 	}
-	return s.authenticateToken(c, text)
-}
-
-// authenticateToken sets the name and permissions of c to those of a token.
-func (s *Server) authenticateToken(c Caller, text string) (Caller, error) {
-	secret, err := tokens.Parse(strings.TrimSpace(text))
-	if err != nil {
-		return c, err
-	}
-	if s.tokens == nil {
-		return c, errInvalidToken
-	}
-	t, ok := s.tokens.Find(secret)
-	if !ok {
-		return c, errInvalidToken
-	}
-	c.Who, c.Role, c.Token, c.WaitAll = tokenPrefix+t.Name, t.Role, t.Name, t.WaitAll
-	return c, nil
+	return s.VerifyToken(text, c.From)
 }
 
 // checkRole reports whether the caller's role allows a request. The role "read" also allows GET
@@ -103,7 +89,7 @@ func checkRole(c Caller, r *http.Request) error {
 // isAdminOnly reports whether the GET route of a path requires the role "admin", since it returns
 // secrets or query data.
 func isAdminOnly(path string) bool {
-	return slices.ContainsFunc(routeTable, func(r *routeEntry) bool {
+	return slices.ContainsFunc(Routes(), func(r *route.Route) bool {
 		return r.Path == path && r.Method == http.MethodGet && r.Role == tokens.Admin
 	})
 }
@@ -113,17 +99,17 @@ func isAdminOnly(path string) bool {
 func (s *Server) authorize(w http.ResponseWriter, r *http.Request) (*http.Request, bool) {
 	c, err := s.authenticate(r)
 	if err != nil {
-		s.refused.Add(1)
+		s.CountRefusal()
 		w.Header().Set("WWW-Authenticate", `Bearer realm="eider"`) // RFC 6750 section 3
 		reject(w, http.StatusUnauthorized, err)
 		return r, false
 	}
 	if err := checkRole(c, r); err != nil {
-		s.refused.Add(1)
+		s.CountRefusal()
 		reject(w, http.StatusForbidden, err)
 		return r, false
 	}
-	return r.WithContext(withCaller(r.Context(), c)), true
+	return r.WithContext(WithCaller(r.Context(), c)), true
 }
 
 // reject responds to an unauthorized request and closes the connection. It waits only briefly for
@@ -141,34 +127,31 @@ func (s *Server) MayScrape(r *http.Request) error {
 		_, err := s.Operator(r.TLS, r.RemoteAddr)
 		return err
 	}
-	c, err := s.authenticate(r.WithContext(withCaller(r.Context(), Caller{From: r.RemoteAddr})))
+	c, err := s.authenticate(r.WithContext(WithCaller(r.Context(), Caller{From: r.RemoteAddr})))
 	if err == nil && c.Role == tokens.Rules {
 		err = fmt.Errorf("%s has the role %s, which does not allow this", c.Who, c.Role)
 	}
 	if err != nil {
-		s.refused.Add(1)
+		s.CountRefusal()
 	}
 	return err
 }
-
-// Refused returns the number of requests and connections without valid credentials since the start.
-func (s *Server) Refused() uint64 { return s.refused.Load() }
 
 // readAuthLine authenticates a line connection by its first line: AUTH: TOKEN.
 func (s *Server) readAuthLine(c *adminConn) (Caller, error) {
 	setDeadline(c.SetReadDeadline, authTimeout)
 	line, err := readLine(c.in)
-	if err == nil && line.text == "" { // sent by Client to select the line protocol
+	if err == nil && line.Text == "" { // sent by Client to select the line protocol
 		line, err = readLine(c.in)
 	}
 	if err != nil {
 		return Caller{}, err
 	}
-	verb, text, _ := strings.Cut(line.text, " ")
+	verb, text, _ := strings.Cut(line.Text, " ")
 	if !strings.EqualFold(strings.TrimSuffix(verb, ":"), "AUTH") {
 		return Caller{}, errors.New("expected the first line AUTH: TOKEN")
 	}
-	found, err := s.authenticateToken(c.caller, text)
+	found, err := s.VerifyToken(text, c.caller.From)
 	if err != nil {
 		return Caller{}, err
 	}
@@ -191,7 +174,7 @@ func (s *Server) recheckConn(c *adminConn) error {
 		}
 	}
 	if c.token != "" {
-		_, err := s.authenticateToken(c.caller, c.token)
+		_, err := s.VerifyToken(c.token, "")
 		return err
 	}
 	return nil

@@ -18,7 +18,7 @@ type authoredProposer struct {
 }
 
 func (p *authoredProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
-	ctx = withCaller(ctx, p.caller)
+	ctx = WithCaller(ctx, p.caller)
 	for i := range changes {
 		if changes[i].ID == (record.RequestID{}) {
 			changes[i].ID = newRequestID()

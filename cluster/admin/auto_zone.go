@@ -22,8 +22,8 @@ const (
 // withAutoZone returns the ops of a line. If auto_zone is enabled and the name is outside all
 // zones, the first op creates a zone. The state machine checks again whether a zone exists, so
 // concurrent creation is safe.
-func (s *Server) withAutoZone(op record.Op, view Reader) ([]record.Op, error) {
-	if !s.autoZone.Load() || op.Kind != record.OpAdd && op.Kind != record.OpReplaceRRset || len(op.Data) == 0 || view == nil {
+func (c *Console) withAutoZone(op record.Op, view Reader) ([]record.Op, error) {
+	if !c.AutoZone.Load() || op.Kind != record.OpAdd && op.Kind != record.OpReplaceRRset || len(op.Data) == 0 || view == nil {
 		return []record.Op{op}, nil
 	}
 	if _, ok := view.ZoneOf(op.Owner); ok {

@@ -3,31 +3,15 @@ package admin
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/eider-dns/eider/store/record"
 )
-
-// Redeem returns the caller that a token authenticates. from is the client's address. Invalid
-// tokens are counted in Refused.
-func (s *Server) Redeem(text, from string) (Caller, error) {
-	c, err := s.authenticateToken(Caller{From: from}, text)
-	if err != nil {
-		s.refused.Add(1)
-		return Caller{}, err
-	}
-	return c, nil
-}
 
 // Do proposes a change as a caller and waits for the result until ctx is done. A refusal by the
 // state machine is a result, not an error. Errors wrap ErrNoLeader if the change was not applied,
 // and ErrUnknown if it may have been.
 func (s *Server) Do(ctx context.Context, caller Caller, c record.Change) (record.Result, error) {
-	return s.do(withCaller(ctx, caller), c)
-}
-
-// do is like Do, with the caller of ctx.
-func (s *Server) do(ctx context.Context, c record.Change) (record.Result, error) {
+	ctx = WithCaller(ctx, caller)
 	if c.ID == (record.RequestID{}) {
 		c.ID = newRequestID()
 	}
@@ -35,7 +19,7 @@ func (s *Server) do(ctx context.Context, c record.Change) (record.Result, error)
 	s.retainSigningSettings(c)
 	results, err := s.proposer.Propose(ctx, []record.Change{c})
 	if err == nil && len(results) != 1 {
-		err = fmt.Errorf("%w: the cluster returned no result", ErrUnknown)
+		err = errNoResult
 	}
 	if err != nil {
 		return record.Result{}, err
@@ -43,7 +27,7 @@ func (s *Server) do(ctx context.Context, c record.Change) (record.Result, error)
 	return results[0], nil
 }
 
-// Retryable interprets an error of Do: again reports whether retrying may help, sure whether the
+// Retryable interprets an error of Do: retry reports whether retrying may help, sure whether the
 // change was definitely not applied.
 func Retryable(err error) (retry, sure bool) {
 	o := outcomeOf(err)
@@ -87,10 +71,12 @@ func (s *Server) Applied(ctx context.Context, index uint64) error {
 // Here returns a view of this node's data, or nil if there is none yet.
 func (s *Server) Here() Reader { return s.reader() }
 
+var errNoTransfers = errors.New("this node does not transfer zones")
+
 // Refresh makes the leader check the primaries of a secondary zone for updates.
 func (s *Server) Refresh(ctx context.Context, apex record.Name) error {
 	if s.transfers == nil {
-		return errors.New("this node does not transfer zones")
+		return errNoTransfers
 	}
 	return s.transfers.Refresh(ctx, apex, false)
 }

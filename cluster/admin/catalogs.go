@@ -22,7 +22,7 @@ var (
 			}
 			return []byte(text), nil
 		},
-		format: func(value []byte) string { return string(value) },
+		format: formatText,
 	}
 	memberSetting = zoneSetting{
 		key: "member", number: record.ZoneMember, defaultText: "none",
@@ -37,16 +37,12 @@ var (
 			_, err = record.DecodeMember(value)
 			return value, err
 		},
-		format: func(value []byte) string {
-			m, err := record.DecodeMember(value)
-			switch {
-			case err != nil:
-				return err.Error()
-			case m.Group == "":
+		format: formatWith(record.DecodeMember, func(m record.Member) string {
+			if m.Group == "" {
 				return m.Catalog.String()
 			}
 			return m.Catalog.String() + "," + m.Group
-		},
+		}),
 	}
 	templateSetting = zoneSetting{
 		key: "template", number: record.ZoneTemplate, defaultText: "the catalog's own primaries",
@@ -59,13 +55,9 @@ var (
 		parse: func(string) ([]byte, error) {
 			return nil, errors.New("this setting is managed by catalogs; only from= is allowed, which detaches the zone")
 		},
-		format: func(value []byte) string {
-			o, err := record.DecodeOrigin(value)
-			if err != nil {
-				return err.Error()
-			}
+		format: formatWith(record.DecodeOrigin, func(o record.Origin) string {
 			return strings.TrimSuffix(o.Catalog.String()+","+o.ID+","+o.Group, ",")
-		},
+		}),
 	}
 )
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"strconv"
 	"time"
@@ -68,39 +67,6 @@ func ParseChangesFilter(q url.Values) (f history.Filter, err error) {
 	}
 	f.By, f.Diff = q.Get("by"), q.Get("diff") == "1"
 	return f, nil
-}
-
-// getChanges lists the recent changes of all zones, newest first.
-func (s *Server) getChanges(w http.ResponseWriter, r *http.Request) {
-	f, err := ParseChangesFilter(r.URL.Query())
-	if err == nil {
-		f.Limit, err = uint32Param(r, "limit", 0)
-	}
-	if err != nil {
-		writeError(w, http.StatusBadRequest, err)
-		return
-	}
-	view, ok := s.viewFor(w, r)
-	if !ok {
-		return
-	}
-	defer view.Close()
-	entries, err := history.List(view, f)
-	switch {
-	case errors.Is(err, history.ErrNoJournal):
-		writeError(w, http.StatusNotImplemented, err)
-		return
-	case err != nil:
-		writeError(w, http.StatusNotFound, err)
-		return
-	}
-	out := newStream(w, view.Index())
-	for e := range entries {
-		if !out.line(e) {
-			return
-		}
-	}
-	out.end()
 }
 
 // Changes passes the recent changes of all zones to each, newest first.

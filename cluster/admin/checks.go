@@ -47,7 +47,7 @@ func (s *Server) SayOfAddress(ctx context.Context, caller Caller, override check
 	if override.State == record.Drained {
 		total.Reason = s.drainedAddressNote(override.Address)
 	}
-	ctx = withCaller(ctx, caller)
+	ctx = WithCaller(ctx, caller)
 	for i := range changes {
 		setAuthor(ctx, &changes[i])
 	}
@@ -71,7 +71,7 @@ func (s *Server) SayOfAddress(ctx context.Context, caller Caller, override check
 // drainedAddressNote returns a note that lists the names whose responses still contain a drained
 // address, or "" if there are none.
 func (s *Server) drainedAddressNote(address netip.Addr) string {
-	view := s.currentView()
+	view := s.reader()
 	if view == nil {
 		return ""
 	}

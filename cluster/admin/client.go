@@ -17,11 +17,12 @@ import (
 
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/pki"
+	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/store/record"
 )
 
 const (
-	// answerGrace is the additional time that a client waits after the node's deadline.
+	// responseGrace is the additional time that a client waits after the node's deadline.
 	responseGrace = 3 * time.Second
 	// maxResponseBody is the maximum size of a JSON response in bytes. 10,000 checked addresses in
 	// a cluster of five nodes need 12 MB.
@@ -195,7 +196,7 @@ func frameChanges(changes []record.Change) (body []byte, n int, err error) {
 	return body, n, nil
 }
 
-func (c *Client) proposeBody(ctx context.Context, r *routeEntry, body []byte, n int) ([]record.Result, error) {
+func (c *Client) proposeBody(ctx context.Context, r *route.Route, body []byte, n int) ([]record.Result, error) {
 	path := r.URL(c.queryParams(ctx, r, url.Values{"causes": {strconv.Itoa(int(record.KnownCauses))}}))
 	ctx, cancel := withGrace(ctx)
 	defer cancel()
@@ -255,7 +256,7 @@ func (e *RequestError) Error() string { return e.Text }
 
 func readError(resp *http.Response) error {
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxErrorText))
-	var e apiError
+	var e struct{ Error string }
 	if err != nil || json.Unmarshal(body, &e) != nil || e.Error == "" {
 		e.Error = fmt.Sprintf("unexpected response from the node: %s: %.200q", resp.Status, body)
 		if resp.StatusCode == http.StatusNotFound && bytes.Contains(body, []byte("page not found")) { // text of http.ServeMux
@@ -304,14 +305,11 @@ func (c *Client) Zones(ctx context.Context, each func(ZoneInfo) error) (index ui
 	return v1Zones.call(ctx, c, nil, each)
 }
 
-// afterParam is the query parameter of ZonesAfter.
-const afterParam = "after"
-
 // ZonesAfter is like Zones, but starts after a name in canonical order, which need not be a zone.
 // It stops at the first error of each.
 func (c *Client) ZonesAfter(ctx context.Context, after record.Name, each func(ZoneInfo) error) (index uint64, err error) {
 	from := after.Key()
-	return v1Zones.call(ctx, c, url.Values{afterParam: {after.String()}}, func(z ZoneInfo) error {
+	return v1Zones.call(ctx, c, url.Values{"after": {after.String()}}, func(z ZoneInfo) error {
 		if apex, err := record.ParseName(z.Zone); err == nil && bytes.Compare(apex.Key(), from) <= 0 {
 			return nil // older releases return all zones
 		}

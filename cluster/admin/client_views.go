@@ -158,11 +158,11 @@ func SetPrefixView(view Reader, p netip.Prefix, name string) (record.Change, err
 	var list []record.ClientView
 	next := record.ClientView{Name: name}
 	for _, v := range ClientViews(view) {
-		switch slotID := slices.Index(v.Prefixes, p); {
-		case slotID >= 0 && v.Name == name:
+		switch i := slices.Index(v.Prefixes, p); {
+		case i >= 0 && v.Name == name:
 			return record.Change{}, nil
-		case slotID >= 0:
-			v.Prefixes = slices.Delete(v.Prefixes, slotID, slotID+1)
+		case i >= 0:
+			v.Prefixes = slices.Delete(v.Prefixes, i, i+1)
 			list = append(list, v)
 		case v.Name == name:
 			next = v

@@ -1,34 +1,10 @@
 package admin
 
-import (
-	"context"
-	"errors"
-	"net/http"
-)
+import "context"
 
 // Rotated is the response to a rotation of the cookie secrets.
 type Rotated struct {
 	Index uint64 `json:"index"`
-}
-
-func (s *Server) postRotateCookies(w http.ResponseWriter, r *http.Request) {
-	timeout, err := timeoutParam(r, s.changeTimeout())
-	if err != nil {
-		writeError(w, http.StatusBadRequest, err)
-		return
-	}
-	if s.rotateCookies == nil {
-		writeError(w, http.StatusNotFound, errors.New("this node does not store cookie secrets"))
-		return
-	}
-	ctx, cancel := context.WithTimeout(r.Context(), timeout)
-	defer cancel()
-	res, err := s.rotateCookies(ctx)
-	if err != nil {
-		writeError(w, http.StatusServiceUnavailable, err)
-		return
-	}
-	writeJSON(w, http.StatusOK, Rotated{Index: res.Index})
 }
 
 // RotateCookies replaces the secrets of DNS Cookies.

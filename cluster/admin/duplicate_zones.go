@@ -33,8 +33,7 @@ func apexOf(src Source) record.Name {
 	}
 	var apex record.Name
 	errFound, records := errors.New("found"), 0
-	r := loadRun{Loader: &Loader{Lenient: true}}
-	sum, _ := zonefile.ReadFile(src.Path, r.options(src), func(rr zonefile.RR) error { // loading the file reports its errors
+	sum, _ := zonefile.ReadFile(src.Path, src.options(true), func(rr zonefile.RR) error { // loading the file reports its errors
 		if rr.Type == record.TypeSOA {
 			apex = rr.Owner
 		}

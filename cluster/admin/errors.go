@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/eider-dns/eider/cluster"
 )
@@ -16,6 +17,8 @@ var (
 	ErrUnknown = cluster.ErrUnknown
 	// ErrLevel: a node runs a release that does not support the change, which was not applied.
 	ErrLevel = cluster.ErrLevel
+	// errNoResult: a Proposer returned neither a result nor an error.
+	errNoResult = fmt.Errorf("%w: the cluster returned no result", ErrUnknown)
 )
 
 // outcome classifies an error of a Proposer.

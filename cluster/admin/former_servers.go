@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"context"
 	"fmt"
 	"net"
 	"net/netip"
@@ -9,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -34,8 +34,8 @@ func (f FormerServer) String() string {
 	return fmt.Sprintf("zone %s lists the name server %s, at node %s, which has left the cluster: eider record remove %s NS %s", zone, server, f.Node, zone, server)
 }
 
-// formerServers returns up to maxFormerServers of a view. left maps the hosts of former nodes, each
-// an address or a name, to node IDs.
+// formerServers returns up to maxFormerServers of a view. formerHosts maps the hosts of former
+// nodes, each an address or a name, to node IDs.
 func formerServers(view Reader, formerHosts map[string]string) (out []FormerServer) {
 	if len(formerHosts) == 0 {
 		return nil
@@ -44,12 +44,12 @@ func formerServers(view Reader, formerHosts map[string]string) (out []FormerServ
 		if view.ZoneSetting(zone.Apex, record.ZoneSecondary) != nil { // its records can only be changed at the primary
 			continue
 		}
-		for _, data := range rdataOf(view, zone, zone.Apex, record.TypeNS) {
+		for _, data := range draft.RRsetIn(view, zone.ID, zone.Apex, record.TypeNS).Data {
 			name := record.Name(data)
 			node := formerHosts[strings.TrimSuffix(name.Lower().String(), ".")]
-			if home, ok := view.ZoneOf(name); ok && node == "" {
+			if serverZone, ok := view.ZoneOf(name); ok && node == "" {
 				for _, t := range [...]record.Type{record.TypeA, record.TypeAAAA} {
-					for _, address := range rdataOf(view, home, name, t) {
+					for _, address := range draft.RRsetIn(view, serverZone.ID, name, t).Data {
 						if a, ok := netip.AddrFromSlice(address); ok && node == "" {
 							node = formerHosts[a.String()]
 						}
@@ -87,13 +87,8 @@ func (c *formerCache) servers(view Reader, formerHosts map[string]string, now ti
 	return c.list
 }
 
-// hostsOf maps the hosts used only by the node id to that ID. If own is set, it uses the node that
-// handles the request.
-func (s *Server) hostsOf(ctx context.Context, id string, thisNode bool) map[string]string {
-	status := s.Cluster(ctx)
-	if thisNode {
-		id = status.Asked
-	}
+// HostsOf maps the hosts that only the node id uses to that ID.
+func (c ClusterStatus) HostsOf(id string) map[string]string {
 	out := map[string]string{}
 	forEachHost := func(n *NodeStatus, f func(host string)) {
 		for _, a := range append([]string{n.RaftAddr}, n.QueryAddrs...) {
@@ -102,13 +97,13 @@ func (s *Server) hostsOf(ctx context.Context, id string, thisNode bool) map[stri
 			}
 		}
 	}
-	for i := range status.Nodes {
-		if n := &status.Nodes[i]; n.ID == id {
+	for i := range c.Nodes {
+		if n := &c.Nodes[i]; n.ID == id {
 			forEachHost(n, func(host string) { out[host] = id })
 		}
 	}
-	for i := range status.Nodes {
-		if n := &status.Nodes[i]; n.ID != id {
+	for i := range c.Nodes {
+		if n := &c.Nodes[i]; n.ID != id {
 			forEachHost(n, func(host string) { delete(out, host) })
 		}
 	}

@@ -12,7 +12,7 @@ func (c *Client) Made(ctx context.Context, apex record.Name) (m draft.Made, err 
 	z, err := c.Zone(ctx, apex)
 	for _, s := range z.Settings {
 		m.Digest = m.Digest || s.Set && s.Key == "zonemd"
-		m.Signatures = m.Signatures || s.Set && s.Key == dnssecSetting.key
+		m.Signatures = m.Signatures || s.Set && s.Key == "dnssec"
 	}
 	return m, err
 }

@@ -9,8 +9,11 @@ import (
 
 // GeoIPUnchanged returns the precondition that the description of the GeoIP database is still
 // value.
-func GeoIPUnchanged(value []byte) record.Precondition {
-	pre := record.Precondition{Kind: record.PreSettingIs, Type: record.SettingMap}
+func GeoIPUnchanged(value []byte) record.Precondition { return settingIs(record.SettingMap, value) }
+
+// settingIs returns the precondition that a setting has a value, or none if value is empty.
+func settingIs(id record.Setting, value []byte) record.Precondition {
+	pre := record.Precondition{Kind: record.PreSettingIs, Type: id}
 	if len(value) > 0 {
 		pre.Data = [][]byte{bytes.Clone(value)}
 	}
@@ -18,7 +21,7 @@ func GeoIPUnchanged(value []byte) record.Precondition {
 }
 
 // SetGeoIP returns the change that replaces the description of the GeoIP database; nil removes it.
-// It fails with countries.ErrAnother if the current description is not previous.
+// It fails with countries.ErrSuperseded if the current description is not previous.
 func SetGeoIP(view Reader, previous, next []byte) (record.Change, error) {
 	if !bytes.Equal(view.Setting(record.SettingMap), previous) {
 		return record.Change{}, countries.ErrSuperseded

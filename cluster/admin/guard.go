@@ -21,13 +21,7 @@ var guardSetting = zoneSetting{
 		g, err := ParseGuard(text)
 		return g.Encode(), err
 	},
-	format: func(value []byte) string {
-		g, err := record.DecodeGuard(value)
-		if err != nil {
-			return err.Error()
-		}
-		return g.String()
-	},
+	format: formatWith(record.DecodeGuard, func(g record.Guard) string { return g.String() }),
 }
 
 var errGuardFormat = errors.New(`for example "@ MX", "www A|AAAA" or "removals<30%"`)

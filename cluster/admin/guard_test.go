@@ -73,8 +73,8 @@ func TestChangeOptionsRoundTrip(t *testing.T) {
 func TestTokensCannotOverrideGuards(t *testing.T) {
 	apex := record.MustName("example.org")
 	add := record.Op{Kind: record.OpAdd, Owner: apex, Type: record.TypeTXT, Data: [][]byte{{1, 'x'}}}
-	token := withCaller(context.Background(), Caller{Who: "token ci", Token: "ci"})
-	person := withCaller(context.Background(), Caller{Who: "person ann"})
+	token := WithCaller(context.Background(), Caller{Who: "token ci", Token: "ci"})
+	person := WithCaller(context.Background(), Caller{Who: "person ann"})
 	for _, tt := range []struct {
 		rule   string
 		people bool // forbidden for tokens

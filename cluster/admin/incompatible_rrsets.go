@@ -29,8 +29,8 @@ type IncompatibleRRset struct {
 }
 
 const (
-	// maxUnfit is the maximum number of zones listed in a status, with one RRset each.
-	maxUnfit = 5
+	// maxIncompatibleZones is the maximum number of zones listed in a status, with one RRset each.
+	maxIncompatibleZones = 5
 	// scanInterval is the interval between scans for changed zones on the leader.
 	scanInterval = 10 * time.Second
 	// A scan pauses after maxScanTime for scanIdleFactor times as long, and thus uses at most 0.3%
@@ -101,7 +101,7 @@ func (s *compatibilityScanner) publish() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.first, s.zones = nil, len(first)
-	for _, apex := range first[:min(len(first), maxUnfit)] {
+	for _, apex := range first[:min(len(first), maxIncompatibleZones)] {
 		s.first = append(s.first, s.byZone[apex])
 	}
 }

@@ -43,7 +43,7 @@ func TestKeyExportClosesViews(t *testing.T) {
 		}
 	})
 	w := httptest.NewRecorder()
-	s.getZoneKeys(w, httptest.NewRequest(http.MethodGet, "/v1/dnssec/keys/export?zone=example.org", nil))
+	s.mux.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/v1/dnssec/keys/export?zone=example.org", nil))
 	if w.Code != http.StatusOK || open.Load() != 0 {
 		t.Errorf("status %d, %d views are still open", w.Code, open.Load())
 	}

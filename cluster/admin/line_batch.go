@@ -1,10 +1,6 @@
 package admin
 
-import (
-	"encoding/binary"
-
-	"github.com/eider-dns/eider/store/record"
-)
+import "github.com/eider-dns/eider/store/record"
 
 // Many simultaneous lines are proposed as a few changes with record.Change.Each set, since most of
 // the cost is per change. Each line still succeeds or fails independently.
@@ -41,10 +37,7 @@ type lineBatcher struct {
 
 // newLineBatcher returns nil if the feature level does not support batches.
 func newLineBatcher(view Reader) *lineBatcher {
-	if view == nil {
-		return nil
-	}
-	if level := view.Setting(record.SettingLevel); len(level) != 2 || binary.BigEndian.Uint16(level) < record.EachLevel {
+	if view == nil || clusterLevel(view) < record.EachLevel {
 		return nil
 	}
 	return &lineBatcher{view: view, kinds: make(map[uint32]zoneKind)}

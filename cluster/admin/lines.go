@@ -9,7 +9,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"strings"
+	"sync/atomic"
+	"time"
 
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile/text"
@@ -24,24 +27,27 @@ const (
 	lineBuffer = 2 * MaxLine
 )
 
-// ServeLines reads lines from r and writes one response line per line to w, in order, except for
-// blank lines and comments. A response is written after the change was committed and applied on
-// this node, or has failed. Lines that arrive together are proposed together, but as separate
-// changes. ServeLines returns nil at the end of the input or after QUIT, otherwise the error of r,
-// w or ctx.
-//
-// Several calls may run concurrently. ServeLines does not notice the end of ctx while r.Read
-// blocks; close r to interrupt it.
-//
-// The author of the changes is ConsoleAuthor.
-func (s *Server) ServeLines(ctx context.Context, r io.Reader, w io.Writer) error {
-	return s.serveLines(ctx, ConsoleAuthor, r, w)
+// Console serves the line protocol. Its methods are safe for concurrent use.
+type Console struct {
+	Proposer Proposer
+	Reader   func() Reader        // returns the current view, or nil
+	Timeout  func() time.Duration // returns the timeout of a proposal
+	Status   func() NodeStatus    // for STATUS
+	Log      *slog.Logger
+	AutoZone atomic.Bool // create a zone when a record is added outside all zones
 }
 
-func (s *Server) serveLines(ctx context.Context, author string, r io.Reader, w io.Writer) error {
+// Serve reads lines from r and writes one response line per line to w, in order, except for blank
+// lines and comments. A response is written after the change was committed and applied on this
+// node, or has failed. Lines that arrive together are proposed together, but succeed or fail
+// independently. Serve returns nil at the end of the input or after QUIT, otherwise the error of r,
+// w or ctx.
+//
+// Serve does not notice the end of ctx while r.Read blocks; close r to interrupt it.
+func (c *Console) Serve(ctx context.Context, author string, r io.Reader, w io.Writer) error {
 	in := bufio.NewReaderSize(text.NewReader(r), lineBuffer)
 	out := bufio.NewWriter(w)
-	session := &lineSession{server: s, author: author}
+	session := &lineSession{console: c, author: author}
 	defer session.inputEnded()
 	for {
 		batch, err := readBatch(in)
@@ -65,8 +71,8 @@ func (s *Server) serveLines(ctx context.Context, author string, r io.Reader, w i
 
 // inputLine is an input line, without its text if it is too long.
 type inputLine struct {
-	text    string
-	tooLong bool
+	Text    string
+	TooLong bool
 }
 
 // readBatch waits for a line and returns it with up to maxBatch complete lines that are already
@@ -76,7 +82,7 @@ func readBatch(in *bufio.Reader) ([]inputLine, error) {
 	var batch []inputLine
 	for {
 		line, err := readLine(in)
-		if err == nil || errors.Is(err, io.EOF) && (line.tooLong || line.text != "") {
+		if err == nil || errors.Is(err, io.EOF) && (line.TooLong || line.Text != "") {
 			batch = append(batch, line)
 		}
 		if err != nil {
@@ -92,24 +98,24 @@ func readBatch(in *bufio.Reader) ([]inputLine, error) {
 // readLine reads a line without its end. The last line may lack the line end.
 func readLine(in *bufio.Reader) (inputLine, error) {
 	b, err := in.ReadSlice('\n')
-	line := inputLine{tooLong: errors.Is(err, bufio.ErrBufferFull)}
+	line := inputLine{TooLong: errors.Is(err, bufio.ErrBufferFull)}
 	for errors.Is(err, bufio.ErrBufferFull) { // skip the rest of the line
 		_, err = in.ReadSlice('\n')
 	}
-	if line.tooLong {
+	if line.TooLong {
 		return line, err
 	}
 	b = bytes.TrimSuffix(bytes.TrimSuffix(b, []byte("\n")), []byte("\r"))
 	if len(b) > MaxLine {
-		return inputLine{tooLong: true}, err
+		return inputLine{TooLong: true}, err
 	}
-	line.text = string(text.TrimBOM(b))
+	line.Text = string(text.TrimBOM(b))
 	return line, err
 }
 
 // lineSession is the state of a line connection or input.
 type lineSession struct {
-	server    *Server
+	console   *Console
 	author    string           // author of the changes
 	line      int              // current line number, from 1
 	tx        *transaction     // open transaction, or nil
@@ -147,27 +153,27 @@ func (r reply) String() string {
 func lineSuffix(n int) string { return fmt.Sprintf(" (line %d)", n) }
 
 // serve processes a batch of lines and reports whether it contained QUIT.
-func (c *lineSession) serve(ctx context.Context, batch []inputLine, out io.Writer) (quit bool) {
+func (s *lineSession) serve(ctx context.Context, batch []inputLine, out io.Writer) (quit bool) {
 	if len(batch) == 0 {
 		return false
 	}
-	view := c.server.reader()
+	view := s.console.Reader()
 	replies := make([]reply, 0, len(batch))
 	for _, line := range batch {
-		c.line++
+		s.line++
 		cmd, err := command{}, error(nil)
-		if line.tooLong {
+		if line.TooLong {
 			err = fmt.Errorf("the line is longer than %d bytes; nothing of it was done", MaxLine)
 		} else {
-			cmd, err = parseLine(line.text)
+			cmd, err = parseLine(line.Text)
 		}
 		if err == nil && cmd.verb == verbNone {
 			continue
 		}
-		reply := c.handle(cmd, err, view)
-		reply.line = c.line
+		reply := s.handle(cmd, err, view)
+		reply.line = s.line
 		if reply.change != nil {
-			c.propose(ctx, reply.change)
+			s.propose(ctx, reply.change)
 		}
 		replies = append(replies, reply)
 		if quit = cmd.verb == verbQuit && err == nil; quit {
@@ -177,10 +183,10 @@ func (c *lineSession) serve(ctx context.Context, batch []inputLine, out io.Write
 	if view != nil {
 		view.Close()
 	}
-	c.flush(ctx)
+	s.flush(ctx)
 	for _, reply := range replies {
 		if _, err := io.WriteString(out, reply.String()+"\n"); err != nil {
-			return quit // Flush returns the error to ServeLines
+			return quit // Flush returns the error to Serve
 		}
 	}
 	return quit
@@ -188,70 +194,70 @@ func (c *lineSession) serve(ctx context.Context, batch []inputLine, out io.Write
 
 // propose adds a change to the pending ones. It first flushes these if the change depends on their
 // results.
-func (c *lineSession) propose(ctx context.Context, a *pendingChange) {
+func (s *lineSession) propose(ctx context.Context, a *pendingChange) {
 	separate := a.setsTTL && len(a.ops) > 1
-	if len(c.pending) > 0 && (separate || a.setsTTL != c.pending[0].setsTTL || a.setsTTL && c.ttlRRsets[a.rrsetKey()]) {
-		c.flush(ctx)
+	if len(s.pending) > 0 && (separate || a.setsTTL != s.pending[0].setsTTL || a.setsTTL && s.ttlRRsets[a.rrsetKey()]) {
+		s.flush(ctx)
 	}
-	c.pending = append(c.pending, a)
+	s.pending = append(s.pending, a)
 	switch {
 	case separate:
-		c.flush(ctx)
+		s.flush(ctx)
 	case a.setsTTL:
-		if c.ttlRRsets == nil {
-			c.ttlRRsets = make(map[string]bool)
+		if s.ttlRRsets == nil {
+			s.ttlRRsets = make(map[string]bool)
 		}
-		c.ttlRRsets[a.rrsetKey()] = true
+		s.ttlRRsets[a.rrsetKey()] = true
 	}
 }
 
-func (c *lineSession) flush(ctx context.Context) {
-	c.server.proposePending(ctx, c.pending)
-	c.pending, c.ttlRRsets = nil, nil
+func (s *lineSession) flush(ctx context.Context) {
+	s.console.proposePending(ctx, s.pending)
+	s.pending, s.ttlRRsets = nil, nil
 }
 
 // handle executes a command. It returns the response or the change to propose.
-func (c *lineSession) handle(cmd command, err error, view Reader) reply {
+func (s *lineSession) handle(cmd command, err error, view Reader) reply {
 	if err != nil {
-		return c.reject(cmd.verb, err)
+		return s.reject(cmd.verb, err)
 	}
 	switch cmd.verb {
 	case verbAdd, verbRemove, verbSet, verbTTL:
-		if c.tx != nil && c.tx.invalidBegin {
-			return reply{text: fmt.Sprintf("ERROR: not done, since the preceding BEGIN%s is invalid; end its block with COMMIT or ABORT", lineSuffix(c.tx.badLines[0]))}
+		if s.tx != nil && s.tx.invalidBegin {
+			return reply{text: fmt.Sprintf("ERROR: not done, since the preceding BEGIN%s is invalid; end its block with COMMIT or ABORT", lineSuffix(s.tx.badLines[0]))}
 		}
-		if c.tx != nil {
-			note, err := setTargetZone(&cmd.op, c.tx.options.Zone, view)
+		if s.tx != nil {
+			note, err := setTargetZone(&cmd.op, s.tx.options.Zone, view)
 			if err != nil {
-				return c.reject(cmd.verb, err)
+				return s.reject(cmd.verb, err)
 			}
 			if note != "" {
 				cmd.notes = append(cmd.notes, note)
 			}
 		}
-		ops, err := c.server.withAutoZone(cmd.op, view)
+		ops, err := s.console.withAutoZone(cmd.op, view)
 		if err != nil {
-			return c.reject(cmd.verb, err)
+			return s.reject(cmd.verb, err)
 		}
 		notes := append(cmd.notes, lineNotes(&cmd.op, view)...)
-		if c.tx != nil {
-			return reply{text: c.tx.add(ops, c.line) + formatNotes(notes)}
+		if s.tx != nil {
+			return reply{text: s.tx.add(ops, s.line) + formatNotes(notes)}
 		}
-		return reply{change: newPendingChange(c.author, ops, notes)}
+		return reply{change: newPendingChange(s.author, ops, notes)}
 	case verbBegin:
-		if c.tx != nil && !c.tx.invalidBegin {
-			c.tx.addBadLine(c.line)
+		if s.tx != nil && !s.tx.invalidBegin {
+			s.tx.addBadLine(s.line)
 			return reply{text: "ERROR: a transaction is already open; use COMMIT or ABORT first"}
 		}
-		c.tx = &transaction{options: cmd.options}
+		s.tx = &transaction{options: cmd.options}
 		return reply{text: "OK begun"}
 	case verbCommit, verbAbort:
-		return c.endTransaction(cmd.verb == verbCommit)
+		return s.endTransaction(cmd.verb == verbCommit)
 	case verbStatus:
-		return reply{deferred: c.server.statusLine}
+		return reply{deferred: s.console.statusLine}
 	case verbQuit:
-		if c.tx != nil {
-			return reply{text: fmt.Sprintf("OK bye, dropped=%d", len(c.tx.ops))}
+		if s.tx != nil {
+			return reply{text: fmt.Sprintf("OK bye, dropped=%d", len(s.tx.ops))}
 		}
 		return reply{text: "OK bye"}
 	}
@@ -261,18 +267,18 @@ func (c *lineSession) handle(cmd command, err error, view Reader) reply {
 // reject responds to an invalid line. The line makes an open transaction fail. After an invalid
 // BEGIN, the lines up to the end of the transaction are ignored. An invalid COMMIT or ABORT
 // discards the transaction.
-func (c *lineSession) reject(verb verb, err error) reply {
+func (s *lineSession) reject(verb verb, err error) reply {
 	text := "ERROR: " + sanitize(err.Error())
 	switch {
-	case c.tx == nil && verb == verbBegin:
-		c.tx = &transaction{invalidBegin: true}
+	case s.tx == nil && verb == verbBegin:
+		s.tx = &transaction{invalidBegin: true}
 		text += "; the following lines are ignored up to the next COMMIT, ABORT or BEGIN"
-	case c.tx != nil && (verb == verbCommit || verb == verbAbort):
-		c.tx = nil
+	case s.tx != nil && (verb == verbCommit || verb == verbAbort):
+		s.tx = nil
 		return reply{text: text + "; nothing of the transaction was done"}
 	}
-	if c.tx != nil {
-		c.tx.addBadLine(c.line)
+	if s.tx != nil {
+		s.tx.addBadLine(s.line)
 	}
 	return reply{text: text}
 }
@@ -284,17 +290,9 @@ func newRequestID() (id record.RequestID) {
 }
 
 // statusLine returns the response to STATUS.
-func (s *Server) statusLine() string {
-	st := s.Status()
-	var b strings.Builder
-	fmt.Fprintf(&b, "OK node=%s role=%s leader=%s term=%d applied=%d checkpointed=%d lag=%d staleness=%.1fs zones=%d qps=%.0f",
-		orNone(st.ID), orNone(st.Role), orNone(st.Leader), st.Term, st.Applied, st.Checkpointed, st.Lag, st.Staleness, st.Zones, st.QueriesPerSecond)
-	return sanitize(b.String())
-}
-
-func orNone(s string) string {
-	if s == "" {
-		return "none"
-	}
-	return s
+func (c *Console) statusLine() string {
+	st := c.Status()
+	line := fmt.Sprintf("OK node=%s role=%s leader=%s term=%d applied=%d checkpointed=%d lag=%d staleness=%.1fs zones=%d qps=%.0f",
+		cmp.Or(st.ID, "none"), cmp.Or(st.Role, "none"), cmp.Or(st.Leader, "none"), st.Term, st.Applied, st.Checkpointed, st.Lag, st.Staleness, st.Zones, st.QueriesPerSecond)
+	return sanitize(line)
 }

@@ -16,7 +16,7 @@ const maxChecked = 100_000
 func (r *loadRun) reportFindings(f *readFile) {
 	omitted := 0
 	if r.Check && r.IfAbsent && f.summary.Records <= maxChecked { // read did not check these files
-		if report, err := zonefile.Check(f.source.Path, r.options(f.source)); err == nil {
+		if report, err := zonefile.Check(f.source.Path, f.source.options(r.Lenient)); err == nil {
 			f.report = &report
 		}
 	}

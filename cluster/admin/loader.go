@@ -185,7 +185,7 @@ func (r *loadRun) loadLarge(ctx context.Context, src Source, sum zonefile.Summar
 // sendRecords passes the records of a file to add.
 func (r *loadRun) sendRecords(src Source, file *recordBuffer, zones fileZones, add draft.Adder) error {
 	var sendErr error
-	err := file.each(src.Path, r.options(src), func(rr draft.Record) error {
+	err := file.each(src.Path, src.options(r.Lenient), func(rr draft.Record) error {
 		zone, ok := zones.zoneOf(rr.Owner)
 		if !ok {
 			return fmt.Errorf("%s: %s is outside the zones of this file", src.Path, rr.Owner)
@@ -219,7 +219,7 @@ type rereadError struct{ error }
 
 func (u rereadError) Unwrap() error { return u.error }
 
-// newZone returns the zone to load. duration is the time it took to read the file.
+// newZone returns the zone to load. reading is the time it took to read the file.
 func (r *loadRun) newZone(src Source, apex record.Name, reading time.Duration) *draft.Zone {
 	z := &draft.Zone{Apex: apex, Flags: r.flags(), By: sourceAuthor(src), Pre: r.preconditions(apex)}
 	if r.Settings != nil {
@@ -240,8 +240,8 @@ func (r *loadRun) newZone(src Source, apex record.Name, reading time.Duration) *
 // sourceAuthor returns the author of the changes of a load.
 func sourceAuthor(src Source) string { return record.Author(cmp.Or(src.From, "file "+src.Path)) }
 
-func (r *loadRun) options(src Source) zonefile.Options {
-	return zonefile.Options{Form: src.Form, Origin: src.Origin, DefaultTTL: DefaultTTL, Before: src.Before, Lenient: r.Lenient, Content: src.content, IncludeDirs: src.IncludeDirs, IncludeAny: src.IncludeAny, Include: src.Include}
+func (src Source) options(lenient bool) zonefile.Options {
+	return zonefile.Options{Form: src.Form, Origin: src.Origin, DefaultTTL: DefaultTTL, Before: src.Before, Lenient: lenient, Content: src.content, IncludeDirs: src.IncludeDirs, IncludeAny: src.IncludeAny, Include: src.Include}
 }
 
 // checkApexes verifies that a file contains a zone, and the expected one.

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -30,24 +29,6 @@ type Done struct {
 	FormerServers []FormerServer `json:"former_servers,omitempty"` // name servers on the node that left or was removed
 }
 
-func (s *Server) getMembers(w http.ResponseWriter, r *http.Request) {
-	serveMembers(s, w, r, func(ctx context.Context) any { return s.members.Members(ctx) })
-}
-
-func (s *Server) getDisks(w http.ResponseWriter, r *http.Request) {
-	serveMembers(s, w, r, func(ctx context.Context) any { return s.members.Disks(ctx) })
-}
-
-func serveMembers(s *Server, w http.ResponseWriter, r *http.Request, load func(context.Context) any) {
-	if s.members == nil {
-		writeError(w, http.StatusNotFound, errNoMembers)
-		return
-	}
-	ctx, cancel := context.WithTimeout(r.Context(), s.changeTimeout())
-	defer cancel()
-	writeJSON(w, http.StatusOK, load(ctx))
-}
-
 var errNoMembers = &StatusError{http.StatusNotFound, "this node is not part of a cluster"}
 
 // MemberActs describes the operations of ActOnMembers.
@@ -60,37 +41,6 @@ var MemberQuery = []route.Parameter{
 	{"vote", "with join: no, for a non-voter"},
 	{"after", "with cleanup: minimum time without contact, for example 24h"},
 	{"anyway", "with recover: 1, to ignore warnings"},
-}
-
-// postMembers runs the membership operation named in the path.
-func (s *Server) postMembers(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel, ok := s.requestContext(w, r)
-	if !ok {
-		return
-	}
-	defer cancel()
-	if r.PathValue("act") == "leave" {
-		select {
-		case s.leaving <- struct{}{}:
-			defer func() {
-				_ = http.NewResponseController(w).Flush() // errors mean that the client has disconnected
-				<-s.leaving
-			}()
-		case <-ctx.Done():
-		}
-	}
-	result, err := s.actOnMembers(ctx, r.PathValue("act"), r.URL.Query())
-	var statusErr *StatusError
-	switch {
-	case err == nil:
-		writeJSON(w, http.StatusOK, result)
-	case errors.As(err, &statusErr):
-		writeError(w, statusErr.Status, err)
-	case outcomeOf(err) != failed:
-		writeError(w, http.StatusServiceUnavailable, err)
-	default:
-		writeError(w, http.StatusConflict, err)
-	}
 }
 
 // StatusError is an error about an invalid request, with its HTTP status.
@@ -114,17 +64,18 @@ func (s *Server) Members(ctx context.Context) (MemberList, error) {
 
 // ActOnMembers runs a membership operation as a caller: join, remove, promote, demote, cleanup,
 // upgrade, transfer, leave or recover. MemberQuery describes the parameters.
-func (s *Server) ActOnMembers(ctx context.Context, caller Caller, act string, q url.Values) (Done, error) {
-	return s.actOnMembers(withCaller(ctx, caller), act, q)
-}
-
-func (s *Server) actOnMembers(ctx context.Context, act string, q url.Values) (result Done, err error) {
+func (s *Server) ActOnMembers(ctx context.Context, caller Caller, act string, q url.Values) (result Done, err error) {
 	if s.members == nil {
 		return result, errNoMembers
 	}
+	ctx = WithCaller(ctx, caller)
 	id := q.Get("id")
 	if act == "leave" || act == "remove" {
-		formerHosts := s.hostsOf(ctx, id, act == "leave")
+		status, leaving := s.Cluster(ctx), id
+		if act == "leave" {
+			leaving = status.Asked
+		}
+		formerHosts := status.HostsOf(leaving)
 		defer func() {
 			if view := s.reader(); view != nil {
 				if err == nil {

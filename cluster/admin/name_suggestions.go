@@ -40,11 +40,11 @@ func lacksKnownTLD(name record.Name) bool {
 
 // explainNoZone extends the refusal of a name outside all zones with the probable cause and a
 // suggestion.
-func (s *Server) explainNoZone(res record.Result, ops []record.Op) record.Result {
+func explainNoZone(reader func() Reader, res record.Result, ops []record.Op) record.Result {
 	if res.Status != record.Refused || res.Cause != record.CauseNoZone {
 		return res
 	}
-	view := s.reader()
+	view := reader()
 	if view == nil {
 		return res
 	}

@@ -159,7 +159,7 @@ func (l *warningList) addOlderNodes(nodes []NodeStatus) {
 func (c ClusterStatus) Upgrade() *cluster.Upgrade {
 	var out *cluster.Upgrade
 	for i := range c.Nodes {
-		if n := &c.Nodes[i]; n.Applied == c.applied() {
+		if n := &c.Nodes[i]; n.Applied == c.Applied() {
 			out = n.Upgrade
 		}
 	}

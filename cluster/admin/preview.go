@@ -29,9 +29,9 @@ func (s *Server) PreviewChange(view Reader, caller Caller, c record.Change) (rec
 	if !ok {
 		return record.Result{}, nil, errNoPreview
 	}
-	setAuthor(withCaller(s.ctx, caller), &c)
+	setAuthor(WithCaller(s.ctx, caller), &c)
 	s.retainSigningSettings(c)
-	if err := MayPropose(withCaller(s.ctx, caller), []record.Change{c}); err != nil {
+	if err := MayPropose(WithCaller(s.ctx, caller), []record.Change{c}); err != nil {
 		return record.Result{}, nil, err
 	}
 	if err := checkLevel(view, &c); err != nil {
@@ -77,7 +77,7 @@ func (s *Server) Preview(view Reader, caller Caller) (*Preview, error) {
 	if err != nil {
 		return nil, previewError(err)
 	}
-	return &Preview{r, s, view, withCaller(s.ctx, caller)}, nil
+	return &Preview{r, s, view, WithCaller(s.ctx, caller)}, nil
 }
 
 // Propose evaluates changes in order, including checks of the signer.
@@ -146,7 +146,7 @@ func previewError(err error) error {
 }
 
 // clusterLevel returns the feature level of the cluster, or 0 if it is not set yet.
-func clusterLevel(v interface{ Setting(record.Setting) []byte }) uint16 {
+func clusterLevel(v Reader) uint16 {
 	if b := v.Setting(record.SettingLevel); len(b) == 2 {
 		return binary.BigEndian.Uint16(b)
 	}
@@ -155,7 +155,7 @@ func clusterLevel(v interface{ Setting(record.Setting) []byte }) uint16 {
 
 // checkLevel returns an error if the change requires a higher feature level than the cluster has.
 // If only the author requires it, it removes the author, as proposing the change does.
-func checkLevel(v interface{ Setting(record.Setting) []byte }, c *record.Change) error {
+func checkLevel(v Reader, c *record.Change) error {
 	level := clusterLevel(v)
 	if level >= cluster.FeatureLevel {
 		return nil

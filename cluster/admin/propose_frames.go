@@ -60,9 +60,6 @@ func decodeChanges(body []byte) ([]record.Change, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%w: change %d: %w", errFrame, len(changes), err)
 		}
-		if err := checkReservedSettings(&c); err != nil {
-			return nil, fmt.Errorf("change %d: %w", len(changes), err)
-		}
 		changes, body = append(changes, c), body[n:]
 	}
 	return changes, nil
@@ -88,7 +85,7 @@ func appendAnswerFrames(dst []byte, n int, results []record.Result, err error) [
 			dst, _ = results[i].AppendBinary(dst) // never fails
 		} else {
 			if err == nil {
-				err = fmt.Errorf("%w: the cluster returned no result", ErrUnknown)
+				err = errNoResult
 			}
 			switch outcomeOf(err) {
 			case notDone:

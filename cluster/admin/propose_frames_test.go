@@ -2,6 +2,7 @@ package admin
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/eider-dns/eider/store/record"
@@ -20,12 +21,10 @@ func TestReservedSettingsAreRefused(t *testing.T) {
 		{"so are keys, for example by a restore", record.SettingKeys, true},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			body, err := appendChange(nil, &record.Change{Ops: []record.Op{{Kind: record.OpSetting, Type: tt.id, Data: [][]byte{{0xff, 0xff}}}}})
-			if err != nil {
-				t.Fatal(err)
-			}
-			if changes, err := decodeChanges(body); (err == nil) != tt.ok {
-				t.Errorf("%d changes, %v", len(changes), err)
+			_, c := newListeningServer(t, newFakeCluster())
+			_, err := c.Propose(t.Context(), []record.Change{{Ops: []record.Op{{Kind: record.OpSetting, Type: tt.id, Data: [][]byte{{0xff, 0xff}}}}}})
+			if (err == nil) != tt.ok || err != nil && !strings.Contains(err.Error(), "managed by the nodes") {
+				t.Errorf("got %v", err)
 			}
 		})
 	}

@@ -9,7 +9,7 @@ import (
 
 // pendingChange is the change of a line or transaction that has no response yet.
 type pendingChange struct {
-	author   string // author
+	author   string
 	ops      []record.Op
 	notes    []string // notes for the response
 	setsTTL  bool     // an op changes only a TTL (set_ttl.go)
@@ -36,11 +36,11 @@ func newChange(author string, ops []record.Op) *record.Change {
 
 // proposePending proposes changes in order and sets their responses. After changes without a
 // result, it does not try the rest, which would time out as well and may depend on them.
-func (s *Server) proposePending(ctx context.Context, pending []*pendingChange) {
+func (c *Console) proposePending(ctx context.Context, pending []*pendingChange) {
 	for len(pending) > 0 {
-		groups, remaining := s.groupChanges(pending)
+		groups, remaining := c.groupChanges(pending)
 		pending = remaining
-		switch err := s.proposeGroups(ctx, groups); outcomeOf(err) {
+		switch err := c.proposeGroups(ctx, groups); outcomeOf(err) {
 		case notDone:
 			changeGroup(pending).respond(formatError(err))
 			return
@@ -57,9 +57,9 @@ type changeGroup []*pendingChange
 
 // groupChanges combines changes where possible. It returns the groups to propose first and the
 // changes that must wait for their results.
-func (s *Server) groupChanges(pending []*pendingChange) (groups []changeGroup, remaining []*pendingChange) {
+func (c *Console) groupChanges(pending []*pendingChange) (groups []changeGroup, remaining []*pendingChange) {
 	groups = make([]changeGroup, 0, len(pending))
-	view := s.reader()
+	view := c.Reader()
 	if view != nil {
 		defer view.Close()
 	}
@@ -89,11 +89,11 @@ func (p changeGroup) change() *record.Change {
 }
 
 // proposeGroups returns the error of the groups without a result.
-func (s *Server) proposeGroups(ctx context.Context, groups []changeGroup) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, s.changeTimeout())
+func (c *Console) proposeGroups(ctx context.Context, groups []changeGroup) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout())
 	defer cancel()
 	for range maxTTLAttempts {
-		if groups, err = s.proposeOnce(ctx, groups); len(groups) == 0 {
+		if groups, err = c.proposeOnce(ctx, groups); len(groups) == 0 {
 			return err
 		}
 	}
@@ -107,14 +107,14 @@ func (s *Server) proposeGroups(ctx context.Context, groups []changeGroup) (err e
 
 // proposeOnce returns the groups that must be proposed again, since the records changed in the
 // meantime or the lines must be separated, and the error of the groups without a result.
-func (s *Server) proposeOnce(ctx context.Context, groups []changeGroup) (retry []changeGroup, err error) {
+func (c *Console) proposeOnce(ctx context.Context, groups []changeGroup) (retry []changeGroup, err error) {
 	changes := make([]record.Change, 0, len(groups))
 	proposed := make([]changeGroup, 0, len(groups))
-	view := s.reader()
+	view := c.Reader()
 	for _, group := range groups {
 		change := group.change()
 		if group[0].setsTTL {
-			if group[0].response = s.setTTL(change, view); group[0].response != "" {
+			if group[0].response = setTTL(change, view); group[0].response != "" {
 				continue
 			}
 		}
@@ -130,8 +130,8 @@ func (s *Server) proposeOnce(ctx context.Context, groups []changeGroup) (retry [
 	if len(changes) == 0 {
 		return nil, nil
 	}
-	results, err := s.proposer.Propose(ctx, changes)
-	created := createdZones{server: s}
+	results, err := c.Proposer.Propose(ctx, changes)
+	created := createdZones{console: c}
 	defer created.close()
 	for i, group := range proposed {
 		a := group[0]
@@ -146,11 +146,11 @@ func (s *Server) proposeOnce(ctx context.Context, groups []changeGroup) (retry [
 			if a.setsTTL && a.ops[0].Type == record.TypeSOA {
 				results[i].Reason = "" // the note about the incremented SOA serial, which is expected here
 			}
-			s.setResponses(group, &results[i], &created)
+			c.setResponses(group, &results[i], &created)
 		case err != nil:
 			group.respond(formatError(err))
 		default:
-			group.respond(formatError(fmt.Errorf("%w: the cluster returned no result", ErrUnknown)))
+			group.respond(formatError(errNoResult))
 		}
 	}
 	return retry, err
@@ -164,10 +164,10 @@ func (p changeGroup) respond(line string) {
 }
 
 // setResponses sets the responses for the result of a group.
-func (s *Server) setResponses(group changeGroup, res *record.Result, created *createdZones) {
+func (c *Console) setResponses(group changeGroup, res *record.Result, created *createdZones) {
 	if len(group) == 1 {
 		a := group[0]
-		a.response = formatResult(s.explainNoZone(*res, a.ops), append(a.notes, created.notes(*res, a.ops)...)...)
+		a.response = formatResult(explainNoZone(c.Reader, *res, a.ops), append(a.notes, created.notes(*res, a.ops)...)...)
 		return
 	}
 	lastSerial, lastResponse := record.ZoneSerial{}, "" // consecutive lines often have the same response
@@ -178,7 +178,7 @@ func (s *Server) setResponses(group changeGroup, res *record.Result, created *cr
 			a.response = lastResponse
 			continue
 		}
-		a.response = formatResult(s.explainNoZone(result, a.ops), a.notes...)
+		a.response = formatResult(explainNoZone(c.Reader, result, a.ops), a.notes...)
 		if plain {
 			lastSerial, lastResponse = result.Zones[0], a.response
 		}
@@ -187,7 +187,7 @@ func (s *Server) setResponses(group changeGroup, res *record.Result, created *cr
 
 // createdZones finds the zones that auto_zone created.
 type createdZones struct {
-	server   *Server
+	console  *Console
 	view     Reader
 	reported map[record.Name]bool
 }
@@ -210,7 +210,7 @@ func (n *createdZones) notes(res record.Result, ops []record.Op) (notes []string
 			continue
 		}
 		if n.view == nil {
-			if n.view = n.server.reader(); n.view == nil {
+			if n.view = n.console.Reader(); n.view == nil {
 				return notes
 			}
 			n.reported = make(map[record.Name]bool)

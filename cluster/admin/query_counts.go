@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -20,24 +19,19 @@ type QueryCounts struct {
 	Rcodes  []TopOne `json:"rcodes"`
 }
 
-// MaxAsked is the maximum period.
+// MaxAsked is the maximum period of Observer.Count.
 const MaxAsked = 10 * time.Second
 
 // ErrTooManyTails: the maximum number of clients observe the queries of this node.
 var ErrTooManyTails = fmt.Errorf("the maximum number of query observers on this node (%d) is reached; try again later", MaxTails)
 
-// AskedOf counts the queries for a zone that this node answers for the given duration, or until ctx is done.
-func (s *Server) AskedOf(ctx context.Context, apex record.Name, duration time.Duration) (out QueryCounts, err error) {
-	if s.tap == nil {
-		return out, errors.New("this node answers no queries (its query_loc is []); use another node")
+// Count counts the queries for a zone during a period of up to MaxAsked, or until ctx is done.
+func (o *Observer) Count(ctx context.Context, apex record.Name, duration time.Duration) (out QueryCounts, err error) {
+	queries, err := o.open(tap.Options{Reader: "zone"})
+	if err != nil {
+		return out, err
 	}
-	if s.activeTails.Add(1) > MaxTails {
-		s.activeTails.Add(-1)
-		return out, ErrTooManyTails
-	}
-	defer s.activeTails.Add(-1)
-	queries := s.tap(tap.Options{Reader: "zone"})
-	defer queries.Close()
+	defer o.close(queries)
 	start := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, min(duration, MaxAsked))
 	defer cancel()
@@ -45,7 +39,7 @@ func (s *Server) AskedOf(ctx context.Context, apex record.Name, duration time.Du
 	defer tick.Stop()
 	names, rcodes := frequencyCounter{}, frequencyCounter{}
 	for ctx.Err() == nil {
-		out.Queries += s.countZoneQueries(ctx, queries, apex, names, rcodes)
+		out.Queries += o.countZoneQueries(ctx, queries, apex, names, rcodes)
 		select {
 		case <-ctx.Done():
 		case <-tick.C:
@@ -57,8 +51,8 @@ func (s *Server) AskedOf(ctx context.Context, apex record.Name, duration time.Du
 }
 
 // countZoneQueries counts the queries for a zone that arrived since the last call.
-func (s *Server) countZoneQueries(ctx context.Context, queries *tap.Tap, apex record.Name, names, rcodes frequencyCounter) (n uint64) {
-	view := s.reader()
+func (o *Observer) countZoneQueries(ctx context.Context, queries *tap.Tap, apex record.Name, names, rcodes frequencyCounter) (n uint64) {
+	view := o.Reader()
 	if view == nil {
 		return 0
 	}

@@ -49,14 +49,14 @@ func (r *loadRun) read(ctx context.Context, src Source, ahead bool) *readFile {
 	defer func() { f.duration = time.Since(start) }()
 	checks := r.Warn != nil && r.Check && !r.IfAbsent // with IfAbsent, reportFindings checks only the files of new zones
 	if checks && ahead {                              // most files are valid, so the check replaces the normal read
-		report, err := zonefile.CheckEach(src.Path, r.options(src), r.collect(ctx, f, true))
+		report, err := zonefile.CheckEach(src.Path, src.options(r.Lenient), r.collect(ctx, f, true))
 		if err == nil && report.Errors() == 0 && report.Summary.Form == zonefile.RFC1035 {
 			f.summary, f.report, f.err = report.Summary, &report, checkApexes(src, report.Summary)
 			return f
 		}
 		f.records.close()
 	}
-	o := r.options(src)
+	o := src.options(r.Lenient)
 	o.Warn = func(w zonefile.Warning) {
 		if len(f.warnings) < zonefile.MaxFindings {
 			f.warnings = append(f.warnings, w)
@@ -66,7 +66,7 @@ func (r *loadRun) read(ctx context.Context, src Source, ahead bool) *readFile {
 		f.err = checkApexes(src, f.summary)
 	}
 	if f.err == nil && checks && f.summary.Records <= maxChecked {
-		if report, err := zonefile.Check(src.Path, r.options(src)); err == nil { // if the file has been removed since, loading it reports the error
+		if report, err := zonefile.Check(src.Path, src.options(r.Lenient)); err == nil { // if the file has been removed since, loading it reports the error
 			f.report = &report
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"strconv"
 	"time"
@@ -64,26 +63,6 @@ func (l Level) setParams(q url.Values) {
 	}
 }
 
-func parseReadLevel(r *http.Request) (Level, error) {
-	q := r.URL.Query()
-	var index uint64
-	if text := q.Get("index"); text != "" {
-		var err error
-		if index, err = strconv.ParseUint(text, 10, 64); err != nil {
-			return Level{}, fmt.Errorf("index: invalid number %q", truncate(text))
-		}
-	}
-	wait, err := timeoutParam(r, 0)
-	if err != nil {
-		return Level{}, err
-	}
-	l, err := ParseLevel(q.Get("consistency"), index, wait)
-	if err != nil {
-		return l, fmt.Errorf("consistency: %w", err)
-	}
-	return l, nil
-}
-
 // waitForLevel waits until the current view satisfies l.
 func (s *Server) waitForLevel(ctx context.Context, l Level) error {
 	if l.Consistency == Local {
@@ -102,22 +81,4 @@ func (s *Server) waitForLevel(ctx context.Context, l Level) error {
 		return err
 	}
 	return errors.New("this node supports only level local")
-}
-
-// viewFor returns a view with the requested consistency. On failure, it sends the response.
-func (s *Server) viewFor(w http.ResponseWriter, r *http.Request) (Reader, bool) {
-	l, err := parseReadLevel(r)
-	if err != nil {
-		writeError(w, http.StatusBadRequest, err)
-		return nil, false
-	}
-	if err := s.waitForLevel(r.Context(), l); err != nil {
-		writeError(w, http.StatusServiceUnavailable, fmt.Errorf("cannot read at level %s: %w; level local returns the data of this node", l.Consistency, err))
-		return nil, false
-	}
-	if view := s.reader(); view != nil {
-		return view, true
-	}
-	writeError(w, http.StatusServiceUnavailable, errors.New("the node has no data yet"))
-	return nil, false
 }

@@ -1,15 +1,11 @@
 package admin
 
 import (
-	"bufio"
-	"encoding/json"
 	"fmt"
 	"io"
 	"iter"
-	"log"
 	"net/http"
 	"net/url"
-	"strconv"
 
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/store/record"
@@ -63,12 +59,9 @@ func parseFilter(q url.Values) (f Filter, err error) {
 	return f, nil
 }
 
-// matchesType reports whether the filter includes a type.
-func (f Filter) matchesType(t record.Type) bool { return f.Type == 0 || f.Type == t }
-
-// rrsets returns the matching RRsets, in canonical order within each zone. RRSIGs are part of the
+// matchingRRsets returns the matching RRsets, in canonical order within each zone. RRSIGs are part of the
 // RRset they cover.
-func (f Filter) rrsets(view Reader) (iter.Seq[record.RRset], error) {
+func matchingRRsets(view Reader, f Filter) (iter.Seq[record.RRset], error) {
 	if f.Zone == "" && f.Owner == "" {
 		return func(yield func(record.RRset) bool) {
 			for z := range view.Zones() {
@@ -115,43 +108,21 @@ func (f Filter) rrsets(view Reader) (iter.Seq[record.RRset], error) {
 // streamBuffer is the size in bytes of the buffer for long responses.
 const streamBuffer = 32 << 10
 
-// stream is a long response with one JSON value per line. The last line is {"end":true}, so that
-// clients detect truncation.
-type stream struct {
-	out  *bufio.Writer
-	json *json.Encoder
-}
-
-func newStream(w http.ResponseWriter, index uint64) *stream {
-	w.Header().Set("Content-Type", "application/x-ndjson")
-	w.Header().Set(indexHeader, strconv.FormatUint(index, 10))
-	out := bufio.NewWriterSize(&flushWriter{w: w, control: http.NewResponseController(w)}, streamBuffer)
-	enc := json.NewEncoder(out)
-	enc.SetEscapeHTML(false)
-	return &stream{out: out, json: enc}
-}
-
-// line writes a value. It returns false if the client has disconnected.
-func (s *stream) line(v any) bool { return s.json.Encode(v) == nil }
-
+// streamEnd is the last line of a response with one JSON value per line, so that clients detect
+// truncation.
 type streamEnd struct {
 	End bool `json:"end"`
-}
-
-func (s *stream) end() {
-	s.line(streamEnd{true})
-	_ = s.out.Flush() // errors mean that the client has disconnected
 }
 
 // flushWriter applies writeTimeout to each write instead of the whole response.
 type flushWriter struct {
 	w       io.Writer
 	control *http.ResponseController
+	written bool // Write was called
 }
 
 func (f *flushWriter) Write(p []byte) (int, error) {
+	f.written = true
 	setDeadline(f.control.SetWriteDeadline, writeTimeout)
 	return f.w.Write(p)
 }
-
-func discardLog() *log.Logger { return log.New(io.Discard, "", 0) }

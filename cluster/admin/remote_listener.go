@@ -98,6 +98,6 @@ func (s *Server) reserveRemote(c *adminConn) bool {
 
 // logRejected logs a connection that was not authenticated.
 func (s *Server) logRejected(c *adminConn, err error) {
-	s.refused.Add(1)
+	s.CountRefusal()
 	s.log.Debug("operator connection refused", slog.String("from", c.raw.RemoteAddr().String()), slog.Any("err", err))
 }

@@ -54,7 +54,7 @@ type remoteServer struct {
 	addr   string
 	dir    string
 	ca     *pki.CA
-	tokens *tokens.Keeper
+	tokens *tokens.Store
 	keys   *pki.Keeper
 }
 
@@ -79,7 +79,7 @@ func startRemoteServer(t *testing.T) *remoteServer {
 	t.Cleanup(keys.Close)
 	r.keys = keys
 	state := &settingsStore{values: map[record.Setting][]byte{}}
-	r.tokens = &tokens.Keeper{View: func() tokens.Reader { return state }, Propose: state.Propose}
+	r.tokens = &tokens.Store{View: func() tokens.Reader { return state }, Propose: state.Propose}
 	f := newFakeCluster()
 	if r.server, err = New(Options{Proposer: f, Reader: f.view, Tokens: r.tokens, Keys: keys}); err != nil {
 		t.Fatal(err)

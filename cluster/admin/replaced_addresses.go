@@ -65,17 +65,9 @@ func hasSource(view Reader, owner record.Name) bool {
 
 // addressesAt returns the addresses in the A or AAAA records of a name.
 func addressesAt(view Reader, owner record.Name, t record.Type) (list []netip.Addr) {
-	key := owner.Key()
-	zone, ok := view.Zone(key)
-	if !ok {
-		return nil
-	}
-	set := view.Get(zone.ID, key, t)
-	if set == nil {
-		return nil
-	}
-	for it := set.Data(); it.Next(); {
-		if a, ok := netip.AddrFromSlice(it.RData()); ok {
+	set, _, _ := LookupRRset(view, owner, t)
+	for _, data := range set.Data {
+		if a, ok := netip.AddrFromSlice(data); ok {
 			list = append(list, a)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 func TestRoutesAllowedForReadRole(t *testing.T) {
 	secrets := []string{"/v1/backup", "/v1/dnssec/keys/export", "/v1/keys/export", "/v1/people", "/v1/tail", "/v1/tokens"}
 	reader := Caller{Who: "token r", Role: tokens.Read}
-	for _, r := range routeTable {
+	for _, r := range Routes() {
 		req, err := http.NewRequestWithContext(t.Context(), r.Method, "http://eider"+r.Path, nil)
 		if err != nil {
 			t.Fatal(err)
@@ -32,7 +32,7 @@ func TestRoutesAllowedForReadRole(t *testing.T) {
 	}
 }
 
-// The OpenAPI description contains all routes.
+// The OpenAPI description contains all routes, and each route has a handler.
 func TestRoutesAreDescribed(t *testing.T) {
 	_, c := newListeningServer(t, newFakeCluster("example.org"), func(*Options) {})
 	resp, err := c.Request(t.Context(), http.MethodGet, "/v1/openapi.json", nil)
@@ -46,7 +46,10 @@ func TestRoutesAreDescribed(t *testing.T) {
 	if err := json.NewDecoder(resp.Body).Decode(&described); err != nil {
 		t.Fatal(err)
 	}
-	for _, r := range routeTable {
+	for _, r := range Routes() {
+		if handlers[r.Pattern()] == nil {
+			t.Errorf("%s has no handler", r.Pattern())
+		}
 		if got := described.Paths[r.Path][strings.ToLower(r.Method)].Summary; got == "" || got != r.Sum {
 			t.Errorf("%s is described as %q", r.Pattern(), got)
 		}

@@ -37,50 +37,50 @@ type BrowserSession struct {
 
 // ListSession adds a session to the cluster's list, unless it is listed already. It does not wait
 // for the cluster, since signing in needs no quorum.
-func (s *Server) ListSession(signedIn SignedIn, browser string) {
+func (m *Manager) ListSession(signedIn SignedIn, browser string) {
 	id := tokens.SessionID(signedIn.Text)
-	session, err := s.sessions.Open(tokens.ForSession, signedIn.Text, time.Now())
-	if err != nil || s.sessionList == nil || s.sessionList.Has(id) {
+	session, err := m.opts.Sessions.Open(tokens.ForSession, signedIn.Text, time.Now())
+	if err != nil || m.sessionList == nil || m.sessionList.Has(id) {
 		return
 	}
 	from, _, _ := net.SplitHostPort(signedIn.From)
 	entry := tokens.ListedSession{ID: id, Until: session.Until, Session: &session, Begun: time.Now().UTC().Truncate(time.Second), From: from, Browser: browser[:min(len(browser), maxBrowser)]}
 	go func() {
-		ctx, cancel := context.WithTimeout(withCaller(s.ctx, signedIn.Caller), listTimeout)
+		ctx, cancel := context.WithTimeout(WithCaller(m.ctx, signedIn.Caller), listTimeout)
 		defer cancel()
-		if err := s.sessionList.Add(ctx, entry); err != nil {
-			s.log.Info("session not listed", slog.String("who", signedIn.Who), slog.Any("err", err))
+		if err := m.sessionList.Add(ctx, entry); err != nil {
+			m.opts.Log.Info("session not listed", slog.String("who", signedIn.Who), slog.Any("err", err))
 		}
 	}()
 }
 
 // SignOut ends a session. If no quorum is available, the session ends on this node immediately and
 // on the other nodes once a quorum is available again.
-func (s *Server) SignOut(ctx context.Context, signedIn SignedIn) {
-	if s.sessionList == nil {
+func (m *Manager) SignOut(ctx context.Context, signedIn SignedIn) {
+	if m.sessionList == nil {
 		return
 	}
 	id := tokens.SessionID(signedIn.Text)
-	s.sessionList.EndHere(id, signedIn.Until)
+	m.sessionList.EndHere(id, signedIn.Until)
 	end := func(ctx context.Context) bool {
-		ctx, cancel := context.WithTimeout(withCaller(ctx, signedIn.Caller), signOutTimeout)
+		ctx, cancel := context.WithTimeout(WithCaller(ctx, signedIn.Caller), signOutTimeout)
 		defer cancel()
-		return s.sessionList.End(ctx, id, signedIn.Until) == nil
+		return m.sessionList.End(ctx, id, signedIn.Until) == nil
 	}
 	if end(ctx) {
 		return
 	}
-	s.log.Warn("session ended on this node only, retrying", slog.String("who", signedIn.Who))
+	m.opts.Log.Warn("session ended on this node only, retrying", slog.String("who", signedIn.Who))
 	go func() {
 		retry := time.NewTicker(signOutRetry)
 		defer retry.Stop()
 		for time.Now().Before(signedIn.Until) {
 			select {
 			case <-retry.C:
-			case <-s.ctx.Done():
+			case <-m.ctx.Done():
 				return
 			}
-			if end(s.ctx) {
+			if end(m.ctx) {
 				return
 			}
 		}
@@ -89,15 +89,15 @@ func (s *Server) SignOut(ctx context.Context, signedIn SignedIn) {
 
 // Sessions returns the valid sessions that the caller may end, newest first: administrators may end
 // all sessions, other users their own.
-func (s *Server) Sessions(caller Caller) ([]BrowserSession, error) {
+func (m *Manager) Sessions(caller Caller) ([]BrowserSession, error) {
 	out := []BrowserSession{}
-	if s.sessionList == nil {
+	if m.sessionList == nil {
 		return out, nil
 	}
-	open, err := s.sessionList.Open()
+	open, err := m.sessionList.Open()
 	for i := range open {
 		e := &open[i]
-		owner, err := s.ownerOf(e.Session)
+		owner, err := m.ownerOf(e.Session)
 		if err != nil || owner.Who != caller.Who && caller.Role != tokens.Admin {
 			continue // its token, user or group was removed, or it belongs to another user
 		}
@@ -112,14 +112,14 @@ type NoSessionError struct{ ID string }
 func (e *NoSessionError) Error() string { return "no such session: " + truncate(e.ID) }
 
 // EndSession ends a session on every node, if the caller may end it.
-func (s *Server) EndSession(ctx context.Context, caller Caller, id string) error {
-	sessions, err := s.Sessions(caller)
+func (m *Manager) EndSession(ctx context.Context, caller Caller, id string) error {
+	sessions, err := m.Sessions(caller)
 	if err != nil {
 		return err
 	}
 	for i := range sessions {
 		if sessions[i].ID == id {
-			return s.sessionList.End(withCaller(ctx, caller), id, sessions[i].Until)
+			return m.sessionList.End(WithCaller(ctx, caller), id, sessions[i].Until)
 		}
 	}
 	return &NoSessionError{id}

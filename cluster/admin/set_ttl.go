@@ -23,7 +23,7 @@ func rrsetChanged(res record.Result) bool {
 
 // setTTL adds the missing data and preconditions to TTL changes. If that is not possible, it
 // returns the response.
-func (s *Server) setTTL(c *record.Change, view Reader) (response string) {
+func setTTL(c *record.Change, view Reader) (response string) {
 	if view == nil {
 		return "UNAVAILABLE: not done, may be repeated: the node has no data yet"
 	}

@@ -7,7 +7,7 @@ import (
 )
 
 // internalZoneSettings are the names, in the audit log, of zone settings that the cluster
-// maintains. The other names are in zoneSettings.
+// maintains. The other names are in package zoneconfig.
 var internalZoneSettings = map[record.ZoneSetting]string{
 	record.ZoneRefresh:       "transfer state",
 	record.ZoneConfirmed:     "confirmed removal of members",
@@ -22,18 +22,13 @@ var internalZoneSettings = map[record.ZoneSetting]string{
 // zoneSettingName returns the name of a zone setting: the key of `eider zone set`, or a
 // description.
 func zoneSettingName(n record.ZoneSetting) string {
-	for i := range zoneSettings {
-		if zoneSettings[i].number == n {
-			return zoneSettings[i].key
-		}
-	}
 	if n >= record.ZoneKey && n < record.ZoneKey+record.MaxZoneKeys {
 		return fmt.Sprintf("signing key %d", n-record.ZoneKey+1)
 	}
 	if name, ok := internalZoneSettings[n]; ok {
 		return name
 	}
-	return fmt.Sprintf("setting %d", n)
+	return settingKey(n)
 }
 
 // settingNames are the names of the cluster settings that have a single number.
@@ -49,5 +44,5 @@ var settingNames = map[record.Setting]string{
 	record.SettingUpgrade:   "end of the upgrade",
 	record.SettingTemplates: "templates",
 	record.SettingViews:     "views",
-	record.SettingMap:       "map of countries",
+	record.SettingMap:       "GeoIP database",
 }

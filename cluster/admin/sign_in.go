@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 	"time"
 
@@ -55,94 +54,86 @@ var (
 )
 
 // SignIn starts a session. from is the client's address. It needs a quorum only to set a password.
-func (s *Server) SignIn(ctx context.Context, in SignIn, from string) (SignedIn, error) {
-	if s.sessions == nil {
+func (m *Manager) SignIn(ctx context.Context, in SignIn, from string) (SignedIn, error) {
+	if m.opts.Sessions == nil {
 		return SignedIn{}, errNoSessions
 	}
-	session, err := s.verifySignIn(ctx, in)
+	session, err := m.verifySignIn(ctx, in)
 	if err != nil {
-		s.refused.Add(1)
+		m.CountRefusal()
 		return SignedIn{}, err
 	}
 	session.Until = time.Time{} // a link has a shorter lifetime
-	return s.startSession(session, from)
+	return m.startSession(session, from)
 }
 
 // startSession sets the expiration and nonce of a session and signs it.
-func (s *Server) startSession(session tokens.Session, from string) (SignedIn, error) {
+func (m *Manager) startSession(session tokens.Session, from string) (SignedIn, error) {
 	if session.Until.IsZero() {
 		session.Until = time.Now().Add(sessionLifetime)
 	}
 	session.Until = session.Until.UTC().Truncate(time.Second)
 	session.Nonce = make([]byte, nonceSize)
 	_, _ = rand.Read(session.Nonce) // never fails
-	text, err := s.sessions.Sign(tokens.ForSession, session)
+	text, err := m.opts.Sessions.Sign(tokens.ForSession, session)
 	if err != nil {
 		return SignedIn{}, err
 	}
-	return s.Resume(text, from)
+	return m.Resume(text, from)
 }
 
 // verifySignIn verifies credentials and returns a session without an expiration time.
-func (s *Server) verifySignIn(ctx context.Context, in SignIn) (tokens.Session, error) {
+func (m *Manager) verifySignIn(ctx context.Context, in SignIn) (tokens.Session, error) {
 	switch {
 	case in.Link != "":
-		return s.sessions.Open(tokens.ForLink, in.Link, time.Now())
+		return m.opts.Sessions.Open(tokens.ForLink, in.Link, time.Now())
 	case in.Token != "":
-		secret, err := tokens.Parse(strings.TrimSpace(in.Token))
-		if err != nil {
-			return tokens.Session{}, err
-		}
-		if s.tokens != nil {
-			if t, ok := s.tokens.Find(secret); ok {
-				return tokens.Session{Kind: tokens.ByToken, Name: t.Name, Mark: t.Mark[:]}, nil
-			}
-		}
-		return tokens.Session{}, errInvalidToken
-	case in.Invite != "" && s.users != nil:
+		t, err := m.findToken(in.Token)
+		return tokens.Session{Kind: tokens.ByToken, Name: t.Name, Mark: t.Mark[:]}, err
+	case in.Invite != "" && m.users != nil:
 		secret, err := tokens.Parse(in.Invite)
 		if err != nil {
 			return tokens.Session{}, err
 		}
-		return userSession(s.users.SetPasswordWith(ctx, secret, in.Password, in.Code))
-	case in.Name != "" && in.Fresh != "" && s.users != nil:
-		return userSession(s.users.ChangePasswordWith(ctx, in.Name, in.Password, in.Fresh, in.Code))
-	case in.Name != "" && s.users != nil:
-		return userSession(s.users.SignIn(ctx, in.Name, in.Password, in.Code))
+		return userSession(m.users.SetPasswordWith(ctx, secret, in.Password, in.Code))
+	case in.Name != "" && in.Fresh != "" && m.users != nil:
+		return userSession(m.users.ChangePasswordWith(ctx, in.Name, in.Password, in.Fresh, in.Code))
+	case in.Name != "" && m.users != nil:
+		return userSession(m.users.SignIn(ctx, in.Name, in.Password, in.Code))
 	}
 	return tokens.Session{}, errNoSignInMethod
 }
 
-func userSession(p tokens.Person, err error) (tokens.Session, error) {
-	return tokens.Session{Kind: tokens.ByPerson, Name: p.Name, Mark: p.Mark[:]}, err
+func userSession(p tokens.User, err error) (tokens.Session, error) {
+	return tokens.Session{Kind: tokens.ByPassword, Name: p.Name, Mark: p.Mark[:]}, err
 }
 
 // Resume returns the caller of a session. from is the client's address. It verifies that the token
 // or user still exists. If a session seems invalid, this node may lack a recent change, so it
 // catches up and tries again.
-func (s *Server) Resume(text, from string) (SignedIn, error) {
-	out, err := s.resume(text, from)
-	if (errors.Is(err, errSessionInvalid) || errors.Is(err, errInvalidToken)) && s.tokens != nil && s.tokens.CatchUp != nil {
+func (m *Manager) Resume(text, from string) (SignedIn, error) {
+	out, err := m.resume(text, from)
+	if (errors.Is(err, errSessionInvalid) || errors.Is(err, errInvalidToken)) && m.opts.Tokens != nil && m.opts.Tokens.CatchUp != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), resumeTimeout)
 		defer cancel()
-		s.tokens.CatchUp(ctx)
-		out, err = s.resume(text, from)
+		m.opts.Tokens.CatchUp(ctx)
+		out, err = m.resume(text, from)
 	}
 	return out, err
 }
 
-func (s *Server) resume(text, from string) (SignedIn, error) {
-	if s.sessions == nil {
+func (m *Manager) resume(text, from string) (SignedIn, error) {
+	if m.opts.Sessions == nil {
 		return SignedIn{}, errNoSessions
 	}
-	session, err := s.sessions.Open(tokens.ForSession, text, time.Now())
+	session, err := m.opts.Sessions.Open(tokens.ForSession, text, time.Now())
 	if err != nil {
 		return SignedIn{}, err
 	}
-	if s.sessionList != nil && s.sessionList.HasEnded(tokens.SessionID(text)) {
+	if m.sessionList != nil && m.sessionList.HasEnded(tokens.SessionID(text)) {
 		return SignedIn{}, errSessionEnded
 	}
-	caller, err := s.ownerOf(&session)
+	caller, err := m.ownerOf(&session)
 	if err != nil {
 		return SignedIn{}, err
 	}
@@ -151,35 +142,35 @@ func (s *Server) resume(text, from string) (SignedIn, error) {
 }
 
 // ownerOf returns the owner of a session, if the token, user or group behind it is still valid.
-func (s *Server) ownerOf(session *tokens.Session) (out Caller, err error) {
+func (m *Manager) ownerOf(session *tokens.Session) (out Caller, err error) {
 	switch session.Kind {
 	case tokens.ByLink:
 		out.Who, out.Role = session.Name, tokens.Admin
 	case tokens.ByToken:
-		t, ok := s.tokens.Named(session.Name)
+		t, ok := m.opts.Tokens.Named(session.Name)
 		if !ok || string(t.Mark[:]) != string(session.Mark) {
 			return Caller{}, errInvalidToken
 		}
-		out.Who, out.Role, out.Token, out.WaitAll = tokenPrefix+t.Name, t.Role, t.Name, t.WaitAll
-	case tokens.ByPerson:
-		if s.users == nil {
+		out = tokenCaller(t, "")
+	case tokens.ByPassword:
+		if m.users == nil {
 			return Caller{}, errSessionInvalid
 		}
-		p, ok := s.users.Named(session.Name)
+		p, ok := m.users.Named(session.Name)
 		if !ok || string(p.Mark[:]) != string(session.Mark) {
 			return Caller{}, errSessionInvalid
 		}
 		out.Who, out.Role, out.Person = userPrefix+p.Name, p.Role, p.Name
-		if !p.Factor && s.needsFactor != nil && s.needsFactor(p.Role) {
-			out.Role = tokens.Unready
+		if !p.Factor && m.opts.NeedsFactor != nil && m.opts.NeedsFactor(p.Role) {
+			out.Role = tokens.FactorRequired
 		}
 	case tokens.BySSO:
-		if s.ssoRole == nil {
+		if m.opts.SSORole == nil {
 			return Caller{}, ErrNoGroup
 		}
-		out.Person = tokens.Elsewhere + session.Name
+		out.Person = tokens.SSOPrefix + session.Name
 		out.Who = userPrefix + out.Person
-		if out.Role, out.Groups, _ = s.ssoRole(session.Groups); out.Role == "" {
+		if out.Role, out.Groups, _ = m.opts.SSORole(session.Groups); out.Role == "" {
 			return Caller{}, ErrNoGroup
 		}
 	default:
@@ -192,16 +183,16 @@ func (s *Server) ownerOf(session *tokens.Session) (out Caller, err error) {
 var ErrNoGroup = errors.New("no group of this user has a role")
 
 // SignInElsewhere starts a session for a user authenticated by the identity provider.
-func (s *Server) SignInElsewhere(name string, groups []string, from string) (SignedIn, error) {
-	if s.sessions == nil || s.ssoRole == nil {
+func (m *Manager) SignInElsewhere(name string, groups []string, from string) (SignedIn, error) {
+	if m.opts.Sessions == nil || m.opts.SSORole == nil {
 		return SignedIn{}, errNoSessions
 	}
-	role, validGroups, life := s.ssoRole(groups)
+	role, validGroups, life := m.opts.SSORole(groups)
 	if role == "" {
-		s.refused.Add(1)
+		m.CountRefusal()
 		return SignedIn{}, fmt.Errorf("%s: %w", name, ErrNoGroup)
 	}
-	return s.startSession(tokens.Session{Kind: tokens.BySSO, Name: name, Groups: validGroups, Until: time.Now().Add(life)}, from)
+	return m.startSession(tokens.Session{Kind: tokens.BySSO, Name: name, Groups: validGroups, Until: time.Now().Add(life)}, from)
 }
 
 // WebLink is a link that signs in to the web interface.
@@ -211,23 +202,18 @@ type WebLink struct {
 	Until time.Time `json:"until"` // expiration of the link
 }
 
-func webHandler(next settingsHandler) handler {
-	return ifAvailable("the web interface (\"http_loc\" in the configuration) and sign-in links", func(s *Server) bool { return s.sessions != nil && *s.webURL.Load() != "" }, next)
-}
-
-// createLink creates a sign-in link for an administrator.
-func (s *Server) createLink(ctx context.Context, _ *http.Request) (any, error) {
-	c := callerOf(ctx)
+// NewLink creates a sign-in link for an administrator. It requires HasWeb.
+func (m *Manager) NewLink(c Caller) (WebLink, error) {
 	session := tokens.Session{Kind: tokens.ByLink, Name: c.Who, Until: time.Now().Add(linkLifetime).UTC().Truncate(time.Second)}
-	if name, ok := strings.CutPrefix(c.Who, tokenPrefix); ok && s.tokens != nil { // the link becomes invalid with the token
-		t, ok := s.tokens.Named(name)
+	if name, ok := strings.CutPrefix(c.Who, tokenPrefix); ok && m.opts.Tokens != nil { // the link becomes invalid with the token
+		t, ok := m.opts.Tokens.Named(name)
 		if !ok {
-			return nil, errInvalidToken
+			return WebLink{}, errInvalidToken
 		}
 		session.Kind, session.Name, session.Mark = tokens.ByToken, name, t.Mark[:]
 	}
-	text, err := s.sessions.Sign(tokens.ForLink, session)
-	return WebLink{Link: *s.webURL.Load() + signInPath + text, Who: c.Who, Until: session.Until}, err
+	text, err := m.opts.Sessions.Sign(tokens.ForLink, session)
+	return WebLink{Link: m.WebURL() + signInPath + text, Who: c.Who, Until: session.Until}, err
 }
 
 // WebLink creates a link that signs in to the node's web interface.

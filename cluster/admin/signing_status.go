@@ -118,10 +118,6 @@ func (s *Server) CheckSigning(apex record.Name) (signer.Report, error) {
 
 // RollKeys starts a key rollover.
 func (s *Server) RollKeys(ctx context.Context, caller Caller, apex record.Name, roll KeyRoll) error {
-	return s.rollKeys(withCaller(ctx, caller), apex, roll)
-}
-
-func (s *Server) rollKeys(ctx context.Context, apex record.Name, roll KeyRoll) error {
 	if s.signer == nil {
 		return errNoSigner
 	}
@@ -132,17 +128,13 @@ func (s *Server) rollKeys(ctx context.Context, apex record.Name, roll KeyRoll) e
 			return &record.Refusal{Cause: record.CauseFormat, Reason: err.Error()}
 		}
 	}
-	return s.signer.Roll(ctx, apex, which)
+	return s.signer.Roll(WithCaller(ctx, caller), apex, which)
 }
 
 // SawDS records the DS records of a zone's parent.
 func (s *Server) SawDS(ctx context.Context, caller Caller, apex record.Name, parent DSSeen) error {
-	return s.confirmDS(withCaller(ctx, caller), apex, parent)
-}
-
-func (s *Server) confirmDS(ctx context.Context, apex record.Name, parent DSSeen) error {
 	if s.signer == nil {
 		return errNoSigner
 	}
-	return s.signer.SawDS(ctx, apex, parent.Tags, time.Duration(parent.TTL)*time.Second)
+	return s.signer.SawDS(WithCaller(ctx, caller), apex, parent.Tags, time.Duration(parent.TTL)*time.Second)
 }

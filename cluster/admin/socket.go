@@ -84,10 +84,8 @@ func (s *Server) serveListener(l net.Listener) error {
 		return net.ErrClosed
 	}
 	if len(s.listeners) == 0 {
-		s.running.Add(2)
-		go s.serveHTTP()
-		go s.sampleRate()
-		s.running.Go(func() { s.incompatible.run(s.ctx, s.isLeader, s.reader) })
+		s.running.Go(func() { _ = s.http.Serve(s.httpIn) }) // returns only after Close
+		s.running.Go(func() { s.collector.Run(s.ctx, s.isLeader) })
 	}
 	s.listeners = append(s.listeners, l)
 	s.running.Add(1)
@@ -213,7 +211,7 @@ func (s *Server) admit(conn net.Conn, keys *pki.Keeper) bool {
 	}
 	c := &adminConn{Conn: conn, raw: conn, server: s, keys: keys}
 	if keys != nil && !s.reserveRemote(c) {
-		s.refused.Add(1)
+		s.CountRefusal()
 		return false
 	}
 	c.caller = Caller{Who: connAuthor(conn), Role: tokens.Admin} // access is controlled by the permissions of the socket file
@@ -275,10 +273,10 @@ func (s *Server) serveConn(c *adminConn) {
 
 // serveConnLines serves the line protocol on a connection.
 func (s *Server) serveConnLines(c *adminConn) {
-	err := s.serveLines(withCaller(s.ctx, c.caller), c.caller.Who, &idleReader{c}, &idleWriter{c})
+	err := s.console.Serve(WithCaller(s.ctx, c.caller), c.caller.Who, &idleReader{c}, &idleWriter{c})
 	for _, authErr := range []error{errInvalidToken, errInvalidCertificate} {
 		if errors.Is(err, authErr) {
-			s.refused.Add(1)
+			s.CountRefusal()
 			setDeadline(c.SetWriteDeadline, rejectTimeout)
 			_, _ = fmt.Fprintf(c, "ERROR: %s\n", sanitize(authErr.Error()))
 		}

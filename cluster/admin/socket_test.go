@@ -17,7 +17,8 @@ import (
 	"testing"
 	"time"
 
-	_ "github.com/eider-dns/eider/cluster/clustertest/testenv" // sets short socket paths
+	_ "github.com/eider-dns/eider/cluster/clustertest/testenv"
+
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/store/record"
 )

@@ -218,8 +218,7 @@ func isZoneFile(path string) bool {
 // CheckFile checks a whole zone file and reports all findings. It returns an error if the file
 // cannot be read or contains the wrong zone.
 func CheckFile(src Source, lenient bool) (zonefile.Report, error) {
-	r := loadRun{Loader: &Loader{Lenient: lenient}}
-	report, err := zonefile.Check(src.Path, r.options(src))
+	report, err := zonefile.Check(src.Path, src.options(lenient))
 	if err != nil || report.Errors() > 0 {
 		return report, err
 	}
@@ -227,10 +226,10 @@ func CheckFile(src Source, lenient bool) (zonefile.Report, error) {
 		return report, err
 	}
 	var w digestChecker
-	if _, err := zonefile.ReadFile(src.Path, r.options(src), w.add); err != nil {
+	if _, err := zonefile.ReadFile(src.Path, src.options(lenient), w.add); err != nil {
 		return report, err
 	}
-	found, err := w.verify(src.Path, r.options(src), report.Summary)
+	found, err := w.verify(src.Path, src.options(lenient), report.Summary)
 	for _, f := range found {
 		report.Findings = append(report.Findings, zonefile.Finding{Fatal: f.mismatch && !lenient, File: f.record.File, Line: f.record.Line, Column: f.record.Column, What: f.err.Error()})
 	}
@@ -242,7 +241,7 @@ func CheckFile(src Source, lenient bool) (zonefile.Report, error) {
 func ReadSource(src Source, lenient bool) error {
 	r := loadRun{Loader: &Loader{Lenient: lenient}}
 	var w digestChecker
-	sum, err := zonefile.ReadFile(src.Path, r.options(src), w.add)
+	sum, err := zonefile.ReadFile(src.Path, src.options(lenient), w.add)
 	if err == nil {
 		err = checkApexes(src, sum)
 	}
@@ -255,15 +254,14 @@ func ReadSource(src Source, lenient bool) error {
 // EachRecord passes each record of a zone file to emit, with the apex of its zone. It reads the
 // file twice, since the zones are known only at the end.
 func EachRecord(src Source, emit func(apex record.Name, rr zonefile.RR) error) error {
-	r := loadRun{Loader: &Loader{Lenient: true}}
-	sum, err := zonefile.ReadFile(src.Path, r.options(src), nil)
+	sum, err := zonefile.ReadFile(src.Path, src.options(true), nil)
 	if err == nil {
 		err = checkApexes(src, sum)
 	}
 	if err != nil {
 		return err
 	}
-	_, err = zonefile.ReadFile(src.Path, r.options(src), func(rr zonefile.RR) error {
+	_, err = zonefile.ReadFile(src.Path, src.options(true), func(rr zonefile.RR) error {
 		apex, ok := sum.ApexOf(rr.Owner)
 		if !ok {
 			return nil // loading skips it, too

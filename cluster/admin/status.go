@@ -7,7 +7,6 @@ import (
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/checks"
-	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/nameserver/alias"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/secondary"
@@ -112,9 +111,9 @@ type NodeStatus struct {
 	SetAside []cluster.Aside `json:"set_aside,omitempty"` // damaged or foreign files renamed since the start
 }
 
-// maxPullErrors is the maximum number of failed secondary zones in a status. They often have a
-// common cause.
-const maxPullErrors = 5
+// maxListed is the maximum number of failed secondary zones, pools or ALIAS targets in a status.
+// Their failures often have a common cause.
+const maxListed = 5
 
 // RoleUnreachable is the Role of a node that did not answer.
 const RoleUnreachable = "unreachable"
@@ -143,40 +142,26 @@ func (s *Server) Status() NodeStatus {
 	if s.localStatus != nil {
 		st = s.localStatus()
 	}
-	st.Version, st.Web = s.version, *s.webURL.Load()
-	st.Queries, st.QueriesPerSecond = s.queryRate.current()
-	s.trafficRates.fillStatus(&st)
+	st.Version, st.Web = s.version, s.WebURL()
 	if st.Commit > st.Applied {
 		st.Lag = st.Commit - st.Applied
 	}
 	if s.transfers != nil {
-		st.PullErrors, st.NotPulled = s.transfers.Failing(maxPullErrors)
+		st.PullErrors, st.NotPulled = s.transfers.Failing(maxListed)
 	}
 	if s.checks != nil {
 		if since, paused := s.checks.Paused(); paused {
 			st.ChecksPaused = since.UTC()
 		}
-		st.Outdated, st.OutdatedNames = s.checks.Outdated(maxPullErrors)
+		st.Outdated, st.OutdatedNames = s.checks.Outdated(maxListed)
 	}
 	if s.aliases != nil {
-		st.AliasErrors, st.AliasesFailed = s.aliases.Missing(maxPullErrors)
+		st.AliasErrors, st.AliasesFailed = s.aliases.Missing(maxListed)
 	}
 	if s.secondaries != nil {
 		st.Behind = s.secondaries.Tally().Late
 	}
-	st.Unfit, st.UnfitZones = s.incompatible.results()
-	if view := s.reader(); view != nil {
-		if st.Applied == 0 {
-			st.Applied = view.Index()
-		}
-		t := s.zoneCounts.count(view)
-		st.Zones, st.DeletedZones, st.KeptBytes = t.Zones, t.Deleted, t.Kept
-		if st.Role == "leader" {
-			st.NotUndone = history.Overdue(view, time.Now())
-			st.FormerServers = s.formerServers.servers(view, st.Left, time.Now())
-		}
-		view.Close()
-	}
+	s.collector.Fill(&st)
 	return st
 }
 
@@ -188,57 +173,6 @@ func DecodeReport(b []byte) (NodeStatus, error) {
 	var st NodeStatus
 	err := json.Unmarshal(b, &st)
 	return st, err
-}
-
-const (
-	sampleInterval = time.Second // between samples
-	rateWindow     = 10          // number of samples over which the query rate is averaged
-)
-
-// queryRate computes the queries per second from a counter that is sampled once a second, outside
-// the query path.
-type queryRate struct {
-	total func() uint64
-
-	mu      sync.Mutex
-	samples []sample // oldest first, at most rateWindow+1
-}
-
-type sample struct {
-	at    time.Time
-	count uint64
-}
-
-// addSample reads the counter.
-func (r *queryRate) addSample(at time.Time) {
-	if r.total == nil {
-		return
-	}
-	count := r.total()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if len(r.samples) > rateWindow {
-		r.samples = append(r.samples[:0], r.samples[1:]...)
-	}
-	r.samples = append(r.samples, sample{at, count})
-}
-
-// current returns the counter and the average rate of the stored samples.
-func (r *queryRate) current() (count uint64, perSecond float64) {
-	if r.total == nil {
-		return 0, 0
-	}
-	count = r.total()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if len(r.samples) < 2 {
-		return count, 0
-	}
-	first, last := r.samples[0], r.samples[len(r.samples)-1]
-	if elapsed := last.at.Sub(first.at).Seconds(); elapsed > 0 && last.count >= first.count {
-		perSecond = float64(last.count-first.count) / elapsed
-	}
-	return count, perSecond
 }
 
 // zoneCounter counts the zones of views that do not provide totals, once per applied index.

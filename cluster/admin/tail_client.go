@@ -5,12 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 )
 
 // Tail passes each observed query to each and returns the last summary. If ctx is done early, it
 // returns no error.
 func (c *Client) Tail(ctx context.Context, t Tail, each func(TailQuery) error) (sum TailSummary, err error) {
-	resp, err := c.openStream(ctx, v1Tail.routeEntry, t.params())
+	resp, err := c.openStream(ctx, v1Tail.Route, t.params())
 	if isUnknownRoute(err) {
 		return sum, errors.New("this node runs an older release that cannot show queries; use an upgraded node")
 	}
@@ -18,7 +19,13 @@ func (c *Client) Tail(ctx context.Context, t Tail, each func(TailQuery) error) (
 		return sum, err
 	}
 	defer resp.Body.Close()
-	for in := json.NewDecoder(resp.Body); !sum.End; {
+	return readTail(ctx, resp.Body, each)
+}
+
+// readTail reads the output of Observer.Stream. It passes each query to each and returns the last
+// summary. If ctx is done early, it returns no error.
+func readTail(ctx context.Context, r io.Reader, each func(TailQuery) error) (sum TailSummary, err error) {
+	for in := json.NewDecoder(r); !sum.End; {
 		var line struct {
 			TailQuery
 			tailLine

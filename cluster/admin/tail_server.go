@@ -1,13 +1,13 @@
 package admin
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
+	"io"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/tap"
@@ -16,39 +16,47 @@ import (
 // tailBatch is the number of queries processed between checks of the time.
 const tailBatch = 1000
 
-// getTail streams queries as they are answered, one JSON object per line. Once a second, and at the
-// end, it sends {"summary": {...}}.
-func (s *Server) getTail(w http.ResponseWriter, r *http.Request) {
-	t, err := ParseTail(r.URL.Query())
+// Observer observes the queries that a node answers. Its methods are safe for concurrent use.
+type Observer struct {
+	Reader func() Reader              // returns the current view, or nil
+	Tap    func(tap.Options) *tap.Tap // nil: the node answers no queries
+	active atomic.Int32               // number of open taps
+}
+
+// open opens a tap, unless MaxTails are open. The caller must pass it to close.
+func (o *Observer) open(options tap.Options) (*tap.Tap, error) {
+	if o.Tap == nil {
+		return nil, errors.New("this node answers no queries (its query_loc is []); use another node")
+	}
+	if o.active.Add(1) > MaxTails {
+		o.active.Add(-1)
+		return nil, ErrTooManyTails
+	}
+	return o.Tap(options), nil
+}
+
+func (o *Observer) close(queries *tap.Tap) {
+	queries.Close()
+	o.active.Add(-1)
+}
+
+// Stream writes the matching queries to w, one JSON object per line, and calls flush when these
+// should be sent. Once a second, and at the end, it writes {"summary": {...}}. It stops after
+// filter.For, when ctx is done, or when authorized fails. It returns an error only if it could not
+// start.
+func (o *Observer) Stream(ctx context.Context, filter Tail, w io.Writer, flush, authorized func() error) error {
+	queries, err := o.open(tap.Options{Reader: "tail", Sample: filter.Sample, From: filter.From})
 	if err != nil {
-		writeError(w, http.StatusBadRequest, err)
-		return
+		return err
 	}
-	if s.tap == nil {
-		writeError(w, http.StatusNotImplemented, errors.New("this node answers no queries (its query_loc is []); use another node"))
-		return
-	}
-	if s.activeTails.Add(1) > MaxTails {
-		s.activeTails.Add(-1)
-		writeError(w, http.StatusTooManyRequests, fmt.Errorf("the maximum number of query observers on this node (%d) is reached; try again later", MaxTails))
-		return
-	}
-	defer s.activeTails.Add(-1)
-	w.Header().Set("Content-Type", "application/x-ndjson")
-	control := http.NewResponseController(w)
-	out := bufio.NewWriterSize(&flushWriter{w: w, control: control}, streamBuffer)
-	stream := &tailStream{Tail: t, queries: s.tap(tap.Options{Reader: "tail", Sample: t.Sample, From: t.From}), json: json.NewEncoder(out), flush: func() error {
-		if err := out.Flush(); err != nil {
-			return err
-		}
-		return control.Flush()
-	}}
-	defer stream.queries.Close()
+	defer o.close(queries)
+	stream := &tailStream{filter: filter, reader: o.Reader, queries: queries, json: json.NewEncoder(w), flush: flush}
 	stream.json.SetEscapeHTML(false)
-	if t.Top {
+	if filter.Top {
 		stream.tops = newTopCounters()
 	}
-	s.streamQueries(r.Context(), stream, func() error { return s.recheckRequest(r) })
+	stream.run(ctx, authorized)
+	return nil
 }
 
 // recheckRequest reports whether the credentials of a long request are still valid.
@@ -58,7 +66,7 @@ func (s *Server) recheckRequest(r *http.Request) error {
 		return nil
 	}
 	if text, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer "); ok && callerOf(r.Context()).Token != "" {
-		if _, err := s.authenticateToken(Caller{}, text); err != nil {
+		if _, err := s.VerifyToken(text, ""); err != nil {
 			return err
 		}
 	}
@@ -67,7 +75,8 @@ func (s *Server) recheckRequest(r *http.Request) error {
 
 // tailStream is the state of a request to observe queries.
 type tailStream struct {
-	Tail
+	filter  Tail
+	reader  func() Reader
 	queries *tap.Tap
 	tops    *topCounters // nil: queries are sent
 	totals  TailSummary
@@ -76,13 +85,12 @@ type tailStream struct {
 	flush   func() error
 }
 
-// streamQueries sends queries until the duration is over, the client disconnects or authorized
-// fails.
-func (s *Server) streamQueries(ctx context.Context, stream *tailStream, authorized func() error) {
+// run sends queries until the duration is over, ctx is done or authorized fails.
+func (stream *tailStream) run(ctx context.Context, authorized func() error) {
 	tick := time.NewTicker(tap.Pause)
 	defer tick.Stop()
 	now := time.Now()
-	end, nextSummary := now.Add(stream.For), now
+	end, nextSummary := now.Add(stream.filter.For), now
 	for ; now.Before(end); now = time.Now() {
 		if !now.Before(nextSummary) {
 			if authorized() != nil || stream.sendSummary(false) != nil {
@@ -90,7 +98,7 @@ func (s *Server) streamQueries(ctx context.Context, stream *tailStream, authoriz
 			}
 			stream.quota, nextSummary = TailRate, now.Add(time.Second)
 		}
-		if s.sendQueries(stream) {
+		if stream.sendQueries() {
 			continue
 		}
 		select {
@@ -103,24 +111,24 @@ func (s *Server) streamQueries(ctx context.Context, stream *tailStream, authoriz
 }
 
 // sendQueries processes up to tailBatch queries. It returns false if no more are available.
-func (s *Server) sendQueries(stream *tailStream) (more bool) {
+func (stream *tailStream) sendQueries() (more bool) {
 	var view Reader
 	var m tap.Message
 	for n := range tailBatch {
 		if !stream.queries.Next(&m) {
-			if n > 0 && stream.flush() != nil {
-				return false // ctx is done, too
+			if n > 0 {
+				_ = stream.flush() // after an error, ctx is done, too
 			}
 			return false
 		}
-		q, name, ok := stream.match(&m)
+		q, name, ok := stream.filter.match(&m)
 		if !ok {
 			continue
 		}
 		stream.totals.Queries++
 		if stream.tops != nil {
 			if view == nil {
-				if view = s.reader(); view != nil {
+				if view = stream.reader(); view != nil {
 					defer view.Close()
 				}
 			}

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -113,13 +114,13 @@ func TestParseTailErrors(t *testing.T) {
 	}
 }
 
-// collectTail observes the queries that put sends, until all of them are counted.
+// collectTail observes the queries that send puts, until all of them are counted.
 func collectTail(t *testing.T, options Tail, total uint64, send func(set *tap.Set)) (shown []TailQuery, sum TailSummary) {
 	t.Helper()
 	var set tap.Set
 	_, c := newListeningServer(t, newFakeCluster("example.org"), func(o *Options) { o.Tap = set.Open })
 	options.For = MaxTail
-	resp, err := c.openStream(t.Context(), v1Tail.routeEntry, options.params())
+	resp, err := c.openStream(t.Context(), v1Tail.Route, options.params())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -169,7 +170,7 @@ func TestTailRateLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var set tap.Set
 		var out bytes.Buffer
-		v := &tailStream{Tail: Tail{For: 2 * time.Second}, queries: set.Open(tap.Options{}), json: json.NewEncoder(&out), flush: func() error { return nil }}
+		v := &tailStream{filter: Tail{For: 2 * time.Second}, queries: set.Open(tap.Options{}), json: json.NewEncoder(&out), flush: func() error { return nil }}
 		defer v.queries.Close()
 		flood := func() {
 			for range all {
@@ -178,7 +179,7 @@ func TestTailRateLimit(t *testing.T) {
 		}
 		flood()
 		time.AfterFunc(3*time.Second/2, flood)
-		new(Server).streamQueries(t.Context(), v, func() error { return nil })
+		v.run(t.Context(), func() error { return nil })
 		shown := strings.Count(out.String(), `"name"`)
 		if shown != 2*TailRate || v.totals.Queries != 2*all || v.totals.NotShown != 2*all-2*TailRate || v.totals.Lost != 0 {
 			t.Errorf("%d are shown, %+v", shown, v.totals)
@@ -222,7 +223,11 @@ func TestFrequencyCounter(t *testing.T) {
 func TestTailPermissionsAndLimit(t *testing.T) {
 	r := startRemoteServer(t)
 	var set tap.Set
-	r.server.tap = set.Open
+	var opened atomic.Int32
+	r.server.observer.Tap = func(o tap.Options) *tap.Tap {
+		opened.Add(1)
+		return set.Open(o)
+	}
 	var reqErr *RequestError
 	if _, err := r.client("", r.token("dash", tokens.Read)).Tail(t.Context(), Tail{For: time.Millisecond}, nil); !errors.As(err, &reqErr) || reqErr.Status != http.StatusForbidden {
 		t.Errorf("the role read: %v", err)
@@ -231,6 +236,7 @@ func TestTailPermissionsAndLimit(t *testing.T) {
 	if _, err := c.Tail(t.Context(), Tail{For: time.Millisecond}, nil); err != nil {
 		t.Errorf("an administrator: %v", err)
 	}
+	eventually(t, func() bool { return !set.Listened() })
 	results := make(chan error, MaxTails)
 	for range MaxTails {
 		go func() {
@@ -238,7 +244,7 @@ func TestTailPermissionsAndLimit(t *testing.T) {
 			results <- err
 		}()
 	}
-	eventually(t, func() bool { return r.server.activeTails.Load() == MaxTails })
+	eventually(t, func() bool { return opened.Load() == 1+MaxTails })
 	if _, err := c.Tail(t.Context(), Tail{For: time.Millisecond}, nil); !errors.As(err, &reqErr) || reqErr.Status != http.StatusTooManyRequests {
 		t.Errorf("one more: %v", err)
 	}

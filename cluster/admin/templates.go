@@ -150,7 +150,7 @@ func (t *Template) Zone(apex record.Name, servers []record.Name, rname record.Na
 			return nil, err
 		}
 		for _, op := range templateSettings {
-			if !slices.ContainsFunc(settings, func(explicitServers record.Op) bool { return explicitServers.Type == op.Type }) {
+			if !slices.ContainsFunc(settings, func(explicit record.Op) bool { return explicit.Type == op.Type }) {
 				settings = append(settings, op)
 			}
 		}

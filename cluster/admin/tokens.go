@@ -2,12 +2,8 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
-	"net/http"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/tokens"
 )
 
@@ -20,32 +16,6 @@ type NewToken struct {
 	Token   string      `json:"token,omitempty"` // only in the response
 	Index   uint64      `json:"index,omitempty"`
 	Expires time.Time   `json:"expires,omitzero"`
-}
-
-func tokensHandler(next settingsHandler) handler {
-	return ifAvailable("tokens", func(s *Server) bool { return s.tokens != nil }, next)
-}
-
-func (s *Server) listTokens(context.Context, *http.Request) (any, error) { return s.tokens.List() }
-
-func (s *Server) removeToken(ctx context.Context, r *http.Request) (any, error) {
-	res, err := s.tokens.Remove(ctx, r.URL.Query().Get("name"))
-	return Changed{Index: res.Index}, err
-}
-
-func (s *Server) addToken(ctx context.Context, r *http.Request) (any, error) {
-	var in struct { // other fields of NewToken, such as Expires, would be ignored and are therefore refused
-		Name string
-		Role tokens.Role
-		Life string
-		Wait bool `json:"wait_all"`
-	}
-	decoder := json.NewDecoder(route.NewJSONReader(r.Body))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&in); err != nil {
-		return nil, fmt.Errorf("invalid token: expected a JSON object with name, role and life: %w", err)
-	}
-	return s.AddToken(ctx, NewToken{Name: in.Name, Role: in.Role, Life: in.Life, WaitAll: in.Wait})
 }
 
 // AddToken creates a token. If life is 0, it does not expire.

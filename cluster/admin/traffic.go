@@ -1,8 +1,12 @@
 package admin
 
 import (
+	"context"
 	"sync"
 	"time"
+
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/nameserver/scheduling"
 )
 
 // Traffic contains the response counters of a node since its start.
@@ -13,47 +17,107 @@ type Traffic struct {
 	Latency []uint64
 }
 
-// latencyWindow is the number of seconds over which latency is measured. It is long, since only few
-// queries are sampled.
-const latencyWindow = 60
+const (
+	sampleInterval = time.Second
+	rateWindow     = 10 // number of samples over which rates are averaged
 
-// trafficRates computes rates and quantiles from counters that are sampled once a second, outside
-// the query path.
-type trafficRates struct {
-	read func() Traffic // nil: unavailable
+	// latencyWindow is the number of samples over which latency is measured. It is long, since only
+	// few queries are timed.
+	latencyWindow = 60
+)
+
+// Collector computes the parts of a node's status that need sampling or scanning. Its methods are
+// safe for concurrent use.
+type Collector struct {
+	Reader  func() Reader  // returns the current view, or nil
+	Queries func() uint64  // number of queries answered since the start; may be nil
+	Traffic func() Traffic // may be nil
+
+	zones        zoneCounter
+	incompatible compatibilityScanner
+	former       formerCache
 
 	mu      sync.Mutex
-	samples []trafficSample // oldest first, at most latencyWindow+1
+	samples []sample // oldest first, at most latencyWindow+1
 }
 
-type trafficSample struct {
-	at time.Time
+type sample struct {
+	at      time.Time
+	queries uint64
 	Traffic
 }
 
-func (t *trafficRates) addSample(at time.Time) {
-	if t.read == nil {
-		return
+// Run samples the counters, outside the query path, and scans the zones while this node is the
+// leader. It returns when ctx is done.
+func (c *Collector) Run(ctx context.Context, isLeader func() bool) {
+	var scanning sync.WaitGroup
+	defer scanning.Wait()
+	scanning.Go(func() { c.incompatible.run(ctx, isLeader, c.Reader) })
+	tick := scheduling.NewTicker(sampleInterval)
+	defer tick.Stop()
+	c.addSample(time.Now())
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case at := <-tick.C:
+			c.addSample(at)
+		}
 	}
-	now := trafficSample{at, t.read()}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if len(t.samples) > latencyWindow {
-		t.samples = append(t.samples[:0], t.samples[1:]...)
-	}
-	t.samples = append(t.samples, now)
 }
 
-// fillStatus sets the response rates and latency in a status.
-func (t *trafficRates) fillStatus(st *NodeStatus) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	n := len(t.samples)
+// Fill adds the rates, the number of zones and the findings about zones to a status.
+func (c *Collector) Fill(st *NodeStatus) {
+	if c.Queries != nil {
+		st.Queries = c.Queries()
+	}
+	c.fillRates(st)
+	st.Unfit, st.UnfitZones = c.incompatible.results()
+	view := c.Reader()
+	if view == nil {
+		return
+	}
+	defer view.Close()
+	if st.Applied == 0 {
+		st.Applied = view.Index()
+	}
+	t := c.zones.count(view)
+	st.Zones, st.DeletedZones, st.KeptBytes = t.Zones, t.Deleted, t.Kept
+	if st.Role == "leader" {
+		st.NotUndone = history.Overdue(view, time.Now())
+		st.FormerServers = c.former.servers(view, st.Left, time.Now())
+	}
+}
+
+func (c *Collector) addSample(at time.Time) {
+	next := sample{at: at}
+	if c.Queries != nil {
+		next.queries = c.Queries()
+	}
+	if c.Traffic != nil {
+		next.Traffic = c.Traffic()
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.samples) > latencyWindow {
+		c.samples = append(c.samples[:0], c.samples[1:]...)
+	}
+	c.samples = append(c.samples, next)
+}
+
+// fillRates sets the rates and the latency in a status.
+func (c *Collector) fillRates(st *NodeStatus) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	n := len(c.samples)
 	if n < 2 {
 		return
 	}
-	last, first := &t.samples[n-1], &t.samples[max(0, n-1-rateWindow)]
+	last, first := &c.samples[n-1], &c.samples[max(0, n-1-rateWindow)]
 	if elapsed := last.at.Sub(first.at).Seconds(); elapsed > 0 {
+		if last.queries >= first.queries {
+			st.QueriesPerSecond = float64(last.queries-first.queries) / elapsed
+		}
 		st.Rcodes = make(map[string]float64, len(last.Rcodes))
 		for rcode, count := range last.Rcodes {
 			if rate := float64(count-first.Rcodes[rcode]) / elapsed; rate > 0 {
@@ -63,7 +127,7 @@ func (t *trafficRates) fillStatus(st *NodeStatus) {
 	}
 	counts := make([]uint64, len(last.Latency))
 	for i := range counts {
-		counts[i] = last.Latency[i] - t.samples[0].Latency[i]
+		counts[i] = last.Latency[i] - c.samples[0].Latency[i]
 	}
 	st.LatencyP50, st.LatencyP99 = quantile(counts, 0.5), quantile(counts, 0.99)
 }

@@ -83,9 +83,9 @@ func (tx *transaction) add(ops []record.Op, line int) string {
 
 // endTransaction closes the transaction. It returns the change to propose, or the reason why there
 // is none.
-func (c *lineSession) endTransaction(commit bool) reply {
-	tx := c.tx
-	c.tx = nil
+func (s *lineSession) endTransaction(commit bool) reply {
+	tx := s.tx
+	s.tx = nil
 	switch {
 	case tx == nil:
 		return reply{text: "ERROR: no transaction is open; use BEGIN first"}
@@ -96,12 +96,12 @@ func (c *lineSession) endTransaction(commit bool) reply {
 	case len(tx.ops) == 0:
 		return reply{text: "UNCHANGED nothing between BEGIN and COMMIT"}
 	}
-	return reply{change: newPendingChange(c.author, append(tx.ops, tx.options.Ops()...), nil)}
+	return reply{change: newPendingChange(s.author, append(tx.ops, tx.options.Ops()...), nil)}
 }
 
 // inputEnded logs an open transaction at the end of the input, where no response is possible.
-func (c *lineSession) inputEnded() {
-	if c.tx != nil && c.author == ConsoleAuthor {
-		c.server.log.Warn("transaction dropped: the input ended before COMMIT", slog.Int("line", c.line), slog.Int("ops", len(c.tx.ops)))
+func (s *lineSession) inputEnded() {
+	if s.tx != nil && s.author == ConsoleAuthor {
+		s.console.Log.Warn("transaction dropped: the input ended before COMMIT", slog.Int("line", s.line), slog.Int("ops", len(s.tx.ops)))
 	}
 }

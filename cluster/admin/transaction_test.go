@@ -40,7 +40,7 @@ func newStoreServer(t testing.TB, change ...func(*Options)) (*Server, *storeProp
 func (d *storeProposer) recordsAt(owner string) string {
 	v := d.store.View()
 	defer v.Close()
-	sets, err := Filter{Owner: record.MustName(owner)}.rrsets(v)
+	sets, err := matchingRRsets(v, Filter{Owner: record.MustName(owner)})
 	if err != nil {
 		return err.Error()
 	}

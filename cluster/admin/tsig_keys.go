@@ -13,8 +13,8 @@ import (
 
 var errNoKeys = errors.New("this node does not store keys and access rules")
 
-// parse validates a key. Errors do not contain the secret.
-func (k *Key) parse() (*tsig.Key, error) {
+// parseKey validates a key. Errors do not contain the secret.
+func parseKey(k Key) (*tsig.Key, error) {
 	name, err := record.ParseName(k.Name)
 	if err != nil {
 		return nil, err
@@ -44,17 +44,12 @@ func (s *Server) Key(ctx context.Context, caller Caller, name record.Name) (Key,
 	if s.access == nil {
 		return Key{}, errNoKeys
 	}
-	return s.readKey(withCaller(ctx, caller), name)
-}
-
-// readKey is like Key, with the caller of ctx.
-func (s *Server) readKey(ctx context.Context, name record.Name) (Key, error) {
 	key, err := s.access.Key(name)
 	if err != nil {
 		return Key{}, err
 	}
 	if s.audit != nil {
-		s.audit.Act(ctx, "secret of key "+key.Name.String()+" read", s.appliedIndex(), nil)
+		s.audit.Act(WithCaller(ctx, caller), "secret of key "+key.Name.String()+" read", s.appliedIndex(), nil)
 	}
 	return keyWithSecret(key), nil
 }
@@ -82,11 +77,11 @@ func (s *Server) storeKey(ctx context.Context, caller Caller, k Key, store func(
 		rand.Read(secret) //nolint:errcheck // never returns an error
 		k.Secret = base64.StdEncoding.EncodeToString(secret)
 	}
-	key, err := k.parse()
+	key, err := parseKey(k)
 	if err != nil {
 		return Key{}, err
 	}
-	_, err = store(s.access, withCaller(ctx, caller), key)
+	_, err = store(s.access, WithCaller(ctx, caller), key)
 	return keyWithSecret(key), err
 }
 
@@ -95,6 +90,6 @@ func (s *Server) RemoveKey(ctx context.Context, caller Caller, name record.Name)
 	if s.access == nil {
 		return errNoKeys
 	}
-	_, err := s.access.RemoveKey(withCaller(ctx, caller), name)
+	_, err := s.access.RemoveKey(WithCaller(ctx, caller), name)
 	return err
 }

@@ -15,41 +15,33 @@ import (
 	"github.com/eider-dns/eider/cluster/tokens"
 )
 
-type handler = func(*Server, http.ResponseWriter, *http.Request)
-
-// routeEntry is a route with its handler.
-type routeEntry struct {
-	route.Route
-	handle handler
-}
-
 // routeTable contains all routes of routes.go.
-var routeTable []*routeEntry
+var routeTable []*route.Route
 
-func addRoute(r route.Route, handle handler) *routeEntry {
+func addRoute(r route.Route) *route.Route {
 	r.Status = http.StatusOK
-	routeTable = append(routeTable, &routeEntry{r, handle})
-	return routeTable[len(routeTable)-1]
+	routeTable = append(routeTable, &r)
+	return &r
 }
 
 // noBody is the request type of routes without a request body.
 type noBody struct{}
 
 // jsonRoute is a route with a JSON request of type In and a JSON response of type Out.
-type jsonRoute[In, Out any] struct{ *routeEntry }
+type jsonRoute[In, Out any] struct{ *route.Route }
 
 // getJSON adds a GET route.
-func getJSON[Out any](path string, role tokens.Role, summary string, q query, handle handler) jsonRoute[noBody, Out] {
-	return jsonRoute[noBody, Out]{addRoute(route.Route{Method: http.MethodGet, Path: path, Role: role, Sum: summary, Query: q, Out: *new(Out)}, handle)}
+func getJSON[Out any](path string, role tokens.Role, summary string, q query) jsonRoute[noBody, Out] {
+	return jsonRoute[noBody, Out]{addRoute(route.Route{Method: http.MethodGet, Path: path, Role: role, Sum: summary, Query: q, Out: *new(Out)})}
 }
 
 // postJSON adds a POST route for administrators.
-func postJSON[In, Out any](path, summary string, q query, handle handler) jsonRoute[In, Out] {
+func postJSON[In, Out any](path, summary string, q query) jsonRoute[In, Out] {
 	r := route.Route{Method: http.MethodPost, Path: path, Role: tokens.Admin, Sum: summary, Query: q, Out: *new(Out)}
 	if in := any(*new(In)); in != any(noBody{}) {
 		r.In = route.Body{Of: in}
 	}
-	return jsonRoute[In, Out]{addRoute(r, handle)}
+	return jsonRoute[In, Out]{addRoute(r)}
 }
 
 // withMaxBody sets the maximum size of the request body in bytes.
@@ -65,7 +57,7 @@ func (a jsonRoute[In, Out]) call(ctx context.Context, c *Client, q url.Values, i
 	if a.In != nil {
 		body = in
 	}
-	path := a.URL(c.queryParams(ctx, a.routeEntry, q))
+	path := a.URL(c.queryParams(ctx, a.Route, q))
 	if a.Method != http.MethodGet || a.Takes("timeout") && !a.Takes("consistency") {
 		var cancel context.CancelFunc
 		ctx, cancel = withGrace(ctx)
@@ -98,7 +90,7 @@ func Call[Out any](ctx context.Context, c *Client, method, path string, in any) 
 }
 
 // queryParams adds the consistency level and the timeout to the parameters of a request.
-func (c *Client) queryParams(ctx context.Context, r *routeEntry, q url.Values) url.Values {
+func (c *Client) queryParams(ctx context.Context, r *route.Route, q url.Values) url.Values {
 	params := url.Values{}
 	maps.Copy(params, q)
 	switch {
@@ -111,15 +103,15 @@ func (c *Client) queryParams(ctx context.Context, r *routeEntry, q url.Values) u
 }
 
 // streamRoute is a route that responds with one JSON Item per line.
-type streamRoute[Item any] struct{ *routeEntry }
+type streamRoute[Item any] struct{ *route.Route }
 
-func getStream[Item any](path string, role tokens.Role, summary string, q query, handle handler) streamRoute[Item] {
-	return streamRoute[Item]{addRoute(route.Route{Method: http.MethodGet, Path: path, Role: role, Sum: summary, Query: q, Out: route.Body{Of: *new(Item), Lines: true}}, handle)}
+func getStream[Item any](path string, role tokens.Role, summary string, q query) streamRoute[Item] {
+	return streamRoute[Item]{addRoute(route.Route{Method: http.MethodGet, Path: path, Role: role, Sum: summary, Query: q, Out: route.Body{Of: *new(Item), Lines: true}})}
 }
 
 // call passes each item to emit. It returns the index at which the items were read.
 func (a streamRoute[Item]) call(ctx context.Context, c *Client, q url.Values, emit func(Item) error) (index uint64, err error) {
-	resp, err := c.openStream(ctx, a.routeEntry, q)
+	resp, err := c.openStream(ctx, a.Route, q)
 	if err != nil {
 		return 0, err
 	}
@@ -145,24 +137,24 @@ func (a streamRoute[Item]) call(ctx context.Context, c *Client, q url.Values, em
 }
 
 // getFile adds a GET route that responds with a file of a content type.
-func getFile(path string, role tokens.Role, summary, contentType string, q query, handle handler) *routeEntry {
-	return addRoute(route.Route{Method: http.MethodGet, Path: path, Role: role, Sum: summary, Query: q, Out: route.Body{Type: contentType}}, handle)
+func getFile(path string, role tokens.Role, summary, contentType string, q query) *route.Route {
+	return addRoute(route.Route{Method: http.MethodGet, Path: path, Role: role, Sum: summary, Query: q, Out: route.Body{Type: contentType}})
 }
 
 // postChanges adds a route that accepts encoded changes and responds with a frame for each
 // (propose_frames.go).
-func postChanges(path, summary string, handle handler) *routeEntry {
+func postChanges(path, summary string) *route.Route {
 	framed := route.Body{Type: changesType, Max: maxProposeBody}
-	return addRoute(route.Route{Method: http.MethodPost, Path: path, Role: tokens.Admin, Sum: summary, Query: query{timeoutArg, {"causes", "highest refusal cause that the client knows"}}, In: framed, Out: framed}, handle)
+	return addRoute(route.Route{Method: http.MethodPost, Path: path, Role: tokens.Admin, Sum: summary, Query: query{timeoutArg, {"causes", "highest refusal cause that the client knows"}}, In: framed, Out: framed})
 }
 
 // openStream sends a GET request to a route with a long response. The caller must close the body.
-func (c *Client) openStream(ctx context.Context, r *routeEntry, q url.Values) (*http.Response, error) {
+func (c *Client) openStream(ctx context.Context, r *route.Route, q url.Values) (*http.Response, error) {
 	return c.Request(ctx, r.Method, r.URL(c.queryParams(ctx, r, q)), nil)
 }
 
 // copyBody writes the response of a route to w. Errors call it name.
-func (c *Client) copyBody(ctx context.Context, r *routeEntry, q url.Values, name string, w io.Writer) (index uint64, err error) {
+func (c *Client) copyBody(ctx context.Context, r *route.Route, q url.Values, name string, w io.Writer) (index uint64, err error) {
 	resp, err := c.openStream(ctx, r, q)
 	if err != nil {
 		return 0, err

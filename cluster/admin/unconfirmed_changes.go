@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -189,7 +188,7 @@ func (s *Server) applyUndo(ctx context.Context, caller Caller, maxOps int, build
 		if tooLarge != nil {
 			return record.Result{Status: record.Refused, Cause: record.CauseSignatures, Reason: tooLarge.Error()}, nil, nil
 		}
-		res, err = s.rollBack(withCaller(ctx, caller), change)
+		res, err = s.doAnySize(ctx, caller, change)
 		if err != nil || res.Status != record.Refused || !isConflict(res.Cause) {
 			return res, notUndone, err
 		}
@@ -200,33 +199,6 @@ func (s *Server) applyUndo(ctx context.Context, caller Caller, maxOps int, build
 // isConflict reports whether a change was refused because the zone has changed.
 func isConflict(c record.Cause) bool {
 	return c == record.CauseSerial || c == record.CauseNXRRset || c == record.CauseYXRRset || c == record.CauseExists || c == record.CauseNoZone
-}
-
-func (s *Server) getTrials(w http.ResponseWriter, r *http.Request) {
-	view, ok := s.viewFor(w, r)
-	if !ok {
-		return
-	}
-	defer view.Close()
-	writeJSON(w, http.StatusOK, Trials(view, callerOf(r.Context())))
-}
-
-func (s *Server) postTrial(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel, ok := s.requestContext(w, r)
-	if !ok {
-		return
-	}
-	defer cancel()
-	end := s.ConfirmTrial
-	if r.URL.Query().Get("undo") == "1" {
-		end = s.UndoTrial
-	}
-	res, err := end(ctx, callerOf(ctx), r.URL.Query().Get("id"))
-	if errors.Is(err, ErrNoTrial) {
-		writeError(w, http.StatusNotFound, err)
-		return
-	}
-	writeChangeResult(w, res, err)
 }
 
 // Trials returns the unconfirmed changes.

@@ -3,8 +3,6 @@ package admin
 import (
 	"context"
 	"errors"
-	"fmt"
-	"net/http"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/tokens"
@@ -22,47 +20,24 @@ type NewPerson struct {
 	Index uint64      `json:"index,omitempty"`
 }
 
-func usersHandler(next settingsHandler) handler {
-	return ifAvailable("users", func(s *Server) bool { return s.users != nil }, next)
-}
-
-func (s *Server) listUsers(context.Context, *http.Request) (any, error) { return s.users.List() }
-
-func (s *Server) addUser(ctx context.Context, r *http.Request) (any, error) {
-	var in NewPerson
-	if err := decodeJSON(r.Body, &in); err != nil {
-		return nil, fmt.Errorf("invalid user: expected a JSON object with name and role: %w", err)
-	}
-	return s.AddPerson(ctx, in.Name, in.Role)
-}
-
-func (s *Server) resetUser(ctx context.Context, r *http.Request) (any, error) {
-	return s.ResetPerson(ctx, r.URL.Query().Get("name"))
-}
-
-func (s *Server) removeUser(ctx context.Context, r *http.Request) (any, error) {
-	res, err := s.users.Remove(ctx, r.URL.Query().Get("name"))
-	return Changed{Index: res.Index}, err
-}
-
 var errNoWebInterface = errors.New("the web interface is disabled on this node: set \"http_loc\" in the configuration, or use another node")
 
 // AddPerson adds a user and returns an invitation link to set the password.
-func (s *Server) AddPerson(ctx context.Context, name string, role tokens.Role) (NewPerson, error) {
-	if *s.webURL.Load() == "" {
+func (m *Manager) AddPerson(ctx context.Context, name string, role tokens.Role) (NewPerson, error) {
+	if m.WebURL() == "" {
 		return NewPerson{}, errNoWebInterface
 	}
-	user, secret, res, err := s.users.Add(ctx, name, role)
-	return NewPerson{user.Name, user.Role, *s.webURL.Load() + invitePath + secret.Text(), user.Invited, res.Index}, err
+	user, secret, res, err := m.users.Add(ctx, name, role)
+	return NewPerson{user.Name, user.Role, m.WebURL() + invitePath + secret.Text(), user.Invited, res.Index}, err
 }
 
 // ResetPerson removes the password of a user and returns a link to set a new one.
-func (s *Server) ResetPerson(ctx context.Context, name string) (NewPerson, error) {
-	if *s.webURL.Load() == "" {
+func (m *Manager) ResetPerson(ctx context.Context, name string) (NewPerson, error) {
+	if m.WebURL() == "" {
 		return NewPerson{}, errNoWebInterface
 	}
-	user, secret, res, err := s.users.Reset(ctx, name)
-	return NewPerson{user.Name, user.Role, *s.webURL.Load() + invitePath + secret.Text(), user.Invited, res.Index}, err
+	user, secret, res, err := m.users.Reset(ctx, name)
+	return NewPerson{user.Name, user.Role, m.WebURL() + invitePath + secret.Text(), user.Invited, res.Index}, err
 }
 
 // AddPerson adds a user who signs in with a password.
@@ -81,6 +56,6 @@ func (c *Client) RemovePerson(ctx context.Context, name string) (Changed, error)
 }
 
 // People lists the users.
-func (c *Client) People(ctx context.Context) ([]tokens.Person, error) {
+func (c *Client) People(ctx context.Context) ([]tokens.User, error) {
 	return v1People.call(ctx, c, nil, noBody{})
 }

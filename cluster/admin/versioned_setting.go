@@ -2,7 +2,6 @@ package admin
 
 import (
 	"encoding/binary"
-	"slices"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -12,9 +11,9 @@ import (
 // (record.Edit).
 func versionedSettingChange(view Reader, counter, id record.Setting, value []byte) record.Change {
 	increment := record.Op{Kind: record.OpSetting, Type: counter, Data: [][]byte{make([]byte, 8)}}
-	pre := record.Precondition{Kind: record.PreSettingIs, Type: counter}
+	pre := settingIs(counter, nil)
 	if b := view.Setting(counter); len(b) == 8 {
-		pre.Data = [][]byte{slices.Clone(b)}
+		pre = settingIs(counter, b)
 		binary.BigEndian.PutUint64(increment.Data[0], binary.BigEndian.Uint64(b)+1)
 	}
 	op := record.Op{Kind: record.OpSetting, Type: id}

@@ -4,14 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
-	"strconv"
 	"time"
 
-	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/zonefile"
 )
 
 // waitPollInterval is the interval between checks of the cluster status while waiting. Each check
@@ -25,7 +21,6 @@ type WaitFor struct {
 	All    bool        // all nodes are reachable, follow the same leader, have applied Index and, unless non-voters, are voters
 	Zone   record.Name // the zone exists on this node, with All on every node
 
-	indexSet bool // Index includes the one required by All or Leader
 }
 
 // Cluster requests the status of all nodes. If a node does not respond, it returns when ctx is
@@ -36,7 +31,7 @@ func (s *Server) Cluster(ctx context.Context) ClusterStatus {
 		return ClusterStatus{Asked: local.ID, Nodes: []NodeStatus{local}}
 	}
 	out := ClusterStatus{Asked: local.ID, Nodes: s.nodes(ctx)}
-	newest := out.applied()
+	newest := out.Applied()
 	for i := range out.Nodes {
 		n := &out.Nodes[i]
 		if n.Lag = newest - n.Applied; n.Role == RoleUnreachable {
@@ -47,9 +42,9 @@ func (s *Server) Cluster(ctx context.Context) ClusterStatus {
 	return out
 }
 
-// applied returns the highest applied index of all nodes. Nodes below feature level 6 may include
+// Applied returns the highest applied index of all nodes. Nodes below feature level 6 may include
 // entries that are not passed to the state machine, and other nodes may never reach that index.
-func (c ClusterStatus) applied() (index uint64) {
+func (c ClusterStatus) Applied() (index uint64) {
 	for _, n := range c.Nodes {
 		index = max(index, n.Applied)
 	}
@@ -78,8 +73,8 @@ func (s *Server) Wait(ctx context.Context, f WaitFor) (ClusterStatus, error) {
 		case <-tick.C:
 		}
 	}
-	for {
-		status, missing := s.checkWait(ctx, &f)
+	for indexSet := false; ; {
+		status, missing := s.checkWait(ctx, &f, &indexSet)
 		if missing == nil {
 			return status, nil
 		}
@@ -102,9 +97,9 @@ func (s *Server) hasZone(apex record.Name) (index uint64, ok bool) {
 	return view.Index(), ok
 }
 
-// checkWait returns an error for the first condition of f that is not met. The first call that finds all
-// nodes following the leader sets the index that they must reach.
-func (s *Server) checkWait(ctx context.Context, f *WaitFor) (ClusterStatus, error) {
+// checkWait returns an error for the first condition of f that is not met. The first call that
+// finds all nodes following the leader sets the index that they must reach, and *indexSet.
+func (s *Server) checkWait(ctx context.Context, f *WaitFor, indexSet *bool) (ClusterStatus, error) {
 	if !f.All && !f.Leader {
 		local := s.Status()
 		status := ClusterStatus{Asked: local.ID, Nodes: []NodeStatus{local}}
@@ -129,12 +124,12 @@ func (s *Server) checkWait(ctx context.Context, f *WaitFor) (ClusterStatus, erro
 			return status, fmt.Errorf("node %s does not follow %s yet", n.ID, leader)
 		}
 	}
-	if !f.indexSet {
+	if !*indexSet {
 		index, err := s.acknowledgedIndex(askCtx, status)
 		if err != nil {
 			return status, err
 		}
-		f.indexSet, f.Index = true, max(f.Index, index)
+		*indexSet, f.Index = true, max(f.Index, index)
 	}
 	for _, n := range nodes {
 		switch {
@@ -150,55 +145,7 @@ func (s *Server) checkWait(ctx context.Context, f *WaitFor) (ClusterStatus, erro
 // acknowledgedIndex returns an index that covers every change acknowledged so far by any node.
 func (s *Server) acknowledgedIndex(ctx context.Context, status ClusterStatus) (uint64, error) {
 	if s.readIndex == nil {
-		return status.applied(), nil
+		return status.Applied(), nil
 	}
 	return s.readIndex(ctx)
-}
-
-func (s *Server) getWait(w http.ResponseWriter, r *http.Request) {
-	timeout, err := timeoutParam(r, s.changeTimeout())
-	if err != nil {
-		writeError(w, http.StatusBadRequest, err)
-		return
-	}
-	q := r.URL.Query()
-	f := WaitFor{Leader: q.Get("leader") == "1", All: q.Get("all") == "1"}
-	if text := q.Get("index"); text != "" {
-		if f.Index, err = strconv.ParseUint(text, 10, 64); err != nil {
-			writeError(w, http.StatusBadRequest, fmt.Errorf("index: %q is not a number", truncate(text)))
-			return
-		}
-	}
-	if text := q.Get("zone"); text != "" {
-		if f.Zone, err = zonefile.ParseName(text); err != nil {
-			writeError(w, http.StatusBadRequest, fmt.Errorf("zone: %w", err))
-			return
-		}
-	}
-	ctx, cancel := context.WithTimeout(r.Context(), timeout)
-	defer cancel()
-	status, err := s.Wait(ctx, f)
-	if err != nil {
-		writeError(w, http.StatusGatewayTimeout, err)
-		return
-	}
-	writeJSON(w, http.StatusOK, status)
-}
-
-// sampleRate samples the counters once a second until Close.
-func (s *Server) sampleRate() {
-	defer s.running.Done()
-	tick := scheduling.NewTicker(sampleInterval)
-	defer tick.Stop()
-	s.queryRate.addSample(time.Now())
-	s.trafficRates.addSample(time.Now())
-	for {
-		select {
-		case <-s.ctx.Done():
-			return
-		case at := <-tick.C:
-			s.queryRate.addSample(at)
-			s.trafficRates.addSample(at)
-		}
-	}
 }

@@ -6,17 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/nameserver/catalog"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/zonemd"
-	"github.com/eider-dns/eider/zonefile"
 )
 
 // zoneSetting defines a setting of a zone.
@@ -30,6 +27,31 @@ type zoneSetting struct {
 	format      func(value []byte) string
 }
 
+// parseWith returns the parse function of a setting with a typed value.
+func parseWith[T any](parse func(string) (T, error), encode func(T) ([]byte, error)) func(string) ([]byte, error) {
+	return func(text string) ([]byte, error) {
+		v, err := parse(text)
+		if err != nil {
+			return nil, err
+		}
+		return encode(v)
+	}
+}
+
+// formatWith returns the format function of such a setting. For an invalid value, that function
+// returns the error text.
+func formatWith[T any](decode func([]byte) (T, error), format func(T) string) func([]byte) string {
+	return func(value []byte) string {
+		v, err := decode(value)
+		if err != nil {
+			return err.Error()
+		}
+		return format(v)
+	}
+}
+
+func formatText(value []byte) string { return string(value) }
+
 // zoneSettings contains all settings in display order.
 var zoneSettings = []zoneSetting{
 	{
@@ -39,7 +61,7 @@ var zoneSettings = []zoneSetting{
 			p, err := record.ParseSerialPolicy(text)
 			return []byte(p), err
 		},
-		format: func(value []byte) string { return string(value) },
+		format: formatText,
 	},
 	{
 		key: "journal", number: record.ZoneJournal, help: journalHelp, defaultText: defaultJournal,
@@ -47,21 +69,8 @@ var zoneSettings = []zoneSetting{
 	},
 	{
 		key: "notify", number: record.ZoneNotify, defaultText: "the zone's name servers",
-		help: "secondaries to notify in addition to the zone's name servers: ADDR[@PORT][%KEY],...; only:ADDR,... to notify only these; off to notify none",
-		parse: func(text string) ([]byte, error) {
-			s, err := notify.Parse(text)
-			if err != nil {
-				return nil, err
-			}
-			return s.Encode()
-		},
-		format: func(value []byte) string {
-			s, err := notify.Decode(value)
-			if err != nil {
-				return err.Error()
-			}
-			return s.String()
-		},
+		help:  "secondaries to notify in addition to the zone's name servers: ADDR[@PORT][%KEY],...; only:ADDR,... to notify only these; off to notify none",
+		parse: parseWith(notify.Parse, notify.Setting.Encode), format: formatWith(notify.Decode, notify.Setting.String),
 	},
 	{
 		key: "zonemd", number: record.ZoneZONEMD, defaultText: "off",
@@ -73,7 +82,7 @@ var zoneSettings = []zoneSetting{
 			_, err := zonemd.ParseAlgorithm(text)
 			return []byte(text), err
 		},
-		format: func(value []byte) string { return string(value) },
+		format: formatText,
 	},
 	guardSetting,
 	dnssecSetting,
@@ -162,95 +171,18 @@ type ZoneSettingInfo struct {
 
 // ZoneSettings returns all settings of a zone with their descriptions.
 func ZoneSettings(view Reader, zone record.Zone) []ZoneSettingInfo {
-	list := newZoneDetail(view, zone).Settings
-	for i := range list {
-		list[i].Help = zoneSettings[i].help
+	list := make([]ZoneSettingInfo, len(zoneSettings))
+	for i, s := range zoneSettings {
+		list[i] = ZoneSettingInfo{Key: s.key, Value: s.defaultText, Help: s.help}
+		if value := view.ZoneSetting(zone.Apex, s.number); value != nil {
+			list[i].Value, list[i].Set = s.format(value), true
+		}
 	}
 	return list
 }
 
-func newZoneDetail(view Reader, zone record.Zone) ZoneDetail {
-	out := ZoneDetail{Zone: zone.Apex.String(), Serial: zone.Serial, Index: view.Index()}
-	for _, s := range zoneSettings {
-		info := ZoneSettingInfo{Key: s.key, Value: s.defaultText}
-		if value := view.ZoneSetting(zone.Apex, s.number); value != nil {
-			info.Value, info.Set = s.format(value), true
-		}
-		out.Settings = append(out.Settings, info)
-	}
-	return out
-}
-
-// zoneFor returns the zone named by a request. On failure, it sends the response.
-func (s *Server) zoneFor(w http.ResponseWriter, r *http.Request, view Reader) (record.Zone, bool) {
-	apex, err := zonefile.ParseName(r.URL.Query().Get("zone"))
-	if err != nil {
-		writeError(w, http.StatusBadRequest, fmt.Errorf("zone: %w", err))
-		return record.Zone{}, false
-	}
-	zone, ok := record.ZoneAt(view, apex)
-	if !ok {
-		writeError(w, http.StatusNotFound, history.ZoneNotFoundError(view, apex))
-	}
-	return zone, ok
-}
-
-func (s *Server) getZone(w http.ResponseWriter, r *http.Request) {
-	view, ok := s.viewFor(w, r)
-	if !ok {
-		return
-	}
-	defer view.Close()
-	if zone, ok := s.zoneFor(w, r, view); ok {
-		out := newZoneDetail(view, zone)
-		out.Lacks = DelegationProblems(view, zone)
-		if s.transfers != nil {
-			if st, ok := s.transfers.Status(zone.Apex); ok {
-				out.Secondary = &st
-			}
-		}
-		if s.catalogs != nil {
-			if st, ok := s.catalogs.Status(zone.Apex); ok {
-				out.Catalog = &st
-			}
-		}
-		writeJSON(w, http.StatusOK, out)
-	}
-}
-
 // maxSettingsBody is the maximum size in bytes of a request that changes zone settings.
 const maxSettingsBody = 64 << 10
-
-// postZone changes the settings of a zone. The body is a JSON object of keys and values; "" removes
-// a setting.
-func (s *Server) postZone(w http.ResponseWriter, r *http.Request) {
-	timeout, err := timeoutParam(r, s.changeTimeout())
-	if err != nil {
-		writeError(w, http.StatusBadRequest, err)
-		return
-	}
-	apex, err := zonefile.ParseName(r.URL.Query().Get("zone"))
-	if err != nil {
-		writeError(w, http.StatusBadRequest, fmt.Errorf("zone: %w", err))
-		return
-	}
-	ops, err := parseSettingsBody(r, apex)
-	if err != nil {
-		writeError(w, http.StatusBadRequest, err)
-		return
-	}
-	ctx, cancel := context.WithTimeout(r.Context(), timeout)
-	defer cancel()
-	s.serveChange(ctx, w, record.Change{Ops: ops})
-}
-
-func parseSettingsBody(r *http.Request, apex record.Name) ([]record.Op, error) {
-	var in map[string]string
-	if err := decodeJSON(r.Body, &in); err != nil {
-		return nil, fmt.Errorf(`invalid settings: expected a JSON object of strings, for example {"serial":"unixtime"}: %w`, err)
-	}
-	return SettingOps(apex, in)
-}
 
 // SettingOps returns the ops that set or, for empty values, remove settings of a zone. The keys are
 // those of `zone set`.
@@ -279,33 +211,6 @@ type ChangeDone struct {
 	Index  uint64     `json:"index"`
 	Zones  []ZoneInfo `json:"zones,omitempty"`
 	Note   string     `json:"note,omitempty"`
-}
-
-// serveChange proposes a change and responds with its result.
-func (s *Server) serveChange(ctx context.Context, w http.ResponseWriter, c record.Change) {
-	res, err := s.do(ctx, c)
-	writeChangeResult(w, res, err)
-}
-
-func writeChangeResult(w http.ResponseWriter, res record.Result, err error) {
-	switch {
-	case err != nil && outcomeOf(err) == failed:
-		writeError(w, http.StatusBadRequest, err)
-	case err != nil:
-		writeError(w, http.StatusServiceUnavailable, err)
-	case res.Status == record.Refused:
-		writeError(w, http.StatusConflict, fmt.Errorf("refused: %s", res.Reason))
-	default:
-		writeJSON(w, http.StatusOK, newChangeDone(res))
-	}
-}
-
-func newChangeDone(res record.Result) ChangeDone {
-	out := ChangeDone{Status: res.Status.String(), Index: res.Index, Note: res.Reason}
-	for _, z := range res.Zones {
-		out.Zones = append(out.Zones, ZoneInfo{Zone: z.Zone.String(), Serial: z.Serial})
-	}
-	return out
 }
 
 // Zone returns a zone with its settings.

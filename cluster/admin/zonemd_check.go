@@ -84,7 +84,7 @@ func readZone(path string, o zonefile.Options, sum zonefile.Summary, apex record
 // checkDigests returns an error if a zone does not match its ZONEMD record, unless the load is
 // lenient.
 func (r *loadRun) checkDigests(src Source, w *digestChecker, sum zonefile.Summary) error {
-	found, err := w.verify(src.Path, r.options(src), sum)
+	found, err := w.verify(src.Path, src.options(r.Lenient), sum)
 	if err != nil {
 		return err
 	}

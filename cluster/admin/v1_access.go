@@ -1,0 +1,136 @@
+package admin
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+
+	"github.com/eider-dns/eider/cluster/route"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// withSettings wraps the handler of a route about keys, access rules, tokens or users. It returns
+// 404 on nodes that do not have the settings.
+func withSettings(name string, available func(*Server) bool, next handler) handler {
+	return func(s *Server, r *request) (any, error) {
+		if !available(s) {
+			return nil, &StatusError{http.StatusNotFound, name + " are not available on this node"}
+		}
+		result, err := withTimeout(next)(s, r)
+		if errors.As(err, new(*access.NotFoundError)) || errors.As(err, new(*tokens.NotFoundError)) || errors.As(err, new(*tokens.NoUserError)) {
+			return nil, withStatus(http.StatusNotFound, err)
+		}
+		return result, changeError(http.StatusBadRequest, err)
+	}
+}
+
+func withAccess(next handler) handler {
+	return withSettings("keys and access rules", func(s *Server) bool { return s.access != nil }, next)
+}
+
+func withAccounts(name string, next handler) handler {
+	return withSettings(name, (*Server).HasAccounts, next)
+}
+
+func withWeb(next handler) handler {
+	return withSettings(`the web interface ("http_loc" in the configuration) and sign-in links`, (*Server).HasWeb, next)
+}
+
+func changed(res record.Result, err error) (any, error) { return Changed{Index: res.Index}, err }
+
+func (s *Server) getKeys(*request) (any, error) { return s.Keys() }
+
+func (s *Server) postKey(r *request) (any, error) {
+	var in Key
+	if err := r.decode(&in); err != nil {
+		if body := (*route.BodyError)(nil); errors.As(err, &body) {
+			return nil, body
+		}
+		return nil, errors.New("invalid key: expected a JSON object with name, algorithm and secret") // the error could contain the secret
+	}
+	key, err := parseKey(in)
+	if err != nil {
+		return nil, err
+	}
+	return changed(s.access.AddKey(r.Context(), key))
+}
+
+func (s *Server) postRemoveKey(r *request) (any, error) {
+	name, err := record.ParseName(r.query.Get("name"))
+	if err != nil {
+		return nil, err
+	}
+	return changed(s.access.RemoveKey(r.Context(), name))
+}
+
+func (s *Server) getKey(r *request) (any, error) {
+	name, err := record.ParseName(r.query.Get("name"))
+	if err != nil {
+		return nil, err
+	}
+	return s.Key(r.Context(), r.caller(), name)
+}
+
+func (s *Server) getRules(*request) (any, error) { return s.Rules() }
+
+func (s *Server) postRule(r *request) (any, error) {
+	var rule access.Rule
+	if err := r.decode(&rule); err != nil {
+		return nil, fmt.Errorf("access rule: %w", err)
+	}
+	id, res, err := s.AddRule(r.Context(), rule)
+	return Changed{Index: res.Index, Rule: id}, err
+}
+
+func (s *Server) postRemoveRule(r *request) (any, error) {
+	id, err := strconv.Atoi(r.query.Get("id"))
+	if err != nil {
+		return nil, errors.New("invalid rule ID; `eider acl list` shows the IDs")
+	}
+	return changed(s.RemoveRule(r.Context(), id))
+}
+
+func (s *Server) getTokens(*request) (any, error) { return s.Tokens() }
+
+func (s *Server) postToken(r *request) (any, error) {
+	var in struct { // other fields of NewToken, such as Expires, would be ignored and are therefore refused
+		Name string
+		Role tokens.Role
+		Life string
+		Wait bool `json:"wait_all"`
+	}
+	decoder := json.NewDecoder(route.NewJSONReader(r.Body))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(&in); err != nil {
+		return nil, fmt.Errorf("invalid token: expected a JSON object with name, role and life: %w", err)
+	}
+	return s.AddToken(r.Context(), NewToken{Name: in.Name, Role: in.Role, Life: in.Life, WaitAll: in.Wait})
+}
+
+func (s *Server) postRemoveToken(r *request) (any, error) {
+	return changed(s.RemoveToken(r.Context(), r.query.Get("name")))
+}
+
+func (s *Server) getUsers(*request) (any, error) { return s.People() }
+
+func (s *Server) postUser(r *request) (any, error) {
+	var in NewPerson
+	if err := r.decode(&in); err != nil {
+		return nil, fmt.Errorf("invalid user: expected a JSON object with name and role: %w", err)
+	}
+	return s.AddPerson(r.Context(), in.Name, in.Role)
+}
+
+func (s *Server) postResetUser(r *request) (any, error) {
+	return s.ResetPerson(r.Context(), r.query.Get("name"))
+}
+
+func (s *Server) postRemoveUser(r *request) (any, error) {
+	return changed(s.RemovePerson(r.Context(), r.query.Get("name")))
+}
+
+func (s *Server) postWebLink(r *request) (any, error) { return s.NewLink(r.caller()) }

@@ -1,0 +1,178 @@
+package admin
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+func (s *Server) postPropose(r *request) (any, error) { return s.serveChanges(r, s.proposer.Propose) }
+
+// postPreview returns the same results as postPropose, but does not apply the changes. It needs a
+// leader, too.
+func (s *Server) postPreview(r *request) (any, error) {
+	return s.serveChanges(r, func(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+		view, confirmed, err := s.View(ctx)
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrNoLeader, err)
+		}
+		defer view.Close()
+		if !confirmed {
+			return nil, ErrNoLeader
+		}
+		preview, err := s.Preview(view, r.caller())
+		if err != nil {
+			return nil, err
+		}
+		return preview.Propose(ctx, changes)
+	})
+}
+
+// serveChanges decodes changes, passes them to propose and encodes the results.
+func (s *Server) serveChanges(r *request, propose func(context.Context, []record.Change) ([]record.Result, error)) (any, error) {
+	if t := r.Header.Get("Content-Type"); t != changesType {
+		return nil, withStatus(http.StatusUnsupportedMediaType, fmt.Errorf("invalid Content-Type %q; expected %s", t, changesType))
+	}
+	timeout, timeoutErr := r.timeout(s.changeTimeout())
+	known, causesErr := r.number("causes", uint32(defaultKnownCauses))
+	if err := cmp.Or(timeoutErr, causesErr); err != nil {
+		return nil, err
+	}
+	var body bytes.Buffer
+	body.Grow(int(max(0, min(r.ContentLength, maxProposeBody))) + bytes.MinRead)
+	if _, err := body.ReadFrom(r.Body); err != nil {
+		return nil, withStatus(http.StatusRequestEntityTooLarge, fmt.Errorf("reading the changes: %w", err))
+	}
+	setDeadline(http.NewResponseController(r.w).SetReadDeadline, 0)
+	changes, err := decodeChanges(body.Bytes())
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), timeout)
+	defer cancel()
+	for i := range changes {
+		if err := checkReservedSettings(&changes[i]); err != nil {
+			return nil, fmt.Errorf("change %d: %w", i, err)
+		}
+		setAuthor(r.Context(), &changes[i])
+	}
+	s.retainSigningSettings(changes...)
+	var results []record.Result
+	if len(changes) > 0 {
+		results, err = propose(ctx, changes)
+	}
+	results, err = translateCauses(results, err, record.Cause(min(known, uint32(record.KnownCauses))))
+	_, _ = r.stream(changesType).Write(appendAnswerFrames(nil, len(changes), results, err)) // errors mean that the client has disconnected
+	return nil, nil
+}
+
+// postZone changes the settings of a zone. The body is a JSON object of keys and values; "" removes
+// a setting.
+func (s *Server) postZone(r *request) (any, error) {
+	timeout, timeoutErr := r.timeout(s.changeTimeout())
+	apex, zoneErr := r.apex()
+	if err := cmp.Or(timeoutErr, zoneErr); err != nil {
+		return nil, err
+	}
+	var in map[string]string
+	if err := r.decode(&in); err != nil {
+		return nil, fmt.Errorf(`invalid settings: expected a JSON object of strings, for example {"serial":"unixtime"}: %w`, err)
+	}
+	ops, err := SettingOps(apex, in)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), timeout)
+	defer cancel()
+	return changeResponse(s.Do(ctx, r.caller(), record.Change{Ops: ops}))
+}
+
+// postRollback restores the content that a zone had at a serial, with a new serial.
+func (s *Server) postRollback(r *request) (any, error) {
+	timeout, timeoutErr := r.timeout(s.changeTimeout())
+	serial, serialErr := r.number("serial", 0)
+	options, optionsErr := ParseChangeOptions(r.query)
+	if r.query.Get("serial") == "" {
+		serialErr = errors.New("serial: missing serial to restore")
+	}
+	if err := cmp.Or(timeoutErr, serialErr, optionsErr); err != nil {
+		return nil, err
+	}
+	view, err := s.Now()
+	if err != nil {
+		return nil, withStatus(http.StatusServiceUnavailable, err)
+	}
+	defer view.Close()
+	zone, err := r.zone(view)
+	if err != nil {
+		return nil, err
+	}
+	change, err := history.Rollback(view, zone, serial)
+	switch {
+	case err != nil:
+		return nil, withStatus(http.StatusConflict, err)
+	case len(change.Ops) == 0:
+		return changeResponse(record.Result{Status: record.Unchanged, Index: view.Index(), Zones: []record.ZoneSerial{{Zone: zone.Apex, Serial: zone.Serial}}}, nil)
+	}
+	options.Mark(&change)
+	ctx, cancel := context.WithTimeout(r.Context(), timeout)
+	defer cancel()
+	return changeResponse(s.doAnySize(ctx, r.caller(), change))
+}
+
+// postTrial confirms or reverts an unconfirmed change.
+func (s *Server) postTrial(r *request) (any, error) {
+	end := s.ConfirmTrial
+	if r.query.Get("undo") == "1" {
+		end = s.UndoTrial
+	}
+	res, err := end(r.Context(), r.caller(), r.query.Get("id"))
+	if errors.Is(err, ErrNoTrial) {
+		return nil, withStatus(http.StatusNotFound, err)
+	}
+	return changeResponse(res, err)
+}
+
+// changeResponse returns the response to a change.
+func changeResponse(res record.Result, err error) (any, error) {
+	switch {
+	case err != nil:
+		return nil, changeError(http.StatusBadRequest, err)
+	case res.Status == record.Refused:
+		return nil, &StatusError{http.StatusConflict, "refused: " + res.Reason}
+	}
+	out := ChangeDone{Status: res.Status.String(), Index: res.Index, Note: res.Reason}
+	for _, z := range res.Zones {
+		out.Zones = append(out.Zones, ZoneInfo{Zone: z.Zone.String(), Serial: z.Serial})
+	}
+	return out, nil
+}
+
+// postRefresh makes the leader check the primaries of a secondary zone.
+func (s *Server) postRefresh(r *request) (any, error) {
+	apex, err := zonefile.ParseName(r.query.Get("zone"))
+	if err != nil {
+		return nil, err
+	}
+	if s.transfers == nil {
+		return nil, withStatus(http.StatusNotFound, errNoTransfers)
+	}
+	force := r.query.Get("force") == "1"
+	if puller, ok := s.transfers.(overruler); ok && force && r.caller().Token == "" {
+		err = puller.Overrule(r.Context(), apex)
+	} else {
+		err = s.transfers.Refresh(r.Context(), apex, force)
+	}
+	if errors.Is(err, secondary.ErrNotSecondary) {
+		return nil, withStatus(http.StatusNotFound, err)
+	}
+	return struct{}{}, withStatus(http.StatusServiceUnavailable, err)
+}

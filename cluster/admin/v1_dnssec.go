@@ -1,0 +1,106 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store/dnssec"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// signerHandler serves a route about the signing of a zone.
+type signerHandler = func(s *Server, r *request, apex record.Name) (any, error)
+
+const zoneRequired, zoneOptional = true, false
+
+// withSigner passes the requested zone to a handler, or "" if it is optional and missing.
+func withSigner(required bool, next signerHandler) handler {
+	return func(s *Server, r *request) (any, error) {
+		if s.signer == nil {
+			return nil, withStatus(http.StatusNotFound, errNoSigner)
+		}
+		text := r.query.Get("zone")
+		if text == "" && !required {
+			return next(s, r, "")
+		}
+		apex, err := zonefile.ParseName(text)
+		if err != nil {
+			return nil, err
+		}
+		view := s.reader()
+		if view == nil {
+			return nil, &StatusError{http.StatusServiceUnavailable, "this node is still starting"}
+		}
+		_, err = r.zone(view)
+		view.Close()
+		if err != nil {
+			return nil, err
+		}
+		return next(s, r, apex)
+	}
+}
+
+// signerResponse returns the response for a result of the Signer.
+func signerResponse(result any, err error) (any, error) {
+	if errors.Is(err, signer.ErrNotSigned) || errors.As(err, new(*record.Refusal)) {
+		return nil, withStatus(http.StatusConflict, err)
+	}
+	return result, withStatus(http.StatusServiceUnavailable, err)
+}
+
+func (s *Server) getDNSSEC(_ *request, apex record.Name) (any, error) {
+	return signerResponse(s.signer.Status(apex))
+}
+
+func (s *Server) getDNSSECCheck(_ *request, apex record.Name) (any, error) {
+	return signerResponse(s.CheckSigning(apex))
+}
+
+// changeSigning returns a handler that passes the request body to change and responds with the
+// signing status.
+func changeSigning[In any](change func(*Server, context.Context, Caller, record.Name, In) error) signerHandler {
+	return func(s *Server, r *request, apex record.Name) (any, error) {
+		var in In
+		if err := r.decode(&in); err != nil {
+			return nil, err
+		}
+		ctx, cancel := context.WithTimeout(r.Context(), s.changeTimeout())
+		defer cancel()
+		if err := change(s, ctx, r.caller(), apex, in); err != nil {
+			return signerResponse(nil, err)
+		}
+		return s.getDNSSEC(r, apex)
+	}
+}
+
+func (s *Server) postZoneKeys(r *request, apex record.Name) (_ any, err error) {
+	var in []ZoneKey
+	if err := r.decode(&in); err != nil {
+		return nil, err
+	}
+	keys := make([]dnssec.Key, len(in))
+	for i := range in {
+		if keys[i], err = dnssec.ParsePrivate(in[i].DNSKEY, in[i].Private); err != nil {
+			return nil, err
+		}
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), s.changeTimeout())
+	defer cancel()
+	return signerResponse(struct{}{}, s.signer.Import(ctx, apex, keys))
+}
+
+func (s *Server) getZoneKeys(r *request, apex record.Name) (any, error) {
+	keys, err := s.signer.Export(apex)
+	out := make([]ZoneKey, len(keys))
+	for i := 0; i < len(keys) && err == nil; i++ {
+		out[i].DNSKEY = keys[i].DNSKEY
+		out[i].Private, err = keys[i].MarshalPrivate()
+	}
+	if err == nil && s.audit != nil {
+		s.audit.Act(r.Context(), "private keys of zone "+apex.String()+" read", s.appliedIndex(), nil)
+	}
+	return signerResponse(out, err)
+}

@@ -1,0 +1,285 @@
+package admin
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/route"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// handler serves a route below /v1. It returns the value to send as JSON, or nil if it has written
+// the response. Errors have the status 400, unless they are a StatusError.
+type handler = func(*Server, *request) (any, error)
+
+// handlers contains the handler of each route, by its pattern.
+var handlers = map[string]handler{
+	"GET /v1/status":             (*Server).getStatus,
+	"GET /v1/cluster":            withDefaultTimeout((*Server).getCluster),
+	"GET /v1/wait":               withTimeout((*Server).getWait),
+	"GET /v1/members":            withDefaultTimeout((*Server).getMembers),
+	"GET /v1/disks":              withDefaultTimeout((*Server).getDisks),
+	"POST /v1/members/{act}":     withTimeout((*Server).postMembers),
+	"GET /v1/backup":             (*Server).getBackup,
+	"GET /v1/tail":               (*Server).getTail,
+	"GET /v1/openapi.json":       (*Server).getSpec,
+	"POST /v1/rotate-cookies":    withTimeout((*Server).postRotateCookies),
+	"POST /v1/config/reload":     (*Server).postReload,
+	"GET /v1/digest":             withView((*Server).getDigest),
+	"GET /v1/zones":              withView((*Server).getZones),
+	"GET /v1/zones/deleted":      withView((*Server).getDeleted),
+	"GET /v1/records":            withView((*Server).getRecords),
+	"GET /v1/changes":            withView((*Server).getChanges),
+	"GET /v1/trials":             withView((*Server).getTrials),
+	"GET /v1/zone":               withZone((*Server).getZone),
+	"GET /v1/zone/history":       withZone((*Server).getHistory),
+	"GET /v1/zone/diff":          withZone((*Server).getDiff),
+	"GET /v1/dump":               withZone((*Server).getDump),
+	"POST /v1/zone":              (*Server).postZone,
+	"POST /v1/zone/rollback":     (*Server).postRollback,
+	"POST /v1/zone/refresh":      withDefaultTimeout((*Server).postRefresh),
+	"POST /v1/trials/end":        withTimeout((*Server).postTrial),
+	"POST /v1/propose":           (*Server).postPropose,
+	"POST /v1/try":               (*Server).postPreview,
+	"GET /v1/keys":               withAccess((*Server).getKeys),
+	"POST /v1/keys":              withAccess((*Server).postKey),
+	"POST /v1/keys/remove":       withAccess((*Server).postRemoveKey),
+	"GET /v1/keys/export":        withAccess((*Server).getKey),
+	"GET /v1/rules":              withAccess((*Server).getRules),
+	"POST /v1/rules":             withAccess((*Server).postRule),
+	"POST /v1/rules/remove":      withAccess((*Server).postRemoveRule),
+	"GET /v1/tokens":             withAccounts("tokens", (*Server).getTokens),
+	"POST /v1/tokens":            withAccounts("tokens", (*Server).postToken),
+	"POST /v1/tokens/remove":     withAccounts("tokens", (*Server).postRemoveToken),
+	"GET /v1/people":             withAccounts("users", (*Server).getUsers),
+	"POST /v1/people":            withAccounts("users", (*Server).postUser),
+	"POST /v1/people/reset":      withAccounts("users", (*Server).postResetUser),
+	"POST /v1/people/remove":     withAccounts("users", (*Server).postRemoveUser),
+	"POST /v1/web":               withWeb((*Server).postWebLink),
+	"GET /v1/dnssec":             withSigner(zoneOptional, (*Server).getDNSSEC),
+	"GET /v1/dnssec/check":       withSigner(zoneRequired, (*Server).getDNSSECCheck),
+	"POST /v1/dnssec/roll":       withSigner(zoneRequired, changeSigning((*Server).RollKeys)),
+	"POST /v1/dnssec/ds-seen":    withSigner(zoneRequired, changeSigning((*Server).SawDS)),
+	"POST /v1/dnssec/keys":       withSigner(zoneRequired, (*Server).postZoneKeys),
+	"GET /v1/dnssec/keys/export": withSigner(zoneRequired, (*Server).getZoneKeys),
+}
+
+// routeHandler returns the handler of a route. It limits the size and duration of the request body.
+func (s *Server) routeHandler(rt *route.Route) http.HandlerFunc {
+	handle := handlers[rt.Pattern()]
+	return func(w http.ResponseWriter, req *http.Request) {
+		if rt.In != nil {
+			setDeadline(http.NewResponseController(w).SetReadDeadline, bodyTimeout)
+			req.Body = http.MaxBytesReader(w, req.Body, rt.Limit(maxAccessBody))
+		}
+		r := &request{Request: req, w: w, query: req.URL.Query()}
+		r.respond(handle(s, r))
+	}
+}
+
+// request is a request to a route below /v1.
+type request struct {
+	*http.Request
+	w     http.ResponseWriter
+	query url.Values
+}
+
+// respond sends the result of a handler.
+func (r *request) respond(result any, err error) {
+	var statusErr *StatusError
+	switch {
+	case errors.As(err, &statusErr):
+		writeError(r.w, statusErr.Status, err)
+	case err != nil:
+		writeError(r.w, http.StatusBadRequest, err)
+	case result != nil:
+		writeJSON(r.w, http.StatusOK, result)
+	}
+}
+
+// withStatus returns err as a StatusError, or nil if err is nil.
+func withStatus(status int, err error) error {
+	if err == nil {
+		return nil
+	}
+	return &StatusError{status, err.Error()}
+}
+
+// changeError sets the status for the error of a change: 503 if the cluster is unavailable,
+// otherwise status. A StatusError keeps its status.
+func changeError(status int, err error) error {
+	if errors.As(err, new(*StatusError)) {
+		return err
+	}
+	if outcomeOf(err) != failed {
+		status = http.StatusServiceUnavailable
+	}
+	return withStatus(status, err)
+}
+
+func (r *request) caller() Caller { return callerOf(r.Context()) }
+
+// timeout parses the timeout parameter, or returns fallback if it is missing.
+func (r *request) timeout(fallback time.Duration) (time.Duration, error) {
+	text := r.query.Get("timeout")
+	if text == "" {
+		return fallback, nil
+	}
+	d, err := time.ParseDuration(text)
+	if err != nil || d <= 0 || d > maxRequestTime {
+		return 0, fmt.Errorf("timeout: invalid duration %q; the maximum is %v; for example \"5s\"", truncate(text), maxRequestTime)
+	}
+	return d, nil
+}
+
+// number parses a numeric parameter, or returns fallback if it is missing.
+func (r *request) number(key string, fallback uint32) (uint32, error) {
+	text := r.query.Get(key)
+	if text == "" {
+		return fallback, nil
+	}
+	n, err := strconv.ParseUint(text, 10, 32)
+	if err != nil {
+		return 0, fmt.Errorf("%s: invalid number %q; it must be from 0 to 4294967295", key, truncate(text))
+	}
+	return uint32(n), nil
+}
+
+// index parses the index parameter, or returns 0 if it is missing.
+func (r *request) index() (uint64, error) {
+	text := r.query.Get("index")
+	index, err := strconv.ParseUint(cmp.Or(text, "0"), 10, 64)
+	if err != nil {
+		return 0, fmt.Errorf("index: invalid number %q", truncate(text))
+	}
+	return index, nil
+}
+
+// apex parses the zone parameter.
+func (r *request) apex() (record.Name, error) {
+	apex, err := zonefile.ParseName(r.query.Get("zone"))
+	if err != nil {
+		return "", fmt.Errorf("zone: %w", err)
+	}
+	return apex, nil
+}
+
+// zone returns the zone that the zone parameter names.
+func (r *request) zone(view Reader) (record.Zone, error) {
+	apex, err := r.apex()
+	if err != nil {
+		return record.Zone{}, err
+	}
+	zone, ok := record.ZoneAt(view, apex)
+	if !ok {
+		return zone, withStatus(http.StatusNotFound, history.ZoneNotFoundError(view, apex))
+	}
+	return zone, nil
+}
+
+// level parses the consistency level.
+func (r *request) level() (Level, error) {
+	index, err := r.index()
+	if err != nil {
+		return Level{}, err
+	}
+	wait, err := r.timeout(0)
+	if err != nil {
+		return Level{}, err
+	}
+	l, err := ParseLevel(r.query.Get("consistency"), index, wait)
+	if err != nil {
+		return l, fmt.Errorf("consistency: %w", err)
+	}
+	return l, nil
+}
+
+// decode decodes the JSON body.
+func (r *request) decode(v any) error { return json.NewDecoder(route.NewJSONReader(r.Body)).Decode(v) }
+
+// within calls next with a context that ends after the timeout.
+func (r *request) within(timeout time.Duration, s *Server, next handler) (any, error) {
+	ctx, cancel := context.WithTimeout(r.Context(), timeout)
+	defer cancel()
+	r.Request = r.WithContext(ctx)
+	return next(s, r)
+}
+
+// withTimeout limits a handler to the requested timeout.
+func withTimeout(next handler) handler {
+	return func(s *Server, r *request) (any, error) {
+		timeout, err := r.timeout(s.changeTimeout())
+		if err != nil {
+			return nil, err
+		}
+		return r.within(timeout, s, next)
+	}
+}
+
+// withDefaultTimeout limits the handler of a route without a timeout parameter.
+func withDefaultTimeout(next handler) handler {
+	return func(s *Server, r *request) (any, error) { return r.within(s.changeTimeout(), s, next) }
+}
+
+// withView passes a view with the requested consistency to a handler.
+func withView(next func(*Server, *request, Reader) (any, error)) handler {
+	return func(s *Server, r *request) (any, error) {
+		l, err := r.level()
+		if err != nil {
+			return nil, err
+		}
+		if err := s.waitForLevel(r.Context(), l); err != nil {
+			return nil, withStatus(http.StatusServiceUnavailable, fmt.Errorf("cannot read at level %s: %w; level local returns the data of this node", l.Consistency, err))
+		}
+		view, err := s.Now()
+		if err != nil {
+			return nil, withStatus(http.StatusServiceUnavailable, err)
+		}
+		defer view.Close()
+		return next(s, r, view)
+	}
+}
+
+// withZone is like withView, and also passes the requested zone.
+func withZone(next func(*Server, *request, Reader, record.Zone) (any, error)) handler {
+	return withView(func(s *Server, r *request, view Reader) (any, error) {
+		zone, err := r.zone(view)
+		if err != nil {
+			return nil, err
+		}
+		return next(s, r, view, zone)
+	})
+}
+
+// stream sets the Content-Type of a long response and returns the writer for its body.
+func (r *request) stream(contentType string) *flushWriter {
+	r.w.Header().Set("Content-Type", contentType)
+	return &flushWriter{w: r.w, control: http.NewResponseController(r.w)}
+}
+
+// writeItems responds with one JSON value per line, followed by a streamEnd.
+func writeItems[T any](r *request, view Reader, items iter.Seq[T]) (any, error) {
+	r.w.Header().Set(indexHeader, strconv.FormatUint(view.Index(), 10))
+	out := bufio.NewWriterSize(r.stream(linesType), streamBuffer)
+	enc := json.NewEncoder(out)
+	enc.SetEscapeHTML(false)
+	for item := range items {
+		if enc.Encode(item) != nil {
+			return nil, nil // the client has disconnected
+		}
+	}
+	_ = enc.Encode(streamEnd{End: true})
+	_ = out.Flush() // errors mean that the client has disconnected
+	return nil, nil
+}

@@ -1,0 +1,119 @@
+package admin
+
+import (
+	"bufio"
+	"errors"
+	"net/http"
+
+	"github.com/eider-dns/eider/cluster/route"
+)
+
+func (s *Server) getStatus(*request) (any, error) { return s.Status(), nil }
+
+func (s *Server) getCluster(r *request) (any, error) { return s.Cluster(r.Context()), nil }
+
+func (s *Server) getWait(r *request) (_ any, err error) {
+	f := WaitFor{Leader: r.query.Get("leader") == "1", All: r.query.Get("all") == "1"}
+	if f.Index, err = r.index(); err == nil && r.query.Get("zone") != "" {
+		f.Zone, err = r.apex()
+	}
+	if err != nil {
+		return nil, err
+	}
+	status, err := s.Wait(r.Context(), f)
+	return status, withStatus(http.StatusGatewayTimeout, err)
+}
+
+func (s *Server) getMembers(r *request) (any, error) { return s.Members(r.Context()) }
+
+func (s *Server) getDisks(r *request) (any, error) {
+	if s.members == nil {
+		return nil, errNoMembers
+	}
+	return s.members.Disks(r.Context()), nil
+}
+
+// postMembers runs the membership operation named in the path. A node that leaves the cluster
+// stops, so Close waits until the response is sent.
+func (s *Server) postMembers(r *request) (any, error) {
+	act := r.PathValue("act")
+	if act == "leave" {
+		select {
+		case s.leaving <- struct{}{}:
+			defer func() {
+				_ = http.NewResponseController(r.w).Flush() // errors mean that the client has disconnected
+				<-s.leaving
+			}()
+		case <-r.Context().Done():
+		}
+	}
+	result, err := s.ActOnMembers(r.Context(), r.caller(), act, r.query)
+	r.respond(result, changeError(http.StatusConflict, err))
+	return nil, nil
+}
+
+// getBackup streams a backup of this node's data. It needs no quorum.
+func (s *Server) getBackup(r *request) (any, error) {
+	if s.backup == nil {
+		return nil, &StatusError{http.StatusNotImplemented, "backups are not available on this node"}
+	}
+	if !s.backingUp.TryLock() { // each backup needs a copy of the store
+		return nil, &StatusError{http.StatusConflict, "another backup is in progress; try again later"}
+	}
+	defer s.backingUp.Unlock()
+	out := r.stream(BackupType)
+	err := s.backup(out)
+	if err != nil && out.written {
+		panic(http.ErrAbortHandler) // the client must not mistake a partial body for a backup
+	}
+	return nil, withStatus(http.StatusInternalServerError, err)
+}
+
+// getTail streams queries as they are answered.
+func (s *Server) getTail(r *request) (any, error) {
+	filter, err := ParseTail(r.query)
+	if err != nil {
+		return nil, err
+	}
+	body := r.stream(linesType)
+	out := bufio.NewWriterSize(body, streamBuffer)
+	flush := func() error {
+		if err := out.Flush(); err != nil {
+			return err
+		}
+		return body.control.Flush()
+	}
+	err = s.observer.Stream(r.Context(), filter, out, flush, func() error { return s.recheckRequest(r.Request) })
+	if errors.Is(err, ErrTooManyTails) {
+		return nil, withStatus(http.StatusTooManyRequests, err)
+	}
+	return nil, withStatus(http.StatusNotImplemented, err)
+}
+
+// getSpec describes the routes as OpenAPI.
+func (s *Server) getSpec(r *request) (any, error) {
+	_, _ = r.stream("application/json").Write(route.Describe(route.About{ // errors mean that the client has disconnected
+		Text: "API of the admin socket and operator_loc, used by the commands.", Version: s.version, Failure: apiError{},
+		Security: route.Object{"bearer": route.Object{"type": "http", "scheme": "bearer"}, "certificate": route.Object{"type": "mutualTLS"}},
+	}, Routes()))
+	return nil, nil
+}
+
+func (s *Server) postRotateCookies(r *request) (any, error) {
+	if s.rotateCookies == nil {
+		return nil, &StatusError{http.StatusNotFound, "this node does not store cookie secrets"}
+	}
+	res, err := s.rotateCookies(r.Context())
+	return Rotated{Index: res.Index}, withStatus(http.StatusServiceUnavailable, err)
+}
+
+func (s *Server) postReload(r *request) (any, error) {
+	if s.reload == nil {
+		return nil, &StatusError{http.StatusNotFound, "this node has no configuration to reload"}
+	}
+	result, err := s.reload()
+	if s.audit != nil {
+		s.audit.Act(r.Context(), "config reload", 0, err)
+	}
+	return result, withStatus(http.StatusConflict, err)
+}

@@ -1,0 +1,139 @@
+package admin
+
+import (
+	"cmp"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+func (s *Server) getDigest(_ *request, view Reader) (any, error) {
+	sum := view.Digest()
+	return DigestInfo{Index: view.Index(), Digest: hex.EncodeToString(sum[:])}, nil
+}
+
+// getZones lists the zones, optionally after a name in canonical order.
+func (s *Server) getZones(r *request, view Reader) (_ any, err error) {
+	var after record.Name
+	if text := r.query.Get("after"); text != "" {
+		if after, err = record.ParseName(text); err != nil {
+			return nil, fmt.Errorf("after: %w", err)
+		}
+	}
+	return writeItems(r, view, func(yield func(ZoneInfo) bool) {
+		for z := range ZonesAfter(view, after) {
+			if !yield(s.zoneInfo(z)) {
+				return
+			}
+		}
+	})
+}
+
+// getDeleted lists the deleted zones that can be restored.
+func (s *Server) getDeleted(r *request, view Reader) (any, error) {
+	return writeItems(r, view, history.DeletedZones(view))
+}
+
+// getChanges lists the recent changes of all zones, newest first.
+func (s *Server) getChanges(r *request, view Reader) (any, error) {
+	f, err := ParseChangesFilter(r.query)
+	if err == nil {
+		f.Limit, err = r.number("limit", 0)
+	}
+	if err != nil {
+		return nil, err
+	}
+	entries, err := history.List(view, f)
+	switch {
+	case errors.Is(err, history.ErrNoJournal):
+		return nil, withStatus(http.StatusNotImplemented, err)
+	case err != nil:
+		return nil, withStatus(http.StatusNotFound, err)
+	}
+	return writeItems(r, view, entries)
+}
+
+func (s *Server) getTrials(r *request, view Reader) (any, error) {
+	return Trials(view, r.caller()), nil
+}
+
+func (s *Server) getZone(_ *request, view Reader, zone record.Zone) (any, error) {
+	out := ZoneDetail{Zone: zone.Apex.String(), Serial: zone.Serial, Index: view.Index(), Settings: ZoneSettings(view, zone), Lacks: DelegationProblems(view, zone)}
+	for i := range out.Settings {
+		out.Settings[i].Help = ""
+	}
+	if s.transfers != nil {
+		if st, ok := s.transfers.Status(zone.Apex); ok {
+			out.Secondary = &st
+		}
+	}
+	if s.catalogs != nil {
+		if st, ok := s.catalogs.Status(zone.Apex); ok {
+			out.Catalog = &st
+		}
+	}
+	return out, nil
+}
+
+// getHistory lists the changes of a zone, newest first.
+func (s *Server) getHistory(r *request, view Reader, zone record.Zone) (any, error) {
+	limit, err := r.number("limit", 0)
+	if err != nil {
+		return nil, err
+	}
+	return writeItems(r, view, history.OfZone(view, zone.Apex, int(limit), r.query.Get("dnssec") == "1"))
+}
+
+// getDiff lists the differences between two serials, removed records first.
+func (s *Server) getDiff(r *request, view Reader, zone record.Zone) (any, error) {
+	if r.query.Get("from") == "" {
+		return nil, errors.New("from: missing serial")
+	}
+	from, fromErr := r.number("from", 0)
+	to, toErr := r.number("to", zone.Serial)
+	if err := cmp.Or(fromErr, toErr); err != nil {
+		return nil, err
+	}
+	lines, err := history.Lines(view, zone, from, to)
+	if err != nil {
+		return nil, withStatus(http.StatusConflict, err)
+	}
+	return writeItems(r, view, slices.Values(lines))
+}
+
+func (s *Server) getDump(r *request, view Reader, zone record.Zone) (any, error) {
+	r.w.Header().Set(indexHeader, strconv.FormatUint(view.Index(), 10))
+	out := r.stream("text/dns") // RFC 4027
+	if err := zonefile.FormatNoted(out, zone.Apex, view.RRsets(zone.ID, ""), CommentsOf(view, zone.Apex)); err != nil {
+		panic(http.ErrAbortHandler) // the client must not mistake a partial body for a zone
+	}
+	return nil, nil
+}
+
+func (s *Server) getRecords(r *request, view Reader) (any, error) {
+	f, err := parseFilter(r.query)
+	if err != nil {
+		return nil, err
+	}
+	sets, err := matchingRRsets(view, f)
+	if err != nil {
+		return nil, withStatus(http.StatusNotFound, err)
+	}
+	matchesType := func(t record.Type) bool { return f.Type == 0 || f.Type == t }
+	return writeItems(r, view, func(yield func(history.Record) bool) {
+		for set := range sets {
+			for rec := range history.RecordsOf(set, matchesType) {
+				if !yield(rec) {
+					return
+				}
+			}
+		}
+	})
+}
