@@ -2,33 +2,16 @@ package admin
 
 import (
 	"context"
-	"crypto/tls"
-	"fmt"
-	"strings"
-	"time"
+	"crypto/rand"
+	"encoding/base64"
+	"errors"
 
-	"github.com/eider-dns/eider/cluster/pki"
-	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store/record"
 )
-
-// WithCaller returns a context whose changes are attributed to a caller.
-func WithCaller(ctx context.Context, caller Caller) context.Context {
-	return context.WithValue(ctx, callerKey{}, caller)
-}
-
-// Operator returns the caller of a connection with an operator certificate, which the handshake
-// verified (pki.Keeper.AdminServer). It verifies the certificate again, since its CA may have been
-// removed while the connection was open.
-func (m *Manager) Operator(conn *tls.ConnectionState, from string) (Caller, error) {
-	name, err := pki.NameOf(conn.PeerCertificates[0])
-	if err != nil || name.Role != pki.RoleOperator || m.opts.Keys == nil || !m.opts.Keys.Trusts(*conn, pki.RoleOperator) {
-		m.CountRefusal()
-		return Caller{}, errInvalidCertificate
-	}
-	return Caller{Who: "operator " + name.ID, Role: tokens.Admin, From: from}, nil
-}
 
 // Rules lists the access rules.
 func (s *Server) Rules() ([]access.Rule, error) {
@@ -57,70 +40,85 @@ func (s *Server) RemoveRule(ctx context.Context, id int) (record.Result, error) 
 	return s.access.RemoveRule(ctx, id)
 }
 
-// Tokens lists the tokens without their secrets.
-func (m *Manager) Tokens() ([]tokens.Token, error) { return m.opts.Tokens.List() }
+var errNoKeys = errors.New("this node does not store keys and access rules")
 
-// AddToken creates a token and returns it with its secret.
-func (m *Manager) AddToken(ctx context.Context, in NewToken) (NewToken, error) {
-	var life time.Duration
-	if in.Life != "" {
-		var err error
-		if life, err = time.ParseDuration(in.Life); err != nil || life <= 0 {
-			return NewToken{}, fmt.Errorf("life: invalid duration %q; it must be positive, for example \"2160h\"", truncate(in.Life))
-		}
-	}
-	secret, res, err := m.opts.Tokens.AddToken(ctx, tokens.Token{Name: in.Name, Role: in.Role, WaitAll: in.WaitAll}, life)
+// parseKey validates a key. Errors do not contain the secret.
+func parseKey(k client.Key) (*tsig.Key, error) {
+	name, err := record.ParseName(k.Name)
 	if err != nil {
-		return NewToken{}, err
+		return nil, err
 	}
-	out := NewToken{Name: in.Name, Role: in.Role, WaitAll: in.WaitAll, Token: secret.Text(), Index: res.Index}
-	if life > 0 {
-		out.Expires = time.Now().Add(life).UTC().Truncate(time.Second)
+	key := tsig.Key{Name: name.Lower()}
+	if key.Algorithm, key.MinMAC, err = tsig.ParseAlgorithm(k.Algorithm); err != nil {
+		return nil, err
 	}
-	return out, nil
+	key.Secret, err = tsig.ParseSecret(k.Secret)
+	return &key, err
 }
 
-// RemoveToken removes a token.
-func (m *Manager) RemoveToken(ctx context.Context, name string) (record.Result, error) {
-	return m.opts.Tokens.Remove(ctx, name)
+func keyWithSecret(key *tsig.Key) client.Key {
+	return client.Key{Name: key.Name.String(), Algorithm: key.AlgorithmText(), Secret: base64.StdEncoding.EncodeToString(key.Secret)}
 }
 
-// People lists the users.
-func (m *Manager) People() ([]tokens.User, error) { return m.users.List() }
-
-// RemovePerson removes a user.
-func (m *Manager) RemovePerson(ctx context.Context, name string) (record.Result, error) {
-	return m.users.Remove(ctx, name)
+// Keys lists the TSIG keys without their secrets.
+func (s *Server) Keys() ([]access.KeyInfo, error) {
+	if s.access == nil {
+		return nil, errNoKeys
+	}
+	return s.access.Keys()
 }
 
-// CheckRuleSubject returns an error unless the token or user that an access rule names exists and
-// has the role "rules".
-func (m *Manager) CheckRuleSubject(ctx context.Context, rule access.Rule) error {
-	if rule.Token != "" && m.opts.Tokens != nil {
-		t, ok := m.opts.Tokens.Named(rule.Token)
-		if !ok && m.opts.Tokens.CatchUp != nil { // another node may have created it a moment ago
-			m.opts.Tokens.CatchUp(ctx)
-			t, ok = m.opts.Tokens.Named(rule.Token)
-		}
-		switch {
-		case !ok:
-			return &access.NotFoundError{What: fmt.Sprintf("token %s; create it first: eider token add %s --role rules", rule.Token, rule.Token)}
-		case t.Role != tokens.Rules:
-			return fmt.Errorf("token %s has the role %s; access rules apply only to the role %s", t.Name, t.Role, tokens.Rules)
-		}
+// Key returns a TSIG key with its secret. Access is recorded in the audit log.
+func (s *Server) Key(ctx context.Context, caller operator.Caller, name record.Name) (client.Key, error) {
+	if s.access == nil {
+		return client.Key{}, errNoKeys
 	}
-	if rule.Person != "" && !strings.HasPrefix(rule.Person, tokens.SSOPrefix) && m.users != nil {
-		p, ok := m.users.Named(rule.Person)
-		if !ok && m.opts.Tokens.CatchUp != nil {
-			m.opts.Tokens.CatchUp(ctx)
-			p, ok = m.users.Named(rule.Person)
-		}
-		switch {
-		case !ok:
-			return &access.NotFoundError{What: fmt.Sprintf("user %s; add the user first: eider person add %s --role rules", rule.Person, rule.Person)}
-		case p.Role != tokens.Rules:
-			return fmt.Errorf("user %s has the role %s; access rules apply only to the role %s", p.Name, p.Role, tokens.Rules)
-		}
+	key, err := s.access.Key(name)
+	if err != nil {
+		return client.Key{}, err
 	}
-	return nil
+	if s.audit != nil {
+		s.audit.Act(operator.WithCaller(ctx, caller), "secret of key "+key.Name.String()+" read", s.appliedIndex(), nil)
+	}
+	return keyWithSecret(key), nil
+}
+
+// AddKey adds a TSIG key and returns it. Without a secret, it generates one.
+func (s *Server) AddKey(ctx context.Context, caller operator.Caller, k client.Key) (client.Key, error) {
+	return s.storeKey(ctx, caller, k, (*access.Editor).AddKey)
+}
+
+// ReplaceKey changes the secret or algorithm of a TSIG key.
+func (s *Server) ReplaceKey(ctx context.Context, caller operator.Caller, k client.Key) (client.Key, error) {
+	return s.storeKey(ctx, caller, k, (*access.Editor).ReplaceKey)
+}
+
+func (s *Server) storeKey(ctx context.Context, caller operator.Caller, k client.Key, store func(*access.Editor, context.Context, *tsig.Key) (record.Result, error)) (client.Key, error) {
+	if s.access == nil {
+		return client.Key{}, errNoKeys
+	}
+	if k.Secret == "" {
+		algorithm, _, err := tsig.ParseAlgorithm(k.Algorithm)
+		if err != nil {
+			return client.Key{}, err
+		}
+		secret := make([]byte, algorithm.Size())
+		rand.Read(secret) //nolint:errcheck // never returns an error
+		k.Secret = base64.StdEncoding.EncodeToString(secret)
+	}
+	key, err := parseKey(k)
+	if err != nil {
+		return client.Key{}, err
+	}
+	_, err = store(s.access, operator.WithCaller(ctx, caller), key)
+	return keyWithSecret(key), err
+}
+
+// RemoveKey removes a TSIG key that is not in use.
+func (s *Server) RemoveKey(ctx context.Context, caller operator.Caller, name record.Name) error {
+	if s.access == nil {
+		return errNoKeys
+	}
+	_, err := s.access.RemoveKey(operator.WithCaller(ctx, caller), name)
+	return err
 }

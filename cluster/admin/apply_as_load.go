@@ -7,12 +7,13 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
 
 // doAnySize is like Do, but uses DoWhole if the change needs too many signatures.
-func (s *Server) doAnySize(ctx context.Context, caller Caller, c record.Change) (record.Result, error) {
+func (s *Server) doAnySize(ctx context.Context, caller operator.Caller, c record.Change) (record.Result, error) {
 	res, err := s.Do(ctx, caller, c)
 	if err != nil || res.Cause != record.CauseSignatures {
 		return res, err
@@ -25,10 +26,10 @@ func (s *Server) doAnySize(ctx context.Context, caller Caller, c record.Change) 
 // until ctx is done. If the change cannot be applied this way, it returns res. If the zone changes
 // in the meantime, the change is refused, and this result is final for its ID (LostRace). Errors
 // are the same as those of Do.
-func (s *Server) DoWhole(ctx context.Context, caller Caller, c record.Change, res record.Result) (record.Result, error) {
+func (s *Server) DoWhole(ctx context.Context, caller operator.Caller, c record.Change, res record.Result) (record.Result, error) {
 	result, err := s.applyAsLoad(ctx, caller, c, res)
 	if errors.Is(err, context.DeadlineExceeded) {
-		err = &remoteError{text: "signing the changed zone exceeded the timeout; nothing was done: try again with a longer one, for example --timeout 10m", kind: ErrNoLeader}
+		err = &operator.OutcomeError{Text: "signing the changed zone exceeded the timeout; nothing was done: try again with a longer one, for example --timeout 10m", Kind: operator.ErrNoLeader}
 	}
 	return result, err
 }
@@ -57,7 +58,7 @@ func canApplyAsLoad(c *record.Change, previewed record.Result) bool {
 	return changesOnlyContent(c) && previewed.Status == record.OK && len(previewed.Zones) == 1
 }
 
-func (s *Server) applyAsLoad(ctx context.Context, caller Caller, c record.Change, res record.Result) (record.Result, error) {
+func (s *Server) applyAsLoad(ctx context.Context, caller operator.Caller, c record.Change, res record.Result) (record.Result, error) {
 	viewCtx, cancel := context.WithTimeout(ctx, s.changeTimeout())
 	view, confirmed, err := s.View(viewCtx) // this node may lag behind the one for which the change was created
 	cancel()
@@ -66,7 +67,7 @@ func (s *Server) applyAsLoad(ctx context.Context, caller Caller, c record.Change
 	}
 	defer view.Close()
 	if !confirmed {
-		return res, ErrNoLeader
+		return res, operator.ErrNoLeader
 	}
 	preview, err := s.Preview(view, caller)
 	if err != nil {
@@ -97,7 +98,7 @@ func (s *Server) applyAsLoad(ctx context.Context, caller Caller, c record.Change
 // noteOps returns the ops to apply after a load, which does not change comments and disabled
 // records. For each affected name, these are all ops in order, since they leave the loaded data
 // unchanged when applied again. Markers and the confirmation of a change are always included.
-func noteOps(view Reader, apex record.Name, ops []record.Op) (out []record.Op) {
+func noteOps(view operator.Reader, apex record.Name, ops []record.Op) (out []record.Op) {
 	noted := make(map[record.Name]bool)
 	for _, op := range ops {
 		if op.Kind == record.OpNote || op.Flags&record.OpNoted != 0 {

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -34,10 +36,8 @@ func (r *competingWriter) Propose(ctx context.Context, changes []record.Change) 
 func TestApplyAsLoadDetectsConcurrentChanges(t *testing.T) {
 	r := &competingWriter{storeProposer: newStoreProposer(t), remaining: 1}
 	r.level = 4
-	if _, err := loadFiles(t, Loader{Proposer: r.storeProposer}, writeFile(t, t.TempDir(), "a.zone", zoneFileText("a.test."))); err != nil {
-		t.Fatal(err)
-	}
-	s, err := New(Options{Proposer: r, Reader: func() Reader { return r.store.View() }})
+	loadZone(t, r.storeProposer, "a.test", smallZone)
+	s, err := New(Options{Proposer: r, Reader: func() operator.Reader { return r.store.View() }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,7 +45,7 @@ func TestApplyAsLoadDetectsConcurrentChanges(t *testing.T) {
 	mine, theirs := record.MustName("mine.a.test."), record.MustName("rival0.a.test.")
 	for try, overtaken := range []bool{true, false} {
 		c := record.Change{ID: record.RequestID{1, byte(try)}, Ops: []record.Op{{Kind: record.OpAdd, Owner: mine, Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}}}}}
-		res, err := s.DoWhole(t.Context(), Caller{}, c, record.Result{Status: record.Refused, Cause: record.CauseSignatures})
+		res, err := s.DoWhole(t.Context(), operator.Caller{}, c, record.Result{Status: record.Refused, Cause: record.CauseSignatures})
 		if err != nil || LostRace(&c, res) != overtaken || overtaken != (res.Status == record.Refused) {
 			t.Fatalf("attempt %d: %+v, %v", try, res, err)
 		}
@@ -63,10 +63,8 @@ func TestApplyAsLoadDetectsConcurrentChanges(t *testing.T) {
 func TestApplyAsLoadKeepsConfirmation(t *testing.T) {
 	d := newStoreProposer(t)
 	d.level = 5
-	if _, err := loadFiles(t, Loader{Proposer: d}, writeFile(t, t.TempDir(), "a.zone", zoneFileText("a.test."))); err != nil {
-		t.Fatal(err)
-	}
-	s, err := New(Options{Proposer: d, Reader: func() Reader { return d.store.View() }})
+	loadZone(t, d, "a.test", smallZone)
+	s, err := New(Options{Proposer: d, Reader: func() operator.Reader { return d.store.View() }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,18 +72,18 @@ func TestApplyAsLoadKeepsConfirmation(t *testing.T) {
 	add := record.Op{Kind: record.OpAdd, Owner: record.MustName("mine.a.test."), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}}}
 	changes := []record.Change{{By: "x", Ops: []record.Op{add, record.Confirm(time.Hour)}}}
 	for range 2 {
-		if res, err := s.As(Caller{Who: "user ann"}).Propose(t.Context(), changes); err != nil || res[0].Status != record.OK || changes[0].By != "x" {
+		if res, err := s.As(operator.Caller{Who: "user ann"}).Propose(t.Context(), changes); err != nil || res[0].Status != record.OK || changes[0].By != "x" {
 			t.Fatalf("%+v, %v; the author is %q", res, err, changes[0].By)
 		}
 	}
 	v := d.store.View()
 	open := history.OpenTrials(v)
-	undo, _, err := history.Undo(v, &open[0], settingKey)
+	undo, _, err := history.Undo(v, &open[0], zoneconfig.SettingKey)
 	v.Close()
 	if err != nil {
 		t.Fatal(err)
 	}
-	res, err := s.DoWhole(t.Context(), Caller{}, undo, record.Result{Status: record.Refused, Cause: record.CauseSignatures})
+	res, err := s.DoWhole(t.Context(), operator.Caller{}, undo, record.Result{Status: record.Refused, Cause: record.CauseSignatures})
 	if err != nil || res.Status != record.OK {
 		t.Fatalf("%+v, %v", res, err)
 	}
@@ -122,18 +120,15 @@ func zoneContent(d *storeProposer, apex record.Name) string {
 // records.
 func TestApplyAsLoadEqualsDo(t *testing.T) {
 	apex := record.MustName("a.test.")
-	path := writeFile(t, t.TempDir(), "a.zone", zoneFileText("a.test."))
 	kinds := []record.OpKind{record.OpAdd, record.OpRemove, record.OpReplaceRRset, record.OpRemoveRRset, record.OpRemoveName, record.OpNote}
 	for seed := range uint64(12) {
 		r := rand.New(rand.NewPCG(seed, 4))
 		direct, loaded := newStoreProposer(t), newStoreProposer(t)
 		for _, d := range []*storeProposer{direct, loaded} {
 			d.level = 4
-			if _, err := loadFiles(t, Loader{Proposer: d}, path); err != nil {
-				t.Fatal(err)
-			}
+			loadZone(t, d, "a.test", smallZone)
 		}
-		s, err := New(Options{Proposer: loaded, Reader: func() Reader { return loaded.store.View() }})
+		s, err := New(Options{Proposer: loaded, Reader: func() operator.Reader { return loaded.store.View() }})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -161,7 +156,7 @@ func TestApplyAsLoadEqualsDo(t *testing.T) {
 			if _, err := direct.Propose(t.Context(), []record.Change{{Ops: ops}}); err != nil {
 				t.Fatal(err)
 			}
-			res, err := s.DoWhole(t.Context(), Caller{}, record.Change{Ops: ops}, record.Result{Status: record.Refused, Cause: record.CauseSignatures})
+			res, err := s.DoWhole(t.Context(), operator.Caller{}, record.Change{Ops: ops}, record.Result{Status: record.Refused, Cause: record.CauseSignatures})
 			if err == nil && res.Cause == record.CauseSignatures { // it changes no records and needs no signatures
 				_, err = loaded.Propose(t.Context(), []record.Change{{Ops: ops}})
 			}

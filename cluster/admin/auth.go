@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -10,76 +9,40 @@ import (
 	"strings"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/accounts"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/console"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/tokens"
 )
 
-// Caller is the authenticated client of a request.
-type Caller struct {
-	Who  string      // author of its changes, for example "operator alice" or "token ci"; empty: a user of the admin socket
-	Role tokens.Role // empty: not authenticated yet
-	From string      // address of a remote client, for the audit log
-
-	Token   string   // name of its token, if it used one
-	Person  string   // user name in access rules; empty: not a user
-	Groups  []string // groups of the user that access rules may name
-	WaitAll bool     // wait for all nodes before responding to a change
-}
-
-// localCaller is a client of the admin socket. Access is controlled by file permissions or limited
-// to loopback.
-var localCaller = Caller{Role: tokens.Admin}
-
-// tokenPrefix precedes the name of a token in Caller.Who.
-const tokenPrefix = "token "
-
-type callerKey struct{}
-
-// callerOf returns the caller of a request. Without one, the request came from the admin socket.
-func callerOf(ctx context.Context) Caller {
-	if c, ok := lookupCaller(ctx); ok {
-		return c
-	}
-	return localCaller
-}
-
-// lookupCaller returns the caller that WithCaller added to ctx.
-func lookupCaller(ctx context.Context) (c Caller, ok bool) {
-	c, ok = ctx.Value(callerKey{}).(Caller)
-	return c, ok
-}
-
 // Asking returns the caller of a request at the admin socket or operator_loc. err is set if its
 // credentials are no longer valid. For other requests, known is false.
-func (s *Server) Asking(r *http.Request) (caller Caller, known bool, err error) {
-	if caller, known = lookupCaller(r.Context()); known {
+func (s *Server) Asking(r *http.Request) (caller operator.Caller, known bool, err error) {
+	if caller, known = operator.LookupCaller(r.Context()); known {
 		err = s.recheckRequest(r)
 	}
 	return caller, known, err
 }
 
-var (
-	errNoCredentials = errors.New("authentication required: use an operator certificate (--cert) or a token (--token-file); create them with `eider certificate operator` or `eider token add`")
-	errInvalidToken  = errors.New("invalid token: it was removed, has expired or belongs to another cluster")
-)
-
 // authenticate returns the caller of a request.
-func (s *Server) authenticate(r *http.Request) (Caller, error) {
-	c := callerOf(r.Context())
+func (s *Server) authenticate(r *http.Request) (operator.Caller, error) {
+	c := operator.CallerOf(r.Context())
 	if c.Role != "" {
 		return c, nil
 	}
 	text, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ") // RFC 6750 section 2.1
 	if !ok {
-		return c, errNoCredentials
+		return c, accounts.ErrNoCredentials
 	}
 	return s.VerifyToken(text, c.From)
 }
 
 // checkRole reports whether the caller's role allows a request. The role "read" also allows GET
 // requests to unknown paths, which return 404.
-func checkRole(c Caller, r *http.Request) error {
+func checkRole(c operator.Caller, r *http.Request) error {
 	if c.Role == tokens.Admin || c.Role == tokens.Read && (r.Method == http.MethodGet || r.Method == http.MethodHead) && !isAdminOnly(r.URL.Path) {
 		return nil
 	}
@@ -89,7 +52,7 @@ func checkRole(c Caller, r *http.Request) error {
 // isAdminOnly reports whether the GET route of a path requires the role "admin", since it returns
 // secrets or query data.
 func isAdminOnly(path string) bool {
-	return slices.ContainsFunc(Routes(), func(r *route.Route) bool {
+	return slices.ContainsFunc(client.Routes(), func(r *route.Route) bool {
 		return r.Path == path && r.Method == http.MethodGet && r.Role == tokens.Admin
 	})
 }
@@ -109,7 +72,7 @@ func (s *Server) authorize(w http.ResponseWriter, r *http.Request) (*http.Reques
 		reject(w, http.StatusForbidden, err)
 		return r, false
 	}
-	return r.WithContext(WithCaller(r.Context(), c)), true
+	return r.WithContext(operator.WithCaller(r.Context(), c)), true
 }
 
 // reject responds to an unauthorized request and closes the connection. It waits only briefly for
@@ -127,7 +90,7 @@ func (s *Server) MayScrape(r *http.Request) error {
 		_, err := s.Operator(r.TLS, r.RemoteAddr)
 		return err
 	}
-	c, err := s.authenticate(r.WithContext(WithCaller(r.Context(), Caller{From: r.RemoteAddr})))
+	c, err := s.authenticate(r.WithContext(operator.WithCaller(r.Context(), operator.Caller{From: r.RemoteAddr})))
 	if err == nil && c.Role == tokens.Rules {
 		err = fmt.Errorf("%s has the role %s, which does not allow this", c.Who, c.Role)
 	}
@@ -138,39 +101,37 @@ func (s *Server) MayScrape(r *http.Request) error {
 }
 
 // readAuthLine authenticates a line connection by its first line: AUTH: TOKEN.
-func (s *Server) readAuthLine(c *adminConn) (Caller, error) {
+func (s *Server) readAuthLine(c *adminConn) (operator.Caller, error) {
 	setDeadline(c.SetReadDeadline, authTimeout)
-	line, err := readLine(c.in)
+	line, err := console.ReadLine(c.in)
 	if err == nil && line.Text == "" { // sent by Client to select the line protocol
-		line, err = readLine(c.in)
+		line, err = console.ReadLine(c.in)
 	}
 	if err != nil {
-		return Caller{}, err
+		return operator.Caller{}, err
 	}
 	verb, text, _ := strings.Cut(line.Text, " ")
 	if !strings.EqualFold(strings.TrimSuffix(verb, ":"), "AUTH") {
-		return Caller{}, errors.New("expected the first line AUTH: TOKEN")
+		return operator.Caller{}, errors.New("expected the first line AUTH: TOKEN")
 	}
 	found, err := s.VerifyToken(text, c.caller.From)
 	if err != nil {
-		return Caller{}, err
+		return operator.Caller{}, err
 	}
 	c.token = text
 	if found.Role != tokens.Admin {
-		return Caller{}, fmt.Errorf("%s has the role %s, which does not allow the line protocol", found.Who, found.Role)
+		return operator.Caller{}, fmt.Errorf("%s has the role %s, which does not allow the line protocol", found.Who, found.Role)
 	}
 	setDeadline(c.SetReadDeadline, 0)
 	return found, nil
 }
-
-var errInvalidCertificate = errors.New("invalid certificate: its CA is no longer trusted by the cluster")
 
 // recheckConn reports whether the credentials of an open connection are still valid: its token may
 // have been removed or expired, or its CA removed.
 func (s *Server) recheckConn(c *adminConn) error {
 	if conn, ok := c.Conn.(*tls.Conn); ok {
 		if state := conn.ConnectionState(); len(state.PeerCertificates) > 0 && !c.keys.Trusts(state, pki.RoleOperator) {
-			return errInvalidCertificate
+			return accounts.ErrInvalidCertificate
 		}
 	}
 	if c.token != "" {
@@ -182,3 +143,17 @@ func (s *Server) recheckConn(c *adminConn) error {
 
 // authTimeout limits the time that an unauthenticated connection may be idle.
 const authTimeout = 10 * time.Second
+
+// recheckRequest reports whether the credentials of a long request are still valid.
+func (s *Server) recheckRequest(r *http.Request) error {
+	conn, remote := r.Context().Value(connKey{}).(*adminConn)
+	if !remote {
+		return nil
+	}
+	if text, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer "); ok && operator.CallerOf(r.Context()).Token != "" {
+		if _, err := s.VerifyToken(text, ""); err != nil {
+			return err
+		}
+	}
+	return s.recheckConn(conn)
+}

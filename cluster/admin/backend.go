@@ -3,23 +3,27 @@ package admin
 import (
 	"context"
 	"errors"
+	"slices"
 
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/record"
 )
 
 // Do proposes a change as a caller and waits for the result until ctx is done. A refusal by the
 // state machine is a result, not an error. Errors wrap ErrNoLeader if the change was not applied,
 // and ErrUnknown if it may have been.
-func (s *Server) Do(ctx context.Context, caller Caller, c record.Change) (record.Result, error) {
-	ctx = WithCaller(ctx, caller)
+func (s *Server) Do(ctx context.Context, caller operator.Caller, c record.Change) (record.Result, error) {
+	ctx = operator.WithCaller(ctx, caller)
 	if c.ID == (record.RequestID{}) {
-		c.ID = newRequestID()
+		c.ID = operator.NewRequestID()
 	}
-	setAuthor(ctx, &c)
+	operator.SetAuthor(ctx, &c)
 	s.retainSigningSettings(c)
 	results, err := s.proposer.Propose(ctx, []record.Change{c})
 	if err == nil && len(results) != 1 {
-		err = errNoResult
+		err = operator.ErrNoResult
 	}
 	if err != nil {
 		return record.Result{}, err
@@ -27,37 +31,27 @@ func (s *Server) Do(ctx context.Context, caller Caller, c record.Change) (record
 	return results[0], nil
 }
 
-// Retryable interprets an error of Do: retry reports whether retrying may help, sure whether the
-// change was definitely not applied.
-func Retryable(err error) (retry, sure bool) {
-	o := outcomeOf(err)
-	return o == notDone, o != unknown
-}
-
-// ErrNoData: the node has just started and has no data yet.
-var ErrNoData = errors.New("the node has no data yet")
-
 // View returns a view of the store, which the caller must close. If a leader confirms it before ctx
 // is done, it contains all acknowledged changes. Otherwise confirmed is false, and the view
 // contains the data of this node.
-func (s *Server) View(ctx context.Context) (view Reader, confirmed bool, err error) {
+func (s *Server) View(ctx context.Context) (view operator.Reader, confirmed bool, err error) {
 	confirmed = s.readIndex == nil
 	if !confirmed {
 		_, err := s.readIndex(ctx)
 		confirmed = err == nil
 	}
 	if view = s.reader(); view == nil {
-		return nil, false, ErrNoData
+		return nil, false, operator.ErrNoData
 	}
 	return view, confirmed, nil
 }
 
 // Now returns a view of this node's data, which the caller must close.
-func (s *Server) Now() (Reader, error) {
+func (s *Server) Now() (operator.Reader, error) {
 	if view := s.reader(); view != nil {
 		return view, nil
 	}
-	return nil, ErrNoData
+	return nil, operator.ErrNoData
 }
 
 // Applied waits until this node has applied an index, or ctx is done.
@@ -69,7 +63,7 @@ func (s *Server) Applied(ctx context.Context, index uint64) error {
 }
 
 // Here returns a view of this node's data, or nil if there is none yet.
-func (s *Server) Here() Reader { return s.reader() }
+func (s *Server) Here() operator.Reader { return s.reader() }
 
 var errNoTransfers = errors.New("this node does not transfer zones")
 
@@ -79,4 +73,67 @@ func (s *Server) Refresh(ctx context.Context, apex record.Name) error {
 		return errNoTransfers
 	}
 	return s.transfers.Refresh(ctx, apex, false)
+}
+
+// As returns a Proposer that proposes changes as a caller.
+func (s *Server) As(caller operator.Caller) operator.Proposer {
+	return &authoredProposer{s.proposer, caller}
+}
+
+type authoredProposer struct {
+	operator.Proposer
+	caller operator.Caller
+}
+
+func (p *authoredProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	ctx = operator.WithCaller(ctx, p.caller)
+	for i := range changes {
+		if changes[i].ID == (record.RequestID{}) {
+			changes[i].ID = operator.NewRequestID()
+		}
+	}
+	authored := slices.Clone(changes) // the caller may propose its changes again, which must not add the author twice
+	for i := range authored {
+		operator.SetAuthor(ctx, &authored[i])
+	}
+	return p.Proposer.Propose(ctx, authored)
+}
+
+// retainSigningSettings stores the other signing settings of a zone in its policy, so that they
+// survive `dnssec=off`.
+func (s *Server) retainSigningSettings(changes ...record.Change) {
+	for _, c := range changes {
+		for i := range c.Ops {
+			op := &c.Ops[i]
+			if op.Kind != record.OpZoneSetting || op.Type != record.ZoneDNSSEC || len(op.Data) != 1 {
+				continue
+			}
+			view := s.reader()
+			if view == nil {
+				return
+			}
+			op.Data = [][]byte{signer.Remembered(op.Data[0], func(n record.ZoneSetting) []byte { return view.ZoneSetting(op.Owner, n) })}
+			view.Close()
+		}
+	}
+}
+
+// waitForLevel waits until the current view satisfies l.
+func (s *Server) waitForLevel(ctx context.Context, l client.Level) error {
+	if l.Consistency == client.Local {
+		return nil
+	}
+	if l.Wait <= 0 {
+		l.Wait = s.changeTimeout()
+	}
+	ctx, cancel := context.WithTimeout(ctx, l.Wait)
+	defer cancel()
+	switch {
+	case l.Consistency == client.Session && s.wait != nil:
+		return s.wait(ctx, l.Index)
+	case l.Consistency == client.Linearizable && s.readIndex != nil:
+		_, err := s.readIndex(ctx)
+		return err
+	}
+	return errors.New("this node supports only level local")
 }

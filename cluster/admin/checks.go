@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/checks"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -36,7 +37,7 @@ func (s *Server) CheckedAddresses(ctx context.Context) ([]checks.Address, error)
 // SayOfAddress overrides the state of a pool address, regardless of health checks. The result
 // contains all changed zones. Its reason lists the names whose responses still contain a drained
 // address.
-func (s *Server) SayOfAddress(ctx context.Context, caller Caller, override checks.Word) (total record.Result, err error) {
+func (s *Server) SayOfAddress(ctx context.Context, caller operator.Caller, override checks.Word) (total record.Result, err error) {
 	if s.checks == nil {
 		return total, errNoChecks
 	}
@@ -47,9 +48,9 @@ func (s *Server) SayOfAddress(ctx context.Context, caller Caller, override check
 	if override.State == record.Drained {
 		total.Reason = s.drainedAddressNote(override.Address)
 	}
-	ctx = WithCaller(ctx, caller)
+	ctx = operator.WithCaller(ctx, caller)
 	for i := range changes {
-		setAuthor(ctx, &changes[i])
+		operator.SetAuthor(ctx, &changes[i])
 	}
 	total.Status = record.Unchanged
 	if len(changes) == 0 {
@@ -76,7 +77,7 @@ func (s *Server) drainedAddressNote(address netip.Addr) string {
 		return ""
 	}
 	defer view.Close()
-	if clusterLevel(view) < record.CorrectedLevel {
+	if operator.FeatureLevel(view) < record.CorrectedLevel {
 		return "" // responses contain unhealthy addresses instead
 	}
 	names := s.checks.KeptBy(address)
@@ -106,7 +107,7 @@ type PoolReader interface {
 }
 
 // Pools returns the pools of a zone in canonical order.
-func Pools(view Reader, z record.Zone) (out []Pool) {
+func Pools(view operator.Reader, z record.Zone) (out []Pool) {
 	reader, ok := view.(PoolReader)
 	if !ok {
 		return nil

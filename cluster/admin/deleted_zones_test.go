@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -24,7 +25,7 @@ func TestDeletedZoneErrorsAndHistory(t *testing.T) {
 	if _, err := s.Listen(path); err != nil {
 		t.Fatal(err)
 	}
-	c := NewClient(path)
+	c := client.New(path)
 	defer c.Close()
 	changes := func() (got []string) {
 		t.Helper()
@@ -53,7 +54,7 @@ func TestDeletedZoneErrorsAndHistory(t *testing.T) {
 	if _, err := c.History(t.Context(), apex, 0, func(history.ChangeEntry) error { return nil }); err == nil || err.Error() != want {
 		t.Errorf("history: %v", err)
 	}
-	if _, err := c.Records(t.Context(), Filter{Owner: "\x03www" + apex}, func(history.Record) error { return nil }); err == nil || err.Error() != want {
+	if _, err := c.Records(t.Context(), client.Filter{Owner: "\x03www" + apex}, func(history.Record) error { return nil }); err == nil || err.Error() != want {
 		t.Errorf("records: %v", err)
 	}
 	if got := strings.Join(changes(), "|"); got != "3 deleted=true again=false|3 deleted=true again=false" {

@@ -2,231 +2,585 @@ package admin
 
 import (
 	"context"
+	"crypto/tls"
+	"io"
 	"iter"
+	"log/slog"
 	"net/netip"
 	"net/url"
 	"time"
 
+	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/accounts"
+	"github.com/eider-dns/eider/cluster/audit"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/console"
+	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/route"
+	"github.com/eider-dns/eider/cluster/tail"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/cluster/zoneload"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
 )
 
-// By is the former name of WithCaller.
-//
-// Deprecated: use WithCaller.
-func By(ctx context.Context, caller Caller) context.Context { return WithCaller(ctx, caller) }
+// Deprecated: Use package operator.
+type (
+	Caller        = operator.Caller
+	ChangeOptions = operator.ChangeOptions
+	Proposer      = operator.Proposer
+	Reader        = operator.Reader
+	Marks         = operator.ChangeOptions
+)
 
-// Overtaken is the former name of LostRace.
-//
-// Deprecated: use LostRace.
-func Overtaken(c *record.Change, res record.Result) bool { return LostRace(c, res) }
+// Deprecated: Use package operator.
+var (
+	ErrAdminRequired = operator.ErrAdminRequired
+	ErrLevel         = operator.ErrLevel
+	ErrNoData        = operator.ErrNoData
+	ErrNoLeader      = operator.ErrNoLeader
+	ErrUnknown       = operator.ErrUnknown
+	ErrUserRequired  = operator.ErrUserRequired
+	ErrPeople        = operator.ErrUserRequired
+	ErrFew           = operator.ErrAdminRequired
+)
 
-// Undone is the former name of Retryable.
-//
-// Deprecated: use Retryable.
-func Undone(err error) (bool, bool) { return Retryable(err) }
-
-// Marks is the former name of ChangeOptions.
-//
-// Deprecated: use ChangeOptions.
-type Marks = ChangeOptions
-
-// MarksOf is the former name of ParseChangeOptions.
-//
-// Deprecated: use ParseChangeOptions.
-func MarksOf(q url.Values) (Marks, error) { return ParseChangeOptions(q) }
-
-// InView is the former name of ListViewRecords.
-//
-// Deprecated: use ListViewRecords.
-func InView(view Reader, name string, limit int) []string { return ListViewRecords(view, name, limit) }
-
-// HasInView is the former name of HasViewRecords.
-//
-// Deprecated: use HasViewRecords.
-func HasInView(view Reader, z record.Zone, name string) bool { return HasViewRecords(view, z, name) }
-
-// TakeInView is the former name of RemoveViewRecords.
-//
-// Deprecated: use RemoveViewRecords.
-func TakeInView(view Reader, z record.Zone, name string) []record.Op {
-	return RemoveViewRecords(view, z, name)
+// Deprecated: Use operator.Authored.
+func Authored(ctx context.Context, changes []record.Change) []record.Change {
+	return operator.Authored(ctx, changes)
 }
 
-// SetNetwork is the former name of SetPrefixView.
-//
-// Deprecated: use SetPrefixView.
-func SetNetwork(view Reader, p netip.Prefix, name string) (record.Change, error) {
-	return SetPrefixView(view, p, name)
+// Deprecated: Use operator.CheckConfirm.
+func CheckConfirm(d time.Duration) error { return operator.CheckConfirm(d) }
+
+// Deprecated: Use operator.CommentsOf.
+func CommentsOf(view Reader, apex record.Name) func(set *record.RRset) []string {
+	return operator.CommentsOf(view, apex)
 }
 
-// Lacks is the former name of DelegationProblems.
-//
-// Deprecated: use DelegationProblems.
-func Lacks(view Reader, zone record.Zone) []string { return DelegationProblems(view, zone) }
+// Deprecated: Use operator.CorrectedReason.
+func CorrectedReason(reason string) string { return operator.CorrectedReason(reason) }
 
-// MapIs is the former name of GeoIPUnchanged.
-//
-// Deprecated: use GeoIPUnchanged.
-func MapIs(value []byte) record.Precondition { return GeoIPUnchanged(value) }
-
-// SetMap is the former name of SetGeoIP.
-//
-// Deprecated: use SetGeoIP.
-func SetMap(view Reader, previous []byte, next []byte) (record.Change, error) {
-	return SetGeoIP(view, previous, next)
+// Deprecated: Use operator.CorrectedReasons.
+func CorrectedReasons(results []record.Result) []record.Result {
+	return operator.CorrectedReasons(results)
 }
 
-// Broken is the former name of GuardViolations.
-//
-// Deprecated: use GuardViolations.
-func Broken(src Source, g *record.Guard) ([]string, error) { return GuardViolations(src, g) }
-
-// ErrPeople is the former name of ErrUserRequired.
-//
-// Deprecated: use ErrUserRequired.
-var ErrPeople = ErrUserRequired
-
-// ErrFew is the former name of ErrAdminRequired.
-//
-// Deprecated: use ErrAdminRequired.
-var ErrFew = ErrAdminRequired
-
-// Unfit is the former name of IncompatibleRRset.
-//
-// Deprecated: use IncompatibleRRset.
-type Unfit = IncompatibleRRset
-
-// MisaskedError is the former name of StatusError.
-//
-// Deprecated: use StatusError.
-type MisaskedError = StatusError
-
-// Likeliest is the former name of IntendedZone.
-//
-// Deprecated: use IntendedZone.
-func Likeliest(name record.Name, zones iter.Seq[record.Name]) record.Name {
-	return IntendedZone(name, zones)
+// Deprecated: Use operator.LookupRRset.
+func LookupRRset(view Reader, owner record.Name, t record.Type) (set record.RRset, zone record.Zone, ok bool) {
+	return operator.LookupRRset(view, owner, t)
 }
 
-// Completed is the former name of Qualify.
-//
-// Deprecated: use Qualify.
-func Completed(name record.Name, zone record.Name) string { return Qualify(name, zone) }
-
-// Doubled is the former name of RepeatedOrigin.
-//
-// Deprecated: use RepeatedOrigin.
-func Doubled(owner record.Name, t record.Type, data []byte) (record.Name, bool) {
-	return RepeatedOrigin(owner, t, data)
+// Deprecated: Use operator.MayPropose.
+func MayPropose(ctx context.Context, changes []record.Change) error {
+	return operator.MayPropose(ctx, changes)
 }
 
-// Needs is the former name of OperatorWarnings.
-//
-// Deprecated: use OperatorWarnings.
-func Needs(st ClusterStatus, now time.Time) []string { return OperatorWarnings(st, now) }
+// Deprecated: Use operator.ParseChangeOptions.
+func ParseChangeOptions(q url.Values) (o ChangeOptions, err error) {
+	return operator.ParseChangeOptions(q)
+}
 
-// UpgradeNeeds is the former name of UpgradeWarnings.
-//
-// Deprecated: use UpgradeWarnings.
-func UpgradeNeeds(st ClusterStatus) []string { return UpgradeWarnings(st) }
+// Deprecated: Use operator.Retryable.
+func Retryable(err error) (retry, sure bool) { return operator.Retryable(err) }
 
-// Asked is the former name of QueryCounts.
-//
-// Deprecated: use QueryCounts.
-type Asked = QueryCounts
+// Deprecated: Use operator.WithCaller.
+func WithCaller(ctx context.Context, caller Caller) context.Context {
+	return operator.WithCaller(ctx, caller)
+}
 
-// ErrTails is the former name of ErrTooManyTails.
-//
-// Deprecated: use ErrTooManyTails.
-var ErrTails = ErrTooManyTails
+// Deprecated: Use operator.ZonesAfter.
+func ZonesAfter(view Reader, apex record.Name) iter.Seq[record.Zone] {
+	return operator.ZonesAfter(view, apex)
+}
 
-// SetAt is the former name of LookupRRset.
-//
-// Deprecated: use LookupRRset.
+// Deprecated: Use operator.WithCaller.
+func By(ctx context.Context, caller Caller) context.Context { return operator.WithCaller(ctx, caller) }
+
+// Deprecated: Use operator.Retryable.
+func Undone(err error) (bool, bool) { return operator.Retryable(err) }
+
+// Deprecated: Use operator.ParseChangeOptions.
+func MarksOf(q url.Values) (Marks, error) { return operator.ParseChangeOptions(q) }
+
+// Deprecated: Use operator.LookupRRset.
 func SetAt(view Reader, owner record.Name, t record.Type) (record.RRset, record.Zone, bool) {
-	return LookupRRset(view, owner, t)
+	return operator.LookupRRset(view, owner, t)
 }
 
-// KeysNamed is the former name of ReferencedKeys.
-//
-// Deprecated: use ReferencedKeys.
-func KeysNamed(ops []record.Op) []record.Name { return ReferencedKeys(ops) }
+// Deprecated: Use package accounts.
+type (
+	BrowserSession = accounts.BrowserSession
+	FactorProof    = accounts.FactorProof
+	NewPerson      = accounts.NewPerson
+	NewToken       = accounts.NewToken
+	NoSessionError = accounts.NoSessionError
+	SignIn         = accounts.SignIn
+	SignedIn       = accounts.SignedIn
+	WebLink        = accounts.WebLink
+)
 
-// Ask is the former name of Call.
-//
-// Deprecated: use Call.
+// Deprecated: Use accounts.ErrNoGroup.
+var ErrNoGroup = accounts.ErrNoGroup
+
+// Deprecated: Use audit.Log.
+type Audit = audit.Log
+
+// Deprecated: Use audit.Open.
+func OpenAudit(node, path string, log *slog.Logger) (*Audit, error) {
+	return audit.Open(node, path, log)
+}
+
+// Deprecated: Use audit.RuleText.
+func RuleText(r *access.Rule) string { return audit.RuleText(r) }
+
+// Deprecated: Use package client.
+type (
+	ChangeDone   = client.ChangeDone
+	Changed      = client.Changed
+	Client       = client.Client
+	Consistency  = client.Consistency
+	DSSeen       = client.DSSeen
+	DigestInfo   = client.DigestInfo
+	Done         = client.Done
+	Filter       = client.Filter
+	Key          = client.Key
+	KeyChange    = client.KeyChange
+	KeyRoll      = client.KeyRoll
+	Level        = client.Level
+	Reloaded     = client.Reloaded
+	RequestError = client.RequestError
+	Rotated      = client.Rotated
+	Trial        = client.Trial
+	WaitFor      = client.WaitFor
+	ZoneDetail   = client.ZoneDetail
+	ZoneInfo     = client.ZoneInfo
+	ZoneKey      = client.ZoneKey
+)
+
+// Deprecated: Use package client.
+const (
+	BackupType   = client.BackupType
+	Linearizable = client.Linearizable
+	Local        = client.Local
+	MemberActs   = client.MemberActs
+	Session      = client.Session
+)
+
+// Deprecated: Use client.MemberQuery.
+var MemberQuery = client.MemberQuery
+
+// Deprecated: Use client.Call.
+func Call[Out any](ctx context.Context, c *Client, method, path string, in any) (out Out, err error) {
+	return client.Call[Out](ctx, c, method, path, in)
+}
+
+// Deprecated: Use client.New.
+func NewClient(addr string) *Client { return client.New(addr) }
+
+// Deprecated: Use client.NewRemote.
+func NewRemoteClient(addr string, conf *tls.Config, token string) *Client {
+	return client.NewRemote(addr, conf, token)
+}
+
+// Deprecated: Use client.ParseChangesFilter.
+func ParseChangesFilter(q url.Values) (f history.Filter, err error) {
+	return client.ParseChangesFilter(q)
+}
+
+// Deprecated: Use client.ParseLevel.
+func ParseLevel(consistency string, index uint64, wait time.Duration) (Level, error) {
+	return client.ParseLevel(consistency, index, wait)
+}
+
+// Deprecated: Use client.Routes.
+func Routes() []*route.Route { return client.Routes() }
+
+// Deprecated: Use client.SplitAddr.
+func SplitAddr(addr string) (network, address string) { return client.SplitAddr(addr) }
+
+// Deprecated: Use client.Call.
 func Ask[Out any](ctx context.Context, c *Client, method string, path string, in any) (Out, error) {
-	return Call[Out](ctx, c, method, path, in)
+	return client.Call[Out](ctx, c, method, path, in)
 }
 
-// Undotted is the former name of UnqualifiedNames.
-//
-// Deprecated: use UnqualifiedNames.
-func Undotted(text string) []record.Name { return UnqualifiedNames(text) }
+// Deprecated: Use package console.
+const (
+	ConsoleAuthor  = console.StdinAuthor
+	MaxLine        = console.MaxLine
+	MaxTransaction = console.MaxTransaction
+)
 
-// Short is the former name of LooksUnqualified.
-//
-// Deprecated: use LooksUnqualified.
-func Short(name record.Name) bool { return LooksUnqualified(name) }
+// Deprecated: Use console.LineVerb.
+func LineVerb(line string) string { return console.LineVerb(line) }
 
-// Held is the former name of ZoneVersion.
-//
-// Deprecated: use ZoneVersion.
-type Held = ZoneVersion
+// Deprecated: Use package diagnose.
+type (
+	Explained       = diagnose.Explained
+	ExplainedAnswer = diagnose.ExplainedAnswer
+	ExplainedRecord = diagnose.ExplainedRecord
+)
 
-// HeldReader is the former name of VersionReader.
-//
-// Deprecated: use VersionReader.
-type HeldReader = VersionReader
-
-// Made lists the generated records of a zone.
-//
-// Deprecated: use draft.Made.
-type Made = draft.Made
-
-// NewContent is new content for a zone.
-//
-// Deprecated: use draft.Draft.
-type NewContent = draft.Draft
-
-// WithoutDigest removes the ZONEMD records of the apex if the cluster generates them.
-//
-// Deprecated: use draft.Made.
-func WithoutDigest(apex record.Name, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
-	return Made{Digest: true}.Without(apex, sets)
+// Deprecated: Use diagnose.DelegationProblems.
+func DelegationProblems(view Reader, zone record.Zone) (problems []string) {
+	return diagnose.DelegationProblems(view, zone)
 }
 
-// Rehearsal is a former name of Preview.
-//
-// Deprecated: use Preview.
-type Rehearsal = Preview
-
-// Rehearse calls Preview.
-//
-// Deprecated: use Preview.
-func (s *Server) Rehearse(view Reader, caller Caller) (*Preview, error) {
-	return s.Preview(view, caller)
+// Deprecated: Use diagnose.Explain.
+func Explain(view Reader, name record.Name, from netip.Addr, types []record.Type) (Explained, error) {
+	return diagnose.Explain(view, name, from, types)
 }
 
-// Try calls PreviewChange.
-//
-// Deprecated: use PreviewChange.
-func (s *Server) Try(view Reader, caller Caller, c record.Change) (record.Result, []ChangeEntry, error) {
-	return s.PreviewChange(view, caller, c)
+// Deprecated: Use diagnose.IntendedZone.
+func IntendedZone(name record.Name, zones iter.Seq[record.Name]) (zone record.Name) {
+	return diagnose.IntendedZone(name, zones)
 }
 
-// Try calls Preview.
-//
-// Deprecated: use Preview.
-func (c *Client) Try(ctx context.Context, change record.Change) (record.Result, error) {
-	return c.Preview(ctx, change)
+// Deprecated: Use diagnose.LikelyMistake.
+func LikelyMistake(view Reader, owner record.Name, t record.Type, data []byte) string {
+	return diagnose.LikelyMistake(view, owner, t, data)
 }
 
-// Types of package history.
-//
-// Deprecated: use cluster/history.
+// Deprecated: Use diagnose.LooksUnqualified.
+func LooksUnqualified(name record.Name) bool { return diagnose.LooksUnqualified(name) }
+
+// Deprecated: Use diagnose.Qualify.
+func Qualify(name, zone record.Name) string { return diagnose.Qualify(name, zone) }
+
+// Deprecated: Use diagnose.RepeatedOrigin.
+func RepeatedOrigin(owner record.Name, t record.Type, data []byte) (name record.Name, ok bool) {
+	return diagnose.RepeatedOrigin(owner, t, data)
+}
+
+// Deprecated: Use diagnose.Reverse.
+func Reverse(prefix netip.Prefix) string { return diagnose.Reverse(prefix) }
+
+// Deprecated: Use diagnose.UnqualifiedNames.
+func UnqualifiedNames(text string) (names []record.Name) { return diagnose.UnqualifiedNames(text) }
+
+// Deprecated: Use diagnose.DelegationProblems.
+func Lacks(view Reader, zone record.Zone) []string { return diagnose.DelegationProblems(view, zone) }
+
+// Deprecated: Use diagnose.IntendedZone.
+func Likeliest(name record.Name, zones iter.Seq[record.Name]) record.Name {
+	return diagnose.IntendedZone(name, zones)
+}
+
+// Deprecated: Use diagnose.Qualify.
+func Completed(name record.Name, zone record.Name) string { return diagnose.Qualify(name, zone) }
+
+// Deprecated: Use diagnose.RepeatedOrigin.
+func Doubled(owner record.Name, t record.Type, data []byte) (record.Name, bool) {
+	return diagnose.RepeatedOrigin(owner, t, data)
+}
+
+// Deprecated: Use diagnose.UnqualifiedNames.
+func Undotted(text string) []record.Name { return diagnose.UnqualifiedNames(text) }
+
+// Deprecated: Use diagnose.LooksUnqualified.
+func Short(name record.Name) bool { return diagnose.LooksUnqualified(name) }
+
+// Deprecated: Use package monitor.
+type (
+	ClusterStatus     = monitor.ClusterStatus
+	FormerServer      = monitor.FormerServer
+	IncompatibleRRset = monitor.IncompatibleRRset
+	NodeStatus        = monitor.NodeStatus
+	Traffic           = monitor.Traffic
+	Unfit             = monitor.IncompatibleRRset
+)
+
+// Deprecated: Use monitor.RoleUnreachable.
+const RoleUnreachable = monitor.RoleUnreachable
+
+// Deprecated: Use monitor.DecodeReport.
+func DecodeReport(b []byte) (NodeStatus, error) { return monitor.DecodeReport(b) }
+
+// Deprecated: Use monitor.MemberWarnings.
+func MemberWarnings(nodes []NodeStatus) (out []string) { return monitor.MemberWarnings(nodes) }
+
+// Deprecated: Use monitor.NodesOf.
+func NodesOf(nodes []cluster.NodeStatus) []NodeStatus { return monitor.NodesOf(nodes) }
+
+// Deprecated: Use monitor.Warnings.
+func OperatorWarnings(st ClusterStatus, now time.Time) []string { return monitor.Warnings(st, now) }
+
+// Deprecated: Use monitor.StatusOf.
+func StatusOf(st cluster.Status) NodeStatus { return monitor.StatusOf(st) }
+
+// Deprecated: Use monitor.UpgradeWarnings.
+func UpgradeWarnings(st ClusterStatus) []string { return monitor.UpgradeWarnings(st) }
+
+// Deprecated: Use monitor.Warnings.
+func Needs(st ClusterStatus, now time.Time) []string { return monitor.Warnings(st, now) }
+
+// Deprecated: Use monitor.UpgradeWarnings.
+func UpgradeNeeds(st ClusterStatus) []string { return monitor.UpgradeWarnings(st) }
+
+// Deprecated: Use package tail.
+type (
+	QueryCounts = tail.QueryCounts
+	Tail        = tail.Filter
+	TailQuery   = tail.Query
+	TailSummary = tail.Summary
+	TopOne      = tail.TopOne
+	Asked       = tail.QueryCounts
+)
+
+// Deprecated: Use package tail.
+const (
+	DefaultTail = tail.DefaultDuration
+	Dropped     = tail.Dropped
+	MaxAsked    = tail.MaxCountPeriod
+	MaxTail     = tail.MaxDuration
+	MaxTails    = tail.MaxObservers
+	TailRate    = tail.MaxRate
+)
+
+// Deprecated: Use package tail.
+var (
+	ErrTooManyTails = tail.ErrTooManyObservers
+	ErrTails        = tail.ErrTooManyObservers
+)
+
+// Deprecated: Use tail.Parse.
+func ParseTail(q url.Values) (t Tail, err error) { return tail.Parse(q) }
+
+// Deprecated: Use package zoneconfig.
+type (
+	CountedView     = zoneconfig.CountedView
+	Template        = zoneconfig.Template
+	ViewRecords     = zoneconfig.ViewRecords
+	ZoneSettingInfo = zoneconfig.ZoneSettingInfo
+)
+
+// Deprecated: Use package zoneconfig.
+const (
+	DefaultTTL     = zoneconfig.DefaultTTL
+	MaxViewRecords = zoneconfig.MaxViewRecords
+)
+
+// Deprecated: Use zoneconfig.ClientViews.
+func ClientViews(view Reader) []record.ClientView { return zoneconfig.ClientViews(view) }
+
+// Deprecated: Use zoneconfig.ConfirmRemovals.
+func ConfirmRemovals(apex record.Name, serial uint32) record.Change {
+	return zoneconfig.ConfirmRemovals(apex, serial)
+}
+
+// Deprecated: Use zoneconfig.CountedViews.
+func CountedViews(view Reader) []CountedView { return zoneconfig.CountedViews(view) }
+
+// Deprecated: Use zoneconfig.CreateZone.
+func CreateZone(op record.Op, settings []record.Op) []record.Op {
+	return zoneconfig.CreateZone(op, settings)
+}
+
+// Deprecated: Use zoneconfig.DefaultZoneData.
+func DefaultZoneData(apex record.Name) ([][]byte, error) { return zoneconfig.DefaultZoneData(apex) }
+
+// Deprecated: Use zoneconfig.GeoIPUnchanged.
+func GeoIPUnchanged(value []byte) record.Precondition { return zoneconfig.GeoIPUnchanged(value) }
+
+// Deprecated: Use zoneconfig.HasViewRecords.
+func HasViewRecords(view Reader, z record.Zone, name string) bool {
+	return zoneconfig.HasViewRecords(view, z, name)
+}
+
+// Deprecated: Use zoneconfig.KeyUses.
+func KeyUses(view *store.View, key record.Name) (uses []string) { return zoneconfig.KeyUses(view, key) }
+
+// Deprecated: Use zoneconfig.ListViewRecords.
+func ListViewRecords(view Reader, name string, limit int) []string {
+	return zoneconfig.ListViewRecords(view, name, limit)
+}
+
+// Deprecated: Use zoneconfig.ParseGuard.
+func ParseGuard(text string) (g record.Guard, err error) { return zoneconfig.ParseGuard(text) }
+
+// Deprecated: Use zoneconfig.ParseSettings.
+func ParseZoneSettings(apex record.Name, args []string) ([]record.Op, error) {
+	return zoneconfig.ParseSettings(apex, args)
+}
+
+// Deprecated: Use zoneconfig.PolicyOf.
+func PolicyOf(view Reader, apex record.Name) (p signer.Policy, ok bool) {
+	return zoneconfig.PolicyOf(view, apex)
+}
+
+// Deprecated: Use zoneconfig.ReferencedKeys.
+func ReferencedKeys(ops []record.Op) (keys []record.Name) { return zoneconfig.ReferencedKeys(ops) }
+
+// Deprecated: Use zoneconfig.RemoveClientView.
+func RemoveClientView(view Reader, name string) (record.Change, error) {
+	return zoneconfig.RemoveClientView(view, name)
+}
+
+// Deprecated: Use zoneconfig.RemoveTemplate.
+func RemoveTemplate(view Reader, name string) (record.Change, error) {
+	return zoneconfig.RemoveTemplate(view, name)
+}
+
+// Deprecated: Use zoneconfig.RemoveViewRecords.
+func RemoveViewRecords(view Reader, z record.Zone, name string) (ops []record.Op) {
+	return zoneconfig.RemoveViewRecords(view, z, name)
+}
+
+// Deprecated: Use zoneconfig.SetClientView.
+func SetClientView(view Reader, v record.ClientView) (record.Change, error) {
+	return zoneconfig.SetClientView(view, v)
+}
+
+// Deprecated: Use zoneconfig.SetGeoIP.
+func SetGeoIP(view Reader, previous, next []byte) (record.Change, error) {
+	return zoneconfig.SetGeoIP(view, previous, next)
+}
+
+// Deprecated: Use zoneconfig.SetPrefixView.
+func SetPrefixView(view Reader, p netip.Prefix, name string) (record.Change, error) {
+	return zoneconfig.SetPrefixView(view, p, name)
+}
+
+// Deprecated: Use zoneconfig.SetTemplate.
+func SetTemplate(view Reader, t Template) (record.Change, error) {
+	return zoneconfig.SetTemplate(view, t)
+}
+
+// Deprecated: Use zoneconfig.SettingOps.
+func SettingOps(apex record.Name, in map[string]string) ([]record.Op, error) {
+	return zoneconfig.SettingOps(apex, in)
+}
+
+// Deprecated: Use zoneconfig.TemplateNamed.
+func TemplateNamed(list []Template, name string) (Template, error) {
+	return zoneconfig.TemplateNamed(list, name)
+}
+
+// Deprecated: Use zoneconfig.Templates.
+func Templates(view Reader) []Template { return zoneconfig.Templates(view) }
+
+// Deprecated: Use zoneconfig.ZoneData.
+func ZoneData(apex, mname, rname record.Name, ns []record.Name) ([][]byte, error) {
+	return zoneconfig.ZoneData(apex, mname, rname, ns)
+}
+
+// Deprecated: Use zoneconfig.Settings.
+func ZoneSettings(view Reader, zone record.Zone) []ZoneSettingInfo {
+	return zoneconfig.Settings(view, zone)
+}
+
+// Deprecated: Use zoneconfig.SettingsHelp.
+func ZoneSettingsHelp() string { return zoneconfig.SettingsHelp() }
+
+// Deprecated: Use zoneconfig.ListViewRecords.
+func InView(view Reader, name string, limit int) []string {
+	return zoneconfig.ListViewRecords(view, name, limit)
+}
+
+// Deprecated: Use zoneconfig.HasViewRecords.
+func HasInView(view Reader, z record.Zone, name string) bool {
+	return zoneconfig.HasViewRecords(view, z, name)
+}
+
+// Deprecated: Use zoneconfig.RemoveViewRecords.
+func TakeInView(view Reader, z record.Zone, name string) []record.Op {
+	return zoneconfig.RemoveViewRecords(view, z, name)
+}
+
+// Deprecated: Use zoneconfig.SetPrefixView.
+func SetNetwork(view Reader, p netip.Prefix, name string) (record.Change, error) {
+	return zoneconfig.SetPrefixView(view, p, name)
+}
+
+// Deprecated: Use zoneconfig.GeoIPUnchanged.
+func MapIs(value []byte) record.Precondition { return zoneconfig.GeoIPUnchanged(value) }
+
+// Deprecated: Use zoneconfig.SetGeoIP.
+func SetMap(view Reader, previous []byte, next []byte) (record.Change, error) {
+	return zoneconfig.SetGeoIP(view, previous, next)
+}
+
+// Deprecated: Use zoneconfig.ReferencedKeys.
+func KeysNamed(ops []record.Op) []record.Name { return zoneconfig.ReferencedKeys(ops) }
+
+// Deprecated: Use package zoneload.
+type (
+	Found         = zoneload.Found
+	LeftOut       = zoneload.LeftOut
+	Loaded        = zoneload.Loaded
+	Loader        = zoneload.Loader
+	Progress      = zoneload.Progress
+	SameZoneError = zoneload.SameZoneError
+	Source        = zoneload.Source
+	VersionReader = zoneload.VersionReader
+	ZoneVersion   = zoneload.ZoneVersion
+	Held          = zoneload.ZoneVersion
+	HeldReader    = zoneload.VersionReader
+)
+
+// Deprecated: Use zoneload.DefaultLoadTimeout.
+const DefaultLoadTimeout = zoneload.DefaultLoadTimeout
+
+// Deprecated: Use zoneload.ErrRefused.
+var ErrRefused = zoneload.ErrRefused
+
+// Deprecated: Use zoneload.ChangedMeanwhile.
+func ChangedMeanwhile(res record.Result) string { return zoneload.ChangedMeanwhile(res) }
+
+// Deprecated: Use zoneload.CheckFile.
+func CheckFile(src Source, lenient bool) (zonefile.Report, error) {
+	return zoneload.CheckFile(src, lenient)
+}
+
+// Deprecated: Use zoneload.EachRecord.
+func EachRecord(src Source, emit func(apex record.Name, rr zonefile.RR) error) error {
+	return zoneload.EachRecord(src, emit)
+}
+
+// Deprecated: Use zoneload.FindSources.
+func FindSources(args []string) (Found, error) { return zoneload.FindSources(args) }
+
+// Deprecated: Use zoneload.GuardViolations.
+func GuardViolations(src Source, g *record.Guard) (violations []string, err error) {
+	return zoneload.GuardViolations(src, g)
+}
+
+// Deprecated: Use zoneload.LoadedZone.
+func LoadedZone(src Source, z *draft.Zone) Loaded { return zoneload.LoadedZone(src, z) }
+
+// Deprecated: Use zoneload.NoSOA.
+func NoSOA(path string, apex record.Name) error { return zoneload.NoSOA(path, apex) }
+
+// Deprecated: Use zoneload.ParseNewZone.
+func ParseNewZone(text string) (record.Name, error) { return zoneload.ParseNewZone(text) }
+
+// Deprecated: Use zoneload.ParseSources.
+func ParseSources(args []string) ([]Source, error) { return zoneload.ParseSources(args) }
+
+// Deprecated: Use zoneload.ReadSource.
+func ReadSource(src Source, lenient bool) error { return zoneload.ReadSource(src, lenient) }
+
+// Deprecated: Use zoneload.TextSource.
+func TextSource(name string, apex record.Name, content io.ReaderAt) Source {
+	return zoneload.TextSource(name, apex, content)
+}
+
+// Deprecated: Use zoneload.WithoutExisting.
+func WithoutExisting(err error, exists func(apex record.Name) bool) error {
+	return zoneload.WithoutExisting(err, exists)
+}
+
+// Deprecated: Use zoneload.GuardViolations.
+func Broken(src Source, g *record.Guard) ([]string, error) { return zoneload.GuardViolations(src, g) }
+
+// Deprecated: Use package history.
 type (
 	ChangeEntry   = history.ChangeEntry
 	HistoryEntry  = history.ChangeEntry
@@ -236,59 +590,71 @@ type (
 	DeletedZone   = history.DeletedZone
 )
 
-// TellsSerial is history.TellsSerial.
-//
-// Deprecated: use cluster/history.
+// Deprecated: Use history.ChangesWithSerial.
 func TellsSerial(t string) bool { return history.ChangesWithSerial(t) }
 
-// ListChanges is history.List.
-//
-// Deprecated: use cluster/history.
+// Deprecated: Use history.List.
 func ListChanges(view Reader, f history.Filter) (iter.Seq[history.ChangeEntry], error) {
 	return history.List(view, f)
 }
 
-// ChangesAfter is history.After.
-//
-// Deprecated: use cluster/history.
+// Deprecated: Use history.After.
 func ChangesAfter(view Reader, index uint64) (list []history.ChangeEntry, whole bool) {
 	return history.After(view, index)
 }
 
-// ChangesSince is history.Since.
-//
-// Deprecated: use cluster/history.
+// Deprecated: Use history.Since.
 func ChangesSince(view, before Reader) (list []history.ChangeEntry, whole bool) {
 	return history.Since(view, before)
 }
 
-// LastChange is history.LastChange.
-//
-// Deprecated: use cluster/history.
+// Deprecated: Use history.LastChange.
 func LastChange(view Reader, owner record.Name, t record.Type) (by string, at time.Time) {
 	return history.LastChange(view, owner, t)
 }
 
-// Between is history.Between.
-//
-// Deprecated: use cluster/history.
+// Deprecated: Use history.Between.
 func Between(view Reader, zone record.Zone, from, to uint32) (history.ChangeEntry, error) {
 	return history.Between(view, zone, from, to)
 }
 
-// Rollback is history.Rollback.
-//
-// Deprecated: use cluster/history.
+// Deprecated: Use history.Rollback.
 func Rollback(view Reader, zone record.Zone, serial uint32) (record.Change, error) {
 	return history.Rollback(view, zone, serial)
 }
 
-// DeletedZones are history.DeletedZones.
-//
-// Deprecated: use cluster/history.
+// Deprecated: Use history.DeletedZones.
 func DeletedZones(view Reader) iter.Seq[history.DeletedZone] { return history.DeletedZones(view) }
 
-// MadeOf is draft.MadeOf.
-//
-// Deprecated: use store/draft.
+// Deprecated: Use package draft.
+type (
+	Made       = draft.Made
+	NewContent = draft.Draft
+)
+
+// Deprecated: Use draft.MadeOf.
 func MadeOf(view Reader, apex record.Name) draft.Made { return draft.MadeOf(view, apex) }
+
+// Deprecated: Use StatusError.
+type MisaskedError = StatusError
+
+// Deprecated: Use Preview.
+type Rehearsal = Preview
+
+// Deprecated: Use LostRace.
+func Overtaken(c *record.Change, res record.Result) bool { return LostRace(c, res) }
+
+// Deprecated: Use draft.Made.
+func WithoutDigest(apex record.Name, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
+	return Made{Digest: true}.Without(apex, sets)
+}
+
+// Deprecated: Use Preview.
+func (s *Server) Rehearse(view Reader, caller Caller) (*Preview, error) {
+	return s.Preview(view, caller)
+}
+
+// Deprecated: Use PreviewChange.
+func (s *Server) Try(view Reader, caller Caller, c record.Change) (record.Result, []ChangeEntry, error) {
+	return s.PreviewChange(view, caller, c)
+}

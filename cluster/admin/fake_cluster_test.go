@@ -15,6 +15,8 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -27,14 +29,9 @@ type fakeCluster struct {
 	mu      sync.Mutex
 	index   uint64
 	zones   map[record.Name]*fakeZone // by apex in lower case
-	loads   map[record.LoadID]*fakeLoad
 	results map[record.RequestID]record.Result
-	batches []int                // number of changes per proposal
 	fail    func(call int) error // called before each proposal; an error makes it fail
-	after   func(call int) error // called after each proposal was applied; an error replaces the response
 	calls   int
-	largest int // size of the largest change in bytes
-	open    int // maximum number of open loads
 }
 
 type fakeZone struct {
@@ -43,15 +40,8 @@ type fakeZone struct {
 	settings map[record.ZoneSetting][]byte
 }
 
-type fakeLoad struct {
-	apex    record.Name
-	flags   uint8
-	records int
-	sets    map[string]*record.RRset
-}
-
 func newFakeCluster(zones ...string) *fakeCluster {
-	f := &fakeCluster{zones: map[record.Name]*fakeZone{}, loads: map[record.LoadID]*fakeLoad{}, results: map[record.RequestID]record.Result{}}
+	f := &fakeCluster{zones: map[record.Name]*fakeZone{}, results: map[record.RequestID]record.Result{}}
 	for _, z := range zones {
 		f.create(record.MustName(z))
 	}
@@ -92,7 +82,6 @@ func (f *fakeCluster) Propose(ctx context.Context, changes []record.Change) ([]r
 			return nil, err
 		}
 	}
-	f.batches = append(f.batches, len(changes))
 	f.index++
 	var out []record.Result
 	for _, c := range changes {
@@ -101,20 +90,14 @@ func (f *fakeCluster) Propose(ctx context.Context, changes []record.Change) ([]r
 			return out, err
 		}
 		if record.Level(b) >= 4 {
-			return out, ErrLevel
+			return out, operator.ErrLevel
 		}
-		f.largest = max(f.largest, len(b))
 		res, again := f.results[c.ID]
 		if !again {
 			res = f.change(c)
 			f.results[c.ID] = res
 		}
 		out = append(out, res)
-	}
-	if f.after != nil {
-		if err := f.after(f.calls); err != nil {
-			return nil, err
-		}
 	}
 	return out, ctx.Err()
 }
@@ -126,9 +109,6 @@ func (f *fakeCluster) change(c record.Change) record.Result {
 		status, z, reason := f.op(op)
 		if status == record.Refused {
 			return record.Result{Status: status, Index: f.index, Reason: reason}
-		}
-		if op.Kind == record.OpLoadBegin && status == record.Unchanged { // OpIfAbsent ends the change
-			return record.Result{Status: status, Index: f.index, Reason: "the zone exists"}
 		}
 		if status != 0 && (res.Status == record.NotFound || status == record.OK) {
 			res.Status = status
@@ -153,15 +133,6 @@ func (f *fakeCluster) op(op record.Op) (record.Status, *fakeZone, string) {
 			f.create(op.Zone)
 		}
 		return 0, nil, ""
-	case record.OpLoadBegin:
-		if f.zones[op.Owner.Lower()] != nil && op.Flags&record.OpIfAbsent != 0 {
-			return record.Unchanged, nil, ""
-		}
-		f.loads[op.Load] = &fakeLoad{apex: op.Owner, flags: op.Flags, sets: map[string]*record.RRset{}}
-		f.open = max(f.open, len(f.loads))
-		return record.OK, nil, ""
-	case record.OpLoadAdd, record.OpLoadCommit, record.OpLoadAbort:
-		return f.load(op)
 	}
 	if z == nil {
 		return record.Refused, nil, "no zone of the cluster holds " + op.Owner.String()
@@ -220,41 +191,13 @@ func (f *fakeCluster) op(op record.Op) (record.Status, *fakeZone, string) {
 	return record.OK, z, ""
 }
 
-func (f *fakeCluster) load(op record.Op) (record.Status, *fakeZone, string) {
-	l := f.loads[op.Load]
-	switch {
-	case l == nil && op.Kind == record.OpLoadAbort:
-		return record.NotFound, nil, ""
-	case l == nil:
-		return record.Refused, nil, "no such load"
-	case op.Kind == record.OpLoadAbort:
-		delete(f.loads, op.Load)
-	case op.Kind == record.OpLoadCommit:
-		delete(f.loads, op.Load)
-		if int(op.TTL) != l.records {
-			return record.Refused, nil, fmt.Sprintf("%d records arrived of %d", l.records, op.TTL)
-		}
-		z := f.create(l.apex)
-		z.sets = l.sets
-		return record.OK, z, ""
-	default:
-		key := rrsetKey(op.Owner, op.Type)
-		if l.sets[key] == nil {
-			l.sets[key] = &record.RRset{Owner: op.Owner, Type: op.Type, TTL: op.TTL}
-		}
-		l.sets[key].Data = append(l.sets[key].Data, op.Data...)
-		l.records += len(op.Data)
-	}
-	return record.OK, nil, ""
-}
-
 // fakeView is a copy of the zones.
 type fakeView struct {
 	index uint64
 	zones []fakeZone
 }
 
-func (f *fakeCluster) view() Reader {
+func (f *fakeCluster) view() operator.Reader {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	v := &fakeView{index: f.index}
@@ -372,10 +315,10 @@ func (v *fakeView) Digest() [32]byte {
 // newServer returns a Server on f that is closed after the test.
 func newServer(t testing.TB, f *fakeCluster, change ...func(*Options)) *Server {
 	t.Helper()
-	o := Options{Proposer: f, Reader: f.view, Version: "test", Local: func() NodeStatus {
+	o := Options{Proposer: f, Reader: f.view, Version: "test", Local: func() monitor.NodeStatus {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		return NodeStatus{ID: "0", Role: "leader", Leader: "0", Term: 3, Applied: f.index, Commit: f.index, Checkpointed: f.index}
+		return monitor.NodeStatus{ID: "0", Role: "leader", Leader: "0", Term: 3, Applied: f.index, Commit: f.index, Checkpointed: f.index}
 	}}
 	for _, c := range change {
 		c(&o)

@@ -3,6 +3,8 @@ package admin
 import (
 	"sync/atomic"
 	"testing"
+
+	"github.com/eider-dns/eider/cluster/monitor"
 )
 
 // Before the leader of a new cluster has set the feature level, FeatureLevel waits instead of
@@ -10,8 +12,8 @@ import (
 func TestFeatureLevelWaitsForNewCluster(t *testing.T) {
 	var requests atomic.Int32
 	_, c := newListeningServer(t, newFakeCluster(), func(o *Options) {
-		o.Local = func() NodeStatus {
-			st := NodeStatus{ID: "0"}
+		o.Local = func() monitor.NodeStatus {
+			st := monitor.NodeStatus{ID: "0"}
 			if requests.Add(1) > 2 {
 				st.ClusterLevel = 5
 			}

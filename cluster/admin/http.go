@@ -9,37 +9,32 @@ import (
 	"log"
 	"net"
 	"net/http"
-	"slices"
 	"strconv"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/route"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/httppanic"
 )
 
 const (
-	// httpHost is the Host header of requests over a Unix socket.
-	httpHost        = "eider"
-	maxHeader       = 16 << 10         // bytes
-	headerTimeout   = 10 * time.Second // for the whole header
-	bodyTimeout     = 30 * time.Second // for the request body
-	httpIdleTimeout = 2 * time.Minute  // between requests
-	maxRequestTime  = 10 * time.Minute // maximum timeout that a client may request
-	changesType     = "application/octet-stream"
-	linesType       = "application/x-ndjson"
-	indexHeader     = "Eider-Index" // applied index of the response's data
+	maxHeader     = 16 << 10         // bytes
+	headerTimeout = 10 * time.Second // for the whole header
+	bodyTimeout   = 30 * time.Second // for the request body
+
+	linesType = "application/x-ndjson"
 )
 
 func (s *Server) httpServer() *http.Server {
 	s.mux = http.NewServeMux()
-	for _, r := range Routes() {
+	for _, r := range client.Routes() {
 		s.mux.HandleFunc(r.Pattern(), s.routeHandler(r))
 	}
 	s.mux.Handle("GET "+ProfilePath, profiles())
 	return &http.Server{
 		Handler:           httppanic.Recover(s.log, s.admitRequest(s.mux)),
 		ReadHeaderTimeout: headerTimeout,
-		IdleTimeout:       httpIdleTimeout,
+		IdleTimeout:       client.IdleTimeout,
 		MaxHeaderBytes:    maxHeader,
 		ConnContext:       connContext,
 		ErrorLog:          log.New(io.Discard, "", 0),
@@ -52,7 +47,7 @@ func connContext(ctx context.Context, conn net.Conn) context.Context {
 	if !ok {
 		return ctx
 	}
-	if ctx = WithCaller(ctx, c.caller); c.keys != nil {
+	if ctx = operator.WithCaller(ctx, c.caller); c.keys != nil {
 		ctx = context.WithValue(ctx, connKey{}, c)
 	}
 	return ctx
@@ -120,22 +115,6 @@ func writeJSON(w http.ResponseWriter, code int, v any) {
 	_, _ = w.Write(append(b, '\n')) // errors mean that the client has disconnected
 }
 
-// ZoneInfo is an entry of `zone list`.
-type ZoneInfo struct {
-	Zone   string `json:"zone"`
-	Serial uint32 `json:"serial"`
-
-	Secondary bool `json:"secondary,omitempty"` // transferred from a primary
-	Expired   bool `json:"expired,omitempty"`   // no primary was reachable for the expiration time, or ever: queries get SERVFAIL
-}
-
-// DigestInfo is a digest of a node's data. Nodes with equal digests at the same index have equal
-// data.
-type DigestInfo struct {
-	Index  uint64 `json:"index"`
-	Digest string `json:"digest"` // hexadecimal
-}
-
 // Beside serves another handler below a path, which must end in a slash. Callers with the role
 // "read" may only send GET and HEAD requests. The handler can restrict access further by Asking.
 func (s *Server) Beside(path string, h http.Handler) {
@@ -151,5 +130,21 @@ func (s *Server) Beside(path string, h http.Handler) {
 	})
 }
 
-// Routes returns all routes.
-func Routes() []*route.Route { return slices.Clone(routeTable) }
+// streamBuffer is the size in bytes of the buffer for long responses.
+const streamBuffer = 32 << 10
+
+// flushWriter applies writeTimeout to each write instead of the whole response.
+type flushWriter struct {
+	w       io.Writer
+	control *http.ResponseController
+	written bool // Write was called
+}
+
+func (f *flushWriter) Write(p []byte) (int, error) {
+	f.written = true
+	setDeadline(f.control.SetWriteDeadline, writeTimeout)
+	return f.w.Write(p)
+}
+
+// maxAccessBody is the maximum size in bytes of a key, access rule or token in a request.
+const maxAccessBody = 16 << 10

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/audit"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -18,7 +20,7 @@ func (exportSigner) Export(record.Name) ([]dnssec.Key, error) { return nil, nil 
 
 // countedView counts the open views.
 type countedView struct {
-	Reader
+	operator.Reader
 	open *atomic.Int32
 }
 
@@ -29,15 +31,15 @@ func (v countedView) Close() {
 
 // Logging the export of keys closes the view from which it reads the index.
 func TestKeyExportClosesViews(t *testing.T) {
-	audit, err := OpenAudit("0", "", slog.New(slog.DiscardHandler))
+	auditLog, err := audit.Open("0", "", slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
 	f := newFakeCluster("example.org")
 	var open atomic.Int32
 	s := newServer(t, f, func(o *Options) {
-		o.Signer, o.Audit = exportSigner{}, audit
-		o.Reader = func() Reader {
+		o.Signer, o.Audit = exportSigner{}, auditLog
+		o.Reader = func() operator.Reader {
 			open.Add(1)
 			return countedView{f.view(), &open}
 		}

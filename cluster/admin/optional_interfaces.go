@@ -13,13 +13,6 @@ import (
 // Methods that a Reader, Puller or Signer may lack, since they are not part of the released
 // interfaces. Without them, the functions that use them return less.
 type (
-	viewRecordReader interface {
-		InViews() iter.Seq2[record.Name, []byte]
-		InViewsOf(zone record.Zone) iter.Seq2[record.Name, []byte]
-	}
-	addressSourceReader interface {
-		AddressSourcesAt(zone record.Zone, owner record.Name) iter.Seq[store.AddressSource]
-	}
 	journalReader interface {
 		Recent(apex record.Name) iter.Seq[store.JournalEntry]
 	}
@@ -27,29 +20,21 @@ type (
 		CountRRsets(zone uint32) (int, bool)
 		LastDiff(z record.Zone) (store.JournalEntry, bool)
 	}
-	orderedZoneReader interface {
-		ZonesAfter(apex record.Name) iter.Seq[record.Zone]
-	}
-	totalsReader interface{ Totals() (store.Totals, bool) }
-	overruler    interface {
+	overruler interface {
 		Overrule(ctx context.Context, apex record.Name) error
 	}
 	waitingLister interface {
-		Waiting(most int) (zones []record.Name, more bool)
+		Waiting(limit int) (zones []record.Name, more bool)
 	}
 )
 
 // The implementations have these methods. Otherwise, renaming one of them would disable a function
 // without an error.
 var (
-	_ PoolReader          = (*store.View)(nil)
-	_ previewer           = (*store.View)(nil)
-	_ viewRecordReader    = (*store.View)(nil)
-	_ addressSourceReader = (*store.View)(nil)
-	_ journalReader       = (*store.View)(nil)
-	_ zoneSummaryReader   = (*store.View)(nil)
-	_ orderedZoneReader   = (*store.View)(nil)
-	_ totalsReader        = (*store.View)(nil)
-	_ overruler           = (*secondary.Puller)(nil)
-	_ waitingLister       = (*signer.Signer)(nil)
+	_ PoolReader        = (*store.View)(nil)
+	_ previewer         = (*store.View)(nil)
+	_ journalReader     = (*store.View)(nil)
+	_ zoneSummaryReader = (*store.View)(nil)
+	_ overruler         = (*secondary.Puller)(nil)
+	_ waitingLister     = (*signer.Signer)(nil)
 )

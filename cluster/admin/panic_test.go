@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/eider-dns/eider/cluster/client"
 )
 
 func TestSocketLogsPanics(t *testing.T) {
@@ -18,10 +20,10 @@ func TestSocketLogsPanics(t *testing.T) {
 	if _, err := s.Listen(path); err != nil {
 		t.Fatal(err)
 	}
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+	c := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "unix", path)
 	}}}
-	res, err := client.Get("http://" + httpHost + "/eider/v1/checks")
+	res, err := c.Get("http://" + client.Host + "/eider/v1/checks")
 	if err != nil {
 		t.Fatal(err)
 	}

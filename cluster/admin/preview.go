@@ -2,13 +2,13 @@ package admin
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -24,14 +24,14 @@ var errNoPreview = errors.New("changes cannot be previewed on this node")
 // PreviewChange returns the result that Do would return for a change, and the differences it would
 // cause. It evaluates the change on the view with the code of the state machine. It needs no
 // leader. Errors are the same as those of Do.
-func (s *Server) PreviewChange(view Reader, caller Caller, c record.Change) (record.Result, []history.ChangeEntry, error) {
+func (s *Server) PreviewChange(view operator.Reader, caller operator.Caller, c record.Change) (record.Result, []history.ChangeEntry, error) {
 	v, ok := view.(previewer)
 	if !ok {
 		return record.Result{}, nil, errNoPreview
 	}
-	setAuthor(WithCaller(s.ctx, caller), &c)
+	operator.SetAuthor(operator.WithCaller(s.ctx, caller), &c)
 	s.retainSigningSettings(c)
-	if err := MayPropose(WithCaller(s.ctx, caller), []record.Change{c}); err != nil {
+	if err := operator.MayPropose(operator.WithCaller(s.ctx, caller), []record.Change{c}); err != nil {
 		return record.Result{}, nil, err
 	}
 	if err := checkLevel(view, &c); err != nil {
@@ -62,13 +62,13 @@ func (s *Server) PreviewChange(view Reader, caller Caller, c record.Change) (rec
 type Preview struct {
 	*store.Preview
 	server *Server
-	view   Reader
+	view   operator.Reader
 	ctx    context.Context // contains the caller
 }
 
 // Preview starts a preview of several changes. It must be used by one goroutine, while the view is
 // open.
-func (s *Server) Preview(view Reader, caller Caller) (*Preview, error) {
+func (s *Server) Preview(view operator.Reader, caller operator.Caller) (*Preview, error) {
 	v, ok := view.(previewer)
 	if !ok {
 		return nil, errNoPreview
@@ -77,14 +77,14 @@ func (s *Server) Preview(view Reader, caller Caller) (*Preview, error) {
 	if err != nil {
 		return nil, previewError(err)
 	}
-	return &Preview{r, s, view, WithCaller(s.ctx, caller)}, nil
+	return &Preview{r, s, view, operator.WithCaller(s.ctx, caller)}, nil
 }
 
 // Propose evaluates changes in order, including checks of the signer.
 func (r *Preview) Propose(ctx context.Context, changes []record.Change) (out []record.Result, err error) {
 	for i := range changes {
-		setAuthor(r.ctx, &changes[i])
-		if err := MayPropose(r.ctx, changes[i:i+1]); err != nil {
+		operator.SetAuthor(r.ctx, &changes[i])
+		if err := operator.MayPropose(r.ctx, changes[i:i+1]); err != nil {
 			return out, err
 		}
 		if err := checkLevel(r.view, &changes[i]); err != nil {
@@ -140,23 +140,15 @@ func (r *Preview) Different() []history.ChangeEntry {
 
 func previewError(err error) error {
 	if errors.Is(err, store.ErrNotLoaded) {
-		return fmt.Errorf("%w: this node is still starting", ErrNoLeader)
+		return fmt.Errorf("%w: this node is still starting", operator.ErrNoLeader)
 	}
 	return err
 }
 
-// clusterLevel returns the feature level of the cluster, or 0 if it is not set yet.
-func clusterLevel(v Reader) uint16 {
-	if b := v.Setting(record.SettingLevel); len(b) == 2 {
-		return binary.BigEndian.Uint16(b)
-	}
-	return 0
-}
-
 // checkLevel returns an error if the change requires a higher feature level than the cluster has.
 // If only the author requires it, it removes the author, as proposing the change does.
-func checkLevel(v Reader, c *record.Change) error {
-	level := clusterLevel(v)
+func checkLevel(v operator.Reader, c *record.Change) error {
+	level := operator.FeatureLevel(v)
 	if level >= cluster.FeatureLevel {
 		return nil
 	}

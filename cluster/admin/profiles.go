@@ -6,6 +6,7 @@ import (
 	"net/http/pprof"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 )
 
@@ -26,7 +27,7 @@ func profiles() http.Handler {
 	mux.HandleFunc(ProfilePath+"symbol", pprof.Symbol)
 	mux.HandleFunc(ProfilePath+"trace", pprof.Trace)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if callerOf(r.Context()).Role != tokens.Admin {
+		if operator.CallerOf(r.Context()).Role != tokens.Admin {
 			writeError(w, http.StatusForbidden, errors.New("profiles require the role admin"))
 			return
 		}

@@ -8,6 +8,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cluster/tokens"
 )
@@ -52,7 +53,7 @@ func (s *Server) handshake(c *adminConn) error {
 	raw.SetDeadline(time.Time{})
 	c.Conn = conn
 	c.in.Reset(conn)
-	c.caller = Caller{From: raw.RemoteAddr().String()}
+	c.caller = operator.Caller{From: raw.RemoteAddr().String()}
 	if state := conn.ConnectionState(); len(state.PeerCertificates) > 0 {
 		name, err := c.keys.Peer(state, pki.RoleOperator, x509.ExtKeyUsageClientAuth)
 		if err != nil {

@@ -17,8 +17,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/pki"
+	"github.com/eider-dns/eider/cluster/tail"
 	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/nameserver/tap"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -102,7 +105,7 @@ func (r *remoteServer) issue(ca *pki.CA, name pki.Name) {
 	}
 }
 
-func (r *remoteServer) client(cert, token string) *Client {
+func (r *remoteServer) client(cert, token string) *client.Client {
 	r.t.Helper()
 	options := pki.Client{CA: filepath.Join(r.dir, "ca.pem"), Cluster: "eider"}
 	if cert != "" {
@@ -112,7 +115,7 @@ func (r *remoteServer) client(cert, token string) *Client {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	c := NewRemoteClient(r.addr, conf, token)
+	c := client.NewRemote(r.addr, conf, token)
 	r.t.Cleanup(c.Close)
 	return c
 }
@@ -216,7 +219,7 @@ func TestRemoteRefusesBrowsers(t *testing.T) {
 		t.Fatal(err)
 	}
 	req.Header.Set("Origin", "https://example.org")
-	resp, err := c.http.Do(req)
+	resp, err := c.RoundTrip(req)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -305,7 +308,7 @@ func TestRemoteLimitsUnauthenticatedConnections(t *testing.T) {
 		_, err := r.client("alice", "").Status(t.Context())
 		return err == nil
 	})
-	clients := make([]*Client, 2*maxUnauthenticatedPerHost) // authenticated connections are not limited
+	clients := make([]*client.Client, 2*maxUnauthenticatedPerHost) // authenticated connections are not limited
 	for i := range clients {
 		clients[i] = r.client("alice", "")
 		conn, err := clients[i].Lines(t.Context())
@@ -325,7 +328,7 @@ func TestRemoteRechecksOpenConnections(t *testing.T) {
 	r := startRemoteServer(t)
 	r.issue(r.ca, pki.Name{Cluster: "eider", Role: pki.RoleOperator, ID: "alice"})
 	token := r.token("ci", tokens.Admin)
-	open := func(c *Client) (net.Conn, *bufio.Reader) {
+	open := func(c *client.Client) (net.Conn, *bufio.Reader) {
 		t.Helper()
 		conn, err := c.Lines(t.Context())
 		if err != nil {
@@ -443,5 +446,45 @@ func TestRemoteAdditionalHandler(t *testing.T) {
 	}
 	if err := <-recheckErr; err == nil {
 		t.Error("a removed token is accepted")
+	}
+}
+
+// Observing queries requires the role admin, since it shows client addresses. The number of
+// observers is limited.
+func TestTailPermissionsAndLimit(t *testing.T) {
+	r := startRemoteServer(t)
+	var set tap.Set
+	var opened atomic.Int32
+	r.server.observer.Tap = func(o tap.Options) *tap.Tap {
+		opened.Add(1)
+		return set.Open(o)
+	}
+	var reqErr *client.RequestError
+	if _, err := r.client("", r.token("dash", tokens.Read)).Tail(t.Context(), tail.Filter{For: time.Millisecond}, nil); !errors.As(err, &reqErr) || reqErr.Status != http.StatusForbidden {
+		t.Errorf("the role read: %v", err)
+	}
+	c := r.client("", r.token("ci", tokens.Admin))
+	if _, err := c.Tail(t.Context(), tail.Filter{For: time.Millisecond}, nil); err != nil {
+		t.Errorf("an administrator: %v", err)
+	}
+	eventually(t, func() bool { return !set.Listened() })
+	results := make(chan error, tail.MaxObservers)
+	for range tail.MaxObservers {
+		go func() {
+			_, err := c.Tail(t.Context(), tail.Filter{For: tail.MaxDuration}, nil)
+			results <- err
+		}()
+	}
+	eventually(t, func() bool { return opened.Load() == 1+tail.MaxObservers })
+	if _, err := c.Tail(t.Context(), tail.Filter{For: time.Millisecond}, nil); !errors.As(err, &reqErr) || reqErr.Status != http.StatusTooManyRequests {
+		t.Errorf("one more: %v", err)
+	}
+	if _, err := r.tokens.Remove(t.Context(), "ci"); err != nil {
+		t.Fatal(err)
+	}
+	for range tail.MaxObservers { // the token is verified once a second
+		if err := <-results; err == nil {
+			t.Error("a removed token can still observe queries")
+		}
 	}
 }

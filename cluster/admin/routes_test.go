@@ -7,14 +7,16 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 )
 
 // The role "read" can neither read secrets nor make changes.
 func TestRoutesAllowedForReadRole(t *testing.T) {
 	secrets := []string{"/v1/backup", "/v1/dnssec/keys/export", "/v1/keys/export", "/v1/people", "/v1/tail", "/v1/tokens"}
-	reader := Caller{Who: "token r", Role: tokens.Read}
-	for _, r := range Routes() {
+	reader := operator.Caller{Who: "token r", Role: tokens.Read}
+	for _, r := range client.Routes() {
 		req, err := http.NewRequestWithContext(t.Context(), r.Method, "http://eider"+r.Path, nil)
 		if err != nil {
 			t.Fatal(err)
@@ -26,7 +28,7 @@ func TestRoutesAllowedForReadRole(t *testing.T) {
 	}
 	for _, role := range []tokens.Role{tokens.Metrics, tokens.Rules, ""} {
 		req, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://eider/v1/status", nil)
-		if checkRole(Caller{Role: role}, req) == nil {
+		if checkRole(operator.Caller{Role: role}, req) == nil {
 			t.Errorf("the role %q is accepted", role)
 		}
 	}
@@ -46,7 +48,7 @@ func TestRoutesAreDescribed(t *testing.T) {
 	if err := json.NewDecoder(resp.Body).Decode(&described); err != nil {
 		t.Fatal(err)
 	}
-	for _, r := range Routes() {
+	for _, r := range client.Routes() {
 		if handlers[r.Pattern()] == nil {
 			t.Errorf("%s has no handler", r.Pattern())
 		}

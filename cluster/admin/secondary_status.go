@@ -5,6 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -52,7 +54,7 @@ type zoneChange struct {
 }
 
 // recentChanges returns the changes in the journal of a zone, newest first.
-func recentChanges(view Reader, apex record.Name) (out []zoneChange) {
+func recentChanges(view operator.Reader, apex record.Name) (out []zoneChange) {
 	v, ok := view.(journalReader)
 	if !ok {
 		return nil
@@ -65,7 +67,7 @@ func recentChanges(view Reader, apex record.Name) (out []zoneChange) {
 
 // WhereIs returns the state of a zone on all nodes, based on their applied index, and on all
 // secondaries, which it queries for the SOA record.
-func (s *Server) WhereIs(ctx context.Context, view Reader, z record.Zone) (out ZoneWhere, err error) {
+func (s *Server) WhereIs(ctx context.Context, view operator.Reader, z record.Zone) (out ZoneWhere, err error) {
 	if s.secondaries == nil {
 		return out, errNoNotify
 	}
@@ -74,7 +76,7 @@ func (s *Server) WhereIs(ctx context.Context, view Reader, z record.Zone) (out Z
 	if len(changes) > 0 {
 		out.Changed = changes[0].time
 	}
-	nodes := make(chan ClusterStatus, 1)
+	nodes := make(chan monitor.ClusterStatus, 1)
 	go func() { nodes <- s.Cluster(ctx) }()
 	secondaries, err := s.secondaries.Where(ctx, z.Apex)
 	for _, n := range (<-nodes).Nodes {
@@ -87,10 +89,10 @@ func (s *Server) WhereIs(ctx context.Context, view Reader, z record.Zone) (out Z
 }
 
 // nodeZoneStatus determines the serial of a zone on a node from the node's applied index.
-func nodeZoneStatus(n *NodeStatus, serial uint32, changes []zoneChange) NodePlace {
+func nodeZoneStatus(n *monitor.NodeStatus, serial uint32, changes []zoneChange) NodePlace {
 	status := NodePlace{Node: n.ID}
 	switch {
-	case n.Role == RoleUnreachable:
+	case n.Role == monitor.RoleUnreachable:
 		status.Why = "unreachable: " + n.Error
 		return status
 	case len(changes) == 0 || n.Applied >= changes[0].index:

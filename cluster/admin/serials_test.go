@@ -8,7 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -47,7 +49,7 @@ func TestRollbackOverLoads(t *testing.T) {
 			t.Fatal(err)
 		}
 		if journal != "" {
-			ops, err := ParseZoneSettings(apex, []string{journal})
+			ops, err := zoneconfig.ParseSettings(apex, []string{journal})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -77,7 +79,7 @@ func TestRollbackOverLoads(t *testing.T) {
 				applyOps(t, c, record.Op{Kind: record.OpZoneUndelete, Owner: apex})
 			case i%40 == 30:
 				applyOps(t, c, record.Op{Kind: record.OpZoneDelete, Owner: apex})
-				data, err := DefaultZoneData(apex)
+				data, err := zoneconfig.DefaultZoneData(apex)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -85,7 +87,7 @@ func TestRollbackOverLoads(t *testing.T) {
 			case i%7 == 6:
 				target := r.IntN(len(serials))
 				_, err := c.Rollback(ctx, apex, serials[target])
-				var answer *RequestError
+				var answer *client.RequestError
 				switch _, text := zoneText(t, d); {
 				case err == nil && text != contents[serials[target]]:
 					t.Fatalf("seed %d, %s, to serial %d: got\n%s\nwant\n%s", seed, journal, serials[target], text, contents[serials[target]])

@@ -10,13 +10,19 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"os/user"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/accounts"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/store/record"
 )
 
 const (
@@ -40,28 +46,13 @@ const (
 	acceptRetryDelay = 100 * time.Millisecond
 )
 
-// SplitAddr returns the network and address of an admin socket. Everything but host:port is the
-// path of a Unix socket, optionally after "unix:".
-func SplitAddr(addr string) (network, address string) {
-	if path, ok := strings.CutPrefix(addr, "unix:"); ok {
-		return "unix", path
-	}
-	if strings.ContainsRune(addr, '/') {
-		return "unix", addr
-	}
-	if _, _, err := net.SplitHostPort(addr); err != nil {
-		return "unix", addr
-	}
-	return "tcp", addr
-}
-
 // Listen opens an admin socket, a Unix socket path or a host:port, and serves it until Close. It
 // returns the address.
 //
 // A Unix socket has the mode 0600. It replaces a socket left by a dead process, but not an active
 // one. TCP sockets must be on loopback, since clients are not authenticated.
 func (s *Server) Listen(addr string) (string, error) {
-	network, address := SplitAddr(addr)
+	network, address := client.SplitAddr(addr)
 	var l net.Listener
 	var err error
 	if network == "unix" {
@@ -161,7 +152,7 @@ func isLoopback(hostport string) bool {
 		host = h
 	}
 	host = strings.Trim(host, "[]")
-	if host == "localhost" || host == httpHost {
+	if host == "localhost" || host == client.Host {
 		return true
 	}
 	a, err := netip.ParseAddr(host)
@@ -214,9 +205,9 @@ func (s *Server) admit(conn net.Conn, keys *pki.Keeper) bool {
 		s.CountRefusal()
 		return false
 	}
-	c.caller = Caller{Who: connAuthor(conn), Role: tokens.Admin} // access is controlled by the permissions of the socket file
+	c.caller = operator.Caller{Who: connAuthor(conn), Role: tokens.Admin} // access is controlled by the permissions of the socket file
 	if keys != nil {
-		c.caller = Caller{From: conn.RemoteAddr().String()}
+		c.caller = operator.Caller{From: conn.RemoteAddr().String()}
 	}
 	c.in = bufio.NewReaderSize(conn, 4096)
 	s.conns[conn] = struct{}{}
@@ -252,7 +243,7 @@ func (s *Server) serveConn(c *adminConn) {
 		if err != nil {
 			s.logRejected(c, err)
 			setDeadline(c.SetWriteDeadline, rejectTimeout)
-			_, _ = fmt.Fprintf(c, "ERROR: %s\n", sanitize(err.Error()))
+			_, _ = fmt.Fprintf(c, "ERROR: %s\n", operator.Sanitize(err.Error()))
 			_ = c.Close()
 			return
 		}
@@ -273,12 +264,12 @@ func (s *Server) serveConn(c *adminConn) {
 
 // serveConnLines serves the line protocol on a connection.
 func (s *Server) serveConnLines(c *adminConn) {
-	err := s.console.Serve(WithCaller(s.ctx, c.caller), c.caller.Who, &idleReader{c}, &idleWriter{c})
-	for _, authErr := range []error{errInvalidToken, errInvalidCertificate} {
+	err := s.console.Serve(operator.WithCaller(s.ctx, c.caller), c.caller.Who, &idleReader{c}, &idleWriter{c})
+	for _, authErr := range []error{accounts.ErrInvalidToken, accounts.ErrInvalidCertificate} {
 		if errors.Is(err, authErr) {
 			s.CountRefusal()
 			setDeadline(c.SetWriteDeadline, rejectTimeout)
-			_, _ = fmt.Fprintf(c, "ERROR: %s\n", sanitize(authErr.Error()))
+			_, _ = fmt.Fprintf(c, "ERROR: %s\n", operator.Sanitize(authErr.Error()))
 		}
 	}
 	if err != nil && s.ctx.Err() == nil {
@@ -319,10 +310,10 @@ type adminConn struct {
 	in     *bufio.Reader
 	server *Server
 
-	keys   *pki.Keeper // nil for local connections
-	caller Caller      // authenticated client
-	token  string      // token of a line connection, if it used one
-	host   string      // address under which it is counted as unauthenticated; guarded by server.mu
+	keys   *pki.Keeper     // nil for local connections
+	caller operator.Caller // authenticated client
+	token  string          // token of a line connection, if it used one
+	host   string          // address under which it is counted as unauthenticated; guarded by server.mu
 }
 
 func (c *adminConn) Read(p []byte) (int, error) { return c.in.Read(p) }
@@ -409,3 +400,19 @@ func (l *connListener) Close() error {
 }
 
 func (l *connListener) Addr() net.Addr { return &net.UnixAddr{Name: "admin", Net: "unix"} }
+
+// connAuthor names the peer of a connection as reported by the operating system: the user of a Unix
+// socket, otherwise the address.
+func connAuthor(conn net.Conn) string {
+	if uid, ok := peerUID(conn); ok {
+		name := "uid " + strconv.FormatUint(uint64(uid), 10)
+		if u, err := user.LookupId(strconv.FormatUint(uint64(uid), 10)); err == nil {
+			name = "user " + u.Username
+		}
+		return record.Author(name)
+	}
+	if conn.RemoteAddr().Network() == "tcp" {
+		return record.Author("from " + conn.RemoteAddr().String())
+	}
+	return "admin socket"
+}

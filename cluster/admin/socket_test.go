@@ -19,7 +19,10 @@ import (
 
 	_ "github.com/eider-dns/eider/cluster/clustertest/testenv"
 
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -35,14 +38,14 @@ func socketPath(t testing.TB) string {
 }
 
 // newListeningServer returns a Server on a Unix socket and a client.
-func newListeningServer(t testing.TB, f *fakeCluster, change ...func(*Options)) (*Server, *Client) {
+func newListeningServer(t testing.TB, f *fakeCluster, change ...func(*Options)) (*Server, *client.Client) {
 	t.Helper()
 	s := newServer(t, f, change...)
 	path := socketPath(t)
 	if _, err := s.Listen(path); err != nil {
 		t.Fatal(err)
 	}
-	c := NewClient(path)
+	c := client.New(path)
 	t.Cleanup(c.Close)
 	return s, c
 }
@@ -131,7 +134,7 @@ func TestSocketHTTP(t *testing.T) {
 		}
 	}
 	var zones []string
-	index, err := c.Zones(ctx, func(z ZoneInfo) error { zones = append(zones, z.Zone); return nil })
+	index, err := c.Zones(ctx, func(z client.ZoneInfo) error { zones = append(zones, z.Zone); return nil })
 	if err != nil || index != 1 || fmt.Sprint(zones) != "[example.com. example.org.]" {
 		t.Errorf("zones %v at %d, %v", zones, index, err)
 	}
@@ -144,7 +147,7 @@ func TestSocketHTTP(t *testing.T) {
 
 func addressChange(owner, address string) record.Change {
 	ip := net.ParseIP(address).To4()
-	return record.Change{ID: newRequestID(), Ops: []record.Op{{Kind: record.OpAdd, Owner: record.MustName(owner), Type: record.TypeA, TTL: 60, Data: [][]byte{ip}}}}
+	return record.Change{ID: operator.NewRequestID(), Ops: []record.Op{{Kind: record.OpAdd, Owner: record.MustName(owner), Type: record.TypeA, TTL: 60, Data: [][]byte{ip}}}}
 }
 
 func TestRecordsFilter(t *testing.T) {
@@ -156,15 +159,15 @@ func TestRecordsFilter(t *testing.T) {
 	}
 	for _, tt := range []struct {
 		rule string
-		f    Filter
+		f    client.Filter
 		want string
 	}{
-		{"all zones", Filter{}, "[example.com. a.example.com. b.a.example.com. aa.example.com. a.example.org.]"},
-		{"one zone", Filter{Zone: record.MustName("example.ORG")}, "[a.example.org.]"},
-		{"one owner", Filter{Owner: record.MustName("a.example.com")}, "[a.example.com.]"},
-		{"an owner and names below it", Filter{Owner: record.MustName("A.example.com"), Below: true}, "[a.example.com. b.a.example.com.]"},
-		{"a type", Filter{Type: record.TypeMX}, "[]"},
-		{"an owner without records", Filter{Owner: record.MustName("zz.example.com")}, "[]"},
+		{"all zones", client.Filter{}, "[example.com. a.example.com. b.a.example.com. aa.example.com. a.example.org.]"},
+		{"one zone", client.Filter{Zone: record.MustName("example.ORG")}, "[a.example.org.]"},
+		{"one owner", client.Filter{Owner: record.MustName("a.example.com")}, "[a.example.com.]"},
+		{"an owner and names below it", client.Filter{Owner: record.MustName("A.example.com"), Below: true}, "[a.example.com. b.a.example.com.]"},
+		{"a type", client.Filter{Type: record.TypeMX}, "[]"},
+		{"an owner without records", client.Filter{Owner: record.MustName("zz.example.com")}, "[]"},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			var got []string
@@ -176,8 +179,8 @@ func TestRecordsFilter(t *testing.T) {
 			}
 		})
 	}
-	var reqErr *RequestError
-	for _, f := range []Filter{{Zone: record.MustName("a.example.com")}, {Owner: record.MustName("x.test")}, {Zone: record.MustName("example.org"), Owner: record.MustName("a.example.com")}} {
+	var reqErr *client.RequestError
+	for _, f := range []client.Filter{{Zone: record.MustName("a.example.com")}, {Owner: record.MustName("x.test")}, {Zone: record.MustName("example.org"), Owner: record.MustName("a.example.com")}} {
 		if _, err := c.Records(t.Context(), f, nil); !errors.As(err, &reqErr) || reqErr.Status != http.StatusNotFound {
 			t.Errorf("%+v: %v, want not found", f, err)
 		}
@@ -191,8 +194,8 @@ func TestClientErrors(t *testing.T) {
 		err  error
 		kind error
 	}{
-		{"not done", fmt.Errorf("%w: no quorum", ErrNoLeader), ErrNoLeader},
-		{"unknown", fmt.Errorf("%w: leadership lost", ErrUnknown), ErrUnknown},
+		{"not done", fmt.Errorf("%w: no quorum", operator.ErrNoLeader), operator.ErrNoLeader},
+		{"unknown", fmt.Errorf("%w: leadership lost", operator.ErrUnknown), operator.ErrUnknown},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			f := newFakeCluster("example.com")
@@ -204,9 +207,9 @@ func TestClientErrors(t *testing.T) {
 			}
 		})
 	}
-	c := NewClient(socketPath(t))
+	c := client.New(socketPath(t))
 	defer c.Close()
-	if _, err := c.Propose(t.Context(), []record.Change{addressChange("a.example.com", "192.0.2.1")}); !errors.Is(err, ErrNoLeader) {
+	if _, err := c.Propose(t.Context(), []record.Change{addressChange("a.example.com", "192.0.2.1")}); !errors.Is(err, operator.ErrNoLeader) {
 		t.Errorf("no listener: %v, want ErrNoLeader", err)
 	}
 }
@@ -220,7 +223,7 @@ func TestClientManyChanges(t *testing.T) {
 		largeChange.Ops[0].Data = append(largeChange.Ops[0].Data, append([]byte{byte(len(largeChange.Ops[0].Data))}, bytes.Repeat([]byte{1}, 7000)...))
 	}
 	var changes []record.Change
-	for i := range 2*maxProposeChanges + 5 {
+	for i := range 2*1024 + 5 { // more than two requests
 		changes = append(changes, addressChange(fmt.Sprintf("n%d.example.com", i), "192.0.2.1"))
 		if i%32 == 0 {
 			changes = append(changes, largeChange)
@@ -271,7 +274,7 @@ func TestHTTPRefuses(t *testing.T) {
 				req.Host = v
 			}
 		}
-		resp, err := c.http.Do(req)
+		resp, err := c.RoundTrip(req)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -281,7 +284,7 @@ func TestHTTPRefuses(t *testing.T) {
 		}
 		return resp.StatusCode
 	}
-	octets := map[string]string{"Content-Type": changesType}
+	octets := map[string]string{"Content-Type": client.ChangesType}
 	for _, tt := range []struct {
 		rule, method, path string
 		header             map[string]string
@@ -297,7 +300,7 @@ func TestHTTPRefuses(t *testing.T) {
 		{"an invalid body", "POST", "/v1/propose", octets, "garbage", 400},
 		{"a length beyond the body", "POST", "/v1/propose", octets, "\xff\xff\xff\xff", 400},
 		{"no changes", "POST", "/v1/propose", octets, "", 200},
-		{"a body too large", "POST", "/v1/propose", octets, strings.Repeat("x", maxProposeBody+1), 413},
+		{"a body too large", "POST", "/v1/propose", octets, strings.Repeat("x", client.MaxProposeBody+1), 413},
 		{"a bad timeout", "POST", "/v1/propose?timeout=soon", octets, "", 400},
 		{"a missing zone", "GET", "/v1/dump?zone=example.net", nil, "", 404},
 		{"an invalid zone name", "GET", "/v1/dump?zone=a..b", nil, "", 400},
@@ -360,7 +363,7 @@ func TestListenTCP(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := NewClient(addr)
+	c := client.New(addr)
 	defer c.Close()
 	if st, err := c.Status(t.Context()); err != nil || st.Zones != 1 {
 		t.Errorf("%+v, %v", st, err)
@@ -368,22 +371,6 @@ func TestListenTCP(t *testing.T) {
 	for _, bad := range []string{"0.0.0.0:0", ":0", "192.0.2.1:0", "[::]:0"} {
 		if _, err := newServer(t, newFakeCluster()).Listen(bad); err == nil || !strings.Contains(err.Error(), "authenticated") {
 			t.Errorf("%s: %v, want refused with the reason", bad, err)
-		}
-	}
-}
-
-func TestSplitAddr(t *testing.T) {
-	for _, tt := range []struct{ addr, network, address string }{
-		{"./eider-data/admin.sock", "unix", "./eider-data/admin.sock"},
-		{"admin.sock", "unix", "admin.sock"},
-		{"unix:admin.sock", "unix", "admin.sock"},
-		{"/run/a:1", "unix", "/run/a:1"},
-		{"127.0.0.1:8053", "tcp", "127.0.0.1:8053"},
-		{"[::1]:8053", "tcp", "[::1]:8053"},
-		{"localhost:8053", "tcp", "localhost:8053"},
-	} {
-		if network, address := SplitAddr(tt.addr); network != tt.network || address != tt.address {
-			t.Errorf("%q: %s %s, want %s %s", tt.addr, network, address, tt.network, tt.address)
 		}
 	}
 }
@@ -404,7 +391,7 @@ func TestConnectionCap(t *testing.T) {
 		}
 		conns = append(conns, conn)
 	}
-	extraConn, err := c.dial(t.Context())
+	extraConn, err := net.Dial("unix", c.Addr())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -432,7 +419,7 @@ func TestCloseEndsConnections(t *testing.T) {
 	go func() {
 		ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 		defer cancel()
-		_, err := c.Wait(ctx, WaitFor{Index: 99})
+		_, err := c.Wait(ctx, client.WaitFor{Index: 99})
 		waiting <- err
 	}()
 	if _, err := c.Status(t.Context()); err != nil {
@@ -454,35 +441,35 @@ func TestCloseEndsConnections(t *testing.T) {
 func TestWaitForVotes(t *testing.T) {
 	var voted atomic.Bool
 	_, c := newListeningServer(t, newFakeCluster("example.com"), func(o *Options) {
-		o.Nodes = func(context.Context) []NodeStatus {
-			return []NodeStatus{{ID: "0", Role: "leader", Leader: "0", Voter: true, ToVote: true}, {ID: "1", Leader: "0", Voter: voted.Load(), ToVote: true}, {ID: "reads", Leader: "0"}}
+		o.Nodes = func(context.Context) []monitor.NodeStatus {
+			return []monitor.NodeStatus{{ID: "0", Role: "leader", Leader: "0", Voter: true, ToVote: true}, {ID: "1", Leader: "0", Voter: voted.Load(), ToVote: true}, {ID: "reads", Leader: "0"}}
 		}
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	if _, err := c.Wait(ctx, WaitFor{All: true}); err == nil {
+	if _, err := c.Wait(ctx, client.WaitFor{All: true}); err == nil {
 		t.Error("Wait succeeded, although a node has no vote")
 	}
 	voted.Store(true)
-	if _, err := c.Wait(t.Context(), WaitFor{All: true}); err != nil {
+	if _, err := c.Wait(t.Context(), client.WaitFor{All: true}); err != nil {
 		t.Error(err)
 	}
 }
 
 func TestWait(t *testing.T) {
-	nodes := []NodeStatus{{ID: "0", Role: "leader", Leader: "0", Term: 2, Applied: 7, Commit: 7}, {ID: "1", Role: "follower", Leader: "0", Term: 2, Applied: 5}}
+	nodes := []monitor.NodeStatus{{ID: "0", Role: "leader", Leader: "0", Term: 2, Applied: 7, Commit: 7}, {ID: "1", Role: "follower", Leader: "0", Term: 2, Applied: 5}}
 	s, c := newListeningServer(t, newFakeCluster("example.com"), func(o *Options) {
-		o.Nodes = func(context.Context) []NodeStatus { return append([]NodeStatus(nil), nodes...) }
+		o.Nodes = func(context.Context) []monitor.NodeStatus { return append([]monitor.NodeStatus(nil), nodes...) }
 	})
 	for _, tt := range []struct {
 		rule string
-		f    WaitFor
+		f    client.WaitFor
 		want string // part of the error; empty: success
 	}{
-		{"a leader is known", WaitFor{Leader: true}, ""},
-		{"an existing zone", WaitFor{Zone: record.MustName("example.com")}, ""},
-		{"a missing zone", WaitFor{Zone: record.MustName("example.net")}, "no zone example.net."},
-		{"one node lags", WaitFor{All: true}, "node 1 has applied 5 of 7"},
+		{"a leader is known", client.WaitFor{Leader: true}, ""},
+		{"an existing zone", client.WaitFor{Zone: record.MustName("example.com")}, ""},
+		{"a missing zone", client.WaitFor{Zone: record.MustName("example.net")}, "no zone example.net."},
+		{"one node lags", client.WaitFor{All: true}, "node 1 has applied 5 of 7"},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			wait := testTimeout

@@ -1,144 +1,19 @@
 package admin
 
 import (
-	"encoding/json"
-	"sync"
-	"time"
+	"context"
 
-	"github.com/eider-dns/eider/cluster"
-	"github.com/eider-dns/eider/cluster/checks"
+	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/nameserver/alias"
-	"github.com/eider-dns/eider/nameserver/notify"
-	"github.com/eider-dns/eider/nameserver/secondary"
-	"github.com/eider-dns/eider/nameserver/signer"
-	"github.com/eider-dns/eider/store"
 )
-
-// NodeStatus is the status that a node reports.
-type NodeStatus struct {
-	ID      string `json:"id"`
-	Version string `json:"version,omitempty"`
-
-	Role   string `json:"role"`   // leader, follower, candidate, starting, unreachable
-	Leader string `json:"leader"` // ID of the leader it knows; empty if unknown
-	Voter  bool   `json:"voter"`
-	ToVote bool   `json:"to_vote"` // it becomes a voter once it has caught up
-
-	Epoch     uint64 `json:"epoch"`      // incremented by each recovery of the cluster
-	Voters    int    `json:"voters"`     // number of voters known to this node
-	NonVoters int    `json:"non_voters"` // number of non-voters
-
-	Term         uint64 `json:"term"`
-	Commit       uint64 `json:"commit"`       // index
-	Applied      uint64 `json:"applied"`      // index of the data it serves
-	Checkpointed uint64 `json:"checkpointed"` // index of the data that is durable in its store
-	LogFirst     uint64 `json:"log_first"`    // index of the oldest entry in its log
-	LogLast      uint64 `json:"log_last"`
-	LogStore     string `json:"log_store,omitempty"` // storage of the log: bolt or wal; empty: Raft is not running
-	Lag          uint64 `json:"lag"`                 // number of committed entries that it has not applied
-
-	LeftBehind       uint64           `json:"left_behind,omitempty"`   // epoch of a recovery that excluded this node; it serves older data
-	Diverged         uint64           `json:"diverged,omitempty"`      // first known index at which its data differs from that of other nodes
-	Level            uint16           `json:"level,omitempty"`         // highest supported feature level; 0: a release without feature levels
-	ClusterLevel     uint16           `json:"cluster_level,omitempty"` // feature level of the cluster
-	Upgrade          *cluster.Upgrade `json:"upgrade,omitempty"`       // unfinished upgrade, or nil
-	Staleness        float64          `json:"staleness_seconds"`       // time since the last contact with a leader; 0 on the leader, -1 if never
-	Stale            bool             `json:"stale"`                   // longer than stale_limit
-	QueriesPerSecond float64          `json:"queries_per_second"`
-	Queries          uint64           `json:"queries"` // since start
-	Zones            int              `json:"zones"`
-
-	Rcodes     map[string]float64 `json:"rcodes,omitempty"`              // responses per second, by rcode
-	LatencyP50 float64            `json:"latency_p50_seconds,omitempty"` // processing time of a sample of the queries of the last minute
-	LatencyP99 float64            `json:"latency_p99_seconds,omitempty"`
-
-	DeletedZones   int       `json:"deleted_zones,omitempty"`  // that can be restored
-	KeptBytes      uint64    `json:"kept_bytes,omitempty"`     // memory used by deleted zones and replaced content
-	Clock          time.Time `json:"clock,omitzero"`           // the node's clock when it responded
-	ClusterClock   time.Time `json:"cluster_clock,omitzero"`   // estimated time of most nodes; zero: not compared since the start
-	AnsweringSince time.Time `json:"answering_since,omitzero"` // zero: not answering queries yet
-
-	CertificateExpires time.Time `json:"certificate_expires,omitzero"` // of the cluster port; zero: not encrypted
-	CAExpires          time.Time `json:"ca_expires,omitzero"`
-	QueryCertExpires   time.Time `json:"query_certificate_expires,omitzero"` // of DNS over TLS, QUIC and HTTPS; zero: none
-	HTTPCertExpires    time.Time `json:"http_certificate_expires,omitzero"`  // of http_loc, if separate
-	HTTPCertDue        time.Time `json:"http_certificate_due,omitzero"`
-	QueryCertDue       time.Time `json:"query_certificate_due,omitzero"` // time at which it should have been renewed
-
-	Labels     map[string]string `json:"labels,omitempty"` // from the configuration
-	QueryAddrs []string          `json:"query_addrs,omitempty"`
-	TLSAddrs   []string          `json:"query_tls_addrs,omitempty"`
-	QUICAddrs  []string          `json:"query_quic_addrs,omitempty"`
-	HTTPSAddrs []string          `json:"query_https_addrs,omitempty"`
-	XDP        []string          `json:"query_xdp,omitempty"` // interfaces on which queries bypass the kernel, with driver, mode and queues
-	RaftAddr   string            `json:"raft_addr,omitempty"`
-	Web        string            `json:"web,omitempty"`   // URL of the web interface
-	Error      string            `json:"error,omitempty"` // reason why it is unreachable, or a problem of the node
-
-	NotPulled  int                 `json:"zones_not_pulled,omitempty"` // number of secondary zones whose last refresh failed; reported by the leader
-	PullErrors []secondary.Failure `json:"pull_errors,omitempty"`      // the first of them
-
-	Behind []notify.Late `json:"secondaries_behind,omitempty"` // secondaries that lack changes; reported by the leader
-
-	SecretID   string `json:"secret_id,omitempty"`        // identifies the secret_file; "none": no file; empty: not reported
-	KeysClosed int    `json:"zone_keys_closed,omitempty"` // number of signed zones whose keys it cannot decrypt, so that another node must become the leader
-
-	// ZoneFaults lists problems found in signed zones, which make resolvers reject them or would
-	// have done so. The list may be incomplete.
-	ZoneFaults []signer.Finding `json:"zone_faults,omitempty"`
-
-	UnfitZones    int               `json:"zones_unfit,omitempty"`    // number of zones that secondaries may refuse due to their content; reported by the leader
-	Left          map[string]string `json:"left,omitempty"`           // see cluster.Status
-	FormerServers []FormerServer    `json:"former_servers,omitempty"` // reported by the leader: name servers at hosts in Left
-
-	Unfit []IncompatibleRRset `json:"unfit,omitempty"` // one record of each of the first such zones
-
-	AliasErrors   []alias.Missing `json:"alias_errors,omitempty"`   // ALIAS targets without addresses; reported by the leader
-	AliasesFailed int             `json:"aliases_failed,omitempty"` // total number
-
-	Outdated      []checks.Outdated `json:"outdated_addresses,omitempty"` // reported by the leader: names whose POOL or ALIAS could not update their addresses
-	OutdatedNames int               `json:"outdated_names,omitempty"`     // the number of all such names
-
-	// ApplyPanics is the number of changes refused because of a bug since the node started.
-	ApplyPanics uint64   `json:"apply_panics,omitempty"`
-	NotUndone   []string `json:"trials_not_undone,omitempty"` // IDs of expired unconfirmed changes that could not be reverted yet; reported by the leader
-
-	ChecksPaused time.Time `json:"checks_paused,omitzero"` // time since which health checks cannot update pools for lack of a leader; zero: they can
-
-	ConfigDiffers string `json:"config_differs,omitempty"` // how the configuration file differs from the active configuration
-
-	Troubles []string        `json:"troubles,omitempty"`  // write errors of its disk, while it continues to answer queries
-	SetAside []cluster.Aside `json:"set_aside,omitempty"` // damaged or foreign files renamed since the start
-}
 
 // maxListed is the maximum number of failed secondary zones, pools or ALIAS targets in a status.
 // Their failures often have a common cause.
 const maxListed = 5
 
-// RoleUnreachable is the Role of a node that did not answer.
-const RoleUnreachable = "unreachable"
-
-// ClusterStatus is the status of all nodes as seen by one node.
-type ClusterStatus struct {
-	Asked    string       `json:"asked"`              // ID of the node that responded
-	Nodes    []NodeStatus `json:"nodes"`              // sorted by ID
-	Warnings []string     `json:"warnings,omitempty"` // about the number of voters
-}
-
-// Leader returns the ID of the leader with the highest term that any node knows, or "".
-func (c ClusterStatus) Leader() string {
-	leader, term := "", uint64(0)
-	for _, n := range c.Nodes {
-		if n.Leader != "" && n.Term >= term {
-			leader, term = n.Leader, n.Term
-		}
-	}
-	return leader
-}
-
 // Status returns the status of this node.
-func (s *Server) Status() NodeStatus {
-	var st NodeStatus
+func (s *Server) Status() monitor.NodeStatus {
+	var st monitor.NodeStatus
 	if s.localStatus != nil {
 		st = s.localStatus()
 	}
@@ -168,73 +43,26 @@ func (s *Server) Status() NodeStatus {
 // isLeader reports whether this node is the leader, or runs without a cluster.
 func (s *Server) isLeader() bool { return s.localStatus == nil || s.localStatus().Role == "leader" }
 
-// DecodeReport decodes the status reported by another node.
-func DecodeReport(b []byte) (NodeStatus, error) {
-	var st NodeStatus
-	err := json.Unmarshal(b, &st)
-	return st, err
-}
-
-// zoneCounter counts the zones of views that do not provide totals, once per applied index.
-type zoneCounter struct {
-	mu    sync.Mutex
-	known bool
-	index uint64
-	store.Totals
-}
-
-func (z *zoneCounter) count(view Reader) store.Totals {
-	if v, ok := view.(totalsReader); ok {
-		if t, known := v.Totals(); known {
-			return t
+// Cluster requests the status of all nodes. If a node does not respond, it returns when ctx is
+// done.
+func (s *Server) Cluster(ctx context.Context) monitor.ClusterStatus {
+	local := s.Status()
+	if s.nodes == nil {
+		return monitor.ClusterStatus{Asked: local.ID, Nodes: []monitor.NodeStatus{local}}
+	}
+	out := monitor.ClusterStatus{Asked: local.ID, Nodes: s.nodes(ctx)}
+	newest := out.Applied()
+	for i := range out.Nodes {
+		n := &out.Nodes[i]
+		if n.Lag = newest - n.Applied; n.Role == monitor.RoleUnreachable {
+			n.Lag = 0
 		}
 	}
-	z.mu.Lock()
-	defer z.mu.Unlock()
-	if index := view.Index(); !z.known || z.index != index {
-		z.known, z.index, z.Totals = true, index, store.Totals{}
-		for range view.Zones() {
-			z.Zones++
-		}
-		for k := range view.Kept() {
-			if z.Kept += k.Octets; k.Deleted {
-				z.Deleted++
-			}
-		}
-	}
-	return z.Totals
-}
-
-// StatusOf returns the part of a node's status that package cluster provides.
-func StatusOf(st cluster.Status) NodeStatus {
-	out := NodeStatus{
-		ID: st.ID, Role: st.State, Leader: st.Leader, Voter: st.Voter, ToVote: st.ToVote, Epoch: st.Epoch, Voters: st.Voters, NonVoters: st.NonVoters, RaftAddr: st.Address, Error: st.Reason, Troubles: st.Troubles,
-		Term: st.Term, Commit: st.Commit, Applied: st.Applied, Checkpointed: min(st.Durable, st.Applied), LogFirst: st.FirstIndex, LogLast: st.LastIndex, LogStore: st.LogStore,
-		Staleness: -1, SetAside: st.Aside, Level: st.Level, ClusterLevel: st.ClusterLevel, Diverged: st.Diverged, LeftBehind: st.LeftBehind, Upgrade: st.Upgrade, Left: st.Left,
-	}
-	if d, ok := st.Staleness(); ok {
-		out.Staleness = d.Seconds()
-	}
-	if st.Commit > st.Applied {
-		out.Lag = st.Commit - st.Applied
-	}
+	out.Warnings = monitor.MemberWarnings(out.Nodes)
 	return out
 }
 
-// NodesOf returns the status of all nodes: the one that each node reported, or what package cluster
-// knows about it.
-func NodesOf(nodes []cluster.NodeStatus) []NodeStatus {
-	out := make([]NodeStatus, len(nodes))
-	for i, n := range nodes {
-		report, err := DecodeReport(n.Report)
-		switch {
-		case !n.Reachable:
-			out[i] = NodeStatus{ID: n.ID, Role: RoleUnreachable, RaftAddr: n.Address, Staleness: -1, Error: n.Error}
-		case err != nil || report.ID != n.ID:
-			out[i] = StatusOf(n.Status)
-		default:
-			out[i] = report
-		}
-	}
-	return out
+// Aliases resolves the targets of ALIAS records, as *alias.Follower does.
+type Aliases interface {
+	Missing(few int) (first []alias.Missing, all int)
 }

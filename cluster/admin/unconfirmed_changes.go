@@ -5,31 +5,23 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Trial is a change that is reverted unless it is confirmed in time.
-type Trial struct {
-	ID    string    `json:"id"`
-	By    string    `json:"by,omitempty"`
-	Mine  bool      `json:"mine"` // made by the caller
-	Until time.Time `json:"until"`
-	Index uint64    `json:"index"` // index of the change
-	Zones []string  `json:"zones"`
-}
-
 // Trials returns the unconfirmed changes, sorted by expiration.
-func Trials(view Reader, caller Caller) []Trial {
-	out := []Trial{}
+func Trials(view operator.Reader, caller operator.Caller) []client.Trial {
+	out := []client.Trial{}
 	for _, t := range history.OpenTrials(view) {
-		trial := Trial{ID: t.ID, By: t.By, Mine: isAuthor(&t, caller), Until: time.Unix(0, t.Until).UTC(), Index: t.Index}
+		trial := client.Trial{ID: t.ID, By: t.By, Mine: isAuthor(&t, caller), Until: time.Unix(0, t.Until).UTC(), Index: t.Index}
 		for _, z := range t.Zones {
 			trial.Zones = append(trial.Zones, z.Zone)
 		}
@@ -39,7 +31,7 @@ func Trials(view Reader, caller Caller) []Trial {
 }
 
 // isAuthor reports whether the caller made the change.
-func isAuthor(t *history.OpenTrial, caller Caller) bool {
+func isAuthor(t *history.OpenTrial, caller operator.Caller) bool {
 	author, _, _ := strings.Cut(t.By, ": ")
 	return author == caller.Who
 }
@@ -62,7 +54,7 @@ func (s *Server) findTrial(id string) (history.OpenTrial, error) {
 }
 
 // ConfirmTrial confirms a change.
-func (s *Server) ConfirmTrial(ctx context.Context, caller Caller, id string) (record.Result, error) {
+func (s *Server) ConfirmTrial(ctx context.Context, caller operator.Caller, id string) (record.Result, error) {
 	t, err := s.findTrial(id)
 	if err != nil {
 		return record.Result{}, err
@@ -72,7 +64,7 @@ func (s *Server) ConfirmTrial(ctx context.Context, caller Caller, id string) (re
 }
 
 // UndoTrial reverts an unconfirmed change now.
-func (s *Server) UndoTrial(ctx context.Context, caller Caller, id string) (record.Result, error) {
+func (s *Server) UndoTrial(ctx context.Context, caller operator.Caller, id string) (record.Result, error) {
 	t, err := s.findTrial(id)
 	if err != nil {
 		return record.Result{}, err
@@ -96,7 +88,7 @@ func (s *Server) EndTrials(ctx context.Context, now time.Time) (undone []string,
 	var failures []error
 	for i := range expired {
 		t := &expired[i]
-		res, err := s.undo(ctx, Caller{Who: undoAuthor}, t)
+		res, err := s.undo(ctx, operator.Caller{Who: undoAuthor}, t)
 		if errors.Is(err, history.ErrDeleted) {
 			s.undoExistingZones(ctx, t)
 			continue
@@ -117,18 +109,8 @@ func (s *Server) EndTrials(ctx context.Context, now time.Time) (undone []string,
 // change can be reverted only after its deleted zone is restored.
 func (s *Server) undoExistingZones(ctx context.Context, t *history.OpenTrial) {
 	for _, zone := range t.Zones {
-		_, _, _ = s.applyUndo(ctx, Caller{Who: undoAuthor}, record.MaxOps, func(view Reader) (record.Change, []string, error) { return history.UndoContent(view, t, zone) })
+		_, _, _ = s.applyUndo(ctx, operator.Caller{Who: undoAuthor}, record.MaxOps, func(view operator.Reader) (record.Change, []string, error) { return history.UndoContent(view, t, zone) })
 	}
-}
-
-// settingKey returns the key of a zone setting.
-func settingKey(n record.ZoneSetting) string {
-	for i := range zoneSettings {
-		if zoneSettings[i].number == n {
-			return zoneSettings[i].key
-		}
-	}
-	return fmt.Sprintf("setting %d", n)
 }
 
 // maxUndoAttempts limits the retries after concurrent changes.
@@ -140,8 +122,10 @@ const maxCombinedUndoOps = 1000
 
 // undo reverts an unconfirmed change: in one change, or zone by zone if that would exceed the
 // limits on signatures or size.
-func (s *Server) undo(ctx context.Context, caller Caller, t *history.OpenTrial) (record.Result, error) {
-	undoAll := func(view Reader) (record.Change, []string, error) { return history.Undo(view, t, settingKey) }
+func (s *Server) undo(ctx context.Context, caller operator.Caller, t *history.OpenTrial) (record.Result, error) {
+	undoAll := func(view operator.Reader) (record.Change, []string, error) {
+		return history.Undo(view, t, zoneconfig.SettingKey)
+	}
 	maxOps := record.MaxOps
 	if len(t.Zones) > 1 {
 		maxOps = maxCombinedUndoOps
@@ -150,7 +134,7 @@ func (s *Server) undo(ctx context.Context, caller Caller, t *history.OpenTrial) 
 	if err == nil && res.Cause == record.CauseSignatures {
 		var allNotUndone []string
 		for _, zone := range t.Zones {
-			res, notUndone, err = s.applyUndo(ctx, caller, record.MaxOps, func(view Reader) (record.Change, []string, error) { return history.UndoContent(view, t, zone) })
+			res, notUndone, err = s.applyUndo(ctx, caller, record.MaxOps, func(view operator.Reader) (record.Change, []string, error) { return history.UndoContent(view, t, zone) })
 			if err != nil || res.Status == record.Refused {
 				return res, err
 			}
@@ -167,7 +151,7 @@ func (s *Server) undo(ctx context.Context, caller Caller, t *history.OpenTrial) 
 
 // applyUndo proposes the change returned by build, unless it is empty. If it has more than maxOps
 // ops, it is refused. After conflicts with other changes, it is built again.
-func (s *Server) applyUndo(ctx context.Context, caller Caller, maxOps int, build func(Reader) (record.Change, []string, error)) (res record.Result, notUndone []string, err error) {
+func (s *Server) applyUndo(ctx context.Context, caller operator.Caller, maxOps int, build func(operator.Reader) (record.Change, []string, error)) (res record.Result, notUndone []string, err error) {
 	for range maxUndoAttempts {
 		view, err := s.Now()
 		if err != nil {
@@ -199,18 +183,4 @@ func (s *Server) applyUndo(ctx context.Context, caller Caller, maxOps int, build
 // isConflict reports whether a change was refused because the zone has changed.
 func isConflict(c record.Cause) bool {
 	return c == record.CauseSerial || c == record.CauseNXRRset || c == record.CauseYXRRset || c == record.CauseExists || c == record.CauseNoZone
-}
-
-// Trials returns the unconfirmed changes.
-func (c *Client) Trials(ctx context.Context) ([]Trial, error) {
-	return v1Trials.call(ctx, c, nil, noBody{})
-}
-
-// EndTrial confirms an unconfirmed change, or reverts it if undo is set.
-func (c *Client) EndTrial(ctx context.Context, id string, undo bool) (ChangeDone, error) {
-	q := url.Values{"id": {id}}
-	if undo {
-		q.Set("undo", "1")
-	}
-	return v1EndTrial.call(ctx, c, q, noBody{})
 }

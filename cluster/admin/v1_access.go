@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"strconv"
 
+	"github.com/eider-dns/eider/cluster/accounts"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
@@ -40,12 +42,12 @@ func withWeb(next handler) handler {
 	return withSettings(`the web interface ("http_loc" in the configuration) and sign-in links`, (*Server).HasWeb, next)
 }
 
-func changed(res record.Result, err error) (any, error) { return Changed{Index: res.Index}, err }
+func changed(res record.Result, err error) (any, error) { return client.Changed{Index: res.Index}, err }
 
 func (s *Server) getKeys(*request) (any, error) { return s.Keys() }
 
 func (s *Server) postKey(r *request) (any, error) {
-	var in Key
+	var in client.Key
 	if err := r.decode(&in); err != nil {
 		if body := (*route.BodyError)(nil); errors.As(err, &body) {
 			return nil, body
@@ -83,7 +85,7 @@ func (s *Server) postRule(r *request) (any, error) {
 		return nil, fmt.Errorf("access rule: %w", err)
 	}
 	id, res, err := s.AddRule(r.Context(), rule)
-	return Changed{Index: res.Index, Rule: id}, err
+	return client.Changed{Index: res.Index, Rule: id}, err
 }
 
 func (s *Server) postRemoveRule(r *request) (any, error) {
@@ -108,7 +110,7 @@ func (s *Server) postToken(r *request) (any, error) {
 	if err := decoder.Decode(&in); err != nil {
 		return nil, fmt.Errorf("invalid token: expected a JSON object with name, role and life: %w", err)
 	}
-	return s.AddToken(r.Context(), NewToken{Name: in.Name, Role: in.Role, Life: in.Life, WaitAll: in.Wait})
+	return s.AddToken(r.Context(), accounts.NewToken{Name: in.Name, Role: in.Role, Life: in.Life, WaitAll: in.Wait})
 }
 
 func (s *Server) postRemoveToken(r *request) (any, error) {
@@ -118,7 +120,7 @@ func (s *Server) postRemoveToken(r *request) (any, error) {
 func (s *Server) getUsers(*request) (any, error) { return s.People() }
 
 func (s *Server) postUser(r *request) (any, error) {
-	var in NewPerson
+	var in accounts.NewPerson
 	if err := r.decode(&in); err != nil {
 		return nil, fmt.Errorf("invalid user: expected a JSON object with name and role: %w", err)
 	}

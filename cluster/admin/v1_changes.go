@@ -8,7 +8,10 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -22,11 +25,11 @@ func (s *Server) postPreview(r *request) (any, error) {
 	return s.serveChanges(r, func(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 		view, confirmed, err := s.View(ctx)
 		if err != nil {
-			return nil, fmt.Errorf("%w: %w", ErrNoLeader, err)
+			return nil, fmt.Errorf("%w: %w", operator.ErrNoLeader, err)
 		}
 		defer view.Close()
 		if !confirmed {
-			return nil, ErrNoLeader
+			return nil, operator.ErrNoLeader
 		}
 		preview, err := s.Preview(view, r.caller())
 		if err != nil {
@@ -38,8 +41,8 @@ func (s *Server) postPreview(r *request) (any, error) {
 
 // serveChanges decodes changes, passes them to propose and encodes the results.
 func (s *Server) serveChanges(r *request, propose func(context.Context, []record.Change) ([]record.Result, error)) (any, error) {
-	if t := r.Header.Get("Content-Type"); t != changesType {
-		return nil, withStatus(http.StatusUnsupportedMediaType, fmt.Errorf("invalid Content-Type %q; expected %s", t, changesType))
+	if t := r.Header.Get("Content-Type"); t != client.ChangesType {
+		return nil, withStatus(http.StatusUnsupportedMediaType, fmt.Errorf("invalid Content-Type %q; expected %s", t, client.ChangesType))
 	}
 	timeout, timeoutErr := r.timeout(s.changeTimeout())
 	known, causesErr := r.number("causes", uint32(defaultKnownCauses))
@@ -47,12 +50,12 @@ func (s *Server) serveChanges(r *request, propose func(context.Context, []record
 		return nil, err
 	}
 	var body bytes.Buffer
-	body.Grow(int(max(0, min(r.ContentLength, maxProposeBody))) + bytes.MinRead)
+	body.Grow(int(max(0, min(r.ContentLength, client.MaxProposeBody))) + bytes.MinRead)
 	if _, err := body.ReadFrom(r.Body); err != nil {
 		return nil, withStatus(http.StatusRequestEntityTooLarge, fmt.Errorf("reading the changes: %w", err))
 	}
 	setDeadline(http.NewResponseController(r.w).SetReadDeadline, 0)
-	changes, err := decodeChanges(body.Bytes())
+	changes, err := client.DecodeChanges(body.Bytes())
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +65,7 @@ func (s *Server) serveChanges(r *request, propose func(context.Context, []record
 		if err := checkReservedSettings(&changes[i]); err != nil {
 			return nil, fmt.Errorf("change %d: %w", i, err)
 		}
-		setAuthor(r.Context(), &changes[i])
+		operator.SetAuthor(r.Context(), &changes[i])
 	}
 	s.retainSigningSettings(changes...)
 	var results []record.Result
@@ -70,7 +73,7 @@ func (s *Server) serveChanges(r *request, propose func(context.Context, []record
 		results, err = propose(ctx, changes)
 	}
 	results, err = translateCauses(results, err, record.Cause(min(known, uint32(record.KnownCauses))))
-	_, _ = r.stream(changesType).Write(appendAnswerFrames(nil, len(changes), results, err)) // errors mean that the client has disconnected
+	_, _ = r.stream(client.ChangesType).Write(client.AppendResultFrames(nil, len(changes), results, err)) // errors mean that the client has disconnected
 	return nil, nil
 }
 
@@ -86,7 +89,7 @@ func (s *Server) postZone(r *request) (any, error) {
 	if err := r.decode(&in); err != nil {
 		return nil, fmt.Errorf(`invalid settings: expected a JSON object of strings, for example {"serial":"unixtime"}: %w`, err)
 	}
-	ops, err := SettingOps(apex, in)
+	ops, err := zoneconfig.SettingOps(apex, in)
 	if err != nil {
 		return nil, err
 	}
@@ -99,7 +102,7 @@ func (s *Server) postZone(r *request) (any, error) {
 func (s *Server) postRollback(r *request) (any, error) {
 	timeout, timeoutErr := r.timeout(s.changeTimeout())
 	serial, serialErr := r.number("serial", 0)
-	options, optionsErr := ParseChangeOptions(r.query)
+	options, optionsErr := operator.ParseChangeOptions(r.query)
 	if r.query.Get("serial") == "" {
 		serialErr = errors.New("serial: missing serial to restore")
 	}
@@ -149,9 +152,9 @@ func changeResponse(res record.Result, err error) (any, error) {
 	case res.Status == record.Refused:
 		return nil, &StatusError{http.StatusConflict, "refused: " + res.Reason}
 	}
-	out := ChangeDone{Status: res.Status.String(), Index: res.Index, Note: res.Reason}
+	out := client.ChangeDone{Status: res.Status.String(), Index: res.Index, Note: res.Reason}
 	for _, z := range res.Zones {
-		out.Zones = append(out.Zones, ZoneInfo{Zone: z.Zone.String(), Serial: z.Serial})
+		out.Zones = append(out.Zones, client.ZoneInfo{Zone: z.Zone.String(), Serial: z.Serial})
 	}
 	return out, nil
 }
@@ -175,4 +178,37 @@ func (s *Server) postRefresh(r *request) (any, error) {
 		return nil, withStatus(http.StatusNotFound, err)
 	}
 	return struct{}{}, withStatus(http.StatusServiceUnavailable, err)
+}
+
+// checkReservedSettings refuses changes of settings that the nodes manage. No command could repair
+// an invalid member list or feature level.
+func checkReservedSettings(c *record.Change) error {
+	for _, op := range c.Ops {
+		if op.Kind == record.OpSetting && (op.Type == record.SettingLevel || op.Type >= record.SettingMembers && op.Type < record.SettingMembers+record.MaxMemberParts) {
+			return fmt.Errorf("setting %#x is managed by the nodes; to change members, use `eider cluster`", uint16(op.Type))
+		}
+	}
+	return nil
+}
+
+// defaultKnownCauses is the number of refusal causes known to clients that do not report one.
+const defaultKnownCauses = record.CauseSetting + 1
+
+// translateCauses replaces refusal causes that the client does not know.
+func translateCauses(results []record.Result, err error, known record.Cause) ([]record.Result, error) {
+	for i := range results {
+		for j := range results[i].Each {
+			if e := &results[i].Each[j]; e.Cause >= known {
+				e.Cause = record.CauseRule
+			}
+		}
+		switch {
+		case results[i].Cause < known:
+		case results[i].Cause == record.CauseSigning: // not applied yet
+			return results[:i], &operator.OutcomeError{Text: results[i].Reason, Kind: operator.ErrNoLeader}
+		default:
+			results[i].Cause = record.CauseRule
+		}
+	}
+	return results, err
 }

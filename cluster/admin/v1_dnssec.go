@@ -5,6 +5,8 @@ import (
 	"errors"
 	"net/http"
 
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
@@ -61,7 +63,7 @@ func (s *Server) getDNSSECCheck(_ *request, apex record.Name) (any, error) {
 
 // changeSigning returns a handler that passes the request body to change and responds with the
 // signing status.
-func changeSigning[In any](change func(*Server, context.Context, Caller, record.Name, In) error) signerHandler {
+func changeSigning[In any](change func(*Server, context.Context, operator.Caller, record.Name, In) error) signerHandler {
 	return func(s *Server, r *request, apex record.Name) (any, error) {
 		var in In
 		if err := r.decode(&in); err != nil {
@@ -77,7 +79,7 @@ func changeSigning[In any](change func(*Server, context.Context, Caller, record.
 }
 
 func (s *Server) postZoneKeys(r *request, apex record.Name) (_ any, err error) {
-	var in []ZoneKey
+	var in []client.ZoneKey
 	if err := r.decode(&in); err != nil {
 		return nil, err
 	}
@@ -94,7 +96,7 @@ func (s *Server) postZoneKeys(r *request, apex record.Name) (_ any, err error) {
 
 func (s *Server) getZoneKeys(r *request, apex record.Name) (any, error) {
 	keys, err := s.signer.Export(apex)
-	out := make([]ZoneKey, len(keys))
+	out := make([]client.ZoneKey, len(keys))
 	for i := 0; i < len(keys) && err == nil; i++ {
 		out[i].DNSKEY = keys[i].DNSKEY
 		out[i].Private, err = keys[i].MarshalPrivate()

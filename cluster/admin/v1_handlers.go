@@ -13,7 +13,9 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -122,13 +124,13 @@ func changeError(status int, err error) error {
 	if errors.As(err, new(*StatusError)) {
 		return err
 	}
-	if outcomeOf(err) != failed {
+	if operator.OutcomeOf(err) != operator.Failed {
 		status = http.StatusServiceUnavailable
 	}
 	return withStatus(status, err)
 }
 
-func (r *request) caller() Caller { return callerOf(r.Context()) }
+func (r *request) caller() operator.Caller { return operator.CallerOf(r.Context()) }
 
 // timeout parses the timeout parameter, or returns fallback if it is missing.
 func (r *request) timeout(fallback time.Duration) (time.Duration, error) {
@@ -137,8 +139,8 @@ func (r *request) timeout(fallback time.Duration) (time.Duration, error) {
 		return fallback, nil
 	}
 	d, err := time.ParseDuration(text)
-	if err != nil || d <= 0 || d > maxRequestTime {
-		return 0, fmt.Errorf("timeout: invalid duration %q; the maximum is %v; for example \"5s\"", truncate(text), maxRequestTime)
+	if err != nil || d <= 0 || d > client.MaxTimeout {
+		return 0, fmt.Errorf("timeout: invalid duration %q; the maximum is %v; for example \"5s\"", operator.Truncate(text), client.MaxTimeout)
 	}
 	return d, nil
 }
@@ -151,7 +153,7 @@ func (r *request) number(key string, fallback uint32) (uint32, error) {
 	}
 	n, err := strconv.ParseUint(text, 10, 32)
 	if err != nil {
-		return 0, fmt.Errorf("%s: invalid number %q; it must be from 0 to 4294967295", key, truncate(text))
+		return 0, fmt.Errorf("%s: invalid number %q; it must be from 0 to 4294967295", key, operator.Truncate(text))
 	}
 	return uint32(n), nil
 }
@@ -161,7 +163,7 @@ func (r *request) index() (uint64, error) {
 	text := r.query.Get("index")
 	index, err := strconv.ParseUint(cmp.Or(text, "0"), 10, 64)
 	if err != nil {
-		return 0, fmt.Errorf("index: invalid number %q", truncate(text))
+		return 0, fmt.Errorf("index: invalid number %q", operator.Truncate(text))
 	}
 	return index, nil
 }
@@ -176,7 +178,7 @@ func (r *request) apex() (record.Name, error) {
 }
 
 // zone returns the zone that the zone parameter names.
-func (r *request) zone(view Reader) (record.Zone, error) {
+func (r *request) zone(view operator.Reader) (record.Zone, error) {
 	apex, err := r.apex()
 	if err != nil {
 		return record.Zone{}, err
@@ -189,16 +191,16 @@ func (r *request) zone(view Reader) (record.Zone, error) {
 }
 
 // level parses the consistency level.
-func (r *request) level() (Level, error) {
+func (r *request) level() (client.Level, error) {
 	index, err := r.index()
 	if err != nil {
-		return Level{}, err
+		return client.Level{}, err
 	}
 	wait, err := r.timeout(0)
 	if err != nil {
-		return Level{}, err
+		return client.Level{}, err
 	}
-	l, err := ParseLevel(r.query.Get("consistency"), index, wait)
+	l, err := client.ParseLevel(r.query.Get("consistency"), index, wait)
 	if err != nil {
 		return l, fmt.Errorf("consistency: %w", err)
 	}
@@ -233,7 +235,7 @@ func withDefaultTimeout(next handler) handler {
 }
 
 // withView passes a view with the requested consistency to a handler.
-func withView(next func(*Server, *request, Reader) (any, error)) handler {
+func withView(next func(*Server, *request, operator.Reader) (any, error)) handler {
 	return func(s *Server, r *request) (any, error) {
 		l, err := r.level()
 		if err != nil {
@@ -252,8 +254,8 @@ func withView(next func(*Server, *request, Reader) (any, error)) handler {
 }
 
 // withZone is like withView, and also passes the requested zone.
-func withZone(next func(*Server, *request, Reader, record.Zone) (any, error)) handler {
-	return withView(func(s *Server, r *request, view Reader) (any, error) {
+func withZone(next func(*Server, *request, operator.Reader, record.Zone) (any, error)) handler {
+	return withView(func(s *Server, r *request, view operator.Reader) (any, error) {
 		zone, err := r.zone(view)
 		if err != nil {
 			return nil, err
@@ -268,9 +270,9 @@ func (r *request) stream(contentType string) *flushWriter {
 	return &flushWriter{w: r.w, control: http.NewResponseController(r.w)}
 }
 
-// writeItems responds with one JSON value per line, followed by a streamEnd.
-func writeItems[T any](r *request, view Reader, items iter.Seq[T]) (any, error) {
-	r.w.Header().Set(indexHeader, strconv.FormatUint(view.Index(), 10))
+// writeItems responds with one JSON value per line, followed by a client.StreamEnd.
+func writeItems[T any](r *request, view operator.Reader, items iter.Seq[T]) (any, error) {
+	r.w.Header().Set(client.IndexHeader, strconv.FormatUint(view.Index(), 10))
 	out := bufio.NewWriterSize(r.stream(linesType), streamBuffer)
 	enc := json.NewEncoder(out)
 	enc.SetEscapeHTML(false)
@@ -279,7 +281,7 @@ func writeItems[T any](r *request, view Reader, items iter.Seq[T]) (any, error) 
 			return nil, nil // the client has disconnected
 		}
 	}
-	_ = enc.Encode(streamEnd{End: true})
+	_ = enc.Encode(client.StreamEnd{End: true})
 	_ = out.Flush() // errors mean that the client has disconnected
 	return nil, nil
 }

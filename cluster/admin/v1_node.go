@@ -5,7 +5,9 @@ import (
 	"errors"
 	"net/http"
 
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/route"
+	"github.com/eider-dns/eider/cluster/tail"
 )
 
 func (s *Server) getStatus(*request) (any, error) { return s.Status(), nil }
@@ -13,7 +15,7 @@ func (s *Server) getStatus(*request) (any, error) { return s.Status(), nil }
 func (s *Server) getCluster(r *request) (any, error) { return s.Cluster(r.Context()), nil }
 
 func (s *Server) getWait(r *request) (_ any, err error) {
-	f := WaitFor{Leader: r.query.Get("leader") == "1", All: r.query.Get("all") == "1"}
+	f := client.WaitFor{Leader: r.query.Get("leader") == "1", All: r.query.Get("all") == "1"}
 	if f.Index, err = r.index(); err == nil && r.query.Get("zone") != "" {
 		f.Zone, err = r.apex()
 	}
@@ -61,7 +63,7 @@ func (s *Server) getBackup(r *request) (any, error) {
 		return nil, &StatusError{http.StatusConflict, "another backup is in progress; try again later"}
 	}
 	defer s.backingUp.Unlock()
-	out := r.stream(BackupType)
+	out := r.stream(client.BackupType)
 	err := s.backup(out)
 	if err != nil && out.written {
 		panic(http.ErrAbortHandler) // the client must not mistake a partial body for a backup
@@ -71,7 +73,7 @@ func (s *Server) getBackup(r *request) (any, error) {
 
 // getTail streams queries as they are answered.
 func (s *Server) getTail(r *request) (any, error) {
-	filter, err := ParseTail(r.query)
+	filter, err := tail.Parse(r.query)
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +86,7 @@ func (s *Server) getTail(r *request) (any, error) {
 		return body.control.Flush()
 	}
 	err = s.observer.Stream(r.Context(), filter, out, flush, func() error { return s.recheckRequest(r.Request) })
-	if errors.Is(err, ErrTooManyTails) {
+	if errors.Is(err, tail.ErrTooManyObservers) {
 		return nil, withStatus(http.StatusTooManyRequests, err)
 	}
 	return nil, withStatus(http.StatusNotImplemented, err)
@@ -95,7 +97,7 @@ func (s *Server) getSpec(r *request) (any, error) {
 	_, _ = r.stream("application/json").Write(route.Describe(route.About{ // errors mean that the client has disconnected
 		Text: "API of the admin socket and operator_loc, used by the commands.", Version: s.version, Failure: apiError{},
 		Security: route.Object{"bearer": route.Object{"type": "http", "scheme": "bearer"}, "certificate": route.Object{"type": "mutualTLS"}},
-	}, Routes()))
+	}, client.Routes()))
 	return nil, nil
 }
 
@@ -104,7 +106,7 @@ func (s *Server) postRotateCookies(r *request) (any, error) {
 		return nil, &StatusError{http.StatusNotFound, "this node does not store cookie secrets"}
 	}
 	res, err := s.rotateCookies(r.Context())
-	return Rotated{Index: res.Index}, withStatus(http.StatusServiceUnavailable, err)
+	return client.Rotated{Index: res.Index}, withStatus(http.StatusServiceUnavailable, err)
 }
 
 func (s *Server) postReload(r *request) (any, error) {

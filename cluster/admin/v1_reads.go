@@ -5,30 +5,35 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"iter"
 	"net/http"
 	"slices"
 	"strconv"
 
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
 
-func (s *Server) getDigest(_ *request, view Reader) (any, error) {
+func (s *Server) getDigest(_ *request, view operator.Reader) (any, error) {
 	sum := view.Digest()
-	return DigestInfo{Index: view.Index(), Digest: hex.EncodeToString(sum[:])}, nil
+	return client.DigestInfo{Index: view.Index(), Digest: hex.EncodeToString(sum[:])}, nil
 }
 
 // getZones lists the zones, optionally after a name in canonical order.
-func (s *Server) getZones(r *request, view Reader) (_ any, err error) {
+func (s *Server) getZones(r *request, view operator.Reader) (_ any, err error) {
 	var after record.Name
 	if text := r.query.Get("after"); text != "" {
 		if after, err = record.ParseName(text); err != nil {
 			return nil, fmt.Errorf("after: %w", err)
 		}
 	}
-	return writeItems(r, view, func(yield func(ZoneInfo) bool) {
-		for z := range ZonesAfter(view, after) {
+	return writeItems(r, view, func(yield func(client.ZoneInfo) bool) {
+		for z := range operator.ZonesAfter(view, after) {
 			if !yield(s.zoneInfo(z)) {
 				return
 			}
@@ -37,13 +42,13 @@ func (s *Server) getZones(r *request, view Reader) (_ any, err error) {
 }
 
 // getDeleted lists the deleted zones that can be restored.
-func (s *Server) getDeleted(r *request, view Reader) (any, error) {
+func (s *Server) getDeleted(r *request, view operator.Reader) (any, error) {
 	return writeItems(r, view, history.DeletedZones(view))
 }
 
 // getChanges lists the recent changes of all zones, newest first.
-func (s *Server) getChanges(r *request, view Reader) (any, error) {
-	f, err := ParseChangesFilter(r.query)
+func (s *Server) getChanges(r *request, view operator.Reader) (any, error) {
+	f, err := client.ParseChangesFilter(r.query)
 	if err == nil {
 		f.Limit, err = r.number("limit", 0)
 	}
@@ -60,12 +65,12 @@ func (s *Server) getChanges(r *request, view Reader) (any, error) {
 	return writeItems(r, view, entries)
 }
 
-func (s *Server) getTrials(r *request, view Reader) (any, error) {
+func (s *Server) getTrials(r *request, view operator.Reader) (any, error) {
 	return Trials(view, r.caller()), nil
 }
 
-func (s *Server) getZone(_ *request, view Reader, zone record.Zone) (any, error) {
-	out := ZoneDetail{Zone: zone.Apex.String(), Serial: zone.Serial, Index: view.Index(), Settings: ZoneSettings(view, zone), Lacks: DelegationProblems(view, zone)}
+func (s *Server) getZone(_ *request, view operator.Reader, zone record.Zone) (any, error) {
+	out := client.ZoneDetail{Zone: zone.Apex.String(), Serial: zone.Serial, Index: view.Index(), Settings: zoneconfig.Settings(view, zone), Lacks: diagnose.DelegationProblems(view, zone)}
 	for i := range out.Settings {
 		out.Settings[i].Help = ""
 	}
@@ -83,7 +88,7 @@ func (s *Server) getZone(_ *request, view Reader, zone record.Zone) (any, error)
 }
 
 // getHistory lists the changes of a zone, newest first.
-func (s *Server) getHistory(r *request, view Reader, zone record.Zone) (any, error) {
+func (s *Server) getHistory(r *request, view operator.Reader, zone record.Zone) (any, error) {
 	limit, err := r.number("limit", 0)
 	if err != nil {
 		return nil, err
@@ -92,7 +97,7 @@ func (s *Server) getHistory(r *request, view Reader, zone record.Zone) (any, err
 }
 
 // getDiff lists the differences between two serials, removed records first.
-func (s *Server) getDiff(r *request, view Reader, zone record.Zone) (any, error) {
+func (s *Server) getDiff(r *request, view operator.Reader, zone record.Zone) (any, error) {
 	if r.query.Get("from") == "" {
 		return nil, errors.New("from: missing serial")
 	}
@@ -108,17 +113,17 @@ func (s *Server) getDiff(r *request, view Reader, zone record.Zone) (any, error)
 	return writeItems(r, view, slices.Values(lines))
 }
 
-func (s *Server) getDump(r *request, view Reader, zone record.Zone) (any, error) {
-	r.w.Header().Set(indexHeader, strconv.FormatUint(view.Index(), 10))
+func (s *Server) getDump(r *request, view operator.Reader, zone record.Zone) (any, error) {
+	r.w.Header().Set(client.IndexHeader, strconv.FormatUint(view.Index(), 10))
 	out := r.stream("text/dns") // RFC 4027
-	if err := zonefile.FormatNoted(out, zone.Apex, view.RRsets(zone.ID, ""), CommentsOf(view, zone.Apex)); err != nil {
+	if err := zonefile.FormatNoted(out, zone.Apex, view.RRsets(zone.ID, ""), operator.CommentsOf(view, zone.Apex)); err != nil {
 		panic(http.ErrAbortHandler) // the client must not mistake a partial body for a zone
 	}
 	return nil, nil
 }
 
-func (s *Server) getRecords(r *request, view Reader) (any, error) {
-	f, err := parseFilter(r.query)
+func (s *Server) getRecords(r *request, view operator.Reader) (any, error) {
+	f, err := client.ParseFilter(r.query)
 	if err != nil {
 		return nil, err
 	}
@@ -136,4 +141,50 @@ func (s *Server) getRecords(r *request, view Reader) (any, error) {
 			}
 		}
 	})
+}
+
+// matchingRRsets returns the matching RRsets, in canonical order within each zone. RRSIGs are part of the
+// RRset they cover.
+func matchingRRsets(view operator.Reader, f client.Filter) (iter.Seq[record.RRset], error) {
+	if f.Zone == "" && f.Owner == "" {
+		return func(yield func(record.RRset) bool) {
+			for z := range view.Zones() {
+				for set := range view.RRsets(z.ID, "") {
+					if !yield(set) {
+						return
+					}
+				}
+			}
+		}, nil
+	}
+	var zone record.Zone
+	var ok bool
+	if f.Zone == "" {
+		if zone, ok = record.ZoneFor(view, f.Owner, f.Type); !ok {
+			if k, deleted := history.DeletedAncestor(view, f.Owner); deleted {
+				return nil, history.ZoneDeletedError(&k)
+			}
+			return nil, fmt.Errorf("no zone contains %s; `eider zone list` shows the zones", f.Owner)
+		}
+	} else {
+		if zone, ok = record.ZoneAt(view, f.Zone); !ok {
+			return nil, history.ZoneNotFoundError(view, f.Zone)
+		}
+		if f.Owner != "" && !f.Owner.In(zone.Apex) {
+			return nil, fmt.Errorf("%s is not in the zone %s", f.Owner, zone.Apex)
+		}
+	}
+	if f.Owner == "" {
+		return view.RRsets(zone.ID, ""), nil
+	}
+	return func(yield func(record.RRset) bool) {
+		for set := range view.RRsets(zone.ID, f.Owner) {
+			if !set.Owner.Equal(f.Owner) && (!f.Below || !set.Owner.In(f.Owner)) {
+				return
+			}
+			if !yield(set) {
+				return
+			}
+		}
+	}, nil
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -14,49 +16,12 @@ import (
 // costs a round trip to each node.
 const waitPollInterval = 100 * time.Millisecond
 
-// WaitFor contains the conditions to wait for.
-type WaitFor struct {
-	Index  uint64      // this node has applied this index
-	Leader bool        // this node knows a leader and has applied the leader's committed data
-	All    bool        // all nodes are reachable, follow the same leader, have applied Index and, unless non-voters, are voters
-	Zone   record.Name // the zone exists on this node, with All on every node
-
-}
-
-// Cluster requests the status of all nodes. If a node does not respond, it returns when ctx is
-// done.
-func (s *Server) Cluster(ctx context.Context) ClusterStatus {
-	local := s.Status()
-	if s.nodes == nil {
-		return ClusterStatus{Asked: local.ID, Nodes: []NodeStatus{local}}
-	}
-	out := ClusterStatus{Asked: local.ID, Nodes: s.nodes(ctx)}
-	newest := out.Applied()
-	for i := range out.Nodes {
-		n := &out.Nodes[i]
-		if n.Lag = newest - n.Applied; n.Role == RoleUnreachable {
-			n.Lag = 0
-		}
-	}
-	out.Warnings = MemberWarnings(out.Nodes)
-	return out
-}
-
-// Applied returns the highest applied index of all nodes. Nodes below feature level 6 may include
-// entries that are not passed to the state machine, and other nodes may never reach that index.
-func (c ClusterStatus) Applied() (index uint64) {
-	for _, n := range c.Nodes {
-		index = max(index, n.Applied)
-	}
-	return index
-}
-
 // Wait waits until the conditions are met and returns the status at that time. After a timeout, the
 // error names the missing condition.
-func (s *Server) Wait(ctx context.Context, f WaitFor) (ClusterStatus, error) {
+func (s *Server) Wait(ctx context.Context, f client.WaitFor) (monitor.ClusterStatus, error) {
 	if f.Index > 0 && s.wait != nil {
 		if err := s.wait(ctx, f.Index); err != nil {
-			return ClusterStatus{}, fmt.Errorf("waiting for index %d, at %d: %w", f.Index, s.Status().Applied, err)
+			return monitor.ClusterStatus{}, fmt.Errorf("waiting for index %d, at %d: %w", f.Index, s.Status().Applied, err)
 		}
 	}
 	tick := time.NewTicker(waitPollInterval)
@@ -69,7 +34,7 @@ func (s *Server) Wait(ctx context.Context, f WaitFor) (ClusterStatus, error) {
 		}
 		select {
 		case <-ctx.Done():
-			return ClusterStatus{}, fmt.Errorf("this node has no zone %s: %w", f.Zone, ctx.Err())
+			return monitor.ClusterStatus{}, fmt.Errorf("this node has no zone %s: %w", f.Zone, ctx.Err())
 		case <-tick.C:
 		}
 	}
@@ -99,10 +64,10 @@ func (s *Server) hasZone(apex record.Name) (index uint64, ok bool) {
 
 // checkWait returns an error for the first condition of f that is not met. The first call that
 // finds all nodes following the leader sets the index that they must reach, and *indexSet.
-func (s *Server) checkWait(ctx context.Context, f *WaitFor, indexSet *bool) (ClusterStatus, error) {
+func (s *Server) checkWait(ctx context.Context, f *client.WaitFor, indexSet *bool) (monitor.ClusterStatus, error) {
 	if !f.All && !f.Leader {
 		local := s.Status()
-		status := ClusterStatus{Asked: local.ID, Nodes: []NodeStatus{local}}
+		status := monitor.ClusterStatus{Asked: local.ID, Nodes: []monitor.NodeStatus{local}}
 		if local.Applied < f.Index {
 			return status, fmt.Errorf("this node has applied %d of %d", local.Applied, f.Index)
 		}
@@ -115,10 +80,10 @@ func (s *Server) checkWait(ctx context.Context, f *WaitFor, indexSet *bool) (Clu
 	if leader == "" {
 		return status, errors.New("no node knows a leader")
 	}
-	nodes := slices.DeleteFunc(slices.Clone(status.Nodes), func(n NodeStatus) bool { return !f.All && n.ID != status.Asked })
+	nodes := slices.DeleteFunc(slices.Clone(status.Nodes), func(n monitor.NodeStatus) bool { return !f.All && n.ID != status.Asked })
 	for _, n := range nodes {
 		switch {
-		case n.Role == RoleUnreachable:
+		case n.Role == monitor.RoleUnreachable:
 			return status, fmt.Errorf("node %s does not answer", n.ID)
 		case n.Leader != leader:
 			return status, fmt.Errorf("node %s does not follow %s yet", n.ID, leader)
@@ -143,9 +108,50 @@ func (s *Server) checkWait(ctx context.Context, f *WaitFor, indexSet *bool) (Clu
 }
 
 // acknowledgedIndex returns an index that covers every change acknowledged so far by any node.
-func (s *Server) acknowledgedIndex(ctx context.Context, status ClusterStatus) (uint64, error) {
+func (s *Server) acknowledgedIndex(ctx context.Context, status monitor.ClusterStatus) (uint64, error) {
 	if s.readIndex == nil {
 		return status.Applied(), nil
 	}
 	return s.readIndex(ctx)
+}
+
+// Interval between requests for the status of all nodes. It starts short, since most nodes apply a
+// change within a millisecond.
+const (
+	minServedInterval = 2 * time.Millisecond
+	maxServedInterval = 50 * time.Millisecond
+	// servedStatusTimeout is the timeout of these requests. Slower nodes count as unreachable.
+	servedStatusTimeout = 500 * time.Millisecond
+)
+
+// Served waits until all reachable nodes have applied an index, or ctx is done. It returns the IDs
+// of the nodes that have applied it and of the others.
+func (s *Server) Served(ctx context.Context, index uint64) (serving, behind []string) {
+	for pause := minServedInterval; ; pause = min(2*pause, maxServedInterval) {
+		statusCtx, cancel := context.WithTimeout(ctx, servedStatusTimeout)
+		status := s.Cluster(statusCtx)
+		cancel()
+		serving, behind = nil, nil
+		lagging := false
+		for _, n := range status.Nodes {
+			switch {
+			case n.Role == monitor.RoleUnreachable:
+				behind = append(behind, n.ID)
+			case n.Applied >= index:
+				serving = append(serving, n.ID)
+			default:
+				behind, lagging = append(behind, n.ID), true
+			}
+		}
+		if !lagging {
+			return serving, behind
+		}
+		next := time.NewTimer(pause)
+		select {
+		case <-next.C:
+		case <-ctx.Done():
+			next.Stop()
+			return serving, behind
+		}
+	}
 }

@@ -9,16 +9,19 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
 
 // newStoreClient returns a client of a server on a real store with the zone z.test.
-func newStoreClient(t *testing.T) (*storeProposer, *Client) {
+func newStoreClient(t *testing.T) (*storeProposer, *client.Client) {
 	t.Helper()
 	d := newStoreProposer(t)
-	s, err := New(Options{Proposer: d, Reader: func() Reader { return d.store.View() }})
+	s, err := New(Options{Proposer: d, Reader: func() operator.Reader { return d.store.View() }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,10 +34,10 @@ func newStoreClient(t *testing.T) (*storeProposer, *Client) {
 	if _, err := s.Listen(path); err != nil {
 		t.Fatal(err)
 	}
-	c := NewClient(path)
+	c := client.New(path)
 	t.Cleanup(c.Close)
 	apex := record.MustName("z.test")
-	data, err := DefaultZoneData(apex)
+	data, err := zoneconfig.DefaultZoneData(apex)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,7 +48,7 @@ func newStoreClient(t *testing.T) (*storeProposer, *Client) {
 	return d, c
 }
 
-func applyOps(t *testing.T, c *Client, ops ...record.Op) record.Result {
+func applyOps(t *testing.T, c *client.Client, ops ...record.Op) record.Result {
 	t.Helper()
 	results, err := c.Propose(t.Context(), []record.Change{{Ops: ops}})
 	if err != nil {
@@ -242,11 +245,11 @@ func TestHistoryByHTTP(t *testing.T) {
 		"POST /v1/zone/rollback?zone=z.test&serial=99999": 409,
 	} {
 		method, url, _ := strings.Cut(path, " ")
-		req, err := http.NewRequestWithContext(ctx, method, c.base+url, nil)
+		req, err := http.NewRequestWithContext(ctx, method, "http://"+client.Host+url, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		resp, err := c.http.Do(req)
+		resp, err := c.RoundTrip(req)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -277,7 +280,7 @@ func TestRollbackDetectsConcurrentChanges(t *testing.T) {
 	applyOps(t, c, parseOp(t, record.OpAdd, 0, "a.z.test. 60 A 192.0.2.1"))
 	s, err := New(Options{
 		Proposer: &racingProposer{d, record.Change{Ops: []record.Op{parseOp(t, record.OpAdd, 0, "between.z.test. 60 A 192.0.2.1")}}},
-		Reader:   func() Reader { return d.store.View() },
+		Reader:   func() operator.Reader { return d.store.View() },
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -287,9 +290,9 @@ func TestRollbackDetectsConcurrentChanges(t *testing.T) {
 	if _, err := s.Listen(path); err != nil {
 		t.Fatal(err)
 	}
-	client := NewClient(path)
-	defer client.Close()
-	if _, err := client.Rollback(t.Context(), record.MustName("z.test"), first); err == nil || !strings.Contains(err.Error(), "has serial") {
+	racing := client.New(path)
+	defer racing.Close()
+	if _, err := racing.Rollback(t.Context(), record.MustName("z.test"), first); err == nil || !strings.Contains(err.Error(), "has serial") {
 		t.Errorf("got %v", err)
 	}
 	if _, text := zoneText(t, d); !strings.Contains(text, "between.z.test.") || !strings.Contains(text, "a.z.test.") {
@@ -306,7 +309,7 @@ func TestHistoryFromOlderRelease(t *testing.T) {
 	}))
 	defer node.Close()
 	var got []history.ChangeEntry
-	_, err := NewClient(node.Listener.Addr().String()).History(t.Context(), record.MustName("z.test"), 0, func(e history.ChangeEntry) error {
+	_, err := client.New(node.Listener.Addr().String()).History(t.Context(), record.MustName("z.test"), 0, func(e history.ChangeEntry) error {
 		got = append(got, e)
 		return nil
 	})

@@ -1,12 +1,28 @@
 package admin
 
 import (
-	"iter"
+	"context"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/nameserver/catalog"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
 )
+
+// Puller transfers secondary zones, as *secondary.Puller does.
+type Puller interface {
+	Refresh(ctx context.Context, apex record.Name, force bool) error
+	Status(apex record.Name) (secondary.Status, bool)
+	Failing(few int) (first []secondary.Failure, all int)
+}
+
+// Catalogs consumes catalog zones, as *catalog.Follower does.
+type Catalogs interface {
+	Status(apex record.Name) (catalog.Status, bool)
+}
 
 // ZoneLine is an entry of the zone list of the web interface.
 type ZoneLine struct {
@@ -21,8 +37,8 @@ type ZoneLine struct {
 }
 
 // zoneInfo returns the list entry of a zone.
-func (s *Server) zoneInfo(z record.Zone) ZoneInfo {
-	info := ZoneInfo{Zone: z.Apex.String(), Serial: z.Serial}
+func (s *Server) zoneInfo(z record.Zone) client.ZoneInfo {
+	info := client.ZoneInfo{Zone: z.Apex.String(), Serial: z.Serial}
 	if s.transfers != nil {
 		var st secondary.Status
 		st, info.Secondary = s.transfers.Status(z.Apex)
@@ -32,10 +48,10 @@ func (s *Server) zoneInfo(z record.Zone) ZoneInfo {
 }
 
 // ZoneLine returns the list entry of a zone. Its cost does not depend on the size of the zone.
-func (s *Server) ZoneLine(view Reader, z record.Zone) ZoneLine {
+func (s *Server) ZoneLine(view operator.Reader, z record.Zone) ZoneLine {
 	info := s.zoneInfo(z)
 	line := ZoneLine{Name: info.Zone, Serial: info.Serial, Secondary: info.Secondary, Expired: info.Expired}
-	policy, signed := PolicyOf(view, z.Apex)
+	policy, signed := zoneconfig.PolicyOf(view, z.Apex)
 	line.Signed = signed && !policy.Off
 	v, ok := view.(zoneSummaryReader)
 	if !ok {
@@ -47,19 +63,4 @@ func (s *Server) ZoneLine(view Reader, z record.Zone) ZoneLine {
 		line.By, _ = record.CutTrial(k.By)
 	}
 	return line
-}
-
-// ZonesAfter iterates over the zones after an apex in canonical order, or over all zones if apex is
-// empty.
-func ZonesAfter(view Reader, apex record.Name) iter.Seq[record.Zone] {
-	if v, ok := view.(orderedZoneReader); ok {
-		return v.ZonesAfter(apex)
-	}
-	return func(yield func(record.Zone) bool) {
-		for z := range view.Zones() {
-			if (apex == "" || string(apex.Key()) < string(z.Apex.Key())) && !yield(z) {
-				return
-			}
-		}
-	}
 }

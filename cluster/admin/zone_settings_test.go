@@ -8,61 +8,12 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-func TestParseZoneSettings(t *testing.T) {
-	apex := record.MustName("z.test")
-	for _, tt := range []struct {
-		rule string
-		args []string
-		want string // part of the error
-		ops  int
-	}{
-		{"one", []string{"serial=unixtime"}, "", 1},
-		{"removed", []string{"serial="}, "", 1},
-		{"no value", []string{"serial"}, "KEY=VALUE", 0},
-		{"unknown key", []string{"colour=blue"}, "valid settings: serial", 0},
-		{"bad value", []string{"serial=lunar"}, "unknown serial policy", 0},
-		{"a journal", []string{"journal=count:500,age:30d,bytes:4M"}, "", 1},
-		{"a journal: unknown bound", []string{"journal=records:5"}, "unknown journal limit", 0},
-		{"a journal: no number", []string{"journal=count:"}, "invalid journal limit", 0},
-		{"a journal: zero", []string{"journal=count:0"}, "invalid journal limit", 0},
-		{"a journal: twice", []string{"journal=count:1,count:2"}, "twice", 0},
-		{"a journal: too many", []string{"journal=count:100001"}, "at most 100000", 0},
-		{"a journal: too large", []string{"journal=bytes:65M"}, "at most", 0},
-		{"a journal: too old", []string{"journal=age:4000d"}, "at most", 0},
-		{"a journal: negative age", []string{"journal=age:-5h"}, "invalid journal limit", 0},
-		{"twice", []string{"serial=unixtime", "serial="}, "twice", 0},
-	} {
-		ops, err := ParseZoneSettings(apex, tt.args)
-		if err == nil && tt.want != "" || err != nil && (tt.want == "" || !strings.Contains(err.Error(), tt.want)) || len(ops) != tt.ops {
-			t.Errorf("%s: got %v, %v, want %q", tt.rule, ops, err, tt.want)
-		}
-	}
-}
-
-// The displayed value can be parsed again and is equal.
-func TestJournalBoundsText(t *testing.T) {
-	for text, shown := range map[string]string{
-		"count:500,age:30d,bytes:4M": "count:500,age:30d,bytes:4M",
-		"bytes:65536":                "bytes:64k",
-		"age:36h,bytes:100":          "age:36h0m0s,bytes:100",
-		defaultJournal:               "count:1000,bytes:1M",
-	} {
-		value, err := parseJournal(text)
-		if err != nil || formatJournal(value) != shown {
-			t.Errorf("%s: shown as %s, %v", text, formatJournal(value), err)
-		}
-		if reparsed, err := parseJournal(shown); err != nil || string(reparsed) != string(value) {
-			t.Errorf("%s: read back as %x, %v", shown, reparsed, err)
-		}
-	}
-}
-
 func TestZoneSettingsByHTTP(t *testing.T) {
-	_, client := newListeningServer(t, newFakeCluster("z.test"))
+	_, c := newListeningServer(t, newFakeCluster("z.test"))
 	ctx := t.Context()
 	show := func() string {
 		t.Helper()
-		z, err := client.Zone(ctx, record.MustName("Z.test"))
+		z, err := c.Zone(ctx, record.MustName("Z.test"))
 		if err != nil || z.Zone != "z.test." || z.Settings[0].Key != "serial" {
 			t.Fatalf("got %+v, %v", z, err)
 		}
@@ -70,11 +21,11 @@ func TestZoneSettingsByHTTP(t *testing.T) {
 	}
 	post := func(zone, body string) int {
 		t.Helper()
-		req, err := http.NewRequestWithContext(ctx, http.MethodPost, client.base+"/v1/zone?zone="+zone, strings.NewReader(body))
+		req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://eider/v1/zone?zone="+zone, strings.NewReader(body))
 		if err != nil {
 			t.Fatal(err)
 		}
-		resp, err := client.http.Do(req)
+		resp, err := c.RoundTrip(req)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -105,7 +56,7 @@ func TestZoneSettingsByHTTP(t *testing.T) {
 			t.Errorf("%s: shows %q, want %q", tt.rule, got, tt.shows)
 		}
 	}
-	if _, err := client.Zone(ctx, record.MustName("y.test")); err == nil || !strings.Contains(err.Error(), "no zone y.test.") {
+	if _, err := c.Zone(ctx, record.MustName("y.test")); err == nil || !strings.Contains(err.Error(), "no zone y.test.") {
 		t.Errorf("a missing zone: %v", err)
 	}
 }

@@ -1,0 +1,162 @@
+// Package accounts authenticates operators, and manages their tokens, user accounts and web
+// sessions.
+package accounts
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/pki"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/nameserver/access"
+)
+
+// Options configures a Manager. Only Log is required.
+type Options struct {
+	Tokens      *tokens.Store          // nil: there are no tokens and users
+	Sessions    *tokens.Signer         // signs web sessions; nil: the web interface is disabled
+	NeedsFactor func(tokens.Role) bool // reports whether users with a role need a second factor; nil: never
+	Cluster     string                 // cluster name, shown by authenticator apps
+	Keys        *pki.Keeper            // verifies operator certificates; nil: these are not accepted
+	Log         *slog.Logger
+
+	// SSORole maps the groups of a user of the identity provider to a role ("" if none applies), the
+	// groups it is based on, and the lifetime of sessions. It is nil without an identity provider.
+	SSORole func(groups []string) (role tokens.Role, basis []string, life time.Duration)
+}
+
+// Manager authenticates callers, and manages tokens, users and sessions. Its methods are safe for
+// concurrent use.
+type Manager struct {
+	opts        Options
+	ctx         context.Context
+	users       *tokens.UserStore // nil without opts.Tokens, like sessionList
+	sessionList *tokens.SessionList
+	webURL      atomic.Pointer[string]
+	refused     atomic.Uint64
+}
+
+// NewManager returns a Manager. Its updates of the session list in the background end with ctx.
+func NewManager(ctx context.Context, o Options) *Manager {
+	m := &Manager{opts: o, ctx: ctx}
+	m.SetWebURL("")
+	if o.Tokens != nil {
+		m.users, m.sessionList = tokens.NewUserStore(o.Tokens), tokens.NewSessionList(o.Tokens)
+	}
+	return m
+}
+
+// SetWebURL sets the URL of this node's web interface; empty: it is disabled.
+func (m *Manager) SetWebURL(url string) { m.webURL.Store(&url) }
+
+// WebURL returns the URL of this node's web interface, or "" if it is disabled.
+func (m *Manager) WebURL() string { return *m.webURL.Load() }
+
+// HasAccounts reports whether this node stores tokens and users. Otherwise, the methods that list
+// or change them must not be called.
+func (m *Manager) HasAccounts() bool { return m.users != nil }
+
+// HasWeb reports whether users can sign in to the web interface of this node.
+func (m *Manager) HasWeb() bool { return m.opts.Sessions != nil && m.WebURL() != "" }
+
+// Refused returns the number of requests and connections without valid credentials since the start.
+func (m *Manager) Refused() uint64 { return m.refused.Load() }
+
+// CountRefusal increments Refused.
+func (m *Manager) CountRefusal() { m.refused.Add(1) }
+
+// VerifyToken returns the caller that a token authenticates. from is the client's address.
+func (m *Manager) VerifyToken(text, from string) (operator.Caller, error) {
+	t, err := m.findToken(text)
+	if err != nil {
+		return operator.Caller{}, err
+	}
+	return tokenCaller(t, from), nil
+}
+
+// Redeem is like VerifyToken, but counts invalid tokens in Refused.
+func (m *Manager) Redeem(text, from string) (operator.Caller, error) {
+	c, err := m.VerifyToken(text, from)
+	if err != nil {
+		m.CountRefusal()
+	}
+	return c, err
+}
+
+func (m *Manager) findToken(text string) (tokens.Token, error) {
+	secret, err := tokens.Parse(strings.TrimSpace(text))
+	if err != nil {
+		return tokens.Token{}, err
+	}
+	if m.opts.Tokens != nil {
+		if t, ok := m.opts.Tokens.Find(secret); ok {
+			return t, nil
+		}
+	}
+	return tokens.Token{}, ErrInvalidToken
+}
+
+func tokenCaller(t tokens.Token, from string) operator.Caller {
+	return operator.Caller{Who: tokenPrefix + t.Name, Role: t.Role, From: from, Token: t.Name, WaitAll: t.WaitAll}
+}
+
+// Errors of authentication.
+var (
+	ErrNoCredentials      = errors.New("authentication required: use an operator certificate (--cert) or a token (--token-file); create them with `eider certificate operator` or `eider token add`")
+	ErrInvalidCertificate = errors.New("invalid certificate: its CA is no longer trusted by the cluster")
+	ErrInvalidToken       = errors.New("invalid token: it was removed, has expired or belongs to another cluster")
+)
+
+// tokenPrefix precedes the name of a token in Caller.Who.
+const tokenPrefix = "token "
+
+// Operator returns the caller of a connection with an operator certificate, which the handshake
+// verified (pki.Keeper.AdminServer). It verifies the certificate again, since its CA may have been
+// removed while the connection was open.
+func (m *Manager) Operator(conn *tls.ConnectionState, from string) (operator.Caller, error) {
+	name, err := pki.NameOf(conn.PeerCertificates[0])
+	if err != nil || name.Role != pki.RoleOperator || m.opts.Keys == nil || !m.opts.Keys.Trusts(*conn, pki.RoleOperator) {
+		m.CountRefusal()
+		return operator.Caller{}, ErrInvalidCertificate
+	}
+	return operator.Caller{Who: "operator " + name.ID, Role: tokens.Admin, From: from}, nil
+}
+
+// CheckRuleSubject returns an error unless the token or user that an access rule names exists and
+// has the role "rules".
+func (m *Manager) CheckRuleSubject(ctx context.Context, rule access.Rule) error {
+	if rule.Token != "" && m.opts.Tokens != nil {
+		t, ok := m.opts.Tokens.Named(rule.Token)
+		if !ok && m.opts.Tokens.CatchUp != nil { // another node may have created it a moment ago
+			m.opts.Tokens.CatchUp(ctx)
+			t, ok = m.opts.Tokens.Named(rule.Token)
+		}
+		switch {
+		case !ok:
+			return &access.NotFoundError{What: fmt.Sprintf("token %s; create it first: eider token add %s --role rules", rule.Token, rule.Token)}
+		case t.Role != tokens.Rules:
+			return fmt.Errorf("token %s has the role %s; access rules apply only to the role %s", t.Name, t.Role, tokens.Rules)
+		}
+	}
+	if rule.Person != "" && !strings.HasPrefix(rule.Person, tokens.SSOPrefix) && m.users != nil {
+		p, ok := m.users.Named(rule.Person)
+		if !ok && m.opts.Tokens.CatchUp != nil {
+			m.opts.Tokens.CatchUp(ctx)
+			p, ok = m.users.Named(rule.Person)
+		}
+		switch {
+		case !ok:
+			return &access.NotFoundError{What: fmt.Sprintf("user %s; add the user first: eider person add %s --role rules", rule.Person, rule.Person)}
+		case p.Role != tokens.Rules:
+			return fmt.Errorf("user %s has the role %s; access rules apply only to the role %s", p.Name, p.Role, tokens.Rules)
+		}
+	}
+	return nil
+}

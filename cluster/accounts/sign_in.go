@@ -1,0 +1,218 @@
+package accounts
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/tokens"
+)
+
+const (
+	// sessionLifetime is the lifetime of a web session.
+	sessionLifetime = 12 * time.Hour
+	// linkLifetime is the lifetime of a sign-in link, which may remain visible on a screen.
+	linkLifetime = 10 * time.Minute
+	// resumeTimeout limits the time that an invalid session waits for this node to catch up.
+	resumeTimeout = time.Second
+	// nonceSize is the length of the Nonce of a session in bytes.
+	nonceSize = 8
+	// signInPath is the page for sign-in links. Browsers do not send the part after #, so it does
+	// not appear in proxy logs.
+	signInPath = "/ui/#link="
+)
+
+// userPrefix precedes the name of a user in Caller.Who.
+const userPrefix = "person "
+
+// SignIn contains the credentials to start a session: a link, a token, a name and password,
+// optionally with a new password, or an invitation with the password to set.
+type SignIn struct {
+	Link     string `json:"link,omitempty"`
+	Token    string `json:"token,omitempty"`
+	Name     string `json:"name,omitempty"`
+	Invite   string `json:"invite,omitempty"`
+	Password string `json:"password,omitempty"`
+	Fresh    string `json:"new_password,omitempty"` // with Name and Password: replaces the password
+	Code     string `json:"code,omitempty"`         // second factor, if the user has one
+}
+
+// SignedIn is a caller with a session.
+type SignedIn struct {
+	operator.Caller
+	Until time.Time
+	Text  string // session token, valid on all nodes
+}
+
+var (
+	errNoSessions     = errors.New("sign-in is disabled on this node")
+	errSessionInvalid = errors.New("invalid session: the user was removed or the password was changed; sign in again")
+	errNoSignInMethod = errors.New(`missing credentials: expected {"link": ".."} from ` + "`eider web`" + `, {"token": ".."}, or {"name": "..", "password": ".."}`)
+)
+
+// SignIn starts a session. from is the client's address. It needs a quorum only to set a password.
+func (m *Manager) SignIn(ctx context.Context, in SignIn, from string) (SignedIn, error) {
+	if m.opts.Sessions == nil {
+		return SignedIn{}, errNoSessions
+	}
+	session, err := m.verifySignIn(ctx, in)
+	if err != nil {
+		m.CountRefusal()
+		return SignedIn{}, err
+	}
+	session.Until = time.Time{} // a link has a shorter lifetime
+	return m.startSession(session, from)
+}
+
+// startSession sets the expiration and nonce of a session and signs it.
+func (m *Manager) startSession(session tokens.Session, from string) (SignedIn, error) {
+	if session.Until.IsZero() {
+		session.Until = time.Now().Add(sessionLifetime)
+	}
+	session.Until = session.Until.UTC().Truncate(time.Second)
+	session.Nonce = make([]byte, nonceSize)
+	_, _ = rand.Read(session.Nonce) // never fails
+	text, err := m.opts.Sessions.Sign(tokens.ForSession, session)
+	if err != nil {
+		return SignedIn{}, err
+	}
+	return m.Resume(text, from)
+}
+
+// verifySignIn verifies credentials and returns a session without an expiration time.
+func (m *Manager) verifySignIn(ctx context.Context, in SignIn) (tokens.Session, error) {
+	switch {
+	case in.Link != "":
+		return m.opts.Sessions.Open(tokens.ForLink, in.Link, time.Now())
+	case in.Token != "":
+		t, err := m.findToken(in.Token)
+		return tokens.Session{Kind: tokens.ByToken, Name: t.Name, Mark: t.Mark[:]}, err
+	case in.Invite != "" && m.users != nil:
+		secret, err := tokens.Parse(in.Invite)
+		if err != nil {
+			return tokens.Session{}, err
+		}
+		return userSession(m.users.SetPasswordWith(ctx, secret, in.Password, in.Code))
+	case in.Name != "" && in.Fresh != "" && m.users != nil:
+		return userSession(m.users.ChangePasswordWith(ctx, in.Name, in.Password, in.Fresh, in.Code))
+	case in.Name != "" && m.users != nil:
+		return userSession(m.users.SignIn(ctx, in.Name, in.Password, in.Code))
+	}
+	return tokens.Session{}, errNoSignInMethod
+}
+
+func userSession(p tokens.User, err error) (tokens.Session, error) {
+	return tokens.Session{Kind: tokens.ByPassword, Name: p.Name, Mark: p.Mark[:]}, err
+}
+
+// Resume returns the caller of a session. from is the client's address. It verifies that the token
+// or user still exists. If a session seems invalid, this node may lack a recent change, so it
+// catches up and tries again.
+func (m *Manager) Resume(text, from string) (SignedIn, error) {
+	out, err := m.resume(text, from)
+	if (errors.Is(err, errSessionInvalid) || errors.Is(err, ErrInvalidToken)) && m.opts.Tokens != nil && m.opts.Tokens.CatchUp != nil {
+		ctx, cancel := context.WithTimeout(context.Background(), resumeTimeout)
+		defer cancel()
+		m.opts.Tokens.CatchUp(ctx)
+		out, err = m.resume(text, from)
+	}
+	return out, err
+}
+
+func (m *Manager) resume(text, from string) (SignedIn, error) {
+	if m.opts.Sessions == nil {
+		return SignedIn{}, errNoSessions
+	}
+	session, err := m.opts.Sessions.Open(tokens.ForSession, text, time.Now())
+	if err != nil {
+		return SignedIn{}, err
+	}
+	if m.sessionList != nil && m.sessionList.HasEnded(tokens.SessionID(text)) {
+		return SignedIn{}, errSessionEnded
+	}
+	caller, err := m.ownerOf(&session)
+	if err != nil {
+		return SignedIn{}, err
+	}
+	caller.From = from
+	return SignedIn{Caller: caller, Until: session.Until, Text: text}, nil
+}
+
+// ownerOf returns the owner of a session, if the token, user or group behind it is still valid.
+func (m *Manager) ownerOf(session *tokens.Session) (out operator.Caller, err error) {
+	switch session.Kind {
+	case tokens.ByLink:
+		out.Who, out.Role = session.Name, tokens.Admin
+	case tokens.ByToken:
+		t, ok := m.opts.Tokens.Named(session.Name)
+		if !ok || string(t.Mark[:]) != string(session.Mark) {
+			return operator.Caller{}, ErrInvalidToken
+		}
+		out = tokenCaller(t, "")
+	case tokens.ByPassword:
+		if m.users == nil {
+			return operator.Caller{}, errSessionInvalid
+		}
+		p, ok := m.users.Named(session.Name)
+		if !ok || string(p.Mark[:]) != string(session.Mark) {
+			return operator.Caller{}, errSessionInvalid
+		}
+		out.Who, out.Role, out.Person = userPrefix+p.Name, p.Role, p.Name
+		if !p.Factor && m.opts.NeedsFactor != nil && m.opts.NeedsFactor(p.Role) {
+			out.Role = tokens.FactorRequired
+		}
+	case tokens.BySSO:
+		if m.opts.SSORole == nil {
+			return operator.Caller{}, ErrNoGroup
+		}
+		out.Person = tokens.SSOPrefix + session.Name
+		out.Who = userPrefix + out.Person
+		if out.Role, out.Groups, _ = m.opts.SSORole(session.Groups); out.Role == "" {
+			return operator.Caller{}, ErrNoGroup
+		}
+	default:
+		return operator.Caller{}, ErrNoCredentials
+	}
+	return out, nil
+}
+
+// ErrNoGroup: the identity provider knows the user, but no group of the user has a role.
+var ErrNoGroup = errors.New("no group of this user has a role")
+
+// SignInElsewhere starts a session for a user authenticated by the identity provider.
+func (m *Manager) SignInElsewhere(name string, groups []string, from string) (SignedIn, error) {
+	if m.opts.Sessions == nil || m.opts.SSORole == nil {
+		return SignedIn{}, errNoSessions
+	}
+	role, validGroups, life := m.opts.SSORole(groups)
+	if role == "" {
+		m.CountRefusal()
+		return SignedIn{}, fmt.Errorf("%s: %w", name, ErrNoGroup)
+	}
+	return m.startSession(tokens.Session{Kind: tokens.BySSO, Name: name, Groups: validGroups, Until: time.Now().Add(life)}, from)
+}
+
+// WebLink is a link that signs in to the web interface.
+type WebLink struct {
+	Link  string    `json:"link"`
+	Who   string    `json:"who"`   // user who is signed in
+	Until time.Time `json:"until"` // expiration of the link
+}
+
+// NewLink creates a sign-in link for an administrator. It requires HasWeb.
+func (m *Manager) NewLink(c operator.Caller) (WebLink, error) {
+	session := tokens.Session{Kind: tokens.ByLink, Name: c.Who, Until: time.Now().Add(linkLifetime).UTC().Truncate(time.Second)}
+	if name, ok := strings.CutPrefix(c.Who, tokenPrefix); ok && m.opts.Tokens != nil { // the link becomes invalid with the token
+		t, ok := m.opts.Tokens.Named(name)
+		if !ok {
+			return WebLink{}, ErrInvalidToken
+		}
+		session.Kind, session.Name, session.Mark = tokens.ByToken, name, t.Mark[:]
+	}
+	text, err := m.opts.Sessions.Sign(tokens.ForLink, session)
+	return WebLink{Link: m.WebURL() + signInPath + text, Who: c.Who, Until: session.Until}, err
+}

@@ -1,0 +1,50 @@
+package accounts
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// invitePath is the page where a user sets a password.
+const invitePath = "/ui/#invite="
+
+// NewPerson is the request to create a user, and the response with an invitation link.
+type NewPerson struct {
+	Name  string      `json:"name"`
+	Role  tokens.Role `json:"role"`
+	Link  string      `json:"link,omitempty"` // only in the response
+	Until time.Time   `json:"until,omitzero"` // expiration of the link
+	Index uint64      `json:"index,omitempty"`
+}
+
+var errNoWebInterface = errors.New("the web interface is disabled on this node: set \"http_loc\" in the configuration, or use another node")
+
+// AddPerson adds a user and returns an invitation link to set the password.
+func (m *Manager) AddPerson(ctx context.Context, name string, role tokens.Role) (NewPerson, error) {
+	if m.WebURL() == "" {
+		return NewPerson{}, errNoWebInterface
+	}
+	user, secret, res, err := m.users.Add(ctx, name, role)
+	return NewPerson{user.Name, user.Role, m.WebURL() + invitePath + secret.Text(), user.Invited, res.Index}, err
+}
+
+// ResetPerson removes the password of a user and returns a link to set a new one.
+func (m *Manager) ResetPerson(ctx context.Context, name string) (NewPerson, error) {
+	if m.WebURL() == "" {
+		return NewPerson{}, errNoWebInterface
+	}
+	user, secret, res, err := m.users.Reset(ctx, name)
+	return NewPerson{user.Name, user.Role, m.WebURL() + invitePath + secret.Text(), user.Invited, res.Index}, err
+}
+
+// People lists the users.
+func (m *Manager) People() ([]tokens.User, error) { return m.users.List() }
+
+// RemovePerson removes a user.
+func (m *Manager) RemovePerson(ctx context.Context, name string) (record.Result, error) {
+	return m.users.Remove(ctx, name)
+}

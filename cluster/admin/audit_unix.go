@@ -1,9 +1,0 @@
-//go:build unix
-
-package admin
-
-import "syscall"
-
-// openFlags makes opening a pipe without a reader fail (ENXIO) instead of blocking, and enables
-// write deadlines.
-const openFlags = syscall.O_NONBLOCK

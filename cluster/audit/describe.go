@@ -1,0 +1,208 @@
+package audit
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// formatOps names the operations of a change and their subjects, but no values.
+func formatOps(ops []record.Op) string {
+	if len(ops) > 1 { // omit the version counters of settings
+		ops = slices.DeleteFunc(slices.Clone(ops), func(op record.Op) bool {
+			return op.Kind == record.OpSetting && (op.Type == record.SettingAccess || op.Type == record.SettingTokens || op.Type == record.SettingPeople || op.Type == record.SettingTemplates || op.Type == record.SettingViews || op.Type == record.SettingSessions)
+		})
+	}
+	var text strings.Builder
+	for i, op := range ops {
+		if i == maxNamedOps {
+			fmt.Fprintf(&text, "; and %d more", len(ops)-i)
+			break
+		}
+		if i > 0 {
+			text.WriteString("; ")
+		}
+		text.WriteString(op.Kind.String())
+		switch op.Kind {
+		case record.OpSetting:
+			text.WriteString(" " + formatSetting(&op))
+		case record.OpZoneSetting:
+			fmt.Fprintf(&text, " %s %s", op.Owner, zoneSettingName(op.Type))
+		case record.OpNote:
+			fmt.Fprintf(&text, " %s", op.Owner)
+			if op.Type != 0 {
+				fmt.Fprintf(&text, " %s", zonefile.TypeString(op.Type))
+			}
+		case record.OpAdd, record.OpRemove, record.OpRemoveRRset, record.OpReplaceRRset, record.OpLoadAdd:
+			fmt.Fprintf(&text, " %s %s", op.Owner, zonefile.TypeString(op.Type))
+		default:
+			if op.Owner != "" {
+				fmt.Fprintf(&text, " %s", op.Owner)
+			}
+		}
+	}
+	return text.String()
+}
+
+// formatSetting names a setting as in the CLI: a key or token by its name, an access rule by its
+// content. Removed settings are named by their number only, which is also in the line about their
+// creation.
+func formatSetting(op *record.Op) string {
+	var value []byte
+	if len(op.Data) == 1 {
+		value = op.Data[0]
+	}
+	numbered := func(text string, first record.Setting) string {
+		text += " " + strconv.Itoa(int(op.Type-first)+1)
+		if value == nil {
+			return text + " removed"
+		}
+		var named struct{ Name string }
+		if json.Unmarshal(value, &named) != nil || named.Name == "" { // from another release
+			return text
+		}
+		return text + " " + named.Name
+	}
+	if name, ok := settingNames[op.Type]; ok {
+		return name
+	}
+	switch t := op.Type; {
+	case t >= record.SettingKeys && t < record.SettingKeys+record.MaxAccess:
+		return numbered("key", record.SettingKeys)
+	case t >= record.SettingRules && t < record.SettingRules+record.MaxAccess:
+		var rule access.Rule
+		if value == nil || json.Unmarshal(value, &rule) != nil {
+			return numbered("rule", record.SettingRules)
+		}
+		return numbered("rule", record.SettingRules) + " " + RuleText(&rule)
+	case t >= record.SettingMembers && t < record.SettingMembers+record.MaxMemberParts:
+		return "members"
+	case t >= record.SettingTemplate && t < record.SettingTemplate+record.MaxTemplates:
+		return numbered("template", record.SettingTemplate)
+	case t >= record.SettingView && t < record.SettingView+record.MaxViews:
+		return numbered("view", record.SettingView)
+	case record.OfMap(t):
+		return "part of the GeoIP database"
+	case t >= record.SettingToken && t < record.SettingToken+record.MaxTokens:
+		return numbered("token", record.SettingToken)
+	case record.OfTrial(t):
+		return "end of an unconfirmed change"
+	case t >= record.SettingPerson && t < record.SettingPerson+record.MaxPeople:
+		return numbered("person", record.SettingPerson)
+	case t >= record.SettingSession && t < record.SettingSession+record.MaxSessions:
+		return formatSession(value)
+	}
+	return fmt.Sprintf("%#x", uint16(op.Type))
+}
+
+// formatSession describes a session entry. The author of the change is the user who signed in or out.
+func formatSession(value []byte) string {
+	var s tokens.ListedSession
+	if json.Unmarshal(value, &s) != nil {
+		return "session"
+	}
+	if s.Ended {
+		return "session " + s.ID + " ended"
+	}
+	return "session " + s.ID + " started"
+}
+
+// internalZoneSettings are the names, in the audit log, of zone settings that the cluster
+// maintains. The other names are in package zoneconfig.
+var internalZoneSettings = map[record.ZoneSetting]string{
+	record.ZoneRefresh:       "transfer state",
+	record.ZoneConfirmed:     "confirmed removal of members",
+	record.ZoneLeap:          "serial jump",
+	record.ZoneNotes:         "comments",
+	record.ZoneSigning:       "signing state",
+	record.ZonePrimarySerial: "serial of the primary",
+	record.ZoneClient:        "metadata of API clients",
+	record.ZoneWent:          "recent removals",
+}
+
+// zoneSettingName returns the name of a zone setting: the key of `eider zone set`, or a
+// description.
+func zoneSettingName(n record.ZoneSetting) string {
+	if n >= record.ZoneKey && n < record.ZoneKey+record.MaxZoneKeys {
+		return fmt.Sprintf("signing key %d", n-record.ZoneKey+1)
+	}
+	if name, ok := internalZoneSettings[n]; ok {
+		return name
+	}
+	return zoneconfig.SettingKey(n)
+}
+
+// settingNames are the names of the cluster settings that have a single number.
+var settingNames = map[record.Setting]string{
+	record.SettingCluster:   "cluster identity",
+	record.SettingCookies:   "cookie secrets",
+	record.SettingAccess:    "keys and access rules",
+	record.SettingTokens:    "tokens",
+	record.SettingLevel:     "feature level",
+	record.SettingLeap:      "serial jump",
+	record.SettingKept:      "retention of deleted zones",
+	record.SettingPeople:    "users",
+	record.SettingUpgrade:   "end of the upgrade",
+	record.SettingTemplates: "templates",
+	record.SettingViews:     "views",
+	record.SettingMap:       "GeoIP database",
+}
+
+// RuleText formats an access rule as the flags that create it.
+func RuleText(r *access.Rule) string {
+	flags := []string{"--zone", r.Zone.String()}
+	if r.Zone == access.EveryZone {
+		flags[1] = "'*'" // quoted for a shell
+	}
+	if r.Key != "" {
+		flags = append(flags, "--key", r.Key.String())
+	}
+	if r.Token != "" {
+		flags = append(flags, "--token", r.Token)
+	}
+	if r.Person != "" {
+		flags = append(flags, "--person", r.Person)
+	}
+	if r.Group != "" {
+		flags = append(flags, "--group", quoteShellWord(r.Group))
+	}
+	for _, p := range r.Prefixes {
+		flags = append(flags, "--prefix", p.String())
+	}
+	if r.TLS {
+		flags = append(flags, "--tls")
+	}
+	if r.View != "" {
+		flags = append(flags, "--view", r.View)
+	}
+	flags = append(flags, "--allow", strings.Join(r.Allow.Names(), ","))
+	if r.Hidden {
+		flags = append(flags, "--hidden")
+	}
+	if r.Match != access.MatchAny {
+		flags = append(flags, "--owner", r.OwnerText())
+	}
+	for _, t := range r.Types {
+		flags = append(flags, "--type", zonefile.TypeString(t))
+	}
+	return strings.Join(flags, " ")
+}
+
+// quoteShellWord quotes a text as one word for a shell, if necessary.
+func quoteShellWord(text string) string {
+	plain := func(c rune) bool {
+		return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || strings.ContainsRune("-_./:@", c)
+	}
+	if text != "" && !strings.ContainsFunc(text, func(c rune) bool { return !plain(c) }) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}

@@ -1,0 +1,147 @@
+package audit
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/store/record"
+)
+
+func TestAuditFile(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "audit.log")
+	a, err := Open("0", path, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer a.Close()
+	ctx := operator.WithCaller(t.Context(), operator.Caller{Who: "token ci", Role: tokens.Admin, From: "192.0.2.1:5"})
+	owner := record.MustName("a.test.")
+	manyOps := make([]record.Op, maxNamedOps+3)
+	for i := range manyOps {
+		manyOps[i] = record.Op{Kind: record.OpRemoveName, Owner: owner}
+	}
+	a.Changes(ctx, []record.Change{
+		{By: "operator alice", Ops: []record.Op{{Kind: record.OpAdd, Owner: owner, Type: 16, Data: [][]byte{[]byte("\x06hidden")}}}},
+		{Ops: []record.Op{{Kind: record.OpSetting, Type: record.SettingKeys, Data: [][]byte{[]byte("hidden")}}}},
+		{By: "evil\nname", Ops: manyOps},
+	}, []record.Result{{Status: record.OK, Index: 7}, {Status: record.Refused, Index: 8, Reason: "a rule"}}, fmt.Errorf("%w: gone", operator.ErrUnknown))
+	a.Act(context.Background(), "member remove 2", 9, nil)
+	if err := os.Rename(path, path+".1"); err != nil {
+		t.Fatal(err)
+	}
+	if err := a.Reopen(); err != nil {
+		t.Fatal(err)
+	}
+	a.Act(ctx, "leadership transfer", 0, errors.New("no other node"))
+	first, err := os.ReadFile(path + ".1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	second, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	lines := strings.Split(strings.TrimSpace(string(first)+string(second)), "\n")
+	want := []string{
+		`"who":"operator alice","from":"192.0.2.1:5","what":"ADD a.test. TXT","index":7,"outcome":"OK"`,
+		`"who":"token ci","from":"192.0.2.1:5","what":"SETTING key 1","index":8,"outcome":"REFUSED","reason":"a rule"`,
+		`and 3 more","outcome":"UNKNOWN"`,
+		`"who":"node 0","what":"member remove 2","index":9,"outcome":"OK"`,
+		`"what":"leadership transfer","outcome":"FAILED","reason":"no other node"`,
+	}
+	if len(lines) != len(want) {
+		t.Fatalf("%d lines:\n%s", len(lines), strings.Join(lines, "\n"))
+	}
+	for i, line := range lines {
+		var fields map[string]any
+		if err := json.Unmarshal([]byte(line), &fields); err != nil || !strings.Contains(line, want[i]) || strings.Contains(line, "hidden") {
+			t.Errorf("got  %s\nwant %s (%v)", line, want[i], err)
+		}
+	}
+	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
+		t.Errorf("%v, %v", info.Mode(), err)
+	}
+}
+
+// Without a file, record changes are logged at the debug level, and changes of keys and members at
+// the info level.
+func TestAuditLogLevels(t *testing.T) {
+	var out bytes.Buffer
+	a, err := Open("0", "", slog.New(slog.NewTextHandler(&out, nil)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	ok := []record.Result{{Status: record.OK, Index: 1}}
+	a.Changes(t.Context(), []record.Change{{Ops: []record.Op{{Kind: record.OpAdd, Owner: record.MustName("a.test."), Type: 1}}}}, ok, nil)
+	if out.Len() > 0 {
+		t.Errorf("a record at the info level: %s", &out)
+	}
+	a.Changes(t.Context(), []record.Change{{Ops: []record.Op{{Kind: record.OpSetting, Type: 3}}}}, ok, nil)
+	if !strings.Contains(out.String(), `msg=audit who="node 0" what="SETTING tokens" index=1 outcome=OK`) {
+		t.Errorf("got %s", &out)
+	}
+}
+
+// Keys, access rules and tokens are named as in commands, without secrets.
+func TestAuditNamesSettings(t *testing.T) {
+	set := func(s record.Setting, value string) record.Op {
+		op := record.Op{Kind: record.OpSetting, Type: s}
+		if value != "" {
+			op.Data = [][]byte{[]byte(value)}
+		}
+		return op
+	}
+	for _, tt := range []struct {
+		ops  []record.Op
+		want string
+	}{
+		{[]record.Op{set(record.SettingKeys+2, `{"name":"ddns.","sealed":"hidden"}`), set(record.SettingAccess, "x")}, "SETTING key 3 ddns."},
+		{[]record.Op{set(record.SettingKeys+2, ""), set(record.SettingAccess, "x")}, "SETTING key 3 removed"},
+		{
+			[]record.Op{set(record.SettingRules, `{"zone":"a.test.","prefixes":["192.0.2.0/24"],"allow":["transfer"],"owner":"any"}`)},
+			"SETTING rule 1 --zone a.test. --prefix 192.0.2.0/24 --allow transfer",
+		},
+		{[]record.Op{set(record.SettingToken, `{"name":"ci","hash":"aGlkZGVu"}`), set(record.SettingTokens, "x")}, "SETTING token 1 ci"},
+		{[]record.Op{set(record.SettingCookies, "hidden")}, "SETTING cookie secrets"},
+		{[]record.Op{set(record.SettingAccess, "x")}, "SETTING keys and access rules"},
+	} {
+		if got := formatOps(tt.ops); got != tt.want {
+			t.Errorf("got %q, want %q", got, tt.want)
+		}
+	}
+}
+
+// The audit log names all settings, except those of a later release, which it shows as numbers.
+func TestAuditNamesEverySetting(t *testing.T) {
+	zone := record.MustName("a.test.")
+	for n, want := range map[record.ZoneSetting]string{
+		record.ZoneDNSSEC: "dnssec", record.ZoneSecondary: "primaries", record.ZoneNotify: "notify", record.ZoneGuard: "guard", record.ZoneKey + 2: "signing key 3", 0xff: "setting 255",
+	} {
+		if got := formatOps([]record.Op{{Kind: record.OpZoneSetting, Owner: zone, Type: n}}); got != "ZONE-SETTING a.test. "+want {
+			t.Errorf("zone setting %d: %q, want %s", n, got, want)
+		}
+	}
+	for n := record.ZoneSecondary; n <= record.ZoneWent; n++ {
+		if n == 18 || n == 19 { // never assigned
+			continue
+		}
+		if got := zoneSettingName(n); got == zoneSettingName(0xff) || got[len(got)-1] <= '9' {
+			t.Errorf("zone setting %d has no name", n)
+		}
+	}
+	for n := record.SettingCluster; n <= record.SettingMap; n++ {
+		if settingNames[n] == "" {
+			t.Errorf("setting %d has no name", n)
+		}
+	}
+}

@@ -1,0 +1,111 @@
+package client
+
+import (
+	"context"
+	"net/url"
+	"strconv"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/accounts"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Key is a TSIG key with its secret. It is never logged.
+type Key struct {
+	Name      string `json:"name"`
+	Algorithm string `json:"algorithm"`
+	Secret    string `json:"secret"` // base64
+}
+
+// Changed is the response to a change of keys, access rules, tokens or users.
+type Changed struct {
+	Index uint64 `json:"index"`
+	Rule  int    `json:"rule,omitempty"` // ID of the new rule
+}
+
+// AddKey adds a TSIG key to the cluster.
+func (c *Client) AddKey(ctx context.Context, k Key) (Changed, error) {
+	return v1AddKey.call(ctx, c, nil, k)
+}
+
+// RemoveKey removes a TSIG key that is not in use.
+func (c *Client) RemoveKey(ctx context.Context, name record.Name) (Changed, error) {
+	return v1RemoveKey.call(ctx, c, nameQuery(name.String()), noBody{})
+}
+
+// Keys lists the TSIG keys without their secrets.
+func (c *Client) Keys(ctx context.Context) ([]access.KeyInfo, error) {
+	return v1Keys.call(ctx, c, nil, noBody{})
+}
+
+// Key is one TSIG key with its secret.
+func (c *Client) Key(ctx context.Context, name record.Name) (Key, error) {
+	return v1Key.call(ctx, c, nameQuery(name.String()), noBody{})
+}
+
+// AddRule adds an access rule.
+func (c *Client) AddRule(ctx context.Context, r access.Rule) (Changed, error) {
+	return v1AddRule.call(ctx, c, nil, r)
+}
+
+// RemoveRule removes an access rule by its ID.
+func (c *Client) RemoveRule(ctx context.Context, id int) (Changed, error) {
+	return v1RemoveRule.call(ctx, c, url.Values{"id": {strconv.Itoa(id)}}, noBody{})
+}
+
+// Rules lists the access rules.
+func (c *Client) Rules(ctx context.Context) ([]access.Rule, error) {
+	return v1Rules.call(ctx, c, nil, noBody{})
+}
+
+// AddToken creates a token. If life is 0, it does not expire.
+func (c *Client) AddToken(ctx context.Context, name string, role tokens.Role, life time.Duration) (accounts.NewToken, error) {
+	return c.MakeToken(ctx, accounts.NewToken{Name: name, Role: role}, life)
+}
+
+// MakeToken is like AddToken, with further options.
+func (c *Client) MakeToken(ctx context.Context, in accounts.NewToken, life time.Duration) (accounts.NewToken, error) {
+	if life > 0 {
+		in.Life = life.String()
+	}
+	return v1AddToken.call(ctx, c, nil, in)
+}
+
+// RemoveToken removes a token.
+func (c *Client) RemoveToken(ctx context.Context, name string) (Changed, error) {
+	return v1RemoveToken.call(ctx, c, nameQuery(name), noBody{})
+}
+
+// Tokens lists the tokens without their secrets.
+func (c *Client) Tokens(ctx context.Context) ([]tokens.Token, error) {
+	return v1Tokens.call(ctx, c, nil, noBody{})
+}
+
+// AddPerson adds a user who signs in with a password.
+func (c *Client) AddPerson(ctx context.Context, name string, role tokens.Role) (accounts.NewPerson, error) {
+	return v1AddPerson.call(ctx, c, nil, accounts.NewPerson{Name: name, Role: role})
+}
+
+// ResetPerson removes the password of a user.
+func (c *Client) ResetPerson(ctx context.Context, name string) (accounts.NewPerson, error) {
+	return v1ResetPerson.call(ctx, c, nameQuery(name), noBody{})
+}
+
+// RemovePerson removes a user.
+func (c *Client) RemovePerson(ctx context.Context, name string) (Changed, error) {
+	return v1RemovePerson.call(ctx, c, nameQuery(name), noBody{})
+}
+
+// People lists the users.
+func (c *Client) People(ctx context.Context) ([]tokens.User, error) {
+	return v1People.call(ctx, c, nil, noBody{})
+}
+
+// WebLink creates a link that signs in to the node's web interface.
+func (c *Client) WebLink(ctx context.Context) (accounts.WebLink, error) {
+	return v1WebLink.call(ctx, c, nil, noBody{})
+}
+
+func nameQuery(name string) url.Values { return url.Values{"name": {name}} }

@@ -1,0 +1,234 @@
+// Package client sends requests to the admin socket or operator_loc of a node. It also defines the
+// routes below /v1 and their bodies, which cluster/admin serves.
+package client
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/pki"
+)
+
+// Parts of the protocol on which the server and the client agree.
+const (
+	Host        = "eider"                    // Host header of requests over a Unix socket
+	IndexHeader = "Eider-Index"              // applied index of the response's data
+	ChangesType = "application/octet-stream" // Content-Type of encoded changes
+
+	IdleTimeout = 2 * time.Minute  // time after which the node closes an unused connection
+	MaxTimeout  = 10 * time.Minute // maximum timeout that a client may request
+)
+
+const (
+	// responseGrace is the additional time that a client waits after the node's deadline.
+	responseGrace = 3 * time.Second
+	// maxResponseBody is the maximum size of a JSON response in bytes. 10,000 checked addresses in
+	// a cluster of five nodes need 12 MB.
+	maxResponseBody = 32 << 20
+
+	connectTimeout = 2 * time.Second
+	setupTimeout   = 5 * time.Second // for the TLS handshake, and for the AUTH line
+)
+
+// Client sends requests to the admin socket or operator_loc of a node. It is safe for concurrent
+// use and keeps connections open until Close.
+type Client struct {
+	network, address string
+	http             *http.Client
+	transport        *http.Transport
+	base             string
+	tls              *tls.Config // nil: not encrypted
+	token            string      // sent with each request, unless empty
+	level            Level
+}
+
+// At returns a client that reads at another consistency level.
+func (c *Client) At(l Level) *Client {
+	copied := *c
+	copied.level = l
+	return &copied
+}
+
+// New returns a client for the admin socket at addr, a path or host:port. It does not connect
+// yet.
+func New(addr string) *Client {
+	return newClient(addr, nil, "")
+}
+
+// NewRemote returns a client for a node's operator_loc. It authenticates with the certificate
+// in conf, or with a token, unless that is empty.
+func NewRemote(addr string, conf *tls.Config, token string) *Client {
+	return newClient(addr, conf, token)
+}
+
+func newClient(addr string, conf *tls.Config, token string) *Client {
+	c := &Client{base: "http://" + Host, tls: conf, token: token}
+	c.network, c.address = SplitAddr(addr)
+	c.transport = &http.Transport{
+		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return c.dial(ctx)
+		},
+		MaxIdleConns:       4,
+		IdleConnTimeout:    IdleTimeout / 2, // before the node closes it
+		DisableCompression: true,
+	}
+	c.http = &http.Client{Transport: c, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	return c
+}
+
+// SplitAddr returns the network and address of an admin socket. Everything but host:port is the
+// path of a Unix socket, optionally after "unix:".
+func SplitAddr(addr string) (network, address string) {
+	if path, ok := strings.CutPrefix(addr, "unix:"); ok {
+		return "unix", path
+	}
+	if strings.ContainsRune(addr, '/') {
+		return "unix", addr
+	}
+	if _, _, err := net.SplitHostPort(addr); err != nil {
+		return "unix", addr
+	}
+	return "tcp", addr
+}
+
+func (c *Client) dial(ctx context.Context) (net.Conn, error) {
+	d := net.Dialer{Timeout: connectTimeout}
+	conn, err := d.DialContext(ctx, c.network, c.address)
+	if err != nil || c.tls == nil {
+		return conn, err
+	}
+	conn.SetDeadline(time.Now().Add(setupTimeout))
+	secured, err := pki.Handshake(conn, c.tls, true)
+	if err != nil {
+		conn.Close()
+		return nil, &net.OpError{Op: "dial", Net: c.network, Err: err}
+	}
+	conn.SetDeadline(time.Time{})
+	return secured, nil
+}
+
+// RoundTrip adds the token to a request and sends it.
+func (c *Client) RoundTrip(r *http.Request) (*http.Response, error) {
+	if c.token != "" {
+		r = r.Clone(r.Context())
+		r.Header.Set("Authorization", "Bearer "+c.token)
+	}
+	return c.transport.RoundTrip(r)
+}
+
+// Addr returns the address of the node.
+func (c *Client) Addr() string { return c.address }
+
+// Close closes idle connections.
+func (c *Client) Close() { c.transport.CloseIdleConnections() }
+
+// Lines opens a connection for the line protocol, which has one response line per line. The caller
+// must close it.
+func (c *Client) Lines(ctx context.Context) (net.Conn, error) {
+	conn, err := c.dial(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := conn.Write([]byte("\n")); err != nil { // selects the line protocol
+		conn.Close()
+		return nil, err
+	}
+	if c.token == "" {
+		return conn, nil
+	}
+	if err := c.sendAuthLine(conn); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return conn, nil
+}
+
+// sendAuthLine sends the token and reads the response byte by byte, to leave later data on the
+// connection.
+func (c *Client) sendAuthLine(conn net.Conn) error {
+	conn.SetDeadline(time.Now().Add(setupTimeout))
+	if _, err := fmt.Fprintf(conn, "AUTH: %s\n", c.token); err != nil {
+		return err
+	}
+	var response []byte
+	for b := make([]byte, 1); len(response) < maxErrorText; response = append(response, b[0]) {
+		if _, err := conn.Read(b); err != nil {
+			return err
+		}
+		if b[0] == '\n' {
+			break
+		}
+	}
+	if string(response) != "OK" {
+		return errors.New(operator.Sanitize(string(response)))
+	}
+	conn.SetDeadline(time.Time{})
+	return nil
+}
+
+// setTimeout passes the deadline of ctx to the node.
+func setTimeout(ctx context.Context, q url.Values) {
+	if deadline, ok := ctx.Deadline(); ok {
+		timeout := min(max(time.Until(deadline), time.Millisecond), MaxTimeout)
+		q.Set("timeout", timeout.Round(time.Millisecond).String())
+	}
+}
+
+// withGrace extends the deadline of ctx, so that the node can report a timeout before the client
+// gives up.
+func withGrace(ctx context.Context) (context.Context, context.CancelFunc) {
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		return context.WithCancel(ctx)
+	}
+	extended, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline.Add(responseGrace))
+	stop := context.AfterFunc(ctx, func() {
+		if !errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			cancel()
+		}
+	})
+	return extended, func() { stop(); cancel() }
+}
+
+// RequestError is a response with a status other than 2xx.
+type RequestError struct {
+	Status int // HTTP
+	Text   string
+
+	noRoute bool // unknown path
+}
+
+func (e *RequestError) Error() string { return e.Text }
+
+func readError(resp *http.Response) error {
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxErrorText))
+	var e struct{ Error string }
+	if err != nil || json.Unmarshal(body, &e) != nil || e.Error == "" {
+		e.Error = fmt.Sprintf("unexpected response from the node: %s: %.200q", resp.Status, body)
+		if resp.StatusCode == http.StatusNotFound && bytes.Contains(body, []byte("page not found")) { // text of http.ServeMux
+			path := resp.Request.URL.Path
+			return &RequestError{resp.StatusCode, fmt.Sprintf("unknown route %s; `eider api` lists the routes of the node, which depend on its release", path), true}
+		}
+	}
+	return &RequestError{Status: resp.StatusCode, Text: e.Error}
+}
+
+func headerIndex(resp *http.Response) uint64 {
+	index, err := strconv.ParseUint(resp.Header.Get(IndexHeader), 10, 64)
+	if err != nil {
+		return 0
+	}
+	return index
+}

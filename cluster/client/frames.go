@@ -1,0 +1,137 @@
+package client
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// A propose request contains encoded changes, each preceded by its length in four bytes. The
+// response contains one frame per change: its kind, a length in four bytes, and a record.Result or
+// an error message.
+const (
+	// maxProposeChanges and MaxProposeBody limit a request, which the node decodes before it
+	// proposes. Longer lists are sent in several requests.
+	maxProposeChanges = 1024
+	MaxProposeBody    = 4 << 20
+	frameHeader       = 4
+)
+
+// Kinds of response frames.
+const (
+	frameResult byte = iota
+	frameNotDone
+	frameUnknown
+	frameFailed
+)
+
+// maxErrorText is the maximum length in bytes of an error message in a frame.
+const maxErrorText = 4096
+
+// appendChange appends the frame of a change.
+func appendChange(dst []byte, c *record.Change) ([]byte, error) {
+	start := len(dst)
+	dst, err := c.AppendBinary(append(dst, 0, 0, 0, 0))
+	if err != nil {
+		return dst[:start], err
+	}
+	binary.BigEndian.PutUint32(dst[start:], uint32(len(dst)-start-frameHeader))
+	return dst, nil
+}
+
+// errFrame is wrapped by errors about invalid request bodies.
+var errFrame = errors.New("invalid list of changes")
+
+// DecodeChanges decodes the body of a propose request. The changes refer to the body.
+func DecodeChanges(body []byte) ([]record.Change, error) {
+	var changes []record.Change
+	for len(body) > 0 {
+		if len(changes) == maxProposeChanges {
+			return nil, fmt.Errorf("%w: more than %d changes", errFrame, maxProposeChanges)
+		}
+		if len(body) < frameHeader || uint64(len(body)-frameHeader) < uint64(binary.BigEndian.Uint32(body)) {
+			return nil, fmt.Errorf("%w: change %d is truncated", errFrame, len(changes))
+		}
+		n := frameHeader + int(binary.BigEndian.Uint32(body))
+		c, err := record.DecodeChange(body[frameHeader:n:n])
+		if err != nil {
+			return nil, fmt.Errorf("%w: change %d: %w", errFrame, len(changes), err)
+		}
+		changes, body = append(changes, c), body[n:]
+	}
+	return changes, nil
+}
+
+// AppendResultFrames appends the frames for n changes. Changes without a result get the error.
+func AppendResultFrames(dst []byte, n int, results []record.Result, err error) []byte {
+	for i := range n {
+		start := len(dst)
+		dst = append(dst, frameResult, 0, 0, 0, 0)
+		if i < len(results) && results[i].Status != 0 {
+			dst, _ = results[i].AppendBinary(dst) // never fails
+		} else {
+			if err == nil {
+				err = operator.ErrNoResult
+			}
+			switch operator.OutcomeOf(err) {
+			case operator.NotDone:
+				dst[start] = frameNotDone
+			case operator.Unknown:
+				dst[start] = frameUnknown
+			default:
+				dst[start] = frameFailed
+			}
+			text := err.Error()
+			dst = append(dst, text[:min(len(text), maxErrorText)]...)
+		}
+		binary.BigEndian.PutUint32(dst[start+1:], uint32(len(dst)-start-1-frameHeader))
+	}
+	return dst
+}
+
+// readResultFrames reads the frames for n changes. It returns the results of the first changes and
+// the error of the others.
+func readResultFrames(r io.Reader, n int) ([]record.Result, error) {
+	results := make([]record.Result, 0, n)
+	var failure error
+	for range n {
+		var head [1 + frameHeader]byte
+		if _, err := io.ReadFull(r, head[:]); err != nil {
+			return results, fmt.Errorf("%w: the node's response was interrupted: %w", operator.ErrUnknown, err)
+		}
+		size := binary.BigEndian.Uint32(head[1:])
+		if size > MaxProposeBody {
+			return results, fmt.Errorf("%w: the node's response contains a frame of %d bytes", operator.ErrUnknown, size)
+		}
+		body := make([]byte, size)
+		if _, err := io.ReadFull(r, body); err != nil {
+			return results, fmt.Errorf("%w: the node's response was interrupted: %w", operator.ErrUnknown, err)
+		}
+		if head[0] == frameResult && failure == nil {
+			res, err := record.DecodeResult(body)
+			if err != nil {
+				return results, fmt.Errorf("%w: the node's response: %w", operator.ErrUnknown, err)
+			}
+			results = append(results, res)
+			continue
+		}
+		if failure == nil {
+			failure = frameError(head[0], string(body))
+		}
+	}
+	return results, failure
+}
+
+func frameError(kind byte, text string) error {
+	switch kind {
+	case frameNotDone:
+		return &operator.OutcomeError{Text: text, Kind: operator.ErrNoLeader}
+	case frameFailed:
+		return &operator.OutcomeError{Text: text}
+	}
+	return &operator.OutcomeError{Text: text, Kind: operator.ErrUnknown}
+}

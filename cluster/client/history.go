@@ -1,0 +1,156 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"strconv"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// filterQuery returns the query parameters of a filter.
+func filterQuery(f history.Filter) url.Values {
+	q := url.Values{}
+	if !f.Since.IsZero() {
+		q.Set("since", f.Since.UTC().Format(time.RFC3339Nano))
+	}
+	if !f.Until.IsZero() {
+		q.Set("until", f.Until.UTC().Format(time.RFC3339Nano))
+	}
+	if f.Zone != "" {
+		q.Set("zone", f.Zone.String())
+	}
+	if f.Name != "" {
+		q.Set("name", f.Name.String())
+	}
+	if f.Type != 0 {
+		q.Set("type", zonefile.TypeString(f.Type))
+	}
+	if f.By != "" {
+		q.Set("by", f.By)
+	}
+	if f.Limit > 0 {
+		q.Set("limit", strconv.FormatUint(uint64(f.Limit), 10))
+	}
+	if f.Diff {
+		q.Set("diff", "1")
+	}
+	return q
+}
+
+// ParseChangesFilter parses query parameters, except for Limit and Before.
+func ParseChangesFilter(q url.Values) (f history.Filter, err error) {
+	for name, dst := range map[string]*time.Time{"since": &f.Since, "until": &f.Until} {
+		if text := q.Get(name); text != "" {
+			if *dst, err = time.Parse(time.RFC3339, text); err != nil {
+				return f, fmt.Errorf("%s: invalid time %q; for example 2026-12-20T03:00:00Z", name, operator.Truncate(text))
+			}
+		}
+	}
+	for name, dst := range map[string]*record.Name{"zone": &f.Zone, "name": &f.Name} {
+		if text := q.Get(name); text != "" {
+			if *dst, err = zonefile.ParseName(text); err != nil {
+				return f, fmt.Errorf("%s: %w", name, err)
+			}
+		}
+	}
+	if text := q.Get("type"); text != "" {
+		ok := false
+		if f.Type, ok = zonefile.ParseType(text); !ok {
+			return f, fmt.Errorf("type: unknown record type %q; for example MX", operator.Truncate(text))
+		}
+	}
+	f.By, f.Diff = q.Get("by"), q.Get("diff") == "1"
+	return f, nil
+}
+
+// Changes passes the recent changes of all zones to each, newest first.
+func (c *Client) Changes(ctx context.Context, f history.Filter, each func(history.ChangeEntry) error) (index uint64, err error) {
+	index, err = v1Changes.call(ctx, c, filterQuery(f), each)
+	if isUnknownRoute(err) {
+		err = errors.New("this node runs an older release without a list of changes; use an upgraded node or `eider zone history ZONE`")
+	}
+	return index, err
+}
+
+// History passes the changes of a zone to each, newest first. If limit is 0, it returns all stored
+// changes.
+func (c *Client) History(ctx context.Context, apex record.Name, limit uint32, each func(history.ChangeEntry) error) (index uint64, err error) {
+	return c.history(ctx, url.Values{"zone": {apex.String()}, "limit": {strconv.FormatUint(uint64(limit), 10)}}, apex, each)
+}
+
+// SignedHistory is like History, but includes changes made by signing.
+func (c *Client) SignedHistory(ctx context.Context, apex record.Name, limit uint32, each func(history.ChangeEntry) error) (index uint64, err error) {
+	q := url.Values{"zone": {apex.String()}, "limit": {strconv.FormatUint(uint64(limit), 10)}, "dnssec": {"1"}}
+	return c.history(ctx, q, apex, each)
+}
+
+func (c *Client) history(ctx context.Context, q url.Values, apex record.Name, each func(history.ChangeEntry) error) (index uint64, err error) {
+	return v1History.call(ctx, c, q, func(e history.ChangeEntry) error {
+		if e.Zone == "" { // older releases return only the records
+			e.Zone = apex.String()
+			e.Count()
+		}
+		return each(e)
+	})
+}
+
+// Diff passes the differences between two serials of a zone to each. If to is nil, it compares with
+// the current version.
+func (c *Client) Diff(ctx context.Context, apex record.Name, from uint32, to *uint32, each func(history.DiffLine) error) (index uint64, err error) {
+	q := url.Values{"zone": {apex.String()}, "from": {strconv.FormatUint(uint64(from), 10)}}
+	if to != nil {
+		q.Set("to", strconv.FormatUint(uint64(*to), 10))
+	}
+	return v1Diff.call(ctx, c, q, each)
+}
+
+// ChangeDone is the response to a change.
+type ChangeDone struct {
+	Status string     `json:"status"` // OK, UNCHANGED, NOT-FOUND
+	Index  uint64     `json:"index"`
+	Zones  []ZoneInfo `json:"zones,omitempty"`
+	Note   string     `json:"note,omitempty"`
+}
+
+// Rollback restores the content that a zone had at a serial, with a new serial.
+func (c *Client) Rollback(ctx context.Context, apex record.Name, serial uint32) (ChangeDone, error) {
+	return c.RollbackMarked(ctx, apex, serial, operator.ChangeOptions{})
+}
+
+// RollbackMarked is like Rollback, with options.
+func (c *Client) RollbackMarked(ctx context.Context, apex record.Name, serial uint32, options operator.ChangeOptions) (ChangeDone, error) {
+	q := url.Values{"zone": {apex.String()}, "serial": {strconv.FormatUint(uint64(serial), 10)}}
+	options.SetParams(q)
+	return v1Rollback.call(ctx, c, q, noBody{})
+}
+
+// Trial is a change that is reverted unless it is confirmed in time.
+type Trial struct {
+	ID    string    `json:"id"`
+	By    string    `json:"by,omitempty"`
+	Mine  bool      `json:"mine"` // made by the caller
+	Until time.Time `json:"until"`
+	Index uint64    `json:"index"` // index of the change
+	Zones []string  `json:"zones"`
+}
+
+// Trials returns the unconfirmed changes.
+func (c *Client) Trials(ctx context.Context) ([]Trial, error) {
+	return v1Trials.call(ctx, c, nil, noBody{})
+}
+
+// EndTrial confirms an unconfirmed change, or reverts it if undo is set.
+func (c *Client) EndTrial(ctx context.Context, id string, undo bool) (ChangeDone, error) {
+	q := url.Values{"id": {id}}
+	if undo {
+		q.Set("undo", "1")
+	}
+	return v1EndTrial.call(ctx, c, q, noBody{})
+}

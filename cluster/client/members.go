@@ -1,0 +1,64 @@
+package client
+
+import (
+	"context"
+	"net/url"
+
+	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/monitor"
+)
+
+// Done is the result of a membership operation. Index is 0 if no log entry was needed.
+type Done struct {
+	Index uint64 `json:"index"`
+	Epoch uint64 `json:"epoch,omitempty"` // after a recovery
+
+	FormerServers []monitor.FormerServer `json:"former_servers,omitempty"` // name servers on the node that left or was removed
+}
+
+// Members returns the members of the cluster.
+func (c *Client) Members(ctx context.Context) (cluster.Members, error) {
+	return v1Members.call(ctx, c, nil, noBody{})
+}
+
+// ChangeMembers runs a membership operation (cluster.Node.ChangeMembers).
+func (c *Client) ChangeMembers(ctx context.Context, op cluster.MemberOp) (Done, error) {
+	q := url.Values{"id": {op.ID}, "replaces": {op.By}}
+	if !op.Vote {
+		q.Set("vote", "no")
+	}
+	if op.Kind == cluster.MemberCleanup {
+		q.Set("after", op.For.String())
+	}
+	return c.changeMembers(ctx, string(op.Kind), q)
+}
+
+// TransferLeadership makes a node the leader. If id is empty, the most up-to-date node is chosen.
+func (c *Client) TransferLeadership(ctx context.Context, id string) error {
+	_, err := c.changeMembers(ctx, "transfer", url.Values{"id": {id}})
+	return err
+}
+
+// Leave removes the node from the cluster and stops it.
+func (c *Client) Leave(ctx context.Context) (Done, error) {
+	return c.changeMembers(ctx, "leave", url.Values{})
+}
+
+// Disks returns the state of the disks of all reachable nodes.
+func (c *Client) Disks(ctx context.Context) ([]cluster.Disk, error) {
+	return v1Disks.call(ctx, c, nil, noBody{})
+}
+
+// Recover makes the node the only voter of its cluster and starts a new epoch.
+func (c *Client) Recover(ctx context.Context, ignoreWarnings bool) (Done, error) {
+	q := url.Values{}
+	if ignoreWarnings {
+		q.Set("anyway", "1")
+	}
+	return c.changeMembers(ctx, "recover", q)
+}
+
+func (c *Client) changeMembers(ctx context.Context, act string, q url.Values) (Done, error) {
+	q.Set("act", act)
+	return v1Act.call(ctx, c, q, noBody{})
+}

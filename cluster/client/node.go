@@ -1,0 +1,135 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/url"
+	"strconv"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/tail"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Status returns the status of the node.
+func (c *Client) Status(ctx context.Context) (monitor.NodeStatus, error) {
+	return v1Status.call(ctx, c, nil, noBody{})
+}
+
+// Cluster returns the status of all nodes as seen by this node.
+func (c *Client) Cluster(ctx context.Context) (monitor.ClusterStatus, error) {
+	return v1Cluster.call(ctx, c, nil, noBody{})
+}
+
+// DigestInfo is a digest of a node's data. Nodes with equal digests at the same index have equal
+// data.
+type DigestInfo struct {
+	Index  uint64 `json:"index"`
+	Digest string `json:"digest"` // hexadecimal
+}
+
+// Digest returns a digest of the node's data and its index.
+func (c *Client) Digest(ctx context.Context) (DigestInfo, error) {
+	return v1Digest.call(ctx, c, nil, noBody{})
+}
+
+// WaitFor contains the conditions to wait for.
+type WaitFor struct {
+	Index  uint64      // this node has applied this index
+	Leader bool        // this node knows a leader and has applied the leader's committed data
+	All    bool        // all nodes are reachable, follow the same leader, have applied Index and, unless non-voters, are voters
+	Zone   record.Name // the zone exists on this node, with All on every node
+
+}
+
+// Wait waits until the conditions are met and returns the status at that time.
+func (c *Client) Wait(ctx context.Context, f WaitFor) (monitor.ClusterStatus, error) {
+	q := url.Values{}
+	if f.Index > 0 {
+		q.Set("index", strconv.FormatUint(f.Index, 10))
+	}
+	if f.Leader {
+		q.Set("leader", "1")
+	}
+	if f.All {
+		q.Set("all", "1")
+	}
+	if f.Zone != "" {
+		q.Set("zone", f.Zone.String())
+	}
+	return v1Wait.call(ctx, c, q, noBody{})
+}
+
+const (
+	// levelTimeout is the maximum time for the leader of a new cluster to determine the feature
+	// level. Releases without feature levels never report one.
+	levelTimeout      = 10 * time.Second
+	levelPollInterval = 20 * time.Millisecond
+)
+
+// FeatureLevel returns the feature level of the cluster. In a new cluster, it waits until the level
+// is set. It returns 0 if the leader does not report one.
+func (c *Client) FeatureLevel(ctx context.Context) (uint16, error) {
+	for deadline := time.Now().Add(levelTimeout); ; {
+		st, err := c.Status(ctx)
+		if err != nil || st.ClusterLevel > 0 || time.Now().After(deadline) {
+			return st.ClusterLevel, err
+		}
+		select {
+		case <-time.After(levelPollInterval):
+		case <-ctx.Done():
+			return 0, ctx.Err()
+		}
+	}
+}
+
+// Backup writes a backup of the node's data to w. Its checksum shows whether it is complete.
+func (c *Client) Backup(ctx context.Context, w io.Writer) error {
+	_, err := c.copyBody(ctx, v1Backup, nil, "the backup", w)
+	return err
+}
+
+// Tail passes each observed query to each and returns the last summary. If ctx is done early, it
+// returns no error.
+func (c *Client) Tail(ctx context.Context, t tail.Filter, each func(tail.Query) error) (sum tail.Summary, err error) {
+	resp, err := c.openStream(ctx, v1Tail.Route, t.Params())
+	if isUnknownRoute(err) {
+		return sum, errors.New("this node runs an older release that cannot show queries; use an upgraded node")
+	}
+	if err != nil {
+		return sum, err
+	}
+	defer resp.Body.Close()
+	return tail.ReadStream(ctx, resp.Body, each)
+}
+
+// Reloaded is the result of reloading the configuration.
+type Reloaded struct {
+	File    string      `json:"file"`
+	Changed []KeyChange `json:"changed"` // in effect now
+	Waits   []KeyChange `json:"waits"`   // in effect after a restart
+}
+
+// KeyChange is a configuration key whose value changed.
+type KeyChange struct {
+	Key  string `json:"key"`            // for example "limits.rrl" or "nodes.0.labels"
+	From string `json:"from,omitempty"` // JSON; empty: not set and without a default
+	To   string `json:"to,omitempty"`
+}
+
+// Reload makes the node reload its configuration. If the configuration is invalid, nothing changes.
+func (c *Client) Reload(ctx context.Context) (Reloaded, error) {
+	return v1Reload.call(ctx, c, nil, noBody{})
+}
+
+// Rotated is the response to a rotation of the cookie secrets.
+type Rotated struct {
+	Index uint64 `json:"index"`
+}
+
+// RotateCookies replaces the secrets of DNS Cookies.
+func (c *Client) RotateCookies(ctx context.Context) (Rotated, error) {
+	return v1Rotate.call(ctx, c, nil, noBody{})
+}

@@ -1,0 +1,201 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/route"
+	"github.com/eider-dns/eider/cluster/tokens"
+)
+
+// routeTable contains all routes of routes.go.
+var routeTable []*route.Route
+
+func addRoute(r route.Route) *route.Route {
+	r.Status = http.StatusOK
+	routeTable = append(routeTable, &r)
+	return &r
+}
+
+// noBody is the request type of routes without a request body.
+type noBody struct{}
+
+// jsonRoute is a route with a JSON request of type In and a JSON response of type Out.
+type jsonRoute[In, Out any] struct{ *route.Route }
+
+// getJSON adds a GET route.
+func getJSON[Out any](path string, role tokens.Role, summary string, q query) jsonRoute[noBody, Out] {
+	return jsonRoute[noBody, Out]{addRoute(route.Route{Method: http.MethodGet, Path: path, Role: role, Sum: summary, Query: q, Out: *new(Out)})}
+}
+
+// postJSON adds a POST route for administrators.
+func postJSON[In, Out any](path, summary string, q query) jsonRoute[In, Out] {
+	r := route.Route{Method: http.MethodPost, Path: path, Role: tokens.Admin, Sum: summary, Query: q, Out: *new(Out)}
+	if in := any(*new(In)); in != any(noBody{}) {
+		r.In = route.Body{Of: in}
+	}
+	return jsonRoute[In, Out]{addRoute(r)}
+}
+
+// withMaxBody sets the maximum size of the request body in bytes.
+func (a jsonRoute[In, Out]) withMaxBody(maxBytes int64) jsonRoute[In, Out] {
+	a.In = route.Body{Of: *new(In), Max: maxBytes}
+	return a
+}
+
+// call sends a request to the route. If the node has a deadline or makes a change, the client waits
+// a little longer, so that the node can report the outcome.
+func (a jsonRoute[In, Out]) call(ctx context.Context, c *Client, q url.Values, in In) (out Out, err error) {
+	var body any
+	if a.In != nil {
+		body = in
+	}
+	path := a.URL(c.queryParams(ctx, a.Route, q))
+	if a.Method != http.MethodGet || a.Takes("timeout") && !a.Takes("consistency") {
+		var cancel context.CancelFunc
+		ctx, cancel = withGrace(ctx)
+		defer cancel()
+	}
+	return Call[Out](ctx, c, a.Method, path, body)
+}
+
+// Call sends a request and decodes the JSON response. Commands use it for routes below /eider/v1.
+// path includes the query string; in is the request body to encode, or nil.
+func Call[Out any](ctx context.Context, c *Client, method, path string, in any) (out Out, err error) {
+	var body []byte
+	if in != nil {
+		if body, err = route.MarshalText(in); err != nil {
+			return out, err
+		}
+	}
+	resp, err := c.Request(ctx, method, path, body)
+	if err != nil {
+		return out, err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode == http.StatusNoContent {
+		return out, nil
+	}
+	if err := json.NewDecoder(io.LimitReader(resp.Body, maxResponseBody)).Decode(&out); err != nil {
+		return out, fmt.Errorf("reading the node's response: %w", err)
+	}
+	return out, nil
+}
+
+// queryParams adds the consistency level and the timeout to the parameters of a request.
+func (c *Client) queryParams(ctx context.Context, r *route.Route, q url.Values) url.Values {
+	params := url.Values{}
+	maps.Copy(params, q)
+	switch {
+	case r.Takes("consistency"):
+		c.level.setParams(params)
+	case r.Takes("timeout"):
+		setTimeout(ctx, params)
+	}
+	return params
+}
+
+// streamRoute is a route that responds with one JSON Item per line.
+type streamRoute[Item any] struct{ *route.Route }
+
+func getStream[Item any](path string, role tokens.Role, summary string, q query) streamRoute[Item] {
+	return streamRoute[Item]{addRoute(route.Route{Method: http.MethodGet, Path: path, Role: role, Sum: summary, Query: q, Out: route.Body{Of: *new(Item), Lines: true}})}
+}
+
+// call passes each item to emit. It returns the index at which the items were read.
+func (a streamRoute[Item]) call(ctx context.Context, c *Client, q url.Values, emit func(Item) error) (index uint64, err error) {
+	resp, err := c.openStream(ctx, a.Route, q)
+	if err != nil {
+		return 0, err
+	}
+	defer resp.Body.Close()
+	dec := json.NewDecoder(resp.Body)
+	for {
+		var raw json.RawMessage
+		if err := dec.Decode(&raw); err != nil {
+			return 0, fmt.Errorf("the node's response was interrupted: %w", err)
+		}
+		var end StreamEnd
+		if err := json.Unmarshal(raw, &end); err == nil && end.End {
+			return headerIndex(resp), nil
+		}
+		var v Item
+		if err := json.Unmarshal(raw, &v); err != nil {
+			return 0, fmt.Errorf("reading the node's response: %w", err)
+		}
+		if err := emit(v); err != nil {
+			return headerIndex(resp), err
+		}
+	}
+}
+
+// getFile adds a GET route that responds with a file of a content type.
+func getFile(path string, role tokens.Role, summary, contentType string, q query) *route.Route {
+	return addRoute(route.Route{Method: http.MethodGet, Path: path, Role: role, Sum: summary, Query: q, Out: route.Body{Type: contentType}})
+}
+
+// postChanges adds a route that accepts encoded changes and responds with a frame for each
+// (frames.go).
+func postChanges(path, summary string) *route.Route {
+	framed := route.Body{Type: ChangesType, Max: MaxProposeBody}
+	return addRoute(route.Route{Method: http.MethodPost, Path: path, Role: tokens.Admin, Sum: summary, Query: query{timeoutArg, {"causes", "highest refusal cause that the client knows"}}, In: framed, Out: framed})
+}
+
+// openStream sends a GET request to a route with a long response. The caller must close the body.
+func (c *Client) openStream(ctx context.Context, r *route.Route, q url.Values) (*http.Response, error) {
+	return c.Request(ctx, r.Method, r.URL(c.queryParams(ctx, r, q)), nil)
+}
+
+// copyBody writes the response of a route to w. Errors call it name.
+func (c *Client) copyBody(ctx context.Context, r *route.Route, q url.Values, name string, w io.Writer) (index uint64, err error) {
+	resp, err := c.openStream(ctx, r, q)
+	if err != nil {
+		return 0, err
+	}
+	defer resp.Body.Close()
+	if _, err := io.Copy(w, resp.Body); err != nil {
+		return 0, fmt.Errorf("%s was interrupted: %w", name, err)
+	}
+	return headerIndex(resp), nil
+}
+
+// Request sends a request and returns the response if its status is 2xx. The caller must close the
+// body. `eider api` lists the routes.
+func (c *Client) Request(ctx context.Context, method, path string, body []byte) (*http.Response, error) {
+	req, err := http.NewRequestWithContext(ctx, method, c.base+path, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	resp, err := c.http.Do(req)
+	if err != nil {
+		return nil, err
+	}
+	if resp.StatusCode/100 != 2 {
+		defer resp.Body.Close()
+		return nil, readError(resp)
+	}
+	return resp, nil
+}
+
+// isUnknownRoute reports whether the node does not know the route, since it runs an older release.
+func isUnknownRoute(err error) bool {
+	var reqErr *RequestError
+	return errors.As(err, &reqErr) && reqErr.noRoute
+}
+
+// Routes returns all routes.
+func Routes() []*route.Route { return slices.Clone(routeTable) }
+
+// StreamEnd is the last line of a response with one JSON value per line, so that clients detect
+// truncation.
+type StreamEnd struct {
+	End bool `json:"end"`
+}

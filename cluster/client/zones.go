@@ -1,0 +1,153 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net/url"
+
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/nameserver/catalog"
+	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// ZoneInfo is an entry of `zone list`.
+type ZoneInfo struct {
+	Zone   string `json:"zone"`
+	Serial uint32 `json:"serial"`
+
+	Secondary bool `json:"secondary,omitempty"` // transferred from a primary
+	Expired   bool `json:"expired,omitempty"`   // no primary was reachable for the expiration time, or ever: queries get SERVFAIL
+}
+
+// Zones passes each zone to each, in canonical order. It returns the index at which they were read.
+func (c *Client) Zones(ctx context.Context, each func(ZoneInfo) error) (index uint64, err error) {
+	return v1Zones.call(ctx, c, nil, each)
+}
+
+// ZonesAfter is like Zones, but starts after a name in canonical order, which need not be a zone.
+// It stops at the first error of each.
+func (c *Client) ZonesAfter(ctx context.Context, after record.Name, each func(ZoneInfo) error) (index uint64, err error) {
+	from := after.Key()
+	return v1Zones.call(ctx, c, url.Values{"after": {after.String()}}, func(z ZoneInfo) error {
+		if apex, err := record.ParseName(z.Zone); err == nil && bytes.Compare(apex.Key(), from) <= 0 {
+			return nil // older releases return all zones
+		}
+		return each(z)
+	})
+}
+
+// ZoneDetail is the response of `zone show`.
+type ZoneDetail struct {
+	Zone     string                       `json:"zone"`
+	Serial   uint32                       `json:"serial"`
+	Index    uint64                       `json:"index"` // applied index of the data
+	Settings []zoneconfig.ZoneSettingInfo `json:"settings"`
+	Lacks    []string                     `json:"lacks,omitempty"` // see DelegationProblems
+
+	Secondary *secondary.Status `json:"secondary,omitempty"`
+	Catalog   *catalog.Status   `json:"catalog,omitempty"` // of a catalog consumer
+}
+
+// Zone returns a zone with its settings.
+func (c *Client) Zone(ctx context.Context, apex record.Name) (ZoneDetail, error) {
+	return v1Zone.call(ctx, c, zoneQuery(apex), noBody{})
+}
+
+// Made returns which records of a zone the cluster generates.
+func (c *Client) Made(ctx context.Context, apex record.Name) (m draft.Made, err error) {
+	z, err := c.Zone(ctx, apex)
+	for _, s := range z.Settings {
+		m.Digest = m.Digest || s.Set && s.Key == "zonemd"
+		m.Signatures = m.Signatures || s.Set && s.Key == "dnssec"
+	}
+	return m, err
+}
+
+// Refresh makes the leader check the primaries of a secondary zone. If force is set, it transfers
+// the whole zone.
+func (c *Client) Refresh(ctx context.Context, apex record.Name, force bool) error {
+	q := url.Values{"zone": {apex.String()}}
+	if force {
+		q.Set("force", "1")
+	}
+	_, err := v1Refresh.call(ctx, c, q, noBody{})
+	return err
+}
+
+// Dump writes the zone file of a zone to w.
+func (c *Client) Dump(ctx context.Context, apex record.Name, w io.Writer) (index uint64, err error) {
+	return c.copyBody(ctx, v1Dump, zoneQuery(apex), "zone "+apex.String(), w)
+}
+
+// Deleted passes each deleted zone that can be restored to each.
+func (c *Client) Deleted(ctx context.Context, each func(history.DeletedZone) error) (index uint64, err error) {
+	return v1Deleted.call(ctx, c, nil, each)
+}
+
+func zoneQuery(apex record.Name) url.Values {
+	q := url.Values{}
+	if apex != "" {
+		q.Set("zone", apex.String())
+	}
+	return q
+}
+
+// Filter selects records. Empty fields match all records.
+type Filter struct {
+	Zone  record.Name // only this zone
+	Owner record.Name // only this owner, in its closest zone
+	Below bool        // with Owner: include names below it in the zone
+	Type  record.Type
+}
+
+func (f Filter) params() url.Values {
+	q := url.Values{}
+	if f.Zone != "" {
+		q.Set("zone", f.Zone.String())
+	}
+	if f.Owner != "" {
+		q.Set("owner", f.Owner.String())
+	}
+	if f.Below {
+		q.Set("below", "1")
+	}
+	if f.Type != 0 {
+		q.Set("type", zonefile.TypeString(f.Type))
+	}
+	return q
+}
+
+// ParseFilter parses the parameters of a request for records.
+func ParseFilter(q url.Values) (f Filter, err error) {
+	if s := q.Get("zone"); s != "" {
+		if f.Zone, err = zonefile.ParseName(s); err != nil {
+			return f, fmt.Errorf("zone: %w", err)
+		}
+	}
+	if s := q.Get("owner"); s != "" {
+		if f.Owner, err = zonefile.ParseName(s); err != nil {
+			return f, fmt.Errorf("owner: %w", err)
+		}
+	}
+	if s := q.Get("type"); s != "" {
+		t, ok := zonefile.ParseType(s)
+		if !ok {
+			return f, fmt.Errorf("type: unknown type %q; for example \"AAAA\" or \"TYPE65280\"", operator.Truncate(s))
+		}
+		f.Type = t
+	}
+	f.Below = q.Get("below") == "1"
+	return f, nil
+}
+
+// Records passes each record that matches the filter to each.
+func (c *Client) Records(ctx context.Context, f Filter, each func(history.Record) error) (index uint64, err error) {
+	return v1Records.call(ctx, c, f.params(), each)
+}

@@ -1,0 +1,55 @@
+package console
+
+import (
+	"strings"
+
+	"golang.org/x/net/publicsuffix"
+
+	"github.com/eider-dns/eider/cluster/diagnose"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// withAutoZone returns the ops of a line. If auto_zone is enabled and the name is outside all
+// zones, the first op creates a zone. The state machine checks again whether a zone exists, so
+// concurrent creation is safe.
+func (c *Console) withAutoZone(op record.Op, view operator.Reader) ([]record.Op, error) {
+	if !c.AutoZone.Load() || op.Kind != record.OpAdd && op.Kind != record.OpReplaceRRset || len(op.Data) == 0 || view == nil {
+		return []record.Op{op}, nil
+	}
+	if _, ok := view.ZoneOf(op.Owner); ok {
+		return []record.Op{op}, nil
+	}
+	apex := registrableDomain(op.Owner)
+	if apex == record.Root || apex.Labels() == 1 && diagnose.LacksKnownTLD(apex) {
+		return []record.Op{op}, nil // the root and unknown top-level domains are created explicitly only
+	}
+	data, err := zoneconfig.DefaultZoneData(apex)
+	if err != nil {
+		return nil, err
+	}
+	ensure := record.Op{Kind: record.OpZoneEnsure, Zone: apex, Owner: op.Owner, TTL: zoneconfig.DefaultTTL, Data: data}
+	return []record.Op{ensure, op}, nil
+}
+
+// registrableDomain returns the domain below a public suffix, which is probably the apex of the
+// zone. Without a public suffix, it returns name without wildcard labels.
+func registrableDomain(name record.Name) record.Name {
+	for name.Wildcard() {
+		name = name.Parent()
+	}
+	text := strings.TrimSuffix(name.Lower().String(), ".")
+	if strings.Contains(text, `\`) {
+		return name.Lower()
+	}
+	apex, err := publicsuffix.EffectiveTLDPlusOne(text)
+	if err != nil {
+		return name.Lower()
+	}
+	out, err := record.ParseName(apex)
+	if err != nil {
+		return name.Lower()
+	}
+	return out
+}

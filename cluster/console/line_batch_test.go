@@ -1,0 +1,234 @@
+package console
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// countingProposer counts proposed changes and lines.
+type countingProposer struct {
+	*storeProposer
+	changes, lines int
+	largest        int // maximum number of ops in a change
+}
+
+func (c *countingProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	c.changes += len(changes)
+	for i := range changes {
+		c.lines += len(changes[i].Ops)
+		c.largest = max(c.largest, len(changes[i].Ops))
+	}
+	return c.storeProposer.Propose(ctx, changes)
+}
+
+// newBatchConsole returns a Console with several zones and the given feature level.
+func newBatchConsole(t *testing.T, level byte) (*Console, *countingProposer) {
+	t.Helper()
+	p := &countingProposer{storeProposer: newStoreProposer(t)}
+	ops := []record.Op{{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, level}}}}
+	for _, apex := range []string{"a.example.", "sub.a.example.", "b.example.", "secondary.example."} {
+		data, err := zoneconfig.DefaultZoneData(record.MustName(apex))
+		if err != nil {
+			t.Fatal(err)
+		}
+		ops = append(ops, record.Op{Kind: record.OpZoneCreate, Owner: record.MustName(apex), TTL: 60, Data: data})
+	}
+	ops = append(ops, record.Op{Kind: record.OpZoneSetting, Owner: record.MustName("secondary.example."), Type: record.ZoneSecondary, Data: [][]byte{[]byte(`{"primaries":["192.0.2.1"]}`)}})
+	if res, err := p.Propose(t.Context(), []record.Change{{Ops: ops}}); err != nil || res[0].Status != record.OK {
+		t.Fatalf("%+v, %v", res, err)
+	}
+	s := newConsole(p, p.view)
+	p.changes, p.lines, p.largest = 0, 0, 0
+	return s, p
+}
+
+func randomLine(r *rand.Rand, i int) string {
+	pick := func(list ...string) string { return list[r.IntN(len(list))] }
+	owner := fmt.Sprintf("n%d.%s", r.IntN(40), pick("a.example", "a.example", "a.example", "a.example.", "b.example", "sub.a.example"))
+	switch r.IntN(300) {
+	case 0:
+		return "BEGIN\nADD: " + owner + " TXT x\nREMOVE: " + owner + " TXT x\nCOMMIT"
+	case 1:
+		return "TTL: " + owner + " 77 A"
+	case 2:
+		return "nonsense"
+	case 3:
+		return "ADD: x.secondary.example A 192.0.2.1"
+	case 4:
+		return "ADD: nowhere.example.net A 192.0.2.1"
+	case 5:
+		return fmt.Sprintf("ADD: a.example SOA ns.a.example. h.a.example. %d 1 1 1 1", (i+1)*10_000)
+	case 6:
+		return "REMOVE: a.example NS"
+	}
+	data := fmt.Sprint(pick("A 192.0.2.", "A 192.0.2.", "A 192.0.2.", "TXT x", "CNAME c", "MX 5 m"), r.IntN(3))
+	return pick("ADD: ", "ADD: ", "ADD: ", "REMOVE: ", "REMOVE: ", "SET: ") + owner + pick(" ", " ", " 300 ") + data
+}
+
+// Batched lines have the same responses and results as separate changes.
+func TestBatchedLinesEqualSeparateLines(t *testing.T) {
+	serials := regexp.MustCompile(` (index|serial)=\d+`)
+	for seed := range uint64(4) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			r := rand.New(rand.NewPCG(seed, 2))
+			lines := make([]string, 3000)
+			for i := range lines {
+				lines[i] = randomLine(r, i)
+			}
+			input := strings.Join(lines, "\n") + "\n"
+			batchConsole, batched := newBatchConsole(t, record.EachLevel)
+			separateConsole, separate := newBatchConsole(t, record.EachLevel-1)
+			separate.level = record.EachLevel // the entries follow the same rules, although the cluster does not support batches yet
+			got, want := sendLines(t, batchConsole, input), sendLines(t, separateConsole, input)
+			if len(got) != len(want) {
+				t.Fatalf("%d answers, want %d", len(got), len(want))
+			}
+			for i := range got {
+				if a, b := serials.ReplaceAllString(got[i], ""), serials.ReplaceAllString(want[i], ""); a != b {
+					t.Fatalf("response %d: %q, separately %q", i, got[i], want[i])
+				}
+			}
+			if separate.largest > 2 || batched.lines != separate.lines || batched.changes > separate.changes/2 {
+				t.Errorf("%d changes for %d lines, separately %d for %d", batched.changes, batched.lines, separate.changes, separate.lines)
+			}
+			if a, b := zoneData(batched), zoneData(separate); a != b {
+				t.Errorf("the zones contain\n%s\nseparately\n%s", a, b)
+			}
+		})
+	}
+}
+
+// zoneData returns all records except SOA records.
+func zoneData(c *countingProposer) string {
+	v := c.store.View()
+	defer v.Close()
+	var b strings.Builder
+	for z := range v.Zones() {
+		for set := range v.RRsets(z.ID, "") {
+			if set.Type != record.TypeSOA {
+				fmt.Fprintln(&b, set.Owner.Lower(), set.Type, set.TTL, set.Data)
+			}
+		}
+	}
+	return b.String()
+}
+
+// If there are few lines, or the cluster has a lower feature level, each line is a change.
+func TestFewLinesAreNotBatched(t *testing.T) {
+	for _, tt := range []struct {
+		rule    string
+		level   byte
+		lines   int
+		changes int
+	}{
+		{"a few", record.EachLevel, minBatchedLines - 1, minBatchedLines - 1},
+		{"enough", record.EachLevel, minBatchedLines, 1},
+		{"an older level", record.EachLevel - 1, minBatchedLines, minBatchedLines},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			s, p := newBatchConsole(t, tt.level)
+			var in strings.Builder
+			for i := range tt.lines {
+				fmt.Fprintf(&in, "ADD: n%d.a.example A 192.0.2.1\n", i)
+			}
+			got := sendLines(t, s, in.String())
+			slices.Sort(got)
+			if serials := len(slices.Compact(got)); p.changes != tt.changes || serials != tt.changes {
+				t.Errorf("%d changes and %d serials for %d lines, want %d", p.changes, serials, tt.lines, tt.changes)
+			}
+		})
+	}
+}
+
+// selectiveProposer refuses changes of one owner, or returns no results.
+type selectiveProposer struct {
+	*storeProposer
+	refusedOwner string // owner whose changes are refused
+	err          error
+	calls        int
+}
+
+func (c *selectiveProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	if c.calls++; c.err != nil {
+		return nil, c.err
+	}
+	var out []record.Result
+	for i := range changes {
+		if slices.ContainsFunc(changes[i].Ops, func(op record.Op) bool { return op.Owner.String() == c.refusedOwner }) {
+			out = append(out, record.Result{Status: record.Refused, Cause: record.CauseRule, Reason: "not this one"})
+			continue
+		}
+		res, err := c.storeProposer.Propose(ctx, changes[i:i+1])
+		if err != nil {
+			return out, err
+		}
+		out = append(out, res...)
+	}
+	return out, nil
+}
+
+// signedReader reports that b.example is signed.
+type signedReader struct{ operator.Reader }
+
+func (r signedReader) ZoneSetting(apex record.Name, n record.ZoneSetting) []byte {
+	if n == record.ZoneDNSSEC && apex.String() == "b.example." {
+		return []byte("on")
+	}
+	return r.Reader.ZoneSetting(apex, n)
+}
+
+func newSelectiveConsole(t *testing.T, c *selectiveProposer) *Console {
+	t.Helper()
+	_, p := newBatchConsole(t, record.EachLevel)
+	c.storeProposer = p.storeProposer
+	return newConsole(c, func() operator.Reader { return signedReader{p.view()} })
+}
+
+func addLines(n int) string {
+	var in strings.Builder
+	for i := range n {
+		fmt.Fprintf(&in, "ADD: n%d.b.example A 192.0.2.1\n", i)
+	}
+	return in.String()
+}
+
+// If a batch is refused, its lines are proposed separately, so that only the invalid one is
+// refused.
+func TestRefusedBatchIsSplit(t *testing.T) {
+	s := newSelectiveConsole(t, &selectiveProposer{refusedOwner: "n70.b.example."})
+	for i, answer := range sendLines(t, s, addLines(200)) {
+		if want := map[bool]string{true: "REFUSED: not this one", false: "OK "}[i == 70]; !strings.HasPrefix(answer, want) {
+			t.Errorf("line %d: %s", i, answer)
+		}
+	}
+}
+
+// After changes without a result, the remaining lines are not proposed. Otherwise, each batch would
+// have to time out.
+func TestLinesAfterMissingResultAreSkipped(t *testing.T) {
+	for _, tt := range []struct {
+		err         error
+		first, last string
+	}{
+		{operator.ErrNoLeader, "UNAVAILABLE: not done", "UNAVAILABLE: not done"},
+		{operator.ErrUnknown, "UNAVAILABLE: outcome unknown", "UNAVAILABLE: not done"},
+	} {
+		t.Run(tt.err.Error(), func(t *testing.T) {
+			c := &selectiveProposer{err: tt.err}
+			answers := sendLines(t, newSelectiveConsole(t, c), addLines(500))
+			if c.calls != 1 || len(answers) != 500 || !strings.HasPrefix(answers[0], tt.first) || !strings.HasPrefix(answers[499], tt.last) {
+				t.Errorf("%d calls, %d answers from %q to %q", c.calls, len(answers), answers[0], answers[len(answers)-1])
+			}
+		})
+	}
+}

@@ -1,0 +1,207 @@
+package console
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+	"github.com/eider-dns/eider/zonefile/text"
+)
+
+// MaxLine is the maximum length of a line in bytes, without its end. It limits the memory per
+// client and is sufficient for large TXT RRsets.
+const MaxLine = 64 << 10
+
+// verb is the command of a line.
+type verb uint8
+
+const (
+	verbNone verb = iota // blank line or comment: no response
+	verbAdd
+	verbRemove
+	verbSet
+	verbTTL
+	verbBegin
+	verbCommit
+	verbAbort
+	verbStatus
+	verbHelp
+	verbQuit
+)
+
+var verbs = map[string]verb{
+	"ADD": verbAdd, "REMOVE": verbRemove, "SET": verbSet, "TTL": verbTTL, "BEGIN": verbBegin, "COMMIT": verbCommit,
+	"ABORT": verbAbort, "STATUS": verbStatus, "HELP": verbHelp, "QUIT": verbQuit,
+}
+
+// help is the response to HELP. Like all responses, it is one line.
+const help = "HELP: ADD: owner [ttl] [class] type rdata | REMOVE: owner [ttl] [class] type [rdata] | REMOVE: owner | " +
+	"SET: owner [ttl] [class] type rdata, replaces the RRset | TTL: owner type ttl | " +
+	"BEGIN [force] [confirm=10m], then such lines, then COMMIT or ABORT: apply all or none; force overrides guards, confirm reverts the change unless it is confirmed | STATUS | QUIT"
+
+// command is a parsed line. If parsing failed, verb is the intended one, if it is known.
+type command struct {
+	verb verb
+	op   record.Op // of ADD, REMOVE, SET and TTL; for TTL, an OpAdd without Data (set_ttl.go)
+
+	options operator.ChangeOptions // of BEGIN
+
+	notes []string // notes about converted names
+}
+
+// addNote is the Warn callback of the parsers.
+func (c *command) addNote(note string) { c.notes = append(c.notes, note) }
+
+var (
+	errNoRecord = errors.New(`missing record after the verb; for example "ADD: www.example.com 300 A 192.0.2.1"`)
+	errNoTarget = errors.New(`missing name or record after the verb; for example "REMOVE: www.example.com A 192.0.2.1"`)
+	errNoTTL    = errors.New(`expected owner, type and TTL; for example "TTL: www.example.com A 300"`)
+)
+
+// LineVerb returns the first word of a line in upper case, whether it is a verb or not. It returns
+// "" for blank lines and comments, which get no response.
+func LineVerb(line string) string {
+	line = strings.TrimSpace(string(text.TrimBOM([]byte(line))))
+	if line == "" || line[0] == '#' || line[0] == ';' {
+		return ""
+	}
+	word, _ := splitVerb(line)
+	return strings.ToUpper(word)
+}
+
+// parseLine parses a line. Blank lines and comments return verbNone.
+func parseLine(line string) (_ command, err error) {
+	line = strings.TrimSpace(line)
+	if line == "" || line[0] == '#' || line[0] == ';' {
+		return command{}, nil
+	}
+	word, rest := splitVerb(line)
+	verb, ok := verbs[strings.ToUpper(word)]
+	if !ok {
+		verb, suggestion := suggestVerb(line, word)
+		return command{verb: verb}, fmt.Errorf("unknown verb %q; use ADD:, REMOVE: or another verb listed by HELP%s", operator.Truncate(word), suggestion)
+	}
+	cmd := command{verb: verb}
+	switch verb {
+	case verbAdd:
+		cmd.op, err = parseAdd(rest, cmd.addNote)
+		return cmd, err
+	case verbRemove:
+		cmd.op, err = parseRemove(rest, cmd.addNote)
+		return cmd, err
+	case verbSet:
+		cmd.op, err = parseAdd(rest, cmd.addNote)
+		cmd.op.Kind = record.OpReplaceRRset
+		return cmd, err
+	case verbTTL:
+		cmd.op, err = parseTTL(rest, cmd.addNote)
+		return cmd, err
+	case verbBegin:
+		cmd.options, err = operator.ParseOptionWords(rest)
+		return cmd, err
+	}
+	if rest != "" && rest[0] != '#' && rest[0] != ';' {
+		return command{verb: verb}, fmt.Errorf("unexpected text after %s: %q", strings.ToUpper(word), operator.Truncate(rest))
+	}
+	return command{verb: verb}, nil
+}
+
+// splitVerb separates the first word from the rest. It may be followed by a colon, white space or
+// both.
+func splitVerb(line string) (word, rest string) {
+	n := strings.IndexFunc(line, func(r rune) bool {
+		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z')
+	})
+	if n < 0 {
+		return line, ""
+	}
+	switch line[n] {
+	case ':':
+		return line[:n], strings.TrimSpace(line[n+1:])
+	case ' ', '\t':
+		rest = strings.TrimSpace(line[n:])
+		if rest != "" && rest[0] == ':' { // "ADD : name ..."
+			rest = strings.TrimSpace(rest[1:])
+		}
+		return line[:n], rest
+	case ';', '#': // a comment, as in "COMMIT;"
+		return line[:n], line[n:]
+	}
+	word, rest, _ = strings.Cut(line, " ") // not a verb: return the whole word
+	return word, rest
+}
+
+// parseAdd parses the record of an ADD line. Without a TTL, an existing RRset keeps its TTL.
+func parseAdd(s string, note func(string)) (record.Op, error) {
+	if s == "" {
+		return record.Op{}, errNoRecord
+	}
+	rr, err := zonefile.ParseRR(s, zonefile.LineOptions{DefaultTTL: zoneconfig.DefaultTTL, Warn: note})
+	if err != nil {
+		return record.Op{}, err
+	}
+	op := record.Op{Kind: record.OpAdd, Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}}
+	if !rr.HasTTL {
+		op.TTL, op.Flags = zoneconfig.DefaultTTL, record.OpKeepTTL
+	}
+	return op, nil
+}
+
+// parseRemove parses the name, RRset or record of a REMOVE line. A TTL is ignored.
+func parseRemove(s string, note func(string)) (record.Op, error) {
+	if s == "" {
+		return record.Op{}, errNoTarget
+	}
+	target, err := zonefile.LineOptions{Warn: note}.ParseTarget(s)
+	if err != nil {
+		return record.Op{}, err
+	}
+	op := record.Op{Kind: record.OpRemoveName, Owner: target.Owner}
+	switch {
+	case target.HasData:
+		op.Kind, op.Type, op.Data = record.OpRemove, target.Type, record.StoredForms(target.Owner, target.Type, target.Data)
+	case target.HasType:
+		op.Kind, op.Type = record.OpRemoveRRset, target.Type
+	}
+	return op, nil
+}
+
+// parseTTL parses the owner, type and TTL of a TTL line. Class and TTL may precede the type, as in
+// other lines.
+func parseTTL(s string, note func(string)) (record.Op, error) {
+	if i := strings.IndexAny(s, ";#"); i == 0 || i > 0 && (s[i-1] == ' ' || s[i-1] == '\t') {
+		s = s[:i]
+	}
+	words := strings.Fields(s)
+	if i := slices.IndexFunc(words, func(w string) bool { return strings.EqualFold(w, "IN") }); i > 0 && len(words) == 4 {
+		words = slices.Delete(words, i, i+1)
+	}
+	if len(words) != 3 {
+		return record.Op{}, errNoTTL
+	}
+	t, ok := zonefile.ParseType(words[1])
+	ttl := words[2]
+	if !ok {
+		t, ok = zonefile.ParseType(words[2])
+		ttl = words[1]
+	}
+	if !ok {
+		return record.Op{}, fmt.Errorf("unknown type %q; %w", operator.Truncate(words[1]), errNoTTL)
+	}
+	rr, err := zonefile.ParseRR(words[0]+" "+ttl+" TXT x", zonefile.LineOptions{Warn: note}) // validates the owner and TTL
+	if err != nil || !rr.HasTTL {
+		return record.Op{}, cmp.Or(err, fmt.Errorf("invalid TTL %q; %w", operator.Truncate(ttl), errNoTTL))
+	}
+	op := record.Op{Kind: record.OpAdd, Owner: rr.Owner, Type: t, TTL: rr.TTL}
+	if v, inView := record.SplitInView(rr.Data); inView && rr.Type == record.TypeView { // records of a view contain their own TTL
+		v.Type, v.RData = t, nil
+		op.Type, op.Data = record.TypeView, [][]byte{v.RDataOf()}
+	}
+	return op, nil
+}

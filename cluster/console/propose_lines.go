@@ -1,0 +1,229 @@
+package console
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/eider-dns/eider/cluster/diagnose"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// pendingChange is the change of a line or transaction that has no response yet.
+type pendingChange struct {
+	author   string
+	ops      []record.Op
+	notes    []string // notes for the response
+	setsTTL  bool     // an op changes only a TTL (set_ttl.go)
+	response string   // response line; empty until there is a result
+}
+
+func newPendingChange(author string, ops []record.Op, notes []string) *pendingChange {
+	a := &pendingChange{author: author, ops: ops, notes: notes}
+	for i := range ops {
+		a.setsTTL = a.setsTTL || isTTLChange(&ops[i])
+	}
+	return a
+}
+
+// rrsetKey returns the key of the first op's RRset.
+func (a *pendingChange) rrsetKey() string {
+	return string(record.AppendTypeKey(a.ops[0].Owner.Key(), a.ops[0].Type))
+}
+
+// newChange returns a change with a new request ID.
+func newChange(author string, ops []record.Op) *record.Change {
+	return &record.Change{ID: operator.NewRequestID(), By: author, Ops: ops}
+}
+
+// proposePending proposes changes in order and sets their responses. After changes without a
+// result, it does not try the rest, which would time out as well and may depend on them.
+func (c *Console) proposePending(ctx context.Context, pending []*pendingChange) {
+	for len(pending) > 0 {
+		groups, remaining := c.groupChanges(pending)
+		pending = remaining
+		switch err := c.proposeGroups(ctx, groups); operator.OutcomeOf(err) {
+		case operator.NotDone:
+			changeGroup(pending).respond(formatError(err))
+			return
+		case operator.Unknown:
+			changeGroup(pending).respond(formatError(fmt.Errorf("%w: the outcome of the preceding lines is unknown", operator.ErrNoLeader)))
+			return
+		}
+	}
+}
+
+// changeGroup is a set of lines that are proposed as one change (line_batch.go), or a single line
+// or transaction.
+type changeGroup []*pendingChange
+
+// groupChanges combines changes where possible. It returns the groups to propose first and the
+// changes that must wait for their results.
+func (c *Console) groupChanges(pending []*pendingChange) (groups []changeGroup, remaining []*pendingChange) {
+	groups = make([]changeGroup, 0, len(pending))
+	view := c.Reader()
+	if view != nil {
+		defer view.Close()
+	}
+	batcher := newLineBatcher(view)
+	for len(pending) > 0 {
+		n, signed := batcher.nextBatch(pending)
+		groups, pending = append(groups, pending[:n]), pending[n:]
+		if signed {
+			break // it may need so many signatures that it must be proposed alone, before the others
+		}
+	}
+	return groups, pending
+}
+
+// change returns the change to propose, with a new request ID.
+func (p changeGroup) change() *record.Change {
+	if len(p) == 1 {
+		return newChange(p[0].author, p[0].ops)
+	}
+	ops := make([]record.Op, len(p))
+	for i, a := range p {
+		ops[i] = a.ops[0]
+	}
+	c := newChange(p[0].author, ops)
+	c.Each = true
+	return c
+}
+
+// proposeGroups returns the error of the groups without a result.
+func (c *Console) proposeGroups(ctx context.Context, groups []changeGroup) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout())
+	defer cancel()
+	for range maxTTLAttempts {
+		if groups, err = c.proposeOnce(ctx, groups); len(groups) == 0 {
+			return err
+		}
+	}
+	for _, p := range groups {
+		for _, a := range p {
+			a.response = fmt.Sprintf("REFUSED: %s %s is changed too often by others; nothing was done, try again", a.ops[0].Owner, a.ops[0].Type)
+		}
+	}
+	return err
+}
+
+// proposeOnce returns the groups that must be proposed again, since the records changed in the
+// meantime or the lines must be separated, and the error of the groups without a result.
+func (c *Console) proposeOnce(ctx context.Context, groups []changeGroup) (retry []changeGroup, err error) {
+	changes := make([]record.Change, 0, len(groups))
+	proposed := make([]changeGroup, 0, len(groups))
+	view := c.Reader()
+	for _, group := range groups {
+		change := group.change()
+		if group[0].setsTTL {
+			if group[0].response = setTTL(change, view); group[0].response != "" {
+				continue
+			}
+		}
+		if tooLarge := change.Fits(); tooLarge != nil { // it must not cause the others to fail
+			group.respond(formatError(tooLarge))
+			continue
+		}
+		changes, proposed = append(changes, *change), append(proposed, group)
+	}
+	if view != nil {
+		view.Close()
+	}
+	if len(changes) == 0 {
+		return nil, nil
+	}
+	results, err := c.Proposer.Propose(ctx, changes)
+	created := createdZones{console: c}
+	defer created.close()
+	for i, group := range proposed {
+		a := group[0]
+		switch {
+		case i < len(results) && a.setsTTL && rrsetChanged(results[i]):
+			retry = append(retry, group)
+		case i < len(results) && len(group) > 1 && results[i].Status == record.Refused: // a single line may have caused it
+			for j := range group {
+				retry = append(retry, group[j:j+1])
+			}
+		case i < len(results) && results[i].Status != 0:
+			if a.setsTTL && a.ops[0].Type == record.TypeSOA {
+				results[i].Reason = "" // the note about the incremented SOA serial, which is expected here
+			}
+			c.setResponses(group, &results[i], &created)
+		case err != nil:
+			group.respond(formatError(err))
+		default:
+			group.respond(formatError(operator.ErrNoResult))
+		}
+	}
+	return retry, err
+}
+
+// respond sets the same response for all lines.
+func (p changeGroup) respond(line string) {
+	for _, a := range p {
+		a.response = line
+	}
+}
+
+// setResponses sets the responses for the result of a group.
+func (c *Console) setResponses(group changeGroup, res *record.Result, created *createdZones) {
+	if len(group) == 1 {
+		a := group[0]
+		a.response = formatResult(diagnose.ExplainNoZone(c.Reader, *res, a.ops), append(a.notes, created.notes(*res, a.ops)...)...)
+		return
+	}
+	lastSerial, lastResponse := record.ZoneSerial{}, "" // consecutive lines often have the same response
+	for i, a := range group {
+		result := res.Of(i, &a.ops[0])
+		plain := result.Status == record.OK && result.Reason == "" && len(a.notes) == 0 && len(result.Zones) == 1
+		if plain && lastResponse != "" && result.Zones[0] == lastSerial {
+			a.response = lastResponse
+			continue
+		}
+		a.response = formatResult(diagnose.ExplainNoZone(c.Reader, result, a.ops), a.notes...)
+		if plain {
+			lastSerial, lastResponse = result.Zones[0], a.response
+		}
+	}
+}
+
+// createdZones finds the zones that auto_zone created.
+type createdZones struct {
+	console  *Console
+	view     operator.Reader
+	reported map[record.Name]bool
+}
+
+func (n *createdZones) close() {
+	if n.view != nil {
+		n.view.Close()
+	}
+}
+
+// notes returns a note for each zone that a change created. The history of such a zone starts with
+// this change.
+func (n *createdZones) notes(res record.Result, ops []record.Op) (notes []string) {
+	if res.Status != record.OK {
+		return nil
+	}
+	for i := range ops {
+		apex := ops[i].Zone
+		if ops[i].Kind != record.OpZoneEnsure || n.reported[apex] {
+			continue
+		}
+		if n.view == nil {
+			if n.view = n.console.Reader(); n.view == nil {
+				return notes
+			}
+			n.reported = make(map[record.Name]bool)
+		}
+		for d := range n.view.History(apex) {
+			if d.Start && d.Index == res.Index {
+				n.reported[apex] = true
+				notes = append(notes, fmt.Sprintf("auto_zone created the zone %s", apex))
+			}
+			break
+		}
+	}
+	return notes
+}

@@ -1,0 +1,55 @@
+package console
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// formatResult returns the response line for an applied or refused change, without the line end.
+func formatResult(res record.Result, notes ...string) string {
+	if res.Status == record.Refused {
+		reason := res.Reason
+		if reason == "" {
+			reason = "the change violates a rule"
+		}
+		return "REFUSED: " + operator.Sanitize(reason)
+	}
+	var b strings.Builder
+	b.WriteString(res.Status.String())
+	b.WriteString(" index=")
+	b.WriteString(strconv.FormatUint(res.Index, 10))
+	for _, z := range res.Zones {
+		b.WriteString(" zone=")
+		b.WriteString(z.Zone.String())
+		b.WriteString(" serial=")
+		b.WriteString(strconv.FormatUint(uint64(z.Serial), 10))
+	}
+	if res.Reason != "" {
+		notes = append(notes, res.Reason)
+	}
+	return operator.Sanitize(b.String() + formatNotes(notes))
+}
+
+// formatNotes returns the end of a response line that contains notes.
+func formatNotes(notes []string) string {
+	if len(notes) == 0 {
+		return ""
+	}
+	return " note=" + strconv.Quote(strings.Join(notes, "; "))
+}
+
+// formatError returns the response line for a change without a result. It distinguishes changes
+// that were not applied from those that may have been.
+func formatError(err error) string {
+	switch text := err.Error(); operator.OutcomeOf(err) {
+	case operator.NotDone: // the error of the cluster may begin with the same words
+		return "UNAVAILABLE: not done, may be repeated: " + operator.Sanitize(strings.TrimPrefix(text, "not done: "))
+	case operator.Unknown:
+		return "UNAVAILABLE: outcome unknown, check before repeating: " + operator.Sanitize(strings.TrimPrefix(text, "outcome unknown: "))
+	default:
+		return "ERROR: " + operator.Sanitize(err.Error())
+	}
+}

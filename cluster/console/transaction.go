@@ -1,0 +1,133 @@
+package console
+
+import (
+	"fmt"
+	"log/slog"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// MaxTransaction is the maximum number of lines between BEGIN and COMMIT. Long lines reach the size
+// limit of a change (record.MaxChange) earlier.
+const MaxTransaction = 10000
+
+// transaction collects the lines between BEGIN and COMMIT.
+type transaction struct {
+	ops          []record.Op
+	size         int                    // size of names and data in bytes; the maximum is record.MaxChange
+	badLines     []int                  // numbers of the first invalid lines; if there are any, COMMIT fails
+	moreBadLines int                    // number of further invalid lines
+	invalidBegin bool                   // the BEGIN line was invalid
+	options      operator.ChangeOptions // options of BEGIN
+
+	ensured    map[record.Name]bool // zones that an op of the transaction creates if necessary
+	skippedOps int                  // number of omitted duplicates of such ops
+}
+
+// maxBadLines is the maximum number of lines named by COMMIT.
+const maxBadLines = 5
+
+// addBadLine records an invalid line.
+func (tx *transaction) addBadLine(line int) {
+	if len(tx.badLines) == maxBadLines {
+		tx.moreBadLines++
+		return
+	}
+	tx.badLines = append(tx.badLines, line)
+}
+
+// badLinesSuffix formats the numbers of the invalid lines, like lineSuffix.
+func (tx *transaction) badLinesSuffix() string {
+	if len(tx.badLines) == 1 {
+		return lineSuffix(tx.badLines[0])
+	}
+	text := " (lines " + strings.Trim(strings.ReplaceAll(fmt.Sprint(tx.badLines), " ", ", "), "[]")
+	if tx.moreBadLines > 0 {
+		text += fmt.Sprintf(" and %d more", tx.moreBadLines)
+	}
+	return text + ")"
+}
+
+// add adds the ops of a line to the transaction.
+func (tx *transaction) add(ops []record.Op, line int) string {
+	if ops[0].Kind == record.OpZoneEnsure {
+		if tx.ensured[ops[0].Zone] {
+			tx.skippedOps++
+			ops = ops[1:]
+		} else {
+			if tx.ensured == nil {
+				tx.ensured = make(map[record.Name]bool)
+			}
+			tx.ensured[ops[0].Zone] = true
+		}
+	}
+	if len(tx.ops)+len(ops) > MaxTransaction {
+		tx.addBadLine(line)
+		return fmt.Sprintf("ERROR: the maximum of %d lines per transaction is exceeded", MaxTransaction)
+	}
+	for i := range ops {
+		tx.size += len(ops[i].Owner)
+		for _, d := range ops[i].Data {
+			tx.size += len(d)
+		}
+	}
+	if tx.size > record.MaxChange { // COMMIT would fail, so discard the ops
+		tx.addBadLine(line)
+		tx.ops = nil
+		return fmt.Sprintf("ERROR: the maximum of %d bytes per transaction is exceeded; nothing of it will be done", record.MaxChange)
+	}
+	tx.ops = append(tx.ops, ops...)
+	return fmt.Sprintf("QUEUED ops=%d", len(tx.ops)+tx.skippedOps)
+}
+
+// endTransaction closes the transaction. It returns the change to propose, or the reason why there
+// is none.
+func (s *lineSession) endTransaction(commit bool) reply {
+	tx := s.tx
+	s.tx = nil
+	switch {
+	case tx == nil:
+		return reply{text: "ERROR: no transaction is open; use BEGIN first"}
+	case !commit:
+		return reply{text: fmt.Sprintf("OK dropped=%d", len(tx.ops))}
+	case len(tx.badLines) > 0:
+		return reply{text: fmt.Sprintf("ERROR: invalid lines in the transaction: %d; nothing of it was done", len(tx.badLines)+tx.moreBadLines), lines: tx.badLinesSuffix()}
+	case len(tx.ops) == 0:
+		return reply{text: "UNCHANGED nothing between BEGIN and COMMIT"}
+	}
+	return reply{change: newPendingChange(s.author, append(tx.ops, tx.options.Ops()...), nil)}
+}
+
+// inputEnded logs an open transaction at the end of the input, where no response is possible.
+func (s *lineSession) inputEnded() {
+	if s.tx != nil && s.author == StdinAuthor {
+		s.console.Log.Warn("transaction dropped: the input ended before COMMIT", slog.Int("line", s.line), slog.Int("ops", len(s.tx.ops)))
+	}
+}
+
+// setTargetZone makes an op change the zone that a transaction names (ChangeOptions.Zone), even if
+// the owner is in a child zone on the same cluster. Delegations need this, since their NS records
+// are in the parent zone. The note warns if the record can only be glue.
+func setTargetZone(op *record.Op, apex record.Name, view operator.Reader) (note string, err error) {
+	if apex == "" || view == nil || !op.Owner.In(apex) {
+		return "", nil
+	}
+	closest, ok := view.ZoneOf(op.Owner)
+	if !ok || closest.Apex.Equal(apex) {
+		return "", nil
+	}
+	if zone, ok := view.ZoneOf(apex); !ok || !zone.Apex.Equal(apex) {
+		return "", nil // not a zone, only the origin of relative names
+	}
+	if isTTLChange(op) {
+		return "", fmt.Errorf("TTL lines are not supported in a transaction for another zone; %s is in %s", op.Owner, closest.Apex)
+	}
+	op.Zone = apex
+	delegates := op.Owner.Equal(closest.Apex) && (op.Type == record.TypeNS || op.Type == record.TypeDS)
+	if (op.Kind == record.OpAdd || op.Kind == record.OpReplaceRRset) && !delegates {
+		note = fmt.Sprintf("in %s this record can only be glue: %s belongs to the child zone %s", apex, op.Owner, closest.Apex)
+	}
+	return note, nil
+}

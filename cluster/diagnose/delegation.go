@@ -1,0 +1,89 @@
+package diagnose
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+const (
+	// maxServersChecked is the maximum number of name servers of a zone that DelegationProblems
+	// checks.
+	maxServersChecked = 32
+	// minServers is the recommended minimum number of name servers (RFC 1034 section 4.1, RFC
+	// 2182).
+	minServers = 2
+)
+
+// DelegationProblems returns what prevents resolvers from finding a zone: name servers without an
+// address, fewer than two name servers, or a missing delegation in a parent zone of the same
+// cluster. Each text includes the command that solves the problem. Secondary zones are changed at
+// their primary and catalogs are not resolved, so both are skipped.
+func DelegationProblems(view operator.Reader, zone record.Zone) (problems []string) {
+	if view.ZoneSetting(zone.Apex, record.ZoneSecondary) != nil || view.ZoneSetting(zone.Apex, record.ZoneCatalog) != nil || zone.Apex == record.Root {
+		return nil
+	}
+	apex := strings.TrimSuffix(zone.Apex.String(), ".")
+	servers := rdataOf(view, zone, zone.Apex, record.TypeNS)
+	for _, data := range servers[:min(len(servers), maxServersChecked)] {
+		name := record.Name(data)
+		serverZone, ok := view.ZoneOf(name)
+		if !ok || len(rdataOf(view, serverZone, name, record.TypeA))+len(rdataOf(view, serverZone, name, record.TypeAAAA)) > 0 {
+			continue // the address of an external name server is unknown
+		}
+		text := strings.TrimSuffix(name.String(), ".")
+		if name.In(arpa) {
+			return []string{fmt.Sprintf("the name server %s has no address; a reverse zone needs name servers outside the zone: eider record set %s NS NAME NAME", text, apex)}
+		}
+		problems = append(problems, fmt.Sprintf("the name server %s has no address: eider record add %s A ADDRESS", text, text))
+	}
+	if len(servers) < minServers {
+		problems = append(problems, fmt.Sprintf("the zone has %d name server; at least two are recommended: eider record add %s NS NAME", len(servers), apex))
+	}
+	parentZone, ok := view.ZoneOf(zone.Apex.Parent())
+	if !ok {
+		return problems
+	}
+	parent := strings.TrimSuffix(parentZone.Apex.String(), ".")
+	if len(rdataOf(view, parentZone, zone.Apex, record.TypeNS)) == 0 {
+		problems = append(problems, fmt.Sprintf("the parent zone %s has no NS records for it: add them with eider zone edit %s", parentZone.Apex, parent))
+	}
+	if occluded := occludedRRset(view, parentZone, zone.Apex); occluded != "" {
+		problems = append(problems, fmt.Sprintf("%s in the parent zone %s is hidden by this zone: move the records with eider zone edit %s", occluded, parentZone.Apex, parent))
+	}
+	return problems
+}
+
+// rdataOf returns the rdata of an RRset, or nil if it does not exist.
+func rdataOf(view operator.Reader, zone record.Zone, owner record.Name, t record.Type) [][]byte {
+	return slices.Clone(draft.RRsetIn(view, zone.ID, owner, t).Data)
+}
+
+// occludedRRset returns the first RRset of the parent zone that is at or below the zone cut and not
+// part of the delegation, or "".
+func occludedRRset(view operator.Reader, parent record.Zone, cut record.Name) string {
+	for set := range view.RRsets(parent.ID, cut) {
+		if !set.Owner.In(cut) {
+			break
+		}
+		switch set.Type {
+		case record.TypeNS, record.TypeDS, record.TypeNSEC, record.TypeNSEC3, record.TypeRRSIG:
+			continue
+		case record.TypeA, record.TypeAAAA:
+			if isServer(rdataOf(view, parent, cut, record.TypeNS), set.Owner) { // glue
+				continue
+			}
+		}
+		return fmt.Sprintf("%s %s", strings.TrimSuffix(set.Owner.String(), "."), zonefile.TypeString(set.Type))
+	}
+	return ""
+}
+
+func isServer(servers [][]byte, name record.Name) bool {
+	return slices.ContainsFunc(servers, func(data []byte) bool { return record.Name(data).Equal(name) })
+}

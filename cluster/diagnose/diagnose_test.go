@@ -1,0 +1,73 @@
+package diagnose
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
+)
+
+const exampleZone = `example.org. 60 SOA ns1.example.org. h.example.org. 1 1 1 1 1
+example.org. 60 NS ns1.example.org.
+example.org. 60 NS ns.example.net.
+ns1.example.org. 60 A 192.0.2.1
+*.wild.example.org. 60 A 192.0.2.2
+www.sub.example.org. 60 A 192.0.2.3
+`
+
+const childZone = `sub.example.org. 60 SOA ns1.sub.example.org. h.example.org. 1 1 1 1 1
+sub.example.org. 60 NS ns1.sub.example.org.
+`
+
+func TestDelegationProblems(t *testing.T) {
+	s := storetest.Open(t)
+	s.LoadText(exampleZone)
+	s.LoadText(childZone)
+	view := s.View()
+	defer view.Close()
+	for apex, want := range map[string][]string{
+		"example.org":     nil,
+		"sub.example.org": {"ns1.sub.example.org has no address", "has 1 name server", "has no NS records for it", "www.sub.example.org A in the parent zone"},
+	} {
+		zone, _ := view.ZoneOf(record.MustName(apex))
+		if got := DelegationProblems(view, zone); !slices.EqualFunc(got, want, strings.Contains) {
+			t.Errorf("%s: %q, want %q", apex, got, want)
+		}
+	}
+}
+
+func TestExplainNamesTheSourceOfRecords(t *testing.T) {
+	view := storetest.View(t, exampleZone)
+	for name, want := range map[string]string{
+		"ns1.example.org":    "all clients",
+		"a.wild.example.org": "all clients, by *.wild.example.org.",
+	} {
+		got, err := Explain(view, record.MustName(name), netip.MustParseAddr("192.0.2.9"), []record.Type{record.TypeA})
+		if err != nil || len(got.Answers) != 1 || len(got.Answers[0].Records) != 1 || got.Answers[0].Records[0].Why != want {
+			t.Errorf("%s: %+v, %v; want %q", name, got, err, want)
+		}
+	}
+}
+
+func TestQualifyAddsOnlyMissingLabels(t *testing.T) {
+	for _, name := range []string{"www", "www.example", "www.example.org"} {
+		if got := Qualify(record.MustName(name), record.MustName("example.org")); got != "www.example.org" {
+			t.Errorf("%s: %q", name, got)
+		}
+	}
+}
+
+func TestReverse(t *testing.T) {
+	for prefix, want := range map[string]string{
+		"192.0.2.0/24":  "2.0.192.in-addr.arpa",
+		"192.0.2.1/32":  "1.2.0.192.in-addr.arpa",
+		"2001:db8::/32": "8.b.d.0.1.0.0.2.ip6.arpa",
+	} {
+		if got := Reverse(netip.MustParsePrefix(prefix)); got != want {
+			t.Errorf("%s: %q, want %q", prefix, got, want)
+		}
+	}
+}

@@ -1,0 +1,227 @@
+// Package diagnose explains the responses for a name, and finds likely mistakes in names, records
+// and delegations. It changes nothing.
+package diagnose
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/countries"
+	"github.com/eider-dns/eider/nameserver/lookup"
+	"github.com/eider-dns/eider/nameserver/views"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// Explained contains the responses that a client gets for a name, with reasons.
+type Explained struct {
+	Name    string            `json:"name"`
+	From    netip.Addr        `json:"from"`
+	Zone    string            `json:"zone"`
+	View    string            `json:"view"`    // empty: none
+	Because string            `json:"because"` // reason for the choice of the view
+	Answers []ExplainedAnswer `json:"answers"` // one per queried type
+}
+
+// ExplainedAnswer is the response to a query for one type.
+type ExplainedAnswer struct {
+	Type    string            `json:"type"`
+	Outcome string            `json:"outcome"` // for example NOERROR, NODATA, NXDOMAIN, REFUSED
+	Records []ExplainedRecord `json:"records"`
+}
+
+// ExplainedRecord is a record of a response.
+type ExplainedRecord struct {
+	Owner string `json:"owner"`
+	TTL   uint32 `json:"ttl"`
+	Type  string `json:"type"`
+	RData string `json:"rdata"`
+	Why   string `json:"why"`
+}
+
+// Explain returns the responses that a client at an address gets for a name, using the code that
+// answers queries. Without types, it covers all types at the name, or A and AAAA if there are none.
+func Explain(view operator.Reader, name record.Name, from netip.Addr, types []record.Type) (Explained, error) {
+	state, ok := view.(*store.View)
+	if !ok {
+		return Explained{}, operator.ErrNoData
+	}
+	out := Explained{Name: name.String(), From: from, Answers: []ExplainedAnswer{}}
+	zone, ok := state.ZoneOf(name)
+	if !ok {
+		return out, &access.NotFoundError{What: "zone that contains " + name.String()}
+	}
+	out.Zone = zone.Apex.String()
+	geoIP, err := countries.Load(state)
+	if err != nil {
+		return out, err
+	}
+	out.View, out.Because = views.Explain(state.ClientViews(), geoIP, from)
+	var reader lookup.Reader = state
+	if out.View != "" {
+		r := new(views.Reader)
+		r.Over(state, out.View)
+		reader = r
+	}
+	if len(types) == 0 {
+		types = typesOf(state, reader, zone, name)
+	}
+	rules := access.NewCache(access.NewSecret("")).At(state) // the client has no TSIG key
+	client := access.Who{From: from.Unmap()}
+	allowed := rules.MayQuery(client, zone.Apex.Key())
+	guards := rules.Guards(nil)
+	for _, t := range types {
+		answer := ExplainedAnswer{Type: zonefile.TypeString(t), Outcome: "REFUSED", Records: []ExplainedRecord{}}
+		if !allowed {
+			out.Answers = append(out.Answers, answer)
+			continue
+		}
+		var a lookup.Answer
+		reader := reader
+		if shares := new(views.Shares); shares.Over(reader, state, out.View, from, t) {
+			reader = shares
+		}
+		if guards != nil { // also restricts the zones of ALIAS targets
+			reader = guardedReader{reader, guards, client}
+		}
+		lookup.Resolve(reader, &lookup.Question{Name: []byte(name), Type: t}, &a)
+		if answer.Outcome = a.Outcome.String(); a.Outcome == lookup.Success || a.Outcome == lookup.Chain {
+			answer.Outcome = "NOERROR"
+		}
+		for i := range a.Answer {
+			e := &a.Answer[i]
+			owner := record.Name(e.Owner)
+			data := [][]byte{e.Target}
+			if e.Set != nil {
+				data = data[:0]
+				for it := e.Set.Data(); it.Next(); {
+					data = append(data, it.RData())
+				}
+			}
+			for _, d := range data {
+				answer.Records = append(answer.Records, ExplainedRecord{Owner: owner.String(), TTL: e.TTL, Type: zonefile.TypeString(e.Type), RData: zonefile.FormatRData(e.Type, d), Why: answerSource(state, owner, e.Type, d, out.View, from)})
+			}
+		}
+		out.Answers = append(out.Answers, answer)
+	}
+	return out, nil
+}
+
+// guardedReader is a lookup.Reader restricted to the zones that a client may query.
+type guardedReader struct {
+	lookup.Reader
+	guards *access.Guards
+	client access.Who
+}
+
+// Zone returns the zone with an apex if the client may query it.
+func (r guardedReader) Zone(key []byte) (record.ZoneRef, bool) {
+	ref, ok, _ := r.guards.Zone(r.client, r.Reader, key)
+	return ref, ok
+}
+
+// typesOf returns the types that a name has for a reader, or A and AAAA.
+func typesOf(state *store.View, reader lookup.Reader, zone record.Zone, name record.Name) (types []record.Type) {
+	sets, _ := reader.Node(zone.ID, name.Key(), nil)
+	for _, s := range sets {
+		if s.Set.Count() > 0 && !s.Type.OfSigner() {
+			types = append(types, s.Type)
+		}
+	}
+	if len(types) == 0 || slices.Contains(types, record.TypeCNAME) {
+		return []record.Type{record.TypeA, record.TypeAAAA}
+	}
+	slices.Sort(types)
+	return types
+}
+
+// answerSource returns the reason why a response contains a record.
+func answerSource(state *store.View, owner record.Name, t record.Type, data []byte, view string, from netip.Addr) string {
+	zone, ok := state.ZoneOf(owner)
+	if !ok {
+		return ""
+	}
+	owning, source := owner, ""
+	for {
+		if viewSets, _ := state.InView(zone.ID, owning.Key(), view, nil); view != "" && slices.ContainsFunc(viewSets, func(s record.TypeSet) bool { return s.Type == t }) {
+			source = "view " + view
+			break
+		}
+		if state.Get(zone.ID, owning.Key(), t) != nil {
+			source = "all clients"
+			break
+		}
+		if strings.HasPrefix(string(owning), "\x01*") {
+			owning = owning.Parent()
+		}
+		if owning.Equal(zone.Apex) || owning == record.Root {
+			return "synthesized from a DNAME"
+		}
+		owning = "\x01*" + owning.Parent()
+	}
+	if owning != owner {
+		source += ", by " + owning.String()
+	}
+	for generator := range state.AddressSourcesOf(zone) {
+		if !generator.Owner.Equal(owning) || !t.MadeBy() || (generator.View != "") != strings.HasPrefix(source, "view") || generator.View != "" && generator.View != view {
+			continue
+		}
+		if generator.Type == record.TypeAlias {
+			return source + ", ALIAS of " + record.Name(generator.RData).String()
+		}
+		return source + ", " + poolSource(state, generator.RData, data, from)
+	}
+	return source
+}
+
+// poolSource returns the reason why a pool returns an address to a client.
+func poolSource(state *store.View, rdata, data []byte, from netip.Addr) string {
+	p, err := record.ParsePool(string(rdata))
+	a, ok := netip.AddrFromSlice(data)
+	if err != nil || !ok {
+		return "POOL"
+	}
+	group := slices.IndexFunc(p.Groups, func(g []netip.Addr) bool { return slices.Contains(g, a) })
+	source := fmt.Sprintf("POOL, group %d of %d", group+1, len(p.Groups)) + poolShare(state.ServedAddresses(&p), &p, a, from)
+	for _, c := range []*record.Check{nil, &p.Check} {
+		if c != nil && c.Kind == "" {
+			continue
+		}
+		if o, ok := state.Observation(record.SubjectOf(a, c)); ok {
+			return fmt.Sprintf("%s, %v since %s by %s", source, o.State, time.Unix(o.Since, 0).UTC().Format(time.DateTime+" UTC"), o.By)
+		}
+	}
+	if p.Check.Kind == "" {
+		return source + ", without health checks"
+	}
+	return source + ", assumed healthy"
+}
+
+// poolShare returns the reason why a weighted pool returns an address to a client. It starts with a
+// comma, and is empty for pools without weights.
+func poolShare(answered []netip.Addr, p *record.Pool, a, from netip.Addr) string {
+	if p.Weights == nil {
+		return ""
+	}
+	total, hasOthers := 0, false
+	for _, other := range answered {
+		if other.Is4() == a.Is4() {
+			total += max(p.Weights[other], 1)
+			hasOthers = hasOthers || other != a
+		}
+	}
+	if !hasOthers {
+		return ", for all clients, since no other healthy address has weight"
+	}
+	client := from.Unmap().String()
+	if prefix, err := from.Unmap().Prefix(64); err == nil && !from.Unmap().Is4() { // as record.ClientOf does
+		client = prefix.String()
+	}
+	return fmt.Sprintf(", share %d of %d, selected by the hash of %s", max(p.Weights[a], 1), total, client)
+}

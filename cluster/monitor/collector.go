@@ -1,0 +1,195 @@
+package monitor
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/scheduling"
+	"github.com/eider-dns/eider/store"
+)
+
+// Traffic contains the response counters of a node since its start.
+type Traffic struct {
+	Rcodes map[string]uint64
+	// Latency is a histogram of a sample of queries: Latency[i] counts those that took less than
+	// 2^i microseconds, and at least half of that.
+	Latency []uint64
+}
+
+const (
+	sampleInterval = time.Second
+	rateWindow     = 10 // number of samples over which rates are averaged
+
+	// latencyWindow is the number of samples over which latency is measured. It is long, since only
+	// few queries are timed.
+	latencyWindow = 60
+)
+
+// Collector computes the parts of a node's status that need sampling or scanning. Its methods are
+// safe for concurrent use.
+type Collector struct {
+	Reader  func() operator.Reader // returns the current view, or nil
+	Queries func() uint64          // number of queries answered since the start; may be nil
+	Traffic func() Traffic         // may be nil
+
+	zones        zoneCounter
+	incompatible compatibilityScanner
+	former       formerCache
+
+	mu      sync.Mutex
+	samples []sample // oldest first, at most latencyWindow+1
+}
+
+type sample struct {
+	at      time.Time
+	queries uint64
+	Traffic
+}
+
+// Run samples the counters, outside the query path, and scans the zones while this node is the
+// leader. It returns when ctx is done.
+func (c *Collector) Run(ctx context.Context, isLeader func() bool) {
+	var scanning sync.WaitGroup
+	defer scanning.Wait()
+	scanning.Go(func() { c.incompatible.run(ctx, isLeader, c.Reader) })
+	tick := scheduling.NewTicker(sampleInterval)
+	defer tick.Stop()
+	c.addSample(time.Now())
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case at := <-tick.C:
+			c.addSample(at)
+		}
+	}
+}
+
+// Fill adds the rates, the number of zones and the findings about zones to a status.
+func (c *Collector) Fill(st *NodeStatus) {
+	if c.Queries != nil {
+		st.Queries = c.Queries()
+	}
+	c.fillRates(st)
+	st.Unfit, st.UnfitZones = c.incompatible.results()
+	view := c.Reader()
+	if view == nil {
+		return
+	}
+	defer view.Close()
+	if st.Applied == 0 {
+		st.Applied = view.Index()
+	}
+	t := c.zones.count(view)
+	st.Zones, st.DeletedZones, st.KeptBytes = t.Zones, t.Deleted, t.Kept
+	if st.Role == "leader" {
+		st.NotUndone = history.Overdue(view, time.Now())
+		st.FormerServers = c.former.servers(view, st.Left, time.Now())
+	}
+}
+
+func (c *Collector) addSample(at time.Time) {
+	next := sample{at: at}
+	if c.Queries != nil {
+		next.queries = c.Queries()
+	}
+	if c.Traffic != nil {
+		next.Traffic = c.Traffic()
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.samples) > latencyWindow {
+		c.samples = append(c.samples[:0], c.samples[1:]...)
+	}
+	c.samples = append(c.samples, next)
+}
+
+// fillRates sets the rates and the latency in a status.
+func (c *Collector) fillRates(st *NodeStatus) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	n := len(c.samples)
+	if n < 2 {
+		return
+	}
+	last, first := &c.samples[n-1], &c.samples[max(0, n-1-rateWindow)]
+	if elapsed := last.at.Sub(first.at).Seconds(); elapsed > 0 {
+		if last.queries >= first.queries {
+			st.QueriesPerSecond = float64(last.queries-first.queries) / elapsed
+		}
+		st.Rcodes = make(map[string]float64, len(last.Rcodes))
+		for rcode, count := range last.Rcodes {
+			if rate := float64(count-first.Rcodes[rcode]) / elapsed; rate > 0 {
+				st.Rcodes[rcode] = rate
+			}
+		}
+	}
+	counts := make([]uint64, len(last.Latency))
+	for i := range counts {
+		counts[i] = last.Latency[i] - c.samples[0].Latency[i]
+	}
+	st.LatencyP50, st.LatencyP99 = quantile(counts, 0.5), quantile(counts, 0.99)
+}
+
+// quantile returns a quantile of the latency in seconds, interpolated within its bucket, or 0
+// without data.
+func quantile(counts []uint64, fraction float64) float64 {
+	total := uint64(0)
+	for _, n := range counts {
+		total += n
+	}
+	rank := fraction * float64(total)
+	for i, n := range counts {
+		if n == 0 || rank > float64(n) {
+			rank -= float64(n)
+			continue
+		}
+		upper := float64(uint64(1) << i)
+		lower := upper / 2
+		if i == 0 {
+			lower = 0
+		}
+		return (lower + (upper-lower)*rank/float64(n)) / 1e6
+	}
+	return 0
+}
+
+// zoneCounter counts the zones of views that do not provide totals, once per applied index.
+type zoneCounter struct {
+	mu    sync.Mutex
+	known bool
+	index uint64
+	store.Totals
+}
+
+func (z *zoneCounter) count(view operator.Reader) store.Totals {
+	if v, ok := view.(totalsReader); ok {
+		if t, known := v.Totals(); known {
+			return t
+		}
+	}
+	z.mu.Lock()
+	defer z.mu.Unlock()
+	if index := view.Index(); !z.known || z.index != index {
+		z.known, z.index, z.Totals = true, index, store.Totals{}
+		for range view.Zones() {
+			z.Zones++
+		}
+		for k := range view.Kept() {
+			if z.Kept += k.Octets; k.Deleted {
+				z.Deleted++
+			}
+		}
+	}
+	return z.Totals
+}
+
+// totalsReader is a Reader that knows the number of its zones.
+type totalsReader interface {
+	Totals() (store.Totals, bool)
+}
+
+var _ totalsReader = (*store.View)(nil)

@@ -1,0 +1,32 @@
+package monitor
+
+import (
+	"testing"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/operator"
+)
+
+// Rates cover the last rateWindow seconds, although more samples are stored for the latency.
+func TestRatesCoverTheRateWindow(t *testing.T) {
+	var total uint64
+	c := Collector{
+		Reader:  func() operator.Reader { return nil },
+		Queries: func() uint64 { return total },
+		Traffic: func() Traffic {
+			return Traffic{Rcodes: map[string]uint64{"NOERROR": total}, Latency: []uint64{0, total}}
+		},
+	}
+	for second := range 2 * latencyWindow {
+		total += 5
+		if second < 2*latencyWindow-rateWindow {
+			total += 1000
+		}
+		c.addSample(time.Unix(int64(second), 0))
+	}
+	var st NodeStatus
+	c.Fill(&st)
+	if st.Queries != total || st.QueriesPerSecond != 5 || st.Rcodes["NOERROR"] != 5 || st.LatencyP50 != 1.5e-6 || len(c.samples) != latencyWindow+1 {
+		t.Errorf("%d samples, %+v", len(c.samples), st)
+	}
+}

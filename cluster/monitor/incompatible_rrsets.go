@@ -1,0 +1,187 @@
+package monitor
+
+import (
+	"bytes"
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+	"github.com/eider-dns/eider/zonefile/wire"
+)
+
+// IncompatibleRRset is an RRset because of which secondaries may refuse the whole zone. Some are refused only
+// by PowerDNS. Others were stored by an earlier release, transferred from a primary or loaded
+// leniently.
+type IncompatibleRRset struct {
+	Zone  string `json:"zone"`
+	Owner string `json:"owner"`
+	Type  string `json:"type"`
+	Why   string `json:"why"`
+	// NoAddress means that the primary computes addresses from this record, and Eider cannot: the
+	// name has no address.
+	NoAddress bool `json:"no_address,omitempty"`
+}
+
+const (
+	// maxIncompatibleZones is the maximum number of zones listed in a status, with one RRset each.
+	maxIncompatibleZones = 5
+	// scanInterval is the interval between scans for changed zones on the leader.
+	scanInterval = 10 * time.Second
+	// A scan pauses after maxScanTime for scanIdleFactor times as long, and thus uses at most 0.3%
+	// of a core.
+	maxScanTime    = 10 * time.Millisecond
+	scanIdleFactor = 300
+)
+
+// compatibilityScanner scans the zones on the leader for incompatible RRsets: first all zones in
+// steps, then the changed ones.
+type compatibilityScanner struct {
+	mu    sync.Mutex
+	first []IncompatibleRRset // of the first affected zones
+	zones int                 // number of affected zones
+
+	byZone   map[record.Name]IncompatibleRRset // by apex, one per affected zone
+	mark     *store.View                       // marks the scanned version; later changes are scanned next; nil: not started
+	next     record.Name                       // zones after this one have not been scanned
+	complete bool                              // all zones have been scanned
+	scanned  int                               // total number of scanned zones, for tests
+}
+
+// results returns the findings so far.
+func (s *compatibilityScanner) results() ([]IncompatibleRRset, int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.first, s.zones
+}
+
+// run scans zones until ctx is done.
+func (s *compatibilityScanner) run(ctx context.Context, isLeader func() bool, reader func() operator.Reader) {
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-timer.C:
+		}
+		start := time.Now()
+		if isLeader() {
+			if view := reader(); view != nil {
+				if v, ok := view.(*store.View); ok && v.Resident() {
+					s.scan(v, func() bool { return time.Since(start) >= maxScanTime })
+				}
+				view.Close()
+			}
+		} else {
+			s.reset()
+			s.publish()
+		}
+		delay := scanIdleFactor * time.Since(start)
+		if s.complete || s.mark == nil {
+			delay = max(delay, scanInterval)
+		}
+		timer.Reset(delay)
+	}
+}
+
+// reset discards all findings.
+func (s *compatibilityScanner) reset() {
+	s.byZone, s.mark, s.next, s.complete = make(map[record.Name]IncompatibleRRset), nil, "", false
+}
+
+// publish updates the data returned by results.
+func (s *compatibilityScanner) publish() {
+	first := slices.SortedFunc(maps.Keys(s.byZone), func(a, b record.Name) int { return bytes.Compare(a.Key(), b.Key()) })
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.first, s.zones = nil, len(first)
+	for _, apex := range first[:min(len(first), maxIncompatibleZones)] {
+		s.first = append(s.first, s.byZone[apex])
+	}
+}
+
+// scan checks the zones that changed since the last call, then zones that have not been scanned,
+// until pause returns true.
+func (s *compatibilityScanner) scan(view *store.View, pause func() bool) {
+	if s.mark == nil {
+		s.reset()
+		s.mark = view
+	}
+	changed := false
+	view.EachZoneSince(s.mark, func(zone record.Zone, exists bool) {
+		changed = true
+		switch {
+		case !exists:
+			delete(s.byZone, zone.Apex.Lower())
+		case s.complete || bytes.Compare(zone.Apex.Key(), s.next.Key()) <= 0: // later zones are scanned in order
+			s.scanZone(view, zone)
+		}
+	})
+	s.mark = view.Mark()
+	if !s.complete {
+		s.complete, changed = true, true
+		for zone := range view.ZonesAfter(s.next) {
+			s.scanZone(view, zone)
+			if s.next = zone.Apex; pause() {
+				s.complete = false
+				break
+			}
+		}
+	}
+	if changed {
+		s.publish()
+	}
+}
+
+// scanZone checks one zone.
+func (s *compatibilityScanner) scanZone(view *store.View, zone record.Zone) {
+	s.scanned++
+	if u := findIncompatible(view, zone); u != nil {
+		s.byZone[zone.Apex.Lower()] = *u
+		return
+	}
+	delete(s.byZone, zone.Apex.Lower())
+}
+
+// findIncompatible returns the first incompatible RRset of a zone, or nil.
+func findIncompatible(view *store.View, z record.Zone) *IncompatibleRRset {
+	for set := range view.RRsets(z.ID, "") {
+		for _, data := range set.Data {
+			if reason := secondary.Uncomputed(set.Owner, set.Type, data); reason != "" {
+				return &IncompatibleRRset{Zone: z.Apex.String(), Owner: set.Owner.String(), Type: zonefile.TypeString(set.Type), Why: reason, NoAddress: true}
+			}
+		}
+		if t, reason := incompatibility(&set); reason != "" {
+			return &IncompatibleRRset{Zone: z.Apex.String(), Owner: set.Owner.String(), Type: zonefile.TypeString(t), Why: reason}
+		}
+	}
+	return nil
+}
+
+// incompatibility returns the reason why secondaries may refuse an RRset or its signatures, or "".
+func incompatibility(set *record.RRset) (t record.Type, reason string) {
+	if len(set.Data) > zonefile.MaxRecordsPerType {
+		return set.Type, zonefile.TooManyRecords(set.Owner, set.Type)
+	}
+	for _, data := range set.Data {
+		if err := wire.Check(set.Owner, set.Type, data); err != nil {
+			return set.Type, err.Error()
+		}
+		if f := wire.CheckPowerDNS(set.Owner, set.Type, data); f != nil {
+			return set.Type, f.Error()
+		}
+	}
+	for _, data := range set.Sigs {
+		if err := wire.Check(set.Owner, record.TypeRRSIG, data); err != nil {
+			return record.TypeRRSIG, err.Error()
+		}
+	}
+	return 0, ""
+}

@@ -1,0 +1,63 @@
+package monitor
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
+)
+
+// The scanner checks each zone once, and again after it has changed.
+func TestScannerChecksOnlyChangedZones(t *testing.T) {
+	const zones = 40
+	s := storetest.Open(t)
+	apex := func(i int) record.Name { return record.MustName(fmt.Sprintf("z%02d.test.", i)) }
+	for i := range zones {
+		ops, err := new(zoneconfig.Template).Zone(apex(i), nil, "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.Must(ops...)
+	}
+	addManyRecords := func(i int) { // more records of a type than BIND accepts
+		op := record.Op{Kind: record.OpAdd, Owner: apex(i), Type: record.TypeA, TTL: 60}
+		for n := range 101 {
+			op.Data = append(op.Data, []byte{192, 0, 2, byte(n)})
+		}
+		s.Must(op)
+	}
+	addManyRecords(7)
+	var i compatibilityScanner
+	scan := func(want int, rule string) {
+		t.Helper()
+		before := i.scanned
+		i.scan(s.View(), func() bool { return (i.scanned-before)%10 == 0 })
+		if got := i.scanned - before; got != want {
+			t.Errorf("%s: %d zones were scanned, want %d", rule, got, want)
+		}
+	}
+	expect := func(want int, first record.Name) {
+		t.Helper()
+		list, n := i.results()
+		if n != want || len(list) != min(want, maxIncompatibleZones) || want > 0 && list[0].Zone != first.String() {
+			t.Errorf("found %d zones, first %v; want %d, first %v", n, list, want, first)
+		}
+	}
+	scan(10, "the first step")
+	expect(1, apex(7))
+	addManyRecords(2)
+	addManyRecords(30)
+	scan(10, "the second step, after a scanned zone has changed")
+	expect(2, apex(2))
+	scan(10, "the third")
+	scan(10, "the fourth")
+	scan(1, "the last")
+	expect(3, apex(2))
+	scan(0, "no changes")
+	s.Must(record.Op{Kind: record.OpZoneDelete, Owner: apex(2)})
+	addManyRecords(8)
+	scan(1, "one zone was deleted and one changed")
+	expect(3, apex(7))
+}

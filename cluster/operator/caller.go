@@ -1,0 +1,105 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Caller is the authenticated client of a request.
+type Caller struct {
+	Who  string      // author of its changes, for example "operator alice" or "token ci"; empty: a user of the admin socket
+	Role tokens.Role // empty: not authenticated yet
+	From string      // address of a remote client, for the audit log
+
+	Token   string   // name of its token, if it used one
+	Person  string   // user name in access rules; empty: not a user
+	Groups  []string // groups of the user that access rules may name
+	WaitAll bool     // wait for all nodes before responding to a change
+}
+
+// localCaller is a client of the admin socket. Access is controlled by file permissions or limited
+// to loopback.
+var localCaller = Caller{Role: tokens.Admin}
+
+type callerKey struct{}
+
+// WithCaller returns a context whose changes are attributed to a caller.
+func WithCaller(ctx context.Context, caller Caller) context.Context {
+	return context.WithValue(ctx, callerKey{}, caller)
+}
+
+// CallerOf returns the caller of a request. Without one, the request came from the admin socket.
+func CallerOf(ctx context.Context) Caller {
+	if c, ok := LookupCaller(ctx); ok {
+		return c
+	}
+	return localCaller
+}
+
+// LookupCaller returns the caller that WithCaller added to ctx.
+func LookupCaller(ctx context.Context) (c Caller, ok bool) {
+	c, ok = ctx.Value(callerKey{}).(Caller)
+	return c, ok
+}
+
+// SetAuthor prefixes the author of a change with the caller of the request. What the client
+// provided, such as a file name, follows.
+func SetAuthor(ctx context.Context, c *record.Change) {
+	by := CallerOf(ctx).Who
+	if c.By != "" {
+		by += ": " + c.By
+	}
+	c.By = record.Author(by)
+}
+
+// Authored returns the changes with the caller of ctx as the author of those that have none.
+func Authored(ctx context.Context, changes []record.Change) []record.Change {
+	caller := CallerOf(ctx).Who
+	if caller == "" || !slices.ContainsFunc(changes, func(c record.Change) bool { return c.By == "" }) {
+		return changes
+	}
+	changes = slices.Clone(changes)
+	for i := range changes {
+		if changes[i].By == "" {
+			changes[i].By = record.Author(caller)
+		}
+	}
+	return changes
+}
+
+// ErrUserRequired is wrapped by the error about a change that tokens may not make.
+var ErrUserRequired = errors.New("only users may do this, not tokens")
+
+// ErrAdminRequired is wrapped by the error about a change that users restricted by access rules may
+// not make.
+var ErrAdminRequired = errors.New("this requires the role admin")
+
+// MayPropose returns an error if the caller of ctx may not make the changes: tokens and users with
+// the role "rules" can neither set nor override guards.
+func MayPropose(ctx context.Context, changes []record.Change) error {
+	caller, reason := CallerOf(ctx), ErrUserRequired
+	switch {
+	case caller.Token != "":
+	case caller.Role == tokens.Rules:
+		reason = ErrAdminRequired
+	default:
+		return nil
+	}
+	for i := range changes {
+		c := &changes[i]
+		if c.Marked(record.OpOverrule) {
+			return fmt.Errorf("overriding the guard of a zone: %w", reason)
+		}
+		for j := range c.Ops {
+			if op := &c.Ops[j]; op.Kind == record.OpZoneSetting && op.Type == record.ZoneGuard {
+				return fmt.Errorf("setting the guard of %s: %w", op.Owner, reason)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,178 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// ChangeOptions modify how a change is applied. They are set by command flags, words after BEGIN or
+// HTTP parameters.
+type ChangeOptions struct {
+	Force   bool          // override guards; not available to tokens
+	Confirm time.Duration // revert the change unless it is confirmed within this time; 0: no confirmation needed
+	Zone    record.Name   // zone to change, even for names in a child zone; empty: the closest zone to each name
+}
+
+// Ops returns the marker ops (record.OpKind.Marker) for the options.
+func (o ChangeOptions) Ops() (ops []record.Op) {
+	if o.Force {
+		ops = append(ops, record.Overrule())
+	}
+	if o.Confirm != 0 {
+		ops = append(ops, record.Confirm(o.Confirm))
+	}
+	return ops
+}
+
+// Names of the options in lines and requests.
+const (
+	forceKey   = "force"
+	confirmKey = "confirm"
+	zoneKey    = "zone"
+)
+
+// parseConfirm parses the confirmation time.
+func parseConfirm(text string) (time.Duration, error) {
+	d, err := time.ParseDuration(text)
+	if err != nil {
+		return 0, invalidConfirm(text)
+	}
+	return d, CheckConfirm(d)
+}
+
+// CheckConfirm returns an error if the confirmation time is out of range.
+func CheckConfirm(d time.Duration) error {
+	if d < time.Second || d > record.MaxTrial {
+		return invalidConfirm(d.String())
+	}
+	return nil
+}
+
+func invalidConfirm(text string) error {
+	return fmt.Errorf("%s: invalid time %q; it must be from 1s to %.0fh, for example 10m", confirmKey, Truncate(text), record.MaxTrial.Hours())
+}
+
+// Words returns the options as words after BEGIN.
+func (o ChangeOptions) Words() string {
+	var words []string
+	if o.Force {
+		words = append(words, forceKey)
+	}
+	if o.Confirm != 0 {
+		words = append(words, confirmKey+"="+o.Confirm.String())
+	}
+	if o.Zone != "" {
+		words = append(words, zoneKey+"="+o.Zone.String())
+	}
+	return strings.Join(words, " ")
+}
+
+// ParseOptionWords is the inverse of Words.
+func ParseOptionWords(text string) (o ChangeOptions, err error) {
+	for _, word := range strings.Fields(text) {
+		key, value, hasValue := strings.Cut(word, "=")
+		switch {
+		case word[0] == '#', word[0] == ';': // a comment
+			return o, nil
+		case strings.EqualFold(word, forceKey):
+			o.Force = true
+		case hasValue && strings.EqualFold(key, confirmKey):
+			if o.Confirm, err = parseConfirm(value); err != nil {
+				return o, err
+			}
+		case hasValue && strings.EqualFold(key, zoneKey):
+			if o.Zone, err = zonefile.ParseName(value); err != nil {
+				return o, fmt.Errorf("%s: %w", zoneKey, err)
+			}
+		default:
+			return o, fmt.Errorf("the options of BEGIN are %s, %s=10m and %s=example.com, not %q", forceKey, confirmKey, zoneKey, Truncate(word))
+		}
+	}
+	return o, nil
+}
+
+// SetParams adds the options to the parameters of a request.
+func (o ChangeOptions) SetParams(q url.Values) {
+	if o.Force {
+		q.Set(forceKey, "1")
+	}
+	if o.Confirm != 0 {
+		q.Set(confirmKey, o.Confirm.String())
+	}
+}
+
+// ParseChangeOptions parses the parameters of a request.
+func ParseChangeOptions(q url.Values) (o ChangeOptions, err error) {
+	o.Force = q.Has(forceKey) && q.Get(forceKey) != "0" && q.Get(forceKey) != "false"
+	if q.Has(confirmKey) {
+		o.Confirm, err = parseConfirm(q.Get(confirmKey))
+	}
+	return o, err
+}
+
+// Mark adds the options to a change.
+func (o ChangeOptions) Mark(c *record.Change) {
+	if ops := o.Ops(); len(ops) > 0 {
+		c.Ops = append(c.Ops[:len(c.Ops):len(c.Ops)], ops...)
+	}
+}
+
+// Through returns a Proposer that adds the options to changes. Intermediate steps of a load are not
+// visible and get no options. Force is added only after a guard has refused a change, so that
+// clusters without guards accept it, too.
+func (o ChangeOptions) Through(p Proposer) Proposer {
+	if o == (ChangeOptions{}) {
+		return p
+	}
+	return &optionsProposer{p, o}
+}
+
+type optionsProposer struct {
+	Proposer
+	options ChangeOptions
+}
+
+func (p *optionsProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	if p.options.Confirm != 0 {
+		changes = slices.Clone(changes)
+		for i := range changes {
+			if changes[i].Each {
+				return nil, errors.New("confirmation is not supported for so many new zones at once; load fewer at a time")
+			}
+			if hasVisibleEffect(&changes[i]) {
+				ChangeOptions{Confirm: p.options.Confirm}.Mark(&changes[i])
+			}
+		}
+	}
+	results, err := p.Proposer.Propose(ctx, changes)
+	for i := 0; i < len(results) && p.options.Force; i++ {
+		if results[i].Status != record.Refused || results[i].Cause != record.CauseGuard {
+			continue
+		}
+		retry := changes[i]
+		retry.ID = NewRequestID() // the result of the original ID is final
+		ChangeOptions{Force: true}.Mark(&retry)
+		retried, err := p.Proposer.Propose(ctx, []record.Change{retry})
+		if err != nil {
+			return results[:i], err
+		}
+		results[i] = retried[0]
+	}
+	return results, err
+}
+
+// hasVisibleEffect reports whether a change is visible to clients, unlike the intermediate steps of
+// a load.
+func hasVisibleEffect(c *record.Change) bool {
+	return slices.ContainsFunc(c.Ops, func(op record.Op) bool {
+		return op.Kind != record.OpLoadSets && (op.Kind < record.OpLoadBegin || op.Kind > record.OpLoadAbort || op.Kind == record.OpLoadCommit)
+	})
+}

@@ -1,0 +1,89 @@
+package operator
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+const (
+	// maxSanitized is the maximum length in bytes of text that Sanitize does not truncate.
+	maxSanitized = 2048
+
+	// maxQuote is the maximum number of input bytes that an error message quotes.
+	maxQuote = 60
+)
+
+// Sanitize makes text safe for a response line or a log: it escapes control and unprintable characters as
+// \DDD, and truncates it to maxSanitized. Data from the network can neither end the line nor
+// control a terminal.
+func Sanitize(s string) string {
+	cut := len(s) > maxSanitized
+	if cut {
+		s = s[:maxSanitized]
+	}
+	plain := true
+	for i := 0; i < len(s) && plain; i++ {
+		plain = s[i] >= ' ' && s[i] < 0x7f
+	}
+	if !plain {
+		s = escapeUnprintable(s)
+	}
+	if cut {
+		s += "..."
+	}
+	return s
+}
+
+func escapeUnprintable(s string) string {
+	var b strings.Builder
+	for i := 0; i < len(s); {
+		r, n := utf8.DecodeRuneInString(s[i:])
+		if r == utf8.RuneError && n <= 1 || !unicode.IsPrint(r) {
+			for _, c := range []byte(s[i : i+n]) {
+				fmt.Fprintf(&b, "\\%03d", c)
+			}
+		} else {
+			b.WriteString(s[i : i+n])
+		}
+		i += n
+	}
+	return b.String()
+}
+
+// Truncate shortens an input for an error message.
+func Truncate(s string) string {
+	if len(s) <= maxQuote {
+		return s
+	}
+	return strings.ToValidUTF8(s[:maxQuote], "") + "..."
+}
+
+// enableDNSSEC matches a nonexistent command that the state machine suggests when it refuses a
+// change.
+var enableDNSSEC = regexp.MustCompile("eider dnssec enable ([^`]+)")
+
+// CorrectedReason replaces nonexistent commands in the reason of a result. Below feature level 6,
+// nodes of all releases store the released text as part of the result, so it cannot be corrected.
+func CorrectedReason(reason string) string {
+	if !strings.Contains(reason, "dnssec enable") {
+		return reason
+	}
+	return enableDNSSEC.ReplaceAllString(reason, "eider zone set $1 dnssec=on")
+}
+
+// CorrectedReasons applies CorrectedReason to each result.
+func CorrectedReasons(results []record.Result) []record.Result {
+	for i := range results {
+		if corrected := CorrectedReason(results[i].Reason); corrected != results[i].Reason {
+			results = slices.Clone(results)
+			results[i].Reason = corrected
+		}
+	}
+	return results
+}

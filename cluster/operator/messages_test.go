@@ -1,0 +1,37 @@
+package operator
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestSanitize(t *testing.T) {
+	for _, tt := range []struct{ rule, in, want string }{
+		{"plain text is unchanged", "example.com. has no A", "example.com. has no A"},
+		{"a line end is escaped", "a\nOK index=1", `a\010OK index=1`},
+		{"an escape sequence is escaped", "\x1b[2J", `\027[2J`},
+		{"bytes that are not valid UTF-8", "\xff\x00", `\255\000`},
+		{"text in other scripts is unchanged", "Straße", "Straße"},
+		{"a right-to-left override is escaped", "a\u202eb", `a\226\128\174b`},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			if got := Sanitize(tt.in); got != tt.want {
+				t.Errorf("got %q, want %q", got, tt.want)
+			}
+		})
+	}
+	if got := Sanitize(strings.Repeat("x", 10*maxSanitized)); len(got) != maxSanitized+3 {
+		t.Errorf("a long text has %d bytes, want %d", len(got), maxSanitized+3)
+	}
+}
+
+func TestCorrectedReason(t *testing.T) {
+	for reason, want := range map[string]string{
+		"a.test. is signed elsewhere; `eider dnssec enable a.test.` has the cluster sign it": "a.test. is signed elsewhere; `eider zone set a.test. dnssec=on` has the cluster sign it",
+		"no zone holds a.test.": "no zone holds a.test.",
+	} {
+		if got := CorrectedReason(reason); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -1,0 +1,84 @@
+// Package operator defines how the requests of operators access the cluster: they read through a
+// Reader, and write through a Proposer on behalf of a Caller.
+package operator
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+
+	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Proposer proposes changes to the cluster, as *cluster.Node and *client.Client do.
+//
+// Propose applies the changes independently and in order. It returns their results after the node
+// has applied them. If it fails, it returns the results of the first changes, possibly none. The
+// error wraps ErrNoLeader if the other changes were not applied and may be retried, or ErrUnknown
+// if they may have been applied. Proposing a change again with the same RequestID applies it only
+// once.
+type Proposer interface {
+	Propose(ctx context.Context, changes []record.Change) ([]record.Result, error)
+}
+
+// Errors of changes without a result. They equal those of package cluster, so that clients and
+// cluster.Node return the same errors.
+var (
+	// ErrNoLeader: the change was not applied and may be proposed again.
+	ErrNoLeader = cluster.ErrNoLeader
+	// ErrUnknown: the change may have been applied.
+	ErrUnknown = cluster.ErrUnknown
+	// ErrLevel: a node runs a release that does not support the change, which was not applied.
+	ErrLevel = cluster.ErrLevel
+	// ErrNoResult: a Proposer returned neither a result nor an error.
+	ErrNoResult = fmt.Errorf("%w: the cluster returned no result", ErrUnknown)
+)
+
+// Outcome classifies an error of a Proposer.
+type Outcome uint8
+
+// Outcomes of changes without a result.
+const (
+	Failed  Outcome = iota // not applied; retrying does not help, for example if the change is too large
+	NotDone                // not applied; may be retried
+	Unknown                // may have been applied
+)
+
+// OutcomeOf classifies an error of a Proposer. After a timeout, the change may already be in the
+// log, so the outcome is unknown.
+func OutcomeOf(err error) Outcome {
+	switch {
+	case errors.Is(err, ErrUnknown):
+		return Unknown
+	case errors.Is(err, ErrNoLeader), errors.Is(err, cluster.ErrStopped), errors.Is(err, cluster.ErrBusy):
+		return NotDone
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
+		return Unknown
+	}
+	return Failed
+}
+
+// OutcomeError is an error with its own text whose outcome is that of Kind.
+type OutcomeError struct {
+	Text string
+	Kind error // ErrNoLeader, ErrUnknown or nil
+}
+
+func (e *OutcomeError) Error() string { return e.Text }
+
+func (e *OutcomeError) Unwrap() error { return e.Kind }
+
+// NewRequestID returns 128 random bits, which are unique.
+func NewRequestID() (id record.RequestID) {
+	rand.Read(id[:]) //nolint:errcheck // crypto/rand.Read never returns an error
+	return id
+}
+
+// Retryable interprets an error of a Proposer: retry reports whether retrying may help, sure whether
+// the change was definitely not applied.
+func Retryable(err error) (retry, sure bool) {
+	o := OutcomeOf(err)
+	return o == NotDone, o != Unknown
+}

@@ -1,0 +1,93 @@
+package operator
+
+import (
+	"encoding/binary"
+	"errors"
+	"iter"
+	"time"
+
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Reader is an immutable view of the store, as *store.View is. The returned data is valid until
+// Close.
+type Reader interface {
+	Index() uint64 // last applied index
+	Zone(key []byte) (record.ZoneRef, bool)
+	Get(zone uint32, key []byte, t record.Type) record.Set
+	ZoneOf(name record.Name) (record.Zone, bool)
+	Zones() iter.Seq[record.Zone]
+	Setting(id record.Setting) []byte
+	ZoneSetting(apex record.Name, n record.ZoneSetting) []byte
+	NoteOf(apex, owner record.Name, t record.Type) record.Note
+	Notes(apex, from record.Name) iter.Seq[store.NotedSet]
+	RRsets(zone uint32, from record.Name) iter.Seq[record.RRset]
+	History(apex record.Name) iter.Seq[store.Diff]
+	Journal(apex record.Name, from uint32) (iter.Seq[store.Diff], bool)
+	Kept() iter.Seq[store.ZoneVersion]
+	KeptOf(apex record.Name) []store.ZoneVersion
+	KeptUntil(k *store.ZoneVersion) time.Time
+	Difference(apex record.Name, from, to uint32) (store.Diff, bool)
+	Digest() [32]byte
+	Close()
+}
+
+// ErrNoData: the node has just started and has no data yet.
+var ErrNoData = errors.New("the node has no data yet")
+
+// FeatureLevel returns the feature level of the cluster, or 0 if it is not set yet.
+func FeatureLevel(v Reader) uint16 {
+	if b := v.Setting(record.SettingLevel); len(b) == 2 {
+		return binary.BigEndian.Uint16(b)
+	}
+	return 0
+}
+
+// LookupRRset returns an RRset, without data if it does not exist, and its zone. ok is false if
+// there is no such zone.
+func LookupRRset(view Reader, owner record.Name, t record.Type) (set record.RRset, zone record.Zone, ok bool) {
+	set = record.RRset{Owner: owner, Type: t}
+	if zone, ok = record.ZoneFor(view, owner, t); ok {
+		set = draft.RRsetIn(view, zone.ID, owner, t)
+	}
+	return set, zone, ok
+}
+
+// CommentsOf returns a function that returns the comments of an RRset for a zone file, or nil if
+// the zone has no comments.
+func CommentsOf(view Reader, apex record.Name) func(set *record.RRset) []string {
+	if view.ZoneSetting(apex, record.ZoneNotes) == nil {
+		return nil
+	}
+	return func(set *record.RRset) (texts []string) {
+		note := view.NoteOf(apex, set.Owner, set.Type)
+		for _, c := range note.Said() {
+			texts = append(texts, c.Text)
+		}
+		return texts
+	}
+}
+
+// ZonesAfter iterates over the zones after an apex in canonical order, or over all zones if apex is
+// empty.
+func ZonesAfter(view Reader, apex record.Name) iter.Seq[record.Zone] {
+	if v, ok := view.(orderedZoneReader); ok {
+		return v.ZonesAfter(apex)
+	}
+	return func(yield func(record.Zone) bool) {
+		for z := range view.Zones() {
+			if (apex == "" || string(apex.Key()) < string(z.Apex.Key())) && !yield(z) {
+				return
+			}
+		}
+	}
+}
+
+// orderedZoneReader is a Reader that can start listing zones at any name.
+type orderedZoneReader interface {
+	ZonesAfter(apex record.Name) iter.Seq[record.Zone]
+}
+
+var _ orderedZoneReader = (*store.View)(nil)

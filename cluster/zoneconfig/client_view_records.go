@@ -1,0 +1,114 @@
+package zoneconfig
+
+import (
+	"iter"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// ViewRecords is a view with the records that only its clients get.
+type ViewRecords struct {
+	record.ClientView
+	Records []string `json:"records"` // in zone file format
+	More    bool     `json:"more"`    // the list is incomplete
+}
+
+// MaxViewRecords is the maximum number of listed records of a view.
+const MaxViewRecords = 10_000
+
+// ListViewRecords returns up to limit records that only clients of a view get, in zone file format.
+func ListViewRecords(view operator.Reader, name string, limit int) []string {
+	lines := []string{}
+	for owner, v := range viewRecords(view) {
+		if v.View == name {
+			if lines = append(lines, zonefile.FormatRR(zonefile.RR{Owner: owner, Type: record.TypeView, Data: v.RDataOf()})); len(lines) == limit {
+				break
+			}
+		}
+	}
+	return lines
+}
+
+// viewRecords iterates over the view-specific records of all zones.
+func viewRecords(view operator.Reader) iter.Seq2[record.Name, record.InView] {
+	return func(yield func(record.Name, record.InView) bool) {
+		state, ok := view.(viewRecordReader)
+		if !ok {
+			return
+		}
+		for owner, data := range state.InViews() {
+			if v, ok := record.SplitInView(data); ok && !yield(owner, v) {
+				return
+			}
+		}
+	}
+}
+
+// CountedView is a view with the number of names that have view-specific records.
+type CountedView struct {
+	record.ClientView
+	Names int `json:"names"` // ignored in requests
+}
+
+// CountedViews returns all views, sorted by name.
+func CountedViews(view operator.Reader) []CountedView {
+	names, lastOwner := map[string]int{}, map[string]record.Name{}
+	for owner, v := range viewRecords(view) {
+		if lastOwner[v.View] != owner { // the records of a name are consecutive
+			lastOwner[v.View] = owner
+			names[v.View]++
+		}
+	}
+	list := []CountedView{}
+	for _, v := range ClientViews(view) {
+		list = append(list, CountedView{v, names[v.Name]})
+	}
+	return list
+}
+
+// HasViewRecords reports whether a zone has records for clients of a view.
+func HasViewRecords(view operator.Reader, z record.Zone, name string) bool {
+	for range viewOwners(view, z, name) {
+		return true
+	}
+	return false
+}
+
+// viewOwners iterates over the names of a zone that have records for clients of a view.
+func viewOwners(view operator.Reader, z record.Zone, name string) iter.Seq[record.Name] {
+	return func(yield func(record.Name) bool) {
+		state, ok := view.(viewRecordReader)
+		if !ok {
+			return
+		}
+		var lastOwner record.Name
+		for owner, data := range state.InViewsOf(z) {
+			if v, ok := record.SplitInView(data); ok && v.View == name && owner != lastOwner {
+				if lastOwner = owner; !yield(owner) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// RemoveViewRecords returns the ops that remove the records of a view from a zone, so that its
+// clients get the same responses as others.
+func RemoveViewRecords(view operator.Reader, z record.Zone, name string) (ops []record.Op) {
+	everyType := record.InView{View: name, Type: record.AllInView}
+	for owner := range viewOwners(view, z, name) {
+		ops = append(ops, record.Op{Kind: record.OpRemove, Zone: z.Apex, Owner: owner, Type: record.TypeView, Data: [][]byte{everyType.RDataOf()}})
+	}
+	return ops
+}
+
+// viewRecordReader is a Reader that lists view-specific records.
+type viewRecordReader interface {
+	InViews() iter.Seq2[record.Name, []byte]
+	InViewsOf(zone record.Zone) iter.Seq2[record.Name, []byte]
+}
+
+var _ viewRecordReader = (*store.View)(nil)

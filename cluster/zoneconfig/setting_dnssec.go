@@ -1,0 +1,36 @@
+package zoneconfig
+
+import (
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// dnssecSetting is the signing policy of a zone.
+var dnssecSetting = zoneSetting{
+	key: "dnssec", number: record.ZoneDNSSEC, defaultText: "off", emptyValue: "off", help: signer.PolicyHelp,
+	parse: parseWith(signer.ParsePolicy, signer.Policy.Encode), format: formatWith(signer.DecodePolicy, signer.Policy.String),
+}
+
+// parentSetting configures where the DS records of a signed zone are queried.
+var parentSetting = zoneSetting{
+	key: "parent", number: record.ZoneParent, defaultText: "the zone above, if it is one of the cluster's", help: signer.ParentHelp,
+	parse: func(text string) ([]byte, error) {
+		if text == "off" {
+			return []byte(text), nil
+		}
+		_, err := signer.ParseParent(text)
+		return []byte(text), err
+	},
+	format: formatText,
+}
+
+// PolicyOf returns the signing policy of a zone. ok is false if the zone is not signed.
+func PolicyOf(view operator.Reader, apex record.Name) (p signer.Policy, ok bool) {
+	value := view.ZoneSetting(apex, record.ZoneDNSSEC)
+	if value == nil {
+		return p, false
+	}
+	p, _ = signer.DecodePolicy(value) // known fields of a later release's policy
+	return p, true
+}

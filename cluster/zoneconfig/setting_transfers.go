@@ -1,0 +1,78 @@
+package zoneconfig
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// primariesSetting makes a zone a secondary zone.
+var primariesSetting = zoneSetting{
+	key: "primaries", number: record.ZoneSecondary, defaultText: "none",
+	help:  "makes the zone secondary: ADDR[@PORT][%KEY],... are its primaries in order of preference, with the TSIG key KEY of the cluster; tls://ADDR[@PORT][%KEY][#NAME] uses TLS and verifies the name NAME (or the key: #pin-sha256=PIN); without it the primary is not authenticated",
+	parse: parseWith(secondary.ParsePrimaries, secondary.EncodePrimaries), format: formatWith(secondary.DecodePrimaries, secondary.FormatPrimaries),
+}
+
+// Zone settings for catalog zones (RFC 9432).
+var (
+	catalogSetting = zoneSetting{
+		key: "catalog", number: record.ZoneCatalog, defaultText: "none",
+		help: "producer: the zone is a catalog that lists member zones for secondaries (RFC 9432); consumer: create and delete the zones listed in a catalog transferred from a primary",
+		parse: func(text string) ([]byte, error) {
+			if text != record.CatalogProducer && text != record.CatalogConsumer {
+				return nil, fmt.Errorf("unknown catalog role %q; valid roles: %s, %s", operator.Truncate(text), record.CatalogProducer, record.CatalogConsumer)
+			}
+			return []byte(text), nil
+		},
+		format: formatText,
+	}
+	memberSetting = zoneSetting{
+		key: "member", number: record.ZoneMember, defaultText: "none",
+		help: "CATALOG[,GROUP]: list the zone in this catalog of the cluster, in this group",
+		parse: func(text string) ([]byte, error) {
+			apex, group, _ := strings.Cut(text, ",")
+			name, err := record.ParseName(apex)
+			if err != nil {
+				return nil, err
+			}
+			value := record.Member{Catalog: name, Group: group}.Encode()
+			_, err = record.DecodeMember(value)
+			return value, err
+		},
+		format: formatWith(record.DecodeMember, func(m record.Member) string {
+			if m.Group == "" {
+				return m.Catalog.String()
+			}
+			return m.Catalog.String() + "," + m.Group
+		}),
+	}
+	templateSetting = zoneSetting{
+		key: "template", number: record.ZoneTemplate, defaultText: "the catalog's own primaries",
+		help:  "primaries of the member zones of a consumed catalog; same format as primaries",
+		parse: primariesSetting.parse, format: primariesSetting.format,
+	}
+	originSetting = zoneSetting{
+		key: "from", number: record.ZoneOrigin, defaultText: "here by itself",
+		help: "read-only: the catalog that created the zone, its label and its group; from= detaches the zone from the catalog",
+		parse: func(string) ([]byte, error) {
+			return nil, errors.New("this setting is managed by catalogs; only from= is allowed, which detaches the zone")
+		},
+		format: formatWith(record.DecodeOrigin, func(o record.Origin) string {
+			return strings.TrimSuffix(o.Catalog.String()+","+o.ID+","+o.Group, ",")
+		}),
+	}
+)
+
+// ConfirmRemovals returns the change that allows a catalog, at this serial, to reset and remove any
+// number of zones.
+func ConfirmRemovals(apex record.Name, serial uint32) record.Change {
+	return record.Change{
+		Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: apex, Serial: serial}},
+		Ops: []record.Op{{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneConfirmed, Data: [][]byte{strconv.AppendUint(nil, uint64(serial), 10)}}},
+	}
+}

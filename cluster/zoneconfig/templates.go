@@ -1,0 +1,184 @@
+package zoneconfig
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// Template contains additional records and settings for new zones.
+type Template struct {
+	Name     string            `json:"name"`
+	Records  string            `json:"records"`            // in zone file format without an SOA record; names are relative to the new zone, and {zone} stands for its name
+	Settings map[string]string `json:"settings,omitempty"` // as in `eider zone set`
+}
+
+// templateSlots returns all templates by the setting that stores them.
+func templateSlots(view operator.Reader) map[record.Setting]Template {
+	out := map[record.Setting]Template{}
+	for i := range record.Setting(record.MaxTemplates) {
+		var template Template
+		if b := view.Setting(record.SettingTemplate + i); b != nil {
+			_ = json.Unmarshal(b, &template) // a later release may use another format
+			out[record.SettingTemplate+i] = template
+		}
+	}
+	return out
+}
+
+// Templates returns all templates, sorted by name.
+func Templates(view operator.Reader) []Template {
+	byName := func(a, b Template) int { return strings.Compare(a.Name, b.Name) }
+	return append([]Template{}, slices.SortedFunc(maps.Values(templateSlots(view)), byName)...)
+}
+
+// TemplateNamed returns a template from a list. The error lists the available names.
+func TemplateNamed(list []Template, name string) (Template, error) {
+	names := []string{}
+	for _, t := range list {
+		if t.Name == name {
+			return t, nil
+		}
+		names = append(names, t.Name)
+	}
+	hint := "available templates: " + strings.Join(names, ", ")
+	if len(names) == 0 {
+		hint = "there are no templates; create one with `eider template set`"
+	}
+	return Template{}, &access.NotFoundError{What: fmt.Sprintf("template %s; %s", operator.Truncate(name), hint)}
+}
+
+// maxTemplateName is the maximum length of a template name in characters.
+const maxTemplateName = 40
+
+// isTemplateName reports whether a name starts with a letter or digit and continues with these,
+// spaces, dots, underscores and hyphens. It does not use a regular expression, since compiling one
+// with all Unicode letters would dominate the start time of commands.
+func isTemplateName(name string) bool {
+	n := 0
+	for _, c := range name {
+		if n++; n > maxTemplateName || !unicode.IsLetter(c) && !unicode.IsNumber(c) && (n == 1 || !strings.ContainsRune(" ._-", c)) {
+			return false
+		}
+	}
+	return n > 0
+}
+
+// SetTemplate returns the change that creates or replaces a template. The change is refused if any
+// template has changed since the view (record.Edit).
+func SetTemplate(view operator.Reader, t Template) (record.Change, error) {
+	if !isTemplateName(t.Name) {
+		return record.Change{}, fmt.Errorf("invalid template name %q: use up to 40 letters, digits, spaces and . _ -", operator.Truncate(t.Name))
+	}
+	if _, err := t.Zone(record.MustName("example.org."), nil, ""); err != nil {
+		return record.Change{}, err
+	}
+	value, err := json.Marshal(t)
+	if err != nil {
+		return record.Change{}, err
+	}
+	if len(value) > record.MaxSetting {
+		return record.Change{}, fmt.Errorf("the template has %d bytes; the maximum is %d", len(value), record.MaxSetting)
+	}
+	byID := templateSlots(view)
+	for i := range record.Setting(record.MaxTemplates) {
+		if existing, used := byID[record.SettingTemplate+i]; used && existing.Name == t.Name {
+			return versionedSettingChange(view, record.SettingTemplates, record.SettingTemplate+i, value), nil
+		}
+	}
+	for i := range record.Setting(record.MaxTemplates) {
+		if _, used := byID[record.SettingTemplate+i]; !used {
+			return versionedSettingChange(view, record.SettingTemplates, record.SettingTemplate+i, value), nil
+		}
+	}
+	return record.Change{}, fmt.Errorf("the maximum of %d templates is reached", record.MaxTemplates)
+}
+
+// RemoveTemplate returns the change that removes a template, with the same precondition.
+func RemoveTemplate(view operator.Reader, name string) (record.Change, error) {
+	for id, t := range templateSlots(view) {
+		if t.Name == name {
+			return versionedSettingChange(view, record.SettingTemplates, id, nil), nil
+		}
+	}
+	return record.Change{}, &access.NotFoundError{What: "template " + operator.Truncate(name)}
+}
+
+// Zone returns the ops that create a zone from the template. servers replaces the template's name
+// servers; the default without either is ns1 below the zone. rname is the mailbox in the SOA
+// record; the default is hostmaster below the zone. Additional settings override those of the
+// template.
+func (t *Template) Zone(apex record.Name, servers []record.Name, rname record.Name, settings ...record.Op) ([]record.Op, error) {
+	explicitServers, hasServers, serverTTL := len(servers) > 0, false, uint32(0)
+	var records []record.Op
+	sum, err := t.readRecords(apex, nil, func(rr zonefile.RR) error {
+		switch {
+		case rr.Type == record.TypeSOA:
+			return fmt.Errorf("line %d: remove the SOA record, which is generated for new zones", rr.Line)
+		case !rr.Owner.In(apex):
+			return fmt.Errorf("line %d: %s is outside the new zone; use {zone} for its name", rr.Line, rr.Owner)
+		case rr.Type == record.TypeNS && rr.Owner.Equal(apex):
+			if !hasServers {
+				hasServers, serverTTL = true, rr.TTL
+			}
+			if !explicitServers {
+				servers = append(servers, record.Name(rr.Data))
+			}
+			return nil
+		}
+		records = append(records, record.Op{Kind: record.OpAdd, Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}})
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	data, err := ZoneData(apex, "", rname, servers)
+	if err != nil {
+		return nil, err
+	}
+	if len(t.Settings) > 0 {
+		templateSettings, err := SettingOps(apex, t.Settings)
+		if err != nil {
+			return nil, err
+		}
+		for _, op := range templateSettings {
+			if !slices.ContainsFunc(settings, func(explicit record.Op) bool { return explicit.Type == op.Type }) {
+				settings = append(settings, op)
+			}
+		}
+	}
+	create := record.Op{Kind: record.OpZoneCreate, Owner: apex, TTL: cmp.Or(sum.TTL, DefaultTTL), Data: data}
+	if hasServers && serverTTL != create.TTL { // adding a record that exists sets the TTL of its RRset
+		records = append(records, record.Op{Kind: record.OpAdd, Owner: apex, Type: record.TypeNS, TTL: serverTTL, Data: data[1:2]})
+	}
+	return append(CreateZone(create, settings), records...), nil
+}
+
+// readRecords parses the records of a template for a zone.
+func (t *Template) readRecords(apex record.Name, warn func(zonefile.Warning), emit func(zonefile.RR) error) (zonefile.Summary, error) {
+	text := strings.ReplaceAll(t.Records, "{zone}", strings.TrimSuffix(apex.String(), "."))
+	o := zonefile.Options{Name: "template " + t.Name, Form: zonefile.RFC1035, Part: true, Origin: apex, DefaultTTL: DefaultTTL, Warn: warn}
+	return zonefile.Read(strings.NewReader(text), o, emit)
+}
+
+// Warnings returns the warnings that loading the records as a zone file would cause.
+func (t *Template) Warnings() (found []zonefile.Warning) {
+	add := func(w zonefile.Warning) { found = append(found, w) }
+	apex := record.MustName("example.org.")
+	_, _ = t.readRecords(apex, add, func(rr zonefile.RR) error { // SetTemplate reports errors
+		if mistake := zonefile.LikelyMistake(apex, rr.Owner, rr.Type, rr.Data, nil); mistake != "" {
+			add(zonefile.Warning{File: rr.File, Line: rr.Line, Column: rr.Column, What: mistake})
+		}
+		return nil
+	})
+	return found
+}

@@ -1,0 +1,55 @@
+package zoneconfig
+
+import (
+	"slices"
+
+	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// KeyUses returns the zone settings that refer to a TSIG key, as zone and setting. Without the key,
+// transfers or notifications of these zones would fail.
+func KeyUses(view *store.View, key record.Name) (uses []string) {
+	for _, name := range []string{"primaries", "template", "notify"} {
+		s, err := findZoneSetting(name)
+		if err != nil {
+			continue
+		}
+		for zone, value := range view.ZoneSettings(s.number) {
+			if slices.Contains(keysInSetting(s.number, value), key.Lower()) {
+				uses = append(uses, zone.Apex.String()+" "+s.key)
+			}
+		}
+	}
+	return uses
+}
+
+// ReferencedKeys returns the TSIG keys to which zone settings in ops refer.
+func ReferencedKeys(ops []record.Op) (keys []record.Name) {
+	for i := range ops {
+		if op := &ops[i]; op.Kind == record.OpZoneSetting && len(op.Data) == 1 {
+			keys = append(keys, keysInSetting(op.Type, op.Data[0])...)
+		}
+	}
+	slices.Sort(keys)
+	return slices.Compact(keys)
+}
+
+// keysInSetting returns the TSIG keys to which the value of a setting refers.
+func keysInSetting(n record.ZoneSetting, value []byte) (keys []record.Name) {
+	switch n {
+	case record.ZoneSecondary, record.ZoneTemplate:
+		list, err := secondary.DecodePrimaries(value)
+		for i := 0; err == nil && i < len(list); i++ {
+			keys = append(keys, list[i].Key)
+		}
+	case record.ZoneNotify:
+		settings, err := notify.Decode(value)
+		for i := 0; err == nil && i < len(settings.Targets); i++ {
+			keys = append(keys, settings.Targets[i].Key)
+		}
+	}
+	return slices.DeleteFunc(keys, func(k record.Name) bool { return k == "" })
+}

@@ -1,0 +1,95 @@
+package zoneload
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// CheckFile checks a whole zone file and reports all findings. It returns an error if the file
+// cannot be read or contains the wrong zone.
+func CheckFile(src Source, lenient bool) (zonefile.Report, error) {
+	report, err := zonefile.Check(src.Path, src.options(lenient))
+	if err != nil || report.Errors() > 0 {
+		return report, err
+	}
+	if err := checkApexes(src, report.Summary); err != nil {
+		return report, err
+	}
+	var w digestChecker
+	if _, err := zonefile.ReadFile(src.Path, src.options(lenient), w.add); err != nil {
+		return report, err
+	}
+	found, err := w.verify(src.Path, src.options(lenient), report.Summary)
+	for _, f := range found {
+		report.Findings = append(report.Findings, zonefile.Finding{Fatal: f.mismatch && !lenient, File: f.record.File, Line: f.record.Line, Column: f.record.Column, What: f.err.Error()})
+	}
+	return report, err
+}
+
+// ReadSource reads a zone file record by record in bounded memory. It returns the error that would
+// prevent loading it.
+func ReadSource(src Source, lenient bool) error {
+	r := loadRun{Loader: &Loader{Lenient: lenient}}
+	var w digestChecker
+	sum, err := zonefile.ReadFile(src.Path, src.options(lenient), w.add)
+	if err == nil {
+		err = checkApexes(src, sum)
+	}
+	if err == nil {
+		err = r.checkDigests(src, &w, sum)
+	}
+	return err
+}
+
+// EachRecord passes each record of a zone file to emit, with the apex of its zone. It reads the
+// file twice, since the zones are known only at the end.
+func EachRecord(src Source, emit func(apex record.Name, rr zonefile.RR) error) error {
+	sum, err := zonefile.ReadFile(src.Path, src.options(true), nil)
+	if err == nil {
+		err = checkApexes(src, sum)
+	}
+	if err != nil {
+		return err
+	}
+	_, err = zonefile.ReadFile(src.Path, src.options(true), func(rr zonefile.RR) error {
+		apex, ok := sum.ApexOf(rr.Owner)
+		if !ok {
+			return nil // loading skips it, too
+		}
+		return emit(apex, rr)
+	})
+	return err
+}
+
+// GuardViolations returns the conditions of a guard that the zones of a file violate. It cannot
+// check limits on removals, which depend on the existing zones.
+func GuardViolations(src Source, g *record.Guard) (violations []string, err error) {
+	type place struct {
+		apex record.Name
+		rule int
+	}
+	satisfied := make(map[place]bool)
+	var apexes []record.Name
+	err = EachRecord(src, func(apex record.Name, rr zonefile.RR) error {
+		if rr.Type == record.TypeSOA {
+			apexes = append(apexes, apex)
+		}
+		for i := range g.Keeps {
+			if k := &g.Keeps[i]; slices.Contains(k.Types, rr.Type) && rr.Owner.Equal(k.Under(apex)) {
+				satisfied[place{apex, i}] = true
+			}
+		}
+		return nil
+	})
+	for _, apex := range apexes {
+		for i := range g.Keeps {
+			if !satisfied[place{apex, i}] {
+				violations = append(violations, fmt.Sprintf("%s has no records for the guard condition %q", apex, g.Keeps[i].Text))
+			}
+		}
+	}
+	return violations, err
+}

@@ -1,0 +1,154 @@
+package zoneload
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"sync"
+	"testing"
+
+	"go.uber.org/goleak"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// storeProposer applies changes directly to a store, without a cluster.
+type storeProposer struct {
+	mu    sync.Mutex
+	store *store.Store
+	index uint64
+	level uint16 // minimum level of entries
+}
+
+func newStoreProposer(t testing.TB) *storeProposer {
+	t.Helper()
+	st, err := store.Open(filepath.Join(t.TempDir(), "store.db"), store.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := st.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	if err := st.Load(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	return &storeProposer{store: st}
+}
+
+func (d *storeProposer) Propose(_ context.Context, changes []record.Change) ([]record.Result, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.index++
+	e := store.Entry{Index: d.index, Term: 1, Time: 1, Level: d.level}
+	for _, c := range changes {
+		b, err := c.AppendBinary(nil)
+		if err != nil {
+			return nil, err
+		}
+		e.Changes, e.Level = append(e.Changes, b), max(e.Level, record.Level(b))
+	}
+	return d.store.Apply([]store.Entry{e})[0], nil
+}
+
+// version returns the version of a zone in the store.
+func (d *storeProposer) version(_ context.Context, apex record.Name) (ZoneVersion, error) {
+	v := d.store.View()
+	defer v.Close()
+	z, ok := v.FindZone(apex)
+	return ZoneVersion{ok, z.Serial}, nil
+}
+
+// fakeCluster is a cluster at feature level 3 that applies only the ops of loads, and can fail.
+type fakeCluster struct {
+	index   uint64
+	zones   map[record.Name]*fakeLoad // the committed load, by apex in lower case
+	loads   map[record.LoadID]*fakeLoad
+	results map[record.RequestID]record.Result
+	fail    func(call int) error // called before each proposal; an error makes it fail
+	after   func(call int) error // called after each proposal was applied; an error replaces the response
+	calls   int
+	largest int // size of the largest change in bytes
+	open    int // maximum number of open loads
+}
+
+type fakeLoad struct {
+	apex    record.Name
+	records int
+	byOwner map[string]int // number of records
+}
+
+func newFakeCluster(zones ...string) *fakeCluster {
+	f := &fakeCluster{zones: map[record.Name]*fakeLoad{}, loads: map[record.LoadID]*fakeLoad{}, results: map[record.RequestID]record.Result{}}
+	for _, z := range zones {
+		f.zones[record.MustName(z)] = &fakeLoad{}
+	}
+	return f
+}
+
+func (f *fakeCluster) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	f.calls++
+	if f.fail != nil {
+		if err := f.fail(f.calls); err != nil {
+			return nil, err
+		}
+	}
+	f.index++
+	var out []record.Result
+	for _, c := range changes {
+		b, err := c.AppendBinary(nil)
+		if err != nil {
+			return out, err
+		}
+		if record.Level(b) >= 4 {
+			return out, operator.ErrLevel
+		}
+		f.largest = max(f.largest, len(b))
+		res, again := f.results[c.ID]
+		if !again {
+			res = f.change(c)
+			f.results[c.ID] = res
+		}
+		out = append(out, res)
+	}
+	if f.after != nil {
+		if err := f.after(f.calls); err != nil {
+			return nil, err
+		}
+	}
+	return out, ctx.Err()
+}
+
+func (f *fakeCluster) change(c record.Change) record.Result {
+	res := record.Result{Status: record.OK, Index: f.index}
+	for _, op := range c.Ops {
+		l := f.loads[op.Load]
+		switch {
+		case op.Kind == record.OpLoadBegin && op.Flags&record.OpIfAbsent != 0 && f.zones[op.Owner.Lower()] != nil:
+			return record.Result{Status: record.Unchanged, Index: f.index, Reason: "the zone exists"}
+		case op.Kind == record.OpLoadBegin:
+			f.loads[op.Load] = &fakeLoad{apex: op.Owner, byOwner: map[string]int{}}
+			f.open = max(f.open, len(f.loads))
+		case op.Kind == record.OpLoadAbort:
+			delete(f.loads, op.Load)
+		case l == nil:
+			return record.Result{Status: record.Refused, Index: f.index, Reason: "no such load"}
+		case op.Kind == record.OpLoadCommit:
+			delete(f.loads, op.Load)
+			if int(op.TTL) != l.records {
+				return record.Result{Status: record.Refused, Index: f.index, Reason: fmt.Sprintf("%d records arrived of %d", l.records, op.TTL)}
+			}
+			f.zones[l.apex.Lower()] = l
+			res.Zones = append(res.Zones, record.ZoneSerial{Zone: l.apex, Serial: 2})
+		default:
+			l.byOwner[op.Owner.String()] += len(op.Data)
+			l.records += len(op.Data)
+		}
+	}
+	return res
+}

@@ -1,0 +1,229 @@
+package zoneload
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// unusualRecords are records that zones rarely contain, and some invalid ones.
+var unusualRecords = []string{
+	"www CNAME ns1", "x CNAME ns1\nx CNAME ns2", "d DNAME other.test.\nbelow.d A 192.0.2.9", "d DNAME other.test.", "@ DS 1 13 2 " + strings.Repeat("ab", 32),
+	"WWW 60 A 192.0.2.8", "WWW A 192.0.2.8", "www A 192.0.2.1", "@ MX 10 Mail\n@ MX 10 mail", "Up.Case TXT Text", "sub NS ns.sub\nns.sub A 192.0.2.7", "*.wild A 192.0.2.6",
+	"a\\000b A 192.0.2.5", "@ CNAME other.test.", "@ TYPE65280 \\# 2 abcd", "@ ZONEMD 5 1 241 " + strings.Repeat("ab", 12),
+	"www RRSIG A 13 3 300 20500101000000 20200101000000 1 @ YWJj",
+}
+
+// randomZones writes zone files, including duplicates, child zones, and unusual or invalid records.
+func randomZones(t *testing.T, r *rand.Rand, n int) (paths []string) {
+	dir := t.TempDir()
+	for i := range n {
+		apex := fmt.Sprintf("z%d.test.", r.IntN(n))
+		if r.IntN(8) == 0 {
+			apex = "Sub." + apex
+		}
+		text := zoneFileText(apex)
+		for range r.IntN(3) {
+			text += fmt.Sprintf("h%d A 192.0.2.%d\n", r.IntN(9), r.IntN(9))
+		}
+		if r.IntN(3) == 0 {
+			text += unusualRecords[r.IntN(len(unusualRecords))] + "\n"
+		}
+		if r.IntN(30) == 0 {
+			text = strings.Replace(text, "@ NS ns1\n", "", 1)
+		}
+		paths = append(paths, writeFile(t, dir, fmt.Sprintf("%d.zone", i), text))
+	}
+	return paths
+}
+
+// storeContent returns the visible content of a store.
+func storeContent(d *storeProposer) string {
+	v := d.store.View()
+	defer v.Close()
+	var b strings.Builder
+	for z := range v.Zones() {
+		fmt.Fprintf(&b, "%v %d\n", z.Apex, z.Serial)
+		for set := range v.RRsets(z.ID, "") {
+			fmt.Fprintf(&b, "  %v %v %d %x %x\n", set.Owner, set.Type, set.TTL, set.Data, set.Sigs)
+		}
+		for h := range v.History(z.Apex) {
+			fmt.Fprintf(&b, "  %d to %d by %s: %t, %d and %d\n", h.From, h.To, h.By, h.Start, len(h.Removed), len(h.Added))
+		}
+	}
+	return b.String()
+}
+
+// batchCounter counts changes with several zones.
+type batchCounter struct {
+	*storeProposer
+	batches int
+}
+
+func (c *batchCounter) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	for i := range changes {
+		if changes[i].Each {
+			c.batches++
+		}
+	}
+	return c.storeProposer.Propose(ctx, changes)
+}
+
+// Zones that are loaded in one change have the same content and results as separately loaded ones,
+// whatever happens to the others.
+func TestLoadingTogetherEqualsSeparateLoads(t *testing.T) {
+	for seed := range uint64(8) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			r := rand.New(rand.NewPCG(seed, 1))
+			before, files := randomZones(t, r, 30), randomZones(t, r, 100)
+			stores := [2]*storeProposer{newStoreProposer(t), newStoreProposer(t)}
+			l := Loader{IfAbsent: r.IntN(2) == 0, Lenient: r.IntN(3) == 0}
+			checksVersions := r.IntN(2) == 0
+			var reported [2][]string
+			for i, d := range stores {
+				d.level = 4
+				if _, err := loadFiles(t, Loader{Proposer: d}, before...); err != nil {
+					t.Fatal(err)
+				}
+				for n := range 10 {
+					apex := record.MustName(fmt.Sprintf("z%d.test", n))
+					if _, err := d.Propose(t.Context(), []record.Change{{Ops: []record.Op{{Kind: record.OpZoneDelete, Owner: apex}}}}); err != nil {
+						t.Fatal(err)
+					}
+				}
+				l := l
+				counter := &batchCounter{storeProposer: d}
+				if l.Proposer = counter; i == 1 {
+					l.Proposer = olderCluster{counter}
+				}
+				if checksVersions {
+					l.Held = d.version
+				}
+				sources, err := ParseSources(files)
+				if err != nil {
+					t.Fatal(err)
+				}
+				err = l.Load(t.Context(), sources, func(o Loaded) {
+					reported[i] = append(reported[i], fmt.Sprintf("%s %v: %d records, serial %d, unchanged %t, %q, %v", filepath.Base(o.Source.Path), o.Zone, o.Records, o.Serial, o.Unchanged, o.Note, o.Err))
+				})
+				if err != nil {
+					t.Fatal(err)
+				}
+				if (counter.batches > 0) != (i == 0) {
+					t.Errorf("%d changes with several zones", counter.batches)
+				}
+			}
+			if len(reported[0]) != len(files) {
+				t.Errorf("%d files, %d results", len(files), len(reported[0]))
+			}
+			for i := range reported[1] {
+				if reported[0][i] != reported[1][i] {
+					t.Errorf("together    %s\nseparately  %s", reported[0][i], reported[1][i])
+				}
+			}
+			if got, want := storeContent(stores[0]), storeContent(stores[1]); got != want {
+				t.Errorf("the store contains\n%s\nseparately\n%s", got, want)
+			}
+		})
+	}
+}
+
+// lossyProposer loses every other response.
+type lossyProposer struct {
+	*storeProposer
+	calls int
+}
+
+func (f *lossyProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	results, err := f.storeProposer.Propose(ctx, changes)
+	if f.calls++; f.calls%2 == 1 {
+		return nil, fmt.Errorf("the response was lost: %w", operator.ErrUnknown)
+	}
+	return results, err
+}
+
+// Changes that are proposed again after a lost response are applied once, with the original result.
+func TestLoadIsRetriedOnce(t *testing.T) {
+	dir := t.TempDir()
+	for i := range 50 {
+		writeFile(t, dir, fmt.Sprintf("z%d.test.zone", i), zoneFileText(fmt.Sprintf("z%d.test.", i)))
+	}
+	d := newStoreProposer(t)
+	got, err := loadFiles(t, Loader{Proposer: &lossyProposer{storeProposer: d}, IfAbsent: true}, dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, line := range got {
+		if !strings.HasPrefix(line, "loaded ") {
+			t.Error(line)
+		}
+	}
+	if len(got) != 50 || strings.Count(storeContent(d), " by file ") != 50 {
+		t.Errorf("%d results, and the store contains\n%s", len(got), storeContent(d))
+	}
+}
+
+// olderCluster has a node that does not support changes with several zones.
+type olderCluster struct{ operator.Proposer }
+
+func (o olderCluster) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	for i := range changes {
+		if changes[i].Each || slices.ContainsFunc(changes[i].Ops, func(op record.Op) bool { return op.Kind == record.OpLoadSets }) {
+			return nil, operator.ErrLevel
+		}
+	}
+	return o.Proposer.Propose(ctx, changes)
+}
+
+// If a node does not support changes with several zones, each zone gets its own change.
+func TestLoadWithOlderNodes(t *testing.T) {
+	dir := t.TempDir()
+	for i := range 200 {
+		writeFile(t, dir, fmt.Sprintf("z%d.test.zone", i), zoneFileText(fmt.Sprintf("z%d.test.", i)))
+	}
+	writeFile(t, dir, "big.test.zone", largeZoneFile(3000))
+	d := newStoreProposer(t)
+	got, err := loadFiles(t, Loader{Proposer: olderCluster{d}}, dir)
+	if err != nil || len(got) != 201 || !strings.HasPrefix(got[200], "loaded ") || !slices.Contains(got, "loaded big.test. 3005") {
+		t.Errorf("%q, %v", got, err)
+	}
+}
+
+// A large zone whose ops contain many RRsets each has the same content and results as with one op
+// per RRset.
+func TestLargeLoadEqualsSeparateOps(t *testing.T) {
+	for seed := range uint64(12) {
+		r := rand.New(rand.NewPCG(seed, 5))
+		text := zoneFileText("z.test.")
+		for i := range 4000 {
+			text += fmt.Sprintf("h%d %d A 192.0.2.%d\n", r.IntN(3000), 300, i%250)
+		}
+		for range r.IntN(4) {
+			text += unusualRecords[r.IntN(len(unusualRecords))] + "\n"
+		}
+		path := writeFile(t, t.TempDir(), "z.test.zone", text)
+		lenient := r.IntN(2) == 0
+		var reported, contents [2]string
+		for i := range reported {
+			d := newStoreProposer(t)
+			d.level = 4
+			p := operator.Proposer(d)
+			if i == 1 {
+				p = olderCluster{d}
+			}
+			got, err := loadFiles(t, Loader{Proposer: p, Lenient: lenient}, path)
+			reported[i], contents[i] = fmt.Sprint(got, err), storeContent(d)
+		}
+		if reported[0] != reported[1] || contents[0] != contents[1] {
+			t.Errorf("seed %d: together %s\nseparately %s; equal content: %t", seed, reported[0], reported[1], contents[0] == contents[1])
+		}
+	}
+}

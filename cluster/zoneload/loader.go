@@ -1,0 +1,298 @@
+// Package zoneload finds and validates zone files, and loads them into a cluster.
+package zoneload
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// DefaultLoadTimeout is the timeout of each proposal of a load.
+const DefaultLoadTimeout = draft.DefaultTimeout
+
+// Loader loads zone files through any Proposer. Each file is validated completely before anything
+// is proposed. Its zone becomes visible atomically, regardless of the number of changes
+// (draft.Loader).
+//
+// Memory is limited for files of any size, except for files with a ZONEMD record, which are read
+// completely to verify it. Other records are stored in a temporary file (zonefile/sorted); if there
+// is no space for it, the file is read again.
+type Loader struct {
+	Proposer operator.Proposer
+	IfAbsent bool // skip zones that exist or were deleted (OpIfAbsent)
+	Lenient  bool // accept data that the state machine would refuse, and warn
+	Strict   bool // stop at the first invalid file and return its error
+
+	// Timeout applies to each proposal; 0: DefaultLoadTimeout. Patience limits the retries while
+	// there is no leader; 0: until ctx is done.
+	Timeout, Patience time.Duration
+
+	// Held returns the current version of a zone when its load starts. If the zone has changed when
+	// the new content would replace it, the load is refused. If Held is nil, such changes are
+	// overwritten.
+	Held func(ctx context.Context, apex record.Name) (ZoneVersion, error)
+
+	// Settings returns ops to add to the change that makes a zone visible, for example zone
+	// settings; may be nil.
+	Settings func(apex record.Name) []record.Op
+
+	// Together has no effect: all loads combine small zones.
+	//
+	// Deprecated: it does nothing.
+	Together bool
+
+	Ready    func(ctx context.Context) error // waits until the cluster accepts changes; may be nil
+	Known    func(apex record.Name) bool     // with IfAbsent: reports whether this node has the zone, so that its file can be skipped; may be nil
+	Progress func(Progress)                  // called periodically by the goroutine of Load; may be nil
+	Signing  func(how string)                // called with the progress of signing by the goroutine of Load; may be nil
+	Warn     func(zonefile.Warning)          // may be nil
+	Check    bool                            // report all findings of zonefile.Check, for files up to maxChecked records
+}
+
+// Progress is the progress of loading a file.
+type Progress struct {
+	Source Source
+	Sent   int // records sent to the cluster
+	Total  int // records in the file
+}
+
+// Loaded is the result for a zone of a file. If the whole file failed, Zone is empty and Err is
+// set.
+type Loaded struct {
+	Source    Source
+	Zone      record.Name
+	Records   int
+	Unchanged bool // skipped, or the content is the same
+	Serial    uint32
+	Index     uint64
+	Note      string // note of the state machine
+	Took      time.Duration
+	Err       error
+}
+
+// ErrRefused is wrapped by the error of a load that the state machine refused.
+var ErrRefused = errors.New("refused")
+
+// Load loads sources in order and passes the result for each zone to each, in the same goroutine.
+// Invalid files are reported to each and skipped, unless l.Strict is set. Load returns the error of
+// a strict load, of ctx, or of a cluster that accepts no changes within l.Patience. The results of
+// the affected zones wrap that error.
+func (l *Loader) Load(ctx context.Context, sources []Source, each func(Loaded)) error {
+	if l.Ready != nil {
+		if err := l.Ready(ctx); err != nil {
+			return fmt.Errorf("waiting for the cluster before loading: %w", err)
+		}
+	}
+	run := &loadRun{Loader: l, each: each, versions: make(map[record.Name]ZoneVersion), synthesizedSOA: make(map[record.Name]bool)}
+	run.zones.Sender = draft.Sender{Proposer: l.Proposer, Timeout: l.Timeout, Patience: l.Patience, Ready: l.Ready, Signing: l.Signing}
+	if err := run.forEachFile(ctx, sources, func(f *readFile) error { return run.loadFile(ctx, f) }); err != nil {
+		return err
+	}
+	return run.zones.Flush(ctx)
+}
+
+// loadRun is the state of a call of Load.
+type loadRun struct {
+	*Loader
+	each func(Loaded)
+
+	versionsMu sync.Mutex                  // guards versions, and serializes calls of Loader.Held
+	versions   map[record.Name]ZoneVersion // by apex in lower case; used with Loader.Held
+
+	lenient        bool                 // the current file is loaded leniently, due to Loader.Lenient or its format
+	synthesizedSOA map[record.Name]bool // zones with a generated SOA record, in lower case
+
+	zones draft.Loader
+}
+
+// reportError reports a file or zone that was not loaded.
+func (r *loadRun) reportError(outcome Loaded) error {
+	r.each(outcome)
+	if r.Strict {
+		return outcome.Err
+	}
+	return nil
+}
+
+// loadFile loads a file. An error stops the whole load.
+func (r *loadRun) loadFile(ctx context.Context, f *readFile) error {
+	src, sum := f.source, f.summary
+	if f.exists {
+		r.each(Loaded{Source: src, Zone: src.Zone, Unchanged: true})
+		return nil
+	}
+	r.lenient = r.Lenient || sum.Form == zonefile.Ancestor
+	err := f.err
+	if err == nil {
+		err = r.checkSOA(src, sum)
+	}
+	if err != nil {
+		return r.reportError(Loaded{Source: src, Err: err})
+	}
+	if r.IfAbsent && r.Known != nil && !slices.ContainsFunc(sum.Apexes, func(apex record.Name) bool { return !r.Known(apex) }) {
+		for _, apex := range sum.Apexes {
+			r.each(Loaded{Source: src, Zone: apex, Unchanged: true})
+		}
+		return nil
+	}
+	if err := r.checkDigests(src, &f.digests, sum); err != nil {
+		return r.reportError(Loaded{Source: src, Err: err})
+	}
+	if r.Warn != nil {
+		r.reportFindings(f)
+	}
+	if len(sum.Apexes) != 1 || !f.records.fits() {
+		return r.loadLarge(ctx, src, sum, f.records, time.Now().Add(-f.duration))
+	}
+	if err := r.zones.Settle(ctx, sum.Apexes[0]); err != nil {
+		return err
+	}
+	zone := r.newZone(src, sum.Apexes[0], f.duration)
+	zone.Pack = f.records.packed
+	return r.zones.Add(ctx, zone)
+}
+
+// loadLarge loads a file that needs several changes. A file with more zones than can be loaded
+// concurrently is read several times.
+func (r *loadRun) loadLarge(ctx context.Context, src Source, sum zonefile.Summary, file *recordBuffer, start time.Time) error {
+	if err := r.zones.Flush(ctx); err != nil { // the preconditions depend on the preceding results
+		return err
+	}
+	r.zones.Sent = func(records int) { r.progress(Progress{Source: src, Sent: records, Total: sum.Records}) }
+	for apexes := range slices.Chunk(sum.Apexes, draft.MaxTogether) {
+		zones, byApex := make([]*draft.Zone, len(apexes)), make(fileZones, len(sum.Apexes))
+		for _, apex := range sum.Apexes {
+			byApex[apex.Lower()] = nil
+		}
+		for i, apex := range apexes {
+			zones[i] = r.newZone(src, apex, time.Since(start))
+			byApex[apex.Lower()] = zones[i]
+		}
+		if err := r.zones.InParts(ctx, zones, func(add draft.Adder) error { return r.sendRecords(src, file, byApex, add) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// sendRecords passes the records of a file to add.
+func (r *loadRun) sendRecords(src Source, file *recordBuffer, zones fileZones, add draft.Adder) error {
+	var sendErr error
+	err := file.each(src.Path, src.options(r.Lenient), func(rr draft.Record) error {
+		zone, ok := zones.zoneOf(rr.Owner)
+		if !ok {
+			return fmt.Errorf("%s: %s is outside the zones of this file", src.Path, rr.Owner)
+		}
+		if zone != nil {
+			sendErr = add(zone, rr)
+		}
+		return sendErr
+	})
+	if err != nil && sendErr == nil {
+		return rereadError{err}
+	}
+	return err
+}
+
+// fileZones maps all apexes of a file in lower case to their zone, or to nil if it is not part of
+// this pass.
+type fileZones map[record.Name]*draft.Zone
+
+// zoneOf returns the zone with the closest apex to owner.
+func (f fileZones) zoneOf(owner record.Name) (z *draft.Zone, found bool) {
+	for n := owner.Lower(); ; n = n.Parent() {
+		if z, found = f[n]; found || n == record.Root {
+			return z, found
+		}
+	}
+}
+
+// rereadError is an error of the second pass over a file. It includes the path.
+type rereadError struct{ error }
+
+func (u rereadError) Unwrap() error { return u.error }
+
+// newZone returns the zone to load. reading is the time it took to read the file.
+func (r *loadRun) newZone(src Source, apex record.Name, reading time.Duration) *draft.Zone {
+	z := &draft.Zone{Apex: apex, Flags: r.flags(), By: sourceAuthor(src), Pre: r.preconditions(apex)}
+	if r.Settings != nil {
+		z.More = r.Settings(apex)
+	}
+	z.Done = func(z *draft.Zone) error {
+		outcome := LoadedZone(src, z)
+		outcome.Took += reading
+		if r.recordResult(&outcome, z.Result); outcome.Err != nil {
+			return r.reportError(outcome)
+		}
+		r.each(outcome)
+		return nil
+	}
+	return z
+}
+
+// sourceAuthor returns the author of the changes of a load.
+func sourceAuthor(src Source) string { return record.Author(cmp.Or(src.From, "file "+src.Path)) }
+
+func (src Source) options(lenient bool) zonefile.Options {
+	return zonefile.Options{Form: src.Form, Origin: src.Origin, DefaultTTL: zoneconfig.DefaultTTL, Before: src.Before, Lenient: lenient, Content: src.content, IncludeDirs: src.IncludeDirs, IncludeAny: src.IncludeAny, Include: src.Include}
+}
+
+// checkApexes verifies that a file contains a zone, and the expected one.
+func checkApexes(src Source, sum zonefile.Summary) error {
+	if len(sum.Apexes) == 0 {
+		return fmt.Errorf("%s: no SOA record: the file does not contain a zone", src.Path)
+	}
+	if src.Zone != "" && (len(sum.Apexes) != 1 || !sum.Apexes[0].Equal(src.Zone)) {
+		return fmt.Errorf("%s: the file contains the zone %s instead of %s", src.Path, sum.Apexes[0], src.Zone)
+	}
+	return nil
+}
+
+func (r *loadRun) flags() (flags uint8) {
+	if r.IfAbsent {
+		flags |= record.OpIfAbsent
+	}
+	if r.lenient {
+		flags |= record.OpLenient
+	}
+	return flags
+}
+
+// LoadedZone returns the result of loading a zone from src.
+func LoadedZone(src Source, z *draft.Zone) Loaded {
+	outcome := Loaded{Source: src, Zone: z.Apex, Records: z.Records(), Took: z.Took, Index: z.Result.Index, Note: z.Result.Reason}
+	var readErr rereadError
+	switch z.Result.Status {
+	case 0:
+		if outcome.Err = fmt.Errorf("%s: zone %s: %w", src.Path, z.Apex, z.Err); errors.As(z.Err, &readErr) {
+			outcome.Err = readErr.error
+		}
+	case record.OK:
+	case record.Unchanged:
+		outcome.Unchanged = true
+	default:
+		outcome.Err, outcome.Note = fmt.Errorf("zone %s: %w: %s%s", z.Apex, ErrRefused, z.Result.Reason, conflictAdvice(z)), ""
+	}
+	for _, s := range z.Result.Zones {
+		if s.Zone.Equal(z.Apex) {
+			outcome.Serial = s.Serial
+		}
+	}
+	return outcome
+}
+
+func (r *loadRun) progress(p Progress) {
+	if r.Progress != nil {
+		r.Progress(p)
+	}
+}

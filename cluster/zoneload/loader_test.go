@@ -1,0 +1,553 @@
+package zoneload
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+const zoneFileFormat = `$ORIGIN %s
+$TTL 300
+@ SOA ns1 hostmaster 7 3600 900 1209600 300
+@ NS ns1
+ns1 A 192.0.2.1
+www A 192.0.2.2
+www A 192.0.2.3
+`
+
+func writeFile(t testing.TB, dir, name, content string) string {
+	t.Helper()
+	path := filepath.Join(dir, name)
+	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func zoneFileText(zone string) string { return fmt.Sprintf(zoneFileFormat, zone) }
+
+func largeZoneFile(records int) string {
+	var b strings.Builder
+	b.WriteString(zoneFileText("big.test."))
+	for i := range records {
+		fmt.Fprintf(&b, "n%d 60 A 10.%d.%d.%d\n", i, i>>16&255, i>>8&255, i&255)
+	}
+	return b.String()
+}
+
+// loadFiles loads files and returns a line for each result.
+func loadFiles(t testing.TB, l Loader, args ...string) ([]string, error) {
+	t.Helper()
+	sources, err := ParseSources(args)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	err = l.Load(t.Context(), sources, func(o Loaded) {
+		switch {
+		case o.Err != nil:
+			got = append(got, "bad "+o.Err.Error())
+		case o.Unchanged:
+			got = append(got, "there "+o.Zone.String())
+		default:
+			got = append(got, fmt.Sprintf("loaded %s %d", o.Zone, o.Records))
+		}
+	})
+	return got, err
+}
+
+func TestLoad(t *testing.T) {
+	dir := t.TempDir()
+	writeFile(t, dir, "b.test.zone", zoneFileText("b.test."))
+	a := writeFile(t, dir, "a.test.zone", zoneFileText("a.test."))
+	writeFile(t, dir, "readme.txt", "no zone")
+	invalid := writeFile(t, t.TempDir(), "bad.zone", zoneFileText("bad.test.")+"www A 192.0.2.999\n")
+	large := writeFile(t, t.TempDir(), "big.zone", largeZoneFile(20000))
+	for _, tt := range []struct {
+		rule string
+		l    Loader
+		args []string
+		want []string
+	}{
+		{"a file", Loader{}, []string{a}, []string{"loaded a.test. 5"}},
+		{"ZONE=FILE", Loader{}, []string{"a.test=" + a}, []string{"loaded a.test. 5"}},
+		{"ZONE=FILE with another zone in it", Loader{}, []string{"c.test=" + a}, []string{"bad " + a}},
+		{"a directory stands for its zone files, in order", Loader{}, []string{dir}, []string{"loaded a.test. 5", "loaded b.test. 5"}},
+		{"an invalid file is refused, and the next one is loaded", Loader{}, []string{invalid, a}, []string{"bad " + invalid + ":8:", "loaded a.test. 5"}},
+		{"an existing zone is replaced", Loader{}, []string{a, a}, []string{"loaded a.test. 5", "loaded a.test. 5"}},
+		{"IfAbsent: an existing zone is skipped", Loader{IfAbsent: true}, []string{"old.test=" + writeFile(t, dir, "old", zoneFileText("old.test."))}, []string{"there old.test."}},
+		{"a zone that needs several changes", Loader{}, []string{large}, []string{"loaded big.test. 20005"}},
+		{"a large zone between small ones", Loader{}, []string{a, large, a}, []string{"loaded a.test. 5", "loaded big.test. 20005", "loaded a.test. 5"}},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			f := newFakeCluster("old.test")
+			tt.l.Proposer = f
+			got, err := loadFiles(t, tt.l, tt.args...)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if len(got) != len(tt.want) {
+				t.Fatalf("got %q, want %q", got, tt.want)
+			}
+			for i := range got {
+				if !strings.HasPrefix(got[i], tt.want[i]) {
+					t.Errorf("got %q, want %q", got[i], tt.want[i])
+				}
+			}
+			if len(f.loads) > 0 {
+				t.Errorf("%d loads are still open", len(f.loads))
+			}
+			if f.largest > record.MaxEntry/2 {
+				t.Errorf("a change of %d bytes; two should fit into an entry", f.largest)
+			}
+		})
+	}
+}
+
+// The loaded zone contains the records of the file.
+func TestLoadContent(t *testing.T) {
+	path := writeFile(t, t.TempDir(), "big.zone", largeZoneFile(5000))
+	f := newFakeCluster()
+	if _, err := loadFiles(t, Loader{Proposer: f}, path); err != nil {
+		t.Fatal(err)
+	}
+	want := map[string]int{}
+	if _, err := zonefile.ReadFile(path, zonefile.Options{}, func(rr zonefile.RR) error { want[rr.Owner.String()]++; return nil }); err != nil {
+		t.Fatal(err)
+	}
+	got := f.zones[record.MustName("big.test")].byOwner
+	if len(got) != len(want) {
+		t.Fatalf("%d owners, want %d", len(got), len(want))
+	}
+	for owner, n := range want {
+		if got[owner] != n {
+			t.Errorf("%s: %d records, want %d", owner, got[owner], n)
+		}
+	}
+}
+
+// A file in the original format may contain several zones. Its records belong to the closest apex,
+// and the number of concurrent loads is limited.
+func TestLoadManyZonesOfOneFile(t *testing.T) {
+	var b strings.Builder
+	const zones = 2*draft.MaxTogether + 3
+	for z := range zones {
+		fmt.Fprintf(&b, "z%d.test SOA [\"ns1.z%d.test\", \"dns.z%d.test\"]\nz%d.test NS ns1.z%d.test\n", z, z, z, z, z)
+		for i := range 100 {
+			fmt.Fprintf(&b, "n%d.z%d.test A 192.0.2.%d\n", i, z, i)
+		}
+	}
+	f := newFakeCluster()
+	got, err := loadFiles(t, Loader{Proposer: f}, writeFile(t, t.TempDir(), "zf", b.String()))
+	if err != nil || len(got) != zones || len(f.zones) != zones {
+		t.Fatalf("%d results, %d zones, want %d; %v %q", len(got), len(f.zones), zones, err, got[0])
+	}
+	for i, line := range got {
+		if want := fmt.Sprintf("loaded z%d.test. 102", i); line != want {
+			t.Errorf("got %q, want %q", line, want)
+		}
+	}
+	if f.open > draft.MaxTogether {
+		t.Errorf("%d concurrent loads", f.open)
+	}
+}
+
+// A zone that exists on this node is not proposed again. If the zone of a source is known, the file
+// is not read.
+func TestLoadKnown(t *testing.T) {
+	dir := t.TempDir()
+	f := newFakeCluster("a.test", "b.test")
+	l := Loader{Proposer: f, IfAbsent: true, Known: func(apex record.Name) bool { return f.zones[apex] != nil }}
+	got, err := loadFiles(t, l, writeFile(t, dir, "a.test.zone", zoneFileText("a.test.")), "b.test="+writeFile(t, dir, "b", "this is no zone"))
+	if err != nil || strings.Join(got, ", ") != "there a.test., there b.test." {
+		t.Errorf("got %q, %v", got, err)
+	}
+	if f.calls > 0 {
+		t.Error("a change was proposed")
+	}
+}
+
+func TestLoadStrict(t *testing.T) {
+	dir := t.TempDir()
+	invalid, a := writeFile(t, dir, "bad.zone", "$ORIGIN x.test.\n@ BOGUS\n"), writeFile(t, dir, "a.zone", zoneFileText("a.test."))
+	f := newFakeCluster()
+	if _, err := loadFiles(t, Loader{Proposer: f, Strict: true}, invalid, a); err == nil || !strings.Contains(err.Error(), invalid) {
+		t.Errorf("got %v, want the error of the invalid file", err)
+	}
+	if f.calls > 0 {
+		t.Error("a change was proposed after the invalid file")
+	}
+}
+
+// Small zones are proposed in large batches.
+func TestLoadMany(t *testing.T) {
+	dir := t.TempDir()
+	for i := range 1000 {
+		writeFile(t, dir, fmt.Sprintf("z%03d.test.zone", i), zoneFileText(fmt.Sprintf("z%03d.test.", i)))
+	}
+	f := newFakeCluster()
+	got, err := loadFiles(t, Loader{Proposer: f}, dir)
+	if err != nil || len(got) != 1000 || len(f.zones) != 1000 {
+		t.Fatalf("%d results, %d zones, %v", len(got), len(f.zones), err)
+	}
+	if f.calls > 3 {
+		t.Errorf("%d proposals for 1000 zones", f.calls)
+	}
+}
+
+// Versions are first requested one by one, then for all zones at once. A missing zone is not an
+// error.
+func TestVersionReader(t *testing.T) {
+	var names []record.Name
+	for i := range maxZoneRequests + 20 {
+		names = append(names, record.MustName(fmt.Sprintf("z%d.test", i)))
+	}
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		enc := json.NewEncoder(w)
+		switch i := slices.IndexFunc(names, func(n record.Name) bool { return n.String() == r.FormValue("zone") }); {
+		case r.URL.Path == "/v1/status":
+			enc.Encode(monitor.NodeStatus{Zones: len(names)})
+		case r.URL.Path == "/v1/zones":
+			for i, name := range names {
+				enc.Encode(client.ZoneInfo{Zone: name.String(), Serial: uint32(i)})
+			}
+			enc.Encode(client.StreamEnd{End: true})
+		case i >= 0:
+			enc.Encode(client.ZoneDetail{Serial: uint32(i)})
+		default:
+			http.Error(w, `{"error":"no such zone"}`, http.StatusNotFound)
+		}
+	}))
+	defer node.Close()
+	c := client.New(node.Listener.Addr().String())
+	defer c.Close()
+	r := VersionReader{Node: c}
+	for i, name := range names {
+		if got, err := r.Held(t.Context(), name); err != nil || got != (ZoneVersion{true, uint32(i)}) {
+			t.Errorf("%v: %+v, %v", name, got, err)
+		}
+		if got, err := r.Held(t.Context(), record.MustName("a."+name.String())); err != nil || got.Exists {
+			t.Errorf("a.%v: %+v, %v", name, got, err)
+		}
+	}
+	if r.versions == nil {
+		t.Error("all zones were requested one by one")
+	}
+	largeReader := VersionReader{Node: c, requests: maxZoneRequests + 1, zoneCount: 1_000_000}
+	if got, err := largeReader.Held(t.Context(), names[3]); err != nil || got != (ZoneVersion{true, 3}) || largeReader.versions != nil {
+		t.Errorf("100 of a million zones: %+v, %v; all were requested: %v", got, err, largeReader.versions != nil)
+	}
+}
+
+// A load continues after a time without a leader. Changes whose response was lost are not applied
+// twice.
+func TestLoadRetriesWithoutLeader(t *testing.T) {
+	path := writeFile(t, t.TempDir(), "big.zone", largeZoneFile(30000))
+	f := newFakeCluster()
+	f.fail = func(call int) error {
+		if call%4 == 1 {
+			return fmt.Errorf("%w: election", operator.ErrNoLeader)
+		}
+		return nil
+	}
+	f.after = func(call int) error {
+		if call%4 == 2 {
+			return fmt.Errorf("%w: leadership lost", operator.ErrUnknown)
+		}
+		return nil
+	}
+	waited := 0
+	got, err := loadFiles(t, Loader{Proposer: f, Ready: func(context.Context) error { waited++; return nil }}, path)
+	if err != nil || len(got) != 1 || got[0] != "loaded big.test. 30005" {
+		t.Fatalf("got %q, %v", got, err)
+	}
+	if waited < 3 {
+		t.Errorf("waited for a leader %d times", waited)
+	}
+}
+
+func TestLoadStopsWithContext(t *testing.T) {
+	dir := t.TempDir()
+	path := writeFile(t, dir, "big.zone", largeZoneFile(30000))
+	small := writeFile(t, dir, "a.zone", zoneFileText("a.test."))
+	for _, tt := range []struct {
+		rule  string
+		path  string
+		fail  func(call int) error
+		want  error
+		after int // number of loads left open, since the cluster was unreachable
+	}{
+		{"no leader from the start", path, func(int) error { return operator.ErrNoLeader }, operator.ErrNoLeader, 0},
+		{"no leader from the middle", path, func(call int) error {
+			if call > 2 {
+				return operator.ErrNoLeader
+			}
+			return nil
+		}, operator.ErrNoLeader, 1},
+		{"no leader, a small zone", small, func(int) error { return operator.ErrNoLeader }, operator.ErrNoLeader, 0},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			f := newFakeCluster()
+			f.fail = tt.fail
+			ctx, cancel := context.WithCancel(t.Context())
+			ready := func(ctx context.Context) error {
+				if f.calls > 1 { // there will be no leader
+					cancel()
+				}
+				return ctx.Err()
+			}
+			sources, err := ParseSources([]string{tt.path})
+			if err != nil {
+				t.Fatal(err)
+			}
+			var reported []Loaded
+			l := Loader{Proposer: f, Ready: ready}
+			err = l.Load(ctx, sources, func(o Loaded) { reported = append(reported, o) })
+			if !errors.Is(err, tt.want) {
+				t.Errorf("got %v, want %v", err, tt.want)
+			}
+			if len(reported) != 1 || !errors.Is(reported[0].Err, err) || !strings.HasPrefix(reported[0].Err.Error(), tt.path+": zone ") {
+				t.Errorf("results: %+v", reported)
+			}
+			if len(f.zones) > 0 {
+				t.Error("a zone is visible")
+			}
+		})
+	}
+}
+
+// If the state machine refuses a step of a load, the load is aborted and reported.
+func TestLoadRefused(t *testing.T) {
+	path := writeFile(t, t.TempDir(), "big.zone", largeZoneFile(30000))
+	f := newFakeCluster()
+	refusing := &refusingCluster{fakeCluster: f, from: 3}
+	got, err := loadFiles(t, Loader{Proposer: refusing}, path)
+	if err != nil || len(got) != 1 || !strings.Contains(got[0], "refused: too much") {
+		t.Errorf("got %q, %v", got, err)
+	}
+	if len(f.loads) > 0 {
+		t.Error("the load was not aborted")
+	}
+}
+
+// refusingCluster refuses the steps of loads after a number of calls.
+type refusingCluster struct {
+	*fakeCluster
+	from int
+}
+
+func (r *refusingCluster) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	results, err := r.fakeCluster.Propose(ctx, changes)
+	if r.calls >= r.from {
+		for i := range results {
+			if changes[i].Ops[0].Kind == record.OpLoadAdd {
+				results[i] = record.Result{Status: record.Refused, Reason: "too much"}
+			}
+		}
+	}
+	return results, err
+}
+
+func TestParseSources(t *testing.T) {
+	dir := t.TempDir()
+	unusual := writeFile(t, dir, "a=b", "")
+	if got, err := ParseSources([]string{unusual}); err != nil || len(got) != 1 || got[0].Path != unusual {
+		t.Errorf("a file with = in its name: %v, %v", got, err)
+	}
+	for _, tt := range []struct{ rule, arg, want string }{
+		{"a missing file", filepath.Join(dir, "no"), "no such file"},
+		{"ZONE=FILE with a missing file", "a.test=" + filepath.Join(dir, "no"), "no such file"},
+		{"an invalid zone name", "a..b=" + unusual, "label is empty"},
+		{"a directory without zone files", dir, "contains no zone file"},
+	} {
+		if _, err := ParseSources([]string{tt.arg}); err == nil || !strings.Contains(err.Error(), tt.want) {
+			t.Errorf("%s: %v, want %q", tt.rule, err, tt.want)
+		}
+	}
+	if _, err := ParseSources([]string{filepath.Join(dir, "x"), filepath.Join(dir, "y")}); err == nil || strings.Count(err.Error(), "no such file") != 2 {
+		t.Errorf("two errors are not both reported: %v", err)
+	}
+	for file, want := range map[string]string{
+		"example.org.zone": "example.org.", "arpa.zone": "arpa.", "db.example.org": "example.org.", "example.org.db": "example.org.",
+		"db.2.0.192.in-addr.arpa": "2.0.192.in-addr.arpa.", "db.local": "", "zone.db": "", "localhost.zone": "localhost.", "EXAMPLE.ORG.ZONE": "example.org.",
+		"example.org.hosts": "example.org.", "example.org.dns": "example.org.", "example.org": "example.org.", "four.example": "four.example.", "a.co.uk": "a.co.uk.",
+		"zone.txt": "", "named.conf": "", "example.org.bak": "", "example": "", "xn--zoe-rma.zone": "xn--zoe-rma.", "2001.db8.zone": "",
+		"192.168.1.db": "1.168.192.in-addr.arpa.", "1.168.192.zone": "1.168.192.in-addr.arpa.", "db.192.168": "168.192.in-addr.arpa.", "192.168.1.0.rev": "1.168.192.in-addr.arpa.",
+		"db.127": "127.in-addr.arpa.", "db.10.1.2": "2.1.10.in-addr.arpa.", "16.172.zone": "16.172.in-addr.arpa.", "5.4.3.zone": "", "203.0.113.db": "", "1.2.3.4.db": "", "300.1.zone": "",
+	} {
+		path := writeFile(t, dir, file, "")
+		got, err := ParseSources([]string{path})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if name := got[0].Origin; want == "" && name != "" || want != "" && !name.Equal(record.MustName(want)) {
+			t.Errorf("origin %v of %s; want %q", name, file, want)
+		}
+	}
+}
+
+// For a directory, all zone files are loaded, and the skipped files are reported. Two different
+// files of the same zone are both skipped.
+func TestFindSourcesInDirectory(t *testing.T) {
+	const text = "$TTL 300\n@ SOA ns1.one.example. h.one.example. 1 7200 900 1209600 300\n@ NS ns1.one.example.\n"
+	dir := t.TempDir()
+	for _, name := range []string{
+		"1.168.192.zone", "192.168.1.db", "db.two.example", "four.example", "one.example.zone", "three.example.hosts",
+		"a.example.zone~", "b.example.zone.bak",
+	} {
+		writeFile(t, dir, name, text)
+	}
+	writeFile(t, dir, "five.example", "a list of five examples")
+	writeFile(t, dir, "cache.db", "no zone")
+	if err := os.Mkdir(filepath.Join(dir, "old"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	found, err := FindSources([]string{dir})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for _, src := range found.Sources {
+		got = append(got, filepath.Base(src.Path)+" "+src.Origin.String())
+	}
+	want := []string{
+		"1.168.192.zone 1.168.192.in-addr.arpa.", "db.two.example two.example.", "four.example four.example.", "one.example.zone one.example.",
+		"three.example.hosts three.example.",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	skipped := []string{"cache.db", "five.example", "old/", "192.168.1.db (the same as " + filepath.Join(dir, "1.168.192.zone") + ")"}
+	if len(found.LeftOut) != 1 || !slices.Equal(found.LeftOut[0].Files, skipped) || !slices.Equal(found.LeftOut[0].Backups, []string{"a.example.zone~", "b.example.zone.bak"}) {
+		t.Errorf("skipped: %q, want %q", found.LeftOut, skipped)
+	}
+	writeFile(t, dir, "one.example.db", text+"www A 192.0.2.1\n")
+	found, err = FindSources([]string{dir})
+	if err == nil || !strings.Contains(err.Error(), "both files of the zone one.example. and differ") || len(found.Sources) != len(want)-1 {
+		t.Errorf("two files of one zone: %d sources, %v", len(found.Sources), err)
+	}
+}
+
+// A lenient load accepts a CNAME next to other data and emits one warning.
+func TestLenientLoadWarns(t *testing.T) {
+	dir := t.TempDir()
+	master := writeFile(t, dir, "master", zoneFileText("a.test.")+"c CNAME www\nc TXT \"beside\"\nc TXT \"again\"\nd CNAME www\n")
+	ancestor := writeFile(t, dir, "ancestor", "b.test A 192.0.2.1\nb.test CNAME x.test\nb.test NS ns.test.\nb.test SOA [\"ns.test\", \"h.test\"]\n")
+	for _, tt := range []struct{ path, where string }{{master, ":9:"}, {ancestor, ":"}} {
+		for _, lenient := range []bool{true, false} {
+			var warned []string
+			_, err := loadFiles(t, Loader{
+				Proposer: newFakeCluster(), Lenient: lenient,
+				Warn: func(w zonefile.Warning) {
+					if strings.Contains(w.What, "CNAME") {
+						warned = append(warned, w.String())
+					}
+				},
+			}, tt.path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			want := lenient || tt.path == ancestor // always loaded leniently
+			if want != (len(warned) == 1) || want && !strings.Contains(warned[0], tt.path+tt.where) {
+				t.Errorf("lenient %t: warnings %q", lenient, warned)
+			}
+		}
+	}
+}
+
+// Concurrent changes during a load are preserved: the load is refused.
+func TestLoadOverChanges(t *testing.T) {
+	dir := t.TempDir()
+	small, large := writeFile(t, dir, "small.zone", zoneFileText("big.test.")), writeFile(t, dir, "big.zone", largeZoneFile(3000))
+	edit := record.MustName("edit.big.test")
+	for _, tt := range []struct {
+		rule      string
+		there     bool // the zone exists before the load
+		args      []string
+		force     bool
+		want      []string // part of the result for each file
+		preserved bool     // the concurrent change is preserved
+	}{
+		{"a zone that needs several changes", true, []string{large}, false, []string{"the zone big.test. has serial 8, not 7: it was changed in the meantime; nothing was done: load it again, or use --force"}, true},
+		{"a zone that fits one change", true, []string{small}, false, []string{"has serial 8, not 7: it was changed in the meantime"}, true},
+		{"a zone that is created in the meantime", false, []string{large}, false, []string{"the zone big.test. exists: it was changed in the meantime"}, true},
+		{"the next file of the same zone is refused, too", true, []string{large, small}, false, []string{"changed in the meantime", "changed in the meantime"}, true},
+		{"with --force", true, []string{large}, true, []string{"loaded big.test. 3005"}, false},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			d := newStoreProposer(t)
+			if tt.there {
+				if _, err := loadFiles(t, Loader{Proposer: d, Held: d.version}, small); err != nil {
+					t.Fatal(err)
+				}
+			}
+			editing := &editingProposer{storeProposer: d, edit: func() {
+				if !tt.there {
+					if _, err := loadFiles(t, Loader{Proposer: d}, small); err != nil {
+						t.Fatal(err)
+					}
+				}
+				res, err := d.Propose(t.Context(), []record.Change{{Ops: []record.Op{{Kind: record.OpAdd, Owner: edit, Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 9}}}}}})
+				if err != nil || res[0].Status != record.OK {
+					t.Fatal(res, err)
+				}
+			}}
+			l := Loader{Proposer: editing, Held: d.version}
+			if tt.force {
+				l.Held = nil
+			}
+			got, err := loadFiles(t, l, tt.args...)
+			if err != nil || len(got) != len(tt.want) {
+				t.Fatalf("got %q, %v", got, err)
+			}
+			for i := range got {
+				if !strings.Contains(got[i], tt.want[i]) {
+					t.Errorf("got %q, want %q", got[i], tt.want[i])
+				}
+			}
+			v := d.store.View()
+			defer v.Close()
+			z, _ := v.FindZone(record.MustName("big.test"))
+			preserved := false
+			for set := range v.RRsets(z.ID, edit) {
+				preserved = preserved || set.Owner.Equal(edit)
+			}
+			if preserved != tt.preserved {
+				t.Errorf("the concurrent change is preserved: %v", preserved)
+			}
+		})
+	}
+	d := newStoreProposer(t)
+	if got, err := loadFiles(t, Loader{Proposer: d, Held: d.version}, small, small, large, small); err != nil || strings.Contains(strings.Join(got, " "), "bad") {
+		t.Errorf("several files of one zone: %q, %v", got, err)
+	}
+}
+
+// editingProposer makes a concurrent change before the first proposal.
+type editingProposer struct {
+	*storeProposer
+	edit func()
+}
+
+func (m *editingProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	if m.edit != nil {
+		m.edit()
+		m.edit = nil
+	}
+	return m.storeProposer.Propose(ctx, changes)
+}

@@ -1,0 +1,179 @@
+package zoneload
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"runtime"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/eider-dns/eider/zonefile"
+)
+
+const (
+	// Small files are read in batches of readBatchSize. At most maxBatchesAhead batches, about 16
+	// MB, wait for the cluster.
+	readBatchSize   = 32
+	maxBatchesAhead = 64
+	// maxReaders is the maximum number of goroutines that read files.
+	maxReaders = 8
+)
+
+// readFile is a zone file that was read, but not proposed yet.
+type readFile struct {
+	source   Source // includes the content of a small file
+	summary  zonefile.Summary
+	err      error // reason why it cannot be loaded
+	exists   bool  // its zone exists, so the file was not read
+	records  *recordBuffer
+	names    nameChecker
+	digests  digestChecker
+	warnings []zonefile.Warning // of the parser, at most zonefile.MaxFindings
+	report   *zonefile.Report   // result of the full check; nil: not checked
+	duration time.Duration
+}
+
+// errTooLarge stops the background read of a small file that includes or generates many records.
+var errTooLarge = errors.New("too large to read ahead")
+
+// read reads a file. It is safe for concurrent use.
+func (r *loadRun) read(ctx context.Context, src Source, ahead bool) *readFile {
+	f := &readFile{source: src}
+	if f.exists = r.IfAbsent && src.Zone != "" && r.Known != nil && r.Known(src.Zone); f.exists {
+		return f
+	}
+	start := time.Now()
+	defer func() { f.duration = time.Since(start) }()
+	checks := r.Warn != nil && r.Check && !r.IfAbsent // with IfAbsent, reportFindings checks only the files of new zones
+	if checks && ahead {                              // most files are valid, so the check replaces the normal read
+		report, err := zonefile.CheckEach(src.Path, src.options(r.Lenient), r.collect(ctx, f, true))
+		if err == nil && report.Errors() == 0 && report.Summary.Form == zonefile.RFC1035 {
+			f.summary, f.report, f.err = report.Summary, &report, checkApexes(src, report.Summary)
+			return f
+		}
+		f.records.close()
+	}
+	o := src.options(r.Lenient)
+	o.Warn = func(w zonefile.Warning) {
+		if len(f.warnings) < zonefile.MaxFindings {
+			f.warnings = append(f.warnings, w)
+		}
+	}
+	if f.summary, f.err = zonefile.ReadFile(src.Path, o, r.collect(ctx, f, ahead)); f.err == nil {
+		f.err = checkApexes(src, f.summary)
+	}
+	if f.err == nil && checks && f.summary.Records <= maxChecked {
+		if report, err := zonefile.Check(src.Path, src.options(r.Lenient)); err == nil { // if the file has been removed since, loading it reports the error
+			f.report = &report
+		}
+	}
+	return f
+}
+
+// collect returns the callback that stores and checks the records of a file.
+func (r *loadRun) collect(ctx context.Context, f *readFile, ahead bool) func(zonefile.RR) error {
+	f.records = new(recordBuffer)
+	f.names = nameChecker{path: f.source.Path, next: func(rr zonefile.RR) error {
+		if err := f.records.add(rr); err != nil || !ahead || f.records.fits() {
+			return err
+		}
+		return errTooLarge
+	}}
+	f.digests = digestChecker{next: f.names.add}
+	return r.recordVersions(ctx, f.digests.add)
+}
+
+// readSmall reads the small files of a batch. The entries of other files are nil.
+func (r *loadRun) readSmall(ctx context.Context, sources []Source) []*readFile {
+	files := make([]*readFile, len(sources))
+	for i, src := range sources {
+		if src.content != nil || ctx.Err() != nil {
+			continue
+		}
+		content, ok := zonefile.ReadSmall(src.Path)
+		if !ok {
+			continue
+		}
+		src.content = bytes.NewReader(content)
+		if f := r.read(ctx, src, true); errors.Is(f.err, errTooLarge) {
+			f.records.close()
+		} else {
+			files[i] = f
+		}
+	}
+	return files
+}
+
+// forEachFile reads the sources and passes them to fn in order, until its first error. Small files
+// of long lists are read in the background.
+func (r *loadRun) forEachFile(ctx context.Context, sources []Source, fn func(f *readFile) error) error {
+	nextBatch, stop := r.readInBackground(ctx, sources)
+	defer stop()
+	for batch := range slices.Chunk(sources, readBatchSize) {
+		files := nextBatch()
+		for i, src := range batch {
+			var f *readFile
+			if files != nil {
+				f, files[i] = files[i], nil
+			}
+			if f == nil {
+				f = r.read(ctx, src, false)
+			}
+			err := fn(f)
+			if f.records != nil {
+				f.records.close()
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// readInBackground starts reading the small files of sources. next returns the next batch, or nil
+// if files are not read in the background. The caller must call stop.
+func (r *loadRun) readInBackground(ctx context.Context, sources []Source) (next func() []*readFile, stop func()) {
+	batches := (len(sources) + readBatchSize - 1) / readBatchSize
+	if batches < 2 {
+		return func() []*readFile { return nil }, func() {}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var results [maxBatchesAhead]chan []*readFile // batch i uses channel i%maxBatchesAhead
+	for i := range results {
+		results[i] = make(chan []*readFile, 1)
+	}
+	room := make(chan struct{}, maxBatchesAhead)
+	var started atomic.Int64
+	var reading sync.WaitGroup
+	for range min(runtime.GOMAXPROCS(0), maxReaders, batches) {
+		reading.Go(func() {
+			for {
+				select {
+				case room <- struct{}{}:
+				case <-ctx.Done():
+					return
+				}
+				i := int(started.Add(1)) - 1
+				if i >= batches {
+					return
+				}
+				results[i%maxBatchesAhead] <- r.readSmall(ctx, sources[i*readBatchSize:min(len(sources), (i+1)*readBatchSize)])
+			}
+		})
+	}
+	received := 0
+	return func() []*readFile {
+		select {
+		case files := <-results[received%maxBatchesAhead]:
+			<-room
+			received++
+			return files
+		case <-ctx.Done():
+			return nil
+		}
+	}, func() { cancel(); reading.Wait() }
+}

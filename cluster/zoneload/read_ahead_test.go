@@ -1,0 +1,58 @@
+package zoneload
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// Files read in the background have the same results as files read separately: valid, invalid and
+// large files, and small files that generate many records.
+func TestReadAheadEqualsSeparateReads(t *testing.T) {
+	dir := t.TempDir()
+	var paths []string
+	for i := range 5 * readBatchSize {
+		apex := fmt.Sprintf("z%03d.test.", i)
+		text := zoneFileText(apex)
+		switch i % 20 {
+		case 3:
+			text += "www A 1.2.3\n"
+		case 7:
+			for n := range 2000 {
+				text += fmt.Sprintf("host%d A 192.0.2.1\n", n)
+			}
+		case 11:
+			text = "no zone at all\n"
+		case 5: // causes a warning
+			text += "www 60 A 192.0.2.77\nwww 61 A 192.0.2.78\n"
+		case 15:
+			text += fmt.Sprintf("$GENERATE 1-%d h$ A 192.0.2.1\n", 100*i+1)
+		}
+		paths = append(paths, writeFile(t, dir, apex+"zone", text))
+	}
+	var want, got []string
+	warn := func(dst *[]string) func(zonefile.Warning) {
+		return func(w zonefile.Warning) { *dst = append(*dst, w.String()) }
+	}
+	for _, path := range paths {
+		separate, err := loadFiles(t, Loader{Proposer: newFakeCluster(), Check: true, Warn: warn(&want)}, path)
+		if err != nil || len(separate) != 1 {
+			t.Fatal(separate, err)
+		}
+		want = append(want, separate...)
+	}
+	together, err := loadFiles(t, Loader{Proposer: newFakeCluster(), Check: true, Warn: warn(&got)}, paths...)
+	got = append(got, together...)
+	slices.Sort(got) // errors are reported immediately, other results after the proposal
+	slices.Sort(want)
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("%v\n got %q\nwant %q", err, got, want)
+	}
+	if _, err := loadFiles(t, Loader{Proposer: newFakeCluster(), Strict: true}, paths...); err == nil || !strings.Contains(err.Error(), filepath.Base(paths[3])) {
+		t.Errorf("a strict load returned %v", err)
+	}
+}

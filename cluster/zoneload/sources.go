@@ -1,0 +1,240 @@
+package zoneload
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+	"github.com/eider-dns/eider/zonefile/text"
+)
+
+// Source is a zone file to load.
+type Source struct {
+	Path string
+	From string      // author in the zone history; empty: the file at Path
+	Zone record.Name // required apex; empty: that of the SOA record
+	// Origin completes relative names before the first $ORIGIN. It is Zone, or derived from the
+	// file name.
+	Origin record.Name
+	// IncludeDirs are directories from which $INCLUDE may read, in addition to that of the file.
+	// IncludeAny allows all files.
+	IncludeDirs []string
+	IncludeAny  bool
+	Before      zonefile.Before // as zonefile.Options
+	Form        zonefile.Form   // as zonefile.Options
+	// Include returns the path of an included file (zonefile.Options); nil: relative to the
+	// including file.
+	Include func(name string) string
+
+	content   io.ReaderAt // content of a source that can be read only once; nil: read Path
+	directory string      // directory in which it was found; empty: named explicitly
+}
+
+// newSource returns the source for a path that is not a directory.
+func newSource(path string, info fs.FileInfo, zone, origin record.Name) Source {
+	src := Source{Path: path, Zone: zone, Origin: origin}
+	if !info.Mode().IsRegular() && !info.IsDir() {
+		src.content = &pipeSource{path: path}
+	}
+	return src
+}
+
+// Found contains the sources named by arguments of -z or `zone load`.
+type Found struct {
+	Sources []Source
+	LeftOut []LeftOut // per directory
+}
+
+// LeftOut lists the files of a directory that are not loaded.
+type LeftOut struct {
+	Folder  string
+	Files   []string // at most maxLeftOut
+	More    int
+	Backups []string // names of skipped backup files, at most maxLeftOut
+}
+
+// maxLeftOut is the maximum number of listed files.
+const maxLeftOut = 50
+
+func (l *LeftOut) add(name string) {
+	if len(l.Files) == maxLeftOut {
+		l.More++
+		return
+	}
+	l.Files = append(l.Files, name)
+}
+
+func (l LeftOut) String() string {
+	var parts []string
+	if len(l.Files) > 0 {
+		omitted := ""
+		if l.More > 0 {
+			omitted = fmt.Sprintf(" and %d more", l.More)
+		}
+		parts = append(parts, fmt.Sprintf("skipped, as these are not named like zone files or have no SOA record: %s%s", strings.Join(l.Files, ", "), omitted))
+	}
+	if len(l.Backups) > 0 {
+		parts = append(parts, "skipped backup files: "+strings.Join(l.Backups, ", "))
+	}
+	return fmt.Sprintf("%s: %s; to load one of them as a zone file, use ZONE=FILE", l.Folder, strings.Join(parts, "; "))
+}
+
+// ParseSources is like FindSources, without the skipped files.
+func ParseSources(args []string) ([]Source, error) {
+	found, err := FindSources(args)
+	return found.Sources, err
+}
+
+// FindSources parses the arguments of -z and `zone load`: FILE, ZONE=FILE or a directory. A
+// directory stands for its zone files, sorted by name: *.zone, *.db, *.hosts, *.rev, *.dns, db.*,
+// and files named like their zone. Backup files are skipped, and two different files of one zone
+// cause a SameZoneError. FindSources reports all errors and returns the valid sources.
+func FindSources(args []string) (Found, error) {
+	var f finder
+	for _, arg := range args {
+		f.add(arg)
+	}
+	f.skipDuplicates()
+	return f.Found, errors.Join(f.errs...)
+}
+
+type finder struct {
+	Found
+	errs []error
+}
+
+func (f *finder) addError(err error) { f.errs = append(f.errs, err) }
+
+func (f *finder) add(arg string) {
+	info, err := os.Stat(arg)
+	if zone, path, ok := strings.Cut(arg, "="); err != nil && ok { // a file name may contain "="
+		apex, nameErr := ParseNewZone(zone)
+		if nameErr != nil {
+			f.addError(fmt.Errorf("%q: invalid zone name before \"=\": %w; for example \"example.com=example.com.zone\"", arg, nameErr))
+			return
+		}
+		info, err := os.Stat(path)
+		if err != nil {
+			f.addError(err)
+			return
+		}
+		f.Sources = append(f.Sources, newSource(path, info, apex, apex))
+		return
+	}
+	switch {
+	case err != nil:
+		f.addError(err)
+	case info.IsDir():
+		f.addDirectory(arg)
+	default:
+		f.Sources = append(f.Sources, newSource(arg, info, "", originFromFileName(arg)))
+	}
+}
+
+func (f *finder) addDirectory(dir string) {
+	entries, err := os.ReadDir(dir) // sorted by name
+	if err != nil {
+		f.addError(err)
+		return
+	}
+	skipped, before := LeftOut{Folder: dir}, len(f.Sources)
+	f.Sources = slices.Grow(f.Sources, len(entries))
+	for _, e := range entries {
+		path := filepath.Join(dir, e.Name())
+		kind := e.Type()
+		if kind&fs.ModeSymlink != 0 {
+			if info, err := os.Stat(path); err == nil {
+				kind = info.Mode().Type()
+			}
+		}
+		switch {
+		case kind.IsDir():
+			skipped.add(e.Name() + string(filepath.Separator))
+		case isBackup(path):
+			if len(skipped.Backups) < maxLeftOut {
+				skipped.Backups = append(skipped.Backups, e.Name())
+			}
+		case !kind.IsRegular() || !isZoneFile(path):
+			skipped.add(e.Name())
+		default:
+			f.Sources = append(f.Sources, Source{Path: path, Origin: originFromFileName(path), directory: dir})
+		}
+	}
+	if len(skipped.Files)+len(skipped.Backups) > 0 {
+		f.LeftOut = append(f.LeftOut, skipped)
+	}
+	if len(f.Sources) == before {
+		f.addError(fmt.Errorf("the directory %s contains no zone file, such as example.com, example.com.zone, example.com.db, example.com.hosts or db.example.com", dir))
+	}
+}
+
+// soaPattern matches an SOA record, which is near the start of a zone file.
+var soaPattern = regexp.MustCompile(`(?i)\sSOA\s`)
+
+// isZoneFile reports whether a file in a directory is a zone file: its name ends in .zone, or it is
+// named like a zone file and contains an SOA record.
+func isZoneFile(path string) bool {
+	if strings.EqualFold(filepath.Ext(path), zoneSuffixes[0]) {
+		return true
+	}
+	if _, isZoneFileName := zoneTextOf(path); !isZoneFileName && originFromFileName(path) == "" {
+		return false
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return true // loading it reports the error
+	}
+	defer file.Close()
+	head, _ := io.ReadAll(io.LimitReader(text.NewReader(file), zonefile.DetectWindow))
+	return soaPattern.Match(head) || zonefile.IsRaw(head)
+}
+
+// TextSource returns a source for zone file content that is not a file. Messages and the zone
+// history refer to it as name.
+func TextSource(name string, apex record.Name, content io.ReaderAt) Source {
+	return Source{Path: name, Zone: apex, Origin: apex, Form: zonefile.RFC1035, content: content}
+}
+
+// pipeSource makes a source that can be read only once, such as `-z example.com=<(command)`,
+// readable several times. The first read copies it to a temporary file, which is removed when the
+// process exits.
+type pipeSource struct {
+	path string
+	once sync.Once
+	copy *os.File
+	err  error
+}
+
+func (p *pipeSource) ReadAt(b []byte, at int64) (int, error) {
+	p.once.Do(func() { p.copy, p.err = copyToTemp(p.path) })
+	if p.err != nil {
+		return 0, p.err
+	}
+	return p.copy.ReadAt(b, at)
+}
+
+func copyToTemp(path string) (*os.File, error) {
+	in, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer in.Close()
+	out, err := os.CreateTemp("", "eider-zone-")
+	if err != nil {
+		return nil, err
+	}
+	_ = os.Remove(out.Name()) // if an open file cannot be removed, it stays in the temporary directory
+	if _, err := io.Copy(out, in); err != nil {
+		return nil, errors.Join(err, out.Close())
+	}
+	return out, nil
+}
