@@ -59,7 +59,7 @@ type batchState struct {
 
 	asReleased bool   // the current op reproduces a bug of a released version: its panic is not reported
 	by         string // the author of the current change
-	senders    bool   // the id of the change may have equivalent ones (record.RequestID.Others)
+	senders    bool   // the id of the change may have equivalent ones (record.RequestID.Equivalents)
 	decided    int
 	at         position // the current change
 

@@ -24,7 +24,7 @@ const (
 )
 
 // removalWindow counts the RRsets removed from a zone during the last record.GuardWindow. It is the
-// value of record.ZoneWent.
+// value of record.ZoneRemovals.
 type removalWindow struct {
 	minRRsets int              // lower bound of the number of RRsets in the zone
 	perMinute []minuteRemovals // removals that are only counted

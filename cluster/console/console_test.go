@@ -279,7 +279,7 @@ func FuzzServeLines(f *testing.F) {
 		err = s.Serve(t.Context(), StdinAuthor, strings.NewReader(input), &out)
 		decoded, damaged := text.Decode([]byte(input))
 		if damaged != nil {
-			if !errors.Is(err, text.ErrInvalidUTF16) || !strings.Contains(out.String(), "damaged") {
+			if !errors.Is(err, text.ErrInvalidUTF16) || !strings.Contains(out.String(), "invalid UTF-16") {
 				t.Fatalf("damaged text: %v, %q", err, out.String())
 			}
 			return

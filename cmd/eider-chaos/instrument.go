@@ -36,7 +36,7 @@ var points = []struct {
 	{name: "segment-written", wal: true, edits: before("cluster/raftlog/segments/append.go", "\t\terr = syncData(seg.file)", "segment-written")},
 	{name: "segment-begun", wal: true, edits: before("cluster/raftlog/segments/append.go", "\tif err := disk.SyncDir(l.options.Disk, l.dir); err != nil {\n\t\tf.Close()", "segment-begun")},
 	{name: "apply-before", edits: before("cluster/fsm.go", "\tanswers := m.sm.ApplyBatch(logs)", "apply-before")},
-	{name: "apply-after", edits: before("cluster/fsm.go", "\tm.waiters.publish(applied)\n\tscheduling.Stir()\n\treturn answers", "apply-after")},
+	{name: "apply-after", edits: before("cluster/fsm.go", "\tm.waiters.publish(applied)\n\tscheduling.RecordActivity()\n\treturn answers", "apply-after")},
 	{name: "receive", install: true, edits: before("checkpoint/snapshot_store.go", "\tn, err := s.file.Write(p)", "receive")},
 	{name: "install-before", install: true, edits: before("store/file/snapshot.go", "\t\terr = f.o.Disk.Rename(path, f.path)", "install-before")},
 	{name: "install-after", install: true, edits: before("store/file/snapshot.go", "\tf.swap(db)", "install-after")},
@@ -59,7 +59,7 @@ func instrumentation() []edit {
 		{boltModule, "tx.go", "\t// Write meta to disk.\n\tif err = tx.writeMeta()", "\tif p := tx.db.path; len(p) > 7 {\n\t\tChaosPoint(\"commit\" + \"-\" + strings.TrimLeft(p[len(p)-8:], \"/\"))\n\t}\n\t// Write meta to disk.\n\tif err = tx.writeMeta()"},
 		{boltModule, "chaos.go", "", "package bbolt\n\nvar ChaosPoint = func(string) {}\nvar ChaosSync = func() {}\nvar ChaosFail = func(string) error { return nil }\n"},
 		{boltModule, "db.go", "\tdb.ops.writeAt = db.file.WriteAt\n", "\tdb.ops.writeAt = func(b []byte, at int64) (int, error) {\n\t\tif err := ChaosFail(db.path); err != nil {\n\t\t\treturn 0, err\n\t\t}\n\t\treturn db.file.WriteAt(b, at)\n\t}\n"},
-		{ourModule, "cluster/identity_file.go", "\t_, err = f.Write(data)\n", "\t_, err = f.Write(data)\n\terr = errors.Join(err, chaosFail(path))\n"},
+		{ourModule, "cluster/datadir/identity_file.go", "\t_, err = f.Write(data)\n", "\t_, err = f.Write(data)\n\terr = errors.Join(err, chaosFail(path))\n"},
 		{ourModule, "cluster/raftlog/commit_hint.go", "\t_, err := h.file.WriteAt(b[:], 0)\n", "\terr := chaosFail(h.file.Name())\n\tif err == nil {\n\t\t_, err = h.file.WriteAt(b[:], 0)\n\t}\n"},
 		{ourModule, "cluster/raftlog/segments/sync_linux.go", "\t\terr := syscall.Fdatasync(", "\t\tchaos.ChaosSync()\n\t\terr := syscall.Fdatasync("},
 		{ourModule, "cluster/raftlog/segments/sync_linux.go", "\t\"syscall\"\n", "\t\"syscall\"\n\n\tchaos \"github.com/eider-dns/eider/store/record\"\n"},
@@ -68,7 +68,7 @@ func instrumentation() []edit {
 		{ourModule, "checkpoint/snapshot_store.go", "\tif err := s.file.Sync(); err != nil {", "\trecord.ChaosDamage(s.file.Name())\n\tif err := s.file.Sync(); err != nil {"},
 		{ourModule, "checkpoint/snapshot_store.go", "\t\"github.com/eider-dns/eider/store\"\n", "\t\"github.com/eider-dns/eider/store\"\n\t\"github.com/eider-dns/eider/store/record\"\n"},
 	}
-	for _, p := range []string{"store/file", "checkpoint", "cluster", "cluster/raftlog", "cluster/raftlog/segments", "nameserver/signer"} {
+	for _, p := range []string{"store/file", "checkpoint", "cluster", "cluster/datadir", "cluster/raftlog", "cluster/raftlog/segments", "nameserver/signer"} {
 		edits = append(edits, edit{ourModule, p + "/chaos.go", "", "package " + path.Base(p) + "\n\nimport chaos \"github.com/eider-dns/eider/store/record\"\n\nfunc chaosPoint(name string) { chaos.ChaosPoint(name) }\n\nfunc chaosFail(path string) error { return chaos.ChaosFail(path) }\n"})
 	}
 	for _, p := range points {

@@ -45,10 +45,10 @@ var mutants = map[string]mutant{
 		{ourModule, "store/file/meta.go", "if entries != m.Entries || total != m.Sum {", "if (entries != m.Entries || total != m.Sum) && false {"},
 	}},
 	"no-rule": {what: "keys of signed zones move without waiting for what resolvers hold", only: signedKind, edits: []edit{
-		{ourModule, "store/dnssec/rollover/rule.go", "\tcase d.keys == 0:\n", "\tcase true:\n\t\treturn true\n\tcase d.keys == 0:\n"},
+		{ourModule, "store/dnssec/rollover/validity_rule.go", "\tcase d.keys == 0:\n", "\tcase true:\n\t\treturn true\n\tcase d.keys == 0:\n"},
 	}},
-	"fast-path": {what: "heartbeats change the term beside Raft's main loop (hashicorp/raft 695)", test: [2]string{"./cluster", "TestHeartbeatsUseMainLoop"}, edits: []edit{
-		{ourModule, "cluster/transport.go", "func (t *transport) SetHeartbeatHandler(", "func (t *transport) setNoHeartbeatHandler("},
+	"fast-path": {what: "heartbeats change the term beside Raft's main loop (hashicorp/raft 695)", test: [2]string{"./cluster/replication", "TestHeartbeatsUseMainLoop"}, edits: []edit{
+		{ourModule, "cluster/replication/transport.go", "func (t *Transport) SetHeartbeatHandler(", "func (t *Transport) setNoHeartbeatHandler("},
 	}},
 }
 

@@ -229,7 +229,7 @@ func (u *upgrade) goesTooFarBack(n *eidertest.Node, bin string) {
 		var st struct {
 			Error string `json:"error"`
 		}
-		ended = !n.Running() && strings.Contains(tail(n.Log()), "the store's file has a format this build does not know")
+		ended = !n.Running() && strings.Contains(tail(n.Log()), "the store's file has a format this")
 		return ended || n.Get("/v1/status", &st) == nil && strings.Contains(st.Error, fmt.Sprintf("feature level %d", cluster.FeatureLevel)) && (os.Getenv("EIDER_OLD") != "" || strings.Contains(st.Error, "the state in the data directory uses"))
 	}))
 	switch got := n.Data("fixed.up.test.", dns.TypeA); {

@@ -98,13 +98,13 @@ var allowedImports = map[string][]string{
 	"cluster/port":        {"cluster/config", "cluster/pki", "github.com/hashicorp/raft"},
 	"cluster/raftlog":     {"cluster/config", "cluster/raftlog/segments", "store/boltfile", "store/newfile", "store/record", "github.com/hashicorp/raft", "github.com/hashicorp/raft-boltdb", "go.etcd.io/bbolt"},
 	"cluster/batch":       {"store/record", "github.com/hashicorp/raft"},
-	"cluster":             {"nameserver/scheduling", "cluster/batch", "cluster/config", "cluster/pki", "cluster/port", "cluster/raftlog", "cluster/raftlog/segments", "store/boltfile", "store/newfile", "store/record", "github.com/hashicorp/raft", "github.com/hashicorp/raft-boltdb", "github.com/hashicorp/go-hclog"},
+	"cluster":             {"cluster/batch", "cluster/config", "cluster/datadir", "cluster/pki", "cluster/port", "cluster/raftlog", "cluster/raftlog/segments", "cluster/replication", "nameserver/scheduling", "store/boltfile", "store/newfile", "store/record", "github.com/hashicorp/go-hclog", "github.com/hashicorp/raft", "github.com/hashicorp/raft-boltdb"},
 	"cluster/secrets":     {"nameserver/scheduling", "store/record"},
 	"cluster/checks":      {"nameserver/scheduling", "cluster/config", "store/record"}, // connects to what people typed, behind guards of its own
 	"cluster/oidc":        {"github.com/coreos/go-oidc", "golang.org/x/oauth2"},
 	"cluster/tokens":      {"store/record", "github.com/pquerna/otp"},
 	"cluster/route":       {"cluster/tokens", "zonefile/text"},
-	"cluster/clustertest": {"cluster", "cluster/clustertest/ports", "cluster/config", "cluster/pki", "store/record", "github.com/hashicorp/raft"},
+	"cluster/clustertest": {"cluster", "cluster/clustertest/ports", "cluster/config", "cluster/datadir", "cluster/pki", "store/record", "github.com/hashicorp/raft"},
 	"cluster/history":     {"store", "store/record", "store/draft", "zonefile"},
 	"cluster/admin":       {"nameserver/httppanic", "nameserver/scheduling", "cluster", "cluster/checks", "cluster/history", "cluster/pki", "cluster/route", "cluster/tokens", "nameserver/access", "nameserver/alias", "nameserver/catalog", "nameserver/countries", "nameserver/lookup", "nameserver/message", "nameserver/notify", "nameserver/secondary", "nameserver/tap", "nameserver/tsig", "nameserver/views", "store", "store/record", "store/draft", "store/zonemd", "zonefile", "zonefile/sorted", "zonefile/text", "zonefile/wire", "nameserver/signer", "store/dnssec", "golang.org/x/net"},
 
@@ -127,8 +127,13 @@ var allowedImports = map[string][]string{
 	"cluster/admin/takeover/powerdns": {"cluster/takeover/plan", "cluster/takeover/powerdns"},
 	"cluster/admin/takeover/servers":  {"cluster/takeover/plan", "cluster/takeover/servers"},
 
+	"cluster/datadir":       {"cluster/config", "cluster/raftlog", "store/boltfile", "store/newfile", "github.com/hashicorp/raft"},
+	"cluster/replication":   {"cluster/port", "cluster/raftlog", "github.com/hashicorp/raft"},
+	"cluster/api/endpoint":  {"cluster/admin", "cluster/history", "cluster/oidc", "cluster/route", "cluster/tokens", "nameserver/access", "nameserver/notify", "store", "store/record", "zonefile", "zonefile/wire"},
+	"cluster/api/powerdns":  {"cluster/admin", "cluster/api/endpoint", "cluster/route", "cluster/tokens", "nameserver/access", "nameserver/notify", "nameserver/secondary", "store/dnssec", "store/draft", "store/record", "zonefile", "zonefile/wire"},
+	"cluster/api/signin":    {"github.com/boombuler/barcode", "cluster/admin", "cluster/api/endpoint", "cluster/oidc", "cluster/route", "cluster/tokens", "nameserver/access", "store/record"},
 	"cluster/api/web":       {},
-	"cluster/api":           {"cluster/admin", "cluster/checks", "cluster/history", "cluster/oidc", "cluster/route", "cluster/api/web", "cluster/tokens", "nameserver/access", "nameserver/countries", "nameserver/countries/mmdb", "nameserver/notify", "nameserver/secondary", "nameserver/signer", "store", "store/dnssec", "store/record", "store/draft", "zonefile", "zonefile/sorted", "zonefile/wire", "github.com/boombuler/barcode"},
+	"cluster/api":           {"cluster/admin", "cluster/api/endpoint", "cluster/api/powerdns", "cluster/api/signin", "cluster/api/web", "cluster/checks", "cluster/history", "cluster/route", "cluster/tokens", "nameserver/access", "nameserver/countries", "nameserver/countries/mmdb", "nameserver/notify", "nameserver/signer", "store", "store/draft", "store/record", "zonefile", "zonefile/sorted", "zonefile/wire"},
 	"cluster/admin/metrics": {"nameserver/httppanic", "cluster/admin", "cluster/checks", "checkpoint", "nameserver", "nameserver/alias", "nameserver/catalog", "nameserver/dnstap", "nameserver/notify", "nameserver/secondary", "nameserver/signer", "nameserver/transfer", "github.com/prometheus/client_golang"},
 
 	"cmd/eider/node": {"*"}, // the parts of a node, wired

@@ -93,7 +93,7 @@ func TestPowerDNSRequests(t *testing.T) {
 		{"retrieve a zone that is not a secondary zone", "PUT", zone + "/axfr-retrieve", "", 422, "primaries"},
 		{"rectify", "PUT", zone + "/rectify", "", 200, `"result":"Rectified"`},
 		{"keys", "GET", zone + "/cryptokeys", "", 200, `[]`},
-		{"create a signing key", "POST", zone + "/cryptokeys", `{"keytype":"csk","active":true}`, 422, "no secret to seal keys with"},
+		{"create a signing key", "POST", zone + "/cryptokeys", `{"keytype":"csk","active":true}`, 422, "no secret for encrypting keys"},
 		{"no such key", "GET", zone + "/cryptokeys/1", "", 404, "no such key"},
 		{"activate an unknown key", "PUT", zone + "/cryptokeys/1", `{"active":true}`, 404, "no such key"},
 		{"delete an unknown key", "DELETE", zone + "/cryptokeys/1", "", 404, "no such key"},

@@ -63,7 +63,7 @@ func TestBackupAndRestore(t *testing.T) {
 	bad := file + ".bad"
 	must(t, os.WriteFile(bad, data, 0o600))
 	for _, args := range [][]string{{"backup", "verify", bad}, {"restore", "--socket", source.Socket, bad}} {
-		if out, err := c.Run(args...); err == nil || !strings.Contains(out, "no whole backup") {
+		if out, err := c.Run(args...); err == nil || !strings.Contains(out, "damaged or incomplete backup") {
 			t.Errorf("%v of a damaged backup: %v %s", args, err, out)
 		}
 	}

@@ -201,7 +201,7 @@ func TestManualDNSSECTroubleshooting(t *testing.T) {
 	restart(func() { corruptSignatures(t, filepath.Join(node.DataDir, "store.db"), "top.test.", soa, a) })
 	waitMetric("EiderZoneFaulty", "eider_dnssec_zones_faulty", 1)
 	fix := commandsIn(manualRow(t, "dnssec", "`cluster status` reports that responses"))
-	if out, err := tryShell(t, c, strings.NewReplacer("ZONE", "top.test", "NODE", "0").Replace(fix[0])); err == nil || !strings.Contains(out, "ns.top.test. A has a wrong signature") {
+	if out, err := tryShell(t, c, strings.NewReplacer("ZONE", "top.test", "NODE", "0").Replace(fix[0])); err == nil || !strings.Contains(out, "ns.top.test. A has an invalid signature") {
 		t.Errorf("%s: %v %s", fix[0], err, out)
 	}
 	runShell(t, c, strings.ReplaceAll(fix[1], "ZONE", "top.test"))

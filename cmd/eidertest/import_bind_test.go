@@ -122,7 +122,7 @@ dnssec-policy strong { keys { ksk lifetime unlimited algorithm ecdsap256sha256; 
 options {` + bindLoopbackOptions + ` allow-transfer { 127.0.0.1; }; notify no; };
 zone one.signed.test { type primary; file "z1"; dnssec-policy default; inline-signing yes; };
 zone two.signed.test { type primary; file "z2"; dnssec-policy strong; allow-update { 127.0.0.1; }; };
-`}, wantOutput: []string{", signed here with its keys: 1", ", signed here with its keys: 2"},
+`}, wantOutput: []string{", signed with its existing keys: 1", ", signed with its existing keys: 2"},
 	},
 	{
 		name: "resolver options and server lists", make: others.BIND, zones: []string{"mixed.test"}, keys: []string{"mix-a"}, owners: []string{"www"},
@@ -143,7 +143,7 @@ zone catalog.mixed.test { type secondary; file "catalog"; primaries { all; }; };
 zone pulled.mixed.test { type slave; file "pulled"; masters { hidden; }; allow-notify { 127.0.0.97; }; };
 zone forward.mixed.test { type forward; forwarders { 127.0.0.99; }; };
 zone "." { type hint; file "/usr/share/dns/root.hints"; };
-`}, wantOutput: []string{"zone forward.mixed.test.: it is of type \"forward\"", "catalog.mixed.test. secondary primaries=127.0.0.99@5399%mix-a,127.0.0.98@5398%mix-a", "notify=only:127.0.0.99@5399%mix-a,127.0.0.98@5398%mix-a"},
+`}, wantOutput: []string{"zone forward.mixed.test.: unsupported zone type \"forward\"", "catalog.mixed.test. secondary primaries=127.0.0.99@5399%mix-a,127.0.0.98@5398%mix-a", "notify=only:127.0.0.99@5399%mix-a,127.0.0.98@5398%mix-a"},
 	},
 	{
 		name: "Red Hat layout", make: others.BIND, zones: []string{"redhat.test"}, owners: []string{"www"}, stricterReason: "without allow-transfer, BIND 9.18 sends zones to everyone",
@@ -185,7 +185,7 @@ view second { match-clients { 127/8; }; allow-transfer { 127.0.1.1; }; zone both
 options {` + bindLoopbackOptions + ` allow-transfer { 127.0.0.1; }; rate-limit { responses-per-second 1000; }; };
 zone odd.test { type primary; file "z1"; allow-query-on { 127.0.0.9; }; };
 zone fine.odd.test { type primary; file "z2"; allow-query-on { any; }; };
-`}, wantOutput: []string{"`allow-query-on` in zone keeps out whom no rule here can, so nobody may update, query"},
+`}, wantOutput: []string{"`allow-query-on` in zone has no equivalent access rule; denied to all clients: update, query"},
 	},
 }
 

@@ -74,10 +74,10 @@ view-less-thing { };
 	run(t, c, "key", "init-secret")
 	run(t, c, "key", "add", "mine") // with a different secret
 
-	wantTexts(t, runImport(t, c, true, conf), "`view-less-thing` in the config is not known here, so nobody may", "raw.test. serial 2024010107, 5 records from "+dir+"/named.conf:3; nobody may update, transfer, notify, query")
+	wantTexts(t, runImport(t, c, true, conf), "`view-less-thing` in the configuration is unknown; denied to all clients:", "raw.test. serial 2024010107, 5 records from "+dir+"/named.conf:3; denied to all clients: update, transfer, notify, query")
 	const ignoreFlag = "--ignore=view-less-thing"
 	out := runImport(t, c, true, ignoreFlag, conf) // no terminal for the confirmation
-	wantTexts(t, out, "servers are asked or told with the key mine., which has another secret here", "Zones to make: 3", "raw.test. serial 2024010107, 5 records", "including.test. serial 2024010108, 6 records", "broken.test.: "+dir+"/broken:7:11", "signed.test.: the old server signs it, and its keys cannot be read: there is no Ksigned.test.+*.private", "`view-less-thing` in the config counts for nothing", "use --yes", "here with another secret, and stay as they are; no rule is made for them: 1")
+	wantTexts(t, out, "key mine. has a different secret in the cluster", "Zones to create: 3", "raw.test. serial 2024010107, 5 records", "including.test. serial 2024010108, 6 records", "broken.test.: "+dir+"/broken:7:11", "signed.test.: cannot read the DNSSEC keys of the zone: no file Ksigned.test.+*.private", "`view-less-thing` in the configuration is ignored because of --ignore", "use --yes", "with a different secret (unchanged; their access rules are skipped): 1")
 	if r, err := c.Nodes[0].Ask("udp", "raw.test", dns.TypeSOA); err != nil || r.Rcode != dns.RcodeRefused {
 		t.Errorf("the zone was imported without confirmation: %v, %v", r, err)
 	}
@@ -91,7 +91,7 @@ view-less-thing { };
 	if err == nil {
 		t.Error("exit status 0 despite the broken zone")
 	}
-	wantTexts(t, out, "broken.test", "1 rules for it are left to make once it is the right one: eider acl add --zone raw.test. --key mine. --allow transfer", "Done: 0 keys, 0 rules, 3 zones with 16 records; 0 zones were here already")
+	wantTexts(t, out, "broken.test", "after replacing it, add its 1 access rules: eider acl add --zone raw.test. --key mine. --allow transfer", "Done: 0 keys, 0 rules, 3 zones with 16 records; 0 zones were here already")
 	waitData(t, c.Nodes[0], "part.including.test", dns.TypeA, "192.0.2.3")
 
 	writeFile(t, dir+"/broken", oldZone(9))
@@ -171,7 +171,7 @@ func TestImportSignedSecondaryZone(t *testing.T) {
 		fmt.Sprintf("zone pulled.test { type secondary; primaries { %s port %s; }; file \"z\"; dnssec-policy default; inline-signing yes; };\n", host, port))
 	old := others.BIND.For(t, others.Setup{Dir: dir, Port: free[0], Own: conf})
 	must(t, eidertest.Until("the old server has signed the zone", func() bool { return servesDenialOfExistence(old.Addr, "pulled.test") }))
-	wantTexts(t, runImport(t, c, false, conf, "--yes"), "pulled.test. secondary primaries="+host+"@"+port, "signed here with its keys: 1", " 1 zones with ")
+	wantTexts(t, runImport(t, c, false, conf, "--yes"), "pulled.test. secondary primaries="+host+"@"+port, "signed with its existing keys: 1", " 1 zones with ")
 	must(t, eidertest.Until("the zone is transferred and signed", func() bool { return servesDenialOfExistence(c.Nodes[0].Query, "pulled.test") }))
 	waitData(t, c.Nodes[0], "www.pulled.test", dns.TypeA, "10.0.0.7")
 	wantTexts(t, run(t, c, "dnssec", "check", "pulled.test"), "OK zone=pulled.test.")
@@ -206,6 +206,6 @@ func TestImportWithoutSecret(t *testing.T) {
 	dir := t.TempDir()
 	writeFile(t, dir+"/z", oldZone(7))
 	conf := writeFile(t, dir+"/named.conf", fmt.Sprintf("options { directory %q; allow-transfer { key k; }; };\nkey k { algorithm hmac-sha256; secret %q; };\nzone z0.test { type primary; file \"z\"; };\n", dir, updateSecret))
-	wantTexts(t, runImport(t, c, false, conf, "--dry-run"), "Zones to make: 1", "None of it can be done yet: the node has no secret", "Nothing was changed.")
+	wantTexts(t, runImport(t, c, false, conf, "--dry-run"), "Zones to create: 1", "The import cannot run yet: the node has no secret", "Nothing was changed.")
 	wantTexts(t, runImport(t, c, true, conf, "--yes"), "nothing was done: the node has no secret")
 }

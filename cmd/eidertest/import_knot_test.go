@@ -137,7 +137,7 @@ zone:
 			{apex: "nothing.knot.test"},
 			{apex: "hosts.knot.test"},
 			{apex: "below.knot.test"},
-			{apex: "but-dyn.knot.test", wantRemark: `acl "not_dyn" turns away from some of what acl "any_key" allows`},
+			{apex: "but-dyn.knot.test", wantRemark: `acl "not_dyn" denies part of what acl "any_key" allows`},
 			{apex: "but-txt.knot.test"},
 		},
 	},
@@ -198,8 +198,8 @@ zone:
 		zones: []importedZone{
 			{apex: "near.module.test"},
 			{apex: "few.module.test"},
-			{apex: "inside.module.test", wantRemark: "`interface` of mod-queryacl keeps out whom no rule here can"},
-			{apex: "names.module.test", recordsDiffer: true, wantRemark: "names made of addresses (mod-synthrecord/hosts)"},
+			{apex: "inside.module.test", wantRemark: "`interface` in mod-queryacl has no equivalent access rule"},
+			{apex: "names.module.test", recordsDiffer: true, wantRemark: "records synthesized from addresses (mod-synthrecord/hosts)"},
 		},
 	},
 	{

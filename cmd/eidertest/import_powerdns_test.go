@@ -92,7 +92,7 @@ var powerDNSImportCases = []multiZoneImportCase{
 			}},
 			sqliteZone{apex: "broken.data.test", kind: "NATIVE", records: []string{"'old.', 'URL', 'http://elsewhere.test'", "'bad.', 'A', '999.0.0.1'", "'made.', 'ALIAS', 'elsewhere.test'"}},
 		),
-		zones: []importedZone{{apex: "text.data.test"}, {apex: "broken.data.test", recordsDiffer: true, wantRemark: "a record of bad.broken.data.test"}},
+		zones: []importedZone{{apex: "text.data.test"}, {apex: "broken.data.test", recordsDiffer: true, wantRemark: "invalid record of bad.broken.data.test"}},
 	},
 	{
 		name: "PowerDNS: BIND backend, Debian layout", Make: others.PowerDNS,

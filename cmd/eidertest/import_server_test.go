@@ -155,7 +155,7 @@ func importServer(t *testing.T, old oldServer) {
 	waitSecondaries("has the zone of the old server", "www.z0.test", "10.0.0.0")
 
 	serial := firstAnswer(oldAt, "z0.test", dns.TypeSOA)
-	if out := run(t, c, append([]string{"import", "--dry-run"}, conf...)...); !strings.Contains(out, "Zones to make: 40") || strings.Contains(out, updateSecret) || strings.Contains(out, "does NOT come over") {
+	if out := run(t, c, append([]string{"import", "--dry-run"}, conf...)...); !strings.Contains(out, "Zones to create: 40") || strings.Contains(out, updateSecret) || strings.Contains(out, "NOT imported") {
 		t.Fatalf("the plan is\n%s", out)
 	}
 	out := run(t, c, append([]string{"import", "--yes"}, conf...)...)

@@ -332,7 +332,7 @@ func TestPromoteDemoteTransfer(t *testing.T) {
 	runEider(t, c, "cluster", "demote", c.Nodes[leader].ID, socket(nonVoter)) // the leader transfers leadership first
 	must(t, eidertest.Until("two voters after the demotion", func() bool { return len(strings.Fields(voterIDs(nonVoter))) == 2 }))
 	out := runEider(t, c, "cluster", "status", socket(nonVoter))
-	if !strings.Contains(out, "2 nodes vote") {
+	if !strings.Contains(out, "2 voters: an even number") {
 		t.Errorf("no warning about two voters:\n%s", out)
 	}
 	l.waitProgress()
@@ -348,7 +348,7 @@ func TestPromoteDemoteTransfer(t *testing.T) {
 	if out := runEider(t, c, "cluster", "join", "1", socket(nonVoter)); !strings.HasPrefix(out, "UNCHANGED: node 1 is in the cluster already") {
 		t.Errorf("joining an existing member: %s", out)
 	}
-	mustFail(t, c, "is no node id", "cluster", "join", "a/b", socket(nonVoter))
+	mustFail(t, c, "invalid node ID", "cluster", "join", "a/b", socket(nonVoter))
 	l.stopAndVerify(c.Nodes...)
 	paused := c.Nodes[(leader+1)%3]
 	paused.Signal(syscall.SIGSTOP)

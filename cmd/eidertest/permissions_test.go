@@ -98,7 +98,7 @@ func TestRoutePermissions(t *testing.T) {
 				if strings.Contains(text, secretWord) {
 					t.Errorf("%s %s, %s: %s", method, pattern, client.name, text)
 				}
-				if status == http.StatusForbidden && !strings.Contains(pattern, "/account/") && !strings.Contains(text, "alice or whoever runs the nodes can give the right") {
+				if status == http.StatusForbidden && !strings.Contains(pattern, "/account/") && !strings.Contains(text, "alice or the operator of the nodes can grant the permission") {
 					t.Errorf("%s %s, %s: the response does not name an admin who can grant access: %s", method, pattern, client.name, text)
 				}
 				if !strings.Contains(pattern+q+body[method+" "+pattern], "{zone}") {

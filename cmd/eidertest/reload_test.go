@@ -100,13 +100,13 @@ func TestConfigReload(t *testing.T) {
 	valid, err := os.ReadFile(c.Config)
 	must(t, err)
 	for name, breakConfig := range map[string]func(){
-		`limits.rrl: "many" is not a whole number`: func() {
+		`limits.rrl: "many" is not an integer`: func() {
 			editConfig(t, c, map[string]any{"query_acl": map[string]any{}, "limits": map[string]any{"rrl": "many"}}, nil)
 		},
 		`nodes.0.audit_file: `: func() {
 			editConfig(t, c, map[string]any{"query_acl": map[string]any{}}, map[string]any{"audit_file": filepath.Join(c.Dir, "none", "audit")})
 		},
-		`there is no node "0"`: func() {
+		`unknown node "0"`: func() {
 			must(t, os.WriteFile(c.Config, []byte(`{"nodes": {"9": {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:10053"}}}`), 0o644))
 		},
 	} {

@@ -24,7 +24,7 @@ var runbooks = map[string]string{
 
 	"containers: When a container does not start": "TestFilesOwnedByRoot",
 	"containers: `permission denied`":             "TestFilesOwnedByRoot",
-	"containers: `there is no node":               "- its fix is run by TestLongManualContainers",
+	"containers: `unknown node":                   "- its fix is run by TestLongManualContainers",
 
 	"dnssec: When something is wrong":                       "TestManualDNSSECTroubleshooting",
 	"dnssec: `eider_dnssec_expiry_seconds` falls below":     "TestLongSignaturesOutlastQuorumLoss",

@@ -75,7 +75,7 @@ func TestSecondFactor(t *testing.T) {
 		signIn("a wrong code", i%3, "12345x", 401)
 	}
 	signIn("a valid code after five wrong ones across the nodes", 1, enrolled.Paper[1], 429)
-	if out := run(t, c, "person", "list", "-n", "2"); !strings.Contains(out, "set, 9 codes on paper") {
+	if out := run(t, c, "person", "list", "-n", "2"); !strings.Contains(out, "yes, 9 recovery codes") {
 		t.Errorf("the list does not show the second factor:\n%s", out)
 	}
 	run(t, c, "person", "forget-factor", "alice", "-n", "2")

@@ -32,7 +32,7 @@ var (
 // stricterRefusals are fragments of the errors for records that NSD, Knot and BIND accept, but that
 // an RFC or a later release of those servers rejects.
 var stricterRefusals = []string{
-	"the OID of whose it is",       // RFC 4034 appendix A.1.1
+	"to start with an OID",         // RFC 4034 appendix A.1.1
 	"65535, which is reserved",     // RFC 9460 section 14.3.2
 	"ohttp to have no value",       // RFC 9540 section 4
 	"tls-supported-groups to have", // its Internet-Draft

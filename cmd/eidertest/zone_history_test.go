@@ -266,7 +266,7 @@ func TestZONEMD(t *testing.T) {
 	b, err := os.ReadFile(file)
 	must(t, err)
 	must(t, os.WriteFile(file, []byte(strings.Replace(string(b), "192.0.2.80", "192.0.2.81", 1)), 0o644))
-	if out, err := c.Run("zone", "load", file, "-c", c.Config); err == nil || !strings.Contains(out, "not what its ZONEMD says") {
+	if out, err := c.Run("zone", "load", file, "-c", c.Config); err == nil || !strings.Contains(out, "does not match its ZONEMD record") {
 		t.Errorf("an edited file was loaded: %v\n%s", err, out)
 	}
 	run(t, c, "zone", "load", "--lenient", file)

@@ -64,12 +64,12 @@ func TestRevalidationFindsDSWithoutKey(t *testing.T) {
 		ds := append([]byte{1, 2, dnssec.ECDSAP256SHA256, dnssec.DigestSHA256}, make([]byte, 32)...)
 		n.do(record.Op{Kind: record.OpAdd, Zone: above, Owner: apex, Type: record.TypeDS, TTL: 60, Data: [][]byte{ds}})
 		time.Sleep(time.Hour)
-		if found := fmt.Sprint(n.signer.Findings()); !strings.Contains(found, "signed.test. DS leads to no key of that zone") || !strings.Contains(found, "run `eider record remove signed.test. DS`") {
+		if found := fmt.Sprint(n.signer.Findings()); !strings.Contains(found, "signed.test. DS matches no key of the child zone") || !strings.Contains(found, "run `eider record remove signed.test. DS`") {
 			t.Errorf("unsigned child zone: %s", found)
 		}
 		n.do(n.policyOp("on"))
 		time.Sleep(time.Hour)
-		if found := fmt.Sprint(n.signer.Findings()); !strings.Contains(found, "signed.test. DNSKEY has no key that signs it and that the DS in the zone above leads to") {
+		if found := fmt.Sprint(n.signer.Findings()); !strings.Contains(found, "signed.test. DNSKEY is not signed by any key that matches the DS in the parent zone") {
 			t.Errorf("signed child zone: %s", found)
 		}
 	})
@@ -83,7 +83,7 @@ func TestRevalidationFindsInvalidSignatures(t *testing.T) {
 		rule, want string
 		edit       func(ops []record.Op) []record.Op
 	}{
-		{"a wrong signature", "www.signed.test. A has a wrong signature", func(ops []record.Op) []record.Op {
+		{"a wrong signature", "www.signed.test. A has an invalid signature", func(ops []record.Op) []record.Op {
 			for i := range ops {
 				if ops[i].Kind == record.OpSign && ops[i].Type == record.TypeA {
 					ops[i].Data[0][90]++

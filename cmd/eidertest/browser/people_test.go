@@ -206,7 +206,7 @@ func TestLongSecondFactor(t *testing.T) {
 	signOut()
 	p.write("input[name=code]", paper[0]+"\n")
 	p.shows("9 recovery codes left")
-	if out := eiderRun(t, c, "person", "list"); !strings.Contains(out, "set, 9 codes on paper") {
+	if out := eiderRun(t, c, "person", "list"); !strings.Contains(out, "yes, 9 recovery codes") {
 		t.Errorf("the list does not say who has one:\n%s", out)
 	}
 	eiderRun(t, c, "person", "forget-factor", "alice")

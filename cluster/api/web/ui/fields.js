@@ -110,7 +110,7 @@ export async function validateData(type, name, data) {
     const [first] = /** @type {Failure} */ (e).body?.errors ?? [];
     const [, column, why] = /^ops\[0\]: \S+ \S+ "(?:[^"\\]|\\.)*": (?:column (\d+): )?(.*)$/s.exec(first ?? '') ?? [];
     if (!why) return null; // the error is not about the data
-    return { why: capitalize(why).replace(/(, got the end of the record)?; (for example:|a record is written).*$/s, ''), at: fieldAt(type, data, Number(column ?? 0)) };
+    return { why: capitalize(why).replace(/(, got the end of the record)?; for example:.*$/s, ''), at: fieldAt(type, data, Number(column ?? 0)) };
   }
   return null;
 }
