@@ -153,7 +153,7 @@ func (m *Manager) CheckRuleSubject(ctx context.Context, rule access.Rule) error 
 		}
 		switch {
 		case !ok:
-			return &access.NotFoundError{What: fmt.Sprintf("user %s; add the user first: eider person add %s --role rules", rule.Person, rule.Person)}
+			return &access.NotFoundError{What: fmt.Sprintf("user %s; add the user first: eider user add %s --role rules", rule.Person, rule.Person)}
 		case p.Role != tokens.Rules:
 			return fmt.Errorf("user %s has the role %s; access rules apply only to the role %s", p.Name, p.Role, tokens.Rules)
 		}

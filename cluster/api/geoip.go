@@ -29,7 +29,7 @@ func getGeoIP(c *endpoint.Call, view admin.Reader) error {
 		return endpoint.Errorf(http.StatusInternalServerError, "%v", err)
 	}
 	if m == nil {
-		return endpoint.Errorf(http.StatusNotFound, "no GeoIP database is installed; install one: eider view map FILE.mmdb")
+		return endpoint.Errorf(http.StatusNotFound, "no GeoIP database is installed; install one: eider view geoip FILE.mmdb")
 	}
 	return c.WriteJSON(http.StatusOK, m.Summary())
 }

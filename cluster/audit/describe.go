@@ -169,7 +169,7 @@ func RuleText(r *access.Rule) string {
 		flags = append(flags, "--token", r.Token)
 	}
 	if r.Person != "" {
-		flags = append(flags, "--person", r.Person)
+		flags = append(flags, "--user", r.Person)
 	}
 	if r.Group != "" {
 		flags = append(flags, "--group", quoteShellWord(r.Group))

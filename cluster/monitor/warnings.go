@@ -102,7 +102,7 @@ const maxSecondaryWarnings = 10
 func (l *warningList) addLaggingSecondaries(lagging []notify.Late) {
 	for i, secondary := range lagging {
 		if i == maxSecondaryWarnings {
-			l.add("%d more secondaries lack changes; `eider zone where` lists them", len(lagging)-i)
+			l.add("%d more secondaries lack changes; `eider zone propagation` lists them", len(lagging)-i)
 			return
 		}
 		zones, others := "1 zone", ""
@@ -113,7 +113,7 @@ func (l *warningList) addLaggingSecondaries(lagging []notify.Late) {
 			zones += " or more"
 		}
 		if secondary.Zones > len(secondary.First) {
-			others = " and others (`eider zone where`)"
+			others = " and others (`eider zone propagation`)"
 		}
 		l.add("secondary %s lacks changes of %s since %s, %s%s: %s", secondary.Secondary, zones, secondary.Since.Format(time.RFC3339), strings.Join(secondary.First, ", "), others, secondary.Why)
 	}

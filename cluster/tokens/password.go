@@ -39,7 +39,7 @@ var (
 	ErrInvalidPassword    = errors.New("invalid password")
 	errWrongCredentials   = errors.New("wrong user name or password")
 	errCredentialsChanged = errors.New("the password was changed in the meantime; sign in with the new one")
-	errInvalidInvitation  = errors.New("invalid or expired invitation link; run `eider person reset NAME` for a new one")
+	errInvalidInvitation  = errors.New("invalid or expired invitation link; run `eider user reset NAME` for a new one")
 )
 
 // password is the stored hash of a password.

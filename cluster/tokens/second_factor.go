@@ -137,7 +137,7 @@ func (f *secondFactor) lockout(now time.Time) time.Duration {
 // the decrypted secret.
 func (f secondFactor) verify(secret func() (string, error), code string, now time.Time) (updated *secondFactor, err error) {
 	if wait := f.lockout(now); wait > 0 {
-		return nil, fmt.Errorf("%w: wait for %v, or ask an administrator to run `eider person forget-factor`", ErrTooManyCodes, wait.Round(time.Second))
+		return nil, fmt.Errorf("%w: wait for %v, or ask an administrator to run `eider user remove-2fa`", ErrTooManyCodes, wait.Round(time.Second))
 	}
 	code = strings.ToLower(strings.NewReplacer("-", "", " ", "").Replace(code))
 	if len(code) != codeDigits {

@@ -139,7 +139,7 @@ func (p *UserStore) Add(ctx context.Context, name string, role Role) (User, Secr
 	res, err := p.store.edit(ctx, userList, func(view Reader, list *listState) (record.Op, error) {
 		for i := range list.slots {
 			if u, ok := readUser(view, i); ok && u.Name == name {
-				return record.Op{}, fmt.Errorf("the user %q already exists; `eider person reset %s` lets them set a new password", name, name)
+				return record.Op{}, fmt.Errorf("the user %q already exists; `eider user reset %s` lets them set a new password", name, name)
 			}
 		}
 		return list.add(view, value)

@@ -147,7 +147,7 @@ func normalizeLocations(view operator.Reader, v *record.ClientView) error {
 	known := m.Summary().Countries
 	for _, s := range v.Countries {
 		if !slices.Contains(known, s) {
-			return fmt.Errorf("the GeoIP database has no address in %s; `eider view map` lists its countries", s)
+			return fmt.Errorf("the GeoIP database has no address in %s; `eider view geoip` lists its countries", s)
 		}
 	}
 	return nil

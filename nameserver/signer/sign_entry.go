@@ -62,7 +62,7 @@ const TooManySignatures = "it would need too many signatures at once"
 // toRefusal converts an error to a refusal for the client, if the change itself is the cause.
 func toRefusal(err error) error {
 	if errors.Is(err, dnssec.ErrTooMany) {
-		return &record.Refusal{Cause: record.CauseSignatures, Reason: fmt.Sprintf("%s, more than %d; split the change, as `eider record add --in-parts` does, or replace the whole zone with `eider zone replace`", TooManySignatures, maxSignatures)}
+		return &record.Refusal{Cause: record.CauseSignatures, Reason: fmt.Sprintf("%s, more than %d; split the change, as `eider record add --split` does, or replace the whole zone with `eider zone replace`", TooManySignatures, maxSignatures)}
 	}
 	if errors.Is(err, dnssec.ErrLongName) {
 		return refusalf("%v", err)

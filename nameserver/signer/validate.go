@@ -129,7 +129,7 @@ func (s *Signer) validateDS(view *store.View, apex record.Name, d *delegation, o
 }
 
 // bogusAdvice tells operators how to react to errors of the signer itself.
-const bogusAdvice = "Let another node sign (`eider cluster transfer`); if that does not help, this is a bug in Eider: report it with this message"
+const bogusAdvice = "Let another node sign (`eider cluster transfer-leader`); if that does not help, this is a bug in Eider: report it with this message"
 
 // refusalAlarmTime is the duration of an alarm about a refused change, unless the zone is signed
 // successfully before.

@@ -129,7 +129,7 @@ func (m *merger) assignClients() error {
 		view := record.ClientView{Name: name, Prefixes: prefixes, Countries: v.Countries, Continents: v.Continents}
 		m.p.Views = append(m.p.Views, view)
 		if view.Placed() {
-			m.p.Difference(v.At, "`eider view map FILE.mmdb`, with the file from `geoip-directory`", "view %q matches clients by country, so the cluster needs a GeoIP database", v.Name)
+			m.p.Difference(v.At, "`eider view geoip FILE.mmdb`, with the file from `geoip-directory`", "view %q matches clients by country, so the cluster needs a GeoIP database", v.Name)
 		}
 		switch {
 		case k == 0:
