@@ -77,21 +77,21 @@ func TestLongCountries(t *testing.T) {
 	list("dach\tcountry=AT country=CH country=DE\neurope\tcountry=JP continent=EU\n")
 
 	// What is no map is refused at its field, and what is one is there at once.
-	p.click("Upload a database")
+	p.click("Upload database")
 	p.picks(writeFile(t, c, "no.mmdb", "country,prefix"))
 	p.click("Upload")
 	p.wait(`document.querySelector('dialog .bad')?.innerText.includes('MaxMind DB')`)
 	p.picks(smallMap(t, c.Dir))
 	p.click("Upload")
 	closed()
-	p.shows("with 4 countries")
-	p.shows("GeoLite2-Country of Sep")
+	p.shows("4 countries")
+	p.shows("GeoLite2-Country, built Sep")
 	p.write(".client [name=name]", "www.zone.test")
 	p.write(".client [name=from]", "127.0.0.1\n")
 	p.shows("127.0.0.1 is in view dach (Germany).")
 
 	// The map says which countries there are to choose from.
-	p.click("Change view europe")
+	p.click("Edit view europe")
 	p.field("dialog [name=countries]", "Japan")
 	p.write("dialog [name=countries]", "France")
 	p.click("Save view")
@@ -106,7 +106,7 @@ func TestLongCountries(t *testing.T) {
 	reads, _, _ := strings.Cut(out[strings.Index(out, "eider_"):], "\n")
 	r := open(t, b, c.Nodes[1], reads)
 	r.to("#/views")
-	r.shows("with 4 countries")
+	r.shows("4 countries")
 	if n := value[int](r, `document.querySelectorAll('main section.access button').length`); n != 0 {
 		t.Errorf("who may read has %d buttons", n)
 	}

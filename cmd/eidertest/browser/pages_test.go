@@ -102,13 +102,13 @@ func TestLongWebInterface(t *testing.T) {
 		p.T = t
 		p.click("Edit www A")
 		p.write("[name=data]", "192.0.2.300\n")
-		p.shows("This is not an IPv4 address")
+		p.shows("Enter a valid IPv4 address")
 		p.write("[name=data]", "192.0.2.81\n")
 		p.shows("1 change staged")
 		p.run(chromedp.Reload())
 		p.shows("1 change staged")
 		p.click("Review")
-		p.shows("can be committed")
+		p.shows("ready to commit")
 		p.served(c.Nodes, "www.zone.test.", "192.0.2.80")
 		p.write(".reason input", "CHG-1")
 		p.commit()
@@ -156,7 +156,7 @@ func TestLongWebInterface(t *testing.T) {
 		p.write("[name=name]", "once")
 		p.write("[name=data]", "192.0.2.90\n")
 		p.click("Review")
-		p.shows("can be committed")
+		p.shows("ready to commit")
 		leads.Kill()
 		p.commit()
 		p.served(others, "once.zone.test.", "192.0.2.90")
@@ -200,7 +200,7 @@ var pages = map[string]string{
 	"#/zones/zone.test./settings": "zonemd",
 	"#/views":                     "No views yet",
 	"#/history":                   "created or imported",
-	"#/access":                    "for programs, over HTTP",
+	"#/access":                    "for API clients",
 	"#/nodes":                     "votes",
 }
 

@@ -26,7 +26,7 @@ func TestLongPools(t *testing.T) {
 	p.click("Review")
 	p.commit()
 	p.served(c.Nodes, "pool.zone.test.", "192.0.2.10", "192.0.2.11")
-	p.shows("Currently answered: 192.0.2.10 192.0.2.11")
+	p.shows("Currently served: 192.0.2.10 192.0.2.11")
 	if rows := value[int](p, `[...document.querySelectorAll('table.records tbody th')].filter((th) => th.innerText.trim() === 'pool').length`); rows != 1 {
 		t.Errorf("the pool has %d rows", rows)
 	}

@@ -44,7 +44,7 @@ func TestLongSessions(t *testing.T) {
 	alice.click("Sign out")
 	alice.wait(`!document.querySelector('dialog') && !document.body.innerText.includes('person bob')`)
 	bob.to("#/account")
-	bob.shows("Or a token")
+	bob.shows("Or use a token")
 	bob.clean("401")
 	alice.clean()
 }

@@ -50,11 +50,11 @@ func TestLongSigning(t *testing.T) {
 	})
 	t.Run("the DS is there in each form", func(t *testing.T) {
 		p.T = t
-		p.click("DS in fields")
+		p.click("DS fields")
 		p.shows("Digest type")
-		p.click("Key in fields")
+		p.click("DNSKEY fields")
 		p.shows("Public key")
-		p.click("DS line")
+		p.click("DS (one line)")
 		p.wait(`document.querySelector('.copy dd').textContent.includes(' IN DS ')`)
 		ds := value[string](p, `document.querySelector('.copy dd').textContent`)
 		rr, err := dns.NewRR(ds)
@@ -93,7 +93,7 @@ func TestLongSigning(t *testing.T) {
 	t.Run("keys are replaced", func(t *testing.T) {
 		p.T = t
 		keys := value[int](p, `document.querySelectorAll('.signing tbody tr').length`)
-		p.click("Replace the keys")
+		p.click("Roll over keys")
 		p.shows("so the zone always validates")
 		p.wait(`(() => { const b = document.querySelector('dialog button.primary:enabled'); b?.click(); return b; })()`)
 		p.wait(fmt.Sprintf(`document.querySelectorAll('.signing tbody tr').length > %d`, keys))

@@ -89,7 +89,7 @@ func (h *hand) option(selector, name string) {
 func (h *hand) commits() {
 	h.Helper()
 	h.press("Review")
-	h.shows("can be committed")
+	h.shows("ready to commit")
 	h.press("Commit to")
 	h.wait(`!document.querySelector('dialog') && document.querySelector('.tray')?.innerText.includes('committed')`)
 }
@@ -257,7 +257,7 @@ func TestLongTwelveTasks(t *testing.T) {
 				h.press("Review")
 				h.shows("Someone else changed the same records")
 				h.press("Use yours")
-				h.shows("can be committed")
+				h.shows("ready to commit")
 				h.press("Commit to")
 				h.wait(`!document.querySelector('dialog')`)
 				has("www."+zone("two"), dns.TypeA, "192.0.2.45")

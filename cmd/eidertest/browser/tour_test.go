@@ -150,7 +150,7 @@ func TestLongTour(t *testing.T) {
 		}
 	}
 
-	p.shows("Or a token")
+	p.shows("Or use a token")
 	p.inspect("signin")
 	p.write("input[name=name]", "alice")
 	p.write("input[name=password]", "wrong password\n")
@@ -169,14 +169,14 @@ func TestLongTour(t *testing.T) {
 			p.write("dialog [name=code]", code(t, secret, "")+"\n")
 		}, shows: "Save your recovery codes"},
 	})
-	p.click("I saved them")
+	p.click("I have saved my codes")
 
 	p.tour("empty", []stop{
 		{name: "overview", hash: "#/", shows: "Queries per second"},
 		{name: "zones", hash: "#/zones", shows: "No zones yet"},
 		{name: "views", hash: "#/views", shows: "No views yet"},
 		{name: "history", hash: "#/history", shows: "No changes yet"},
-		{name: "access", hash: "#/access", shows: "for programs, over HTTP"},
+		{name: "access", hash: "#/access", shows: "for API clients"},
 		{name: "nodes", hash: "#/nodes", shows: "voter"},
 	})
 
@@ -227,8 +227,8 @@ func TestLongTour(t *testing.T) {
 		{name: "zone-unsigned", hash: home + "/dnssec", shows: "This zone is not signed"},
 		{name: "zone-signed", hash: "#/zones/signed.test./dnssec", shows: "DS record for the parent zone"},
 		{name: "zone-settings", hash: home + "/settings", shows: "zonemd"},
-		{name: "zone-pulled", hash: "#/zones/pulled.test.", shows: "A secondary zone"},
-		{name: "views", hash: "#/views", shows: "at 2 names"},
+		{name: "zone-pulled", hash: "#/zones/pulled.test.", shows: "This is a secondary zone"},
+		{name: "views", hash: "#/views", shows: "for 2 names"},
 		{name: "zone-bare", hash: "#/zones/xn--mnchen-sd-q9ah.example.", shows: "only has its SOA and NS records"},
 		{name: "zone-missing", hash: "#/zones/nowhere.test.", shows: "does not exist"},
 		{name: "history", hash: "#/history", shows: "created or imported"},
@@ -246,7 +246,7 @@ func TestLongTour(t *testing.T) {
 	p.tour("zone", []stop{
 		{name: "none-found", hash: home, does: fill(".search input", "nobody"), shows: "No matching records"},
 		{name: "edit", hash: home, does: click("Edit www A"), shows: "Stage edit"},
-		{name: "edit-wrong", does: fill("[name=data]", "192.0.2.300\n"), shows: "This is not an IPv4 address"},
+		{name: "edit-wrong", does: fill("[name=data]", "192.0.2.300\n"), shows: "Enter a valid IPv4 address"},
 		{name: "add", hash: home, does: func() { p.click("Add record"); p.choose("[name=type]", "SRV") }, shows: "Stage record"},
 		{name: "add-caa", does: func() { p.choose("[name=type]", "CAA") }, shows: "CA that may issue"},
 		{name: "add-in-view", hash: home, does: func() { p.click("Add record"); p.choose("[name=view]", "office") }, shows: "Stage record"},
@@ -269,14 +269,14 @@ func TestLongTour(t *testing.T) {
 			p.write("[name=name]", "new")
 			p.write("[name=data]", "192.0.2.9\n")
 		}, shows: "3 changes staged"},
-		{name: "review", does: click("Review"), shows: "can be committed"},
+		{name: "review", does: click("Review"), shows: "ready to commit"},
 		{name: "discard", does: click("Close", "Discard"), shows: "The staged changes are lost"},
 		{name: "conflict", does: func() {
 			p.click("Cancel")
 			run("record", "set", "www.zone.test", "A", "192.0.2.80", "192.0.2.99")
 			p.click("Review")
 		}, shows: "Someone else changed the same records"},
-		{name: "committed", does: func() { p.click("Keep both"); p.shows("can be committed"); p.commit() }, shows: "served by every node"},
+		{name: "committed", does: func() { p.click("Keep both"); p.shows("ready to commit"); p.commit() }, shows: "served by every node"},
 		{name: "warned", hash: home, does: func() {
 			p.click("Add record")
 			p.choose("[name=type]", "MX")
@@ -319,7 +319,7 @@ func TestLongTour(t *testing.T) {
 			p.click("Edit mail A 192")
 			p.write("[name=data]", "192.0.2.26\n")
 			p.click("Review")
-			p.shows("can be committed")
+			p.shows("ready to commit")
 			p.press("dialog input[type=checkbox]")
 			p.commit()
 		}, shows: "needs confirmation"},
@@ -386,14 +386,14 @@ func TestLongTour(t *testing.T) {
 			p.write("dialog label:not(.grow) input.mono", "zone.test")
 			p.click("Preview")
 		}, shows: "Not committed."},
-		{name: "deleted", hash: "#/zones", does: click("1 deleted zone"), shows: "kept until"},
+		{name: "deleted", hash: "#/zones", does: click("1 deleted zone"), shows: "restorable until"},
 		{name: "bring-back", does: click("Restore"), shows: "All nodes serve it again"},
 	})
 	p.tour("dnssec", []stop{
 		{name: "sign", hash: home + "/dnssec", does: click("Enable DNSSEC"), shows: "Eider creates keys"},
 		{name: "choices", hash: home + "/dnssec", does: click("Signing options"), shows: "Denial of existence"},
 		{name: "checked", hash: "#/zones/signed.test./dnssec", does: click("Check now"), shows: "signatures are valid"},
-		{name: "roll", does: click("Replace the keys"), shows: "so the zone always validates"},
+		{name: "roll", does: click("Roll over keys"), shows: "so the zone always validates"},
 		{name: "unsign", does: func() { p.click("Cancel"); p.click("Disable DNSSEC") }, shows: "The zone stays signed until"},
 		{name: "parent-has", does: func() { p.click("Cancel"); p.click("DS record is published") }, shows: "Older keys are then removed from the zone"},
 	})
@@ -403,19 +403,19 @@ func TestLongTour(t *testing.T) {
 		{name: "explain-wrong", does: fill(".client [name=from]", "office\n"), shows: "nvalid address"},
 		{name: "add", does: click("Add view"), shows: "The longest matching prefix wins"},
 		{name: "add-wrong", does: fill("dialog [name=name]", "Home\n"), shows: "Up to 32 lower-case letters"},
-		{name: "change", hash: "#/views", does: click("Change view office"), shows: "Save view"},
+		{name: "change", hash: "#/views", does: click("Edit view office"), shows: "Save view"},
 		{name: "change-refused", does: func() { p.write("dialog [name=prefixes]", "10.0.0.0/8 198.51.100.0/24"); p.click("Save view") }, shows: "is already in view europe"},
-		{name: "change-places", hash: "#/views", does: func() { p.click("Change view europe"); p.write("dialog [name=countries]", "Germany, ja") }, shows: "No GeoIP database is installed"},
+		{name: "change-places", hash: "#/views", does: func() { p.click("Edit view europe"); p.write("dialog [name=countries]", "Germany, ja") }, shows: "No GeoIP database is installed"},
 		{name: "country-wrong", does: func() { p.click("Save view") }, shows: "ja is not a country"},
-		{name: "country-map", hash: "#/views", does: click("Upload a database"), shows: "IPinfo or others"},
+		{name: "country-map", hash: "#/views", does: click("Upload database"), shows: "IPinfo or another vendor"},
 		{name: "country-map-wrong", does: func() { p.picks(writeFile(t, c, "no.mmdb", "country,prefix")); p.click("Upload") }, shows: "not a MaxMind DB file"},
-		{name: "country-map-there", does: func() { p.picks(smallMap(t, c.Dir)); p.click("Upload") }, shows: "with 4 countries"},
+		{name: "country-map-there", does: func() { p.picks(smallMap(t, c.Dir)); p.click("Upload") }, shows: "4 countries"},
 		{name: "country-map-remove", does: func() {
 			p.wait(`(() => { const e = [...document.querySelectorAll('main .tools button')].find((e) => e.textContent === 'Remove'); e?.click(); return e; })()`)
 		}, shows: "Countries and continents of views will have no effect"},
 		{name: "remove", hash: "#/views", does: click("Remove view office"), shows: "A view with records cannot be removed"},
 		{name: "remove-refused", does: click("Remove"), shows: "Not committed."},
-		{name: "records", hash: "#/views", does: click("at 2 names"), shows: "3 in 1 zone"},
+		{name: "records", hash: "#/views", does: click("for 2 names"), shows: "3 in 1 zone"},
 	})
 	p.tour("settings", []stop{
 		{name: "refused", hash: home + "/settings", does: func() { p.write("form.settings label input", "sometimes"); p.click("Save settings") }, shows: "Not committed."},
@@ -441,7 +441,7 @@ func TestLongTour(t *testing.T) {
 		{name: "end-session", hash: "#/access", does: click("End the session of person carol"), shows: "on all nodes"},
 	})
 	p.tour("account", []stop{
-		{name: "password", hash: "#/account", does: click("Change password"), shows: "Repeat password"},
+		{name: "password", hash: "#/account", does: click("Change password"), shows: "Confirm password"},
 		{name: "password-wrong", does: fill("[name=old]", "something else", "[name=fresh]", password, "[name=again]", password, "[name=code]", "123456\n"), shows: "Not committed."},
 		{name: "factor-on", hash: "#/account", shows: "10 recovery codes left"},
 		{name: "factor-remove", does: click("Remove the second factor"), shows: "with your password only"},
@@ -466,7 +466,7 @@ func TestLongTour(t *testing.T) {
 	p.tour("asked", []stop{
 		{name: "nodes", hash: "#/nodes", shows: "Node 3 at"},
 		{name: "let-in", does: click("Admit"), shows: "when it is up to date"},
-		{name: "add-node", hash: "#/nodes", does: click("Add node"), shows: "on the new machine"},
+		{name: "add-node", hash: "#/nodes", does: click("Add node"), shows: "on the new host"},
 	})
 	more.Kill()
 	all.add(p)
@@ -482,7 +482,7 @@ func TestLongTour(t *testing.T) {
 	for i := range broken {
 		broken[i].shows = "input/output error"
 	}
-	p.tour("broken", append(broken, stop{name: "search", hash: "#/zones", does: fill(".search input", "nobody"), shows: "Could not be loaded"}))
+	p.tour("broken", append(broken, stop{name: "search", hash: "#/zones", does: fill(".search input", "nobody"), shows: "Failed to load"}))
 	all.add(p)
 	p.run(chromedp.Reload())
 	p.wait(`document.querySelector('nav.rail')`)
@@ -491,7 +491,7 @@ func TestLongTour(t *testing.T) {
 	p.tour("one-away", []stop{
 		{name: "overview", hash: "#/", shows: "Node 2 is not responding"},
 		{name: "nodes", hash: "#/nodes", shows: "Replace"},
-		{name: "replace", does: click("Replace"), shows: "on the new machine"},
+		{name: "replace", does: click("Replace"), shows: "on the new host"},
 		{name: "let-in", does: fill("dialog input", "3\n"), shows: "Then node 2"},
 		{name: "remove", hash: "#/nodes", does: click("Remove"), shows: "the node cannot join again"},
 		{name: "take-vote", hash: "#/nodes", does: click("Make non-voter"), shows: "It still answers queries"},
@@ -505,7 +505,7 @@ func TestLongTour(t *testing.T) {
 		{name: "token", hash: "#/access", does: click("Add token"), shows: "The program that uses the token"},
 		{name: "remove-token", hash: "#/access", does: click("Remove acme"), shows: "All nodes refuse this token"},
 		{name: "end-session", hash: "#/access", does: click("End the session of person carol"), shows: "on all nodes"},
-		{name: "password", hash: "#/account", does: click("Change password"), shows: "Repeat password"},
+		{name: "password", hash: "#/account", does: click("Change password"), shows: "Confirm password"},
 		{name: "choices", hash: home + "/dnssec", does: click("Signing options"), shows: "Denial of existence"},
 	})
 	carol.tour("one-name-no-majority", few)

@@ -22,7 +22,7 @@ func TestLongTrials(t *testing.T) {
 		p.click("Edit www A")
 		p.write("[name=data]", "192.0.2.81\n")
 		p.click("Review")
-		p.shows("can be committed")
+		p.shows("ready to commit")
 		value[any](p, `document.querySelector('dialog input[type=checkbox]').click()`)
 		p.commit()
 		p.served(c.Nodes, "www.zone.test.", "192.0.2.81")

@@ -50,7 +50,7 @@ func TestLongViews(t *testing.T) {
 	makes := func() {
 		p.Helper()
 		p.click("Review")
-		p.shows("can be committed")
+		p.shows("ready to commit")
 		p.commit()
 	}
 
@@ -94,7 +94,7 @@ func TestLongViews(t *testing.T) {
 				return ask(path, { ...how, body: JSON.stringify(view) });
 			};
 		} null`)
-		p.click("Change view home")
+		p.click("Edit view home")
 		p.field("dialog [name=prefixes]", "192.0.2.0/24")
 		p.write("dialog [name=prefixes]", "198.51.100.0/24")
 		p.click("Save view")
@@ -118,7 +118,7 @@ func TestLongViews(t *testing.T) {
 		p.wantRows("www", "A 192.0.2.80", "A 10.0.0.10 [view office]", "A 10.0.0.11 [view office]")
 		p.click("Review")
 		p.shows("www@office 1m A 10.0.0.10") // the two have one TTL
-		p.shows("can be committed")
+		p.shows("ready to commit")
 		p.commit()
 		p.served(c.Nodes, "www.zone.test.", "10.0.0.10", "10.0.0.11")
 		p.click("Edit www A 10.0.0.10, view office")
@@ -178,7 +178,7 @@ func TestLongViews(t *testing.T) {
 		p.shows("@office 1h AAAA 2001:db8:5::10")
 		p.shot("views-conflict")
 		p.click("Keep both")
-		p.shows("can be committed")
+		p.shows("ready to commit")
 		p.commit()
 		p.served(c.Nodes, "www.zone.test.", "10.0.0.10", "10.0.0.13")
 		if got := eiderRun(t, c, "view", "list", "office"); !strings.Contains(got, "2001:db8:5::10") {
@@ -221,7 +221,7 @@ func TestLongViews(t *testing.T) {
 		carol.write("[name=data]", "10.0.0.14\n")
 		carol.click("Review")
 		carol.shows("www@home 1m A 10.0.0.14")
-		carol.shows("can be committed")
+		carol.shows("ready to commit")
 		carol.commit()
 		if got := value[[]string](carol, `[...document.querySelectorAll('[data-edit]')].map((e) => e.title)`); len(got) != 3 || slices.ContainsFunc(got, func(s string) bool { return !strings.Contains(s, ", view ") }) {
 			t.Errorf("pencils: %q", got)
@@ -235,7 +235,7 @@ func TestLongViews(t *testing.T) {
 		p.click("Remove")
 		p.shows("view office still has records")
 		p.click("Cancel")
-		p.click("at 4 names")
+		p.click("for 4 names")
 		p.shows("5 in 1 zone")
 		p.wait(`(() => { const e = document.querySelector('.found thead input'); if (e && !e.checked) e.click(); return document.querySelector('.everywhere'); })()`)
 		p.click("Remove")

@@ -78,7 +78,7 @@ const listColumns = {
   people: { columns: [t.colName, t.role, t.password, t.factor], row: (x) => ({ id: x.name, name: x.name, cells: [t.roles[x.role] ?? x.role, x.password ? t.isSet : x.invited ? t.invited(formatDate(x.invited)) : t.notSet, [h('span.unit', null, `${t.factor} `), x.factor ? t.isOn : t.isOff]],
     more: [x.factor && iconButton('close', t.forgetFactor(x.name), () => removeFactor(x.name), { key: 'factor' }), iconButton('undo', t.reset(x.name), () => openCreate('reset', x.name), { key: 'reset' })] }) },
   keys: { columns: [t.colName, t.algorithm], row: (x) => ({ id: x.name, name: withoutDot(x.name), cells: [x.algorithm], more: iconButton('copy', t.showSecret(withoutDot(x.name)), () => showKey(x.name)) }) },
-  rules: { columns: [t.who, t.may, t.zone], row: (x) => ({ id: x.id, name: ruleSubject(x), cells: [rulePermission(x), ruleZone(x)] }) },
+  rules: { columns: [t.appliesTo, t.may, t.zone], row: (x) => ({ id: x.id, name: ruleSubject(x), cells: [rulePermission(x), ruleZone(x)] }) },
 };
 
 /** @param {Kind} kind */

@@ -126,7 +126,7 @@ const fields = {
   reset: () => [h('p', null, t.resetHow(form.fields.name))],
   keys: () => [formField(form.fields, 'name', t.colName, t.keyName, { required: true }), selectField('algorithm', t.algorithm, ['hmac-sha256', 'hmac-sha512', 'hmac-sha384', 'hmac-sha224', 'hmac-sha1', 'hmac-md5'].map((a) => [a, a])), formField(form.fields, 'secret', t.secret, t.secretHow)],
   rules: () => [
-    selectField('who', t.who, [['', t.anyone], ...lists.people.filter((x) => x.role === 'rules').map((x) => /** @type {[string, string]} */ ([`person ${x.name}`, x.name])), ...(state.session?.groups ?? []).map((name) => /** @type {[string, string]} */ ([`group ${name}`, `${t.group} ${name}`])), ...lists.tokens.filter((x) => x.role === 'rules').map((x) => /** @type {[string, string]} */ ([`token ${x.name}`, `${t.token} ${x.name}`])), ...lists.keys.map((k) => /** @type {[string, string]} */ ([`key ${k.name}`, `${t.key} ${withoutDot(k.name)}`]))]),
+    selectField('who', t.appliesTo, [['', t.anyone], ...lists.people.filter((x) => x.role === 'rules').map((x) => /** @type {[string, string]} */ ([`person ${x.name}`, x.name])), ...(state.session?.groups ?? []).map((name) => /** @type {[string, string]} */ ([`group ${name}`, `${t.group} ${name}`])), ...lists.tokens.filter((x) => x.role === 'rules').map((x) => /** @type {[string, string]} */ ([`token ${x.name}`, `${t.token} ${x.name}`])), ...lists.keys.map((k) => /** @type {[string, string]} */ ([`key ${k.name}`, `${t.key} ${withoutDot(k.name)}`]))]),
     formField(form.fields, 'prefixes', t.from, t.fromHow, { placeholder: '192.0.2.0/24', required: !form.fields.who }),
     selectField('allow', t.may, Object.entries(t.operations)),
     formField(form.fields, 'zone', t.zone, t.ruleZone, { placeholder: 'example.org' }),

@@ -169,7 +169,7 @@ function setFilter(name, value) {
 const filter = () => h('div.narrow', { key: 'narrow', role: 'search', 'aria-label': t.whoChanged },
   field('name', t.colName, { placeholder: list.of ? 'www' : 'www.example.org' }),
   h('label', { key: 'type' }, h('span', null, t.colType), h('select', { value: filters.type, onchange: (/** @type {any} */ e) => setFilter('type', e.target.value) }, ['', ...types, VIEW].map((type) => h('option', { value: type }, typeName(type) || t.allTypes)))),
-  field('by', t.who), field('since', t.from, { type: 'date' }), field('until', t.to, { type: 'date' }));
+  field('by', t.author), field('since', t.from, { type: 'date' }), field('until', t.to, { type: 'date' }));
 
 /** An error notice if the history could not be loaded. */
 export const historyError = () => loadError(list.why);

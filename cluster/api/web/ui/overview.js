@@ -72,7 +72,7 @@ const nodesTable = () => table('nodes-list', t.nodes, [t.node, t.status, t.zones
 function changesSection() {
   const last = latestChanges(8);
   return last.length > 0 && h('section', { key: 'latest' }, h('h2', null, t.latest),
-    table('latest', t.latest, [t.zone, t.what, t.who, t.when], last.map((e) => row({ key: `${e.index} ${e.zone}` }, h('a', { href: zoneLink(e.zone) }, displayName(e.zone)), summarize(e), splitAuthor(e.by)[0], timeAgo(e.time)))));
+    table('latest', t.latest, [t.zone, t.change, t.author, t.time], last.map((e) => row({ key: `${e.index} ${e.zone}` }, h('a', { href: zoneLink(e.zone) }, displayName(e.zone)), summarize(e), splitAuthor(e.by)[0], timeAgo(e.time)))));
 }
 
 export function overviewPage() {

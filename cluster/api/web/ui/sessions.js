@@ -48,5 +48,5 @@ const line = (s, everyone) => row({ key: s.id }, everyone ? s.who : browserName(
 export function sessions(everyone) {
   const list = view.list.filter((s) => everyone || s.who === state.session?.who);
   return h('section', { key: 'sessions', class: everyone ? 'access' : 'mine access' }, h('h2', null, t.sessions), loadError(view.why),
-    list.length > 0 && table('', t.sessions, [everyone ? t.who : t.browser, everyone ? t.browser : t.clientAddress, t.signedInAt, t.expires, t.colActions], list.map((s) => line(s, everyone))));
+    list.length > 0 && table('', t.sessions, [everyone ? t.user : t.browser, everyone ? t.browser : t.clientAddress, t.signedInAt, t.expires, t.colActions], list.map((s) => line(s, everyone))));
 }
