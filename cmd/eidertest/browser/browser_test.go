@@ -45,8 +45,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// browser starts one, or skips the test where there is none.
-func browser(t *testing.T) context.Context {
+// startBrowser starts a browser, or skips the test if none is installed.
+func startBrowser(t *testing.T) context.Context {
 	t.Helper()
 	path := ""
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
@@ -55,40 +55,40 @@ func browser(t *testing.T) context.Context {
 		}
 	}
 	if path == "" {
-		t.Skip("there is no chromium here; on Debian: apt-get install chromium")
+		t.Skip("chromium is not installed; on Debian: apt-get install chromium")
 	}
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.WSURLReadTimeout(eidertest.Patience))
 	if os.Getuid() == 0 {
 		options = append(options, chromedp.NoSandbox)
 	}
-	all, cancel := chromedp.NewExecAllocator(context.Background(), options...) // ends after the cleanup of the tabs
+	allocator, cancel := chromedp.NewExecAllocator(context.Background(), options...) // canceled after the tabs are cleaned up
 	t.Cleanup(cancel)
-	ctx, cancel := chromedp.NewContext(all)
+	ctx, cancel := chromedp.NewContext(allocator)
 	t.Cleanup(cancel)
 	must(t, chromedp.Do(ctx))
 	return ctx
 }
 
-// tab is a page of a browser. It notes what the page complains of, and where else it asks.
+// tab is a browser tab. It records page errors and requests to other hosts.
 type tab struct {
 	*testing.T
 	ctx context.Context
 
 	mu     sync.Mutex
-	faults []string
+	errors []string
 }
 
-// open opens the web interface of a node in a tab with nothing of others, and signs in.
-func open(t *testing.T, browser context.Context, node *eidertest.Node, token string) *tab {
+// openSignedIn opens the web interface of a node in an isolated tab and signs in.
+func openSignedIn(t *testing.T, browser context.Context, node *eidertest.Node, token string) *tab {
 	t.Helper()
-	p := visit(t, browser, node, "http://"+node.HTTP+"/")
-	p.write("input[name=token]", token+"\n")
+	p := openTab(t, browser, node, "http://"+node.HTTP+"/")
+	p.typeInto("input[name=token]", token+"\n")
 	p.wait(`document.querySelector('nav.rail')`)
 	return p
 }
 
-// visit opens a page of a node in a tab with nothing of others.
-func visit(t *testing.T, browser context.Context, node *eidertest.Node, at string) *tab {
+// openTab opens a URL in a tab that shares no cookies or storage with other tabs.
+func openTab(t *testing.T, browser context.Context, node *eidertest.Node, pageURL string) *tab {
 	t.Helper()
 	ctx, cancel := chromedp.NewContext(browser, chromedp.WithNewBrowserContext())
 	t.Cleanup(cancel)
@@ -97,45 +97,45 @@ func visit(t *testing.T, browser context.Context, node *eidertest.Node, at strin
 	must(t, chromedp.Listen(ctx, func(event any) {
 		switch e := event.(type) {
 		case *runtime.EventExceptionThrown:
-			p.fault("exception: " + e.ExceptionDetails.Text + " " + e.ExceptionDetails.Exception.Description)
+			p.recordError("exception: " + e.ExceptionDetails.Text + " " + e.ExceptionDetails.Exception.Description)
 		case *cdplog.EventEntryAdded:
 			if e.Entry.Level == cdplog.EntryLevelError {
-				p.fault(fmt.Sprintf("%s: %s %s", e.Entry.Source, e.Entry.Text, e.Entry.URL))
+				p.recordError(fmt.Sprintf("%s: %s %s", e.Entry.Source, e.Entry.Text, e.Entry.URL))
 			}
 		case *network.EventRequestWillBeSent:
 			if u, err := url.Parse(e.Request.URL); err == nil && u.Scheme != "data" && u.Scheme != "blob" && u.Host != node.HTTP {
-				p.fault("asked elsewhere: " + e.Request.URL)
+				p.recordError("request to another host: " + e.Request.URL)
 			}
 		}
 	}))
 	_, err := chromedp.Call(ctx, network.Enable, network.EnableParams{})
 	must(t, err)
-	p.run(chromedp.EmulateViewport(1280, 1200), chromedp.Navigate(at))
+	p.run(chromedp.EmulateViewport(1280, 1200), chromedp.Navigate(pageURL))
 	return p
 }
 
-func (p *tab) fault(text string) {
+func (p *tab) recordError(text string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.faults = append(p.faults, text)
+	p.errors = append(p.errors, text)
 }
 
-// clean fails if the page complained of anything, but for what the browser logs of answers that are
-// meant to be errors.
-func (p *tab) clean(meant ...string) {
+// wantNoErrors fails the test for each recorded error that contains none of the expected strings, and
+// clears the errors. The browser logs every HTTP error response, including intended ones.
+func (p *tab) wantNoErrors(expected ...string) {
 	p.Helper()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 next:
-	for _, f := range p.faults {
-		for _, m := range meant {
+	for _, f := range p.errors {
+		for _, m := range expected {
 			if strings.Contains(f, m) {
 				continue next
 			}
 		}
-		p.Errorf("the page: %s", f)
+		p.Errorf("page error: %s", f)
 	}
-	p.faults = nil
+	p.errors = nil
 }
 
 func (p *tab) run(steps ...chromedp.Action[chromedp.Void]) {
@@ -145,19 +145,19 @@ func (p *tab) run(steps ...chromedp.Action[chromedp.Void]) {
 	p.check(chromedp.Do(ctx, steps...))
 }
 
-// check ends the test for an error, and tells what the page shows.
+// check fails the test if err is not nil, and prints the text of the page.
 func (p *tab) check(err error) {
 	p.Helper()
 	if err != nil {
-		text, _ := chromedp.Run(p.ctx, chromedp.Evaluate[string]("document.body.innerText")) // only to tell more
+		text, _ := chromedp.Run(p.ctx, chromedp.Evaluate[string]("document.body.innerText")) // best effort
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.Fatalf("%v; the page complains of %q and shows\n%s", err, p.faults, text)
+		p.Fatalf("%v; page errors: %q; page text:\n%s", err, p.errors, text)
 	}
 }
 
-// value is what an expression gives in the page, after its promise if it is one.
-func value[T any](p *tab, js string) T {
+// eval evaluates a JavaScript expression in the page. It awaits promises.
+func eval[T any](p *tab, js string) T {
 	p.Helper()
 	ctx, cancel := context.WithTimeout(p.ctx, eidertest.Patience)
 	defer cancel()
@@ -166,7 +166,7 @@ func value[T any](p *tab, js string) T {
 	return v
 }
 
-// wait waits until an expression holds in the page.
+// wait waits until an expression is true in the page.
 func (p *tab) wait(js string) {
 	p.Helper()
 	_, err := chromedp.Run(p.ctx, chromedp.Poll[bool]("Boolean("+js+")", chromedp.WithPollingTimeout(eidertest.Patience)))
@@ -176,60 +176,60 @@ func (p *tab) wait(js string) {
 	p.check(err)
 }
 
-// shows waits until a text is in the page.
-func (p *tab) shows(text string) {
+// waitForText waits until the page contains a text.
+func (p *tab) waitForText(text string) {
 	p.Helper()
 	p.wait(fmt.Sprintf("document.body.innerText.includes(%q)", text))
 }
 
-// click clicks the first button or link with a text or title that can be used, once it is there. It
-// is found and clicked in one step: what loads beside it may move it.
+// click waits for an enabled button or link with a text or title and clicks the first one. It finds
+// and clicks in one step, since content that is still loading may move the element.
 func (p *tab) click(text string) {
 	p.Helper()
 	p.wait(fmt.Sprintf(`(() => {
-		const sheet = document.querySelector('dialog');
-		const one = [...(sheet ?? document).querySelectorAll('button, a, summary')].find((e) => !e.disabled && (e.textContent.includes(%[1]q) || e.title.startsWith(%[1]q)));
-		one?.click();
-		return one;
+		const dialog = document.querySelector('dialog');
+		const control = [...(dialog ?? document).querySelectorAll('button, a, summary')].find((e) => !e.disabled && (e.textContent.includes(%[1]q) || e.title.startsWith(%[1]q)));
+		control?.click();
+		return control;
 	})()`, text))
 }
 
-// write types over what is in a field.
-func (p *tab) write(selector, text string) {
+// typeInto replaces the content of a field by typing.
+func (p *tab) typeInto(selector, text string) {
 	p.Helper()
 	p.wait(fmt.Sprintf(`document.querySelector(%q)`, selector))
-	value[any](p, fmt.Sprintf(`(() => { const e = document.querySelector(%q); e.focus(); e.select?.(); })()`, selector))
+	eval[any](p, fmt.Sprintf(`(() => { const e = document.querySelector(%q); e.focus(); e.select?.(); })()`, selector))
 	p.run(chromedp.KeyEvent(text))
 }
 
-// commit makes what is under review.
+// commit commits the changes in the review dialog.
 func (p *tab) commit() {
 	p.Helper()
 	p.click("Commit to")
 	p.wait(`!document.querySelector('dialog') && document.querySelector('.tray').innerText.includes('committed')`)
 }
 
-func (p *tab) to(hash string) {
+func (p *tab) navigate(hash string) {
 	p.Helper()
-	value[any](p, fmt.Sprintf("void (location.hash = %q)", hash))
+	eval[any](p, fmt.Sprintf("void (location.hash = %q)", hash))
 }
 
-// as has the page shown in light or dark, on a desk or a phone.
-func (p *tab) as(scheme string, width, height int64) {
+// emulate sets the color scheme and the viewport size.
+func (p *tab) emulate(scheme string, width, height int64) {
 	p.Helper()
 	_, err := chromedp.Call(p.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}})
 	p.check(err)
 	p.run(chromedp.EmulateViewport(width, height))
 }
 
-// shot keeps a picture of the page in the folder that PICTURES names, for people to look at.
-func (p *tab) shot(name string) {
+// screenshot saves a screenshot in the directory $PICTURES, if that is set.
+func (p *tab) screenshot(name string) {
 	p.Helper()
-	folder := os.Getenv("PICTURES")
-	if folder == "" {
+	dir := os.Getenv("PICTURES")
+	if dir == "" {
 		return
 	}
 	picture, err := chromedp.Run(p.ctx, chromedp.CaptureScreenshot())
 	p.check(err)
-	p.check(os.WriteFile(filepath.Join(folder, name+".png"), picture, 0o644))
+	p.check(os.WriteFile(filepath.Join(dir, name+".png"), picture, 0o644))
 }

@@ -7,44 +7,43 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// A click counts for the next one, even if the browser has not come to show anything in between:
-// the clicks here follow each other before its next frame.
-func TestLongClicksInARow(t *testing.T) {
+// Each click takes effect before the next one, even if the browser renders no frame in between.
+func TestLongRapidClicks(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
-	b := browser(t)
-	c, token := cluster(t)
+	b := startBrowser(t)
+	c, token := startCluster(t)
 	for _, name := range []string{"one.test", "two.test"} {
-		load(t, c, name, "$TTL 300\n@ SOA ns1 host 1 3600 900 1209600 300\n@ NS ns1\nns1 A 192.0.2.1\n")
+		loadZone(t, c, name, "$TTL 300\n@ SOA ns1 host 1 3600 900 1209600 300\n@ NS ns1\nns1 A 192.0.2.1\n")
 	}
-	p := open(t, b, c.Nodes[0], token)
-	p.to("#/zones")
-	p.press(`[aria-label="Select one.test"]`)
-	p.shows("1 selected")
-	value[any](p, `{
+	p := openSignedIn(t, b, c.Nodes[0], token)
+	p.navigate("#/zones")
+	p.clickSelector(`[aria-label="Select one.test"]`)
+	p.waitForText("1 selected")
+	eval[any](p, `{
 		const click = (text) => [...document.querySelectorAll('button, input')].find((e) => e.textContent === text || e.ariaLabel === text).click();
 		for (const text of ['Select two.test', 'Select zone.test', 'Add record']) click(text);
 	} null`)
-	p.shows("Add a record to 3 zones")
-	p.write("[name=record]", "@ MX 10 mail\n")
-	p.shows("3 changes staged")
+	p.waitForText("Add a record to 3 zones")
+	p.typeInto("[name=record]", "@ MX 10 mail\n")
+	p.waitForText("3 changes staged")
 
-	// A form that is sent twice is one change.
-	p.to("#/views")
+	// Submitting a form twice sends one request.
+	p.navigate("#/views")
 	p.click("Add view")
-	p.write("dialog [name=name]", "office")
-	p.write("dialog [name=prefixes]", "10.0.0.0/8")
-	sent := value[int](p, `(() => {
-		const ask = window.fetch;
+	p.typeInto("dialog [name=name]", "office")
+	p.typeInto("dialog [name=prefixes]", "10.0.0.0/8")
+	sent := eval[int](p, `(() => {
+		const realFetch = window.fetch;
 		let sent = 0;
-		window.fetch = (path, how) => {
-			if (how?.method === 'POST') sent++;
-			return ask(path, how);
+		window.fetch = (path, init) => {
+			if (init?.method === 'POST') sent++;
+			return realFetch(path, init);
 		};
 		const button = document.querySelector('dialog footer button.primary');
 		button.click();
 		button.click();
-		window.fetch = ask;
+		window.fetch = realFetch;
 		return sent;
 	})()`)
 	if sent != 1 {
@@ -52,8 +51,8 @@ func TestLongClicksInARow(t *testing.T) {
 	}
 	p.wait(`!document.querySelector('dialog') && document.querySelector('.views')`)
 
-	// Who goes on by keyboard as soon as another page is there keeps the focus.
-	has := value[[]string](p, `new Promise((done) => {
+	// A keyboard user who moves the focus right after navigating keeps it.
+	focused := eval[[]string](p, `new Promise((done) => {
 		addEventListener('hashchange', () => {
 			const title = document.activeElement.textContent;
 			document.querySelector('.zones tbody a').focus();
@@ -61,8 +60,8 @@ func TestLongClicksInARow(t *testing.T) {
 		}, { once: true });
 		location.hash = '#/zones';
 	})`)
-	if want := []string{"Zones", "one.test"}; !slices.Equal(has, want) {
-		t.Errorf("the focus was on %q, want %q", has, want)
+	if want := []string{"Zones", "one.test"}; !slices.Equal(focused, want) {
+		t.Errorf("focused elements: %q, want %q", focused, want)
 	}
-	p.clean(noMap)
+	p.wantNoErrors(noGeoIP)
 }

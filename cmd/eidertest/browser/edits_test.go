@@ -10,11 +10,11 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// paste puts a text into a field as the clipboard does.
+// paste pastes text into a field with a clipboard event.
 func (p *tab) paste(selector, text string) {
 	p.Helper()
 	p.wait(fmt.Sprintf(`document.querySelector(%q)`, selector))
-	value[any](p, fmt.Sprintf(`(() => {
+	eval[any](p, fmt.Sprintf(`(() => {
 		const e = document.querySelector(%q);
 		e.focus();
 		e.select();
@@ -24,25 +24,25 @@ func (p *tab) paste(selector, text string) {
 	})()`, selector, text))
 }
 
-// field waits until a field holds a text.
-func (p *tab) field(selector, text string) {
+// waitForValue waits until a field has a value.
+func (p *tab) waitForValue(selector, text string) {
 	p.Helper()
 	p.wait(fmt.Sprintf(`document.querySelector(%q)?.value === %q`, selector, text))
 }
 
-// choose picks an option of a list, once it is there.
-func (p *tab) choose(selector, option string) {
+// selectOption waits for an option of a select element and selects it.
+func (p *tab) selectOption(selector, option string) {
 	p.Helper()
 	p.wait(fmt.Sprintf(`[...(document.querySelector(%q)?.options ?? [])].some((o) => o.value === %q)`, selector, option))
-	value[any](p, fmt.Sprintf(`(() => { const e = document.querySelector(%q); e.value = %q; e.dispatchEvent(new Event('input')); e.dispatchEvent(new Event('change')); })()`, selector, option))
+	eval[any](p, fmt.Sprintf(`(() => { const e = document.querySelector(%q); e.value = %q; e.dispatchEvent(new Event('input')); e.dispatchEvent(new Event('change')); })()`, selector, option))
 }
 
-// Everyday edits: what is pasted, left, lost, and changed by somebody else.
+// Common edits: pasting, canceling, discarding, and concurrent changes by another user.
 func TestLongEdits(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
-	b := browser(t)
-	c, token := cluster(t)
+	b := startBrowser(t)
+	c, token := startCluster(t)
 	run := func(args ...string) {
 		t.Helper()
 		out, err := c.Run(append(args, "-c", c.Config)...)
@@ -58,146 +58,146 @@ func TestLongEdits(t *testing.T) {
 	file := filepath.Join(c.Dir, "many.zone")
 	must(t, os.WriteFile(file, []byte(many.String()), 0o644))
 	run("zone", "load", "many.test="+file)
-	p := open(t, b, c.Nodes[0], token)
+	p := openSignedIn(t, b, c.Nodes[0], token)
 	discard := func() {
 		p.click("Discard")
-		p.shows("The staged changes are lost")
+		p.waitForText("The staged changes are lost")
 		p.click("Discard")
 		p.wait(`!document.querySelector('.tray')`)
 	}
 
-	t.Run("what is pasted is read as a zone file is", func(t *testing.T) {
+	t.Run("pasted text is parsed as a zone file", func(t *testing.T) {
 		p.T = t
-		p.to("#/zones/zone.test.")
+		p.navigate("#/zones/zone.test.")
 		p.click("Add record")
 		p.paste("[name=data]", "default._domainkey\tIN\tTXT\t( \"v=DKIM1; k=rsa; \"\n\t  \"p=MIIB\" )  ; ----- DKIM key\n")
-		p.field("[name=name]", "default._domainkey")
-		p.field("[name=type]", "TXT")
-		p.field("[name=data]", `"v=DKIM1; k=rsa; " "p=MIIB"`)
+		p.waitForValue("[name=name]", "default._domainkey")
+		p.waitForValue("[name=type]", "TXT")
+		p.waitForValue("[name=data]", `"v=DKIM1; k=rsa; " "p=MIIB"`)
 		p.paste("[name=data]", "( \"v=DKIM1; k=rsa; \"\n \"p=MIIC\" )")
-		p.field("[name=data]", `"v=DKIM1; k=rsa; " "p=MIIC"`)
+		p.waitForValue("[name=data]", `"v=DKIM1; k=rsa; " "p=MIIC"`)
 		p.click("Stage")
-		p.shows("1 change staged")
+		p.waitForText("1 change staged")
 		discard()
 	})
-	t.Run("a field for each part of the data", func(t *testing.T) {
+	t.Run("each RDATA field has its own input", func(t *testing.T) {
 		p.T = t
 		p.click("Add record")
-		p.choose("[name=type]", "SRV")
-		p.write("[name=data0]", "10 60 99999 ") // a space leads to the next field
-		p.shows("Expected a port from 0 to 65535")
+		p.selectOption("[name=type]", "SRV")
+		p.typeInto("[name=data0]", "10 60 99999 ") // a space moves to the next field
+		p.waitForText("Expected a port from 0 to 65535")
 		p.wait(`document.querySelector('[name=data2]').getAttribute('aria-invalid')`)
-		p.shot("fields-wrong")
-		p.write("[name=data2]", "5060 ns1")
+		p.screenshot("fields-wrong")
+		p.typeInto("[name=data2]", "5060 ns1")
 		p.click("Switch to text")
-		p.field("[name=data]", "10 60 5060 ns1")
-		p.write("[name=data]", "10 60 5061 ns1")
+		p.waitForValue("[name=data]", "10 60 5060 ns1")
+		p.typeInto("[name=data]", "10 60 5061 ns1")
 		p.click("Switch to fields")
-		p.field("[name=data2]", "5061")
-		p.shows("Will be saved as 10 60 5061 ns1.zone.test.")
-		p.choose("[name=type]", "CAA")
+		p.waitForValue("[name=data2]", "5061")
+		p.waitForText("Will be saved as 10 60 5061 ns1.zone.test.")
+		p.selectOption("[name=type]", "CAA")
 		p.paste("[name=data2]", `0 issuewild "letsencrypt.org"`)
-		p.field("[name=data1]", "issuewild")
-		p.field("[name=data2]", "letsencrypt.org")
-		p.write("[name=name]", "@\n")
-		p.shows(`0 issuewild "letsencrypt.org"`)
-		p.shows("1 change staged")
+		p.waitForValue("[name=data1]", "issuewild")
+		p.waitForValue("[name=data2]", "letsencrypt.org")
+		p.typeInto("[name=name]", "@\n")
+		p.waitForText(`0 issuewild "letsencrypt.org"`)
+		p.waitForText("1 change staged")
 		p.click("Edit @ SOA")
-		p.write("[name=data6]", "x\n")
-		p.shows("Expected the negative TTL in seconds")
-		p.write("[name=data6]", "10m\n")
-		p.shows("2 changes staged")
+		p.typeInto("[name=data6]", "x\n")
+		p.waitForText("Expected the negative TTL in seconds")
+		p.typeInto("[name=data6]", "10m\n")
+		p.waitForText("2 changes staged")
 		p.click("Review")
-		p.shows("ready to commit")
+		p.waitForText("ready to commit")
 		p.click("Close")
 		discard()
-		p.clean("422")
+		p.wantNoErrors("422")
 	})
-	t.Run("a comment is staged, found, and there for others", func(t *testing.T) {
+	t.Run("a comment is staged, searchable and stored", func(t *testing.T) {
 		p.T = t
 		p.click("Edit www A")
-		p.write("[name=says]", "asked for by <b>Ann</b>\n")
-		p.shows("1 change staged")
+		p.typeInto("[name=says]", "requested by <b>Ann</b>\n")
+		p.waitForText("1 change staged")
 		p.click("Review")
-		p.shows("www A ; asked for by <b>Ann</b>")
-		p.shows("ready to commit")
+		p.waitForText("www A ; requested by <b>Ann</b>")
+		p.waitForText("ready to commit")
 		p.commit()
-		p.write(".search input", "ANN")
+		p.typeInto(".search input", "ANN")
 		p.wait(`document.querySelectorAll('.records tbody tr[data-row]').length === 1`)
-		p.write(".search input", "\b")
-		if out, err := c.Run("record", "show", "www.zone.test", "-c", c.Config); err != nil || !strings.HasPrefix(out, "; asked for by <b>Ann</b>\n") {
+		p.typeInto(".search input", "\b")
+		if out, err := c.Run("record", "show", "www.zone.test", "-c", c.Config); err != nil || !strings.HasPrefix(out, "; requested by <b>Ann</b>\n") {
 			t.Errorf("eider record show: %v\n%s", err, out)
 		}
 	})
-	t.Run("what zone check warns of is said at the field", func(t *testing.T) {
+	t.Run("zone check warnings appear at the field", func(t *testing.T) {
 		p.T = t
 		p.click("Add record")
-		p.choose("[name=type]", "MX")
-		for data, said := range map[string]string{"10 192.0.2.5": "This is an IP address", "10 https://www.example.org/": "This is a URL", "10 nobody": "no address in this zone"} {
-			p.write("[name=data0]", data)
-			p.shows(said)
+		p.selectOption("[name=type]", "MX")
+		for data, warning := range map[string]string{"10 192.0.2.5": "This is an IP address", "10 https://www.example.org/": "This is a URL", "10 missing": "no address in this zone"} {
+			p.typeInto("[name=data0]", data)
+			p.waitForText(warning)
 		}
 	})
-	t.Run("Escape keeps what was written", func(t *testing.T) {
+	t.Run("Escape keeps the draft", func(t *testing.T) {
 		p.T = t
-		p.write("[name=data1]", "mail.example.net.")
-		value[any](p, `document.querySelector('[name=data1]').dispatchEvent(new KeyboardEvent('keydown', { key: 'Escape', bubbles: true }))`)
+		p.typeInto("[name=data1]", "mail.example.net.")
+		eval[any](p, `document.querySelector('[name=data1]').dispatchEvent(new KeyboardEvent('keydown', { key: 'Escape', bubbles: true }))`)
 		p.wait(`!document.querySelector('[name=data1]')`)
 		p.click("Add record")
-		p.field("[name=data1]", "mail.example.net.")
+		p.waitForValue("[name=data1]", "mail.example.net.")
 		p.click("Cancel")
 	})
-	t.Run("an edit begun before somebody else's change does not overwrite it", func(t *testing.T) {
+	t.Run("an open edit does not overwrite a concurrent change", func(t *testing.T) {
 		p.T = t
 		p.click("Edit www A")
 		run("record", "set", "www.zone.test", "A", "192.0.2.83")
 		p.wait(`[...document.querySelectorAll('dd.mono')].some((e) => e.textContent === '2')`) // the page has the new serial
-		p.write("[name=data]", "192.0.2.84\n")
+		p.typeInto("[name=data]", "192.0.2.84\n")
 		p.click("Review")
-		p.shows("Someone else changed the same records")
+		p.waitForText("Someone else changed the same records")
 		p.click("Keep theirs")
 		p.wait(`!document.querySelector('.tray')`)
-		p.clean("412")
+		p.wantNoErrors("412")
 	})
-	t.Run("a hit at the apex opens the apex", func(t *testing.T) {
+	t.Run("a search result at the apex opens the apex", func(t *testing.T) {
 		p.T = t
-		p.to("#/zones")
-		p.write(".search input", "192.0.2.7")
+		p.navigate("#/zones")
+		p.typeInto(".search input", "192.0.2.7")
 		p.wait(`[...document.querySelectorAll('.found a')].find((a) => a.textContent === 'many.test')?.click() ?? document.querySelector('.records')`)
-		p.shows("192.0.2.7")
+		p.waitForText("192.0.2.7")
 		p.wait(`[...document.querySelectorAll('.records tbody th')].every((e) => e.textContent === '@')`)
 	})
-	t.Run("the TTL of 4,298 records", func(t *testing.T) {
+	t.Run("set the TTL of 4,298 records", func(t *testing.T) {
 		p.T = t
-		p.write(".search input", "192.0.2.9")
-		p.shows("4,298")
+		p.typeInto(".search input", "192.0.2.9")
+		p.waitForText("4,298")
 		p.wait(`(() => { const e = document.querySelector('thead input[type=checkbox]'); if (!e.checked) e.click(); return document.querySelector('.bulk'); })()`)
-		p.write(".bulk input", "10m")
+		p.typeInto(".bulk input", "10m")
 		p.wait(`[...document.querySelectorAll('.bulk button')].find((b) => b.textContent === 'Set TTL' && !b.disabled)`)
-		took := value[float64](p, `(() => { const start = performance.now(); [...document.querySelectorAll('.bulk button')].find((b) => b.textContent === 'Set TTL').click(); return performance.now() - start; })()`)
-		p.shows("4,298 changes staged")
+		took := eval[float64](p, `(() => { const start = performance.now(); [...document.querySelectorAll('.bulk button')].find((b) => b.textContent === 'Set TTL').click(); return performance.now() - start; })()`)
+		p.waitForText("4,298 changes staged")
 		t.Logf("4,298 TTLs staged in %.0f ms", took)
 		discard()
 	})
-	t.Run("a name in the letters people write", func(t *testing.T) {
+	t.Run("internationalized domain name", func(t *testing.T) {
 		p.T = t
-		p.to("#/zones")
+		p.navigate("#/zones")
 		p.click("New zone")
-		p.write("dialog input", "münchen-süd.example")
+		p.typeInto("dialog input", "münchen-süd.example")
 		p.click("Create")
 		p.wait(`document.querySelector('h1')?.textContent === 'münchen-süd.example'`)
-		p.shows("xn--mnchen-sd-q9ah.example")
+		p.waitForText("xn--mnchen-sd-q9ah.example")
 	})
-	t.Run("who signs out leaves nothing staged", func(t *testing.T) {
+	t.Run("signing out discards staged changes", func(t *testing.T) {
 		p.T = t
-		p.to("#/zones/zone.test.")
+		p.navigate("#/zones/zone.test.")
 		p.click("Remove www A")
-		p.shows("1 change staged")
+		p.waitForText("1 change staged")
 		p.click("Sign out")
-		p.shows("The staged changes are lost")
+		p.waitForText("The staged changes are lost")
 		p.click("Discard")
-		p.write("input[name=token]", token+"\n")
+		p.typeInto("input[name=token]", token+"\n")
 		p.wait(`document.querySelector('nav.rail') && !document.querySelector('.tray')`)
-		p.clean("401")
+		p.wantNoErrors("401")
 	})
 }

@@ -14,9 +14,9 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// busy is the processor time that the page has taken, in ms: it does not grow with what else the
-// machine does.
-func (p *tab) busy() float64 {
+// cpuTime returns the CPU time used by the page in milliseconds. Unlike wall time, it does not depend
+// on the load of the host.
+func (p *tab) cpuTime() float64 {
 	p.Helper()
 	got, err := chromedp.Call(p.ctx, performance.GetMetrics, cdp.Empty{})
 	p.check(err)
@@ -25,17 +25,17 @@ func (p *tab) busy() float64 {
 			return m.Value * 1000
 		}
 	}
-	p.Fatal("the browser does not measure")
+	p.Fatal("the browser reports no TaskDuration metric")
 	return 0
 }
 
-// With 100,000 records in one zone, and with 20,000 zones, whatever people do is answered at once,
-// or the page says how far it is.
+// With 100,000 records in one zone and 20,000 zones, every action completes immediately or shows
+// its progress.
 func TestLongManyRecordsAndZones(t *testing.T) {
 	eidertest.Long(t)
-	const zones, most = 20_000, 400 // ms of processor time; a quiet machine takes a quarter of it
-	b := browser(t)
-	c, token := cluster(t)
+	const zones, maxCPU = 20_000, 400 // ms of CPU time; an idle host needs a quarter of it
+	b := startBrowser(t)
+	c, token := startCluster(t)
 	text := strings.Builder{}
 	text.WriteString("$ORIGIN large.test.\n$TTL 300\n@ SOA ns1 host 1 3600 900 1209600 300\n@ NS ns1\nns1 A 192.0.2.1\n")
 	for i := range 100_000 {
@@ -50,7 +50,7 @@ func TestLongManyRecordsAndZones(t *testing.T) {
 	if out, err := c.Run("zone", "load", many, "-c", c.Config); err != nil {
 		t.Fatalf("%v\n%.1000s", err, out)
 	}
-	p := open(t, b, c.Nodes[0], token)
+	p := openSignedIn(t, b, c.Nodes[0], token)
 	_, err := chromedp.Call(p.ctx, performance.Enable, performance.EnableParams{TimeDomain: performance.EnableTimeDomainThreadTicks})
 	must(t, err)
 
@@ -61,9 +61,9 @@ func TestLongManyRecordsAndZones(t *testing.T) {
 		return fmt.Sprintf(`{ const e = document.querySelector(%q); e.value = %q; e.dispatchEvent(new Event('input', { bubbles: true })); }`, selector, text)
 	}
 	has := func(text string) string { return fmt.Sprintf(`document.body.innerText.includes(%q)`, text) }
-	for _, tt := range []struct{ action, does, answer string }{
+	for _, tt := range []struct{ action, script, done string }{
 		{"open the list of zones", `location.hash = '#/zones'`, `document.querySelector('table.zones')`},
-		{"", ``, has("20,002 zones")}, // read page by page, and counted meanwhile
+		{"", ``, has("20,002 zones")}, // the count grows as pages are loaded
 		{"find a zone", put(".search input", "z19999"), has("1 zone")},
 		{"show all zones", put(".search input", ""), has("20,002 zones")},
 		{"select all zones", `document.querySelector('.zones thead input').click()`, `document.querySelector('.chosen')`},
@@ -74,21 +74,21 @@ func TestLongManyRecordsAndZones(t *testing.T) {
 		{"show all records", put(".search input", ""), has("host-000000")},
 		{"go to the last record", `scrollTo(0, 1e9)`, has("host-099999")},
 		{"edit a record", press("Edit host-09999"), `document.querySelector('[name=data]')`},
-		{"write", put("[name=data]", "10.9.9.9"), `true`},
-		{"put it away", press("Cancel"), `!document.querySelector('[name=data]')`},
+		{"type", put("[name=data]", "10.9.9.9"), `true`},
+		{"cancel the edit", press("Cancel"), `!document.querySelector('[name=data]')`},
 		{"select all records", `document.querySelector('.records thead input').click()`, `document.querySelector('.bulk')`},
-		{"write a TTL", put(".bulk input", "10m"), `true`},
-		{"set the TTL of all", press("Set TTL"), has(" of 100,0")}, // how far it is
+		{"type a TTL", put(".bulk input", "10m"), `true`},
+		{"set the TTL of all", press("Set TTL"), has(" of 100,0")}, // progress
 		{"", ``, has("changes staged")},
-		{"review them", press("Review"), `document.querySelector('dialog')`},
+		{"open the review", press("Review"), `document.querySelector('dialog')`},
 	} {
-		before := p.busy()
-		value[any](p, fmt.Sprintf(`(async () => { %s; while (!(%s)) await new Promise(requestAnimationFrame); })()`, tt.does, tt.answer))
-		if took := p.busy() - before; tt.action != "" {
-			if t.Logf("%s: %.0f ms", tt.action, took); took > most {
-				t.Errorf("%s takes %.0f ms of processor time", tt.action, took)
+		before := p.cpuTime()
+		eval[any](p, fmt.Sprintf(`(async () => { %s; while (!(%s)) await new Promise(requestAnimationFrame); })()`, tt.script, tt.done))
+		if took := p.cpuTime() - before; tt.action != "" {
+			if t.Logf("%s: %.0f ms", tt.action, took); took > maxCPU {
+				t.Errorf("%s took %.0f ms of CPU time", tt.action, took)
 			}
 		}
 	}
-	p.clean("413", "422")
+	p.wantNoErrors("413", "422")
 }

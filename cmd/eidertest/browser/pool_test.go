@@ -6,30 +6,30 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// A pool is one row, with the addresses that are answered now, and is made like any record.
+// A pool is added like any other record and shown as one row with its current addresses.
 func TestLongPools(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
-	b := browser(t)
-	c, token := cluster(t)
-	p := open(t, b, c.Nodes[0], token)
-	p.to("#/zones/zone.test.")
+	b := startBrowser(t)
+	c, token := startCluster(t)
+	p := openSignedIn(t, b, c.Nodes[0], token)
+	p.navigate("#/zones/zone.test.")
 	p.click("Add record")
-	p.choose("[name=type]", "NS")
-	p.field("[name=ttl]", "5m") // as those there have
-	p.choose("[name=type]", "POOL")
-	p.field("[name=ttl]", "1m")
-	p.write("[name=name]", "pool")
-	p.write("[name=data]", "192.0.2.10 192.0.2.11 else 198.51.100.7 check=https:/health")
+	p.selectOption("[name=type]", "NS")
+	p.waitForValue("[name=ttl]", "5m") // the TTL of the existing NS records
+	p.selectOption("[name=type]", "POOL")
+	p.waitForValue("[name=ttl]", "1m")
+	p.typeInto("[name=name]", "pool")
+	p.typeInto("[name=data]", "192.0.2.10 192.0.2.11 else 198.51.100.7 check=https:/health")
 	p.click("Stage")
-	p.shows("1 change staged")
+	p.waitForText("1 change staged")
 	p.click("Review")
 	p.commit()
-	p.served(c.Nodes, "pool.zone.test.", "192.0.2.10", "192.0.2.11")
-	p.shows("Currently served: 192.0.2.10 192.0.2.11")
-	if rows := value[int](p, `[...document.querySelectorAll('table.records tbody th')].filter((th) => th.innerText.trim() === 'pool').length`); rows != 1 {
+	p.waitServed(c.Nodes, "pool.zone.test.", "192.0.2.10", "192.0.2.11")
+	p.waitForText("Currently served: 192.0.2.10 192.0.2.11")
+	if rows := eval[int](p, `[...document.querySelectorAll('table.records tbody th')].filter((th) => th.innerText.trim() === 'pool').length`); rows != 1 {
 		t.Errorf("the pool has %d rows", rows)
 	}
-	p.shot("pool")
-	p.clean()
+	p.screenshot("pool")
+	p.wantNoErrors()
 }

@@ -13,55 +13,55 @@ import (
 // the Access page.
 func TestLongSessions(t *testing.T) {
 	eidertest.Long(t)
-	b := browser(t)
-	c := emptyCluster(t, map[string]any{"secret_file": "secret.key"})
-	alice := visit(t, b, c.Nodes[0], invite(t, c, "alice", "admin"))
-	alice.arrive()
-	bob := visit(t, b, c.Nodes[0], invite(t, c, "bob", "read"))
-	bob.arrive()
+	b := startBrowser(t)
+	c := startEmptyCluster(t, map[string]any{"secret_file": "secret.key"})
+	alice := openTab(t, b, c.Nodes[0], invite(t, c, "alice", "admin"))
+	alice.acceptInvite()
+	bob := openTab(t, b, c.Nodes[0], invite(t, c, "bob", "read"))
+	bob.acceptInvite()
 	r, err := http.Post("http://"+c.Nodes[2].HTTP+"/eider/v1/session", "application/json", strings.NewReader(`{"name":"alice","password":"`+password+`"}`))
 	must(t, err)
 	r.Body.Close()
 	must(t, eidertest.Until("the sessions to be listed", func() bool {
 		var all []struct{ ID string }
-		return json.Unmarshal([]byte(eiderRun(t, c, "session", "list", "-n", "0", "--json")), &all) == nil && len(all) == 3
+		return json.Unmarshal([]byte(runEider(t, c, "session", "list", "-n", "0", "--json")), &all) == nil && len(all) == 3
 	}))
 
-	alice.to("#/account")
-	alice.shows("this browser")
-	alice.shows("Go-http-client")
+	alice.navigate("#/account")
+	alice.waitForText("this browser")
+	alice.waitForText("Go-http-client")
 	alice.inspect("account-sessions")
 	alice.click("End the session of Go-http-client")
-	alice.shows("on all nodes")
+	alice.waitForText("on all nodes")
 	alice.inspect("account-session-end")
 	alice.click("Sign out")
 	alice.wait(`!document.querySelector('dialog') && !document.body.innerText.includes('Go-http-client')`)
 
-	alice.to("#/access")
-	alice.shows("person bob")
+	alice.navigate("#/access")
+	alice.waitForText("person bob")
 	alice.inspect("access-sessions")
 	alice.click("End the session of person bob")
 	alice.click("Sign out")
 	alice.wait(`!document.querySelector('dialog') && !document.body.innerText.includes('person bob')`)
-	bob.to("#/account")
-	bob.shows("Or use a token")
-	bob.clean("401")
-	alice.clean()
+	bob.navigate("#/account")
+	bob.waitForText("Or use a token")
+	bob.wantNoErrors("401")
+	alice.wantNoErrors()
 }
 
 // The invitation link uses the address in the administrator's browser, which may be that of a
 // reverse proxy.
 func TestLongInviteLink(t *testing.T) {
 	eidertest.Long(t)
-	b := browser(t)
-	c := emptyCluster(t, map[string]any{"secret_file": "secret.key"})
-	p := visit(t, b, c.Nodes[0], strings.Replace(invite(t, c, "alice", "admin"), "127.0.0.1", "localhost", 1))
-	p.arrive()
-	p.to("#/access")
+	b := startBrowser(t)
+	c := startEmptyCluster(t, map[string]any{"secret_file": "secret.key"})
+	p := openTab(t, b, c.Nodes[0], strings.Replace(invite(t, c, "alice", "admin"), "127.0.0.1", "localhost", 1))
+	p.acceptInvite()
+	p.navigate("#/access")
 	p.click("Add user")
-	p.write("dialog input", "bob\n")
-	p.shows("Link for bob")
-	if text := value[string](p, `document.querySelector('dialog').innerText`); !strings.Contains(text, "http://localhost:") {
-		t.Errorf("the link does not lead to this page:\n%s", text)
+	p.typeInto("dialog input", "bob\n")
+	p.waitForText("Link for bob")
+	if text := eval[string](p, `document.querySelector('dialog').innerText`); !strings.Contains(text, "http://localhost:") {
+		t.Errorf("the link does not use the address of this page:\n%s", text)
 	}
 }

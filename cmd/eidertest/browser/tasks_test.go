@@ -13,93 +13,93 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// hand does what a person does, with the mouse or by keyboard alone, and counts the clicks.
-type hand struct {
+// operator operates the page with the mouse or only the keyboard, and counts clicks.
+type operator struct {
 	*tab
-	keys   bool
-	clicks int
+	useKeyboard bool
+	clicks      int
 }
 
-// hits tells in the page whether an element is what people mean by a text.
-const hits = `((e) => e && !e.disabled && (e.matches('button, a, summary') && (e.textContent.includes(%[1]q) || e.title.startsWith(%[1]q)) || e.matches('input[type=checkbox]') && e.getAttribute('aria-label')?.startsWith(%[1]q)))`
+// matchesControl is a JavaScript predicate that matches an enabled control by its text or label.
+const matchesControl = `((e) => e && !e.disabled && (e.matches('button, a, summary') && (e.textContent.includes(%[1]q) || e.title.startsWith(%[1]q)) || e.matches('input[type=checkbox]') && e.getAttribute('aria-label')?.startsWith(%[1]q)))`
 
-// tabs presses Tab until an element has the focus.
-func (h *hand) tabs(is string) {
-	h.Helper()
+// tabTo presses Tab until an element has the focus.
+func (o *operator) tabTo(predicate string) {
+	o.Helper()
 	for range 400 {
-		if value[bool](h.tab, "Boolean("+is+"(document.activeElement))") {
+		if eval[bool](o.tab, "Boolean("+predicate+"(document.activeElement))") {
 			return
 		}
-		h.run(chromedp.KeyEvent("\t"))
+		o.run(chromedp.KeyEvent("\t"))
 	}
-	h.Fatalf("Tab never comes to %s", is)
+	o.Fatalf("Tab never reaches %s", predicate)
 }
 
-// press uses the first button, link or box with a text.
-func (h *hand) press(text string) {
-	h.Helper()
-	h.clicks++
-	is := fmt.Sprintf(hits, text)
-	find := fmt.Sprintf("[...(document.querySelector('dialog') ?? document).querySelectorAll('button, a, summary, input')].find(%s)", is)
-	if !h.keys {
-		h.wait(fmt.Sprintf(`((e) => { if (!e?.checked) e?.click(); return e; })(%s)`, find))
+// press activates the first button, link or checkbox with a text.
+func (o *operator) press(text string) {
+	o.Helper()
+	o.clicks++
+	predicate := fmt.Sprintf(matchesControl, text)
+	find := fmt.Sprintf("[...(document.querySelector('dialog') ?? document).querySelectorAll('button, a, summary, input')].find(%s)", predicate)
+	if !o.useKeyboard {
+		o.wait(fmt.Sprintf(`((e) => { if (!e?.checked) e?.click(); return e; })(%s)`, find))
 		return
 	}
-	h.wait(find)
-	h.tabs(is)
-	if value[bool](h.tab, "document.activeElement.matches('input')") {
-		h.run(chromedp.KeyEvent(" "))
+	o.wait(find)
+	o.tabTo(predicate)
+	if eval[bool](o.tab, "document.activeElement.matches('input')") {
+		o.run(chromedp.KeyEvent(" "))
 	} else {
-		h.run(chromedp.KeyEvent("\r"))
+		o.run(chromedp.KeyEvent("\r"))
 	}
 }
 
-// into goes to a field, which costs a click unless it has the focus already.
-func (h *hand) into(selector string) {
-	h.Helper()
-	h.wait(fmt.Sprintf("document.querySelector(%q)", selector))
-	is := fmt.Sprintf("((e) => e.matches(%q))", selector)
+// focus focuses a field. This counts as a click unless the field already has the focus.
+func (o *operator) focus(selector string) {
+	o.Helper()
+	o.wait(fmt.Sprintf("document.querySelector(%q)", selector))
+	predicate := fmt.Sprintf("((e) => e.matches(%q))", selector)
 	switch {
-	case value[bool](h.tab, is+"(document.activeElement)"):
-	case h.keys:
-		h.tabs(is)
+	case eval[bool](o.tab, predicate+"(document.activeElement)"):
+	case o.useKeyboard:
+		o.tabTo(predicate)
 	default:
-		h.clicks++
-		value[any](h.tab, fmt.Sprintf("(() => { const e = document.querySelector(%q); e.focus(); e.select?.(); })()", selector))
+		o.clicks++
+		eval[any](o.tab, fmt.Sprintf("(() => { const e = document.querySelector(%q); e.focus(); e.select?.(); })()", selector))
 	}
 }
 
-func (h *hand) fill(selector, text string) {
-	h.Helper()
-	h.into(selector)
-	if value[bool](h.tab, "document.activeElement.value !== '' && document.activeElement.matches('input')") && text != "\r" {
-		h.run(chromedp.KeyEvent("a", chromedp.KeyModifiers(chromedp.ModifierCtrl)))
+func (o *operator) fill(selector, text string) {
+	o.Helper()
+	o.focus(selector)
+	if eval[bool](o.tab, "document.activeElement.value !== '' && document.activeElement.matches('input')") && text != "\r" {
+		o.run(chromedp.KeyEvent("a", chromedp.KeyModifiers(chromedp.ModifierCtrl)))
 	}
-	h.run(chromedp.KeyEvent(text))
+	o.run(chromedp.KeyEvent(text))
 }
 
-// option picks one of a list by the start of its name, as typing does with either hand.
-func (h *hand) option(selector, name string) {
-	h.Helper()
-	h.clicks++
-	h.fill(selector, name)
-	h.wait(fmt.Sprintf("document.querySelector(%q).selectedOptions[0].textContent.startsWith(%q)", selector, name))
+// typeOption selects an option by typing the start of its name.
+func (o *operator) typeOption(selector, name string) {
+	o.Helper()
+	o.clicks++
+	o.fill(selector, name)
+	o.wait(fmt.Sprintf("document.querySelector(%q).selectedOptions[0].textContent.startsWith(%q)", selector, name))
 }
 
-func (h *hand) commits() {
-	h.Helper()
-	h.press("Review")
-	h.shows("ready to commit")
-	h.press("Commit to")
-	h.wait(`!document.querySelector('dialog') && document.querySelector('.tray')?.innerText.includes('committed')`)
+func (o *operator) reviewAndCommit() {
+	o.Helper()
+	o.press("Review")
+	o.waitForText("ready to commit")
+	o.press("Commit to")
+	o.wait(`!document.querySelector('dialog') && document.querySelector('.tray')?.innerText.includes('committed')`)
 }
 
-// What people do most takes ten clicks at the most, beside typing, and goes by keyboard alone.
-func TestLongTwelveTasks(t *testing.T) {
+// The most common tasks take at most ten clicks, not counting typing, and work by keyboard.
+func TestLongCommonTasks(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
-	b := browser(t)
-	c, token := cluster(t)
+	b := startBrowser(t)
+	c, token := startCluster(t)
 	shell := func(args ...string) string {
 		t.Helper()
 		out, err := c.Run(append(args, "-c", c.Config)...)
@@ -109,7 +109,7 @@ func TestLongTwelveTasks(t *testing.T) {
 		return out
 	}
 	load := []string{"zone", "load"}
-	for i, who := range []string{"mouse", "keys"} {
+	for i, input := range []string{"mouse", "keys"} {
 		for _, zone := range []string{"main", "one", "two", "three", "soon", "sign"} {
 			text := fmt.Sprintf("$TTL 1\n@ SOA ns1 host 1 3600 900 1209600 1\n@ NS ns1\nns1 A 192.0.2.1\nwww A 192.0.2.%d\n", 10+i)
 			for n := range 10 {
@@ -117,169 +117,169 @@ func TestLongTwelveTasks(t *testing.T) {
 					text += fmt.Sprintf("h%d A 192.0.2.99\n", n)
 				}
 			}
-			file := filepath.Join(c.Dir, zone+"."+who+".test.zone")
+			file := filepath.Join(c.Dir, zone+"."+input+".test.zone")
 			must(t, os.WriteFile(file, []byte(text), 0o644))
-			load = append(load, fmt.Sprintf("%s.%s.test=%s", zone, who, file))
+			load = append(load, fmt.Sprintf("%s.%s.test=%s", zone, input, file))
 		}
 	}
 	shell(load...)
 	shell("token", "add", "cert", "--role", "rules")
-	for _, who := range []string{"mouse", "keys"} {
-		shell("record", "set", "www.main."+who+".test", "A", "192.0.2.66")
-		shell("zone", "set", "soon."+who+".test", "dnssec=on,propagation=1s")
+	for _, input := range []string{"mouse", "keys"} {
+		shell("record", "set", "www.main."+input+".test", "A", "192.0.2.66")
+		shell("zone", "set", "soon."+input+".test", "dnssec=on,propagation=1s")
 	}
-	p := open(t, b, c.Nodes[0], token)
+	p := openSignedIn(t, b, c.Nodes[0], token)
 
-	for i, who := range []string{"mouse", "keys"} {
-		zone := func(name string) string { return name + "." + who + ".test" }
-		has := func(owner string, kind uint16, want string) {
+	for i, input := range []string{"mouse", "keys"} {
+		zone := func(name string) string { return name + "." + input + ".test" }
+		waitForRecord := func(owner string, qtype uint16, want string) {
 			t.Helper()
-			p.check(eidertest.Until(owner+" "+want, func() bool { return strings.Contains(strings.Join(c.Nodes[1].Data(owner+".", kind), " "), want) }))
+			p.check(eidertest.Until(owner+" "+want, func() bool { return strings.Contains(strings.Join(c.Nodes[1].Data(owner+".", qtype), " "), want) }))
 		}
 		for _, task := range []struct {
 			name string
-			do   func(h *hand)
+			do   func(o *operator)
 		}{
-			{"an A record", func(h *hand) {
-				h.press("Zones")
-				h.press(zone("main"))
-				h.press("Add record")
-				h.fill("[name=name]", "new")
-				h.fill("[name=data]", "192.0.2.5\r")
-				h.commits()
-				has("new."+zone("main"), dns.TypeA, "192.0.2.5")
+			{"add an A record", func(o *operator) {
+				o.press("Zones")
+				o.press(zone("main"))
+				o.press("Add record")
+				o.fill("[name=name]", "new")
+				o.fill("[name=data]", "192.0.2.5\r")
+				o.reviewAndCommit()
+				waitForRecord("new."+zone("main"), dns.TypeA, "192.0.2.5")
 			}},
-			{"the TTL of ten records", func(h *hand) {
-				h.press("Zones")
-				h.press(zone("main"))
-				h.fill(".search input", "192.0.2.99")
-				h.shows("10 records")
-				h.press("Select all")
-				h.fill(".bulk input", "10m\r")
-				h.shows("10 changes staged")
-				h.commits()
+			{"set the TTL of ten records", func(o *operator) {
+				o.press("Zones")
+				o.press(zone("main"))
+				o.fill(".search input", "192.0.2.99")
+				o.waitForText("10 records")
+				o.press("Select all")
+				o.fill(".bulk input", "10m\r")
+				o.waitForText("10 changes staged")
+				o.reviewAndCommit()
 			}},
-			{"an MX in three zones", func(h *hand) {
-				h.press("Zones")
+			{"add an MX record to three zones", func(o *operator) {
+				o.press("Zones")
 				for _, name := range []string{"one", "two", "three"} {
-					h.press("Select " + zone(name))
+					o.press("Select " + zone(name))
 				}
-				h.press("Add record")
-				h.fill("[name=record]", "@ MX 10 mail\r")
-				h.shows("3 changes staged")
-				h.commits()
-				has(zone("three"), dns.TypeMX, "10 mail."+zone("three"))
+				o.press("Add record")
+				o.fill("[name=record]", "@ MX 10 mail\r")
+				o.waitForText("3 changes staged")
+				o.reviewAndCommit()
+				waitForRecord(zone("three"), dns.TypeMX, "10 mail."+zone("three"))
 			}},
-			{"a pasted DKIM record", func(h *hand) {
-				h.press("Zones")
-				h.press(zone("main"))
-				h.press("Add record")
-				h.into("[name=data]")
-				h.paste("[name=data]", "x._domainkey\tIN\tTXT\t( \"v=DKIM1; k=rsa; \"\n\t  \"p=MIIB\" )  ; ----- DKIM key\n")
-				h.fill("[name=data]", "\r")
-				h.commits()
-				has("x._domainkey."+zone("main"), dns.TypeTXT, `p=MIIB`)
+			{"paste a DKIM record", func(o *operator) {
+				o.press("Zones")
+				o.press(zone("main"))
+				o.press("Add record")
+				o.focus("[name=data]")
+				o.paste("[name=data]", "x._domainkey\tIN\tTXT\t( \"v=DKIM1; k=rsa; \"\n\t  \"p=MIIB\" )  ; ----- DKIM key\n")
+				o.fill("[name=data]", "\r")
+				o.reviewAndCommit()
+				waitForRecord("x._domainkey."+zone("main"), dns.TypeTXT, `p=MIIB`)
 			}},
-			{"an import", func(h *hand) {
-				h.press("Zones")
-				h.press("Import")
-				h.fill("dialog textarea", "$TTL 60\r@ SOA ns1 host 1 2 3 4 5\r@ NS ns1\rns1 A 192.0.2.1\r")
-				h.fill("dialog label:not(.grow) input.mono", zone("new"))
-				h.press("Preview")
-				h.shows("records added")
-				h.press("Commit")
-				h.wait(`!document.querySelector('dialog')`)
-				has("ns1."+zone("new"), dns.TypeA, "192.0.2.1")
+			{"import a zone", func(o *operator) {
+				o.press("Zones")
+				o.press("Import")
+				o.fill("dialog textarea", "$TTL 60\r@ SOA ns1 host 1 2 3 4 5\r@ NS ns1\rns1 A 192.0.2.1\r")
+				o.fill("dialog label:not(.grow) input.mono", zone("new"))
+				o.press("Preview")
+				o.waitForText("records added")
+				o.press("Commit")
+				o.wait(`!document.querySelector('dialog')`)
+				waitForRecord("ns1."+zone("new"), dns.TypeA, "192.0.2.1")
 			}},
-			{"who changed a name, and its undo", func(h *hand) {
-				h.press("Zones")
-				h.press(zone("main"))
-				h.press("Who changed www A")
-				h.press("+1 ")
-				h.press("Undo this change")
-				h.commits()
-				has("www."+zone("main"), dns.TypeA, fmt.Sprintf("192.0.2.%d", 10+i))
+			{"find and undo a change", func(o *operator) {
+				o.press("Zones")
+				o.press(zone("main"))
+				o.press("Who changed www A")
+				o.press("+1 ")
+				o.press("Undo this change")
+				o.reviewAndCommit()
+				waitForRecord("www."+zone("main"), dns.TypeA, fmt.Sprintf("192.0.2.%d", 10+i))
 			}},
-			{"an address in all zones", func(h *hand) {
-				h.press("Zones")
-				h.fill(".search input", fmt.Sprintf("192.0.2.%d", 10+i))
-				h.shows("6 in 6 zones")
-				h.press("Select all shown")
-				h.fill("[name=to]", "198.51.100.7\r")
-				h.shows("6 changes staged")
-				h.commits()
-				has("www."+zone("one"), dns.TypeA, "198.51.100.7")
+			{"replace an address in all zones", func(o *operator) {
+				o.press("Zones")
+				o.fill(".search input", fmt.Sprintf("192.0.2.%d", 10+i))
+				o.waitForText("6 in 6 zones")
+				o.press("Select all shown")
+				o.fill("[name=to]", "198.51.100.7\r")
+				o.waitForText("6 changes staged")
+				o.reviewAndCommit()
+				waitForRecord("www."+zone("one"), dns.TypeA, "198.51.100.7")
 			}},
-			{"a zone signed, and its DS copied", func(h *hand) {
-				h.press("Zones")
-				h.press(zone("sign"))
-				h.press("DNSSEC")
-				h.press("Enable DNSSEC")
-				h.shows("Eider creates keys")
-				h.press("Enable DNSSEC")
-				h.shows("DS record")
-				value[any](h.tab, `void (navigator.clipboard.writeText = async (text) => { window.copied = text; })`) // the machine's own is not for tests
-				h.press("Copy")
-				h.wait(`window.copied?.includes(' IN DS ')`)
+			{"sign a zone and copy its DS", func(o *operator) {
+				o.press("Zones")
+				o.press(zone("sign"))
+				o.press("DNSSEC")
+				o.press("Enable DNSSEC")
+				o.waitForText("Eider creates keys")
+				o.press("Enable DNSSEC")
+				o.waitForText("DS record")
+				eval[any](o.tab, `void (navigator.clipboard.writeText = async (text) => { window.copied = text; })`) // do not touch the clipboard of the host
+				o.press("Copy")
+				o.wait(`window.copied?.includes(' IN DS ')`)
 			}},
-			{"a roll that waits", func(h *hand) {
-				h.check(eidertest.Until("the parent is waited for", func() bool {
+			{"confirm a published DS", func(o *operator) {
+				o.check(eidertest.Until("the zone to need a DS record", func() bool {
 					out, _ := c.Run("dnssec", "status", zone("soon"), "-c", c.Config)
 					return strings.Contains(out, "have the parent zone publish exactly the DS")
 				}))
-				h.run(chromedp.Reload()) // it is looked at from time to time alone
-				h.shows("publish the DS record of " + zone("soon"))
-				h.press(zone("soon"))
-				h.press("DS record is published")
-				h.shows("Older keys are then removed from the zone")
-				h.press("DS record is published")
-				h.shows("Signed and validated.")
+				o.run(chromedp.Reload()) // the page polls this state infrequently
+				o.waitForText("publish the DS record of " + zone("soon"))
+				o.press(zone("soon"))
+				o.press("DS record is published")
+				o.waitForText("Older keys are then removed from the zone")
+				o.press("DS record is published")
+				o.waitForText("Signed and validated.")
 			}},
-			{"a right for one name", func(h *hand) {
-				h.press("Zones")
-				h.press(zone("main"))
-				h.press("Edit www A")
-				h.press("Grant access")
-				h.wait(`document.querySelector('dialog select')?.options.length > 1`)
-				h.option("dialog select", "token cert")
-				h.press("Add rule")
-				h.wait(`!document.querySelector('dialog')`)
+			{"grant access to one name", func(o *operator) {
+				o.press("Zones")
+				o.press(zone("main"))
+				o.press("Edit www A")
+				o.press("Grant access")
+				o.wait(`document.querySelector('dialog select')?.options.length > 1`)
+				o.typeOption("dialog select", "token cert")
+				o.press("Add rule")
+				o.wait(`!document.querySelector('dialog')`)
 				if out := shell("acl", "list"); !strings.Contains(out, "www."+zone("main")) {
-					h.Errorf("no rule for the name: %s", out)
+					o.Errorf("no rule for the name: %s", out)
 				}
 			}},
-			{"two people at one record", func(h *hand) {
-				h.press("Zones")
-				h.press(zone("two"))
-				h.press("Edit www A")
+			{"resolve a conflict", func(o *operator) {
+				o.press("Zones")
+				o.press(zone("two"))
+				o.press("Edit www A")
 				shell("record", "set", "www."+zone("two"), "A", "192.0.2.44")
-				h.fill("[name=data]", "192.0.2.45\r")
-				h.press("Review")
-				h.shows("Someone else changed the same records")
-				h.press("Use yours")
-				h.shows("ready to commit")
-				h.press("Commit to")
-				h.wait(`!document.querySelector('dialog')`)
-				has("www."+zone("two"), dns.TypeA, "192.0.2.45")
+				o.fill("[name=data]", "192.0.2.45\r")
+				o.press("Review")
+				o.waitForText("Someone else changed the same records")
+				o.press("Use yours")
+				o.waitForText("ready to commit")
+				o.press("Commit to")
+				o.wait(`!document.querySelector('dialog')`)
+				waitForRecord("www."+zone("two"), dns.TypeA, "192.0.2.45")
 			}},
-			{"the node that is behind", func(h *hand) {
+			{"find a failed node", func(o *operator) {
 				c.Nodes[2].Kill()
-				h.press("Nodes")
-				h.shows("Node 2 is not responding")
+				o.press("Nodes")
+				o.waitForText("Node 2 is not responding")
 			}},
 		} {
-			t.Run(task.name+" by "+who, func(t *testing.T) {
+			t.Run(task.name+" by "+input, func(t *testing.T) {
 				p.T = t
-				p.to("#/overview")
+				p.navigate("#/overview")
 				p.run(chromedp.Reload())
-				p.shows("Latest changes")
-				h := &hand{tab: p, keys: who == "keys"}
-				task.do(h)
-				if t.Logf("%d clicks", h.clicks); h.clicks > 10 {
-					t.Errorf("it takes %d clicks", h.clicks)
+				p.waitForText("Latest changes")
+				o := &operator{tab: p, useKeyboard: input == "keys"}
+				task.do(o)
+				if t.Logf("%d clicks", o.clicks); o.clicks > 10 {
+					t.Errorf("the task took %d clicks, want at most 10", o.clicks)
 				}
 			})
 		}
 	}
-	p.clean("412", "422", "404")
+	p.wantNoErrors("412", "422", "404")
 }

@@ -12,13 +12,13 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// An address changes in 214 zones: found, selected, replaced and committed at once, and a longer
-// address that begins alike stays.
-func TestLongEveryZoneAtOnce(t *testing.T) {
+// An address is replaced in 214 zones with one commit. A longer address with the same prefix is not
+// changed.
+func TestLongBulkChanges(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
-	b := browser(t)
-	c, token := cluster(t)
+	b := startBrowser(t)
+	c, token := startCluster(t)
 	const zones = 214
 	args := []string{"zone", "load", "-c", c.Config}
 	for i := range zones {
@@ -29,16 +29,16 @@ func TestLongEveryZoneAtOnce(t *testing.T) {
 	if out, err := c.Run(args...); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	p := open(t, b, c.Nodes[0], token)
-	p.to("#/zones")
-	p.write(".search input", "192.0.2.10")
-	p.shows("428 in 214 zones")
+	p := openSignedIn(t, b, c.Nodes[0], token)
+	p.navigate("#/zones")
+	p.typeInto(".search input", "192.0.2.10")
+	p.waitForText("428 in 214 zones")
 	p.wait(`(() => { const e = document.querySelector('.found thead input'); if (!e.checked) e.click(); return document.querySelector('.everywhere'); })()`)
-	p.write("[name=to]", "198.51.100.7")
-	p.shows("Stage 214 records in 214 zones")
-	p.shot("everywhere")
-	p.write("[name=to]", "198.51.100.7\n") // Enter follows the last digit at once
-	p.shows("214 changes staged")
+	p.typeInto("[name=to]", "198.51.100.7")
+	p.waitForText("Stage 214 records in 214 zones")
+	p.screenshot("everywhere")
+	p.typeInto("[name=to]", "198.51.100.7\n") // Enter immediately follows the last digit
+	p.waitForText("214 changes staged")
 	p.click("Review")
 	p.commit()
 	for _, i := range []int{0, 77, zones - 1} {
@@ -51,17 +51,17 @@ func TestLongEveryZoneAtOnce(t *testing.T) {
 		}
 	}
 
-	p.to("#/zones")
-	p.write(".search input", "z21")
-	p.shows("5 zones") // z21, z210 to z213
+	p.navigate("#/zones")
+	p.typeInto(".search input", "z21")
+	p.waitForText("5 zones") // z21, z210 to z213
 	p.wait(`(() => { const e = document.querySelector('.zones thead input'); if (!e.checked) e.click(); return document.querySelector('.chosen'); })()`)
-	p.shot("chosen")
-	value[any](p, `document.querySelector('.chosen button').click()`)
-	p.shows("Eider creates keys")
+	p.screenshot("chosen")
+	eval[any](p, `document.querySelector('.chosen button').click()`)
+	p.waitForText("Eider creates keys")
 	p.wait(`(() => { const b = document.querySelector('dialog button.primary:enabled'); b?.click(); return b; })()`)
-	p.check(eidertest.Until("all are signed", func() bool {
+	p.check(eidertest.Until("all zones to be signed", func() bool {
 		out, _ := c.Run("dnssec", "status", "-c", c.Config)
 		return strings.Count(out, "  signed") == 5
 	}))
-	p.clean()
+	p.wantNoErrors()
 }

@@ -1,0 +1,257 @@
+package browser_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+	"github.com/pquerna/otp/totp"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+const password = "correct horse battery"
+
+// displayModes lists the color schemes and viewport sizes in which pages are inspected.
+var displayModes = []struct {
+	scheme        string
+	width, height int64
+}{{"light", 1280, 860}, {"dark", 1280, 860}, {"light", 390, 844}, {"dark", 390, 844}}
+
+// inspect checks in every display mode that the page is no wider than the window and, if axe is
+// installed, that it has no violations. The name is used for screenshots.
+func (p *tab) inspect(name string) {
+	p.Helper()
+	axe, err := os.ReadFile("../../../bin/node_modules/axe-core/axe.min.js")
+	if err == nil && !eval[bool](p, `'axe' in window`) {
+		eval[any](p, string(axe)+"; null")
+	}
+	for i, mode := range displayModes {
+		p.emulate(mode.scheme, mode.width, mode.height)
+		if fullHeight := eval[int64](p, `document.querySelector('dialog') ? 0 : Math.min(document.documentElement.scrollHeight, 3000)`); fullHeight > mode.height {
+			p.emulate(mode.scheme, mode.width, fullHeight) // capture the full page
+		}
+		p.screenshot(fmt.Sprintf("%s-%s-%d", name, mode.scheme, mode.width))
+		if eval[bool](p, `document.documentElement.scrollWidth > innerWidth`) {
+			p.Errorf("%s is wider than %d px", name, mode.width)
+		}
+		if err != nil || i == 1 || i == 2 {
+			continue // the first and last mode cover both schemes and both layouts
+		}
+		if found := eval[[]string](p, `axe.run(document, {resultTypes: ['violations']}).then((r) => r.violations.map((v) => v.id + ': ' + v.help + ': ' + v.nodes.map((n) => n.html).slice(0, 3).join(' ')))`); len(found) > 0 {
+			p.Errorf("%s, %s, %d px: %s", name, mode.scheme, mode.width, strings.Join(found, "\n"))
+		}
+	}
+	p.emulate("light", 1280, 860)
+}
+
+// runEider runs a command against the cluster.
+func runEider(t *testing.T, c *eidertest.Cluster, args ...string) string {
+	t.Helper()
+	out, err := c.Run(append(args, "-c", c.Config)...)
+	if err != nil {
+		t.Fatalf("eider %s: %v\n%s", strings.Join(args, " "), err, out)
+	}
+	return out
+}
+
+// invite adds a user and returns the invitation link.
+func invite(t *testing.T, c *eidertest.Cluster, name, role string) string {
+	t.Helper()
+	var user struct{ Link string }
+	must(t, json.Unmarshal([]byte(runEider(t, c, "user", "add", name, "--role", role, "-n", "0", "--json")), &user))
+	return user.Link
+}
+
+// acceptInvite sets the password on an open invitation page.
+func (p *tab) acceptInvite() {
+	p.Helper()
+	p.typeInto("input[name=password]", password)
+	p.typeInto("input[name=again]", password+"\n")
+	p.wait(`document.querySelector('nav.rail')`)
+}
+
+// A user who may change one name sees only its zone, and an edit button only at that name.
+func TestLongRestrictedUser(t *testing.T) {
+	eidertest.Long(t)
+	t.Parallel()
+	b := startBrowser(t)
+	c, token := startCluster(t)
+	runEider(t, c, "zone", "create", "secret.test")
+	link := invite(t, c, "carol", "rules")
+	p := openTab(t, b, c.Nodes[0], link)
+	p.waitForText("Set password")
+	p.inspect("invited")
+	p.acceptInvite()
+	p.waitForText("You have no access to any zone yet")
+	p.inspect("restricted-nothing")
+
+	// An administrator grants access from the record editor.
+	admin := openSignedIn(t, b, c.Nodes[0], token)
+	admin.navigate("#/zones/zone.test.")
+	admin.click("Edit www A")
+	admin.click("Grant access")
+	admin.wait(`[...document.querySelectorAll('dialog option')].some((o) => o.value === 'person carol')`)
+	eval[any](admin, `(() => { const s = document.querySelector('dialog select'); s.value = 'person carol'; s.dispatchEvent(new Event('change')); })()`)
+	admin.wait(`!document.querySelector('dialog [required]')`)
+	admin.click("Add rule")
+	admin.wait(`!document.querySelector('dialog')`)
+	admin.wantNoErrors()
+
+	p.navigate("#/zones")
+	p.waitForText("1 zone")
+	p.inspect("restricted-zones")
+	p.typeInto(".search input", "192.0.2")
+	p.wait(`document.querySelectorAll('.found tbody[role=rowgroup] tr').length === 2 && document.querySelectorAll('tbody input[type=checkbox]').length === 1`) // the search starts while typing
+	p.inspect("restricted-search")
+	p.navigate("#/")
+	p.waitForText("www.zone.test")
+	p.inspect("restricted-overview")
+	p.navigate("#/zones/zone.test.")
+	p.waitForText("192.0.2.80")
+	p.inspect("restricted-zone")
+	if got := eval[[]string](p, `[...document.querySelectorAll('[data-edit]')].map((e) => e.title)`); len(got) != 1 || !strings.Contains(got[0], "www A") {
+		t.Errorf("edit buttons: %q", got)
+	}
+	p.click("Add record")
+	p.typeInto("[name=name]", "other")
+	p.typeInto("[name=data]", "192.0.2.7\n")
+	p.waitForText("You are not allowed to change other A")
+	p.screenshot("restricted-refused")
+	p.click("Cancel")
+	p.click("Edit www A")
+	p.typeInto("[name=data]", "192.0.2.81\n")
+	p.click("Review")
+	p.waitForText("ready to commit")
+	p.commit()
+	p.waitServed(c.Nodes, "www.zone.test.", "192.0.2.81")
+	p.navigate("#/history")
+	p.waitForText("person carol")
+	p.inspect("restricted-history")
+	p.navigate("#/account")
+	p.waitForText("Change password")
+	p.inspect("restricted-account")
+	if text := eval[string](p, `document.body.innerText`); strings.Contains(text, "secret.test") {
+		t.Errorf("a zone without an access rule is visible: %s", text)
+	}
+	p.wantNoErrors()
+}
+
+// nextCode waits for a TOTP code that differs from last, and returns it.
+func nextCode(t *testing.T, secret, last string) string {
+	t.Helper()
+	shown := ""
+	must(t, eidertest.Until("the next code", func() bool {
+		var err error
+		shown, err = totp.GenerateCode(strings.ReplaceAll(secret, " ", ""), time.Now())
+		must(t, err)
+		return shown != last
+	}))
+	return shown
+}
+
+// A user sets up a second factor and signs in with it, then with a recovery code. If a second
+// factor is required, no other page is available until it is set up.
+func TestLongSecondFactor(t *testing.T) {
+	eidertest.Long(t)
+	t.Parallel()
+	b := startBrowser(t)
+	c, _ := startClusterWith(t, map[string]any{"secret_file": "secret.key", "second_factor": "admins"})
+	p := openTab(t, b, c.Nodes[0], invite(t, c, "alice", "admin"))
+	p.acceptInvite()
+	p.waitForText("Set up a second factor first.")
+	p.inspect("factor-required")
+	p.navigate("#/zones")
+	p.waitForText("Set up a second factor first.")
+	p.click("Set up a second factor")
+	p.waitForText("Scan this")
+	p.inspect("factor-setup")
+	secret := eval[string](p, `document.querySelector('dialog code').textContent`)
+	p.typeInto("dialog [name=code]", "12345x")
+	p.typeInto("dialog [name=password]", password+"\n")
+	p.waitForText("Invalid or already used code")
+	p.screenshot("factor-wrong")
+	first := nextCode(t, secret, "")
+	p.typeInto("dialog [name=code]", first+"\n")
+	p.waitForText("Save your recovery codes")
+	p.inspect("factor-recovery-codes")
+	recoveryCodes := strings.Fields(eval[string](p, `document.querySelector('dialog pre').textContent`))
+	if len(recoveryCodes) != 10 {
+		t.Fatalf("got %d recovery codes, want 10", len(recoveryCodes))
+	}
+	p.click("I have saved my codes")
+	p.waitForText("zone.test")
+	p.navigate("#/account")
+	p.waitForText("10 recovery codes left")
+	p.inspect("factor-on")
+	signOut := func() {
+		t.Helper()
+		p.click("Sign out")
+		p.wait(`document.querySelector('input[name=token]')`)
+		p.typeInto("input[name=name]", "alice")
+		p.typeInto("input[name=password]", password+"\n")
+		p.wait(`document.querySelector('input[name=code]')`)
+	}
+	signOut()
+	p.inspect("factor-prompt")
+	p.typeInto("input[name=code]", first+"\n")
+	p.waitForText("Invalid or already used code")
+	p.typeInto("input[name=code]", nextCode(t, secret, first)+"\n")
+	p.wait(`document.querySelector('nav.rail')`)
+	signOut()
+	p.typeInto("input[name=code]", recoveryCodes[0]+"\n")
+	p.waitForText("9 recovery codes left")
+	if out := runEider(t, c, "user", "list"); !strings.Contains(out, "yes, 9 recovery codes") {
+		t.Errorf("the user list does not show the second factor:\n%s", out)
+	}
+	runEider(t, c, "user", "remove-2fa", "alice")
+	p.run(chromedp.Reload())
+	p.wait(`document.querySelector('input[name=token]')`)
+	p.wantNoErrors("401", "403")
+}
+
+// waitAfterRedirects waits until an expression is true, tolerating redirects in the meantime.
+func (p *tab) waitAfterRedirects(js string) {
+	p.Helper()
+	p.check(eidertest.Until(js, func() bool {
+		ok, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool]("Boolean("+js+")"))
+		return err == nil && ok // evaluation fails during navigation
+	}))
+}
+
+// Users sign in with an identity provider. The page explains a rejected sign-in.
+func TestLongOpenID(t *testing.T) {
+	eidertest.Long(t)
+	t.Parallel()
+	b := startBrowser(t)
+	provider, err := eidertest.StartProvider()
+	must(t, err)
+	t.Cleanup(provider.Close)
+	file := filepath.Join(t.TempDir(), "openid.secret")
+	must(t, os.WriteFile(file, []byte(provider.Secret), 0o600))
+	c, _ := startClusterWith(t, map[string]any{"secret_file": "secret.key", "openid": map[string]any{
+		"issuer": provider.URL, "client_id": provider.ClientID, "secret_file": file, "roles": map[string]string{"dns-admins": "admin"},
+	}})
+	p := openTab(t, b, c.Nodes[0], "http://"+c.Nodes[0].HTTP+"/")
+	p.waitForText("Sign in with localhost")
+	p.inspect("openid")
+	provider.Is(map[string]any{"preferred_username": "alice", "groups": []string{"staff"}})
+	p.click("Sign in with")
+	p.waitAfterRedirects(`document.body.innerText.includes('none of your groups has access here')`)
+	p.inspect("openid-refused")
+	provider.Is(map[string]any{"preferred_username": "alice", "groups": []string{"dns-admins"}})
+	p.click("Sign in with")
+	p.waitAfterRedirects(`document.querySelector('nav.rail')`)
+	p.waitForText("person sso/alice")
+	p.navigate("#/account")
+	p.waitForText("You are an administrator.")
+	p.inspect("openid-account")
+	p.click("Sign out")
+	p.wait(`document.querySelector('input[name=token]')`)
+	p.wantNoErrors("401", "request to another host: "+provider.URL)
+}
