@@ -1,6 +1,6 @@
-// Package mapfile writes maps of countries for tests, in the form that publishers use.
+// Package mapfile writes GeoIP databases in MaxMind DB format for tests.
 //
-// It is a package of its own so that not every test program has what writes them.
+// It is a separate package so that only the tests that need it depend on mmdbwriter.
 package mapfile
 
 import (
@@ -13,7 +13,8 @@ import (
 	"github.com/maxmind/mmdbwriter/mmdbtype"
 )
 
-// Write writes one of September 2026 into a folder. Networks are prefix, country and continent.
+// Write writes a database dated September 2026 into dir. Each network consists of a prefix, a
+// country code and a continent code.
 func Write(dir string, networks [][3]string) (path string, err error) {
 	tree, err := mmdbwriter.New(mmdbwriter.Options{DatabaseType: "GeoLite2-Country", IncludeReservedNetworks: true, DisableIPv4Aliasing: true, BuildEpoch: 1_790_000_000})
 	if err != nil {

@@ -9,174 +9,173 @@ import (
 )
 
 const (
-	// pumpPiece is the most that travels as one, in octets.
-	pumpPiece = 4 << 10
-	// pumpPieces is how many pieces of a connection may be under way: 4 MiB, as much as Linux lets a
-	// connection have by itself.
-	pumpPieces = 1024
-	// packet is how much one packet carries, in octets, for what may be lost.
-	packet = 1400
-	// retransmitLeast is how long TCP waits for an answer, beyond the round trip, until it sends
-	// again.
-	retransmitLeast = 200 * time.Millisecond
+	// chunkSize is the maximum number of bytes that are forwarded as one chunk.
+	chunkSize = 4 << 10
+	// maxChunks limits the chunks in flight per connection to 4 MiB, the default limit of Linux's
+	// TCP autotuning.
+	maxChunks = 1024
+	// packetSize is the payload size of a packet in bytes, used to simulate loss.
+	packetSize = 1400
+	// minRetransmit is the time that TCP waits, in addition to the round trip, before it
+	// retransmits.
+	minRetransmit = 200 * time.Millisecond
 )
 
-// Way is what octets go through from one node to another.
-type Way struct {
-	Delay  time.Duration // how long the way is
-	Jitter time.Duration // up to so much longer, at random
-	Loss   float64       // so many of one packet are lost. TCP sends them again, after a round trip and more
-	Rate   int64         // octets a second, of all connections together; 0: any
+// Conditions describes the network conditions from one node to another.
+type Conditions struct {
+	Delay  time.Duration // one-way delay
+	Jitter time.Duration // maximum additional random delay
+	Loss   float64       // fraction of packets lost; each loss adds a retransmission delay
+	Rate   int64         // bytes per second, shared by all connections; 0 means unlimited
 }
 
-func (w Way) String() string {
-	text := fmt.Sprintf("%v", w.Delay)
-	if w.Jitter > 0 {
-		text += fmt.Sprintf(" to %v", w.Delay+w.Jitter)
+func (c Conditions) String() string {
+	text := fmt.Sprintf("%v", c.Delay)
+	if c.Jitter > 0 {
+		text += fmt.Sprintf(" to %v", c.Delay+c.Jitter)
 	}
-	if w.Loss > 0 {
-		text += fmt.Sprintf(", %g %% lost", 100*w.Loss)
+	if c.Loss > 0 {
+		text += fmt.Sprintf(", %g %% lost", 100*c.Loss)
 	}
-	if w.Rate > 0 {
-		text += fmt.Sprintf(", %d Mbit/s", 8*w.Rate/1e6)
+	if c.Rate > 0 {
+		text += fmt.Sprintf(", %d Mbit/s", 8*c.Rate/1e6)
 	}
 	return text
 }
 
-// link is one direction between two nodes: all octets from the one to the other,
-// whoever of them dialled.
+// link carries all bytes from one node to another, regardless of which node dialed.
 type link struct {
-	mu     sync.Mutex
-	way    Way
-	slow   time.Duration         // besides
-	gate   chan struct{}         // nil while open, closed when it opens
-	conns  map[net.Conn]struct{} // of both ends; closed by Cut
-	left   int64                 // octets until a connection is cut; 0: no end
-	passed int64                 // octets
-	free   time.Time             // when the line has sent what it was given
+	mu         sync.Mutex
+	conditions Conditions
+	extraDelay time.Duration         // additional delay set by Slow
+	reopened   chan struct{}         // nil while the link is open; closed when it reopens
+	conns      map[net.Conn]struct{} // both ends of each connection; closed by Cut
+	cutAfter   int64                 // bytes until a connection is cut; 0 means unlimited
+	passed     int64                 // bytes forwarded
+	busyUntil  time.Time             // when the link finishes sending its queued bytes
 }
 
-// piece is what is under way.
-type piece struct {
-	octets []byte
-	due    time.Time
-	err    error // the connection ended
+// chunk is a chunk of data in flight.
+type chunk struct {
+	data []byte
+	due  time.Time
+	err  error // read error that ended the connection
 }
 
-// pump copies from src to dst over the link l; back is the one for what TCP answers. What is under
-// way does not hold up what comes behind it. What a shut link holds back, the end of the connection
-// too, arrives when it opens, as it would by TCP.
+// pump copies from src to dst over l; back is the link that acknowledgments would use. Delays of
+// consecutive chunks overlap. As with TCP, data and EOF that a shut link holds back arrive when it
+// reopens.
 func pump(dst, src net.Conn, l, back *link) {
-	underWay := make(chan piece, pumpPieces)
+	inFlight := make(chan chunk, maxChunks)
 	go func() {
-		defer close(underWay)
-		var last time.Time // pieces of one connection arrive in their order
+		defer close(inFlight)
+		var last time.Time // chunks of one connection arrive in order
 		for {
-			buf := make([]byte, pumpPiece)
+			buf := make([]byte, chunkSize)
 			n, err := src.Read(buf)
-			due := l.due(n, back.far())
+			due := l.arrivalTime(n, back.minDelay())
 			if due.Before(last) {
 				due = last
 			}
 			last = due
-			underWay <- piece{buf[:n], due, err}
+			inFlight <- chunk{buf[:n], due, err}
 			if err != nil {
 				return
 			}
 		}
 	}()
-	over := false
-	for p := range underWay {
-		if over {
-			continue // until the reader has noticed
+	closed := false
+	for c := range inFlight {
+		if closed {
+			continue // drain until the reader exits
 		}
-		time.Sleep(time.Until(p.due))
-		l.pass()
-		if l.spend(len(p.octets)) {
+		time.Sleep(time.Until(c.due))
+		l.waitOpen()
+		if l.count(len(c.data)) {
 			src.Close()
 			dst.Close()
-			over = true
+			closed = true
 			continue
 		}
-		if len(p.octets) > 0 {
-			if _, err := dst.Write(p.octets); err != nil {
+		if len(c.data) > 0 {
+			if _, err := dst.Write(c.data); err != nil {
 				src.Close()
-				over = true
+				closed = true
 				continue
 			}
 		}
-		if p.err != nil {
-			dst.Close() // no half-closed connections between nodes
+		if c.err != nil {
+			dst.Close() // nodes do not use half-closed connections
 		}
 	}
 }
 
-// due is when octets arrive that are sent now. The line takes them one after another; a sender that
-// is ahead of it waits.
-func (l *link) due(n int, back time.Duration) time.Time {
+// arrivalTime returns the arrival time of n bytes that are sent now. If the rate is limited, they queue
+// behind earlier bytes.
+func (l *link) arrivalTime(n int, back time.Duration) time.Time {
 	l.mu.Lock()
-	now, w, slow := time.Now(), l.way, l.slow
-	if w.Rate > 0 {
-		if l.free.Before(now) {
-			l.free = now
+	now, c, extraDelay := time.Now(), l.conditions, l.extraDelay
+	if c.Rate > 0 {
+		if l.busyUntil.Before(now) {
+			l.busyUntil = now
 		}
-		l.free = l.free.Add(time.Duration(int64(n) * int64(time.Second) / w.Rate))
-		now = l.free
+		l.busyUntil = l.busyUntil.Add(time.Duration(int64(n) * int64(time.Second) / c.Rate))
+		now = l.busyUntil
 	}
 	l.mu.Unlock()
-	now = now.Add(w.Delay + slow)
-	if w.Jitter > 0 {
-		now = now.Add(rand.N(w.Jitter))
+	now = now.Add(c.Delay + extraDelay)
+	if c.Jitter > 0 {
+		now = now.Add(rand.N(c.Jitter))
 	}
-	if w.Loss > 0 {
-		for again := retransmitLeast + w.Delay + back; lost(n, w.Loss); again *= 2 {
-			now = now.Add(again)
+	if c.Loss > 0 {
+		for timeout := minRetransmit + c.Delay + back; anyPacketLost(n, c.Loss); timeout *= 2 {
+			now = now.Add(timeout)
 		}
 	}
 	return now
 }
 
-// lost says whether one of the packets of so many octets is.
-func lost(octets int, part float64) bool {
-	for ; octets > 0; octets -= packet {
-		if rand.Float64() < part {
+// anyPacketLost randomly decides whether any packet of size bytes is lost.
+func anyPacketLost(size int, probability float64) bool {
+	for ; size > 0; size -= packetSize {
+		if rand.Float64() < probability {
 			return true
 		}
 	}
 	return false
 }
 
-// far is how long the way is at the least.
-func (l *link) far() time.Duration {
+// minDelay returns the minimum one-way delay.
+func (l *link) minDelay() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.way.Delay + l.slow
+	return l.conditions.Delay + l.extraDelay
 }
 
-// pass waits until octets may go over the link.
-func (l *link) pass() {
+// waitOpen blocks while the link is shut.
+func (l *link) waitOpen() {
 	for {
 		l.mu.Lock()
-		gate := l.gate
+		reopened := l.reopened
 		l.mu.Unlock()
-		if gate == nil {
+		if reopened == nil {
 			return
 		}
-		<-gate
+		<-reopened
 	}
 }
 
-func (l *link) hold(c net.Conn) { l.mu.Lock(); l.conns[c] = struct{}{}; l.mu.Unlock() }
-func (l *link) drop(c net.Conn) { l.mu.Lock(); delete(l.conns, c); l.mu.Unlock() }
+func (l *link) addConn(c net.Conn)    { l.mu.Lock(); l.conns[c] = struct{}{}; l.mu.Unlock() }
+func (l *link) removeConn(c net.Conn) { l.mu.Lock(); delete(l.conns, c); l.mu.Unlock() }
 
-// spend counts octets, and tells whether they are those at which the link breaks a connection.
-func (l *link) spend(n int) bool {
+// count counts n bytes and reports whether they reach the limit set by CutAfter.
+func (l *link) count(n int) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.passed += int64(n)
-	if l.left == 0 {
+	if l.cutAfter == 0 {
 		return false
 	}
-	l.left = max(l.left-int64(n), 0)
-	return l.left == 0
+	l.cutAfter = max(l.cutAfter-int64(n), 0)
+	return l.cutAfter == 0
 }

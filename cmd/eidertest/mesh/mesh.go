@@ -1,9 +1,8 @@
-// Package mesh is a network between the nodes of a cluster, in user space: it listens where the
-// others expect a node, and passes on to where the node listens.
+// Package mesh simulates the network between the nodes of a cluster in user space. It listens on
+// the advertised address of each node and forwards to the address on which the node listens.
 //
-// It owns links, one for each direction between two nodes, that can be shut, cut, and as far, slow
-// and lossy as asked for. It knows the first frame of a connection, and nothing else of what nodes
-// say.
+// Each direction between two nodes is a link that can be blocked, cut, delayed, rate limited or
+// made lossy. The mesh only parses the first frame of a connection.
 package mesh
 
 import (
@@ -21,10 +20,10 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// The first frame on a connection between nodes (cluster/port/handshake.go) says who
-// dials. The mesh reads it to know which link the connection belongs to.
+// The first frame on a connection between nodes (cluster/port/handshake.go) identifies the dialing
+// node, and thus the link.
 const (
-	helloFixed = 4 + 1 + 1 + 16 + 8 + 16 + 1 // up to and with the length of the id
+	helloFixed = 4 + 1 + 1 + 16 + 8 + 16 + 1 // up to and including the length of the ID
 	helloMagic = "EIDR"
 	helloWait  = 10 * time.Second
 )
@@ -32,12 +31,12 @@ const (
 // Mesh is the network between the nodes. It is safe for concurrent use.
 type Mesh struct {
 	ids       []string
-	links     [][]*link // from, to
+	links     [][]*link // indexed by source and destination
 	listeners []net.Listener
 	wg        sync.WaitGroup
 }
 
-// New listens at the addresses and passes on to the targets.
+// New listens on the addresses and forwards to the corresponding targets.
 func New(ids, addresses, targets []string) (*Mesh, error) {
 	m := &Mesh{ids: ids}
 	for range ids {
@@ -59,35 +58,35 @@ func New(ids, addresses, targets []string) (*Mesh, error) {
 	return m, nil
 }
 
-// Between puts a mesh between the nodes of a cluster that is laid out and not started yet: it
-// writes a "raft_listen" into the config of each, and listens at their "raft_loc".
+// Between inserts a mesh between the nodes of a cluster that is configured but not started. It sets
+// "raft_listen" for each node and listens on its "raft_loc".
 func Between(c *eidertest.Cluster) (*Mesh, error) {
 	text, err := os.ReadFile(c.Config)
 	if err != nil {
 		return nil, err
 	}
-	var all map[string]json.RawMessage
-	if err := json.Unmarshal(text, &all); err != nil {
+	var config map[string]json.RawMessage
+	if err := json.Unmarshal(text, &config); err != nil {
 		return nil, err
 	}
 	var nodes map[string]map[string]any
-	if err := json.Unmarshal(all["nodes"], &nodes); err != nil {
+	if err := json.Unmarshal(config["nodes"], &nodes); err != nil {
 		return nil, err
 	}
-	free, err := eidertest.FreePorts(len(c.Nodes))
+	ports, err := eidertest.FreePorts(len(c.Nodes))
 	if err != nil {
 		return nil, err
 	}
 	var ids, addresses, targets []string
 	for i, n := range c.Nodes {
-		target := net.JoinHostPort("127.0.0.1", strconv.Itoa(free[i]))
+		target := net.JoinHostPort("127.0.0.1", strconv.Itoa(ports[i]))
 		nodes[n.ID]["raft_listen"] = target
 		ids, addresses, targets = append(ids, n.ID), append(addresses, n.Raft), append(targets, target)
 	}
-	if all["nodes"], err = json.Marshal(nodes); err != nil {
+	if config["nodes"], err = json.Marshal(nodes); err != nil {
 		return nil, err
 	}
-	if text, err = json.MarshalIndent(all, "", "  "); err != nil {
+	if text, err = json.MarshalIndent(config, "", "  "); err != nil {
 		return nil, err
 	}
 	if err := os.WriteFile(c.Config, text, 0o644); err != nil {
@@ -105,38 +104,38 @@ func (m *Mesh) accept(l net.Listener, to int, target string) {
 			}
 			continue
 		}
-		go m.carry(conn, to, target)
+		go m.forward(conn, to, target)
 	}
 }
 
-// carry passes a connection on, once it is known whose it is.
-func (m *Mesh) carry(near net.Conn, to int, target string) {
-	defer near.Close()
-	hello, from, err := m.readHello(near)
+// forward identifies the node that dialed and forwards its connection.
+func (m *Mesh) forward(client net.Conn, to int, target string) {
+	defer client.Close()
+	hello, from, err := m.readHello(client)
 	if err != nil || from == to {
 		return
 	}
 	out, back := m.links[from][to], m.links[to][from]
-	out.hold(near)
-	defer out.drop(near)
-	time.Sleep(2*out.far() + back.far()) // TCP's own handshake, and the frame
-	out.pass()
-	far, err := net.DialTimeout("tcp", target, helloWait)
+	out.addConn(client)
+	defer out.removeConn(client)
+	time.Sleep(2*out.minDelay() + back.minDelay()) // the TCP handshake and the first frame
+	out.waitOpen()
+	server, err := net.DialTimeout("tcp", target, helloWait)
 	if err != nil {
 		return
 	}
-	defer far.Close()
-	out.hold(far)
-	defer out.drop(far)
-	if _, err := far.Write(hello); err != nil {
+	defer server.Close()
+	out.addConn(server)
+	defer out.removeConn(server)
+	if _, err := server.Write(hello); err != nil {
 		return
 	}
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		pump(near, far, back, out)
+		pump(client, server, back, out)
 	}()
-	pump(far, near, out, back)
+	pump(server, client, out, back)
 	<-done
 }
 
@@ -154,50 +153,50 @@ func (m *Mesh) readHello(conn net.Conn) (hello []byte, from int, err error) {
 		return nil, 0, err
 	}
 	if from = slices.Index(m.ids, string(id)); from < 0 {
-		return nil, 0, fmt.Errorf("no node %s", strconv.Quote(string(id)))
+		return nil, 0, fmt.Errorf("unknown node %s", strconv.Quote(string(id)))
 	}
 	return append(hello, id...), from, conn.SetReadDeadline(time.Time{})
 }
 
-// Shut stops all octets from one node to another.
+// Shut blocks all traffic from one node to another.
 func (m *Mesh) Shut(from, to int) {
 	l := m.links[from][to]
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.gate == nil {
-		l.gate = make(chan struct{})
+	if l.reopened == nil {
+		l.reopened = make(chan struct{})
 	}
 }
 
-// Open lets them pass again, without what Slow added.
+// Open unblocks a link and removes the delay added by Slow.
 func (m *Mesh) Open(from, to int) {
 	l := m.links[from][to]
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.gate != nil {
-		close(l.gate)
-		l.gate = nil
+	if l.reopened != nil {
+		close(l.reopened)
+		l.reopened = nil
 	}
-	l.slow = 0
+	l.extraDelay = 0
 }
 
-// Set makes the way from one node to another one like w.
-func (m *Mesh) Set(from, to int, w Way) {
+// Set sets the network conditions from one node to another.
+func (m *Mesh) Set(from, to int, c Conditions) {
 	l := m.links[from][to]
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.way = w
+	l.conditions = c
 }
 
-// Slow makes the way from one node to another so much longer.
+// Slow sets an additional delay from one node to another.
 func (m *Mesh) Slow(from, to int, d time.Duration) {
 	l := m.links[from][to]
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.slow = d
+	l.extraDelay = d
 }
 
-// Cut closes the connections one node dialled to another.
+// Cut closes the connections that one node dialed to another.
 func (m *Mesh) Cut(from, to int) {
 	l := m.links[from][to]
 	l.mu.Lock()
@@ -207,15 +206,15 @@ func (m *Mesh) Cut(from, to int) {
 	}
 }
 
-// CutAfter has a link break a connection once so many octets passed; 0 takes that back.
-func (m *Mesh) CutAfter(from, to int, octets int64) {
+// CutAfter makes a link close a connection after n more bytes. Zero cancels the limit.
+func (m *Mesh) CutAfter(from, to int, n int64) {
 	l := m.links[from][to]
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.left = octets
+	l.cutAfter = n
 }
 
-// Passed is how many octets went from one node to another.
+// Passed returns the number of bytes forwarded from one node to another.
 func (m *Mesh) Passed(from, to int) int64 {
 	l := m.links[from][to]
 	l.mu.Lock()
@@ -240,7 +239,7 @@ func (m *Mesh) Each(f func(from, to int)) {
 	}
 }
 
-// Close ends all connections, and takes no more.
+// Close closes all listeners and connections.
 func (m *Mesh) Close() {
 	for _, l := range m.listeners {
 		l.Close()

@@ -12,12 +12,12 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// helloOf is the frame a node begins a connection with.
-func helloOf(id string) []byte {
+// helloFrame returns the first frame that a node sends on a connection.
+func helloFrame(id string) []byte {
 	return append([]byte(helloMagic+strings.Repeat("x", helloFixed-len(helloMagic)-1)), append([]byte{byte(len(id))}, id...)...)
 }
 
-// testMesh is a mesh of two nodes; b is the listener behind node b.
+// testMesh returns a mesh of two nodes; b is the listener of node b.
 func testMesh(t *testing.T) (m *Mesh, toB string, b net.Listener) {
 	t.Helper()
 	listen := func() net.Listener {
@@ -43,22 +43,22 @@ func testMesh(t *testing.T) (m *Mesh, toB string, b net.Listener) {
 }
 
 // connect dials b as a.
-func connect(t *testing.T, toB string, b net.Listener) (near, far net.Conn) {
+func connect(t *testing.T, toB string, b net.Listener) (client, server net.Conn) {
 	t.Helper()
-	near, err := net.Dial("tcp", toB)
+	client, err := net.Dial("tcp", toB)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { near.Close() })
-	if _, err := near.Write(helloOf("a")); err != nil {
+	t.Cleanup(func() { client.Close() })
+	if _, err := client.Write(helloFrame("a")); err != nil {
 		t.Fatal(err)
 	}
-	if far, err = b.Accept(); err != nil {
+	if server, err = b.Accept(); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { far.Close() })
-	want(t, far, string(helloOf("a")))
-	return near, far
+	t.Cleanup(func() { server.Close() })
+	want(t, server, string(helloFrame("a")))
+	return client, server
 }
 
 func want(t *testing.T, c net.Conn, text string) {
@@ -81,7 +81,7 @@ func wantNothing(t *testing.T, c net.Conn) {
 	t.Helper()
 	_ = c.SetReadDeadline(time.Now().Add(50 * time.Millisecond))
 	if n, err := c.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Fatalf("read %d octets, %v; want nothing", n, err)
+		t.Fatalf("read %d bytes, %v; want nothing", n, err)
 	}
 }
 
@@ -92,43 +92,43 @@ func send(t *testing.T, c net.Conn, text string) {
 	}
 }
 
-// A link that is shut holds one direction only, whoever dialled; what it held comes
-// when it opens.
-func TestLinkShutsOneWay(t *testing.T) {
+// A shut link blocks only one direction, regardless of which node dialed. Blocked data arrives when
+// the link reopens.
+func TestShutBlocksOneDirection(t *testing.T) {
 	m, toB, b := testMesh(t)
-	near, far := connect(t, toB, b)
+	client, server := connect(t, toB, b)
 	m.Shut(0, 1)
-	send(t, near, "there")
-	wantNothing(t, far)
-	send(t, far, "back")
-	want(t, near, "back")
+	send(t, client, "there")
+	wantNothing(t, server)
+	send(t, server, "back")
+	want(t, client, "back")
 	m.Open(0, 1)
-	want(t, far, "there")
+	want(t, server, "there")
 
 	m.Shut(1, 0)
-	send(t, far, "back")
-	wantNothing(t, near)
-	send(t, near, "there")
-	want(t, far, "there")
+	send(t, server, "back")
+	wantNothing(t, client)
+	send(t, client, "there")
+	want(t, server, "there")
 	m.Heal()
-	want(t, near, "back")
+	want(t, client, "back")
 }
 
 func TestCutClosesConnections(t *testing.T) {
 	m, toB, b := testMesh(t)
-	near, far := connect(t, toB, b)
+	client, server := connect(t, toB, b)
 	m.Cut(0, 1)
-	for _, c := range []net.Conn{near, far} {
+	for _, c := range []net.Conn{client, server} {
 		_ = c.SetReadDeadline(time.Now().Add(eidertest.Patience))
 		if _, err := c.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Errorf("a cut connection: %v", err)
+			t.Errorf("read from a cut connection: %v", err)
 		}
 	}
 }
 
-func TestStrangersAreNotCarried(t *testing.T) {
+func TestUnknownPeersAreRejected(t *testing.T) {
 	_, toB, _ := testMesh(t)
-	for _, first := range []string{strings.Repeat("x", helloFixed+1), string(helloOf("nobody"))} {
+	for _, first := range []string{strings.Repeat("x", helloFixed+1), string(helloFrame("unknown"))} {
 		c, err := net.Dial("tcp", toB)
 		if err != nil {
 			t.Fatal(err)
@@ -142,54 +142,54 @@ func TestStrangersAreNotCarried(t *testing.T) {
 	}
 }
 
-// A way takes its time, and what is under way does not hold up what comes behind it.
-func TestWayTakesItsTime(t *testing.T) {
+// A link delays data, and the delays of consecutive writes overlap.
+func TestDelay(t *testing.T) {
 	m, toB, b := testMesh(t)
-	near, far := connect(t, toB, b)
+	client, server := connect(t, toB, b)
 	const delay = 200 * time.Millisecond
-	m.Set(0, 1, Way{Delay: delay})
+	m.Set(0, 1, Conditions{Delay: delay})
 	start := time.Now()
 	for range 10 {
-		send(t, near, "there")
+		send(t, client, "there")
 	}
-	want(t, far, "there")
+	want(t, server, "there")
 	if took := time.Since(start); took < delay {
-		t.Errorf("there after %v", took)
+		t.Errorf("the first write arrived after %v", took)
 	}
 	first := time.Now()
-	want(t, far, strings.Repeat("there", 9))
+	want(t, server, strings.Repeat("there", 9))
 	if took := time.Since(first); took > 5*delay {
-		t.Errorf("the others %v after the first", took)
+		t.Errorf("the other writes arrived %v after the first", took)
 	}
-	send(t, far, "back")
-	want(t, near, "back")
+	send(t, server, "back")
+	want(t, client, "back")
 }
 
-// A line that carries so much a second takes so long for more, and a lost packet comes later.
-func TestDue(t *testing.T) {
+// The arrival time depends on rate, delay, jitter and loss.
+func TestArrivalTime(t *testing.T) {
 	for _, tt := range []struct {
-		rule        string
-		way         Way
-		octets      int
-		least, most time.Duration
+		name             string
+		conditions       Conditions
+		size             int
+		earliest, latest time.Duration
 	}{
-		{"nothing on the way", Way{}, 1000, 0, time.Second},
-		{"a second's worth", Way{Rate: 1000}, 1000, time.Second, 2 * time.Second},
-		{"a delay besides", Way{Rate: 1000, Delay: time.Minute}, 1000, 61 * time.Second, 62 * time.Second},
-		{"some may take longer", Way{Delay: time.Minute, Jitter: time.Minute}, 1, time.Minute, 2*time.Minute + time.Second},
+		{"ideal link", Conditions{}, 1000, 0, time.Second},
+		{"rate limit", Conditions{Rate: 1000}, 1000, time.Second, 2 * time.Second},
+		{"rate limit and delay", Conditions{Rate: 1000, Delay: time.Minute}, 1000, 61 * time.Second, 62 * time.Second},
+		{"jitter", Conditions{Delay: time.Minute, Jitter: time.Minute}, 1, time.Minute, 2*time.Minute + time.Second},
 	} {
-		l := &link{way: tt.way}
-		if took := time.Until(l.due(tt.octets, 0)); took < tt.least-time.Second/2 || took > tt.most {
-			t.Errorf("%s: %v", tt.rule, took)
+		l := &link{conditions: tt.conditions}
+		if took := time.Until(l.arrivalTime(tt.size, 0)); took < tt.earliest-time.Second/2 || took > tt.latest {
+			t.Errorf("%s: %v", tt.name, took)
 		}
 	}
-	l, late := &link{way: Way{Loss: 0.5, Delay: time.Minute}}, 0
+	l, late := &link{conditions: Conditions{Loss: 0.5, Delay: time.Minute}}, 0
 	for range 1000 {
-		if time.Until(l.due(1, time.Minute)) > 2*time.Minute {
+		if time.Until(l.arrivalTime(1, time.Minute)) > 2*time.Minute {
 			late++
 		}
 	}
 	if late < 300 || late > 700 {
-		t.Errorf("half of the packets are lost, and %d of 1000 come late", late)
+		t.Errorf("%d of 1000 packets were late, want about half", late)
 	}
 }

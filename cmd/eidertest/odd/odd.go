@@ -1,8 +1,8 @@
-// Package odd makes records at the edges of what their types allow.
+// Package odd generates records with edge-case RDATA.
 //
-// It knows how the rdata of each type is laid out and where implementations differ, and gives for
-// each field its first, last, empty, cut and forbidden values. It does not know which of them are
-// right: that is for those who test with them to find out.
+// It knows the RDATA layout of each type and where implementations differ. For each field it
+// generates minimum, maximum, empty, truncated and forbidden values. Callers decide which of the
+// records are valid.
 package odd
 
 import (
@@ -15,18 +15,18 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Form is one record in wire form.
+// Form is a record in wire format.
 type Form struct {
-	Owner string // relative to the apex of its zone; "@" is the apex
+	Owner string // relative to the zone apex; "@" is the apex
 	Type  record.Type
-	Data  []byte // no name in it is compressed; Here stands for the apex
-	What  string // which field is odd, and how
+	Data  []byte // names are uncompressed; Here is a placeholder for the apex
+	What  string // describes the unusual field
 }
 
-// Here is the end of a name in the zone itself.
+// Here is the placeholder for the apex at the end of a name in Form.Data.
 const Here = "\x05-here\x00"
 
-// In gives the record as it is in the zone of that apex.
+// In returns the owner and RDATA of the record in the zone with the given apex.
 func (f Form) In(apex record.Name) (owner record.Name, data []byte) {
 	owner = apex
 	if f.Owner != "@" {
@@ -39,33 +39,33 @@ func (f Form) String() string {
 	return fmt.Sprintf("%s %v %x (%s)", f.Owner, f.Type, f.Data, f.What)
 }
 
-// Owner is where a record stands if nothing is said.
+// Owner is the default owner name.
 const Owner = "odd"
 
-// piece is one value of a field.
+// piece is a described value of a field or of the whole RDATA.
 type piece struct {
-	what string
+	desc string
 	data []byte
 }
 
-// part is a field: a value nobody objects to, and those somebody may.
-type part struct {
+// field is an RDATA field with one ordinary value and several unusual ones.
+type field struct {
 	name string
 	good []byte
 	odd  []piece
 }
 
-// layout is the rdata of a type.
+// layout describes the RDATA of a type.
 type layout struct {
-	t     record.Type
-	parts []part
-	whole []piece  // further rdata, whose fields depend on one another
-	at    []string // further owners for the good form
+	t      record.Type
+	fields []field
+	whole  []piece  // complete RDATA, for fields that depend on each other
+	owners []string // additional owners for the ordinary record
 }
 
 func (l *layout) form(what string, with map[int][]byte) Form {
 	var data []byte
-	for i, p := range l.parts {
+	for i, p := range l.fields {
 		if d, ok := with[i]; ok {
 			data = append(data, d...)
 		} else {
@@ -75,20 +75,20 @@ func (l *layout) form(what string, with map[int][]byte) Form {
 	return Form{Owner: Owner, Type: l.t, Data: data, What: what}
 }
 
-// forms are the good form, each odd value of each field with the others good, and the
-// ways any rdata can be cut.
+// forms returns the ordinary record, one record for each unusual value of each field, and records
+// with truncated or extended RDATA.
 func (l *layout) forms() []Form {
 	good := l.form("good", nil)
 	all := []Form{good}
-	for i, p := range l.parts {
+	for i, p := range l.fields {
 		for _, o := range p.odd {
-			all = append(all, l.form(p.name+" "+o.what, map[int][]byte{i: o.data}))
+			all = append(all, l.form(p.name+" "+o.desc, map[int][]byte{i: o.data}))
 		}
 	}
 	for _, w := range l.whole {
-		all = append(all, Form{Owner: Owner, Type: l.t, Data: w.data, What: w.what})
+		all = append(all, Form{Owner: Owner, Type: l.t, Data: w.data, What: w.desc})
 	}
-	for _, owner := range l.at {
+	for _, owner := range l.owners {
 		f := good
 		f.Owner, f.What = owner, "good, at "+owner
 		all = append(all, f)
@@ -96,30 +96,30 @@ func (l *layout) forms() []Form {
 	all = append(all, Form{Owner: Owner, Type: l.t, What: "no rdata"})
 	for end := 1; end < len(good.Data); end++ {
 		if len(good.Data) > 12 && end > 4 && end < len(good.Data)-2 && end%7 != 0 {
-			continue // enough of the middle of a long one
+			continue // sample only some offsets in long RDATA
 		}
-		all = append(all, Form{Owner: Owner, Type: l.t, Data: good.Data[:end], What: fmt.Sprintf("cut after %d of %d octets", end, len(good.Data))})
+		all = append(all, Form{Owner: Owner, Type: l.t, Data: good.Data[:end], What: fmt.Sprintf("truncated to %d of %d octets", end, len(good.Data))})
 	}
 	for _, more := range [][]byte{{0}, {0xff}, {3, 'a', 'b', 'c'}} {
-		all = append(all, Form{Owner: Owner, Type: l.t, Data: append(slices.Clone(good.Data), more...), What: fmt.Sprintf("%x behind the end", more)})
+		all = append(all, Form{Owner: Owner, Type: l.t, Data: append(slices.Clone(good.Data), more...), What: fmt.Sprintf("trailing data %x", more)})
 	}
 	return all
 }
 
-// mixed is the good form with several fields odd at once.
+// mixed returns a record with random unusual fields; ok reports whether there are several.
 func (l *layout) mixed(r *rand.Rand) (f Form, ok bool) {
 	with, what := map[int][]byte{}, ""
-	for i, p := range l.parts {
+	for i, p := range l.fields {
 		if len(p.odd) > 0 && r.IntN(3) > 0 {
 			o := p.odd[r.IntN(len(p.odd))]
 			with[i] = o.data
-			what += p.name + " " + o.what + "; "
+			what += p.name + " " + o.desc + "; "
 		}
 	}
 	return l.form(what, with), len(with) > 1
 }
 
-// All gives every form of the tables, without doubles.
+// All returns all records in the tables, without duplicates.
 func All() []Form {
 	var all []Form
 	for i := range layouts {
@@ -128,15 +128,15 @@ func All() []Form {
 	return distinct(all)
 }
 
-// Some gives n forms drawn by seed: of each type as many, mostly from the tables, some
-// with several odd fields at once or with octets changed anywhere.
+// Some returns n records selected by seed, evenly distributed over the types. Most come from the
+// tables; some have several unusual fields or a mutated byte.
 func Some(seed uint64, n int) []Form {
 	r := rand.New(rand.NewPCG(seed, 0))
-	var by [][]Form
+	var byType [][]Form
 	for i := range layouts {
 		list := distinct(layouts[i].forms())
 		r.Shuffle(len(list), func(i, k int) { list[i], list[k] = list[k], list[i] })
-		by = append(by, list)
+		byType = append(byType, list)
 	}
 	var out []Form
 	seen := map[string]bool{}
@@ -147,10 +147,10 @@ func Some(seed uint64, n int) []Form {
 			switch mixed, ok := l.mixed(r); {
 			case round%4 == 3 && ok:
 				f = mixed
-			case round%4 == 2 || round >= len(by[i]):
-				f = changed(r, by[i][r.IntN(len(by[i]))])
+			case round%4 == 2 || round >= len(byType[i]):
+				f = mutate(r, byType[i][r.IntN(len(byType[i]))])
 			default:
-				f = by[i][round]
+				f = byType[i][round]
 			}
 			if key := f.key(); !seen[key] && len(out) < n {
 				seen[key] = true
@@ -161,8 +161,8 @@ func Some(seed uint64, n int) []Form {
 	return out
 }
 
-// changed is a form with one octet another.
-func changed(r *rand.Rand, f Form) Form {
+// mutate returns f with one random byte replaced.
+func mutate(r *rand.Rand, f Form) Form {
 	if len(f.Data) == 0 {
 		return f
 	}
@@ -185,39 +185,39 @@ func distinct(list []Form) []Form {
 	})
 }
 
-func u8(name string, good byte, odd ...byte) part {
-	p := part{name: name, good: []byte{good}}
+func u8(name string, good byte, odd ...byte) field {
+	p := field{name: name, good: []byte{good}}
 	for _, v := range odd {
 		p.odd = append(p.odd, piece{fmt.Sprint(v), []byte{v}})
 	}
 	return p
 }
 
-func u16(name string, good uint16, odd ...uint16) part {
-	p := part{name: name, good: binary.BigEndian.AppendUint16(nil, good)}
+func u16(name string, good uint16, odd ...uint16) field {
+	p := field{name: name, good: binary.BigEndian.AppendUint16(nil, good)}
 	for _, v := range odd {
 		p.odd = append(p.odd, piece{fmt.Sprint(v), binary.BigEndian.AppendUint16(nil, v)})
 	}
 	return p
 }
 
-func u32(name string, good uint32, odd ...uint32) part {
-	p := part{name: name, good: binary.BigEndian.AppendUint32(nil, good)}
+func u32(name string, good uint32, odd ...uint32) field {
+	p := field{name: name, good: binary.BigEndian.AppendUint32(nil, good)}
 	for _, v := range odd {
 		p.odd = append(p.odd, piece{fmt.Sprint(v), binary.BigEndian.AppendUint32(nil, v)})
 	}
 	return p
 }
 
-// octets is a field of octets, with further pieces.
-func octets(name string, good []byte, odd ...piece) part { return part{name, good, odd} }
+// octets returns a field of opaque bytes.
+func octets(name string, good []byte, odd ...piece) field { return field{name, good, odd} }
 
-// names is a domain name.
-func names(name string) part {
+// nameField returns a domain name field.
+func nameField(name string) field {
 	long := bytes.Repeat([]byte("\x3f"+string(bytes.Repeat([]byte{'l'}, 63))), 3)
-	return part{name, []byte("\x04host\x07example\x00"), []piece{
+	return field{name, []byte("\x04host\x07example\x00"), []piece{
 		{"root", []byte{0}},
-		{"in capitals", []byte("\x04HOST\x07Example\x00")},
+		{"in upper case", []byte("\x04HOST\x07Example\x00")},
 		{"with a space, a dot, a quote and a zero", []byte("\x05a .\"\x00\x07example\x00")},
 		{"with octets over 127", []byte("\x02\xc3\xa4\x07example\x00")},
 		{"with an underscore", []byte("\x04_tcp\x07example\x00")},
@@ -234,14 +234,14 @@ func names(name string) part {
 	}}
 }
 
-// text is a character-string.
-func text(name, good string, odd ...string) part {
-	p := part{name, str(good), []piece{
+// text returns a character-string field.
+func text(name, good string, odd ...string) field {
+	p := field{name, str(good), []piece{
 		{"empty", []byte{0}},
 		{"of 255 octets", str(string(bytes.Repeat([]byte{'s'}, 255)))},
-		{"with quotes, backslash and line end", str("a\"b\\c\nd;e")},
+		{"with quotes, backslash and newline", str("a\"b\\c\nd;e")},
 		{"with octets over 127 and a zero", str("\xff\x00\x80")},
-		{"longer than what is left", []byte("\xffabc")},
+		{"exceeding the RDATA", []byte("\xffabc")},
 	}}
 	for _, o := range odd {
 		p.odd = append(p.odd, piece{fmt.Sprintf("%q", o), str(o)})
@@ -251,9 +251,9 @@ func text(name, good string, odd ...string) part {
 
 func str(s string) []byte { return append([]byte{byte(len(s))}, s...) }
 
-// types is a bitmap of types (RFC 4034 section 4.1.2).
-func types(name string) part {
-	return part{name, []byte{0, 1, 0x40}, []piece{
+// typeBitmap returns a type bitmap field (RFC 4034 section 4.1.2).
+func typeBitmap(name string) field {
+	return field{name, []byte{0, 1, 0x40}, []piece{
 		{"empty", nil},
 		{"with a window of no octets", []byte{0, 0}},
 		{"with only zeros", []byte{0, 1, 0}},
@@ -266,8 +266,8 @@ func types(name string) part {
 		{"with the last window", []byte{0, 1, 0x40, 255, 1, 0x40}},
 		{"with type 0", []byte{0, 1, 0xc0}},
 		{"with a meta-type", append([]byte{0, 32}, append(make([]byte, 31), 1)...)},
-		{"cut", []byte{0, 3, 0x40}},
-		{"cut behind a window number", []byte{0, 1, 0x40, 1}},
+		{"truncated", []byte{0, 3, 0x40}},
+		{"truncated after a window number", []byte{0, 1, 0x40, 1}},
 	}}
 }
 
@@ -279,7 +279,7 @@ func fill(n int) []byte {
 	return b
 }
 
-// sizes are fillings of several lengths.
+// sizes returns filler values of the given lengths.
 func sizes(list ...int) (out []piece) {
 	for _, n := range list {
 		out = append(out, piece{fmt.Sprintf("of %d octets", n), fill(n)})

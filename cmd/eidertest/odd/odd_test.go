@@ -7,21 +7,21 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// A seed gives the same forms again, all of them different, of every type.
+// Some is deterministic, covers every type, and returns no duplicates.
 func TestSome(t *testing.T) {
 	const n = 1000
 	list := Some(1, n)
 	if !reflect.DeepEqual(list, Some(1, n)) {
-		t.Error("the same seed gives other forms")
+		t.Error("the same seed returned different records")
 	}
 	if reflect.DeepEqual(list, Some(2, n)) {
-		t.Error("another seed gives the same forms")
+		t.Error("another seed returned the same records")
 	}
 	types, seen := map[record.Type]int{}, map[string]bool{}
 	for _, f := range list {
 		types[f.Type]++
 		if seen[f.key()] {
-			t.Errorf("twice: %v", f)
+			t.Errorf("duplicate: %v", f)
 		}
 		seen[f.key()] = true
 	}
@@ -30,7 +30,7 @@ func TestSome(t *testing.T) {
 	}
 }
 
-// Here becomes the apex, in the owner and in names.
+// In appends the apex to the owner and substitutes it for Here.
 func TestIn(t *testing.T) {
 	f := Form{Owner: "a.b", Type: record.TypeCNAME, Data: []byte("\x01x" + Here)}
 	if owner, data := f.In("\x01z\x00"); owner != "\x01a\x01b\x01z\x00" || string(data) != "\x01x\x01z\x00" {

@@ -14,17 +14,17 @@ import (
 // APIKey is the key of PowerDNS's HTTP API.
 const APIKey = "the-key-of-the-api"
 
-// sqliteSchema is where Debian has the tables of PowerDNS.
+// sqliteSchema is the path of the PowerDNS database schema on Debian.
 const sqliteSchema = "/usr/share/doc/pdns-backend-sqlite3/schema.sqlite3.sql"
 
-// StartAPI starts PowerDNS with its HTTP API at url, and no zones. The backend, "gsqlite3" or
-// "lmdb", has each change on disk when it is answered.
+// StartAPI starts PowerDNS without zones and returns the URL of its HTTP API. The backend,
+// "gsqlite3" or "lmdb", syncs each change to disk before the response.
 func StartAPI(s Setup, backend string) (server *Server, url string, err error) {
-	free, err := eidertest.FreePorts(1)
+	ports, err := eidertest.FreePorts(1)
 	if err != nil {
 		return nil, "", err
 	}
-	url = fmt.Sprintf("http://127.0.0.1:%d", free[0])
+	url = fmt.Sprintf("http://127.0.0.1:%d", ports[0])
 	switch backend {
 	case "gsqlite3":
 		db := filepath.Join(s.Dir, "pdns.sqlite3")
@@ -35,9 +35,9 @@ func StartAPI(s Setup, backend string) (server *Server, url string, err error) {
 	case "lmdb":
 		s.Options += "launch=lmdb\nlmdb-sync-mode=sync\nlmdb-filename=" + filepath.Join(s.Dir, "pdns.lmdb") + "\n"
 	default:
-		return nil, "", fmt.Errorf("there is no backend %q", backend)
+		return nil, "", fmt.Errorf("unknown backend %q", backend)
 	}
-	s.Options += fmt.Sprintf("webserver=yes\nwebserver-address=127.0.0.1\nwebserver-port=%d\napi=yes\napi-key=%s\n", free[0], APIKey)
+	s.Options += fmt.Sprintf("webserver=yes\nwebserver-address=127.0.0.1\nwebserver-port=%d\napi=yes\napi-key=%s\n", ports[0], APIKey)
 	if server, err = PowerDNS.Start(s); err != nil {
 		return nil, "", fmt.Errorf("%w\n(Debian: pdns-backend-%s)", err, strings.TrimPrefix(backend, "g"))
 	}

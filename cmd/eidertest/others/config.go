@@ -8,16 +8,16 @@ import (
 	"strings"
 )
 
-// Each is configured to keep to its folder, to be controlled by nobody, and to limit no rates. A
-// secondary asks again after a second.
+// Each server is configured to keep its files in its directory, without remote control and without
+// rate limits. Secondaries retry after one second.
 
-// put writes a file of the server's folder.
-func (s *Setup) put(name string, b *strings.Builder) (string, error) {
+// writeFile writes a file into the directory of the server.
+func (s *Setup) writeFile(name string, b *strings.Builder) (string, error) {
 	path := filepath.Join(s.Dir, name)
 	return path, os.WriteFile(path, []byte(b.String()), 0o600)
 }
 
-// withAt is host:port as NSD and Knot have it.
+// withAt converts host:port to host@port, the notation of NSD and Knot.
 func withAt(addr string) string { return strings.Replace(addr, ":", "@", 1) }
 
 func writeNSD(s *Setup) (string, error) {
@@ -48,7 +48,7 @@ func writeNSD(s *Setup) (string, error) {
 		fmt.Fprintf(b, "key:\n  name: %q\n  algorithm: hmac-sha256\n  secret: %q\n", k.Name, k.Secret)
 	}
 	b.WriteString(s.Config)
-	for _, z := range s.Zones { // here and below: escapes in an apex are for the server to read, so no %q
+	for _, z := range s.Zones { // no %q for the apex, here and below: the server interprets its escapes
 		fmt.Fprintf(b, "zone:\n  name: \"%s\"\n  zonefile: %q\n", z.Apex, z.File)
 		key := z.Key
 		if key == "" {
@@ -62,7 +62,7 @@ func writeNSD(s *Setup) (string, error) {
 		}
 		b.WriteString(z.More)
 	}
-	return s.put("nsd.conf", b)
+	return s.writeFile("nsd.conf", b)
 }
 
 func argsNSD(_ *Setup, config string) []string { return []string{"-d", "-c", config} }
@@ -85,29 +85,29 @@ func writeKnot(s *Setup) (string, error) {
 	}
 	b.WriteString(s.Config)
 	var remotes, acls, zones strings.Builder
-	named := map[[2]string]string{} // remotes by address and key
-	told := map[string]string{}     // rules for NOTIFY and transfers, by key
+	remoteIDs := map[[2]string]string{} // remote IDs by address and key
+	aclIDs := map[string]string{}       // IDs of the ACLs for NOTIFY and transfers, by key
 	for _, z := range s.Zones {
 		fmt.Fprintf(&zones, "  - domain: \"%s\"\n    file: %q\n", z.Apex, z.File)
-		signed := ""
+		keyLine := ""
 		if z.Key != "" {
-			signed = "    key: " + z.Key + "\n"
+			keyLine = "    key: " + z.Key + "\n"
 		}
 		var ids []string
 		for _, p := range z.Primaries {
-			at := [2]string{p, z.Key}
-			if named[at] == "" {
-				named[at] = fmt.Sprintf("primary%d", len(named))
-				fmt.Fprintf(&remotes, "  - id: %s\n    address: %s\n%s", named[at], withAt(p), signed)
+			remote := [2]string{p, z.Key}
+			if remoteIDs[remote] == "" {
+				remoteIDs[remote] = fmt.Sprintf("primary%d", len(remoteIDs))
+				fmt.Fprintf(&remotes, "  - id: %s\n    address: %s\n%s", remoteIDs[remote], withAt(p), keyLine)
 			}
-			ids = append(ids, named[at])
+			ids = append(ids, remoteIDs[remote])
 		}
 		if ids != nil {
-			if told[z.Key] == "" {
-				told[z.Key] = fmt.Sprintf("told%d", len(told))
-				fmt.Fprintf(&acls, "  - id: %s\n    address: 127.0.0.0/8\n    action: [notify, transfer]\n%s", told[z.Key], signed)
+			if aclIDs[z.Key] == "" {
+				aclIDs[z.Key] = fmt.Sprintf("notify%d", len(aclIDs))
+				fmt.Fprintf(&acls, "  - id: %s\n    address: 127.0.0.0/8\n    action: [notify, transfer]\n%s", aclIDs[z.Key], keyLine)
 			}
-			fmt.Fprintf(&zones, "    master: [%s]\n    acl: %s\n    zonefile-sync: -1\n    retry-max-interval: 1\n", strings.Join(ids, ", "), told[z.Key])
+			fmt.Fprintf(&zones, "    master: [%s]\n    acl: %s\n    zonefile-sync: -1\n    retry-max-interval: 1\n", strings.Join(ids, ", "), aclIDs[z.Key])
 		}
 		zones.WriteString(z.More)
 	}
@@ -116,7 +116,7 @@ func writeKnot(s *Setup) (string, error) {
 			fmt.Fprintf(b, "%s:\n%s", part[0], part[1])
 		}
 	}
-	return s.put("knot.conf", b)
+	return s.writeFile("knot.conf", b)
 }
 
 func argsKnot(s *Setup, config string) []string {
@@ -169,7 +169,7 @@ logging { channel all { stderr; severity %s; }; category default { all; }; };
 		}
 		fmt.Fprintf(b, "%s};\n", z.More)
 	}
-	return s.put("named.conf", b)
+	return s.writeFile("named.conf", b)
 }
 
 func argsBIND(s *Setup, config string) []string {
@@ -180,8 +180,8 @@ func argsBIND(s *Setup, config string) []string {
 	return args
 }
 
-// writePowerDNS has zones, if there are any, in the backend that reads BIND's config; others are in
-// the options.
+// writePowerDNS configures the BIND backend if there are zones. Other backends are configured
+// through Setup.Options.
 func writePowerDNS(s *Setup) (string, error) {
 	zones := new(strings.Builder)
 	zones.WriteString(s.Config)
@@ -196,13 +196,13 @@ func writePowerDNS(s *Setup) (string, error) {
 		if !filepath.IsAbs(path) {
 			path = filepath.Join(s.Dir, path)
 		}
-		if err := os.WriteFile(path, nil, 0o600); err != nil { // it wants them to be there
+		if err := os.WriteFile(path, nil, 0o600); err != nil { // PowerDNS requires the file to exist
 			return "", err
 		}
 	}
 	b := new(strings.Builder)
 	if zones.Len() > 0 {
-		path, err := s.put("zones.conf", zones)
+		path, err := s.writeFile("zones.conf", zones)
 		if err != nil {
 			return "", err
 		}
@@ -218,7 +218,7 @@ negquery-cache-ttl=0
 zone-cache-refresh-interval=0
 disable-syslog=yes
 %s`, s.Addr, s.Port, s.Dir, s.Options)
-	return s.put("pdns.conf", b)
+	return s.writeFile("pdns.conf", b)
 }
 
 func argsPowerDNS(_ *Setup, config string) []string {

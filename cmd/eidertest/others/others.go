@@ -1,8 +1,8 @@
-// Package others runs nameservers of other makes on loopback: NSD, Knot, BIND and PowerDNS.
+// Package others runs third-party nameservers on loopback: NSD, Knot, BIND and PowerDNS.
 //
-// It writes a config, starts the program, waits until it answers and ends it. A server that is not
-// installed is an error that says what Debian calls it. What a server is to do stands in a Setup;
-// all its files are in one folder, and it listens where it is told and nowhere else.
+// It writes a configuration from a Setup, starts the server, waits until it responds, and stops it.
+// A server keeps all files in one directory and listens only on the given address. If it is not
+// installed, the error names the Debian package.
 package others
 
 import (
@@ -11,18 +11,18 @@ import (
 	"os/exec"
 )
 
-// Make is a nameserver of another make.
+// Make is a third-party nameserver implementation.
 type Make struct {
-	Name    string // in small letters
-	Program string // its daemon
-	Debian  string // what to install for it
+	Name    string // lower case
+	Program string // name of the daemon
+	Debian  string // Debian packages that provide it
 
-	failed string                         // in what it prints: it will not start, and tries for ever
-	write  func(s *Setup) (string, error) // writes its config and gives the path
-	args   func(s *Setup, config string) []string
+	fatalLog    string                         // log message that means it cannot start but keeps trying
+	writeConfig func(s *Setup) (string, error) // writes the configuration and returns its path
+	args        func(s *Setup, config string) []string
 }
 
-// The makes there are.
+// The supported implementations.
 var (
 	NSD      = &Make{"nsd", "nsd", "nsd", "did not get start signal", writeNSD, argsNSD}
 	Knot     = &Make{"knot", "knotd", "knot", "", writeKnot, argsKnot}
@@ -30,10 +30,10 @@ var (
 	PowerDNS = &Make{"powerdns", "pdns_server", "pdns-server, pdns-backend-bind", "", writePowerDNS, argsPowerDNS}
 )
 
-// ErrMissing is in the error of what cannot be run because something is not installed.
+// ErrMissing is wrapped by errors about software that is not installed.
 var ErrMissing = errors.New("not installed")
 
-// Named is the make of that name, or of the daemon of that name; nil if there is none.
+// Named returns the implementation with the given name or daemon name, or nil.
 func Named(name string) *Make {
 	for _, m := range []*Make{NSD, Knot, BIND, PowerDNS} {
 		if name == m.Name || name == m.Program {
@@ -43,7 +43,7 @@ func Named(name string) *Make {
 	return nil
 }
 
-// Path is where the program is. The error says how to install it.
+// Path returns the path of the daemon. The error names the package to install.
 func (m *Make) Path() (string, error) {
 	if path, err := exec.LookPath(m.Program); err == nil {
 		return path, nil
@@ -51,33 +51,33 @@ func (m *Make) Path() (string, error) {
 	return "", fmt.Errorf("%s is %w (Debian: %s)", m.Program, ErrMissing, m.Debian)
 }
 
-// Setup is what a server is to do.
+// Setup is the configuration of a server.
 type Setup struct {
-	Dir  string // its own folder, which is there; it runs in it, so relative paths begin here
-	Addr string // where it listens, by UDP and TCP; 127.0.0.1 if empty
-	Port int    // 0: a free one
+	Dir  string // existing directory for its files; also its working directory
+	Addr string // listen address for UDP and TCP; default 127.0.0.1
+	Port int    // 0 selects a free port
 
-	AllCores bool // it takes the threads it likes to take, not one
-	Quiet    bool // it logs what goes wrong, and nothing else
+	AllCores bool // use its default number of threads instead of one
+	Quiet    bool // log only warnings and errors
 
-	Options string // further lines of its section "server" or "options"; of pdns.conf, for PowerDNS
-	Config  string // what stands beside that section, before the zones
+	Options string // additional lines of the "server" or "options" section, or of pdns.conf
+	Config  string // additional top-level configuration, before the zones
 	Keys    []Key
 	Zones   []Zone
 
-	Within []string // a command that runs it, such as `ip netns exec NAME`
+	Within []string // command prefix, such as `ip netns exec NAME`
 
-	Own string // the path of a config that is there already, and says all but Dir, Addr and Port again
+	Own string // path of an existing configuration to use; Dir, Addr and Port must match it
 }
 
-// Key is a key for HMAC-SHA256, its secret in base64.
+// Key is an HMAC-SHA256 TSIG key with a base64 secret.
 type Key struct{ Name, Secret string }
 
-// Zone is a zone the server has: as primary from its file, or as secondary.
+// Zone is a primary zone, loaded from its file, or a secondary zone.
 type Zone struct {
-	Apex      string   // with or without its final dot
-	File      string   // where it is read, or kept
-	Primaries []string // host:port; none: it is primary itself
-	Key       string   // signs what it asks its primaries, and what they tell it; not for PowerDNS
-	More      string   // further lines of the zone's own
+	Apex      string   // with or without the final dot
+	File      string   // zone file
+	Primaries []string // host:port; empty for a primary zone
+	Key       string   // TSIG key for transfers and NOTIFY; not supported for PowerDNS
+	More      string   // additional lines of the zone section
 }

@@ -19,27 +19,26 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// Server is a nameserver that was started. Its methods are for one goroutine, Log and Ended for
-// any.
+// Server is a started nameserver. Only Log and Ended are safe for concurrent use.
 type Server struct {
 	Name   string
 	Addr   string // host:port, UDP and TCP
-	Config string // the path of its config
+	Config string // path of the configuration file
 	Began  time.Time
 
-	cmd    *exec.Cmd // as it is started, again too
-	now    *os.Process
-	ended  chan struct{}
-	log    string
-	before int64 // octets of the log when it was started last
+	cmd       *exec.Cmd // template for each start
+	process   *os.Process
+	exited    chan struct{}
+	logPath   string
+	logOffset int64 // size of the log at the last start, in bytes
 
-	failed string // as of its Make
+	fatalLog string // see Make.fatalLog
 }
 
-// running are the processes that were started and have not ended.
+// running is the set of processes that have not exited.
 var running sync.Map
 
-// KillAll ends all servers at once, for a program that is told to end.
+// KillAll kills all servers. It is meant for signal handlers.
 func KillAll() {
 	running.Range(func(p, _ any) bool {
 		_ = p.(*os.Process).Kill()
@@ -47,7 +46,7 @@ func KillAll() {
 	})
 }
 
-// Start starts a server and waits until it answers.
+// Start starts a server and waits until it responds.
 func (m *Make) Start(s Setup) (*Server, error) {
 	server, err := m.Launch(s)
 	if err != nil {
@@ -70,78 +69,78 @@ func (m *Make) Launch(s Setup) (*Server, error) {
 		s.Addr = "127.0.0.1"
 	}
 	if s.Port == 0 {
-		free, err := eidertest.FreePorts(1)
+		ports, err := eidertest.FreePorts(1)
 		if err != nil {
 			return nil, err
 		}
-		s.Port = free[0]
+		s.Port = ports[0]
 	}
 	config := s.Own
 	if config == "" {
-		if config, err = m.write(&s); err != nil {
-			return nil, fmt.Errorf("the config of %s: %w", m.Name, err)
+		if config, err = m.writeConfig(&s); err != nil {
+			return nil, fmt.Errorf("write configuration of %s: %w", m.Name, err)
 		}
 	}
 	command := slices.Concat(s.Within, []string{path}, m.args(&s, config))
 	server := newServer(m.Name, s.Dir, net.JoinHostPort(s.Addr, strconv.Itoa(s.Port)), command[0], command[1:]...)
-	server.Config, server.failed = config, m.failed
-	return server, server.Again()
+	server.Config, server.fatalLog = config, m.fatalLog
+	return server, server.Restart()
 }
 
-// Run starts any other program that answers at addr, host:port, in a folder of its own.
+// Run starts any other DNS server in dir. It must listen on addr (host:port).
 func Run(name, dir, addr, path string, args ...string) (*Server, error) {
 	server := newServer(name, dir, addr, path, args...)
-	return server, server.Again()
+	return server, server.Restart()
 }
 
 func newServer(name, dir, addr, path string, args ...string) *Server {
 	cmd := exec.Command(path, args...)
 	cmd.Dir = dir
-	return &Server{Name: name, Addr: addr, cmd: cmd, log: filepath.Join(dir, name+".log")}
+	return &Server{Name: name, Addr: addr, cmd: cmd, logPath: filepath.Join(dir, name+".log")}
 }
 
-// Again starts a server that has ended. Its log goes on.
-func (s *Server) Again() error {
-	log, err := os.OpenFile(s.log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+// Restart starts a server that has exited. It appends to the existing log.
+func (s *Server) Restart() error {
+	log, err := os.OpenFile(s.logPath, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
 	defer log.Close()
-	before, err := log.Stat()
+	info, err := log.Stat()
 	if err != nil {
 		return err
 	}
-	s.before = before.Size()
+	s.logOffset = info.Size()
 	cmd := &exec.Cmd{Path: s.cmd.Path, Args: s.cmd.Args, Dir: s.cmd.Dir, Stdout: log, Stderr: log}
 	s.Began = time.Now()
 	if err := eidertest.StartBound(cmd); err != nil {
 		return fmt.Errorf("%s: %w", s.Name, err)
 	}
-	ended := make(chan struct{})
-	s.now, s.ended = cmd.Process, ended
+	exited := make(chan struct{})
+	s.process, s.exited = cmd.Process, exited
 	running.Store(cmd.Process, nil)
 	go func() {
 		_ = cmd.Wait()
 		running.Delete(cmd.Process)
-		close(ended)
+		close(exited)
 	}()
 	return nil
 }
 
-// Await waits until the server answers a question, with whatever. It answers once it has read its
-// config and the zones it can load.
+// Await waits until the server responds to a query, with any RCODE. A server responds once it has
+// read its configuration and loaded its valid zones.
 func (s *Server) Await() error {
-	var gone error
+	var startErr error
 	m := new(dns.Msg).SetQuestion(".", dns.TypeSOA)
 	err := eidertest.Until(s.Name+" answers", func() bool {
 		select {
-		case <-s.ended:
-			gone = errors.New("it ended at once")
+		case <-s.exited:
+			startErr = errors.New("exited during startup")
 			return true
 		default:
 		}
-		if s.failed != "" && strings.Contains(s.Log()[s.before:], s.failed) {
-			gone = errors.New(s.failed)
+		if s.fatalLog != "" && strings.Contains(s.Log()[s.logOffset:], s.fatalLog) {
+			startErr = errors.New(s.fatalLog)
 			return true
 		}
 		for _, network := range []string{"tcp", "udp"} {
@@ -151,45 +150,45 @@ func (s *Server) Await() error {
 		}
 		return true
 	})
-	if err = errors.Join(gone, err); err != nil {
-		return fmt.Errorf("%s: %w\n%s", s.Name, err, s.Last())
+	if err = errors.Join(startErr, err); err != nil {
+		return fmt.Errorf("%s: %w\n%s", s.Name, err, s.LogTail())
 	}
 	return nil
 }
 
-// Pid is that of the process that was started; NSD and others have children.
-func (s *Server) Pid() int { return s.now.Pid }
+// Pid returns the ID of the started process. Some servers, such as NSD, fork children.
+func (s *Server) Pid() int { return s.process.Pid }
 
-// Signal sends a signal to that process.
-func (s *Server) Signal(sig syscall.Signal) error { return s.now.Signal(sig) }
+// Signal sends a signal to the started process.
+func (s *Server) Signal(sig syscall.Signal) error { return s.process.Signal(sig) }
 
-// Ended is closed when the process has ended.
-func (s *Server) Ended() <-chan struct{} { return s.ended }
+// Ended returns a channel that is closed when the process exits.
+func (s *Server) Ended() <-chan struct{} { return s.exited }
 
-// Stop asks the server to end, waits for it, and kills it if it takes more than ten seconds.
+// Stop sends SIGTERM and waits for the server to exit. It kills the server after ten seconds.
 func (s *Server) Stop() {
-	_ = s.now.Signal(syscall.SIGTERM)
+	_ = s.process.Signal(syscall.SIGTERM)
 	select {
-	case <-s.ended:
+	case <-s.exited:
 	case <-time.After(10 * time.Second):
-		_ = s.now.Kill()
-		<-s.ended
+		_ = s.process.Kill()
+		<-s.exited
 	}
 }
 
-// Log is what it printed, over all its lives.
+// Log returns the output of all runs of the server.
 func (s *Server) Log() string {
-	b, _ := os.ReadFile(s.log)
+	b, _ := os.ReadFile(s.logPath)
 	return string(b)
 }
 
-// Last is the end of its log.
-func (s *Server) Last() string {
+// LogTail returns the end of the log.
+func (s *Server) LogTail() string {
 	log := strings.TrimSpace(s.Log())
 	return log[max(0, len(log)-4000):]
 }
 
-// Test is what For needs of a test.
+// Test is the subset of testing.TB that StartForTest uses.
 type Test interface {
 	Helper()
 	Failed() bool
@@ -199,9 +198,9 @@ type Test interface {
 	Fatal(args ...any)
 }
 
-// For starts a server that ends with the test. It skips the test if the server is not installed,
-// and shows the end of its log if the test fails. Without Dir it fails.
-func (m *Make) For(t Test, s Setup) *Server {
+// StartForTest starts a server and stops it when the test ends. It skips the test if the server is not
+// installed, and logs the end of the server's log if the test fails. Setup.Dir is required.
+func (m *Make) StartForTest(t Test, s Setup) *Server {
 	t.Helper()
 	if _, err := m.Path(); err != nil {
 		t.Skip(err)
@@ -213,7 +212,7 @@ func (m *Make) For(t Test, s Setup) *Server {
 	t.Cleanup(func() {
 		server.Stop()
 		if t.Failed() {
-			t.Logf("%s said at the end:\n%s", m.Name, server.Last())
+			t.Logf("end of the log of %s:\n%s", m.Name, server.LogTail())
 		}
 	})
 	return server

@@ -1,0 +1,4 @@
+package mesh
+
+// Deprecated: Use Conditions.
+type Way = Conditions
