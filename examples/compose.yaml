@@ -1,10 +1,10 @@
-# Three nodes on one machine, for `podman-compose` and `docker compose`. docs/containers.md says how the volumes
-# ns1-config, ns2-config and ns3-config get the files of each node, which comes first.
+# Three nodes on one host, for `podman-compose` and `docker compose`. First create the volumes ns1-config,
+# ns2-config and ns3-config with the files of each node, as described in docs/containers.md.
 
 x-node: &node
-  image: eider:${VERSION:?say which, for example VERSION=1.0.0}
+  image: eider:${VERSION:?set the version, for example VERSION=1.0.0}
   restart: unless-stopped
-  # It needs no rights, and writes to its own volume alone.
+  # A node needs no capabilities and only writes to its volume and /tmp.
   read_only: true
   tmpfs: [/tmp]
   cap_drop: [ALL]

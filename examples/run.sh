@@ -1,14 +1,14 @@
 #!/bin/sh
-# run.sh EIDER: three nodes on loopback from the repository's cluster-config.json,
-# with a sample zone. Lines on standard input go to node 0. Ctrl-C ends all three;
-# the data stays in eider-data/ and is there again at the next run.
+# run.sh EIDER: run three nodes on loopback with the repository's cluster-config.json
+# and a sample zone. Lines on standard input go to node 0. Ctrl-C stops all nodes;
+# the data in eider-data/ is kept for the next run.
 set -u
 eider=${1:-bin/eider}
 config=cluster-config.json
 zone=examples/example.org.zone
 pids=
 
-# Those of an earlier run: two of one data folder cannot be, and would write over its logs.
+# Do not start twice: nodes cannot share a data directory, and the logs would be overwritten.
 for id in 0 1 2; do
 	"$eider" cluster status -c "$config" -n "$id" >/dev/null 2>&1 || continue
 	old=
@@ -16,9 +16,9 @@ for id in 0 1 2; do
 		case $(ps -o args= -p "$pid" 2>/dev/null) in *"$config"*) old="$old $pid" ;; esac
 	done
 	cat >&2 <<TEXT
-run: an earlier run still answers (node $id), so nothing was started.
+run: node $id of an earlier run is still running, so nothing was started.
   use it:    $eider console -c $config
-  end it:    Ctrl-C where it runs${old:+, or: kill$old}
+  stop it:   Ctrl-C in its terminal${old:+, or: kill$old}
 TEXT
 	exit 1
 done
@@ -71,26 +71,26 @@ Three nodes are running, and each accepts changes. This link signs you in to the
 
   $("$eider" web -c "$config" -n 0 2>/dev/null)
 
-Try, in another terminal:
+Try these queries in another terminal:
 
   dig @127.0.0.1 -p 10053 www.example.org A
   dig @127.0.0.1 -p 10063 example.org MX
-  dig @127.0.0.1 -p 10073 nobody.example.org TXT +dnssec
-  (no dig here? $eider query @127.0.0.1:10053 www.example.org A)
+  dig @127.0.0.1 -p 10073 missing.example.org TXT +dnssec
+  (without dig: $eider query @127.0.0.1:10053 www.example.org A)
 
-Type changes here; they go to node 0, and each is answered when it is done:
+Type changes here. They go to node 0, which responds when each is committed:
 
   ADD: new.example.org A 192.0.2.77
   ADD: newdomain.com A 1.3.3.7
   REMOVE: new.example.org A 192.0.2.77
 
-or type them at any other node:   $eider console -c $config -n 2
-See how the cluster is:           $eider cluster status -c $config
-Kill a node and ask again:        kill -9 $1    (node 1; node 2 is $2, node 0 is $3)
+Send changes to another node:     $eider console -c $config -n 2
+Show the cluster status:          $eider cluster status -c $config
+Kill a node, then query again:    kill -9 $1    (node 1; node 2 is $2, node 0 is $3)
 Start it again:                   $eider node -n 1 -c $config -s
-End all three:                    Ctrl-C        (logs and data are in eider-data/)
+Stop all nodes:                   Ctrl-C        (logs and data are in eider-data/)
 
 TEXT
-# The nodes run on when standard input ends; wait until all of them have gone.
+# The nodes keep running at the end of standard input; wait until all have exited.
 wait
 trap - EXIT

@@ -1,19 +1,19 @@
-# Makes machines with Debian or Ubuntu the nodes of a cluster, upgrades them, and brings them a changed config and new
-# certificates: docs/install.md says how to call it.
-- name: One node after another
+# Installs and upgrades a cluster on Debian or Ubuntu hosts, and deploys configuration changes and new
+# certificates. See docs/install.md for usage.
+- name: Deploy one node at a time
   hosts: nameservers
   serial: 1
-  any_errors_fatal: true # the others are left as they are
+  any_errors_fatal: true # leave the remaining hosts unchanged
   gather_facts: false
   become: true
   roles: [eider]
 
-- name: All of them
+- name: Verify the cluster
   hosts: nameservers
   gather_facts: false
   become: true
   tasks:
-    - name: The nodes are one cluster
+    - name: Wait until all nodes have joined
       ansible.builtin.command: eider cluster wait --all --timeout 2m
       changed_when: false
       run_once: true

@@ -6,9 +6,9 @@
 #   apply   apply the changes
 #
 # EIDER_TOKEN contains the token; all other environment variables of the eider commands work, too.
-# The script stops at the first command that fails. It skips zones that were changed at the cluster.
+# The script stops at the first command that fails. It skips zones that were changed in the cluster.
 set -eu
-todo=${1:-}
+action=${1:-}
 tmp=$(mktemp -d)
 trap 'rm -rf "$tmp"' EXIT
 if [ -n "${EIDER_TOKEN:-}" ]; then
@@ -22,7 +22,7 @@ same() {
 	[ -z "$difference" ]
 }
 
-# known ZONE FILE: succeeds if the zone in the cluster is the same as in a recent commit. If not, it was changed at the
+# known ZONE FILE: succeeds if the zone in the cluster is the same as in a recent commit. If not, it was changed in the
 # cluster. The whole commit is unpacked, since a zone file may include other files.
 known() {
 	same "$1" "$2" && return 0
@@ -44,26 +44,26 @@ known() {
 	return 1
 }
 
-case $todo in
+case $action in
 check) eider zone check zones; exit ;;
 show | apply) ;;
 *) sed -n '2,6s/^# *//p' "$0" >&2; exit 2 ;;
 esac
 eider zone check zones >"$tmp/files" # OK zone=ZONE records=N file=FILE
 eider zone list >"$tmp/list"
-cut -f 1 "$tmp/list" >"$tmp/there"
+cut -f 1 "$tmp/list" >"$tmp/existing"
 status=0
 while read -r _ zone _ file <&3; do
 	zone=${zone#zone=} file=${file#file=}
 	echo "$zone"
-	if ! grep -qixF -e "$zone" "$tmp/there"; then # names are case-insensitive
-		if [ "$todo" = show ]; then echo "a new zone"; else eider zone load "$zone=$file"; fi
-	elif [ "$todo" = show ]; then
+	if ! grep -qixF -e "$zone" "$tmp/existing"; then # names are case-insensitive
+		if [ "$action" = show ]; then echo "a new zone"; else eider zone load "$zone=$file"; fi
+	elif [ "$action" = show ]; then
 		eider zone replace --dry-run "$zone" "$file"
 	elif known "$zone" "$file"; then
 		eider zone replace "$zone" "$file"
 	else
-		echo "changed at the cluster, and left as it is. 'eider zone history --diff $zone' shows the change: commit that alone, then the rest" >&2
+		echo "skipped: the zone was changed in the cluster. 'eider zone history --diff $zone' shows the change; commit it separately first" >&2
 		status=1
 	fi
 done 3<"$tmp/files"

@@ -1,8 +1,8 @@
 apiVersion: v2
 name: eider
-description: An authoritative nameserver on a raft of pods, each of them a primary
+description: An authoritative nameserver replicated with Raft; every pod accepts changes
 type: application
-# `make chart` sets both to those of the release.
+# `make chart` sets both to the version of the release.
 version: 0.0.0
 appVersion: "0.0.0"
 kubeVersion: ">=1.30.0-0"

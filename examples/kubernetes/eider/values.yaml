@@ -1,92 +1,92 @@
-# What each key does, and the way from nothing to an answer: docs/kubernetes.md.
+# See docs/kubernetes.md for a walkthrough and a description of each key.
 
-# Pods, each a node of the cluster. 3 take changes while one is away, 5 while two are. Change it here and not by `kubectl scale`:
-# a pod needs its config.
+# Number of nodes. 3 accept changes with one node down, 5 with two. Change it here, not with `kubectl scale`:
+# each pod needs its configuration.
 replicas: 3
 
 image:
-  # Where you have put the image of the release: registry.example.org/eider. Needed.
+  # Required: the repository to which you pushed the image, such as registry.example.org/eider.
   repository: ""
-  tag: ""                     # default: the version of this chart's release
+  tag: ""                     # default: the appVersion of the chart
   pullPolicy: IfNotPresent
   pullSecrets: []             # [{name: registry}]
 
-# Secrets in the release's namespace. Pods take renewed ones within a minute or two, without a restart.
+# Names of Secrets in the namespace of the release. Pods load renewed certificates within two minutes, without a restart.
 certificates:
-  # From `eider cluster init`: ca.pem, secret.key, and node-POD.pem and node-POD.key for each pod. Needed: without it,
-  # `helm install` prints the commands that make it. Further files in it are at /etc/eider/tls.
+  # Required: ca.pem, secret.key, and node-POD.pem and node-POD.key for each pod, from `eider cluster init`. If it is not set,
+  # `helm install` prints the commands that create it. All files of the Secret are mounted at /etc/eider/tls.
   nodes: ""
-  # A Secret of type kubernetes.io/tls, as cert-manager makes them, for encrypted DNS: see dnsOver. Port 853 is in the Services
-  # without it, too, and refuses.
+  # A Secret of type kubernetes.io/tls for encrypted DNS, for example from cert-manager; see dnsOver. Without it, the Services
+  # still have port 853, but connections are refused.
   dns: ""
-  # Another one, or the same: the HTTP API and the web interface, over TLS, for whoever reaches them. Without it they answer
-  # `kubectl port-forward` alone.
+  # A Secret of the same type, possibly the same one, for the HTTP API and the web interface. Without it, they are only
+  # available through `kubectl port-forward`.
   http: ""
 
-# What certificates.dns is for: tls and quic, at port 853, and https, at port 443.
+# Protocols that use certificates.dns: tls and quic on port 853, https on port 443.
 dnsOver: [tls, quic]
 
-# Keys of cluster-config.json for the whole cluster, as docs/configuration.md has them:
+# Cluster-wide keys of cluster-config.json (see docs/configuration.md):
 #   {auto_zone: true, query_acl: {deny: [192.0.2.0/24]}, limits: {rrl: 500}}
 config: {}
-# Keys that stand in "nodes" there, the same for each node: {stale_limit: 24h, labels: {site: north}}
+# Keys under "nodes", applied to every node: {stale_limit: 24h, labels: {site: north}}
 nodeConfig: {}
 
-# The volume of each pod. Neither can be changed in a release that is there.
+# The volume of each pod. These keys cannot be changed after installation.
 storage:
   size: 2Gi
-  className: ""               # default: the cluster's
+  className: ""               # default: the default StorageClass
 
-# A volume all pods can write to, as under a pod's `volumes`: {persistentVolumeClaim: {claimName: dns-backups}}. Each node writes a
-# backup there every 24 hours and keeps 7; config.backup.every and .keep say otherwise.
+# A volume that all pods can write to, in the format of a pod's `volumes`: {persistentVolumeClaim: {claimName: dns-backups}}.
+# Each node writes a backup every 24 hours and keeps 7; change this with config.backup.every and config.backup.keep.
 backupVolume: {}
 
-# Who may ask from where.
+# The DNS Services.
 service:
-  type: ClusterIP             # LoadBalancer: the world
-  # A Service for each pod, RELEASE-0, RELEASE-1..., and so an address for each NS record. The common one then is for
-  # clients within Kubernetes.
+  type: ClusterIP             # LoadBalancer for public access
+  # Create a Service for each pod (RELEASE-0, RELEASE-1...), so that each NS record has its own address. The shared Service
+  # is then only for clients inside Kubernetes.
   perNode: false
-  # Local: a node sees the address of who asks. Access lists, rate limits and DNS Cookies need that.
+  # Local preserves client addresses, which access lists, rate limits and DNS Cookies need.
   externalTrafficPolicy: Local
-  # For load balancers that take no Service with both UDP and TCP: two Services, NAME-udp and NAME-tcp. Annotations have to give
-  # them one address.
+  # For load balancers that do not support UDP and TCP in one Service: create NAME-udp and NAME-tcp. Use annotations to give
+  # both the same address.
   split: false
   annotations: {}
-  # With perNode: further annotations of the Service of each pod, in order. Most load balancers take a fixed address so:
+  # With perNode: additional annotations for the Service of each pod, in order. Most load balancers accept a fixed address here:
   #   [{metallb.io/loadBalancerIPs: 192.0.2.1}, {metallb.io/loadBalancerIPs: 192.0.2.2}, {metallb.io/loadBalancerIPs: 192.0.2.3}]
   nodeAnnotations: []
-  # Further keys of their spec: {loadBalancerClass: example.org/internal}
+  # Additional keys for the spec of the Services: {loadBalancerClass: example.org/internal}
   spec: {}
 
-# RELEASE-api: the HTTP API and the web interface (9153), and operators with a certificate or a token (8053).
+# The Service RELEASE-api: HTTP API and web interface (9153), and the port for operators with a certificate or token (8053).
 api:
   type: ClusterIP
   annotations: {}
 
 metrics:
-  # Prometheus finds the pods by prometheus.io/scrape.
+  # Add prometheus.io/scrape annotations to the pods.
   annotations: true
-  # Or the Prometheus operator does.
+  # Create a ServiceMonitor for the Prometheus Operator.
   serviceMonitor:
     enabled: false
-    labels: {}                # what your Prometheus selects by: {release: prometheus}
-    # Further keys of its endpoint. With config.http_auth it needs a token: {authorization: {credentials: {name: eider, key: token}}}
+    labels: {}                # labels that your Prometheus selects: {release: prometheus}
+    # Additional keys for the endpoint. config.http_auth requires a token: {authorization: {credentials: {name: eider, key: token}}}
     endpoint: {interval: 30s}
 
-# Only pods of this release reach the cluster port. Who speaks there has full control; certificates guard it, too.
+# Allow only pods of this release to reach the cluster port. The port grants full control; it is also protected by certificates.
 networkPolicy: true
 
-# A million names take 270 MB, and up to 1 GB while they are loaded. A limit of CPU delays answers.
+# A million names need 270 MB, and up to 1 GB while loading. A CPU limit adds latency.
 resources:
   requests: {cpu: 100m, memory: 256Mi}
 
-args: []                      # further arguments of `eider node`: [--log-level, debug]
+args: []                      # additional arguments for `eider node`: [--log-level, debug]
 podAnnotations: {}
 podLabels: {}
 nodeSelector: {}
 tolerations: []
-affinity: {}                  # pods are spread over machines and zones without it, too
+affinity: {}                  # pods are spread over hosts and zones by default
 priorityClassName: ""
 
-fullnameOverride: ""          # the name of all objects. Default: that of the release, with -eider behind it if it has no eider in it
+fullnameOverride: ""          # name of all objects. Default: the release name, plus "-eider" unless it contains "eider"

@@ -1,14 +1,14 @@
 {{- /*
-The cluster-config.json of a pod, list CHART ORDINAL. "expect" is left out: its text decides whether pods restart, and more of
-them are no reason to restart those that run.
+The cluster-config.json of a pod; the argument is (list CHART ORDINAL). It omits "expect", because its checksum triggers
+restarts, and adding replicas must not restart the existing pods.
 */ -}}
 {{- define "eider.config" -}}
 {{- $chart := index . 0 }}
 {{- $pod := printf "%s-%d" (include "eider.name" $chart) (index . 1) }}
 {{- $nodes := include "eider.nodes" $chart }}
 {{- $node := dict "raft_loc" (printf "%s.%s:4321" $pod $nodes) "raft_listen" ":4321" "query_loc" ":10053" "operator_loc" ":8053" "http_loc" ":9153" "data_dir" "/var/lib/eider" }}
-{{- range $over, $port := include "eider.encrypted" $chart | fromJson }}
-  {{- $_ := merge $node (dict (printf "query_%s_loc" $over) (printf ":%v" (last $port)) "query_cert_file" "/etc/eider/dns/tls.crt" "query_key_file" "/etc/eider/dns/tls.key") }}
+{{- range $protocol, $port := include "eider.encrypted" $chart | fromJson }}
+  {{- $_ := merge $node (dict (printf "query_%s_loc" $protocol) (printf ":%v" (last $port)) "query_cert_file" "/etc/eider/dns/tls.crt" "query_key_file" "/etc/eider/dns/tls.key") }}
 {{- end }}
 {{- if $chart.Values.certificates.http }}
   {{- $_ := merge $node (dict "http_cert_file" "/etc/eider/http/tls.crt" "http_key_file" "/etc/eider/http/tls.key") }}

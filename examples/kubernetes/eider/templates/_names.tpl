@@ -1,4 +1,4 @@
-{{- /* The name of the StatefulSet, and the beginning of all others. */ -}}
+{{- /* The name of the StatefulSet, and the prefix of all other names. */ -}}
 {{- define "eider.name" -}}
 {{- if .Values.fullnameOverride }}{{ .Values.fullnameOverride }}
 {{- else if contains "eider" .Release.Name }}{{ .Release.Name }}
@@ -6,7 +6,7 @@
 {{- end }}
 {{- end }}
 
-{{- /* What stands for the cluster ports of all pods in DNS. That of one has its own name before it. */ -}}
+{{- /* The DNS name of the headless Service for the cluster port. Each pod has a name below it. */ -}}
 {{- define "eider.nodes" -}}
 {{ include "eider.name" . }}-nodes.{{ .Release.Namespace }}.svc
 {{- end }}
@@ -23,12 +23,12 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | trunc 63 | trimSuffix "-" }}
 {{- end }}
 
-{{- /* What http_loc speaks. */ -}}
+{{- /* The URL scheme of http_loc. */ -}}
 {{- define "eider.scheme" -}}
 {{- if or .Values.certificates.http .Values.config.http_auth }}https{{ else }}http{{ end }}
 {{- end }}
 
-{{- /* Ports of encrypted DNS in the pods, by what is spoken there. Each has a number of its own, as an upgrade by Helm 3 needs it. */ -}}
+{{- /* The container ports of encrypted DNS, by protocol. Their numbers differ, because Helm 3 merges ports by number. */ -}}
 {{- define "eider.encrypted" -}}
 {{- $all := dict "tls" (list "TCP" 10853) "quic" (list "UDP" 10854) "https" (list "TCP" 10443) }}
 {{- $ports := dict }}

@@ -5,7 +5,7 @@ metadata:
   labels: {{- include "eider.labels" . | nindent 4 }}
 spec:
   maxUnavailable: 1
-  # One that is not ready answers nobody, so it does not hold up who empties its machine.
+  # A pod that is not ready serves no queries, so it must not block a node drain.
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: {{- include "eider.selector" . | nindent 6 }}

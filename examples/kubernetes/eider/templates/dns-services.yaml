@@ -1,47 +1,47 @@
-{{- /* Those who ask come in here: one Service for all pods, and one for each if that is wanted. */ -}}
+{{- /* The Services for DNS clients: one for all pods, and optionally one for each pod. */ -}}
 {{- $name := include "eider.name" . }}
 {{- $service := .Values.service }}
-{{- $asked := dict "type" $service.type "annotations" $service.annotations "spec" $service.spec }}
-{{- $all := list (merge (dict "name" $name) ($service.perNode | ternary (dict "type" "ClusterIP") $asked)) }}
+{{- $requested := dict "type" $service.type "annotations" $service.annotations "spec" $service.spec }}
+{{- $all := list (merge (dict "name" $name) ($service.perNode | ternary (dict "type" "ClusterIP") $requested)) }}
 {{- if $service.perNode }}
   {{- range $i := until (int .Values.replicas) }}
-    {{- $own := dict }}
-    {{- if lt $i (len $service.nodeAnnotations) }}{{ $own = index $service.nodeAnnotations $i }}{{ end }}
+    {{- $annotations := dict }}
+    {{- if lt $i (len $service.nodeAnnotations) }}{{ $annotations = index $service.nodeAnnotations $i }}{{ end }}
     {{- $pod := printf "%s-%d" $name $i }}
-    {{- $all = append $all (merge (dict "name" $pod "pod" $pod "annotations" (merge (dict) $own $service.annotations)) $asked) }}
+    {{- $all = append $all (merge (dict "name" $pod "pod" $pod "annotations" (merge (dict) $annotations $service.annotations)) $requested) }}
   {{- end }}
 {{- end }}
 {{- /*
-Both ports 853 are there without a certificate, too, and refuse then: an upgrade by Helm 3 tells ports by their number, and loses
-one of two that come together.
+Both ports 853 exist even without a certificate, and then refuse connections. Helm 3 merges ports by number, so an upgrade
+that added both at once would lose one.
 */ -}}
 {{- $udp := list (dict "name" "dns" "protocol" "UDP" "port" 53 "targetPort" "dns") (dict "name" "dns-quic" "protocol" "UDP" "port" 853 "targetPort" "dns-quic") }}
 {{- $tcp := list (dict "name" "dns-tcp" "protocol" "TCP" "port" 53 "targetPort" "dns-tcp") (dict "name" "dns-tls" "protocol" "TCP" "port" 853 "targetPort" "dns-tls") }}
 {{- if hasKey (include "eider.encrypted" . | fromJson) "https" }}
   {{- $tcp = append $tcp (dict "name" "dns-https" "protocol" "TCP" "port" 443 "targetPort" "dns-https") }}
 {{- end }}
-{{- range $one := $all }}
-{{- $inside := eq $one.type "ClusterIP" }}
-{{- range $part, $ports := (and $service.split (not $inside)) | ternary (dict "-udp" $udp "-tcp" $tcp) (dict "" (concat $udp $tcp)) }}
+{{- range $svc := $all }}
+{{- $internal := eq $svc.type "ClusterIP" }}
+{{- range $part, $ports := (and $service.split (not $internal)) | ternary (dict "-udp" $udp "-tcp" $tcp) (dict "" (concat $udp $tcp)) }}
 ---
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ printf "%s%s" $one.name $part | quote }}
+  name: {{ printf "%s%s" $svc.name $part | quote }}
   labels: {{- include "eider.labels" $ | nindent 4 }}
-  {{- with $one.annotations }}
+  {{- with $svc.annotations }}
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
-  type: {{ $one.type }}
+  type: {{ $svc.type }}
   ipFamilyPolicy: PreferDualStack
-  {{- if not $inside }}
+  {{- if not $internal }}
   externalTrafficPolicy: {{ $service.externalTrafficPolicy }}
   {{- end }}
-  {{- with $one.spec }}{{ toYaml . | nindent 2 }}{{ end }}
+  {{- with $svc.spec }}{{ toYaml . | nindent 2 }}{{ end }}
   selector:
     {{- include "eider.selector" $ | nindent 4 }}
-    {{- with $one.pod }}
+    {{- with $svc.pod }}
     statefulset.kubernetes.io/pod-name: {{ . | quote }}
     {{- end }}
   ports: {{- toYaml $ports | nindent 4 }}

@@ -12,8 +12,8 @@ spec:
     - ports:
         - {port: dns, protocol: UDP}
         - {port: dns-tcp}
-        {{- range $over, $port := include "eider.encrypted" . | fromJson }}
-        - {port: dns-{{ $over }}, protocol: {{ first $port }}}
+        {{- range $protocol, $port := include "eider.encrypted" . | fromJson }}
+        - {port: dns-{{ $protocol }}, protocol: {{ first $port }}}
         {{- end }}
         - {port: operators}
         - {port: http}

@@ -1,7 +1,7 @@
 {{- if .Values.metrics.serviceMonitor.enabled }}
 {{- $endpoint := dict "port" "http" "scheme" (include "eider.scheme" .) }}
 {{- if eq $endpoint.scheme "https" }}
-  {{- $_ := set $endpoint "tlsConfig" (dict "insecureSkipVerify" true) }} {{- /* pods are asked by address, which no certificate has */}}
+  {{- $_ := set $endpoint "tlsConfig" (dict "insecureSkipVerify" true) }} {{- /* pods are scraped by IP address, which no certificate contains */}}
 {{- end }}
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor

@@ -1,5 +1,5 @@
 {{- $name := include "eider.name" . }}
-# For the nodes among themselves: also those that are not ready, or none would find another at a first start.
+# For traffic between nodes. It includes pods that are not ready, or the nodes could not find each other to bootstrap.
 apiVersion: v1
 kind: Service
 metadata:
@@ -13,7 +13,7 @@ spec:
   ports:
     - {name: raft, port: 4321, targetPort: raft}
 ---
-# For programs, browsers and operators.
+# For API clients, browsers and operators.
 apiVersion: v1
 kind: Service
 metadata:

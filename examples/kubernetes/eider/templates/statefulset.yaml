@@ -8,9 +8,9 @@ metadata:
 spec:
   serviceName: {{ $name }}-nodes
   replicas: {{ .Values.replicas }}
-  # A first start needs all pods at once, and so does one after a power cut. Upgrades still go one by one.
+  # Bootstrapping and recovery from a full outage need all pods at once. Upgrades are still rolling.
   podManagementPolicy: Parallel
-  # A node is ready once it can answer from its disk. It is back in the raft a little later, and only then may the next one stop.
+  # A node is ready once it can answer from its disk, but rejoins the cluster slightly later. Only then may the next one stop.
   minReadySeconds: 10
   # `kubectl scale --replicas=0` stops the cluster temporarily and must not delete its zones.
   persistentVolumeClaimRetentionPolicy: {whenScaled: Retain, whenDeleted: Retain}
@@ -22,7 +22,7 @@ spec:
         {{- include "eider.selector" . | nindent 8 }}
         {{- with .Values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
       annotations:
-        # A node reads its config when it starts.
+        # Restarts the pods when the configuration changes.
         checksum/config: {{ include "eider.config" (list . 0) | sha256sum }}
         {{- if .Values.metrics.annotations }}
         prometheus.io/scrape: "true"
@@ -75,8 +75,8 @@ spec:
           ports:
             - {name: dns, containerPort: 10053, protocol: UDP}
             - {name: dns-tcp, containerPort: 10053}
-            {{- range $over, $port := include "eider.encrypted" . | fromJson }}
-            - {name: dns-{{ $over }}, containerPort: {{ last $port }}, protocol: {{ first $port }}}
+            {{- range $protocol, $port := include "eider.encrypted" . | fromJson }}
+            - {name: dns-{{ $protocol }}, containerPort: {{ last $port }}, protocol: {{ first $port }}}
             {{- end }}
             - {name: raft, containerPort: 4321}
             - {name: operators, containerPort: 8053}
@@ -87,7 +87,7 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 720
-          # Never whether there is a quorum: a node without one answers DNS.
+          # Must not depend on a quorum: a node without one still answers queries.
           livenessProbe:
             httpGet: {{- merge (dict "path" "/health") $probed | toYaml | nindent 14 }}
             periodSeconds: 10
@@ -98,7 +98,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
           lifecycle:
-            # Until no proxy sends questions here any more.
+            # Wait until no proxy sends queries to this pod.
             preStop: {sleep: {seconds: 5}}
           securityContext:
             readOnlyRootFilesystem: true
@@ -107,7 +107,7 @@ spec:
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/eider}
-            - {name: tmp, mountPath: /tmp} # zones that come through a pipe
+            - {name: tmp, mountPath: /tmp} # for zones that are loaded from a pipe
             - {name: config, mountPath: /etc/eider/nodes, readOnly: true}
             - {name: tls, mountPath: /etc/eider/tls, readOnly: true}
             {{- if .Values.certificates.dns }}

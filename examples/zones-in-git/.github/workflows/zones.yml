@@ -1,11 +1,11 @@
-# Zones kept in git: a pull request shows what it would change, and the main branch changes it.
+# Zones in Git: a pull request previews its changes, and a push to main applies them.
 #
-# Put the folder this is in into a private repository of its own, with the cluster's tls/ca.pem. The runner is a machine of
-# yours that has eider and reaches port 8053 of the nodes. Make two secrets EIDER_TOKEN, since every branch can read the
-# first one:
+# Copy the directory zones-in-git into a private repository and add the cluster's tls/ca.pem. The self-hosted runner
+# needs eider and access to port 8053 of the nodes. Create two secrets named EIDER_TOKEN, since every branch can read
+# the first one:
 #
-#   of the repository                                     eider token add git-show --role read
-#   of the environment "nameservers", for main alone      eider token add git
+#   repository secret                                     eider token add git-show --role read
+#   secret of the environment "nameservers" (main only)   eider token add git
 name: zones
 on:
   pull_request:

@@ -1,4 +1,4 @@
-# The folder that `eider cluster init` made, on the machine that runs Ansible.
+# The directory created by `eider cluster init`, on the control node.
 eider_files: prod
-# The package to install, there, too.
+# The package to install, also on the control node.
 eider_package: eider.deb

@@ -1,5 +1,5 @@
-# A wrong config ends the play here, before any machine is touched.
-- name: The files of this node are chosen
+# An invalid configuration stops the play here, before any host is changed.
+- name: Collect the files of this node
   ansible.builtin.command: eider cluster files -c cluster-config.json {{ inventory_hostname }} nodes/{{ inventory_hostname }}
   args:
     chdir: "{{ eider_files }}"
@@ -7,28 +7,28 @@
   become: false
   changed_when: false
 
-- name: Does the node run?
+- name: Check whether the node is running
   ansible.builtin.command: systemctl is-active eider
   register: eider_runs
   changed_when: false
   failed_when: false
 
-- name: All nodes are well before this one is touched
+- name: Wait until all nodes are healthy before changing this one
   ansible.builtin.command: eider cluster wait --all --timeout 2m
   changed_when: false
   when: eider_runs.rc == 0
 
-- name: The package is there
+- name: Copy the package
   ansible.builtin.copy:
     src: "{{ eider_package }}"
     dest: /var/cache/eider.deb
     mode: "0644"
 
-- name: The package is installed
+- name: Install the package
   ansible.builtin.apt:
     deb: /var/cache/eider.deb
 
-- name: Config, secret and certificates are there
+- name: Copy the configuration, secret and certificates
   ansible.builtin.copy:
     src: "{{ eider_files }}/nodes/{{ inventory_hostname }}/"
     dest: /etc/eider/
@@ -38,24 +38,24 @@
     directory_mode: "0700"
   register: eider_config
 
-- name: The node goes by its config
+- name: Reload the configuration
   ansible.builtin.command: eider config reload --json
   register: eider_reload
   when: eider_runs.rc == 0 and eider_config is changed
 
-- name: It is started again for what cannot change while it runs
+- name: Restart the node if a change requires it
   ansible.builtin.systemd:
     name: eider
     state: restarted
   when: eider_reload is not skipped and (eider_reload.stdout | from_json).waits
 
-- name: The node runs
+- name: Enable and start the node
   ansible.builtin.systemd:
     name: eider
     enabled: true
     state: started
 
-- name: All nodes are well before the next one is touched
+- name: Wait until all nodes are healthy before changing the next one
   ansible.builtin.command: eider cluster wait --all --timeout 2m
   changed_when: false
   when: eider_runs.rc == 0
