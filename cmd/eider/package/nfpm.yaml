@@ -1,5 +1,5 @@
-# The deb and the rpm, by nfpm. `make packages` says VERSION, ARCH, and DIST: the folder with the
-# binary, the manual pages and the completions.
+# nfpm configuration for the deb and rpm packages. `make packages` sets VERSION, ARCH and DIST, the
+# directory with the binary, the manual pages and the shell completions.
 name: eider
 arch: ${ARCH}
 platform: linux
@@ -9,9 +9,9 @@ priority: optional
 maintainer: Eider <packages@eider.invalid>
 description: |-
   authoritative DNS server, replicated with Raft
-  A nameserver that runs as a small cluster. Records are changed at any node;
-  Raft puts the changes into one order, and every node answers from its own
-  store, with or without a quorum.
+  A nameserver that runs as a small cluster. Every node accepts changes, and
+  Raft applies them in the same order everywhere. Each node answers queries
+  from its own store, with or without a quorum.
 homepage: https://github.com/eider-dns/eider
 license: Apache-2.0
 contents:

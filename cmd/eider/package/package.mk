@@ -1,5 +1,5 @@
-# What goes to users: `make release` puts all of it into dist/. Included by the Makefile.
-# The same commit and the same Go give the same octets, whoever builds it where.
+# Release artifacts: `make release` builds all of them into dist/. Included by the Makefile.
+# Builds are reproducible: the same commit and Go version produce the same bytes on any host.
 
 NFPM     := github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 SBOM     := github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
@@ -7,18 +7,18 @@ DIST     := dist
 PACKAGE  := cmd/eider/package
 SYSTEMS  := linux-amd64 linux-arm64 darwin-arm64 freebsd-amd64 windows-amd64
 LINUX    := amd64 arm64
-HERE     := $(DIST)/linux-$(shell $(GO) env GOHOSTARCH)
+NATIVE   := $(DIST)/linux-$(shell $(GO) env GOHOSTARCH)
 NUMBER   := $(patsubst v%,%,$(VERSION))
 EPOCH    := $(shell git log -1 --format=%ct 2>/dev/null || echo 0)
 export SOURCE_DATE_EPOCH := $(EPOCH)
 
-# What the builder has set for themselves changes nothing.
-RELEASED := CGO_ENABLED=0 GOFLAGS= GOAMD64=v1 GOARM64=v8.0 $(GO) build -trimpath -buildvcs=false -ldflags '$(LDFLAGS)'
+# Override Go settings from the environment that would change the binary.
+GO_BUILD := CGO_ENABLED=0 GOFLAGS= GOAMD64=v1 GOARM64=v8.0 $(GO) build -trimpath -buildvcs=false -ldflags '$(LDFLAGS)'
 TAR      := tar --sort=name --format=gnu --mtime=@$(EPOCH) --owner=0 --group=0 --numeric-owner --mode=u+rw,go=rX
 
-.PHONY: release report reported release-check packages-check release-tools release-wanted archives packages image sums $(SYSTEMS:%=$(DIST)/%) $(DIST)/share
+.PHONY: release report ensure-report release-check packages-check release-tools release-prerequisites archives packages image sums $(SYSTEMS:%=$(DIST)/%) $(DIST)/share
 
-release-tools: $(BIN)/nfpm $(BIN)/cyclonedx-gomod ## build what make release needs; the one step with a network
+release-tools: $(BIN)/nfpm $(BIN)/cyclonedx-gomod ## install the tools for make release (the only step that needs a network)
 
 $(BIN)/nfpm:
 	GOFLAGS= CGO_ENABLED=0 GOBIN=$(abspath $(BIN)) $(GO) install $(NFPM)
@@ -26,7 +26,7 @@ $(BIN)/nfpm:
 $(BIN)/cyclonedx-gomod:
 	GOFLAGS= CGO_ENABLED=0 GOBIN=$(abspath $(BIN)) $(GO) install $(SBOM)
 
-release: release-wanted ## archives, deb, rpm, image, SBOM, checksums and a report into dist/, of a tag or VERSION=v1.2.3; SIGNING_KEY_ID=... signs
+release: release-prerequisites ## build archives, deb, rpm, image, SBOM, checksums and report into dist/ (needs a tag or VERSION=v1.2.3; SIGNING_KEY_ID=... signs)
 	@mkdir -p $(DIST); find $(DIST) -mindepth 1 -maxdepth 1 ! -name report.md -exec rm -rf {} +
 	@$(MAKE) --no-print-directory archives packages image chart VERSION=$(VERSION)
 	$(BIN)/cyclonedx-gomod bin -json -noserial -version v$(NUMBER) -output $(DIST)/eider-$(NUMBER).cdx.json $(DIST)/linux-amd64/eider 2>/dev/null
@@ -34,51 +34,51 @@ release: release-wanted ## archives, deb, rpm, image, SBOM, checksums and a repo
 	@$(MAKE) --no-print-directory sums
 	$(if $(SIGNING_KEY_ID),gpg --batch --yes --armor --detach-sign -u $(SIGNING_KEY_ID) $(DIST)/SHA256SUMS)
 	@cat $(DIST)/SHA256SUMS
-	@$(MAKE) --no-print-directory reported VERSION=$(VERSION)
+	@$(MAKE) --no-print-directory ensure-report VERSION=$(VERSION)
 
 REPORT   ?= 30m
 
-# It tests the octets that a release of this commit has.
-report: $(HERE) ## conformance, chaos, damage, signed zones and earlier releases for REPORT (30m), and a page about it; SEED=n repeats it
-	$(GO) run ./cmd/eider-report -eider $(HERE)/eider -for $(REPORT) -seed $(or $(SEED),0) -page $(DIST)/report.md
+# Tests the same binary that a release of this commit contains.
+report: $(NATIVE) ## run conformance, chaos, damage, DNSSEC and upgrade tests for REPORT (30m) and write a report; SEED=n repeats a run
+	$(GO) run ./cmd/eider-report -eider $(NATIVE)/eider -for $(REPORT) -seed $(or $(SEED),0) -page $(DIST)/report.md
 
-# Its figures are others each time, so it is not among the checksums. One of this very build that is there stays.
-reported:
+# The report differs between runs, so it has no checksum. An existing report for this build is kept.
+ensure-report:
 	@if [ '$(REPORT)' = 0 ]; then rm -f $(DIST)/report.md; \
 	elif ! grep -qs 'eider $(VERSION), commit $(COMMIT),' $(DIST)/report.md; then $(MAKE) --no-print-directory report VERSION=$(VERSION); fi
 
 sums:
 	cd $(DIST) && find . -maxdepth 1 -type f -name 'eider*' -printf '%f\n' | LC_ALL=C sort | xargs sha256sum > SHA256SUMS
 
-# A release is what a tag names, unless somebody says its version.
-release-wanted:
-	@test -x $(BIN)/nfpm -a -x $(BIN)/cyclonedx-gomod || { echo "release: make release-tools first, which needs a network"; exit 2; }
-	@command -v buildah >/dev/null || { echo "release: buildah is missing, which makes the image; Debian and Fedora have it"; exit 2; }
+# A release needs a tag or an explicit VERSION.
+release-prerequisites:
+	@test -x $(BIN)/nfpm -a -x $(BIN)/cyclonedx-gomod || { echo "release: run make release-tools first (needs a network)"; exit 2; }
+	@command -v buildah >/dev/null || { echo "release: buildah is required for the image; install the Debian or Fedora package"; exit 2; }
 	@echo '$(VERSION)' | grep -Ev 'dirty|-dev$$' | grep -Eqx 'v[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.]+)?' || { echo "release: $(VERSION) is not a release version; commit all changes and tag the commit (git tag v1.2.3), or set VERSION=v1.2.3"; exit 2; }
 
-release-check: ## make release again from a clone elsewhere, without a build cache, and compare the checksums
-	@test -s $(DIST)/SHA256SUMS || { echo "release-check: make release first"; exit 2; }
-	@test -z "$$(git status --porcelain)" || { echo "release-check: a clone has only what is committed"; git status --short; exit 2; }
+release-check: ## rebuild the release in a fresh clone without a build cache and compare the checksums
+	@test -s $(DIST)/SHA256SUMS || { echo "release-check: run make release first"; exit 2; }
+	@test -z "$$(git status --porcelain)" || { echo "release-check: commit all changes first"; git status --short; exit 2; }
 	@set -e; tmp=$$(mktemp -d); trap 'chmod -R u+w $$tmp; rm -rf $$tmp' EXIT; \
 	git clone -q . $$tmp/elsewhere; mkdir $$tmp/elsewhere/$(BIN); cp $(BIN)/nfpm $(BIN)/cyclonedx-gomod $$tmp/elsewhere/$(BIN)/; \
 	GOCACHE=$$tmp/cache $(MAKE) --no-print-directory -C $$tmp/elsewhere release REPORT=0 VERSION=$(VERSION) > $$tmp/log 2>&1 || { tail -20 $$tmp/log; exit 1; }; \
-	diff $(DIST)/SHA256SUMS $$tmp/elsewhere/$(DIST)/SHA256SUMS && echo "release-check: the same $$(wc -l < $(DIST)/SHA256SUMS) files"
+	diff $(DIST)/SHA256SUMS $$tmp/elsewhere/$(DIST)/SHA256SUMS && echo "release-check: all $$(wc -l < $(DIST)/SHA256SUMS) files are identical"
 
-packages-check: $(BIN)/nfpm ## have lintian and rpm look at the packages, and install three machines as docs/install.md says
+packages-check: $(BIN)/nfpm ## check the packages with lintian and rpm, and run the commands of docs/install.md
 	$(GO) test -count 1 -v -run 'TestLongPackagesPassLinters|TestManualInstall' ./cmd/eidertest
 
-# Tests pack the binary they have BUILT.
+# Tests set BUILT to package an existing binary.
 $(SYSTEMS:%=$(DIST)/%): $(DIST)/%:
 	@mkdir -p $@
-	$(if $(BUILT),cp $(BUILT) $@/eider,GOOS=$(word 1,$(subst -, ,$*)) GOARCH=$(word 2,$(subst -, ,$*)) $(RELEASED) -o $@/ ./cmd/eider)
+	$(if $(BUILT),cp $(BUILT) $@/eider,GOOS=$(word 1,$(subst -, ,$*)) GOARCH=$(word 2,$(subst -, ,$*)) $(GO_BUILD) -o $@/ ./cmd/eider)
 
-# The manual pages and the completions are the same for all; the program writes them.
-$(DIST)/share: $(HERE)
+# The binary generates the manual pages and completions, which are the same for all platforms.
+$(DIST)/share: $(NATIVE)
 	@rm -rf $@ && mkdir -p $@/completion
-	$(HERE)/eider man $@/man && gzip -9nf $@/man/*.1
-	$(HERE)/eider completion bash > $@/completion/eider.bash
-	$(HERE)/eider completion zsh > $@/completion/_eider
-	$(HERE)/eider completion fish > $@/completion/eider.fish
+	$(NATIVE)/eider man $@/man && gzip -9nf $@/man/*.1
+	$(NATIVE)/eider completion bash > $@/completion/eider.bash
+	$(NATIVE)/eider completion zsh > $@/completion/_eider
+	$(NATIVE)/eider completion fish > $@/completion/eider.fish
 
 archives: $(SYSTEMS:%=$(DIST)/%) $(DIST)/share
 	@set -e; for s in $(SYSTEMS); do d=eider-$(NUMBER)-$$s; rm -rf $(DIST)/$$d; mkdir $(DIST)/$$d; \
@@ -91,7 +91,7 @@ packages: $(LINUX:%=$(DIST)/linux-%) $(DIST)/share
 	@set -e; for a in $(LINUX); do for p in deb rpm; do \
 	  ARCH=$$a VERSION=$(NUMBER) DIST=$(DIST) $(BIN)/nfpm package -f $(PACKAGE)/nfpm.yaml -p $$p -t $(DIST)/ >/dev/null; done; done
 
-# One archive for all processors, as podman and skopeo read it. buildah keeps nothing outside dist.
+# One multi-architecture OCI archive for podman and skopeo. buildah stores nothing outside dist.
 IMAGE    := $(DIST)/image
 BUILDAH  := buildah --storage-driver vfs --root $(abspath $(IMAGE))/root --runroot $(abspath $(IMAGE))/run
 LABELS   := title=eider version=$(NUMBER) revision=$(COMMIT) licenses=Apache-2.0 source=https://github.com/eider-dns/eider

@@ -27,24 +27,24 @@ import (
 	securitycheck "k8s.io/pod-security-admission/policy"
 )
 
-// namespace is where objects are put that name none, as a server does before it looks at them.
+// namespace is assigned to objects before validation, as an API server does.
 const namespace = "default"
 
-// check says why an API server would refuse o.
+// check returns the reasons why an API server would reject o.
 func check(o runtime.Object) error {
 	switch o := o.(type) {
 	case *appsv1.StatefulSet:
 		o.Namespace = namespace
 		var in apps.StatefulSet
-		if err := internal(o, &in); err != nil {
+		if err := toInternal(o, &in); err != nil {
 			return err
 		}
 		errs := appscheck.ValidateStatefulSet(&in, appscheck.StatefulSetValidationOptions{}, corecheck.PodValidationOptions{})
-		return errors.Join(errs.ToAggregate(), restricted(&o.Spec.Template))
+		return errors.Join(errs.ToAggregate(), checkPodSecurity(&o.Spec.Template))
 	case *corev1.Service:
 		o.Namespace = namespace
 		var in core.Service
-		if err := internal(o, &in); err != nil {
+		if err := toInternal(o, &in); err != nil {
 			return err
 		}
 		allocate(&in)
@@ -52,32 +52,32 @@ func check(o runtime.Object) error {
 	case *corev1.ConfigMap:
 		o.Namespace = namespace
 		var in core.ConfigMap
-		if err := internal(o, &in); err != nil {
+		if err := toInternal(o, &in); err != nil {
 			return err
 		}
 		return corecheck.ValidateConfigMap(&in).ToAggregate()
 	case *policyv1.PodDisruptionBudget:
 		o.Namespace = namespace
 		var in policy.PodDisruptionBudget
-		if err := internal(o, &in); err != nil {
+		if err := toInternal(o, &in); err != nil {
 			return err
 		}
 		return policycheck.ValidatePodDisruptionBudget(&in, policycheck.PodDisruptionBudgetValidationOptions{}).ToAggregate()
 	case *networkingv1.NetworkPolicy:
 		o.Namespace = namespace
 		var in networking.NetworkPolicy
-		if err := internal(o, &in); err != nil {
+		if err := toInternal(o, &in); err != nil {
 			return err
 		}
 		return networkingcheck.ValidateNetworkPolicy(&in, networkingcheck.NetworkPolicyValidationOptions{}).ToAggregate()
 	case *monitoring.ServiceMonitor:
-		return nil // its keys are known; the rest is a matter of the operator's
+		return nil // the keys were checked when decoding; the operator validates the rest
 	default:
-		return fmt.Errorf("%T: nothing here checks that kind", o)
+		return fmt.Errorf("unsupported kind %T", o)
 	}
 }
 
-// allocate gives a Service the address and the port that a server gives it before it looks.
+// allocate assigns the address and port that an API server allocates before validation.
 func allocate(s *core.Service) {
 	if s.Spec.ClusterIP == "" {
 		s.Spec.ClusterIP = "192.0.2.1"
@@ -88,8 +88,8 @@ func allocate(s *core.Service) {
 	}
 }
 
-// restricted says why a namespace of the strictest level would not take pods of a template.
-func restricted(t *corev1.PodTemplateSpec) error {
+// checkPodSecurity checks a pod template against the Pod Security level "restricted".
+func checkPodSecurity(t *corev1.PodTemplateSpec) error {
 	evaluator, err := securitycheck.NewEvaluator(securitycheck.DefaultChecks(), nil)
 	if err != nil {
 		return err

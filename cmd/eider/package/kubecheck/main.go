@@ -1,10 +1,9 @@
-// Command kubecheck reads Kubernetes objects from standard input, and says what an API server would
-// refuse of them: keys it does not know, values its own validation finds wrong, pods that a
-// namespace of the level "restricted" does not take, and two objects of one name. It asks no
-// server.
+// Command kubecheck reads Kubernetes objects from standard input and reports those that an API
+// server would reject: unknown fields, invalid values, pods that violate the Pod Security level
+// "restricted", and duplicate names. It needs no server.
 //
-// It is a module of its own, so that Eider does not depend on Kubernetes. Its go.mod pins the tools
-// of the chart's checks, too.
+// It is a separate module so that Eider does not depend on Kubernetes. Its go.mod also pins the
+// other tools that check the chart.
 package main
 
 import (
@@ -24,7 +23,7 @@ import (
 
 func main() {
 	if err := monitoring.AddToScheme(legacyscheme.Scheme); err != nil {
-		panic(err) // its types are compiled in
+		panic(err) // cannot fail for compiled-in types
 	}
 	seen, refused, err := checkAll(os.Stdin, os.Stderr)
 	if err != nil {
@@ -49,9 +48,9 @@ func checkAll(in io.Reader, problems io.Writer) (seen, refused int, err error) {
 		if err != nil {
 			return seen, refused, err
 		}
-		var anything any
-		if err := yaml.Unmarshal(doc, &anything); err == nil && anything == nil {
-			continue // comments alone
+		var content any
+		if err := yaml.Unmarshal(doc, &content); err == nil && content == nil {
+			continue // only comments
 		}
 		seen++
 		name := fmt.Sprintf("object %d", seen)
@@ -63,7 +62,7 @@ func checkAll(in io.Reader, problems io.Writer) (seen, refused int, err error) {
 			err = check(o)
 		}
 		if names[name] {
-			err = errors.Join(err, errors.New("there are two of that name"))
+			err = errors.Join(err, errors.New("duplicate name"))
 		}
 		names[name] = true
 		if err != nil {
@@ -73,9 +72,9 @@ func checkAll(in io.Reader, problems io.Writer) (seen, refused int, err error) {
 	}
 }
 
-// internal turns a decoded object into the form that validation takes, with the defaults of an API
-// server.
-func internal(o runtime.Object, into runtime.Object) error {
+// toInternal applies the defaults of an API server to o and converts it to the internal type that
+// validation requires.
+func toInternal(o runtime.Object, into runtime.Object) error {
 	legacyscheme.Scheme.Default(o)
 	return legacyscheme.Scheme.Convert(o, into, nil)
 }
