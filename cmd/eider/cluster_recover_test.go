@@ -6,22 +6,22 @@ import (
 	"github.com/eider-dns/eider/cluster"
 )
 
-func TestLeaderAmong(t *testing.T) {
+func TestReportedLeader(t *testing.T) {
 	follower := func(id, leader string) cluster.Disk { return cluster.Disk{ID: id, Leader: leader} }
 	for _, tt := range []struct {
-		rule   string
-		disks  []cluster.Disk
-		leader string
-		leads  bool
+		name      string
+		disks     []cluster.Disk
+		leader    string
+		confirmed bool
 	}{
-		{"it answers and says so", []cluster.Disk{follower("0", "1"), follower("1", "1"), {ID: "2", Error: "away"}}, "1", true},
-		{"it was killed a moment ago", []cluster.Disk{follower("0", "1"), {ID: "1", Error: "connection refused"}, follower("2", "1")}, "1", false},
-		{"it gave up leading", []cluster.Disk{follower("0", "1"), follower("1", "")}, "1", false},
-		{"the new one is known to itself first", []cluster.Disk{follower("0", "1"), follower("2", "2")}, "2", true},
-		{"it is missed", []cluster.Disk{follower("0", ""), {ID: "1", Error: "connection refused"}}, "", false},
+		{"the leader confirms", []cluster.Disk{follower("0", "1"), follower("1", "1"), {ID: "2", Error: "away"}}, "1", true},
+		{"the leader was just killed", []cluster.Disk{follower("0", "1"), {ID: "1", Error: "connection refused"}, follower("2", "1")}, "1", false},
+		{"the leader stepped down", []cluster.Disk{follower("0", "1"), follower("1", "")}, "1", false},
+		{"only the new leader knows of its election", []cluster.Disk{follower("0", "1"), follower("2", "2")}, "2", true},
+		{"the followers have lost the leader", []cluster.Disk{follower("0", ""), {ID: "1", Error: "connection refused"}}, "", false},
 	} {
-		if leader, leads := reportedLeader(tt.disks); leader != tt.leader || leads != tt.leads {
-			t.Errorf("%s: got %q, %t", tt.rule, leader, leads)
+		if leader, confirmed := reportedLeader(tt.disks); leader != tt.leader || confirmed != tt.confirmed {
+			t.Errorf("%s: got %q, %t", tt.name, leader, confirmed)
 		}
 	}
 }

@@ -23,7 +23,7 @@ func formatNumber(n int) string {
 // The manual states the current limits.
 func TestLimitsInManual(t *testing.T) {
 	for _, tt := range []struct {
-		page, text string // N stands for the number
+		page, text string // N is a placeholder for the number
 		limit      int
 	}{
 		{"access.md", "| [tokens](#operators-and-programs) | N |", record.MaxTokens},

@@ -16,17 +16,17 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	if filepath.Base(os.Args[0]) != "eider" { // a command of a script has the network of the script
+	if filepath.Base(os.Args[0]) != "eider" { // commands run by a script inherit its network namespace
 		eidertest.Alone()
 	}
-	if dir := os.Getenv("SERVICE_DIR"); dir != "" { // for scripts, which may not write where services are
+	if dir := os.Getenv("SERVICE_DIR"); dir != "" { // scripts cannot write to the real service directory
 		serviceDir = dir
 	}
 	testscript.Main(m, map[string]func(){"eider": main})
 }
 
-// What needs no cluster, through the real command line. A script may ask for an
-// exit status: `status 2 eider record`.
+// TestScripts tests the commands that need no cluster. A script can check an exit status with
+// `status 2 eider record`.
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir:                 "testdata/script",
@@ -59,20 +59,20 @@ func status(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// systemd does not start a node again where that is no use.
-func TestServiceKnowsTheStatuses(t *testing.T) {
+// systemd does not restart a node if restarting cannot help.
+func TestServiceDoesNotRestartOnUsageError(t *testing.T) {
 	unit, err := os.ReadFile("../../examples/eider.service")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"on-failure", fmt.Sprintf("RestartPreventExitStatus=%d", exitUsage), "GOTRACEBACK=crash"} { // a crash would end with the same status
+	for _, want := range []string{"on-failure", fmt.Sprintf("RestartPreventExitStatus=%d", exitUsage), "GOTRACEBACK=crash"} { // a panic would exit with the same status
 		if !strings.Contains(string(unit), want+"\n") {
 			t.Errorf("no %q in examples/eider.service", want)
 		}
 	}
 }
 
-// A reload asks the node that the unit starts, wherever its socket is, and fails with it.
+// The unit reloads with the same flags that start the node, so that it finds the socket.
 func TestServiceReloadsItsOwnNode(t *testing.T) {
 	unit, err := os.ReadFile("../../examples/eider.service")
 	if err != nil {
@@ -81,26 +81,26 @@ func TestServiceReloadsItsOwnNode(t *testing.T) {
 	_, start, started := strings.Cut(string(unit), "\nExecStart=eider node ")
 	flags, _, _ := strings.Cut(start, "\n")
 	if !started || strings.Count(string(unit), "\nExecReload=") != 1 || !strings.Contains(string(unit), "\nExecReload=eider config reload "+flags+"\n") {
-		t.Errorf("examples/eider.service starts its node with %q, and has no one reload with the same flags", flags)
+		t.Errorf("examples/eider.service must have exactly one ExecReload, with the flags %q", flags)
 	}
 }
 
-func TestArrange(t *testing.T) {
-	for _, tt := range []struct{ rule, line, want string }{
-		{"seeds 2.3: the ancestor's form is the node", "eider -n 0 -c f.json -z zf0.txt -s", "eider node -n 0 -c f.json -z zf0.txt -s"},
+func TestNormalizeArgs(t *testing.T) {
+	for _, tt := range []struct{ name, line, want string }{
+		{"the command line of distributed-dns starts a node", "eider -n 0 -c f.json -z zf0.txt -s", "eider node -n 0 -c f.json -z zf0.txt -s"},
 		{"long flags too", "eider --node 0 --config f.json", "eider node --node 0 --config f.json"},
-		{"help is no node", "eider --help", "eider --help"},
-		{"flags behind arguments", "eider record add x A 192.0.2.1 --json --ttl 5", "eider record add --json --ttl 5 x A 192.0.2.1"},
+		{"--help does not start a node", "eider --help", "eider --help"},
+		{"flags after arguments", "eider record add x A 192.0.2.1 --json --ttl 5", "eider record add --json --ttl 5 x A 192.0.2.1"},
 		{"a value with =", "eider record add x --ttl=5 A 192.0.2.1", "eider record add --ttl=5 x A 192.0.2.1"},
-		{"what looks like a flag and is none stays", "eider record add x TXT -all", "eider record add x TXT -all"},
-		{"nothing is moved behind --", "eider record add x TXT -- --json", "eider record add x TXT -- --json"},
-		{"a command that has commands and flags", "eider backup FILE -c f.json", "eider backup -c f.json FILE"},
-		{"and its command", "eider backup verify FILE --json", "eider backup verify --json FILE"},
-		{"a verb that is not known", "eider record bogus --json", "eider record bogus --json"},
+		{"an unknown flag remains an argument", "eider record add x TXT -all", "eider record add x TXT -all"},
+		{"nothing is moved after --", "eider record add x TXT -- --json", "eider record add x TXT -- --json"},
+		{"a command with subcommands and flags", "eider backup FILE -c f.json", "eider backup -c f.json FILE"},
+		{"its subcommand", "eider backup verify FILE --json", "eider backup verify --json FILE"},
+		{"an unknown subcommand", "eider record bogus --json", "eider record bogus --json"},
 		{"help of a command", "eider help record add", "eider record add --help"},
-		{"nothing", "eider", "eider"},
+		{"no arguments", "eider", "eider"},
 	} {
-		t.Run(tt.rule, func(t *testing.T) {
+		t.Run(tt.name, func(t *testing.T) {
 			app := newApp(nil, nil, nil)
 			if got := strings.Join(normalizeArgs(app, strings.Fields(tt.line)), " "); got != tt.want {
 				t.Errorf("got %q, want %q", got, tt.want)
@@ -128,7 +128,7 @@ func TestParseAnswer(t *testing.T) {
 	}
 }
 
-// What a flag cannot read is answered with what would do.
+// The error for an invalid flag value describes valid values.
 func TestBadValues(t *testing.T) {
 	for args, want := range map[string]string{
 		"record add x.test A 192.0.2.1 --timeout 2d": `--timeout: invalid duration "2d"; for example 30s, 10m or 24h`,
@@ -142,7 +142,7 @@ func TestBadValues(t *testing.T) {
 	}
 }
 
-// Every command has help with an example, and says what it is for.
+// Every command has a summary and an example.
 func TestHelp(t *testing.T) {
 	app := newApp(nil, nil, nil)
 	var walk func(path string, commands []*cli.Command)
@@ -161,7 +161,7 @@ func TestHelp(t *testing.T) {
 	walk("eider", app.Commands)
 }
 
-// No command has two flags of one name: the flag package would panic on that.
+// Flag names are unique within a command; the flag package panics on duplicates.
 func TestFlagsAreUnique(t *testing.T) {
 	var walk func(path string, commands []*cli.Command)
 	walk = func(path string, commands []*cli.Command) {
@@ -170,7 +170,7 @@ func TestFlagsAreUnique(t *testing.T) {
 			for _, f := range cmd.Flags {
 				for _, name := range f.Names() {
 					if seen[name] {
-						t.Errorf("%s %s: two flags called %s", path, cmd.Name, name)
+						t.Errorf("%s %s: duplicate flag %s", path, cmd.Name, name)
 					}
 					seen[name] = true
 				}
@@ -181,7 +181,7 @@ func TestFlagsAreUnique(t *testing.T) {
 	walk("eider", newApp(nil, nil, nil).Commands)
 }
 
-// run never ends the process, so that its caller decides.
+// run returns the exit status instead of exiting.
 func TestRun(t *testing.T) {
 	for _, tt := range []struct {
 		args []string
@@ -200,6 +200,6 @@ func TestRun(t *testing.T) {
 		}
 	}
 	if _, err := os.Stat("eider-data"); err == nil {
-		t.Error("a data folder was made")
+		t.Error("a data directory was created")
 	}
 }

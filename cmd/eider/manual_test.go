@@ -213,8 +213,8 @@ func TestArchitectureRefersToExistingFunctions(t *testing.T) {
 }
 
 var (
-	namedFile   = regexp.MustCompile("`([\\w./-]+\\.go)`")
-	namedDir = regexp.MustCompile("`([\\w/-]+)/[\\w-]+\\.go`")
+	namedFile = regexp.MustCompile("`([\\w./-]+\\.go)`")
+	namedDir  = regexp.MustCompile("`([\\w/-]+)/[\\w-]+\\.go`")
 )
 
 // The Go files that the manual and each DESIGN.md mention exist: relative to the root, to the

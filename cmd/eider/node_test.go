@@ -13,9 +13,8 @@ import (
 	"github.com/eider-dns/eider/cluster/clustertest/ports"
 )
 
-// What a person does at a running node, through the real command line. Each script has a node of
-// its own with the zone example.org, and www.example.org 300 A 192.0.2.2 in it; $EIDER_SOCKET leads
-// there.
+// TestNodeScripts tests commands against a running node. Each script has its own node at
+// $EIDER_SOCKET, with the zone example.org and the record www.example.org 300 A 192.0.2.2.
 func TestNodeScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir:                 "testdata/node",
@@ -31,7 +30,7 @@ func nodeForScript(env *testscript.Env) error {
 	if err != nil {
 		return err
 	}
-	dir, err := os.MkdirTemp("", "eider") // the path of a socket is short
+	dir, err := os.MkdirTemp("", "eider") // socket paths must be short
 	if err != nil {
 		return err
 	}
@@ -50,8 +49,8 @@ func nodeForScript(env *testscript.Env) error {
 		return err
 	}
 	node := exec.Command("eider", "node", "-n", "0", "-c", conf, "-d", filepath.Join(dir, "data"))
-	var said bytes.Buffer
-	node.Stderr = &said
+	var stderr bytes.Buffer
+	node.Stderr = &stderr
 	if err := node.Start(); err != nil {
 		return err
 	}
@@ -61,7 +60,7 @@ func nodeForScript(env *testscript.Env) error {
 	})
 	for _, args := range [][]string{{"cluster", "wait", "--leader", "--timeout", "2m"}, {"zone", "create", "example.org"}, {"record", "add", "www.example.org", "300", "A", "192.0.2.2"}} {
 		if out, err := exec.Command("eider", append(args, "--socket", socket)...).CombinedOutput(); err != nil {
-			return fmt.Errorf("%s: %w\n%s\n%s", args, err, out, said.String())
+			return fmt.Errorf("%s: %w\n%s\n%s", args, err, out, stderr.String())
 		}
 	}
 	return nil

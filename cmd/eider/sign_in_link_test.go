@@ -3,9 +3,9 @@ package main
 import "testing"
 
 // For a link to a loopback address, the port forwarding command is printed.
-func TestTunnel(t *testing.T) {
+func TestTunnelCommand(t *testing.T) {
 	for _, tt := range []struct {
-		rule, link string
+		name, link string
 		isPod      bool
 		want       string
 	}{
@@ -17,7 +17,7 @@ func TestTunnel(t *testing.T) {
 		{"a public address", "https://192.0.2.1:8443/ui/#link=a", false, ""},
 	} {
 		if got := tunnelCommand(tt.link, "ns1", tt.isPod); got != tt.want {
-			t.Errorf("%s: %q, want %q", tt.rule, got, tt.want)
+			t.Errorf("%s: %q, want %q", tt.name, got, tt.want)
 		}
 	}
 }

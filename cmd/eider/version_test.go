@@ -15,7 +15,7 @@ func TestEveryBuildHasAVersion(t *testing.T) {
 		return []debug.BuildSetting{{Key: "vcs.revision", Value: "0123456789abcdef"}, {Key: "vcs.time", Value: "2026-12-01T10:00:00Z"}, {Key: "vcs.modified", Value: modified}}
 	}
 	for _, tt := range []struct {
-		rule     string
+		name     string
 		linker   buildInfo
 		module   string
 		sum      string
@@ -31,7 +31,7 @@ func TestEveryBuildHasAVersion(t *testing.T) {
 		{"make build without git, of an unpacked module", buildInfo{Version: unknown, Commit: unknown, Date: unknown}, "v1.2.3", "", nil, buildInfo{Version: "v1.2.3", Commit: unknown, Date: unknown}},
 	} {
 		if got := completeBuildInfo(tt.linker, &debug.BuildInfo{Main: debug.Module{Version: tt.module, Sum: tt.sum}, Settings: tt.settings}); got != tt.want {
-			t.Errorf("%s: got %+v, want %+v", tt.rule, got, tt.want)
+			t.Errorf("%s: got %+v, want %+v", tt.name, got, tt.want)
 		}
 	}
 }
@@ -39,7 +39,7 @@ func TestEveryBuildHasAVersion(t *testing.T) {
 // A release from the module proxy has no commit.
 func TestVersionOmitsUnknownCommit(t *testing.T) {
 	for _, tt := range []struct {
-		rule string
+		name string
 		b    buildInfo
 		want string
 	}{
@@ -48,7 +48,7 @@ func TestVersionOmitsUnknownCommit(t *testing.T) {
 		{"nothing known", buildInfo{Version: unknown, Commit: unknown, Date: unknown, Go: "go1.26.8"}, "eider unknown, commit unknown, unknown, go1.26.8"},
 	} {
 		if got := tt.b.String(); got != tt.want {
-			t.Errorf("%s: got %q, want %q", tt.rule, got, tt.want)
+			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
 		}
 	}
 }

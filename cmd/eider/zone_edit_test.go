@@ -11,16 +11,16 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// The text of a signed zone is made of its content, where other types come before the SOA.
-func TestTextOfASignedZoneToEdit(t *testing.T) {
+// The SOA comes first in the text of a signed zone, although its content is sorted by type.
+func TestEditTextOfSignedZone(t *testing.T) {
 	apex := record.MustName("example.org.")
-	held := storetest.RRsets(t, "example.org. 60 A 192.0.2.1\nexample.org. 60 NS ns.example.org.\nexample.org. 60 SOA a. b. 1 2 3 4 5\nwww.example.org. 60 A 192.0.2.1")
-	slices.SortStableFunc(held, func(a, b record.RRset) int { return int(a.Type) - int(b.Type) })
-	sets := soaFirst(draft.Made{Signatures: true}.Without(apex, slices.Values(held)))
+	stored := storetest.RRsets(t, "example.org. 60 A 192.0.2.1\nexample.org. 60 NS ns.example.org.\nexample.org. 60 SOA a. b. 1 2 3 4 5\nwww.example.org. 60 A 192.0.2.1")
+	slices.SortStableFunc(stored, func(a, b record.RRset) int { return int(a.Type) - int(b.Type) })
+	sets := soaFirst(draft.Made{Signatures: true}.Without(apex, slices.Values(stored)))
 	if err := zonefile.Format(io.Discard, apex, sets); err != nil {
 		t.Error(err)
 	}
-	if n := len(slices.Collect(sets)); n != len(held) {
-		t.Errorf("%d RRsets of %d", n, len(held))
+	if n := len(slices.Collect(sets)); n != len(stored) {
+		t.Errorf("got %d RRsets, want %d", n, len(stored))
 	}
 }

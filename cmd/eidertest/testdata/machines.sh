@@ -1,10 +1,9 @@
-# Four machines without their hardware: each has a network namespace and an overlay over this
-# machine's files. Runs what comes on standard input at a fifth one, which reaches them by `ssh`.
-# For: unshare --net --mount --pid --fork --kill-child --mount-proc --propagation private bash machines.sh
+# Simulates four hosts, each with a network namespace and an overlay of the local file system. Runs
+# the script on standard input on a fifth host, which reaches the others with `ssh`.
+# Usage: unshare --net --mount --pid --fork --kill-child --mount-proc --propagation private bash machines.sh
 #
-# ssh, sudo and systemctl are stand-ins: there is no other machine, who asks is root already, and
-# PID 1 is no systemd. That systemctl starts what the unit says, as the user and with the rights it
-# says.
+# ssh, sudo and systemctl are stubs: the hosts are local, the caller is already root, and systemd is
+# not running. The systemctl stub runs the commands of the unit with its user and capabilities.
 set -euo pipefail
 mount -t tmpfs tmpfs /run
 mkdir -p /run/tools /run/machines
@@ -29,14 +28,14 @@ cat > /run/tools/systemctl <<'END'
 unit=/usr/lib/systemd/system/eider.service pid=/run/eider.pid log=/var/log/eider.log
 runs() { [ -f $pid ] && kill -0 "$(cat $pid)" 2>/dev/null; }
 answers() { grep -c msg=answering $log 2>/dev/null || true; }
-# said KEY: what the unit says, with an empty ${NODE}.
-said() { sed -n "s/^$1=//p" $unit | sed 's/\${NODE}/""/'; }
+# unit_value KEY: print a value of the unit, with an empty ${NODE}.
+unit_value() { sed -n "s/^$1=//p" $unit | sed 's/\${NODE}/""/'; }
 start() {
 	install -d -o eider -g eider -m 750 /var/lib/eider
 	cd /etc/eider
-	rights=$(said AmbientCapabilities | sed 's/CAP_/+/g; s/ /,/g' | tr A-Z a-z)
+	rights=$(unit_value AmbientCapabilities | sed 's/CAP_/+/g; s/ /,/g' | tr A-Z a-z)
 	before=$(answers)
-	eval "exec setsid setpriv --reuid eider --regid eider --init-groups --inh-caps=-all,$rights --ambient-caps=-all,$rights --bounding-set=-all,$rights --no-new-privs $(said ExecStart)" < /dev/null >> $log 2>&1 &
+	eval "exec setsid setpriv --reuid eider --regid eider --init-groups --inh-caps=-all,$rights --ambient-caps=-all,$rights --bounding-set=-all,$rights --no-new-privs $(unit_value ExecStart)" < /dev/null >> $log 2>&1 &
 	echo $! > $pid
 	while [ "$(answers)" = "$before" ]; do # Type=notify
 		runs || { echo "Job for eider.service failed." >&2; exit 1; }
@@ -57,9 +56,9 @@ case "$*" in
 "try-restart eider") if runs; then stop; start; fi ;;
 "disable --now eider") if [ -f $pid ]; then stop; fi ;;
 "is-active eider") if runs; then echo active; else echo inactive; exit 3; fi ;;
-"reload eider") cd /etc/eider; eval "exec setpriv --reuid eider --regid eider --init-groups $(said ExecReload)" ;;
+"reload eider") cd /etc/eider; eval "exec setpriv --reuid eider --regid eider --init-groups $(unit_value ExecReload)" ;;
 daemon-reload) ;;
-*) echo "systemctl $*: not known here" >&2; exit 1 ;;
+*) echo "systemctl $*: not implemented by this stub" >&2; exit 1 ;;
 esac
 END
 chmod +x /run/tools/*
@@ -78,7 +77,7 @@ for host in 192.0.2.1 192.0.2.2 192.0.2.3 192.0.2.4; do
 	mount --rbind /dev $top/root/dev
 	mkdir -p $top/root/run/systemd/system $top/root/run/tools
 	cp /run/tools/sudo /run/tools/systemctl $top/root/run/tools/
-	rm -f $top/root/var/lib/man-db/auto-update # an index of all manual pages takes long
+	rm -f $top/root/var/lib/man-db/auto-update # indexing all manual pages is slow
 done
 export PATH=/run/tools:$PATH
 set -x

@@ -1,7 +1,6 @@
-# A real Kubernetes API server with its etcd, on loopback of a network namespace of its own. There are no controllers: it takes
-# objects or refuses them. Runs what comes on standard input.
-# For bash within: unshare --net --mount --pid --fork --kill-child --mount-proc --propagation private. BIN has the programs that
-# `make kubernetes` builds.
+# Runs the script on standard input against a real Kubernetes API server and etcd in a private network namespace. There are
+# no controllers, so objects are only validated and stored. BIN is the directory of the programs that `make kubernetes` builds.
+# Usage: unshare --net --mount --pid --fork --kill-child --mount-proc --propagation private bash apiserver.sh
 set -euo pipefail
 mount -t tmpfs tmpfs /run
 ip link set lo up

@@ -1,6 +1,6 @@
-# Runs pods of the chart without containers: each has a network namespace, and a root that holds nothing but the program and what
-# the chart mounts, as the image does. For bash within: unshare --net --mount --pid --fork --kill-child --mount-proc
-# --propagation private. EIDER is the program.
+# Runs the pods of the chart without containers. Each has a network namespace and, like the image, a root with only the binary
+# and the mounts of the chart. EIDER is the path of the binary.
+# Source it under: unshare --net --mount --pid --fork --kill-child --mount-proc --propagation private bash
 set -euo pipefail
 mount -t tmpfs tmpfs /run
 mkdir -p /run/tools /run/netns /run/pods
@@ -11,9 +11,9 @@ ip addr add 10.99.0.254/24 dev switch
 ip link set switch up
 ln -s "$EIDER" /run/tools/eider
 
-# kubelet start POD FILES: FILES holds args, a line each, and the folders nodes and tls
+# kubelet start POD DIR: DIR contains the file args, one argument per line, and the directories nodes and tls
 # kubelet stop POD
-# kubelet clear POD: its volume is gone
+# kubelet clear POD: delete the volume of the pod
 cat > /run/tools/kubelet <<'END'
 #!/bin/bash
 set -euo pipefail
@@ -59,7 +59,7 @@ verb=$1; shift 2
 $verb "$@"
 END
 
-# within POD ARG...: runs eider there, as the container's user and with the image's environment
+# within POD ARG...: run eider in the pod, with the user and environment of the image
 cat > /run/tools/within <<'END'
 #!/bin/bash
 pod=$1; shift

@@ -1,5 +1,5 @@
-# Stand-ins for kubectl and helm, which do what the commands of docs/kubernetes.md want of them, without a server.
-# Runs what comes on standard input. HELM is the real one, which makes the objects.
+# Runs the script on standard input with stubs for kubectl and helm that implement the commands of docs/kubernetes.md
+# without a server. HELM is the path of the real helm, which renders the objects.
 . "$(dirname "$0")/kubelet.sh"
 mkdir /run/secrets
 
@@ -24,14 +24,14 @@ case "$*" in
 "delete pvc "*) for volume in "${@:3}"; do kubelet clear ${volume#data-}; done ;;
 "exec -i "*" -- eider "*) exec within $3 "${@:6}" ;;
 "exec "*" -- eider "*) exec within $2 "${@:5}" < /dev/null ;;
-*) echo "kubectl $*: not known here" >&2; exit 1 ;;
+*) echo "kubectl $*: not implemented by this stub" >&2; exit 1 ;;
 esac
 END
 
 cat > /run/tools/helm <<'END'
 #!/bin/bash
 set -euo pipefail
-case $1 in install|upgrade) ;; *) echo "helm $*: not known here" >&2; exit 1 ;; esac
+case $1 in install|upgrade) ;; *) echo "helm $*: not implemented by this stub" >&2; exit 1 ;; esac
 new=/run/chart.new
 mkdir -p $new/nodes
 "$HELM" template "${@:2}" --kube-version 1.30.0 > $new/objects
@@ -39,7 +39,7 @@ sed -n '/^ *args:$/,/^ *env:$/s/^ *- //p' $new/objects > $new/args
 sed -n 's/^ *checksum\/config: //p' $new/objects > $new/checksum
 cp -r "/run/secrets/$(sed -n 's/^ *secret: {secretName: "\([^"]*\)",.*/\1/p' $new/objects | head -1)" $new/tls
 awk -v to=$new/nodes/ '/^  [^ ]*\.json: \|$/ { file = to substr($1, 1, length($1) - 1); next } /^    / && file { print > file; next } { file = "" }' $new/objects
-for file in $(ls -r $new/nodes); do # as a StatefulSet does: new ones at once, those with another template from the last on
+for file in $(ls -r $new/nodes); do # like a StatefulSet: start new pods at once, restart changed ones in reverse order
 	pod=${file%.json}
 	if [ ! -e /run/pods/$pod/pid ]; then kubelet start $pod $new
 	elif ! cmp -s $new/checksum /run/chart/checksum; then
