@@ -15,8 +15,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/eider-dns/eider/checkpoint"
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/checks"
+	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/nameserver"
 	"github.com/eider-dns/eider/nameserver/alias"
 	"github.com/eider-dns/eider/nameserver/catalog"
@@ -31,7 +31,7 @@ import (
 // block and must be safe for concurrent use.
 type Sources struct {
 	Queries func() nameserver.Stats
-	Status  func() admin.NodeStatus // of this node
+	Status  func() monitor.NodeStatus // of this node
 
 	Transfers func() transfer.Stats
 	Notifies  func() notify.Stats
@@ -297,7 +297,7 @@ func latency(counts []uint64) prometheus.Metric {
 	return prometheus.MustNewConstHistogram(latencyDesc, total, sum, buckets)
 }
 
-func (s sink) status(st admin.NodeStatus) {
+func (s sink) status(st monitor.NodeStatus) {
 	s.gauge(leaderDesc, boolValue(st.Role == "leader"))
 	s.gauge(leaderKnownDesc, boolValue(st.Leader != ""))
 	for _, role := range raftRoles {

@@ -13,7 +13,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/eider-dns/eider/checkpoint"
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/nameserver"
 )
 
@@ -27,8 +27,8 @@ func sources() Sources {
 	q.Latency[0], q.Latency[3] = 5, 2
 	return Sources{
 		Queries: func() nameserver.Stats { return q },
-		Status: func() admin.NodeStatus {
-			return admin.NodeStatus{ID: "1", Role: "follower", Leader: "0", Voter: true, Voters: 3, NonVoters: 2, Epoch: 1, Term: 4, Applied: 90, Commit: 91, Checkpointed: 80, Staleness: 0.25, Zones: 3, AnsweringSince: time.UnixMilli(1500), QueryCertExpires: time.Unix(30, 0)}
+		Status: func() monitor.NodeStatus {
+			return monitor.NodeStatus{ID: "1", Role: "follower", Leader: "0", Voter: true, Voters: 3, NonVoters: 2, Epoch: 1, Term: 4, Applied: 90, Commit: 91, Checkpointed: 80, Staleness: 0.25, Zones: 3, AnsweringSince: time.UnixMilli(1500), QueryCertExpires: time.Unix(30, 0)}
 		},
 		State: func() (checkpoint.Stats, bool) {
 			return checkpoint.Stats{Entries: 11, Changes: 12, Refused: 1, Folds: 6, FoldTime: 1500 * time.Millisecond, Unfolded: 4, SnapshotsIn: 1}, true
@@ -105,7 +105,7 @@ func TestMetrics(t *testing.T) {
 // Each scrape reads the current values, and works without sources.
 func TestMetricsAtScrape(t *testing.T) {
 	var term atomic.Uint64
-	h := Handler(Sources{Status: func() admin.NodeStatus { return admin.NodeStatus{Term: term.Add(1)} }}, nil)
+	h := Handler(Sources{Status: func() monitor.NodeStatus { return monitor.NodeStatus{Term: term.Add(1)} }}, nil)
 	for _, want := range []string{"\neider_raft_term 1\n", "\neider_raft_term 2\n"} {
 		if _, body := get(t, h, "/metrics", "192.0.2.1:1"); !strings.Contains(body, want) {
 			t.Errorf("the scrape does not contain %q", want)
