@@ -1,15 +1,12 @@
-// Package takeover is cluster/takeover under the name it had.
+// Package takeover is the former location of cluster/takeover.
 //
-// Deprecated: use cluster/takeover.
+// Deprecated: Use cluster/takeover.
 package takeover
 
 import "github.com/eider-dns/eider/cluster/takeover"
 
 type (
-	// Takeover is that of cluster/takeover.
 	Takeover = takeover.Takeover
-	// Content is that of cluster/takeover.
-	Content = takeover.Content
-	// Done is that of cluster/takeover.
-	Done = takeover.Done
+	Content  = takeover.Content
+	Done     = takeover.Done
 )

@@ -1,6 +1,6 @@
-// Package bind is cluster/takeover/bind under the name it had.
+// Package bind is the former location of cluster/takeover/bind.
 //
-// Deprecated: use cluster/takeover/bind.
+// Deprecated: Use cluster/takeover/bind.
 package bind
 
 import (
@@ -8,5 +8,4 @@ import (
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 )
 
-// Read is that of cluster/takeover/bind.
 func Read(path string, o plan.Options) (*plan.Plan, error) { return bind.Read(path, o) }

@@ -1,6 +1,6 @@
-// Package knot is cluster/takeover/knot under the name it had.
+// Package knot is the former location of cluster/takeover/knot.
 //
-// Deprecated: use cluster/takeover/knot.
+// Deprecated: Use cluster/takeover/knot.
 package knot
 
 import (
@@ -8,5 +8,4 @@ import (
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 )
 
-// Read is that of cluster/takeover/knot.
 func Read(path string, o plan.Options) (*plan.Plan, error) { return knot.Read(path, o) }

@@ -1,6 +1,6 @@
-// Package nsd is cluster/takeover/nsd under the name it had.
+// Package nsd is the former location of cluster/takeover/nsd.
 //
-// Deprecated: use cluster/takeover/nsd.
+// Deprecated: Use cluster/takeover/nsd.
 package nsd
 
 import (
@@ -8,5 +8,4 @@ import (
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 )
 
-// Read is that of cluster/takeover/nsd.
 func Read(path string, o plan.Options) (*plan.Plan, error) { return nsd.Read(path, o) }

@@ -1,6 +1,6 @@
-// Package plan is cluster/takeover/plan under the name it had.
+// Package plan is the former location of cluster/takeover/plan.
 //
-// Deprecated: use cluster/takeover/plan.
+// Deprecated: Use cluster/takeover/plan.
 package plan
 
 import (
@@ -13,20 +13,20 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Bounds of a plan.
+// Limits of a plan.
 const (
 	MaxInclude = plan.MaxInclude
 	MaxZones   = plan.MaxZones
 )
 
-// The variables of cluster/takeover/plan.
+// Aliases of the variables in cluster/takeover/plan.
 var (
 	ErrKeyDenied = plan.ErrKeyDenied
 	Everywhere   = plan.AllAddresses
 	Loopback     = plan.Loopback
 )
 
-// The types of cluster/takeover/plan.
+// Aliases of the types in cluster/takeover/plan.
 type (
 	Files   = plan.Files
 	Key     = plan.Key
@@ -38,16 +38,12 @@ type (
 	Zone    = plan.Zone
 )
 
-// Addresses is that of cluster/takeover/plan.
 func Addresses(prefixes ...netip.Prefix) *netipx.IPSet { return plan.Addresses(prefixes...) }
 
-// LocalZone is that of cluster/takeover/plan.
 func LocalZone(apex record.Name) bool { return plan.LocalZone(apex) }
 
-// ParsePrefix is that of cluster/takeover/plan.
 func ParsePrefix(text string) (netip.Prefix, bool) { return plan.ParsePrefix(text) }
 
-// Rules is that of cluster/takeover/plan.
 func Rules(list []Match, op access.Operation) (rules []access.Rule, everyone bool, err error) {
 	return plan.Rules(list, op)
 }

@@ -1,6 +1,6 @@
-// Package powerdns is cluster/takeover/powerdns under the name it had.
+// Package powerdns is the former location of cluster/takeover/powerdns.
 //
-// Deprecated: use cluster/takeover/powerdns.
+// Deprecated: Use cluster/takeover/powerdns.
 package powerdns
 
 import (
@@ -8,11 +8,8 @@ import (
 	"github.com/eider-dns/eider/cluster/takeover/powerdns"
 )
 
-// Read is that of cluster/takeover/powerdns.
 func Read(path string, o plan.Options) (*plan.Plan, error) { return powerdns.Read(path, o) }
 
-// IsDatabase is that of cluster/takeover/powerdns.
 func IsDatabase(path string) bool { return powerdns.IsDatabase(path) }
 
-// IsURL is that of cluster/takeover/powerdns.
 func IsURL(s string) bool { return powerdns.IsURL(s) }

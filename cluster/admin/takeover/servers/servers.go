@@ -1,6 +1,6 @@
-// Package servers is cluster/takeover/servers under the name it had.
+// Package servers is the former location of cluster/takeover/servers.
 //
-// Deprecated: use cluster/takeover/servers.
+// Deprecated: Use cluster/takeover/servers.
 package servers
 
 import (
@@ -8,8 +8,6 @@ import (
 	"github.com/eider-dns/eider/cluster/takeover/servers"
 )
 
-// Names is that of cluster/takeover/servers.
 func Names() []string { return servers.Names() }
 
-// Read is that of cluster/takeover/servers.
 func Read(path, from string, o plan.Options) (*plan.Plan, error) { return servers.Read(path, from, o) }
