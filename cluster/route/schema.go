@@ -32,33 +32,36 @@ type schemas struct {
 
 // schemaNames maps Go types to the names of their schemas, where these differ. Schema names are part
 // of the API, since generators make type names of them: a schema keeps its name when its Go type is
-// renamed. Keys are written like "tokens.Token".
+// renamed. Keys are written like "tokens.Token", or like "TokensToken" for the name that a type
+// gets if another one has the same name.
 var schemaNames = map[string]string{
-	"admin.IncompatibleRRset":  "Unfit",
-	"admin.QueryCounts":        "Asked",
-	"api.importResult":         "importDone",
-	"api.importWarning":        "importFinding",
-	"api.laggingPage":          "behindPage",
-	"api.permissionRule":       "mayRule",
-	"api.poolInfo":             "poolLine",
-	"api.rrsetPermissions":     "mayBody",
-	"api.stateOverride":        "checkWord",
-	"api.userBody":             "personBody",
-	"checks.NodeResult":        "Says",
-	"endpoint.ChangeResult":    "changesDone",
-	"endpoint.Comment":         "remark",
-	"endpoint.currentRRset":    "rrsetNow",
-	"endpoint.currentState":    "standing",
-	"endpoint.ErrorBody":       "errorBody",
-	"endpoint.RRset":           "ownRRset",
-	"endpoint.SecondaryStatus": "arrival",
-	"powerdns.flushResult":     "flushed",
-	"powerdns.networkList":     "networks",
-	"powerdns.networkResponse": "oneNetwork",
-	"signin.factorEnrollment":  "factorOffer",
-	"signin.recoveryCodes":     "factorPaper",
-	"signin.signInMethods":     "waysBody",
-	"tokens.User":              "Person",
+	"api.importResult":          "importDone",
+	"api.importWarning":         "importFinding",
+	"api.laggingPage":           "behindPage",
+	"api.permissionRule":        "mayRule",
+	"api.poolInfo":              "poolLine",
+	"api.rrsetPermissions":      "mayBody",
+	"api.stateOverride":         "checkWord",
+	"api.userBody":              "personBody",
+	"checks.NodeResult":         "Says",
+	"endpoint.ChangeResult":     "changesDone",
+	"endpoint.Comment":          "remark",
+	"endpoint.currentRRset":     "rrsetNow",
+	"endpoint.currentState":     "standing",
+	"endpoint.ErrorBody":        "errorBody",
+	"endpoint.RRset":            "ownRRset",
+	"endpoint.SecondaryStatus":  "arrival",
+	"powerdns.flushResult":      "flushed",
+	"powerdns.networkList":      "networks",
+	"powerdns.networkResponse":  "oneNetwork",
+	"signin.factorEnrollment":   "factorOffer",
+	"signin.recoveryCodes":      "factorPaper",
+	"signin.signInMethods":      "waysBody",
+	"monitor.IncompatibleRRset": "Unfit",
+	"tail.Query":                "TailQuery",
+	"tail.QueryCounts":          "Asked",
+	"tokens.User":               "Person",
+	"ClientKey":                 "AdminKey",
 }
 
 func (s schemas) value(v any, by Side) Object { return s.schema(reflect.TypeOf(v), by) }
@@ -122,6 +125,7 @@ func (s schemas) structure(t reflect.Type, by Side) Object {
 	}
 	if known := s.goTypes[name]; known != "" && known != t.String() {
 		name = title(path.Base(t.PkgPath())) + title(name)
+		name = cmp.Or(schemaNames[name], name)
 	}
 	if _, there := s.byName[name]; !there {
 		members, required := Object{}, []string{}

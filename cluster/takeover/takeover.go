@@ -1,7 +1,7 @@
 // Package takeover imports the zones, TSIG keys and access rules of another nameserver into a
 // cluster.
 //
-// It validates a plan.Plan, displays it, and runs it through an admin.Client. It must not depend on
+// It validates a plan.Plan, displays it, and runs it through a client.Client. It must not depend on
 // a particular server: its subpackages read the configurations.
 package takeover
 
@@ -25,7 +25,7 @@ type Importer struct {
 	Plan *plan.Plan
 	Node *admin.Client // if nil, the cluster is assumed to be empty
 
-	Lenient  bool             // see admin.Loader
+	Lenient  bool             // see zoneload.Loader
 	Without  access.Operation // operations whose access rules are not imported
 	Open     bool             // import zones even if existing access rules allow clients that the old server denies
 	Patience time.Duration

@@ -106,12 +106,22 @@ var allowedImports = map[string][]string{
 	"cluster/route":       {"cluster/tokens", "zonefile/text"},
 	"cluster/clustertest": {"cluster", "cluster/clustertest/ports", "cluster/config", "cluster/datadir", "cluster/pki", "store/record", "github.com/hashicorp/raft"},
 	"cluster/history":     {"store", "store/record", "store/draft", "zonefile"},
-	"cluster/admin":       {"nameserver/httppanic", "nameserver/scheduling", "cluster", "cluster/checks", "cluster/history", "cluster/pki", "cluster/route", "cluster/tokens", "nameserver/access", "nameserver/alias", "nameserver/catalog", "nameserver/countries", "nameserver/lookup", "nameserver/message", "nameserver/notify", "nameserver/secondary", "nameserver/tap", "nameserver/tsig", "nameserver/views", "store", "store/record", "store/draft", "store/zonemd", "zonefile", "zonefile/sorted", "zonefile/text", "zonefile/wire", "nameserver/signer", "store/dnssec", "golang.org/x/net"},
+	"cluster/operator":    {"cluster", "cluster/tokens", "store", "store/draft", "store/record", "zonefile"},
+	"cluster/accounts":    {"cluster/operator", "cluster/pki", "cluster/tokens", "nameserver/access", "store/record"},
+	"cluster/audit":       {"cluster/operator", "cluster/tokens", "cluster/zoneconfig", "nameserver/access", "store/record", "zonefile"},
+	"cluster/client":      {"cluster", "cluster/accounts", "cluster/history", "cluster/monitor", "cluster/operator", "cluster/pki", "cluster/route", "cluster/tail", "cluster/tokens", "cluster/zoneconfig", "nameserver/access", "nameserver/catalog", "nameserver/secondary", "nameserver/signer", "store/draft", "store/record", "zonefile"},
+	"cluster/console":     {"cluster/diagnose", "cluster/monitor", "cluster/operator", "cluster/zoneconfig", "store/record", "zonefile", "zonefile/text", "golang.org/x/net"},
+	"cluster/diagnose":    {"cluster/history", "cluster/operator", "nameserver/access", "nameserver/countries", "nameserver/lookup", "nameserver/views", "store", "store/draft", "store/record", "zonefile", "zonefile/wire", "golang.org/x/net"},
+	"cluster/monitor":     {"cluster", "cluster/checks", "cluster/history", "cluster/operator", "cluster/pki", "nameserver/alias", "nameserver/notify", "nameserver/scheduling", "nameserver/secondary", "nameserver/signer", "store", "store/draft", "store/record", "zonefile", "zonefile/wire"},
+	"cluster/tail":        {"cluster/operator", "cluster/route", "nameserver/message", "nameserver/tap", "store/record", "zonefile"},
+	"cluster/zoneconfig":  {"cluster/operator", "nameserver/access", "nameserver/countries", "nameserver/notify", "nameserver/secondary", "nameserver/signer", "store", "store/record", "store/zonemd", "zonefile"},
+	"cluster/zoneload":    {"cluster/client", "cluster/diagnose", "cluster/operator", "cluster/zoneconfig", "store/draft", "store/record", "store/zonemd", "zonefile", "zonefile/sorted", "zonefile/text", "zonefile/wire"},
+	"cluster/admin":       {"cluster", "cluster/accounts", "cluster/audit", "cluster/checks", "cluster/client", "cluster/console", "cluster/diagnose", "cluster/history", "cluster/monitor", "cluster/operator", "cluster/pki", "cluster/route", "cluster/tail", "cluster/tokens", "cluster/zoneconfig", "cluster/zoneload", "nameserver/access", "nameserver/alias", "nameserver/catalog", "nameserver/httppanic", "nameserver/notify", "nameserver/secondary", "nameserver/signer", "nameserver/tap", "nameserver/tsig", "store", "store/dnssec", "store/draft", "store/record", "zonefile"},
 
 	// other nameservers' configs, each read by a package of its own, into one plan
-	"cluster/takeover":               {"cluster", "cluster/admin", "cluster/takeover/plan", "nameserver/access", "store", "store/dnssec", "store/record", "zonefile"},
+	"cluster/takeover":               {"cluster/audit", "cluster/client", "cluster/operator", "cluster/zoneconfig", "cluster/zoneload", "cluster", "cluster/admin", "cluster/takeover/plan", "nameserver/access", "store", "store/dnssec", "store/record", "zonefile"},
 	"cluster/takeover/plan":          {"nameserver/access", "nameserver/notify", "nameserver/tsig", "store/dnssec", "store/record", "zonefile/text", "go4.org/netipx"},
-	"cluster/takeover/plan/plantest": {"cluster/admin", "cluster/takeover/plan", "store/record", "zonefile"},
+	"cluster/takeover/plan/plantest": {"cluster/audit", "cluster/zoneconfig", "cluster/admin", "cluster/takeover/plan", "store/record", "zonefile"},
 	"cluster/takeover/bind":          {"cluster/takeover/plan", "nameserver/access", "nameserver/countries", "nameserver/notify", "nameserver/secondary", "store/dnssec", "store/record", "zonefile"},
 	"cluster/takeover/nsd":           {"cluster/takeover/plan", "nameserver/access", "nameserver/notify", "nameserver/secondary", "store/record", "go4.org/netipx"},
 	"cluster/takeover/knot":          {"cluster/takeover/plan", "nameserver/access", "nameserver/notify", "nameserver/secondary", "store/dnssec", "store/record", "zonefile", "go4.org/netipx"},
@@ -129,17 +139,17 @@ var allowedImports = map[string][]string{
 
 	"cluster/datadir":       {"cluster/config", "cluster/raftlog", "store/boltfile", "store/newfile", "github.com/hashicorp/raft"},
 	"cluster/replication":   {"cluster/port", "cluster/raftlog", "github.com/hashicorp/raft"},
-	"cluster/api/endpoint":  {"cluster/admin", "cluster/history", "cluster/oidc", "cluster/route", "cluster/tokens", "nameserver/access", "nameserver/notify", "store", "store/record", "zonefile", "zonefile/wire"},
-	"cluster/api/powerdns":  {"cluster/admin", "cluster/api/endpoint", "cluster/route", "cluster/tokens", "nameserver/access", "nameserver/notify", "nameserver/secondary", "store/dnssec", "store/draft", "store/record", "zonefile", "zonefile/wire"},
-	"cluster/api/signin":    {"github.com/boombuler/barcode", "cluster/admin", "cluster/api/endpoint", "cluster/oidc", "cluster/route", "cluster/tokens", "nameserver/access", "store/record"},
+	"cluster/api/endpoint":  {"cluster/accounts", "cluster/client", "cluster/diagnose", "cluster/monitor", "cluster/operator", "cluster/admin", "cluster/history", "cluster/oidc", "cluster/route", "cluster/tokens", "nameserver/access", "nameserver/notify", "store", "store/record", "zonefile", "zonefile/wire"},
+	"cluster/api/powerdns":  {"cluster/client", "cluster/operator", "cluster/zoneconfig", "cluster/admin", "cluster/api/endpoint", "cluster/route", "cluster/tokens", "nameserver/access", "nameserver/notify", "nameserver/secondary", "store/dnssec", "store/draft", "store/record", "zonefile", "zonefile/wire"},
+	"cluster/api/signin":    {"cluster/accounts", "cluster/audit", "cluster/operator", "cluster/zoneconfig", "github.com/boombuler/barcode", "cluster/admin", "cluster/api/endpoint", "cluster/oidc", "cluster/route", "cluster/tokens", "nameserver/access", "store/record"},
 	"cluster/api/web":       {},
-	"cluster/api":           {"cluster/admin", "cluster/api/endpoint", "cluster/api/powerdns", "cluster/api/signin", "cluster/api/web", "cluster/checks", "cluster/history", "cluster/route", "cluster/tokens", "nameserver/access", "nameserver/countries", "nameserver/countries/mmdb", "nameserver/notify", "nameserver/signer", "store", "store/draft", "store/record", "zonefile", "zonefile/sorted", "zonefile/wire"},
-	"cluster/admin/metrics": {"nameserver/httppanic", "cluster/admin", "cluster/checks", "checkpoint", "nameserver", "nameserver/alias", "nameserver/catalog", "nameserver/dnstap", "nameserver/notify", "nameserver/secondary", "nameserver/signer", "nameserver/transfer", "github.com/prometheus/client_golang"},
+	"cluster/api":           {"cluster/accounts", "cluster/audit", "cluster/client", "cluster/diagnose", "cluster/monitor", "cluster/operator", "cluster/tail", "cluster/zoneconfig", "cluster/admin", "cluster/api/endpoint", "cluster/api/powerdns", "cluster/api/signin", "cluster/api/web", "cluster/checks", "cluster/history", "cluster/route", "cluster/tokens", "nameserver/access", "nameserver/countries", "nameserver/countries/mmdb", "nameserver/notify", "nameserver/signer", "store", "store/draft", "store/record", "zonefile", "zonefile/sorted", "zonefile/wire"},
+	"cluster/admin/metrics": {"cluster/monitor", "nameserver/httppanic", "cluster/admin", "cluster/checks", "checkpoint", "nameserver", "nameserver/alias", "nameserver/catalog", "nameserver/dnstap", "nameserver/notify", "nameserver/secondary", "nameserver/signer", "nameserver/transfer", "github.com/prometheus/client_golang"},
 
 	"cmd/eider/node": {"*"}, // the parts of a node, wired
 	// commands ask nodes; only node itself runs one
 	"cmd/eider": {
-		"cmd/eider/node", "cluster", "cluster/admin", "cluster/checks", "cluster/history", "cluster/api", "cluster/route", "cluster/takeover", "cluster/takeover/plan", "cluster/takeover/servers", "cluster/config", "nameserver/countries",
+		"cluster/accounts", "cluster/audit", "cluster/client", "cluster/console", "cluster/diagnose", "cluster/monitor", "cluster/operator", "cluster/tail", "cluster/zoneconfig", "cluster/zoneload", "cmd/eider/node", "cluster", "cluster/admin", "cluster/checks", "cluster/history", "cluster/api", "cluster/route", "cluster/takeover", "cluster/takeover/plan", "cluster/takeover/servers", "cluster/config", "nameserver/countries",
 		"cluster/pki", "cluster/tokens", "nameserver/access", "nameserver/catalog", "nameserver/compare", "nameserver/compare/questions", "nameserver/compare/reply", "nameserver/secondary", "nameserver/signer", "nameserver/tsig", "store", "store/backup", "store/dnssec", "store/newfile",
 		"store/record", "store/draft", "zonefile", "zonefile/text", "github.com/urfave/cli", "github.com/miekg/dns",
 	},
@@ -159,7 +169,7 @@ var allowedImports = map[string][]string{
 	"cluster/clustertest/ports":   {},
 	"cluster/clustertest/testenv": {},
 
-	"cmd/eider-chaos": {"cmd/eidertest/mesh", "cmd/eidertest", "cmd/eidertest/others", "cluster/admin", "cluster/history", "store/record", "github.com/miekg/dns", "github.com/anishathalye/porcupine"},
+	"cmd/eider-chaos": {"cluster/client", "cluster/monitor", "cluster/operator", "cmd/eidertest/mesh", "cmd/eidertest", "cmd/eidertest/others", "cluster/admin", "cluster/history", "store/record", "github.com/miekg/dns", "github.com/anishathalye/porcupine"},
 
 	"cmd/eider-report": {}, // runs the others as commands
 

@@ -45,7 +45,7 @@ type Backend interface {
 	ActOnMembers(ctx context.Context, who admin.Caller, act string, q url.Values) (admin.Done, error)
 
 	// Changes of tokens, users and access rules are attributed to the caller in the context
-	// (admin.WithCaller).
+	// (operator.WithCaller).
 	Operator(conn *tls.ConnectionState, from string) (admin.Caller, error)
 	Rules() ([]access.Rule, error)
 	AddRule(ctx context.Context, rule access.Rule) (id int, res record.Result, err error)
