@@ -19,7 +19,7 @@ import (
 //go:embed bogus/spoil.go.txt
 var spoilSource string
 
-// spoiling is a build that signs wrongly, each zone in the way its first label names.
+// spoiling builds a faulty signer. The first label of a zone selects the signing error.
 var spoiling = []edit{
 	{ourModule, "nameserver/signer/spoil.go", "", spoilSource},
 	{ourModule, "nameserver/signer/sign_entry.go", "\t\tif err := s.validate(z, ops, now); err != nil {", "\t\tops = spoil(s, z, ops, now)\n\t\tif err := unproved(s.validate(z, ops, now)); err != nil {"},
@@ -28,13 +28,13 @@ var spoiling = []edit{
 	{ourModule, "nameserver/signer/parent_ds.go", "s.validateDS(view, apex, &d, ops)", "unproved(s.validateDS(view, apex, &d, ops))"},
 }
 
-// spoiled are the ways, each with a question whose answer does not validate if the zone is changed
-// so; none where resolvers may believe it for now.
+// spoiled lists the signing errors, each with a query whose response fails validation afterwards.
+// The query is empty if resolvers may still accept the zone.
 var spoiled = []struct {
 	zone, name string
 	qtype      uint16
 	change     string // "" adds spoiled A
-	policy     string // "" is on
+	policy     string // "" means "on"
 }{
 	{zone: "tag", name: "spoiled", qtype: dns.TypeA},
 	{zone: "algorithm", name: "spoiled", qtype: dns.TypeA},
@@ -73,7 +73,7 @@ var spoiled = []struct {
 	{zone: "cds"},
 }
 
-// spoilingZone is what each zone has before it is signed.
+// spoilingZone is the unsigned content of every zone.
 const spoilingZone = `$TTL 1
 @ SOA ns host 1 3600 900 86400 1
 @ NS ns
@@ -85,20 +85,20 @@ m A 192.0.2.1
 z A 192.0.2.1
 `
 
-// spoilingRun is a cluster of the build that signs wrongly.
-type spoilingRun struct {
+// faultyCluster is a cluster that runs the faulty signer.
+type faultyCluster struct {
 	*testing.T
 	c       *eidertest.Cluster
-	anchors []string // DNSKEY records of the zones, as they were well signed
+	anchors []string // DNSKEY records of the correctly signed zones
 }
 
-// startSpoiling starts n nodes with a signed zone for each way, all of which are good so far.
-func startSpoiling(t *testing.T, bin string, n int, env ...string) *spoilingRun {
+// startFaultyCluster starts n nodes with one signed, still valid zone per signing error.
+func startFaultyCluster(t *testing.T, bin string, n int, env ...string) *faultyCluster {
 	c, err := eidertest.New(bin, t.TempDir(), n, map[string]any{"secret_file": "secret.key"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &spoilingRun{T: t, c: c}
+	r := &faultyCluster{T: t, c: c}
 	t.Cleanup(c.StopAll)
 	for _, node := range c.Nodes {
 		node.Env = append(node.Env, env...)
@@ -108,26 +108,26 @@ func startSpoiling(t *testing.T, bin string, n int, env ...string) *spoilingRun 
 	r.run("cluster", "wait", "--all")
 	file := filepath.Join(c.Dir, "zone")
 	r.must(os.WriteFile(file, []byte(spoilingZone), 0o600))
-	above := filepath.Join(c.Dir, "above")
-	r.must(os.WriteFile(above, []byte(spoilingZone+"kid NS ns.kid\nns.kid A 127.0.0.1\n"), 0o600))
-	load := []string{"zone", "load", "ds.test=" + above, "kid.ds.test=" + file, "load.test=" + file}
+	parentFile := filepath.Join(c.Dir, "above")
+	r.must(os.WriteFile(parentFile, []byte(spoilingZone+"kid NS ns.kid\nns.kid A 127.0.0.1\n"), 0o600))
+	load := []string{"zone", "load", "ds.test=" + parentFile, "kid.ds.test=" + file, "load.test=" + file}
 	for _, s := range spoiled {
 		load = append(load, s.zone+".test="+file)
 	}
 	r.run(load...)
 	for _, s := range spoiled {
 		r.run("zone", "set", s.zone+".test", "parent=off", "dnssec="+cmp.Or(s.policy, "on"))
-		r.anchor(s.zone + ".test.")
+		r.addAnchor(s.zone + ".test.")
 	}
 	for _, zone := range []string{"ds.test", "load.test"} {
 		r.run("zone", "set", zone, "dnssec=on,propagation=1s")
-		r.anchor(zone + ".")
+		r.addAnchor(zone + ".")
 	}
 	return r
 }
 
-// load replaces load.test by a zone that is signed in steps before it is committed.
-func (r *spoilingRun) load() (out string, err error) {
+// load replaces load.test with a zone large enough to be signed in steps before the commit.
+func (r *faultyCluster) load() (out string, err error) {
 	r.Helper()
 	var large strings.Builder
 	large.WriteString(spoilingZone + "spoiled A 192.0.2.9\n")
@@ -139,18 +139,18 @@ func (r *spoilingRun) load() (out string, err error) {
 	return r.c.Run("zone", "replace", "-c", r.c.Config, "load.test", file)
 }
 
-func (r *spoilingRun) must(err error) {
+func (r *faultyCluster) must(err error) {
 	r.Helper()
 	if err != nil {
 		r.Fatal(err)
 	}
 }
 
-func (r *spoilingRun) run(args ...string) string {
+func (r *faultyCluster) run(args ...string) string {
 	r.Helper()
 	out, err := r.c.Run(append(args, "-c", r.c.Config)...)
 	for end := time.Now().Add(eidertest.Patience); err != nil && (strings.Contains(out, "outcome unknown") || strings.Contains(out, "not done")) && time.Now().Before(end); {
-		out, err = r.c.Run(append(args, "-c", r.c.Config)...) // said again it changes nothing that is done
+		out, err = r.c.Run(append(args, "-c", r.c.Config)...) // the commands are idempotent
 	}
 	if err != nil {
 		r.Fatalf("%v: %v\n%s", args, err, out)
@@ -158,8 +158,8 @@ func (r *spoilingRun) run(args ...string) string {
 	return out
 }
 
-// anchor notes the keys of a zone that a DS may lead to.
-func (r *spoilingRun) anchor(zone string) {
+// addAnchor records the KSK of a zone as a trust anchor.
+func (r *faultyCluster) addAnchor(zone string) {
 	r.Helper()
 	r.must(eidertest.Until("the keys of "+zone, func() bool {
 		for _, data := range r.c.Nodes[0].Data(zone, dns.TypeDNSKEY) {
@@ -172,8 +172,8 @@ func (r *spoilingRun) anchor(zone string) {
 	}))
 }
 
-// change does all lines of a way but the last one, and gives what became of that.
-func (r *spoilingRun) change(zone, lines string) string {
+// change sends the lines and returns the response to the last. All others must succeed.
+func (r *faultyCluster) change(zone, lines string) string {
 	r.Helper()
 	if lines == "" {
 		lines = "ADD: spoiled.%[1]s A 192.0.2.9"
@@ -188,10 +188,10 @@ func (r *spoilingRun) change(zone, lines string) string {
 	return answers[len(answers)-1]
 }
 
-// resolver starts an unbound that asks a node alone, and gives how to ask it.
-func (r *spoilingRun) resolver(node *eidertest.Node) func(name string, qtype uint16) *dns.Msg {
+// resolver starts an Unbound that uses only node, and returns a function that queries it.
+func (r *faultyCluster) resolver(node *eidertest.Node) func(name string, qtype uint16) *dns.Msg {
 	r.Helper()
-	path, err := lookDaemon("unbound")
+	path, err := findProgram("unbound")
 	if err != nil {
 		r.Skip(err)
 	}
@@ -218,7 +218,7 @@ func (r *spoilingRun) resolver(node *eidertest.Node) func(name string, qtype uin
 		r.must(eidertest.Until("unbound answers", func() bool {
 			m := new(dns.Msg).SetQuestion(name, qtype)
 			m.AuthenticatedData = true
-			got, _, err := (&dns.Client{Timeout: validatorTime}).Exchange(m, server.Addr)
+			got, _, err := (&dns.Client{Timeout: resolverTimeout}).Exchange(m, server.Addr)
 			answer = got
 			return err == nil
 		}))
@@ -226,11 +226,11 @@ func (r *spoilingRun) resolver(node *eidertest.Node) func(name string, qtype uin
 	}
 }
 
-func below(name, zone string) string { return strings.TrimPrefix(name+"."+zone+".test.", ".") }
+func testName(name, zone string) string { return strings.TrimPrefix(name+"."+zone+".test.", ".") }
 
-// A build that signs wrongly in one way for each zone: no node ever answers what resolvers refuse,
-// who asked for the change is told why, and so is who looks after the cluster. With nobody looking
-// at what was signed a validator refuses each: the ways are such.
+// With a faulty signer, no node serves data that resolvers reject, and both the client and the
+// operator learn the reason. The first subtest disables validation to prove that a resolver detects
+// each of the errors.
 func TestLongNothingBogusIsAnswered(t *testing.T) {
 	eidertest.Long(t)
 	dir := t.TempDir()
@@ -242,43 +242,43 @@ func TestLongNothingBogusIsAnswered(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Run("unproved", func(t *testing.T) {
-		r := startSpoiling(t, bin, 1, "EIDER_UNPROVED=1")
+	t.Run("without validation", func(t *testing.T) {
+		r := startFaultyCluster(t, bin, 1, "EIDER_UNPROVED=1")
 		for _, s := range spoiled {
 			if answer := r.change(s.zone, s.change); !strings.HasPrefix(answer, "OK") {
 				t.Errorf("%s: %s", s.zone, answer)
 			}
 		}
 		if out, err := r.load(); err != nil {
-			t.Errorf("a load: %v\n%s", err, out)
+			t.Errorf("zone load: %v\n%s", err, out)
 		}
 		r.run("zone", "set", "kid.ds.test", "dnssec=on,propagation=1s")
 		r.must(eidertest.Until("a wrong DS", func() bool { return len(r.c.Nodes[0].Data("kid.ds.test.", dns.TypeDS)) > 0 }))
-		ask := r.resolver(r.c.Nodes[0])
+		query := r.resolver(r.c.Nodes[0])
 		for _, s := range append(spoiled, spoiled[0]) {
-			name := below(s.name, s.zone)
+			name := testName(s.name, s.zone)
 			if s.qtype == 0 {
 				continue
 			}
-			if m := ask(name, s.qtype); m.Rcode != dns.RcodeServerFailure {
-				t.Errorf("%s: a validator takes %s %s: %v", s.zone, name, dns.TypeToString[s.qtype], m)
+			if m := query(name, s.qtype); m.Rcode != dns.RcodeServerFailure {
+				t.Errorf("%s: resolver accepted %s %s: %v", s.zone, name, dns.TypeToString[s.qtype], m)
 			}
 		}
 		for _, name := range []string{"a.kid.ds.test.", "spoiled.load.test."} {
-			if m := ask(name, dns.TypeA); m.Rcode != dns.RcodeServerFailure {
-				t.Errorf("a validator takes %s: %v", name, m)
+			if m := query(name, dns.TypeA); m.Rcode != dns.RcodeServerFailure {
+				t.Errorf("resolver accepted %s: %v", name, m)
 			}
 		}
 	})
-	t.Run("proved", func(t *testing.T) {
-		r := startSpoiling(t, bin, 3)
+	t.Run("with validation", func(t *testing.T) {
+		r := startFaultyCluster(t, bin, 3)
 		for _, s := range spoiled {
 			if answer := r.change(s.zone, s.change); !strings.Contains(answer, "resolvers would reject "+s.zone+".test. after this change, so it was not applied") {
 				t.Errorf("%s: %s", s.zone, answer)
 			}
 		}
 		if out, err := r.load(); err == nil || !strings.Contains(out, "resolvers would reject load.test.") {
-			t.Errorf("a load: %v\n%s", err, out)
+			t.Errorf("zone load: %v\n%s", err, out)
 		}
 		r.run("zone", "set", "kid.ds.test", "dnssec=on,propagation=1s")
 		r.must(eidertest.Until("the alarms", func() bool {
@@ -289,25 +289,25 @@ func TestLongNothingBogusIsAnswered(t *testing.T) {
 			return strings.Contains(logs, "matches none of its keys, so it was not added to ds.test.") && strings.Contains(r.run("cluster", "status"), "Let another node sign")
 		}))
 		for _, node := range r.c.Nodes {
-			ask := r.resolver(node)
+			query := r.resolver(node)
 			for _, s := range spoiled {
 				for _, q := range []struct {
 					name  string
 					qtype uint16
 				}{{s.name, max(s.qtype, dns.TypeA)}, {"", dns.TypeSOA}, {"spoiled", dns.TypeA}, {"gone", dns.TypeA}, {"n", dns.TypeMX}} {
-					if m := ask(below(q.name, s.zone), q.qtype); m.Rcode == dns.RcodeServerFailure || !m.AuthenticatedData {
-						t.Errorf("node %s, %s: a validator refuses %s %s: %v", node.ID, s.zone, q.name, dns.TypeToString[q.qtype], m)
+					if m := query(testName(q.name, s.zone), q.qtype); m.Rcode == dns.RcodeServerFailure || !m.AuthenticatedData {
+						t.Errorf("node %s, %s: resolver rejected %s %s: %v", node.ID, s.zone, q.name, dns.TypeToString[q.qtype], m)
 					}
 				}
 				if s.change == "" && len(node.Data("spoiled."+s.zone+".test.", dns.TypeA)) > 0 {
-					t.Errorf("node %s has what was refused in %s", node.ID, s.zone)
+					t.Errorf("node %s serves a rejected change in %s", node.ID, s.zone)
 				}
 			}
-			if has := node.Data("spoiled.load.test.", dns.TypeA); len(has) > 0 {
-				t.Errorf("node %s has a load that was refused: %v", node.ID, has)
+			if data := node.Data("spoiled.load.test.", dns.TypeA); len(data) > 0 {
+				t.Errorf("node %s serves a rejected zone load: %v", node.ID, data)
 			}
 			if ds := node.Data("kid.ds.test.", dns.TypeDS); len(ds) > 0 {
-				t.Errorf("node %s has a DS to no key: %v", node.ID, ds)
+				t.Errorf("node %s serves a DS that matches no key: %v", node.ID, ds)
 			}
 		}
 	})

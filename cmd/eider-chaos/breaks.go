@@ -10,28 +10,28 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// breaks are what -break does: each is something that must turn a run red. A
-// checker that cannot fail proves nothing.
+// breaks describes the values of -break. Each must make a run fail, which proves that the checks
+// work.
 var breaks = map[string]string{
-	"forget":   "the harness forgets one change that was acknowledged",
-	"lose":     "an acknowledged record is removed behind the clients' backs",
-	"double":   "an acknowledged record, removed since, is added again: a change done twice",
-	"again":    "a change of an RRset that is fought over is done and not written down",
-	"silent":   "a node is stopped and its probe is not told",
-	"exit":     "a node is killed and the harness is not told",
-	"wrong":    "the record that never changes is changed",
-	"rollback": "the disks of all nodes go back a few seconds: acknowledged changes were never synced",
+	"forget":   "the harness forgets an acknowledged change",
+	"lose":     "an acknowledged record is removed without the clients' knowledge",
+	"double":   "a removed record is added again, as if a change were applied twice",
+	"again":    "a contended RRset is changed without a history entry",
+	"silent":   "a node is stopped without the probe's knowledge",
+	"exit":     "a node is killed without the harness's knowledge",
+	"wrong":    "the fixed record is changed",
+	"rollback": "all disks are rolled back a few seconds, as if changes were never synced",
 }
 
-// enough is the time for some changes to be there.
-const enough = 3 * time.Second
+// breakDelay gives the clients time to make some changes.
+const breakDelay = 3 * time.Second
 
 func breakNames() []string { return slices.Sorted(maps.Keys(breaks)) }
 
-// breakInside does what has to happen while probes and clients run; it stands for a fault.
-func (s *session) breakInside() {
+// breakDuringRun performs the breaks that need running probes and clients.
+func (s *session) breakDuringRun() {
 	if s.breaks != "" {
-		time.Sleep(enough)
+		time.Sleep(breakDelay)
 	}
 	n := s.nodes[len(s.nodes)-1]
 	switch s.breaks {
@@ -41,10 +41,10 @@ func (s *session) breakInside() {
 		n.Node.Signal(continueSignal)
 	case "exit":
 		n.Node.Kill()
-		time.Sleep(10 * probeEvery)
+		time.Sleep(10 * probeInterval)
 	case "wrong":
-		s.sneak(record.Op{Kind: record.OpReplaceRRset, Owner: record.MustName("fixed." + apex), Type: record.TypeA, TTL: ttl, Data: [][]byte{{192, 0, 2, 2}}})
-		time.Sleep(20 * probeEvery)
+		s.proposeUnrecorded(record.Op{Kind: record.OpReplaceRRset, Owner: record.MustName("fixed." + apex), Type: record.TypeA, TTL: ttl, Data: [][]byte{{192, 0, 2, 2}}})
+		time.Sleep(20 * probeInterval)
 	case "rollback":
 		if err := s.rollback(); err != nil {
 			panic(err)
@@ -52,20 +52,20 @@ func (s *session) breakInside() {
 	}
 }
 
-// rollback takes copies of all folders and puts them back after more changes.
+// rollback copies all data directories and restores the copies after further changes.
 func (s *session) rollback() error {
 	copies := map[string]map[string][]byte{}
 	for _, n := range s.nodes {
 		n.kill()
 	}
 	for _, n := range s.nodes {
-		files, err := readFolder(n.DataDir)
+		files, err := readTree(n.DataDir)
 		if err != nil {
 			return err
 		}
 		copies[n.ID] = files
 	}
-	if err := s.recover(healTime); err != nil {
+	if err := s.recover(healTimeout); err != nil {
 		return err
 	}
 	time.Sleep(3 * time.Second)
@@ -73,14 +73,14 @@ func (s *session) rollback() error {
 		n.kill()
 	}
 	for _, n := range s.nodes {
-		if err := writeFolder(n.DataDir, copies[n.ID]); err != nil {
+		if err := writeTree(n.DataDir, copies[n.ID]); err != nil {
 			return err
 		}
 	}
-	return s.recover(healTime)
+	return s.recover(healTimeout)
 }
 
-// breakAtEnd does what has to happen after the last change and before the checks.
+// breakAtEnd performs the breaks that belong between the last change and the checks.
 func (s *session) breakAtEnd() {
 	c := s.clients[0]
 	switch s.breaks {
@@ -89,24 +89,24 @@ func (s *session) breakAtEnd() {
 		i := slices.IndexFunc(c.entries, func(e entry) bool { return e.out.status == record.OK })
 		c.entries = slices.Delete(c.entries, i, i+1)
 	case "lose":
-		_, name := s.marker(present)
-		s.sneak(record.Op{Kind: record.OpRemoveRRset, Owner: record.MustName(name), Type: record.TypeA})
+		_, name := s.findMarker(present)
+		s.proposeUnrecorded(record.Op{Kind: record.OpRemoveRRset, Owner: record.MustName(name), Type: record.TypeA})
 	case "double":
-		_, name := s.marker(absent)
-		if name == "" { // in a short run on a busy machine none was removed
-			c, name = s.marker(present)
-			s.sneak(record.Op{Kind: record.OpRemoveRRset, Owner: record.MustName(name), Type: record.TypeA})
+		_, name := s.findMarker(absent)
+		if name == "" { // a short run on a busy host may not have removed any
+			c, name = s.findMarker(present)
+			s.proposeUnrecorded(record.Op{Kind: record.OpRemoveRRset, Owner: record.MustName(name), Type: record.TypeA})
 			c.expect[name] = absent
 		}
-		s.sneak(record.Op{Kind: record.OpAdd, Owner: record.MustName(name), Type: record.TypeA, TTL: ttl, Data: [][]byte{valueData(99)}})
+		s.proposeUnrecorded(record.Op{Kind: record.OpAdd, Owner: record.MustName(name), Type: record.TypeA, TTL: ttl, Data: [][]byte{valueData(99)}})
 	case "again":
-		// An empty RRset of a generation long over gets a record.
-		s.sneak(record.Op{Kind: record.OpReplaceRRset, Owner: record.MustName("r0-0." + apex), Type: record.TypeA, TTL: ttl, Data: [][]byte{valueData(0), valueData(1), valueData(2), valueData(3)}})
+		// Overwrite an RRset of the first generation.
+		s.proposeUnrecorded(record.Op{Kind: record.OpReplaceRRset, Owner: record.MustName("r0-0." + apex), Type: record.TypeA, TTL: ttl, Data: [][]byte{valueData(0), valueData(1), valueData(2), valueData(3)}})
 	}
 }
 
-// marker is one that has to be as p says, and whose it is.
-func (s *session) marker(p presence) (*client, string) {
+// findMarker returns a marker that is expected in state p, and the client that owns it.
+func (s *session) findMarker(p presence) (*loadClient, string) {
 	for _, c := range s.clients {
 		for _, name := range slices.Sorted(maps.Keys(c.expect)) {
 			if c.expect[name] == p {
@@ -117,9 +117,9 @@ func (s *session) marker(p presence) (*client, string) {
 	return nil, ""
 }
 
-// sneak makes a change nobody writes down.
-func (s *session) sneak(o record.Op) {
-	ctx, cancel := context.WithTimeout(context.Background(), healTime)
+// proposeUnrecorded makes a change without a history entry.
+func (s *session) proposeUnrecorded(o record.Op) {
+	ctx, cancel := context.WithTimeout(context.Background(), healTimeout)
 	defer cancel()
 	if r, err := s.nodes[0].client.Propose(ctx, []record.Change{{Ops: []record.Op{o}}}); err != nil || r[0].Status != record.OK {
 		panic(fmt.Sprint("-break: ", r, err))

@@ -4,16 +4,16 @@ package main
 
 import "errors"
 
-// disks are data folders on file systems of their own; only Linux has them.
+// disks is a stub: disk faults need Linux.
 type disks struct{ mounted bool }
 
 func mountDisks(s *session) (*disks, error) {
-	s.logf("no faults of disks: this is not Linux")
+	s.logf("disk faults disabled: they need Linux")
 	return &disks{}, nil
 }
 
 func (*disks) fill(*node) error { return errors.ErrUnsupported }
 func (*disks) free(*node)       {}
 func (*disks) unmount()         {}
-func powerCut(f *injection)     { f.log("is left out") }
-func powerAll(f *injection)     { f.log("is left out") }
+func powerCut(f *injection)     { f.log("skipped") }
+func powerAll(f *injection)     { f.log("skipped") }

@@ -9,156 +9,154 @@ import (
 	"time"
 )
 
-// kind is a kind of fault. Faults of one lane come one after another, those of
-// different lanes at a time; one that is alone has the cluster for itself, and
-// begins and ends with a whole one.
-type kind struct {
-	name        string
-	network     bool
-	alone       bool
-	disk        bool // needs folders of its own (mountDisks)
-	ordered     bool // needs an instrumented node
-	least, most time.Duration
-	run         func(f *injection)
+// faultKind describes a type of fault. A network fault may overlap with one other, non-network
+// fault. An exclusive fault overlaps with none, and starts and ends with a healthy cluster.
+type faultKind struct {
+	name                 string
+	network              bool
+	exclusive            bool
+	disk                 bool // needs mounted images (mountDisks)
+	instrumented         bool // needs an instrumented node
+	minLength, maxLength time.Duration
+	run                  func(f *injection)
 }
 
-// kinds are all of them.
-var kinds = []kind{
-	{name: "kill-one", least: 200 * time.Millisecond, most: 3 * time.Second, run: func(f *injection) { f.killed(f.any()) }},
-	{name: "kill-leader", least: 200 * time.Millisecond, most: 3 * time.Second, run: func(f *injection) { f.killed(f.leader()) }},
-	{name: "kill-all", least: 100 * time.Millisecond, most: time.Second, run: func(f *injection) { f.killed(f.s.nodes...) }},
-	{name: "pause-leader", least: 200 * time.Millisecond, most: 5 * time.Second, run: func(f *injection) { f.paused(f.leader()) }},
-	{name: "pause-one", least: 200 * time.Millisecond, most: 5 * time.Second, run: func(f *injection) { f.paused(f.any()) }},
-	{name: "pause-most", least: 200 * time.Millisecond, most: 3 * time.Second, run: func(f *injection) { f.paused(f.some(len(f.s.nodes)/2 + 1)...) }},
-	{name: "restart", least: 0, most: time.Second, run: restart},
-	{name: "churn", least: 3 * time.Second, most: 6 * time.Second, run: churn},
-	{name: "transfers", least: 5 * time.Second, most: 9 * time.Second, run: transfers},
+var faultKinds = []faultKind{
+	{name: "kill-one", minLength: 200 * time.Millisecond, maxLength: 3 * time.Second, run: func(f *injection) { f.kill(f.randomNode()) }},
+	{name: "kill-leader", minLength: 200 * time.Millisecond, maxLength: 3 * time.Second, run: func(f *injection) { f.kill(f.leader()) }},
+	{name: "kill-all", minLength: 100 * time.Millisecond, maxLength: time.Second, run: func(f *injection) { f.kill(f.s.nodes...) }},
+	{name: "pause-leader", minLength: 200 * time.Millisecond, maxLength: 5 * time.Second, run: func(f *injection) { f.pause(f.leader()) }},
+	{name: "pause-one", minLength: 200 * time.Millisecond, maxLength: 5 * time.Second, run: func(f *injection) { f.pause(f.randomNode()) }},
+	{name: "pause-most", minLength: 200 * time.Millisecond, maxLength: 3 * time.Second, run: func(f *injection) { f.pause(f.randomNodes(len(f.s.nodes)/2 + 1)...) }},
+	{name: "restart", minLength: 0, maxLength: time.Second, run: restart},
+	{name: "churn", minLength: 3 * time.Second, maxLength: 6 * time.Second, run: churn},
+	{name: "transfers", minLength: 5 * time.Second, maxLength: 9 * time.Second, run: transfers},
 
-	{name: "part-one", network: true, least: time.Second, most: 6 * time.Second, run: func(f *injection) { f.split(f.any()) }},
-	{name: "part-leader", network: true, least: time.Second, most: 6 * time.Second, run: func(f *injection) { f.split(f.leader()) }},
-	{name: "part-halves", network: true, least: time.Second, most: 6 * time.Second, run: func(f *injection) { f.split(f.some(len(f.s.nodes) / 2)...) }},
-	{name: "part-all", network: true, least: time.Second, most: 4 * time.Second, run: func(f *injection) { f.shut("every link", func(_, _ int) bool { return true }) }},
-	{name: "mute-leader", network: true, least: time.Second, most: 6 * time.Second, run: func(f *injection) {
+	{name: "part-one", network: true, minLength: time.Second, maxLength: 6 * time.Second, run: func(f *injection) { f.partition(f.randomNode()) }},
+	{name: "part-leader", network: true, minLength: time.Second, maxLength: 6 * time.Second, run: func(f *injection) { f.partition(f.leader()) }},
+	{name: "part-halves", network: true, minLength: time.Second, maxLength: 6 * time.Second, run: func(f *injection) { f.partition(f.randomNodes(len(f.s.nodes) / 2)...) }},
+	{name: "part-all", network: true, minLength: time.Second, maxLength: 4 * time.Second, run: func(f *injection) { f.blockLinks("every link", func(_, _ int) bool { return true }) }},
+	{name: "mute-leader", network: true, minLength: time.Second, maxLength: 6 * time.Second, run: func(f *injection) {
 		l := f.leader().index
-		f.shut(fmt.Sprintf("from leader %d", l), func(from, _ int) bool { return from == l })
+		f.blockLinks(fmt.Sprintf("from leader %d", l), func(from, _ int) bool { return from == l })
 	}},
-	{name: "deaf-leader", network: true, least: time.Second, most: 6 * time.Second, run: func(f *injection) {
+	{name: "deaf-leader", network: true, minLength: time.Second, maxLength: 6 * time.Second, run: func(f *injection) {
 		l := f.leader().index
-		f.shut(fmt.Sprintf("to leader %d", l), func(_, to int) bool { return to == l })
+		f.blockLinks(fmt.Sprintf("to leader %d", l), func(_, to int) bool { return to == l })
 	}},
-	{name: "bridge", network: true, least: time.Second, most: 6 * time.Second, run: bridge},
-	{name: "flap", network: true, least: 2 * time.Second, most: 6 * time.Second, run: flap},
-	{name: "slow-links", network: true, least: 2 * time.Second, most: 6 * time.Second, run: slowLinks},
-	{name: "resets", network: true, least: time.Second, most: 4 * time.Second, run: resets},
+	{name: "bridge", network: true, minLength: time.Second, maxLength: 6 * time.Second, run: bridge},
+	{name: "flap", network: true, minLength: 2 * time.Second, maxLength: 6 * time.Second, run: flap},
+	{name: "slow-links", network: true, minLength: 2 * time.Second, maxLength: 6 * time.Second, run: slowLinks},
+	{name: "resets", network: true, minLength: time.Second, maxLength: 4 * time.Second, run: resets},
 
-	{name: "full-one", disk: true, least: 2 * time.Second, most: 5 * time.Second, run: func(f *injection) { f.filled(f.any()) }},
-	{name: "full-leader", disk: true, least: 2 * time.Second, most: 5 * time.Second, run: func(f *injection) { f.filled(f.leader()) }},
-	{name: "full-all", disk: true, least: 2 * time.Second, most: 5 * time.Second, run: func(f *injection) { f.filled(f.s.nodes...) }},
+	{name: "full-one", disk: true, minLength: 2 * time.Second, maxLength: 5 * time.Second, run: func(f *injection) { f.fillDisks(f.randomNode()) }},
+	{name: "full-leader", disk: true, minLength: 2 * time.Second, maxLength: 5 * time.Second, run: func(f *injection) { f.fillDisks(f.leader()) }},
+	{name: "full-all", disk: true, minLength: 2 * time.Second, maxLength: 5 * time.Second, run: func(f *injection) { f.fillDisks(f.s.nodes...) }},
 
-	{name: "wipe", alone: true, run: wipe},
-	{name: "damage-store", alone: true, run: func(f *injection) { damage(f, "store.db") }},
-	{name: "damage-log", alone: true, run: damageLog},
-	{name: "damage-hint", alone: true, run: func(f *injection) { damage(f, "commit-hint") }},
-	{name: "damage-identity", alone: true, run: func(f *injection) { damage(f, "identity.json") }},
-	{name: "power-cut", alone: true, disk: true, run: powerCut},
-	{name: "power-all", alone: true, disk: true, run: powerAll},
-	{name: "abort-install", alone: true, run: abortInstalls},
+	{name: "wipe", exclusive: true, run: wipe},
+	{name: "damage-store", exclusive: true, run: func(f *injection) { damage(f, "store.db") }},
+	{name: "damage-log", exclusive: true, run: damageLog},
+	{name: "damage-hint", exclusive: true, run: func(f *injection) { damage(f, "commit-hint") }},
+	{name: "damage-identity", exclusive: true, run: func(f *injection) { damage(f, "identity.json") }},
+	{name: "power-cut", exclusive: true, disk: true, run: powerCut},
+	{name: "power-all", exclusive: true, disk: true, run: powerAll},
+	{name: "abort-install", exclusive: true, run: abortInstalls},
 
-	{name: "kill-point", ordered: true, least: 100 * time.Millisecond, most: 2 * time.Second, run: killedAt},
-	{name: "kill-install", ordered: true, alone: true, run: killedInstalling},
-	{name: "damage-install", ordered: true, alone: true, run: damageInstall},
-	{name: "slow-disk", ordered: true, least: 2 * time.Second, most: 5 * time.Second, run: slowDisk},
-	{name: "stall-one", ordered: true, least: 2 * time.Second, most: 6 * time.Second, run: stallOne},
-	{name: "stall-leader", ordered: true, alone: true, least: time.Second, most: 4 * time.Second, run: stallLeader},
-	{name: "clock", ordered: true, least: 2 * time.Second, most: 5 * time.Second, run: jumpClocks},
+	{name: "kill-point", instrumented: true, minLength: 100 * time.Millisecond, maxLength: 2 * time.Second, run: killAtPoint},
+	{name: "kill-install", instrumented: true, exclusive: true, run: killDuringInstall},
+	{name: "damage-install", instrumented: true, exclusive: true, run: damageInstall},
+	{name: "slow-disk", instrumented: true, minLength: 2 * time.Second, maxLength: 5 * time.Second, run: slowDisk},
+	{name: "stall-one", instrumented: true, minLength: 2 * time.Second, maxLength: 6 * time.Second, run: stallOne},
+	{name: "stall-leader", instrumented: true, exclusive: true, minLength: time.Second, maxLength: 4 * time.Second, run: stallLeader},
+	{name: "clock", instrumented: true, minLength: 2 * time.Second, maxLength: 5 * time.Second, run: jumpClocks},
 }
 
-// fault is one of a schedule.
+// fault is an entry of the schedule.
 type fault struct {
 	number int
-	kind   kind
-	at     time.Duration // since the first
+	kind   faultKind
+	at     time.Duration // offset from the start of the schedule
 	length time.Duration
-	seed   uint64 // what it draws comes from here
+	seed   uint64 // seed of the fault's random choices
 }
 
 func (f fault) String() string {
 	return fmt.Sprintf("#%d %s at %.1f s for %.1f s", f.number, f.kind.name, f.at.Seconds(), f.length.Seconds())
 }
 
-// gap is the longest pause between two faults of a lane.
-const gap = 1500 * time.Millisecond
+// maxFaultGap is the longest pause between two faults.
+const maxFaultGap = 1500 * time.Millisecond
 
-// plan draws the schedule from the seed: every kind once before any comes twice.
-// Times are what is planned; faults that wait for a whole cluster push back the rest.
+// plan derives the schedule from the seed. Every kind occurs once before any is repeated. Faults
+// that wait for a healthy cluster delay the rest of the schedule.
 func (s *session) plan() []fault {
 	rnd := s.rand(1)
-	var deck []kind
+	var deck []faultKind
 	var out []fault
 	at := time.Second
 	for at < s.duration {
 		if len(deck) == 0 {
-			deck = s.enabled()
+			deck = s.enabledKinds()
 			rnd.Shuffle(len(deck), func(i, j int) { deck[i], deck[j] = deck[j], deck[i] })
 		}
 		draw := func(i int, at time.Duration) fault {
 			k := deck[i]
 			deck = slices.Delete(deck, i, i+1)
-			f := fault{number: len(out), kind: k, at: at, length: k.least, seed: rnd.Uint64()}
-			if k.most > k.least {
-				f.length += time.Duration(rnd.Int64N(int64(k.most - k.least)))
+			f := fault{number: len(out), kind: k, at: at, length: k.minLength, seed: rnd.Uint64()}
+			if k.maxLength > k.minLength {
+				f.length += time.Duration(rnd.Int64N(int64(k.maxLength - k.minLength)))
 			}
 			return f
 		}
 		first := draw(0, at)
 		out = append(out, first)
 		end := at + first.length
-		second := slices.IndexFunc(deck, func(k kind) bool { return !k.alone && k.network != first.kind.network })
-		if !first.kind.alone && second >= 0 && rnd.IntN(3) > 0 {
+		second := slices.IndexFunc(deck, func(k faultKind) bool { return !k.exclusive && k.network != first.kind.network })
+		if !first.kind.exclusive && second >= 0 && rnd.IntN(3) > 0 {
 			f := draw(second, at+time.Duration(rnd.Int64N(int64(first.length)+1)))
 			out = append(out, f)
 			end = max(end, f.at+f.length)
 		}
-		at = end + time.Duration(rnd.Int64N(int64(gap)))
+		at = end + time.Duration(rnd.Int64N(int64(maxFaultGap)))
 	}
 	return out
 }
 
-// enabled are the kinds that may be drawn.
-func (s *session) enabled() []kind {
-	var out []kind
-	for _, k := range kinds {
-		if (len(s.only) == 0 || slices.Contains(s.only, k.name)) && (!k.disk || s.disks.mounted) && (!k.ordered || s.instrumented != "") {
+// enabledKinds returns the kinds of faults that this run can inject.
+func (s *session) enabledKinds() []faultKind {
+	var out []faultKind
+	for _, k := range faultKinds {
+		if (len(s.only) == 0 || slices.Contains(s.only, k.name)) && (!k.disk || s.disks.mounted) && (!k.instrumented || s.instrumented != "") {
 			out = append(out, k)
 		}
 	}
 	return out
 }
 
-// inject runs the schedule until ctx ends.
+// inject runs the schedule until ctx is done.
 func (s *session) inject(ctx context.Context, schedule []fault) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	late := time.Duration(0) // how far the run is behind the plan
-	began := time.Now()
+	late := time.Duration(0) // delay relative to the schedule
+	started := time.Now()
 	busyUntil := time.Duration(0)
 	for _, f := range schedule {
-		if f.kind.alone || f.at >= busyUntil { // the one or two before are over by the plan
+		if f.kind.exclusive || f.at >= busyUntil { // the preceding faults are scheduled to be over
 			wg.Wait()
-			late = max(late, time.Since(began)-f.at)
+			late = max(late, time.Since(started)-f.at)
 		}
 		busyUntil = max(busyUntil, f.at+f.length)
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(time.Until(began.Add(f.at + late))):
+		case <-time.After(time.Until(started.Add(f.at + late))):
 		}
 		if ctx.Err() != nil {
 			return
 		}
 		in := &injection{s: s, fault: f, ctx: ctx, rnd: rand.New(rand.NewPCG(f.seed, 0))}
-		if f.kind.alone {
-			if err := s.recover(healTime); err != nil {
+		if f.kind.exclusive {
+			if err := s.recover(healTimeout); err != nil {
 				s.fail("before %v: %v", f, err)
 				return
 			}
@@ -166,22 +164,22 @@ func (s *session) inject(ctx context.Context, schedule []fault) {
 		s.count("faults")
 		s.count("fault " + f.kind.name)
 		wg.Go(func() {
-			in.log("begins")
+			in.log("started")
 			f.kind.run(in)
-			in.log("is over")
+			in.log("finished")
 		})
-		if f.kind.alone {
+		if f.kind.exclusive {
 			wg.Wait()
 		}
 	}
 	<-ctx.Done()
 }
 
-// recover ends what may still be wrong, and waits for a whole cluster.
+// recover restores all links and processes and waits until the cluster is healthy.
 func (s *session) recover(d time.Duration) error {
 	s.mesh.Heal()
 	for _, n := range s.nodes {
-		switch n.look().state {
+		switch n.snapshot().state {
 		case down:
 			if err := n.start(); err != nil {
 				return err
@@ -190,10 +188,10 @@ func (s *session) recover(d time.Duration) error {
 			n.resume()
 		}
 	}
-	return s.wholeWithin(d)
+	return s.waitHealthy(d)
 }
 
-// injection is a fault under way.
+// injection is a fault in progress.
 type injection struct {
 	s *session
 	fault
@@ -205,7 +203,7 @@ func (f *injection) log(format string, args ...any) {
 	f.s.logf("#%d %s %s", f.number, f.kind.name, fmt.Sprintf(format, args...))
 }
 
-// hold waits as long as the fault lasts.
+// hold waits for the length of the fault.
 func (f *injection) hold() { f.wait(f.length) }
 
 func (f *injection) wait(d time.Duration) {
@@ -217,26 +215,25 @@ func (f *injection) wait(d time.Duration) {
 	}
 }
 
-// any is some node.
-func (f *injection) any() *node { return f.s.nodes[f.rnd.IntN(len(f.s.nodes))] }
+func (f *injection) randomNode() *node { return f.s.nodes[f.rnd.IntN(len(f.s.nodes))] }
 
-// leader is the node that leads now, some node if there is none.
+// leader returns the current leader, or a random node if there is none.
 func (f *injection) leader() *node {
-	other := f.any()
+	other := f.randomNode()
 	if i := f.s.leader(); i >= 0 {
 		return f.s.nodes[i]
 	}
 	return other
 }
 
-// some are count nodes.
-func (f *injection) some(count int) []*node {
+// randomNodes returns count distinct nodes.
+func (f *injection) randomNodes(count int) []*node {
 	out := slices.Clone(f.s.nodes)
 	f.rnd.Shuffle(len(out), func(i, j int) { out[i], out[j] = out[j], out[i] })
 	return out[:count]
 }
 
-func names(nodes []*node) (out []string) {
+func nodeIDs(nodes []*node) (out []string) {
 	for _, n := range nodes {
 		out = append(out, n.ID)
 	}
@@ -249,8 +246,8 @@ func (f *injection) start(n *node) {
 	}
 }
 
-func (f *injection) killed(nodes ...*node) {
-	f.log("kills %v", names(nodes))
+func (f *injection) kill(nodes ...*node) {
+	f.log("kills %v", nodeIDs(nodes))
 	for _, n := range nodes {
 		n.kill()
 	}
@@ -260,8 +257,8 @@ func (f *injection) killed(nodes ...*node) {
 	}
 }
 
-func (f *injection) paused(nodes ...*node) {
-	f.log("pauses %v for %v", names(nodes), f.length)
+func (f *injection) pause(nodes ...*node) {
+	f.log("pauses %v for %v", nodeIDs(nodes), f.length)
 	for _, n := range nodes {
 		n.pause()
 	}
@@ -271,18 +268,18 @@ func (f *injection) paused(nodes ...*node) {
 	}
 }
 
-// restart ends a node in good order.
+// restart shuts the leader down gracefully and starts it again.
 func restart(f *injection) {
 	n := f.leader()
-	f.log("ends %s", n.ID)
+	f.log("stops %s", n.ID)
 	if err := n.terminate(); err != nil {
-		f.s.fail("node %s did not end well: %v\n%s", n.ID, err, tail(n.Log()))
+		f.s.fail("node %s did not shut down cleanly: %v\n%s", n.ID, err, tail(n.Log()))
 	}
 	f.hold()
 	f.start(n)
 }
 
-// churn takes leadership from one node after the other.
+// churn forces repeated elections by pausing each new leader.
 func churn(f *injection) {
 	for end := time.Now().Add(f.length); time.Now().Before(end) && f.ctx.Err() == nil; {
 		n := f.leader()
@@ -294,39 +291,38 @@ func churn(f *injection) {
 	}
 }
 
-// transfers moves leadership to one node after another, every two seconds. One that fails is no
-// failure: the node may be out of reach; that changes go on is what the history shows.
+// transfers moves leadership to a random node every transferInterval. A transfer may fail because
+// the target is unreachable; the history shows whether writes continue.
 func transfers(f *injection) {
-	for end := time.Now().Add(f.length); time.Now().Before(end) && f.ctx.Err() == nil; f.wait(transferEvery) {
-		n := f.any()
+	for end := time.Now().Add(f.length); time.Now().Before(end) && f.ctx.Err() == nil; f.wait(transferInterval) {
+		n := f.randomNode()
 		f.log("to %s: %v", n.ID, f.transfer(n))
 	}
 }
 
-// transferEvery is the pause between two transfers.
-const transferEvery = 2 * time.Second
+const transferInterval = 2 * time.Second
 
-// transfer asks any node to have n lead.
+// transfer requests a leadership transfer to n through a random node.
 func (f *injection) transfer(n *node) error {
-	ctx, cancel := context.WithTimeout(f.ctx, proposeTime)
+	ctx, cancel := context.WithTimeout(f.ctx, proposeTimeout)
 	defer cancel()
-	return f.any().client.TransferLeadership(ctx, n.ID)
+	return f.randomNode().client.TransferLeadership(ctx, n.ID)
 }
 
-// split cuts nodes off from all others, both ways.
-func (f *injection) split(nodes ...*node) {
+// partition separates nodes from all others, in both directions.
+func (f *injection) partition(nodes ...*node) {
 	in := make([]bool, len(f.s.nodes))
 	for _, n := range nodes {
 		in[n.index] = true
 	}
-	f.shut(fmt.Sprintf("%v from the others", names(nodes)), func(from, to int) bool { return in[from] != in[to] })
+	f.blockLinks(fmt.Sprintf("%v from the others", nodeIDs(nodes)), func(from, to int) bool { return in[from] != in[to] })
 }
 
-// shut shuts the links that match for as long as the fault lasts. At times the
-// connections break with it, else they stay and nothing moves.
-func (f *injection) shut(what string, match func(from, to int) bool) {
+// blockLinks blocks the matching links for the length of the fault. Half of the time it also resets
+// their connections; otherwise these stall.
+func (f *injection) blockLinks(what string, match func(from, to int) bool) {
 	cut := f.rnd.IntN(2) == 0
-	f.log("shuts %s for %v, connections cut: %t", what, f.length, cut)
+	f.log("blocks %s for %v, connections reset: %t", what, f.length, cut)
 	f.s.mesh.Each(func(from, to int) {
 		if match(from, to) {
 			f.s.mesh.Shut(from, to)
@@ -339,19 +335,19 @@ func (f *injection) shut(what string, match func(from, to int) bool) {
 	f.s.mesh.Heal()
 }
 
-// bridge leaves one node that reaches all, and two halves that reach only it.
+// bridge splits the cluster into two halves and one node that reaches both.
 func bridge(f *injection) {
-	order := f.some(len(f.s.nodes))
+	order := f.randomNodes(len(f.s.nodes))
 	side := make([]int, len(order)) // 0: the bridge
 	for i, n := range order[1:] {
 		side[n.index] = 1 + i%2
 	}
-	f.shut(fmt.Sprintf("all but through %s", order[0].ID), func(from, to int) bool {
+	f.blockLinks(fmt.Sprintf("all links that bypass %s", order[0].ID), func(from, to int) bool {
 		return side[from] != 0 && side[to] != 0 && side[from] != side[to]
 	})
 }
 
-// flap shuts and opens links at random.
+// flap blocks and unblocks random links.
 func flap(f *injection) {
 	f.log("flaps links")
 	for end := time.Now().Add(f.length); time.Now().Before(end) && f.ctx.Err() == nil; {
@@ -377,17 +373,17 @@ func slowLinks(f *injection) {
 	f.s.mesh.Heal()
 }
 
-// resets breaks connections again and again.
+// resets repeatedly resets random connections.
 func resets(f *injection) {
-	f.log("breaks connections")
+	f.log("resets connections")
 	for end := time.Now().Add(f.length); time.Now().Before(end) && f.ctx.Err() == nil; {
-		f.s.mesh.Cut(f.any().index, f.any().index)
+		f.s.mesh.Cut(f.randomNode().index, f.randomNode().index)
 		f.wait(time.Duration(f.rnd.Int64N(int64(100 * time.Millisecond))))
 	}
 }
 
-func (f *injection) filled(nodes ...*node) {
-	f.log("fills the disk of %v", names(nodes))
+func (f *injection) fillDisks(nodes ...*node) {
+	f.log("fills the disk of %v", nodeIDs(nodes))
 	for _, n := range nodes {
 		if err := f.s.disks.fill(n); err != nil {
 			f.s.fail("%v: %v", f.fault, err)

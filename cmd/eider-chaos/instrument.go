@@ -10,48 +10,48 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// The instrumented build does on order what no harness can do from outside: end at a named
-// point, wait in a sync, jump with its wall clock. The product has none of it: the places are put
-// in by the compiler (editedSource), and nodes with an even number run the product as it is.
+// The instrumented build injects faults that cannot be caused from outside: a crash at a named
+// point, slow syncs, a jump of the wall clock. The hooks are added at compile time (editedSource).
+// Even-numbered nodes run the unmodified product.
 
 //go:embed instrument/record.go.txt
-var ordersSource string
+var hooksSource string
 
-// points are where a node may be killed, and the edit that puts each there.
+// points lists the crash points and the edits that insert them.
 var points = []struct {
 	name    string
-	install bool // passed while a snapshot is received and put in place
-	wal     bool // passed by nodes that keep their log in segments alone
-	signed  bool // passed while a signed zone goes from one set of keys to another
+	install bool // reached while a snapshot is received or installed
+	wal     bool // reached only with the segmented log
+	signed  bool // reached during a key rollover
 	edits   []edit
 }{
-	{name: "fold-before", edits: before("store/file/fold.go", "\tif err := f.commit(run.write); err != nil {", "fold-before")},
-	{name: "fold-after", edits: before("store/file/fold.go", "\tf.folded, f.sum = to.Root, run.meta.Sum", "fold-after")},
-	// Between the pages and the meta page of a commit of bbolt, in either file.
+	{name: "fold-before", edits: pointBefore("store/file/fold.go", "\tif err := f.commit(run.write); err != nil {", "fold-before")},
+	{name: "fold-after", edits: pointBefore("store/file/fold.go", "\tf.folded, f.sum = to.Root, run.meta.Sum", "fold-after")},
+	// Between the data pages and the meta page of a bbolt commit.
 	{name: "commit-store.db"},
 	{name: "commit-raft.db"},
-	{name: "append-before", edits: before("cluster/raftlog/store.go", "\terr := l.timeWrite(func() error { return l.store(entries) })", "append-before")},
-	{name: "append-after", edits: before("cluster/raftlog/store.go", "\tl.first.CompareAndSwap(0, entries[0].Index)", "append-after")},
-	// Between the write of an append and its sync, and while a segment is begun.
-	{name: "segment-written", wal: true, edits: before("cluster/raftlog/segments/append.go", "\t\terr = syncData(seg.file)", "segment-written")},
-	{name: "segment-begun", wal: true, edits: before("cluster/raftlog/segments/append.go", "\tif err := disk.SyncDir(l.options.Disk, l.dir); err != nil {\n\t\tf.Close()", "segment-begun")},
-	{name: "apply-before", edits: before("cluster/fsm.go", "\tanswers := m.sm.ApplyBatch(logs)", "apply-before")},
-	{name: "apply-after", edits: before("cluster/fsm.go", "\tm.waiters.publish(applied)\n\tscheduling.RecordActivity()\n\treturn answers", "apply-after")},
-	{name: "receive", install: true, edits: before("checkpoint/snapshot_store.go", "\tn, err := s.file.Write(p)", "receive")},
-	{name: "install-before", install: true, edits: before("store/file/snapshot.go", "\t\terr = f.o.Disk.Rename(path, f.path)", "install-before")},
-	{name: "install-after", install: true, edits: before("store/file/snapshot.go", "\tf.swap(db)", "install-after")},
-	{name: "move-before", signed: true, edits: before("nameserver/signer/key_rollover.go", "\terr = s.proposeStep(cfg.zone.Apex, nil, &change, restFactor)", "move-before")},
+	{name: "append-before", edits: pointBefore("cluster/raftlog/store.go", "\terr := l.timeWrite(func() error { return l.store(entries) })", "append-before")},
+	{name: "append-after", edits: pointBefore("cluster/raftlog/store.go", "\tl.first.CompareAndSwap(0, entries[0].Index)", "append-after")},
+	// Between the write and the sync of an append, and while a segment is created.
+	{name: "segment-written", wal: true, edits: pointBefore("cluster/raftlog/segments/append.go", "\t\terr = syncData(seg.file)", "segment-written")},
+	{name: "segment-begun", wal: true, edits: pointBefore("cluster/raftlog/segments/append.go", "\tif err := disk.SyncDir(l.options.Disk, l.dir); err != nil {\n\t\tf.Close()", "segment-begun")},
+	{name: "apply-before", edits: pointBefore("cluster/fsm.go", "\tanswers := m.sm.ApplyBatch(logs)", "apply-before")},
+	{name: "apply-after", edits: pointBefore("cluster/fsm.go", "\tm.waiters.publish(applied)\n\tscheduling.RecordActivity()\n\treturn answers", "apply-after")},
+	{name: "receive", install: true, edits: pointBefore("checkpoint/snapshot_store.go", "\tn, err := s.file.Write(p)", "receive")},
+	{name: "install-before", install: true, edits: pointBefore("store/file/snapshot.go", "\t\terr = f.o.Disk.Rename(path, f.path)", "install-before")},
+	{name: "install-after", install: true, edits: pointBefore("store/file/snapshot.go", "\tf.swap(db)", "install-after")},
+	{name: "move-before", signed: true, edits: pointBefore("nameserver/signer/key_rollover.go", "\terr = s.proposeStep(cfg.zone.Apex, nil, &change, restFactor)", "move-before")},
 	{name: "move-after", signed: true, edits: []edit{{ourModule, "nameserver/signer/key_rollover.go", afterMove, "\tif move != rollover.None || newChain { // not a mere note\n\t\tchaosPoint(\"move-after\")\n\t}\n" + afterMove}}},
 }
 
-// afterMove follows a move of a zone's keys.
+// afterMove is the source text that follows a key rollover transition.
 const afterMove = "\tif errors.Is(err, errConcurrentChange) {\n\t\terr = nil\n\t}\n\treturn true, err"
 
-func before(file, at, point string) []edit {
+func pointBefore(file, at, point string) []edit {
 	return []edit{{ourModule, file, at, "\tchaosPoint(\"" + point + "\")\n" + at}}
 }
 
-// instrumentation is all edits of the instrumented build.
+// instrumentation returns all edits of the instrumented build.
 func instrumentation() []edit {
 	edits := []edit{
 		{std, "time/time.go", "func Now() Time {\n\tsec, nsec, mono := runtimeNow()", "// ChaosOffset is how far the wall clock is off, in seconds.\nvar ChaosOffset int64\n\nfunc Now() Time {\n\tsec, nsec, mono := runtimeNow()\n\tsec += ChaosOffset"},
@@ -64,7 +64,7 @@ func instrumentation() []edit {
 		{ourModule, "cluster/raftlog/segments/sync_linux.go", "\t\terr := syscall.Fdatasync(", "\t\tchaos.ChaosSync()\n\t\terr := syscall.Fdatasync("},
 		{ourModule, "cluster/raftlog/segments/sync_linux.go", "\t\"syscall\"\n", "\t\"syscall\"\n\n\tchaos \"github.com/eider-dns/eider/store/record\"\n"},
 		{ourModule, "cluster/raftlog/segments/append.go", "\tif _, err = seg.file.WriteAt(b, at); err == nil {", "\tif err = chaosFail(l.dir); err == nil {\n\t\t_, err = seg.file.WriteAt(b, at)\n\t}\n\tif err == nil {"},
-		{ourModule, "store/record/chaos.go", "", ordersSource},
+		{ourModule, "store/record/chaos.go", "", hooksSource},
 		{ourModule, "checkpoint/snapshot_store.go", "\tif err := s.file.Sync(); err != nil {", "\trecord.ChaosDamage(s.file.Name())\n\tif err := s.file.Sync(); err != nil {"},
 		{ourModule, "checkpoint/snapshot_store.go", "\t\"github.com/eider-dns/eider/store\"\n", "\t\"github.com/eider-dns/eider/store\"\n\t\"github.com/eider-dns/eider/store/record\"\n"},
 	}
@@ -77,7 +77,7 @@ func instrumentation() []edit {
 	return edits
 }
 
-// buildInstrumented builds the instrumented binary, with further edits.
+// buildInstrumented builds the instrumented binary with the additional edits in more.
 func buildInstrumented(dir string, more ...edit) (string, error) {
 	dir = filepath.Join(dir, "instrumented")
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -90,11 +90,11 @@ func buildInstrumented(dir string, more ...edit) (string, error) {
 	return eidertest.Build(dir, flags...)
 }
 
-// order tells an instrumented node what to do from now on; nothing ends what was ordered.
-func (n *node) order(lines ...string) error {
-	path := n.orders + ".new"
+// setFaults replaces the control file of an instrumented node. No lines clear all faults.
+func (n *node) setFaults(lines ...string) error {
+	path := n.controlFile + ".new"
 	if err := os.WriteFile(path, []byte(strings.Join(lines, "\n")+"\n"), 0o644); err != nil {
 		return err
 	}
-	return os.Rename(path, n.orders)
+	return os.Rename(path, n.controlFile)
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// nodeState is what the harness did to a node's process.
+// nodeState is the state into which the harness has put a node's process.
 type nodeState int
 
 const (
@@ -19,41 +19,41 @@ const (
 	paused                  // SIGSTOP
 )
 
-// node is a real node and what may be expected of it now.
+// node is an eider process and the harness's expectations of it.
 type node struct {
 	*eidertest.Node
-	index  int
-	client *admin.Client
-	orders string // path of the orders to an instrumented node, empty for the product
+	index       int
+	client      *admin.Client
+	controlFile string // control file of an instrumented node; empty otherwise
 
-	mu       sync.Mutex
-	state    nodeState
-	epoch    uint64 // counts up with each change of state: what began in one epoch and ended in another proves nothing
-	answered bool   // in this life
-	started  time.Time
-	fresh    bool // its disk lost something: it may know less than before until it has caught up
-	resets   int  // how often that was so
-	mayExit  bool // it may refuse to start: its files are damaged
+	mu         sync.Mutex
+	state      nodeState
+	epoch      uint64 // incremented by each state change; a query that spans epochs may fail
+	answered   bool   // has answered since its last start
+	started    time.Time
+	catchingUp bool // lost data and has not caught up yet
+	dataLosses int  // number of times it lost data
+	mayExit    bool // an exit is expected: files are damaged or a crash point is set
 }
 
-// seen is what a check looks at before and after it asked the node.
-type seen struct {
-	state    nodeState
-	epoch    uint64
-	answered bool
-	started  time.Time
-	fresh    bool
-	resets   int
+// nodeSnapshot is a copy of a node's state. Checks take one before and one after a query.
+type nodeSnapshot struct {
+	state      nodeState
+	epoch      uint64
+	answered   bool
+	started    time.Time
+	catchingUp bool
+	dataLosses int
 }
 
-func (n *node) look() seen {
+func (n *node) snapshot() nodeSnapshot {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return seen{n.state, n.epoch, n.answered, n.started, n.fresh, n.resets}
+	return nodeSnapshot{n.state, n.epoch, n.answered, n.started, n.catchingUp, n.dataLosses}
 }
 
-// did notes that the node answered in the epoch.
-func (n *node) did(epoch uint64) {
+// markAnswered records that the node answered a query in epoch.
+func (n *node) markAnswered(epoch uint64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.epoch == epoch {
@@ -61,13 +61,13 @@ func (n *node) did(epoch uint64) {
 	}
 }
 
-func (n *node) set(state nodeState) {
+func (n *node) setState(state nodeState) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.state, n.epoch = state, n.epoch+1
 }
 
-// start starts the process; the node has to answer from then on.
+// start starts the process. From then on the node must answer queries.
 func (n *node) start() error {
 	if err := n.Node.Start("--log-level", "info"); err != nil {
 		return err
@@ -78,20 +78,20 @@ func (n *node) start() error {
 	return nil
 }
 
-// kill is kill -9.
+// kill sends SIGKILL.
 func (n *node) kill() {
-	n.set(down)
+	n.setState(down)
 	n.Kill()
 }
 
-// terminate is SIGTERM.
+// terminate sends SIGTERM and waits for the exit.
 func (n *node) terminate() error {
-	n.set(down)
+	n.setState(down)
 	_, err := n.Stop()
 	return err
 }
 
-// pause stops a node that is up.
+// pause suspends a running node.
 func (n *node) pause() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -101,7 +101,7 @@ func (n *node) pause() {
 	}
 }
 
-// resume goes on with a paused node; one that was killed since stays down.
+// resume continues a paused node. A node that was killed in the meantime stays down.
 func (n *node) resume() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -111,30 +111,30 @@ func (n *node) resume() {
 	}
 }
 
-// lost notes that the node's disk lost something.
-func (n *node) lost() {
+// markDataLost records that the node lost data on disk.
+func (n *node) markDataLost() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.fresh, n.mayExit = true, true
-	n.resets++
+	n.catchingUp, n.mayExit = true, true
+	n.dataLosses++
 }
 
-// arm notes that the process may end any moment, or be its own again.
-func (n *node) arm(mayExit bool) {
+// setMayExit sets whether the process may exit at any moment.
+func (n *node) setMayExit(mayExit bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.mayExit = mayExit
 }
 
-// whole notes that the node has caught up after that.
-func (n *node) whole() {
+// markRecovered records that the node has caught up after a data loss.
+func (n *node) markRecovered() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.fresh, n.mayExit = false, false
+	n.catchingUp, n.mayExit = false, false
 }
 
-// gone tells whether the process has ended though nothing ended it.
-func (n *node) gone() bool {
+// exitedUnexpectedly reports whether the process exited although it should be running.
+func (n *node) exitedUnexpectedly() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.state != up || n.mayExit || n.Running() {
@@ -144,29 +144,29 @@ func (n *node) gone() bool {
 	return true
 }
 
-// ended tells whether the process has ended or was ended since epoch. For one that may end any
-// moment it waits up to most to know.
-func (n *node) ended(epoch uint64, most time.Duration) bool {
-	for end := time.Now().Add(most); ; time.Sleep(5 * time.Millisecond) {
+// stoppedSince reports whether the node has exited or changed state since epoch. If an exit is
+// expected, it waits up to timeout for it.
+func (n *node) stoppedSince(epoch uint64, timeout time.Duration) bool {
+	for end := time.Now().Add(timeout); ; time.Sleep(5 * time.Millisecond) {
 		n.mu.Lock()
-		changed, may := n.epoch != epoch, n.mayExit
+		changed, mayExit := n.epoch != epoch, n.mayExit
 		n.mu.Unlock()
 		if changed || !n.Running() {
 			return true
 		}
-		if !may || time.Now().After(end) {
+		if !mayExit || time.Now().After(end) {
 			return false
 		}
 	}
 }
 
-// behindWait is how long after its start a node may still be applying again what it had applied.
-const behindWait = 15 * time.Second
+// replayWindow is the time after a start in which a node may still be replaying its log.
+const replayWindow = 15 * time.Second
 
-// behind tells whether the node said at this start that it answers from before it was killed: it
-// waits with its answers for its own log, but not for ever (settleTime of cmd/eider/node).
-func (n *node) behind(at seen) bool {
-	if time.Since(at.started) > behindWait {
+// isReplaying reports whether the node logged at this start that it answers from its checkpoint. A
+// node waits only a limited time for the replay (see cmd/eider/node).
+func (n *node) isReplaying(at nodeSnapshot) bool {
+	if time.Since(at.started) > replayWindow {
 		return false
 	}
 	log := n.Log()
@@ -174,9 +174,9 @@ func (n *node) behind(at seen) bool {
 	return strings.Contains(log, "answering from the checkpoint while later changes are reapplied")
 }
 
-// status is what the node says of itself, false if it does not answer.
+// status returns the node's status, or false if the node does not respond.
 func (n *node) status() (st admin.NodeStatus, ok bool) {
-	if n.look().state != up {
+	if n.snapshot().state != up {
 		return st, false
 	}
 	err := n.Get("/v1/status", &st)

@@ -20,32 +20,32 @@ const (
 	std        = "std"
 )
 
-// edit is one place in a source file: old, which must be there once, becomes new. An edit
-// without old makes the file.
+// edit replaces old, which must occur exactly once in the file, with new. If old is empty, the edit
+// creates the file.
 type edit struct {
 	module   string
 	file     string
 	old, new string
 }
 
-// editedSource has the compiler read edited files in the place of those there are; nothing in
-// the source tree or the module cache is touched. It gives the flags for `go build` and `go test`.
+// editedSource writes edited copies of source files to dir and returns the flags that make `go
+// build` and `go test` use them. The source tree and the module cache are not modified.
 func editedSource(dir string, edits []edit) (flags []string, err error) {
-	files := map[[2]string]string{} // module and file, to its source
-	tops := map[string]string{}
+	files := map[[2]string]string{} // source by module and file
+	dirs := map[string]string{}
 	for _, e := range edits {
-		if tops[e.module] == "" {
-			if tops[e.module], err = topOf(e.module); err != nil {
+		if dirs[e.module] == "" {
+			if dirs[e.module], err = moduleDir(e.module); err != nil {
 				return nil, err
 			}
 		}
 		at := [2]string{e.module, e.file}
-		if files[at], err = e.apply(files[at], filepath.Join(tops[e.module], e.file)); err != nil {
+		if files[at], err = e.apply(files[at], filepath.Join(dirs[e.module], e.file)); err != nil {
 			return nil, err
 		}
 	}
 	replaced := map[string]string{} // for the overlay
-	copies := map[string]string{}   // modules of the cache, which cannot be overlaid, to their copies
+	copies := map[string]string{}   // copies of cached modules, which an overlay cannot replace
 	for at, source := range files {
 		module, file := at[0], at[1]
 		if module == ourModule || module == std {
@@ -53,12 +53,12 @@ func editedSource(dir string, edits []edit) (flags []string, err error) {
 			if err := writeFile(other, source); err != nil {
 				return nil, err
 			}
-			replaced[filepath.Join(tops[module], file)] = other
+			replaced[filepath.Join(dirs[module], file)] = other
 			continue
 		}
 		if copies[module] == "" {
 			copies[module] = filepath.Join(dir, "edited", strings.ReplaceAll(module, "/", "_"))
-			if err := copyModule(copies[module], tops[module]); err != nil {
+			if err := copyModule(copies[module], dirs[module]); err != nil {
 				return nil, err
 			}
 		}
@@ -79,7 +79,7 @@ func editedSource(dir string, edits []edit) (flags []string, err error) {
 	return append(flags, "-modfile", mod), errors.Join(err, os.WriteFile(list, b, 0o644))
 }
 
-// apply gives the source of the file at path, or what was made of it already, with the edit in it.
+// apply returns source with the edit applied. If source is empty, it is read from path.
 func (e edit) apply(source, path string) (string, error) {
 	if e.old == "" {
 		return e.new, nil
@@ -92,13 +92,13 @@ func (e edit) apply(source, path string) (string, error) {
 		source = string(b)
 	}
 	if n := strings.Count(source, e.old); n != 1 {
-		return "", fmt.Errorf("%s holds %q %d times, not once; cmd/eider-chaos has to follow the source", e.file, e.old, n)
+		return "", fmt.Errorf("%s contains %q %d times instead of once; update the edit in cmd/eider-chaos", e.file, e.old, n)
 	}
 	return strings.Replace(source, e.old, e.new, 1), nil
 }
 
-// topOf is the folder of a module.
-func topOf(module string) (string, error) {
+// moduleDir returns the root directory of a module.
+func moduleDir(module string) (string, error) {
 	if module == std {
 		goroot, err := goCommand("env", "GOROOT")
 		return filepath.Join(goroot, "src"), err
@@ -113,7 +113,7 @@ func copyModule(to, from string) error {
 	return os.CopyFS(to, os.DirFS(from))
 }
 
-// writeFile writes over a file that may be read-only, as a copy from the module cache is.
+// writeFile replaces a file even if it is read-only, like copies from the module cache.
 func writeFile(path, text string) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
@@ -122,10 +122,10 @@ func writeFile(path, text string) error {
 	return os.WriteFile(path, []byte(text), 0o644)
 }
 
-// replaceModules makes a go.mod that takes modules from their copies.
+// replaceModules writes a go.mod that replaces modules with their copies.
 func replaceModules(dir string, copies map[string]string) (mod string, err error) {
 	mod = filepath.Join(dir, "edited.mod")
-	own, err := topOf(ourModule)
+	own, err := moduleDir(ourModule)
 	if err != nil {
 		return "", err
 	}

@@ -11,19 +11,19 @@ import (
 )
 
 const (
-	// probeEvery is the pause between questions to one node.
-	probeEvery = 20 * time.Millisecond
-	// probeTimeout is how late an answer may be: two cores are shared with all the nodes.
+	// probeInterval is the time between two queries to a node.
+	probeInterval = 20 * time.Millisecond
+	// probeTimeout is generous because the probes share two cores with all nodes.
 	probeTimeout = 2 * time.Second
-	// startTimeout is how long a started node may take to its first answer.
+	// startTimeout limits the time from a node's start to its first response.
 	startTimeout = 10 * time.Second
-	// deathTime is how long after a refused question the harness may take to see that the process had
-	// ended: its sockets go before the process is waited for.
-	deathTime = time.Second
+	// exitDelay is the time that the harness may need to notice an exit after a query failed.
+	// Sockets close before the process is reaped.
+	exitDelay = time.Second
 )
 
-// ask sends one question by UDP.
-func (n *node) ask(name string, qtype uint16) (*dns.Msg, error) {
+// query sends one query over UDP.
+func (n *node) query(name string, qtype uint16) (*dns.Msg, error) {
 	m := new(dns.Msg)
 	m.SetQuestion(name, qtype)
 	m.RecursionDesired = false
@@ -32,21 +32,21 @@ func (n *node) ask(name string, qtype uint16) (*dns.Msg, error) {
 	return r, err
 }
 
-// probe asks one node all along and keeps what came back.
+// probe queries one node continuously and checks the responses.
 type probe struct {
 	s *session
 	n *node
 
-	sent, right, excused int // excused: without answer, while the node was down or stopped
-	empty                int // answers of a node that had lost its disk and not caught up
-	slowest              time.Duration
-	serial               uint32
-	resets               int
+	sent, correct, excused int // excused: unanswered while the node was down or paused
+	empty                  int // negative responses while the node was catching up after data loss
+	slowest                time.Duration
+	serial                 uint32
+	dataLosses             int
 }
 
-// run asks until ctx ends.
+// run sends queries until ctx is done.
 func (p *probe) run(ctx context.Context) {
-	tick := time.NewTicker(probeEvery)
+	tick := time.NewTicker(probeInterval)
 	defer tick.Stop()
 	for i := 0; ; i++ {
 		select {
@@ -54,17 +54,17 @@ func (p *probe) run(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		if p.n.gone() {
-			p.s.fail("the process of node %s ended by itself\n%s", p.n.ID, tail(p.n.Log()))
+		if p.n.exitedUnexpectedly() {
+			p.s.fail("node %s exited unexpectedly\n%s", p.n.ID, tail(p.n.Log()))
 			continue
 		}
-		if before := p.n.look(); before.state == up {
-			p.once(i, before)
+		if before := p.n.snapshot(); before.state == up {
+			p.queryOnce(i, before)
 		}
 	}
 }
 
-func (p *probe) once(i int, before seen) {
+func (p *probe) queryOnce(i int, before nodeSnapshot) {
 	name, qtype := apex, dns.TypeSOA
 	switch i % 4 {
 	case 1:
@@ -72,45 +72,45 @@ func (p *probe) once(i int, before seen) {
 	case 3:
 		name, qtype = "never."+apex, dns.TypeA
 	}
-	began := time.Now()
-	end := p.await(name)
-	r, err := p.n.ask(name, qtype)
-	end()
-	took := time.Since(began)
-	after := p.n.look()
+	started := time.Now()
+	cancelDump := p.dumpIfSlow(name)
+	r, err := p.n.query(name, qtype)
+	cancelDump()
+	took := time.Since(started)
+	after := p.n.snapshot()
 	p.sent++
 	if err != nil {
 		switch {
-		case after.epoch != before.epoch || p.n.ended(before.epoch, deathTime):
+		case after.epoch != before.epoch || p.n.stoppedSince(before.epoch, exitDelay):
 			p.excused++
 		case !before.answered && time.Since(before.started) < startTimeout:
 			p.excused++
-			time.Sleep(probeEvery)
-		case before.fresh:
+			time.Sleep(probeInterval)
+		case before.catchingUp:
 			p.excused++
 		default:
-			p.s.fail("node %s did not answer %s %s, asked at %.3f s: %v", p.n.ID, name, dns.TypeToString[qtype], p.s.now().Seconds()-took.Seconds(), err)
+			p.s.fail("node %s did not answer %s %s, sent at %.3f s: %v", p.n.ID, name, dns.TypeToString[qtype], p.s.now().Seconds()-took.Seconds(), err)
 		}
 		return
 	}
-	p.n.did(before.epoch)
+	p.n.markAnswered(before.epoch)
 	if after.epoch == before.epoch {
 		p.slowest = max(p.slowest, took)
 	}
-	fresh := before.fresh || after.fresh || before.resets != after.resets
-	if fresh && (r.Rcode == dns.RcodeRefused || r.Rcode == dns.RcodeServerFailure || r.Rcode == dns.RcodeNameError || len(r.Answer) == 0) {
+	catchingUp := before.catchingUp || after.catchingUp || before.dataLosses != after.dataLosses
+	if catchingUp && (r.Rcode == dns.RcodeRefused || r.Rcode == dns.RcodeServerFailure || r.Rcode == dns.RcodeNameError || len(r.Answer) == 0) {
 		p.empty++
 		return
 	}
-	if why := p.judge(r, name, qtype, after, fresh); why != "" {
-		p.s.fail("node %s answered %s %s wrong at %.3f s: %s\n%v", p.n.ID, name, dns.TypeToString[qtype], p.s.now().Seconds(), why, r)
+	if problem := p.checkResponse(r, name, qtype, after, catchingUp); problem != "" {
+		p.s.fail("node %s answered %s %s incorrectly at %.3f s: %s\n%v", p.n.ID, name, dns.TypeToString[qtype], p.s.now().Seconds(), problem, r)
 		return
 	}
-	p.right++
+	p.correct++
 }
 
-// judge says what is wrong with an answer.
-func (p *probe) judge(r *dns.Msg, name string, qtype uint16, at seen, fresh bool) string {
+// checkResponse describes what is wrong with r. It returns "" if r is correct.
+func (p *probe) checkResponse(r *dns.Msg, name string, qtype uint16, at nodeSnapshot, catchingUp bool) string {
 	if !r.Authoritative {
 		return "not authoritative"
 	}
@@ -130,15 +130,15 @@ func (p *probe) judge(r *dns.Msg, name string, qtype uint16, at seen, fresh bool
 		if !ok {
 			return "want a SOA"
 		}
-		if at.resets != p.resets || fresh {
-			p.resets, p.serial = at.resets, soa.Serial
+		if at.dataLosses != p.dataLosses || catchingUp {
+			p.dataLosses, p.serial = at.dataLosses, soa.Serial
 		}
 		if record.SerialLess(soa.Serial, p.serial) {
-			if p.n.behind(at) {
-				p.s.count("answers from before")
+			if p.n.isReplaying(at) {
+				p.s.count("stale responses")
 				return ""
 			}
-			return fmt.Sprintf("the serial went back from %d to %d", p.serial, soa.Serial)
+			return fmt.Sprintf("the serial decreased from %d to %d", p.serial, soa.Serial)
 		}
 		p.serial = soa.Serial
 	}

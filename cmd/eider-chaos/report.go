@@ -13,30 +13,30 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// historyFile holds every change with its outcome, beside the nodes' logs.
+// historyFile lists every operation and its outcome. It is written next to the node logs.
 const historyFile = "history.txt"
 
-// report prints the figures and, if the run is red, how it came to that.
+// report prints the statistics and, if the run failed, the events that led to the failure.
 func (s *session) report(healed time.Duration) (ok bool) {
 	all := s.entries()
 	outcomes := map[string]int{}
 	changes := 0
 	for _, e := range all {
-		if e.changes() {
+		if e.isChange() {
 			outcomes[e.out.String()]++
 			changes++
 		}
 	}
-	var sent, right, excused, empty, reads, vain int
+	var sent, correct, excused, empty, reads, failedReads int
 	levels := map[admin.Consistency]int{}
 	slowest := time.Duration(0)
 	for _, p := range s.probes {
-		sent, right, excused, empty = sent+p.sent, right+p.right, excused+p.excused, empty+p.empty
+		sent, correct, excused, empty = sent+p.sent, correct+p.correct, excused+p.excused, empty+p.empty
 		slowest = max(slowest, p.slowest)
 	}
 	for _, c := range s.clients {
 		reads += c.checked
-		vain += c.vain
+		failedReads += c.failedReads
 		for level, n := range c.reads {
 			levels[level] += n
 		}
@@ -46,47 +46,47 @@ func (s *session) report(healed time.Duration) (ok bool) {
 	counts := s.counts
 	s.mu.Unlock()
 	p := func(format string, args ...any) { fmt.Fprintf(s.out, format+"\n", args...) }
-	p("chaos: seed %d, %d nodes, %.0f s in all, whole again %.1f s after the last fault", s.seed, s.options.nodes, s.now().Seconds(), healed.Seconds())
+	p("chaos: seed %d, %d nodes, %.0f s total, healthy %.1f s after the last fault", s.seed, s.options.nodes, s.now().Seconds(), healed.Seconds())
 	p("  faults   %d: %s", counts["faults"], faultList(counts))
 	p("  changes  %d: %s", changes, countList(outcomes))
-	p("  reads    %d local, %d session, %d linearizable; %d more without an answer that counts", levels[admin.Local], levels[admin.Session], levels[admin.Linearizable], vain)
-	p("  checked  %d RRsets by porcupine, %d records of one client, %d reads of what was written", counts["RRsets judged"], counts["markers"], reads)
-	p("  lost %d, came back %d, from nowhere %d, anomalies %d, out of order %d, diverged %d", counts["lost"], counts["came back"], counts["from nowhere"], counts["anomalies"], counts["out of order"], counts["diverged"])
-	p("  probes   %d: %d right, %d while down or stopped, %d of a node that had lost its disk, slowest %v", sent, right, excused, empty, slowest.Round(time.Millisecond))
-	if n := counts["answers from before"]; n > 0 {
-		p("  behind   %d answers from the checkpoint, while a node that was killed said that it was applying the rest again", n)
+	p("  reads    %d local, %d session, %d linearizable; %d more failed or were unusable", levels[admin.Local], levels[admin.Session], levels[admin.Linearizable], failedReads)
+	p("  checked  %d RRsets by porcupine, %d markers, %d writes read back", counts["RRsets checked"], counts["markers"], reads)
+	p("  lost %d, resurrected %d, unexpected %d, anomalies %d, out of order %d, diverged %d", counts["lost"], counts["resurrected"], counts["unexpected"], counts["anomalies"], counts["out of order"], counts["diverged"])
+	p("  probes   %d: %d correct, %d while down or paused, %d after data loss, slowest %v", sent, correct, excused, empty, slowest.Round(time.Millisecond))
+	if n := counts["stale responses"]; n > 0 {
+		p("  stale    %d responses from the checkpoint while a killed node was replaying its log", n)
 	}
-	if took := slices.Sorted(slices.Values(s.takeover)); len(took) > 0 {
-		p("  hangs    another node led %v (median), %v (worst of %d) after the disk of the leader hung", took[len(took)/2].Round(10*time.Millisecond), took[len(took)-1].Round(10*time.Millisecond), len(took))
+	if took := slices.Sorted(slices.Values(s.failovers)); len(took) > 0 {
+		p("  failover new leader %v (median), %v (worst of %d) after the leader's disk stalled", took[len(took)/2].Round(10*time.Millisecond), took[len(took)-1].Round(10*time.Millisecond), len(took))
 	}
 	for _, r := range s.repairs {
-		p("  by hand  %s", r)
+		p("  repaired %s", r)
 	}
 	if len(failures) == 0 {
 		p("  green")
 		return true
 	}
-	p("  RED: %d failures, %d of them below", s.failed, len(failures))
+	p("  RED: %d failures, %d shown", s.failed, len(failures))
 	for _, f := range failures {
 		p("  FAIL %s", f)
 	}
-	p("the plan of seed %d:", s.seed)
+	p("schedule of seed %d:", s.seed)
 	if s.disks != nil {
 		for _, f := range s.plan() {
 			p("  %v", f)
 		}
 	}
-	p("what happened:")
-	for _, line := range s.journal {
+	p("events:")
+	for _, line := range s.events {
 		p("  %s", line)
 	}
 	s.printHistory(all, failures)
 	return false
 }
 
-// printHistory prints the changes of the names in the failures, and writes down all.
+// printHistory prints the operations on the names in failures and writes all to historyFile.
 func (s *session) printHistory(all []entry, failures []string) {
-	const most = 200 // lines printed; the file has them all
+	const maxLines = 200
 	text := strings.Join(failures, "\n")
 	printed := 0
 	path := filepath.Join(s.dir, historyFile)
@@ -99,17 +99,17 @@ func (s *session) printHistory(all []entry, failures []string) {
 	w := bufio.NewWriter(file)
 	defer func() {
 		if err := w.Flush(); err != nil {
-			fmt.Fprintln(s.out, "the history is not written whole:", err)
+			fmt.Fprintln(s.out, "failed to write the history:", err)
 		}
 	}()
-	fmt.Fprintln(s.out, "the history of what is named above:")
+	fmt.Fprintln(s.out, "history of the names above:")
 	for _, e := range all {
 		fmt.Fprintln(w, e)
-		named := e.what == "" && strings.Contains(text, e.op.rrset)
-		for _, name := range strings.Fields(e.what) {
+		named := e.description == "" && strings.Contains(text, e.op.rrset)
+		for _, name := range strings.Fields(e.description) {
 			named = named || strings.HasSuffix(name, "."+apex) && strings.Contains(text, name)
 		}
-		if named && printed < most {
+		if named && printed < maxLines {
 			fmt.Fprintln(s.out, "  "+e.String())
 			printed++
 		}
@@ -119,7 +119,7 @@ func (s *session) printHistory(all []entry, failures []string) {
 			fmt.Fprintln(s.out, err)
 		}
 	}
-	fmt.Fprintf(s.out, "all changes: %s; the nodes' logs beside it, and what nodes did that were slow to answer (%s)\n", path, waitingFile)
+	fmt.Fprintf(s.out, "full history: %s; node logs and thread dumps of slow nodes (%s) are in the same directory\n", path, threadDumpFile)
 }
 
 func countList(counts map[string]int) string {

@@ -22,139 +22,137 @@ import (
 )
 
 const (
-	fixedAddress = "192.0.2.1"
-	// clientsPerNode is how many clients ask each node at a time.
+	fixedAddress   = "192.0.2.1"
 	clientsPerNode = 2
-	// healTime is how long a cluster may take, after the last fault, to be whole.
-	healTime = 60 * time.Second
-	// maxFailures ends a run early: more of the same explain nothing.
+	// healTimeout is the time within which a cluster must be healthy after a fault.
+	healTimeout = 60 * time.Second
+	// maxFailures stops a run early: further failures add no information.
 	maxFailures = 30
-	// tailOctets is how much of a node's log is shown with a failure.
-	tailOctets = 3000
+	// logTailBytes is the amount of a node's log that is shown with a failure.
+	logTailBytes = 3000
 )
 
 // options are the flags.
 type options struct {
 	bin          string
-	instrumented string // binary of the nodes with odd numbers; empty: no faults that need it
+	instrumented string // binary for odd-numbered nodes; empty disables the faults that need it
 	dir          string
 	seed         uint64
-	duration     time.Duration // of the faults of one run
+	duration     time.Duration // duration of faults in one run
 	nodes        int
-	only         []string      // kinds; empty: all
-	signed       bool          // a run about signed zones (signed.go)
-	steps        int           // of that run; 0: all there are
-	breaks       string        // what to break on purpose
-	mutant       string        // what to take out of the nodes
-	logStore     string        // of all nodes; empty: their default
-	apart        time.Duration // the longest round trip between two nodes; 0: they are beside each other
+	only         []string      // kinds of faults; empty means all
+	signed       bool          // run the signed-zone scenario (signed.go)
+	steps        int           // number of steps in that scenario; 0 means all
+	breaks       string        // key of breaks
+	mutant       string        // key of mutants
+	logStore     string        // empty means the default
+	maxRTT       time.Duration // maximum round-trip time between nodes; 0 adds no delay
 	race         bool
 	verbose      bool
 	out          io.Writer
 }
 
-// session is one run: a cluster, its network, its clients and probes, its faults.
+// session is one run: a cluster with its network, clients, probes and faults.
 type session struct {
 	options
-	began   time.Time
-	cluster *eidertest.Cluster
-	nodes   []*node
-	mesh    *mesh.Mesh
-	disks   *disks
-	clients []*client
-	probes  []*probe
-	first   uint32 // serial when the clients began
+	started       time.Time
+	cluster       *eidertest.Cluster
+	nodes         []*node
+	mesh          *mesh.Mesh
+	disks         *disks
+	clients       []*loadClient
+	probes        []*probe
+	initialSerial uint32 // zone serial when the clients started
 
-	stop     context.CancelFunc
-	mu       sync.Mutex
-	failed   int
-	failures []string // the first maxFailures while faults go on, and as many of the final checks
-	checking bool     // faults are over
-	journal  []string // what the faults did, with the time
-	counts   map[string]int
-	repairs  []string        // what only the operator could set right
-	takeover []time.Duration // until another led than one whose disk hung
-	waits    int             // how often a probe waited so long that its node was looked at
+	stop        context.CancelFunc
+	mu          sync.Mutex
+	failed      int
+	failures    []string // at most failureLimit
+	checking    bool     // the final checks have started
+	events      []string // timestamped events
+	counts      map[string]int
+	repairs     []string        // failures that needed an operator
+	failovers   []time.Duration // failover times after a leader's disk stalled
+	threadDumps int             // number of thread dumps requested
 }
 
-func (s *session) now() time.Duration { return time.Since(s.began) }
+func (s *session) now() time.Duration { return time.Since(s.started) }
 
-// rand is a stream of random numbers of its own, the same for the same seed.
+// rand returns an independent random stream that depends only on the seed.
 func (s *session) rand(stream uint64) *rand.Rand { return rand.New(rand.NewPCG(s.seed, stream)) }
 
-// rrset is one of the names clients fight over now.
+// rrset returns the name of the i-th contended RRset of the current generation.
 func (s *session) rrset(i int) string {
 	return fmt.Sprintf("r%d-%d.%s", s.now()/generation, i, apex)
 }
 
-// fail notes that something is wrong; the run is red from then on.
+// fail records a failure of the run.
 func (s *session) fail(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.failed++
-	if len(s.failures) >= s.mostFailures() {
+	if len(s.failures) >= s.failureLimit() {
 		return
 	}
 	s.failures = append(s.failures, fmt.Sprintf("%8.3f %s", s.now().Seconds(), text))
 	if s.verbose {
 		fmt.Fprintln(s.out, "FAIL:", text)
 	}
-	enough := maxFailures
+	stopAfter := maxFailures
 	if s.signed && s.mutant != "" {
-		enough = 1
+		stopAfter = 1
 	}
-	if s.failed == enough && s.stop != nil {
+	if s.failed == stopAfter && s.stop != nil {
 		s.stop()
 	}
 }
 
-// mostFailures is how many are kept: what the final checks find is not lost behind
-// what was seen before. s.mu is held.
-func (s *session) mostFailures() int {
+// failureLimit returns the number of failures to keep. It reserves room for those of the final
+// checks. The caller must hold s.mu.
+func (s *session) failureLimit() int {
 	if s.checking {
 		return 2 * maxFailures
 	}
 	return maxFailures
 }
 
-// check begins the final checks.
-func (s *session) check() {
+func (s *session) startFinalChecks() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.checking = true
 }
 
-// tookOver notes how long it took until another node led than one whose disk hung.
-func (s *session) tookOver(d time.Duration) {
+// recordFailover records the time it took to replace a leader with a stalled disk.
+func (s *session) recordFailover(d time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.takeover = append(s.takeover, d)
+	s.failovers = append(s.failovers, d)
 }
 
-// logf notes what a fault did.
+// logf records an event for the report.
 func (s *session) logf(format string, args ...any) {
 	text := fmt.Sprintf("%8.3f %s", s.now().Seconds(), fmt.Sprintf(format, args...))
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.journal = append(s.journal, text)
+	s.events = append(s.events, text)
 	if s.verbose {
 		fmt.Fprintln(s.out, text)
 	}
 }
 
 func tail(log string) string {
-	if len(log) > tailOctets {
-		log = log[len(log)-tailOctets:]
+	if len(log) > logTailBytes {
+		log = log[len(log)-logTailBytes:]
 	}
 	return log
 }
 
-// open builds the cluster, its network and its disks, and waits until it is whole.
+// open sets up the cluster, its network and its disks, and waits until it is healthy.
 func (s *session) open() error {
-	s.began, s.counts = time.Now(), map[string]int{}
+	s.started, s.counts = time.Now(), map[string]int{}
 	var err error
-	// Small logs, so that nodes that were away get snapshots, too.
+	// Keep logs short, so that lagging nodes need snapshots.
 	extra := map[string]any{"limits": map[string]any{"trailing_entries": 300, "snapshot_entries": 700}}
 	if s.logStore != "" {
 		extra["log_store"] = s.logStore
@@ -170,28 +168,28 @@ func (s *session) open() error {
 	if err != nil {
 		return err
 	}
-	host := ownHost()
+	host := randomLoopback()
 	for i, n := range s.cluster.Nodes {
 		for _, address := range []*string{&n.Raft, &n.Query, &n.HTTP} {
 			*address = strings.Replace(*address, "127.0.0.1", host, 1)
 		}
-		n.Socket = filepath.Join(s.dir, n.ID+".sock") // not within the folder, which may be full or gone
+		n.Socket = filepath.Join(s.dir, n.ID+".sock") // outside the data directory, which may be full or wiped
 		ids, addresses = append(ids, n.ID), append(addresses, n.Raft)
 		listens = append(listens, fmt.Sprintf("%s:%d", host, ports[3*s.options.nodes+i]))
 		member := &node{Node: n, index: i, client: admin.NewClient(n.Socket)}
 		if s.instrumented != "" && (i%2 == 1 || s.signed) {
-			member.orders = filepath.Join(s.dir, n.ID+".orders")
-			n.Bin, n.Env = s.instrumented, []string{"EIDER_CHAOS=" + member.orders}
+			member.controlFile = filepath.Join(s.dir, n.ID+".orders")
+			n.Bin, n.Env = s.instrumented, []string{"EIDER_CHAOS=" + member.controlFile}
 		}
 		s.nodes = append(s.nodes, member)
 	}
-	if err := s.rewrite(listens); err != nil {
+	if err := s.rewriteConfig(listens); err != nil {
 		return err
 	}
 	if s.mesh, err = mesh.New(ids, addresses, listens); err != nil {
 		return err
 	}
-	s.spread()
+	s.setLatencies()
 	if !s.signed {
 		if s.disks, err = mountDisks(s); err != nil {
 			return err
@@ -202,51 +200,50 @@ func (s *session) open() error {
 			return err
 		}
 	}
-	if s.signed { // its zone comes with TTLs of its own, and keys wait for those of any before
-		return s.wholeWithin(healTime)
+	if s.signed { // loads its own zone: rollovers would wait for the longer TTLs of this one
+		return s.waitHealthy(healTimeout)
 	}
 	return s.seedZone()
 }
 
-// Where nodes are far apart, a way is longer by up to a fifth at random, and so many of one packet
-// are lost.
+// With -apart, links have up to 20% jitter and 1% packet loss.
 const (
-	farJitter      = 0.2
-	farLoss        = 0.01
-	distanceStream = 2 // of random numbers
+	wanJitter     = 0.2
+	wanLoss       = 0.01
+	latencyStream = 2 // random stream
 )
 
-// spread puts the nodes as far apart as asked for: any two of them a third of that at the least.
-func (s *session) spread() {
-	if s.apart == 0 {
+// setLatencies gives each pair of nodes a round-trip time between a third of -apart and -apart.
+func (s *session) setLatencies() {
+	if s.maxRTT == 0 {
 		return
 	}
-	rnd := s.rand(distanceStream)
+	rnd := s.rand(latencyStream)
 	trips := map[[2]int]time.Duration{}
 	s.mesh.Each(func(from, to int) {
 		pair := [2]int{min(from, to), max(from, to)}
 		if trips[pair] == 0 {
-			trips[pair] = s.apart/3 + time.Duration(rnd.Int64N(int64(2*s.apart/3)+1))
-			s.logf("nodes %s and %s are %v apart, there and back", s.nodes[pair[0]].ID, s.nodes[pair[1]].ID, trips[pair].Round(time.Millisecond))
+			trips[pair] = s.maxRTT/3 + time.Duration(rnd.Int64N(int64(2*s.maxRTT/3)+1))
+			s.logf("round-trip time between nodes %s and %s is %v", s.nodes[pair[0]].ID, s.nodes[pair[1]].ID, trips[pair].Round(time.Millisecond))
 		}
 		delay := trips[pair] / 2
-		s.mesh.Set(from, to, mesh.Way{Delay: delay, Jitter: time.Duration(farJitter * float64(delay)), Loss: farLoss})
+		s.mesh.Set(from, to, mesh.Way{Delay: delay, Jitter: time.Duration(wanJitter * float64(delay)), Loss: wanLoss})
 	})
 }
 
-// ownHost is a loopback address nobody else here uses, most likely: while a node is
-// down another test may take its port, and it could not start again.
-func ownHost() string {
+// randomLoopback returns a loopback address that is unlikely to be in use. On a shared address,
+// another test could take the port of a stopped node.
+func randomLoopback() string {
 	if runtime.GOOS != "linux" {
-		return "127.0.0.1" // elsewhere it is the only one
+		return "127.0.0.1" // the only loopback address on other systems
 	}
 	r := rand.Uint32()
 	return fmt.Sprintf("127.%d.%d.%d", 1+r%250, (r>>8)%250, 1+(r>>16)%250)
 }
 
-// rewrite gives each node of the config a raft_listen behind the mesh, and its
-// socket a place outside its data folder.
-func (s *session) rewrite(listens []string) error {
+// rewriteConfig puts each node's raft_listen behind the mesh and its admin socket outside its data
+// directory.
+func (s *session) rewriteConfig(listens []string) error {
 	b, err := os.ReadFile(s.cluster.Config)
 	if err != nil {
 		return err
@@ -266,9 +263,9 @@ func (s *session) rewrite(listens []string) error {
 	return os.WriteFile(s.cluster.Config, b, 0o644)
 }
 
-// seedZone makes the zone and the record probes ask for, everywhere.
+// seedZone creates the zone and the fixed record, and waits until all nodes serve them.
 func (s *session) seedZone() error {
-	if err := s.wholeWithin(healTime); err != nil {
+	if err := s.waitHealthy(healTimeout); err != nil {
 		return err
 	}
 	if out, err := s.cluster.Run("zone", "create", "-c", s.cluster.Config, "-n", s.nodes[0].ID, apex); err != nil {
@@ -277,11 +274,11 @@ func (s *session) seedZone() error {
 	if got, err := s.nodes[0].Line("ADD: fixed." + apex + " 60 A " + fixedAddress); err != nil || !strings.HasPrefix(got, "OK") {
 		return fmt.Errorf("adding the fixed record: %s (%w)", got, err)
 	} else {
-		s.first = serialIn(got)
+		s.initialSerial = parseSerial(got)
 	}
 	for _, n := range s.nodes {
 		err := eidertest.Until("node "+n.ID+" answers", func() bool {
-			r, err := n.ask("fixed."+apex, dns.TypeA)
+			r, err := n.query("fixed."+apex, dns.TypeA)
 			return err == nil && len(r.Answer) == 1
 		})
 		if err != nil {
@@ -291,7 +288,7 @@ func (s *session) seedZone() error {
 	return nil
 }
 
-// leader is the index of the node that leads, -1 if none says so.
+// leader returns the index of the leader, or -1 if there is none.
 func (s *session) leader() int {
 	leader, term := -1, uint64(0)
 	for i, n := range s.nodes {
@@ -302,14 +299,14 @@ func (s *session) leader() int {
 	return leader
 }
 
-// lagging says which node has not caught up, and why; nil if none.
-func (s *session) lagging() error {
+// checkHealth returns an error unless there is a leader and all nodes have caught up.
+func (s *session) checkHealth() error {
 	states := make([]admin.NodeStatus, len(s.nodes))
 	commit, leader := uint64(0), ""
 	for i, n := range s.nodes {
 		st, ok := n.status()
 		if !ok {
-			return fmt.Errorf("node %s gives no status", n.ID)
+			return fmt.Errorf("node %s does not report its status", n.ID)
 		}
 		states[i] = st
 		commit = max(commit, st.Commit)
@@ -320,32 +317,32 @@ func (s *session) lagging() error {
 	if leader == "" {
 		return fmt.Errorf("no leader")
 	}
-	// Changes go on, so a node that follows is a little behind at any time.
-	close := 20 + uint64(s.apart/(5*time.Millisecond))
+	// Under continuous writes a follower always lags a little.
+	maxLag := 20 + uint64(s.maxRTT/(5*time.Millisecond))
 	for i, st := range states {
-		if st.Role != "leader" && st.Role != "follower" || st.Applied+close < commit || !st.Voter || st.Applied == 0 {
+		if st.Role != "leader" && st.Role != "follower" || st.Applied+maxLag < commit || !st.Voter || st.Applied == 0 {
 			return fmt.Errorf("node %s is %s, voter %t, applied %d of %d %s", s.nodes[i].ID, st.Role, st.Voter, st.Applied, commit, st.Error)
 		}
 	}
 	return nil
 }
 
-// wholeWithin waits until every node follows or leads and has caught up.
-func (s *session) wholeWithin(d time.Duration) error {
+// waitHealthy waits up to d for checkHealth to succeed.
+func (s *session) waitHealthy(d time.Duration) error {
 	deadline := time.Now().Add(d)
 	for {
-		err := s.lagging()
+		err := s.checkHealth()
 		if err == nil {
 			return nil
 		}
 		if time.Now().After(deadline) {
-			return fmt.Errorf("after %v still: %w", d, err)
+			return fmt.Errorf("still unhealthy after %v: %w", d, err)
 		}
 		time.Sleep(50 * time.Millisecond)
 	}
 }
 
-// close ends all processes and gives back what was mounted.
+// close stops all processes and unmounts the disks.
 func (s *session) close() {
 	if s.cluster != nil {
 		s.cluster.StopAll()
@@ -361,11 +358,11 @@ func (s *session) close() {
 	}
 }
 
-// run is the whole run but for building the binary. It tells whether all is well.
+// run performs the run with the built binaries and reports whether it passed.
 func (s *session) run(interrupt context.Context) (ok bool) {
 	defer s.close()
 	if err := s.open(); err != nil {
-		s.fail("the cluster did not come up: %v", err)
+		s.fail("failed to start the cluster: %v", err)
 		return s.report(0)
 	}
 	ctx, cancel := context.WithCancel(interrupt)
@@ -387,31 +384,31 @@ func (s *session) run(interrupt context.Context) (ok bool) {
 	}
 	schedule := s.plan()
 	faults, endFaults := context.WithTimeout(ctx, s.duration)
-	s.breakInside()
+	s.breakDuringRun()
 	s.inject(faults, schedule)
 	endFaults()
 	if interrupt.Err() != nil {
 		stopProbes()
-		return false // nothing can be said of half a run
+		return false // an incomplete run cannot be checked
 	}
 	ended := s.now()
-	s.logf("all faults over")
-	s.check()
-	if err := s.recover(healTime); err != nil {
+	s.logf("all faults finished")
+	s.startFinalChecks()
+	if err := s.recover(healTimeout); err != nil {
 		s.fail("the cluster did not heal: %v", err)
 	}
 	healed := s.now() - ended
-	time.Sleep(2 * time.Second) // of changes without faults
+	time.Sleep(2 * time.Second) // make some changes without faults
 	cancel()
 	clients.Wait()
 	s.breakAtEnd()
-	s.judge()
+	s.checkFinalState()
 	stopProbes()
 	probes.Wait()
 	return s.report(healed)
 }
 
-// entries is the whole history, by the time of the question.
+// entries returns the history of all clients, sorted by call time.
 func (s *session) entries() []entry {
 	var all []entry
 	for _, c := range s.clients {

@@ -15,60 +15,59 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
 
-// signedKind is the word of -only for a run about signed zones.
+// signedKind is the value of -only that selects the signed-zone run.
 const signedKind = "dnssec"
 
-// stepTime is how long a step may be where it is: the rule waits for seconds, a busy machine and
-// dead leaders for the rest.
-const stepTime = 3 * time.Minute
+// stepTimeout limits the time without progress in a step. Rollover timers take seconds; the rest
+// allows for a busy host and killed leaders.
+const stepTimeout = 3 * time.Minute
 
-// Signatures are good for leastValidity, and half of that is always left. Where it took long to
-// start other servers, the machine is busy and renews them late, so they are good for so many times
-// as long.
+// Signatures are valid for at least minValidity and are renewed halfway. A busy host renews them
+// late, so the validity is raised to validityFactor times the startup time of the other servers.
 const (
-	leastValidity = 2 * time.Minute
-	slowness      = 10
+	minValidity    = 2 * time.Minute
+	validityFactor = 10
 )
 
-// signedRun has a zone signed, its keys rolled and its chains changed, one step after another,
-// while the leader is killed around each move, a node is cut off, records change, and resolvers
-// that validate ask all along.
+// signedRun signs a zone, rolls its keys over and switches between NSEC and NSEC3, step by step. At
+// the same time it kills the leader at each rollover transition, isolates nodes, sends updates and
+// queries validating resolvers.
 type signedRun struct {
 	*session
-	parent     *parent
-	validators []*validator
-	secondary  []*others.Server
-	watch      *zoneWatch
-	updates    *updates
-	moves      *moveKills
-	validity   time.Duration // of signatures
+	parent      *parent
+	validators  []*validator
+	secondaries []*others.Server
+	watch       *zoneWatch
+	updates     *updater
+	killer      *leaderKiller
+	validity    time.Duration // signature validity
 }
 
-// signedStep is one command of the operator and what the zone is in the end.
+// signedStep is one operator action and the expected state of the zone afterwards.
 type signedStep struct {
-	args      []string // of eider, before the zone
-	setting   string   // or the setting dnssec
-	alone     bool     // or nothing: two of three nodes are off for 40 % of the validity
-	keys      int      // in the DNSKEY set
-	fresh     int      // of them, that were not there before
+	args      []string // arguments of `eider dnssec`,
+	setting   string   // or a value of the zone setting dnssec,
+	noQuorum  bool     // or stop two of three nodes for 40% of the validity
+	keys      int      // size of the DNSKEY RRset
+	newKeys   int      // number of new keys in it
 	algorithm uint8
-	denial    uint16 // type of its records
+	denial    uint16 // NSEC or NSEC3
 }
 
-// signedSteps are a circle: the first comes behind the last.
+// signedSteps form a cycle: the first step can follow the last.
 var signedSteps = []signedStep{
-	{setting: "on", keys: 1, fresh: 1, algorithm: dns.ECDSAP256SHA256, denial: dns.TypeNSEC},
-	{args: []string{"roll"}, keys: 1, fresh: 1, algorithm: dns.ECDSAP256SHA256, denial: dns.TypeNSEC},
+	{setting: "on", keys: 1, newKeys: 1, algorithm: dns.ECDSAP256SHA256, denial: dns.TypeNSEC},
+	{args: []string{"roll"}, keys: 1, newKeys: 1, algorithm: dns.ECDSAP256SHA256, denial: dns.TypeNSEC},
 	{setting: "on,nsec3", keys: 1, algorithm: dns.ECDSAP256SHA256, denial: dns.TypeNSEC3},
-	{args: []string{"roll", "--algorithm", "ed25519"}, keys: 1, fresh: 1, algorithm: dns.ED25519, denial: dns.TypeNSEC3},
+	{args: []string{"roll", "--algorithm", "ed25519"}, keys: 1, newKeys: 1, algorithm: dns.ED25519, denial: dns.TypeNSEC3},
 	{setting: "on,nsec", keys: 1, algorithm: dns.ED25519, denial: dns.TypeNSEC},
 	{setting: "off"},
-	{setting: "on,ksk+zsk", keys: 2, fresh: 2, algorithm: dns.ECDSAP256SHA256, denial: dns.TypeNSEC},
-	{args: []string{"roll", "--zsk"}, keys: 2, fresh: 1, algorithm: dns.ECDSAP256SHA256, denial: dns.TypeNSEC},
-	{args: []string{"roll", "--ksk"}, keys: 2, fresh: 1, algorithm: dns.ECDSAP256SHA256, denial: dns.TypeNSEC},
-	{alone: true, keys: 2, algorithm: dns.ECDSAP256SHA256, denial: dns.TypeNSEC},
+	{setting: "on,ksk+zsk", keys: 2, newKeys: 2, algorithm: dns.ECDSAP256SHA256, denial: dns.TypeNSEC},
+	{args: []string{"roll", "--zsk"}, keys: 2, newKeys: 1, algorithm: dns.ECDSAP256SHA256, denial: dns.TypeNSEC},
+	{args: []string{"roll", "--ksk"}, keys: 2, newKeys: 1, algorithm: dns.ECDSAP256SHA256, denial: dns.TypeNSEC},
+	{noQuorum: true, keys: 2, algorithm: dns.ECDSAP256SHA256, denial: dns.TypeNSEC},
 	{setting: "on,nsec3-optout", keys: 2, algorithm: dns.ECDSAP256SHA256, denial: dns.TypeNSEC3},
-	{args: []string{"roll", "--algorithm", "ed25519"}, keys: 2, fresh: 2, algorithm: dns.ED25519, denial: dns.TypeNSEC3},
+	{args: []string{"roll", "--algorithm", "ed25519"}, keys: 2, newKeys: 2, algorithm: dns.ED25519, denial: dns.TypeNSEC3},
 	{setting: "off"},
 }
 
@@ -76,13 +75,13 @@ func (st *signedStep) String() string {
 	switch {
 	case st.setting != "":
 		return "dnssec=" + st.setting
-	case st.alone:
-		return "no majority"
+	case st.noQuorum:
+		return "no quorum"
 	}
 	return strings.Join(st.args, " ")
 }
 
-// command is what the operator types, but for -c.
+// command returns the arguments of eider, without -c.
 func (st *signedStep) command(validity time.Duration) []string {
 	switch {
 	case st.setting == "off":
@@ -93,8 +92,8 @@ func (st *signedStep) command(validity time.Duration) []string {
 	return append(append([]string{"dnssec"}, st.args...), apex)
 }
 
-// signing is how a node says the zone is signed (`eider dnssec status --json`).
-type signing struct {
+// signingStatus is a zone's entry in `eider dnssec status --json`.
+type signingStatus struct {
 	State  string `json:"state"`
 	Secure bool   `json:"secure"`
 	Next   string `json:"next"`
@@ -109,12 +108,12 @@ type signing struct {
 	} `json:"keys"`
 }
 
-func (z *signing) String() string {
+func (z *signingStatus) String() string {
 	return fmt.Sprintf("%s, secure %t, next %q, waits for %q, %s, keys %+v", z.State, z.Secure, z.Next, z.Waits, z.Error, z.Keys)
 }
 
-// tags are those of the keys in the DNSKEY set.
-func (z *signing) tags() (tags []uint16) {
+// tags returns the sorted key tags of the DNSKEY RRset.
+func (z *signingStatus) tags() (tags []uint16) {
 	for _, k := range z.Keys {
 		if k.Shown {
 			tags = append(tags, k.Tag)
@@ -124,11 +123,12 @@ func (z *signing) tags() (tags []uint16) {
 	return tags
 }
 
-// status asks one node after the other until one says how the zone is signed; none if it is not.
-func (r *signedRun) status() (z signing, ok bool) {
+// status returns the signing status from the first node that responds. It is zero if the zone is
+// unsigned.
+func (r *signedRun) status() (z signingStatus, ok bool) {
 	for _, n := range r.nodes {
-		var list []signing
-		if n.look().state == up && n.Get("/v1/dnssec", &list) == nil {
+		var list []signingStatus
+		if n.snapshot().state == up && n.Get("/v1/dnssec", &list) == nil {
 			if len(list) > 0 {
 				z = list[0]
 			}
@@ -138,13 +138,13 @@ func (r *signedRun) status() (z signing, ok bool) {
 	return z, false
 }
 
-// runSigned is the whole run. It tells whether all is well.
+// runSigned performs the signed-zone run and reports whether it passed.
 func (s *session) runSigned(interrupt context.Context) (ok bool) {
 	r := &signedRun{session: s}
 	defer s.close()
 	defer r.stopOthers()
-	if err := r.begin(); err != nil {
-		s.fail("it did not begin: %v", err)
+	if err := r.start(); err != nil {
+		s.fail("failed to start: %v", err)
 		return r.report()
 	}
 	ctx, cancel := context.WithCancel(interrupt)
@@ -156,32 +156,32 @@ func (s *session) runSigned(interrupt context.Context) (ok bool) {
 	for _, v := range r.validators {
 		wg.Go(func() { v.run(ctx) })
 	}
-	for _, f := range []func(context.Context){r.parent.run, r.watch.run, r.updates.run, r.moves.run} {
+	for _, f := range []func(context.Context){r.parent.run, r.watch.run, r.updates.run, r.killer.run} {
 		wg.Go(func() { f(ctx) })
 	}
-	most := s.steps
-	if most == 0 {
-		most = len(signedSteps) + 1 // it ends signed
+	steps := s.steps
+	if steps == 0 {
+		steps = len(signedSteps) + 1 // finish with a signed zone
 	}
 	until := time.Now().Add(s.duration)
-	for i := 0; ctx.Err() == nil && (i < most || s.steps == 0 && time.Now().Before(until)); i++ {
+	for i := 0; ctx.Err() == nil && (i < steps || s.steps == 0 && time.Now().Before(until)); i++ {
 		r.step(ctx, i, &signedSteps[i%len(signedSteps)])
 	}
-	r.moves.end(ctx)
-	s.check()
-	if err := s.recover(healTime); err != nil {
+	r.killer.stop(ctx)
+	s.startFinalChecks()
+	if err := s.recover(healTimeout); err != nil {
 		s.fail("the cluster did not heal: %v", err)
 	}
 	cancel()
 	wg.Wait()
 	if interrupt.Err() == nil {
-		r.judge()
+		r.checkFinalState()
 	}
 	return r.report() && interrupt.Err() == nil
 }
 
-// begin brings up all that takes part.
-func (r *signedRun) begin() error {
+// start starts the cluster, the parent, the secondaries and the resolvers.
+func (r *signedRun) start() error {
 	if err := r.open(); err != nil {
 		return err
 	}
@@ -191,7 +191,7 @@ func (r *signedRun) begin() error {
 		return err
 	}
 	file := filepath.Join(r.dir, "child.zone")
-	if err := os.WriteFile(file, []byte(childZone+r.parent.safeDS), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte(childZone+r.parent.secureDS), 0o600); err != nil {
 		return err
 	}
 	for _, args := range [][]string{
@@ -203,27 +203,27 @@ func (r *signedRun) begin() error {
 			return err
 		}
 	}
-	r.watch, r.updates, r.moves = newZoneWatch(r), &updates{r: r}, &moveKills{r: r, off: -1}
+	r.watch, r.updates, r.killer = newZoneWatch(r), &updater{r: r}, &leaderKiller{r: r, skewedNode: -1}
 	if err := r.startSecondaries(); err != nil {
 		return err
 	}
 	if err := r.startValidators(); err != nil {
 		return err
 	}
-	r.validity = max(leastValidity, slowness*time.Since(start)).Round(time.Second)
+	r.validity = max(minValidity, validityFactor*time.Since(start)).Round(time.Second)
 	return nil
 }
 
-// eider runs a command, again while there is no leader.
+// eider runs a command and retries it for up to healTimeout, since there may be no leader.
 func (r *signedRun) eider(args ...string) error {
 	var out string
 	var err error
-	for end := time.Now().Add(healTime); ; time.Sleep(200 * time.Millisecond) {
+	for end := time.Now().Add(healTimeout); ; time.Sleep(200 * time.Millisecond) {
 		out, err = r.cluster.Run(append(args, "-c", r.cluster.Config)...)
 		if err == nil || time.Now().After(end) {
 			break
 		}
-		r.logf("again: eider %s: %v %s", strings.Join(args, " "), err, strings.TrimSpace(out))
+		r.logf("retrying eider %s: %v %s", strings.Join(args, " "), err, strings.TrimSpace(out))
 	}
 	if err != nil {
 		return fmt.Errorf("eider %s: %w\n%s", strings.Join(args, " "), err, out)
@@ -231,78 +231,78 @@ func (r *signedRun) eider(args ...string) error {
 	return nil
 }
 
-// step has the zone be signed otherwise, and waits until that is so at each node and at the parent.
+// step performs st and waits until it has taken effect on every node and in the parent zone.
 func (r *signedRun) step(ctx context.Context, number int, st *signedStep) {
-	began := r.now()
+	started := r.now()
 	z, _ := r.status()
 	before := z.tags()
-	r.logf("step %d, %v: from keys %v, load %s", number, st, before, load())
-	defer r.moves.setClock(-1, 0)
-	if number%2 == 0 { // ahead and behind in turn
-		r.moves.setClock(max(r.leader(), 0), wrongBy*int64(1-number%4))
+	r.logf("step %d, %v: from keys %v, load %s", number, st, before, loadAverage())
+	defer r.killer.setClock(-1, 0)
+	if number%2 == 0 { // alternately ahead and behind
+		r.killer.setClock(max(r.leader(), 0), clockSkew*int64(1-number%4))
 	}
-	if st.alone {
-		r.leaveAlone(ctx)
+	if st.noQuorum {
+		r.loseQuorum(ctx)
 	} else if err := r.eider(st.command(r.validity)...); err != nil {
 		r.fail("step %d, %v: %v", number, st, err)
 		return
 	}
-	if number%2 == 1 && !st.alone {
-		r.cutOff(ctx)
+	if number%2 == 1 && !st.noQuorum {
+		r.isolateFollower(ctx)
 	}
-	var now signing
-	said := ""
-	for end := time.Now().Add(stepTime); ; time.Sleep(200 * time.Millisecond) {
+	var now signingStatus
+	lastStatus := ""
+	for end := time.Now().Add(stepTimeout); ; time.Sleep(200 * time.Millisecond) {
 		answered := false
-		if now, answered = r.status(); answered && r.settled(st, before, now) {
+		if now, answered = r.status(); answered && r.isStepDone(st, before, now) {
 			break
 		}
-		if is := now.String(); answered && is != said {
-			r.logf("  %s until %s", is, now.Until)
-			said, end = is, time.Now().Add(stepTime)
+		if text := now.String(); answered && text != lastStatus {
+			r.logf("  %s until %s", text, now.Until)
+			lastStatus, end = text, time.Now().Add(stepTimeout)
 		}
 		if ctx.Err() != nil {
 			return
 		}
 		if time.Now().After(end) {
-			r.fail("step %d, %v: for %v it has not gone on: %v; the parent has %v; as transferred last: %v", number, st, stepTime, &now, r.parent.tags(), r.watch.last())
-			r.stop() // what comes behind a step that is stuck explains nothing
+			r.fail("step %d, %v: no progress for %v: %v; DS in the parent: %v; last transfers: %v", number, st, stepTimeout, &now, r.parent.tags(), r.watch.describeLatest())
+			r.stop() // later steps depend on this one
 			return
 		}
 	}
 	r.count("steps")
-	r.logf("step %d, %v: done after %.1f s: keys %v", number, st, (r.now() - began).Seconds(), now.tags())
-	r.watch.judgeKeys(st.String(), before, now.tags())
+	r.logf("step %d, %v: done after %.1f s: keys %v", number, st, (r.now() - started).Seconds(), now.tags())
+	r.watch.checkNoTransientKeys(st.String(), before, now.tags())
 }
 
-// settled tells whether the step is done, with nothing more to come.
-func (r *signedRun) settled(st *signedStep, before []uint16, now signing) bool {
+// isStepDone reports whether the step is complete and no transition is pending.
+func (r *signedRun) isStepDone(st *signedStep, before []uint16, now signingStatus) bool {
 	if st.keys == 0 {
-		return now.State == "" && r.parent.tags() == nil && r.watch.is(0, 0, 0)
+		return now.State == "" && r.parent.tags() == nil && r.watch.allMatch(0, 0, 0)
 	}
-	tags, fresh := now.tags(), 0
-	var asked []uint16
+	tags, newKeys := now.tags(), 0
+	var wantDS []uint16
 	for _, k := range now.Keys {
 		if k.Asked {
-			asked = append(asked, k.Tag)
+			wantDS = append(wantDS, k.Tag)
 		}
 	}
-	slices.Sort(asked)
+	slices.Sort(wantDS)
 	for _, tag := range tags {
 		if !slices.Contains(before, tag) {
-			fresh++
+			newKeys++
 		}
 	}
-	return now.State == "signed" && now.Secure && now.Next == "" && now.Waits == "" && len(tags) == st.keys && fresh == st.fresh &&
-		slices.Equal(r.parent.tags(), asked) && r.watch.is(st.keys, st.algorithm, st.denial)
+	return now.State == "signed" && now.Secure && now.Next == "" && now.Waits == "" && len(tags) == st.keys && newKeys == st.newKeys &&
+		slices.Equal(r.parent.tags(), wantDS) && r.watch.allMatch(st.keys, st.algorithm, st.denial)
 }
 
-// stopOthers ends the servers of others.
+// stopOthers stops the third-party servers.
 func (r *signedRun) stopOthers() {
 	for _, v := range r.validators {
 		v.server.Stop()
 	}
-	for _, s := range r.secondary {
+	for _, s := range r.secondaries {
 		s.Stop()
 	}
 	if r.parent != nil {

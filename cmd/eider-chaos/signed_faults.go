@@ -11,131 +11,129 @@ import (
 )
 
 const (
-	// deadFor is how long a leader stays dead that was killed at a move.
-	deadFor = 500 * time.Millisecond
-	// cutFor is how long a node is cut off, longer than resolvers hold anything: it goes on
-	// answering as the zone was.
-	cutFor = 15 * time.Second
-	// wrongBy is how far a clock is off, in seconds: signatures by it would have ended long ago.
-	wrongBy = 3600
+	// restartDelay is the downtime of a leader that was killed at a transition.
+	restartDelay = 500 * time.Millisecond
+	// isolationTime exceeds all TTLs, so that resolvers fetch stale data from the isolated node.
+	isolationTime = 15 * time.Second
+	// clockSkew is the clock error in seconds. It far exceeds the signature validity.
+	clockSkew = 3600
 )
 
-// movePoints are where the leader ends: with a move decided and not proposed, and right after it
-// was made.
-var movePoints = []string{"move-before", "move-after"}
+// transitionPoints are the crash points just before a rollover transition is proposed and just
+// after it is committed.
+var transitionPoints = []string{"move-before", "move-after"}
 
-// moveKills has the leader end around each move, before it and after it in turn, and starts it
-// again.
-type moveKills struct {
-	r     *signedRun
-	kills atomic.Int64
-	over  atomic.Bool
-	mu    sync.Mutex // held while nodes are to be down
+// leaderKiller crashes the leader alternately before and after each rollover transition, and
+// restarts it. It also controls the nodes' clocks.
+type leaderKiller struct {
+	r       *signedRun
+	kills   atomic.Int64
+	stopped atomic.Bool
+	mu      sync.Mutex // held while nodes must stay down
 
-	ordering sync.Mutex
-	off      int   // the node whose clock is wrong; -1: none
-	by       int64 // seconds
+	controlMu  sync.Mutex
+	skewedNode int   // index of the node with a skewed clock, or -1
+	skew       int64 // seconds
 }
 
-// end lets leaders live, and waits until all that died are back.
-func (m *moveKills) end(ctx context.Context) {
-	m.over.Store(true)
-	m.order()
+// stop disables the crash points and restarts the nodes that crashed.
+func (m *leaderKiller) stop(ctx context.Context) {
+	m.stopped.Store(true)
+	m.writeControlFiles()
 	for _, n := range m.r.nodes {
-		pause(ctx, 50*time.Millisecond) // by now it has read that, or has ended
-		m.again(ctx, n)
+		sleep(ctx, 50*time.Millisecond) // time to read the control file, or to crash
+		m.restartIfCrashed(ctx, n)
 	}
 }
 
-func (m *moveKills) run(ctx context.Context) {
-	m.order()
-	for pause(ctx, 20*time.Millisecond) {
+func (m *leaderKiller) run(ctx context.Context) {
+	m.writeControlFiles()
+	for sleep(ctx, 20*time.Millisecond) {
 		for _, n := range m.r.nodes {
-			m.again(ctx, n)
+			m.restartIfCrashed(ctx, n)
 		}
 	}
 }
 
-// again starts a node that has ended at a move.
-func (m *moveKills) again(ctx context.Context, n *node) {
+// restartIfCrashed restarts n if it stopped at a crash point.
+func (m *leaderKiller) restartIfCrashed(ctx context.Context, n *node) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if n.look().state != up || n.Running() {
+	if n.snapshot().state != up || n.Running() {
 		return
 	}
 	m.kills.Add(1)
-	m.order()
+	m.writeControlFiles()
 	n.kill()
 	if log := n.Log(); !strings.Contains(lastLine(log), "chaos: killed at") {
-		m.r.fail("node %s ended by itself: %s", n.ID, tail(log))
+		m.r.fail("node %s exited unexpectedly: %s", n.ID, tail(log))
 	}
 	m.r.logf("node %s: %s", n.ID, lastLine(n.Log()))
-	m.r.count("leaders killed at a move")
-	pause(ctx, deadFor)
+	m.r.count("leaders killed at a transition")
+	sleep(ctx, restartDelay)
 	if err := n.start(); err != nil {
 		m.r.fail("%v", err)
 	}
 }
 
-// setClock has the wall clock of a node jump so far off, in seconds, and that of all others be
-// right.
-func (m *moveKills) setClock(node int, by int64) {
-	m.ordering.Lock()
-	m.off, m.by = node, by
-	m.ordering.Unlock()
+// setClock skews the wall clock of one node by the given seconds and resets all others.
+func (m *leaderKiller) setClock(node int, seconds int64) {
+	m.controlMu.Lock()
+	m.skewedNode, m.skew = node, seconds
+	m.controlMu.Unlock()
 	if node >= 0 {
-		m.r.logf("the clock of node %d is off by %d s", node, by)
-		m.r.count("clocks off")
+		m.r.logf("the clock of node %d is off by %d s", node, seconds)
+		m.r.count("clocks skewed")
 	}
-	m.order()
+	m.writeControlFiles()
 }
 
-// order tells all nodes where to end next, whichever of them leads comes by, and how their clocks
-// are.
-func (m *moveKills) order() {
-	m.ordering.Lock()
-	defer m.ordering.Unlock()
+// writeControlFiles sets the next crash point on all nodes, since any of them may become leader,
+// and the clock skew.
+func (m *leaderKiller) writeControlFiles() {
+	m.controlMu.Lock()
+	defer m.controlMu.Unlock()
 	for i, n := range m.r.nodes {
-		what := []string{"kill " + movePoints[m.kills.Load()%int64(len(movePoints))] + " 1"}
-		if m.over.Load() {
-			what = nil
+		lines := []string{"kill " + transitionPoints[m.kills.Load()%int64(len(transitionPoints))] + " 1"}
+		if m.stopped.Load() {
+			lines = nil
 		}
-		if i == m.off {
-			what = append(what, fmt.Sprintf("clock %d", m.by))
+		if i == m.skewedNode {
+			lines = append(lines, fmt.Sprintf("clock %d", m.skew))
 		}
-		if err := n.order(what...); err != nil {
+		if err := n.setFaults(lines...); err != nil {
 			m.r.fail("%v", err)
 		}
 	}
 }
 
-// cutOff takes a node that follows away from the others for a while. It is answered for by nobody,
-// and answers.
-func (r *signedRun) cutOff(ctx context.Context) {
+// isolateFollower partitions a follower from the other nodes for isolationTime. The follower keeps
+// answering queries.
+func (r *signedRun) isolateFollower(ctx context.Context) {
 	i := (r.leader() + 1) % len(r.nodes)
-	r.logf("node %d is cut off", i)
-	r.count("nodes cut off")
+	r.logf("node %d is isolated", i)
+	r.count("nodes isolated")
 	r.mesh.Each(func(from, to int) {
 		if from == i || to == i {
 			r.mesh.Shut(from, to)
 		}
 	})
-	pause(ctx, cutFor)
+	sleep(ctx, isolationTime)
 	r.mesh.Heal()
-	r.logf("node %d is back", i)
+	r.logf("node %d is reconnected", i)
 }
 
-// leaveAlone has two nodes off for 40 % of the validity: nobody can sign, and the one that is left
-// answers.
-func (r *signedRun) leaveAlone(ctx context.Context) {
-	r.moves.mu.Lock()
-	defer r.moves.mu.Unlock()
+// loseQuorum stops two nodes for 40% of the validity. Nothing can be signed, and the remaining node
+// must keep answering.
+func (r *signedRun) loseQuorum(ctx context.Context) {
+	r.killer.mu.Lock()
+	defer r.killer.mu.Unlock()
 	for _, n := range r.nodes[1:] {
 		n.kill()
 	}
-	r.logf("node 0 is alone")
-	pause(ctx, r.validity*4/10)
-	r.logf("the others are back")
+	r.logf("stopped all nodes except 0")
+	sleep(ctx, r.validity*4/10)
+	r.logf("restarting the other nodes")
 	for _, n := range r.nodes[1:] {
 		if err := n.start(); err != nil {
 			r.fail("%v", err)
@@ -143,15 +141,14 @@ func (r *signedRun) leaveAlone(ctx context.Context) {
 	}
 }
 
-// load is what runs or wants to run on this machine, over a minute and longer, where the system
-// tells (proc(5)): a step of a busy one takes longer.
-func load() string {
+// loadAverage returns the content of /proc/loadavg, if any. A high load explains slow steps.
+func loadAverage() string {
 	text, _ := os.ReadFile("/proc/loadavg")
 	return strings.TrimSpace(string(text))
 }
 
-// pause waits, and tells whether to go on.
-func pause(ctx context.Context, d time.Duration) bool {
+// sleep waits for d. It returns false if ctx is done first.
+func sleep(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {

@@ -22,16 +22,16 @@ import (
 
 const (
 	parentApex = "test."
-	// plainChild and safeChild are delegated by the zone, the second one with a DS. The parent's
-	// server has them.
-	plainChild = "plain." + apex
-	safeChild  = "safe." + apex
-	// parentPace is the pause between two looks of the parent at the child: longer than it takes
-	// until another leader makes the next move, so that one made too early is seen.
-	parentPace = 3 * time.Second
-	// oldestCDS is how long ago, in seconds, a CDS set may have been signed that the first DS is
-	// made of: the same signature counts as new enough for all that comes after (dnssec-cds, -s).
-	oldestCDS = 2 * 3600
+	// insecureChild and secureChild are delegated from the test zone, the latter with a DS. The
+	// parent's server hosts both.
+	insecureChild = "plain." + apex
+	secureChild   = "safe." + apex
+	// parentPollInterval is longer than a new leader needs for the next transition, so that a
+	// premature transition becomes visible.
+	parentPollInterval = 3 * time.Second
+	// maxCDSAge is the age in seconds given to the first DS file. dnssec-cds accepts only
+	// signatures that are newer than that file (see its option -s).
+	maxCDSAge = 2 * 3600
 )
 
 const parentZone = `$TTL 1
@@ -49,18 +49,18 @@ ns A 127.0.0.1
 host A 192.0.2.7
 `
 
-// parent is the zone above, at a BIND that signs it, and who takes care of its DS set: by the CDS
-// that the child shows, as dnssec-cds has it (RFC 7344, RFC 8078).
+// parent is the parent zone, signed by BIND, and its parental agent, which maintains the DS RRset
+// from the child's CDS records with dnssec-cds (RFC 7344, RFC 8078).
 type parent struct {
-	r      *signedRun
-	server *others.Server
-	anchor string // DNSKEY record
-	safeDS string // of safeChild
-	dsset  string // file of dnssec-cds
+	r        *signedRun
+	server   *others.Server
+	anchor   string // DNSKEY record
+	secureDS string // DS record of secureChild
+	dsset    string // state file of dnssec-cds
 
-	mu   sync.Mutex
-	ds   []uint16 // key tags in the DS set
-	told bool     // the cluster knows
+	mu       sync.Mutex
+	ds       []uint16 // key tags in the DS RRset
+	reported bool     // the cluster knows the current DS RRset
 }
 
 func startParent(r *signedRun) (*parent, error) {
@@ -68,9 +68,9 @@ func startParent(r *signedRun) (*parent, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
-	p := &parent{r: r, dsset: filepath.Join(dir, "dsset"), told: true}
+	p := &parent{r: r, dsset: filepath.Join(dir, "dsset"), reported: true}
 	signed := "dnssec-policy default; allow-update { 127.0.0.0/8; }; "
-	zones := []others.Zone{{Apex: parentApex, File: "test", More: signed}, {Apex: plainChild, File: "plain"}, {Apex: safeChild, File: "safe", More: signed}}
+	zones := []others.Zone{{Apex: parentApex, File: "test", More: signed}, {Apex: insecureChild, File: "plain"}, {Apex: secureChild, File: "safe", More: signed}}
 	for _, z := range zones {
 		text := grandchildZone
 		if z.Apex == parentApex {
@@ -85,21 +85,21 @@ func startParent(r *signedRun) (*parent, error) {
 		return nil, err
 	}
 	return p, eidertest.Until("the parent is signed", func() bool {
-		own, safe := p.key(parentApex), p.key(safeChild)
+		own, safe := p.key(parentApex), p.key(secureChild)
 		if own == nil || safe == nil {
 			return false
 		}
 		ds := safe.ToDS(dns.SHA256)
-		ds.Hdr.Ttl = 1 // keys wait for the largest TTL of the zone
-		p.anchor, p.safeDS = strings.Join(strings.Fields(own.String()), " "), ds.String()+"\n"
+		ds.Hdr.Ttl = 1 // rollovers wait for the largest TTL in the zone
+		p.anchor, p.secureDS = strings.Join(strings.Fields(own.String()), " "), ds.String()+"\n"
 		return true
 	})
 }
 
-// key is the key of a zone that is signed at the parent's server.
+// key returns the DNSKEY of a zone on the parent's server, or nil if it is not signed yet.
 func (p *parent) key(zone string) *dns.DNSKEY {
 	r, err := exchange(p.server.Addr, zone, dns.TypeDNSKEY)
-	if err != nil || len(r.Answer) < 2 { // with its signature
+	if err != nil || len(r.Answer) < 2 { // the key and its signature
 		return nil
 	}
 	for _, rr := range r.Answer {
@@ -110,7 +110,7 @@ func (p *parent) key(zone string) *dns.DNSKEY {
 	return nil
 }
 
-// exchange asks an authoritative server by TCP, with DNSSEC records.
+// exchange queries an authoritative server over TCP with the DO bit set.
 func exchange(addr, name string, qtype uint16) (*dns.Msg, error) {
 	m := new(dns.Msg).SetQuestion(name, qtype)
 	m.RecursionDesired = false
@@ -119,57 +119,57 @@ func exchange(addr, name string, qtype uint16) (*dns.Msg, error) {
 	return r, err
 }
 
-// tags are those the DS set leads to, nil if there is none.
+// tags returns the key tags of the DS RRset, or nil if there is none.
 func (p *parent) tags() []uint16 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.ds
 }
 
-// run looks at the child again and again, as parents do, at whichever node answers.
+// run polls a random node for CDS records until ctx is done.
 func (p *parent) run(ctx context.Context) {
 	rnd := p.r.rand(100)
-	for pause(ctx, parentPace) {
+	for sleep(ctx, parentPollInterval) {
 		n := p.r.nodes[rnd.IntN(len(p.r.nodes))]
-		if n.look().state != up {
+		if n.snapshot().state != up {
 			continue
 		}
-		if err := p.look(n); err != nil && n.look().state == up {
-			p.r.count("vain looks of the parent")
-			p.r.logf("the parent did not take the DS by what node %s shows: %v", n.ID, err)
+		if err := p.poll(n); err != nil && n.snapshot().state == up {
+			p.r.count("failed CDS polls")
+			p.r.logf("the parent rejected the CDS from node %s: %v", n.ID, err)
 		}
-		if !p.told {
-			p.tell()
+		if !p.reported {
+			p.reportDS()
 		}
 	}
 }
 
-// look takes the DS set from the CDS that a node shows.
-func (p *parent) look(n *node) error {
+// poll updates the DS RRset from the CDS records that n serves.
+func (p *parent) poll(n *node) error {
 	var child bytes.Buffer
 	var cds []string
-	leaves := false
+	deleteDS := false
 	for _, qtype := range []uint16{dns.TypeDNSKEY, dns.TypeCDNSKEY, dns.TypeCDS} {
 		r, err := exchange(n.Query, apex, qtype)
 		if err != nil {
-			return nil // it was killed, most likely
+			return nil // probably killed
 		}
 		for _, rr := range r.Answer {
 			fmt.Fprintln(&child, rr)
 			if c, ok := rr.(*dns.CDS); ok && c.Algorithm != 0 {
 				cds = append(cds, c.DS.String())
 			} else if ok {
-				leaves = true
+				deleteDS = true
 			}
 		}
 	}
 	var script string
 	switch {
-	case p.tags() == nil && len(cds) == 0, (p.tags() == nil || leaves) && !p.everywhere():
+	case p.tags() == nil && len(cds) == 0, (p.tags() == nil || deleteDS) && !p.nodesAgree():
 		return nil
 	case p.tags() == nil:
-		script = p.first(cds)
-	case leaves: // dnssec-cds does not know that form (RFC 8078 section 4)
+		script = p.bootstrapDS(cds)
+	case deleteDS: // dnssec-cds does not support the delete request (RFC 8078 section 4)
 		script = fmt.Sprintf("update delete %s DS\nsend\n", apex)
 	default:
 		cmd := exec.Command("dnssec-cds", "-u", "-i", "-T", signedTTL, "-f", "/dev/stdin", "-d", p.dsset, apex)
@@ -188,10 +188,10 @@ func (p *parent) look(n *node) error {
 	return p.update(script)
 }
 
-// everywhere tells whether all nodes show the same CDS set. Where there is no DS yet by which it
-// could be believed, and before the last one goes, a parent looks at every name server (RFC 8078
+// nodesAgree reports whether all nodes serve the same CDS RRset. A parent checks every name server
+// before it adds the first DS, which it cannot validate, and before it removes the last (RFC 8078
 // section 3).
-func (p *parent) everywhere() bool {
+func (p *parent) nodesAgree() bool {
 	var first []string
 	for i, n := range p.r.nodes {
 		r, err := exchange(n.Query, apex, dns.TypeCDS)
@@ -215,22 +215,22 @@ func (p *parent) everywhere() bool {
 	return true
 }
 
-// first is the script for the first DS set.
-func (p *parent) first(cds []string) (script string) {
+// bootstrapDS writes the state file and returns the nsupdate script for the first DS RRset.
+func (p *parent) bootstrapDS(cds []string) (script string) {
 	var file strings.Builder
 	for _, ds := range cds {
 		data := strings.Fields(ds)
 		fmt.Fprintf(&file, "%s %s IN DS %s\n", apex, signedTTL, strings.Join(data[4:], " "))
 		script += fmt.Sprintf("update add %s %s IN DS %s\n", apex, signedTTL, strings.Join(data[4:], " "))
 	}
-	at := time.Now().Add(-oldestCDS * time.Second)
+	at := time.Now().Add(-maxCDSAge * time.Second)
 	if err := errors.Join(os.WriteFile(p.dsset, []byte(file.String()), 0o600), os.Chtimes(p.dsset, at, at)); err != nil {
 		p.r.fail("the parent: %v", err)
 	}
 	return script + "send\n"
 }
 
-// update changes the parent's zone.
+// update runs an nsupdate script against the parent zone.
 func (p *parent) update(script string) error {
 	host, port, err := net.SplitHostPort(p.server.Addr)
 	if err != nil {
@@ -254,17 +254,17 @@ func (p *parent) update(script string) error {
 	slices.Sort(tags)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if slices.Equal(tags, p.ds) { // dnssec-cds has them written again at times
+	if slices.Equal(tags, p.ds) { // dnssec-cds sometimes rewrites the same records
 		return nil
 	}
 	p.r.logf("the parent has DS %v", tags)
 	p.r.count("DS sets")
-	p.ds, p.told = tags, false
+	p.ds, p.reported = tags, false
 	return nil
 }
 
-// tell says to the cluster what the parent has.
-func (p *parent) tell() {
+// reportDS passes the parent's DS RRset to the cluster.
+func (p *parent) reportDS() {
 	args := []string{"dnssec", "ds-seen", "--ttl", signedTTL + "s", "-c", p.r.cluster.Config, apex}
 	tags := p.tags()
 	for _, tag := range tags {
@@ -274,8 +274,8 @@ func (p *parent) tell() {
 		args = append(args, "none")
 	}
 	if out, err := p.r.cluster.Run(args...); err != nil {
-		p.r.logf("again: %s: %v %s", strings.Join(args, " "), err, strings.TrimSpace(out))
+		p.r.logf("will retry %s: %v %s", strings.Join(args, " "), err, strings.TrimSpace(out))
 		return
 	}
-	p.told = true
+	p.reported = true
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
 
-// startSecondaries has servers of others take the zone from all nodes.
+// startSecondaries starts BIND and NSD as secondaries of all nodes.
 func (r *signedRun) startSecondaries() error {
 	var primaries []string
 	for _, n := range r.nodes {
@@ -37,26 +37,26 @@ func (r *signedRun) startSecondaries() error {
 		if err != nil {
 			return err
 		}
-		r.secondary = append(r.secondary, server)
+		r.secondaries = append(r.secondaries, server)
 	}
 	return nil
 }
 
-// judge is what can be told once nothing changes any more.
-func (r *signedRun) judge() {
-	r.sameDigests()
-	r.watch.judge()
-	r.updates.judge()
-	r.judgeSecondaries()
+// checkFinalState runs the checks that need a zone that no longer changes.
+func (r *signedRun) checkFinalState() {
+	r.compareDigests()
+	r.watch.checkKeyHistory()
+	r.updates.checkRecords()
+	r.checkSecondaries()
 	for _, v := range r.validators {
 		if v.secure == 0 {
-			r.fail("%s never found an answer secure", v.name)
+			r.fail("%s never validated a response", v.name)
 		}
 	}
 }
 
-// judgeSecondaries waits until they have what the nodes have.
-func (r *signedRun) judgeSecondaries() {
+// checkSecondaries waits until the secondaries have the same zone as the nodes.
+func (r *signedRun) checkSecondaries() {
 	zone := func(addr string) string {
 		list, err := transfer(addr, new(dns.Msg).SetAxfr(apex))
 		if err != nil {
@@ -68,10 +68,10 @@ func (r *signedRun) judgeSecondaries() {
 		}
 		return strings.Join(slices.Sorted(maps.Keys(set)), "\n")
 	}
-	for _, s := range r.secondary {
+	for _, s := range r.secondaries {
 		var theirs, ours string
 		if err := eidertest.Until(s.Name+" has the zone", func() bool {
-			time.Sleep(transferPace)
+			time.Sleep(minTransferPause)
 			theirs, ours = zone(s.Addr), zone(r.nodes[0].Query)
 			return theirs == ours
 		}); err != nil {
@@ -80,26 +80,26 @@ func (r *signedRun) judgeSecondaries() {
 	}
 }
 
-// report prints the figures and, if the run is red, how it came to that.
+// report prints the statistics and, if the run failed, the events that led to the failure.
 func (r *signedRun) report() (ok bool) {
 	p := func(format string, args ...any) { fmt.Fprintf(r.out, format+"\n", args...) }
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	c := r.counts
 	p("signed zones: seed %d, %d nodes, %.0f s", r.seed, len(r.nodes), r.now().Seconds())
-	p("  steps            %d; %d DS sets at the parent; %d leaders killed at a move, %d nodes cut off, %d clocks off; load %s", c["steps"], c["DS sets"], c["leaders killed at a move"], c["nodes cut off"], c["clocks off"], load())
-	asked := 0
+	p("  steps            %d; %d DS sets at the parent; %d leaders killed at a transition, %d nodes isolated, %d clocks skewed; load %s", c["steps"], c["DS sets"], c["leaders killed at a transition"], c["nodes isolated"], c["clocks skewed"], loadAverage())
+	queries := 0
 	for _, v := range r.validators {
-		asked += v.asked
-		p("  %-16s %d questions, %d answers secure, %d bogus, %d without answer, %d more while its node was down", v.name, v.asked, v.secure, v.bogus, v.silent, v.excused)
+		queries += v.queries
+		p("  %-16s %d queries, %d secure, %d bogus, %d unanswered, %d more while its node was down", v.name, v.queries, v.secure, v.bogus, v.unanswered, v.excused)
 	}
-	p("  all of them      %d questions, %.0f a second", asked, float64(asked)/max(r.now().Seconds(), 1))
-	p("  transfers        %d zones, %d compared at a serial, %d by differences", c["zones taken"], c["zones compared"], c["differences taken"])
+	p("  all resolvers    %d queries, %.0f per second", queries, float64(queries)/max(r.now().Seconds(), 1))
+	p("  transfers        %d zones, %d compared at a serial, %d incremental", c["zones transferred"], c["zones compared"], c["incremental transfers"])
 	for _, v := range append(verifiers, []string{ownCheck}) {
 		p("  %-16s %d zones", v[0], c["verified by "+v[0]])
 	}
 	if r.updates != nil {
-		p("  UPDATEs          %d done, %d with an outcome nobody knows", r.updates.done, r.updates.unknown)
+		p("  UPDATEs          %d done, %d with an unknown outcome", r.updates.done, r.updates.unknown)
 	}
 	for _, n := range r.nodes {
 		if err := os.WriteFile(filepath.Join(r.dir, n.ID+".log"), []byte(n.Log()), 0o644); err != nil {
@@ -110,20 +110,20 @@ func (r *signedRun) report() (ok bool) {
 		p("  green")
 		return true
 	}
-	p("  RED: %d failures, %d of them below", r.failed, len(r.failures))
+	p("  RED: %d failures, %d shown", r.failed, len(r.failures))
 	for _, f := range r.failures {
 		p("  FAIL %s", f)
 	}
-	p("what happened:")
-	for _, line := range r.journal {
+	p("events:")
+	for _, line := range r.events {
 		p("  %s", line)
 	}
 	p("logs of all servers: %s", r.dir)
 	return false
 }
 
-// lookDaemon returns the path of a program.
-func lookDaemon(name string) (string, error) {
+// findProgram returns the path of an installed program.
+func findProgram(name string) (string, error) {
 	if path, err := exec.LookPath(name); err == nil {
 		return path, nil
 	}

@@ -15,22 +15,21 @@ import (
 )
 
 const (
-	// askPace is the time from one question of a validator to the next, if it is answered by then:
-	// the four ask 100 times a second.
-	askPace = 40 * time.Millisecond
-	// validatorTime is how long a resolver may take.
-	validatorTime = 10 * time.Second
-	// aliveFor is how long a node must have been up for what its resolver says to count: until then
-	// it may have asked in vain for keys.
-	aliveFor = 5 * time.Second
+	// resolverInterval is the minimum time between queries to one resolver. The four resolvers get
+	// up to 100 queries per second in total.
+	resolverInterval = 40 * time.Millisecond
+	resolverTimeout  = 10 * time.Second
+	// minUptime is the time a node must have been up before its resolver's failures count. Until
+	// then the resolver may have cached a failed DNSKEY lookup.
+	minUptime = 5 * time.Second
 )
 
-// signedTTL is the TTL of keys, data and DS in seconds: resolvers ask again and again, and hold
-// what was there before for longer than an election takes on a busy machine. Else a run without the
-// rule would be green: the next leader comes when all is forgotten.
+// signedTTL is the TTL of keys, data and DS records in seconds. It is short enough for resolvers to
+// refetch often, and longer than an election on a busy host. Otherwise caches would expire before
+// the next leader acts, and the mutant no-rule would pass.
 const signedTTL = "10"
 
-// childZone is what is signed.
+// childZone is the zone that the cluster signs.
 const childZone = `$ORIGIN ` + apex + `
 $TTL ` + signedTTL + `
 @ SOA ns1 hostmaster 1 1 1 3600 1
@@ -47,9 +46,9 @@ safe NS ns.safe
 ns.safe A 127.0.0.1
 `
 
-// questions are one of each kind there is to prove. A name that begins with a dot gets a label
-// nobody asked for before.
-var questions = []struct {
+// resolverQueries covers every kind of signed response. A name that starts with a dot gets a unique
+// first label.
+var resolverQueries = []struct {
 	what, name string
 	qtype      uint16
 	rcode      int
@@ -62,26 +61,26 @@ var questions = []struct {
 	{"no data at a wildcard", ".wild." + apex, dns.TypeA, dns.RcodeSuccess, false},
 	{"an empty non-terminal", "er." + apex, dns.TypeA, dns.RcodeSuccess, false},
 	{"an alias", "alias." + apex, dns.TypeA, dns.RcodeSuccess, true},
-	{"a referral without DS", "host." + plainChild, dns.TypeA, dns.RcodeSuccess, true},
-	{"a referral with DS", "host." + safeChild, dns.TypeA, dns.RcodeSuccess, true},
-	{"a name that comes and goes", "m0-0." + apex, dns.TypeTXT, -1, false},
+	{"a referral without DS", "host." + insecureChild, dns.TypeA, dns.RcodeSuccess, true},
+	{"a referral with DS", "host." + secureChild, dns.TypeA, dns.RcodeSuccess, true},
+	{"a name that is added and removed", "m0-0." + apex, dns.TypeTXT, -1, false},
 	{"the keys", apex, dns.TypeDNSKEY, dns.RcodeSuccess, false},
 }
 
-// validator is an unbound that has the parent's key for an anchor and asks some nodes, and who asks
-// it.
+// validator is an Unbound that trusts the parent's key and uses the given nodes, together with the
+// client that queries it.
 type validator struct {
 	r      *signedRun
 	name   string
 	nodes  []*node
 	server *others.Server
 
-	asked, secure, bogus int
-	excused, silent      int // without answer, while its node was down; while it was up
-	kinds                map[string]int
+	queries, secure, bogus int
+	excused, unanswered    int // unanswered while its node was down, and while it was up
+	kinds                  map[string]int
 }
 
-// startValidators starts one for each node, and one that asks all of them, as resolvers do.
+// startValidators starts one resolver per node and one that uses all nodes.
 func (r *signedRun) startValidators() error {
 	for i, n := range r.nodes {
 		r.validators = append(r.validators, &validator{r: r, name: fmt.Sprintf("unbound%d", i), nodes: []*node{n}})
@@ -116,7 +115,7 @@ func (v *validator) start() error {
 	for _, n := range v.nodes {
 		addrs = append(addrs, n.Query)
 	}
-	above := v.r.parent.server.Addr
+	parentAddr := v.r.parent.server.Addr
 	config := filepath.Join(dir, "unbound.conf")
 	text := fmt.Sprintf(`server:
   interface: 127.0.0.1@%d
@@ -142,11 +141,11 @@ func (v *validator) start() error {
   infra-keep-probing: yes
 remote-control:
   control-enable: no
-`, free[0], dir, v.r.parent.anchor) + stub(parentApex, above) + stub(apex, addrs...) + stub(plainChild, above) + stub(safeChild, above)
+`, free[0], dir, v.r.parent.anchor) + stub(parentApex, parentAddr) + stub(apex, addrs...) + stub(insecureChild, parentAddr) + stub(secureChild, parentAddr)
 	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
 		return err
 	}
-	path, err := lookDaemon("unbound")
+	path, err := findProgram("unbound")
 	if err != nil {
 		return err
 	}
@@ -157,33 +156,33 @@ remote-control:
 		return err
 	}
 	return eidertest.Until(v.name+" resolves", func() bool {
-		r, err := v.ask("www."+apex, dns.TypeA)
+		r, err := v.query("www."+apex, dns.TypeA)
 		return err == nil && len(r.Answer) > 0
 	})
 }
 
-func (v *validator) ask(name string, qtype uint16) (*dns.Msg, error) {
+func (v *validator) query(name string, qtype uint16) (*dns.Msg, error) {
 	m := new(dns.Msg).SetQuestion(name, qtype)
 	m.SetEdns0(1232, false)
 	m.AuthenticatedData = true
-	r, _, err := (&dns.Client{Timeout: validatorTime}).Exchange(m, v.server.Addr)
+	r, _, err := (&dns.Client{Timeout: resolverTimeout}).Exchange(m, v.server.Addr)
 	return r, err
 }
 
-// run asks one kind after the other.
+// run cycles through resolverQueries until ctx is done.
 func (v *validator) run(ctx context.Context) {
 	v.kinds = make(map[string]int)
-	var asked time.Time
-	for i := 0; pause(ctx, askPace-time.Since(asked)); i++ {
-		asked = time.Now()
-		q := questions[i%len(questions)]
+	var sent time.Time
+	for i := 0; sleep(ctx, resolverInterval-time.Since(sent)); i++ {
+		sent = time.Now()
+		q := resolverQueries[i%len(resolverQueries)]
 		name := q.name
 		if name[0] == '.' {
 			name = fmt.Sprintf("x%d%s", i, name)
 		}
-		before, alive := v.epochs(), v.alive()
-		r, err := v.ask(name, q.qtype)
-		v.asked++
+		before, alive := v.epochs(), v.hasStableNode()
+		r, err := v.query(name, q.qtype)
+		v.queries++
 		switch {
 		case err == nil && r.Rcode == dns.RcodeSuccess || err == nil && r.Rcode == dns.RcodeNameError:
 			if r.AuthenticatedData {
@@ -195,11 +194,11 @@ func (v *validator) run(ctx context.Context) {
 			}
 		case !alive || v.epochs() != before:
 			v.excused++
-		case err == nil && v.why(r) != "":
+		case err == nil && v.validationError(r) != "":
 			v.bogus++
-			v.r.fail("%s: %s, %s %s is bogus: %s", v.name, q.what, name, dns.TypeToString[q.qtype], v.why(r))
+			v.r.fail("%s: %s, %s %s is bogus: %s", v.name, q.what, name, dns.TypeToString[q.qtype], v.validationError(r))
 		default:
-			v.silent++
+			v.unanswered++
 			v.r.logf("%s: %s, %s %s: no answer: %v %s", v.name, q.what, name, dns.TypeToString[q.qtype], err, rcodeOf(r))
 		}
 	}
@@ -212,26 +211,26 @@ func rcodeOf(r *dns.Msg) string {
 	return dns.RcodeToString[r.Rcode]
 }
 
-// epochs counts how often its nodes ended and began.
+// epochs returns a number that changes whenever one of v's nodes changes state.
 func (v *validator) epochs() (sum uint64) {
 	for _, n := range v.nodes {
-		sum += n.look().epoch
+		sum += n.snapshot().epoch
 	}
 	return sum
 }
 
-// alive tells whether one of its nodes has answered for a while.
-func (v *validator) alive() bool {
+// hasStableNode reports whether one of v's nodes has been up for minUptime.
+func (v *validator) hasStableNode() bool {
 	for _, n := range v.nodes {
-		if at := n.look(); at.state == up && n.Running() && time.Since(at.started) > aliveFor {
+		if at := n.snapshot(); at.state == up && n.Running() && time.Since(at.started) > minUptime {
 			return true
 		}
 	}
 	return false
 }
 
-// why is what a resolver says is wrong with signatures (RFC 8914); empty: nothing.
-func (v *validator) why(r *dns.Msg) string {
+// validationError returns the DNSSEC error (RFC 8914) in r, or "" if there is none.
+func (v *validator) validationError(r *dns.Msg) string {
 	opt := r.IsEdns0()
 	if opt == nil {
 		return ""

@@ -17,129 +17,127 @@ import (
 )
 
 const (
-	// transferPace is the least pause between two transfers; one is transferRest times as long as
-	// the last transfer and its verification took, so that a busy machine has time for all else.
-	transferPace = 300 * time.Millisecond
-	transferRest = 3
-	// transferMost is how long a node that runs may fail to give the zone: a busy machine is no
-	// fault of it.
-	transferMost = 30 * time.Second
+	// The pause between transfers is transferPauseFactor times the duration of the last transfer
+	// and its verification, and at least minTransferPause. This leaves CPU time on a busy host.
+	minTransferPause    = 300 * time.Millisecond
+	transferPauseFactor = 3
+	// transferTimeout is the time for which transfers from a running node may fail on a busy host.
+	transferTimeout = 30 * time.Second
 )
 
-// verifiers are programs of others that tell whether a zone file is signed as it should be.
+// verifiers are third-party programs that verify a signed zone file.
 var verifiers = [][]string{
 	{"ldns-verify-zone"},
 	{"dnssec-verify", "-q", "-z", "-o", apex},
 	{"kzonecheck", "-d", "on", "-o", apex},
 }
 
-// oneKey is the one of them that takes zones with one key alone: Knot 3.2 refuses whatever
-// signatures a zone with two KSKs of one algorithm has, those of dnssec-signzone, too.
-const oneKey = "kzonecheck"
+// singleKeyVerifier is used only for zones with one key. Knot 3.2 rejects every zone with two KSKs
+// of the same algorithm, even if dnssec-signzone signed it.
+const singleKeyVerifier = "kzonecheck"
 
-// content is a zone at one serial.
-type content struct {
+// zoneVersion summarizes the zone at one serial.
+type zoneVersion struct {
 	serial  uint32
 	digest  string
-	from    string // who gave it, and how
+	from    string // node and transfer type
 	tags    []uint16
 	algs    []uint8
-	denials []uint16 // types of records that deny; none of an unsigned zone
+	denials []uint16 // NSEC, NSEC3 or both; empty if unsigned
 }
 
-// zoneWatch takes the zone from one node after the other, whole and by differences, and has it
-// verified.
+// zoneWatch transfers the zone from each node in turn, by AXFR and IXFR, and verifies it.
 type zoneWatch struct {
 	r *signedRun
 
-	mu     sync.Mutex
-	seen   map[uint32]*content // by serial
-	judged uint32              // the last serial judgeKeys has looked at
-	latest []*content          // by node, what it gave last
-	have   map[string]bool     // records as differences have made them
-	serial uint32              // of them
+	mu            sync.Mutex
+	seen          map[uint32]*zoneVersion // by serial
+	checkedSerial uint32                  // highest serial that checkNoTransientKeys has seen
+	latest        []*zoneVersion          // last version from each node
+	records       map[string]bool         // records reconstructed from IXFRs
+	serial        uint32                  // serial of those records
 }
 
 func newZoneWatch(r *signedRun) *zoneWatch {
-	return &zoneWatch{r: r, seen: make(map[uint32]*content), latest: make([]*content, len(r.nodes))}
+	return &zoneWatch{r: r, seen: make(map[uint32]*zoneVersion), latest: make([]*zoneVersion, len(r.nodes))}
 }
 
 func (w *zoneWatch) run(ctx context.Context) {
 	var took time.Duration
-	for i := 0; pause(ctx, max(transferPace, transferRest*took)); i++ {
+	for i := 0; sleep(ctx, max(minTransferPause, transferPauseFactor*took)); i++ {
 		n := w.r.nodes[i%len(w.r.nodes)]
-		at := n.look()
+		at := n.snapshot()
 		if at.state != up {
 			continue
 		}
 		start := time.Now()
-		err := w.take(n)
+		err := w.transferFrom(n)
 		took = time.Since(start)
-		for end := time.Now().Add(transferMost); err != nil && pause(ctx, transferPace) && n.Running() && n.look().epoch == at.epoch; err = w.take(n) {
+		for end := time.Now().Add(transferTimeout); err != nil && sleep(ctx, minTransferPause) && n.Running() && n.snapshot().epoch == at.epoch; err = w.transferFrom(n) {
 			if time.Now().After(end) {
-				w.r.fail("node %s does not give the zone: %v", n.ID, err)
+				w.r.fail("failed to transfer the zone from node %s: %v", n.ID, err)
 				break
 			}
 		}
 	}
 }
 
-// take takes the zone from a node, and what differs since the last time from it, too.
-func (w *zoneWatch) take(n *node) error {
-	whole, err := transfer(n.Query, new(dns.Msg).SetAxfr(apex))
+// transferFrom fetches and checks the full zone, then the changes since the last IXFR.
+func (w *zoneWatch) transferFrom(n *node) error {
+	axfr, err := transfer(n.Query, new(dns.Msg).SetAxfr(apex))
 	if err != nil {
 		return err
 	}
 	records := make(map[string]bool)
-	for _, rr := range whole {
+	for _, rr := range axfr {
 		records[rr.String()] = true
 	}
-	c := w.note("node "+n.ID+" by AXFR", records)
+	c := w.recordVersion("node "+n.ID+" by AXFR", records)
 	w.mu.Lock()
 	w.latest[n.index] = c
 	w.mu.Unlock()
 	switch {
 	case len(c.denials) > 1:
-		w.check(n)
+		w.verifyOnNode(n)
 	case len(c.tags) > 0:
-		w.verify(n, whole, c)
+		w.verify(n, axfr, c)
 	}
-	if w.have == nil {
-		w.have, w.serial = records, c.serial
+	if w.records == nil {
+		w.records, w.serial = records, c.serial
 		return nil
 	}
 	list, err := transfer(n.Query, new(dns.Msg).SetIxfr(apex, w.serial, "ns1."+apex, "hostmaster."+apex))
-	if err != nil || len(list) < 2 { // it has nothing newer
+	if err != nil || len(list) < 2 { // the node has nothing newer
 		return err
 	}
-	if _, differences := list[1].(*dns.SOA); !differences {
-		w.r.count("whole zones for differences")
-		w.have = make(map[string]bool)
+	if _, incremental := list[1].(*dns.SOA); !incremental {
+		w.r.count("IXFR fallbacks")
+		w.records = make(map[string]bool)
 	}
-	add, strange := true, 0
+	add, inconsistent := true, 0
 	for _, rr := range list[1 : len(list)-1] {
-		if rr.Header().Rrtype == dns.TypeSOA { // of the serial before, then of the one after (RFC 1995 section 4)
+		if rr.Header().Rrtype == dns.TypeSOA { // old and new SOA alternate (RFC 1995 section 4)
 			add = !add
 		}
 		text := rr.String()
-		if w.have[text] == add {
-			strange++
+		if w.records[text] == add {
+			inconsistent++
 		}
-		if w.have[text] = true; !add {
-			delete(w.have, text)
+		if w.records[text] = true; !add {
+			delete(w.records, text)
 		}
 	}
-	if strange > 0 {
-		w.r.fail("node %s, IXFR from %d to %d: %d records go that were not there, or come that were", n.ID, w.serial, list[0].(*dns.SOA).Serial, strange)
+	if inconsistent > 0 {
+		w.r.fail("node %s, IXFR from %d to %d: %d removals of missing records or additions of existing ones", n.ID, w.serial, list[0].(*dns.SOA).Serial, inconsistent)
 	}
-	w.have[list[0].String()] = true
-	w.serial = w.note("node "+n.ID+" by IXFR", w.have).serial
-	w.r.count("differences taken")
+	w.records[list[0].String()] = true
+	w.serial = w.recordVersion("node "+n.ID+" by IXFR", w.records).serial
+	w.r.count("incremental transfers")
 	return nil
 }
 
-func transfer(addr string, question *dns.Msg) (list []dns.RR, err error) {
-	in, err := (&dns.Transfer{DialTimeout: probeTimeout, ReadTimeout: validatorTime}).In(question, addr)
+func transfer(addr string, query *dns.Msg) (list []dns.RR, err error) {
+	in, err := (&dns.Transfer{DialTimeout: probeTimeout, ReadTimeout: resolverTimeout}).In(query, addr)
 	if err != nil {
 		return nil, err
 	}
@@ -152,9 +150,9 @@ func transfer(addr string, question *dns.Msg) (list []dns.RR, err error) {
 	return list, err
 }
 
-// note keeps what the zone is at a serial, and holds it against what others gave for it.
-func (w *zoneWatch) note(from string, records map[string]bool) *content {
-	c := &content{from: from}
+// recordVersion stores a version of the zone and compares it with others of the same serial.
+func (w *zoneWatch) recordVersion(from string, records map[string]bool) *zoneVersion {
+	c := &zoneVersion{from: from}
 	sum := sha256.New()
 	for _, text := range slices.Sorted(maps.Keys(records)) {
 		fmt.Fprintln(sum, text)
@@ -177,26 +175,26 @@ func (w *zoneWatch) note(from string, records map[string]bool) *content {
 	c.digest = fmt.Sprintf("%x", sum.Sum(nil)[:8])
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.r.count("zones taken")
+	w.r.count("zones transferred")
 	switch other := w.seen[c.serial]; {
 	case other == nil:
 		w.seen[c.serial] = c
 	case other.digest != c.digest:
-		w.r.fail("serial %d is not the same of %s and of %s", c.serial, other.from, from)
-		w.keep("differs", records)
+		w.r.fail("serial %d differs between %s and %s", c.serial, other.from, from)
+		w.saveZone("differs", records)
 	default:
 		w.r.count("zones compared")
 	}
 	return c
 }
 
-// keep writes a zone down for who looks into a failure.
-func (w *zoneWatch) keep(name string, records map[string]bool) {
+// saveZone writes a zone file for debugging.
+func (w *zoneWatch) saveZone(name string, records map[string]bool) {
 	_ = os.WriteFile(filepath.Join(w.r.dir, name+".zone"), []byte(strings.Join(slices.Sorted(maps.Keys(records)), "\n")+"\n"), 0o600)
 }
 
-// verify has a zone verified as a node gave it.
-func (w *zoneWatch) verify(n *node, list []dns.RR, c *content) {
+// verify runs the verifiers on a transferred zone.
+func (w *zoneWatch) verify(n *node, list []dns.RR, c *zoneVersion) {
 	path := filepath.Join(w.r.dir, "transferred"+n.ID)
 	var b strings.Builder
 	for _, rr := range list[:len(list)-1] {
@@ -207,7 +205,7 @@ func (w *zoneWatch) verify(n *node, list []dns.RR, c *content) {
 		return
 	}
 	for _, v := range verifiers {
-		if v[0] == oneKey && len(c.tags) > 1 {
+		if v[0] == singleKeyVerifier && len(c.tags) > 1 {
 			continue
 		}
 		w.r.count("verified by " + v[0])
@@ -219,9 +217,9 @@ func (w *zoneWatch) verify(n *node, list []dns.RR, c *content) {
 	}
 }
 
-// check has a node verify the zone while a chain of NSEC or NSEC3 is there in part, beside the one
-// that counts: the programs of others take the one in the making for a broken one.
-func (w *zoneWatch) check(n *node) {
+// verifyOnNode uses the node's own check while a second NSEC or NSEC3 chain is incomplete.
+// Third-party verifiers would report that chain as broken.
+func (w *zoneWatch) verifyOnNode(n *node) {
 	var report struct {
 		Serial   uint32   `json:"serial"`
 		Problems []string `json:"problems"`
@@ -234,11 +232,11 @@ func (w *zoneWatch) check(n *node) {
 	}
 }
 
-// ownCheck is what check runs.
+// ownCheck names verifyOnNode in the report.
 const ownCheck = "dnssec check"
 
-// is tells whether all nodes gave the zone as a step is to leave it.
-func (w *zoneWatch) is(keys int, algorithm uint8, denial uint16) bool {
+// allMatch reports whether the last version from every node has the given properties.
+func (w *zoneWatch) allMatch(keys int, algorithm uint8, denial uint16) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, c := range w.latest {
@@ -252,8 +250,8 @@ func (w *zoneWatch) is(keys int, algorithm uint8, denial uint16) bool {
 	return true
 }
 
-// last says what each node gave last.
-func (w *zoneWatch) last() (out []string) {
+// describeLatest describes the last version from each node.
+func (w *zoneWatch) describeLatest() (out []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, c := range w.latest {
@@ -264,41 +262,41 @@ func (w *zoneWatch) last() (out []string) {
 	return out
 }
 
-// judgeKeys looks at all DNSKEY sets since the last step: a key that was there neither before nor
-// is there now was made by a move that was made twice.
-func (w *zoneWatch) judgeKeys(step string, before, now []uint16) {
+// checkNoTransientKeys checks all DNSKEY RRsets since the last step. A key that existed neither
+// before nor after the step comes from a transition that was performed twice.
+func (w *zoneWatch) checkNoTransientKeys(step string, before, now []uint16) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for serial, c := range w.seen {
 		for _, tag := range c.tags {
-			if !slices.Contains(before, tag) && !slices.Contains(now, tag) && serial > w.judged {
-				w.r.fail("%s: key %d came and went (serial %d)", step, tag, serial)
+			if !slices.Contains(before, tag) && !slices.Contains(now, tag) && serial > w.checkedSerial {
+				w.r.fail("%s: key %d existed only temporarily (serial %d)", step, tag, serial)
 			}
 		}
 	}
 	for serial := range w.seen {
-		w.judged = max(w.judged, serial)
+		w.checkedSerial = max(w.checkedSerial, serial)
 	}
 }
 
-// judge looks at the whole history: a key that leaves the zone does not come back.
-func (w *zoneWatch) judge() {
+// checkKeyHistory checks that a removed key never returns to the zone.
+func (w *zoneWatch) checkKeyHistory() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	gone := make(map[uint16]uint32)
-	var there []uint16
+	removedAt := make(map[uint16]uint32)
+	var previous []uint16
 	for _, serial := range slices.Sorted(maps.Keys(w.seen)) {
 		now := w.seen[serial].tags
 		for _, tag := range now {
-			if at, left := gone[tag]; left {
+			if at, left := removedAt[tag]; left {
 				w.r.fail("key %d left the zone at serial %d and is back at %d", tag, at, serial)
 			}
 		}
-		for _, tag := range there {
+		for _, tag := range previous {
 			if !slices.Contains(now, tag) {
-				gone[tag] = serial
+				removedAt[tag] = serial
 			}
 		}
-		there = now
+		previous = now
 	}
 }

@@ -19,19 +19,19 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// older is a build that knows feature level 1 alone.
+// older builds a binary that supports only feature level 1.
 var older = []edit{
 	{ourModule, "cluster/cluster.go", fmt.Sprintf("const FeatureLevel = %d", cluster.FeatureLevel), "const FeatureLevel = 1"},
 	{ourModule, "checkpoint/checkpoint.go", fmt.Sprintf("const Level = %d", checkpoint.Level), "const Level = 1"},
 }
 
-// Nodes are given another build one after the other, up and, before the level has risen, down
-// again, while changes and questions go on: every answer is right, and nothing acknowledged is
-// lost. What the older build does not know is refused until the last node has left it; a node that
-// goes back then stops applying, says so, and goes on answering.
+// Nodes are upgraded one by one, and downgraded before the feature level is raised, under a load of
+// changes and queries. Every response is correct and no acknowledged change is lost. New features
+// are refused until the last node is upgraded. A node that is downgraded after that stops applying
+// entries, reports it, and keeps answering queries.
 func TestLongRollingUpgrade(t *testing.T) {
 	eidertest.Long(t)
-	fresh, dir := binary(t), t.TempDir()
+	current, dir := buildBinary(t), t.TempDir()
 	flags, err := editedSource(dir, older)
 	if err != nil {
 		t.Fatal(err)
@@ -40,7 +40,7 @@ func TestLongRollingUpgrade(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if other := os.Getenv("EIDER_OLD"); other != "" { // a binary of an earlier version
+	if other := os.Getenv("EIDER_OLD"); other != "" { // binary of an earlier release
 		old = other
 	}
 	c, err := eidertest.New(old, t.TempDir(), 3, map[string]any{"timeouts": map[string]any{"propose": "10s"}})
@@ -61,17 +61,17 @@ func TestLongRollingUpgrade(t *testing.T) {
 	stop := u.load()
 	t.Cleanup(stop)
 
-	c.Bin = fresh // of commands, too
+	c.Bin = current // also used for CLI commands
 	token := ""
 	for _, step := range []struct {
 		node int
 		bin  string
-	}{{0, fresh}, {1, fresh}, {1, old}, {0, old}, {2, fresh}, {1, fresh}} {
-		u.give(step.node, step.bin)
-		if out, err := c.Run("zone", "undelete", "--socket", c.Nodes[step.node].Socket, "gone.test"); step.bin == fresh && (err == nil || !strings.Contains(out, "an older release is running on node ")) {
-			t.Errorf("a zone is to come back while a node knows of none that do: %s", out)
+	}{{0, current}, {1, current}, {1, old}, {0, old}, {2, current}, {1, current}} {
+		u.restartWith(step.node, step.bin)
+		if out, err := c.Run("zone", "undelete", "--socket", c.Nodes[step.node].Socket, "gone.test"); step.bin == current && (err == nil || !strings.Contains(out, "an older release is running on node ")) {
+			t.Errorf("undelete was not refused while a node runs the older release: %s", out)
 		}
-		if step.bin != fresh {
+		if step.bin != current {
 			continue
 		}
 		if token == "" {
@@ -81,48 +81,48 @@ func TestLongRollingUpgrade(t *testing.T) {
 			token, _, _ = strings.Cut(token, "\n")
 		}
 		if status, text := u.comment(c.Nodes[step.node], token); status != http.StatusServiceUnavailable || !strings.Contains(text, "an older release is running on node ") {
-			t.Errorf("a comment while a node knows of none: %d %s", status, text)
+			t.Errorf("a comment was not refused while a node runs the older release: %d %s", status, text)
 		}
 	}
 	out := ""
-	if err := eidertest.Until("status says who is behind", func() bool {
-		out, err = c.Run("cluster", "status", "-c", c.Config, "-n", "2") // an older node may not know what to say
+	if err := eidertest.Until("status names the node with the older release", func() bool {
+		out, err = c.Run("cluster", "status", "-c", c.Config, "-n", "2") // an older node may not report this
 		return err == nil && strings.Contains(out, "node 0 runs an older release")
 	}); err != nil {
 		t.Errorf("%v: %s", err, out)
 	}
-	u.give(0, fresh)
-	if err := eidertest.Until("a refusal until the upgrade ends", func() bool { // first the cluster has to see that all run this build
+	u.restartWith(0, current)
+	if err := eidertest.Until("undelete is refused until the upgrade is finished", func() bool { // the cluster must first notice that all nodes are upgraded
 		out, err = c.Run("zone", "undelete", "-c", c.Config, "gone.test")
 		return err == nil || strings.Contains(out, "eider cluster upgrade finish")
 	}); err != nil || !strings.Contains(out, "eider cluster upgrade finish") {
-		t.Errorf("a zone is to come back before the upgrade has ended: %v %s", err, out)
+		t.Errorf("undelete was not refused before the upgrade was finished: %v %s", err, out)
 	}
 	u.run("cluster", "upgrade", "finish", "-c", c.Config)
-	if out, err := c.Run("zone", "undelete", "-c", c.Config, "gone.test"); err == nil || !strings.Contains(out, "cannot restore zone gone.test.: no deleted version") { // what was deleted before then is gone
-		t.Errorf("a zone is to come back that an older build deleted: %s", out)
+	if out, err := c.Run("zone", "undelete", "-c", c.Config, "gone.test"); err == nil || !strings.Contains(out, "cannot restore zone gone.test.: no deleted version") { // zones deleted before the upgrade are not retained
+		t.Errorf("undelete of a zone that the older release deleted: %s", out)
 	}
 	u.run("zone", "create", "-c", c.Config, "gone.test")
 	u.run("zone", "delete", "-c", c.Config, "gone.test")
 	u.run("zone", "undelete", "-c", c.Config, "gone.test")
 	if status, text := u.comment(c.Nodes[0], token); status != http.StatusNoContent {
-		t.Errorf("a comment once all nodes know of them: %d %s", status, text)
+		t.Errorf("a comment after the upgrade: %d %s", status, text)
 	}
 	stop()
-	u.whole(c.Nodes...)
+	u.checkConverged(c.Nodes...)
 
-	u.goesTooFarBack(c.Nodes[2], old)
-	u.give(2, fresh)
-	u.whole(c.Nodes...)
-	u.joinsTooOld("9", old)
-	u.whole(c.Nodes[:3]...)
+	u.checkLateDowngrade(c.Nodes[2], old)
+	u.restartWith(2, current)
+	u.checkConverged(c.Nodes...)
+	u.checkOldNodeCannotJoin("9", old)
+	u.checkConverged(c.Nodes[:3]...)
 }
 
-// comment has a node keep a comment with an RRset, which needs the feature level of this build.
+// comment attaches a comment to an RRset, which needs a feature level above 1.
 func (u *upgrade) comment(n *eidertest.Node, token string) (status int, text string) {
 	u.Helper()
 	body := `{"rrsets":[{"changetype":"REPLACE","name":"fixed.up.test.","type":"A","comments":[{"content":"x"}]}]}`
-	u.must(eidertest.Until("an answer that is no election's", func() bool {
+	u.must(eidertest.Until("a response outside an election", func() bool {
 		req, err := http.NewRequest(http.MethodPatch, "http://"+n.HTTP+"/api/v1/servers/localhost/zones/up.test", strings.NewReader(body))
 		u.must(err)
 		req.Header.Set("X-API-Key", token)
@@ -138,16 +138,16 @@ func (u *upgrade) comment(n *eidertest.Node, token string) (status int, text str
 	return status, text
 }
 
-// joinsTooOld has a new node of an older build ask to be let in: it is told why it is not, and the
-// new build is let in.
-func (u *upgrade) joinsTooOld(id, bin string) {
+// checkOldNodeCannotJoin checks that a new node with an older binary is rejected with a reason, and
+// is admitted with the current binary.
+func (u *upgrade) checkOldNodeCannotJoin(id, bin string) {
 	u.Helper()
 	n, err := u.c.Add(id, nil)
 	u.must(err)
 	u.run("cluster", "join", id, "--socket", u.c.Nodes[0].Socket)
 	n.Bin = bin
 	u.must(n.Start("--join", u.c.Nodes[0].Raft))
-	u.must(eidertest.Until("it is told that its build is too old", func() bool {
+	u.must(eidertest.Until("the node logs that its release is too old", func() bool {
 		return strings.Contains(n.Log(), fmt.Sprintf(", and the cluster is at %d", cluster.FeatureLevel))
 	}))
 	if _, err := n.Stop(); err != nil {
@@ -155,15 +155,15 @@ func (u *upgrade) joinsTooOld(id, bin string) {
 	}
 	n.Bin = u.c.Bin
 	u.must(n.Start("--join", u.c.Nodes[0].Raft))
-	u.must(eidertest.Until("the new build is let in", func() bool { return len(n.Data("fixed.up.test.", dns.TypeA)) == 1 }))
+	u.must(eidertest.Until("the upgraded node is admitted", func() bool { return len(n.Data("fixed.up.test.", dns.TypeA)) == 1 }))
 }
 
-// upgrade is a cluster under load whose nodes change their build.
+// upgrade is a cluster under load whose nodes switch binaries.
 type upgrade struct {
 	*testing.T
-	c     *eidertest.Cluster
-	next  [3]atomic.Int64 // changes of each writer that were answered OK
-	asked atomic.Int64
+	c         *eidertest.Cluster
+	next      [3]atomic.Int64 // number of acknowledged changes per writer
+	responses atomic.Int64
 }
 
 func (u *upgrade) must(err error) {
@@ -188,8 +188,8 @@ func (u *upgrade) line(n *eidertest.Node, line string) {
 	}))
 }
 
-// give ends a node in good order and starts it with another build.
-func (u *upgrade) give(i int, bin string) {
+// restartWith shuts node i down gracefully and starts it with bin.
+func (u *upgrade) restartWith(i int, bin string) {
 	u.Helper()
 	n := u.c.Nodes[i]
 	if n.Running() {
@@ -213,35 +213,34 @@ func (u *upgrade) give(i int, bin string) {
 	}
 }
 
-// goesTooFarBack gives a node a build that does not know what the cluster uses by now. It reads
-// its folder, applies nothing to it, says why and goes on answering; one from before
-// the format of the folder says so and ends, and the folder is as it was.
-func (u *upgrade) goesTooFarBack(n *eidertest.Node, bin string) {
+// checkLateDowngrade restarts a node with a binary below the cluster's feature level. The node must
+// apply nothing, report the reason and keep answering. A release that predates the format of the
+// data directory must report that and exit.
+func (u *upgrade) checkLateDowngrade(n *eidertest.Node, bin string) {
 	u.Helper()
 	if _, err := n.Stop(); err != nil {
 		u.Fatal(err)
 	}
 	n.Bin = bin
 	u.must(n.Start())
-	u.line(u.c.Nodes[0], "ADD: after.up.test A 192.0.2.2") // with its author, which level 1 cannot say
-	ended := false
-	u.must(eidertest.Until("the node that went back says why it stopped", func() bool {
+	u.line(u.c.Nodes[0], "ADD: after.up.test A 192.0.2.2") // includes its author, which level 1 does not support
+	exited := false
+	u.must(eidertest.Until("the downgraded node reports why it halted", func() bool {
 		var st struct {
 			Error string `json:"error"`
 		}
-		ended = !n.Running() && strings.Contains(tail(n.Log()), "the store's file has a format this")
-		return ended || n.Get("/v1/status", &st) == nil && strings.Contains(st.Error, fmt.Sprintf("feature level %d", cluster.FeatureLevel)) && (os.Getenv("EIDER_OLD") != "" || strings.Contains(st.Error, "the state in the data directory uses"))
+		exited = !n.Running() && strings.Contains(tail(n.Log()), "the store's file has a format this")
+		return exited || n.Get("/v1/status", &st) == nil && strings.Contains(st.Error, fmt.Sprintf("feature level %d", cluster.FeatureLevel)) && (os.Getenv("EIDER_OLD") != "" || strings.Contains(st.Error, "the state in the data directory uses"))
 	}))
 	switch got := n.Data("fixed.up.test.", dns.TypeA); {
-	case ended && os.Getenv("EIDER_OLD") == "":
-		u.Error("a build of the same format does not start")
-	case !ended && len(got) != 1:
-		u.Errorf("it does not go on answering: %q", got)
+	case exited && os.Getenv("EIDER_OLD") == "":
+		u.Error("a binary with the same data format did not start")
+	case !exited && len(got) != 1:
+		u.Errorf("the downgraded node stopped answering: %q", got)
 	}
 }
 
-// load has a writer at each node and a client that asks each, until stop, which checks what was
-// written.
+// load runs one writer and one query client per node until stop is called.
 func (u *upgrade) load() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
@@ -249,7 +248,7 @@ func (u *upgrade) load() (stop func()) {
 		running.Go(func() {
 			for k := 0; ctx.Err() == nil; k++ {
 				line := fmt.Sprintf("ADD: w%d-%d.up.test A 192.0.2.9", i, k)
-				for ctx.Err() == nil { // the node may be down: the same line again, until it is done
+				for ctx.Err() == nil { // retry while the node is down
 					got, err := n.Line(line)
 					if err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED")) {
 						u.next[i].Add(1)
@@ -265,10 +264,10 @@ func (u *upgrade) load() (stop func()) {
 		running.Go(func() {
 			for ctx.Err() == nil {
 				r, err := n.Ask("udp", "fixed.up.test.", dns.TypeA)
-				if err != nil { // it is down
+				if err != nil { // the node is down
 					continue
 				}
-				u.asked.Add(1)
+				u.responses.Add(1)
 				if r.Rcode != dns.RcodeSuccess || len(r.Answer) != 1 {
 					u.Errorf("node %s: %v", n.ID, r)
 				}
@@ -282,23 +281,24 @@ func (u *upgrade) load() (stop func()) {
 	return sync.OnceFunc(func() {
 		cancel()
 		running.Wait()
-		u.Logf("%d answers, %d+%d+%d changes", u.asked.Load(), u.next[0].Load(), u.next[1].Load(), u.next[2].Load())
+		u.Logf("%d answers, %d+%d+%d changes", u.responses.Load(), u.next[0].Load(), u.next[1].Load(), u.next[2].Load())
 	})
 }
 
-// whole waits until all nodes hold the same, and looks for all that was acknowledged.
-func (u *upgrade) whole(nodes ...*eidertest.Node) {
+// checkConverged waits until all nodes have the same digest and checks that every acknowledged
+// change exists.
+func (u *upgrade) checkConverged(nodes ...*eidertest.Node) {
 	u.Helper()
 	u.run("cluster", "wait", "--all", "-c", u.c.Config)
 	type digest struct {
 		Index  uint64
 		Digest string
 	}
-	held := make([]digest, len(nodes))
-	err := eidertest.Until("all nodes hold the same", func() bool {
+	digests := make([]digest, len(nodes))
+	err := eidertest.Until("all nodes have the same digest", func() bool {
 		same := true
 		for i, n := range nodes {
-			same = n.Get("/v1/digest", &held[i]) == nil && held[i] == held[0] && same
+			same = n.Get("/v1/digest", &digests[i]) == nil && digests[i] == digests[0] && same
 		}
 		return same
 	})
@@ -308,14 +308,14 @@ func (u *upgrade) whole(nodes ...*eidertest.Node) {
 			history, _ := u.c.Run("zone", "history", "-c", u.c.Config, "-n", n.ID, "up.test")
 			u.Logf("node %s: zone %.300s\nhistory %.600s\nlog %s", n.ID, dump, history, tail(n.Log()))
 		}
-		u.Fatalf("%v: %v", err, held)
+		u.Fatalf("%v: %v", err, digests)
 	}
 	out, err := u.c.Run("zone", "dump", "-c", u.c.Config, "up.test")
 	u.must(err)
 	for i := range u.next {
 		for k := range u.next[i].Load() {
 			if name := fmt.Sprintf("w%d-%d", i, k); !strings.Contains(out, "\n"+name+"\t") && !strings.Contains(out, "\n"+name+" ") && !strings.Contains(out, "\n"+name+".up.test.") {
-				u.Fatalf("%s was acknowledged and is not there", name)
+				u.Fatalf("%s was acknowledged but is missing", name)
 			}
 		}
 	}

@@ -14,13 +14,13 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// orders of one node that runs the instrumented build.
-type ordered struct {
+// instrumentedNode is a node and the path of its control file.
+type instrumentedNode struct {
 	*eidertest.Node
 	path string
 }
 
-func (o *ordered) order(t *testing.T, line string) {
+func (o *instrumentedNode) setFault(t *testing.T, line string) {
 	t.Helper()
 	if err := os.WriteFile(o.path+".new", []byte(line+"\n"), 0o644); err != nil {
 		t.Fatal(err)
@@ -30,8 +30,8 @@ func (o *ordered) order(t *testing.T, line string) {
 	}
 }
 
-// says is what /ready answers, empty if nothing.
-func (o *ordered) says() (code int, text string) {
+// readiness returns the response to /ready, or zero values if there is none.
+func (o *instrumentedNode) readiness() (code int, text string) {
 	client := http.Client{Timeout: 2 * time.Second}
 	r, err := client.Get("http://" + o.HTTP + "/ready")
 	if err != nil {
@@ -42,8 +42,9 @@ func (o *ordered) says() (code int, text string) {
 	return r.StatusCode, strings.TrimSpace(string(b))
 }
 
-// Writes to one file after the other fail with EIO: no process ends, no query is lost, the node says which file it is in /ready
-// and in the status of the cluster, which goes on, and all is as before once writes succeed, by itself.
+// Writes to each file in turn fail with EIO. No process exits and no query is lost. The node names
+// the file in /ready and in the cluster status, the cluster keeps accepting changes, and the node
+// recovers automatically once writes succeed.
 func TestLongWriteErrors(t *testing.T) {
 	eidertest.Long(t)
 	bin, err := buildInstrumented(t.TempDir())
@@ -62,9 +63,9 @@ func writeErrors(t *testing.T, bin, logStore string) {
 	}
 	t.Cleanup(c.StopAll)
 	u := &upgrade{T: t, c: c}
-	nodes := make([]*ordered, len(c.Nodes))
+	nodes := make([]*instrumentedNode, len(c.Nodes))
 	for i, n := range c.Nodes {
-		nodes[i] = &ordered{n, filepath.Join(c.Dir, n.ID+".orders")}
+		nodes[i] = &instrumentedNode{n, filepath.Join(c.Dir, n.ID+".orders")}
 		n.Env = []string{"EIDER_CHAOS=" + nodes[i].path}
 		u.must(n.Start())
 	}
@@ -77,7 +78,7 @@ func writeErrors(t *testing.T, bin, logStore string) {
 		file   string
 		leader bool
 		wal    bool                        // only with segments
-		write  func(other *eidertest.Node) // what has the file written, besides the changes
+		write  func(other *eidertest.Node) // triggers a write that changes do not trigger
 	}{
 		{file: "raft.db"},
 		{file: "raft.db", leader: true},
@@ -87,14 +88,14 @@ func writeErrors(t *testing.T, bin, logStore string) {
 		{file: "store.db", leader: true},
 		{file: "commit-hint"},
 		{file: "commit-hint", leader: true},
-		{file: "identity.json", write: func(other *eidertest.Node) { // another disk of another node, for it to remember
+		{file: "identity.json", write: func(other *eidertest.Node) { // a wiped peer has a new identity, which the node must store
 			other.Kill()
 			u.must(os.RemoveAll(other.DataDir))
 			u.must(other.Start())
 		}},
 	} {
 		if tt.wal != (logStore == logWAL) {
-			continue // what is as with the other
+			continue // covered with the other log store
 		}
 		rule := tt.file + " of a follower"
 		if tt.leader {
@@ -114,49 +115,49 @@ func writeErrors(t *testing.T, bin, logStore string) {
 				at = (at + 1) % 3
 			}
 			n, other, third := nodes[at], c.Nodes[(at+1)%3], c.Nodes[(at+2)%3]
-			if third.ID == st.Leader { // the leader stays as it is
+			if third.ID == st.Leader { // do not wipe the leader
 				other, third = third, other
 			}
 			pid := n.Pid()
 			probe, err := n.Probe(50, "fixed.up.test.", dns.TypeA, func(m *dns.Msg) bool { return m.Rcode == dns.RcodeSuccess && len(m.Answer) == 1 })
 			u.must(err)
-			n.order(t, "fail "+tt.file)
+			n.setFault(t, "fail "+tt.file)
 			if tt.write != nil {
 				tt.write(third)
 			}
-			says := func(out string) bool {
+			reportsError := func(out string) bool {
 				return strings.Contains(out, "failed to write "+tt.file) || strings.Contains(out, "input/output error")
 			}
-			u.must(eidertest.Until("/ready says so", func() bool {
+			u.must(eidertest.Until("/ready reports the error", func() bool {
 				u.change(other)
-				code, text := n.says()
-				return code == http.StatusOK && says(text)
+				code, text := n.readiness()
+				return code == http.StatusOK && reportsError(text)
 			}))
-			u.must(eidertest.Until("the status says so", func() bool {
+			u.must(eidertest.Until("the status reports the error", func() bool {
 				u.change(other)
 				out, err := c.Run("cluster", "status", "--socket", other.Socket)
-				return err == nil && strings.Contains(out, "node "+n.ID+": ") && says(out)
+				return err == nil && strings.Contains(out, "node "+n.ID+": ") && reportsError(out)
 			}))
-			u.line(other, "ADD: meanwhile.up.test A 192.0.2.2") // the others go on
-			n.order(t, "")
-			u.must(eidertest.Until("all is well", func() bool {
-				code, text := n.says()
+			u.line(other, "ADD: meanwhile.up.test A 192.0.2.2") // the other nodes still accept changes
+			n.setFault(t, "")
+			u.must(eidertest.Until("the node is ready", func() bool {
+				code, text := n.readiness()
 				return code == http.StatusOK && text == "ready"
 			}))
 			u.line(n.Node, "REMOVE: meanwhile.up.test A")
 			u.must(probe.Stop())
 			if n.Pid() != pid {
-				t.Fatalf("the process ended:\n%s", tail(n.Log()))
+				t.Fatalf("the process exited:\n%s", tail(n.Log()))
 			}
-			u.whole(c.Nodes...)
+			u.checkConverged(c.Nodes...)
 			if t.Failed() {
-				t.Logf("its log ends:\n%s", tail(n.Log()))
+				t.Logf("end of the log:\n%s", tail(n.Log()))
 			}
 		})
 	}
 }
 
-// change makes one, and one back, whatever becomes of them.
+// change adds and removes a record and ignores the results.
 func (u *upgrade) change(n *eidertest.Node) {
 	_, _ = n.Lines("ADD: moves.up.test A 192.0.2.3", "REMOVE: moves.up.test A")
 }

@@ -12,17 +12,17 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// judge compares what the stores hold in the end with what clients were told.
-func (s *session) judge() {
-	if err := s.wholeWithin(healTime); err != nil {
-		s.fail("not whole in the end: %v", err)
+// checkFinalState compares the final content of the stores with the results that clients saw.
+func (s *session) checkFinalState() {
+	if err := s.waitHealthy(healTimeout); err != nil {
+		s.fail("cluster is unhealthy after the run: %v", err)
 		return
 	}
-	digest, ok := s.sameDigests()
+	digest, ok := s.compareDigests()
 	if !ok {
 		return
 	}
-	s.logf("all nodes hold %s", digest)
+	s.logf("all nodes have %s", digest)
 	final, records := map[string]mask{}, map[string]int{}
 	serial := uint32(0)
 	_, err := s.nodes[0].client.Records(context.Background(), admin.Filter{Zone: record.MustName(apex)}, func(r history.Record) error {
@@ -35,7 +35,7 @@ func (s *session) judge() {
 		}
 		if v := 0; r.Type == "A" && strings.HasPrefix(name, "r") {
 			if _, err := fmt.Sscanf(r.RData, "10.9.0.%d", &v); err != nil {
-				return fmt.Errorf("%s holds %s", name, r.RData)
+				return fmt.Errorf("%s has unexpected data %s", name, r.RData)
 			}
 			final[name] |= 1 << v
 		} else if r.Type == "A" {
@@ -47,22 +47,22 @@ func (s *session) judge() {
 		s.fail("reading the zone: %v", err)
 		return
 	}
-	s.judgeMarkers(records)
+	s.checkMarkers(records)
 	all := s.entries()
-	s.judgeSerial(all, serial)
+	s.checkFinalSerial(all, serial)
 	for _, bad := range checkSerials(all) {
 		s.count("out of order")
 		s.fail("%s", bad)
 	}
 	for _, order := range []struct {
-		when span
+		when intervalFunc
 		what string
-	}{{inTime, "as time went"}, {inLog, "in the order of the log"}} {
+	}{{realTimeOrder, "in real-time order"}, {logOrder, "in log order"}} {
 		bad, n := checkRRsets(all, final, order.when)
-		s.add("RRsets judged", n)
+		s.add("RRsets checked", n)
 		for _, b := range bad {
 			s.count("anomalies")
-			s.fail("no single RRset could have answered so, %s: %s", order.what, b)
+			s.fail("history is not linearizable %s: %s", order.what, b)
 		}
 	}
 	for _, bad := range checkReads(all) {
@@ -76,13 +76,13 @@ func (s *session) judge() {
 	}
 }
 
-// judgeMarkers: what was acknowledged is there once, or gone, as it was left.
-func (s *session) judgeMarkers(records map[string]int) {
+// checkMarkers checks that each marker is in its last acknowledged state.
+func (s *session) checkMarkers(records map[string]int) {
 	delete(records, "fixed."+apex)
 	for _, c := range s.clients {
 		for _, p := range c.pairs {
 			if records[p[0]] != records[p[1]] {
-				s.fail("half a transaction: %s is there %d times and %s %d times", p[0], records[p[0]], p[1], records[p[1]])
+				s.fail("partial transaction: %s exists %d times and %s %d times", p[0], records[p[0]], p[1], records[p[1]])
 			}
 		}
 		for name, want := range c.expect {
@@ -91,42 +91,42 @@ func (s *session) judgeMarkers(records map[string]int) {
 			switch {
 			case want == present && got != 1:
 				s.count("lost")
-				s.fail("lost: %s was acknowledged and is there %d times", name, got)
+				s.fail("lost: %s was acknowledged and exists %d times", name, got)
 			case want == absent && got != 0:
-				s.count("came back")
-				s.fail("came back: %s was acknowledged as removed and is there", name)
+				s.count("resurrected")
+				s.fail("resurrected: %s exists although its removal was acknowledged", name)
 			}
 			s.count("markers")
 		}
 	}
 	for name := range records {
-		if !s.undecided(name) {
-			s.count("from nowhere")
-			s.fail("from nowhere: %s is there and nobody was told it would be", name)
+		if !s.hasUnknownOutcome(name) {
+			s.count("unexpected")
+			s.fail("unexpected: %s exists although no client added it", name)
 		}
 	}
 }
 
-// undecided: some client's last change of that name has an unknown outcome.
-func (s *session) undecided(name string) bool {
-	return slices.ContainsFunc(s.clients, func(c *client) bool { return c.expect[name] == either })
+// hasUnknownOutcome reports whether the last change of a marker has an unknown outcome.
+func (s *session) hasUnknownOutcome(name string) bool {
+	return slices.ContainsFunc(s.clients, func(c *loadClient) bool { return c.expect[name] == either })
 }
 
-// judgeSerial: the serial went up by one with each change that was done, so it
-// counts them: none was done twice, none got lost.
-func (s *session) judgeSerial(all []entry, serial uint32) {
-	sure, maybe := uint32(0), uint32(0)
+// checkFinalSerial checks that no change was lost or applied twice. Each change increments the
+// serial by one.
+func (s *session) checkFinalSerial(all []entry, serial uint32) {
+	acknowledged, unknown := uint32(0), uint32(0)
 	for _, e := range all {
 		switch {
-		case !e.changes():
+		case !e.isChange():
 		case e.out.status == record.OK:
-			sure++
+			acknowledged++
 		case e.out.status == 0 && !e.out.known:
-			maybe++
+			unknown++
 		}
 	}
-	if got := serial - s.first; got < sure || got > sure+maybe {
-		s.fail("the serial counts %d changes, and %d were acknowledged, %d more unknown", got, sure, maybe)
+	if got := serial - s.initialSerial; got < acknowledged || got > acknowledged+unknown {
+		s.fail("the serial counts %d changes, but %d were acknowledged and %d have an unknown outcome", got, acknowledged, unknown)
 	}
 }
 
@@ -139,15 +139,15 @@ func soaSerial(data string) uint32 {
 	return n
 }
 
-// sameDigests waits until all nodes are at one index, and compares what they hold.
-func (s *session) sameDigests() (string, bool) {
-	for deadline := time.Now().Add(healTime); ; {
+// compareDigests waits until all nodes are at the same index and compares their digests.
+func (s *session) compareDigests() (string, bool) {
+	for deadline := time.Now().Add(healTimeout); ; {
 		var infos []admin.DigestInfo
 		same := true
 		for _, n := range s.nodes {
 			d, err := n.client.Digest(context.Background())
 			if err != nil {
-				s.fail("node %s gives no digest: %v", n.ID, err)
+				s.fail("failed to get the digest of node %s: %v", n.ID, err)
 				return "", false
 			}
 			infos = append(infos, d)
@@ -156,7 +156,7 @@ func (s *session) sameDigests() (string, bool) {
 		for i := range infos {
 			if same && infos[i].Digest != infos[0].Digest {
 				s.count("diverged")
-				s.fail("nodes diverged: at index %d node %s holds %s and node %s holds %s", infos[0].Index, s.nodes[0].ID, infos[0].Digest, s.nodes[i].ID, infos[i].Digest)
+				s.fail("nodes diverged: at index %d node %s has %s and node %s has %s", infos[0].Index, s.nodes[0].ID, infos[0].Digest, s.nodes[i].ID, infos[i].Digest)
 				return "", false
 			}
 		}

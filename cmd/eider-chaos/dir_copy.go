@@ -12,8 +12,8 @@ const (
 	continueSignal = syscall.SIGCONT
 )
 
-// readFolder reads the plain files of a folder, and of those in it.
-func readFolder(dir string) (map[string][]byte, error) {
+// readTree returns the regular files under dir, by relative path.
+func readTree(dir string) (map[string][]byte, error) {
 	files := map[string][]byte{}
 	err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
 		if err != nil || !e.Type().IsRegular() {
@@ -28,9 +28,9 @@ func readFolder(dir string) (map[string][]byte, error) {
 	return files, err
 }
 
-// writeFolder makes files the plain files of a folder.
-func writeFolder(dir string, files map[string][]byte) error {
-	if err := empty(dir); err != nil {
+// writeTree replaces the content of dir with files.
+func writeTree(dir string, files map[string][]byte) error {
+	if err := clearDir(dir); err != nil {
 		return err
 	}
 	for name, b := range files {

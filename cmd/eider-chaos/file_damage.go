@@ -1,0 +1,177 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+)
+
+// repairDelay is the time after which a damaged node that reports an error is wiped, as its message
+// instructs the operator. A node that is still recovering gets more time.
+const repairDelay = 15 * time.Second
+
+// wipe kills a node, empties its data directory and restarts it.
+func wipe(f *injection) {
+	n := f.randomNode()
+	f.log("kills and wipes %s", n.ID)
+	n.kill()
+	n.markDataLost()
+	if err := clearDir(n.DataDir); err != nil {
+		f.s.fail("%v: %v", f.fault, err)
+	}
+	f.rejoin(n)
+}
+
+// clearDir removes the content of dir but not dir, which may be a mount point.
+func clearDir(dir string) error {
+	list, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	for _, e := range list {
+		if err := os.RemoveAll(filepath.Join(dir, e.Name())); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// damage kills a node, corrupts one of its files and restarts it.
+func damage(f *injection, file string) {
+	n := f.randomNode()
+	n.kill()
+	n.markDataLost()
+	path := filepath.Join(n.DataDir, file)
+	if list, err := filepath.Glob(filepath.Join(path, "*.seg")); err == nil && len(list) > 0 { // a directory of segments
+		path = list[f.rnd.IntN(len(list))]
+		file = filepath.Join(file, filepath.Base(path))
+	}
+	what, err := f.corrupt(path)
+	if err != nil {
+		f.s.fail("%v: %v", f.fault, err)
+	}
+	f.log("kills %s and damages %s: %s", n.ID, file, what)
+	f.rejoin(n)
+}
+
+// Values of log_store.
+const (
+	logBolt = "bolt"
+	logWAL  = "wal"
+)
+
+// damageLog corrupts raft.db or, with the segmented log, usually one of the segments.
+func damageLog(f *injection) {
+	file := "raft.db"
+	if f.s.logStore == logWAL && f.rnd.IntN(4) > 0 {
+		file = "raft.wal"
+	}
+	damage(f, file)
+}
+
+// pageSize is the bbolt page size in bytes.
+const pageSize = 4096
+
+// randomUsedOffset returns an offset in a non-zero page of b. The files are mostly holes.
+func (f *injection) randomUsedOffset(b []byte) int {
+	var pages []int
+	for from := 0; from < len(b); from += pageSize {
+		if bytes.ContainsFunc(b[from:min(from+pageSize, len(b))], func(r rune) bool { return r != 0 }) {
+			pages = append(pages, from)
+		}
+	}
+	if len(pages) == 0 {
+		return f.rnd.IntN(len(b))
+	}
+	from := pages[f.rnd.IntN(len(pages))]
+	return from + f.rnd.IntN(min(pageSize, len(b)-from))
+}
+
+// corrupt flips bits in a file, zeroes a page, truncates it or removes it. It preserves holes, so
+// that it needs no disk space.
+func (f *injection) corrupt(path string) (what string, err error) {
+	b, err := os.ReadFile(path)
+	if err != nil || len(b) == 0 {
+		return "missing or empty", nil
+	}
+	file, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return "", err
+	}
+	defer func() { err = errors.Join(err, file.Close()) }()
+	switch f.rnd.IntN(4) {
+	case 0:
+		flips := 1 + f.rnd.IntN(3)
+		var at []int
+		for range flips {
+			i := f.randomUsedOffset(b)
+			b[i] ^= 1 << f.rnd.IntN(8)
+			at = append(at, i)
+			if _, err := file.WriteAt(b[i:i+1], int64(i)); err != nil {
+				return "", err
+			}
+		}
+		return fmt.Sprintf("a bit flipped at %v of %d", at, len(b)), nil
+	case 1:
+		from := f.randomUsedOffset(b) / pageSize * pageSize
+		to := min(from+pageSize, len(b))
+		_, err := file.WriteAt(make([]byte, to-from), int64(from))
+		return fmt.Sprintf("zeroes from %d to %d of %d", from, to, len(b)), err
+	case 2:
+		keep := f.randomUsedOffset(b)
+		return fmt.Sprintf("truncated from %d to %d", len(b), keep), file.Truncate(int64(keep))
+	default:
+		return "removed", os.Remove(path)
+	}
+}
+
+// rejoin starts a node that lost data and waits until it has caught up. If the node reports that it
+// cannot recover, rejoin wipes it as an operator would.
+func (f *injection) rejoin(n *node) {
+	f.start(n)
+	deadline := time.Now().Add(repairDelay)
+	for n.Running() {
+		if f.s.checkHealth() == nil {
+			n.markRecovered()
+			f.log("node %s caught up", n.ID)
+			return
+		}
+		if st, ok := n.status(); time.Now().After(deadline) && (!ok || st.Error != "") {
+			break
+		}
+		if time.Now().After(deadline.Add(healTimeout)) {
+			f.s.fail("%v: node %s neither recovered nor reported an error: %v\n%s", f.fault, n.ID, f.s.checkHealth(), tail(n.Log()))
+			return
+		}
+		time.Sleep(50 * time.Millisecond)
+	}
+	reason := "its process refused to start: " + lastLine(n.Log())
+	if n.Running() {
+		st, _ := n.status()
+		reason = fmt.Sprintf("%v; status: %s %s; last log line: %s", f.s.checkHealth(), st.Role, st.Error, lastLine(n.Log()))
+	}
+	f.log("node %s did not recover automatically: %s", n.ID, reason)
+	f.s.mu.Lock()
+	f.s.repairs = append(f.s.repairs, fmt.Sprintf("#%d %s: node %s: %s", f.number, f.kind.name, n.ID, reason))
+	f.s.mu.Unlock()
+	n.kill()
+	if err := clearDir(n.DataDir); err != nil {
+		f.s.fail("%v: %v", f.fault, err)
+	}
+	n.markDataLost()
+	f.start(n)
+	if err := f.s.waitHealthy(healTimeout); err != nil {
+		f.s.fail("%v: node %s did not rejoin after it was wiped: %v\n%s", f.fault, n.ID, err, tail(n.Log()))
+		return
+	}
+	n.markRecovered()
+}
+
+func lastLine(log string) string {
+	lines := strings.Split(strings.TrimSpace(log), "\n")
+	return lines[len(lines)-1]
+}
