@@ -10,21 +10,21 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// lines is one connection to a node's admin socket.
-type lines struct {
+// adminConn is a connection to a node's admin socket.
+type adminConn struct {
 	conn net.Conn
 	in   *bufio.Reader
 }
 
-func dialLines(n *eidertest.Node) (*lines, error) {
+func dialAdmin(n *eidertest.Node) (*adminConn, error) {
 	conn, err := net.DialTimeout("unix", n.Socket, 2*time.Second)
 	if err != nil {
 		return nil, err
 	}
-	return &lines{conn, bufio.NewReader(conn)}, nil
+	return &adminConn{conn, bufio.NewReader(conn)}, nil
 }
 
-func (l *lines) line(text string) (string, error) {
+func (l *adminConn) line(text string) (string, error) {
 	if err := l.conn.SetDeadline(time.Now().Add(eidertest.Patience)); err != nil {
 		return "", err
 	}

@@ -16,55 +16,53 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// The writes beside which queries are measured: so many changes a second, and so few
-// log entries between two folds of the store and cuts of the log.
+// Parameters of the busy workload.
 const (
-	busyChanges   = 500
-	busySnapshots = 1000
-	busyRate      = 2000 // questions a second
+	busyChanges   = 500  // per second
+	busySnapshots = 1000 // log entries between checkpoints
+	busyRate      = 2000 // queries per second
 	busyEach      = 8 * time.Second
 )
 
-// busyRun is what was seen at one node of three, quiet and busy in turns.
+// busyRun holds the query latencies of one of three nodes, with and without concurrent writes.
 type busyRun struct {
-	Rounds           int     `json:"rounds"`
-	Quiet            spreads `json:"quiet"`
-	Busy             spreads `json:"busy"`
-	Other            spreads `json:"nsd_beside_busy"` // NSD asked while eider's nodes are busy: what sharing the cores alone does
-	Changes          int     `json:"changes"`
-	ChangesPerSecond float64 `json:"changes_per_second"`
-	Refused          int     `json:"changes_not_ok"`
-	Folds            int     `json:"folds_seen"`
-	Ratio            float64 `json:"p999_ratio"` // median over rounds of busy to quiet
+	Rounds           int          `json:"rounds"`
+	Quiet            latencyStats `json:"quiet"`
+	Busy             latencyStats `json:"busy"`
+	Other            latencyStats `json:"nsd_beside_busy"` // NSD while Eider is busy: the effect of sharing the cores
+	Changes          int          `json:"changes"`
+	ChangesPerSecond float64      `json:"changes_per_second"`
+	Refused          int          `json:"changes_not_ok"`
+	Checkpoints      int          `json:"folds_seen"`
+	Ratio            float64      `json:"p999_ratio"` // median of the busy/quiet ratios of the rounds
 
-	// Without the questions that waited while the machine was away (watchCores), and their share of all.
+	// Calm is Ratio without the queries that overlapped a CPU stall (watchCores).
 	Calm float64 `json:"p999_ratio_calm"`
 
 	ratios, calm []float64
-	apex         string // of the zone that is changed
+	apex         string // zone that is changed
 }
 
-type spreads struct {
+type latencyStats struct {
 	Sent int     `json:"sent"`
 	Lost int     `json:"lost"`
 	P50  float64 `json:"p50_us"`
 	P99  float64 `json:"p99_us"`
 	P999 float64 `json:"p999_us"`
 	Max  float64 `json:"max_us"`
-	// What the client was to blame for: answers it had no room for, and how late its questions went out.
+	// Client-side effects: responses dropped at its socket, and the delay in sending queries.
 	Dropped int     `json:"lost_at_the_client"`
 	Late    float64 `json:"sent_late_p999_us"`
 
-	// With the machine there all the time (watchCores): the share of such questions, and their p99.9.
-	// Both are 0 where it is not known.
+	// The share of queries that overlapped no CPU stall (watchCores), and their p99.9. Both are 0
+	// if stalls cannot be detected.
 	CalmShare float64 `json:"calm_share"`
 	CalmP999  float64 `json:"calm_p999_us"`
 
 	all, late, calm []time.Duration
 }
 
-// busy asks one of three nodes the mixed set while nothing happens, and while changes are
-// committed and the store is folded, in turns.
+// busy queries one of three nodes, alternately without and with concurrent commits and checkpoints.
 func (q *querySession) busy() error {
 	d, err := q.dataset("100k")
 	if err != nil {
@@ -80,10 +78,10 @@ func (q *querySession) busy() error {
 	if err != nil {
 		return err
 	}
-	list := questions(d.count, mixed, d.question)
+	list := generateQueries(d.count, mixed, d.query)
 	b := &busyRun{Rounds: q.rounds, apex: "bench.test"}
 	q.Busy = b
-	other, err := q.bystander(d)
+	other, err := q.startControl(d)
 	if err != nil {
 		return err
 	}
@@ -91,24 +89,24 @@ func (q *querySession) busy() error {
 		defer other.stop()
 	}
 	for range q.rounds {
-		quiet, err := pace(port, list, false, busyRate, busyEach)
+		quiet, err := sendPaced(port, list, false, busyRate, busyEach)
 		if err != nil {
 			return err
 		}
 		b.Quiet.add(quiet)
-		loud, err := b.beside(c, func() (paced, error) {
-			return pace(port, list, false, busyRate, busyEach)
+		busy, err := b.duringWrites(c, func() (pacedResult, error) {
+			return sendPaced(port, list, false, busyRate, busyEach)
 		})
 		if err != nil {
 			return err
 		}
-		b.Busy.add(loud)
-		b.ratios = append(b.ratios, percentile(loud.latency, 0.999)/max(1, percentile(quiet.latency, 0.999)))
-		b.calm = append(b.calm, percentile(loud.calm, 0.999)/max(1, percentile(quiet.calm, 0.999)))
+		b.Busy.add(busy)
+		b.ratios = append(b.ratios, percentile(busy.latency, 0.999)/max(1, percentile(quiet.latency, 0.999)))
+		b.calm = append(b.calm, percentile(busy.calm, 0.999)/max(1, percentile(quiet.calm, 0.999)))
 		if other == nil {
 			continue
 		}
-		control, err := b.beside(c, func() (paced, error) { return pace(other.port, list, false, busyRate, busyEach) })
+		control, err := b.duringWrites(c, func() (pacedResult, error) { return sendPaced(other.port, list, false, busyRate, busyEach) })
 		if err != nil {
 			return err
 		}
@@ -120,7 +118,7 @@ func (q *querySession) busy() error {
 	}
 	b.Ratio, b.Calm = median(b.ratios), median(b.calm)
 	b.ChangesPerSecond = float64(b.Changes) / (float64(runs) * busyEach.Seconds())
-	for _, s := range []*spreads{&b.Quiet, &b.Busy, &b.Other} {
+	for _, s := range []*latencyStats{&b.Quiet, &b.Busy, &b.Other} {
 		s.P50, s.P99, s.P999, s.Max = percentile(s.all, 0.5), percentile(s.all, 0.99), percentile(s.all, 0.999), percentile(s.all, 1)
 		s.Late = percentile(s.late, 0.999)
 		s.CalmShare, s.CalmP999 = float64(len(s.calm))/float64(max(1, len(s.all))), percentile(s.calm, 0.999)
@@ -128,24 +126,25 @@ func (q *querySession) busy() error {
 	return nil
 }
 
-// bystander is an NSD, on all cores, if there is to be one.
-func (q *querySession) bystander(d *dataset) (*instance, error) {
+// startControl starts an unpinned NSD as a control, if NSD is selected.
+func (q *querySession) startControl(d *dataset) (*instance, error) {
 	if !slices.Contains(q.servers, "nsd") {
 		return nil, nil
 	}
-	free := *q
-	free.pinned = false
-	return free.start("nsd", d)
+	unpinned := *q
+	unpinned.pinned = false
+	return unpinned.start("nsd", d)
 }
 
-// beside asks while changes are committed at the second node and folds happen at the first.
-func (b *busyRun) beside(c *eidertest.Cluster, ask func() (paced, error)) (paced, error) {
+// duringWrites calls measure while it commits changes on the second node and counts the checkpoints
+// of the first.
+func (b *busyRun) duringWrites(c *eidertest.Cluster, measure func() (pacedResult, error)) (pacedResult, error) {
 	stop, done := make(chan struct{}), make(chan error, 1)
 	go func() { done <- b.change(c.Nodes[1], stop) }()
-	folds := watchFolds(c.Nodes[0], stop)
-	p, err := ask()
+	checkpoints := countCheckpoints(c.Nodes[0], stop)
+	p, err := measure()
 	close(stop)
-	b.Folds += <-folds
+	b.Checkpoints += <-checkpoints
 	return p, errors.Join(err, <-done)
 }
 
@@ -154,8 +153,8 @@ func (q *querySession) threeNodes(dir string, d *dataset) (*eidertest.Cluster, e
 		return nil, err
 	}
 	extra := map[string]any{"limits": map[string]any{"workers": 1, "rrl": 0, "snapshot_entries": busySnapshots}}
-	if q.logs != "" {
-		extra["log_store"] = q.logs
+	if q.logStore != "" {
+		extra["log_store"] = q.logStore
 	}
 	c, err := eidertest.New(q.eider, dir, 3, extra)
 	if err != nil {
@@ -178,14 +177,14 @@ func (q *querySession) threeNodes(dir string, d *dataset) (*eidertest.Cluster, e
 	return c, nil
 }
 
-func (s *spreads) add(p paced) {
+func (s *latencyStats) add(p pacedResult) {
 	s.Sent += p.sent
 	s.Lost += p.lost
 	s.Dropped += p.dropped
 	s.all, s.late, s.calm = append(s.all, p.latency...), append(s.late, p.late...), append(s.calm, p.calm...)
 }
 
-// change adds records, a line each, at a steady rate until stop, and reads all answers.
+// change adds records at a steady rate until stop is closed, and counts the results.
 func (b *busyRun) change(n *eidertest.Node, stop chan struct{}) error {
 	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: n.Socket, Net: "unix"})
 	if err != nil {
@@ -223,17 +222,17 @@ func (b *busyRun) change(n *eidertest.Node, stop chan struct{}) error {
 	return errors.Join(in.Err(), <-wrote)
 }
 
-// watchFolds counts how often what a node has on disk moves on, until stop.
-func watchFolds(n *eidertest.Node, stop chan struct{}) chan int {
+// countCheckpoints counts a node's checkpoints until stop is closed.
+func countCheckpoints(n *eidertest.Node, stop chan struct{}) chan int {
 	out := make(chan int, 1)
 	go func() {
-		folds, last := 0, uint64(0)
+		checkpoints, last := 0, uint64(0)
 		tick := time.NewTicker(50 * time.Millisecond)
 		defer tick.Stop()
 		for {
 			select {
 			case <-stop:
-				out <- folds
+				out <- checkpoints
 				return
 			case <-tick.C:
 				var st struct {
@@ -241,7 +240,7 @@ func watchFolds(n *eidertest.Node, stop chan struct{}) chan int {
 				}
 				if n.Get("/v1/status", &st) == nil && st.Checkpointed != last {
 					if last != 0 {
-						folds++
+						checkpoints++
 					}
 					last = st.Checkpointed
 				}
@@ -252,13 +251,13 @@ func watchFolds(n *eidertest.Node, stop chan struct{}) chan int {
 }
 
 func (b *busyRun) print(out io.Writer) {
-	fmt.Fprintf(out, "\n  busy: the mixed set at one node of three, %d questions/s; %.0f changes/s committed at another (%d not OK), the store folded %d times.\n\n", busyRate, b.ChangesPerSecond, b.Refused, b.Folds)
+	fmt.Fprintf(out, "\n  busy: mixed queries at one of three nodes, %d queries/s; %.0f changes/s committed at another (%d not OK), %d checkpoints.\n\n", busyRate, b.ChangesPerSecond, b.Refused, b.Checkpoints)
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(w, "\tasked\tlost\tat the client\tp50 us\tp99 us\tp99.9 us\tmax us\tsent late p99.9 us\tcalm %\tcalm p99.9 us\t")
+	fmt.Fprintln(w, "\tsent\tlost\tat the client\tp50 us\tp99 us\tp99.9 us\tmax us\tsent late p99.9 us\tcalm %\tcalm p99.9 us\t")
 	for _, row := range []struct {
 		name string
-		s    *spreads
-	}{{"quiet", &b.Quiet}, {"busy", &b.Busy}, {"NSD beside busy nodes", &b.Other}} {
+		s    *latencyStats
+	}{{"quiet", &b.Quiet}, {"busy", &b.Busy}, {"NSD next to busy nodes", &b.Other}} {
 		if row.s.Sent == 0 {
 			continue
 		}
@@ -267,8 +266,8 @@ func (b *busyRun) print(out io.Writer) {
 	_ = w.Flush()
 	fmt.Fprintf(out, "  p99.9 busy/quiet: %.2f (median of %d rounds: %.2f); load %s\n", b.Ratio, b.Rounds, b.ratios, loadAverage())
 	if b.Quiet.CalmShare > 0 {
-		fmt.Fprintf(out, "  p99.9 busy/quiet of questions that waited while no core was away: %.2f (median of: %.2f)\n", b.Calm, b.calm)
+		fmt.Fprintf(out, "  p99.9 busy/quiet of queries without a CPU stall: %.2f (median of: %.2f)\n", b.Calm, b.calm)
 	} else {
-		fmt.Fprintln(out, "  whether a core was away is not known: that takes threads of real-time priority")
+		fmt.Fprintln(out, "  CPU stalls were not measured: this needs real-time thread priority")
 	}
 }

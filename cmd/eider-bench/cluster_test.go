@@ -8,11 +8,10 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// Each benchmark of a cluster reports its figures as numbers in the JSON output, also at a
-// thousandth of its size.
+// Each cluster benchmark reports numeric results in the JSON output, even at a tiny scale.
 func TestLongClusterBenchmarks(t *testing.T) {
 	eidertest.Long(t)
-	got := figuresOf(t, "commits,gap")
+	got := runScaledDown(t, "commits,gap")
 	for _, key := range []string{"gap after kill -9", "gap after pause (SIGSTOP)", "gap after transfer"} {
 		if v, _ := got[key].(map[string]any); v == nil || v["median_ms"].(float64) <= 0 {
 			t.Errorf("%s: %v", key, got[key])
@@ -26,10 +25,10 @@ func TestLongClusterBenchmarks(t *testing.T) {
 	}
 }
 
-// The memory benchmark reports each moment with its peak.
+// The memory benchmark reports each phase with its peak.
 func TestLongMemoryBenchmark(t *testing.T) {
 	eidertest.Long(t)
-	got := figuresOf(t, "memory")
+	got := runScaledDown(t, "memory")
 	held, _ := got["memory"].(map[string]any)
 	moments, _ := held["moments"].([]any)
 	if len(moments) < 9 {
@@ -42,9 +41,8 @@ func TestLongMemoryBenchmark(t *testing.T) {
 	}
 }
 
-// figuresOf runs benchmarks at a thousandth of their size and returns the figures of their JSON
-// output.
-func figuresOf(t *testing.T, only string) (figures map[string]any) {
+// runScaledDown runs benchmarks at scale 0.001 and returns their decoded JSON output.
+func runScaledDown(t *testing.T, only string) (figures map[string]any) {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("starts real nodes")
@@ -54,10 +52,10 @@ func figuresOf(t *testing.T, only string) (figures map[string]any) {
 		t.Fatal(err)
 	}
 	s := &session{eider: bin, dir: t.TempDir(), scale: 0.001, json: true, rounds: 1, each: time.Second}
-	if err := s.all(only); err != nil {
+	if err := s.run(only); err != nil {
 		t.Fatal(err)
 	}
-	b, err := json.Marshal(s.figures)
+	b, err := json.Marshal(s.results)
 	if err != nil {
 		t.Fatal(err)
 	}

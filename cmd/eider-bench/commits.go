@@ -15,8 +15,8 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// times are quantiles of durations; JSON has them in milliseconds.
-type times struct {
+// quantiles summarizes durations, in milliseconds.
+type quantiles struct {
 	Min    float64 `json:"min_ms"`
 	Median float64 `json:"median_ms"`
 	P99    float64 `json:"p99_ms"`
@@ -24,18 +24,18 @@ type times struct {
 	Count  int     `json:"count"`
 }
 
-func timesOf(d []time.Duration) times {
+func quantilesOf(d []time.Duration) quantiles {
 	if len(d) == 0 {
-		return times{}
+		return quantiles{}
 	}
 	slices.Sort(d)
 	at := func(p float64) float64 {
 		return float64(d[min(len(d)-1, int(p*float64(len(d))))].Microseconds()) / 1000
 	}
-	return times{at(0), at(0.5), at(0.99), at(1), len(d)}
+	return quantiles{at(0), at(0.5), at(0.99), at(1), len(d)}
 }
 
-func (t times) String() string {
+func (t quantiles) String() string {
 	switch t.Count {
 	case 0:
 		return "nothing measured"
@@ -45,34 +45,34 @@ func (t times) String() string {
 	return fmt.Sprintf("min %.2f  median %.2f  p99 %.2f  max %.2f ms  (n=%d)", t.Min, t.Median, t.P99, t.Max, t.Count)
 }
 
-// rate is how many changes were answered OK, and how long each took.
+// rate is the throughput and latency of acknowledged changes.
 type rate struct {
 	PerSecond float64 `json:"changes_per_second"`
 	Failed    int     `json:"not_ok"`
-	times
+	quantiles
 }
 
 func (r rate) String() string {
 	text := fmt.Sprintf("%.0f changes/s, %d not OK", r.PerSecond, r.Failed)
 	if r.Count > 0 {
-		text += ", " + r.times.String()
+		text += ", " + r.quantiles.String()
 	}
 	return text
 }
 
 const (
-	// commitConns is how many connections to one node carry clients: its admin socket takes 128, with those
-	// that are just ending.
+	// commitConns is the maximum number of connections per node. The admin socket accepts 128,
+	// including those that are closing.
 	commitConns = 60
-	// commitSample is how many of the changes answered OK are looked for at every node.
+	// commitSample is the number of acknowledged changes that are verified on every node.
 	commitSample = 100
 )
 
-// commitClients are how many clients send single records at once.
+// commitClients lists the numbers of concurrent clients.
 var commitClients = []int{1, 16, 256, 2048}
 
-// commits measures changes a second at one node and at three: clients that each wait for
-// the answer to one line before the next, and lines sent without waiting.
+// commits measures write throughput with one node and with three, for clients that wait for each
+// response and for pipelined lines.
 func commits(s *session) error {
 	for _, nodes := range []int{1, 3} {
 		c, err := s.clusterOf(nodes, fmt.Sprintf("commits%d", nodes), nil)
@@ -89,10 +89,10 @@ func commits(s *session) error {
 }
 
 func (s *session) commitsAt(c *eidertest.Cluster) error {
-	of := map[int]string{1: "1 node", 3: "3 nodes"}[len(c.Nodes)]
+	label := map[int]string{1: "1 node", 3: "3 nodes"}[len(c.Nodes)]
 	counts := make([]int, len(commitClients))
 	for i, clients := range commitClients {
-		counts[i] = min(clients, s.n(clients))
+		counts[i] = min(clients, s.scaled(clients))
 	}
 	each := max(time.Duration(float64(s.each)*min(s.scale, 1)), 100*time.Millisecond)
 	for _, clients := range slices.Compact(counts) {
@@ -100,22 +100,22 @@ func (s *session) commitsAt(c *eidertest.Cluster) error {
 		if err != nil {
 			return fmt.Errorf("%d clients: %w", clients, err)
 		}
-		s.value(fmt.Sprintf("%s, %d clients", of, clients), r)
+		s.value(fmt.Sprintf("%s, %d clients", label, clients), r)
 	}
-	r, err := pour(c.Nodes[len(c.Nodes)-1], s.n(200_000), func(i int) string { return fmt.Sprintf("ADD: p%d.bench.test A 192.0.2.1", i) })
+	r, err := pipeline(c.Nodes[len(c.Nodes)-1], s.scaled(200_000), func(i int) string { return fmt.Sprintf("ADD: p%d.bench.test A 192.0.2.1", i) })
 	if err != nil {
 		return err
 	}
-	s.value(of+", lines without waiting", r)
+	s.value(label+", lines without waiting", r)
 	return nil
 }
 
-// commit has clients send for a while, spread over the nodes.
+// commit runs clients, spread over the nodes, for the given duration.
 func commit(c *eidertest.Cluster, clients int, each time.Duration) (rate, error) {
 	conns := min(clients, commitConns*len(c.Nodes))
-	list := make([]*lines, conns)
+	list := make([]*adminConn, conns)
 	for i := range list {
-		l, err := dialLines(c.Nodes[i%len(c.Nodes)])
+		l, err := dialAdmin(c.Nodes[i%len(c.Nodes)])
 		if err != nil {
 			return rate{}, err
 		}
@@ -135,7 +135,7 @@ func commit(c *eidertest.Cluster, clients int, each time.Duration) (rate, error)
 			share++
 		}
 		wg.Go(func() {
-			mine, acked, failed, err := l.share(share, fmt.Sprintf("c%d-%d", clients, i), end)
+			mine, acked, failed, err := l.runClients(share, fmt.Sprintf("c%d-%d", clients, i), end)
 			mu.Lock()
 			defer mu.Unlock()
 			r.Failed += failed
@@ -149,7 +149,7 @@ func commit(c *eidertest.Cluster, clients int, each time.Duration) (rate, error)
 	if err := errors.Join(errs...); err != nil {
 		return r, err
 	}
-	r.PerSecond, r.times = float64(len(took))/each.Seconds(), timesOf(took)
+	r.PerSecond, r.quantiles = float64(len(took))/each.Seconds(), quantilesOf(took)
 	for _, n := range c.Nodes {
 		for _, name := range sample {
 			if err := eidertest.Until(name+" at node "+n.ID, func() bool { return len(n.Data(name, dns.TypeA)) == 1 }); err != nil {
@@ -160,9 +160,9 @@ func commit(c *eidertest.Cluster, clients int, each time.Duration) (rate, error)
 	return r, nil
 }
 
-// share is clients that share a connection: answers come in the order of lines, and whoever
-// got one sends the next line. It gives how long each OK before end took, and the last name that got one.
-func (l *lines) share(clients int, prefix string, end time.Time) (took []time.Duration, acked string, failed int, err error) {
+// runClients simulates several clients on one connection: each response triggers the next line. It
+// returns the latency of each OK before end, and the last acknowledged name.
+func (l *adminConn) runClients(clients int, prefix string, end time.Time) (took []time.Duration, acked string, failed int, err error) {
 	if err := l.conn.SetDeadline(end.Add(eidertest.Patience)); err != nil {
 		return nil, "", 0, err
 	}
@@ -205,9 +205,9 @@ func (l *lines) share(clients int, prefix string, end time.Time) (took []time.Du
 	return took, acked, failed, nil
 }
 
-// pour sends lines to a node's socket without waiting for answers, and reads these
-// meanwhile: none is kept, so that a million take no memory.
-func pour(n *eidertest.Node, count int, line func(int) string) (rate, error) {
+// pipeline sends lines to a node without waiting for responses. It reads and discards them
+// concurrently, so that it needs constant memory.
+func pipeline(n *eidertest.Node, count int, line func(int) string) (rate, error) {
 	var r rate
 	conn, err := net.DialTimeout("unix", n.Socket, 2*time.Second)
 	if err != nil {
@@ -229,13 +229,13 @@ func pour(n *eidertest.Node, count int, line func(int) string) (rate, error) {
 	in := bufio.NewScanner(conn)
 	done := 0
 	for ; done < count; done++ {
-		if done%1000 == 0 { // a call for each line would be measured, too
+		if done%1000 == 0 { // a call per line would distort the result
 			if err := conn.SetDeadline(time.Now().Add(eidertest.Patience)); err != nil {
 				return r, err
 			}
 		}
 		if !in.Scan() {
-			conn.Close() // ends the writer
+			conn.Close() // stops the writer
 			return r, fmt.Errorf("%d of %d lines were answered: %w", done, count, errors.Join(in.Err(), <-wrote))
 		}
 		if a := in.Text(); !strings.HasPrefix(a, "OK") && !strings.HasPrefix(a, "UNCHANGED") && !strings.HasPrefix(a, "NOT-FOUND") {

@@ -17,26 +17,26 @@ import (
 	"github.com/miekg/dns"
 )
 
-// connectionsCommand makes this program the load of one round of tcp-each, in a
-// process of its own that can be kept on its core. dnsperf -O num-queries-per-conn=1
-// makes no more than some hundred connections a second.
+// connectionsCommand runs this program as the load generator for tcp-each, in a separate process
+// that can be pinned to a core. dnsperf -O num-queries-per-conn=1 manages only a few hundred
+// connections per second.
 const connectionsCommand = "load-tcp-each"
 
-// connectionClients is how many connections are being made or used at a time.
+// connectionClients is the number of concurrent connections.
 const connectionClients = 20
 
-// connectionsLoad is what the process prints.
+// connectionsLoad is the output of the load generator.
 type connectionsLoad struct {
 	Completed, Failed, Negative, Other int
 	Seconds                            float64
-	LatencySum                         time.Duration // connect to answer
+	LatencySum                         time.Duration // from connect to response
 }
 
-// connections runs the load beside the server.
-func (q *querySession) connections(port int, file string, d time.Duration) (load, error) {
+// connections runs the load generator for d.
+func (q *querySession) connections(port int, file string, d time.Duration) (loadResult, error) {
 	self, err := os.Executable()
 	if err != nil {
-		return load{}, err
+		return loadResult{}, err
 	}
 	args := []string{self, connectionsCommand, fmt.Sprintf("127.0.0.1:%d", port), file, d.String()}
 	if q.pinned {
@@ -44,20 +44,20 @@ func (q *querySession) connections(port int, file string, d time.Duration) (load
 	}
 	out, err := exec.Command(args[0], args[1:]...).Output()
 	if err != nil {
-		return load{}, fmt.Errorf("%s: %w", strings.Join(args, " "), err)
+		return loadResult{}, fmt.Errorf("%s: %w", strings.Join(args, " "), err)
 	}
 	var c connectionsLoad
 	if err := json.Unmarshal(out, &c); err != nil {
-		return load{}, err
+		return loadResult{}, err
 	}
-	return load{
+	return loadResult{
 		sent: c.Completed + c.Failed, completed: c.Completed, lost: c.Failed,
 		rcodes:    map[string]int{"NOERROR": c.Completed - c.Negative - c.Other, "NXDOMAIN": c.Negative},
 		perSecond: float64(c.Completed) / c.Seconds, latency: c.LatencySum / time.Duration(max(1, c.Completed)),
 	}, nil
 }
 
-// connectionsMain is the process: ADDRESS FILE DURATION.
+// connectionsMain is the load generator's entry point. Arguments: ADDRESS FILE DURATION.
 func connectionsMain(args []string) {
 	if err := connectionsRun(args[0], args[1], args[2]); err != nil {
 		fmt.Fprintln(os.Stderr, "eider-bench:", err)
@@ -112,7 +112,7 @@ func connectionsRun(addr, file, duration string) error {
 	return json.NewEncoder(os.Stdout).Encode(sum)
 }
 
-// readPackets makes messages, with their length before them, of a file of questions.
+// readPackets converts a dnsperf query file into length-prefixed messages.
 func readPackets(file string) ([][]byte, error) {
 	f, err := os.Open(file)
 	if err != nil {
@@ -123,7 +123,7 @@ func readPackets(file string) ([][]byte, error) {
 	s := bufio.NewScanner(f)
 	for s.Scan() {
 		name, qtype, _ := strings.Cut(s.Text(), " ")
-		k := question{name: name, qtype: dns.StringToType[qtype]}
+		k := query{name: name, qtype: dns.StringToType[qtype]}
 		b, err := k.message(false).Pack()
 		if err != nil {
 			return nil, err
@@ -131,12 +131,12 @@ func readPackets(file string) ([][]byte, error) {
 		out = append(out, append(binary.BigEndian.AppendUint16(nil, uint16(len(b))), b...))
 	}
 	if len(out) == 0 {
-		return nil, fmt.Errorf("%s: no questions", file)
+		return nil, fmt.Errorf("%s: no queries", file)
 	}
 	return out, s.Err()
 }
 
-// exchangeOnce connects, asks, reads the answer and closes.
+// exchangeOnce sends one query over a new connection.
 func exchangeOnce(addr string, packet []byte) (rcode int, err error) {
 	conn, err := net.DialTimeout("tcp", addr, time.Second)
 	if err != nil {

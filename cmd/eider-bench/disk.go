@@ -8,14 +8,14 @@ import (
 	"github.com/eider-dns/eider/cluster/raftlog/segments"
 )
 
-// Syncs that are timed, and how much is written before each, in octets: about an entry of the log.
+// diskSyncs syncs are timed, each after a write of diskWrite bytes, about one log entry.
 const (
 	diskSyncs = 300
 	diskWrite = 512
 )
 
-// disk times what each change waits for: a write within a file that is there already, synced.
-func (s *session) disk() (took []time.Duration, err error) {
+// timeSyncs measures syncs of writes into a preallocated file, which every commit waits for.
+func (s *session) timeSyncs() (took []time.Duration, err error) {
 	f, err := os.Create(filepath.Join(s.dir, "disk"))
 	if err != nil {
 		return nil, err

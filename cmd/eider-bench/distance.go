@@ -13,32 +13,31 @@ import (
 )
 
 const (
-	// farApart is the round trip between any two nodes but where needless elections are counted.
-	farApart = 200 * time.Millisecond
-	// farClients is how many clients change one record after another.
-	farClients = 64
-	// farLoss is the part of packets that are lost where needless elections are counted, and
-	// farJitter by what part of it a way may be longer.
-	farLoss, farJitter = 0.01, 0.2
+	// wanRTT is the round-trip time between any two nodes, except in the elections workload.
+	wanRTT = 200 * time.Millisecond
+	// wanClients is the number of concurrent clients.
+	wanClients = 64
+	// wanLoss and wanJitter are the packet loss and the relative jitter in the elections workload.
+	wanLoss, wanJitter = 0.01, 0.2
 )
 
-// farRoundTrips are those at which needless elections are counted.
-var farRoundTrips = []time.Duration{100 * time.Millisecond, 200 * time.Millisecond, 500 * time.Millisecond, time.Second}
+// electionRTTs lists the round-trip times of the elections workload.
+var electionRTTs = []time.Duration{100 * time.Millisecond, 200 * time.Millisecond, 500 * time.Millisecond, time.Second}
 
-// far is a cluster whose nodes are far apart.
-type far struct {
+// wanCluster is a cluster with simulated network latency.
+type wanCluster struct {
 	*eidertest.Cluster
 	mesh *mesh.Mesh
 }
 
-func (f *far) end() {
+func (f *wanCluster) stop() {
 	f.StopAll()
 	f.mesh.Close()
 }
 
-// apart starts three nodes with a way between any two of them.
-func (s *session) apart(name string, w mesh.Way) (*far, error) {
-	c, err := s.layOut(3, name, nil)
+// startWAN starts three nodes whose links all have the properties w.
+func (s *session) startWAN(name string, w mesh.Way) (*wanCluster, error) {
+	c, err := s.newCluster(3, name, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -47,40 +46,40 @@ func (s *session) apart(name string, w mesh.Way) (*far, error) {
 		return nil, err
 	}
 	m.Each(func(from, to int) { m.Set(from, to, w) })
-	f := &far{c, m}
+	f := &wanCluster{c, m}
 	if err := startUp(c); err != nil {
-		f.end()
+		f.stop()
 		return nil, err
 	}
 	return f, nil
 }
 
-// distance measures nodes on several continents.
+// distance measures a cluster that spans continents.
 func distance(s *session) error {
 	chosen := strings.Split(s.workloads, ",")
-	var f *far
-	for _, part := range farParts {
+	var f *wanCluster
+	for _, part := range wanWorkloads {
 		if s.workloads != "" && !slices.Contains(chosen, part.name) {
 			continue
 		}
-		if part.own != nil {
+		if part.standalone != nil {
 			if f != nil {
-				f.end()
+				f.stop()
 				f = nil
 			}
-			if err := part.own(s); err != nil {
+			if err := part.standalone(s); err != nil {
 				return fmt.Errorf("%s: %w", part.name, err)
 			}
 			continue
 		}
 		if f == nil {
 			var err error
-			if f, err = s.apart("apart", mesh.Way{Delay: farApart / 2}); err != nil {
+			if f, err = s.startWAN("apart", mesh.Way{Delay: wanRTT / 2}); err != nil {
 				return err
 			}
 			defer func() {
 				if f != nil {
-					f.end()
+					f.stop()
 				}
 			}()
 		}
@@ -91,35 +90,35 @@ func distance(s *session) error {
 	return nil
 }
 
-// farParts are the workloads of distance; the last ones have clusters of their own.
-var farParts = []struct {
-	name string
-	run  func(*session, *far) error
-	own  func(*session) error
+// wanWorkloads lists the workloads of distance. Those with standalone set start their own clusters.
+var wanWorkloads = []struct {
+	name       string
+	run        func(*session, *wanCluster) error
+	standalone func(*session) error
 }{
-	{name: "changes", run: (*session).farChanges},
-	{name: "clients", run: (*session).farCrowd},
-	{name: "deaths", run: (*session).farDeaths},
-	{name: "snapshot", own: (*session).farSnapshots},
-	{name: "elections", own: (*session).farPeace},
+	{name: "changes", run: (*session).wanLatency},
+	{name: "clients", run: (*session).wanThroughput},
+	{name: "deaths", run: (*session).wanFailover},
+	{name: "snapshot", standalone: (*session).wanSnapshots},
+	{name: "elections", standalone: (*session).wanElections},
 }
 
-func farPartNames() (names []string) {
-	for _, part := range farParts {
+func wanWorkloadNames() (names []string) {
+	for _, part := range wanWorkloads {
 		names = append(names, part.name)
 	}
 	return names
 }
 
-// leads waits for a leader, and gives its place among the nodes.
-func (f *far) leads() (at int, err error) {
+// waitLeader waits for a leader and returns its index.
+func (f *wanCluster) waitLeader() (at int, err error) {
 	err = eidertest.Until("a leader", func() bool { at = leader(f.Cluster); return at >= 0 })
 	return at, err
 }
 
-// farChanges measures one change after another, at each node.
-func (s *session) farChanges(f *far) error {
-	at, err := f.leads()
+// wanLatency measures the latency of sequential changes at the leader and at a follower.
+func (s *session) wanLatency(f *wanCluster) error {
+	at, err := f.waitLeader()
 	if err != nil {
 		return err
 	}
@@ -127,12 +126,12 @@ func (s *session) farChanges(f *far) error {
 		name string
 		node int
 	}{{"at the leader", at}, {"at another node", (at + 1) % len(f.Nodes)}} {
-		l, err := dialLines(f.Nodes[where.node])
+		l, err := dialAdmin(f.Nodes[where.node])
 		if err != nil {
 			return err
 		}
 		var took []time.Duration
-		for i := range s.n(30) {
+		for i := range s.scaled(30) {
 			start := time.Now()
 			if answer, err := l.line(fmt.Sprintf("ADD: one%d-%d.bench.test A 192.0.2.1", where.node, i)); err != nil || !strings.HasPrefix(answer, "OK") {
 				l.conn.Close()
@@ -141,61 +140,60 @@ func (s *session) farChanges(f *far) error {
 			took = append(took, time.Since(start))
 		}
 		l.conn.Close()
-		t := timesOf(took)
-		s.value(fmt.Sprintf("%v, a change %s", farApart, where.name), t)
-		s.note(fmt.Sprintf("%v, round trips %s", farApart, where.name), "%.2f", t.Median/float64(farApart.Milliseconds()))
+		t := quantilesOf(took)
+		s.value(fmt.Sprintf("%v, a change %s", wanRTT, where.name), t)
+		s.note(fmt.Sprintf("%v, round trips %s", wanRTT, where.name), "%.2f", t.Median/float64(wanRTT.Milliseconds()))
 	}
 	return nil
 }
 
-// farCrowd measures many clients, spread over the nodes, that each wait for an answer before the
-// next change.
-func (s *session) farCrowd(f *far) error {
-	at, err := f.leads()
+// wanThroughput measures many clients, spread over the nodes, that each wait for their response.
+func (s *session) wanThroughput(f *wanCluster) error {
+	at, err := f.waitLeader()
 	if err != nil {
 		return err
 	}
-	r, err := commit(f.Cluster, farClients, max(time.Duration(20*s.scale)*time.Second, 2*time.Second))
+	r, err := commit(f.Cluster, wanClients, max(time.Duration(20*s.scale)*time.Second, 2*time.Second))
 	if err != nil {
 		return err
 	}
-	most := 0.0 // if no client waited for another: one round trip at the leader, two elsewhere
-	for i := range farClients {
+	ideal := 0.0 // without queueing: one round trip at the leader, two at a follower
+	for i := range wanClients {
 		trips := 2
 		if i%len(f.Nodes) == at {
 			trips = 1
 		}
-		most += 1 / (float64(trips) * farApart.Seconds())
+		ideal += 1 / (float64(trips) * wanRTT.Seconds())
 	}
-	s.value(fmt.Sprintf("%v, %d clients", farApart, farClients), r)
-	s.note(fmt.Sprintf("%v, of what is possible", farApart), "%.0f %% of %.0f changes/s", 100*r.PerSecond/most, most)
+	s.value(fmt.Sprintf("%v, %d clients", wanRTT, wanClients), r)
+	s.note(fmt.Sprintf("%v, of what is possible", wanRTT), "%.0f %% of %.0f changes/s", 100*r.PerSecond/ideal, ideal)
 	return nil
 }
 
-// farDeaths kills the leader again and again, and measures how long no node has a change done.
-func (s *session) farDeaths(f *far) error {
+// wanFailover repeatedly kills the leader and measures the time without a successful change.
+func (s *session) wanFailover(f *wanCluster) error {
 	var gaps []time.Duration
-	for round := range s.n(10) {
+	for round := range s.scaled(10) {
 		if out, err := f.Run("cluster", "wait", "-c", f.Config, "--all", "--timeout", "60s"); err != nil {
 			return fmt.Errorf("%w\n%s", err, out)
 		}
-		at, err := f.leads()
+		at, err := f.waitLeader()
 		if err != nil {
 			return err
 		}
-		took, err := f.death(at, round)
+		took, err := f.failover(at, round)
 		if err != nil {
 			return fmt.Errorf("round %d: %w", round, err)
 		}
 		gaps = append(gaps, took)
 	}
-	s.value(fmt.Sprintf("%v, no change once the leader dies", farApart), timesOf(gaps))
+	s.value(fmt.Sprintf("%v, no change once the leader dies", wanRTT), quantilesOf(gaps))
 	return nil
 }
 
-// death kills the leader while clients of the others change records, and gives how long it took
-// from then on until one of them had a change done that was sent later.
-func (f *far) death(at, round int) (time.Duration, error) {
+// failover kills the leader while clients write through the other nodes. It returns the time until
+// the first change that a new leader committed.
+func (f *wanCluster) failover(at, round int) (time.Duration, error) {
 	var mu sync.Mutex
 	var killed, done time.Time
 	var wg sync.WaitGroup
@@ -206,7 +204,7 @@ func (f *far) death(at, round int) (time.Duration, error) {
 		}
 		for k := range 8 {
 			wg.Go(func() {
-				l, err := dialLines(n)
+				l, err := dialAdmin(n)
 				if err == nil {
 					defer l.conn.Close()
 				}
@@ -214,8 +212,8 @@ func (f *far) death(at, round int) (time.Duration, error) {
 					answer := ""
 					answer, err = l.line(fmt.Sprintf("ADD: d%d-%d-%d-%d.bench.test A 192.0.2.1", round, i, k, j))
 					mu.Lock()
-					if ok := strings.HasPrefix(answer, "OK"); ok && done.IsZero() && !killed.IsZero() && time.Since(killed) > 2*farApart {
-						done = time.Now() // what came sooner, the dead one may have committed
+					if ok := strings.HasPrefix(answer, "OK"); ok && done.IsZero() && !killed.IsZero() && time.Since(killed) > 2*wanRTT {
+						done = time.Now() // the old leader may have committed earlier ones
 					}
 					over := !done.IsZero()
 					mu.Unlock()
@@ -229,7 +227,7 @@ func (f *far) death(at, round int) (time.Duration, error) {
 			})
 		}
 	}
-	time.Sleep(5 * farApart)
+	time.Sleep(5 * wanRTT)
 	mu.Lock()
 	killed = time.Now()
 	mu.Unlock()
@@ -241,29 +239,29 @@ func (f *far) death(at, round int) (time.Duration, error) {
 	return done.Sub(killed), f.Nodes[at].Start()
 }
 
-// farPeace counts the elections nobody needed, at several distances at once, while a record changes
-// every second at each node.
-func (s *session) farPeace() error {
+// wanElections counts unnecessary elections at several round-trip times in parallel, with one
+// change per second at each node.
+func (s *session) wanElections() error {
 	each := max(time.Duration(3*s.scale*float64(time.Minute)), 10*time.Second)
 	var wg sync.WaitGroup
-	found, errs := make([]string, len(farRoundTrips)), make([]error, len(farRoundTrips))
-	for i, trip := range farRoundTrips {
-		wg.Go(func() { found[i], errs[i] = s.peaceAt(trip, each) })
+	found, errs := make([]string, len(electionRTTs)), make([]error, len(electionRTTs))
+	for i, rtt := range electionRTTs {
+		wg.Go(func() { found[i], errs[i] = s.countElections(rtt, each) })
 	}
 	wg.Wait()
-	for i, trip := range farRoundTrips {
-		s.note(fmt.Sprintf("%v, elections in %v", trip, each), "%s", found[i])
+	for i, rtt := range electionRTTs {
+		s.note(fmt.Sprintf("%v, elections in %v", rtt, each), "%s", found[i])
 	}
 	return errors.Join(errs...)
 }
 
-func (s *session) peaceAt(trip, each time.Duration) (string, error) {
-	way := mesh.Way{Delay: trip / 2, Jitter: time.Duration(farJitter * float64(trip) / 2), Loss: farLoss}
-	f, err := s.apart(fmt.Sprintf("peace%v", trip), way)
+func (s *session) countElections(rtt, each time.Duration) (string, error) {
+	link := mesh.Way{Delay: rtt / 2, Jitter: time.Duration(wanJitter * float64(rtt) / 2), Loss: wanLoss}
+	f, err := s.startWAN(fmt.Sprintf("peace%v", rtt), link)
 	if err != nil {
-		return "no cluster came up", nil // which is what is to be found out
+		return "the cluster did not start", nil // a result, not an error
 	}
-	defer f.end()
+	defer f.stop()
 	before, err := f.term()
 	if err != nil {
 		return "", err
@@ -273,7 +271,7 @@ func (s *session) peaceAt(trip, each time.Duration) (string, error) {
 	done, failed := 0, 0
 	end := time.Now().Add(each)
 	for _, n := range f.Nodes {
-		l, err := dialLines(n)
+		l, err := dialAdmin(n)
 		if err != nil {
 			return "", err
 		}
@@ -297,11 +295,11 @@ func (s *session) peaceAt(trip, each time.Duration) (string, error) {
 	}
 	wg.Wait()
 	after, err := f.term()
-	return fmt.Sprintf("%.0f; way %v; %d changes done, %d not", after-before, way, done, failed), err
+	return fmt.Sprintf("%.0f; link %v; %d changes succeeded, %d failed", after-before, link, done, failed), err
 }
 
-// term is the newest one any node is in.
-func (f *far) term() (newest float64, err error) {
+// term returns the highest term of any node.
+func (f *wanCluster) term() (newest float64, err error) {
 	for _, n := range f.Nodes {
 		term, err := n.Figure("eider_raft_term")
 		if err != nil {

@@ -11,31 +11,30 @@ import (
 	"time"
 )
 
-// What dnsperf is told. More questions at a time than 120 overflow the default
-// buffers of a socket, and the loss would be the kernel's.
+// dnsperf options. More than 120 outstanding queries overflow the default socket buffers.
 const (
 	outstanding = "120"
 	udpClients  = "4"
 	tcpClients  = "20"
 )
 
-// load is what dnsperf saw.
-type load struct {
+// loadResult holds the statistics of a load generator.
+type loadResult struct {
 	sent, completed, lost int
 	rcodes                map[string]int
 	perSecond             float64
 	latency               time.Duration // average
 }
 
-// load asks the questions of a file for so long, as fast as answers come.
-func (q *querySession) load(w *workload, port int, file string, d time.Duration) (load, error) {
+// load sends the queries in file for d, as fast as the server responds.
+func (q *querySession) load(w *workload, port int, file string, d time.Duration) (loadResult, error) {
 	if w.transport == "tcp-each" {
 		return q.connections(port, file, d)
 	}
 	return q.dnsperf(w, port, file, d)
 }
 
-func (q *querySession) dnsperf(w *workload, port int, file string, d time.Duration) (load, error) {
+func (q *querySession) dnsperf(w *workload, port int, file string, d time.Duration) (loadResult, error) {
 	args := []string{
 		"dnsperf", "-s", "127.0.0.1", "-p", strconv.Itoa(port), "-d", file, "-q", outstanding, "-T", "1",
 		"-l", strconv.Itoa(max(1, int(d/time.Second))), "-t", "1", "-O", "suppress=timeout,unexpected,congestion,sendfailed,sockready",
@@ -54,30 +53,30 @@ func (q *querySession) dnsperf(w *workload, port int, file string, d time.Durati
 	if q.pinned {
 		args = append([]string{"taskset", "-c", loadCore}, args...)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), d+dnsperfPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), d+dnsperfGrace)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, args[0], args[1:]...).CombinedOutput()
 	switch {
 	case ctx.Err() != nil:
-		return load{}, errStuck
+		return loadResult{}, errStuck
 	case err != nil:
-		return load{}, fmt.Errorf("%s: %w\n%s", strings.Join(args, " "), err, tail(string(out)))
+		return loadResult{}, fmt.Errorf("%s: %w\n%s", strings.Join(args, " "), err, tail(string(out)))
 	}
 	return parseDnsperf(string(out))
 }
 
-// errStuck: the receiving thread of dnsperf sometimes waits for ever for an answer that its
-// sending thread has given up (seen with 2.10 on a busy machine). Then the turn is repeated.
-var errStuck = errors.New("dnsperf did not end")
+// errStuck causes a round to be repeated. On a busy host, the receiving thread of dnsperf 2.10
+// sometimes waits forever for a query that its sending thread gave up.
+var errStuck = errors.New("dnsperf did not exit")
 
 const (
-	dnsperfPatience = 10 * time.Second // beyond the time it is given
-	dnsperfTries    = 3
+	dnsperfGrace = 10 * time.Second // in addition to the duration of the round
+	dnsperfTries = 3
 )
 
-// parseDnsperf reads the statistics dnsperf ends with.
-func parseDnsperf(out string) (load, error) {
-	l := load{rcodes: map[string]int{}}
+// parseDnsperf parses the final statistics of dnsperf.
+func parseDnsperf(out string) (loadResult, error) {
+	l := loadResult{rcodes: map[string]int{}}
 	seen := 0
 	for s := bufio.NewScanner(strings.NewReader(out)); s.Scan(); {
 		key, value, ok := strings.Cut(strings.TrimSpace(s.Text()), ":")

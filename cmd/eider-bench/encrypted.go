@@ -12,21 +12,20 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
 
-// Transports that dnsperf encrypts. Connections are kept.
+// Encrypted transports, as dnsperf names them. Both reuse connections.
 const (
 	overTLS   = "dot"
 	overHTTPS = "doh"
 )
 
-// encrypted is where one server answers over TLS and HTTPS.
+// encrypted holds the TLS and HTTPS listeners of one server.
 type encrypted struct {
 	ports     map[string]int // by transport
 	cert, key string
 }
 
-// encrypt gives an instance ports and a certificate for the encrypted transports among the
-// workloads; nothing if there are none.
-func (q *querySession) encrypt(in *instance, dir string) error {
+// setUpTLS allocates ports and a certificate if a selected workload uses an encrypted transport.
+func (q *querySession) setUpTLS(in *instance, dir string) error {
 	if !slices.ContainsFunc(workloads, func(w workload) bool {
 		return (w.transport == overTLS || w.transport == overHTTPS) && slices.Contains(q.workloads, w.name)
 	}) {
@@ -48,16 +47,16 @@ func (q *querySession) encrypt(in *instance, dir string) error {
 	return pki.WritePair(in.cert, in.key, []*x509.Certificate{cert}, key, true)
 }
 
-// own are the keys of an Eider node for that.
-func (e *encrypted) own() map[string]any {
+// nodeConfig returns the configuration keys for an Eider node.
+func (e *encrypted) nodeConfig() map[string]any {
 	return map[string]any{
 		"query_tls_loc": fmt.Sprintf("127.0.0.1:%d", e.ports[overTLS]), "query_https_loc": fmt.Sprintf("127.0.0.1:%d", e.ports[overHTTPS]),
 		"query_cert_file": e.cert, "query_key_file": e.key,
 	}
 }
 
-// configure has a server of another make answer so, as far as it can, and forgets the ports of what
-// it cannot.
+// configure adds the listeners to a third-party server's setup, and drops the ports of transports
+// that it does not support.
 func (e *encrypted) configure(name string, s *others.Setup) {
 	switch {
 	case e.ports == nil:
@@ -72,8 +71,8 @@ func (e *encrypted) configure(name string, s *others.Setup) {
 	}
 }
 
-// at is where a server answers over a transport, 0 if it does not.
-func (in *instance) at(transport string) int {
+// portFor returns the server's port for a transport, or 0 if it is unsupported.
+func (in *instance) portFor(transport string) int {
 	if transport == overTLS || transport == overHTTPS {
 		return in.ports[transport]
 	}

@@ -13,17 +13,17 @@ import (
 )
 
 const (
-	// loadedHosts are those of the zone, with 2.15 records each.
+	// loadedHosts is the number of hosts in the zone, with 2.15 records each.
 	loadedHosts = 10_000_000
-	// loadWait is how long such a load may take on a busy machine.
+	// loadWait limits the wait for the checkpoint on a busy host.
 	loadWait = time.Hour
-	// loadLook is how often the memory of the processes is looked at.
-	loadLook = 200 * time.Millisecond
+	// loadSampleInterval is the interval between memory samples.
+	loadSampleInterval = 200 * time.Millisecond
 )
 
-// loadBench loads one large zone into a node, then into three, and has the first one start again.
+// loadBench loads a large zone into one node and restarts it, then loads it into three nodes.
 func loadBench(s *session) error {
-	z := bigZone{"bench.test.", s.n(loadedHosts)}
+	z := bigZone{"bench.test.", s.scaled(loadedHosts)}
 	file := filepath.Join(s.dir, "load.zone")
 	if err := z.write(file); err != nil {
 		return err
@@ -54,7 +54,7 @@ func (s *session) loadInto(nodes int, z bigZone, file string) error {
 		return err
 	}
 	stop := make(chan struct{})
-	most := mostMemory(pids, stop)
+	peak := peakMemory(pids, stop)
 	cmd := exec.Command(s.eider, "zone", "load", "-q", "-c", c.Config, "-n", "0", strings.TrimSuffix(z.apex, ".")+"="+file)
 	start := time.Now()
 	out, err := cmd.CombinedOutput()
@@ -71,8 +71,8 @@ func (s *session) loadInto(nodes int, z bigZone, file string) error {
 	records := 2.15 * float64(z.hosts)
 	each := func(d time.Duration) float64 { return float64(d.Nanoseconds()) / 1000 / records }
 	client := cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
-	s.note(fmt.Sprintf("%d node(s), %d hosts", nodes, z.hosts), "%.1f s; CPU time a record %.2f us of the nodes, %.2f us of the command; %d MB a node at most",
-		took.Seconds(), each(after-before), each(client), <-most)
+	s.note(fmt.Sprintf("%d node(s), %d hosts", nodes, z.hosts), "%.1f s; CPU time per record: nodes %.2f us, command %.2f us; peak %d MB per node",
+		took.Seconds(), each(after-before), each(client), <-peak)
 	if nodes > 1 {
 		return nil
 	}
@@ -81,11 +81,11 @@ func (s *session) loadInto(nodes int, z bigZone, file string) error {
 			return fmt.Errorf("not on disk after %v", loadWait)
 		}
 	}
-	return s.againAfterLoad(c, z)
+	return s.restartAfterLoad(c, z)
 }
 
-// againAfterLoad stops the node and notes how soon it answers after its next start.
-func (s *session) againAfterLoad(c *eidertest.Cluster, z bigZone) error {
+// restartAfterLoad restarts the node and reports the time to its first response.
+func (s *session) restartAfterLoad(c *eidertest.Cluster, z bigZone) error {
 	n := c.Nodes[0]
 	if _, err := n.Stop(); err != nil {
 		return err
@@ -98,28 +98,29 @@ func (s *session) againAfterLoad(c *eidertest.Cluster, z bigZone) error {
 	if err := n.Start(); err != nil {
 		return err
 	}
-	first, err := firstAnswer(port, &dataset{known: z.question(rand.New(rand.NewPCG(3, 4)), positive)}, begin)
+	first, err := firstAnswer(port, &dataset{known: z.query(rand.New(rand.NewPCG(3, 4)), positive)}, begin)
 	if err == nil {
-		s.value("restart, first answer", timesOf([]time.Duration{first}))
+		s.value("restart, first answer", quantilesOf([]time.Duration{first}))
 	}
 	return err
 }
 
-// mostMemory gives, after stop, the most MB that any of the processes held of its own.
-func mostMemory(pids []int, stop chan struct{}) <-chan int {
+// peakMemory samples the processes until stop is closed, then sends the highest anonymous memory of
+// any of them, in MB.
+func peakMemory(pids []int, stop chan struct{}) <-chan int {
 	out := make(chan int, 1)
 	go func() {
-		tick := time.NewTicker(loadLook)
+		tick := time.NewTicker(loadSampleInterval)
 		defer tick.Stop()
-		most := 0
+		peak := 0
 		for {
 			for _, pid := range pids {
-				most = max(most, procMB(pid, "RssAnon"))
+				peak = max(peak, procMB(pid, "RssAnon"))
 			}
 			select {
 			case <-tick.C:
 			case <-stop:
-				out <- most
+				out <- peak
 				return
 			}
 		}

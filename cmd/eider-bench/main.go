@@ -1,6 +1,5 @@
-// Command eider-bench measures a cluster of real nodes on loopback and prints what
-// it saw. All nodes share this machine's cores and disk, so the figures are for
-// comparing one build with another here, not for capacity planning.
+// Command eider-bench benchmarks real nodes on loopback. All nodes share the host's cores and disk,
+// so the results suit comparisons between binaries, not capacity planning.
 package main
 
 import (
@@ -20,38 +19,38 @@ import (
 
 // bench is one measurement.
 type bench struct {
-	name, what string
-	run        func(*session) error
+	name, description string
+	run               func(*session) error
 }
 
 var benches = []bench{
-	{"commits", "changes a second through one node and through three, log and store on one disk", commits},
-	{"gap", "how long no change is taken when the leader is killed, paused, or hands over", gap},
-	{"distance", "three nodes far apart: changes, many clients, the death of the leader, needless elections", distance},
-	{"load", "a zone of ten million names into one node and into three: time, CPU, memory, restart", loadBench},
-	{"updates", "DNS UPDATEs over TCP at three nodes, beside Knot and BIND alone", updates},
-	{"memory", "what a node with a million names holds of memory, and when", memoryBench},
+	{"commits", "changes per second with one node and with three, on one disk", commits},
+	{"gap", "write downtime when the leader is killed, paused or replaced", gap},
+	{"distance", "three nodes over a WAN: latency, throughput, failover, unnecessary elections", distance},
+	{"load", "load of ten million names into one node and into three: time, CPU, memory, restart", loadBench},
+	{"updates", "DNS UPDATEs over TCP at three nodes, compared with a single Knot or BIND", updates},
+	{"memory", "memory use of a node with a million names, by phase", memoryBench},
 	{"overload", "two minutes of attack on the leader, from one prefix", overload},
-	{"zones", "a million zones of four records: load, changes, lists, restart, memory and rest, beside BIND, NSD, Knot and PowerDNS", zones},
-	{"queries", "queries beside other servers: CPU time, rates, latencies, memory", queries},
+	{"zones", "a million zones of four records: load, changes, lists, restart, idle memory and CPU, compared with BIND, NSD, Knot and PowerDNS", zones},
+	{"queries", "queries compared with other servers: CPU time, rates, latencies, memory", queries},
 }
 
-// session is what a measurement works with and reports to.
+// session holds the flags and the results.
 type session struct {
-	eider   string
-	base    string // binary to compare with in updates; empty: none
-	dir     string
-	scale   float64
-	json    bool
-	signed  bool   // zones that take updates are signed
-	logs    string // log_store of all nodes; empty: their default
-	figures map[string]any
+	eider    string
+	base     string // binary to compare with in updates, if any
+	dir      string
+	scale    float64
+	json     bool
+	signed   bool   // sign the zone in updates
+	logStore string // log_store of all nodes; empty means the default
+	results  map[string]any
 
-	workloads string        // of queries, updates or distance, separated by commas; empty: all
-	servers   string        // of updates and queries, likewise
-	profiles  string        // folder for profiles of queries; empty: none
-	rounds    int           // of queries
-	each      time.Duration // of a round
+	workloads string // comma-separated; empty means all
+	servers   string // likewise
+	profiles  string // directory for profiles, if any
+	rounds    int
+	each      time.Duration // duration of a round
 }
 
 func main() {
@@ -69,27 +68,27 @@ func main() {
 	for _, b := range benches {
 		names = append(names, b.name)
 	}
-	only := flag.String("only", "", "run only these benchmarks, separated by commas: "+strings.Join(names, ", "))
-	flag.StringVar(&s.eider, "eider", "bin/eider", "the binary to measure")
+	only := flag.String("only", "", "comma-separated benchmarks to run: "+strings.Join(names, ", "))
+	flag.StringVar(&s.eider, "eider", "bin/eider", "eider binary")
 	flag.StringVar(&s.base, "base", "", "binary to compare with in updates")
-	flag.StringVar(&s.dir, "dir", "", "where data folders go (a temporary folder if empty)")
+	flag.StringVar(&s.dir, "dir", "", "directory for data (default: a temporary directory)")
 	flag.Float64Var(&s.scale, "scale", 1, "factor for the number of changes, kills and records")
 	flag.BoolVar(&s.json, "json", false, "print one JSON object instead of lines")
-	flag.StringVar(&s.workloads, "workloads", "", "of queries, only these: "+strings.Join(workloadNames(), ", ")+"; of updates, clients x records a message: "+strings.Join(updateCaseNames(), ", ")+"; of distance: "+strings.Join(farPartNames(), ", "))
-	flag.StringVar(&s.servers, "servers", "", "of updates and queries, only these: "+strings.Join(serverNames, ", "))
-	flag.IntVar(&s.rounds, "rounds", 3, "number of turns of each server per workload (updates and queries)")
-	flag.DurationVar(&s.each, "each", 3*time.Second, "duration of a turn in whole seconds (updates and queries)")
-	flag.BoolVar(&s.signed, "signed", false, "of updates, have each server sign the zone (DNSSEC, one key of algorithm 13)")
-	flag.StringVar(&s.logs, "log-store", "", "log_store of all nodes, those alone beside other servers excepted: bolt or wal (what they do by themselves if empty)")
-	flag.StringVar(&s.profiles, "profiles", "", "of queries, put a CPU profile of eider under each workload into this folder")
+	flag.StringVar(&s.workloads, "workloads", "", "comma-separated workloads; for queries: "+strings.Join(workloadNames(), ", ")+"; for updates (clients x records per message): "+strings.Join(updateCaseNames(), ", ")+"; for distance: "+strings.Join(wanWorkloadNames(), ", "))
+	flag.StringVar(&s.servers, "servers", "", "comma-separated servers for updates and queries: "+strings.Join(serverNames, ", "))
+	flag.IntVar(&s.rounds, "rounds", 3, "number of rounds per server and workload (updates and queries)")
+	flag.DurationVar(&s.each, "each", 3*time.Second, "duration of a round in whole seconds (updates and queries)")
+	flag.BoolVar(&s.signed, "signed", false, "sign the zone in updates (DNSSEC, one key of algorithm 13)")
+	flag.StringVar(&s.logStore, "log-store", "", "log_store of the nodes, bolt or wal; ignored for the single node in queries and memory")
+	flag.StringVar(&s.profiles, "profiles", "", "directory for CPU profiles (queries) and heap profiles (memory)")
 	flag.Parse()
-	if err := s.all(*only); err != nil {
+	if err := s.run(*only); err != nil {
 		fmt.Fprintln(os.Stderr, "eider-bench:", err)
 		os.Exit(1)
 	}
 }
 
-func (s *session) all(only string) error {
+func (s *session) run(only string) error {
 	path, err := filepath.Abs(s.eider)
 	if err != nil {
 		return err
@@ -100,45 +99,45 @@ func (s *session) all(only string) error {
 			return err
 		}
 		defer os.RemoveAll(s.dir)
-	} else if s.dir, err = filepath.Abs(s.dir); err != nil { // nodes run in folders of their own
+	} else if s.dir, err = filepath.Abs(s.dir); err != nil { // nodes have other working directories
 		return err
 	}
-	s.figures = map[string]any{}
+	s.results = map[string]any{}
 	s.note("machine", "%d cores, %s/%s, load %s; nodes and clients share its cores and disk", runtime.NumCPU(), runtime.GOOS, runtime.GOARCH, loadAverage())
-	syncs, err := s.disk()
+	syncs, err := s.timeSyncs()
 	if err != nil {
 		return err
 	}
-	s.note("sync of the disk", "%s", spread(syncs))
+	s.note("sync of the disk", "%s", formatQuantiles(syncs))
 	for _, b := range benches {
 		if only != "" && !slices.Contains(strings.Split(only, ","), b.name) {
 			continue
 		}
 		if !s.json {
-			fmt.Printf("\n%s: %s\n", b.name, b.what)
+			fmt.Printf("\n%s: %s\n", b.name, b.description)
 		}
 		if err := b.run(s); err != nil {
 			return fmt.Errorf("%s: %w", b.name, err)
 		}
 	}
 	if s.json {
-		return json.NewEncoder(os.Stdout).Encode(s.figures)
+		return json.NewEncoder(os.Stdout).Encode(s.results)
 	}
 	return nil
 }
 
-// n is a count scaled as asked for, at least 1.
-func (s *session) n(count int) int { return max(1, int(float64(count)*s.scale)) }
+// scaled returns count multiplied by -scale, and at least 1.
+func (s *session) scaled(count int) int { return max(1, int(float64(count)*s.scale)) }
 
 func (s *session) note(key, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
-	s.figures[key] = text
+	s.results[key] = text
 	s.print(key, text)
 }
 
-// value is note for figures that programs read, too: JSON has their numbers.
+// value records a result that is structured in the JSON output, unlike those of note.
 func (s *session) value(key string, v fmt.Stringer) {
-	s.figures[key] = v
+	s.results[key] = v
 	s.print(key, v.String())
 }
 
@@ -148,36 +147,36 @@ func (s *session) print(key, text string) {
 	}
 }
 
-// cluster starts three nodes with an empty zone bench.test and gives them.
+// cluster starts three nodes with an empty zone bench.test.
 func (s *session) cluster(name string, extra map[string]any) (*eidertest.Cluster, error) {
 	return s.clusterOf(3, name, extra)
 }
 
 func (s *session) clusterOf(nodes int, name string, extra map[string]any) (*eidertest.Cluster, error) {
-	c, err := s.layOut(nodes, name, extra)
+	c, err := s.newCluster(nodes, name, extra)
 	if err != nil {
 		return nil, err
 	}
 	return c, startUp(c)
 }
 
-// layOut is clusterOf without starting anything.
-func (s *session) layOut(nodes int, name string, extra map[string]any) (*eidertest.Cluster, error) {
+// newCluster configures a cluster without starting it.
+func (s *session) newCluster(nodes int, name string, extra map[string]any) (*eidertest.Cluster, error) {
 	dir := filepath.Join(s.dir, name)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
-	if s.logs != "" {
+	if s.logStore != "" {
 		extra = maps.Clone(extra)
 		if extra == nil {
 			extra = map[string]any{}
 		}
-		extra["log_store"] = s.logs
+		extra["log_store"] = s.logStore
 	}
 	return eidertest.New(s.eider, dir, nodes, extra)
 }
 
-// startUp starts all nodes, and makes the zone.
+// startUp starts all nodes and creates the zone.
 func startUp(c *eidertest.Cluster) error {
 	if err := c.StartAll(); err != nil {
 		return err
@@ -185,11 +184,11 @@ func startUp(c *eidertest.Cluster) error {
 	return ready(c)
 }
 
-// ready waits for all nodes, and makes the zone.
+// ready waits for all nodes and creates the zone.
 func ready(c *eidertest.Cluster) error {
 	if _, err := c.Run("cluster", "wait", "-c", c.Config, "--all", "--timeout", "60s"); err != nil {
 		c.StopAll()
-		return fmt.Errorf("the nodes did not come up: %w\n%s", err, c.Nodes[0].Log())
+		return fmt.Errorf("the nodes did not start: %w\n%s", err, c.Nodes[0].Log())
 	}
 	if out, err := c.Run("zone", "create", "-c", c.Config, "-n", "0", "bench.test"); err != nil {
 		c.StopAll()
@@ -198,7 +197,7 @@ func ready(c *eidertest.Cluster) error {
 	return nil
 }
 
-// loadAverage is that of the last minute, 5 and 15, with which figures have to be read.
+// loadAverage returns the 1, 5 and 15 minute load averages.
 func loadAverage() string {
 	b, err := os.ReadFile("/proc/loadavg")
 	if f := strings.Fields(string(b)); err == nil && len(f) > 2 {
@@ -207,7 +206,7 @@ func loadAverage() string {
 	return "unknown"
 }
 
-// leader asks the nodes that run for their leader; -1 while there is none.
+// leader returns the index of the leader, or -1 if there is none.
 func leader(c *eidertest.Cluster) int {
 	var st struct {
 		Role string `json:"role"`
@@ -220,8 +219,8 @@ func leader(c *eidertest.Cluster) int {
 	return -1
 }
 
-// spread is minimum, median, 99th percentile and maximum of durations.
-func spread(d []time.Duration) string {
+// formatQuantiles formats the minimum, median, 99th percentile and maximum of d.
+func formatQuantiles(d []time.Duration) string {
 	if len(d) == 0 {
 		return "nothing measured"
 	}

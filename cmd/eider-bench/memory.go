@@ -18,30 +18,30 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// What a node goes through while its memory is looked at.
+// Parameters of the memory benchmark.
 const (
-	memoryRate    = 100              // changes a second
-	memoryTurns   = 20               // how many times -each they go on
-	memoryCalm    = 20 * time.Second // that nothing is done before another look
-	memoryBurst   = 20_000           // changes at once, two folds and cuts of the log and more
-	memorySamples = 20 * time.Millisecond
+	memoryRate           = 100              // changes per second
+	memoryTurns          = 20               // duration of those changes, in multiples of -each
+	memoryPause          = 20 * time.Second // idle time between two samples
+	memoryBurst          = 20_000           // pipelined changes; enough for two checkpoints and log compactions
+	memorySampleInterval = 20 * time.Millisecond
 )
 
-// held is what a node holds at one moment, in MB. What is anonymous is the node's own: files it maps
-// are the kernel's to take back.
-type held struct {
+// memorySample is a node's memory use at one moment, in MB. It counts anonymous memory only, since
+// the kernel can reclaim mapped files.
+type memorySample struct {
 	Moment    string `json:"moment"`
 	Anonymous int    `json:"anonymous_mb"`
-	Peak      int    `json:"peak_mb"`    // of it, since the moment before
-	Huge      int    `json:"huge_mb"`    // of it in huge pages
-	Goal      int    `json:"goal_mb"`    // how much there may be of Go's objects before it collects
-	Objects   int    `json:"objects_mb"` // with garbage not collected yet
-	InUse     int    `json:"in_use_mb"`  // spans that hold objects, with what is left over in them
-	Idle      int    `json:"idle_mb"`    // spans that hold none and were not given back to the kernel
-	Other     int    `json:"other_mb"`   // stacks, and what the runtime keeps for itself
+	Peak      int    `json:"peak_mb"`    // since the previous sample
+	Huge      int    `json:"huge_mb"`    // anonymous memory in huge pages
+	Goal      int    `json:"goal_mb"`    // heap size that triggers the next GC
+	Objects   int    `json:"objects_mb"` // includes uncollected garbage
+	InUse     int    `json:"in_use_mb"`  // spans that contain objects
+	Idle      int    `json:"idle_mb"`    // empty spans not yet returned to the kernel
+	Other     int    `json:"other_mb"`   // stacks and runtime metadata
 }
 
-// memoryRun watches one process.
+// memoryRun samples the memory of one node.
 type memoryRun struct {
 	*session
 	node *eidertest.Node
@@ -49,15 +49,15 @@ type memoryRun struct {
 	mu   sync.Mutex
 	peak int
 
-	List []held `json:"moments"`
+	List []memorySample `json:"moments"`
 }
 
-// memoryBench tells what a node with the zone of a million names holds, at the moments that differ.
+// memoryBench measures the memory of a node with a million names in several phases.
 func memoryBench(s *session) error {
 	q := &querySession{session: s, rounds: 1, each: s.each}
 	d, err := q.dataset("1m")
 	if err != nil {
-		return fmt.Errorf("make the zone: %w", err)
+		return fmt.Errorf("generate the zone: %w", err)
 	}
 	dir := filepath.Join(s.dir, "memory")
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -75,7 +75,7 @@ func memoryBench(s *session) error {
 	if err := m.run(c, q, d); err != nil {
 		return fmt.Errorf("%w\n%s", err, tail(m.node.Log()))
 	}
-	s.figures["memory"] = m
+	s.results["memory"] = m
 	if !s.json {
 		m.print(os.Stdout)
 	}
@@ -83,15 +83,15 @@ func memoryBench(s *session) error {
 }
 
 func (m *memoryRun) run(c *eidertest.Cluster, q *querySession, d *dataset) error {
-	few := min(1, m.scale)
-	calm, changing := time.Duration(few*float64(memoryCalm)), time.Duration(few*float64(memoryTurns*m.each))
+	scale := min(1, m.scale)
+	pause, changing := time.Duration(scale*float64(memoryPause)), time.Duration(scale*float64(memoryTurns*m.each))
 	if err := m.node.Start(); err != nil {
 		return err
 	}
 	if out, err := c.Run("cluster", "wait", "-c", c.Config, "--all", "--timeout", "60s"); err != nil {
 		return fmt.Errorf("cluster wait: %w\n%s", err, out)
 	}
-	if err := m.look("empty"); err != nil {
+	if err := m.sample("empty"); err != nil {
 		return err
 	}
 	if out, err := c.Run(append([]string{"zone", "load", "-q", "-c", c.Config, "-n", "0"}, d.loadArgs()...)...); err != nil {
@@ -100,17 +100,17 @@ func (m *memoryRun) run(c *eidertest.Cluster, q *querySession, d *dataset) error
 	if err := allCheckpointed(c); err != nil {
 		return err
 	}
-	if err := m.look("zone loaded"); err != nil {
+	if err := m.sample("zone loaded"); err != nil {
 		return err
 	}
-	time.Sleep(calm)
-	if err := m.look(fmt.Sprintf("%v later", calm)); err != nil {
+	time.Sleep(pause)
+	if err := m.sample(fmt.Sprintf("%v later", pause)); err != nil {
 		return err
 	}
 	if _, err := m.node.Stop(); err != nil {
 		return err
 	}
-	m.take() // of the process before
+	m.takePeak() // discard the old process's peak
 	begin, logged := time.Now(), len(m.node.Log())
 	if err := m.node.Start(); err != nil {
 		return err
@@ -123,74 +123,74 @@ func (m *memoryRun) run(c *eidertest.Cluster, q *querySession, d *dataset) error
 	if err != nil {
 		return err
 	}
-	whole, err := allInMemory(m.node, begin, logged)
+	inMemory, err := allInMemory(m.node, begin, logged)
 	if err != nil {
 		return err
 	}
-	m.note("restart", "first answer %v, all in memory %v", first.Round(time.Millisecond), whole.Round(time.Millisecond))
+	m.note("restart", "first answer %v, all in memory %v", first.Round(time.Millisecond), inMemory.Round(time.Millisecond))
 	if err := eidertest.Until("eider is leader", func() bool { return leader(c) == 0 }); err != nil {
 		return err
 	}
-	if err := m.look("restarted"); err != nil {
+	if err := m.sample("restarted"); err != nil {
 		return err
 	}
-	time.Sleep(calm)
-	if err := m.look(fmt.Sprintf("%v later", calm)); err != nil {
+	time.Sleep(pause)
+	if err := m.sample(fmt.Sprintf("%v later", pause)); err != nil {
 		return err
 	}
-	if err := m.ask(q, d, port); err != nil {
+	if err := m.sendQueries(q, d, port); err != nil {
 		return err
 	}
 	if err := m.changes(d, changing); err != nil {
 		return err
 	}
 	at := rand.New(rand.NewPCG(21, 22))
-	got, err := pour(m.node, m.n(memoryBurst), func(i int) string { return memoryLine(at, "burst", i, d) })
+	got, err := pipeline(m.node, m.scaled(memoryBurst), func(i int) string { return memoryLine(at, "burst", i, d) })
 	if err != nil {
 		return err
 	}
 	if got.Failed > 0 {
-		return fmt.Errorf("%d of %d changes failed", got.Failed, m.n(memoryBurst))
+		return fmt.Errorf("%d of %d changes failed", got.Failed, m.scaled(memoryBurst))
 	}
 	if err := allCheckpointed(c); err != nil {
 		return err
 	}
-	if err := m.look(fmt.Sprintf("%d changes at once, folded, log cut", m.n(memoryBurst))); err != nil {
+	if err := m.sample(fmt.Sprintf("%d changes at once, checkpointed, log compacted", m.scaled(memoryBurst))); err != nil {
 		return err
 	}
-	time.Sleep(calm)
-	return m.look(fmt.Sprintf("%v later", calm))
+	time.Sleep(pause)
+	return m.sample(fmt.Sprintf("%v later", pause))
 }
 
-// ask puts the mixed set to the node, with dnsperf or, where that is not installed, at a steady pace.
-func (m *memoryRun) ask(q *querySession, d *dataset, port int) error {
-	list := questions(d.count, mixed, d.question)
+// sendQueries sends the mixed workload with dnsperf, or at a steady rate if dnsperf is missing.
+func (m *memoryRun) sendQueries(q *querySession, d *dataset, port int) error {
+	list := generateQueries(d.count, mixed, d.query)
 	if _, err := exec.LookPath("dnsperf"); err != nil {
-		if _, err := pace(port, list, false, pacedRate, m.each); err != nil {
+		if _, err := sendPaced(port, list, false, pacedRate, m.each); err != nil {
 			return err
 		}
-		return m.look(fmt.Sprintf("after %v of %d queries/s", m.each, pacedRate))
+		return m.sample(fmt.Sprintf("after %v of %d queries/s", m.each, pacedRate))
 	}
 	w := &workload{name: "memory", data: d.name, mix: mixed, transport: "udp"}
 	file := filepath.Join(m.dir, "memory.questions")
-	if err := writeQuestions(file, list); err != nil {
+	if err := writeQueries(file, list); err != nil {
 		return err
 	}
 	got, err := q.load(w, port, file, 2*m.each)
 	if err != nil {
 		return err
 	}
-	return m.look(fmt.Sprintf("%d queries answered", got.completed))
+	return m.sample(fmt.Sprintf("%d queries answered", got.completed))
 }
 
-// memoryLine adds a record beside one of the zone's, anywhere in it.
+// memoryLine returns a line that adds a record below a random host of the zone.
 func memoryLine(r *rand.Rand, prefix string, i int, d *dataset) string {
-	return fmt.Sprintf("ADD: %s%d.%s A 192.0.2.1", prefix, i, d.question(r, positive).name)
+	return fmt.Sprintf("ADD: %s%d.%s A 192.0.2.1", prefix, i, d.query(r, positive).name)
 }
 
-// changes commits a record at a time at a steady rate, anywhere in the zone, and waits for each answer.
-func (m *memoryRun) changes(d *dataset, long time.Duration) error {
-	l, err := dialLines(m.node)
+// changes makes sequential changes at a steady rate, spread over the zone.
+func (m *memoryRun) changes(d *dataset, duration time.Duration) error {
+	l, err := dialAdmin(m.node)
 	if err != nil {
 		return err
 	}
@@ -199,29 +199,29 @@ func (m *memoryRun) changes(d *dataset, long time.Duration) error {
 	tick := time.NewTicker(time.Second / memoryRate)
 	defer tick.Stop()
 	done := 0
-	for end := time.Now().Add(long); time.Now().Before(end); done++ {
+	for end := time.Now().Add(duration); time.Now().Before(end); done++ {
 		<-tick.C
 		if answer, err := l.line(memoryLine(r, "c", done, d)); err != nil || !strings.HasPrefix(answer, "OK") {
 			return fmt.Errorf("change %d: %s (%w)", done, answer, err)
 		}
 	}
-	return m.look(fmt.Sprintf("%d changes in %v", done, long))
+	return m.sample(fmt.Sprintf("%d changes in %v", done, duration))
 }
 
-// look notes what the node holds now.
-func (m *memoryRun) look(moment string) error {
-	h := held{Moment: moment}
+// sample records the node's current memory use.
+func (m *memoryRun) sample(moment string) error {
+	h := memorySample{Moment: moment}
 	kb, err := rollup(m.node.Pid())
 	if err != nil {
 		return err
 	}
 	h.Anonymous, h.Huge = kb["Anonymous:"]>>10, kb["AnonHugePages:"]>>10
-	h.Peak = max(m.take(), h.Anonymous)
+	h.Peak = max(m.takePeak(), h.Anonymous)
 	heap, err := m.node.Fetch("/debug/pprof/heap?debug=1", eidertest.Patience)
 	if err != nil {
 		return err
 	}
-	v := heapFigures(bytes.NewReader(heap))
+	v := parseMemStats(bytes.NewReader(heap))
 	const mb = 1 << 20
 	h.Goal, h.Objects, h.InUse = v["NextGC"]/mb, v["HeapAlloc"]/mb, v["HeapInuse"]/mb
 	h.Idle = (v["HeapIdle"] - v["HeapReleased"]) / mb
@@ -236,8 +236,8 @@ func (m *memoryRun) look(moment string) error {
 	return fetch(m.node, "/debug/pprof/heap", filepath.Join(m.profiles, fmt.Sprintf("memory-%d.pprof", len(m.List))))
 }
 
-// heapFigures reads the runtime's figures at the end of a heap profile in text.
-func heapFigures(from io.Reader) map[string]int {
+// parseMemStats parses the runtime statistics at the end of a text heap profile.
+func parseMemStats(from io.Reader) map[string]int {
 	out := map[string]int{}
 	for s := bufio.NewScanner(from); s.Scan(); {
 		// # HeapInuse = 123, and # Stack = 123 / 456
@@ -250,8 +250,8 @@ func heapFigures(from io.Reader) map[string]int {
 	return out
 }
 
-// take gives the most that was seen since it was last called.
-func (m *memoryRun) take() int {
+// takePeak returns the peak since the last call and resets it.
+func (m *memoryRun) takePeak() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p := m.peak
@@ -259,12 +259,12 @@ func (m *memoryRun) take() int {
 	return p
 }
 
-// watch looks at the process again and again until stop.
+// watch tracks the peak until stop is closed.
 func (m *memoryRun) watch(stop chan struct{}) (done chan struct{}) {
 	done = make(chan struct{})
 	go func() {
 		defer close(done)
-		tick := time.NewTicker(memorySamples)
+		tick := time.NewTicker(memorySampleInterval)
 		defer tick.Stop()
 		for {
 			select {
@@ -286,7 +286,7 @@ func (m *memoryRun) watch(stop chan struct{}) (done chan struct{}) {
 
 func (m *memoryRun) print(out io.Writer) {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(w, "MB:\tanonymous\tmost before\tin huge pages\tGo's objects\ttheir spans\tthe heap's goal\tkept idle\tbeside the heap\t")
+	fmt.Fprintln(w, "MB:\tanonymous\tpeak\tin huge pages\theap objects\tspans in use\theap goal\tidle spans\tnon-heap\t")
 	for _, h := range m.List {
 		fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%d\t%d\t%d\t%d\t%d\t\n", h.Moment, h.Anonymous, h.Peak, h.Huge, h.Objects, h.InUse, h.Goal, h.Idle, h.Other)
 	}

@@ -8,21 +8,21 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// The attack beside which a control client asks.
+// Parameters of the overload benchmark.
 const (
 	overloadFor         = time.Minute
 	overloadConnections = 5000
-	overloadRoom        = 6144 // connections of a node that turns none of the attack's away
-	overloadShare       = 0.95 // of the control client's questions to be answered
+	overloadRoom        = 6144 // connection limit that admits all attack connections
+	overloadShare       = 0.95 // share of the control client's queries that must be answered
 )
 
-// overload attacks the leader of three nodes from one prefix and tells what a client of
-// another one, memory, descriptors and leadership saw of it: with room for all connections,
-// which wait then, and as a node is by default, when they come again and again.
+// overload floods the leader of three nodes from one loopback prefix and reports the effect on a
+// client in another prefix, on memory, descriptors and leadership. It runs twice: with a limit that
+// admits all connections, and with the default, where they keep reconnecting.
 func overload(s *session) error {
 	figures := map[string]*eidertest.Overload{}
-	s.figures["overload"] = figures
-	var felt []error
+	s.results["overload"] = figures
+	var errs []error
 	for _, run := range []struct {
 		name   string
 		limits map[string]any
@@ -36,18 +36,18 @@ func overload(s *session) error {
 		}
 		figures[run.name] = o
 		if o.UDP.Share() < overloadShare || o.TCP.Share() < overloadShare || o.TermAfter != o.TermBefore {
-			felt = append(felt, fmt.Errorf("%s: the attack was felt: under %.0f %% of another client's questions were answered, or the leader changed", run.name, 100*overloadShare))
+			errs = append(errs, fmt.Errorf("%s: fewer than %.0f %% of the control client's queries were answered, or the leader changed", run.name, 100*overloadShare))
 		}
 	}
 	if h := figures["room"].HalfOpen; h.Median < overloadConnections*9/10 {
-		felt = append(felt, fmt.Errorf("room: the attack held no more than %d of %d connections half the time, too few to tell", h.Median, overloadConnections))
+		errs = append(errs, fmt.Errorf("room: the attack held a median of only %d of %d connections, too few for a result", h.Median, overloadConnections))
 	}
-	return errors.Join(felt...)
+	return errors.Join(errs...)
 }
 
-// overload is one minute of it, on a cluster of its own.
+// overload runs one attack on a new cluster.
 func (s *session) overload(name string, limits map[string]any) (*eidertest.Overload, error) {
-	limits["rrl_exempt"] = []string{} // as other networks are treated, not loopback
+	limits["rrl_exempt"] = []string{} // do not exempt loopback
 	c, err := s.cluster("overload-"+name, map[string]any{"limits": limits})
 	if err != nil {
 		return nil, err
@@ -63,14 +63,14 @@ func (s *session) overload(name string, limits map[string]any) (*eidertest.Overl
 	if err != nil {
 		return nil, err
 	}
-	say := func(what, format string, args ...any) { s.print(name+": "+what, fmt.Sprintf(format, args...)) }
-	say("attack from one /24", "%.0f s, %.0f random packets/s, %.0f connections/s", o.Seconds, float64(o.Packets)/o.Seconds, float64(o.Connections)/o.Seconds)
-	say("half-open at a time", "of %d wanted, median %d, at most %d; the node counts median %d, at most %d", overloadConnections, o.HalfOpen.Median, o.HalfOpen.Most, o.AtNode.Median, o.AtNode.Most)
-	say("another client, UDP", "%d of %d answered right (%.2f %%)", o.UDP.Right, o.UDP.Asked, 100*o.UDP.Share())
-	say("another client, TCP", "%d of %d answered right (%.2f %%)", o.TCP.Right, o.TCP.Asked, 100*o.TCP.Share())
-	say("leadership", "node %s in term %d before, node %s in term %d after", o.Leader, o.TermBefore, o.LeaderAfter, o.TermAfter)
+	report := func(what, format string, args ...any) { s.print(name+": "+what, fmt.Sprintf(format, args...)) }
+	report("attack from one /24", "%.0f s, %.0f random packets/s, %.0f connections/s", o.Seconds, float64(o.Packets)/o.Seconds, float64(o.Connections)/o.Seconds)
+	report("half-open at a time", "of %d wanted, median %d, at most %d; the node counts median %d, at most %d", overloadConnections, o.HalfOpen.Median, o.HalfOpen.Most, o.AtNode.Median, o.AtNode.Most)
+	report("another client, UDP", "%d of %d answered correctly (%.2f %%)", o.UDP.Right, o.UDP.Asked, 100*o.UDP.Share())
+	report("another client, TCP", "%d of %d answered correctly (%.2f %%)", o.TCP.Right, o.TCP.Asked, 100*o.TCP.Share())
+	report("leadership", "node %s in term %d before, node %s in term %d after", o.Leader, o.TermBefore, o.LeaderAfter, o.TermAfter)
 	for _, n := range o.Nodes {
-		say("node "+n.ID, "%d MB, at most %d, then %d; %d descriptors, at most %d, then %d", n.Memory, n.MemoryMost, n.MemoryIdle, n.Files, n.FilesMost, n.FilesIdle)
+		report("node "+n.ID, "%d MB, at most %d, then %d; %d descriptors, at most %d, then %d", n.Memory, n.MemoryMost, n.MemoryIdle, n.Files, n.FilesMost, n.FilesIdle)
 	}
 	return o, nil
 }

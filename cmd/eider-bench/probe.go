@@ -14,39 +14,39 @@ import (
 	"time"
 )
 
-// probeCommand makes this program the client of pace, in a process of its own: what else the
-// bench does (transfers, changes, its garbage) must not be what is measured.
+// probeCommand runs this program as the client of sendPaced. A separate process keeps the
+// benchmark's other work and garbage collection out of the latencies.
 const probeCommand = "probe"
 
 const (
-	// probePatience is how long after the last question an answer counts.
-	probePatience = time.Second
-	// probeMax is how many questions one probe can ask: ids tell them apart.
+	// probeTimeout is the wait for responses after the last query.
+	probeTimeout = time.Second
+	// probeMax is the maximum number of queries per run, since message IDs identify them.
 	probeMax = 1 << 16
 )
 
-// probed is what the process prints.
-type probed struct {
-	Latency []time.Duration // of each question, 0 for none
-	Late    []time.Duration // how long after its time each was sent
-	Away    []bool          // the machine was away while it waited (watchCores); empty if that is not known
-	Dropped int             // answers that came and found the probe's socket full
+// probeOutput is the output of the probe process.
+type probeOutput struct {
+	Latency []time.Duration // by query; 0 if unanswered
+	Late    []time.Duration // by query: delay relative to its scheduled time
+	Stalled []bool          // by query: it overlapped a CPU stall (watchCores); empty if unknown
+	Dropped int             // responses dropped because the probe's socket was full
 
-	asked []int64 // when, nanoseconds since 1970
+	sentAt []int64 // Unix nanoseconds
 }
 
-// paced is what an open-loop client saw that asks at a steady rate, whether answers come or not. Lost are questions
-// without an answer probePatience after the last of them.
-type paced struct {
+// pacedResult is the result of an open-loop client, which sends at a steady rate regardless of
+// responses. A query is lost if it is unanswered probeTimeout after the last one.
+type pacedResult struct {
 	sent, lost int
 	latency    []time.Duration
-	late       []time.Duration // of questions, behind their time
-	calm       []time.Duration // of latency, those with the machine there all the time
-	dropped    int             // of those lost, answers that the client had no room for
+	late       []time.Duration // send delays
+	calm       []time.Duration // latencies of the queries without a CPU stall
+	dropped    int             // losses caused by the client's full socket
 }
 
-// pace asks the questions in turn, rate a second for so long.
-func pace(port int, list []question, do bool, rate int, d time.Duration) (paced, error) {
+// sendPaced cycles through list at rate queries per second for d.
+func sendPaced(port int, list []query, do bool, rate int, d time.Duration) (pacedResult, error) {
 	var in bytes.Buffer
 	count := min(int(float64(rate)*d.Seconds()), probeMax)
 	for i := range count {
@@ -54,44 +54,45 @@ func pace(port int, list []question, do bool, rate int, d time.Duration) (paced,
 		m.Id = uint16(i)
 		packet, err := m.Pack()
 		if err != nil {
-			return paced{}, err
+			return pacedResult{}, err
 		}
 		in.Write(binary.BigEndian.AppendUint16(nil, uint16(len(packet))))
 		in.Write(packet)
 	}
 	self, err := os.Executable()
 	if err != nil {
-		return paced{}, err
+		return pacedResult{}, err
 	}
 	cmd := exec.Command(self, probeCommand, strconv.Itoa(port), strconv.Itoa(rate))
 	cmd.Stdin, cmd.Stderr = &in, os.Stderr
 	out, err := cmd.Output()
 	if err != nil {
-		return paced{}, fmt.Errorf("the probe: %w", err)
+		return pacedResult{}, fmt.Errorf("the probe: %w", err)
 	}
-	var r probed
+	var r probeOutput
 	if err := json.Unmarshal(out, &r); err != nil {
-		return paced{}, fmt.Errorf("the probe: %w", err)
+		return pacedResult{}, fmt.Errorf("the probe: %w", err)
 	}
-	return r.paced(), nil
+	return r.summarize(), nil
 }
 
-func (r *probed) paced() paced {
-	p := paced{sent: len(r.Latency), late: r.Late, dropped: r.Dropped}
+func (r *probeOutput) summarize() pacedResult {
+	p := pacedResult{sent: len(r.Latency), late: r.Late, dropped: r.Dropped}
 	for i, l := range r.Latency {
 		if l == 0 {
 			p.lost++
 			continue
 		}
 		p.latency = append(p.latency, l)
-		if len(r.Away) != 0 && !r.Away[i] {
+		if len(r.Stalled) != 0 && !r.Stalled[i] {
 			p.calm = append(p.calm, l)
 		}
 	}
 	return p
 }
 
-// probeMain is the process: PORT RATE, the messages on standard input.
+// probeMain is the probe's entry point. Arguments: PORT RATE. It reads the messages from standard
+// input.
 func probeMain(args []string) {
 	port, err := strconv.Atoi(args[0])
 	rate := 0
@@ -102,15 +103,15 @@ func probeMain(args []string) {
 	if err == nil {
 		packets, err = readMessages(os.Stdin)
 	}
-	var r probed
+	var r probeOutput
 	if err == nil {
-		if e := goFirst(); e != nil {
-			fmt.Fprintln(os.Stderr, "eider-bench: probe: no real-time priority, so its questions may be late:", e)
+		if e := enterRealTime(); e != nil {
+			fmt.Fprintln(os.Stderr, "eider-bench: probe: no real-time priority, so its queries may be late:", e)
 		}
 		watched := watchCores()
 		r, err = probe(port, rate, packets)
 		if list, ok := watched(); ok {
-			r.Away = markAway(r.asked, r.Latency, list)
+			r.Stalled = markStalled(r.sentAt, r.Latency, list)
 		}
 	}
 	if err == nil {
@@ -122,12 +123,12 @@ func probeMain(args []string) {
 	}
 }
 
-// away is a time in which a core was away, in nanoseconds since 1970.
-type away struct{ from, to int64 }
+// stall is an interval in which a core was unavailable, in Unix nanoseconds.
+type stall struct{ from, to int64 }
 
-// union is the same times without overlaps, in their order: what several cores were away for, as one.
-func union(list []away) (out []away) {
-	slices.SortFunc(list, func(a, b away) int { return cmp.Compare(a.from, b.from) })
+// union sorts the intervals and merges overlapping ones.
+func union(list []stall) (out []stall) {
+	slices.SortFunc(list, func(a, b stall) int { return cmp.Compare(a.from, b.from) })
 	for _, a := range list {
 		if last := len(out) - 1; last >= 0 && a.from <= out[last].to {
 			out[last].to = max(out[last].to, a.to)
@@ -138,11 +139,11 @@ func union(list []away) (out []away) {
 	return out
 }
 
-// markAway tells which questions, in the order they were asked in, waited for their answers while some core was away.
-func markAway(asked []int64, latency []time.Duration, list []away) []bool {
-	out := make([]bool, len(asked))
+// markStalled reports for each query whether it overlapped a stall. sent must be sorted.
+func markStalled(sent []int64, latency []time.Duration, list []stall) []bool {
+	out := make([]bool, len(sent))
 	list = union(list)
-	for i, from := range asked {
+	for i, from := range sent {
 		for len(list) > 0 && list[0].to < from {
 			list = list[1:]
 		}
@@ -151,7 +152,7 @@ func markAway(asked []int64, latency []time.Duration, list []away) []bool {
 	return out
 }
 
-// readMessages reads messages, each with its length before it.
+// readMessages reads length-prefixed messages.
 func readMessages(in io.Reader) (out [][]byte, err error) {
 	all, err := io.ReadAll(in)
 	for len(all) >= 2 {
@@ -164,8 +165,8 @@ func readMessages(in io.Reader) (out [][]byte, err error) {
 	return out, err
 }
 
-// answerTo is the number of the question that a packet answers; false if it answers none.
-func answerTo(packet []byte, count int) (int, bool) {
+// responseID returns the ID of a response to one of the first count queries, or false.
+func responseID(packet []byte, count int) (int, bool) {
 	if len(packet) < 12 || packet[2]&0x80 == 0 {
 		return 0, false
 	}

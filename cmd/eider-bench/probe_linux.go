@@ -13,47 +13,47 @@ import (
 )
 
 const (
-	// probeBuffer holds the answers that come while the probe does not run, octets.
+	// probeBuffer is the receive buffer size in bytes. It holds responses while the probe sleeps.
 	probeBuffer = 8 << 20
-	// probePriority (SCHED_FIFO) sends questions in time beside busy nodes. No nice value does: then the probe, which delivers packets as a
-	// network card's interrupt does, would be weighed against the threads it wakes.
+	// probePriority (SCHED_FIFO) keeps queries on schedule next to busy nodes. A nice value is not
+	// enough: the probe stands in for a network interrupt and must not compete with the threads
+	// that it wakes.
 	probePriority = 10
-	// watchEvery is how often each core is looked at, and watchLate how late that may be, in nanoseconds. With their priority nothing but the
-	// kernel itself and what the machine runs on keeps the threads that look from being in time.
-	watchEvery, watchLate = int64(250 * time.Microsecond), int64(200 * time.Microsecond)
-	watchPriority         = probePriority + 1
-	// skMeminfoDrops and skMeminfoVars: SK_MEMINFO_DROPS and its neighbours of linux/sock_diag.h.
+	// A watcher thread wakes every watchInterval, and a delay above stallThreshold is a stall (both
+	// in nanoseconds). At its priority, only the kernel or the hypervisor can delay it.
+	watchInterval, stallThreshold = int64(250 * time.Microsecond), int64(200 * time.Microsecond)
+	watchPriority                 = probePriority + 1
+	// SK_MEMINFO_DROPS and SK_MEMINFO_VARS from linux/sock_diag.h.
 	skMeminfoDrops, skMeminfoVars = 8, 9
 )
 
-// goFirst makes this goroutine's thread one that nothing keeps waiting. It is not undone: the process is the probe's.
-func goFirst() error {
-	debug.SetGCPercent(-1)                     // it lives for seconds
-	runtime.GOMAXPROCS(2*runtime.NumCPU() + 1) // watchCores keeps one for each core
+// enterRealTime gives the calling goroutine a real-time thread for the rest of the process.
+func enterRealTime() error {
+	debug.SetGCPercent(-1)                     // the process runs for only seconds
+	runtime.GOMAXPROCS(2*runtime.NumCPU() + 1) // watchCores occupies one per core
 	runtime.LockOSThread()
 	return unix.SchedSetAttr(0, &unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_FIFO, Priority: probePriority}, 0)
 }
 
-// probe asks on one thread, and takes the time an answer came from the kernel (SO_TIMESTAMPNS), which notes it when the
-// server's system call delivers the packet: so neither is the wake-up of the probe part of a latency, nor how late
-// it looks. A question's time is that of its sending, not the one it should have been sent at.
-func probe(port, rate int, packets [][]byte) (r probed, err error) {
+// probe sends the packets from one thread. A latency runs from the actual send time to the kernel's
+// receive timestamp (SO_TIMESTAMPNS), so it excludes the probe's own wake-up.
+func probe(port, rate int, packets [][]byte) (r probeOutput, err error) {
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return r, err
 	}
 	defer unix.Close(fd)
 	if err := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, probeBuffer); err != nil {
-		_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, probeBuffer) // as much as there is to be had
+		_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, probeBuffer) // capped at the system limit
 	}
 	if err := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_TIMESTAMPNS, 1); err != nil {
-		return r, fmt.Errorf("time stamps of packets: %w", err)
+		return r, fmt.Errorf("enable packet timestamps: %w", err)
 	}
 	if err := unix.Connect(fd, &unix.SockaddrInet4{Port: port, Addr: [4]byte{127, 0, 0, 1}}); err != nil {
 		return r, err
 	}
-	asked := make([]int64, len(packets))
-	r.asked = asked
+	sent := make([]int64, len(packets))
+	r.sentAt = sent
 	r.Latency, r.Late = make([]time.Duration, len(packets)), make([]time.Duration, len(packets))
 	left := len(packets)
 	start := monotonic() + int64(time.Millisecond)
@@ -61,16 +61,16 @@ func probe(port, rate int, packets [][]byte) (r probed, err error) {
 		due := start + int64(i)*int64(time.Second)/int64(rate)
 		sleepUntil(due)
 		r.Late[i] = time.Duration(max(0, monotonic()-due))
-		asked[i] = time.Now().UnixNano()
+		sent[i] = time.Now().UnixNano()
 		if err := unix.Send(fd, packet, 0); err != nil {
-			return r, fmt.Errorf("ask: %w", err)
+			return r, fmt.Errorf("send: %w", err)
 		}
-		if left, err = receiveAnswers(fd, asked[:i+1], r.Latency, left); err != nil {
+		if left, err = receiveAnswers(fd, sent[:i+1], r.Latency, left); err != nil {
 			return r, err
 		}
 	}
-	for end := monotonic() + int64(probePatience); left > 0 && monotonic() < end; sleepUntil(monotonic() + int64(time.Millisecond)) {
-		if left, err = receiveAnswers(fd, asked, r.Latency, left); err != nil {
+	for end := monotonic() + int64(probeTimeout); left > 0 && monotonic() < end; sleepUntil(monotonic() + int64(time.Millisecond)) {
+		if left, err = receiveAnswers(fd, sent, r.Latency, left); err != nil {
 			return r, err
 		}
 	}
@@ -82,24 +82,26 @@ func probe(port, rate int, packets [][]byte) (r probed, err error) {
 	return r, nil
 }
 
-// watchCores looks at each core until the function it returns is called, which tells when one of them was away; false if this process may
-// not know. It is for a process that did goFirst: a real-time thread must not keep a collection waiting. A virtual machine's core is away while its host runs something else; so is one whose kernel does not let go
-// of a system call. What waits then waits whatever server it asked.
-func watchCores() (end func() ([]away, bool)) {
+// watchCores records CPU stalls on all cores until end is called. end returns false if the process
+// lacks the permission. A core stalls while the hypervisor runs something else or the kernel is not
+// preemptible, which delays any server equally.
+//
+// Call enterRealTime first: a real-time thread must not block a garbage collection.
+func watchCores() (end func() ([]stall, bool)) {
 	var set unix.CPUSet
 	if err := unix.SchedGetaffinity(0, &set); err != nil {
-		return func() ([]away, bool) { return nil, false }
+		return func() ([]stall, bool) { return nil, false }
 	}
 	var done, failed atomic.Bool
 	var running sync.WaitGroup
 	var mu sync.Mutex
-	var all []away
+	var all []stall
 	for cpu := range 8 * len(set) * int(unsafe.Sizeof(set[0])) {
 		if !set.IsSet(cpu) {
 			continue
 		}
 		running.Go(func() {
-			runtime.LockOSThread() // for good: nobody else gets a thread like this
+			runtime.LockOSThread() // never unlocked, so that the thread is not reused
 			var own unix.CPUSet
 			own.Set(cpu)
 			if unix.SchedSetaffinity(0, &own) != nil || unix.SchedSetAttr(0, &unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_FIFO, Priority: watchPriority}, 0) != nil {
@@ -112,31 +114,32 @@ func watchCores() (end func() ([]away, bool)) {
 			all = append(all, list...)
 		})
 	}
-	return func() ([]away, bool) {
+	return func() ([]stall, bool) {
 		done.Store(true)
 		running.Wait()
 		return all, !failed.Load()
 	}
 }
 
-// watchCore notes when the core of this thread is away. It sleeps past Go's scheduler, which would have it wait for a place.
-func watchCore(done *atomic.Bool) (list []away) {
+// watchCore records the stalls of the current core. It sleeps with a raw system call, since Go's
+// scheduler could delay its wake-up.
+func watchCore(done *atomic.Bool) (list []stall) {
 	next := monotonic()
 	for !done.Load() {
-		next += watchEvery
+		next += watchInterval
 		t := unix.NsecToTimespec(next)
 		_, _, _ = unix.RawSyscall6(unix.SYS_CLOCK_NANOSLEEP, unix.CLOCK_MONOTONIC, unix.TIMER_ABSTIME, uintptr(unsafe.Pointer(&t)), 0, 0, 0)
-		if late := monotonic() - next; late > watchLate {
+		if late := monotonic() - next; late > stallThreshold {
 			now := time.Now().UnixNano()
-			list = append(list, away{now - late - watchEvery, now}) // it may have gone right after the look before
-			next += late / watchEvery * watchEvery
+			list = append(list, stall{now - late - watchInterval, now}) // the stall may have started right after the previous wake-up
+			next += late / watchInterval * watchInterval
 		}
 	}
 	return list
 }
 
-// receiveAnswers takes what has come, and gives how many answers are still to come.
-func receiveAnswers(fd int, asked []int64, latency []time.Duration, left int) (int, error) {
+// receiveAnswers reads the queued responses and returns the number still outstanding.
+func receiveAnswers(fd int, sent []int64, latency []time.Duration, left int) (int, error) {
 	var buf [4096]byte
 	var control [64]byte
 	for {
@@ -150,21 +153,21 @@ func receiveAnswers(fd int, asked []int64, latency []time.Duration, left int) (i
 		default:
 			return left, fmt.Errorf("receive: %w", err)
 		}
-		i, ok := answerTo(buf[:n], len(asked))
+		i, ok := responseID(buf[:n], len(sent))
 		if !ok || latency[i] != 0 {
 			continue
 		}
-		at, ok := stampOf(control[:cn])
+		at, ok := parseTimestamp(control[:cn])
 		if !ok {
-			return left, fmt.Errorf("the kernel gave no time of a packet")
+			return left, fmt.Errorf("packet has no timestamp")
 		}
-		latency[i] = time.Duration(max(1, at-asked[i]))
+		latency[i] = time.Duration(max(1, at-sent[i]))
 		left--
 	}
 }
 
-// stampOf is the time a packet came, of its control message.
-func stampOf(control []byte) (int64, bool) {
+// parseTimestamp returns the receive time from a control message.
+func parseTimestamp(control []byte) (int64, bool) {
 	messages, err := unix.ParseSocketControlMessage(control)
 	if err != nil {
 		return 0, false

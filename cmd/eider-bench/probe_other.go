@@ -4,10 +4,10 @@ package main
 
 import "errors"
 
-func goFirst() error { return nil }
+func enterRealTime() error { return nil }
 
-func probe(int, int, [][]byte) (probed, error) {
-	return probed{}, errors.New("the kernel's times of packets are asked for on Linux alone")
+func probe(int, int, [][]byte) (probeOutput, error) {
+	return probeOutput{}, errors.New("packet timestamps are supported only on Linux")
 }
 
-func watchCores() (end func() ([]away, bool)) { return func() ([]away, bool) { return nil, false } }
+func watchCores() (end func() ([]stall, bool)) { return func() ([]stall, bool) { return nil, false } }

@@ -12,11 +12,10 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// What a server takes for an answer is in the latency of that question, and a question it does not
-// answer is lost.
+// A latency includes the server's processing time, and an unanswered query counts as lost.
 func TestProbe(t *testing.T) {
 	if runtime.GOOS != "linux" {
-		t.Skip("needs the kernel's times of packets")
+		t.Skip("needs kernel packet timestamps")
 	}
 	const slow, silent, takes = 3, 7, 30 * time.Millisecond
 	port := serveAnswers(t, func(id uint16) bool {
@@ -30,8 +29,8 @@ func TestProbe(t *testing.T) {
 		packets[i] = make([]byte, 12)
 		binary.BigEndian.PutUint16(packets[i], uint16(i))
 	}
-	var r probed
-	for try := 1; try == 1 || r.paced().lost > 1 && try <= 5; try++ { // a server that had no processor for probePatience is asked again
+	var r probeOutput
+	for try := 1; try == 1 || r.summarize().lost > 1 && try <= 5; try++ { // retry if the server got no CPU for probeTimeout
 		var err error
 		if r, err = probe(port, 10_000, packets); err != nil {
 			t.Fatal(err)
@@ -39,40 +38,39 @@ func TestProbe(t *testing.T) {
 	}
 	for i, l := range r.Latency {
 		if i == silent && l != 0 || i != silent && l <= 0 || i == slow && l < takes {
-			t.Errorf("question %d: %v", i, l)
+			t.Errorf("query %d: %v", i, l)
 		}
 	}
-	if p := r.paced(); p.sent != 10 || p.lost != 1 || p.dropped != 0 || len(p.latency) != 9 || len(p.late) != 10 {
+	if p := r.summarize(); p.sent != 10 || p.lost != 1 || p.dropped != 0 || len(p.latency) != 9 || len(p.late) != 10 {
 		t.Errorf("%+v", p)
 	}
 }
 
-// A question is marked if a core was away at any time between it and its answer, however the times
-// of several cores overlap.
-func TestMarkAway(t *testing.T) {
-	asked := []int64{100, 200, 300, 400, 500}
+// A query is marked if any core stalled before its response, however the stalls overlap.
+func TestMarkStalled(t *testing.T) {
+	sent := []int64{100, 200, 300, 400, 500}
 	latency := []time.Duration{10, 10, 250, 10, 0}
 	for _, tt := range []struct {
 		rule string
-		list []away
+		list []stall
 		want []bool
 	}{
-		{"no core was away", nil, []bool{false, false, false, false, false}},
-		{"before, within and after the wait", []away{{110, 120}, {205, 207}, {430, 520}}, []bool{true, true, true, false, true}},
-		{"one core for long, the other for moments in it", []away{{190, 195}, {150, 460}, {401, 402}, {90, 99}}, []bool{false, true, true, true, false}},
+		{"no stall", nil, []bool{false, false, false, false, false}},
+		{"before, within and after the wait", []stall{{110, 120}, {205, 207}, {430, 520}}, []bool{true, true, true, false, true}},
+		{"short stalls inside a long one", []stall{{190, 195}, {150, 460}, {401, 402}, {90, 99}}, []bool{false, true, true, true, false}},
 	} {
-		if got := markAway(asked, latency, tt.list); !slices.Equal(got, tt.want) {
+		if got := markStalled(sent, latency, tt.list); !slices.Equal(got, tt.want) {
 			t.Errorf("%s: got %v, want %v", tt.rule, got, tt.want)
 		}
 	}
 }
 
-// The process that asks and looks at the cores is this program again.
-func TestPace(t *testing.T) {
+// sendPaced runs the test binary as its probe process.
+func TestSendPaced(t *testing.T) {
 	if runtime.GOOS != "linux" {
-		t.Skip("needs the kernel's times of packets")
+		t.Skip("needs kernel packet timestamps")
 	}
-	p, err := pace(serveAnswers(t, func(uint16) bool { return true }), []question{{name: "www.bench.test.", qtype: 1}}, false, 1000, 200*time.Millisecond)
+	p, err := sendPaced(serveAnswers(t, func(uint16) bool { return true }), []query{{name: "www.bench.test.", qtype: 1}}, false, 1000, 200*time.Millisecond)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,8 +79,7 @@ func TestPace(t *testing.T) {
 	}
 }
 
-// serveAnswers answers questions with themselves until the test ends, if answer says so by their
-// id, and gives its port.
+// serveAnswers echoes the queries for whose ID answer returns true, and returns its port.
 func serveAnswers(t *testing.T, answer func(id uint16) bool) (port int) {
 	t.Helper()
 	server, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
@@ -108,7 +105,7 @@ func serveAnswers(t *testing.T, answer func(id uint16) bool) (port int) {
 
 func TestMain(m *testing.M) {
 	eidertest.Alone()
-	if len(os.Args) > 1 && os.Args[1] == probeCommand { // pace started it
+	if len(os.Args) > 1 && os.Args[1] == probeCommand { // started by sendPaced
 		probeMain(os.Args[2:])
 		return
 	}

@@ -12,17 +12,17 @@ import (
 	"time"
 )
 
-// family is a process and all below it: NSD forks.
-func family(pid int) []int {
+// processTree returns pid and its descendants. NSD forks.
+func processTree(pid int) []int {
 	out := []int{pid}
 	stats, _ := filepath.Glob("/proc/[0-9]*/stat")
 	parents := map[int][]int{}
 	for _, path := range stats {
 		b, err := os.ReadFile(path)
 		if err != nil {
-			continue // it has ended
+			continue // it has exited
 		}
-		rest := b[bytes.LastIndexByte(b, ')')+1:] // the name before may hold anything
+		rest := b[bytes.LastIndexByte(b, ')')+1:] // the command name may contain any character
 		f := strings.Fields(string(rest))
 		if len(f) < 2 {
 			continue
@@ -37,8 +37,8 @@ func family(pid int) []int {
 	return out
 }
 
-// cpuTime is the user and system time of all threads of the processes, to the
-// microsecond: /proc/PID/stat alone counts in hundredths of a second.
+// cpuTime returns the user and system time of all threads of the processes. It uses schedstat,
+// since /proc/PID/stat has a resolution of only 10 ms.
 func cpuTime(pids []int) (time.Duration, error) {
 	var sum time.Duration
 	for _, pid := range pids {
@@ -49,7 +49,7 @@ func cpuTime(pids []int) (time.Duration, error) {
 		for _, path := range tasks {
 			b, err := os.ReadFile(path)
 			if err != nil {
-				continue // the thread has ended
+				continue // the thread has exited
 			}
 			f := strings.Fields(string(b))
 			if len(f) == 0 {
@@ -65,8 +65,7 @@ func cpuTime(pids []int) (time.Duration, error) {
 	return sum, nil
 }
 
-// memory is what the processes hold, in MB: in all, each page counted once among those that
-// share it, and what is not backed by a file.
+// memory returns the total and the anonymous proportional set size of the processes, in MB.
 func memory(pids []int) (all, anonymous int) {
 	for _, pid := range pids {
 		kb, err := rollup(pid)
@@ -79,7 +78,7 @@ func memory(pids []int) (all, anonymous int) {
 	return all >> 10, anonymous >> 10
 }
 
-// rollup is the kernel's sums over all mappings of a process, in KiB.
+// rollup returns the fields of /proc/PID/smaps_rollup, in KiB.
 func rollup(pid int) (map[string]int, error) {
 	f, err := os.Open(fmt.Sprintf("/proc/%d/smaps_rollup", pid))
 	if err != nil {
@@ -96,13 +95,13 @@ func rollup(pid int) (map[string]int, error) {
 	return kb, s.Err()
 }
 
-// The cores of the comparison: servers on one, the load on another.
+// Servers and load generator are pinned to different cores.
 const (
 	loadCore   = "0"
 	serverCore = "1"
 )
 
-// pin keeps the processes, all their threads, on the servers' core.
+// pin pins all threads of the processes to serverCore.
 func (q *querySession) pin(pids []int) error {
 	if !q.pinned {
 		return nil

@@ -14,13 +14,13 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// workload is a set of questions put to a data set in one way.
+// workload is a query mix, a data set and a transport.
 type workload struct {
 	name      string
 	data      string // data set
 	mix       []share
-	transport string // udp, tcp, overTLS, overHTTPS: connections are kept, tcp-each: one for each question
-	do        bool   // signatures are asked for
+	transport string // udp, tcp, overTLS, overHTTPS, or tcp-each (one connection per query)
+	do        bool   // set the DO bit
 }
 
 var workloads = []workload{
@@ -40,7 +40,7 @@ var workloads = []workload{
 	{"zones-10k", "zones", []share{{positive, 85}, {nxdomain, 15}}, "udp", false},
 }
 
-// busyWorkload is eider's alone: see busy.
+// busyWorkload measures only Eider: see busy.
 const busyWorkload = "busy"
 
 func workloadNames() []string {
@@ -51,35 +51,35 @@ func workloadNames() []string {
 	return append(out, busyWorkload)
 }
 
-// zone is one of a data set, as servers are given it.
+// zone is a zone file of a data set.
 type zone struct{ apex, file string }
 
-// dataset is what servers are loaded with.
+// dataset is the zones that servers load, and a generator of queries for them.
 type dataset struct {
-	name     string
-	zones    []zone
-	folder   string // holds the zone files and nothing else
-	count    int    // questions made
-	known    question
-	question func(*rand.Rand, kind) question
+	name  string
+	zones []zone
+	dir   string // contains only the zone files
+	count int    // number of queries to generate
+	known query
+	query func(*rand.Rand, queryKind) query
 }
 
-// loadArgs are the zones as `eider zone load` takes them.
+// loadArgs returns the arguments for `eider zone load`.
 func (d *dataset) loadArgs() []string {
 	if len(d.zones) > 1 {
-		return []string{d.folder}
+		return []string{d.dir}
 	}
 	return []string{strings.TrimSuffix(d.zones[0].apex, ".") + "=" + d.zones[0].file}
 }
 
 const signedHosts = 20_000
 
-// dataset writes the zone files of a data set; those that are there from a run before stay.
+// dataset writes the zone files of a data set, unless an earlier run left them.
 func (q *querySession) dataset(name string) (*dataset, error) {
-	d := &dataset{name: name, folder: filepath.Join(q.dir, fmt.Sprintf("zones-%s-%g", name, q.scale))}
-	_, err := os.Stat(d.folder)
-	there := err == nil
-	partial := d.folder + ".partial"
+	d := &dataset{name: name, dir: filepath.Join(q.dir, fmt.Sprintf("zones-%s-%g", name, q.scale))}
+	_, err := os.Stat(d.dir)
+	exists := err == nil
+	partial := d.dir + ".partial"
 	if err := os.RemoveAll(partial); err != nil {
 		return nil, err
 	}
@@ -88,12 +88,12 @@ func (q *querySession) dataset(name string) (*dataset, error) {
 	}
 	defer os.RemoveAll(partial)
 	if name == "zones" {
-		z := smallZones(q.n(10_000))
-		d.question, d.count = z.question, 100_000
+		z := smallZones(q.scaled(10_000))
+		d.query, d.count = z.query, 100_000
 		for i := range int(z) {
 			file := z.apex(i) + "zone"
-			d.zones = append(d.zones, zone{z.apex(i), filepath.Join(d.folder, file)})
-			if !there {
+			d.zones = append(d.zones, zone{z.apex(i), filepath.Join(d.dir, file)})
+			if !exists {
 				if err := z.write(i, filepath.Join(partial, file)); err != nil {
 					return nil, err
 				}
@@ -101,10 +101,10 @@ func (q *querySession) dataset(name string) (*dataset, error) {
 		}
 	} else {
 		hosts := map[string]int{"100k": 100_000, "1m": 1_000_000, "nsec": signedHosts, "nsec3": signedHosts}[name]
-		z := bigZone{"bench.test.", max(10, q.n(hosts)/10*10)}
-		d.question, d.count = z.question, max(100_000, z.hosts)
-		d.zones = []zone{{z.apex, filepath.Join(d.folder, "bench.test.zone")}}
-		if !there {
+		z := bigZone{"bench.test.", max(10, q.scaled(hosts)/10*10)}
+		d.query, d.count = z.query, max(100_000, z.hosts)
+		d.zones = []zone{{z.apex, filepath.Join(d.dir, "bench.test.zone")}}
+		if !exists {
 			if err := z.write(filepath.Join(partial, "bench.test.zone")); err != nil {
 				return nil, err
 			}
@@ -115,14 +115,14 @@ func (q *querySession) dataset(name string) (*dataset, error) {
 			}
 		}
 	}
-	d.known = d.question(rand.New(rand.NewPCG(3, 4)), positive)
-	if there {
+	d.known = d.query(rand.New(rand.NewPCG(3, 4)), positive)
+	if exists {
 		return d, nil
 	}
-	return d, os.Rename(partial, d.folder)
+	return d, os.Rename(partial, d.dir)
 }
 
-// sign replaces a zone file by the same zone signed with one key of ECDSA P-256.
+// sign signs a zone file in place with one ECDSA P-256 key.
 func sign(dir, apex, file string, nsec3 bool) error {
 	run := func(name string, args ...string) (string, error) {
 		cmd := exec.Command(name, args...)
@@ -146,32 +146,32 @@ func sign(dir, apex, file string, nsec3 bool) error {
 	return os.Rename(filepath.Join(dir, "signed"), filepath.Join(dir, file))
 }
 
-// querySession is one measurement of the query side.
+// querySession is one run of the queries benchmark.
 type querySession struct {
 	*session
 	servers   []string
 	workloads []string
 	rounds    int
-	each      time.Duration // of a round of dnsperf
+	each      time.Duration // duration of a dnsperf round
 	pinned    bool
 
-	Results []result `json:"workloads"`
-	Loads   []start  `json:"starts"`
-	Busy    *busyRun `json:"busy,omitempty"`
-	Missing []string `json:"missing,omitempty"`
+	Results []result  `json:"workloads"`
+	Loads   []startup `json:"starts"`
+	Busy    *busyRun  `json:"busy,omitempty"`
+	Missing []string  `json:"missing,omitempty"`
 }
 
-// result is what came of one workload with one server.
+// result holds the measurements of one workload on one server.
 type result struct {
 	Workload string `json:"workload"`
 	Server   string `json:"server"`
 
-	CPU       float64 `json:"cpu_us_per_query"` // median of the rounds, like all that follows
+	CPU       float64 `json:"cpu_us_per_query"` // median of the rounds, like the following values
 	PerSecond float64 `json:"queries_per_second"`
 	Average   float64 `json:"latency_avg_us"` // under dnsperf's load
-	P50       float64 `json:"latency_p50_us"` // paced, of all rounds together
+	P50       float64 `json:"latency_p50_us"` // paced queries of all rounds
 	P99       float64 `json:"latency_p99_us"`
-	PacedCPU  float64 `json:"paced_cpu_us_per_query"` // at so few questions that none waits for another
+	PacedCPU  float64 `json:"paced_cpu_us_per_query"` // at a rate without queueing
 	Sent      int     `json:"sent"`                   // in all rounds
 	Lost      int     `json:"lost"`
 	PacedLost int     `json:"paced_lost"`
@@ -179,9 +179,9 @@ type result struct {
 	Wrong     int     `json:"answers_wrong"`
 	FirstBad  string  `json:"first_wrong,omitempty"`
 	Negative  float64 `json:"nxdomain_share"`
-	Failed    int     `json:"other_rcodes"` // answers neither NOERROR nor NXDOMAIN
+	Failed    int     `json:"other_rcodes"` // rcodes other than NOERROR and NXDOMAIN
 
-	Ratio    float64 `json:"eider_ratio"` // eider's CPU to this one's: median of the ratios of the rounds
+	Ratio    float64 `json:"eider_ratio"` // Eider's CPU time divided by this server's; median of the rounds
 	RatioMin float64 `json:"eider_ratio_min"`
 	RatioMax float64 `json:"eider_ratio_max"`
 
@@ -189,18 +189,18 @@ type result struct {
 	latency                           []time.Duration
 }
 
-// start is how a server came up with a data set, and what it took of memory after all workloads.
-type start struct {
+// startup holds a server's startup times with a data set, and its memory after all workloads.
+type startup struct {
 	Data        string  `json:"data"`
 	Server      string  `json:"server"`
 	FirstAnswer float64 `json:"first_answer_s"`
 	FullSpeed   float64 `json:"full_speed_s,omitempty"`
-	Idle        float64 `json:"idle_cpu_ms_per_s"` // CPU time while nothing is asked
+	Idle        float64 `json:"idle_cpu_ms_per_s"` // CPU time without queries
 	Memory      int     `json:"memory_mb"`
 	Anonymous   int     `json:"anonymous_mb"`
 }
 
-// pacedRate and pacedFor are the steady questions of a round, from which percentiles come.
+// Each round includes paced queries, from which the latency percentiles are computed.
 const (
 	pacedRate = 1000
 	pacedFor  = time.Second
@@ -208,7 +208,7 @@ const (
 
 func queries(s *session) error {
 	q := &querySession{session: s, rounds: s.rounds, each: s.each}
-	if err := q.choose(); err != nil {
+	if err := q.selectAvailable(); err != nil {
 		return err
 	}
 	var data []string
@@ -227,47 +227,47 @@ func queries(s *session) error {
 			return err
 		}
 	}
-	s.figures["queries"] = q
+	s.results["queries"] = q
 	if !s.json {
 		q.print(os.Stdout)
 	}
 	return nil
 }
 
-// pick is what list, separated by commas, names of all there are; all if it is empty.
-func pick(list string, all []string, what string) ([]string, error) {
+// parseSelection splits a comma-separated list of names from all. An empty list selects all.
+func parseSelection(list string, all []string, what string) ([]string, error) {
 	if list == "" {
 		return all, nil
 	}
 	out := strings.Split(list, ",")
 	for _, name := range out {
 		if !slices.Contains(all, name) {
-			return nil, fmt.Errorf("no %s %q; there are %s", what, name, strings.Join(all, ", "))
+			return nil, fmt.Errorf("unknown %s %q; valid values: %s", what, name, strings.Join(all, ", "))
 		}
 	}
 	return out, nil
 }
 
-// choose settles what is asked for and here.
-func (q *querySession) choose() error {
+// selectAvailable selects the requested workloads and servers whose programs are installed.
+func (q *querySession) selectAvailable() error {
 	var err error
-	if q.workloads, err = pick(q.session.workloads, workloadNames(), "workload"); err != nil {
+	if q.workloads, err = parseSelection(q.session.workloads, workloadNames(), "workload"); err != nil {
 		return err
 	}
-	wanted, err := pick(q.session.servers, serverNames, "server")
+	wanted, err := parseSelection(q.session.servers, serverNames, "server")
 	if err != nil {
 		return err
 	}
-	missing := func(program, pkg, so string) {
-		q.Missing = append(q.Missing, fmt.Sprintf("%s (Debian: %s): %s", program, pkg, so))
-		fmt.Fprintf(os.Stderr, "eider-bench: %s is not installed (Debian: %s): %s\n", program, pkg, so)
+	missing := func(program, pkg, consequence string) {
+		q.Missing = append(q.Missing, fmt.Sprintf("%s (Debian: %s): %s", program, pkg, consequence))
+		fmt.Fprintf(os.Stderr, "eider-bench: %s is not installed (Debian: %s): %s\n", program, pkg, consequence)
 	}
 	if _, err := exec.LookPath("dnsperf"); err != nil {
-		missing("dnsperf", "dnsperf", "the query side is not measured but for "+busyWorkload)
+		missing("dnsperf", "dnsperf", "the only query workload is "+busyWorkload)
 		q.workloads = slices.DeleteFunc(q.workloads, func(w string) bool { return w != busyWorkload })
 	}
 	for _, name := range wanted {
-		if program, debian := lacks(name); program != "" {
+		if program, debian := missingProgram(name); program != "" {
 			missing(program, debian, "no comparison with "+name)
 			continue
 		}
@@ -280,17 +280,16 @@ func (q *querySession) choose() error {
 	if _, err := exec.LookPath("taskset"); err == nil {
 		q.pinned = true
 	} else {
-		missing("taskset", "util-linux", "servers and load share the cores as the kernel likes")
+		missing("taskset", "util-linux", "processes are not pinned to cores")
 	}
 	return nil
 }
 
-// measure runs all workloads of a data set. Each server is started alone; then
-// they take turns, round by round.
+// measure runs all workloads of a data set. The servers start one by one and then take turns.
 func (q *querySession) measure(data string) error {
 	d, err := q.dataset(data)
 	if err != nil {
-		return fmt.Errorf("make the zones of %s: %w", data, err)
+		return fmt.Errorf("generate the zones of %s: %w", data, err)
 	}
 	var running []*instance
 	defer func() {
@@ -312,7 +311,7 @@ func (q *querySession) measure(data string) error {
 	}
 	for i := range workloads {
 		if w := &workloads[i]; w.data == data && slices.Contains(q.workloads, w.name) {
-			if err := q.rival(w, d, running); err != nil {
+			if err := q.runWorkload(w, d, running); err != nil {
 				return fmt.Errorf("%s: %w", w.name, err)
 			}
 		}
@@ -322,15 +321,15 @@ func (q *querySession) measure(data string) error {
 			continue
 		}
 		all, anonymous := memory(in.pids)
-		q.Loads = append(q.Loads, start{data, in.name, in.FirstAnswer.Seconds(), in.FullSpeed.Seconds(), idle[i], all, anonymous})
+		q.Loads = append(q.Loads, startup{data, in.name, in.FirstAnswer.Seconds(), in.FullSpeed.Seconds(), idle[i], all, anonymous})
 	}
 	return nil
 }
 
-// idleFor is how long servers are left alone to see what they do by themselves.
+// idleFor is the duration of the idle measurement.
 const idleFor = 2 * time.Second
 
-// idleCPU is the CPU time each server takes while nobody asks, in ms a second.
+// idleCPU returns each server's CPU use without queries, in ms per second.
 func idleCPU(running []*instance) ([]float64, error) {
 	before, idle := make([]time.Duration, len(running)), make([]float64, len(running))
 	var err error
@@ -350,8 +349,7 @@ func idleCPU(running []*instance) ([]float64, error) {
 	return idle, nil
 }
 
-// takeProfile has eider profile itself under the workload, in a round of its own that is
-// not measured.
+// takeProfile saves a CPU profile of Eider from an extra, unmeasured round.
 func (q *querySession) takeProfile(w *workload, running []*instance, file string) error {
 	at := slices.IndexFunc(running, func(in *instance) bool { return in.name == "eider" })
 	if q.profiles == "" || at < 0 {
@@ -362,7 +360,7 @@ func (q *querySession) takeProfile(w *workload, running []*instance, file string
 	}
 	done := make(chan error, 1)
 	go func() {
-		_, err := q.load(w, running[at].at(w.transport), file, q.each+2*time.Second)
+		_, err := q.load(w, running[at].portFor(w.transport), file, q.each+2*time.Second)
 		done <- err
 	}()
 	profile := fmt.Sprintf("/debug/pprof/profile?seconds=%d", max(1, int(q.each/time.Second)))
@@ -385,17 +383,17 @@ func (q *querySession) progress(format string, args ...any) {
 	}
 }
 
-// rival measures one workload with all servers in turns.
-func (q *querySession) rival(w *workload, d *dataset, running []*instance) error {
-	list := questions(d.count, w.mix, d.question)
+// runWorkload measures one workload on all servers in turn.
+func (q *querySession) runWorkload(w *workload, d *dataset, running []*instance) error {
+	list := generateQueries(d.count, w.mix, d.query)
 	file := filepath.Join(q.dir, w.name+".questions")
-	if err := writeQuestions(file, list); err != nil {
+	if err := writeQueries(file, list); err != nil {
 		return err
 	}
 	results := map[string]*result{}
 	var order []*instance
 	for _, in := range running {
-		if in.name == "echo" && w.transport != "udp" || in.at(w.transport) == 0 {
+		if in.name == "echo" && w.transport != "udp" || in.portFor(w.transport) == 0 {
 			continue
 		}
 		r := &result{Workload: w.name, Server: in.name}
@@ -404,23 +402,23 @@ func (q *querySession) rival(w *workload, d *dataset, running []*instance) error
 		if in.name == "echo" {
 			continue
 		}
-		wrong, first, err := q.check(in, w, list)
+		wrong, first, err := q.checkSample(in, w, list)
 		if err != nil {
 			return err
 		}
-		r.Checked, r.Wrong = min(sampled, len(list)), wrong
+		r.Checked, r.Wrong = min(sampleSize, len(list)), wrong
 		if first != nil {
 			r.FirstBad = first.Error()
 		}
 	}
 	for round := range q.rounds {
 		for i := range order {
-			// Every other round goes backwards, so that none is always behind the same one.
+			// Reverse every other round, so that a server does not always follow the same one.
 			at := i
 			if round%2 == 1 {
 				at = len(order) - 1 - i
 			}
-			if err := q.turn(w, order[at], results[order[at].name], file, list); err != nil {
+			if err := q.runRound(w, order[at], results[order[at].name], file, list); err != nil {
 				return fmt.Errorf("%s: %w", order[at].name, err)
 			}
 		}
@@ -437,9 +435,9 @@ func (q *querySession) rival(w *workload, d *dataset, running []*instance) error
 	return nil
 }
 
-// turn is one round of one server.
-func (q *querySession) turn(w *workload, in *instance, r *result, file string, list []question) error {
-	l, took, err := q.measured(w, in, file)
+// runRound measures one round of one server.
+func (q *querySession) runRound(w *workload, in *instance, r *result, file string, list []query) error {
+	l, took, err := q.measureLoad(w, in, file)
 	if err != nil {
 		return err
 	}
@@ -457,7 +455,7 @@ func (q *querySession) turn(w *workload, in *instance, r *result, file string, l
 	if err != nil {
 		return err
 	}
-	p, err := pace(in.port, list, w.do, pacedRate, pacedFor)
+	p, err := sendPaced(in.port, list, w.do, pacedRate, pacedFor)
 	if err != nil {
 		return err
 	}
@@ -471,14 +469,14 @@ func (q *querySession) turn(w *workload, in *instance, r *result, file string, l
 	return nil
 }
 
-// measured is one round of load and the CPU time the server took for it.
-func (q *querySession) measured(w *workload, in *instance, file string) (l load, took time.Duration, err error) {
+// measureLoad runs one round of load and returns the CPU time that the server used.
+func (q *querySession) measureLoad(w *workload, in *instance, file string) (l loadResult, took time.Duration, err error) {
 	for range dnsperfTries {
 		var before, after time.Duration
 		if before, err = cpuTime(in.pids); err != nil {
 			return l, 0, err
 		}
-		if l, err = q.load(w, in.at(w.transport), file, q.each); errors.Is(err, errStuck) {
+		if l, err = q.load(w, in.portFor(w.transport), file, q.each); errors.Is(err, errStuck) {
 			continue
 		} else if err != nil {
 			return l, 0, err
@@ -489,7 +487,7 @@ func (q *querySession) measured(w *workload, in *instance, file string) (l load,
 	return l, 0, err
 }
 
-// finish makes medians of the rounds, and ratios of rounds with the same number.
+// finish computes the medians, and the ratios to Eider within each round.
 func (r *result) finish(eider *result) {
 	r.CPU, r.PerSecond, r.Average, r.PacedCPU = median(r.cpu), median(r.perSecond), median(r.average), median(r.pacedCPU)
 	r.P50, r.P99 = percentile(r.latency, 0.5), percentile(r.latency, 0.99)
@@ -503,7 +501,7 @@ func (r *result) finish(eider *result) {
 	r.Ratio, r.RatioMin, r.RatioMax = median(ratios), slices.Min(ratios), slices.Max(ratios)
 }
 
-// median of what is given; 0 of nothing.
+// median returns the median of v, or 0 if v is empty.
 func median[T float64 | time.Duration](v []T) T {
 	if len(v) == 0 {
 		return 0
@@ -515,7 +513,7 @@ func median[T float64 | time.Duration](v []T) T {
 	return s[len(s)/2]
 }
 
-// percentile of durations, in microseconds; 0 of none.
+// percentile returns the p-quantile of d in microseconds, or 0 if d is empty.
 func percentile(d []time.Duration, p float64) float64 {
 	if len(d) == 0 {
 		return 0

@@ -23,7 +23,7 @@ func records(t *testing.T, path, origin string) map[string]dns.RR {
 	out := map[string]dns.RR{}
 	p := dns.NewZoneParser(f, origin, path)
 	for rr, ok := p.Next(); ok; rr, ok = p.Next() {
-		out[texts([]dns.RR{rr}, 0)[0]] = rr
+		out[recordTexts([]dns.RR{rr}, 0)[0]] = rr
 	}
 	if err := p.Err(); err != nil {
 		t.Fatal(err)
@@ -31,8 +31,8 @@ func records(t *testing.T, path, origin string) map[string]dns.RR {
 	return out
 }
 
-// What a question is said to be answered with must be in the zone that servers load.
-func TestQuestionsMatchTheZone(t *testing.T) {
+// The expected records of each query exist in the generated zone.
+func TestQueriesMatchTheZone(t *testing.T) {
 	z := bigZone{"bench.test.", 1000}
 	path := filepath.Join(t.TempDir(), "zone")
 	if err := z.write(path); err != nil {
@@ -46,11 +46,11 @@ func TestQuestionsMatchTheZone(t *testing.T) {
 	for _, rr := range zone {
 		owners[rr.Header().Name] = true
 	}
-	seen := map[kind]int{}
+	seen := map[queryKind]int{}
 	r := rand.New(rand.NewPCG(5, 6))
 	for k := positive; k <= nxdomain; k++ {
 		for range 500 {
-			q := z.question(r, k)
+			q := z.query(r, k)
 			seen[k]++
 			for _, text := range append(append([]string{}, q.answer...), q.referral...) {
 				if zone[text] == nil && k != wildcard {
@@ -61,13 +61,13 @@ func TestQuestionsMatchTheZone(t *testing.T) {
 				t.Fatalf("kind %d: %s is in the zone", k, q.name)
 			}
 			if len(q.answer)+len(q.referral) == 0 && q.rcode != dns.RcodeNameError {
-				t.Fatalf("kind %d: nothing is known of %s", k, q.name)
+				t.Fatalf("kind %d: %s has no expected response", k, q.name)
 			}
 		}
 	}
 }
 
-func TestMixedIsWhole(t *testing.T) {
+func TestMixedSharesAddUpTo100(t *testing.T) {
 	sum := 0
 	for _, s := range mixed {
 		sum += s.percent
@@ -77,10 +77,10 @@ func TestMixedIsWhole(t *testing.T) {
 	}
 }
 
-func TestJudge(t *testing.T) {
+func TestCheckResponse(t *testing.T) {
 	z := bigZone{"bench.test.", 1000}
 	r := rand.New(rand.NewPCG(7, 8))
-	host, cut, gone := z.question(r, positive), z.question(r, referral), z.question(r, nxdomain)
+	host, cut, gone := z.query(r, positive), z.query(r, referral), z.query(r, nxdomain)
 	rr := func(text string) dns.RR {
 		rr, err := dns.NewRR(text)
 		if err != nil {
@@ -97,26 +97,26 @@ func TestJudge(t *testing.T) {
 	soa := rr("bench.test. 300 SOA ns1.bench.test. h.bench.test. 1 2 3 4 5")
 	for _, tt := range []struct {
 		rule  string
-		q     question
+		q     query
 		m     dns.Msg
 		do    bool
 		right bool
 	}{
-		{"a right answer", host, dns.Msg{Answer: all(host.answer)}, false, true},
+		{"correct answer", host, dns.Msg{Answer: all(host.answer)}, false, true},
 		{"no answer", host, dns.Msg{}, false, false},
 		{"wrong data", host, dns.Msg{Answer: all([]string{host.name + " A 192.0.2.99"})}, false, false},
-		{"more than there is", host, dns.Msg{Answer: append(all(host.answer), rr(host.name+" A 192.0.2.99"))}, false, false},
-		{"without the signature asked for", host, dns.Msg{Answer: all(host.answer)}, true, false},
-		{"a right referral", cut, dns.Msg{Ns: all(cut.referral)}, false, true},
-		{"half a referral", cut, dns.Msg{Ns: all(cut.referral[:1])}, false, false},
-		{"a right denial", gone, dns.Msg{MsgHdr: dns.MsgHdr{Rcode: dns.RcodeNameError}, Ns: []dns.RR{soa}}, false, true},
+		{"extra record", host, dns.Msg{Answer: append(all(host.answer), rr(host.name+" A 192.0.2.99"))}, false, false},
+		{"missing signature", host, dns.Msg{Answer: all(host.answer)}, true, false},
+		{"correct referral", cut, dns.Msg{Ns: all(cut.referral)}, false, true},
+		{"incomplete referral", cut, dns.Msg{Ns: all(cut.referral[:1])}, false, false},
+		{"correct denial", gone, dns.Msg{MsgHdr: dns.MsgHdr{Rcode: dns.RcodeNameError}, Ns: []dns.RR{soa}}, false, true},
 		{"a denial without SOA", gone, dns.Msg{MsgHdr: dns.MsgHdr{Rcode: dns.RcodeNameError}}, false, false},
 		{"NODATA for NXDOMAIN", gone, dns.Msg{Ns: []dns.RR{soa}}, false, false},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			tt.m.Response, tt.m.Authoritative = true, tt.q.referral == nil
-			if err := tt.q.judge(&tt.m, tt.do); (err == nil) != tt.right {
-				t.Errorf("judged %v", err)
+			if err := tt.q.checkResponse(&tt.m, tt.do); (err == nil) != tt.right {
+				t.Errorf("checkResponse returned %v", err)
 			}
 		})
 	}
@@ -148,12 +148,12 @@ func TestParseDnsperf(t *testing.T) {
 		t.Errorf("read %+v", l)
 	}
 	if _, err := parseDnsperf("Error: unable to open file\n"); err == nil {
-		t.Error("no statistics were taken for some")
+		t.Error("output without statistics was accepted")
 	}
 }
 
 func TestFinishTakesRatiosWithinRounds(t *testing.T) {
-	eider := &result{cpu: []float64{2, 4, 6}} // the machine got slower from round to round
+	eider := &result{cpu: []float64{2, 4, 6}} // the host slows down from round to round
 	other := &result{cpu: []float64{4, 8, 10}}
 	other.finish(eider)
 	if other.CPU != 8 || other.Ratio != 0.5 || other.RatioMin != 0.5 || other.RatioMax != 0.6 {
@@ -172,18 +172,18 @@ func TestPercentile(t *testing.T) {
 		}
 	}
 	if percentile(nil, 0.5) != 0 || median[float64](nil) != 0 {
-		t.Error("something came of nothing")
+		t.Error("empty input has a non-zero result")
 	}
 }
 
-func TestOwnProcess(t *testing.T) {
-	pids := family(os.Getpid())
+func TestCPUTimeAndMemoryOfOwnProcess(t *testing.T) {
+	pids := processTree(os.Getpid())
 	before, err := cpuTime(pids[:1])
 	if err != nil {
 		t.Skip(err) // not Linux
 	}
 	x, after := 0, before
-	for begin := time.Now(); after <= before && time.Since(begin) < eidertest.Patience; { // the system counts in hundredths of a second that it gives
+	for begin := time.Now(); after <= before && time.Since(begin) < eidertest.Patience; { // the kernel updates the counter only periodically
 		for range 1_000_000 {
 			x++
 		}

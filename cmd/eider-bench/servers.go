@@ -19,13 +19,13 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
 
-// serverNames are the servers there are, in the order they are shown.
+// serverNames lists the servers in output order.
 var serverNames = []string{"eider", "nsd", "knot", "bind", "echo"}
 
 //go:embed echo/echo.c
 var echoSource []byte
 
-// instance is a server that runs with a data set.
+// instance is a running server with a data set.
 type instance struct {
 	name  string
 	port  int
@@ -39,9 +39,9 @@ type instance struct {
 	encrypted
 }
 
-// lacks is what has to be installed for a server: a program, and the Debian package; empty if it is
-// here.
-func lacks(name string) (program, debian string) {
+// missingProgram returns the program that a server needs and its Debian package, or empty strings
+// if it is installed.
+func missingProgram(name string) (program, debian string) {
 	if name == "eider" || name == baseName {
 		return "", ""
 	}
@@ -58,15 +58,14 @@ func lacks(name string) (program, debian string) {
 	return "", ""
 }
 
-// start starts a server with a data set, on all cores, waits for its first right
-// answer and moves it to its core.
+// start starts a server on all cores, waits for its first correct response and then pins it.
 func (q *querySession) start(name string, d *dataset) (*instance, error) {
 	dir := filepath.Join(q.dir, d.name+"-"+name)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
 	in := &instance{name: name}
-	err := q.encrypt(in, dir)
+	err := q.setUpTLS(in, dir)
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +78,7 @@ func (q *querySession) start(name string, d *dataset) (*instance, error) {
 		in.stop()
 		return nil, fmt.Errorf("%s with %s: %w", name, d.name, err)
 	}
-	in.pids = family(in.pid())
+	in.pids = processTree(in.pid())
 	if err := q.pin(in.pids); err != nil {
 		in.stop()
 		return nil, err
@@ -94,7 +93,6 @@ func (in *instance) pid() int {
 	return in.other.Pid()
 }
 
-// stop ends the server.
 func (in *instance) stop() {
 	if in.nodes != nil {
 		in.nodes.StopAll()
@@ -104,8 +102,8 @@ func (in *instance) stop() {
 	}
 }
 
-// startEider loads the zones into a single node with one UDP worker and no rate limit, and starts
-// it again: what is measured is a node that finds its data on disk.
+// startEider loads the zones into a single node with one UDP worker and no rate limit, then
+// restarts it to measure a start from its store.
 func (q *querySession) startEider(in *instance, dir string, d *dataset) error {
 	c, err := eidertest.New(q.eider, dir, 1, map[string]any{"limits": map[string]any{"workers": 1, "rrl": 0}})
 	if err != nil {
@@ -117,7 +115,7 @@ func (q *querySession) startEider(in *instance, dir string, d *dataset) error {
 		return err
 	}
 	if in.ports != nil {
-		if err := n.Own(in.own()); err != nil {
+		if err := n.Own(in.nodeConfig()); err != nil {
 			return err
 		}
 	}
@@ -149,15 +147,14 @@ func (q *querySession) startEider(in *instance, dir string, d *dataset) error {
 	return eidertest.Until("eider is leader", func() bool { return leader(c) == 0 })
 }
 
-// allInMemory waits until a node that was started has its store in memory, and opened its log by
-// that, and tells how long after begin. Its processes before wrote the first bytes of what it
-// logged, as many as logged.
+// allInMemory waits until a restarted node has loaded its store into memory and returns the time
+// since begin. It skips the first logged bytes of the log, which earlier processes wrote.
 func allInMemory(n *eidertest.Node, begin time.Time, logged int) (time.Duration, error) {
 	err := eidertest.Until("the store is in memory", func() bool { return strings.Contains(n.Log()[logged:], `msg="state restored"`) })
 	return time.Since(begin), err
 }
 
-// allCheckpointed waits until each node has on disk what it applied.
+// allCheckpointed waits until each node's checkpoint is within 100 entries of its applied index.
 func allCheckpointed(c *eidertest.Cluster) error {
 	return eidertest.Until("all is checkpointed", func() bool {
 		for _, n := range c.Nodes {
@@ -173,7 +170,7 @@ func allCheckpointed(c *eidertest.Cluster) error {
 	})
 }
 
-// startOther starts a server of another make over the data set, or echo.
+// startOther starts a third-party server with the data set, or echo.
 func (q *querySession) startOther(in *instance, dir string, d *dataset) error {
 	ports, err := eidertest.FreePorts(1)
 	if err != nil {
@@ -206,8 +203,7 @@ func (q *querySession) startOther(in *instance, dir string, d *dataset) error {
 	return nil
 }
 
-// queryOptions have the others answer with as little as Eider, count nothing, and hold as many
-// connections as are opened.
+// queryOptions gives third-party servers minimal responses, no statistics and enough connections.
 var queryOptions = map[string]others.Setup{
 	"nsd": {Options: "  minimal-responses: yes\n  statistics: 0\n  tcp-count: 1000\n  tcp-query-count: 0\n  tcp-timeout: 60\n"},
 	"knot": {
@@ -228,29 +224,29 @@ func buildEcho(dir string) (string, error) {
 	return bin, nil
 }
 
-// firstAnswer asks one question until it is answered right and tells how long after begin
-// that was. Without a data set any answer will do.
+// firstAnswer repeats a query until the response is correct and returns the time since begin. If d
+// is nil, any response is accepted.
 func firstAnswer(port int, d *dataset, begin time.Time) (time.Duration, error) {
-	return answered(port, d, begin, 2*eidertest.Patience)
+	return firstAnswerWithin(port, d, begin, 2*eidertest.Patience)
 }
 
-// answered is firstAnswer with a patience of its own, from begin on.
-func answered(port int, d *dataset, begin time.Time, patience time.Duration) (time.Duration, error) {
-	known := question{name: "echo.test.", qtype: dns.TypeA}
+// firstAnswerWithin is firstAnswer with a timeout, counted from begin.
+func firstAnswerWithin(port int, d *dataset, begin time.Time, timeout time.Duration) (time.Duration, error) {
+	known := query{name: "echo.test.", qtype: dns.TypeA}
 	if d != nil {
 		known = d.known
 	}
-	c, err := dialQuestions("udp", port)
+	c, err := dialDNS("udp", port)
 	if err != nil {
 		return 0, err
 	}
 	defer c.Close()
 	for {
-		m, err := c.ask(&known, false, 20*time.Millisecond)
-		if err == nil && (d == nil || known.judge(m, false) == nil) {
+		m, err := c.exchange(&known, false, 20*time.Millisecond)
+		if err == nil && (d == nil || known.checkResponse(m, false) == nil) {
 			return time.Since(begin), nil
 		}
-		if time.Since(begin) > patience {
+		if time.Since(begin) > timeout {
 			return 0, errors.New("no first answer")
 		}
 		if err != nil && errors.Is(err, syscall.ECONNREFUSED) || err == nil {
@@ -267,7 +263,7 @@ func portOf(addr string) (int, error) {
 	return strconv.Atoi(port)
 }
 
-// tail is the end of a long text.
+// tail returns the last ten lines of s.
 func tail(s string) string {
 	lines := strings.Split(strings.TrimSpace(s), "\n")
 	return strings.Join(lines[max(0, len(lines)-10):], "\n")

@@ -10,8 +10,8 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// checkpointed waits until all nodes have as good as all in their checkpoints, so that the log may
-// be cut behind them.
+// checkpointed waits until all nodes have checkpointed nearly everything, so that their logs can be
+// compacted.
 func checkpointed(c *eidertest.Cluster) error {
 	return eidertest.Until("all is checkpointed", func() bool {
 		for _, n := range c.Nodes {
@@ -27,7 +27,7 @@ func checkpointed(c *eidertest.Cluster) error {
 	})
 }
 
-// writeZone writes a zone of one A record for each of so many names.
+// writeZone writes a zone with the given number of A records.
 func writeZone(path string, records int) error {
 	f, err := os.Create(path)
 	if err != nil {
@@ -44,7 +44,7 @@ func writeZone(path string, records int) error {
 	return f.Close()
 }
 
-// procMB reads a size of a process from /proc, in MB; 0 where there is none.
+// procMB returns a field of /proc/PID/status in MB, or 0 if it is unavailable.
 func procMB(pid int, key string) int {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {

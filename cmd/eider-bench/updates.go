@@ -19,12 +19,11 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
 
-// updateServers are who takes UPDATEs, in the order they are shown; the others than
-// eider are one server each, which no other holds a copy of.
+// updateServers lists the servers in output order. Only Eider is replicated.
 var updateServers = []string{"eider", "knot", "bind"}
 
-// updateCase is how many clients send, each on a connection of its own and one message at a time,
-// and how many records each message adds.
+// updateCase is the number of clients, each with its own connection and one outstanding message,
+// and the number of records per message.
 type updateCase struct{ clients, records int }
 
 var updateCases = []updateCase{{16, 1}, {64, 1}, {16, 100}, {64, 100}}
@@ -39,27 +38,26 @@ func updateCaseNames() []string {
 	return names
 }
 
-// updateTarget is a server that takes UPDATEs, and what it took.
+// updateTarget is a server or cluster that receives UPDATEs.
 type updateTarget struct {
-	name  string
-	ports []int        // clients are spread over them
-	lead  func() int   // which of them leads; nil: there is one
-	pids  func() []int // of all its nodes; nil: not told
-	stop  func()
-	next  atomic.Uint64 // names given out
-	first uint64        // of the names before, some were sent while the server did not answer yet
-	last  atomic.Pointer[acknowledged]
+	name   string
+	ports  []int        // clients are spread over them
+	leader func() int   // index of the leader; nil for a single server
+	pids   func() []int // of all nodes; nil if CPU time is not measured
+	stop   func()
+	next   atomic.Uint64 // number of the last name sent
+	first  uint64        // first name to verify; earlier ones were sent during startup
+	last   atomic.Pointer[acknowledged]
 }
 
-// baseName is another build of eider, which gets turns of its own.
+// baseName labels the second Eider binary (-base).
 const baseName = "base"
 
-// atLeader is the name of a cluster in turns in which all clients send to the node that leads, as
-// those of the others do to the one that takes updates.
+// atLeader returns the label for rounds in which all clients send to the leader, as clients of the
+// other servers send to the primary.
 func atLeader(name string) string { return name + "'s leader" }
 
-// updates measures RFC 2136 over TCP at three nodes of eider, and beside them at Knot
-// and BIND, in turns.
+// updates measures RFC 2136 updates over TCP on three Eider nodes, Knot and BIND in turn.
 func updates(s *session) error {
 	var targets []*updateTarget
 	defer func() {
@@ -67,11 +65,11 @@ func updates(s *session) error {
 			t.stop()
 		}
 	}()
-	wanted, err := pick(s.servers, serverNames, "server")
+	wanted, err := parseSelection(s.servers, serverNames, "server")
 	if err != nil {
 		return err
 	}
-	cases, err := pick(s.workloads, updateCaseNames(), "workload")
+	cases, err := parseSelection(s.workloads, updateCaseNames(), "workload")
 	if err != nil {
 		return err
 	}
@@ -80,8 +78,8 @@ func updates(s *session) error {
 		names = append([]string{baseName}, names...)
 	}
 	for _, name := range names {
-		if program, debian := lacks(name); program != "" {
-			s.note(name, "left out: %s is not installed (Debian: %s)", program, debian)
+		if program, debian := missingProgram(name); program != "" {
+			s.note(name, "skipped: %s is not installed (Debian: %s)", program, debian)
 			continue
 		}
 		t, err := s.startUpdates(name)
@@ -96,61 +94,61 @@ func updates(s *session) error {
 		}
 		rates := map[string][]float64{}
 		took := map[string][]time.Duration{}
-		behind := map[string][]time.Duration{}
-		rest := map[string][]time.Duration{}
-		cpu := map[string][]float64{} // microseconds a message, of all nodes
+		lags := map[string][]time.Duration{}
+		finalLags := map[string][]time.Duration{}
+		cpu := map[string][]float64{} // microseconds per message, all nodes together
 		for round := range max(1, s.rounds) {
 			order := slices.Clone(targets)
 			if round%2 == 1 {
 				slices.Reverse(order)
 			}
 			for _, t := range order {
-				for name, ports := range t.ways() {
-					watched, used := t.watch(), t.used()
+				for name, ports := range t.variants() {
+					watched, used := t.sampleLag(), t.cpuUsed()
 					done, times, err := t.send(ports, c.clients, c.records, s.each)
 					late := watched()
-					if took := t.used() - used; took > 0 && done > 0 {
+					if took := t.cpuUsed() - used; took > 0 && done > 0 {
 						cpu[name] = append(cpu[name], float64(took.Microseconds())/float64(done))
 					}
 					if err != nil {
 						return fmt.Errorf("%s, %d clients, %d records: %w", name, c.clients, c.records, err)
 					}
-					if len(t.ports) > 1 { // else the next turn would pay for it
-						left, err := t.caughtUp()
+					if len(t.ports) > 1 { // keep the backlog out of the next round
+						left, err := t.waitCaughtUp()
 						if err != nil {
 							return fmt.Errorf("%s after %d clients, %d records: %w", name, c.clients, c.records, err)
 						}
-						rest[name] = append(rest[name], left)
+						finalLags[name] = append(finalLags[name], left)
 					}
 					rates[name] = append(rates[name], float64(done)/s.each.Seconds())
-					took[name], behind[name] = append(took[name], times...), append(behind[name], late...)
+					took[name], lags[name] = append(took[name], times...), append(lags[name], late...)
 				}
 			}
 		}
 		best := 0.0
 		for _, t := range targets {
-			for name := range t.ways() {
-				s.note(fmt.Sprintf("%d clients, %d a message, %s", c.clients, c.records, name), "%.0f messages/s, %s", median(rates[name]), spread(took[name]))
+			for name := range t.variants() {
+				s.note(fmt.Sprintf("%d clients, %d a message, %s", c.clients, c.records, name), "%.0f messages/s, %s", median(rates[name]), formatQuantiles(took[name]))
 				if len(cpu[name]) > 0 {
-					s.note(fmt.Sprintf("%d clients, %d a message, %s", c.clients, c.records, name), "%.0f us of CPU time a message, all nodes together", median(cpu[name]))
+					s.note(fmt.Sprintf("%d clients, %d a message, %s", c.clients, c.records, name), "%.0f us of CPU time per message, all nodes together", median(cpu[name]))
 				}
-				if late := behind[name]; len(late) > 0 {
-					s.note(fmt.Sprintf("%d clients, %d a message, %s", c.clients, c.records, name), "the last of %d nodes shows a change after %s; after a turn it was behind by %s",
-						len(t.ports), spread(late), spread(rest[name]))
+				if late := lags[name]; len(late) > 0 {
+					s.note(fmt.Sprintf("%d clients, %d a message, %s", c.clients, c.records, name), "the last of %d nodes serves a change after %s; lag at the end of a round: %s",
+						len(t.ports), formatQuantiles(late), formatQuantiles(finalLags[name]))
 				}
 			}
-			if t.lead == nil {
+			if t.leader == nil {
 				best = max(best, median(rates[t.name]))
 			}
 		}
 		if ours := rates["eider"]; best > 0 && ours != nil {
-			s.note(fmt.Sprintf("%d clients, %d a message", c.clients, c.records), "eider does %.1f times the better of the others, %.1f times with all clients at its leader",
+			s.note(fmt.Sprintf("%d clients, %d a message", c.clients, c.records), "eider reaches %.1f times the best other server, %.1f times with all clients at its leader",
 				median(ours)/best, median(rates[atLeader("eider")])/best)
 		}
 		if ours, base := rates["eider"], rates[baseName]; ours != nil && base != nil {
-			s.note(fmt.Sprintf("%d clients, %d a message, beside base", c.clients, c.records), "%.2f times as many messages, %.2f times with all clients at the leader; the middle of the rounds",
+			s.note(fmt.Sprintf("%d clients, %d a message, beside base", c.clients, c.records), "%.2f times as many messages, %.2f times with all clients at the leader; median of the rounds",
 				median(quotients(ours, base)), median(quotients(rates[atLeader("eider")], rates[atLeader(baseName)])))
-			s.note(fmt.Sprintf("%d clients, %d a message, beside base", c.clients, c.records), "%.2f times the CPU time a message, %.2f times with all clients at the leader",
+			s.note(fmt.Sprintf("%d clients, %d a message, beside base", c.clients, c.records), "%.2f times the CPU time per message, %.2f times with all clients at the leader",
 				median(quotients(cpu["eider"], cpu[baseName])), median(quotients(cpu[atLeader("eider")], cpu[atLeader(baseName)])))
 		}
 	}
@@ -162,7 +160,7 @@ func updates(s *session) error {
 	return nil
 }
 
-// quotients are those of the same rounds; in another the machine may have had other work.
+// quotients divides a by b round by round, since the host's load varies between rounds.
 func quotients(a, b []float64) []float64 {
 	var out []float64
 	for i := range min(len(a), len(b)) {
@@ -171,7 +169,7 @@ func quotients(a, b []float64) []float64 {
 	return out
 }
 
-// startUpdates starts a server with a zone bench.test that loopback may update.
+// startUpdates starts a server with a zone bench.test that accepts updates from loopback.
 func (s *session) startUpdates(name string) (*updateTarget, error) {
 	if name == "eider" || name == baseName {
 		of := *s
@@ -190,7 +188,7 @@ func (s *session) startUpdates(name string) (*updateTarget, error) {
 		if err != nil {
 			return nil, err
 		}
-		t := &updateTarget{name: name, stop: c.StopAll, lead: func() int { return leader(c) }, pids: func() (pids []int) {
+		t := &updateTarget{name: name, stop: c.StopAll, leader: func() int { return leader(c) }, pids: func() (pids []int) {
 			for _, n := range c.Nodes {
 				pids = append(pids, n.Pid())
 			}
@@ -227,13 +225,13 @@ func (s *session) startUpdates(name string) (*updateTarget, error) {
 	if err := os.WriteFile(zone, []byte("$TTL 300\n@ SOA ns1 admin 1 7200 900 1209600 300\n@ NS ns1\nns1 A 127.0.0.1\n"), 0o644); err != nil {
 		return nil, err
 	}
-	// They keep a journal as they do by default, and take updates from loopback.
+	// Keep the default journal, and accept updates from loopback.
 	setup := others.Setup{Dir: dir, Quiet: true, AllCores: true, Zones: []others.Zone{{Apex: "bench.test", File: zone}}}
 	if name == "knot" {
 		setup.Options = "  tcp-idle-timeout: 60\n"
 		setup.Config = "acl:\n  - id: loopback\n    address: 127.0.0.0/8\n    action: update\n"
 		setup.Zones[0].More = "    acl: loopback\n    zonefile-sync: -1\n"
-		if s.signed { // one key for all, as eider has
+		if s.signed { // a combined signing key, as in Eider
 			setup.Config += "policy:\n  - id: one\n    single-type-signing: on\n"
 			setup.Zones[0].More += "    dnssec-signing: on\n    dnssec-policy: one\n"
 		}
@@ -260,16 +258,16 @@ func (s *session) startUpdates(name string) (*updateTarget, error) {
 	return t, nil
 }
 
-// await waits until an update is done at every port.
+// await waits until an update succeeds on every port.
 func (t *updateTarget) await() error {
 	for _, port := range t.ports {
-		err := eidertest.Until(t.name+" takes updates", func() bool {
-			c, err := dialQuestions("tcp", port)
+		err := eidertest.Until(t.name+" accepts updates", func() bool {
+			c, err := dialDNS("tcp", port)
 			if err != nil {
 				return false
 			}
 			defer c.Close()
-			return t.one(c, 1) == nil
+			return t.update(c, 1) == nil
 		})
 		if err != nil {
 			return err
@@ -279,11 +277,11 @@ func (t *updateTarget) await() error {
 	return nil
 }
 
-// owner is the name of the i-th record that was ever sent to a server.
+// owner returns the name of the i-th record.
 func (t *updateTarget) owner(i uint64) string { return fmt.Sprintf("u%d.bench.test.", i) }
 
-// one sends a message that adds records of new names, and waits for its answer.
-func (t *updateTarget) one(c questioner, records int) error {
+// update sends one message that adds records with new names, and waits for the response.
+func (t *updateTarget) update(c dnsConn, records int) error {
 	m := new(dns.Msg)
 	m.SetUpdate("bench.test.")
 	for range records {
@@ -304,9 +302,9 @@ func (t *updateTarget) one(c questioner, records int) error {
 	return nil
 }
 
-// deliver sends a message and waits for its answer. A server that closes the connection instead, as
-// a node does that had no quorum for a while, is sent it again, as clients do.
-func (c questioner) deliver(m *dns.Msg) (r *dns.Msg, err error) {
+// deliver sends a message and returns the response. Like real clients, it resends if the server
+// closes the connection, which a node does after some time without a quorum.
+func (c dnsConn) deliver(m *dns.Msg) (r *dns.Msg, err error) {
 	end := time.Now().Add(eidertest.Patience)
 	for {
 		if err := c.SetDeadline(end); err != nil {
@@ -324,23 +322,23 @@ func (c questioner) deliver(m *dns.Msg) (r *dns.Msg, err error) {
 		}
 		c.Close()
 		c.Conn.Conn = again
-		time.Sleep(followEvery) // it may have too many connections
+		time.Sleep(lagSampleInterval) // the server may be at its connection limit
 	}
 }
 
-// ways are what a server is measured by, and the ports clients are spread over then.
-func (t *updateTarget) ways() iter.Seq2[string, []int] {
+// variants yields the label and the ports of each way in which the target is measured.
+func (t *updateTarget) variants() iter.Seq2[string, []int] {
 	return func(yield func(string, []int) bool) {
-		if yield(t.name, t.ports) && t.lead != nil {
-			if i := t.lead(); i >= 0 {
+		if yield(t.name, t.ports) && t.leader != nil {
+			if i := t.leader(); i >= 0 {
 				yield(atLeader(t.name), t.ports[i:i+1])
 			}
 		}
 	}
 }
 
-// used is the CPU time of all nodes so far, 0 if that is not told.
-func (t *updateTarget) used() time.Duration {
+// cpuUsed returns the total CPU time of all nodes, or 0 if it is unknown.
+func (t *updateTarget) cpuUsed() time.Duration {
 	if t.pids == nil {
 		return 0
 	}
@@ -351,17 +349,17 @@ func (t *updateTarget) used() time.Duration {
 	return took
 }
 
-// send has clients send to ports for a while, and gives how many messages were answered
-// NOERROR in it and how long each took. Connections are made before.
+// send connects the clients and lets them send for the given duration. It returns the number and
+// the latencies of the messages that succeeded in that time.
 func (t *updateTarget) send(ports []int, clients, records int, each time.Duration) (done int, took []time.Duration, err error) {
-	conns := make([]questioner, clients)
+	conns := make([]dnsConn, clients)
 	for i := range conns {
 		conn, err := dns.DialTimeout("tcp", fmt.Sprintf("127.0.0.1:%d", ports[i%len(ports)]), eidertest.Patience)
 		if err != nil {
 			return 0, nil, err
 		}
 		defer conn.Close()
-		conns[i] = questioner{conn}
+		conns[i] = dnsConn{conn}
 	}
 	var mu sync.Mutex
 	var errs []error
@@ -372,7 +370,7 @@ func (t *updateTarget) send(ports []int, clients, records int, each time.Duratio
 			var mine []time.Duration
 			var err error
 			for start := time.Now(); err == nil && start.Before(end); start = time.Now() {
-				if err = t.one(c, records); err == nil && time.Now().Before(end) {
+				if err = t.update(c, records); err == nil && time.Now().Before(end) {
 					mine = append(mine, time.Since(start))
 				}
 			}
@@ -385,21 +383,21 @@ func (t *updateTarget) send(ports []int, clients, records int, each time.Duratio
 	return len(took), took, errors.Join(errs...)
 }
 
-// verify asks every port for a sample of what was acknowledged, once each has applied all of it.
+// verify waits for replication and checks a sample of the acknowledged records on every port.
 func (t *updateTarget) verify() error {
-	if _, err := t.caughtUp(); err != nil {
+	if _, err := t.waitCaughtUp(); err != nil {
 		return err
 	}
 	last := t.next.Load()
 	for _, port := range t.ports {
-		c, err := dialQuestions("udp", port)
+		c, err := dialDNS("udp", port)
 		if err != nil {
 			return err
 		}
 		defer c.Close()
 		for i := t.first; i <= last; i += max(1, last/300) {
-			k := question{name: t.owner(i), qtype: dns.TypeA}
-			m, err := c.ask(&k, false, eidertest.Patience)
+			k := query{name: t.owner(i), qtype: dns.TypeA}
+			m, err := c.exchange(&k, false, eidertest.Patience)
 			if err != nil {
 				return err
 			}

@@ -1,5 +1,5 @@
-/* The floor: UDP in and out again by recvmmsg and sendmmsg, no DNS at all. The
- * QR bit is set so that dnsperf takes what comes back for an answer. Usage: echo PORT */
+/* The baseline: echoes UDP packets with recvmmsg and sendmmsg, without parsing them.
+ * It sets the QR bit so that dnsperf accepts them as responses. Usage: echo PORT */
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -7,7 +7,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-enum { BATCH = 32, SIZE = 4096 }; /* as eider's UDP workers have them */
+enum { BATCH = 32, SIZE = 4096 }; /* the same as in eider's UDP workers */
 
 static struct mmsghdr msg[BATCH];
 static struct iovec vec[BATCH];

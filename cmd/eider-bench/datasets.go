@@ -13,46 +13,45 @@ import (
 	"github.com/miekg/dns"
 )
 
-// kind is a sort of question.
-type kind uint8
+// queryKind classifies a query by its expected response.
+type queryKind uint8
 
 const (
-	positive kind = iota
+	positive queryKind = iota
 	alias
 	referral
 	wildcard
 	nxdomain
 )
 
-// share is a kind and how many of a hundred questions are of it.
+// share is the percentage of one kind of query in a mix.
 type share struct {
-	kind    kind
+	kind    queryKind
 	percent int
 }
 
-// mixed is the mixed set of the budget.
+// mixed is the query mix of the performance budget.
 var mixed = []share{{positive, 40}, {alias, 15}, {referral, 15}, {wildcard, 15}, {nxdomain, 15}}
 
-// question is one to ask, and what is known of its answer.
-type question struct {
+// query is a query and its expected response.
+type query struct {
 	name  string // absolute, lower case
 	qtype uint16
 
 	rcode    int
-	answer   []string // "owner TYPE rdata" sorted, signatures left out
+	answer   []string // sorted "owner TYPE rdata", without signatures
 	referral []string // NS records of the authority section, for a referral
 	negative string   // owner of the SOA in the authority section
 }
 
 const wildcards = 100
 
-// scramble numbers names so that neighbours in the order of numbers are none in that
-// of names. Numbers below 2^32 give different labels.
+// scramble maps numbers to distinct labels whose order is unrelated to the numeric order.
 func scramble(i uint32) string { return strconv.FormatUint(uint64(i*2654435761), 36) }
 
-// bigZone is one zone with so many hosts: each has an A; every second an AAAA, every fourth
-// an alias below it, every tenth a delegation beside it with two name servers and
-// their glue. That is 2.15 records for each host, and 100 wildcards.
+// bigZone is a zone with the given number of hosts. Each has an A record, every second an AAAA,
+// every fourth an alias, and every tenth a delegation with two name servers and glue. That makes
+// 2.15 records per host, plus 100 wildcards.
 type bigZone struct {
 	apex  string
 	hosts int
@@ -88,8 +87,8 @@ func (z bigZone) write(path string) error {
 	})
 }
 
-// question makes one of a kind.
-func (z bigZone) question(r *rand.Rand, k kind) question {
+// query returns a random query of kind k.
+func (z bigZone) query(r *rand.Rand, k queryKind) query {
 	i := r.IntN(z.hosts)
 	switch k {
 	case alias:
@@ -102,23 +101,23 @@ func (z bigZone) question(r *rand.Rand, k kind) question {
 	switch k {
 	case alias:
 		www := "www." + h
-		return question{name: www, qtype: dns.TypeA, answer: sorted(www+" CNAME "+h, h+" A "+hostA(i))}
+		return query{name: www, qtype: dns.TypeA, answer: sorted(www+" CNAME "+h, h+" A "+hostA(i))}
 	case referral:
 		cut := strings.Replace(h, ".", "-z.", 1)
-		return question{name: "www." + cut, qtype: dns.TypeA, referral: sorted(cut+" NS ns1."+cut, cut+" NS ns2."+cut)}
+		return query{name: "www." + cut, qtype: dns.TypeA, referral: sorted(cut+" NS ns1."+cut, cut+" NS ns2."+cut)}
 	case wildcard:
 		name := fmt.Sprintf("%s.w%d.%s", scramble(r.Uint32()), r.IntN(wildcards), z.apex)
-		return question{name: name, qtype: dns.TypeA, answer: []string{name + " A 192.0.2.80"}}
+		return query{name: name, qtype: dns.TypeA, answer: []string{name + " A 192.0.2.80"}}
 	case nxdomain:
-		return question{name: scramble(uint32(z.hosts)+r.Uint32N(1<<31)) + "." + z.apex, qtype: dns.TypeA, rcode: dns.RcodeNameError, negative: z.apex}
+		return query{name: scramble(uint32(z.hosts)+r.Uint32N(1<<31)) + "." + z.apex, qtype: dns.TypeA, rcode: dns.RcodeNameError, negative: z.apex}
 	}
 	if i%2 == 0 && r.IntN(3) == 0 {
-		return question{name: h, qtype: dns.TypeAAAA, answer: []string{h + " AAAA " + hostAAAA(i)}}
+		return query{name: h, qtype: dns.TypeAAAA, answer: []string{h + " AAAA " + hostAAAA(i)}}
 	}
-	return question{name: h, qtype: dns.TypeA, answer: []string{h + " A " + hostA(i)}}
+	return query{name: h, qtype: dns.TypeA, answer: []string{h + " A " + hostA(i)}}
 }
 
-// smallZones are many zones of eight records each.
+// smallZones is a number of zones with eight records each.
 type smallZones int
 
 func (z smallZones) apex(i int) string { return "z" + scramble(uint32(i)) + ".test." }
@@ -129,19 +128,19 @@ func (z smallZones) write(i int, path string) error {
 	})
 }
 
-func (z smallZones) question(r *rand.Rand, k kind) question {
+func (z smallZones) query(r *rand.Rand, k queryKind) query {
 	i := r.IntN(int(z))
 	apex := z.apex(i)
 	if k == nxdomain {
-		return question{name: "x" + scramble(r.Uint32()) + "." + apex, qtype: dns.TypeA, rcode: dns.RcodeNameError, negative: apex}
+		return query{name: "x" + scramble(r.Uint32()) + "." + apex, qtype: dns.TypeA, rcode: dns.RcodeNameError, negative: apex}
 	}
-	return question{name: "www." + apex, qtype: dns.TypeA, answer: []string{"www." + apex + " A " + hostA(i)}}
+	return query{name: "www." + apex, qtype: dns.TypeA, answer: []string{"www." + apex + " A " + hostA(i)}}
 }
 
-// questions makes n questions, in the same order each time.
-func questions(n int, mix []share, one func(*rand.Rand, kind) question) []question {
+// generateQueries returns n queries, the same in every run.
+func generateQueries(n int, mix []share, one func(*rand.Rand, queryKind) query) []query {
 	r := rand.New(rand.NewPCG(1, 2))
-	out := make([]question, n)
+	out := make([]query, n)
 	for i := range out {
 		at := r.IntN(100)
 		for _, s := range mix {
@@ -154,7 +153,7 @@ func questions(n int, mix []share, one func(*rand.Rand, kind) question) []questi
 	return out
 }
 
-func writeQuestions(path string, list []question) error {
+func writeQueries(path string, list []query) error {
 	return writeFile(path, func(w *bufio.Writer) {
 		for i := range list {
 			fmt.Fprintf(w, "%s %s\n", list[i].name, dns.TypeToString[list[i].qtype])

@@ -10,23 +10,23 @@ import (
 	"github.com/miekg/dns"
 )
 
-// questioner asks one server over one socket or connection, one question at a time.
-type questioner struct{ *dns.Conn }
+// dnsConn sends one query at a time to a server.
+type dnsConn struct{ *dns.Conn }
 
-func dialQuestions(network string, port int) (questioner, error) {
+func dialDNS(network string, port int) (dnsConn, error) {
 	client := dns.Client{Net: network, DialTimeout: time.Second}
 	if network == overTLS {
-		client.Net, client.TLSConfig = "tcp-tls", &tls.Config{InsecureSkipVerify: true} //nolint:gosec // no CA stands for a server of one run
+		client.Net, client.TLSConfig = "tcp-tls", &tls.Config{InsecureSkipVerify: true} //nolint:gosec // the certificate is a throwaway
 	}
 	conn, err := client.Dial(fmt.Sprintf("127.0.0.1:%d", port))
 	if err != nil {
-		return questioner{}, err
+		return dnsConn{}, err
 	}
 	conn.UDPSize = 4096
-	return questioner{conn}, nil
+	return dnsConn{conn}, nil
 }
 
-func (k *question) message(do bool) *dns.Msg {
+func (k *query) message(do bool) *dns.Msg {
 	m := new(dns.Msg)
 	m.SetQuestion(k.name, k.qtype)
 	m.RecursionDesired = false
@@ -36,9 +36,9 @@ func (k *question) message(do bool) *dns.Msg {
 	return m
 }
 
-func (c questioner) ask(k *question, do bool, patience time.Duration) (*dns.Msg, error) {
+func (c dnsConn) exchange(k *query, do bool, timeout time.Duration) (*dns.Msg, error) {
 	m := k.message(do)
-	if err := c.SetDeadline(time.Now().Add(patience)); err != nil {
+	if err := c.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return nil, err
 	}
 	if err := c.WriteMsg(m); err != nil {
@@ -55,8 +55,8 @@ func (c questioner) ask(k *question, do bool, patience time.Duration) (*dns.Msg,
 	}
 }
 
-// judge compares an answer with what is known of it.
-func (k *question) judge(m *dns.Msg, do bool) error {
+// checkResponse compares a response with the expected one.
+func (k *query) checkResponse(m *dns.Msg, do bool) error {
 	wrong := func(what string, got, want any) error {
 		return fmt.Errorf("%s %s: %s is %v, not %v", k.name, dns.TypeToString[k.qtype], what, got, want)
 	}
@@ -69,12 +69,12 @@ func (k *question) judge(m *dns.Msg, do bool) error {
 	if aa := k.referral == nil; m.Authoritative != aa {
 		return wrong("AA", m.Authoritative, aa)
 	}
-	if got := texts(m.Answer, 0); !slices.Equal(got, k.answer) {
+	if got := recordTexts(m.Answer, 0); !slices.Equal(got, k.answer) {
 		return wrong("the answer", got, k.answer)
 	}
 	switch {
 	case k.referral != nil:
-		if got := texts(m.Ns, dns.TypeNS); !slices.Equal(got, k.referral) {
+		if got := recordTexts(m.Ns, dns.TypeNS); !slices.Equal(got, k.referral) {
 			return wrong("the referral", got, k.referral)
 		}
 	case k.negative != "":
@@ -109,9 +109,9 @@ func (k *question) judge(m *dns.Msg, do bool) error {
 	return nil
 }
 
-// texts are the records of a section as "owner TYPE rdata", sorted: those of one type, or,
-// for 0, all but signatures.
-func texts(section []dns.RR, t uint16) []string {
+// recordTexts returns the records of type t as sorted "owner TYPE rdata" strings. Type 0 selects
+// all except RRSIGs.
+func recordTexts(section []dns.RR, t uint16) []string {
 	var out []string
 	for _, rr := range section {
 		h := rr.Header()
@@ -123,25 +123,26 @@ func texts(section []dns.RR, t uint16) []string {
 	return out
 }
 
-// sampled is how many answers of each server and workload are looked at.
-const sampled = 300
+// sampleSize is the number of responses that are checked per server and workload.
+const sampleSize = 300
 
-// check looks at the answers to some of the questions, and tells of the first wrong one.
-func (q *querySession) check(in *instance, w *workload, list []question) (wrong int, first error, err error) {
+// checkSample checks a sample of responses. It returns the number of wrong ones and the first
+// mismatch.
+func (q *querySession) checkSample(in *instance, w *workload, list []query) (wrong int, first error, err error) {
 	if w.transport == overHTTPS {
-		return 0, nil, nil // the status of each answer tells dnsperf
+		return 0, nil, nil // dnsperf checks the HTTP status of each response
 	}
 	network, _, _ := strings.Cut(w.transport, "-")
-	c, err := dialQuestions(network, in.at(w.transport))
+	c, err := dialDNS(network, in.portFor(w.transport))
 	if err != nil {
 		return 0, nil, err
 	}
 	defer c.Close()
-	for i := range min(sampled, len(list)) {
-		k := &list[i*(len(list)/min(sampled, len(list)))]
-		m, err := c.ask(k, w.do, time.Second)
+	for i := range min(sampleSize, len(list)) {
+		k := &list[i*(len(list)/min(sampleSize, len(list)))]
+		m, err := c.exchange(k, w.do, time.Second)
 		if err == nil {
-			err = k.judge(m, w.do)
+			err = k.checkResponse(m, w.do)
 		}
 		if err != nil {
 			wrong++

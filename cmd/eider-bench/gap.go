@@ -9,10 +9,10 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// fault takes the leader away while writes goes on, and heal undoes it.
+// fault is a way to remove the leader, and to undo that.
 type fault struct {
 	name   string
-	strike func(c *eidertest.Cluster, at int) (done chan error) // receives once it has been dealt; nil: at once
+	inject func(c *eidertest.Cluster, at int) (done chan error) // receives on completion; nil if synchronous
 	heal   func(n *eidertest.Node) error
 }
 
@@ -38,8 +38,7 @@ var faults = []fault{
 	}, func(*eidertest.Node) error { return nil }},
 }
 
-// gap takes leadership from the leader in each way 20 times, while a client keeps changing at
-// another node, and measures the longest time without an OK.
+// gap measures the longest time without an OK for a client at a follower, 20 times per fault.
 func gap(s *session) error {
 	c, err := s.cluster("gap", nil)
 	if err != nil {
@@ -48,14 +47,14 @@ func gap(s *session) error {
 	defer c.StopAll()
 	for _, f := range faults {
 		var gaps []time.Duration
-		for round := range s.n(20) {
+		for round := range s.scaled(20) {
 			took, err := gapOnce(c, f, round)
 			if err != nil {
 				return fmt.Errorf("%s, round %d: %w", f.name, round, err)
 			}
 			gaps = append(gaps, took)
 		}
-		s.value("gap after "+f.name, timesOf(gaps))
+		s.value("gap after "+f.name, quantilesOf(gaps))
 	}
 	return nil
 }
@@ -68,7 +67,7 @@ func gapOnce(c *eidertest.Cluster, f fault, round int) (time.Duration, error) {
 	if err := eidertest.Until("a leader", func() bool { at = leader(c); return at >= 0 }); err != nil {
 		return 0, err
 	}
-	l, err := dialLines(c.Nodes[(at+1)%len(c.Nodes)])
+	l, err := dialAdmin(c.Nodes[(at+1)%len(c.Nodes)])
 	if err != nil {
 		return 0, err
 	}
@@ -84,7 +83,7 @@ func gapOnce(c *eidertest.Cluster, f fault, round int) (time.Duration, error) {
 	}
 	last := time.Now()
 	begin, longest := last, time.Duration(0)
-	done := f.strike(c, at)
+	done := f.inject(c, at)
 	for over := done == nil; ; {
 		if add() {
 			now := time.Now()
@@ -94,10 +93,10 @@ func gapOnce(c *eidertest.Cluster, f fault, round int) (time.Duration, error) {
 			}
 		}
 		if time.Since(begin) > eidertest.Patience {
-			return 0, fmt.Errorf("no change was taken for %v", time.Since(last))
+			return 0, fmt.Errorf("no change succeeded for %v", time.Since(last))
 		}
 		select {
-		case err := <-done: // one more OK after it, and the gap is over
+		case err := <-done: // the next OK ends the gap
 			if err != nil {
 				return 0, err
 			}

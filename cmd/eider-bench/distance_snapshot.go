@@ -1,0 +1,145 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cmd/eidertest/mesh"
+)
+
+// wanBandwidth is the bandwidth to the remote node in bytes per second: 100 Mbit/s.
+const wanBandwidth = 12_500_000
+
+// wanSnapshots wipes a remote node and measures its snapshot transfer, as well as the latency of
+// changes at the leader during it. It then repeats this with periodic connection resets.
+func (s *session) wanSnapshots() error {
+	c, err := s.newCluster(3, "snapshot", map[string]any{"limits": map[string]any{"trailing_entries": 64, "snapshot_entries": 128}})
+	if err != nil {
+		return err
+	}
+	m, err := mesh.Between(c)
+	if err != nil {
+		return err
+	}
+	f := &wanCluster{c, m}
+	defer f.stop()
+	if err := startUp(c); err != nil {
+		return err
+	}
+	records := s.scaled(700_000)
+	file, last := filepath.Join(s.dir, "far.zone"), fmt.Sprintf("h%d.million.test.", records-1)
+	if err := writeZone(file, records); err != nil {
+		return err
+	}
+	if out, err := c.Run("zone", "load", "-c", c.Config, "-n", "0", "million.test="+file); err != nil {
+		return fmt.Errorf("zone load: %w\n%s", err, out)
+	}
+	for _, resets := range []bool{false, true} {
+		at, err := f.waitLeader()
+		if err != nil {
+			return err
+		}
+		if err := f.resync(s, at, (at+1)%3, last, resets); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// resync wipes node at and measures the time until it serves the name last again.
+func (f *wanCluster) resync(s *session, leaderIndex, at int, last string, resets bool) error {
+	n, label := f.Nodes[at], "100 Mbit/s, 200ms"
+	if resets {
+		label += ", breaks"
+	}
+	if err := eidertest.Until("the zone is on node "+n.ID, func() bool { return len(n.Data(last, dns.TypeA)) == 1 }); err != nil {
+		return err
+	}
+	left := 200 // more than the log retains
+	before, err := f.changesUntil(leaderIndex, func() bool { left--; return left == 0 })
+	if err != nil {
+		return err
+	}
+	if err := checkpointed(f.Cluster); err != nil {
+		return err
+	}
+	n.Kill()
+	if err := os.RemoveAll(n.DataDir); err != nil {
+		return err
+	}
+	f.mesh.Each(func(from, to int) {
+		if from == at || to == at {
+			f.mesh.Set(from, to, mesh.Way{Delay: wanRTT / 2, Rate: wanBandwidth})
+		}
+	})
+	defer f.mesh.Each(func(from, to int) { f.mesh.Set(from, to, mesh.Way{}) })
+	start, passed := time.Now(), f.mesh.Passed(leaderIndex, at)
+	if err := n.Start(); err != nil {
+		return err
+	}
+	done := make(chan error, 1)
+	go func() {
+		done <- eidertest.Until("the zone is on node "+n.ID+" again", func() bool { return len(n.Data(last, dns.TypeA)) == 1 })
+	}()
+	cut, ended := time.Now(), false
+	during, err := f.changesUntil(leaderIndex, func() bool {
+		if resets && time.Since(cut) > 4*time.Second {
+			cut = time.Now()
+			f.mesh.Cut(leaderIndex, at)
+		}
+		select {
+		case err = <-done:
+			ended = true
+		default:
+		}
+		return ended
+	})
+	took := time.Since(start)
+	if err != nil || !ended {
+		return errors.Join(fmt.Errorf("%s: not caught up after %v", label, took), err)
+	}
+	if taken, err := snapshotsIn(n); err != nil || taken == 0 {
+		return errors.Join(fmt.Errorf("%s: the node caught up without a snapshot", label), err)
+	}
+	transferred := f.mesh.Passed(leaderIndex, at) - passed
+	size := int64(0)
+	if info, err := os.Stat(filepath.Join(n.DataDir, "store.db")); err == nil {
+		size = info.Size()
+	}
+	s.note(label+", a new node", "caught up after %.1f s; the link carried %d of a possible %.0f MB; the store has %d MB", took.Seconds(), transferred>>20, took.Seconds()*wanBandwidth/(1<<20), size>>20)
+	s.value(label+", changes before", quantilesOf(before))
+	s.value(label+", changes meanwhile", quantilesOf(during))
+	return nil
+}
+
+// changesUntil makes up to 50 sequential changes per second at a node until done returns true, and
+// returns their latencies.
+func (f *wanCluster) changesUntil(at int, done func() bool) (took []time.Duration, err error) {
+	l, err := dialAdmin(f.Nodes[at])
+	if err != nil {
+		return nil, err
+	}
+	defer l.conn.Close()
+	begin := time.Now()
+	for i := 0; time.Since(begin) < 2*eidertest.Patience; i++ {
+		start, answer := time.Now(), ""
+		for !strings.HasPrefix(answer, "OK") && !strings.HasPrefix(answer, "UNCHANGED") { // a busy host may cause an election
+			if answer, err = l.line(fmt.Sprintf("ADD: s%d-%d.bench.test A 192.0.2.1", begin.UnixNano(), i)); err != nil {
+				return nil, err
+			}
+		}
+		took = append(took, time.Since(start))
+		if done() {
+			break
+		}
+		time.Sleep(20 * time.Millisecond)
+	}
+	return took, nil
+}
