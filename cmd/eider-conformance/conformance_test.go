@@ -16,7 +16,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// TestLongConformance is the short run: some hundred zones, under a minute.
+// TestLongConformance is the short run: 200 zones, in under a minute.
 func TestLongConformance(t *testing.T) {
 	eidertest.Long(t)
 	o := options{seed: 20261121, zones: 200, questions: 8000, batch: 100, hostile: 20, failures: 3, dir: t.TempDir()}
@@ -28,28 +28,28 @@ func TestLongConformance(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, log.String())
 	}
-	for _, why := range s.Missing {
-		t.Log(why)
+	for _, reason := range s.Missing {
+		t.Log(reason)
 	}
 	if s.Unexplained > 0 {
-		t.Errorf("%d differences without an explanation\n%s", s.Unexplained, log.String())
+		t.Errorf("%d unexplained differences\n%s", s.Unexplained, log.String())
 	}
 	if s.Faults > 0 || s.Changed == 0 || s.Unsigned > 0 {
 		t.Errorf("%d zones signed by Eider, %d of them changed; %d are wrong, %d refused\n%s", s.Signed, s.Changed, s.Faults, s.Unsigned, log.String())
 	}
-	if s.Alike < s.Questions/2 { // or the comparison compares nothing; on a busy machine some servers answer too late
-		t.Errorf("%d of %d questions answered alike by all", s.Alike, s.Questions)
+	if s.Alike < s.Questions/2 { // guards against an empty comparison; on a busy host some responses time out
+		t.Errorf("%d of %d queries were answered identically by all servers", s.Alike, s.Questions)
 	}
-	t.Logf("%d zones, %d questions, %d hostile packets, %d alike with all, %d explained, in %.0f s", s.Zones, s.Questions, s.Hostile, s.Alike, s.Explained, s.Seconds)
+	t.Logf("%d zones, %d queries, %d hostile packets, %d match all, %d explained, in %.0f s", s.Zones, s.Questions, s.Hostile, s.Alike, s.Explained, s.Seconds)
 }
 
-func TestNoPeerIsSaid(t *testing.T) {
+func TestMissingPeersAreReported(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())
 	o := options{only: "nsd"}
 	kinds, _, err := o.peers()
-	var none noPeer
+	var none noPeerError
 	if len(kinds) == 0 && !errors.As(err, &none) {
-		t.Errorf("no server and no word of it: %v", err)
+		t.Errorf("no server is installed, but the error is %v", err)
 	}
 	if o.only = "unbound"; true {
 		if _, _, err := o.peers(); err == nil || errors.As(err, &none) {
@@ -58,16 +58,16 @@ func TestNoPeerIsSaid(t *testing.T) {
 	}
 }
 
-// DESIGN.md names every rule, and the text that decides it.
+// DESIGN.md lists every rule with its justification.
 func TestRulesAreDocumented(t *testing.T) {
 	b, err := os.ReadFile("DESIGN.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	text := string(b)
-	check := func(name, why string) {
-		if !strings.Contains(text, "| "+name+" | "+why+" |") {
-			t.Errorf("DESIGN.md lacks the line\n| %s | %s |", name, why)
+	check := func(name, reason string) {
+		if !strings.Contains(text, "| "+name+" | "+reason+" |") {
+			t.Errorf("DESIGN.md lacks the line\n| %s | %s |", name, reason)
 		}
 	}
 	for _, r := range diff.Rules {

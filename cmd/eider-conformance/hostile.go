@@ -10,22 +10,21 @@ import (
 	"github.com/eider-dns/eider/nameserver/compare/reply"
 )
 
-// hostile sends packets that are no common questions to all servers. That each
-// answers something else is as it is; what must be is that we reply with the rcode
-// most others reply with, or are silent as they are.
-func (r *runner) hostile(s *set, families []*gen.Family) error {
+// compareHostile sends hostile packets to all servers. Their responses may differ, but Eider must
+// return the same rcode as the majority, or be silent like it.
+func (r *runner) compareHostile(s *serverSet, families []*gen.Family) error {
 	var packets []gen.Hostile
-	var about [][]diff.Zone // by packet
+	var zones [][]diff.Zone // by packet
 	for _, f := range families {
 		n := (r.o.questions*len(f.Zones) + r.o.zones - 1) / r.o.zones
 		for i := range s.loaded {
 			if !s.loaded[i][f.Number] {
-				n = 0 // nobody is to be outvoted for a zone it does not have
+				n = 0 // a server that lacks the zone would distort the vote
 			}
 		}
-		known := facts(f)
+		known := describeZones(f)
 		for _, p := range f.Hostile(r.o.seed, n*r.o.hostile/1000) {
-			packets, about = append(packets, p), append(about, known)
+			packets, zones = append(packets, p), append(zones, known)
 		}
 	}
 	servers := s.all()
@@ -37,7 +36,7 @@ func (r *runner) hostile(s *set, families []*gen.Family) error {
 			for k, p := range packets {
 				raw[k] = p.Packet
 			}
-			replies[i], errs[i] = srv.Hush(raw)
+			replies[i], errs[i] = srv.SendMalformed(raw)
 		})
 	}
 	wg.Wait()
@@ -54,37 +53,37 @@ func (r *runner) hostile(s *set, families []*gen.Family) error {
 			votes[o]++
 			all += fmt.Sprintf(" %s %s,", srv.Name, o)
 		}
-		most := ""
+		majority := ""
 		for o, n := range votes {
 			if 2*n > len(s.peers) {
-				most = o
+				majority = o
 			}
 		}
 		var class string
-		switch most {
+		switch majority {
 		case ours:
-			class = "hostile: as most others"
+			class = "hostile: same as the majority"
 		case "":
-			if class = "hostile: the others are not agreed, and one does as we do"; votes[ours] == 0 {
-				class = "hostile: the others are not agreed, and none does as we do"
-				r.say("hostile packet, %s: eider %s,%s %x", p.Kind, ours, all, p.Packet)
+			if class = "hostile: no majority, one peer agrees with Eider"; votes[ours] == 0 {
+				class = "hostile: no majority, no peer agrees with Eider"
+				r.logf("hostile packet, %s: eider %s,%s %x", p.Kind, ours, all, p.Packet)
 			}
 		default:
-			rule := diff.Explain(p.Packet, ours, most)
+			rule := diff.Explain(p.Packet, ours, majority)
 			if rule == "" {
-				rule = s.asQuestion(p.Packet, about[k], replies, k, most)
+				rule = s.explainAsQuery(p.Packet, zones[k], replies, k, majority)
 			}
 			if rule != "" {
 				class = "hostile: " + rule
 				break
 			}
 			r.sum.Unexplained++
-			class = fmt.Sprintf("UNEXPLAINED hostile, %s: ours %s, most %s", p.Kind, ours, most)
+			class = fmt.Sprintf("UNEXPLAINED hostile, %s: ours %s, majority %s", p.Kind, ours, majority)
 			if r.sum.Classes[class] < r.o.failures {
 				fmt.Fprintf(r.log, "seed %d, hostile packet, %s: eider %s,%s %x\n", r.o.seed, p.Kind, ours, all, p.Packet)
 				for i := range replies {
-					if said, _ := parsed(replies[i][k]); said != nil {
-						fmt.Fprintf(r.log, "--- %s\n%s", r.sum.name(i), said.Show())
+					if response, _ := parseReply(replies[i][k]); response != nil {
+						fmt.Fprintf(r.log, "--- %s\n%s", r.sum.name(i), response.Show())
 					}
 				}
 			}
@@ -94,7 +93,7 @@ func (r *runner) hostile(s *set, families []*gen.Family) error {
 	return nil
 }
 
-// outcome is what a server did with a packet: its rcode, or silence.
+// outcome returns the rcode of a response, "silence" or "unreadable".
 func outcome(packet []byte) string {
 	if packet == nil {
 		return "silence"
@@ -106,30 +105,30 @@ func outcome(packet []byte) string {
 	return reply.RcodeName(p.Rcode)
 }
 
-// asQuestion names the rule that explains the difference to a packet which, odd as it
-// is, asks a question that rules have something to say about.
-func (s *set) asQuestion(packet []byte, zones []diff.Zone, replies [][][]byte, k int, most string) (rule string) {
+// explainAsQuery applies the rules for ordinary queries to a hostile packet whose question can be
+// parsed. It returns the rule that explains the difference, or "".
+func (s *serverSet) explainAsQuery(packet []byte, zones []diff.Zone, replies [][][]byte, k int, majority string) (rule string) {
 	last := len(s.peers)
 	c := diff.Case{Zones: zones}
-	var why string
+	var reason string
 	if c.Name, c.Type, c.DO = diff.Question(packet); c.Name == "" {
 		return ""
 	}
-	if c.Ours, why = parsed(replies[last][k]); why != "" {
+	if c.Ours, reason = parseReply(replies[last][k]); reason != "" {
 		return ""
 	}
 	for i := range replies {
-		if r, _ := parsed(replies[i][k]); r != nil {
+		if r, _ := parseReply(replies[i][k]); r != nil {
 			c.All = append(c.All, r.Sections[reply.Answer]...)
 		}
 	}
 	for i, p := range s.peers {
 		c.Peer = p.Name
-		if c.Theirs, why = parsed(replies[i][k]); why != "" || outcome(replies[i][k]) != most {
+		if c.Theirs, reason = parseReply(replies[i][k]); reason != "" || outcome(replies[i][k]) != majority {
 			continue
 		}
 		if c.Ours.Flags&c.Theirs.Flags&reply.TC != 0 {
-			rule = "truncated, so of no account" // RFC 2181 section 9; plain questions are compared over TCP then
+			rule = "truncated responses are ignored" // RFC 2181 section 9
 			continue
 		}
 		one, _ := c.Compare()

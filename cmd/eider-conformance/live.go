@@ -15,23 +15,24 @@ import (
 	"github.com/eider-dns/eider/cmd/eider-conformance/peer"
 )
 
-// live is a zone that Eider signs.
-type live struct {
+// liveZone is a zone that Eider signs.
+type liveZone struct {
 	family *gen.Family
 	zone   *gen.Zone
-	file   string // where the others read what Eider serves
+	file   string // zone file for the peers, with Eider's signed result
 
-	serial  uint32 // that the others have
-	refused string // why it is not signed
-	fault   string // what is wrong with it
+	serial  uint32 // serial of that file
+	refused string // reason why Eider refused to sign
+	defect  string // defect found in the zone
 }
 
-// atOnce is how many zones are signed and changed at a time: they share entries of the log.
-const atOnce = 16
+// signConcurrency is the number of zones that are signed and changed at once, so that their changes
+// share log entries.
+const signConcurrency = 16
 
-// sign has Eider sign zones, and change them afterwards, and gives the others what it serves.
-func (r *runner) sign(e *peer.Eider, zones []*live) error {
-	errs, slots := make([]error, len(zones)), make(chan struct{}, atOnce)
+// sign makes Eider sign and then change the zones, and writes the results for the peers.
+func (r *runner) sign(e *peer.Eider, zones []*liveZone) error {
+	errs, slots := make([]error, len(zones)), make(chan struct{}, signConcurrency)
 	var wg sync.WaitGroup
 	for i, l := range zones {
 		slots <- struct{}{}
@@ -49,25 +50,25 @@ func (r *runner) sign(e *peer.Eider, zones []*live) error {
 	return nil
 }
 
-// look finds the zones that Eider has another serial of by now: any signature may be due at any
-// time.
-func (s *set) look() error {
-	s.moved = make(map[int]bool)
+// findResigned records the families in which a serial has changed. Eider may renew a signature at
+// any time.
+func (s *serverSet) findResigned() error {
+	s.resigned = make(map[int]bool)
 	for _, l := range s.live {
 		serial, err := s.eider.Serial(l.zone.Apex)
 		if err != nil {
 			return err
 		}
 		if serial != l.serial {
-			s.moved[l.family.Number] = true
+			s.resigned[l.family.Number] = true
 		}
 	}
 	return nil
 }
 
-// policy is the text of the setting that has Eider sign a zone as s says.
+// policy returns the value of the zone setting dnssec that corresponds to s.
 func policy(s *gen.Signing) string {
-	words := []string{"on", "validity=365d"} // so that few signatures are due meanwhile
+	words := []string{"on", "validity=365d"} // so that few signatures are renewed during the run
 	if s.Algorithm == dns.ED25519 {
 		words = append(words, "ed25519")
 	}
@@ -80,12 +81,12 @@ func policy(s *gen.Signing) string {
 	return strings.Join(words, ",")
 }
 
-func (l *live) sign(seed uint64, e *peer.Eider) error {
+func (l *liveZone) sign(seed uint64, e *peer.Eider) error {
 	if err := e.Sign(l.zone.Apex, policy(l.zone.Sign)); err != nil {
 		l.refused = err.Error()
 	}
 	if err := l.change(rand.New(rand.NewPCG(seed, uint64(l.family.Number))), e); err != nil {
-		l.fault = "a change is refused: " + err.Error()
+		l.defect = "a change is refused: " + err.Error()
 	}
 	rrs, err := e.Transfer(l.zone.Apex)
 	if err != nil {
@@ -96,37 +97,37 @@ func (l *live) sign(seed uint64, e *peer.Eider) error {
 	if err := os.WriteFile(l.file, []byte(text), 0o644); err != nil {
 		return err
 	}
-	if l.fault == "" {
-		l.fault = l.differs(rrs)
+	if l.defect == "" {
+		l.defect = l.diffContent(rrs)
 	}
-	if l.fault == "" && l.refused == "" {
-		l.fault = l.verify(text)
+	if l.defect == "" && l.refused == "" {
+		l.defect = l.verify(text)
 	}
 	return nil
 }
 
-// change makes the zone hold what it is to hold, by lines, transactions and UPDATEs in turn.
-func (l *live) change(rng *rand.Rand, e *peer.Eider) error {
+// change applies the zone's changes as a random mix of lines, transactions and UPDATEs.
+func (l *liveZone) change(rng *rand.Rand, e *peer.Eider) error {
 	for list := l.zone.Changes(); len(list) > 0; {
 		n := min(len(list), 1+rng.IntN(12))
 		part := list[:n]
 		list = list[n:]
-		lines, gone, come := []string{}, []dns.RR{}, []dns.RR{}
-		elsewhere := false
+		lines, removed, added := []string{}, []dns.RR{}, []dns.RR{}
+		needsUpdate := false
 		for _, c := range part {
 			lines = append(lines, c.String())
 			if c.Add {
-				come = append(come, c.RR)
+				added = append(added, c.RR)
 			} else {
-				gone = append(gone, c.RR)
+				removed = append(removed, c.RR)
 			}
-			elsewhere = elsewhere || l.elsewhere(c.RR.Header().Name)
+			needsUpdate = needsUpdate || l.inChildZone(c.RR.Header().Name)
 		}
 		var err error
-		switch way := rng.IntN(3); {
-		case way == 0 || elsewhere:
-			err = e.Update(l.zone.Apex, gone, come)
-		case way == 1:
+		switch method := rng.IntN(3); {
+		case method == 0 || needsUpdate:
+			err = e.Update(l.zone.Apex, removed, added)
+		case method == 1:
 			err = e.Lines(slices.Concat([]string{"BEGIN"}, lines, []string{"COMMIT"})...)
 		default:
 			err = e.Lines(lines...)
@@ -138,43 +139,44 @@ func (l *live) change(rng *rand.Rand, e *peer.Eider) error {
 	return nil
 }
 
-// elsewhere tells whether a name belongs to a zone below this one. Lines are about that then, and
+// inChildZone reports whether name belongs to a child zone. A line would change that zone, whereas
 // an UPDATE names its zone.
-func (l *live) elsewhere(name string) bool {
+func (l *liveZone) inChildZone(name string) bool {
 	return slices.ContainsFunc(l.family.Zones, func(z *gen.Zone) bool {
 		return len(z.Apex) > len(l.zone.Apex) && dns.IsSubDomain(z.Apex, name)
 	})
 }
 
-// differs tells in what the zone is not what it is to be, but for what signing brings.
-func (l *live) differs(rrs []dns.RR) string {
+// diffContent describes the first difference between rrs and the expected records, ignoring the SOA
+// and DNSSEC records. It returns "" if there is none.
+func (l *liveZone) diffContent(rrs []dns.RR) string {
 	lines := func(rrs []dns.RR) (list []string) {
 		for _, rr := range rrs {
 			switch rr.Header().Rrtype {
 			case dns.TypeSOA, dns.TypeRRSIG, dns.TypeNSEC, dns.TypeNSEC3, dns.TypeNSEC3PARAM, dns.TypeDNSKEY, dns.TypeCDS, dns.TypeCDNSKEY:
 				continue
 			}
-			list = append(list, strings.ToLower(gen.Line(written(rr))))
+			list = append(list, strings.ToLower(gen.Line(normalize(rr))))
 		}
 		slices.Sort(list)
 		return list
 	}
-	is, meant := lines(rrs), lines(l.zone.Plain)
-	for _, line := range is {
-		if !slices.Contains(meant, line) {
-			return "it has what it is not to have: " + line
+	got, want := lines(rrs), lines(l.zone.Plain)
+	for _, line := range got {
+		if !slices.Contains(want, line) {
+			return "unexpected record: " + line
 		}
 	}
-	for _, line := range meant {
-		if !slices.Contains(is, line) {
-			return "it lacks " + line
+	for _, line := range want {
+		if !slices.Contains(got, line) {
+			return "missing record: " + line
 		}
 	}
 	return ""
 }
 
-// written is a record as it comes off the wire: there are several ways to write an octet.
-func written(rr dns.RR) dns.RR {
+// normalize packs and unpacks a record, since a byte has several presentation formats.
+func normalize(rr dns.RR) dns.RR {
 	wire := make([]byte, dns.Len(rr)+1)
 	if n, err := dns.PackRR(rr, wire, 0, nil, false); err == nil {
 		if same, _, err := dns.UnpackRR(wire[:n], 0); err == nil {
@@ -184,28 +186,27 @@ func written(rr dns.RR) dns.RR {
 	return rr
 }
 
-// verifiers tell whether a zone file is signed as it should be. The zone's name is put before the
-// file.
+// verifiers check a signed zone file. A command with arguments gets the apex before the file name.
 var verifiers = []struct {
 	command []string
-	passed  func(zone, out string) bool // what it says has nothing to do with signing
+	ignore  func(zone, out string) bool // reports whether a failure is unrelated to signing
 }{
 	{[]string{"dnssec-verify", "-q", "-z", "-o"}, func(string, string) bool { return false }},
 	{[]string{"ldns-verify-zone"}, func(zone, out string) bool {
-		return strings.Contains(out, "could not parse the RR") || strings.Contains(zone, `\064`) // the label @ is the origin to it, escaped or not
+		return strings.Contains(out, "could not parse the RR") || strings.Contains(zone, `\064`) // it treats even an escaped @ as the origin
 	}},
 	{[]string{"kzonecheck", "-d", "on", "-o"}, func(zone, out string) bool {
-		_, kinds, ok := strings.Cut(out, "Error summary:\n") // how many of each
+		_, kinds, ok := strings.Cut(out, "Error summary:\n") // one line per kind of error
 		for line := range strings.Lines(kinds) {
 			ok = ok && (strings.TrimSpace(line) == "" || strings.Contains(line, "missing glue record") ||
-				strings.Contains(line, "inconsistent NSEC(3) chain") && strings.Contains(zone, `\000`)) // Knot orders these in its own way (diff.Rules)
+				strings.Contains(line, "inconsistent NSEC(3) chain") && strings.Contains(zone, `\000`)) // Knot misorders such names (see diff.Rules)
 		}
-		return ok || strings.Contains(out, "failed to run semantic checks") // it does not read all names
+		return ok || strings.Contains(out, "failed to run semantic checks") // it cannot parse some names
 	}},
 }
 
-// verify has other programs verify the zone.
-func (l *live) verify(text string) string {
+// verify runs the installed verifiers and returns the first failure, or "".
+func (l *liveZone) verify(text string) string {
 	for _, v := range verifiers {
 		program, err := exec.LookPath(v.command[0])
 		if err != nil {
@@ -215,7 +216,7 @@ func (l *live) verify(text string) string {
 		if len(args) > 0 {
 			args = append(args, l.zone.Apex)
 		}
-		if out, err := exec.Command(program, append(args, l.file)...).CombinedOutput(); err != nil && !v.passed(text, string(out)) {
+		if out, err := exec.Command(program, append(args, l.file)...).CombinedOutput(); err != nil && !v.ignore(text, string(out)) {
 			return fmt.Sprintf("%s: %v: %s", v.command[0], err, out)
 		}
 	}

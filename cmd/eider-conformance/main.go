@@ -1,9 +1,9 @@
-// Command eider-conformance asks Eider, NSD, Knot DNS and BIND the same random
-// questions about the same random zones and compares what they answer. What differs
-// and has no explanation (diff/DESIGN.md) it makes as small as it can and prints.
+// Command eider-conformance sends the same random queries for the same random zones to Eider, NSD,
+// Knot DNS and BIND, and compares the responses. It minimizes and prints every difference that no
+// rule explains (see DESIGN.md).
 //
-// The exit status is 0 if nothing is unexplained, 1 if something is, 2 if the
-// flags are wrong or no server to compare with is installed.
+// The exit status is 0 if all differences are explained, 1 if not, and 2 for a usage error or if
+// none of the other servers is installed.
 package main
 
 import (
@@ -29,13 +29,13 @@ type options struct {
 	zones     int
 	questions int
 	family    int // 0: all
-	batch     int // zones a run of the servers
-	hostile   int // for a thousand questions
+	batch     int // zones per start of the servers
+	hostile   int // hostile packets per 1,000 queries
 	only      string
 	bin       string
 	dir       string
-	failures  int // unexplained differences that are made small
-	seen      int // differences without a rule, though one server agrees, that are printed of each class
+	failures  int // number of unexplained differences to minimize
+	examples  int // examples to print per class where one peer agrees and another differs without a rule
 	keep      bool
 	verbose   bool
 }
@@ -44,31 +44,31 @@ func main() {
 	eidertest.Alone()
 	var o options
 	asJSON := flag.Bool("json", false, "print the summary as one JSON object")
-	flag.Uint64Var(&o.seed, "seed", 1, "the same seed gives the same zones and questions")
-	flag.IntVar(&o.zones, "zones", 3000, "how many zones, at the least")
-	flag.IntVar(&o.questions, "questions", 300_000, "how many questions, over all zones")
-	flag.IntVar(&o.family, "family", 0, "only the family of that number, with the questions it has in the whole run")
-	flag.IntVar(&o.batch, "batch", 200, "zones each run of the servers holds")
-	flag.IntVar(&o.hostile, "hostile", 20, "so many packets that are no questions go with a thousand questions")
-	flag.StringVar(&o.only, "only", "", "compare with these alone, separated by commas: nsd, knot, bind")
-	flag.StringVar(&o.bin, "eider", "", "the binary to ask (it is built if empty)")
-	flag.StringVar(&o.dir, "dir", "", "where zone files and logs go (a temporary folder if empty)")
-	flag.IntVar(&o.failures, "failures", 5, "how many unexplained differences are made small and printed")
-	flag.IntVar(&o.seen, "differences", 0, "print so many of each class of differences without a rule where another server agrees with Eider")
-	flag.BoolVar(&o.keep, "keep", false, "leave the folder behind")
-	flag.BoolVar(&o.verbose, "v", false, "say what is done")
+	flag.Uint64Var(&o.seed, "seed", 1, "seed for zones and queries")
+	flag.IntVar(&o.zones, "zones", 3000, "minimum number of zones")
+	flag.IntVar(&o.questions, "questions", 300_000, "total number of queries")
+	flag.IntVar(&o.family, "family", 0, "test only the zone family with this number, with the queries of a full run")
+	flag.IntVar(&o.batch, "batch", 200, "number of zones per start of the servers")
+	flag.IntVar(&o.hostile, "hostile", 20, "number of malformed packets per 1,000 queries")
+	flag.StringVar(&o.only, "only", "", "comma-separated servers to compare with: nsd, knot, bind")
+	flag.StringVar(&o.bin, "eider", "", "eider binary (default: build it)")
+	flag.StringVar(&o.dir, "dir", "", "directory for zone files and logs (default: a temporary directory)")
+	flag.IntVar(&o.failures, "failures", 5, "number of unexplained differences to minimize and print")
+	flag.IntVar(&o.examples, "differences", 0, "examples to print per class where one server agrees with Eider and another differs without a rule")
+	flag.BoolVar(&o.keep, "keep", false, "keep the working directory")
+	flag.BoolVar(&o.verbose, "v", false, "log progress")
 	flag.Parse()
 	interrupted := make(chan os.Signal, 1)
 	signal.Notify(interrupted, os.Interrupt, syscall.SIGTERM)
 	go func() {
 		<-interrupted
-		peer.KillAll() // Eider's processes end with this one
+		peer.KillAll() // Eider's processes exit with this one
 		os.Exit(1)
 	}()
 	s, err := run(o, os.Stderr)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "eider-conformance:", err)
-		var none noPeer
+		var none noPeerError
 		if errors.As(err, &none) || s == nil {
 			os.Exit(2)
 		}
@@ -86,14 +86,14 @@ func main() {
 	}
 }
 
-// noPeer is the error of a machine without any of the servers.
-type noPeer struct{ missing []string }
+// noPeerError reports that none of the other servers is installed.
+type noPeerError struct{ missing []string }
 
-func (e noPeer) Error() string {
-	return "there is no server to compare with: " + strings.Join(e.missing, ", ") + "; Debian has them as nsd, knot and bind9"
+func (e noPeerError) Error() string {
+	return "no server to compare with: " + strings.Join(e.missing, ", ") + "; the Debian packages are nsd, knot and bind9"
 }
 
-// peers are the servers that are installed and wanted.
+// peers returns the selected servers that are installed, and a message for each that is not.
 func (o *options) peers() (kinds []peer.Kind, missing []string, err error) {
 	for _, name := range strings.Split(o.only, ",") {
 		known := name == ""
@@ -101,7 +101,7 @@ func (o *options) peers() (kinds []peer.Kind, missing []string, err error) {
 			known = known || k.Name == name
 		}
 		if !known {
-			return nil, nil, fmt.Errorf("-only: there is no %q, but nsd, knot and bind", name)
+			return nil, nil, fmt.Errorf("-only: unknown server %q; valid servers: nsd, knot, bind", name)
 		}
 	}
 	for _, k := range peer.Kinds {
@@ -115,12 +115,12 @@ func (o *options) peers() (kinds []peer.Kind, missing []string, err error) {
 		kinds = append(kinds, k)
 	}
 	if len(kinds) == 0 {
-		return nil, nil, noPeer{missing}
+		return nil, nil, noPeerError{missing}
 	}
 	return kinds, missing, nil
 }
 
-// run is the whole way: batches of zones, servers over each, questions, verdicts.
+// run performs the comparison and returns its summary.
 func run(o options, log io.Writer) (*summary, error) {
 	kinds, missing, err := o.peers()
 	if err != nil {
@@ -147,7 +147,7 @@ func run(o options, log io.Writer) (*summary, error) {
 	}
 	r := runner{o: o, kinds: kinds, log: log, sum: newSummary(o, kinds, missing)}
 	start := time.Now()
-	err = r.all()
+	err = r.runAll()
 	r.sum.Seconds = time.Since(start).Seconds()
 	return r.sum, err
 }

@@ -14,23 +14,23 @@ import (
 	"github.com/eider-dns/eider/nameserver/compare/reply"
 )
 
-// runner goes through the batches.
+// runner processes the batches of zones.
 type runner struct {
 	o     options
 	kinds []peer.Kind
 	log   io.Writer
 	sum   *summary
-	runs  int // of servers
+	runs  int // number of server sets started
 }
 
-func (r *runner) say(format string, args ...any) {
+func (r *runner) logf(format string, args ...any) {
 	if r.o.verbose {
 		fmt.Fprintf(r.log, format+"\n", args...)
 	}
 }
 
-// all goes through families until there are zones enough.
-func (r *runner) all() error {
+// runAll processes families until it has covered the requested number of zones.
+func (r *runner) runAll() error {
 	var failures []failure
 	if r.o.family > 0 {
 		failures, err := r.batch([]*gen.Family{gen.NewFamily(r.o.seed, r.o.family)})
@@ -52,29 +52,29 @@ func (r *runner) all() error {
 			return err
 		}
 		failures = append(failures, found...)
-		r.say("%d zones, %d questions, %d unexplained", zones, r.sum.Questions, r.sum.Unexplained)
+		r.logf("%d zones, %d queries, %d unexplained", zones, r.sum.Questions, r.sum.Unexplained)
 	}
 	return r.report(failures)
 }
 
-// set is one run of the servers over some families.
-type set struct {
-	eider   *peer.Eider
-	peers   []*peer.Server
-	dir     string
-	live    []*live        // zones that Eider signs
-	loaded  []map[int]bool // by peer, of families by number: all its zones are here; eider's last
-	moved   map[int]bool   // families with a zone that Eider signed anew while it was asked
-	stopped bool
+// serverSet is all servers, running with one batch of families.
+type serverSet struct {
+	eider    *peer.Eider
+	peers    []*peer.Server
+	dir      string
+	live     []*liveZone    // zones that Eider signs
+	loaded   []map[int]bool // by server (Eider last) and family number: all its zones loaded
+	resigned map[int]bool   // families with a zone that Eider re-signed during the queries
+	stopped  bool
 }
 
-// serve starts all servers over the families.
-func (r *runner) serve(families []*gen.Family) (*set, error) {
+// serve starts all servers with the zones of the families.
+func (r *runner) serve(families []*gen.Family) (*serverSet, error) {
 	r.runs++
-	s := &set{dir: filepath.Join(r.o.dir, fmt.Sprintf("run%d", r.runs)), peers: make([]*peer.Server, len(r.kinds))}
+	s := &serverSet{dir: filepath.Join(r.o.dir, fmt.Sprintf("run%d", r.runs)), peers: make([]*peer.Server, len(r.kinds))}
 	var zones []peer.Zone
 	var owner []int
-	var signs []*live // by zone; nil: it does not sign that
+	var signs []*liveZone // by zone; nil unless Eider signs it
 	for _, f := range families {
 		for i, z := range f.Zones {
 			file := filepath.Join(s.dir, "zones", fmt.Sprintf("%d-%d.zone", f.Number, i))
@@ -82,7 +82,7 @@ func (r *runner) serve(families []*gen.Family) (*set, error) {
 			owner = append(owner, f.Number)
 			signs = append(signs, nil)
 			if z.Sign != nil && z.Sign.Live {
-				signs[len(signs)-1] = &live{family: f, zone: z, file: file}
+				signs[len(signs)-1] = &liveZone{family: f, zone: z, file: file}
 			}
 			if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 				return nil, err
@@ -101,7 +101,7 @@ func (r *runner) serve(families []*gen.Family) (*set, error) {
 		wg.Go(func() {
 			dir := filepath.Join(s.dir, k.Name)
 			if errs[i] = os.MkdirAll(dir, 0o755); errs[i] == nil {
-				s.peers[i], errs[i] = r.start(k, dir, zones, owner)
+				s.peers[i], errs[i] = r.startPeer(k, dir, zones, owner)
 			}
 		})
 	}
@@ -111,12 +111,12 @@ func (r *runner) serve(families []*gen.Family) (*set, error) {
 		if err != nil {
 			break
 		}
-		var here []bool
-		if here, err = p.SOA(zones); err != nil {
+		var hosted []bool
+		if hosted, err = p.SOA(zones); err != nil {
 			break
 		}
 		loaded := make(map[int]bool)
-		for i, ok := range here {
+		for i, ok := range hosted {
 			if was, known := loaded[owner[i]]; ok || !known || was {
 				loaded[owner[i]] = ok && (was || !known)
 			}
@@ -130,8 +130,8 @@ func (r *runner) serve(families []*gen.Family) (*set, error) {
 	return s, nil
 }
 
-// startEider starts Eider, and has it sign what it is to sign: the others then read that.
-func (r *runner) startEider(s *set, zones []peer.Zone, signs []*live) (err error) {
+// startEider starts Eider and signs the live zones, which the peers load afterwards.
+func (r *runner) startEider(s *serverSet, zones []peer.Zone, signs []*liveZone) (err error) {
 	dir := filepath.Join(s.dir, "eider")
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
@@ -139,9 +139,9 @@ func (r *runner) startEider(s *set, zones []peer.Zone, signs []*live) (err error
 	if s.eider, err = peer.StartEider(r.o.bin, dir, zones); err != nil {
 		return err
 	}
-	here, err := s.eider.SOA(zones)
+	hosted, err := s.eider.SOA(zones)
 	for i, l := range signs {
-		if l != nil && err == nil && here[i] {
+		if l != nil && err == nil && hosted[i] {
 			s.live = append(s.live, l)
 		}
 	}
@@ -154,18 +154,18 @@ func (r *runner) startEider(s *set, zones []peer.Zone, signs []*live) (err error
 	return err
 }
 
-// all are the servers: the peers, and Eider last.
-func (s *set) all() []*peer.Server {
+// all returns the peers followed by Eider.
+func (s *serverSet) all() []*peer.Server {
 	return append(s.peers[:len(s.peers):len(s.peers)], s.eider.Server)
 }
 
-// start starts a peer. One that dies of a zone when it loads it, as NSD 4.6 may, is
-// started without that zone's family, which it then does not have.
-func (r *runner) start(k peer.Kind, dir string, zones []peer.Zone, owner []int) (*peer.Server, error) {
-	dead := make(map[int]bool)
+// startPeer starts a peer. If it crashes while loading a zone, as NSD 4.6 can, startPeer finds the
+// family by bisection and starts the peer without it.
+func (r *runner) startPeer(k peer.Kind, dir string, zones []peer.Zone, owner []int) (*peer.Server, error) {
+	excluded := make(map[int]bool)
 	without := func(wanted func(number int) bool) (some []peer.Zone) {
 		for i, z := range zones {
-			if !dead[owner[i]] && wanted(owner[i]) {
+			if !excluded[owner[i]] && wanted(owner[i]) {
 				some = append(some, z)
 			}
 		}
@@ -173,10 +173,10 @@ func (r *runner) start(k peer.Kind, dir string, zones []peer.Zone, owner []int) 
 	}
 	for {
 		srv, err := k.Start(dir, without(func(int) bool { return true }))
-		if err == nil || len(dead) == maxDead {
+		if err == nil || len(excluded) == maxExcluded {
 			return srv, err
 		}
-		low, high := owner[0], owner[len(owner)-1]+1 // the numbers it may be
+		low, high := owner[0], owner[len(owner)-1]+1 // range of suspect family numbers
 		for high-low > 1 {
 			mid := (low + high) / 2
 			some := without(func(n int) bool { return n >= low && n < mid })
@@ -191,18 +191,18 @@ func (r *runner) start(k peer.Kind, dir string, zones []peer.Zone, owner []int) 
 				low = mid
 			}
 		}
-		if dead[low] {
+		if excluded[low] {
 			return nil, err
 		}
-		dead[low] = true
-		r.say("%s does not start with family %d: %v", k.Name, low, err)
+		excluded[low] = true
+		r.logf("%s does not start with family %d: %v", k.Name, low, err)
 	}
 }
 
-// maxDead is how many families a peer may be started without.
-const maxDead = 3
+// maxExcluded is the maximum number of families that startPeer omits.
+const maxExcluded = 3
 
-func (s *set) stop() {
+func (s *serverSet) stop() {
 	if s.stopped {
 		return
 	}
@@ -216,20 +216,19 @@ func (s *set) stop() {
 	wg.Wait()
 }
 
-// ask is one question about one family, and what became of it.
-type ask struct {
-	f       *gen.Family
-	zones   []diff.Zone
-	q       gen.Question
-	replies [][]byte // by peer, eider's last
-	whole   [][]byte // the same over TCP, if any was truncated
+// query is one query for a family, and the responses to it.
+type query struct {
+	family     *gen.Family
+	zones      []diff.Zone
+	q          gen.Question
+	replies    [][]byte // by server, Eider last
+	tcpReplies [][]byte // the same over TCP, if any was truncated
 }
 
-// put asks all servers all questions: those for UDP, those for TCP, and over TCP
-// again what was truncated.
-func (s *set) put(asks []*ask) error {
+// sendAll sends all queries to all servers, and repeats truncated ones over TCP.
+func (s *serverSet) sendAll(queries []*query) error {
 	servers := s.all()
-	round := func(some []*ask, tcp bool, keep func(*ask) *[][]byte) error {
+	round := func(some []*query, tcp bool, keep func(*query) *[][]byte) error {
 		errs := make([]error, len(servers))
 		var wg sync.WaitGroup
 		for _, a := range some {
@@ -253,15 +252,15 @@ func (s *set) put(asks []*ask) error {
 		wg.Wait()
 		return errors.Join(errs...)
 	}
-	var udp, tcp, again []*ask
-	for _, a := range asks {
+	var udp, tcp, truncated []*query
+	for _, a := range queries {
 		if a.q.TCP {
 			tcp = append(tcp, a)
 		} else {
 			udp = append(udp, a)
 		}
 	}
-	first := func(a *ask) *[][]byte { return &a.replies }
+	first := func(a *query) *[][]byte { return &a.replies }
 	if err := round(udp, false, first); err != nil {
 		return err
 	}
@@ -271,52 +270,52 @@ func (s *set) put(asks []*ask) error {
 	for _, a := range udp {
 		for _, p := range a.replies {
 			if len(p) > 2 && p[2]&(reply.TC>>8) != 0 {
-				again = append(again, a)
+				truncated = append(truncated, a)
 				break
 			}
 		}
 	}
-	return round(again, true, func(a *ask) *[][]byte { return &a.whole })
+	return round(truncated, true, func(a *query) *[][]byte { return &a.tcpReplies })
 }
 
-// batch serves some families, asks about them and judges the answers.
+// batch serves the families, queries them and compares the responses.
 func (r *runner) batch(families []*gen.Family) (failures []failure, err error) {
 	s, err := r.serve(families)
 	if err != nil {
 		return nil, err
 	}
 	defer s.stop()
-	var asks []*ask
+	var queries []*query
 	zones := 0
 	for _, f := range families {
 		zones += len(f.Zones)
 		n := (r.o.questions*len(f.Zones) + r.o.zones - 1) / r.o.zones
-		known := facts(f)
+		known := describeZones(f)
 		for _, q := range f.Questions(r.o.seed, n) {
-			asks = append(asks, &ask{f: f, zones: known, q: q})
+			queries = append(queries, &query{family: f, zones: known, q: q})
 		}
 	}
-	r.loads(s, families)
-	r.signed(s)
-	if err := s.put(asks); err != nil {
+	r.countUnloaded(s, families)
+	r.countSigned(s)
+	if err := s.sendAll(queries); err != nil {
 		return nil, err
 	}
-	if err := s.look(); err != nil {
+	if err := s.findResigned(); err != nil {
 		return nil, err
 	}
-	for _, a := range asks {
-		v := r.judge(s, a)
+	for _, a := range queries {
+		v := r.compare(s, a)
 		r.sum.add(v)
-		if v.unnamed() != "" && r.sum.Classes[r.sum.class(v)] <= r.o.seen {
-			fmt.Fprintf(r.log, "=== family %d, a difference without a rule\n", a.f.Number)
+		if v.unexplainedPeer() != "" && r.sum.Classes[r.sum.class(v)] <= r.o.examples {
+			fmt.Fprintf(r.log, "=== family %d, a difference without a rule\n", a.family.Number)
 			failure{a, v}.print(r)
 		}
 		if v.unexplained() {
-			r.say("unexplained, family %d: %s: %s", a.f.Number, a.q, v.class())
+			r.logf("unexplained, family %d: %s: %s", a.family.Number, a.q, v.class())
 			failures = append(failures, failure{a, v})
 		}
 	}
-	if err := r.hostile(s, families); err != nil {
+	if err := r.compareHostile(s, families); err != nil {
 		return nil, err
 	}
 	r.sum.Zones += zones
@@ -332,8 +331,8 @@ func (r *runner) batch(families []*gen.Family) (failures []failure, err error) {
 	return failures, os.RemoveAll(s.dir)
 }
 
-// loads counts the families that a server does not have in whole.
-func (r *runner) loads(s *set, families []*gen.Family) {
+// countUnloaded counts the families that each server failed to load completely.
+func (r *runner) countUnloaded(s *serverSet, families []*gen.Family) {
 	for i, loaded := range s.loaded {
 		for _, f := range families {
 			if !loaded[f.Number] {
@@ -344,34 +343,34 @@ func (r *runner) loads(s *set, families []*gen.Family) {
 	if s.eider.Said != "" {
 		for _, f := range families {
 			if !s.loaded[len(s.loaded)-1][f.Number] {
-				r.say("eider, about the zones: %s", s.eider.Said)
+				r.logf("eider zone load: %s", s.eider.Said)
 				break
 			}
 		}
 	}
 }
 
-// maxFaults is how many zones that Eider signed wrongly are printed.
+// maxFaults is the number of incorrectly signed zones that are printed.
 const maxFaults = 20
 
-// signed counts the zones that Eider signs, and tells what is wrong with them.
-func (r *runner) signed(s *set) {
+// countSigned counts the zones that Eider signed and prints their defects.
+func (r *runner) countSigned(s *serverSet) {
 	for _, l := range s.live {
 		switch {
 		case l.refused != "":
 			r.sum.Unsigned++
-			r.say("family %d, %s is not signed: %s", l.family.Number, l.zone.Apex, l.refused)
+			r.logf("family %d, %s is not signed: %s", l.family.Number, l.zone.Apex, l.refused)
 		case l.zone.First == nil:
 			r.sum.Signed++
 		default:
 			r.sum.Signed++
 			r.sum.Changed++
 		}
-		if l.fault == "" {
+		if l.defect == "" {
 			continue
 		}
 		if r.sum.Faults++; r.sum.Faults <= maxFaults {
-			fmt.Fprintf(r.log, "=== seed %d, family %d, zone %s, signed by Eider with %s\n%s\n", r.o.seed, l.family.Number, l.zone.Apex, policy(l.zone.Sign), l.fault)
+			fmt.Fprintf(r.log, "=== seed %d, family %d, zone %s, signed by Eider with %s\n%s\n", r.o.seed, l.family.Number, l.zone.Apex, policy(l.zone.Sign), l.defect)
 		}
 	}
 }

@@ -8,19 +8,19 @@ import (
 )
 
 const (
-	maxRounds   = 24 // runs of the servers for one failure
-	maxVariants = 40 // families side by side in one of them
+	maxRounds   = 24 // reduction rounds per failure
+	maxVariants = 40 // variants served at once
 )
 
-// failure is a question whose answers differ without an explanation.
+// failure is a query with an unexplained difference.
 type failure struct {
-	a *ask
+	a *query
 	v verdict
 }
 
-// report makes the first failures small and prints them.
+// report minimizes and prints one failure of each class, up to the limit of -failures.
 func (r *runner) report(fs []failure) error {
-	seen := make(map[string]bool) // one of each class first
+	seen := make(map[string]bool)
 	var pick []failure
 	for _, f := range fs {
 		if c := f.v.class(); !seen[c] {
@@ -33,7 +33,7 @@ func (r *runner) report(fs []failure) error {
 			fmt.Fprintf(r.log, "and %d more classes\n", len(pick)-i)
 			break
 		}
-		fmt.Fprintf(r.log, "=== seed %d, family %d: %s\n%s\n", r.o.seed, f.a.f.Number, f.a.q, f.v.class())
+		fmt.Fprintf(r.log, "=== seed %d, family %d: %s\n%s\n", r.o.seed, f.a.family.Number, f.a.q, f.v.class())
 		small, err := r.shrink(f)
 		if err != nil {
 			return err
@@ -43,13 +43,13 @@ func (r *runner) report(fs []failure) error {
 	return nil
 }
 
-// shrink removes zones, signatures, records and options of the question for as
-// long as the answers differ without an explanation.
+// shrink removes zones, signatures, records and query options as long as the difference remains
+// unexplained.
 func (r *runner) shrink(f failure) (failure, error) {
-	best, keep := f, f.a.f.All(f.a.q)
+	best, keep := f, f.a.family.All(f.a.q)
 	for round, chunks := 0, 4; round < maxRounds; round++ {
-		steps := simpler(keep, chunks)
-		found, results, err := r.try(f, keep, steps)
+		steps := reductions(keep, chunks)
+		found, results, err := r.tryReductions(f, keep, steps)
 		if err != nil {
 			return best, err
 		}
@@ -57,7 +57,7 @@ func (r *runner) shrink(f failure) (failure, error) {
 		case len(found) > 0:
 			keep, best = found[len(found)-1], results[len(found)-1]
 		case chunks >= maxVariants && len(steps) <= maxVariants:
-			return best, nil // nothing can be taken away by itself
+			return best, nil // no single element can be removed
 		default:
 			chunks *= 3
 		}
@@ -65,12 +65,12 @@ func (r *runner) shrink(f failure) (failure, error) {
 	return best, nil
 }
 
-// step takes something away.
-type step func(gen.Keep) gen.Keep
+// reduction removes a part of a test case.
+type reduction func(gen.Keep) gen.Keep
 
-// simpler are ways to take something away: whole zones, signing, parts of the
-// question, and one of so many parts of the records.
-func simpler(k gen.Keep, chunks int) (steps []step) {
+// reductions returns the candidates: removing a zone, its signing, a query option, or one of the
+// given number of chunks of records.
+func reductions(k gen.Keep, chunks int) (steps []reduction) {
 	left := 0
 	for _, z := range k.Zones {
 		if !z.Gone {
@@ -133,8 +133,8 @@ func simpler(k gen.Keep, chunks int) (steps []step) {
 	return steps
 }
 
-// copyOf is a deep copy.
-func copyOf(k gen.Keep) gen.Keep {
+// cloneKeep returns a deep copy of k.
+func cloneKeep(k gen.Keep) gen.Keep {
 	k.Zones = slices.Clone(k.Zones)
 	for i := range k.Zones {
 		k.Zones[i].Records = slices.Clone(k.Zones[i].Records)
@@ -142,9 +142,9 @@ func copyOf(k gen.Keep) gen.Keep {
 	return k
 }
 
-// try serves the variants each step makes, and then what all steps that worked make
-// together, one after the other; the last of found is the smallest.
-func (r *runner) try(f failure, k gen.Keep, steps []step) (found []gen.Keep, results []failure, err error) {
+// tryReductions tests each reduction separately, then the successful ones cumulatively. The last
+// element of found is the smallest variant that still fails.
+func (r *runner) tryReductions(f failure, k gen.Keep, steps []reduction) (found []gen.Keep, results []failure, err error) {
 	if len(steps) > maxVariants {
 		steps = steps[:maxVariants]
 	}
@@ -153,13 +153,13 @@ func (r *runner) try(f failure, k gen.Keep, steps []step) (found []gen.Keep, res
 	}
 	variants := make([]gen.Keep, len(steps))
 	for i, s := range steps {
-		variants[i] = s(copyOf(k))
+		variants[i] = s(cloneKeep(k))
 	}
 	failed, fails, err := r.serveVariants(f, variants)
 	if err != nil {
 		return nil, nil, err
 	}
-	var worked []step
+	var worked []reduction
 	for i, ok := range failed {
 		if ok {
 			found, results = append(found[:0], variants[i]), append(results[:0], fails[i])
@@ -170,9 +170,9 @@ func (r *runner) try(f failure, k gen.Keep, steps []step) (found []gen.Keep, res
 		return found, results, nil
 	}
 	var together []gen.Keep
-	sum := copyOf(k)
+	sum := cloneKeep(k)
 	for _, s := range worked {
-		sum = s(copyOf(sum))
+		sum = s(cloneKeep(sum))
 		together = append(together, sum)
 	}
 	if failed, fails, err = r.serveVariants(f, together); err != nil {
@@ -186,37 +186,37 @@ func (r *runner) try(f failure, k gen.Keep, steps []step) (found []gen.Keep, res
 	return found, results, nil
 }
 
-// serveVariants tells of which variants the answers still differ without an explanation.
+// serveVariants reports for each variant whether it still has an unexplained difference.
 func (r *runner) serveVariants(f failure, variants []gen.Keep) (failed []bool, fails []failure, err error) {
 	var families []*gen.Family
-	var asks []*ask
+	var queries []*query
 	for i, k := range variants {
-		v, q, err := f.a.f.Variant(k, i+1)
+		v, q, err := f.a.family.Variant(k, i+1)
 		if err != nil {
 			return nil, nil, err
 		}
 		families = append(families, v)
-		asks = append(asks, &ask{f: v, zones: facts(v), q: q})
+		queries = append(queries, &query{family: v, zones: describeZones(v), q: q})
 	}
 	s, err := r.serve(families)
 	if err != nil {
 		return nil, nil, err
 	}
 	defer s.stop()
-	if err := s.put(asks); err != nil {
+	if err := s.sendAll(queries); err != nil {
 		return nil, nil, err
 	}
-	for _, a := range asks {
-		v := r.judge(s, a)
+	for _, a := range queries {
+		v := r.compare(s, a)
 		failed, fails = append(failed, v.unexplained()), append(fails, failure{a, v})
 	}
 	return failed, fails, nil
 }
 
-// print shows zones, question and all answers.
+// print writes the zones, the query and all responses.
 func (f failure) print(r *runner) {
-	fmt.Fprintf(r.log, "--- question: %s\n--- %s\n", f.a.q, f.v.class())
-	for _, z := range f.a.f.Zones {
+	fmt.Fprintf(r.log, "--- query: %s\n--- %s\n", f.a.q, f.v.class())
+	for _, z := range f.a.family.Zones {
 		how := "unsigned"
 		if s := z.Sign; s != nil {
 			how = fmt.Sprintf("signed, %+v", *s)
@@ -230,15 +230,15 @@ func (f failure) print(r *runner) {
 		}
 	}
 	for i, p := range f.a.replies {
-		reply, text := parsed(p)
+		reply, text := parseReply(p)
 		if reply != nil {
 			text = reply.Show()
 		}
 		fmt.Fprintf(r.log, "--- %s\n%s", r.sum.name(i), text)
-		if f.a.whole == nil {
+		if f.a.tcpReplies == nil {
 			continue
 		}
-		if reply, text = parsed(f.a.whole[i]); reply != nil {
+		if reply, text = parseReply(f.a.tcpReplies[i]); reply != nil {
 			text = reply.Show()
 		}
 		fmt.Fprintf(r.log, "--- %s, over TCP\n%s", r.sum.name(i), text)

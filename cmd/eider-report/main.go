@@ -1,9 +1,8 @@
-// Command eider-report runs what tests a build for long, one thing after the other, and writes a
-// page for those who are to trust it: what ran, for how long, on which build and seed, what failed,
-// and the command that repeats it.
+// Command eider-report runs the long tests one after another and writes a Markdown report: what
+// ran, for how long, on which binary and seed, what failed, and how to reproduce it.
 //
-// It runs in the source tree of the build. The exit status is 0 if nothing failed, 1 if something
-// did, 2 if it was misused.
+// Run it in the source tree of the binary. The exit status is 0 if all tests pass, 1 if one fails,
+// and 2 for a usage error.
 package main
 
 import (
@@ -34,12 +33,12 @@ type options struct {
 
 func main() {
 	var o options
-	flag.StringVar(&o.bin, "eider", "bin/eider", "the binary to test, made of this source tree")
-	flag.DurationVar(&o.time, "for", 30*time.Minute, "how long to go on, over all; what has begun is ended")
-	flag.Uint64Var(&o.seed, "seed", 0, "the same seed draws the same faults, zones and questions (0: one from the clock)")
-	flag.StringVar(&o.page, "page", "dist/report.md", "where the page goes")
-	flag.StringVar(&o.logs, "logs", "bin/report", "the folder for all that a failed run printed")
-	flag.StringVar(&o.only, "only", "", "only these, separated by commas: "+strings.Join(names(), ", "))
+	flag.StringVar(&o.bin, "eider", "bin/eider", "eider binary, built from this source tree")
+	flag.DurationVar(&o.time, "for", 30*time.Minute, "total duration; tests that have started run to completion")
+	flag.Uint64Var(&o.seed, "seed", 0, "seed for faults, zones and queries (0: derive it from the clock)")
+	flag.StringVar(&o.page, "page", "dist/report.md", "path of the report")
+	flag.StringVar(&o.logs, "logs", "bin/report", "directory for the output of failed runs")
+	flag.StringVar(&o.only, "only", "", "comma-separated stages to run: "+strings.Join(stageNames(), ", "))
 	flag.Parse()
 	failed, err := o.report()
 	if err != nil {
@@ -51,16 +50,16 @@ func main() {
 	}
 }
 
-// report runs all stages and writes the page. It gives the number of runs that failed.
+// report runs the selected stages, writes the report and returns the number of failed runs.
 func (o options) report() (failed int, err error) {
-	chosen, err := choose(o.only)
+	chosen, err := selectStages(o.only)
 	if err != nil {
 		return 0, err
 	}
 	if o.time <= 0 || flag.NArg() > 0 {
-		return 0, errors.New("-for wants a time such as 30m, and there are no arguments")
+		return 0, errors.New("-for must be a positive duration such as 30m, and arguments are not accepted")
 	}
-	p := page{made: time.Now().UTC(), options: o}
+	p := page{started: time.Now().UTC(), options: o}
 	if p.version, p.sum, err = identify(o.bin); err != nil {
 		return 0, err
 	}
@@ -75,19 +74,19 @@ func (o options) report() (failed int, err error) {
 	}
 	for _, s := range chosen {
 		for _, r := range s.runs(ctx, request{bin: o.bin, seed: p.seed, time: o.time * time.Duration(s.share) / time.Duration(shares)}) {
-			if r.outcome == red {
+			if r.outcome == failedRun {
 				failed++
-				if err := r.keep(o.logs); err != nil {
+				if err := r.saveLog(o.logs); err != nil {
 					return failed, err
 				}
 			}
 			p.runs = append(p.runs, r)
 		}
 		if ctx.Err() != nil {
-			return failed, errors.New("interrupted: no page was written")
+			return failed, errors.New("interrupted: no report was written")
 		}
 	}
-	p.took = time.Since(p.made)
+	p.took = time.Since(p.started)
 	if err := os.MkdirAll(filepath.Dir(o.page), 0o755); err != nil {
 		return failed, err
 	}
@@ -95,34 +94,34 @@ func (o options) report() (failed int, err error) {
 	return failed, os.WriteFile(o.page, []byte(p.String()), 0o644)
 }
 
-// choose gives the stages of those names, all without any.
-func choose(only string) (chosen []stage, err error) {
+// selectStages returns the stages named in only, or all if it is empty.
+func selectStages(only string) (chosen []stage, err error) {
 	if only == "" {
 		return stages, nil
 	}
 	for name := range strings.SplitSeq(only, ",") {
-		i := slices.Index(names(), name)
+		i := slices.Index(stageNames(), name)
 		if i < 0 {
-			return nil, fmt.Errorf("-only: there is no %q, but %s", name, strings.Join(names(), ", "))
+			return nil, fmt.Errorf("-only: unknown stage %q; valid stages: %s", name, strings.Join(stageNames(), ", "))
 		}
 		chosen = append(chosen, stages[i])
 	}
 	return chosen, nil
 }
 
-// identify says which build a binary is, and its SHA-256.
+// identify returns the version and the SHA-256 of a binary.
 func identify(bin string) (version, sum string, err error) {
 	path, err := filepath.Abs(bin)
 	if err != nil {
 		return "", "", err
 	}
-	octets, err := os.ReadFile(path)
+	data, err := os.ReadFile(path)
 	if err != nil {
-		return "", "", fmt.Errorf("%w; make build makes it", err)
+		return "", "", fmt.Errorf("%w; run make build", err)
 	}
 	out, err := exec.Command(path, "version").Output()
 	if err != nil {
 		return "", "", fmt.Errorf("%s version: %w", bin, err)
 	}
-	return strings.TrimSpace(string(out)), fmt.Sprintf("%x", sha256.Sum256(octets)), nil
+	return strings.TrimSpace(string(out)), fmt.Sprintf("%x", sha256.Sum256(data)), nil
 }

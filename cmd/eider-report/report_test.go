@@ -17,17 +17,17 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// shell is a stage that runs a script, which gets the seed as $1.
+// shell returns a stage that runs script with the seed as $1.
 func shell(name, script string) stage {
 	return stage{
-		name: name, share: 1, shows: "it ends well",
-		command: func(r request) []string { return []string{"sh", "-c", "'" + script + "'", "sh", decimal(r.seed)} },
-		says:    regexp.MustCompile(`^did `), lacks: regexp.MustCompile(`\S+ is not installed`),
+		name: name, share: 1, shows: "it succeeds",
+		command:   func(r request) []string { return []string{"sh", "-c", "'" + script + "'", "sh", decimal(r.seed)} },
+		statsLine: regexp.MustCompile(`^did `), missingProgram: regexp.MustCompile(`\S+ is not installed`),
 	}
 }
 
-// The page says what ran, what failed and how to repeat it.
-func TestPage(t *testing.T) {
+// The report lists what ran, what failed and how to reproduce it.
+func TestPageListsRunsAndFailures(t *testing.T) {
 	p := page{options: options{seed: 7, time: time.Minute}, version: "eider v1.2.3, commit abc", sum: "00ff"}
 	for _, s := range []stage{
 		shell("fine", "echo did 12 things; echo and more"),
@@ -35,8 +35,8 @@ func TestPage(t *testing.T) {
 		shell("missing", "echo nsd is not installed; exit 1"),
 	} {
 		for _, r := range s.runs(t.Context(), request{seed: 7}) {
-			if r.outcome == red {
-				if err := r.keep(t.TempDir()); err != nil {
+			if r.outcome == failedRun {
+				if err := r.saveLog(t.TempDir()); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -45,9 +45,9 @@ func TestPage(t *testing.T) {
 	}
 	text := p.String()
 	for _, want := range []string{
-		"**In short: 1 of 3 runs failed, 1 could not be run.**",
+		"**Summary: 1 of 3 runs failed, 1 could not be run.**",
 		"| build | eider v1.2.3, commit abc |", "`make report REPORT=1m0s SEED=7`",
-		"| fine | 1 | 0s | 0 | it ends well |", "| missing | 1 | 0s | not run: nsd is not installed |",
+		"| fine | 1 | 0s | 0 | it succeeds |", "| missing | 1 | 0s | not run: nsd is not installed |",
 		"## Failed: broken, seed 7\n\n```sh\nsh -c 'echo did 3;", "broken-7.log`", "FAIL the reason\nline 21\n", "line 40\n```",
 		"```text\ndid 12 things\n```",
 	} {
@@ -57,43 +57,43 @@ func TestPage(t *testing.T) {
 	}
 }
 
-// A stage that may be repeated takes the next seed each time, until its time is over.
-func TestSeedsGoOn(t *testing.T) {
+// A repeating stage uses the next seed for each run until its time is up.
+func TestRepeatedStageUsesNextSeed(t *testing.T) {
 	s := shell("again", "echo did $1")
-	s.again = true
+	s.repeat = true
 	list := s.runs(t.Context(), request{seed: 7, time: 200 * time.Millisecond})
-	if len(list) < 2 || list[0].figures[0] != "did 7" || list[1].figures[0] != "did 8" {
+	if len(list) < 2 || list[0].stats[0] != "did 7" || list[1].stats[0] != "did 8" {
 		t.Errorf("%d runs: %v", len(list), list)
 	}
 }
 
-// Who ends the report ends what it runs.
-func TestInterrupted(t *testing.T) {
+// Canceling the report stops the running command.
+func TestCancelStopsCommand(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	file := filepath.Join(t.TempDir(), "pid")
 	s := shell("long", "echo $$ >"+file+"; sleep 1000; true")
 	ended := make(chan []run)
 	go func() { ended <- s.runs(ctx, request{time: time.Hour}) }()
-	if err := eidertest.Until("it runs", func() bool { b, err := os.ReadFile(file); return err == nil && len(b) > 1 }); err != nil {
+	if err := eidertest.Until("the command starts", func() bool { b, err := os.ReadFile(file); return err == nil && len(b) > 1 }); err != nil {
 		t.Fatal(err)
 	}
 	cancel()
-	if list := <-ended; list[0].outcome != red {
+	if list := <-ended; list[0].outcome != failedRun {
 		t.Errorf("an interrupted run is %s", list[0].outcome)
 	}
 	pid, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := eidertest.Until("it has ended", func() bool {
+	if err := eidertest.Until("the command exits", func() bool {
 		words, err := os.ReadFile(filepath.Join("/proc", strings.TrimSpace(string(pid)), "cmdline"))
-		return err != nil || len(words) == 0 // nobody has asked yet how it ended
+		return err != nil || len(words) == 0 // a zombie has an empty cmdline
 	}); err != nil {
 		t.Error(err)
 	}
 }
 
-// The real thing, for a minute or two.
+// TestLongReport runs two real stages, which takes a minute or two.
 func TestLongReport(t *testing.T) {
 	eidertest.Long(t)
 	bin, err := eidertest.Build(t.TempDir())
@@ -107,7 +107,7 @@ func TestLongReport(t *testing.T) {
 		t.Errorf("%d runs failed (%v)", failed, err)
 	}
 	text, err := os.ReadFile(o.page)
-	if err != nil || !strings.Contains(string(text), "alike with all: ") && !strings.Contains(string(text), "not run: ") || !strings.Contains(string(text), "folders, slowest") {
+	if err != nil || !strings.Contains(string(text), "match all: ") && !strings.Contains(string(text), "not run: ") || !strings.Contains(string(text), "folders, slowest") {
 		t.Errorf("%v\n%s", err, text)
 	}
 }

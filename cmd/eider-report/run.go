@@ -16,36 +16,36 @@ import (
 type outcome string
 
 const (
-	green  outcome = "nothing"
-	red    outcome = "failed"
-	absent outcome = "not run"
+	passed    outcome = "nothing"
+	failedRun outcome = "failed"
+	notRun    outcome = "not run"
 )
 
-// run is one command and what came of it.
+// run is one execution of a stage's command.
 type run struct {
 	stage   *stage
 	seed    uint64
 	command string
 	took    time.Duration
 	outcome outcome
-	figures []string // or why it was not run
+	stats   []string // statistics from the output, or the reason why it was not run
 	output  string
-	log     string // where all of the output is, of a failed one
+	log     string // file with the full output, if it failed
 }
 
-// overtime is how much longer than it was to last a command may take: it builds, ends what it has
-// begun, and may do so on a busy machine. One that hangs is a failure.
-const overtime = time.Hour
+// gracePeriod is the extra time a command gets to build and to finish on a busy host. After that it
+// is considered hung and fails.
+const gracePeriod = time.Hour
 
-// runs does what the stage is for until its time is over, once at the least.
+// runs executes the stage at least once, and repeats it until its time is up if s.repeat is set.
 func (s *stage) runs(ctx context.Context, r request) (list []run) {
 	end := time.Now().Add(r.time)
 	for {
 		fmt.Printf("%s, %v\n", s.name, r)
 		done := s.run(ctx, r)
 		list = append(list, done)
-		// Another one is begun only where there is time for most of it.
-		if !s.again || done.outcome == absent || ctx.Err() != nil || time.Until(end) < done.took/2 {
+		// Start another run only if there is time for at least half of it.
+		if !s.repeat || done.outcome == notRun || ctx.Err() != nil || time.Until(end) < done.took/2 {
 			return list
 		}
 		r.seed++
@@ -53,10 +53,10 @@ func (s *stage) runs(ctx context.Context, r request) (list []run) {
 }
 
 func (s *stage) run(ctx context.Context, r request) run {
-	done := run{stage: s, seed: r.seed, command: strings.Join(s.command(r), " "), outcome: green}
-	ctx, cancel := context.WithTimeout(ctx, r.time+overtime)
+	done := run{stage: s, seed: r.seed, command: strings.Join(s.command(r), " "), outcome: passed}
+	ctx, cancel := context.WithTimeout(ctx, r.time+gracePeriod)
 	defer cancel()
-	// A group of its own, since `go` does not pass signals on to what it runs.
+	// Use a process group, since `go` does not forward signals to its children.
 	cmd := exec.CommandContext(ctx, "sh", "-c", done.command)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
@@ -64,23 +64,23 @@ func (s *stage) run(ctx context.Context, r request) run {
 	start := time.Now()
 	out, err := cmd.CombinedOutput()
 	done.took, done.output = time.Since(start), string(out)
-	done.figures = matching(s.says, done.output)
-	if why := ""; err != nil {
-		if s.lacks != nil {
-			why = s.lacks.FindString(done.output)
+	done.stats = matching(s.statsLine, done.output)
+	if missing := ""; err != nil {
+		if s.missingProgram != nil {
+			missing = s.missingProgram.FindString(done.output)
 		}
-		if done.outcome = red; why != "" {
-			done.outcome, done.figures = absent, []string{why}
+		if done.outcome = failedRun; missing != "" {
+			done.outcome, done.stats = notRun, []string{missing}
 		}
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			done.output += fmt.Sprintf("\nit was ended after %v\n", done.took.Round(time.Second))
+			done.output += fmt.Sprintf("\ntimed out after %v\n", done.took.Round(time.Second))
 		}
 	}
 	return done
 }
 
-// keep writes down all that a run has printed.
-func (r *run) keep(dir string) error {
+// saveLog writes the run's output to a file in dir.
+func (r *run) saveLog(dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
@@ -88,7 +88,7 @@ func (r *run) keep(dir string) error {
 	return os.WriteFile(r.log, []byte(r.output), 0o644)
 }
 
-// matching are the lines that re matches, without the space around them.
+// matching returns the lines of text that match re, trimmed.
 func matching(re *regexp.Regexp, text string) (list []string) {
 	for line := range strings.Lines(text) {
 		if line = strings.TrimRight(line, "\n"); re.MatchString(line) {

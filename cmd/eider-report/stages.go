@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// request is what a stage is to do.
+// request holds the parameters of a stage.
 type request struct {
 	bin  string
 	seed uint64
@@ -16,70 +16,71 @@ type request struct {
 
 // stage is one kind of test.
 type stage struct {
-	name  string
-	shows string // what a green run of it means
-	share int    // of the time, beside the others'
-	again bool   // with the next seed, as long as there is time
-	// command is what to run, in words that a shell takes as they are.
-	command func(r request) []string
-	says    *regexp.Regexp // lines of its output that tell how much was done
-	lacks   *regexp.Regexp // what it says where it cannot run, for want of a program
+	name   string
+	shows  string // what a passing run demonstrates
+	share  int    // relative share of the total time
+	repeat bool   // repeat with the next seed while there is time
+	// command returns the words of a shell command, already quoted.
+	command        func(r request) []string
+	statsLine      *regexp.Regexp // matches output lines with statistics
+	missingProgram *regexp.Regexp // matches the message about a missing program
 }
 
-// signedStep is what a step of a signed zone takes, with the leaders killed in it.
+// signedStep is the typical duration of one step of the signed-zone run.
 const signedStep = 45 * time.Second
 
-// tested are the outcomes of `go test -v`, of the releases that wrote data folders one by one.
-var tested = regexp.MustCompile(`^\s*--- (PASS|FAIL|SKIP): Test([^/]*|ReleasedFolder/.*)$|^\s+\S+_test\.go:\d+: (\d+ folders, .*|.*not installed.*)$`)
+// testResults matches the results of `go test -v`, including the subtest for each released data
+// directory.
+var testResults = regexp.MustCompile(`^\s*--- (PASS|FAIL|SKIP): Test([^/]*|ReleasedFolder/.*)$|^\s+\S+_test\.go:\d+: (\d+ folders, .*|.*not installed.*)$`)
 
 var stages = []stage{
 	{
-		name: "conformance", share: 3, again: true,
-		shows: "random questions about random zones are answered as NSD, Knot and BIND answer them, and where those differ, as the RFCs say",
+		name: "conformance", share: 3, repeat: true,
+		shows: "responses to random queries for random zones match those of NSD, Knot and BIND, or the RFCs where these differ",
 		command: func(r request) []string {
 			return []string{"go", "run", "./cmd/eider-conformance", "-eider", r.bin, "-zones", "200", "-questions", "8000", "-batch", "100", "-seed", decimal(r.seed)}
 		},
-		says:  regexp.MustCompile(`^(seed|alike with all|not compared).*`),
-		lacks: regexp.MustCompile(`there is no server to compare with: .*`),
+		statsLine:      regexp.MustCompile(`^(seed|match all|not compared).*`),
+		missingProgram: regexp.MustCompile(`no server to compare with: .*`),
 	},
 	{
 		name: "chaos", share: 4,
-		shows: "under kills, partitions, bad disks and clocks no change that was answered OK is lost or done twice, all nodes end alike, and each answers while it runs",
+		shows: "under crashes, partitions, disk and clock faults no acknowledged change is lost or duplicated, nodes converge, and running nodes answer",
 		command: func(r request) []string {
 			return []string{"go", "run", "./cmd/eider-chaos", "-eider", r.bin, "-duration", r.time.Round(time.Second).String(), "-seed", decimal(r.seed)}
 		},
-		says: regexp.MustCompile(`^(chaos: seed|  faults|  changes|  lost|  probes).*`),
+		statsLine: regexp.MustCompile(`^(chaos: seed|  faults|  changes|  lost|  probes).*`),
 	},
 	{
-		name: "damage", share: 2, again: true,
-		shows: "a node whose files were damaged comes back by itself, and gives no wrong answer meanwhile",
+		name: "damage", share: 2, repeat: true,
+		shows: "a node with damaged files recovers automatically and never answers incorrectly",
 		command: func(r request) []string {
 			return []string{"go", "test", "-count", "1", "-v", "-timeout", "0", "-run", "TestLongDamagedDataDirs", "./cmd/eidertest", "-folders", "18", "-folder-seed", decimal(r.seed)}
 		},
-		says: tested,
+		statsLine: testResults,
 	},
 	{
 		name: "signed", share: 4,
-		shows: "while keys are replaced and leaders die, resolvers that validate refuse no answer, and other tools find no fault in the zone",
+		shows: "during key rollovers and leader crashes, validating resolvers accept every response and other tools verify the zone",
 		command: func(r request) []string {
 			return []string{"go", "run", "./cmd/eider-chaos", "-only", "dnssec", "-steps", decimal(uint64(max(2, r.time/signedStep))), "-seed", decimal(r.seed)}
 		},
-		says:  regexp.MustCompile(`^(signed zones: seed|  steps|  all of them|  transfers|  UPDATEs).*`),
-		lacks: regexp.MustCompile(`\S+ is not installed`),
+		statsLine:      regexp.MustCompile(`^(signed zones: seed|  steps|  all resolvers|  transfers|  UPDATEs).*`),
+		missingProgram: regexp.MustCompile(`\S+ is not installed`),
 	},
 	{
 		name: "compatibility", share: 1,
-		shows: "data folders of earlier releases open whole, and a cluster is upgraded, and goes back, under load",
+		shows: "data directories of earlier releases open intact, and a cluster can be upgraded and downgraded under load",
 		command: func(request) []string {
 			return []string{"go", "test", "-count", "1", "-v", "-timeout", "0", "-run", "'TestReleasedDataDir|TestDowngrade|TestLongRollingUpgrade'", "./cmd/eidertest", "./cmd/eider-chaos"}
 		},
-		says: tested,
+		statsLine: testResults,
 	},
 }
 
 func decimal(n uint64) string { return strconv.FormatUint(n, 10) }
 
-func names() (list []string) {
+func stageNames() (list []string) {
 	for _, s := range stages {
 		list = append(list, s.name)
 	}

@@ -1,41 +1,41 @@
 package diff
 
-// Case is one question, our reply and that of one other server.
+// Case is one query with Eider's response and that of one peer.
 type Case struct {
-	Name   string // asked for, lower-case wire form
+	Name   string // QNAME in lower-case wire format
 	Type   uint16
 	TCP    bool
 	DO     bool
-	Size   int // octets a reply over UDP may have
+	Size   int // maximum size of a UDP response in bytes
 	Peer   string
-	Zones  []Zone // of the family
+	Zones  []Zone // zones of the family
 	Ours   *Reply
 	Theirs *Reply
-	All    []Record // what all servers have in the answer section, over TCP if any was truncated
-	// The same over TCP, if any reply over UDP was truncated.
+	All    []Record // answer records of all servers, over TCP if any response was truncated
+	// The responses over TCP, if any UDP response was truncated.
 	OursWhole, TheirsWhole *Reply
 }
 
 // Rule explains a difference.
 type Rule struct {
 	Name  string
-	Why   string // the text that decides it
+	Why   string // justification, with RFC reference
 	Match func(c *Case, parts []Part) bool
 }
 
-// Compare says in what the replies differ: nothing, something a rule explains, or these parts.
+// Compare returns the parts in which the responses differ and the name of the first rule that
+// explains the difference, if any.
 func (c *Case) Compare() (rule string, parts []Part) {
 	ours, theirs := c.Ours, c.Theirs
 	parts = Parts(ours, theirs)
-	if c.meta() && len(ours.Sections[Answer]) > 0 { // how much of it is told depends on the transport
+	if c.isMetaQuery() && len(ours.Sections[Answer]) > 0 { // the choice of RRsets depends on the transport
 		if c.OursWhole != nil && ours.Flags&TC != 0 {
 			ours, theirs = c.OursWhole, c.TheirsWhole
 			parts = Parts(ours, theirs)
 		}
 	} else if c.OursWhole != nil && c.TheirsWhole != nil {
-		// Truncation by itself is right if what was cut did not fit, and no truncation if
-		// it did. What is in the answer is then compared over TCP.
-		if c.truncation() {
+		// If Eider set TC correctly, compare only the responses over TCP.
+		if c.isTruncationCorrect() {
 			parts = Parts(c.OursWhole, c.TheirsWhole)
 		}
 		ours, theirs = c.OursWhole, c.TheirsWhole
@@ -53,16 +53,16 @@ func (c *Case) Compare() (rule string, parts []Part) {
 	return "", parts
 }
 
-// Zone is what rules may know of a zone.
+// Zone describes a zone for the rules.
 type Zone struct {
-	Apex  string              // lower-case wire form
-	Types map[string][]uint16 // by owner name, the same
+	Apex  string              // lower-case wire format
+	Types map[string][]uint16 // by owner name in the same format
 
-	OptOut bool // signed with NSEC3, insecure cuts left out (RFC 5155 section 6)
+	OptOut bool // NSEC3 omits insecure delegations (RFC 5155 section 6)
 }
 
-// truncation tells whether we truncated rightly, or rightly did not.
-func (c *Case) truncation() bool {
+// isTruncationCorrect reports whether Eider set TC exactly if the full response did not fit.
+func (c *Case) isTruncationCorrect() bool {
 	if c.Ours.Flags&TC == 0 {
 		return len(Parts(c.Ours, c.OursWhole)) == 0 && c.Ours.Size <= c.Size
 	}

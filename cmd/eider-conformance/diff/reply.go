@@ -1,12 +1,12 @@
-// Package diff says which differences between the replies of two servers have an explanation.
+// Package diff contains the rules that explain known differences between the responses of two
+// servers. DESIGN.md in the parent directory lists them.
 //
-// It owns the rules, as DESIGN.md lists them. Replies are taken apart by nameserver/compare/reply.
-// It knows no socket.
+// Package nameserver/compare/reply parses and compares the responses.
 package diff
 
 import "github.com/eider-dns/eider/nameserver/compare/reply"
 
-// Names of package reply that this package had.
+// Aliases for types that moved to package reply.
 type (
 	// Record is a reply.Record.
 	Record = reply.Record
@@ -16,7 +16,7 @@ type (
 	Part = reply.Part
 )
 
-// The parts.
+// Parts in which responses can differ.
 const (
 	Rcode     = reply.Rcode
 	Flags     = reply.Flags
@@ -29,7 +29,7 @@ const (
 	Unsound   = reply.Unsound
 )
 
-// The flags.
+// Header flags.
 const (
 	QR = reply.QR
 	AA = reply.AA
@@ -41,7 +41,7 @@ const (
 	CD = reply.CD
 )
 
-// Sections of a reply.
+// Message sections.
 const (
 	Answer     = reply.Answer
 	Authority  = reply.Authority

@@ -8,157 +8,157 @@ import (
 	"github.com/eider-dns/eider/nameserver/compare/reply"
 )
 
-// Rules are tried in their order. DESIGN.md lists them, a test compares.
+// Rules are tried in order. A test checks that DESIGN.md lists them.
 var Rules = []Rule{
 	{
-		Name: "any: other RRsets of the name",
-		Why:  "RFC 8482 section 4.1: ANY may be answered with one RRset or a subset of those at the name; RRSIG alike",
+		Name: "ANY: different subset of RRsets",
+		Why:  "RFC 8482 section 4.1: ANY may be answered with one RRset or a subset of those at the name; likewise RRSIG",
 		Match: func(c *Case, parts []Part) bool {
-			return c.meta() && only(parts, InAnswer, Truncated) && len(c.Ours.Sections[Answer]) > 0 && c.someRRsets() && (c.Theirs.Flags&TC != 0 || len(c.Theirs.Sections[Answer]) > 0)
+			return c.isMetaQuery() && only(parts, InAnswer, Truncated) && len(c.Ours.Sections[Answer]) > 0 && c.hasCompleteRRsets() && (c.Theirs.Flags&TC != 0 || len(c.Theirs.Sections[Answer]) > 0)
 		},
 	},
 	{
-		Name:  "loop: aliases without end",
-		Why:   "RFC 1034 section 3.6.2 has loops signalled, none says how; RFC 6672 section 2.2 lets a DNAME into itself grow names until they are too long",
+		Name:  "alias loop",
+		Why:   "RFC 1034 section 3.6.2 requires loops to be signaled but does not say how; RFC 6672 section 2.2: a DNAME into its own subtree grows names until they are too long",
 		Match: func(c *Case, _ []Part) bool { return (c.Ours.Loop() || c.Theirs.Loop()) && c.samePath() },
 	},
 	{
-		Name:  "chain: more aliases than someone follows",
+		Name:  "long alias chain",
 		Why:   "RFC 1034 section 5.3.3 (bound the amount of work) leaves the number of aliases to the server; BIND follows 11, Eider 16",
 		Match: func(c *Case, _ []Part) bool { return len(c.Ours.Aliases()) >= 10 && c.samePath() },
 	},
 	{
 		Name:  "alias into another zone",
-		Why:   "RFC 1034 section 4.3.2 step 3a goes back to step 1, which looks at all zones; Knot stays in the first",
-		Match: func(c *Case, _ []Part) bool { return c.leaves() },
+		Why:   "RFC 1034 section 4.3.2 step 3a restarts at step 1, which searches all zones; Knot stays in the first zone",
+		Match: func(c *Case, _ []Part) bool { return c.aliasCrossesZones() },
 	},
 	{
-		Name: "any: behind a DNAME",
-		Why:  "RFC 1034 section 3.6.2: a CNAME that matches QTYPE is the answer, and is not followed; ANY matches; NSD and Knot follow",
+		Name: "ANY below a DNAME",
+		Why:  "RFC 1034 section 3.6.2: a CNAME that matches QTYPE is not followed, and ANY matches; NSD and Knot follow it",
 		Match: func(c *Case, parts []Part) bool {
 			return c.Type == dns.TypeANY && c.Ours.Has(Answer, dns.TypeDNAME) && c.samePath()
 		},
 	},
 	{
-		Name:  "DS of a zone its parent does not delegate",
-		Why:   "RFC 4035 section 3.1.4.1 has the parent answer; RFC 8020 section 2: NXDOMAIN would deny the child, which is here",
-		Match: func(c *Case, _ []Part) bool { return c.Type == dns.TypeDS && c.undelegated() },
+		Name:  "DS of an undelegated child zone",
+		Why:   "RFC 4035 section 3.1.4.1: the parent answers; RFC 8020 section 2: NXDOMAIN would deny the hosted child zone",
+		Match: func(c *Case, _ []Part) bool { return c.Type == dns.TypeDS && c.isUndelegatedApex() },
 	},
 	{
 		Name: "wildcard that is an empty non-terminal",
-		Why:  "RFC 4592 section 4.9: no error, no data; NSD answers NXDOMAIN, Knot leaves out part of the proof (RFC 5155 section 7.2.5)",
+		Why:  "RFC 4592 section 4.9: NODATA; NSD returns NXDOMAIN, Knot omits part of the denial (RFC 5155 section 7.2.5)",
 		Match: func(c *Case, _ []Part) bool {
-			return c.Ours.OnlyAliases() && c.emptyWildcard()
+			return c.Ours.OnlyAliases() && c.hasEmptyWildcard()
 		},
 	},
 	{
-		Name: "name of * that another wildcard stands in for",
-		Why:  "RFC 4592 section 2.1.3: such a name that is not there is one like any other, so the whole proof goes with it (RFC 4035 section 3.1.3.3, RFC 5155 sections 7.2.5 and 7.2.6); Knot and NSD leave out some or all",
+		Name: "name starting with * that matches another wildcard",
+		Why:  "RFC 4592 section 2.1.3: it is an ordinary nonexistent name and needs the full denial (RFC 4035 section 3.1.3.3, RFC 5155 sections 7.2.5 and 7.2.6); Knot and NSD omit some or all of it",
 		Match: func(c *Case, parts []Part) bool {
-			if slices.Contains(parts, InGlue) { // where the alias of the wildcard leads to a cut
-				return only(parts, InAuth, InGlue) && c.madeGlue() && c.starred() && c.within(Authority)
+			if slices.Contains(parts, InGlue) { // the wildcard's alias leads to a delegation
+				return only(parts, InAuth, InGlue) && c.hasSynthesizedGlue() && c.hasStarLabel() && c.isSectionSubset(Authority)
 			}
-			return c.likewise(parts, InAuth) && c.starred() && c.within(Authority)
+			return c.differsOnlyIn(parts, InAuth) && c.hasStarLabel() && c.isSectionSubset(Authority)
 		},
 	},
 	{
-		Name:  "what another zone here holds exists for this one",
-		Why:   "RFC 1034 section 4.3.2 step 3 matches down in the one zone found in step 2; NSD keeps all zones in one tree of names, where those of a parent or child exist too",
-		Match: func(c *Case, _ []Part) bool { return c.Peer == "nsd" && c.foreign() },
+		Name:  "names of another hosted zone are visible",
+		Why:   "RFC 1034 section 4.3.2 step 3 searches only the zone found in step 2; NSD keeps all zones in one tree, so names of a parent or child zone exist too",
+		Match: func(c *Case, _ []Part) bool { return c.Peer == "nsd" && c.overlapsOtherZone() },
 	},
 	{
-		Name: "octet 0 in a label",
-		Why:  "RFC 2181 section 11: any octets are a label; Knot orders names with octet 0 between the labels and takes some for others, NSD takes the wrong NSEC to be before them",
+		Name: "zero byte in a label",
+		Why:  "RFC 2181 section 11: labels may contain any byte; Knot uses zero as its label separator and confuses such names, NSD picks the wrong preceding NSEC",
 		Match: func(c *Case, parts []Part) bool {
-			return (c.Peer == "knot" || c.Peer == "nsd" && only(parts, InAuth, Truncated)) && c.zeroOctets()
+			return (c.Peer == "knot" || c.Peer == "nsd" && only(parts, InAuth, Truncated)) && c.hasZeroBytes()
 		},
 	},
 	{
-		Name: "proof for a name behind a DNAME",
-		Why:  "RFC 4035 sections 3.1.3.2 and 3.1.3.3: it is for the last name; NSD leaves it out, or gives the one for another",
+		Name: "denial for a DNAME target",
+		Why:  "RFC 4035 sections 3.1.3.2 and 3.1.3.3: the denial covers the last name in the chain; NSD omits it or covers another name",
 		Match: func(c *Case, parts []Part) bool {
-			return c.Peer == "nsd" && c.DO && c.Ours.Has(Answer, dns.TypeDNAME) && c.likewise(parts, InAuth)
+			return c.Peer == "nsd" && c.DO && c.Ours.Has(Answer, dns.TypeDNAME) && c.differsOnlyIn(parts, InAuth)
 		},
 	},
 	{
-		Name: "NSEC, NSEC3 or RRSIG asked for at an alias",
-		Why:  "RFC 1034 section 3.6.2: only a type that is there comes before the CNAME, and NSEC3 never is; RFC 4035 section 2.5: NSEC and RRSIG stand beside it; NSD follows for these and not for NSEC3",
+		Name: "NSEC, NSEC3 or RRSIG query for an alias",
+		Why:  "RFC 1034 section 3.6.2: only an existing type takes precedence over the CNAME, which NSEC3 never is; RFC 4035 section 2.5: NSEC and RRSIG coexist with it; NSD follows the CNAME for these but not for NSEC3",
 		Match: func(c *Case, _ []Part) bool {
 			return c.Peer == "nsd" && (c.Type == dns.TypeNSEC || c.Type == dns.TypeNSEC3 || c.Type == dns.TypeRRSIG) && len(c.Ours.Aliases())+len(c.Theirs.Aliases()) > 0
 		},
 	},
 	{
-		Name: "NSEC asked for at a cut",
-		Why:  "RFC 1034 section 4.3.2 step 3b makes it a referral, and RFC 4035 section 3.1.4.1 excepts DS alone; BIND excepts NSEC too",
+		Name: "NSEC query at a zone cut",
+		Why:  "RFC 1034 section 4.3.2 step 3b requires a referral, and RFC 4035 section 3.1.4.1 exempts only DS; BIND also exempts NSEC",
 		Match: func(c *Case, _ []Part) bool {
 			_, referral := c.Ours.Referral()
 			return c.Peer == "bind" && c.Type == dns.TypeNSEC && referral && c.Theirs.Has(Answer, dns.TypeNSEC)
 		},
 	},
 	{
-		Name:  "glue made from a wildcard",
-		Why:   "RFC 1034 section 4.3.2 step 3b takes the glue RRs there are, and wildcards are step 3c; NSD and Knot make some",
-		Match: func(c *Case, parts []Part) bool { return only(parts, InGlue, Truncated) && c.madeGlue() },
+		Name:  "glue synthesized from a wildcard",
+		Why:   "RFC 1034 section 4.3.2 step 3b uses existing glue, and wildcards apply only in step 3c; NSD and Knot synthesize glue",
+		Match: func(c *Case, parts []Part) bool { return only(parts, InGlue, Truncated) && c.hasSynthesizedGlue() },
 	},
 	{
-		Name: "empty non-terminal that opt-out leaves without an NSEC3",
-		Why:  "RFC 5155 sections 7.1 and 7.2.1: the closest provable encloser is further up, and the proof starts there; NSD leaves it out, Knot the whole proof and AA",
+		Name: "empty non-terminal without NSEC3 because of opt-out",
+		Why:  "RFC 5155 sections 7.1 and 7.2.1: the denial starts at the closest provable encloser; NSD omits that record, Knot the entire denial and AA",
 		Match: func(c *Case, parts []Part) bool {
-			return c.DO && only(parts, InAuth, Flags, Truncated) && c.optedOut()
+			return c.DO && only(parts, InAuth, Flags, Truncated) && c.hasOptOutAncestor()
 		},
 	},
 	{
 		Name:  "wildcard that owns NS",
-		Why:   "RFC 4592 section 4.2: what it means is not defined; here it is data of the synthesized name and no cut",
-		Match: func(c *Case, _ []Part) bool { return c.wildcard(dns.TypeNS) },
+		Why:   "RFC 4592 section 4.2: undefined; Eider treats it as data of the synthesized name, not as a zone cut",
+		Match: func(c *Case, _ []Part) bool { return c.hasWildcardOfType(dns.TypeNS) },
 	},
 	{
 		Name:  "wildcard that owns a DNAME",
-		Why:   "RFC 6672 section 3.3: such owners are not defined and SHOULD NOT be; RFC 4592 section 4.4: no name below is renamed by it",
-		Match: func(c *Case, _ []Part) bool { return c.wildcard(dns.TypeDNAME) },
+		Why:   "RFC 6672 section 3.3: undefined and SHOULD NOT be used; RFC 4592 section 4.4: it redirects no names",
+		Match: func(c *Case, _ []Part) bool { return c.hasWildcardOfType(dns.TypeDNAME) },
 	},
 	{
-		Name: "in-domain glue left out",
-		Why:  "RFC 9471 section 3.1: all addresses of in-domain name servers go with a referral, or TC is set; NSD and BIND give their room to others, or leave it empty",
+		Name: "in-domain glue omitted",
+		Why:  "RFC 9471 section 3.1: a referral contains all in-domain glue or sets TC; NSD and BIND omit some without TC",
 		Match: func(c *Case, parts []Part) bool {
 			return (c.Peer == "nsd" || c.Peer == "bind") && only(parts, InGlue) && subset(c.Theirs.Glue(), c.Ours.Glue())
 		},
 	},
 	{
-		Name: "NSEC asked for that a wildcard has",
-		Why:  "RFC 4035 section 3.1.3.3: an answer made from a wildcard comes with the NSEC that denies the name; Knot leaves it out if it is the one asked for",
+		Name: "NSEC query that matches a wildcard",
+		Why:  "RFC 4035 section 3.1.3.3: a wildcard answer includes the NSEC that denies the name; Knot omits it if it is also the answer",
 		Match: func(c *Case, parts []Part) bool {
 			return c.Peer == "knot" && c.Type == dns.TypeNSEC && c.DO && only(parts, InAuth) && subset(reply.Multiset(c.Theirs.Sections[Authority]), reply.Multiset(c.Ours.Sections[Authority]))
 		},
 	},
 	{
-		Name: "DNAME asked for behind itself",
-		Why:  "RFC 2181 section 5: a record is in a set once; Knot gives the DNAME that led to the name again as the answer",
+		Name: "DNAME query below that DNAME",
+		Why:  "RFC 2181 section 5: an RRset contains no duplicates; Knot repeats the DNAME as the answer",
 		Match: func(c *Case, parts []Part) bool {
 			return c.Peer == "knot" && c.Type == dns.TypeDNAME && only(parts, InAnswer) &&
 				slices.Equal(slices.Compact(reply.Multiset(c.Theirs.Sections[Answer])), reply.Multiset(c.Ours.Sections[Answer]))
 		},
 	},
 	{
-		Name: "name too long behind a DNAME",
-		Why:  "RFC 6672 section 2.2: YXDOMAIN, and there is nothing to follow; Knot says NXDOMAIN for some, and adds what its target owns, or an SOA, for others",
+		Name: "name too long after DNAME substitution",
+		Why:  "RFC 6672 section 2.2: YXDOMAIN ends the lookup; Knot sometimes returns NXDOMAIN, or adds the target's records or an SOA",
 		Match: func(c *Case, parts []Part) bool {
 			return c.Peer == "knot" && c.Ours.Rcode == dns.RcodeYXDomain && c.Ours.Has(Answer, dns.TypeDNAME) && (c.Theirs.Rcode == dns.RcodeNameError || only(parts, InAnswer, InAuth, InGlue))
 		},
 	},
 	{
-		Name: "NSEC3 of the next closer name left out",
-		Why:  "RFC 5155 section 7.2.5: no data at a wildcard is shown by the closest encloser, the next closer name and the wildcard; NSD leaves out the second for some names",
+		Name: "NSEC3 of the next closer name omitted",
+		Why:  "RFC 5155 section 7.2.5: wildcard NODATA needs the closest encloser, the next closer name and the wildcard; NSD sometimes omits the second",
 		Match: func(c *Case, parts []Part) bool {
-			return c.Peer == "nsd" && c.DO && only(parts, InAuth) && c.Ours.Has(Authority, dns.TypeNSEC3) && c.Ours.OnlyAliases() && c.substituted() &&
+			return c.Peer == "nsd" && c.DO && only(parts, InAuth) && c.Ours.Has(Authority, dns.TypeNSEC3) && c.Ours.OnlyAliases() && c.hasWildcard() &&
 				subset(reply.Multiset(c.Theirs.Sections[Authority]), reply.Multiset(c.Ours.Sections[Authority]))
 		},
 	},
 	{
-		Name: "label that comes before *",
-		Why:  "RFC 4034 section 6.1: octets below that of * come before it; NSD takes a wildcard to be the first below its parent, and gives the NSEC before that",
+		Name: "label that sorts before *",
+		Why:  "RFC 4034 section 6.1: smaller bytes sort before *; NSD assumes that a wildcard is the first child and returns the wrong NSEC",
 		Match: func(c *Case, parts []Part) bool {
-			return c.Peer == "nsd" && c.DO && only(parts, InAuth) && c.Ours.Has(Authority, dns.TypeNSEC) && c.beforeStar()
+			return c.Peer == "nsd" && c.DO && only(parts, InAuth) && c.Ours.Has(Authority, dns.TypeNSEC) && c.hasLabelBeforeStar()
 		},
 	},
 }

@@ -1,9 +1,7 @@
-// Package gen makes random zones, and random questions and packets about them.
+// Package gen generates random zones, and queries and malformed packets for them.
 //
-// It owns what is worth asking: every construct a zone may hold, names near to
-// those that exist, and packets that are no questions. All of it follows from a
-// seed: the same seed gives the same zones and questions, whatever the order they
-// are made in. It knows no server and no right answer.
+// The zones cover unusual constructs, and the queries target names near existing ones. The output
+// depends only on the seed and the family number, not on the order of generation.
 package gen
 
 import (
@@ -15,28 +13,27 @@ import (
 	"github.com/miekg/dns"
 )
 
-// Family is a group of zones that may know each other: nested ones, neighbours,
-// aliases from one into the other. Names of no other family are in it, so a
-// question about it is answered from it alone.
+// Family is a group of related zones: nested zones, siblings, aliases between them. Families share
+// no names, so a query for one is answered from its zones only.
 type Family struct {
 	Number int
-	Base   string // all its names end in that, but those elsewhere
+	Base   string // common suffix of its names, except external targets
 	Zones  []*Zone
 
-	labels []string // its vocabulary: few, so that names meet
+	labels []string // a small vocabulary, so that names collide
 }
 
-// Zone is one zone before it is signed.
+// Zone is an unsigned zone and its signing parameters.
 type Zone struct {
 	Apex  string
 	Plain []dns.RR // SOA first
 	Sign  *Signing // nil: unsigned
-	// First is what the zone holds when it is signed, if that is not Plain: Changes lead from one
-	// to the other.
+	// First is the content of the zone at signing time, if that differs from Plain. Changes turns
+	// it into Plain.
 	First []dns.RR
 }
 
-// Owners are the owner names in the zone, in the order of the records.
+// Owners returns the sorted, distinct owner names.
 func (z *Zone) Owners() (names []string) {
 	for _, rr := range z.Plain {
 		names = append(names, rr.Header().Name)
@@ -45,7 +42,7 @@ func (z *Zone) Owners() (names []string) {
 	return slices.Compact(names)
 }
 
-// Text is the zone file, signed unless a server is to do that.
+// Text returns the zone file. It is signed unless the server is to sign it.
 func (z *Zone) Text() string {
 	if z.First != nil {
 		return Text(z.First)
@@ -53,7 +50,7 @@ func (z *Zone) Text() string {
 	return Text(z.Records())
 }
 
-// Text is a zone file.
+// Text formats records as a zone file.
 func Text(rrs []dns.RR) string {
 	var b strings.Builder
 	for _, rr := range rrs {
@@ -63,7 +60,7 @@ func Text(rrs []dns.RR) string {
 	return b.String()
 }
 
-// NewFamily makes the family with that number.
+// NewFamily generates the family with the given number.
 func NewFamily(seed uint64, number int) *Family {
 	f := &Family{Number: number, Base: fmt.Sprintf("f%d.test.", number)}
 	b := builder{rng: rand.New(rand.NewPCG(seed, uint64(number))), f: f}
@@ -76,49 +73,49 @@ func NewFamily(seed uint64, number int) *Family {
 		f.Zones = append(f.Zones, b.finish(&b.plans[i]))
 	}
 	for i, z := range f.Zones {
-		b.live(&b.plans[i], z)
+		b.chooseLive(&b.plans[i], z)
 	}
 	return f
 }
 
-// plan is a zone being made.
+// plan is a zone under construction.
 type plan struct {
 	apex   string
-	parent *plan // whose zone it is nested in
+	parent *plan // enclosing zone, if any
 	names  []string
 	nodes  map[string]*node // by name in lower case
 }
 
-// node is what a name owns.
+// node holds the RRsets of a name.
 type node struct {
 	name string
 	sets map[uint16][]dns.RR
 }
 
-// builder makes one family.
+// builder generates one family.
 type builder struct {
 	rng   *rand.Rand
 	f     *Family
 	plans []plan
 }
 
-// chance is true p times of a hundred.
+// chance returns true with a probability of p percent.
 func (b *builder) chance(p int) bool { return b.rng.IntN(100) < p }
 
 func pick[T any](rng *rand.Rand, from []T) T { return from[rng.IntN(len(from))] }
 
-// layout chooses the apexes. Parents come before their children.
+// layout chooses the apexes. Parents precede their children.
 func (b *builder) layout() {
 	base := b.f.Base
-	b.plans = make([]plan, 0, 4) // pointers into it must last
+	b.plans = make([]plan, 0, 4) // must not be reallocated: there are pointers into it
 	add := func(apex string, parent *plan) *plan {
 		b.plans = append(b.plans, plan{apex: apex, parent: parent, nodes: make(map[string]*node)})
 		return &b.plans[len(b.plans)-1]
 	}
 	child := func(parent *plan) *plan {
-		apex := b.plain() + "." + parent.apex
+		apex := b.plainLabel() + "." + parent.apex
 		if b.chance(30) {
-			apex = b.plain() + "." + apex
+			apex = b.plainLabel() + "." + apex
 		}
 		if b.chance(4) {
 			apex = "*." + parent.apex
@@ -151,12 +148,12 @@ func (b *builder) layout() {
 		add("two."+base, nil)
 	}
 	for i := range b.plans {
-		b.choose(&b.plans[i])
+		b.chooseNames(&b.plans[i])
 	}
 }
 
-// choose makes the names of a zone, before anything refers to them.
-func (b *builder) choose(p *plan) {
+// chooseNames generates the names of a zone before any record refers to them.
+func (b *builder) chooseNames(p *plan) {
 	n := 3 + b.rng.IntN(22)
 	if b.chance(5) {
 		n = 80
@@ -164,7 +161,7 @@ func (b *builder) choose(p *plan) {
 	for range n {
 		p.names = append(p.names, b.name(p.apex))
 	}
-	for range b.rng.IntN(4) { // below what is there, and wildcards there
+	for range b.rng.IntN(4) { // children of existing names, including wildcards
 		name := pick(b.rng, p.names)
 		label := b.label()
 		if b.chance(50) {
@@ -176,7 +173,7 @@ func (b *builder) choose(p *plan) {
 	}
 }
 
-// target is a name that an alias, a server or an exchange may have.
+// target returns a name for the RDATA of a CNAME, NS, MX or similar record.
 func (b *builder) target(p *plan) string {
 	q := p
 	if b.chance(10) {
@@ -201,8 +198,8 @@ func (b *builder) target(p *plan) string {
 	}
 }
 
-// Line is a record as all servers read it: they do not agree about octets with a
-// meaning of their own, nor about the name of class IN with unknown types.
+// Line formats a record so that all servers parse it the same way. They disagree about special
+// characters and about the class name in records of unknown types.
 func Line(rr dns.RR) string {
 	text := strings.Replace(rr.String(), "\tCLASS1\t", "\tIN\t", 1)
 	var b strings.Builder

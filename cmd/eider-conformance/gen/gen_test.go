@@ -12,23 +12,23 @@ func TestSameSeedSameZones(t *testing.T) {
 		a, b := NewFamily(7, n), NewFamily(7, n)
 		for i := range a.Zones {
 			if a.Zones[i].Text() != b.Zones[i].Text() {
-				t.Fatalf("family %d, zone %d: two texts", n, i)
+				t.Fatalf("family %d, zone %d: same seed, different zones", n, i)
 			}
 		}
 		p, q := a.Questions(7, 50), b.Questions(7, 50)
 		for i := range p {
 			if p[i] != q[i] {
-				t.Fatalf("family %d: question %d is %v and %v", n, i, p[i], q[i])
+				t.Fatalf("family %d: query %d is %v and %v", n, i, p[i], q[i])
 			}
 		}
 	}
 	if NewFamily(7, 1).Zones[0].Text() == NewFamily(8, 1).Zones[0].Text() {
-		t.Error("another seed, the same zone")
+		t.Error("different seeds, same zone")
 	}
 }
 
-// Every zone reads back, is signed as it says, and its signatures hold.
-func TestZonesAreSound(t *testing.T) {
+// Every zone can be parsed and, if it is to be signed, has valid signatures.
+func TestZonesParseAndVerify(t *testing.T) {
 	for n := 1; n < 40; n++ {
 		for _, z := range NewFamily(3, n).Zones {
 			text := z.Text()
@@ -70,11 +70,11 @@ func TestZonesAreSound(t *testing.T) {
 	}
 }
 
-func TestLabelsThatMatterMeetThemselves(t *testing.T) {
+func TestOrderKeyIsCanonical(t *testing.T) {
 	for _, tt := range []struct{ rule, name, key string }{
 		{"RFC 4034 6.1: by label from the right", "b.a.", "a\x00b\x00"},
 		{"RFC 4034 6.1: in lower case", "B.a.", "a\x00b\x00"},
-		{"octet 0", `\000.`, "\x01\x01\x00"},
+		{"zero byte", `\000.`, "\x01\x01\x00"},
 	} {
 		if got := orderKey(tt.name); got != tt.key {
 			t.Errorf("%s: %q, want %q", tt.rule, got, tt.key)

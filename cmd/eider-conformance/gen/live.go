@@ -7,7 +7,7 @@ import (
 	"github.com/miekg/dns"
 )
 
-// Change is a record that comes or goes.
+// Change adds or removes a record.
 type Change struct {
 	Add bool
 	RR  dns.RR
@@ -20,8 +20,8 @@ func (c Change) String() string {
 	return "REMOVE: " + Line(c.RR)
 }
 
-// Changes lead from what the zone held when it was signed to what it holds. What goes comes first,
-// so that nothing stands beside a record it must not stand beside.
+// Changes returns the changes that turn First into Plain. Removals come first, so that no
+// conflicting records coexist.
 func (z *Zone) Changes() (list []Change) {
 	if z.First == nil {
 		return nil
@@ -47,9 +47,9 @@ func (z *Zone) Changes() (list []Change) {
 	return list
 }
 
-// live has the server under test sign half of the signed zones, and half of those before they hold
-// what they are to hold.
-func (b *builder) live(p *plan, z *Zone) {
+// chooseLive leaves half of the signed zones for Eider to sign. Half of those start with different
+// content.
+func (b *builder) chooseLive(p *plan, z *Zone) {
 	if z.Sign == nil || b.chance(50) {
 		return
 	}
@@ -58,41 +58,42 @@ func (b *builder) live(p *plan, z *Zone) {
 		z.Sign.Algorithm = dns.ED25519
 	}
 	if b.chance(50) {
-		b.first(p, z)
+		b.fillFirst(p, z)
 	}
 }
 
-// sets are the types names own, by name in lower case.
-type sets map[string][]uint16
+// typesByName lists the types that each lower-case name owns.
+type typesByName map[string][]uint16
 
-func (s sets) has(name string, t uint16) bool { return slices.Contains(s[strings.ToLower(name)], t) }
+func (s typesByName) has(name string, t uint16) bool {
+	return slices.Contains(s[strings.ToLower(name)], t)
+}
 
-func (s sets) add(rr dns.RR) {
+func (s typesByName) add(rr dns.RR) {
 	name := strings.ToLower(rr.Header().Name)
 	s[name] = append(s[name], rr.Header().Rrtype)
 }
 
-// first gives the zone something else to hold when it is signed: without some of its records, and
-// with some that are to go.
-func (b *builder) first(p *plan, z *Zone) {
-	held, cuts := make(sets), make(map[string]bool)
+// fillFirst sets z.First to a part of the zone's records plus some that will be removed.
+func (b *builder) fillFirst(p *plan, z *Zone) {
+	types, cuts := make(typesByName), make(map[string]bool)
 	for _, rr := range z.Plain {
 		h := rr.Header()
 		name := strings.ToLower(h.Name)
 		apex := strings.EqualFold(h.Name, z.Apex)
-		gone := b.chance(25)
+		omit := b.chance(25)
 		switch {
-		case apex && (h.Rrtype == dns.TypeSOA || h.Rrtype == dns.TypeNS), strings.HasPrefix(name, "*") && h.Rrtype == dns.TypeNS: // a zone with such is not loaded, and not half of it
-			gone = false
-		case h.Rrtype == dns.TypeNS || h.Rrtype == dns.TypeDS: // a cut is there with all it has
+		case apex && (h.Rrtype == dns.TypeSOA || h.Rrtype == dns.TypeNS), strings.HasPrefix(name, "*") && h.Rrtype == dns.TypeNS: // a wildcard NS can make a server reject the zone, so both versions have it
+			omit = false
+		case h.Rrtype == dns.TypeNS || h.Rrtype == dns.TypeDS: // keep or drop a delegation as a whole
 			if _, known := cuts[name]; !known {
-				cuts[name] = gone
+				cuts[name] = omit
 			}
-			gone = cuts[name]
+			omit = cuts[name]
 		}
-		if !gone {
+		if !omit {
 			z.First = append(z.First, rr)
-			held.add(rr)
+			types.add(rr)
 		}
 	}
 	for range b.rng.IntN(8) {
@@ -101,7 +102,7 @@ func (b *builder) first(p *plan, z *Zone) {
 			name = below
 		}
 		t := pick(b.rng, []uint16{dns.TypeA, dns.TypeTXT, dns.TypeMX, dns.TypeNS, dns.TypeNS, dns.TypeDS, dns.TypeCNAME, dns.TypeDNAME})
-		if !held.takes(name, t, z.Apex) {
+		if !types.canAdd(name, t, z.Apex) {
 			continue
 		}
 		rdata := b.target(p)
@@ -110,12 +111,12 @@ func (b *builder) first(p *plan, z *Zone) {
 		}
 		rr := mustRR(name, 300, t, rdata)
 		z.First = append(z.First, rr)
-		held.add(rr)
+		types.add(rr)
 	}
 }
 
-// takes tells whether a name may own an RRset of type t that it does not own.
-func (s sets) takes(name string, t uint16, apex string) bool {
+// canAdd reports whether an RRset of type t can be added to name.
+func (s typesByName) canAdd(name string, t uint16, apex string) bool {
 	own := s[strings.ToLower(name)]
 	cut := s.has(name, dns.TypeNS)
 	switch {

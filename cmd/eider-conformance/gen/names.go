@@ -8,31 +8,31 @@ import (
 	"github.com/miekg/dns"
 )
 
-// usual are labels as they are in the world, odd ones what RFC 2181 section 11 allows beside them.
+// commonLabels are realistic labels; oddLabels are unusual but legal (RFC 2181 section 11).
 var (
-	usual = []string{"a", "b", "c", "d", "www", "ns", "ns1", "mail", "sub", "x", "0", "_tcp", "_sip", "xn--e1a", "z", "ent", "Mixed", "UP", "a-b"}
-	odd   = []string{`\000`, `\001`, `\255`, `\000\000`, `a\046b`, `\092`, `sp\032ace`, `\034`, `\059x`, `x\036ORIGIN`, `\064`, `\040\041`, `**`, `\127\128`, `a\000`, `-`, `\010`, `\195\164`, `*a`}
-	// long is a label of the greatest length.
-	long = strings.Repeat("l", 62) + "m"
+	commonLabels = []string{"a", "b", "c", "d", "www", "ns", "ns1", "mail", "sub", "x", "0", "_tcp", "_sip", "xn--e1a", "z", "ent", "Mixed", "UP", "a-b"}
+	oddLabels    = []string{`\000`, `\001`, `\255`, `\000\000`, `a\046b`, `\092`, `sp\032ace`, `\034`, `\059x`, `x\036ORIGIN`, `\064`, `\040\041`, `**`, `\127\128`, `a\000`, `-`, `\010`, `\195\164`, `*a`}
+	// longLabel has the maximum length.
+	longLabel = strings.Repeat("l", 62) + "m"
 )
 
 // vocabulary chooses the labels of the family.
 func (b *builder) vocabulary() {
 	for range 6 + b.rng.IntN(5) {
-		b.f.labels = append(b.f.labels, pick(b.rng, usual))
+		b.f.labels = append(b.f.labels, pick(b.rng, commonLabels))
 	}
 	for range b.rng.IntN(4) {
-		b.f.labels = append(b.f.labels, pick(b.rng, odd))
+		b.f.labels = append(b.f.labels, pick(b.rng, oddLabels))
 	}
 	if b.chance(25) {
-		b.f.labels = append(b.f.labels, long)
+		b.f.labels = append(b.f.labels, longLabel)
 	}
 	if b.chance(15) {
 		b.f.labels = append(b.f.labels, randomLabel(b.rng))
 	}
 }
 
-// label is one of the vocabulary, or a wildcard.
+// label returns a label from the vocabulary, or a wildcard.
 func (b *builder) label() string {
 	if b.chance(8) {
 		return "*"
@@ -40,10 +40,10 @@ func (b *builder) label() string {
 	return pick(b.rng, b.f.labels)
 }
 
-// plain is a label that is no wildcard.
-func (b *builder) plain() string { return pick(b.rng, b.f.labels) }
+// plainLabel returns a label from the vocabulary.
+func (b *builder) plainLabel() string { return pick(b.rng, b.f.labels) }
 
-// name is a name below apex, of one to five labels more, seldom of many.
+// name returns a name below apex, usually one to four labels deep.
 func (b *builder) name(apex string) string {
 	depth := [...]int{1, 1, 1, 1, 1, 2, 2, 2, 3, 3}[b.rng.IntN(10)]
 	switch {
@@ -54,7 +54,7 @@ func (b *builder) name(apex string) string {
 	}
 	name := apex
 	for i := range depth {
-		label := b.plain()
+		label := b.plainLabel()
 		if i == depth-1 && b.chance(14) || b.chance(3) {
 			label = "*"
 		}
@@ -66,14 +66,14 @@ func (b *builder) name(apex string) string {
 	return name
 }
 
-// fits tells whether a name is one (RFC 1035 section 3.1): 255 octets at the most.
+// fits reports whether name is valid and at most 255 bytes long (RFC 1035 section 3.1).
 func fits(name string) bool {
 	var b [256]byte
 	n, err := dns.PackDomainName(name, b[:], 0, nil, false)
 	return err == nil && n <= 255
 }
 
-// randomLabel is a label of any octets.
+// randomLabel returns a label of arbitrary bytes.
 func randomLabel(rng *rand.Rand) string {
 	n := 1 + rng.IntN(12)
 	if rng.IntN(6) == 0 {
@@ -86,7 +86,7 @@ func randomLabel(rng *rand.Rand) string {
 	return s.String()
 }
 
-// escape writes an octet of a label in the one way this package does.
+// escape returns the presentation format that this package uses for a byte of a label.
 func escape(c byte) string {
 	switch {
 	case c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z', c >= '0' && c <= '9', c == '-', c == '_', c == '*':
@@ -95,7 +95,7 @@ func escape(c byte) string {
 	return fmt.Sprintf(`\%03d`, c)
 }
 
-// swapCase changes the case of some letters of a name, escapes left alone.
+// swapCase flips the case of random letters, except in escapes.
 func swapCase(rng *rand.Rand, name string) string {
 	b := []byte(name)
 	for i := 0; i < len(b); i++ {
@@ -110,16 +110,16 @@ func swapCase(rng *rand.Rand, name string) string {
 	return string(b)
 }
 
-// split takes a name apart; the last label comes last, the root label not at all.
+// split returns the labels of name, without the root label.
 func split(name string) []string { return dns.SplitDomainName(name) }
 
-// join is split's way back.
+// join is the inverse of split.
 func join(labels []string) string { return strings.Join(labels, ".") + "." }
 
-// under tells whether name is ancestor or below it.
+// under reports whether name is at or below ancestor.
 func under(name, ancestor string) bool { return dns.IsSubDomain(ancestor, name) }
 
-// orderKey orders names as RFC 4034 section 6.1 does.
+// orderKey returns a key that sorts in canonical order (RFC 4034 section 6.1).
 func orderKey(name string) string {
 	var wire [256]byte
 	n, err := dns.PackDomainName(name, wire[:], 0, nil, false)

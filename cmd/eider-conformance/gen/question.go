@@ -9,12 +9,12 @@ import (
 	"github.com/miekg/dns"
 )
 
-// Question is one question and how it is asked.
+// Question describes a query: its question, flags and transport.
 type Question struct {
-	Name string // in any case
+	Name string // may have mixed case
 	Type uint16
 	EDNS bool
-	Size uint16 // in the OPT
+	Size uint16 // EDNS UDP payload size
 	DO   bool
 	RD   bool
 	CD   bool
@@ -38,7 +38,7 @@ func (q Question) String() string {
 	return s
 }
 
-// Packet is the query, with id 0.
+// Packet returns the query in wire format, with ID 0.
 func (q Question) Packet() []byte {
 	p := make([]byte, 12, 12+255+4+11)
 	var flags uint16
@@ -56,7 +56,7 @@ func (q Question) Packet() []byte {
 	var name [256]byte
 	n, err := dns.PackDomainName(q.Name, name[:], 0, nil, false)
 	if err != nil {
-		panic(fmt.Sprintf("%q: %v", q.Name, err)) // a mistake in this package
+		panic(fmt.Sprintf("%q: %v", q.Name, err)) // a bug in this package
 	}
 	p = append(p, name[:n]...)
 	p = binary.BigEndian.AppendUint16(p, q.Type)
@@ -72,29 +72,29 @@ func (q Question) Packet() []byte {
 	return p
 }
 
-// asked are the types asked for; those that stand more than once come more often.
-var asked = []uint16{
+// queryTypes lists the QTYPEs. Repetition increases the weight.
+var queryTypes = []uint16{
 	dns.TypeA, dns.TypeA, dns.TypeA, dns.TypeA, dns.TypeA, dns.TypeAAAA, dns.TypeAAAA, dns.TypeNS, dns.TypeNS, dns.TypeSOA, dns.TypeCNAME, dns.TypeCNAME, dns.TypeDNAME, dns.TypeDNAME,
 	dns.TypeMX, dns.TypeTXT, dns.TypeTXT, dns.TypeSRV, dns.TypePTR, dns.TypeDS, dns.TypeDS, dns.TypeDS, dns.TypeDNSKEY, dns.TypeNSEC, dns.TypeNSEC3, dns.TypeNSEC3PARAM,
 	dns.TypeRRSIG, dns.TypeANY, dns.TypeANY, typeUnknown, typeUnknown + 1, dns.TypeCAA, dns.TypeHTTPS, dns.TypeLOC, dns.TypeSPF, dns.TypeRP, dns.TypeNAPTR,
 }
 
-// Questions are n questions about the family's zones.
+// Questions returns n queries for the family's zones.
 func (f *Family) Questions(seed uint64, n int) []Question {
-	a := asker{rng: rand.New(rand.NewPCG(seed^0x9e3779b97f4a7c15, uint64(f.Number))), f: f}
+	a := queryBuilder{rng: rand.New(rand.NewPCG(seed^0x9e3779b97f4a7c15, uint64(f.Number))), f: f}
 	for _, z := range f.Zones {
 		for _, rr := range z.Plain {
 			a.names = append(a.names, rr.Header().Name)
-			switch rr := rr.(type) { // names referred to are of interest if they are ours
+			switch rr := rr.(type) { // also query targets within the family
 			case *dns.NS:
-				a.refer(rr.Ns)
+				a.addTarget(rr.Ns)
 			case *dns.CNAME:
-				a.refer(rr.Target)
+				a.addTarget(rr.Target)
 			case *dns.DNAME:
-				a.refer(rr.Target)
+				a.addTarget(rr.Target)
 			}
 		}
-		for _, c := range z.Changes() { // what has gone is not to be found
+		for _, c := range z.Changes() { // removed names must no longer exist
 			if !c.Add {
 				a.names = append(a.names, c.RR.Header().Name)
 			}
@@ -107,25 +107,25 @@ func (f *Family) Questions(seed uint64, n int) []Question {
 	return qs
 }
 
-type asker struct {
+type queryBuilder struct {
 	rng   *rand.Rand
 	f     *Family
 	names []string
 }
 
-func (a *asker) refer(name string) {
+func (a *queryBuilder) addTarget(name string) {
 	if under(name, a.f.Base) {
 		a.names = append(a.names, name)
 	}
 }
 
-func (a *asker) chance(p int) bool { return a.rng.IntN(100) < p }
+func (a *queryBuilder) chance(p int) bool { return a.rng.IntN(100) < p }
 
-func (a *asker) question() Question {
-	q := Question{Name: a.name(), Type: pick(a.rng, asked)}
+func (a *queryBuilder) question() Question {
+	q := Question{Name: a.name(), Type: pick(a.rng, queryTypes)}
 	if a.chance(2) {
 		q.Type = uint16(1 + a.rng.IntN(65279))
-		if q.Type >= 128 && q.Type < 256 || q.Type == dns.TypeOPT { // meta-types are among the hostile
+		if q.Type >= 128 && q.Type < 256 || q.Type == dns.TypeOPT { // Hostile covers meta-types
 			q.Type = dns.TypeA
 		}
 	}
@@ -140,13 +140,13 @@ func (a *asker) question() Question {
 	return q
 }
 
-// name is a name near to those that exist.
-func (a *asker) name() string {
+// name returns an existing name or one near it.
+func (a *queryBuilder) name() string {
 	name := pick(a.rng, a.names)
 	switch n := a.rng.IntN(100); {
-	case n < 30: // as it is
+	case n < 30: // the name itself
 		return name
-	case n < 42: // above it
+	case n < 42: // an ancestor
 		for range 1 + a.rng.IntN(2) {
 			if labels := split(name); len(labels) > 2 || a.chance(5) && len(labels) > 1 {
 				name = join(labels[1:])
@@ -155,14 +155,14 @@ func (a *asker) name() string {
 		if a.chance(60) {
 			return name
 		}
-	case n < 55: // beside it
+	case n < 55: // a sibling
 		labels := split(name)
 		labels[0] = a.label()
 		if name := join(labels); fits(name) && under(name, a.f.Base) {
 			return name
 		}
 		return a.f.Base
-	case n < 58: // in its middle
+	case n < 58: // one label replaced
 		labels := split(name)
 		labels[a.rng.IntN(len(labels))] = a.label()
 		if name := join(labels); fits(name) {
@@ -173,7 +173,7 @@ func (a *asker) name() string {
 		return "outside." + a.f.Base
 	case n < 59:
 		return pick(a.rng, []string{".", "test.", "a.elsewhere.example.", "nothing.test."})
-	case n < 63: // as long as it may be
+	case n < 63: // close to the maximum length
 		for {
 			label := strings.Repeat("v", 1+a.rng.IntN(63))
 			if !fits(label + "." + name) {
@@ -183,7 +183,7 @@ func (a *asker) name() string {
 		}
 		return name
 	}
-	for range 1 + a.rng.IntN(3) { // below it
+	for range 1 + a.rng.IntN(3) { // a descendant
 		if long := a.label() + "." + name; fits(long) {
 			name = long
 		}
@@ -191,16 +191,16 @@ func (a *asker) name() string {
 	return name
 }
 
-func (a *asker) label() string {
+func (a *queryBuilder) label() string {
 	switch n := a.rng.IntN(100); {
 	case n < 15:
 		return "*"
 	case n < 75:
 		return pick(a.rng, a.f.labels)
 	case n < 85:
-		return pick(a.rng, usual)
+		return pick(a.rng, commonLabels)
 	case n < 90:
-		return pick(a.rng, odd)
+		return pick(a.rng, oddLabels)
 	case n < 94:
 		return randomLabel(a.rng)
 	}

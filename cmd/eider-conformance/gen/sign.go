@@ -11,14 +11,14 @@ import (
 	"github.com/miekg/dns"
 )
 
-// Signing is how a zone is signed. Ed25519 signatures depend on nothing but key
-// and data, so the same seed gives the same zone file.
+// Signing holds the signing parameters of a zone. Ed25519 signatures are deterministic, so the same
+// seed gives the same zone file.
 type Signing struct {
 	NSEC3      bool
 	OptOut     bool
 	Iterations uint16
 	Salt       string // hexadecimal
-	// Live: by the server under test, with keys of Algorithm; the others get what it serves.
+	// If Live is set, Eider signs the zone with Algorithm, and the peers load Eider's result.
 	Live      bool
 	Algorithm uint8
 }
@@ -35,19 +35,19 @@ func (b *builder) signing() *Signing {
 	return s
 }
 
-// Validity of all signatures; no server asks.
+// Validity period of all signatures. Authoritative servers do not check it.
 const (
 	inception  = 1735689600 // 2025-01-01
 	expiration = 2145916800 // 2038-01-01
 )
 
-// Records are all records of the zone, with keys, signatures and the chain that
-// proves absence if it is signed.
+// Records returns all records of the zone, including keys, signatures and the NSEC or NSEC3 chain
+// if this package signs it.
 func (z *Zone) Records() []dns.RR {
 	if z.Sign == nil || z.Sign.Live || len(z.Plain) == 0 {
 		return z.Plain
 	}
-	s := signer{z: z, nodes: make(map[string]*signed), all: slices.Clone(z.Plain)}
+	s := signer{z: z, nodes: make(map[string]*signedName), all: slices.Clone(z.Plain)}
 	s.keys()
 	s.sort()
 	if z.Sign.NSEC3 {
@@ -59,24 +59,24 @@ func (z *Zone) Records() []dns.RR {
 	return s.all
 }
 
-// signed is a name of a zone to be signed.
-type signed struct {
+// signedName is a name in a zone that is being signed.
+type signedName struct {
 	name  string
-	key   string // its place in the order
+	key   string // from orderKey
 	sets  map[uint16][]dns.RR
 	cut   bool
 	glue  bool // or occluded: below a cut or a DNAME
-	empty bool // a non-terminal
+	empty bool // empty non-terminal
 }
 
 type signer struct {
 	z       *Zone
 	dnskey  *dns.DNSKEY
 	private ed25519.PrivateKey
-	nodes   map[string]*signed
-	order   []*signed
+	nodes   map[string]*signedName
+	order   []*signedName
 	all     []dns.RR
-	ttl     uint32 // of NSEC and NSEC3 (RFC 9077)
+	ttl     uint32 // TTL of NSEC and NSEC3 records (RFC 9077)
 }
 
 func (s *signer) keys() {
@@ -89,24 +89,24 @@ func (s *signer) keys() {
 	s.ttl = min(soa.Minttl, soa.Hdr.Ttl)
 }
 
-// add puts a record of a chain among the zone's.
+// add adds a generated record to the zone.
 func (s *signer) add(rr dns.RR) {
 	s.all = append(s.all, rr)
 	n := s.node(rr.Header().Name)
 	n.sets[rr.Header().Rrtype] = append(n.sets[rr.Header().Rrtype], rr)
 }
 
-func (s *signer) node(name string) *signed {
+func (s *signer) node(name string) *signedName {
 	key := strings.ToLower(name)
 	n := s.nodes[key]
 	if n == nil {
-		n = &signed{name: name, key: orderKey(name), sets: make(map[uint16][]dns.RR)}
+		n = &signedName{name: name, key: orderKey(name), sets: make(map[uint16][]dns.RR)}
 		s.nodes[key] = n
 	}
 	return n
 }
 
-// sort brings the names into order and finds out what is hidden.
+// sort orders the names canonically and marks zone cuts and occluded names.
 func (s *signer) sort() {
 	for _, rr := range s.all {
 		n := s.node(rr.Header().Name)
@@ -115,7 +115,7 @@ func (s *signer) sort() {
 	for _, n := range s.nodes {
 		s.order = append(s.order, n)
 	}
-	slices.SortFunc(s.order, func(a, b *signed) int { return strings.Compare(a.key, b.key) })
+	slices.SortFunc(s.order, func(a, b *signedName) int { return strings.Compare(a.key, b.key) })
 	hide := ""
 	for _, n := range s.order {
 		if hide != "" && strings.HasPrefix(n.key, hide) {
@@ -129,8 +129,8 @@ func (s *signer) sort() {
 	}
 }
 
-// types is the type bit map of a name (RFC 4034 section 4.1.2).
-func (n *signed) types(more ...uint16) (types []uint16) {
+// types returns the type bit map of a name (RFC 4034 section 4.1.2).
+func (n *signedName) types(more ...uint16) (types []uint16) {
 	for t := range n.sets {
 		if n.cut && t != dns.TypeNS && t != dns.TypeDS {
 			continue
@@ -143,7 +143,7 @@ func (n *signed) types(more ...uint16) (types []uint16) {
 }
 
 func (s *signer) nsec() {
-	var owners []*signed
+	var owners []*signedName
 	for _, n := range s.order {
 		if !n.glue {
 			owners = append(owners, n)
@@ -155,7 +155,7 @@ func (s *signer) nsec() {
 	}
 }
 
-// nsec3 makes the chain of RFC 5155 section 7.1.
+// nsec3 builds the NSEC3 chain (RFC 5155 section 7.1).
 func (s *signer) nsec3() {
 	o := s.z.Sign
 	salt := uint8(len(o.Salt) / 2)
@@ -164,22 +164,22 @@ func (s *signer) nsec3() {
 	if o.OptOut {
 		flags = 1
 	}
-	names := make(map[string]*signed)
+	names := make(map[string]*signedName)
 	for _, n := range s.order {
 		if n.glue || o.OptOut && n.cut && n.sets[dns.TypeDS] == nil {
 			continue
 		}
 		names[strings.ToLower(n.name)] = n
 		labels, apex := split(n.name), dns.CountLabel(s.z.Apex)
-		for i := 1; i < len(labels)-apex; i++ { // the empty non-terminals above it
+		for i := 1; i < len(labels)-apex; i++ { // its empty non-terminal ancestors
 			if name := join(labels[i:]); s.nodes[strings.ToLower(name)] == nil {
-				names[strings.ToLower(name)] = &signed{name: name, empty: true}
+				names[strings.ToLower(name)] = &signedName{name: name, empty: true}
 			}
 		}
 	}
 	type link struct {
 		hash string
-		n    *signed
+		n    *signedName
 	}
 	var chain []link
 	for _, n := range names {
@@ -203,7 +203,7 @@ func (s *signer) nsec3() {
 	}
 }
 
-// sign signs what the zone is authoritative for (RFC 4035 section 2.2).
+// sign signs all authoritative RRsets (RFC 4035 section 2.2).
 func (s *signer) sign() {
 	keys := make([]string, 0, len(s.nodes))
 	for key := range s.nodes {
@@ -226,7 +226,7 @@ func (s *signer) sign() {
 			rrset := n.sets[t]
 			sig := &dns.RRSIG{Hdr: dns.RR_Header{Ttl: rrset[0].Header().Ttl}, Algorithm: dns.ED25519, KeyTag: s.dnskey.KeyTag(), SignerName: s.z.Apex, Inception: inception, Expiration: expiration}
 			if err := sig.Sign(s.private, rrset); err != nil {
-				panic(fmt.Sprintf("sign %v: %v", rrset[0], err)) // a mistake in this package
+				panic(fmt.Sprintf("sign %v: %v", rrset[0], err)) // a bug in this package
 			}
 			s.all = append(s.all, sig)
 		}

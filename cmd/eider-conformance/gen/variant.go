@@ -7,21 +7,21 @@ import (
 	"github.com/miekg/dns"
 )
 
-// Keep says what of a family a variant has.
+// Keep selects the parts of a family that a reduced variant keeps.
 type Keep struct {
 	Zones []KeepZone // one for each zone of the family
 	Q     Question
 }
 
-// KeepZone says what of a zone a variant has.
+// KeepZone selects the parts of a zone that a variant keeps.
 type KeepZone struct {
 	Gone     bool
 	Unsigned bool
-	Whole    bool  // it is signed with what it holds in the end
-	Records  []int // of Zone.Plain, by place; the SOA is always kept
+	Whole    bool  // sign the final content, without later changes
+	Records  []int // indexes into Zone.Plain; the SOA is always kept
 }
 
-// All keeps everything.
+// All returns a Keep that selects everything.
 func (f *Family) All(q Question) Keep {
 	k := Keep{Q: q, Zones: make([]KeepZone, len(f.Zones))}
 	for i, z := range f.Zones {
@@ -32,8 +32,8 @@ func (f *Family) All(q Question) Keep {
 	return k
 }
 
-// Variant is what k keeps of the family, under another number and base, so that
-// many variants can be served side by side, and the question about it.
+// Variant returns the parts of the family that k selects, and the query for them. It has its own
+// number and base name, so that a server can host many variants at once.
 func (f *Family) Variant(k Keep, number int) (*Family, Question, error) {
 	v := &Family{Number: number, Base: fmt.Sprintf("s%d.test.", number)}
 	rename := func(s string) string { return strings.ReplaceAll(s, f.Base, v.Base) }

@@ -11,11 +11,11 @@ import (
 
 const (
 	typeUnknown = 65280 // for private use (RFC 6895 section 3.1)
-	bigSet      = 60    // RRs of a big RRset, at the most
+	bigSet      = 60    // maximum size of a large RRset
 )
 
-// common are types names own; those that stand more than once come more often.
-var common = []uint16{
+// commonTypes lists the types of ordinary records. Repetition increases the weight.
+var commonTypes = []uint16{
 	dns.TypeA, dns.TypeA, dns.TypeA, dns.TypeA, dns.TypeAAAA, dns.TypeAAAA, dns.TypeTXT, dns.TypeTXT, dns.TypeMX, dns.TypeMX, dns.TypeSRV, dns.TypePTR,
 	dns.TypeCAA, dns.TypeHINFO, dns.TypeNAPTR, dns.TypeRP, dns.TypeAFSDB, dns.TypeSSHFP, dns.TypeTLSA, dns.TypeHTTPS, dns.TypeSPF,
 	dns.TypeKX, dns.TypeMINFO, dns.TypeLOC, typeUnknown, typeUnknown + 1, 1234,
@@ -31,7 +31,7 @@ func (p *plan) node(name string) *node {
 	return n
 }
 
-// put gives a name an RRset, unless a rule is against it.
+// put adds an RRset unless it conflicts with the name's other RRsets.
 func (b *builder) put(p *plan, name string, t uint16, rdata ...string) {
 	n := p.node(name)
 	_, alias := n.sets[dns.TypeCNAME]
@@ -55,7 +55,7 @@ func (b *builder) put(p *plan, name string, t uint16, rdata ...string) {
 func mustRR(name string, ttl uint32, t uint16, rdata string) dns.RR {
 	rr, err := dns.NewRR(fmt.Sprintf("%s %d IN %s %s", name, ttl, typeName(t), rdata))
 	if err != nil || rr == nil {
-		panic(fmt.Sprintf("%s %s %q: %v", name, typeName(t), rdata, err)) // a mistake in this package
+		panic(fmt.Sprintf("%s %s %q: %v", name, typeName(t), rdata, err)) // a bug in this package
 	}
 	return rr
 }
@@ -67,7 +67,7 @@ func typeName(t uint16) string {
 	return fmt.Sprintf("TYPE%d", t)
 }
 
-// fill gives the names of a zone what they own.
+// fill generates the records of a zone.
 func (b *builder) fill(p *plan) {
 	b.apex(p)
 	for i := range b.plans {
@@ -86,7 +86,7 @@ func (b *builder) fill(p *plan) {
 				b.data(p, name)
 			}
 		case n < aliases+22:
-			if strings.HasPrefix(name, "*") && !b.chance(10) { // BIND takes no zone with such
+			if strings.HasPrefix(name, "*") && !b.chance(10) { // BIND rejects zones with a wildcard NS
 				b.data(p, name)
 				continue
 			}
@@ -109,7 +109,7 @@ func (b *builder) apex(p *plan) {
 	}
 }
 
-// servers are one to four name servers of an apex or a cut, some with addresses.
+// servers returns one to four name servers for an apex or a cut, and adds addresses for some.
 func (b *builder) servers(p *plan, of string) (targets []string) {
 	for range 1 + b.rng.IntN(4) {
 		name := b.target(p)
@@ -138,7 +138,7 @@ func (b *builder) addresses(p *plan, name string) {
 	}
 }
 
-// cut delegates name, to child if that is here, and hides data below it.
+// cut delegates name and adds occluded data below it. child is the hosted child zone, if any.
 func (b *builder) cut(p *plan, name string, child *plan) {
 	var targets []string
 	if child != nil && b.chance(60) {
@@ -170,10 +170,10 @@ func (b *builder) cut(p *plan, name string, child *plan) {
 	}
 }
 
-// data gives a name one to three RRsets.
+// data adds one to three RRsets to name.
 func (b *builder) data(p *plan, name string) {
 	for range 1 + b.rng.IntN(3) {
-		t := pick(b.rng, common)
+		t := pick(b.rng, commonTypes)
 		n := [...]int{1, 1, 1, 2, 3}[b.rng.IntN(5)]
 		if b.chance(4) {
 			n = 10 + b.rng.IntN(bigSet-10)
@@ -186,7 +186,7 @@ func (b *builder) data(p *plan, name string) {
 	}
 }
 
-// rdata is random rdata of a type, in presentation format.
+// rdata returns random RDATA of type t in presentation format.
 func (b *builder) rdata(p *plan, t uint16) string {
 	r := b.rng
 	switch t {
@@ -233,14 +233,14 @@ func (b *builder) rdata(p *plan, t uint16) string {
 }
 
 func (b *builder) hex(n int) string {
-	octets := make([]byte, n)
-	for i := range octets {
-		octets[i] = byte(b.rng.IntN(256))
+	data := make([]byte, n)
+	for i := range data {
+		data[i] = byte(b.rng.IntN(256))
 	}
-	return hex.EncodeToString(octets)
+	return hex.EncodeToString(data)
 }
 
-// text is a character-string in quotes.
+// text returns a random quoted character-string.
 func (b *builder) text() string {
 	n := b.rng.IntN(30)
 	if b.chance(8) {
@@ -253,8 +253,8 @@ func (b *builder) text() string {
 	return `"` + s.String() + `"`
 }
 
-// finish drops what no server loads, below a DNAME (RFC 6672 section 2.4), and
-// decides how the zone is signed.
+// finish drops names below a DNAME, which no server loads (RFC 6672 section 2.4), and chooses how
+// the zone is signed.
 func (b *builder) finish(p *plan) *Zone {
 	z := &Zone{Apex: p.apex}
 	keys := make([]string, 0, len(p.nodes))
@@ -262,7 +262,7 @@ func (b *builder) finish(p *plan) *Zone {
 		keys = append(keys, key)
 	}
 	slices.SortFunc(keys, func(x, y string) int { return strings.Compare(orderKey(x), orderKey(y)) })
-	hidden := "" // the DNAME whose descendants are passed
+	hidden := "" // owner of the enclosing DNAME
 	for _, key := range keys {
 		n := p.nodes[key]
 		if len(n.sets) == 0 || hidden != "" && under(n.name, hidden) {
@@ -286,7 +286,7 @@ func (b *builder) finish(p *plan) *Zone {
 		}
 	}
 	if b.chance(90) {
-		z.Plain = reachable(z.Plain)
+		z.Plain = dropGluelessNS(z.Plain)
 	}
 	if b.chance(60) {
 		z.Sign = b.signing()
@@ -294,9 +294,9 @@ func (b *builder) finish(p *plan) *Zone {
 	return z
 }
 
-// reachable drops the name servers of an apex that BIND takes no zone with: those
-// in the zone without an address of their own.
-func reachable(rrs []dns.RR) []dns.RR {
+// dropGluelessNS removes apex NS records with in-zone targets that have no address. BIND rejects
+// such zones.
+func dropGluelessNS(rrs []dns.RR) []dns.RR {
 	apex, has := rrs[0].Header().Name, make(map[string]bool)
 	for _, rr := range rrs {
 		if t := rr.Header().Rrtype; t == dns.TypeA || t == dns.TypeAAAA {

@@ -4,9 +4,8 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
 
-// Kinds are the servers to compare with. All are configured to answer as they would on their own,
-// but: no rate limit, no cookies, 1232 octets over UDP as Eider, and as little as they can be told
-// to beside the answer.
+// Kinds lists the servers to compare with. Like Eider, they are configured with minimal responses,
+// a UDP limit of 1232 bytes, no rate limit and no cookies.
 var Kinds = []Kind{
 	kind(others.NSD, others.Setup{Quiet: true, Options: `  minimal-responses: yes
   ipv4-edns-size: 1232
@@ -46,8 +45,7 @@ var Kinds = []Kind{
 `}),
 }
 
-// Secondaries are the servers that people have as secondaries. What they check of a zone is what
-// they check if nobody tells them.
+// Secondaries lists common secondary servers, with their default zone checks.
 var Secondaries = []Kind{
 	kind(others.NSD, others.Setup{}),
 	kind(others.Knot, others.Setup{}),

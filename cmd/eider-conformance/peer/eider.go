@@ -16,20 +16,19 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// Eider is a node of a cluster of its own.
+// Eider is a single-node cluster.
 type Eider struct {
 	*Server
-	Said string // about zone files it does not take
+	Said string // output of `zone load`, which names the rejected zone files
 
 	node  *eidertest.Node
-	token string // for its HTTP interface
+	token string // HTTP API token
 }
 
-// StartEider starts one node, the binary bin, and loads the zones into it as an
-// operator would.
+// StartEider starts one node of the binary bin and loads the zones with `eider zone load`.
 func StartEider(bin, dir string, zones []Zone) (*Eider, error) {
 	c, err := eidertest.New(bin, dir, 1, map[string]any{
-		"secret_file": "secret.key", "timeouts": map[string]any{"propose": "60s"}, // on a busy machine
+		"secret_file": "secret.key", "timeouts": map[string]any{"propose": "60s"}, // for a busy host
 	})
 	if err != nil {
 		return nil, err
@@ -62,12 +61,12 @@ func StartEider(bin, dir string, zones []Zone) (*Eider, error) {
 	for _, z := range zones {
 		args = append(args, z.Apex+"="+z.File)
 	}
-	e.Said, _ = c.Run(args...) // that it took not all is seen by asking
+	e.Said, _ = c.Run(args...) // SOA queries reveal rejected zones
 	return e, nil
 }
 
-// Sign has a zone signed by a policy, as `eider zone set ZONE dnssec=POLICY` does. A busy machine
-// may need more than the time a request has; asked again it changes nothing that is done.
+// Sign sets the zone's DNSSEC policy, like `eider zone set ZONE dnssec=POLICY`. The request is
+// idempotent and is retried if it times out on a busy host.
 func (e *Eider) Sign(apex, policy string) error {
 	for end := time.Now().Add(eidertest.Patience); ; {
 		status, err := e.sign(apex, policy)
@@ -100,7 +99,7 @@ func (e *Eider) sign(apex, policy string) (status int, err error) {
 	return r.StatusCode, err
 }
 
-// Lines sends lines to the admin socket, all of which must be done.
+// Lines sends lines to the admin socket and fails unless all succeed.
 func (e *Eider) Lines(lines ...string) error {
 	answers, err := e.node.Lines(lines...)
 	if err != nil {
@@ -114,19 +113,19 @@ func (e *Eider) Lines(lines ...string) error {
 	return nil
 }
 
-// Update changes a zone by DNS UPDATE: what goes, and then what comes.
-func (e *Eider) Update(apex string, gone, come []dns.RR) error {
+// Update sends a DNS UPDATE that removes and then adds records.
+func (e *Eider) Update(apex string, remove, add []dns.RR) error {
 	m := new(dns.Msg)
 	m.SetUpdate(apex)
-	for _, rr := range gone {
-		m.Remove([]dns.RR{dns.Copy(rr)}) // which it changes
+	for _, rr := range remove {
+		m.Remove([]dns.RR{dns.Copy(rr)}) // Remove modifies its argument
 	}
-	if len(come) > 0 {
-		m.Insert(come)
+	if len(add) > 0 {
+		m.Insert(add)
 	}
 	var r *dns.Msg
 	var err error
-	for end := time.Now().Add(eidertest.Patience); ; { // it is done once, however often it is sent
+	for end := time.Now().Add(eidertest.Patience); ; { // the update is idempotent
 		r, _, err = (&dns.Client{Net: "tcp", Timeout: 10 * time.Second}).Exchange(m, e.Addr)
 		if err == nil || time.Now().After(end) {
 			break
@@ -138,7 +137,7 @@ func (e *Eider) Update(apex string, gone, come []dns.RR) error {
 	return err
 }
 
-// Serial is that of a zone as it is served.
+// Serial returns the serial that the node serves for a zone.
 func (e *Eider) Serial(apex string) (uint32, error) {
 	r, err := e.node.Ask("udp", apex, dns.TypeSOA)
 	if err != nil {
@@ -152,7 +151,7 @@ func (e *Eider) Serial(apex string) (uint32, error) {
 	return 0, fmt.Errorf("eider has no SOA of %s: %v", apex, r)
 }
 
-// Transfer is a zone as it is served, the SOA once.
+// Transfer returns the zone's records by AXFR, without the final SOA.
 func (e *Eider) Transfer(apex string) ([]dns.RR, error) {
 	m := new(dns.Msg)
 	m.SetAxfr(apex)

@@ -1,7 +1,5 @@
-// Package peer runs nameservers on loopback over the same zone files and asks them.
-//
-// It owns what each is told, and the way a packet goes to one and its reply comes back. It knows
-// nothing of what a reply should be.
+// Package peer configures and runs nameservers on loopback with the same zone files, and sends them
+// queries. It does not interpret the responses.
 package peer
 
 import (
@@ -15,21 +13,21 @@ type Zone struct {
 	Apex string // in presentation format, with the final dot
 	File string // absolute
 
-	Primary string // host:port; secondaries take the zone from there
+	Primary string // host:port from which a secondary transfers the zone
 }
 
-// Server is a nameserver that runs.
+// Server is a running nameserver.
 type Server struct {
 	Name   string
 	Addr   string // host:port, UDP and TCP
 	Log    func() string
-	Deaths int // how often it died of a question, or never came back from it, and was started again
+	Deaths int // number of restarts after a query crashed or hung it
 
 	stop   func()
-	revive func(hangs bool) error // starts it again if it has died or hangs; nil: it must do neither
+	revive func(hangs bool) error // restarts it after a crash or hang; nil if that is an error
 }
 
-// Stop ends the server's process, and waits for it.
+// Stop stops the server's process and waits for it.
 func (s *Server) Stop() { s.stop() }
 
 // Kind is a nameserver that may be installed.
@@ -39,13 +37,13 @@ type Kind struct {
 	setup         others.Setup
 }
 
-// Path is where its program is; an error if it is not installed.
+// Path returns the path of the program, or an error if it is not installed.
 func (k Kind) Path() (string, error) { return k.make.Path() }
 
-// KillAll ends all processes at once, for a program that is told to end.
+// KillAll kills all servers immediately. It is meant for signal handlers.
 func KillAll() { others.KillAll() }
 
-// Start starts a server over the zones; dir is its own.
+// Start starts a server for the zones with dir as its working directory.
 func (k Kind) Start(dir string, zones []Zone) (*Server, error) {
 	setup := k.setup
 	setup.Dir = dir
@@ -67,7 +65,7 @@ func (k Kind) Start(dir string, zones []Zone) (*Server, error) {
 		}
 		select {
 		case <-process.Ended():
-		case <-time.After(patience): // NSD starts its own children again
+		case <-time.After(retryTimeout): // NSD restarts its own child processes
 			return nil
 		}
 		s.Deaths++

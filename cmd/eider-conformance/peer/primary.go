@@ -9,28 +9,28 @@ import (
 	"github.com/miekg/dns"
 )
 
-// Raw is one record as it goes over the wire.
+// Raw is a record with unchecked RDATA.
 type Raw struct {
 	Owner string // in presentation format, with the final dot
 	Type  uint16
-	Data  []byte // as given, whatever it is
+	Data  []byte // RDATA in wire format, possibly invalid
 }
 
-// Primary sends zones by AXFR, with whatever records it is told to, and counts who got them.
-// A zone has an SOA of serial 1, an NS elsewhere, and its one record.
+// Primary serves zones with arbitrary records by AXFR and counts the transfers. Each zone has an
+// SOA with serial 1, an out-of-zone NS and one Raw record.
 type Primary struct {
 	Addr string // host:port, UDP and TCP
 
-	zones map[string]Raw // by apex
-	mu    sync.Mutex
-	sent  map[string]int
-	stop  []*dns.Server
+	zones   map[string]Raw // by apex
+	mu      sync.Mutex
+	sent    map[string]int
+	servers []*dns.Server
 }
 
-// maxMessage is the largest DNS message over TCP in octets (RFC 1035 section 4.2.2).
+// maxMessage is the size limit of a DNS message over TCP (RFC 1035 section 4.2.2).
 const maxMessage = 65535
 
-// StartPrimary starts one on a port of its own.
+// StartPrimary starts a Primary on the given loopback port.
 func StartPrimary(port int, zones map[string]Raw) (*Primary, error) {
 	p := &Primary{Addr: fmt.Sprintf("127.0.0.1:%d", port), zones: zones, sent: map[string]int{}}
 	udp, err := net.ListenPacket("udp", p.Addr)
@@ -43,30 +43,30 @@ func StartPrimary(port int, zones map[string]Raw) (*Primary, error) {
 		return nil, err
 	}
 	for _, s := range []*dns.Server{{PacketConn: udp, Handler: p}, {Listener: tcp, Handler: p, MaxTCPQueries: -1}} {
-		p.stop = append(p.stop, s)
+		p.servers = append(p.servers, s)
 		go func() { _ = s.ActivateAndServe() }()
 	}
 	return p, nil
 }
 
-// Stop ends it.
+// Stop shuts the server down.
 func (p *Primary) Stop() {
-	for _, s := range p.stop {
+	for _, s := range p.servers {
 		_ = s.Shutdown()
 	}
 }
 
-// Sent is how often a zone was sent whole.
+// Sent returns the number of completed transfers of a zone.
 func (p *Primary) Sent(apex string) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.sent[apex]
 }
 
-// ServeDNS answers for SOA and AXFR; it is a dns.Handler.
+// ServeDNS implements dns.Handler for SOA and AXFR queries.
 func (p *Primary) ServeDNS(w dns.ResponseWriter, m *dns.Msg) {
 	q := m.Question[0]
-	odd, ok := p.zones[q.Name]
+	record, ok := p.zones[q.Name]
 	if !ok || m.Opcode != dns.OpcodeQuery {
 		r := new(dns.Msg)
 		_ = w.WriteMsg(r.SetRcode(m, dns.RcodeRefused))
@@ -75,10 +75,10 @@ func (p *Primary) ServeDNS(w dns.ResponseWriter, m *dns.Msg) {
 	soa := Raw{q.Name, dns.TypeSOA, soaData()}
 	all := [][]Raw{{soa}}
 	if q.Qtype == dns.TypeAXFR {
-		all = [][]Raw{{soa, {q.Name, dns.TypeNS, wireName("ns.invalid.")}}, {odd, soa}} // who reads too little or too much of it stumbles over what follows
+		all = [][]Raw{{soa, {q.Name, dns.TypeNS, wireName("ns.invalid.")}}, {record, soa}} // the SOA after the record exposes a parser that misreads its length
 	}
-	if len(odd.Data) > maxMessage/2 && len(all) > 1 {
-		all = append(all[:1], []Raw{odd}, []Raw{soa})
+	if len(record.Data) > maxMessage/2 && len(all) > 1 {
+		all = append(all[:1], []Raw{record}, []Raw{soa})
 	}
 	for _, part := range all {
 		packet := message(m.Id, q, part)
@@ -96,7 +96,7 @@ func (p *Primary) ServeDNS(w dns.ResponseWriter, m *dns.Msg) {
 	}
 }
 
-// message is an authoritative answer that holds records as they are.
+// message returns an authoritative response that contains the records verbatim.
 func message(id uint16, q dns.Question, answer []Raw) []byte {
 	b := binary.BigEndian.AppendUint16(nil, id)
 	b = append(b, 0x84, 0, 0, 1, 0, byte(len(answer)), 0, 0, 0, 0)
@@ -116,7 +116,7 @@ func message(id uint16, q dns.Question, answer []Raw) []byte {
 
 func soaData() []byte {
 	b := append(wireName("ns.invalid."), wireName("hostmaster.invalid.")...)
-	for _, n := range []uint32{1, 3600, 1, 1209600, 60} { // who did not take it asks again after a second
+	for _, n := range []uint32{1, 3600, 1, 1209600, 60} { // a failed transfer is retried after one second
 		b = binary.BigEndian.AppendUint32(b, n)
 	}
 	return b
@@ -126,7 +126,7 @@ func wireName(name string) []byte {
 	b := make([]byte, 256)
 	n, err := dns.PackDomainName(name, b, 0, nil, false)
 	if err != nil {
-		panic(fmt.Sprintf("%q: %v", name, err)) // those who test give names
+		panic(fmt.Sprintf("%q: %v", name, err)) // callers pass valid names
 	}
 	return b[:n]
 }

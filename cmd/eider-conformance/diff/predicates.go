@@ -10,13 +10,13 @@ import (
 	"github.com/eider-dns/eider/nameserver/compare/reply"
 )
 
-// meta tells whether the type asked for stands for many.
-func (c *Case) meta() bool { return c.Type == dns.TypeANY || c.Type == dns.TypeRRSIG }
+// isMetaQuery reports whether QTYPE matches several RRsets.
+func (c *Case) isMetaQuery() bool { return c.Type == dns.TypeANY || c.Type == dns.TypeRRSIG }
 
-// samePath tells whether the aliases of one answer are the first of the other's.
+// samePath reports whether one response's alias chain is a prefix of the other's.
 func (c *Case) samePath() bool { return reply.SamePath(c.Ours, c.Theirs) }
 
-// names are the name asked for and what aliases of either answer lead to.
+// names returns QNAME and the alias targets in both responses.
 func (c *Case) names() []string {
 	out := []string{c.Name}
 	for _, r := range []*Reply{c.Ours, c.Theirs} {
@@ -27,7 +27,7 @@ func (c *Case) names() []string {
 	return out
 }
 
-// zone is the apex of the deepest zone a name is in, "" if there is none.
+// zone returns the apex of the deepest zone that contains name, or "".
 func (c *Case) zone(name string) (apex string) {
 	for _, z := range c.Zones {
 		if Under(name, z.Apex) && len(z.Apex) > len(apex) {
@@ -39,8 +39,8 @@ func (c *Case) zone(name string) (apex string) {
 
 const star = "\x01*"
 
-// wildcard tells whether a wildcard that owns type t may stand in for one of the names.
-func (c *Case) wildcard(t uint16) bool {
+// hasWildcardOfType reports whether a wildcard that owns type t may match one of c.names.
+func (c *Case) hasWildcardOfType(t uint16) bool {
 	for _, z := range c.Zones {
 		for owner, types := range z.Types {
 			if len(owner) < 2 || owner[:2] != star || !slices.Contains(types, t) || owner == z.Apex {
@@ -56,8 +56,8 @@ func (c *Case) wildcard(t uint16) bool {
 	return false
 }
 
-// substituted tells whether there is a wildcard that may stand in for one of the names.
-func (c *Case) substituted() bool {
+// hasWildcard reports whether any wildcard may match one of c.names.
+func (c *Case) hasWildcard() bool {
 	for _, z := range c.Zones {
 		for owner := range z.Types {
 			if len(owner) < 2 || owner[:2] != star || owner == z.Apex {
@@ -73,15 +73,15 @@ func (c *Case) substituted() bool {
 	return false
 }
 
-// only tells whether the replies differ in nothing but these parts.
-func only(parts []Part, in ...Part) bool {
-	return !slices.ContainsFunc(parts, func(p Part) bool { return !slices.Contains(in, p) })
+// only reports whether all parts are listed in allowed.
+func only(parts []Part, allowed ...Part) bool {
+	return !slices.ContainsFunc(parts, func(p Part) bool { return !slices.Contains(allowed, p) })
 }
 
-// someRRsets tells whether our answer is made of whole RRsets of those all servers
-// have, signatures left out.
-func (c *Case) someRRsets() bool {
-	ours, all := sets(c.Ours.Sections[Answer]), sets(c.All)
+// hasCompleteRRsets reports whether each RRset in Eider's answer equals the union of that RRset in
+// all servers' answers.
+func (c *Case) hasCompleteRRsets() bool {
+	ours, all := groupRRsets(c.Ours.Sections[Answer]), groupRRsets(c.All)
 	for key, set := range ours {
 		if !slices.Equal(set, all[key]) {
 			return false
@@ -90,8 +90,8 @@ func (c *Case) someRRsets() bool {
 	return true
 }
 
-// sets are records by owner and type, RRSIGs by what they cover.
-func sets(rrs []Record) map[string][]string {
+// groupRRsets groups records by owner and type, and RRSIGs also by the type covered.
+func groupRRsets(rrs []Record) map[string][]string {
 	m := make(map[string][]string)
 	for _, rr := range rrs {
 		key := fmt.Sprintf("%s|%d", rr.Owner, rr.Type)
@@ -107,16 +107,16 @@ func sets(rrs []Record) map[string][]string {
 	return m
 }
 
-// undelegated tells whether one of the names is an apex that the zone above does
-// not delegate.
-func (c *Case) undelegated() bool {
+// isUndelegatedApex reports whether one of c.names is the apex of a zone that its parent does not
+// delegate.
+func (c *Case) isUndelegatedApex() bool {
 	return slices.ContainsFunc(c.names(), func(name string) bool {
 		if len(name) < 2 || c.zone(name) != name {
 			return false
 		}
-		above := c.zone(name[1+int(name[0]):])
+		parent := c.zone(name[1+int(name[0]):])
 		for _, z := range c.Zones {
-			if z.Apex == above {
+			if z.Apex == parent {
 				return !slices.Contains(z.Types[name], dns.TypeNS)
 			}
 		}
@@ -124,19 +124,20 @@ func (c *Case) undelegated() bool {
 	})
 }
 
-// home is the apex of the zone that answers for a name: for DS that above a cut.
-func (c *Case) home(name string) string {
+// authoritativeZone returns the apex of the zone that answers for name. For DS that is the parent
+// zone.
+func (c *Case) authoritativeZone(name string) string {
 	if len(name) > 1 && c.Type == dns.TypeDS {
-		if above := c.zone(name[1+int(name[0]):]); above != "" {
-			return above
+		if parent := c.zone(name[1+int(name[0]):]); parent != "" {
+			return parent
 		}
 	}
 	return c.zone(name)
 }
 
-// emptyWildcard tells whether a wildcard that may stand in for one of the names
-// owns nothing but has names below.
-func (c *Case) emptyWildcard() bool {
+// hasEmptyWildcard reports whether a wildcard that is an empty non-terminal may match one of
+// c.names.
+func (c *Case) hasEmptyWildcard() bool {
 	for _, z := range c.Zones {
 		for owner := range z.Types {
 			for rest := owner; len(rest) > len(z.Apex); rest = rest[1+int(rest[0]):] {
@@ -154,28 +155,27 @@ func (c *Case) emptyWildcard() bool {
 	return false
 }
 
-// leaves tells whether an alias both follow leads out of the zone it is in, into another
-// one that is here.
-func (c *Case) leaves() bool {
+// aliasCrossesZones reports whether both servers follow an alias into another hosted zone.
+func (c *Case) aliasCrossesZones() bool {
 	ours, theirs := c.Ours.Aliases(), c.Theirs.Aliases()
 	for i := range min(len(ours), len(theirs)) {
 		if ours[i].Owner != theirs[i].Owner || ours[i].Data != theirs[i].Data {
 			return false
 		}
-		if to := c.home(ours[i].Data); to != "" && to != c.home(ours[i].Owner) {
+		if to := c.authoritativeZone(ours[i].Data); to != "" && to != c.authoritativeZone(ours[i].Owner) {
 			return true
 		}
 	}
 	return false
 }
 
-// starred tells whether one of the names starts with the label *.
-func (c *Case) starred() bool {
+// hasStarLabel reports whether one of c.names starts with the label *.
+func (c *Case) hasStarLabel() bool {
 	return slices.ContainsFunc(c.names(), func(name string) bool { return len(name) > 2 && name[:2] == star })
 }
 
-// within tells whether one reply has all of what the other has in a section.
-func (c *Case) within(section int) bool {
+// isSectionSubset reports whether a section of one response is a subset of the other's.
+func (c *Case) isSectionSubset(section int) bool {
 	a, b := reply.Multiset(c.Ours.Sections[section]), reply.Multiset(c.Theirs.Sections[section])
 	if len(a) > len(b) {
 		a, b = b, a
@@ -183,14 +183,14 @@ func (c *Case) within(section int) bool {
 	return subset(a, b)
 }
 
-// subset tells whether all of a is in b.
+// subset reports whether b contains every element of a.
 func subset(a, b []string) bool {
 	return !slices.ContainsFunc(a, func(rr string) bool { return !slices.Contains(b, rr) })
 }
 
-// optedOut tells whether above one of the names is an empty non-terminal that is there
-// for nothing but insecure cuts, in a zone with opt-out.
-func (c *Case) optedOut() bool {
+// hasOptOutAncestor reports whether one of c.names is at or below an empty non-terminal that exists
+// only for insecure delegations, in a zone with opt-out.
+func (c *Case) hasOptOutAncestor() bool {
 	for _, z := range c.Zones {
 		if !z.OptOut {
 			continue
@@ -200,7 +200,7 @@ func (c *Case) optedOut() bool {
 				continue
 			}
 			for ; len(name) > len(z.Apex); name = name[1+int(name[0]):] {
-				if z.insecureEmpty(name) {
+				if z.isInsecureENT(name) {
 					return true
 				}
 			}
@@ -209,8 +209,9 @@ func (c *Case) optedOut() bool {
 	return false
 }
 
-// insecureEmpty tells whether all there is at or below a name without data is at or below insecure cuts.
-func (z *Zone) insecureEmpty(name string) bool {
+// isInsecureENT reports whether name is an empty non-terminal whose descendants are all at or below
+// insecure delegations.
+func (z *Zone) isInsecureENT(name string) bool {
 	if len(z.Types[name]) > 0 {
 		return false
 	}
@@ -232,27 +233,27 @@ func (z *Zone) insecureEmpty(name string) bool {
 	return found
 }
 
-// foreign tells whether one of the names, or what is above it in its zone, is there in
-// another zone of the family, though in that place only its own counts.
-func (c *Case) foreign() bool {
+// overlapsOtherZone reports whether another zone of the family has names in the subtree, directly
+// below the apex, that contains one of c.names.
+func (c *Case) overlapsOtherZone() bool {
 	for _, name := range c.names() {
-		home := c.home(name)
-		if home == "" {
+		apex := c.authoritativeZone(name)
+		if apex == "" {
 			continue
 		}
-		next := name // the label below the apex
-		for next != home && next[1+int(next[0]):] != home {
+		next := name // the ancestor directly below the apex
+		for next != apex && next[1+int(next[0]):] != apex {
 			next = next[1+int(next[0]):]
 		}
-		if next == home {
+		if next == apex {
 			continue
 		}
 		for _, z := range c.Zones {
-			if z.Apex == home {
+			if z.Apex == apex {
 				continue
 			}
 			for owner := range z.Types {
-				if owner != home && Under(owner, next) {
+				if owner != apex && Under(owner, next) {
 					return true
 				}
 			}
@@ -261,29 +262,29 @@ func (c *Case) foreign() bool {
 	return false
 }
 
-// zeroOctets tells whether one of the names, or one in its zone, has an octet 0 in a label.
-func (c *Case) zeroOctets() bool {
+// hasZeroBytes reports whether one of c.names, or a name in its zone, has a zero byte in a label.
+func (c *Case) hasZeroBytes() bool {
 	for _, name := range c.names() {
-		home := c.home(name)
+		apex := c.authoritativeZone(name)
 		for _, z := range c.Zones {
-			if z.Apex != home {
+			if z.Apex != apex {
 				continue
 			}
 			for owner := range z.Types {
-				if zeroOctet(owner) {
+				if hasZeroByte(owner) {
 					return true
 				}
 			}
 		}
-		if zeroOctet(name) {
+		if hasZeroByte(name) {
 			return true
 		}
 	}
 	return false
 }
 
-// zeroOctet tells whether a label of a name in wire form has an octet 0.
-func zeroOctet(name string) bool {
+// hasZeroByte reports whether a label of a name in wire format contains a zero byte.
+func hasZeroByte(name string) bool {
 	for len(name) > 1 {
 		n := 1 + int(name[0])
 		if strings.IndexByte(name[1:n], 0) >= 0 {
@@ -294,16 +295,16 @@ func zeroOctet(name string) bool {
 	return false
 }
 
-// beforeStar tells whether a zone one of the names is in has a label whose first octet is below that of *.
-func (c *Case) beforeStar() bool {
+// hasLabelBeforeStar reports whether the zone of one of c.names has a label that sorts before *.
+func (c *Case) hasLabelBeforeStar() bool {
 	for _, name := range c.names() {
-		home := c.home(name)
+		apex := c.authoritativeZone(name)
 		for _, z := range c.Zones {
-			if z.Apex != home {
+			if z.Apex != apex {
 				continue
 			}
 			for owner := range z.Types {
-				for rest := owner; len(rest) > len(home); rest = rest[1+int(rest[0]):] {
+				for rest := owner; len(rest) > len(apex); rest = rest[1+int(rest[0]):] {
 					if rest[1] < '*' {
 						return true
 					}
@@ -314,20 +315,22 @@ func (c *Case) beforeStar() bool {
 	return false
 }
 
-// likewise tells whether the replies differ in this part, or in which RRsets of ANY they tell.
-func (c *Case) likewise(parts []Part, part Part) bool {
-	return only(parts, part, Truncated) || c.meta() && only(parts, part, InAnswer, Truncated) && c.someRRsets()
+// differsOnlyIn reports whether the responses differ only in part, apart from truncation and the
+// choice of RRsets for ANY.
+func (c *Case) differsOnlyIn(parts []Part, part Part) bool {
+	return only(parts, part, Truncated) || c.isMetaQuery() && only(parts, part, InAnswer, Truncated) && c.hasCompleteRRsets()
 }
 
-// madeGlue tells whether theirs has our glue and more, all of it for names without addresses.
-func (c *Case) madeGlue() bool {
+// hasSynthesizedGlue reports whether the peer's glue is Eider's plus addresses that exist in no
+// zone.
+func (c *Case) hasSynthesizedGlue() bool {
 	ours, theirs := c.Ours.Glue(), c.Theirs.Glue()
 	if !subset(ours, theirs) {
 		return false
 	}
 	for _, rr := range c.Theirs.Sections[Additional] {
 		if len(rr.Owner) > 2 && rr.Owner[:2] == star {
-			continue // Knot gives the owner of the wildcard for some
+			continue // Knot sometimes keeps the wildcard as the owner
 		}
 		for _, z := range c.Zones {
 			if slices.Contains(z.Types[rr.Owner], rr.Type) && !slices.Contains(ours, rr.One()) && slices.Contains(theirs, rr.One()) {

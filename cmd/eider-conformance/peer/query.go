@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	window    = 32                     // questions under way at once
-	patience  = 700 * time.Millisecond // until a question is asked again
-	tries     = 6
-	maxDials  = 20
-	hang      = 4                      // times patience without any reply: it hangs
-	silence   = 400 * time.Millisecond // until a packet is taken to have no reply
-	hushTries = 2
-	hushed    = 128 // packets under way at once that may get no reply
+	window           = 32 // maximum number of outstanding queries
+	retryTimeout     = 700 * time.Millisecond
+	tries            = 6
+	maxDials         = 20
+	hangTimeouts     = 4                      // consecutive timeouts after which a server is considered hung
+	malformedTimeout = 400 * time.Millisecond // wait for the response to a malformed packet
+	malformedTries   = 2
+	malformedWindow  = 128 // maximum number of outstanding malformed packets
 )
 
 func soa(apex string) []byte {
@@ -30,12 +30,12 @@ func soa(apex string) []byte {
 	m.RecursionDesired = false
 	p, err := m.Pack()
 	if err != nil {
-		panic(fmt.Sprintf("%q: %v", apex, err)) // apexes are names
+		panic(fmt.Sprintf("%q: %v", apex, err)) // callers pass valid names
 	}
 	return p
 }
 
-// SOA asks for the SOA records of the zones and tells which are here.
+// SOA reports for each zone whether the server has loaded it.
 func (s *Server) SOA(zones []Zone) ([]bool, error) {
 	packets := make([][]byte, len(zones))
 	for i, z := range zones {
@@ -45,16 +45,16 @@ func (s *Server) SOA(zones []Zone) ([]bool, error) {
 	if err != nil {
 		return nil, err
 	}
-	here := make([]bool, len(zones))
+	loaded := make([]bool, len(zones))
 	for i, r := range replies {
 		var m dns.Msg
-		here[i] = m.Unpack(r) == nil && m.Authoritative && len(m.Answer) > 0 && m.Answer[0].Header().Rrtype == dns.TypeSOA // or a DNAME above leads elsewhere
+		loaded[i] = m.Unpack(r) == nil && m.Authoritative && len(m.Answer) > 0 && m.Answer[0].Header().Rrtype == dns.TypeSOA // a DNAME in a parent zone may redirect the query
 	}
-	return here, nil
+	return loaded, nil
 }
 
-// Ask sends packets, a window of them at a time, and gathers the replies; nil for
-// those that got none. It numbers the packets, so their ids change.
+// Ask sends the queries and returns their responses, nil where there was none. It overwrites the
+// message IDs in packets.
 func (s *Server) Ask(packets [][]byte, tcp bool) ([][]byte, error) {
 	if tcp {
 		return s.askTCP(packets)
@@ -64,51 +64,51 @@ func (s *Server) Ask(packets [][]byte, tcp bool) ([][]byte, error) {
 		return nil, err
 	}
 	defer conn.Close()
-	replies, tried, open := make([][]byte, len(packets)), make([]uint8, len(packets)), make([]int, 0, window)
+	replies, tried, pending := make([][]byte, len(packets)), make([]uint8, len(packets)), make([]int, 0, window)
 	buf := make([]byte, 65536)
-	quiet := 0 // deadlines since the last reply
-	for next := 0; next < len(packets) || len(open) > 0; {
+	quiet := 0 // timeouts since the last response
+	for next := 0; next < len(packets) || len(pending) > 0; {
 		var err error
-		for len(open) < window && next < len(packets) && err == nil {
-			open = append(open, next)
+		for len(pending) < window && next < len(packets) && err == nil {
+			pending = append(pending, next)
 			err = s.send(conn, packets, next, tried)
 			next++
 		}
 		n := 0
 		if err == nil {
-			_ = conn.SetReadDeadline(time.Now().Add(patience))
+			_ = conn.SetReadDeadline(time.Now().Add(retryTimeout))
 			n, err = conn.Read(buf)
 		}
 		if quiet++; err == nil {
 			quiet = 0
 		}
 		switch {
-		case errors.Is(err, os.ErrDeadlineExceeded) && quiet == hang && s.revive != nil:
-			if err := s.single(conn, packets, open, replies, buf, true); err != nil {
+		case errors.Is(err, os.ErrDeadlineExceeded) && quiet == hangTimeouts && s.revive != nil:
+			if err := s.retrySingly(conn, packets, pending, replies, buf, true); err != nil {
 				return nil, err
 			}
-			open, quiet = open[:0], 0
+			pending, quiet = pending[:0], 0
 			continue
 		case errors.Is(err, os.ErrDeadlineExceeded):
-			again := open[:0]
-			for _, i := range open {
+			again := pending[:0]
+			for _, i := range pending {
 				if tried[i] < tries {
 					again = append(again, i)
-					_ = s.send(conn, packets, i, tried) // it is seen when reading
+					_ = s.send(conn, packets, i, tried) // the next read reports the error
 				}
 			}
-			open = again
+			pending = again
 			continue
-		case errors.Is(err, syscall.ECONNREFUSED): // it died of one of these
-			if err := s.single(conn, packets, open, replies, buf, false); err != nil {
+		case errors.Is(err, syscall.ECONNREFUSED): // one of the pending queries crashed it
+			if err := s.retrySingly(conn, packets, pending, replies, buf, false); err != nil {
 				return nil, err
 			}
-			open = open[:0]
+			pending = pending[:0]
 			continue
 		case err != nil:
 			return nil, fmt.Errorf("%s: %w", s.Name, err)
 		}
-		open = take(buf[:n], open, replies)
+		pending = matchReply(buf[:n], pending, replies)
 	}
 	return replies, nil
 }
@@ -120,36 +120,36 @@ func (s *Server) send(conn net.Conn, packets [][]byte, i int, tried []uint8) err
 	return err
 }
 
-// take keeps a reply if it is to an open question, which is then open no more.
-func take(p []byte, open []int, replies [][]byte) []int {
-	for k, i := range open {
+// matchReply stores p if it answers a pending query, and returns the queries still pending.
+func matchReply(p []byte, pending []int, replies [][]byte) []int {
+	for k, i := range pending {
 		if len(p) >= 12 && uint16(i) == binary.BigEndian.Uint16(p) {
 			replies[i] = append([]byte(nil), p...)
-			return append(open[:k], open[k+1:]...)
+			return append(pending[:k], pending[k+1:]...)
 		}
 	}
-	return open
+	return pending
 }
 
-// single asks questions one at a time, after the server has died of one of them or
-// hangs in it. The one it does that again with gets no reply.
-func (s *Server) single(conn net.Conn, packets [][]byte, open []int, replies [][]byte, buf []byte, hangs bool) error {
-	if err := s.back(hangs); err != nil {
+// retrySingly resends the pending queries one by one after the server crashed or hung. The query
+// that causes it again gets no response.
+func (s *Server) retrySingly(conn net.Conn, packets [][]byte, pending []int, replies [][]byte, buf []byte, hangs bool) error {
+	if err := s.restart(hangs); err != nil {
 		return err
 	}
-	for _, i := range open {
+	for _, i := range pending {
 		for try := 0; try < 3 && replies[i] == nil; try++ {
 			_, err := conn.Write(packets[i])
 			for err == nil && replies[i] == nil {
-				_ = conn.SetReadDeadline(time.Now().Add(patience))
+				_ = conn.SetReadDeadline(time.Now().Add(retryTimeout))
 				var n int
 				if n, err = conn.Read(buf); err == nil {
-					take(buf[:n], []int{i}, replies)
+					matchReply(buf[:n], []int{i}, replies)
 				}
 			}
 			refused := errors.Is(err, syscall.ECONNREFUSED)
 			if refused || replies[i] == nil && try == 2 {
-				if err := s.back(!refused); err != nil {
+				if err := s.restart(!refused); err != nil {
 					return err
 				}
 			}
@@ -158,10 +158,10 @@ func (s *Server) single(conn net.Conn, packets [][]byte, open []int, replies [][
 	return nil
 }
 
-// back waits until a server that does not listen, or hangs, answers again.
-func (s *Server) back(hangs bool) error {
+// restart waits until a crashed or hung server answers again.
+func (s *Server) restart(hangs bool) error {
 	if s.revive == nil {
-		return fmt.Errorf("%s does not listen any more: %w", s.Name, syscall.ECONNREFUSED)
+		return fmt.Errorf("%s stopped listening: %w", s.Name, syscall.ECONNREFUSED)
 	}
 	return s.revive(hangs)
 }
@@ -180,7 +180,7 @@ func (s *Server) askTCP(packets [][]byte) ([][]byte, error) {
 			c, err := net.DialTimeout("tcp", s.Addr, 5*time.Second)
 			if err != nil && dials < maxDials {
 				dials++
-				if err = s.back(false); err == nil {
+				if err = s.restart(false); err == nil {
 					continue
 				}
 			}
@@ -194,7 +194,7 @@ func (s *Server) askTCP(packets [][]byte) ([][]byte, error) {
 			_ = conn.Close()
 			conn = nil
 			switch fails++; {
-			case step > 1: // one of them it does not take: find out which
+			case step > 1: // find the query that the server rejects
 				step, fails = 1, 0
 			case fails > tries/2:
 				fails, from = 0, to
@@ -209,7 +209,7 @@ func (s *Server) askTCP(packets [][]byte) ([][]byte, error) {
 	return replies, nil
 }
 
-// exchange sends some packets over a connection and reads as many replies, in any order.
+// exchange pipelines packets over conn and reads as many responses, in any order.
 func exchange(conn net.Conn, packets, replies [][]byte, number int) error {
 	_ = conn.SetDeadline(time.Now().Add(10 * time.Second))
 	var out []byte
@@ -239,16 +239,16 @@ func exchange(conn net.Conn, packets, replies [][]byte, number int) error {
 	return nil
 }
 
-// Hush sends packets that may get no reply, each from a socket of its own.
-func (s *Server) Hush(packets [][]byte) ([][]byte, error) {
+// SendMalformed sends packets that may get no response, each from its own socket.
+func (s *Server) SendMalformed(packets [][]byte) ([][]byte, error) {
 	replies, errs := make([][]byte, len(packets)), make(chan error, len(packets))
-	slots := make(chan struct{}, hushed)
+	slots := make(chan struct{}, malformedWindow)
 	for i := range packets {
 		slots <- struct{}{}
 		go func() {
 			defer func() { <-slots }()
 			var err error
-			replies[i], err = s.hush(packets[i])
+			replies[i], err = s.sendMalformed(packets[i])
 			errs <- err
 		}()
 	}
@@ -261,18 +261,18 @@ func (s *Server) Hush(packets [][]byte) ([][]byte, error) {
 	return replies, first
 }
 
-func (s *Server) hush(packet []byte) ([]byte, error) {
+func (s *Server) sendMalformed(packet []byte) ([]byte, error) {
 	conn, err := net.Dial("udp", s.Addr)
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close()
 	buf := make([]byte, 65536)
-	for range hushTries {
+	for range malformedTries {
 		if _, err := conn.Write(packet); err != nil && !errors.Is(err, syscall.ECONNREFUSED) {
 			return nil, fmt.Errorf("%s: %w", s.Name, err)
 		}
-		_ = conn.SetReadDeadline(time.Now().Add(silence))
+		_ = conn.SetReadDeadline(time.Now().Add(malformedTimeout))
 		if n, err := conn.Read(buf); err == nil {
 			return append([]byte(nil), buf[:n]...), nil
 		} else if !errors.Is(err, os.ErrDeadlineExceeded) && !errors.Is(err, syscall.ECONNREFUSED) {

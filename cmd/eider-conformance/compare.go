@@ -1,0 +1,192 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eider-conformance/diff"
+	"github.com/eider-dns/eider/cmd/eider-conformance/gen"
+	"github.com/eider-dns/eider/nameserver/compare/reply"
+)
+
+// verdict is the result of comparing the responses to one query.
+type verdict struct {
+	invalid   string            // defect of Eider's response, regardless of the peers
+	matching  []string          // peers with the same response
+	differing map[string]string // by differing peer: the rule, or the parts that differ
+	explained map[string]bool   // by differing peer: the difference is explained
+	absent    []string          // peers that did not load the zones
+	skipped   string            // reason why nothing was compared
+}
+
+// unexplained reports whether Eider's response is invalid, or matches no peer and has a difference
+// that no rule explains.
+func (v *verdict) unexplained() bool {
+	if v.skipped != "" {
+		return false
+	}
+	if v.invalid != "" {
+		return true
+	}
+	if len(v.matching) > 0 {
+		return false
+	}
+	for p := range v.differing {
+		if !v.explained[p] {
+			return true
+		}
+	}
+	return false
+}
+
+// unexplainedPeer returns a peer that differs without a rule although another agrees with Eider, or
+// "".
+func (v *verdict) unexplainedPeer() string {
+	for p := range v.differing {
+		if !v.explained[p] && len(v.matching) > 0 {
+			return p
+		}
+	}
+	return ""
+}
+
+// class returns the verdict's category in the summary.
+func (v *verdict) class() string {
+	switch {
+	case v.skipped != "":
+		return v.skipped
+	case v.invalid != "":
+		return "UNSOUND: " + v.invalid
+	case len(v.differing) == 0 && len(v.matching) == 0:
+		return "zones refused by all others"
+	case len(v.differing) == 0:
+		return "all match"
+	}
+	var parts []string
+	for p, reason := range v.differing {
+		parts = append(parts, p+": "+reason)
+	}
+	slices.Sort(parts)
+	return strings.Join(parts, "; ")
+}
+
+// compare compares the responses to a query.
+func (r *runner) compare(s *serverSet, a *query) verdict {
+	v := verdict{differing: make(map[string]string), explained: make(map[string]bool)}
+	last := len(s.peers)
+	if !s.loaded[last][a.family.Number] {
+		v.skipped = "zones refused by Eider"
+		return v
+	}
+	if s.resigned[a.family.Number] {
+		v.skipped = "signatures renewed during the queries"
+		return v
+	}
+	c := diff.Case{Type: a.q.Type, TCP: a.q.TCP, DO: a.q.DO, Size: maxUDPSize(a)}
+	var wire [256]byte
+	n, err := dns.PackDomainName(strings.ToLower(a.q.Name), wire[:], 0, nil, false)
+	if err != nil {
+		v.invalid = err.Error()
+		return v
+	}
+	c.Name = string(wire[:n])
+	c.Zones = a.zones
+	if c.Ours, v.invalid = parseReply(a.replies[last]); v.invalid != "" {
+		return v
+	}
+	if a.tcpReplies != nil {
+		if c.OursWhole, v.invalid = parseReply(a.tcpReplies[last]); v.invalid != "" {
+			return v
+		}
+		if v.invalid = reply.Sound(c.Name, a.q.Type, c.OursWhole); v.invalid != "" {
+			return v
+		}
+	} else if v.invalid = reply.Sound(c.Name, a.q.Type, c.Ours); v.invalid != "" {
+		return v
+	}
+	if cd := c.Ours.Flags&reply.CD != 0; cd != a.q.CD && v.invalid == "" {
+		v.invalid = "CD is not copied from the query (RFC 4035 section 3.1.6)" // NSD and Knot clear it, so it is not compared
+	}
+	for i := range a.replies {
+		p := a.replies[i]
+		if a.tcpReplies != nil {
+			p = a.tcpReplies[i]
+		}
+		if r, _ := parseReply(p); r != nil && s.loaded[i][a.family.Number] {
+			c.All = append(c.All, r.Sections[reply.Answer]...)
+		}
+	}
+	for i, p := range s.peers {
+		if !s.loaded[i][a.family.Number] {
+			v.absent = append(v.absent, p.Name)
+			continue
+		}
+		c.Peer = p.Name
+		var reason string
+		if c.Theirs, reason = parseReply(a.replies[i]); reason != "" {
+			v.differing[p.Name], v.explained[p.Name] = reason, true // the peer probably crashed
+			continue
+		}
+		c.TheirsWhole = nil
+		if a.tcpReplies != nil {
+			if c.TheirsWhole, reason = parseReply(a.tcpReplies[i]); reason != "" {
+				v.differing[p.Name], v.explained[p.Name] = reason, true
+				continue
+			}
+		}
+		rule, parts := c.Compare()
+		switch {
+		case rule == "" && len(parts) == 0:
+			v.matching = append(v.matching, p.Name)
+		case rule != "":
+			v.differing[p.Name], v.explained[p.Name] = rule, true
+		default:
+			v.differing[p.Name] = fmt.Sprint(parts)
+		}
+	}
+	return v
+}
+
+func parseReply(p []byte) (*reply.Reply, string) {
+	if p == nil {
+		return nil, "no reply"
+	}
+	r, err := reply.Parse(p)
+	if err != nil {
+		return nil, "unreadable: " + err.Error()
+	}
+	return r, ""
+}
+
+// maxUDPSize returns the size limit of a UDP response to the query.
+func maxUDPSize(a *query) int {
+	if !a.q.EDNS {
+		return 512
+	}
+	return min(max(512, int(a.q.Size)), 1232)
+}
+
+// describeZones describes a family's zones for the rules.
+func describeZones(f *gen.Family) (zones []diff.Zone) {
+	wire := func(name string) string {
+		var b [256]byte
+		n, err := dns.PackDomainName(strings.ToLower(name), b[:], 0, nil, false)
+		if err != nil {
+			return ""
+		}
+		return string(b[:n])
+	}
+	for _, z := range f.Zones {
+		d := diff.Zone{Apex: wire(z.Apex), Types: make(map[string][]uint16)}
+		d.OptOut = z.Sign != nil && z.Sign.NSEC3 && z.Sign.OptOut && !z.Sign.Live // Eider has an NSEC3 for each empty non-terminal
+		for _, rr := range z.Plain {
+			owner := wire(rr.Header().Name)
+			d.Types[owner] = append(d.Types[owner], rr.Header().Rrtype)
+		}
+		zones = append(zones, d)
+	}
+	return zones
+}
