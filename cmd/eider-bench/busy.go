@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -68,16 +66,21 @@ func (q *querySession) busy() error {
 	if err != nil {
 		return err
 	}
-	dir := filepath.Join(q.dir, "busy")
-	c, err := q.threeNodes(dir, d)
+	c, err := q.newCluster(3, "busy", map[string]any{"limits": map[string]any{"workers": 1, "rrl": 0, "snapshot_entries": busySnapshots}})
 	if err != nil {
 		return err
 	}
 	defer c.StopAll()
-	port, err := portOf(c.Nodes[0].Query)
-	if err != nil {
+	if err := c.StartAll(); err != nil {
 		return err
 	}
+	if err := waitAll(c); err != nil {
+		return err
+	}
+	if err := d.loadInto(c); err != nil {
+		return err
+	}
+	port := portOf(c.Nodes[0].Query)
 	list := generateQueries(d.count, mixed, d.query)
 	b := &busyRun{Rounds: q.rounds, apex: "bench.test"}
 	q.Busy = b
@@ -146,35 +149,6 @@ func (b *busyRun) duringWrites(c *eidertest.Cluster, measure func() (pacedResult
 	close(stop)
 	b.Checkpoints += <-checkpoints
 	return p, errors.Join(err, <-done)
-}
-
-func (q *querySession) threeNodes(dir string, d *dataset) (*eidertest.Cluster, error) {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return nil, err
-	}
-	extra := map[string]any{"limits": map[string]any{"workers": 1, "rrl": 0, "snapshot_entries": busySnapshots}}
-	if q.logStore != "" {
-		extra["log_store"] = q.logStore
-	}
-	c, err := eidertest.New(q.eider, dir, 3, extra)
-	if err != nil {
-		return nil, err
-	}
-	if err = c.StartAll(); err == nil {
-		if _, err = c.Run("cluster", "wait", "-c", c.Config, "--all", "--timeout", "60s"); err == nil {
-			var out string
-			if out, err = c.Run(append([]string{"zone", "load", "-q", "-c", c.Config, "-n", "0"}, d.loadArgs()...)...); err != nil {
-				err = fmt.Errorf("zone load: %w\n%s", err, tail(out))
-			} else {
-				err = allCheckpointed(c)
-			}
-		}
-	}
-	if err != nil {
-		c.StopAll()
-		return nil, err
-	}
-	return c, nil
 }
 
 func (s *latencyStats) add(p pacedResult) {

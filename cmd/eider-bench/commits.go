@@ -75,7 +75,7 @@ var commitClients = []int{1, 16, 256, 2048}
 // response and for pipelined lines.
 func commits(s *session) error {
 	for _, nodes := range []int{1, 3} {
-		c, err := s.clusterOf(nodes, fmt.Sprintf("commits%d", nodes), nil)
+		c, err := s.startCluster(nodes, fmt.Sprintf("commits%d", nodes), nil)
 		if err != nil {
 			return err
 		}

@@ -57,15 +57,8 @@ func (q *querySession) connections(port int, file string, d time.Duration) (load
 	}, nil
 }
 
-// connectionsMain is the load generator's entry point. Arguments: ADDRESS FILE DURATION.
-func connectionsMain(args []string) {
-	if err := connectionsRun(args[0], args[1], args[2]); err != nil {
-		fmt.Fprintln(os.Stderr, "eider-bench:", err)
-		os.Exit(1)
-	}
-}
-
-func connectionsRun(addr, file, duration string) error {
+// connectionsMain is the entry point of the load generator.
+func connectionsMain(addr, file, duration string) error {
 	d, err := time.ParseDuration(duration)
 	if err != nil {
 		return err

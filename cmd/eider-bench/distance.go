@@ -36,8 +36,8 @@ func (f *wanCluster) stop() {
 }
 
 // startWAN starts three nodes whose links all have the properties w.
-func (s *session) startWAN(name string, w mesh.Way) (*wanCluster, error) {
-	c, err := s.newCluster(3, name, nil)
+func (s *session) startWAN(name string, w mesh.Way, extra map[string]any) (*wanCluster, error) {
+	c, err := s.newCluster(3, name, extra)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func distance(s *session) error {
 		}
 		if f == nil {
 			var err error
-			if f, err = s.startWAN("apart", mesh.Way{Delay: wanRTT / 2}); err != nil {
+			if f, err = s.startWAN("apart", mesh.Way{Delay: wanRTT / 2}, nil); err != nil {
 				return err
 			}
 			defer func() {
@@ -110,15 +110,9 @@ func wanWorkloadNames() (names []string) {
 	return names
 }
 
-// waitLeader waits for a leader and returns its index.
-func (f *wanCluster) waitLeader() (at int, err error) {
-	err = eidertest.Until("a leader", func() bool { at = leader(f.Cluster); return at >= 0 })
-	return at, err
-}
-
 // wanLatency measures the latency of sequential changes at the leader and at a follower.
 func (s *session) wanLatency(f *wanCluster) error {
-	at, err := f.waitLeader()
+	at, err := waitLeader(f.Cluster)
 	if err != nil {
 		return err
 	}
@@ -149,7 +143,7 @@ func (s *session) wanLatency(f *wanCluster) error {
 
 // wanThroughput measures many clients, spread over the nodes, that each wait for their response.
 func (s *session) wanThroughput(f *wanCluster) error {
-	at, err := f.waitLeader()
+	at, err := waitLeader(f.Cluster)
 	if err != nil {
 		return err
 	}
@@ -174,10 +168,10 @@ func (s *session) wanThroughput(f *wanCluster) error {
 func (s *session) wanFailover(f *wanCluster) error {
 	var gaps []time.Duration
 	for round := range s.scaled(10) {
-		if out, err := f.Run("cluster", "wait", "-c", f.Config, "--all", "--timeout", "60s"); err != nil {
-			return fmt.Errorf("%w\n%s", err, out)
+		if err := waitAll(f.Cluster); err != nil {
+			return err
 		}
-		at, err := f.waitLeader()
+		at, err := waitLeader(f.Cluster)
 		if err != nil {
 			return err
 		}
@@ -257,7 +251,7 @@ func (s *session) wanElections() error {
 
 func (s *session) countElections(rtt, each time.Duration) (string, error) {
 	link := mesh.Way{Delay: rtt / 2, Jitter: time.Duration(wanJitter * float64(rtt) / 2), Loss: wanLoss}
-	f, err := s.startWAN(fmt.Sprintf("peace%v", rtt), link)
+	f, err := s.startWAN(fmt.Sprintf("peace%v", rtt), link, nil)
 	if err != nil {
 		return "the cluster did not start", nil // a result, not an error
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
 	"os"
@@ -20,29 +21,21 @@ const wanBandwidth = 12_500_000
 // wanSnapshots wipes a remote node and measures its snapshot transfer, as well as the latency of
 // changes at the leader during it. It then repeats this with periodic connection resets.
 func (s *session) wanSnapshots() error {
-	c, err := s.newCluster(3, "snapshot", map[string]any{"limits": map[string]any{"trailing_entries": 64, "snapshot_entries": 128}})
+	f, err := s.startWAN("snapshot", mesh.Way{}, map[string]any{"limits": map[string]any{"trailing_entries": 64, "snapshot_entries": 128}})
 	if err != nil {
 		return err
 	}
-	m, err := mesh.Between(c)
-	if err != nil {
-		return err
-	}
-	f := &wanCluster{c, m}
 	defer f.stop()
-	if err := startUp(c); err != nil {
-		return err
-	}
 	records := s.scaled(700_000)
 	file, last := filepath.Join(s.dir, "far.zone"), fmt.Sprintf("h%d.million.test.", records-1)
 	if err := writeZone(file, records); err != nil {
 		return err
 	}
-	if out, err := c.Run("zone", "load", "-c", c.Config, "-n", "0", "million.test="+file); err != nil {
-		return fmt.Errorf("zone load: %w\n%s", err, out)
+	if err := runEider(f.Cluster, "zone", "load", "-n", "0", "million.test="+file); err != nil {
+		return err
 	}
 	for _, resets := range []bool{false, true} {
-		at, err := f.waitLeader()
+		at, err := waitLeader(f.Cluster)
 		if err != nil {
 			return err
 		}
@@ -67,7 +60,7 @@ func (f *wanCluster) resync(s *session, leaderIndex, at int, last string, resets
 	if err != nil {
 		return err
 	}
-	if err := checkpointed(f.Cluster); err != nil {
+	if err := allCheckpointed(f.Cluster); err != nil {
 		return err
 	}
 	n.Kill()
@@ -105,7 +98,7 @@ func (f *wanCluster) resync(s *session, leaderIndex, at int, last string, resets
 	if err != nil || !ended {
 		return errors.Join(fmt.Errorf("%s: not caught up after %v", label, took), err)
 	}
-	if taken, err := snapshotsIn(n); err != nil || taken == 0 {
+	if taken, err := n.Figure(`eider_raft_snapshots_total{direction="in"}`); err != nil || taken == 0 {
 		return errors.Join(fmt.Errorf("%s: the node caught up without a snapshot", label), err)
 	}
 	transferred := f.mesh.Passed(leaderIndex, at) - passed
@@ -142,4 +135,14 @@ func (f *wanCluster) changesUntil(at int, done func() bool) (took []time.Duratio
 		time.Sleep(20 * time.Millisecond)
 	}
 	return took, nil
+}
+
+// writeZone writes a zone with the given number of A records.
+func writeZone(path string, records int) error {
+	return writeFile(path, func(w *bufio.Writer) {
+		fmt.Fprint(w, "$ORIGIN million.test.\n$TTL 3600\n@ SOA ns1 hostmaster 1 3600 900 1209600 300\n@ NS ns1\nns1 A 192.0.2.1\n")
+		for i := range records {
+			fmt.Fprintf(w, "h%d A %s\n", i, hostA(i))
+		}
+	})
 }

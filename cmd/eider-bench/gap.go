@@ -27,20 +27,14 @@ var faults = []fault{
 	}, func(n *eidertest.Node) error { n.Signal(syscall.SIGCONT); return nil }},
 	{"transfer", func(c *eidertest.Cluster, at int) chan error {
 		done := make(chan error, 1)
-		go func() {
-			out, err := c.Run("cluster", "transfer", "-c", c.Config, "-n", c.Nodes[at].ID)
-			if err != nil {
-				err = fmt.Errorf("cluster transfer: %w\n%s", err, out)
-			}
-			done <- err
-		}()
+		go func() { done <- runEider(c, "cluster", "transfer", "-n", c.Nodes[at].ID) }()
 		return done
 	}, func(*eidertest.Node) error { return nil }},
 }
 
 // gap measures the longest time without an OK for a client at a follower, 20 times per fault.
 func gap(s *session) error {
-	c, err := s.cluster("gap", nil)
+	c, err := s.startCluster(3, "gap", nil)
 	if err != nil {
 		return err
 	}
@@ -60,11 +54,11 @@ func gap(s *session) error {
 }
 
 func gapOnce(c *eidertest.Cluster, f fault, round int) (time.Duration, error) {
-	if out, err := c.Run("cluster", "wait", "-c", c.Config, "--all", "--timeout", "60s"); err != nil {
-		return 0, fmt.Errorf("%w\n%s", err, out)
+	if err := waitAll(c); err != nil {
+		return 0, err
 	}
-	at := -1
-	if err := eidertest.Until("a leader", func() bool { at = leader(c); return at >= 0 }); err != nil {
+	at, err := waitLeader(c)
+	if err != nil {
 		return 0, err
 	}
 	l, err := dialAdmin(c.Nodes[(at+1)%len(c.Nodes)])

@@ -39,7 +39,7 @@ func loadBench(s *session) error {
 
 func (s *session) loadInto(nodes int, z bigZone, file string) error {
 	name := fmt.Sprintf("load%d", nodes)
-	c, err := s.clusterOf(nodes, name, nil)
+	c, err := s.startCluster(nodes, name, nil)
 	if err != nil {
 		return err
 	}
@@ -90,10 +90,7 @@ func (s *session) restartAfterLoad(c *eidertest.Cluster, z bigZone) error {
 	if _, err := n.Stop(); err != nil {
 		return err
 	}
-	port, err := portOf(n.Query)
-	if err != nil {
-		return err
-	}
+	port := portOf(n.Query)
 	begin := time.Now()
 	if err := n.Start(); err != nil {
 		return err

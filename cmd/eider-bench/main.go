@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -56,7 +55,7 @@ type session struct {
 func main() {
 	eidertest.Alone()
 	if len(os.Args) == 5 && os.Args[1] == connectionsCommand {
-		connectionsMain(os.Args[2:])
+		exitOnError(connectionsMain(os.Args[2], os.Args[3], os.Args[4]))
 		return
 	}
 	if len(os.Args) == 4 && os.Args[1] == probeCommand {
@@ -82,7 +81,11 @@ func main() {
 	flag.StringVar(&s.logStore, "log-store", "", "log_store of the nodes, bolt or wal; ignored for the single node in queries and memory")
 	flag.StringVar(&s.profiles, "profiles", "", "directory for CPU profiles (queries) and heap profiles (memory)")
 	flag.Parse()
-	if err := s.run(*only); err != nil {
+	exitOnError(s.run(*only))
+}
+
+func exitOnError(err error) {
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "eider-bench:", err)
 		os.Exit(1)
 	}
@@ -147,78 +150,6 @@ func (s *session) print(key, text string) {
 	}
 }
 
-// cluster starts three nodes with an empty zone bench.test.
-func (s *session) cluster(name string, extra map[string]any) (*eidertest.Cluster, error) {
-	return s.clusterOf(3, name, extra)
-}
-
-func (s *session) clusterOf(nodes int, name string, extra map[string]any) (*eidertest.Cluster, error) {
-	c, err := s.newCluster(nodes, name, extra)
-	if err != nil {
-		return nil, err
-	}
-	return c, startUp(c)
-}
-
-// newCluster configures a cluster without starting it.
-func (s *session) newCluster(nodes int, name string, extra map[string]any) (*eidertest.Cluster, error) {
-	dir := filepath.Join(s.dir, name)
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return nil, err
-	}
-	if s.logStore != "" {
-		extra = maps.Clone(extra)
-		if extra == nil {
-			extra = map[string]any{}
-		}
-		extra["log_store"] = s.logStore
-	}
-	return eidertest.New(s.eider, dir, nodes, extra)
-}
-
-// startUp starts all nodes and creates the zone.
-func startUp(c *eidertest.Cluster) error {
-	if err := c.StartAll(); err != nil {
-		return err
-	}
-	return ready(c)
-}
-
-// ready waits for all nodes and creates the zone.
-func ready(c *eidertest.Cluster) error {
-	if _, err := c.Run("cluster", "wait", "-c", c.Config, "--all", "--timeout", "60s"); err != nil {
-		c.StopAll()
-		return fmt.Errorf("the nodes did not start: %w\n%s", err, c.Nodes[0].Log())
-	}
-	if out, err := c.Run("zone", "create", "-c", c.Config, "-n", "0", "bench.test"); err != nil {
-		c.StopAll()
-		return fmt.Errorf("zone create: %w\n%s", err, out)
-	}
-	return nil
-}
-
-// loadAverage returns the 1, 5 and 15 minute load averages.
-func loadAverage() string {
-	b, err := os.ReadFile("/proc/loadavg")
-	if f := strings.Fields(string(b)); err == nil && len(f) > 2 {
-		return strings.Join(f[:3], " ")
-	}
-	return "unknown"
-}
-
-// leader returns the index of the leader, or -1 if there is none.
-func leader(c *eidertest.Cluster) int {
-	var st struct {
-		Role string `json:"role"`
-	}
-	for i, n := range c.Nodes {
-		if n.Running() && n.Get("/v1/status", &st) == nil && st.Role == "leader" {
-			return i
-		}
-	}
-	return -1
-}
-
 // formatQuantiles formats the minimum, median, 99th percentile and maximum of d.
 func formatQuantiles(d []time.Duration) string {
 	if len(d) == 0 {
@@ -229,4 +160,13 @@ func formatQuantiles(d []time.Duration) string {
 		return d[min(len(d)-1, int(p*float64(len(d))))].Round(10 * time.Microsecond)
 	}
 	return fmt.Sprintf("min %v  median %v  p99 %v  max %v  (n=%d)", at(0), at(0.5), at(0.99), at(1), len(d))
+}
+
+// loadAverage returns the 1, 5 and 15 minute load averages.
+func loadAverage() string {
+	b, err := os.ReadFile("/proc/loadavg")
+	if f := strings.Fields(string(b)); err == nil && len(f) > 2 {
+		return strings.Join(f[:3], " ")
+	}
+	return "unknown"
 }

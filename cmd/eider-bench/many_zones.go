@@ -38,7 +38,8 @@ func zones(s *session) error {
 		return err
 	}
 	n := smallZones(s.scaled(manyZones))
-	zoneDir, list, err := writeZoneDir(filepath.Join(s.dir, fmt.Sprintf("zones-%d", int(n))), int(n), n.apex, n.writeMinimal)
+	zoneDir := filepath.Join(s.dir, fmt.Sprintf("zones-%d", int(n)))
+	list, err := n.writeDir(zoneDir, n.writeMinimal)
 	if err != nil {
 		return err
 	}
@@ -85,10 +86,7 @@ func (s *session) zonesOnOther(name string, list []zone, zones smallZones) error
 		return err
 	}
 	defer server.Stop()
-	port, err := portOf(server.Addr)
-	if err != nil {
-		return err
-	}
+	port := portOf(server.Addr)
 	if err := zones.waitServed(port, begin); err != nil {
 		return fmt.Errorf("%w\n%s", err, server.Last())
 	}
@@ -136,7 +134,7 @@ func (s *session) measureIdle(name string, pid int) error {
 
 // zonesOnEider loads all zones into one node and times operator commands and restarts.
 func (s *session) zonesOnEider(zoneDir string, zones smallZones) error {
-	c, err := s.clusterOf(1, "zones", nil)
+	c, err := s.startCluster(1, "zones", nil)
 	if err != nil {
 		return err
 	}
@@ -180,10 +178,7 @@ func (s *session) measureRestart(node *eidertest.Node, zones smallZones, name st
 	if err := node.Start(); err != nil {
 		return err
 	}
-	port, err := portOf(node.Query)
-	if err != nil {
-		return err
-	}
+	port := portOf(node.Query)
 	if err := zones.waitServed(port, begin); err != nil {
 		return err
 	}
@@ -237,29 +232,18 @@ func (s *session) timeCommand(c *eidertest.Cluster, name string, times int, args
 	return err
 }
 
-// writeZoneDir writes n zone files, unless an earlier run left them.
-func writeZoneDir(path string, n int, apex func(i int) string, write func(i int, path string) error) (string, []zone, error) {
-	_, err := os.Stat(path)
-	exists, partial := err == nil, path+".partial"
-	if err := os.RemoveAll(partial); err != nil {
-		return "", nil, err
-	}
-	if err := os.MkdirAll(partial, 0o755); err != nil {
-		return "", nil, err
-	}
-	defer os.RemoveAll(partial)
-	list := make([]zone, n)
+// writeDir writes one file per zone to path, unless an earlier run left them.
+func (z smallZones) writeDir(path string, write func(i int, path string) error) ([]zone, error) {
+	list := make([]zone, z)
 	for i := range list {
-		name := apex(i) + "zone"
-		list[i] = zone{apex(i), filepath.Join(path, name)}
-		if !exists {
-			if err := write(i, filepath.Join(partial, name)); err != nil {
-				return "", nil, err
+		list[i] = zone{z.apex(i), filepath.Join(path, z.apex(i)+"zone")}
+	}
+	return list, generateOnce(path, func(dir string) error {
+		for i := range list {
+			if err := write(i, filepath.Join(dir, filepath.Base(list[i].file))); err != nil {
+				return err
 			}
 		}
-	}
-	if exists {
-		return path, list, nil
-	}
-	return path, list, os.Rename(partial, path)
+		return nil
+	})
 }

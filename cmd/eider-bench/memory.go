@@ -54,7 +54,7 @@ type memoryRun struct {
 
 // memoryBench measures the memory of a node with a million names in several phases.
 func memoryBench(s *session) error {
-	q := &querySession{session: s, rounds: 1, each: s.each}
+	q := &querySession{session: s}
 	d, err := q.dataset("1m")
 	if err != nil {
 		return fmt.Errorf("generate the zone: %w", err)
@@ -88,16 +88,13 @@ func (m *memoryRun) run(c *eidertest.Cluster, q *querySession, d *dataset) error
 	if err := m.node.Start(); err != nil {
 		return err
 	}
-	if out, err := c.Run("cluster", "wait", "-c", c.Config, "--all", "--timeout", "60s"); err != nil {
-		return fmt.Errorf("cluster wait: %w\n%s", err, out)
+	if err := waitAll(c); err != nil {
+		return err
 	}
 	if err := m.sample("empty"); err != nil {
 		return err
 	}
-	if out, err := c.Run(append([]string{"zone", "load", "-q", "-c", c.Config, "-n", "0"}, d.loadArgs()...)...); err != nil {
-		return fmt.Errorf("zone load: %w\n%s", err, tail(out))
-	}
-	if err := allCheckpointed(c); err != nil {
+	if err := d.loadInto(c); err != nil {
 		return err
 	}
 	if err := m.sample("zone loaded"); err != nil {
@@ -115,10 +112,7 @@ func (m *memoryRun) run(c *eidertest.Cluster, q *querySession, d *dataset) error
 	if err := m.node.Start(); err != nil {
 		return err
 	}
-	port, err := portOf(m.node.Query)
-	if err != nil {
-		return err
-	}
+	port := portOf(m.node.Query)
 	first, err := firstAnswer(port, d, begin)
 	if err != nil {
 		return err

@@ -48,7 +48,7 @@ func overload(s *session) error {
 // overload runs one attack on a new cluster.
 func (s *session) overload(name string, limits map[string]any) (*eidertest.Overload, error) {
 	limits["rrl_exempt"] = []string{} // do not exempt loopback
-	c, err := s.cluster("overload-"+name, map[string]any{"limits": limits})
+	c, err := s.startCluster(3, "overload-"+name, map[string]any{"limits": limits})
 	if err != nil {
 		return nil, err
 	}
@@ -56,8 +56,8 @@ func (s *session) overload(name string, limits map[string]any) (*eidertest.Overl
 	if answer, err := c.Nodes[0].Line("ADD: www.bench.test A 192.0.2.80"); err != nil {
 		return nil, fmt.Errorf("%s: %w", answer, err)
 	}
-	if out, err := c.Run("cluster", "wait", "-c", c.Config, "--all", "--timeout", "60s"); err != nil {
-		return nil, fmt.Errorf("%w\n%s", err, out)
+	if err := waitAll(c); err != nil {
+		return nil, err
 	}
 	o, err := c.Overload("bench.test", "www.bench.test", overloadConnections, time.Duration(float64(overloadFor)*min(1, s.scale)))
 	if err != nil {

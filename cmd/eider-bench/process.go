@@ -95,6 +95,21 @@ func rollup(pid int) (map[string]int, error) {
 	return kb, s.Err()
 }
 
+// procMB returns a field of /proc/PID/status in MB, or 0 if it is unavailable.
+func procMB(pid int, key string) int {
+	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	if err != nil {
+		return 0
+	}
+	for line := range strings.Lines(string(b)) {
+		if rest, ok := strings.CutPrefix(line, key+":"); ok {
+			kb, _ := strconv.Atoi(strings.Fields(rest)[0])
+			return kb >> 10
+		}
+	}
+	return 0
+}
+
 // Servers and load generator are pinned to different cores.
 const (
 	loadCore   = "0"

@@ -64,62 +64,59 @@ type dataset struct {
 	query func(*rand.Rand, queryKind) query
 }
 
-// loadArgs returns the arguments for `eider zone load`.
-func (d *dataset) loadArgs() []string {
-	if len(d.zones) > 1 {
-		return []string{d.dir}
+// loadInto loads the zones into a cluster and waits for the checkpoints.
+func (d *dataset) loadInto(c *eidertest.Cluster) error {
+	source := d.dir
+	if len(d.zones) == 1 {
+		source = strings.TrimSuffix(d.zones[0].apex, ".") + "=" + d.zones[0].file
 	}
-	return []string{strings.TrimSuffix(d.zones[0].apex, ".") + "=" + d.zones[0].file}
+	if err := runEider(c, "zone", "load", "-q", "-n", "0", source); err != nil {
+		return err
+	}
+	return allCheckpointed(c)
 }
 
 const signedHosts = 20_000
 
 // dataset writes the zone files of a data set, unless an earlier run left them.
-func (q *querySession) dataset(name string) (*dataset, error) {
-	d := &dataset{name: name, dir: filepath.Join(q.dir, fmt.Sprintf("zones-%s-%g", name, q.scale))}
-	_, err := os.Stat(d.dir)
-	exists := err == nil
-	partial := d.dir + ".partial"
-	if err := os.RemoveAll(partial); err != nil {
-		return nil, err
-	}
-	if err := os.MkdirAll(partial, 0o755); err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(partial)
+func (q *querySession) dataset(name string) (d *dataset, err error) {
+	d = &dataset{name: name, dir: filepath.Join(q.dir, fmt.Sprintf("zones-%s-%g", name, q.scale))}
 	if name == "zones" {
 		z := smallZones(q.scaled(10_000))
 		d.query, d.count = z.query, 100_000
-		for i := range int(z) {
-			file := z.apex(i) + "zone"
-			d.zones = append(d.zones, zone{z.apex(i), filepath.Join(d.dir, file)})
-			if !exists {
-				if err := z.write(i, filepath.Join(partial, file)); err != nil {
-					return nil, err
-				}
-			}
-		}
+		d.zones, err = z.writeDir(d.dir, z.write)
 	} else {
+		const file = "bench.test.zone"
 		hosts := map[string]int{"100k": 100_000, "1m": 1_000_000, "nsec": signedHosts, "nsec3": signedHosts}[name]
 		z := bigZone{"bench.test.", max(10, q.scaled(hosts)/10*10)}
 		d.query, d.count = z.query, max(100_000, z.hosts)
-		d.zones = []zone{{z.apex, filepath.Join(d.dir, "bench.test.zone")}}
-		if !exists {
-			if err := z.write(filepath.Join(partial, "bench.test.zone")); err != nil {
-				return nil, err
+		d.zones = []zone{{z.apex, filepath.Join(d.dir, file)}}
+		err = generateOnce(d.dir, func(dir string) error {
+			if err := z.write(filepath.Join(dir, file)); err != nil || !strings.HasPrefix(name, "nsec") {
+				return err
 			}
-			if strings.HasPrefix(name, "nsec") {
-				if err := sign(partial, z.apex, "bench.test.zone", name == "nsec3"); err != nil {
-					return nil, err
-				}
-			}
-		}
+			return sign(dir, z.apex, file, name == "nsec3")
+		})
 	}
 	d.known = d.query(rand.New(rand.NewPCG(3, 4)), positive)
-	if exists {
-		return d, nil
+	return d, err
+}
+
+// generateOnce creates the directory path with generate, unless it exists. An interrupted run
+// leaves no incomplete directory at path.
+func generateOnce(path string, generate func(dir string) error) error {
+	if _, err := os.Stat(path); err == nil {
+		return nil
 	}
-	return d, os.Rename(partial, d.dir)
+	partial := path + ".partial"
+	if err := errors.Join(os.RemoveAll(partial), os.MkdirAll(partial, 0o755)); err != nil {
+		return err
+	}
+	defer os.RemoveAll(partial)
+	if err := generate(partial); err != nil {
+		return err
+	}
+	return os.Rename(partial, path)
 }
 
 // sign signs a zone file in place with one ECDSA P-256 key.
@@ -151,8 +148,6 @@ type querySession struct {
 	*session
 	servers   []string
 	workloads []string
-	rounds    int
-	each      time.Duration // duration of a dnsperf round
 	pinned    bool
 
 	Results []result  `json:"workloads"`
@@ -207,7 +202,7 @@ const (
 )
 
 func queries(s *session) error {
-	q := &querySession{session: s, rounds: s.rounds, each: s.each}
+	q := &querySession{session: s}
 	if err := q.selectAvailable(); err != nil {
 		return err
 	}

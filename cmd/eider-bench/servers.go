@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -111,9 +112,7 @@ func (q *querySession) startEider(in *instance, dir string, d *dataset) error {
 	}
 	in.nodes = c
 	n := c.Nodes[0]
-	if in.port, err = portOf(n.Query); err != nil {
-		return err
-	}
+	in.port = portOf(n.Query)
 	if in.ports != nil {
 		if err := n.Own(in.nodeConfig()); err != nil {
 			return err
@@ -122,13 +121,10 @@ func (q *querySession) startEider(in *instance, dir string, d *dataset) error {
 	if err := n.Start(); err != nil {
 		return err
 	}
-	if out, err := c.Run("cluster", "wait", "-c", c.Config, "--all", "--timeout", "60s"); err != nil {
-		return fmt.Errorf("cluster wait: %w\n%s%s", err, out, n.Log())
+	if err := waitAll(c); err != nil {
+		return err
 	}
-	if out, err := c.Run(append([]string{"zone", "load", "-q", "-c", c.Config, "-n", "0"}, d.loadArgs()...)...); err != nil {
-		return fmt.Errorf("zone load: %w\n%s", err, tail(out))
-	}
-	if err := allCheckpointed(c); err != nil {
+	if err := d.loadInto(c); err != nil {
 		return err
 	}
 	if _, err := n.Stop(); err != nil {
@@ -152,22 +148,6 @@ func (q *querySession) startEider(in *instance, dir string, d *dataset) error {
 func allInMemory(n *eidertest.Node, begin time.Time, logged int) (time.Duration, error) {
 	err := eidertest.Until("the store is in memory", func() bool { return strings.Contains(n.Log()[logged:], `msg="state restored"`) })
 	return time.Since(begin), err
-}
-
-// allCheckpointed waits until each node's checkpoint is within 100 entries of its applied index.
-func allCheckpointed(c *eidertest.Cluster) error {
-	return eidertest.Until("all is checkpointed", func() bool {
-		for _, n := range c.Nodes {
-			var st struct {
-				Applied      uint64 `json:"applied"`
-				Checkpointed uint64 `json:"checkpointed"`
-			}
-			if n.Get("/v1/status", &st) != nil || st.Checkpointed+100 < st.Applied {
-				return false
-			}
-		}
-		return true
-	})
 }
 
 // startOther starts a third-party server with the data set, or echo.
@@ -255,13 +235,8 @@ func firstAnswerWithin(port int, d *dataset, begin time.Time, timeout time.Durat
 	}
 }
 
-func portOf(addr string) (int, error) {
-	_, port, err := net.SplitHostPort(addr)
-	if err != nil {
-		return 0, err
-	}
-	return strconv.Atoi(port)
-}
+// portOf returns the port of a loopback address that this program generated.
+func portOf(addr string) int { return int(netip.MustParseAddrPort(addr).Port()) }
 
 // tail returns the last ten lines of s.
 func tail(s string) string {

@@ -125,15 +125,15 @@ func updates(s *session) error {
 				}
 			}
 		}
-		best := 0.0
+		best, label := 0.0, fmt.Sprintf("%d clients, %d a message", c.clients, c.records)
 		for _, t := range targets {
 			for name := range t.variants() {
-				s.note(fmt.Sprintf("%d clients, %d a message, %s", c.clients, c.records, name), "%.0f messages/s, %s", median(rates[name]), formatQuantiles(took[name]))
+				s.note(label+", "+name, "%.0f messages/s, %s", median(rates[name]), formatQuantiles(took[name]))
 				if len(cpu[name]) > 0 {
-					s.note(fmt.Sprintf("%d clients, %d a message, %s", c.clients, c.records, name), "%.0f us of CPU time per message, all nodes together", median(cpu[name]))
+					s.note(label+", "+name, "%.0f us of CPU time per message, all nodes together", median(cpu[name]))
 				}
 				if late := lags[name]; len(late) > 0 {
-					s.note(fmt.Sprintf("%d clients, %d a message, %s", c.clients, c.records, name), "the last of %d nodes serves a change after %s; lag at the end of a round: %s",
+					s.note(label+", "+name, "the last of %d nodes serves a change after %s; lag at the end of a round: %s",
 						len(t.ports), formatQuantiles(late), formatQuantiles(finalLags[name]))
 				}
 			}
@@ -142,13 +142,13 @@ func updates(s *session) error {
 			}
 		}
 		if ours := rates["eider"]; best > 0 && ours != nil {
-			s.note(fmt.Sprintf("%d clients, %d a message", c.clients, c.records), "eider reaches %.1f times the best other server, %.1f times with all clients at its leader",
+			s.note(label, "eider reaches %.1f times the best other server, %.1f times with all clients at its leader",
 				median(ours)/best, median(rates[atLeader("eider")])/best)
 		}
 		if ours, base := rates["eider"], rates[baseName]; ours != nil && base != nil {
-			s.note(fmt.Sprintf("%d clients, %d a message, beside base", c.clients, c.records), "%.2f times as many messages, %.2f times with all clients at the leader; median of the rounds",
+			s.note(label+", beside base", "%.2f times as many messages, %.2f times with all clients at the leader; median of the rounds",
 				median(quotients(ours, base)), median(quotients(rates[atLeader("eider")], rates[atLeader(baseName)])))
-			s.note(fmt.Sprintf("%d clients, %d a message, beside base", c.clients, c.records), "%.2f times the CPU time per message, %.2f times with all clients at the leader",
+			s.note(label+", beside base", "%.2f times the CPU time per message, %.2f times with all clients at the leader",
 				median(quotients(cpu["eider"], cpu[baseName])), median(quotients(cpu[atLeader("eider")], cpu[atLeader(baseName)])))
 		}
 	}
@@ -184,7 +184,7 @@ func (s *session) startUpdates(name string) (*updateTarget, error) {
 		if s.signed {
 			extra = map[string]any{"secret_file": "secret.key"}
 		}
-		c, err := of.cluster("updates-"+name, extra)
+		c, err := of.startCluster(3, "updates-"+name, extra)
 		if err != nil {
 			return nil, err
 		}
@@ -194,26 +194,16 @@ func (s *session) startUpdates(name string) (*updateTarget, error) {
 			}
 			return pids
 		}}
-		if out, err := c.Run("acl", "add", "-c", c.Config, "--zone", "bench.test", "--prefix", "127.0.0.0/8", "--allow", "update"); err != nil {
-			c.StopAll()
-			return nil, fmt.Errorf("acl add: %w\n%s", err, out)
+		err = runEider(c, "acl", "add", "--zone", "bench.test", "--prefix", "127.0.0.0/8", "--allow", "update")
+		if err == nil && s.signed {
+			err = errors.Join(runEider(c, "key", "init-secret"), runEider(c, "zone", "set", "bench.test", "dnssec=on"))
 		}
-		for _, command := range [][]string{{"key", "init-secret", "-c", c.Config}, {"zone", "set", "-c", c.Config, "bench.test", "dnssec=on"}} {
-			if !s.signed {
-				break
-			}
-			if out, err := c.Run(command...); err != nil {
-				c.StopAll()
-				return nil, fmt.Errorf("%s %s: %w\n%s", command[0], command[1], err, out)
-			}
+		if err != nil {
+			c.StopAll()
+			return nil, err
 		}
 		for _, n := range c.Nodes {
-			port, err := portOf(n.Query)
-			if err != nil {
-				c.StopAll()
-				return nil, err
-			}
-			t.ports = append(t.ports, port)
+			t.ports = append(t.ports, portOf(n.Query))
 		}
 		return t, t.await()
 	}
@@ -246,11 +236,7 @@ func (s *session) startUpdates(name string) (*updateTarget, error) {
 	if err != nil {
 		return nil, err
 	}
-	port, err := portOf(server.Addr)
-	if err != nil {
-		return nil, err
-	}
-	t := &updateTarget{name: name, ports: []int{port}, stop: server.Stop}
+	t := &updateTarget{name: name, ports: []int{portOf(server.Addr)}, stop: server.Stop}
 	if err := t.await(); err != nil {
 		server.Stop()
 		return nil, fmt.Errorf("%s: %w\n%s", name, err, server.Last())
