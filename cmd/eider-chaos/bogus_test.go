@@ -233,12 +233,7 @@ func testName(name, zone string) string { return strings.TrimPrefix(name+"."+zon
 // each of the errors.
 func TestLongNothingBogusIsAnswered(t *testing.T) {
 	eidertest.Long(t)
-	dir := t.TempDir()
-	flags, err := editedSource(dir, spoiling)
-	if err != nil {
-		t.Fatal(err)
-	}
-	bin, err := eidertest.Build(dir, flags...)
+	bin, err := buildEdited(t.TempDir(), spoiling)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/eider-dns/eider/store/record"
@@ -36,9 +37,9 @@ func (s *session) breakDuringRun() {
 	n := s.nodes[len(s.nodes)-1]
 	switch s.breaks {
 	case "silent":
-		n.Node.Signal(stopSignal)
+		n.Node.Signal(syscall.SIGSTOP)
 		time.Sleep(probeTimeout + time.Second)
-		n.Node.Signal(continueSignal)
+		n.Node.Signal(syscall.SIGCONT)
 	case "exit":
 		n.Node.Kill()
 		time.Sleep(10 * probeInterval)

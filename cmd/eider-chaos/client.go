@@ -76,10 +76,7 @@ func (c *loadClient) run(ctx context.Context) {
 		if e.out.status == 0 {
 			pause += 4 * meanPause
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
+		sleep(ctx, pause)
 	}
 }
 

@@ -160,9 +160,5 @@ func (f *injection) cutPower(nodes ...*node) bool {
 	for _, n := range nodes {
 		n.markDataLost()
 	}
-	if err := f.s.disks.cutPower(nodes...); err != nil {
-		f.s.fail("%v: %v", f.fault, err)
-		return false
-	}
-	return true
+	return f.check(f.s.disks.cutPower(nodes...))
 }

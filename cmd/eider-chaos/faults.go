@@ -146,12 +146,7 @@ func (s *session) inject(ctx context.Context, schedule []fault) {
 			late = max(late, time.Since(started)-f.at)
 		}
 		busyUntil = max(busyUntil, f.at+f.length)
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(time.Until(started.Add(f.at + late))):
-		}
-		if ctx.Err() != nil {
+		if !sleep(ctx, time.Until(started.Add(f.at+late))) || ctx.Err() != nil {
 			return
 		}
 		in := &injection{s: s, fault: f, ctx: ctx, rnd: rand.New(rand.NewPCG(f.seed, 0))}
@@ -206,13 +201,19 @@ func (f *injection) log(format string, args ...any) {
 // hold waits for the length of the fault.
 func (f *injection) hold() { f.wait(f.length) }
 
-func (f *injection) wait(d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-f.ctx.Done():
-	case <-t.C:
+func (f *injection) wait(d time.Duration) { sleep(f.ctx, d) }
+
+// activeUntil reports whether end is still ahead and the run has not been stopped.
+func (f *injection) activeUntil(end time.Time) bool {
+	return time.Now().Before(end) && f.ctx.Err() == nil
+}
+
+// check fails the run if err is not nil, and reports whether it is nil.
+func (f *injection) check(err error) bool {
+	if err != nil {
+		f.s.fail("%v: %v", f.fault, err)
 	}
+	return err == nil
 }
 
 func (f *injection) randomNode() *node { return f.s.nodes[f.rnd.IntN(len(f.s.nodes))] }
@@ -240,11 +241,7 @@ func nodeIDs(nodes []*node) (out []string) {
 	return out
 }
 
-func (f *injection) start(n *node) {
-	if err := n.start(); err != nil {
-		f.s.fail("%v: %v", f.fault, err)
-	}
-}
+func (f *injection) start(n *node) { f.check(n.start()) }
 
 func (f *injection) kill(nodes ...*node) {
 	f.log("kills %v", nodeIDs(nodes))
@@ -281,7 +278,7 @@ func restart(f *injection) {
 
 // churn forces repeated elections by pausing each new leader.
 func churn(f *injection) {
-	for end := time.Now().Add(f.length); time.Now().Before(end) && f.ctx.Err() == nil; {
+	for end := time.Now().Add(f.length); f.activeUntil(end); {
 		n := f.leader()
 		f.log("pauses %s", n.ID)
 		n.pause()
@@ -294,7 +291,7 @@ func churn(f *injection) {
 // transfers moves leadership to a random node every transferInterval. A transfer may fail because
 // the target is unreachable; the history shows whether writes continue.
 func transfers(f *injection) {
-	for end := time.Now().Add(f.length); time.Now().Before(end) && f.ctx.Err() == nil; f.wait(transferInterval) {
+	for end := time.Now().Add(f.length); f.activeUntil(end); f.wait(transferInterval) {
 		n := f.randomNode()
 		f.log("to %s: %v", n.ID, f.transfer(n))
 	}
@@ -350,7 +347,7 @@ func bridge(f *injection) {
 // flap blocks and unblocks random links.
 func flap(f *injection) {
 	f.log("flaps links")
-	for end := time.Now().Add(f.length); time.Now().Before(end) && f.ctx.Err() == nil; {
+	for end := time.Now().Add(f.length); f.activeUntil(end); {
 		f.s.mesh.Each(func(from, to int) {
 			switch f.rnd.IntN(3) {
 			case 0:
@@ -376,7 +373,7 @@ func slowLinks(f *injection) {
 // resets repeatedly resets random connections.
 func resets(f *injection) {
 	f.log("resets connections")
-	for end := time.Now().Add(f.length); time.Now().Before(end) && f.ctx.Err() == nil; {
+	for end := time.Now().Add(f.length); f.activeUntil(end); {
 		f.s.mesh.Cut(f.randomNode().index, f.randomNode().index)
 		f.wait(time.Duration(f.rnd.Int64N(int64(100 * time.Millisecond))))
 	}
@@ -385,9 +382,7 @@ func resets(f *injection) {
 func (f *injection) fillDisks(nodes ...*node) {
 	f.log("fills the disk of %v", nodeIDs(nodes))
 	for _, n := range nodes {
-		if err := f.s.disks.fill(n); err != nil {
-			f.s.fail("%v: %v", f.fault, err)
-		}
+		f.check(f.s.disks.fill(n))
 	}
 	f.hold()
 	for _, n := range nodes {

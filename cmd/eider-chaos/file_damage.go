@@ -18,11 +18,7 @@ const repairDelay = 15 * time.Second
 func wipe(f *injection) {
 	n := f.randomNode()
 	f.log("kills and wipes %s", n.ID)
-	n.kill()
-	n.markDataLost()
-	if err := clearDir(n.DataDir); err != nil {
-		f.s.fail("%v: %v", f.fault, err)
-	}
+	f.killAndWipe(n)
 	f.rejoin(n)
 }
 
@@ -51,9 +47,7 @@ func damage(f *injection, file string) {
 		file = filepath.Join(file, filepath.Base(path))
 	}
 	what, err := f.corrupt(path)
-	if err != nil {
-		f.s.fail("%v: %v", f.fault, err)
-	}
+	f.check(err)
 	f.log("kills %s and damages %s: %s", n.ID, file, what)
 	f.rejoin(n)
 }
@@ -158,11 +152,7 @@ func (f *injection) rejoin(n *node) {
 	f.s.mu.Lock()
 	f.s.repairs = append(f.s.repairs, fmt.Sprintf("#%d %s: node %s: %s", f.number, f.kind.name, n.ID, reason))
 	f.s.mu.Unlock()
-	n.kill()
-	if err := clearDir(n.DataDir); err != nil {
-		f.s.fail("%v: %v", f.fault, err)
-	}
-	n.markDataLost()
+	f.killAndWipe(n)
 	f.start(n)
 	if err := f.s.waitHealthy(healTimeout); err != nil {
 		f.s.fail("%v: node %s did not rejoin after it was wiped: %v\n%s", f.fault, n.ID, err, tail(n.Log()))

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -100,16 +99,9 @@ func (s *session) checkMarkers(records map[string]int) {
 		}
 	}
 	for name := range records {
-		if !s.hasUnknownOutcome(name) {
-			s.count("unexpected")
-			s.fail("unexpected: %s exists although no client added it", name)
-		}
+		s.count("unexpected")
+		s.fail("unexpected: %s exists although no client added it", name)
 	}
-}
-
-// hasUnknownOutcome reports whether the last change of a marker has an unknown outcome.
-func (s *session) hasUnknownOutcome(name string) bool {
-	return slices.ContainsFunc(s.clients, func(c *loadClient) bool { return c.expect[name] == either })
 }
 
 // checkFinalSerial checks that no change was lost or applied twice. Each change increments the

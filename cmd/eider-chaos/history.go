@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math/bits"
 	"slices"
 	"time"
@@ -205,12 +206,7 @@ func checkRRsets(entries []entry, final map[string]mask, interval intervalFunc) 
 		}
 	}
 	m := model.ToModel()
-	names := make([]string, 0, len(byRRset))
-	for name := range byRRset {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	for _, name := range names {
+	for _, name := range slices.Sorted(maps.Keys(byRRset)) {
 		h := append(byRRset[name], porcupine.Operation{
 			ClientId: len(entries), Input: op{rrset: name, action: read}, Output: outcome{state: final[name]}, Call: forever - 1, Return: forever,
 		})

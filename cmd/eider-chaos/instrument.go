@@ -6,8 +6,6 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
-
-	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
 // The instrumented build injects faults that cannot be caused from outside: a crash at a named
@@ -83,11 +81,7 @@ func buildInstrumented(dir string, more ...edit) (string, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err
 	}
-	flags, err := editedSource(dir, append(instrumentation(), more...))
-	if err != nil {
-		return "", err
-	}
-	return eidertest.Build(dir, flags...)
+	return buildEdited(dir, append(instrumentation(), more...))
 }
 
 // setFaults replaces the control file of an instrumented node. No lines clear all faults.

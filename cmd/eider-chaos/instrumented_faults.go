@@ -34,9 +34,13 @@ func (s *session) instrumentedNodes() (out []*node) {
 	return out
 }
 
-func (f *injection) setFaults(n *node, lines ...string) {
-	if err := n.setFaults(lines...); err != nil {
-		f.s.fail("%v: %v", f.fault, err)
+func (f *injection) setFaults(n *node, lines ...string) { f.check(n.setFaults(lines...)) }
+
+// holdAndClear waits for the length of the fault, then clears the faults of all instrumented nodes.
+func (f *injection) holdAndClear() {
+	f.hold()
+	for _, n := range f.s.instrumentedNodes() {
+		f.setFaults(n)
 	}
 }
 
@@ -65,7 +69,7 @@ func killAtPoint(f *injection) {
 // waitForCrash reports whether the process exits within timeout. It gives up once never returns
 // true.
 func (f *injection) waitForCrash(n *node, timeout time.Duration, never func() bool) bool {
-	for end := time.Now().Add(timeout); time.Now().Before(end) && f.ctx.Err() == nil && !never(); f.wait(10 * time.Millisecond) {
+	for end := time.Now().Add(timeout); f.activeUntil(end) && !never(); f.wait(10 * time.Millisecond) {
 		if !n.Running() {
 			f.s.count("killed at a point")
 			return true
@@ -78,9 +82,7 @@ func (f *injection) waitForCrash(n *node, timeout time.Duration, never func() bo
 func (f *injection) killAndWipe(n *node) {
 	n.kill()
 	n.markDataLost()
-	if err := clearDir(n.DataDir); err != nil {
-		f.s.fail("%v: %v", f.fault, err)
-	}
+	f.check(clearDir(n.DataDir))
 }
 
 // killDuringInstall crashes an empty node while it receives or installs a snapshot.
@@ -124,10 +126,7 @@ func slowDisk(f *injection) {
 		f.log("slows the disk of %s by %v per sync", n.ID, d)
 		f.setFaults(n, fmt.Sprintf("sync %v", d))
 	}
-	f.hold()
-	for _, n := range f.s.instrumentedNodes() {
-		f.setFaults(n)
-	}
+	f.holdAndClear()
 }
 
 // stallOne blocks all syncs of one node.
@@ -189,10 +188,7 @@ func jumpClocks(f *injection) {
 		f.log("moves the clock of %s by %d s", n.ID, by)
 		f.setFaults(n, fmt.Sprintf("clock %d", by))
 	}
-	f.hold()
-	for _, n := range f.s.instrumentedNodes() {
-		f.setFaults(n)
-	}
+	f.holdAndClear()
 }
 
 // abortInstalls repeatedly resets the connections to an empty node, each time after more bytes, and

@@ -45,14 +45,11 @@ func main() {
 		printKinds()
 		return
 	}
-	code := 0
 	if err := o.validate(*only); err != nil {
 		fmt.Fprintln(os.Stderr, "eider-chaos:", err)
-		code = 2
-	} else {
-		code = o.runAll(*nodes, *duration, *keep)
+		os.Exit(2)
 	}
-	os.Exit(code)
+	os.Exit(o.runAll(*nodes, *duration, *keep))
 }
 
 func printKinds() {
@@ -80,11 +77,7 @@ func (o *options) validate(only string) error {
 		o.only = strings.Split(only, ",")
 	}
 	for _, name := range o.only {
-		known := false
-		for _, k := range faultKinds {
-			known = known || k.name == name
-		}
-		if !known {
+		if !slices.ContainsFunc(faultKinds, func(k faultKind) bool { return k.name == name }) {
 			return fmt.Errorf("-only: unknown kind %q; -kinds lists them", name)
 		}
 	}
@@ -193,7 +186,7 @@ func (o *options) build() (err error) {
 	}
 	switch {
 	case o.mutant != "":
-		o.bin, err = buildMutant(dir, o.mutant)
+		o.bin, err = buildEdited(dir, mutants[o.mutant].edits)
 	case o.bin == "":
 		var flags []string
 		if o.race {

@@ -2,11 +2,10 @@ package main
 
 import (
 	"fmt"
+	"maps"
 	"os/exec"
 	"slices"
 	"strings"
-
-	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
 // mutant is a deliberate bug that the checks must detect. It is applied through a compiler overlay.
@@ -53,15 +52,6 @@ var mutants = map[string]mutant{
 
 var forgetIDs = edit{ourModule, "store/apply.go", "if res, ok := b.remembered(c.ID); ok {", "if res, ok := b.remembered(c.ID); ok && false {"}
 
-// buildMutant builds eider with the named mutant.
-func buildMutant(dir, name string) (bin string, err error) {
-	flags, err := editedSource(dir, mutants[name].edits)
-	if err != nil {
-		return "", err
-	}
-	return eidertest.Build(dir, flags...)
-}
-
 // testMutant runs the mutant's test and reports whether it failed.
 func testMutant(dir, name string) (failed bool, err error) {
 	m := mutants[name]
@@ -88,11 +78,4 @@ func testMutant(dir, name string) (failed bool, err error) {
 	return true, nil
 }
 
-func mutantNames() []string {
-	names := make([]string, 0, len(mutants))
-	for name := range mutants {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
-}
+func mutantNames() []string { return slices.Sorted(maps.Keys(mutants)) }

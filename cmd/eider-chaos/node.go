@@ -26,30 +26,25 @@ type node struct {
 	client      *admin.Client
 	controlFile string // control file of an instrumented node; empty otherwise
 
-	mu         sync.Mutex
+	mu sync.Mutex
+	nodeSnapshot
+	mayExit bool // an exit is expected: files are damaged or a crash point is set
+}
+
+// nodeSnapshot is the state of a node. Checks copy it before and after a query.
+type nodeSnapshot struct {
 	state      nodeState
 	epoch      uint64 // incremented by each state change; a query that spans epochs may fail
 	answered   bool   // has answered since its last start
 	started    time.Time
 	catchingUp bool // lost data and has not caught up yet
 	dataLosses int  // number of times it lost data
-	mayExit    bool // an exit is expected: files are damaged or a crash point is set
-}
-
-// nodeSnapshot is a copy of a node's state. Checks take one before and one after a query.
-type nodeSnapshot struct {
-	state      nodeState
-	epoch      uint64
-	answered   bool
-	started    time.Time
-	catchingUp bool
-	dataLosses int
 }
 
 func (n *node) snapshot() nodeSnapshot {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return nodeSnapshot{n.state, n.epoch, n.answered, n.started, n.catchingUp, n.dataLosses}
+	return n.nodeSnapshot
 }
 
 // markAnswered records that the node answered a query in epoch.

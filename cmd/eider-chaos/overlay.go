@@ -79,6 +79,15 @@ func editedSource(dir string, edits []edit) (flags []string, err error) {
 	return append(flags, "-modfile", mod), errors.Join(err, os.WriteFile(list, b, 0o644))
 }
 
+// buildEdited builds eider in dir with the edits applied, and returns the path of the binary.
+func buildEdited(dir string, edits []edit) (string, error) {
+	flags, err := editedSource(dir, edits)
+	if err != nil {
+		return "", err
+	}
+	return eidertest.Build(dir, flags...)
+}
+
 // apply returns source with the edit applied. If source is empty, it is read from path.
 func (e edit) apply(source, path string) (string, error) {
 	if e.old == "" {

@@ -45,7 +45,7 @@ func (s *session) report(healed time.Duration) (ok bool) {
 	failures := slices.Clone(s.failures)
 	counts := s.counts
 	s.mu.Unlock()
-	p := func(format string, args ...any) { fmt.Fprintf(s.out, format+"\n", args...) }
+	p := s.printLine
 	p("chaos: seed %d, %d nodes, %.0f s total, healthy %.1f s after the last fault", s.seed, s.options.nodes, s.now().Seconds(), healed.Seconds())
 	p("  faults   %d: %s", counts["faults"], faultList(counts))
 	p("  changes  %d: %s", changes, countList(outcomes))
@@ -62,13 +62,8 @@ func (s *session) report(healed time.Duration) (ok bool) {
 	for _, r := range s.repairs {
 		p("  repaired %s", r)
 	}
-	if len(failures) == 0 {
-		p("  green")
+	if s.printVerdict(failures) {
 		return true
-	}
-	p("  RED: %d failures, %d shown", s.failed, len(failures))
-	for _, f := range failures {
-		p("  FAIL %s", f)
 	}
 	p("schedule of seed %d:", s.seed)
 	if s.disks != nil {
@@ -76,12 +71,35 @@ func (s *session) report(healed time.Duration) (ok bool) {
 			p("  %v", f)
 		}
 	}
-	p("events:")
-	for _, line := range s.events {
-		p("  %s", line)
-	}
+	s.printEvents()
 	s.printHistory(all, failures)
 	return false
+}
+
+func (s *session) printLine(format string, args ...any) { fmt.Fprintf(s.out, format+"\n", args...) }
+
+// printVerdict prints the failures and reports whether there are none.
+func (s *session) printVerdict(failures []string) (passed bool) {
+	if len(failures) == 0 {
+		s.printLine("  green")
+		return true
+	}
+	s.printLine("  RED: %d failures, %d shown", s.failed, len(failures))
+	for _, f := range failures {
+		s.printLine("  FAIL %s", f)
+	}
+	return false
+}
+
+func (s *session) printEvents() { s.printLine("events:\n  %s", strings.Join(s.events, "\n  ")) }
+
+// saveLogs writes each node's log to the run's directory.
+func (s *session) saveLogs() {
+	for _, n := range s.nodes {
+		if err := os.WriteFile(filepath.Join(s.dir, n.ID+".log"), []byte(n.Log()), 0o644); err != nil {
+			s.printLine("%v", err)
+		}
+	}
 }
 
 // printHistory prints the operations on the names in failures and writes all to historyFile.
@@ -114,11 +132,7 @@ func (s *session) printHistory(all []entry, failures []string) {
 			printed++
 		}
 	}
-	for _, n := range s.nodes {
-		if err := os.WriteFile(filepath.Join(s.dir, n.ID+".log"), []byte(n.Log()), 0o644); err != nil {
-			fmt.Fprintln(s.out, err)
-		}
-	}
+	s.saveLogs()
 	fmt.Fprintf(s.out, "full history: %s; node logs and thread dumps of slow nodes (%s) are in the same directory\n", path, threadDumpFile)
 }
 

@@ -2,11 +2,9 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -141,12 +139,7 @@ func (s *session) logf(format string, args ...any) {
 	}
 }
 
-func tail(log string) string {
-	if len(log) > logTailBytes {
-		log = log[len(log)-logTailBytes:]
-	}
-	return log
-}
+func tail(log string) string { return log[max(0, len(log)-logTailBytes):] }
 
 // open sets up the cluster, its network and its disks, and waits until it is healthy.
 func (s *session) open() error {
@@ -176,15 +169,16 @@ func (s *session) open() error {
 		n.Socket = filepath.Join(s.dir, n.ID+".sock") // outside the data directory, which may be full or wiped
 		ids, addresses = append(ids, n.ID), append(addresses, n.Raft)
 		listens = append(listens, fmt.Sprintf("%s:%d", host, ports[3*s.options.nodes+i]))
+		// Peers connect to raft_loc, which belongs to the mesh.
+		if err := n.Own(map[string]any{"raft_loc": n.Raft, "raft_listen": listens[i], "query_loc": n.Query, "http_loc": n.HTTP, "admin_loc": n.Socket}); err != nil {
+			return err
+		}
 		member := &node{Node: n, index: i, client: admin.NewClient(n.Socket)}
 		if s.instrumented != "" && (i%2 == 1 || s.signed) {
 			member.controlFile = filepath.Join(s.dir, n.ID+".orders")
 			n.Bin, n.Env = s.instrumented, []string{"EIDER_CHAOS=" + member.controlFile}
 		}
 		s.nodes = append(s.nodes, member)
-	}
-	if err := s.rewriteConfig(listens); err != nil {
-		return err
 	}
 	if s.mesh, err = mesh.New(ids, addresses, listens); err != nil {
 		return err
@@ -239,28 +233,6 @@ func randomLoopback() string {
 	}
 	r := rand.Uint32()
 	return fmt.Sprintf("127.%d.%d.%d", 1+r%250, (r>>8)%250, 1+(r>>16)%250)
-}
-
-// rewriteConfig puts each node's raft_listen behind the mesh and its admin socket outside its data
-// directory.
-func (s *session) rewriteConfig(listens []string) error {
-	b, err := os.ReadFile(s.cluster.Config)
-	if err != nil {
-		return err
-	}
-	var config map[string]any
-	if err := json.Unmarshal(b, &config); err != nil {
-		return err
-	}
-	for i, n := range s.nodes {
-		keys := config["nodes"].(map[string]any)[n.ID].(map[string]any)
-		keys["raft_loc"], keys["query_loc"], keys["http_loc"] = n.Raft, n.Query, n.HTTP
-		keys["raft_listen"], keys["admin_loc"] = listens[i], n.Socket
-	}
-	if b, err = json.MarshalIndent(config, "", "  "); err != nil {
-		return err
-	}
-	return os.WriteFile(s.cluster.Config, b, 0o644)
 }
 
 // seedZone creates the zone and the fixed record, and waits until all nodes serve them.

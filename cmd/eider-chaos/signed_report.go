@@ -2,12 +2,9 @@ package main
 
 import (
 	"fmt"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/miekg/dns"
@@ -62,11 +59,7 @@ func (r *signedRun) checkSecondaries() {
 		if err != nil {
 			return err.Error()
 		}
-		set := make(map[string]bool)
-		for _, rr := range list {
-			set[rr.String()] = true
-		}
-		return strings.Join(slices.Sorted(maps.Keys(set)), "\n")
+		return zoneText(recordSet(list))
 	}
 	for _, s := range r.secondaries {
 		var theirs, ours string
@@ -82,7 +75,7 @@ func (r *signedRun) checkSecondaries() {
 
 // report prints the statistics and, if the run failed, the events that led to the failure.
 func (r *signedRun) report() (ok bool) {
-	p := func(format string, args ...any) { fmt.Fprintf(r.out, format+"\n", args...) }
+	p := r.printLine
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	c := r.counts
@@ -101,23 +94,11 @@ func (r *signedRun) report() (ok bool) {
 	if r.updates != nil {
 		p("  UPDATEs          %d done, %d with an unknown outcome", r.updates.done, r.updates.unknown)
 	}
-	for _, n := range r.nodes {
-		if err := os.WriteFile(filepath.Join(r.dir, n.ID+".log"), []byte(n.Log()), 0o644); err != nil {
-			p("%v", err)
-		}
-	}
-	if len(r.failures) == 0 {
-		p("  green")
+	r.saveLogs()
+	if r.printVerdict(r.failures) {
 		return true
 	}
-	p("  RED: %d failures, %d shown", r.failed, len(r.failures))
-	for _, f := range r.failures {
-		p("  FAIL %s", f)
-	}
-	p("events:")
-	for _, line := range r.events {
-		p("  %s", line)
-	}
+	r.printEvents()
 	p("logs of all servers: %s", r.dir)
 	return false
 }

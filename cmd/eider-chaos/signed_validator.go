@@ -77,7 +77,6 @@ type validator struct {
 
 	queries, secure, bogus int
 	excused, unanswered    int // unanswered while its node was down, and while it was up
-	kinds                  map[string]int
 }
 
 // startValidators starts one resolver per node and one that uses all nodes.
@@ -171,7 +170,6 @@ func (v *validator) query(name string, qtype uint16) (*dns.Msg, error) {
 
 // run cycles through resolverQueries until ctx is done.
 func (v *validator) run(ctx context.Context) {
-	v.kinds = make(map[string]int)
 	var sent time.Time
 	for i := 0; sleep(ctx, resolverInterval-time.Since(sent)); i++ {
 		sent = time.Now()
@@ -187,7 +185,6 @@ func (v *validator) run(ctx context.Context) {
 		case err == nil && r.Rcode == dns.RcodeSuccess || err == nil && r.Rcode == dns.RcodeNameError:
 			if r.AuthenticatedData {
 				v.secure++
-				v.kinds[q.what]++
 			}
 			if q.rcode >= 0 && r.Rcode != q.rcode || q.data && len(r.Answer) == 0 {
 				v.r.fail("%s: %s, %s: a wrong answer: %v", v.name, q.what, name, r)

@@ -88,10 +88,7 @@ func (w *zoneWatch) transferFrom(n *node) error {
 	if err != nil {
 		return err
 	}
-	records := make(map[string]bool)
-	for _, rr := range axfr {
-		records[rr.String()] = true
-	}
+	records := recordSet(axfr)
 	c := w.recordVersion("node "+n.ID+" by AXFR", records)
 	w.mu.Lock()
 	w.latest[n.index] = c
@@ -188,9 +185,22 @@ func (w *zoneWatch) recordVersion(from string, records map[string]bool) *zoneVer
 	return c
 }
 
+// recordSet returns the distinct records in presentation format.
+func recordSet(rrs []dns.RR) map[string]bool {
+	set := make(map[string]bool)
+	for _, rr := range rrs {
+		set[rr.String()] = true
+	}
+	return set
+}
+
+func zoneText(records map[string]bool) string {
+	return strings.Join(slices.Sorted(maps.Keys(records)), "\n")
+}
+
 // saveZone writes a zone file for debugging.
 func (w *zoneWatch) saveZone(name string, records map[string]bool) {
-	_ = os.WriteFile(filepath.Join(w.r.dir, name+".zone"), []byte(strings.Join(slices.Sorted(maps.Keys(records)), "\n")+"\n"), 0o600)
+	_ = os.WriteFile(filepath.Join(w.r.dir, name+".zone"), []byte(zoneText(records)+"\n"), 0o600)
 }
 
 // verify runs the verifiers on a transferred zone.

@@ -31,12 +31,8 @@ var older = []edit{
 // entries, reports it, and keeps answering queries.
 func TestLongRollingUpgrade(t *testing.T) {
 	eidertest.Long(t)
-	current, dir := buildBinary(t), t.TempDir()
-	flags, err := editedSource(dir, older)
-	if err != nil {
-		t.Fatal(err)
-	}
-	old, err := eidertest.Build(dir, flags...)
+	current := buildBinary(t)
+	old, err := buildEdited(t.TempDir(), older)
 	if err != nil {
 		t.Fatal(err)
 	}

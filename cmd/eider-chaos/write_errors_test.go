@@ -14,26 +14,10 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// instrumentedNode is a node and the path of its control file.
-type instrumentedNode struct {
-	*eidertest.Node
-	path string
-}
-
-func (o *instrumentedNode) setFault(t *testing.T, line string) {
-	t.Helper()
-	if err := os.WriteFile(o.path+".new", []byte(line+"\n"), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Rename(o.path+".new", o.path); err != nil {
-		t.Fatal(err)
-	}
-}
-
 // readiness returns the response to /ready, or zero values if there is none.
-func (o *instrumentedNode) readiness() (code int, text string) {
+func (n *node) readiness() (code int, text string) {
 	client := http.Client{Timeout: 2 * time.Second}
-	r, err := client.Get("http://" + o.HTTP + "/ready")
+	r, err := client.Get("http://" + n.HTTP + "/ready")
 	if err != nil {
 		return 0, ""
 	}
@@ -63,10 +47,10 @@ func writeErrors(t *testing.T, bin, logStore string) {
 	}
 	t.Cleanup(c.StopAll)
 	u := &upgrade{T: t, c: c}
-	nodes := make([]*instrumentedNode, len(c.Nodes))
+	nodes := make([]*node, len(c.Nodes))
 	for i, n := range c.Nodes {
-		nodes[i] = &instrumentedNode{n, filepath.Join(c.Dir, n.ID+".orders")}
-		n.Env = []string{"EIDER_CHAOS=" + nodes[i].path}
+		nodes[i] = &node{Node: n, controlFile: filepath.Join(c.Dir, n.ID+".orders")}
+		n.Env = []string{"EIDER_CHAOS=" + nodes[i].controlFile}
 		u.must(n.Start())
 	}
 	u.run("cluster", "wait", "--all", "-c", c.Config)
@@ -121,7 +105,7 @@ func writeErrors(t *testing.T, bin, logStore string) {
 			pid := n.Pid()
 			probe, err := n.Probe(50, "fixed.up.test.", dns.TypeA, func(m *dns.Msg) bool { return m.Rcode == dns.RcodeSuccess && len(m.Answer) == 1 })
 			u.must(err)
-			n.setFault(t, "fail "+tt.file)
+			u.must(n.setFaults("fail " + tt.file))
 			if tt.write != nil {
 				tt.write(third)
 			}
@@ -139,7 +123,7 @@ func writeErrors(t *testing.T, bin, logStore string) {
 				return err == nil && strings.Contains(out, "node "+n.ID+": ") && reportsError(out)
 			}))
 			u.line(other, "ADD: meanwhile.up.test A 192.0.2.2") // the other nodes still accept changes
-			n.setFault(t, "")
+			u.must(n.setFaults())
 			u.must(eidertest.Until("the node is ready", func() bool {
 				code, text := n.readiness()
 				return code == http.StatusOK && text == "ready"
