@@ -18,7 +18,6 @@ type verdict struct {
 	matching  []string          // peers with the same response
 	differing map[string]string // by differing peer: the rule, or the parts that differ
 	explained map[string]bool   // by differing peer: the difference is explained
-	absent    []string          // peers that did not load the zones
 	skipped   string            // reason why nothing was compared
 }
 
@@ -85,15 +84,11 @@ func (r *runner) compare(s *serverSet, a *query) verdict {
 		v.skipped = "signatures renewed during the queries"
 		return v
 	}
-	c := diff.Case{Type: a.q.Type, TCP: a.q.TCP, DO: a.q.DO, Size: maxUDPSize(a)}
-	var wire [256]byte
-	n, err := dns.PackDomainName(strings.ToLower(a.q.Name), wire[:], 0, nil, false)
-	if err != nil {
-		v.invalid = err.Error()
+	c := diff.Case{Type: a.q.Type, TCP: a.q.TCP, DO: a.q.DO, Size: maxUDPSize(a), Name: wireName(a.q.Name), Zones: a.zones}
+	if c.Name == "" {
+		v.invalid = "invalid query name"
 		return v
 	}
-	c.Name = string(wire[:n])
-	c.Zones = a.zones
 	if c.Ours, v.invalid = parseReply(a.replies[last]); v.invalid != "" {
 		return v
 	}
@@ -121,7 +116,6 @@ func (r *runner) compare(s *serverSet, a *query) verdict {
 	}
 	for i, p := range s.peers {
 		if !s.loaded[i][a.family.Number] {
-			v.absent = append(v.absent, p.Name)
 			continue
 		}
 		c.Peer = p.Name
@@ -171,22 +165,24 @@ func maxUDPSize(a *query) int {
 
 // describeZones describes a family's zones for the rules.
 func describeZones(f *gen.Family) (zones []diff.Zone) {
-	wire := func(name string) string {
-		var b [256]byte
-		n, err := dns.PackDomainName(strings.ToLower(name), b[:], 0, nil, false)
-		if err != nil {
-			return ""
-		}
-		return string(b[:n])
-	}
 	for _, z := range f.Zones {
-		d := diff.Zone{Apex: wire(z.Apex), Types: make(map[string][]uint16)}
+		d := diff.Zone{Apex: wireName(z.Apex), Types: make(map[string][]uint16)}
 		d.OptOut = z.Sign != nil && z.Sign.NSEC3 && z.Sign.OptOut && !z.Sign.Live // Eider has an NSEC3 for each empty non-terminal
 		for _, rr := range z.Plain {
-			owner := wire(rr.Header().Name)
+			owner := wireName(rr.Header().Name)
 			d.Types[owner] = append(d.Types[owner], rr.Header().Rrtype)
 		}
 		zones = append(zones, d)
 	}
 	return zones
+}
+
+// wireName returns name in lower-case wire format, or "" if it is invalid.
+func wireName(name string) string {
+	var b [256]byte
+	n, err := dns.PackDomainName(strings.ToLower(name), b[:], 0, nil, false)
+	if err != nil {
+		return ""
+	}
+	return string(b[:n])
 }

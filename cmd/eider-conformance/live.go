@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -42,12 +43,7 @@ func (r *runner) sign(e *peer.Eider, zones []*liveZone) error {
 		})
 	}
 	wg.Wait()
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return errors.Join(errs...)
 }
 
 // findResigned records the families in which a serial has changed. Eider may renew a signature at

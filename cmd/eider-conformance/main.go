@@ -8,13 +8,13 @@ package main
 
 import (
 	"encoding/json"
-	"errors"
 	"flag"
 	"fmt"
 	"io"
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -68,8 +68,7 @@ func main() {
 	s, err := run(o, os.Stderr)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "eider-conformance:", err)
-		var none noPeerError
-		if errors.As(err, &none) || s == nil {
+		if s == nil { // the run did not start
 			os.Exit(2)
 		}
 		os.Exit(1)
@@ -96,11 +95,7 @@ func (e noPeerError) Error() string {
 // peers returns the selected servers that are installed, and a message for each that is not.
 func (o *options) peers() (kinds []peer.Kind, missing []string, err error) {
 	for _, name := range strings.Split(o.only, ",") {
-		known := name == ""
-		for _, k := range peer.Kinds {
-			known = known || k.Name == name
-		}
-		if !known {
+		if name != "" && !slices.ContainsFunc(peer.Kinds, func(k peer.Kind) bool { return k.Name == name }) {
 			return nil, nil, fmt.Errorf("-only: unknown server %q; valid servers: nsd, knot, bind", name)
 		}
 	}

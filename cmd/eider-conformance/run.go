@@ -117,9 +117,8 @@ func (r *runner) serve(families []*gen.Family) (*serverSet, error) {
 		}
 		loaded := make(map[int]bool)
 		for i, ok := range hosted {
-			if was, known := loaded[owner[i]]; ok || !known || was {
-				loaded[owner[i]] = ok && (was || !known)
-			}
+			previous, known := loaded[owner[i]]
+			loaded[owner[i]] = ok && (previous || !known)
 		}
 		s.loaded = append(s.loaded, loaded)
 	}

@@ -39,38 +39,41 @@ func (c *Case) zone(name string) (apex string) {
 
 const star = "\x01*"
 
-// hasWildcardOfType reports whether a wildcard that owns type t may match one of c.names.
-func (c *Case) hasWildcardOfType(t uint16) bool {
-	for _, z := range c.Zones {
-		for owner, types := range z.Types {
-			if len(owner) < 2 || owner[:2] != star || !slices.Contains(types, t) || owner == z.Apex {
-				continue
-			}
-			for _, name := range c.names() {
-				if Under(name, owner[2:]) {
-					return true
-				}
+// anyOwner reports whether match is true for an owner name in any zone of the family.
+func (c *Case) anyOwner(match func(z *Zone, owner string) bool) bool {
+	for i := range c.Zones {
+		for owner := range c.Zones[i].Types {
+			if match(&c.Zones[i], owner) {
+				return true
 			}
 		}
 	}
 	return false
 }
 
+// isAuthoritative reports whether z answers for one of c.names.
+func (c *Case) isAuthoritative(z *Zone) bool {
+	return slices.ContainsFunc(c.names(), func(name string) bool { return c.authoritativeZone(name) == z.Apex })
+}
+
+// mayMatch reports whether owner is a wildcard whose parent is an ancestor of one of c.names.
+func (c *Case) mayMatch(owner string) bool {
+	parent, ok := strings.CutPrefix(owner, star)
+	return ok && slices.ContainsFunc(c.names(), func(name string) bool { return Under(name, parent) && name != parent })
+}
+
+// hasWildcardOfType reports whether a wildcard that owns type t may match one of c.names.
+func (c *Case) hasWildcardOfType(t uint16) bool {
+	return c.anyOwner(func(z *Zone, owner string) bool {
+		parent, ok := strings.CutPrefix(owner, star)
+		return ok && owner != z.Apex && slices.Contains(z.Types[owner], t) &&
+			slices.ContainsFunc(c.names(), func(name string) bool { return Under(name, parent) })
+	})
+}
+
 // hasWildcard reports whether any wildcard may match one of c.names.
 func (c *Case) hasWildcard() bool {
-	for _, z := range c.Zones {
-		for owner := range z.Types {
-			if len(owner) < 2 || owner[:2] != star || owner == z.Apex {
-				continue
-			}
-			for _, name := range c.names() {
-				if Under(name, owner[2:]) && name != owner[2:] {
-					return true
-				}
-			}
-		}
-	}
-	return false
+	return c.anyOwner(func(z *Zone, owner string) bool { return owner != z.Apex && c.mayMatch(owner) })
 }
 
 // only reports whether all parts are listed in allowed.
@@ -138,21 +141,14 @@ func (c *Case) authoritativeZone(name string) string {
 // hasEmptyWildcard reports whether a wildcard that is an empty non-terminal may match one of
 // c.names.
 func (c *Case) hasEmptyWildcard() bool {
-	for _, z := range c.Zones {
-		for owner := range z.Types {
-			for rest := owner; len(rest) > len(z.Apex); rest = rest[1+int(rest[0]):] {
-				if rest[:2] != star || len(z.Types[rest]) > 0 {
-					continue
-				}
-				for _, name := range c.names() {
-					if Under(name, rest[2:]) && name != rest[2:] {
-						return true
-					}
-				}
+	return c.anyOwner(func(z *Zone, owner string) bool {
+		for rest := owner; len(rest) > len(z.Apex); rest = rest[1+int(rest[0]):] {
+			if len(z.Types[rest]) == 0 && c.mayMatch(rest) {
+				return true
 			}
 		}
-	}
-	return false
+		return false
+	})
 }
 
 // aliasCrossesZones reports whether both servers follow an alias into another hosted zone.
@@ -248,15 +244,8 @@ func (c *Case) overlapsOtherZone() bool {
 		if next == apex {
 			continue
 		}
-		for _, z := range c.Zones {
-			if z.Apex == apex {
-				continue
-			}
-			for owner := range z.Types {
-				if owner != apex && Under(owner, next) {
-					return true
-				}
-			}
+		if c.anyOwner(func(z *Zone, owner string) bool { return z.Apex != apex && owner != apex && Under(owner, next) }) {
+			return true
 		}
 	}
 	return false
@@ -264,23 +253,8 @@ func (c *Case) overlapsOtherZone() bool {
 
 // hasZeroBytes reports whether one of c.names, or a name in its zone, has a zero byte in a label.
 func (c *Case) hasZeroBytes() bool {
-	for _, name := range c.names() {
-		apex := c.authoritativeZone(name)
-		for _, z := range c.Zones {
-			if z.Apex != apex {
-				continue
-			}
-			for owner := range z.Types {
-				if hasZeroByte(owner) {
-					return true
-				}
-			}
-		}
-		if hasZeroByte(name) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(c.names(), hasZeroByte) ||
+		c.anyOwner(func(z *Zone, owner string) bool { return hasZeroByte(owner) && c.isAuthoritative(z) })
 }
 
 // hasZeroByte reports whether a label of a name in wire format contains a zero byte.
@@ -297,22 +271,14 @@ func hasZeroByte(name string) bool {
 
 // hasLabelBeforeStar reports whether the zone of one of c.names has a label that sorts before *.
 func (c *Case) hasLabelBeforeStar() bool {
-	for _, name := range c.names() {
-		apex := c.authoritativeZone(name)
-		for _, z := range c.Zones {
-			if z.Apex != apex {
-				continue
-			}
-			for owner := range z.Types {
-				for rest := owner; len(rest) > len(apex); rest = rest[1+int(rest[0]):] {
-					if rest[1] < '*' {
-						return true
-					}
-				}
+	return c.anyOwner(func(z *Zone, owner string) bool {
+		for rest := owner; len(rest) > len(z.Apex); rest = rest[1+int(rest[0]):] {
+			if rest[1] < '*' {
+				return c.isAuthoritative(z)
 			}
 		}
-	}
-	return false
+		return false
+	})
 }
 
 // differsOnlyIn reports whether the responses differ only in part, apart from truncation and the

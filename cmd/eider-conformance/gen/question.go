@@ -204,5 +204,5 @@ func (a *queryBuilder) label() string {
 	case n < 94:
 		return randomLabel(a.rng)
 	}
-	return pick(a.rng, []string{"nx", "zz", "!1"[1:], "aa", "zzzz", "wild"})
+	return pick(a.rng, []string{"nx", "zz", "1", "aa", "zzzz", "wild"})
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -112,10 +113,7 @@ func (s *signer) sort() {
 		n := s.node(rr.Header().Name)
 		n.sets[rr.Header().Rrtype] = append(n.sets[rr.Header().Rrtype], rr)
 	}
-	for _, n := range s.nodes {
-		s.order = append(s.order, n)
-	}
-	slices.SortFunc(s.order, func(a, b *signedName) int { return strings.Compare(a.key, b.key) })
+	s.order = slices.SortedFunc(maps.Values(s.nodes), func(a, b *signedName) int { return strings.Compare(a.key, b.key) })
 	hide := ""
 	for _, n := range s.order {
 		if hide != "" && strings.HasPrefix(n.key, hide) {
@@ -205,12 +203,7 @@ func (s *signer) nsec3() {
 
 // sign signs all authoritative RRsets (RFC 4035 section 2.2).
 func (s *signer) sign() {
-	keys := make([]string, 0, len(s.nodes))
-	for key := range s.nodes {
-		keys = append(keys, key)
-	}
-	slices.Sort(keys)
-	for _, key := range keys {
+	for _, key := range slices.Sorted(maps.Keys(s.nodes)) {
 		n := s.nodes[key]
 		if n.glue {
 			continue

@@ -3,6 +3,7 @@ package gen
 import (
 	"encoding/hex"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -257,11 +258,7 @@ func (b *builder) text() string {
 // the zone is signed.
 func (b *builder) finish(p *plan) *Zone {
 	z := &Zone{Apex: p.apex}
-	keys := make([]string, 0, len(p.nodes))
-	for key := range p.nodes {
-		keys = append(keys, key)
-	}
-	slices.SortFunc(keys, func(x, y string) int { return strings.Compare(orderKey(x), orderKey(y)) })
+	keys := slices.SortedFunc(maps.Keys(p.nodes), func(x, y string) int { return strings.Compare(orderKey(x), orderKey(y)) })
 	hidden := "" // owner of the enclosing DNAME
 	for _, key := range keys {
 		n := p.nodes[key]
@@ -272,12 +269,7 @@ func (b *builder) finish(p *plan) *Zone {
 		if n.sets[dns.TypeDNAME] != nil {
 			hidden = n.name
 		}
-		types := make([]uint16, 0, len(n.sets))
-		for t := range n.sets {
-			types = append(types, t)
-		}
-		slices.Sort(types)
-		for _, t := range types {
+		for _, t := range slices.Sorted(maps.Keys(n.sets)) {
 			if t == dns.TypeSOA {
 				z.Plain = slices.Insert(z.Plain, 0, n.sets[t]...)
 			} else {
