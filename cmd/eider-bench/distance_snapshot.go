@@ -82,20 +82,21 @@ func (f *wanCluster) resync(s *session, leaderIndex, at int, last string, resets
 		done <- eidertest.Until("the zone is on node "+n.ID+" again", func() bool { return len(n.Data(last, dns.TypeA)) == 1 })
 	}()
 	cut, ended := time.Now(), false
+	var waitErr error
 	during, err := f.changesUntil(leaderIndex, func() bool {
 		if resets && time.Since(cut) > 4*time.Second {
 			cut = time.Now()
 			f.mesh.Cut(leaderIndex, at)
 		}
 		select {
-		case err = <-done:
+		case waitErr = <-done:
 			ended = true
 		default:
 		}
 		return ended
 	})
 	took := time.Since(start)
-	if err != nil || !ended {
+	if err := errors.Join(err, waitErr); err != nil || !ended {
 		return errors.Join(fmt.Errorf("%s: not caught up after %v", label, took), err)
 	}
 	if taken, err := n.Figure(`eider_raft_snapshots_total{direction="in"}`); err != nil || taken == 0 {
