@@ -31,7 +31,7 @@ const signedStep = 45 * time.Second
 
 // testResults matches the results of `go test -v`, including the subtest for each released data
 // directory.
-var testResults = regexp.MustCompile(`^\s*--- (PASS|FAIL|SKIP): Test([^/]*|ReleasedFolder/.*)$|^\s+\S+_test\.go:\d+: (\d+ folders, .*|.*not installed.*)$`)
+var testResults = regexp.MustCompile(`^\s*--- (PASS|FAIL|SKIP): Test([^/]*|ReleasedDataDir/.*)$|^\s+\S+_test\.go:\d+: (\d+ rounds, .*|.*not installed.*)$`)
 
 var stages = []stage{
 	{
