@@ -4,13 +4,11 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
-	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/store/journal"
 	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 func open(tb testing.TB) *Store {
@@ -52,83 +50,6 @@ func addA(owner string, n int) record.Change {
 		Kind: record.OpAdd, Owner: record.MustName(owner), Type: record.TypeA, TTL: 60,
 		Data: [][]byte{{10, byte(n >> 16), byte(n >> 8), byte(n)}},
 	}}}
-}
-
-// A change that makes the code panic is refused. The other changes of its batch are applied as if
-// it had not existed.
-func TestPanicRefusesOneChange(t *testing.T) {
-	var digests [2][32]byte
-	for i := range digests {
-		s := open(t)
-		var reported string
-		s.o.Panicked = func(reason string, stack []byte) { reported += reason + string(stack) }
-		s.Apply([]Entry{{Index: 1, Changes: [][]byte{encode(t, createZone("a.test."))}}})
-		changes := [][]byte{encode(t, addA("x.a.test.", 1)), nil, encode(t, addA("y.a.test.", 1))}
-		bomb := addA("boom.a.test.", 1)
-		bomb.ID = record.RequestID{1}
-		if i == 0 {
-			bomb.Ops = append(bomb.Ops, record.Op{Kind: record.OpAdd, Owner: record.MustName("bomb.a.test."), Type: record.TypeA, Data: [][]byte{{1, 2, 3, 4}}})
-			testPanic = func(op *record.Op) {
-				if strings.HasPrefix(op.Owner.String(), "bomb.") {
-					panic("boom")
-				}
-			}
-			defer func() { testPanic = nil }()
-		} else {
-			bomb.ID, bomb.Ops = record.RequestID{}, nil // without an id, no result is stored
-		}
-		changes[1] = encode(t, bomb)
-		res := s.Apply([]Entry{{Index: 2, Changes: changes}})[0]
-		if res[0].Status != record.OK || res[2].Status != record.OK || res[2].Zones[0].Serial != 3 {
-			t.Fatalf("the changes around it: %+v", res)
-		}
-		if i == 0 {
-			if res[1].Status != record.Refused || !strings.Contains(res[1].Reason, "boom") {
-				t.Fatalf("the change that panicked: %+v", res[1])
-			}
-			if s.Panics() != 1 || !strings.Contains(reported, "boom") || !strings.Contains(reported, "apply_test.go") {
-				t.Errorf("%d panics counted, reported: %s", s.Panics(), reported)
-			}
-			if again := s.Apply([]Entry{{Index: 3, Changes: changes[1:2]}})[0][0]; fmt.Sprint(again) != fmt.Sprint(res[1]) {
-				t.Fatalf("again: %+v", again)
-			}
-			// The stores may only differ in the stored result.
-			s.tree.Delete(layout.AppendSeq(nil, layout.Request, 0))
-			s.tree.Put(countersKey, (&counters{nextZone: 2, nextDiff: 2, journalBytes: s.counters.journalBytes}).append(nil))
-			s.publish(9, nil)
-		}
-		digests[i] = s.View().Digest()
-	}
-	if digests[0] != digests[1] {
-		t.Error("the change that panicked has left data")
-	}
-}
-
-// The same applies to one of several independent ops.
-func TestPanicRefusesOneOp(t *testing.T) {
-	s := open(t)
-	s.Apply([]Entry{{Index: 1, Level: record.EachLevel, Changes: [][]byte{encode(t, createZone("a.test."))}}})
-	testPanic = func(op *record.Op) {
-		if strings.HasPrefix(op.Owner.String(), "bomb") {
-			panic("boom")
-		}
-	}
-	defer func() { testPanic = nil }()
-	c := record.Change{ID: record.RequestID{1}, Each: true}
-	for _, owner := range []string{"x.a.test.", "bomb1.a.test.", "y.a.test.", "bomb2.a.test.", "z.a.test."} {
-		c.Ops = append(c.Ops, addA(owner, 1).Ops...)
-	}
-	would, err := s.View().PreviewChange(c, 0)
-	res := s.Apply([]Entry{{Index: 2, Level: record.EachLevel, Changes: [][]byte{encode(t, c)}}})[0][0]
-	if err != nil || fmt.Sprint(would.Result) != fmt.Sprint(res) {
-		t.Errorf("previewed: %+v, %v, done: %+v", would.Result, err, res)
-	}
-	for i := range c.Ops {
-		got := res.Of(i, &c.Ops[i])
-		if bomb := i%2 == 1; bomb != (got.Status == record.Refused && strings.Contains(got.Reason, "boom")) || !bomb && got.Status != record.OK {
-			t.Errorf("op %d: %+v", i, got)
-		}
-	}
 }
 
 // After a failed fold, all changes stay dirty, and the next fold writes them.
@@ -187,12 +108,12 @@ func TestJournalBounds(t *testing.T) {
 	count := func(apex string) (n int, size int) {
 		v := s.View()
 		z, _ := v.FindZone(record.MustName(apex))
-		for _, val := range v.scanDiffs(z.ID, nil) {
+		for _, val := range readerOf(v).From(layout.AppendJournal(nil, z.ID, 0), layout.AppendID(nil, layout.Journal, z.ID)) {
 			n++
 			size += len(val)
 		}
-		val, _ := v.value(layout.AppendID(nil, layout.Journal, z.ID))
-		if h, _ := decodeHead(val); int(h.count) != n || int(h.bytes) != size {
+		val, _ := readerOf(v).Get(layout.AppendID(nil, layout.Journal, z.ID))
+		if h, _ := journal.DecodeHead(val); int(h.Count) != n || int(h.Bytes) != size {
 			t.Errorf("%s: %d diffs of %d octets, the head says %+v", apex, n, size, h)
 		}
 		return n, size
@@ -200,17 +121,17 @@ func TestJournalBounds(t *testing.T) {
 	total := func() {
 		v := s.View()
 		var size, order, diffs uint64
-		for key, val := range v.scanPrefix([]byte{layout.Journal}) {
+		for key, val := range readerOf(v).Prefix([]byte{layout.Journal}) {
 			if len(key) > layout.IDLen {
 				size += uint64(len(val))
 				diffs++
 			}
 		}
-		for range v.scanPrefix([]byte{layout.Order}) {
+		for range readerOf(v).Prefix([]byte{layout.Order}) {
 			order++
 		}
-		if size != s.counters.journalBytes || order != diffs || size > MaxJournal {
-			t.Errorf("%d octets in %d diffs, counted %d octets, %d in order", size, diffs, s.counters.journalBytes, order)
+		if size != s.machine.Counters().JournalBytes || order != diffs || size > MaxJournal {
+			t.Errorf("%d octets in %d diffs, counted %d octets, %d in order", size, diffs, s.machine.Counters().JournalBytes, order)
 		}
 	}
 	apply(createZone("a.test."), createZone("b.test."))
@@ -276,8 +197,8 @@ func TestJournalTotalBound(t *testing.T) {
 		index++
 		e.Index = index
 		s.Apply([]Entry{e})
-		if s.counters.journalBytes > MaxJournal {
-			t.Fatalf("%d octets of diffs", s.counters.journalBytes)
+		if s.machine.Counters().JournalBytes > MaxJournal {
+			t.Fatalf("%d octets of diffs", s.machine.Counters().JournalBytes)
 		}
 	}
 	v := s.View()
@@ -289,80 +210,6 @@ func TestJournalTotalBound(t *testing.T) {
 	if _, ok := v.Journal(last.Apex, 2); !ok {
 		t.Error("the newest zone has lost its diffs")
 	}
-}
-
-// For any input, nothing panics, and two stores end in the same state.
-func FuzzApply(f *testing.F) {
-	f.Add(encode(f, addA("x.a.test.", 1)))
-	f.Add(encode(f, createZone("b.test.")))
-	f.Add(encode(f, record.Change{Ops: []record.Op{{Kind: record.OpZoneDelete, Owner: record.MustName("a.test.")}}}))
-	load := record.LoadID{1}
-	f.Add(encode(f, record.Change{ID: load, Ops: []record.Op{
-		{Kind: record.OpLoadBegin, Owner: record.MustName("a.test."), Load: load},
-		{Kind: record.OpLoadAdd, Owner: record.MustName("a.test."), Type: record.TypeSOA, Data: [][]byte{soaOf("a.test.", 5)}, Load: load},
-		{Kind: record.OpLoadAdd, Owner: record.MustName("a.test."), Type: record.TypeNS, Data: [][]byte{[]byte(record.MustName("ns."))}, Load: load},
-		{Kind: record.OpLoadCommit, Load: load},
-	}}))
-	f.Add(encode(f, record.Change{
-		Pre: []record.Precondition{{Kind: record.PreRRsetEquals, Owner: record.MustName("a.test."), Type: record.TypeNS, Data: [][]byte{{0}}}},
-		Ops: []record.Op{{Kind: record.OpReplaceRRset, Owner: record.MustName("a.test."), Type: record.TypeRRSIG, Data: [][]byte{append(make([]byte, 18), 0)}}},
-	}))
-	apex := record.MustName("a.test.")
-	set := func(n record.ZoneSetting, value string) record.Op {
-		return record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: n, Data: [][]byte{[]byte(value)}}
-	}
-	create := createZone("cat.").Ops[0]
-	catalog := set(record.ZoneCatalog, record.CatalogProducer)
-	catalog.Owner = create.Owner
-	member := set(record.ZoneMember, string(record.Member{Catalog: create.Owner, Group: "g"}.Encode()))
-	pulled := addA("x.a.test.", 3).Ops[0]
-	pulled.Flags = record.OpPulled | record.OpLenient
-	soa := record.Op{Kind: record.OpAdd, Flags: pulled.Flags, Owner: apex, Type: record.TypeSOA, Data: [][]byte{soaOf("a.test.", 77)}}
-	for _, ops := range [][]record.Op{
-		{set(record.ZoneSerialPolicy, string(record.SerialDate)), set(record.ZoneZONEMD, "sha384"), addA("x.a.test.", 4).Ops[0]},
-		{set(record.ZoneJournal, string(record.JournalBounds{Count: 1, Age: 1, Bytes: 1}.Append(nil))), addA("x.a.test.", 4).Ops[0]},
-		{create, catalog, member},
-		{create, catalog, member, {Kind: record.OpZoneDelete, Owner: apex}},
-		{set(record.ZoneCatalog, record.CatalogProducer), member},
-		{set(record.ZoneSecondary, "{}"), pulled, soa},
-		{set(record.ZoneSecondary, "{}"), set(record.ZoneRefresh, "{}"), {Kind: record.OpLoadCommit, Flags: record.OpPulled, Load: load}},
-	} {
-		c := record.Change{By: "someone", Pre: []record.Precondition{{Kind: record.PreZoneSettingIs, Owner: apex, Type: record.ZoneNotify}}, Ops: ops}
-		f.Add(encode(f, c))
-	}
-	f.Fuzz(func(t *testing.T, data []byte) {
-		var digests [2][32]byte
-		for i := range digests {
-			s := &Store{tree: trackedTree{Tree: tree.New()}, indexer: names.New(), counters: counters{nextZone: firstZoneID}, loaded: true}
-			s.view.Store(&View{root: s.tree.Root, names: names.New().Freeze()})
-			entries := []Entry{
-				{Index: 1, Changes: [][]byte{encode(t, createZone("a.test.")), data}},
-				{Index: 2, Changes: [][]byte{data, encode(t, addA("x.a.test.", 2))}},
-			}
-			var out [][]record.Result
-			if i == 0 {
-				out = s.Apply(entries)
-			} else {
-				out = [][]record.Result{s.Apply(entries[:1])[0], s.Apply(entries)[1]}
-			}
-			for _, results := range out {
-				for _, res := range results {
-					if strings.Contains(res.Reason, "cannot digest") {
-						t.Fatalf("a panic: %s", res.Reason)
-					}
-				}
-			}
-			for key, val := range s.View().scan(nil) {
-				if err := checkValue(key, val); err != nil {
-					t.Fatal(err)
-				}
-			}
-			digests[i] = s.View().Digest()
-		}
-		if digests[0] != digests[1] {
-			t.Fatal("two stores differ")
-		}
-	})
 }
 
 // Stored results do not depend on the batches: a result dropped by a batch is unknown within that
@@ -413,5 +260,16 @@ func TestResultsAreDroppedWithinABatch(t *testing.T) {
 	}
 	if digests[0] != digests[1] {
 		t.Errorf("applied in batches the state is %v, one by one %v", digests[0], digests[1])
+	}
+}
+
+// A panic of the state machine is counted and reported.
+func TestPanicsAreReported(t *testing.T) {
+	s := open(t)
+	var reported string
+	s.o.Panicked = func(reason string, _ []byte) { reported = reason }
+	s.machine.Panicked("boom", nil)
+	if s.Panics() != 1 || reported != "boom" {
+		t.Errorf("%d panics counted, reported %q", s.Panics(), reported)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/eider-dns/eider/store/apply"
 	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -67,11 +68,7 @@ func BenchmarkQuery(b *testing.B) {
 			if err := s.Fold(Witness{}); err != nil {
 				b.Fatal(err)
 			}
-			r, err := s.readFile(context.Background())
-			if err != nil {
-				b.Fatal(err)
-			}
-			s.install(r)
+			reload(b, s)
 			return s.View()
 		})
 		sets := make([]record.TypeSet, 0, 8)
@@ -191,8 +188,13 @@ func BenchmarkLoad(b *testing.B) {
 			}
 			b.ReportAllocs()
 			for b.Loop() {
-				if _, err := s.readFile(context.Background()); err != nil {
+				t, _, err := s.file.Load(b.Context(), nil)
+				if err != nil {
 					b.Fatal(err)
+				}
+				new(apply.Machine).Restore(t)
+				if t.Entries < s.backgroundFrom {
+					names.Of(t.Root)
 				}
 			}
 		})
@@ -245,11 +247,7 @@ func BenchmarkViewMemory(b *testing.B) {
 					if err := s.Fold(Witness{}); err != nil {
 						b.Fatal(err)
 					}
-					r, err := s.readFile(context.Background())
-					if err != nil {
-						b.Fatal(err)
-					}
-					s.install(r)
+					reload(b, s)
 				}
 				b.ReportMetric(float64(heap()-before)/2_000_000, "bytes/rrset")
 				runtime.KeepAlive(s)
@@ -270,10 +268,19 @@ func BenchmarkIndexTree(b *testing.B) {
 	b.Run("names=1000000", func(b *testing.B) {
 		s := open(b)
 		fill(b, s, 1_000_000)
-		root := s.View().root
+		root := s.state().Root
 		b.ReportAllocs()
 		for b.Loop() {
 			names.Of(root)
 		}
 	})
+}
+
+// reload replaces the state in memory with that of the file.
+func reload(tb testing.TB, s *Store) {
+	t, at, err := s.file.Load(tb.Context(), nil)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	s.install(t, at)
 }

@@ -6,21 +6,25 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/journal"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/scan"
+	"github.com/eider-dns/eider/store/view"
 )
 
 // CheckIndex compares the index of names with the tree of a resident view, and the results of the
 // view with both.
 func CheckIndex(v *View) error {
-	err := v.names.Check(v.root)
-	for apex, val := range names.EachZone(v.root) {
+	err := namesOf(v).Check(view.StateOf(v).Root)
+	for apex, val := range names.EachZone(view.StateOf(v).Root) {
 		if ref, ok := v.Zone(apex); !ok || ref.ID != layout.ZoneID(val) {
 			err = fmt.Errorf("zone %q: got %v %v", apex, ref, ok)
 		}
 		id := layout.ZoneID(val)
-		for name, sets := range names.EachNameOf(v.root, id, len(apex)) {
+		for name, sets := range names.EachNameOf(view.StateOf(v).Root, id, len(apex)) {
 			if got, exists := v.Node(id, name, nil); !exists || !slices.EqualFunc(got, sets, sameSet) {
 				err = fmt.Errorf("content %d: Node %q gives %v, want %v", id, name, got, sets)
 			}
@@ -34,19 +38,34 @@ func CheckIndex(v *View) error {
 	return err
 }
 
+// readerOf returns a reader for the keys of a resident view.
+func readerOf(v *View) scan.Reader { return scan.Reader{Root: view.StateOf(v).Root} }
+
+// namesOf returns the index of names of a view.
+func namesOf(v *View) *names.Index { return new(view.StateOf(v).Names) }
+
+// withIndex returns a view of the same tree with another index of names.
+func withIndex(v *View, index names.Index) *View {
+	state := view.StateOf(v)
+	state.Names = index
+	var p view.Publisher
+	p.Publish(state, true)
+	return p.Acquire()
+}
+
 func sameSet(a, b record.TypeSet) bool { return a.Type == b.Type && bytes.Equal(a.Set, b.Set) }
 
 // IndexGarbage returns the number of index entries for dropped content.
-func IndexGarbage(v *View) int { return v.names.Garbage(v.root) }
+func IndexGarbage(v *View) int { return namesOf(v).Garbage(view.StateOf(v).Root) }
 
 // CheckKept checks that all content in the tree of a resident view belongs to a zone, a load or a
 // retained version, and that the totals of versions and journals are correct.
 func CheckKept(v *View) error {
 	uses := map[uint32]int{}
-	var sum retainedTotal
+	var sum codec.RetainedTotal
 	var total Totals
 	for _, space := range [3]byte{layout.Zone, layout.Load, layout.Kept} {
-		for key, val := range v.scanPrefix([]byte{space}) {
+		for key, val := range readerOf(v).Prefix([]byte{space}) {
 			uses[layout.ZoneID(val)]++
 			if space == layout.Zone {
 				total.Zones++
@@ -54,29 +73,31 @@ func CheckKept(v *View) error {
 			if space != layout.Kept {
 				continue
 			}
-			k, _ := decodeRetained(val)
-			total.Deleted += countDeleted(k.deleted)
-			total.Kept += k.octets
-			if id := k.notesID(); id != 0 {
+			k, _ := codec.DecodeRetained(val)
+			if k.Deleted {
+				total.Deleted++
+			}
+			total.Kept += k.Bytes
+			if id := k.NotesID(); id != 0 {
 				uses[id]++
 			}
-			sum.count++
-			sum.octets += k.octets
-			if _, ok := v.value(appendAgeKey(nil, k.index, k.id)); !ok || !bytes.Equal(key, appendRetainedKey(nil, k.apex.Key(), k.id)) {
-				return fmt.Errorf("content %d is retained under the wrong key", k.id)
+			sum.Count++
+			sum.Bytes += k.Bytes
+			if _, ok := readerOf(v).Get(codec.AppendAgeKey(nil, k.Index, k.ID)); !ok || !bytes.Equal(key, codec.AppendRetainedKey(nil, k.Apex.Key(), k.ID)) {
+				return fmt.Errorf("content %d is retained under the wrong key", k.ID)
 			}
 		}
 	}
-	for key, val := range v.scanPrefix([]byte{layout.ZoneSetting}) {
-		if _, n, _ := splitZoneSettingKey(key); n == record.ZoneNotes {
-			uses[notesID(val)]++
+	for key, val := range readerOf(v).Prefix([]byte{layout.ZoneSetting}) {
+		if _, n, _ := codec.SplitZoneSettingKey(key); n == record.ZoneNotes {
+			uses[codec.NotesID(val)]++
 		}
 	}
 	if have, ok := v.Totals(); !ok || have != total {
 		return fmt.Errorf("there are %+v, counted %+v", total, have)
 	}
-	val, _ := v.value([]byte{layout.KeptAge})
-	if have, _ := decodeRetainedTotal(val); have != sum {
+	val, _ := readerOf(v).Get([]byte{layout.KeptAge})
+	if have, _ := codec.DecodeRetainedTotal(val); have != sum {
 		return fmt.Errorf("kept are %+v, counted %+v", sum, have)
 	}
 	for id, n := range uses {
@@ -84,8 +105,8 @@ func CheckKept(v *View) error {
 			return fmt.Errorf("%[2]d keys refer to content %[1]d", id, n)
 		}
 	}
-	heads, found := map[uint32]journalHead{}, map[uint32]journalHead{}
-	for key, val := range v.scan(nil) {
+	heads, found := map[uint32]journal.Head{}, map[uint32]journal.Head{}
+	for key, val := range readerOf(v).Prefix(nil) {
 		if !layout.IsContent(key[0]) {
 			continue
 		}
@@ -96,13 +117,13 @@ func CheckKept(v *View) error {
 		switch {
 		case key[0] != layout.Journal:
 		case len(key) == layout.IDLen:
-			if h, _ := decodeHead(val); h.count > 0 {
+			if h, _ := journal.DecodeHead(val); h.Count > 0 {
 				heads[id] = h
 			}
 		default:
 			h := found[id]
-			found[id] = journalHead{h.count + 1, h.bytes + uint64(len(val))}
-			if order, ok := v.value(append([]byte{layout.Order}, key[layout.IDLen:]...)); !ok || binary.BigEndian.Uint32(order) != id {
+			found[id] = journal.Head{Count: h.Count + 1, Bytes: h.Bytes + uint64(len(val))}
+			if order, ok := readerOf(v).Get(append([]byte{layout.Order}, key[layout.IDLen:]...)); !ok || binary.BigEndian.Uint32(order) != id {
 				return fmt.Errorf("the diff of content %d has %x in the global order", id, order)
 			}
 		}
@@ -139,10 +160,3 @@ func (h *HeldIndexes) Finish(i int) {
 	h.waiting = slices.Delete(h.waiting, i, i+1)
 	finish()
 }
-
-// ReleasedTexts and ReleasedText are for the tests of reasons.
-var (
-	ReleasedTexts   = releasedTexts
-	TextsBeforeKept = textsBeforeKept
-	ReleasedText    = releasedText
-)

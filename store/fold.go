@@ -5,9 +5,6 @@ import (
 	"context"
 
 	"github.com/eider-dns/eider/store/file"
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // Witness is a log position that the cluster has reached without further changes for the store.
@@ -55,8 +52,8 @@ func (s *Store) Fold(w Witness) error {
 func (s *Store) currentState() (to file.State, changes int) {
 	s.mu.Lock() // the view and its position must match
 	defer s.mu.Unlock()
-	v := s.view.Load()
-	return file.State{Root: v.root, Entries: v.entries, At: s.applied}, s.changes
+	state := s.state()
+	return file.State{Root: state.Root, Entries: state.Entries, At: s.applied}, s.changes
 }
 
 // Scrub reads all keys of the file in a transaction that blocks nothing. It verifies their
@@ -96,42 +93,4 @@ func (s *Store) checkWritable() error {
 		return ErrNotLoaded
 	}
 	return nil
-}
-
-// usedContentIDs returns the ids of all content that belongs to a zone, a load or a retained
-// version.
-func usedContentIDs(root *tree.Node) map[uint32]bool {
-	v, used := View{root: root}, map[uint32]bool{}
-	for _, space := range [3]byte{layout.Zone, layout.Load, layout.Kept} {
-		for _, val := range v.scanPrefix([]byte{space}) {
-			used[layout.ZoneID(val)] = true // all values start with the id
-			if space == layout.Kept {
-				k, _ := decodeRetained(val)
-				used[k.notesID()] = true
-			}
-		}
-	}
-	for key, val := range v.scanPrefix([]byte{layout.ZoneSetting}) {
-		if _, n, _ := splitZoneSettingKey(key); n == record.ZoneNotes {
-			used[notesID(val)] = true
-		}
-	}
-	return used
-}
-
-// formatOf returns the file version that is needed after an entry with an encoded change: 2 has
-// settings of zones and authors in the journal, 3 has retained versions, 4 has POOL and ALIAS.
-func formatOf(change []byte) byte { return formatAt(record.Level(change)) }
-
-// formatAt is formatOf for a feature level.
-func formatAt(level uint16) byte {
-	switch {
-	case level >= level5:
-		return file.FormatMade
-	case level >= level4:
-		return file.FormatKept
-	case level > 1:
-		return file.FormatSettings
-	}
-	return file.FormatFirst
 }

@@ -4,31 +4,10 @@ import (
 	"path/filepath"
 	"testing"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
-
-// formatOf returns the version in a store's file: the byte after the checksum of its meta value.
-func formatOf(t *testing.T, s *store.Store) (version byte) {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), "copy")
-	snapshotTo(t, s, path)
-	db, err := bbolt.Open(path, 0o600, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Close()
-	if err := db.View(func(tx *bbolt.Tx) error {
-		version = tx.Bucket([]byte("meta")).Get([]byte("meta"))[4]
-		return nil
-	}); err != nil {
-		t.Fatal(err)
-	}
-	return version
-}
 
 // During a rolling upgrade, nodes may go back, and a new leader sends snapshots to old nodes. Files
 // therefore keep the format of the first release until a new feature is used.

@@ -58,22 +58,13 @@ func (s *Store) publishMoved() {
 	s.publishAgain()
 }
 
-// publishAgain publishes a View of the current tree and index. Its content equals that of the
-// previous View. The caller holds writing.
-func (s *Store) publishAgain() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	v := s.view.Load()
-	s.view.Store(&View{index: v.index, root: s.tree.Root, entries: v.entries, names: s.indexer.Freeze(), deleted: v.deleted, settings: v.settings, attached: v.attached, level: v.level, shares: v.shares})
-}
-
 // compactPages moves the pages of the node that contains key, and returns the first key after it.
 func (s *Store) compactPages(key []byte, to allocator) (next []byte, more bool) {
 	s.writing.Lock()
 	defer s.writing.Unlock()
-	before := s.tree.Root
-	next, more = s.tree.MovePages(key, to.move)
-	s.file.Moved(before, s.tree.Freeze())
+	before := s.machine.Tree().Root
+	next, more = s.machine.Tree().MovePages(key, to.move)
+	s.file.Moved(before, s.machine.Tree().Freeze())
 	return next, more
 }
 

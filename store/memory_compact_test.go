@@ -10,6 +10,7 @@ import (
 	"unsafe"
 
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/view"
 )
 
 // Compaction has no visible effects on readers, folds and changes between its steps. Afterwards,
@@ -82,7 +83,7 @@ func TestCompactBesideApply(t *testing.T) {
 	if err := CheckIndex(v); err != nil {
 		t.Error(err)
 	}
-	if s.file.Folded() != v.root {
+	if s.file.Folded() != view.StateOf(v).Root {
 		t.Error("the last folded state is still in memory")
 	}
 	for at := range places(v) {
@@ -96,7 +97,7 @@ func TestCompactBesideApply(t *testing.T) {
 // places returns the addresses of the pages and buckets of a view.
 func places(v *View) map[*byte]bool {
 	out := map[*byte]bool{}
-	v.root.EachPage(func(_, page []byte) { out[unsafe.SliceData(page)] = true })
-	v.names.EachBucket(func(bucket []byte) { out[unsafe.SliceData(bucket)] = true })
+	view.StateOf(v).Root.EachPage(func(_, page []byte) { out[unsafe.SliceData(page)] = true })
+	namesOf(v).EachBucket(func(bucket []byte) { out[unsafe.SliceData(bucket)] = true })
 	return out
 }

@@ -26,7 +26,7 @@ const (
 // set transparent huge pages to "never", there are none. It takes two garbage collections and 0.1 s
 // per 100 MB, in the background.
 //
-// calm means that no changes are waiting to be folded. During a load, memory is only reclaimed once
+// idle means that no changes are waiting to be folded. During a load, memory is only reclaimed once
 // there are many keys, and again when their number has doubled.
 func (s *Store) reclaimMemory(root *tree.Node, keys, written int, idle bool) {
 	s.writtenSinceReclaim += written
@@ -42,7 +42,7 @@ func (s *Store) reclaimMemory(root *tree.Node, keys, written int, idle bool) {
 }
 
 // reclaimDue reports whether reclaiming memory is worthwhile. keysAtReclaim is the number of keys
-// at the last time, and unsettled the number of keys written since. It takes 2 s of processor time
+// at the last time, and written the number of keys written since. It takes 2 s of processor time
 // for two million names, so it requires that a fraction of all keys was written.
 func reclaimDue(keys, written, keysAtReclaim int, idle bool) bool {
 	due := idle && written >= max(reclaimMinKeys, keys/reclaimShare)
@@ -63,9 +63,4 @@ func (s *Store) releaseMemory(root *tree.Node) {
 
 // releaseAfterRead is releaseMemory for a state that was read from a file and already answers
 // queries.
-func (s *Store) releaseAfterRead() {
-	v := s.view.Load()
-	if v.root != nil {
-		s.releaseMemory(v.root)
-	}
-}
+func (s *Store) releaseAfterRead() { s.releaseMemory(s.state().Root) }

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"runtime"
@@ -89,11 +88,7 @@ func TestMemoryOfAName(t *testing.T) {
 	if err := s.Fold(Witness{}); err != nil {
 		t.Fatal(err)
 	}
-	r, err := s.readFile(context.Background())
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.install(r)
+	reload(t, s)
 	look("read from the file")
 	rnd, index := rand.New(rand.NewPCG(1, 2)), s.Applied()
 	for range 4 {

@@ -1,19 +1,21 @@
 package store
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
+	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/file"
-	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/tree"
 )
 
 // Open opens or creates the file at path. It returns immediately: Views read from the file until
 // Load is called. It returns ErrLocked if another process has the file open for a second, and
 // ErrDamaged if the file is damaged.
 func Open(path string, o Options) (*Store, error) {
-	f, err := file.Open(path, file.Options{Disk: o.Disk, NoSync: o.NoSync, Check: checkValue, InUse: usedContentIDs})
+	f, err := file.Open(path, file.Options{Disk: o.Disk, NoSync: o.NoSync, Check: codec.Check, InUse: codec.ContentInUse})
 	if err != nil {
 		return nil, err
 	}
@@ -24,13 +26,92 @@ func Open(path string, o Options) (*Store, error) {
 	s := &Store{path: path, o: o, file: f, applied: at, largeFrom: names.LargeFrom}
 	s.beginLarge = s.indexLarge
 	s.backgroundFrom, s.beginWhole = indexInBackgroundFrom, s.indexWhole
-	v := &View{index: at.Applied(), file: from}
-	v.refs.Store(1)
-	for range v.scanPrefix([]byte{layout.InView}) {
-		v.shares = true
-		break
-	}
-	s.attach(v)
-	s.view.Store(v)
+	s.views.Attach, s.machine.Panicked = o.Attach, s.reportPanic
+	s.views.PublishFile(at.Applied(), from)
 	return s, nil
+}
+
+// Load reads the file into memory, which takes a second or two for millions of RRsets. Views read
+// from the file in the meantime, and from memory afterwards. If a value is damaged, Load returns
+// ErrDamaged with its key. The store then continues to answer from the file, and Apply must not be
+// called.
+func (s *Store) Load(ctx context.Context) error {
+	s.folding.Lock()
+	defer s.folding.Unlock()
+	if err := s.checkWritable(); !errors.Is(err, ErrNotLoaded) {
+		return err
+	}
+	t, at, err := s.file.Load(ctx, nil)
+	if err != nil {
+		return err
+	}
+	s.install(t, at)
+	return nil
+}
+
+// Replace verifies the file at path, a Snapshot of another node, and replaces the store's file with
+// it. Views show the new state afterwards; until then, queries use the old one. After an error
+// before the rename, the store is unchanged. A file that is older than the store is refused with
+// ErrOlder. Call it from the goroutine that calls Apply.
+func (s *Store) Replace(path string) error {
+	meta, err := s.Verify(path)
+	if err != nil {
+		return err
+	}
+	if at := s.Current().Index; meta.Index < at {
+		return fmt.Errorf("cannot replace the store at index %d with %s at index %d: %w", at, path, meta.Index, ErrOlder)
+	}
+	s.folding.Lock()
+	defer s.folding.Unlock()
+	if err := s.checkWritable(); errors.Is(err, ErrClosed) {
+		return err
+	}
+	t, at, err := s.file.Replace(path, nil)
+	if err != nil {
+		return err
+	}
+
+	s.mu.Lock()
+	s.applied.ConfigIndex, s.applied.Config = 0, nil // that of the file is used
+	s.mu.Unlock()
+	s.install(t, at)
+	return s.file.SyncName()
+}
+
+// install makes a tree that was read from a file the state of the store, and reclaims memory. With
+// many names, their index is built afterwards. The caller holds folding.
+func (s *Store) install(t tree.Tree, at Meta) {
+	s.writtenSinceReclaim, s.keysAtReclaim = 0, t.Entries
+	if t.Entries >= s.backgroundFrom {
+		indexer, whole := names.Later(t.Freeze())
+		s.installState(t, at, indexer)
+		s.beginWhole(whole)
+		return
+	}
+	s.installState(t, at, names.Of(t.Root))
+	if t.Entries >= reclaimMinKeys {
+		s.closings.Go(s.releaseAfterRead)
+	}
+}
+
+// installState replaces the state in memory. It keeps a newer cluster configuration.
+func (s *Store) installState(t tree.Tree, at Meta, indexer *names.Indexer) {
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	s.machine.Restore(t)
+	s.indexer = indexer
+	s.indexer.MakeLarge(s.largeFrom, s.beginLarge)
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	conf, confIndex := s.applied.Config, s.applied.ConfigIndex
+	s.applied = at
+	s.applied.Entries, s.applied.Sum = 0, 0
+	s.changes = 0
+	if confIndex > s.applied.ConfigIndex {
+		s.applied.Config, s.applied.ConfigIndex = conf, confIndex
+		s.changes++
+	}
+	s.loaded = true
+	s.publish(s.applied.Applied(), true)
 }

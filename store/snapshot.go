@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 
+	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/disk"
 	"github.com/eider-dns/eider/store/file"
 	"github.com/eider-dns/eider/store/layout"
@@ -56,10 +57,10 @@ func readFacts(d disk.Disk, path string) (f Facts, err error) {
 		switch {
 		case key[0] == layout.Zone:
 			f.Zones++
-		case bytes.Equal(key, clusterKey):
+		case bytes.Equal(key, codec.ClusterKey):
 			copy(f.Cluster[:], val)
 		}
-		return checkValue(key, val)
+		return codec.Check(key, val)
 	})
 	if err != nil {
 		return Facts{}, err

@@ -1,8 +1,9 @@
 // Package store contains the state of a node: the RRsets of all zones, their journals, open loads
 // and the results of recent requests.
 //
-// It implements the rules for changes and tracks the applied index. Data enters only by Apply and
-// is read only by a View, which never changes. Fold updates the file on disk (package file).
+// It opens and closes the store, tracks the applied index and connects the other packages. Data
+// enters only by Apply (package apply) and is read only by a View, which never changes (package
+// view). Fold updates the file on disk (package file).
 //
 // The package must not depend on Raft or a DNS library. Reading works without a quorum.
 package store
@@ -12,10 +13,13 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/eider-dns/eider/store/apply"
 	"github.com/eider-dns/eider/store/disk"
 	"github.com/eider-dns/eider/store/file"
 	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/tree"
+	"github.com/eider-dns/eider/store/view"
 )
 
 // Errors that callers branch on.
@@ -31,7 +35,7 @@ var (
 	// ErrClosed means that the store was closed.
 	ErrClosed = errors.New("the store is closed")
 	// ErrNotLoaded means that Load has not returned yet.
-	ErrNotLoaded = errors.New("the store is not loaded yet")
+	ErrNotLoaded = view.ErrNotLoaded
 )
 
 // Meta is the log position of a state, and the size of its file.
@@ -62,20 +66,15 @@ type Options struct {
 type Store struct {
 	path    string
 	o       Options
-	view    atomic.Pointer[View]
-	decided atomic.Uint64 // see Requests
-	signed  atomic.Uint32 // number of signed zones in view
+	views   view.Publisher // publications hold mu
+	decided atomic.Uint64  // see Requests
+	signed  atomic.Uint32  // number of signed zones in view
 	panics  atomic.Uint64
 
 	// State of the state machine, used only by its goroutine.
-	writing    sync.Mutex // held by Apply, and by others that move its memory
-	tree       trackedTree
-	indexer    *names.Indexer
-	counters   counters
-	requests   requests
-	scratch    batchState
-	settings   settingsCount
-	previewing batchState // scratch of PreviewEntry
+	writing sync.Mutex // held by Apply, and by others that move its memory
+	machine apply.Machine
+	indexer *names.Indexer
 
 	// For the indexer: the number of pages from which on content is large, and the function that
 	// indexes it.
@@ -102,34 +101,16 @@ type Store struct {
 }
 
 // View returns the current state. It costs one atomic load and never blocks. Close it after use.
-func (s *Store) View() *View {
-	for {
-		if v := s.view.Load(); v.acquire() {
-			return v
-		}
-	}
-}
+func (s *Store) View() *View { return s.views.Acquire() }
 
-// publish publishes the current root. before is the previous view, or nil if the whole state was
-// replaced. After a start, the view that reads from the file is closed by its last user.
-func (s *Store) publish(index uint64, before *View) {
-	s.decided.Store(s.counters.nextRequest)
-	s.signed.Store(s.counters.signed)
-	v := &View{index: index, root: s.tree.Root, entries: s.tree.Entries, names: s.indexer.Freeze(), settings: s.settings, level: s.applied.Level}
-	v.deleted, v.shares = countDeletedZones(v, before), v.names.AnyShares()
-	s.attach(v)
-	s.view.Swap(v).Close()
-}
-
-func (s *Store) attach(v *View) {
-	if s.o.Attach != nil {
-		v.attached = s.o.Attach(v)
-	}
-}
+// state returns the data of the current view. The store must be loaded.
+func (s *Store) state() view.State { return view.StateOf(s.View()) }
 
 // Requests returns the total number of applied changes with an id, and the number of stored results
 // (MaxRequests). It matches the current view.
-func (s *Store) Requests() (decided uint64, remembered int) { return s.decided.Load(), MaxRequests }
+func (s *Store) Requests() (decided uint64, remembered int) {
+	return s.decided.Load(), MaxRequests
+}
 
 // Applied returns the index of the last entry that is visible in views (Meta.Applied).
 func (s *Store) Applied() uint64 {
@@ -177,8 +158,12 @@ func (s *Store) Advance(index, term uint64) {
 		return
 	}
 	s.applied.Index, s.applied.Term = index, term
-	if v, applied := s.view.Load(), s.applied.Applied(); s.loaded && applied > v.index { // under mu, like every publication of a later index
-		s.view.Store(&View{index: applied, root: v.root, entries: v.entries, names: v.names, deleted: v.deleted, settings: v.settings, attached: v.attached, level: v.level, shares: v.shares})
+	if !s.loaded {
+		return
+	}
+	if state := s.state(); s.applied.Applied() > state.Index {
+		state.Index = s.applied.Applied()
+		s.views.Republish(state)
 	}
 }
 
@@ -196,11 +181,18 @@ func (s *Store) Close() error {
 		return nil
 	}
 	if !loaded {
-		v := &View{index: s.applied.Applied(), root: tree.New().Root, names: names.New().Freeze()}
-		s.attach(v)
-		s.view.Swap(v).Close()
+		s.views.Publish(view.State{Index: s.applied.Applied(), Root: tree.New().Root, Names: names.New().Freeze()}, true)
 	}
 	err := s.file.Close()
 	s.closings.Wait()
 	return err
+}
+
+// Cluster returns the id of the cluster whose entries led to the current state. It is zero before
+// the first entry.
+func (s *Store) Cluster() (id [16]byte) {
+	v := s.View()
+	defer v.Close()
+	copy(id[:], v.Setting(record.SettingCluster))
+	return id
 }

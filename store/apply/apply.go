@@ -1,0 +1,213 @@
+package apply
+
+import (
+	"fmt"
+	"runtime/debug"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// run applies all changes until one panics or an entry leaves a signed zone without signatures.
+func (b *batchState) run(batch []Entry, applied uint64) (out [][]record.Result, err *failedRun) {
+	defer func() {
+		if r := recover(); r != nil {
+			err = &failedRun{at: b.at, panicValue: fmt.Sprintf("the state machine cannot digest it: %v", r), stack: debug.Stack(), expected: b.asReleased}
+		}
+	}()
+	b.asReleased = false
+	out = make([][]record.Result, len(batch))
+	for i := range batch {
+		e := &batch[i]
+		if e.Index <= applied {
+			continue
+		}
+		applied = e.Index
+		b.index, b.time = e.Index, e.Time
+		b.setCluster(e.Cluster)
+		b.level = max(b.level, e.Level)
+		if b.level >= level4 {
+			b.format = max(b.format, formatAt(b.level))
+			b.expire()
+		}
+		b.moved, b.unsignable = b.moved[:0], b.excluded.unsignable[i]
+		out[i] = make([]record.Result, len(e.Changes))
+		for j, encoded := range e.Changes {
+			if b.signingScope != nil && !b.signingScope.startChange() {
+				break
+			}
+			b.at = position{entry: i, change: j}
+			out[i][j] = b.applyEncoded(encoded, b.excluded.panicked[b.at])
+			b.decided++
+			b.format = max(b.format, formatOf(encoded))
+		}
+		if unsigned := b.unsignedZones(); unsigned != nil {
+			return out, &failedRun{at: b.at, unsignable: unsigned}
+		}
+		b.extendChain(e, out[i])
+	}
+	return out, nil
+}
+
+// applyEncoded applies a change and returns its result. If the request id is known, it returns the
+// stored result.
+func (b *batchState) applyEncoded(encoded []byte, panicked error) record.Result {
+	c, err := record.DecodeChange(encoded)
+	if err != nil {
+		return b.result(refuseError(record.CauseFormat, err))
+	}
+	b.senders = c.By != ""
+	if res, ok := b.storedResult(c.ID); ok {
+		return res
+	}
+	var res record.Result
+	if panicked != nil {
+		res = b.result(refuse(record.ReasonInternal, panicked))
+	} else {
+		res = b.applyChange(&c)
+	}
+	if res.Cause != record.CauseSigning {
+		b.storeResult(c.ID, &res)
+	}
+	return res
+}
+
+// applyChange applies all of c, or nothing if an op is refused.
+func (b *batchState) applyChange(c *record.Change) record.Result {
+	ch := &b.ch
+	ch.reset()
+	before := b.counters
+	b.by = c.By
+	if c.Each {
+		return b.applyIndependent(c)
+	}
+	if len(b.moved) > 0 && signsRRsets(c) {
+		return b.signingChange(c)
+	}
+	ch.failover = b.isFailover(c)
+	ch.guardsOverridden = ch.failover || c.Marked(record.OpOverrule)
+	within := c.ConfirmWithin()
+	if ch.unconfirmed = within > 0; ch.unconfirmed {
+		b.by = record.TrialBy(c.By, record.TrialID(c.ID))
+	}
+	if len(b.unsignable) > 0 || within > 0 {
+		b.savepoint() // otherwise rollback could not revert the writes of finish
+	}
+	err := b.checkPreconditions(c.Pre)
+	for i := 0; i < len(c.Ops) && err == nil; i++ {
+		err = b.applyOp(&c.Ops[i])
+	}
+	if err == nil {
+		err = b.finish()
+	}
+	if err == nil && within > 0 && ch.changed {
+		err = b.requireConfirmation(c, ch.undo[0].root, within)
+	}
+	if err == nil && (before.Signed|b.counters.Signed > 0 || len(b.moved)+len(b.unsignable) > 0) {
+		err = b.recordMovedZones()
+	}
+	if err != nil {
+		b.rollback()
+		b.counters = before
+		return b.result(err)
+	}
+	for i := range c.Ops {
+		b.warnAboutDS(&c.Ops[i])
+	}
+	return b.changeResult()
+}
+
+// applyOp applies one op.
+func (b *batchState) applyOp(op *record.Op) error {
+	if b.m.BeforeOp != nil {
+		b.m.BeforeOp(op)
+	}
+	if !op.Owner.Valid() && (op.Kind < record.OpLoadAdd || op.Kind >= record.OpZoneSetting) {
+		return refuse(record.ReasonOpWithoutOwner, op.Kind)
+	}
+	if op.Flags&record.OpNoted != 0 && op.Kind <= record.OpReplaceRRset {
+		plain := *op
+		plain.Flags &^= record.OpNoted
+		if err := b.applyOp(&plain); err != nil {
+			return err
+		}
+		return b.updateNote(op)
+	}
+	switch op.Kind {
+	case record.OpAdd:
+		return b.addRecords(op)
+	case record.OpRemove:
+		return b.remove(op)
+	case record.OpRemoveRRset:
+		return b.removeRRset(op)
+	case record.OpRemoveName:
+		return b.removeName(op)
+	case record.OpReplaceRRset:
+		return b.replaceRRset(op)
+	case record.OpZoneCreate:
+		return b.zoneCreate(op)
+	case record.OpZoneEnsure:
+		return b.zoneEnsure(op)
+	case record.OpZoneDelete:
+		return b.zoneDelete(op)
+	case record.OpLoadBegin:
+		return b.loadBegin(op)
+	case record.OpLoadAdd:
+		return b.loadAdd(op)
+	case record.OpLoadSets:
+		return b.loadSets(op)
+	case record.OpLoadCommit:
+		return b.loadCommit(op)
+	case record.OpLoadAbort:
+		return b.loadAbort(op)
+	case record.OpSetting:
+		return b.setting(op)
+	case record.OpZoneSetting:
+		return b.zoneSetting(op)
+	case record.OpZoneUndelete:
+		return b.zoneUndelete(op)
+	case record.OpZoneReturn:
+		return b.zoneRollback(op)
+	case record.OpNote:
+		return b.setNote(op)
+	case record.OpSign:
+		return b.sign(op)
+	case record.OpTouch:
+		return b.touch(op)
+	case record.OpObserve:
+		return b.observe(op)
+	case record.OpRemake:
+		return b.regenerate(op)
+	case record.OpOverrule, record.OpConfirm:
+		return b.checkMarker(op)
+	}
+	return refuse(record.ReasonUnknownOp, op.Kind)
+}
+
+// checkMarker checks an op that only sets options of the change (Change.Marked).
+func (b *batchState) checkMarker(op *record.Op) error {
+	if op.Zone != "" || op.Owner != record.Root || op.Type != 0 || (op.TTL != 0) != (op.Kind == record.OpConfirm) || op.Flags != 0 || len(op.Data) > 0 {
+		return refuse(record.ReasonBadMarker, op.Kind)
+	}
+	return nil
+}
+
+// changeResult returns the result of a change that was not refused.
+func (b *batchState) changeResult() record.Result {
+	ch := &b.ch
+	res := record.Result{Status: record.OK, Index: b.index}
+	res.Reason, res.Coded = b.reason(ch.warning)
+	if !ch.changed {
+		res.Status = record.Unchanged
+		if ch.absentTargets > 0 && ch.removed == 0 {
+			res.Status = record.NotFound
+		}
+	}
+	for i := range ch.zones {
+		z := &ch.zones[i]
+		if z.isLoad || z.hidden || ch.changed && !z.changed || len(res.Zones) == record.MaxResultZones {
+			continue
+		}
+		res.Zones = append(res.Zones, record.ZoneSerial{Zone: z.apex, Serial: z.serial})
+	}
+	return res
+}

@@ -1,0 +1,171 @@
+package apply
+
+import (
+	"errors"
+	"hash"
+	"maps"
+	"math"
+
+	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/file"
+	"github.com/eider-dns/eider/store/journal"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// exclusions lists what previous runs of a batch have excluded.
+type exclusions struct {
+	panicked   map[position]error      // changes that panicked, with the panic
+	unsignable map[int]unsignableZones // by the number of the entry
+}
+
+// add excludes what made a run fail: a change that panicked, or zones that would stay unsigned.
+func (v *exclusions) add(f *failedRun) {
+	if f.unsignable == nil {
+		if v.panicked == nil {
+			v.panicked = make(map[position]error)
+		}
+		v.panicked[f.at] = errors.New(f.panicValue)
+		return
+	}
+	if v.unsignable == nil {
+		v.unsignable = make(map[int]unsignableZones)
+	}
+	if v.unsignable[f.at.entry] == nil {
+		v.unsignable[f.at.entry] = make(unsignableZones)
+	}
+	maps.Copy(v.unsignable[f.at.entry], f.unsignable)
+}
+
+// failedRun is the reason to run a batch again.
+type failedRun struct {
+	at         position
+	panicValue string          // the value of the panic
+	stack      []byte          // of the panic
+	expected   bool            // released versions panic, too, and this one must do the same during an upgrade
+	unsignable unsignableZones // otherwise: zones that the entry would leave without valid signatures
+}
+
+// position is the position of a change in a batch, or of one of its ops if they are independent.
+type position struct {
+	entry, change int
+	op            int // from 1; 0: the whole change
+}
+
+// batchState is the state while a batch is applied.
+type batchState struct {
+	m        *Machine
+	tree     *trackedTree
+	counters codec.Counters
+	excluded exclusions
+	index    uint64
+	time     int64
+
+	asReleased bool   // the current op reproduces a bug of a released version: its panic is not reported
+	by         string // the author of the current change
+	senders    bool   // the id of the change may have equivalent ones (record.RequestID.Equivalents)
+	decided    int
+	at         position // the current change
+
+	format byte // required version of the store's file
+	level  uint16
+	chain  record.Chain
+	hash   hash.Hash // scratch of extendChain
+	hashed []byte
+
+	moved        []movedZone     // signed zones that the current entry has changed
+	unsignable   unsignableZones // signed zones that it must not change
+	signing      bool            // the current change is a signing change
+	isPreview    bool            // no signing changes follow
+	signingScope *signingScope   // records the effects on signed zones; nil: not needed
+
+	ch                      changeState    // of the current change; its buffers are reused
+	diff                    journal.Writer // scratch of finishZone
+	key                     []byte         // scratch
+	val                     []byte         // scratch
+	name                    []byte         // key of the owner of the current op
+	neighbors               neighbors      // scratch of findNeighbors
+	zoneSettings            cachedSettings
+	guard                   cachedGuard
+	sources                 sourcePresence
+	importing               importState
+	rdata, setData, setSigs [][]byte // scratch
+}
+
+// reset prepares b for a new batch after the position at, and keeps its buffers.
+func (b *batchState) reset(m *Machine, at *file.Meta, without exclusions) *batchState {
+	b.m, b.tree, b.counters, b.excluded, b.decided, b.zoneSettings.valid, b.sources = m, &m.tree, m.counters, without, 0, false, sourcesUnknown
+	b.chain, b.format, b.level = at.Chain, at.Format, at.Level
+	return b
+}
+
+// commit ends a successful run and advances at.
+func (b *batchState) commit(batch []Entry, at *file.Meta) {
+	b.m.counters = b.counters
+	b.m.requests.commit()
+	for i := range batch {
+		if batch[i].Index > at.Index {
+			at.Index, at.Term = batch[i].Index, batch[i].Term
+		}
+	}
+	at.Chain, at.Format, at.Level = b.chain, b.format, b.level
+}
+
+// refusal is the error that refuses a change.
+type refusal struct {
+	cause  record.Cause
+	status record.Status // Refused, or Unchanged for OpIfAbsent
+	zone   record.Name   // with Unchanged: the existing zone
+	serial uint32
+	reason error // a record.Reason, or an error that only releases up to f4d0e8bb store
+}
+
+func (r *refusal) Error() string { return r.reason.Error() }
+
+func (r *refusal) Unwrap() error { return r.reason }
+
+// refuse returns the error that refuses a change for a reason.
+func refuse(n record.ReasonNumber, args ...any) error {
+	return &refusal{cause: n.Cause(), status: record.Refused, reason: record.NewReason(n, args...)}
+}
+
+// refuseError is refuse for an error about a value of the change.
+func refuseError(cause record.Cause, err error) error {
+	return &refusal{cause: cause, status: record.Refused, reason: err}
+}
+
+// result returns the result of a change for the error of an op.
+func (b *batchState) result(err error) record.Result {
+	var r *refusal
+	if !errors.As(err, &r) {
+		r = &refusal{cause: record.CauseFormat, status: record.Refused, reason: err}
+	}
+	res := record.Result{Status: r.status, Cause: r.cause, Index: b.index}
+	res.Reason, res.Coded = b.reason(r.reason)
+	if len(res.Reason) > record.MaxReason {
+		res.Reason = res.Reason[:record.MaxReason]
+	}
+	if r.zone != "" {
+		res.Zones = []record.ZoneSerial{{Zone: r.zone, Serial: r.serial}}
+	}
+	return res
+}
+
+// reason returns a reason as results contain it: as text below level6, else coded.
+func (b *batchState) reason(why error) (text, coded string) {
+	switch {
+	case why == nil:
+		return "", ""
+	case b.level < level6:
+		return releasedText(b.level, why), ""
+	}
+	return "", record.EncodeReason(why)
+}
+
+// contentID returns the id for new zone content.
+func (b *batchState) contentID() (uint32, error) {
+	if b.counters.NextZone == math.MaxUint32 {
+		return 0, refuse(record.ReasonNoZoneIDs)
+	}
+	b.counters.NextZone++
+	return b.counters.NextZone - 1, nil
+}

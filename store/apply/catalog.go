@@ -1,0 +1,253 @@
+package apply
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/tree"
+)
+
+// A zone whose setting record.ZoneCatalog is producer lists its members (RFC 9432). The change that
+// creates, deletes or moves a member also updates the records of the catalog, so no reader sees one
+// without the other.
+
+// catalogTTL is the TTL of all records in a catalog. Resolvers do not query them.
+const catalogTTL = 0
+
+// memberLabel is the number of hash bytes in the label of a member. The label has twice as many
+// characters.
+const memberLabel = 8
+
+// producer returns the catalog of that name if this cluster produces it, else nil.
+func (b *batchState) producer(catalog record.Name) *zoneState {
+	key := catalog.Key()
+	z := b.zoneAt(key)
+	if z == nil || string(b.zoneSettingValue(key, record.ZoneCatalog)) != record.CatalogProducer || b.zoneSettingValue(key, record.ZoneSecondary) != nil {
+		return nil
+	}
+	return z
+}
+
+// setCatalog applies the zone setting ZoneCatalog. It adds and removes the version record.
+func (b *batchState) setCatalog(apexKey []byte, value []byte) error {
+	z := b.zoneAt(apexKey)
+	version := z.apex.Lower().Below("version")
+	produces := string(b.zoneSettingValue(apexKey, record.ZoneCatalog)) == record.CatalogProducer
+	if value != nil && b.clusterSigns(apexKey) {
+		return refuse(record.ReasonCatalogSigned, z.apex)
+	}
+	if value != nil && string(value) == record.CatalogConsumer {
+		if produces {
+			return refuse(record.ReasonZoneIsProducer, z.apex)
+		}
+		return nil // its primaries provide the content
+	}
+	switch {
+	case value != nil && string(value) != record.CatalogProducer:
+		return refuse(record.ReasonCatalogRole, string(value), record.CatalogProducer, record.CatalogConsumer)
+	case value == nil && !produces:
+		return nil
+	case value != nil && b.zoneSettingValue(apexKey, record.ZoneSecondary) != nil:
+		return refuse(record.ReasonCatalogSecondary, z.apex)
+	case version == "" || z.apex.Lower().Below("group", string(make([]byte, 2*memberLabel)), "zones") == "":
+		return refuse(record.ReasonCatalogName, z.apex)
+	case value == nil && b.below(z, z.apex.Lower().Below("zones").Key()):
+		return refuse(record.ReasonCatalogMembers, z.apex)
+	case value == nil:
+		b.dropName(z, version.Key())
+		return nil
+	case !produces && b.below(z, z.apex.Lower().Below("zones").Key()):
+		return refuse(record.ReasonCatalogInUse, z.apex)
+	}
+	return b.addTo(target{z: z, owner: version, name: version.Key(), t: record.TypeTXT, data: [][]byte{{1, '2'}}, ttl: catalogTTL})
+}
+
+// catalogNames are the keys of the names in a catalog that only the cluster writes, relative to the
+// apex.
+var catalogNames = [2][]byte{record.Name("\x05zones\x00").Key(), record.Name("\x07version\x00").Key()}
+
+// checkCatalog refuses direct changes to the members of a catalog. Consumers delete a zone that the
+// catalog no longer lists.
+func (b *batchState) checkCatalog(z *zoneState, name []byte) error {
+	below := bytes.TrimPrefix(name, z.apexKey)
+	if !bytes.HasPrefix(below, catalogNames[0]) && !bytes.HasPrefix(below, catalogNames[1]) || z.isLoad || b.producer(z.apex) == nil {
+		return nil
+	}
+	return refuse(record.ReasonCatalogRecords, z.apex)
+}
+
+// below reports whether a name or a name below it has records.
+func (b *batchState) below(z *zoneState, name []byte) bool {
+	prefix := append(layout.AppendID(nil, layout.RRset, z.id), name...)
+	var c tree.Cursor
+	return c.Seek(b.tree.Root, prefix) && c.HasPrefix(prefix)
+}
+
+func (b *batchState) dropName(z *zoneState, name []byte) {
+	for _, key := range b.rrsetKeys(z, name) {
+		b.delete(key)
+	}
+}
+
+// joinCatalog applies the zone setting ZoneMember; nil removes the zone from its catalog. It
+// returns the value to store. The label stays the same while the zone stays in its catalog. A zone
+// that was deleted and created again gets another label.
+func (b *batchState) joinCatalog(apex record.Name, apexKey, value []byte) ([]byte, error) {
+	old, errOld := record.DecodeMember(b.zoneSettingValue(apexKey, record.ZoneMember))
+	if value == nil {
+		b.leaveCatalog(apexKey)
+		return nil, nil
+	}
+	next, err := record.DecodeMember(value)
+	if err != nil {
+		return nil, refuseError(record.CauseRule, err)
+	}
+	if next.Catalog.Equal(apex) {
+		return nil, refuse(record.ReasonCatalogOfItself, apex)
+	}
+	if b.level >= level6 {
+		return b.joinOrMove(apex, apexKey, old, next)
+	}
+	next.ID, next.From, next.Step = "", "", 0
+	if errOld == nil && old.Catalog == next.Catalog {
+		next.ID = old.ID
+	}
+	if next != old { // otherwise the catalog may have been created again: list the zone again
+		b.leaveCatalog(apexKey)
+	}
+	if next.ID == "" {
+		next.ID = b.newLabel(apex)
+	}
+	return next.Encode(), b.addMember(apex, next)
+}
+
+// newLabel returns the label of a zone that joins a catalog in this log entry.
+func (b *batchState) newLabel(apex record.Name) string {
+	sum := sha256.Sum256(binary.BigEndian.AppendUint64([]byte(apex.Lower()), b.index))
+	return hex.EncodeToString(sum[:memberLabel])
+}
+
+// addMember adds a zone to its catalog.
+func (b *batchState) addMember(apex record.Name, m record.Member) error {
+	if err := b.addProperty(m.Catalog, record.TypePTR, []byte(apex.Lower()), m.ID, "zones"); err != nil || m.Group == "" {
+		return err
+	}
+	return b.addProperty(m.Catalog, record.TypeTXT, append([]byte{byte(len(m.Group))}, m.Group...), "group", m.ID, "zones")
+}
+
+func refuseNoProducer(catalog record.Name) error {
+	return refuse(record.ReasonNoCatalog, catalog)
+}
+
+// addProperty adds a record to a catalog. Its owner has the given labels below the apex.
+func (b *batchState) addProperty(catalog record.Name, t record.Type, data []byte, labels ...string) error {
+	z := b.producer(catalog)
+	if z == nil {
+		return refuseNoProducer(catalog)
+	}
+	z.edited = true
+	name := catalog.Below(labels...)
+	return b.addTo(target{z: z, owner: name, name: name.Key(), t: t, data: [][]byte{data}, ttl: catalogTTL})
+}
+
+// leaveCatalog removes a zone from the catalogs that list it, if they still exist.
+func (b *batchState) leaveCatalog(apexKey []byte) {
+	m, err := record.DecodeMember(bytes.Clone(b.zoneSettingValue(apexKey, record.ZoneMember)))
+	if err != nil || m.ID == "" {
+		return
+	}
+	b.removeMember(m.Catalog, m.ID)
+	if m.From != "" {
+		b.removeMember(m.From, m.ID)
+	}
+}
+
+// removeMember removes the member with the given label, and its properties, from a catalog.
+func (b *batchState) removeMember(catalog record.Name, label string) {
+	if z := b.producer(catalog); z != nil {
+		b.dropName(z, catalog.Below("group", label, "zones").Key())
+		b.dropName(z, catalog.Below("coo", label, "zones").Key())
+		b.dropName(z, catalog.Below(label, "zones").Key())
+	}
+}
+
+// A zone moves between two catalogs of the cluster in steps (record.Move). Otherwise consumers
+// would delete it. A user starts the move by changing the setting record.ZoneMember.
+// nameserver/catalog proposes each further step once the consumers have processed the previous one.
+
+// joinOrMove adds a zone to the catalog of next, or moves it there, and returns the new value of
+// ZoneMember. old is the previous value; its ID is empty if there is none.
+func (b *batchState) joinOrMove(apex record.Name, apexKey []byte, old, next record.Member) ([]byte, error) {
+	owner := old.Catalog
+	if old.Step == record.MoveAnnounced || old.Step == record.MoveListed {
+		owner = old.From
+	}
+	switch {
+	case old.ID == "" || !b.hasMember(owner, old.ID): // the catalog may have been deleted and created again
+		return b.addToCatalog(apex, apexKey, next)
+	case next.Step != 0 && next.ID == old.ID && next.Catalog == old.Catalog && next.From == old.From:
+		return b.continueMove(apex, old, next.Step)
+	}
+	next.ID, next.From, next.Step = old.ID, old.From, old.Step
+	switch {
+	case next.Catalog == old.Catalog:
+		if next.Group == old.Group || next.Step == record.MoveAnnounced {
+			return next.Encode(), nil
+		}
+		b.removeMember(next.Catalog, next.ID)
+		return next.Encode(), b.addMember(apex, next)
+	case old.Step > record.MoveAnnounced:
+		return nil, refuse(record.ReasonCatalogMove, apex, old.From, old.Catalog)
+	case next.Catalog == old.From: // no consumer has followed yet
+		next.From, next.Step = "", 0
+		b.removeMember(next.Catalog, next.ID)
+		return next.Encode(), b.addMember(apex, next)
+	case b.producer(next.Catalog) == nil:
+		return nil, refuseNoProducer(next.Catalog)
+	}
+	next.From, next.Step = owner, record.MoveAnnounced
+	b.dropName(b.producer(owner), owner.Below("coo", next.ID, "zones").Key())
+	return next.Encode(), b.addProperty(owner, record.TypePTR, []byte(next.Catalog), "coo", next.ID, "zones")
+}
+
+// continueMove applies the next step of a move. Any other step changes nothing.
+func (b *batchState) continueMove(apex record.Name, m record.Member, step record.Move) (value []byte, err error) {
+	switch {
+	case m.Step == record.MoveAnnounced && step == record.MoveListed:
+		err = b.addMember(apex, m)
+	case m.Step == record.MoveListed && step == record.MoveDropped:
+		b.removeMember(m.From, m.ID)
+	case m.Step == record.MoveDropped && step == record.MoveDone:
+		m.From, step = "", 0
+	case m.Step == record.MoveDropped && step == record.MoveRelisted:
+		b.removeMember(m.Catalog, m.ID)
+		m.From, step, m.ID = "", 0, b.newLabel(apex)
+		err = b.addMember(apex, m)
+	default:
+		step = m.Step
+	}
+	m.Step = step
+	return m.Encode(), err
+}
+
+// addToCatalog adds a zone that no catalog lists. It keeps the label of next, for example from a
+// backup, unless another member has it: consumers keep their copy of a zone while its label is the
+// same.
+func (b *batchState) addToCatalog(apex record.Name, apexKey []byte, next record.Member) ([]byte, error) {
+	b.leaveCatalog(apexKey)
+	next.From, next.Step = "", 0
+	if len(next.ID) != 2*memberLabel || b.hasMember(next.Catalog, next.ID) {
+		next.ID = b.newLabel(apex)
+	}
+	return next.Encode(), b.addMember(apex, next)
+}
+
+// hasMember reports whether a catalog has a member with the given label.
+func (b *batchState) hasMember(catalog record.Name, label string) bool {
+	z := b.producer(catalog)
+	return z != nil && b.below(z, catalog.Below(label, "zones").Key())
+}

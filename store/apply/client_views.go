@@ -1,0 +1,358 @@
+package apply
+
+import (
+	"bytes"
+	"maps"
+	"net/netip"
+	"slices"
+
+	"github.com/eider-dns/eider/store/addresses"
+	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/dnssec/validator"
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/tree"
+)
+
+// VIEW records contain the records that clients of a view get at a name instead of the common ones.
+// Users write them, and the journal, history and loads contain them. For queries, they are
+// converted to RRsets (layout.InView) whenever they change.
+
+// setViewRecords adds or replaces VIEW records.
+func (b *batchState) setViewRecords(tg target) error {
+	if err := b.checkViewRecords(&tg); err != nil {
+		return err
+	}
+	var existing [][]byte
+	if !tg.replaceAll {
+		existing = b.viewRecords(&tg)
+	}
+	next := record.MergeInViews(existing, tg.data, tg.replace, tg.keepTTL)
+	if len(next) == 0 && len(existing) == 0 { // a new TTL for records that do not exist
+		b.ch.absentTargets++
+		return nil
+	}
+	if len(next) == 0 {
+		return b.removeAllViewRecords(&tg)
+	}
+	if err := checkViewConflicts(tg.owner, next); err != nil {
+		return err
+	}
+	if err := checkSize(tg.owner, tg.t, next, nil, false); err != nil {
+		return err
+	}
+	b.sources = hasSources                                            // VIEW records count as sources of generated records
+	tg.lenient, tg.replace, tg.ttl, tg.keepTTL = true, true, 0, false // each has its own TTL
+	if err := b.writeRRset(tg, next, nil, false); err != nil {
+		return err
+	}
+	b.generateInViews(tg.z, tg.owner, tg.name)
+	return nil
+}
+
+// viewRecords returns a copy of the VIEW records of a name.
+func (b *batchState) viewRecords(tg *target) (list [][]byte) {
+	set, had, _ := b.find(tg.z, tg.name, record.TypeView)
+	if !had {
+		return nil
+	}
+	for it := set.Data(); it.Next(); {
+		list = append(list, bytes.Clone(it.RData()))
+	}
+	return list
+}
+
+// removeViewRecords removes VIEW records regardless of their TTL (record.WithoutInViews).
+func (b *batchState) removeViewRecords(tg target) error {
+	existing := b.viewRecords(&tg)
+	next := record.WithoutInViews(existing, tg.data)
+	if len(next) == len(existing) {
+		b.ch.absentTargets++
+		return nil
+	}
+	b.ch.removed += len(existing) - len(next)
+	if len(next) == 0 {
+		return b.removeAllViewRecords(&tg)
+	}
+	tg.lenient, tg.replace, tg.ttl = true, true, 0
+	if err := b.writeRRset(tg, next, nil, false); err != nil {
+		return err
+	}
+	b.generateInViews(tg.z, tg.owner, tg.name)
+	return nil
+}
+
+func (b *batchState) removeAllViewRecords(tg *target) error {
+	if !b.deleteViewRecords(*tg) {
+		b.ch.absentTargets++
+	}
+	return nil
+}
+
+// deleteViewRecords removes all VIEW records of a name and reports whether there were any.
+func (b *batchState) deleteViewRecords(tg target) bool {
+	if !b.delete(layout.AppendSet(nil, layout.Maker, tg.z.id, tg.name, record.TypeView)) {
+		return false
+	}
+	b.generateInViews(tg.z, tg.owner, tg.name)
+	return true
+}
+
+// checkViewRecords refuses VIEW records in zones that cannot have them, and for unknown views.
+func (b *batchState) checkViewRecords(tg *target) error {
+	switch {
+	case tg.update || tg.transferred:
+		return refuse(record.ReasonLocalType, tg.t)
+	case b.level < level5:
+		return refuse(record.ReasonNeedsLevel, tg.t, level5)
+	case !tg.z.isLoad && b.isExternallySigned(tg.z):
+		return refuse(record.ReasonViewsUnsigned, tg.z.apex)
+	}
+	checked := map[string]bool{}
+	for _, d := range tg.data {
+		v, _ := record.SplitInView(d)
+		if checked[v.View] {
+			continue
+		}
+		if !b.hasView(v.View) {
+			return refuse(record.ReasonNoView, v.View)
+		}
+		checked[v.View] = true
+	}
+	return nil
+}
+
+// isExternallySigned reports whether a zone has signatures that the cluster cannot generate.
+func (b *batchState) isExternallySigned(z *zoneState) bool {
+	soa := names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeSOA)
+	return soa != nil && b.externallySigned(z.apexKey, soa)
+}
+
+// hasView reports whether the cluster has a view of that name.
+func (b *batchState) hasView(name string) bool {
+	var c tree.Cursor
+	quoted := []byte(`"` + name + `"`)
+	from, end := codec.AppendSettingKey(nil, record.SettingView), codec.AppendSettingKey(nil, record.SettingView+record.MaxViews)
+	for ok := c.Seek(b.tree.Root, from); ok; ok = c.Next() {
+		if b.key = c.AppendKey(b.key[:0]); bytes.Compare(b.key, end) >= 0 {
+			return false
+		}
+		if !bytes.Contains(c.Val(), quoted) {
+			continue
+		}
+		if v, ok := record.DecodeClientView(c.Val()); ok && v.Name == name {
+			return true
+		}
+	}
+	return false
+}
+
+// checkViewConflicts checks the VIEW records of a name against the rules for RRsets within each
+// view (checkNeighbors).
+func checkViewConflicts(owner record.Name, list [][]byte) error {
+	type seen struct {
+		cname, maker, address, other int
+	}
+	views := map[string]seen{}
+	for _, d := range list {
+		v, _ := record.SplitInView(d)
+		s := views[v.View]
+		switch {
+		case v.Type == record.TypeCNAME:
+			s.cname++
+		case v.Type.Maker():
+			s.maker++
+		case v.Type.Address():
+			s.address++
+		case v.Type != record.Nothing:
+			s.other++
+		}
+		views[v.View] = s
+		switch {
+		case s.cname > 1 || s.cname > 0 && s.maker+s.address+s.other > 0:
+			return refuse(record.ReasonViewCNAME, owner, v.View)
+		case s.maker > 1 || s.maker > 0 && s.address > 0:
+			return refuse(record.ReasonViewAddresses, owner, v.View)
+		}
+	}
+	if len(views) > record.MaxNameViews {
+		return refuse(record.ReasonNameViews, owner, len(views), record.MaxNameViews)
+	}
+	return nil
+}
+
+// generateInViews generates the RRsets of all views at a name from its VIEW records, and reports
+// whether any has changed. Unchanged ones keep their signatures.
+//
+// In a signed zone, a name has the same types for all clients. A POOL or an ALIAS in a view
+// therefore only generates addresses of types that exist outside of views. From level6 on, this
+// also applies to addresses written by users if the addresses outside of views are generated.
+func (b *batchState) generateInViews(z *zoneState, owner record.Name, name []byte) (changed bool) {
+	prefix := layout.AppendInView(nil, z.id, name, "")
+	generated, sameTypes := map[string]record.Set{}, !z.isLoad && b.clusterSigns(z.apexKey)
+	put := func(v *record.InView, t record.Type, data [][]byte) {
+		set := record.RRset{Owner: owner.Lower(), Type: t, TTL: v.TTL, Data: data}
+		generated[string(record.AppendTypeKey(append(bytes.Clone(prefix), v.View...), t))] = set.Append(nil)
+	}
+	set, _, _ := b.find(z, name, record.TypeView)
+	if set != nil {
+		for list := cloneRData(set); len(list) > 0; { // records of the same view and type are adjacent
+			v, _ := record.SplitInView(list[0])
+			var data [][]byte
+			for len(list) > 0 {
+				next, _ := record.SplitInView(list[0])
+				if !next.Same(&v) {
+					break
+				}
+				data, list = append(data, next.RData), list[1:]
+			}
+			switch {
+			case v.Type.Maker():
+				b.generateForView(z, name, &v, func(v *record.InView, t record.Type, data [][]byte) {
+					if !sameTypes || len(data) > 0 && names.SetIn(b.tree.Root, z.id, name, t) != nil {
+						put(v, t, data)
+					}
+				})
+			case v.Type == record.Nothing:
+				put(&v, v.Type, nil)
+			case sameTypes && b.isPending(z, name, v.Type): // treated like the addresses that a POOL generates
+			default:
+				put(&v, v.Type, data)
+			}
+		}
+	}
+	everybody := layout.AppendShares(nil, z.id, name, "")
+	return b.replaceViewRRsets(prefix, func(key []byte) bool { return !bytes.HasPrefix(key, everybody) }, generated)
+}
+
+// replaceViewRRsets replaces the RRsets whose keys have the prefix and that accepts selects. It
+// reports whether any has changed. Unchanged ones keep their signatures.
+func (b *batchState) replaceViewRRsets(prefix []byte, accepts func(key []byte) bool, generated map[string]record.Set) (changed bool) {
+	var obsolete [][]byte
+	var c tree.Cursor
+	for ok := c.Seek(b.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
+		if key := c.AppendKey(nil); generated[string(key)] == nil && accepts(key) {
+			obsolete = append(obsolete, key)
+		}
+	}
+	for _, key := range obsolete {
+		changed = b.delete(key) || changed
+	}
+	for _, key := range slices.Sorted(maps.Keys(generated)) {
+		old, had := b.tree.Get([]byte(key))
+		if had && sameUnsigned(old, generated[key]) {
+			continue
+		}
+		changed = b.put([]byte(key), generated[key]) || changed
+	}
+	return changed
+}
+
+// markViewsChanged gives the zone a new serial and marks the name for signing. The journal does not
+// contain the changed RRsets, but each serial identifies one version of the zone, including its
+// views.
+func (b *batchState) markViewsChanged(z *zoneState, name []byte) {
+	if z.isLoad {
+		return
+	}
+	z.needsSerial = true
+	if b.signingScope != nil && b.clusterSigns(z.apexKey) {
+		b.signingScope.zone(z.apexKey).add(b.signingScope, layout.AppendSet(nil, layout.Maker, z.id, name, record.TypeView))
+	}
+}
+
+// sameUnsigned reports whether two sets have the same TTL and records. The signatures of the first
+// one are ignored.
+func sameUnsigned(signed, set record.Set) bool {
+	s := signed.RRset(record.Root, record.TypeView)
+	s.Sigs = nil
+	return bytes.Equal(s.Append(nil), set)
+}
+
+// signViewRRset sets the signatures of an RRset in a view.
+func (b *batchState) signViewRRset(z *zoneState, op *record.Op) error {
+	rrset, sigs, ok := validator.SplitInView(op.Data)
+	if !ok {
+		return refuse(record.ReasonViewSignature, op.Owner)
+	}
+	sigs, err := b.checkRData(record.TypeRRSIG, sigs)
+	if err != nil {
+		return err
+	}
+	if len(sigs) > 0 && !allCover(sigs, rrset.Type) {
+		return refuse(record.ReasonOtherSignatures, op.Owner, rrset.Type)
+	}
+	key := record.AppendTypeKey(bytes.TrimSuffix(layout.AppendInView(nil, z.id, b.name, rrset.View), []byte{0}), rrset.Type)
+	set, had := b.tree.Get(key)
+	if !had {
+		return refuse(record.ReasonNoViewRRset, op.Owner, rrset.Type, rrset.View)
+	}
+	signed := record.Set(set).RRset(record.Root, rrset.Type)
+	signed.Sigs = sigs
+	b.put(key, signed.Append(nil))
+	return nil
+}
+
+// cloneRData returns a copy of the records of a set.
+func cloneRData(set record.Set) (list [][]byte) {
+	for it := set.Data(); it.Next(); {
+		list = append(list, bytes.Clone(it.RData()))
+	}
+	return list
+}
+
+// generateForView generates the addresses of a POOL or an ALIAS in a view. If there are none of an
+// address family, the view gets an empty RRset, which hides the common one.
+func (b *batchState) generateForView(z *zoneState, name []byte, v *record.InView, put func(v *record.InView, t record.Type, data [][]byte)) {
+	m, known := addresses.Generate(b.source(z, v.View, v.Type, v.RData), b.observed)
+	switch {
+	case known:
+	case b.level < level6:
+		return
+	default: // the target of the ALIAS has not been resolved for this view yet
+		m.Common = b.addressesInView(z, name, v.View)
+	}
+	addresses.ShareSets(m.Shares, v.View, func(view string, t record.Type, data [][]byte) {
+		put(&record.InView{View: view, TTL: v.TTL}, t, data)
+	})
+	var data [2][][]byte
+	for _, a := range m.Common {
+		data[addresses.FamilyOf(a)] = append(data[addresses.FamilyOf(a)], a.AsSlice())
+	}
+	put(v, record.TypeA, data[0])
+	put(v, record.TypeAAAA, data[1])
+	if len(m.Common) == 0 && b.level >= level6 {
+		put(v, record.TypeNoAddress, [][]byte{record.NoAddressData})
+	}
+}
+
+// addressesInView returns the addresses at a name that are specific to a view.
+func (b *batchState) addressesInView(z *zoneState, name []byte, view string) (list []netip.Addr) {
+	prefix := bytes.TrimSuffix(layout.AppendInView(nil, z.id, name, view), []byte{0})
+	for _, t := range addresses.Types {
+		set, _ := b.tree.Get(record.AppendTypeKey(bytes.Clone(prefix), t))
+		if set == nil {
+			continue
+		}
+		for it := record.Set(set).Data(); it.Next(); {
+			a, _ := netip.AddrFromSlice(it.RData())
+			list = append(list, a)
+		}
+	}
+	return list
+}
+
+// hasSourceInView reports whether a name has a POOL or an ALIAS in any view.
+func (b *batchState) hasSourceInView(z *zoneState, name []byte) bool {
+	set, had, _ := b.find(z, name, record.TypeView)
+	if !had {
+		return false
+	}
+	for it := set.Data(); it.Next(); {
+		if v, _ := record.SplitInView(it.RData()); v.Type.Maker() {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,86 @@
+package apply
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/store/dnssec"
+	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// removeParentDS removes the DS records of a zone that will be deleted from its parent zone, if
+// that is in this cluster. Otherwise validating resolvers would reject any later answers for the
+// zone. It only removes records for keys of the cluster, and only if the signer manages them
+// (record.ZoneParent). It adds a warning about others.
+func (b *batchState) removeParentDS(apex record.Name, apexKey []byte) {
+	if b.level < level4 || len(apexKey) == 0 {
+		return
+	}
+	ref, here := names.ZoneIn(b.tree.Root, record.ParentKey(apexKey))
+	if !here {
+		return
+	}
+	parentKey := apexKey[:ref.KeyLen]
+	set := names.SetIn(b.tree.Root, ref.ID, apexKey, record.TypeDS)
+	if set == nil || b.zoneSettingValue(parentKey, record.ZoneSecondary) != nil {
+		return
+	}
+	var keys ownKeys
+	if by := b.zoneSettingValue(apexKey, record.ZoneParent); b.clusterSigns(apexKey) && (by == nil || string(by) == "auto") {
+		keys = b.ownKeys(apexKey)
+	}
+	var obsolete [][]byte
+	var others []string
+	for it := set.Data(); it.Next(); {
+		if ds := it.RData(); keys.matchDS(apex, ds) {
+			obsolete = append(obsolete, bytes.Clone(ds))
+		} else if len(ds) > 1 && len(others) < maxLinearSearch {
+			others = append(others, fmt.Sprint(uint16(ds[0])<<8|uint16(ds[1])))
+		}
+	}
+	z := b.zoneAt(parentKey)
+	if len(others) > 0 {
+		b.ch.warning = record.NewReason(record.ReasonNoteOtherDS, z.apex, strings.Join(others, " "), apex)
+	}
+	if len(obsolete) > 0 {
+		z.edited = true
+		b.removeFromRRset(target{z: z, owner: apex, name: apexKey, t: record.TypeDS}, record.TypeDS, obsolete, nil)
+	}
+}
+
+// warnAboutDS adds a warning if none of the DS records of a zone in this cluster matches a key of
+// that zone. The change is applied, since the keys may be added next, or the zone may move to
+// another server. Additional DS records for future keys are fine.
+func (b *batchState) warnAboutDS(op *record.Op) {
+	if op.Type != record.TypeDS || op.Kind != record.OpAdd && op.Kind != record.OpReplaceRRset || len(op.Data) == 0 || b.level < level5 || b.ch.warning != nil {
+		return
+	}
+	key := op.Owner.AppendKey(nil)
+	child, here := names.ZoneIn(b.tree.Root, key)
+	parent, delegated := names.ZoneIn(b.tree.Root, record.ParentKey(key))
+	if !here || !delegated || child.KeyLen != len(key) {
+		return
+	}
+	rdata := func(zone uint32, t record.Type) (list [][]byte) {
+		if set := names.SetIn(b.tree.Root, zone, key, t); set != nil {
+			for it := set.Data(); it.Next(); {
+				list = append(list, it.RData())
+			}
+		}
+		return list
+	}
+	dsRecords, keys := dnssec.Heeded(rdata(parent.ID, record.TypeDS)), ownKeys(rdata(child.ID, record.TypeDNSKEY))
+	if len(dsRecords) > 0 && !slices.ContainsFunc(dsRecords, func(ds []byte) bool { return keys.matchDS(op.Owner, ds) }) {
+		b.ch.warning = record.NewReason(record.ReasonNoteDS, op.Owner)
+	}
+}
+
+// matchDS reports whether a DS record belongs to one of the keys.
+func (keys ownKeys) matchDS(apex record.Name, ds []byte) bool {
+	return len(ds) > 3 && slices.ContainsFunc(keys, func(key []byte) bool {
+		return uint16(ds[0])<<8|uint16(ds[1]) == dnssec.KeyTag(key) && string(ds) == string(dnssec.DS(apex, key, ds[3]))
+	})
+}

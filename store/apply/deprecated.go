@@ -1,0 +1,8 @@
+package apply
+
+import "github.com/eider-dns/eider/store/record"
+
+// Plan is the former name of PreviewEntry.
+//
+// Deprecated: Use PreviewEntry.
+func (r *Preview) Plan(c record.Change) (*PreviewedEntry, error) { return r.PreviewEntry(c) }

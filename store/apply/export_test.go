@@ -1,0 +1,8 @@
+package apply
+
+// ReleasedTexts and ReleasedText are for the tests of reasons.
+var (
+	ReleasedTexts   = releasedTexts
+	TextsBeforeKept = textsBeforeKept
+	ReleasedText    = releasedText
+)

@@ -1,0 +1,223 @@
+package apply
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+
+	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/journal"
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/scan"
+	"github.com/eider-dns/eider/store/tree"
+)
+
+// A zone with the setting record.ZoneGuard has guards: conditions that no change may break. They
+// are checked here for all interfaces, after all effects of a change are known. A change that
+// breaks one is refused as a whole.
+
+// cachedGuard is the guard that was decoded last.
+type cachedGuard struct {
+	value string
+	guard record.Guard
+}
+
+// guardOf returns the guard of a zone, or nil.
+func (b *batchState) guardOf(apexKey []byte) *record.Guard {
+	value := b.zoneSettingValue(apexKey, record.ZoneGuard)
+	if value == nil {
+		return nil
+	}
+	if b.guard.value != string(value) {
+		guard, _ := record.DecodeGuard(value) // it was checked when it was set
+		b.guard = cachedGuard{string(value), guard}
+	}
+	return &b.guard.guard
+}
+
+// setGuard returns the value to store for a new guard. It contains the author, who is named when
+// the guard refuses a change. Setting a guard resets the count of removals.
+func (b *batchState) setGuard(z *zoneState, value []byte) ([]byte, error) {
+	old := b.guardOf(z.apexKey)
+	if value != nil {
+		next, err := record.DecodeGuard(value)
+		if err != nil {
+			return nil, refuseError(record.CauseRule, err)
+		}
+		if old != nil && old.String() == next.String() {
+			return bytes.Clone(b.zoneSettingValue(z.apexKey, record.ZoneGuard)), nil
+		}
+		next.By = b.by
+		if value = next.Encode(); len(value) > record.MaxSetting {
+			return nil, refuse(record.ReasonGuardSize, len(value), record.MaxSetting)
+		}
+		z.guardSet = true
+	}
+	b.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneWent))
+	return value, nil
+}
+
+// isFailover reports whether a change only updates the records that POOL and ALIAS records
+// generate. Guards protect against deletions and do not apply to such a change: they would keep the
+// addresses of failed servers in responses.
+func (b *batchState) isFailover(c *record.Change) bool {
+	return b.level >= level6 && !slices.ContainsFunc(c.Ops, func(op record.Op) bool {
+		return op.Kind != record.OpRemake && op.Kind != record.OpObserve && !op.Kind.Marker()
+	})
+}
+
+// checkGuard refuses writes that break the guard of a zone. writes lists the writes of RRsets:
+// those of the change, or of one op if the ops are independent.
+func (b *batchState) checkGuard(z *zoneState, writes []undo) error {
+	if z.deleted || z.isLoad {
+		return nil
+	}
+	g := b.guardOf(z.apexKey)
+	if g == nil {
+		return nil
+	}
+	m := b.changedRRsets(z, writes)
+	if err := b.checkRequiredSets(z, g, writes, &m); err != nil || g.Removals == 0 {
+		return err
+	}
+	return b.checkRemovals(z, g, &m)
+}
+
+// checkRequiredSets refuses the removal of required RRsets. If one is already missing, since a user
+// has overridden the guard, it does not refuse other changes.
+func (b *batchState) checkRequiredSets(z *zoneState, g *record.Guard, writes []undo, m *rrsetChanges) error {
+	if b.ch.guardsOverridden || !m.anyRemoved && !z.guardSet {
+		return nil
+	}
+	for i := range g.Keeps {
+		k := &g.Keeps[i]
+		name := k.Under(z.apex)
+		if name == "" {
+			return refuse(record.ReasonGuardName, k.Text, z.apex)
+		}
+		key := name.Key()
+		if b.hasAny(z.id, key, k.Types) {
+			continue
+		}
+		if z.guardSet {
+			return refuse(record.ReasonGuardUnmet, k.Text, name)
+		}
+		existed := z.replacesPrevious && b.hasAny(z.previousContent, key, k.Types) || slices.ContainsFunc(writes, func(u undo) bool {
+			_, of, t, ok := layout.SplitSet(u.key)
+			return ok && u.had && bytes.Equal(of, key) && slices.Contains(k.Types, t)
+		})
+		if existed {
+			return refuse(record.ReasonGuardKeeps, z.apex, k.Text, guardAuthor(g.By), name)
+		}
+	}
+	return nil
+}
+
+// hasAny reports whether a name has an RRset of one of the types.
+func (b *batchState) hasAny(id uint32, name []byte, types []record.Type) bool {
+	return slices.ContainsFunc(types, func(t record.Type) bool { return names.SetIn(b.tree.Root, id, name, t) != nil })
+}
+
+// checkRemovals refuses a change if too many RRsets of the zone were removed recently.
+func (b *batchState) checkRemovals(z *zoneState, g *record.Guard, m *rrsetChanges) error {
+	if m.removed+len(m.addedHashes) == 0 && !m.newContent {
+		return nil
+	}
+	key := codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneWent)
+	old, _ := b.tree.Get(key)
+	window := decodeRemovalWindow(old)
+	window.expire(minuteOf(b.time))
+	if b.ch.failover {
+		m.addedHashes = nil // otherwise a later removal of such an RRset would not be counted
+	}
+	before := window.count()
+	window.update(m, minuteOf(b.time), b.ch.guardsOverridden)
+	if removed := window.count(); removed > before && removed > 1 && !b.ch.guardsOverridden { // a single removal is always allowed, for tiny zones
+		remaining := b.countUpTo(z, &window, removed*(100-g.Removals)/g.Removals+1)
+		if removed*100 >= g.Removals*(remaining+removed) {
+			return refuse(record.ReasonGuardRemovals, z.apex, g.RemovalsText(), guardAuthor(g.By), removed, remaining+removed)
+		}
+	}
+	if value := window.append(nil); len(value) > 0 {
+		b.put(key, value)
+	} else {
+		b.delete(key)
+	}
+	return nil
+}
+
+// countUpTo counts the RRsets of a zone. It may stop after enough.
+func (b *batchState) countUpTo(z *zoneState, window *removalWindow, enough int) int {
+	if window.minRRsets >= enough {
+		return window.minRRsets
+	}
+	window.minRRsets = 0
+	for key := range scan.SetsIn(b.tree.Root, layout.RRset, z.id) {
+		if countsAsRemoval(z, key) {
+			if window.minRRsets++; window.minRRsets >= 2*enough { // so that the next change need not count
+				break
+			}
+		}
+	}
+	return window.minRRsets
+}
+
+// checkDeletion refuses to delete a zone with a guard.
+func (b *batchState) checkDeletion(z *zoneState) error {
+	g := b.guardOf(z.apexKey)
+	if g == nil || z.created || b.ch.guardsOverridden {
+		return nil
+	}
+	return refuse(record.ReasonGuardDelete, z.apex, g.String(), guardAuthor(g.By))
+}
+
+// changedRRsets returns the RRsets of a zone that were removed and added.
+func (b *batchState) changedRRsets(z *zoneState, writes []undo) (m rrsetChanges) {
+	if z.replacesPrevious {
+		b.compareOwners(z, &m)
+		return m
+	}
+	for _, u := range writes {
+		if !layout.HoldsSet(u.key[0]) || binary.BigEndian.Uint32(u.key[1:]) != z.id {
+			continue
+		}
+		if _, has := b.tree.Get(u.key); has != u.had {
+			m.add(z, u.key, u.had)
+		}
+	}
+	return m
+}
+
+// compareOwners is changedRRsets for a zone with new content.
+func (b *batchState) compareOwners(z *zoneState, m *rrsetChanges) {
+	m.newContent = true
+	previousPrefix, prefix := layout.AppendID(nil, layout.RRset, z.previousContent), layout.AppendID(nil, layout.RRset, z.id)
+	var previous, current tree.Cursor
+	hasPrevious := previous.Seek(b.tree.Root, previousPrefix) && previous.HasPrefix(previousPrefix)
+	hasCurrent := current.Seek(b.tree.Root, prefix) && current.HasPrefix(prefix)
+	previousKey, currentKey := previous.AppendKey(nil), current.AppendKey(nil)
+	for hasPrevious || hasCurrent {
+		order := journal.CompareKeys(hasPrevious, hasCurrent, previousKey, currentKey)
+		switch {
+		case order < 0:
+			m.add(z, previousKey, true)
+		case order > 0:
+			m.add(z, currentKey, false)
+		}
+		if order >= 0 && countsAsRemoval(z, currentKey) {
+			m.remaining++
+		}
+		if order <= 0 {
+			if hasPrevious = previous.Next() && previous.HasPrefix(previousPrefix); hasPrevious {
+				previousKey = previous.AppendKey(previousKey[:0])
+			}
+		}
+		if order >= 0 {
+			if hasCurrent = current.Next() && current.HasPrefix(prefix); hasCurrent {
+				currentKey = current.AppendKey(currentKey[:0])
+			}
+		}
+	}
+}

@@ -1,0 +1,65 @@
+package apply_test
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
+	"github.com/eider-dns/eider/store/view"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+func snapshotTo(t *testing.T, s *store.Store, path string) store.Meta {
+	t.Helper()
+	r, err := s.Snapshot()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	f, err := os.Create(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	if n, err := io.Copy(f, r); err != nil || n != r.Size {
+		t.Fatalf("copied %d octets of %d: %v", n, r.Size, err)
+	}
+	return r.Meta
+}
+
+func lines(sign string, set record.RRset) (out []string) {
+	text := storetest.Spaces(string(zonefile.AppendRRset(nil, set)))
+	for _, line := range strings.Split(strings.TrimSpace(text), "\n") {
+		out = append(out, sign+line)
+	}
+	return out
+}
+
+func addTo(t *testing.T, n int) []record.Op {
+	t.Helper()
+	return storetest.Add(t, fmt.Sprintf("h%d.z.test. 60 A 192.0.2.1", n))
+}
+
+func wantRefused(t *testing.T, s *storetest.Store, why string, ops ...record.Op) {
+	t.Helper()
+	if res := s.Apply(record.Change{Ops: ops})[0]; res.Status != record.Refused || !strings.Contains(res.Reason, why) {
+		t.Errorf("got %v: %s, want a refusal with %q", res.Status, res.Reason, why)
+	}
+}
+
+func apexData(zone string, serial byte) [][]byte {
+	soa := append([]byte(name("ns."+zone)), []byte(name("admin."+zone))...)
+	soa = append(soa, 0, 0, 0, serial, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1)
+	return [][]byte{soa, []byte(name("ns0.test."))}
+}
+
+// checkIndex compares the index of names of a view with its tree.
+func checkIndex(v *store.View) error {
+	state := view.StateOf(v)
+	return state.Names.Check(state.Root)
+}

@@ -1,0 +1,190 @@
+package apply
+
+import (
+	"bytes"
+
+	"github.com/eider-dns/eider/store/journal"
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// A change of OpZoneImport creates hundreds of small zones. Each zone is checked completely before
+// any write, so nothing needs to be reverted. Zones that need more than their RRsets and a first
+// journal entry are refused, and can be loaded separately.
+
+// importState is the state of the current zone.
+type importState struct {
+	apexKey []byte
+	keys    []byte // of its RRsets, without key space and id
+	ends    []int  // the end of each key in keys
+	sets    []record.Set
+	serial  uint32
+
+	// Of the current name.
+	types            int
+	cname, dname, ns bool
+
+	hidden []byte // the key of the last owner of a DNAME record
+	wire   []byte // scratch for a name
+}
+
+// importZones applies a change whose ops are OpZoneImport.
+func (b *batchState) importZones(c *record.Change) record.Result {
+	res := record.Result{Status: record.Unchanged, Index: b.index}
+	for i := range c.Ops {
+		op := &c.Ops[i]
+		b.at.op = i + 1
+		err := b.importZone(op)
+		b.at.op = 0
+		if err != nil {
+			refused := b.result(err)
+			res.End(i, record.Ended{Status: refused.Status, Cause: refused.Cause, Reason: refused.Reason, Coded: refused.Coded})
+			continue
+		}
+		res.Status = record.OK
+		res.Zones = append(res.Zones, record.ZoneSerial{Zone: op.Owner, Serial: b.importing.serial})
+	}
+	return res
+}
+
+// importZone creates one zone, or does nothing.
+func (b *batchState) importZone(op *record.Op) error {
+	if panicked, bad := b.excluded.panicked[b.at]; bad {
+		return refuse(record.ReasonInternal, panicked)
+	}
+	if b.m.BeforeOp != nil {
+		b.m.BeforeOp(op)
+	}
+	if op.Kind != record.OpZoneImport || !op.Owner.Valid() || len(op.Data) == 0 {
+		return refuse(record.ReasonNotImport, op.Kind, op.Owner)
+	}
+	z := &b.importing
+	z.apexKey = op.Owner.AppendKey(z.apexKey[:0])
+	if last, exists, tombstone := b.lastSerial(z.apexKey); exists || tombstone {
+		if op.Flags&record.OpIfAbsent != 0 {
+			return zoneNotAbsent(op.Owner, last, exists)
+		}
+		return refuse(record.ReasonZoneExisted, op.Owner)
+	}
+	if err := z.check(op); err != nil {
+		return err
+	}
+	id, err := b.contentID()
+	if err != nil {
+		return err
+	}
+	start := 0
+	for i, end := range z.ends {
+		b.key = append(layout.AppendID(b.key[:0], layout.RRset, id), z.keys[start:end]...)
+		b.tree.Put(b.key, z.sets[i])
+		start = end
+	}
+	created := zoneState{id: id, apex: op.Owner, apexKey: z.apexKey, serial: z.serial}
+	b.writeZone(&created)
+	b.diff = journal.Writer{Removed: b.diff.Removed[:0], Added: b.diff.Added[:0], Start: true, To: z.serial, Index: b.index, Time: b.time, By: op.ImportedBy(b.by)}
+	b.appendDiff(&created, &b.diff)
+	return nil
+}
+
+// lastOwner returns the key of the owner of the last RRset.
+func (z *importState) lastOwner() []byte {
+	start := 0
+	if n := len(z.ends); n > 1 {
+		start = z.ends[n-2]
+	}
+	return z.keys[start : len(z.keys)-3]
+}
+
+// reset prepares z for consecutive RRsets.
+func (z *importState) reset() {
+	z.keys, z.ends, z.sets = z.keys[:0], z.ends[:0], z.sets[:0]
+	z.types, z.cname, z.dname, z.ns, z.hidden = 0, false, false, false, nil
+}
+
+// check decodes an import and refuses everything that a load refuses or might refuse.
+func (z *importState) check(op *record.Op) error {
+	z.reset()
+	soa, ns := false, false
+	for _, d := range op.Data[1:] {
+		relative, t, set, err := record.ImportedSet(d).Split()
+		if err != nil {
+			return refuseError(record.CauseFormat, err)
+		}
+		if err := z.appendRRset(op.Owner, relative, t, set); err != nil {
+			return err
+		}
+		if len(relative) > 0 {
+			continue
+		}
+		soa, ns = soa || t == record.TypeSOA, ns || t == record.TypeNS
+		if t == record.TypeSOA {
+			numbers, _ := record.ParseSOA(set.First())
+			z.serial = numbers.Serial
+		}
+	}
+	if !soa || !ns {
+		return refuse(record.ReasonImportApex, op.Owner)
+	}
+	return nil
+}
+
+// appendRRset adds the next RRset if it is valid there.
+func (z *importState) appendRRset(apex record.Name, relative []byte, t record.Type, set record.Set) error {
+	z.wire = append(append(z.wire[:0], relative...), apex...)
+	if len(z.wire) > record.MaxName {
+		return refuse(record.ReasonImportName, apex, record.MaxName)
+	}
+	if owner := set.WireOwner(nil); owner != nil && !record.EqualFold(owner, z.wire) {
+		return refuse(record.ReasonImportOwner, apex)
+	}
+	start, before := 0, len(z.keys)
+	if n := len(z.ends); n > 1 {
+		start = z.ends[n-2]
+	}
+	z.keys = record.AppendWireKey(z.keys, z.wire)
+	name := z.keys[before:len(z.keys):len(z.keys)]
+	z.keys = record.AppendTypeKey(z.keys, t)
+	last := z.keys[start:before]
+	if len(z.ends) > 0 && bytes.Compare(last, z.keys[before:]) >= 0 {
+		return refuse(record.ReasonImportOrder, apex)
+	}
+	if len(last) != len(name)+3 || !bytes.HasPrefix(last, name) {
+		z.types, z.cname, z.dname, z.ns = 0, false, false, false
+	}
+	z.types++
+	z.cname, z.dname, z.ns = z.cname || t == record.TypeCNAME, z.dname || t == record.TypeDNAME, z.ns || t == record.TypeNS
+	z.ends, z.sets = append(z.ends, len(z.keys)), append(z.sets, set)
+	return z.checkRules(apex, name, len(relative) == 0, t, set)
+}
+
+// checkRules applies the rules of rules.go, or stricter ones.
+func (z *importState) checkRules(apex record.Name, name []byte, atApex bool, t record.Type, set record.Set) error {
+	reason := record.ReasonNumber(0)
+	switch {
+	case set.TTL() > record.MaxTTL:
+		reason = record.ReasonImportTTL
+	case t == record.TypeSOA && (!atApex || set.Count() != 1):
+		reason = record.ReasonImportSOA
+	case t == record.TypeDS && atApex:
+		reason = record.ReasonImportDS
+	case set.Count() > MaxSetRecords || len(set)+set.Count()*messageRecord+messageBase > maxMessage:
+		reason = record.ReasonImportSetSize
+	case z.types > MaxNameTypes:
+		reason = record.ReasonImportTypes
+	case z.cname && z.types > 1:
+		reason = record.ReasonImportCNAME
+	case (t == record.TypeCNAME || t == record.TypeDNAME) && set.Count() > 1:
+		reason = record.ReasonImportSecond
+	case z.dname && z.ns && !atApex:
+		reason = record.ReasonImportNSDNAME
+	case z.hidden != nil && len(name) > len(z.hidden) && bytes.HasPrefix(name, z.hidden):
+		reason = record.ReasonImportDNAME
+	}
+	if reason != 0 {
+		return refuse(reason, apex)
+	}
+	if t == record.TypeDNAME {
+		z.hidden = append([]byte(nil), name...)
+	}
+	return nil
+}

@@ -1,0 +1,186 @@
+package apply
+
+import (
+	"slices"
+
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// independentDiffShare limits the size of a diff of independent ops to this part of the zone's
+// journal, unless a single op needs more. Otherwise one change could push older diffs out of the
+// journal.
+const independentDiffShare = 32
+
+// independentOps is the state of a change with record.Change.Each.
+type independentOps struct {
+	res          record.Result
+	zones        int // number of zones that maxDiffBytes takes into account
+	maxDiffBytes int // approximate size limit of the next diff in bytes
+	writtenBytes int // approximate size of the writes since the last diff
+}
+
+// applyIndependent applies the ops of a change independently of each other. They share a serial and
+// a diff, or a few of them if they write much.
+func (b *batchState) applyIndependent(c *record.Change) record.Result {
+	if len(c.Ops) > 0 && c.Ops[0].Kind == record.OpZoneImport {
+		return b.importZones(c)
+	}
+	start := undo{root: b.tree.Freeze(), entries: b.tree.Entries}
+	counters, moved := b.counters, slices.Clone(b.moved)
+	e := independentOps{res: record.Result{Status: record.Unchanged, Index: b.index}}
+	var err error
+	if len(c.Pre) > 0 || len(c.Ops) > record.MaxEach {
+		err = refuse(record.ReasonBadEach)
+	}
+	b.decided += len(c.Ops) // fold as early as after that many separate changes
+	for i := 0; i < len(c.Ops) && err == nil; i++ {
+		op := &c.Ops[i]
+		b.at.op = i + 1
+		e.res.End(i, b.applyIndependentOp(op))
+		b.at.op = 0
+		if b.diffIsFull(&e, op) || i == len(c.Ops)-1 {
+			err = b.finishPart(&e.res)
+			e.writtenBytes, e.zones = 0, 0
+		}
+	}
+	if err != nil {
+		b.revertWrites([]undo{start})
+		b.m.settings.All++ // cached settings may be those of reverted writes
+		b.counters, b.moved = counters, append(b.moved[:0], moved...)
+		return b.result(err)
+	}
+	return e.res
+}
+
+// applyIndependentOp applies an op, or reverts it, and returns the same result as for a change with
+// only this op.
+func (b *batchState) applyIndependentOp(op *record.Op) record.Ended {
+	ch := &b.ch
+	ch.first, ch.keys, ch.indexedWrites = len(ch.undo), nil, len(ch.undo)
+	ch.removed, ch.absentTargets, ch.warning, ch.guardsChecked = 0, 0, nil, true
+	err := b.checkIndependentOp(op)
+	if err == nil {
+		err = b.applyOp(op)
+	}
+	for i := 0; i < len(ch.zones) && err == nil; i++ {
+		z := &ch.zones[i]
+		if err = b.checkApex(z); err == nil {
+			err = b.checkSecondary(z)
+		}
+		if err == nil && z.edited {
+			err = b.checkGuard(z, ch.undo[ch.first:])
+		}
+		if err == nil && z.edited && b.level >= level6 && b.sources != noSources { // otherwise one invalid op would refuse all others
+			err = b.checkAndAdaptViews(z, writesOf(z, ch.undo[ch.first:]))
+		}
+		if err == nil {
+			z.checkNS, z.edited = false, false // until the next op for this zone
+		}
+	}
+	if err != nil {
+		b.revertWrites(ch.undo[ch.first:])
+		clear(ch.undo[ch.first:])
+		ch.undo = ch.undo[:ch.first]
+		for i := range ch.zones { // results of checks may depend on reverted writes
+			z := &ch.zones[i]
+			z.checkNS, z.edited, z.noOrphans, z.withoutDNAME = false, false, false, nil
+		}
+		res := b.result(err)
+		return record.Ended{Status: res.Status, Cause: res.Cause, Reason: res.Reason, Coded: res.Coded}
+	}
+	b.warnAboutDS(op)
+	end := record.Ended{Status: record.OK}
+	end.Reason, end.Coded = b.reason(ch.warning)
+	if !b.changesRRsets(ch.undo[ch.first:]) {
+		end.Status = record.Unchanged
+		if ch.absentTargets > 0 && ch.removed == 0 {
+			end.Status = record.NotFound
+		}
+	}
+	return end
+}
+
+// checkIndependentOp refuses ops that are not independent, and ops that panicked in a previous run.
+func (b *batchState) checkIndependentOp(op *record.Op) error {
+	if panicked, bad := b.excluded.panicked[b.at]; bad {
+		return refuse(record.ReasonInternal, panicked)
+	}
+	if op.Kind > record.OpReplaceRRset || op.Flags&(record.OpSigner|record.OpPulled|record.OpNoted) != 0 || op.Type == record.TypeSOA {
+		return refuse(record.ReasonNotIndependent, op.Kind, op.Owner)
+	}
+	return nil
+}
+
+// changesRRsets reports whether the writes changed any RRset.
+func (b *batchState) changesRRsets(undos []undo) bool {
+	for i := range undos {
+		u := &undos[i]
+		if !layout.HoldsSet(u.key[0]) {
+			continue
+		}
+		if !u.had && len(undos) == 1 {
+			return true
+		}
+		if val, has := b.tree.Get(u.key); has != u.had || has && !record.Set(val).Alike(u.old) {
+			return true
+		}
+	}
+	return false
+}
+
+// diffIsFull adds the size of the writes of an op and reports whether the diff should end with it.
+func (b *batchState) diffIsFull(e *independentOps, op *record.Op) bool {
+	ch := &b.ch
+	if e.zones == 0 {
+		e.maxDiffBytes = MaxZoneJournal / independentDiffShare
+	}
+	for ; e.zones < len(ch.zones); e.zones++ {
+		e.maxDiffBytes = min(e.maxDiffBytes, int(b.journalBounds(ch.zones[e.zones].apexKey).Bytes)/independentDiffShare)
+	}
+	for _, u := range ch.undo[ch.first:] {
+		e.writtenBytes += len(u.key) + 2*len(u.old)
+	}
+	for _, d := range op.Data {
+		e.writtenBytes += len(d)
+	}
+	return e.writtenBytes >= e.maxDiffBytes
+}
+
+// finishPart gives the changed zones new serials and diffs, and adds them to the result.
+func (b *batchState) finishPart(res *record.Result) error {
+	ch := &b.ch
+	ch.first, ch.warning = 0, nil
+	if err := b.finish(); err != nil {
+		return err
+	}
+	if b.counters.Signed > 0 || len(b.moved)+len(b.unsignable) > 0 {
+		if err := b.recordMovedZones(); err != nil {
+			return err
+		}
+	}
+	if ch.changed {
+		res.Status = record.OK
+	}
+	if ch.warning != nil {
+		res.Reason, res.Coded = b.reason(ch.warning)
+	}
+	for i := range ch.zones {
+		listZone(res, record.ZoneSerial{Zone: ch.zones[i].apex, Serial: ch.zones[i].serial})
+	}
+	ch.reset()
+	return nil
+}
+
+// listZone adds a zone to a result, or updates its serial.
+func listZone(res *record.Result, z record.ZoneSerial) {
+	for i := range res.Zones {
+		if res.Zones[i].Zone == z.Zone {
+			res.Zones[i] = z
+			return
+		}
+	}
+	if len(res.Zones) < record.MaxResultZones {
+		res.Zones = append(res.Zones, z)
+	}
+}

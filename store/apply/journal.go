@@ -1,0 +1,174 @@
+package apply
+
+import (
+	"encoding/binary"
+
+	"github.com/eider-dns/eider/store/journal"
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/tree"
+)
+
+// Limits of the journal. A secondary with an older serial must transfer the whole zone.
+const (
+	// MaxZoneDiffs is the default number of diffs in the journal of a zone.
+	MaxZoneDiffs = 1000
+	// MaxZoneJournal is the default size of the journal of a zone in bytes. A larger single diff
+	// empties the journal.
+	MaxZoneJournal = 1 << 20
+	// MaxSignedDiffs and MaxSignedJournal are the defaults for a zone that the cluster signs.
+	MaxSignedDiffs   = 10_000
+	MaxSignedJournal = 16 << 20
+	// MaxJournal is the size of all journals in bytes. They are held in memory. The oldest diffs of
+	// all zones are dropped first.
+	MaxJournal = 64 << 20
+)
+
+func (b *batchState) journalHead(zone uint32) journal.Head {
+	b.key = layout.AppendID(b.key[:0], layout.Journal, zone)
+	val, _ := b.tree.Get(b.key)
+	h, _ := journal.DecodeHead(val)
+	return h
+}
+
+func (b *batchState) setJournalHead(zone uint32, h journal.Head) {
+	b.key = layout.AppendID(b.key[:0], layout.Journal, zone)
+	b.val = h.Append(b.val[:0])
+	b.tree.Put(b.key, b.val)
+}
+
+// appendDiff appends a diff to the journal of a zone and applies the limits.
+func (b *batchState) appendDiff(z *zoneState, d *journal.Writer) {
+	b.appendDiffTo(z.id, b.journalBounds(z.apexKey), d)
+}
+
+// appendDiffTo appends a diff to the journal of a zone id. A diff that exceeds the limits replaces
+// the journal with an empty one.
+func (b *batchState) appendDiffTo(zone uint32, bounds record.JournalBounds, d *journal.Writer) {
+	h := b.journalHead(zone)
+	b.val = d.Append(b.val[:0])
+	size := uint64(len(b.val))
+	if h.Count >= bounds.Count || h.Bytes+size > uint64(bounds.Bytes) || bounds.Age > 0 {
+		bounds = b.withUnconfirmed(bounds)
+	}
+	if size > uint64(bounds.Bytes) {
+		b.dropJournal(zone) // older diffs are useless without it
+		b.setJournalHead(zone, journal.Head{})
+		if b.level >= level4 {
+			b.counters.NextDiff++ // the missing sequence number tells Since that a diff was dropped
+		}
+		return
+	}
+	seq := b.counters.NextDiff
+	b.counters.NextDiff++
+	b.key = layout.AppendJournal(b.key[:0], zone, seq)
+	b.tree.Put(b.key, b.val)
+	b.key = layout.AppendSeq(b.key[:0], layout.Order, seq)
+	b.tree.Put(b.key, binary.BigEndian.AppendUint32(b.val[:0], zone))
+	h.Count++
+	h.Bytes += size
+	b.counters.JournalBytes += size
+	b.trim(zone, &h, bounds)
+	b.setJournalHead(zone, h)
+	for b.counters.JournalBytes > MaxJournal {
+		var c tree.Cursor
+		if !c.Seek(b.tree.Root, []byte{layout.Order}) || !c.HasPrefix([]byte{layout.Order}) {
+			return
+		}
+		oldest := binary.BigEndian.Uint32(c.Val())
+		h := b.journalHead(oldest)
+		b.dropOldest(oldest, &h)
+		b.setJournalHead(oldest, h)
+	}
+}
+
+// journalBounds returns the limits of a zone's journal: its settings or the defaults.
+func (b *batchState) journalBounds(apexKey []byte) record.JournalBounds {
+	bounds, _ := record.DecodeJournalBounds(b.zoneSettingValue(apexKey, record.ZoneJournal))
+	if b.clusterSigns(apexKey) {
+		return signedBounds(bounds)
+	}
+	if bounds.Count == 0 {
+		bounds.Count = MaxZoneDiffs
+	}
+	if bounds.Bytes == 0 {
+		bounds.Bytes = MaxZoneJournal
+	}
+	return bounds
+}
+
+// signedBounds returns the limits of a zone that the cluster signs. Its diffs are larger, some only
+// refresh signatures, and up to half of them belong to signing changes.
+func signedBounds(bounds record.JournalBounds) record.JournalBounds {
+	if bounds.Count == 0 {
+		bounds.Count = MaxSignedDiffs
+	}
+	if bounds.Bytes == 0 {
+		bounds.Bytes = MaxSignedJournal
+	}
+	bounds.Count *= 2
+	return bounds
+}
+
+// trim drops the oldest diffs of a zone until its limits are met. The age of a diff depends on the
+// time of the current entry, so old diffs are only dropped when the zone changes.
+func (b *batchState) trim(zone uint32, h *journal.Head, bounds record.JournalBounds) {
+	for h.Count > bounds.Count || h.Bytes > uint64(bounds.Bytes) || bounds.Age > 0 && b.oldestAge(zone) > int64(bounds.Age)*1e9 {
+		b.dropOldest(zone, h)
+	}
+}
+
+// oldestAge returns the age of the oldest diff of a zone at the time of the current entry, in
+// nanoseconds, or 0 if there is none.
+func (b *batchState) oldestAge(zone uint32) int64 {
+	b.key = layout.AppendJournal(b.key[:0], zone, 0)
+	var c tree.Cursor
+	if !c.Seek(b.tree.Root, b.key) || !c.HasPrefix(b.key[:layout.IDLen]) {
+		return 0
+	}
+	return b.time - journal.Encoded(c.Val()).Time()
+}
+
+// trimJournal applies new limits to the journal of a zone.
+func (b *batchState) trimJournal(z *zoneState) {
+	h := b.journalHead(z.id)
+	if h.Count == 0 {
+		return
+	}
+	b.trim(z.id, &h, b.withUnconfirmed(b.journalBounds(z.apexKey)))
+	b.setJournalHead(z.id, h)
+}
+
+// appendStart adds the beginning of new content, with its author, to the journal below level4. The
+// first release does so for changes with an author.
+func (b *batchState) appendStart(z *zoneState) {
+	if b.by == "" {
+		return
+	}
+	b.appendDiff(z, &journal.Writer{From: z.previousSerial, To: z.serial, Index: b.index, Time: b.time, By: b.by, Start: true})
+}
+
+// dropOldest removes the oldest diff of a zone.
+func (b *batchState) dropOldest(zone uint32, h *journal.Head) {
+	b.key = layout.AppendJournal(b.key[:0], zone, 0)
+	var c tree.Cursor
+	if h.Count == 0 || !c.Seek(b.tree.Root, b.key) {
+		*h = journal.Head{}
+		return
+	}
+	size := uint64(len(c.Val()))
+	b.key = c.AppendKey(b.key[:0])
+	seq := binary.BigEndian.Uint64(b.key[layout.IDLen:])
+	b.tree.Drop(b.key)
+	b.tree.Drop(layout.AppendSeq(b.key[:0], layout.Order, seq))
+	h.Count--
+	h.Bytes -= size
+	b.counters.JournalBytes -= size
+}
+
+// dropJournal removes all diffs of a zone.
+func (b *batchState) dropJournal(zone uint32) {
+	for h := b.journalHead(zone); h.Count > 0; {
+		b.dropOldest(zone, &h)
+	}
+}

@@ -1,0 +1,144 @@
+package apply
+
+import (
+	"bytes"
+
+	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/journal"
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/scan"
+	"github.com/eider-dns/eider/store/tree"
+)
+
+// maxCompared is the maximum number of RRsets that a load compares to generate a diff. Each takes
+// about 0.2 microseconds, during which other changes wait. If there are more, the previous content
+// is retained instead.
+const maxCompared = 10_000
+
+// continueJournal continues the journal of a zone in the content that this change has created. It
+// adds a diff from the previous content, or a new start if there is no such diff (Journal).
+func (b *batchState) continueJournal(z *zoneState) {
+	if b.level < level4 {
+		b.appendStart(z)
+		return
+	}
+	if z.previousContent != 0 {
+		b.moveJournal(z.previousContent, z.id)
+	}
+	signed := b.clusterSigns(z.apexKey)
+	if signed && z.replacesPrevious && !z.signingStarted {
+		b.reuseSignatures(z)
+	}
+	comparable := z.previousContent != 0 && record.SerialLess(z.previousSerial, z.serial) && b.compareContents(z)
+	if signed && b.signingScope != nil {
+		b.touchContent(z, comparable)
+	}
+	if !comparable {
+		b.diff = journal.Writer{Removed: b.diff.Removed[:0], Added: b.diff.Added[:0], Start: true, Like: z.restoredSerial}
+		if z.restoredSerial != 0 {
+			b.diffSinceRollback(z)
+		}
+	}
+	d := &b.diff
+	d.From, d.To, d.Index, d.Time, d.By, d.Signed = z.previousSerial, z.serial, b.index, b.time, b.by, signed
+	b.appendDiff(z, d)
+	switch {
+	case !z.replacesPrevious:
+	case comparable, z.transferred: // the journal or the primary has the previous content
+		b.dropContent(z.previousContent)
+	default:
+		b.retain(z.apexKey, codec.Retained{ID: z.previousContent, Serial: z.previousSerial, Signed: b.hasClusterSignatures(z.apexKey), Apex: z.apex})
+	}
+}
+
+// touchContent marks the RRsets of new content that may lack signatures, in addition to those that
+// compareContents has found: all of them if the comparison was incomplete, and signed RRsets that
+// ops of this change have modified.
+func (b *batchState) touchContent(z *zoneState, compared bool) {
+	scope := b.signingScope.zone(z.apexKey)
+	scope.allTouched = scope.allTouched || !compared
+	for _, u := range b.ch.touchedIn(z.id) {
+		if u.had && record.Set(u.old).SigCount() > 0 {
+			scope.add(b.signingScope, u.key)
+		}
+	}
+	for key := range scan.SetsIn(b.tree.Root, layout.Maker, z.id) {
+		if _, _, t, _ := layout.SplitSet(key); t == record.TypeView { // reuseSignatures skips signatures in views
+			scope.add(b.signingScope, key)
+		}
+	}
+}
+
+// diffSinceRollback adds the effects of this change on restored content to b.diff. If they exceed
+// the journal, the content counts as new.
+func (b *batchState) diffSinceRollback(z *zoneState) {
+	writes := b.ch.touchedIn(z.id)
+	if len(writes) == 0 {
+		return
+	}
+	d := &b.diff
+	soaKey := b.ch.save(layout.AppendSet(b.key[:0], layout.RRset, z.id, z.apexKey, record.TypeSOA))
+	soa, _ := b.tree.Get(soaKey)
+	before := bytes.Clone(soa)
+	for i := range writes {
+		if bytes.Equal(writes[i].key, soaKey) {
+			before = bytes.Clone(writes[i].old)
+		}
+	}
+	record.Set(before).SetSerial(z.restoredSerial)
+	d.AddRRset(soaKey, before, soa, true, true)
+	maxBytes := int(b.journalBounds(z.apexKey).Bytes)
+	for i := range writes {
+		if u := &writes[i]; !bytes.Equal(u.key, soaKey) {
+			val, has := b.tree.Get(u.key)
+			d.AddRRset(u.key, u.old, val, u.had, has)
+		}
+		if len(d.Removed)+len(d.Added) > maxBytes {
+			d.Removed, d.Added, d.Like = d.Removed[:0], d.Added[:0], 0
+			return
+		}
+	}
+}
+
+// moveJournal moves the journal of one content to another without a journal.
+func (b *batchState) moveJournal(from, to uint32) {
+	h := b.journalHead(from)
+	if h.Count == 0 {
+		return
+	}
+	prefix := layout.AppendID(nil, layout.Journal, from)
+	type entry struct{ key, val []byte }
+	entries := make([]entry, 0, h.Count)
+	var c tree.Cursor
+	for ok := c.Seek(b.tree.Root, layout.AppendJournal(nil, from, 0)); ok && c.HasPrefix(prefix); ok = c.Next() {
+		entries = append(entries, entry{c.AppendKey(nil), bytes.Clone(c.Val())})
+	}
+	b.tree.DeleteRange(prefix, layout.AppendID(nil, layout.Journal, from+1))
+	id := layout.AppendID(nil, layout.Journal, to)
+	for _, e := range entries {
+		copy(e.key, id)
+		b.tree.Put(e.key, e.val)
+		order := append([]byte{layout.Order}, e.key[layout.IDLen:]...)
+		b.tree.Put(order, id[1:])
+	}
+	b.setJournalHead(to, h)
+}
+
+// compareContents sets b.diff to the difference between the previous content and that of z. It
+// returns false if the difference exceeds the journal or maxCompared.
+func (b *batchState) compareContents(z *zoneState) bool {
+	b.diff = journal.Writer{Removed: b.diff.Removed[:0], Added: b.diff.Added[:0]}
+	c := journal.Comparison{Root: b.tree.Root, PreviousID: z.previousContent, CurrentID: z.id, MaxBytes: int(b.journalBounds(z.apexKey).Bytes), MaxRRsets: maxCompared, Diff: &b.diff}
+	if b.signingScope != nil && b.clusterSigns(z.apexKey) {
+		touched := b.signingScope.zone(z.apexKey)
+		c.Differs = func(key []byte) {
+			if val, has := b.tree.Get(keyInContent(key, z.id)); has && record.Set(val).SigCount() > 0 {
+				touched.allTouched = true // they are new, and the signer checks them
+				return
+			}
+			touched.add(b.signingScope, key)
+		}
+	}
+	return c.Run(z.apexKey)
+}

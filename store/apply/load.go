@@ -1,0 +1,260 @@
+package apply
+
+import (
+	"bytes"
+
+	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// MaxLoads is the maximum number of open loads. If there are more, the oldest one is aborted, for
+// example one that a crash has left open.
+const MaxLoads = 64
+
+// loadSkippedDNSSEC is a flag of a load. It means that DNSSEC records were skipped, since the
+// cluster signs the zone. With the flag record.OpSigner, a load skips them.
+const loadSkippedDNSSEC = 1 << 7
+
+// loadBegin applies OpLoadBegin.
+func (b *batchState) loadBegin(op *record.Op) error {
+	if op.Load == (record.LoadID{}) {
+		return refuse(record.ReasonLoadWithoutID)
+	}
+	if _, ok := b.tree.Get(codec.AppendLoadKey(b.key[:0], op.Load)); ok {
+		return refuse(record.ReasonLoadOpen, op.Load)
+	}
+	apexKey := b.ch.save(op.Owner.AppendKey(b.name[:0]))
+	if op.Flags&record.OpIfAbsent != 0 {
+		if last, exists, tombstone := b.lastSerial(apexKey); exists || tombstone {
+			return zoneNotAbsent(op.Owner, last, exists)
+		}
+	}
+	b.limitLoads()
+	id, err := b.contentID()
+	if err != nil {
+		return err
+	}
+	flags := op.Flags &^ record.OpSigner
+	if b.clusterSigns(apexKey) {
+		flags |= record.OpSigner
+	}
+	l := codec.Load{ID: id, Flags: flags, Order: b.counters.NextLoad, Apex: op.Owner}
+	b.counters.NextLoad++
+	b.put(codec.AppendLoadKey(b.key[:0], op.Load), l.Append(b.val[:0]))
+	b.ch.changed = true
+	return nil
+}
+
+// limitLoads aborts the oldest loads until a new one is allowed.
+func (b *batchState) limitLoads() {
+	for {
+		var open int
+		var oldest codec.Load
+		var id record.LoadID
+		for other, l := range codec.OpenLoads(b.tree.Root) {
+			if open == 0 || l.Order < oldest.Order {
+				id, oldest = other, l
+			}
+			open++
+		}
+		if open < MaxLoads {
+			return
+		}
+		b.closeLoad(id, oldest.ID)
+	}
+}
+
+// closeLoad removes a load, and its content if zone is not 0.
+func (b *batchState) closeLoad(id record.LoadID, zone uint32) {
+	if zone != 0 {
+		b.savepoint()
+		b.dropContent(zone)
+	}
+	b.delete(codec.AppendLoadKey(b.key[:0], id))
+	for i := range b.ch.zones {
+		if z := &b.ch.zones[i]; z.isLoad && z.loadID == id {
+			z.deleted = true
+		}
+	}
+}
+
+// findLoad returns an open load. The pointer is valid until the next zone is looked up.
+func (b *batchState) findLoad(id record.LoadID) (*zoneState, error) {
+	ch := &b.ch
+	for i := range ch.zones {
+		if z := &ch.zones[i]; z.isLoad && z.loadID == id && !z.deleted {
+			return z, nil
+		}
+	}
+	val, ok := b.tree.Get(codec.AppendLoadKey(b.key[:0], id))
+	if !ok {
+		return nil, refuse(record.ReasonNoLoad, id, MaxLoads)
+	}
+	l, _ := codec.DecodeLoad(val)
+	b.tree.written.Loading(l.ID)
+	ch.zones = append(ch.zones, zoneState{
+		id: l.ID, apex: l.Apex, apexKey: ch.save(l.Apex.Key()), isLoad: true, loadInfo: l, loadID: id,
+	})
+	return &ch.zones[len(ch.zones)-1], nil
+}
+
+// loadAdd applies OpLoadAdd.
+func (b *batchState) loadAdd(op *record.Op) error {
+	z, err := b.findLoad(op.Load)
+	if err != nil {
+		return err
+	}
+	signer := op.Flags&record.OpSigner != 0
+	if !op.Owner.Valid() || len(op.Data) == 0 && !signer {
+		return refuse(record.ReasonEmptyLoad, z.apex, op.Type)
+	}
+	b.name = op.Owner.AppendKey(b.name[:0])
+	if !bytes.HasPrefix(b.name, z.apexKey) {
+		return refuse(record.ReasonNotInZone, op.Owner, z.apex)
+	}
+	if signer && op.Type == record.TypeView { // its data are signatures
+		b.ch.changed = true
+		return b.loadSigned(z, op, nil)
+	}
+	data, err := b.checkRData(op.Type, op.Data)
+	if err != nil {
+		return err
+	}
+	b.ch.changed = true
+	if signer {
+		return b.loadSigned(z, op, data)
+	}
+	z.loadInfo.Count += uint64(len(data))
+	if z.loadInfo.Flags&record.OpSigner != 0 && (op.Type.OfSigner() || z.isApex(b.name) && op.Type.OfKeys()) {
+		z.loadInfo.Flags |= loadSkippedDNSSEC
+		return nil
+	}
+	if z.loadInfo.Flags&record.OpSigner != 0 { // further records of a signed RRset
+		if set, had, _ := b.find(z, b.name, op.Type); had && set.SigCount() > 0 {
+			if err := b.setSignatures(z, op.Owner, op.Type, nil); err != nil {
+				return err
+			}
+		}
+	}
+	if skip, err := b.isGeneratedInLoad(z, op); skip || err != nil {
+		return err
+	}
+	return b.addTo(target{
+		z: z, owner: op.Owner, name: b.name, t: op.Type, data: data, ttl: op.TTL,
+		keepTTL: op.Flags&record.OpKeepTTL != 0,
+		lenient: (op.Flags|z.loadInfo.Flags)&record.OpLenient != 0,
+	})
+}
+
+// loadSigned is loadAdd by the signer. A large load is signed in steps while it is open, as a zone
+// is.
+func (b *batchState) loadSigned(z *zoneState, op *record.Op, data [][]byte) error {
+	if z.loadInfo.Flags&record.OpSigner == 0 {
+		return refuse(record.ReasonLoadNotSigned, z.apex)
+	}
+	switch {
+	case op.Type == record.TypeView:
+		return b.signViewRRset(z, op)
+	case op.Type == record.TypeRRSIG && len(data) > 0:
+		return b.setSignatures(z, op.Owner, record.Covered(data[0]), data)
+	case op.Type == record.TypeRRSIG:
+		b.reuseInLoad(z, bytes.Clone(b.name), min(int(op.TTL), MaxTakenInto))
+		return nil
+	case len(data) == 0 && !op.Type.OfSigner() && !(z.isApex(b.name) && op.Type.OfKeys()):
+		return b.setSignatures(z, op.Owner, op.Type, nil)
+	}
+	if len(data) > 0 {
+		return b.writeRRset(target{z: z, owner: op.Owner, name: b.name, t: op.Type, data: data, ttl: op.TTL, lenient: true}, data, nil, false)
+	}
+	if _, had, _ := b.find(z, b.name, op.Type); had {
+		b.deleteRRset(z, b.name, bytes.Clone(b.key))
+	}
+	return nil
+}
+
+// loadCommit applies OpLoadCommit.
+func (b *batchState) loadCommit(op *record.Op) error {
+	z, err := b.findLoad(op.Load)
+	if err != nil {
+		return err
+	}
+	load := *z // looking up the zone may move it
+	last, exists, tombstone := b.lastSerial(load.apexKey)
+	if (exists || tombstone) && load.loadInfo.Flags&record.OpIfAbsent != 0 {
+		b.closeLoad(op.Load, load.id)
+		if !exists {
+			b.ch.zones = append(b.ch.zones, zoneState{apex: load.apex, serial: last, deleted: true})
+		}
+		b.ch.warning = record.NewReason(record.ReasonNoteZoneExisted)
+		return nil
+	}
+	if exists && b.producer(load.apex) != nil {
+		return refuse(record.ReasonCatalogLoad, load.apex)
+	}
+	if n := load.loadInfo.Count; op.TTL != 0 && uint64(op.TTL) != n {
+		return refuse(record.ReasonLoadCount, load.apex, n, op.TTL)
+	}
+	switch signed, then := b.clusterSigns(load.apexKey), load.loadInfo.Flags&record.OpSigner != 0; {
+	case signed && !then:
+		return refuse(record.ReasonLoadUnsigned, load.apex)
+	case !signed && then: // it may contain signatures that would not be renewed
+		return refuse(record.ReasonLoadSigned, load.apex)
+	case load.loadInfo.Flags&loadSkippedDNSSEC != 0:
+		b.ch.warning = record.NewReason(record.ReasonNoteDNSSECRecords)
+	}
+	soa := names.SetIn(b.tree.Root, load.id, load.apexKey, record.TypeSOA)
+	if soa == nil || soa.Count() != 1 {
+		return refuse(record.ReasonLoadSOA, load.apex)
+	}
+	if names.SetIn(b.tree.Root, load.id, load.apexKey, record.TypeNS) == nil {
+		return refuse(record.ReasonLoadNS, load.apex)
+	}
+	if err := b.checkSourcesSigned(&load, soa); err != nil {
+		if b.level < level6 {
+			return err
+		}
+		b.savepoint()
+		b.removeSignatures(load.id, load.apexKey)
+		soa = names.SetIn(b.tree.Root, load.id, load.apexKey, record.TypeSOA)
+		b.ch.warning = record.NewReason(record.ReasonNoteUnsigned, load.apex)
+	}
+	numbers, _ := record.ParseSOA(soa.First())
+	serial := numbers.Serial
+	if pulled := op.Flags&record.OpPulled != 0; (!pulled || b.hasOwnSerials(load.apexKey)) && (exists || tombstone) {
+		serial = b.nextSerial(load.apexKey, last, serial, b.externallySigned(load.apexKey, soa))
+	}
+	if exists || tombstone { // otherwise all writes can be reverted by key, which is cheaper for many small zones
+		b.savepoint()
+	}
+	next := zoneState{id: load.id, apex: load.apex, apexKey: load.apexKey, previousSerial: last, serial: serial, created: true, changed: true}
+	switch old := b.zoneAt(load.apexKey); {
+	case old != nil && b.level >= level4:
+		b.replaceContent(&next, old)
+	case old != nil:
+		b.dropContent(old.id)
+		old.deleted, old.hidden = true, true
+	case b.level >= level4 && tombstone:
+		b.continueDeleted(&next)
+	}
+	next.recordOrigin(op.Flags)
+	if serial != numbers.Serial {
+		b.writeSerial(&next, serial)
+	}
+	b.closeLoad(op.Load, 0)
+	b.setZone(next)
+	return nil
+}
+
+// loadAbort applies OpLoadAbort.
+func (b *batchState) loadAbort(op *record.Op) error {
+	z, err := b.findLoad(op.Load)
+	if err != nil {
+		b.ch.absentTargets++
+		return nil
+	}
+	b.closeLoad(op.Load, z.id)
+	b.ch.changed = true
+	b.ch.removed++
+	return nil
+}

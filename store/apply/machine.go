@@ -1,0 +1,159 @@
+// Package apply is the state machine: it applies log entries to the tree of a store, according to
+// the rules for changes. It also previews changes on a copy of the tree.
+//
+// The result of an entry depends only on the entry and the state, and may only change with a new
+// feature level.
+package apply
+
+import (
+	"encoding/binary"
+
+	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/file"
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/scan"
+	"github.com/eider-dns/eider/store/tree"
+)
+
+// Machine is the state machine. It must not be used concurrently. The zero value needs Restore.
+type Machine struct {
+	// Panicked is called when a change is refused because of a panic, which is a bug. It may be nil.
+	Panicked func(reason string, stack []byte)
+
+	// BeforeOp is called with every op. Only tests set it, to inject panics.
+	BeforeOp func(*record.Op)
+
+	tree     trackedTree
+	counters codec.Counters
+	requests requests
+	settings SettingsVersion
+
+	scratch    batchState
+	previewing batchState // scratch of PreviewEntry
+}
+
+// Restore replaces the state.
+func (m *Machine) Restore(t tree.Tree) {
+	r := scan.Reader{Root: t.Root}
+	m.tree, m.counters, m.requests = trackedTree{Tree: t}, codec.ReadCounters(r), requests{}
+	for key, val := range r.Prefix([]byte{layout.Request}) {
+		id, _, _ := codec.SplitRequest(val)
+		m.requests.load(id, binary.BigEndian.Uint64(key[1:]))
+	}
+	m.settings.All++
+	m.settings.Catalogs++
+}
+
+// Tree returns the tree with the state. The caller may move its pages, but not change its keys.
+func (m *Machine) Tree() *tree.Tree { return &m.tree.Tree }
+
+// Counters returns the counters of the state.
+func (m *Machine) Counters() codec.Counters { return m.counters }
+
+// Settings returns the version of the zone settings.
+func (m *Machine) Settings() SettingsVersion { return m.settings }
+
+// Apply applies the entries after the position at, advances at, and updates the index of names. It
+// returns the results, which are nil for skipped entries, and the number of changes.
+func (m *Machine) Apply(batch []Entry, at *file.Meta, index *names.Indexer) (results [][]record.Result, changes int) {
+	before := m.counters
+	results = m.applyBatch(batch, at)
+	b := &m.scratch
+	if m.counters != before {
+		m.tree.Put(codec.CountersKey, m.counters.Append(b.val[:0]))
+	}
+	index.Update(m.tree.Freeze(), &m.tree.written)
+	b.ch.reset() // it may hold an old root with deleted zones
+	return results, b.decided
+}
+
+// applyBatch runs a batch until it succeeds. If a change panics, possibly while writing the tree, or
+// a zone lacks signatures, it starts again from the previous root without that change.
+func (m *Machine) applyBatch(batch []Entry, at *file.Meta) [][]record.Result {
+	root, entries := m.tree.Freeze(), m.tree.Entries
+	var without exclusions
+	for {
+		b := m.scratch.reset(m, at, without)
+		results, err := b.run(batch, at.Index)
+		if err == nil {
+			b.commit(batch, at)
+			return results
+		}
+		m.tree.Back(root, entries)
+		m.tree.written.Reset()
+		m.requests.revert()
+		without.add(err)
+		if err.unsignable == nil && !err.expected && m.Panicked != nil {
+			m.Panicked(err.panicValue, err.stack)
+		}
+	}
+}
+
+// Entry is one committed log entry as the state machine sees it.
+type Entry struct {
+	Index   uint64
+	Term    uint64
+	Cluster [16]byte // the cluster the entry was proposed in; zero: unknown
+	Time    int64    // the leader's clock when it was proposed, Unix nanoseconds
+	Level   uint16   // its feature level
+	Changes [][]byte // encoded record.Changes
+}
+
+// SettingsVersion counts the changes of zone settings in this process.
+type SettingsVersion struct {
+	All      uint64
+	Catalogs uint64 // of record.ZoneCatalog
+}
+
+// formatOf returns the file version that is needed after an entry with an encoded change: 2 has
+// settings of zones and authors in the journal, 3 has retained versions, 4 has POOL and ALIAS.
+func formatOf(change []byte) byte { return formatAt(record.Level(change)) }
+
+// formatAt is formatOf for a feature level.
+func formatAt(level uint16) byte {
+	switch {
+	case level >= level5:
+		return file.FormatMade
+	case level >= level4:
+		return file.FormatKept
+	case level > 1:
+		return file.FormatSettings
+	}
+	return file.FormatFirst
+}
+
+// trackedTree is the tree of the state machine. It records the names and zones whose keys are
+// written, so that the index of names can be updated.
+type trackedTree struct {
+	tree.Tree
+	written names.Written // since the last View
+}
+
+func (t *trackedTree) Put(key, val []byte) {
+	t.written.Note(key)
+	t.Tree.Put(key, val)
+}
+
+func (t *trackedTree) Delete(key []byte) bool {
+	had := t.Tree.Delete(key)
+	if had {
+		t.written.Note(key)
+	}
+	return had
+}
+
+func (t *trackedTree) Drop(key []byte) bool {
+	had := t.Tree.Drop(key)
+	if had {
+		t.written.Note(key)
+	}
+	return had
+}
+
+// PutRun stores RRsets of the load that written tracks.
+func (t *trackedTree) PutRun(items []tree.Item) {
+	t.written.NoteLoaded(len(items))
+	t.Tree.PutRun(items)
+}

@@ -1,0 +1,135 @@
+package apply
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+
+	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Notes are comments and disabled records that users store with RRsets. Queries never return them.
+// They are separate content, whose id is a setting of the zone. They therefore stay when the data
+// of the zone is replaced, and are deleted, retained and restored with the zone without being
+// moved.
+
+// setNote applies OpNote.
+func (b *batchState) setNote(op *record.Op) error {
+	if op.Type == 0 && len(op.Data) == 0 && op.Zone == "" {
+		return b.dropNotes(op.Owner)
+	}
+	if op.Type.Meta() && !op.Type.Local() || len(op.Data) == 0 || op.Flags != 0 {
+		return refuse(record.ReasonBadNote, op.Kind)
+	}
+	if err := checkTTL(op.TTL); err != nil {
+		return err
+	}
+	disabled, err := b.checkRData(op.Type, op.Data[1:])
+	if err != nil {
+		return err
+	}
+	b.name = op.Owner.AppendKey(b.name[:0])
+	z, err := b.zoneFor(op.Zone, op.Owner, b.name, op.Type)
+	if err != nil {
+		return err
+	}
+	id := codec.NotesID(b.zoneSettingValue(z.apexKey, record.ZoneNotes))
+	if id == 0 {
+		if id, err = b.contentID(); err != nil {
+			return err
+		}
+		b.put(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneNotes), binary.BigEndian.AppendUint32(nil, id))
+	}
+	n := b.readNote(id, b.name, op.Type)
+	if len(op.Data[0]) > 0 {
+		if n.Comments, err = record.DecodeComments(op.Data[0]); err != nil {
+			return refuse(record.ReasonBadComments, op.Owner, op.Type, err)
+		}
+		for i := range n.Comments {
+			if c := &n.Comments[i]; c.Time == 0 {
+				c.Time = uint64(max(b.time, 0)) / 1e9
+			}
+		}
+	}
+	if len(disabled) > 0 {
+		n.TTL, n.Disabled = op.TTL, union(op.Type, n.Disabled, disabled)
+	}
+	return b.writeNote(id, op.Owner, b.name, op.Type, &n)
+}
+
+// updateNote applies the flag OpNoted after an op.
+func (b *batchState) updateNote(op *record.Op) error {
+	b.name = op.Owner.AppendKey(b.name[:0])
+	z, err := b.zoneFor(op.Zone, op.Owner, b.name, op.Type)
+	if err != nil {
+		return err
+	}
+	id := codec.NotesID(b.zoneSettingValue(z.apexKey, record.ZoneNotes))
+	if id == 0 {
+		return nil
+	}
+	b.key = layout.AppendSet(b.key[:0], layout.Note, id, b.name, op.Type)
+	if val, ok := b.tree.Get(b.key); !ok || op.Kind != record.OpRemoveRRset && record.DisabledIn(val) == 0 {
+		return nil // most RRsets have none, or only comments
+	}
+	n := b.readNote(id, b.name, op.Type)
+	switch op.Kind {
+	case record.OpRemoveRRset:
+		n = record.Note{}
+	case record.OpReplaceRRset:
+		n.Disabled = nil
+	case record.OpAdd, record.OpRemove:
+		n.Disabled = slices.DeleteFunc(n.Disabled, func(d []byte) bool { return contains(op.Type, op.Data, d) })
+	}
+	return b.writeNote(id, op.Owner, b.name, op.Type, &n)
+}
+
+// readNote returns the note of an RRset.
+func (b *batchState) readNote(id uint32, name []byte, t record.Type) record.Note {
+	b.key = layout.AppendSet(b.key[:0], layout.Note, id, name, t)
+	val, _ := b.tree.Get(b.key)
+	n, _ := record.DecodeNote(bytes.Clone(val)) // empty if there is none
+	return n
+}
+
+// writeNote stores the comments and disabled records of an RRset, or deletes them if n is empty.
+func (b *batchState) writeNote(id uint32, owner record.Name, name []byte, t record.Type, n *record.Note) error {
+	if len(n.Disabled) == 0 {
+		n.TTL = 0
+	}
+	key := layout.AppendSet(nil, layout.Note, id, name, t)
+	if n.Empty() {
+		b.ch.changed = b.delete(key) || b.ch.changed
+		return nil
+	}
+	val, err := n.Append(nil)
+	if err == nil && len(val) > record.MaxNote {
+		return refuse(record.ReasonNoteSize, owner, t, len(val), record.MaxNote)
+	}
+	if err != nil {
+		return refuse(record.ReasonBadDisabled, owner, t, err)
+	}
+	b.ch.changed = b.put(key, val) || b.ch.changed
+	return nil
+}
+
+// dropNotes removes all notes of a zone.
+func (b *batchState) dropNotes(apex record.Name) error {
+	z := b.zoneAt(apex.AppendKey(b.name[:0]))
+	if z == nil {
+		return refuse(record.ReasonNoSuchZone, apex)
+	}
+	id := codec.NotesID(b.zoneSettingValue(z.apexKey, record.ZoneNotes))
+	if id == 0 {
+		b.ch.absentTargets++
+		return nil
+	}
+	b.savepoint()
+	b.dropContent(id)
+	b.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneNotes))
+	b.ch.changed = true
+	b.ch.removed++
+	return nil
+}

@@ -1,0 +1,64 @@
+package apply
+
+import (
+	"bytes"
+
+	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Observations are facts about external servers on which the cluster has agreed, one for each
+// subject. They belong to no zone and change no records. The proposer of an observation also
+// regenerates the addresses that depend on it (generated_addresses.go).
+
+// MaxObservations is the maximum number of observations: three for each of 10,000 health checks.
+const MaxObservations = 30_000
+
+// observe applies OpObserve.
+func (b *batchState) observe(op *record.Op) error {
+	if op.Zone != "" || op.Owner != record.Root || op.Type != 0 || op.TTL != 0 || op.Flags != 0 || len(op.Data) != 3 {
+		return refuse(record.ReasonBadObserve, op.Kind)
+	}
+	subject, was, is := record.Subject(op.Data[0]), op.Data[1], op.Data[2]
+	_, _, target, err := subject.Split()
+	if b.level >= level6 {
+		if alias, _, ok := subject.Alias(); ok {
+			target, err = alias, nil
+		}
+	}
+	if err != nil {
+		return refuseError(record.CauseFormat, err)
+	}
+	if len(is) > 0 {
+		o, err := record.DecodeObservation(is)
+		closed := b.level >= level6 && o.State == record.Down // the audience may not query the target
+		if err != nil || (o.State == 0) != (target != "") && !(closed && target != "") {
+			return refuse(record.ReasonBadObservation, subject, err)
+		}
+	}
+	key := codec.AppendObservationKey(nil, subject)
+	old, had := b.tree.Get(key)
+	switch {
+	case !bytes.Equal(old, was):
+		return refuse(record.ReasonObservationChanged, subject)
+	case len(is) == 0 && had:
+		b.delete(key)
+		b.ch.changed = true
+		b.ch.removed++
+	case len(is) == 0:
+		b.ch.absentTargets++
+	case !had && b.tree.Root.Count([]byte{layout.Observation}, []byte{layout.Observation + 1}) >= MaxObservations:
+		return refuse(record.ReasonObservations, MaxObservations)
+	default:
+		b.ch.changed = b.put(key, is) || b.ch.changed
+	}
+	return nil
+}
+
+// observed returns the observation of a subject in the current state.
+func (b *batchState) observed(s record.Subject) (record.Observation, bool) {
+	val, _ := b.tree.Get(codec.AppendObservationKey(b.key[:0], s))
+	o, err := record.DecodeObservation(val)
+	return o, err == nil
+}

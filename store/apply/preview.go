@@ -1,0 +1,199 @@
+package apply
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"iter"
+	"math"
+
+	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/file"
+	"github.com/eider-dns/eider/store/journal"
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/scan"
+	"github.com/eider-dns/eider/store/tree"
+)
+
+// Preview applies changes to a private copy of the state, with the same code as Apply. It blocks
+// nothing, changes nothing in the store and needs no other node. Use it from one goroutine, while
+// the view is open.
+type Preview struct {
+	m     Machine
+	base  *tree.Node // the state without the changes
+	at    file.Meta
+	now   int64
+	zones []string // apex keys of the zones that changes have used, in order
+}
+
+// NewPreview returns a preview on a root with that number of entries, at a log index and feature
+// level. now is the time for all of its changes, in Unix nanoseconds.
+func NewPreview(root *tree.Node, entries int, index uint64, level uint16, now int64) *Preview {
+	r := &Preview{base: root, at: file.Meta{Index: index, Level: level}, now: now}
+	r.at.Chain.Since = math.MaxUint64 // never compared
+	r.m.tree.Tree, r.m.counters = tree.Fork(root, entries), codec.ReadCounters(scan.Reader{Root: root})
+	r.m.scratch.isPreview = true
+	return r
+}
+
+// PreviewChange applies one change to a new preview. For a known request id, it returns the stored
+// result.
+func PreviewChange(r *Preview, c record.Change) (Previewed, error) {
+	r.loadStoredResults(c.ID)
+	results, err := r.Propose(context.Background(), []record.Change{c})
+	if err != nil {
+		return Previewed{}, err
+	}
+	return Previewed{Result: results[0], Zones: r.Different()}, nil
+}
+
+// RRsets iterates over the content of a zone after the changes so far, like View.RRsets. Apply no
+// changes during the iteration.
+func (r *Preview) RRsets(apex record.Name) iter.Seq[record.RRset] {
+	state := scan.Reader{Root: r.m.tree.Root}
+	id := uint32(0) // has no content
+	if val, ok := state.Get(append([]byte{layout.Zone}, apex.Key()...)); ok {
+		id = layout.ZoneID(val)
+	}
+	return state.RRsets(id, "")
+}
+
+// Propose applies changes one after the other, each in a log entry of its own.
+func (r *Preview) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	out := make([]record.Result, 0, len(changes))
+	for i := range changes {
+		if err := ctx.Err(); err != nil {
+			return out, err
+		}
+		encoded, err := changes[i].AppendProposal(nil)
+		if err != nil {
+			return out, fmt.Errorf("invalid change: %w", err)
+		}
+		out = append(out, r.applyEncoded(encoded))
+	}
+	return out, nil
+}
+
+// applyEncoded applies one change as the next entry.
+func (r *Preview) applyEncoded(encoded []byte) record.Result {
+	entry := Entry{Index: r.at.Index + 1, Time: r.now, Level: record.Level(encoded), Changes: [][]byte{encoded}}
+	results := r.m.applyBatch([]Entry{entry}, &r.at)[0]
+	r.m.tree.written.Reset()
+	ch := &r.m.scratch.ch
+	for i := range ch.zones {
+		if z := &ch.zones[i]; !z.isLoad {
+			r.zones = append(r.zones, string(z.apexKey))
+		}
+	}
+	ch.reset()
+	for _, z := range results[0].Zones { // a change with Each has reset the list of zones
+		r.zones = append(r.zones, string(z.Zone.Key()))
+	}
+	return record.FormatReasons(results)[0]
+}
+
+// loadStoredResults finds the stored results of a request id. It scans all of them, since views
+// have no index for them.
+func (r *Preview) loadStoredResults(id record.RequestID) {
+	if id == (record.RequestID{}) {
+		return
+	}
+	same, first := id.Others()
+	for key, val := range (scan.Reader{Root: r.base}).Prefix([]byte{layout.Request}) {
+		if known, _, ok := codec.SplitRequest(val); ok && (known == id || known == same || known == first) {
+			r.m.requests.load(known, binary.BigEndian.Uint64(key[1:]))
+		}
+	}
+}
+
+// ZoneDiff is the effect of a change on a zone.
+type ZoneDiff struct {
+	Zone         record.Name // apex
+	journal.Diff             // From is 0 and Start is set if the change creates the zone; Deleted is set if it deletes the zone
+	Cut          bool        // Removed and Added are incomplete
+}
+
+// maxPreviewDiff is the maximum size of the diffs in a preview, in bytes. They use memory of a node
+// that answers queries.
+const maxPreviewDiff = 1 << 20
+
+// Different returns the effects of the changes so far on the zones that they have used.
+func (r *Preview) Different() (out []ZoneDiff) {
+	left := maxPreviewDiff
+	seen := map[string]bool{}
+	for _, apexKey := range r.zones {
+		if seen[apexKey] {
+			continue
+		}
+		seen[apexKey] = true
+		if d, size, differs := r.diffZone([]byte(apexKey), left); differs {
+			left -= size
+			out = append(out, d)
+		}
+	}
+	return out
+}
+
+// diffZone returns the difference between a zone in the view and in the preview, and its size in
+// bytes.
+func (r *Preview) diffZone(apexKey []byte, maxBytes int) (out ZoneDiff, size int, differs bool) {
+	before, after := r.base, r.m.tree.Root
+	key := append([]byte{layout.Zone}, apexKey...)
+	var previous, current codec.Zone
+	val, had := before.Get(key)
+	if had {
+		previous, _ = codec.DecodeZone(val)
+	}
+	val, has := after.Get(key)
+	if has {
+		current, _ = codec.DecodeZone(val)
+	}
+	if previous.ID == current.ID && previous.Serial == current.Serial {
+		return out, 0, false
+	}
+	w := journal.Writer{From: previous.Serial, To: current.Serial, Index: r.at.Index, Time: r.now, By: r.m.scratch.by, Start: !had, Deleted: !has}
+	out.Zone = current.Apex
+	if !has {
+		out.Zone, w.To = previous.Apex, previous.Serial
+	}
+	if previous.ID == current.ID {
+		out.Cut = !r.diffContent(current.ID, apexKey, maxBytes, &w)
+	} else {
+		c := journal.Comparison{Root: after, PreviousRoot: before, PreviousID: previous.ID, CurrentID: current.ID, MaxBytes: maxBytes, MaxRRsets: math.MaxInt, Diff: &w}
+		out.Cut = !c.Run(apexKey)
+	}
+
+	out.Diff, _ = w.Append(nil).Decode() // cannot fail
+	return out, len(w.Removed) + len(w.Added), true
+}
+
+// errStop ends a comparison of trees early.
+var errStop = errors.New("comparison stopped")
+
+// diffContent adds the differences within one content to w. It returns false if they are too large.
+// The cost depends on the writes of the changes.
+func (r *Preview) diffContent(id uint32, apexKey []byte, maxBytes int, w *journal.Writer) bool {
+	soa := layout.AppendSet(nil, layout.RRset, id, apexKey, record.TypeSOA)
+	before, after := r.base, r.m.tree.Root
+	w.AddRRset(soa, names.SetIn(before, id, apexKey, record.TypeSOA), names.SetIn(after, id, apexKey, record.TypeSOA), true, true)
+	err := tree.Diff(before, after, func(key, old, val []byte, had, has bool) error {
+		if !layout.HoldsSet(key[0]) || string(key[1:layout.IDLen]) != string(soa[1:layout.IDLen]) || string(key) == string(soa) {
+			return nil
+		}
+		if len(w.Removed)+len(w.Added) > maxBytes {
+			return errStop
+		}
+		w.AddRRset(key, old, val, had, has)
+		return nil
+	})
+	return err == nil
+}
+
+// Previewed is the effect that a change would have if it were applied next.
+type Previewed struct {
+	Result record.Result // as returned by Apply; its index is the next one after that of the view
+	Zones  []ZoneDiff    // zones with new content or a new serial, in the order of Result
+}

@@ -1,0 +1,219 @@
+package apply
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/dnssec"
+	"github.com/eider-dns/eider/store/dnssec/validator"
+	"github.com/eider-dns/eider/store/file"
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/scan"
+	"github.com/eider-dns/eider/store/tree"
+	"github.com/eider-dns/eider/store/zonemd"
+)
+
+// PreviewedEntry is the effect on signed zones that changes would have as the next log entry.
+type PreviewedEntry struct {
+	Changes int             // number of changes considered; the others should be in a later entry
+	Zones   []PreviewedZone // sorted by apex
+	Deleted []DeletedZone   // without record.OpLenient
+}
+
+// PreviewedZone is a signed zone after the changes. It needs signing changes (record.SignedBy) in
+// the same entry.
+type PreviewedZone struct {
+	Apex           record.Name
+	ID             uint32 // of its content
+	Serial         uint32
+	First          int              // the first change that affects the zone
+	Touched        []dnssec.Touched // modified and removed RRsets, in key order
+	Whole          bool             // the content was created, loaded or restored, so any of it may lack signatures
+	Was            []byte           // record.ZoneDNSSEC before the changes; nil: the zone was not signed
+	Setting        []byte           // the same after the changes; nil: the zone will not be signed
+	dnssec.Content                  // after the changes
+
+	root *tree.Node
+	key  []byte
+	fork *batchState
+}
+
+// InViews implements validator.ViewContent.
+func (z *PreviewedZone) InViews(key []byte, fn func(view string, t record.Type, set record.Set)) {
+	validator.InViews(z.Content, key, fn)
+}
+
+// ZoneSetting returns the value of a setting after the changes, or nil.
+func (z *PreviewedZone) ZoneSetting(n record.ZoneSetting) []byte {
+	val, _ := z.root.Get(codec.AppendZoneSettingKey(nil, z.key, n))
+	return val
+}
+
+// Digest returns the rdata of the ZONEMD record that the zone needs with these ops of its signing
+// changes, according to its setting ZoneZONEMD. It returns nil if the zone needs none or is too
+// large (MaxZONEMDRecords). Call it before the next preview.
+func (z *PreviewedZone) Digest(ops []record.Op) ([]byte, error) {
+	a, err := zonemd.ParseAlgorithm(string(z.ZoneSetting(record.ZoneZONEMD)))
+	if err != nil {
+		return nil, nil // the setting was checked, so there is none
+	}
+	b := z.fork
+	root, entries := b.tree.Freeze(), b.tree.Entries
+	defer func() { b.tree.Back(root, entries); b.zoneSettings.valid = false }()
+	c := record.Change{By: record.SignedBy, Ops: ops, Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: z.Apex, Serial: z.Serial}}}
+	b.ch.reset()
+	if res := b.signingChange(&c); res.Status == record.Refused {
+		return nil, fmt.Errorf("invalid signatures for %v: %s", z.Apex, record.FormatReasons([]record.Result{res})[0].Reason)
+	}
+	return b.digestData(&zoneState{id: z.ID, apex: z.Apex, apexKey: z.key}, z.Serial, a), nil
+}
+
+// PreviewEntry returns the effect on signed zones that changes would have as the entry after the
+// position at. time is in Unix nanoseconds. It skips changes that cannot affect these zones.
+func (m *Machine) PreviewEntry(changes [][]byte, time int64, at *file.Meta, index *names.Indexer) *PreviewedEntry {
+	if !m.mayAffectSigned(changes, index) {
+		return &PreviewedEntry{Changes: len(changes)}
+	}
+	for {
+		p, after := m.applyOnFork(at, changes, time)
+		if p.decided <= 1 || p.signatures-p.before <= maxPreviewed {
+			return p.previewed(m.tree.Root, after, &m.previewing)
+		}
+		changes = changes[:p.decided-1] // the last one needs an entry of its own
+	}
+}
+
+// MayStartSigning reports whether an encoded change may affect a signed zone although there is none
+// yet. It does not decode the change.
+func MayStartSigning(change []byte) bool {
+	return record.Level(change) >= level4 && !record.IsEach(change)
+}
+
+// PreviewEntry returns the effect of a change on signed zones after the changes so far, like
+// Machine.PreviewEntry. Use the result before the next change.
+func (r *Preview) PreviewEntry(c record.Change) (*PreviewedEntry, error) {
+	c.ID = record.RequestID{}
+	encoded, err := c.AppendProposal(nil)
+	if err != nil {
+		return nil, fmt.Errorf("invalid change: %w", err)
+	}
+	if r.m.counters.Signed == 0 && record.Level(encoded) < level4 {
+		return &PreviewedEntry{Changes: 1}, nil
+	}
+	before := r.m.tree.Freeze()
+	p, after := r.m.applyOnFork(&r.at, [][]byte{encoded}, r.now)
+	return p.previewed(before, after, &r.m.previewing), nil
+}
+
+// applyOnFork applies changes to a copy of the state. It returns their effects and the new root.
+func (m *Machine) applyOnFork(at *file.Meta, changes [][]byte, time int64) (*signingScope, *tree.Node) {
+	entry := Entry{Index: at.Index + 1, Time: time, Changes: changes}
+	for _, c := range changes {
+		entry.Level = max(entry.Level, record.Level(c))
+	}
+	for without := (exclusions{}); ; {
+		fork := &Machine{tree: trackedTree{Tree: m.tree.Fork()}, counters: m.counters}
+		fork.requests.seq = m.requests.seq // only read
+		p := &signingScope{zones: make(map[string]*touchedZone)}
+		b := m.previewing.reset(fork, at, without)
+		b.isPreview, b.signingScope = true, p
+		_, err := b.run([]Entry{entry}, at.Index)
+		b.ch.reset()
+		p.moved = b.moved
+		if err == nil {
+			return p, fork.tree.Freeze()
+		}
+		without.add(err)
+	}
+}
+
+// previewed returns the recorded effects between two roots.
+func (p *signingScope) previewed(before, after *tree.Node, fork *batchState) *PreviewedEntry {
+	out := &PreviewedEntry{Changes: p.decided, Deleted: p.deleted}
+	slices.SortFunc(p.moved, func(a, b movedZone) int { return cmp.Compare(a.apexKey, b.apexKey) })
+	for i := range p.moved {
+		apexKey := p.moved[i].apexKey
+		val, _ := after.Get(append([]byte{layout.Zone}, apexKey...))
+		v, _ := codec.DecodeZone(val)
+		recorded := p.zone([]byte(apexKey))
+		z := PreviewedZone{Apex: v.Apex, ID: v.ID, Serial: v.Serial, First: recorded.first, Whole: recorded.allTouched, root: after, key: []byte(apexKey), fork: fork}
+		z.Content = scan.Reader{Root: after}.Content(v.ID)
+		z.Setting = z.ZoneSetting(record.ZoneDNSSEC)
+		z.Was, _ = before.Get(codec.AppendZoneSettingKey(nil, z.key, record.ZoneDNSSEC))
+		soa := record.AppendTypeKey([]byte(apexKey), record.TypeSOA)
+		recorded.touched[string(soa)] = struct{}{}
+		for _, key := range slices.Sorted(maps.Keys(recorded.touched)) {
+			_, name, t, _ := layout.SplitSet(append(make([]byte, layout.IDLen, layout.IDLen+len(key)), key...))
+			z.Touched = append(z.Touched, dnssec.Touched{Key: name, Type: t})
+		}
+		out.Zones = append(out.Zones, z)
+	}
+	return out
+}
+
+// mayAffectSigned reports whether changes may affect a zone that is signed or will be.
+func (m *Machine) mayAffectSigned(changes [][]byte, index *names.Indexer) bool {
+	for _, encoded := range changes {
+		c, err := record.DecodeChange(encoded)
+		if err == nil && slices.ContainsFunc(c.Ops, func(op record.Op) bool { return m.opMayAffectSigned(&op, index) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// opMayAffectSigned reports whether an op may change a zone that the cluster signs.
+func (m *Machine) opMayAffectSigned(op *record.Op, index *names.Indexer) bool {
+	if op.Kind == record.OpZoneUndelete || op.Kind == record.OpZoneSetting && op.Type == record.ZoneDNSSEC {
+		return true
+	}
+	if m.counters.Signed == 0 {
+		return false
+	}
+	switch op.Kind {
+	case record.OpSetting, record.OpZoneCreate, record.OpZoneEnsure, record.OpLoadBegin, record.OpLoadAdd, record.OpLoadAbort, record.OpNote, record.OpZoneImport, record.OpLoadSets, record.OpOverrule, record.OpConfirm, record.OpObserve:
+		return false
+	case record.OpZoneDelete, record.OpLoadCommit: // names below the deleted zone then belong to another one
+		return true
+	case record.OpZoneSetting:
+		if op.Type == record.ZoneMember { // its catalog changes, too
+			return true
+		}
+	}
+	name := op.Owner
+	if op.Zone != "" {
+		name = op.Zone
+	}
+	zoneOf := index.Zone
+	if index.None() {
+		zoneOf = zonesIn{m.tree.Root}.Zone
+	}
+	key := name.Key()
+	ref, ok := zoneOf(key)
+	if ok && m.isSigned(key[:ref.KeyLen]) {
+		return true
+	}
+	if !ok || op.Zone != "" || ref.KeyLen < len(key) || len(key) == 0 {
+		return false
+	}
+	ref, ok = zoneOf(record.ParentKey(key)) // the zone of a DS record
+	return ok && m.isSigned(key[:ref.KeyLen])
+}
+
+func (m *Machine) isSigned(apexKey []byte) bool {
+	_, is := m.tree.Root.Get(codec.AppendZoneSettingKey(nil, apexKey, record.ZoneDNSSEC))
+	return is
+}
+
+// LongestTTL returns the longest TTL of the zone's data in seconds.
+func (z *PreviewedZone) LongestTTL() (ttl uint32) {
+	for _, set := range scan.SetsIn(z.root, layout.RRset, z.ID) {
+		ttl = max(ttl, set.TTL())
+	}
+	return ttl
+}

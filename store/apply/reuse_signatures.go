@@ -1,0 +1,157 @@
+package apply
+
+import (
+	"bytes"
+
+	"github.com/eider-dns/eider/store/dnssec"
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/scan"
+	"github.com/eider-dns/eider/store/tree"
+)
+
+// New content of a signed zone by a load or rollback has no signatures or old ones. The signatures
+// of the previous content are still valid for all unchanged RRsets. A small load thus needs as few
+// new signatures as a small change.
+
+// maxReusedSets is the maximum number of RRsets in content for that. Each takes about 2
+// microseconds, during which other changes wait. Larger loads reuse signatures in steps while they
+// are open.
+const maxReusedSets = 100_000
+
+// MaxTakenInto is the maximum number of names for which one op reuses signatures in an open load.
+// This takes about 20 ms.
+const MaxTakenInto = 5000
+
+// reuseSignatures copies the published keys of the previous content to that of z. If both are small
+// enough to be compared, it also copies the NSEC or NSEC3 records and the signatures of unchanged
+// RRsets.
+func (b *batchState) reuseSignatures(z *zoneState) {
+	before := b.tree.Freeze()
+	for _, t := range [...]record.Type{record.TypeDNSKEY, record.TypeCDS, record.TypeCDNSKEY, record.TypeNSEC3PARAM} {
+		key := layout.AppendSet(nil, layout.RRset, z.id, z.apexKey, t)
+		if set := names.SetIn(before, z.previousContent, z.apexKey, t); set != nil {
+			b.tree.Put(key, set)
+		} else {
+			b.tree.Delete(key)
+		}
+	}
+	if scan.HasSets(before, layout.NSEC, z.id) || scan.HasSets(before, layout.NSEC3, z.id) {
+		return // it was signed when it was retained, or while the load was open
+	}
+	if hasMoreThan(before, z.previousContent, maxReusedSets) || hasMoreThan(before, z.id, maxReusedSets) {
+		return
+	}
+	for _, space := range [...]byte{layout.NSEC, layout.NSEC3} {
+		b.tree.DeleteRange(layout.AppendID(nil, space, z.id), layout.AppendID(nil, space, z.id+1))
+		for key, set := range scan.SetsIn(before, space, z.previousContent) {
+			b.tree.Put(keyInContent(key, z.id), set)
+		}
+	}
+	for key, set := range scan.SetsIn(before, layout.RRset, z.previousContent) {
+		if set.SigCount() == 0 {
+			continue
+		}
+		key = keyInContent(key, z.id)
+		if val, has := b.tree.Get(key); has {
+			b.copySignatures(key, val, set)
+		}
+	}
+}
+
+// copySignatures copies the signatures of an RRset to the one at key, if both have the same
+// records.
+func (b *batchState) copySignatures(key []byte, val, signed record.Set) {
+	_, name, t, _ := layout.SplitSet(key)
+	if val.TTL() != signed.TTL() || !sameRecords(t, val, signed) {
+		return
+	}
+	owner, _ := record.NameFromKey(name)
+	next := val.RRset(owner, t)
+	next.Sigs = signed.RRset(owner, t).Sigs
+	b.val = next.Append(b.val[:0])
+	b.tree.Put(key, b.val)
+}
+
+// reuseInLoad is reuseSignatures for up to n names of an open load, starting at from. It uses the
+// current signatures of the zone. The signer replaces those that are invalid or expire soon.
+func (b *batchState) reuseInLoad(z *zoneState, from []byte, n int) {
+	ref, ok := names.ZoneIn(b.tree.Root, z.apexKey)
+	if !ok || ref.KeyLen != len(z.apexKey) {
+		return
+	}
+	b.savepoint()
+	before := b.tree.Root // not written to from here on
+	var param []byte
+	if set := names.SetIn(before, ref.ID, z.apexKey, record.TypeNSEC3PARAM); set != nil && set.Count() == 1 {
+		param = set.First()
+	}
+	var last []byte
+	left := 4 * n // a name may have many RRsets
+	for key, set := range scan.SetsFrom(before, layout.RRset, z.id, from) {
+		_, name, t, _ := layout.SplitSet(key)
+		if !bytes.Equal(name, last) {
+			if n--; n < 0 {
+				return
+			}
+			b.reuseDenials(before, ref.ID, z, name, last, param)
+			last = append(last[:0], name...)
+		}
+		if left--; left < 0 {
+			return
+		}
+		if signed := names.SetIn(before, ref.ID, name, t); signed != nil && signed.SigCount() > 0 && set.SigCount() == 0 {
+			b.copySignatures(key, set, signed)
+		}
+	}
+}
+
+// reuseDenials copies the NSEC or NSEC3 record of a name from other content to an open load. It
+// does the same for names above it without data, if this is the first name below them. last is the
+// previous name.
+func (b *batchState) reuseDenials(before *tree.Node, previousID uint32, z *zoneState, name, last, param []byte) {
+	copyRRset := func(key []byte, t record.Type) {
+		if set := names.SetIn(before, previousID, key, t); set != nil && names.SetIn(before, z.id, key, t) == nil {
+			b.tree.Put(layout.AppendSet(nil, layout.Of(t), z.id, key, t), set)
+		}
+	}
+	copyRRset(name, record.TypeNSEC)
+	for at := name; param != nil && len(at) >= len(z.apexKey) && (len(at) == len(name) || !bytes.HasPrefix(last, at)); at = record.ParentKey(at) {
+		if key := dnssec.NSEC3Key(z.apexKey, at, param); key != nil {
+			copyRRset(key, record.TypeNSEC3)
+		}
+		if len(at) == 0 {
+			return
+		}
+	}
+}
+
+// hasMoreThan reports whether some content has more than n RRsets, without NSEC and NSEC3.
+func hasMoreThan(root *tree.Node, id uint32, n int) bool {
+	for range scan.SetsIn(root, layout.RRset, id) {
+		if n--; n < 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// keyInContent returns the key of an RRset for another content id.
+func keyInContent(key []byte, id uint32) []byte {
+	return append(layout.AppendID(make([]byte, 0, len(key)), key[0], id), key[layout.IDLen:]...)
+}
+
+// sameRecords reports whether two sets have the same records of type t, regardless of case.
+func sameRecords(t record.Type, a, b record.Set) bool {
+	if a.Count() != b.Count() {
+		return false
+	}
+	other := b.Data()
+	for it := a.Data(); it.Next(); {
+		if other.Next(); !bytes.Equal(it.RData(), other.RData()) && !record.EqualRData(t, it.RData(), other.RData()) {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,228 @@
+package apply
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/tree"
+)
+
+// Feature levels from which on the state machine behaves differently. Below them, releases without
+// the difference may apply the same entries.
+const (
+	// level3: catalogs with members cannot be deleted, an outdated ZONEMD record is removed, and none
+	// is generated for a zone with many bytes.
+	level3 = iota + 3
+	// level4: names in rdata keep their case, deleted zones are retained, and DS records of deleted
+	// zones are removed.
+	level4
+	// level5: POOL, ALIAS and VIEW are supported, and changes on trial. A serial leap also exceeds the
+	// serials of the current day and hour, not only those after the last known one. The journal
+	// contains the signatures that are removed when signing ends. A zone that is restored without its
+	// previous signatures starts a new history. Later changes in the entry that ends signing count as
+	// changes of a signed zone.
+	level5
+	// level6: results hold numbers of reasons instead of texts, and the bugs of releases up to
+	// f4d0e8bb are corrected.
+	level6
+)
+
+// Limits of the state machine. They must be the same on all nodes, so they are constants.
+const (
+	// MaxSetRecords is the maximum number of records, and of signatures, in an RRset without
+	// OpLenient. Each record is copied into responses and compared with all others when one is
+	// added. Huge RRsets are a known attack (CVE-2024-1737).
+	MaxSetRecords = 1000
+	// MaxNameTypes is the maximum number of types of a name without OpLenient, for the same reason.
+	MaxNameTypes = 100
+	// maxMessage is the maximum size of a DNS message in bytes (RFC 1035, section 4.2.2). A larger
+	// RRset could not be sent.
+	maxMessage = 65535
+	// messageBase is the size of the rest of such a message: the header, the question with the
+	// longest name, and an OPT record with options.
+	messageBase = 12 + record.MaxName + 4 + 64
+	// messageRecord is the size of a record in a message without its rdata: compressed owner, type,
+	// class, TTL and length.
+	messageRecord = 12
+)
+
+// signatureRoom has the size of the signatures of an RRset that the cluster signs: two by the
+// largest supported keys.
+var signatureRoom = make([]byte, 2*(messageRecord+18+record.MaxName+512))
+
+// checkSize refuses an RRset that exceeds the limits.
+func checkSize(owner record.Name, t record.Type, data, sigs [][]byte, lenient bool) error {
+	if n := max(len(data), len(sigs)); n > MaxSetRecords && (!lenient || n > record.MaxRecords) {
+		return refuse(record.ReasonSetRecords, owner, t, n, MaxSetRecords)
+	}
+	size, message := len(owner)+16, messageBase
+	for _, list := range [2][][]byte{data, sigs} {
+		for _, d := range list {
+			size += 2 + len(d)
+			message += messageRecord + len(d)
+		}
+	}
+	if size > record.MaxSet || !lenient && message > maxMessage {
+		return refuse(record.ReasonSetSize, owner, t, message)
+	}
+	return nil
+}
+
+// checkType refuses meta-types, and types that are invalid at that name, regardless of other
+// records.
+func checkType(z *zoneState, owner record.Name, ownerKey []byte, t record.Type, lenient bool) error {
+	switch {
+	case t.Meta() && !t.Local():
+		return refuse(record.ReasonMetaType, t)
+	case t == record.TypeSOA && !z.isApex(ownerKey):
+		return refuse(record.ReasonSOAOwner, z.apex, owner)
+	case t == record.TypeDS && z.isApex(ownerKey) && !lenient:
+		return refuse(record.ReasonDSAtApex, owner)
+	}
+	return nil
+}
+
+// neighbors describes the other RRsets of a name.
+type neighbors struct {
+	set          record.Set // the RRset itself, nil if it does not exist; valid until the next write
+	types        int        // number of types in layout.RRset
+	cname, dname bool
+	ns           bool
+	other        bool // has a type that cannot exist next to a CNAME
+	below        bool // a name below has records
+}
+
+// findNeighbors returns the neighbors of the RRset of type t at a name. The result is valid until
+// the next call.
+func (b *batchState) findNeighbors(z *zoneState, name []byte, t record.Type) *neighbors {
+	b.neighbors = neighbors{}
+	n := &b.neighbors
+	b.key = append(append(layout.AppendID(b.key[:0], layout.RRset, z.id), name...), 0)
+	prefix := b.key
+	var c tree.Cursor
+	if !c.Seek(b.tree.Root, prefix) {
+		return n
+	}
+	ok := true
+	for ; ok && c.HasPrefix(prefix); ok = c.Next() {
+		suffix, val := c.Entry()
+		other := record.Type(c.Tail(suffix, len(prefix)))
+		if other == t {
+			n.set = val
+			continue
+		}
+		n.types++
+		n.cname = n.cname || other == record.TypeCNAME
+		n.dname = n.dname || other == record.TypeDNAME
+		n.ns = n.ns || other == record.TypeNS
+		n.other = n.other || other != record.TypeCNAME
+	}
+	n.below = ok && c.HasPrefix(prefix[:len(prefix)-1])
+	return n
+}
+
+// checkNeighbors refuses an RRset that conflicts with others, according to the rules for CNAME (RFC
+// 1034, section 3.6.2; RFC 2181, section 10.1) and DNAME (RFC 6672, sections 2.3 and 2.4).
+func (b *batchState) checkNeighbors(tg *target) error {
+	z, owner, name, t, n := tg.z, tg.owner, tg.name, tg.t, tg.neighbors
+	if t == record.TypeNSEC || t == record.TypeNSEC3 {
+		return nil // allowed next to a CNAME (RFC 4034, section 4)
+	}
+	switch {
+	case t == record.TypeCNAME && n.other && z.isApex(name):
+		return refuse(record.ReasonApexCNAME, owner)
+	case t == record.TypeCNAME && n.other:
+		return refuse(record.ReasonCNAMEBeside, owner)
+	case t != record.TypeCNAME && n.cname:
+		return refuse(record.ReasonBesideCNAME, owner)
+	case t == record.TypeDNAME && n.below:
+		return refuse(record.ReasonBelowNewDNAME, owner)
+	case t == record.TypeDNAME && n.ns && !z.isApex(name), t == record.TypeNS && n.dname && !z.isApex(name):
+		return refuse(record.ReasonNSAndDNAME, owner)
+	case n.types >= MaxNameTypes:
+		return refuse(record.ReasonNameTypes, owner, n.types, MaxNameTypes)
+	}
+	if len(name) <= len(z.apexKey) {
+		return nil
+	}
+	parent := record.ParentKey(name)
+	if z.withoutDNAME != nil && bytes.Equal(parent, z.withoutDNAME) {
+		return nil
+	}
+	for key := name; len(key) > len(z.apexKey); {
+		key = record.ParentKey(key)
+		b.key = layout.AppendSet(b.key[:0], layout.RRset, z.id, key, record.TypeDNAME)
+		if _, ok := b.tree.Get(b.key); ok {
+			above, _ := record.NameFromKey(key)
+			return refuse(record.ReasonBelowDNAME, owner, above)
+		}
+	}
+	z.withoutDNAME = b.ch.save(parent)
+	return nil
+}
+
+// checkRData returns rdata as it is stored, valid until the next change. It keeps the case of
+// names. Below level4, it returns a lower-case copy, since releases that only support that may
+// apply the same entries.
+func (b *batchState) checkRData(t record.Type, data [][]byte) ([][]byte, error) {
+	out := b.rdata[:0]
+	for _, c := range data {
+		var err error
+		if b.level < level4 {
+			c = b.ch.save(c)
+			err = record.CanonicalRData(t, c)
+		} else {
+			err = record.CheckRData(t, c)
+		}
+		if err != nil {
+			return nil, refuseError(record.CauseFormat, err)
+		}
+		if t == record.TypeRRSIG {
+			if covered := record.Covered(c); covered.Meta() || covered == record.TypeRRSIG {
+				return nil, refuse(record.ReasonSignedType, covered)
+			}
+		}
+		out = append(out, c)
+	}
+	b.rdata = out
+	return out, nil
+}
+
+// rrsetKeys returns the keys of all RRsets of a name, in all key spaces. They are valid until the
+// next change.
+func (b *batchState) rrsetKeys(z *zoneState, name []byte) (keys [][]byte) {
+	for _, space := range [...]byte{layout.RRset, layout.NSEC, layout.NSEC3, layout.Orphan} {
+		prefix := append(append(layout.AppendID(nil, space, z.id), name...), 0)
+		var c tree.Cursor
+		for ok := c.Seek(b.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
+			start := len(b.ch.arena)
+			b.ch.arena = c.AppendKey(b.ch.arena)
+			keys = append(keys, b.ch.arena[start:len(b.ch.arena):len(b.ch.arena)])
+		}
+	}
+	return keys
+}
+
+// allCover reports whether there are signatures and all of them cover t.
+func allCover(sigs [][]byte, t record.Type) bool {
+	for _, d := range sigs {
+		if record.Covered(d) != t {
+			return false
+		}
+	}
+	return len(sigs) > 0
+}
+
+func checkTTL(ttl uint32) error {
+	if ttl > record.MaxTTL {
+		return refuse(record.ReasonTTL, ttl, record.MaxTTL)
+	}
+	return nil
+}
+
+// contains reports whether a list has a record of type t, regardless of case.
+func contains(t record.Type, list [][]byte, d []byte) bool {
+	return slices.ContainsFunc(list, func(have []byte) bool { return record.EqualRData(t, have, d) })
+}

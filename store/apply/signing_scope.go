@@ -1,0 +1,94 @@
+package apply
+
+import (
+	"bytes"
+
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// DeletedZone is a signed zone that a change would delete.
+type DeletedZone struct {
+	Apex            record.Name
+	DNSSEC, Signing []byte // the values of these settings
+}
+
+// maxPreviewed is the estimated number of signatures after which an entry accepts no further
+// changes. They take about 10 ms of one processor. A change that needs more gets an entry of its
+// own.
+const maxPreviewed = 500
+
+// signingScope records the effects of changes on signed zones.
+type signingScope struct {
+	zones      map[string]*touchedZone // by apex key
+	moved      []movedZone             // zones to sign
+	decided    int                     // number of changes
+	signatures int                     // estimated number of signatures
+	before     int                     // the same without the last change
+	deleted    []DeletedZone
+}
+
+func (p *signingScope) delete(apex record.Name, dnssec, signing []byte) {
+	p.deleted = append(p.deleted, DeletedZone{apex, bytes.Clone(dnssec), bytes.Clone(signing)})
+}
+
+type touchedZone struct {
+	first      int
+	allTouched bool
+	touched    map[string]struct{} // keys of RRsets without key space and id
+	names      map[string]struct{}
+}
+
+// startChange is called before each change. It returns false if the entry is full.
+func (p *signingScope) startChange() bool {
+	if p.signatures > maxPreviewed {
+		return false
+	}
+	p.before = p.signatures
+	p.decided++
+	return true
+}
+
+func (p *signingScope) zone(apexKey []byte) *touchedZone {
+	z := p.zones[string(apexKey)]
+	if z == nil {
+		z = &touchedZone{first: p.decided - 1, touched: make(map[string]struct{}), names: make(map[string]struct{})}
+		p.zones[string(apexKey)] = z
+		p.signatures++ // for the SOA
+	}
+	return z
+}
+
+// add records a modified RRset by its key. It needs a signature. Its name and the previous one each
+// need an NSEC or NSEC3 record.
+func (z *touchedZone) add(p *signingScope, key []byte) {
+	if _, _, t, _ := layout.SplitSet(key); t.Maker() {
+		return // the generated records are recorded separately
+	}
+	key = key[layout.IDLen:]
+	if _, known := z.touched[string(key)]; known {
+		return
+	}
+	z.touched[string(key)] = struct{}{}
+	p.signatures++
+	if name := key[:len(key)-3]; !has(z.names, name) {
+		z.names[string(name)] = struct{}{}
+		p.signatures += 2
+	}
+}
+
+func has(set map[string]struct{}, key []byte) bool {
+	_, is := set[string(key)]
+	return is
+}
+
+// movedZone is a signed zone that the current entry has changed, or one that was signed before.
+type movedZone struct {
+	apexKey string
+	signed  bool  // its signing changes were applied
+	refused error // of the first refused signing change
+}
+
+// unsignableZones are zones that an entry must not change, since it contains no valid signatures
+// for them. The key is that of the apex, the value is the reason.
+type unsignableZones map[string]error

@@ -1,0 +1,210 @@
+package apply
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/tree"
+)
+
+// A change with record.OpConfirm is undone unless a user confirms it. The state machine stores its
+// effects in a setting. The leader undoes it with regular changes, based on the journals of its
+// zones. The limits of journals are therefore higher until then.
+
+// unconfirmedJournal contains these higher limits.
+var unconfirmedJournal = record.JournalBounds{Count: record.MaxJournalCount, Bytes: record.MaxJournalBytes}
+
+// hasUnconfirmed reports whether any change is waiting for confirmation.
+func (b *batchState) hasUnconfirmed() bool {
+	if b.level < level5 {
+		return false
+	}
+	var c tree.Cursor
+	var first, end [codec.SettingKeyLen]byte
+	return c.Seek(b.tree.Root, codec.AppendSettingKey(first[:0], record.SettingTrials)) &&
+		bytes.Compare(c.AppendKey(nil), codec.AppendSettingKey(end[:0], record.SettingTrials+record.MaxTrials)) < 0
+}
+
+// withUnconfirmed returns the current limits of a journal.
+func (b *batchState) withUnconfirmed(bounds record.JournalBounds) record.JournalBounds {
+	if b.ch.unconfirmed || b.hasUnconfirmed() {
+		return unconfirmedJournal
+	}
+	return bounds
+}
+
+// notUndoable contains the settings of zones that cannot be undone automatically, with the reasons.
+var notUndoable = map[record.ZoneSetting]record.ReasonNumber{
+	record.ZoneDNSSEC:    record.ReasonTrialSigning,
+	record.ZoneSecondary: record.ReasonTrialPrimaries,
+	record.ZoneCatalog:   record.ReasonTrialCatalog,
+	record.ZoneMember:    record.ReasonTrialCatalog,
+	record.ZoneOrigin:    record.ReasonTrialCatalog,
+}
+
+// isInternalSetting reports whether only the cluster writes a setting of a zone.
+func isInternalSetting(n record.ZoneSetting) bool {
+	switch n {
+	case record.ZoneWent, record.ZoneLeap, record.ZoneNotes, record.ZoneRefresh, record.ZonePrimarySerial:
+		return true
+	}
+	return isSignerSetting(n)
+}
+
+// requireConfirmation stores the effects of a change that needs confirmation. before is the state
+// without the change.
+func (b *batchState) requireConfirmation(c *record.Change, before *tree.Node, within uint32) error {
+	if within > uint32(record.MaxTrial/time.Second) {
+		return refuse(record.ReasonTrialTime, record.MaxTrial)
+	}
+	t := record.Trial{ID: record.TrialID(c.ID), By: c.By, Index: b.index, Until: b.time + int64(within)*int64(time.Second)}
+	var done [][]byte
+	for i := range b.ch.zones {
+		z := &b.ch.zones[i]
+		if z.isLoad || len(z.apexKey) == 0 || slices.ContainsFunc(done, func(key []byte) bool { return bytes.Equal(key, z.apexKey) }) {
+			continue
+		}
+		done = append(done, z.apexKey)
+		effects, differs, err := b.trialZone(z, before)
+		if err != nil {
+			return err
+		}
+		if differs {
+			t.Zones = append(t.Zones, effects)
+		}
+	}
+	if len(t.Zones) == 0 {
+		return refuse(record.ReasonTrialNoZone)
+	}
+	value := t.Encode()
+	if len(value) > record.MaxSetting {
+		return refuse(record.ReasonTrialSize)
+	}
+	for n := record.SettingTrials; n < record.SettingTrials+record.MaxTrials; n++ {
+		b.key = codec.AppendSettingKey(b.key[:0], n)
+		if _, taken := b.tree.Get(b.key); !taken {
+			b.put(b.key, value)
+			b.ch.warning = record.NewReason(record.ReasonNoteTrial, time.Unix(0, t.Until).UTC().Format(time.RFC3339), t.ID)
+			return nil
+		}
+	}
+	return refuse(record.ReasonTrials, record.MaxTrials)
+}
+
+// trialZone returns the effects of a change on one zone.
+func (b *batchState) trialZone(z *zoneState, before *tree.Node) (out record.TrialZone, differs bool, err error) {
+	key := append([]byte{layout.Zone}, z.apexKey...)
+	old, had := before.Get(key)
+	now, has := b.tree.Get(key)
+	if !had && !has {
+		return out, false, nil
+	}
+	out = record.TrialZone{Zone: z.apex.String(), Made: !had, Deleted: !has}
+	if had {
+		was, _ := codec.DecodeZone(old)
+		out.From = was.Serial
+	}
+	if has {
+		is, _ := codec.DecodeZone(now)
+		out.To = is.Serial
+	}
+	if b.ch.contentLost {
+		return out, false, refuse(record.ReasonTrialContent, z.apex)
+	}
+	switch {
+	case had && has:
+		out.Settings, err = changedSettings(z, before, b.tree.Root)
+	case has: // a setting that changes the serial automatically would look like a later change
+		_, err = changedSettings(z, before, b.tree.Root)
+	case inCatalog(before, z):
+		err = refuseUndo(z, record.ZoneMember)
+	}
+	if err != nil {
+		return out, false, err
+	}
+	if had && has && b.level >= level6 {
+		out.Notes = b.notesSince(z, before)
+	}
+	return out, !had || !has || out.From != out.To || len(out.Settings)+len(out.Notes) > 0, nil
+}
+
+// changedSettings returns the settings of a zone that differ between two states.
+func changedSettings(z *zoneState, before, after *tree.Node) (list []record.TrialSetting, err error) {
+	was, is := userSettings(before, z.apexKey), userSettings(after, z.apexKey)
+	for _, s := range was {
+		if i := slices.IndexFunc(is, func(o zoneSettingEntry) bool { return o.n == s.n }); i < 0 {
+			list = append(list, record.TrialSetting{Number: s.n, Was: s.value})
+		} else if !bytes.Equal(is[i].value, s.value) {
+			list = append(list, record.TrialSetting{Number: s.n, Was: s.value, Is: is[i].value})
+		}
+	}
+	for _, s := range is {
+		if !slices.ContainsFunc(was, func(o zoneSettingEntry) bool { return o.n == s.n }) {
+			list = append(list, record.TrialSetting{Number: s.n, Is: s.value})
+		}
+	}
+	for _, s := range list {
+		if notUndoable[s.Number] != 0 {
+			return nil, refuseUndo(z, s.Number)
+		}
+	}
+	return list, nil
+}
+
+// inCatalog reports whether a zone is a catalog or a member of one. Creating or deleting it changes
+// the catalog, too.
+func inCatalog(root *tree.Node, z *zoneState) bool {
+	return slices.ContainsFunc(userSettings(root, z.apexKey), func(s zoneSettingEntry) bool {
+		return s.n == record.ZoneMember || s.n == record.ZoneCatalog
+	})
+}
+
+// refuseUndo refuses a change because of a setting in notUndoable.
+func refuseUndo(z *zoneState, n record.ZoneSetting) error {
+	return refuse(record.ReasonTrialSetting, z.apex, record.NewReason(notUndoable[n]))
+}
+
+// userSettings returns the settings of a zone that users set, ordered by number.
+func userSettings(root *tree.Node, apexKey []byte) (list []zoneSettingEntry) {
+	prefix := append(append([]byte{layout.ZoneSetting}, apexKey...), 0)
+	var c tree.Cursor
+	for ok := c.Seek(root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
+		key := c.AppendKey(nil)
+		if n := record.ZoneSetting(binary.BigEndian.Uint16(key[len(key)-2:])); !isInternalSetting(n) {
+			list = append(list, zoneSettingEntry{n, bytes.Clone(c.Val())})
+		}
+	}
+	return list
+}
+
+// notesSince returns the comments and disabled records of a zone that have changed since an earlier
+// state.
+func (b *batchState) notesSince(z *zoneState, before *tree.Node) (list []record.TrialNote) {
+	was, _ := before.Get(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneNotes))
+	ids := []uint32{codec.NotesID(was), codec.NotesID(b.zoneSettingValue(z.apexKey, record.ZoneNotes))}
+	if ids[0] == ids[1] {
+		ids = ids[1:]
+	}
+	now := b.tree.Freeze()
+	for _, id := range ids {
+		if id == 0 {
+			continue
+		}
+		prefix := layout.AppendID(nil, layout.Note, id)
+		_ = tree.DiffFrom(before, now, prefix, func(key, old, val []byte, _, _ bool) error {
+			if !bytes.HasPrefix(key, prefix) {
+				return errStop // after the notes
+			}
+			_, name, t, _ := layout.SplitSet(key)
+			owner, _ := record.NameFromKey(name)
+			list = append(list, record.TrialNote{Owner: owner.String(), Type: t, Was: bytes.Clone(old), Is: bytes.Clone(val)})
+			return nil
+		})
+	}
+	return list
+}

@@ -1,0 +1,70 @@
+package apply
+
+import (
+	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// For DNS UPDATE, some ops are ignored that are refused otherwise (RFC 2136, section 3.4.2).
+
+// addByUpdate applies OpAdd with OpUpdate (RFC 2136, section 3.4.2.2).
+func (b *batchState) addByUpdate(tg target) error {
+	switch tg.t {
+	case record.TypeSOA:
+		if !tg.z.isApex(tg.name) || !b.laterSOA(tg) {
+			return nil
+		}
+		return b.addTo(tg)
+	case record.TypeNSEC, record.TypeNSEC3, record.TypeRRSIG: // allowed next to a CNAME
+		return b.addTo(tg)
+	}
+	n := b.findNeighbors(tg.z, tg.name, tg.t)
+	tg.neighbors = n
+	if tg.t == record.TypeCNAME && n.other || tg.t != record.TypeCNAME && n.cname {
+		return nil
+	}
+	if tg.t == record.TypeCNAME || tg.t == record.TypeDNAME {
+		// Only one is allowed, so the new one replaces the existing one. RFC 2136 does not mention
+		// DNAME, which follows the same rule (RFC 6672, section 2.4).
+		if err := checkTTL(tg.ttl); err != nil {
+			return err
+		}
+		if err := checkType(tg.z, tg.owner, tg.name, tg.t, tg.lenient); err != nil {
+			return err
+		}
+		next := tg.data[len(tg.data)-1:]
+		set := names.SetIn(b.tree.Root, tg.z.id, tg.name, tg.t)
+		unchanged := set != nil && set.Count() == 1 && record.EqualRData(tg.t, set.First(), next[0]) // equal except for case: keep it
+		return b.writeRRset(tg, next, nil, unchanged)
+	}
+	return b.addTo(tg)
+}
+
+// laterSOA reports whether the SOA of tg is later than that of the zone (RFC 1982). A change has a
+// single new serial. A second SOA in it is compared with the first.
+func (b *batchState) laterSOA(tg target) bool {
+	set := names.SetIn(b.tree.Root, tg.z.id, tg.name, record.TypeSOA)
+	if set == nil || len(tg.data) != 1 {
+		return true // setSOA returns the error
+	}
+	given, _ := record.ParseSOA(tg.data[0])
+	current, _ := record.ParseSOA(set.First())
+	return record.SerialLess(current.Serial, given.Serial)
+}
+
+// ignoredByUpdate reports whether an OpRemove with OpUpdate is ignored. It cannot remove the SOA
+// and the last NS record of a zone (RFC 2136, section 3.4.2.4).
+func (b *batchState) ignoredByUpdate(tg target) bool {
+	if !tg.z.isApex(tg.name) {
+		return false
+	}
+	kept := tg.t == record.TypeSOA
+	if tg.t == record.TypeNS {
+		set, had, _ := b.find(tg.z, tg.name, record.TypeNS)
+		kept = had && set.Count() == 1 && contains(tg.t, tg.data, set.First())
+	}
+	if kept {
+		b.ch.absentTargets++
+	}
+	return kept
+}

@@ -1,0 +1,139 @@
+package apply
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/scan"
+	"github.com/eider-dns/eider/store/zonemd"
+)
+
+// MaxZONEMDRecords is the maximum number of records in a zone for which a ZONEMD record is
+// generated. This happens in each change of the zone, since an outdated digest is worse than none.
+// It takes about 1.2 microseconds per record (BenchmarkZONEMD), during which other changes wait.
+const MaxZONEMDRecords = 2000
+
+// MaxZONEMDOctets is the maximum size of the rdata in such a zone, in bytes.
+const MaxZONEMDOctets = 1 << 20
+
+// digestAlgorithm returns the algorithm for the ZONEMD record of a zone, according to its setting.
+// kept is false if an existing record is regular data. The signer generates the digest of a signed
+// zone, since it must be signed, too (RFC 8976, section 2.1), and the primary that of a secondary
+// zone.
+func (b *batchState) digestAlgorithm(z *zoneState) (a zonemd.Algorithm, kept bool) {
+	setting := b.zoneSettingValue(z.apexKey, record.ZoneZONEMD)
+	if setting == nil && !z.digestChanged {
+		return 0, false // the most common case
+	}
+	if b.clusterSigns(z.apexKey) {
+		return 0, false // the signer generates it
+	}
+	a, err := zonemd.ParseAlgorithm(string(setting))
+	if err != nil && !z.digestChanged || b.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil {
+		return 0, false
+	}
+	if names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) != nil {
+		if err == nil && b.ch.warning == nil {
+			b.ch.warning = record.NewReason(record.ReasonNoteSignedDigest)
+		}
+		return 0, false
+	}
+	return a, true
+}
+
+// hasOutdatedDigest reports whether a zone was loaded with a ZONEMD record for another serial.
+// Verifiers reject such a zone (RFC 8976, section 4). Externally signed zones are not changed,
+// since their NSEC records list the types at the apex.
+func (b *batchState) hasOutdatedDigest(z *zoneState, serial uint32) bool {
+	set := names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeZONEMD)
+	if set != nil && b.clusterSigns(z.apexKey) {
+		return true // the signer generates a new one
+	}
+	if set == nil || b.level < level3 || b.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil || names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) != nil {
+		return false
+	}
+	for it := set.Data(); it.Next(); {
+		if d := it.RData(); len(d) < 4 || binary.BigEndian.Uint32(d) != serial {
+			if b.ch.warning == nil {
+				b.ch.warning = record.NewReason(record.ReasonNoteOldDigest, z.apex)
+			}
+			return true
+		}
+	}
+	return false
+}
+
+// becomesSigned reports whether a change adds signatures to a zone with a generated ZONEMD record,
+// and no new one.
+func (b *batchState) becomesSigned(z *zoneState, writes []undo) bool {
+	if b.zoneSettingValue(z.apexKey, record.ZoneZONEMD) == nil || b.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil {
+		return false
+	}
+	find := func(t record.Type) (had, find bool) {
+		key := layout.AppendSet(nil, layout.RRset, z.id, z.apexKey, t)
+		i := slices.IndexFunc(writes, func(u undo) bool { return bytes.Equal(u.key, key) })
+		return i >= 0 && writes[i].had, i >= 0
+	}
+	had, signed := find(record.TypeDNSKEY)
+	_, hasDigest := find(record.TypeZONEMD)
+	return signed && !had && !hasDigest
+}
+
+// writeDigest generates the ZONEMD record of a zone whose SOA has the final serial, or removes it.
+func (b *batchState) writeDigest(z *zoneState, serial uint32, a zonemd.Algorithm) {
+	key := layout.AppendSet(nil, layout.RRset, z.id, z.apexKey, record.TypeZONEMD)
+	data := b.digestData(z, serial, a)
+	if data == nil {
+		b.tree.Delete(key)
+		return
+	}
+	soa := names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeSOA)
+	set := record.RRset{Owner: z.apex.Lower(), Type: record.TypeZONEMD, TTL: soa.TTL(), Data: [][]byte{data}}
+	b.val = set.Append(b.val[:0])
+	b.tree.Put(key, b.val)
+}
+
+// digestData returns the rdata of the ZONEMD record of a zone, or nil with a warning if the zone is
+// too large.
+func (b *batchState) digestData(z *zoneState, serial uint32, a zonemd.Algorithm) []byte {
+	h := zonemd.NewHasher(a, z.apex)
+	if h == nil {
+		return nil
+	}
+	state := scan.Reader{Root: b.tree.Root}
+	octets := 0
+	for set := range state.RRsets(z.id, "") {
+		for _, d := range set.Data {
+			octets += len(d)
+		}
+		large := b.level >= level3 && octets > MaxZONEMDOctets
+		if !large {
+			h.Add(set)
+		}
+		if large || h.Count() > MaxZONEMDRecords {
+			if b.ch.warning == nil {
+				b.ch.warning = record.NewReason(record.ReasonNoteLargeDigest)
+			}
+			return nil
+		}
+	}
+	return zonemd.RData(serial, a, h.Sum())
+}
+
+// includeDigest adds the ZONEMD record to the modified RRsets, if it will be generated or removed.
+func (b *batchState) includeDigest(z *zoneState, writes []undo, a zonemd.Algorithm) []undo {
+	key := b.ch.save(layout.AppendSet(b.key[:0], layout.RRset, z.id, z.apexKey, record.TypeZONEMD))
+	val, had := b.tree.Get(key)
+	if len(writes) == 0 && a == 0 && !had {
+		return nil
+	}
+	at, found := slices.BinarySearchFunc(writes, key, func(u undo, key []byte) int { return bytes.Compare(u.key, key) })
+	if found {
+		return writes
+	}
+	return slices.Insert(writes, at, undo{key: key, old: b.ch.save(val), had: had})
+}

@@ -1,0 +1,89 @@
+package codec
+
+import (
+	"fmt"
+
+	"github.com/eider-dns/eider/store/file"
+	"github.com/eider-dns/eider/store/journal"
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/scan"
+	"github.com/eider-dns/eider/store/tree"
+)
+
+// Check returns an error that wraps file.ErrDamaged if a value is invalid for its key.
+func Check(key, val []byte) error {
+	var ok bool
+	switch space := key[0]; {
+	case layout.HoldsSet(space):
+		_, _, _, ok = layout.SplitSet(key)
+		if err := record.Set(val).Check(); err != nil {
+			return fmt.Errorf("%w: key %x: %w", file.ErrDamaged, key, err)
+		}
+	case space == layout.InView:
+		_, _, _, _, ok = layout.SplitInView(key)
+		ok = ok && record.Set(val).Check() == nil
+	case space == layout.Observation:
+		_, err := record.DecodeObservation(val)
+		ok = err == nil
+	case space == layout.Note:
+		_, _, _, ok = layout.SplitSet(key)
+		if _, err := record.DecodeNote(val); err != nil {
+			return fmt.Errorf("%w: key %x: %w", file.ErrDamaged, key, err)
+		}
+	case space == layout.Zone:
+		_, ok = DecodeZone(val)
+	case space == layout.Load:
+		_, ok = DecodeLoad(val)
+		ok = ok && len(key) == 1+len(record.LoadID{})
+	case space == layout.Meta:
+		_, ok = DecodeCounters(val)
+	case space == layout.Tombstone:
+		_, ok = DecodeTombstone(val)
+	case space == layout.Request:
+		_, _, ok = SplitRequest(val)
+		ok = ok && len(key) == 1+8
+	case space == layout.Journal:
+		if _, ok = journal.DecodeHead(val); len(key) != layout.IDLen {
+			ok = len(key) == layout.IDLen+8 && len(val) >= journal.HeaderSize
+		}
+	case space == layout.Setting:
+		ok = len(key) == SettingKeyLen && len(val) > 0 && len(val) <= record.MaxSetting
+	case space == layout.ZoneSetting:
+		ok = len(key) >= zoneSettingKeyLen && key[len(key)-3] == 0 && len(val) > 0 && len(val) <= record.MaxSetting
+	case space == layout.Order:
+		ok = len(key) == 1+8 && len(val) == 4
+	case space == layout.Kept:
+		_, ok = DecodeRetained(val)
+		ok = ok && len(key) >= 1+1+4
+	case space == layout.KeptAge:
+		if _, ok = DecodeRetainedTotal(val); len(key) != 1 {
+			ok = len(key) == 1+8+4
+		}
+	}
+	if !ok {
+		return fmt.Errorf("%w: key %x holds no valid value", file.ErrDamaged, key)
+	}
+	return nil
+}
+
+// ContentInUse returns the ids of all content that belongs to a zone, a load or a retained
+// version.
+func ContentInUse(root *tree.Node) map[uint32]bool {
+	r, used := scan.Reader{Root: root}, map[uint32]bool{}
+	for _, space := range [3]byte{layout.Zone, layout.Load, layout.Kept} {
+		for _, val := range r.Prefix([]byte{space}) {
+			used[layout.ZoneID(val)] = true // all values start with the id
+			if space == layout.Kept {
+				k, _ := DecodeRetained(val)
+				used[k.NotesID()] = true
+			}
+		}
+	}
+	for key, val := range r.Prefix([]byte{layout.ZoneSetting}) {
+		if _, n, _ := SplitZoneSettingKey(key); n == record.ZoneNotes {
+			used[NotesID(val)] = true
+		}
+	}
+	return used
+}

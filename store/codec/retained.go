@@ -1,0 +1,131 @@
+package codec
+
+import (
+	"cmp"
+	"encoding/binary"
+	"slices"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Retained is the value of a key in layout.Kept.
+type Retained struct {
+	ID       uint32
+	Serial   uint32 // the last serial
+	Index    uint64 // of the entry that deleted or replaced it
+	Time     int64  // of that entry
+	Records  uint64 // including signatures
+	Bytes    uint64
+	Deleted  bool // the zone was deleted; otherwise it got new content
+	Signed   bool // by the cluster
+	By       string
+	Apex     record.Name
+	Settings []byte // of the zone, if deleted: number, length and value of each
+}
+
+// Flags of a Retained.
+const (
+	retainedDeleted = 1 << iota
+	retainedSigned
+)
+
+const retainedHeader = 4 + 4 + 8 + 8 + 8 + 8 + 1 + 1
+
+// Append appends the encoded value.
+func (k *Retained) Append(dst []byte) []byte {
+	dst = binary.BigEndian.AppendUint32(dst, k.ID)
+	dst = binary.BigEndian.AppendUint32(dst, k.Serial)
+	for _, n := range [4]uint64{k.Index, uint64(k.Time), k.Records, k.Bytes} {
+		dst = binary.BigEndian.AppendUint64(dst, n)
+	}
+	flag := byte(0)
+	if k.Deleted {
+		flag |= retainedDeleted
+	}
+	if k.Signed {
+		flag |= retainedSigned
+	}
+	dst = append(append(dst, flag, byte(len(k.By))), k.By...)
+	return append(append(append(dst, byte(len(k.Apex))), k.Apex...), k.Settings...)
+}
+
+// DecodeRetained is the inverse of Retained.Append.
+func DecodeRetained(v []byte) (k Retained, ok bool) {
+	if len(v) < retainedHeader {
+		return k, false
+	}
+	k.ID, k.Serial = binary.BigEndian.Uint32(v), binary.BigEndian.Uint32(v[4:])
+	k.Index, k.Time = binary.BigEndian.Uint64(v[8:]), int64(binary.BigEndian.Uint64(v[16:]))
+	k.Records, k.Bytes = binary.BigEndian.Uint64(v[24:]), binary.BigEndian.Uint64(v[32:])
+	k.Deleted, k.Signed = v[40]&retainedDeleted != 0, v[40]&retainedSigned != 0
+	n := int(v[41])
+	if v = v[retainedHeader:]; len(v) < n+1 || len(v) < n+1+int(v[n]) {
+		return k, false
+	}
+	k.By = string(v[:n])
+	v = v[n:]
+	n = 1 + int(v[0])
+	k.Apex, k.Settings = record.Name(v[1:n]), v[n:]
+	return k, k.Apex.Valid() && EachRetainedSetting(k.Settings, func(record.ZoneSetting, []byte) {})
+}
+
+// EachRetainedSetting calls fn for each setting. It returns false if the encoding is invalid.
+func EachRetainedSetting(v []byte, fn func(n record.ZoneSetting, value []byte)) bool {
+	for len(v) > 0 {
+		if len(v) < 4 || len(v) < 4+int(binary.BigEndian.Uint16(v[2:])) {
+			return false
+		}
+		end := 4 + int(binary.BigEndian.Uint16(v[2:]))
+		fn(record.ZoneSetting(binary.BigEndian.Uint16(v)), v[4:end:end])
+		v = v[end:]
+	}
+	return true
+}
+
+// NotesID returns the id of the comments deleted with the zone, or 0.
+func (k *Retained) NotesID() (id uint32) {
+	EachRetainedSetting(k.Settings, func(n record.ZoneSetting, value []byte) {
+		if n == record.ZoneNotes {
+			id = NotesID(value)
+		}
+	})
+	return id
+}
+
+// SortRetained sorts versions by age, oldest first.
+func SortRetained(list []Retained) {
+	slices.SortFunc(list, func(a, b Retained) int { return cmp.Or(cmp.Compare(a.Index, b.Index), cmp.Compare(a.ID, b.ID)) })
+}
+
+// RetainedTotal contains the size of all retained versions. It is the value of the key
+// layout.KeptAge, which only exists while there are any.
+type RetainedTotal struct {
+	Count uint32
+	Bytes uint64
+}
+
+const retainedTotalSize = 4 + 8
+
+// Append appends the encoded value.
+func (s RetainedTotal) Append(dst []byte) []byte {
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(dst, s.Count), s.Bytes)
+}
+
+// DecodeRetainedTotal is the inverse of RetainedTotal.Append.
+func DecodeRetainedTotal(v []byte) (s RetainedTotal, ok bool) {
+	if len(v) != retainedTotalSize {
+		return s, false
+	}
+	return RetainedTotal{binary.BigEndian.Uint32(v), binary.BigEndian.Uint64(v[4:])}, true
+}
+
+// notesIDLen is the length of the value of ZoneNotes in bytes.
+const notesIDLen = 4
+
+// NotesID decodes the value of ZoneNotes; 0 means none.
+func NotesID(value []byte) uint32 {
+	if len(value) != notesIDLen {
+		return 0
+	}
+	return binary.BigEndian.Uint32(value)
+}

@@ -1,0 +1,165 @@
+// Package codec encodes the keys and values of the replicated state that are neither RRsets nor
+// diffs: zones, tombstones, open loads, counters, stored results and retained versions.
+package codec
+
+import (
+	"encoding/binary"
+	"iter"
+
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/scan"
+	"github.com/eider-dns/eider/store/tree"
+)
+
+// Zone is the value of a key in layout.Zone.
+type Zone struct {
+	ID     uint32
+	Serial uint32
+	Apex   record.Name // with its original case
+}
+
+// Append appends the encoded value.
+func (z *Zone) Append(dst []byte) []byte {
+	dst = binary.BigEndian.AppendUint32(dst, z.ID)
+	dst = binary.BigEndian.AppendUint32(dst, z.Serial)
+	return append(dst, z.Apex...)
+}
+
+const zoneValueHeader = 4 + 4
+
+// DecodeZone is the inverse of Zone.Append.
+func DecodeZone(v []byte) (z Zone, ok bool) {
+	if len(v) <= zoneValueHeader {
+		return z, false
+	}
+	z.ID = binary.BigEndian.Uint32(v)
+	z.Serial = binary.BigEndian.Uint32(v[4:])
+	z.Apex = record.Name(v[zoneValueHeader:])
+	return z, z.Apex.Valid()
+}
+
+// Record returns the zone as views return it.
+func (z *Zone) Record() record.Zone { return record.Zone{Apex: z.Apex, ID: z.ID, Serial: z.Serial} }
+
+// Load is the value of a key in layout.Load.
+type Load struct {
+	ID    uint32 // id of the content
+	Flags uint8  // of the OpLoadBegin
+	Order uint64 // increases with each load
+	Count uint64 // number of records received so far
+	Apex  record.Name
+}
+
+// Append appends the encoded value.
+func (l *Load) Append(dst []byte) []byte {
+	dst = append(binary.BigEndian.AppendUint32(dst, l.ID), l.Flags)
+	dst = binary.BigEndian.AppendUint64(dst, l.Order)
+	dst = binary.BigEndian.AppendUint64(dst, l.Count)
+	return append(dst, l.Apex...)
+}
+
+const loadValueHeader = 4 + 1 + 8 + 8
+
+// DecodeLoad is the inverse of Load.Append.
+func DecodeLoad(v []byte) (l Load, ok bool) {
+	if len(v) <= loadValueHeader {
+		return l, false
+	}
+	l.ID, l.Flags = binary.BigEndian.Uint32(v), v[4]
+	l.Order = binary.BigEndian.Uint64(v[5:])
+	l.Count = binary.BigEndian.Uint64(v[13:])
+	l.Apex = record.Name(v[loadValueHeader:])
+	return l, l.Apex.Valid()
+}
+
+// Counters are the sequence numbers and totals of the state machine. They are one value in
+// layout.Meta.
+type Counters struct {
+	NextZone     uint32 // id of the next content
+	NextDiff     uint64 // sequence of the next diff, over all zones
+	NextRequest  uint64 // sequence of the next stored result
+	FirstRequest uint64 // of the oldest stored result
+	NextLoad     uint64 // order of the next load
+	JournalBytes uint64 // size of all diffs
+	Signed       uint32 // number of zones with record.ZoneDNSSEC; not encoded if it is 0
+}
+
+const countersSize = 4 + 5*8
+
+// Append appends the encoded value.
+func (c *Counters) Append(dst []byte) []byte {
+	dst = binary.BigEndian.AppendUint32(dst, c.NextZone)
+	for _, v := range [5]uint64{c.NextDiff, c.NextRequest, c.FirstRequest, c.NextLoad, c.JournalBytes} {
+		dst = binary.BigEndian.AppendUint64(dst, v)
+	}
+	if c.Signed > 0 {
+		dst = binary.BigEndian.AppendUint32(dst, c.Signed)
+	}
+	return dst
+}
+
+// DecodeCounters is the inverse of Counters.Append.
+func DecodeCounters(v []byte) (c Counters, ok bool) {
+	if len(v) == countersSize+4 {
+		c.Signed = binary.BigEndian.Uint32(v[countersSize:])
+	} else if len(v) != countersSize {
+		return c, false
+	}
+	c.NextZone = binary.BigEndian.Uint32(v)
+	for i, p := range [5]*uint64{&c.NextDiff, &c.NextRequest, &c.FirstRequest, &c.NextLoad, &c.JournalBytes} {
+		*p = binary.BigEndian.Uint64(v[4+8*i:])
+	}
+	return c, true
+}
+
+// firstZoneID is the first id. 0 means no zone.
+const firstZoneID = 1
+
+// AppendTombstone appends the value of a key in layout.Tombstone.
+func AppendTombstone(dst []byte, serial uint32, apex record.Name) []byte {
+	return append(binary.BigEndian.AppendUint32(dst, serial), apex...)
+}
+
+// DecodeTombstone returns the last serial of a deleted zone.
+func DecodeTombstone(v []byte) (serial uint32, ok bool) {
+	if len(v) < 5 {
+		return 0, false
+	}
+	return binary.BigEndian.Uint32(v), true
+}
+
+// SplitRequest splits the value of a key in layout.Request.
+func SplitRequest(v []byte) (id record.RequestID, result []byte, ok bool) {
+	if len(v) < len(id) {
+		return id, nil, false
+	}
+	copy(id[:], v)
+	return id, v[len(id):], true
+}
+
+// ReadCounters returns the counters of a state.
+func ReadCounters(r scan.Reader) Counters {
+	val, ok := r.Get(CountersKey)
+	if !ok {
+		return Counters{NextZone: firstZoneID}
+	}
+	c, _ := DecodeCounters(val) // checked when it was read from the file
+	return c
+}
+
+// OpenLoads iterates over the open loads of a root. The root must not be written to in the
+// meantime.
+func OpenLoads(root *tree.Node) iter.Seq2[record.LoadID, Load] {
+	return func(yield func(record.LoadID, Load) bool) {
+		space := []byte{layout.Load}
+		var c tree.Cursor
+		for ok := c.Seek(root, space); ok && c.HasPrefix(space); ok = c.Next() {
+			var id record.LoadID
+			copy(id[:], c.AppendKey(nil)[len(space):])
+			if l, _ := DecodeLoad(c.Val()); !yield(id, l) {
+				return
+			}
+		}
+	}
+}

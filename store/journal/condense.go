@@ -1,0 +1,111 @@
+package journal
+
+import (
+	"bytes"
+	"iter"
+	"slices"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Condense merges consecutive diffs into one: the difference between the first and the last serial,
+// without intermediate records (RFC 1995, section 5). Index, Time and By are those of the last
+// diff. ok is false if there are no diffs.
+func Condense(diffs iter.Seq[Diff]) (out Diff, ok bool) {
+	net := make(map[netRecord]netChange)
+	for d := range diffs {
+		if !ok {
+			out.From = d.From
+		}
+		ok = true
+		out.To, out.Index, out.Time, out.By = d.To, d.Index, d.Time, d.By
+		count(net, d.Removed, -1)
+		count(net, d.Added, 1)
+	}
+	out.Removed, out.Added = collect(net, -1), collect(net, 1)
+	return out, ok
+}
+
+// netRecord is a record or a signature. The same record with another TTL is a different netRecord.
+type netRecord struct {
+	owner string // key
+	t     record.Type
+	sig   bool
+	ttl   uint32
+	data  string
+}
+
+// netChange is the net change of a record: added (1), removed (-1) or unchanged (0).
+type netChange struct {
+	by    int
+	owner record.Name // with the case of its first removal or last addition
+}
+
+// count counts records as added (1) or removed (-1). A record exists at most once, so each sum is
+// -1, 0 or 1.
+func count(net map[netRecord]netChange, sets []record.RRset, by int) {
+	for i := range sets {
+		s := &sets[i]
+		r := netRecord{owner: string(s.Owner.Key()), t: s.Type, ttl: s.TTL}
+		for _, list := range [2][][]byte{s.Data, s.Sigs} {
+			for _, d := range list {
+				r.data = string(d)
+				c, known := net[r]
+				if !known || by > 0 && c.by == 0 {
+					c.owner = s.Owner
+				}
+				c.by += by
+				net[r] = c
+			}
+			r.sig = true
+		}
+	}
+}
+
+// collect returns the added or the removed records as RRsets: the SOA first, as in a Diff, the
+// others in canonical order.
+func collect(net map[netRecord]netChange, by int) (sets []record.RRset) {
+	var list []netRecord
+	for r, c := range net {
+		if c.by == by {
+			list = append(list, r)
+		}
+	}
+	slices.SortFunc(list, compareNet)
+	for _, r := range list {
+		n := len(sets) - 1
+		if n < 0 || sets[n].Type != r.t || !sets[n].Owner.Equal(net[r].owner) {
+			sets = append(sets, record.RRset{Owner: net[r].owner, Type: r.t, TTL: r.ttl})
+			n++
+		}
+		if r.sig {
+			sets[n].Sigs = append(sets[n].Sigs, []byte(r.data))
+		} else {
+			sets[n].Data = append(sets[n].Data, []byte(r.data))
+		}
+	}
+	return sets
+}
+
+// compareNet sorts the SOA record first, the others by owner, type and rdata, signatures last.
+func compareNet(a, b netRecord) int {
+	switch soaA, soaB := a.t == record.TypeSOA, b.t == record.TypeSOA; {
+	case soaA != soaB && soaA:
+		return -1
+	case soaA != soaB:
+		return 1
+	case a.owner != b.owner:
+		return bytes.Compare([]byte(a.owner), []byte(b.owner))
+	case a.t != b.t:
+		return int(a.t) - int(b.t)
+	case a.sig != b.sig && b.sig:
+		return -1
+	case a.sig != b.sig:
+		return 1
+	}
+	t := a.t
+	if a.sig {
+		t = record.TypeRRSIG
+	}
+	return record.CompareRData(t, []byte(a.data), []byte(b.data))
+}

@@ -1,0 +1,234 @@
+package journal
+
+import (
+	"bytes"
+	"encoding/binary"
+
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// HeaderSize is the minimum size of an encoded Diff in bytes.
+const HeaderSize = 4 + 4 + 8 + 8 + 4
+
+// Flags in the length of the first list, which is smaller than apply.MaxJournal.
+const (
+	diffBy      = 1 << 31 // the author follows the header: length and text
+	diffStart   = 1 << 30
+	diffDeleted = 1 << 29
+	diffLike    = 1 << 28 // a serial follows the author
+	diffSigned  = 1 << 27
+	diffFlags   = diffBy | diffStart | diffDeleted | diffLike | diffSigned
+)
+
+// Writer encodes a Diff: a header with the length of the first of two lists, which contain
+// owner, type, length and Set of each RRset.
+type Writer struct {
+	From, To       uint32
+	Index          uint64
+	Time           int64
+	By             string
+	Start, Deleted bool
+	Signed         bool
+	Like           uint32
+	Removed, Added []byte
+}
+
+// AddRRset adds the change of the RRset at key from old (if had) to val (if has).
+func (d *Writer) AddRRset(key, old, val []byte, had, has bool) {
+	_, name, t, _ := layout.SplitSet(key)
+	if had && has && record.Set(old).TTL() == record.Set(val).TTL() && !replacesSingle(old, val) {
+		owner, _ := record.NameFromKey(name)
+		removed, added := record.Set(old).RRset(owner, t), record.Set(val).RRset(owner, t)
+		removed.Data, added.Data = record.WithoutRData(t, removed.Data, added.Data), record.WithoutRData(t, added.Data, removed.Data)
+		removed.Sigs, added.Sigs = record.WithoutRData(record.TypeRRSIG, removed.Sigs, added.Sigs), record.WithoutRData(record.TypeRRSIG, added.Sigs, removed.Sigs)
+		d.Removed = appendDiffSet(d.Removed, &removed)
+		d.Added = appendDiffSet(d.Added, &added)
+		return
+	}
+	if had {
+		d.Removed = appendDiffWhole(d.Removed, name, t, old)
+	}
+	if has {
+		d.Added = appendDiffWhole(d.Added, name, t, val)
+	}
+}
+
+// Append appends the encoded diff.
+func (d *Writer) Append(dst []byte) Encoded {
+	dst = binary.BigEndian.AppendUint32(dst, d.From)
+	dst = binary.BigEndian.AppendUint32(dst, d.To)
+	dst = binary.BigEndian.AppendUint64(dst, d.Index)
+	dst = binary.BigEndian.AppendUint64(dst, uint64(d.Time))
+	length := uint32(len(d.Removed))
+	if d.Start {
+		length |= diffStart
+	}
+	if d.Deleted {
+		length |= diffDeleted
+	}
+	if d.Like != 0 {
+		length |= diffLike
+	}
+	if d.Signed {
+		length |= diffSigned
+	}
+	if d.By == "" {
+		dst = binary.BigEndian.AppendUint32(dst, length)
+	} else {
+		dst = binary.BigEndian.AppendUint32(dst, length|diffBy)
+		dst = append(append(dst, byte(len(d.By))), d.By...)
+	}
+	if d.Like != 0 {
+		dst = binary.BigEndian.AppendUint32(dst, d.Like)
+	}
+	return append(append(dst, d.Removed...), d.Added...)
+}
+
+// replacesSingle reports whether both sets have a single unsigned record, and these differ, as with
+// the SOA in each change.
+func replacesSingle(a, b record.Set) bool {
+	return a.Count() == 1 && b.Count() == 1 && a.SigCount() == 0 && b.SigCount() == 0 && !bytes.Equal(a.First(), b.First())
+}
+
+// appendDiffWhole is appendDiffSet for all records of a stored RRset. It copies the encoding.
+func appendDiffWhole(dst, name []byte, t record.Type, v record.Set) []byte {
+	if v.Count()+v.SigCount() == 0 {
+		return dst
+	}
+	at := len(dst)
+	dst = append(dst, 0)
+	if owner := v.Owner(""); owner != "" {
+		dst = append(dst, owner...)
+	} else {
+		dst, _ = record.AppendKeyName(dst, name)
+	}
+	dst[at] = byte(len(dst) - at - 1)
+	dst = binary.BigEndian.AppendUint16(dst, uint16(t))
+	dst = binary.BigEndian.AppendUint32(dst, uint32(len(v)))
+	return append(dst, v...)
+}
+
+func appendDiffSet(dst []byte, s *record.RRset) []byte {
+	if len(s.Data)+len(s.Sigs) == 0 {
+		return dst
+	}
+	dst = append(append(dst, byte(len(s.Owner))), s.Owner...)
+	dst = binary.BigEndian.AppendUint16(dst, uint16(s.Type))
+	at := len(dst)
+	dst = s.Append(append(dst, 0, 0, 0, 0))
+	binary.BigEndian.PutUint32(dst[at:], uint32(len(dst)-at-4))
+	return dst
+}
+
+// Encoded is a stored Diff. Its methods read single fields without decoding the records. Except for
+// Decode, they require at least HeaderSize bytes.
+type Encoded []byte
+
+// From returns Diff.From.
+func (v Encoded) From() uint32 { return binary.BigEndian.Uint32(v) }
+
+// To returns Diff.To.
+func (v Encoded) To() uint32 { return binary.BigEndian.Uint32(v[4:]) }
+
+// Index returns Diff.Index.
+func (v Encoded) Index() uint64 { return binary.BigEndian.Uint64(v[8:]) }
+
+// Time returns Diff.Time.
+func (v Encoded) Time() int64 { return int64(binary.BigEndian.Uint64(v[16:])) }
+
+// IsSigned returns Diff.Signed.
+func (v Encoded) IsSigned() bool { return v.flags()&diffSigned != 0 }
+
+// IsStart returns Diff.Start.
+func (v Encoded) IsStart() bool { return v.flags()&diffStart != 0 }
+
+// IsDeleted returns Diff.Deleted.
+func (v Encoded) IsDeleted() bool { return v.flags()&diffDeleted != 0 }
+
+func (v Encoded) flags() uint32 { return binary.BigEndian.Uint32(v[24:]) }
+
+// IsSigning reports whether a diff belongs to a signing change. It is part of the previous diffs of
+// the same entry, since the state between them was never visible.
+func (v Encoded) IsSigning() bool {
+	return v.flags()&(diffSigned|diffStart|diffDeleted) == diffSigned && v.From() == v.To()
+}
+
+// By returns Diff.By.
+func (v Encoded) By() string {
+	if v.flags()&diffBy == 0 || len(v) <= HeaderSize || len(v) < HeaderSize+1+int(v[HeaderSize]) {
+		return ""
+	}
+	return string(v[HeaderSize+1 : HeaderSize+1+int(v[HeaderSize])])
+}
+
+// Decode decodes the whole diff. It returns false if the encoding is invalid.
+func (v Encoded) Decode() (d Diff, ok bool) {
+	if len(v) < HeaderSize {
+		return d, false
+	}
+	d = Diff{From: v.From(), To: v.To(), Index: v.Index(), Time: v.Time(), Start: v.IsStart(), Deleted: v.IsDeleted(), Signed: v.IsSigned()}
+	length := v.flags()
+	n := int(length &^ diffFlags)
+	v = v[HeaderSize:]
+	if length&diffBy != 0 {
+		if len(v) == 0 || len(v) < 1+int(v[0]) {
+			return d, false
+		}
+		d.By, v = string(v[1:1+int(v[0])]), v[1+int(v[0]):]
+	}
+	if length&diffLike != 0 {
+		if len(v) < 4 {
+			return d, false
+		}
+		d.Like, v = binary.BigEndian.Uint32(v), v[4:]
+	}
+	if n > len(v) {
+		return d, false
+	}
+	removed, okR := decodeDiffSets(v[:n])
+	added, okA := decodeDiffSets(v[n:])
+	d.Removed, d.Added = removed, added
+	return d, okR && okA
+}
+
+func decodeDiffSets(v []byte) (sets []record.RRset, ok bool) {
+	for len(v) > 0 {
+		n := int(v[0])
+		if len(v) < 1+n+6 {
+			return nil, false
+		}
+		owner := record.Name(v[1 : 1+n])
+		t := record.Type(binary.BigEndian.Uint16(v[1+n:]))
+		size := int(binary.BigEndian.Uint32(v[3+n:]))
+		v = v[7+n:]
+		if size > len(v) || record.Set(v[:size]).Check() != nil {
+			return nil, false
+		}
+		sets = append(sets, record.Set(v[:size:size]).RRset(owner.Lower(), t))
+		v = v[size:]
+	}
+	return sets, true
+}
+
+// Head contains the size of a zone's journal. It is the value of the journal key without a
+// sequence number.
+type Head struct {
+	Count uint32
+	Bytes uint64
+}
+
+const headSize = 4 + 8
+
+// Append appends the encoded head.
+func (h Head) Append(dst []byte) []byte {
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(dst, h.Count), h.Bytes)
+}
+
+// DecodeHead is the inverse of Head.Append.
+func DecodeHead(v []byte) (h Head, ok bool) {
+	if len(v) != headSize {
+		return h, false
+	}
+	return Head{binary.BigEndian.Uint32(v), binary.BigEndian.Uint64(v[4:])}, true
+}

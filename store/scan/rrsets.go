@@ -1,0 +1,137 @@
+package scan
+
+import (
+	"bytes"
+	"encoding/binary"
+	"iter"
+	"slices"
+
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/tree"
+)
+
+// RRsets iterates over all RRsets of some content, starting at the owner from. If from is empty,
+// the SOA comes first and not in its regular place.
+func (r Reader) RRsets(zone uint32, from record.Name) iter.Seq[record.RRset] {
+	return func(yield func(record.RRset) bool) {
+		var start, skip []byte
+		if from == "" {
+			for key, val := range r.Prefix(layout.AppendID(nil, layout.RRset, zone)) {
+				_, name, t, ok := layout.SplitSet(key)
+				if ok && t == record.TypeSOA {
+					skip = bytes.Clone(name)
+					if !yield(RRsetOf(name, t, val)) {
+						return
+					}
+				}
+				if t >= record.TypeSOA {
+					break // the apex is the first name of a zone
+				}
+			}
+		} else {
+			start = from.Key()
+		}
+		r.mergeSpaces(allRRsetSpaces[:], zone, start, func(name []byte, t record.Type, set record.Set) bool {
+			if t == record.TypeSOA && from == "" && bytes.Equal(name, skip) {
+				return true
+			}
+			return yield(RRsetOf(name, t, set))
+		})
+	}
+}
+
+// EachSet calls fn for the RRsets that are visible to clients, until it returns false.
+func (r Reader) EachSet(zone uint32, fn func(name []byte, t record.Type, set record.Set) bool) {
+	r.mergeSpaces(allRRsetSpaces[:servedSpaceCount], zone, nil, fn)
+}
+
+// RRsetOf decodes a stored RRset. name is the key of its owner.
+func RRsetOf(name []byte, t record.Type, val []byte) record.RRset {
+	owner, _ := record.NameFromKey(name) // checked when it was stored
+	return record.Set(val).RRset(owner, t)
+}
+
+// allRRsetSpaces are the key spaces of all RRsets. Other servers may only see the first
+// servedSpaceCount.
+var allRRsetSpaces = [...]byte{layout.RRset, layout.NSEC, layout.NSEC3, layout.Orphan, layout.Maker}
+
+const servedSpaceCount = 4
+
+// mergeSpaces iterates over several key spaces of RRsets together, sorted by name and type.
+func (r Reader) mergeSpaces(spaces []byte, zone uint32, start []byte, fn func(name []byte, t record.Type, set record.Set) bool) {
+	var walkers []*walker
+	for _, space := range spaces {
+		w := &walker{prefix: layout.AppendID(nil, space, zone)}
+		if w.Seek(r, slices.Concat(w.prefix, start), w.prefix) && w.read() {
+			walkers = append(walkers, w)
+		}
+	}
+	for len(walkers) > 0 {
+		least := 0
+		for i, w := range walkers[1:] {
+			if bytes.Compare(w.key[layout.IDLen:], walkers[least].key[layout.IDLen:]) < 0 {
+				least = i + 1
+			}
+		}
+		w := walkers[least]
+		key := w.key[layout.IDLen:]
+		n := len(key) - 3
+		if !fn(key[:n], record.Type(binary.BigEndian.Uint16(key[n+1:])), w.val) {
+			return
+		}
+		if !w.next() {
+			walkers = append(walkers[:least], walkers[least+1:]...)
+		}
+	}
+}
+
+// walker is the position of mergeSpaces in one key space.
+type walker struct {
+	Cursor // its key and val are set in memory, too
+	prefix []byte
+}
+
+// next is Cursor.Next, but reads each entry in memory only once.
+func (w *walker) next() bool {
+	if w.inFile {
+		return w.Next(w.prefix)
+	}
+	return w.tree.Next() && w.read()
+}
+
+// read sets key and val, and reports whether the key has the prefix.
+func (w *walker) read() bool {
+	if !w.inFile {
+		w.key, w.val = w.tree.Read(w.key)
+	}
+	return bytes.HasPrefix(w.key, w.prefix)
+}
+
+// SetsIn iterates over the RRsets of some content in one key space of a root that is not written
+// to. A key is valid until the next step.
+func SetsIn(root *tree.Node, space byte, id uint32) iter.Seq2[[]byte, record.Set] {
+	return SetsFrom(root, space, id, nil)
+}
+
+// SetsFrom is SetsIn starting at a name.
+func SetsFrom(root *tree.Node, space byte, id uint32, from []byte) iter.Seq2[[]byte, record.Set] {
+	return func(yield func(key []byte, set record.Set) bool) {
+		prefix := layout.AppendID(nil, space, id)
+		var key []byte
+		var c tree.Cursor
+		for ok := c.Seek(root, append(prefix[:len(prefix):len(prefix)], from...)); ok && c.HasPrefix(prefix); ok = c.Next() {
+			if key = c.AppendKey(key[:0]); !yield(key, c.Val()) {
+				return
+			}
+		}
+	}
+}
+
+// HasSets reports whether some content has RRsets in a key space.
+func HasSets(root *tree.Node, space byte, id uint32) bool {
+	for range SetsIn(root, space, id) {
+		return true
+	}
+	return false
+}

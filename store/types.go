@@ -1,0 +1,55 @@
+package store
+
+import (
+	"iter"
+
+	"github.com/eider-dns/eider/store/apply"
+	"github.com/eider-dns/eider/store/journal"
+	"github.com/eider-dns/eider/store/view"
+)
+
+// Types of the state machine. See package apply.
+type (
+	Entry          = apply.Entry
+	Preview        = apply.Preview
+	Previewed      = apply.Previewed
+	PreviewedEntry = apply.PreviewedEntry
+	PreviewedZone  = apply.PreviewedZone
+	DeletedZone    = apply.DeletedZone
+	ZoneDiff       = apply.ZoneDiff
+)
+
+// Limits of the state machine. See package apply.
+const (
+	MaxSetRecords    = apply.MaxSetRecords
+	MaxNameTypes     = apply.MaxNameTypes
+	MaxRequests      = apply.MaxRequests
+	MaxLoads         = apply.MaxLoads
+	MaxObservations  = apply.MaxObservations
+	MaxTakenInto     = apply.MaxTakenInto
+	MaxZoneDiffs     = apply.MaxZoneDiffs
+	MaxZoneJournal   = apply.MaxZoneJournal
+	MaxSignedDiffs   = apply.MaxSignedDiffs
+	MaxSignedJournal = apply.MaxSignedJournal
+	MaxJournal       = apply.MaxJournal
+	MaxZONEMDRecords = apply.MaxZONEMDRecords
+	MaxZONEMDOctets  = apply.MaxZONEMDOctets
+)
+
+// View, and the types that its methods return. See package view.
+type (
+	View          = view.View
+	AddressSource = view.AddressSource
+	CachedTTLs    = view.CachedTTLs
+	JournalEntry  = view.JournalEntry
+	NotedSet      = view.NotedSet
+	OpenLoad      = view.OpenLoad
+	Totals        = view.Totals
+	ZoneVersion   = view.ZoneVersion
+)
+
+// Diff is the effect of one change on a zone.
+type Diff = journal.Diff
+
+// Condense merges consecutive diffs into one. See package journal.
+func Condense(diffs iter.Seq[Diff]) (out Diff, ok bool) { return journal.Condense(diffs) }

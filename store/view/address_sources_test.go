@@ -1,0 +1,40 @@
+package view_test
+
+import (
+	"testing"
+
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
+)
+
+// It is cheap to find out that no pool has changed.
+func TestSameAddressSources(t *testing.T) {
+	s := storetest.Open(t)
+	s.LoadText("example.org. 60 SOA ns. h. 1 1 1 1 1\nexample.org. 60 NS ns.\n")
+	zone, www := record.MustName("example.org."), record.MustName("www.example.org.")
+	pool := func(kind record.OpKind, text string) record.Op {
+		return record.Op{Kind: kind, Zone: zone, Owner: www, Type: record.TypePool, TTL: 60, Data: [][]byte{[]byte(text)}}
+	}
+	down := &record.Observation{State: record.Down, Since: 1, By: "3 of 3 nodes"}
+	for _, tt := range []struct {
+		rule             string
+		op               record.Op
+		makers, observed bool // expected to be the same
+	}{
+		{"a new pool", pool(record.OpAdd, "192.0.2.1 192.0.2.2 check=tcp:443"), false, true},
+		{"another record", record.Op{Kind: record.OpAdd, Zone: zone, Owner: record.MustName("a.example.org."), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 3}}}, true, true},
+		{"an observation", record.Observe("192.0.2.1 tcp:443", nil, down), true, false},
+		{"the addresses that follow from it", record.Remake(zone, www), true, true},
+		{"another pool replaces it", pool(record.OpReplaceRRset, "192.0.2.1 check=tcp:443"), false, true},
+		{"the pool is removed", record.Op{Kind: record.OpRemoveRRset, Zone: zone, Owner: www, Type: record.TypePool}, false, true},
+	} {
+		before := s.View()
+		s.Must(tt.op)
+		after := s.View()
+		if makers, observed := after.SameMakers(before), after.SameObservations(before); makers != tt.makers || observed != tt.observed {
+			t.Errorf("%s: the same pools: %t, want %t; the same observations: %t, want %t", tt.rule, makers, tt.makers, observed, tt.observed)
+		}
+		before.Close()
+		after.Close()
+	}
+}

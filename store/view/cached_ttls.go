@@ -1,0 +1,65 @@
+package view
+
+import "github.com/eider-dns/eider/store/record"
+
+// CachedTTLs contains, in seconds, how long resolvers may still cache responses of a zone that are
+// no longer valid: RRsets that were removed, replaced or had another TTL.
+type CachedTTLs struct {
+	DNSKEY uint32 // its DNSKEY RRsets
+	None   uint32 // negative responses (RFC 2308, section 5)
+	NS     uint32 // the NS records of its apex
+	Any    uint32 // all RRsets
+}
+
+// CachedTTLs searches the journal of a zone, including signing changes, and its retained versions.
+// It ignores what was removed before since; both times are in Unix seconds. The cost is that of
+// decoding this part of the journal.
+func (v *View) CachedTTLs(apex record.Name, since, now int64) (out CachedTTLs) {
+	z, ok := v.FindZone(apex)
+	if !ok {
+		return out
+	}
+	for _, val := range v.scanDiffs(z.ID, nil) {
+		at := val.Time() / 1e9
+		if at < since {
+			continue
+		}
+		d, _ := val.Decode()
+		for i := range d.Removed {
+			set := &d.Removed[i]
+			var first []byte
+			if len(set.Data) > 0 {
+				first = set.Data[0]
+			}
+			out.add(set.Type, set.Owner.Equal(apex), set.TTL, first, now-at)
+		}
+	}
+	key := apex.Key()
+	for _, version := range v.KeptOf(apex) {
+		at := version.Time / 1e9
+		if at < since {
+			continue
+		}
+		v.EachSet(version.ID, func(name []byte, t record.Type, set record.Set) bool {
+			out.add(t, string(name) == string(key), set.TTL(), set.First(), now-at)
+			return true
+		})
+	}
+	return out
+}
+
+// add adds an RRset that was removed some seconds ago. first is its first record.
+func (g *CachedTTLs) add(t record.Type, atApex bool, ttl uint32, first []byte, ago int64) {
+	left := func(ttl uint32) uint32 { return uint32(max(0, int64(ttl)-max(ago, 0))) }
+	g.Any = max(g.Any, left(ttl))
+	switch {
+	case !atApex:
+	case t == record.TypeDNSKEY:
+		g.DNSKEY = max(g.DNSKEY, left(ttl))
+	case t == record.TypeNS:
+		g.NS = max(g.NS, left(ttl))
+	case t == record.TypeSOA:
+		soa, _ := record.ParseSOA(first)
+		g.None = max(g.None, left(min(ttl, soa.Minimum)))
+	}
+}

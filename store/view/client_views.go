@@ -1,0 +1,167 @@
+package view
+
+import (
+	"bytes"
+	"iter"
+
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/scan"
+)
+
+// InView appends the RRsets of a view at a name to dst. Each replaces the common RRset of its type,
+// even if it is empty. One of type record.Nothing or CNAME replaces all of them. anyView reports
+// whether any view may have records at the name or below. InView does not lock, and does not
+// allocate if dst has room.
+func (v *View) InView(zone uint32, key []byte, view string, dst []record.TypeSet) (sets []record.TypeSet, anyView bool) {
+	if len(key) > record.MaxKey {
+		return dst, false
+	}
+	if v.Resident() && !v.names.InViews(zone, key) {
+		return dst, v.names.BelowInViews(zone, key)
+	}
+	var buf [layout.MaxKey]byte
+	var c scan.Cursor
+	prefix := layout.AppendInView(buf[:0], zone, key, view)
+	for ok := c.Seek(v.data, prefix, prefix); ok; ok = c.Next(prefix) {
+		dst = append(dst, c.TypeSet(prefix))
+	}
+	return dst, true
+}
+
+// EachInView is EachSet for the clients of a view. It omits an unsigned ZONEMD record, since that
+// covers the common records.
+func (v *View) EachInView(zone uint32, view string, fn func(name []byte, t record.Type, set record.Set) bool) {
+	var names [][]byte // names with records of the view
+	for key := range v.data.Prefix(layout.AppendID(nil, layout.InView, zone)) {
+		if _, name, of, _, ok := layout.SplitInView(key); ok && of == view && (len(names) == 0 || !bytes.Equal(names[len(names)-1], name)) {
+			names = append(names, bytes.Clone(name))
+		}
+	}
+	var own []record.TypeSet
+	current, continues := []byte(nil), true
+	yieldView := func(name []byte) { // yields the records of the view at a name
+		own, _ = v.InView(zone, name, view, own[:0])
+		for _, s := range own {
+			if continues && s.Type != record.Nothing && s.Set.Count() > 0 {
+				continues = fn(name, s.Type, s.Set)
+			}
+		}
+	}
+	v.EachSet(zone, func(name []byte, t record.Type, set record.Set) bool {
+		for len(names) > 0 && bytes.Compare(names[0], name) <= 0 && continues {
+			current, names = names[0], names[1:]
+			yieldView(current)
+		}
+		switch {
+		case t == record.TypeZONEMD && set.SigCount() == 0:
+		case current != nil && bytes.Equal(current, name) && record.HiddenInView(own, t):
+		default:
+			continues = continues && fn(name, t, set)
+		}
+		return continues
+	})
+	for _, name := range names {
+		yieldView(name)
+	}
+}
+
+// DeepInViews reports whether any view may have a delegation, a DNAME or a wildcard that does not
+// exist outside of views.
+func (v *View) DeepInViews(zone uint32) bool { return v.data.File != nil || v.names.DeepInViews(zone) }
+
+// ClientViews returns the views of the cluster in the order of their settings.
+func (v *View) ClientViews() (list []record.ClientView) {
+	for i := range record.Setting(record.MaxViews) {
+		if view, ok := record.DecodeClientView(v.Setting(record.SettingView + i)); ok {
+			list = append(list, view)
+		}
+	}
+	return list
+}
+
+// InViews iterates over the VIEW records of all zones, by zone, with the names in canonical order.
+func (v *View) InViews() iter.Seq2[record.Name, []byte] { return v.inViews([]byte{layout.Maker}) }
+
+// InViewsOf is InViews for one zone.
+func (v *View) InViewsOf(zone record.Zone) iter.Seq2[record.Name, []byte] {
+	return v.inViews(layout.AppendID(nil, layout.Maker, zone.ID))
+}
+
+// inViews iterates over the VIEW records whose keys have the prefix.
+func (v *View) inViews(prefix []byte) iter.Seq2[record.Name, []byte] {
+	return func(yield func(record.Name, []byte) bool) {
+		for _, set := range v.localSets(prefix) {
+			if set.Type != record.TypeView {
+				continue
+			}
+			for _, d := range set.Data {
+				if !yield(set.Owner, d) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// maxBelow is the number of names that are checked before a name above them counts as existing. It
+// bounds the cost for names that the view hides, and for names of other views.
+const maxBelow = 1000
+
+// BelowInView reports whether clients of a view get records at a name below another: records of the
+// view, or others that it does not hide. It neither allocates nor locks, except right after a
+// start.
+func (v *View) BelowInView(zone uint32, key []byte, view string) bool {
+	if (!v.Resident() || v.names.BelowInViews(zone, key)) && v.hasOwnBelow(zone, key, view) {
+		return true
+	}
+	var start, here [layout.MaxKey]byte
+	var c scan.Cursor
+	above := append(layout.AppendID(start[:0], layout.RRset, zone), key...)
+	n := 0
+	for ok := c.Seek(v.data, append(above, 1), above); ok; {
+		at := c.AppendKey(here[:0])
+		_, name, _, _ := layout.SplitSet(at)
+		if n++; n > maxBelow || !v.isHidden(zone, name, view) {
+			return true
+		}
+		ok = c.Seek(v.data, append(at[:layout.IDLen+len(name)], 1), above) // after all RRsets of the name
+	}
+	return false
+}
+
+// isHidden reports whether a view hides all records of a name.
+func (v *View) isHidden(zone uint32, name []byte, view string) bool {
+	if v.Resident() && !v.names.InViews(zone, name) {
+		return false
+	}
+	var buf [layout.MaxKey]byte
+	var c scan.Cursor
+	prefix := layout.AppendInView(buf[:0], zone, name, view)
+	nothing := false
+	for ok := c.Seek(v.data, prefix, prefix); ok; ok = c.Next(prefix) {
+		if c.TypeSet(prefix).Type != record.Nothing {
+			return false
+		}
+		nothing = true
+	}
+	return nothing
+}
+
+// hasOwnBelow reports whether a view has RRsets of its own at a name below another.
+func (v *View) hasOwnBelow(zone uint32, key []byte, view string) bool {
+	var start, here [layout.MaxKey]byte
+	var c scan.Cursor
+	name := layout.AppendInView(start[:0], zone, key, "")
+	name = name[:len(name)-1]
+	n := 0
+	for ok := c.Seek(v.data, append(name, 1), name); ok; ok = c.Next(name) {
+		if n++; n > maxBelow {
+			return true
+		}
+		if t, ok := layout.TypeInView(c.AppendKey(here[:0]), view); ok && t != record.Nothing {
+			return true
+		}
+	}
+	return false
+}

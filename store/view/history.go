@@ -1,0 +1,224 @@
+package view
+
+import (
+	"bytes"
+	"encoding/binary"
+	"iter"
+	"math"
+	"slices"
+
+	"github.com/eider-dns/eider/store/journal"
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Journal iterates over the diffs from a serial to the current one of a zone, oldest first. ok is
+// false if there is no such zone, or if its journal does not reach back to that serial or contains
+// it twice. For the current serial, ok is true and there are no diffs. All effects of a log entry
+// on a signed zone are one diff, since only its last serial has valid signatures. The diffs are for
+// secondaries and contain no POOL and no ALIAS records.
+func (v *View) Journal(apex record.Name, from uint32) (diffs iter.Seq[journal.Diff], ok bool) {
+	z, ok := v.FindZone(apex)
+	if !ok {
+		return nil, false
+	}
+	if z.Serial == from {
+		return func(func(journal.Diff) bool) {}, true
+	}
+	var start []byte
+	earlier := false // that serial belongs to previous content without a diff to the next
+	last := uint64(0)
+	for key, val := range v.scanDiffs(z.ID, nil) {
+		before, index := val.From(), val.Index()
+		within := index == last && val.IsSigned()
+		last = index
+		switch {
+		case val.IsDeleted():
+		case val.IsStart():
+			if before != 0 && !record.SerialLess(before, val.To()) && !record.SerialLess(before, from) {
+				return nil, false // the previous content may have had that serial, since transferred zones use those of their primary
+			}
+			earlier = earlier || start != nil || before != 0 && before == from
+			start = nil
+		case before != from || within:
+		case start != nil, earlier: // the serial occurs twice, and the requested one is ambiguous
+			return nil, false
+		default:
+			start = bytes.Clone(key)
+		}
+	}
+	if start == nil {
+		return nil, false
+	}
+	return func(yield func(journal.Diff) bool) {
+		var entry []journal.Diff // the diffs of one log entry
+		flush := func() bool {
+			if len(entry) == 0 {
+				return true
+			}
+			d := entry[0]
+			if len(entry) > 1 {
+				d, _ = journal.Condense(slices.Values(entry))
+			}
+			entry = entry[:0]
+			d.DropLocal()
+			return yield(d)
+		}
+		for _, val := range v.scanDiffs(z.ID, start) {
+			d, ok := val.Decode()
+			if !ok || d.Deleted {
+				continue
+			}
+			if len(entry) > 0 && !(d.Signed && d.Index == entry[0].Index) && !flush() {
+				return
+			}
+			entry = append(entry, d)
+		}
+		flush()
+	}, true
+}
+
+// History iterates over all diffs in the journal of a zone, oldest first, including new content and
+// deletions. It omits the cluster's signatures.
+func (v *View) History(apex record.Name) iter.Seq[journal.Diff] { return v.history(apex, false) }
+
+// SignedHistory is History with the cluster's signatures, each as part of the change that it was
+// for.
+func (v *View) SignedHistory(apex record.Name) iter.Seq[journal.Diff] { return v.history(apex, true) }
+
+// history iterates over the diffs of a zone. With signatures, it merges signing changes into the
+// previous diff.
+func (v *View) history(apex record.Name, signatures bool) iter.Seq[journal.Diff] {
+	return func(yield func(journal.Diff) bool) {
+		z, ok := v.FindZone(apex)
+		if !ok {
+			return
+		}
+		var last journal.Diff // not yielded yet
+		signed := false
+		for _, val := range v.scanDiffs(z.ID, nil) {
+			before := signed
+			signed = val.IsSigned() || val.IsDeleted() && before
+			if val.IsSigning() && !signatures {
+				continue
+			}
+			d, ok := val.Decode()
+			switch {
+			case !ok:
+				continue
+			case !signatures && before && !signed && last.Deleted: // the zone was created again without signing
+				d.Removed = slices.DeleteFunc(d.Removed, func(s record.RRset) bool {
+					return len(s.Data) == 0 || record.MadeBySigning(s.Type, s.Owner.Equal(z.Apex))
+				})
+				for i := range d.Removed {
+					d.Removed[i].Sigs = nil
+				}
+			case !signatures:
+				d.DropSignatures()
+			case val.IsSigning():
+				last.MergeSigning(&d)
+				continue
+			}
+			if last.Index != 0 && !yield(last) {
+				return
+			}
+			last = d
+		}
+		if last.Index != 0 {
+			yield(last)
+		}
+	}
+}
+
+// scanDiffs iterates over the encoded diffs of a zone id, starting at the given key.
+func (v *View) scanDiffs(zone uint32, from []byte) iter.Seq2[[]byte, journal.Encoded] {
+	if from == nil {
+		from = layout.AppendJournal(nil, zone, 0)
+	}
+	return func(yield func([]byte, journal.Encoded) bool) {
+		for key, val := range v.data.From(from, from[:layout.IDLen]) {
+			if len(val) < journal.HeaderSize || !yield(key, val) {
+				return
+			}
+		}
+	}
+}
+
+// diffUpTo returns the newest diff in the journal of a zone id whose sequence number is at most
+// limit, with that number. It returns nil if there is none.
+func (v *View) diffUpTo(zone uint32, limit uint64) (val journal.Encoded, seq uint64) {
+	want := layout.AppendJournal(nil, zone, limit)
+	key, val := v.data.Floor(nil, want, want[:layout.IDLen])
+	if len(key) != len(want) || len(val) < journal.HeaderSize {
+		return nil, 0
+	}
+	return val, binary.BigEndian.Uint64(key[layout.IDLen:])
+}
+
+// DiffAt returns the diff by which the log entry at index led a zone to a serial, also if that
+// entry deleted the zone. It returns false if the journal does not contain it. The cost depends on
+// the number of later diffs.
+func (v *View) DiffAt(apex record.Name, index uint64, serial uint32) (journal.Diff, bool) {
+	id := uint32(0)
+	if z, ok := v.FindZone(apex); ok {
+		id = z.ID
+	} else if list := v.KeptOf(apex); len(list) > 0 {
+		id = list[len(list)-1].ID
+	}
+	for limit := uint64(math.MaxUint64); id != 0; limit-- {
+		val, seq := v.diffUpTo(id, limit)
+		if val == nil || val.Index() < index {
+			break
+		}
+		if val.Index() == index && val.To() == serial && !val.IsSigning() {
+			d, ok := val.Decode()
+			d.DropSignatures()
+			return d, ok
+		}
+		if limit = seq; limit == 0 {
+			break
+		}
+	}
+	return journal.Diff{}, false
+}
+
+// LastDiff returns the last diff of a zone, or false if its journal is empty.
+func (v *View) LastDiff(z record.Zone) (JournalEntry, bool) {
+	val, _ := v.diffUpTo(z.ID, math.MaxUint64)
+	if val == nil {
+		return JournalEntry{}, false
+	}
+	return journalEntry(z.Apex, val, nil), true
+}
+
+// LastChange returns the index and the leader's time, in Unix nanoseconds, of the last log entry
+// that changed a zone. It returns false if the journal of the zone is empty.
+func (v *View) LastChange(z record.Zone) (index uint64, when int64, ok bool) {
+	val, _ := v.diffUpTo(z.ID, math.MaxUint64)
+	if val == nil {
+		return 0, 0, false
+	}
+	return val.Index(), val.Time(), true
+}
+
+// ChangeBefore returns the newest diff of all zones with a sequence number before seq: its sequence
+// number, log index and time. zone is empty unless this is the last diff of an existing zone.
+// Repeated calls until ok is false thus return each zone once, beginning with the last changed one.
+func (v *View) ChangeBefore(seq uint64) (zone record.Zone, at, index uint64, when int64, ok bool) {
+	if seq == 0 {
+		return zone, 0, 0, 0, false
+	}
+	id, at, val, ok := v.anyDiffUpTo(seq - 1)
+	if val == nil {
+		return zone, at, 0, 0, ok
+	}
+	index, when = val.Index(), val.Time()
+	if _, last := v.diffUpTo(id, math.MaxUint64); last == at {
+		if apex := v.apexOf(id); apex != "" {
+			if z, exists := v.FindZone(apex); exists && z.ID == id {
+				zone = z
+			}
+		}
+	}
+	return zone, at, index, when, true
+}

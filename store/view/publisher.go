@@ -1,0 +1,103 @@
+package view
+
+import (
+	"sync/atomic"
+
+	"github.com/eider-dns/eider/store/apply"
+	"github.com/eider-dns/eider/store/file"
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/scan"
+	"github.com/eider-dns/eider/store/tree"
+)
+
+// State is the data of a View that reads from memory.
+type State struct {
+	Index    uint64 // of the last visible entry
+	Root     *tree.Node
+	Entries  int // number of keys in Root
+	Names    names.Index
+	Settings apply.SettingsVersion
+	Level    uint16 // feature level
+}
+
+// StateOf returns the data of a View. Root is nil if it reads from the file.
+func StateOf(v *View) State {
+	return State{Index: v.index, Root: v.data.Root, Entries: v.entries, Names: v.names, Settings: v.settings, Level: v.level}
+}
+
+func (s *State) newView() *View {
+	return &View{index: s.Index, data: scan.Reader{Root: s.Root}, entries: s.Entries, names: s.Names, settings: s.Settings, level: s.Level}
+}
+
+// Publisher holds the current View of a store. Any goroutine may call Acquire. The other methods
+// must not be called concurrently.
+type Publisher struct {
+	// Attach returns the value of Attached for a new View before it is published. It may be nil.
+	Attach func(v *View) any
+
+	current atomic.Pointer[View]
+}
+
+// Acquire returns the current View. It costs one atomic load and never blocks.
+func (p *Publisher) Acquire() *View {
+	for {
+		if v := p.current.Load(); v.acquire() {
+			return v
+		}
+	}
+}
+
+// acquire adds a reference to the view. It returns false if the view is closed.
+func (v *View) acquire() bool {
+	if v.data.File == nil {
+		return true
+	}
+	for {
+		n := v.refs.Load()
+		if n == 0 {
+			return false // closed; the store has a newer one
+		}
+		if v.refs.CompareAndSwap(n, n+1) {
+			return true
+		}
+	}
+}
+
+// PublishFile publishes the first View, which reads from a file at that log index.
+func (p *Publisher) PublishFile(index uint64, from *file.View) {
+	v := &View{index: index, data: scan.Reader{File: from}}
+	v.refs.Store(1)
+	var c scan.Cursor
+	v.shares = c.Seek(v.data, []byte{layout.InView}, []byte{layout.InView})
+	p.attach(v)
+	p.current.Store(v)
+}
+
+// Publish publishes a new state. replaced means that it does not derive from the current one. A
+// previous View that reads from the file is closed by its last user.
+func (p *Publisher) Publish(s State, replaced bool) {
+	before := p.current.Load()
+	if replaced {
+		before = nil
+	}
+	v := s.newView()
+	v.deleted, v.shares = countDeletedZones(v, before), v.names.AnyShares()
+	p.attach(v)
+	if old := p.current.Swap(v); old != nil {
+		old.Close()
+	}
+}
+
+// Republish publishes a state with the same keys and values as the current one, which is in memory.
+func (p *Publisher) Republish(s State) {
+	v, old := s.newView(), p.current.Load()
+	v.deleted, v.attached, v.shares = old.deleted, old.attached, old.shares
+	p.current.Store(v)
+}
+
+func (p *Publisher) attach(v *View) {
+	if p.Attach != nil {
+		v.attached = p.Attach(v)
+	}
+}

@@ -1,0 +1,162 @@
+package view
+
+import (
+	"encoding/binary"
+	"iter"
+	"math"
+	"slices"
+
+	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/journal"
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// JournalEntry is a diff in the journal of a zone. Only Diff decodes the records, which makes
+// searches cheap.
+type JournalEntry struct {
+	Zone  record.Name // apex
+	Index uint64      // of the log entry
+	To    uint32      // the new serial
+	Time  int64       // the leader's clock when the change was proposed, Unix nanoseconds
+	By    string      // the author of the change
+	val   journal.Encoded
+
+	// Again reports whether this change restored or recreated a deleted zone.
+	Again bool
+}
+
+// Diff returns the decoded diff without the cluster's signatures.
+func (k JournalEntry) Diff() (journal.Diff, bool) {
+	d, ok := k.val.Decode()
+	d.DropSignatures()
+	return d, ok
+}
+
+// Recent iterates over the diffs of a zone, or of all zones if apex is empty, newest first. The
+// cost of a step does not depend on the number of zones. All diffs together have at most apply.MaxJournal
+// bytes.
+func (v *View) Recent(apex record.Name) iter.Seq[JournalEntry] {
+	if apex != "" {
+		return v.recentOf(apex)
+	}
+	return func(yield func(JournalEntry) bool) {
+		apexes := make(map[uint32]record.Name)
+		for seq := uint64(math.MaxUint64); ; seq-- {
+			zone, at, val, ok := v.anyDiffUpTo(seq)
+			if !ok {
+				return
+			}
+			seq = at
+			if _, known := apexes[zone]; !known {
+				apexes[zone] = v.apexOf(zone)
+			}
+			if val != nil && !val.IsSigning() && apexes[zone] != "" && !yield(journalEntry(apexes[zone], val, v.diffBefore(zone, seq))) || seq == 0 {
+				return
+			}
+		}
+	}
+}
+
+// recentOf iterates over the diffs of a zone, newest first, without those of signing changes.
+func (v *View) recentOf(apex record.Name) iter.Seq[JournalEntry] {
+	return func(yield func(JournalEntry) bool) {
+		z, ok := v.FindZone(apex)
+		if !ok {
+			return
+		}
+		var all []journal.Encoded
+		for _, val := range v.scanDiffs(z.ID, nil) {
+			if !val.IsSigning() {
+				all = append(all, val)
+			}
+		}
+		for i, val := range slices.Backward(all) {
+			var before journal.Encoded
+			if i > 0 {
+				before = all[i-1]
+			}
+			if !yield(journalEntry(z.Apex, val, before)) {
+				return
+			}
+		}
+	}
+}
+
+// journalEntry returns the diff val. before is the previous diff in the journal of the zone, or
+// nil.
+func journalEntry(apex record.Name, val, before journal.Encoded) JournalEntry {
+	again := before != nil && before.IsDeleted() && !val.IsDeleted()
+	return JournalEntry{Zone: apex, Index: val.Index(), To: val.To(), Time: val.Time(), By: val.By(), val: val, Again: again}
+}
+
+// diffBefore returns the previous diff in the journal of a zone, or nil.
+func (v *View) diffBefore(zone uint32, seq uint64) (val journal.Encoded) {
+	if seq > 0 {
+		val, _ = v.diffUpTo(zone, seq-1)
+	}
+	return val
+}
+
+// anyDiffUpTo is diffUpTo for the diffs of all zones, and also returns the zone id. ok is false if
+// there is none. Otherwise val is only nil in a damaged file.
+func (v *View) anyDiffUpTo(limit uint64) (zone uint32, seq uint64, val journal.Encoded, ok bool) {
+	want := layout.AppendSeq(nil, layout.Order, limit)
+	key, id := v.data.Floor(nil, want, want[:1])
+	if len(key) != len(want) || len(id) < 4 {
+		return 0, 0, nil, false
+	}
+	zone, seq = binary.BigEndian.Uint32(id), binary.BigEndian.Uint64(key[1:])
+	if val, _ = v.data.Get(layout.AppendJournal(nil, zone, seq)); len(val) < journal.HeaderSize {
+		val = nil
+	}
+	return zone, seq, val, true
+}
+
+// apexOf returns the apex of the zone with that id, which is the first name of its content. It is
+// empty if there is no content.
+func (v *View) apexOf(zone uint32) record.Name {
+	for key := range v.data.Prefix(layout.AppendID(nil, layout.RRset, zone)) {
+		if _, name, _, ok := layout.SplitSet(key); ok {
+			apex, _ := record.NameFromKey(name) // checked when it was stored
+			return apex
+		}
+	}
+	return ""
+}
+
+// maxSince is the maximum number of diffs that Since returns.
+const maxSince = 10_000
+
+// Since returns the diffs of all zones by log entries after index, oldest first. complete is false
+// if some of them may be missing, or if there are too many.
+func (v *View) Since(index uint64) (list []JournalEntry, complete bool) {
+	apexes := make(map[uint32]record.Name)
+	for last := codec.ReadCounters(v.data).NextDiff; index < v.index; { // the zone of the last diff may no longer exist
+		zone, seq, val, _ := v.anyDiffUpTo(last - 1)
+		if val == nil { // the oldest diff in the journals was the previous one
+			return nil, false
+		}
+		consecutive := seq == last-1
+		if val.Index() <= index {
+			if !consecutive {
+				return nil, false
+			}
+			break
+		}
+		if !consecutive || len(list) == maxSince {
+			return nil, false
+		}
+		if _, known := apexes[zone]; !known {
+			apexes[zone] = v.apexOf(zone)
+		}
+		if apexes[zone] != "" && !val.IsSigning() {
+			list = append(list, journalEntry(apexes[zone], val, v.diffBefore(zone, seq)))
+		}
+		if last = seq; last == 0 {
+			break // the first diff ever
+		}
+	}
+	slices.Reverse(list)
+	return list, true
+}

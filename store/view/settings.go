@@ -1,0 +1,46 @@
+package view
+
+import (
+	"iter"
+
+	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Setting returns the value of a setting, or nil. It is valid while the View is open.
+func (v *View) Setting(id record.Setting) []byte {
+	var buf [codec.SettingKeyLen]byte
+	val, _ := v.data.Get(codec.AppendSettingKey(buf[:0], id))
+	return val
+}
+
+// ZoneSetting returns the value of a setting of the zone with that apex, or nil. It is valid while
+// the View is open.
+func (v *View) ZoneSetting(apex record.Name, n record.ZoneSetting) []byte {
+	if !apex.Valid() {
+		return nil
+	}
+	var buf [layout.MaxKey]byte
+	val, _ := v.data.Get(record.AppendTypeKey(apex.AppendKey(append(buf[:0], layout.ZoneSetting)), n))
+	return val
+}
+
+// ZoneSettings iterates over the zones that have a value for a setting.
+func (v *View) ZoneSettings(n record.ZoneSetting) iter.Seq2[record.Zone, []byte] {
+	return func(yield func(record.Zone, []byte) bool) {
+		for key, val := range v.data.Prefix([]byte{layout.ZoneSetting}) {
+			name, t, ok := codec.SplitZoneSettingKey(key)
+			if !ok || t != n {
+				continue
+			}
+			apex, err := record.NameFromKey(name)
+			if err != nil {
+				continue
+			}
+			if z, ok := v.FindZone(apex); ok && !yield(z, val) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,82 @@
+package view
+
+import (
+	"bytes"
+	"errors"
+
+	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/tree"
+)
+
+// Totals contains statistics of a view. They are updated with each change, so reading them is
+// cheap.
+type Totals struct {
+	Zones   int
+	Deleted int    // number of deleted zones that can be restored
+	Kept    uint64 // size of these and of replaced content in bytes
+}
+
+// Totals returns the statistics, or false while the view reads from the file.
+func (v *View) Totals() (t Totals, ok bool) {
+	if v.data.File != nil {
+		return t, false
+	}
+	_, octets := v.KeptTotal()
+	t = Totals{Zones: v.names.Zones(), Deleted: v.deleted, Kept: octets}
+	if v.names.None() {
+		t.Zones = names.CountZones(v.data.Root)
+	}
+	return t, true
+}
+
+// errStop ends a comparison of trees early.
+var errStop = errors.New("comparison stopped")
+
+// countDeletedZones returns the number of deleted zones that v retains. If the previous view is
+// given, the cost depends on the changes since.
+func countDeletedZones(v, before *View) (n int) {
+	if before == nil {
+		for k := range v.Kept() {
+			n += countDeleted(k.Deleted)
+		}
+		return n
+	}
+	n = before.deleted
+	if v.sameRetained(before) {
+		return n
+	}
+	_ = tree.DiffFrom(before.data.Root, v.data.Root, []byte{layout.Kept}, func(key, old, val []byte, had, has bool) error {
+		if key[0] != layout.Kept {
+			return errStop
+		}
+		if k, ok := codec.DecodeRetained(old); had && ok {
+			n -= countDeleted(k.Deleted)
+		}
+		if k, ok := codec.DecodeRetained(val); has && ok {
+			n += countDeleted(k.Deleted)
+		}
+		return nil
+	})
+	return n
+}
+
+func countDeleted(yes bool) int {
+	if yes {
+		return 1
+	}
+	return 0
+}
+
+// sameRetained reports whether both views have the same retained versions. New ones sort last, so
+// it is sufficient to compare the last key and the number.
+func (v *View) sameRetained(before *View) bool {
+	last := func(v *View) []byte {
+		key, _ := v.data.Floor(nil, []byte{layout.KeptAge + 1}, nil)
+		return key
+	}
+	n, _ := v.KeptTotal()
+	was, _ := before.KeptTotal()
+	return n == was && (n == 0 || bytes.Equal(last(v), last(before)))
+}
