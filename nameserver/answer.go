@@ -9,7 +9,7 @@ import (
 
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/lookup"
-	"github.com/eider-dns/eider/nameserver/views"
+	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -29,42 +29,39 @@ const (
 
 // scratch is the reusable memory for answering queries. One goroutine uses it at a time.
 type scratch struct {
-	query      query
+	query      message.Query
 	answer     lookup.Answer
-	expired    expiredView
 	clientView clientView
-	message    message
+	message    message.Builder
 	options    []byte // encoded EDNS options of the reply
 	outgoing   []byte // replies to be written to a connection in one call
 	counts     *counters
 	policy     *policy // fixed while a message is handled
 
-	key         []byte       // store key of the queried name, nil if not computed yet
-	from        netip.Addr   // address of the client; the zero Addr if unknown
-	port        uint16       // port of the client, for taps; 0 if unknown. Must be 0 when the scratch returns to the pool
-	proxied     bool         // a proxy sent the packet on behalf of the client
-	kind        messageKind  // result of classify for the message in query
-	drop        dropReason   // why a msgNone is dropped
-	code        rcode        // result of parsing the message
-	oldTLS      bool         // received over TLS 1.2, which is too old for transfers
-	signature   verifiedTSIG // the verified signature of the query, if any
-	restricted  restrictedView
-	version     zoneVersion // of the answer, if query.zoneVer is set
-	subnet      []byte      // the client subnet option, if answers depend on it; part of the query
-	scope       uint8       // length of the prefix that gets the same answer, if subnet is set
+	key         []byte        // store key of the queried name, nil if not computed yet
+	from        netip.Addr    // address of the client; the zero Addr if unknown
+	port        uint16        // port of the client, for taps; 0 if unknown. Must be 0 when the scratch returns to the pool
+	proxied     bool          // a proxy sent the packet on behalf of the client
+	kind        messageKind   // result of classify for the message in query
+	drop        dropReason    // why a msgNone is dropped
+	code        message.Rcode // result of parsing the message
+	oldTLS      bool          // received over TLS 1.2, which is too old for transfers
+	signature   verifiedTSIG  // the verified signature of the query, if any
+	version     zoneVersion   // of the answer, if query.ZoneVersion is set
+	subnet      []byte        // the client subnet option, if answers depend on it; part of the query
+	scope       uint8         // length of the prefix that gets the same answer, if subnet is set
 	cookieState cookieState
 	cookie      [cookieSize]byte // cookie of the reply, unless cookieState is cookieNone
 	rateKey     [rateKeySize]byte
 	randomState uint32 // never 0
-	weighted    weightedView
 }
 
 // maxOptions is the maximum size of all options of a reply in bytes.
-const maxOptions = 7*4 + maxIdentity + 2 + cookieSize + 2 + 4 + versionSize + maxSubnet
+const maxOptions = 7*4 + maxIdentity + 2 + cookieSize + 2 + 4 + versionSize + message.MaxSubnet
 
 func newScratch(c *counters, p *policy) *scratch {
 	w := &scratch{counts: c, policy: p, options: make([]byte, 0, maxOptions), randomState: rand.Uint32() | 1}
-	w.message.buf = make([]byte, 0, maxMessage+slack)
+	w.message.Buf = make([]byte, 0, message.MaxSize+message.Slack)
 	return w
 }
 
@@ -81,7 +78,7 @@ func (w *scratch) random() uint32 {
 // query, so no answer mixes two applied indexes. from is the client; checks that need the address
 // are skipped if it is the zero Addr: access, rate limit, cookies.
 func (s *Server) answer(w *scratch, packet []byte, from netip.Addr, t Transport) (reply []byte) {
-	w.from, w.kind, w.signature, w.restricted.hidden, w.subnet = from, msgNone, verifiedTSIG{}, false, nil
+	w.from, w.kind, w.signature, w.clientView.hidden, w.subnet = from, msgNone, verifiedTSIG{}, false, nil
 	defer func() {
 		if p := recover(); p != nil {
 			reply = s.recovered(w, packet, t, p)
@@ -119,16 +116,16 @@ func (s *Server) answer(w *scratch, packet []byte, from netip.Addr, t Transport)
 func (s *Server) respond(w *scratch, packet []byte, t Transport) []byte {
 	code := w.code
 	switch {
-	case code != rcodeSuccess:
+	case code != message.NoError:
 		return s.emptyReply(w, packet, t, code, edeNone)
 	case !w.admitted():
-		return s.emptyReply(w, packet, t, rcodeRefused, edeProhibited)
-	case w.query.cookieOnly: // RFC 7873 section 5.4
+		return s.emptyReply(w, packet, t, message.Refused, edeProhibited)
+	case w.query.CookieOnly: // RFC 7873 section 5.4
 		switch {
 		case w.cookieState == cookieNone:
-			code = rcodeFormErr
-		case w.cookieState == cookieClient && len(w.query.cookie) > clientCookieSize:
-			code = rcodeBadCookie
+			code = message.FormErr
+		case w.cookieState == cookieClient && len(w.query.Cookie) > clientCookieSize:
+			code = message.BadCookie
 		}
 		return s.emptyReply(w, packet, t, code, edeNone)
 	}
@@ -144,69 +141,45 @@ func (w *scratch) admitted() bool {
 func (s *Server) recovered(w *scratch, packet []byte, t Transport, p any) []byte {
 	w.counts.panics.Add(1)
 	s.log.LogAttrs(context.Background(), slog.LevelError, "query handler panicked", slog.Any("err", p))
-	w.query.questionSize, w.query.nsid, w.query.keepalive, w.cookieState = 0, false, false, cookieNone
-	return s.emptyReply(w, packet, t, rcodeServFail, 0)
+	w.query.QuestionSize, w.query.NSID, w.query.Keepalive, w.cookieState = 0, false, false, cookieNone
+	return s.emptyReply(w, packet, t, message.ServFail, 0)
 }
 
 // answerQuery answers a well-formed message of opcode QUERY.
 func (s *Server) answerQuery(w *scratch, packet []byte, t Transport) []byte {
 	m := &w.query
-	switch m.class {
-	case classIN, classANY:
-	case classCH:
+	switch m.Class {
+	case message.ClassIN, message.ClassANY:
+	case message.ClassCH:
 		return s.answerChaos(w, packet, t)
 	default:
-		return s.emptyReply(w, packet, t, rcodeRefused, 0)
+		return s.emptyReply(w, packet, t, message.Refused, 0)
 	}
-	if m.question.Type == record.TypeNXNAME {
-		return s.emptyReply(w, packet, t, rcodeFormErr, edeInvalidType) // RFC 9824 section 3.5
+	if m.Question.Type == record.TypeNXNAME {
+		return s.emptyReply(w, packet, t, message.FormErr, edeInvalidType) // RFC 9824 section 3.5
 	}
-	if m.question.Type == record.TypeAXFR || m.question.Type == record.TypeIXFR {
+	if m.Question.Type == record.TypeAXFR || m.Question.Type == record.TypeIXFR {
 		return s.refuseTransfer(w, packet, t) // no name owns records of the other meta-types
 	}
-	m.question.All, m.question.Key = t != UDP, w.key
+	m.Question.All, m.Question.Key = t != UDP, w.key
 	view := s.options.View()
 	if view == nil {
-		return s.emptyReply(w, packet, t, rcodeServFail, edeNotReady)
+		return s.emptyReply(w, packet, t, message.ServFail, edeNotReady)
 	}
 	defer view.Close()
 	stale := s.isStale(w, view)
 	if stale && w.policy.stale.Refuse {
-		return s.emptyReply(w, packet, t, rcodeServFail, edeInvalidData)
+		return s.emptyReply(w, packet, t, message.ServFail, edeInvalidData)
 	}
-	shown := view
-	viewName, alternatives, ok := s.clientViewName(w, view)
-	if !ok {
-		return s.emptyReply(w, packet, t, rcodeFormErr, edeNone)
-	}
-	pools, ok := view.(views.Shared)
-	if !ok || !pools.HasShares() {
-		pools = nil
-	}
-	isSpecific := viewName != "" || alternatives != nil || pools != nil
-	if isSpecific {
-		shown = w.specificView(view, viewName, alternatives, pools)
-	}
-	if down := w.policy.expired; down != nil {
-		w.expired.View, w.expired.zones = shown, down
-		shown = &w.expired
-	}
-	if rules := s.options.Guards(view); rules == nil {
-		lookup.Resolve(shown, &m.question, &w.answer)
-	} else {
-		lookup.Resolve(w.restricted.over(shown, rules, access.Who{From: w.from.Unmap(), Key: w.signature.key, TLS: t.Encrypted()}), &m.question, &w.answer)
-		w.restricted.View = nil
-	}
-	w.expired.View = nil
-	if isSpecific {
-		w.releaseSpecificView()
+	if !s.resolve(w, view, t) {
+		return s.emptyReply(w, packet, t, message.FormErr, edeNone)
 	}
 	code, ede := outcomeRcode(w.answer.Outcome)
 	if v, ok := view.(damageable); ok && v.Damaged() {
-		code, ede = rcodeRefused, edeInvalidData // the record that could not be read may be the answer
+		code, ede = message.Refused, edeInvalidData // the record that could not be read may be the answer
 	}
-	if code == rcodeRefused || code == rcodeServFail {
-		if code == rcodeRefused && w.restricted.hidden {
+	if code == message.Refused || code == message.ServFail {
+		if code == message.Refused && w.clientView.hidden {
 			ede = edeProhibited
 		}
 		return s.emptyReply(w, packet, t, code, ede)
@@ -217,16 +190,16 @@ func (s *Server) answerQuery(w *scratch, packet []byte, t Transport) []byte {
 	if v := s.limitAnswer(w, t); v != actionSend {
 		return s.limitedReply(w, packet, t, v)
 	}
-	if m.zoneVer {
-		m.zoneVer = m.class == classIN && w.version.find(view, &w.answer, m.question.Name)
+	if m.ZoneVersion {
+		m.ZoneVersion = m.Class == message.ClassIN && w.version.find(view, &w.answer, m.Question.Name)
 	}
 	s.beginReply(w, packet, t, ede)
 	var flags uint16
-	if w.answer.Authoritative && m.class == classIN { // other classes may exist (RFC 1035 section 6.2)
-		flags = flagAA
+	if w.answer.Authoritative && m.Class == message.ClassIN { // other classes may exist (RFC 1035 section 6.2)
+		flags = message.FlagAA
 	}
-	if !w.message.writeSections(&w.answer) {
-		flags |= flagTC
+	if !w.message.WriteSections(&w.answer) {
+		flags |= message.FlagTC
 	}
 	return s.finishReply(w, t, flags, code)
 }
@@ -246,16 +219,16 @@ const (
 )
 
 // outcomeRcode maps the outcome of a lookup to its rcode (RFC 6604 for names behind aliases).
-func outcomeRcode(o lookup.Outcome) (code rcode, ede uint16) {
+func outcomeRcode(o lookup.Outcome) (code message.Rcode, ede uint16) {
 	switch o {
 	case lookup.Refused:
-		return rcodeRefused, edeNotAuthoritative
+		return message.Refused, edeNotAuthoritative
 	case lookup.NXDomain:
-		return rcodeNXDomain, edeNone
+		return message.NXDomain, edeNone
 	case lookup.Unavailable:
-		return rcodeServFail, edeInvalidData
+		return message.ServFail, edeInvalidData
 	case lookup.YXDomain:
-		return rcodeYXDomain, edeNone
+		return message.YXDomain, edeNone
 	}
-	return rcodeSuccess, edeNone
+	return message.NoError, edeNone
 }

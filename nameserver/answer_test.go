@@ -11,6 +11,7 @@ import (
 
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/lookup/lookuptest"
+	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/nameserver/prefixes"
 	"github.com/eider-dns/eider/nameserver/tap"
 	"github.com/eider-dns/eider/store/record"
@@ -55,7 +56,7 @@ func TestAnswersDoNotAllocate(t *testing.T) {
 			if m.IsEdns0() == nil {
 				m.SetEdns0(1232, false)
 			}
-			m.IsEdns0().Option = append(m.IsEdns0().Option, &dns.EDNS0_LOCAL{Code: optionVersion})
+			m.IsEdns0().Option = append(m.IsEdns0().Option, &dns.EDNS0_LOCAL{Code: message.OptionVersion})
 			p, err := m.Pack()
 			if err != nil {
 				t.Fatal(err)
@@ -130,7 +131,7 @@ func TestAccessRulesDoNotAllocate(t *testing.T) {
 			if n := testing.AllocsPerRun(20, func() { s.answer(w, p, addr, transport) }); n != 0 {
 				t.Errorf("%s from %s: %v allocations, want none", q, from, n)
 			}
-			if w.restricted.hidden {
+			if w.clientView.hidden {
 				hid++
 			}
 		}
@@ -176,7 +177,7 @@ func FuzzHandle(f *testing.F) {
 				t.Fatal("the handler panicked")
 			}
 			if reply == nil {
-				if len(p) >= headerSize && p[2]&0x80 == 0 {
+				if len(p) >= message.HeaderSize && p[2]&0x80 == 0 {
 					t.Fatal("a query got no reply")
 				}
 				continue

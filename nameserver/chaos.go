@@ -1,6 +1,7 @@
 package nameserver
 
 import (
+	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -41,22 +42,18 @@ func (c *chaos) find(qname []byte) []byte {
 // answerChaos answers a query of class CH.
 func (s *Server) answerChaos(w *scratch, packet []byte, t Transport) []byte {
 	m := &w.query
-	rdata := s.chaos.find(m.question.Name)
-	if rdata == nil || m.question.Type != record.TypeTXT && m.question.Type != record.TypeANY {
-		return s.emptyReply(w, packet, t, rcodeRefused, edeNone)
+	rdata := s.chaos.find(m.Question.Name)
+	if rdata == nil || m.Question.Type != record.TypeTXT && m.Question.Type != record.TypeANY {
+		return s.emptyReply(w, packet, t, message.Refused, edeNone)
 	}
 	if v := s.limitError(w, t); v != actionSend {
 		return s.limitedReply(w, packet, t, v)
 	}
-	m.zoneVer = false // the answer belongs to no zone
+	m.ZoneVersion = false // the answer belongs to no zone
 	s.beginReply(w, packet, t, edeNone)
-	b := &w.message
-	var flags uint16 = flagAA
-	if len(b.buf)+12+len(rdata) > b.limit {
-		return s.finishReply(w, t, flags|flagTC, rcodeSuccess)
+	var flags uint16 = message.FlagAA
+	if !w.message.WriteChaosTXT(rdata) {
+		flags |= message.FlagTC
 	}
-	b.buf = append(b.buf, 0xc0, headerSize, 0, byte(record.TypeTXT), 0, classCH, 0, 0, 0, 0, byte(len(rdata)>>8), byte(len(rdata)))
-	b.buf = append(b.buf, rdata...)
-	b.count[0]++
-	return s.finishReply(w, t, flags, rcodeSuccess)
+	return s.finishReply(w, t, flags, message.NoError)
 }

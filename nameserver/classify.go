@@ -1,6 +1,7 @@
 package nameserver
 
 import (
+	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -26,33 +27,36 @@ func (k messageKind) isSlow() bool { return k == msgSigned || k == msgNotify || 
 // same message.
 func (s *Server) classify(w *scratch, p []byte, t Transport) messageKind {
 	m := &w.query
-	if w.drop = m.parseHeader(p); w.drop != dropNone {
+	if !m.ParseHeader(p) {
+		if w.drop = dropReply; len(p) < message.HeaderSize {
+			w.drop = dropShort
+		}
 		return msgNone
 	}
-	if m.opcode == opcodeUpdate && s.updates.answer != nil && t != HTTPS {
+	if m.Opcode == message.OpcodeUpdate && s.updates.answer != nil && t != HTTPS {
 		return msgUpdate // Options.Update parses it
 	}
-	w.code = m.parse(p)
+	w.code = m.Parse(p)
 	switch {
-	case w.code != rcodeSuccess:
-		if t == HTTPS && m.opcode == opcodeUpdate && w.code == rcodeNotImp {
-			w.code = rcodeRefused // implemented, but only for other transports
+	case w.code != message.NoError:
+		if t == HTTPS && m.Opcode == message.OpcodeUpdate && w.code == message.NotImp {
+			w.code = message.Refused // implemented, but only for other transports
 		}
 		switch {
 		case hasProxyHeader(p):
 			w.drop = dropProxy
 			return msgNone
-		case m.opcode == opcodeNotify && s.options.Notify != nil && w.code != rcodeBadVers:
+		case m.Opcode == message.OpcodeNotify && s.options.Notify != nil && w.code != message.BadVers:
 			return msgNotify // signed or not
-		case m.signed || tsig.Present(p): // the answer must be signed, whatever else is wrong
+		case m.Signed || tsig.Present(p): // the answer must be signed, whatever else is wrong
 			return msgSigned
-		case m.opcode == opcodeNotify && s.options.Notify != nil: // unsupported EDNS version: the slow path parses the whole message, which may be FORMERR
+		case m.Opcode == message.OpcodeNotify && s.options.Notify != nil: // unsupported EDNS version: the slow path parses the whole message, which may be FORMERR
 			return msgSigned
 		}
 		return msgOther
-	case (m.question.Type == record.TypeAXFR || m.question.Type == record.TypeIXFR) && s.acceptsTransfer(w, t):
+	case (m.Question.Type == record.TypeAXFR || m.Question.Type == record.TypeIXFR) && s.acceptsTransfer(w, t):
 		return msgTransfer // signed or not
-	case m.signed:
+	case m.Signed:
 		return msgSigned
 	}
 	return msgQuery

@@ -10,6 +10,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/nameserver/countries"
+	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/nameserver/views"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -61,9 +62,9 @@ func subnetQuery(tb testing.TB, qname, client string) []byte {
 	m.SetEdns0(1232, false)
 	if client != "" {
 		p := netip.MustParsePrefix(client)
-		family := uint16(familyIPv4)
+		family := uint16(1)
 		if p.Addr().Is6() {
-			family = familyIPv6
+			family = 2
 		}
 		m.IsEdns0().Option = append(m.IsEdns0().Option, &dns.EDNS0_SUBNET{Code: dns.EDNS0SUBNET, Family: family, SourceNetmask: uint8(p.Bits()), Address: net.IP(p.Addr().AsSlice())})
 	}
@@ -143,7 +144,7 @@ func TestMalformedClientSubnet(t *testing.T) {
 		}
 		m := new(dns.Msg).SetQuestion("www.example.org.", dns.TypeA)
 		m.SetEdns0(1232, false)
-		m.IsEdns0().Option = append(m.IsEdns0().Option, &dns.EDNS0_LOCAL{Code: optionSubnet, Data: option})
+		m.IsEdns0().Option = append(m.IsEdns0().Option, &dns.EDNS0_LOCAL{Code: message.OptionSubnet, Data: option})
 		packet, err := m.Pack()
 		if err != nil {
 			t.Fatal(err)

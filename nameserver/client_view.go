@@ -1,18 +1,81 @@
 package nameserver
 
-import "github.com/eider-dns/eider/nameserver/views"
+import (
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/lookup"
+	"github.com/eider-dns/eider/nameserver/message"
+	"github.com/eider-dns/eider/nameserver/views"
+	"github.com/eider-dns/eider/store/record"
+)
 
-// clientView shows the zones with the records of one client view.
+// clientView shows the zones as one client sees them. It hides the zones that access rules deny to
+// the client and marks expired ones, including those that an alias or the name of a name server
+// leads to.
 type clientView struct {
-	views.Reader
-	view View
+	lookup.Reader              // the view, or one of the following on top of it
+	records       views.Reader // adds the records of the client's view
+	pools         views.Shares // selects one address from each weighted pool
+
+	expired map[uint32]struct{}
+	rules   *access.Guards
+	client  access.Who
+	hidden  bool // a zone was hidden
+}
+
+// Zone returns the zone of a name that is visible to the client.
+func (c *clientView) Zone(key []byte) (ref record.ZoneRef, ok bool) {
+	if c.rules == nil {
+		ref, ok = c.Reader.Zone(key)
+	} else {
+		var hidden bool
+		ref, ok, hidden = c.rules.Zone(c.client, c.Reader, key)
+		c.hidden = c.hidden || hidden
+	}
+	if c.expired != nil {
+		_, ref.Down = c.expired[ref.ID]
+	}
+	return ref, ok
+}
+
+// resolve looks up the answer to the query in v, as its client sees v. It returns false if the
+// client subnet option is malformed.
+func (s *Server) resolve(w *scratch, v View, t Transport) bool {
+	name, alternatives, ok := s.clientViewName(w, v)
+	if !ok {
+		return false
+	}
+	c, shown := &w.clientView, lookup.Reader(v)
+	if name != "" || alternatives != nil {
+		source, ok := v.(views.Source)
+		if c.records.Over(source, name); ok {
+			c.records.Watch(alternatives)
+			shown = &c.records
+		}
+	}
+	if pools, ok := v.(views.Shared); ok && pools.HasShares() && c.pools.Over(shown, pools, name, w.from, w.query.Question.Type) {
+		shown = &c.pools
+	}
+	if rules := s.options.Guards(v); rules != nil || w.policy.expired != nil {
+		c.Reader, c.rules, c.expired = shown, rules, w.policy.expired
+		c.client = access.Who{From: w.from.Unmap(), Key: w.signature.key, TLS: t.Encrypted()}
+		shown = c
+	}
+	lookup.Resolve(shown, &w.query.Question, &w.answer)
+	if c.Reader != nil || c.records.Source != nil || c.pools.Reader != nil { // they would keep old data in memory
+		c.Reader, c.records.Source, c.pools = nil, nil, views.Shares{}
+	}
+	// Weighted pools depend on the resolver's address, so they do not affect the scope.
+	if !c.records.Varied() { // clients in other networks get the same answer
+		w.scope = 0
+	}
+	return true
 }
 
 // clientViewName returns the name of the client's view, or an empty string. If the client subnet
 // option decided, alternatives are the views that clients in other networks may be in. ok is false
 // if the option is malformed.
 func (s *Server) clientViewName(w *scratch, v View) (name string, alternatives []string, ok bool) {
-	option := w.query.subnet
+	option := w.query.Subnet
 	w.scope = 0
 	if s.options.Views == nil {
 		return "", nil, true
@@ -24,7 +87,7 @@ func (s *Server) clientViewName(w *scratch, v View) (name string, alternatives [
 	if option == nil || len(table.Placed()) == 0 {
 		return table.Of(w.from), nil, true
 	}
-	client, length, known, ok := parseSubnet(option)
+	client, length, known, ok := message.ParseSubnet(option)
 	if !ok {
 		return "", nil, false
 	}
@@ -42,18 +105,3 @@ func (s *Server) clientViewName(w *scratch, v View) (name string, alternatives [
 	w.scope = uint8(min(scope, length)) // the scope must not exceed the length that the resolver sent
 	return name, table.Placed(), true
 }
-
-func (d *clientView) over(v View, name string, alternatives []string) View {
-	source, ok := v.(views.Source)
-	if !ok {
-		d.Over(nil, "")
-		return v
-	}
-	d.view = v
-	d.Over(source, name)
-	d.Watch(alternatives)
-	return d
-}
-
-func (d *clientView) Warm(keys [][]byte) { d.view.Warm(keys) }
-func (d *clientView) Close()             {}

@@ -3,11 +3,23 @@ package nameserver
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/eider-dns/eider/nameserver/scheduling"
 )
 
 // clockTick is the resolution of the coarse clock. Rate limits and cookies need no better one, and
 // reading the system clock for every query would cost as much as a lookup.
 const clockTick = 50 * time.Millisecond
+
+const (
+	// floodInterval is the interval at which the flood filter is updated.
+	floodInterval = 5 * clockTick
+	// quietTicks is the number of clock ticks without a packet after which the clock slows down to
+	// floodInterval.
+	quietTicks = 20
+	// quietInterval is the update interval after the same number of further ticks without a packet.
+	quietInterval = time.Second
+)
 
 // clock is a coarse clock that one goroutine updates (runClock), so that queries only load a value.
 // Before Serve it shows the time when the server was created.
@@ -23,4 +35,37 @@ func (c *clock) set(now time.Time) {
 	}
 	c.ticks.Store(uint64(max(now.Sub(c.start), 0) / time.Microsecond))
 	c.unix.Store(uint32(now.Unix()))
+}
+
+// runClock updates the clock and the flood filter until Shutdown. Without traffic it does so less
+// often; rate limits and cookies tolerate the delay.
+func (s *Server) runClock() {
+	t := time.NewTimer(clockTick)
+	defer t.Stop()
+	next, quiet, received := s.clock.start.Add(floodInterval), 0, uint64(0)
+	for {
+		select {
+		case <-t.C:
+		case <-s.closed:
+			return
+		}
+		now := time.Now() // the time received from the timer may be old
+		s.clock.set(now)
+		if now.After(next) {
+			s.updateFloodFilter()
+			next = now.Add(floodInterval)
+		}
+		quiet++
+		if n := s.stats.received(); n != received {
+			received, quiet = n, 0
+		}
+		switch {
+		case quiet < quietTicks:
+			t.Reset(clockTick)
+		case quiet < 2*quietTicks:
+			t.Reset(scheduling.Next(floodInterval))
+		default:
+			t.Reset(scheduling.Next(quietInterval))
+		}
+	}
 }

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/eider-dns/eider/nameserver/ratelimit"
 )
 
 // Connections from one prefix of this length count as one client: an IPv4 address, or the network
@@ -92,7 +94,7 @@ func (l *connLimiter) admit(c *clientConn) bool {
 		c.from = peerOf(c.RemoteAddr())
 	}
 	if c.from.IsValid() {
-		c.prefix, c.group = clientRange(c.from.Addr()), clientPrefix(c.from.Addr())
+		c.prefix, c.group = clientRange(c.from.Addr()), ratelimit.ClientPrefix(c.from.Addr())
 	}
 	c.limiter = l
 	l.mu.Lock()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -19,7 +20,7 @@ func TestExpiredZoneDoesNotAffectOthers(t *testing.T) {
 		t.Fatal(err)
 	}
 	m := addressQuery("www.example.org.").SetEdns0(1232, false)
-	m.IsEdns0().Option = append(m.IsEdns0().Option, &dns.EDNS0_LOCAL{Code: optionVersion})
+	m.IsEdns0().Option = append(m.IsEdns0().Option, &dns.EDNS0_LOCAL{Code: message.OptionVersion})
 	packet, err := m.Pack()
 	if err != nil {
 		t.Fatal(err)

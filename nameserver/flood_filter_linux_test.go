@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/eider-dns/eider/nameserver/ratelimit"
 )
 
 // The filter drops most packets from the filtered prefixes, and no others.
@@ -36,8 +38,8 @@ func TestFloodFilterInKernel(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			from := clientPrefix(netip.MustParseAddr(tt.from))
-			filtered := []uint64{from, clientPrefix(netip.MustParseAddr("192.0.2.1")), clientPrefix(netip.MustParseAddr("2001:db8::1"))}
+			from := ratelimit.ClientPrefix(netip.MustParseAddr(tt.from))
+			filtered := []uint64{from, ratelimit.ClientPrefix(netip.MustParseAddr("192.0.2.1")), ratelimit.ClientPrefix(netip.MustParseAddr("2001:db8::1"))}
 			if err := s.filterSources(filtered); err != nil {
 				t.Fatal(err)
 			}
@@ -81,7 +83,7 @@ func TestFloodFilterInKernel(t *testing.T) {
 					t.Fatal(err)
 				}
 				if n := send(tt.from); n != 0 {
-					t.Errorf("filtered %v: %d of %d packets were dropped", prefixesOf(other), n, tries)
+					t.Errorf("filtered %v: %d of %d packets were dropped", ratelimit.PrefixesOf(other), n, tries)
 				}
 			}
 		})
@@ -109,7 +111,7 @@ func listeningServer(t *testing.T, o Options) *Server {
 func TestFloodFilterAfterChange(t *testing.T) {
 	limited := Options{RateLimit: RateLimit{Rate: 1}}
 	s := listeningServer(t, limited)
-	flood := clientPrefix(netip.MustParseAddr("192.0.2.66"))
+	flood := ratelimit.ClientPrefix(netip.MustParseAddr("192.0.2.66"))
 	proxied := limited
 	proxied.ProxyFrom = cidrs("192.0.2.5/32")
 	exempt := limited
@@ -129,8 +131,8 @@ func TestFloodFilterAfterChange(t *testing.T) {
 		}
 		s.floodFilter.filtered = []uint64{flood}
 		s.floodFilter.active.Store(1)
-		for range floodMin {
-			s.sharedCounts.floodSources.add(flood, s.floodFilter.hashFactor)
+		for range ratelimit.FloodMin {
+			s.sharedCounts.floodSources.Add(flood, s.floodFilter.hashFactor)
 		}
 		if err := s.Change(tt.next); err != nil {
 			t.Fatal(err)
@@ -147,11 +149,11 @@ func TestPartialFloodFilterIsRemoved(t *testing.T) {
 	s := listeningServer(t, Options{RateLimit: RateLimit{Rate: 1}})
 	good := s.udp
 	s.udp = append(slices.Clone(good), udpSocket{handle: -1, bound: good[0].bound})
-	flood := clientPrefix(netip.MustParseAddr("192.0.2.66"))
-	for range floodMin {
-		s.sharedCounts.floodSources.add(flood, s.floodFilter.hashFactor)
+	flood := ratelimit.ClientPrefix(netip.MustParseAddr("192.0.2.66"))
+	for range ratelimit.FloodMin {
+		s.sharedCounts.floodSources.Add(flood, s.floodFilter.hashFactor)
 	}
-	s.floodFilter.lost -= floodLost
+	s.floodFilter.lost -= ratelimit.FloodLost
 	s.updateFloodFilter()
 	if up := s.floodFilter.active.Load(); up != 1 {
 		t.Errorf("%d filtered prefixes", up)

@@ -16,6 +16,8 @@ import (
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
+
+	"github.com/eider-dns/eider/nameserver/message"
 )
 
 // DNS over HTTP/2. For every query, package net/http wakes the goroutines of the connection, the
@@ -127,7 +129,7 @@ func (h *http2Conn) readPreface() bool {
 	_ = h.frames.WriteSettings(
 		http2.Setting{ID: http2.SettingMaxConcurrentStreams, Val: httpsStreams},
 		http2.Setting{ID: http2.SettingMaxHeaderListSize, Val: httpsHeaders},
-		http2.Setting{ID: http2.SettingInitialWindowSize, Val: maxMessage + 1},
+		http2.Setting{ID: http2.SettingInitialWindowSize, Val: message.MaxSize + 1},
 	)
 	return h.flush() == nil
 }
@@ -294,7 +296,7 @@ func (h *http2Conn) handleData(f *http2.DataFrame) error {
 	if st == nil || st.complete {
 		return nil // already answered
 	}
-	if len(st.body)+len(f.Data()) > maxMessage {
+	if len(st.body)+len(f.Data()) > message.MaxSize {
 		return h.writeError(st, http.StatusRequestEntityTooLarge, messageTooLong)
 	}
 	st.pending.reserve(len(f.Data()))
@@ -412,7 +414,7 @@ func (h *http2Conn) answerRequest(st *http2Stream) error {
 		return http2.StreamError{StreamID: st.id, Code: http2.ErrCodeRefusedStream}
 	}
 	from := h.conn.conn.from
-	if len(packet) >= headerSize && packet[2]>>3&15 == 0 { // opcode QUERY
+	if len(packet) >= message.HeaderSize && packet[2]>>3&15 == 0 { // opcode QUERY
 		select {
 		case h.conn.slots <- struct{}{}:
 			st.pending.release()

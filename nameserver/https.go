@@ -4,11 +4,9 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/base64"
-	"encoding/binary"
 	"errors"
 	"io"
 	"log/slog"
-	"math"
 	"mime"
 	"net"
 	"net/http"
@@ -19,8 +17,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/httppanic"
-	dns "github.com/eider-dns/eider/nameserver/message"
-	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/nameserver/message"
 )
 
 const (
@@ -163,12 +160,12 @@ func (p *pendingQuery) readRequest(rw http.ResponseWriter, r *http.Request) (pac
 		return nil, status, text
 	}
 	if r.Method == http.MethodPost {
-		if r.ContentLength > maxMessage {
+		if r.ContentLength > message.MaxSize {
 			return nil, http.StatusRequestEntityTooLarge, messageTooLong
 		}
 		var err error
 		var tooLarge *http.MaxBytesError
-		packet, err = io.ReadAll(&countingReader{http.MaxBytesReader(rw, r.Body, maxMessage), p})
+		packet, err = io.ReadAll(&countingReader{http.MaxBytesReader(rw, r.Body, message.MaxSize), p})
 		switch {
 		case errors.As(err, &tooLarge):
 			return nil, http.StatusRequestEntityTooLarge, messageTooLong
@@ -237,46 +234,5 @@ func (r *countingReader) Read(p []byte) (int, error) {
 
 // maxAge returns the Cache-Control header of a reply.
 func maxAge(reply []byte) string {
-	return "max-age=" + strconv.FormatUint(uint64(cacheLifetime(reply)), 10)
-}
-
-// cacheLifetime returns the number of seconds for which HTTP caches may store a reply: the lowest
-// TTL in its answer section, or the negative caching TTL of its SOA (RFC 8484 section 5.1, RFC 2308
-// section 5).
-func cacheLifetime(reply []byte) (seconds uint32) {
-	if len(reply) < headerSize || reply[2]&(flagTC>>8) != 0 {
-		return 0
-	}
-	if code := rcode(reply[3] & 15); code != rcodeSuccess && code != rcodeNXDomain {
-		return 0
-	}
-	at := headerSize
-	for range binary.BigEndian.Uint16(reply[4:]) {
-		if at = dns.SkipName(reply, at); at < 0 {
-			return 0
-		}
-		at += 4
-	}
-	answers, authority := int(binary.BigEndian.Uint16(reply[6:])), int(binary.BigEndian.Uint16(reply[8:]))
-	lifetime, found := uint32(math.MaxUint32), false
-	for i := range answers + authority {
-		if at = dns.SkipName(reply, at); at < 0 || at+10 > len(reply) {
-			return 0
-		}
-		kind, ttl := record.Type(binary.BigEndian.Uint16(reply[at:])), binary.BigEndian.Uint32(reply[at+4:])
-		size := int(binary.BigEndian.Uint16(reply[at+8:]))
-		if at += 10 + size; at > len(reply) {
-			return 0
-		}
-		switch {
-		case i < answers:
-			lifetime, found = min(lifetime, ttl), true
-		case kind == record.TypeSOA && size >= 4:
-			lifetime, found = min(lifetime, ttl, binary.BigEndian.Uint32(reply[at-4:])), true // MINIMUM is the last field
-		}
-	}
-	if !found {
-		return 0
-	}
-	return lifetime
+	return "max-age=" + strconv.FormatUint(uint64(message.CacheLifetime(reply)), 10)
 }

@@ -15,6 +15,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/nameserver/message"
 )
 
 // serveOverHTTPS starts a server with HTTPS on free ports. two selects HTTP/2.
@@ -76,7 +78,7 @@ func TestHTTPS(t *testing.T) {
 			{"GET with an invalid query", "GET", "/dns-query?dns=w%20w", "", nil, 400, 0},
 			{"a reply", "POST", "/dns-query", "application/dns-message", append([]byte{0, 0, 0x80}, good[3:]...), 400, 0},
 			{"nothing", "POST", "/dns-query", "application/dns-message", nil, 400, 0},
-			{"body larger than a DNS message", "POST", "/dns-query", "application/dns-message", make([]byte, maxMessage+1), 413, 0},
+			{"body larger than a DNS message", "POST", "/dns-query", "application/dns-message", make([]byte, message.MaxSize+1), 413, 0},
 		} {
 			r, err := http.NewRequestWithContext(t.Context(), tt.method, url+tt.path, bytes.NewReader(tt.body))
 			if err != nil {
@@ -153,7 +155,7 @@ func TestHTTPSCacheControl(t *testing.T) {
 	} {
 		m := addressQuery("a.")
 		m.Response, m.Rcode, m.Truncated, m.Answer, m.Ns, m.Compress = true, tt.rcode, tt.cut, tt.answer, tt.authority, true
-		if got := cacheLifetime(packed(t, m)); got != tt.want {
+		if got := message.CacheLifetime(packed(t, m)); got != tt.want {
 			t.Errorf("%s: %d s, want %d", tt.rule, got, tt.want)
 		}
 	}
@@ -256,7 +258,7 @@ func FuzzCacheLifetime(f *testing.F) {
 	f.Add(b)
 	f.Add([]byte("\x00\x00\x80\x00\x00\x00\x00\x01\x00\x00\x00\x00\xc0\x00\x00\x01\x00\x01\x00\x00\x00\x07\x00\x00"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		got, r := cacheLifetime(b), new(dns.Msg)
+		got, r := message.CacheLifetime(b), new(dns.Msg)
 		if r.Unpack(b) != nil || got == 0 {
 			return
 		}

@@ -8,10 +8,10 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
-	"pgregory.net/rapid"
 
 	"github.com/eider-dns/eider/nameserver/lookup"
 	"github.com/eider-dns/eider/nameserver/lookup/lookuptest"
+	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -140,8 +140,8 @@ func TestReplyCopiesQuestionExactly(t *testing.T) {
 	s := testServer(t, fixed(exampleZones(t)))
 	p := packet(t, "1234 0000 0001 0000 0000 0000 03775777 076558616d706c45 034f7267 00 0001 0001")
 	reply := s.Handle(p, nil, UDP)
-	if !bytes.Equal(reply[headerSize:len(p)], p[headerSize:]) {
-		t.Errorf("sent % x, got % x", p[headerSize:], reply[headerSize:])
+	if !bytes.Equal(reply[message.HeaderSize:len(p)], p[message.HeaderSize:]) {
+		t.Errorf("sent % x, got % x", p[message.HeaderSize:], reply[message.HeaderSize:])
 	}
 }
 
@@ -186,7 +186,8 @@ func TestNoDataYet(t *testing.T) {
 type panicView struct{ View }
 
 func (panicView) Zone([]byte) (record.ZoneRef, bool) { panic("bug in a test") }
-func (panicView) Close()                             {}
+
+func (panicView) Close() {}
 
 func TestPanicIsServfail(t *testing.T) {
 	s, err := New(Options{View: func() View { return panicView{} }})
@@ -248,7 +249,7 @@ func TestCompression(t *testing.T) {
 	if err := a.Unpack(reply); err != nil || a.Truncated {
 		t.Fatal(a.MsgHdr, err)
 	}
-	if len(reply) < maxPointer {
+	if len(reply) < 0x3fff {
 		t.Fatalf("%d bytes do not test the maximum pointer", len(reply))
 	}
 	for _, rr := range a.Answer {
@@ -336,79 +337,4 @@ func TestRepliesRespectPayloadSize(t *testing.T) {
 	if complete == 0 || truncated == 0 {
 		t.Errorf("%d complete, %d truncated: the size limit was not tested", complete, truncated)
 	}
-}
-
-// A name is written once and then replaced by a pointer, unless its first occurrence was removed or
-// is out of range.
-func TestCompressionPointers(t *testing.T) {
-	const wire, root = "\x03ns1\x07example\x03org\x00", "\x00"
-	rows := []struct {
-		rule  string
-		name  string
-		at    int // number of bytes before the first name
-		erase bool
-		again string
-	}{
-		{"the same memory", wire, 100, false, "\xc0\x64"},
-		{"a removed name is not used", wire, 100, true, wire},
-		{"a pointer has 14 bits", wire, maxPointer + 1, false, wire},
-		{"the root is shorter than a pointer", root, 100, false, root},
-	}
-	for _, row := range rows {
-		t.Run(row.rule, func(t *testing.T) {
-			c := nameTable{hasQuestion: true}
-			wire := []byte(row.name)
-			b := c.append(make([]byte, row.at), wire)
-			if got := string(b[row.at:]); got != row.name {
-				t.Fatalf("first %q", got)
-			}
-			if row.erase {
-				b = b[:row.at]
-				c.truncate(row.at)
-			}
-			start := len(b)
-			b = c.append(b, wire)
-			if got := string(b[start:]); got != row.again {
-				t.Errorf("again %q, want %q", got, row.again)
-			}
-		})
-	}
-}
-
-// The compressed names do not depend on the memory addresses of the input, can be decoded, and only
-// point backwards.
-func TestCompressionDoesNotDependOnMemory(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		label := rapid.SampledFrom([]string{"a", "A", "ns1", "NS1", "host-a", "host-b", "example", "Example", "a-label-of-more-than-16-octets", "a-label-of-more-than-17-octets"})
-		pool := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) []byte {
-			return []byte(record.MustName(strings.Join(rapid.SliceOfN(label, 0, 5).Draw(t, "labels"), ".") + "."))
-		}), 1, 40).Draw(t, "pool")
-		question := rapid.SampledFrom(pool).Draw(t, "question")
-		begin := append(make([]byte, headerSize), question...)
-		marked, plain := begin, bytes.Clone(begin)
-		var c, copied nameTable
-		var starts []int
-		var want [][]byte
-		for range rapid.IntRange(1, 150).Draw(t, "names") {
-			wire := rapid.SampledFrom(pool).Draw(t, "name")
-			if rapid.IntRange(0, 9).Draw(t, "again") == 0 && len(starts) > 0 { // remove the last name again
-				at := starts[len(starts)-1]
-				starts, want = starts[:len(starts)-1], want[:len(want)-1]
-				marked, plain = marked[:at], plain[:at]
-				c.truncate(at)
-				copied.truncate(at)
-			}
-			starts, want = append(starts, len(marked)), append(want, wire)
-			marked, plain = c.append(marked, wire), copied.append(plain, bytes.Clone(wire))
-		}
-		if !bytes.Equal(marked, plain) {
-			t.Fatalf("from the same memory\n% x, from copies\n% x", marked, plain)
-		}
-		for i, at := range starts {
-			name, end, err := dns.UnpackDomainName(marked, at)
-			if err != nil || !strings.EqualFold(name, record.Name(want[i]).String()) || i+1 < len(starts) && end != starts[i+1] {
-				t.Fatalf("at %d: %q, %v, want %v", at, name, err, record.Name(want[i]))
-			}
-		}
-	})
 }

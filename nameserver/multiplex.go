@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/eider-dns/eider/nameserver/message"
 )
 
 const (
@@ -50,7 +52,7 @@ func (l *connLimiter) reserve(c *clientConn, bytes int) {
 	}
 	c.pending += bytes
 	l.pending += bytes
-	if l.pending <= l.maxConns*maxMessage { // as much as the same number of TCP connections can use
+	if l.pending <= l.maxConns*message.MaxSize { // as much as the same number of TCP connections can use
 		return
 	}
 	largest := c // c has at least the new bytes, so closing a larger one makes enough room, too

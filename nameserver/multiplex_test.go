@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/nameserver/message"
 )
 
 // The memory of complete queries is counted until they get an answer slot.
@@ -60,7 +62,7 @@ func TestPendingQueriesAreCounted(t *testing.T) {
 			send := func(m *dns.Msg) {
 				m = m.Copy() // packing modifies the message
 				queries.Go(func() {
-					if b, err := ask(m); err != nil || len(b) < headerSize {
+					if b, err := ask(m); err != nil || len(b) < message.HeaderSize {
 						t.Errorf("got %x, %v", b, err)
 					}
 				})

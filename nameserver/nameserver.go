@@ -1,9 +1,9 @@
 // Package nameserver answers DNS queries over UDP, TCP, TLS, QUIC and HTTPS.
 //
-// It owns the sockets and the DNS messages: parsing, EDNS, limits, encoding, compression and
-// truncation. Package lookup decides what the answer is. One goroutine handles a query from start
-// to end: udp*.go or tcp.go, answer.go, a view, lookup.Resolve, encode.go. It takes no lock, waits
-// for no writer, writes no log, reads no clock (except for one query in latencySample) and
+// It owns the sockets, EDNS, cookies and limits. Package message parses queries and encodes
+// replies, and package lookup decides what the answer is. One goroutine handles a query from start
+// to end: udp*.go or tcp.go, answer.go, a view, lookup.Resolve, package message. It takes no lock,
+// waits for no writer, writes no log, reads no clock (except for one query in latencySample) and
 // allocates nothing.
 //
 // The package must not depend on the cluster, Raft or leadership: it answers from the view it is
@@ -26,6 +26,7 @@ import (
 
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/lookup"
+	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/nameserver/tap"
 	"github.com/eider-dns/eider/nameserver/views"
 	"github.com/eider-dns/eider/nameserver/xdp"
@@ -194,8 +195,8 @@ func New(o Options) (*Server, error) {
 	if o.MaxUDP == 0 {
 		o.MaxUDP = DefaultMaxUDP
 	}
-	if o.MaxUDP < minUDP || o.MaxUDP > maxMessage {
-		return nil, fmt.Errorf("nameserver: invalid MaxUDP of %d bytes; valid range: %d to %d", o.MaxUDP, minUDP, maxMessage)
+	if o.MaxUDP < message.MinUDP || o.MaxUDP > message.MaxSize {
+		return nil, fmt.Errorf("nameserver: invalid MaxUDP of %d bytes; valid range: %d to %d", o.MaxUDP, message.MinUDP, message.MaxSize)
 	}
 	if len(o.Identity) > maxIdentity || len(o.Version) > maxIdentity {
 		return nil, fmt.Errorf("nameserver: Identity and Version are limited to %d bytes", maxIdentity)

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 
 	"github.com/eider-dns/eider/nameserver/prefixes"
+	"github.com/eider-dns/eider/nameserver/ratelimit"
 )
 
 // policy contains the settings that can change while queries are served. It is immutable: a change
@@ -14,7 +15,7 @@ type policy struct {
 	access    *prefixes.Table[bool] // clients that may query; nil: all
 	proxies   *prefixes.Table[bool] // addresses that use the PROXY protocol; nil: none
 	proxyFrom []netip.Prefix        // the source of proxies
-	rate      *rateLimiter          // nil: no limit
+	rate      *ratelimit.Limiter    // nil: no limit
 	exempt    *prefixes.Table[bool] // clients without a rate limit
 	limit     RateLimit             // the source of rate and exempt
 	stale     Stale                 // how to answer while this node is isolated
@@ -48,7 +49,7 @@ func (s *Server) Change(o Options) error {
 		case o.RateLimit.Rate <= 0:
 			p.rate = nil
 		case p.rate == nil || o.RateLimit.Rate != p.limit.Rate: // otherwise keep the counts
-			p.rate = newRateLimiter(o.RateLimit.Rate)
+			p.rate = ratelimit.New(o.RateLimit.Rate)
 		}
 		if p.rate != nil {
 			p.exempt = prefixes.Lists(o.RateLimit.Exempt, nil, false)
@@ -69,4 +70,19 @@ func (s *Server) updatePolicy(change func(p *policy)) {
 	next := *s.policy.Load()
 	change(&next)
 	s.policy.Store(&next)
+}
+
+// SetDown replaces the set of expired secondary zones, by content ID. Queries for them get SERVFAIL
+// with EDE 24. The caller must not modify the map afterwards.
+func (s *Server) SetDown(zones map[uint32]struct{}) {
+	if len(zones) == 0 {
+		zones = nil
+	}
+	s.updatePolicy(func(p *policy) { p.expired = zones })
+}
+
+// Down reports whether a secondary zone has expired.
+func (s *Server) Down(zone uint32) bool {
+	_, is := s.policy.Load().expired[zone]
+	return is
 }

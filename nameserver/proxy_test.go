@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/nameserver/message"
 )
 
 // proxyHeader returns a PROXY header for a client with the given number of TLV bytes.
@@ -245,7 +247,7 @@ func TestProxyProtocolOverHTTPS(t *testing.T) {
 		body, err := io.ReadAll(resp.Body)
 		resp.Body.Close()
 		over.CloseIdleConnections()
-		if err != nil || len(body) < headerSize || int(body[3]&15) != want {
+		if err != nil || len(body) < message.HeaderSize || int(body[3]&15) != want {
 			t.Errorf("%s: %v, %s, %x; want rcode %d", address, err, resp.Status, body, want)
 		}
 	}

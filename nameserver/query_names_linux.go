@@ -1,6 +1,9 @@
 package nameserver
 
-import "github.com/eider-dns/eider/store/record"
+import (
+	"github.com/eider-dns/eider/nameserver/message"
+	"github.com/eider-dns/eider/store/record"
+)
 
 // prefetchBatch is the number of packets from which prefetching the data of their names pays off.
 const prefetchBatch = 4
@@ -24,8 +27,8 @@ func (q *queryNames) reset(n int) bool {
 
 // add computes the key of the name in packet i.
 func (q *queryNames) add(i int, packet []byte) {
-	if end := nameEnd(packet, headerSize); end > 0 {
-		all := record.AppendWireKey(q.buf[:q.used], packet[headerSize:end])
+	if end := message.NameEnd(packet, message.HeaderSize); end > 0 {
+		all := record.AppendWireKey(q.buf[:q.used], packet[message.HeaderSize:end])
 		q.byPacket[i] = all[q.used:len(all):len(all)]
 		q.keys[q.known] = q.byPacket[i]
 		q.known++

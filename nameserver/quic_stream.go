@@ -9,7 +9,7 @@ import (
 
 	"github.com/quic-go/quic-go"
 
-	"github.com/eider-dns/eider/nameserver/tsig"
+	"github.com/eider-dns/eider/nameserver/message"
 )
 
 // streamBuffer is the initial buffer size for a query over QUIC in bytes.
@@ -87,7 +87,7 @@ func (p *pendingQuery) readQuery(st io.Reader) (packet []byte, ended bool, err e
 	}
 	size := 2 + int(binary.BigEndian.Uint16(b))
 	switch {
-	case size < 2+headerSize:
+	case size < 2+message.HeaderSize:
 		return nil, ended, errNotQuery
 	case received > size:
 		return nil, ended, errSecondMessage
@@ -116,7 +116,7 @@ func (s *Server) sendQUIC(q *quicConn, st *quic.Stream, w *scratch, m []byte, fi
 
 // hasKeepalive reports whether a message of any opcode has the edns-tcp-keepalive option.
 func hasKeepalive(packet []byte) bool {
-	var m query
-	_, options, _ := tsig.Options(packet)
-	return m.parseOptions(options) && m.keepalive
+	var m message.Query
+	_, options, _ := message.FindOPT(packet)
+	return m.ParseOptions(options) && m.Keepalive
 }

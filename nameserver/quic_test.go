@@ -17,6 +17,8 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/quic-go/quic-go"
+
+	"github.com/eider-dns/eider/nameserver/message"
 )
 
 // serveOverQUIC starts a server with QUIC on free ports.
@@ -152,7 +154,7 @@ func TestQUICAnswers(t *testing.T) {
 				m.IsEdns0().Option = append(m.IsEdns0().Option, &dns.EDNS0_PADDING{Padding: make([]byte, 9)})
 			}
 			b, err := overStream(t, c, quicMessage(t, m))
-			if err != nil || (len(b)-2)%paddingBlock != 0 || len(b) < paddingBlock {
+			if err != nil || (len(b)-2)%message.PaddingBlock != 0 || len(b) < message.PaddingBlock {
 				t.Errorf("%d bytes, %v", len(b), err)
 			}
 		})
@@ -198,7 +200,7 @@ func TestQUICTransfer(t *testing.T) {
 	var transfers sync.WaitGroup
 	for range 2 * answersAtOnce {
 		transfers.Go(func() {
-			if got, err := overStream(t, c, b); err != nil || len(got) != 3*(2+headerSize) {
+			if got, err := overStream(t, c, b); err != nil || len(got) != 3*(2+message.HeaderSize) {
 				t.Errorf("got %x, %v", got, err)
 			}
 		})
@@ -419,7 +421,7 @@ func FuzzReadQUICQuery(f *testing.F) {
 				t.Fatalf("%x, %v, and in pieces %x, %v", want, errWhole, got, err)
 			}
 		}
-		if errWhole == nil && (len(want) < headerSize || len(want) != int(binary.BigEndian.Uint16(b)) || !bytes.Equal(want, b[2:])) {
+		if errWhole == nil && (len(want) < message.HeaderSize || len(want) != int(binary.BigEndian.Uint16(b)) || !bytes.Equal(want, b[2:])) {
 			t.Fatalf("read %x of %x", want, b)
 		}
 		if l.pending+c.pending != 0 {

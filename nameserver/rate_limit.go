@@ -4,10 +4,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/maphash"
 	"net/netip"
 
 	"github.com/eider-dns/eider/nameserver/lookup"
+	"github.com/eider-dns/eider/nameserver/ratelimit"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -74,9 +74,9 @@ func (s *Server) limitAnswer(w *scratch, t Transport) limitAction {
 		return s.limit(w, kindReferral, appendFolded(k, a.Authority[0].Owner))
 	}
 	if at := a.Synthesis; at >= 0 { // a wildcard synthesizes a name for every query
-		return s.limit(w, kindPositive, appendFolded(append(k, '*'), w.query.question.Name[at:]))
+		return s.limit(w, kindPositive, appendFolded(append(k, '*'), w.query.Question.Name[at:]))
 	}
-	return s.limit(w, kindPositive, appendFolded(k, w.query.question.Name))
+	return s.limit(w, kindPositive, appendFolded(k, w.query.Question.Name))
 }
 
 // limitError applies the rate limit to a response that depends on no name.
@@ -97,10 +97,10 @@ func (s *Server) limit(w *scratch, kind answerKind, key []byte) limitAction {
 	if w.cookieState == cookieValid || w.signature.key != "" || !w.from.IsValid() {
 		return actionSend
 	}
-	binary.BigEndian.PutUint64(key, clientPrefix(w.from))
+	binary.BigEndian.PutUint64(key, ratelimit.ClientPrefix(w.from))
 	key[8] = byte(kind)
 	p := w.policy
-	if p.rate.allow(maphash.Bytes(p.rate.seed, key), s.clock.ticks.Load()) || p.exempt.Of(w.from) {
+	if p.rate.Allow(key, s.clock.ticks.Load()) || p.exempt.Of(w.from) {
 		return actionSend
 	}
 	// Random, since counting could give one of two clients with alternating queries all replies and
@@ -112,16 +112,6 @@ func (s *Server) limit(w *scratch, kind answerKind, key []byte) limitAction {
 	w.counts.countDrop(dropRate)
 	s.countUseless(w)
 	return actionDrop
-}
-
-// clientPrefix returns the /24 or /56 of an address as a number.
-func clientPrefix(a netip.Addr) uint64 {
-	if a.Is4() || a.Is4In6() {
-		b := a.As4()
-		return 0xff<<56 | uint64(binary.BigEndian.Uint32(b[:])>>8) // distinct from IPv6: ff00::/8 is multicast, which is never a source address
-	}
-	b := a.As16()
-	return binary.BigEndian.Uint64(b[:8]) &^ 0xff
 }
 
 // appendFolded appends a name in a form that ignores case. Some different names become equal, too,

@@ -1,12 +1,13 @@
 package nameserver
 
 import (
+	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/store/record"
 )
 
 // emptyReply returns a reply without records. Over the rate limit it is either dropped or sent
 // unchanged, since TC would not make it shorter.
-func (s *Server) emptyReply(w *scratch, packet []byte, t Transport, code rcode, ede uint16) []byte {
+func (s *Server) emptyReply(w *scratch, packet []byte, t Transport, code message.Rcode, ede uint16) []byte {
 	if s.limitError(w, t) == actionDrop {
 		return nil
 	}
@@ -19,13 +20,13 @@ func (s *Server) limitedReply(w *scratch, packet []byte, t Transport, v limitAct
 	case v == actionDrop:
 		return nil
 	case w.cookieState == cookieClient:
-		return s.buildEmptyReply(w, packet, t, 0, rcodeBadCookie, edeNone)
+		return s.buildEmptyReply(w, packet, t, 0, message.BadCookie, edeNone)
 	}
-	return s.buildEmptyReply(w, packet, t, flagTC, rcodeSuccess, edeNone)
+	return s.buildEmptyReply(w, packet, t, message.FlagTC, message.NoError, edeNone)
 }
 
-func (s *Server) buildEmptyReply(w *scratch, packet []byte, t Transport, flags uint16, code rcode, ede uint16) []byte {
-	w.query.expire, w.query.zoneVer = false, false // there is no answer that they could describe
+func (s *Server) buildEmptyReply(w *scratch, packet []byte, t Transport, flags uint16, code message.Rcode, ede uint16) []byte {
+	w.query.Expire, w.query.ZoneVersion = false, false // there is no answer that they could describe
 	s.beginReply(w, packet, t, ede)
 	return s.finishReply(w, t, flags, code)
 }
@@ -33,53 +34,53 @@ func (s *Server) buildEmptyReply(w *scratch, packet []byte, t Transport, flags u
 // beginReply starts a reply and reserves space for its OPT record.
 func (s *Server) beginReply(w *scratch, packet []byte, t Transport, ede uint16) {
 	m := &w.query
-	limit := maxMessage
+	limit := message.MaxSize
 	if t == UDP {
-		limit = min(m.payloadSize, s.options.MaxUDP)
+		limit = min(m.PayloadSize, s.options.MaxUDP)
 	}
 	limit -= w.signature.size
 	w.options = w.options[:0]
-	if m.edns {
-		if m.nsid && s.options.Identity != "" {
-			w.options = append(w.options, 0, optionNSID, 0, byte(len(s.options.Identity)))
+	if m.EDNS {
+		if m.NSID && s.options.Identity != "" {
+			w.options = append(w.options, 0, message.OptionNSID, 0, byte(len(s.options.Identity)))
 			w.options = append(w.options, s.options.Identity...)
 		}
-		if m.zoneVer {
+		if m.ZoneVersion {
 			w.options = w.version.append(w.options)
 		}
 		if ede != edeNone {
-			w.options = append(w.options, 0, optionEDE, 0, 2, byte(ede>>8), byte(ede))
+			w.options = append(w.options, 0, message.OptionEDE, 0, 2, byte(ede>>8), byte(ede))
 		}
 		if w.cookieState != cookieNone {
-			w.options = append(w.options, 0, optionCookie, 0, cookieSize)
+			w.options = append(w.options, 0, message.OptionCookie, 0, cookieSize)
 			w.options = append(w.options, w.cookie[:]...)
 		}
 		if w.subnet != nil {
 			w.options = w.appendSubnet(w.options)
 		}
-		if m.expire && m.question.Type == record.TypeSOA {
+		if m.Expire && m.Question.Type == record.TypeSOA {
 			s.appendExpire(w)
 		}
-		if m.keepalive && (t == TCP || t == TLS) { // not defined for other transports (RFC 7828 section 3.2.1)
-			w.options = append(w.options, 0, optionKeepalive, 0, 2, byte(s.keepalive>>8), byte(s.keepalive))
+		if m.Keepalive && (t == TCP || t == TLS) { // not defined for other transports (RFC 7828 section 3.2.1)
+			w.options = append(w.options, 0, message.OptionKeepalive, 0, 2, byte(s.keepalive>>8), byte(s.keepalive))
 		}
-		limit -= optSize + len(w.options)
-		if t.Pads(m.padding) {
-			limit -= paddingHeader
+		limit -= message.OPTSize + len(w.options)
+		if t.Pads(m.Padding) {
+			limit -= message.PaddingHeader
 		}
 	}
-	w.message.begin(packet, m.questionSize, limit)
+	w.message.Begin(packet, m.QuestionSize, limit)
 }
 
 // finishReply completes a reply and counts it.
-func (s *Server) finishReply(w *scratch, t Transport, flags uint16, code rcode) []byte {
+func (s *Server) finishReply(w *scratch, t Transport, flags uint16, code message.Rcode) []byte {
 	m := &w.query
-	if m.edns {
-		w.message.writeOPT(s.options.MaxUDP, code, m.do, w.options)
-		if t.Pads(m.padding) {
-			w.message.pad(len(w.options), w.signature.size)
+	if m.EDNS {
+		w.message.WriteOPT(s.options.MaxUDP, code, m.DO, w.options)
+		if t.Pads(m.Padding) {
+			w.message.Buf = message.Pad(w.message.Buf, len(w.options), w.signature.size)
 		}
 	}
-	w.counts.countReply(t, m, code, flags&flagTC != 0)
-	return w.message.end(m, flags, code)
+	w.counts.countReply(t, m, code, flags&message.FlagTC != 0)
+	return w.message.End(m, flags, code)
 }

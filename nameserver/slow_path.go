@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -63,7 +64,7 @@ func (s *Server) answerSlowTCP(c *clientConn, w *scratch, packet []byte) bool {
 // hasValidTSIG reports whether a message is signed with a key of the cluster, which proves that its
 // source address is not forged.
 func (s *Server) hasValidTSIG(w *scratch, packet []byte) bool {
-	if !w.query.signed || s.options.Access == nil {
+	if !w.query.Signed || s.options.Access == nil {
 		return false
 	}
 	snapshot := s.options.Access()
@@ -77,7 +78,7 @@ func (s *Server) hasValidTSIG(w *scratch, packet []byte) bool {
 // answerSlow answers signed messages, transfers and NOTIFYs. After an error the connection must be
 // closed.
 func (s *Server) answerSlow(w *scratch, packet []byte, from netip.AddrPort, t Transport, send func(message []byte) error) (err error) {
-	w.from, w.signature, w.restricted.hidden = from.Addr(), verifiedTSIG{}, false
+	w.from, w.signature, w.clientView.hidden = from.Addr(), verifiedTSIG{}, false
 	if s.taps.Listened() {
 		var done func()
 		send, done = s.tapReplies(packet, from, t, send)
@@ -100,7 +101,7 @@ func (s *Server) answerSlow(w *scratch, packet []byte, from netip.AddrPort, t Tr
 		return s.options.Transfer(packet, from, t, send)
 	case msgNotify:
 		reply := s.options.Notify(packet, from, t)
-		if len(reply) >= headerSize && reply[3]&0xf != 0 && !s.hasValidTSIG(w, packet) && s.limitError(w, t) == actionDrop {
+		if len(reply) >= message.HeaderSize && reply[3]&0xf != 0 && !s.hasValidTSIG(w, packet) && s.limitError(w, t) == actionDrop {
 			return nil // the primaries of a zone are never limited
 		}
 		return s.sendReply(send, reply)
@@ -121,16 +122,16 @@ func (s *Server) answerSlow(w *scratch, packet []byte, from netip.AddrPort, t Tr
 		}
 		return nil
 	case err != nil:
-		reply = s.emptyReply(w, packet, t, rcodeFormErr, edeNone)
+		reply = s.emptyReply(w, packet, t, message.FormErr, edeNone)
 	case sig == nil:
 		reply = s.respond(w, packet, t)
 	case !sig.Good():
-		if reply = s.emptyReply(w, packet, t, rcodeNotAuth, edeNone); reply != nil {
+		if reply = s.emptyReply(w, packet, t, message.NotAuth, edeNone); reply != nil {
 			reply = sig.Sign(reply, time.Now())
 		}
 	default:
 		w.signature = verifiedTSIG{key: client.Key, size: sig.Size()}
-		if w.query.question.Type == record.TypeSOA && s.options.CatchUp != nil {
+		if w.query.Question.Type == record.TypeSOA && s.options.CatchUp != nil {
 			s.options.CatchUp()
 		}
 		if reply = s.respond(w, packet, t); reply != nil {

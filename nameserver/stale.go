@@ -36,7 +36,7 @@ func (s *Server) isStale(w *scratch, view View) bool {
 	if seconds == 0 {
 		return false
 	}
-	expire, ok := lookup.Expire(view, &w.query.question, &w.answer)
+	expire, ok := lookup.Expire(view, &w.query.Question, &w.answer)
 	switch {
 	case !ok:
 		return false // in no local zone

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/eider-dns/eider/nameserver/message"
+	"github.com/eider-dns/eider/nameserver/ratelimit"
 	"github.com/eider-dns/eider/nameserver/xdp"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -47,14 +49,14 @@ var typeClasses = [...]record.Type{
 // rcodeNames are the counted rcodes, in the order of rcodeIndex.
 var rcodeNames = [...]string{"NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED", "YXDOMAIN", "BADVERS", "BADCOOKIE", "NOTAUTH"}
 
-func rcodeIndex(c rcode) int {
+func rcodeIndex(c message.Rcode) int {
 	switch c {
-	case rcodeBadVers:
-		return int(rcodeYXDomain) + 1
-	case rcodeBadCookie:
-		return int(rcodeYXDomain) + 2
-	case rcodeNotAuth:
-		return int(rcodeYXDomain) + 3
+	case message.BadVers:
+		return int(message.YXDomain) + 1
+	case message.BadCookie:
+		return int(message.YXDomain) + 2
+	case message.NotAuth:
+		return int(message.YXDomain) + 3
 	}
 	return int(c)
 }
@@ -82,7 +84,7 @@ type counters struct {
 	dropped      [dropReasons]atomic.Uint64
 	replies      [transports][len(typeClasses) + 1][len(rcodeNames)]atomic.Uint64
 	latency      [latencyBuckets]atomic.Uint64
-	floodSources floodSources
+	floodSources ratelimit.FloodSources
 	_            [64]byte
 }
 
@@ -91,10 +93,10 @@ func (c *counters) sample() bool { return c.received.Add(1)%latencySample == 1 }
 
 func (c *counters) countDrop(r dropReason) { c.dropped[r].Add(1) }
 
-func (c *counters) countReply(t Transport, m *query, code rcode, truncated bool) {
+func (c *counters) countReply(t Transport, m *message.Query, code message.Rcode, truncated bool) {
 	class := uint8(len(typeClasses))
-	if m.question.Type < 256 && m.questionSize > 0 {
-		class = typeClass[m.question.Type]
+	if m.Question.Type < 256 && m.QuestionSize > 0 {
+		class = typeClass[m.Question.Type]
 	}
 	c.replies[t][class][rcodeIndex(code)].Add(1)
 	if truncated {

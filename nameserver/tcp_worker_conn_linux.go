@@ -29,7 +29,8 @@ func (h *workerConn) SetReadDeadline(time.Time) error { return nil }
 // used, since clientConn.from contains the client.
 type detachedConn struct{ *os.File }
 
-func (detachedConn) LocalAddr() net.Addr  { return nil }
+func (detachedConn) LocalAddr() net.Addr { return nil }
+
 func (detachedConn) RemoteAddr() net.Addr { return nil }
 
 // serve answers the received queries of a connection.

@@ -20,6 +20,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/nameserver/message"
 )
 
 // selfSignedCertificate returns a self-signed certificate for ns1.example.org.
@@ -155,7 +157,7 @@ func TestPadding(t *testing.T) {
 			if err := r.Unpack(raw); err != nil {
 				t.Fatal(err)
 			}
-			if has := hasPadding(r); has != padded || padded != (len(raw)%paddingBlock == 0) {
+			if has := hasPadding(r); has != padded || padded != (len(raw)%message.PaddingBlock == 0) {
 				t.Errorf("%s: %d bytes, padded %v, want %v", name, len(raw), has, padded)
 			}
 			for _, network := range []string{"udp", "tcp"} {
@@ -175,17 +177,16 @@ func hasPadding(r *dns.Msg) bool {
 // The longest reply cannot be padded, and the length includes the signature that follows.
 func TestPad(t *testing.T) {
 	for _, tt := range []struct{ size, signature, want int }{
-		{100, 0, paddingBlock},
-		{paddingBlock - paddingHeader, 0, paddingBlock},
-		{paddingBlock - paddingHeader + 1, 0, 2 * paddingBlock},
-		{100, 90, paddingBlock - 90},
-		{maxMessage - paddingHeader, 0, maxMessage},
-		{maxMessage - 10, 0, maxMessage},
+		{100, 0, message.PaddingBlock},
+		{message.PaddingBlock - message.PaddingHeader, 0, message.PaddingBlock},
+		{message.PaddingBlock - message.PaddingHeader + 1, 0, 2 * message.PaddingBlock},
+		{100, 90, message.PaddingBlock - 90},
+		{message.MaxSize - message.PaddingHeader, 0, message.MaxSize},
+		{message.MaxSize - 10, 0, message.MaxSize},
 	} {
-		m := message{buf: make([]byte, tt.size, maxMessage+slack)}
-		m.pad(0, tt.signature)
-		if len(m.buf) != tt.want || int(binary.BigEndian.Uint16(m.buf[tt.size-2:])) != tt.want-tt.size {
-			t.Errorf("%+v: %d bytes", tt, len(m.buf))
+		b := message.Pad(make([]byte, tt.size, message.MaxSize+message.Slack), 0, tt.signature)
+		if len(b) != tt.want || int(binary.BigEndian.Uint16(b[tt.size-2:])) != tt.want-tt.size {
+			t.Errorf("%+v: %d bytes", tt, len(b))
 		}
 	}
 }

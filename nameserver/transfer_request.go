@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -57,30 +58,30 @@ func (t *transferWriter) flush(now time.Time) error {
 	return err
 }
 
-// isTransfer reports whether a query requests a zone transfer over a transport that supports it.
-// AXFR over UDP is undefined (RFC 5936 section 4.2).
-func (m *query) isTransfer(t Transport) bool {
-	return m.question.Type == record.TypeIXFR || m.question.Type == record.TypeAXFR && t != UDP
+// isTransfer reports whether a query type requests a zone transfer over a transport that supports
+// it. AXFR over UDP is undefined (RFC 5936 section 4.2).
+func isTransfer(qtype record.Type, t Transport) bool {
+	return qtype == record.TypeIXFR || qtype == record.TypeAXFR && t != UDP
 }
 
 // refuseTransfer answers a transfer request that acceptsTransfer rejected.
 func (s *Server) refuseTransfer(w *scratch, packet []byte, t Transport) []byte {
 	switch {
 	case t == HTTPS: // supports only one message per response
-		return s.emptyReply(w, packet, t, rcodeRefused, edeProhibited)
-	case !w.query.isTransfer(t):
-		return s.emptyReply(w, packet, t, rcodeNotImp, edeNone)
+		return s.emptyReply(w, packet, t, message.Refused, edeProhibited)
+	case !isTransfer(w.query.Question.Type, t):
+		return s.emptyReply(w, packet, t, message.NotImp, edeNone)
 	case s.options.Transfer != nil: // received over TLS 1.2
 		s.logOldTLS(w)
-		return s.emptyReply(w, packet, t, rcodeRefused, edeProhibited)
+		return s.emptyReply(w, packet, t, message.Refused, edeProhibited)
 	}
-	return s.emptyReply(w, packet, t, rcodeRefused, edeNone)
+	return s.emptyReply(w, packet, t, message.Refused, edeNone)
 }
 
 // logOldTLS logs that a transfer was refused because of the TLS version.
 func (s *Server) logOldTLS(w *scratch) {
 	if s.oldTLSLog.Now(time.Now()) {
-		s.log.LogAttrs(context.Background(), slog.LevelInfo, "transfer refused", slog.String("zone", record.Name(w.query.question.Name).String()), slog.String("from", w.from.String()),
+		s.log.LogAttrs(context.Background(), slog.LevelInfo, "transfer refused", slog.String("zone", record.Name(w.query.Question.Name).String()), slog.String("from", w.from.String()),
 			slog.String("why", "the client uses TLS 1.2; transfers over TLS require 1.3 (RFC 9103 section 7.2)"))
 	}
 }
@@ -89,5 +90,5 @@ func (s *Server) logOldTLS(w *scratch) {
 // answerQuery refuses it.
 func (s *Server) acceptsTransfer(w *scratch, t Transport) bool {
 	m := &w.query
-	return m.isTransfer(t) && t != HTTPS && s.options.Transfer != nil && !w.oldTLS && w.admitted() && (m.signed || m.class == classIN || m.class == classANY)
+	return isTransfer(m.Question.Type, t) && t != HTTPS && s.options.Transfer != nil && !w.oldTLS && w.admitted() && (m.Signed || m.Class == message.ClassIN || m.Class == message.ClassANY)
 }

@@ -3,10 +3,13 @@ package nameserver
 import (
 	"encoding/binary"
 	"net/netip"
+	"runtime"
 	"syscall"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/eider-dns/eider/nameserver/message"
 )
 
 const (
@@ -50,7 +53,7 @@ type batch struct {
 }
 
 func newBatch(maxUDP int) *batch {
-	b := &batch{replySize: maxUDP + slack}
+	b := &batch{replySize: maxUDP + message.Slack}
 	b.replies = make([]byte, batchSize*b.replySize)
 	for i := range batchSize {
 		b.inVec[i].Base = &b.packets[i][0]
@@ -72,8 +75,8 @@ func (s *Server) serveUDP(u udpSocket, w *scratch) {
 	s.raisePriority()
 	b := newBatch(s.options.MaxUDP)
 	b.informScheduler = s.options.PlainThreads
-	own := w.message.buf
-	defer func() { w.message.buf = own }()
+	own := w.message.Buf
+	defer func() { w.message.Buf = own }()
 	for n := 0; !s.stopping(); {
 		n = b.receive(u.handle, u.wildcard, n)
 		if s.stopping() {
@@ -185,7 +188,7 @@ func (b *batch) answer(s *Server, u *udpSocket, w *scratch, i, k int) bool {
 	packet := b.packets[i][:b.in[i].Len]
 	w.key, w.port = b.names.byPacket[i], from.Port()
 	at := k * b.replySize
-	w.message.buf = b.replies[at : at : at+b.replySize]
+	w.message.Buf = b.replies[at : at : at+b.replySize]
 	reply := s.answer(w, packet, from.Addr(), UDP)
 	if reply == nil {
 		switch {
@@ -242,4 +245,32 @@ func addrPort(a *unix.RawSockaddrInet6) netip.AddrPort {
 		return netip.AddrPortFrom(netip.AddrFrom4(v4.Addr), port)
 	}
 	return netip.AddrPortFrom(netip.AddrFrom16(a.Addr), port)
+}
+
+// deferredReply returns a function that sends the reply to packet i later. It copies what it needs,
+// since the batch is reused.
+func (b *batch) deferredReply(u *udpSocket, i int) func(reply []byte) {
+	to := b.from[i]
+	size := b.in[i].Hdr.Namelen
+	fd := u.handle
+	var control []byte
+	if u.wildcard {
+		control = append(control, replySource(b.control[i][:b.in[i].Hdr.Controllen])...)
+	}
+	return func(reply []byte) {
+		vec := unix.Iovec{Base: &reply[0]}
+		vec.SetLen(len(reply))
+		h := unix.Msghdr{Name: (*byte)(unsafe.Pointer(&to)), Namelen: size, Iov: &vec}
+		h.SetIovlen(1)
+		if len(control) > 0 {
+			h.Control = &control[0]
+			h.SetControllen(len(control))
+		}
+		_, _, errno := unix.Syscall(unix.SYS_SENDMSG, uintptr(fd), uintptr(unsafe.Pointer(&h)), 0) // the client retries if the reply is lost
+		if errno == unix.EMSGSIZE && truncateReply(&vec) {
+			_, _, _ = unix.Syscall(unix.SYS_SENDMSG, uintptr(fd), uintptr(unsafe.Pointer(&h)), 0)
+		}
+		runtime.KeepAlive(reply)
+		runtime.KeepAlive(control)
+	}
 }

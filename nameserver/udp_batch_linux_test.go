@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -106,9 +107,9 @@ func TestBatchAnswersAsSingle(t *testing.T) {
 				case 1:
 					p[r.IntN(len(p))] ^= byte(1 << r.IntN(8))
 				case 2:
-					for k, c := range p[headerSize:] {
+					for k, c := range p[message.HeaderSize:] {
 						if c >= 'a' && c <= 'z' && r.IntN(2) == 0 {
-							p[headerSize+k] -= 'a' - 'A'
+							p[message.HeaderSize+k] -= 'a' - 'A'
 						}
 					}
 				}

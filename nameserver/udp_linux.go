@@ -10,8 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	dns "github.com/eider-dns/eider/nameserver/message"
-	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/nameserver/message"
 )
 
 // udpHandle is a blocking descriptor that is not registered with the Go runtime.
@@ -156,44 +155,11 @@ func replySource(control []byte) []byte {
 	return nil
 }
 
-// truncateReply reduces a reply that exceeds the MTU of the interface to its question and OPT
-// record, and sets TC. It returns false if that is not possible, because the reply is signed or has
-// no other records.
+// truncateReply applies message.Truncate to a reply that exceeds the MTU of the interface.
 func truncateReply(v *unix.Iovec) bool {
-	p := unsafe.Slice(v.Base, v.Len)
-	if len(p) < headerSize {
-		return false
+	size, ok := message.Truncate(unsafe.Slice(v.Base, v.Len))
+	if ok {
+		v.SetLen(size)
 	}
-	end := headerSize
-	for range binary.BigEndian.Uint16(p[4:]) {
-		if end = dns.SkipName(p, end); end < 0 {
-			return false
-		}
-		end += 4
-	}
-	records := int(binary.BigEndian.Uint16(p[6:])) + int(binary.BigEndian.Uint16(p[8:])) + int(binary.BigEndian.Uint16(p[10:]))
-	opts, size := uint16(0), end
-	for at := end; records > 0; records-- {
-		fixed := dns.SkipName(p, at)
-		if fixed < 0 || fixed+10 > len(p) {
-			return false
-		}
-		next := fixed + 10 + int(binary.BigEndian.Uint16(p[fixed+8:]))
-		switch record.Type(binary.BigEndian.Uint16(p[fixed:])) {
-		case record.TypeTSIG:
-			return false
-		case record.TypeOPT:
-			opts++
-			size += copy(p[size:], p[at:next])
-		}
-		at = next
-	}
-	if size == len(p) {
-		return false
-	}
-	binary.BigEndian.PutUint16(p[2:], binary.BigEndian.Uint16(p[2:])|flagTC)
-	clear(p[6:10])
-	binary.BigEndian.PutUint16(p[10:], opts)
-	v.SetLen(size)
-	return true
+	return ok
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/nameserver/message"
 )
 
 func updateMessage(id uint16) *dns.Msg {
@@ -66,7 +68,7 @@ func TestWaitingUpdatesDoNotBlockQueries(t *testing.T) {
 	}
 	finish()
 	_ = conn.SetReadDeadline(time.Now().Add(testTimeout))
-	if n, err := conn.Read(make([]byte, 512)); err != nil || n != headerSize {
+	if n, err := conn.Read(make([]byte, 512)); err != nil || n != message.HeaderSize {
 		t.Errorf("the answer over UDP: %d, %v", n, err)
 	}
 	if st := s.Stats(); st.Updates < maxUpdates || st.UpdatesDropped == 0 {

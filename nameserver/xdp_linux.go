@@ -9,6 +9,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/eider-dns/eider/nameserver/message"
+	"github.com/eider-dns/eider/nameserver/ratelimit"
 	"github.com/eider-dns/eider/nameserver/xdp"
 )
 
@@ -48,8 +50,8 @@ type xdpBatch struct {
 // serveXDP is a worker like serveUDP, but uses AF_XDP rings instead of a socket.
 func (s *Server) serveXDP(i *xdp.Interface, q *xdp.Queue, sockets []udpSocket, w *scratch) {
 	s.raisePriority()
-	own := w.message.buf
-	defer func() { w.message.buf = own }()
+	own := w.message.Buf
+	defer func() { w.message.Buf = own }()
 	b := new(xdpBatch)
 	for n := 0; !s.stopping(); {
 		busy := time.Duration(0)
@@ -105,7 +107,7 @@ func (s *Server) answerFrame(i *xdp.Interface, q *xdp.Queue, b *xdpBatch, k int,
 		return
 	}
 	w.key, w.port = b.names.byPacket[k], h.From.Port()
-	w.message.buf = out[h.Start:h.Start:len(out)]
+	w.message.Buf = out[h.Start:h.Start:len(out)]
 	reply := s.answer(w, packet, h.From.Addr(), UDP)
 	switch {
 	case reply == nil:
@@ -150,10 +152,8 @@ func (u *udpSocket) sendFrom(from netip.Addr, to netip.AddrPort) func(reply []by
 	return func(reply []byte) {
 		_, err := unix.SendmsgN(fd, reply, control, sockaddr, 0) // the client retries if the reply is lost
 		if err == unix.EMSGSIZE {
-			vec := unix.Iovec{Base: &reply[0]}
-			vec.SetLen(len(reply))
-			if truncateReply(&vec) {
-				_, _ = unix.SendmsgN(fd, reply[:vec.Len], control, sockaddr, 0)
+			if size, ok := message.Truncate(reply); ok {
+				_, _ = unix.SendmsgN(fd, reply[:size], control, sockaddr, 0)
 			}
 		}
 	}
@@ -163,7 +163,7 @@ func (u *udpSocket) sendFrom(from netip.Addr, to netip.AddrPort) func(reply []by
 func (s *Server) filterSourcesXDP(prefixes []uint64) error {
 	var errs []error
 	for _, i := range s.xdp {
-		errs = append(errs, i.HoldOff(prefixesOf(prefixes)))
+		errs = append(errs, i.HoldOff(ratelimit.PrefixesOf(prefixes)))
 	}
 	return errors.Join(errs...)
 }

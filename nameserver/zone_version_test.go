@@ -7,13 +7,15 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/nameserver/message"
 )
 
 // versionOf returns the ZONEVERSION option of a reply: label count and serial. ok is false if there
 // is none.
 func versionOf(t *testing.T, reply []byte) (labels int, serial uint32, ok bool) {
 	t.Helper()
-	at := bytes.LastIndex(reply, []byte{0, optionVersion, 0, versionSize})
+	at := bytes.LastIndex(reply, []byte{0, message.OptionVersion, 0, versionSize})
 	if at < 0 {
 		return 0, 0, false
 	}
@@ -60,7 +62,7 @@ func TestZoneVersion(t *testing.T) {
 				m.Question[0].Qclass = tt.class
 				m.SetEdns0(1232, true)
 				if requested {
-					m.IsEdns0().Option = append(m.IsEdns0().Option, &dns.EDNS0_LOCAL{Code: optionVersion, Data: tt.data})
+					m.IsEdns0().Option = append(m.IsEdns0().Option, &dns.EDNS0_LOCAL{Code: message.OptionVersion, Data: tt.data})
 				}
 				p, err := m.Pack()
 				if err != nil {

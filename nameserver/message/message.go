@@ -1,8 +1,7 @@
-// Package message contains constants of the DNS message format (RFC 1035 section 4.1, RFC 6895) and
-// functions for parsing and padding messages.
+// Package message implements the DNS message format (RFC 1035 section 4.1, RFC 6895): constants, a
+// parser for queries and an encoder for replies. Neither allocates.
 //
-// It defines no message type: each package parses messages for its own purpose. It must not depend
-// on sockets or zones.
+// It must not depend on sockets or the store.
 package message
 
 import "github.com/eider-dns/eider/store/record"
@@ -60,6 +59,7 @@ const (
 	OptionNSID      = 3  // RFC 5001
 	OptionSubnet    = 8  // RFC 7871
 	OptionExpire    = 9  // RFC 7314
+	OptionCookie    = 10 // RFC 7873
 	OptionKeepalive = 11 // RFC 7828
 	OptionPadding   = 12 // RFC 7830
 	OptionEDE       = 15 // RFC 8914

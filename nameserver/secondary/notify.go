@@ -72,7 +72,7 @@ func (p *Puller) Notify(packet []byte, from netip.AddrPort, t access.Transport) 
 	if end == headerSize {
 		clear(reply[4:6])
 	}
-	if _, options, edns := tsig.Options(packet); edns { // RFC 6891 section 6.1.1
+	if _, options, edns := message.FindOPT(packet); edns { // RFC 6891 section 6.1.1
 		reply[11] = 1
 		reply = append(reply, optNone...)
 		if t.Pads(message.HasOption(options, message.OptionPadding)) {

@@ -219,7 +219,7 @@ func (a *request) check(view View) (code rcode, decided bool) {
 		return 0, true
 	}
 	a.sig, a.client = sig, access.Who{From: a.from.Addr().Unmap(), TLS: a.transport.Encrypted()}
-	version, options, edns := tsig.Options(a.msg)
+	version, options, edns := dns.FindOPT(a.msg)
 	a.message.edns, a.message.padded = edns, a.transport.Pads(dns.HasOption(options, dns.OptionPadding))
 	signed := 0
 	if sig != nil {

@@ -1,4 +1,4 @@
-package nameserver
+package message
 
 import (
 	"encoding/binary"
@@ -9,14 +9,14 @@ import (
 // and the significant bytes of the address (RFC 7871 section 6).
 const (
 	subnetFixed = 4
-	maxSubnet   = subnetFixed + 16
+	MaxSubnet   = subnetFixed + 16
 
 	familyIPv4, familyIPv6 = 1, 2
 )
 
-// parseSubnet parses the option of a query. known is false if the address family is unsupported; ok
+// ParseSubnet parses the option of a query. known is false if the address family is unsupported; ok
 // is false if the option is malformed and the query must get FORMERR.
-func parseSubnet(b []byte) (client netip.Addr, length int, known, ok bool) {
+func ParseSubnet(b []byte) (client netip.Addr, length int, known, ok bool) {
 	if len(b) < subnetFixed {
 		return client, 0, false, false
 	}
@@ -43,13 +43,4 @@ func parseSubnet(b []byte) (client netip.Addr, length int, known, ok bool) {
 		return client, 0, true, false
 	}
 	return client, length, true, true
-}
-
-// appendSubnet appends the option of the reply: a copy of the query's with the scope of the answer.
-func (w *scratch) appendSubnet(dst []byte) []byte {
-	dst = append(dst, 0, optionSubnet, 0, byte(len(w.subnet)))
-	start := len(dst)
-	dst = append(dst, w.subnet...)
-	dst[start+3] = w.scope
-	return dst
 }

@@ -4,8 +4,41 @@ import (
 	"encoding/binary"
 
 	"github.com/eider-dns/eider/nameserver/lookup"
+	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/store/record"
 )
+
+// appendSubnet appends the option of the reply: a copy of the query's with the scope of the answer.
+func (w *scratch) appendSubnet(dst []byte) []byte {
+	dst = append(dst, 0, message.OptionSubnet, 0, byte(len(w.subnet)))
+	start := len(dst)
+	dst = append(dst, w.subnet...)
+	dst[start+3] = w.scope
+	return dst
+}
+
+// appendExpire adds the EXPIRE option: the value of the SOA, since every node is a primary (RFC
+// 7314 section 3), or the remaining time if this is a secondary zone (section 4).
+func (s *Server) appendExpire(w *scratch) {
+	if len(w.answer.Answer) == 0 || w.answer.Answer[0].Set == nil || w.answer.Answer[0].Type != record.TypeSOA {
+		return
+	}
+	it := w.answer.Answer[0].Set.Data()
+	if !it.Next() {
+		return
+	}
+	soa, ok := record.ParseSOA(it.RData())
+	if !ok {
+		return
+	}
+	if zone, labels := w.answer.Asked(); labels >= 0 && s.options.Left != nil {
+		if left, secondary := s.options.Left(zone); secondary {
+			soa.Expire = left
+		}
+	}
+	w.options = append(w.options, 0, message.OptionExpire, 0, 4)
+	w.options = binary.BigEndian.AppendUint32(w.options, soa.Expire)
+}
 
 // versionSize is the length of the ZONEVERSION option's data: label count, type and serial (RFC
 // 9660 section 2).
@@ -47,6 +80,6 @@ func (v *zoneVersion) find(view lookup.Reader, a *lookup.Answer, qname []byte) b
 
 // append appends the option to dst.
 func (v *zoneVersion) append(dst []byte) []byte {
-	dst = append(dst, 0, optionVersion, 0, versionSize, byte(v.labels), versionSerial)
+	dst = append(dst, 0, message.OptionVersion, 0, versionSize, byte(v.labels), versionSerial)
 	return binary.BigEndian.AppendUint32(dst, v.serial)
 }

@@ -1,4 +1,4 @@
-package nameserver
+package message
 
 import (
 	"encoding/binary"
@@ -110,10 +110,10 @@ func (t *nameTable) append(b, wire []byte) []byte {
 
 // addQuestion adds the suffixes of the question's name.
 func (t *nameTable) addQuestion(b []byte) {
-	labels := t.split(b[headerSize:])
+	labels := t.split(b[HeaderSize:])
 	keep := min(labels, maxSuffixes/2)
 	for l := range keep {
-		t.hash[keep-1-l], t.offset[keep-1-l] = t.hashes[l], headerSize+uint16(t.starts[l])
+		t.hash[keep-1-l], t.offset[keep-1-l] = t.hashes[l], HeaderSize+uint16(t.starts[l])
 	}
 	t.count = keep
 }

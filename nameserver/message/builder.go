@@ -1,0 +1,193 @@
+package message
+
+import (
+	"encoding/binary"
+
+	"github.com/eider-dns/eider/nameserver/lookup"
+	"github.com/eider-dns/eider/store/record"
+)
+
+const (
+	OPTSize = 11 // size of an OPT record without options in bytes
+
+	// Slack is the number of bytes by which a record with compressible names can exceed the limit
+	// before this is detected: owner, fixed part, two names, five numbers.
+	Slack = 3*record.MaxName + 10 + 20
+)
+
+// Builder encodes a reply into reusable memory.
+type Builder struct {
+	Buf   []byte // capacity MaxSize+Slack; append must never grow it beyond that
+	limit int    // maximum size without the OPT record, in bytes
+	count [3]uint16
+	names nameTable
+}
+
+// Begin writes the header and an exact copy of the question.
+func (m *Builder) Begin(packet []byte, questionSize, limit int) {
+	m.Buf = append(m.Buf[:0], packet[:HeaderSize+questionSize]...)
+	binary.BigEndian.PutUint64(m.Buf[4:], 0)
+	if questionSize > 0 {
+		m.Buf[5] = 1
+	}
+	m.limit = limit
+	m.count = [3]uint16{}
+	m.names.reset()
+}
+
+// WriteSections writes the RRsets of an answer until one does not fit. It returns false if a
+// required one is missing (RFC 2181 section 9): any in the answer or authority section, or
+// in-domain glue (RFC 9471 section 3).
+func (m *Builder) WriteSections(a *lookup.Answer) (whole bool) {
+	for i, entries := range [2][]lookup.Entry{a.Answer, a.Authority} {
+		for k := range entries {
+			if !m.writeRRset(&entries[k], i) {
+				return false
+			}
+		}
+	}
+	mark := len(m.Buf)
+	for k := range a.Additional {
+		if e := &a.Additional[k]; !m.writeRRset(e, 2) && e.Required {
+			return m.writeRequiredFirst(a, mark)
+		}
+	}
+	return true
+}
+
+// writeRequiredFirst writes the additional section again, starting at mark and with the required
+// RRsets first. It is called if these did not fit after the others.
+func (m *Builder) writeRequiredFirst(a *lookup.Answer, mark int) (whole bool) {
+	m.Buf, m.count[2] = m.Buf[:mark], 0
+	m.names.truncate(mark)
+	whole = true
+	for _, required := range [2]bool{true, false} {
+		for k := range a.Additional {
+			if e := &a.Additional[k]; e.Required == required && !m.writeRRset(e, 2) && required {
+				whole = false
+			}
+		}
+	}
+	return whole
+}
+
+// writeRRset writes an RRset with its signatures, or nothing if it does not fit.
+func (m *Builder) writeRRset(e *lookup.Entry, section int) bool {
+	mark, count := len(m.Buf), m.count[section]
+	if m.writeRecords(e, section) {
+		return true
+	}
+	m.Buf, m.count[section] = m.Buf[:mark], count
+	m.names.truncate(mark)
+	return false
+}
+
+func (m *Builder) writeRecords(e *lookup.Entry, section int) bool {
+	owner := ownerRef{entry: e}
+	if e.Tail >= 0 && len(e.Owner) > 1 {
+		owner.pointer = 0xc000 | uint16(HeaderSize+e.Tail)
+	}
+	if e.Set == nil {
+		m.count[section]++
+		return m.writeRecord(&owner, record.TypeCNAME, e.TTL, e.Target)
+	}
+	if !e.OnlySigs {
+		it := e.Set.Data()
+		for it.Next() {
+			if !m.writeRecord(&owner, e.Type, e.TTL, it.RData()) {
+				return false
+			}
+			m.count[section]++
+		}
+	}
+	if e.Sigs {
+		it := e.Set.Sigs()
+		for it.Next() {
+			if !m.writeRecord(&owner, record.TypeRRSIG, e.TTL, it.RData()) {
+				return false
+			}
+			m.count[section]++
+		}
+	}
+	return true
+}
+
+// ownerRef is the owner name of an RRset. After the first record it is written as a pointer.
+type ownerRef struct {
+	entry   *lookup.Entry
+	pointer uint16 // 0: not written yet
+}
+
+func (m *Builder) writeRecord(owner *ownerRef, t record.Type, ttl uint32, rdata []byte) bool {
+	start := len(m.Buf)
+	if start+2+10 > m.limit {
+		return false
+	}
+	switch {
+	case owner.pointer != 0:
+		m.Buf = append(m.Buf, byte(owner.pointer>>8), byte(owner.pointer))
+	case len(owner.entry.Owner) == 1:
+		m.Buf = append(m.Buf, 0)
+	default:
+		m.Buf = m.names.append(m.Buf, owner.entry.Owner)
+		if m.Buf[start] >= 0xc0 {
+			owner.pointer = binary.BigEndian.Uint16(m.Buf[start:])
+		} else if start <= maxPointer {
+			owner.pointer = 0xc000 | uint16(start)
+		}
+	}
+	m.Buf = append(m.Buf, byte(t>>8), byte(t), 0, ClassIN, byte(ttl>>24), byte(ttl>>16), byte(ttl>>8), byte(ttl), byte(len(rdata)>>8), byte(len(rdata)))
+	offset, count := record.CompressibleNames(t)
+	if count == 0 {
+		if len(m.Buf)+len(rdata) > m.limit {
+			return false
+		}
+		m.Buf = append(m.Buf, rdata...)
+		return true
+	}
+	length := len(m.Buf) // the two bytes before it are set once the length is known
+	m.Buf = append(m.Buf, rdata[:offset]...)
+	rdata = rdata[offset:]
+	for range count {
+		end := NameEnd(rdata, 0)
+		m.Buf = m.names.append(m.Buf, rdata[:end])
+		rdata = rdata[end:]
+	}
+	m.Buf = append(m.Buf, rdata...)
+	binary.BigEndian.PutUint16(m.Buf[length-2:], uint16(len(m.Buf)-length))
+	return len(m.Buf) <= m.limit
+}
+
+// WriteOPT writes the OPT record of a reply; options are encoded options.
+func (m *Builder) WriteOPT(size int, code Rcode, do bool, options []byte) {
+	var flags byte
+	if do {
+		flags = 0x80
+	}
+	m.Buf = append(m.Buf, 0, 0, byte(record.TypeOPT), byte(size>>8), byte(size), byte(code>>4), 0, flags, 0,
+		byte(len(options)>>8), byte(len(options)))
+	m.Buf = append(m.Buf, options...)
+	m.count[2]++
+}
+
+// WriteChaosTXT writes a TXT record of class CH for the name of the question to the answer section.
+// It returns false if the record does not fit.
+func (m *Builder) WriteChaosTXT(rdata []byte) bool {
+	if len(m.Buf)+12+len(rdata) > m.limit {
+		return false
+	}
+	m.Buf = append(m.Buf, 0xc0, HeaderSize, 0, byte(record.TypeTXT), 0, ClassCH, 0, 0, 0, 0, byte(len(rdata)>>8), byte(len(rdata)))
+	m.Buf = append(m.Buf, rdata...)
+	m.count[0]++
+	return true
+}
+
+// End fills in the header and returns the message.
+func (m *Builder) End(q *Query, flags uint16, code Rcode) []byte {
+	flags |= FlagQR | q.flags&(FlagRD|FlagCD) | uint16(q.Opcode)<<11 | uint16(code)&15
+	binary.BigEndian.PutUint16(m.Buf[2:], flags)
+	for i, n := range m.count {
+		binary.BigEndian.PutUint16(m.Buf[6+2*i:], n)
+	}
+	return m.Buf
+}

@@ -1,0 +1,227 @@
+package message
+
+import (
+	"encoding/binary"
+
+	"github.com/eider-dns/eider/nameserver/lookup"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Rcode is a response code, including extended ones (RFC 6895 section 2.3).
+type Rcode uint16
+
+// maxRecords is the maximum number of records after the question of a query: OPT, TSIG or SIG(0),
+// and the SOA of an IXFR. Queries with more get FORMERR.
+const maxRecords = 8
+
+// Sizes of cookies in bytes (RFC 7873 section 4).
+const (
+	ClientCookieSize = 8
+	minServerCookie  = 8
+	maxServerCookie  = 32
+)
+
+// Query is a parsed message. Fields that could not be parsed keep their zero value.
+type Query struct {
+	flags  uint16
+	Opcode int
+
+	QuestionSize int // size of the question section in bytes; 0 if it could not be parsed
+	Question     lookup.Question
+	Class        uint16
+
+	EDNS        bool // has an OPT record (RFC 6891)
+	version     uint8
+	PayloadSize int  // largest UDP reply that the client accepts, in bytes
+	DO          bool // DNSSEC OK
+	NSID        bool // requests NSID (RFC 5001)
+	ZoneVersion bool // requests ZONEVERSION (RFC 9660)
+
+	Signed     bool   // has a TSIG record (RFC 8945)
+	Expire     bool   // requests the expire time of the zone (RFC 7314)
+	Keepalive  bool   // requests the idle timeout of the connection (RFC 7828)
+	Padding    bool   // requests padding, if the transport is encrypted (RFC 7830)
+	Cookie     []byte // the COOKIE option, or nil (RFC 7873)
+	Subnet     []byte // the client subnet option, or nil (RFC 7871)
+	CookieOnly bool   // has no question, only a cookie (RFC 7873 section 5.4)
+}
+
+// ParseHeader resets m and parses the header. It reports whether the message is a query. Replies and
+// messages that are too short get no answer, so that two servers cannot answer each other in a loop.
+func (m *Query) ParseHeader(p []byte) bool {
+	*m = Query{PayloadSize: MinUDP}
+	if len(p) < HeaderSize {
+		return false
+	}
+	m.flags = binary.BigEndian.Uint16(p[2:])
+	m.Opcode = int(m.flags >> 11 & 15)
+	return m.flags&FlagQR == 0
+}
+
+// Parse parses everything after the header in one pass. It retains parts of p.
+func (m *Query) Parse(p []byte) Rcode {
+	if m.Opcode != OpcodeQuery {
+		return m.parseUnsupported(p)
+	}
+	switch binary.BigEndian.Uint16(p[4:]) { // RFC 9619
+	case 0:
+		return m.parseCookieOnly(p)
+	case 1:
+	default:
+		return m.parseOPTOnly(p, FormErr)
+	}
+	at := m.parseQuestion(p)
+	if at < 0 {
+		return FormErr
+	}
+	return m.parseRecords(p, at)
+}
+
+// parseQuestion parses the only question and returns its end, or -1 if it is malformed.
+func (m *Query) parseQuestion(p []byte) int {
+	at := NameEnd(p, HeaderSize)
+	if at < 0 || at+4 > len(p) {
+		return -1
+	}
+	m.Question.Name = p[HeaderSize:at]
+	m.Question.Type = record.Type(binary.BigEndian.Uint16(p[at:]))
+	m.Class = binary.BigEndian.Uint16(p[at+2:])
+	at += 4
+	m.QuestionSize = at - HeaderSize
+	return at
+}
+
+// parseUnsupported parses a message of an opcode that is not implemented, with or without a
+// question: some opcodes use none (RFC 8490 section 5.4). EDNS applies to all opcodes (RFC 6891
+// section 7).
+func (m *Query) parseUnsupported(p []byte) Rcode {
+	at := HeaderSize
+	switch binary.BigEndian.Uint16(p[4:]) {
+	case 0:
+	case 1:
+		if at = m.parseQuestion(p); at < 0 {
+			return NotImp
+		}
+	default:
+		return m.parseOPTOnly(p, NotImp)
+	}
+	if m.parseRecords(p, at) == BadVers {
+		return BadVers
+	}
+	return NotImp
+}
+
+// parseOPTOnly looks for an OPT record in a message that is otherwise not parsed: every reply to a
+// client that sent one must contain one (RFC 6891 section 7).
+func (m *Query) parseOPTOnly(p []byte, code Rcode) Rcode {
+	version, _, ok := FindOPT(p)
+	if m.EDNS = ok; version != 0 {
+		return BadVers
+	}
+	return code
+}
+
+// parseCookieOnly parses a query without a question, which is valid only with a cookie.
+func (m *Query) parseCookieOnly(p []byte) Rcode {
+	code := m.parseRecords(p, HeaderSize)
+	if m.CookieOnly = code == NoError && m.Cookie != nil; code == NoError && !m.CookieOnly {
+		return FormErr
+	}
+	return code
+}
+
+// NameEnd returns the end of the uncompressed name at p[at:], or -1 if it is malformed. The name in
+// a question cannot be compressed, since there is nothing before it.
+func NameEnd(p []byte, at int) int {
+	for i := at; i < len(p) && i-at < record.MaxName; i += int(p[i]) + 1 {
+		if p[i] == 0 {
+			return i + 1
+		}
+		if p[i] > record.MaxLabel {
+			return -1
+		}
+	}
+	return -1
+}
+
+// parseRecords parses the sections after the question, at p[at:]. Only OPT and TSIG matter.
+func (m *Query) parseRecords(p []byte, at int) Rcode {
+	before := int(binary.BigEndian.Uint16(p[6:])) + int(binary.BigEndian.Uint16(p[8:])) // records in the answer and authority sections
+	additional := int(binary.BigEndian.Uint16(p[10:]))
+	if before+additional > maxRecords {
+		return m.parseOPTOnly(p, FormErr)
+	}
+	for i := range before + additional {
+		root := at < len(p) && p[at] == 0
+		if at = SkipName(p, at); at < 0 || at+10 > len(p) {
+			return FormErr
+		}
+		fixed, length := p[at:at+10], int(binary.BigEndian.Uint16(p[at+8:]))
+		if at += 10; at+length > len(p) {
+			return FormErr
+		}
+		switch record.Type(binary.BigEndian.Uint16(fixed)) {
+		case record.TypeTSIG:
+			m.Signed = true // the slow path verifies it
+		case record.TypeOPT:
+			if m.EDNS || !root || i < before || !m.ParseOptions(p[at:at+length]) { // RFC 6891 section 6.1.1
+				m.EDNS = true
+				return FormErr
+			}
+			m.EDNS = true
+			m.PayloadSize = max(MinUDP, int(binary.BigEndian.Uint16(fixed[2:])))
+			m.version = fixed[5]
+			m.DO = fixed[6]&0x80 != 0
+			m.Question.DNSSEC = m.DO
+		}
+		at += length
+	}
+	if m.version != 0 {
+		return BadVers // RFC 6891 section 6.1.3
+	}
+	return NoError
+}
+
+// ParseOptions parses the options of an OPT record and ignores unknown ones (RFC 6891 section
+// 6.1.2). It returns false if they are malformed.
+func (m *Query) ParseOptions(b []byte) bool {
+	for len(b) > 0 {
+		if len(b) < 4 {
+			return false
+		}
+		code, n := binary.BigEndian.Uint16(b), 4+int(binary.BigEndian.Uint16(b[2:]))
+		if len(b) < n {
+			return false
+		}
+		switch code {
+		case OptionNSID:
+			m.NSID = true
+		case OptionVersion:
+			m.ZoneVersion = true // regardless of its content (RFC 9660 section 3.2)
+		case OptionSubnet:
+			if m.Subnet == nil {
+				m.Subnet = b[4:n]
+			}
+		case OptionExpire:
+			m.Expire = true
+		case OptionKeepalive:
+			m.Keepalive = true
+		case OptionPadding:
+			m.Padding = true
+		case OptionCookie:
+			if !validCookieLength(n - 4) {
+				return false // RFC 7873 section 5.2.2
+			}
+			if m.Cookie == nil { // only the first one is used (RFC 7873 section 5.2)
+				m.Cookie = b[4:n]
+			}
+		}
+		b = b[n:]
+	}
+	return true
+}
+
+// validCookieLength reports whether a COOKIE option may have n bytes (RFC 7873 section 5.2.2).
+func validCookieLength(n int) bool {
+	return n == ClientCookieSize || n >= ClientCookieSize+minServerCookie && n <= ClientCookieSize+maxServerCookie
+}

@@ -1,0 +1,85 @@
+// Package ratelimit limits the rate of responses and detects floods, without locks or allocations
+// per packet. The caller decides which responses are counted together.
+package ratelimit
+
+import (
+	"hash/maphash"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// lineCount times ways buckets are the memory of a Limiter: 1 MiB for all workers. A
+	// bucket matters only for one second after its last use.
+	lineCount = 1 << 14
+	// ways is the number of buckets per cache line; a key can be in any bucket of its line.
+	ways = 8
+	// maxTries limits the retries after another worker changed the same bucket. After that the
+	// response is sent without being counted.
+	maxTries = 4
+	// burstTime is the time for which an idle client accumulates unused responses.
+	burstTime = time.Second
+
+	timeBits = 40 // bits of a bucket that hold the time in microseconds: 12 days
+	timeMask = 1<<timeBits - 1
+)
+
+// Limiter is a fixed table that limits the rate of each key. A bucket is one word, changed by
+// compare-and-swap: the upper bits of the key, and the time at which all admitted responses are
+// paid off at the allowed rate (generic cell rate algorithm). So nothing needs to be refilled,
+// cleaned up or locked, and a bucket whose time has passed counts as empty.
+//
+// If all buckets of a line are in use, the one with the earliest time is replaced: keys that occur
+// once give way to limited ones, so a flood from many addresses cannot displace a limit.
+type Limiter struct {
+	lines    [lineCount][ways]atomic.Uint64
+	seed     maphash.Seed // random, so that clients cannot predict which keys share a line
+	interval uint64       // cost of a response in microseconds
+}
+
+// New returns a limiter for rate responses per second and key, at least 1.
+func New(rate int) *Limiter {
+	return &Limiter{seed: maphash.MakeSeed(), interval: max(uint64(time.Second/time.Microsecond)/uint64(rate), 1)}
+}
+
+// Allow counts a response for key at the time now, in microseconds. It returns false if the response
+// exceeds the limit.
+func (l *Limiter) Allow(key []byte, now uint64) bool { return l.allow(maphash.Bytes(l.seed, key), now) }
+
+// allow is Allow for the hash of a key.
+func (l *Limiter) allow(key, now uint64) bool {
+	const burst = int64(burstTime / time.Microsecond)
+	line, tag := &l.lines[key%lineCount], key>>timeBits
+	for range maxTries {
+		at, old, ahead := 0, uint64(0), int64(0)
+		earliest := int64(1) << 62
+		for i := range line {
+			word := line[i].Load()
+			spent := aheadOf(word, now)
+			if spent > burst+int64(l.interval) || word == 0 {
+				spent = -1 << timeBits // never used, or so old that the time has wrapped around
+			}
+			if word>>timeBits == tag && word != 0 {
+				at, old, ahead = i, word, spent
+				break
+			}
+			if spent < earliest {
+				at, old, ahead, earliest = i, word, 0, spent
+			}
+		}
+		ahead = max(ahead, 0) + int64(l.interval)
+		if ahead > burst {
+			return false
+		}
+		if line[at].CompareAndSwap(old, tag<<timeBits|(now+uint64(ahead))&timeMask) {
+			return true
+		}
+	}
+	return true
+}
+
+// aheadOf returns by how many microseconds the time in a bucket is ahead of now, negative if it has
+// passed.
+func aheadOf(word, now uint64) int64 {
+	return int64((word-now)<<(64-timeBits)) >> (64 - timeBits)
+}
