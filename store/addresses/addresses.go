@@ -16,6 +16,14 @@ type Set struct {
 	Weighted bool         // the POOL has weights
 }
 
+// RData returns the rdata of the common addresses, for each of Types.
+func (s *Set) RData() (data [2][][]byte) {
+	for _, a := range s.Common {
+		data[familyOf(a)] = append(data[familyOf(a)], a.AsSlice())
+	}
+	return data
+}
+
 // Share is an address that part of the clients get.
 type Share struct {
 	netip.Addr
@@ -144,8 +152,8 @@ func (s *Source) target(observed func(record.Subject) (record.Observation, bool)
 // Types lists the types of address records that a POOL or an ALIAS generates.
 var Types = [...]record.Type{record.TypeA, record.TypeAAAA}
 
-// FamilyOf returns the index in Types for an address.
-func FamilyOf(a netip.Addr) int {
+// familyOf returns the index in Types for an address.
+func familyOf(a netip.Addr) int {
 	if a.Is4() {
 		return 0
 	}
@@ -154,7 +162,7 @@ func FamilyOf(a netip.Addr) int {
 
 // TypeOf returns the record type of an address.
 func TypeOf(a netip.Addr) record.Type {
-	return Types[FamilyOf(a)]
+	return Types[familyOf(a)]
 }
 
 // MayGenerate reports whether a POOL or an ALIAS can generate addresses of a type.

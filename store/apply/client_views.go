@@ -52,15 +52,12 @@ func (b *batchState) setViewRecords(tg target) error {
 }
 
 // viewRecords returns a copy of the VIEW records of a name.
-func (b *batchState) viewRecords(tg *target) (list [][]byte) {
+func (b *batchState) viewRecords(tg *target) [][]byte {
 	set, had, _ := b.find(tg.z, tg.name, record.TypeView)
 	if !had {
 		return nil
 	}
-	for it := set.Data(); it.Next(); {
-		list = append(list, bytes.Clone(it.RData()))
-	}
-	return list
+	return cloneRData(set)
 }
 
 // removeViewRecords removes VIEW records regardless of their TTL (record.WithoutInViews).
@@ -222,8 +219,8 @@ func (b *batchState) generateInViews(z *zoneState, owner record.Name, name []byt
 			}
 		}
 	}
-	everybody := layout.AppendShares(nil, z.id, name, "")
-	return b.replaceViewRRsets(prefix, func(key []byte) bool { return !bytes.HasPrefix(key, everybody) }, generated)
+	common := layout.AppendShares(nil, z.id, name, "")
+	return b.replaceViewRRsets(prefix, func(key []byte) bool { return !bytes.HasPrefix(key, common) }, generated)
 }
 
 // replaceViewRRsets replaces the RRsets whose keys have the prefix and that accepts selects. It
@@ -241,7 +238,7 @@ func (b *batchState) replaceViewRRsets(prefix []byte, accepts func(key []byte) b
 	}
 	for _, key := range slices.Sorted(maps.Keys(generated)) {
 		old, had := b.tree.Get([]byte(key))
-		if had && sameUnsigned(old, generated[key]) {
+		if had && bytes.Equal(appendUnsigned(nil, old, record.Root, record.TypeView), generated[key]) {
 			continue
 		}
 		changed = b.put([]byte(key), generated[key]) || changed
@@ -260,14 +257,6 @@ func (b *batchState) markViewsChanged(z *zoneState, name []byte) {
 	if b.signingScope != nil && b.clusterSigns(z.apexKey) {
 		b.signingScope.zone(z.apexKey).add(b.signingScope, layout.AppendSet(nil, layout.Maker, z.id, name, record.TypeView))
 	}
-}
-
-// sameUnsigned reports whether two sets have the same TTL and records. The signatures of the first
-// one are ignored.
-func sameUnsigned(signed, set record.Set) bool {
-	s := signed.RRset(record.Root, record.TypeView)
-	s.Sigs = nil
-	return bytes.Equal(s.Append(nil), set)
 }
 
 // signViewRRset sets the signatures of an RRset in a view.
@@ -316,10 +305,7 @@ func (b *batchState) generateForView(z *zoneState, name []byte, v *record.InView
 	addresses.ShareSets(m.Shares, v.View, func(view string, t record.Type, data [][]byte) {
 		put(&record.InView{View: view, TTL: v.TTL}, t, data)
 	})
-	var data [2][][]byte
-	for _, a := range m.Common {
-		data[addresses.FamilyOf(a)] = append(data[addresses.FamilyOf(a)], a.AsSlice())
-	}
+	data := m.RData()
 	put(v, record.TypeA, data[0])
 	put(v, record.TypeAAAA, data[1])
 	if len(m.Common) == 0 && b.level >= level6 {

@@ -243,10 +243,7 @@ func (b *batchState) generateAddresses(z *zoneState, owner record.Name, name []b
 		return b.ensureNameExists(z, owner, name, ttl)
 	}
 	b.generateShares(z, owner, name, ttl, m.Shares)
-	var data [2][][]byte
-	for _, a := range m.Common {
-		data[addresses.FamilyOf(a)] = append(data[addresses.FamilyOf(a)], a.AsSlice())
-	}
+	data := m.RData()
 	for i, t := range addresses.Types {
 		if len(data[i]) == 0 {
 			b.deleteGenerated(z, name, t)

@@ -6,12 +6,10 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/journal"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/scan"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // A zone with the setting record.ZoneGuard has guards: conditions that no change may break. They
@@ -193,31 +191,12 @@ func (b *batchState) changedRRsets(z *zoneState, writes []undo) (m rrsetChanges)
 // compareOwners is changedRRsets for a zone with new content.
 func (b *batchState) compareOwners(z *zoneState, m *rrsetChanges) {
 	m.newContent = true
-	previousPrefix, prefix := layout.AppendID(nil, layout.RRset, z.previousContent), layout.AppendID(nil, layout.RRset, z.id)
-	var previous, current tree.Cursor
-	hasPrevious := previous.Seek(b.tree.Root, previousPrefix) && previous.HasPrefix(previousPrefix)
-	hasCurrent := current.Seek(b.tree.Root, prefix) && current.HasPrefix(prefix)
-	previousKey, currentKey := previous.AppendKey(nil), current.AppendKey(nil)
-	for hasPrevious || hasCurrent {
-		order := journal.CompareKeys(hasPrevious, hasCurrent, previousKey, currentKey)
-		switch {
-		case order < 0:
-			m.add(z, previousKey, true)
-		case order > 0:
-			m.add(z, currentKey, false)
+	for p := range scan.Pairs(b.tree.Root, z.previousContent, b.tree.Root, z.id, layout.RRset) {
+		if p.Had != p.Has {
+			m.add(z, p.Key, p.Had)
 		}
-		if order >= 0 && countsAsRemoval(z, currentKey) {
+		if p.Has && countsAsRemoval(z, p.Key) {
 			m.remaining++
-		}
-		if order <= 0 {
-			if hasPrevious = previous.Next() && previous.HasPrefix(previousPrefix); hasPrevious {
-				previousKey = previous.AppendKey(previousKey[:0])
-			}
-		}
-		if order >= 0 {
-			if hasCurrent = current.Next() && current.HasPrefix(prefix); hasCurrent {
-				currentKey = current.AppendKey(currentKey[:0])
-			}
 		}
 	}
 }

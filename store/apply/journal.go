@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"encoding/binary"
 
 	"github.com/eider-dns/eider/store/journal"
@@ -86,27 +87,12 @@ func (b *batchState) appendDiffTo(zone uint32, bounds record.JournalBounds, d *j
 func (b *batchState) journalBounds(apexKey []byte) record.JournalBounds {
 	bounds, _ := record.DecodeJournalBounds(b.zoneSettingValue(apexKey, record.ZoneJournal))
 	if b.clusterSigns(apexKey) {
-		return signedBounds(bounds)
+		// The diffs are larger, some only refresh signatures, and up to half of them belong to signing
+		// changes.
+		bounds.Count, bounds.Bytes = 2*cmp.Or(bounds.Count, MaxSignedDiffs), cmp.Or(bounds.Bytes, MaxSignedJournal)
+	} else {
+		bounds.Count, bounds.Bytes = cmp.Or(bounds.Count, MaxZoneDiffs), cmp.Or(bounds.Bytes, MaxZoneJournal)
 	}
-	if bounds.Count == 0 {
-		bounds.Count = MaxZoneDiffs
-	}
-	if bounds.Bytes == 0 {
-		bounds.Bytes = MaxZoneJournal
-	}
-	return bounds
-}
-
-// signedBounds returns the limits of a zone that the cluster signs. Its diffs are larger, some only
-// refresh signatures, and up to half of them belong to signing changes.
-func signedBounds(bounds record.JournalBounds) record.JournalBounds {
-	if bounds.Count == 0 {
-		bounds.Count = MaxSignedDiffs
-	}
-	if bounds.Bytes == 0 {
-		bounds.Bytes = MaxSignedJournal
-	}
-	bounds.Count *= 2
 	return bounds
 }
 

@@ -42,16 +42,12 @@ func (b *batchState) observe(op *record.Op) error {
 	switch {
 	case !bytes.Equal(old, was):
 		return refuse(record.ReasonObservationChanged, subject)
-	case len(is) == 0 && had:
-		b.delete(key)
-		b.ch.changed = true
-		b.ch.removed++
 	case len(is) == 0:
-		b.ch.absentTargets++
+		b.setOrDelete(key, nil)
 	case !had && b.tree.Root.Count([]byte{layout.Observation}, []byte{layout.Observation + 1}) >= MaxObservations:
 		return refuse(record.ReasonObservations, MaxObservations)
 	default:
-		b.ch.changed = b.put(key, is) || b.ch.changed
+		b.setOrDelete(key, is)
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package apply
 
 import (
 	"bytes"
+	"cmp"
 	"iter"
 	"slices"
 
@@ -40,7 +41,7 @@ func (b *batchState) addTo(tg target) error {
 		}
 		return nil
 	}
-	if err := checkType(tg.z, tg.owner, tg.name, tg.t, tg.lenient); err != nil {
+	if err := checkType(&tg); err != nil {
 		return err
 	}
 	switch {
@@ -339,9 +340,7 @@ func (b *batchState) stripSigs(tg target) (stripped int) {
 			continue
 		}
 		_, _, t, _ := layout.SplitSet(key)
-		s := set.RRset(tg.owner.Lower(), t)
-		s.Sigs = nil
-		b.val = s.Append(b.val[:0])
+		b.val = appendUnsigned(b.val[:0], set, tg.owner.Lower(), t)
 		b.put(key, b.val)
 	}
 	return stripped
@@ -396,10 +395,7 @@ func (b *batchState) replaceRRset(op *record.Op) error {
 	if tg.t == record.TypeSOA || tg.t.Local() {
 		return b.addTo(tg)
 	}
-	if err := checkTTL(tg.ttl); err != nil {
-		return err
-	}
-	if err := checkType(tg.z, tg.owner, tg.name, tg.t, tg.lenient); err != nil {
+	if err := cmp.Or(checkTTL(tg.ttl), checkType(&tg)); err != nil {
 		return err
 	}
 	return b.writeRRset(tg, tg.data, nil, false)

@@ -53,12 +53,8 @@ func PreviewChange(r *Preview, c record.Change) (Previewed, error) {
 // RRsets iterates over the content of a zone after the changes so far, like View.RRsets. Apply no
 // changes during the iteration.
 func (r *Preview) RRsets(apex record.Name) iter.Seq[record.RRset] {
-	state := scan.Reader{Root: r.m.tree.Root}
-	id := uint32(0) // has no content
-	if val, ok := state.Get(append([]byte{layout.Zone}, apex.Key()...)); ok {
-		id = layout.ZoneID(val)
-	}
-	return state.RRsets(id, "")
+	z, _ := codec.ReadZone(r.m.tree.Root, apex.Key()) // id 0 has no content
+	return scan.Reader{Root: r.m.tree.Root}.RRsets(z.ID, "")
 }
 
 // Propose applies changes one after the other, each in a log entry of its own.
@@ -141,16 +137,8 @@ func (r *Preview) Different() (out []ZoneDiff) {
 // bytes.
 func (r *Preview) diffZone(apexKey []byte, maxBytes int) (out ZoneDiff, size int, differs bool) {
 	before, after := r.base, r.m.tree.Root
-	key := append([]byte{layout.Zone}, apexKey...)
-	var previous, current codec.Zone
-	val, had := before.Get(key)
-	if had {
-		previous, _ = codec.DecodeZone(val)
-	}
-	val, has := after.Get(key)
-	if has {
-		current, _ = codec.DecodeZone(val)
-	}
+	previous, had := codec.ReadZone(before, apexKey)
+	current, has := codec.ReadZone(after, apexKey)
 	if previous.ID == current.ID && previous.Serial == current.Serial {
 		return out, 0, false
 	}

@@ -138,8 +138,7 @@ func (p *signingScope) previewed(before, after *tree.Node, fork *batchState) *Pr
 	slices.SortFunc(p.moved, func(a, b movedZone) int { return cmp.Compare(a.apexKey, b.apexKey) })
 	for i := range p.moved {
 		apexKey := p.moved[i].apexKey
-		val, _ := after.Get(append([]byte{layout.Zone}, apexKey...))
-		v, _ := codec.DecodeZone(val)
+		v, _ := codec.ReadZone(after, []byte(apexKey))
 		recorded := p.zone([]byte(apexKey))
 		z := PreviewedZone{Apex: v.Apex, ID: v.ID, Serial: v.Serial, First: recorded.first, Whole: recorded.allTouched, root: after, key: []byte(apexKey), fork: fork}
 		z.Content = scan.Reader{Root: after}.Content(v.ID)

@@ -44,7 +44,7 @@ func (b *batchState) reuseSignatures(z *zoneState) {
 		return
 	}
 	for _, space := range [...]byte{layout.NSEC, layout.NSEC3} {
-		b.tree.DeleteRange(layout.AppendID(nil, space, z.id), layout.AppendID(nil, space, z.id+1))
+		b.deleteSpace(space, z.id)
 		for key, set := range scan.SetsIn(before, space, z.previousContent) {
 			b.tree.Put(keyInContent(key, z.id), set)
 		}
@@ -129,12 +129,7 @@ func (b *batchState) reuseDenials(before *tree.Node, previousID uint32, z *zoneS
 
 // hasMoreThan reports whether some content has more than n RRsets, without NSEC and NSEC3.
 func hasMoreThan(root *tree.Node, id uint32, n int) bool {
-	for range scan.SetsIn(root, layout.RRset, id) {
-		if n--; n < 0 {
-			return true
-		}
-	}
-	return false
+	return root.Count(layout.AppendID(nil, layout.RRset, id), layout.AppendID(nil, layout.RRset, id+1)) > n
 }
 
 // keyInContent returns the key of an RRset for another content id.

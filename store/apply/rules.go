@@ -72,14 +72,14 @@ func checkSize(owner record.Name, t record.Type, data, sigs [][]byte, lenient bo
 
 // checkType refuses meta-types, and types that are invalid at that name, regardless of other
 // records.
-func checkType(z *zoneState, owner record.Name, ownerKey []byte, t record.Type, lenient bool) error {
-	switch {
+func checkType(tg *target) error {
+	switch t := tg.t; {
 	case t.Meta() && !t.Local():
 		return refuse(record.ReasonMetaType, t)
-	case t == record.TypeSOA && !z.isApex(ownerKey):
-		return refuse(record.ReasonSOAOwner, z.apex, owner)
-	case t == record.TypeDS && z.isApex(ownerKey) && !lenient:
-		return refuse(record.ReasonDSAtApex, owner)
+	case t == record.TypeSOA && !tg.z.isApex(tg.name):
+		return refuse(record.ReasonSOAOwner, tg.z.apex, tg.owner)
+	case t == record.TypeDS && tg.z.isApex(tg.name) && !tg.lenient:
+		return refuse(record.ReasonDSAtApex, tg.owner)
 	}
 	return nil
 }

@@ -41,20 +41,24 @@ func (b *batchState) setting(op *record.Op) error {
 		return refuse(record.ReasonSetTrials)
 	}
 	b.key = codec.AppendSettingKey(b.key[:0], op.Type)
-	switch {
-	case value != nil:
-		changed := b.put(b.key, value)
-		b.ch.changed = changed || b.ch.changed
-		if changed && op.Type == record.SettingLeap {
-			b.leapSerials()
-		}
-	case b.delete(b.key):
-		b.ch.changed = true
-		b.ch.removed++
-	default:
-		b.ch.absentTargets++
+	if b.setOrDelete(b.key, value) && value != nil && op.Type == record.SettingLeap {
+		b.leapSerials()
 	}
 	return nil
+}
+
+// setOrDelete sets a key for an op, or deletes it if value is nil. It reports whether the state has
+// changed.
+func (b *batchState) setOrDelete(key, value []byte) (changed bool) {
+	if value != nil {
+		changed = b.put(key, value)
+	} else if changed = b.delete(key); changed {
+		b.ch.removed++
+	} else {
+		b.ch.absentTargets++
+	}
+	b.ch.changed = b.ch.changed || changed
+	return changed
 }
 
 // leapSerials makes the next serial of each zone leap, including deleted ones. Secondary zones keep

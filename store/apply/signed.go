@@ -59,7 +59,7 @@ func (b *batchState) hasClusterSignatures(apexKey []byte) bool {
 func (b *batchState) removeSignatures(id uint32, apexKey []byte) (signed *tree.Node) {
 	signed = b.tree.Freeze()
 	for _, space := range [...]byte{layout.NSEC, layout.NSEC3} {
-		b.tree.DeleteRange(layout.AppendID(nil, space, id), layout.AppendID(nil, space, id+1))
+		b.deleteSpace(space, id)
 	}
 	for key, set := range scan.SetsIn(signed, layout.RRset, id) {
 		_, name, t, _ := layout.SplitSet(key)
@@ -68,21 +68,24 @@ func (b *batchState) removeSignatures(id uint32, apexKey []byte) (signed *tree.N
 			b.tree.Drop(key)
 		case set.SigCount() > 0:
 			owner, _ := record.NameFromKey(name)
-			unsigned := set.RRset(owner, t)
-			unsigned.Sigs = nil
-			b.val = unsigned.Append(b.val[:0])
+			b.val = appendUnsigned(b.val[:0], set, owner, t)
 			b.tree.Put(key, b.val)
 		}
 	}
 	for key, set := range scan.SetsIn(signed, layout.InView, id) {
 		if set.SigCount() > 0 {
-			unsigned := set.RRset(record.Root, record.TypeView)
-			unsigned.Sigs = nil
-			b.val = unsigned.Append(b.val[:0])
+			b.val = appendUnsigned(b.val[:0], set, record.Root, record.TypeView)
 			b.tree.Put(key, b.val)
 		}
 	}
 	return signed
+}
+
+// appendUnsigned appends the encoding of a set without its signatures.
+func appendUnsigned(dst []byte, set record.Set, owner record.Name, t record.Type) []byte {
+	unsigned := set.RRset(owner, t)
+	unsigned.Sigs = nil
+	return unsigned.Append(dst)
 }
 
 // isSignerSetting reports whether only the signer writes a setting.

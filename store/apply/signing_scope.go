@@ -36,7 +36,7 @@ type touchedZone struct {
 	first      int
 	allTouched bool
 	touched    map[string]struct{} // keys of RRsets without key space and id
-	names      map[string]struct{}
+	names      map[string]bool
 }
 
 // startChange is called before each change. It returns false if the entry is full.
@@ -52,7 +52,7 @@ func (p *signingScope) startChange() bool {
 func (p *signingScope) zone(apexKey []byte) *touchedZone {
 	z := p.zones[string(apexKey)]
 	if z == nil {
-		z = &touchedZone{first: p.decided - 1, touched: make(map[string]struct{}), names: make(map[string]struct{})}
+		z = &touchedZone{first: p.decided - 1, touched: make(map[string]struct{}), names: make(map[string]bool)}
 		p.zones[string(apexKey)] = z
 		p.signatures++ // for the SOA
 	}
@@ -71,15 +71,10 @@ func (z *touchedZone) add(p *signingScope, key []byte) {
 	}
 	z.touched[string(key)] = struct{}{}
 	p.signatures++
-	if name := key[:len(key)-3]; !has(z.names, name) {
-		z.names[string(name)] = struct{}{}
+	if name := key[:len(key)-3]; !z.names[string(name)] {
+		z.names[string(name)] = true
 		p.signatures += 2
 	}
-}
-
-func has(set map[string]struct{}, key []byte) bool {
-	_, is := set[string(key)]
-	return is
 }
 
 // movedZone is a signed zone that the current entry has changed, or one that was signed before.

@@ -2,7 +2,6 @@ package apply
 
 import (
 	"bytes"
-	"encoding/binary"
 	"slices"
 	"time"
 
@@ -98,21 +97,12 @@ func (b *batchState) requireConfirmation(c *record.Change, before *tree.Node, wi
 
 // trialZone returns the effects of a change on one zone.
 func (b *batchState) trialZone(z *zoneState, before *tree.Node) (out record.TrialZone, differs bool, err error) {
-	key := append([]byte{layout.Zone}, z.apexKey...)
-	old, had := before.Get(key)
-	now, has := b.tree.Get(key)
+	previous, had := codec.ReadZone(before, z.apexKey)
+	current, has := codec.ReadZone(b.tree.Root, z.apexKey)
 	if !had && !has {
 		return out, false, nil
 	}
-	out = record.TrialZone{Zone: z.apex.String(), Made: !had, Deleted: !has}
-	if had {
-		was, _ := codec.DecodeZone(old)
-		out.From = was.Serial
-	}
-	if has {
-		is, _ := codec.DecodeZone(now)
-		out.To = is.Serial
-	}
+	out = record.TrialZone{Zone: z.apex.String(), Made: !had, Deleted: !has, From: previous.Serial, To: current.Serial}
 	if b.ch.contentLost {
 		return out, false, refuse(record.ReasonTrialContent, z.apex)
 	}
@@ -170,16 +160,8 @@ func refuseUndo(z *zoneState, n record.ZoneSetting) error {
 }
 
 // userSettings returns the settings of a zone that users set, ordered by number.
-func userSettings(root *tree.Node, apexKey []byte) (list []zoneSettingEntry) {
-	prefix := append(append([]byte{layout.ZoneSetting}, apexKey...), 0)
-	var c tree.Cursor
-	for ok := c.Seek(root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
-		key := c.AppendKey(nil)
-		if n := record.ZoneSetting(binary.BigEndian.Uint16(key[len(key)-2:])); !isInternalSetting(n) {
-			list = append(list, zoneSettingEntry{n, bytes.Clone(c.Val())})
-		}
-	}
-	return list
+func userSettings(root *tree.Node, apexKey []byte) []zoneSettingEntry {
+	return slices.DeleteFunc(settingsOf(root, apexKey), func(s zoneSettingEntry) bool { return isInternalSetting(s.n) })
 }
 
 // notesSince returns the comments and disabled records of a zone that have changed since an earlier

@@ -36,13 +36,9 @@ func (b *batchState) retainDeleted(z *zoneState, last uint32) {
 // encodeSettings encodes the settings of a zone for a retained version. It omits a pending serial
 // leap, which the tombstone contains, and the recent removals.
 func (b *batchState) encodeSettings(apexKey []byte) (out []byte) {
-	prefix := append(append([]byte{layout.ZoneSetting}, apexKey...), 0)
-	var c tree.Cursor
-	for ok := c.Seek(b.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
-		key := c.AppendKey(nil)
-		if _, n, ok := codec.SplitZoneSettingKey(key); ok && n != record.ZoneLeap && n != record.ZoneWent {
-			out = binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(out, uint16(n)), uint16(len(c.Val())))
-			out = append(out, c.Val()...)
+	for _, s := range settingsOf(b.tree.Root, apexKey) {
+		if s.n != record.ZoneLeap && s.n != record.ZoneWent {
+			out = codec.AppendRetainedSetting(out, s.n, s.value)
 		}
 	}
 	return out

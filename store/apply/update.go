@@ -1,6 +1,8 @@
 package apply
 
 import (
+	"cmp"
+
 	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -26,10 +28,7 @@ func (b *batchState) addByUpdate(tg target) error {
 	if tg.t == record.TypeCNAME || tg.t == record.TypeDNAME {
 		// Only one is allowed, so the new one replaces the existing one. RFC 2136 does not mention
 		// DNAME, which follows the same rule (RFC 6672, section 2.4).
-		if err := checkTTL(tg.ttl); err != nil {
-			return err
-		}
-		if err := checkType(tg.z, tg.owner, tg.name, tg.t, tg.lenient); err != nil {
+		if err := cmp.Or(checkTTL(tg.ttl), checkType(&tg)); err != nil {
 			return err
 		}
 		next := tg.data[len(tg.data)-1:]

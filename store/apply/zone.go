@@ -1,8 +1,6 @@
 package apply
 
 import (
-	"encoding/binary"
-
 	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/names"
@@ -156,12 +154,14 @@ func (b *batchState) dropContent(id uint32) {
 	b.dropJournal(id)
 	b.tree.written.Drop(id)
 	for _, space := range layout.OfContent {
-		var lo, hi [layout.IDLen]byte
-		lo[0], hi[0] = space, space
-		binary.BigEndian.PutUint32(lo[1:], id)
-		binary.BigEndian.PutUint32(hi[1:], id+1)
-		b.tree.DeleteRange(lo[:], hi[:])
+		b.deleteSpace(space, id)
 	}
+}
+
+// deleteSpace removes the keys with a content id from one key space.
+func (b *batchState) deleteSpace(space byte, id uint32) {
+	var from, end [layout.IDLen]byte
+	b.tree.DeleteRange(layout.AppendID(from[:0], space, id), layout.AppendID(end[:0], space, id+1))
 }
 
 // writeSerial sets the serial in the SOA of z.

@@ -43,13 +43,23 @@ type zoneSettingEntry struct {
 func (b *batchState) loadSettings(apexKey []byte) {
 	s := &b.zoneSettings
 	clear(s.list)
-	*s = cachedSettings{valid: true, version: b.m.settings.All, apexKey: append(s.apexKey[:0], apexKey...), list: s.list[:0]}
+	s.valid, s.version, s.apexKey = true, b.m.settings.All, append(s.apexKey[:0], apexKey...)
 	b.key = append(append(append(b.key[:0], layout.ZoneSetting), apexKey...), 0)
+	s.list = appendSettings(s.list[:0], b.tree.Root, b.key)
+}
+
+// settingsOf returns a copy of the settings of a zone, ordered by number.
+func settingsOf(root *tree.Node, apexKey []byte) []zoneSettingEntry {
+	return appendSettings(nil, root, append(append([]byte{layout.ZoneSetting}, apexKey...), 0))
+}
+
+func appendSettings(list []zoneSettingEntry, root *tree.Node, prefix []byte) []zoneSettingEntry {
 	var c tree.Cursor
-	for ok := c.Seek(b.tree.Root, b.key); ok && c.HasPrefix(b.key); ok = c.Next() {
+	for ok := c.Seek(root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
 		suffix, value := c.Entry()
-		s.list = append(s.list, zoneSettingEntry{record.Type(c.Tail(suffix, len(b.key))), bytes.Clone(value)})
+		list = append(list, zoneSettingEntry{record.Type(c.Tail(suffix, len(prefix))), bytes.Clone(value)})
 	}
+	return list
 }
 
 // dropZoneSettings removes all settings of a zone. Call savepoint before.
@@ -128,45 +138,31 @@ func (b *batchState) zoneSetting(op *record.Op) error {
 	z.digestChanged = z.digestChanged || op.Type == record.ZoneZONEMD && !bytes.Equal(value, b.zoneSettingValue(z.apexKey, op.Type))
 	z.needsSerial = z.needsSerial || z.digestChanged && b.clusterSigns(z.apexKey) // the signer generates the ZONEMD record
 	b.key = codec.AppendZoneSettingKey(b.key[:0], z.apexKey, op.Type)
-	switch {
-	case value != nil:
-		b.ch.changed = b.put(b.key, value) || b.ch.changed
-	case b.delete(b.key):
-		b.ch.changed = true
-		b.ch.removed++
-	default:
-		b.ch.absentTargets++
-	}
+	b.setOrDelete(b.key, value)
 	return nil
 }
 
 // checkZoneSetting refuses invalid values of the settings that the state machine uses.
-func checkZoneSetting(n record.ZoneSetting, value []byte) error {
+func checkZoneSetting(n record.ZoneSetting, value []byte) (err error) {
 	if value == nil {
 		return nil
 	}
-	if n == record.ZoneSerialPolicy {
-		if _, err := record.ParseSerialPolicy(string(value)); err != nil {
-			return refuseError(record.CauseRule, err)
+	switch n {
+	case record.ZoneSerialPolicy:
+		_, err = record.ParseSerialPolicy(string(value))
+	case record.ZoneZONEMD:
+		_, err = zonemd.ParseAlgorithm(string(value))
+	case record.ZoneOrigin:
+		_, err = record.DecodeOrigin(value)
+	case record.ZoneJournal:
+		_, err = record.DecodeJournalBounds(value)
+	case record.ZonePrimarySerial:
+		if len(value) != 4 {
+			return refuse(record.ReasonSerialSize, len(value))
 		}
 	}
-	if n == record.ZoneZONEMD {
-		if _, err := zonemd.ParseAlgorithm(string(value)); err != nil {
-			return refuseError(record.CauseRule, err)
-		}
-	}
-	if n == record.ZonePrimarySerial && len(value) != 4 {
-		return refuse(record.ReasonSerialSize, len(value))
-	}
-	if n == record.ZoneOrigin {
-		if _, err := record.DecodeOrigin(value); err != nil {
-			return refuseError(record.CauseRule, err)
-		}
-	}
-	if n == record.ZoneJournal {
-		if _, err := record.DecodeJournalBounds(value); err != nil {
-			return refuseError(record.CauseRule, err)
-		}
+	if err != nil {
+		return refuseError(record.CauseRule, err)
 	}
 	return nil
 }

@@ -69,6 +69,11 @@ func DecodeRetained(v []byte) (k Retained, ok bool) {
 	return k, k.Apex.Valid() && EachRetainedSetting(k.Settings, func(record.ZoneSetting, []byte) {})
 }
 
+// AppendRetainedSetting appends a setting to Retained.Settings.
+func AppendRetainedSetting(dst []byte, n record.ZoneSetting, value []byte) []byte {
+	return append(binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(dst, uint16(n)), uint16(len(value))), value...)
+}
+
 // EachRetainedSetting calls fn for each setting. It returns false if the encoding is invalid.
 func EachRetainedSetting(v []byte, fn func(n record.ZoneSetting, value []byte)) bool {
 	for len(v) > 0 {

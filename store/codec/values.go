@@ -163,3 +163,10 @@ func OpenLoads(root *tree.Node) iter.Seq2[record.LoadID, Load] {
 		}
 	}
 }
+
+// ReadZone returns the zone at an apex, or the zero Zone.
+func ReadZone(root *tree.Node, apexKey []byte) (z Zone, ok bool) {
+	val, ok := root.Get(append([]byte{layout.Zone}, apexKey...))
+	z, _ = DecodeZone(val)
+	return z, ok
+}

@@ -6,6 +6,7 @@ import (
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/scan"
 	"github.com/eider-dns/eider/store/tree"
 )
 
@@ -38,58 +39,21 @@ func (c *Comparison) Run(apexKey []byte) bool {
 
 // compareSpace compares the RRsets of one key space. It returns false if a limit is exceeded.
 func (c *Comparison) compareSpace(space byte, soa []byte) bool {
-	previousPrefix, prefix := layout.AppendID(nil, space, c.PreviousID), layout.AppendID(nil, space, c.CurrentID)
-	var previous, current tree.Cursor
-	hasPrevious := previous.Seek(c.PreviousRoot, previousPrefix) && previous.HasPrefix(previousPrefix)
-	hasCurrent := current.Seek(c.Root, prefix) && current.HasPrefix(prefix)
-	var previousKey, currentKey []byte
-	for hasPrevious || hasCurrent {
-		if c.MaxRRsets--; c.MaxRRsets < 0 || len(c.Diff.Removed)+len(c.Diff.Added) > c.MaxBytes {
+	full := func() bool { return len(c.Diff.Removed)+len(c.Diff.Added) > c.MaxBytes }
+	for p := range scan.Pairs(c.PreviousRoot, c.PreviousID, c.Root, c.CurrentID, space) {
+		if c.MaxRRsets--; c.MaxRRsets < 0 || full() {
 			return false
 		}
-		if hasPrevious {
-			previousKey = previous.AppendKey(previousKey[:0])
-		}
-		if hasCurrent {
-			currentKey = current.AppendKey(currentKey[:0])
-		}
-		order := CompareKeys(hasPrevious, hasCurrent, previousKey, currentKey)
-		key := currentKey
-		if order < 0 {
-			key = previousKey
-		}
 		switch {
-		case space == soa[0] && bytes.Equal(key[layout.IDLen:], soa[layout.IDLen:]): // it was added first
-		case order < 0:
-			c.Diff.AddRRset(previousKey, previous.Val(), nil, true, false)
-		case order > 0:
-			c.Diff.AddRRset(currentKey, nil, current.Val(), false, true)
-		case !record.Set(current.Val()).Alike(previous.Val()):
-			c.Diff.AddRRset(currentKey, previous.Val(), current.Val(), true, true)
+		case space == soa[0] && bytes.Equal(p.Key[layout.IDLen:], soa[layout.IDLen:]): // it was added first
+		case p.Had && p.Has && p.New.Alike(p.Old):
+			continue
 		default:
-			key = nil
+			c.Diff.AddRRset(p.Key, p.Old, p.New, p.Had, p.Has)
 		}
-		if key != nil && c.Differs != nil {
-			c.Differs(key)
-		}
-		if order <= 0 {
-			hasPrevious = previous.Next() && previous.HasPrefix(previousPrefix)
-		}
-		if order >= 0 {
-			hasCurrent = current.Next() && current.HasPrefix(prefix)
+		if c.Differs != nil {
+			c.Differs(p.Key)
 		}
 	}
-	return len(c.Diff.Removed)+len(c.Diff.Added) <= c.MaxBytes
-}
-
-// CompareKeys compares the current keys of two contents without their ids. A content without
-// further keys sorts last.
-func CompareKeys(hasPrevious, hasCurrent bool, previousKey, currentKey []byte) int {
-	switch {
-	case !hasCurrent:
-		return -1
-	case !hasPrevious:
-		return 1
-	}
-	return bytes.Compare(previousKey[layout.IDLen:], currentKey[layout.IDLen:])
+	return !full()
 }

@@ -62,8 +62,7 @@ const servedSpaceCount = 4
 func (r Reader) mergeSpaces(spaces []byte, zone uint32, start []byte, fn func(name []byte, t record.Type, set record.Set) bool) {
 	var walkers []*walker
 	for _, space := range spaces {
-		w := &walker{prefix: layout.AppendID(nil, space, zone)}
-		if w.Seek(r, slices.Concat(w.prefix, start), w.prefix) && w.read() {
+		if w := (&walker{prefix: layout.AppendID(nil, space, zone)}); w.start(r, start) {
 			walkers = append(walkers, w)
 		}
 	}
@@ -86,10 +85,15 @@ func (r Reader) mergeSpaces(spaces []byte, zone uint32, start []byte, fn func(na
 	}
 }
 
-// walker is the position of mergeSpaces in one key space.
+// walker is a position in one key space of some content.
 type walker struct {
 	Cursor // its key and val are set in memory, too
 	prefix []byte
+}
+
+// start moves to the first RRset at or after a name, and reports whether there is one.
+func (w *walker) start(r Reader, name []byte) bool {
+	return w.Seek(r, slices.Concat(w.prefix, name), w.prefix) && w.read()
 }
 
 // next is Cursor.Next, but reads each entry in memory only once.
@@ -134,4 +138,36 @@ func HasSets(root *tree.Node, space byte, id uint32) bool {
 		return true
 	}
 	return false
+}
+
+// Pair is an RRset in two versions of a zone.
+type Pair struct {
+	Key      []byte // in the new version if it has the RRset; valid until the next step
+	Old, New record.Set
+	Had, Has bool // the old, the new version has the RRset
+}
+
+// Pairs iterates over the RRsets in one key space of two contents together, in key order.
+func Pairs(oldRoot *tree.Node, oldID uint32, newRoot *tree.Node, newID uint32, space byte) iter.Seq[Pair] {
+	return func(yield func(Pair) bool) {
+		old, cur := walker{prefix: layout.AppendID(nil, space, oldID)}, walker{prefix: layout.AppendID(nil, space, newID)}
+		hasOld, hasNew := old.start(Reader{Root: oldRoot}, nil), cur.start(Reader{Root: newRoot}, nil)
+		for hasOld || hasNew {
+			p := Pair{Had: hasOld, Has: hasNew}
+			if hasOld && hasNew {
+				order := bytes.Compare(old.key[layout.IDLen:], cur.key[layout.IDLen:])
+				p.Had, p.Has = order <= 0, order >= 0
+			}
+			if p.Had {
+				p.Key, p.Old = old.key, old.val
+			}
+			if p.Has {
+				p.Key, p.New = cur.key, cur.val
+			}
+			if !yield(p) {
+				return
+			}
+			hasOld, hasNew = hasOld && (!p.Had || old.next()), hasNew && (!p.Has || cur.next())
+		}
+	}
 }

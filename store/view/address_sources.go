@@ -99,22 +99,27 @@ func (v *View) HasCurrentAddresses(m *AddressSource) bool {
 		}
 		return v.isCurrentInView(m, key, generated.Common, empty) && v.hasCurrentShares(m, key, &generated)
 	}
-	n := 0
+	rest := generated.Common
 	for _, t := range addresses.Types {
-		set := v.Get(m.Zone.ID, key, t)
-		if set == nil {
-			continue
-		}
-		if set.TTL() != m.TTL {
-			return false
-		}
-		for it := set.Data(); it.Next(); n++ {
-			if n == len(generated.Common) || !bytes.Equal(generated.Common[n].AsSlice(), it.RData()) {
+		if set := v.Get(m.Zone.ID, key, t); set != nil {
+			var ok bool
+			if rest, ok = cutAddresses(rest, set, m.TTL); !ok {
 				return false
 			}
 		}
 	}
-	return n == len(generated.Common) && v.hasCurrentShares(m, key, &generated)
+	return len(rest) == 0 && v.hasCurrentShares(m, key, &generated)
+}
+
+// cutAddresses removes the addresses of an RRset from the start of a list. It returns false if the
+// list does not start with them, or if the RRset has another TTL.
+func cutAddresses(list []netip.Addr, set record.Set, ttl uint32) (rest []netip.Addr, ok bool) {
+	for it := set.Data(); it.Next(); list = list[1:] {
+		if len(list) == 0 || !bytes.Equal(list[0].AsSlice(), it.RData()) {
+			return nil, false
+		}
+	}
+	return list, set.TTL() == ttl
 }
 
 // nameExists reports whether the name of a POOL or an ALIAS outside of views exists: it has either
@@ -162,7 +167,6 @@ func (m AddressSource) inViews(data [][]byte, yield func(AddressSource) bool) bo
 // isCurrentInView is HasCurrentAddresses for the records of a view. empty reports whether the name
 // must have a record of type NoAddress.
 func (v *View) isCurrentInView(m *AddressSource, key []byte, list []netip.Addr, empty bool) bool {
-	n := 0
 	sets, _ := v.InView(m.Zone.ID, key, m.View, nil)
 	for _, s := range sets {
 		if s.Type == record.TypeNoAddress {
@@ -174,16 +178,12 @@ func (v *View) isCurrentInView(m *AddressSource, key []byte, list []netip.Addr, 
 		if !s.Type.Address() {
 			continue
 		}
-		if s.Set.TTL() != m.TTL {
+		var ok bool
+		if list, ok = cutAddresses(list, s.Set, m.TTL); !ok {
 			return false
 		}
-		for it := s.Set.Data(); it.Next(); n++ {
-			if n == len(list) || !bytes.Equal(list[n].AsSlice(), it.RData()) {
-				return false
-			}
-		}
 	}
-	return n == len(list) && !empty
+	return len(list) == 0 && !empty
 }
 
 // hasCurrentShares reports whether the shares of a pool follow from the current observations.

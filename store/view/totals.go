@@ -39,7 +39,9 @@ var errStop = errors.New("comparison stopped")
 func countDeletedZones(v, before *View) (n int) {
 	if before == nil {
 		for k := range v.Kept() {
-			n += countDeleted(k.Deleted)
+			if k.Deleted {
+				n++
+			}
 		}
 		return n
 	}
@@ -51,22 +53,15 @@ func countDeletedZones(v, before *View) (n int) {
 		if key[0] != layout.Kept {
 			return errStop
 		}
-		if k, ok := codec.DecodeRetained(old); had && ok {
-			n -= countDeleted(k.Deleted)
+		if k, ok := codec.DecodeRetained(old); had && ok && k.Deleted {
+			n--
 		}
-		if k, ok := codec.DecodeRetained(val); has && ok {
-			n += countDeleted(k.Deleted)
+		if k, ok := codec.DecodeRetained(val); has && ok && k.Deleted {
+			n++
 		}
 		return nil
 	})
 	return n
-}
-
-func countDeleted(yes bool) int {
-	if yes {
-		return 1
-	}
-	return 0
 }
 
 // sameRetained reports whether both views have the same retained versions. New ones sort last, so
