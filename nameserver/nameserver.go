@@ -273,10 +273,10 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		s.stopped = true
 		close(s.closed)
 	}
-	sockets, streams, quics, past := s.udp, s.tcpListeners, s.quic.listeners, s.xdp
+	sockets, streams, quics, interfaces := s.udp, s.tcpListeners, s.quic.listeners, s.xdp
 	s.udp, s.xdp = nil, nil // closed only once: the descriptor may be reused by then
 	s.mu.Unlock()
-	for _, i := range past {
+	for _, i := range interfaces {
 		i.Detach() // before the sockets are closed, which serve the remaining packets
 	}
 	for _, u := range sockets {
@@ -311,7 +311,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		s.https.closeAll()
 		<-done // the handlers return immediately now
 	}
-	for _, i := range past {
+	for _, i := range interfaces {
 		i.Close()
 	}
 	for _, u := range sockets {

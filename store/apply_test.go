@@ -114,7 +114,7 @@ func TestJournalBounds(t *testing.T) {
 		}
 		val, _ := readerOf(v).Get(layout.AppendID(nil, layout.Journal, z.ID))
 		if h, _ := journal.DecodeHead(val); int(h.Count) != n || int(h.Bytes) != size {
-			t.Errorf("%s: %d diffs of %d octets, the head says %+v", apex, n, size, h)
+			t.Errorf("%s: %d diffs of %d bytes, the head says %+v", apex, n, size, h)
 		}
 		return n, size
 	}
@@ -131,7 +131,7 @@ func TestJournalBounds(t *testing.T) {
 			order++
 		}
 		if size != s.machine.Counters().JournalBytes || order != diffs || size > MaxJournal {
-			t.Errorf("%d octets in %d diffs, counted %d octets, %d in order", size, diffs, s.machine.Counters().JournalBytes, order)
+			t.Errorf("%d bytes in %d diffs, counted %d bytes, %d in order", size, diffs, s.machine.Counters().JournalBytes, order)
 		}
 	}
 	apply(createZone("a.test."), createZone("b.test."))
@@ -153,7 +153,7 @@ func TestJournalBounds(t *testing.T) {
 		apply(text("x.b.test.", byte(i)))
 	}
 	if n, size := count("b.test."); size > MaxZoneJournal || n < 5 || n == 40 {
-		t.Errorf("by size: %d diffs of %d octets kept", n, size)
+		t.Errorf("by size: %d diffs of %d bytes kept", n, size)
 	}
 	total()
 	before, _ := count("b.test.")
@@ -198,7 +198,7 @@ func TestJournalTotalBound(t *testing.T) {
 		e.Index = index
 		s.Apply([]Entry{e})
 		if s.machine.Counters().JournalBytes > MaxJournal {
-			t.Fatalf("%d octets of diffs", s.machine.Counters().JournalBytes)
+			t.Fatalf("%d bytes of diffs", s.machine.Counters().JournalBytes)
 		}
 	}
 	v := s.View()

@@ -48,3 +48,13 @@ type PlannedZone = PreviewedZone
 func (s *Store) Plan(changes [][]byte, time int64) (*PreviewedEntry, error) {
 	return s.PreviewEntry(changes, time)
 }
+
+// MaxTakenInto is the former name of MaxReusedNames.
+//
+// Deprecated: Use MaxReusedNames.
+const MaxTakenInto = MaxReusedNames
+
+// Look is the former name of Inspect.
+//
+// Deprecated: Use Inspect.
+func Look(path string) (Facts, error) { return Inspect(path) }

@@ -29,7 +29,7 @@ func snapshotTo(t *testing.T, s *store.Store, path string) store.Meta {
 	}
 	defer f.Close()
 	if n, err := io.Copy(f, r); err != nil || n != r.Size {
-		t.Fatalf("copied %d octets of %d: %v", n, r.Size, err)
+		t.Fatalf("copied %d bytes of %d: %v", n, r.Size, err)
 	}
 	return r.Meta
 }

@@ -70,7 +70,7 @@ func TestIndexOfANameInManyZones(t *testing.T) {
 				t.Errorf("index %s: zone %v: %d RRsets, want 4", of, zone.Apex, len(sets))
 			}
 			if set := v.Get(zone.ID, key, 1003); len(set.First()) != largeSet {
-				t.Errorf("index %s: zone %v: an RRset of %d octets", of, zone.Apex, len(set.First()))
+				t.Errorf("index %s: zone %v: an RRset of %d bytes", of, zone.Apex, len(set.First()))
 			}
 		}
 	}

@@ -197,7 +197,7 @@ func TestIndexOfManyZones(t *testing.T) {
 		}
 		n.EachBucket(func(bucket []byte) {
 			if len(bucket) > 16<<10 {
-				t.Errorf("a bucket of %d octets", len(bucket))
+				t.Errorf("a bucket of %d bytes", len(bucket))
 			}
 		})
 	}
@@ -260,7 +260,7 @@ func TestIndexLeavesLargeNamesToTree(t *testing.T) {
 	ref, _ := v.Zone(record.MustName("a.test.").Key())
 	big, many := record.MustName("big.a.test.").Key(), record.MustName("many.a.test.").Key()
 	if set := v.Get(ref.ID, big, record.TypeTXT); len(set.First()) != 2<<10 {
-		t.Errorf("the large RRset: %d octets", len(set.First()))
+		t.Errorf("the large RRset: %d bytes", len(set.First()))
 	}
 	if set := v.Get(ref.ID, big, record.TypeA); len(set.First()) != 4 {
 		t.Errorf("the small RRset beside it: %x", set)

@@ -103,7 +103,7 @@ func TestMemoryOfASignedName(t *testing.T) {
 		data, nsec, index := contentMemory(v)
 		t.Logf("%s, octets a name: %d of data, %d of NSEC, %d in the index", when, data/names, nsec/names, index/names)
 		if got := (data + nsec + index) / names; got > most {
-			t.Errorf("%s: %d octets a name, more than %d", when, got, most)
+			t.Errorf("%s: %d bytes a name, more than %d", when, got, most)
 		}
 	}
 	plainZone(t, s, names)

@@ -357,7 +357,7 @@ func TestStoreAgainstModel(t *testing.T) {
 				}
 				b, err := io.ReadAll(r)
 				if err != nil || int64(len(b)) != r.Size {
-					t.Fatalf("snapshot of %d octets, said %d: %v", len(b), r.Size, err)
+					t.Fatalf("snapshot of %d bytes, said %d: %v", len(b), r.Size, err)
 				}
 				r.Close()
 				install := filepath.Join(dir, "install")

@@ -38,19 +38,19 @@ func (s *Store) Verify(path string) (Meta, error) {
 
 // Examine is Verify, and returns the number of zones.
 func Examine(path string) (Meta, int, error) {
-	f, err := Look(path)
+	f, err := Inspect(path)
 	return f.Meta, f.Zones, err
 }
 
-// Facts is the result of Look.
+// Facts is the result of Inspect.
 type Facts struct {
 	Meta
 	Zones   int
 	Cluster [16]byte // the cluster of the state; zero: none yet
 }
 
-// Look is Verify, and returns more information.
-func Look(path string) (Facts, error) { return readFacts(nil, path) }
+// Inspect is Verify, and returns more information.
+func Inspect(path string) (Facts, error) { return readFacts(nil, path) }
 
 func readFacts(d disk.Disk, path string) (f Facts, err error) {
 	f.Meta, err = file.Verify(d, path, func(key, val []byte) error {

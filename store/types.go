@@ -26,7 +26,7 @@ const (
 	MaxRequests      = apply.MaxRequests
 	MaxLoads         = apply.MaxLoads
 	MaxObservations  = apply.MaxObservations
-	MaxTakenInto     = apply.MaxTakenInto
+	MaxReusedNames   = apply.MaxReusedNames
 	MaxZoneDiffs     = apply.MaxZoneDiffs
 	MaxZoneJournal   = apply.MaxZoneJournal
 	MaxSignedDiffs   = apply.MaxSignedDiffs

@@ -266,7 +266,7 @@ func (s *Signer) SawDS(ctx context.Context, apex record.Name, tags []uint16, ttl
 				}
 			}
 			if seen.Keys == before && !slices.Contains(known, fmt.Sprint(tag)) {
-				return nil, refusalf("no KSK of %v has the key tag %d; valid tags: %s. If the parent zone has that DS anyway, have it removed there", apex, tag, strings.Join(known, ", "))
+				return nil, refusalf("no KSK of %v has the key tag %d; valid tags: %s. If the parent zone has that DS anyway, remove it there", apex, tag, strings.Join(known, ", "))
 			}
 		}
 		cfg.recordParentDS(seen)

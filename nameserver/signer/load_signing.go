@@ -305,9 +305,9 @@ func (s *Signer) reuseSignatures(content dnssec.Content, open *store.OpenLoad, f
 		from = open.Apex.Key()
 	}
 	owner, _ := record.NameFromKey(from)
-	err = s.proposeLoadOps([]record.Op{{Kind: record.OpLoadAdd, Flags: record.OpSigner, Owner: owner, Type: record.TypeRRSIG, TTL: store.MaxTakenInto, Load: open.Load}})
+	err = s.proposeLoadOps([]record.Op{{Kind: record.OpLoadAdd, Flags: record.OpSigner, Owner: owner, Type: record.TypeRRSIG, TTL: store.MaxReusedNames, Load: open.Load}})
 	next = from
-	for n := 0; n < store.MaxTakenInto && next != nil; n++ {
+	for n := 0; n < store.MaxReusedNames && next != nil; n++ {
 		next = content.After(dnssec.OfData, next, nil)
 	}
 	return next, err

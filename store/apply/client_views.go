@@ -149,7 +149,7 @@ func (b *batchState) hasView(name string) bool {
 // view (checkNeighbors).
 func checkViewConflicts(owner record.Name, list [][]byte) error {
 	type seen struct {
-		cname, maker, address, other int
+		cname, source, address, other int
 	}
 	views := map[string]seen{}
 	for _, d := range list {
@@ -159,7 +159,7 @@ func checkViewConflicts(owner record.Name, list [][]byte) error {
 		case v.Type == record.TypeCNAME:
 			s.cname++
 		case v.Type.Maker():
-			s.maker++
+			s.source++
 		case v.Type.Address():
 			s.address++
 		case v.Type != record.Nothing:
@@ -167,9 +167,9 @@ func checkViewConflicts(owner record.Name, list [][]byte) error {
 		}
 		views[v.View] = s
 		switch {
-		case s.cname > 1 || s.cname > 0 && s.maker+s.address+s.other > 0:
+		case s.cname > 1 || s.cname > 0 && s.source+s.address+s.other > 0:
 			return refuse(record.ReasonViewCNAME, owner, v.View)
-		case s.maker > 1 || s.maker > 0 && s.address > 0:
+		case s.source > 1 || s.source > 0 && s.address > 0:
 			return refuse(record.ReasonViewAddresses, owner, v.View)
 		}
 	}

@@ -159,7 +159,7 @@ func (b *batchState) loadSigned(z *zoneState, op *record.Op, data [][]byte) erro
 	case op.Type == record.TypeRRSIG && len(data) > 0:
 		return b.setSignatures(z, op.Owner, record.Covered(data[0]), data)
 	case op.Type == record.TypeRRSIG:
-		b.reuseInLoad(z, bytes.Clone(b.name), min(int(op.TTL), MaxTakenInto))
+		b.reuseInLoad(z, bytes.Clone(b.name), min(int(op.TTL), MaxReusedNames))
 		return nil
 	case len(data) == 0 && !op.Type.OfSigner() && !(z.isApex(b.name) && op.Type.OfKeys()):
 		return b.setSignatures(z, op.Owner, op.Type, nil)
@@ -195,10 +195,10 @@ func (b *batchState) loadCommit(op *record.Op) error {
 	if n := load.loadInfo.Count; op.TTL != 0 && uint64(op.TTL) != n {
 		return refuse(record.ReasonLoadCount, load.apex, n, op.TTL)
 	}
-	switch signed, then := b.clusterSigns(load.apexKey), load.loadInfo.Flags&record.OpSigner != 0; {
-	case signed && !then:
+	switch signed, signedAtStart := b.clusterSigns(load.apexKey), load.loadInfo.Flags&record.OpSigner != 0; {
+	case signed && !signedAtStart:
 		return refuse(record.ReasonLoadUnsigned, load.apex)
-	case !signed && then: // it may contain signatures that would not be renewed
+	case !signed && signedAtStart: // it may contain signatures that would not be renewed
 		return refuse(record.ReasonLoadSigned, load.apex)
 	case load.loadInfo.Flags&loadSkippedDNSSEC != 0:
 		b.ch.warning = record.NewReason(record.ReasonNoteDNSSECRecords)

@@ -241,7 +241,7 @@ func TestOps(t *testing.T) {
 		{rule: "RFC 6672 2.4: one DNAME at a name", ops: add("d.example.org 60 DNAME other.example.net."), status: record.Refused, cause: record.CauseRule},
 		{rule: "RFC 6672 2.4: no data below a DNAME", ops: add("x.y.d.example.org 60 A 192.0.2.1"), status: record.Refused, cause: record.CauseRule},
 		{rule: "RFC 6672 2.4: no DNAME above data", ops: add("b.c.ent.example.org 60 DNAME x.example.net."), status: record.Refused, cause: record.CauseRule},
-		{rule: "RFC 6672 2.3: a DNAME may stand beside other data", ops: add("www.example.org 60 DNAME x.example.net."), status: record.OK},
+		{rule: "RFC 6672 2.3: a DNAME may exist next to other data", ops: add("www.example.org 60 DNAME x.example.net."), status: record.OK},
 		{rule: "RFC 6672 2.3: no DNAME beside a CNAME", ops: add("alias.example.org 60 DNAME x.example.net."), status: record.Refused, cause: record.CauseRule},
 		{rule: "RFC 6672 2.3: no DNAME beside NS below the apex", ops: add("child.example.org 60 DNAME x.example.net."), status: record.Refused, cause: record.CauseRule},
 		{rule: "RFC 6672 2.3: no NS beside DNAME below the apex", ops: add("d.example.org 60 NS x.example.net."), status: record.Refused, cause: record.CauseRule},

@@ -114,7 +114,7 @@ func (w *removalWindow) count() (n int) {
 }
 
 // update adds the effects of a change. Removals that override the guard do not count.
-func (w *removalWindow) update(m *rrsetChanges, now uint32, overruled bool) {
+func (w *removalWindow) update(m *rrsetChanges, now uint32, overridden bool) {
 	w.minRRsets = max(0, w.minRRsets-m.removed)
 	if m.newContent {
 		w.minRRsets = m.remaining
@@ -123,7 +123,7 @@ func (w *removalWindow) update(m *rrsetChanges, now uint32, overruled bool) {
 		w.track(sum, now, true, !m.newContent && len(m.addedHashes) <= maxTrackedAdditions)
 	}
 	switch {
-	case overruled:
+	case overridden:
 	case m.removed > len(m.removedHashes):
 		w.add(now, m.removed)
 	default:
@@ -159,12 +159,12 @@ func (w *removalWindow) trim() {
 
 // track records the removal or addition of an RRset. If the opposite was recorded before, both
 // cancel out.
-func (w *removalWindow) track(sum uint64, now uint32, came, remember bool) {
+func (w *removalWindow) track(sum uint64, now uint32, added, remember bool) {
 	i := slices.IndexFunc(w.recent, func(m recentRRset) bool { return m.hash == sum })
 	switch {
 	case i < 0 && remember:
-		w.recent = append(w.recent, recentRRset{sum, now, came})
-	case i >= 0 && w.recent[i].added != came:
+		w.recent = append(w.recent, recentRRset{sum, now, added})
+	case i >= 0 && w.recent[i].added != added:
 		w.recent = slices.Delete(w.recent, i, i+1)
 	}
 }

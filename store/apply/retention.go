@@ -88,7 +88,7 @@ func (b *batchState) retain(apexKey []byte, k codec.Retained) {
 
 // measure counts the records of some content and the bytes of its keys and values. complete is
 // false if there are more than maxBytes.
-func (b *batchState) measure(id uint32, maxBytes uint64) (records, octets uint64, complete bool) {
+func (b *batchState) measure(id uint32, maxBytes uint64) (records, size uint64, complete bool) {
 	for _, space := range layout.OfContent {
 		if space == layout.Journal {
 			continue
@@ -100,12 +100,12 @@ func (b *batchState) measure(id uint32, maxBytes uint64) (records, octets uint64
 				set := record.Set(c.Val())
 				records += uint64(set.Count() + set.SigCount())
 			}
-			if octets += uint64(c.KeyLen() + len(c.Val())); octets > maxBytes {
-				return records, octets, false
+			if size += uint64(c.KeyLen() + len(c.Val())); size > maxBytes {
+				return records, size, false
 			}
 		}
 	}
-	return records, octets, true
+	return records, size, true
 }
 
 // retainedOf returns the versions of a zone, oldest first. They are valid until the next change.

@@ -20,9 +20,9 @@ import (
 // are open.
 const maxReusedSets = 100_000
 
-// MaxTakenInto is the maximum number of names for which one op reuses signatures in an open load.
+// MaxReusedNames is the maximum number of names for which one op reuses signatures in an open load.
 // This takes about 20 ms.
-const MaxTakenInto = 5000
+const MaxReusedNames = 5000
 
 // reuseSignatures copies the published keys of the previous content to that of z. If both are small
 // enough to be compared, it also copies the NSEC or NSEC3 records and the signatures of unchanged

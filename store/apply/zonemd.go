@@ -21,10 +21,10 @@ const MaxZONEMDRecords = 2000
 const MaxZONEMDOctets = 1 << 20
 
 // digestAlgorithm returns the algorithm for the ZONEMD record of a zone, according to its setting.
-// kept is false if an existing record is regular data. The signer generates the digest of a signed
+// generated is false if an existing record is regular data. The signer generates the digest of a signed
 // zone, since it must be signed, too (RFC 8976, section 2.1), and the primary that of a secondary
 // zone.
-func (b *batchState) digestAlgorithm(z *zoneState) (a zonemd.Algorithm, kept bool) {
+func (b *batchState) digestAlgorithm(z *zoneState) (a zonemd.Algorithm, generated bool) {
 	setting := b.zoneSettingValue(z.apexKey, record.ZoneZONEMD)
 	if setting == nil && !z.digestChanged {
 		return 0, false // the most common case
@@ -73,7 +73,7 @@ func (b *batchState) becomesSigned(z *zoneState, writes []undo) bool {
 	if b.zoneSettingValue(z.apexKey, record.ZoneZONEMD) == nil || b.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil {
 		return false
 	}
-	find := func(t record.Type) (had, find bool) {
+	find := func(t record.Type) (had, written bool) {
 		key := layout.AppendSet(nil, layout.RRset, z.id, z.apexKey, t)
 		i := slices.IndexFunc(writes, func(u undo) bool { return bytes.Equal(u.key, key) })
 		return i >= 0 && writes[i].had, i >= 0
@@ -105,12 +105,12 @@ func (b *batchState) digestData(z *zoneState, serial uint32, a zonemd.Algorithm)
 		return nil
 	}
 	state := scan.Reader{Root: b.tree.Root}
-	octets := 0
+	size := 0
 	for set := range state.RRsets(z.id, "") {
 		for _, d := range set.Data {
-			octets += len(d)
+			size += len(d)
 		}
-		large := b.level >= level3 && octets > MaxZONEMDOctets
+		large := b.level >= level3 && size > MaxZONEMDOctets
 		if !large {
 			h.Add(set)
 		}

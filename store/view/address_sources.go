@@ -223,12 +223,12 @@ func (v *View) Observations() iter.Seq2[record.Subject, record.Observation] {
 	}
 }
 
-// SameMakers reports whether two views of one Store have the same POOL and ALIAS records. It
+// SameAddressSources reports whether two views of one Store have the same POOL and ALIAS records. It
 // returns false while one of them reads from the file. It does not detect created and deleted
 // zones. The cost is at most that of all differences between the views, and usually negligible.
-func (v *View) SameMakers(other *View) bool { return v.sameSpace(other, layout.Maker) }
+func (v *View) SameAddressSources(other *View) bool { return v.sameSpace(other, layout.Maker) }
 
-// SameObservations is SameMakers for observations.
+// SameObservations is SameAddressSources for observations.
 func (v *View) SameObservations(other *View) bool { return v.sameSpace(other, layout.Observation) }
 
 // sameSpace reports whether a key space is the same in both views.

@@ -17,9 +17,9 @@ func TestSameAddressSources(t *testing.T) {
 	}
 	down := &record.Observation{State: record.Down, Since: 1, By: "3 of 3 nodes"}
 	for _, tt := range []struct {
-		rule             string
-		op               record.Op
-		makers, observed bool // expected to be the same
+		rule              string
+		op                record.Op
+		sources, observed bool // expected to be the same
 	}{
 		{"a new pool", pool(record.OpAdd, "192.0.2.1 192.0.2.2 check=tcp:443"), false, true},
 		{"another record", record.Op{Kind: record.OpAdd, Zone: zone, Owner: record.MustName("a.example.org."), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 3}}}, true, true},
@@ -31,8 +31,8 @@ func TestSameAddressSources(t *testing.T) {
 		before := s.View()
 		s.Must(tt.op)
 		after := s.View()
-		if makers, observed := after.SameMakers(before), after.SameObservations(before); makers != tt.makers || observed != tt.observed {
-			t.Errorf("%s: the same pools: %t, want %t; the same observations: %t, want %t", tt.rule, makers, tt.makers, observed, tt.observed)
+		if sources, observed := after.SameAddressSources(before), after.SameObservations(before); sources != tt.sources || observed != tt.observed {
+			t.Errorf("%s: the same pools: %t, want %t; the same observations: %t, want %t", tt.rule, sources, tt.sources, observed, tt.observed)
 		}
 		before.Close()
 		after.Close()

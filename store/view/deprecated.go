@@ -58,3 +58,8 @@ func (v *View) Try(c record.Change, now int64) (apply.Previewed, error) {
 //
 // Deprecated: Use Preview.
 func (v *View) Rehearse(now int64) (*apply.Preview, error) { return v.Preview(now) }
+
+// SameMakers is the former name of SameAddressSources.
+//
+// Deprecated: Use SameAddressSources.
+func (v *View) SameMakers(other *View) bool { return v.SameAddressSources(other) }

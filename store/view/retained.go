@@ -71,7 +71,7 @@ func (v *View) KeptOf(apex record.Name) (out []ZoneVersion) {
 }
 
 // KeptTotal returns the number of retained versions and their size in bytes.
-func (v *View) KeptTotal() (contents int, octets uint64) {
+func (v *View) KeptTotal() (count int, size uint64) {
 	val, _ := v.data.Get([]byte{layout.KeptAge})
 	s, _ := codec.DecodeRetainedTotal(val)
 	return int(s.Count), s.Bytes

@@ -23,8 +23,8 @@ func (v *View) Totals() (t Totals, ok bool) {
 	if v.data.File != nil {
 		return t, false
 	}
-	_, octets := v.KeptTotal()
-	t = Totals{Zones: v.names.Zones(), Deleted: v.deleted, Kept: octets}
+	_, size := v.KeptTotal()
+	t = Totals{Zones: v.names.Zones(), Deleted: v.deleted, Kept: size}
 	if v.names.None() {
 		t.Zones = names.CountZones(v.data.Root)
 	}
