@@ -193,7 +193,7 @@ func (s *Server) answerInSlot(q *multiplexed, packet []byte, from netip.AddrPort
 			return errManyUpdates
 		}
 		defer s.updates.release()
-		err = s.sendReply(out, s.updates.answer([][]byte{packet}, from, by)[0])
+		err = sendReply(out, s.updates.answer([][]byte{packet}, from, by)[0])
 	case w.kind.isSlow():
 		if w.kind == msgTransfer {
 			release()

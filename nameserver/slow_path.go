@@ -95,7 +95,7 @@ func (s *Server) answerSlow(w *scratch, packet []byte, from netip.AddrPort, t Tr
 	case msgTransfer:
 		if !s.hasValidTSIG(w, packet) { // over UDP the source address may be forged, and the response to an IXFR is larger than the query
 			if v := s.limitError(w, t); v != actionSend {
-				return s.sendReply(send, s.limitedReply(w, packet, t, v))
+				return sendReply(send, s.limitedReply(w, packet, t, v))
 			}
 		}
 		return s.options.Transfer(packet, from, t, send)
@@ -104,7 +104,7 @@ func (s *Server) answerSlow(w *scratch, packet []byte, from netip.AddrPort, t Tr
 		if len(reply) >= message.HeaderSize && reply[3]&0xf != 0 && !s.hasValidTSIG(w, packet) && s.limitError(w, t) == actionDrop {
 			return nil // the primaries of a zone are never limited
 		}
-		return s.sendReply(send, reply)
+		return sendReply(send, reply)
 	}
 	var snapshot *access.Snapshot
 	if s.options.Access != nil {
@@ -138,11 +138,11 @@ func (s *Server) answerSlow(w *scratch, packet []byte, from netip.AddrPort, t Tr
 			reply = sig.Sign(reply, time.Now())
 		}
 	}
-	return s.sendReply(send, reply)
+	return sendReply(send, reply)
 }
 
 // sendReply sends a reply unless it is nil.
-func (s *Server) sendReply(send func([]byte) error, reply []byte) error {
+func sendReply(send func([]byte) error, reply []byte) error {
 	if reply == nil {
 		return nil
 	}

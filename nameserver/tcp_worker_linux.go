@@ -80,16 +80,9 @@ func (t *tcpWorker) openDescriptors() (err error) {
 		if l.transport != TCP {
 			continue
 		}
-		raw, err := l.listener.(*net.TCPListener).SyscallConn()
+		listener, err := duplicate(l.listener.(*net.TCPListener))
 		if err != nil {
 			return err
-		}
-		listener := -1
-		if e := raw.Control(func(fd uintptr) { listener, err = unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, 0) }); e != nil {
-			return e
-		}
-		if err != nil {
-			return os.NewSyscallError("fcntl", err)
 		}
 		t.listeners = append(t.listeners, listener)
 	}

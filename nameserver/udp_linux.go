@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"net"
 	"net/netip"
+	"os"
 	"syscall"
 	"unsafe"
 
@@ -19,14 +20,7 @@ type udpHandle = int
 // takeOver closes conn and returns a duplicate of its descriptor. If the runtime kept the socket,
 // each packet would also wake its poller, which costs more than the answer.
 func takeOver(conn *net.UDPConn) (udpHandle, error) {
-	fd := -1
-	raw, err := conn.SyscallConn()
-	if err != nil {
-		return fd, err
-	}
-	if e := raw.Control(func(f uintptr) { fd, err = unix.FcntlInt(f, unix.F_DUPFD_CLOEXEC, 0) }); e != nil {
-		return fd, e
-	}
+	fd, err := duplicate(conn)
 	if err != nil {
 		return fd, err
 	}
@@ -40,6 +34,18 @@ func takeOver(conn *net.UDPConn) (udpHandle, error) {
 		_ = unix.Close(fd)
 	}
 	return fd, err
+}
+
+// duplicate returns a new descriptor for a socket.
+func duplicate(conn syscall.Conn) (fd int, err error) {
+	raw, err := conn.SyscallConn()
+	if err != nil {
+		return -1, err
+	}
+	if e := raw.Control(func(f uintptr) { fd, err = unix.FcntlInt(f, unix.F_DUPFD_CLOEXEC, 0) }); e != nil {
+		return -1, e
+	}
+	return fd, os.NewSyscallError("fcntl", err)
 }
 
 func (u *udpSocket) close() { _ = unix.Close(u.handle) }

@@ -21,9 +21,9 @@ const MaxZONEMDRecords = 2000
 const MaxZONEMDOctets = 1 << 20
 
 // digestAlgorithm returns the algorithm for the ZONEMD record of a zone, according to its setting.
-// generated is false if an existing record is regular data. The signer generates the digest of a signed
-// zone, since it must be signed, too (RFC 8976, section 2.1), and the primary that of a secondary
-// zone.
+// generated is false if an existing record is regular data. The signer generates the digest of a
+// signed zone, since it must be signed, too (RFC 8976, section 2.1), and the primary that of a
+// secondary zone.
 func (b *batchState) digestAlgorithm(z *zoneState) (a zonemd.Algorithm, generated bool) {
 	setting := b.zoneSettingValue(z.apexKey, record.ZoneZONEMD)
 	if setting == nil && !z.digestChanged {
