@@ -53,7 +53,7 @@ func (c content) appendOwner(dst []byte, of dnssec.Owners, key []byte) []byte {
 
 func (c content) After(of dnssec.Owners, key, buf []byte) []byte {
 	var space [layout.MaxKey + 8]byte
-	var at Cursor
+	var at cursor
 	start := append(c.appendOwner(space[:0], of, key), 0xff, 0xff, 0xff) // after all types
 	if !at.Seek(c.r, start, start[:layout.IDLen]) {
 		return nil

@@ -87,7 +87,7 @@ func (r Reader) mergeSpaces(spaces []byte, zone uint32, start []byte, fn func(na
 
 // walker is a position in one key space of some content.
 type walker struct {
-	Cursor // its key and val are set in memory, too
+	cursor // its key and val are set in memory, too
 	prefix []byte
 }
 
@@ -96,7 +96,7 @@ func (w *walker) start(r Reader, name []byte) bool {
 	return w.Seek(r, slices.Concat(w.prefix, name), w.prefix) && w.read()
 }
 
-// next is Cursor.Next, but reads each entry in memory only once.
+// next is cursor.Next, but reads each entry in memory only once.
 func (w *walker) next() bool {
 	if w.inFile {
 		return w.Next(w.prefix)

@@ -3,11 +3,9 @@ package scan
 
 import (
 	"bytes"
-	"encoding/binary"
 	"iter"
 
 	"github.com/eider-dns/eider/store/file"
-	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/tree"
 )
 
@@ -52,7 +50,7 @@ func (r Reader) Prefix(prefix []byte) iter.Seq2[[]byte, []byte] { return r.From(
 // From is Prefix for the keys that do not sort before start.
 func (r Reader) From(start, prefix []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, val []byte) bool) {
-		var c Cursor
+		var c cursor
 		var key []byte
 		for ok := c.Seek(r, start, prefix); ok; ok = c.Next(prefix) {
 			if key = c.AppendKey(key[:0]); !yield(key, c.Val()) {
@@ -62,9 +60,9 @@ func (r Reader) From(start, prefix []byte) iter.Seq2[[]byte, []byte] {
 	}
 }
 
-// Cursor moves over the keys with a prefix. In memory, it does not allocate. Each move takes the
+// cursor moves over the keys with a prefix. In memory, it does not allocate. Each move takes the
 // prefix as an argument, since storing it would move the caller's buffer to the heap.
-type Cursor struct {
+type cursor struct {
 	tree     tree.Cursor
 	inFile   bool
 	file     file.Cursor
@@ -73,7 +71,7 @@ type Cursor struct {
 
 // Seek moves to the first key that does not sort before start. It reports whether there is one and
 // it has the prefix.
-func (c *Cursor) Seek(r Reader, start, prefix []byte) bool {
+func (c *cursor) Seek(r Reader, start, prefix []byte) bool {
 	if c.inFile = r.File != nil; !c.inFile {
 		return c.tree.Seek(r.Root, start) && c.tree.HasPrefix(prefix)
 	}
@@ -83,7 +81,7 @@ func (c *Cursor) Seek(r Reader, start, prefix []byte) bool {
 }
 
 // Next moves to the next key. It reports whether there is one and it has the prefix.
-func (c *Cursor) Next(prefix []byte) bool {
+func (c *cursor) Next(prefix []byte) bool {
 	if !c.inFile {
 		return c.tree.Next() && c.tree.HasPrefix(prefix)
 	}
@@ -92,7 +90,7 @@ func (c *Cursor) Next(prefix []byte) bool {
 }
 
 // AppendKey appends the current key.
-func (c *Cursor) AppendKey(dst []byte) []byte {
+func (c *cursor) AppendKey(dst []byte) []byte {
 	if c.inFile {
 		return append(dst, c.key...)
 	}
@@ -100,18 +98,9 @@ func (c *Cursor) AppendKey(dst []byte) []byte {
 }
 
 // Val returns the current value.
-func (c *Cursor) Val() []byte {
+func (c *cursor) Val() []byte {
 	if c.inFile {
 		return c.val
 	}
 	return c.tree.Val()
-}
-
-// TypeSet returns the current RRset, whose key consists of prefix and its type.
-func (c *Cursor) TypeSet(prefix []byte) record.TypeSet {
-	if c.inFile {
-		return record.TypeSet{Type: record.Type(binary.BigEndian.Uint16(c.key[len(c.key)-2:])), Set: c.val}
-	}
-	suffix, val := c.tree.Entry()
-	return record.TypeSet{Type: record.Type(c.tree.Tail(suffix, len(prefix))), Set: val}
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
+	"github.com/eider-dns/eider/store/tree"
 )
 
 // InView appends the RRsets of a view at a name to dst. Each replaces the common RRset of its type,
@@ -14,17 +14,25 @@ import (
 // whether any view may have records at the name or below. InView does not lock, and does not
 // allocate if dst has room.
 func (v *View) InView(zone uint32, key []byte, view string, dst []record.TypeSet) (sets []record.TypeSet, anyView bool) {
+	if v.data.File != nil {
+		for k, val := range v.data.Prefix(layout.AppendInView(nil, zone, key, view)) {
+			_, _, _, t, _ := layout.SplitInView(k)
+			dst = append(dst, record.TypeSet{Type: t, Set: val})
+		}
+		return dst, true
+	}
 	if len(key) > record.MaxKey {
 		return dst, false
 	}
-	if v.Resident() && !v.names.InViews(zone, key) {
+	if !v.names.InViews(zone, key) {
 		return dst, v.names.BelowInViews(zone, key)
 	}
 	var buf [layout.MaxKey]byte
-	var c scan.Cursor
+	var c tree.Cursor
 	prefix := layout.AppendInView(buf[:0], zone, key, view)
-	for ok := c.Seek(v.data, prefix, prefix); ok; ok = c.Next(prefix) {
-		dst = append(dst, c.TypeSet(prefix))
+	for ok := c.Seek(v.data.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
+		suffix, val := c.Entry()
+		dst = append(dst, record.TypeSet{Type: record.Type(c.Tail(suffix, len(prefix))), Set: val})
 	}
 	return dst, true
 }
@@ -112,35 +120,42 @@ const maxBelow = 1000
 // view, or others that it does not hide. It neither allocates nor locks, except right after a
 // start.
 func (v *View) BelowInView(zone uint32, key []byte, view string) bool {
-	if (!v.Resident() || v.names.BelowInViews(zone, key)) && v.hasOwnBelow(zone, key, view) {
+	if v.data.File != nil {
+		return v.fileBelow(zone, key, view)
+	}
+	if v.names.BelowInViews(zone, key) && v.hasOwnBelow(zone, key, view) {
 		return true
 	}
 	var start, here [layout.MaxKey]byte
-	var c scan.Cursor
+	var c tree.Cursor
 	above := append(layout.AppendID(start[:0], layout.RRset, zone), key...)
 	n := 0
-	for ok := c.Seek(v.data, append(above, 1), above); ok; {
+	for ok := c.Seek(v.data.Root, append(above, 1)); ok && c.HasPrefix(above); {
 		at := c.AppendKey(here[:0])
 		_, name, _, _ := layout.SplitSet(at)
 		if n++; n > maxBelow || !v.isHidden(zone, name, view) {
 			return true
 		}
-		ok = c.Seek(v.data, append(at[:layout.IDLen+len(name)], 1), above) // after all RRsets of the name
+		at = at[:layout.IDLen+len(name)+1] // prefix of all RRsets of the name
+		for ok = c.Next(); ok && c.HasPrefix(at); ok = c.Next() {
+			continue
+		}
 	}
 	return false
 }
 
 // isHidden reports whether a view hides all records of a name.
 func (v *View) isHidden(zone uint32, name []byte, view string) bool {
-	if v.Resident() && !v.names.InViews(zone, name) {
+	if !v.names.InViews(zone, name) {
 		return false
 	}
 	var buf [layout.MaxKey]byte
-	var c scan.Cursor
+	var c tree.Cursor
 	prefix := layout.AppendInView(buf[:0], zone, name, view)
 	nothing := false
-	for ok := c.Seek(v.data, prefix, prefix); ok; ok = c.Next(prefix) {
-		if c.TypeSet(prefix).Type != record.Nothing {
+	for ok := c.Seek(v.data.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
+		suffix, _ := c.Entry()
+		if record.Type(c.Tail(suffix, len(prefix))) != record.Nothing {
 			return false
 		}
 		nothing = true
@@ -151,15 +166,35 @@ func (v *View) isHidden(zone uint32, name []byte, view string) bool {
 // hasOwnBelow reports whether a view has RRsets of its own at a name below another.
 func (v *View) hasOwnBelow(zone uint32, key []byte, view string) bool {
 	var start, here [layout.MaxKey]byte
-	var c scan.Cursor
+	var c tree.Cursor
 	name := layout.AppendInView(start[:0], zone, key, "")
 	name = name[:len(name)-1]
 	n := 0
-	for ok := c.Seek(v.data, append(name, 1), name); ok; ok = c.Next(name) {
+	for ok := c.Seek(v.data.Root, append(name, 1)); ok && c.HasPrefix(name); ok = c.Next() {
 		if n++; n > maxBelow {
 			return true
 		}
 		if t, ok := layout.TypeInView(c.AppendKey(here[:0]), view); ok && t != record.Nothing {
+			return true
+		}
+	}
+	return false
+}
+
+// fileBelow is BelowInView for a view that reads from the file.
+func (v *View) fileBelow(zone uint32, key []byte, view string) bool {
+	name := layout.AppendInView(nil, zone, key, "")
+	name = name[:len(name)-1]
+	for k := range v.data.From(append(bytes.Clone(name), 1), name) {
+		if t, ok := layout.TypeInView(k, view); ok && t != record.Nothing {
+			return true
+		}
+	}
+	above := append(layout.AppendID(nil, layout.RRset, zone), key...)
+	for k := range v.data.From(append(bytes.Clone(above), 1), above) {
+		_, name, _, _ := layout.SplitSet(k)
+		own, _ := v.InView(zone, name, view, nil)
+		if len(own) == 0 || own[len(own)-1].Type != record.Nothing {
 			return true
 		}
 	}

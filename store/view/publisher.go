@@ -68,8 +68,10 @@ func (v *View) acquire() bool {
 func (p *Publisher) PublishFile(index uint64, from *file.View) {
 	v := &View{index: index, data: scan.Reader{File: from}}
 	v.refs.Store(1)
-	var c scan.Cursor
-	v.shares = c.Seek(v.data, []byte{layout.InView}, []byte{layout.InView})
+	for range v.data.Prefix([]byte{layout.InView}) {
+		v.shares = true
+		break
+	}
 	p.attach(v)
 	p.current.Store(v)
 }

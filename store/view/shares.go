@@ -5,38 +5,66 @@ import (
 
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
+	"github.com/eider-dns/eider/store/tree"
 )
 
 // Share returns the RRset with the address that the client at from gets from a pool with weights,
 // instead of the common RRset of the view. It returns nil if there are no shares. It neither
 // allocates nor locks, except right after a start.
 func (v *View) Share(zone uint32, key []byte, view string, t record.Type, from netip.Addr) record.Set {
-	if len(key) > record.MaxKey || v.Resident() && !v.names.Shares(zone, key) {
+	if v.data.File != nil {
+		return v.fileShare(zone, key, view, t, from)
+	}
+	if len(key) > record.MaxKey || !v.names.Shares(zone, key) {
 		return nil
 	}
 	var prefix, at [layout.MaxKey]byte
 	if view != "" {
 		viewPrefix := layout.AppendInView(prefix[:0], zone, key, view)
-		if _, has := v.data.Get(record.AppendTypeKey(viewPrefix[:len(viewPrefix)-1], t)); !has {
+		if _, has := v.data.Root.Get(record.AppendTypeKey(viewPrefix[:len(viewPrefix)-1], t)); !has {
 			view = "" // the view uses the common RRset and its shares
 		}
 	}
 	shares := layout.AppendShares(prefix[:0], zone, key, view)
-	client := record.ClientOf(from)
-	var best record.Set // the address with the lowest lot
-	var lowest uint64
-	var c scan.Cursor
-	for ok := c.Seek(v.data, shares, shares); ok; ok = c.Next(shares) {
-		weight, seed, of := layout.SplitShare(c.AppendKey(at[:0]))
-		if of != t {
-			continue
-		}
-		if lot := client.Lot(seed, weight); lot < lowest || best == nil {
-			best, lowest = c.Val(), lot
+	best := shareSelection{client: record.ClientOf(from), t: t}
+	var c tree.Cursor
+	for ok := c.Seek(v.data.Root, shares); ok && c.HasPrefix(shares); ok = c.Next() {
+		best.consider(c.AppendKey(at[:0]), c.Val())
+	}
+	return best.set
+}
+
+// fileShare is Share for a view that reads from the file.
+func (v *View) fileShare(zone uint32, key []byte, view string, t record.Type, from netip.Addr) record.Set {
+	if view != "" {
+		prefix := layout.AppendInView(nil, zone, key, view)
+		if _, has := v.data.Get(record.AppendTypeKey(prefix[:len(prefix)-1], t)); !has {
+			view = ""
 		}
 	}
-	return best
+	best := shareSelection{client: record.ClientOf(from), t: t}
+	for k, val := range v.data.Prefix(layout.AppendShares(nil, zone, key, view)) {
+		best.consider(k, val)
+	}
+	return best.set
+}
+
+// shareSelection finds the address with the lowest lot.
+type shareSelection struct {
+	client record.Client
+	t      record.Type
+	lowest uint64
+	set    record.Set
+}
+
+func (d *shareSelection) consider(key, val []byte) {
+	weight, seed, t := layout.SplitShare(key)
+	if t != d.t {
+		return
+	}
+	if lot := d.client.Lot(seed, weight); lot < d.lowest || d.set == nil {
+		d.lowest, d.set = lot, val
+	}
 }
 
 // HasShares reports whether any name may have a pool with weights.
