@@ -87,8 +87,8 @@ func (b *batchState) appendDiffTo(zone uint32, bounds record.JournalBounds, d *j
 func (b *batchState) journalBounds(apexKey []byte) record.JournalBounds {
 	bounds, _ := record.DecodeJournalBounds(b.zoneSettingValue(apexKey, record.ZoneJournal))
 	if b.clusterSigns(apexKey) {
-		// The diffs are larger, some only refresh signatures, and up to half of them belong to signing
-		// changes.
+		// The diffs are larger, some only refresh signatures, and up to half of them belong to
+		// signing changes.
 		bounds.Count, bounds.Bytes = 2*cmp.Or(bounds.Count, MaxSignedDiffs), cmp.Or(bounds.Bytes, MaxSignedJournal)
 	} else {
 		bounds.Count, bounds.Bytes = cmp.Or(bounds.Count, MaxZoneDiffs), cmp.Or(bounds.Bytes, MaxZoneJournal)

@@ -61,7 +61,6 @@ func TestPanicRefusesOneChange(t *testing.T) {
 					panic("boom")
 				}
 			}
-
 		} else {
 			bomb.ID, bomb.Ops = record.RequestID{}, nil // without an id, no result is stored
 		}

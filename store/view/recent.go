@@ -34,8 +34,8 @@ func (k JournalEntry) Diff() (journal.Diff, bool) {
 }
 
 // Recent iterates over the diffs of a zone, or of all zones if apex is empty, newest first. The
-// cost of a step does not depend on the number of zones. All diffs together have at most apply.MaxJournal
-// bytes.
+// cost of a step does not depend on the number of zones. All diffs together have at most
+// apply.MaxJournal bytes.
 func (v *View) Recent(apex record.Name) iter.Seq[JournalEntry] {
 	if apex != "" {
 		return v.recentOf(apex)
