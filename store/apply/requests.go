@@ -35,7 +35,7 @@ func (b *batchState) storedResult(id record.RequestID) (record.Result, bool) {
 	return res, err == nil
 }
 
-// equivalentIDs returns the ids that identify the same request (record.RequestID.Others). The
+// equivalentIDs returns the ids that identify the same request (record.RequestID.Equivalents). The
 // first release does not know them. Changes without an author may be applied by that release, too,
 // so they have none.
 func (b *batchState) equivalentIDs(id record.RequestID) (same, first record.RequestID) {
