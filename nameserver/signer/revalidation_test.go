@@ -94,7 +94,7 @@ func TestRevalidationFindsInvalidSignatures(t *testing.T) {
 		{"a gap in the chain", "www.signed.test. has no NSEC", func(ops []record.Op) []record.Op {
 			return slices.DeleteFunc(ops, func(op record.Op) bool { return op.Type == record.TypeNSEC && op.Owner.Equal(www) })
 		}},
-		{"a DNSKEY set without its signature", "signed.test. DNSKEY has no good signature", func(ops []record.Op) []record.Op {
+		{"a DNSKEY set without its signature", "signed.test. DNSKEY has no valid signature", func(ops []record.Op) []record.Op {
 			return append(ops, record.Op{Kind: record.OpSign, Flags: record.OpSigner, Zone: apex, Owner: apex, Type: record.TypeDNSKEY})
 		}},
 	} {
