@@ -28,7 +28,7 @@ var mutants = map[string]mutant{
 	}},
 	"no-index": {description: "a replayed entry is applied twice (IDs, which would hide this, are ignored)", only: "kill-one,kill-all,restart", edits: []edit{
 		forgetIDs,
-		{ourModule, "store/apply.go", "if e.Index <= applied {\n\t\t\tcontinue", "if e.Index <= applied && false {\n\t\t\tcontinue"},
+		{ourModule, "store/apply/apply.go", "if e.Index <= applied {\n\t\t\tcontinue", "if e.Index <= applied && false {\n\t\t\tcontinue"},
 	}},
 	"no-sync": {description: "the log and the checkpoint are never synced", only: "power-all", edits: []edit{
 		{boltModule, "bolt_linux.go", "return syscall.Fdatasync(int(db.file.Fd()))", "_ = syscall.Fdatasync; return nil"},
@@ -50,7 +50,7 @@ var mutants = map[string]mutant{
 	}},
 }
 
-var forgetIDs = edit{ourModule, "store/apply.go", "if res, ok := b.remembered(c.ID); ok {", "if res, ok := b.remembered(c.ID); ok && false {"}
+var forgetIDs = edit{ourModule, "store/apply/apply.go", "if res, ok := b.storedResult(c.ID); ok {", "if res, ok := b.storedResult(c.ID); ok && false {"}
 
 // testMutant runs the mutant's test and reports whether it failed.
 func testMutant(dir, name string) (failed bool, err error) {

@@ -25,7 +25,13 @@ var allowedImports = map[string][]string{
 	"store/layout":          {"store/record"},
 	"store/names":           {"store/layout", "store/record", "store/tree"},
 	"store/file":            {"golang.org/x/sys", "store/boltfile", "store/disk", "store/layout", "store/names", "store/newfile", "store/record", "store/tree", "go.etcd.io/bbolt"},
-	"store":                 {"store/disk", "store/dnssec", "store/dnssec/validator", "store/file", "store/layout", "store/names", "store/record", "store/tree", "store/zonemd"},
+	"store":                 {"store/apply", "store/codec", "store/disk", "store/file", "store/journal", "store/layout", "store/names", "store/record", "store/tree", "store/view"},
+	"store/view":            {"store/addresses", "store/apply", "store/codec", "store/dnssec", "store/file", "store/journal", "store/layout", "store/names", "store/record", "store/scan", "store/tree"},
+	"store/apply":           {"store/addresses", "store/codec", "store/dnssec", "store/dnssec/validator", "store/file", "store/journal", "store/layout", "store/names", "store/record", "store/scan", "store/tree", "store/zonemd"},
+	"store/addresses":       {"store/layout", "store/record"},
+	"store/codec":           {"store/file", "store/journal", "store/layout", "store/record", "store/scan", "store/tree"},
+	"store/journal":         {"store/layout", "store/names", "store/record", "store/scan", "store/tree"},
+	"store/scan":            {"store/dnssec", "store/file", "store/layout", "store/names", "store/record", "store/tree"},
 	"store/zonemd":          {"store/record"},
 	"store/dnssec/rollover": {},
 	// what signs is looked at by what does not
@@ -48,10 +54,11 @@ var allowedImports = map[string][]string{
 
 	"nameserver/lookup/lookuptest": {"nameserver/lookup", "store/record", "github.com/miekg/dns"},
 
-	"nameserver/message": {"store/record"},
-	"nameserver/tsig":    {"nameserver/message", "store/record", "github.com/miekg/dns"},
-	"nameserver/access":  {"nameserver/tsig", "store/newfile", "store/record"},
-	"nameserver/update":  {"nameserver/message", "nameserver/access", "nameserver/tsig", "store/record", "zonefile", "zonefile/wire"},
+	"nameserver/message":   {"nameserver/lookup", "store/record"},
+	"nameserver/ratelimit": {"golang.org/x/net", "golang.org/x/sys"},
+	"nameserver/tsig":      {"nameserver/message", "store/record", "github.com/miekg/dns"},
+	"nameserver/access":    {"nameserver/tsig", "store/newfile", "store/record"},
+	"nameserver/update":    {"nameserver/message", "nameserver/access", "nameserver/tsig", "store/record", "zonefile", "zonefile/wire"},
 
 	// asks for zones, and gives changes to a Proposer
 	"nameserver/secondary": {"nameserver/scheduling", "nameserver/message", "nameserver/access", "nameserver/tsig", "store/record", "store/draft", "store/zonemd", "golang.org/x/crypto"},
@@ -89,7 +96,7 @@ var allowedImports = map[string][]string{
 	"nameserver/xdp": {"github.com/cilium/ebpf", "golang.org/x/sys"},
 
 	"nameserver": {
-		"nameserver/httppanic", "nameserver/scheduling", "nameserver/xdp", "nameserver/access", "nameserver/message", "nameserver/tsig",
+		"nameserver/ratelimit", "nameserver/httppanic", "nameserver/scheduling", "nameserver/xdp", "nameserver/access", "nameserver/message", "nameserver/tsig",
 		"nameserver/lookup", "nameserver/prefixes", "nameserver/tap", "nameserver/views", "store", "store/record", "github.com/miekg/dns", "github.com/quic-go/quic-go", "golang.org/x/net", "golang.org/x/sys",
 	},
 	"checkpoint":          {"store", "store/disk", "store/record", "github.com/hashicorp/raft"},

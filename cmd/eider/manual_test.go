@@ -218,7 +218,7 @@ var (
 )
 
 // The Go files that the manual and each DESIGN.md mention exist: relative to the root, to the
-// page, or to another file in the same line, as in "`store/view.go`, `apply.go`".
+// page, or to another file in the same line, as in "`store/view/view.go`, `apply.go`".
 func TestNamedFiles(t *testing.T) {
 	root := os.DirFS("../..")
 	err := fs.WalkDir(root, ".", func(page string, d fs.DirEntry, err error) error {

@@ -12,15 +12,15 @@ import (
 )
 
 // The key spaces, identified by the first byte of a key. Names are encoded as record keys. Package
-// store defines the values, in the files named here.
+// apply writes the values, in the files named here.
 const (
 	Observation = 'a' // record.Subject -> record.Observation (observe.go)
 	Setting     = 'c' // number -> value (setting.go)
 	Tombstone   = 'd' // apex -> serial and original spelling of a deleted zone
-	ZoneSetting = 'e' // apex, 0x00, number -> value (zonesetting.go)
-	Journal     = 'j' // zone id, sequence -> Diff; zone id alone -> journalHead
+	ZoneSetting = 'e' // apex, 0x00, number -> value (zone_setting.go)
+	Journal     = 'j' // zone id, sequence -> journal.Diff; zone id alone -> journal.Head
 	Order       = 'k' // sequence -> zone id: the diffs of all zones, oldest first
-	Load        = 'l' // load id -> loadValue
+	Load        = 'l' // load id -> codec.Load
 	Meta        = 'm' // the counters
 	Note        = 'n' // notes id, owner, 0x00, type -> record.Note (note.go)
 	Orphan      = 'o' // like RRset: signatures without their RRset (Count()==0)
@@ -29,10 +29,10 @@ const (
 	RRset       = 'r' // zone id, owner, 0x00, type -> record.Set
 	NSEC        = 's' // like RRset: only NSEC, so that one seek finds the predecessor of a name
 	NSEC3       = 't' // like RRset: only NSEC3
-	InView      = 'u' // zone id, owner, 0x00, view, 0x00, type -> record.Set: RRsets of views (client_view_records.go) and weighted addresses (weighted_shares.go)
-	Kept        = 'v' // apex, 0x00, zone id -> retainedVersion (retained_version.go)
+	InView      = 'u' // zone id, owner, 0x00, view, 0x00, type -> record.Set: RRsets of views (client_views.go) and weighted addresses (generated_addresses.go)
+	Kept        = 'v' // apex, 0x00, zone id -> codec.Retained (retention.go)
 	KeptAge     = 'w' // log index, zone id -> apex: retained versions, oldest first; no suffix -> their total size
-	Zone        = 'z' // apex -> zoneValue
+	Zone        = 'z' // apex -> codec.Zone
 )
 
 // OfContent lists the key spaces whose keys start with a content ID: those of zone data and notes.
