@@ -107,7 +107,11 @@ func (r *restorer) previewKeyError(ctx context.Context, ops []record.Op) (why st
 	if err != nil || res.Status != record.Refused || !strings.Contains(res.Reason, signer.DoesNotOpen) {
 		return "", err
 	}
-	return strings.TrimSuffix(res.Reason, "; the node that leads needs the `secret_file` they were sealed with"), nil
+	// The caller gives its own advice, so drop that of the leader, whose wording depends on its release.
+	if i := strings.LastIndex(res.Reason, "; the "); i >= 0 && strings.Contains(res.Reason[i:], "`secret_file`") {
+		return res.Reason[:i], nil
+	}
+	return res.Reason, nil
 }
 
 // checkSameSecret returns an error if the secret of any node differs from that of the connected
