@@ -163,7 +163,7 @@ func KeyError(err error) error {
 	case err == nil:
 		return nil
 	case errors.As(err, &notFound):
-		return NotFoundf("%v", err)
+		return NotFoundf("%s", notFound.What)
 	case errors.As(err, &exists):
 		return Errorf(http.StatusConflict, "Conflict: %v", err)
 	}
