@@ -62,12 +62,12 @@ func runRemoval(do func(*admin.Client, context.Context, string) (admin.Changed, 
 		if err := runChange(do)(ctx, c, node, name); err != nil {
 			return err
 		}
-		warnRemainingRules(ctx, c, node, "for "+name+" remain and would apply to a new one of that name", func(r *access.Rule) bool { return of(r) == name })
+		warnRemainingRules(ctx, c, node, "for "+name+" will remain and would apply to a new one of that name", func(r *access.Rule) bool { return of(r) == name })
 		return nil
 	}
 }
 
 // warnEarlierRules warns of access rules that named a token or user before it was created.
 func warnEarlierRules(ctx context.Context, c *cli.Context, node *admin.Client, name string, of func(*access.Rule) string) {
-	warnRemainingRules(ctx, c, node, "for "+name+" already existed and apply now", func(r *access.Rule) bool { return of(r) == name })
+	warnRemainingRules(ctx, c, node, "for "+name+" already existed and will apply to it", func(r *access.Rule) bool { return of(r) == name })
 }

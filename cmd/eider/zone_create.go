@@ -147,7 +147,7 @@ func createZone(ctx context.Context, c *cli.Context, node *admin.Client, z newZo
 	for _, network := range z.networks {
 		ops = append(ops, reverseZoneOps(network, ops[0], z.addresses)...)
 	}
-	if err := proposeZoneChange(ctx, c, node, z.apex, ops, "already existed and apply to it now"); err != nil {
+	if err := proposeZoneChange(ctx, c, node, z.apex, ops, "already existed and will apply to it"); err != nil {
 		return err
 	}
 	ctx, cancel := hintContext(c)

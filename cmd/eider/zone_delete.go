@@ -33,7 +33,7 @@ func deleteZone(ctx context.Context, c *cli.Context, node *admin.Client, apex re
 	if c.Bool("force") {
 		op.Flags = record.OpLenient
 	}
-	if err := proposeZoneChange(ctx, c, node, apex, []record.Op{op}, "remain and would apply to a new zone of that name"); err != nil {
+	if err := proposeZoneChange(ctx, c, node, apex, []record.Op{op}, "will remain and would apply to a new zone of that name"); err != nil {
 		return err
 	}
 	ctx, cancel := hintContext(c)
@@ -67,7 +67,7 @@ func parseUndelete(c *cli.Context) (op record.Op, err error) {
 }
 
 func undeleteZone(ctx context.Context, c *cli.Context, node *admin.Client, op record.Op) error {
-	err := proposeZoneChange(ctx, c, node, op.Owner, []record.Op{op}, "apply to it again")
+	err := proposeZoneChange(ctx, c, node, op.Owner, []record.Op{op}, "will apply to it again")
 	var answer *admin.RequestError
 	if errors.As(err, &answer) && strings.Contains(answer.Text, "this build knows") {
 		return fmt.Errorf("%w: the connected node runs an older release that cannot restore zones; upgrade it first", err)
