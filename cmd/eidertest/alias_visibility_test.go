@@ -57,7 +57,7 @@ func TestAliasRespectsViewsAndAccessRules(t *testing.T) {
 	waitData(t, c.Nodes[0], "late.zone.test.", dns.TypeA)
 	must(t, eidertest.Until("cluster status reports the ALIAS", func() bool {
 		out, _ := c.Run("cluster", "status")
-		return strings.Contains(out, "ALIAS www.late.test. leads nowhere")
+		return strings.Contains(out, "ALIAS target www.late.test. cannot be resolved")
 	}))
 
 	// When the restriction is removed, the ALIAS follows its target again.

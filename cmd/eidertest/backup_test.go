@@ -195,7 +195,7 @@ func TestRestoreOfCatalogs(t *testing.T) {
 	}
 	// Consumers must not transfer the catalog without its member zone, or they would delete that
 	// zone.
-	if out, err := fresh.Run("restore", "-c", fresh.Config, "--zone", "catalog.test", file); err == nil || !strings.Contains(out, "1 of its members were not restored") {
+	if out, err := fresh.Run("restore", "-c", fresh.Config, "--zone", "catalog.test", file); err == nil || !strings.Contains(out, "1 members were not restored") {
 		t.Errorf("restoring only the catalog: %v %s", err, out)
 	}
 	if now := uint32(serial(fresh)); int32(now-uint32(serial(c))) >= 0 { // RFC 1982
@@ -225,7 +225,7 @@ func TestRestoreOfCatalogs(t *testing.T) {
 	}
 	runEider(t, fresh, "zone", "create", "-c", fresh.Config, "another.test", "--ns", "invalid", "catalog=producer")
 	runEider(t, fresh, "zone", "create", "-c", fresh.Config, "its.test", "member=another.test")
-	if out, err := fresh.Run("zone", "delete", "-c", fresh.Config, "another.test"); err == nil || !strings.Contains(out, "has members") {
+	if out, err := fresh.Run("zone", "delete", "-c", fresh.Config, "another.test"); err == nil || !strings.Contains(out, "its consumers would delete all members") {
 		t.Errorf("deleting a catalog that has a member: %v: %s", err, out)
 	}
 	runEider(t, fresh, "restore", "-c", fresh.Config, "--exact", file)

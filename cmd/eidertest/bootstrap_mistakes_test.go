@@ -35,7 +35,7 @@ func TestBootstrapWithExpectedCount(t *testing.T) {
 	}
 	must(t, c.Nodes[2].Start())
 	must(t, c.Nodes[1].Start())
-	waitLog(t, c.Nodes[1], "2 of 3 nodes are here")
+	waitLog(t, c.Nodes[1], "found 2 of 3 nodes")
 	must(t, c.Nodes[0].Start())
 	must(t, eidertest.Until("a change", func() bool {
 		got, err := c.Nodes[2].Line("ADD: www.zone.test A 192.0.2.80")

@@ -60,7 +60,7 @@ func TestPipelinedLinesSurviveLeaderFailure(t *testing.T) {
 		name := strings.Fields(lines[i])[1]
 		switch {
 		case strings.Contains(lines[i], "CNAME"):
-			if !strings.HasPrefix(a, "REFUSED: before.zone.test. has other data") && !strings.HasPrefix(a, "UNAVAILABLE") {
+			if !strings.HasPrefix(a, "REFUSED: cannot add a CNAME record to before.zone.test.: the name has other records") && !strings.HasPrefix(a, "UNAVAILABLE") {
 				t.Fatalf("%s: %s", lines[i], a)
 			}
 		case strings.HasPrefix(a, "UNAVAILABLE"):

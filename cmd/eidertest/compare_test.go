@@ -57,7 +57,7 @@ func TestCompare(t *testing.T) {
 				t.Parallel()
 				old := startReferenceServer(t, c, m)
 				out := run(t, c, "compare", "@"+old.Addr, addr, "--zone", "example.org", "--rate", "0")
-				if !regexp.MustCompile(`^\d\d\d questions, 0 differences`).MatchString(out) {
+				if !regexp.MustCompile(`^\d\d\d queries, 0 differences`).MatchString(out) {
 					t.Errorf("got\n%s", out)
 				}
 				if m != others.NSD {
@@ -80,7 +80,7 @@ func TestCompare(t *testing.T) {
 	writeFile(t, list, "www.example.org A\nwww.example.org A\nweb.example.org A\nmail.example.org A\nwww.example.net A\n")
 	out, err := c.Run("compare", "@"+old.Addr, addr, list, "--settle", "0s")
 	for _, want := range []string{
-		"4 questions, 2 differences", "1  rcode (OLD NOERROR, NEW NXDOMAIN)", "- web.example.org. 3600 IN CNAME www.example.org.",
+		"4 queries, 2 differences", "1  rcode (OLD NOERROR, NEW NXDOMAIN)", "- web.example.org. 3600 IN CNAME www.example.org.",
 		"1  answer:", "- mail.example.org. 3600 IN A 192.0.2.25", "+ mail.example.org. 3600 IN A 192.0.2.26",
 	} {
 		if !strings.Contains(out, want) {
@@ -136,7 +136,7 @@ func TestCompareShadow(t *testing.T) {
 	// `eider compare` queries the node too, so each query is logged twice. It skips the duplicates.
 	must(t, eidertest.Until("the queries were logged", func() bool { return metricValue(t, c.Nodes[0], "eider_dnstap_sent_total") >= 6 }))
 	must(t, cmd.Process.Signal(syscall.SIGINT))
-	if err := cmd.Wait(); err != nil || !strings.Contains(out.String(), " questions, 0 differences") || strings.HasPrefix(out.String(), "0 ") {
+	if err := cmd.Wait(); err != nil || !strings.Contains(out.String(), " queries, 0 differences") || strings.HasPrefix(out.String(), "0 ") {
 		t.Errorf("%v\n%s", err, out.String())
 	}
 }

@@ -46,7 +46,7 @@ func TestUnconfirmedChangesAreUndone(t *testing.T) {
 	run(t, c, "zone", "create", "other.test")
 	run(t, c, "zone", "delete", "other.test", "--confirm", timeout)
 	run(t, c, "zone", "create", "made.test", "--confirm", timeout)
-	if out := run(t, c, "zone", "list", "--deleted"); !strings.Contains(out, "other.test.") || strings.Contains(out, "on trial") {
+	if out := run(t, c, "zone", "list", "--deleted"); !strings.Contains(out, "other.test.") || strings.Contains(out, "is not waiting for confirmation") {
 		t.Errorf("deleted zones with their authors:\n%s", out)
 	}
 	confirmed := trialID(t, run(t, c, "record", "add", "kept.zone.test", "A", "192.0.2.3", "--confirm", timeout))
@@ -85,7 +85,7 @@ func TestUnconfirmedChangesAreUndone(t *testing.T) {
 			t.Errorf("the history lacks %q:\n%s", want, history)
 		}
 	}
-	if out, err := c.Run("confirm", id, "-c", c.Config); err == nil || !strings.Contains(out, "on trial") {
+	if out, err := c.Run("confirm", id, "-c", c.Config); err == nil || !strings.Contains(out, "is not waiting for confirmation") {
 		t.Errorf("confirming an undone change: %v %s", err, out)
 	}
 }

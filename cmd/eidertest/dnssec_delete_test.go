@@ -94,7 +94,7 @@ func TestDSIsDeletedWithItsZone(t *testing.T) {
 	run(t, c, "zone", "undelete", "sub.top.test")
 	waitDSCount(1)
 	run(t, c, append([]string{"record", "add", "sub.top.test", "1", "DS"}, strings.Fields("1 13 2 "+strings.Repeat("AB", 32))...)...)
-	if out := run(t, c, "zone", "delete", "--force", "sub.top.test"); !strings.Contains(out, "not the cluster's: 1;") {
+	if out := run(t, c, "zone", "delete", "--force", "sub.top.test"); !strings.Contains(out, "still has DS records for sub.top.test., of keys 1:") {
 		t.Errorf("the output does not name the foreign DS record: %s", out)
 	}
 	waitDSCount(1)

@@ -25,7 +25,7 @@ func TestFailedTransferIsReported(t *testing.T) {
 	must(t, eidertest.Until("cluster status reports the failed transfers", func() bool {
 		out, err := c.Run("cluster", "status", socket(other))
 		return err == nil && strings.Contains(out, "node "+c.Nodes[leader].ID+": transfer of zone out0.test. failed ") &&
-			strings.Contains(out, "connection refused") && strings.Contains(out, "nor are 2 more secondary zones")
+			strings.Contains(out, "connection refused") && strings.Contains(out, "transfers of 2 more secondary zones failed")
 	}))
 	if got := metricValue(t, c.Nodes[leader], "eider_secondary_zones_failing"); got != 7 {
 		t.Errorf("the metrics report %d failing zones, want 7", got)

@@ -247,7 +247,7 @@ func TestSecretOnFullDisk(t *testing.T) {
 	}
 	must(t, os.Remove(fill))
 	runEider(t, c, "key", "init-secret", "-d", dir)
-	if out, err := c.Run("key", "init-secret", "-d", dir); err == nil || !strings.Contains(out, "there already") {
+	if out, err := c.Run("key", "init-secret", "-d", dir); err == nil || !strings.Contains(out, "already exists") {
 		t.Errorf("second init-secret: %v %s", err, out)
 	}
 }

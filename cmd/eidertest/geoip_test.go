@@ -29,7 +29,7 @@ func TestGeoIPViews(t *testing.T) {
 	t.Parallel()
 	skipIfSigned(t, "TestSignedViews covers signed views")
 	c, token := apiCluster(t)
-	if out, err := c.Run("view", "map", "-c", c.Config); err == nil || !strings.Contains(out, "eider view map FILE.mmdb") {
+	if out, err := c.Run("view", "map", "-c", c.Config); err == nil || !strings.Contains(out, "eider view geoip FILE.mmdb") {
 		t.Errorf("view map without a database: %v %s", err, out)
 	}
 	if out := run(t, c, "view", "set", "dach", "country=de,AT"); !strings.Contains(out, "without a GeoIP database") {

@@ -91,14 +91,14 @@ view-less-thing { };
 	if err == nil {
 		t.Error("exit status 0 despite the broken zone")
 	}
-	wantTexts(t, out, "broken.test", "after replacing it, add its 1 access rules: eider acl add --zone raw.test. --key mine. --allow transfer", "Done: 0 keys, 0 rules, 3 zones with 16 records; 0 zones were here already")
+	wantTexts(t, out, "broken.test", "after replacing it, add its 1 access rules: eider acl add --zone raw.test. --key mine. --allow transfer", "Imported 0 keys, 0 access rules and 3 zones with 16 records; 0 zones existed already")
 	waitData(t, c.Nodes[0], "part.including.test", dns.TypeA, "192.0.2.3")
 
 	writeFile(t, dir+"/broken", oldZone(9))
 	run(t, c, "record", "add", "mine.raw.test", "60", "A", "192.0.2.4")
 	run(t, c, "zone", "set", "told.test", "notify=off")
 	run(t, c, "key", "remove", "mine")
-	wantTexts(t, runImport(t, c, false, ignoreFlag, conf, "--yes", "--unsigned"), "Done: 1 keys, 0 rules, 2 zones with 10 records; 3 zones were here already")
+	wantTexts(t, runImport(t, c, false, ignoreFlag, conf, "--yes", "--unsigned"), "Imported 1 keys, 0 access rules and 2 zones with 10 records; 3 zones existed already")
 	waitData(t, c.Nodes[0], "www.broken.test", dns.TypeA, "10.0.0.9")
 	waitData(t, c.Nodes[0], "www.signed.test", dns.TypeA, "10.0.0.7")
 	waitData(t, c.Nodes[0], "mine.raw.test", dns.TypeA, "192.0.2.4")
@@ -141,7 +141,7 @@ func TestImportResumesAfterCrash(t *testing.T) {
 	must(t, c.StartAll())
 	waitLeaderKnown(t, c)
 	start := time.Now()
-	wantTexts(t, runImport(t, c, false, conf, "--yes"), "Done: 0 keys, 0 rules, ")
+	wantTexts(t, runImport(t, c, false, conf, "--yes"), "Imported 0 keys, 0 access rules and ")
 	t.Logf("the rest took %v", time.Since(start))
 	wantTexts(t, runImport(t, c, false, conf, "--yes"), "Nothing to import")
 	for _, i := range []int{0, 100, zones - 1} {
@@ -207,5 +207,5 @@ func TestImportWithoutSecret(t *testing.T) {
 	writeFile(t, dir+"/z", oldZone(7))
 	conf := writeFile(t, dir+"/named.conf", fmt.Sprintf("options { directory %q; allow-transfer { key k; }; };\nkey k { algorithm hmac-sha256; secret %q; };\nzone z0.test { type primary; file \"z\"; };\n", dir, updateSecret))
 	wantTexts(t, runImport(t, c, false, conf, "--dry-run"), "Zones to create: 1", "The import cannot run yet: the node has no secret", "Nothing was changed.")
-	wantTexts(t, runImport(t, c, true, conf, "--yes"), "nothing was done: the node has no secret")
+	wantTexts(t, runImport(t, c, true, conf, "--yes"), "nothing was imported: the node has no secret")
 }

@@ -159,15 +159,15 @@ func importServer(t *testing.T, old oldServer) {
 		t.Fatalf("the plan is\n%s", out)
 	}
 	out := run(t, c, append([]string{"import", "--yes"}, conf...)...)
-	if !strings.Contains(out, "Done: 5 keys, ") || !strings.Contains(out, " 40 zones with ") {
+	if !strings.Contains(out, "Imported 5 keys, ") || !strings.Contains(out, " 40 zones with ") {
 		t.Fatalf("import output:\n%s", out)
 	}
-	wantComparison := " questions, 0 differences"
+	wantComparison := " queries, 0 differences"
 	switch {
 	case old.Make == others.PowerDNS && !strings.HasPrefix(conf[0], "http"):
 		wantComparison = "40  rcode (OLD NXDOMAIN, NEW NOERROR)" // the database lacks empty non-terminals until `pdnsutil rectify-all-zones`
 	case strings.HasPrefix(conf[0], "http"):
-		wantComparison = "it is not known where it answers; later: eider compare @ADDR @" + c.Nodes[0].Query
+		wantComparison = "its address is unknown; to compare later: eider compare @ADDR @" + c.Nodes[0].Query
 	}
 	if !strings.Contains(out, wantComparison) {
 		t.Errorf("the import does not end with %q:\n%s", wantComparison, out)

@@ -258,7 +258,7 @@ func importViews(t *testing.T, all []splitHorizon, queries int) {
 			run(t, c, "key", "init-secret")
 			must(t, c.StartAll())
 			waitLeaderKnown(t, c)
-			if out := run(t, c, "import", "--yes", conf); !strings.Contains(out, "as 127.0.0.1 gets it") || !strings.Contains(out, " questions, 0 differences") {
+			if out := run(t, c, "import", "--yes", conf); !strings.Contains(out, "as a client at 127.0.0.1;") || !strings.Contains(out, " queries, 0 differences") {
 				t.Errorf("import output:\n%s", out)
 			}
 			if out := run(t, c, "import", "--yes", conf); !strings.Contains(out, "Nothing to import") {
@@ -307,7 +307,7 @@ func TestImportGeoIPViews(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	must(t, c.StartAll())
 	waitLeaderKnown(t, c)
-	if out := run(t, c, "import", "--yes", conf); !strings.Contains(out, "eider view map FILE.mmdb") {
+	if out := run(t, c, "import", "--yes", conf); !strings.Contains(out, "eider view geoip FILE.mmdb") {
 		t.Errorf("the plan does not ask for a GeoIP database:\n%s", out)
 	}
 	run(t, c, "view", "map", filepath.Join(h.dir, "GeoLite2-Country.mmdb"))

@@ -345,7 +345,7 @@ func TestPromoteDemoteTransfer(t *testing.T) {
 	l.waitProgress()
 	mustFail(t, c, "there is no node", "cluster", "promote", "nobody", socket(nonVoter))
 	mustFail(t, c, "node read is not a voter", "cluster", "transfer", "read", socket(nonVoter))
-	if out := runEider(t, c, "cluster", "join", "1", socket(nonVoter)); !strings.HasPrefix(out, "UNCHANGED: node 1 is in the cluster already") {
+	if out := runEider(t, c, "cluster", "join", "1", socket(nonVoter)); !strings.HasPrefix(out, "UNCHANGED: node 1 is already a member") {
 		t.Errorf("joining an existing member: %s", out)
 	}
 	mustFail(t, c, "invalid node ID", "cluster", "join", "a/b", socket(nonVoter))

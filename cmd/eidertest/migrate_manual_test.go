@@ -34,7 +34,7 @@ func TestManualMigration(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	if n := strings.Count(out, " questions, 0 differences"); n != 3 {
+	if n := strings.Count(out, " queries, 0 differences"); n != 3 {
 		t.Errorf("%d comparisons without differences, want 3:\n%s", n, out)
 	}
 	waitData(t, c.Nodes[0], "sip1.example.org.", dns.TypeA, "192.0.2.31")

@@ -54,7 +54,7 @@ func TestChangeToPresignedZoneWarns(t *testing.T) {
 			must(t, os.WriteFile(path, []byte(presignedZoneText(t, step.load)), 0o600))
 		}
 		out := run(t, c, step.args...)
-		if !strings.HasPrefix(out, "OK") || strings.Contains(out, `note="no key of signed.test. signed its SOA`) != step.wantNote {
+		if !strings.HasPrefix(out, "OK") || strings.Contains(out, `note="the SOA record of signed.test. with serial `) != step.wantNote {
 			t.Errorf("%s: %q; want note: %t", step.name, out, step.wantNote)
 		}
 	}

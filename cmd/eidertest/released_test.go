@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"flag"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -184,11 +185,30 @@ func isCompatibleJSON(want, got any) bool {
 	}
 	gotValue, ok := got.(map[string]any)
 	for key, value := range wantValue {
+		if key == "lacks" && ok {
+			value, gotValue[key] = suggestedCommands(value), suggestedCommands(gotValue[key])
+		}
 		if key != "secondary" && (key != "index" || wantValue["settings"] == nil) && !isCompatibleJSON(value, gotValue[key]) {
 			return false
 		}
 	}
 	return ok
+}
+
+// suggestedCommands reduces each message in a JSON list to the command that it suggests, because
+// the wording may change between releases.
+func suggestedCommands(messages any) any {
+	list, ok := messages.([]any)
+	if !ok {
+		return messages
+	}
+	commands := slices.Clone(list)
+	for i, message := range list {
+		if _, command, ok := strings.Cut(fmt.Sprint(message), ": eider "); ok {
+			commands[i] = command
+		}
+	}
+	return commands
 }
 
 // stripTimeDependent removes output that changes over time. A signed zone is re-signed with new
@@ -197,7 +217,7 @@ func stripTimeDependent(text string) string {
 	return timeDependentLines.ReplaceAllString(text, "")
 }
 
-var timeDependentLines = regexp.MustCompile(`(?m)^; (zone signed\.test\.|not before).*\n|^signed\.test\.\s.*\sIN\s(SOA|CDS|CDNSKEY)\s.*\n|^\S*signed\.test\.\s.*\sIN\s(RRSIG|NSEC)\s.*\n|^\{"zone":"(signed|checked)\.test\.".*\n`)
+var timeDependentLines = regexp.MustCompile(`(?m)^; (zone signed\.test\.|not before|do not publish before).*\n|^signed\.test\.\s.*\sIN\s(SOA|CDS|CDNSKEY)\s.*\n|^\S*signed\.test\.\s.*\sIN\s(RRSIG|NSEC)\s.*\n|^\{"zone":"(signed|checked)\.test\.".*\n`)
 
 func isCompatibleOutput(want, got string) bool {
 	a, b := strings.Split(strings.TrimSpace(want), "\n"), strings.Split(strings.TrimSpace(got), "\n")

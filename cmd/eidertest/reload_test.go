@@ -54,7 +54,7 @@ func TestConfigReload(t *testing.T) {
 		t.Helper()
 		return dns.RcodeToString[exchangeUntilAnswered(t, dialFrom(t, node, address), newQuery("www.zone.test.", "")).Rcode]
 	}
-	if out := run(t, c, "config", "reload"); out != "OK "+c.Config+": 0 changed, 0 for the next start\n" {
+	if out := run(t, c, "config", "reload"); out != "OK "+c.Config+": 0 changed, 0 after a restart\n" {
 		t.Errorf("reload without changes:\n%s", out)
 	}
 	waitConfigDiffers(0, "")
@@ -66,14 +66,14 @@ func TestConfigReload(t *testing.T) {
 		"query_acl": map[string]any{"deny": []string{"127.0.0.66"}}, "auto_zone": true, "backup": map[string]any{"dir": backups},
 		"limits": map[string]any{"rrl": 0, "udp_size": 1400, "transfers": 3},
 	}, map[string]any{"labels": map[string]string{"site": "north"}, "audit_file": audit})
-	waitConfigDiffers(1, "configuration file has other values for auto_zone, backup.dir, backup.every, backup.keep, limits.transfers, nodes.0.audit_file, nodes.0.labels, query_acl.deny, which count after `eider config reload`; it has other values for limits.udp_size, which count after a restart")
+	waitConfigDiffers(1, "configuration file has changes of auto_zone, backup.dir, backup.every, backup.keep, limits.transfers, nodes.0.audit_file, nodes.0.labels, query_acl.deny, which apply after `eider config reload`; it has changes of limits.udp_size, which apply after a restart")
 	if got := rcode("127.0.0.66"); got != "NOERROR" {
 		t.Errorf("before the reload, the client to be denied gets %s", got)
 	}
 	out := run(t, c, "config", "reload")
 	for _, want := range []string{
 		"limits.transfers: 16 -> 3\n", "nodes.0.labels: none -> {\"site\":\"north\"}\n", "query_acl.deny: [] -> [\"127.0.0.66/32\"]\n",
-		"limits.udp_size: 1232 -> 1400, at the next start\n", "OK " + c.Config + ": 8 changed, 1 for the next start\n",
+		"limits.udp_size: 1232 -> 1400, after a restart\n", "OK " + c.Config + ": 8 changed, 1 after a restart\n",
 	} {
 		if !strings.Contains(out, want) {
 			t.Errorf("no line %q in\n%s", want, out)
@@ -88,7 +88,7 @@ func TestConfigReload(t *testing.T) {
 		text, err := os.ReadFile(audit)
 		return err == nil && len(files) > 0 && strings.Contains(string(text), "new-zone")
 	}))
-	waitConfigDiffers(1, "node 0: configuration file has other values for limits.udp_size, which count after a restart")
+	waitConfigDiffers(1, "node 0: configuration file has changes of limits.udp_size, which apply after a restart")
 
 	must(t, os.RemoveAll(auditDir)) // the audit file moves and its old directory is deleted
 	editConfig(t, c, nil, map[string]any{"audit_file": filepath.Join(c.Dir, "audit")})

@@ -33,9 +33,9 @@ func TestRestoreOneZone(t *testing.T) {
 	other, before := zoneSerial(t, node, "other.test."), zoneSerial(t, node, "zone.test.")
 
 	for _, tt := range []struct{ zone, want string }{
-		{"zones.test", "near it are zone.test."},
-		{"sub.other.test", "near it are other.test."},
-		{"nothing-like-it.example", "none of its 2 zones is called alike"},
+		{"zones.test", "similar names: zone.test."},
+		{"sub.other.test", "similar names: other.test."},
+		{"nothing-like-it.example", "nor any of its 2 zones has a similar name"},
 	} {
 		if out, err := c.Run("restore", "-c", c.Config, "--zone", tt.zone, file); err == nil || !strings.Contains(out, "the backup has no zone "+tt.zone) || !strings.Contains(out, tt.want) {
 			t.Errorf("%s: %s", tt.zone, out)

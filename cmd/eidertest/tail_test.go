@@ -53,7 +53,7 @@ func TestTail(t *testing.T) {
 		}
 		line = next
 	}
-	if err := cmd.Wait(); err != nil || !regexp.MustCompile(`^; \d+ queries, 0 of them not shown$`).MatchString(line) {
+	if err := cmd.Wait(); err != nil || !regexp.MustCompile(`^; \d+ queries, 0 of them hidden$`).MatchString(line) {
 		t.Errorf("last line %q, exit error %v", line, err)
 	}
 }

@@ -457,7 +457,7 @@ func TestMissingOrWrongSecret(t *testing.T) {
 	must(t, err)
 	must(t, c.Nodes[0].Start())
 	leaderIndex(t, c)
-	if out, err := c.Run("key", "init-secret", "-c", c.Config); err == nil || !strings.Contains(out, "the cluster has TSIG keys already (1), sealed with another secret; copy") {
+	if out, err := c.Run("key", "init-secret", "-c", c.Config); err == nil || !strings.Contains(out, "the cluster already has 1 TSIG keys, encrypted with another secret; copy") {
 		t.Errorf("init-secret with existing encrypted keys: %v %s", err, out)
 	}
 	file := filepath.Join(t.TempDir(), "eider.backup")
@@ -488,7 +488,7 @@ func TestKeyAndACLCommands(t *testing.T) {
 	}{
 		{"key list", true, ""},
 		{"key add k1", false, "eider key init-secret"},
-		{"key init-secret", true, "made secret.key"},
+		{"key init-secret", true, "created secret.key"},
 		{"key init-secret", false, "already exists"},
 		{"key add k1 --secret " + updateSecret, true, "OK index="},
 		{"key add K1", false, "already"},
@@ -508,19 +508,19 @@ func TestKeyAndACLCommands(t *testing.T) {
 		{"acl add --key k1 --allow update", false, "--zone"},
 		{"acl add --zone zone.test --key k9 --allow update", false, "eider key add k9"},
 		{"acl add --zone zone.test --prefix 192.0.2.0/33 --allow update", false, "192.0.2.0/33"},
-		{"acl add --zone zone.test --prefix 192.0.2.300 --allow update", false, `"192.0.2.300" is no prefix; for example`},
-		{"acl add --zone zome.test --key k1 --allow transfer", true, "warning: there is no zone zome.test."},
+		{"acl add --zone zone.test --prefix 192.0.2.300 --allow update", false, `invalid prefix "192.0.2.300"; for example`},
+		{"acl add --zone zome.test --key k1 --allow transfer", true, "warning: zone zome.test. does not exist"},
 		{"acl remove 3", true, "OK"},
 		{"acl add --zone old.test --key k1 --allow update,transfer", true, "rule=3"},
-		{"zone create old.test", true, "warning: 1 rule for old.test. existed before it and will count; `eider acl list` shows what is allowed, `eider acl remove NUMBER` ends it: 3\n"},
+		{"zone create old.test", true, "warning: 1 access rule for old.test. already existed and will apply to it; `eider acl list` shows them, `eider acl remove NUMBER` removes one: 3\n"},
 		{"record explain old.test --from 192.0.2.1", true, "NS"},
-		{"zone delete old.test", true, "warning: 1 rule for old.test. did not go with it and will count for the next zone of that name; "},
+		{"zone delete old.test", true, "warning: 1 access rule for old.test. will remain and would apply to a new zone of that name; "},
 		{"acl remove 3", true, "OK"},
 		{"acl list", true, "1\t--zone zone.test. --key k1. --allow update\n2\t--zone zone.test. --prefix 192.0.2.0/24 --allow update --owner subtree:dyn.zone.test. --type A --type CAA\n"},
 		{"key remove k1", false, "acl remove 1"},
 		{"acl remove 1", true, "OK index="},
 		{"acl remove 1", false, "not found: rule 1"},
-		{"acl remove x", false, "no number"},
+		{"acl remove x", false, `invalid rule number "x"`},
 		{"zone create pulled.test primaries=192.0.2.1,192.0.2.2%K1", true, "OK index="},
 		{"zone set zone.test notify=192.0.2.1%k1 template=192.0.2.1%k1", true, "OK index="},
 		{"key remove k1", false, "pulled.test. primaries, zone.test. template, zone.test. notify; change them first: eider zone set pulled.test. primaries="},
@@ -530,8 +530,8 @@ func TestKeyAndACLCommands(t *testing.T) {
 		{"key list", true, "k2."},
 		{"token add robot --role rules", true, "eider_"},
 		{"acl add --zone zone.test --token robot --allow update", true, "rule=1"},
-		{"token remove robot", true, "warning: 1 rule for robot did not go, and will count for the next of that name; `eider acl list` shows"},
-		{"token add robot --role rules", true, "warning: 1 rule for robot existed before and will count; "},
+		{"token remove robot", true, "warning: 1 access rule for robot will remain and would apply to a new one of that name; `eider acl list` shows"},
+		{"token add robot --role rules", true, "warning: 1 access rule for robot already existed and will apply to it; "},
 	} {
 		out, err := c.Run(append(strings.Fields(tt.args), "-c", c.Config)...)
 		if (err == nil) != tt.ok || !strings.Contains(out, tt.want) {

@@ -152,13 +152,13 @@ func TestViews(t *testing.T) {
 	}
 	checkAPI([]apiCase{
 		{"POST", "/eider/v1/views", `{"name":"home","prefixes":["192.0.2.0/24"]}`, 200, "home"},
-		{"POST", "/eider/v1/views", `{"name":"other","prefixes":["192.0.2.0/24"]}`, 422, "in view home already"},
+		{"POST", "/eider/v1/views", `{"name":"other","prefixes":["192.0.2.0/24"]}`, 422, "already in view home"},
 		{"POST", "/eider/v1/views", `{"name":"Übersee"}`, 422, "invalid view name"},
 		{"GET", "/eider/v1/views", "", 200, `"127.0.0.2/32"`},
 		{"GET", "/eider/v1/views/home", "", 200, `"records":[]`},
 		{"GET", "/eider/v1/views/none", "", 404, "view none does not exist"},
 		{"DELETE", "/eider/v1/views/home", "", 204, ""},
-		{"DELETE", "/eider/v1/views/home", "", 404, "view home does not exist"},
+		{"DELETE", "/eider/v1/views/home", "", 404, `"Not Found: view home"`},
 	})
 	run(t, c, "view", "remove", "office")
 	must(t, eidertest.Until("the office gets the default records", func() bool {

@@ -51,7 +51,7 @@ func TestZoneFiles(t *testing.T) {
 		want []string // patterns in the output
 		ok   bool
 	}{
-		{"a directory with a file that is skipped", []string{dir}, []string{"zone=1.168.192.in-addr.arpa.", "zone=one.example.", "zone=two.example.", "zone=three.example.", "zone=four.example.", "left out, .*notes.txt"}, true},
+		{"a directory with a file that is skipped", []string{dir}, []string{"zone=1.168.192.in-addr.arpa.", "zone=one.example.", "zone=two.example.", "zone=three.example.", "zone=four.example.", "skipped, .*notes.txt"}, true},
 		{"UTF-16, as saved by Notepad", []string{write("wide.example.zone", string(utf16File))}, []string{"OK .*zone=wide.example. .*records=3"}, true},
 		{"more records of one type than BIND accepts", []string{write("many.example.zone", zoneFileHeader+many.String())}, []string{"warning: .*more than 100 A records", "records=103"}, true},
 		{"$INCLUDE of a file in another directory", []string{write("inc.example.zone", zoneFileHeader+"$INCLUDE "+outside+"\n")}, []string{"records=3"}, true},

@@ -58,7 +58,7 @@ func TestSerialPolicy(t *testing.T) {
 			t.Errorf("set %q: %s", bad, out)
 		}
 	}
-	if out, err := c.Run("zone", "set", "none.test", "serial=unixtime", "-c", c.Config); err == nil || !strings.Contains(out, "no zone none.test.") {
+	if out, err := c.Run("zone", "set", "none.test", "serial=unixtime", "-c", c.Config); err == nil || !strings.Contains(out, "unknown zone none.test.") {
 		t.Errorf("unknown zone: %q %v", out, err)
 	}
 	today := time.Now().UTC().Format("20060102")

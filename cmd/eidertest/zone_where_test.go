@@ -255,12 +255,12 @@ func TestManualSecondaryIsBehind(t *testing.T) {
 	startSecondary(t, "nsd", strconv.Itoa(ports[0]), updateSecret, []string{port, port, port})
 	waitWhere("SERVFAIL")
 	follow("`SERVFAIL`")
-	waitWhere(nsd + "%" + xfrKey + " " + strconv.Itoa(int(zoneSerial(t, node, "zone.test."))) + " has it")
+	waitWhere(nsd + "%" + xfrKey + " " + strconv.Itoa(int(zoneSerial(t, node, "zone.test."))) + " up to date")
 	run(t, c, "acl", "remove", "1")
 	run(t, c, "record", "add", "late.zone.test", "A", "192.0.2.9")
 	waitWhere("outdated serial ")
 	follow("`SERVFAIL`") // adds the access rule again
-	waitWhere(nsd + "%" + xfrKey + " " + strconv.Itoa(int(zoneSerial(t, node, "zone.test."))) + " has it")
+	waitWhere(nsd + "%" + xfrKey + " " + strconv.Itoa(int(zoneSerial(t, node, "zone.test."))) + " up to date")
 
 	keyed := startFakeSecondary(t, xfrKey)
 	keyed.serial.Store(zoneSerial(t, node, "zone.test."))
@@ -272,7 +272,7 @@ func TestManualSecondaryIsBehind(t *testing.T) {
 	run(t, c, "zone", "set", "zone.test", "notify=only:"+keyed.target()+"%other")
 	waitWhere("the TSIG key does not exist")
 	run(t, c, "zone", "set", "zone.test", "notify=only:"+keyed.target()+"%"+xfrKey)
-	waitWhere(keyed.target() + "%" + xfrKey + " " + strconv.Itoa(int(keyed.serial.Load())) + " has it")
+	waitWhere(keyed.target() + "%" + xfrKey + " " + strconv.Itoa(int(keyed.serial.Load())) + " up to date")
 
 	keyed.serial.Store(2026122299)
 	waitWhere("which is later than the current one")
