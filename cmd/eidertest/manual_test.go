@@ -185,7 +185,7 @@ func TestManualQuickStart(t *testing.T) {
 
 	second := exec.Command("sh", "examples/run.sh", "bin/eider")
 	second.Dir = workspace.Dir
-	if out, err := second.CombinedOutput(); err == nil || !regexp.MustCompile(`an earlier run still answers \(node 0\), so nothing was started[^$]*Ctrl-C where it runs, or: kill( \d+){3}\n$`).Match(out) {
+	if out, err := second.CombinedOutput(); err == nil || !regexp.MustCompile(`node 0 of an earlier run is still running, so nothing was started[^$]*Ctrl-C in its terminal, or: kill( \d+){3}\n$`).Match(out) {
 		t.Errorf("second concurrent run: %v:\n%s", err, out)
 	}
 }
