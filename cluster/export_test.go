@@ -25,7 +25,7 @@ func TermOnly(dir string, c *config.Config) error {
 	if err != nil {
 		return err
 	}
-	l, err := raftlog.Open(context.Background(), raftlog.Options{Dir: dir, Kind: c.Nodes[0].KeptIn(), Log: slog.New(slog.DiscardHandler)})
+	l, err := raftlog.Open(context.Background(), raftlog.Options{Dir: dir, Kind: c.Nodes[0].LogEngine(), Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return err
 	}

@@ -41,7 +41,7 @@ const (
 func (n *Node) forward(ctx context.Context, target leader, changes [][]byte, since uint64, canceled <-chan struct{}) proposeResult {
 	count, size, resultSize := 0, 0, 0
 	for count < len(changes) && count < maxForwardChanges {
-		size, resultSize = size+len(changes[count]), resultSize+record.MostResult(changes[count])
+		size, resultSize = size+len(changes[count]), resultSize+record.MaxResultSize(changes[count])
 		if count > 0 && (size > maxForwardBytes || resultSize > maxForwardResults) {
 			size -= len(changes[count])
 			break

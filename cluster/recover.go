@@ -70,7 +70,7 @@ func preserveLogOwner(identity, dir string) func() {
 	return func() {
 		for _, path := range files() {
 			if !existed[path] {
-				newfile.Give(path, identity)
+				newfile.ChownLike(path, identity)
 			}
 		}
 	}

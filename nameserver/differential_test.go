@@ -217,5 +217,5 @@ func startOther(t *testing.T, m *others.Make, zones map[string]string) (addr str
 			t.Fatal(err)
 		}
 	}
-	return m.For(t, s).Addr
+	return m.StartForTest(t, s).Addr
 }

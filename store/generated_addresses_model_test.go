@@ -173,7 +173,7 @@ func (m *addressModel) check(t *rapid.T, s *store.Store) {
 			owner := set.Owner.Lower().String()
 			n := now[owner]
 			switch {
-			case set.Type.Maker():
+			case set.Type.IsAddressSource():
 				n.maker = fmt.Sprint(set.Type, " ", set.TTL, " ", string(set.Data[0]))
 			case set.Type == record.TypeNoAddress:
 				n.none = true
@@ -220,9 +220,9 @@ func sharesAt(v *store.View, id uint32, owner record.Name) (text string) {
 func (m *addressModel) unserved(t *rapid.T, v *store.View, id uint32, owner record.Name) {
 	key := owner.Key()
 	sets, _ := v.Node(id, key, nil)
-	served := slices.ContainsFunc(sets, func(s record.TypeSet) bool { return s.Type.Maker() })
+	served := slices.ContainsFunc(sets, func(s record.TypeSet) bool { return s.Type.IsAddressSource() })
 	v.EachSet(id, func(_ []byte, t record.Type, _ record.Set) bool {
-		served = served || t.Maker()
+		served = served || t.IsAddressSource()
 		return !served
 	})
 	if served || v.Get(id, key, record.TypePool) != nil || v.Get(id, key, record.TypeAlias) != nil {
@@ -376,7 +376,7 @@ func expected(pool string, states map[record.Subject]record.State, level uint16)
 func (m *model) served() *model {
 	out := &model{sets: map[modelKey]modelSet{}}
 	for k, s := range m.sets {
-		if !k.t.Maker() {
+		if !k.t.IsAddressSource() {
 			out.sets[k] = s
 		}
 	}

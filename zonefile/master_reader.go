@@ -213,7 +213,7 @@ func (r *masterReader) parseRR(src *source, tokens []token, indented bool) error
 		rr.TTL = ttl
 	}
 	rr.Data = r.cloneRData(data)
-	if rr.Type.Maker() && !src.scanner.local {
+	if rr.Type.IsAddressSource() && !src.scanner.local {
 		r.sum.sources.add(&rr)
 	}
 	r.sum.Records++

@@ -83,7 +83,7 @@ func hasViewSeparator(text []byte) bool {
 // wrapInView returns the type and rdata under which a record of a view is stored.
 func wrapInView(view string, h *header, ttl uint32, data []byte) (record.Type, []byte, *Error) {
 	if h.typ != record.Nothing {
-		if err := record.MayBeInView(h.typ); err != nil {
+		if err := record.CheckViewType(h.typ); err != nil {
 			return 0, nil, h.typeToken.errorf("%v", err)
 		}
 	}

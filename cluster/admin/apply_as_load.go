@@ -83,7 +83,7 @@ func (s *Server) applyAsLoad(ctx context.Context, caller operator.Caller, c reco
 	apex := previewed[0].Zones[0].Zone
 	zone, _ := record.ZoneAt(view, apex)
 	content := draft.New(apex, draft.Bounds{})
-	for set := range draft.MadeOf(view, apex).Without(apex, preview.RRsets(apex)) {
+	for set := range draft.GeneratedIn(view, apex).Without(apex, preview.RRsets(apex)) {
 		for _, data := range set.Data {
 			if err := content.Add(set.Owner, set.Type, set.TTL, data); err != nil {
 				return res, fmt.Errorf("content after the change: %w", err)

@@ -18,7 +18,7 @@ import (
 // Checks provides the health of pool addresses, as *checks.Checker does.
 type Checks interface {
 	Addresses(ctx context.Context) []checks.Address
-	Changes(w checks.Word, by string) ([]record.Change, error)
+	Changes(w checks.Override, by string) ([]record.Change, error)
 	KeptBy(address netip.Addr) (names []string)
 	Paused() (since time.Time, paused bool)
 	Outdated(most int) (first []checks.Outdated, all int)
@@ -37,7 +37,7 @@ func (s *Server) CheckedAddresses(ctx context.Context) ([]checks.Address, error)
 // SayOfAddress overrides the state of a pool address, regardless of health checks. The result
 // contains all changed zones. Its reason lists the names whose responses still contain a drained
 // address.
-func (s *Server) SayOfAddress(ctx context.Context, caller operator.Caller, override checks.Word) (total record.Result, err error) {
+func (s *Server) SayOfAddress(ctx context.Context, caller operator.Caller, override checks.Override) (total record.Result, err error) {
 	if s.checks == nil {
 		return total, errNoChecks
 	}

@@ -116,7 +116,7 @@ func (s *Server) getDiff(r *request, view operator.Reader, zone record.Zone) (an
 func (s *Server) getDump(r *request, view operator.Reader, zone record.Zone) (any, error) {
 	r.w.Header().Set(client.IndexHeader, strconv.FormatUint(view.Index(), 10))
 	out := r.stream("text/dns") // RFC 4027
-	if err := zonefile.FormatNoted(out, zone.Apex, view.RRsets(zone.ID, ""), operator.CommentsOf(view, zone.Apex)); err != nil {
+	if err := zonefile.FormatWithComments(out, zone.Apex, view.RRsets(zone.ID, ""), operator.CommentsOf(view, zone.Apex)); err != nil {
 		panic(http.ErrAbortHandler) // the client must not mistake a partial body for a zone
 	}
 	return nil, nil

@@ -6,8 +6,11 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/audit"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
 )
@@ -49,7 +52,7 @@ func actionRoute[In, Out any](method, path, summary string, status int, action f
 		}
 		ctx, cancel := c.WriteContext()
 		defer cancel()
-		out, err := action(admin.WithCaller(ctx, c.Caller), c, in)
+		out, err := action(operator.WithCaller(ctx, c.Caller), c, in)
 		if err != nil {
 			return endpoint.AccessError(err)
 		}
@@ -68,8 +71,8 @@ type tokenBody struct {
 	WaitAll bool   `json:"wait_all"`
 }
 
-func addToken(ctx context.Context, c *endpoint.Call, in tokenBody) (admin.NewToken, error) {
-	return c.Backend.AddToken(ctx, admin.NewToken{Name: in.Name, Role: tokens.Role(in.Role), Life: in.Life, WaitAll: in.WaitAll})
+func addToken(ctx context.Context, c *endpoint.Call, in tokenBody) (accounts.NewToken, error) {
+	return c.Backend.AddToken(ctx, accounts.NewToken{Name: in.Name, Role: tokens.Role(in.Role), Life: in.Life, WaitAll: in.WaitAll})
 }
 
 func removeToken(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) {
@@ -83,11 +86,11 @@ type userBody struct {
 	Role string `json:"role"` // admin, read or rules
 }
 
-func addUser(ctx context.Context, c *endpoint.Call, in userBody) (admin.NewPerson, error) {
+func addUser(ctx context.Context, c *endpoint.Call, in userBody) (accounts.NewPerson, error) {
 	return c.Backend.AddPerson(ctx, in.Name, tokens.Role(in.Role))
 }
 
-func resetUser(ctx context.Context, c *endpoint.Call, _ noBody) (admin.NewPerson, error) {
+func resetUser(ctx context.Context, c *endpoint.Call, _ noBody) (accounts.NewPerson, error) {
 	return c.Backend.ResetPerson(ctx, c.R.PathValue("name"))
 }
 
@@ -118,14 +121,14 @@ type keyBody struct {
 	Secret    string `json:"secret"` // base64
 }
 
-func addKey(ctx context.Context, c *endpoint.Call, in keyBody) (admin.Key, error) {
-	return c.Backend.AddKey(ctx, c.Caller, admin.Key(in))
+func addKey(ctx context.Context, c *endpoint.Call, in keyBody) (client.Key, error) {
+	return c.Backend.AddKey(ctx, c.Caller, client.Key(in))
 }
 
-func showKey(ctx context.Context, c *endpoint.Call, _ noBody) (admin.Key, error) {
+func showKey(ctx context.Context, c *endpoint.Call, _ noBody) (client.Key, error) {
 	name, err := endpoint.ParseZoneID(c.R.PathValue("id"))
 	if err != nil {
-		return admin.Key{}, err
+		return client.Key{}, err
 	}
 	return c.Backend.Key(ctx, c.Caller, name)
 }
@@ -168,7 +171,7 @@ func getRRsetPermissions(c *endpoint.Call) error {
 	}
 	out := rrsetPermissions{Zone: zone.String(), Rules: []permissionRule{}, Tokens: []tokens.Token{}, Users: []tokens.User{}}
 	for _, r := range c.Rules(view).Allowing(access.Update, zone, owner, t) {
-		out.Rules = append(out.Rules, permissionRule{r, admin.RuleText(&r)})
+		out.Rules = append(out.Rules, permissionRule{r, audit.RuleText(&r)})
 	}
 	list, err := c.Backend.Tokens()
 	if err != nil {
@@ -191,7 +194,7 @@ func getRRsetPermissions(c *endpoint.Call) error {
 	return c.WriteJSON(http.StatusOK, out)
 }
 
-func removeLostFactor(ctx context.Context, c *endpoint.Call, _ noBody) (admin.Changed, error) {
+func removeLostFactor(ctx context.Context, c *endpoint.Call, _ noBody) (client.Changed, error) {
 	res, err := c.Admin.ForgetFactor(ctx, c.R.PathValue("name"))
-	return admin.Changed{Index: res.Index}, err
+	return client.Changed{Index: res.Index}, err
 }

@@ -14,11 +14,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/api/powerdns"
 	"github.com/eider-dns/eider/cluster/api/signin"
 	"github.com/eider-dns/eider/cluster/api/web"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/route"
 )
 
@@ -52,7 +52,7 @@ const Own = endpoint.EiderPath + "/"
 
 // Routes returns all routes of the admin socket and operator_loc.
 func Routes() []*route.Route {
-	out := admin.Routes()
+	out := client.Routes()
 	for _, r := range (&Server{}).allRoutes() {
 		if strings.HasPrefix(r.Path, Own) {
 			out = append(out, &r.Route)

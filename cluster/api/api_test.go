@@ -9,7 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -60,23 +61,23 @@ type revokingBackend struct {
 	revoked atomic.Bool
 }
 
-func (d *revokingBackend) Redeem(string, string) (admin.Caller, error) {
+func (d *revokingBackend) Redeem(string, string) (operator.Caller, error) {
 	if d.revoked.Load() {
-		return admin.Caller{}, errors.New("removed")
+		return operator.Caller{}, errors.New("removed")
 	}
-	return admin.Caller{Who: "test", Role: tokens.Read}, nil
+	return operator.Caller{Who: "test", Role: tokens.Read}, nil
 }
 
-func (d *revokingBackend) Now() (admin.Reader, error) { return d.store.View(), nil }
+func (d *revokingBackend) Now() (operator.Reader, error) { return d.store.View(), nil }
 
 func (d *revokingBackend) Applied(ctx context.Context, _ uint64) error {
 	<-ctx.Done()
 	return ctx.Err()
 }
 
-func (d *revokingBackend) Cluster(context.Context) admin.ClusterStatus {
+func (d *revokingBackend) Cluster(context.Context) monitor.ClusterStatus {
 	d.revoked.Store(true)
-	return admin.ClusterStatus{}
+	return monitor.ClusterStatus{}
 }
 
 // The event stream ends when the token of its client is removed.

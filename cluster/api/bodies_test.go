@@ -12,9 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -27,19 +28,19 @@ type storeBackend struct {
 	store *storetest.Store
 }
 
-func (d *storeBackend) Redeem(string, string) (admin.Caller, error) {
-	return admin.Caller{Who: "test", Role: tokens.Admin}, nil
+func (d *storeBackend) Redeem(string, string) (operator.Caller, error) {
+	return operator.Caller{Who: "test", Role: tokens.Admin}, nil
 }
 
-func (d *storeBackend) View(context.Context) (admin.Reader, bool, error) {
+func (d *storeBackend) View(context.Context) (operator.Reader, bool, error) {
 	return d.store.View(), true, nil
 }
 
-func (d *storeBackend) Here() admin.Reader { return d.store.View() }
+func (d *storeBackend) Here() operator.Reader { return d.store.View() }
 
 func (d *storeBackend) Different(record.Result) []history.ChangeEntry { return nil }
 
-func (d *storeBackend) Do(_ context.Context, _ admin.Caller, c record.Change) (record.Result, error) {
+func (d *storeBackend) Do(_ context.Context, _ operator.Caller, c record.Change) (record.Result, error) {
 	if _, err := c.AppendBinary(nil); err != nil {
 		return record.Result{}, err
 	}
@@ -53,7 +54,7 @@ type electionBackend struct {
 	elected bool
 }
 
-func (d electionBackend) View(ctx context.Context) (admin.Reader, bool, error) {
+func (d electionBackend) View(ctx context.Context) (operator.Reader, bool, error) {
 	end, _ := ctx.Deadline()
 	if patient := time.Until(end) > time.Second; !patient || !d.elected {
 		return d.store.View(), false, nil
@@ -62,7 +63,7 @@ func (d electionBackend) View(ctx context.Context) (admin.Reader, bool, error) {
 	return d.store.View(), true, nil
 }
 
-func (electionBackend) Status() admin.NodeStatus { return admin.NodeStatus{} }
+func (electionBackend) Status() monitor.NodeStatus { return monitor.NodeStatus{} }
 
 // During an election, a change of a zone that another node has just created must not fail with "not
 // found": the client would create the zone again.

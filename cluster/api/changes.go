@@ -6,8 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 	"github.com/eider-dns/eider/zonefile/wire"
@@ -60,7 +61,7 @@ func postChanges(c *endpoint.Call) error {
 		wrong.Add(fmt.Sprintf("expect[%d]", i), err)
 		change.Pre = append(change.Pre, pre)
 	}
-	var view admin.Reader
+	var view operator.Reader
 	if slices.ContainsFunc(body.Ops, func(b stepBody) bool { return b.Do == "comment" || b.Template != "" }) {
 		var err error
 		if view, err = c.OpenView(); err != nil {
@@ -209,7 +210,7 @@ func (b *stepBody) ops() ([]record.Op, error) {
 	if err != nil {
 		return nil, err
 	}
-	ops, err := admin.SettingOps(apex, b.Settings)
+	ops, err := zoneconfig.SettingOps(apex, b.Settings)
 	if err != nil {
 		return nil, endpoint.Invalidf("%s: %v", b.Name, err)
 	}
@@ -232,7 +233,7 @@ func (b *stepBody) op() (op record.Op, err error) {
 	if err != nil {
 		return op, err
 	}
-	op = record.Op{Owner: owner, Type: t, TTL: admin.DefaultTTL}
+	op = record.Op{Owner: owner, Type: t, TTL: zoneconfig.DefaultTTL}
 	if b.TTL != nil {
 		op.TTL = *b.TTL
 	}
@@ -296,7 +297,7 @@ func (b *expectBody) precondition() (p record.Precondition, err error) {
 }
 
 // createZoneOps returns the ops of a create-zone step.
-func (b *stepBody) createZoneOps(view admin.Reader) ([]record.Op, error) {
+func (b *stepBody) createZoneOps(view operator.Reader) ([]record.Op, error) {
 	if b.Type != "" || len(b.Records) > 0 {
 		return nil, endpoint.Invalidf("%s: create-zone only has a name, servers and a template; use separate steps for records", b.Name)
 	}
@@ -304,9 +305,9 @@ func (b *stepBody) createZoneOps(view admin.Reader) ([]record.Op, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := admin.Template{}
+	t := zoneconfig.Template{}
 	if b.Template != "" {
-		if t, err = admin.TemplateNamed(admin.Templates(view), b.Template); err != nil {
+		if t, err = zoneconfig.TemplateNamed(zoneconfig.Templates(view), b.Template); err != nil {
 			return nil, endpoint.Invalidf("%s: %v", b.Name, err)
 		}
 	}

@@ -7,13 +7,14 @@ import (
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/monitor"
 )
 
 type memberList = admin.MemberList
 
 // clusterBody contains the data of `eider cluster status`.
 type clusterBody struct {
-	admin.ClusterStatus
+	monitor.ClusterStatus
 	Needs []string `json:"needs"` // problems that require action
 }
 
@@ -23,16 +24,16 @@ func getCluster(c *endpoint.Call) error {
 	if c.IsRestricted() {
 		return c.WriteJSON(http.StatusOK, restrictedStatus(st))
 	}
-	return c.WriteJSON(http.StatusOK, clusterBody{st, admin.OperatorWarnings(st, time.Now())})
+	return c.WriteJSON(http.StatusOK, clusterBody{st, monitor.Warnings(st, time.Now())})
 }
 
 // restrictedStatus returns the part of the status that callers of role rules may see: the nodes,
 // the leader and the replication lag, but no numbers of zones or queries.
-func restrictedStatus(st admin.ClusterStatus) clusterBody {
-	out := clusterBody{admin.ClusterStatus{Asked: st.Asked, Nodes: make([]admin.NodeStatus, 0, len(st.Nodes))}, []string{}}
+func restrictedStatus(st monitor.ClusterStatus) clusterBody {
+	out := clusterBody{monitor.ClusterStatus{Asked: st.Asked, Nodes: make([]monitor.NodeStatus, 0, len(st.Nodes))}, []string{}}
 	for i := range st.Nodes {
 		n := &st.Nodes[i]
-		out.Nodes = append(out.Nodes, admin.NodeStatus{ID: n.ID, Role: n.Role, Leader: n.Leader, Voter: n.Voter, Term: n.Term, Applied: n.Applied, Lag: n.Lag, Staleness: n.Staleness, Stale: n.Stale, Web: n.Web})
+		out.Nodes = append(out.Nodes, monitor.NodeStatus{ID: n.ID, Role: n.Role, Leader: n.Leader, Voter: n.Voter, Term: n.Term, Applied: n.Applied, Lag: n.Lag, Staleness: n.Staleness, Stale: n.Stale, Web: n.Web})
 	}
 	return out
 }

@@ -6,16 +6,16 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/api/powerdns"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
 
 // eiderComments returns the comments of an RRset.
-func eiderComments(view admin.Reader, apex, owner record.Name, t record.Type) (out []endpoint.Comment) {
+func eiderComments(view operator.Reader, apex, owner record.Name, t record.Type) (out []endpoint.Comment) {
 	note := view.NoteOf(apex, owner, t)
-	for _, c := range note.Said() {
+	for _, c := range note.UserComments() {
 		r := endpoint.Comment{Text: c.Text, By: c.Account}
 		if c.Time > 0 && c.Time <= maxUnix {
 			r.Time = time.Unix(int64(c.Time), 0).UTC()
@@ -30,7 +30,7 @@ const maxUnix = 253402300799
 
 // commentOp returns the op of a comment step. Comments that exist already keep their time and
 // author. isCreated is true if another step adds records to the RRset.
-func commentOp(c *endpoint.Call, view admin.Reader, b *stepBody, isCreated bool) (op record.Op, err error) {
+func commentOp(c *endpoint.Call, view operator.Reader, b *stepBody, isCreated bool) (op record.Op, err error) {
 	if len(b.Records) > 0 || b.TTL != nil {
 		return op, endpoint.Invalidf("%s %s: comment does not change records; use separate steps for them", b.Name, b.Type)
 	}
@@ -39,12 +39,12 @@ func commentOp(c *endpoint.Call, view admin.Reader, b *stepBody, isCreated bool)
 		return op, err
 	}
 	z, _ := record.ZoneFor(view, owner, t) // if it does not exist and no step creates it, the state machine rejects the change
-	set, _, _ := admin.LookupRRset(view, owner, t)
+	set, _, _ := operator.LookupRRset(view, owner, t)
 	note := view.NoteOf(z.Apex, owner, t)
 	visible, originals := powerdns.SplitComments(note.Comments)
 	if len(set.Data) == 0 && len(note.Disabled) == 0 && len(b.Comments) > 0 && !isCreated {
 		inViews := ""
-		if set, _, _ := admin.LookupRRset(view, owner, record.TypeView); len(set.Data) > 0 {
+		if set, _, _ := operator.LookupRRset(view, owner, record.TypeView); len(set.Data) > 0 {
 			inViews = fmt.Sprintf("; records of a view have the type VIEW, and the name %s@VIEW in commands", strings.TrimSuffix(owner.String(), "."))
 		}
 		return op, endpoint.Invalidf("%s %s: cannot comment on an RRset that does not exist%s", owner, b.Type, inViews)

@@ -8,8 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/countries"
 	"github.com/eider-dns/eider/nameserver/countries/mmdb"
 	"github.com/eider-dns/eider/store/record"
@@ -23,7 +24,7 @@ const (
 	geoIPTimeout = time.Minute
 )
 
-func getGeoIP(c *endpoint.Call, view admin.Reader) error {
+func getGeoIP(c *endpoint.Call, view operator.Reader) error {
 	m, err := countries.Load(view)
 	if err != nil {
 		return endpoint.Errorf(http.StatusInternalServerError, "%v", err)
@@ -95,17 +96,17 @@ func deleteGeoIP(c *endpoint.Call) error {
 func storeGeoIP(c *endpoint.Call, packed []byte) error {
 	ctx, cancel := context.WithTimeout(c.R.Context(), geoIPTimeout)
 	defer cancel()
-	ctx = admin.WithCaller(ctx, c.Caller)
+	ctx = operator.WithCaller(ctx, c.Caller)
 	view, err := c.OpenView()
 	if err != nil {
 		return err
 	}
 	defer view.Close()
 	setCurrent := func(old, next []byte) error {
-		return c.EditVersioned(ctx, "views", func(view admin.Reader) (record.Change, error) { return admin.SetGeoIP(view, old, next) })
+		return c.EditVersioned(ctx, "views", func(view operator.Reader) (record.Change, error) { return zoneconfig.SetGeoIP(view, old, next) })
 	}
 	proposeParts := func(expected []byte, ops []record.Op) error {
-		change := record.Change{Pre: []record.Precondition{admin.GeoIPUnchanged(expected)}, Ops: ops}
+		change := record.Change{Pre: []record.Precondition{zoneconfig.GeoIPUnchanged(expected)}, Ops: ops}
 		res, err := c.Backend.Do(ctx, c.Caller, change)
 		if err == nil && res.Status == record.Refused && res.Cause == record.CauseSetting {
 			return countries.ErrSuperseded

@@ -10,6 +10,7 @@ import (
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/checks"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -88,7 +89,7 @@ type poolInfo struct {
 	Members []checks.Address `json:"members"` // all addresses, in the order of the record
 }
 
-func getPools(c *endpoint.Call, view admin.Reader, z record.Zone) error {
+func getPools(c *endpoint.Call, view operator.Reader, z record.Zone) error {
 	addresses, err := c.Admin.CheckedAddresses(c.R.Context())
 	if err != nil {
 		return endpoint.NotFoundf("%v", err)

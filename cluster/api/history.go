@@ -4,9 +4,10 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -56,7 +57,7 @@ func listChanges(c *endpoint.Call, apex record.Name) error {
 	if err != nil {
 		return err
 	}
-	f, err := admin.ParseChangesFilter(c.R.URL.Query())
+	f, err := client.ParseChangesFilter(c.R.URL.Query())
 	if err != nil {
 		return endpoint.Invalidf("%v", err)
 	}
@@ -137,7 +138,7 @@ func postRollback(c *endpoint.Call) error {
 	return submitAndRespond(c, z.Apex, change)
 }
 
-func getDeleted(c *endpoint.Call, view admin.Reader) error {
+func getDeleted(c *endpoint.Call, view operator.Reader) error {
 	out := endpoint.JSONArray{Call: c}
 	for z := range history.DeletedZones(view) {
 		if !out.Add(z) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -111,7 +112,7 @@ func applyImport(c *endpoint.Call, file *importFile, author string, serial uint3
 }
 
 // commitImport commits an import or, for a dry run, responds with its differences.
-func commitImport(c *endpoint.Call, view admin.Reader, change *draft.Draft, warnings []importWarning) error {
+func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, warnings []importWarning) error {
 	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.WholeZoneTimeout)
 	defer cancel()
 	response := importResult{Warnings: warnings}

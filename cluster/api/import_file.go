@@ -6,8 +6,9 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -27,7 +28,7 @@ type importFile struct {
 }
 
 func (f *importFile) options() zonefile.Options {
-	return zonefile.Options{Form: zonefile.RFC1035, Origin: f.apex, DefaultTTL: admin.DefaultTTL, Lenient: f.lenient, Part: f.part}
+	return zonefile.Options{Form: zonefile.RFC1035, Origin: f.apex, DefaultTTL: zoneconfig.DefaultTTL, Lenient: f.lenient, Part: f.part}
 }
 
 // read parses the file and reports all errors at once.
@@ -114,7 +115,7 @@ func (f *importFile) close() {
 }
 
 // change returns the change that applies the file to the current zone.
-func (f *importFile) change(view admin.Reader) (*draft.Draft, error) {
+func (f *importFile) change(view operator.Reader) (*draft.Draft, error) {
 	var flags uint8
 	if f.lenient {
 		flags = record.OpLenient

@@ -5,7 +5,7 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -13,7 +13,7 @@ import (
 
 // merged returns the content of a zone after the file is merged into it. Only the records of one
 // owner are in memory at a time.
-func (f *importFile) merged(view admin.Reader, z record.Zone) draft.Source {
+func (f *importFile) merged(view operator.Reader, z record.Zone) draft.Source {
 	return func(fn func(draft.Record) error) error {
 		next, stop := iter.Pull(view.RRsets(z.ID, z.Apex))
 		defer stop()

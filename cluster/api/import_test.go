@@ -5,7 +5,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -16,7 +16,7 @@ type concurrentBackend struct {
 	remaining int
 }
 
-func (b *concurrentBackend) As(admin.Caller) admin.Proposer { return b }
+func (b *concurrentBackend) As(operator.Caller) operator.Proposer { return b }
 
 func (b *concurrentBackend) Propose(_ context.Context, changes []record.Change) ([]record.Result, error) {
 	if b.remaining > 0 {

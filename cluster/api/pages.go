@@ -7,6 +7,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -66,7 +67,7 @@ func getEiderZones(c *endpoint.Call) error {
 		return err
 	}
 	out, scanned := zonesPage{Zones: []admin.ZoneLine{}}, 0
-	for z := range admin.ZonesAfter(view, after) {
+	for z := range operator.ZonesAfter(view, after) {
 		if scanned++; len(out.Zones) == limit || scanned > maxPageScan {
 			out.Next = after.String()
 			break
@@ -78,7 +79,7 @@ func getEiderZones(c *endpoint.Call) error {
 	return c.WriteJSON(http.StatusOK, out)
 }
 
-func getEiderZone(c *endpoint.Call, view admin.Reader, z record.Zone) error {
+func getEiderZone(c *endpoint.Call, view operator.Reader, z record.Zone) error {
 	c.W.Header().Set("ETag", endpoint.ETag(z.Serial))
 	return c.WriteJSON(http.StatusOK, c.Backend.ZoneLine(endpoint.Unrestricted(view), z))
 }

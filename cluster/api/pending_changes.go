@@ -8,19 +8,21 @@ import (
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
 
-func getTrials(c *endpoint.Call, view admin.Reader) error {
+func getTrials(c *endpoint.Call, view operator.Reader) error {
 	return c.WriteJSON(http.StatusOK, visibleTrials(c, view))
 }
 
 // visibleTrials returns the pending changes that the caller may see: with the role rules, only
 // their own.
-func visibleTrials(c *endpoint.Call, view admin.Reader) []admin.Trial {
+func visibleTrials(c *endpoint.Call, view operator.Reader) []client.Trial {
 	all := admin.Trials(view, c.Caller)
 	if c.IsRestricted() {
-		all = slices.DeleteFunc(all, func(t admin.Trial) bool { return !t.Mine })
+		all = slices.DeleteFunc(all, func(t client.Trial) bool { return !t.Mine })
 	}
 	return all
 }
@@ -30,7 +32,7 @@ func postConfirm(c *endpoint.Call) error { return finishTrial(c, c.Admin.Confirm
 func postUndo(c *endpoint.Call) error { return finishTrial(c, c.Admin.UndoTrial) }
 
 // finishTrial confirms or undoes the pending change in the path.
-func finishTrial(c *endpoint.Call, finish func(context.Context, admin.Caller, string) (record.Result, error)) error {
+func finishTrial(c *endpoint.Call, finish func(context.Context, operator.Caller, string) (record.Result, error)) error {
 	if c.IsRestricted() {
 		view, err := c.OpenView()
 		if err != nil {
@@ -38,7 +40,7 @@ func finishTrial(c *endpoint.Call, finish func(context.Context, admin.Caller, st
 		}
 		visible := visibleTrials(c, view)
 		view.Close()
-		if !slices.ContainsFunc(visible, func(t admin.Trial) bool { return t.ID == c.R.PathValue("id") }) {
+		if !slices.ContainsFunc(visible, func(t client.Trial) bool { return t.ID == c.R.PathValue("id") }) {
 			return endpoint.NotFoundf("%.20q: %v", c.R.PathValue("id"), admin.ErrNoTrial)
 		}
 	}

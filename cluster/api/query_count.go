@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/tail"
 )
 
 // getQueryCount counts the queries of a zone. It releases the slot of the request while it waits.
@@ -14,8 +14,8 @@ func getQueryCount(c *endpoint.Call) error {
 	d := 2 * time.Second
 	if text := c.R.URL.Query().Get("for"); text != "" {
 		var err error
-		if d, err = time.ParseDuration(text); err != nil || d <= 0 || d > admin.MaxAsked {
-			return endpoint.Invalidf("for: invalid duration %.40q; expected at most %v, for example 2s", text, admin.MaxAsked)
+		if d, err = time.ParseDuration(text); err != nil || d <= 0 || d > tail.MaxCountPeriod {
+			return endpoint.Invalidf("for: invalid duration %.40q; expected at most %v, for example 2s", text, tail.MaxCountPeriod)
 		}
 	}
 	z, err := c.Zone()
@@ -25,7 +25,7 @@ func getQueryCount(c *endpoint.Call) error {
 	c.ReleaseSlot()
 	out, err := c.Admin.AskedOf(c.R.Context(), z.Apex, d)
 	switch {
-	case errors.Is(err, admin.ErrTooManyTails):
+	case errors.Is(err, tail.ErrTooManyObservers):
 		return endpoint.Errorf(http.StatusTooManyRequests, "%v", err)
 	case err != nil:
 		return endpoint.NotFoundf("%v", err)

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -47,7 +47,7 @@ func newRRsetSearch(c *endpoint.Call) (*rrsetSearch, error) {
 
 // searchZone calls add for each match in a zone after a cursor. If the page is full, more is true
 // and end is the cursor for the next page.
-func (w *rrsetSearch) searchZone(view admin.Reader, z record.Zone, cursor rrsetCursor, add func(endpoint.RRset)) (end rrsetCursor, more bool) {
+func (w *rrsetSearch) searchZone(view operator.Reader, z record.Zone, cursor rrsetCursor, add func(endpoint.RRset)) (end rrsetCursor, more bool) {
 	from := cursor.owner
 	if from == "" && !w.name.Equal(z.Apex) { // at the apex, the SOA must come first
 		from = w.name
@@ -55,7 +55,7 @@ func (w *rrsetSearch) searchZone(view admin.Reader, z record.Zone, cursor rrsetC
 	hasNotes := view.ZoneSetting(z.Apex, record.ZoneNotes) != nil
 	sets := view.RRsets(z.ID, from)
 	if len(w.types) == 0 { // an explicit type also selects generated records
-		sets = draft.MadeOf(view, z.Apex).Without(z.Apex, sets)
+		sets = draft.GeneratedIn(view, z.Apex).Without(z.Apex, sets)
 	}
 	for set, addresses := range draft.Written(sets) {
 		if w.name != "" && !set.Owner.Equal(w.name) {
@@ -145,7 +145,7 @@ func getAllRRsets(c *endpoint.Call) error {
 		return c.WriteJSON(http.StatusOK, out)
 	}
 	cursor = rrsetCursor{} // the zone of the cursor may have been deleted
-	for z := range admin.ZonesAfter(view, from) {
+	for z := range operator.ZonesAfter(view, from) {
 		if !searchZone(z) {
 			break
 		}

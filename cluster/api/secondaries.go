@@ -4,13 +4,13 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/store/record"
 )
 
-func getZoneSerials(c *endpoint.Call, view admin.Reader, z record.Zone) error {
+func getZoneSerials(c *endpoint.Call, view operator.Reader, z record.Zone) error {
 	where, err := c.Admin.WhereIs(c.R.Context(), endpoint.Unrestricted(view), z)
 	if err != nil {
 		return endpoint.Errorf(http.StatusServiceUnavailable, "%v", err)

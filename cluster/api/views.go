@@ -7,38 +7,40 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/diagnose"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
 
-func getViews(c *endpoint.Call, view admin.Reader) error {
-	return c.WriteJSON(http.StatusOK, admin.CountedViews(view))
+func getViews(c *endpoint.Call, view operator.Reader) error {
+	return c.WriteJSON(http.StatusOK, zoneconfig.CountedViews(view))
 }
 
-func getView(c *endpoint.Call, view admin.Reader) error {
-	list, name := admin.ClientViews(view), c.R.PathValue("name")
+func getView(c *endpoint.Call, view operator.Reader) error {
+	list, name := zoneconfig.ClientViews(view), c.R.PathValue("name")
 	i := slices.IndexFunc(list, func(v record.ClientView) bool { return v.Name == name })
 	if i < 0 {
 		return endpoint.Errorf(http.StatusNotFound, "view %s does not exist", name)
 	}
-	out := admin.ViewRecords{ClientView: list[i], Records: admin.ListViewRecords(view, name, admin.MaxViewRecords+1)}
-	if out.More = len(out.Records) > admin.MaxViewRecords; out.More {
-		out.Records = out.Records[:admin.MaxViewRecords]
+	out := zoneconfig.ViewRecords{ClientView: list[i], Records: zoneconfig.ListViewRecords(view, name, zoneconfig.MaxViewRecords+1)}
+	if out.More = len(out.Records) > zoneconfig.MaxViewRecords; out.More {
+		out.Records = out.Records[:zoneconfig.MaxViewRecords]
 	}
 	return c.WriteJSON(http.StatusOK, out)
 }
 
 // saveView accepts the format that getViews returns, so that clients can send back what they read.
-func saveView(ctx context.Context, c *endpoint.Call, v admin.CountedView) (record.ClientView, error) {
-	return v.ClientView, c.EditVersioned(ctx, "views", func(view admin.Reader) (record.Change, error) { return admin.SetClientView(view, v.ClientView) })
+func saveView(ctx context.Context, c *endpoint.Call, v zoneconfig.CountedView) (record.ClientView, error) {
+	return v.ClientView, c.EditVersioned(ctx, "views", func(view operator.Reader) (record.Change, error) { return zoneconfig.SetClientView(view, v.ClientView) })
 }
 
 func removeView(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) {
-	return noBody{}, c.EditVersioned(ctx, "views", func(view admin.Reader) (record.Change, error) {
-		return admin.RemoveClientView(view, c.R.PathValue("name"))
+	return noBody{}, c.EditVersioned(ctx, "views", func(view operator.Reader) (record.Change, error) {
+		return zoneconfig.RemoveClientView(view, c.R.PathValue("name"))
 	})
 }
 
@@ -65,7 +67,7 @@ func getExplained(c *endpoint.Call) error {
 		return err
 	}
 	defer view.Close()
-	out, err := admin.Explain(view, name, from, types)
+	out, err := diagnose.Explain(view, name, from, types)
 	var notFound *access.NotFoundError
 	if errors.As(err, &notFound) {
 		return endpoint.Errorf(http.StatusNotFound, "%v", err)

@@ -9,10 +9,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/api/signin"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -111,7 +112,7 @@ func (w *eventHub) publish(ctx context.Context, events []event) {
 }
 
 // followChanges publishes the changes after a view as this node applies them.
-func (w *eventHub) followChanges(ctx context.Context, before admin.Reader) {
+func (w *eventHub) followChanges(ctx context.Context, before operator.Reader) {
 	before = trimView(before)
 	defer func() { before.Close() }()
 	for sleepContext(ctx, minChangeInterval) {
@@ -130,7 +131,7 @@ func (w *eventHub) followChanges(ctx context.Context, before admin.Reader) {
 }
 
 // trimView releases all data of a view that history.Since does not need.
-func trimView(view admin.Reader) admin.Reader {
+func trimView(view operator.Reader) operator.Reader {
 	if v, ok := view.(*store.View); ok {
 		return v.Mark()
 	}
@@ -143,7 +144,7 @@ func (w *eventHub) pollNodes(ctx context.Context) {
 		pollCtx, cancel := context.WithTimeout(ctx, nodeInterval)
 		status := w.backend.Cluster(pollCtx)
 		cancel()
-		nodes := newEvent("nodes", 0, clusterBody{status, admin.OperatorWarnings(status, time.Now())})
+		nodes := newEvent("nodes", 0, clusterBody{status, monitor.Warnings(status, time.Now())})
 		nodes.restrictedText = newEvent("nodes", 0, restrictedStatus(status)).text
 		w.publish(ctx, []event{nodes})
 		if !sleepContext(ctx, nodeInterval) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -20,14 +20,14 @@ type signingLimitBackend struct {
 	signed    map[record.RequestID]bool
 }
 
-func (d *signingLimitBackend) Do(ctx context.Context, caller admin.Caller, c record.Change) (record.Result, error) {
+func (d *signingLimitBackend) Do(ctx context.Context, caller operator.Caller, c record.Change) (record.Result, error) {
 	if d.signed[c.ID] {
 		return d.storeBackend.Do(ctx, caller, c)
 	}
 	return record.Result{Status: record.Refused, Cause: record.CauseSignatures, Reason: "too many"}, nil
 }
 
-func (d *signingLimitBackend) DoWhole(ctx context.Context, caller admin.Caller, c record.Change, _ record.Result) (record.Result, error) {
+func (d *signingLimitBackend) DoWhole(ctx context.Context, caller operator.Caller, c record.Change, _ record.Result) (record.Result, error) {
 	apex := record.MustName("example.org.")
 	view := d.store.View()
 	zone, _ := view.ZoneOf(apex)

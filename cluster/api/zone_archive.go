@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -68,7 +68,7 @@ func postExports(c *endpoint.Call) error {
 
 // writeArchive sends a ZIP file with one zone file for each zone. It streams the zones, so the
 // memory it needs does not depend on their number.
-func writeArchive(c *endpoint.Call, view admin.Reader, zones iter.Seq[record.Zone]) error {
+func writeArchive(c *endpoint.Call, view operator.Reader, zones iter.Seq[record.Zone]) error {
 	h := c.W.Header()
 	h.Set("Content-Type", "application/zip")
 	h.Set("Content-Disposition", `attachment; filename="zones.zip"`)
@@ -77,7 +77,7 @@ func writeArchive(c *endpoint.Call, view admin.Reader, zones iter.Seq[record.Zon
 	for z := range zones {
 		w, err := archive.CreateHeader(&zip.FileHeader{Name: archiveFileName(z.Apex, names), Method: zip.Deflate, Modified: now})
 		if err == nil {
-			err = zonefile.FormatNoted(w, z.Apex, view.RRsets(z.ID, ""), admin.CommentsOf(view, z.Apex))
+			err = zonefile.FormatWithComments(w, z.Apex, view.RRsets(z.ID, ""), operator.CommentsOf(view, z.Apex))
 		}
 		if err != nil {
 			panic(http.ErrAbortHandler) // the client sees an incomplete body instead of an archive without some zones

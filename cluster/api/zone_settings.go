@@ -3,20 +3,21 @@ package api
 import (
 	"net/http"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
 )
 
 // zoneSettings contains the data of `eider zone show`.
 type zoneSettings struct {
-	Zone     string                  `json:"zone"`
-	Serial   uint32                  `json:"serial"`
-	Settings []admin.ZoneSettingInfo `json:"settings"`
+	Zone     string                       `json:"zone"`
+	Serial   uint32                       `json:"serial"`
+	Settings []zoneconfig.ZoneSettingInfo `json:"settings"`
 }
 
-func getSettings(c *endpoint.Call, view admin.Reader, z record.Zone) error {
-	return c.WriteJSON(http.StatusOK, zoneSettings{z.Apex.String(), z.Serial, admin.ZoneSettings(view, z)})
+func getSettings(c *endpoint.Call, view operator.Reader, z record.Zone) error {
+	return c.WriteJSON(http.StatusOK, zoneSettings{z.Apex.String(), z.Serial, zoneconfig.Settings(view, z)})
 }
 
 // patchSettings changes the settings in the body. null or an empty value removes a setting.
@@ -29,7 +30,7 @@ func patchSettings(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
-	ops, err := admin.SettingOps(apex, body)
+	ops, err := zoneconfig.SettingOps(apex, body)
 	if err != nil {
 		return endpoint.Invalidf("%v", err)
 	}

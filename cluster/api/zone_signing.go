@@ -5,8 +5,8 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -69,14 +69,14 @@ func changeKeys(c *endpoint.Call, in any, act func(ctx context.Context, apex rec
 }
 
 func postRollKeys(c *endpoint.Call) error {
-	var roll admin.KeyRoll
+	var roll client.KeyRoll
 	return changeKeys(c, &roll, func(ctx context.Context, apex record.Name) error {
 		return c.Admin.RollKeys(ctx, c.Caller, apex, roll)
 	})
 }
 
 func postDSSeen(c *endpoint.Call) error {
-	var seen admin.DSSeen
+	var seen client.DSSeen
 	return changeKeys(c, &seen, func(ctx context.Context, apex record.Name) error {
 		return c.Admin.SawDS(ctx, c.Caller, apex, seen)
 	})

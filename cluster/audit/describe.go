@@ -18,7 +18,7 @@ import (
 func formatOps(ops []record.Op) string {
 	if len(ops) > 1 { // omit the version counters of settings
 		ops = slices.DeleteFunc(slices.Clone(ops), func(op record.Op) bool {
-			return op.Kind == record.OpSetting && (op.Type == record.SettingAccess || op.Type == record.SettingTokens || op.Type == record.SettingPeople || op.Type == record.SettingTemplates || op.Type == record.SettingViews || op.Type == record.SettingSessions)
+			return op.Kind == record.OpSetting && (op.Type == record.SettingAccess || op.Type == record.SettingTokens || op.Type == record.SettingUsers || op.Type == record.SettingTemplates || op.Type == record.SettingViews || op.Type == record.SettingSessions)
 		})
 	}
 	var text strings.Builder
@@ -89,14 +89,14 @@ func formatSetting(op *record.Op) string {
 		return numbered("template", record.SettingTemplate)
 	case t >= record.SettingView && t < record.SettingView+record.MaxViews:
 		return numbered("view", record.SettingView)
-	case record.OfMap(t):
+	case record.IsGeoIPSetting(t):
 		return "part of the GeoIP database"
 	case t >= record.SettingToken && t < record.SettingToken+record.MaxTokens:
 		return numbered("token", record.SettingToken)
-	case record.OfTrial(t):
+	case record.IsTrialSetting(t):
 		return "end of an unconfirmed change"
-	case t >= record.SettingPerson && t < record.SettingPerson+record.MaxPeople:
-		return numbered("person", record.SettingPerson)
+	case t >= record.SettingUser && t < record.SettingUser+record.MaxUsers:
+		return numbered("person", record.SettingUser)
 	case t >= record.SettingSession && t < record.SettingSession+record.MaxSessions:
 		return formatSession(value)
 	}
@@ -125,7 +125,7 @@ var internalZoneSettings = map[record.ZoneSetting]string{
 	record.ZoneSigning:       "signing state",
 	record.ZonePrimarySerial: "serial of the primary",
 	record.ZoneClient:        "metadata of API clients",
-	record.ZoneWent:          "recent removals",
+	record.ZoneRemovals:      "recent removals",
 }
 
 // zoneSettingName returns the name of a zone setting: the key of `eider zone set`, or a
@@ -149,7 +149,7 @@ var settingNames = map[record.Setting]string{
 	record.SettingLevel:     "feature level",
 	record.SettingLeap:      "serial jump",
 	record.SettingKept:      "retention of deleted zones",
-	record.SettingPeople:    "users",
+	record.SettingUsers:     "users",
 	record.SettingUpgrade:   "end of the upgrade",
 	record.SettingTemplates: "templates",
 	record.SettingViews:     "views",

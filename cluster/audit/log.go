@@ -174,7 +174,7 @@ func (a *Log) Changes(ctx context.Context, changes []record.Change, results []re
 		for j := 0; j < len(c.Ops) && a.logger(ctx, &level) != nil; j++ {
 			result := res
 			if res != nil {
-				opResult := res.Of(j, &c.Ops[j])
+				opResult := res.ForOp(j, &c.Ops[j])
 				result = &opResult
 			}
 			a.logChange(ctx, c.ByOf(j), c.Ops[j:j+1], result, err)

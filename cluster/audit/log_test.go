@@ -131,7 +131,7 @@ func TestAuditNamesEverySetting(t *testing.T) {
 			t.Errorf("zone setting %d: %q, want %s", n, got, want)
 		}
 	}
-	for n := record.ZoneSecondary; n <= record.ZoneWent; n++ {
+	for n := record.ZoneSecondary; n <= record.ZoneRemovals; n++ {
 		if n == 18 || n == 19 { // never assigned
 			continue
 		}

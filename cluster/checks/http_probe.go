@@ -137,7 +137,7 @@ func readResponse(conn net.Conn, c *record.Check) (out Outcome, location string)
 	case http.StatusMovedPermanently, http.StatusFound, http.StatusSeeOther, http.StatusTemporaryRedirect, http.StatusPermanentRedirect:
 		location = response.Header.Get("Location")
 	}
-	if !c.Good(response.StatusCode) {
+	if !c.AcceptsStatus(response.StatusCode) {
 		return badStatus, location
 	}
 	if c.Word == "" {

@@ -61,7 +61,7 @@ func (c *Client) Zone(ctx context.Context, apex record.Name) (ZoneDetail, error)
 }
 
 // Made returns which records of a zone the cluster generates.
-func (c *Client) Made(ctx context.Context, apex record.Name) (m draft.Made, err error) {
+func (c *Client) Made(ctx context.Context, apex record.Name) (m draft.Generated, err error) {
 	z, err := c.Zone(ctx, apex)
 	for _, s := range z.Settings {
 		m.Digest = m.Digest || s.Set && s.Key == "zonemd"

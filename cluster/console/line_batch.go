@@ -108,7 +108,7 @@ func (b *lineBatcher) classify(change *pendingChange) (id uint32, kind zoneKind)
 // needsOwnChange reports whether records of a type need separate changes: they set the serial,
 // control signing or require a feature level.
 func needsOwnChange(t record.Type) bool {
-	return t == record.TypeSOA || t.OfSigner() || t.OfKeys() || t.Local()
+	return t == record.TypeSOA || t.IsSignerOutput() || t.IsKey() || t.Local()
 }
 
 func zoneKindOf(view operator.Reader, zone record.ZoneRef, apexKey []byte) zoneKind {

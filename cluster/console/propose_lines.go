@@ -174,7 +174,7 @@ func (c *Console) setResponses(group changeGroup, res *record.Result, created *c
 	}
 	lastSerial, lastResponse := record.ZoneSerial{}, "" // consecutive lines often have the same response
 	for i, a := range group {
-		result := res.Of(i, &a.ops[0])
+		result := res.ForOp(i, &a.ops[0])
 		plain := result.Status == record.OK && result.Reason == "" && len(a.notes) == 0 && len(result.Zones) == 1
 		if plain && lastResponse != "" && result.Zones[0] == lastSerial {
 			a.response = lastResponse

@@ -94,7 +94,7 @@ func writeDurable(path string, data []byte) error {
 	_, err = f.Write(data)
 	err = errors.Join(err, f.Sync(), f.Close())
 	if err == nil {
-		newfile.Give(tmp, path, filepath.Dir(path))
+		newfile.ChownLike(tmp, path, filepath.Dir(path))
 		err = os.Rename(tmp, path)
 	}
 	if err != nil {

@@ -130,7 +130,7 @@ func (r guardedReader) Zone(key []byte) (record.ZoneRef, bool) {
 func typesOf(state *store.View, reader lookup.Reader, zone record.Zone, name record.Name) (types []record.Type) {
 	sets, _ := reader.Node(zone.ID, name.Key(), nil)
 	for _, s := range sets {
-		if s.Set.Count() > 0 && !s.Type.OfSigner() {
+		if s.Set.Count() > 0 && !s.Type.IsSignerOutput() {
 			types = append(types, s.Type)
 		}
 	}
@@ -169,7 +169,7 @@ func answerSource(state *store.View, owner record.Name, t record.Type, data []by
 		source += ", by " + owning.String()
 	}
 	for generator := range state.AddressSourcesOf(zone) {
-		if !generator.Owner.Equal(owning) || !t.MadeBy() || (generator.View != "") != strings.HasPrefix(source, "view") || generator.View != "" && generator.View != view {
+		if !generator.Owner.Equal(owning) || !t.IsGenerated() || (generator.View != "") != strings.HasPrefix(source, "view") || generator.View != "" && generator.View != view {
 			continue
 		}
 		if generator.Type == record.TypeAlias {

@@ -109,7 +109,7 @@ func RepeatedOrigin(owner record.Name, t record.Type, data []byte) (name record.
 // replacedAddresses returns notes about the addresses that a name loses when it gets a POOL or an
 // ALIAS, which generates all addresses of the name. Users may overlook one address family.
 func replacedAddresses(op *record.Op, view operator.Reader) (notes []string) {
-	if !op.Type.Maker() || len(op.Data) != 1 {
+	if !op.Type.IsAddressSource() || len(op.Data) != 1 {
 		return nil
 	}
 	var pool record.Pool

@@ -99,7 +99,7 @@ func conflicts(set record.RRset, own, others rrsetIndex) bool {
 }
 
 // withoutGenerated returns a difference without generated records.
-func withoutGenerated(m draft.Made, apex record.Name, d *store.Diff) *store.Diff {
+func withoutGenerated(m draft.Generated, apex record.Name, d *store.Diff) *store.Diff {
 	if !m.Signatures {
 		return d
 	}

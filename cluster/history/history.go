@@ -34,7 +34,7 @@ type View interface {
 // visibleChange returns a difference as it is shown to users, without signatures and other records
 // generated for them.
 func visibleChange(view View, apex record.Name, d *store.Diff, all bool) ChangeEntry {
-	if m := draft.MadeOf(view, apex); m.Signatures {
+	if m := draft.GeneratedIn(view, apex); m.Signatures {
 		out := *d
 		out.Removed = slices.Collect(m.Without(apex, slices.Values(d.Removed)))
 		out.Added = slices.Collect(m.Without(apex, slices.Values(d.Added)))

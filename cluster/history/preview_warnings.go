@@ -28,7 +28,7 @@ func newWarnings(view View, apex record.Name, d *store.Diff) (warnings []string)
 	}
 	idOf := func(set *record.RRset) rrsetID { return rrsetID{set.Owner.Lower(), set.Type} }
 	sets, order := map[rrsetID]record.RRset{}, []rrsetID{}
-	for set := range draft.MadeOf(view, z.Apex).Without(z.Apex, view.RRsets(z.ID, "")) {
+	for set := range draft.GeneratedIn(view, z.Apex).Without(z.Apex, view.RRsets(z.ID, "")) {
 		if len(order) == maxCheckedRRsets {
 			return nil
 		}

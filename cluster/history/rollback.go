@@ -60,7 +60,7 @@ func undoOps(view View, zone record.Zone, d store.Diff) []record.Op {
 			previous = append(previous, restored)
 		}
 	}
-	generated := draft.MadeOf(view, zone.Apex)
+	generated := draft.GeneratedIn(view, zone.Apex)
 	return draft.Compare(zone.Apex, generated.Without(zone.Apex, slices.Values(current)), generated.Without(zone.Apex, slices.Values(previous)), record.OpLenient, false).Ops()
 }
 
@@ -72,7 +72,7 @@ func addGenerators(sets map[string]record.RRset) {
 	for _, set := range slices.Collect(maps.Values(sets)) {
 		for _, t := range generatorTypes {
 			generator := record.RRset{Owner: set.Owner, Type: t}
-			if name := rrsetKey(generator); set.Type.MadeBy() && sets[name].Owner == "" {
+			if name := rrsetKey(generator); set.Type.IsGenerated() && sets[name].Owner == "" {
 				sets[name] = generator
 			}
 		}

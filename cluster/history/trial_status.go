@@ -81,7 +81,7 @@ func (s trialStatus) setStatus(e *ChangeEntry, by string) {
 
 // EndsTrial reports whether op is the operation returned by OpenTrial.Over.
 func EndsTrial(op *record.Op) bool {
-	return op.Kind == record.OpSetting && record.OfTrial(op.Type) && len(op.Data) == 0
+	return op.Kind == record.OpSetting && record.IsTrialSetting(op.Type) && len(op.Data) == 0
 }
 
 // Overdue returns the IDs of unconfirmed changes that should have been undone some time ago. It

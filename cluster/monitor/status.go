@@ -7,6 +7,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/checks"
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/nameserver/alias"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/secondary"
@@ -107,7 +108,7 @@ type NodeStatus struct {
 	ConfigDiffers string `json:"config_differs,omitempty"` // how the configuration file differs from the active configuration
 
 	Troubles []string        `json:"troubles,omitempty"`  // write errors of its disk, while it continues to answer queries
-	SetAside []cluster.Aside `json:"set_aside,omitempty"` // damaged or foreign files renamed since the start
+	SetAside []datadir.Aside `json:"set_aside,omitempty"` // damaged or foreign files renamed since the start
 }
 
 // RoleUnreachable is the Role of a node that did not answer.

@@ -63,7 +63,7 @@ func CommentsOf(view Reader, apex record.Name) func(set *record.RRset) []string 
 	}
 	return func(set *record.RRset) (texts []string) {
 		note := view.NoteOf(apex, set.Owner, set.Type)
-		for _, c := range note.Said() {
+		for _, c := range note.UserComments() {
 			texts = append(texts, c.Text)
 		}
 		return texts

@@ -285,7 +285,7 @@ func writeFile(path string, data []byte, mode fs.FileMode) error {
 	_, err = f.Write(data)
 	err = errors.Join(err, f.Chmod(mode), f.Sync(), f.Close())
 	if err == nil {
-		newfile.Give(f.Name(), path, filepath.Dir(path))
+		newfile.ChownLike(f.Name(), path, filepath.Dir(path))
 		err = os.Rename(f.Name(), path)
 	}
 	if err != nil {

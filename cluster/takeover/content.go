@@ -14,8 +14,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -30,7 +32,7 @@ type Content struct {
 	fromText        bool      // read from plan.Zone.Text, not from the file
 	dnskeys         [][]byte  // RDATA of the DNSKEY records
 	hasSigningState bool      // contains records of typeSigning
-	keys            []admin.ZoneKey
+	keys            []client.ZoneKey
 	err             error
 
 	filtered io.ReaderAt // replaces the file if records are skipped; otherwise nil
@@ -38,12 +40,12 @@ type Content struct {
 }
 
 // source returns the source from which the loader reads the zone.
-func (t *task) source(ctx context.Context, lenient bool) (admin.Source, error) {
+func (t *task) source(ctx context.Context, lenient bool) (zoneload.Source, error) {
 	z := t.zone
 	if t.filtered != nil {
-		return admin.TextSource(z.Source(), z.Apex, t.filtered), nil
+		return zoneload.TextSource(z.Source(), z.Apex, t.filtered), nil
 	}
-	src := admin.Source{Path: z.File, Zone: z.Apex, Origin: z.Apex, Form: zonefile.RFC1035, Before: initialTTLs(z), Include: z.Include}
+	src := zoneload.Source{Path: z.File, Zone: z.Apex, Origin: z.Apex, Form: zonefile.RFC1035, Before: initialTTLs(z), Include: z.Include}
 	var content io.ReaderAt
 	if t.fromText {
 		b, err := z.Text(ctx)
@@ -51,7 +53,7 @@ func (t *task) source(ctx context.Context, lenient bool) (admin.Source, error) {
 			return src, err
 		}
 		content = bytes.NewReader(b)
-		src = admin.TextSource(z.Source(), z.Apex, content)
+		src = zoneload.TextSource(z.Source(), z.Apex, content)
 	}
 	if z.Unsigned {
 		return stripDNSSEC(src, z, content, lenient)
@@ -64,11 +66,11 @@ func initialTTLs(z *plan.Zone) zonefile.Before {
 }
 
 func readOptions(z *plan.Zone, content io.ReaderAt, lenient bool) zonefile.Options {
-	return zonefile.Options{Name: z.Source(), Form: zonefile.RFC1035, Origin: z.Apex, DefaultTTL: admin.DefaultTTL, Before: initialTTLs(z), Lenient: lenient, Content: content, Include: z.Include}
+	return zonefile.Options{Name: z.Source(), Form: zonefile.RFC1035, Origin: z.Apex, DefaultTTL: zoneconfig.DefaultTTL, Before: initialTTLs(z), Lenient: lenient, Content: content, Include: z.Include}
 }
 
 // stripDNSSEC returns src without its DNSSEC records.
-func stripDNSSEC(src admin.Source, z *plan.Zone, content io.ReaderAt, lenient bool) (admin.Source, error) {
+func stripDNSSEC(src zoneload.Source, z *plan.Zone, content io.ReaderAt, lenient bool) (zoneload.Source, error) {
 	var b []byte
 	_, err := zonefile.ReadFile(src.Path, readOptions(z, content, lenient), func(rr zonefile.RR) error {
 		if !record.MadeBySigning(rr.Type, rr.Owner.Equal(z.Apex)) && rr.Type != typeSigning {
@@ -76,7 +78,7 @@ func stripDNSSEC(src admin.Source, z *plan.Zone, content io.ReaderAt, lenient bo
 		}
 		return nil
 	})
-	return admin.TextSource(z.Source(), z.Apex, bytes.NewReader(b)), err
+	return zoneload.TextSource(z.Source(), z.Apex, bytes.NewReader(b)), err
 }
 
 // typeSigning is the private type in which BIND stores its signing state.
@@ -129,7 +131,7 @@ func (c *Content) loadKeys(z *plan.Zone) error {
 		if err != nil {
 			return fmt.Errorf("key %d: %w; %s", keys[i].Tag(), err, instead)
 		}
-		c.keys = append(c.keys, admin.ZoneKey{DNSKEY: keys[i].DNSKEY, Private: private})
+		c.keys = append(c.keys, client.ZoneKey{DNSKEY: keys[i].DNSKEY, Private: private})
 	}
 	for _, d := range c.dnskeys {
 		if !slices.ContainsFunc(keys, func(k dnssec.Key) bool { return bytes.Equal(k.DNSKEY, d) }) {

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster"
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -103,14 +103,14 @@ func (t *Importer) tryImport(ctx context.Context, r *dryRun, tasks []*task) erro
 		case task.Records > maxDryRunRecords:
 			src, err := task.source(ctx, t.Lenient)
 			if err == nil {
-				err = admin.ReadSource(src, t.Lenient)
+				err = zoneload.ReadSource(src, t.Lenient)
 			}
 			task.err = err
 		default:
 			primaries = append(primaries, task)
 		}
 	}
-	if err := t.load(ctx, cluster, primaries, func(task *task, l admin.Loaded) {
+	if err := t.load(ctx, cluster, primaries, func(task *task, l zoneload.Loaded) {
 		if task.Records, task.err = l.Records, l.Err; l.Err != nil {
 			task.err = findError(l, t.Lenient)
 			t.skipInvalid(ctx, r, task)
@@ -142,11 +142,11 @@ func (t *Importer) tryImport(ctx context.Context, r *dryRun, tasks []*task) erro
 const maxSearched = 100_000
 
 // findError returns the reason why a zone is refused, with file and line if known.
-func findError(l admin.Loaded, lenient bool) error {
+func findError(l zoneload.Loaded, lenient bool) error {
 	if l.Records > maxSearched {
 		return l.Err
 	}
-	report, err := admin.CheckFile(l.Source, lenient)
+	report, err := zoneload.CheckFile(l.Source, lenient)
 	if err != nil {
 		return l.Err
 	}

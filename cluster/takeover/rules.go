@@ -7,7 +7,7 @@ import (
 	"slices"
 	"unsafe"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
@@ -106,7 +106,7 @@ func (t *Importer) buildRules(existing []access.Rule, perZone bool) (p rulePlan,
 				return p, fmt.Errorf("zone %s: invalid access rule: %w", t.tasks[i].zone.Apex, err)
 			}
 			if k := t.conflictingKey(r.Key); k != nil {
-				if text := admin.RuleText(&r); !slices.Contains(p.skipped[r.Key], text) {
+				if text := audit.RuleText(&r); !slices.Contains(p.skipped[r.Key], text) {
 					p.skipped[r.Key] = append(p.skipped[r.Key], text)
 				}
 				continue
@@ -157,10 +157,10 @@ func (t *Importer) checkExposure(existing []access.Rule) {
 			}
 			known := r.Key == "" || slices.ContainsFunc(t.Plan.Keys, func(k plan.Key) bool { return k.Name == r.Key })
 			if known && !t.Open {
-				task.err = fmt.Errorf("the existing access rule %s allows clients that the old server denies; run `eider acl remove %d`, or use --open", admin.RuleText(&r), r.ID)
+				task.err = fmt.Errorf("the existing access rule %s allows clients that the old server denies; run `eider acl remove %d`, or use --open", audit.RuleText(&r), r.ID)
 				break
 			}
-			t.Plan.NotImported(task.zone.At, fmt.Sprintf("`eider acl remove %d`, if it should not apply", r.ID), "an existing access rule also applies to the imported zones: %s", admin.RuleText(&r))
+			t.Plan.NotImported(task.zone.At, fmt.Sprintf("`eider acl remove %d`, if it should not apply", r.ID), "an existing access rule also applies to the imported zones: %s", audit.RuleText(&r))
 		}
 		if t.Without&access.Query != 0 && slices.ContainsFunc(task.zone.Rules, func(r access.Rule) bool { return r.Allow&access.Query != 0 }) {
 			t.Plan.NotImported(task.zone.At, "`query_acl` in the configuration", "--without query opens zones to all clients although the old server restricts queries")
@@ -180,7 +180,7 @@ func covers(a, b *access.Rule) bool {
 // everyZoneText formats r as a rule for every zone.
 func everyZoneText(r access.Rule) string {
 	r.Zone = access.EveryZone
-	return admin.RuleText(&r)
+	return audit.RuleText(&r)
 }
 
 // ruleKey identifies a rule without its zone. Lists are compared by address, since similar zones

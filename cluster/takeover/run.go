@@ -8,7 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/audit"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -72,7 +76,7 @@ func (t *Importer) retry(ctx context.Context, do func(context.Context) error) er
 	end := time.Now().Add(t.Patience)
 	for {
 		err := do(ctx)
-		if !errors.Is(err, admin.ErrNoLeader) || time.Now().After(end) {
+		if !errors.Is(err, operator.ErrNoLeader) || time.Now().After(end) {
 			return err
 		}
 		select {
@@ -96,7 +100,7 @@ func (t *Importer) addKeys(ctx context.Context) error {
 			continue
 		}
 		err := t.retry(ctx, func(ctx context.Context) error {
-			_, err := t.Node.AddKey(ctx, admin.Key{Name: k.key.Name.String(), Algorithm: k.key.Algorithm, Secret: k.key.Secret})
+			_, err := t.Node.AddKey(ctx, client.Key{Name: k.key.Name.String(), Algorithm: k.key.Algorithm, Secret: k.key.Secret})
 			return err
 		})
 		if err != nil {
@@ -114,7 +118,7 @@ func (t *Importer) addRules(ctx context.Context) error {
 			return err
 		})
 		if err != nil {
-			return fmt.Errorf("rule %s: %w", admin.RuleText(&r), err)
+			return fmt.Errorf("rule %s: %w", audit.RuleText(&r), err)
 		}
 		t.result.Rules++
 	}
@@ -143,16 +147,16 @@ func (t *Importer) propose(ctx context.Context, ops ...record.Op) (refused, err 
 
 // createSecondary returns the change that creates a secondary zone.
 func (t *Importer) createSecondary(task *task) (c record.Change, err error) {
-	settings, err := admin.ParseZoneSettings(task.zone.Apex, task.zone.Settings)
+	settings, err := zoneconfig.ParseSettings(task.zone.Apex, task.zone.Settings)
 	if err != nil {
 		return c, err
 	}
-	ops := admin.CreateZone(record.Op{Kind: record.OpZoneCreate, Owner: task.zone.Apex}, settings)
+	ops := zoneconfig.CreateZone(record.Op{Kind: record.OpZoneCreate, Owner: task.zone.Apex}, settings)
 	if task.Serial != 0 { // downstream secondaries have this serial
 		ops[0].Data[0] = record.WithSerial(ops[0].Data[0], task.Serial)
 	}
 	c = newChange(ops...)
-	c.By, c.Pre = record.Author("file "+task.zone.At.File), admin.ZoneVersion{}.Still(task.zone.Apex) // the zone must not exist
+	c.By, c.Pre = record.Author("file "+task.zone.At.File), zoneload.ZoneVersion{}.Still(task.zone.Apex) // the zone must not exist
 	return c, nil
 }
 
@@ -222,7 +226,7 @@ func (t *Importer) addPrimaries(ctx context.Context) error {
 	size := 0
 	flush := func() error {
 		var created []*task
-		err := t.load(ctx, t.Node, batch, func(task *task, l admin.Loaded) {
+		err := t.load(ctx, t.Node, batch, func(task *task, l zoneload.Loaded) {
 			t.result.Left--
 			if l.Err != nil {
 				t.fail("zone "+task.zone.Apex.String(), l.Err)

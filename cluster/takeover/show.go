@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/nameserver/access"
 )
@@ -62,7 +62,7 @@ func (t *Importer) Show(w io.Writer) {
 	showList(w, "Existing TSIG keys (unchanged)", same)
 	showList(w, "Existing TSIG keys with a different secret (unchanged; their access rules are skipped)", conflicting)
 	for i := range t.rules {
-		text := admin.RuleText(&t.rules[i])
+		text := audit.RuleText(&t.rules[i])
 		if deniesQueries(t.rules[i]) {
 			text += "  # denies all queries"
 		}

@@ -5,7 +5,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -17,7 +17,7 @@ func (t *Importer) sign(ctx context.Context, task *task) error {
 	}
 	apex := task.zone.Apex
 	propose := func(ops ...record.Op) error { return cmp.Or(t.propose(ctx, ops...)) }
-	ops, err := admin.ParseZoneSettings(apex, []string{"dnssec=" + cmp.Or(task.zone.DNSSEC, "on")})
+	ops, err := zoneconfig.ParseSettings(apex, []string{"dnssec=" + cmp.Or(task.zone.DNSSEC, "on")})
 	if err == nil {
 		err = t.retry(ctx, func(ctx context.Context) error { return t.Node.ImportZoneKeys(ctx, apex, task.keys) })
 	}

@@ -9,8 +9,8 @@ import (
 	"os/exec"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
+	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -76,7 +76,7 @@ func (t *Importer) skipInvalid(ctx context.Context, r *dryRun, item *task) {
 	item.Content = content
 	cluster, err := r.preview()
 	if err == nil {
-		err = t.load(ctx, cluster, []*task{item}, func(_ *task, l admin.Loaded) { item.Records, item.err = l.Records, l.Err })
+		err = t.load(ctx, cluster, []*task{item}, func(_ *task, l zoneload.Loaded) { item.Records, item.err = l.Records, l.Err })
 	}
 	if err != nil {
 		item.err = err
@@ -122,7 +122,7 @@ func (t *Importer) findRefused(ctx context.Context, r *dryRun, z *plan.Zone, rec
 		case rr.Type == record.TypeRRSIG, rr.Type == typeSigning, record.MadeBySigning(rr.Type, atApex):
 		case rr.Type == record.TypeNS:
 			order[0] = append(order[0], i)
-		case rr.Type.Maker():
+		case rr.Type.IsAddressSource():
 			order[1] = append(order[1], i)
 		default:
 			order[2] = append(order[2], i)
@@ -133,7 +133,7 @@ func (t *Importer) findRefused(ctx context.Context, r *dryRun, z *plan.Zone, rec
 		return nil, err
 	}
 	zone := &task{zone: &plan.Zone{At: z.At, Apex: z.Apex, Text: func(context.Context) ([]byte, error) { return apex, nil }}, Content: Content{fromText: true}}
-	if bad := t.load(ctx, cluster, []*task{zone}, func(_ *task, l admin.Loaded) { err = l.Err }); bad != nil || err != nil {
+	if bad := t.load(ctx, cluster, []*task{zone}, func(_ *task, l zoneload.Loaded) { err = l.Err }); bad != nil || err != nil {
 		return nil, errors.Join(bad, err)
 	}
 	reasons := make([]string, len(records))
@@ -153,7 +153,7 @@ func (t *Importer) findRefused(ctx context.Context, r *dryRun, z *plan.Zone, rec
 			return errors.Join(add(part[:half]), add(part[half:]))
 		}
 		for n, i := range part {
-			if res := results[0].Of(n, &c.Ops[n]); res.Status == record.Refused {
+			if res := results[0].ForOp(n, &c.Ops[n]); res.Status == record.Refused {
 				reasons[i] = res.Reason
 			}
 		}

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
@@ -23,7 +23,7 @@ import (
 // concurrent use.
 type Importer struct {
 	Plan *plan.Plan
-	Node *admin.Client // if nil, the cluster is assumed to be empty
+	Node *client.Client // if nil, the cluster is assumed to be empty
 
 	Lenient  bool             // see zoneload.Loader
 	Without  access.Operation // operations whose access rules are not imported
@@ -69,7 +69,7 @@ func (t *Importer) Prepare(ctx context.Context) error {
 	existing := make(map[record.Name]uint32)
 	var rules []access.Rule
 	if t.Node != nil {
-		_, err := t.Node.Zones(ctx, func(z admin.ZoneInfo) error {
+		_, err := t.Node.Zones(ctx, func(z client.ZoneInfo) error {
 			apex, err := record.ParseName(z.Zone)
 			existing[apex.Lower()] = z.Serial
 			return err

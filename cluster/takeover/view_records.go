@@ -166,7 +166,7 @@ func (c *zoneData) viewRecords(other *zoneData, d *viewDiff, signed bool) (out [
 			d.typesDiffer++
 			continue
 		}
-		own, lost := record.InsteadInView(d.view, existing, want)
+		own, lost := record.ViewOverrides(d.view, existing, want)
 		for _, set := range lost {
 			d.unsupported += len(set.Data)
 		}

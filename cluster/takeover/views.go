@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -50,7 +50,7 @@ func (t *Importer) compareViews(ctx context.Context) error {
 		}
 		if level < viewsLevel {
 			t.blocker = fmt.Errorf("views need feature level %d, and the cluster is at %d; upgrade all nodes, then run `eider cluster upgrade finish`", viewsLevel, max(level, 1))
-		} else if existing, err = admin.Call[[]record.ClientView](ctx, t.Node, "GET", viewsRoute, nil); err != nil {
+		} else if existing, err = client.Call[[]record.ClientView](ctx, t.Node, "GET", viewsRoute, nil); err != nil {
 			return err
 		}
 	}
@@ -64,12 +64,12 @@ func (t *Importer) compareViews(ctx context.Context) error {
 						t.blocker = viewConflict(p.String(), other.Name, v.Name)
 					}
 				}
-				for _, p := range v.Places() {
-					if slices.Contains(other.Places(), p) {
+				for _, p := range v.Locations() {
+					if slices.Contains(other.Locations(), p) {
 						t.blocker = viewConflict(p, other.Name, v.Name)
 					}
 				}
-			case slices.Equal(sortedPrefixes(other.Prefixes), sortedPrefixes(v.Prefixes)) && slices.Equal(slices.Sorted(slices.Values(other.Places())), slices.Sorted(slices.Values(v.Places()))):
+			case slices.Equal(sortedPrefixes(other.Prefixes), sortedPrefixes(v.Prefixes)) && slices.Equal(slices.Sorted(slices.Values(other.Locations())), slices.Sorted(slices.Values(v.Locations()))):
 				task.exists = true
 			default:
 				t.blocker = errors.New("view " + v.Name + " exists in the cluster with different clients; run `eider view remove " + v.Name + "` first, or rename the view in the configuration")
@@ -91,7 +91,7 @@ func (t *Importer) addViews(ctx context.Context) error {
 			continue
 		}
 		err := t.retry(ctx, func(ctx context.Context) error {
-			_, err := admin.Call[record.ClientView](ctx, t.Node, "POST", viewsRoute, v.ClientView)
+			_, err := client.Call[record.ClientView](ctx, t.Node, "POST", viewsRoute, v.ClientView)
 			return err
 		})
 		if err != nil {

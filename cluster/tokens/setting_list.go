@@ -20,7 +20,7 @@ type settingList struct {
 
 var (
 	tokenList = settingList{"tokens", record.SettingTokens, record.SettingToken, record.MaxTokens}
-	userList  = settingList{"people", record.SettingPeople, record.SettingPerson, record.MaxPeople}
+	userList  = settingList{"people", record.SettingUsers, record.SettingUser, record.MaxUsers}
 
 	sessionList = settingList{"sessions", record.SettingSessions, record.SettingSession, record.MaxSessions}
 )

@@ -74,7 +74,7 @@ type UserStore struct {
 func NewUserStore(k *Store) *UserStore { return &UserStore{store: k, attempts: newTries()} }
 
 func readUser(view Reader, slot uint16) (p storedUser, ok bool) {
-	b := view.Setting(record.SettingPerson + record.Setting(slot))
+	b := view.Setting(record.SettingUser + record.Setting(slot))
 	return p, b != nil && json.Unmarshal(b, &p) == nil
 }
 

@@ -64,8 +64,8 @@ func setClientViews(view operator.Reader, list ...record.ClientView) (change rec
 					return change, fmt.Errorf("%v is already in view %s; a client can be in one view only", p, other.Name)
 				}
 			}
-			for _, location := range v.Places() {
-				if slices.Contains(other.Places(), location) {
+			for _, location := range v.Locations() {
+				if slices.Contains(other.Locations(), location) {
 					return change, fmt.Errorf("%s is already in view %s; a client can be in one view only", location, other.Name)
 				}
 			}

@@ -61,7 +61,7 @@ func parseRemovals(text string) (int, error) {
 }
 
 // parseKeep parses a condition such as "www A|AAAA".
-func parseKeep(rule string) (k record.Keep, err error) {
+func parseKeep(rule string) (k record.RequiredRRset, err error) {
 	owner, types, ok := strings.Cut(rule, " ")
 	if !ok || strings.Contains(types, " ") {
 		return k, fmt.Errorf("invalid guard condition %q; %w", operator.Truncate(rule), errGuardFormat)

@@ -131,7 +131,7 @@ func (r *loadRun) loadFile(ctx context.Context, f *readFile) error {
 		r.each(Loaded{Source: src, Zone: src.Zone, Unchanged: true})
 		return nil
 	}
-	r.lenient = r.Lenient || sum.Form == zonefile.Ancestor
+	r.lenient = r.Lenient || sum.Form == zonefile.Legacy
 	err := f.err
 	if err == nil {
 		err = r.checkSOA(src, sum)

@@ -37,7 +37,7 @@ func (r *loadRun) reportFindings(f *readFile) {
 		r.Warn(zonefile.Warning{File: f.source.Path, What: fmt.Sprintf("and %d more", omitted)})
 	}
 	if f.report == nil {
-		f.names.report(r.Warn, r.Lenient && f.summary.Form != zonefile.Ancestor)
+		f.names.report(r.Warn, r.Lenient && f.summary.Form != zonefile.Legacy)
 	}
 }
 

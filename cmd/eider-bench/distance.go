@@ -36,7 +36,7 @@ func (f *wanCluster) stop() {
 }
 
 // startWAN starts three nodes whose links all have the properties w.
-func (s *session) startWAN(name string, w mesh.Way, extra map[string]any) (*wanCluster, error) {
+func (s *session) startWAN(name string, w mesh.Conditions, extra map[string]any) (*wanCluster, error) {
 	c, err := s.newCluster(3, name, extra)
 	if err != nil {
 		return nil, err
@@ -74,7 +74,7 @@ func distance(s *session) error {
 		}
 		if f == nil {
 			var err error
-			if f, err = s.startWAN("apart", mesh.Way{Delay: wanRTT / 2}, nil); err != nil {
+			if f, err = s.startWAN("apart", mesh.Conditions{Delay: wanRTT / 2}, nil); err != nil {
 				return err
 			}
 			defer func() {
@@ -250,7 +250,7 @@ func (s *session) wanElections() error {
 }
 
 func (s *session) countElections(rtt, each time.Duration) (string, error) {
-	link := mesh.Way{Delay: rtt / 2, Jitter: time.Duration(wanJitter * float64(rtt) / 2), Loss: wanLoss}
+	link := mesh.Conditions{Delay: rtt / 2, Jitter: time.Duration(wanJitter * float64(rtt) / 2), Loss: wanLoss}
 	f, err := s.startWAN(fmt.Sprintf("peace%v", rtt), link, nil)
 	if err != nil {
 		return "the cluster did not start", nil // a result, not an error

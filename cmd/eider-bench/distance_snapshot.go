@@ -21,7 +21,7 @@ const wanBandwidth = 12_500_000
 // wanSnapshots wipes a remote node and measures its snapshot transfer, as well as the latency of
 // changes at the leader during it. It then repeats this with periodic connection resets.
 func (s *session) wanSnapshots() error {
-	f, err := s.startWAN("snapshot", mesh.Way{}, map[string]any{"limits": map[string]any{"trailing_entries": 64, "snapshot_entries": 128}})
+	f, err := s.startWAN("snapshot", mesh.Conditions{}, map[string]any{"limits": map[string]any{"trailing_entries": 64, "snapshot_entries": 128}})
 	if err != nil {
 		return err
 	}
@@ -69,10 +69,10 @@ func (f *wanCluster) resync(s *session, leaderIndex, at int, last string, resets
 	}
 	f.mesh.Each(func(from, to int) {
 		if from == at || to == at {
-			f.mesh.Set(from, to, mesh.Way{Delay: wanRTT / 2, Rate: wanBandwidth})
+			f.mesh.Set(from, to, mesh.Conditions{Delay: wanRTT / 2, Rate: wanBandwidth})
 		}
 	})
-	defer f.mesh.Each(func(from, to int) { f.mesh.Set(from, to, mesh.Way{}) })
+	defer f.mesh.Each(func(from, to int) { f.mesh.Set(from, to, mesh.Conditions{}) })
 	start, passed := time.Now(), f.mesh.Passed(leaderIndex, at)
 	if err := n.Start(); err != nil {
 		return err

@@ -88,7 +88,7 @@ func (s *session) zonesOnOther(name string, list []zone, zones smallZones) error
 	defer server.Stop()
 	port := portOf(server.Addr)
 	if err := zones.waitServed(port, begin); err != nil {
-		return fmt.Errorf("%w\n%s", err, server.Last())
+		return fmt.Errorf("%w\n%s", err, server.LogTail())
 	}
 	up := time.Since(begin)
 	cpu, err := cpuTime(processTree(server.Pid()))

@@ -178,7 +178,7 @@ func (q *querySession) startOther(in *instance, dir string, d *dataset) error {
 		}
 	}
 	if in.FirstAnswer, err = firstAnswer(in.port, d, in.other.Began); err != nil {
-		return fmt.Errorf("%w\n%s", err, in.other.Last())
+		return fmt.Errorf("%w\n%s", err, in.other.LogTail())
 	}
 	return nil
 }

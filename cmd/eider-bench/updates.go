@@ -239,7 +239,7 @@ func (s *session) startUpdates(name string) (*updateTarget, error) {
 	t := &updateTarget{name: name, ports: []int{portOf(server.Addr)}, stop: server.Stop}
 	if err := t.await(); err != nil {
 		server.Stop()
-		return nil, fmt.Errorf("%s: %w\n%s", name, err, server.Last())
+		return nil, fmt.Errorf("%s: %w\n%s", name, err, server.LogTail())
 	}
 	return t, nil
 }

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -240,8 +240,8 @@ func TestCheckLogOrder(t *testing.T) {
 }
 
 func TestCheckReads(t *testing.T) {
-	at := func(level admin.Level) op { return op{action: read, level: level} }
-	local, linear := at(admin.Level{Consistency: admin.Local}), at(admin.Level{Consistency: admin.Linearizable})
+	at := func(level client.Level) op { return op{action: read, level: level} }
+	local, linear := at(client.Level{Consistency: client.Local}), at(client.Level{Consistency: client.Linearizable})
 	ok := outcome{status: record.OK}
 	for _, tt := range []struct {
 		rule    string
@@ -249,8 +249,8 @@ func TestCheckReads(t *testing.T) {
 		check   func([]entry) []string
 		good    bool
 	}{
-		{"session read reaches its index", historyOf(entry{op: at(admin.Level{Consistency: admin.Session, Index: 7}), index: 7}), checkReads, true},
-		{"session read is below its index", historyOf(entry{op: at(admin.Level{Consistency: admin.Session, Index: 7}), index: 6}), checkReads, false},
+		{"session read reaches its index", historyOf(entry{op: at(client.Level{Consistency: client.Session, Index: 7}), index: 7}), checkReads, true},
+		{"session read is below its index", historyOf(entry{op: at(client.Level{Consistency: client.Session, Index: 7}), index: 6}), checkReads, false},
 		{"index stays the same", historyOf(entry{op: local, index: 6}, entry{op: local, index: 6}), checkReads, true},
 		{"index decreases", historyOf(entry{op: local, index: 6}, entry{op: local, index: 5}), checkReads, false},
 		{"index decreases after data loss", historyOf(entry{op: local, index: 6}, entry{op: local, index: 5, dataLosses: 1}), checkReads, true},

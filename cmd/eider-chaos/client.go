@@ -14,8 +14,9 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -60,12 +61,12 @@ type loadClient struct {
 	entries     []entry
 	checked     int    // number of writes that were read back
 	index       uint64 // highest log index seen; the minimum for session reads
-	reads       map[admin.Consistency]int
+	reads       map[client.Consistency]int
 	failedReads int // number of failed or unusable reads
 }
 
 func newClient(s *session, id int, home *node) *loadClient {
-	return &loadClient{s: s, id: id, home: home, rnd: s.rand(uint64(1000 + id)), expect: map[string]presence{}, reads: map[admin.Consistency]int{}}
+	return &loadClient{s: s, id: id, home: home, rnd: s.rand(uint64(1000 + id)), expect: map[string]presence{}, reads: map[client.Consistency]int{}}
 }
 
 // run makes changes until ctx is done.
@@ -212,10 +213,10 @@ func (c *loadClient) changeContended() entry {
 // read reads a contended RRset from a random node at a random consistency level.
 func (c *loadClient) read() entry {
 	target := c.s.nodes[c.rnd.IntN(len(c.s.nodes))]
-	l := admin.Level{Consistency: []admin.Consistency{admin.Local, admin.Session, admin.Linearizable}[c.rnd.IntN(3)], Wait: proposeTimeout}
-	if l.Consistency == admin.Session {
+	l := client.Level{Consistency: []client.Consistency{client.Local, client.Session, client.Linearizable}[c.rnd.IntN(3)], Wait: proposeTimeout}
+	if l.Consistency == client.Session {
 		if l.Index = c.index; l.Index == 0 {
-			l.Consistency = admin.Local
+			l.Consistency = client.Local
 		}
 	}
 	e := entry{client: c.id, node: target.index, op: op{rrset: c.s.rrset(c.rnd.IntN(rrsets)), action: read, level: l}, tries: 1}
@@ -224,7 +225,7 @@ func (c *loadClient) read() entry {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*proposeTimeout)
 	defer cancel()
 	var err error
-	e.index, err = target.client.At(l).Records(ctx, admin.Filter{Owner: record.MustName(e.op.rrset), Type: record.TypeA}, func(r history.Record) error {
+	e.index, err = target.client.At(l).Records(ctx, client.Filter{Owner: record.MustName(e.op.rrset), Type: record.TypeA}, func(r history.Record) error {
 		v := 0
 		if _, err := fmt.Sscanf(r.RData, "10.9.0.%d", &v); err != nil || v < 0 || v >= values {
 			return fmt.Errorf("%s is %s", r.Owner, r.RData)
@@ -267,7 +268,7 @@ func (c *loadClient) propose(ch record.Change, e entry) entry {
 			c.index = max(c.index, e.index)
 			break
 		}
-		if !errors.Is(err, admin.ErrNoLeader) {
+		if !errors.Is(err, operator.ErrNoLeader) {
 			maybeApplied = true
 		}
 		if !maybeApplied || !retry || e.tries > retries {

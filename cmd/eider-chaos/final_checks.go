@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -24,7 +24,7 @@ func (s *session) checkFinalState() {
 	s.logf("all nodes have %s", digest)
 	final, records := map[string]mask{}, map[string]int{}
 	serial := uint32(0)
-	_, err := s.nodes[0].client.Records(context.Background(), admin.Filter{Zone: record.MustName(apex)}, func(r history.Record) error {
+	_, err := s.nodes[0].client.Records(context.Background(), client.Filter{Zone: record.MustName(apex)}, func(r history.Record) error {
 		if r.Type == "SOA" {
 			serial = soaSerial(r.RData)
 		}
@@ -134,7 +134,7 @@ func soaSerial(data string) uint32 {
 // compareDigests waits until all nodes are at the same index and compares their digests.
 func (s *session) compareDigests() (string, bool) {
 	for deadline := time.Now().Add(healTimeout); ; {
-		var infos []admin.DigestInfo
+		var infos []client.DigestInfo
 		same := true
 		for _, n := range s.nodes {
 			d, err := n.client.Digest(context.Background())

@@ -10,7 +10,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -41,8 +41,8 @@ type op struct {
 	rrset  string
 	action action
 	value  int
-	old    mask        // for cas
-	level  admin.Level // for read
+	old    mask         // for cas
+	level  client.Level // for read
 }
 
 func (o op) String() string {
@@ -168,7 +168,7 @@ type intervalFunc func(e entry) (call, ret int64, ok bool)
 // realTimeOrder places changes and linearizable reads between their call and their return. Other
 // reads may be stale and are skipped.
 func realTimeOrder(e entry) (call, ret int64, ok bool) {
-	if e.op.action == read && e.op.level.Consistency != admin.Linearizable {
+	if e.op.action == read && e.op.level.Consistency != client.Linearizable {
 		return 0, 0, false
 	}
 	if e.out.status == 0 {

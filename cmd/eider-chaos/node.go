@@ -6,7 +6,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -23,7 +24,7 @@ const (
 type node struct {
 	*eidertest.Node
 	index       int
-	client      *admin.Client
+	client      *client.Client
 	controlFile string // control file of an instrumented node; empty otherwise
 
 	mu sync.Mutex
@@ -170,7 +171,7 @@ func (n *node) isReplaying(at nodeSnapshot) bool {
 }
 
 // status returns the node's status, or false if the node does not respond.
-func (n *node) status() (st admin.NodeStatus, ok bool) {
+func (n *node) status() (st monitor.NodeStatus, ok bool) {
 	if n.snapshot().state != up {
 		return st, false
 	}

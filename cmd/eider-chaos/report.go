@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -28,7 +28,7 @@ func (s *session) report(healed time.Duration) (ok bool) {
 		}
 	}
 	var sent, correct, excused, empty, reads, failedReads int
-	levels := map[admin.Consistency]int{}
+	levels := map[client.Consistency]int{}
 	slowest := time.Duration(0)
 	for _, p := range s.probes {
 		sent, correct, excused, empty = sent+p.sent, correct+p.correct, excused+p.excused, empty+p.empty
@@ -49,7 +49,7 @@ func (s *session) report(healed time.Duration) (ok bool) {
 	p("chaos: seed %d, %d nodes, %.0f s total, healthy %.1f s after the last fault", s.seed, s.options.nodes, s.now().Seconds(), healed.Seconds())
 	p("  faults   %d: %s", counts["faults"], faultList(counts))
 	p("  changes  %d: %s", changes, countList(outcomes))
-	p("  reads    %d local, %d session, %d linearizable; %d more failed or were unusable", levels[admin.Local], levels[admin.Session], levels[admin.Linearizable], failedReads)
+	p("  reads    %d local, %d session, %d linearizable; %d more failed or were unusable", levels[client.Local], levels[client.Session], levels[client.Linearizable], failedReads)
 	p("  checked  %d RRsets by porcupine, %d markers, %d writes read back", counts["RRsets checked"], counts["markers"], reads)
 	p("  lost %d, resurrected %d, unexpected %d, anomalies %d, out of order %d, diverged %d", counts["lost"], counts["resurrected"], counts["unexpected"], counts["anomalies"], counts["out of order"], counts["diverged"])
 	p("  probes   %d: %d correct, %d while down or paused, %d after data loss, slowest %v", sent, correct, excused, empty, slowest.Round(time.Millisecond))

@@ -14,7 +14,8 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/cmd/eidertest/mesh"
 )
@@ -173,7 +174,7 @@ func (s *session) open() error {
 		if err := n.Own(map[string]any{"raft_loc": n.Raft, "raft_listen": listens[i], "query_loc": n.Query, "http_loc": n.HTTP, "admin_loc": n.Socket}); err != nil {
 			return err
 		}
-		member := &node{Node: n, index: i, client: admin.NewClient(n.Socket)}
+		member := &node{Node: n, index: i, client: client.New(n.Socket)}
 		if s.instrumented != "" && (i%2 == 1 || s.signed) {
 			member.controlFile = filepath.Join(s.dir, n.ID+".orders")
 			n.Bin, n.Env = s.instrumented, []string{"EIDER_CHAOS=" + member.controlFile}
@@ -221,7 +222,7 @@ func (s *session) setLatencies() {
 			s.logf("round-trip time between nodes %s and %s is %v", s.nodes[pair[0]].ID, s.nodes[pair[1]].ID, trips[pair].Round(time.Millisecond))
 		}
 		delay := trips[pair] / 2
-		s.mesh.Set(from, to, mesh.Way{Delay: delay, Jitter: time.Duration(wanJitter * float64(delay)), Loss: wanLoss})
+		s.mesh.Set(from, to, mesh.Conditions{Delay: delay, Jitter: time.Duration(wanJitter * float64(delay)), Loss: wanLoss})
 	})
 }
 
@@ -273,7 +274,7 @@ func (s *session) leader() int {
 
 // checkHealth returns an error unless there is a leader and all nodes have caught up.
 func (s *session) checkHealth() error {
-	states := make([]admin.NodeStatus, len(s.nodes))
+	states := make([]monitor.NodeStatus, len(s.nodes))
 	commit, leader := uint64(0), ""
 	for i, n := range s.nodes {
 		st, ok := n.status()

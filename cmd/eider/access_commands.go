@@ -5,7 +5,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/accounts"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/tokens"
 )
 
@@ -24,13 +25,13 @@ func keyCommands() *cli.Command {
 			requestFlags(
 				&cli.StringFlag{Name: "algorithm", Value: "hmac-sha256", Usage: "`ALGORITHM`: hmac-sha256, -sha224, -sha384, -sha512, -sha1, -md5"},
 				stringFlag("secret", "secret in `BASE64`; default: a random one")),
-			parseNewKey, runChange((*admin.Client).AddKey)),
+			parseNewKey, runChange((*client.Client).AddKey)),
 		clientCommand("list", "list the TSIG keys without their secrets", "",
 			helpText("Keys that the connected node cannot decrypt are marked: it lacks the cluster's secret file.", "eider key list", "eider key list --json"),
-			connectionFlags(jsonFlag()), noArgs, printList((*admin.Client).Keys, "", formatKeyInfo)),
+			connectionFlags(jsonFlag()), noArgs, printList((*client.Client).Keys, "", formatKeyInfo)),
 		clientCommand("remove", "remove a TSIG key from the cluster", "NAME",
 			helpText("First remove the access rules that name the key (`eider acl list`), and the zone settings that do (primaries, notify, template).", "eider key remove ddns-key"),
-			requestFlags(), keyNameArg, runChange((*admin.Client).RemoveKey)),
+			requestFlags(), keyNameArg, runChange((*client.Client).RemoveKey)),
 		clientCommand("export", "print a TSIG key with its secret", "NAME",
 			helpText("nsupdate is the format of `nsupdate -k FILE` and BIND, knot that of Knot's configuration, and knsupdate that of `knsupdate -y`.",
 				"eider key export ddns-key > ddns.key && nsupdate -k ddns.key",
@@ -80,10 +81,10 @@ func aclCommands() *cli.Command {
 			ruleFromFlags, addRule),
 		clientCommand("list", "list the access rules and their numbers", "",
 			helpText("Everything that no rule allows is denied.", "eider acl list", "eider acl list --json"),
-			connectionFlags(jsonFlag()), noArgs, printList((*admin.Client).Rules, "", formatRule)),
+			connectionFlags(jsonFlag()), noArgs, printList((*client.Client).Rules, "", formatRule)),
 		clientCommand("remove", "remove an access rule", "NUMBER",
 			helpText("`eider acl list` shows the numbers. The next new rule reuses the number.", "eider acl remove 3"),
-			requestFlags(), ruleNumberArg, runChange((*admin.Client).RemoveRule)))
+			requestFlags(), ruleNumberArg, runChange((*client.Client).RemoveRule)))
 }
 
 func tokenCommands() *cli.Command {
@@ -102,10 +103,10 @@ func tokenCommands() *cli.Command {
 			parseNewToken, createToken),
 		clientCommand("list", "list the tokens without their secrets", "",
 			helpText("Expired tokens are listed until you remove them.", "eider token list", "eider token list --json"),
-			requestFlags(), noArgs, printList((*admin.Client).Tokens, "NAME\tROLE\tCREATED\tEXPIRES", formatToken)),
+			requestFlags(), noArgs, printList((*client.Client).Tokens, "NAME\tROLE\tCREATED\tEXPIRES", formatToken)),
 		clientCommand("remove", "remove a token", "NAME",
 			helpText("Nodes reject the token as soon as they have applied the change. Access rules that name it remain and would apply to a new token of that name:\nsee `eider acl list`.", "eider token remove external-dns"),
-			requestFlags(), oneArg("the NAME of a token"), runRemoval((*admin.Client).RemoveToken, ruleToken)))
+			requestFlags(), oneArg("the NAME of a token"), runRemoval((*client.Client).RemoveToken, ruleToken)))
 }
 
 func userCommands() *cli.Command {
@@ -118,14 +119,14 @@ func userCommands() *cli.Command {
 				"eider user add bob --role read",
 				"eider user add carol --role rules"),
 			requestFlags(&cli.StringFlag{Name: "role", Value: string(tokens.Admin), Usage: "`ROLE`: admin, read or rules"}, webURLFlag()),
-			parseInvitation, inviteUser((*admin.Client).AddPerson)),
+			parseInvitation, inviteUser((*client.Client).AddPerson)),
 		clientCommand("list", "list the users of the web interface", "",
 			helpText("It shows who has set a password, when invitations expire, and who has a second factor.", "eider user list", "eider user list --json"),
-			requestFlags(), noArgs, printList((*admin.Client).People, "NAME\tROLE\tCREATED\tPASSWORD\tSECOND FACTOR", formatUser)),
+			requestFlags(), noArgs, printList((*client.Client).People, "NAME\tROLE\tCREATED\tPASSWORD\tSECOND FACTOR", formatUser)),
 		clientCommand("reset", "reset a user's password", "NAME",
 			helpText("The old password and all sessions of the user become invalid at once. It prints a link to set a new password, as `eider user add` does.", "eider user reset alice"),
 			requestFlags(webURLFlag()),
-			parseInvitation, inviteUser(func(node *admin.Client, ctx context.Context, name string, _ tokens.Role) (admin.NewPerson, error) { //nolint:revive // as a method of Client
+			parseInvitation, inviteUser(func(node *client.Client, ctx context.Context, name string, _ tokens.Role) (accounts.NewPerson, error) { //nolint:revive // as a method of Client
 				return node.ResetPerson(ctx, name)
 			})),
 		clientCommand("remove-2fa", "remove a user's second factor", "NAME",
@@ -134,7 +135,7 @@ func userCommands() *cli.Command {
 			requestFlags(), oneArg("the NAME of a user"), runChange(removeSecondFactor)),
 		clientCommand("remove", "remove a user of the web interface", "NAME",
 			helpText("Nodes end the user's sessions as soon as they have applied the change. Access rules that name the user remain and would apply to a new user of that name:\nsee `eider acl list`.", "eider user remove alice"),
-			requestFlags(), oneArg("the NAME of a user"), runRemoval((*admin.Client).RemovePerson, ruleUser)))
+			requestFlags(), oneArg("the NAME of a user"), runRemoval((*client.Client).RemovePerson, ruleUser)))
 }
 
 func sessionCommands() *cli.Command {

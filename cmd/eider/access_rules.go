@@ -11,7 +11,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/audit"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -28,19 +29,19 @@ func ruleFromFlags(c *cli.Context) (r access.Rule, err error) {
 	return r, nil
 }
 
-func addRule(ctx context.Context, c *cli.Context, node *admin.Client, rule access.Rule) error {
+func addRule(ctx context.Context, c *cli.Context, node *client.Client, rule access.Rule) error {
 	done, err := node.AddRule(ctx, rule)
 	if err := printChanged(c, done, err); err != nil || rule.Zone == access.EveryZone {
 		return err
 	}
-	var no *admin.RequestError
+	var no *client.RequestError
 	if _, err := node.Zone(ctx, rule.Zone); errors.As(err, &no) && no.Status == http.StatusNotFound {
 		printWarning(c, "zone %s does not exist; the rule applies once it does. To remove the rule: eider acl remove %d", rule.Zone, done.Rule)
 	}
 	return nil
 }
 
-func formatRule(r *access.Rule) string { return fmt.Sprintf("%d\t%s", r.ID, admin.RuleText(r)) }
+func formatRule(r *access.Rule) string { return fmt.Sprintf("%d\t%s", r.ID, audit.RuleText(r)) }
 
 // ruleNumberArg parses the number of a rule, the only argument.
 func ruleNumberArg(c *cli.Context) (int, error) {

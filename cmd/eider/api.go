@@ -12,8 +12,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/tokens"
 )
@@ -49,7 +49,7 @@ func callAPI(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return withNode(c, func(ctx context.Context, node *admin.Client) error {
+	return withNode(c, func(ctx context.Context, node *client.Client) error {
 		resp, err := node.Request(ctx, req.method, req.path, req.body)
 		if err != nil {
 			return err

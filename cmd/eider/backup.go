@@ -8,7 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/backup"
 	"github.com/eider-dns/eider/store/newfile"
@@ -65,7 +65,7 @@ func createBackup(c *cli.Context) error {
 	if err := checkArgs(c, 1, 1, "FILE, or - for standard output"); err != nil {
 		return err
 	}
-	return withNode(c, func(ctx context.Context, node *admin.Client) error {
+	return withNode(c, func(ctx context.Context, node *client.Client) error {
 		path := c.Args().First()
 		if path == "-" {
 			return node.Backup(ctx, c.App.Writer)

@@ -5,7 +5,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/operator"
 )
 
 // changeFlags adds the flags for the options of a zone change. Commands with a broader --force
@@ -15,15 +15,15 @@ func changeFlags(more ...cli.Flag) []cli.Flag {
 }
 
 // changeOptions returns the options set by changeFlags.
-func changeOptions(c *cli.Context) admin.ChangeOptions {
-	return admin.ChangeOptions{Force: c.Bool("force"), Confirm: c.Duration("confirm")}
+func changeOptions(c *cli.Context) operator.ChangeOptions {
+	return operator.ChangeOptions{Force: c.Bool("force"), Confirm: c.Duration("confirm")}
 }
 
 func confirmFlag() cli.Flag {
 	return &cli.DurationFlag{
 		Name: "confirm", DefaultText: "it stays", Usage: "undo the change unless it is confirmed within `DURATION`, for example 10m",
 		Action: func(c *cli.Context, within time.Duration) error {
-			if err := admin.CheckConfirm(within); err != nil { // 0s would make the change permanent
+			if err := operator.CheckConfirm(within); err != nil { // 0s would make the change permanent
 				return usageErrorf(c, "--%v", err)
 			}
 			return nil

@@ -10,7 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
 )
 
@@ -32,7 +32,7 @@ func changesCommand() *cli.Command {
 		parseChangeFilter, listChanges)
 }
 
-func listChanges(ctx context.Context, c *cli.Context, node *admin.Client, f history.Filter) error {
+func listChanges(ctx context.Context, c *cli.Context, node *client.Client, f history.Filter) error {
 	return printStream(c, func(each func(history.ChangeEntry) error) (uint64, error) { return node.Changes(ctx, f, each) },
 		func(w io.Writer, e history.ChangeEntry) error { return printZoneChange(c, w, e, true) })
 }

@@ -8,8 +8,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster"
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cmd/eider/node"
 )
 
@@ -38,7 +38,7 @@ func raftDirFlag() cli.Flag {
 type dataDirReport struct {
 	Dir   string            `json:"dir"`
 	OK    bool              `json:"ok"`
-	Files []cluster.Finding `json:"files"`
+	Files []datadir.Finding `json:"files"`
 }
 
 func checkDataDir(c *cli.Context) error {
@@ -94,7 +94,7 @@ func checkDirOrPools(c *cli.Context) error {
 	if c.NArg() > 0 {
 		return checkDataDir(c)
 	}
-	err := withNode(c, func(ctx context.Context, node *admin.Client) error { return printChecks(ctx, c, node, struct{}{}) })
+	err := withNode(c, func(ctx context.Context, node *client.Client) error { return printChecks(ctx, c, node, struct{}{}) })
 	if err != nil {
 		return usageErrorf(c, "cannot show health checks: %w; to verify a stopped node, use `eider verify DATA_DIR`", err)
 	}

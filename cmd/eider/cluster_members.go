@@ -12,10 +12,11 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster"
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/monitor"
 )
 
-func printMembers(ctx context.Context, c *cli.Context, node *admin.Client, _ struct{}) error {
+func printMembers(ctx context.Context, c *cli.Context, node *client.Client, _ struct{}) error {
 	ctx, cancel := context.WithTimeout(ctx, defaultTimeout)
 	defer cancel()
 	m, err := node.Members(ctx)
@@ -64,7 +65,7 @@ func yesNo(b bool) string {
 const memberPollInterval = 200 * time.Millisecond
 
 // waitForMembers waits until cond returns "". cond returns what is missing.
-func waitForMembers(ctx context.Context, node *admin.Client, cond func(members map[string]cluster.Member) (missing string)) error {
+func waitForMembers(ctx context.Context, node *client.Client, cond func(members map[string]cluster.Member) (missing string)) error {
 	tick := time.NewTicker(memberPollInterval)
 	defer tick.Stop()
 	missing := ""
@@ -105,7 +106,7 @@ const memberChangeTimeout = 20 * time.Second
 
 var nodeIDArg = oneArg("the ID of a node")
 
-func joinNode(ctx context.Context, c *cli.Context, node *admin.Client, id string) error {
+func joinNode(ctx context.Context, c *cli.Context, node *client.Client, id string) error {
 	op := cluster.MemberOp{Kind: cluster.MemberJoin, ID: id, Vote: !c.Bool("non-voter")}
 	isMember := func(m cluster.Member) bool { return m.ID == id && m.In && (op.Vote || !m.Voter) }
 	before, err := node.Members(ctx)
@@ -153,14 +154,14 @@ func printJoinHint(c *cli.Context, id string, m cluster.Members) {
 	}
 }
 
-func removeNode(ctx context.Context, c *cli.Context, node *admin.Client, id string) error {
+func removeNode(ctx context.Context, c *cli.Context, node *client.Client, id string) error {
 	if !c.Bool("force") && isHealthy(ctx, node, id) {
 		return fmt.Errorf("node %s is healthy; let it leave with `eider cluster leave -n %s`, or remove it anyway: eider cluster remove --force %s", id, id, id)
 	}
 	return changeMembers(ctx, c, node, cluster.MemberOp{Kind: cluster.MemberRemove, ID: id}, nil)
 }
 
-func promoteNode(ctx context.Context, c *cli.Context, node *admin.Client, id string) error {
+func promoteNode(ctx context.Context, c *cli.Context, node *client.Client, id string) error {
 	return changeMembers(ctx, c, node, cluster.MemberOp{Kind: cluster.MemberPromote, ID: id}, func(m map[string]cluster.Member) string {
 		if m[id].Voter {
 			return ""
@@ -169,7 +170,7 @@ func promoteNode(ctx context.Context, c *cli.Context, node *admin.Client, id str
 	})
 }
 
-func demoteNode(ctx context.Context, c *cli.Context, node *admin.Client, id string) error {
+func demoteNode(ctx context.Context, c *cli.Context, node *client.Client, id string) error {
 	return changeMembers(ctx, c, node, cluster.MemberOp{Kind: cluster.MemberDemote, ID: id}, nil)
 }
 
@@ -177,7 +178,7 @@ func parseNodeReplacement(c *cli.Context) (ids [2]string, err error) {
 	return [2]string{c.Args().Get(0), c.Args().Get(1)}, checkArgs(c, 2, 2, "the IDs of the old and the new node")
 }
 
-func replaceNode(ctx context.Context, c *cli.Context, node *admin.Client, ids [2]string) error {
+func replaceNode(ctx context.Context, c *cli.Context, node *client.Client, ids [2]string) error {
 	oldID, newID := ids[0], ids[1]
 	m, err := node.Members(ctx)
 	if err != nil {
@@ -204,7 +205,7 @@ func parseLeavingNode(c *cli.Context) (id string, err error) {
 }
 
 // leaveCluster makes the connected node leave. Its ID must be id, if that is not empty.
-func leaveCluster(ctx context.Context, c *cli.Context, node *admin.Client, id string) error {
+func leaveCluster(ctx context.Context, c *cli.Context, node *client.Client, id string) error {
 	if id != "" {
 		if st, err := node.Cluster(ctx); err != nil {
 			return err
@@ -216,7 +217,7 @@ func leaveCluster(ctx context.Context, c *cli.Context, node *admin.Client, id st
 	return printMemberChange(c, done, err)
 }
 
-func transferLeadership(ctx context.Context, c *cli.Context, node *admin.Client, id string) error {
+func transferLeadership(ctx context.Context, c *cli.Context, node *client.Client, id string) error {
 	err := node.TransferLeadership(ctx, id)
 	if err == nil {
 		printLine(c, "OK")
@@ -237,13 +238,13 @@ func parseCleanupDelay(c *cli.Context) (delay time.Duration, err error) {
 	return delay, nil
 }
 
-func setCleanup(ctx context.Context, c *cli.Context, node *admin.Client, delay time.Duration) error {
+func setCleanup(ctx context.Context, c *cli.Context, node *client.Client, delay time.Duration) error {
 	return changeMembers(ctx, c, node, cluster.MemberOp{Kind: cluster.MemberCleanup, For: delay}, nil)
 }
 
-func rotateCookies(ctx context.Context, c *cli.Context, node *admin.Client, _ struct{}) error {
+func rotateCookies(ctx context.Context, c *cli.Context, node *client.Client, _ struct{}) error {
 	done, err := node.RotateCookies(ctx)
-	return printChanged(c, admin.Changed{Index: done.Index}, err)
+	return printChanged(c, client.Changed{Index: done.Index}, err)
 }
 
 // memberCondition returns what is missing until a membership change is complete, "" if nothing is.
@@ -251,7 +252,7 @@ type memberCondition func(members map[string]cluster.Member) (missing string)
 
 // printMemberChange prints the result of a membership change, and the zones whose NS records still
 // contain the node that left.
-func printMemberChange(c *cli.Context, done admin.Done, err error) error {
+func printMemberChange(c *cli.Context, done client.Done, err error) error {
 	if err != nil {
 		return err
 	}
@@ -264,15 +265,15 @@ func printMemberChange(c *cli.Context, done admin.Done, err error) error {
 
 // isHealthy reports whether a node is reachable from the others and reports no problems. It returns
 // false if the state is unknown.
-func isHealthy(ctx context.Context, node *admin.Client, id string) bool {
+func isHealthy(ctx context.Context, node *client.Client, id string) bool {
 	st, err := node.Cluster(ctx)
-	return err == nil && slices.ContainsFunc(st.Nodes, func(n admin.NodeStatus) bool {
-		return n.ID == id && n.Role != admin.RoleUnreachable && n.Error == "" && len(n.Troubles) == 0 && n.Diverged == 0 && n.LeftBehind == 0
+	return err == nil && slices.ContainsFunc(st.Nodes, func(n monitor.NodeStatus) bool {
+		return n.ID == id && n.Role != monitor.RoleUnreachable && n.Error == "" && len(n.Troubles) == 0 && n.Diverged == 0 && n.LeftBehind == 0
 	})
 }
 
 // changeMembers proposes a membership change, waits until nothing is missing, and prints the result.
-func changeMembers(ctx context.Context, c *cli.Context, node *admin.Client, op cluster.MemberOp, missing memberCondition) error {
+func changeMembers(ctx context.Context, c *cli.Context, node *client.Client, op cluster.MemberOp, missing memberCondition) error {
 	commitCtx, cancel := context.WithTimeout(ctx, memberChangeTimeout)
 	defer cancel()
 	done, err := node.ChangeMembers(commitCtx, op)

@@ -10,13 +10,14 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster"
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cmd/eider/node"
 )
 
 func recoverCluster(c *cli.Context) error {
 	if c.NArg() == 0 {
-		return withNode(c, func(ctx context.Context, node *admin.Client) error { return recoverFromNode(ctx, c, node) })
+		return withNode(c, func(ctx context.Context, node *client.Client) error { return recoverFromNode(ctx, c, node) })
 	}
 	if err := recoverFromDirs(c, c.Args().Slice()); err != nil {
 		return err
@@ -26,7 +27,7 @@ func recoverCluster(c *cli.Context) error {
 
 // recoverFromNode recovers the cluster from the connected node, or shows the disks that it can
 // inspect.
-func recoverFromNode(ctx context.Context, c *cli.Context, node *admin.Client) error {
+func recoverFromNode(ctx context.Context, c *cli.Context, node *client.Client) error {
 	if c.Bool("yes") {
 		done, err := node.Recover(ctx, c.Bool("force"))
 		if err == nil {
@@ -72,7 +73,7 @@ func reportedLeader(disks []cluster.Disk) (id string, leads bool) {
 // recoverFromDirs recovers the cluster from the best of several data directories, or shows what
 // they contain.
 func recoverFromDirs(c *cli.Context, dirs []string) error {
-	disks, points := make([]cluster.Disk, len(dirs)), make([]cluster.Checkpoint, len(dirs))
+	disks, points := make([]cluster.Disk, len(dirs)), make([]datadir.Checkpoint, len(dirs))
 	for i, dir := range dirs {
 		var err error
 		if points[i], err = node.CheckpointIn(dir); err == nil {

@@ -13,7 +13,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/monitor"
 )
 
 // clearScreen moves the cursor of a terminal to the top and clears the screen.
@@ -27,7 +28,7 @@ func watchClusterStatus(c *cli.Context) error {
 		return usageErrorf(c, "--interval: %v is less than 100ms", c.Duration("interval"))
 	}
 	if !c.Bool("watch") {
-		return withNode(c, func(ctx context.Context, node *admin.Client) error { return printClusterStatus(ctx, c, node) })
+		return withNode(c, func(ctx context.Context, node *client.Client) error { return printClusterStatus(ctx, c, node) })
 	}
 	tick := time.NewTicker(c.Duration("interval"))
 	defer tick.Stop()
@@ -35,7 +36,7 @@ func watchClusterStatus(c *cli.Context) error {
 		if !c.Bool("json") {
 			fmt.Fprint(c.App.Writer, clearScreen)
 		}
-		if err := withNode(c, func(ctx context.Context, node *admin.Client) error { return printClusterStatus(ctx, c, node) }); err != nil { // the connected node may restart
+		if err := withNode(c, func(ctx context.Context, node *client.Client) error { return printClusterStatus(ctx, c, node) }); err != nil { // the connected node may restart
 			printLine(c, "%v", err)
 		}
 		select {
@@ -46,7 +47,7 @@ func watchClusterStatus(c *cli.Context) error {
 	}
 }
 
-func printClusterStatus(ctx context.Context, c *cli.Context, node *admin.Client) error {
+func printClusterStatus(ctx context.Context, c *cli.Context, node *client.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, defaultTimeout)
 	defer cancel()
 	st, err := node.Cluster(ctx)
@@ -71,7 +72,7 @@ func printClusterStatus(ctx context.Context, c *cli.Context, node *admin.Client)
 	w := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\tROLE\tVOTE\tTERM\tAPPLIED\tCHECKPOINT\tLAG\tSTALE\tQPS\tZONES\tQUERY\tLABELS\tVERSION")
 	for _, n := range st.Nodes {
-		if n.Role == admin.RoleUnreachable {
+		if n.Role == monitor.RoleUnreachable {
 			fmt.Fprintf(w, "%s\t%s\t-\t-\t-\t-\t-\t-\t-\t-\t%s\t-\t%s\n", n.ID, n.Role, strings.Join(n.QueryAddrs, ","), n.Error)
 			continue
 		}
@@ -81,14 +82,14 @@ func printClusterStatus(ctx context.Context, c *cli.Context, node *admin.Client)
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	for _, need := range admin.OperatorWarnings(st, time.Now()) {
+	for _, need := range monitor.Warnings(st, time.Now()) {
 		printLine(c, "%s", need)
 	}
 	return checkDiverged(st.Nodes)
 }
 
 // formatLabels returns the labels of a node, sorted by name.
-func formatLabels(n admin.NodeStatus) string {
+func formatLabels(n monitor.NodeStatus) string {
 	out := make([]string, 0, len(n.Labels))
 	for _, name := range slices.Sorted(maps.Keys(n.Labels)) {
 		out = append(out, name+"="+n.Labels[name])
@@ -96,7 +97,7 @@ func formatLabels(n admin.NodeStatus) string {
 	return cmp.Or(strings.Join(out, ","), "-")
 }
 
-func formatRole(n admin.NodeStatus) string {
+func formatRole(n monitor.NodeStatus) string {
 	if n.Diverged > 0 {
 		return n.Role + ",diverged"
 	}
@@ -104,7 +105,7 @@ func formatRole(n admin.NodeStatus) string {
 }
 
 // checkDiverged returns an error if the content of a node differs from that of the others.
-func checkDiverged(nodes []admin.NodeStatus) error {
+func checkDiverged(nodes []monitor.NodeStatus) error {
 	for _, n := range nodes {
 		if n.Diverged > 0 {
 			return fmt.Errorf("node %s has diverged: its content differs from that of other nodes at the same index, first detected at %d; stop it, keep its data directory for analysis, and restart it with an empty one", n.ID, n.Diverged)
@@ -113,7 +114,7 @@ func checkDiverged(nodes []admin.NodeStatus) error {
 	return nil
 }
 
-func formatStaleness(n admin.NodeStatus) string {
+func formatStaleness(n monitor.NodeStatus) string {
 	if n.Staleness < 0 {
 		return "never"
 	}

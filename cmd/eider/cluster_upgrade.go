@@ -9,16 +9,17 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster"
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/monitor"
 )
 
-func upgradeCluster(ctx context.Context, c *cli.Context, node *admin.Client, finish bool) error {
+func upgradeCluster(ctx context.Context, c *cli.Context, node *client.Client, finish bool) error {
 	if !finish {
 		st, err := node.Cluster(ctx)
 		if err != nil {
 			return err
 		}
-		steps := admin.UpgradeWarnings(st)
+		steps := monitor.UpgradeWarnings(st)
 		if len(steps) == 0 {
 			steps = []string{"no upgrade is in progress"}
 		}
@@ -26,7 +27,7 @@ func upgradeCluster(ctx context.Context, c *cli.Context, node *admin.Client, fin
 		return nil
 	}
 	done, err := node.ChangeMembers(ctx, cluster.MemberOp{Kind: cluster.MemberUpgrade})
-	var answer *admin.RequestError
+	var answer *client.RequestError
 	switch {
 	case errors.As(err, &answer) && answer.Status == http.StatusNotFound:
 		return errors.New("the connected node runs an older release; finish the upgrade once every node runs the new one")

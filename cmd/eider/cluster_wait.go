@@ -8,7 +8,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -19,7 +20,7 @@ func waitForCluster(c *cli.Context) error {
 	if err := checkArgs(c, 0, 0, "no argument"); err != nil {
 		return err
 	}
-	f := admin.WaitFor{Index: c.Uint64("index"), Leader: c.Bool("leader"), All: c.Bool("all")}
+	f := client.WaitFor{Index: c.Uint64("index"), Leader: c.Bool("leader"), All: c.Bool("all")}
 	if text := c.String("zone"); text != "" {
 		apex, err := zonefile.ParseName(text)
 		if err != nil {
@@ -27,7 +28,7 @@ func waitForCluster(c *cli.Context) error {
 		}
 		f.Zone = apex
 	}
-	if f == (admin.WaitFor{}) {
+	if f == (client.WaitFor{}) {
 		f.Leader = true
 	}
 	ctx, cancel := context.WithTimeout(c.Context, c.Duration("timeout"))
@@ -36,7 +37,7 @@ func waitForCluster(c *cli.Context) error {
 	defer tick.Stop()
 	for {
 		st, err := waitOnce(ctx, c, f)
-		var answered *admin.RequestError
+		var answered *client.RequestError
 		var misuse *usageError
 		var denied deniedError
 		switch {
@@ -60,10 +61,10 @@ func waitForCluster(c *cli.Context) error {
 	}
 }
 
-func waitOnce(ctx context.Context, c *cli.Context, f admin.WaitFor) (admin.ClusterStatus, error) {
+func waitOnce(ctx context.Context, c *cli.Context, f client.WaitFor) (monitor.ClusterStatus, error) {
 	node, err := connect(c)
 	if err != nil {
-		return admin.ClusterStatus{}, err
+		return monitor.ClusterStatus{}, err
 	}
 	defer node.Close()
 	return node.Wait(ctx, f)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -25,15 +25,15 @@ func localCommand(name, usage, args, help string, flags []cli.Flag, run cli.Acti
 }
 
 // runChange returns a requestFunc that makes a change and prints the result.
-func runChange[In any](do func(*admin.Client, context.Context, In) (admin.Changed, error)) requestFunc[In] {
-	return func(ctx context.Context, c *cli.Context, node *admin.Client, in In) error {
+func runChange[In any](do func(*client.Client, context.Context, In) (client.Changed, error)) requestFunc[In] {
+	return func(ctx context.Context, c *cli.Context, node *client.Client, in In) error {
 		done, err := do(node, ctx, in)
 		return printChanged(c, done, err)
 	}
 }
 
 // printChanged prints the index of a change.
-func printChanged(c *cli.Context, done admin.Changed, err error) error {
+func printChanged(c *cli.Context, done client.Changed, err error) error {
 	switch {
 	case err != nil:
 		return err
@@ -49,8 +49,8 @@ func printChanged(c *cli.Context, done admin.Changed, err error) error {
 
 // printList returns a requestFunc that prints a list, one item a line. If header is not empty, the
 // tab-separated fields are aligned in columns below it.
-func printList[T any](get func(*admin.Client, context.Context) ([]T, error), head string, show func(*T) string) requestFunc[struct{}] {
-	return func(ctx context.Context, c *cli.Context, node *admin.Client, _ struct{}) error {
+func printList[T any](get func(*client.Client, context.Context) ([]T, error), head string, show func(*T) string) requestFunc[struct{}] {
+	return func(ctx context.Context, c *cli.Context, node *client.Client, _ struct{}) error {
 		all, err := get(node, ctx)
 		switch {
 		case err != nil:
@@ -135,14 +135,14 @@ func parseTypeArg(c *cli.Context, text string) (record.Type, error) {
 
 // deleteFrom deletes the named item of a route.
 func deleteFrom(route string) requestFunc[string] {
-	return func(ctx context.Context, _ *cli.Context, node *admin.Client, name string) error {
-		_, err := admin.Call[struct{}](ctx, node, http.MethodDelete, route+"/"+url.PathEscape(name), nil)
+	return func(ctx context.Context, _ *cli.Context, node *client.Client, name string) error {
+		_, err := client.Call[struct{}](ctx, node, http.MethodDelete, route+"/"+url.PathEscape(name), nil)
 		return err
 	}
 }
 
 // requestFunc sends the requests of a command to a node. in was parsed from the command line.
-type requestFunc[In any] func(ctx context.Context, c *cli.Context, node *admin.Client, in In) error
+type requestFunc[In any] func(ctx context.Context, c *cli.Context, node *client.Client, in In) error
 
 // clientCommand returns a command that sends requests to a running node. It parses the command line
 // before it connects.
@@ -152,13 +152,13 @@ func clientCommand[In any](name, usage, args, help string, flags []cli.Flag, par
 		if err != nil {
 			return err
 		}
-		return withNode(c, func(ctx context.Context, node *admin.Client) error { return request(ctx, c, node, in) })
+		return withNode(c, func(ctx context.Context, node *client.Client) error { return request(ctx, c, node, in) })
 	})
 }
 
 // readCommand returns a clientCommand that reads at the consistency level of readFlags.
 func readCommand[In any](name, usage, args, help string, flags []cli.Flag, parse func(*cli.Context) (In, error), request requestFunc[In]) *cli.Command {
-	return clientCommand(name, usage, args, help, flags, parse, func(ctx context.Context, c *cli.Context, node *admin.Client, in In) error {
+	return clientCommand(name, usage, args, help, flags, parse, func(ctx context.Context, c *cli.Context, node *client.Client, in In) error {
 		level, err := parseConsistency(c)
 		if err != nil {
 			return err
@@ -184,7 +184,7 @@ func commandError(c *cli.Context, err error) error {
 
 // withNode connects to a node and calls do, with a context that ends after --timeout, if the command
 // has that flag.
-func withNode(c *cli.Context, do func(ctx context.Context, node *admin.Client) error) error {
+func withNode(c *cli.Context, do func(ctx context.Context, node *client.Client) error) error {
 	node, err := connect(c)
 	if err != nil {
 		return err

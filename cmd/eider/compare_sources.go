@@ -10,8 +10,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/nameserver/compare"
 	"github.com/eider-dns/eider/nameserver/compare/questions"
 	"github.com/eider-dns/eider/nameserver/secondary"
@@ -28,7 +29,7 @@ func compareSources(c *cli.Context, old string, left *questions.Skipped) (source
 		all = append(all, fileQuestions(c, path, left))
 	}
 	if files := c.StringSlice("zone-file"); len(files) > 0 {
-		found, err := admin.FindSources(files)
+		found, err := zoneload.FindSources(files)
 		if err != nil {
 			return nil, done, err
 		}
@@ -91,10 +92,10 @@ func fileQuestions(c *cli.Context, path string, left *questions.Skipped) compare
 	}
 }
 
-func zoneFileQuestions(src admin.Source) compare.Source {
+func zoneFileQuestions(src zoneload.Source) compare.Source {
 	return func(_ context.Context, put func(compare.Question) error) error {
 		zone := questions.Zone{Put: put}
-		return admin.EachRecord(src, func(apex record.Name, rr zonefile.RR) error { return zone.Record(apex, rr.Owner, uint16(rr.Type)) })
+		return zoneload.EachRecord(src, func(apex record.Name, rr zonefile.RR) error { return zone.Record(apex, rr.Owner, uint16(rr.Type)) })
 	}
 }
 
@@ -120,10 +121,10 @@ func transferQuestions(old string, apex record.Name) compare.Source {
 }
 
 // clusterQuestions generates queries from the given zones of the cluster, or from all.
-func clusterQuestions(node *admin.Client, zones []record.Name) compare.Source {
+func clusterQuestions(node *client.Client, zones []record.Name) compare.Source {
 	return func(ctx context.Context, put func(compare.Question) error) error {
 		if len(zones) == 0 {
-			_, err := node.Zones(ctx, func(z admin.ZoneInfo) error {
+			_, err := node.Zones(ctx, func(z client.ZoneInfo) error {
 				apex, err := record.ParseName(z.Zone)
 				zones = append(zones, apex)
 				return err
@@ -134,7 +135,7 @@ func clusterQuestions(node *admin.Client, zones []record.Name) compare.Source {
 		}
 		zone := questions.Zone{Put: put}
 		for _, apex := range zones {
-			_, err := node.Records(ctx, admin.Filter{Zone: apex}, func(r history.Record) error {
+			_, err := node.Records(ctx, client.Filter{Zone: apex}, func(r history.Record) error {
 				owner, err := record.ParseName(r.Owner)
 				if err != nil {
 					return err

@@ -10,7 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 )
 
 const (
@@ -65,7 +65,7 @@ func completeZones(c *cli.Context) {
 	}
 	defer node.Close()
 	word, left := os.Getenv(currentWordVariable), maxCompletions
-	_, _ = node.Zones(ctx, func(z admin.ZoneInfo) error {
+	_, _ = node.Zones(ctx, func(z client.ZoneInfo) error {
 		name := z.Zone
 		if !strings.HasPrefix(name, word) || !safeZoneName.MatchString(name) {
 			return nil

@@ -11,7 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/config"
 )
 
@@ -140,7 +140,7 @@ func showConfig(c *cli.Context) error {
 const maxShownValue = 60
 
 // formatKeyChange formats a changed setting: "limits.rrl: 200 -> 100".
-func formatKeyChange(d admin.KeyChange) string {
+func formatKeyChange(d client.KeyChange) string {
 	if max(len(d.From), len(d.To)) > maxShownValue {
 		return d.Key + ": changed"
 	}
@@ -153,7 +153,7 @@ func formatKeyChange(d admin.KeyChange) string {
 	return fmt.Sprintf("%s: %s -> %s", d.Key, value(d.From), value(d.To))
 }
 
-func reloadNodeConfig(ctx context.Context, c *cli.Context, node *admin.Client, _ struct{}) error {
+func reloadNodeConfig(ctx context.Context, c *cli.Context, node *client.Client, _ struct{}) error {
 	done, err := node.Reload(ctx)
 	switch {
 	case err != nil:

@@ -10,7 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 )
 
 func confirmCommand() *cli.Command {
@@ -27,7 +27,7 @@ func confirmCommand() *cli.Command {
 }
 
 // confirmChanges confirms or undoes pending changes; without IDs all those of the user.
-func confirmChanges(ctx context.Context, c *cli.Context, node *admin.Client, ids []string) error {
+func confirmChanges(ctx context.Context, c *cli.Context, node *client.Client, ids []string) error {
 	pending, err := node.Trials(ctx)
 	switch {
 	case err != nil:
@@ -37,7 +37,7 @@ func confirmChanges(ctx context.Context, c *cli.Context, node *admin.Client, ids
 	case c.Bool("list"):
 		return printEach(c, pending, formatTrial)
 	}
-	slices.SortFunc(pending, func(a, b admin.Trial) int { return cmp.Compare(b.Index, a.Index) }) // undo later changes first: they may depend on earlier ones
+	slices.SortFunc(pending, func(a, b client.Trial) int { return cmp.Compare(b.Index, a.Index) }) // undo later changes first: they may depend on earlier ones
 	for _, t := range pending {
 		if c.NArg() == 0 && t.Mine {
 			ids = append(ids, t.ID)
@@ -67,7 +67,7 @@ func confirmChanges(ctx context.Context, c *cli.Context, node *admin.Client, ids
 }
 
 // formatTrial formats a pending change.
-func formatTrial(t *admin.Trial) string {
+func formatTrial(t *client.Trial) string {
 	mine := ""
 	if t.Mine {
 		mine = " (yours)"

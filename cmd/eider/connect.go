@@ -15,7 +15,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/pki"
 )
 
@@ -30,7 +30,7 @@ const (
 // connect connects to the first node that responds. The addresses come from --socket, else from -n
 // and -c, else from the data directory, else from the environment, else from the defaults: the
 // working directory or the local service. The caller closes the client.
-func connect(c *cli.Context) (*admin.Client, error) {
+func connect(c *cli.Context) (*client.Client, error) {
 	how, err := parseCredentials(c)
 	if err != nil {
 		return nil, err
@@ -51,17 +51,17 @@ func connect(c *cli.Context) (*admin.Client, error) {
 		if i == len(places)-1 {
 			wait = lastProbeTimeout
 		}
-		client, err := open(p.addr)
+		conn, err := open(p.addr)
 		if err != nil {
 			return nil, err
 		}
 		ctx, cancel := context.WithTimeout(c.Context, wait)
-		_, err = client.Status(ctx)
+		_, err = conn.Status(ctx)
 		cancel()
 		if err == nil {
-			return client, nil
+			return conn, nil
 		}
-		client.Close()
+		conn.Close()
 		if why := rejection(p, err, how.isRemote()); why != nil {
 			refused = cmp.Or(refused, why)
 		}
@@ -95,9 +95,9 @@ func (e deniedError) Error() string {
 // rejection returns the error of a node that responded but refused the client, or nil if there was
 // no response. hasCredentials reports whether the client sent credentials.
 func rejection(p nodeAddress, err error, proved bool) error {
-	var said *admin.RequestError
+	var said *client.RequestError
 	var foreign *pki.RefusedError
-	network, _ := admin.SplitAddr(p.addr)
+	network, _ := client.SplitAddr(p.addr)
 	switch {
 	case errors.As(err, &said):
 		return fmt.Errorf("%s (%s): %w", p.addr, p.source, said)

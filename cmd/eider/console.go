@@ -12,7 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 )
 
 const prompt = "eider> "
@@ -29,11 +29,11 @@ func consoleCommand() *cli.Command {
 			Usage: "stop after the first line that fails; each line waits for the answer to the previous one",
 		}),
 		func(c *cli.Context) error {
-			return withNode(c, func(ctx context.Context, node *admin.Client) error { return runConsole(ctx, c, node) })
+			return withNode(c, func(ctx context.Context, node *client.Client) error { return runConsole(ctx, c, node) })
 		})
 }
 
-func runConsole(ctx context.Context, c *cli.Context, node *admin.Client) error {
+func runConsole(ctx context.Context, c *cli.Context, node *client.Client) error {
 	conn, err := node.Lines(ctx)
 	if err != nil {
 		return err

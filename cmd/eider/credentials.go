@@ -11,7 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cluster/tokens"
@@ -71,14 +71,14 @@ func readToken(c *cli.Context, file string) (string, error) {
 func (p credentials) isRemote() bool { return p.ca != "" || p.cert != "" || p.token != "" }
 
 // clientFactory returns a function that creates a client for an address.
-func (p credentials) clientFactory(c *cli.Context) (func(addr string) (*admin.Client, error), error) {
+func (p credentials) clientFactory(c *cli.Context) (func(addr string) (*client.Client, error), error) {
 	if !p.isRemote() {
-		return func(addr string) (*admin.Client, error) { return admin.NewClient(addr), nil }, nil
+		return func(addr string) (*client.Client, error) { return client.New(addr), nil }, nil
 	}
 	var conf *tls.Config
-	return func(addr string) (*admin.Client, error) {
-		if network, _ := admin.SplitAddr(addr); network == "unix" {
-			return admin.NewClient(addr), nil // file permissions protect unix sockets
+	return func(addr string) (*client.Client, error) {
+		if network, _ := client.SplitAddr(addr); network == "unix" {
+			return client.New(addr), nil // file permissions protect unix sockets
 		}
 		if conf == nil {
 			ca, cluster, err := p.trustedCA(c)
@@ -89,7 +89,7 @@ func (p credentials) clientFactory(c *cli.Context) (func(addr string) (*admin.Cl
 				return nil, err
 			}
 		}
-		return admin.NewRemoteClient(addr, conf, p.token), nil
+		return client.NewRemote(addr, conf, p.token), nil
 	}, nil
 }
 

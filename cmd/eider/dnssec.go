@@ -8,7 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -111,12 +111,12 @@ func keyRole(k signer.Key) string {
 
 func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
-func showSigning(ctx context.Context, c *cli.Context, node *admin.Client, apex record.Name) error {
+func showSigning(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
 	list, err := node.DNSSEC(ctx, apex)
 	return printSigningStatus(c, list, err)
 }
 
-func checkSignatures(ctx context.Context, c *cli.Context, node *admin.Client, apex record.Name) error {
+func checkSignatures(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
 	r, err := node.CheckDNSSEC(ctx, apex)
 	switch {
 	case err != nil:

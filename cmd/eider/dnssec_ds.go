@@ -10,7 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -39,7 +39,7 @@ func printDS(c *cli.Context, z *signer.Status) error {
 	return nil
 }
 
-func showDS(ctx context.Context, c *cli.Context, node *admin.Client, apex record.Name) error {
+func showDS(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
 	list, err := node.DNSSEC(ctx, apex)
 	if err != nil {
 		return err
@@ -60,7 +60,7 @@ func showDS(ctx context.Context, c *cli.Context, node *admin.Client, apex record
 // parentDS describes the DS RRset of the parent zone.
 type parentDS struct {
 	apex record.Name
-	admin.DSSeen
+	client.DSSeen
 }
 
 func parseDSSeen(c *cli.Context) (p parentDS, err error) {
@@ -81,7 +81,7 @@ func parseDSSeen(c *cli.Context) (p parentDS, err error) {
 	return p, nil
 }
 
-func reportDS(ctx context.Context, c *cli.Context, node *admin.Client, p parentDS) error {
+func reportDS(ctx context.Context, c *cli.Context, node *client.Client, p parentDS) error {
 	list, err := node.SawDS(ctx, p.apex, p.DSSeen)
 	return printSigningStatus(c, list, err)
 }
@@ -89,14 +89,14 @@ func reportDS(ctx context.Context, c *cli.Context, node *admin.Client, p parentD
 // keyRollover selects the keys of a zone to replace.
 type keyRollover struct {
 	apex record.Name
-	admin.KeyRoll
+	client.KeyRoll
 }
 
 func parseKeyRoll(c *cli.Context) (k keyRollover, err error) {
 	if k.apex, err = zoneArg(c); err != nil {
 		return k, err
 	}
-	k.KeyRoll = admin.KeyRoll{KSK: c.Bool("ksk"), ZSK: c.Bool("zsk"), Algorithm: c.String("algorithm")}
+	k.KeyRoll = client.KeyRoll{KSK: c.Bool("ksk"), ZSK: c.Bool("zsk"), Algorithm: c.String("algorithm")}
 	if k.Algorithm != "" {
 		if _, err := signer.ParseAlgorithm(k.Algorithm); err != nil {
 			return k, usageErrorf(c, "--algorithm: %w", err)
@@ -108,7 +108,7 @@ func parseKeyRoll(c *cli.Context) (k keyRollover, err error) {
 	return k, nil
 }
 
-func rollKeys(ctx context.Context, c *cli.Context, node *admin.Client, k keyRollover) error {
+func rollKeys(ctx context.Context, c *cli.Context, node *client.Client, k keyRollover) error {
 	list, err := node.RollKeys(ctx, k.apex, k.KeyRoll)
 	return printSigningStatus(c, list, err)
 }

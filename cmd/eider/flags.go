@@ -8,7 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/config"
 )
 
@@ -166,12 +166,12 @@ func readFlags(more ...cli.Flag) []cli.Flag {
 		boolFlag("show-index", "append the index of the read state, as a comment or a JSON object"))...)
 }
 
-func parseConsistency(c *cli.Context) (l admin.Level, err error) {
+func parseConsistency(c *cli.Context) (l client.Level, err error) {
 	wait := c.Duration("wait")
 	if wait <= 0 {
 		return l, usageErrorf(c, "--wait: %v is not positive; for example 5s", wait)
 	}
-	if l, err = admin.ParseLevel(c.String("consistency"), c.Uint64("index"), wait); err != nil {
+	if l, err = client.ParseLevel(c.String("consistency"), c.Uint64("index"), wait); err != nil {
 		return l, usageErrorf(c, "--consistency: %w", err)
 	}
 	return l, nil

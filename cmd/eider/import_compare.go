@@ -14,7 +14,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/nameserver/compare"
 	"github.com/eider-dns/eider/nameserver/compare/questions"
@@ -50,7 +50,7 @@ func checkImportCompare(c *cli.Context) error {
 
 // compareImported compares the responses of the old server and a node for the imported zones. The
 // result does not affect the import.
-func compareImported(ctx context.Context, c *cli.Context, node *admin.Client, p *plan.Plan) {
+func compareImported(ctx context.Context, c *cli.Context, node *client.Client, p *plan.Plan) {
 	if c.Bool("no-compare") {
 		return
 	}
@@ -82,16 +82,16 @@ func compareImported(ctx context.Context, c *cli.Context, node *admin.Client, p 
 		say("no comparison with the old server: %s; %s", why, later(old[0]))
 		return
 	}
-	var client netip.Addr
+	var conn netip.Addr
 	who := ""
 	if len(p.Views) > 0 {
-		if client = commonSourceAddress(from, to); client.IsValid() {
-			who = fmt.Sprintf(", as a client at %v; to test other views: `eider compare @%s @%s --from ADDR`", client, from, to)
+		if conn = commonSourceAddress(from, to); conn.IsValid() {
+			who = fmt.Sprintf(", as a client at %v; to test other views: `eider compare @%s @%s --from ADDR`", conn, from, to)
 		}
 	}
 	printText(c, fmt.Sprintf("\nComparing the responses of %s and %s for these zones%s:", from, to, who))
 	left := new(questions.Skipped)
-	err = runCompare(ctx, c, compare.Options{From: client, Old: from, New: to, Rate: defaultRate, Timeout: time.Second, Settle: importSettleTime}, clusterQuestions(node, zones), left)
+	err = runCompare(ctx, c, compare.Options{From: conn, Old: from, New: to, Rate: defaultRate, Timeout: time.Second, Settle: importSettleTime}, clusterQuestions(node, zones), left)
 	var quiet quietError
 	if err != nil && !errors.As(err, &quiet) {
 		say("comparison with the old server: %v; %s", err, later(from))
@@ -119,14 +119,14 @@ func commonSourceAddress(servers ...string) (from netip.Addr) {
 }
 
 // importedZones returns the zones of a plan that exist in the cluster and are not secondary.
-func importedZones(ctx context.Context, node *admin.Client, p *plan.Plan) (zones []record.Name, err error) {
+func importedZones(ctx context.Context, node *client.Client, p *plan.Plan) (zones []record.Name, err error) {
 	planned := make(map[record.Name]bool, len(p.Zones))
 	for i := range p.Zones {
 		if !p.Zones[i].Secondary() {
 			planned[p.Zones[i].Apex.Lower()] = true
 		}
 	}
-	_, err = node.Zones(ctx, func(z admin.ZoneInfo) error {
+	_, err = node.Zones(ctx, func(z client.ZoneInfo) error {
 		apex, err := record.ParseName(z.Zone)
 		if planned[apex.Lower()] && !z.Secondary {
 			zones = append(zones, apex)
@@ -137,7 +137,7 @@ func importedZones(ctx context.Context, node *admin.Client, p *plan.Plan) (zones
 }
 
 // queryAddress returns the address at which the connected node answers queries.
-func queryAddress(ctx context.Context, node *admin.Client) (string, error) {
+func queryAddress(ctx context.Context, node *client.Client) (string, error) {
 	st, err := node.Status(ctx)
 	if err != nil {
 		return "", err
@@ -151,7 +151,7 @@ func queryAddress(ctx context.Context, node *admin.Client) (string, error) {
 			return text, nil
 		}
 		host := map[bool]string{true: "127.0.0.1", false: "::1"}[at.Addr().Is4()]
-		if network, addr := admin.SplitAddr(node.Addr()); network != "unix" {
+		if network, addr := client.SplitAddr(node.Addr()); network != "unix" {
 			if h, _, err := net.SplitHostPort(addr); err == nil {
 				host = h
 			}

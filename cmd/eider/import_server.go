@@ -13,7 +13,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/takeover"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/takeover/servers"
@@ -42,7 +42,7 @@ func importCommand() *cli.Command {
 			boolFlag("open", "also import zones that existing access rules would open to clients that the old server denies"),
 			&cli.StringSliceFlag{Name: "without", Usage: "do not import access rules for `OPERATION`: transfer, update, notify, query; comma-separated"},
 			lenientFlag(),
-			retryFlag(30 * time.Second),
+			retryFlag(30*time.Second),
 			jsonFlag())...),
 		importServer)
 }
@@ -67,7 +67,7 @@ func importServer(c *cli.Context) error {
 		return err
 	}
 	if !c.Bool("dry-run") {
-		return withNode(c, func(ctx context.Context, node *admin.Client) error {
+		return withNode(c, func(ctx context.Context, node *client.Client) error {
 			return runImport(ctx, c, node, p)
 		})
 	}
@@ -87,7 +87,7 @@ const progressInterval = 5 * time.Second
 const needsConfirmation = "nothing was imported; use --yes to confirm, or --dry-run to only show the plan"
 
 // runImport shows the plan, asks for confirmation, and carries it out.
-func runImport(ctx context.Context, c *cli.Context, node *admin.Client, p *plan.Plan) error {
+func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan.Plan) error {
 	var without access.Operation
 	for _, text := range splitLists(c.StringSlice("without")) {
 		op, err := access.ParseOperation(text)
@@ -97,7 +97,7 @@ func runImport(ctx context.Context, c *cli.Context, node *admin.Client, p *plan.
 		without |= op
 	}
 	said := time.Now()
-	t := takeover.Takeover{
+	t := takeover.Importer{
 		Plan: p, Node: node, Lenient: c.Bool("lenient"), Without: without, Open: c.Bool("open"), Patience: c.Duration(flagRetryFor),
 		Progress: func(done, of int) {
 			if time.Since(said) > progressInterval {
@@ -106,7 +106,7 @@ func runImport(ctx context.Context, c *cli.Context, node *admin.Client, p *plan.
 			}
 		},
 	}
-	if err := t.Look(ctx); err != nil {
+	if err := t.Prepare(ctx); err != nil {
 		return err
 	}
 	if c.Bool("json") {
@@ -120,11 +120,11 @@ func runImport(ctx context.Context, c *cli.Context, node *admin.Client, p *plan.
 	case c.Bool("dry-run"):
 		printText(c, "\nNothing was changed.")
 		return nil
-	case t.Lacks() != nil:
-		return fmt.Errorf("nothing was imported: %w", t.Lacks())
-	case t.Nothing() && t.Bad() > 0:
-		return fmt.Errorf("nothing was imported: %d zones cannot be imported, and there is nothing else to do", t.Bad())
-	case t.Nothing():
+	case t.CheckPrerequisites() != nil:
+		return fmt.Errorf("nothing was imported: %w", t.CheckPrerequisites())
+	case t.IsEmpty() && t.InvalidZones() > 0:
+		return fmt.Errorf("nothing was imported: %d zones cannot be imported, and there is nothing else to do", t.InvalidZones())
+	case t.IsEmpty():
 		printText(c, "\nNothing to import.")
 		return nil
 	case c.Bool("yes"):

@@ -27,7 +27,7 @@ func TestLimitsInManual(t *testing.T) {
 		limit      int
 	}{
 		{"access.md", "| [tokens](#operators-and-programs) | N |", record.MaxTokens},
-		{"access.md", "| [users](users.md) with a password | N |", record.MaxPeople},
+		{"access.md", "| [users](users.md) with a password | N |", record.MaxUsers},
 		{"access.md", "| [access rules](dynamic-update.md#access-rules) | N |", record.MaxAccess},
 		{"access.md", "| TSIG keys | N |", record.MaxAccess},
 		{"access.md", "with a role | N |", config.MaxRoles},

@@ -8,7 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 )
 
 // lineAnswer is a parsed answer to a line, and the output of --json.
@@ -93,7 +93,7 @@ func formatResult(start string, zones []zoneSerial, note string) string {
 
 // printChangeDone prints the result of a change; start begins the line that is printed without
 // --json.
-func printChangeDone(c *cli.Context, done admin.ChangeDone, start string) error {
+func printChangeDone(c *cli.Context, done client.ChangeDone, start string) error {
 	if c.Bool("json") {
 		return writeJSON(c, done)
 	}
@@ -101,7 +101,7 @@ func printChangeDone(c *cli.Context, done admin.ChangeDone, start string) error 
 	return nil
 }
 
-func zoneSerials(zones []admin.ZoneInfo) (out []zoneSerial) {
+func zoneSerials(zones []client.ZoneInfo) (out []zoneSerial) {
 	for _, z := range zones {
 		out = append(out, zoneSerial{z.Zone, z.Serial})
 	}

@@ -7,7 +7,7 @@ import (
 	"net"
 	"sync/atomic"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/console"
 	"github.com/eider-dns/eider/zonefile/text"
 )
 
@@ -44,7 +44,7 @@ func (s *lineSender) answered(status string) {
 
 // run sends all lines of in, then a QUIT. Its answer proves that the node has read everything.
 func (s *lineSender) run(in io.Reader) {
-	quit, err := s.send(bufio.NewReaderSize(text.NewReader(in), admin.MaxLine))
+	quit, err := s.send(bufio.NewReaderSize(text.NewReader(in), console.MaxLine))
 	if err == nil && !s.interactive && !quit {
 		s.sentQuit.Store(true)
 		_, err = s.out.WriteString("\nQUIT\n")
@@ -60,7 +60,7 @@ func (s *lineSender) send(in *bufio.Reader) (quit bool, err error) {
 	for n := 1; ; n++ {
 		part, err := in.ReadSlice('\n')
 		part = text.TrimBOM(part)
-		verb := admin.LineVerb(string(part))
+		verb := console.LineVerb(string(part))
 		if verb != "" {
 			s.last.Store(int64(n))
 			s.tally.sent(n, verb)

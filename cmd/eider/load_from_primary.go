@@ -6,7 +6,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store/draft"
@@ -29,23 +30,23 @@ func loadFromPrimary(c *cli.Context) error {
 			return usageErrorf(c, "--key: %w", err)
 		}
 	}
-	return withNode(c, func(ctx context.Context, node *admin.Client) error {
+	return withNode(c, func(ctx context.Context, node *client.Client) error {
 		start := time.Now()
-		client := secondary.Client{Primary: primary, Roots: secondary.RootsIn(c.String("ca-file"))}
+		conn := secondary.Client{Primary: primary, Roots: secondary.RootsIn(c.String("ca-file"))}
 		if primary.Key != "" {
-			if client.Key, err = fetchKey(ctx, node, primary.Key); err != nil {
+			if conn.Key, err = fetchKey(ctx, node, primary.Key); err != nil {
 				return err
 			}
 		}
 		var pre []record.Precondition
 		if !c.Bool("force") && !c.Bool("if-absent") {
-			held, err := (&admin.VersionReader{Node: node}).Held(ctx, apex)
+			held, err := (&zoneload.VersionReader{Node: node}).Held(ctx, apex)
 			if err != nil {
 				return err
 			}
 			pre = held.Still(apex)
 		}
-		content, err := client.AXFR(ctx, apex)
+		content, err := conn.AXFR(ctx, apex)
 		if err != nil {
 			return err
 		}
@@ -65,7 +66,7 @@ func loadFromPrimary(c *cli.Context) error {
 		if err := loader.Flush(ctx); err != nil {
 			return err
 		}
-		o := admin.LoadedZone(admin.Source{Path: "primary " + primary.String()}, zone)
+		o := zoneload.LoadedZone(zoneload.Source{Path: "primary " + primary.String()}, zone)
 		o.Took = time.Since(start)
 		printLoaded(c, o)
 		if o.Err != nil {
@@ -76,7 +77,7 @@ func loadFromPrimary(c *cli.Context) error {
 }
 
 // fetchKey returns a TSIG key of the cluster with its secret.
-func fetchKey(ctx context.Context, node *admin.Client, name record.Name) (*tsig.Key, error) {
+func fetchKey(ctx context.Context, node *client.Client, name record.Name) (*tsig.Key, error) {
 	k, err := node.Key(ctx, name)
 	if err != nil {
 		return nil, err

@@ -14,7 +14,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 )
 
 // commandInMessage matches a command that a message suggests, in backquotes or after a colon.
@@ -69,7 +70,7 @@ func TestCommandsInMessages(t *testing.T) {
 			return
 		}
 		if strings.HasPrefix(filepath.ToSlash(at.Filename), "../../store/") {
-			text = admin.CorrectedReason(text) // as users see it
+			text = operator.CorrectedReason(text) // as users see it
 		}
 		for _, m := range commandInMessage.FindAllStringSubmatch(text, -1) {
 			checked++
@@ -145,7 +146,7 @@ func TestManualListsEveryWarningAndError(t *testing.T) {
 
 func TestManualListsEveryZoneSetting(t *testing.T) {
 	var settings []string
-	for line := range strings.Lines(admin.ZoneSettingsHelp()) {
+	for line := range strings.Lines(zoneconfig.SettingsHelp()) {
 		settings = append(settings, strings.Fields(line)[0])
 	}
 	if documented := firstColumn(t, "zone-settings.md"); !slices.Equal(documented, settings) {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cmd/eider/node"
 )
 
@@ -172,7 +173,7 @@ func settingsFromFlags(c *cli.Context) (s node.Settings, err error) {
 		if s.Config, err = config.Load(path); errors.Is(err, fs.ErrNotExist) {
 			return s, &usageError{err: prefixError("node", fmt.Errorf("%w; run the command in the directory of the configuration, or create a cluster: eider cluster init", err))}
 		} else if err != nil {
-			return s, nodeError(cluster.ExplainPermission(err))
+			return s, nodeError(datadir.ExplainPermission(err))
 		}
 		s.File = path
 	} else {

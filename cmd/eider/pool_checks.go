@@ -13,8 +13,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/checks"
+	"github.com/eider-dns/eider/cluster/client"
 )
 
 // Commands for the health checks of POOL addresses. `eider check` lists them, too, unless it has a
@@ -43,8 +43,8 @@ type overrideResult struct {
 	Note   string       `json:"note,omitempty"`
 }
 
-func setOverride(ctx context.Context, c *cli.Context, node *admin.Client, method string, a netip.Addr, override any) error {
-	done, err := admin.Call[overrideResult](ctx, node, method, checksPath+"/"+url.PathEscape(a.String()), override)
+func setOverride(ctx context.Context, c *cli.Context, node *client.Client, method string, a netip.Addr, override any) error {
+	done, err := client.Call[overrideResult](ctx, node, method, checksPath+"/"+url.PathEscape(a.String()), override)
 	switch {
 	case err != nil:
 		return err
@@ -58,8 +58,8 @@ func setOverride(ctx context.Context, c *cli.Context, node *admin.Client, method
 	return nil
 }
 
-func printChecks(ctx context.Context, c *cli.Context, node *admin.Client, _ struct{}) error {
-	all, err := admin.Call[[]checks.Address](ctx, node, http.MethodGet, checksPath, nil)
+func printChecks(ctx context.Context, c *cli.Context, node *client.Client, _ struct{}) error {
+	all, err := client.Call[[]checks.Address](ctx, node, http.MethodGet, checksPath, nil)
 	if err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func formatSince(a *checks.Address) string {
 }
 
 // formatNodeStates formats the last result of each node.
-func formatNodeStates(nodes []checks.Says) string {
+func formatNodeStates(nodes []checks.NodeResult) string {
 	out := make([]string, len(nodes))
 	for i, n := range nodes {
 		out[i] = n.Node + ":" + map[bool]string{true: "up", false: "down"}[n.Up]
@@ -134,7 +134,7 @@ func poolCheckCommands() []*cli.Command {
 	}
 }
 
-func drainAddress(ctx context.Context, c *cli.Context, node *admin.Client, a netip.Addr) error {
+func drainAddress(ctx context.Context, c *cli.Context, node *client.Client, a netip.Addr) error {
 	override := map[string]string{"state": "drained"}
 	if c.IsSet("for") {
 		override["for"] = c.Duration("for").String()
@@ -142,6 +142,6 @@ func drainAddress(ctx context.Context, c *cli.Context, node *admin.Client, a net
 	return setOverride(ctx, c, node, http.MethodPut, a, override)
 }
 
-func undrainAddress(ctx context.Context, c *cli.Context, node *admin.Client, a netip.Addr) error {
+func undrainAddress(ctx context.Context, c *cli.Context, node *client.Client, a netip.Addr) error {
 	return setOverride(ctx, c, node, http.MethodDelete, a, nil)
 }

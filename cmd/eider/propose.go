@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -23,7 +23,7 @@ func changedZones(change *record.Change, changed []zoneSerial) []zoneSerial {
 }
 
 // previewProposer is a Proposer that previews changes without making them.
-type previewProposer struct{ node *admin.Client }
+type previewProposer struct{ node *client.Client }
 
 func (p previewProposer) Propose(ctx context.Context, changes []record.Change) (out []record.Result, err error) {
 	for _, change := range changes {

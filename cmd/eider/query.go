@@ -38,14 +38,14 @@ func query(c *cli.Context) error {
 	if c.Bool("dnssec") {
 		m.SetEdns0(1232, true)
 	}
-	client := dns.Client{Net: "udp", Timeout: c.Duration("timeout")}
+	conn := dns.Client{Net: "udp", Timeout: c.Duration("timeout")}
 	if c.Bool("tcp") {
-		client.Net = "tcp"
+		conn.Net = "tcp"
 	}
-	r, took, err := client.Exchange(m, server)
-	if err == nil && r.Truncated && client.Net == "udp" {
-		client.Net = "tcp"
-		r, took, err = client.Exchange(m, server)
+	r, took, err := conn.Exchange(m, server)
+	if err == nil && r.Truncated && conn.Net == "udp" {
+		conn.Net = "tcp"
+		r, took, err = conn.Exchange(m, server)
 	}
 	if err != nil {
 		return prefixError("query", fmt.Errorf("no response from %s: %w", server, err))
@@ -56,7 +56,7 @@ func query(c *cli.Context) error {
 		}
 		return nil
 	}
-	fmt.Fprintf(c.App.Writer, "%v\n;; %s, %s, %v, %d octets\n", r, server, client.Net, took.Round(time.Microsecond), r.Len())
+	fmt.Fprintf(c.App.Writer, "%v\n;; %s, %s, %v, %d octets\n", r, server, conn.Net, took.Round(time.Microsecond), r.Len())
 	return nil
 }
 

@@ -8,7 +8,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -21,7 +22,7 @@ func addRecords(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return withNode(c, func(ctx context.Context, node *admin.Client) error { return submitLines(ctx, c, node, lines) })
+	return withNode(c, func(ctx context.Context, node *client.Client) error { return submitLines(ctx, c, node, lines) })
 }
 
 func parseAddition(c *cli.Context) ([]string, error) {
@@ -38,7 +39,7 @@ func parseAddition(c *cli.Context) ([]string, error) {
 		words = slices.Insert(words, 1, ttl)
 	}
 	text := strings.Join(words, " ")
-	if _, err := zonefile.ParseRR(text, zonefile.LineOptions{DefaultTTL: admin.DefaultTTL}); err != nil {
+	if _, err := zonefile.ParseRR(text, zonefile.LineOptions{DefaultTTL: zoneconfig.DefaultTTL}); err != nil {
 		return nil, usageErrorf(c, "%w", err)
 	}
 	return []string{"ADD: " + text}, nil
@@ -108,7 +109,7 @@ func parseRecords(words []string) ([]string, error) {
 	head, data := strings.Join(quoted[:at+1], " "), quoted[at+1:]
 	together := head + " " + strings.Join(data, " ")
 	_, errTogether := zonefile.ParseRR(together, zonefile.LineOptions{})
-	if t, _ := zonefile.ParseType(words[at]); len(data) == 1 || t.Maker() { // a name has only one such record
+	if t, _ := zonefile.ParseType(words[at]); len(data) == 1 || t.IsAddressSource() { // a name has only one such record
 		return []string{together}, errTogether
 	}
 	each, own := make([]string, len(data)), true

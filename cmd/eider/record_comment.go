@@ -10,7 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -66,12 +66,12 @@ func parseRRsetArg(c *cli.Context, low, high int, what string) (a rrsetArg, err 
 }
 
 // fetchRRsets returns the RRsets of a name with their comments; rrtype "" selects all types.
-func fetchRRsets(ctx context.Context, node *admin.Client, name, rrtype string) ([]commentedRRset, error) {
-	got, err := admin.Call[struct{ RRsets []commentedRRset }](ctx, node, "GET", "/eider/v1/rrsets?"+url.Values{"name": {name}, "type": {rrtype}}.Encode(), nil)
+func fetchRRsets(ctx context.Context, node *client.Client, name, rrtype string) ([]commentedRRset, error) {
+	got, err := client.Call[struct{ RRsets []commentedRRset }](ctx, node, "GET", "/eider/v1/rrsets?"+url.Values{"name": {name}, "type": {rrtype}}.Encode(), nil)
 	return got.RRsets, err
 }
 
-func showRecords(ctx context.Context, c *cli.Context, node *admin.Client, a rrsetArg) error {
+func showRecords(ctx context.Context, c *cli.Context, node *client.Client, a rrsetArg) error {
 	if a.view != "" {
 		a.rrtype = viewType
 	}
@@ -107,7 +107,7 @@ func showRecords(ctx context.Context, c *cli.Context, node *admin.Client, a rrse
 }
 
 // checkInView returns an error if a name has no records of a type for the clients of a view.
-func checkInView(ctx context.Context, node *admin.Client, a rrsetArg) error {
+func checkInView(ctx context.Context, node *client.Client, a rrsetArg) error {
 	sets, err := fetchRRsets(ctx, node, a.name, viewType)
 	if err != nil {
 		return err
@@ -123,7 +123,7 @@ func checkInView(ctx context.Context, node *admin.Client, a rrsetArg) error {
 	return fmt.Errorf("%s has no %s records for the view %s", a.name, a.rrtype, a.view)
 }
 
-func setComments(ctx context.Context, c *cli.Context, node *admin.Client, a rrsetArg) error {
+func setComments(ctx context.Context, c *cli.Context, node *client.Client, a rrsetArg) error {
 	if a.view != "" { // the zone stores the records of all views at a name as one RRset
 		if err := checkInView(ctx, node, a); err != nil {
 			return err
@@ -136,7 +136,7 @@ func setComments(ctx context.Context, c *cli.Context, node *admin.Client, a rrse
 		Type     string   `json:"type"`
 		Comments []string `json:"comments"`
 	}
-	done, err := admin.Call[struct {
+	done, err := client.Call[struct {
 		Status string `json:"status"`
 		Index  uint64 `json:"index"`
 	}](ctx, node, "POST", "/eider/v1/changes", map[string]any{"ops": []operation{{"comment", a.name, a.rrtype, c.Args().Slice()[2:]}}})

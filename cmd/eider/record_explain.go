@@ -8,7 +8,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/diagnose"
 )
 
 func parseExplainQuery(c *cli.Context) (url.Values, error) {
@@ -29,8 +30,8 @@ func parseExplainQuery(c *cli.Context) (url.Values, error) {
 	return url.Values{"name": {owner.String()}, "type": {strings.ToUpper(rrtype)}, "from": {from.String()}}, nil
 }
 
-func explainRecords(ctx context.Context, c *cli.Context, node *admin.Client, query url.Values) error {
-	got, err := admin.Call[admin.Explained](ctx, node, "GET", "/eider/v1/explain?"+query.Encode(), nil)
+func explainRecords(ctx context.Context, c *cli.Context, node *client.Client, query url.Values) error {
+	got, err := client.Call[diagnose.Explained](ctx, node, "GET", "/eider/v1/explain?"+query.Encode(), nil)
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/console"
+	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -52,9 +54,9 @@ func addRecordsFromFile(c *cli.Context) error {
 		return fmt.Errorf("%s contains no records", fileName(c))
 	case len(parts) > 1 && !c.Bool("split"):
 		return fmt.Errorf("%s exceeds the limit of one change, %d bytes or %d records; nothing was added. To add the records in %d changes, use --split",
-			fileName(c), record.MaxChange, admin.MaxTransaction, len(parts))
+			fileName(c), record.MaxChange, console.MaxTransaction, len(parts))
 	}
-	return withNode(c, func(ctx context.Context, node *admin.Client) error {
+	return withNode(c, func(ctx context.Context, node *client.Client) error {
 		return addParts(ctx, c, node, parts)
 	})
 }
@@ -87,7 +89,7 @@ func readAdditions(c *cli.Context) (parts [][]addition, err error) {
 	told := make(map[string]bool) // RRsets whose TTL is set: the first record determines it, as in a zone file
 	take := func(rr zonefile.RR) error {
 		at := fmt.Sprintf("%s:%d", rr.File, rr.Line)
-		twice, doubled := admin.RepeatedOrigin(rr.Owner, rr.Type, rr.Data)
+		twice, doubled := diagnose.RepeatedOrigin(rr.Owner, rr.Type, rr.Data)
 		switch records++; {
 		case rr.Type == record.TypeSOA:
 			return fmt.Errorf("%s: unexpected SOA record; to load a whole zone, use `eider zone load` or `eider zone replace`", at)
@@ -104,12 +106,12 @@ func readAdditions(c *cli.Context) (parts [][]addition, err error) {
 			words := strings.SplitN(text, "\t", 3)
 			text = words[0] + "\t" + words[2]
 		}
-		if len(text) > admin.MaxLine-len("ADD: ") {
-			return fmt.Errorf("%s: the record is longer than %d bytes", at, admin.MaxLine)
+		if len(text) > console.MaxLine-len("ADD: ") {
+			return fmt.Errorf("%s: the record is longer than %d bytes", at, console.MaxLine)
 		}
 		told[set] = true
 		size := opOverhead + len(rr.Owner) + len(rr.Data)
-		if last := len(parts) - 1; last < 0 || room < size || len(parts[last]) == admin.MaxTransaction-1 { // one operation is reserved for a zone that auto_zone creates
+		if last := len(parts) - 1; last < 0 || room < size || len(parts[last]) == console.MaxTransaction-1 { // one operation is reserved for a zone that auto_zone creates
 			parts, room = append(parts, nil), maxChangeData
 		}
 		room -= size
@@ -127,7 +129,7 @@ func readAdditions(c *cli.Context) (parts [][]addition, err error) {
 
 // addParts adds the parts in order and stops at the first error. With --split it splits parts
 // that would need too many signatures.
-func addParts(ctx context.Context, c *cli.Context, node *admin.Client, parts [][]addition) error {
+func addParts(ctx context.Context, c *cli.Context, node *client.Client, parts [][]addition) error {
 	done, marks := 0, changeOptions(c)
 	var last []zoneSerial
 	if zone := c.String("zone"); zone != "" {

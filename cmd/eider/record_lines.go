@@ -13,11 +13,12 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 )
 
 // inTransaction returns the lines enclosed in BEGIN, with the options of the change, and COMMIT.
-func inTransaction(marks admin.ChangeOptions, lines []string) []string {
+func inTransaction(marks operator.ChangeOptions, lines []string) []string {
 	begin := strings.TrimSpace("BEGIN " + marks.Words())
 	return append(append([]string{begin}, lines...), "COMMIT")
 }
@@ -37,7 +38,7 @@ func printAnswer(c *cli.Context, reply string) error {
 }
 
 // sendLines sends lines and returns the answer to each.
-func sendLines(ctx context.Context, node *admin.Client, lines []string) ([]string, error) {
+func sendLines(ctx context.Context, node *client.Client, lines []string) ([]string, error) {
 	conn, err := node.Lines(ctx)
 	if err != nil {
 		return nil, err
@@ -55,21 +56,21 @@ func sendLines(ctx context.Context, node *admin.Client, lines []string) ([]strin
 		var timeout net.Error
 		switch {
 		case errors.As(err, &timeout) && timeout.Timeout():
-			return nil, fmt.Errorf("%w: timeout; check the result before you repeat the command", admin.ErrUnknown)
+			return nil, fmt.Errorf("%w: timeout; check the result before you repeat the command", operator.ErrUnknown)
 		case err != nil:
-			return nil, fmt.Errorf("%w: the node closed the connection: %w", admin.ErrUnknown, err)
+			return nil, fmt.Errorf("%w: the node closed the connection: %w", operator.ErrUnknown, err)
 		}
 		replies = append(replies, trimLineNumber(strings.TrimSuffix(reply, "\n")))
 	}
 	if err := <-sent; err != nil {
-		return nil, fmt.Errorf("%w: %w", admin.ErrUnknown, err)
+		return nil, fmt.Errorf("%w: %w", operator.ErrUnknown, err)
 	}
 	return replies, nil
 }
 
 // submitLines submits lines as one change and prints the result: the first line that failed, else
 // the answer to the last one. With --wait it then waits for the secondaries.
-func submitLines(ctx context.Context, c *cli.Context, node *admin.Client, lines []string) error {
+func submitLines(ctx context.Context, c *cli.Context, node *client.Client, lines []string) error {
 	problem, err := checkShortNames(ctx, node, lines)
 	switch {
 	case err != nil:
@@ -77,7 +78,7 @@ func submitLines(ctx context.Context, c *cli.Context, node *admin.Client, lines 
 	case problem != "":
 		return printAnswer(c, problem)
 	}
-	if options := changeOptions(c); len(lines) > 1 || options != (admin.ChangeOptions{}) {
+	if options := changeOptions(c); len(lines) > 1 || options != (operator.ChangeOptions{}) {
 		lines = inTransaction(options, lines)
 	}
 	replies, err := sendLines(ctx, node, lines)

@@ -8,11 +8,11 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
 )
 
-func parseRecordFilter(c *cli.Context) (f admin.Filter, err error) {
+func parseRecordFilter(c *cli.Context) (f client.Filter, err error) {
 	if err := checkArgs(c, 0, 2, "[OWNER [TYPE]]"); err != nil {
 		return f, err
 	}
@@ -40,7 +40,7 @@ func parseRecordFilter(c *cli.Context) (f admin.Filter, err error) {
 	return f, err
 }
 
-func listRecords(ctx context.Context, c *cli.Context, node *admin.Client, f admin.Filter) error {
+func listRecords(ctx context.Context, c *cli.Context, node *client.Client, f client.Filter) error {
 	n := 0
 	err := printStream(c, func(each func(history.Record) error) (uint64, error) { return node.Records(ctx, f, each) }, func(w io.Writer, r history.Record) error {
 		n++

@@ -6,7 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -16,7 +16,7 @@ const maxListedRules = 10
 
 // proposeZoneChange proposes a change that creates or deletes a zone. Access rules are not created or
 // deleted with their zone, so it warns of the rules for that zone; outcome says what happens to them.
-func proposeZoneChange(ctx context.Context, c *cli.Context, node *admin.Client, apex record.Name, ops []record.Op, outcome string) error {
+func proposeZoneChange(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name, ops []record.Op, outcome string) error {
 	status, err := proposeChange(ctx, c, node, ops)
 	if err != nil || status != record.OK {
 		return err
@@ -29,7 +29,7 @@ func proposeZoneChange(ctx context.Context, c *cli.Context, node *admin.Client, 
 
 // warnRemainingRules warns of the access rules for which applies returns true; outcome says what
 // happens to them. It ignores errors, since the change itself has succeeded.
-func warnRemainingRules(ctx context.Context, c *cli.Context, node *admin.Client, what string, which func(*access.Rule) bool) {
+func warnRemainingRules(ctx context.Context, c *cli.Context, node *client.Client, what string, which func(*access.Rule) bool) {
 	rules, err := node.Rules(ctx)
 	if err != nil {
 		return
@@ -57,8 +57,8 @@ func ruleUser(r *access.Rule) string { return r.Person }
 
 // runRemoval is runChange for tokens and users. It warns of access rules that still name them and
 // would apply to a later one of that name.
-func runRemoval(do func(*admin.Client, context.Context, string) (admin.Changed, error), of func(*access.Rule) string) requestFunc[string] { //nolint:revive // as a method of Client
-	return func(ctx context.Context, c *cli.Context, node *admin.Client, name string) error {
+func runRemoval(do func(*client.Client, context.Context, string) (client.Changed, error), of func(*access.Rule) string) requestFunc[string] { //nolint:revive // as a method of Client
+	return func(ctx context.Context, c *cli.Context, node *client.Client, name string) error {
 		if err := runChange(do)(ctx, c, node, name); err != nil {
 			return err
 		}
@@ -68,6 +68,6 @@ func runRemoval(do func(*admin.Client, context.Context, string) (admin.Changed, 
 }
 
 // warnEarlierRules warns of access rules that named a token or user before it was created.
-func warnEarlierRules(ctx context.Context, c *cli.Context, node *admin.Client, name string, of func(*access.Rule) string) {
+func warnEarlierRules(ctx context.Context, c *cli.Context, node *client.Client, name string, of func(*access.Rule) string) {
 	warnRemainingRules(ctx, c, node, "for "+name+" already existed and will apply to it", func(r *access.Rule) bool { return of(r) == name })
 }

@@ -10,7 +10,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/backup"
@@ -56,7 +58,7 @@ func restore(c *cli.Context) error {
 	view := f.Store.View()
 	zones, err := zonesToRestore(c, view)
 	if err == nil {
-		err = withNode(c, func(ctx context.Context, node *admin.Client) error {
+		err = withNode(c, func(ctx context.Context, node *client.Client) error {
 			r := &restorer{c: c, node: node, view: view, backupTime: f.Made, startTime: time.Now(), savedZones: map[record.Name]*savedZone{}, currentZones: map[record.Name]*currentZone{}, keysUnreadable: map[record.Name]bool{}}
 			for i := range zones {
 				r.zones, r.savedZones[zones[i].Apex.Lower()] = append(r.zones, &zones[i]), &zones[i]
@@ -77,7 +79,7 @@ func restore(c *cli.Context) error {
 // restorer restores a backup. The keys of its maps are the new names of zones, in lower case.
 type restorer struct {
 	c              *cli.Context
-	node           *admin.Client
+	node           *client.Client
 	view           *store.View
 	zones          []*savedZone // zones to restore
 	backupTime     time.Time
@@ -104,7 +106,7 @@ func (r *restorer) inspectCluster(ctx context.Context, cluster string) error {
 	members, err := r.node.Members(ctx)
 	r.isSameCluster = err == nil && members.ClusterID == cluster // older nodes may not return it
 	var here []record.Name
-	_, err = r.node.Zones(ctx, func(z admin.ZoneInfo) error {
+	_, err = r.node.Zones(ctx, func(z client.ZoneInfo) error {
 		apex, err := record.ParseName(z.Zone)
 		if err == nil && r.savedZones[apex.Lower()] != nil {
 			here = append(here, apex)
@@ -118,7 +120,7 @@ func (r *restorer) inspectCluster(ctx context.Context, cluster string) error {
 		if zone := r.savedZones[apex.Lower()]; !apex.Equal(zone.originalName) {
 			return fmt.Errorf("--as: zone %s already exists; nothing was changed", apex)
 		}
-		var now admin.ZoneDetail
+		var now client.ZoneDetail
 		now, err = r.node.Zone(ctx, apex)
 		r.currentZones[apex.Lower()] = r.compareZone(&now, r.savedZones[apex.Lower()])
 	}
@@ -131,7 +133,7 @@ func (r *restorer) inspectCluster(ctx context.Context, cluster string) error {
 	return r.warnUnreadableTSIGKeys(ctx)
 }
 
-func (r *restorer) compareZone(now *admin.ZoneDetail, zone *savedZone) *currentZone {
+func (r *restorer) compareZone(now *client.ZoneDetail, zone *savedZone) *currentZone {
 	set := make(map[string]string)
 	for _, s := range now.Settings {
 		if s.Set {
@@ -158,8 +160,8 @@ func (r *restorer) isGuarded(zone *savedZone) bool {
 }
 
 // forceProposer overrides the guards of zones: a restore is meant to replace their content.
-func (r *restorer) forceProposer() admin.Proposer {
-	return admin.ChangeOptions{Force: true}.Through(r.node)
+func (r *restorer) forceProposer() operator.Proposer {
+	return operator.ChangeOptions{Force: true}.Through(r.node)
 }
 
 // run restores the backup.
@@ -228,7 +230,7 @@ func (r *restorer) draftZone(zone *savedZone) *draft.Zone {
 	return &draft.Zone{
 		Apex: zone.Apex, Flags: record.OpLenient, By: record.Author("backup " + from), More: r.settingsForContent(zone.Apex),
 		Done: func(z *draft.Zone) error {
-			o := admin.LoadedZone(admin.Source{Path: from}, z)
+			o := zoneload.LoadedZone(zoneload.Source{Path: from}, z)
 			if o.Err != nil {
 				r.failures++
 				r.zones = slices.DeleteFunc(r.zones, func(z *savedZone) bool { return z == zone }) // skip the remaining steps
@@ -244,7 +246,7 @@ func (r *restorer) draftZone(zone *savedZone) *draft.Zone {
 // removeExtraZones deletes the zones that are not in the backup.
 func (r *restorer) removeExtraZones(ctx context.Context) error {
 	var extra []record.Name
-	_, err := r.node.Zones(ctx, func(z admin.ZoneInfo) error {
+	_, err := r.node.Zones(ctx, func(z client.ZoneInfo) error {
 		apex, err := record.ParseName(z.Zone)
 		if err == nil && r.savedZones[apex.Lower()] == nil {
 			extra = append(extra, apex)

@@ -5,7 +5,8 @@ import (
 	"encoding/json"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/audit"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -62,7 +63,7 @@ func (r *restorer) restoreAccess(ctx context.Context) error {
 
 // accessToKeep returns the current keys and rules to keep in addition to those of the backup, and
 // warns of the others.
-func (r *restorer) accessToKeep(ctx context.Context) (keys []admin.Key, rules []access.Rule, err error) {
+func (r *restorer) accessToKeep(ctx context.Context) (keys []client.Key, rules []access.Rule, err error) {
 	if r.c.Bool("exact") {
 		return nil, nil, nil
 	}
@@ -88,12 +89,12 @@ func (r *restorer) accessToKeep(ctx context.Context) (keys []admin.Key, rules []
 	}
 	saved := make(map[string]bool)
 	for _, rule := range access.RulesIn(r.view) {
-		saved[admin.RuleText(&rule)] = true
+		saved[audit.RuleText(&rule)] = true
 	}
 	for _, rule := range here {
 		rule.ID = 0
 		switch {
-		case saved[admin.RuleText(&rule)]:
+		case saved[audit.RuleText(&rule)]:
 		case rule.Zone != access.EveryZone && r.savedZones[rule.Zone.Lower()] == nil:
 			rules = append(rules, rule)
 		default:
@@ -105,5 +106,5 @@ func (r *restorer) accessToKeep(ctx context.Context) (keys []admin.Key, rules []
 
 // warnRuleRemoved prints the command that adds a removed rule again.
 func (r *restorer) warnRuleRemoved(rule *access.Rule) {
-	printNotice(r.c, "restore: warning: an access rule that is not in the backup will be removed; to add it again: eider acl add %s", admin.RuleText(rule))
+	printNotice(r.c, "restore: warning: an access rule that is not in the backup will be removed; to add it again: eider acl add %s", audit.RuleText(rule))
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/nameserver/signer"
@@ -152,7 +152,7 @@ func (r *restorer) warnUnreadableTSIGKeys(ctx context.Context) error {
 // retryWithoutLeader calls do, and repeats it for up to --retry-for while there is no leader.
 func (r *restorer) retryWithoutLeader(ctx context.Context, do func() error) error {
 	err := do()
-	for end := time.Now().Add(r.c.Duration(flagRetryFor)); errors.Is(err, admin.ErrNoLeader) && time.Now().Before(end) && ctx.Err() == nil; {
+	for end := time.Now().Add(r.c.Duration(flagRetryFor)); errors.Is(err, operator.ErrNoLeader) && time.Now().Before(end) && ctx.Err() == nil; {
 		select {
 		case <-time.After(leaderRetryInterval):
 		case <-ctx.Done():

@@ -5,7 +5,8 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/countries"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -16,7 +17,7 @@ func (r *restorer) restoreViews(ctx context.Context) error {
 	var have []record.ClientView
 	if whole := len(r.c.StringSlice("zone")) == 0; !whole {
 		err := r.retryWithoutLeader(ctx, func() (err error) {
-			have, err = admin.Call[[]record.ClientView](ctx, r.node, "GET", viewsRoute, nil)
+			have, err = client.Call[[]record.ClientView](ctx, r.node, "GET", viewsRoute, nil)
 			return err
 		})
 		if err != nil {
@@ -26,12 +27,12 @@ func (r *restorer) restoreViews(ctx context.Context) error {
 	if err := r.restoreGeoIP(ctx, have == nil); err != nil {
 		return err
 	}
-	for _, v := range admin.ClientViews(r.view) {
+	for _, v := range zoneconfig.ClientViews(r.view) {
 		if slices.ContainsFunc(have, func(other record.ClientView) bool { return other.Name == v.Name }) {
 			continue
 		}
 		err := r.retryWithoutLeader(ctx, func() error {
-			_, err := admin.Call[record.ClientView](ctx, r.node, "POST", viewsRoute, v)
+			_, err := client.Call[record.ClientView](ctx, r.node, "POST", viewsRoute, v)
 			return err
 		})
 		if err != nil {

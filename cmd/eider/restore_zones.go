@@ -143,7 +143,7 @@ func renameRRsets(zone *savedZone, sets iter.Seq[record.RRset]) iter.Seq[record.
 		return sets
 	}
 	return func(yield func(record.RRset) bool) {
-		for set := range (draft.Made{Signatures: true}).Without(zone.originalName, sets) {
+		for set := range (draft.Generated{Signatures: true}).Without(zone.originalName, sets) {
 			set.Owner = set.Owner.Under(zone.originalName, zone.Apex)
 			data := make([][]byte, 0, len(set.Data))
 			for _, d := range set.Data {

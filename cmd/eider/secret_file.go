@@ -10,7 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/nameserver/access"
 )
@@ -61,7 +61,7 @@ func checkNoKeys(c *cli.Context, path string) error {
 	ctx, cancel := context.WithTimeout(c.Context, probeTimeout)
 	defer cancel()
 	for _, p := range places {
-		node := admin.NewClient(p.addr)
+		node := client.New(p.addr)
 		keys, err := node.Keys(ctx)
 		node.Close()
 		if err != nil {

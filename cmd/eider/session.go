@@ -12,15 +12,16 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/api"
+	"github.com/eider-dns/eider/cluster/client"
 )
 
-func openSessions(node *admin.Client, ctx context.Context) ([]admin.BrowserSession, error) { //nolint:revive // as a method of Client
-	return admin.Call[[]admin.BrowserSession](ctx, node, http.MethodGet, api.Own+"sessions", nil)
+func openSessions(node *client.Client, ctx context.Context) ([]accounts.BrowserSession, error) { //nolint:revive // as a method of Client
+	return client.Call[[]accounts.BrowserSession](ctx, node, http.MethodGet, api.Own+"sessions", nil)
 }
 
-func sessionLine(s *admin.BrowserSession) string {
+func sessionLine(s *accounts.BrowserSession) string {
 	return fmt.Sprintf("%s\t%s\t%s\t%s\t%s\t%s", s.ID, s.Who, s.Begun.Format(time.RFC3339), s.Until.Format(time.RFC3339), s.From, s.Browser)
 }
 
@@ -39,17 +40,17 @@ func parseSessionSelection(c *cli.Context) (e sessionSelection, err error) {
 }
 
 // belongsTo reports whether a session belongs to a user: "alice" is short for "person alice".
-func belongsTo(s *admin.BrowserSession, user string) bool {
+func belongsTo(s *accounts.BrowserSession, user string) bool {
 	return s.Who == user || strings.TrimPrefix(s.Who, "person ") == user
 }
 
-func endSessions(ctx context.Context, c *cli.Context, node *admin.Client, e sessionSelection) error {
+func endSessions(ctx context.Context, c *cli.Context, node *client.Client, e sessionSelection) error {
 	if e.user != "" {
 		open, err := openSessions(node, ctx)
 		if err != nil {
 			return err
 		}
-		open = slices.DeleteFunc(open, func(s admin.BrowserSession) bool { return !belongsTo(&s, e.user) })
+		open = slices.DeleteFunc(open, func(s accounts.BrowserSession) bool { return !belongsTo(&s, e.user) })
 		for i := range open {
 			e.ids = append(e.ids, open[i].ID)
 		}
@@ -59,7 +60,7 @@ func endSessions(ctx context.Context, c *cli.Context, node *admin.Client, e sess
 	}
 	var failed []error
 	for _, id := range e.ids {
-		if _, err := admin.Call[struct{}](ctx, node, http.MethodDelete, api.Own+"sessions/"+url.PathEscape(id), nil); err != nil {
+		if _, err := client.Call[struct{}](ctx, node, http.MethodDelete, api.Own+"sessions/"+url.PathEscape(id), nil); err != nil {
 			failed = append(failed, err)
 			continue
 		}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/config"
 )
 
@@ -31,7 +31,7 @@ func webURLFlag() cli.Flag {
 	return stringFlag("url", "base `URL` at which a browser reaches the node")
 }
 
-func createSignInLink(ctx context.Context, c *cli.Context, node *admin.Client, baseURL string) error {
+func createSignInLink(ctx context.Context, c *cli.Context, node *client.Client, baseURL string) error {
 	created, err := node.WebLink(ctx)
 	if err != nil {
 		return err
@@ -66,7 +66,7 @@ func withBaseURL(link, at string) string {
 
 // explainTunnel prints to standard error how to open a link to a loopback address on another
 // computer.
-func explainTunnel(c *cli.Context, node *admin.Client, link string) {
+func explainTunnel(c *cli.Context, node *client.Client, link string) {
 	if c.String("url") != "" {
 		return // the user knows how the browser reaches the node
 	}
@@ -92,8 +92,8 @@ func tunnelCommand(link, host string, isPod bool) string {
 }
 
 // nodeHost returns the host name of a node that other computers can probably resolve.
-func nodeHost(node *admin.Client) string {
-	if network, addr := admin.SplitAddr(node.Addr()); network == "tcp" {
+func nodeHost(node *client.Client) string {
+	if network, addr := client.SplitAddr(node.Addr()); network == "tcp" {
 		if host, _, err := net.SplitHostPort(addr); err == nil && host != "localhost" {
 			if ip, err := netip.ParseAddr(host); err != nil || !ip.IsLoopback() {
 				return host

@@ -10,14 +10,15 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/tail"
 )
 
 func tailCommand() *cli.Command {
 	return clientCommand("tail", "show queries in real time", "",
 		helpText(fmt.Sprintf("Columns: time, client, transport, name, type, response code, size of the response in bytes, and the duration of transfers, updates and signed queries.\n"+
 			"For UPDATE and NOTIFY messages, the type column contains that name. DROPPED instead of a response code means that the rate limit suppressed the response.\n"+
-			"It shows queries to the connected node, at most %d a second; the summary contains the number of hidden ones.\nIt requires the role admin, since it reveals client addresses.", admin.TailRate),
+			"It shows queries to the connected node, at most %d a second; the summary contains the number of hidden ones.\nIt requires the role admin, since it reveals client addresses.", tail.MaxRate),
 			"eider tail",
 			"eider tail --zone example.com --type MX",
 			"eider tail --rcode NXDOMAIN --from 192.0.2.0/24 --json | jq -r .name",
@@ -27,13 +28,13 @@ func tailCommand() *cli.Command {
 			stringFlag("rcode", "only responses with `RCODE`, or dropped"),
 			stringFlag("from", "only clients in `PREFIX`, or one address"),
 			stringFlag("sample", "show a random sample of one in `N` queries"),
-			&cli.StringFlag{Name: "for", Value: "60s", Usage: fmt.Sprintf("stop after `DURATION`, at most %.0fm", admin.MaxTail.Minutes())},
+			&cli.StringFlag{Name: "for", Value: "60s", Usage: fmt.Sprintf("stop after `DURATION`, at most %.0fm", tail.MaxDuration.Minutes())},
 			boolFlag("top", "show only the most frequent names, clients and zones at the end"), jsonFlag()),
 		parseTail, tailQueries)
 }
 
-func tailQueries(ctx context.Context, c *cli.Context, node *admin.Client, t admin.Tail) error {
-	show := func(q admin.TailQuery) error { return writeJSON(c, q) }
+func tailQueries(ctx context.Context, c *cli.Context, node *client.Client, t tail.Filter) error {
+	show := func(q tail.Query) error { return writeJSON(c, q) }
 	if !c.Bool("json") {
 		show = (&tailColumns{out: c.App.Writer}).printQuery
 	}
@@ -60,10 +61,10 @@ type tailColumns struct {
 // lines.
 const maxNameColumn = 48
 
-func (t *tailColumns) printQuery(q admin.TailQuery) error {
-	client, name, kind, took := "-", q.Name, q.Type, ""
+func (t *tailColumns) printQuery(q tail.Query) error {
+	conn, name, kind, took := "-", q.Name, q.Type, ""
 	if q.Client.IsValid() {
-		client = q.Client.String()
+		conn = q.Client.String()
 	}
 	if name == "" {
 		name = "-"
@@ -77,18 +78,18 @@ func (t *tailColumns) printQuery(q admin.TailQuery) error {
 	if q.Took > 0 {
 		took = "  " + time.Duration(q.Took*float64(time.Second)).Round(10*time.Microsecond).String()
 	}
-	t.client = max(t.client, len(client), len("192.0.2.100"))
+	t.client = max(t.client, len(conn), len("192.0.2.100"))
 	t.name = max(t.name, min(len(name), maxNameColumn), len("a-longer-name.example.com."))
-	_, err := fmt.Fprintf(t.out, "%s  %-*s  %-5s  %-*s  %-6s  %-8s  %5d%s\n", q.Time.Local().Format("15:04:05.000"), t.client, client, q.Transport, t.name, name, kind, q.Rcode, q.Size, took)
+	_, err := fmt.Fprintf(t.out, "%s  %-*s  %-5s  %-*s  %-6s  %-8s  %5d%s\n", q.Time.Local().Format("15:04:05.000"), t.client, conn, q.Transport, t.name, name, kind, q.Rcode, q.Size, took)
 	return err
 }
 
 // printTailSummary prints the most frequent names, clients and zones, and the number of queries.
-func printTailSummary(out io.Writer, t admin.Tail, sum *admin.TailSummary) error {
+func printTailSummary(out io.Writer, t tail.Filter, sum *tail.Summary) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
 	for _, list := range []struct {
 		title string
-		top   []admin.TopOne
+		top   []tail.TopOne
 	}{{"name", sum.Names}, {"client", sum.Clients}, {"zone", sum.Zones}} {
 		if len(list.top) == 0 {
 			continue
@@ -113,7 +114,7 @@ func printTailSummary(out io.Writer, t admin.Tail, sum *admin.TailSummary) error
 	if !t.Top {
 		text += fmt.Sprintf(", %d of them hidden", sum.NotShown)
 		if sum.NotShown > 0 {
-			text += fmt.Sprintf(" (limit: %d a second; use --sample for a sample, or --top to count all)", admin.TailRate)
+			text += fmt.Sprintf(" (limit: %d a second; use --sample for a sample, or --top to count all)", tail.MaxRate)
 		}
 	}
 	if sum.Lost > 0 {
@@ -123,7 +124,7 @@ func printTailSummary(out io.Writer, t admin.Tail, sum *admin.TailSummary) error
 	return err
 }
 
-func parseTail(c *cli.Context) (t admin.Tail, err error) {
+func parseTail(c *cli.Context) (t tail.Filter, err error) {
 	if err := checkArgs(c, 0, 0, "no arguments"); err != nil {
 		return t, err
 	}
@@ -133,7 +134,7 @@ func parseTail(c *cli.Context) (t admin.Tail, err error) {
 			return t, usageErrorf(c, "--%s: it is empty", flag)
 		}
 	}
-	if t, err = admin.ParseTail(q); err != nil {
+	if t, err = tail.Parse(q); err != nil {
 		return t, usageErrorf(c, "--%w", err)
 	}
 	t.Top = c.Bool("top")

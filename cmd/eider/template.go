@@ -10,7 +10,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/zonefile/text"
 )
 
@@ -69,28 +70,28 @@ func readTemplate(c *cli.Context) ([]byte, error) {
 	return records, nil
 }
 
-func listTemplates(ctx context.Context, c *cli.Context, node *admin.Client, name string) error {
-	list, err := admin.Call[[]admin.Template](ctx, node, "GET", templatesRoute, nil)
+func listTemplates(ctx context.Context, c *cli.Context, node *client.Client, name string) error {
+	list, err := client.Call[[]zoneconfig.Template](ctx, node, "GET", templatesRoute, nil)
 	if err != nil {
 		return err
 	}
 	if name == "" {
-		return printEach(c, list, func(t *admin.Template) string { return t.Name + "\t" + formatSettings(t.Settings) })
+		return printEach(c, list, func(t *zoneconfig.Template) string { return t.Name + "\t" + formatSettings(t.Settings) })
 	}
-	t, err := admin.TemplateNamed(list, name)
+	t, err := zoneconfig.TemplateNamed(list, name)
 	if err != nil {
 		return err
 	}
-	return printEach(c, []admin.Template{t}, func(t *admin.Template) string {
+	return printEach(c, []zoneconfig.Template{t}, func(t *zoneconfig.Template) string {
 		return fmt.Sprintf("; settings: %s\n%s", formatSettings(t.Settings), strings.TrimRight(t.Records, "\n"))
 	})
 }
 
-func parseTemplate(c *cli.Context) (t admin.Template, err error) {
+func parseTemplate(c *cli.Context) (t zoneconfig.Template, err error) {
 	if err := checkArgs(c, 2, -1, "NAME FILE"); err != nil {
 		return t, err
 	}
-	t = admin.Template{Name: c.Args().First(), Settings: map[string]string{}}
+	t = zoneconfig.Template{Name: c.Args().First(), Settings: map[string]string{}}
 	for _, setting := range c.Args().Slice()[2:] {
 		key, value, ok := strings.Cut(setting, "=")
 		if !ok {
@@ -109,7 +110,7 @@ func parseTemplate(c *cli.Context) (t admin.Template, err error) {
 	return t, nil
 }
 
-func setTemplate(ctx context.Context, _ *cli.Context, node *admin.Client, t admin.Template) error {
-	_, err := admin.Call[admin.Template](ctx, node, "POST", templatesRoute, t)
+func setTemplate(ctx context.Context, _ *cli.Context, node *client.Client, t zoneconfig.Template) error {
+	_, err := client.Call[zoneconfig.Template](ctx, node, "POST", templatesRoute, t)
 	return err
 }

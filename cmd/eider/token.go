@@ -9,7 +9,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/accounts"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/tokens"
 )
 
@@ -18,7 +19,7 @@ const defaultTokenLifetime = "90d"
 
 // tokenRequest describes a token to create; lifetime 0 means that it does not expire.
 type tokenRequest struct {
-	admin.NewToken
+	accounts.NewToken
 	lifetime time.Duration
 }
 
@@ -42,7 +43,7 @@ func parseNewToken(c *cli.Context) (t tokenRequest, err error) {
 	return t, nil
 }
 
-func createToken(ctx context.Context, c *cli.Context, node *admin.Client, t tokenRequest) error {
+func createToken(ctx context.Context, c *cli.Context, node *client.Client, t tokenRequest) error {
 	made, err := node.MakeToken(ctx, t.NewToken, t.lifetime)
 	if err != nil {
 		return err

@@ -9,14 +9,14 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store/record"
 )
 
 // parseNewKey returns the key that the command line describes, with a random secret by default.
-func parseNewKey(c *cli.Context) (k admin.Key, err error) {
+func parseNewKey(c *cli.Context) (k client.Key, err error) {
 	name, err := keyNameArg(c)
 	if err != nil {
 		return k, err
@@ -32,7 +32,7 @@ func parseNewKey(c *cli.Context) (k admin.Key, err error) {
 			return k, usageErrorf(c, "--secret: %w", err)
 		}
 	}
-	return admin.Key{Name: name.String(), Algorithm: c.String("algorithm"), Secret: base64.StdEncoding.EncodeToString(secret)}, nil
+	return client.Key{Name: name.String(), Algorithm: c.String("algorithm"), Secret: base64.StdEncoding.EncodeToString(secret)}, nil
 }
 
 // keyNameArg parses the name of a key, the only argument.
@@ -70,7 +70,7 @@ func parseKeyExport(c *cli.Context) (e keyExport, err error) {
 	return e, nil
 }
 
-func exportKey(ctx context.Context, c *cli.Context, node *admin.Client, e keyExport) error {
+func exportKey(ctx context.Context, c *cli.Context, node *client.Client, e keyExport) error {
 	k, err := node.Key(ctx, e.name)
 	if err != nil {
 		return err
@@ -83,7 +83,7 @@ func exportKey(ctx context.Context, c *cli.Context, node *admin.Client, e keyExp
 }
 
 // formatKey formats a key for other programs. Knot does not support truncated MACs.
-func formatKey(k admin.Key, format string) string {
+func formatKey(k client.Key, format string) string {
 	name := strings.TrimSuffix(k.Name, ".")
 	base := strings.Join(strings.SplitN(k.Algorithm, "-", 3)[:2], "-")
 	switch format {

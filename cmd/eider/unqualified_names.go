@@ -6,7 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -15,7 +16,7 @@ import (
 // would send mail to a top-level domain. If a name is ambiguous, the command is refused.
 
 // checkShortNames returns a refusal if lines contain ambiguous names, or "".
-func checkShortNames(ctx context.Context, node *admin.Client, lines []string) (string, error) {
+func checkShortNames(ctx context.Context, node *client.Client, lines []string) (string, error) {
 	var short []record.Name
 	var owner record.Name
 	for _, line := range lines {
@@ -26,8 +27,8 @@ func checkShortNames(ctx context.Context, node *admin.Client, lines []string) (s
 		if target, err := zonefile.ParseTarget(text); err == nil {
 			owner = target.Owner
 		}
-		for _, name := range admin.UnqualifiedNames(text) {
-			if admin.LooksUnqualified(name) && !slices.Contains(short, name) {
+		for _, name := range diagnose.UnqualifiedNames(text) {
+			if diagnose.LooksUnqualified(name) && !slices.Contains(short, name) {
 				short = append(short, name)
 			}
 		}
@@ -36,7 +37,7 @@ func checkShortNames(ctx context.Context, node *admin.Client, lines []string) (s
 		return "", nil
 	}
 	var zones []record.Name
-	_, err := node.Zones(ctx, func(z admin.ZoneInfo) error {
+	_, err := node.Zones(ctx, func(z client.ZoneInfo) error {
 		apex, err := record.ParseName(z.Zone)
 		zones = append(zones, apex)
 		return err
@@ -55,11 +56,11 @@ func suggestFullNames(short []record.Name, owner record.Name, zones []record.Nam
 		}
 	}
 	if zone == "" {
-		zone = admin.IntendedZone(owner, slices.Values(zones))
+		zone = diagnose.IntendedZone(owner, slices.Values(zones))
 	}
 	var whole, meant []string
 	for _, name := range short {
-		whole, meant = append(whole, name.String()), append(meant, admin.Qualify(name, zone))
+		whole, meant = append(whole, name.String()), append(meant, diagnose.Qualify(name, zone))
 	}
 	switch {
 	case len(short) == 0 || zone == "" || slices.Contains(meant, ""):

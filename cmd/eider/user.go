@@ -9,8 +9,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/api"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/tokens"
 )
 
@@ -33,8 +34,8 @@ func parseInvitation(c *cli.Context) (g invitation, err error) {
 }
 
 // inviteUser returns a requestFunc that creates a link to set a password, and prints it.
-func inviteUser(do func(node *admin.Client, ctx context.Context, name string, role tokens.Role) (admin.NewPerson, error)) requestFunc[invitation] { //nolint:revive // as a method of Client
-	return func(ctx context.Context, c *cli.Context, node *admin.Client, g invitation) error {
+func inviteUser(do func(node *client.Client, ctx context.Context, name string, role tokens.Role) (accounts.NewPerson, error)) requestFunc[invitation] { //nolint:revive // as a method of Client
+	return func(ctx context.Context, c *cli.Context, node *client.Client, g invitation) error {
 		made, err := do(node, ctx, g.name, g.role)
 		if err != nil {
 			return err
@@ -52,7 +53,7 @@ func inviteUser(do func(node *admin.Client, ctx context.Context, name string, ro
 	}
 }
 
-func formatUser(p *tokens.Person) string {
+func formatUser(p *tokens.User) string {
 	state := "set"
 	if !p.Password {
 		state = "invited until " + p.Invited.Format(time.RFC3339)
@@ -64,6 +65,6 @@ func formatUser(p *tokens.Person) string {
 	return fmt.Sprintf("%s\t%s\t%s\t%s\t%s", p.Name, p.Role, p.Made.Format(time.RFC3339), state, second)
 }
 
-func removeSecondFactor(node *admin.Client, ctx context.Context, name string) (admin.Changed, error) { //nolint:revive // as a method of Client
-	return admin.Call[admin.Changed](ctx, node, http.MethodDelete, api.Own+"people/"+url.PathEscape(name)+"/factor", nil)
+func removeSecondFactor(node *client.Client, ctx context.Context, name string) (client.Changed, error) { //nolint:revive // as a method of Client
+	return client.Call[client.Changed](ctx, node, http.MethodDelete, api.Own+"people/"+url.PathEscape(name)+"/factor", nil)
 }

@@ -9,7 +9,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -69,7 +70,7 @@ func formatViewClients(v *record.ClientView) string {
 	for _, p := range v.Prefixes {
 		words = append(words, p.String())
 	}
-	return strings.Join(append(words, v.Places()...), " ")
+	return strings.Join(append(words, v.Locations()...), " ")
 }
 
 func parseView(c *cli.Context) (v record.ClientView, err error) {
@@ -85,23 +86,23 @@ func parseView(c *cli.Context) (v record.ClientView, err error) {
 	return v, nil
 }
 
-func setView(ctx context.Context, c *cli.Context, node *admin.Client, v record.ClientView) error {
-	_, err := admin.Call[record.ClientView](ctx, node, "POST", viewsRoute, v)
-	if err == nil && v.Placed() {
+func setView(ctx context.Context, c *cli.Context, node *client.Client, v record.ClientView) error {
+	_, err := client.Call[record.ClientView](ctx, node, "POST", viewsRoute, v)
+	if err == nil && v.HasLocations() {
 		err = warnNoGeoIP(ctx, c, node)
 	}
 	return err
 }
 
-func listViews(ctx context.Context, c *cli.Context, node *admin.Client, name string) error {
+func listViews(ctx context.Context, c *cli.Context, node *client.Client, name string) error {
 	if name == "" {
-		list, err := admin.Call[[]record.ClientView](ctx, node, "GET", viewsRoute, nil)
+		list, err := client.Call[[]record.ClientView](ctx, node, "GET", viewsRoute, nil)
 		if err != nil {
 			return err
 		}
 		return printEach(c, list, func(v *record.ClientView) string { return v.Name + "\t" + formatViewClients(v) })
 	}
-	v, err := admin.Call[admin.ViewRecords](ctx, node, "GET", viewsRoute+"/"+url.PathEscape(name), nil)
+	v, err := client.Call[zoneconfig.ViewRecords](ctx, node, "GET", viewsRoute+"/"+url.PathEscape(name), nil)
 	if err != nil {
 		return err
 	}

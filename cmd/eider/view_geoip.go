@@ -12,7 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/nameserver/countries"
 )
 
@@ -22,7 +22,7 @@ const countriesRoute = "/eider/v1/countries"
 const uploadTimeout = 2 * time.Minute
 
 // warnNoGeoIP prints a warning if a view by country has no GeoIP database.
-func warnNoGeoIP(ctx context.Context, c *cli.Context, node *admin.Client) error {
+func warnNoGeoIP(ctx context.Context, c *cli.Context, node *client.Client) error {
 	has, err := hasGeoIP(ctx, node)
 	if err == nil && !has {
 		printWarning(c, "without a GeoIP database, views by country have no clients; to install one: eider view geoip FILE.mmdb")
@@ -31,9 +31,9 @@ func warnNoGeoIP(ctx context.Context, c *cli.Context, node *admin.Client) error 
 }
 
 // hasGeoIP reports whether the cluster has a GeoIP database.
-func hasGeoIP(ctx context.Context, node *admin.Client) (bool, error) {
-	_, err := admin.Call[countries.Summary](ctx, node, http.MethodGet, countriesRoute, nil)
-	var said *admin.RequestError
+func hasGeoIP(ctx context.Context, node *client.Client) (bool, error) {
+	_, err := client.Call[countries.Summary](ctx, node, http.MethodGet, countriesRoute, nil)
+	var said *client.RequestError
 	if errors.As(err, &said) && said.Status == http.StatusNotFound {
 		return false, nil
 	}
@@ -48,9 +48,9 @@ func parseGeoIPFile(c *cli.Context) (string, error) {
 	return optionalArg("[FILE.mmdb]")(c)
 }
 
-func updateGeoIP(ctx context.Context, c *cli.Context, node *admin.Client, path string) (err error) {
+func updateGeoIP(ctx context.Context, c *cli.Context, node *client.Client, path string) (err error) {
 	if c.Bool("remove") {
-		_, err := admin.Call[struct{}](ctx, node, http.MethodDelete, countriesRoute, nil)
+		_, err := client.Call[struct{}](ctx, node, http.MethodDelete, countriesRoute, nil)
 		return err
 	}
 	method, database := http.MethodGet, []byte(nil)

@@ -12,7 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 )
 
 // maxWait is the maximum of --wait.
@@ -33,7 +33,7 @@ func waitFlag() cli.Flag {
 
 // waitForSecondaries waits up to --wait until all secondaries have the changed zones. It returns an
 // error if some have not, although the change itself succeeded.
-func waitForSecondaries(c *cli.Context, node *admin.Client, zones ...zoneSerial) error {
+func waitForSecondaries(c *cli.Context, node *client.Client, zones ...zoneSerial) error {
 	if !c.IsSet("wait") || c.Bool("dry-run") {
 		return nil
 	}
@@ -46,7 +46,7 @@ func waitForSecondaries(c *cli.Context, node *admin.Client, zones ...zoneSerial)
 		if z.Serial != 0 { // 0 stands for the current serial
 			q.Set("serial", strconv.FormatUint(uint64(z.Serial), 10))
 		}
-		done, err := admin.Call[struct {
+		done, err := client.Call[struct {
 			Arrived bool
 			Lacking []laggingZone
 			Error   string

@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/config"
 )
 
@@ -31,10 +31,10 @@ func freeWebLoc() string {
 func printWelcome(ctx context.Context, w io.Writer, n config.Node) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	client := admin.NewClient(n.AdminLoc)
-	defer client.Close()
+	conn := client.New(n.AdminLoc)
+	defer conn.Close()
 	var link string
-	if created, err := client.WebLink(ctx); err != nil {
+	if created, err := conn.WebLink(ctx); err != nil {
 		link = "not available: " + err.Error()
 	} else {
 		link = created.Link

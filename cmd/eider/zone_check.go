@@ -7,7 +7,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -22,13 +23,13 @@ func checkZoneFiles(c *cli.Context) error {
 	}
 	var guard record.Guard
 	if text := c.String("guard"); text != "" {
-		if guard, err = admin.ParseGuard(text); err != nil {
+		if guard, err = zoneconfig.ParseGuard(text); err != nil {
 			return usageErrorf(c, "--guard: %w", err)
 		}
 	}
 	bad := 0
 	for _, src := range sources {
-		report, err := admin.CheckFile(src, c.Bool("lenient"))
+		report, err := zoneload.CheckFile(src, c.Bool("lenient"))
 		if err = printFindings(c, src.Path, report, err); err == nil {
 			err = checkGuard(src, &guard)
 		}
@@ -60,11 +61,11 @@ func checkZoneFiles(c *cli.Context) error {
 }
 
 // checkGuard returns an error if a zone file violates a guard.
-func checkGuard(src admin.Source, guard *record.Guard) error {
+func checkGuard(src zoneload.Source, guard *record.Guard) error {
 	if len(guard.Keeps) == 0 {
 		return nil
 	}
-	broken, err := admin.GuardViolations(src, guard)
+	broken, err := zoneload.GuardViolations(src, guard)
 	if err == nil && len(broken) > 0 {
 		err = fmt.Errorf("%s: %s", src.Path, strings.Join(broken, "; "))
 	}

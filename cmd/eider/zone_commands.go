@@ -6,7 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 )
 
 func zoneCommands() *cli.Command {
@@ -23,7 +23,7 @@ func zoneCommands() *cli.Command {
 				stringFlag("from-primary", "transfer the zone from `ADDR[@PORT]` instead of a file; with TLS: tls://ADDR[@PORT][#NAME]"),
 				stringFlag("ca-file", "`FILE` of the CAs that may certify NAME; default: the system's"),
 				stringFlag("key", "`NAME` of the TSIG key for the transfer"),
-				retryFlag(30 * time.Second),
+				retryFlag(30*time.Second),
 				&cli.BoolFlag{DisableDefaultText: true, Name: "quiet", Aliases: []string{"q"}, Usage: "no progress"}, jsonFlag()),
 			loadZones),
 		clientCommand("replace", "update a zone to match a zone file", "ZONE FILE",
@@ -85,7 +85,7 @@ func zoneCommands() *cli.Command {
 			[]cli.Flag{lenientFlag(), strictFlag("treat warnings as errors"), stringFlag("guard", "`GUARDS` that the zones must satisfy, as for guard= of `eider zone set`"), jsonFlag()},
 			checkZoneFiles),
 		clientCommand("set", "change the settings of a zone", "ZONE KEY=VALUE...",
-			helpText("All settings are changed at once. KEY= removes a setting. Settings are kept when the content of the zone is\nreplaced, and deleted with the zone.\n\n"+strings.TrimSuffix(admin.ZoneSettingsHelp(), "\n"),
+			helpText("All settings are changed at once. KEY= removes a setting. Settings are kept when the content of the zone is\nreplaced, and deleted with the zone.\n\n"+strings.TrimSuffix(zoneconfig.SettingsHelp(), "\n"),
 				"eider zone set example.com serial=unixtime journal=count:5000,age:90d",
 				`eider zone set example.com guard="@ MX, www A|AAAA, removals<30%"`,
 				"eider zone set example.com serial="),

@@ -9,7 +9,11 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/diagnose"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -29,8 +33,8 @@ func parseNameServers(apex record.Name, list []string) (servers []record.Name, a
 		switch {
 		case err != nil:
 			return nil, nil, err
-		case admin.LooksUnqualified(server) && !strings.HasSuffix(name, "."):
-			return nil, nil, fmt.Errorf("%s is a top-level name, since names are absolute; did you mean %s?", server, admin.Qualify(server, apex))
+		case diagnose.LooksUnqualified(server) && !strings.HasSuffix(name, "."):
+			return nil, nil, fmt.Errorf("%s is a top-level name, since names are absolute; did you mean %s?", server, diagnose.Qualify(server, apex))
 		case given && !server.In(apex):
 			return nil, nil, fmt.Errorf("%s is not in %s, so its addresses belong to another zone; omit them", name, apex)
 		case slices.ContainsFunc(servers, server.Equal):
@@ -49,7 +53,7 @@ func parseNameServers(apex record.Name, list []string) (servers []record.Name, a
 			if addr.Is4() {
 				t = record.TypeA
 			}
-			addresses = append(addresses, record.Op{Kind: record.OpAdd, Owner: server, Type: t, TTL: admin.DefaultTTL, Data: [][]byte{addr.AsSlice()}})
+			addresses = append(addresses, record.Op{Kind: record.OpAdd, Owner: server, Type: t, TTL: zoneconfig.DefaultTTL, Data: [][]byte{addr.AsSlice()}})
 		}
 	}
 	return servers, addresses, nil
@@ -57,8 +61,8 @@ func parseNameServers(apex record.Name, list []string) (servers []record.Name, a
 
 // proposeChange proposes operations as one change and prints the result. With --dry-run it prints
 // what the result would be. With --wait it then waits for the secondaries.
-func proposeChange(ctx context.Context, c *cli.Context, node *admin.Client, ops []record.Op) (record.Status, error) {
-	var p admin.Proposer = node
+func proposeChange(ctx context.Context, c *cli.Context, node *client.Client, ops []record.Op) (record.Status, error) {
+	var p operator.Proposer = node
 	if c.Bool("dry-run") {
 		p = previewProposer{node}
 	}
@@ -101,10 +105,10 @@ func parseNewZone(c *cli.Context) (z newZone, err error) {
 	if err := checkArgs(c, 1, -1, "ZONE"); err != nil {
 		return z, err
 	}
-	if z.apex, err = admin.ParseNewZone(c.Args().First()); err != nil {
+	if z.apex, err = zoneload.ParseNewZone(c.Args().First()); err != nil {
 		return z, usageErrorf(c, "ZONE: %w", err)
 	}
-	if z.settings, err = admin.ParseZoneSettings(z.apex, c.Args().Tail()); err != nil {
+	if z.settings, err = zoneconfig.ParseSettings(z.apex, c.Args().Tail()); err != nil {
 		return z, usageErrorf(c, "%w", err)
 	}
 	if z.servers, z.addresses, err = parseNameServers(z.apex, c.StringSlice("ns")); err != nil {
@@ -125,14 +129,14 @@ func parseNewZone(c *cli.Context) (z newZone, err error) {
 	return z, err
 }
 
-func createZone(ctx context.Context, c *cli.Context, node *admin.Client, z newZone) error {
-	var t admin.Template
+func createZone(ctx context.Context, c *cli.Context, node *client.Client, z newZone) error {
+	var t zoneconfig.Template
 	if name := c.String("template"); name != "" {
-		list, err := admin.Call[[]admin.Template](ctx, node, "GET", templatesRoute, nil)
+		list, err := client.Call[[]zoneconfig.Template](ctx, node, "GET", templatesRoute, nil)
 		if err != nil {
 			return err
 		}
-		if t, err = admin.TemplateNamed(list, name); err != nil {
+		if t, err = zoneconfig.TemplateNamed(list, name); err != nil {
 			return err
 		}
 	}

@@ -9,14 +9,14 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/store/record"
 )
 
 // warnNotRestorable prints a warning if the deleted zone cannot be restored, because the cluster is
 // being upgraded from a release that does not retain deleted zones.
-func warnNotRestorable(ctx context.Context, c *cli.Context, node *admin.Client, apex record.Name) error {
+func warnNotRestorable(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
 	undelete := record.Change{Ops: []record.Op{{Kind: record.OpZoneUndelete, Owner: apex}}}
 	encoded, err := undelete.AppendBinary(nil)
 	if err != nil {
@@ -28,7 +28,7 @@ func warnNotRestorable(ctx context.Context, c *cli.Context, node *admin.Client, 
 	return nil
 }
 
-func deleteZone(ctx context.Context, c *cli.Context, node *admin.Client, apex record.Name) error {
+func deleteZone(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
 	op := record.Op{Kind: record.OpZoneDelete, Owner: apex}
 	if c.Bool("force") {
 		op.Flags = record.OpLenient
@@ -66,9 +66,9 @@ func parseUndelete(c *cli.Context) (op record.Op, err error) {
 	return op, err
 }
 
-func undeleteZone(ctx context.Context, c *cli.Context, node *admin.Client, op record.Op) error {
+func undeleteZone(ctx context.Context, c *cli.Context, node *client.Client, op record.Op) error {
 	err := proposeZoneChange(ctx, c, node, op.Owner, []record.Op{op}, "will apply to it again")
-	var answer *admin.RequestError
+	var answer *client.RequestError
 	if errors.As(err, &answer) && strings.Contains(answer.Text, "this build knows") {
 		return fmt.Errorf("%w: the connected node runs an older release that cannot restore zones; upgrade it first", err)
 	}

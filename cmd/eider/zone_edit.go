@@ -12,7 +12,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -24,16 +25,16 @@ const maxEditSize = 64 << 20
 // zoneEditor edits a zone in the editor of the user.
 type zoneEditor struct {
 	c         *cli.Context
-	node      *admin.Client
+	node      *client.Client
 	apex      record.Name
-	path      string         // path of the text file
-	original  []byte         // text before editing
-	current   *draft.Content // content before editing
-	generated draft.Made     // records that the cluster generates
+	path      string          // path of the text file
+	original  []byte          // text before editing
+	current   *draft.Content  // content before editing
+	generated draft.Generated // records that the cluster generates
 }
 
 // newZoneEditor writes a zone to a temporary file.
-func newZoneEditor(ctx context.Context, c *cli.Context, node *admin.Client, apex record.Name) (*zoneEditor, error) {
+func newZoneEditor(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) (*zoneEditor, error) {
 	e := &zoneEditor{c: c, node: node, apex: apex}
 	var dump editBuffer
 	if _, err := node.Dump(ctx, apex, &dump); err != nil {
@@ -50,7 +51,7 @@ func newZoneEditor(ctx context.Context, c *cli.Context, node *admin.Client, apex
 		dump.text = text
 	}
 	e.original = fmt.Appendf(nil, "; %s at serial %d. Save the file and close the editor to continue; without a change nothing happens.\n; Comments are ignored. The serial increases automatically.\n$TTL %d\n%s",
-		apex, e.current.Serial(), admin.DefaultTTL, dump.text)
+		apex, e.current.Serial(), zoneconfig.DefaultTTL, dump.text)
 	dir, err := os.MkdirTemp("", "eider-edit-") // private, because editors may create other files next to it
 	if err != nil {
 		return nil, err
@@ -207,7 +208,7 @@ func (b *editBuffer) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func editZone(ctx context.Context, c *cli.Context, node *admin.Client, apex record.Name) error {
+func editZone(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
 	e, err := newZoneEditor(ctx, c, node, apex)
 	if err != nil {
 		return err

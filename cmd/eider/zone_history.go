@@ -8,7 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -34,7 +34,7 @@ func parseSerialRange(c *cli.Context) (r serialRange, err error) {
 	return r, err
 }
 
-func diffZone(ctx context.Context, c *cli.Context, node *admin.Client, r serialRange) error {
+func diffZone(ctx context.Context, c *cli.Context, node *client.Client, r serialRange) error {
 	return printStream(c, func(each func(history.DiffLine) error) (uint64, error) {
 		return node.Diff(ctx, r.apex, r.from, r.to, each)
 	},
@@ -60,7 +60,7 @@ func parseHistoryQuery(c *cli.Context) (record.Name, error) {
 	return zoneArg(c)
 }
 
-func listZoneHistory(ctx context.Context, c *cli.Context, node *admin.Client, apex record.Name) error {
+func listZoneHistory(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
 	list := node.History
 	if c.Bool("dnssec") {
 		list = node.SignedHistory
@@ -84,7 +84,7 @@ func parseRollback(c *cli.Context) (v zoneVersion, err error) {
 	return v, err
 }
 
-func rollbackZone(ctx context.Context, c *cli.Context, node *admin.Client, v zoneVersion) error {
+func rollbackZone(ctx context.Context, c *cli.Context, node *client.Client, v zoneVersion) error {
 	done, err := node.RollbackMarked(ctx, v.apex, v.serial, changeOptions(c))
 	if err != nil {
 		return err

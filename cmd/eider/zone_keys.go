@@ -9,7 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/store/dnssec"
@@ -19,8 +19,8 @@ import (
 )
 
 // publishedKeys returns the RDATA of the DNSKEY records of a zone.
-func publishedKeys(ctx context.Context, node *admin.Client, apex record.Name) (shown [][]byte, err error) {
-	_, err = node.Records(ctx, admin.Filter{Zone: apex, Owner: apex, Type: record.TypeDNSKEY}, func(r history.Record) error {
+func publishedKeys(ctx context.Context, node *client.Client, apex record.Name) (shown [][]byte, err error) {
+	_, err = node.Records(ctx, client.Filter{Zone: apex, Owner: apex, Type: record.TypeDNSKEY}, func(r history.Record) error {
 		rdata, err := zonefile.ParseRData(record.TypeDNSKEY, r.RData)
 		shown = append(shown, rdata)
 		return err
@@ -32,12 +32,12 @@ func parseKeyImport(c *cli.Context) (record.Name, error) {
 	return firstNameArg(c, "ZONE", 2, -1, "ZONE or FILE")
 }
 
-func importZoneKeys(ctx context.Context, c *cli.Context, node *admin.Client, apex record.Name) error {
+func importZoneKeys(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
 	published, err := publishedKeys(ctx, node, apex)
 	if err != nil {
 		return err
 	}
-	var keys []admin.ZoneKey
+	var keys []client.ZoneKey
 	missing := slices.Clone(published)
 	for _, path := range c.Args().Tail() {
 		k, err := plan.ReadZoneKey(path, apex, published)
@@ -53,7 +53,7 @@ func importZoneKeys(ctx context.Context, c *cli.Context, node *admin.Client, ape
 		if err != nil {
 			return fmt.Errorf("%s: %w", path, err)
 		}
-		keys = append(keys, admin.ZoneKey{DNSKEY: k.DNSKEY, Private: private})
+		keys = append(keys, client.ZoneKey{DNSKEY: k.DNSKEY, Private: private})
 		missing = slices.DeleteFunc(missing, isKey)
 	}
 	if len(keys) == 0 {
@@ -73,7 +73,7 @@ func parseKeyExportDir(c *cli.Context) (record.Name, error) {
 	return firstNameArg(c, "ZONE", 1, 2, "ZONE and a DIR")
 }
 
-func exportZoneKeys(ctx context.Context, c *cli.Context, node *admin.Client, apex record.Name) error {
+func exportZoneKeys(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
 	keys, err := node.ExportZoneKeys(ctx, apex)
 	if err != nil {
 		return err

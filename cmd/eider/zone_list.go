@@ -9,7 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/store/newfile"
 	"github.com/eider-dns/eider/store/record"
@@ -19,9 +19,9 @@ import (
 var errLimitReached = errors.New("limit reached")
 
 // zonesAfter lists up to limit zones; 0 means no limit.
-func zonesAfter(ctx context.Context, node *admin.Client, after record.Name, limit int, each func(admin.ZoneInfo) error) (index uint64, err error) {
+func zonesAfter(ctx context.Context, node *client.Client, after record.Name, limit int, each func(client.ZoneInfo) error) (index uint64, err error) {
 	n := 0
-	some := func(z admin.ZoneInfo) error {
+	some := func(z client.ZoneInfo) error {
 		if err := each(z); err != nil {
 			return err
 		}
@@ -45,7 +45,7 @@ func formatDeletedZone(z history.DeletedZone) string {
 	return fmt.Sprintf("%s\t%d\tdeleted=%s by=%q records=%d until=%s", z.Zone, z.Serial, z.Deleted.Format(time.RFC3339), orDash(z.By), z.Records, z.Until.Format(time.RFC3339))
 }
 
-func dumpZone(ctx context.Context, c *cli.Context, node *admin.Client, apex record.Name) error {
+func dumpZone(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
 	dump := func(w io.Writer) error {
 		index, err := node.Dump(ctx, apex, w)
 		printIndex(c, w, index, err)
@@ -71,16 +71,16 @@ func parseZoneListStart(c *cli.Context) (record.Name, error) {
 	return parseNameArg(c, "--after", c.String("after"))
 }
 
-func listZones(ctx context.Context, c *cli.Context, node *admin.Client, after record.Name) error {
+func listZones(ctx context.Context, c *cli.Context, node *client.Client, after record.Name) error {
 	if c.Bool("deleted") {
 		return printStream(c, func(each func(history.DeletedZone) error) (uint64, error) { return node.Deleted(ctx, each) }, func(w io.Writer, z history.DeletedZone) error {
 			_, err := fmt.Fprintln(w, formatDeletedZone(z))
 			return err
 		})
 	}
-	return printStream(c, func(each func(admin.ZoneInfo) error) (uint64, error) {
+	return printStream(c, func(each func(client.ZoneInfo) error) (uint64, error) {
 		return zonesAfter(ctx, node, after, c.Int("limit"), each)
-	}, func(w io.Writer, z admin.ZoneInfo) error {
+	}, func(w io.Writer, z client.ZoneInfo) error {
 		role := "primary"
 		switch {
 		case z.Expired:

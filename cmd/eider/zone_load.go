@@ -10,7 +10,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -45,15 +46,15 @@ func loadZones(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return withNode(c, func(ctx context.Context, node *admin.Client) error {
+	return withNode(c, func(ctx context.Context, node *client.Client) error {
 		defer reportNoLeader(ctx, c, node)()
 		var told error
 		var loaded []zoneSerial
 		shown := time.Now()
-		loader := admin.Loader{
+		loader := zoneload.Loader{
 			Proposer: changeOptions(c).Through(node), IfAbsent: c.Bool("if-absent"), Lenient: c.Bool("lenient"), Strict: c.Bool("strict"),
 			Patience: c.Duration(flagRetryFor), Warn: warningPrinter(c), Check: true,
-			Progress: func(p admin.Progress) {
+			Progress: func(p zoneload.Progress) {
 				if c.Bool("quiet") || time.Since(shown) < time.Second {
 					return
 				}
@@ -63,12 +64,12 @@ func loadZones(c *cli.Context) error {
 			Signing: signingProgress(c),
 		}
 		if !c.Bool("force") && !loader.IfAbsent { // a missing zone cannot have concurrent changes
-			loader.Held = (&admin.VersionReader{Node: node}).Held
+			loader.Held = (&zoneload.VersionReader{Node: node}).Held
 		}
 		if os.Getenv("GOGC") == "" && len(sources) <= maxFilesForGCPercent {
 			defer debug.SetGCPercent(debug.SetGCPercent(loadGCPercent))
 		}
-		err := loader.Load(ctx, sources, func(o admin.Loaded) {
+		err := loader.Load(ctx, sources, func(o zoneload.Loaded) {
 			if o.Err != nil {
 				told = o.Err
 			}
@@ -99,7 +100,7 @@ const leaderPollInterval = time.Second
 
 // reportNoLeader checks in the background whether there is a leader, and prints a notice once if
 // there is none. The caller must call end.
-func reportNoLeader(ctx context.Context, c *cli.Context, node *admin.Client) (end func()) {
+func reportNoLeader(ctx context.Context, c *cli.Context, node *client.Client) (end func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	look := func() (told bool) {
 		st, err := node.Status(ctx)
@@ -150,7 +151,7 @@ func warningPrinter(c *cli.Context) func(zonefile.Warning) {
 	return func(w zonefile.Warning) { printWarning(c, "%s", w) }
 }
 
-func printLoaded(c *cli.Context, o admin.Loaded) {
+func printLoaded(c *cli.Context, o zoneload.Loaded) {
 	r := loadResult{
 		File: o.Source.Path, Status: "OK", Records: o.Records, Serial: o.Serial, Index: o.Index,
 		Seconds: o.Took.Seconds(), Reason: o.Note,

@@ -13,11 +13,12 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/store/record"
 )
 
-func printZonePropagation(ctx context.Context, c *cli.Context, node *admin.Client, zone string) error {
-	w, err := admin.Call[admin.ZoneWhere](ctx, node, http.MethodGet, "/eider/v1/zones/"+url.PathEscape(zone)+"/where", nil)
+func printZonePropagation(ctx context.Context, c *cli.Context, node *client.Client, zone string) error {
+	w, err := client.Call[admin.ZoneWhere](ctx, node, http.MethodGet, "/eider/v1/zones/"+url.PathEscape(zone)+"/where", nil)
 	if err != nil {
 		return err
 	}
@@ -77,10 +78,10 @@ type laggingZone struct {
 	Why       string    `json:"why,omitempty"`
 }
 
-func printLagging(ctx context.Context, c *cli.Context, node *admin.Client) error {
+func printLagging(ctx context.Context, c *cli.Context, node *client.Client) error {
 	out := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
 	for after, first := "", true; first || after != ""; first = false {
-		page, err := admin.Call[struct {
+		page, err := client.Call[struct {
 			Behind   []laggingZone `json:"behind"`
 			Next     string        `json:"next"`
 			Complete bool          `json:"complete"`
@@ -110,7 +111,7 @@ func printLagging(ctx context.Context, c *cli.Context, node *admin.Client) error
 	return out.Flush()
 }
 
-func printPropagation(ctx context.Context, c *cli.Context, node *admin.Client, apex record.Name) error {
+func printPropagation(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
 	if apex == "" {
 		return printLagging(ctx, c, node)
 	}

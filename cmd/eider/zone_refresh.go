@@ -8,14 +8,15 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/catalog"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
 )
 
 // confirmRemovals applies the pending removals of the current version of a catalog.
-func confirmRemovals(ctx context.Context, c *cli.Context, node *admin.Client, apex record.Name) error {
+func confirmRemovals(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
 	z, err := node.Zone(ctx, apex)
 	switch {
 	case err != nil:
@@ -26,7 +27,7 @@ func confirmRemovals(ctx context.Context, c *cli.Context, node *admin.Client, ap
 		printLine(c, "UNCHANGED zone=%s no pending removals", apex)
 		return nil
 	}
-	results, err := node.Propose(ctx, []record.Change{admin.ConfirmRemovals(apex, z.Catalog.Serial)})
+	results, err := node.Propose(ctx, []record.Change{zoneconfig.ConfirmRemovals(apex, z.Catalog.Serial)})
 	if err != nil {
 		return err
 	}
@@ -103,7 +104,7 @@ func parseRefresh(c *cli.Context) (record.Name, error) {
 	return zoneArg(c)
 }
 
-func refreshZone(ctx context.Context, c *cli.Context, node *admin.Client, apex record.Name) error {
+func refreshZone(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
 	if c.Bool("confirm-removals") {
 		return confirmRemovals(ctx, c, node, apex)
 	}

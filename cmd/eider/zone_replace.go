@@ -12,7 +12,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -39,7 +41,7 @@ func isFile(path string) bool {
 // readZoneFile reads a zone file, which must contain only the zone apex.
 func readZoneFile(c *cli.Context, apex record.Name, path string) (*draft.Content, error) {
 	out := draft.New(apex, draft.Bounds{})
-	o := zonefile.Options{Origin: apex, DefaultTTL: admin.DefaultTTL, Lenient: c.Bool("lenient"), Warn: warningPrinter(c), IncludeAny: true}
+	o := zonefile.Options{Origin: apex, DefaultTTL: zoneconfig.DefaultTTL, Lenient: c.Bool("lenient"), Warn: warningPrinter(c), IncludeAny: true}
 	sum, err := zonefile.ReadFile(path, o, func(r zonefile.RR) error {
 		if err := out.Add(r.Owner, r.Type, r.TTL, r.Data); err != nil {
 			return fmt.Errorf("%s:%d: %w", r.File, r.Line, err)
@@ -48,7 +50,7 @@ func readZoneFile(c *cli.Context, apex record.Name, path string) (*draft.Content
 	})
 	for _, r := range sum.Synthesized {
 		if r.Type == record.TypeSOA {
-			return nil, admin.NoSOA(path, r.Owner)
+			return nil, zoneload.NoSOA(path, r.Owner)
 		}
 	}
 	if err == nil && (len(sum.Apexes) != 1 || !sum.Apexes[0].Equal(apex)) {
@@ -64,7 +66,7 @@ func readZoneFile(c *cli.Context, apex record.Name, path string) (*draft.Content
 }
 
 // fetchZone returns the content of a zone from the connected node.
-func fetchZone(ctx context.Context, node *admin.Client, apex record.Name) (*draft.Content, error) {
+func fetchZone(ctx context.Context, node *client.Client, apex record.Name) (*draft.Content, error) {
 	r, w := io.Pipe()
 	go func() {
 		buffered := bufio.NewWriterSize(w, 64<<10)
@@ -73,7 +75,7 @@ func fetchZone(ctx context.Context, node *admin.Client, apex record.Name) (*draf
 	}()
 	defer r.Close()
 	held, err := parseZone(r, apex)
-	var answer *admin.RequestError
+	var answer *client.RequestError
 	if errors.As(err, &answer) { // without the file name and line number of a parser error
 		return nil, answer
 	}
@@ -92,10 +94,10 @@ func parseZone(r io.Reader, apex record.Name) (*draft.Content, error) {
 	return held, err
 }
 
-func replaceZone(ctx context.Context, c *cli.Context, node *admin.Client, next *draft.Content) error {
+func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, next *draft.Content) error {
 	apex := next.Apex()
 	held, err := fetchZone(ctx, node, apex)
-	var answer *admin.RequestError
+	var answer *client.RequestError
 	if errors.As(err, &answer) && answer.Status == http.StatusNotFound {
 		return fmt.Errorf("%w; to create a zone from a file: `eider zone load`", err)
 	}

@@ -7,13 +7,14 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 )
 
 // warnMissingKeys prints a warning for each TSIG key that settings name and the cluster lacks.
-func warnMissingKeys(c *cli.Context, node *admin.Client, named []record.Name) {
+func warnMissingKeys(c *cli.Context, node *client.Client, named []record.Name) {
 	ctx, cancel := hintContext(c)
 	defer cancel()
 	keys, err := node.Keys(ctx)
@@ -32,24 +33,24 @@ func parseZoneSettings(c *cli.Context) ([]record.Op, error) {
 	if err != nil {
 		return nil, err
 	}
-	ops, err := admin.ParseZoneSettings(apex, c.Args().Tail())
+	ops, err := zoneconfig.ParseSettings(apex, c.Args().Tail())
 	if err != nil {
 		return nil, usageErrorf(c, "%w", err)
 	}
 	return ops, nil
 }
 
-func setZone(ctx context.Context, c *cli.Context, node *admin.Client, ops []record.Op) error {
+func setZone(ctx context.Context, c *cli.Context, node *client.Client, ops []record.Op) error {
 	if _, err := proposeChange(ctx, c, node, ops); err != nil {
 		return err
 	}
-	if named := admin.ReferencedKeys(ops); len(named) > 0 {
+	if named := zoneconfig.ReferencedKeys(ops); len(named) > 0 {
 		warnMissingKeys(c, node, named)
 	}
 	return nil
 }
 
-func showZone(ctx context.Context, c *cli.Context, node *admin.Client, apex record.Name) error {
+func showZone(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
 	z, err := node.Zone(ctx, apex)
 	if err != nil {
 		return err

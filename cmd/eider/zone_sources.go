@@ -3,7 +3,7 @@ package main
 import (
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -11,8 +11,8 @@ import (
 // zoneSources returns the zone files named by the arguments. It warns of files in directories that
 // are not zone files. Files may include any file, since the user who runs the command can read them
 // anyway.
-func zoneSources(c *cli.Context) ([]admin.Source, error) {
-	found, err := admin.FindSources(c.Args().Slice())
+func zoneSources(c *cli.Context) ([]zoneload.Source, error) {
+	found, err := zoneload.FindSources(c.Args().Slice())
 	for _, left := range found.LeftOut {
 		printWarning(c, "%s", left)
 	}

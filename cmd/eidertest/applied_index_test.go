@@ -4,7 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -37,12 +38,12 @@ func TestAppliedIndexIsTheSameOnAllNodes(t *testing.T) {
 			leader := leaderIndex(t, c)
 			read := func(times int) {
 				for range times {
-					must(t, c.Nodes[leader].Get("/v1/zone?zone=zone.test&consistency=linearizable", new(admin.ZoneDetail)))
+					must(t, c.Nodes[leader].Get("/v1/zone?zone=zone.test&consistency=linearizable", new(client.ZoneDetail)))
 				}
 			}
 			must(t, eidertest.Until("the new cluster has committed its initial changes", func() bool {
 				read(3)
-				var st admin.NodeStatus
+				var st monitor.NodeStatus
 				must(t, c.Nodes[leader].Get("/v1/status", &st))
 				return st.LogLast >= st.Applied+3
 			}))
@@ -53,11 +54,11 @@ func TestAppliedIndexIsTheSameOnAllNodes(t *testing.T) {
 			}))
 			runEider(t, c, "cluster", "wait", "--all", "-c", c.Config)
 			runEider(t, c, "cluster", "wait", "--all", "-c", c.Config, "--index", index)
-			var status admin.ClusterStatus
+			var status monitor.ClusterStatus
 			if err := eidertest.Until("all nodes report the same index", func() bool {
 				must(t, c.Nodes[0].Get("/v1/cluster", &status))
 				first := status.Nodes[0].Applied
-				return !slices.ContainsFunc(status.Nodes, func(n admin.NodeStatus) bool {
+				return !slices.ContainsFunc(status.Nodes, func(n monitor.NodeStatus) bool {
 					return n.Applied != first || n.Commit != first || n.Checkpointed > first || n.Lag != 0
 				})
 			}); err != nil {

@@ -44,7 +44,7 @@ func startCatalogConsumer(t *testing.T, m *others.Make, c *eidertest.Cluster, po
 		}
 		s.Options += " };\n"
 	}
-	return m.For(t, s).Addr
+	return m.StartForTest(t, s).Addr
 }
 
 // Knot and BIND follow the catalog as member zones are added, removed and added again.

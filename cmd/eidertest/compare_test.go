@@ -38,7 +38,7 @@ func startReferenceServer(t *testing.T, c *eidertest.Cluster, m *others.Make) *o
 	if m == others.PowerDNS {
 		setup.Options = "dname-processing=yes\n"
 	}
-	s := m.For(t, setup)
+	s := m.StartForTest(t, setup)
 	must(t, eidertest.Until(m.Name+" has the zone", func() bool { return firstAnswer(s.Addr, "sip1.example.org", dns.TypeA) != "" }))
 	return s
 }

@@ -71,7 +71,7 @@ func TestManualDisasterRecovery(t *testing.T) {
 		if m == others.NSD {
 			z.More = "  provide-xfr: 0.0.0.0/0 NOKEY\n"
 		}
-		m.For(t, others.Setup{Dir: t.TempDir(), Addr: secondaries[i], Port: 53, Keys: []others.Key{{Name: "xfr-key", Secret: secret[1]}}, Zones: []others.Zone{z}})
+		m.StartForTest(t, others.Setup{Dir: t.TempDir(), Addr: secondaries[i], Port: 53, Keys: []others.Key{{Name: "xfr-key", Secret: secret[1]}}, Zones: []others.Zone{z}})
 	}
 	waitSecondaries := func(stage, name string) {
 		t.Helper()

@@ -235,7 +235,7 @@ func TestSecondariesOverTLS(t *testing.T) {
 			dir := t.TempDir()
 			replacer := strings.NewReplacer("DIR", dir, tlsServerName, tlsServerName, "192.0.2.1 port 853", fmt.Sprintf("127.0.0.1 port %d", ports[follower]), "AXFR 192.0.2.1", fmt.Sprintf("AXFR 127.0.0.1@%d", ports[follower]),
 				"192.0.2.0/24", "127.0.0.1", "example.com", "zone.test", "/etc/ssl/certs/ca-certificates.crt", cert.ca, "PORT", strconv.Itoa(ports[follower]))
-			server := tool.For(t, others.Setup{Dir: dir, Keys: []others.Key{{Name: xfrKey, Secret: updateSecret}}, Options: replacer.Replace(tool.options), Config: replacer.Replace(tool.config + block)})
+			server := tool.StartForTest(t, others.Setup{Dir: dir, Keys: []others.Key{{Name: xfrKey, Secret: updateSecret}}, Options: replacer.Replace(tool.options), Config: replacer.Replace(tool.config + block)})
 			port := server.Addr[strings.LastIndexByte(server.Addr, ':')+1:]
 			run(t, c, "zone", "set", "zone.test", "notify=127.0.0.1@"+port+"%"+xfrKey)
 			for i := range 12 { // NSD 4.6 hung in two transfers of seven
@@ -320,7 +320,7 @@ func TestTransferInOverTLS(t *testing.T) {
 			}
 			s.Zones[0].Apex, s.Zones[0].File = apex, "zone"
 			must(t, os.WriteFile(filepath.Join(s.Dir, "zone"), fmt.Appendf(nil, externalZone, apex, 3600), 0o644))
-			server := m.For(t, s)
+			server := m.StartForTest(t, s)
 			run(t, c, "zone", "create", apex, fmt.Sprintf("primaries=tls://127.0.0.1@%d%%%s#%s", free[0], xfrKey, tlsServerName))
 			waitRcode(t, c, apex, dns.RcodeSuccess)
 			if lines, serial := transferOf(server.Addr, apex, xfrKey+"."); m == others.BIND && (len(lines) > 0 || serial != 0) {

@@ -53,7 +53,7 @@ func TestSecondariesFollowNSECChainChanges(t *testing.T) {
 		if m == others.PowerDNS {
 			s.Options = "secondary=yes\nallow-notify-from=127.0.0.1\n"
 		}
-		server := m.For(t, s)
+		server := m.StartForTest(t, s)
 		servers = append(servers, server)
 		notify = append(notify, strings.Replace(server.Addr, ":", "@", 1))
 	}
@@ -85,7 +85,7 @@ func TestSecondariesFollowNSECChainChanges(t *testing.T) {
 	}
 	for _, s := range servers {
 		s.Stop()
-		must(t, s.Again())
+		must(t, s.Restart())
 		must(t, s.Await())
 	}
 	waitInSync("after a restart")

@@ -11,7 +11,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -127,7 +127,7 @@ func TestFullDisks(t *testing.T) {
 	must(t, os.Remove(ballastPath(full)))
 	waitAccepted("a change on the former leader", full, "leader-after")
 
-	quarantine := filepath.Join(c.Nodes[0].DataDir, cluster.QuarantineDir)
+	quarantine := filepath.Join(c.Nodes[0].DataDir, datadir.QuarantineDir)
 	must(t, os.MkdirAll(quarantine, 0o700))
 	for _, node := range c.Nodes {
 		fillDisk(t, node)
@@ -200,7 +200,7 @@ func TestFullRaftDir(t *testing.T) {
 				}
 			})
 
-			quarantine := filepath.Join(dir, cluster.QuarantineDir)
+			quarantine := filepath.Join(dir, datadir.QuarantineDir)
 			must(t, os.MkdirAll(quarantine, 0o700))
 			fillDiskWith(t, filepath.Join(dir, "ballast"))
 			must(t, eidertest.Until("another leader", func() bool {
@@ -221,7 +221,7 @@ func TestFullRaftDir(t *testing.T) {
 			if full.Pid() != pid {
 				t.Errorf("the process exited:\n%s", tail(full.Log(), 2000))
 			}
-			for _, name := range []string{"raft.db", "raft.wal", cluster.QuarantineDir} {
+			for _, name := range []string{"raft.db", "raft.wal", datadir.QuarantineDir} {
 				if _, err := os.Lstat(filepath.Join(full.DataDir, name)); !errors.Is(err, os.ErrNotExist) {
 					t.Errorf("%s is in the data directory (%v)", name, err)
 				}

@@ -28,7 +28,7 @@ func TestHighLatencyCluster(t *testing.T) {
 	must(t, err)
 	t.Cleanup(network.Close)
 	network.Each(func(from, to int) {
-		network.Set(from, to, mesh.Way{Delay: *nodeRoundTrip / 2, Jitter: *nodeRoundTrip / 10, Loss: 0.005})
+		network.Set(from, to, mesh.Conditions{Delay: *nodeRoundTrip / 2, Jitter: *nodeRoundTrip / 10, Loss: 0.005})
 	})
 	must(t, os.WriteFile(zoneFile(c), []byte(zone), 0o644))
 	must(t, c.StartAll("-z", zoneFile(c)))

@@ -154,7 +154,7 @@ func (o *importCase) test(t *testing.T, c *eidertest.Cluster) {
 			conf = path
 		}
 	}
-	old := o.make.For(t, others.Setup{Dir: dir, Port: ports[0], Own: conf})
+	old := o.make.StartForTest(t, others.Setup{Dir: dir, Port: ports[0], Own: conf})
 	if o.signed {
 		must(t, eidertest.Until("all zones are signed", func() bool {
 			return !slices.ContainsFunc(o.zones, func(zone string) bool { return !servesDenialOfExistence(old.Addr, zone) })

@@ -161,7 +161,7 @@ func TestImportSignedSecondaryZone(t *testing.T) {
 	run(t, c, "key", "init-secret")
 	must(t, c.StartAll())
 	waitLeaderKnown(t, c)
-	hidden := others.BIND.For(t, others.Setup{Dir: t.TempDir(), Options: "  allow-transfer { any; };\n", Zones: []others.Zone{{Apex: "pulled.test", File: writeFile(t, t.TempDir()+"/z", oldZone(7))}}})
+	hidden := others.BIND.StartForTest(t, others.Setup{Dir: t.TempDir(), Options: "  allow-transfer { any; };\n", Zones: []others.Zone{{Apex: "pulled.test", File: writeFile(t, t.TempDir()+"/z", oldZone(7))}}})
 	host, port, err := net.SplitHostPort(hidden.Addr)
 	must(t, err)
 	dir := t.TempDir()
@@ -169,7 +169,7 @@ func TestImportSignedSecondaryZone(t *testing.T) {
 	must(t, err)
 	conf := writeFile(t, dir+"/named.conf", strings.NewReplacer("DIR", dir, "PORT", strconv.Itoa(free[0])).Replace("controls { };\noptions {"+bindLoopbackOptions+" allow-transfer { none; }; notify no; };\n")+
 		fmt.Sprintf("zone pulled.test { type secondary; primaries { %s port %s; }; file \"z\"; dnssec-policy default; inline-signing yes; };\n", host, port))
-	old := others.BIND.For(t, others.Setup{Dir: dir, Port: free[0], Own: conf})
+	old := others.BIND.StartForTest(t, others.Setup{Dir: dir, Port: free[0], Own: conf})
 	must(t, eidertest.Until("the old server has signed the zone", func() bool { return servesDenialOfExistence(old.Addr, "pulled.test") }))
 	wantTexts(t, runImport(t, c, false, conf, "--yes"), "pulled.test. secondary primaries="+host+"@"+port, "signed with its existing keys: 1", " 1 zones with ")
 	must(t, eidertest.Until("the zone is transferred and signed", func() bool { return servesDenialOfExistence(c.Nodes[0].Query, "pulled.test") }))

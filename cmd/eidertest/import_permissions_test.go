@@ -126,7 +126,7 @@ func (o *multiZoneImportCase) test(t *testing.T, c *eidertest.Cluster, dir strin
 	if o.prepare != nil {
 		o.prepare(t, dir)
 	}
-	server := o.For(t, others.Setup{Dir: dir, Port: free[0], Own: conf})
+	server := o.StartForTest(t, others.Setup{Dir: dir, Port: free[0], Own: conf})
 	if o.after != nil {
 		o.after(t, dir, strconv.Itoa(free[0]))
 	}

@@ -76,7 +76,7 @@ func secondaryStarter(t *testing.T, port string, ports []int, sharedKey string) 
 			for z := range zones {
 				s.Zones = append(s.Zones, others.Zone{Apex: fmt.Sprintf("z%d.test", z), File: fmt.Sprintf("%s/z%d", s.Dir, z), Primaries: []string{net.JoinHostPort(addr, port)}, Key: key})
 			}
-			running = append(running, m.For(t, s))
+			running = append(running, m.StartForTest(t, s))
 		}
 	}
 }
@@ -131,7 +131,7 @@ func importServer(t *testing.T, old oldServer) {
 	waitLeaderKnown(t, c)
 	dir := t.TempDir()
 	own, conf := old.write(t, dir, port, ports)
-	before := old.For(t, others.Setup{Dir: dir, Addr: oldServerAddr, Port: oldPort, Own: own})
+	before := old.StartForTest(t, others.Setup{Dir: dir, Addr: oldServerAddr, Port: oldPort, Own: own})
 	oldAt := before.Addr
 	must(t, eidertest.Until("the old server answers", func() bool { return firstAnswer(oldAt, "www.z39.test", dns.TypeA) == "10.0.0.39" }))
 	start := secondaryStarter(t, port, ports, old.notifyKey)

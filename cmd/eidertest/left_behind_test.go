@@ -11,7 +11,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -27,12 +27,12 @@ func epochOf(n *eidertest.Node) uint64 {
 // countQuarantined counts the quarantined copies of a file, including those from a recovery.
 func countQuarantined(t *testing.T, n *eidertest.Node, file string) int {
 	t.Helper()
-	return len(quarantinedFiles(t, n, file, "")) + len(quarantinedFiles(t, n, file, cluster.LeftBehindDir))
+	return len(quarantinedFiles(t, n, file, "")) + len(quarantinedFiles(t, n, file, datadir.LeftBehindDir))
 }
 
 func quarantinedFiles(t *testing.T, n *eidertest.Node, file, subdir string) []string {
 	t.Helper()
-	list, err := filepath.Glob(filepath.Join(n.DataDir, cluster.QuarantineDir, subdir, file+"-*"))
+	list, err := filepath.Glob(filepath.Join(n.DataDir, datadir.QuarantineDir, subdir, file+"-*"))
 	must(t, err)
 	return list
 }
@@ -143,7 +143,7 @@ func TestLeftBehindNodeDiscardsDivergentState(t *testing.T) {
 		must(t, eidertest.Until("three nodes are voters again", func() bool { return voterIDs(n) == "0 1 2" && epochOf(n) == 1 }))
 		waitData(t, n, "new.zone.test.", dns.TypeA, "192.0.2.3")
 		waitData(t, n, "left0.zone.test.", dns.TypeA)
-		if len(quarantinedFiles(t, n, "store.db", cluster.LeftBehindDir)) != 1 || len(quarantinedFiles(t, n, "raft.db", cluster.LeftBehindDir)) != 1 || !strings.Contains(n.Log(), "not part of the recovered history") {
+		if len(quarantinedFiles(t, n, "store.db", datadir.LeftBehindDir)) != 1 || len(quarantinedFiles(t, n, "raft.db", datadir.LeftBehindDir)) != 1 || !strings.Contains(n.Log(), "not part of the recovered history") {
 			t.Errorf("node %s did not move its files to quarantine:\n%s", n.ID, tail(n.Log(), 3000))
 		}
 		must(t, eidertest.Until("the node is ready", func() bool { code, text := readiness(n); return code == http.StatusOK && text == "ready" }))

@@ -184,7 +184,7 @@ func matrixRelays(t *testing.T, primary *eidertest.Cluster, zones []matrixZone) 
 		for _, z := range zones {
 			s.Zones = append(s.Zones, others.Zone{Apex: z.apex(), File: filepath.Join(s.Dir, z.apex()), Primaries: []string{primary.Nodes[0].Query}, More: m.zone})
 		}
-		r := &matrixRelay{name: m.Name, out: m.out, server: m.For(t, s), cluster: matrixNode(t)}
+		r := &matrixRelay{name: m.Name, out: m.out, server: m.StartForTest(t, s), cluster: matrixNode(t)}
 		notify = append(notify, strings.Replace(r.server.Addr, ":", "@", 1))
 		relays = append(relays, r)
 	}

@@ -25,7 +25,7 @@ func TestRolloverRightAfterMigration(t *testing.T) {
 	skipIfSigned(t, "the zone is already signed")
 	unbound := requireProgram(t, "unbound", "Debian: unbound")
 	dir := t.TempDir()
-	old := others.BIND.For(t, others.Setup{
+	old := others.BIND.StartForTest(t, others.Setup{
 		Dir: dir, Options: "  allow-transfer { 127.0.0.1; };\n  notify no;\n",
 		Config: fmt.Sprintf("dnssec-policy old { dnskey-ttl %d; keys { ksk lifetime unlimited algorithm 13; zsk lifetime unlimited algorithm 13; }; };\n", oldKeyTTL/time.Second),
 		Zones:  []others.Zone{{Apex: "example.org", File: writeFile(t, filepath.Join(dir, "example.org"), migrationZone), More: "dnssec-policy old; inline-signing yes; "}},
@@ -49,7 +49,7 @@ func TestRolloverRightAfterMigration(t *testing.T) {
 	servers := []string{c.Nodes[0].Query, c.Nodes[1].Query, c.Nodes[2].Query}
 	run(t, c, "acl", "add", "--zone", "example.org", "--prefix", "127.0.0.1", "--allow", "transfer")
 	dir = t.TempDir()
-	secondary := others.NSD.For(t, others.Setup{Dir: dir, Zones: []others.Zone{{Apex: "example.org", File: filepath.Join(dir, "example.org"), Primaries: servers}}})
+	secondary := others.NSD.StartForTest(t, others.Setup{Dir: dir, Zones: []others.Zone{{Apex: "example.org", File: filepath.Join(dir, "example.org"), Primaries: servers}}})
 	run(t, c, "zone", "set", "example.org", "notify="+strings.Replace(secondary.Addr, ":", "@", 1))
 	must(t, eidertest.Until("the secondary has the zone", func() bool { return exampleDNSKEYs(secondary.Addr) != nil }))
 	all := append([]string{secondary.Addr}, servers...)

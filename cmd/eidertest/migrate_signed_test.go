@@ -228,7 +228,7 @@ func TestMigrateSignedZoneWithKeys(t *testing.T) {
 				file := writeFile(t, filepath.Join(setup.Dir, apex), strings.ReplaceAll(migrationZone, "example.org", apex))
 				setup.Zones = append(setup.Zones, others.Zone{Apex: apex, File: file, More: s.more})
 			}
-			old := s.make.For(t, setup)
+			old := s.make.StartForTest(t, setup)
 			must(t, eidertest.Until("the old server has signed the zone", func() bool { return exampleDNSKEYs(old.Addr) != nil }))
 			before := exampleDNSKEYs(old.Addr)
 			anchor := before[slices.IndexFunc(before, func(k *dns.DNSKEY) bool { return k.Flags&dns.SEP != 0 })]

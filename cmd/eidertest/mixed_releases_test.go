@@ -12,7 +12,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -136,11 +136,11 @@ func (m *mixedCluster) propose(node *eidertest.Node) {
 	for range 50 + m.IntN(250) {
 		changes = append(changes, m.change())
 	}
-	client := admin.NewClient(node.Socket)
-	defer client.Close()
+	conn := client.New(node.Socket)
+	defer conn.Close()
 	ctx, cancel := context.WithTimeout(m.Context(), eidertest.Patience)
 	defer cancel()
-	results, err := client.Propose(ctx, changes)
+	results, err := conn.Propose(ctx, changes)
 	for _, res := range results {
 		m.count("propose", res.Status.String())
 		for _, z := range res.Zones {
@@ -173,13 +173,13 @@ func (m *mixedCluster) sendLines(node *eidertest.Node) {
 
 // sendUpdates sends concurrent DNS UPDATE messages.
 func (m *mixedCluster) sendUpdates(node *eidertest.Node) {
-	client := dns.Client{Net: "tcp", Timeout: eidertest.Patience}
+	conn := dns.Client{Net: "tcp", Timeout: eidertest.Patience}
 	outcomes := make([]string, 10+m.IntN(40))
 	var running sync.WaitGroup
 	for i := range outcomes {
 		msg := m.updateMessage()
 		running.Go(func() {
-			if r, _, err := client.Exchange(msg, node.Query); err == nil {
+			if r, _, err := conn.Exchange(msg, node.Query); err == nil {
 				outcomes[i] = dns.RcodeToString[r.Rcode]
 			}
 		})

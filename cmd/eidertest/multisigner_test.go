@@ -170,7 +170,7 @@ func startSigningProvider(t *testing.T, kind signingProviderKind) signingProvide
 	setup.Dir = t.TempDir()
 	file := writeFile(t, filepath.Join(setup.Dir, "example.org"), migrationZone)
 	setup.Zones = []others.Zone{{Apex: "example.org", File: file, More: kind.more}}
-	server := kind.make.For(t, setup)
+	server := kind.make.StartForTest(t, setup)
 	must(t, eidertest.Until("the provider has signed the zone", func() bool { return exampleDNSKEYs(server.Addr) != nil }))
 	return signingProvider{server}
 }

@@ -34,7 +34,7 @@ func TestPowerDNSClients(t *testing.T) {
 		t.Cleanup(server.Stop)
 		runPDNSClients(t, url, others.APIKey, http.DefaultClient, 1) // SQLite fails concurrent writes
 		if t.Failed() {
-			t.Log(server.Last())
+			t.Log(server.LogTail())
 		}
 	})
 	t.Run("Eider", func(t *testing.T) {

@@ -163,7 +163,7 @@ func TestPoolsInZoneFiles(t *testing.T) {
 	for _, m := range []*others.Make{others.NSD, others.Knot, others.BIND, others.PowerDNS} {
 		t.Run(m.Name, func(t *testing.T) {
 			requireServers(t, m)
-			s := m.For(t, others.Setup{Dir: t.TempDir(), Zones: []others.Zone{{Apex: "pool.test", File: file}}})
+			s := m.StartForTest(t, others.Setup{Dir: t.TempDir(), Zones: []others.Zone{{Apex: "pool.test", File: file}}})
 			must(t, eidertest.Until(m.Name+" has the zone", func() bool { return firstAnswer(s.Addr, "text.pool.test", dns.TypeTXT) != "" }))
 			if out := run(t, c, "compare", "@"+s.Addr, "@"+c.Nodes[0].Query, "--zone", "pool.test", "--rate", "0"); !strings.Contains(out, " 0 differences") {
 				t.Errorf("got\n%s", out)

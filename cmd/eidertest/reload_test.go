@@ -13,7 +13,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -155,7 +155,7 @@ func TestQueriesDuringReloads(t *testing.T) {
 			}
 		})
 	}
-	operator := admin.NewClient(node.Socket)
+	operator := client.New(node.Socket)
 	defer operator.Close()
 	for i := range 50 {
 		editConfig(t, c, map[string]any{

@@ -48,7 +48,7 @@ func TestSecondariesFollowRestore(t *testing.T) {
 		for _, apex := range zones {
 			s.Zones = append(s.Zones, others.Zone{Apex: apex, File: filepath.Join(s.Dir, apex), Primaries: []string{node.Query}})
 		}
-		addrs = append(addrs, m.For(t, s).Addr)
+		addrs = append(addrs, m.StartForTest(t, s).Addr)
 	}
 	for _, apex := range zones {
 		run(t, c, "zone", "set", apex, "notify="+strings.ReplaceAll(strings.Join(addrs, ","), ":", "@"))

@@ -67,7 +67,7 @@ func startLagTestSecondary(t *testing.T, m *others.Make, c *eidertest.Cluster, p
 			s.Zones = append(s.Zones, others.Zone{Apex: lagTestZone(i), File: filepath.Join(s.Dir, fmt.Sprintf("z%d", i)), Primaries: primaries})
 		}
 	}
-	return m.For(t, s)
+	return m.StartForTest(t, s)
 }
 
 // lagTestSerials queries a server for the serials of zones. Zones without an answer are omitted.
@@ -274,7 +274,7 @@ func TestLongLaggingSecondariesAreReported(t *testing.T) {
 		t.Errorf("cluster status does not report the number of lagging zones of %s:\n%s", down, out)
 	}
 	must(t, c.Nodes[leader].Start())
-	must(t, servers[down].Again())
+	must(t, servers[down].Restart())
 	waitNoLag(survivor)
 	t.Logf("all secondaries caught up %v after the leader died", time.Since(died).Round(time.Second))
 }

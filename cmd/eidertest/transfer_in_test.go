@@ -53,7 +53,7 @@ func startPrimaryWith(t *testing.T, m *others.Make, c *eidertest.Cluster, expire
 		must(t, os.WriteFile(filepath.Join(s.Dir, z+".zone"), fmt.Appendf(nil, externalZone, z, expire), 0o644))
 		s.Zones = append(s.Zones, others.Zone{Apex: z, File: z + ".zone", More: zoneOptions + zoneConfig[z]})
 	}
-	server := m.For(t, s)
+	server := m.StartForTest(t, s)
 	o := &externalPrimary{Server: server, addr: server.Addr, dir: s.Dir}
 	must(t, eidertest.Until(m.Name+" has its zone", func() bool {
 		r, err := dns.Exchange(new(dns.Msg).SetQuestion(zones[0]+".", dns.TypeSOA), o.addr)
@@ -291,7 +291,7 @@ func TestSecondaryExpires(t *testing.T) {
 
 	newZone := strings.Replace(fmt.Sprintf(externalZone, "out.test", 3600), " 100 ", " 50 ", 1) + "anew 60 A 192.0.2.50\n"
 	must(t, os.WriteFile(filepath.Join(o.dir, "out.test.zone"), []byte(newZone), 0o644))
-	must(t, o.Again())
+	must(t, o.Restart())
 	must(t, o.Await())
 	o.waitInSync(t, c, "out.test") // like BIND, accept the lower serial
 	for _, n := range c.Nodes {

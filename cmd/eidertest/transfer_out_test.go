@@ -87,7 +87,7 @@ func startSecondary(t *testing.T, name, port, secret string, primaries []string)
 		s.Options = "secondary=yes\nquery-local-address=127.0.0.9\nallow-axfr-ips=127.0.0.1\nallow-notify-from=127.0.0.1\n"
 	}
 	s.Config += text
-	others.Named(name).For(t, s)
+	others.Named(name).StartForTest(t, s)
 	return &secondaryServer{name: name, query: net.JoinHostPort("127.0.0.1", port), seen: map[uint32]string{}}
 }
 
@@ -414,7 +414,7 @@ func TestTransferMatchesOtherServers(t *testing.T) {
 				s.Options, s.Config = "", "acl:\n  - id: all\n    address: 127.0.0.1\n    action: transfer\n"
 				s.Zones[0].More = "    acl: all\n    zonefile-sync: -1\n"
 			}
-			server, got := m.For(t, s), ""
+			server, got := m.StartForTest(t, s), ""
 			must(t, eidertest.Until(m.Name+" sends the zone", func() bool {
 				_, content, err := listZone(server.Addr, "")
 				got = content

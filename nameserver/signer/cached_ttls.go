@@ -91,5 +91,5 @@ func (b previousTTLs) addPreviousServers(roll rollover.State, now int64) rollove
 	if !b.publishedKeys { // the zone was loaded without its DNSKEY RRset: assume the usual TTL
 		keys = max(keys, dnssec.DefaultKeyTTL)
 	}
-	return roll.Moved(now, keys, b.zone, b.ns)
+	return roll.Migrated(now, keys, b.zone, b.ns)
 }

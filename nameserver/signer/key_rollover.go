@@ -71,11 +71,11 @@ func (s *Signer) advanceRollover(cfg *signingConfig, view *store.View, p *zonePr
 		st, move = s.nextSignedState(cfg, withCachedTTLs(f, cfg, view), p.appliedIndex)
 	}
 	newChain := false
-	if want, configured := denials[cfg.policy.Denial]; configured && move == rollover.None && !st.Roll.Sweeping() {
+	if want, configured := denials[cfg.policy.Denial]; configured && move == rollover.None && !st.Roll.Resigning() {
 		st.Chain, newChain = st.Chain.Next(want, true)
 	}
 	change := record.Change{Pre: []record.Precondition{{Kind: record.PreZoneSettingIs, Owner: cfg.zone.Apex, Type: record.ZoneSigning, Data: [][]byte{cfg.setting(record.ZoneSigning)}}}}
-	if roll := &st.Roll; move == rollover.None && roll.Published() == roll.Want && !roll.Sweeping() {
+	if roll := &st.Roll; move == rollover.None && roll.Published() == roll.Want && !roll.Resigning() {
 		if change.Ops, err = s.replaceZSKs(cfg, &st, now); err != nil {
 			return false, err
 		}

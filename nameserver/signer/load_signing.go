@@ -286,7 +286,7 @@ func (s *Signer) signLoad(view *store.View, open *store.OpenLoad, l *loadProgres
 			return false, err
 		}
 	}
-	recordsDone := countRecords(content, open.Apex, dnssec.Reached(position), dnssec.Reached(next))
+	recordsDone := countRecords(content, open.Apex, dnssec.CursorKey(position), dnssec.CursorKey(next))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l.position, l.foundDue = next, l.foundDue || len(due) > 0

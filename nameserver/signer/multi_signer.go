@@ -56,7 +56,7 @@ func (s *State) addOtherKeys(apex record.Name, dnskeys [][]byte, now int64) (ops
 // Policy.Others or in the published DNSKEY records.
 func (s *Signer) updateOtherSigners(z *store.PreviewedZone, p Policy, state *State, now int64) (ops []record.Op, err error) {
 	f := rollover.Facts{Now: now / 1e9, KeyTTL: dnskeyTTL(z, z.Apex), Propagation: int64(p.propagation() / time.Second)}
-	isMultiSigner, changed := state.Roll.Beside(), false
+	isMultiSigner, changed := state.Roll.IsMultiSigner(), false
 	switch {
 	case p.Others != "" && !isMultiSigner:
 		state.Roll, changed = state.Roll.Join(f.Now, false), true
@@ -116,7 +116,7 @@ func (s *State) followDNSKEYs(z *store.PreviewedZone, p Policy, f rollover.Facts
 		return nil, false, err
 	}
 	var ok bool
-	if s.Roll, ok = s.withParentDS(f).Roll.Show(after, f); !ok {
+	if s.Roll, ok = s.withParentDS(f).Roll.PublishExternal(after, f); !ok {
 		return nil, false, refusalf("resolvers still need one of the DNSKEY records removed from %v; to remove the other signers, run `eider zone set %v dnssec=` without %s", z.Apex, z.Apex, multiSignerOption)
 	}
 	return ops, true, nil
@@ -143,7 +143,7 @@ func (s *Signer) pollOtherSigners(apex record.Name) error {
 		return err
 	}
 	return s.editState(ctx, apex, func(cfg *signingConfig) ([]record.Op, error) {
-		if !cfg.state.Roll.Beside() {
+		if !cfg.state.Roll.IsMultiSigner() {
 			return nil, errUnchanged
 		}
 		var keys rollover.Set
@@ -157,7 +157,7 @@ func (s *Signer) pollOtherSigners(apex record.Name) error {
 			}
 		}
 		before := string(cfg.state.encode())
-		if cfg.state.Roll = cfg.state.Roll.SawOthers(at, keys, strange, ttl); string(cfg.state.encode()) == before {
+		if cfg.state.Roll = cfg.state.Roll.ObserveOthers(at, keys, strange, ttl); string(cfg.state.encode()) == before {
 			return nil, errUnchanged
 		}
 		return nil, nil
@@ -167,7 +167,7 @@ func (s *Signer) pollOtherSigners(apex record.Name) error {
 // hasUnknownKeys reports whether the cluster and the other signers do not publish all of each
 // other's keys yet.
 func (cfg *signingConfig) hasUnknownKeys() bool {
-	missing, strange := cfg.state.Roll.Unknown()
+	missing, strange := cfg.state.Roll.MissingKeys()
 	return missing != 0 || strange
 }
 
@@ -183,10 +183,10 @@ type Elsewhere struct {
 // otherSigners returns nil if there are none.
 func (cfg *signingConfig) otherSigners(f rollover.Facts) *Elsewhere {
 	roll := cfg.state.withParentDS(f).Roll
-	if !roll.Beside() {
+	if !roll.IsMultiSigner() {
 		return nil
 	}
-	missing, strange := roll.Unknown()
+	missing, strange := roll.MissingKeys()
 	out := &Elsewhere{Strange: strange, Trusted: roll.Trusted(f)}
 	for id, dnskey := range publicKeys(&cfg.state, cfg.setting) {
 		if missing&(1<<id) != 0 {

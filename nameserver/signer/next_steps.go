@@ -118,7 +118,7 @@ func (l *stepList) problems(now time.Time) {
 		l.operator(StepSOAExpire, "reduce the EXPIRE value in the SOA of %s from %d to %d or less (eider zone edit %s): secondaries that cannot reach any node answer for that long, even with expired signatures", l.Zone, l.SOAExpire, l.LeastLeft, l.Zone)
 	}
 	if l.Iterations != 0 {
-		l.operator(StepIterations, "use NSEC3 without iterations (eider zone set %s dnssec=%s,nsec3; or nsec3-optout): the zone uses %d, and with more than %d some resolvers treat it as unsigned", l.Zone, l.Policy, l.Iterations, dnssec.FewIterations)
+		l.operator(StepIterations, "use NSEC3 without iterations (eider zone set %s dnssec=%s,nsec3; or nsec3-optout): the zone uses %d, and with more than %d some resolvers treat it as unsigned", l.Zone, l.Policy, l.Iterations, dnssec.MaxSafeIterations)
 	}
 }
 

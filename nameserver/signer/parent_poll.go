@@ -199,7 +199,7 @@ func (s *Signer) pollParent(apex record.Name) error {
 // Records that resolvers ignore do not count.
 func (cfg *signingConfig) keysOfDS(ds [][]byte) (keys rollover.Set, strange bool) {
 	public := publicKeys(&cfg.state, cfg.setting)
-	for _, d := range dnssec.Heeded(ds) {
+	for _, d := range dnssec.UsableDS(ds) {
 		found := false
 		for _, k := range cfg.state.Roll.Keys {
 			if k.KSK && public[k.ID] != nil && string(dnssec.DS(cfg.zone.Apex, public[k.ID], d[3])) == string(d) {

@@ -37,7 +37,7 @@ type revalidation struct {
 	faultyOnly bool
 	zones      []record.Zone // remaining ones
 	walk       validator.Walk
-	faults     []validator.Fault // the first errors of the current zone
+	faults     []validator.Problem // the first errors of the current zone
 	more       int
 	next       time.Time // earliest start of the next pass
 }
@@ -136,7 +136,7 @@ func (s *Signer) reportFaults(apex record.Name, r *revalidation) {
 		summary = fmt.Sprintf("%s, and %d more", r.faults[0], len(r.faults)-1+r.more)
 	}
 	text := fmt.Sprintf("resolvers reject responses for %v, or will soon: %s. `eider dnssec check %v -n NODE` lists all errors. ", apex, summary, apex)
-	if ds := r.faults[0]; ds.LostDS() {
+	if ds := r.faults[0]; ds.IsUnmatchedDS() {
 		text += fmt.Sprintf("To fix it, run `eider record remove %v DS`, or sign that zone", ds.Owner)
 	} else {
 		text += fmt.Sprintf("If only one node reports this, empty its data directory and start it again; if all do, run `eider zone set %v dnssec=on,validity=62d` to sign the whole zone again", apex)
@@ -154,7 +154,7 @@ func hasBrokenDS(view *store.View) func(owner record.Name, ds record.Set) bool {
 		if !ok || !zone.Apex.Equal(owner) || !hasSupportedDS(ds) {
 			return false
 		}
-		return !validator.Leads(owner, dnssec.Heeded(rdataOf(ds)), view.Content(zone.ID).Get(owner.Key(), record.TypeDNSKEY))
+		return !validator.MatchesDS(owner, dnssec.UsableDS(rdataOf(ds)), view.Content(zone.ID).Get(owner.Key(), record.TypeDNSKEY))
 	}
 }
 

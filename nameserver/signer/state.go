@@ -48,7 +48,7 @@ func (s State) withParentDS(f rollover.Facts) State {
 		if p.Early {
 			at = max(at, s.Roll.AskedAt)
 		}
-		s.Roll = s.Roll.SawDS(f, at, p.Keys, p.Strange, p.TTL)
+		s.Roll = s.Roll.ObserveDS(f, at, p.Keys, p.Strange, p.TTL)
 	}
 	return s
 }
@@ -111,7 +111,7 @@ const maxNoDSAge = 7 * 86400
 func (s *State) setEnabled(off, manual bool, now int64) {
 	r := &s.Roll
 	if !off { // signing is enabled again before it ended
-		r.Want = r.Published() &^ r.Theirs() // updateOtherSigners handles keys of others
+		r.Want = r.Published() &^ r.ExternalKeys() // updateOtherSigners handles keys of others
 		return
 	}
 	if ksks := r.KSKs(r.Want); r.Ask == 0 && !slices.Contains(r.Asked, ksks) {

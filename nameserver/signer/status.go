@@ -146,14 +146,14 @@ func (s *Signer) status(view *store.View, cfg *signingConfig, err error) Status 
 // warn sets the fields for settings that will cause some resolvers to reject the zone or to treat
 // it as unsigned.
 func (out *Status) warn(c dnssec.Content, cfg *signingConfig) {
-	apex, left := cfg.zone.Apex.Key(), uint32(dnssec.LeastLeft(cfg.policy.validity())/time.Second)
+	apex, left := cfg.zone.Apex.Key(), uint32(dnssec.MinRemainingValidity(cfg.policy.validity())/time.Second)
 	if set := c.Get(apex, record.TypeSOA); set != nil {
 		if soa, _ := record.ParseSOA(set.First()); soa.Expire > left {
 			out.SOAExpire, out.LeastLeft = soa.Expire, left
 		}
 	}
 	if set := c.Get(apex, record.TypeNSEC3PARAM); set != nil && cfg.policy.Denial == "" { // otherwise the signer replaces the chain
-		if n := dnssec.Iterations(set.First()); n > dnssec.FewIterations {
+		if n := dnssec.Iterations(set.First()); n > dnssec.MaxSafeIterations {
 			out.Iterations = n
 		}
 	}
@@ -191,7 +191,7 @@ func (s State) pendingMoveAt(f rollover.Facts) (next rollover.Move, reason rollo
 	if settled, move := s.Roll.Next(f); move == rollover.None {
 		s.Roll = settled
 	}
-	return s.Roll.Waits(f)
+	return s.Roll.WaitsFor(f)
 }
 
 // stateWithParent returns the state with the current DS RRset of the parent zone, as far as it is
@@ -200,7 +200,7 @@ func (cfg *signingConfig) stateWithParent(view *store.View, f rollover.Facts) St
 	st := cfg.state.withParentDS(f)
 	if d, here := localDelegation(view, cfg.zone.Apex); here { // more recent than the recorded one
 		keys, strange := cfg.keysOfDS(d.ds)
-		st.Roll = st.Roll.SawDS(f, f.Now, keys, strange, d.dsTTL)
+		st.Roll = st.Roll.ObserveDS(f, f.Now, keys, strange, d.dsTTL)
 	}
 	return st
 }
@@ -214,8 +214,8 @@ func (s *State) trust(now, expires time.Time) (secure, bogus bool) {
 	if s.Ending || !expires.IsZero() && expires.Before(now) {
 		return false, s.Roll.HasDS()
 	}
-	secure, bogus = s.Roll.Believed()
-	return secure, bogus && !s.Roll.Beside() // with other signers, no resolver uses this cluster until it is safe (Elsewhere)
+	secure, bogus = s.Roll.SecurityStatus()
+	return secure, bogus && !s.Roll.IsMultiSigner() // with other signers, no resolver uses this cluster until it is safe (Elsewhere)
 }
 
 func keyStatus(cfg *signingConfig) (list []Key) {
@@ -227,7 +227,7 @@ func keyStatus(cfg *signingConfig) (list []Key) {
 		bit := rollover.Set(1) << id
 		k := Key{
 			Tag: dnssec.KeyTag(dnskey), Algorithm: dnssec.KeyAlgorithm(dnskey), DNSKEY: bytes.Clone(dnskey),
-			KSK: roll.KSKs(bit) != 0, Other: roll.Theirs()&bit != 0, ZSK: roll.ZSKs(bit) != 0,
+			KSK: roll.KSKs(bit) != 0, Other: roll.ExternalKeys()&bit != 0, ZSK: roll.ZSKs(bit) != 0,
 			Shown: roll.Published()&bit != 0, Signs: roll.Signers()&bit != 0, Asked: roll.Ask&bit != 0, Leaves: roll.Want&bit == 0,
 		}
 		if i := slices.IndexFunc(roll.Keys, func(of rollover.Key) bool { return int(of.ID) == id }); i >= 0 && roll.Keys[i].Made != 0 {

@@ -25,7 +25,7 @@ const maxValidatedNames = 10_000
 // bogusError is returned for signatures or denials that resolvers would reject.
 type bogusError struct {
 	apex   record.Name
-	faults []validator.Fault
+	faults []validator.Problem
 }
 
 func (b *bogusError) Error() string {
@@ -39,7 +39,7 @@ func (b *bogusError) refusal() *record.Refusal {
 }
 
 // summarize returns the first fault and the number of the others.
-func summarize(faults []validator.Fault) string {
+func summarize(faults []validator.Problem) string {
 	if more := len(faults) - 1; more > 0 {
 		return fmt.Sprintf("%s, and %d more", faults[0], more)
 	}
@@ -51,7 +51,7 @@ func summarize(faults []validator.Fault) string {
 func (s *Signer) validate(z *store.PreviewedZone, ops []record.Op, now int64) error {
 	check := validator.Zone{Content: z, Apex: z.Apex, Now: now, Ring: s.keyring.verifier, Least: time.Second}
 	if p, err := s.policies.read(z.Setting, DecodePolicy); err == nil {
-		check.Least = dnssec.LeastLeft(p.validity())
+		check.Least = dnssec.MinRemainingValidity(p.validity())
 	}
 	apexKey, changesKeys := z.Apex.Key(), false
 	for i := range ops {
@@ -102,7 +102,7 @@ func parentDS(view *store.View, apex record.Name) [][]byte {
 	if set == nil {
 		return nil
 	}
-	return dnssec.Heeded(rdataOf(set))
+	return dnssec.UsableDS(rdataOf(set))
 }
 
 // validateDS reports an error if ops would create a DS RRset in the parent zone that matches no key
@@ -118,8 +118,8 @@ func (s *Signer) validateDS(view *store.View, apex record.Name, d *delegation, o
 	}
 	zone, _ := view.FindZone(apex)
 	keys := view.Content(zone.ID).Get(apex.Key(), record.TypeDNSKEY)
-	next := dnssec.Heeded(set)
-	if len(next) == 0 || validator.Leads(apex, next, keys) || !adds && !validator.Leads(apex, dnssec.Heeded(d.ds), keys) {
+	next := dnssec.UsableDS(set)
+	if len(next) == 0 || validator.MatchesDS(apex, next, keys) || !adds && !validator.MatchesDS(apex, dnssec.UsableDS(d.ds), keys) {
 		s.alarms.clear(alarmWrongDS, apex)
 		return nil
 	}

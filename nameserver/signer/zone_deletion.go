@@ -59,7 +59,7 @@ func (s *State) dsLifetime(f rollover.Facts) (exists bool, until int64) {
 		case v.Ended == 0:
 			return true, 0
 		default:
-			until = max(until, v.Forgotten(f))
+			until = max(until, v.CachedUntil(f))
 		}
 	}
 	if until < f.Now {

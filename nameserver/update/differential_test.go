@@ -50,7 +50,7 @@ func (p *referenceServer) start(t *testing.T) (addr string) {
 	if err := os.WriteFile(s.Zones[0].File, []byte(zoneText), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	addr = p.make.For(t, s).Addr
+	addr = p.make.StartForTest(t, s).Addr
 	if err := eidertest.Until(p.name+" serves the zone", func() bool {
 		r, _, err := new(dns.Client).Exchange(new(dns.Msg).SetQuestion("example.org.", dns.TypeSOA), addr)
 		return err == nil && r.Rcode == dns.RcodeSuccess

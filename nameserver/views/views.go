@@ -34,7 +34,7 @@ func New(list []record.ClientView, places *countries.Map) *Table {
 		for _, p := range v.Prefixes {
 			entries = append(entries, prefixes.Entry[uint8]{Prefix: p, Value: uint8(len(t.names) - 1)})
 		}
-		if v.Placed() && places != nil {
+		if v.HasLocations() && places != nil {
 			t.placed = append(t.placed, v.Name)
 		}
 	}

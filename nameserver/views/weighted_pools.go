@@ -31,7 +31,7 @@ type Shares struct {
 // given type from the client at from. It returns false if weighted pools do not affect such
 // queries.
 func (r *Shares) Over(all lookup.Reader, pools Shared, view string, from netip.Addr, qtype record.Type) bool {
-	if !from.IsValid() || !qtype.MadeBy() && qtype != record.TypeANY && qtype != record.TypeRRSIG {
+	if !from.IsValid() || !qtype.IsGenerated() && qtype != record.TypeANY && qtype != record.TypeRRSIG {
 		return false
 	}
 	r.Reader, r.pools, r.view, r.from, r.qtype = all, pools, view, from, qtype
@@ -45,7 +45,7 @@ func (r *Shares) Node(zone uint32, key []byte, dst []record.TypeSet) (sets []rec
 	sets, exists = r.Reader.Node(zone, key, dst)
 	for i := start; i < len(sets); i++ {
 		t := sets[i].Type
-		if !t.MadeBy() || r.qtype.MadeBy() && t != r.qtype {
+		if !t.IsGenerated() || r.qtype.IsGenerated() && t != r.qtype {
 			continue
 		}
 		if selected := r.pools.Share(zone, key, r.view, t, r.from); selected != nil {

@@ -118,7 +118,7 @@ func (b *batchState) countSettingWrite(key []byte) {
 		return
 	}
 	_, n, ok := codec.SplitZoneSettingKey(key)
-	if ok && n == record.ZoneWent { // only checkRemovals reads it
+	if ok && n == record.ZoneRemovals { // only checkRemovals reads it
 		return
 	}
 	b.m.settings.All++
@@ -307,7 +307,7 @@ func (ch *changeState) collectTouched(t *trackedTree) {
 	for _, u := range ch.touched {
 		val, has := t.Get(u.key)
 		switch {
-		case has != u.had || has && !record.Set(val).Alike(u.old):
+		case has != u.had || has && !record.Set(val).EqualFold(u.old):
 			kept = append(kept, u)
 		case has && !bytes.Equal(val, u.old):
 			t.Put(u.key, u.old)

@@ -229,7 +229,7 @@ func (b *batchState) adaptName(z *zoneState, name []byte, sources bool) error {
 func (b *batchState) checkEffect(z *zoneState, owner record.Name, name []byte, views [][]byte) error {
 	for _, d := range views {
 		v, _ := record.SplitInView(d)
-		if !v.Type.Maker() || slices.ContainsFunc(addresses.Types[:], func(t record.Type) bool {
+		if !v.Type.IsAddressSource() || slices.ContainsFunc(addresses.Types[:], func(t record.Type) bool {
 			return addresses.MayGenerate(v.Type, v.RData, t) && b.mayHaveAddress(z, name, t)
 		}) {
 			continue

@@ -54,7 +54,7 @@ func TestViewRulesForEachLine(t *testing.T) {
 	ops := storetest.Add(t, "a.z.test. 60 A 192.0.2.1", "z.test.@office 60 CNAME a.example.", "new.z.test.@office 60 A 10.0.0.1", "b.z.test. 60 A 192.0.2.1")
 	res := s.Apply(record.Change{Each: true, Ops: ops})[0]
 	for i, want := range []record.Status{record.OK, record.Refused, record.Refused, record.OK} {
-		if got := res.Of(i, &ops[i]); got.Status != want {
+		if got := res.ForOp(i, &ops[i]); got.Status != want {
 			t.Errorf("%v: got %v %s, want %v", ops[i].Owner, got.Status, got.Reason, want)
 		}
 	}

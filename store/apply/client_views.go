@@ -158,7 +158,7 @@ func checkViewConflicts(owner record.Name, list [][]byte) error {
 		switch {
 		case v.Type == record.TypeCNAME:
 			s.cname++
-		case v.Type.Maker():
+		case v.Type.IsAddressSource():
 			s.source++
 		case v.Type.Address():
 			s.address++
@@ -205,7 +205,7 @@ func (b *batchState) generateInViews(z *zoneState, owner record.Name, name []byt
 				data, list = append(data, next.RData), list[1:]
 			}
 			switch {
-			case v.Type.Maker():
+			case v.Type.IsAddressSource():
 				b.generateForView(z, name, &v, func(v *record.InView, t record.Type, data [][]byte) {
 					if !sameTypes || len(data) > 0 && names.SetIn(b.tree.Root, z.id, name, t) != nil {
 						put(v, t, data)
@@ -336,7 +336,7 @@ func (b *batchState) hasSourceInView(z *zoneState, name []byte) bool {
 		return false
 	}
 	for it := set.Data(); it.Next(); {
-		if v, _ := record.SplitInView(it.RData()); v.Type.Maker() {
+		if v, _ := record.SplitInView(it.RData()); v.Type.IsAddressSource() {
 			return true
 		}
 	}

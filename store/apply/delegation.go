@@ -72,7 +72,7 @@ func (b *batchState) warnAboutDS(op *record.Op) {
 		}
 		return list
 	}
-	dsRecords, keys := dnssec.Heeded(rdata(parent.ID, record.TypeDS)), ownKeys(rdata(child.ID, record.TypeDNSKEY))
+	dsRecords, keys := dnssec.UsableDS(rdata(parent.ID, record.TypeDS)), ownKeys(rdata(child.ID, record.TypeDNSKEY))
 	if len(dsRecords) > 0 && !slices.ContainsFunc(dsRecords, func(ds []byte) bool { return keys.matchDS(op.Owner, ds) }) {
 		b.ch.warning = record.NewReason(record.ReasonNoteDS, op.Owner)
 	}

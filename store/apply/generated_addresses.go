@@ -51,7 +51,7 @@ func (b *batchState) sourceAt(z *zoneState, name []byte) (kind record.Type, set 
 		return 0, nil
 	}
 	b.key = c.AppendKey(b.key[:0])
-	if _, _, kind, _ = layout.SplitSet(b.key); !kind.Maker() { // VIEW records sort after them
+	if _, _, kind, _ = layout.SplitSet(b.key); !kind.IsAddressSource() { // VIEW records sort after them
 		return 0, nil
 	}
 	return kind, c.Val()
@@ -64,7 +64,7 @@ func (b *batchState) hasSource(z *zoneState, name []byte) bool {
 
 // hasSourceOf reports whether the name has the POOL or ALIAS that an op is about.
 func (b *batchState) hasSourceOf(tg *target) bool {
-	if !tg.t.Maker() {
+	if !tg.t.IsAddressSource() {
 		return false
 	}
 	t, _ := b.sourceAt(tg.z, tg.name)

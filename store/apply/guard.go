@@ -53,7 +53,7 @@ func (b *batchState) setGuard(z *zoneState, value []byte) ([]byte, error) {
 		}
 		z.guardSet = true
 	}
-	b.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneWent))
+	b.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneRemovals))
 	return value, nil
 }
 
@@ -123,7 +123,7 @@ func (b *batchState) checkRemovals(z *zoneState, g *record.Guard, m *rrsetChange
 	if m.removed+len(m.addedHashes) == 0 && !m.newContent {
 		return nil
 	}
-	key := codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneWent)
+	key := codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneRemovals)
 	old, _ := b.tree.Get(key)
 	window := decodeRemovalWindow(old)
 	window.expire(minuteOf(b.time))

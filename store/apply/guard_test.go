@@ -16,7 +16,7 @@ func guard(apex string, removals int, keeps ...string) record.Op {
 	g := record.Guard{Removals: removals}
 	for _, text := range keeps {
 		at, types, _ := strings.Cut(text, " ")
-		k := record.Keep{Text: text, Name: record.Root}
+		k := record.RequiredRRset{Text: text, Name: record.Root}
 		if at != "@" {
 			k.Name = name(at + ".")
 		}
@@ -79,7 +79,7 @@ func TestZonesKeepTheirRules(t *testing.T) {
 		{rule: "a load without these RRsets", before: most, ops: load(), status: record.Refused, cause: record.CauseGuard},
 		{rule: "a load of as many other RRsets", before: most, ops: load("a.example.org. 60 A 192.0.2.1", "b.example.org. 60 A 192.0.2.1", "c.example.org. 60 A 192.0.2.1", "d.example.org. 60 A 192.0.2.1", "e.example.org. 60 A 192.0.2.1",
 			"f.example.org. 60 A 192.0.2.1", "g.example.org. 60 A 192.0.2.1", "h.example.org. 60 A 192.0.2.1", "i.example.org. 60 A 192.0.2.1", "j.example.org. 60 A 192.0.2.1"), status: record.Refused, cause: record.CauseGuard},
-		{rule: "recent removals cannot be set", ops: []record.Op{zoneSet(apex, record.ZoneWent, "x")}, status: record.Refused, cause: record.CauseRule},
+		{rule: "recent removals cannot be set", ops: []record.Op{zoneSet(apex, record.ZoneRemovals, "x")}, status: record.Refused, cause: record.CauseRule},
 	})
 }
 
@@ -160,7 +160,7 @@ func TestGuardOfIndependentOps(t *testing.T) {
 	res := s.do(true, ops...)
 	done := 0
 	for i := range ops {
-		switch one := res.Of(i, &ops[i]); {
+		switch one := res.ForOp(i, &ops[i]); {
 		case one.Status == record.OK:
 			done++
 		case one.Cause != record.CauseGuard:

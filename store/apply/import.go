@@ -38,7 +38,7 @@ func (b *batchState) importZones(c *record.Change) record.Result {
 		b.at.op = 0
 		if err != nil {
 			refused := b.result(err)
-			res.End(i, record.Ended{Status: refused.Status, Cause: refused.Cause, Reason: refused.Reason, Coded: refused.Coded})
+			res.AddOutcome(i, record.OpOutcome{Status: refused.Status, Cause: refused.Cause, Reason: refused.Reason, Coded: refused.Coded})
 			continue
 		}
 		res.Status = record.OK

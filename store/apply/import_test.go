@@ -40,7 +40,7 @@ func TestImportRefusesAlone(t *testing.T) {
 	}
 	c := record.Change{ID: record.RequestID{1}, Each: true, By: "who: ", Ops: ops}
 	res := s.Apply(c)[0]
-	for i, want := range []record.Ended{
+	for i, want := range []record.OpOutcome{
 		{Status: record.OK},
 		{Status: record.Refused, Cause: record.CauseExists},
 		{Status: record.OK},
@@ -51,13 +51,13 @@ func TestImportRefusesAlone(t *testing.T) {
 		{Status: record.OK},
 		{Status: record.Refused, Cause: record.CauseExists},
 	} {
-		if got := res.Of(i, &ops[i]); got.Status != want.Status || got.Cause != want.Cause || got.Status != record.OK && got.Reason == "" {
+		if got := res.ForOp(i, &ops[i]); got.Status != want.Status || got.Cause != want.Cause || got.Status != record.OK && got.Reason == "" {
 			t.Errorf("op %d has the result %+v when sent again, before %+v", i, got, want)
 		}
 	}
 	again := s.Apply(c)[0]
 	for i := range ops {
-		if got, want := again.Of(i, &ops[i]), res.Of(i, &ops[i]); got.Status != want.Status || got.Reason != want.Reason {
+		if got, want := again.ForOp(i, &ops[i]), res.ForOp(i, &ops[i]); got.Status != want.Status || got.Reason != want.Reason {
 			t.Errorf("op %d is answered %+v when sent again, before %+v", i, got, want)
 		}
 	}
@@ -95,7 +95,7 @@ func TestDamagedImports(t *testing.T) {
 		good := imported(t, fmt.Sprintf("good%d.test.", i), 2)
 		ops := []record.Op{bad, good}
 		res := s.Apply(record.Change{Each: true, Ops: ops})[0]
-		if got := res.Of(1, &ops[1]); got.Status != record.OK {
+		if got := res.ForOp(1, &ops[1]); got.Status != record.OK {
 			t.Fatalf("next to a damaged one: %+v", got)
 		}
 	}

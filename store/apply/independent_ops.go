@@ -37,7 +37,7 @@ func (b *batchState) applyIndependent(c *record.Change) record.Result {
 	for i := 0; i < len(c.Ops) && err == nil; i++ {
 		op := &c.Ops[i]
 		b.at.op = i + 1
-		e.res.End(i, b.applyIndependentOp(op))
+		e.res.AddOutcome(i, b.applyIndependentOp(op))
 		b.at.op = 0
 		if b.diffIsFull(&e, op) || i == len(c.Ops)-1 {
 			err = b.finishPart(&e.res)
@@ -55,7 +55,7 @@ func (b *batchState) applyIndependent(c *record.Change) record.Result {
 
 // applyIndependentOp applies an op, or reverts it, and returns the same result as for a change with
 // only this op.
-func (b *batchState) applyIndependentOp(op *record.Op) record.Ended {
+func (b *batchState) applyIndependentOp(op *record.Op) record.OpOutcome {
 	ch := &b.ch
 	ch.first, ch.keys, ch.indexedWrites = len(ch.undo), nil, len(ch.undo)
 	ch.removed, ch.absentTargets, ch.warning, ch.guardsChecked = 0, 0, nil, true
@@ -87,10 +87,10 @@ func (b *batchState) applyIndependentOp(op *record.Op) record.Ended {
 			z.checkNS, z.edited, z.noOrphans, z.withoutDNAME = false, false, false, nil
 		}
 		res := b.result(err)
-		return record.Ended{Status: res.Status, Cause: res.Cause, Reason: res.Reason, Coded: res.Coded}
+		return record.OpOutcome{Status: res.Status, Cause: res.Cause, Reason: res.Reason, Coded: res.Coded}
 	}
 	b.warnAboutDS(op)
-	end := record.Ended{Status: record.OK}
+	end := record.OpOutcome{Status: record.OK}
 	end.Reason, end.Coded = b.reason(ch.warning)
 	if !b.changesRRsets(ch.undo[ch.first:]) {
 		end.Status = record.Unchanged
@@ -122,7 +122,7 @@ func (b *batchState) changesRRsets(undos []undo) bool {
 		if !u.had && len(undos) == 1 {
 			return true
 		}
-		if val, has := b.tree.Get(u.key); has != u.had || has && !record.Set(val).Alike(u.old) {
+		if val, has := b.tree.Get(u.key); has != u.had || has && !record.Set(val).EqualFold(u.old) {
 			return true
 		}
 	}

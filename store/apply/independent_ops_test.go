@@ -95,7 +95,7 @@ func TestIndependentOpsEqualSeparateChanges(t *testing.T) {
 				}
 				for i := range c.Ops {
 					op := &c.Ops[i]
-					got, want := res.Of(i, op), alone.Apply(record.Change{By: "test", Ops: c.Ops[i : i+1]})[0]
+					got, want := res.ForOp(i, op), alone.Apply(record.Change{By: "test", Ops: c.Ops[i : i+1]})[0]
 					zones := func(list []record.ZoneSerial) (out []record.Name) {
 						for _, z := range list {
 							out = append(out, z.Zone)
@@ -162,7 +162,7 @@ func TestIndependentOpsAreLimited(t *testing.T) {
 	res := s.Apply(record.Change{Each: true, Ops: []record.Op{zoneSet("a.test.", record.ZoneNotify, "x"), add, soa, {Kind: record.OpZoneDelete, Owner: name("a.test.")}, add}})[0]
 	var got []record.Status
 	for i := range 5 {
-		got = append(got, res.Of(i, &add).Status)
+		got = append(got, res.ForOp(i, &add).Status)
 	}
 	if want := []record.Status{record.Refused, record.OK, record.Refused, record.Refused, record.Unchanged}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)

@@ -126,7 +126,7 @@ func (b *batchState) loadAdd(op *record.Op) error {
 		return b.loadSigned(z, op, data)
 	}
 	z.loadInfo.Count += uint64(len(data))
-	if z.loadInfo.Flags&record.OpSigner != 0 && (op.Type.OfSigner() || z.isApex(b.name) && op.Type.OfKeys()) {
+	if z.loadInfo.Flags&record.OpSigner != 0 && (op.Type.IsSignerOutput() || z.isApex(b.name) && op.Type.IsKey()) {
 		z.loadInfo.Flags |= loadSkippedDNSSEC
 		return nil
 	}
@@ -161,7 +161,7 @@ func (b *batchState) loadSigned(z *zoneState, op *record.Op, data [][]byte) erro
 	case op.Type == record.TypeRRSIG:
 		b.reuseInLoad(z, bytes.Clone(b.name), min(int(op.TTL), MaxReusedNames))
 		return nil
-	case len(data) == 0 && !op.Type.OfSigner() && !(z.isApex(b.name) && op.Type.OfKeys()):
+	case len(data) == 0 && !op.Type.IsSignerOutput() && !(z.isApex(b.name) && op.Type.IsKey()):
 		return b.setSignatures(z, op.Owner, op.Type, nil)
 	}
 	if len(data) > 0 {

@@ -113,7 +113,7 @@ func TestPanicRefusesOneOp(t *testing.T) {
 		t.Errorf("previewed: %+v, %v, done: %+v", would.Result, err, res)
 	}
 	for i := range c.Ops {
-		got := res.Of(i, &c.Ops[i])
+		got := res.ForOp(i, &c.Ops[i])
 		if bomb := i%2 == 1; bomb != (got.Status == record.Refused && strings.Contains(got.Reason, "boom")) || !bomb && got.Status != record.OK {
 			t.Errorf("op %d: %+v", i, got)
 		}

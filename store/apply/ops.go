@@ -49,7 +49,7 @@ func (b *batchState) addTo(tg target) error {
 		return b.setSOA(tg)
 	case tg.t == record.TypeView:
 		return b.setViewRecords(tg)
-	case tg.t.Maker():
+	case tg.t.IsAddressSource():
 		return b.setSource(tg)
 	}
 	return b.writeRRset(tg, tg.data, nil, true)
@@ -317,7 +317,7 @@ func (b *batchState) removeRRset(op *record.Op) error {
 	b.ch.removed++
 	b.deleteRRset(tg.z, tg.name, bytes.Clone(b.key))
 	switch {
-	case tg.t.Maker():
+	case tg.t.IsAddressSource():
 		b.removeGenerated(&tg)
 	case tg.t == record.TypeView:
 		b.generateInViews(tg.z, tg.owner, tg.name)

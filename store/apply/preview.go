@@ -97,7 +97,7 @@ func (r *Preview) loadStoredResults(id record.RequestID) {
 	if id == (record.RequestID{}) {
 		return
 	}
-	same, first := id.Others()
+	same, first := id.Equivalents()
 	for key, val := range (scan.Reader{Root: r.base}).Prefix([]byte{layout.Request}) {
 		if known, _, ok := codec.SplitRequest(val); ok && (known == id || known == same || known == first) {
 			r.m.requests.load(known, binary.BigEndian.Uint64(key[1:]))

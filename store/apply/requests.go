@@ -42,7 +42,7 @@ func (b *batchState) equivalentIDs(id record.RequestID) (same, first record.Requ
 	if !b.senders {
 		return same, first
 	}
-	return id.Others()
+	return id.Equivalents()
 }
 
 // storeResult stores the result of a request id, and also under the id of the first sender, if
@@ -61,7 +61,7 @@ func (b *batchState) storeResult(id record.RequestID, res *record.Result) {
 	b.key = layout.AppendSeq(b.key[:0], layout.Request, c.NextRequest)
 	b.tree.Put(b.key, b.val)
 	b.m.requests.add(id, c.NextRequest)
-	c.NextRequest += res.Places()
+	c.NextRequest += res.Slots()
 	for c.NextRequest-c.FirstRequest > MaxRequests {
 		b.key = layout.AppendSeq(b.key[:0], layout.Request, c.FirstRequest)
 		if val, ok := b.tree.Get(b.key); ok {

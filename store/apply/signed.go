@@ -64,7 +64,7 @@ func (b *batchState) removeSignatures(id uint32, apexKey []byte) (signed *tree.N
 	for key, set := range scan.SetsIn(signed, layout.RRset, id) {
 		_, name, t, _ := layout.SplitSet(key)
 		switch {
-		case t.OfSigner(), string(name) == string(apexKey) && t.OfKeys():
+		case t.IsSignerOutput(), string(name) == string(apexKey) && t.IsKey():
 			b.tree.Drop(key)
 		case set.SigCount() > 0:
 			owner, _ := record.NameFromKey(name)
@@ -103,9 +103,9 @@ func (b *batchState) checkSignerRecords(tg *target, op *record.Op) error {
 		return nil
 	case op.Kind == record.OpRemoveName || tg.z.isLoad || !b.clusterSigns(tg.z.apexKey):
 		return nil
-	case tg.t.OfSigner():
+	case tg.t.IsSignerOutput():
 		return refuse(record.ReasonSignerType, tg.z.apex, tg.t)
-	case !tg.z.isApex(tg.name) || !tg.t.OfKeys():
+	case !tg.z.isApex(tg.name) || !tg.t.IsKey():
 		return nil
 	}
 	own := b.ownKeys(tg.z.apexKey)
@@ -160,7 +160,7 @@ func (keys ownKeys) matches(t record.Type, rdata []byte) bool {
 
 // keptByRemoveName reports whether OpRemoveName keeps an RRset because it belongs to the signer.
 func (b *batchState) keptByRemoveName(z *zoneState, name []byte, t record.Type) bool {
-	return (t.OfSigner() || z.isApex(name) && t.OfKeys()) && !z.isLoad && b.clusterSigns(z.apexKey)
+	return (t.IsSignerOutput() || z.isApex(name) && t.IsKey()) && !z.isLoad && b.clusterSigns(z.apexKey)
 }
 
 // signsRRsets reports whether a change has ops that are only allowed in signing changes.

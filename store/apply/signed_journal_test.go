@@ -102,7 +102,7 @@ func TestHistoryWhenSigningEnds(t *testing.T) {
 			defer v.Close()
 			for d := range v.History(name(apex)) {
 				for _, set := range slices.Concat(d.Removed, d.Added) {
-					if len(set.Sigs) > 0 || set.Type.OfSigner() {
+					if len(set.Sigs) > 0 || set.Type.IsSignerOutput() {
 						t.Errorf("%d to %d: %v %v with %d signatures", d.From, d.To, set.Owner, set.Type, len(set.Sigs))
 					}
 				}

@@ -62,7 +62,7 @@ func (p *signingScope) zone(apexKey []byte) *touchedZone {
 // add records a modified RRset by its key. It needs a signature. Its name and the previous one each
 // need an NSEC or NSEC3 record.
 func (z *touchedZone) add(p *signingScope, key []byte) {
-	if _, _, t, _ := layout.SplitSet(key); t.Maker() {
+	if _, _, t, _ := layout.SplitSet(key); t.IsAddressSource() {
 		return // the generated records are recorded separately
 	}
 	key = key[layout.IDLen:]

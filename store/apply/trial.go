@@ -49,7 +49,7 @@ var notUndoable = map[record.ZoneSetting]record.ReasonNumber{
 // isInternalSetting reports whether only the cluster writes a setting of a zone.
 func isInternalSetting(n record.ZoneSetting) bool {
 	switch n {
-	case record.ZoneWent, record.ZoneLeap, record.ZoneNotes, record.ZoneRefresh, record.ZonePrimarySerial:
+	case record.ZoneRemovals, record.ZoneLeap, record.ZoneNotes, record.ZoneRefresh, record.ZonePrimarySerial:
 		return true
 	}
 	return isSignerSetting(n)

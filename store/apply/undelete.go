@@ -37,7 +37,7 @@ func (b *batchState) retainDeleted(z *zoneState, last uint32) {
 // leap, which the tombstone contains, and the recent removals.
 func (b *batchState) encodeSettings(apexKey []byte) (out []byte) {
 	for _, s := range settingsOf(b.tree.Root, apexKey) {
-		if s.n != record.ZoneLeap && s.n != record.ZoneWent {
+		if s.n != record.ZoneLeap && s.n != record.ZoneRemovals {
 			out = codec.AppendRetainedSetting(out, s.n, s.value)
 		}
 	}

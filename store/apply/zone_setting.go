@@ -103,7 +103,7 @@ func (b *batchState) zoneSetting(op *record.Op) error {
 	if op.Type == record.ZoneNotes && b.level >= level4 {
 		return refuse(record.ReasonSetNotes)
 	}
-	if op.Type == record.ZoneWent {
+	if op.Type == record.ZoneRemovals {
 		return refuse(record.ReasonSetRemovals)
 	}
 	if isSignerSetting(op.Type) != (op.Flags&record.OpSigner != 0) && b.level >= level4 {

@@ -158,7 +158,7 @@ func drawOp(t *rapid.T) record.Op {
 	if op.Kind == record.OpRemoveName {
 		op.Type = 0
 	}
-	if record.MayBeInView(op.Type) == nil && op.Type != 0 && rapid.IntRange(0, 3).Draw(t, "in a view") == 0 {
+	if record.CheckViewType(op.Type) == nil && op.Type != 0 && rapid.IntRange(0, 3).Draw(t, "in a view") == 0 {
 		v := record.InView{View: "office", Type: op.Type, TTL: 30}
 		if len(op.Data) > 0 {
 			v.RData = op.Data[0]

@@ -46,7 +46,7 @@ func (c *Comparison) compareSpace(space byte, soa []byte) bool {
 		}
 		switch {
 		case space == soa[0] && bytes.Equal(p.Key[layout.IDLen:], soa[layout.IDLen:]): // it was added first
-		case p.Had && p.Has && p.New.Alike(p.Old):
+		case p.Had && p.Has && p.New.EqualFold(p.Old):
 			continue
 		default:
 			c.Diff.AddRRset(p.Key, p.Old, p.New, p.Had, p.Has)

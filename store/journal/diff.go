@@ -45,7 +45,7 @@ func (d *Diff) DropSignatures() {
 		return
 	}
 	for _, list := range [2]*[]record.RRset{&d.Removed, &d.Added} {
-		*list = slices.DeleteFunc(*list, func(s record.RRset) bool { return len(s.Data) == 0 || s.Type.OfSigner() })
+		*list = slices.DeleteFunc(*list, func(s record.RRset) bool { return len(s.Data) == 0 || s.Type.IsSignerOutput() })
 		for i := range *list {
 			(*list)[i].Sigs = nil
 		}

@@ -153,7 +153,7 @@ func (v *View) ServedAddresses(p *record.Pool) []netip.Addr {
 func (m AddressSource) inViews(data [][]byte, yield func(AddressSource) bool) bool {
 	for _, d := range data {
 		v, ok := record.SplitInView(d)
-		if !ok || !v.Type.Maker() {
+		if !ok || !v.Type.IsAddressSource() {
 			continue
 		}
 		m.View, m.Type, m.TTL, m.RData = v.View, v.Type, v.TTL, v.RData

@@ -103,7 +103,7 @@ func (v *View) Difference(apex record.Name, from, to uint32) (d journal.Diff, ok
 	if d, ok = w.Append(nil).Decode(); v.signedContent(apex, from) || v.signedContent(apex, to) {
 		d.Signed = true
 		d.DropSignatures()
-		ofKeys := func(s record.RRset) bool { return s.Type.OfKeys() && s.Owner.Equal(apex) }
+		ofKeys := func(s record.RRset) bool { return s.Type.IsKey() && s.Owner.Equal(apex) }
 		d.Removed, d.Added = slices.DeleteFunc(d.Removed, ofKeys), slices.DeleteFunc(d.Added, ofKeys)
 	}
 	return d, ok

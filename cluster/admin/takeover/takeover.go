@@ -6,7 +6,7 @@ package takeover
 import "github.com/eider-dns/eider/cluster/takeover"
 
 type (
-	Takeover = takeover.Takeover
+	Takeover = takeover.Importer
 	Content  = takeover.Content
-	Done     = takeover.Done
+	Done     = takeover.Result
 )

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
 )
 
@@ -40,7 +40,7 @@ type Call struct {
 	*Env
 	W        http.ResponseWriter
 	R        *http.Request
-	Caller   admin.Caller
+	Caller   operator.Caller
 	bodyHash hash.Hash // hash of the body read so far
 
 	Route     *Route

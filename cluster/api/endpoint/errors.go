@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
@@ -99,10 +99,10 @@ func WriteError(w http.ResponseWriter, err error) {
 // ChangeError returns the HTTP error for a change that was not committed, or whose outcome is
 // unknown.
 func ChangeError(err error) error {
-	switch retryable, outcomeKnown := admin.Retryable(err); {
-	case errors.Is(err, admin.ErrUserRequired):
+	switch retryable, outcomeKnown := operator.Retryable(err); {
+	case errors.Is(err, operator.ErrUserRequired):
 		return Errorf(http.StatusForbidden, "%v", err)
-	case errors.Is(err, admin.ErrLevel):
+	case errors.Is(err, operator.ErrLevel):
 		return Errorf(http.StatusServiceUnavailable, "not done: %v", err)
 	case retryable:
 		return Errorf(http.StatusServiceUnavailable, "not done, may be repeated: %s", strings.TrimPrefix(err.Error(), "not done: "))
@@ -114,7 +114,7 @@ func ChangeError(err error) error {
 
 // RefusalWithState is like RefusalError. With a view, errors about preconditions include the
 // current state.
-func RefusalWithState(view admin.Reader, pre []record.Precondition, res record.Result) error {
+func RefusalWithState(view operator.Reader, pre []record.Precondition, res record.Result) error {
 	err := RefusalError(res)
 	var e *Error
 	if errors.As(err, &e) && e.Status == http.StatusPreconditionFailed && view != nil {

@@ -6,9 +6,13 @@ import (
 	"log/slog"
 	"net/url"
 
+	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/oidc"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
@@ -18,44 +22,44 @@ import (
 // a release and gets no further methods: newer routes call the *admin.Server directly, and respond
 // with 404 for any other Backend.
 type Backend interface {
-	Redeem(text, from string) (admin.Caller, error)
-	SignIn(ctx context.Context, in admin.SignIn, from string) (admin.SignedIn, error)
-	Resume(session, from string) (admin.SignedIn, error)
-	View(ctx context.Context) (view admin.Reader, confirmed bool, err error)
-	Here() admin.Reader
-	Do(ctx context.Context, who admin.Caller, c record.Change) (record.Result, error)
-	DoWhole(ctx context.Context, who admin.Caller, c record.Change, res record.Result) (record.Result, error)
-	Try(view admin.Reader, who admin.Caller, c record.Change) (record.Result, []history.ChangeEntry, error)
+	Redeem(text, from string) (operator.Caller, error)
+	SignIn(ctx context.Context, in accounts.SignIn, from string) (accounts.SignedIn, error)
+	Resume(session, from string) (accounts.SignedIn, error)
+	View(ctx context.Context) (view operator.Reader, confirmed bool, err error)
+	Here() operator.Reader
+	Do(ctx context.Context, who operator.Caller, c record.Change) (record.Result, error)
+	DoWhole(ctx context.Context, who operator.Caller, c record.Change, res record.Result) (record.Result, error)
+	Try(view operator.Reader, who operator.Caller, c record.Change) (record.Result, []history.ChangeEntry, error)
 	Different(res record.Result) []history.ChangeEntry
-	Rehearse(view admin.Reader, who admin.Caller) (*admin.Preview, error)
-	As(who admin.Caller) admin.Proposer
-	ZoneLine(view admin.Reader, z record.Zone) admin.ZoneLine
+	Rehearse(view operator.Reader, who operator.Caller) (*admin.Preview, error)
+	As(who operator.Caller) operator.Proposer
+	ZoneLine(view operator.Reader, z record.Zone) admin.ZoneLine
 	Refresh(ctx context.Context, apex record.Name) error
 	Keys() ([]access.KeyInfo, error)
-	Key(ctx context.Context, who admin.Caller, name record.Name) (admin.Key, error)
-	AddKey(ctx context.Context, who admin.Caller, k admin.Key) (admin.Key, error)
-	ReplaceKey(ctx context.Context, who admin.Caller, k admin.Key) (admin.Key, error)
-	RemoveKey(ctx context.Context, who admin.Caller, name record.Name) error
+	Key(ctx context.Context, who operator.Caller, name record.Name) (client.Key, error)
+	AddKey(ctx context.Context, who operator.Caller, k client.Key) (client.Key, error)
+	ReplaceKey(ctx context.Context, who operator.Caller, k client.Key) (client.Key, error)
+	RemoveKey(ctx context.Context, who operator.Caller, name record.Name) error
 	Served(ctx context.Context, index uint64) (serving, behind []string)
-	Status() admin.NodeStatus
-	Cluster(ctx context.Context) admin.ClusterStatus
-	Now() (admin.Reader, error)
+	Status() monitor.NodeStatus
+	Cluster(ctx context.Context) monitor.ClusterStatus
+	Now() (operator.Reader, error)
 	Applied(ctx context.Context, index uint64) error
 	Members(ctx context.Context) (admin.MemberList, error)
-	ActOnMembers(ctx context.Context, who admin.Caller, act string, q url.Values) (admin.Done, error)
+	ActOnMembers(ctx context.Context, who operator.Caller, act string, q url.Values) (client.Done, error)
 
 	// Changes of tokens, users and access rules are attributed to the caller in the context
 	// (operator.WithCaller).
-	Operator(conn *tls.ConnectionState, from string) (admin.Caller, error)
+	Operator(conn *tls.ConnectionState, from string) (operator.Caller, error)
 	Rules() ([]access.Rule, error)
 	AddRule(ctx context.Context, rule access.Rule) (id int, res record.Result, err error)
 	RemoveRule(ctx context.Context, id int) (record.Result, error)
 	Tokens() ([]tokens.Token, error)
-	AddToken(ctx context.Context, in admin.NewToken) (admin.NewToken, error)
+	AddToken(ctx context.Context, in accounts.NewToken) (accounts.NewToken, error)
 	RemoveToken(ctx context.Context, name string) (record.Result, error)
 	People() ([]tokens.User, error)
-	AddPerson(ctx context.Context, name string, role tokens.Role) (admin.NewPerson, error)
-	ResetPerson(ctx context.Context, name string) (admin.NewPerson, error)
+	AddPerson(ctx context.Context, name string, role tokens.Role) (accounts.NewPerson, error)
+	ResetPerson(ctx context.Context, name string) (accounts.NewPerson, error)
 	RemovePerson(ctx context.Context, name string) (record.Result, error)
 }
 

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -93,7 +93,7 @@ func (c *Call) preview(change record.Change) error {
 }
 
 // PreviewResult returns the result of a dry run on the view.
-func (c *Call) PreviewResult(view admin.Reader, res record.Result, diff []history.ChangeEntry) ChangeResult {
+func (c *Call) PreviewResult(view operator.Reader, res record.Result, diff []history.ChangeEntry) ChangeResult {
 	if len(diff) == 1 && !diff[0].Start {
 		c.W.Header().Set("ETag", ETag(diff[0].From)) // for If-Match of the actual change
 	}

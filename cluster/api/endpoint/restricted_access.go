@@ -11,6 +11,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
@@ -31,7 +32,7 @@ func (c *Call) AccessIdentity() access.Who {
 }
 
 // Restrict returns the part of a view that the caller may see.
-func (c *Call) Restrict(view admin.Reader) admin.Reader {
+func (c *Call) Restrict(view operator.Reader) operator.Reader {
 	if !c.IsRestricted() {
 		return view
 	}
@@ -42,7 +43,7 @@ func (c *Call) Restrict(view admin.Reader) admin.Reader {
 // restrictedView only contains the zones for which the caller has an access rule. Other zones and
 // deleted zones do not exist in it. A name in an invisible child zone belongs to the parent zone.
 type restrictedView struct {
-	admin.Reader
+	operator.Reader
 	rules     *access.Snapshot
 	isVisible func(apex record.Name) bool
 }
@@ -64,7 +65,7 @@ func (v *restrictedView) Zones() iter.Seq[record.Zone] { return v.visibleZones(v
 
 // ZonesAfter returns the zones after an apex.
 func (v *restrictedView) ZonesAfter(apex record.Name) iter.Seq[record.Zone] {
-	return v.visibleZones(admin.ZonesAfter(v.Reader, apex))
+	return v.visibleZones(operator.ZonesAfter(v.Reader, apex))
 }
 
 func (v *restrictedView) visibleZones(zones iter.Seq[record.Zone]) iter.Seq[record.Zone] {
@@ -112,13 +113,13 @@ func (v *restrictedView) Recent(apex record.Name) iter.Seq[store.JournalEntry] {
 }
 
 // IsZoneVisible reports whether the view may reveal the existence of a zone.
-func IsZoneVisible(view admin.Reader, apex record.Name) bool {
+func IsZoneVisible(view operator.Reader, apex record.Name) bool {
 	v, restricted := view.(*restrictedView)
 	return !restricted || v.isVisible(apex)
 }
 
 // visibleEntries returns the history entries of visible zones.
-func visibleEntries(view admin.Reader, entries []history.ChangeEntry) []history.ChangeEntry {
+func visibleEntries(view operator.Reader, entries []history.ChangeEntry) []history.ChangeEntry {
 	if _, restricted := view.(*restrictedView); !restricted {
 		return entries
 	}
@@ -129,7 +130,7 @@ func visibleEntries(view admin.Reader, entries []history.ChangeEntry) []history.
 }
 
 // Unrestricted returns the complete view behind a restrictedView.
-func Unrestricted(view admin.Reader) admin.Reader {
+func Unrestricted(view operator.Reader) operator.Reader {
 	if v, ok := view.(*restrictedView); ok {
 		return v.Reader
 	}
@@ -180,7 +181,7 @@ func (c *Call) checkPermission(change *record.Change) error {
 
 // checkPrecondition returns an error if a precondition refers to an invisible zone. It sets the
 // zone of the precondition.
-func checkPrecondition(view admin.Reader, pre *record.Precondition) error {
+func checkPrecondition(view operator.Reader, pre *record.Precondition) error {
 	if pre.Kind == record.PreSerialIs {
 		if _, ok := record.ZoneAt(view, pre.Owner); !ok {
 			return ZoneNotFound(pre.Owner)
@@ -212,7 +213,7 @@ func (env *Env) AdminContacts() string {
 }
 
 // ZoneContaining returns the apex of the zone that contains an RRset.
-func ZoneContaining(view admin.Reader, owner record.Name, t record.Type) (record.Name, error) {
+func ZoneContaining(view operator.Reader, owner record.Name, t record.Type) (record.Name, error) {
 	z, ok := record.ZoneFor(view, owner, t)
 	if !ok {
 		return "", NotFoundf("no zone contains %s", owner)

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store/record"
@@ -79,7 +79,7 @@ func (r *Route) Check(env *Env, req *http.Request) error {
 }
 
 // Serve runs the handler for an authorized caller. The handler calls releaseSlot before a long wait.
-func (r *Route) Serve(env *Env, w http.ResponseWriter, req *http.Request, caller admin.Caller, releaseSlot func()) error {
+func (r *Route) Serve(env *Env, w http.ResponseWriter, req *http.Request, caller operator.Caller, releaseSlot func()) error {
 	err := r.handle(&Call{Env: env, W: w, R: req, Caller: caller, bodyHash: sha256.New(), ReleaseSlot: releaseSlot, Route: r, bodyLimit: r.Limit(maxBody)})
 	if errors.Is(err, errAnswered) {
 		return nil
@@ -97,7 +97,7 @@ func (r *Route) WithAdmin() *Route {
 }
 
 // variantCheck returns an error if a zone has no variant for a view.
-type variantCheck func(view admin.Reader, z record.Zone, viewName string) error
+type variantCheck func(view operator.Reader, z record.Zone, viewName string) error
 
 // AllowVariants makes a route accept the IDs of zone variants, such as example.org..office.
 func (r *Route) AllowVariants(check variantCheck) *Route {

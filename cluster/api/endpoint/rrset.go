@@ -6,6 +6,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -53,7 +54,7 @@ type currentRRset struct {
 }
 
 // findCurrentState returns the current state for all preconditions that do not hold, or nil.
-func findCurrentState(view admin.Reader, pre []record.Precondition) *currentState {
+func findCurrentState(view operator.Reader, pre []record.Precondition) *currentState {
 	out := currentState{}
 	for i := range pre {
 		p := &pre[i]
@@ -63,7 +64,7 @@ func findCurrentState(view admin.Reader, pre []record.Precondition) *currentStat
 				out.Zones = append(out.Zones, zoneSerial{z.Apex.String(), z.Serial})
 			}
 		case record.PreRRsetEquals, record.PreRRsetAbsent:
-			set, _, _ := admin.LookupRRset(view, p.Owner, p.Type)
+			set, _, _ := operator.LookupRRset(view, p.Owner, p.Type)
 			if sameRecords(p.Type, set.Data, p.Data) {
 				continue
 			}
@@ -90,7 +91,7 @@ func sameRecords(t record.Type, a, b [][]byte) bool {
 // GeneratedAddresses returns the current addresses of a POOL or ALIAS. records are the generated
 // records that clients outside of views get. A pool with weights gives each client only some of its
 // addresses, so all of them are returned.
-func GeneratedAddresses(view admin.Reader, set *record.RRset, records []record.RRset) (out []string) {
+func GeneratedAddresses(view operator.Reader, set *record.RRset, records []record.RRset) (out []string) {
 	if set.Type == record.TypePool && len(set.Data) == 1 {
 		p, err := record.ParsePool(string(set.Data[0]))
 		if from, ok := view.(admin.PoolReader); ok && err == nil && p.Weights != nil {

@@ -11,7 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/diagnose"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 	"github.com/eider-dns/eider/zonefile/wire"
@@ -67,7 +68,7 @@ func (c *Call) Submit(change record.Change) (record.Result, error) {
 	if err != nil {
 		return record.Result{}, err
 	}
-	admin.ChangeOptions{Confirm: options.Confirm}.Mark(&change)
+	operator.ChangeOptions{Confirm: options.Confirm}.Mark(&change)
 	if IsPreview(c.R) {
 		if err := c.checkPermission(&change); err != nil {
 			return record.Result{}, err
@@ -83,8 +84,8 @@ func (c *Call) Submit(change record.Change) (record.Result, error) {
 }
 
 // ChangeOptions returns the options of the request for its change.
-func (c *Call) ChangeOptions() (admin.ChangeOptions, error) {
-	options, err := admin.ParseChangeOptions(c.R.URL.Query())
+func (c *Call) ChangeOptions() (operator.ChangeOptions, error) {
+	options, err := operator.ParseChangeOptions(c.R.URL.Query())
 	if err != nil {
 		err = Invalidf("%v", err)
 	}
@@ -110,7 +111,7 @@ func (c *Call) warnAboutRecords(ops []record.Op) {
 			}
 			warning := zonefile.TextWarning(op.Type, data)
 			if warning == "" && view != nil {
-				warning = admin.LikelyMistake(view, op.Owner, op.Type, data)
+				warning = diagnose.LikelyMistake(view, op.Owner, op.Type, data)
 			}
 			if warning != "" {
 				c.SetWarning(warning)
@@ -244,7 +245,7 @@ func (c *Call) ShouldRetry(err error) bool {
 // EditVersioned submits the change that build returns for settings with a version counter, such as
 // templates. If they change at the same time, build is called again. Nothing is submitted if the
 // change has no ops.
-func (c *Call) EditVersioned(ctx context.Context, kind string, build func(admin.Reader) (record.Change, error)) error {
+func (c *Call) EditVersioned(ctx context.Context, kind string, build func(operator.Reader) (record.Change, error)) error {
 	propose := func(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 		if len(changes[0].Ops) == 0 {
 			return []record.Result{{Status: record.Unchanged}}, nil

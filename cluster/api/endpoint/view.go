@@ -6,14 +6,15 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
 
 // OpenView returns the current state as the caller may see it. It contains every change that any
 // node has acknowledged. If no leader confirms that within readWait, it is the state of this node,
 // and the response says so.
-func (c *Call) OpenView() (admin.Reader, error) {
+func (c *Call) OpenView() (operator.Reader, error) {
 	view, confirmed, err := c.openViewWithin(readWait)
 	if err == nil && !confirmed {
 		c.W.Header().Set("Eider-Stale", staleness(c.Backend.Status()))
@@ -22,7 +23,7 @@ func (c *Call) OpenView() (admin.Reader, error) {
 }
 
 // openViewWithin waits up to the given time for a leader to confirm the view.
-func (c *Call) openViewWithin(wait time.Duration) (view admin.Reader, confirmed bool, err error) {
+func (c *Call) openViewWithin(wait time.Duration) (view operator.Reader, confirmed bool, err error) {
 	ctx, cancel := context.WithTimeout(c.R.Context(), wait)
 	defer cancel()
 	if view, confirmed, err = c.Backend.View(ctx); err != nil {
@@ -32,7 +33,7 @@ func (c *Call) openViewWithin(wait time.Duration) (view admin.Reader, confirmed 
 }
 
 // findZone returns the zone in the path.
-func (c *Call) findZone(view admin.Reader) (record.Zone, error) {
+func (c *Call) findZone(view operator.Reader) (record.Zone, error) {
 	apex, viewName, err := ParseVariantID(c.R.PathValue("zone"))
 	if err != nil {
 		return record.Zone{}, err
@@ -52,7 +53,7 @@ func (c *Call) findZone(view admin.Reader) (record.Zone, error) {
 // OpenLocalZone is like OpenZone, but does not ask the leader if this node has the zone. It is for
 // changes that are evaluated when they are applied. Asking the leader took half of the time of a
 // change.
-func (c *Call) OpenLocalZone() (view admin.Reader, z record.Zone, err error) {
+func (c *Call) OpenLocalZone() (view operator.Reader, z record.Zone, err error) {
 	if view = c.Backend.Here(); view != nil {
 		view = c.Restrict(view)
 		if z, err = c.findZone(view); err == nil {
@@ -64,7 +65,7 @@ func (c *Call) OpenLocalZone() (view admin.Reader, z record.Zone, err error) {
 }
 
 // OpenZone returns the zone in the path and its view, which the caller must close.
-func (c *Call) OpenZone() (view admin.Reader, z record.Zone, err error) {
+func (c *Call) OpenZone() (view operator.Reader, z record.Zone, err error) {
 	if view, err = c.OpenView(); err != nil {
 		return nil, z, err
 	}
@@ -110,7 +111,7 @@ func (c *Call) CatchUp() error {
 }
 
 // OnView returns a handler that calls h with the result of Call.OpenView.
-func OnView(h func(*Call, admin.Reader) error) func(*Call) error {
+func OnView(h func(*Call, operator.Reader) error) func(*Call) error {
 	return func(c *Call) error {
 		view, err := c.OpenView()
 		if err != nil {
@@ -122,7 +123,7 @@ func OnView(h func(*Call, admin.Reader) error) func(*Call) error {
 }
 
 // OnZone returns a handler that calls h with the result of Call.OpenZone.
-func OnZone(h func(*Call, admin.Reader, record.Zone) error) func(*Call) error {
+func OnZone(h func(*Call, operator.Reader, record.Zone) error) func(*Call) error {
 	return func(c *Call) error {
 		view, z, err := c.OpenZone()
 		if err != nil {
@@ -134,4 +135,4 @@ func OnZone(h func(*Call, admin.Reader, record.Zone) error) func(*Call) error {
 }
 
 // staleness returns the number of seconds since the last contact with a leader, as text.
-func staleness(st admin.NodeStatus) string { return strconv.Itoa(max(int(st.Staleness), 0)) }
+func staleness(st monitor.NodeStatus) string { return strconv.Itoa(max(int(st.Staleness), 0)) }

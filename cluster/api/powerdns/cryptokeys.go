@@ -6,9 +6,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -84,12 +85,12 @@ func (b *cryptoKeyBody) dnssecSetting() (string, error) {
 }
 
 // cryptoKeys returns the keys of a zone, or none if the zone is not signed.
-func cryptoKeys(view admin.Reader, z record.Zone) []cryptoKey {
+func cryptoKeys(view operator.Reader, z record.Zone) []cryptoKey {
 	list := []cryptoKey{}
 	if !isSigned(view, z.Apex) {
 		return list
 	}
-	keys, _, _ := admin.LookupRRset(view, z.Apex, record.TypeDNSKEY)
+	keys, _, _ := operator.LookupRRset(view, z.Apex, record.TypeDNSKEY)
 	publishedKeys := keys.Data
 	hasZSK := false // with separate KSK and ZSK
 	for n := record.ZoneKey; n < record.ZoneKey+record.MaxZoneKeys; n++ {
@@ -120,12 +121,12 @@ func cryptoKeys(view admin.Reader, z record.Zone) []cryptoKey {
 	return list
 }
 
-func getCryptoKeys(c *endpoint.Call, view admin.Reader, z record.Zone) error {
+func getCryptoKeys(c *endpoint.Call, view operator.Reader, z record.Zone) error {
 	return c.WriteJSON(http.StatusOK, cryptoKeys(view, z))
 }
 
 // findKey returns the key in the path.
-func findKey(c *endpoint.Call, view admin.Reader, z record.Zone) (cryptoKey, error) {
+func findKey(c *endpoint.Call, view operator.Reader, z record.Zone) (cryptoKey, error) {
 	for _, k := range cryptoKeys(view, z) {
 		if strconv.Itoa(k.ID) == c.R.PathValue("id") {
 			return k, nil
@@ -134,7 +135,7 @@ func findKey(c *endpoint.Call, view admin.Reader, z record.Zone) (cryptoKey, err
 	return cryptoKey{}, endpoint.NotFoundf("%s has no such key", z.Apex)
 }
 
-func getCryptoKey(c *endpoint.Call, view admin.Reader, z record.Zone) error {
+func getCryptoKey(c *endpoint.Call, view operator.Reader, z record.Zone) error {
 	k, err := findKey(c, view, z)
 	if err != nil {
 		return err
@@ -152,7 +153,7 @@ func postCryptoKey(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
-	err = editZone(c, func(view admin.Reader, z record.Zone) (change record.Change, err error) {
+	err = editZone(c, func(view operator.Reader, z record.Zone) (change record.Change, err error) {
 		if isSigned(view, z.Apex) {
 			return change, endpoint.Invalidf("%s is signed already; the cluster replaces its keys automatically, or when you run `eider dnssec roll`", z.Apex)
 		}
@@ -197,7 +198,7 @@ func putCryptoKey(c *endpoint.Call) error {
 // deleteCryptoKey disables DNSSEC for a zone, whichever key is in the path. The signatures stay
 // until no resolver expects them.
 func deleteCryptoKey(c *endpoint.Call) error {
-	err := editZone(c, func(view admin.Reader, z record.Zone) (change record.Change, err error) {
+	err := editZone(c, func(view operator.Reader, z record.Zone) (change record.Change, err error) {
 		if _, err := findKey(c, view, z); err != nil {
 			return change, err
 		}
@@ -211,7 +212,7 @@ func deleteCryptoKey(c *endpoint.Call) error {
 
 // setDNSSEC returns the change of the zone setting dnssec. It requires that the setting is still as
 // in the view.
-func setDNSSEC(view admin.Reader, z record.Zone, policy string) (record.Change, error) {
-	ops, err := admin.ParseZoneSettings(z.Apex, []string{"dnssec=" + policy})
+func setDNSSEC(view operator.Reader, z record.Zone, policy string) (record.Change, error) {
+	ops, err := zoneconfig.ParseSettings(z.Apex, []string{"dnssec=" + policy})
 	return record.Change{Pre: []record.Precondition{settingUnchanged(view, z.Apex, record.ZoneDNSSEC)}, Ops: ops}, err
 }

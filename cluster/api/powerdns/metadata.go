@@ -8,8 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -36,7 +37,7 @@ const (
 	customPrefix = "X-"
 )
 
-func metadataOf(view admin.Reader, apex record.Name, kind string) []string {
+func metadataOf(view operator.Reader, apex record.Name, kind string) []string {
 	original := clientDataOf(view, apex).Metadata[kind]
 	switch kind {
 	case kindPrefixes, kindKeys:
@@ -62,7 +63,7 @@ func inClientOrder(values, original []string, normalize func(text string) string
 	return append(out, values...)
 }
 
-func getAllMetadata(c *endpoint.Call, view admin.Reader, z record.Zone) error {
+func getAllMetadata(c *endpoint.Call, view operator.Reader, z record.Zone) error {
 	out := []metadata{}
 	kinds := slices.AppendSeq([]string{kindPrefixes, kindNotify, kindKeys}, maps.Keys(clientDataOf(view, z.Apex).Metadata))
 	slices.Sort(kinds)
@@ -74,7 +75,7 @@ func getAllMetadata(c *endpoint.Call, view admin.Reader, z record.Zone) error {
 	return c.WriteJSON(http.StatusOK, out)
 }
 
-func getMetadata(c *endpoint.Call, view admin.Reader, z record.Zone) error {
+func getMetadata(c *endpoint.Call, view operator.Reader, z record.Zone) error {
 	kind := strings.ToUpper(c.R.PathValue("kind"))
 	return c.WriteJSON(http.StatusOK, metadata{"Metadata", kind, metadataOf(view, z.Apex, kind)})
 }
@@ -135,7 +136,7 @@ func setMetadata(c *endpoint.Call, kind string, update func(existing []string) [
 	if kind != kindPrefixes && kind != kindKeys && kind != kindNotify && (!strings.HasPrefix(kind, customPrefix) || len(kind) == len(customPrefix)) {
 		return nil, endpoint.Invalidf("Unsupported metadata kind '%.80s'; valid kinds: %s, %s, %s and names that begin with %s", kind, kindPrefixes, kindKeys, kindNotify, customPrefix)
 	}
-	err = editZone(c, func(view admin.Reader, z record.Zone) (record.Change, error) {
+	err = editZone(c, func(view operator.Reader, z record.Zone) (record.Change, error) {
 		values := update(metadataOf(view, z.Apex, kind))
 		saved, err := clientDataOf(view, z.Apex).withMetadata(kind, values).saveChange(view, z.Apex)
 		if err != nil {
@@ -174,7 +175,7 @@ func (k clientData) withMetadata(kind string, values []string) clientData {
 }
 
 // saveChange returns the change that stores the data with a zone.
-func (k clientData) saveChange(view admin.Reader, apex record.Name) (record.Change, error) {
+func (k clientData) saveChange(view operator.Reader, apex record.Name) (record.Change, error) {
 	c := record.Change{Pre: []record.Precondition{settingUnchanged(view, apex, record.ZoneClient)}}
 	op := record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneClient}
 	value, err := json.Marshal(k)
@@ -194,7 +195,7 @@ func (k clientData) saveChange(view admin.Reader, apex record.Name) (record.Chan
 
 // alsoNotify returns the servers that are notified in addition to the name servers of a zone, as
 // ADDR or ADDR:PORT.
-func alsoNotify(view admin.Reader, apex record.Name) []string {
+func alsoNotify(view operator.Reader, apex record.Name) []string {
 	out := []string{}
 	setting, err := notify.Decode(view.ZoneSetting(apex, record.ZoneNotify))
 	if err != nil {
@@ -224,7 +225,7 @@ func normalizeAddress(text string) string {
 
 // setAlsoNotify replaces the additional servers to notify. Servers that are configured already keep
 // their TSIG key, which the PowerDNS API cannot express.
-func setAlsoNotify(view admin.Reader, apex record.Name, values []string) (c record.Change, err error) {
+func setAlsoNotify(view operator.Reader, apex record.Name, values []string) (c record.Change, err error) {
 	existing, err := notify.Decode(view.ZoneSetting(apex, record.ZoneNotify))
 	if err != nil {
 		return c, endpoint.Invalidf("notify: %v", err)
@@ -247,7 +248,7 @@ func setAlsoNotify(view admin.Reader, apex record.Name, values []string) (c reco
 	case existing.Only:
 		text = "only:" + text
 	}
-	ops, err := admin.ParseZoneSettings(apex, []string{"notify=" + text})
+	ops, err := zoneconfig.ParseSettings(apex, []string{"notify=" + text})
 	if err != nil {
 		return c, endpoint.Invalidf("%s: %v", kindNotify, err)
 	}

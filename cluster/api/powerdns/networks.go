@@ -5,8 +5,9 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -34,9 +35,9 @@ type networkBody struct {
 }
 
 // listNetworks returns the networks of all views, sorted.
-func listNetworks(view admin.Reader) []network {
+func listNetworks(view operator.Reader) []network {
 	out := []network{}
-	for _, v := range admin.ClientViews(view) {
+	for _, v := range zoneconfig.ClientViews(view) {
 		for _, p := range v.Prefixes {
 			out = append(out, network{p, v.Name})
 		}
@@ -45,7 +46,7 @@ func listNetworks(view admin.Reader) []network {
 	return out
 }
 
-func getNetworks(c *endpoint.Call, view admin.Reader) error {
+func getNetworks(c *endpoint.Call, view operator.Reader) error {
 	return c.WriteJSON(http.StatusOK, networkList{listNetworks(view)})
 }
 
@@ -92,14 +93,14 @@ func putNetwork(c *endpoint.Call) error {
 	oldView := ""
 	ctx, cancel := c.WriteContext()
 	defer cancel()
-	err = c.EditVersioned(admin.WithCaller(ctx, c.Caller), "views", func(view admin.Reader) (record.Change, error) {
+	err = c.EditVersioned(operator.WithCaller(ctx, c.Caller), "views", func(view operator.Reader) (record.Change, error) {
 		oldView = ""
 		for _, n := range listNetworks(view) {
 			if n.Network == p {
 				oldView = n.View
 			}
 		}
-		return admin.SetPrefixView(view, p, *body.View)
+		return zoneconfig.SetPrefixView(view, p, *body.View)
 	})
 	if err != nil {
 		return endpoint.AccessError(err)

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -111,12 +111,12 @@ func escapeLineEnds(text string) string {
 // zoneNotes reads the comments and disabled records of a zone. It is nil until all nodes support
 // them.
 type zoneNotes struct {
-	view        admin.Reader
+	view        operator.Reader
 	apex        record.Name
 	carriedOver bool // the change contains comments that were read from the view
 }
 
-func zoneNotesOf(view admin.Reader, apex record.Name) *zoneNotes {
+func zoneNotesOf(view operator.Reader, apex record.Name) *zoneNotes {
 	if !supportsNotes(view) {
 		return nil
 	}
@@ -154,7 +154,7 @@ func (z *zoneNotes) commentsAfter(op *record.Op, kind string, set *rrset, commen
 // exist.
 func (z *zoneNotes) ttlOf(op *record.Op) uint32 {
 	if z != nil {
-		if set, _, ok := admin.LookupRRset(z.view, op.Owner, op.Type); ok && len(set.Data) > 0 {
+		if set, _, ok := operator.LookupRRset(z.view, op.Owner, op.Type); ok && len(set.Data) > 0 {
 			return set.TTL
 		}
 		if note := z.view.NoteOf(z.apex, op.Owner, op.Type); len(note.Disabled) > 0 {

@@ -3,7 +3,7 @@ package powerdns
 import (
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -20,7 +20,7 @@ func (n *annotatedRRset) isPlaceholderNS(apex record.Name) bool {
 	if n.Type != record.TypeNS || len(n.Data) != 1 || !n.Owner.Equal(apex) || !slices.Contains(n.note.Comments, placeholderMark) {
 		return false
 	}
-	defaults, err := admin.DefaultZoneData(apex)
+	defaults, err := zoneconfig.DefaultZoneData(apex)
 	return err == nil && record.EqualRData(record.TypeNS, n.Data[0], defaults[1])
 }
 
@@ -35,16 +35,16 @@ func keepNameServer(apex record.Name, ops []record.Op, notes *zoneNotes) ([]reco
 	if notes == nil || lastNS < 0 || ops[lastNS].Kind != record.OpRemoveRRset {
 		return ops, nil
 	}
-	data, err := admin.DefaultZoneData(apex)
+	data, err := zoneconfig.DefaultZoneData(apex)
 	if err != nil {
 		return nil, err
 	}
 	note, err := markPlaceholder(apex)
-	add := record.Op{Kind: record.OpReplaceRRset, Zone: apex, Owner: apex, Type: record.TypeNS, TTL: admin.DefaultTTL, Data: data[1:]}
+	add := record.Op{Kind: record.OpReplaceRRset, Zone: apex, Owner: apex, Type: record.TypeNS, TTL: zoneconfig.DefaultTTL, Data: data[1:]}
 	return append(ops, add, note), err
 }
 
 // markPlaceholder returns the op that marks the NS RRset of a zone as a placeholder.
 func markPlaceholder(apex record.Name) (record.Op, error) {
-	return record.NoteOp(apex, apex, record.TypeNS, admin.DefaultTTL, []record.Comment{placeholderMark}, nil)
+	return record.NoteOp(apex, apex, record.TypeNS, zoneconfig.DefaultTTL, []record.Comment{placeholderMark}, nil)
 }

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -97,7 +97,7 @@ type annotatedRRset struct {
 // annotatedRRsets returns the RRsets of a zone in canonical order, starting at a name. Without a
 // name, the SOA comes first. It omits records that the cluster generates, since clients delete
 // records that they do not know.
-func annotatedRRsets(view admin.Reader, z record.Zone, from record.Name) iter.Seq[annotatedRRset] {
+func annotatedRRsets(view operator.Reader, z record.Zone, from record.Name) iter.Seq[annotatedRRset] {
 	return func(yield func(annotatedRRset) bool) {
 		next, stop := iter.Pull(view.Notes(z.Apex, from))
 		defer stop()
@@ -105,7 +105,7 @@ func annotatedRRsets(view admin.Reader, z record.Zone, from record.Name) iter.Se
 		isSOA := func(s *record.RRset) bool {
 			return from == "" && s.Type == record.TypeSOA && s.Owner.Equal(z.Apex)
 		}
-		for set, addresses := range draft.Written(draft.MadeOf(view, z.Apex).Without(z.Apex, view.RRsets(z.ID, from))) {
+		for set, addresses := range draft.Written(draft.GeneratedIn(view, z.Apex).Without(z.Apex, view.RRsets(z.ID, from))) {
 			if len(set.Data) == 0 {
 				continue // only signatures
 			}
@@ -147,7 +147,7 @@ func annotatedRRsets(view admin.Reader, z record.Zone, from record.Name) iter.Se
 
 // annotationsOnly returns the RRsets of a zone that have comments or disabled records, without
 // their served records.
-func annotationsOnly(view admin.Reader, z record.Zone) iter.Seq[annotatedRRset] {
+func annotationsOnly(view operator.Reader, z record.Zone) iter.Seq[annotatedRRset] {
 	return func(yield func(annotatedRRset) bool) {
 		for set := range view.Notes(z.Apex, "") {
 			if !isHidden(&set.Note) && !yield(annotatedRRset{RRset: set.RRset, note: set.Note}) {

@@ -5,8 +5,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 	"github.com/eider-dns/eider/zonefile/wire"
@@ -78,7 +79,7 @@ var errNoRRsets = endpoint.Invalidf(`No rrsets given in update request: expected
 
 // supportsNotes reports whether all nodes support comments and disabled records. Before, there are
 // none, and changes only mention them if the client does.
-func supportsNotes(view admin.Reader) bool {
+func supportsNotes(view operator.Reader) bool {
 	level := view.Setting(record.SettingLevel)
 	return len(level) == 2 && binary.BigEndian.Uint16(level) >= notesLevel
 }
@@ -173,7 +174,7 @@ func (set *rrset) checkComplete(op *record.Op, kind string) error {
 	case kind != "REPLACE" && len(set.Records) != 1:
 		return endpoint.Invalidf("RRset %s IN %s: %s requires exactly one record", set.Name, set.Type, kind)
 	case !set.TTL.sent:
-		op.TTL = admin.DefaultTTL // for a new RRset
+		op.TTL = zoneconfig.DefaultTTL // for a new RRset
 	}
 	return nil
 }

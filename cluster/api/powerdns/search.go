@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -77,7 +77,7 @@ func (s *server) getSearch(c *endpoint.Call) error {
 // search is the state of one search.
 type search struct {
 	c        *endpoint.Call
-	view     admin.Reader
+	view     operator.Reader
 	match    func(string) bool
 	limit    int
 	deadline time.Time

@@ -3,8 +3,8 @@ package powerdns
 import (
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -28,7 +28,7 @@ var knownSOAEdits = []string{"", "NONE", "EPOCH", "INCREMENT-WEEKS", "INCEPTION-
 
 // soaEditAPI returns the soa_edit_api of a zone. It is the client's spelling if that still matches
 // the serial policy.
-func soaEditAPI(view admin.Reader, apex record.Name) string {
+func soaEditAPI(view operator.Reader, apex record.Name) string {
 	name := soaEditName(record.SerialPolicy(view.ZoneSetting(apex, record.ZoneSerialPolicy)))
 	if original := clientDataOf(view, apex).SOAEditAPI; original != nil && soaEditName(soaEditPolicies[strings.ToUpper(*original)]) == name {
 		return *original

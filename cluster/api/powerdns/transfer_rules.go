@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -32,7 +32,7 @@ func transferEntries(r *access.Rule) (out []string) {
 }
 
 // transferList returns one of the lists for a zone.
-func transferList(view admin.Reader, apex record.Name, byKey bool) []string {
+func transferList(view operator.Reader, apex record.Name, byKey bool) []string {
 	out := []string{}
 	for _, r := range access.RulesIn(view) {
 		if isTransferRule(&r, apex, byKey) {
@@ -45,7 +45,7 @@ func transferList(view admin.Reader, apex record.Name, byKey bool) []string {
 
 // setTransferList returns the change of access rules that makes them match a list. Rules that also
 // allow other operations are not changed, so their entries must be in the list.
-func setTransferList(view admin.Reader, apex record.Name, byKey bool, values []string) (record.Change, error) {
+func setTransferList(view operator.Reader, apex record.Name, byKey bool, values []string) (record.Change, error) {
 	missing := map[string]bool{}
 	var entries []string
 	for _, text := range values {

@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -26,7 +26,7 @@ type tsigKeyBody struct {
 }
 
 // newTSIGKey returns a key under the name that the client sent, since Terraform compares it.
-func newTSIGKey(k admin.Key, sentName string) tsigKey {
+func newTSIGKey(k client.Key, sentName string) tsigKey {
 	name := strings.TrimSuffix(sentName, ".")
 	return tsigKey{"TSIGKey", name + ".", name, k.Algorithm, k.Secret}
 }
@@ -49,7 +49,7 @@ func getKeys(c *endpoint.Call) error {
 	}
 	out := []tsigKey{}
 	for _, k := range keys {
-		out = append(out, newTSIGKey(admin.Key{Algorithm: k.Algorithm}, k.Name))
+		out = append(out, newTSIGKey(client.Key{Algorithm: k.Algorithm}, k.Name))
 	}
 	return c.WriteJSON(http.StatusOK, out)
 }
@@ -79,7 +79,7 @@ func postKey(c *endpoint.Call) error {
 	}
 	ctx, cancel := c.WriteContext()
 	defer cancel()
-	key, err := c.Backend.AddKey(ctx, c.Caller, admin.Key{Name: body.Name, Algorithm: body.Algorithm, Secret: body.Key})
+	key, err := c.Backend.AddKey(ctx, c.Caller, client.Key{Name: body.Name, Algorithm: body.Algorithm, Secret: body.Key})
 	if err != nil {
 		return endpoint.KeyError(err)
 	}

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -16,7 +16,7 @@ import (
 
 // variantEdit computes the VIEW records for a change of a variant.
 type variantEdit struct {
-	view     admin.Reader
+	view     operator.Reader
 	zone     record.Zone
 	viewName string
 
@@ -33,7 +33,7 @@ func (e *variantEdit) patch(sets []rrset) (ops []record.Op, err error) {
 	}
 	for _, key := range slices.Sorted(maps.Keys(requested)) {
 		n := nameDataAt(e.view, e.zone, requested[key][0].Owner)
-		wanted := slices.Clone(record.SeenInView(e.viewName, n.sets, n.viewData))
+		wanted := slices.Clone(record.RRsetsInView(e.viewName, n.sets, n.viewData))
 		for i := range requested[key] {
 			wanted = applyOp(wanted, &requested[key][i])
 		}
@@ -143,9 +143,9 @@ func (e *variantEdit) appendOps(ops []record.Op, n *nameData, wanted []record.RR
 			wanted = append(wanted, set)
 		}
 	}
-	next, unsupported := record.InsteadInView(e.viewName, n.sets, wanted)
+	next, unsupported := record.ViewOverrides(e.viewName, n.sets, wanted)
 	if len(unsupported) > 0 {
-		return nil, endpoint.Invalidf("%s: %v", n.owner, record.MayBeInView(unsupported[0].Type))
+		return nil, endpoint.Invalidf("%s: %v", n.owner, record.CheckViewType(unsupported[0].Type))
 	}
 	var current, others [][]byte
 	for _, d := range n.viewData {

@@ -7,8 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -16,7 +17,7 @@ func patchVariant(c *endpoint.Call, body *patchBody, viewName string) (z record.
 	if body.RRsets == nil {
 		return z, res, errNoRRsets
 	}
-	res, err = editOpenedZone(c, c.OpenZone, func(view admin.Reader, current record.Zone) (change record.Change, err error) {
+	res, err = editOpenedZone(c, c.OpenZone, func(view operator.Reader, current record.Zone) (change record.Change, err error) {
 		z = current
 		edit := variantEdit{view: view, zone: z, viewName: viewName}
 		change.Ops, err = edit.patch(body.RRsets)
@@ -27,7 +28,7 @@ func patchVariant(c *endpoint.Call, body *patchBody, viewName string) (z record.
 }
 
 // variantChange returns the change that applies the request to a variant.
-func (b *zoneBody) variantChange(view admin.Reader, z record.Zone, viewName string) (change record.Change, err error) {
+func (b *zoneBody) variantChange(view operator.Reader, z record.Zone, viewName string) (change record.Change, err error) {
 	if change, err = b.saveVariant(view, z.Apex, viewName, false); err != nil || b.RRsets == nil {
 		return change, err
 	}
@@ -44,7 +45,7 @@ func addContentOps(change record.Change, z record.Zone, ops []record.Op) record.
 
 // saveVariant returns the change that stores the settings of a variant. They only matter to API
 // clients.
-func (b *zoneBody) saveVariant(view admin.Reader, apex record.Name, viewName string, created bool) (change record.Change, err error) {
+func (b *zoneBody) saveVariant(view operator.Reader, apex record.Name, viewName string, created bool) (change record.Change, err error) {
 	if err := b.checkViewSettings(view, apex); err != nil {
 		return change, err
 	}
@@ -72,7 +73,7 @@ func (b *zoneBody) saveVariant(view admin.Reader, apex record.Name, viewName str
 }
 
 // checkViewSettings rejects settings that cannot differ between views.
-func (b *zoneBody) checkViewSettings(view admin.Reader, apex record.Name) error {
+func (b *zoneBody) checkViewSettings(view operator.Reader, apex record.Name) error {
 	hasEntries := func(list *[]string) bool { return list != nil && len(*list) > 0 }
 	value := func(s *string) string {
 		if s == nil {
@@ -121,7 +122,7 @@ func postVariant(c *endpoint.Call, b *zoneBody, zone, viewName string) error {
 		return err
 	}
 	c.R.SetPathValue("zone", formatVariantID(apex, viewName))
-	_, err = editOpenedZone(c, zoneOpener(c, apex), func(view admin.Reader, z record.Zone) (record.Change, error) {
+	_, err = editOpenedZone(c, zoneOpener(c, apex), func(view operator.Reader, z record.Zone) (record.Change, error) {
 		exists := hasVariant(view, z, viewName)
 		if exists && c.R.Header.Get("Idempotency-Key") == "" {
 			return record.Change{}, endpoint.Errorf(http.StatusConflict, "Conflict: the zone %s already exists", variantName(apex, viewName))
@@ -144,7 +145,7 @@ func postVariant(c *endpoint.Call, b *zoneBody, zone, viewName string) error {
 	return writeZone(c, http.StatusCreated, view, z)
 }
 
-func (b *zoneBody) createVariant(view admin.Reader, z record.Zone, viewName string) (change record.Change, err error) {
+func (b *zoneBody) createVariant(view operator.Reader, z record.Zone, viewName string) (change record.Change, err error) {
 	sets, servers, err := b.initialContent(z.Apex)
 	if err != nil {
 		return change, err
@@ -154,7 +155,7 @@ func (b *zoneBody) createVariant(view admin.Reader, z record.Zone, viewName stri
 	}
 	edit, replaceAll := variantEdit{view: view, zone: z, viewName: viewName}, len(sets) > 0
 	if len(servers) > 0 {
-		ns := rrset{Name: formatName(z.Apex), Type: "NS", TTL: numberOf(uint32(admin.DefaultTTL)), ChangeType: "REPLACE"}
+		ns := rrset{Name: formatName(z.Apex), Type: "NS", TTL: numberOf(uint32(zoneconfig.DefaultTTL)), ChangeType: "REPLACE"}
 		if set := view.Get(z.ID, z.Apex.Key(), record.TypeNS); set != nil {
 			ns.TTL = numberOf(set.TTL())
 		}
@@ -172,7 +173,7 @@ func (b *zoneBody) createVariant(view admin.Reader, z record.Zone, viewName stri
 	if err != nil || hasView(view, viewName) {
 		return addContentOps(change, z, ops), err
 	}
-	created, err := admin.SetClientView(view, record.ClientView{Name: viewName})
+	created, err := zoneconfig.SetClientView(view, record.ClientView{Name: viewName})
 	if err != nil {
 		return change, endpoint.Invalidf("%v", err)
 	}
@@ -183,9 +184,9 @@ func (b *zoneBody) createVariant(view admin.Reader, z record.Zone, viewName stri
 
 // deleteVariant deletes a variant. Clients of the view then get the default records.
 func deleteVariant(c *endpoint.Call, viewName string) error {
-	err := editZone(c, func(view admin.Reader, z record.Zone) (record.Change, error) {
+	err := editZone(c, func(view operator.Reader, z record.Zone) (record.Change, error) {
 		change, err := clientDataOf(view, z.Apex).withVariant(viewName, nil).saveChange(view, z.Apex)
-		change.Ops = append(admin.RemoveViewRecords(endpoint.Unrestricted(view), z, viewName), change.Ops...)
+		change.Ops = append(zoneconfig.RemoveViewRecords(endpoint.Unrestricted(view), z, viewName), change.Ops...)
 		return change, err
 	})
 	if err != nil {
@@ -200,9 +201,9 @@ func deleteVariant(c *endpoint.Call, viewName string) error {
 func removeUnusedView(c *endpoint.Call, viewName string) {
 	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.MaxServedWait)
 	defer cancel()
-	_ = c.EditVersioned(ctx, "views", func(view admin.Reader) (unchanged record.Change, err error) {
-		for _, v := range admin.ClientViews(view) {
-			if v.Name == viewName && (len(v.Prefixes) > 0 || v.Placed()) {
+	_ = c.EditVersioned(ctx, "views", func(view operator.Reader) (unchanged record.Change, err error) {
+		for _, v := range zoneconfig.ClientViews(view) {
+			if v.Name == viewName && (len(v.Prefixes) > 0 || v.HasLocations()) {
 				return unchanged, nil
 			}
 		}
@@ -211,6 +212,6 @@ func removeUnusedView(c *endpoint.Call, viewName string) {
 				return unchanged, nil
 			}
 		}
-		return admin.RemoveClientView(view, viewName)
+		return zoneconfig.RemoveClientView(view, viewName)
 	})
 }

@@ -5,8 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -40,25 +41,25 @@ func pathViewName(c *endpoint.Call) string {
 }
 
 // checkVariant returns an error if a zone has no variant for a view.
-func checkVariant(view admin.Reader, z record.Zone, viewName string) error {
+func checkVariant(view operator.Reader, z record.Zone, viewName string) error {
 	if !hasVariant(view, z, viewName) {
 		return endpoint.ZoneNotFound(variantName(z.Apex, viewName))
 	}
 	return nil
 }
 
-func hasVariant(view admin.Reader, z record.Zone, viewName string) bool {
-	return hasView(view, viewName) && (clientDataOf(view, z.Apex).Variants[viewName].Created || admin.HasViewRecords(endpoint.Unrestricted(view), z, viewName))
+func hasVariant(view operator.Reader, z record.Zone, viewName string) bool {
+	return hasView(view, viewName) && (clientDataOf(view, z.Apex).Variants[viewName].Created || zoneconfig.HasViewRecords(endpoint.Unrestricted(view), z, viewName))
 }
 
-func hasView(view admin.Reader, name string) bool {
-	return slices.ContainsFunc(admin.ClientViews(view), func(v record.ClientView) bool { return v.Name == name })
+func hasView(view operator.Reader, name string) bool {
+	return slices.ContainsFunc(zoneconfig.ClientViews(view), func(v record.ClientView) bool { return v.Name == name })
 }
 
 // createdVariants returns the views whose variants were created by API clients. Lists of zones only
 // contain these: clients that do not know variants would mistake their records for the default
 // ones.
-func createdVariants(view admin.Reader, z record.Zone) (list []string) {
+func createdVariants(view operator.Reader, z record.Zone) (list []string) {
 	for viewName, v := range clientDataOf(view, z.Apex).Variants {
 		if v.Created && hasView(view, viewName) {
 			list = append(list, viewName)
@@ -69,7 +70,7 @@ func createdVariants(view admin.Reader, z record.Zone) (list []string) {
 }
 
 // variantInfo returns the summary of a zone, or of its variant for a view.
-func variantInfo(view admin.Reader, z record.Zone, viewName string) zoneInfo {
+func variantInfo(view operator.Reader, z record.Zone, viewName string) zoneInfo {
 	info := newZoneInfo(view, z)
 	if viewName != "" {
 		k := clientDataOf(view, z.Apex)
@@ -102,10 +103,10 @@ type nameData struct {
 }
 
 // eachName returns the names of a zone in canonical order, starting at a name.
-func eachName(view admin.Reader, z record.Zone, from record.Name) iter.Seq[*nameData] {
+func eachName(view operator.Reader, z record.Zone, from record.Name) iter.Seq[*nameData] {
 	return func(yield func(*nameData) bool) {
 		n := new(nameData)
-		for set, addresses := range draft.Written(draft.MadeOf(view, z.Apex).Without(z.Apex, view.RRsets(z.ID, from))) {
+		for set, addresses := range draft.Written(draft.GeneratedIn(view, z.Apex).Without(z.Apex, view.RRsets(z.ID, from))) {
 			if len(set.Data) == 0 {
 				continue // only signatures
 			}
@@ -128,7 +129,7 @@ func eachName(view admin.Reader, z record.Zone, from record.Name) iter.Seq[*name
 }
 
 // nameDataAt returns the records of a name, which may have none.
-func nameDataAt(view admin.Reader, z record.Zone, owner record.Name) *nameData {
+func nameDataAt(view operator.Reader, z record.Zone, owner record.Name) *nameData {
 	for n := range eachName(view, z, owner) {
 		if n.owner.Equal(owner) {
 			return n
@@ -140,10 +141,10 @@ func nameDataAt(view admin.Reader, z record.Zone, owner record.Name) *nameData {
 
 // rrsetsInView returns the RRsets that clients of a view get. Default records have the text form of
 // the client that sent them. Comments and disabled records belong to the zone, not to the view.
-func rrsetsInView(view admin.Reader, z record.Zone, from record.Name, viewName string) iter.Seq[annotatedRRset] {
+func rrsetsInView(view operator.Reader, z record.Zone, from record.Name, viewName string) iter.Seq[annotatedRRset] {
 	return func(yield func(annotatedRRset) bool) {
 		for n := range eachName(view, z, from) {
-			for _, set := range record.SeenInView(viewName, n.sets, n.viewData) {
+			for _, set := range record.RRsetsInView(viewName, n.sets, n.viewData) {
 				annotated := annotatedRRset{RRset: set}
 				if set.Owner == "" {
 					annotated.Owner = n.owner
@@ -156,8 +157,8 @@ func rrsetsInView(view admin.Reader, z record.Zone, from record.Name, viewName s
 					_, annotated.note.Comments = SplitComments(note.Comments)
 					annotated.note.Disabled = nil
 				}
-				if set.Type.Maker() && set.Owner != "" {
-					annotated.generated = endpoint.GeneratedAddresses(view, &set, slices.DeleteFunc(record.SeenInView(viewName, n.addresses, n.viewData), func(s record.RRset) bool { return s.Owner == "" }))
+				if set.Type.IsAddressSource() && set.Owner != "" {
+					annotated.generated = endpoint.GeneratedAddresses(view, &set, slices.DeleteFunc(record.RRsetsInView(viewName, n.addresses, n.viewData), func(s record.RRset) bool { return s.Owner == "" }))
 				}
 				if !yield(annotated) {
 					return
@@ -169,7 +170,7 @@ func rrsetsInView(view admin.Reader, z record.Zone, from record.Name, viewName s
 
 // servedRRsets returns all records that clients of a view get in responses, as in a zone transfer:
 // the SOA first, the others in canonical order.
-func servedRRsets(view admin.Reader, z record.Zone, viewName string) iter.Seq[record.RRset] {
+func servedRRsets(view operator.Reader, z record.Zone, viewName string) iter.Seq[record.RRset] {
 	return func(yield func(record.RRset) bool) {
 		state, ok := view.(interface {
 			EachInView(zone uint32, view string, fn func(name []byte, t record.Type, set record.Set) bool)

@@ -4,8 +4,9 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -27,9 +28,9 @@ type viewZone struct {
 	Name string `json:"name"`
 }
 
-func getViewNames(c *endpoint.Call, view admin.Reader) error {
+func getViewNames(c *endpoint.Call, view operator.Reader) error {
 	out := viewNames{[]string{}}
-	for _, v := range admin.ClientViews(view) {
+	for _, v := range zoneconfig.ClientViews(view) {
 		out.Views = append(out.Views, v.Name)
 	}
 	return c.WriteJSON(http.StatusOK, out)
@@ -42,7 +43,7 @@ func viewNotFound(name string) error {
 	return endpoint.NotFoundf("view %.80s does not exist", name)
 }
 
-func getViewZones(c *endpoint.Call, view admin.Reader) error {
+func getViewZones(c *endpoint.Call, view operator.Reader) error {
 	if !hasView(view, viewParam(c)) {
 		return viewNotFound(viewParam(c))
 	}
@@ -50,7 +51,7 @@ func getViewZones(c *endpoint.Call, view admin.Reader) error {
 }
 
 // viewZoneNames returns the names of the zones in a view.
-func viewZoneNames(view admin.Reader, viewName string) []string {
+func viewZoneNames(view operator.Reader, viewName string) []string {
 	out := []string{}
 	for z := range view.Zones() {
 		if name := zoneNameInView(view, z, viewName); name != "" {
@@ -61,11 +62,11 @@ func viewZoneNames(view admin.Reader, viewName string) []string {
 }
 
 // zoneNameInView returns the name under which a view contains a zone, or an empty string.
-func zoneNameInView(view admin.Reader, z record.Zone, viewName string) string {
+func zoneNameInView(view operator.Reader, z record.Zone, viewName string) string {
 	k := clientDataOf(view, z.Apex)
 	v, stored := k.Variants[viewName]
 	switch {
-	case stored && !v.Removed || admin.HasViewRecords(endpoint.Unrestricted(view), z, viewName):
+	case stored && !v.Removed || zoneconfig.HasViewRecords(endpoint.Unrestricted(view), z, viewName):
 		return variantName(z.Apex, viewName)
 	case slices.Contains(k.DefaultViews, viewName):
 		return formatName(z.Apex)
@@ -89,9 +90,9 @@ func postViewZone(c *endpoint.Call) error {
 	case variant != "" && variant != viewName:
 		return endpoint.Invalidf("%.300s is a variant for another view than %.80s; use %s", body.Name, viewName, variantName(apex, viewName))
 	}
-	_, err = editOpenedZone(c, zoneOpener(c, apex), func(view admin.Reader, z record.Zone) (change record.Change, err error) {
+	_, err = editOpenedZone(c, zoneOpener(c, apex), func(view operator.Reader, z record.Zone) (change record.Change, err error) {
 		if !hasView(view, viewName) {
-			if change, err = admin.SetClientView(view, record.ClientView{Name: viewName}); err != nil {
+			if change, err = zoneconfig.SetClientView(view, record.ClientView{Name: viewName}); err != nil {
 				return change, endpoint.Invalidf("%v", err)
 			}
 		}
@@ -102,7 +103,7 @@ func postViewZone(c *endpoint.Call) error {
 		case variant != "":
 			v.Removed = false
 			k = k.withVariant(viewName, &v)
-		case admin.HasViewRecords(endpoint.Unrestricted(view), z, viewName):
+		case zoneconfig.HasViewRecords(endpoint.Unrestricted(view), z, viewName):
 			return change, endpoint.Invalidf("view %s has its own records in %s; DELETE the zone %s first", viewName, z.Apex, variantName(z.Apex, viewName))
 		default:
 			k.DefaultViews = append(k.DefaultViews, viewName)
@@ -145,7 +146,7 @@ func deleteViewZone(c *endpoint.Call) error {
 	if !ok || !z.Apex.Equal(apex) {
 		return c.NoContent()
 	}
-	_, err = editOpenedZone(c, zoneOpener(c, apex), func(view admin.Reader, z record.Zone) (change record.Change, err error) {
+	_, err = editOpenedZone(c, zoneOpener(c, apex), func(view operator.Reader, z record.Zone) (change record.Change, err error) {
 		k := clientDataOf(view, z.Apex)
 		switch variant {
 		case "":
@@ -155,7 +156,7 @@ func deleteViewZone(c *endpoint.Call) error {
 			v := k.Variants[viewName]
 			v.Removed = true
 			change, err = k.withVariant(viewName, v.ifCreated()).saveChange(view, z.Apex)
-			change.Ops = append(admin.RemoveViewRecords(endpoint.Unrestricted(view), z, viewName), change.Ops...)
+			change.Ops = append(zoneconfig.RemoveViewRecords(endpoint.Unrestricted(view), z, viewName), change.Ops...)
 		}
 		return change, err
 	})

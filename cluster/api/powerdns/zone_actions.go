@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -56,7 +56,7 @@ func putRectify(c *endpoint.Call) error {
 }
 
 // getExport responds with a zone file, either as text or in a JSON object.
-func getExport(c *endpoint.Call, view admin.Reader, z record.Zone) error {
+func getExport(c *endpoint.Call, view operator.Reader, z record.Zone) error {
 	var err error
 	out := io.Writer(c)
 	contentType, suffix := "text/plain", ""

@@ -1,22 +1,22 @@
 package powerdns
 
 import (
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
 
 // editZone submits the change that build returns for the zone in the path. The preconditions of the
 // change must ensure that the zone is unchanged. If it has changed, build is called again. Nothing
 // is submitted if the change has no ops.
-func editZone(c *endpoint.Call, build func(view admin.Reader, z record.Zone) (record.Change, error)) error {
+func editZone(c *endpoint.Call, build func(view operator.Reader, z record.Zone) (record.Change, error)) error {
 	_, err := editOpenedZone(c, c.OpenZone, build)
 	return err
 }
 
 // editOpenedZone is like editZone for the zone that open returns. It returns the result of the
 // change.
-func editOpenedZone(c *endpoint.Call, open func() (admin.Reader, record.Zone, error), build func(view admin.Reader, z record.Zone) (record.Change, error)) (record.Result, error) {
+func editOpenedZone(c *endpoint.Call, open func() (operator.Reader, record.Zone, error), build func(view operator.Reader, z record.Zone) (record.Change, error)) (record.Result, error) {
 	for ; ; c.Attempt++ {
 		view, z, err := open()
 		if err != nil {
@@ -42,7 +42,7 @@ func editOpenedZone(c *endpoint.Call, open func() (admin.Reader, record.Zone, er
 }
 
 // settingUnchanged returns the precondition that a zone setting still has the value in the view.
-func settingUnchanged(view admin.Reader, apex record.Name, n record.ZoneSetting) record.Precondition {
+func settingUnchanged(view operator.Reader, apex record.Name, n record.ZoneSetting) record.Precondition {
 	p := record.Precondition{Kind: record.PreZoneSettingIs, Owner: apex, Type: n}
 	if value := view.ZoneSetting(apex, n); value != nil {
 		p.Data = [][]byte{value}
@@ -51,8 +51,8 @@ func settingUnchanged(view admin.Reader, apex record.Name, n record.ZoneSetting)
 }
 
 // zoneOpener returns a function like OpenZone for a zone that is not in the path.
-func zoneOpener(c *endpoint.Call, apex record.Name) func() (admin.Reader, record.Zone, error) {
-	return func() (admin.Reader, record.Zone, error) {
+func zoneOpener(c *endpoint.Call, apex record.Name) func() (operator.Reader, record.Zone, error) {
+	return func() (operator.Reader, record.Zone, error) {
 		view, err := c.OpenView()
 		if err != nil {
 			return nil, record.Zone{}, err

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -41,7 +41,7 @@ func (k *clientData) setKind(kind, current string) (settings []string, err error
 
 // checkMasters returns an error if the masters do not match the kind. A zone that is no longer of
 // kind Slave loses its masters.
-func (b *zoneBody) checkMasters(view admin.Reader, apex record.Name) error {
+func (b *zoneBody) checkMasters(view operator.Reader, apex record.Name) error {
 	isSecondary := slices.Contains([]string{"slave", "secondary", "consumer"}, strings.ToLower(*b.Kind))
 	hasMasters := len(primariesOf(view, apex)) > 0
 	if b.Masters != nil {
@@ -71,7 +71,7 @@ func (b *zoneBody) firstSerial() uint32 {
 
 // contentOps returns the ops that replace all RRsets of a zone. The SOA is only replaced if the
 // request contains one. VIEW records stay.
-func (b *zoneBody) contentOps(view admin.Reader, z record.Zone) ([]record.Op, error) {
+func (b *zoneBody) contentOps(view operator.Reader, z record.Zone) ([]record.Op, error) {
 	type key struct {
 		owner string
 		t     record.Type

@@ -5,8 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
@@ -39,7 +40,7 @@ type zoneBody struct {
 
 // settingsChange returns the change of the zone settings. isNew is true if the zone is being
 // created.
-func (b *zoneBody) settingsChange(view admin.Reader, apex record.Name, isNew bool) (c record.Change, err error) {
+func (b *zoneBody) settingsChange(view operator.Reader, apex record.Name, isNew bool) (c record.Change, err error) {
 	settings, err := b.signingSettings(view, apex)
 	if err != nil {
 		return c, err
@@ -79,7 +80,7 @@ func (b *zoneBody) settingsChange(view admin.Reader, apex record.Name, isNew boo
 	if b.Catalog != nil && (*b.Catalog != "" || !isNew) {
 		settings = append(settings, "member="+strings.TrimSuffix(*b.Catalog, "."))
 	}
-	if c.Ops, err = admin.ParseZoneSettings(apex, settings); err != nil {
+	if c.Ops, err = zoneconfig.ParseSettings(apex, settings); err != nil {
 		return c, endpoint.Invalidf("%v", err)
 	}
 	if b.Account != nil {
@@ -113,7 +114,7 @@ func (b *zoneBody) settingsChange(view admin.Reader, apex record.Name, isNew boo
 
 // primaries returns the requested primaries. Existing ones keep options that the PowerDNS API
 // cannot express. New ones use the TSIG key of the others.
-func (b *zoneBody) primaries(view admin.Reader, apex record.Name) ([]secondary.Primary, error) {
+func (b *zoneBody) primaries(view operator.Reader, apex record.Name) ([]secondary.Primary, error) {
 	list := primariesOf(view, apex)
 	if b.Masters != nil {
 		existing := list
@@ -159,7 +160,7 @@ func putZone(c *endpoint.Call) error {
 	if err := c.ReadJSON(&body); err != nil {
 		return err
 	}
-	err := editZone(c, func(view admin.Reader, z record.Zone) (record.Change, error) {
+	err := editZone(c, func(view operator.Reader, z record.Zone) (record.Change, error) {
 		if viewName := pathViewName(c); viewName != "" {
 			return body.variantChange(view, z, viewName)
 		}
@@ -235,7 +236,7 @@ func postZone(c *endpoint.Call) error {
 }
 
 // createChange returns the change that creates the zone.
-func (b *zoneBody) createChange(view admin.Reader, apex record.Name) (change record.Change, err error) {
+func (b *zoneBody) createChange(view operator.Reader, apex record.Name) (change record.Change, err error) {
 	if b.SOAEditAPI == nil {
 		b.SOAEditAPI = new("DEFAULT")
 	}
@@ -251,12 +252,12 @@ func (b *zoneBody) createChange(view admin.Reader, apex record.Name) (change rec
 	if err != nil {
 		return change, err
 	}
-	data, err := admin.ZoneData(apex, "", "", servers)
+	data, err := zoneconfig.ZoneData(apex, "", "", servers)
 	if err != nil {
 		return change, endpoint.Invalidf("%v", err)
 	}
 	data[0] = record.WithSerial(data[0], b.firstSerial())
-	created := admin.CreateZone(record.Op{Kind: record.OpZoneCreate, Owner: apex, TTL: admin.DefaultTTL, Data: data}, change.Ops)
+	created := zoneconfig.CreateZone(record.Op{Kind: record.OpZoneCreate, Owner: apex, TTL: zoneconfig.DefaultTTL, Data: data}, change.Ops)
 	change.Ops = append(created, ops...)
 	hasServers := len(servers) > 0 || slices.ContainsFunc(ops, func(op record.Op) bool { return op.Type == record.TypeNS && op.Owner.Equal(apex) })
 	if isSecondary := b.Masters != nil && len(*b.Masters) > 0; hasServers || isSecondary || notes == nil {
@@ -300,7 +301,7 @@ func parseZoneText(apex record.Name, text string) ([]rrset, error) {
 	}
 	var out []rrset
 	at := map[key]int{}
-	_, err := zonefile.Read(strings.NewReader(text), zonefile.Options{Name: "zone", Form: zonefile.RFC1035, Origin: apex, DefaultTTL: admin.DefaultTTL}, func(rr zonefile.RR) error {
+	_, err := zonefile.Read(strings.NewReader(text), zonefile.Options{Name: "zone", Form: zonefile.RFC1035, Origin: apex, DefaultTTL: zoneconfig.DefaultTTL}, func(rr zonefile.RR) error {
 		k := key{rr.Owner.Lower().String(), rr.Type}
 		i, ok := at[k]
 		if !ok {

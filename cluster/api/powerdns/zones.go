@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -55,7 +55,7 @@ type clientData struct {
 	DefaultViews []string            `json:"plain,omitempty"`    // views to which the zone was added without a variant; has no effect
 }
 
-func clientDataOf(view admin.Reader, apex record.Name) (k clientData) {
+func clientDataOf(view operator.Reader, apex record.Name) (k clientData) {
 	_ = json.Unmarshal(view.ZoneSetting(apex, record.ZoneClient), &k) // only written here; missing data leaves k empty
 	return k
 }
@@ -63,7 +63,7 @@ func clientDataOf(view admin.Reader, apex record.Name) (k clientData) {
 // zonesURL is the path of zones in responses.
 const zonesURL = "/api/v1/servers/localhost/zones/"
 
-func newZoneInfo(view admin.Reader, z record.Zone) zoneInfo {
+func newZoneInfo(view operator.Reader, z record.Zone) zoneInfo {
 	k := clientDataOf(view, z.Apex)
 	info := zoneInfo{
 		ID: formatZoneID(z.Apex), Name: formatName(z.Apex), Kind: k.Kind, Account: k.Account,
@@ -91,7 +91,7 @@ func newZoneInfo(view admin.Reader, z record.Zone) zoneInfo {
 }
 
 // primariesOf returns the primaries of a secondary zone, or nil for other zones.
-func primariesOf(view admin.Reader, apex record.Name) []secondary.Primary {
+func primariesOf(view operator.Reader, apex record.Name) []secondary.Primary {
 	value := view.ZoneSetting(apex, record.ZoneSecondary)
 	if value == nil {
 		return nil
@@ -101,7 +101,7 @@ func primariesOf(view admin.Reader, apex record.Name) []secondary.Primary {
 }
 
 // primaryKeyIDs returns the IDs of the TSIG keys for transfers from the primaries.
-func primaryKeyIDs(view admin.Reader, apex record.Name) []string {
+func primaryKeyIDs(view operator.Reader, apex record.Name) []string {
 	out := []string{}
 	for _, p := range primariesOf(view, apex) {
 		if id := p.Key.String(); p.Key != "" && !slices.Contains(out, id) {
@@ -111,7 +111,7 @@ func primaryKeyIDs(view admin.Reader, apex record.Name) []string {
 	return out
 }
 
-func getZones(c *endpoint.Call, view admin.Reader) error {
+func getZones(c *endpoint.Call, view operator.Reader) error {
 	out := endpoint.JSONArray{Call: c}
 	if text := c.R.URL.Query().Get("zone"); text != "" {
 		apex, viewName, err := endpoint.ParseVariantID(text)
@@ -136,7 +136,7 @@ func getZones(c *endpoint.Call, view admin.Reader) error {
 	return out.Finish("")
 }
 
-func getZone(c *endpoint.Call, view admin.Reader, z record.Zone) error {
+func getZone(c *endpoint.Call, view operator.Reader, z record.Zone) error {
 	c.W.Header().Set("ETag", endpoint.ETag(z.Serial))
 	return writeZone(c, http.StatusOK, view, z)
 }
@@ -144,7 +144,7 @@ func getZone(c *endpoint.Call, view admin.Reader, z record.Zone) error {
 // writeZone responds with a zone. It streams the RRsets, so the memory it needs does not depend on
 // the size of the zone. VIEW records are only included if the type is requested: some clients fail
 // on unknown types or delete such records.
-func writeZone(c *endpoint.Call, status int, view admin.Reader, z record.Zone) error {
+func writeZone(c *endpoint.Call, status int, view operator.Reader, z record.Zone) error {
 	q := c.R.URL.Query()
 	k := clientDataOf(view, z.Apex)
 	full := zoneFull{

@@ -4,9 +4,10 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -20,7 +21,7 @@ func TestInvisibleCatalogIsOmitted(t *testing.T) {
 		apex    record.Name
 		setting string
 	}{{"\x07catalog\x04test\x00", "catalog=producer"}, {"\x07example\x03org\x00", "member=catalog.test"}} {
-		ops, err := admin.ParseZoneSettings(set.apex, []string{set.setting})
+		ops, err := zoneconfig.ParseSettings(set.apex, []string{set.setting})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -30,7 +31,7 @@ func TestInvisibleCatalogIsOmitted(t *testing.T) {
 	defer view.Close()
 	z, _ := view.ZoneOf("\x07example\x03org\x00")
 	env := endpoint.NewEnv(&endpoint.Options{Rules: access.NewCache(access.NewSecret("")).At})
-	c := endpoint.Call{Env: env, R: httptest.NewRequest("GET", "/", nil), Caller: admin.Caller{Role: tokens.Rules}}
+	c := endpoint.Call{Env: env, R: httptest.NewRequest("GET", "/", nil), Caller: operator.Caller{Role: tokens.Rules}}
 	part := c.Restrict(view)
 	if all, seen := newZoneInfo(view, z).Catalog, newZoneInfo(part, z).Catalog; all != "catalog.test." || seen != "" {
 		t.Errorf("catalog %q, with access rules %q", all, seen)

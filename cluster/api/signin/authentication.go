@@ -6,16 +6,16 @@ import (
 	"net/netip"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/tokens"
 )
 
 // Authorize returns the caller of a request, or an error if they may not use the route. Callers at
 // the admin socket and at operator_loc were authenticated there.
-func Authorize(env *endpoint.Env, r *http.Request, target *route.Route) (admin.Caller, error) {
-	var caller admin.Caller
+func Authorize(env *endpoint.Env, r *http.Request, target *route.Route) (operator.Caller, error) {
+	var caller operator.Caller
 	var resolved bool
 	var err error
 	if env.Admin != nil {
@@ -45,19 +45,19 @@ func Authorize(env *endpoint.Env, r *http.Request, target *route.Route) (admin.C
 
 // authenticate returns the caller of a request at http_loc. On an open route, the caller has no
 // name. A token in the header takes precedence over a browser session.
-func authenticate(env *endpoint.Env, r *http.Request, open bool) (admin.Caller, error) {
+func authenticate(env *endpoint.Env, r *http.Request, open bool) (operator.Caller, error) {
 	if r.TLS == nil && !env.Plaintext && !(isLoopback(r.RemoteAddr) && isLoopback(r.Host)) && !isProxied(env, r) {
-		return admin.Caller{}, endpoint.Errorf(http.StatusForbidden, "this interface accepts plain HTTP only from this host; set http_auth with tls, or external_url and http_plaintext behind a proxy that terminates TLS")
+		return operator.Caller{}, endpoint.Errorf(http.StatusForbidden, "this interface accepts plain HTTP only from this host; set http_auth with tls, or external_url and http_plaintext behind a proxy that terminates TLS")
 	}
 	if open {
-		return admin.Caller{From: r.RemoteAddr}, nil
+		return operator.Caller{From: r.RemoteAddr}, nil
 	}
 	return checkCredentials(env, r)
 }
 
 // checkCredentials returns the caller by the token, session cookie or client certificate of the
 // request.
-func checkCredentials(env *endpoint.Env, r *http.Request) (admin.Caller, error) {
+func checkCredentials(env *endpoint.Env, r *http.Request) (operator.Caller, error) {
 	key := strings.TrimSpace(r.Header.Get("X-API-Key"))
 	if key == "" {
 		key, _ = strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
@@ -66,7 +66,7 @@ func checkCredentials(env *endpoint.Env, r *http.Request) (admin.Caller, error) 
 		session, err := browserSession(env, r)
 		if err != nil && r.TLS != nil && len(r.TLS.PeerCertificates) > 0 { // http_auth requested it
 			if err := sameOrigin(r); err != nil {
-				return admin.Caller{}, err
+				return operator.Caller{}, err
 			}
 			caller, err := env.Backend.Operator(r.TLS, r.RemoteAddr)
 			if err != nil {

@@ -6,8 +6,9 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/tokens"
 )
@@ -15,16 +16,16 @@ import (
 // roleBackend accepts the names of the roles admin and read as tokens and sessions.
 type roleBackend struct{ endpoint.Backend }
 
-func (roleBackend) Redeem(text, _ string) (admin.Caller, error) {
+func (roleBackend) Redeem(text, _ string) (operator.Caller, error) {
 	if role := tokens.Role(text); role == tokens.Admin || role == tokens.Read {
-		return admin.Caller{Who: text, Role: role}, nil
+		return operator.Caller{Who: text, Role: role}, nil
 	}
-	return admin.Caller{}, errors.New("unknown token")
+	return operator.Caller{}, errors.New("unknown token")
 }
 
-func (b roleBackend) Resume(session, from string) (admin.SignedIn, error) {
+func (b roleBackend) Resume(session, from string) (accounts.SignedIn, error) {
 	caller, err := b.Redeem(session, from)
-	return admin.SignedIn{Caller: caller}, err
+	return accounts.SignedIn{Caller: caller}, err
 }
 
 func TestAuthorize(t *testing.T) {

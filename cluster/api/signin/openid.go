@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/oidc"
 )
@@ -143,7 +143,7 @@ func claimAttrs(identity *oidc.Identity) []slog.Attr {
 // the details.
 func redirectOpenIDError(c *endpoint.Call, err error, attrs ...slog.Attr) error {
 	reason := oidc.Reason(err)
-	if errors.Is(err, admin.ErrNoGroup) {
+	if errors.Is(err, accounts.ErrNoGroup) {
 		reason = "nobody"
 	}
 	if c.Log != nil {

@@ -7,7 +7,7 @@ package signin
 import (
 	"net/http"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/route"
 )
@@ -20,7 +20,7 @@ func Routes() []*endpoint.Route {
 		endpoint.NewRoute(get, "/eider/v1/session", route.Anyone, "show the current user and their permissions", nil, nil, sessionBody{}, 200, getSession),
 		endpoint.NewRoute(post, "/eider/v1/session", open, "sign in; the response sets a cookie that is valid on every node for 12 hours", nil, route.Body{Of: signInBody{}, Max: maxSignIn}, sessionBody{}, 200, postSession),
 		endpoint.NewRoute(del, "/eider/v1/session", open, "sign out and end the session on all nodes", nil, nil, nil, 204, deleteSession),
-		endpoint.NewRoute(get, endpoint.EiderPath+"/sessions", route.Anyone, "list your browser sessions, newest first; administrators get those of all users", nil, nil, []admin.BrowserSession{}, 200, getSessions).WithAdmin(),
+		endpoint.NewRoute(get, endpoint.EiderPath+"/sessions", route.Anyone, "list your browser sessions, newest first; administrators get those of all users", nil, nil, []accounts.BrowserSession{}, 200, getSessions).WithAdmin(),
 		endpoint.NewRoute(del, endpoint.EiderPath+"/sessions/{id}", route.Anyone, "end a browser session on all nodes", nil, nil, nil, 204, endSession).WithAdmin(),
 
 		endpoint.NewRoute(get, signInPath, open, "list sign-in methods other than passwords, tokens and links", nil, nil, signInMethods{}, 200, getSignInMethods),

@@ -7,7 +7,7 @@ import (
 
 	"github.com/boombuler/barcode/qr"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/tokens"
 )
@@ -18,7 +18,7 @@ type factorEnrollment struct {
 	QR []string `json:"qr"` // QR code of the URL: a string for each row, with 1 for dark modules and 0 for light ones
 }
 
-type factorBody = admin.FactorProof
+type factorBody = accounts.FactorProof
 
 // recoveryCodes replace the second factor if the device is lost. Each code works once.
 type recoveryCodes struct {

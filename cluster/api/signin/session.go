@@ -8,9 +8,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/audit"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -51,13 +54,13 @@ func isProxied(env *endpoint.Env, r *http.Request) bool {
 }
 
 // browserSession returns the session from the cookie of a request.
-func browserSession(env *endpoint.Env, r *http.Request) (admin.SignedIn, error) {
+func browserSession(env *endpoint.Env, r *http.Request) (accounts.SignedIn, error) {
 	cookie, err := r.Cookie(sessionCookie(env, r).Name)
 	if err != nil {
-		return admin.SignedIn{}, endpoint.Errorf(http.StatusUnauthorized, "Unauthorized: send a token as X-API-Key; create one with `eider token add NAME`, or open the web interface with `eider web`")
+		return accounts.SignedIn{}, endpoint.Errorf(http.StatusUnauthorized, "Unauthorized: send a token as X-API-Key; create one with `eider token add NAME`, or open the web interface with `eider web`")
 	}
 	if err := sameOrigin(r); err != nil {
-		return admin.SignedIn{}, err
+		return accounts.SignedIn{}, err
 	}
 	session, err := env.Backend.Resume(cookie.Value, r.RemoteAddr)
 	if err != nil {
@@ -78,7 +81,7 @@ func sameOrigin(r *http.Request) error {
 // maxSignIn is the maximum length of the body of an unauthenticated request, in bytes.
 const maxSignIn = 8 << 10
 
-type signInBody = admin.SignIn
+type signInBody = accounts.SignIn
 
 // sessionBody describes the caller and their permissions.
 type sessionBody struct {
@@ -97,7 +100,7 @@ type sessionBody struct {
 	Ask    string        `json:"ask,omitempty"`    // for role rules: who can grant more permissions
 }
 
-func writeSession(c *endpoint.Call, session admin.SignedIn) error {
+func writeSession(c *endpoint.Call, session accounts.SignedIn) error {
 	out := sessionBody{Who: session.Who, Role: session.Role, Node: c.Backend.Status().ID}
 	if !session.Until.IsZero() {
 		out.Until = session.Until.Format(time.RFC3339)
@@ -118,9 +121,9 @@ func writeSession(c *endpoint.Call, session admin.SignedIn) error {
 		defer view.Close()
 		out.Ask = c.AdminContacts()
 		for _, r := range c.Rules(view).For(c.AccessIdentity(), access.Update) {
-			out.Rules, out.May = append(out.Rules, admin.RuleText(&r)), append(out.May, r)
+			out.Rules, out.May = append(out.Rules, audit.RuleText(&r)), append(out.May, r)
 			if out.Views == nil && slices.Contains(r.Types, record.TypeView) {
-				for _, v := range admin.ClientViews(view) {
+				for _, v := range zoneconfig.ClientViews(view) {
 					out.Views = append(out.Views, v.Name)
 				}
 			}
@@ -132,7 +135,7 @@ func writeSession(c *endpoint.Call, session admin.SignedIn) error {
 func getSession(c *endpoint.Call) error {
 	session, err := browserSession(c.Env, c.R)
 	if err != nil || session.Who != c.Caller.Who { // the request was authenticated by a token
-		session = admin.SignedIn{Caller: c.Caller}
+		session = accounts.SignedIn{Caller: c.Caller}
 	} else {
 		listSession(c, session) // the session may have started without a quorum, or on a node of an earlier release
 	}
@@ -156,7 +159,7 @@ func postSession(c *endpoint.Call) error {
 }
 
 // setSessionCookie sets the session cookie in the browser.
-func setSessionCookie(c *endpoint.Call, session admin.SignedIn) {
+func setSessionCookie(c *endpoint.Call, session accounts.SignedIn) {
 	cookie := sessionCookie(c.Env, c.R)
 	cookie.Value, cookie.Expires = session.Text, session.Until
 	http.SetCookie(c.W, cookie)
@@ -165,7 +168,7 @@ func setSessionCookie(c *endpoint.Call, session admin.SignedIn) {
 
 // signInError returns the HTTP error for a failed sign-in.
 func signInError(err error) error {
-	retryable, outcomeKnown := admin.Retryable(err)
+	retryable, outcomeKnown := operator.Retryable(err)
 	switch {
 	case errors.Is(err, tokens.ErrCodeRequired), errors.Is(err, tokens.ErrWrongCode), errors.Is(err, tokens.ErrUsedCode):
 		return &endpoint.Error{Status: http.StatusUnauthorized, Text: "Unauthorized: " + err.Error(), NeedsCode: true}

@@ -4,13 +4,13 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/tokens"
 )
 
 // listSession adds a browser session to the session list of the cluster.
-func listSession(c *endpoint.Call, session admin.SignedIn) {
+func listSession(c *endpoint.Call, session accounts.SignedIn) {
 	if c.Admin != nil {
 		c.Admin.ListSession(session, c.R.UserAgent())
 	}
@@ -37,7 +37,7 @@ func endSession(c *endpoint.Call) error {
 	ctx, cancel := c.WriteContext()
 	defer cancel()
 	err := c.Admin.EndSession(ctx, c.Caller, c.R.PathValue("id"))
-	var missing *admin.NoSessionError
+	var missing *accounts.NoSessionError
 	switch {
 	case errors.As(err, &missing):
 		return endpoint.NotFoundf("%v", err)

@@ -128,14 +128,14 @@ func (m *merger) assignClients() error {
 		}
 		view := record.ClientView{Name: name, Prefixes: prefixes, Countries: v.Countries, Continents: v.Continents}
 		m.p.Views = append(m.p.Views, view)
-		if view.Placed() {
+		if view.HasLocations() {
 			m.p.Difference(v.At, "`eider view geoip FILE.mmdb`, with the file from `geoip-directory`", "view %q matches clients by country, so the cluster needs a GeoIP database", v.Name)
 		}
 		switch {
 		case k == 0:
 			m.p.Difference(v.At, "", "clients of view %q inside networks of other views are assigned to the empty view %s and get the default records", v.Name, name)
 			continue
-		case len(prefixes) == 0 && !view.Placed():
+		case len(prefixes) == 0 && !view.HasLocations():
 			m.p.NotImported(v.At, "`eider view set "+name+" PREFIX`, to add clients", "no address selects view %q; its records are imported, but no client sees them", v.Name)
 		}
 		m.names[viewOf[k]] = name

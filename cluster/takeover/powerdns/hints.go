@@ -31,7 +31,7 @@ func (r *reader) addAutoHints(d *domain, start int64) {
 	if r.isOn("svc-autohints") && r.spool.flush() == nil {
 		text, _ := r.spool.from(start)(context.Background()) //nolint:errcheck // the import reads the same text and reports the error
 		_, _ = zonefile.Read(strings.NewReader(string(text)), zonefile.Options{Form: zonefile.RFC1035, Part: true, Unread: func(zonefile.Unread) error { return nil }}, func(rr zonefile.RR) error {
-			if a, ok := netip.AddrFromSlice(rr.Data); ok && rr.Type.MadeBy() {
+			if a, ok := netip.AddrFromSlice(rr.Data); ok && rr.Type.IsGenerated() {
 				addresses[rr.Owner.Lower()] = append(addresses[rr.Owner.Lower()], a)
 			}
 			return nil

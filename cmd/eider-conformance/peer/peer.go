@@ -69,7 +69,7 @@ func (k Kind) Start(dir string, zones []Zone) (*Server, error) {
 			return nil
 		}
 		s.Deaths++
-		if err := process.Again(); err != nil {
+		if err := process.Restart(); err != nil {
 			return err
 		}
 		return process.Await()

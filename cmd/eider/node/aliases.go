@@ -45,7 +45,7 @@ const levelAudiences = 6
 func (v aliasView) refreshTargets() *targets {
 	before := v.known.view
 	v.known.view = v.View // even if nothing has changed: it releases the memory of the previous view
-	if before == v.View || before != nil && before.Level() == v.Level() && v.SameMakers(before) {
+	if before == v.View || before != nil && before.Level() == v.Level() && v.SameAddressSources(before) {
 		return v.known
 	}
 	type use struct {
@@ -92,7 +92,7 @@ func (v aliasView) MayQuery(a record.Audience, apexKey []byte) bool {
 		return true
 	}
 	for _, view := range v.ClientViews() {
-		if view.Name == a.View && !view.Placed() && len(view.Prefixes) > 0 {
+		if view.Name == a.View && !view.HasLocations() && len(view.Prefixes) > 0 {
 			return rules.OpenTo(view.Prefixes, apexKey)
 		}
 	}

@@ -7,8 +7,8 @@ import (
 	"net"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/admin/metrics"
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/pki"
 )
 
@@ -37,7 +37,7 @@ func (n *Node) openCertificates() (err error) {
 	})
 	if err != nil {
 		n.closeCertificates()
-		return cluster.ExplainPermission(fmt.Errorf("tls: %w", err))
+		return datadir.ExplainPermission(fmt.Errorf("tls: %w", err))
 	}
 	return nil
 }

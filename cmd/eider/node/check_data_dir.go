@@ -9,35 +9,35 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/store"
 )
 
 // CheckFolder verifies all files in the data directory of a stopped node. For each it returns
 // whether the file is usable and what the next start would do. raftDir is the directory of the log;
 // if it is empty, the data directory determines it. Nothing is changed.
-func CheckFolder(dir, raftDir string) ([]cluster.Finding, error) {
+func CheckFolder(dir, raftDir string) ([]datadir.Finding, error) {
 	at, of, found, err := checkStore(dir)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
 	if raftDir == "" {
-		raftDir = cluster.LogDir(dir)
+		raftDir = datadir.LogDir(dir)
 	}
 	if err := checkIsDataDir(dir, raftDir); err != nil {
 		return nil, err
 	}
-	rest, err := cluster.CheckDisk(dir, raftDir, at, of)
+	rest, err := datadir.CheckDisk(dir, raftDir, at, of)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
-	return append(append([]cluster.Finding{found}, rest...), checkCleanStop(dir, raftDir)), nil
+	return append(append([]datadir.Finding{found}, rest...), checkCleanStop(dir, raftDir)), nil
 }
 
 // neutralFiles may exist in a data directory before the first start of a node, or after all other
 // files were lost.
-var neutralFiles = []string{cleanFile, cluster.QuarantineDir, config.AdminSocketName, config.SecretFileName, "lost+found"}
+var neutralFiles = []string{cleanFile, datadir.QuarantineDir, config.AdminSocketName, config.SecretFileName, "lost+found"}
 
 // checkIsDataDir returns an error if a directory contains files, but none of a node. Otherwise all
 // files of the node would be reported as missing but valid.
@@ -62,16 +62,16 @@ func checkIsDataDir(dir, raftDir string) error {
 }
 
 // checkStore verifies the checkpoint.
-func checkStore(dir string) (at cluster.Checkpoint, of [16]byte, f cluster.Finding, err error) {
+func checkStore(dir string) (at datadir.Checkpoint, of [16]byte, f datadir.Finding, err error) {
 	f.File = storeFile
-	facts, err := store.Look(filepath.Join(dir, storeFile))
+	facts, err := store.Inspect(filepath.Join(dir, storeFile))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		f.OK, f.Says, f.Then = true, "missing", "the next start creates an empty one and fills it from the log or other nodes; queries are refused until then"
 	case errors.Is(err, store.ErrLocked):
-		return at, of, f, cluster.ErrInUse
-	case cluster.ExplainReadError(err) != nil:
-		return at, of, f, cluster.ExplainReadError(err)
+		return at, of, f, datadir.ErrInUse
+	case datadir.ExplainReadError(err) != nil:
+		return at, of, f, datadir.ExplainReadError(err)
 	case errors.Is(err, store.ErrFormat):
 		f.Says, f.Then = err.Error(), "the next start fails with this error; run a release that supports the format"
 	case err != nil:
@@ -80,15 +80,15 @@ func checkStore(dir string) (at cluster.Checkpoint, of [16]byte, f cluster.Findi
 	default:
 		f.OK = true
 		f.Says = fmt.Sprintf("checkpoint at index %d of term %d: %d zones, %d entries, sum %016x", facts.Index, facts.Term, facts.Zones, facts.Entries, facts.Sum)
-		at = cluster.Checkpoint{Index: facts.Index, Applied: facts.Applied(), Term: facts.Term, Configuration: facts.Config, Sum: facts.Sum}
+		at = datadir.Checkpoint{Index: facts.Index, Applied: facts.Applied(), Term: facts.Term, Configuration: facts.Config, Sum: facts.Sum}
 		of = facts.Cluster
 	}
 	return at, of, f, nil
 }
 
 // checkCleanStop reports whether the node was stopped cleanly. If not, that is no damage.
-func checkCleanStop(dir, raftDir string) cluster.Finding {
-	f := cluster.Finding{File: cleanFile, OK: true}
+func checkCleanStop(dir, raftDir string) datadir.Finding {
+	f := datadir.Finding{File: cleanFile, OK: true}
 	b, err := os.ReadFile(filepath.Join(dir, cleanFile))
 	var then map[string]fileState
 	switch {
@@ -104,13 +104,13 @@ func checkCleanStop(dir, raftDir string) cluster.Finding {
 
 // CheckpointIn verifies and describes the checkpoint in a data directory. Without a checkpoint it
 // returns the zero value.
-func CheckpointIn(dir string) (cluster.Checkpoint, error) {
+func CheckpointIn(dir string) (datadir.Checkpoint, error) {
 	m, err := store.Verify(filepath.Join(dir, storeFile))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return cluster.Checkpoint{}, nil
+		return datadir.Checkpoint{}, nil
 	case err != nil:
-		return cluster.Checkpoint{}, err
+		return datadir.Checkpoint{}, err
 	}
-	return cluster.Checkpoint{Index: m.Index, Applied: m.Applied(), Term: m.Term, Configuration: m.Config, Sum: m.Sum}, nil
+	return datadir.Checkpoint{Index: m.Index, Applied: m.Applied(), Term: m.Term, Configuration: m.Config, Sum: m.Sum}, nil
 }

@@ -70,7 +70,7 @@ func (p checksView) Applied() uint64 { return p.Index() }
 
 func (p checksView) Same(before checks.View) (makers, observations bool) {
 	if last, ok := before.(checksView); ok {
-		return p.SameMakers(last.View), p.SameObservations(last.View)
+		return p.SameAddressSources(last.View), p.SameObservations(last.View)
 	}
 	return false, false
 }

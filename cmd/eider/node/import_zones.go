@@ -6,7 +6,8 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -21,8 +22,8 @@ func (n *Node) importZones(ctx context.Context) error {
 	if len(s.Zones) == 0 {
 		return nil
 	}
-	found, err := admin.FindSources(s.Zones)
-	if err = admin.WithoutExisting(err, n.hasZone); err != nil {
+	found, err := zoneload.FindSources(s.Zones)
+	if err = zoneload.WithoutExisting(err, n.hasZone); err != nil {
 		n.log.Error("zone files skipped", slog.Any("err", err))
 		if s.Strict {
 			return err
@@ -37,17 +38,17 @@ func (n *Node) importZones(ctx context.Context) error {
 	}
 	if s.Strict { // before the cluster is available: a node with an invalid file should not run until then
 		for _, src := range sources {
-			if err := admin.ReadSource(src, s.Lenient); err != nil {
+			if err := zoneload.ReadSource(src, s.Lenient); err != nil {
 				return err
 			}
 		}
 	}
 	var said time.Time
-	loader := admin.Loader{
+	loader := zoneload.Loader{
 		Proposer: n.proposer, IfAbsent: true, Lenient: s.Lenient, Strict: s.Strict, Check: true,
 		Ready: n.waitReady, Known: n.hasZone,
 		Warn: func(w zonefile.Warning) { n.log.Warn("zone file", slog.String("what", w.String())) },
-		Progress: func(p admin.Progress) {
+		Progress: func(p zoneload.Progress) {
 			if time.Since(said) > progressInterval {
 				said = time.Now()
 				n.log.Info("zone loading", slog.String("file", p.Source.Path), slog.Int("records", p.Sent), slog.Int("of", p.Total))
@@ -77,10 +78,10 @@ const maxLoggedZones = 100
 type importLog struct {
 	log              *slog.Logger
 	existing, loaded int
-	lastExisting     admin.Loaded // the last existing zone
+	lastExisting     zoneload.Loaded // the last existing zone
 }
 
-func (t *importLog) record(l admin.Loaded) {
+func (t *importLog) record(l zoneload.Loaded) {
 	file, zone := slog.String("file", l.Source.Path), slog.Any("zone", l.Zone)
 	switch {
 	case l.Err != nil && errors.Is(l.Err, context.Canceled):
@@ -114,7 +115,7 @@ func (t *importLog) finish() {
 
 // waitReady waits until a leader is known and this node has applied all committed changes.
 func (n *Node) waitReady(ctx context.Context) error {
-	_, err := n.admin.Wait(ctx, admin.WaitFor{Leader: true})
+	_, err := n.admin.Wait(ctx, client.WaitFor{Leader: true})
 	return err
 }
 

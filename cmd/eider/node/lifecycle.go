@@ -15,8 +15,10 @@ import (
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/admin/metrics"
+	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/checks"
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/oidc"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cluster/raftlog"
@@ -52,7 +54,7 @@ type Node struct {
 	configWatch       *configWatch
 	log               *slog.Logger
 	store             *store.Store
-	audit             *admin.Audit
+	audit             *audit.Log
 	keys              *pki.Keeper // certificates of the cluster; nil without "tls"
 	httpCert          *pki.Public // certificate of http_loc; nil if it has none of its own
 	queryCert         *pki.Public // certificate for DNS over TLS, QUIC and HTTPS; nil if there is none
@@ -80,7 +82,7 @@ type Node struct {
 	deletedZones      *deletedZonesKeeper
 	ownAddresses      ownAddresses        // addresses of all nodes
 	checkGuard        *checks.Guard       // limits the targets of health checks
-	inspection        *cluster.Inspection // result of the inspection of the data directory
+	inspection        *datadir.Inspection // result of the inspection of the data directory
 	stopSystemdStatus func()              // stops the status reports to systemd
 }
 
@@ -104,7 +106,7 @@ func (n *Node) start(ctx context.Context) error {
 		}
 	}
 	var err error
-	if n.audit, err = admin.OpenAudit(s.Node.ID, s.Node.AuditFile, n.log); err != nil {
+	if n.audit, err = audit.Open(s.Node.ID, s.Node.AuditFile, n.log); err != nil {
 		return err
 	}
 	n.proposer.audit = n.audit
@@ -187,7 +189,7 @@ func (n *Node) startRaft(ctx context.Context) error {
 		},
 	})
 	if err != nil {
-		return cmp.Or(cluster.ExplainReadError(err), err)
+		return cmp.Or(datadir.ExplainReadError(err), err)
 	}
 	n.proposer.set(c)
 	return nil
@@ -201,7 +203,7 @@ func (n *Node) loadStore(ctx context.Context, o *cluster.Options) error {
 	}
 	fsm, err := checkpoint.New(n.store, checkpoint.Options{
 		Dir: s.Node.DataDir, Observe: n.applied, VerifyEvery: s.Config.Limits.VerifyEvery, Keep: n.quarantineDamaged, Log: n.log,
-		Failed: func(err error) { cluster.FreeQuarantineSpace(s.Node.DataDir, err, n.log) },
+		Failed: func(err error) { datadir.FreeQuarantineSpace(s.Node.DataDir, err, n.log) },
 	})
 	if err != nil {
 		return err

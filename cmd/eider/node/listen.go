@@ -10,6 +10,7 @@ import (
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/admin/metrics"
 	"github.com/eider-dns/eider/cluster/api"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/secrets"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver"
@@ -106,7 +107,7 @@ func (n *Node) newPuller() *secondary.Puller {
 
 // adminView returns the view for the admin interface. It is nil until the node answers queries:
 // before, it could return older data than before a crash.
-func (n *Node) adminView() admin.Reader {
+func (n *Node) adminView() operator.Reader {
 	if n.answeringSince.Load() == nil {
 		return nil
 	}

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/nameserver"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/countries"
@@ -29,7 +29,7 @@ func (n *Node) openFiles() (err error) {
 	dir := n.settings.Node.DataDir
 	clean := takeCleanStop(dir, n.settings.Node.LogDir(dir))
 	before := n.inspection
-	if n.inspection, err = cluster.Inspect(dir, n.settings.Node.ID, n.settings.Config, clean, n.log); err != nil {
+	if n.inspection, err = datadir.Inspect(dir, n.settings.Node.ID, n.settings.Config, clean, n.log); err != nil {
 		return err
 	}
 	if before != nil {
@@ -59,7 +59,7 @@ func (n *Node) openFiles() (err error) {
 		}
 	}
 	if err != nil {
-		return cmp.Or(cluster.ExplainReadError(err), err)
+		return cmp.Or(datadir.ExplainReadError(err), err)
 	}
 	of, here := n.store.Cluster(), n.inspection.Cluster
 	if of == ([16]byte{}) || here == ([16]byte{}) || of == here || n.isOnlyNode() {
@@ -75,7 +75,7 @@ func (n *Node) openFiles() (err error) {
 
 // quarantineDamaged keeps a copy of a damaged file for analysis before it is rewritten.
 func (n *Node) quarantineDamaged(path string, why error) {
-	a, err := cluster.QuarantineLink(filepath.Dir(path), filepath.Base(path), why, n.log)
+	a, err := datadir.QuarantineLink(filepath.Dir(path), filepath.Base(path), why, n.log)
 	if err != nil {
 		n.log.Warn("failed to keep a copy of the damaged file", slog.Any("err", err))
 		return
@@ -90,7 +90,7 @@ func (n *Node) discardStore(path string) error {
 	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	a, err := cluster.QuarantineLeftBehind(filepath.Dir(path), storeFile, errors.New(n.inspection.Discard), n.log)
+	a, err := datadir.QuarantineLeftBehind(filepath.Dir(path), storeFile, errors.New(n.inspection.Discard), n.log)
 	if err != nil {
 		return fmt.Errorf("quarantine %s: %w", storeFile, err)
 	}
@@ -142,7 +142,7 @@ func (n *Node) reportPanic(reason string, stack []byte) {
 // viewTable returns the table that assigns clients to views.
 func (n *Node) viewTable(v *store.View) *views.Table {
 	list := v.ClientViews()
-	if !slices.ContainsFunc(list, func(v record.ClientView) bool { return v.Placed() }) {
+	if !slices.ContainsFunc(list, func(v record.ClientView) bool { return v.HasLocations() }) {
 		return views.New(list, nil)
 	}
 	places, err := countries.Load(v)
@@ -185,7 +185,7 @@ func (n *Node) quarantineStore(why error) error {
 	if n.isOnlyNode() {
 		return fmt.Errorf("%w; this is the only node of its cluster, so no other node can restore the data: move %s away to rebuild it from the log, if that is complete, or restore the latest backup with `eider restore`", why, storeFile)
 	}
-	a, err := cluster.Quarantine(n.settings.Node.DataDir, storeFile, why, n.log)
+	a, err := datadir.Quarantine(n.settings.Node.DataDir, storeFile, why, n.log)
 	if err != nil {
 		return fmt.Errorf("%w; quarantine failed: %w", why, err)
 	}

@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster"
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/audit"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -16,7 +17,7 @@ import (
 type deferredProposer struct {
 	node       *cluster.Node // set before ready is closed
 	ready      chan struct{}
-	audit      *admin.Audit // audit log of all calls; this field and the next ones are set before the first proposal
+	audit      *audit.Log // audit log of all calls; this field and the next ones are set before the first proposal
 	signatures *soaSignatureCheck
 	checkPool  func(*record.Pool) error                          // returns an error if a pool is not allowed
 	notify     func(ctx context.Context, apex record.Name) error // notifies the secondaries of a zone
@@ -66,11 +67,11 @@ func (l *deferredProposer) Propose(ctx context.Context, changes []record.Change)
 		return nil, err
 	}
 	var results []record.Result
-	changes = admin.Authored(ctx, changes)
-	if err = admin.MayPropose(ctx, changes); err == nil {
+	changes = operator.Authored(ctx, changes)
+	if err = operator.MayPropose(ctx, changes); err == nil {
 		results, err = proposeChecked(l.checkPool, changes, func(changes []record.Change) ([]record.Result, error) { return n.Propose(ctx, changes) })
 	}
-	results = admin.CorrectedReasons(l.signatures.addNotes(results))
+	results = operator.CorrectedReasons(l.signatures.addNotes(results))
 	l.audit.Changes(ctx, changes, results, err)
 	l.notifySecondaries(ctx, changes, results)
 	return results, err

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/nameserver"
 )
@@ -28,11 +28,11 @@ var (
 // Reload reloads the configuration and certificates, and reopens the audit log. If the
 // configuration is invalid, nothing changes and Reload returns an error. If a certificate at an
 // unchanged path cannot be read, the old one stays in use and the error is logged.
-func (n *Node) Reload() (done admin.Reloaded, err error) {
+func (n *Node) Reload() (done client.Reloaded, err error) {
 	n.reloading.Lock()
 	defer n.reloading.Unlock()
 	defer n.configWatch.check()
-	done = admin.Reloaded{File: n.settings.File, Changed: []admin.KeyChange{}, Waits: []admin.KeyChange{}}
+	done = client.Reloaded{File: n.settings.File, Changed: []client.KeyChange{}, Waits: []client.KeyChange{}}
 	if n.settings.Again == nil {
 		n.reloadFiles()
 		return done, errNoConfig
@@ -72,7 +72,7 @@ func (n *Node) readConfigFile() (*config.Config, error) {
 }
 
 // nextConfig reads the file and returns the configuration to activate.
-func (n *Node) nextConfig(done *admin.Reloaded) (*activeConfig, error) {
+func (n *Node) nextConfig(done *client.Reloaded) (*activeConfig, error) {
 	if n.proposer.get() == nil {
 		return nil, errStarting
 	}
@@ -87,10 +87,10 @@ func (n *Node) nextConfig(done *admin.Reloaded) (*activeConfig, error) {
 	}
 	next.node.DataDir, next.node.AdminLoc = old.node.DataDir, old.node.AdminLoc // flags may have overridden them
 	for _, d := range config.Differences(old.config, next.config, id) {
-		done.Changed = append(done.Changed, admin.KeyChange(d))
+		done.Changed = append(done.Changed, client.KeyChange(d))
 	}
 	for _, d := range config.Differences(next.config, file, id) {
-		done.Waits = append(done.Waits, admin.KeyChange(d))
+		done.Waits = append(done.Waits, client.KeyChange(d))
 	}
 	return next, nil
 }
@@ -179,7 +179,7 @@ func nameserverOptions(c *activeConfig) nameserver.Options {
 	}
 }
 
-func changedKeys(list []admin.KeyChange) []string {
+func changedKeys(list []client.KeyChange) []string {
 	out := make([]string, len(list))
 	for i := range list {
 		out[i] = list[i].Key

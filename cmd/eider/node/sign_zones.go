@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store"
 )
@@ -32,7 +33,7 @@ func (n *Node) isSingleNode() bool {
 func (n *Node) appliedEverywhere(ctx context.Context, index uint64) bool {
 	nodes := n.nodes(ctx)
 	for i := range nodes {
-		if nodes[i].Role == admin.RoleUnreachable || nodes[i].Applied < index {
+		if nodes[i].Role == monitor.RoleUnreachable || nodes[i].Applied < index {
 			return false
 		}
 	}
@@ -53,14 +54,14 @@ func (n *Node) clockOffset(ctx context.Context) (time.Duration, bool) {
 // queried them at the local time asked. With fewer than three known clocks there is no majority. If
 // nodes are unreachable, a restarted node uses the estimate of another one, and others keep their
 // own.
-func medianClockOffset(nodes []admin.NodeStatus, own string, asked time.Time) (ahead time.Duration, ok bool) {
+func medianClockOffset(nodes []monitor.NodeStatus, own string, asked time.Time) (ahead time.Duration, ok bool) {
 	var all []time.Duration
 	compared := false
 	for i := range nodes {
 		switch st := &nodes[i]; {
 		case st.ID == own:
 			all, compared = append(all, 0), !st.ClusterClock.IsZero()
-		case st.Role != admin.RoleUnreachable && !st.Clock.IsZero():
+		case st.Role != monitor.RoleUnreachable && !st.Clock.IsZero():
 			if all = append(all, st.Clock.Sub(asked)); !st.ClusterClock.IsZero() {
 				ahead, ok = st.ClusterClock.Sub(asked), true
 			}

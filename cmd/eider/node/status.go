@@ -6,14 +6,14 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/monitor"
 )
 
 // status returns the local status of this node.
-func (n *Node) status() admin.NodeStatus {
-	st := admin.NodeStatus{Role: "starting", Staleness: -1, RaftAddr: n.settings.Node.RaftLoc}
+func (n *Node) status() monitor.NodeStatus {
+	st := monitor.NodeStatus{Role: "starting", Staleness: -1, RaftAddr: n.settings.Node.RaftLoc}
 	if c := n.proposer.get(); c != nil {
-		st = admin.StatusOf(c.Status())
+		st = monitor.StatusOf(c.Status())
 	}
 	st.Clock = time.Now()
 	st.SecretID = n.secret.Fingerprint()
@@ -76,18 +76,18 @@ func (n *Node) encodeStatus() []byte {
 }
 
 // nodes returns the status of all nodes of the cluster.
-func (n *Node) nodes(ctx context.Context) []admin.NodeStatus {
+func (n *Node) nodes(ctx context.Context) []monitor.NodeStatus {
 	c := n.proposer.get()
 	if c == nil {
-		return []admin.NodeStatus{n.admin.Status()}
+		return []monitor.NodeStatus{n.admin.Status()}
 	}
-	return admin.NodesOf(c.ClusterStatus(ctx))
+	return monitor.NodesOf(c.ClusterStatus(ctx))
 }
 
 // queryStats returns the numbers of responses by response code, and their latency.
-func (n *Node) queryStats() admin.Traffic {
+func (n *Node) queryStats() monitor.Traffic {
 	s := n.dns.Stats()
-	out := admin.Traffic{Rcodes: map[string]uint64{}, Latency: s.Latency[:]}
+	out := monitor.Traffic{Rcodes: map[string]uint64{}, Latency: s.Latency[:]}
 	for _, r := range s.Replies {
 		out.Rcodes[r.Rcode] += r.Count
 	}

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster"
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/transfer"
@@ -80,7 +80,7 @@ func (n *Node) catchUpForEdit(ctx context.Context) {
 func (n *Node) keyUses(key record.Name) []string {
 	v := n.store.View()
 	defer v.Close()
-	return admin.KeyUses(v, key)
+	return zoneconfig.KeyUses(v, key)
 }
 
 // currentAccess returns the current keys and access rules.

@@ -9,8 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -62,11 +63,11 @@ func Text(p *plan.Plan, err error, dir string) string {
 		}
 		for _, r := range z.Rules {
 			r.Zone = z.Apex
-			fmt.Fprintf(&b, "  %s\n", strings.TrimPrefix(admin.RuleText(&r), "--zone "+z.Apex.String()+" "))
+			fmt.Fprintf(&b, "  %s\n", strings.TrimPrefix(audit.RuleText(&r), "--zone "+z.Apex.String()+" "))
 		}
 	}
 	for _, v := range p.Views {
-		fmt.Fprintln(&b, strings.Join(append([]string{"view", v.Name, fmt.Sprint(v.Prefixes)}, v.Places()...), " "))
+		fmt.Fprintln(&b, strings.Join(append([]string{"view", v.Name, fmt.Sprint(v.Prefixes)}, v.Locations()...), " "))
 	}
 	for _, r := range p.Remarks {
 		mark := "~"
@@ -82,7 +83,7 @@ func Text(p *plan.Plan, err error, dir string) string {
 func Check(t *testing.T, p *plan.Plan) {
 	t.Helper()
 	for _, z := range p.Zones {
-		if _, err := admin.ParseZoneSettings(z.Apex, z.Settings); err != nil {
+		if _, err := zoneconfig.ParseSettings(z.Apex, z.Settings); err != nil {
 			t.Errorf("zone %s: %v", z.Apex, err)
 		}
 		for _, r := range z.Rules {
