@@ -67,7 +67,7 @@ func TestManualAlerts(t *testing.T) {
 	must(t, eidertest.Until("a backup exists", hasBackup))
 
 	advice := manualRow(t, "alerts", "`EiderCertificateEnds`")
-	if !strings.Contains(advice, "new certificate](access.md#certificates)") {
+	if !strings.Contains(advice, "new certificate](certificates.md)") {
 		t.Errorf("the manual advises %q", advice)
 	}
 	runShell(t, c, "eider certificate node 0 --days 5 --force -c "+c.Config)

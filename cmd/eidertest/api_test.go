@@ -63,7 +63,7 @@ func TestPowerDNSRequests(t *testing.T) {
 			"a CNAME replaces other data, in any order", "PATCH", zone,
 			`{"rrsets":[{"changetype":"REPLACE","name":"www.client.test.","type":"CNAME","ttl":60,"records":[{"content":"a.client.test."}]},{"changetype":"DELETE","name":"www.client.test.","type":"A","ttl":null,"records":null}]}`, 204, "",
 		},
-		{"unquoted TXT data", "PATCH", zone, set("REPLACE", "t.client.test.", "TXT", `,"ttl":60,"records":[{"content":"a b"}]`), 422, "in quotes"},
+		{"unquoted TXT data", "PATCH", zone, set("REPLACE", "t.client.test.", "TXT", `,"ttl":60,"records":[{"content":"a b"}]`), 422, "expected a quoted text"},
 		{"a relative target", "PATCH", zone, set("REPLACE", "c.client.test.", "CNAME", `,"ttl":60,"records":[{"content":"www"}]`), 422, "ends in a dot"},
 		{"a name outside of the zone", "PATCH", zone, set("REPLACE", "www.other.test.", "A", `,"ttl":60,"records":[{"content":"192.0.2.1"}]`), 422, "out of zone"},
 		{"a duplicate record", "PATCH", zone, set("REPLACE", "d.client.test.", "A", `,"ttl":60,"records":[{"content":"192.0.2.1"},{"content":"192.0.2.1"}]`), 422, "Duplicate record"},

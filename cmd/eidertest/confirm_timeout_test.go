@@ -172,7 +172,7 @@ func TestTrialsAreUndoneInReverseOrder(t *testing.T) {
 	}
 }
 
-// Changes that exceed the signature limit succeed with --in-parts, as the manual says. An
+// Changes that exceed the signature limit succeed with --split, as the manual says. An
 // unconfirmed removal of all those names is undone one zone at a time.
 func TestTrialWithManySignatures(t *testing.T) {
 	t.Parallel()
@@ -187,15 +187,15 @@ func TestTrialWithManySignatures(t *testing.T) {
 		}
 	}
 	writeFile(t, filepath.Join(c.Dir, "FILE"), strings.Join(lines, ""))
-	inParts := commandsIn(manualRow(t, "dnssec", "a change is refused because it needs too many signatures"))[0]
+	split := commandsIn(manualRow(t, "dnssec", "a change is refused because it needs too many signatures"))[0]
 	must(t, eidertest.Until("the single change is refused", func() bool { // a busy host may time out first
-		out, err := tryShell(t, c, strings.Replace(inParts, "--in-parts", "--timeout 1m", 1))
+		out, err := tryShell(t, c, strings.Replace(split, "--split", "--timeout 1m", 1))
 		if err == nil {
 			t.Fatalf("the single change succeeded: %s", out)
 		}
 		return strings.Contains(out, "too many signatures")
 	}))
-	runShell(t, c, inParts)
+	runShell(t, c, split)
 
 	got, err := c.Nodes[0].Lines(append(append([]string{"BEGIN confirm=3s"}, removals...), "COMMIT")...)
 	must(t, err)

@@ -332,7 +332,7 @@ func TestPromoteDemoteTransfer(t *testing.T) {
 	runEider(t, c, "cluster", "demote", c.Nodes[leader].ID, socket(nonVoter)) // the leader transfers leadership first
 	must(t, eidertest.Until("two voters after the demotion", func() bool { return len(strings.Fields(voterIDs(nonVoter))) == 2 }))
 	out := runEider(t, c, "cluster", "status", socket(nonVoter))
-	if !strings.Contains(out, "2 voters: an even number") {
+	if !strings.Contains(out, "2 voters tolerate no more failures than 1") {
 		t.Errorf("no warning about two voters:\n%s", out)
 	}
 	l.waitProgress()
