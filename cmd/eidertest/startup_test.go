@@ -395,9 +395,9 @@ func TestLoadWithoutQuorum(t *testing.T) {
 		var st struct{ Leader string }
 		return isolated.Get("/v1/status", &st) == nil && st.Leader == ""
 	}))
-	out, err := c.Run("zone", "load", "--patience", "200ms", socket(isolated), zoneFile(c))
+	out, err := c.Run("zone", "load", "--retry-for", "200ms", socket(isolated), zoneFile(c))
 	lines := strings.Split(strings.TrimSpace(out), "\n")
-	if err == nil || len(lines) != 2 || lines[0] != "eider: no leader; retrying for 200ms (--patience)" || !strings.HasPrefix(lines[1], "eider: zone load: "+zoneFile(c)+": zone zone.test.: ") {
+	if err == nil || len(lines) != 2 || lines[0] != "eider: no leader; retrying for 200ms (--retry-for)" || !strings.HasPrefix(lines[1], "eider: zone load: "+zoneFile(c)+": zone zone.test.: ") {
 		t.Errorf("%v\n%s", err, out)
 	}
 }
