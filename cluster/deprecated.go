@@ -100,37 +100,7 @@ func Inspect(dir, id string, c *config.Config, clean bool, log *slog.Logger) (*d
 	return datadir.Inspect(dir, id, c, clean, log)
 }
 
-// Deprecated: Use datadir.ExplainReadError.
-func ExplainReadError(err error) error {
-	return datadir.ExplainReadError(err)
-}
-
-// Deprecated: Use datadir.ExplainPermission.
-func ExplainPermission(err error) error {
-	return datadir.ExplainPermission(err)
-}
-
 // Deprecated: Use datadir.LogDir.
 func LogDir(dir string) string {
 	return datadir.LogDir(dir)
-}
-
-// Deprecated: Use datadir.Quarantine.
-func Quarantine(dir, name string, reason error, log *slog.Logger) (datadir.Aside, error) {
-	return datadir.Quarantine(dir, name, reason, log)
-}
-
-// Deprecated: Use datadir.QuarantineLeftBehind.
-func QuarantineLeftBehind(dir, name string, reason error, log *slog.Logger) (datadir.Aside, error) {
-	return datadir.QuarantineLeftBehind(dir, name, reason, log)
-}
-
-// Deprecated: Use datadir.FreeQuarantineSpace.
-func FreeQuarantineSpace(dir string, failed error, log *slog.Logger) {
-	datadir.FreeQuarantineSpace(dir, failed, log)
-}
-
-// Deprecated: Use datadir.QuarantineLink.
-func QuarantineLink(dir, name string, reason error, log *slog.Logger) (datadir.Aside, error) {
-	return datadir.QuarantineLink(dir, name, reason, log)
 }

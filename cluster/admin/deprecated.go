@@ -33,29 +33,21 @@ import (
 
 // Deprecated: Use package operator.
 type (
-	Caller        = operator.Caller
-	ChangeOptions = operator.ChangeOptions
-	Proposer      = operator.Proposer
-	Reader        = operator.Reader
-	Marks         = operator.ChangeOptions
+	Caller   = operator.Caller
+	Proposer = operator.Proposer
+	Reader   = operator.Reader
+	Marks    = operator.ChangeOptions
 )
 
 // Deprecated: Use package operator.
 var (
-	ErrAdminRequired = operator.ErrAdminRequired
-	ErrLevel         = operator.ErrLevel
-	ErrNoData        = operator.ErrNoData
-	ErrNoLeader      = operator.ErrNoLeader
-	ErrUnknown       = operator.ErrUnknown
-	ErrUserRequired  = operator.ErrUserRequired
-	ErrPeople        = operator.ErrUserRequired
-	ErrFew           = operator.ErrAdminRequired
+	ErrLevel    = operator.ErrLevel
+	ErrNoData   = operator.ErrNoData
+	ErrNoLeader = operator.ErrNoLeader
+	ErrUnknown  = operator.ErrUnknown
+	ErrPeople   = operator.ErrUserRequired
+	ErrFew      = operator.ErrAdminRequired
 )
-
-// Deprecated: Use operator.Authored.
-func Authored(ctx context.Context, changes []record.Change) []record.Change {
-	return operator.Authored(ctx, changes)
-}
 
 // Deprecated: Use operator.CheckConfirm.
 func CheckConfirm(d time.Duration) error { return operator.CheckConfirm(d) }
@@ -65,35 +57,9 @@ func CommentsOf(view Reader, apex record.Name) func(set *record.RRset) []string 
 	return operator.CommentsOf(view, apex)
 }
 
-// Deprecated: Use operator.CorrectedReason.
-func CorrectedReason(reason string) string { return operator.CorrectedReason(reason) }
-
-// Deprecated: Use operator.CorrectedReasons.
-func CorrectedReasons(results []record.Result) []record.Result {
-	return operator.CorrectedReasons(results)
-}
-
-// Deprecated: Use operator.LookupRRset.
-func LookupRRset(view Reader, owner record.Name, t record.Type) (set record.RRset, zone record.Zone, ok bool) {
-	return operator.LookupRRset(view, owner, t)
-}
-
 // Deprecated: Use operator.MayPropose.
 func MayPropose(ctx context.Context, changes []record.Change) error {
 	return operator.MayPropose(ctx, changes)
-}
-
-// Deprecated: Use operator.ParseChangeOptions.
-func ParseChangeOptions(q url.Values) (o ChangeOptions, err error) {
-	return operator.ParseChangeOptions(q)
-}
-
-// Deprecated: Use operator.Retryable.
-func Retryable(err error) (retry, sure bool) { return operator.Retryable(err) }
-
-// Deprecated: Use operator.WithCaller.
-func WithCaller(ctx context.Context, caller Caller) context.Context {
-	return operator.WithCaller(ctx, caller)
 }
 
 // Deprecated: Use operator.ZonesAfter.
@@ -117,14 +83,12 @@ func SetAt(view Reader, owner record.Name, t record.Type) (record.RRset, record.
 
 // Deprecated: Use package accounts.
 type (
-	BrowserSession = accounts.BrowserSession
-	FactorProof    = accounts.FactorProof
-	NewPerson      = accounts.NewPerson
-	NewToken       = accounts.NewToken
-	NoSessionError = accounts.NoSessionError
-	SignIn         = accounts.SignIn
-	SignedIn       = accounts.SignedIn
-	WebLink        = accounts.WebLink
+	FactorProof = accounts.FactorProof
+	NewPerson   = accounts.NewPerson
+	NewToken    = accounts.NewToken
+	SignIn      = accounts.SignIn
+	SignedIn    = accounts.SignedIn
+	WebLink     = accounts.WebLink
 )
 
 // Deprecated: Use accounts.ErrNoGroup.
@@ -177,11 +141,6 @@ const (
 // Deprecated: Use client.MemberQuery.
 var MemberQuery = client.MemberQuery
 
-// Deprecated: Use client.Call.
-func Call[Out any](ctx context.Context, c *Client, method, path string, in any) (out Out, err error) {
-	return client.Call[Out](ctx, c, method, path, in)
-}
-
 // Deprecated: Use client.New.
 func NewClient(addr string) *Client { return client.New(addr) }
 
@@ -228,42 +187,13 @@ type (
 	ExplainedRecord = diagnose.ExplainedRecord
 )
 
-// Deprecated: Use diagnose.DelegationProblems.
-func DelegationProblems(view Reader, zone record.Zone) (problems []string) {
-	return diagnose.DelegationProblems(view, zone)
-}
-
 // Deprecated: Use diagnose.Explain.
 func Explain(view Reader, name record.Name, from netip.Addr, types []record.Type) (Explained, error) {
 	return diagnose.Explain(view, name, from, types)
 }
 
-// Deprecated: Use diagnose.IntendedZone.
-func IntendedZone(name record.Name, zones iter.Seq[record.Name]) (zone record.Name) {
-	return diagnose.IntendedZone(name, zones)
-}
-
-// Deprecated: Use diagnose.LikelyMistake.
-func LikelyMistake(view Reader, owner record.Name, t record.Type, data []byte) string {
-	return diagnose.LikelyMistake(view, owner, t, data)
-}
-
-// Deprecated: Use diagnose.LooksUnqualified.
-func LooksUnqualified(name record.Name) bool { return diagnose.LooksUnqualified(name) }
-
-// Deprecated: Use diagnose.Qualify.
-func Qualify(name, zone record.Name) string { return diagnose.Qualify(name, zone) }
-
-// Deprecated: Use diagnose.RepeatedOrigin.
-func RepeatedOrigin(owner record.Name, t record.Type, data []byte) (name record.Name, ok bool) {
-	return diagnose.RepeatedOrigin(owner, t, data)
-}
-
 // Deprecated: Use diagnose.Reverse.
 func Reverse(prefix netip.Prefix) string { return diagnose.Reverse(prefix) }
-
-// Deprecated: Use diagnose.UnqualifiedNames.
-func UnqualifiedNames(text string) (names []record.Name) { return diagnose.UnqualifiedNames(text) }
 
 // Deprecated: Use diagnose.DelegationProblems.
 func Lacks(view Reader, zone record.Zone) []string { return diagnose.DelegationProblems(view, zone) }
@@ -289,12 +219,10 @@ func Short(name record.Name) bool { return diagnose.LooksUnqualified(name) }
 
 // Deprecated: Use package monitor.
 type (
-	ClusterStatus     = monitor.ClusterStatus
-	FormerServer      = monitor.FormerServer
-	IncompatibleRRset = monitor.IncompatibleRRset
-	NodeStatus        = monitor.NodeStatus
-	Traffic           = monitor.Traffic
-	Unfit             = monitor.IncompatibleRRset
+	ClusterStatus = monitor.ClusterStatus
+	NodeStatus    = monitor.NodeStatus
+	Traffic       = monitor.Traffic
+	Unfit         = monitor.IncompatibleRRset
 )
 
 // Deprecated: Use monitor.RoleUnreachable.
@@ -309,14 +237,8 @@ func MemberWarnings(nodes []NodeStatus) (out []string) { return monitor.MemberWa
 // Deprecated: Use monitor.NodesOf.
 func NodesOf(nodes []cluster.NodeStatus) []NodeStatus { return monitor.NodesOf(nodes) }
 
-// Deprecated: Use monitor.Warnings.
-func OperatorWarnings(st ClusterStatus, now time.Time) []string { return monitor.Warnings(st, now) }
-
 // Deprecated: Use monitor.StatusOf.
 func StatusOf(st cluster.Status) NodeStatus { return monitor.StatusOf(st) }
-
-// Deprecated: Use monitor.UpgradeWarnings.
-func UpgradeWarnings(st ClusterStatus) []string { return monitor.UpgradeWarnings(st) }
 
 // Deprecated: Use monitor.Warnings.
 func Needs(st ClusterStatus, now time.Time) []string { return monitor.Warnings(st, now) }
@@ -326,7 +248,6 @@ func UpgradeNeeds(st ClusterStatus) []string { return monitor.UpgradeWarnings(st
 
 // Deprecated: Use package tail.
 type (
-	QueryCounts = tail.QueryCounts
 	Tail        = tail.Filter
 	TailQuery   = tail.Query
 	TailSummary = tail.Summary
@@ -346,8 +267,7 @@ const (
 
 // Deprecated: Use package tail.
 var (
-	ErrTooManyTails = tail.ErrTooManyObservers
-	ErrTails        = tail.ErrTooManyObservers
+	ErrTails = tail.ErrTooManyObservers
 )
 
 // Deprecated: Use tail.Parse.
@@ -386,21 +306,8 @@ func CreateZone(op record.Op, settings []record.Op) []record.Op {
 // Deprecated: Use zoneconfig.DefaultZoneData.
 func DefaultZoneData(apex record.Name) ([][]byte, error) { return zoneconfig.DefaultZoneData(apex) }
 
-// Deprecated: Use zoneconfig.GeoIPUnchanged.
-func GeoIPUnchanged(value []byte) record.Precondition { return zoneconfig.GeoIPUnchanged(value) }
-
-// Deprecated: Use zoneconfig.HasViewRecords.
-func HasViewRecords(view Reader, z record.Zone, name string) bool {
-	return zoneconfig.HasViewRecords(view, z, name)
-}
-
 // Deprecated: Use zoneconfig.KeyUses.
 func KeyUses(view *store.View, key record.Name) (uses []string) { return zoneconfig.KeyUses(view, key) }
-
-// Deprecated: Use zoneconfig.ListViewRecords.
-func ListViewRecords(view Reader, name string, limit int) []string {
-	return zoneconfig.ListViewRecords(view, name, limit)
-}
 
 // Deprecated: Use zoneconfig.ParseGuard.
 func ParseGuard(text string) (g record.Guard, err error) { return zoneconfig.ParseGuard(text) }
@@ -415,9 +322,6 @@ func PolicyOf(view Reader, apex record.Name) (p signer.Policy, ok bool) {
 	return zoneconfig.PolicyOf(view, apex)
 }
 
-// Deprecated: Use zoneconfig.ReferencedKeys.
-func ReferencedKeys(ops []record.Op) (keys []record.Name) { return zoneconfig.ReferencedKeys(ops) }
-
 // Deprecated: Use zoneconfig.RemoveClientView.
 func RemoveClientView(view Reader, name string) (record.Change, error) {
 	return zoneconfig.RemoveClientView(view, name)
@@ -428,24 +332,9 @@ func RemoveTemplate(view Reader, name string) (record.Change, error) {
 	return zoneconfig.RemoveTemplate(view, name)
 }
 
-// Deprecated: Use zoneconfig.RemoveViewRecords.
-func RemoveViewRecords(view Reader, z record.Zone, name string) (ops []record.Op) {
-	return zoneconfig.RemoveViewRecords(view, z, name)
-}
-
 // Deprecated: Use zoneconfig.SetClientView.
 func SetClientView(view Reader, v record.ClientView) (record.Change, error) {
 	return zoneconfig.SetClientView(view, v)
-}
-
-// Deprecated: Use zoneconfig.SetGeoIP.
-func SetGeoIP(view Reader, previous, next []byte) (record.Change, error) {
-	return zoneconfig.SetGeoIP(view, previous, next)
-}
-
-// Deprecated: Use zoneconfig.SetPrefixView.
-func SetPrefixView(view Reader, p netip.Prefix, name string) (record.Change, error) {
-	return zoneconfig.SetPrefixView(view, p, name)
 }
 
 // Deprecated: Use zoneconfig.SetTemplate.
@@ -512,17 +401,14 @@ func KeysNamed(ops []record.Op) []record.Name { return zoneconfig.ReferencedKeys
 
 // Deprecated: Use package zoneload.
 type (
-	Found         = zoneload.Found
-	LeftOut       = zoneload.LeftOut
-	Loaded        = zoneload.Loaded
-	Loader        = zoneload.Loader
-	Progress      = zoneload.Progress
-	SameZoneError = zoneload.SameZoneError
-	Source        = zoneload.Source
-	VersionReader = zoneload.VersionReader
-	ZoneVersion   = zoneload.ZoneVersion
-	Held          = zoneload.ZoneVersion
-	HeldReader    = zoneload.VersionReader
+	Found      = zoneload.Found
+	LeftOut    = zoneload.LeftOut
+	Loaded     = zoneload.Loaded
+	Loader     = zoneload.Loader
+	Progress   = zoneload.Progress
+	Source     = zoneload.Source
+	Held       = zoneload.ZoneVersion
+	HeldReader = zoneload.VersionReader
 )
 
 // Deprecated: Use zoneload.DefaultLoadTimeout.
@@ -547,19 +433,11 @@ func EachRecord(src Source, emit func(apex record.Name, rr zonefile.RR) error) e
 // Deprecated: Use zoneload.FindSources.
 func FindSources(args []string) (Found, error) { return zoneload.FindSources(args) }
 
-// Deprecated: Use zoneload.GuardViolations.
-func GuardViolations(src Source, g *record.Guard) (violations []string, err error) {
-	return zoneload.GuardViolations(src, g)
-}
-
 // Deprecated: Use zoneload.LoadedZone.
 func LoadedZone(src Source, z *draft.Zone) Loaded { return zoneload.LoadedZone(src, z) }
 
 // Deprecated: Use zoneload.NoSOA.
 func NoSOA(path string, apex record.Name) error { return zoneload.NoSOA(path, apex) }
-
-// Deprecated: Use zoneload.ParseNewZone.
-func ParseNewZone(text string) (record.Name, error) { return zoneload.ParseNewZone(text) }
 
 // Deprecated: Use zoneload.ParseSources.
 func ParseSources(args []string) ([]Source, error) { return zoneload.ParseSources(args) }
@@ -570,11 +448,6 @@ func ReadSource(src Source, lenient bool) error { return zoneload.ReadSource(src
 // Deprecated: Use zoneload.TextSource.
 func TextSource(name string, apex record.Name, content io.ReaderAt) Source {
 	return zoneload.TextSource(name, apex, content)
-}
-
-// Deprecated: Use zoneload.WithoutExisting.
-func WithoutExisting(err error, exists func(apex record.Name) bool) error {
-	return zoneload.WithoutExisting(err, exists)
 }
 
 // Deprecated: Use zoneload.GuardViolations.
