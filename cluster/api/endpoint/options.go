@@ -84,11 +84,14 @@ type Options struct {
 type Env struct {
 	*Options
 	Backend Backend
-	Admin   *admin.Server // Backend as its concrete type; nil if it has another one
+	Admin   *admin.Server // the server that Backend is or embeds; nil if there is none
 }
 
 // NewEnv returns the Env of a server.
 func NewEnv(o *Options) *Env {
-	server, _ := o.Door.(*admin.Server)
-	return &Env{Options: o, Backend: o.Door, Admin: server}
+	env := &Env{Options: o, Backend: o.Door}
+	if backend, ok := o.Door.(interface{ AdminServer() *admin.Server }); ok {
+		env.Admin = backend.AdminServer()
+	}
+	return env
 }
