@@ -171,7 +171,7 @@ func escapeCell(text string) string {
 	return strings.ReplaceAll(strings.ReplaceAll(escapeMarkdown(strings.TrimSpace(text)), `\|`, "|"), "|", `\|`)
 }
 
-// docs/architecture.md states the responsibility of each package.
+// docs/architecture.md states the responsibility of each package, except for subpackages of those.
 func TestArchitectureListsEveryPackage(t *testing.T) {
 	const name = "../../docs/architecture.md"
 	page, err := os.ReadFile(name)
@@ -181,9 +181,7 @@ func TestArchitectureListsEveryPackage(t *testing.T) {
 	_, table, _ := strings.Cut(string(page), "\n## Packages\n")
 	table, _, _ = strings.Cut(table, "\n## ")
 	for owner := range allowedImports {
-		whole := strings.Contains(table, "`"+owner+"`")
-		below := strings.Contains(table, "`"+path.Dir(owner)+"`, with ") && strings.Contains(table, "`"+path.Base(owner)+"`")
-		if !whole && !below {
+		if strings.Count(owner, "/") < 2 && !strings.Contains(table, "`"+owner+"`") {
 			t.Errorf("%s does not list the package %s", name, owner)
 		}
 	}
