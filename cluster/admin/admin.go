@@ -219,3 +219,6 @@ func (s *Server) Close() error {
 	s.running.Wait()
 	return errors.Join(errs...)
 }
+
+// AdminServer returns s. The HTTP API uses it to find the server in a backend that embeds it.
+func (s *Server) AdminServer() *Server { return s }
