@@ -11,7 +11,11 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-var arpa = record.MustName("arpa.")
+var reverseIPv4, reverseIPv6 = record.MustName("in-addr.arpa."), record.MustName("ip6.arpa.")
+
+// IsReverse reports whether a name is in the reverse tree of IPv4 or IPv6. Other names below arpa,
+// such as home.arpa (RFC 8375), are forward names.
+func IsReverse(name record.Name) bool { return name.In(reverseIPv4) || name.In(reverseIPv6) }
 
 // LikelyMistake describes a likely mistake in a valid record, such as a name copied from a web
 // page, an address or a URL instead of a name, or a missing final dot. It returns an empty string
@@ -61,11 +65,11 @@ func targetMistake(zone, name record.Name, t record.Type, exists func(record.Nam
 	switch {
 	case rest == "" || exists != nil && inZone && exists(name):
 		return ""
-	case notIP == nil, inZone && !zone.In(arpa) && startsWithIPv4(rest):
+	case notIP == nil, inZone && !IsReverse(zone) && startsWithIPv4(rest):
 		return "which is a name, not an address; addresses need an A or AAAA record"
-	case isURL(rest) && !name.In(arpa):
+	case isURL(rest) && !IsReverse(name):
 		return "which looks like a URL or a mail address; write only the host name"
-	case t == record.TypePTR && inZone && zone.In(arpa) && !strings.HasPrefix(rest, "_"):
+	case t == record.TypePTR && inZone && IsReverse(zone) && !strings.HasPrefix(rest, "_"):
 		return "in the reverse zone itself; end a fully qualified name with a dot"
 	case exists != nil && inZone && DomainSuffix(rest):
 		return fmt.Sprintf("which does not exist; if %s. is meant, end the name with a dot", rest)

@@ -37,7 +37,7 @@ func DelegationProblems(view operator.Reader, zone record.Zone) (problems []stri
 			continue // the address of an external name server is unknown
 		}
 		text := strings.TrimSuffix(name.String(), ".")
-		if name.In(arpa) {
+		if zonefile.IsReverse(name) {
 			return []string{fmt.Sprintf("the name server %s has no address; a reverse zone needs name servers outside the zone: eider record set %s NS NAME NAME", text, apex)}
 		}
 		problems = append(problems, fmt.Sprintf("the name server %s has no address: eider record add %s A ADDRESS", text, text))

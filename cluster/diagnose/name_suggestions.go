@@ -87,7 +87,7 @@ func IntendedZone(name record.Name, zones iter.Seq[record.Name]) (zone record.Na
 		if searched++; searched > maxZonesSearched {
 			break
 		}
-		if apex == record.Root || apex.In(arpa) {
+		if apex == record.Root || zonefile.IsReverse(apex) {
 			continue
 		}
 		if zone == "" {
@@ -99,8 +99,6 @@ func IntendedZone(name record.Name, zones iter.Seq[record.Name]) (zone record.Na
 	}
 	return zone
 }
-
-var arpa = record.MustName("arpa.")
 
 // reverseNameOf returns the reverse name of an address that was entered as an owner name.
 func reverseNameOf(name record.Name) (reverse string, ok bool) {
