@@ -1,5 +1,4 @@
-# Everything here needs Go and make alone; what else a target needs it installs
-# itself under bin/ or says so.
+# Targets need only Go and make. They install other tools in bin/, or say what is missing.
 
 GO       ?= go
 BIN      := bin
@@ -8,13 +7,18 @@ COMMIT   := $(shell git describe --always --dirty --exclude '*' --abbrev=12 2>/d
 DATE     := $(shell git log -1 --format=%cI 2>/dev/null || echo unknown)
 LDFLAGS  := -s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.date=$(DATE)
 
-# One static file, in tests as in packages; only the race detector needs a C compiler.
+# Tests and packages use the same static binary; only the race detector needs a C compiler.
 export CGO_ENABLED := 0
 
-# What tests draw at random is the same each time; 0 draws anew.
+# Property tests use a fixed seed; 0 selects a random one.
 export RAPID_SEED ?= 1
 
-# make quick and make check run vet; go test would have a part of it look once more.
+# Go needs a writable build cache. If the home directory is read-only, the cache goes to bin/.
+ifeq ($(shell d="$$($(GO) env GOCACHE)"; [ "$$d" != off ] && mkdir -p "$$d" 2>/dev/null && [ -w "$$d" ] && echo writable),)
+export GOCACHE := $(abspath $(BIN))/go-cache
+endif
+
+# make quick and make check run vet, so go test does not repeat it.
 TEST     := $(GO) test -vet=off
 
 # Pinned tools; they are not in go.mod.
@@ -27,14 +31,15 @@ FUZZ     := $(shell grep -rl --include='*_test.go' '^func Fuzz' . 2>/dev/null | 
 
 .PHONY: quick docs pages test-long test-all test-signed help-all clients secondaries damage conformance conformance-short build run demo test check fmt vet lint race fuzz fuzz-short chaos chaos-mutants bench overload bench-go bench-compare cluster cross clean help
 .DEFAULT_GOAL := build
-DAILY    := build|run|demo|quick|test|check|test-long|race|lint|fuzz-short|docs|help
+DAILY    := build|run|demo|quick|test|test-all|check|test-long|race|lint|fuzz-short|docs|help
 
-# Of packages compiled as tests have them: -trimpath, which releases have, would compile all of them twice.
-build: ## build bin/eider, one static file
+# Unlike releases, this build omits -trimpath, so that tests can reuse the compiled packages.
+build: ## build bin/eider, a static binary
+	@test -e $(BIN)/eider || echo "Building $(BIN)/eider. The first build downloads and compiles all dependencies, which takes one to three minutes."
 	@mkdir -p $(BIN)
 	$(GO) build -ldflags '$(LDFLAGS)' -o $(BIN)/eider ./cmd/eider
 
-run: build ## start three nodes on loopback and take ADD and REMOVE lines (Ctrl-C ends all)
+run: build ## start three nodes on loopback, and read ADD and REMOVE lines (Ctrl-C stops them)
 	@sh examples/run.sh $(BIN)/eider
 
 cluster: run ## the same as run
@@ -42,47 +47,53 @@ cluster: run ## the same as run
 FOLDERS  ?= 1000
 DAMAGESEED ?= 1
 
-damage: ## start FOLDERS (1000) damaged data folders, drawn from DAMAGESEED, against running clusters
+damage: ## start nodes with FOLDERS (1000) damaged data directories, chosen by DAMAGESEED
 	$(GO) test -run TestLongDamagedDataDirs -v -parallel 6 -timeout 0 ./cmd/eidertest -folders $(FOLDERS) -folder-clusters 6 -folder-seed $(DAMAGESEED)
 
 SECONDARIES ?= 10m
 
-secondaries: ## NSD, Knot, BIND and PowerDNS as secondaries for SECONDARIES (10m) while zones change and leaders die
+secondaries: ## test NSD, Knot, BIND and PowerDNS as secondaries for SECONDARIES (10m) while leaders fail
 	$(GO) test -run 'TestLongSecondaries$$' -v -timeout 0 ./cmd/eidertest -secondaries $(SECONDARIES)
 
-demo: build ## a story of three nodes that tells itself, in under 30 s
+demo: build ## show in 30 s what happens when nodes fail
 	@sh examples/demo.sh $(BIN)/eider
 
 docs: ## regenerate the command and metric reference in docs/ from the program
 	$(GO) test -count 1 -run TestCommandsPage ./cmd/eider -update
 	$(GO) test -count 1 -run TestMetricsPage ./cluster/admin/metrics -update
 
-# Of a change: what is not committed, and on a branch all that is not in main.
+# Packages with uncommitted changes, or with changes that are not in main.
 CHANGED   = $(shell git diff --name-only --diff-filter=d $$(git merge-base HEAD main 2>/dev/null || echo HEAD) -- '*.go' | xargs -r -n1 dirname | sort -u | sed 's,^,./,')
 
-quick: build ## what one runs while writing: vet, the linter on what changed, tests within one process; three minutes
+quick: build ## vet, lint of changed packages, and unit tests
 	$(GO) vet ./...
 	@changed="$(CHANGED)"; if [ -n "$$changed" ] && $(MAKE) -s $(BIN)/golangci-lint; then $(BIN)/golangci-lint run --disable govet $$changed; fi
 	$(TEST) -short -timeout 5m $$($(GO) list ./... | grep -vE '$(PROCESSES)|cmd/eider$$')
 
-test: ## all tests but the long ones, through the real binary too: seven minutes
-	$(TEST) -timeout 20m ./...
+# The end-to-end tests of make test: start, write at any node, kill, restart, transfer, sign.
+CORE     := LegacyInterface|ChangeAtEveryNode|KillTwoOfThree|KillAllInTheMiddle|WipedAndLaggingNodes|HistoryIsLinearizable|TransferAfterUpdate|SecondaryFollowsPrimary|ZoneStaysSigned|BackupAndRestore|NativeAPI
 
-# Tests named TestLong... flood, measure or last. They want the machine for themselves: one package
-# after the other.
+test: ## unit tests, golden zones and core end-to-end tests; about three minutes
+	@echo "Running the unit tests and the core end-to-end tests: about three minutes on two cores, after the build. make test-all runs the rest."
+	$(TEST) -short -timeout 15m $$($(GO) list ./... | grep -vE '$(PROCESSES)')
+	$(TEST) -timeout 15m -run '^Test($(CORE))$$' ./cmd/eidertest
+
+# Tests named TestLong... need an idle host, so their packages run one after the other.
 LONG     := $(shell grep -rl --include='*_test.go' 'eidertest\.Long(t)' . 2>/dev/null | xargs -n1 dirname 2>/dev/null | sort -u)
 
-test-long: ## the long ones: floods, chaos, damaged folders, other servers; about ten minutes
+test-long: ## floods, fault injection, damaged data directories; about ten minutes
 	$(TEST) -timeout 30m -p 1 -run '^TestLong' $(LONG)
 
-test-all: ## zones of every kind transferred to and from BIND, Knot, NSD and PowerDNS; about two minutes
+test-all: ## all tests except the long ones, also with other name servers; about ten minutes
+	@echo "Running all tests except the long ones: about ten minutes on two cores."
+	$(TEST) -timeout 20m ./...
 	$(TEST) -timeout 15m -run '^TestMatrix' ./cmd/eidertest
 
-test-signed: ## the tests through the real binary once more, with every zone signed
+test-signed: ## the end-to-end tests with every zone signed
 	EIDER_TEST_DNSSEC=1 $(TEST) -timeout 30m ./cmd/eidertest
 
-# What CI runs, what fails soonest first. SKIP leaves some out.
-check: $(filter-out $(SKIP),fmt vet cross lint test test-all race fuzz-short test-long) ## all that CI runs, what fails soonest first; 25 minutes
+# The fastest checks run first. SKIP omits targets.
+check: $(filter-out $(SKIP),fmt vet cross lint test test-all race fuzz-short test-long) ## everything that CI runs; half an hour
 
 fmt: ## fail if a file is not gofmt-ed
 	@out=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$out" ]; then echo "not gofmt-ed:"; echo "$$out"; exit 1; fi
@@ -96,7 +107,7 @@ lint: $(BIN)/golangci-lint pages ## golangci-lint, pinned; and the types of the 
 pages: ## check the types of the web interface's modules
 	@if $(MAKE) -s $(BIN)/node_modules; then $(BIN)/node_modules/.bin/tsc -p cluster/api/web; else echo "pages: npm or a package is missing; types are not checked"; fi
 
-# What checks the web interface and is no part of it: a type checker, and one for accessibility.
+# Type checker and accessibility checker for the web interface.
 $(BIN)/node_modules:
 	@mkdir -p $(BIN)
 	npm install --no-audit --no-fund --silent --prefix $(BIN) typescript@7.1.2 axe-core@4.14.1
@@ -105,23 +116,22 @@ $(BIN)/golangci-lint:
 	@mkdir -p $(BIN)
 	GOBIN=$(abspath $(BIN)) $(GO) install $(LINT)
 
-# Tests through the binary take several times as long with the race detector; of them run those that
-# between them go all ways through a node.
+# End-to-end tests are several times slower with the race detector. RACED selects those that together
+# cover all components of a node.
 PROCESSES := cmd/eider-chaos|cmd/eider-conformance$$|cmd/eider-bench|cmd/eidertest
 RACED     := HistoryIsLinearizable|KillAllInTheMiddle|TLSKillsAndRotation|TestNsupdate|KeyAndACLCommands|CatalogConsumer|SecondaryExpires|TransferInOverTLS|RemoteOperators|RollbackOfManyChanges|BackupAndRestore|GarbageOnEveryInput|LeftBehindNodeDiscardsDivergentState|QueriesDuringReloads
 
-# A process with the race detector sleeps for a second before it exits, in case that what still
-# runs then has a race. The tests start hundreds of commands, each of which would take that second.
-race: ## tests with the race detector: all within one process, and some through the binary
+# By default, the race detector delays each exit by a second, and the tests start hundreds of commands.
+race: ## unit tests and some end-to-end tests with the race detector
 	CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 $$GORACE" $(TEST) -race -short -timeout 10m $$($(GO) list ./... | grep -vE '$(PROCESSES)')
 	CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 $$GORACE" $(TEST) -race -timeout 10m -run '$(RACED)' ./cmd/eidertest
 
-cross: ## build for the systems there is no test machine for
+cross: ## build for systems without a test host
 	GOOS=darwin GOARCH=arm64 $(GO) build -o /dev/null ./cmd/eider
 	GOOS=freebsd GOARCH=amd64 $(GO) build -o /dev/null ./cmd/eider
 	GOOS=windows GOARCH=amd64 $(GO) build -o /dev/null ./cmd/eider
 
-# Targets that open a store for each input, and what they get.
+# Fuzz targets that open a store for each input, and their duration.
 SLOWFUZZ := FuzzBodies
 SLOWTIME ?= $(FUZZTIME)
 
@@ -133,18 +143,17 @@ fuzz: ## every fuzz target for FUZZTIME (60s)
 	  done; \
 	done
 
-# By count: a time that is over in the middle of an input makes Go's fuzzer fail
-# now and then, with "context deadline exceeded" and nothing found.
+# The limit is a count, since Go's fuzzer sometimes fails with "context deadline exceeded" at a time limit.
 fuzz-short: ## every fuzz target, 5,000 inputs each; slow ones 200
 	@$(MAKE) --no-print-directory fuzz FUZZTIME=5000x SLOWTIME=200x
 
 CHAOS ?= 3m
 MUTANT ?= 60s
 
-chaos: build ## real clusters under faults for CHAOS (3m), every change accounted for; SEED=n repeats a schedule
+chaos: build ## run clusters under random faults for CHAOS (3m); SEED=n repeats a schedule
 	$(GO) run ./cmd/eider-chaos -eider $(BIN)/eider -duration $(CHAOS) -seed $(or $(SEED),0)
 
-chaos-mutants: ## break the nodes on purpose, one way after another: every run must be red
+chaos-mutants: ## inject known bugs, one at a time; every run must fail
 	@set -e; dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; \
 	$(GO) build -o $$dir/eider-chaos ./cmd/eider-chaos; \
 	for m in $$($$dir/eider-chaos -kinds | sed -n 's/^-mutant \([a-z-]*\) .*/\1/p'); do \
@@ -156,26 +165,26 @@ chaos-mutants: ## break the nodes on purpose, one way after another: every run m
 bench: build ## run all benchmarks, with NSD, Knot, BIND and PowerDNS for comparison; half an hour
 	$(GO) run ./cmd/eider-bench -eider $(BIN)/eider
 
-overload: build ## attack three nodes for two minutes while another client asks
+overload: build ## flood three nodes for two minutes while another client sends queries
 	$(GO) run ./cmd/eider-bench -eider $(BIN)/eider -only overload
 
-conformance: build ## ask Eider, NSD, Knot and BIND 300,000 random questions about 3,000 random zones (5 to 10 min)
+conformance: build ## compare Eider, NSD, Knot and BIND on 300,000 random queries for 3,000 zones (5 to 10 min)
 	$(GO) run ./cmd/eider-conformance -eider $(BIN)/eider -v $(CONFORMANCE)
 
-conformance-short: build ## the same with 200 zones and 8,000 questions, under a minute
+conformance-short: build ## the same with 200 zones and 8,000 queries, under a minute
 	$(GO) run ./cmd/eider-conformance -eider $(BIN)/eider -zones 200 -questions 8000 -batch 100 $(CONFORMANCE)
 
-bench-go: ## the benchmarks of single functions, ten runs
+bench-go: ## run the Go benchmarks ten times
 	$(GO) test -run '^$$' -bench . -benchmem -count 10 ./store/... ./nameserver/... ./zonefile/... ./cluster/...
 
 ROUNDS    ?= 6
 BENCHTIME ?= 200ms
-# Zones of a million names take minutes to fill, each time: make bench-go has them.
+# Zones of a million names take minutes to fill in each round; only make bench-go runs them.
 BENCHSKIP ?= /=[12]000000|//=[12]000000
 
-# One after the other in turn, so that what else the machine does meets both.
-bench-compare: $(BIN)/benchstat ## the same beside those of BASE=ref, in turn, ROUNDS (6) times; some ten minutes
-	@test -n "$(BASE)" || { echo "bench-compare: say what to compare with: make bench-compare BASE=ref"; exit 2; }
+# The versions alternate, so that other load on the host affects both.
+bench-compare: $(BIN)/benchstat ## compare the Go benchmarks with BASE=ref, alternating for ROUNDS (6) rounds; about ten minutes
+	@test -n "$(BASE)" || { echo "bench-compare: BASE is missing; usage: make bench-compare BASE=ref"; exit 2; }
 	@set -e; tmp=$$(mktemp -d); git worktree add -q --detach $$tmp/base $(BASE); \
 	trap 'git worktree remove --force '$$tmp'/base; rm -rf '$$tmp EXIT; \
 	benched() { grep -rl --include='*_test.go' '^func Benchmark' store nameserver zonefile cluster | xargs -n1 dirname | sort -u; }; \
@@ -189,8 +198,8 @@ $(BIN)/benchstat:
 	@mkdir -p $(BIN)
 	GOBIN=$(abspath $(BIN)) $(GO) install $(BENCHSTAT)
 
-# Programs that tests point at a node and that Debian does not have; lego's module takes
-# no `go install`, so it is built as a requirement of an empty one.
+# Clients for tests that Debian does not package. lego does not support `go install`, so it is built as
+# a dependency of an empty module.
 clients: $(BIN)/pebble $(BIN)/lego $(BIN)/external-dns ## build ACME and Kubernetes clients for their tests (some minutes, 1 GB of modules)
 
 $(BIN)/pebble:
@@ -206,10 +215,10 @@ $(BIN)/lego:
 	@set -e; tmp=$$(mktemp -d); printf 'module clients\n\ngo 1.26\n\nrequire github.com/go-acme/lego/v4 v4.26.0\n' > $$tmp/go.mod; \
 	(cd $$tmp && GOFLAGS=-mod=mod $(GO) build -o $(abspath $(BIN))/lego github.com/go-acme/lego/v4/cmd/lego); rm -rf $$tmp
 
-clean: ## remove what was built; data folders stay
+clean: ## remove build results; data directories remain
 	rm -rf $(BIN) $(DIST)
 
-help: ## what one runs daily; make help-all lists the rest
+help: ## list the daily targets; make help-all lists all
 	@grep -hE '^($(DAILY)):.*## ' Makefile | sed 's/:.*## /\t/' | expand -t 16
 
 help-all: ## all targets
