@@ -19,9 +19,7 @@ import (
 type Checks interface {
 	Addresses(ctx context.Context) []checks.Address
 	Changes(w checks.Override, by string) ([]record.Change, error)
-	KeptBy(address netip.Addr) (names []string)
 	Paused() (since time.Time, paused bool)
-	Outdated(most int) (first []checks.Outdated, all int)
 }
 
 var errNoChecks = errors.New("this node runs no health checks")
@@ -80,7 +78,11 @@ func (s *Server) drainedAddressNote(address netip.Addr) string {
 	if operator.FeatureLevel(view) < record.CorrectedLevel {
 		return "" // responses contain unhealthy addresses instead
 	}
-	names := s.checks.KeptBy(address)
+	details, ok := s.checks.(poolDetails)
+	if !ok {
+		return ""
+	}
+	names := details.KeptBy(address)
 	if len(names) == 0 {
 		return ""
 	}
@@ -100,15 +102,15 @@ type Pool struct {
 	Answers []netip.Addr // current responses contain these; with weights, each client gets one of them
 }
 
-// PoolReader is a Reader with pools, as *store.View is.
-type PoolReader interface {
+// AddressReader is a Reader with pools, as *store.View is.
+type AddressReader interface {
 	AddressSourcesOf(zone record.Zone) iter.Seq[store.AddressSource]
 	ServedAddresses(p *record.Pool) []netip.Addr
 }
 
 // Pools returns the pools of a zone in canonical order.
 func Pools(view operator.Reader, z record.Zone) (out []Pool) {
-	reader, ok := view.(PoolReader)
+	reader, ok := view.(AddressReader)
 	if !ok {
 		return nil
 	}

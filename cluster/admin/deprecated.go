@@ -531,3 +531,11 @@ func (s *Server) Rehearse(view Reader, caller Caller) (*Preview, error) {
 func (s *Server) Try(view Reader, caller Caller, c record.Change) (record.Result, []ChangeEntry, error) {
 	return s.PreviewChange(view, caller, c)
 }
+
+// PoolReader is a Reader with pools.
+//
+// Deprecated: Use AddressReader.
+type PoolReader interface {
+	MakersOf(zone record.Zone) iter.Seq[store.AddressSource]
+	Answered(p *record.Pool) []netip.Addr
+}

@@ -3,14 +3,16 @@ package admin
 import (
 	"context"
 	"iter"
+	"net/netip"
 
+	"github.com/eider-dns/eider/cluster/checks"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Methods that a Reader, Puller or Signer may lack, since they are not part of the released
+// Methods that a Reader, Checks, Puller or Signer may lack, since they are not part of the released
 // interfaces. Without them, the functions that use them return less.
 type (
 	journalReader interface {
@@ -19,6 +21,10 @@ type (
 	zoneSummaryReader interface {
 		CountRRsets(zone uint32) (int, bool)
 		LastDiff(z record.Zone) (store.JournalEntry, bool)
+	}
+	poolDetails interface {
+		KeptBy(address netip.Addr) (names []string)
+		Outdated(most int) (first []checks.Outdated, all int)
 	}
 	overruler interface {
 		Overrule(ctx context.Context, apex record.Name) error
@@ -31,10 +37,11 @@ type (
 // The implementations have these methods. Otherwise, renaming one of them would disable a function
 // without an error.
 var (
-	_ PoolReader        = (*store.View)(nil)
+	_ AddressReader     = (*store.View)(nil)
 	_ previewer         = (*store.View)(nil)
 	_ journalReader     = (*store.View)(nil)
 	_ zoneSummaryReader = (*store.View)(nil)
+	_ poolDetails       = (*checks.Checker)(nil)
 	_ overruler         = (*secondary.Puller)(nil)
 	_ waitingLister     = (*signer.Signer)(nil)
 )

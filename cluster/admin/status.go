@@ -28,7 +28,9 @@ func (s *Server) Status() monitor.NodeStatus {
 		if since, paused := s.checks.Paused(); paused {
 			st.ChecksPaused = since.UTC()
 		}
-		st.Outdated, st.OutdatedNames = s.checks.Outdated(maxListed)
+		if details, ok := s.checks.(poolDetails); ok {
+			st.Outdated, st.OutdatedNames = details.Outdated(maxListed)
+		}
 	}
 	if s.aliases != nil {
 		st.AliasErrors, st.AliasesFailed = s.aliases.Missing(maxListed)

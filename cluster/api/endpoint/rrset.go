@@ -94,7 +94,7 @@ func sameRecords(t record.Type, a, b [][]byte) bool {
 func GeneratedAddresses(view operator.Reader, set *record.RRset, records []record.RRset) (out []string) {
 	if set.Type == record.TypePool && len(set.Data) == 1 {
 		p, err := record.ParsePool(string(set.Data[0]))
-		if from, ok := view.(admin.PoolReader); ok && err == nil && p.Weights != nil {
+		if from, ok := view.(admin.AddressReader); ok && err == nil && p.Weights != nil {
 			for _, a := range from.ServedAddresses(&p) {
 				out = append(out, a.String())
 			}
