@@ -88,7 +88,7 @@ func TestLongCountries(t *testing.T) {
 	p.waitForText("GeoLite2-Country, built Sep")
 	p.typeInto(".client [name=name]", "www.zone.test")
 	p.typeInto(".client [name=from]", "127.0.0.1\n")
-	p.waitForText("127.0.0.1 is in view dach (Germany).")
+	p.waitForText("127.0.0.1 matches view dach (Germany).")
 
 	// Only countries in the database can be selected.
 	p.click("Edit view europe")

@@ -201,7 +201,7 @@ var pages = map[string]string{
 	"#/views":                     "No views yet",
 	"#/history":                   "created or imported",
 	"#/access":                    "for API clients",
-	"#/nodes":                     "votes",
+	"#/nodes":                     "voter",
 }
 
 // No page has WCAG violations, as checked by axe, or logs an error.

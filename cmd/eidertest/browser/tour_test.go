@@ -79,7 +79,7 @@ type coverage struct {
 }
 
 // componentRegexp matches the call sites that render a page, dialog, table, notice or empty state.
-var componentRegexp = regexp.MustCompile(`\b(sheet|confirm|top|table|notice|unread|empty)\(|'(div|p|details)\.notice`)
+var componentRegexp = regexp.MustCompile(`\b(dialog|confirmAction|pageHeader|table|notice|loadError|emptyState)\(|'(div|p|details)\.notice`)
 
 // add adds the coverage of a tab since the previous call.
 func (c *coverage) add(p *tab) {
@@ -173,13 +173,17 @@ func TestLongTour(t *testing.T) {
 	p.tour("empty", []stop{
 		{name: "overview", hash: "#/", want: "Queries per second"},
 		{name: "zones", hash: "#/zones", want: "No zones yet"},
+		{name: "migrate", action: click("Migrate from another server"), want: "eider import /etc/bind/named.conf --dry-run"},
 		{name: "views", hash: "#/views", want: "No views yet"},
 		{name: "history", hash: "#/history", want: "No changes yet"},
 		{name: "access", hash: "#/access", want: "for API clients"},
 		{name: "nodes", hash: "#/nodes", want: "voter"},
 	})
-
 	covered.add(p)
+	reader := openWithCoverage(t, b, c.Nodes[0], invite(t, c, "erin", "read"))
+	reader.acceptInvite()
+	reader.tour("read-only-empty", []stop{{name: "zones", hash: "#/zones", want: "An administrator can create or import zones"}})
+	covered.add(reader)
 
 	loadZone(t, c, "zone.test", zone+strings.Join([]string{
 		`@ MX 10 mail`, `@ TXT "v=spf1 mx -all"`, `@ CAA 0 issue "letsencrypt.org"`, `mail A 192.0.2.25`, `mail AAAA 2001:db8::25`, `www AAAA 2001:db8::80`,
@@ -407,7 +411,7 @@ func TestLongTour(t *testing.T) {
 		{name: "edit-countries", hash: "#/views", action: func() { p.click("Edit view europe"); p.typeInto("dialog [name=countries]", "Germany, ja") }, want: "No GeoIP database is installed"},
 		{name: "country-invalid", action: func() { p.click("Save view") }, want: "ja is not a country"},
 		{name: "geoip", hash: "#/views", action: click("Upload database"), want: "IPinfo or another vendor"},
-		{name: "geoip-invalid", action: func() { p.selectFile(writeFile(t, c, "no.mmdb", "country,prefix")); p.click("Upload") }, want: "not a MaxMind DB file"},
+		{name: "geoip-invalid", action: func() { p.selectFile(writeFile(t, c, "no.mmdb", "country,prefix")); p.click("Upload") }, want: "Not a MaxMind DB file"},
 		{name: "geoip-installed", action: func() { p.selectFile(writeGeoIP(t, c.Dir)); p.click("Upload") }, want: "4 countries"},
 		{name: "geoip-remove", action: func() {
 			p.wait(`(() => { const e = [...document.querySelectorAll('main .tools button')].find((e) => e.textContent === 'Remove'); e?.click(); return e; })()`)

@@ -148,7 +148,7 @@ func TestLongViews(t *testing.T) {
 		}
 		reviewAndCommit()
 		p.waitServed(c.Nodes, "pool.zone.test.", "192.0.2.10", "192.0.2.11")
-		p.waitServed(c.Nodes, "alias.zone.test.", "192.0.2.80") // an ALIAS uses the default records of its target
+		p.waitServed(c.Nodes, "alias.zone.test.", "10.0.0.10", "10.0.0.11") // the addresses of the target in the same view
 		p.waitServed(c.Nodes, "ns1.zone.test.")
 		p.wantRows("ns1", "A 192.0.2.1", "NOTHING no records for this view [view office]")
 		p.wantRows("alias", "ALIAS www.zone.test. [view office]")
