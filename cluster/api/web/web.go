@@ -43,8 +43,8 @@ type file struct {
 	data, gzipped     []byte
 }
 
-// commentRegexp matches comments that fill entire lines.
-var commentRegexp = regexp.MustCompile(`(?m)^[ \t]*(//.*|/\*([^*]|\*+[^*/])*\*+/)$`)
+// commentRegexp matches comments that fill entire lines, and type annotations within a line.
+var commentRegexp = regexp.MustCompile(`(?m)^[ \t]*(//.*|/\*([^*]|\*+[^*/])*\*+/)$|/\*\* @type .*?\*/ ?`)
 
 // removeComments removes comments to reduce the size by a fifth. It keeps the line breaks, so that
 // line numbers in the browser match the source.

@@ -30,7 +30,7 @@ func TestServe(t *testing.T) {
 
 func TestRemoveComments(t *testing.T) {
 	const text = "// one\na(); // two\n/** three\n * ** / */\n/** @type {B} */ (b).c('//');\n  /* four **/\nd('\\\n  http://e');\n"
-	const want = "\na(); // two\n\n\n/** @type {B} */ (b).c('//');\n\nd('\\\n  http://e');\n"
+	const want = "\na(); // two\n\n\n(b).c('//');\n\nd('\\\n  http://e');\n"
 	if got := string(removeComments([]byte(text))); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
