@@ -40,6 +40,9 @@ func (*Queue) Receive(int, time.Duration) int { return 0 }
 // Frame returns nil.
 func (*Queue) Frame(int) []byte { return nil }
 
+// Touch does nothing.
+func (*Queue) Touch(int) {}
+
 // Free returns no memory.
 func (*Queue) Free() (uint64, []byte) { return 0, nil }
 
