@@ -74,14 +74,14 @@ func (w *scratch) random() uint32 {
 }
 
 // answer handles a query from packet to reply. It returns nil if the message gets no reply, or if
-// its w.kind is handled elsewhere (see isSlow). The reply is stored in w. One view serves the whole
-// query, so no answer mixes two applied indexes. from is the client; checks that need the address
-// are skipped if it is the zero Addr: access, rate limit, cookies.
+// its w.kind is handled elsewhere (see isSlow). The reply is stored in w. One store snapshot serves
+// the whole query, so no answer mixes two versions of the data. from is the client; checks that
+// need the address are skipped if it is the zero Addr: access, rate limit, cookies.
 func (s *Server) answer(w *scratch, packet []byte, from netip.Addr, t Transport) (reply []byte) {
 	w.from, w.kind, w.signature, w.clientView.hidden, w.subnet = from, msgNone, verifiedTSIG{}, false, nil
 	defer func() {
 		if p := recover(); p != nil {
-			reply = s.recovered(w, packet, t, p)
+			reply = s.replyAfterPanic(w, packet, t, p)
 			s.tapQuery(w, packet, reply, t)
 		}
 	}()
@@ -92,7 +92,7 @@ func (s *Server) answer(w *scratch, packet []byte, from netip.Addr, t Transport)
 		} else {
 			w.counts.countDrop(w.drop)
 		}
-		s.countUseless(w)
+		s.countFloodPacket(w)
 		return nil
 	case msgUpdate:
 		return nil
@@ -106,7 +106,7 @@ func (s *Server) answer(w *scratch, packet []byte, from netip.Addr, t Transport)
 	}
 	s.checkCookie(w)
 	reply = s.respond(w, packet, t)
-	if s.taps.Listened() {
+	if s.taps.HasSubscribers() {
 		s.tapQuery(w, packet, reply, t)
 	}
 	return reply
@@ -137,8 +137,9 @@ func (w *scratch) admitted() bool {
 	return w.policy.access == nil || !w.from.IsValid() || w.policy.access.Of(w.from)
 }
 
-// recovered answers SERVFAIL after a panic, so that a bug affects only the query that triggered it.
-func (s *Server) recovered(w *scratch, packet []byte, t Transport, p any) []byte {
+// replyAfterPanic answers SERVFAIL after a panic, so that a bug affects only the query that
+// triggered it.
+func (s *Server) replyAfterPanic(w *scratch, packet []byte, t Transport, p any) []byte {
 	w.counts.panics.Add(1)
 	s.log.LogAttrs(context.Background(), slog.LevelError, "query handler panicked", slog.Any("err", p))
 	w.query.QuestionSize, w.query.NSID, w.query.Keepalive, w.cookieState = 0, false, false, cookieNone

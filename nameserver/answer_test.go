@@ -81,7 +81,7 @@ func TestAnswersDoNotAllocate(t *testing.T) {
 // limit, from addresses of both families.
 func TestCookiesAndRateLimitDoNotAllocate(t *testing.T) {
 	s := rateServer(t, RateLimit{Rate: 30, Slip: 2, Exempt: cidrs("127.0.0.0/8")})
-	s.updatePolicy(func(p *policy) { p.access = prefixes.Lists(nil, cidrs("203.0.113.0/24"), true) })
+	s.updatePolicy(func(p *policy) { p.access = prefixes.FromLists(nil, cidrs("203.0.113.0/24"), true) })
 	s.SetCookieSecrets(CookieSecrets{Previous: secret(t, secretOld), Current: secret(t, secretA), Next: secret(t, secretNew)})
 	w := newScratch(s.stats.addWorker(), s.policy.Load())
 	for _, from := range []string{"192.0.2.1", "2001:db8::1", "127.0.0.1", "203.0.113.1"} {
@@ -117,7 +117,7 @@ func TestAccessRulesDoNotAllocate(t *testing.T) {
 		access.Rule{Zone: record.MustName("elsewhere.test."), Key: record.MustName("good."), Allow: access.Query})
 	guards := rules().Guards(nil)
 	s.options.Guards = func(View) *access.Guards { return guards }
-	s.SetDown(map[uint32]struct{}{1 << 20: {}})
+	s.SetExpiredZones(map[uint32]struct{}{1 << 20: {}})
 	w := newScratch(s.stats.addWorker(), s.policy.Load())
 	hid := 0
 	for _, q := range questions {

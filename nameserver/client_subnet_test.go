@@ -40,7 +40,7 @@ func geoServer(tb testing.TB) *Server {
 		{"203.0.113.0/24", "AT", "EU"},
 		{"2001:db8::/33", "DE", "EU"},
 	} {
-		if err := b.Add(netip.MustParsePrefix(n.prefix), countries.Place{Country: n.country, Continent: n.continent}); err != nil {
+		if err := b.Add(netip.MustParsePrefix(n.prefix), countries.Location{Country: n.country, Continent: n.continent}); err != nil {
 			tb.Fatal(err)
 		}
 	}

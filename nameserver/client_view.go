@@ -12,13 +12,13 @@ import (
 // the client and marks expired ones, including those that an alias or the name of a name server
 // leads to.
 type clientView struct {
-	lookup.Reader              // the view, or one of the following on top of it
-	records       views.Reader // adds the records of the client's view
-	pools         views.Shares // selects one address from each weighted pool
+	lookup.Reader                  // the store snapshot, or one of the following on top of it
+	records       views.Reader     // adds the records of the client's DNS view (split horizon)
+	pools         views.PoolReader // selects one address from each weighted pool
 
 	expired map[uint32]struct{}
 	rules   *access.Guards
-	client  access.Who
+	client  access.Client
 	hidden  bool // a zone was hidden
 }
 
@@ -37,43 +37,43 @@ func (c *clientView) Zone(key []byte) (ref record.ZoneRef, ok bool) {
 	return ref, ok
 }
 
-// resolve looks up the answer to the query in v, as its client sees v. It returns false if the
-// client subnet option is malformed.
+// resolve looks up the answer to the query in the store snapshot v, as its client sees it. It
+// returns false if the client subnet option is malformed.
 func (s *Server) resolve(w *scratch, v View, t Transport) bool {
 	name, alternatives, ok := s.clientViewName(w, v)
 	if !ok {
 		return false
 	}
-	c, shown := &w.clientView, lookup.Reader(v)
+	c, reader := &w.clientView, lookup.Reader(v)
 	if name != "" || alternatives != nil {
 		source, ok := v.(views.Source)
-		if c.records.Over(source, name); ok {
-			c.records.Watch(alternatives)
-			shown = &c.records
+		if c.records.Reset(source, name); ok {
+			c.records.CompareWith(alternatives)
+			reader = &c.records
 		}
 	}
-	if pools, ok := v.(views.Shared); ok && pools.HasShares() && c.pools.Over(shown, pools, name, w.from, w.query.Question.Type) {
-		shown = &c.pools
+	if pools, ok := v.(views.PoolSource); ok && pools.HasShares() && c.pools.Reset(reader, pools, name, w.from, w.query.Question.Type) {
+		reader = &c.pools
 	}
 	if rules := s.options.Guards(v); rules != nil || w.policy.expired != nil {
-		c.Reader, c.rules, c.expired = shown, rules, w.policy.expired
-		c.client = access.Who{From: w.from.Unmap(), Key: w.signature.key, TLS: t.Encrypted()}
-		shown = c
+		c.Reader, c.rules, c.expired = reader, rules, w.policy.expired
+		c.client = access.Client{From: w.from.Unmap(), Key: w.signature.key, TLS: t.Encrypted()}
+		reader = c
 	}
-	lookup.Resolve(shown, &w.query.Question, &w.answer)
+	lookup.Resolve(reader, &w.query.Question, &w.answer)
 	if c.Reader != nil || c.records.Source != nil || c.pools.Reader != nil { // they would keep old data in memory
-		c.Reader, c.records.Source, c.pools = nil, nil, views.Shares{}
+		c.Reader, c.records.Source, c.pools = nil, nil, views.PoolReader{}
 	}
 	// Weighted pools depend on the resolver's address, so they do not affect the scope.
-	if !c.records.Varied() { // clients in other networks get the same answer
+	if !c.records.DiffersInOtherViews() { // clients in other networks get the same answer
 		w.scope = 0
 	}
 	return true
 }
 
-// clientViewName returns the name of the client's view, or an empty string. If the client subnet
-// option decided, alternatives are the views that clients in other networks may be in. ok is false
-// if the option is malformed.
+// clientViewName returns the name of the client's DNS view (split horizon), or an empty string. If
+// the client subnet option decided, alternatives are the views that clients in other networks may
+// be in. ok is false if the option is malformed.
 func (s *Server) clientViewName(w *scratch, v View) (name string, alternatives []string, ok bool) {
 	option := w.query.Subnet
 	w.scope = 0
@@ -84,7 +84,7 @@ func (s *Server) clientViewName(w *scratch, v View) (name string, alternatives [
 	if table == nil || !w.from.IsValid() {
 		return "", nil, true
 	}
-	if option == nil || len(table.Placed()) == 0 {
+	if option == nil || len(table.GeoViews()) == 0 {
 		return table.Of(w.from), nil, true
 	}
 	client, length, known, ok := message.ParseSubnet(option)
@@ -103,5 +103,5 @@ func (s *Server) clientViewName(w *scratch, v View) (name string, alternatives [
 		return name, nil, true
 	}
 	w.scope = uint8(min(scope, length)) // the scope must not exceed the length that the resolver sent
-	return name, table.Placed(), true
+	return name, table.GeoViews(), true
 }

@@ -63,9 +63,9 @@ func (s *Server) runClock() {
 		case quiet < quietTicks:
 			t.Reset(clockTick)
 		case quiet < 2*quietTicks:
-			t.Reset(scheduling.Next(floodInterval))
+			t.Reset(scheduling.UntilNextTick(floodInterval))
 		default:
-			t.Reset(scheduling.Next(quietInterval))
+			t.Reset(scheduling.UntilNextTick(quietInterval))
 		}
 	}
 }

@@ -55,7 +55,7 @@ type connLimiter struct {
 	count                  int // number of conns without removed ones
 	prefixes               map[netip.Prefix]int
 	groups                 map[uint64]int
-	idle                   clientConn // of the idle list, a ring; head.next has been idle the longest
+	idle                   clientConn // sentinel of the idle list, a ring; idle.next has been idle the longest
 	draining               bool
 	pending                int // total of all connections
 	counts                 TCPStats

@@ -31,7 +31,7 @@ func (s *Server) appendExpire(w *scratch) {
 	if !ok {
 		return
 	}
-	if zone, labels := w.answer.Asked(); labels >= 0 && s.options.Left != nil {
+	if zone, labels := w.answer.QuestionZone(); labels >= 0 && s.options.Left != nil {
 		if left, secondary := s.options.Left(zone); secondary {
 			soa.Expire = left
 		}
@@ -57,7 +57,7 @@ type zoneVersion struct {
 // find reads the version from the view that produced the answer. It is that of the zone which
 // contains the queried name, not of zones that aliases lead to (RFC 9660 section 3.2).
 func (v *zoneVersion) find(view lookup.Reader, a *lookup.Answer, qname []byte) bool {
-	zone, labels := a.Asked()
+	zone, labels := a.QuestionZone()
 	if labels < 0 {
 		return false
 	}

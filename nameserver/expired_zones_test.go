@@ -26,7 +26,7 @@ func TestExpiredZoneDoesNotAffectOthers(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := s.Handle(packet, nil, UDP)
-	s.SetDown(map[uint32]struct{}{1 << 30: {}})
+	s.SetExpiredZones(map[uint32]struct{}{1 << 30: {}})
 	if got := s.Handle(packet, nil, UDP); !bytes.Equal(got, want) || s.Stats().Panics > 0 {
 		t.Errorf("got  %x\nwant %x", got, want)
 	}
@@ -47,7 +47,7 @@ func TestAliasIntoExpiredZone(t *testing.T) {
 	v.Close()
 	for _, down := range []bool{false, true} {
 		if down {
-			s.SetDown(map[uint32]struct{}{partner.ID: {}})
+			s.SetExpiredZones(map[uint32]struct{}{partner.ID: {}})
 		}
 		for name, want := range map[string][2]int{"alias.example.org.": {dns.RcodeSuccess, 2}, "www.partner.test.": {dns.RcodeSuccess, 1}} {
 			if down {

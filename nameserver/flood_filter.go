@@ -24,9 +24,9 @@ type floodFilter struct {
 	active     atomic.Int64 // len(filtered)
 }
 
-// countUseless counts a useless packet for the flood filter. Packets from a proxy are ignored,
+// countFloodPacket counts a useless packet for the flood filter. Packets from a proxy are ignored,
 // since filtering its address would affect all of its clients.
-func (s *Server) countUseless(w *scratch) {
+func (s *Server) countFloodPacket(w *scratch) {
 	if w.policy.rate != nil && w.from.IsValid() && !w.proxied {
 		w.counts.floodSources.Add(ratelimit.ClientPrefix(w.from), s.floodFilter.hashFactor)
 	}

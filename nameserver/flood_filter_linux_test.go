@@ -126,7 +126,7 @@ func TestFloodFilterAfterChange(t *testing.T) {
 		{"the prefix contains a proxy", proxied, 0},
 		{"the prefix contains an exempt client", exempt, 0},
 	} {
-		if err := s.Change(limited); err != nil {
+		if err := s.Reconfigure(limited); err != nil {
 			t.Fatal(err)
 		}
 		s.floodFilter.filtered = []uint64{flood}
@@ -134,7 +134,7 @@ func TestFloodFilterAfterChange(t *testing.T) {
 		for range ratelimit.FloodMin {
 			s.sharedCounts.floodSources.Add(flood, s.floodFilter.hashFactor)
 		}
-		if err := s.Change(tt.next); err != nil {
+		if err := s.Reconfigure(tt.next); err != nil {
 			t.Fatal(err)
 		}
 		s.updateFloodFilter()

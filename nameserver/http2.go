@@ -28,10 +28,11 @@ import (
 const (
 	// protocolH2 is the ALPN protocol ID.
 	protocolH2 = "h2"
-	// http2Flush is the number of buffered bytes that are written even if more queries are waiting.
-	http2Flush = 16 << 10
-	// http2Frame is the frame size that every client accepts (RFC 9113 section 4.2).
-	http2Frame = 16 << 10
+	// http2FlushBytes is the number of buffered bytes that are written even if more queries are
+	// waiting.
+	http2FlushBytes = 16 << 10
+	// http2FrameSize is the frame size that every client accepts (RFC 9113 section 4.2).
+	http2FrameSize = 16 << 10
 	// http2Window is the initial flow-control window (RFC 9113 section 6.9.2), http2MaxWindow the
 	// maximum.
 	http2Window    = 65535
@@ -41,7 +42,7 @@ const (
 // http2Conn is an HTTP/2 connection.
 type http2Conn struct {
 	server       *Server
-	conn         *multiplexed
+	conn         *multiplexedConn
 	reader       *bufio.Reader
 	write        func([]byte) error
 	frames       *http2.Framer
@@ -80,7 +81,7 @@ func (s *Server) serveHTTP2(c *clientConn) {
 	if !s.awaitQuery(c) {
 		return
 	}
-	s.runHTTP2(&multiplexed{conn: c, slots: make(chan struct{}, answersAtOnce)}, conn, func(b []byte) error {
+	s.runHTTP2(&multiplexedConn{conn: c, slots: make(chan struct{}, maxAnswersPerConn)}, conn, func(b []byte) error {
 		_ = conn.SetWriteDeadline(time.Now().Add(s.options.TCPWrite))
 		_, err := conn.Conn.Write(b)
 		return err
@@ -89,7 +90,7 @@ func (s *Server) serveHTTP2(c *clientConn) {
 }
 
 // runHTTP2 answers the requests read from in until the connection ends.
-func (s *Server) runHTTP2(q *multiplexed, in io.Reader, write func([]byte) error) {
+func (s *Server) runHTTP2(q *multiplexedConn, in io.Reader, write func([]byte) error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	h := &http2Conn{
 		server: s, conn: q, reader: bufio.NewReader(in), write: write, ctx: ctx,
@@ -97,8 +98,8 @@ func (s *Server) runHTTP2(q *multiplexed, in io.Reader, write func([]byte) error
 	}
 	h.headers = hpack.NewEncoder(&h.headerBlock)
 	h.frames = http2.NewFramer(&h.output, h.reader)
-	h.frames.ReadMetaHeaders, h.frames.MaxHeaderListSize = hpack.NewDecoder(4096, nil), httpsHeaders
-	h.frames.SetMaxReadFrameSize(http2Frame)
+	h.frames.ReadMetaHeaders, h.frames.MaxHeaderListSize = hpack.NewDecoder(4096, nil), maxHTTPSHeaderBytes
+	h.frames.SetMaxReadFrameSize(http2FrameSize)
 	h.frames.SetReuseFrames()
 	code := http2.ErrCodeProtocol
 	if h.readPreface() {
@@ -127,8 +128,8 @@ func (h *http2Conn) readPreface() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	_ = h.frames.WriteSettings(
-		http2.Setting{ID: http2.SettingMaxConcurrentStreams, Val: httpsStreams},
-		http2.Setting{ID: http2.SettingMaxHeaderListSize, Val: httpsHeaders},
+		http2.Setting{ID: http2.SettingMaxConcurrentStreams, Val: maxHTTPSStreams},
+		http2.Setting{ID: http2.SettingMaxHeaderListSize, Val: maxHTTPSHeaderBytes},
 		http2.Setting{ID: http2.SettingInitialWindowSize, Val: message.MaxSize + 1},
 	)
 	return h.flush() == nil
@@ -156,7 +157,7 @@ func (h *http2Conn) readFrames() http2.ErrCode {
 			h.disconnected = !errors.Is(err, os.ErrDeadlineExceeded)
 			return http2.ErrCodeNo
 		}
-		if h.reader.Buffered() > 0 && h.buffered() < http2Flush {
+		if h.reader.Buffered() > 0 && h.buffered() < http2FlushBytes {
 			continue
 		}
 		h.mu.Lock()
@@ -185,7 +186,7 @@ func (h *http2Conn) flush() error {
 	}
 	defer h.conn.trackWrite(time.Now())()
 	err := h.write(h.output.Bytes())
-	if h.output.Reset(); h.output.Cap() > 4*http2Flush {
+	if h.output.Reset(); h.output.Cap() > 4*http2FlushBytes {
 		h.output = bytes.Buffer{}
 	}
 	return err
@@ -223,7 +224,7 @@ func (h *http2Conn) handleFrame(f http2.Frame) error {
 func (h *http2Conn) handleHeaders(f *http2.MetaHeadersFrame) error {
 	h.mu.Lock()
 	st := h.streams[f.StreamID]
-	full := len(h.streams) >= httpsStreams || h.slowAnswers >= httpsStreams // answers may still be in progress for canceled streams
+	full := len(h.streams) >= maxHTTPSStreams || h.slowAnswers >= maxHTTPSStreams // answers may still be in progress for canceled streams
 	h.mu.Unlock()
 	if st != nil && !st.complete {
 		if !f.StreamEnded() {
@@ -242,7 +243,7 @@ func (h *http2Conn) handleHeaders(f *http2.MetaHeadersFrame) error {
 		return http2.StreamError{StreamID: f.StreamID, Code: http2.ErrCodeRefusedStream}
 	}
 	st = &http2Stream{id: f.StreamID, pending: pendingQuery{conn: h.conn.conn}}
-	target, expects := "", false
+	target, expectsContinue := "", false
 	for _, field := range f.Fields {
 		switch field.Name {
 		case ":method":
@@ -254,7 +255,7 @@ func (h *http2Conn) handleHeaders(f *http2.MetaHeadersFrame) error {
 		case "content-length":
 			st.contentLength = field.Value
 		case "expect":
-			expects = !f.StreamEnded()
+			expectsContinue = !f.StreamEnded()
 		case "connection", "proxy-connection", "keep-alive", "transfer-encoding", "upgrade": // RFC 9113 section 8.2.2
 			return http2.StreamError{StreamID: f.StreamID, Code: http2.ErrCodeProtocol}
 		}
@@ -270,7 +271,7 @@ func (h *http2Conn) handleHeaders(f *http2.MetaHeadersFrame) error {
 	h.mu.Lock()
 	st.window = h.initialWindow
 	h.streams[st.id] = st
-	if expects {
+	if expectsContinue {
 		h.writeHeader(st.id, false, "100")
 	}
 	h.mu.Unlock()
@@ -342,11 +343,11 @@ func (h *http2Conn) handleSettings(f *http2.SettingsFrame) error {
 }
 
 // handleWindowUpdate enlarges a flow-control window.
-func (h *http2Conn) handleWindowUpdate(id uint32, by int64) error {
+func (h *http2Conn) handleWindowUpdate(id uint32, increment int64) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if id == 0 {
-		if h.window += by; h.window > http2MaxWindow {
+		if h.window += increment; h.window > http2MaxWindow {
 			return http2.ConnectionError(http2.ErrCodeFlowControl)
 		}
 		h.resumeBodies()
@@ -356,7 +357,7 @@ func (h *http2Conn) handleWindowUpdate(id uint32, by int64) error {
 		return http2.ConnectionError(http2.ErrCodeProtocol)
 	}
 	if st := h.streams[id]; st != nil {
-		if st.window += by; st.window > http2MaxWindow {
+		if st.window += increment; st.window > http2MaxWindow {
 			return http2.StreamError{StreamID: id, Code: http2.ErrCodeFlowControl}
 		}
 		h.writeBody(st)
@@ -468,9 +469,9 @@ func (h *http2Conn) writeError(st *http2Stream, status int, text string) error {
 	if status == http.StatusMethodNotAllowed {
 		fields = append(fields, "allow", httpsMethods)
 	}
-	cut := !st.complete
+	incomplete := !st.complete
 	h.writeResponse(st, strconv.Itoa(status), []byte(text+"\n"), fields...)
-	if cut { // the rest of the request is not needed (RFC 9113 section 8.1)
+	if incomplete { // the rest of the request is not needed (RFC 9113 section 8.1)
 		h.endStream(st)
 		return h.frames.WriteRSTStream(st.id, http2.ErrCodeNo)
 	}
@@ -512,7 +513,7 @@ func (h *http2Conn) writeHeader(id uint32, end bool, status string, fields ...st
 // writeBody writes as much of the response body as the client's window allows. The caller holds mu.
 func (h *http2Conn) writeBody(st *http2Stream) {
 	for len(st.unsent) > 0 {
-		n := int(min(int64(len(st.unsent)), http2Frame, h.window, st.window))
+		n := int(min(int64(len(st.unsent)), http2FrameSize, h.window, st.window))
 		if n <= 0 {
 			return
 		}

@@ -65,7 +65,7 @@ func exchangeHTTP2(t *testing.T, s *Server, sent []byte) (frames []string) {
 		t.Fatal("no room")
 	}
 	var out bytes.Buffer
-	s.runHTTP2(&multiplexed{conn: conn, slots: make(chan struct{}, answersAtOnce)}, bytes.NewReader(sent), func(b []byte) error { out.Write(b); return nil })
+	s.runHTTP2(&multiplexedConn{conn: conn, slots: make(chan struct{}, maxAnswersPerConn)}, bytes.NewReader(sent), func(b []byte) error { out.Write(b); return nil })
 	if conn.pending != 0 && !conn.removed {
 		t.Errorf("%d bytes are still reserved for queries", conn.pending)
 	}
@@ -144,13 +144,13 @@ func TestHTTP2(t *testing.T) {
 		}, []string{"1: 200", "GOAWAY 1 NO_ERROR"}},
 		{"window overflow", func(c *http2Client) { _ = c.WriteWindowUpdate(0, 1<<31-1) }, []string{"GOAWAY 0 FLOW_CONTROL_ERROR"}},
 		{"RFC 9113 5.1.2: too many concurrent streams", func(c *http2Client) {
-			for id := range uint32(httpsStreams + 1) {
+			for id := range uint32(maxHTTPSStreams + 1) {
 				c.writePost(2*id + 1)
 			}
 			_ = c.WriteRSTStream(1, http2.ErrCodeCancel)
-			c.writePost(2*httpsStreams + 3)
-			_ = c.WriteData(2*httpsStreams+3, true, good)
-		}, append(append([]string{fmt.Sprintf("%d: REFUSED_STREAM", 2*httpsStreams+1)}, answered(2*httpsStreams+3)...), fmt.Sprintf("GOAWAY %d NO_ERROR", 2*httpsStreams+3))},
+			c.writePost(2*maxHTTPSStreams + 3)
+			_ = c.WriteData(2*maxHTTPSStreams+3, true, good)
+		}, append(append([]string{fmt.Sprintf("%d: REFUSED_STREAM", 2*maxHTTPSStreams+1)}, answered(2*maxHTTPSStreams+3)...), fmt.Sprintf("GOAWAY %d NO_ERROR", 2*maxHTTPSStreams+3))},
 		{"RFC 9113 8.1.1: wrong Content-Length", func(c *http2Client) {
 			c.writePost(1, "content-length", "7")
 			_ = c.WriteData(1, true, good)
@@ -158,7 +158,7 @@ func TestHTTP2(t *testing.T) {
 		{"too large a body is rejected before its end", func(c *http2Client) {
 			c.writePost(1)
 			for range 5 {
-				_ = c.WriteData(1, false, make([]byte, http2Frame))
+				_ = c.WriteData(1, false, make([]byte, http2FrameSize))
 			}
 		}, []string{"window update 32768", "1: 413", "1: 43 bytes, end", "1: NO_ERROR", "window update 32768", "GOAWAY 1 NO_ERROR"}},
 		{"RFC 9110 10.1.1: Expect: 100-continue", func(c *http2Client) {

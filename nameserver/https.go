@@ -25,10 +25,10 @@ const (
 	httpsPath = "/dns-query"
 	// mediaDNS is the media type of DNS messages (RFC 8484 section 6).
 	mediaDNS = "application/dns-message"
-	// httpsHeaders is the maximum size of a request header in bytes.
-	httpsHeaders = 8 << 10
-	// httpsStreams is the maximum number of concurrent requests per connection.
-	httpsStreams = 100
+	// maxHTTPSHeaderBytes is the maximum size of a request header in bytes.
+	maxHTTPSHeaderBytes = 8 << 10
+	// maxHTTPSStreams is the maximum number of concurrent requests per connection.
+	maxHTTPSStreams = 100
 )
 
 // httpsState is the state of a Server for DNS over HTTPS.
@@ -51,7 +51,7 @@ func (h *httpsState) drain() {
 	}
 }
 
-type multiplexedKey struct{}
+type multiplexedConnKey struct{}
 
 // newHTTPServer returns the server for HTTP/1.1 connections, which have completed the TLS
 // handshake. Its timeouts are those of TCP.
@@ -61,9 +61,9 @@ func (s *Server) newHTTPServer() *http.Server {
 	return &http.Server{
 		Handler:           httppanic.Recover(s.log, s.httpHandler()),
 		ReadHeaderTimeout: s.options.TCPIdle, ReadTimeout: s.options.TCPIdle, IdleTimeout: s.options.TCPIdle, WriteTimeout: s.options.TCPWrite,
-		MaxHeaderBytes: httpsHeaders, Protocols: http1,
+		MaxHeaderBytes: maxHTTPSHeaderBytes, Protocols: http1,
 		ConnContext: func(ctx context.Context, conn net.Conn) context.Context {
-			return context.WithValue(ctx, multiplexedKey{}, conn.(*tls.Conn).NetConn().(*rawConn).queries)
+			return context.WithValue(ctx, multiplexedConnKey{}, conn.(*tls.Conn).NetConn().(*rawConn).queries)
 		},
 		ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
 	}
@@ -78,7 +78,7 @@ func (s *Server) serveHTTPS(c *clientConn) {
 		s.serveHTTP2(c)
 		return
 	}
-	conn, q := c.Conn.(*tlsConn), &multiplexed{conn: c, slots: make(chan struct{}, answersAtOnce)}
+	conn, q := c.Conn.(*tlsConn), &multiplexedConn{conn: c, slots: make(chan struct{}, maxAnswersPerConn)}
 	conn.raw.queries = q
 	conn.usedByHTTP.Store(true)
 	_ = s.https.server.Serve(&singleListener{conn: conn}) // returns immediately, since the listener has only one connection
@@ -110,7 +110,7 @@ func (h *singleListener) Addr() net.Addr { return nil }
 // httpHandler handles HTTP/1.1 requests.
 func (s *Server) httpHandler() http.Handler {
 	return http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
-		q := r.Context().Value(multiplexedKey{}).(*multiplexed)
+		q := r.Context().Value(multiplexedConnKey{}).(*multiplexedConn)
 		pending := &pendingQuery{conn: q.conn}
 		defer pending.release()
 		packet, status, text := pending.readRequest(rw, r)

@@ -109,7 +109,7 @@ func TestHTTPS(t *testing.T) {
 				t.Errorf("%s: %v, %v, %v", tt.rule, m, err, res.Header)
 			}
 		}
-		res, err := client.Get(url + "/dns-query?dns=" + strings.Repeat("A", httpsHeaders+8192))
+		res, err := client.Get(url + "/dns-query?dns=" + strings.Repeat("A", maxHTTPSHeaderBytes+8192))
 		if err == nil {
 			_ = res.Body.Close()
 		}

@@ -138,7 +138,7 @@ func (s *Server) openHTTPS(ctx context.Context, addr netip.AddrPort) error {
 	return nil
 }
 
-// withHint adds the most likely solution to an error: port 53 takes a permission, and is often in
+// withHint adds the most likely solution to an error: port 53 needs a capability, and is often in
 // use.
 func withHint(addr netip.AddrPort, err error) error {
 	switch {
@@ -167,11 +167,11 @@ func (s *Server) TLSAddrs() []netip.AddrPort { return s.addrs(TLS) }
 // HTTPSAddrs returns the addresses for DNS over HTTPS.
 func (s *Server) HTTPSAddrs() []netip.AddrPort { return s.addrs(HTTPS) }
 
-func (s *Server) addrs(by Transport) (out []netip.AddrPort) {
+func (s *Server) addrs(transport Transport) (out []netip.AddrPort) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, l := range s.tcpListeners {
-		if l.transport == by {
+		if l.transport == transport {
 			out = append(out, l.addr())
 		}
 	}

@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	// answersAtOnce is the maximum number of replies that are computed and written concurrently per
-	// connection, except for transfers. Each uses the memory of the longest message until it is
+	// maxAnswersPerConn is the maximum number of replies that are computed and written concurrently
+	// per connection, except for transfers. Each uses the memory of the longest message until it is
 	// written.
-	answersAtOnce = 4
+	maxAnswersPerConn = 4
 	// streamCost is the estimated memory of a stream in addition to its query: a goroutine and the
 	// state of the library, in bytes.
 	streamCost = 8 << 10
@@ -74,9 +74,9 @@ func (l *connLimiter) release(c *clientConn, bytes int) {
 	}
 }
 
-// multiplexed is a connection with concurrent queries. It is idle while no complete query is
-// unanswered.
-type multiplexed struct {
+// multiplexedConn is a QUIC or HTTPS connection, which carries concurrent queries. It is idle while
+// no complete query is unanswered.
+type multiplexedConn struct {
 	conn  *clientConn
 	slots chan struct{} // slots for replies that are computed and written
 
@@ -89,7 +89,7 @@ type multiplexed struct {
 }
 
 // beginAnswer is called for each complete query. It returns false if the connection has ended.
-func (q *multiplexed) beginAnswer() bool {
+func (q *multiplexedConn) beginAnswer() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.closed {
@@ -103,7 +103,7 @@ func (q *multiplexed) beginAnswer() bool {
 }
 
 // close rejects further queries and waits until all current ones are answered.
-func (q *multiplexed) close() {
+func (q *multiplexedConn) close() {
 	q.mu.Lock()
 	q.closed = true
 	q.mu.Unlock()
@@ -112,7 +112,7 @@ func (q *multiplexed) close() {
 
 // endAnswer is called after a query is answered. It returns false if the connection must be closed.
 // Otherwise the connection may be idle for the given time.
-func (q *multiplexed) endAnswer(idle time.Duration) bool {
+func (q *multiplexedConn) endAnswer(idle time.Duration) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	defer q.inProgress.Done()
@@ -122,7 +122,7 @@ func (q *multiplexed) endAnswer(idle time.Duration) bool {
 }
 
 // idle reports whether no query is being answered, and the time of the last answer.
-func (q *multiplexed) idle() (since time.Time, ok bool) {
+func (q *multiplexedConn) idle() (since time.Time, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.lastAnswer, q.unanswered == 0
@@ -130,7 +130,7 @@ func (q *multiplexed) idle() (since time.Time, ok bool) {
 
 // trackWrite records that a write started now, until the returned function is called. evictStuck
 // uses the longest current write.
-func (q *multiplexed) trackWrite(now time.Time) (written func()) {
+func (q *multiplexedConn) trackWrite(now time.Time) (written func()) {
 	at := now.UnixNano()
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -158,7 +158,7 @@ var (
 // answerQueued waits for an answer slot of the connection until ctx is done, releases pending, and
 // answers the packet, which it owns. It calls send for each message of the response; send may use
 // the outgoing buffer of w.
-func (s *Server) answerQueued(ctx context.Context, q *multiplexed, packet []byte, pending *pendingQuery, from netip.AddrPort, send func(w *scratch, m []byte, first bool) error) error {
+func (s *Server) answerQueued(ctx context.Context, q *multiplexedConn, packet []byte, pending *pendingQuery, from netip.AddrPort, send func(w *scratch, m []byte, first bool) error) error {
 	select {
 	case q.slots <- struct{}{}:
 		pending.release()
@@ -170,7 +170,7 @@ func (s *Server) answerQueued(ctx context.Context, q *multiplexed, packet []byte
 }
 
 // answerInSlot answers a packet after the caller has acquired an answer slot, which it releases.
-func (s *Server) answerInSlot(q *multiplexed, packet []byte, from netip.AddrPort, send func(w *scratch, m []byte, first bool) error) error {
+func (s *Server) answerInSlot(q *multiplexedConn, packet []byte, from netip.AddrPort, send func(w *scratch, m []byte, first bool) error) error {
 	release := sync.OnceFunc(func() { <-q.slots })
 	defer release()
 	w := s.pool.Get().(*scratch)
@@ -179,26 +179,26 @@ func (s *Server) answerInSlot(q *multiplexed, packet []byte, from netip.AddrPort
 		w.port = 0
 		s.pool.Put(w)
 	}()
-	by, first := q.conn.transport, true
+	transport, first := q.conn.transport, true
 	out := func(m []byte) error {
 		err := send(w, m, first)
 		first = false
 		return err
 	}
 	var err error
-	switch reply := s.answer(w, packet, from.Addr(), by); {
+	switch reply := s.answer(w, packet, from.Addr(), transport); {
 	case w.kind == msgUpdate:
 		release() // updates wait for the cluster, and do not need the memory of a reply
 		if !s.updates.acquire(1) {
 			return errManyUpdates
 		}
 		defer s.updates.release()
-		err = sendReply(out, s.updates.answer([][]byte{packet}, from, by)[0])
+		err = sendReply(out, s.updates.answer([][]byte{packet}, from, transport)[0])
 	case w.kind.isSlow():
 		if w.kind == msgTransfer {
 			release()
 		}
-		err = s.answerSlow(w, packet, from, by, out)
+		err = s.answerSlow(w, packet, from, transport, out)
 	case reply == nil:
 		return errNotQuery
 	default:

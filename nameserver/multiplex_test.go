@@ -24,9 +24,9 @@ func TestPendingQueriesAreCounted(t *testing.T) {
 	notify.Id, short.Id, long.Id = 0, 0, 0 // RFC 9250 section 4.2.1
 	long.SetEdns0(1232, false)
 	long.IsEdns0().Option = append(long.IsEdns0().Option, &dns.EDNS0_PADDING{Padding: make([]byte, 20000)})
-	for _, by := range []Transport{QUIC, HTTPS} {
-		t.Run(by.String(), func(t *testing.T) {
-			started, answer := make(chan struct{}, answersAtOnce), make(chan struct{})
+	for _, transport := range []Transport{QUIC, HTTPS} {
+		t.Run(transport.String(), func(t *testing.T) {
+			started, answer := make(chan struct{}, maxAnswersPerConn), make(chan struct{})
 			finish := sync.OnceFunc(func() { close(answer) })
 			defer finish()
 			o := Options{Notify: func(p []byte, _ netip.AddrPort, _ Transport) []byte {
@@ -37,7 +37,7 @@ func TestPendingQueriesAreCounted(t *testing.T) {
 			var l *connLimiter
 			var ask func(m *dns.Msg) (reply []byte, err error)
 			least := waiting * len(packed(t, long))
-			if by == QUIC {
+			if transport == QUIC {
 				s, at := serveOverQUIC(t, o)
 				c := dialQUIC(t, at)
 				l, ask = &s.quic.connLimiter, func(m *dns.Msg) ([]byte, error) { return overStream(t, c, frame(t, m)) }
@@ -72,10 +72,10 @@ func TestPendingQueriesAreCounted(t *testing.T) {
 				defer l.mu.Unlock()
 				return l.pending
 			}
-			for range answersAtOnce {
+			for range maxAnswersPerConn {
 				send(notify)
 			}
-			for range answersAtOnce {
+			for range maxAnswersPerConn {
 				<-started
 			}
 			if n := pending(); n != 0 {
@@ -102,7 +102,7 @@ func TestStuckWriteOfMultiplexedConnection(t *testing.T) {
 		t.Cleanup(func() { near.Close(); far.Close() })
 		return &clientConn{Conn: near}
 	}
-	q := &multiplexed{conn: open()}
+	q := &multiplexedConn{conn: open()}
 	if !l.admit(q.conn) || !q.beginAnswer() {
 		t.Fatal("connection rejected")
 	}

@@ -32,7 +32,8 @@ import (
 	"github.com/eider-dns/eider/nameserver/xdp"
 )
 
-// View is the content of all zones at one applied index.
+// View is an immutable snapshot of all zones in the store. It is unrelated to DNS views (split
+// horizon), which Options.Views configures.
 type View interface {
 	lookup.Reader
 	// Warm prefetches the data of the names that a batch of queries asks for. It is called before
@@ -71,9 +72,9 @@ type Options struct {
 
 	MaxUDP     int // largest UDP reply in bytes; default DefaultMaxUDP
 	UDPWorkers int // UDP workers per address; default GOMAXPROCS. On Linux, the number of TCP workers, too
-	// WorkerNice is added to the nice value of the workers' threads, which takes a permission (Linux).
-	// It is at most 0. If it is negative the threads also request short scheduler slices, which
-	// takes none.
+	// WorkerNice is added to the nice value of the workers' threads, which needs a capability on
+	// Linux. It is at most 0. If it is negative, the threads also request short scheduler slices,
+	// which needs none.
 	WorkerNice int
 	// XDP lists network interfaces on which UDP queries bypass the kernel's network stack (package
 	// xdp). The sockets stay open, and serve an interface on which XDP does not work; a warning is
@@ -100,12 +101,13 @@ type Options struct {
 	// everywhere except in connection limits. Headers from other addresses are rejected.
 	ProxyFrom []netip.Prefix
 
-	// Guards returns the access rules of a view, or nil if every client may query everything. It
-	// runs in the query path, so it must not lock. If Guards is nil, there are no access rules.
+	// Guards returns the access rules of a store snapshot, or nil if every client may query
+	// everything. It runs in the query path, so it must not lock. If Guards is nil, there are no
+	// access rules.
 	Guards func(v View) *access.Guards
-	// Views returns the table that assigns clients to views of the data, or nil if all clients see
-	// the same. It runs in the query path, so it must not lock. If Views is nil, all clients see
-	// the same.
+	// Views returns the table that assigns clients to DNS views (split horizon), or nil if all
+	// clients see the same records. It runs in the query path, so it must not lock. If Views is
+	// nil, there are no DNS views.
 	Views func(v View) *views.Table
 	// Access returns the current TSIG keys and access rules. If it is nil or returns nil, no
 	// signature is valid.
@@ -155,16 +157,16 @@ type Server struct {
 	tcp, tls         connLimiter
 	quic             quicState
 	https            httpsState
-	updates          updates
+	updates          updateLimiter
 	slowPath         slowPath
-	undecryptableLog access.Seldom // limits log lines about TSIG keys that this node cannot decrypt
-	oldTLSLog        access.Seldom // limits log lines about transfers over TLS 1.2
+	undecryptableLog access.LogLimiter // limits log lines about TSIG keys that this node cannot decrypt
+	oldTLSLog        access.LogLimiter // limits log lines about transfers over TLS 1.2
 	clock            clock
-	stale            stale
+	stale            staleness
 	policy           atomic.Pointer[policy] // never nil
 	policyLock       sync.Mutex             // held while the policy is replaced
-	proxyErrorLog    access.Seldom          // limits log lines about PROXY headers
-	acceptErrorLog   access.Seldom          // limits log lines about connections that could not be accepted
+	proxyErrorLog    access.LogLimiter      // limits log lines about PROXY headers
+	acceptErrorLog   access.LogLimiter      // limits log lines about connections that could not be accepted
 	sharedCounts     *counters              // of everything except the workers
 	floodFilter      floodFilter
 	workerPriorities workerPriorities
@@ -231,7 +233,7 @@ func New(o Options) (*Server, error) {
 	s.clock.set(time.Now())
 	s.floodFilter.hashFactor = rand.Uint64() | 1
 	s.policy.Store(new(policy))
-	if err := s.Change(o); err != nil {
+	if err := s.Reconfigure(o); err != nil {
 		return nil, err
 	}
 	s.sharedCounts = s.stats.addWorker()

@@ -19,14 +19,14 @@ type policy struct {
 	exempt    *prefixes.Table[bool] // clients without a rate limit
 	limit     RateLimit             // the source of rate and exempt
 	stale     Stale                 // how to answer while this node is isolated
-	expired   map[uint32]struct{}   // IDs of expired secondary zones (SetDown)
+	expired   map[uint32]struct{}   // IDs of expired secondary zones (SetExpiredZones)
 }
 
-// Change applies RateLimit, Allow, Deny, ProxyFrom, Stale, MaxTCP and MaxTCPPerPrefix of o,
+// Reconfigure applies RateLimit, Allow, Deny, ProxyFrom, Stale, MaxTCP and MaxTCPPerPrefix of o,
 // including defaults, and ignores the other options. If it returns an error, nothing has changed.
 // Messages see either all of a change or none of it. Open connections stay open and keep their
 // client address. It is safe for concurrent use.
-func (s *Server) Change(o Options) error {
+func (s *Server) Reconfigure(o Options) error {
 	if err := o.RateLimit.check(); err != nil {
 		return err
 	}
@@ -40,10 +40,10 @@ func (s *Server) Change(o Options) error {
 	s.updatePolicy(func(p *policy) {
 		p.access, p.proxies, p.proxyFrom, p.exempt = nil, nil, o.ProxyFrom, nil
 		if len(o.Allow)+len(o.Deny) > 0 {
-			p.access = prefixes.Lists(o.Allow, o.Deny, len(o.Allow) == 0)
+			p.access = prefixes.FromLists(o.Allow, o.Deny, len(o.Allow) == 0)
 		}
 		if len(o.ProxyFrom) > 0 {
-			p.proxies = prefixes.Lists(o.ProxyFrom, nil, false)
+			p.proxies = prefixes.FromLists(o.ProxyFrom, nil, false)
 		}
 		switch {
 		case o.RateLimit.Rate <= 0:
@@ -52,7 +52,7 @@ func (s *Server) Change(o Options) error {
 			p.rate = ratelimit.New(o.RateLimit.Rate)
 		}
 		if p.rate != nil {
-			p.exempt = prefixes.Lists(o.RateLimit.Exempt, nil, false)
+			p.exempt = prefixes.FromLists(o.RateLimit.Exempt, nil, false)
 		}
 		p.limit, p.stale = o.RateLimit, o.Stale
 	})
@@ -72,17 +72,17 @@ func (s *Server) updatePolicy(change func(p *policy)) {
 	s.policy.Store(&next)
 }
 
-// SetDown replaces the set of expired secondary zones, by content ID. Queries for them get SERVFAIL
-// with EDE 24. The caller must not modify the map afterwards.
-func (s *Server) SetDown(zones map[uint32]struct{}) {
+// SetExpiredZones replaces the set of expired secondary zones, by record.Zone.ID. Queries for them
+// get SERVFAIL with EDE 24. The caller must not modify the map afterwards.
+func (s *Server) SetExpiredZones(zones map[uint32]struct{}) {
 	if len(zones) == 0 {
 		zones = nil
 	}
 	s.updatePolicy(func(p *policy) { p.expired = zones })
 }
 
-// Down reports whether a secondary zone has expired.
-func (s *Server) Down(zone uint32) bool {
-	_, is := s.policy.Load().expired[zone]
-	return is
+// IsZoneExpired reports whether a secondary zone has expired.
+func (s *Server) IsZoneExpired(zone uint32) bool {
+	_, expired := s.policy.Load().expired[zone]
+	return expired
 }

@@ -16,16 +16,16 @@ import (
 // https://www.haproxy.org/download/3.0/doc/proxy-protocol.txt, section 2.2.
 const (
 	proxySignature = "\r\n\r\n\x00\r\nQUIT\n"
-	proxyHead      = len(proxySignature) + 4 // plus version and command, family, length of the rest
+	proxyFixedSize = len(proxySignature) + 4 // plus version and command, family, length of the rest
 	proxySize4     = 2*4 + 2*2               // addresses and ports
 	proxySize6     = 2*16 + 2*2
 
 	// maxProxyHeader is the maximum length of a header in bytes: IPv6 addresses and 484 bytes of
 	// extensions (TLV), which are ignored.
 	maxProxyHeader = 536
-	// proxyTime is the time limit for receiving the header of a connection. It allows for two
-	// retransmissions, after one and two more seconds (RFC 6298 section 5.5).
-	proxyTime = 3 * time.Second
+	// proxyHeaderTimeout is the time limit for receiving the header of a connection. It allows for
+	// two retransmissions, after one and two more seconds (RFC 6298 section 5.5).
+	proxyHeaderTimeout = 3 * time.Second
 
 	tlsHandshake = 22 // first byte of a TLS connection (RFC 8446 section 5.1)
 )
@@ -48,7 +48,7 @@ func hasProxyHeader(b []byte) bool {
 	return len(b) >= len(proxySignature) && string(b[:len(proxySignature)]) == proxySignature
 }
 
-// proxySize returns the total length of a header from its first proxyHead bytes.
+// proxySize returns the total length of a header from its first proxyFixedSize bytes.
 func proxySize(head []byte) (int, error) {
 	if !hasProxyHeader(head) {
 		if string(head[:6]) == "PROXY " {
@@ -59,7 +59,7 @@ func proxySize(head []byte) (int, error) {
 	if command := head[12]; command != 0x20 && command != 0x21 {
 		return 0, errProxyVersion
 	}
-	size := proxyHead + int(binary.BigEndian.Uint16(head[14:]))
+	size := proxyFixedSize + int(binary.BigEndian.Uint16(head[14:]))
 	if size > maxProxyHeader {
 		return 0, errProxyLong
 	}
@@ -70,7 +70,7 @@ func proxySize(head []byte) (int, error) {
 // the header. For a health check of the proxy itself (command LOCAL) the client is the zero
 // AddrPort.
 func parseProxy(b []byte) (client netip.AddrPort, size int, err error) {
-	if len(b) < proxyHead {
+	if len(b) < proxyFixedSize {
 		return client, 0, errProxyMissing
 	}
 	if size, err = proxySize(b); err != nil {
@@ -82,7 +82,7 @@ func parseProxy(b []byte) (client netip.AddrPort, size int, err error) {
 	if b[12] == 0x20 {
 		return client, size, nil
 	}
-	switch at := b[proxyHead:size]; { // the transport protocol in the header does not matter
+	switch at := b[proxyFixedSize:size]; { // the transport protocol in the header does not matter
 	case b[13]>>4 == 1 && len(at) >= proxySize4:
 		client = netip.AddrPortFrom(netip.AddrFrom4([4]byte(at)), binary.BigEndian.Uint16(at[8:]))
 	case b[13]>>4 == 2 && len(at) >= proxySize6:
@@ -132,7 +132,7 @@ func (s *Server) clientAddr(w *scratch, from netip.AddrPort, p *proxyResult) (ne
 // match the configuration.
 func (s *Server) dropProxyError(c *counters, from netip.Addr, err error) {
 	c.countDrop(dropProxy)
-	if s.proxyErrorLog.Now(time.Now()) {
+	if s.proxyErrorLog.Allow(time.Now()) {
 		s.log.LogAttrs(context.Background(), slog.LevelWarn, "dropped query: PROXY protocol mismatch", slog.String("from", from.String()), slog.Any("err", err))
 	}
 }
@@ -155,9 +155,9 @@ func (s *Server) acceptProxyHeader(c *clientConn) bool {
 	c.proxied = true
 	conn, overTLS := c.Conn.(*tlsConn)
 	if !overTLS {
-		return s.readProxyHeader(c, c.Conn, time.Now().Add(proxyTime))
+		return s.readProxyHeader(c, c.Conn, time.Now().Add(proxyHeaderTimeout))
 	}
-	first, deadline := make([]byte, 1), time.Now().Add(proxyTime)
+	first, deadline := make([]byte, 1), time.Now().Add(proxyHeaderTimeout)
 	if !c.limiter.waitQuery(c, deadline) {
 		return false
 	}
@@ -177,14 +177,14 @@ func (s *Server) readProxyHeader(c *clientConn, r io.Reader, deadline time.Time)
 		return false
 	}
 	b := make([]byte, maxProxyHeader)
-	n, err := io.ReadFull(r, b[:proxyHead])
+	n, err := io.ReadFull(r, b[:proxyFixedSize])
 	if n == 0 {
 		return false // closed without data: a health check
 	}
 	size := n
 	if err == nil {
 		if size, err = proxySize(b); err == nil {
-			_, err = io.ReadFull(r, b[proxyHead:size])
+			_, err = io.ReadFull(r, b[proxyFixedSize:size])
 		}
 	}
 	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, os.ErrDeadlineExceeded) {

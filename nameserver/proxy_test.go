@@ -29,7 +29,7 @@ func proxyHeader(command, family byte, client string, tlvs int) []byte {
 		b = binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(b, from.Port()), to.Port())
 	}
 	b = append(b, make([]byte, tlvs)...)
-	binary.BigEndian.PutUint16(b[14:], uint16(len(b)-proxyHead))
+	binary.BigEndian.PutUint16(b[14:], uint16(len(b)-proxyFixedSize))
 	return b
 }
 
@@ -76,7 +76,7 @@ func FuzzParseProxy(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if size < proxyHead || size > min(len(b), maxProxyHeader) || !hasProxyHeader(b) {
+		if size < proxyFixedSize || size > min(len(b), maxProxyHeader) || !hasProxyHeader(b) {
 			t.Fatalf("a header of %d bytes in %x", size, b)
 		}
 		if again, n, err := parseProxy(append(bytes.Clone(b[:size]), "more"...)); again != client || n != size || err != nil {
@@ -154,7 +154,7 @@ func TestProxyProtocol(t *testing.T) {
 		}
 	}
 	waitUntil(t, "all errors are counted", func() bool { return s.Stats().Dropped["proxy"] == 8 })
-	if err := s.Change(Options{}); err != nil { // without proxies
+	if err := s.Reconfigure(Options{}); err != nil { // without proxies
 		t.Fatal(err)
 	}
 	for _, over := range []string{"tcp", "tls, header before", "tls, header within"} {
@@ -275,7 +275,7 @@ func TestChangeIsAtomic(t *testing.T) {
 	for refused := 0; refused < 200; {
 		for i := range 32 { // more than one batch
 			if i%8 == 0 {
-				if err := s.Change([]Options{one, other}[i/8%2]); err != nil {
+				if err := s.Reconfigure([]Options{one, other}[i/8%2]); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -283,7 +283,7 @@ func TestChangeIsAtomic(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := s.Change(one); err != nil {
+		if err := s.Reconfigure(one); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := conn.Write(packet); err != nil { // this one is always answered, at the latest as the last

@@ -20,8 +20,8 @@ import (
 const (
 	// protocolDoQ is the ALPN protocol ID (RFC 9250 section 4.1.1).
 	protocolDoQ = "doq"
-	// quicStreams is the maximum number of concurrent queries per connection.
-	quicStreams = 64
+	// maxQUICStreams is the maximum number of concurrent queries per connection.
+	maxQUICStreams = 64
 	// quicWindow is the flow-control window of each stream and of each connection in bytes: the
 	// longest message with its length prefix.
 	quicWindow = 66 << 10
@@ -77,8 +77,8 @@ func (s *Server) openQUIC(ctx context.Context, addr netip.AddrPort) error {
 	q.bound = netip.AddrPortFrom(at.Addr().Unmap(), at.Port())
 	q.transport.StatelessResetKey = resetKey(s.options.QUICReset, q.bound)
 	q.listener, err = q.transport.Listen(quicTLS(&s.options, s.handshakeSlots), &quic.Config{
-		HandshakeIdleTimeout: handshakeTime, MaxIdleTimeout: s.options.TCPIdle + transferWrite, // safety net: idle connections are closed earlier, with a message to the client
-		MaxIncomingStreams: quicStreams, MaxIncomingUniStreams: -1,
+		HandshakeIdleTimeout: handshakeTimeout, MaxIdleTimeout: s.options.TCPIdle + transferWriteTimeout, // safety net: idle connections are closed earlier, with a message to the client
+		MaxIncomingStreams: maxQUICStreams, MaxIncomingUniStreams: -1,
 		InitialStreamReceiveWindow: quicWindow, MaxStreamReceiveWindow: quicWindow,
 		InitialConnectionReceiveWindow: quicWindow, MaxConnectionReceiveWindow: quicWindow,
 	})
@@ -121,7 +121,7 @@ func (s *Server) acceptQUIC(l *quicListener) {
 		q := &quicConn{quic: conn}
 		q.ctx, q.cancel = context.WithCancelCause(conn.Context())
 		q.timer = time.AfterFunc(s.options.TCPIdle, q.expire)
-		q.conn, q.slots = &clientConn{Conn: q, transport: QUIC}, make(chan struct{}, answersAtOnce)
+		q.conn, q.slots = &clientConn{Conn: q, transport: QUIC}, make(chan struct{}, maxAnswersPerConn)
 		if !s.quic.admit(q.conn) {
 			q.timer.Stop()
 			s.serving.Go(func() { _ = conn.CloseWithError(doqExcessiveLoad, "too many connections") })
@@ -149,9 +149,9 @@ func (s *Server) serveQUIC(q *quicConn) {
 		}
 		streams.Go(func() { s.serveStream(q, st) })
 	}
-	var broken *quic.ApplicationError
-	if errors.As(context.Cause(q.ctx), &broken) {
-		_ = q.quic.CloseWithError(broken.ErrorCode, broken.ErrorMessage)
+	var appErr *quic.ApplicationError
+	if errors.As(context.Cause(q.ctx), &appErr) {
+		_ = q.quic.CloseWithError(appErr.ErrorCode, appErr.ErrorMessage)
 	} else {
 		q.linger()
 		_ = q.quic.CloseWithError(doqNoError, "")
@@ -162,7 +162,7 @@ func (s *Server) serveQUIC(q *quicConn) {
 // quicConn adapts a QUIC connection to the interface that the limiter uses.
 type quicConn struct {
 	net.Conn // nil: messages are sent over streams
-	multiplexed
+	multiplexedConn
 	quic   *quic.Conn
 	ctx    context.Context // canceled when no more streams are accepted
 	cancel context.CancelCauseFunc

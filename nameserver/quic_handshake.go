@@ -14,9 +14,9 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// quicPending is the number of concurrent handshakes from which clients must validate their address
-// first, which costs them a round trip (RFC 9000 section 8.1.2).
-const quicPending = 256
+// quicRetryThreshold is the number of concurrent handshakes from which clients must validate their
+// address first, which costs them a round trip (RFC 9000 section 8.1.2).
+const quicRetryThreshold = 256
 
 // handshakeLimiter limits concurrent QUIC handshakes. Clients without a validated address only
 // count towards total, since an attacker could otherwise use up the handshakes of a forged address.
@@ -50,7 +50,7 @@ func (l *handshakeLimiter) setLimits(total, perClient int) {
 func (l *handshakeLimiter) requireValidation(net.Addr) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.total >= quicPending
+	return l.total >= quicRetryThreshold
 }
 
 // begin registers a handshake, or rejects it if there are too many. The handshake ends when ctx is
@@ -122,7 +122,7 @@ type limitedSigner struct {
 }
 
 func (s *limitedSigner) Sign(rand io.Reader, digest []byte, opts crypto.SignerOpts) ([]byte, error) {
-	timeout := time.NewTimer(handshakeTime)
+	timeout := time.NewTimer(handshakeTimeout)
 	defer timeout.Stop()
 	select {
 	case s.slots <- struct{}{}:

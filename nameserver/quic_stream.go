@@ -38,7 +38,7 @@ func (s *Server) serveStream(q *quicConn, st *quic.Stream) {
 	case !q.beginAnswer():
 		return
 	default:
-		err = s.answerQueued(q.ctx, &q.multiplexed, packet, pending, peerOf(q.RemoteAddr()), func(w *scratch, m []byte, first bool) error {
+		err = s.answerQueued(q.ctx, &q.multiplexedConn, packet, pending, peerOf(q.RemoteAddr()), func(w *scratch, m []byte, first bool) error {
 			return s.sendQUIC(q, st, w, m, first)
 		})
 		if err == nil {
@@ -96,10 +96,11 @@ func (p *pendingQuery) readQuery(st io.Reader) (packet []byte, ended bool, err e
 }
 
 // sendQUIC writes one message of a response with its length prefix, using the outgoing buffer of w.
-// The time limit is TCPWrite for the first message, and transferWrite for the others of a transfer.
+// The time limit is TCPWrite for the first message, and transferWriteTimeout for the others of a
+// transfer.
 func (s *Server) sendQUIC(q *quicConn, st *quic.Stream, w *scratch, m []byte, first bool) error {
 	now := time.Now()
-	timeout := transferWrite
+	timeout := transferWriteTimeout
 	if first {
 		timeout = s.options.TCPWrite
 		defer q.trackWrite(now)()

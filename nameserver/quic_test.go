@@ -146,7 +146,7 @@ func TestQUICAnswers(t *testing.T) {
 		t.Fatal(err)
 	}
 	var queries sync.WaitGroup
-	for i := range 2 * quicStreams { // more than the limit on concurrent streams, so some wait
+	for i := range 2 * maxQUICStreams { // more than the limit on concurrent streams, so some wait
 		queries.Go(func() {
 			m := addressQuery("www.example.org.") // RFC 9250 section 5.4: padded even if the query is not
 			m.SetEdns0(1232, false)
@@ -168,7 +168,7 @@ func TestQUICAnswers(t *testing.T) {
 		t.Errorf("got %x, %v", got, err)
 	}
 	for _, r := range s.Stats().Replies {
-		if r.Transport != QUIC || r.Transport.String() != "quic" || r.Count != 2*quicStreams+1 {
+		if r.Transport != QUIC || r.Transport.String() != "quic" || r.Count != 2*maxQUICStreams+1 {
 			t.Errorf("counted %+v", r)
 		}
 	}
@@ -179,9 +179,9 @@ func TestQUICTransfer(t *testing.T) {
 	rest := make(chan struct{})
 	finish := sync.OnceFunc(func() { close(rest) })
 	defer finish()
-	_, at := serveOverQUIC(t, Options{Transfer: func(p []byte, from netip.AddrPort, by Transport, send func([]byte) error) error {
-		if by != QUIC || !from.Addr().IsLoopback() || from.Port() == 0 {
-			t.Errorf("from %v over %v", from, by)
+	_, at := serveOverQUIC(t, Options{Transfer: func(p []byte, from netip.AddrPort, transport Transport, send func([]byte) error) error {
+		if transport != QUIC || !from.Addr().IsLoopback() || from.Port() == 0 {
+			t.Errorf("from %v over %v", from, transport)
 		}
 		for i := range 3 {
 			if err := send(emptyReply(p)); err != nil {
@@ -198,7 +198,7 @@ func TestQUICTransfer(t *testing.T) {
 	m.SetAxfr("example.org.")
 	b := quicMessage(t, m)
 	var transfers sync.WaitGroup
-	for range 2 * answersAtOnce {
+	for range 2 * maxAnswersPerConn {
 		transfers.Go(func() {
 			if got, err := overStream(t, c, b); err != nil || len(got) != 3*(2+message.HeaderSize) {
 				t.Errorf("got %x, %v", got, err)
@@ -261,7 +261,7 @@ func TestQUICPendingQueriesAreLimited(t *testing.T) {
 	b := quicMessage(t, addressQuery("www.example.org."))
 	for range 3 {
 		c := dialQUIC(t, at)
-		for range quicStreams {
+		for range maxQUICStreams {
 			st, err := c.OpenStream()
 			if err != nil {
 				t.Fatal(err)
@@ -284,7 +284,7 @@ func TestQUICHandshakeLimit(t *testing.T) {
 		_, err := p.begin(ctx, &quic.ClientInfo{RemoteAddr: net.UDPAddrFromAddrPort(netip.MustParseAddrPort(addr)), AddrVerified: validated})
 		return cancel, err == nil
 	}
-	for range quicPending {
+	for range quicRetryThreshold {
 		if p.requireValidation(nil) {
 			t.Fatal("validation required too early")
 		}

@@ -110,7 +110,7 @@ func (s *Server) limit(w *scratch, kind answerKind, key []byte) limitAction {
 		return actionSlip
 	}
 	w.counts.countDrop(dropRate)
-	s.countUseless(w)
+	s.countFloodPacket(w)
 	return actionDrop
 }
 

@@ -79,14 +79,14 @@ func (s *Server) hasValidTSIG(w *scratch, packet []byte) bool {
 // closed.
 func (s *Server) answerSlow(w *scratch, packet []byte, from netip.AddrPort, t Transport, send func(message []byte) error) (err error) {
 	w.from, w.signature, w.clientView.hidden = from.Addr(), verifiedTSIG{}, false
-	if s.taps.Listened() {
+	if s.taps.HasSubscribers() {
 		var done func()
 		send, done = s.tapReplies(packet, from, t, send)
 		defer done()
 	}
 	defer func() {
 		if p := recover(); p != nil {
-			err = send(s.recovered(w, packet, t, p))
+			err = send(s.replyAfterPanic(w, packet, t, p))
 		}
 	}()
 	w.kind = s.classify(w, packet, t)
@@ -116,8 +116,8 @@ func (s *Server) answerSlow(w *scratch, packet []byte, from netip.AddrPort, t Tr
 	client, sig, _, err := snapshot.Verify(packet, w.from, time.Now())
 	var reply []byte
 	switch {
-	case errors.Is(err, access.ErrClosed): // the key exists, but this node cannot decrypt it; another node may be able to answer
-		if s.undecryptableLog.Now(time.Now()) {
+	case errors.Is(err, access.ErrUndecryptableKey): // the key exists, but this node cannot decrypt it; another node may be able to answer
+		if s.undecryptableLog.Allow(time.Now()) {
 			s.log.LogAttrs(context.Background(), slog.LevelError, "signed query not answered", slog.Any("err", err))
 		}
 		return nil

@@ -16,9 +16,9 @@ type Stale struct {
 	Refuse bool          // stale answers are replaced by SERVFAIL with EDE 24; otherwise they are sent with EDE 3
 }
 
-// stale is the age of this node's data, or 0 if it cannot be stale. SetStale updates it, since
+// staleness is the age of this node's data, or 0 if it cannot be stale. SetStale updates it, since
 // queries read no clock.
-type stale struct{ seconds atomic.Uint32 }
+type staleness struct{ seconds atomic.Uint32 }
 
 // SetStale sets the time since this node was last up to date. It is safe for concurrent use, and
 // expected to be called several times per second.

@@ -25,15 +25,15 @@ const latencyBuckets = 16
 type dropReason uint8
 
 const (
-	dropNone    dropReason = iota
-	dropShort              // shorter than a header
-	dropReply              // QR is set
-	dropPort               // source port 0, or a service that answers everything
-	dropSource             // invalid source address, or this very socket
-	dropRate               // over the rate limit
-	dropProxy              // PROXY header missing, malformed or unexpected
-	dropDamaged            // wrong length or checksum; the kernel checks this for packets from sockets
-	dropRoom               // no free memory for a reply
+	dropNone     dropReason = iota
+	dropShort               // shorter than a header
+	dropReply               // QR is set
+	dropPort                // source port 0, or a service that answers everything
+	dropSource              // invalid source address, or this very socket
+	dropRate                // over the rate limit
+	dropProxy               // PROXY header missing, malformed or unexpected
+	dropDamaged             // wrong length or checksum; the kernel checks this for packets from sockets
+	dropNoBuffer            // no free memory for a reply
 	dropReasons
 )
 
@@ -142,8 +142,8 @@ type Stats struct {
 	Cookies        uint64 // queries with a valid server cookie
 	Updates        uint64 // accepted UPDATE messages
 	UpdatesDropped uint64 // UPDATE messages dropped because too many were in progress
-	Asides         uint64 // accepted signed queries, transfers and NOTIFYs over UDP
-	AsidesDropped  uint64 // dropped ones, because too many were in progress
+	Asides         uint64 // signed queries, transfers and NOTIFYs over UDP that the slow path accepted
+	AsidesDropped  uint64 // those that it dropped, because too many were in progress
 	// KernelDropped counts packets that the kernel dropped because a socket buffer was full;
 	// HasKernel is false if the system does not report this.
 	KernelDropped uint64

@@ -42,7 +42,7 @@ func (s *Server) tapUpdates(answer func([][]byte, netip.AddrPort, Transport) [][
 		return nil
 	}
 	return func(packets [][]byte, from netip.AddrPort, t Transport) [][]byte {
-		if !s.taps.Listened() {
+		if !s.taps.HasSubscribers() {
 			return answer(packets, from, t)
 		}
 		begin := time.Now()

@@ -22,8 +22,8 @@ func TestTap(t *testing.T) {
 			_ = send(emptyReply(p))
 			return send(emptyReply(p))
 		},
-		Update: func(packets [][]byte, from netip.AddrPort, by Transport) [][]byte {
-			return [][]byte{same(packets[0], from, by)}
+		Update: func(packets [][]byte, from netip.AddrPort, transport Transport) [][]byte {
+			return [][]byte{same(packets[0], from, transport)}
 		},
 	})
 	pack := func(m *dns.Msg) []byte {

@@ -14,9 +14,9 @@ const (
 	// tcpReadBuffer is the initial read buffer of a connection in bytes; it grows for longer
 	// queries.
 	tcpReadBuffer = 2048
-	// tcpFlush is the number of bytes of replies that are buffered before they are written, if more
-	// queries have already arrived.
-	tcpFlush = 32 << 10
+	// tcpFlushBytes is the number of bytes of replies that are buffered before they are written, if
+	// more queries have already arrived.
+	tcpFlushBytes = 32 << 10
 	// acceptPause is the delay after a connection could not be accepted, for example because there
 	// are no free descriptors.
 	acceptPause = 50 * time.Millisecond
@@ -29,7 +29,7 @@ type tcpListener struct {
 	transport Transport // TCP, TLS or HTTPS
 }
 
-func listenTCP(ctx context.Context, addr netip.AddrPort, by Transport) (*tcpListener, error) {
+func listenTCP(ctx context.Context, addr netip.AddrPort, transport Transport) (*tcpListener, error) {
 	lc := net.ListenConfig{Control: setListenOptions, KeepAlive: -1} // TCPIdle closes idle connections much earlier, and setting up keepalive takes four system calls per connection
 	lc.SetMultipathTCP(false)                                        // Go's default; it has no advantage for DNS and costs time for each connection
 	l, err := lc.Listen(ctx, family("tcp", addr.Addr()), addr.String())
@@ -37,7 +37,7 @@ func listenTCP(ctx context.Context, addr netip.AddrPort, by Transport) (*tcpList
 		return nil, err
 	}
 	at := l.Addr().(*net.TCPAddr).AddrPort()
-	return &tcpListener{listener: l, bound: netip.AddrPortFrom(at.Addr().Unmap(), at.Port()), transport: by}, nil
+	return &tcpListener{listener: l, bound: netip.AddrPortFrom(at.Addr().Unmap(), at.Port()), transport: transport}, nil
 }
 
 func (l *tcpListener) addr() netip.AddrPort { return l.bound }
@@ -84,7 +84,7 @@ func (s *Server) serveTCP(l *tcpListener) {
 }
 
 func (s *Server) logAcceptError(err error) {
-	if s.acceptErrorLog.Now(time.Now()) {
+	if s.acceptErrorLog.Allow(time.Now()) {
 		s.log.LogAttrs(context.Background(), slog.LevelWarn, "failed to accept connection", slog.Any("err", err))
 	}
 }
@@ -152,11 +152,11 @@ func (s *Server) answerAll(c *clientConn, b []byte) (used int, ok bool) {
 	}()
 	w.outgoing = w.outgoing[:0]
 	for isComplete(b[used:]) {
-		n, other := s.answerPlain(c, w, b[used:])
+		n, other := s.answerFastPath(c, w, b[used:])
 		used += n
 		switch {
 		case !other:
-			if len(w.outgoing) >= tcpFlush && !s.flush(c, w) {
+			if len(w.outgoing) >= tcpFlushBytes && !s.flush(c, w) {
 				return used, false
 			}
 		case w.kind == msgUpdate:
@@ -179,11 +179,11 @@ func (s *Server) answerAll(c *clientConn, b []byte) (used int, ok bool) {
 	return used, s.flush(c, w)
 }
 
-// answerPlain appends the replies to the complete messages in b to w.outgoing. It stops if there is
-// enough to write, or at a message that it cannot answer: other is true then, and w.kind is the
+// answerFastPath appends the replies to the complete messages in b to w.outgoing. It stops if there
+// is enough to write, or at a message that it cannot answer: other is true then, and w.kind is the
 // kind of that message. used is the number of bytes before it.
-func (s *Server) answerPlain(c *clientConn, w *scratch, b []byte) (used int, other bool) {
-	for isComplete(b[used:]) && len(w.outgoing) < tcpFlush {
+func (s *Server) answerFastPath(c *clientConn, w *scratch, b []byte) (used int, other bool) {
+	for isComplete(b[used:]) && len(w.outgoing) < tcpFlushBytes {
 		n := 2 + int(binary.BigEndian.Uint16(b[used:]))
 		reply := s.answer(w, b[used+2:used+n], c.from.Addr(), c.transport)
 		if reply == nil {

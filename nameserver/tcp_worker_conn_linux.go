@@ -52,7 +52,7 @@ func (t *tcpWorker) serve(h *workerConn) {
 	}
 	for {
 		w.outgoing = w.outgoing[:0]
-		used, other := t.server.answerPlain(&h.conn, w, b)
+		used, other := t.server.answerFastPath(&h.conn, w, b)
 		b = b[used:]
 		unsent := t.send(h.fd, w.outgoing)
 		switch {

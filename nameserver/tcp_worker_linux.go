@@ -21,8 +21,9 @@ const (
 	// acceptBatch is the maximum number of connections that are accepted before existing ones are
 	// served.
 	acceptBatch = 32
-	// idleShare bounds how late idle connections are closed: by up to TCPIdle/idleShare.
-	idleShare = 100
+	// idleCheckDivisor bounds how late idle connections are closed: by up to
+	// TCPIdle/idleCheckDivisor.
+	idleCheckDivisor = 100
 )
 
 // tcpWorker accepts TCP connections and answers queries that have already arrived. It bypasses the
@@ -118,7 +119,7 @@ func (t *tcpWorker) close() {
 func (t *tcpWorker) run() {
 	defer t.close()
 	if !t.server.options.PlainThreads {
-		scheduling.Worker(0) // for precise timers
+		scheduling.PrioritizeWorker(0) // for precise timers
 	}
 	for last := 0; ; {
 		n := t.wait(last)
@@ -157,7 +158,7 @@ func (t *tcpWorker) expire() {
 			t.nextExpiry = h.deadline
 		}
 	}
-	if soon := t.now.Add(t.server.options.TCPIdle / idleShare); t.nextExpiry.Before(soon) { // do not check for each connection separately
+	if soon := t.now.Add(t.server.options.TCPIdle / idleCheckDivisor); t.nextExpiry.Before(soon) { // do not check for each connection separately
 		t.nextExpiry = soon
 	}
 }

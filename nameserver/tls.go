@@ -12,12 +12,12 @@ import (
 )
 
 const (
-	// handshakeTime is the time limit for a TLS handshake: several round trips on a slow
+	// handshakeTimeout is the time limit for a TLS handshake: several round trips on a slow
 	// connection.
-	handshakeTime = 5 * time.Second
-	// maxHandshake is the number of bytes a client may send during the handshake. A hello with
+	handshakeTimeout = 5 * time.Second
+	// maxHandshakeBytes is the number of bytes a client may send during the handshake. A hello with
 	// post-quantum keys and a ticket takes 4 KiB; the library alone would accept 64 KiB.
-	maxHandshake = 16 << 10
+	maxHandshakeBytes = 16 << 10
 	// protocolDoT is the ALPN protocol ID (RFC 7858 errata, RFC 9103 section 7.1). Clients that
 	// send no ID are accepted, those with only other IDs are not.
 	protocolDoT = "dot"
@@ -50,8 +50,8 @@ type tlsConn struct {
 
 // newTLSConn returns a TLS connection on top of conn. It does not start the handshake.
 func (s *Server) newTLSConn(conn net.Conn, conf *tls.Config) *tlsConn {
-	under := &rawConn{Conn: conn, remaining: maxHandshake, slots: s.handshakeSlots, closed: make(chan struct{})}
-	return &tlsConn{Conn: tls.Server(under, conf), raw: under, writeTimeout: s.options.TCPIdle + s.options.TCPWrite}
+	raw := &rawConn{Conn: conn, remaining: maxHandshakeBytes, slots: s.handshakeSlots, closed: make(chan struct{})}
+	return &tlsConn{Conn: tls.Server(raw, conf), raw: raw, writeTimeout: s.options.TCPIdle + s.options.TCPWrite}
 }
 
 // Close closes the connection immediately. tls.Conn.Close may block on a full socket, and the
@@ -96,7 +96,7 @@ type rawConn struct {
 	closeOnce sync.Once
 	closed    chan struct{}
 
-	queries *multiplexed // queries of an HTTPS connection
+	queries *multiplexedConn // queries of an HTTPS connection
 }
 
 // acquireSlot waits for a slot, which is held until the first write. A signature takes 0.1 ms, with
@@ -110,7 +110,7 @@ func (c *rawConn) acquireSlot() error {
 		c.hasSlot = true
 		return nil
 	case <-c.closed:
-	case <-time.After(handshakeTime):
+	case <-time.After(handshakeTimeout):
 	}
 	return net.ErrClosed
 }
@@ -160,7 +160,7 @@ func (s *Server) serveTLS(c *clientConn) {
 // idle until then, so that it can be closed to make room.
 func (s *Server) handshakeTLS(c *clientConn, failed *atomic.Uint64) bool {
 	conn := c.Conn.(*tlsConn)
-	deadline := time.Now().Add(handshakeTime)
+	deadline := time.Now().Add(handshakeTimeout)
 	if !c.limiter.waitQuery(c, deadline) {
 		return false
 	}
@@ -177,5 +177,5 @@ func (s *Server) handshakeTLS(c *clientConn, failed *atomic.Uint64) bool {
 	}
 	conn.raw.remaining = unlimited
 	c.oldTLS = conn.ConnectionState().Version < tls.VersionTLS13
-	return !c.awaitsProxyHeader || s.readProxyHeader(c, conn, time.Now().Add(proxyTime))
+	return !c.awaitsProxyHeader || s.readProxyHeader(c, conn, time.Now().Add(proxyHeaderTimeout))
 }

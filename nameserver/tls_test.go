@@ -194,9 +194,9 @@ func TestPad(t *testing.T) {
 // RFC 9103 section 7.2: transfers require TLS 1.3.
 func TestTransfersOverTLS(t *testing.T) {
 	log := new(logBuffer)
-	_, _, at := serveOverTLS(t, Options{Log: slog.New(slog.NewTextHandler(log, nil)), Transfer: func(p []byte, from netip.AddrPort, by Transport, send func([]byte) error) error {
-		if by != TLS || !from.Addr().IsLoopback() || from.Port() == 0 {
-			t.Errorf("from %v over %v", from, by)
+	_, _, at := serveOverTLS(t, Options{Log: slog.New(slog.NewTextHandler(log, nil)), Transfer: func(p []byte, from netip.AddrPort, transport Transport, send func([]byte) error) error {
+		if transport != TLS || !from.Addr().IsLoopback() || from.Port() == 0 {
+			t.Errorf("from %v over %v", from, transport)
 		}
 		return send(emptyReply(p))
 	}})
@@ -317,7 +317,7 @@ func TestHalfOpenHandshakes(t *testing.T) {
 		t.Errorf("counted %+v, %+v", st.TCP, st.TLS)
 	}
 	last := silent[len(silent)-1]
-	_ = last.SetReadDeadline(time.Now().Add(handshakeTime + testTimeout))
+	_ = last.SetReadDeadline(time.Now().Add(handshakeTimeout + testTimeout))
 	if _, err := io.ReadAll(last); err != nil && strings.Contains(err.Error(), "timeout") {
 		t.Error("the last connection stays open")
 	}
@@ -334,7 +334,7 @@ func TestHandshakeSizeLimit(t *testing.T) {
 		_, _ = c.Write(record)
 		_, _ = c.Write(append([]byte{22, 3, 1, 0x40, 0}, make([]byte, 1000)...))
 		_, _ = io.ReadAll(c)
-		if quickest = min(quickest, time.Since(begin)); quickest < handshakeTime {
+		if quickest = min(quickest, time.Since(begin)); quickest < handshakeTimeout {
 			return
 		}
 	}

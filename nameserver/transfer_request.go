@@ -11,14 +11,14 @@ import (
 )
 
 const (
-	// transferWrite is the time limit for writing each message of a transfer after the first. It is
-	// longer than TCPWrite, because on a slow connection the kernel accepts data only in steps of a
-	// third of its buffer.
-	transferWrite = 30 * time.Second
-	// transferFlush is the number of bytes that are buffered before a write, if they are produced
-	// within transferDelay.
-	transferFlush = 64 << 10
-	transferDelay = 5 * time.Millisecond
+	// transferWriteTimeout is the time limit for writing each message of a transfer after the
+	// first. It is longer than TCPWrite, because on a slow connection the kernel accepts data only
+	// in steps of a third of its buffer.
+	transferWriteTimeout = 30 * time.Second
+	// transferFlushBytes is the number of bytes that are buffered before a write, if they are
+	// produced within transferDelay.
+	transferFlushBytes = 64 << 10
+	transferDelay      = 5 * time.Millisecond
 )
 
 // transferWriter writes the messages of a response over TCP: the first immediately, those of a
@@ -36,7 +36,7 @@ func (t *transferWriter) send(m []byte) error {
 	t.scratch.outgoing = append(binary.BigEndian.AppendUint16(t.scratch.outgoing, uint16(len(m))), m...)
 	t.count++
 	now := time.Now()
-	if !t.last.IsZero() && len(t.scratch.outgoing) < transferFlush && now.Sub(t.last) < transferDelay {
+	if !t.last.IsZero() && len(t.scratch.outgoing) < transferFlushBytes && now.Sub(t.last) < transferDelay {
 		return nil
 	}
 	return t.flush(now)
@@ -48,7 +48,7 @@ func (t *transferWriter) flush(now time.Time) error {
 	if t.count == 0 {
 		return nil
 	}
-	first, limit, b := t.last.IsZero(), time.Duration(t.count)*transferWrite, t.scratch.outgoing
+	first, limit, b := t.last.IsZero(), time.Duration(t.count)*transferWriteTimeout, t.scratch.outgoing
 	t.count, t.last, t.scratch.outgoing = 0, now, b[:0]
 	if first {
 		return t.server.write(t.conn, b, now)
@@ -80,7 +80,7 @@ func (s *Server) refuseTransfer(w *scratch, packet []byte, t Transport) []byte {
 
 // logOldTLS logs that a transfer was refused because of the TLS version.
 func (s *Server) logOldTLS(w *scratch) {
-	if s.oldTLSLog.Now(time.Now()) {
+	if s.oldTLSLog.Allow(time.Now()) {
 		s.log.LogAttrs(context.Background(), slog.LevelInfo, "transfer refused", slog.String("zone", record.Name(w.query.Question.Name).String()), slog.String("from", w.from.String()),
 			slog.String("why", "the client uses TLS 1.2; transfers over TLS require 1.3 (RFC 9103 section 7.2)"))
 	}

@@ -243,7 +243,7 @@ func TestBatchBehindProxyDoesNotAllocate(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := bytes.Clone(s.answer(w, question, netip.MustParseAddr("203.0.113.7"), UDP))
-	if err := s.Change(Options{ProxyFrom: cidrs("127.0.0.1/32")}); err != nil {
+	if err := s.Reconfigure(Options{ProxyFrom: cidrs("127.0.0.1/32")}); err != nil {
 		t.Fatal(err)
 	}
 	w.policy = s.policy.Load()

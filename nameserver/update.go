@@ -19,9 +19,9 @@ const (
 	updateBuffer = 16 << 10
 )
 
-// updates limits and counts UPDATE messages in progress. They wait for the cluster, so they never
-// run on a UDP worker.
-type updates struct {
+// updateLimiter limits and counts UPDATE messages in progress. They wait for the cluster, so they
+// never run on a UDP worker.
+type updateLimiter struct {
 	answer   func(packets [][]byte, from netip.AddrPort, t Transport) [][]byte // nil: NOTIMP
 	slots    chan struct{}
 	accepted atomic.Uint64
@@ -30,7 +30,7 @@ type updates struct {
 
 // acquire reserves a slot for messages that are processed together. It returns false if all slots
 // are in use.
-func (u *updates) acquire(messages int) bool {
+func (u *updateLimiter) acquire(messages int) bool {
 	select {
 	case u.slots <- struct{}{}:
 		u.accepted.Add(uint64(messages))
@@ -41,7 +41,7 @@ func (u *updates) acquire(messages int) bool {
 	}
 }
 
-func (u *updates) release() { <-u.slots }
+func (u *updateLimiter) release() { <-u.slots }
 
 // answerUpdateUDP answers an UPDATE on a new goroutine, from a copy of the packet. If all slots are
 // in use the message is dropped, and the client will retry.

@@ -75,7 +75,7 @@ func storeViews(tb testing.TB, a *archive) (memory, disk func() View) {
 // copyFile returns a copy of the store's file.
 func copyFile(tb testing.TB, s *storetest.Store) (path string) {
 	tb.Helper()
-	if err := s.Fold(store.Witness{}); err != nil {
+	if err := s.Fold(store.LogPosition{}); err != nil {
 		tb.Fatal(err)
 	}
 	r, err := s.Snapshot()

@@ -18,7 +18,7 @@ func (s *Server) raisePriority() {
 	if s.options.PlainThreads {
 		return
 	}
-	preference := scheduling.Worker(s.options.WorkerNice).String()
+	preference := scheduling.PrioritizeWorker(s.options.WorkerNice).String()
 	if s.options.WorkerNice >= 0 {
 		return
 	}

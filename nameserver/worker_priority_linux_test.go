@@ -46,7 +46,7 @@ func TestWorkerPriority(t *testing.T) {
 	const workers, nice = 3, -5
 	probe := make(chan scheduling.Preference)
 	go func() { // determines what is permitted here, on a thread that ends with the goroutine
-		probe <- scheduling.Worker(nice)
+		probe <- scheduling.PrioritizeWorker(nice)
 	}()
 	preference := <-probe
 	own, err := unix.Getpriority(unix.PRIO_PROCESS, 0) // the system call returns 20 minus the nice value

@@ -60,7 +60,7 @@ func (s *Server) serveXDP(i *xdp.Interface, q *xdp.Queue, sockets []udpSocket, w
 		}
 		n = q.Receive(batchSize, busy)
 		w.policy = s.policy.Load()
-		q.Touch(n)
+		q.Prefetch(n)
 		for k := range n {
 			b.headers[k], b.valid[k] = xdp.Read(q.Frame(k))
 		}
@@ -101,9 +101,9 @@ func (s *Server) answerFrame(i *xdp.Interface, q *xdp.Queue, b *xdpBatch, k int,
 			return
 		}
 	}
-	at, out := q.Free()
+	at, out := q.AllocFrame()
 	if out == nil {
-		w.counts.countDrop(dropRoom)
+		w.counts.countDrop(dropNoBuffer)
 		return
 	}
 	w.key, w.port = b.names.byPacket[k], h.From.Port()
@@ -111,7 +111,7 @@ func (s *Server) answerFrame(i *xdp.Interface, q *xdp.Queue, b *xdpBatch, k int,
 	reply := s.answer(w, packet, h.From.Addr(), UDP)
 	switch {
 	case reply == nil:
-		q.Unused(at)
+		q.ReleaseFrame(at)
 		switch {
 		case w.kind == msgUpdate:
 			s.answerUpdateUDP(packet, h.From, u.sendFrom(h.To.Addr(), h.From))
@@ -119,7 +119,7 @@ func (s *Server) answerFrame(i *xdp.Interface, q *xdp.Queue, b *xdpBatch, k int,
 			s.answerSlowUDP(w, packet, h.From, u.sendFrom(h.To.Addr(), h.From))
 		}
 	case &reply[0] != &out[h.Start] || h.Start+len(reply) > i.MTU():
-		q.Unused(at)
+		q.ReleaseFrame(at)
 		u.sendFrom(h.To.Addr(), h.From)(reply) // truncates or fragments it, depending on the options
 	default:
 		q.Send(at, h.Reply(out, frame, len(reply)))
@@ -163,7 +163,7 @@ func (u *udpSocket) sendFrom(from netip.Addr, to netip.AddrPort) func(reply []by
 func (s *Server) filterSourcesXDP(prefixes []uint64) error {
 	var errs []error
 	for _, i := range s.xdp {
-		errs = append(errs, i.HoldOff(ratelimit.PrefixesOf(prefixes)))
+		errs = append(errs, i.FilterPrefixes(ratelimit.PrefixesOf(prefixes)))
 	}
 	return errors.Join(errs...)
 }

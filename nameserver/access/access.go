@@ -24,7 +24,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Reader reads settings from one view of the store.
+// Reader reads cluster settings from one snapshot of the store.
 type Reader interface {
 	Setting(id record.Setting) []byte
 }
@@ -88,16 +88,16 @@ func (t Transport) Encrypted() bool { return t >= TLS }
 // Pads reports whether a response with an OPT record is padded: always over QUIC (RFC 9250 section
 // 5.4), over TLS and HTTPS if the query was padded (RFC 8467 section 4), and never in plain text
 // (RFC 7830 section 6).
-func (t Transport) Pads(asked bool) bool { return t == QUIC || asked && t.Encrypted() }
+func (t Transport) Pads(queryPadded bool) bool { return t == QUIC || queryPadded && t.Encrypted() }
 
-// Who describes a client: its address, its verified TSIG key, its login over HTTP, and whether the
-// connection is encrypted.
-type Who struct {
+// Client describes a client: its address, its verified TSIG key, its login over HTTP, and whether
+// the connection is encrypted.
+type Client struct {
 	From netip.Addr
 	Key  record.Name // lower case; empty: not signed
 	// Token is the name of the API token that was used over HTTP. Only rules with that token apply.
 	Token string
-	// The user who is logged in to the web interface, and the user's groups
+	// Person is the user who is logged in to the web interface, and Groups are the user's groups
 	// according to the identity provider. Only rules for that user or one of the groups apply.
 	Person string
 	Groups []string
@@ -106,65 +106,65 @@ type Who struct {
 
 // Snapshot contains all keys and rules at one point in time. It is immutable.
 type Snapshot struct {
-	state      accessState
-	createdAt  time.Time
-	keys       map[record.Name]*tsig.Key
-	lockedKeys map[record.Name]struct{} // keys that this node cannot decrypt
-	rules      map[record.Name][]Rule   // by apex in lower case
+	state             accessState
+	createdAt         time.Time
+	keys              map[record.Name]*tsig.Key
+	undecryptableKeys map[record.Name]struct{} // keys that this node cannot decrypt
+	rules             map[record.Name][]Rule   // by apex in lower case
 
 	queryRules map[string][]Rule // rules for queries, by apex key
 }
 
 // Key returns the key with this name in lower case. If the key exists, but this node cannot decrypt
-// it, key is nil and closed is true.
-func (s *Snapshot) Key(name record.Name) (key *tsig.Key, closed bool) {
-	_, closed = s.lockedKeys[name]
-	return s.keys[name], closed
+// it, key is nil and undecryptable is true.
+func (s *Snapshot) Key(name record.Name) (key *tsig.Key, undecryptable bool) {
+	_, undecryptable = s.undecryptableKeys[name]
+	return s.keys[name], undecryptable
 }
 
-// Closed returns the number of keys that this node cannot decrypt.
-func (s *Snapshot) Closed() int { return len(s.lockedKeys) }
+// UndecryptableKeys returns the number of keys that this node cannot decrypt.
+func (s *Snapshot) UndecryptableKeys() int { return len(s.undecryptableKeys) }
 
-// Now returns a precondition that is met as long as the keys and rules are those of s. Otherwise
-// the change is refused with record.CauseSetting.
-func (s *Snapshot) Now() record.Precondition { return s.state.precondition() }
+// Precondition returns a precondition that is met as long as the keys and rules are those of s.
+// Otherwise the change is refused with record.CauseSetting.
+func (s *Snapshot) Precondition() record.Precondition { return s.state.precondition() }
 
 // Allows decides whether a client may perform op on the RRset owner/t of a zone; type 0 means all
 // types of owner. Without an owner, it reports whether any rule applies to the client in this zone.
 // All access checks except those of queries use this function.
-func (s *Snapshot) Allows(who Who, op Operation, zone, owner record.Name, t record.Type) bool {
+func (s *Snapshot) Allows(client Client, op Operation, zone, owner record.Name, t record.Type) bool {
 	allows := func(r Rule) bool {
-		return r.allowsClient(who, op) && (owner == "" && r.appliesToZone(zone) || owner != "" && r.coversRRset(who, owner, t))
+		return r.allowsClient(client, op) && (owner == "" && r.appliesToZone(zone) || owner != "" && r.coversRRset(client, owner, t))
 	}
 	return slices.ContainsFunc(s.rules[zone.Lower()], allows) || slices.ContainsFunc(s.rules[EveryZone], allows)
 }
 
-// ViewFor returns the view whose content a client gets by a zone transfer; empty for the default
-// content.
-func (s *Snapshot) ViewFor(who Who, zone record.Name) string {
+// ViewFor returns the DNS view (split horizon) whose records a client gets by a zone transfer;
+// empty for the default records.
+func (s *Snapshot) ViewFor(client Client, zone record.Name) string {
 	for _, r := range slices.Concat(s.rules[zone.Lower()], s.rules[EveryZone]) {
-		if r.View != "" && r.allowsClient(who, Transfer) && r.appliesToZone(zone) {
+		if r.View != "" && r.allowsClient(client, Transfer) && r.appliesToZone(zone) {
 			return r.View
 		}
 	}
 	return ""
 }
 
-// Allowing returns the rules that allow op for the RRset owner/t in a zone.
-func (s *Snapshot) Allowing(op Operation, zone, owner record.Name, t record.Type) (out []Rule) {
+// RulesAllowing returns the rules that allow op for the RRset owner/t in a zone.
+func (s *Snapshot) RulesAllowing(op Operation, zone, owner record.Name, t record.Type) (out []Rule) {
 	for _, r := range slices.Concat(s.rules[zone.Lower()], s.rules[EveryZone]) {
-		if r.Allow&op != 0 && r.coversRRset(Who{Key: r.Key}, owner, t) {
+		if r.Allow&op != 0 && r.coversRRset(Client{Key: r.Key}, owner, t) {
 			out = append(out, r)
 		}
 	}
 	return out
 }
 
-// For returns the rules that allow op for a client, in the order of their IDs.
-func (s *Snapshot) For(who Who, op Operation) (out []Rule) {
+// RulesFor returns the rules that allow op for a client, in the order of their IDs.
+func (s *Snapshot) RulesFor(client Client, op Operation) (out []Rule) {
 	for _, list := range s.rules {
 		for _, r := range list {
-			if r.allowsClient(who, op) {
+			if r.allowsClient(client, op) {
 				out = append(out, r)
 			}
 		}
@@ -173,29 +173,29 @@ func (s *Snapshot) For(who Who, op Operation) (out []Rule) {
 	return out
 }
 
-// ErrClosed is returned if a message is signed with a key of the cluster that this node cannot
-// decrypt.
-var ErrClosed = errors.New("this node cannot decrypt the TSIG key because the cluster's secret is missing")
+// ErrUndecryptableKey is returned if a message is signed with a key of the cluster that this node
+// cannot decrypt.
+var ErrUndecryptableKey = errors.New("this node cannot decrypt the TSIG key because the cluster's secret is missing")
 
 // Verify determines the client that sent msg. sig is nil if the message is not signed, and sig.Good
 // is false if the signature is invalid; end is the length of the message without its TSIG record.
-// An error wraps ErrClosed or tsig.ErrFormat.
-func (s *Snapshot) Verify(msg []byte, from netip.Addr, now time.Time) (who Who, sig *tsig.Request, end int, err error) {
-	who.From = from.Unmap()
-	closed := false
+// An error wraps ErrUndecryptableKey or tsig.ErrFormat.
+func (s *Snapshot) Verify(msg []byte, from netip.Addr, now time.Time) (client Client, sig *tsig.Request, end int, err error) {
+	client.From = from.Unmap()
+	undecryptable := false
 	sig, end, err = tsig.Verify(msg, func(name record.Name) (key *tsig.Key) {
-		key, closed = s.Key(name)
+		key, undecryptable = s.Key(name)
 		return key
 	}, now)
 	switch {
 	case err != nil || sig == nil:
-		return who, nil, len(msg), err
-	case closed && !sig.Good():
-		return who, nil, len(msg), fmt.Errorf("%w: %v", ErrClosed, sig.KeyName())
+		return client, nil, len(msg), err
+	case undecryptable && !sig.Good():
+		return client, nil, len(msg), fmt.Errorf("%w: %v", ErrUndecryptableKey, sig.KeyName())
 	case sig.Good():
-		who.Key = sig.Key.Name
+		client.Key = sig.Key.Name
 	}
-	return who, sig, end, nil
+	return client, sig, end, nil
 }
 
 // Cache creates a new Snapshot when keys or rules have changed. It is safe for concurrent use.
@@ -207,20 +207,20 @@ type Cache struct {
 // NewCache returns a Cache that decrypts keys with secret.
 func NewCache(secret *Secret) *Cache { return &Cache{secret: secret} }
 
-// reopenInterval is the interval for decrypting keys again after a failure: the secret file may be
-// copied to a running node.
-const reopenInterval = time.Second
+// decryptRetryInterval is the interval for decrypting keys again after a failure: the secret file
+// may be copied to a running node.
+const decryptRetryInterval = time.Second
 
 // At returns the Snapshot for a view. If nothing has changed, it only compares one setting.
 func (c *Cache) At(view Reader) *Snapshot {
 	current := c.current.Load()
 	if current != nil && bytes.Equal(view.Setting(record.SettingAccess), current.state.encoded) &&
-		(len(current.lockedKeys) == 0 || time.Since(current.createdAt) < reopenInterval) {
+		(len(current.undecryptableKeys) == 0 || time.Since(current.createdAt) < decryptRetryInterval) {
 		return current
 	}
 	s := &Snapshot{
 		state: readState(view), createdAt: time.Now(), keys: make(map[record.Name]*tsig.Key),
-		lockedKeys: make(map[record.Name]struct{}), rules: make(map[record.Name][]Rule), queryRules: make(map[string][]Rule),
+		undecryptableKeys: make(map[record.Name]struct{}), rules: make(map[record.Name][]Rule), queryRules: make(map[string][]Rule),
 	}
 	for i := range s.state.keys {
 		sealed, ok := readKey(view, i)
@@ -229,7 +229,7 @@ func (c *Cache) At(view Reader) *Snapshot {
 		}
 		key, err := c.secret.open(sealed)
 		if err != nil {
-			s.lockedKeys[sealed.name] = struct{}{}
+			s.undecryptableKeys[sealed.name] = struct{}{}
 			continue
 		}
 		s.keys[key.Name] = key
@@ -237,7 +237,7 @@ func (c *Cache) At(view Reader) *Snapshot {
 	for i := range s.state.rules {
 		r, ok := readRule(view, i)
 		if !ok {
-			r, ok = closedZoneRule(view, i)
+			r, ok = denyQueriesRule(view, i)
 		}
 		if ok {
 			zone := r.Zone.Lower()
@@ -279,15 +279,15 @@ func decodeState(b []byte) (s accessState) {
 // Restored returns the value of record.SettingAccess for a cluster that restores keys and rules
 // from a backup, where the value is old; nil if there was never a key or rule. The result differs
 // from all earlier values, so that outdated nodes cannot use the previous rules.
-func Restored(old []byte, now time.Time) []byte { return RestoredBeside(old, 0, now) }
+func Restored(old []byte, now time.Time) []byte { return RestoredWithRules(old, 0, now) }
 
-// RestoredBeside is like Restored for a cluster that keeps its own rules as well. rules is the
+// RestoredWithRules is like Restored for a cluster that keeps its own rules as well. rules is the
 // number of slots that they need.
-func RestoredBeside(old []byte, rules int, now time.Time) []byte {
+func RestoredWithRules(old []byte, rules int, now time.Time) []byte {
 	s := decodeState(old)
 	s.rules = max(s.rules, uint16(min(rules, record.MaxAccess)))
 	s.version = uint64(now.UnixNano()) // greater than any number of changes
-	return s.append()
+	return s.encode()
 }
 
 // precondition returns a precondition that is met until keys or rules change.
@@ -299,7 +299,7 @@ func (s accessState) precondition() record.Precondition {
 	return pre
 }
 
-func (s accessState) append() []byte {
+func (s accessState) encode() []byte {
 	b := binary.BigEndian.AppendUint64(nil, s.version)
 	b = binary.BigEndian.AppendUint16(b, s.keys)
 	b = binary.BigEndian.AppendUint16(b, s.rules)
@@ -399,18 +399,18 @@ func (r *Rule) principalCount() (n int) {
 func (r *Rule) OverHTTP() bool { return r.Token != "" || r.Person != "" || r.Group != "" }
 
 // matchesPrincipal reports whether the rule applies to the key, token, user or group of a client.
-func (r *Rule) matchesPrincipal(who Who) bool {
+func (r *Rule) matchesPrincipal(client Client) bool {
 	if r.Group != "" {
-		return slices.Contains(who.Groups, r.Group)
+		return slices.Contains(client.Groups, r.Group)
 	}
-	return r.Token == who.Token && r.Person == who.Person && (r.Key == "" || r.Key == who.Key)
+	return r.Token == client.Token && r.Person == client.Person && (r.Key == "" || r.Key == client.Key)
 }
 
-func (r *Rule) allowsClient(who Who, op Operation) bool {
-	if r.Allow&op == 0 || r.TLS && !who.TLS || r.principalCount() == 0 && len(r.Prefixes) == 0 || !r.matchesPrincipal(who) {
+func (r *Rule) allowsClient(client Client, op Operation) bool {
+	if r.Allow&op == 0 || r.TLS && !client.TLS || r.principalCount() == 0 && len(r.Prefixes) == 0 || !r.matchesPrincipal(client) {
 		return false
 	}
-	from := who.From.Unmap()
+	from := client.From.Unmap()
 	return len(r.Prefixes) == 0 || slices.ContainsFunc(r.Prefixes, func(p netip.Prefix) bool { return p.Contains(from) })
 }
 
@@ -420,7 +420,7 @@ func (r *Rule) appliesToZone(zone record.Name) bool {
 	return r.Zone != EveryZone || r.Owner == "" || r.Owner.In(zone) || r.Match != MatchExact && zone.In(r.Owner)
 }
 
-func (r *Rule) coversRRset(who Who, owner record.Name, t record.Type) bool {
+func (r *Rule) coversRRset(client Client, owner record.Name, t record.Type) bool {
 	if (len(r.Types) > 0 || t.Local()) && !slices.Contains(r.Types, t) {
 		return false
 	}
@@ -434,7 +434,7 @@ func (r *Rule) coversRRset(who Who, owner record.Name, t record.Type) bool {
 	case MatchWildcard:
 		return owner.In(r.Owner) && !owner.Equal(r.Owner)
 	case MatchSelf:
-		return who.Key != "" && owner.Equal(who.Key)
+		return client.Key != "" && owner.Equal(client.Key)
 	}
 	return false
 }
@@ -562,10 +562,10 @@ func readRule(view Reader, slot uint16) (r Rule, ok bool) {
 	return r, true
 }
 
-// closedZoneRule returns a replacement for a rule that cannot be parsed, for example because a
+// denyQueriesRule returns a replacement for a rule that cannot be parsed, for example because a
 // newer release wrote it. If that rule may concern queries, the replacement denies them for its
 // zone.
-func closedZoneRule(view Reader, slot uint16) (Rule, bool) {
+func denyQueriesRule(view Reader, slot uint16) (Rule, bool) {
 	var j struct {
 		Zone  string
 		Allow []string
@@ -575,9 +575,9 @@ func closedZoneRule(view Reader, slot uint16) (Rule, bool) {
 		return Rule{}, false
 	}
 	zone, err := record.ParseName(j.Zone)
-	guards := slices.ContainsFunc(j.Allow, func(s string) bool {
+	restrictsQueries := slices.ContainsFunc(j.Allow, func(s string) bool {
 		op, err := ParseOperation(s)
 		return err != nil || op == Query
 	})
-	return Rule{Zone: zone, Allow: Query}, err == nil && guards
+	return Rule{Zone: zone, Allow: Query}, err == nil && restrictsQueries
 }

@@ -64,9 +64,9 @@ func TestKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := f.snapshot(cache)
-	k, closed := s.Key(record.MustName("k."))
-	if k == nil || closed || string(k.Secret) != string(secret) || k.MinMAC != 16 || k.Algorithm != tsig.SHA256 {
-		t.Fatalf("got %v, %v", k, closed)
+	k, undecryptable := s.Key(record.MustName("k."))
+	if k == nil || undecryptable || string(k.Secret) != string(secret) || k.MinMAC != 16 || k.Algorithm != tsig.SHA256 {
+		t.Fatalf("got %v, %v", k, undecryptable)
 	}
 	if f.snapshot(cache) != s {
 		t.Error("new snapshot without a change")
@@ -130,8 +130,8 @@ func TestSeal(t *testing.T) {
 	}
 	other := newFixture(t)
 	stranger := NewCache(other.Secret)
-	if k, closed := f.snapshot(stranger).Key(record.MustName("k.")); k != nil || !closed {
-		t.Errorf("with another secret: %v, %v", k, closed)
+	if k, undecryptable := f.snapshot(stranger).Key(record.MustName("k.")); k != nil || !undecryptable {
+		t.Errorf("with another secret: %v, %v", k, undecryptable)
 	}
 	f.Editor.Secret = other.Secret
 	if _, err := f.AddKey(t.Context(), testKey("j.")); err == nil || !strings.Contains(err.Error(), "another secret") {
@@ -305,7 +305,7 @@ func TestPoolAndAliasNeedExplicitTypes(t *testing.T) {
 		if err := r.Check(); err != nil {
 			t.Fatal(err)
 		}
-		if may := r.coversRRset(Who{Token: "x"}, record.MustName("www.a.test"), tt.t); may != tt.may {
+		if may := r.coversRRset(Client{Token: "x"}, record.MustName("www.a.test"), tt.t); may != tt.may {
 			t.Errorf("a rule for types %v allows %v: %v", tt.types, tt.t, may)
 		}
 	}
@@ -319,9 +319,9 @@ func TestMappedPrefixes(t *testing.T) {
 		if (err == nil) != in {
 			t.Errorf("%s: %v", prefix, err)
 		}
-		who := Who{From: netip.MustParseAddr("192.0.2.1")}
-		if got := f.snapshot(NewCache(f.Secret)).Allows(who, Transfer, rule.Zone, "", 0); got != in {
-			t.Errorf("%s allows %v: %t", prefix, who.From, got)
+		client := Client{From: netip.MustParseAddr("192.0.2.1")}
+		if got := f.snapshot(NewCache(f.Secret)).Allows(client, Transfer, rule.Zone, "", 0); got != in {
+			t.Errorf("%s allows %v: %t", prefix, client.From, got)
 		}
 		if err == nil {
 			if _, err := f.RemoveRule(t.Context(), id); err != nil {
@@ -341,13 +341,13 @@ func TestRuleWithTLS(t *testing.T) {
 	}
 	s := f.snapshot(NewCache(f.Secret))
 	for _, over := range []bool{false, true} {
-		who := Who{From: from, TLS: over}
+		client := Client{From: from, TLS: over}
 		for _, op := range []Operation{Update, Transfer, Notify} {
-			if got := s.Allows(who, op, zone, "", 0); got != over {
+			if got := s.Allows(client, op, zone, "", 0); got != over {
 				t.Errorf("%v over TLS %v: %v", op.Names(), over, got)
 			}
 		}
-		if got := s.Guards(nil).MayQuery(who, zone.Key()); got != over {
+		if got := s.Guards(nil).MayQuery(client, zone.Key()); got != over {
 			t.Errorf("query over TLS %v: %v", over, got)
 		}
 	}
@@ -360,15 +360,15 @@ func TestUnreadableRule(t *testing.T) {
 	if _, _, err := f.AddRule(t.Context(), rule); err != nil {
 		t.Fatal(err)
 	}
-	who := Who{From: netip.MustParseAddr("::ffff:192.0.2.1")} // IPv4 address on an IPv6 socket
-	if s := f.snapshot(NewCache(f.Secret)); !s.Allows(who, Update, record.MustName("EXAMPLE.org."), "", 0) {
+	client := Client{From: netip.MustParseAddr("::ffff:192.0.2.1")} // IPv4 address on an IPv6 socket
+	if s := f.snapshot(NewCache(f.Secret)); !s.Allows(client, Update, record.MustName("EXAMPLE.org."), "", 0) {
 		t.Error("the rule allows nothing")
 	}
 	v := f.store.View()
 	text := strings.Replace(string(v.Setting(record.SettingRules)), `"owner"`, `"from_a_newer_build":1,"owner"`, 1)
 	v.Close()
 	f.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingRules, Data: [][]byte{[]byte(text)}})
-	if s := f.snapshot(NewCache(f.Secret)); s.Allows(who, Update, record.MustName("example.org."), "", 0) {
+	if s := f.snapshot(NewCache(f.Secret)); s.Allows(client, Update, record.MustName("example.org."), "", 0) {
 		t.Error("a rule that cannot be parsed allows an update")
 	}
 }
@@ -399,18 +399,18 @@ func TestOperations(t *testing.T) {
 	for _, from := range []netip.Addr{near, far} {
 		for _, key := range []record.Name{"", record.MustName("k."), record.MustName("other.")} {
 			for _, z := range []record.Name{zone, open, record.MustName("a.example.org.")} {
-				who := Who{From: from, Key: key}
+				client := Client{From: from, Key: key}
 				k := key == record.MustName("k.")
 				for op, want := range map[Operation]bool{
 					Transfer: z == zone && k,
 					Notify:   z == zone && from == near,
 					Update:   z == open && from == near && k,
 				} {
-					if got := s.Allows(who, op, z, "", 0); got != want {
+					if got := s.Allows(client, op, z, "", 0); got != want {
 						t.Errorf("%v from %v with %q in %v: %v, want %v", op.Names(), from, key, z, got, want)
 					}
 				}
-				if got, want := guards.MayQuery(who, z.Key()), z != zone || k; got != want {
+				if got, want := guards.MayQuery(client, z.Key()), z != zone || k; got != want {
 					t.Errorf("query from %v with %q in %v: %v, want %v", from, key, z, got, want)
 				}
 			}
@@ -424,7 +424,7 @@ func TestOperations(t *testing.T) {
 	v.Close()
 	f.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingRules, Data: [][]byte{[]byte(text)}})
 	s = f.snapshot(NewCache(f.Secret))
-	if who := (Who{From: near, Key: record.MustName("k.")}); s.Guards(nil).MayQuery(who, zone.Key()) || s.Allows(who, Transfer, zone, "", 0) {
+	if client := (Client{From: near, Key: record.MustName("k.")}); s.Guards(nil).MayQuery(client, zone.Key()) || s.Allows(client, Transfer, zone, "", 0) {
 		t.Error("a query rule that cannot be parsed allows access to the zone")
 	}
 }
@@ -459,11 +459,11 @@ func TestCatalogZonesAreRestricted(t *testing.T) {
 		{"192.0.2.1", "k.", bare, false},
 		{"203.0.113.1", "", record.MustName("test."), true},
 	} {
-		who := Who{From: netip.MustParseAddr(tt.from)}
+		client := Client{From: netip.MustParseAddr(tt.from)}
 		if tt.key != "" {
-			who.Key = record.MustName(tt.key)
+			client.Key = record.MustName(tt.key)
 		}
-		if got := g.MayQuery(who, tt.zone.Key()); got != tt.may {
+		if got := g.MayQuery(client, tt.zone.Key()); got != tt.may {
 			t.Errorf("%s with %q in %v: %v", tt.from, tt.key, tt.zone, got)
 		}
 	}
@@ -476,7 +476,7 @@ func TestCatalogZonesAreRestricted(t *testing.T) {
 // the same.
 func TestRestoredInvalidatesOldState(t *testing.T) {
 	before := accessState{version: 2, keys: 1, rules: 1}
-	for name, old := range map[string][]byte{"backup with keys": before.append(), "backup without keys": nil} {
+	for name, old := range map[string][]byte{"backup with keys": before.encode(), "backup without keys": nil} {
 		now := decodeState(Restored(old, time.Now()))
 		if now.version <= 1<<32 || now.keys != decodeState(old).keys || now.rules != decodeState(old).rules {
 			t.Errorf("%s: %+v", name, now)
@@ -503,10 +503,10 @@ func TestEveryZone(t *testing.T) {
 		t.Errorf("query rule for all zones: %v", err)
 	}
 	s := f.snapshot(NewCache(f.Secret))
-	key, addr := Who{From: netip.MustParseAddr("198.51.100.1"), Key: record.MustName("k.")}, Who{From: netip.MustParseAddr("192.0.2.1")}
+	key, addr := Client{From: netip.MustParseAddr("198.51.100.1"), Key: record.MustName("k.")}, Client{From: netip.MustParseAddr("192.0.2.1")}
 	for _, tt := range []struct {
 		rule string
-		who  Who
+		who  Client
 		op   Operation
 		zone record.Name
 		want bool
@@ -540,15 +540,15 @@ func TestTokenRules(t *testing.T) {
 	from := here.Addr()
 	for _, tt := range []struct {
 		rule string
-		who  Who
+		who  Client
 		t    record.Type
 		want bool
 	}{
-		{"rule of the token", Who{Token: "acme", From: from}, record.TypeTXT, true},
-		{"rule of its address", Who{Token: "acme", From: from}, record.TypeA, false},
-		{"other token", Who{Token: "other", From: from}, record.TypeTXT, false},
-		{"DNS message", Who{From: from}, record.TypeTXT, false},
-		{"DNS message, rule of its address", Who{From: from}, record.TypeA, true},
+		{"rule of the token", Client{Token: "acme", From: from}, record.TypeTXT, true},
+		{"rule of its address", Client{Token: "acme", From: from}, record.TypeA, false},
+		{"other token", Client{Token: "other", From: from}, record.TypeTXT, false},
+		{"DNS message", Client{From: from}, record.TypeTXT, false},
+		{"DNS message, rule of its address", Client{From: from}, record.TypeA, true},
 	} {
 		if got := s.Allows(tt.who, Update, zone, name, tt.t); got != tt.want {
 			t.Errorf("%s: %v", tt.rule, got)
@@ -584,15 +584,15 @@ func TestUserRules(t *testing.T) {
 	s, from := NewCache(f.Secret).At(v), netip.MustParseAddr("192.0.2.1")
 	for _, tt := range []struct {
 		rule  string
-		who   Who
+		who   Client
 		types string
 	}{
-		{"user", Who{Person: "carol"}, "A"},
-		{"group", Who{Person: "sso/eve", Groups: []string{"other", "web team"}}, "TXT"},
-		{"both", Who{Person: "carol", Groups: []string{"web team"}}, "A TXT"},
-		{"token with the name of a user", Who{Token: "carol"}, ""},
-		{"other user", Who{Person: "eve"}, ""},
-		{"not logged in", Who{}, "MX"},
+		{"user", Client{Person: "carol"}, "A"},
+		{"group", Client{Person: "sso/eve", Groups: []string{"other", "web team"}}, "TXT"},
+		{"both", Client{Person: "carol", Groups: []string{"web team"}}, "A TXT"},
+		{"token with the name of a user", Client{Token: "carol"}, ""},
+		{"other user", Client{Person: "eve"}, ""},
+		{"not logged in", Client{}, "MX"},
 	} {
 		tt.who.From = from
 		var may []string
@@ -605,7 +605,7 @@ func TestUserRules(t *testing.T) {
 			t.Errorf("%s may change %q, want %q", tt.rule, got, tt.types)
 		}
 	}
-	dave := Who{Person: "dave", From: from}
+	dave := Client{Person: "dave", From: from}
 	for apex, sees := range map[string]bool{"example.com.": true, "www.example.com.": true, "a.www.example.com.": true, "other.example.com.": false, "example.org.": false} {
 		if s.Allows(dave, Update, record.MustName(apex), "", 0) != sees {
 			t.Errorf("rule for a name in all zones: %s is visible: %t", apex, !sees)

@@ -64,12 +64,12 @@ func (e *Editor) plan(plan func(view Reader, s *accessState) (record.Op, error))
 	s.version++
 	return record.Change{
 		Pre: []record.Precondition{pre},
-		Ops: []record.Op{op, {Kind: record.OpSetting, Type: record.SettingAccess, Data: [][]byte{s.append()}}},
+		Ops: []record.Op{op, {Kind: record.OpSetting, Type: record.SettingAccess, Data: [][]byte{s.encode()}}},
 	}, nil
 }
 
 // freeSlot returns the first free slot, and the number of slots including it.
-func freeSlot(view Reader, first record.Setting, used uint16) (slot, now uint16, err error) {
+func freeSlot(view Reader, first record.Setting, used uint16) (slot, newUsed uint16, err error) {
 	for i := range used {
 		if view.Setting(first+record.Setting(i)) == nil {
 			return i, used, nil
@@ -266,11 +266,11 @@ func (e *Editor) AddRule(ctx context.Context, r Rule) (id int, res record.Result
 // RemoveRule removes the rule with this ID.
 func (e *Editor) RemoveRule(ctx context.Context, id int) (record.Result, error) {
 	return e.edit(ctx, func(view Reader, s *accessState) (record.Op, error) {
-		place := record.SettingRules + record.Setting(id-1)
-		if id < 1 || id > int(s.rules) || view.Setting(place) == nil {
+		setting := record.SettingRules + record.Setting(id-1)
+		if id < 1 || id > int(s.rules) || view.Setting(setting) == nil {
 			return record.Op{}, &NotFoundError{fmt.Sprintf("rule %d", id)}
 		}
-		return record.Op{Kind: record.OpSetting, Type: place}, nil
+		return record.Op{Kind: record.OpSetting, Type: setting}, nil
 	})
 }
 

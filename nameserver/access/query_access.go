@@ -31,16 +31,16 @@ func (s *Snapshot) Guards(catalogs []record.Name) *Guards {
 
 // MayQuery reports whether a client may query the zone with this apex key according to the rules,
 // without the restrictions for catalog zones.
-func (s *Snapshot) MayQuery(who Who, apexKey []byte) bool {
-	return (&Guards{zones: s.queryRules}).MayQuery(who, apexKey)
+func (s *Snapshot) MayQuery(client Client, apexKey []byte) bool {
+	return (&Guards{zones: s.queryRules}).MayQuery(client, apexKey)
 }
 
 // MayQuery reports whether a client may query the zone with this apex key. It is called for each
 // query and does not allocate.
-func (g *Guards) MayQuery(who Who, apexKey []byte) bool {
+func (g *Guards) MayQuery(client Client, apexKey []byte) bool {
 	rules, guarded := g.zones[string(apexKey)]
 	for i := range rules {
-		if rules[i].allowsClient(who, Query|Transfer) {
+		if rules[i].allowsClient(client, Query|Transfer) {
 			return true
 		}
 	}
@@ -64,12 +64,12 @@ type Zones interface {
 }
 
 // Zone returns the zone of a name that is visible to a client. If the client may not query the
-// zone, ok is false, hid is true and ref only has the length of the apex key. Hidden zones are
+// zone, ok is false, denied is true and ref only has the length of the apex key. Hidden zones are
 // skipped in favor of their parent zone. Zone does not allocate.
-func (g *Guards) Zone(who Who, in Zones, key []byte) (ref record.ZoneRef, ok, hid bool) {
+func (g *Guards) Zone(client Client, in Zones, key []byte) (ref record.ZoneRef, ok, denied bool) {
 	for {
 		ref, ok := in.Zone(key)
-		if !ok || g.MayQuery(who, key[:ref.KeyLen]) {
+		if !ok || g.MayQuery(client, key[:ref.KeyLen]) {
 			return ref, ok, false
 		}
 		if ref.KeyLen == 0 || !g.Hides(key[:ref.KeyLen]) {

@@ -86,7 +86,7 @@ func Replace(view Reader, remove func(*Rule) bool, next []Rule) (record.Change, 
 	})
 	if len(c.Ops) > 0 {
 		s.version++
-		c.Ops = append(c.Ops, record.Op{Kind: record.OpSetting, Type: record.SettingAccess, Data: [][]byte{s.append()}})
+		c.Ops = append(c.Ops, record.Op{Kind: record.OpSetting, Type: record.SettingAccess, Data: [][]byte{s.encode()}})
 	}
 	return c, nil
 }

@@ -7,33 +7,33 @@ import (
 	"fmt"
 )
 
-// Seal encrypts text with the secret (AES-256-GCM). bound is authenticated as well: Open needs the
-// same value. An error wraps ErrNoSecret.
-func (s *Secret) Seal(bound, text []byte) ([]byte, error) {
+// Seal encrypts text with the secret (AES-256-GCM). additionalData is authenticated as well: Open
+// needs the same value. An error wraps ErrNoSecret.
+func (s *Secret) Seal(additionalData, text []byte) ([]byte, error) {
 	secret, err := s.read()
 	if err != nil {
 		return nil, err
 	}
-	gcm, err := sealer(s.reload(secret)) // new ciphertexts use the current file
+	gcm, err := newGCM(s.reload(secret)) // new ciphertexts use the current file
 	if err != nil {
 		return nil, err
 	}
 	nonce := make([]byte, gcm.NonceSize())
 	rand.Read(nonce) //nolint:errcheck // never returns an error
-	return gcm.Seal(nonce, nonce, text, bound), nil
+	return gcm.Seal(nonce, nonce, text, additionalData), nil
 }
 
 // Open decrypts the result of Seal. If that fails, it reads the secret file again if it has
 // changed.
-func (s *Secret) Open(bound, sealed []byte) ([]byte, error) {
+func (s *Secret) Open(additionalData, sealed []byte) ([]byte, error) {
 	secret, err := s.read()
 	if err != nil {
 		return nil, fmt.Errorf("%w; %s", err, s.copyHint())
 	}
-	text, err := unseal(secret, bound, sealed)
+	text, err := unseal(secret, additionalData, sealed)
 	if errors.Is(err, errOtherSecret) {
-		if now := s.reload(secret); !bytes.Equal(now, secret) {
-			text, err = unseal(now, bound, sealed)
+		if reloaded := s.reload(secret); !bytes.Equal(reloaded, secret) {
+			text, err = unseal(reloaded, additionalData, sealed)
 		}
 	}
 	if errors.Is(err, errOtherSecret) {
@@ -42,8 +42,8 @@ func (s *Secret) Open(bound, sealed []byte) ([]byte, error) {
 	return text, err
 }
 
-func unseal(secret, bound, sealed []byte) ([]byte, error) {
-	gcm, err := sealer(secret)
+func unseal(secret, additionalData, sealed []byte) ([]byte, error) {
+	gcm, err := newGCM(secret)
 	if err != nil {
 		return nil, err
 	}
@@ -51,7 +51,7 @@ func unseal(secret, bound, sealed []byte) ([]byte, error) {
 	if len(sealed) < n {
 		return nil, errors.New("the ciphertext is damaged")
 	}
-	text, err := gcm.Open(nil, sealed[:n], sealed[n:], bound)
+	text, err := gcm.Open(nil, sealed[:n], sealed[n:], additionalData)
 	if err != nil {
 		return nil, errOtherSecret
 	}

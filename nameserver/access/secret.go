@@ -93,8 +93,8 @@ func (s *Secret) reload(previous []byte) []byte {
 	if !bytes.Equal(s.bytes, previous) {
 		return s.bytes // another goroutine has already read the file
 	}
-	now, err := os.Stat(s.path)
-	if err == nil && !(os.SameFile(now, s.file) && now.ModTime().Equal(s.file.ModTime()) && now.Size() == s.file.Size()) {
+	info, err := os.Stat(s.path)
+	if err == nil && !(os.SameFile(info, s.file) && info.ModTime().Equal(s.file.ModTime()) && info.Size() == s.file.Size()) {
 		s.load() //nolint:errcheck // the file may be incomplete while it is copied; the next call reads it again
 	}
 	return s.bytes
@@ -161,8 +161,9 @@ func (s *Secret) Fingerprint() string {
 	return hex.EncodeToString(f[:])
 }
 
-// SealedBy returns the Fingerprint of the secret that encrypts the TSIG keys; empty without keys.
-func SealedBy(view Reader) string {
+// KeysFingerprint returns the Fingerprint of the secret that encrypts the TSIG keys; empty without
+// keys.
+func KeysFingerprint(view Reader) string {
 	if KeyCount(view) == 0 {
 		return ""
 	}
@@ -178,7 +179,7 @@ func fingerprint(secret []byte) (f [8]byte) {
 	return f
 }
 
-func sealer(secret []byte) (cipher.AEAD, error) {
+func newGCM(secret []byte) (cipher.AEAD, error) {
 	block, err := aes.NewCipher(secret)
 	if err != nil {
 		return nil, err
@@ -199,7 +200,7 @@ type sealedKey struct {
 func (k *sealedKey) sealContext() []byte { return []byte("eider key\n" + k.Name + "\n" + k.Algorithm) }
 
 func seal(secret []byte, k *tsig.Key) ([]byte, error) {
-	gcm, err := sealer(secret)
+	gcm, err := newGCM(secret)
 	if err != nil {
 		return nil, err
 	}
@@ -221,8 +222,8 @@ func (s *Secret) open(k sealedKey) (*tsig.Key, error) {
 	}
 	key, err := k.open(secret)
 	if errors.Is(err, errOtherSecret) {
-		if now := s.reload(secret); !bytes.Equal(now, secret) {
-			key, err = k.open(now)
+		if reloaded := s.reload(secret); !bytes.Equal(reloaded, secret) {
+			key, err = k.open(reloaded)
 		}
 	}
 	if errors.Is(err, errOtherSecret) {
@@ -232,7 +233,7 @@ func (s *Secret) open(k sealedKey) (*tsig.Key, error) {
 }
 
 func (k *sealedKey) open(secret []byte) (*tsig.Key, error) {
-	gcm, err := sealer(secret)
+	gcm, err := newGCM(secret)
 	if err != nil {
 		return nil, err
 	}

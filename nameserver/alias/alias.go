@@ -90,8 +90,8 @@ func (t *Target) String() string {
 	return text
 }
 
-// Missing is a target without a current result.
-type Missing struct {
+// UnresolvedTarget is a target whose last lookup failed.
+type UnresolvedTarget struct {
 	Target string    `json:"target"`
 	Since  time.Time `json:"since"`
 	Error  string    `json:"error"`
@@ -100,20 +100,20 @@ type Missing struct {
 
 // Missing returns the first targets without a current result, and their total number. On other
 // nodes than the leader it returns none.
-func (f *Follower) Missing(few int) (first []Missing, all int) {
+func (f *Follower) Missing(limit int) (first []UnresolvedTarget, total int) {
 	for _, t := range f.Targets() {
 		if t.Err == nil {
 			continue
 		}
-		if all++; len(first) < few {
-			first = append(first, Missing{t.String(), t.Since.UTC().Truncate(time.Second), t.Err.Error(), len(t.Addresses) > 0})
+		if total++; len(first) < limit {
+			first = append(first, UnresolvedTarget{t.String(), t.Since.UTC().Truncate(time.Second), t.Err.Error(), len(t.Addresses) > 0})
 		}
 	}
-	return first, all
+	return first, total
 }
 
-// Follower updates the addresses of targets while this node is the leader. Its methods are safe for
-// concurrent use.
+// Follower keeps the addresses of ALIAS targets up to date while this node is the leader. It is
+// unrelated to Raft followers. Its methods are safe for concurrent use.
 type Follower struct {
 	options    Options
 	ctx        context.Context
@@ -164,7 +164,7 @@ func (f *Follower) Targets() []Target {
 func (f *Follower) run() {
 	tick := scheduling.NewTicker(pollInterval)
 	defer tick.Stop()
-	var rest time.Time
+	var pausedUntil time.Time
 	for {
 		select {
 		case <-f.ctx.Done():
@@ -179,11 +179,11 @@ func (f *Follower) run() {
 			continue
 		}
 		now := time.Now()
-		if now.Before(rest) {
+		if now.Before(pausedUntil) {
 			continue
 		}
 		if err := f.propose(f.updateTargets(now)); err != nil && f.ctx.Err() == nil {
-			rest = time.Now().Add(retryDelay)
+			pausedUntil = time.Now().Add(retryDelay)
 			f.options.Log.Warn("failed to store the addresses of ALIAS targets; retrying", slog.Any("err", err))
 		}
 	}
@@ -208,16 +208,16 @@ func (f *Follower) updateTargets(now time.Time) (changes []record.Change) {
 		allClients := record.Audience{View: a.View}
 		found, restricted := f.resolveLocal(view, a.Target, allClients), 0
 		for _, zone := range a.Zones {
-			if found.closed == "" {
+			if found.deniedZone == "" {
 				break
 			}
 			own := record.Audience{View: a.View, Zone: zone}
-			if result := f.resolveLocal(view, a.Target, own); result.closed == "" {
+			if result := f.resolveLocal(view, a.Target, own); result.deniedZone == "" {
 				propose(a.Target, own, result)
 				restricted++
 			}
 		}
-		if found.closed == "" || restricted < len(a.Zones) {
+		if found.deniedZone == "" || restricted < len(a.Zones) {
 			propose(a.Target, allClients, found)
 		}
 	}
@@ -239,35 +239,35 @@ func (f *Follower) updateTargets(now time.Time) (changes []record.Change) {
 // updateTarget records the result of a lookup. If the replicated observation differs, it returns
 // the change that updates it, and true.
 func (f *Follower) updateTarget(now time.Time, view View, subject record.Subject, name record.Name, a record.Audience, l lookupResult) (c record.Change, differs bool) {
-	was, known := view.Observation(subject)
+	previous, known := view.Observation(subject)
 	t := f.targets[subject]
 	if t == nil {
-		t = &target{name: name, audience: a, addressHistory: addressHistory{addresses: was.Addresses}}
+		t = &target{name: name, audience: a, addressHistory: addressHistory{addresses: previous.Addresses}}
 		f.targets[subject] = t
 	}
 	switch {
-	case l.closed != "":
-		t.outside = ""
-		t.revoke(now, l.closed)
-	case l.outside == "":
-		t.outside = ""
+	case l.deniedZone != "":
+		t.externalName = ""
+		t.revoke(now, l.deniedZone)
+	case l.externalName == "":
+		t.externalName = ""
 		t.setLocal(now, l.addresses)
-	case l.outside != t.outside, !t.querying && !now.Before(t.nextQuery):
-		t.outside, t.querying = l.outside, true
-		f.running.Go(func() { f.query(t, name, l.outside) })
+	case l.externalName != t.externalName, !t.querying && !now.Before(t.nextQuery):
+		t.externalName, t.querying = l.externalName, true
+		f.running.Go(func() { f.query(t, name, l.externalName) })
 	}
-	is := record.Observation{Since: now.Unix(), By: record.Author("alias: " + name.String()), Addresses: slices.Clone(t.addresses)}
-	if t.closed {
-		is.State = record.Down
+	next := record.Observation{Since: now.Unix(), By: record.Author("alias: " + name.String()), Addresses: slices.Clone(t.addresses)}
+	if t.denied {
+		next.State = record.Down
 	}
-	if len(t.addresses) == 0 && !t.closed || slices.Equal(t.addresses, was.Addresses) && is.State == was.State {
+	if len(t.addresses) == 0 && !t.denied || slices.Equal(t.addresses, previous.Addresses) && next.State == previous.State {
 		return c, false
 	}
-	before := &was
+	before := &previous
 	if !known {
 		before = nil
 	}
-	return record.Change{By: is.By, Ops: []record.Op{record.Observe(subject, before, &is)}}, true
+	return record.Change{By: next.By, Ops: []record.Op{record.Observe(subject, before, &next)}}, true
 }
 
 // deleteUnused returns the changes that delete the addresses of unused targets.

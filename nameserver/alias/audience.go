@@ -7,28 +7,28 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// The addresses of a target are copied to the names of its ALIAS records. Clients of these names
-// must not get addresses that they could not query themselves.
+// The addresses of a target are copied to the names of its ALIAS records. Clients of these names,
+// the audience, must not get addresses that they could not query themselves.
 
-// ErrClosed is wrapped by the error for a target in a zone that some clients of the ALIAS may not
-// query.
-var ErrClosed = errors.New("some clients of the ALIAS may not query the zone of the target")
+// ErrAccessDenied is wrapped by the error for a target in a zone that some clients of the ALIAS may
+// not query.
+var ErrAccessDenied = errors.New("some clients of the ALIAS may not query the zone of the target")
 
-// Alias is the target of one or more ALIAS records in the same view.
+// Alias is the target of one or more ALIAS records in the same DNS view (split horizon).
 type Alias struct {
 	Target record.Name
 	View   string        // empty: outside of views
 	Zones  []record.Name // the zones of these records
 }
 
-// Audiences is a View of a cluster that stores the addresses of a target per audience (feature
-// level 6).
+// Audiences is a store snapshot of a cluster that stores the addresses of a target per audience
+// (feature level 6).
 type Audiences interface {
 	View
 	// Aliases returns the targets of all ALIAS records, each once per view. It returns nil if the
 	// cluster stores a single list of addresses for each target.
 	Aliases() []Alias
-	// As returns the zones as visible in a view.
+	// As returns the zones as the clients of a DNS view see them.
 	As(view string) lookup.Reader
 	// MayQuery reports whether all clients of an audience may query the zone with this apex key.
 	MayQuery(a record.Audience, apexKey []byte) bool
@@ -50,8 +50,8 @@ func aliases(view View) (list []Alias) {
 // reader reads the zones that are visible to an audience.
 type reader struct {
 	lookup.Reader
-	may    func(apexKey []byte) bool // nil: all zones are allowed
-	closed record.Name               // the apex of the last zone to which access was denied
+	mayQuery   func(apexKey []byte) bool // nil: all zones are allowed
+	deniedZone record.Name               // the apex of the last zone to which access was denied
 }
 
 func readerFor(view View, a record.Audience) *reader {
@@ -59,23 +59,23 @@ func readerFor(view View, a record.Audience) *reader {
 	if !ok || v.Aliases() == nil {
 		return &reader{Reader: view}
 	}
-	return &reader{Reader: v.As(a.View), may: func(apexKey []byte) bool { return v.MayQuery(a, apexKey) }}
+	return &reader{Reader: v.As(a.View), mayQuery: func(apexKey []byte) bool { return v.MayQuery(a, apexKey) }}
 }
 
 // Zone returns the zone of a name if the audience may query it.
 func (r *reader) Zone(key []byte) (record.ZoneRef, bool) {
 	ref, ok := r.Reader.Zone(key)
-	if !ok || r.may == nil || r.may(key[:ref.KeyLen]) {
+	if !ok || r.mayQuery == nil || r.mayQuery(key[:ref.KeyLen]) {
 		return ref, ok
 	}
-	r.closed, _ = record.NameFromKey(key[:ref.KeyLen])
+	r.deniedZone, _ = record.NameFromKey(key[:ref.KeyLen])
 	return record.ZoneRef{KeyLen: ref.KeyLen}, false
 }
 
-// closedIn returns the apex of a zone of this cluster that has a name in the response of a
+// deniedZoneIn returns the apex of a zone of this cluster that has a name in the response of a
 // resolver, but that the audience may not query. The resolver may have more access than the
 // audience.
-func (f *Follower) closedIn(owners []string, a record.Audience) record.Name {
+func (f *Follower) deniedZoneIn(owners []string, a record.Audience) record.Name {
 	view := f.options.View()
 	defer view.Close()
 	r := readerFor(view, a)
@@ -84,5 +84,5 @@ func (f *Follower) closedIn(owners []string, a record.Audience) record.Name {
 			r.Zone(name.Key())
 		}
 	}
-	return r.closed
+	return r.deniedZone
 }

@@ -18,8 +18,8 @@ type target struct {
 	addressHistory
 	name         record.Name
 	audience     record.Audience // the clients that get its addresses
-	closed       bool            // the audience may not query the zone of the target
-	outside      record.Name     // the name that is sent to resolvers; empty for a target in a zone of this cluster
+	denied       bool            // the audience may not query the zone of the target
+	externalName record.Name     // the name that is sent to resolvers; empty for a target in a zone of this cluster
 	querying     bool            // a query is running
 	nextQuery    time.Time       // time of the next query
 	err          error           // error of the last query
@@ -35,14 +35,14 @@ func (t *target) setLocal(now time.Time, found []netip.Addr) {
 		found = sorted(found)
 		t.addresses = found[:min(len(found), record.MaxObserved)]
 	}
-	t.closed = false
+	t.denied = false
 	t.setError(now, err)
 }
 
 // revoke removes all addresses, since the audience may not query their zone.
 func (t *target) revoke(now time.Time, zone record.Name) {
-	t.closed, t.addresses = true, nil
-	t.setError(now, fmt.Errorf("%w: %v", ErrClosed, zone))
+	t.denied, t.addresses = true, nil
+	t.setError(now, fmt.Errorf("%w: %v", ErrAccessDenied, zone))
 }
 
 func (t *target) setError(now time.Time, err error) {
@@ -59,9 +59,9 @@ var addressTypes = [...]record.Type{record.TypeA, record.TypeAAAA}
 
 // lookupResult is the result of resolving a target in the zones of this cluster.
 type lookupResult struct {
-	addresses []netip.Addr
-	outside   record.Name // the name to resolve outside of the cluster; empty: none
-	closed    record.Name // the zone of the addresses, if the audience may not query it
+	addresses    []netip.Addr
+	externalName record.Name // the name to resolve outside of the cluster; empty: none
+	deniedZone   record.Name // the zone of the addresses, if the audience may not query it
 }
 
 // resolveLocal resolves a target in the zones of this cluster that are visible to its audience.
@@ -70,12 +70,12 @@ func (f *Follower) resolveLocal(view View, name record.Name, a record.Audience) 
 	for _, t := range addressTypes {
 		q := lookup.Question{Name: []byte(name), Type: t}
 		lookup.Resolve(reader, &q, &f.answer)
-		if reader.closed != "" {
-			return lookupResult{closed: reader.closed}
+		if reader.deniedZone != "" {
+			return lookupResult{deniedZone: reader.deniedZone}
 		}
 		switch f.answer.Outcome {
 		case lookup.Refused, lookup.Unavailable, lookup.Referral:
-			return lookupResult{outside: name}
+			return lookupResult{externalName: name}
 		case lookup.Chain:
 			last := &f.answer.Answer[len(f.answer.Answer)-1]
 			next := last.Target
@@ -84,7 +84,7 @@ func (f *Follower) resolveLocal(view View, name record.Name, a record.Audience) 
 				data.Next()
 				next = data.RData()
 			}
-			return lookupResult{outside: record.Name(next).Lower()}
+			return lookupResult{externalName: record.Name(next).Lower()}
 		case lookup.Success:
 			for _, e := range f.answer.Answer {
 				if e.Type != t {
@@ -103,7 +103,7 @@ func (f *Follower) resolveLocal(view View, name record.Name, a record.Audience) 
 
 // query queries resolvers for the addresses of a target. If the query for one type fails, the
 // addresses of that type are kept.
-func (f *Follower) query(t *target, name, outside record.Name) {
+func (f *Follower) query(t *target, name, externalName record.Name) {
 	select {
 	case f.querySlots <- struct{}{}:
 		defer func() { <-f.querySlots }()
@@ -112,17 +112,17 @@ func (f *Follower) query(t *target, name, outside record.Name) {
 	}
 	var found []netip.Addr
 	var failed error
-	var silent []record.Type
-	closed := record.Name("")
+	var failedTypes []record.Type
+	deniedZone := record.Name("")
 	servers := f.options.Resolvers()
 	ttl := uint32(maxQueryInterval / time.Second)
 	for _, kind := range addressTypes {
-		reply, err := servers.Ask(f.ctx, outside.String(), uint16(kind))
+		reply, err := servers.Ask(f.ctx, externalName.String(), uint16(kind))
 		if err != nil {
-			failed, silent = fmt.Errorf("%v %v: %w", outside, kind, err), append(silent, kind)
+			failed, failedTypes = fmt.Errorf("%v %v: %w", externalName, kind, err), append(failedTypes, kind)
 			continue
 		}
-		found, closed = append(found, resolver.Addresses(reply)...), cmp.Or(closed, f.closedIn(resolver.Owners(reply), t.audience))
+		found, deniedZone = append(found, resolver.Addresses(reply)...), cmp.Or(deniedZone, f.deniedZoneIn(resolver.Owners(reply), t.audience))
 		for _, rr := range reply.Answer {
 			ttl = min(ttl, rr.Header().Ttl)
 		}
@@ -134,25 +134,25 @@ func (f *Follower) query(t *target, name, outside record.Name) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	t.querying = false
-	if t.outside != outside {
+	if t.externalName != externalName {
 		return // zones of this cluster have changed in the meantime
 	}
 	wait := minQueryInterval
-	if closed != "" {
-		t.revoke(now, closed)
+	if deniedZone != "" {
+		t.revoke(now, deniedZone)
 		t.nextQuery = now.Add(wait)
 		return
 	}
-	t.closed = false
+	t.denied = false
 	if len(found) > 0 {
 		for _, a := range t.addresses {
-			if a.Is4() && slices.Contains(silent, record.TypeA) || a.Is6() && slices.Contains(silent, record.TypeAAAA) {
+			if a.Is4() && slices.Contains(failedTypes, record.TypeA) || a.Is6() && slices.Contains(failedTypes, record.TypeAAAA) {
 				found = append(found, a)
 			}
 		}
 		t.update(now, found[:min(len(found), record.MaxObserved)])
 		failed = nil
-		if len(silent) == 0 {
+		if len(failedTypes) == 0 {
 			wait = max(wait, time.Duration(ttl)*time.Second)
 		}
 	} else if failed == nil {

@@ -34,7 +34,7 @@ type Member struct {
 	Zone  record.Name // lower case
 	ID    string      // its unique label in presentation format
 	Group string      // its first group property; empty without one
-	Coo   record.Name // the catalog that may take over the zone (RFC 9432 section 4.3.1); empty without one
+	Coo   record.Name // change of ownership: the catalog that may take over the zone (RFC 9432 section 4.3.1); empty without one
 }
 
 // entry contains the records of a member.

@@ -278,8 +278,8 @@ func TestNewLeaderContinues(t *testing.T) {
 	if got := x.zones(); got != want {
 		t.Fatalf("after the change of leaders: %q", got)
 	}
-	if made := x.follower.Stats().Created; made != 2 {
-		t.Errorf("the new leader created %d zones", made)
+	if existing := x.follower.Stats().Created; existing != 2 {
+		t.Errorf("the new leader created %d zones", existing)
 	}
 	x.list("cat.", 2, version, "b.zones.cat. 0 PTR b.test.")
 	p = x.follower.planFor(record.MustName("cat."))

@@ -16,15 +16,15 @@ func (p *plan) changes() []record.Change {
 	for i := range p.create {
 		out = append(out, p.newChange(&p.create[i], false, p.createOps(&p.create[i])...))
 	}
-	for i := range p.keep {
-		out = append(out, p.newChange(&p.keep[i], true, p.settingOps(&p.keep[i])...))
+	for i := range p.update {
+		out = append(out, p.newChange(&p.update[i], true, p.settingOps(&p.update[i])...))
 	}
-	if p.held {
+	if p.needsConfirmation {
 		return out
 	}
 	for i := range p.reset {
-		gone := record.Op{Kind: record.OpZoneDelete, Owner: p.reset[i].apex}
-		out = append(out, p.newChange(&p.reset[i], true, append([]record.Op{gone}, p.createOps(&p.reset[i])...)...))
+		deleteOp := record.Op{Kind: record.OpZoneDelete, Owner: p.reset[i].apex}
+		out = append(out, p.newChange(&p.reset[i], true, append([]record.Op{deleteOp}, p.createOps(&p.reset[i])...)...))
 	}
 	for i := range p.remove {
 		out = append(out, p.newChange(&p.remove[i], true, record.Op{Kind: record.OpZoneDelete, Owner: p.remove[i].apex}))
@@ -49,9 +49,9 @@ func setting(apex record.Name, n record.ZoneSetting, value []byte) record.Op {
 	return record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: n, Data: [][]byte{value}}
 }
 
-func (p *plan) newChange(s *zoneChange, there bool, ops ...record.Op) record.Change {
+func (p *plan) newChange(s *zoneChange, exists bool, ops ...record.Op) record.Change {
 	pre := p.preconditions()
-	if there {
+	if exists {
 		pre = append(pre, settingIs(s.apex, record.ZoneOrigin, s.origin))
 	} else {
 		pre = append(pre, record.Precondition{Kind: record.PreZoneAbsent, Owner: s.apex})

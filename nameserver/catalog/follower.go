@@ -17,9 +17,9 @@ import (
 
 const (
 	// pollInterval is the interval between checks for changed catalogs. After one that took long,
-	// the pause is pollRest times its duration.
-	pollInterval = 250 * time.Millisecond
-	pollRest     = 20
+	// the pause is pollPauseFactor times its duration.
+	pollInterval    = 250 * time.Millisecond
+	pollPauseFactor = 20
 	// compareInterval is the interval between comparisons without a changed catalog, because zones
 	// may have been deleted manually.
 	compareInterval = 10 * time.Second
@@ -51,12 +51,12 @@ type Options struct {
 	Leading func() bool // reports whether this node is the leader
 	// Secondaries returns the number of secondaries of a catalog of this cluster that have the
 	// given serial or a later one, that have an older serial, and whose serial is unknown.
-	Secondaries func(ctx context.Context, catalog record.Name, serial uint32) (have, lack, hidden int)
+	Secondaries func(ctx context.Context, catalog record.Name, serial uint32) (current, outdated, unknown int)
 	Log         *slog.Logger
 }
 
-// Follower adapts the zones of the cluster to the catalogs while this node is the leader. Its
-// methods are safe for concurrent use.
+// Follower is the catalog consumer: it creates and deletes member zones while this node is the
+// leader. It is unrelated to Raft followers. Its methods are safe for concurrent use.
 type Follower struct {
 	options Options
 	ctx     context.Context
@@ -67,12 +67,12 @@ type Follower struct {
 	lastStats                       atomic.Pointer[Stats]
 
 	// The following fields belong to the goroutine of run.
-	catalogNames   []record.Name          // followed catalogs
-	catalogsNumber uint64                 // value of View.Catalogs for catalogNames; 0: unknown
-	lastState      string                 // previous state of the catalogs
-	nextComparison time.Time              // time of the next comparison without a change
-	loggedProblems map[record.Name]string // last logged problem of each catalog, to log it only once
-	loggedRefusals map[record.Name]string // the same for refused changes
+	catalogNames    []record.Name          // followed catalogs
+	catalogsVersion uint64                 // value of View.Catalogs for catalogNames; 0: unknown
+	lastState       string                 // previous state of the catalogs
+	nextComparison  time.Time              // time of the next comparison without a change
+	loggedProblems  map[record.Name]string // last logged problem of each catalog, to log it only once
+	loggedRefusals  map[record.Name]string // the same for refused changes
 }
 
 // Open starts a Follower. It runs until Close.
@@ -97,7 +97,7 @@ func (f *Follower) Close() {
 func (f *Follower) run() {
 	t := scheduling.NewTicker(pollInterval)
 	defer t.Stop()
-	var rest time.Time
+	var pausedUntil time.Time
 	for {
 		select {
 		case <-f.ctx.Done():
@@ -112,9 +112,9 @@ func (f *Follower) run() {
 			f.lastStats.Store(&Stats{})
 			continue
 		}
-		if start.After(rest) {
+		if start.After(pausedUntil) {
 			f.compareAll(start)
-			rest = start.Add(pollRest * min(time.Since(start), pollInterval))
+			pausedUntil = start.Add(pollPauseFactor * min(time.Since(start), pollInterval))
 		}
 	}
 }
@@ -122,11 +122,11 @@ func (f *Follower) run() {
 // compareAll compares all catalogs with the zones if one has changed, or after compareInterval, and
 // proposes the necessary changes.
 func (f *Follower) compareAll(now time.Time) {
-	list, seen := f.listCatalogs()
-	if seen == f.lastState && now.Before(f.nextComparison) {
+	list, state := f.listCatalogs()
+	if state == f.lastState && now.Before(f.nextComparison) {
 		return
 	}
-	f.lastState, f.nextComparison = seen, now.Add(compareInterval)
+	f.lastState, f.nextComparison = state, now.Add(compareInterval)
 	var sum Stats
 	for _, apex := range list {
 		p := f.planFor(apex)
@@ -159,11 +159,11 @@ func (f *Follower) compareAll(now time.Time) {
 
 // listCatalogs returns the apexes of the followed catalogs, and a text that changes with any of
 // them.
-func (f *Follower) listCatalogs() (list []record.Name, seen string) {
+func (f *Follower) listCatalogs() (list []record.Name, state string) {
 	view := f.options.View()
 	defer view.Close()
-	if n := view.Catalogs(); n != f.catalogsNumber || n == 0 {
-		f.catalogsNumber, f.catalogNames = n, nil
+	if n := view.Catalogs(); n != f.catalogsVersion || n == 0 {
+		f.catalogsVersion, f.catalogNames = n, nil
 		for zone := range view.ZoneSettings(record.ZoneCatalog) {
 			if isConsumer(view, zone.Apex) {
 				f.catalogNames = append(f.catalogNames, zone.Apex.Lower())
@@ -204,10 +204,10 @@ func (f *Follower) planFor(apex record.Name) *plan {
 
 // propose proposes changes. It continues after a refused one. If the state has changed in the
 // meantime, it returns errConcurrentChange.
-func (f *Follower) propose(changes []record.Change) (bad error) {
+func (f *Follower) propose(changes []record.Change) (refusal error) {
 	for batch := range slices.Chunk(changes, changesPerProposal) {
 		if !f.options.Leading() {
-			return bad // the new leader continues
+			return refusal // the new leader continues
 		}
 		ctx, cancel := context.WithTimeout(f.ctx, proposeTimeout)
 		results, err := f.options.Propose(ctx, batch)
@@ -217,7 +217,7 @@ func (f *Follower) propose(changes []record.Change) (bad error) {
 			case res.Status != record.Refused:
 				f.countChange(&batch[i])
 			case res.Cause == record.CauseRule || res.Cause == record.CauseFormat || res.Cause == record.CauseGuard:
-				bad = fmt.Errorf("%v: %w: %s", batch[i].Ops[0].Owner, errRefused, res.Reason)
+				refusal = fmt.Errorf("%v: %w: %s", batch[i].Ops[0].Owner, errRefused, res.Reason)
 			default: // failed precondition
 				return errConcurrentChange
 			}
@@ -226,7 +226,7 @@ func (f *Follower) propose(changes []record.Change) (bad error) {
 			return err
 		}
 	}
-	return bad
+	return refusal
 }
 
 func (f *Follower) countChange(c *record.Change) {
@@ -242,19 +242,19 @@ func (f *Follower) countChange(c *record.Change) {
 
 // logProblem logs a problem that needs a user's attention, once.
 func (f *Follower) logProblem(p *plan) {
-	var why error
+	var problem error
 	switch {
 	case errors.Is(p.err, errNotTransferred): // package secondary logs the reason
 	case p.err != nil:
-		why = fmt.Errorf("not followed: %w", p.err)
-	case p.held:
-		why = fmt.Errorf("%d removals and %d resets need confirmation: eider zone refresh --confirm-removals %v", len(p.remove), len(p.reset), p.apex)
+		problem = fmt.Errorf("not followed: %w", p.err)
+	case p.needsConfirmation:
+		problem = fmt.Errorf("%d removals and %d resets need confirmation: eider zone refresh --confirm-removals %v", len(p.remove), len(p.reset), p.apex)
 	case len(p.clashes) > 0:
-		why = fmt.Errorf("%d members are ignored because zones with these names already exist, the first one is %v", len(p.clashes), p.clashes[0])
+		problem = fmt.Errorf("%d members are ignored because zones with these names already exist, the first one is %v", len(p.clashes), p.clashes[0])
 	}
-	text := fmt.Sprint(why)
-	if why != nil && f.loggedProblems[p.apex] != text {
-		f.options.Log.LogAttrs(f.ctx, slog.LevelError, "catalog needs attention", slog.String("zone", p.apex.String()), slog.Any("err", why))
+	text := fmt.Sprint(problem)
+	if problem != nil && f.loggedProblems[p.apex] != text {
+		f.options.Log.LogAttrs(f.ctx, slog.LevelError, "catalog needs attention", slog.String("zone", p.apex.String()), slog.Any("err", problem))
 	}
 	f.loggedProblems[p.apex] = text
 }

@@ -50,7 +50,7 @@ func FuzzCatalog(f *testing.F) {
 		p := compare(v, s, func(record.Name) *catalogState { return nil })
 		mine, _ := v.FindZone(record.MustName("mine.test."))
 		v.Close()
-		p.held = false
+		p.needsConfirmation = false
 		for _, c := range p.changes() {
 			b, err := c.AppendBinary(nil)
 			if err != nil {

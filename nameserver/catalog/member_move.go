@@ -15,9 +15,9 @@ import (
 const (
 	// moveCheckInterval is the interval between checks of zones that move between catalogs.
 	moveCheckInterval = time.Second
-	// processTime is the time allowed for a consumer to process a transferred catalog. BIND
+	// consumerProcessTime is the time allowed for a consumer to process a transferred catalog. BIND
 	// processes at most one version every 5 s.
-	processTime = 10 * time.Second
+	consumerProcessTime = 10 * time.Second
 )
 
 // zoneMove is the move of a zone between two catalogs of this cluster (RFC 9432 section 4.3.1). It
@@ -70,19 +70,19 @@ func (f *Follower) findMoves(known map[record.Name]*zoneMove, now time.Time) map
 		if err != nil || m.From == "" {
 			continue
 		}
-		if at := known[zone.Apex]; at != nil && bytes.Equal(at.value, value) {
-			out[zone.Apex] = at
+		if move := known[zone.Apex]; move != nil && bytes.Equal(move.value, value) {
+			out[zone.Apex] = move
 			continue
 		}
-		at := &zoneMove{value: bytes.Clone(value), member: m, catalog: m.From, began: now}
+		move := &zoneMove{value: bytes.Clone(value), member: m, catalog: m.From, began: now}
 		if m.Step == record.MoveListed {
-			at.catalog = m.Catalog
+			move.catalog = m.Catalog
 		}
 		if before := known[zone.Apex]; before != nil {
-			at.refused = before.refused
+			move.refused = before.refused
 		}
-		at.soa = soaOf(view, at.catalog)
-		out[zone.Apex] = at
+		move.soa = soaOf(view, move.catalog)
+		out[zone.Apex] = move
 	}
 	return out
 }
@@ -128,19 +128,19 @@ func (f *Follower) nextStep(apex record.Name, m *zoneMove, now time.Time) record
 // the zones of the catalog.
 func (f *Follower) consumersReady(m *zoneMove, now time.Time) bool {
 	wait := uint32(0)
-	switch have, lack, hidden := f.options.Secondaries(f.ctx, m.catalog, m.soa.Serial); {
-	case lack > 0:
+	switch current, outdated, unknown := f.options.Secondaries(f.ctx, m.catalog, m.soa.Serial); {
+	case outdated > 0:
 		wait = m.soa.Expire
-	case have == 0 || hidden > 0:
+	case current == 0 || unknown > 0:
 		wait = m.soa.Refresh + m.soa.Retry
 	default:
 		if m.arrived.IsZero() {
 			m.arrived = now
 		}
-		return now.Sub(m.arrived) >= processTime
+		return now.Sub(m.arrived) >= consumerProcessTime
 	}
 	m.arrived = time.Time{}
-	return now.Sub(m.began) >= time.Duration(wait)*time.Second+processTime
+	return now.Sub(m.began) >= time.Duration(wait)*time.Second+consumerProcessTime
 }
 
 // continueMove proposes the next step of a move.

@@ -16,10 +16,10 @@ func TestMoveWaitsForConsumers(t *testing.T) {
 		have, lack, hidden int
 		want               time.Duration
 	}{
-		{"all secondaries have the catalog", 2, 0, 0, processTime},
-		{"a secondary is unreachable: wait until its catalog has expired", 1, 1, 0, 86400*time.Second + processTime},
-		{"a secondary does not report its serial: wait until it has refreshed the catalog", 1, 0, 1, 4200*time.Second + processTime},
-		{"no known secondary: wait for a refresh", 0, 0, 0, 4200*time.Second + processTime},
+		{"all secondaries have the catalog", 2, 0, 0, consumerProcessTime},
+		{"a secondary is unreachable: wait until its catalog has expired", 1, 1, 0, 86400*time.Second + consumerProcessTime},
+		{"a secondary does not report its serial: wait until it has refreshed the catalog", 1, 0, 1, 4200*time.Second + consumerProcessTime},
+		{"no known secondary: wait for a refresh", 0, 0, 0, 4200*time.Second + consumerProcessTime},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			f := &Follower{ctx: t.Context(), options: Options{Secondaries: func(context.Context, record.Name, uint32) (int, int, int) { return tt.have, tt.lack, tt.hidden }}}

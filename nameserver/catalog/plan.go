@@ -13,27 +13,27 @@ import (
 )
 
 // MaxRemovals is the maximum number of zones that are removed at once without confirmation; a tenth
-// of the zones of the catalog if that is more. Catalogs are sometimes emptied by mistake. A
-// protection rule of the catalog for removals (record.Guard) replaces both limits.
+// of the zones of the catalog if that is more. Catalogs are sometimes emptied by mistake. A guard
+// of the catalog for removals (record.Guard) replaces both limits.
 const MaxRemovals = 10
 
 // removalLimit returns the number of zones up to which a catalog needs a confirmation to remove
 // this many of them at once. If it is negative, no confirmation is needed.
-func removalLimit(v View, catalog record.Name, gone int) int {
+func removalLimit(v View, catalog record.Name, removals int) int {
 	if value := v.ZoneSetting(catalog, record.ZoneGuard); value != nil {
 		g, err := record.DecodeGuard(value)
 		switch {
 		case err != nil || g.Removals == 0:
-		case gone > 1:
-			return 100 * gone / g.Removals
+		case removals > 1:
+			return 100 * removals / g.Removals
 		default: // a single removal is always allowed
 			return -1
 		}
 	}
-	if gone <= MaxRemovals {
+	if removals <= MaxRemovals {
 		return -1
 	}
-	return 10*gone - 1
+	return 10*removals - 1
 }
 
 // View is a snapshot of the store.
@@ -68,10 +68,10 @@ type catalogState struct {
 // plan contains the changes that adapt the zones to a catalog.
 type plan struct {
 	catalogState
-	zones                       int // existing zones of the catalog
-	create, keep, reset, remove []zoneChange
-	clashes                     []record.Name // members whose names are used by other zones
-	held                        bool          // reset and remove need confirmation
+	zones                         int // existing zones of the catalog
+	create, update, reset, remove []zoneChange
+	clashes                       []record.Name // members whose names are used by other zones
+	needsConfirmation             bool          // reset and remove need confirmation
 }
 
 // isConsumer reports whether the zone with this apex is a catalog that the cluster follows.
@@ -109,28 +109,28 @@ func (s *catalogState) memberPrimaries() []byte {
 // compare determines the necessary changes. others returns other followed catalogs.
 func compare(v View, s *catalogState, others func(apex record.Name) *catalogState) *plan {
 	p := &plan{catalogState: *s}
-	made := make(map[record.Name][]byte)
+	existing := make(map[record.Name][]byte)
 	for zone, value := range v.ZoneSettings(record.ZoneOrigin) {
 		if o, err := record.DecodeOrigin(value); err == nil && o.Catalog == s.apex {
-			made[zone.Apex.Lower()] = bytes.Clone(value)
+			existing[zone.Apex.Lower()] = bytes.Clone(value)
 		}
 	}
-	p.zones = len(made)
+	p.zones = len(existing)
 	if s.err != nil {
 		return p
 	}
 	for _, m := range s.members {
 		p.addMember(v, m, others)
-		delete(made, m.Zone)
+		delete(existing, m.Zone)
 	}
-	for _, apex := range slices.Sorted(maps.Keys(made)) {
-		p.remove = append(p.remove, zoneChange{apex: apex, origin: made[apex]})
+	for _, apex := range slices.Sorted(maps.Keys(existing)) {
+		p.remove = append(p.remove, zoneChange{apex: apex, origin: existing[apex]})
 	}
-	if most := removalLimit(v, s.apex, len(p.reset)+len(p.remove)); p.zones <= most {
-		p.held = string(v.ZoneSetting(s.apex, record.ZoneConfirmed)) != strconv.FormatUint(uint64(s.serial), 10)
-		if p.held { // don't add so many zones that the removals no longer need confirmation
-			room := max(0, most-p.zones)
-			p.keep = slices.DeleteFunc(p.keep, func(s zoneChange) bool {
+	if limit := removalLimit(v, s.apex, len(p.reset)+len(p.remove)); p.zones <= limit {
+		p.needsConfirmation = string(v.ZoneSetting(s.apex, record.ZoneConfirmed)) != strconv.FormatUint(uint64(s.serial), 10)
+		if p.needsConfirmation { // don't add so many zones that the removals no longer need confirmation
+			room := max(0, limit-p.zones)
+			p.update = slices.DeleteFunc(p.update, func(s zoneChange) bool {
 				if s.oldOwner != nil {
 					room--
 				}
@@ -144,32 +144,32 @@ func compare(v View, s *catalogState, others func(apex record.Name) *catalogStat
 
 // addMember determines the change for a member of the catalog.
 func (p *plan) addMember(v View, m Member, others func(apex record.Name) *catalogState) {
-	at := zoneChange{member: m, apex: m.Zone}
+	change := zoneChange{member: m, apex: m.Zone}
 	if m.Zone == record.Root || m.Zone == p.apex {
 		p.clashes = append(p.clashes, m.Zone)
 		return
 	}
-	if _, there := v.FindZone(m.Zone); !there {
-		p.create = append(p.create, at)
+	if _, exists := v.FindZone(m.Zone); !exists {
+		p.create = append(p.create, change)
 		return
 	}
-	at.origin, at.primaries = bytes.Clone(v.ZoneSetting(m.Zone, record.ZoneOrigin)), bytes.Clone(v.ZoneSetting(m.Zone, record.ZoneSecondary))
-	was, err := record.DecodeOrigin(at.origin)
-	leaves := m.Coo != "" && m.Coo != p.apex
+	change.origin, change.primaries = bytes.Clone(v.ZoneSetting(m.Zone, record.ZoneOrigin)), bytes.Clone(v.ZoneSetting(m.Zone, record.ZoneSecondary))
+	origin, err := record.DecodeOrigin(change.origin)
+	offeredAway := m.Coo != "" && m.Coo != p.apex
 	switch {
-	case err != nil || was.Catalog == p.apex:
-	case m.Coo == was.Catalog:
+	case err != nil || origin.Catalog == p.apex:
+	case m.Coo == origin.Catalog:
 		return // the zone was moved to that catalog, which still lists it
-	case !leaves: // a catalog that offers the zone to another one must not take it over; otherwise it could move endlessly
-		at.oldOwner = releasingCatalog(others(was.Catalog), m, was.ID, p.apex)
+	case !offeredAway: // a catalog that offers the zone to another one must not take it over; otherwise it could move endlessly
+		change.oldOwner = releasingCatalog(others(origin.Catalog), m, origin.ID, p.apex)
 	}
 	switch {
-	case err != nil || was.Catalog != p.apex && at.oldOwner == nil:
+	case err != nil || origin.Catalog != p.apex && change.oldOwner == nil:
 		p.clashes = append(p.clashes, m.Zone) // RFC 9432 section 5.2: keep existing zones
-	case was.ID != m.ID:
-		p.reset = append(p.reset, at) // RFC 9432 section 5.4: reset the zone
-	case !bytes.Equal(at.origin, p.origin(m)) || !bytes.Equal(at.primaries, p.memberPrimaries()):
-		p.keep = append(p.keep, at)
+	case origin.ID != m.ID:
+		p.reset = append(p.reset, change) // RFC 9432 section 5.4: reset the zone
+	case !bytes.Equal(change.origin, p.origin(m)) || !bytes.Equal(change.primaries, p.memberPrimaries()):
+		p.update = append(p.update, change)
 	}
 }
 

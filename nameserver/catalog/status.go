@@ -12,13 +12,13 @@ type Status struct {
 	Members int      `json:"members"`           // members of the catalog
 	Zones   int      `json:"zones"`             // existing zones of the catalog
 	Create  int      `json:"to_create"`
-	Change  int      `json:"to_change"` // settings
+	Change  int      `json:"to_change"` // zones whose settings change
 	Reset   int      `json:"to_reset"`
 	Remove  int      `json:"to_remove"`
-	Held    bool     `json:"held"` // resets and removals need confirmation
-	Going   []string `json:"going,omitempty"`
-	Clashes int      `json:"clashes"`
-	Clash   []string `json:"clash,omitempty"` // the first ones
+	Held    bool     `json:"held"`            // resets and removals need confirmation
+	Going   []string `json:"going,omitempty"` // the first zones to remove or reset
+	Clashes int      `json:"clashes"`         // members ignored because zones with their names exist
+	Clash   []string `json:"clash,omitempty"` // the first of these members
 }
 
 // Status compares the catalog with the zones on this node; ok is false if the cluster doesn't
@@ -28,7 +28,7 @@ func (f *Follower) Status(apex record.Name) (s Status, ok bool) {
 	if p == nil {
 		return s, false
 	}
-	s = Status{Serial: p.serial, Members: len(p.members), Zones: p.zones, Create: len(p.create), Change: len(p.keep), Reset: len(p.reset), Remove: len(p.remove), Held: p.held, Clashes: len(p.clashes)}
+	s = Status{Serial: p.serial, Members: len(p.members), Zones: p.zones, Create: len(p.create), Change: len(p.update), Reset: len(p.reset), Remove: len(p.remove), Held: p.needsConfirmation, Clashes: len(p.clashes)}
 	if p.err != nil {
 		s.Problem = p.err.Error()
 	}
@@ -61,7 +61,7 @@ func (s *Stats) add(p *plan) {
 	if p.err != nil {
 		s.Broken++
 	}
-	if p.held {
+	if p.needsConfirmation {
 		s.Held += len(p.remove) + len(p.reset)
 	}
 	s.Members += len(p.members)

@@ -5,36 +5,36 @@ type Cause string
 
 // Causes that count as differences, because clients get another result.
 const (
-	Zone       Cause = "zone"
-	Rcode      Cause = "rcode"
-	Recursion  Cause = "recursion"
-	Authority  Cause = "not authoritative"
-	Answer     Cause = "answer"
-	TTL        Cause = "ttl"
-	Referral   Cause = "referral"
-	Glue       Cause = "glue"
-	Denial     Cause = "denial"
-	Proof      Cause = "proof"
-	Signatures Cause = "signatures"
-	Keys       Cause = "keys"
-	Serial     Cause = "serial"
-	Silence    Cause = "no reply"
-	Unreadable Cause = "unreadable"
+	Zone          Cause = "zone"
+	Rcode         Cause = "rcode"
+	Recursion     Cause = "recursion"
+	Authority     Cause = "not authoritative"
+	Answer        Cause = "answer"
+	TTL           Cause = "ttl"
+	Referral      Cause = "referral"
+	Glue          Cause = "glue"
+	Denial        Cause = "denial"
+	DenialRecords Cause = "proof"
+	Signatures    Cause = "signatures"
+	Keys          Cause = "keys"
+	Serial        Cause = "serial"
+	NoReply       Cause = "no reply"
+	Unreadable    Cause = "unreadable"
 )
 
 // Causes that do not count: both variants are valid and work for clients.
 const (
-	AnyInPart   Cause = "any"
-	Followed    Cause = "aliases"
-	Loop        Cause = "alias loop"
-	NoZone      Cause = "no zone"
-	OwnKeys     Cause = "own signatures"
-	SerialAhead Cause = "serial ahead"
-	NegativeTTL Cause = "negative ttl"
-	Beside      Cause = "beside the answer"
-	Header      Cause = "header"
-	Fits        Cause = "room"
-	Unanswered  Cause = "no reply of either"
+	PartialAny      Cause = "any"
+	AliasFollowed   Cause = "aliases"
+	Loop            Cause = "alias loop"
+	NoZone          Cause = "no zone"
+	OwnSignatures   Cause = "own signatures"
+	SerialAhead     Cause = "serial ahead"
+	NegativeTTL     Cause = "negative ttl"
+	OptionalRecords Cause = "beside the answer"
+	Header          Cause = "header"
+	OmittedGlue     Cause = "room"
+	Unanswered      Cause = "no reply of either"
 )
 
 // Meaning describes a cause.
@@ -46,7 +46,7 @@ type Meaning struct {
 
 // Meanings contains all causes in display order.
 var Meanings = []Meaning{
-	{Silence, true, "only one server replies, even after retries and over TCP"},
+	{NoReply, true, "only one server replies, even after retries and over TCP"},
 	{Unreadable, true, "a reply is not a valid DNS message"},
 	{Recursion, true, "only one server resolves external names for clients"},
 	{Zone, true, "only one server has the zone, or the other refuses to answer"},
@@ -57,21 +57,21 @@ var Meanings = []Meaning{
 	{Referral, true, "different delegations, or only one reply is a referral"},
 	{Glue, true, "different or missing glue addresses below the delegation"},
 	{Denial, true, "a negative answer has another SOA record, or none"},
-	{Proof, true, "the same keys, but different NSEC or NSEC3 records"},
+	{DenialRecords, true, "the same keys, but different NSEC or NSEC3 records"},
 	{Signatures, true, "signatures are missing or expired on one server"},
 	{Keys, true, "different keys: the DS records in the parent zone match only one server"},
 	{Serial, true, "NEW has a lower serial, so secondaries of OLD would not update from it"},
 
 	{SerialAhead, false, "NEW has a higher serial"},
-	{OwnKeys, false, "each server signs for itself: different keys, times, NSEC or NSEC3"},
-	{Followed, false, "one server follows an alias into another of its zones; resolvers do the same"},
+	{OwnSignatures, false, "each server signs for itself: different keys, times, NSEC or NSEC3"},
+	{AliasFollowed, false, "one server follows an alias into another of its zones; resolvers do the same"},
 	{Loop, false, "an alias loop is followed a different number of times"},
-	{AnyInPart, false, "ANY may be answered partially (RFC 8482)"},
+	{PartialAny, false, "ANY may be answered partially (RFC 8482)"},
 	{NoZone, false, "neither server has the zone, but they reply differently"},
 	{Unanswered, false, "neither server replies, even over TCP"},
-	{Fits, false, "one server omits addresses that do not fit over UDP; the replies over TCP are the same"},
+	{OmittedGlue, false, "one server omits addresses that do not fit over UDP; the replies over TCP are the same"},
 	{NegativeTTL, false, "different TTLs of the SOA record in a negative answer"},
-	{Beside, false, "different optional records outside of the answer"},
+	{OptionalRecords, false, "different optional records outside of the answer"},
 	{Header, false, "flags that depend on the server, such as RA, or EDNS"},
 }
 

@@ -61,7 +61,7 @@ type ServerStats struct{ repeated, tcp, silent atomic.Uint64 }
 
 // Comparison is a single comparison of two servers.
 type Comparison struct {
-	o           Options
+	options     Options
 	limiter     rateLimiter
 	questions   atomic.Uint64
 	old, new    ServerStats
@@ -75,7 +75,7 @@ type Comparison struct {
 
 // New returns a comparison. Run may be called once.
 func New(o Options) *Comparison {
-	return &Comparison{o: o, limiter: rateLimiter{rate: o.Rate}, differences: differenceCounter{each: o.Each}}
+	return &Comparison{options: o, limiter: rateLimiter{rate: o.Rate}, differences: differenceCounter{each: o.Each}}
 }
 
 // Counts returns the current number of answered questions and of differences.
@@ -152,15 +152,15 @@ type worker struct {
 }
 
 func (c *Comparison) newWorker() (*worker, error) {
-	old, err := newClient(c.o.Old, c.o.From, c.o.Timeout, &c.old)
+	old, err := newClient(c.options.Old, c.options.From, c.options.Timeout, &c.old)
 	if err != nil {
 		return nil, fmt.Errorf("OLD: %w", err)
 	}
 	l := &worker{comparison: c, old: old, maxBatch: batchSize}
-	if c.o.Rate > 0 {
-		l.maxBatch = max(1, min(batchSize, c.o.Rate/20))
+	if c.options.Rate > 0 {
+		l.maxBatch = max(1, min(batchSize, c.options.Rate/20))
 	}
-	if l.new, err = newClient(c.o.New, c.o.From, c.o.Timeout, &c.new); err != nil {
+	if l.new, err = newClient(c.options.New, c.options.From, c.options.Timeout, &c.new); err != nil {
 		old.close()
 		return nil, fmt.Errorf("NEW: %w", err)
 	}
@@ -174,7 +174,7 @@ func (w *worker) close() {
 
 // probe returns an error if one of the servers does not reply.
 func (w *worker) probe() error {
-	w.query([]Question{Signed(record.Root, dns.TypeSOA)})
+	w.query([]Question{DNSSECQuestion(record.Root, dns.TypeSOA)})
 	for _, s := range []struct {
 		name string
 		a    *client

@@ -101,7 +101,7 @@ func TestRun(t *testing.T) {
 					return address(q, 2)
 				}
 				return address(q, 1)
-			}, map[Cause]uint64{Answer: 19}, func(s Summary) bool { return s.Differences == 19 && len(s.Groups[0].Examples) == Examples },
+			}, map[Cause]uint64{Answer: 19}, func(s Summary) bool { return s.Differences == 19 && len(s.Groups[0].Examples) == MaxExamples },
 		},
 		{"a lost packet is not a difference", good, func(tcp bool, q *dns.Msg) *dns.Msg {
 			if _, again := first.LoadOrStore(q.Question[0].Name, true); !again && !tcp && q.Question[0].Name != "." {
@@ -127,7 +127,7 @@ func TestRun(t *testing.T) {
 				return nil
 			}
 			return address(q, 1)
-		}, map[Cause]uint64{Silence: 1}, func(s Summary) bool { return s.New.Silent > 0 }},
+		}, map[Cause]uint64{NoReply: 1}, func(s Summary) bool { return s.New.Silent > 0 }},
 		{"a zone that changes meanwhile is checked again", good, func(_ bool, q *dns.Msg) *dns.Msg {
 			switch {
 			case q.Question[0].Qtype == dns.TypeSOA:
@@ -214,13 +214,13 @@ func TestRunEnds(t *testing.T) {
 // A question is a duplicate regardless of case, but not with other flags.
 func TestQuestionCache(t *testing.T) {
 	known := newQuestionCache()
-	q := Signed(record.MustName("www.example."), dns.TypeA)
+	q := DNSSECQuestion(record.MustName("www.example."), dns.TypeA)
 	upper, plain := q, q
 	upper.Name, plain.DO = record.MustName("WWW.example."), false
 	for _, tt := range []struct {
 		q    Question
 		want bool
-	}{{q, false}, {q, true}, {upper, true}, {plain, false}, {Signed(q.Name, dns.TypeMX), false}} {
+	}{{q, false}, {q, true}, {upper, true}, {plain, false}, {DNSSECQuestion(q.Name, dns.TypeMX), false}} {
 		if got := known.contains(&tt.q); got != tt.want {
 			t.Errorf("%s: %v, want %v", tt.q, got, tt.want)
 		}

@@ -47,7 +47,7 @@ func (w *worker) compareReplies(list []Question, i int) Difference {
 	old, new := w.old.replies[i], w.new.replies[i]
 	if old == nil || new == nil {
 		if old != nil || new != nil {
-			d.Cause = Silence
+			d.Cause = NoReply
 		} else {
 			d.Cause = Unanswered
 		}
@@ -97,14 +97,14 @@ func (w *worker) confirm(ctx context.Context, list []Question) error {
 	}
 	soas := make([]Question, len(differs))
 	for i, d := range differs {
-		soas[i] = Signed(d.Question.Name, dns.TypeSOA)
+		soas[i] = DNSSECQuestion(d.Question.Name, dns.TypeSOA)
 	}
 	if err := w.comparison.limiter.wait(ctx, len(soas)); err != nil {
 		return nil
 	}
 	w.query(soas)
 	for i, d := range differs {
-		if d.Cause != Silence && w.hasTwoSerials(i) && w.comparison.postpone(d) {
+		if d.Cause != NoReply && w.hasTwoSerials(i) && w.comparison.postpone(d) {
 			continue
 		}
 		if err := w.comparison.differences.add(d); err != nil {
@@ -140,7 +140,7 @@ func (w *worker) requery(ctx context.Context, list []Question) (differs []Differ
 	for i := range glue {
 		d := w.compareReplies(list, i)
 		if d.Cause == "" {
-			d.Cause = Fits
+			d.Cause = OmittedGlue
 		}
 		differs = w.collect(differs, d)
 	}
@@ -176,7 +176,7 @@ func (w *worker) hasTwoSerials(i int) bool {
 		return false
 	}
 	a, b := found[0][0].Data, found[1][0].Data
-	return len(a) >= soaTail && len(b) >= soaTail && serialOf(a) != serialOf(b)
+	return len(a) >= soaFixedSize && len(b) >= soaFixedSize && serialOf(a) != serialOf(b)
 }
 
 // postpone saves a difference for the end. It returns false if there are too many.
@@ -194,7 +194,7 @@ func (c *Comparison) postpone(d Difference) bool {
 // is up. Remaining differences are counted.
 func (w *worker) retryPostponed(ctx context.Context) error {
 	c := w.comparison
-	for end := time.Now().Add(c.o.Settle); len(c.postponed) > 0; {
+	for end := time.Now().Add(c.options.Settle); len(c.postponed) > 0; {
 		last := !time.Now().Before(end)
 		list := c.postponed
 		c.postponed = nil

@@ -18,8 +18,8 @@ type ReplyText struct {
 	Additional []string `json:"additional,omitempty"`
 }
 
-// Said returns both replies as text.
-func (d Difference) Said() (old, new ReplyText) { return replyText(d.Old), replyText(d.New) }
+// ReplyTexts returns both replies as text.
+func (d Difference) ReplyTexts() (old, new ReplyText) { return replyText(d.Old), replyText(d.New) }
 
 func replyText(r *reply.Reply) (s ReplyText) {
 	if r == nil {
@@ -53,7 +53,7 @@ func replyText(r *reply.Reply) (s ReplyText) {
 
 // Lines returns the differing lines like diff: those of OLD start with -, those of NEW with +.
 func (d Difference) Lines() (out []string) {
-	old, new := d.Said()
+	old, new := d.ReplyTexts()
 	if a, b := old.header(), new.header(); a != b {
 		out = append(out, "- "+a, "+ "+b)
 	}
@@ -65,8 +65,8 @@ func (d Difference) Lines() (out []string) {
 		sections = append(sections, [2][]string{old.Additional, new.Additional})
 	}
 	for _, s := range sections {
-		out = append(out, only("- ", s[0], s[1])...)
-		out = append(out, only("+ ", s[1], s[0])...)
+		out = append(out, linesOnlyIn("- ", s[0], s[1])...)
+		out = append(out, linesOnlyIn("+ ", s[1], s[0])...)
 	}
 	return out
 }
@@ -78,8 +78,8 @@ func (s ReplyText) header() string {
 	return strings.Join(append([]string{s.Rcode}, s.Flags...), " ")
 }
 
-// only returns the records in of that are not in other, with mark as a prefix.
-func only(mark string, of, other []string) (out []string) {
+// linesOnlyIn returns the records in of that are not in other, with mark as a prefix.
+func linesOnlyIn(mark string, of, other []string) (out []string) {
 	for _, rr := range of {
 		if !slices.ContainsFunc(other, func(o string) bool { return strings.EqualFold(o, rr) }) {
 			out = append(out, mark+rr)

@@ -23,7 +23,7 @@ func Judge(q Question, old, new *reply.Reply) Cause { return judge(&q, old, new,
 // judge compares the replies of the old and the new server. It returns the first cause that counts,
 // or else the first one that does not.
 func judge(q *Question, a, b *reply.Reply, now time.Time) result {
-	if len(reply.Parts(a, b)) == 0 {
+	if len(reply.DifferingParts(a, b)) == 0 {
 		return result{}
 	}
 	j := replyPair{q: q, a: a, b: b, now: now}
@@ -42,7 +42,7 @@ func judge(q *Question, a, b *reply.Reply, now time.Time) result {
 	if j.minor.cause == "" {
 		j.minor.cause = Header
 		if !slices.Equal(reply.Multiset(a.Sections[reply.Authority]), reply.Multiset(b.Sections[reply.Authority])) {
-			j.minor.cause = Beside
+			j.minor.cause = OptionalRecords
 		}
 	}
 	return j.minor
@@ -72,11 +72,11 @@ func (p *replyPair) equivalent() result {
 	case (a.Loop() || b.Loop()) && sameAliases(a, b):
 		return p.final(Loop)
 	case sameAliases(a, b) && (p.stopsAtAlias(a) != p.stopsAtAlias(b) || p.stopsAtAlias(a) && (isReferral(a) != isReferral(b) || len(a.Aliases()) != len(b.Aliases()))):
-		return p.final(Followed)
+		return p.final(AliasFollowed)
 	case p.q.Type == dns.TypeANY && a.Rcode == b.Rcode && len(a.Sections[reply.Answer]) > 0 && len(b.Sections[reply.Answer]) > 0 && sameSets(a, b):
-		return p.final(AnyInPart)
+		return p.final(PartialAny)
 	case isSigningType(p.q.Type) && a.Rcode == b.Rcode:
-		return p.final(OwnKeys)
+		return p.final(OwnSignatures)
 	}
 	return result{}
 }
@@ -244,7 +244,7 @@ func compareSerials(a, b []reply.Record) result {
 		return result{}
 	}
 	x, y := a[0].Data, b[0].Data
-	if len(x) != len(y) || len(x) < soaTail || x[:len(x)-soaTail] != y[:len(y)-soaTail] || x[len(x)-soaTail+4:] != y[len(y)-soaTail+4:] {
+	if len(x) != len(y) || len(x) < soaFixedSize || x[:len(x)-soaFixedSize] != y[:len(y)-soaFixedSize] || x[len(x)-soaFixedSize+4:] != y[len(y)-soaFixedSize+4:] {
 		return result{}
 	}
 	switch ahead := int32(serialOf(y) - serialOf(x)); { // RFC 1982
@@ -256,12 +256,13 @@ func compareSerials(a, b []reply.Record) result {
 	return result{}
 }
 
-// soaTail is the size of the fixed part of a SOA's rdata in bytes, which starts with the serial.
-const soaTail = 20
+// soaFixedSize is the size of the fixed part of a SOA's rdata in bytes, which starts with the
+// serial.
+const soaFixedSize = 20
 
 // serialOf returns the serial of a SOA's rdata.
 func serialOf(data string) uint32 {
-	return binary.BigEndian.Uint32([]byte(data[len(data)-soaTail:]))
+	return binary.BigEndian.Uint32([]byte(data[len(data)-soaFixedSize:]))
 }
 
 const (
@@ -279,7 +280,7 @@ func unsignedRecords(rrs []reply.Record, ttl bool) []string {
 		if !ttl {
 			rr.TTL = 0
 		}
-		out = append(out, rr.One())
+		out = append(out, rr.Key())
 	}
 	slices.Sort(out)
 	return out

@@ -26,8 +26,8 @@ type Question struct {
 	Size  uint16 // UDP payload size in bytes, if EDNS is set
 }
 
-// Signed returns a question as modern resolvers send it, with EDNS and DO.
-func Signed(name record.Name, t uint16) Question {
+// DNSSECQuestion returns a question as modern resolvers send it, with EDNS and DO.
+func DNSSECQuestion(name record.Name, t uint16) Question {
 	return Question{Name: name, Type: t, EDNS: true, DO: true, Size: 1232}
 }
 

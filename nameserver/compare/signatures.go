@@ -24,7 +24,7 @@ func (p *replyPair) signatures() result {
 			return result{cause: Signatures}
 		}
 		if !slices.Equal(x.keys, y.keys) || !slices.Equal(x.all, y.all) {
-			own.cause = OwnKeys
+			own.cause = OwnSignatures
 		}
 		p, q := denialRecords(a), denialRecords(b)
 		switch {
@@ -32,9 +32,9 @@ func (p *replyPair) signatures() result {
 		case len(p) == 0 || len(q) == 0:
 			return result{cause: Signatures}
 		case slices.Equal(x.keys, y.keys):
-			return result{cause: Proof}
+			return result{cause: DenialRecords}
 		default:
-			own.cause = OwnKeys
+			own.cause = OwnSignatures
 		}
 	}
 	return own
@@ -80,7 +80,7 @@ func parseSignatures(rrs []reply.Record, now time.Time) (s signatureInfo) {
 			s.covered = append(s.covered, rrset)
 		}
 		s.keys = append(s.keys, rr.Data[16:18])
-		s.all = append(s.all, rr.One())
+		s.all = append(s.all, rr.Key())
 	}
 	for _, list := range []*[]string{&s.covered, &s.keys, &s.all} {
 		slices.Sort(*list)
@@ -93,7 +93,7 @@ func parseSignatures(rrs []reply.Record, now time.Time) (s signatureInfo) {
 func denialRecords(rrs []reply.Record) (out []string) {
 	for _, rr := range rrs {
 		if rr.Type == dns.TypeNSEC || rr.Type == dns.TypeNSEC3 {
-			out = append(out, rr.One())
+			out = append(out, rr.Key())
 		}
 	}
 	slices.Sort(out)

@@ -12,8 +12,8 @@ import (
 	"github.com/eider-dns/eider/nameserver/compare/reply"
 )
 
-// Examples is the maximum number of stored examples per group.
-const Examples = 3
+// MaxExamples is the maximum number of stored examples per group.
+const MaxExamples = 3
 
 // Group contains the differences with the same cause and detail.
 type Group struct {
@@ -66,7 +66,7 @@ func (c *differenceCounter) add(d Difference) error {
 		g = &Group{Meaning: d.Cause.Meaning(), Detail: d.Detail}
 		c.groups[key] = g
 	}
-	if g.Count++; len(g.Examples) < Examples {
+	if g.Count++; len(g.Examples) < MaxExamples {
 		g.Examples = append(g.Examples, d.clone())
 	}
 	if !g.Counts {

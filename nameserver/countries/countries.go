@@ -26,19 +26,19 @@ import (
 const (
 	// magic is the start of a packed database; the last byte is the format version.
 	magic = "\x00eider countries\x01"
-	// maxPlaces is the maximum number of different places in a database; there are about 250
+	// maxLocations is the maximum number of different locations in a database; there are about 250
 	// countries.
-	maxPlaces = 4096
-	// maxKind is the maximum length of the database name.
-	maxKind = 60
+	maxLocations = 4096
+	// maxNameLen is the maximum length of the database name.
+	maxNameLen = 60
 	// MaxLeaves is the maximum number of prefixes per address family; databases of countries have
 	// half a million networks.
 	MaxLeaves = 8 << 20
 )
 
-// Place is the location of an address: an ISO 3166-1 country code, and one of the continents AF,
+// Location is where an address is: an ISO 3166-1 country code, and one of the continents AF,
 // AN, AS, EU, NA, OC and SA. Either may be empty.
-type Place struct{ Country, Continent string }
+type Location struct{ Country, Continent string }
 
 // ValidCode reports whether s consists of two capital letters.
 func ValidCode(s string) bool {
@@ -47,8 +47,8 @@ func ValidCode(s string) bool {
 
 // leaf is a prefix without its address: it starts where the previous one ends.
 type leaf struct {
-	bits  uint8
-	place uint16 // index in the list of places; 0: unknown
+	bits     uint8
+	location uint16 // index in the list of locations; 0: unknown
 }
 
 // position is an address, aligned to the highest bit. IPv4 addresses use the highest 32 bits.
@@ -115,7 +115,7 @@ func (p position) trailingZeros(width int) int {
 	return 64 + bits.TrailingZeros64(p.hi)
 }
 
-// About is the metadata of a database.
+// About contains the name and build time of a database.
 type About struct {
 	Kind  string    `json:"kind"` // name of the database, for example GeoLite2-Country
 	Built time.Time `json:"built"`
@@ -123,10 +123,10 @@ type About struct {
 
 // Builder creates a packed database. The zero value is an empty one.
 type Builder struct {
-	About    About
-	places   []Place // without the unknown place, which has index 0
-	byPlace  map[Place]uint16
-	families [2]familyBuilder // IPv4, IPv6
+	About      About
+	locations  []Location // without the unknown location, which has index 0
+	byLocation map[Location]uint16
+	families   [2]familyBuilder // IPv4, IPv6
 }
 
 // familyBuilder contains the adjacent leaves of one address family up to a position.
@@ -136,23 +136,23 @@ type familyBuilder struct {
 	full   bool
 }
 
-// Add sets the place of a prefix. Prefixes of the same address family must be in ascending order
+// Add sets the location of a prefix. Prefixes of the same address family must be in ascending order
 // and not overlap. The caller must convert IPv6 prefixes that represent IPv4 addresses.
-func (b *Builder) Add(p netip.Prefix, where Place) error {
-	if where == (Place{}) {
+func (b *Builder) Add(p netip.Prefix, loc Location) error {
+	if loc == (Location{}) {
 		return nil
 	}
-	if b.byPlace == nil {
-		b.byPlace = map[Place]uint16{}
+	if b.byLocation == nil {
+		b.byLocation = map[Location]uint16{}
 	}
-	place, known := b.byPlace[where]
+	place, known := b.byLocation[loc]
 	if !known {
-		if len(b.places) == maxPlaces {
-			return fmt.Errorf("more than %d different places", maxPlaces)
+		if len(b.locations) == maxLocations {
+			return fmt.Errorf("more than %d different places", maxLocations)
 		}
-		b.places = append(b.places, where)
-		place = uint16(len(b.places))
-		b.byPlace[where] = place
+		b.locations = append(b.locations, loc)
+		place = uint16(len(b.locations))
+		b.byLocation[loc] = place
 	}
 	width, s := 128, &b.families[1]
 	if p.Addr().Is4() {
@@ -170,7 +170,7 @@ func (b *Builder) Add(p netip.Prefix, where Place) error {
 	return nil
 }
 
-// fillTo adds leaves without a place up to a position.
+// fillTo adds leaves without a location up to a position.
 func (b *familyBuilder) fillTo(width int, to position) {
 	for b.at.less(to) {
 		length := width - b.at.trailingZeros(width)
@@ -185,7 +185,7 @@ func (b *familyBuilder) fillTo(width int, to position) {
 	}
 }
 
-// finish adds leaves without a place for the remaining addresses.
+// finish adds leaves without a location for the remaining addresses.
 func (b *familyBuilder) finish(width int) {
 	for !b.full {
 		b.addLeaf(width-b.at.trailingZeros(width), 0)
@@ -193,7 +193,7 @@ func (b *familyBuilder) finish(width int) {
 }
 
 // addLeaf adds a leaf, and merges it with the previous one if both are halves of one prefix with the
-// same place.
+// same location.
 func (b *familyBuilder) addLeaf(length int, place uint16) {
 	at := b.at
 	b.at, b.full = at.next(length)
@@ -222,16 +222,16 @@ func (b *Builder) Pack() []byte {
 		panic(err) // impossible, since the level is a constant
 	}
 	w := bufio.NewWriter(packed)
-	kind := b.About.Kind[:min(len(b.About.Kind), maxKind)]
+	kind := b.About.Kind[:min(len(b.About.Kind), maxNameLen)]
 	buf := append([]byte{byte(len(kind))}, kind...)
 	buf = binary.AppendVarint(buf, b.About.Built.Unix())
-	buf = binary.AppendUvarint(buf, uint64(len(b.places)))
-	for _, p := range b.places {
+	buf = binary.AppendUvarint(buf, uint64(len(b.locations)))
+	for _, p := range b.locations {
 		buf = append(append(buf, encodeCode(p.Country)...), encodeCode(p.Continent)...)
 	}
 	for i := range b.families {
 		for _, l := range b.families[i].leaves {
-			buf = binary.AppendUvarint(append(buf, l.bits), uint64(l.place))
+			buf = binary.AppendUvarint(append(buf, l.bits), uint64(l.location))
 			if len(buf) > 4096 {
 				_, _ = w.Write(buf) // cannot fail: it writes to memory
 				buf = buf[:0]
@@ -255,19 +255,19 @@ func encodeCode(s string) string {
 // ErrInvalidMap is returned by Read for invalid data.
 var ErrInvalidMap = errors.New("invalid GeoIP database")
 
-// Packed reports whether b was created by Pack.
-func Packed(b []byte) bool { return bytes.HasPrefix(b, []byte(magic)) }
+// IsPacked reports whether b was created by Pack.
+func IsPacked(b []byte) bool { return bytes.HasPrefix(b, []byte(magic)) }
 
 // Map is a GeoIP database. It is immutable.
 type Map struct {
-	About    About
-	places   []Place // the first one is empty
-	families [2][]leaf
+	About     About
+	locations []Location // the first one is empty
+	families  [2][]leaf
 }
 
 // Read parses a packed database.
 func Read(packed []byte) (*Map, error) {
-	if !Packed(packed) {
+	if !IsPacked(packed) {
 		return nil, ErrInvalidMap
 	}
 	r := bufio.NewReaderSize(flate.NewReader(bytes.NewReader(packed[len(magic):])), 1<<16)
@@ -276,16 +276,16 @@ func Read(packed []byte) (*Map, error) {
 		return nil, fmt.Errorf("%w: %w", ErrInvalidMap, err)
 	}
 	n, err := binary.ReadUvarint(r)
-	if err != nil || n > maxPlaces {
+	if err != nil || n > maxLocations {
 		return nil, fmt.Errorf("%w: %d places", ErrInvalidMap, n)
 	}
-	m := &Map{About: about, places: make([]Place, 1, n+1)}
+	m := &Map{About: about, locations: make([]Location, 1, n+1)}
 	for range n {
 		var b [4]byte
 		if _, err := io.ReadFull(r, b[:]); err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrInvalidMap, err)
 		}
-		m.places = append(m.places, Place{decodeCode(b[:2]), decodeCode(b[2:])})
+		m.locations = append(m.locations, Location{decodeCode(b[:2]), decodeCode(b[2:])})
 	}
 	for i, width := range [...]int{32, 128} {
 		if m.families[i], err = readFamily(r, width, n); err != nil {
@@ -334,8 +334,8 @@ func readFamily(r *bufio.Reader, width int, places uint64) (out []leaf, err erro
 	return out, nil
 }
 
-// Places returns all places in the database, without the unknown one.
-func (m *Map) Places() []Place { return slices.Clone(m.places[1:]) }
+// Locations returns all locations in the database, without the unknown one.
+func (m *Map) Locations() []Location { return slices.Clone(m.locations[1:]) }
 
 // Networks returns the number of prefixes in the database.
 func (m *Map) Networks() int { return len(m.families[0]) + len(m.families[1]) }
@@ -351,7 +351,7 @@ type Summary struct {
 // Summary returns a description of the database with sorted lists.
 func (m *Map) Summary() Summary {
 	out := Summary{About: m.About, Networks: m.Networks(), Countries: []string{}, Continents: []string{}}
-	for _, p := range m.places {
+	for _, p := range m.locations {
 		if p.Country != "" {
 			out.Countries = append(out.Countries, p.Country)
 		}
@@ -366,12 +366,12 @@ func (m *Map) Summary() Summary {
 	return out
 }
 
-// Runs iterates over the first address of each prefix and its place, IPv4 first.
-func (m *Map) Runs(yield func(first netip.Addr, where Place) bool) {
+// Runs iterates over the first address of each prefix and its location, IPv4 first.
+func (m *Map) Runs(yield func(first netip.Addr, loc Location) bool) {
 	for i, width := range [...]int{32, 128} {
 		at := position{}
 		for _, l := range m.families[i] {
-			if !yield(at.addr(width), m.places[l.place]) {
+			if !yield(at.addr(width), m.locations[l.location]) {
 				return
 			}
 			at, _ = at.next(int(l.bits))
@@ -379,8 +379,8 @@ func (m *Map) Runs(yield func(first netip.Addr, where Place) bool) {
 	}
 }
 
-// Of returns the place of an address, in time proportional to the size of the database.
-func (m *Map) Of(a netip.Addr) (where Place) {
+// Of returns the location of an address, in time proportional to the size of the database.
+func (m *Map) Of(a netip.Addr) (loc Location) {
 	a = a.Unmap()
 	for first, place := range m.Runs {
 		if first.Is4() != a.Is4() {
@@ -389,7 +389,7 @@ func (m *Map) Of(a netip.Addr) (where Place) {
 		if a.Less(first) {
 			break
 		}
-		where = place
+		loc = place
 	}
-	return where
+	return loc
 }

@@ -12,7 +12,7 @@ import (
 func TestPlaceOfAddress(t *testing.T) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(1, 2))
-	codes := []Place{{"DE", "EU"}, {"FR", "EU"}, {"US", "NA"}, {"", "AS"}, {"AQ", ""}, {}}
+	codes := []Location{{"DE", "EU"}, {"FR", "EU"}, {"US", "NA"}, {"", "AS"}, {"AQ", ""}, {}}
 	for range 200 {
 		var list []netip.Prefix
 		for range r.IntN(60) {
@@ -31,7 +31,7 @@ func TestPlaceOfAddress(t *testing.T) {
 		}
 		slices.SortFunc(list, netip.Prefix.Compare)
 		var b Builder
-		at := map[netip.Prefix]Place{}
+		at := map[netip.Prefix]Location{}
 		for _, p := range list {
 			at[p] = codes[r.IntN(len(codes))]
 			if err := b.Add(p, at[p]); err != nil {
@@ -43,7 +43,7 @@ func TestPlaceOfAddress(t *testing.T) {
 			t.Fatal(err)
 		}
 		check := func(a netip.Addr) {
-			var want Place
+			var want Location
 			for _, p := range list {
 				if p.Contains(a) {
 					want = at[p]
@@ -82,7 +82,7 @@ func TestNetworksInOrder(t *testing.T) {
 		{"255.0.0.0/8", true},
 		{"255.255.0.0/16", false},
 	} {
-		if err := b.Add(netip.MustParsePrefix(tt.prefix), Place{"DE", "EU"}); (err == nil) != tt.good {
+		if err := b.Add(netip.MustParsePrefix(tt.prefix), Location{"DE", "EU"}); (err == nil) != tt.good {
 			t.Errorf("%s: %v", tt.prefix, err)
 		}
 	}
@@ -90,14 +90,14 @@ func TestNetworksInOrder(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if list := m.Places(); len(list) != 1 || m.Networks() > 60 {
+	if list := m.Locations(); len(list) != 1 || m.Networks() > 60 {
 		t.Errorf("%d networks in %v", m.Networks(), list)
 	}
 }
 
 func FuzzRead(f *testing.F) {
 	var b Builder
-	_ = b.Add(netip.MustParsePrefix("10.0.0.0/8"), Place{"DE", "EU"})
+	_ = b.Add(netip.MustParsePrefix("10.0.0.0/8"), Location{"DE", "EU"})
 	f.Add(b.Pack())
 	f.Add([]byte(magic))
 	f.Fuzz(func(t *testing.T, packed []byte) {

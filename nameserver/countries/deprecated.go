@@ -45,3 +45,18 @@ func Bring(packed []byte, token string, s Settings, set func(previous []byte, ne
 //
 // Deprecated: use UnusedParts.
 func Leftovers(s Settings) []record.Op { return UnusedParts(s) }
+
+// Place is the former name of Location.
+//
+// Deprecated: Use Location.
+type Place = Location
+
+// Places is the former name of Locations.
+//
+// Deprecated: Use Locations.
+func (m *Map) Places() []Location { return m.Locations() }
+
+// Packed is the former name of IsPacked.
+//
+// Deprecated: Use IsPacked.
+func Packed(b []byte) bool { return IsPacked(b) }

@@ -14,8 +14,8 @@ func (m *Map) Merge(other *Map) (packed []byte, ok bool) {
 		}
 		at := position{}
 		for _, l := range from.families[i] {
-			if err := b.Add(netip.PrefixFrom(at.addr(width), int(l.bits)), from.places[l.place]); err != nil {
-				return nil, false // together they exceed the maximum number of places
+			if err := b.Add(netip.PrefixFrom(at.addr(width), int(l.bits)), from.locations[l.location]); err != nil {
+				return nil, false // together they exceed the maximum number of locations
 			}
 			at, _ = at.next(int(l.bits))
 		}
@@ -26,10 +26,10 @@ func (m *Map) Merge(other *Map) (packed []byte, ok bool) {
 	return b.Pack(), true
 }
 
-// hasFamily reports whether any address of a family has a place.
+// hasFamily reports whether any address of a family has a location.
 func (m *Map) hasFamily(family int) bool {
 	for _, l := range m.families[family] {
-		if l.place != 0 {
+		if l.location != 0 {
 			return true
 		}
 	}

@@ -10,7 +10,7 @@ func TestMerge(t *testing.T) {
 	of := func(country string, prefixes ...string) *Map {
 		var b Builder
 		for _, p := range prefixes {
-			if err := b.Add(netip.MustParsePrefix(p), Place{country, ContinentOf(country)}); err != nil {
+			if err := b.Add(netip.MustParsePrefix(p), Location{country, ContinentOf(country)}); err != nil {
 				t.Fatal(err)
 			}
 		}

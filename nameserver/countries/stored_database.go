@@ -12,7 +12,7 @@ import (
 )
 
 // The packed database is split into parts, which are stored in cluster settings. There are two
-// places for it, so that a new database can be written next to the current one in many changes, and
+// slots for it, so that a new database can be written next to the current one in many changes, and
 // then replace it in a single change.
 
 // Settings provides the values of cluster settings, as a view of the store does.
@@ -22,7 +22,7 @@ type Settings interface {
 
 // StoredInfo is the value of record.SettingMap, which describes the stored database.
 type StoredInfo struct {
-	Place  int    `json:"place"`            // 0 or 1
+	Place  int    `json:"place"`            // the slot that contains the parts: 0 or 1
 	Parts  int    `json:"parts"`            // number of parts; 0: no database
 	Sum    string `json:"sum"`              // SHA-256 of the packed database in hexadecimal
 	Coming string `json:"coming,omitempty"` // token of the import in progress
@@ -37,8 +37,8 @@ func ReadStoredInfo(s Settings) (k StoredInfo) {
 }
 
 // partSetting returns the setting that contains a part.
-func partSetting(place, i int) record.Setting {
-	return record.SettingMapParts + record.Setting(place*record.MaxMapParts+i)
+func partSetting(slot, i int) record.Setting {
+	return record.SettingMapParts + record.Setting(slot*record.MaxMapParts+i)
 }
 
 // LoadPacked returns the packed database of a cluster, or nil if there is none.

@@ -49,7 +49,7 @@ type Options struct {
 
 // Sender sends messages until it is closed. Its methods are safe for concurrent use.
 type Sender struct {
-	o         Options
+	options   Options
 	tap       *tap.Tap
 	encoder   *encoder
 	connected atomic.Bool
@@ -68,8 +68,8 @@ type Stats struct {
 func Start(o Options) *Sender {
 	o.closeTimeout = cmp.Or(o.closeTimeout, closeTimeout)
 	ctx, cancel := context.WithCancel(context.Background())
-	s := &Sender{o: o, tap: o.Open(tap.Options{Reader: "dnstap", Sample: o.Sample}), encoder: newEncoder(o.Identity, o.Version), cancel: cancel}
-	s.o.Log = o.Log.With(slog.String("to", o.Address))
+	s := &Sender{options: o, tap: o.Open(tap.Options{Reader: "dnstap", Sample: o.Sample}), encoder: newEncoder(o.Identity, o.Version), cancel: cancel}
+	s.options.Log = o.Log.With(slog.String("to", o.Address))
 	s.running.Go(func() { s.run(ctx) })
 	return s
 }
@@ -96,7 +96,7 @@ func (s *Sender) run(ctx context.Context) {
 		}
 		if !logged {
 			logged = true
-			s.o.Log.Warn("dnstap receiver unavailable; retrying every second, messages may be lost", slog.Any("err", err))
+			s.options.Log.Warn("dnstap receiver unavailable; retrying every second, messages may be lost", slog.Any("err", err))
 		}
 		select {
 		case <-ctx.Done():
@@ -107,18 +107,18 @@ func (s *Sender) run(ctx context.Context) {
 
 // connect opens a connection and sends messages until it breaks or ctx ends.
 func (s *Sender) connect(ctx context.Context) error {
-	conn, err := (&net.Dialer{Timeout: ioTimeout}).DialContext(ctx, s.o.Network, s.o.Address)
+	conn, err := (&net.Dialer{Timeout: ioTimeout}).DialContext(ctx, s.options.Network, s.options.Address)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { time.AfterFunc(s.o.closeTimeout, func() { _ = conn.Close() }) })()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(s.options.closeTimeout, func() { _ = conn.Close() }) })()
 	w, err := framestream.NewWriter(conn, &framestream.WriterOptions{ContentTypes: [][]byte{dnstap.FSContentType}, Bidirectional: true, Timeout: ioTimeout})
 	if err != nil {
 		return err
 	}
 	s.connected.Store(true)
-	s.o.Log.Info("connected to dnstap receiver")
+	s.options.Log.Info("connected to dnstap receiver")
 	// From now on the receiver only sends its final frame, so a completed read means that the
 	// connection has ended.
 	_ = conn.SetReadDeadline(time.Time{})
@@ -127,7 +127,7 @@ func (s *Sender) connect(ctx context.Context) error {
 		_, err := io.Copy(io.Discard, conn)
 		disconnected <- err
 	}()
-	tick := time.NewTicker(tap.Pause)
+	tick := time.NewTicker(tap.PollInterval)
 	defer tick.Stop()
 	for ctx.Err() == nil {
 		n, err := s.send(w)
@@ -170,7 +170,7 @@ func (s *Sender) send(w *framestream.Writer) (n int, err error) {
 		err = w.Flush()
 	}
 	if err != nil {
-		s.tap.Miss(n)
+		s.tap.AddLost(n)
 		return n, err
 	}
 	s.sent.Add(uint64(n))

@@ -95,7 +95,7 @@ func TestStuckReceiver(t *testing.T) {
 	if took := time.Since(begin); took >= testTimeout {
 		t.Errorf("Close took %v", took)
 	}
-	if set.Listened() {
+	if set.HasSubscribers() {
 		t.Error("the subscription is still open")
 	}
 }

@@ -1,10 +1,10 @@
 // Package httppanic recovers from panics in HTTP handlers.
 //
-// It owns the middleware for the handlers of all HTTP listeners of a node. It promises that each
-// panic is logged with its route and stack. The client gets status 500, or a closed connection if
-// the response has already started.
+// It provides the middleware for all HTTP listeners of a node. Each panic is logged with its route
+// and stack. The client gets status 500, or a closed connection if the response has already
+// started.
 //
-// It must never know what the handlers serve.
+// It must not depend on what the handlers serve.
 package httppanic
 
 import (

@@ -16,10 +16,10 @@ type denial struct {
 type denialKind uint8
 
 const (
-	denialNone   denialKind = iota // unsigned
-	denialNSEC                     // RFC 4034 section 4
-	denialNSEC3                    // RFC 5155
-	denialCostly                   // NSEC3 with more than MaxIterations iterations
+	denialNone              denialKind = iota // unsigned
+	denialNSEC                                // RFC 4034 section 4
+	denialNSEC3                               // RFC 5155
+	denialTooManyIterations                   // NSEC3 with more than MaxIterations iterations
 )
 
 // denialKind determines how the current zone denies existence. The result is cached until an alias
@@ -34,7 +34,7 @@ func (a *Answer) denialKind(r Reader, q *Question) denialKind {
 	a.denial = denial{known: true}
 	apex := a.name.ancestorKey(a.apex)
 	if set := a.get(r, apex, record.TypeNSEC3PARAM); set != nil {
-		if a.denial.kind = denialCostly; a.denial.nsec3.read(set) {
+		if a.denial.kind = denialTooManyIterations; a.denial.nsec3.read(set) {
 			a.denial.kind = denialNSEC3
 		}
 	} else if a.get(r, apex, record.TypeNSEC) != nil {
@@ -54,7 +54,7 @@ func (a *Answer) proveNXDomain(r Reader, q *Question, encloser int) {
 		if encloser = a.proveEncloser(r, encloser); encloser >= 0 {
 			a.addWildcardNSEC3(r, encloser)
 		}
-	case denialCostly:
+	case denialTooManyIterations:
 		a.addAnyNSEC3(r)
 	}
 }
@@ -74,7 +74,7 @@ func (a *Answer) proveNoData(r Reader, q *Question, labels int) {
 		case labels > a.apex:
 			a.proveEncloser(r, labels-1)
 		}
-	case denialCostly:
+	case denialTooManyIterations:
 		a.addAnyNSEC3(r)
 	}
 }
@@ -87,7 +87,7 @@ func (a *Answer) proveWildcard(r Reader, q *Question, encloser int) {
 		a.addNSEC(r, a.name.key)
 	case denialNSEC3:
 		a.addCoveringNSEC3(r, encloser+1)
-	case denialCostly:
+	case denialTooManyIterations:
 		a.addAnyNSEC3(r)
 	}
 }
@@ -103,7 +103,7 @@ func (a *Answer) proveWildcardNoData(r Reader, q *Question, encloser int) {
 		if a.proveEncloser(r, encloser) >= 0 {
 			a.addWildcardNSEC3(r, encloser)
 		}
-	case denialCostly:
+	case denialTooManyIterations:
 		a.addAnyNSEC3(r)
 	}
 }

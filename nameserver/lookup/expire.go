@@ -6,8 +6,9 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// soaTail is the size of the fixed part of a SOA's rdata: serial, refresh, retry, expire, minimum.
-const soaTail = 5 * 4
+// soaFixedSize is the size of the fixed part of a SOA's rdata: serial, refresh, retry, expire,
+// minimum.
+const soaFixedSize = 5 * 4
 
 // Expire returns the EXPIRE field of the zone that contains the queried name, in seconds: the time
 // for which an isolated server may continue to serve the zone (RFC 1035 section 3.3.13). It uses a
@@ -23,7 +24,7 @@ func Expire(r Reader, q *Question, a *Answer) (seconds uint32, ok bool) {
 		return 0, false
 	}
 	it := set.Data()
-	if !it.Next() || len(it.RData()) < soaTail {
+	if !it.Next() || len(it.RData()) < soaFixedSize {
 		return 0, false
 	}
 	data := it.RData()

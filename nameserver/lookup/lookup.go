@@ -126,7 +126,7 @@ type Answer struct {
 	sets        []record.TypeSet // of the node that was read last
 	wildcardBuf [record.MaxKey + 2]byte
 	ownerBuf    [record.MaxKey]byte
-	hashKey     [record.MaxKey + hashLabel + 3]byte
+	hashKey     [record.MaxKey + hashLabelLen + 3]byte
 	hashBuf     [record.MaxName + maxSalt + 2]byte
 	nameBuf     [maxNames * record.MaxName]byte
 	nameBufUsed int // number of used bytes in nameBuf
@@ -135,9 +135,9 @@ type Answer struct {
 // Zone returns the ID of the zone that determined the outcome.
 func (a *Answer) Zone() uint32 { return a.zone }
 
-// Asked returns the zone that contains the name of the question, regardless of aliases, and the
-// label count of its apex. labels is -1 if there is none.
-func (a *Answer) Asked() (zone uint32, labels int) { return a.questionZone, a.questionApex }
+// QuestionZone returns the zone that contains the name of the question, regardless of aliases, and
+// the label count of its apex. labels is -1 if there is none.
+func (a *Answer) QuestionZone() (zone uint32, labels int) { return a.questionZone, a.questionApex }
 
 // setSynthesis records that the answer to the question was synthesized below the ancestor with the
 // given label count.

@@ -41,7 +41,7 @@ func (n *name) set(wire []byte, isQuestion bool) {
 	n.labels, n.key = labels, n.buf[:size]
 }
 
-// setQuestion is set for the name of the question, whose key may already be known.
+// setQuestion is like set, for the name of the question, whose key may already be known.
 func (n *name) setQuestion(wire, key []byte) {
 	size := len(wire) - 1
 	if len(key) != size { // key is nil or contains escapes
@@ -58,7 +58,7 @@ func (n *name) setQuestion(wire, key []byte) {
 	n.labels = labels
 }
 
-// setEscaped is set for a name with bytes that are escaped in keys.
+// setEscaped is like set, for a name with bytes that are escaped in keys.
 func (n *name) setEscaped() {
 	n.key = record.AppendWireKey(n.buf[:0], n.wire)
 	n.labels = 0

@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	hashLabel = 32  // length of a SHA-1 hash in base32hex (RFC 5155 section 1.3)
-	maxSalt   = 255 // in bytes (RFC 5155 section 3.1.5)
+	hashLabelLen = 32  // length of a SHA-1 hash in base32hex (RFC 5155 section 1.3)
+	maxSalt      = 255 // in bytes (RFC 5155 section 3.1.5)
 
 	// maxForeignNSEC3 is the maximum number of NSEC3 RRsets with other parameters that are skipped.
 	// While parameters change, the records of two chains alternate roughly.
@@ -115,14 +115,14 @@ func (a *Answer) findNSEC3(r Reader, wire []byte) (owner []byte, set record.Set,
 			return nil, nil, false
 		}
 		if a.denial.nsec3.matches(set) {
-			return owner, set, bytes.Equal(owner, key[:at+hashLabel+1]) && len(key) == at+hashLabel+1
+			return owner, set, bytes.Equal(owner, key[:at+hashLabelLen+1]) && len(key) == at+hashLabelLen+1
 		}
-		if len(owner) != at+hashLabel+1 {
+		if len(owner) != at+hashLabelLen+1 {
 			return nil, nil, false
 		}
 		// Continue with the last possible key before this owner.
 		copy(key, owner)
-		key = append(key[:at+hashLabel-1], owner[at+hashLabel-1]-1, 0xff, 0)
+		key = append(key[:at+hashLabelLen-1], owner[at+hashLabelLen-1]-1, 0xff, 0)
 	}
 	return nil, nil, false
 }

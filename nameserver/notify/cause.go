@@ -12,19 +12,19 @@ type Cause uint8
 
 // Causes according to the last response of the secondary.
 const (
-	OnTheWay Cause = iota // no error is known: a NOTIFY was sent or is about to be
-	Silent                // no response
-	Refused               // an error, or a response without an SOA
-	Expired               // SERVFAIL, which servers return for expired zones
-	Old                   // an earlier serial
-	Ahead                 // a later serial, so it ignores this version
-	NoKey                 // the TSIG key does not exist or cannot be decrypted on this node
+	CausePending     Cause = iota // no error is known: a NOTIFY was sent or is about to be
+	CauseNoResponse               // no response
+	CauseRefused                  // an error, or a response without an SOA
+	CauseExpired                  // SERVFAIL, which servers return for expired zones
+	CauseOldSerial                // an earlier serial
+	CauseNewerSerial              // a later serial, so it ignores this version
+	CauseNoKey                    // the TSIG key does not exist or cannot be decrypted on this node
 )
 
-var causeTexts = [...]string{OnTheWay: "on-the-way", Silent: "silent", Refused: "refused", Expired: "expired", Old: "old", Ahead: "ahead", NoKey: "no-key"}
+var causeTexts = [...]string{CausePending: "on-the-way", CauseNoResponse: "silent", CauseRefused: "refused", CauseExpired: "expired", CauseOldSerial: "old", CauseNewerSerial: "ahead", CauseNoKey: "no-key"}
 
 // Causes returns the names of all causes that are errors.
-func Causes() []string { return causeTexts[Silent:] }
+func Causes() []string { return causeTexts[CauseNoResponse:] }
 
 // String returns the name of the cause, as in JSON and metrics.
 func (c Cause) String() string { return causeTexts[c] }
@@ -33,8 +33,8 @@ func (c Cause) String() string { return causeTexts[c] }
 type soaStatus struct {
 	cause      Cause
 	rcode      uint8
-	portClosed bool  // with Silent: the port is closed
-	badReply   error // with Silent: why the last response was invalid
+	portClosed bool  // with CauseNoResponse: the port is closed
+	badReply   error // with CauseNoResponse: why the last response was invalid
 	hasSerial  bool
 	serial     uint32 // valid if hasSerial
 }
@@ -43,53 +43,53 @@ type soaStatus struct {
 // serials differ by 2^31, neither is earlier (RFC 1982 section 3.2), and no secondary changes from
 // one to the other.
 func classify(a response, serial uint32) soaStatus {
-	f := soaStatus{rcode: a.rcode, hasSerial: a.rcode == 0 && a.hasSOA, serial: a.serial}
+	status := soaStatus{rcode: a.rcode, hasSerial: a.rcode == 0 && a.hasSOA, serial: a.serial}
 	switch {
 	case a.rcode == dns.ServFail:
-		f.cause = Expired
-	case !f.hasSerial:
-		f.cause = Refused
+		status.cause = CauseExpired
+	case !status.hasSerial:
+		status.cause = CauseRefused
 	case a.serial == serial:
 	case record.SerialLess(a.serial, serial):
-		f.cause = Old
+		status.cause = CauseOldSerial
 	default:
-		f.cause = Ahead
+		status.cause = CauseNewerSerial
 	}
-	return f
+	return status
 }
 
 // text returns a description for users.
-func (f soaStatus) text(j *job) string {
-	switch f.cause {
-	case Silent:
-		bad := f.badReply
+func (status soaStatus) text(j *job) string {
+	switch status.cause {
+	case CauseNoResponse:
+		bad := status.badReply
 		if j != nil && j.badReply != nil {
 			bad = j.badReply
 		}
 		switch {
 		case bad != nil:
 			return fmt.Sprintf("no valid response; last error: %v", bad)
-		case f.portClosed:
+		case status.portClosed:
 			return "no response: the port is closed"
 		case j != nil && j.notifiedAt.IsZero():
 			return "no response since this node became the leader; the secondary may have the zone"
 		}
 		return "no response"
-	case Refused:
-		if f.rcode == 0 {
+	case CauseRefused:
+		if status.rcode == 0 {
 			return "the response contains no SOA: the secondary does not have the zone"
 		}
-		return fmt.Sprintf("SOA query refused with %s: the secondary does not have the zone or does not allow the query", rcodeText(f.rcode))
-	case Expired:
+		return fmt.Sprintf("SOA query refused with %s: the secondary does not have the zone or does not allow the query", rcodeText(status.rcode))
+	case CauseExpired:
 		return "SERVFAIL: the secondary's copy has expired or was never transferred"
-	case Old:
+	case CauseOldSerial:
 		if j != nil && j.notifyRcode != 0 {
-			return fmt.Sprintf("outdated serial %d; NOTIFY refused with %s", f.serial, rcodeText(j.notifyRcode))
+			return fmt.Sprintf("outdated serial %d; NOTIFY refused with %s", status.serial, rcodeText(j.notifyRcode))
 		}
-		return fmt.Sprintf("outdated serial %d", f.serial)
-	case Ahead:
-		return fmt.Sprintf("the secondary has serial %d, which is later than the current one, so it ignores this version", f.serial)
-	case NoKey:
+		return fmt.Sprintf("outdated serial %d", status.serial)
+	case CauseNewerSerial:
+		return fmt.Sprintf("the secondary has serial %d, which is later than the current one, so it ignores this version", status.serial)
+	case CauseNoKey:
 		return "the TSIG key does not exist or cannot be decrypted"
 	}
 	return "a NOTIFY was sent or is about to be sent"

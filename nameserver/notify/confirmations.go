@@ -2,8 +2,8 @@ package notify
 
 import "time"
 
-// maxConfirmations limits the stored confirmations. Callers usually ask soon after the zone has
-// arrived.
+// maxConfirmations limits the stored confirmations. Callers usually check soon after the secondary
+// has transferred the zone.
 const maxConfirmations = 10_000
 
 // confirmations stores when secondaries were last found to have the current version of a zone.

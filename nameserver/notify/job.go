@@ -27,14 +27,14 @@ type job struct {
 	notifiedAt  time.Time // time of the last NOTIFY
 	notifyUntil time.Time // no NOTIFYs are sent after this time, only SOA queries
 
-	pendingFrom, pendingTo uint64      // log indexes of the first and last change without a NOTIFY; 0 if there is none
-	notifiedSerial         uint32      // serial in the last NOTIFY
-	tries                  int         // number of NOTIFYs since the last response
-	failedRounds           int         // number of times the secondary responded, but remained outdated
-	blindRounds            int         // number of these in a row that did not show whether it will transfer the zone
-	messageID              uint16      // of the last message
-	signed                 *tsig.Asked // of the last message, if it was signed
-	badReply               error       // why the last response was invalid
+	pendingFrom, pendingTo uint64                 // log indexes of the first and last change without a NOTIFY; 0 if there is none
+	notifiedSerial         uint32                 // serial in the last NOTIFY
+	tries                  int                    // number of NOTIFYs since the last response
+	failedRounds           int                    // number of times the secondary responded, but remained outdated
+	inconclusiveRounds     int                    // number of these in a row in which it refused the NOTIFY or did not show an older serial
+	messageID              uint16                 // of the last message
+	signed                 *tsig.ResponseVerifier // of the last message, if it was signed
+	badReply               error                  // why the last response was invalid
 
 	behindSince time.Time // time of the first change that the secondary may lack
 	createdAt   time.Time // time of creation of the job
@@ -92,25 +92,25 @@ func (st *senderState) scheduleZone(view View, zone record.Zone, now, due time.T
 		return due
 	}
 	apex := zone.Apex.Lower()
-	targets := st.s.targets(view, zone, soa)
+	targets := st.sender.targets(view, zone, soa)
 	st.removeOtherJobs(apex, targets)
 	for _, to := range targets {
 		k := jobKey{apex, to}
 		j := st.findJob(k)
 		if j == nil {
 			if st.jobCount() >= maxJobs || st.jobsByAddress[to.Addr] >= maxJobsPerAddress || due.Sub(now) > maxQueueTime {
-				st.s.counters.dropped.Add(1)
-				st.deferCheck(k, min(st.notedIndex+1, lastChange(view, zone)))
+				st.sender.counters.dropped.Add(1)
+				st.deferCheck(k, min(st.recordedIndex+1, lastChange(view, zone)))
 				continue
 			}
 			j = st.addJob(k, due)
-			j.behindSince, j.createdAt, j.changeIndex = now, now, st.notedIndex+1
+			j.behindSince, j.createdAt, j.changeIndex = now, now, st.recordedIndex+1
 		}
 		j.speculative = false
 		if j.pendingFrom == 0 {
 			j.pendingFrom = viewIndex(view)
 		}
-		j.pendingTo, j.failedRounds, j.blindRounds = viewIndex(view), 0, 0
+		j.pendingTo, j.failedRounds, j.inconclusiveRounds = viewIndex(view), 0, 0
 		j.notifyUntil = due.Add(notifyDuration(numbers.Refresh))
 		soon := latest(due, j.notifiedAt.Add(minNotifyInterval))
 		if j.tries > 0 { // no response yet
@@ -186,13 +186,13 @@ func (st *senderState) runJob(j *job, now time.Time) {
 	case j.isNotify() && !j.held && now.After(j.notifyUntil) && (j.pendingFrom == 0 || health != nil): // the secondary has refreshed the zone itself by now
 		j.pendingFrom = 0
 		st.schedule(j, actionQuery, now)
-	case j.pendingFrom > st.servedIndex && st.s.options.Served != nil:
+	case j.pendingFrom > st.servedIndex && st.sender.options.Served != nil:
 		j.held = true
 		st.held = append(st.held, j)
 		st.reschedule(j, now.Add(time.Hour))
 	case blocked:
-		if j.status.cause == OnTheWay {
-			j.status.cause = Silent
+		if j.status.cause == CausePending {
+			j.status.cause = CauseNoResponse
 		}
 		st.reschedule(j, health.nextAttempt)
 	case j.action == actionNotify && j.pendingFrom == 0 && !j.notifiedAt.IsZero() && len(st.repeats.jobHeap) < maxRepeats:
@@ -204,7 +204,7 @@ func (st *senderState) runJob(j *job, now time.Time) {
 	case j.action == actionQuery:
 		st.sendQuery(j, now)
 	default:
-		j.status = soaStatus{cause: Silent}
+		j.status = soaStatus{cause: CauseNoResponse}
 		st.retry(j, now)
 	}
 }
@@ -212,12 +212,12 @@ func (st *senderState) runJob(j *job, now time.Time) {
 // currentZone returns the current zone of a job and its SOA. If the zone no longer exists or the
 // secondary is no longer a target, it removes the job.
 func (st *senderState) currentZone(j *job) (zone record.Zone, ttl uint32, soa []byte, ok bool) {
-	view := st.s.options.View()
+	view := st.sender.options.View()
 	defer view.Close()
 	if zone, ok = view.FindZone(j.apex); ok {
 		ttl, soa = soaOf(view, zone)
 	}
-	if soa == nil || !slices.Contains(st.s.targets(view, zone, soa), j.to) {
+	if soa == nil || !slices.Contains(st.sender.targets(view, zone, soa), j.to) {
 		st.removeJob(j)
 		return zone, 0, nil, false
 	}
@@ -230,13 +230,13 @@ func (st *senderState) keyFor(j *job, now time.Time) (key *tsig.Key, ok bool) {
 	if j.to.Key == "" {
 		return nil, true
 	}
-	if key, _ = st.s.options.Access().Key(j.to.Key); key != nil {
+	if key, _ = st.sender.options.Access().Key(j.to.Key); key != nil {
 		return key, true
 	}
-	if j.status.cause != NoKey {
-		st.s.counters.failed.Add(1)
+	if j.status.cause != CauseNoKey {
+		st.sender.counters.failed.Add(1)
 	}
-	j.status = soaStatus{cause: NoKey}
+	j.status = soaStatus{cause: CauseNoKey}
 	st.logFailure(j, j.status.text(j))
 	st.schedule(j, j.action, now.Add(maxRetryDelay))
 	return nil, false
@@ -246,8 +246,8 @@ func (st *senderState) keyFor(j *job, now time.Time) (key *tsig.Key, ok bool) {
 func (st *senderState) sendNotify(j *job, now time.Time) {
 	if j.tries == logAfterTries {
 		st.health(j.to.Addr).timedOut = true
-		st.s.counters.failed.Add(1)
-		st.logFailure(j, soaStatus{cause: Silent}.text(j))
+		st.sender.counters.failed.Add(1)
+		st.logFailure(j, soaStatus{cause: CauseNoResponse}.text(j))
 	}
 	zone, ttl, soa, ok := st.currentZone(j)
 	if !ok {
@@ -258,12 +258,12 @@ func (st *senderState) sendNotify(j *job, now time.Time) {
 		return
 	}
 	st.sendMessage(j, notifyMessage(st.newID(j), j.apex, ttl, soa), key, now)
-	st.s.counters.sent.Add(1)
+	st.sender.counters.sent.Add(1)
 	if j.tries > 0 {
-		j.status = soaStatus{cause: Silent}
+		j.status = soaStatus{cause: CauseNoResponse}
 	}
 	j.notifiedSerial, j.notifiedAt = zone.Serial, now
-	if j.pendingFrom = 0; j.pendingTo > st.servedIndex && st.s.options.Served != nil { // not all nodes serve the latest change yet
+	if j.pendingFrom = 0; j.pendingTo > st.servedIndex && st.sender.options.Served != nil { // not all nodes serve the latest change yet
 		j.pendingFrom = j.pendingTo
 	}
 	st.schedule(j, actionNotify, now.Add(min(firstRetry<<min(j.tries, 16), max(j.queryDelay(now), firstRetry))))

@@ -20,8 +20,8 @@ const (
 	maxJobsPerAddress = maxJobs / 4
 )
 
-// journaled is implemented by views that know the latest changes, such as *store.View.
-type journaled interface {
+// journalReader is implemented by views that know the latest changes, such as *store.View.
+type journalReader interface {
 	ChangeBefore(seq uint64) (zone record.Zone, at, index uint64, when int64, ok bool)
 	LastChange(zone record.Zone) (index uint64, when int64, ok bool)
 	ZonesAfter(apex record.Name) iter.Seq[record.Zone]
@@ -45,7 +45,9 @@ func (st *senderState) startScan(l lag, now time.Time) {
 }
 
 // deferCheck records a change that may be missing at a secondary, without creating a job.
-func (st *senderState) deferCheck(j jobKey, index uint64) { st.deferred.lower(j.to.Addr, index) }
+func (st *senderState) deferCheck(j jobKey, index uint64) {
+	st.deferred.markMissingFrom(j.to.Addr, index)
+}
 
 // resumeDeferred starts a scan for deferred changes of secondaries that respond and have few jobs.
 func (st *senderState) resumeDeferred(now time.Time) {
@@ -57,56 +59,56 @@ func (st *senderState) resumeDeferred(now time.Time) {
 	for a, f := range st.deferred.ByAddress {
 		if health := st.failing[a]; (health == nil || !health.nextAttempt.After(now)) && st.jobsByAddress[a] < maxJobsPerAddress/2 {
 			delete(st.deferred.ByAddress, a)
-			due.lower(a, f)
+			due.markMissingFrom(a, f)
 		}
 	}
-	if due.first() != noIndex {
+	if due.lowestIndex() != noIndex {
 		st.startScan(due, now)
 	}
 }
 
 // scanStep runs the next step of the scan.
 func (st *senderState) scanStep(now time.Time) {
-	w := st.scan
-	if w == nil || now.Before(w.next) {
+	scan := st.scan
+	if scan == nil || now.Before(scan.next) {
 		return
 	}
-	w.next = now.Add(scanInterval)
-	view := st.s.options.View()
+	scan.next = now.Add(scanInterval)
+	view := st.sender.options.View()
 	defer view.Close()
-	from, ok := view.(journaled)
+	from, ok := view.(journalReader)
 	if !ok {
 		st.scan = nil
 		return
 	}
-	w.nextJob = latest(now, w.nextJob)
+	scan.nextJob = latest(now, scan.nextJob)
 	for range scanStepSize {
 		if st.isFull(now) {
 			return
 		}
-		if !w.journalsDone {
+		if !scan.journalsDone {
 			if !st.scanPreviousChange(view, from, now) {
-				w.journalsDone = true
+				scan.journalsDone = true
 			}
 			continue
 		}
-		if !w.incomplete {
+		if !scan.incomplete {
 			st.scan = nil
 			return
 		}
 		break
 	}
-	if !w.journalsDone {
+	if !scan.journalsDone {
 		return
 	}
-	looked := 0
-	for zone := range from.ZonesAfter(w.after) {
-		if looked++; looked > scanStepSize || st.isFull(now) {
+	checked := 0
+	for zone := range from.ZonesAfter(scan.after) {
+		if checked++; checked > scanStepSize || st.isFull(now) {
 			return
 		}
-		w.after = zone.Apex
+		scan.after = zone.Apex
 		if _, _, known := from.LastChange(zone); !known {
-			st.checkSecondaries(view, zone, w.first(), time.Time{}, now)
+			st.checkSecondaries(view, zone, scan.lowestIndex(), time.Time{}, now)
 		}
 	}
 	st.scan = nil
@@ -114,23 +116,23 @@ func (st *senderState) scanStep(now time.Time) {
 
 // isFull reports whether the scan has to wait because there are enough jobs.
 func (st *senderState) isFull(now time.Time) bool {
-	due, any := st.queries.due()
-	return st.scan.nextJob.Sub(now) > scanAhead || any && now.Sub(due) > scanAhead || st.jobCount() >= maxJobs
+	due, found := st.queries.due()
+	return st.scan.nextJob.Sub(now) > scanAhead || found && now.Sub(due) > scanAhead || st.jobCount() >= maxJobs
 }
 
 // scanPreviousChange checks the next change in the journals. It returns false if the remaining ones
 // have arrived.
-func (st *senderState) scanPreviousChange(view View, from journaled, now time.Time) bool {
-	w := st.scan
-	zone, at, index, when, ok := from.ChangeBefore(w.before)
+func (st *senderState) scanPreviousChange(view View, from journalReader, now time.Time) bool {
+	scan := st.scan
+	zone, at, index, when, ok := from.ChangeBefore(scan.before)
 	if !ok {
-		w.incomplete = true
+		scan.incomplete = true
 		return false
 	}
-	if w.before != math.MaxUint64 && at != w.before-1 {
-		w.incomplete = true
+	if scan.before != math.MaxUint64 && at != scan.before-1 {
+		scan.incomplete = true
 	}
-	if w.before = at; index < w.first() {
+	if scan.before = at; index < scan.lowestIndex() {
 		return false
 	}
 	if zone.Apex != "" {
@@ -142,42 +144,42 @@ func (st *senderState) scanPreviousChange(view View, from journaled, now time.Ti
 // checkSecondaries creates jobs for secondaries that may lack a zone. The zone was last changed by
 // the log entry with this index, at the time when, which is zero if unknown.
 func (st *senderState) checkSecondaries(view View, zone record.Zone, index uint64, when, now time.Time) {
-	w := st.scan
+	scan := st.scan
 	_, soa := soaOf(view, zone)
 	numbers, ok := record.ParseSOA(soa)
 	if !ok {
 		return
 	}
-	for _, to := range st.s.targets(view, zone, soa) {
+	for _, to := range st.sender.targets(view, zone, soa) {
 		k := jobKey{zone.Apex.Lower(), to}
-		if index < w.indexFor(to.Addr) || st.findJob(k) != nil {
+		if index < scan.indexFor(to.Addr) || st.findJob(k) != nil {
 			continue
 		}
 		health := st.failing[to.Addr]
-		speculative := w.Speculative && now.Sub(when) > maxNotifyTime // the secondary has refreshed the zone itself since
+		speculative := scan.Speculative && now.Sub(when) > maxNotifyTime // the secondary has refreshed the zone itself since
 		if st.jobsByAddress[to.Addr] >= maxJobsPerAddress || speculative && health != nil && health.nextAttempt.After(now) {
 			st.deferCheck(k, index)
 			continue
 		}
-		j := st.addJob(k, w.nextJob)
+		j := st.addJob(k, scan.nextJob)
 		j.behindSince, j.createdAt, j.changeIndex, j.speculative, j.notifiedSerial = when, now, index, speculative, zone.Serial
 		if when.IsZero() || when.After(now) {
 			j.behindSince = now
 		}
 		j.notifyUntil = now.Add(notifyDuration(numbers.Refresh))
-		if index >= w.Unsent || w.Speculative && now.Sub(when) < recentTime {
+		if index >= scan.Unsent || scan.Speculative && now.Sub(when) < recentTime {
 			j.pendingFrom, j.pendingTo = viewIndex(view), viewIndex(view)
-			w.nextJob = w.nextJob.Add(notifyInterval)
+			scan.nextJob = scan.nextJob.Add(notifyInterval)
 			continue
 		}
-		w.nextJob = w.nextJob.Add(st.queries.interval)
+		scan.nextJob = scan.nextJob.Add(st.queries.interval)
 		st.schedule(j, actionQuery, j.due)
 	}
 }
 
 // lastChange returns the index of the log entry that last changed a zone; 0 if unknown.
 func lastChange(view View, zone record.Zone) uint64 {
-	if from, ok := view.(journaled); ok {
+	if from, ok := view.(journalReader); ok {
 		index, _, _ := from.LastChange(zone)
 		return index
 	}

@@ -66,7 +66,7 @@ func TestNewLeaderContinuesFromLag(t *testing.T) {
 			if text := strings.Join(got, " "); text != tt.want {
 				t.Errorf("got  %s\nwant %s", text, tt.want)
 			}
-			if s.scan != nil || s.jobCount() > 0 || s.deferred.first() != noIndex {
+			if s.scan != nil || s.jobCount() > 0 || s.deferred.lowestIndex() != noIndex {
 				t.Errorf("remaining: scan %v, %d jobs, deferred %+v", s.scan, s.jobCount(), s.deferred)
 			}
 		})
@@ -118,14 +118,14 @@ func TestSilentSecondaryWithoutLag(t *testing.T) {
 	for end := s.now.Add(time.Hour); s.now.Before(end); {
 		s.nextMessage(end.Sub(s.now))
 	}
-	if behind := s.behind("", MostBehind, s.now); len(behind) > 0 || s.jobCount() != 1 || s.deferred.first() == noIndex || s.isComplete(s.now) {
+	if behind := s.behind("", MaxBehindRows, s.now); len(behind) > 0 || s.jobCount() != 1 || s.deferred.lowestIndex() == noIndex || s.isComplete(s.now) {
 		t.Fatalf("%d zones behind, %d jobs, deferred %+v", len(behind), s.jobCount(), s.deferred)
 	}
 	s.scheduleZones(slices.Values([]record.Name{record.MustName("z9.test.")}), s.now)
 	for end := s.now.Add(time.Minute); s.now.Before(end); {
 		s.nextMessage(end.Sub(s.now))
 	}
-	if behind := s.behind("", MostBehind, s.now); len(behind) != 1 || behind[0].Zone != "z9.test." || behind[0].Cause != "silent" {
+	if behind := s.behind("", MaxBehindRows, s.now); len(behind) != 1 || behind[0].Zone != "z9.test." || behind[0].Cause != "silent" {
 		t.Fatalf("behind: %+v", behind)
 	}
 	asked := map[record.Name]bool{}
@@ -136,7 +136,7 @@ func TestSilentSecondaryWithoutLag(t *testing.T) {
 		}
 		s.resumeDeferred(s.now) // called by poll
 	}
-	if len(asked) != zones || s.jobCount() > 0 || s.deferred.first() != noIndex || !s.isComplete(s.now) {
+	if len(asked) != zones || s.jobCount() > 0 || s.deferred.lowestIndex() != noIndex || !s.isComplete(s.now) {
 		t.Errorf("queried %d zones, %d jobs remain, deferred %+v", len(asked), s.jobCount(), s.deferred)
 	}
 }
@@ -203,7 +203,7 @@ func TestRecheckAfterFirstZoneArrived(t *testing.T) {
 			s.reply(j, uint8(dns.RcodeServerFailure), 0)
 		}
 	}
-	if n := len(s.behind("", MostBehind, s.now)); n != zones {
+	if n := len(s.behind("", MaxBehindRows, s.now)); n != zones {
 		t.Fatalf("%d zones are behind, want %d", n, zones)
 	}
 	for i, j := range slices.Collect(s.allJobs()) { // as if the NOTIFYs had been sent one after the other

@@ -19,7 +19,8 @@ const (
 // noIndex is later than all log indexes.
 const noIndex = math.MaxUint64
 
-// lag records from which log index on changes may be missing at secondaries.
+// lag records from which Raft log index on changes may be missing at secondaries. A new leader uses
+// it to continue the work of the previous one.
 type lag struct {
 	All         uint64                    `json:"all"`             // at any secondary
 	ByAddress   map[netip.AddrPort]uint64 `json:"of,omitempty"`    // at single secondaries, if earlier than All
@@ -35,8 +36,8 @@ func (l *lag) indexFor(a netip.AddrPort) uint64 {
 	return l.All
 }
 
-// first returns the lowest index for any address.
-func (l *lag) first() uint64 {
+// lowestIndex returns the lowest index for any address.
+func (l *lag) lowestIndex() uint64 {
 	out := l.All
 	for _, f := range l.ByAddress {
 		out = min(out, f)
@@ -44,8 +45,8 @@ func (l *lag) first() uint64 {
 	return out
 }
 
-// lower records that changes from an index on may be missing at an address.
-func (l *lag) lower(a netip.AddrPort, index uint64) {
+// markMissingFrom records that changes from an index on may be missing at an address.
+func (l *lag) markMissingFrom(a netip.AddrPort, index uint64) {
 	if index >= l.indexFor(a) {
 		return
 	}
@@ -53,7 +54,7 @@ func (l *lag) lower(a netip.AddrPort, index uint64) {
 		l.ByAddress = make(map[netip.AddrPort]uint64)
 	}
 	if l.ByAddress[a] = index; len(l.ByAddress) > maxLagAddresses {
-		l.All, l.ByAddress = l.first(), nil
+		l.All, l.ByAddress = l.lowestIndex(), nil
 	}
 }
 
@@ -61,33 +62,33 @@ func (l *lag) lower(a netip.AddrPort, index uint64) {
 func (l *lag) merge(o *lag) {
 	l.All, l.Speculative = min(l.All, o.All), l.Speculative || o.Speculative
 	for a, f := range o.ByAddress {
-		l.lower(a, f)
+		l.markMissingFrom(a, f)
 	}
 }
 
 // currentLag returns what the next leader needs to know.
 func (st *senderState) currentLag() *lag {
-	out := &lag{All: st.notedIndex + 1, Unsent: st.notedIndex + 1}
+	out := &lag{All: st.recordedIndex + 1, Unsent: st.recordedIndex + 1}
 	if st.scan != nil {
 		out.merge(&st.scan.lag)
 	}
 	out.merge(&st.deferred)
 	for j := range st.allJobs() {
-		out.lower(j.to.Addr, j.changeIndex)
+		out.markMissingFrom(j.to.Addr, j.changeIndex)
 	}
 	return out
 }
 
 // fetchLag fetches the lag from the leader, in the background.
 func (st *senderState) fetchLag(ctx context.Context, now time.Time) {
-	if st.leading || st.fetchingLag || st.s.options.Leader == nil || now.Sub(st.lagFetchedAt) < lagInterval {
+	if st.leading || st.fetchingLag || st.sender.options.Leader == nil || now.Sub(st.lagFetchedAt) < lagInterval {
 		return
 	}
 	st.fetchingLag, st.lagFetchedAt = true, now
 	st.background.Go(func() {
 		ctx, cancel := context.WithTimeout(ctx, lagInterval)
 		defer cancel()
-		l, err := queryLeader[*lag](ctx, st.s, leaderQuery{Lag: true})
+		l, err := queryLeader[*lag](ctx, st.sender, leaderQuery{Lag: true})
 		if err != nil {
 			l = nil // during an election, or from an older release: keep the previous lag
 		}
@@ -103,7 +104,7 @@ func queryLeader[T any](ctx context.Context, s *Sender, q leaderQuery) (out T, e
 	}
 	to := s.options.Leader
 	if to == nil {
-		to = func(_ context.Context, b []byte) ([]byte, error) { return s.Asked(b) }
+		to = func(_ context.Context, b []byte) ([]byte, error) { return s.HandleLeaderQuery(b) }
 	}
 	if b, err = to(ctx, b); err != nil {
 		return out, err

@@ -45,9 +45,9 @@ const (
 	fewJobs       = 100
 	// queryTimeout is the timeout for SOA queries.
 	queryTimeout = 2 * time.Second
-	// maxBlindRounds is the number of NOTIFYs to a secondary that refuses them or does not disclose
-	// its serial.
-	maxBlindRounds = 8
+	// maxInconclusiveRounds is the number of NOTIFYs to a secondary that refuses them or does not
+	// disclose its serial.
+	maxInconclusiveRounds = 8
 	// minNotifyTime and maxNotifyTime limit for how long NOTIFYs about a change are sent. Within
 	// these limits it is the REFRESH time of the SOA, after which the secondary checks the zone
 	// itself. Then only SOA queries follow, at least every maxRetryDelay.
@@ -60,15 +60,15 @@ const (
 	// notifyInterval is the minimum interval between NOTIFYs to any address: each one causes a
 	// transfer, and a new leader with 10,000 zones must not cause a flood. repeatInterval applies
 	// to repeated NOTIFYs, which have their own queue. queryInterval is the interval for SOA
-	// queries, which cost little; it applies to each of up to maxParallelPaces addresses
+	// queries, which cost little; it applies to each of up to maxParallelAddresses addresses
 	// separately.
 	notifyInterval = 5 * time.Millisecond
 	repeatInterval = 20 * time.Millisecond
 	queryInterval  = time.Millisecond
 	// maxCatchUp is the delay that may be made up for by sending messages without a pause, since
 	// timers fire only about a thousand times per second.
-	maxCatchUp       = 10 * time.Millisecond
-	maxParallelPaces = 8
+	maxCatchUp           = 10 * time.Millisecond
+	maxParallelAddresses = 8
 	// recheckInterval is the minimum interval between two calls of recheckAddress for an address.
 	recheckInterval = 10 * time.Second
 	// maxQueueTime is the longest time for which a new NOTIFY is queued. Secondaries for which it
@@ -122,8 +122,8 @@ type Options struct {
 	// done. A secondary may contact any of them. It is nil if there is no other node.
 	Served func(ctx context.Context, index uint64)
 	Own    []netip.AddrPort // addresses of the cluster's nodes, which get no NOTIFYs
-	// Leader passes a query to Sender.Asked on the leader. It is nil if this node is always the
-	// leader.
+	// Leader passes a query to Sender.HandleLeaderQuery on the leader. It is nil if this node is
+	// always the leader.
 	Leader func(ctx context.Context, question []byte) ([]byte, error)
 	Log    *slog.Logger
 }
@@ -138,7 +138,7 @@ type Sender struct {
 	ctx         context.Context         // canceled by Close
 	statusSlots chan struct{}           // semaphore of size maxStatusQueries
 	counters    counters
-	tally       atomic.Pointer[Tally] // cached result of Tally
+	tally       atomic.Pointer[LagSummary] // cached result of Tally
 
 	mu          sync.Mutex // guards the fields below
 	changed     map[record.Name]struct{}
@@ -164,8 +164,8 @@ func (s *Sender) Close() {
 	s.running.Wait()
 }
 
-// Changed reports zones that have changed in the current view. moreChanged means that there are
-// others. It never blocks.
+// Changed reports zones that have changed in the current view. more means that there are others. It
+// never blocks.
 func (s *Sender) Changed(zones []record.ZoneSerial, more bool) {
 	if len(zones) == 0 && !more {
 		return

@@ -428,7 +428,7 @@ func (s *simulation) nextMessage(within time.Duration) *job {
 		var first *sendQueue
 		next := end
 		for _, l := range s.queues() {
-			if due, any := l.due(); any && (due.Before(next) || first == nil && due.Equal(next)) {
+			if due, found := l.due(); found && (due.Before(next) || first == nil && due.Equal(next)) {
 				first, next = l, due
 			}
 		}
@@ -491,22 +491,22 @@ func TestNotifyUntilSecondaryIsCurrent(t *testing.T) {
 		why                 string // why it is behind after two days; empty if it is not
 		reply               func(s *simulation, j *job)
 	}{
-		{"RFC 1996 3.6: no response", 100, 200, 0, 0, Silent, "no response", func(*simulation, *job) {}},
+		{"RFC 1996 3.6: no response", 100, 200, 0, 0, CauseNoResponse, "no response", func(*simulation, *job) {}},
 		{"responds and transfers the zone", 1, 1, 1, 1, 0, "", answers(0, 0, 10)},
-		{"responds, but does not transfer the zone", 100, 200, 100, 400, Old, "outdated serial 9", answers(0, 0, 9)},
+		{"responds, but does not transfer the zone", 100, 200, 100, 400, CauseOldSerial, "outdated serial 9", answers(0, 0, 9)},
 		{"transfers the zone after the third NOTIFY", 3, 3, 4, 20, 0, "", func(s *simulation, j *job) {
 			if s.reply(j, 0, uint32(8+j.failedRounds)); j.failedRounds > 3 {
 				t.Error("another NOTIFY was sent")
 			}
 		}},
-		{"refuses SOA queries", 8, 8, 150, 200, Refused, "SOA query refused with REFUSED", answers(0, dns.RcodeRefused, 0)},
-		{"its copy has expired", 8, 8, 150, 200, Expired, "SERVFAIL", answers(0, dns.RcodeServerFailure, 0)},
-		{"refuses all messages", 8, 8, 150, 200, Refused, "REFUSED", answers(dns.RcodeRefused, dns.RcodeRefused, 0)},
+		{"refuses SOA queries", 8, 8, 150, 200, CauseRefused, "SOA query refused with REFUSED", answers(0, dns.RcodeRefused, 0)},
+		{"its copy has expired", 8, 8, 150, 200, CauseExpired, "SERVFAIL", answers(0, dns.RcodeServerFailure, 0)},
+		{"refuses all messages", 8, 8, 150, 200, CauseRefused, "REFUSED", answers(dns.RcodeRefused, dns.RcodeRefused, 0)},
 		{"NOTAUTH, but it refreshes the zone itself", 1, 1, 1, 1, 0, "", answers(dns.RcodeNotAuth, 0, 10)},
-		{"NOTAUTH, and it stays outdated", 8, 8, 150, 200, Old, "outdated serial 9; NOTIFY refused with NOTAUTH", answers(dns.RcodeNotAuth, 0, 9)},
-		{"RFC 1982 3.2: a higher serial", 8, 8, 150, 200, Ahead, "the secondary has serial 11, which is later", answers(0, 0, 11)},
-		{"RFC 1982 3.2: a serial that is lower after wrapping around", 100, 200, 100, 400, Old, "outdated serial 4294967295", answers(0, 0, 1<<32-1)},
-		{"RFC 1982 3.2: a serial that differs by 2^31", 8, 8, 150, 200, Ahead, "the secondary has serial 2147483658", answers(0, 0, 10+1<<31)},
+		{"NOTAUTH, and it stays outdated", 8, 8, 150, 200, CauseOldSerial, "outdated serial 9; NOTIFY refused with NOTAUTH", answers(dns.RcodeNotAuth, 0, 9)},
+		{"RFC 1982 3.2: a higher serial", 8, 8, 150, 200, CauseNewerSerial, "the secondary has serial 11, which is later", answers(0, 0, 11)},
+		{"RFC 1982 3.2: a serial that is lower after wrapping around", 100, 200, 100, 400, CauseOldSerial, "outdated serial 4294967295", answers(0, 0, 1<<32-1)},
+		{"RFC 1982 3.2: a serial that differs by 2^31", 8, 8, 150, 200, CauseNewerSerial, "the secondary has serial 2147483658", answers(0, 0, 10+1<<31)},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := b.simulate(t, at)
@@ -530,7 +530,7 @@ func TestNotifyUntilSecondaryIsCurrent(t *testing.T) {
 			if told < tt.least || told > tt.most || asked < tt.leastAsks || asked > tt.mostAsks {
 				t.Errorf("%d NOTIFYs, want %d to %d; %d SOA queries, want %d to %d", told, tt.least, tt.most, asked, tt.leastAsks, tt.mostAsks)
 			}
-			behind := s.behind("", MostBehind, s.now)
+			behind := s.behind("", MaxBehindRows, s.now)
 			switch {
 			case tt.why == "" && len(s.jobs)+s.jobCount()+len(s.pendingReplies)+len(behind) != 0:
 				t.Errorf("%d jobs remain, behind: %+v", len(s.jobs), behind)

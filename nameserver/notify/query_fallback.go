@@ -19,7 +19,7 @@ type fallbackResult struct {
 
 // queryFallback repeats a refused query over TCP and without a key, in the background.
 func (st *senderState) queryFallback(j *job) {
-	view := st.s.options.View()
+	view := st.sender.options.View()
 	zone, ok := view.FindZone(j.apex)
 	view.Close()
 	if !ok || st.fallbacks == maxFallbacks {
@@ -27,12 +27,12 @@ func (st *senderState) queryFallback(j *job) {
 	}
 	var key *tsig.Key
 	if j.to.Key != "" {
-		key, _ = st.s.options.Access().Key(j.to.Key)
+		key, _ = st.sender.options.Access().Key(j.to.Key)
 	}
 	st.fallbacks++
 	k, refused := j.jobKey, j.status
 	st.background.Go(func() {
-		ctx, cancel := context.WithTimeout(st.s.ctx, queryTimeout)
+		ctx, cancel := context.WithTimeout(st.sender.ctx, queryTimeout)
 		defer cancel()
 		st.fallbackResults <- fallbackResult{k, exchangeFallback(ctx, zone, k.to, key, refused)} // buffered for maxFallbacks results
 	})

@@ -22,7 +22,7 @@ func (st *senderState) newID(j *job) uint16 {
 // sendMessage sends a message, signed if there is a key.
 func (st *senderState) sendMessage(j *job, msg []byte, key *tsig.Key, now time.Time) {
 	if j.signed = nil; key != nil {
-		msg, j.signed = tsig.Ask(msg, key, now)
+		msg, j.signed = tsig.SignRequest(msg, key, now)
 	}
 	conn := st.sockets[0]
 	if j.to.Addr.Addr().Is6() {
@@ -139,18 +139,18 @@ func (st *senderState) handleSOA(j *job, a response, now time.Time) {
 	}
 	before := j.status.cause
 	switch j.status = classify(a, zone.Serial); {
-	case j.status.cause == 0, j.status.cause == Old && !record.SerialLess(a.serial, j.notifiedSerial): // there is a separate NOTIFY for later changes
+	case j.status.cause == 0, j.status.cause == CauseOldSerial && !record.SerialLess(a.serial, j.notifiedSerial): // there is a separate NOTIFY for later changes
 		st.confirmed.add(j.jobKey, a.serial, now)
 		st.removeJob(j)
 		if before != 0 {
 			st.recheckAddress(j.to.Addr, now)
 		}
 		return
-	case j.status.cause == Refused:
+	case j.status.cause == CauseRefused:
 		st.queryFallback(j)
 	}
 	j.speculative = false
-	if next := j.notifiedAt.Add(min(transferTime<<min(j.failedRounds+j.blindRounds, 16), maxRetryDelay)); now.Before(next) {
+	if next := j.notifiedAt.Add(min(transferTime<<min(j.failedRounds+j.inconclusiveRounds, 16), maxRetryDelay)); now.Before(next) {
 		st.schedule(j, actionQuery, now.Add(min(j.queryDelay(now), next.Sub(now))))
 		return
 	}
@@ -188,16 +188,16 @@ func (j *job) queryDelay(now time.Time) time.Duration {
 func (st *senderState) handleNotifyReply(j *job, rcode uint8, now time.Time) {
 	j.notifyRcode = rcode
 	if rcode == 0 {
-		st.s.counters.answered.Add(1)
+		st.sender.counters.answered.Add(1)
 	} else {
-		st.s.counters.refused.Add(1)
+		st.sender.counters.refused.Add(1)
 		st.logFailure(j, rcodeText(rcode))
 	}
 	if j.tries = 0; j.pendingFrom != 0 {
 		st.schedule(j, actionNotify, latest(now, j.notifiedAt.Add(minNotifyInterval)))
 		return
 	}
-	first := transferTime << min(j.failedRounds+j.blindRounds, 16) // the first NOTIFY may be recent even if the change is old
+	first := transferTime << min(j.failedRounds+j.inconclusiveRounds, 16) // the first NOTIFY may be recent even if the change is old
 	pause := min(j.queryDelay(now), first)
 	if st.jobCount() > fewJobs {
 		pause = max(pause, transferTime)
@@ -209,19 +209,19 @@ func (st *senderState) handleNotifyReply(j *job, rcode uint8, now time.Time) {
 // disclose its serial, or should have refreshed the zone itself by now, it is only queried until it
 // has the zone.
 func (st *senderState) retry(j *job, now time.Time) {
-	if j.status.cause != Old || j.notifyRcode != 0 {
-		j.blindRounds++
+	if j.status.cause != CauseOldSerial || j.notifyRcode != 0 {
+		j.inconclusiveRounds++
 	} else {
-		j.blindRounds = 0 // it did not respond before, and shows its serial now
+		j.inconclusiveRounds = 0 // it did not respond before, and shows its serial now
 	}
-	if j.blindRounds == maxBlindRounds && j.status.cause != Silent {
+	if j.inconclusiveRounds == maxInconclusiveRounds && j.status.cause != CauseNoResponse {
 		st.logFailure(j, j.status.text(j))
 	}
-	if j.blindRounds >= maxBlindRounds || now.After(j.notifyUntil) {
+	if j.inconclusiveRounds >= maxInconclusiveRounds || now.After(j.notifyUntil) {
 		st.schedule(j, actionQuery, now.Add(j.queryDelay(now)))
 		return
 	}
-	if j.failedRounds++; j.failedRounds == logAfterRounds && j.blindRounds == 0 {
+	if j.failedRounds++; j.failedRounds == logAfterRounds && j.inconclusiveRounds == 0 {
 		st.logFailure(j, fmt.Sprintf("still outdated after repeated NOTIFYs for serial %d", j.notifiedSerial))
 	}
 	st.schedule(j, actionNotify, now)
@@ -242,5 +242,5 @@ func (st *senderState) logFailure(j *job, reason string) {
 		return
 	}
 	health.logged = true
-	st.s.options.Log.Warn("failed to notify a secondary of a change", slog.String("zone", j.apex.String()), slog.String("to", j.to.String()), slog.String("err", reason))
+	st.sender.options.Log.Warn("failed to notify a secondary of a change", slog.String("zone", j.apex.String()), slog.String("to", j.to.String()), slog.String("err", reason))
 }

@@ -30,7 +30,7 @@ const (
 
 // Where queries all secondaries of a zone for their serial. If the leader can be reached, the
 // result includes what it knows, such as since when a secondary has been behind.
-func (s *Sender) Where(ctx context.Context, apex record.Name) ([]Place, error) {
+func (s *Sender) Where(ctx context.Context, apex record.Name) ([]SecondaryStatus, error) {
 	select {
 	case s.statusSlots <- struct{}{}:
 		defer func() { <-s.statusSlots }()
@@ -45,72 +45,74 @@ func (s *Sender) Where(ctx context.Context, apex record.Name) ([]Place, error) {
 		targets = s.targets(view, zone, soa)
 	}
 	view.Close()
-	known := map[string]Place{}
-	list, err := queryLeader[[]Place](ctx, s, leaderQuery{Zone: apex.String()})
+	known := map[string]SecondaryStatus{}
+	list, err := queryLeader[[]SecondaryStatus](ctx, s, leaderQuery{Zone: apex.String()})
 	if err != nil {
 		s.options.Log.Debug("leader not available for the status of secondaries", slog.Any("err", err))
 	}
 	for _, p := range list {
 		known[p.Secondary] = p
 	}
-	out := make([]Place, len(targets))
+	out := make([]SecondaryStatus, len(targets))
 	var running sync.WaitGroup
 	for i, t := range targets {
-		running.Go(func() { out[i] = s.queryPlace(ctx, zone, t, known[t.String()]) })
+		running.Go(func() { out[i] = s.queryStatus(ctx, zone, t, known[t.String()]) })
 	}
 	running.Wait()
-	if err == nil && slices.ContainsFunc(out, func(p Place) bool { return p.Has != known[p.Secondary].Has && p.Cause != Silent.String() }) {
-		_, _ = queryLeader[[]Place](ctx, s, leaderQuery{Want: []wantedZone{{zone.Apex.String(), zone.Serial}}}) // makes the leader query them, too
+	if err == nil && slices.ContainsFunc(out, func(p SecondaryStatus) bool {
+		return p.Has != known[p.Secondary].Has && p.Cause != CauseNoResponse.String()
+	}) {
+		_, _ = queryLeader[[]SecondaryStatus](ctx, s, leaderQuery{Want: []wantedZone{{zone.Apex.String(), zone.Serial}}}) // makes the leader query them, too
 	}
 	return out, ctx.Err()
 }
 
-// queryPlace queries a secondary and combines the result with the known status.
-func (s *Sender) queryPlace(ctx context.Context, zone record.Zone, to Target, known Place) Place {
-	f := s.querySOA(ctx, zone, to)
-	p := Place{Zone: zone.Apex.String(), Secondary: to.String(), Has: f.hasSerial && f.serial == zone.Serial}
-	if f.hasSerial {
-		p.Serial = &f.serial
+// queryStatus queries a secondary and combines the result with the known status.
+func (s *Sender) queryStatus(ctx context.Context, zone record.Zone, to Target, known SecondaryStatus) SecondaryStatus {
+	status := s.querySOA(ctx, zone, to)
+	p := SecondaryStatus{Zone: zone.Apex.String(), Secondary: to.String(), Has: status.hasSerial && status.serial == zone.Serial}
+	if status.hasSerial {
+		p.Serial = &status.serial
 	}
-	if known.Has == p.Has || known.Has && !f.hasSerial { // it had the zone, and does not respond now
+	if known.Has == p.Has || known.Has && !status.hasSerial { // it had the zone, and does not respond now
 		p.Since = known.Since
 	}
 	if p.Has {
 		return p
 	}
-	p.Cause, p.Why = f.cause.String(), f.text(nil)
-	if f.cause == Silent && known.Serial != nil {
+	p.Cause, p.Why = status.cause.String(), status.text(nil)
+	if status.cause == CauseNoResponse && known.Serial != nil {
 		p.Serial, p.Why = known.Serial, fmt.Sprintf("%s; it had serial %d", p.Why, *known.Serial)
 	}
-	if f.cause == Old && known.Why != "" && known.Cause == Old.String() {
+	if status.cause == CauseOldSerial && known.Why != "" && known.Cause == CauseOldSerial.String() {
 		p.Why = known.Why // includes the response to NOTIFYs
 	}
 	return p
 }
 
 // querySOA queries the SOA of a secondary.
-func (s *Sender) querySOA(ctx context.Context, zone record.Zone, to Target) (f soaStatus) {
+func (s *Sender) querySOA(ctx context.Context, zone record.Zone, to Target) (status soaStatus) {
 	var key *tsig.Key
 	if to.Key != "" {
 		if key, _ = s.options.Access().Key(to.Key); key == nil {
-			return soaStatus{cause: NoKey}
+			return soaStatus{cause: CauseNoKey}
 		}
 	}
 	for range statusTries {
-		if f = exchange(ctx, "udp", zone, to, key); f.cause != Silent || f.badReply != nil {
+		if status = exchange(ctx, "udp", zone, to, key); status.cause != CauseNoResponse || status.badReply != nil {
 			break
 		}
 	}
-	if f.cause == Refused || f.badReply != nil {
-		return exchangeFallback(ctx, zone, to, key, f)
+	if status.cause == CauseRefused || status.badReply != nil {
+		return exchangeFallback(ctx, zone, to, key, status)
 	}
-	return f
+	return status
 }
 
 // exchangeFallback repeats a query that was refused over UDP: first over TCP, since Knot answers
 // queries for catalog zones only over TCP, then without a key, since some servers have other rules
 // for unsigned queries.
-func exchangeFallback(ctx context.Context, zone record.Zone, to Target, key *tsig.Key, f soaStatus) soaStatus {
+func exchangeFallback(ctx context.Context, zone record.Zone, to Target, key *tsig.Key, status soaStatus) soaStatus {
 	if tcp := exchange(ctx, "tcp", zone, to, key); tcp.hasSerial {
 		return tcp
 	}
@@ -119,12 +121,12 @@ func exchangeFallback(ctx context.Context, zone record.Zone, to Target, key *tsi
 			return plain
 		}
 	}
-	return f
+	return status
 }
 
 // exchange sends an SOA query and waits for the response.
 func exchange(ctx context.Context, network string, zone record.Zone, to Target, key *tsig.Key) soaStatus {
-	silent := soaStatus{cause: Silent}
+	silent := soaStatus{cause: CauseNoResponse}
 	end := time.Now().Add(statusTimeout)
 	ctx, cancel := context.WithDeadline(ctx, end)
 	defer cancel()
@@ -137,9 +139,9 @@ func exchange(ctx context.Context, network string, zone record.Zone, to Target, 
 		_ = conn.SetDeadline(d)
 	}
 	id := uint16(rand.Uint32())
-	msg, asked := soaQuery(id, zone.Apex), (*tsig.Asked)(nil)
+	msg, signed := soaQuery(id, zone.Apex), (*tsig.ResponseVerifier)(nil)
 	if key != nil {
-		msg, asked = tsig.Ask(msg, key, time.Now())
+		msg, signed = tsig.SignRequest(msg, key, time.Now())
 	}
 	if network == "tcp" {
 		msg = append(binary.BigEndian.AppendUint16(nil, uint16(len(msg))), msg...)
@@ -158,8 +160,8 @@ func exchange(ctx context.Context, network string, zone record.Zone, to Target, 
 		if !ok || a.isNotify || a.id != id {
 			continue
 		}
-		if asked != nil {
-			if _, err := asked.Check(reply, time.Now()); err != nil {
+		if signed != nil {
+			if _, err := signed.Check(reply, time.Now()); err != nil {
 				silent.badReply = err // anyone can spoof a UDP response; the valid one may still arrive
 				if soon := time.Now().Add(validReplyWait); soon.Before(end) {
 					_ = conn.SetDeadline(soon)
@@ -200,7 +202,7 @@ var errZoneDeleted = errors.New("the zone was deleted, so its secondaries are no
 
 // Arrived waits until all secondaries of these zones have the given serials or later ones, or until
 // ctx is done. It returns the secondaries that do not, or an error if their status is unknown.
-func (s *Sender) Arrived(ctx context.Context, zones []record.ZoneSerial) (lacking []Place, err error) {
+func (s *Sender) Arrived(ctx context.Context, zones []record.ZoneSerial) (lacking []SecondaryStatus, err error) {
 	q := leaderQuery{}
 	view := s.options.View()
 	for _, z := range zones {
@@ -217,7 +219,7 @@ func (s *Sender) Arrived(ctx context.Context, zones []record.ZoneSerial) (lackin
 	for pause := minArrivalPoll; ; pause = min(2*pause, maxArrivalPoll) {
 		each, cancel := context.WithTimeout(context.WithoutCancel(ctx), statusTimeout) // query at least once
 		q.Waited = time.Since(begin)
-		list, queryErr := queryLeader[[]Place](each, s, q)
+		list, queryErr := queryLeader[[]SecondaryStatus](each, s, q)
 		cancel()
 		if queryErr == nil {
 			lacking, err = list, nil

@@ -19,19 +19,20 @@ const (
 	// maxConfirmationAge is how old a confirmation that a secondary has a zone may be when a caller
 	// starts to wait: after that it may have lost the zone.
 	maxConfirmationAge = 5 * time.Second
-	// MostBehind limits the rows that Behind returns at once.
-	MostBehind = 10_000
-	// maxLateZones limits the zones in a Late.
+	// MaxBehindRows limits the rows that Behind returns at once.
+	MaxBehindRows = 10_000
+	// maxLateZones limits the zones in a LaggingSecondary.
 	maxLateZones = 5
-	// maxLate limits the secondaries in a Tally.
+	// maxLate limits the secondaries in a LagSummary.
 	maxLate = 100
-	// tallyAge is how long a Tally is cached, and longTallyAge the same if there are many jobs.
-	tallyAge     = 200 * time.Millisecond
-	longTallyAge = 2 * time.Second
+	// summaryAge is how long a LagSummary is cached, and longSummaryAge the same if there are many
+	// jobs.
+	summaryAge     = 200 * time.Millisecond
+	longSummaryAge = 2 * time.Second
 )
 
-// Place is the status of a zone at a secondary.
-type Place struct {
+// SecondaryStatus is the status of a zone at a secondary.
+type SecondaryStatus struct {
 	Zone      string    `json:"zone"`
 	Secondary string    `json:"secondary"`        // in the format of the setting "notify"
 	Has       bool      `json:"has"`              // it has the current version
@@ -41,19 +42,19 @@ type Place struct {
 	Why       string    `json:"why,omitempty"`    // description of its last response or error
 }
 
-// Late summarizes the zones for which a secondary is behind.
-type Late struct {
+// LaggingSecondary summarizes the zones for which a secondary is behind.
+type LaggingSecondary struct {
 	Secondary string    `json:"secondary"`
 	Zones     int       `json:"zones"`
 	More      bool      `json:"more,omitempty"` // there may be others, which are not tracked individually
 	First     []string  `json:"first"`          // up to maxLateZones of them
-	Since     time.Time `json:"since"`          // the longest time for any of them
+	Since     time.Time `json:"since"`          // the earliest time since when one of them is behind
 	Why       string    `json:"why"`            // description for that zone
 }
 
-// List is a part of the list of secondaries that are behind.
-type List struct {
-	Places []Place `json:"places"`
+// BehindPage is one page of the list of secondaries that are behind.
+type BehindPage struct {
+	Places []SecondaryStatus `json:"places"`
 	// Complete reports that no other zone can be behind: all secondaries have been checked, which
 	// takes a while after an election, and all jobs are tracked.
 	Complete bool `json:"complete"`
@@ -82,14 +83,14 @@ type leaderQuery struct {
 // runTask runs fn in the goroutine that owns the senderState.
 func (s *Sender) runTask(ctx context.Context, fn func(st *senderState, now time.Time)) error {
 	done := make(chan struct{})
-	read := func(st *senderState) {
+	task := func(st *senderState) {
 		defer close(done)
 		now := time.Now()
 		st.poll(now) // process changes that were already reported
 		fn(st, now)
 	}
 	select {
-	case s.tasks <- read:
+	case s.tasks <- task:
 		<-done
 		return nil
 	case <-ctx.Done():
@@ -99,10 +100,11 @@ func (s *Sender) runTask(ctx context.Context, fn func(st *senderState, now time.
 	}
 }
 
-// Asked answers a query that the Sender of this or another node passed to Options.Leader.
-func (s *Sender) Asked(question []byte) ([]byte, error) {
+// HandleLeaderQuery answers a query that the Sender of this or another node passed to
+// Options.Leader.
+func (s *Sender) HandleLeaderQuery(query []byte) ([]byte, error) {
 	var q leaderQuery
-	if err := json.Unmarshal(question, &q); err != nil {
+	if err := json.Unmarshal(query, &q); err != nil {
 		return nil, fmt.Errorf("invalid query about secondaries: %w", err)
 	}
 	var apexes []record.Name
@@ -114,24 +116,24 @@ func (s *Sender) Asked(question []byte) ([]byte, error) {
 		apexes = append(apexes, apex.Lower())
 	}
 	var out any
-	leads := false
+	isLeader := false
 	err := s.runTask(context.Background(), func(st *senderState, now time.Time) {
-		switch leads = st.leading; {
+		switch isLeader = st.leading; {
 		case q.Lag:
 			out = st.currentLag()
 		case q.Want != nil:
-			list := []Place{}
+			list := []SecondaryStatus{}
 			for i, z := range q.Want {
-				list = append(list, st.missing(apexes[i], z.Serial, now, now.Add(-q.Waited-maxConfirmationAge))...)
+				list = append(list, st.unconfirmedSecondaries(apexes[i], z.Serial, now, now.Add(-q.Waited-maxConfirmationAge))...)
 			}
 			out = list
 		case q.Zone != "":
-			out = st.placesOfZone(apexes[0])
+			out = st.statusOfZone(apexes[0])
 		default:
-			out = List{st.behind(q.After, min(q.Limit, MostBehind), now), st.isComplete(now)}
+			out = BehindPage{st.behind(q.After, min(q.Limit, MaxBehindRows), now), st.isComplete(now)}
 		}
 	})
-	if err == nil && !leads {
+	if err == nil && !isLeader {
 		err = ErrNotLeading
 	}
 	if err != nil {
@@ -140,79 +142,79 @@ func (s *Sender) Asked(question []byte) ([]byte, error) {
 	return json.Marshal(out)
 }
 
-// Behind lists the zones for which secondaries are behind, sorted by Place.Key. It starts after the
-// key after and returns at most limit rows.
-func (s *Sender) Behind(ctx context.Context, after string, limit int) (List, error) {
-	return queryLeader[List](ctx, s, leaderQuery{After: after, Limit: limit})
+// Behind lists the zones for which secondaries are behind, sorted by SecondaryStatus.Key. It starts
+// after the key after and returns at most limit rows.
+func (s *Sender) Behind(ctx context.Context, after string, limit int) (BehindPage, error) {
+	return queryLeader[BehindPage](ctx, s, leaderQuery{After: after, Limit: limit})
 }
 
 // Key returns the value of after with which a list continues after p.
-func (p Place) Key() string { return p.Zone + " " + p.Secondary }
+func (p SecondaryStatus) Key() string { return p.Zone + " " + p.Secondary }
 
-func (j *job) place() Place {
-	p := Place{Zone: j.apex.String(), Secondary: j.to.String(), Since: j.behindSince.UTC(), Cause: j.status.cause.String(), Why: j.status.text(j)}
+func (j *job) secondaryStatus() SecondaryStatus {
+	p := SecondaryStatus{Zone: j.apex.String(), Secondary: j.to.String(), Since: j.behindSince.UTC(), Cause: j.status.cause.String(), Why: j.status.text(j)}
 	if j.status.hasSerial {
 		p.Serial = &j.status.serial
 	}
 	return p
 }
 
-// placesOfZone returns the secondaries of a zone whose status is known.
-func (st *senderState) placesOfZone(apex record.Name) (out []Place) {
-	view := st.s.options.View()
+// statusOfZone returns the secondaries of a zone whose status is known.
+func (st *senderState) statusOfZone(apex record.Name) (out []SecondaryStatus) {
+	view := st.sender.options.View()
 	defer view.Close()
 	zone, ok := view.FindZone(apex)
 	if !ok {
 		return nil
 	}
 	_, soa := soaOf(view, zone)
-	for _, to := range st.s.targets(view, zone, soa) {
+	for _, to := range st.sender.targets(view, zone, soa) {
 		k := jobKey{apex, to}
 		if j := st.findJob(k); j != nil {
-			out = append(out, j.place())
+			out = append(out, j.secondaryStatus())
 		} else if confirmed, ok := st.confirmed.byJob[k]; ok {
-			out = append(out, Place{Zone: apex.String(), Secondary: to.String(), Has: true, Serial: &confirmed.serial, Since: confirmed.time.UTC()})
+			out = append(out, SecondaryStatus{Zone: apex.String(), Secondary: to.String(), Has: true, Serial: &confirmed.serial, Since: confirmed.time.UTC()})
 		}
 	}
 	return out
 }
 
-// missing returns the secondaries of a zone that have not been confirmed, after the time since, to
-// have this serial or a later one. It queries them immediately, since they may have lost the zone,
-// or this node may have just become the leader.
-func (st *senderState) missing(apex record.Name, serial uint32, now, since time.Time) (out []Place) {
-	view := st.s.options.View()
+// unconfirmedSecondaries returns the secondaries of a zone that have not been confirmed, after the
+// time since, to have this serial or a later one. It queries them immediately, since they may have
+// lost the zone, or this node may have just become the leader.
+func (st *senderState) unconfirmedSecondaries(apex record.Name, serial uint32, now, since time.Time) (out []SecondaryStatus) {
+	view := st.sender.options.View()
 	defer view.Close()
 	zone, ok := view.FindZone(apex)
 	if !ok {
 		return nil
 	}
 	_, soa := soaOf(view, zone)
-	for _, to := range st.s.targets(view, zone, soa) {
+	for _, to := range st.sender.targets(view, zone, soa) {
 		k := jobKey{apex, to}
 		confirmed, isConfirmed := st.confirmed.byJob[k]
 		isConfirmed = isConfirmed && !record.SerialLess(confirmed.serial, serial) && !record.SerialLess(zone.Serial, confirmed.serial)
 		j := st.findJob(k)
 		switch {
-		case j == nil && isConfirmed && !confirmed.time.Before(since), j != nil && isConfirmed && j.status.cause == OnTheWay:
+		case j == nil && isConfirmed && !confirmed.time.Before(since), j != nil && isConfirmed && j.status.cause == CausePending:
 			continue
 		case j == nil:
 			j = st.addJob(k, now)
 			j.behindSince, j.createdAt, j.changeIndex, j.notifiedSerial, j.notifyUntil, j.speculative = now, now, lastChange(view, zone), zone.Serial, now.Add(minNotifyTime), isConfirmed
 			st.schedule(j, actionQuery, now)
-		case j.status.cause == Old && !record.SerialLess(j.status.serial, serial):
+		case j.status.cause == CauseOldSerial && !record.SerialLess(j.status.serial, serial):
 			continue // it only lacks a later change
 		case now.Sub(j.queriedAt) >= queryTimeout && j.due.After(now) && (j.action == actionQuery || j.action == actionRepeat || j.action == actionNotify && j.pendingFrom == 0):
 			st.schedule(j, actionQuery, now)
 		}
-		out = append(out, j.place())
+		out = append(out, j.secondaryStatus())
 	}
 	return out
 }
 
 // isBehind reports whether the secondary is reported as behind.
 func (j *job) isBehind(now time.Time) bool {
-	return now.Sub(j.behindSince) >= behindAfter && !j.speculative && (j.status.cause != OnTheWay || now.Sub(j.createdAt) >= behindAfter)
+	return now.Sub(j.behindSince) >= behindAfter && !j.speculative && (j.status.cause != CausePending || now.Sub(j.createdAt) >= behindAfter)
 }
 
 // isComplete reports whether all secondaries that lack an older change are known.
@@ -222,10 +224,10 @@ func (st *senderState) isComplete(now time.Time) bool {
 			return false
 		}
 	}
-	return st.scan == nil && st.deferred.first() == noIndex
+	return st.scan == nil && st.deferred.lowestIndex() == noIndex
 }
 
-func (st *senderState) behind(after string, limit int, now time.Time) []Place {
+func (st *senderState) behind(after string, limit int, now time.Time) []SecondaryStatus {
 	var late []*job
 	for j := range st.allJobs() {
 		if j.isBehind(now) {
@@ -234,46 +236,46 @@ func (st *senderState) behind(after string, limit int, now time.Time) []Place {
 	}
 	keys := make(map[*job]string, len(late))
 	for _, j := range late {
-		keys[j] = Place{Zone: j.apex.String(), Secondary: j.to.String()}.Key()
+		keys[j] = SecondaryStatus{Zone: j.apex.String(), Secondary: j.to.String()}.Key()
 	}
 	late = slices.DeleteFunc(late, func(j *job) bool { return keys[j] <= after })
 	slices.SortFunc(late, func(a, b *job) int { return cmp.Compare(keys[a], keys[b]) })
-	out := []Place{}
+	out := []SecondaryStatus{}
 	for _, j := range late[:min(len(late), limit)] {
-		out = append(out, j.place())
+		out = append(out, j.secondaryStatus())
 	}
 	return out
 }
 
-// Tally summarizes which secondaries are behind.
-type Tally struct {
-	Late   []Late         // those with the most zones first
-	Causes map[string]int // number of zones behind, counted per secondary, by Cause; contains all causes on the leader and none on other nodes
+// LagSummary summarizes which secondaries are behind.
+type LagSummary struct {
+	Late   []LaggingSecondary // those with the most zones first
+	Causes map[string]int     // number of zones behind, counted per secondary, by Cause; contains all causes on the leader and none on other nodes
 
 	until time.Time // when to compute it again
 }
 
 // Tally returns the summary of the leader; it is empty on other nodes. The result may be up to
-// longTallyAge old. It is cheap enough for each status request.
-func (s *Sender) Tally() Tally {
+// longSummaryAge old. It is cheap enough for each status request.
+func (s *Sender) Tally() LagSummary {
 	now := time.Now()
 	if t := s.tally.Load(); t != nil && now.Before(t.until) {
 		return *t
 	}
-	done := make(chan Tally, 1)
+	done := make(chan LagSummary, 1)
 	select {
-	case s.tasks <- func(st *senderState) { done <- st.tallyBehind(now) }:
+	case s.tasks <- func(st *senderState) { done <- st.summarizeLag(now) }:
 		t := <-done
 		s.tally.Store(&t)
 		return t
 	case <-s.ctx.Done():
-		return Tally{} // the Sender is closed
+		return LagSummary{} // the Sender is closed
 	}
 }
 
-func (st *senderState) tallyBehind(now time.Time) (t Tally) {
-	if t.until = now.Add(tallyAge); st.jobCount() > fewJobs {
-		t.until = now.Add(longTallyAge)
+func (st *senderState) summarizeLag(now time.Time) (t LagSummary) {
+	if t.until = now.Add(summaryAge); st.jobCount() > fewJobs {
+		t.until = now.Add(longSummaryAge)
 	}
 	if !st.leading {
 		return t
@@ -282,12 +284,12 @@ func (st *senderState) tallyBehind(now time.Time) (t Tally) {
 	for _, text := range causeTexts {
 		t.Causes[text] = 0
 	}
-	type some struct {
+	type zonesBehind struct {
 		zones int
 		first []record.Name
 		worst *job
 	}
-	all := map[Target]*some{}
+	all := map[Target]*zonesBehind{}
 	for j := range st.allJobs() {
 		if !j.isBehind(now) {
 			continue
@@ -295,7 +297,7 @@ func (st *senderState) tallyBehind(now time.Time) (t Tally) {
 		t.Causes[j.status.cause.String()]++
 		l := all[j.to]
 		if l == nil {
-			l = &some{worst: j}
+			l = &zonesBehind{worst: j}
 			all[j.to] = l
 		}
 		if l.zones++; j.behindSince.Before(l.worst.behindSince) {
@@ -307,14 +309,14 @@ func (st *senderState) tallyBehind(now time.Time) (t Tally) {
 		}
 	}
 	for to, l := range all {
-		late := Late{Secondary: to.String(), Zones: l.zones, Since: l.worst.behindSince.UTC(), Why: l.worst.status.text(l.worst)}
+		late := LaggingSecondary{Secondary: to.String(), Zones: l.zones, Since: l.worst.behindSince.UTC(), Why: l.worst.status.text(l.worst)}
 		_, late.More = st.deferred.ByAddress[to.Addr]
 		for _, apex := range l.first {
 			late.First = append(late.First, apex.String())
 		}
 		t.Late = append(t.Late, late)
 	}
-	slices.SortFunc(t.Late, func(a, b Late) int {
+	slices.SortFunc(t.Late, func(a, b LaggingSecondary) int {
 		return cmp.Or(cmp.Compare(b.Zones, a.Zones), cmp.Compare(a.Secondary, b.Secondary))
 	})
 	t.Late = t.Late[:min(len(t.Late), maxLate)]

@@ -83,7 +83,7 @@ func (st *senderState) schedule(j *job, next action, due time.Time) {
 func (st *senderState) runDueJobs(now time.Time) {
 	for _, l := range st.queues() {
 		for {
-			if due, any := l.due(); !any || due.After(now) {
+			if due, found := l.due(); !found || due.After(now) {
 				break
 			}
 			st.runJob(l.jobHeap[0], now)

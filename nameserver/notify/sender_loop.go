@@ -14,9 +14,10 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// senderState is owned by the goroutine of run.
+// senderState contains the jobs, queues and sockets of a Sender. Only the goroutine of run accesses
+// it.
 type senderState struct {
-	s              *Sender
+	sender         *Sender
 	leading        bool
 	electedAt      time.Time // when this node became the leader, even if it does not send yet
 	recentChanges  map[record.Name]recentChange
@@ -33,7 +34,7 @@ type senderState struct {
 	recheckedAt map[netip.AddrPort]time.Time // last call of recheckAddress
 
 	background    *sync.WaitGroup        // background tasks
-	notedIndex    uint64                 // log index up to which all changes are recorded
+	recordedIndex uint64                 // log index up to which all changes are recorded
 	lastIndex     uint64                 // log index at the last poll
 	polledAt      time.Time              // time of the last poll
 	jobsByAddress map[netip.AddrPort]int // number of jobs
@@ -72,7 +73,7 @@ type replyKey struct {
 
 func newState(s *Sender) *senderState {
 	return &senderState{
-		s: s, recentChanges: make(map[record.Name]recentChange), jobs: make(map[record.Name][]*job), pendingReplies: make(map[replyKey]*job),
+		sender: s, recentChanges: make(map[record.Name]recentChange), jobs: make(map[record.Name][]*job), pendingReplies: make(map[replyKey]*job),
 		replies: make(chan reply, 64), failing: make(map[netip.AddrPort]*addressHealth), servedResults: make(chan uint64, 1),
 		notifies: sendQueue{interval: notifyInterval}, repeats: sendQueue{interval: repeatInterval}, queries: sendQueue{interval: queryInterval}, recheckedAt: make(map[netip.AddrPort]time.Time),
 		background: new(sync.WaitGroup), jobsByAddress: make(map[netip.AddrPort]int), deferred: lag{All: noIndex}, lagReplies: make(chan *lag, 1), fallbackResults: make(chan fallbackResult, maxFallbacks),
@@ -90,8 +91,8 @@ func (s *Sender) run(ctx context.Context) {
 		}
 		st.background.Wait()
 	}()
-	look := scheduling.NewTicker(pollInterval)
-	defer look.Stop()
+	pollTicker := scheduling.NewTicker(pollInterval)
+	defer pollTicker.Stop()
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	for {
@@ -99,15 +100,15 @@ func (s *Sender) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-look.C:
+		case <-pollTicker.C:
 			st.poll(time.Now())
 			st.fetchLag(ctx, time.Now())
 		case <-s.wake:
 			st.takeChanges(time.Now())
 		case r := <-st.replies:
 			st.handleReply(r, time.Now())
-		case read := <-s.tasks:
-			read(st)
+		case task := <-s.tasks:
+			task(st)
 		case l := <-st.lagReplies:
 			if st.fetchingLag = false; l != nil && !st.leading {
 				st.previousLag = l
@@ -159,7 +160,7 @@ func (st *senderState) openSockets(ctx context.Context) {
 func (st *senderState) idleTime() time.Duration {
 	pause := time.Hour
 	for _, l := range st.queues() {
-		if due, any := l.due(); any {
+		if due, found := l.due(); found {
 			pause = min(pause, time.Until(due))
 		}
 	}
@@ -172,11 +173,11 @@ func (st *senderState) idleTime() time.Duration {
 // poll records new changes, detects changes of the leadership, and discards old entries.
 func (st *senderState) poll(now time.Time) {
 	st.takeChanges(now)
-	leading := st.s.options.Leading()
+	leading := st.sender.options.Leading()
 	if leading != st.leading {
-		st.s.mu.Lock()
-		st.s.leading = leading
-		st.s.mu.Unlock()
+		st.sender.mu.Lock()
+		st.sender.leading = leading
+		st.sender.mu.Unlock()
 	}
 	if !leading {
 		st.electedAt = time.Time{}
@@ -204,19 +205,19 @@ func (st *senderState) poll(now time.Time) {
 			delete(st.recentChanges, apex)
 		}
 	}
-	st.queries.interval = queryInterval / time.Duration(max(1, min(len(st.jobsByAddress), maxParallelPaces)))
+	st.queries.interval = queryInterval / time.Duration(max(1, min(len(st.jobsByAddress), maxParallelAddresses)))
 	st.resumeDeferred(now)
 	if now.Sub(st.polledAt) < pollInterval {
 		return
 	}
-	view := st.s.options.View()
+	view := st.sender.options.View()
 	defer view.Close()
-	st.notedIndex, st.lastIndex, st.polledAt = min(st.lastIndex, viewIndex(view)), viewIndex(view), now // changes are reported slightly later than a view shows them
+	st.recordedIndex, st.lastIndex, st.polledAt = min(st.lastIndex, viewIndex(view)), viewIndex(view), now // changes are reported slightly later than a view shows them
 }
 
 // hasApplied reports whether this node has applied all log entries before an index.
 func (st *senderState) hasApplied(index uint64) bool {
-	view := st.s.options.View()
+	view := st.sender.options.View()
 	defer view.Close()
 	return viewIndex(view)+1 >= index
 }
@@ -226,13 +227,13 @@ func (st *senderState) hasApplied(index uint64) bool {
 // checked.
 func (st *senderState) takeOver(now time.Time) {
 	from := st.previousLag
-	view := st.s.options.View()
-	_, journals := view.(journaled)
+	view := st.sender.options.View()
+	_, hasJournal := view.(journalReader)
 	view.Close()
 	if from == nil || !st.hasApplied(from.Unsent) { // unknown, or the cluster was recovered from an earlier state
 		from = &lag{Unsent: noIndex, Speculative: true}
 	}
-	if !journals {
+	if !hasJournal {
 		st.scheduleAll(now)
 		return
 	}
@@ -248,7 +249,7 @@ func (st *senderState) takeOver(now time.Time) {
 
 // takeChanges records changes reported by Changed, and schedules NOTIFYs on the leader.
 func (st *senderState) takeChanges(now time.Time) {
-	s := st.s
+	s := st.sender
 	s.mu.Lock()
 	if len(s.changed) == 0 && !s.moreChanged {
 		s.mu.Unlock()
@@ -261,21 +262,21 @@ func (st *senderState) takeChanges(now time.Time) {
 		if len(st.recentChanges) == maxRecent {
 			break // a journalScan finds the others
 		}
-		st.recentChanges[apex] = recentChange{now, st.notedIndex + 1}
+		st.recentChanges[apex] = recentChange{now, st.recordedIndex + 1}
 	}
 	if !st.leading {
 		return
 	}
 	st.scheduleZones(maps.Keys(changed), now)
 	if more {
-		st.deferred.All = min(st.deferred.All, st.notedIndex+1)
+		st.deferred.All = min(st.deferred.All, st.recordedIndex+1)
 	}
 }
 
 // scheduleAll schedules NOTIFYs for all zones. New changes still go first. It is used with views
 // that do not know the latest changes.
 func (st *senderState) scheduleAll(now time.Time) {
-	view := st.s.options.View()
+	view := st.sender.options.View()
 	defer view.Close()
 	due := now.Add(time.Duration(len(st.notifies.jobHeap)) * notifyInterval)
 	for zone := range view.Zones() {
@@ -285,7 +286,7 @@ func (st *senderState) scheduleAll(now time.Time) {
 
 // scheduleZones schedules NOTIFYs for some zones, starting immediately.
 func (st *senderState) scheduleZones(zones iter.Seq[record.Name], now time.Time) {
-	view := st.s.options.View()
+	view := st.sender.options.View()
 	defer view.Close()
 	due := now
 	for apex := range zones {
@@ -310,10 +311,10 @@ func (st *senderState) checkServed(ctx context.Context) {
 		}
 		ctx, cancel := context.WithTimeout(ctx, maxServedWait)
 		defer cancel()
-		view := st.s.options.View()
+		view := st.sender.options.View()
 		index := viewIndex(view)
 		view.Close()
-		st.s.options.Served(ctx, index)
+		st.sender.options.Served(ctx, index)
 		st.servedResults <- index // buffered: only one check runs at a time
 	})
 }

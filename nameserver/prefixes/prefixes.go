@@ -113,14 +113,14 @@ func (b *Builder[V]) Table() *Table[V] {
 	return newTable(b.v4, b.v6)
 }
 
-// Lists compiles two lists: addresses in yes get true, those in no get false. If both contain the
-// same prefix, no wins. Addresses in neither list get the value otherwise.
-func Lists(yes, no []netip.Prefix, otherwise bool) *Table[bool] {
+// FromLists compiles two lists: addresses in include get true, those in exclude get false. If both
+// contain the same prefix, exclude wins. Addresses in neither list get the value otherwise.
+func FromLists(include, exclude []netip.Prefix, otherwise bool) *Table[bool] {
 	var entries []Entry[bool]
-	for _, p := range yes {
+	for _, p := range include {
 		entries = append(entries, Entry[bool]{p, true})
 	}
-	for _, p := range no {
+	for _, p := range exclude {
 		entries = append(entries, Entry[bool]{p, false})
 	}
 	return New(entries, otherwise)
@@ -190,16 +190,16 @@ func (t *Table[V]) Of(a netip.Addr) V {
 	return ranges[i].value
 }
 
-// Around returns the value of an address, and the length of the shortest surrounding prefix in
-// which all addresses have this value. It neither allocates nor locks.
-func (t *Table[V]) Around(a netip.Addr) (value V, length int) {
+// LookupWithScope returns the value of an address, and the length of the shortest surrounding
+// prefix in which all addresses have this value. It neither allocates nor locks.
+func (t *Table[V]) LookupWithScope(a netip.Addr) (value V, length int) {
 	ranges, i, r := t.find(a)
 	if first := ranges[i]; i > 0 { // the preceding address has another value
 		lo, borrow := bits.Sub64(first.lo, 1, 0)
-		length = r.common(addrRange[V]{hi: first.hi - borrow, lo: lo}) + 1
+		length = r.commonBits(addrRange[V]{hi: first.hi - borrow, lo: lo}) + 1
 	}
 	if i+1 < len(ranges) {
-		length = max(length, r.common(ranges[i+1])+1)
+		length = max(length, r.commonBits(ranges[i+1])+1)
 	}
 	if a.Unmap().Is4() {
 		length = max(0, length-96)
@@ -207,8 +207,8 @@ func (t *Table[V]) Around(a netip.Addr) (value V, length int) {
 	return ranges[i].value, length
 }
 
-// common returns the number of leading bits that two addresses share.
-func (r addrRange[V]) common(o addrRange[V]) int {
+// commonBits returns the number of leading bits that two addresses share.
+func (r addrRange[V]) commonBits(o addrRange[V]) int {
 	if n := bits.LeadingZeros64(r.hi ^ o.hi); n < 64 {
 		return n
 	}

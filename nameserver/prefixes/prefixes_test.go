@@ -39,7 +39,7 @@ func TestPrefixTable(t *testing.T) {
 		{"IPv6", prefixes("2001:db8::/32"), prefixes("2001:db8:1::/48"), false, "2001:db8:2::1", true},
 		{"IPv6, longer", prefixes("2001:db8::/32"), prefixes("2001:db8:1::/48"), false, "2001:db8:1:ffff::1", false},
 	} {
-		if got := Lists(tt.yes, tt.no, tt.otherwise).Of(netip.MustParseAddr(tt.addr)); got != tt.want {
+		if got := FromLists(tt.yes, tt.no, tt.otherwise).Of(netip.MustParseAddr(tt.addr)); got != tt.want {
 			t.Errorf("%s: %s: got %v, want %v", tt.rule, tt.addr, got, tt.want)
 		}
 	}
@@ -62,7 +62,7 @@ func TestPrefixTableAgainstModel(t *testing.T) {
 			lists[i] = append(lists[i], netip.PrefixFrom(a, rnd.IntN(a.BitLen()+1)))
 		}
 		otherwise := rnd.IntN(2) == 0
-		table := Lists(lists[1], lists[0], otherwise)
+		table := FromLists(lists[1], lists[0], otherwise)
 		for range 50 {
 			a, want, longest := addr(), otherwise, -1
 			for i, list := range lists {
@@ -102,7 +102,7 @@ func TestAround(t *testing.T) {
 		table := b.Table()
 		at := rnd.IntN(256)
 		for _, a := range []netip.Addr{netip.AddrFrom4([4]byte{10, 0, 0, byte(at)}), netip.AddrFrom16([16]byte{0x20, 1, 0xd, 0xb8, 15: byte(at)})} {
-			got, length := table.Around(a)
+			got, length := table.LookupWithScope(a)
 			same := func(length int) bool {
 				low := a.BitLen() - length
 				if low > 8 {

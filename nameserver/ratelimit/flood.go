@@ -9,8 +9,8 @@ const (
 	// FloodMin is the number of useless packets from one prefix in an interval that make a flood:
 	// packets over the rate limit or that are not queries. No resolver sends that many.
 	FloodMin = 2500
-	// FloodLost is the number of packets that must have been lost in an interval, from any client,
-	// before a prefix is filtered.
+	// FloodLost is the number of packets that the kernel must have dropped in an interval, from any
+	// client, before a prefix is filtered.
 	FloodLost = 64
 	// floodPassRate: one in this many packets of a filtered prefix still passes. It must be a power
 	// of two.

@@ -25,8 +25,8 @@ type idleTracker struct {
 	slowed     map[*Ticker]struct{}
 }
 
-// RecordActivity reports a change of the store or of the leader. It costs two atomic loads, and more only for
-// the first change after an idle period.
+// RecordActivity reports a change of the store or of the leader. It costs two atomic loads, and
+// more only for the first change after an idle period.
 func RecordActivity() {
 	if !activity.changed.Load() {
 		activity.changed.Store(true)
@@ -39,7 +39,7 @@ func RecordActivity() {
 // nextWait returns the time until the next tick of t.
 func (p *idleTracker) nextWait(t *Ticker) time.Duration {
 	if t.interval >= idleInterval {
-		return Next(t.interval)
+		return UntilNextTick(t.interval)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -49,17 +49,17 @@ func (p *idleTracker) nextWait(t *Ticker) time.Duration {
 		p.lastChange = now
 	}
 	if now-p.lastChange < idleAfter {
-		return Next(t.interval)
+		return UntilNextTick(t.interval)
 	}
 	p.hasSlowed.Store(true)
 	if p.changed.Load() { // changes after this point see hasSlowed
-		return Next(t.interval)
+		return UntilNextTick(t.interval)
 	}
 	if p.slowed == nil {
 		p.slowed = make(map[*Ticker]struct{})
 	}
 	p.slowed[t] = struct{}{}
-	return Next(idleInterval)
+	return UntilNextTick(idleInterval)
 }
 
 // resume returns all tickers to their normal interval.
@@ -68,7 +68,7 @@ func (p *idleTracker) resume() {
 	defer p.mu.Unlock()
 	p.hasSlowed.Store(false)
 	for t := range p.slowed {
-		t.timer.Reset(Next(t.interval))
+		t.timer.Reset(UntilNextTick(t.interval))
 	}
 	clear(p.slowed)
 }

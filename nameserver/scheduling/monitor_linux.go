@@ -81,10 +81,10 @@ func waitsIn(function string, thread int, memory io.ReaderAt) bool {
 	}
 	var words [monitorDepth / unsafe.Sizeof(uintptr(0))]uintptr
 	_, _ = memory.ReadAt(unsafe.Slice((*byte)(unsafe.Pointer(&words)), unsafe.Sizeof(words)), int64(stack)) // words after the end of the stack remain 0
-	for _, back := range words {
-		for frames, more := runtime.CallersFrames([]uintptr{back}), true; more; {
+	for _, returnAddr := range words {
+		for frames, more := runtime.CallersFrames([]uintptr{returnAddr}), true; more; {
 			var f runtime.Frame
-			if f, more = frames.Next(); f.Function == function && back > f.Entry {
+			if f, more = frames.Next(); f.Function == function && returnAddr > f.Entry {
 				return true
 			}
 		}

@@ -12,9 +12,9 @@ import (
 // epoch is the reference time for all ticks.
 var epoch = time.Now()
 
-// Next returns the time until the next common tick with the given interval. It is at least a
-// quarter of the interval, so that no tick occurs twice.
-func Next(interval time.Duration) time.Duration {
+// UntilNextTick returns the time until the next common tick with the given interval. It is at least
+// a quarter of the interval, so that no tick occurs twice.
+func UntilNextTick(interval time.Duration) time.Duration {
 	wait := interval - time.Since(epoch)%interval
 	if wait < interval/4 {
 		wait += interval
@@ -22,8 +22,8 @@ func Next(interval time.Duration) time.Duration {
 	return wait
 }
 
-// Ticker is like time.Ticker, but ticks at the common moments of Next, and less often while the
-// node is idle (see Stir). Ticks that are not received are dropped.
+// Ticker is like time.Ticker, but ticks at the common moments of UntilNextTick, and less often
+// while the node is idle (see RecordActivity). Ticks that are not received are dropped.
 type Ticker struct {
 	C        <-chan time.Time
 	interval time.Duration
@@ -33,7 +33,7 @@ type Ticker struct {
 
 // NewTicker returns a ticker that runs until Stop.
 func NewTicker(interval time.Duration) *Ticker {
-	return newTicker(interval, Next(interval))
+	return newTicker(interval, UntilNextTick(interval))
 }
 
 func newTicker(interval, first time.Duration) *Ticker {

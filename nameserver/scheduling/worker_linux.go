@@ -16,12 +16,12 @@ const (
 	workerSlack = 50_000
 )
 
-// Worker locks the calling goroutine to its thread, which ends with the goroutine, and gives the
-// thread priority over others of the node. It requests a short slice, which needs no permission,
-// and adds nice to its nice value, which requires CAP_SYS_NICE or RLIMIT_NICE (systemd:
+// PrioritizeWorker locks the calling goroutine to its thread, which ends with the goroutine, and
+// gives the thread priority over others of the node. It requests a short slice, which needs no
+// permission, and adds nice to its nice value, which requires CAP_SYS_NICE or RLIMIT_NICE (systemd:
 // LimitNICE=). New threads do not inherit this. A thread with another scheduling policy, such as a
 // real-time policy, keeps it. If nice is not negative, the priority does not change.
-func Worker(nice int) (preference Preference) {
+func PrioritizeWorker(nice int) (preference Preference) {
 	runtime.LockOSThread()                                       // never unlocked, so that no other goroutine gets a thread with priority
 	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, workerSlack, 0, 0, 0) // the thread may have inherited the slack of Go's monitor
 	if nice >= 0 {

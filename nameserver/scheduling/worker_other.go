@@ -2,5 +2,5 @@
 
 package scheduling
 
-// Worker does nothing on this system.
-func Worker(int) Preference { return Preference{} }
+// PrioritizeWorker does nothing on this system.
+func PrioritizeWorker(int) Preference { return Preference{} }

@@ -5,11 +5,11 @@ import (
 	"syscall"
 )
 
-// GiveWay lets other goroutines and threads run. A worker that wakes up for a query has priority,
+// Yield lets other goroutines and threads run. A worker that wakes up for a query has priority,
 // but the kernel only considers this at wakeup. If the worker does not get the CPU then, it waits
 // for the next timer tick (4 ms at HZ 250) while this thread computes, even if another core is
 // idle. Without waiting threads this costs less than a microsecond.
-func GiveWay() {
+func Yield() {
 	runtime.Gosched()
 	_, _, _ = syscall.RawSyscall(syscall.SYS_SCHED_YIELD, 0, 0, 0)
 }

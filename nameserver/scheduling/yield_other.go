@@ -4,5 +4,5 @@ package scheduling
 
 import "runtime"
 
-// GiveWay lets other goroutines run, and leaves threads to the system.
-func GiveWay() { runtime.Gosched() }
+// Yield lets other goroutines run, and leaves threads to the system.
+func Yield() { runtime.Gosched() }

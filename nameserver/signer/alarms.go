@@ -19,7 +19,8 @@ const (
 	alarmKinds
 )
 
-// alarms are the problems that this node found in zones. It is safe for concurrent use.
+// alarms holds the problems that this node found in signed zones, for the status and metrics. It is
+// safe for concurrent use.
 type alarms struct {
 	count  atomic.Int64 // lets callers skip the lock while there are no alarms
 	mu     sync.Mutex
@@ -69,8 +70,8 @@ func (a *alarms) zones(kind int) map[record.Name]bool {
 
 func (a *alarms) updateCount() {
 	n := 0
-	for _, of := range a.byKind {
-		n += len(of)
+	for _, item := range a.byKind {
+		n += len(item)
 	}
 	a.count.Store(int64(n))
 }
@@ -83,10 +84,10 @@ func (a *alarms) findings() (list []Finding, zones int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	named := make(map[record.Name]bool)
-	for kind, of := range a.byKind {
-		for apex, found := range of {
+	for kind, item := range a.byKind {
+		for apex, found := range item {
 			if kind == alarmRefusal && time.Since(found.at) > refusalAlarmTime {
-				delete(of, apex)
+				delete(item, apex)
 				continue
 			}
 			list, named[apex] = append(list, Finding{apex.String(), found.text}), true

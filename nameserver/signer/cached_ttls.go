@@ -16,9 +16,9 @@ import (
 // cached. It scans the zone and its journal, so it is called only when a step is about to be taken.
 func withCachedTTLs(f rollover.Facts, cfg *signingConfig, view *store.View) rollover.Facts {
 	content, apex := view.Content(cfg.zone.ID), cfg.zone.Apex
-	gone := removedTTLs(view, apex, f.Now)
-	f.ZoneTTL = max(f.ZoneTTL, scanZone(view, cfg.zone.ID).maxTTL, gone.Any)
-	f.KeyTTL = dnskeyCacheTTL(content, apex, cfg.state.publishesKeys(), f.KeyTTL, gone)
+	removedTTL := removedTTLs(view, apex, f.Now)
+	f.ZoneTTL = max(f.ZoneTTL, scanZone(view, cfg.zone.ID).maxTTL, removedTTL.Any)
+	f.KeyTTL = dnskeyCacheTTL(content, apex, cfg.state.publishesKeys(), f.KeyTTL, removedTTL)
 	return f
 }
 
@@ -29,13 +29,13 @@ func removedTTLs(view *store.View, apex record.Name, now int64) store.CachedTTLs
 
 // dnskeyCacheTTL returns for how many seconds resolvers may cache the DNSKEY RRset of a zone, or
 // its absence if the zone publishes none. ttl is the TTL that the signer gives this RRset.
-func dnskeyCacheTTL(c dnssec.Content, apex record.Name, published bool, ttl uint32, gone store.CachedTTLs) uint32 {
-	ttl = max(ttl, gone.DNSKEY)
+func dnskeyCacheTTL(c dnssec.Content, apex record.Name, published bool, ttl uint32, removedTTL store.CachedTTLs) uint32 {
+	ttl = max(ttl, removedTTL.DNSKEY)
 	if set := c.Get(apex.Key(), record.TypeDNSKEY); set != nil {
 		ttl = max(ttl, set.TTL())
 	}
 	if !published {
-		ttl = max(ttl, negativeTTL(c, apex), gone.None)
+		ttl = max(ttl, negativeTTL(c, apex), removedTTL.None)
 	}
 	return ttl
 }
@@ -54,12 +54,12 @@ func negativeTTL(c dnssec.Content, apex record.Name) uint32 {
 // nsCacheTTL returns for how many seconds resolvers may use current or former NS records of a zone:
 // its own and, if the cluster has the parent zone, those of the delegation. For other parent zones,
 // the TTL is unknown.
-func nsCacheTTL(c dnssec.Content, view *store.View, apex record.Name, gone store.CachedTTLs) (ttl uint32) {
-	ttl = gone.NS
+func nsCacheTTL(c dnssec.Content, view *store.View, apex record.Name, removedTTL store.CachedTTLs) (ttl uint32) {
+	ttl = removedTTL.NS
 	if ns := c.Get(apex.Key(), record.TypeNS); ns != nil {
 		ttl = max(ttl, ns.TTL())
 	}
-	if d, here := localDelegation(view, apex); here {
+	if d, isLocal := localDelegation(view, apex); isLocal {
 		ttl = max(ttl, d.nsTTL)
 	}
 	return min(ttl, rollover.LongestTTL)
@@ -78,18 +78,19 @@ type previousTTLs struct {
 func (s *Signer) previousTTLs(z *store.PreviewedZone, published bool, now int64) previousTTLs {
 	view := s.options.View()
 	defer view.Close()
-	gone := removedTTLs(view, z.Apex, now)
+	removedTTL := removedTTLs(view, z.Apex, now)
 	return previousTTLs{
-		publishedKeys: published, keys: dnskeyCacheTTL(z, z.Apex, published, dnskeyTTL(z, z.Apex), gone),
-		zone: max(z.LongestTTL(), gone.Any), ns: nsCacheTTL(z, view, z.Apex, gone),
+		publishedKeys: published, keys: dnskeyCacheTTL(z, z.Apex, published, dnskeyTTL(z, z.Apex), removedTTL),
+		zone: max(z.LongestTTL(), removedTTL.Any), ns: nsCacheTTL(z, view, z.Apex, removedTTL),
 	}
 }
 
-// addPreviousServers adds the servers that an imported zone moved from to the rollover state.
-func (b previousTTLs) addPreviousServers(roll rollover.State, now int64) rollover.State {
-	keys := b.keys
-	if !b.publishedKeys { // the zone was loaded without its DNSKEY RRset: assume the usual TTL
+// addPreviousServers returns roll with the data that resolvers may have cached from the servers
+// that signed the zone before its keys were imported.
+func (p previousTTLs) addPreviousServers(roll rollover.State, now int64) rollover.State {
+	keys := p.keys
+	if !p.publishedKeys { // the zone was loaded without its DNSKEY RRset: assume the usual TTL
 		keys = max(keys, dnssec.DefaultKeyTTL)
 	}
-	return roll.Migrated(now, keys, b.zone, b.ns)
+	return roll.Migrated(now, keys, p.zone, p.ns)
 }

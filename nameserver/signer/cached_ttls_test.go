@@ -57,7 +57,7 @@ func TestRolloverWaitsForCachedTTLs(t *testing.T) {
 			}
 			n.do(soaOp(3600, 1))
 			n.do(soaOp(1, 1))
-			n.roll(signer.Which{ZSK: true})
+			n.roll(signer.RolloverRequest{ZSK: true})
 		}, "resign", time.Hour},
 		{"the DNSKEY RRset of an earlier period in which the zone was signed", func(n *node) {
 			n.do(soaOp(3600, 1))
@@ -67,12 +67,12 @@ func TestRolloverWaitsForCachedTTLs(t *testing.T) {
 			n.do(soaOp(1, 1))
 			n.do(n.policyOp(on))
 		}, "ask", time.Hour},
-		{"the DNSKEY RRset of the previous server", func(n *node) { n.importSignedZone(3600); n.roll(signer.Which{ZSK: true}) }, "resign", time.Hour},
-		{"the same, of a zone that was loaded without it", func(n *node) { n.importSignedZone(0); n.roll(signer.Which{ZSK: true}) }, "resign", time.Hour},
+		{"the DNSKEY RRset of the previous server", func(n *node) { n.importSignedZone(3600); n.roll(signer.RolloverRequest{ZSK: true}) }, "resign", time.Hour},
+		{"the same, of a zone that was loaded without it", func(n *node) { n.importSignedZone(0); n.roll(signer.RolloverRequest{ZSK: true}) }, "resign", time.Hour},
 		{"the NS records that lead to the previous server", func(n *node) {
 			n.do(record.Op{Kind: record.OpReplaceRRset, Owner: apex, Type: record.TypeNS, TTL: 7200, Data: [][]byte{[]byte("\x02ns\x06signed\x04test\x00")}})
 			n.importSignedZone(3600)
-			n.roll(signer.Which{ZSK: true})
+			n.roll(signer.RolloverRequest{ZSK: true})
 		}, "resign", 3 * time.Hour},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
@@ -89,7 +89,7 @@ func TestRolloverWaitsForCachedTTLs(t *testing.T) {
 	}
 }
 
-func (n *node) roll(which signer.Which) {
+func (n *node) roll(which signer.RolloverRequest) {
 	n.t.Helper()
 	if err := n.signer.Roll(n.t.Context(), apex, which); err != nil {
 		n.t.Fatal(err)

@@ -28,11 +28,11 @@ func (s *Signer) Check(apex record.Name) (Report, error) {
 	out := Report{Zone: zone.Apex.String(), Serial: zone.Serial}
 	out.Signatures, out.Problems = validator.Verify(view.Content(zone.ID), zone.Apex, s.now().UnixNano(), maxReportedProblems)
 	if out.Signatures > 0 {
-		for _, below := range undelegated(view, zone) {
-			out.Problems = append(out.Problems, below+" is served as a separate zone, but "+out.Zone+" has no NS records for it: validating resolvers reject it")
+		for _, child := range undelegatedChildren(view, zone) {
+			out.Problems = append(out.Problems, child+" is served as a separate zone, but "+out.Zone+" has no NS records for it: validating resolvers reject it")
 		}
-		for _, below := range keyless(view, zone) {
-			out.Problems = append(out.Problems, below+" is unsigned, but "+out.Zone+" has a DS for it: validating resolvers reject it")
+		for _, child := range unsignedChildrenWithDS(view, zone) {
+			out.Problems = append(out.Problems, child+" is unsigned, but "+out.Zone+" has a DS for it: validating resolvers reject it")
 		}
 	}
 	return out, nil

@@ -8,11 +8,11 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// maxListed limits the child zones and faults that are listed for one zone.
+// maxListed limits the child zones and validation errors that are listed for one zone.
 const maxListed = 10
 
 // findChildZones returns up to maxListed direct child zones on this cluster for which matches
-// returns true. key is the key of the child's apex.
+// returns true. key is the store key of the child's apex.
 func findChildZones(view *store.View, parent record.Zone, matches func(content dnssec.Content, zone record.Zone, key []byte) bool) (list []string) {
 	content, apex := view.Content(parent.ID), parent.Apex.Key()
 	var previous []byte
@@ -31,11 +31,11 @@ func findChildZones(view *store.View, parent record.Zone, matches func(content d
 	return list
 }
 
-// undelegated returns the direct child zones that have no NS records in the signed parent zone.
-// Other resolvers find them anyway, since both zones have the same name servers. For validating
-// resolvers, the parent proves that the child does not exist, so they reject its responses (RFC
-// 4035 section 5.2).
-func undelegated(view *store.View, parent record.Zone) []string {
+// undelegatedChildren returns the direct child zones that have no NS records in the signed parent
+// zone. Other resolvers find them anyway, since both zones have the same name servers. For
+// validating resolvers, the parent proves that the child does not exist, so they reject its
+// responses (RFC 4035 section 5.2).
+func undelegatedChildren(view *store.View, parent record.Zone) []string {
 	parentLen := len(parent.Apex.Key())
 	return findChildZones(view, parent, func(content dnssec.Content, _ record.Zone, key []byte) bool {
 		for len(key) > parentLen && content.Get(key, record.TypeNS) == nil {
@@ -45,9 +45,9 @@ func undelegated(view *store.View, parent record.Zone) []string {
 	})
 }
 
-// keyless returns the direct child zones that have a DS in the parent zone, but neither publish
-// keys nor have signing enabled. Validating resolvers reject all their responses.
-func keyless(view *store.View, parent record.Zone) []string {
+// unsignedChildrenWithDS returns the direct child zones that have a DS in the parent zone, but
+// neither publish keys nor have signing enabled. Validating resolvers reject all their responses.
+func unsignedChildrenWithDS(view *store.View, parent record.Zone) []string {
 	return findChildZones(view, parent, func(content dnssec.Content, zone record.Zone, key []byte) bool {
 		return hasSupportedDS(content.Get(key, record.TypeDS)) && view.ZoneSetting(zone.Apex, record.ZoneDNSSEC) == nil && len(dnskeys(view.Content(zone.ID), zone.Apex)) == 0
 	})

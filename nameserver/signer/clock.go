@@ -31,10 +31,10 @@ func (s *Signer) now() time.Time {
 		return now
 	}
 	select {
-	case <-s.compared:
+	case <-s.clocksCompared:
 	case <-s.ctx.Done():
 	case <-time.After(maxClockWait):
-		s.markCompared()
+		s.markClocksCompared()
 	}
 	return s.nowOrLocal()
 }
@@ -62,7 +62,7 @@ func (s *Signer) compareClocks() {
 		if ahead, ok := s.options.Ahead(s.ctx); ok {
 			local := time.Now()
 			s.clock.Store(&clockReading{local: local, cluster: local.Round(0).Add(ahead)})
-			s.markCompared()
+			s.markClocksCompared()
 			wait = clockInterval
 			if isOff := ahead.Abs() > clockWarnOffset; isOff != warned {
 				if warned = isOff; isOff {

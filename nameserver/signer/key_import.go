@@ -70,7 +70,7 @@ func (s *Signer) Export(apex record.Name) (list []dnssec.Key, err error) {
 	if err != nil {
 		return nil, err
 	}
-	all, err := s.keyring.openAll(apex, &state, setting)
+	all, err := s.keyring.decryptAll(apex, &state, setting)
 	for _, k := range all {
 		if k != nil && k.Private != nil {
 			list = append(list, *k)
@@ -93,7 +93,7 @@ func dnskeys(c dnssec.Content, apex record.Name) (list [][]byte) {
 
 // adoptKeys returns the initial state of a zone that the cluster continues to sign with imported
 // keys. It fails if a published key is missing. ZSKs that did not sign the SOA, as in the middle of
-// a rollover, are removed as soon as no resolver needs them.
+// a rollover, are removed as soon as no resolver needs them. now is in Unix nanoseconds.
 func adoptKeys(z *store.PreviewedZone, imported *State, published [][]byte, now int64) (State, error) {
 	importedKeys := publicKeys(imported, z.ZoneSetting)
 	var missing []string
@@ -105,16 +105,16 @@ func adoptKeys(z *store.PreviewedZone, imported *State, published [][]byte, now 
 	if len(missing) > 0 {
 		return State{}, refusalf("%v publishes keys that were not imported: %v; pass all keys to one `eider dnssec import`", z.Apex, missing)
 	}
-	var all, signs rollover.Set
+	var all, activeZSKs rollover.Set
 	signers := signersOf(z.Get(z.Apex.Key(), record.TypeSOA))
 	for _, k := range imported.Roll.Keys {
 		all |= 1 << k.ID
 		if d := importedKeys[k.ID]; k.ZSK && slices.Contains(signers, keyID{dnssec.KeyTag(d), dnssec.KeyAlgorithm(d)}) {
-			signs |= 1 << k.ID
+			activeZSKs |= 1 << k.ID
 		}
 	}
 	roll := rollover.Adopt(now/1e9, imported.Roll.Keys, imported.Roll.KSKs(all))
-	return State{Roll: roll.SignedBy(now/1e9, signs)}, nil
+	return State{Roll: roll.SignedBy(now/1e9, activeZSKs)}, nil
 }
 
 // keyID identifies the key of a signature (RFC 4034 section 3.1).

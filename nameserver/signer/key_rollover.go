@@ -16,13 +16,12 @@ import (
 )
 
 const (
-	// stepAuthor is the author of changes that the leader makes. Signing changes are attached to
-	// them.
+	// stepAuthor is the author of the changes that the signer proposes itself.
 	stepAuthor = "signer"
-	// proposeTime is the timeout of a proposal, long enough for an election.
-	proposeTime = 30 * time.Second
-	// destroyAfter is how long the signer keeps a key after resolvers stopped needing it.
-	destroyAfter = 30 * day
+	// proposeTimeout is the timeout of a proposal, long enough for an election.
+	proposeTimeout = 30 * time.Second
+	// unusedKeyRetention is how long the signer keeps a key after resolvers stopped needing it.
+	unusedKeyRetention = 30 * day
 )
 
 // errConcurrentChange is returned if another change modified the signing state in the meantime.
@@ -31,7 +30,7 @@ var errConcurrentChange = errors.New("the signing state was changed in the meant
 // errUnchanged is returned by functions passed to editState if there is nothing to change.
 var errUnchanged = errors.New("nothing to change")
 
-// rolloverFacts returns what the rollover rules need to know about a zone.
+// rolloverFacts returns the input of the rollover rules for a zone.
 func (s *Signer) rolloverFacts(cfg *signingConfig, view *store.View, now time.Time) rollover.Facts {
 	s.mu.Lock()
 	ttl := s.zoneScans[cfg.zone.Apex.Lower()].maxTTL
@@ -71,7 +70,7 @@ func (s *Signer) advanceRollover(cfg *signingConfig, view *store.View, p *zonePr
 		st, move = s.nextSignedState(cfg, withCachedTTLs(f, cfg, view), p.appliedIndex)
 	}
 	newChain := false
-	if want, configured := denials[cfg.policy.Denial]; configured && move == rollover.None && !st.Roll.Resigning() {
+	if want, configured := denialsByOption[cfg.policy.Denial]; configured && move == rollover.None && !st.Roll.Resigning() {
 		st.Chain, newChain = st.Chain.Next(want, true)
 	}
 	change := record.Change{Pre: []record.Precondition{{Kind: record.PreZoneSettingIs, Owner: cfg.zone.Apex, Type: record.ZoneSigning, Data: [][]byte{cfg.setting(record.ZoneSigning)}}}}
@@ -105,7 +104,7 @@ func (s *Signer) advanceRollover(cfg *signingConfig, view *store.View, p *zonePr
 		change.By = stepAuthor
 		err = s.propose(s.ctx, change)
 	} else {
-		err = s.proposeStep(cfg.zone.Apex, nil, &change, restFactor)
+		err = s.proposeStep(cfg.zone.Apex, nil, &change, pauseFactor)
 	}
 	if errors.Is(err, errConcurrentChange) {
 		err = nil
@@ -114,7 +113,7 @@ func (s *Signer) advanceRollover(cfg *signingConfig, view *store.View, p *zonePr
 }
 
 // nextSignedState returns the next state of a zone whose signatures all match its current state. It
-// asks whether all nodes have applied the index since only if the result depends on it.
+// checks whether all nodes have applied the log index since, but only if the result depends on it.
 func (s *Signer) nextSignedState(cfg *signingConfig, f rollover.Facts, since uint64) (State, rollover.Move) {
 	f.Swept = true
 	st, move := nextState(cfg.state, f)
@@ -142,12 +141,12 @@ func (s *Signer) replaceZSKs(cfg *signingConfig, st *State, now time.Time) (ops 
 	return ops, nil
 }
 
-// removeUnusedKeys removes keys that have been unused for destroyAfter, and calls each for their
-// IDs.
+// removeUnusedKeys removes keys that have been unused for unusedKeyRetention, and calls each for
+// their IDs.
 func (s *State) removeUnusedKeys(now time.Time, each func(id uint8)) {
 	var kept []rollover.Key
 	for _, k := range s.Roll.Keys {
-		if k.Unused != 0 && now.Sub(time.Unix(k.Unused, 0)) > destroyAfter {
+		if k.Unused != 0 && now.Sub(time.Unix(k.Unused, 0)) > unusedKeyRetention {
 			each(k.ID)
 			continue
 		}
@@ -163,7 +162,7 @@ func (s *Signer) propose(ctx context.Context, c record.Change) error {
 
 // proposeChanges proposes changes and returns the first refusal.
 func (s *Signer) proposeChanges(ctx context.Context, changes []record.Change) error {
-	ctx, cancel := context.WithTimeout(ctx, proposeTime)
+	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
 	results, err := s.options.Propose(ctx, changes)
 	if err != nil {
@@ -207,14 +206,14 @@ func (s *Signer) editState(ctx context.Context, apex record.Name, fn func(cfg *s
 	}
 }
 
-// Which selects the keys to replace.
-type Which struct {
+// RolloverRequest selects the keys to replace.
+type RolloverRequest struct {
 	KSK, ZSK  bool
 	Algorithm uint8 // of the new keys; 0 keeps the algorithm of each key
 }
 
 // Roll starts a key rollover. The steps follow as soon as the rollover rules allow them.
-func (s *Signer) Roll(ctx context.Context, apex record.Name, which Which) error {
+func (s *Signer) Roll(ctx context.Context, apex record.Name, which RolloverRequest) error {
 	return s.editState(ctx, apex, func(cfg *signingConfig) (ops []record.Op, err error) {
 		if cfg.policy.Off {
 			return nil, refusalf("signing of %v is being disabled, so its keys cannot be replaced", apex)
@@ -251,7 +250,7 @@ func (s *Signer) Roll(ctx context.Context, apex record.Name, which Which) error 
 func (s *Signer) SawDS(ctx context.Context, apex record.Name, tags []uint16, ttl time.Duration) error {
 	return s.editState(ctx, apex, func(cfg *signingConfig) ([]record.Op, error) {
 		roll := &cfg.state.Roll
-		seen := Seen{TTL: uint32(ttl / time.Second), At: s.now().Unix(), Early: roll.AskedAt == 0 || roll.Want == 0 && roll.Ask != 0}
+		seen := ObservedDS{TTL: uint32(ttl / time.Second), At: s.now().Unix(), Early: roll.AskedAt == 0 || roll.Want == 0 && roll.Ask != 0}
 		public := publicKeys(&cfg.state, cfg.setting)
 		for _, tag := range tags {
 			var known []string

@@ -18,8 +18,8 @@ type Sealer interface {
 	Open(bound, sealed []byte) ([]byte, error)
 }
 
-// sealContext returns the additional data of the seal, which binds a private key to its zone and
-// DNSKEY.
+// sealContext returns the additional authenticated data of the encryption, which binds a private
+// key to its zone and DNSKEY.
 func sealContext(apex record.Name, dnskey []byte) []byte {
 	return append([]byte("eider zone key\n"+apex.Lower().String()+"\n"), dnskey...)
 }
@@ -59,9 +59,9 @@ func (r *keyring) verifier(dnskey []byte) *validator.Key {
 	return v
 }
 
-// seal returns the value of the setting that stores a key, with the private key encrypted as PKCS
-// #8.
-func (r *keyring) seal(apex record.Name, k *dnssec.Key) ([]byte, error) {
+// encrypt returns the value of the setting that stores a key, with the private key encrypted as
+// PKCS #8.
+func (r *keyring) encrypt(apex record.Name, k *dnssec.Key) ([]byte, error) {
 	private, err := k.MarshalPrivate()
 	if err != nil {
 		return nil, err
@@ -73,12 +73,12 @@ func (r *keyring) seal(apex record.Name, k *dnssec.Key) ([]byte, error) {
 	return record.AppendZoneKey(nil, k.DNSKEY, sealed), nil
 }
 
-// DoesNotOpen is part of the reason if a change is refused because a key cannot be decrypted, for
-// clients that receive only the text.
-const DoesNotOpen = "does not open"
+// UndecryptableKeyText is part of the reason if a change is refused because a key cannot be
+// decrypted, for clients that receive only the text.
+const UndecryptableKeyText = "does not open"
 
-// open decrypts a key from the value of its setting.
-func (r *keyring) open(apex record.Name, value []byte) (*dnssec.Key, error) {
+// decrypt decrypts a key from the value of its setting.
+func (r *keyring) decrypt(apex record.Name, value []byte) (*dnssec.Key, error) {
 	name := string(apex.Lower()) + "\x00" + string(value)
 	r.mu.Lock()
 	k := r.bySetting[name]
@@ -92,7 +92,7 @@ func (r *keyring) open(apex record.Name, value []byte) (*dnssec.Key, error) {
 	}
 	private, err := r.sealer.Open(sealContext(apex, dnskey), sealed)
 	if err != nil {
-		return nil, fmt.Errorf("key %d of %v %s: %w", dnssec.KeyTag(dnskey), apex, DoesNotOpen, err)
+		return nil, fmt.Errorf("key %d of %v %s: %w", dnssec.KeyTag(dnskey), apex, UndecryptableKeyText, err)
 	}
 	parsed, err := dnssec.ParsePrivate(dnskey, private)
 	if err != nil {
@@ -111,8 +111,8 @@ func (r *keyring) open(apex record.Name, value []byte) (*dnssec.Key, error) {
 // settingReader returns one setting of a zone.
 type settingReader func(record.ZoneSetting) []byte
 
-// openAll decrypts all keys of a zone. Keys of other signers have no private key.
-func (r *keyring) openAll(apex record.Name, s *State, setting settingReader) (all zoneKeys, err error) {
+// decryptAll decrypts all keys of a zone. Keys of other signers have no private key.
+func (r *keyring) decryptAll(apex record.Name, s *State, setting settingReader) (all zoneKeys, err error) {
 	for _, k := range s.Roll.Keys {
 		value := setting(record.ZoneKey + record.ZoneSetting(k.ID))
 		if value == nil {
@@ -123,7 +123,7 @@ func (r *keyring) openAll(apex record.Name, s *State, setting settingReader) (al
 			all[k.ID] = &dnssec.Key{DNSKEY: dnskey}
 			continue
 		}
-		if all[k.ID], err = r.open(apex, value); err != nil {
+		if all[k.ID], err = r.decrypt(apex, value); err != nil {
 			return all, err
 		}
 	}
@@ -160,7 +160,7 @@ func (r *keyring) generate(apex record.Name, s *State, k rollover.Key, setting s
 
 // addKey adds an existing key to the state of a zone.
 func (r *keyring) addKey(apex record.Name, s *State, k rollover.Key, key *dnssec.Key) (*dnssec.Key, rollover.Set, record.Op, error) {
-	sealed, err := r.seal(apex, key)
+	sealed, err := r.encrypt(apex, key)
 	if err != nil {
 		return nil, 0, record.Op{}, err
 	}

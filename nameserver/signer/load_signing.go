@@ -14,22 +14,23 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// A load that needs more signatures than one entry may have is signed in steps while it is open and
-// not served. Until then its commit is refused with record.CauseSigning, and the client retries.
-// The progress is not stored: the next leader receives the retries, too, and finds the signatures
-// that exist.
+// A load is the upload of a whole zone in several log entries, which is not served until it is
+// committed. If it needs more signatures than one entry may have, it is signed in steps while it is
+// open. Until then its commit is refused with record.CauseSigning, and the client retries. The
+// progress is not stored: the next leader receives the retries, too, and finds the signatures that
+// exist.
 
 // loadProgress is this leader's progress in signing an open load. Signer.mu guards all fields.
 type loadProgress struct {
-	content       uint32
-	paramsID      string         // the parameters that the walk uses (paramsID)
-	records       int            // received when the walk started
+	zoneID        uint32         // zone ID under which the load's records are stored
+	paramsID      string         // identifies the signing parameters of the current pass
+	records       int            // number of records when the pass started
 	reused        bool           // the signatures of unchanged RRsets were copied from the served zone
 	reusePosition []byte         // where to continue copying: the key of a name; nil at the start
-	position      []byte         // where to continue the walk
+	position      []byte         // where to continue the pass
 	recordsDone   int            // number of records before position
-	foundDue      bool           // the current walk found RRsets to sign
-	fullySigned   bool           // a walk found nothing to sign
+	foundDue      bool           // the current pass found RRsets to sign
+	fullySigned   bool           // a complete pass found nothing to sign
 	validation    zoneValidation // of the zone as the commit will publish it
 	done          bool           // the validation succeeded
 	requestedAt   time.Time      // when the commit was last proposed
@@ -46,9 +47,9 @@ const (
 	// loadPreviewInterval is the interval at which the commit of an unsigned load is previewed,
 	// since it may be refused for other reasons by now. All other changes wait for a preview.
 	loadPreviewInterval = 10 * time.Second
-	// loadStepRRsets is the number of RRsets signed in one step; larger than stepRRsets, since a
-	// client waits.
-	loadStepRRsets = 4 * stepRRsets
+	// rrsetsPerLoadStep is the number of RRsets signed in one step; larger than rrsetsPerStep,
+	// since a client waits.
+	rrsetsPerLoadStep = 4 * rrsetsPerStep
 	// maxLoadOps is the number of ops in one change: about 30 KB, so that two changes fit into an
 	// entry.
 	maxLoadOps = 200
@@ -68,7 +69,7 @@ func isLoadCommit(encoded []byte, id record.LoadID) bool {
 
 // findUnsignedCommit returns the index of the first change that commits a load which is still being
 // signed, and its progress as an error. at is len(changes) if there is none.
-func (s *Signer) findUnsignedCommit(changes [][]byte) (at int, why error) {
+func (s *Signer) findUnsignedCommit(changes [][]byte) (at int, reason error) {
 	view := s.options.View()
 	defer view.Close()
 	s.mu.Lock()
@@ -95,12 +96,12 @@ func (s *Signer) findUnsignedCommit(changes [][]byte) (at int, why error) {
 		}
 		l.requestedAt = time.Now()
 		if !l.done && l.requestedAt.Sub(l.previewedAt) < loadPreviewInterval {
-			at, why = i, l.progressError(open.Apex)
+			at, reason = i, l.progressError(open.Apex)
 		} else if !l.done {
 			l.previewedAt = l.requestedAt
 		}
 	}
-	return at, why
+	return at, reason
 }
 
 // hasDenial reports whether a load has NSEC or NSEC3 records, which only the signer adds.
@@ -112,14 +113,14 @@ func hasDenial(c dnssec.Content, apex record.Name) bool {
 // trackLoad starts to sign a load. The caller holds s.mu.
 func (s *Signer) trackLoad(open *store.OpenLoad) *loadProgress {
 	now := time.Now()
-	l := &loadProgress{content: open.ID, records: open.Records, requestedAt: now, previewedAt: now}
+	l := &loadProgress{zoneID: open.ID, records: open.Records, requestedAt: now, previewedAt: now}
 	s.loads[open.Load] = l
 	return l
 }
 
-// restart starts the walk from the beginning.
+// restart starts signing from the first name.
 func (l *loadProgress) restart(paramsID string, records int) {
-	*l = loadProgress{content: l.content, paramsID: paramsID, records: records, requestedAt: l.requestedAt, previewedAt: l.previewedAt}
+	*l = loadProgress{zoneID: l.zoneID, paramsID: paramsID, records: records, requestedAt: l.requestedAt, previewedAt: l.previewedAt}
 }
 
 // progressError returns the refusal for a commit that came too early.
@@ -153,13 +154,13 @@ func (s *Signer) signLoadFirst(change []byte) error {
 	return toRefusal(dnssec.ErrTooMany)
 }
 
-// loadState reports whether a content belongs to a load that is signed in steps, and whether it is
+// loadState reports whether a zone ID belongs to a load that is signed in steps, and whether it is
 // completely signed with these parameters.
-func (s *Signer) loadState(content uint32, params *dnssec.Zone) (isLoad, done bool) {
+func (s *Signer) loadState(zoneID uint32, params *dnssec.Zone) (isLoad, done bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, l := range s.loads {
-		if l.content == content {
+		if l.zoneID == zoneID {
 			return true, l.done && l.paramsID == paramsID(params)
 		}
 	}
@@ -238,7 +239,7 @@ func (s *Signer) signLoad(view *store.View, open *store.OpenLoad, l *loadProgres
 	if err != nil {
 		return false, err
 	}
-	keys, err := s.keyring.openAll(open.Apex, &cfg.state, cfg.setting)
+	keys, err := s.keyring.decryptAll(open.Apex, &cfg.state, cfg.setting)
 	if err != nil {
 		return false, err
 	}
@@ -271,7 +272,7 @@ func (s *Signer) signLoad(view *store.View, open *store.OpenLoad, l *loadProgres
 	}
 	now := s.now().UnixNano()
 	start := time.Now()
-	due, next := params.Due(content, position, now, loadStepRRsets)
+	due, next := params.Due(content, position, now, rrsetsPerLoadStep)
 	if len(due) > 0 {
 		ops, err := params.Sign(content, due, now, maxSignatures)
 		if err != nil {

@@ -14,36 +14,37 @@ import (
 const (
 	// pollInterval is the interval at which the leader checks for zones that need work.
 	pollInterval = 250 * time.Millisecond
-	// walksPerValidity is the number of walks over a zone during the validity of a signature: one a
-	// day for 31 days.
-	walksPerValidity = 31
-	// stepRRsets is the number of RRsets signed in one step, so that other changes wait only for
+	// scansPerValidity is the number of times a zone is searched for expiring signatures during
+	// their validity: once a day for 31 days.
+	scansPerValidity = 31
+	// rrsetsPerStep is the number of RRsets signed in one step, so that other changes wait only for
 	// milliseconds.
-	stepRRsets = 256
-	// restFactor is the pause after a step as a multiple of its duration, which leaves most of the
+	rrsetsPerStep = 256
+	// pauseFactor is the pause after a step as a multiple of its duration, which leaves most of the
 	// log and CPU time to other work.
-	restFactor = 3
+	pauseFactor = 3
 	// minRetryDelay is the pause after a failed step; it doubles up to maxRetryDelay. A failed step
-	// may take proposeTime, during which no other zone makes progress.
+	// may take proposeTimeout, during which no other zone makes progress.
 	minRetryDelay = time.Second
 	maxRetryDelay = time.Minute
-	// handOverInterval is the interval between attempts to transfer leadership, while this leader
-	// cannot decrypt all keys.
-	handOverInterval = 10 * time.Second
+	// leaderTransferInterval is the interval between attempts to transfer leadership, while this
+	// leader cannot decrypt all keys.
+	leaderTransferInterval = 10 * time.Second
 )
 
-// zoneProgress is the leader's progress with one zone. It is not stored: the next leader determines
-// what is due from the signatures.
+// zoneProgress is the leader's progress with one zone. The leader searches the zone in passes, in
+// canonical order, for RRsets that need new signatures. The progress is not stored: the next leader
+// determines what is due from the signatures.
 type zoneProgress struct {
-	settings          string        // the zone's settings for signing
-	settingsNumber    uint64        // store.View.Settings when settings was read
+	settings          string        // the stored values of ZoneDNSSEC and ZoneSigning
+	settingsVersion   uint64        // store.View.Settings when settings was read; changes with any setting
 	appliedIndex      uint64        // a log index at which settings applied already
-	contentID         uint32        // of the zone version that the walk covers
-	position          []byte        // where to continue the walk
-	foundDue          bool          // the current walk found RRsets to sign
-	fullySigned       bool          // a complete walk with these settings found nothing to sign
-	dueAt             time.Time     // reference time of the walk; constant until a walk finds nothing due
-	nextWalk          time.Time     // when to start the next walk
+	zoneID            uint32        // record.Zone.ID; changes when the whole zone is replaced
+	position          []byte        // where to continue the pass
+	foundDue          bool          // the current pass found RRsets to sign
+	fullySigned       bool          // a complete pass with these settings found nothing to sign
+	dueAt             time.Time     // reference time for expiration; constant until a pass finds nothing due
+	nextPass          time.Time     // when to start the next pass
 	retryDelay        time.Duration // after the last failed step
 	nextRolloverCheck time.Time     // when to check for the next rollover step
 }
@@ -54,7 +55,7 @@ const maxDueAge = 50 * time.Minute
 
 // isIdle reports whether nothing is scheduled for the zone yet.
 func (p *zoneProgress) isIdle(now time.Time) bool {
-	return now.Before(p.nextWalk) && (!p.fullySigned || now.Before(p.nextRolloverCheck))
+	return now.Before(p.nextPass) && (!p.fullySigned || now.Before(p.nextRolloverCheck))
 }
 
 // maintainZones renews signatures and advances key rollovers while this node is the leader.
@@ -73,8 +74,8 @@ func (s *Signer) maintainZones() {
 			s.clearLoads()
 			continue
 		}
-		if now := time.Now(); s.lockedZones.Load() > 0 && s.options.HandOver != nil && now.After(nextHandOver) {
-			nextHandOver = now.Add(handOverInterval)
+		if now := time.Now(); s.undecryptableZones.Load() > 0 && s.options.HandOver != nil && now.After(nextHandOver) {
+			nextHandOver = now.Add(leaderTransferInterval)
 			if err := s.options.HandOver(s.ctx); err != nil {
 				s.options.Log.Warn("failed to transfer leadership to a node that can decrypt all zone keys", slog.Any("err", err))
 			}
@@ -93,8 +94,8 @@ func (s *Signer) maintainZones() {
 			if err != nil && s.ctx.Err() == nil {
 				s.options.Log.Warn("failed to sign a zone; will retry", slog.String("zone", zone.Apex.String()), slog.Any("err", err))
 				p.retryDelay = min(max(2*p.retryDelay, minRetryDelay), maxRetryDelay)
-				p.nextWalk = time.Now().Add(p.retryDelay)
-				p.nextRolloverCheck = p.nextWalk
+				p.nextPass = time.Now().Add(p.retryDelay)
+				p.nextRolloverCheck = p.nextPass
 			} else if more {
 				p.retryDelay = 0
 			}
@@ -108,14 +109,14 @@ func (s *Signer) maintainZone(apex record.Name, p *zoneProgress) (more bool, err
 	view := s.options.View()
 	defer view.Close()
 	now, localNow := s.now(), time.Now() // pauses use the local monotonic clock
-	if p.settingsNumber == view.Settings() && p.isIdle(localNow) {
+	if p.settingsVersion == view.Settings() && p.isIdle(localNow) {
 		return false, nil
 	}
 	cfg, err := readSigningConfig(view, apex)
 	if settings := fmt.Sprintf("%s\x00%s", cfg.setting(record.ZoneDNSSEC), cfg.setting(record.ZoneSigning)); settings != p.settings {
 		*p = zoneProgress{settings: settings, appliedIndex: view.Index()}
 	}
-	p.settingsNumber = view.Settings()
+	p.settingsVersion = view.Settings()
 	switch {
 	case p.isIdle(localNow):
 		return false, nil
@@ -130,27 +131,27 @@ func (s *Signer) maintainZone(apex record.Name, p *zoneProgress) (more bool, err
 	case err != nil:
 		return false, err
 	case cfg.state.Ending || cfg.state.isFinished():
-		return true, s.proposeStep(apex, nil, nil, restFactor)
-	case p.fullySigned && localNow.Before(p.nextWalk): // an overdue walk takes precedence, since rollover checks may always be due
+		return true, s.proposeStep(apex, nil, nil, pauseFactor)
+	case p.fullySigned && localNow.Before(p.nextPass): // an overdue pass takes precedence, since rollover checks may always be due
 		return s.advanceRollover(&cfg, view, p)
 	}
-	keys, err := s.keyring.openAll(apex, &cfg.state, cfg.setting)
+	keys, err := s.keyring.decryptAll(apex, &cfg.state, cfg.setting)
 	if err != nil {
 		return false, err
 	}
-	if cfg.zone.ID != p.contentID {
-		p.contentID, p.position, p.foundDue, p.fullySigned = cfg.zone.ID, nil, false, false
+	if cfg.zone.ID != p.zoneID {
+		p.zoneID, p.position, p.foundDue, p.fullySigned = cfg.zone.ID, nil, false, false
 	}
 	content := view.Content(cfg.zone.ID)
 	params := signingParams(content, apex, cfg.policy, &cfg.state, &keys)
-	// During each walk over a large zone some signatures become due: with the current time, no walk
+	// During each pass over a large zone some signatures become due: with the current time, no pass
 	// would ever find nothing.
 	if age := now.Sub(p.dueAt); age < 0 || age > maxDueAge {
 		p.dueAt = now
 	}
-	due, next := params.Due(content, p.position, p.dueAt.UnixNano(), stepRRsets)
+	due, next := params.Due(content, p.position, p.dueAt.UnixNano(), rrsetsPerStep)
 	if len(due) > 0 {
-		pause := restFactor
+		pause := pauseFactor
 		if hasExpired(content, due, now) {
 			pause = 0 // resolvers reject the zone until this is done
 		}
@@ -164,26 +165,26 @@ func (s *Signer) maintainZone(apex record.Name, p *zoneProgress) (more bool, err
 		return true, nil
 	}
 	if p.fullySigned = !p.foundDue; p.fullySigned {
-		p.nextWalk, p.dueAt = localNow.Add(cfg.policy.validity()/walksPerValidity), time.Time{}
+		p.nextPass, p.dueAt = localNow.Add(cfg.policy.validity()/scansPerValidity), time.Time{}
 	}
 	p.foundDue = false
 	return !p.fullySigned, nil
 }
 
 // proposeStep proposes a change that increments the zone's serial, signs what is due and contains
-// the ops of change. Then it pauses for restFactor times the duration.
-func (s *Signer) proposeStep(apex record.Name, due []dnssec.Touched, change *record.Change, restFactor int) error {
+// the ops of change. Then it pauses for pauseFactor times the duration.
+func (s *Signer) proposeStep(apex record.Name, due []dnssec.Touched, change *record.Change, pauseFactor int) error {
 	if change == nil {
 		change = &record.Change{}
 	}
 	change.By = stepAuthor
 	change.Ops = append([]record.Op{{Kind: record.OpTouch, Owner: apex}}, change.Ops...)
 	start := time.Now()
-	s.setDue(apex, due)
-	defer s.setDue(apex, nil)
+	s.setDueRRsets(apex, due)
+	defer s.setDueRRsets(apex, nil)
 	if err := s.propose(s.ctx, *change); err != nil {
 		return err
 	}
-	s.sleep(time.Duration(restFactor) * time.Since(start))
+	s.sleep(time.Duration(pauseFactor) * time.Since(start))
 	return nil
 }

@@ -74,7 +74,7 @@ func (s *Signer) updateOtherSigners(z *store.PreviewedZone, p Policy, state *Sta
 	}
 	if !z.Whole && state.publishesKeys() && slices.ContainsFunc(z.Touched, isKeys) {
 		var more bool
-		if ops, more, err = state.followDNSKEYs(z, p, f); err != nil {
+		if ops, more, err = state.syncOtherSignersKeys(z, p, f); err != nil {
 			return nil, err
 		}
 		changed = changed || more
@@ -85,8 +85,9 @@ func (s *Signer) updateOtherSigners(z *store.PreviewedZone, p Policy, state *Sta
 	return ops, nil
 }
 
-// followDNSKEYs updates the state after a user added or removed DNSKEY records of other signers.
-func (s *State) followDNSKEYs(z *store.PreviewedZone, p Policy, f rollover.Facts) (ops []record.Op, changed bool, err error) {
+// syncOtherSignersKeys updates the state after a user added or removed DNSKEY records of other
+// signers.
+func (s *State) syncOtherSignersKeys(z *store.PreviewedZone, p Policy, f rollover.Facts) (ops []record.Op, changed bool, err error) {
 	var newKeys [][]byte
 	published, public, before := dnskeys(z, z.Apex), publicKeys(s, z.ZoneSetting), s.Roll.Published()
 	after := before
@@ -107,7 +108,7 @@ func (s *State) followDNSKEYs(z *store.PreviewedZone, p Policy, f rollover.Facts
 		return nil, false, refusalf("the keys of %v are managed by the cluster; if another provider signs the zone, too, specify its name server first: eider zone set %v dnssec=%v,%s=ADDR", z.Apex, z.Apex, p, multiSignerOption)
 	}
 	for _, d := range newKeys {
-		if alike := func(k rollover.Key) bool { return !k.Other && k.Algorithm == dnssec.KeyAlgorithm(d) }; !slices.ContainsFunc(s.Roll.Keys, alike) {
+		if sameAlgorithm := func(k rollover.Key) bool { return !k.Other && k.Algorithm == dnssec.KeyAlgorithm(d) }; !slices.ContainsFunc(s.Roll.Keys, sameAlgorithm) {
 			return nil, false, refusalf("key %d has algorithm %d, but the cluster signs %v with another one; all signers of a zone must use the same algorithm", dnssec.KeyTag(d), dnssec.KeyAlgorithm(d), z.Apex)
 		}
 	}
@@ -138,7 +139,7 @@ func (s *Signer) pollOtherSigners(apex record.Name) error {
 	ctx, cancel := context.WithTimeout(s.ctx, queryTimeout)
 	defer cancel()
 	at := s.now().Unix()
-	shown, ttl, err := parent.Keys(ctx, apex, servers)
+	published, ttl, err := parent.Keys(ctx, apex, servers)
 	if err != nil {
 		return err
 	}
@@ -147,17 +148,17 @@ func (s *Signer) pollOtherSigners(apex record.Name) error {
 			return nil, errUnchanged
 		}
 		var keys rollover.Set
-		strange, public := false, publicKeys(&cfg.state, cfg.setting)
-		for _, d := range shown {
+		hasUnknown, public := false, publicKeys(&cfg.state, cfg.setting)
+		for _, d := range published {
 			id := slices.IndexFunc(public[:], func(known []byte) bool { return string(known) == string(d) })
 			if id < 0 {
-				strange = true
+				hasUnknown = true
 			} else {
 				keys |= 1 << id
 			}
 		}
 		before := string(cfg.state.encode())
-		if cfg.state.Roll = cfg.state.Roll.ObserveOthers(at, keys, strange, ttl); string(cfg.state.encode()) == before {
+		if cfg.state.Roll = cfg.state.Roll.ObserveOthers(at, keys, hasUnknown, ttl); string(cfg.state.encode()) == before {
 			return nil, errUnchanged
 		}
 		return nil, nil
@@ -167,27 +168,27 @@ func (s *Signer) pollOtherSigners(apex record.Name) error {
 // hasUnknownKeys reports whether the cluster and the other signers do not publish all of each
 // other's keys yet.
 func (cfg *signingConfig) hasUnknownKeys() bool {
-	missing, strange := cfg.state.Roll.MissingKeys()
-	return missing != 0 || strange
+	missing, hasUnknown := cfg.state.Roll.MissingKeys()
+	return missing != 0 || hasUnknown
 }
 
-// Elsewhere is the status of a zone's other signers.
-type Elsewhere struct {
+// MultiSignerStatus is the status of a zone's other signers (RFC 8901).
+type MultiSignerStatus struct {
 	Missing []uint16 `json:"missing,omitempty"` // key tags of this cluster that they do not publish
 	Strange bool     `json:"strange,omitempty"` // they publish keys that the zone does not have here
-	// Trusted: resolvers accept every response, whichever signer sent it.
+	// Trusted reports whether resolvers accept every response, whichever signer sent it.
 	Trusted bool      `json:"trusted"`
 	From    time.Time `json:"from,omitzero"` // when Trusted will be true, if only time is missing
 }
 
-// otherSigners returns nil if there are none.
-func (cfg *signingConfig) otherSigners(f rollover.Facts) *Elsewhere {
+// multiSignerStatus returns nil if there are none.
+func (cfg *signingConfig) multiSignerStatus(f rollover.Facts) *MultiSignerStatus {
 	roll := cfg.state.withParentDS(f).Roll
 	if !roll.IsMultiSigner() {
 		return nil
 	}
-	missing, strange := roll.MissingKeys()
-	out := &Elsewhere{Strange: strange, Trusted: roll.Trusted(f)}
+	missing, hasUnknown := roll.MissingKeys()
+	out := &MultiSignerStatus{Strange: hasUnknown, Trusted: roll.Trusted(f)}
 	for id, dnskey := range publicKeys(&cfg.state, cfg.setting) {
 		if missing&(1<<id) != 0 {
 			out.Missing = append(out.Missing, dnssec.KeyTag(dnskey))

@@ -48,10 +48,10 @@ func TestMultiSigner(t *testing.T) {
 	t.Parallel()
 	n := open(t, true, 300)
 	otherKey, secondKey, ed25519Key := newKey(t, dnssec.ECDSAP256SHA256), newKey(t, dnssec.ECDSAP256SHA256), newKey(t, dnssec.ED25519)
-	refused := func(what, why string, ops ...record.Op) {
+	refused := func(what, reason string, ops ...record.Op) {
 		t.Helper()
-		if res := n.tryChange(ops...); res.Status != record.Refused || !strings.Contains(res.Reason, why) {
-			t.Errorf("%s: %v %q, want %q", what, res.Status, res.Reason, why)
+		if res := n.tryChange(ops...); res.Status != record.Refused || !strings.Contains(res.Reason, reason) {
+			t.Errorf("%s: %v %q, want %q", what, res.Status, res.Reason, reason)
 		}
 	}
 	multiSigner := ",multi-signer=" + refusingServer(t)

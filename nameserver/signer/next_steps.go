@@ -11,22 +11,22 @@ import (
 
 // Step is something that remains to be done for a signed zone.
 type Step struct {
-	Who  string `json:"who"`  // who takes the step, or when: ForYou, waiting, until or then
+	Who  string `json:"who"`  // who takes the step, or when: ByOperator, "waiting", "until" or "then"
 	What string `json:"what"` // one of the Step... constants, for programs
 	Text string `json:"text"` // for the command line
 	// Until is when waiting ends, if that is known.
 	Until time.Time `json:"until,omitzero"`
 }
 
-// ForYou is the value of Step.Who for steps of the operator.
-const ForYou = "you"
+// ByOperator is the value of Step.Who for steps of the operator.
+const ByOperator = "you"
 
 // Values of Step.What.
 const (
 	StepDelegate   = "delegate"   // a child zone on this cluster has no NS records in the zone
 	StepKeyless    = "keyless"    // a child zone has a DS, but no keys
 	StepExpired    = "expired"    // a signature has expired
-	StepDSAway     = "ds-away"    // the parent zone has a DS that matches no key
+	StepRemoveDS   = "ds-away"    // the parent zone has a DS that matches no key
 	StepSOAExpire  = "soa-expire" // secondaries may serve expired signatures
 	StepIterations = "iterations" // NSEC3 iterations that some resolvers do not accept
 	StepFailed     = "failed"     // this node cannot sign the zone
@@ -34,7 +34,7 @@ const (
 	StepCaches     = "caches"     // cached data has to expire in resolvers
 	StepNodes      = "nodes"      // nodes have to catch up
 	StepParent     = "parent"     // the cluster updates the DS in its own parent zone
-	StepAbove      = "above"      // the parent zone on this cluster has no NS records for the zone
+	StepParentNS   = "above"      // the parent zone on this cluster has no NS records for the zone
 	StepDS         = "ds"         // the parent zone needs another DS
 	StepNoDS       = "no-ds"      // the parent zone has to remove the DS
 	StepKeys       = "keys"       // the next rollover step
@@ -52,30 +52,32 @@ func (l *stepList) add(who, what, format string, a ...any) {
 	l.steps = append(l.steps, Step{Who: who, What: what, Text: fmt.Sprintf(format, a...)})
 }
 
-func (l *stepList) operator(what, format string, a ...any) { l.add(ForYou, what, format, a...) }
-func (l *stepList) wait(what, format string, a ...any)     { l.add("waiting", what, format, a...) }
+func (l *stepList) addOperatorStep(what, format string, a ...any) {
+	l.add(ByOperator, what, format, a...)
+}
+func (l *stepList) addWait(what, format string, a ...any) { l.add("waiting", what, format, a...) }
 
 // Steps returns what remains to be done for the zone, in order.
 func (z *Status) Steps(now time.Time) []Step {
 	l := stepList{Status: z}
-	l.problems(now)
+	l.addProblems(now)
 	switch z.State {
 	case StateFailed:
-		l.operator(StepFailed, "%s", z.Error)
+		l.addOperatorStep(StepFailed, "%s", z.Error)
 		return l.steps
 	case StateSigning:
-		l.wait(StepSigning, "for the whole zone to be signed; until then it is served unsigned")
+		l.addWait(StepSigning, "for the whole zone to be signed; until then it is served unsigned")
 		return l.steps
 	case StateEnding:
-		l.wait(StepSigning, "for the signatures to be removed")
+		l.addWait(StepSigning, "for the signatures to be removed")
 		return l.steps
 	}
-	l.waiting()
-	if text := z.describeNextMove(); text != "" {
+	l.addRolloverWait()
+	if text := z.describeNextStep(); text != "" {
 		l.add("then", StepKeys, "%s", text)
 	}
 	if z.Elsewhere != nil {
-		l.otherSigners()
+		l.addMultiSignerSteps()
 	}
 	if z.State == StateLeaving {
 		l.add("then", StepUnsigned, "the zone is unsigned")
@@ -83,8 +85,10 @@ func (z *Status) Steps(now time.Time) []Step {
 	return l.steps
 }
 
-// Ended reports whether a signature of the zone has expired.
-func (z *Status) Ended(now time.Time) bool { return !z.Expires.IsZero() && z.Expires.Before(now) }
+// HasExpiredSignature reports whether a signature of the zone has expired.
+func (z *Status) HasExpiredSignature(now time.Time) bool {
+	return !z.Expires.IsZero() && z.Expires.Before(now)
+}
 
 // bogusNote returns the end of a sentence about a problem that makes the zone bogus.
 func (z *Status) bogusNote() string {
@@ -94,96 +98,96 @@ func (z *Status) bogusNote() string {
 	return ""
 }
 
-// problems adds what the operator has to fix regardless of rollovers.
-func (l *stepList) problems(now time.Time) {
+// addProblems adds what the operator has to fix regardless of rollovers.
+func (l *stepList) addProblems(now time.Time) {
 	for _, child := range l.Undelegated {
-		l.operator(StepDelegate, "in %s, add NS records for %s (eider zone edit %s): it is a separate zone, and validating resolvers reject it without a delegation", l.Zone, child, l.Zone)
+		l.addOperatorStep(StepDelegate, "in %s, add NS records for %s (eider zone edit %s): it is a separate zone, and validating resolvers reject it without a delegation", l.Zone, child, l.Zone)
 	}
 	for _, child := range l.Keyless {
-		l.operator(StepKeyless, "remove the DS of %s (eider record remove %s DS) or sign that zone (eider zone set %s dnssec=on): it is unsigned, so validating resolvers reject it", child, child, child)
+		l.addOperatorStep(StepKeyless, "remove the DS of %s (eider record remove %s DS) or sign that zone (eider zone set %s dnssec=on): it is unsigned, so validating resolvers reject it", child, child, child)
 	}
-	if l.Ended(now) {
-		l.operator(StepExpired, "find out why the signatures were not renewed: see `eider cluster status` and the log of the leader")
+	if l.HasExpiredSignature(now) {
+		l.addOperatorStep(StepExpired, "find out why the signatures were not renewed: see `eider cluster status` and the log of the leader")
 	}
 	if a := l.Above; a != nil && len(a.Others) > 0 {
 		reason := "they match no key of the zone"
 		if l.State == StateLeaving {
 			reason += ", and without other DS records resolvers would reject it"
 		}
-		l.operator(StepDSAway, "remove the DS records %s from %s (eider zone edit %s): %s", strings.Trim(fmt.Sprint(a.Others), "[]"), a.Zone, a.Zone, reason)
+		l.addOperatorStep(StepRemoveDS, "remove the DS records %s from %s (eider zone edit %s): %s", strings.Trim(fmt.Sprint(a.Others), "[]"), a.Zone, a.Zone, reason)
 	} else if l.WrongDS && a == nil && l.Waits != "parent" {
-		l.operator(StepDSAway, "have the parent zone remove each DS that `eider dnssec ds %s` does not list: it matches no key of the zone%s", l.Zone, l.bogusNote())
+		l.addOperatorStep(StepRemoveDS, "have the parent zone remove each DS that `eider dnssec ds %s` does not list: it matches no key of the zone%s", l.Zone, l.bogusNote())
 	}
 	if l.SOAExpire != 0 {
-		l.operator(StepSOAExpire, "reduce the EXPIRE value in the SOA of %s from %d to %d or less (eider zone edit %s): secondaries that cannot reach any node answer for that long, even with expired signatures", l.Zone, l.SOAExpire, l.LeastLeft, l.Zone)
+		l.addOperatorStep(StepSOAExpire, "reduce the EXPIRE value in the SOA of %s from %d to %d or less (eider zone edit %s): secondaries that cannot reach any node answer for that long, even with expired signatures", l.Zone, l.SOAExpire, l.LeastLeft, l.Zone)
 	}
 	if l.Iterations != 0 {
-		l.operator(StepIterations, "use NSEC3 without iterations (eider zone set %s dnssec=%s,nsec3; or nsec3-optout): the zone uses %d, and with more than %d some resolvers treat it as unsigned", l.Zone, l.Policy, l.Iterations, dnssec.MaxSafeIterations)
+		l.addOperatorStep(StepIterations, "use NSEC3 without iterations (eider zone set %s dnssec=%s,nsec3; or nsec3-optout): the zone uses %d, and with more than %d some resolvers treat it as unsigned", l.Zone, l.Policy, l.Iterations, dnssec.MaxSafeIterations)
 	}
 }
 
-// waiting adds what the next rollover step waits for.
-func (l *stepList) waiting() {
+// addRolloverWait adds what the next rollover step waits for.
+func (l *stepList) addRolloverWait() {
 	switch l.Waits {
 	case "caches":
-		l.wait(StepCaches, "until %s for cached data to expire in resolvers", formatTime(l.Until))
+		l.addWait(StepCaches, "until %s for cached data to expire in resolvers", formatTime(l.Until))
 		l.steps[len(l.steps)-1].Until = l.Until
 	case "nodes":
-		l.wait(StepNodes, "for all nodes to apply the last step; `eider cluster status` shows which are behind")
+		l.addWait(StepNodes, "for all nodes to apply the last step; `eider cluster status` shows which are behind")
 	case "signatures":
-		l.wait(StepSigning, "for the whole zone to be signed again")
+		l.addWait(StepSigning, "for the whole zone to be signed again")
 	case "parent":
-		l.parentDS()
+		l.addParentDSSteps()
 	}
 }
 
-// parentDS adds the steps for the DS in the parent zone.
-func (l *stepList) parentDS() {
+// addParentDSSteps adds the steps for the DS in the parent zone.
+func (l *stepList) addParentDSSteps() {
 	leaving := l.State == StateLeaving
 	switch a := l.Above; {
 	case a != nil && a.Lacks && !leaving:
-		l.operator(StepAbove, "in %s, add NS records for %s (eider zone edit %s); the DS is then added automatically", a.Zone, l.Zone, a.Zone)
+		l.addOperatorStep(StepParentNS, "in %s, add NS records for %s (eider zone edit %s); the DS is then added automatically", a.Zone, l.Zone, a.Zone)
 	case a != nil:
-		l.wait(StepParent, "for the DS in %s, which the cluster updates automatically", a.Zone)
+		l.addWait(StepParent, "for the DS in %s, which the cluster updates automatically", a.Zone)
 	case leaving && l.Looks:
-		l.operator(StepNoDS, "have the parent zone remove its DS; the cluster detects this automatically%s", l.bogusNote())
+		l.addOperatorStep(StepNoDS, "have the parent zone remove its DS; the cluster detects this automatically%s", l.bogusNote())
 	case leaving:
-		l.operator(StepNoDS, "have the parent zone remove its DS, wait until `dig DS %s` returns none, and confirm it: eider dnssec ds-seen %s none%s", l.Zone, l.Zone, l.bogusNote())
+		l.addOperatorStep(StepNoDS, "have the parent zone remove its DS, wait until `dig DS %s` returns none, and confirm it: eider dnssec ds-seen %s none%s", l.Zone, l.Zone, l.bogusNote())
 	case l.Looks:
-		l.operator(StepDS, "have the parent zone publish exactly the DS that `eider dnssec ds %s` lists; the cluster detects this automatically%s", l.Zone, l.bogusNote())
+		l.addOperatorStep(StepDS, "have the parent zone publish exactly the DS that `eider dnssec ds %s` lists; the cluster detects this automatically%s", l.Zone, l.bogusNote())
 	default:
-		l.operator(StepDS, "have the parent zone publish exactly the DS that `eider dnssec ds %s` lists, and confirm it: eider dnssec ds-seen %s %s%s", l.Zone, l.Zone, l.requestedTags(), l.bogusNote())
+		l.addOperatorStep(StepDS, "have the parent zone publish exactly the DS that `eider dnssec ds %s` lists, and confirm it: eider dnssec ds-seen %s %s%s", l.Zone, l.Zone, l.requestedTags(), l.bogusNote())
 	}
 }
 
-// otherSigners adds when resolvers may query this cluster, and when the other signers can be
+// addMultiSignerSteps adds when resolvers may query this cluster, and when the other signers can be
 // removed.
-func (l *stepList) otherSigners() {
+func (l *stepList) addMultiSignerSteps() {
 	e := l.Elsewhere
 	if len(e.Missing) > 0 {
-		l.operator(StepOthers, "have the other signers publish the keys of this cluster, too: `eider dnssec ds %s` lists their DNSKEY records", l.Zone)
+		l.addOperatorStep(StepOthers, "have the other signers publish the keys of this cluster, too: `eider dnssec ds %s` lists their DNSKEY records", l.Zone)
 	}
 	if e.Strange {
-		l.operator(StepOthers, "add the DNSKEY records that only the other signers publish: dig +noall +answer DNSKEY %s @ADDR | eider record add -f -", l.Zone)
+		l.addOperatorStep(StepOthers, "add the DNSKEY records that only the other signers publish: dig +noall +answer DNSKEY %s @ADDR | eider record add -f -", l.Zone)
 	}
 	switch {
 	case e.Trusted:
-		l.operator(StepOthers, "you can now add this cluster to the NS records of %s, there and in the parent zone", l.Zone)
+		l.addOperatorStep(StepOthers, "you can now add this cluster to the NS records of %s, there and in the parent zone", l.Zone)
 		l.add("then", StepOthers, "to continue without the other signers: remove them from the NS records, wait until the old records have expired everywhere (two days with most parent zones), and run: eider zone set %s dnssec=%s", l.Zone, withoutMultiSigner(l.Policy))
 	case !e.From.IsZero():
-		l.wait(StepOthers, "until %s: do not direct resolvers to this cluster before, they would reject its responses", formatTime(e.From))
+		l.addWait(StepOthers, "until %s: do not direct resolvers to this cluster before, they would reject its responses", formatTime(e.From))
 	default:
 		l.add("until", StepOthers, "then, do not direct resolvers to this cluster: they would reject its responses")
 	}
 }
 
-// moveTexts describes the rollover steps by the name of their rollover.Move.
-var moveTexts = map[string]string{
+// rolloverStepTexts describes the rollover steps by the name of their rollover.Move.
+var rolloverStepTexts = map[string]string{
 	"publish": "a new key is published", "resign": "the zone is signed with other keys", "ask": "another DS is requested from the parent zone (CDS)", "retire": "a key is removed",
 }
 
-// describeNextMove describes the next rollover step; "" if there is none.
-func (z *Status) describeNextMove() string {
+// describeNextStep describes the next rollover step; "" if there is none.
+func (z *Status) describeNextStep() string {
 	isFirstDS := !slices.ContainsFunc(z.Keys, func(k Key) bool { return k.Asked && !k.Other })
 	switch {
 	case z.Next == "ask" && z.State == StateLeaving:
@@ -193,7 +197,7 @@ func (z *Status) describeNextMove() string {
 	case z.Next == "resign" && z.State == StateLeaving:
 		return "its signatures are removed"
 	}
-	return moveTexts[z.Next]
+	return rolloverStepTexts[z.Next]
 }
 
 func (z *Status) requestedTags() string {
@@ -212,10 +216,10 @@ func withoutMultiSigner(policy string) string {
 	return strings.Join(options, ",")
 }
 
-// ForParent returns the keys for which the parent zone needs DS records. early means that it must
-// not have them yet, since resolvers still have the zone cached as unsigned (until Until, if
+// KeysForParent returns the keys for which the parent zone needs DS records. early means that it
+// must not have them yet, since resolvers still have the zone cached as unsigned (until Until, if
 // known).
-func (z *Status) ForParent() (keys []Key, early bool) {
+func (z *Status) KeysForParent() (keys []Key, early bool) {
 	ours := false
 	for _, k := range z.Keys {
 		if k.Asked {

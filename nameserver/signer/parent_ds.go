@@ -14,11 +14,12 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Above is the parent zone of a signed zone, if the cluster has both. The cluster updates the DS
-// there automatically.
-type Above struct {
+// LocalParent is the parent zone of a signed zone, if the cluster has both. The cluster updates the
+// DS there automatically.
+type LocalParent struct {
 	Zone string `json:"zone"`
-	// Lacks reports that it has no NS records for the signed zone, so that it cannot have a DS.
+	// Lacks reports that the parent has no NS records for the signed zone, so that it cannot have a
+	// DS.
 	Lacks bool `json:"lacks_ns,omitempty"`
 	// Others are the key tags of DS records there that match no key of the zone. The cluster did
 	// not create them and does not remove them.
@@ -28,7 +29,7 @@ type Above struct {
 // parentOff is the value of ZoneParent that disables polling and updating of the parent zone.
 const parentOff = "off"
 
-// delegation is what the parent zone contains about a signed zone.
+// delegation contains the NS and DS records for a signed zone in its parent zone.
 type delegation struct {
 	zone  record.Zone
 	nsTTL uint32 // TTL of the NS records in seconds
@@ -71,8 +72,8 @@ func localDelegation(view *store.View, apex record.Name) (d delegation, ok bool)
 // ones stay, too: with the others alone, resolvers would reject the zone.
 func (cfg *signingConfig) dsOps(d *delegation) (ops []record.Op) {
 	roll := &cfg.state.Roll
-	keys, strange := cfg.keysOfDS(d.ds)
-	if !d.hasNS || roll.AskedAt == 0 || keys == roll.Ask || roll.Ask == 0 && (strange || roll.Want != 0) {
+	keys, hasUnknown := cfg.keysOfDS(d.ds)
+	if !d.hasNS || roll.AskedAt == 0 || keys == roll.Ask || roll.Ask == 0 && (hasUnknown || roll.Want != 0) {
 		return nil
 	}
 	op := func(kind record.OpKind, ds []byte) {
@@ -97,8 +98,8 @@ func (cfg *signingConfig) dsOps(d *delegation) (ops []record.Op) {
 
 // parentVersion identifies the state of a zone and its parent zone in which the DS was up to date.
 type parentVersion struct {
-	content, serial uint32 // of the parent zone
-	signing         uint64 // hash of the signed zone's settings
+	zoneID, serial uint32 // of the parent zone
+	signing        uint64 // hash of the signed zone's settings
 }
 
 // syncParentDS updates the DS RRsets in the parent zones of this cluster while this node is the
@@ -133,7 +134,7 @@ func (s *Signer) syncParentDS() {
 		view.Close()
 		removeDeleted(unchanged, existing)
 		removeDeleted(logged, existing)
-		wait = max(wait, restFactor*time.Since(start))
+		wait = max(wait, pauseFactor*time.Since(start))
 		for apex, version := range due {
 			done, err := s.updateParentDS(apex)
 			if s.ctx.Err() != nil {
@@ -183,7 +184,7 @@ func (s *Signer) updateParentDS(apex record.Name) (done bool, err error) {
 		}
 		return false, err
 	}
-	seen := Seen{TTL: d.dsTTL}
+	seen := ObservedDS{TTL: d.dsTTL}
 	seen.Keys, seen.Strange = cfg.keysOfDS(d.ds)
 	requestedAt := cfg.state.Roll.AskedAt
 	if p := cfg.state.Parent; p != nil && !p.Early && p.Keys == seen.Keys && p.Strange == seen.Strange && p.TTL == seen.TTL && p.At >= requestedAt {
@@ -204,22 +205,22 @@ func (s *Signer) updateParentDS(apex record.Name) (done bool, err error) {
 // removeDSOps returns the op that removes the DS RRset from the parent zone after signing was
 // disabled by force: resolvers would reject the unsigned zone.
 func (cfg *signingConfig) removeDSOps(view *store.View) []record.Op {
-	d, here := localDelegation(view, cfg.zone.Apex)
-	if !here || len(d.ds) == 0 || !cfg.policy.Force || len(dnskeys(view.Content(cfg.zone.ID), cfg.zone.Apex)) > 0 {
+	d, isLocal := localDelegation(view, cfg.zone.Apex)
+	if !isLocal || len(d.ds) == 0 || !cfg.policy.Force || len(dnskeys(view.Content(cfg.zone.ID), cfg.zone.Apex)) > 0 {
 		return nil
 	}
 	return []record.Op{{Kind: record.OpRemoveRRset, Zone: d.zone.Apex, Owner: cfg.zone.Apex, Type: record.TypeDS}}
 }
 
 // parentStatus returns the parent zone as Status reports it.
-func parentStatus(view *store.View, cfg *signingConfig) *Above {
-	d, here := localDelegation(view, cfg.zone.Apex)
-	if !here {
+func parentStatus(view *store.View, cfg *signingConfig) *LocalParent {
+	d, isLocal := localDelegation(view, cfg.zone.Apex)
+	if !isLocal {
 		return nil
 	}
-	out := &Above{Zone: d.zone.Apex.String(), Lacks: !d.hasNS}
+	out := &LocalParent{Zone: d.zone.Apex.String(), Lacks: !d.hasNS}
 	for _, ds := range d.ds {
-		if _, strange := cfg.keysOfDS([][]byte{ds}); strange && len(ds) > 1 {
+		if _, hasUnknown := cfg.keysOfDS([][]byte{ds}); hasUnknown && len(ds) > 1 {
 			out.Others = append(out.Others, uint16(ds[0])<<8|uint16(ds[1]))
 		}
 	}

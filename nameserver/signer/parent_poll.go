@@ -62,7 +62,7 @@ const (
 	idlePollInterval = day
 )
 
-// poll is the schedule for one target.
+// poll is the schedule for querying the parent zone or the other signers of one zone.
 type poll struct {
 	requestedAt int64 // rollover.State.AskedAt when the schedule was created
 	interval    time.Duration
@@ -181,7 +181,7 @@ func (s *Signer) pollParent(apex record.Name) error {
 		return err
 	}
 	return s.editState(ctx, apex, func(cfg *signingConfig) ([]record.Op, error) {
-		seen := Seen{TTL: answer.TTL, At: at.Unix()}
+		seen := ObservedDS{TTL: answer.TTL, At: at.Unix()}
 		seen.Keys, seen.Strange = cfg.keysOfDS(answer.DS)
 		before := cfg.state.Roll.DS[len(cfg.state.Roll.DS)-1]
 		if p := cfg.state.Parent; p != nil && p.Keys == seen.Keys && p.Strange == seen.Strange && seen.TTL <= before.TTL && !cfg.awaitsParent() {
@@ -197,7 +197,7 @@ func (s *Signer) pollParent(apex record.Name) error {
 
 // keysOfDS returns the keys that match DS records, and whether there are records that match none.
 // Records that resolvers ignore do not count.
-func (cfg *signingConfig) keysOfDS(ds [][]byte) (keys rollover.Set, strange bool) {
+func (cfg *signingConfig) keysOfDS(ds [][]byte) (keys rollover.Set, hasUnknown bool) {
 	public := publicKeys(&cfg.state, cfg.setting)
 	for _, d := range dnssec.UsableDS(ds) {
 		found := false
@@ -206,7 +206,7 @@ func (cfg *signingConfig) keysOfDS(ds [][]byte) (keys rollover.Set, strange bool
 				keys, found = keys|1<<k.ID, true
 			}
 		}
-		strange = strange || !found
+		hasUnknown = hasUnknown || !found
 	}
-	return keys, strange
+	return keys, hasUnknown
 }

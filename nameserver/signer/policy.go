@@ -50,9 +50,10 @@ const (
 	// minValidity leaves 30 s to renew a signature after it is due. It is for test zones.
 	minValidity = time.Minute
 	maxValidity = 365 * day
-	// minZSK ensures that the keys of a month (destroyAfter) fit into the 16 slots of a zone.
-	minZSK = 3 * day
-	day    = 24 * time.Hour
+	// minZSKLifetime ensures that the keys of a month (unusedKeyRetention) fit into the 16 slots of
+	// a zone.
+	minZSKLifetime = 3 * day
+	day            = 24 * time.Hour
 )
 
 // PolicyHelp describes the text of a policy.
@@ -69,8 +70,8 @@ type algorithmOption struct {
 // algorithms are the supported algorithms for new keys.
 var algorithms = []algorithmOption{{"ecdsa", dnssec.ECDSAP256SHA256}, {"ed25519", dnssec.ED25519}}
 
-// denials are the types of denial of existence by their policy option.
-var denials = map[string]dnssec.Denial{"nsec": dnssec.NSEC, "nsec3": dnssec.NSEC3, "nsec3-optout": dnssec.OptOut}
+// denialsByOption are the types of denial of existence by their policy option.
+var denialsByOption = map[string]dnssec.Denial{"nsec": dnssec.NSEC, "nsec3": dnssec.NSEC3, "nsec3-optout": dnssec.OptOut}
 
 // ParseAlgorithm parses the name of an algorithm.
 func ParseAlgorithm(name string) (uint8, error) {
@@ -90,7 +91,7 @@ func ParsePolicy(text string) (Policy, error) {
 	for option := range strings.SplitSeq(text, ",") {
 		key, value, hasValue := strings.Cut(strings.ToLower(strings.TrimSpace(option)), "=")
 		algorithm, algorithmErr := ParseAlgorithm(key)
-		_, isDenial := denials[key]
+		_, isDenial := denialsByOption[key]
 		switch {
 		case key == "on" && !hasValue:
 			on = true
@@ -118,7 +119,7 @@ func ParsePolicy(text string) (Policy, error) {
 			p.Validity = int64(d / time.Second)
 		case key == "zsk" && hasValue:
 			d, err := parseDuration(value)
-			if err != nil || d < minZSK || d > 3650*day {
+			if err != nil || d < minZSKLifetime || d > 3650*day {
 				return Policy{}, fmt.Errorf("invalid key lifetime %.40q: expected for example zsk=90d, from 3d to 3650d", option)
 			}
 			p.ZSK = int64(d / time.Second)

@@ -8,11 +8,11 @@ func (p Policy) options() Policy {
 	return p
 }
 
-// Remembered returns the value that the setting ZoneDNSSEC gets when a user sets it to next. `off`
+// MergePolicy returns the value that the setting ZoneDNSSEC gets when a user sets it to next. `off`
 // without options keeps the options of the zone, since secondaries need as much time as before when
 // signing stops, and a later `on` without options restores them. setting returns the current
 // settings of the zone.
-func Remembered(next []byte, setting func(record.ZoneSetting) []byte) []byte {
+func MergePolicy(next []byte, setting func(record.ZoneSetting) []byte) []byte {
 	p, err := DecodePolicy(next)
 	if err != nil {
 		return next

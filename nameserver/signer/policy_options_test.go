@@ -33,7 +33,7 @@ func TestPolicyOptionsSurviveOff(t *testing.T) {
 		{"on for a zone that was never signed", "", "", "on", "on"},
 		{"off for a zone that was never signed", "", "", "off", "off"},
 	} {
-		got, err := DecodePolicy(Remembered(encoded(tt.next), func(n record.ZoneSetting) []byte {
+		got, err := DecodePolicy(MergePolicy(encoded(tt.next), func(n record.ZoneSetting) []byte {
 			switch had := encoded(tt.had); {
 			case n == record.ZoneDNSSEC:
 				return encoded(tt.has)

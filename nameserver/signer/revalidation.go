@@ -17,36 +17,36 @@ import (
 // are affected.
 
 const (
-	// revalidationNames is the number of names checked between two readings of the clock: about 2
-	// ms.
-	revalidationNames = 16
-	// revalidationTime is how long a node works at a time, and revalidationRest the pause
+	// revalidationBatchSize is the number of names checked between two readings of the clock: about
+	// 2 ms.
+	revalidationBatchSize = 16
+	// revalidationTime is how long a node works at a time, and revalidationPauseFactor the pause
 	// afterwards as a multiple of it. Together they limit the load to one hundredth of a CPU.
-	revalidationTime = 10 * time.Millisecond
-	revalidationRest = 99
+	revalidationTime        = 10 * time.Millisecond
+	revalidationPauseFactor = 99
 	// revalidationInterval is the shortest interval between two passes over all zones, and
-	// faultyZoneInterval between two passes over zones with known errors.
+	// invalidZoneInterval between two passes over zones with known errors.
 	revalidationInterval = 10 * time.Minute
-	faultyZoneInterval   = 10 * time.Second
+	invalidZoneInterval  = 10 * time.Second
 )
 
 // revalidation is the progress of a pass over all zones, or over those with known errors. The
 // latter have their own passes, so that the alarm for a small zone ends soon after it is fixed,
 // even if there are large zones.
 type revalidation struct {
-	faultyOnly bool
-	zones      []record.Zone // remaining ones
-	walk       validator.Walk
-	faults     []validator.Problem // the first errors of the current zone
-	more       int
-	next       time.Time // earliest start of the next pass
+	invalidOnly  bool
+	zones        []record.Zone // remaining ones
+	walk         validator.Walk
+	problems     []validator.Problem // the first errors of the current zone
+	moreProblems int                 // number of further errors
+	next         time.Time           // earliest start of the next pass
 }
 
 // revalidateZones runs while another node is the leader, or there is none. In a cluster of one node
 // it always runs.
 func (s *Signer) revalidateZones() {
-	r, faulty := revalidation{}, revalidation{faultyOnly: true}
-	for wait := time.Second; s.sleep(scheduling.Next(wait)); {
+	r, faulty := revalidation{}, revalidation{invalidOnly: true}
+	for wait := time.Second; s.sleep(scheduling.UntilNextTick(wait)); {
 		if wait = time.Second; s.options.Leading() && !(s.options.Alone != nil && s.options.Alone()) {
 			continue
 		}
@@ -55,7 +55,7 @@ func (s *Signer) revalidateZones() {
 			more = s.revalidateStep(&faulty)
 			more = s.revalidateStep(&r) || more
 		}
-		wait = max(wait, revalidationRest*time.Since(start))
+		wait = max(wait, revalidationPauseFactor*time.Since(start))
 	}
 }
 
@@ -81,20 +81,20 @@ func (s *Signer) revalidateStep(r *revalidation) bool {
 	}
 	type version struct{ content, serial uint32 }
 	check := validator.Zone{Content: view.Content(cfg.zone.ID), Apex: apex, Now: s.nowOrLocal().UnixNano(), DS: parentDS(view, apex), Lost: hasBrokenDS(view)}
-	good, faults, done := r.walk.Step(&check, version{cfg.zone.ID, cfg.zone.Serial}, revalidationNames)
+	good, problems, done := r.walk.Step(&check, version{cfg.zone.ID, cfg.zone.Serial}, revalidationBatchSize)
 	s.revalidated.Add(uint64(good))
-	for _, f := range faults {
-		if len(r.faults) < maxListed {
-			r.faults = append(r.faults, f)
+	for _, f := range problems {
+		if len(r.problems) < maxListed {
+			r.problems = append(r.problems, f)
 		} else {
-			r.more++
+			r.moreProblems++
 		}
 	}
-	if len(faults) > 0 {
-		s.reportFaults(apex, r)
+	if len(problems) > 0 {
+		s.reportProblems(apex, r)
 	}
 	if done {
-		if len(r.faults) == 0 && s.alarms.clear(alarmInvalid, apex) {
+		if len(r.problems) == 0 && s.alarms.clear(alarmInvalid, apex) {
 			s.options.Log.Info("signed zone validates again", slog.String("zone", apex.String()))
 		}
 		r.nextZone()
@@ -104,11 +104,11 @@ func (s *Signer) revalidateStep(r *revalidation) bool {
 
 // start begins a pass with the first zone.
 func (r *revalidation) start(s *Signer, view *store.View) {
-	if !r.faultyOnly {
+	if !r.invalidOnly {
 		r.zones, r.next = s.listSignedZones(view), time.Now().Add(revalidationInterval)
 		return
 	}
-	r.next = time.Now().Add(faultyZoneInterval)
+	r.next = time.Now().Add(invalidZoneInterval)
 	found := s.alarms.zones(alarmInvalid)
 	if len(found) == 0 {
 		return
@@ -126,17 +126,17 @@ func (r *revalidation) start(s *Signer, view *store.View) {
 
 // nextZone continues with the next zone.
 func (r *revalidation) nextZone() {
-	*r = revalidation{faultyOnly: r.faultyOnly, zones: r.zones[1:], next: r.next}
+	*r = revalidation{invalidOnly: r.invalidOnly, zones: r.zones[1:], next: r.next}
 }
 
-// reportFaults raises an alarm about the errors found in a zone so far.
-func (s *Signer) reportFaults(apex record.Name, r *revalidation) {
-	summary := summarize(r.faults)
-	if r.more > 0 {
-		summary = fmt.Sprintf("%s, and %d more", r.faults[0], len(r.faults)-1+r.more)
+// reportProblems raises an alarm about the errors found in a zone so far.
+func (s *Signer) reportProblems(apex record.Name, r *revalidation) {
+	summary := summarize(r.problems)
+	if r.moreProblems > 0 {
+		summary = fmt.Sprintf("%s, and %d more", r.problems[0], len(r.problems)-1+r.moreProblems)
 	}
 	text := fmt.Sprintf("resolvers reject responses for %v, or will soon: %s. `eider dnssec check %v -n NODE` lists all errors. ", apex, summary, apex)
-	if ds := r.faults[0]; ds.IsUnmatchedDS() {
+	if ds := r.problems[0]; ds.IsUnmatchedDS() {
 		text += fmt.Sprintf("To fix it, run `eider record remove %v DS`, or sign that zone", ds.Owner)
 	} else {
 		text += fmt.Sprintf("If only one node reports this, empty its data directory and start it again; if all do, run `eider zone set %v dnssec=on,validity=62d` to sign the whole zone again", apex)

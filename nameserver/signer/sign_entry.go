@@ -11,7 +11,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Limits for the signatures in one entry, since all other changes wait for it.
+// Limits for the signatures in one log entry, since all other changes wait for it.
 const (
 	// maxGroupSignatures is the limit for an entry of several changes: 10 ms of CPU time.
 	maxGroupSignatures = 500
@@ -29,9 +29,9 @@ var maxSignatures = MaxSignatures
 // *record.Refusal is final; after any other error the change may be retried, possibly with another
 // leader. Complete is called only by the goroutine that creates entries.
 func (s *Signer) Complete(changes [][]byte, now int64) (n int, more [][]byte, err error) {
-	at, why := s.findUnsignedCommit(changes)
+	at, reason := s.findUnsignedCommit(changes)
 	if changes = changes[:at]; at == 0 {
-		return 0, nil, why
+		return 0, nil, reason
 	}
 	for {
 		entry, err := s.options.Preview(changes, now)
@@ -186,7 +186,7 @@ func (s *Signer) signZone(z *store.PreviewedZone, now int64, limit int, single b
 		return nil, err
 	}
 	ops = append(ops, otherOps...)
-	keys, err := s.keyring.openAll(z.Apex, &state, settingsAfter(z.ZoneSetting, ops))
+	keys, err := s.keyring.decryptAll(z.Apex, &state, settingsAfter(z.ZoneSetting, ops))
 	if err != nil && z.Was == nil { // the keys are part of this change
 		err = refusalf("%v; the leader needs the `secret_file` with which they were encrypted", err)
 	}
@@ -194,7 +194,7 @@ func (s *Signer) signZone(z *store.PreviewedZone, now int64, limit int, single b
 		return nil, err
 	}
 	params := signingParams(z, z.Apex, policy, &state, &keys)
-	due := s.getDue(z.Apex)
+	due := s.dueRRsetsOf(z.Apex)
 	isLoad, signed := s.loadState(z.ID, &params)
 	switch {
 	case signed: // everything is signed except for what this change modifies

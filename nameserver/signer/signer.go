@@ -36,7 +36,7 @@ type Options struct {
 	// HandOver transfers leadership to a node that can decrypt the keys that this one cannot. It is
 	// nil if there is no other node.
 	HandOver func(ctx context.Context) error
-	// Ahead returns the offset of the majority's clocks to the local one; false if no node
+	// Ahead returns how far the clocks of the majority are ahead of the local one; false if no node
 	// responded. It is nil if there is no other node.
 	Ahead func(ctx context.Context) (time.Duration, bool)
 	// Alone reports whether this node is the only one, and therefore revalidates zones although it
@@ -61,13 +61,13 @@ type Signer struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
-	clock        atomic.Pointer[clockReading] // nil until the clocks have been compared
-	compared     chan struct{}                // closed when signatures no longer wait for that comparison
-	markCompared func()                       // closes compared
+	clock              atomic.Pointer[clockReading] // nil until the clocks have been compared
+	clocksCompared     chan struct{}                // closed when signatures no longer wait for that comparison
+	markClocksCompared func()                       // closes compared
 
-	signatureCount atomic.Uint64 // created since the start
-	signingTime    atomic.Int64  // spent on them, in nanoseconds
-	lockedZones    atomic.Int64  // number of zones whose keys this node cannot decrypt
+	signatureCount     atomic.Uint64 // created since the start
+	signingTime        atomic.Int64  // spent on them, in nanoseconds
+	undecryptableZones atomic.Int64  // number of zones whose keys this node cannot decrypt
 
 	policies settingCache[Policy] // by the stored value of the setting
 	states   settingCache[State]
@@ -76,13 +76,13 @@ type Signer struct {
 	bogusChanges atomic.Uint64 // refused since validating resolvers would reject the result
 	revalidated  atomic.Uint64 // number of signatures
 
-	mu              sync.Mutex
-	dueRRsets       map[record.Name][]dnssec.Touched // signed by the next entry that modifies the zone
-	loads           map[record.LoadID]*loadProgress  // open loads that are being signed
-	zoneScans       map[record.Name]zoneScan
-	signedZones     []record.Zone // zones with a policy when store.View.Settings was signedZonesAt
-	signedZonesAt   uint64
-	signedZonesRead bool
+	mu                 sync.Mutex
+	dueRRsets          map[record.Name][]dnssec.Touched // signed by the next entry that modifies the zone
+	loads              map[record.LoadID]*loadProgress  // open loads that are being signed
+	zoneScans          map[record.Name]zoneScan
+	signedZones        []record.Zone // cached list of the zones with a policy
+	signedZonesVersion uint64        // store.View.Settings when signedZones was read
+	signedZonesRead    bool
 }
 
 // Open starts a Signer, which runs until Close.
@@ -93,15 +93,15 @@ func Open(o Options) *Signer {
 	if o.Preview == nil {
 		o.Preview = o.Plan
 	}
-	s := &Signer{options: o, keyring: keyring{sealer: o.Secret}, dueRRsets: make(map[record.Name][]dnssec.Touched), loads: make(map[record.LoadID]*loadProgress), zoneScans: make(map[record.Name]zoneScan), compared: make(chan struct{})}
-	s.markCompared = sync.OnceFunc(func() { close(s.compared) })
+	s := &Signer{options: o, keyring: keyring{sealer: o.Secret}, dueRRsets: make(map[record.Name][]dnssec.Touched), loads: make(map[record.LoadID]*loadProgress), zoneScans: make(map[record.Name]zoneScan), clocksCompared: make(chan struct{})}
+	s.markClocksCompared = sync.OnceFunc(func() { close(s.clocksCompared) })
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.running.Go(s.maintainZones)
 	s.running.Go(s.scanZones)
 	if o.Ahead != nil {
 		s.running.Go(s.compareClocks)
 	} else {
-		s.markCompared()
+		s.markClocksCompared()
 	}
 	s.running.Go(s.pollServers)
 	s.running.Go(s.syncParentDS)
@@ -116,13 +116,13 @@ func (s *Signer) Close() {
 	s.running.Wait()
 }
 
-func (s *Signer) getDue(apex record.Name) []dnssec.Touched {
+func (s *Signer) dueRRsetsOf(apex record.Name) []dnssec.Touched {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.dueRRsets[apex.Lower()]
 }
 
-func (s *Signer) setDue(apex record.Name, due []dnssec.Touched) {
+func (s *Signer) setDueRRsets(apex record.Name, due []dnssec.Touched) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if due == nil {
@@ -136,8 +136,8 @@ func (s *Signer) setDue(apex record.Name, due []dnssec.Touched) {
 func (s *Signer) listSignedZones(view *store.View) []record.Zone {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if number := view.Settings(); !s.signedZonesRead || s.signedZonesAt != number {
-		s.signedZones, s.signedZonesAt, s.signedZonesRead = nil, number, true
+	if number := view.Settings(); !s.signedZonesRead || s.signedZonesVersion != number {
+		s.signedZones, s.signedZonesVersion, s.signedZonesRead = nil, number, true
 		for zone := range view.ZoneSettings(record.ZoneDNSSEC) {
 			s.signedZones = append(s.signedZones, zone)
 		}

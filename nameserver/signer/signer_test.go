@@ -309,7 +309,7 @@ func TestKeyRollover(t *testing.T) {
 		old := n.status().Keys[0].Tag
 		saw(old)
 		n.waitFor("secure", func() bool { st := n.status(); return st.Secure && st.Waits == "" })
-		if err := n.signer.Roll(t.Context(), apex, signer.Which{KSK: true, ZSK: true, Algorithm: dnssec.ED25519}); err != nil {
+		if err := n.signer.Roll(t.Context(), apex, signer.RolloverRequest{KSK: true, ZSK: true, Algorithm: dnssec.ED25519}); err != nil {
 			t.Fatal(err)
 		}
 		n.verify("rolling")
@@ -434,7 +434,7 @@ func TestStatusReportsBogusZone(t *testing.T) {
 		n.waitFor("a DS is requested", func() bool { return requestedTag(n.status()) == old })
 		saw(old)
 		n.waitFor("secure", is(false))
-		if err := n.signer.Roll(t.Context(), apex, signer.Which{KSK: true, ZSK: true}); err != nil {
+		if err := n.signer.Roll(t.Context(), apex, signer.RolloverRequest{KSK: true, ZSK: true}); err != nil {
 			t.Fatal(err)
 		}
 		n.waitFor("another DS is requested", func() bool { return requestedTag(n.status()) != old && requestedTag(n.status()) != 0 })

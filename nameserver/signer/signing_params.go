@@ -22,16 +22,16 @@ func signingParams(c dnssec.Content, apex record.Name, p Policy, s *State, all *
 		if key == nil {
 			continue
 		}
-		signs := *key
-		signs.Signs = 0
+		signingKey := *key
+		signingKey.Signs = 0
 		if k.KSK && !k.Other && published&bit != 0 {
-			signs.Signs |= dnssec.SignsKeys
+			signingKey.Signs |= dnssec.SignsKeys
 		}
 		if signers&bit != 0 {
-			signs.Signs |= dnssec.SignsZone
+			signingKey.Signs |= dnssec.SignsZone
 		}
-		if signs.Signs != 0 {
-			z.Keys = append(z.Keys, signs)
+		if signingKey.Signs != 0 {
+			z.Keys = append(z.Keys, signingKey)
 		}
 		if published&bit == 0 {
 			z.Withdrawn = append(z.Withdrawn, key.DNSKEY)

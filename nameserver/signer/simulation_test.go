@@ -170,7 +170,7 @@ func (w *simulation) randomAction() {
 		action = fmt.Sprintf("www with a TTL of %d", ttl)
 		ask(hostWithTTL("www", ttl))
 	case 3, 4:
-		which := []signer.Which{{ZSK: true}, {KSK: true}, {KSK: true, ZSK: true}, {Algorithm: dnssec.ED25519}, {Algorithm: dnssec.ECDSAP256SHA256}}[w.r.IntN(5)]
+		which := []signer.RolloverRequest{{ZSK: true}, {KSK: true}, {KSK: true, ZSK: true}, {Algorithm: dnssec.ED25519}, {Algorithm: dnssec.ECDSAP256SHA256}}[w.r.IntN(5)]
 		action = fmt.Sprintf("roll %+v", which)
 		refused = w.signer.Roll(w.t.Context(), apex, which)
 	case 5:
@@ -184,7 +184,7 @@ func (w *simulation) randomAction() {
 		value := view.ZoneSetting(apex, record.ZoneSigning)
 		view.Close()
 		if action = "restore"; value != nil {
-			ask(record.Op{Kind: record.OpZoneSetting, Flags: record.OpSigner, Owner: apex, Type: record.ZoneSigning, Data: [][]byte{signer.Restored(value, time.Now().Unix())}})
+			ask(record.Op{Kind: record.OpZoneSetting, Flags: record.OpSigner, Owner: apex, Type: record.ZoneSigning, Data: [][]byte{signer.RestoredState(value, time.Now().Unix())}})
 		}
 	}
 	w.history = append(w.history, fmt.Sprintf("%s %s (%v)", time.Now().UTC().Format("15:04:05"), action, refused))

@@ -47,7 +47,7 @@ func (s *Signer) startSigning(z *store.PreviewedZone, policy Policy, imported *S
 	} else if state, ops, err = s.initialState(z, policy, imported, now); err != nil {
 		return nil, err
 	}
-	keys, err := s.keyring.openAll(z.Apex, &state, settingsAfter(z.ZoneSetting, ops))
+	keys, err := s.keyring.decryptAll(z.Apex, &state, settingsAfter(z.ZoneSetting, ops))
 	if err != nil {
 		return nil, err
 	}
@@ -81,7 +81,7 @@ func (s *Signer) startSigning(z *store.PreviewedZone, policy Policy, imported *S
 // initialState returns the state of a zone that publishes no keys yet: with the imported keys, or
 // with new ones.
 func (s *Signer) initialState(z *store.PreviewedZone, policy Policy, imported *State, now int64) (state State, ops []record.Op, err error) {
-	state.Roll, state.Chain.Shown = rollover.New(now/1e9), denials[policy.Denial]
+	state.Roll, state.Chain.Shown = rollover.New(now/1e9), denialsByOption[policy.Denial]
 	if imported.Imported {
 		state.Roll.Keys = imported.Roll.Keys
 		for _, k := range state.Roll.Keys {

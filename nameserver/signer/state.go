@@ -17,29 +17,29 @@ type State struct {
 	Roll  rollover.State `json:"roll"`
 	Chain dnssec.Chains  `json:"chain,omitzero"`
 	// Parent is the DS RRset of the parent zone when it was last checked.
-	Parent *Seen `json:"parent,omitempty"`
-	// Imported: the zone has imported keys, but the cluster does not sign it yet.
+	Parent *ObservedDS `json:"parent,omitempty"`
+	// Imported reports that the zone has imported keys, but the cluster does not sign it yet.
 	Imported bool `json:"imported,omitempty"`
-	// Ending: the keys are removed, and the leader is removing the signatures in steps.
+	// Ending reports that the keys are removed, and the leader is removing the signatures in steps.
 	Ending bool `json:"ending,omitempty"`
 	// Words are the policy options of a zone that is no longer signed, for the case that signing is
 	// enabled again. All other fields are zero then.
 	Words *Policy `json:"words,omitempty"`
 }
 
-// Seen is a DS RRset found in the parent zone.
-type Seen struct {
-	Keys    rollover.Set `json:"keys"` // keys that match a DS record
-	Strange bool         `json:"strange,omitempty"`
-	TTL     uint32       `json:"ttl"` // in seconds
-	At      int64        `json:"at"`  // Unix seconds
-	// Early: a user reported it before all nodes published the request for it. It applies from that
-	// moment.
+// ObservedDS is a DS RRset found in the parent zone.
+type ObservedDS struct {
+	Keys    rollover.Set `json:"keys"`              // keys that match a DS record
+	Strange bool         `json:"strange,omitempty"` // some DS record matches no key of the zone
+	TTL     uint32       `json:"ttl"`               // in seconds
+	At      int64        `json:"at"`                // Unix seconds
+	// Early reports that a user entered it before all nodes published the CDS records that request
+	// it. It counts from the time when they do.
 	Early bool `json:"early,omitempty"`
 }
 
 // isEmpty reports whether the RRset was empty.
-func (s *Seen) isEmpty() bool { return s.Keys == 0 && !s.Strange }
+func (s *ObservedDS) isEmpty() bool { return s.Keys == 0 && !s.Strange }
 
 // withParentDS returns the state with Parent applied to Roll.
 func (s State) withParentDS(f rollover.Facts) State {
@@ -54,7 +54,7 @@ func (s State) withParentDS(f rollover.Facts) State {
 }
 
 // recordParentDS stores the result of a check of the parent zone, after applying the previous one.
-func (cfg *signingConfig) recordParentDS(seen Seen) {
+func (cfg *signingConfig) recordParentDS(seen ObservedDS) {
 	f := rollover.Facts{Now: seen.At, Propagation: int64(cfg.policy.propagation() / time.Second)}
 	cfg.state = cfg.state.withParentDS(f)
 	cfg.state.Parent = &seen
@@ -127,10 +127,10 @@ func (s *State) setEnabled(off, manual bool, now int64) {
 	s.Parent = nil
 }
 
-// Restored returns the value of record.ZoneSigning for a zone that is restored from a backup.
+// RestoredState returns the value of record.ZoneSigning for a zone that is restored from a backup.
 // Resolvers may have cached data again that had expired when the backup was made, and the DS in the
 // parent zone has to be checked again if a change was expected. now is in Unix seconds.
-func Restored(value []byte, now int64) []byte {
+func RestoredState(value []byte, now int64) []byte {
 	s, err := decodeState(value)
 	if err != nil {
 		return value // maintainZone reports the error

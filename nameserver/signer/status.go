@@ -24,8 +24,8 @@ const (
 // States are all values of Status.State.
 var States = []string{StateSigning, StateSigned, StateLeaving, StateEnding, StateFailed}
 
-// Reasons returns all values of Status.Waits, which are also the keys of Stats.Waits.
-func Reasons() (list []string) {
+// WaitReasons returns all values of Status.Waits, which are also the keys of Stats.Waits.
+func WaitReasons() (list []string) {
 	for _, r := range rollover.Reasons() {
 		list = append(list, r.String())
 	}
@@ -49,7 +49,7 @@ type Status struct {
 	Until time.Time `json:"until,omitzero"`  // when cached data has expired, if it waits for that
 	Error string    `json:"error,omitempty"` // why this node cannot sign the zone
 	// Elsewhere is the status of the other signers; nil if there are none.
-	Elsewhere *Elsewhere `json:"elsewhere,omitempty"`
+	Elsewhere *MultiSignerStatus `json:"elsewhere,omitempty"`
 	// Undelegated are up to 10 direct child zones on this cluster for which the zone has no NS
 	// records.
 	Undelegated []string `json:"undelegated,omitempty"`
@@ -57,7 +57,7 @@ type Status struct {
 	// them.
 	Keyless []string `json:"keyless,omitempty"`
 	// Above is the parent zone, if the cluster updates the DS there.
-	Above *Above `json:"above,omitempty"`
+	Above *LocalParent `json:"above,omitempty"`
 	// Looks reports whether the leader queries the parent zone for its DS.
 	Looks bool `json:"looks,omitempty"`
 	// SOAExpire is the EXPIRE value of the SOA in seconds, if it exceeds LeastLeft, the shortest
@@ -75,14 +75,14 @@ type Key struct {
 	Algorithm uint8     `json:"algorithm"`
 	KSK       bool      `json:"ksk,omitempty"`
 	ZSK       bool      `json:"zsk,omitempty"`
-	Other     bool      `json:"other,omitempty"` // it belongs to another signer
-	Shown     bool      `json:"shown,omitempty"` // it is in the DNSKEY RRset
-	Signs     bool      `json:"signs,omitempty"` // new signatures are created with it
-	Asked     bool      `json:"asked,omitempty"` // a DS for it is requested from the parent zone
-	Leaves    bool      `json:"leaves,omitempty"`
-	Made      time.Time `json:"made,omitzero"` // zero if unknown
-	DNSKEY    []byte    `json:"dnskey"`        // rdata
-	DS        []byte    `json:"ds,omitempty"`  // rdata with a SHA-256 digest; only for KSKs
+	Other     bool      `json:"other,omitempty"`  // it belongs to another signer
+	Shown     bool      `json:"shown,omitempty"`  // it is in the DNSKEY RRset
+	Signs     bool      `json:"signs,omitempty"`  // new signatures are created with it
+	Asked     bool      `json:"asked,omitempty"`  // a DS for it is requested from the parent zone
+	Leaves    bool      `json:"leaves,omitempty"` // it is being retired
+	Made      time.Time `json:"made,omitzero"`    // zero if unknown
+	DNSKEY    []byte    `json:"dnskey"`           // rdata
+	DS        []byte    `json:"ds,omitempty"`     // rdata with a SHA-256 digest; only for KSKs
 }
 
 // ErrNotSigned is returned for zones without a signing policy.
@@ -111,12 +111,12 @@ func (s *Signer) Status(apex record.Name) (list []Status, err error) {
 func (s *Signer) status(view *store.View, cfg *signingConfig, err error) Status {
 	out := Status{Zone: cfg.zone.Apex.String(), Serial: cfg.zone.Serial, Policy: cfg.policy.String()}
 	if err == nil {
-		_, err = s.keyring.openAll(cfg.zone.Apex, &cfg.state, cfg.setting)
+		_, err = s.keyring.decryptAll(cfg.zone.Apex, &cfg.state, cfg.setting)
 	}
 	if out.State = stateName(cfg, err); err != nil {
 		out.Error = err.Error()
 	}
-	out.Undelegated, out.Keyless = undelegated(view, cfg.zone), keyless(view, cfg.zone)
+	out.Undelegated, out.Keyless = undelegatedChildren(view, cfg.zone), unsignedChildrenWithDS(view, cfg.zone)
 	roll := &cfg.state.Roll
 	if len(roll.DS) == 0 {
 		return out
@@ -124,18 +124,18 @@ func (s *Signer) status(view *store.View, cfg *signingConfig, err error) Status 
 	out.Keys, out.Above = keyStatus(cfg), parentStatus(view, cfg)
 	parentSetting := cfg.setting(record.ZoneParent)
 	out.Looks = out.Above == nil && parentSetting != nil && string(parentSetting) != parentOff
-	out.warn(view.Content(cfg.zone.ID), cfg)
+	out.addWarnings(view.Content(cfg.zone.ID), cfg)
 	s.mu.Lock()
 	out.Expires = s.zoneScans[cfg.zone.Apex.Lower()].expires
 	s.mu.Unlock()
 	now := s.nowOrLocal()
 	f := s.rolloverFacts(cfg, view, now)
 	state := cfg.stateWithParent(view, f)
-	out.WrongDS, out.Elsewhere = state.wrongDS(), cfg.otherSigners(f)
-	out.Secure, out.Bogus = state.trust(now, out.Expires)
-	move, reason, until := cfg.state.pendingMove(f)
-	if move != rollover.None {
-		out.Next = move.String()
+	out.WrongDS, out.Elsewhere = state.wrongDS(), cfg.multiSignerStatus(f)
+	out.Secure, out.Bogus = state.securityStatus(now, out.Expires)
+	step, reason, until := cfg.state.nextRolloverStep(f)
+	if step != rollover.None {
+		out.Next = step.String()
 	}
 	if out.Waits = reason.String(); until != 0 {
 		out.Until = time.Unix(until, 0).UTC()
@@ -143,9 +143,9 @@ func (s *Signer) status(view *store.View, cfg *signingConfig, err error) Status 
 	return out
 }
 
-// warn sets the fields for settings that will cause some resolvers to reject the zone or to treat
-// it as unsigned.
-func (out *Status) warn(c dnssec.Content, cfg *signingConfig) {
+// addWarnings sets the fields for settings that will cause some resolvers to reject the zone or to
+// treat it as unsigned.
+func (out *Status) addWarnings(c dnssec.Content, cfg *signingConfig) {
 	apex, left := cfg.zone.Apex.Key(), uint32(dnssec.MinRemainingValidity(cfg.policy.validity())/time.Second)
 	if set := c.Get(apex, record.TypeSOA); set != nil {
 		if soa, _ := record.ParseSOA(set.First()); soa.Expire > left {
@@ -163,19 +163,19 @@ func (out *Status) warn(c dnssec.Content, cfg *signingConfig) {
 // applied a step, or for the leader to sign the zone again.
 const stallTimeout = 2 * time.Minute
 
-// pendingMove returns the next rollover step and what it waits for. Once the parent zone has the
-// requested DS, it no longer waits for the parent, even though servers of the parent zone may still
-// send the old DS until the propagation time has passed.
-func (s State) pendingMove(f rollover.Facts) (next rollover.Move, reason rollover.Reason, until int64) {
+// nextRolloverStep returns the next rollover step and what it waits for. Once the parent zone has
+// the requested DS, it no longer waits for the parent, even though servers of the parent zone may
+// still send the old DS until the propagation time has passed.
+func (s State) nextRolloverStep(f rollover.Facts) (next rollover.Move, reason rollover.Reason, until int64) {
 	f.Applied = !s.Roll.Stuck(f.Now, int64(stallTimeout/time.Second))
 	f.Swept = f.Applied
-	next, reason, until = s.pendingMoveAt(f)
+	next, reason, until = s.nextRolloverStepAt(f)
 	done := s.Roll.AskedAt + f.Propagation
 	if reason != rollover.Parent || s.Roll.AskedAt == 0 || f.Now >= done {
 		return next, reason, until
 	}
 	f.Now = done
-	switch move, nextReason, at := s.pendingMoveAt(f); nextReason {
+	switch move, nextReason, at := s.nextRolloverStepAt(f); nextReason {
 	case rollover.Parent:
 		return next, reason, until
 	case rollover.Leader, rollover.Caches:
@@ -185,8 +185,8 @@ func (s State) pendingMove(f rollover.Facts) (next rollover.Move, reason rollove
 	}
 }
 
-// pendingMoveAt is pendingMove for facts that may be in the future.
-func (s State) pendingMoveAt(f rollover.Facts) (next rollover.Move, reason rollover.Reason, until int64) {
+// nextRolloverStepAt is nextRolloverStep for facts that may be in the future.
+func (s State) nextRolloverStepAt(f rollover.Facts) (next rollover.Move, reason rollover.Reason, until int64) {
 	s = s.withParentDS(f)
 	if settled, move := s.Roll.Next(f); move == rollover.None {
 		s.Roll = settled
@@ -198,9 +198,9 @@ func (s State) pendingMoveAt(f rollover.Facts) (next rollover.Move, reason rollo
 // known.
 func (cfg *signingConfig) stateWithParent(view *store.View, f rollover.Facts) State {
 	st := cfg.state.withParentDS(f)
-	if d, here := localDelegation(view, cfg.zone.Apex); here { // more recent than the recorded one
-		keys, strange := cfg.keysOfDS(d.ds)
-		st.Roll = st.Roll.ObserveDS(f, f.Now, keys, strange, d.dsTTL)
+	if d, isLocal := localDelegation(view, cfg.zone.Apex); isLocal { // more recent than the recorded one
+		keys, hasUnknown := cfg.keysOfDS(d.ds)
+		st.Roll = st.Roll.ObserveDS(f, f.Now, keys, hasUnknown, d.dsTTL)
 	}
 	return st
 }
@@ -208,14 +208,14 @@ func (cfg *signingConfig) stateWithParent(view *store.View, f rollover.Facts) St
 // wrongDS reports whether the parent zone has a DS that matches no published key.
 func (s *State) wrongDS() bool { return s.Roll.WrongDS() || s.Ending && s.Roll.HasDS() }
 
-// trust reports whether validating resolvers consider the zone secure or bogus. expires is the
-// first expiration of a signature.
-func (s *State) trust(now, expires time.Time) (secure, bogus bool) {
+// securityStatus reports whether validating resolvers consider the zone secure or bogus. expires is
+// the first expiration of a signature.
+func (s *State) securityStatus(now, expires time.Time) (secure, bogus bool) {
 	if s.Ending || !expires.IsZero() && expires.Before(now) {
 		return false, s.Roll.HasDS()
 	}
 	secure, bogus = s.Roll.SecurityStatus()
-	return secure, bogus && !s.Roll.IsMultiSigner() // with other signers, no resolver uses this cluster until it is safe (Elsewhere)
+	return secure, bogus && !s.Roll.IsMultiSigner() // with other signers, no resolver uses this cluster until it is safe (MultiSignerStatus)
 }
 
 func keyStatus(cfg *signingConfig) (list []Key) {
@@ -230,7 +230,7 @@ func keyStatus(cfg *signingConfig) (list []Key) {
 			KSK: roll.KSKs(bit) != 0, Other: roll.ExternalKeys()&bit != 0, ZSK: roll.ZSKs(bit) != 0,
 			Shown: roll.Published()&bit != 0, Signs: roll.Signers()&bit != 0, Asked: roll.Ask&bit != 0, Leaves: roll.Want&bit == 0,
 		}
-		if i := slices.IndexFunc(roll.Keys, func(of rollover.Key) bool { return int(of.ID) == id }); i >= 0 && roll.Keys[i].Made != 0 {
+		if i := slices.IndexFunc(roll.Keys, func(item rollover.Key) bool { return int(item.ID) == id }); i >= 0 && roll.Keys[i].Made != 0 {
 			k.Made = time.Unix(roll.Keys[i].Made, 0).UTC()
 		}
 		if k.KSK {
@@ -268,13 +268,13 @@ type Stats struct {
 	Refused    uint64         // number of changes refused because resolvers would have rejected the zone
 	Reviewed   uint64         // number of signatures that were successfully validated again
 	WrongDS    int            // number of zones whose parent zone has a DS that matches no published key
-	// Waits is the longest time for which a rollover has been waiting, by reason (Reasons).
+	// Waits is the longest time for which a rollover has been waiting, by reason (WaitReasons).
 	Waits map[string]time.Duration
 }
 
 // Stats returns the current statistics.
 func (s *Signer) Stats() Stats {
-	out := Stats{Signatures: s.signatureCount.Load(), Signing: time.Duration(s.signingTime.Load()), Closed: s.Closed(), Zones: make(map[string]int), Waits: make(map[string]time.Duration)}
+	out := Stats{Signatures: s.signatureCount.Load(), Signing: time.Duration(s.signingTime.Load()), Closed: s.UndecryptableZones(), Zones: make(map[string]int), Waits: make(map[string]time.Duration)}
 	out.Refused, out.Reviewed = s.bogusChanges.Load(), s.revalidated.Load()
 	_, out.Faulty = s.alarms.findings()
 	now := s.nowOrLocal().Unix()
@@ -288,16 +288,16 @@ func (s *Signer) Stats() Stats {
 		if z.wrongDS {
 			out.WrongDS++
 		}
-		if why := z.waitReason.String(); z.waitReason != rollover.Nothing {
-			out.Waits[why] = max(out.Waits[why], time.Duration(now-z.waitsSince)*time.Second)
+		if reason := z.waitReason.String(); z.waitReason != rollover.Nothing {
+			out.Waits[reason] = max(out.Waits[reason], time.Duration(now-z.waitsSince)*time.Second)
 		}
 	}
 	return out
 }
 
-// Waiting returns up to most zones that need an action of the operator, in canonical order.
-// Status.Steps describes the actions. more reports whether there are further zones.
-func (s *Signer) Waiting(most int) (zones []record.Name, more bool) {
+// ZonesNeedingOperator returns up to limit zones that need an action of the operator, in canonical
+// order. Status.Steps describes the actions. more reports whether there are further zones.
+func (s *Signer) ZonesNeedingOperator(limit int) (zones []record.Name, more bool) {
 	s.mu.Lock()
 	for apex, z := range s.zoneScans {
 		if z.needsOperator {
@@ -306,8 +306,8 @@ func (s *Signer) Waiting(most int) (zones []record.Name, more bool) {
 	}
 	s.mu.Unlock()
 	slices.SortFunc(zones, func(a, b record.Name) int { return bytes.Compare(a.Key(), b.Key()) })
-	return zones[:min(most, len(zones))], len(zones) > most
+	return zones[:min(limit, len(zones))], len(zones) > limit
 }
 
-// Closed returns the number of signed zones whose keys this node cannot decrypt.
-func (s *Signer) Closed() int { return int(s.lockedZones.Load()) }
+// UndecryptableZones returns the number of signed zones whose keys this node cannot decrypt.
+func (s *Signer) UndecryptableZones() int { return int(s.undecryptableZones.Load()) }

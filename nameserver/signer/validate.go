@@ -24,26 +24,26 @@ const maxValidatedNames = 10_000
 
 // bogusError is returned for signatures or denials that resolvers would reject.
 type bogusError struct {
-	apex   record.Name
-	faults []validator.Problem
+	apex     record.Name
+	problems []validator.Problem
 }
 
 func (b *bogusError) Error() string {
-	return fmt.Sprintf("the new signatures of %v do not validate: %s", b.apex, summarize(b.faults))
+	return fmt.Sprintf("the new signatures of %v do not validate: %s", b.apex, summarize(b.problems))
 }
 
 // refusal returns the refusal for the client.
 func (b *bogusError) refusal() *record.Refusal {
 	return &record.Refusal{Cause: record.CauseRule, Reason: fmt.Sprintf(
-		"resolvers would reject %v after this change, so it was not applied: %s. See `eider cluster status` for what to do", b.apex, summarize(b.faults))}
+		"resolvers would reject %v after this change, so it was not applied: %s. See `eider cluster status` for what to do", b.apex, summarize(b.problems))}
 }
 
-// summarize returns the first fault and the number of the others.
-func summarize(faults []validator.Problem) string {
-	if more := len(faults) - 1; more > 0 {
-		return fmt.Sprintf("%s, and %d more", faults[0], more)
+// summarize returns the first validation error and the number of the others.
+func summarize(problems []validator.Problem) string {
+	if more := len(problems) - 1; more > 0 {
+		return fmt.Sprintf("%s, and %d more", problems[0], more)
 	}
-	return faults[0].String()
+	return problems[0].String()
 }
 
 // validate validates a zone as it will be after an entry and the signing ops for it. It returns a
@@ -71,9 +71,9 @@ func (s *Signer) validate(z *store.PreviewedZone, ops []record.Op, now int64) er
 	if s.isValidatedLoad(z.ID) {
 		maxNames = 1
 	}
-	faults := check.Check(&validator.Signing{Ops: ops, Touched: z.Touched, Whole: z.Whole, Most: maxNames})
-	if len(faults) > 0 {
-		return &bogusError{z.Apex, faults}
+	problems := check.Check(&validator.Signing{Ops: ops, Touched: z.Touched, Whole: z.Whole, Most: maxNames})
+	if len(problems) > 0 {
+		return &bogusError{z.Apex, problems}
 	}
 	return nil
 }
@@ -152,8 +152,8 @@ func (s *Signer) reportBogus(b *bogusError) {
 	s.bogusChanges.Add(1)
 	text := fmt.Sprintf("%s. Changes to the zone are refused, and the previous version is served. %s", b, bogusAdvice)
 	s.alarms.raise(alarmRefusal, b.apex, text)
-	all := make([]string, 0, len(b.faults))
-	for _, f := range b.faults[:min(len(b.faults), maxListed)] {
+	all := make([]string, 0, len(b.problems))
+	for _, f := range b.problems[:min(len(b.problems), maxListed)] {
 		all = append(all, f.String())
 	}
 	s.options.Log.Error("new signatures failed validation and were not proposed", slog.String("zone", b.apex.String()), slog.String("err", strings.Join(all, "; ")))

@@ -22,8 +22,8 @@ type zoneValidation struct {
 	done    bool
 }
 
-// step validates the next names of a content that is signed with params, and reports whether all
-// are done. The error is a *bogusError.
+// step validates the next names of a zone that is signed with params, and reports whether all are
+// done. The error is a *bogusError.
 func (p *zoneValidation) step(c dnssec.Content, params *dnssec.Zone, keyring func([]byte) *validator.Key, version any) (done bool, err error) {
 	next := &validator.ApexState{}
 	next.Keys, next.Param = params.ApexRData(c)
@@ -34,10 +34,10 @@ func (p *zoneValidation) step(c dnssec.Content, params *dnssec.Zone, keyring fun
 		return true, nil
 	}
 	z := validator.Zone{Content: c, Apex: params.Apex, Next: next, Ring: keyring, Verified: true}
-	_, faults, done := p.walk.Step(&z, version, maxValidatedNames)
-	if len(faults) > 0 {
+	_, problems, done := p.walk.Step(&z, version, maxValidatedNames)
+	if len(problems) > 0 {
 		*p = zoneValidation{}
-		return false, &bogusError{params.Apex, faults}
+		return false, &bogusError{params.Apex, problems}
 	}
 	p.done = done
 	return done, nil
@@ -46,7 +46,7 @@ func (p *zoneValidation) step(c dnssec.Content, params *dnssec.Zone, keyring fun
 // validateRollover validates a zone before ops change its signing state to st. It pauses after each
 // step.
 func (s *Signer) validateRollover(view *store.View, cfg *signingConfig, st *State, ops []record.Op) error {
-	keys, err := s.keyring.openAll(cfg.zone.Apex, st, settingsAfter(cfg.setting, ops))
+	keys, err := s.keyring.decryptAll(cfg.zone.Apex, st, settingsAfter(cfg.setting, ops))
 	if err != nil {
 		return err
 	}
@@ -75,13 +75,13 @@ func (s *Signer) alertIfBogus(err error) error {
 	return err
 }
 
-// isValidatedLoad reports whether a content belongs to a load that was completely validated in
+// isValidatedLoad reports whether a zone ID belongs to a load that was completely validated in
 // steps.
-func (s *Signer) isValidatedLoad(content uint32) bool {
+func (s *Signer) isValidatedLoad(zoneID uint32) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, l := range s.loads {
-		if l.content == content {
+		if l.zoneID == zoneID {
 			return l.done
 		}
 	}
@@ -94,8 +94,8 @@ func (s *Signer) validateLoadStep(c dnssec.Content, params *dnssec.Zone, ops []r
 	for i := range params.Keys {
 		z.Coming = append(z.Coming, s.keyring.verifier(params.Keys[i].DNSKEY))
 	}
-	if faults := z.Check(&validator.Signing{Ops: ops, Partly: true}); len(faults) > 0 {
-		return &bogusError{params.Apex, faults}
+	if problems := z.Check(&validator.Signing{Ops: ops, Partly: true}); len(problems) > 0 {
+		return &bogusError{params.Apex, problems}
 	}
 	return nil
 }

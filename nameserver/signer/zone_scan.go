@@ -19,53 +19,53 @@ const scanInterval = time.Second
 
 // zoneScan is the result of scanning a signed zone as this node serves it.
 type zoneScan struct {
-	state          string
-	expires        time.Time // first expiration of a signature; zero if unsigned
-	maxTTL         uint32    // largest TTL of all RRsets in seconds
-	scannedAt      time.Time
-	contentID      uint32
-	signingSetting string          // value of the setting ZoneSigning
-	validUntil     time.Time       // when to scan again if neither the zone nor any setting changes; zero: with the next scan
-	settingsNumber uint64          // store.View.Settings
-	waitReason     rollover.Reason // what the next rollover step waits for; Nothing if there is none
-	waitsSince     int64           // Unix seconds
-	wrongDS        bool
-	needsOperator  bool // a step of the status is for the operator
+	state           string
+	expires         time.Time // first expiration of a signature; zero if unsigned
+	maxTTL          uint32    // largest TTL of all RRsets in seconds
+	scannedAt       time.Time
+	zoneID          uint32
+	signingSetting  string          // value of the setting ZoneSigning
+	validUntil      time.Time       // when to scan again if neither the zone nor any setting changes; zero: with the next scan
+	settingsVersion uint64          // store.View.Settings at the time of the scan; changes with any setting
+	waitReason      rollover.Reason // what the next rollover step waits for; Nothing if there is none
+	waitsSince      int64           // Unix seconds
+	wrongDS         bool
+	needsOperator   bool // a step of the status is for the operator
 }
 
 // scanZones determines the first signature expiration of each signed zone, and whether this node
 // can decrypt its keys. It runs on all nodes.
 func (s *Signer) scanZones() {
 	loggedErr := ""
-	for elapsed := time.Duration(0); s.sleep(scheduling.Next(scanPause(elapsed))); {
+	for elapsed := time.Duration(0); s.sleep(scheduling.UntilNextTick(scanPause(elapsed))); {
 		start := time.Now()
 		view := s.options.View()
-		locked, lastErr := 0, ""
+		undecryptable, lastErr := 0, ""
 		scans := make(map[record.Name]zoneScan)
 		for _, zone := range s.listSignedZones(view) {
 			apex, now := zone.Apex.Lower(), time.Now()
 			s.mu.Lock()
 			scan := s.zoneScans[apex]
 			s.mu.Unlock()
-			if current, _ := view.FindZone(apex); scan.settingsNumber == view.Settings() && scan.contentID == current.ID && now.Before(scan.validUntil) {
+			if current, _ := view.FindZone(apex); scan.settingsVersion == view.Settings() && scan.zoneID == current.ID && now.Before(scan.validUntil) {
 				scans[apex] = scan
 				continue
 			}
 			cfg, err := readSigningConfig(view, zone.Apex)
 			if err == nil {
-				_, err = s.keyring.openAll(zone.Apex, &cfg.state, cfg.setting)
+				_, err = s.keyring.decryptAll(zone.Apex, &cfg.state, cfg.setting)
 			}
 			if err != nil && !errors.Is(err, errNoKeys) && !errors.Is(err, ErrNotSigned) {
-				locked++
+				undecryptable++
 				lastErr = err.Error()
 			}
-			if signing := string(cfg.setting(record.ZoneSigning)); scan.contentID != cfg.zone.ID || scan.signingSetting != signing || now.Sub(scan.scannedAt) > scan.maxAge(cfg.policy) {
+			if signing := string(cfg.setting(record.ZoneSigning)); scan.zoneID != cfg.zone.ID || scan.signingSetting != signing || now.Sub(scan.scannedAt) > scan.maxAge(cfg.policy) {
 				scan = scanZone(view, cfg.zone.ID)
 				scan.signingSetting = signing
 			}
-			scan.state, scan.settingsNumber, scan.validUntil = stateName(&cfg, err), view.Settings(), time.Time{}
+			scan.state, scan.settingsVersion, scan.validUntil = stateName(&cfg, err), view.Settings(), time.Time{}
 			st := s.status(view, &cfg, err)
-			scan.needsOperator = slices.ContainsFunc(st.Steps(now), func(step Step) bool { return step.Who == ForYou })
+			scan.needsOperator = slices.ContainsFunc(st.Steps(now), func(step Step) bool { return step.Who == ByOperator })
 			if err == nil {
 				scan.validUntil = scan.scannedAt.Add(scan.maxAge(cfg.policy))
 				f := s.rolloverFacts(&cfg, view, s.nowOrLocal())
@@ -73,7 +73,7 @@ func (s *Signer) scanZones() {
 				state := cfg.stateWithParent(view, f)
 				scan.wrongDS = state.wrongDS()
 				if scan.waitReason = rollover.Nothing; cfg.state.Roll.Pending() {
-					_, scan.waitReason, _ = cfg.state.pendingMove(f)
+					_, scan.waitReason, _ = cfg.state.nextRolloverStep(f)
 					scan.waitReason = max(scan.waitReason, rollover.Leader) // a pending rollover is always reported as waiting
 					scan.waitsSince = cfg.state.Roll.Since(f)
 					if soon := now.Add(stallTimeout / 2); soon.Before(scan.validUntil) {
@@ -87,9 +87,9 @@ func (s *Signer) scanZones() {
 		s.mu.Lock()
 		s.zoneScans = scans
 		s.mu.Unlock()
-		if s.lockedZones.Store(int64(locked)); lastErr != loggedErr {
+		if s.undecryptableZones.Store(int64(undecryptable)); lastErr != loggedErr {
 			if loggedErr = lastErr; lastErr != "" {
-				s.options.Log.Error("cannot decrypt the keys of signed zones; another node has to be the leader", slog.Int("zones", locked), slog.String("err", lastErr))
+				s.options.Log.Error("cannot decrypt the keys of signed zones; another node has to be the leader", slog.Int("zones", undecryptable), slog.String("err", lastErr))
 			}
 		}
 		elapsed = time.Since(start)
@@ -100,16 +100,16 @@ func (s *Signer) scanZones() {
 // to be scanned again, which could otherwise keep a node with many zones permanently busy.
 // Rollovers need the TTLs that are found, so the pause is at most a minute.
 func scanPause(took time.Duration) time.Duration {
-	return max(scanInterval, min(restFactor*took, time.Minute))
+	return max(scanInterval, min(pauseFactor*took, time.Minute))
 }
 
 // maxAge returns how long the result is used. Signatures that expire soon are about to be renewed,
 // so the zone is scanned again quickly to avoid a false alarm.
 func (z *zoneScan) maxAge(p Policy) time.Duration {
 	if validity := p.validity(); z.expires.IsZero() || z.expires.Sub(z.scannedAt) > validity/3 {
-		return validity / walksPerValidity
+		return validity / scansPerValidity
 	}
-	return min(p.validity()/walksPerValidity, time.Minute)
+	return min(p.validity()/scansPerValidity, time.Minute)
 }
 
 // expirationOffset is the offset of the signature expiration in RRSIG rdata (RFC 4034 section 3.1).
@@ -127,7 +127,7 @@ func signatureExpiration(rrsig []byte, now time.Time) time.Time {
 
 // scanZone returns the first signature expiration and the largest TTL of a zone.
 func scanZone(view *store.View, zone uint32) zoneScan {
-	out := zoneScan{scannedAt: time.Now(), contentID: zone}
+	out := zoneScan{scannedAt: time.Now(), zoneID: zone}
 	view.EachSet(zone, func(_ []byte, _ record.Type, set record.Set) bool {
 		out.maxTTL = max(out.maxTTL, set.TTL())
 		for it := set.Sigs(); it.Next(); {

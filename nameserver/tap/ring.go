@@ -19,16 +19,16 @@ const (
 
 // slot describes the query that starts in a slot. It contains no pointers (see ring).
 type slot struct {
-	sequence atomic.Uint64 // 1 + the slot number, once the content is complete
-	when     int64         // Unix nanoseconds
-	took     int64
-	size     int
-	from     [16]byte
-	port     uint16
-	query    uint16 // size in bytes
-	reply    uint16
-	by       access.Transport
-	family   family
+	sequence  atomic.Uint64 // 1 + the slot number, once the content is complete
+	when      int64         // Unix nanoseconds
+	took      int64
+	size      int
+	from      [16]byte
+	port      uint16
+	query     uint16 // size in bytes
+	reply     uint16
+	transport access.Transport
+	family    family
 }
 
 // family is the address family in a slot.
@@ -74,7 +74,7 @@ func (r *ring) write(m *Message, now int64) {
 		}
 	}
 	s := &r.slots[at%slots]
-	s.when, s.took, s.size, s.by = now, int64(m.Took), m.Size, m.By
+	s.when, s.took, s.size, s.transport = now, int64(m.Took), m.Size, m.By
 	s.query, s.reply = uint16(len(m.Query)), uint16(len(m.Reply))
 	s.port = m.From.Port()
 	switch a := m.From.Addr(); {
@@ -118,7 +118,7 @@ func (r *ring) read(m *Message) bool {
 		r.wrapped = append(append(r.wrapped[:0], both...), r.data[:n-len(both)]...)
 		both = r.wrapped
 	}
-	*m = Message{Time: time.Unix(0, s.when), Took: time.Duration(s.took), Size: s.size, By: s.by, Query: both[:q:q], Reply: both[q:n:n]}
+	*m = Message{Time: time.Unix(0, s.when), Took: time.Duration(s.took), Size: s.size, By: s.transport, Query: both[:q:q], Reply: both[q:n:n]}
 	switch s.family {
 	case ipv4:
 		m.From = netip.AddrPortFrom(netip.AddrFrom4([4]byte(s.from[:4])), s.port)

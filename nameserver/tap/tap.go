@@ -18,16 +18,16 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 )
 
-// Pause is the time that a reader should wait after Next returned false. It is also the resolution
-// of timestamps.
-const Pause = 5 * time.Millisecond
+// PollInterval is the time that a reader should wait after Next returned false. It is also the
+// resolution of timestamps.
+const PollInterval = 5 * time.Millisecond
 
 // Message is a query with its reply.
 type Message struct {
-	Time  time.Time      // of the reply, accurate to a few milliseconds
-	Took  time.Duration  // time to answer the query; 0: not measured
-	From  netip.AddrPort // the client, also behind proxies; the zero AddrPort or port 0 if unknown
-	By    access.Transport
+	Time  time.Time        // of the reply, accurate to a few milliseconds
+	Took  time.Duration    // time to answer the query; 0: not measured
+	From  netip.AddrPort   // the client, also behind proxies; the zero AddrPort or port 0 if unknown
+	By    access.Transport // the transport of the query
 	Query []byte
 	Reply []byte // the first message of a transfer; empty: no reply
 	Size  int    // total size of the reply in bytes, including all messages of a transfer
@@ -43,9 +43,9 @@ type Options struct {
 // Tap is a subscription. Only one goroutine may call Next; the other methods are safe for
 // concurrent use.
 type Tap struct {
-	o    Options
-	set  *Set
-	ring ring
+	options Options
+	set     *Set
+	ring    ring
 }
 
 // Set distributes queries to all current subscribers. The zero value is ready to use. Its methods
@@ -59,19 +59,19 @@ type Set struct {
 	stop   chan struct{}     // stops the clock
 }
 
-// Listened reports whether there are subscribers. It is called for every query.
-func (s *Set) Listened() bool { return s.taps.Load() != nil }
+// HasSubscribers reports whether there are subscribers. It is called for every query.
+func (s *Set) HasSubscribers() bool { return s.taps.Load() != nil }
 
 // Put sends a query to all subscribers. It copies the messages, ignores Time, allocates nothing and
-// never blocks. chance is a random number, by which samples are selected.
-func (s *Set) Put(m *Message, chance uint32) {
+// never blocks. random is a random number, by which samples are selected.
+func (s *Set) Put(m *Message, random uint32) {
 	taps := s.taps.Load()
 	if taps == nil {
 		return
 	}
 	m.From = netip.AddrPortFrom(m.From.Addr().Unmap(), m.From.Port())
 	for _, t := range *taps {
-		if t.o.Sample > 1 && chance%uint32(t.o.Sample) != 0 || t.o.From.IsValid() && !t.o.From.Contains(m.From.Addr()) {
+		if t.options.Sample > 1 && random%uint32(t.options.Sample) != 0 || t.options.From.IsValid() && !t.options.From.Contains(m.From.Addr()) {
 			continue
 		}
 		t.ring.write(m, s.now.Load())
@@ -80,7 +80,7 @@ func (s *Set) Put(m *Message, chance uint32) {
 
 // Open adds a subscription, which lasts until Close.
 func (s *Set) Open(o Options) *Tap {
-	t := &Tap{o: o, set: s}
+	t := &Tap{options: o, set: s}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var taps []*Tap
@@ -98,7 +98,7 @@ func (s *Set) Open(o Options) *Tap {
 
 // clock updates the time until stop is closed.
 func (s *Set) clock(stop <-chan struct{}) {
-	tick := time.NewTicker(Pause)
+	tick := time.NewTicker(PollInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -115,11 +115,11 @@ func (s *Set) clock(stop <-chan struct{}) {
 func (t *Tap) Next(m *Message) bool { return t.ring.read(m) }
 
 // Lost returns the number of queries that were lost because the reader was too slow, or reported by
-// Miss.
+// AddLost.
 func (t *Tap) Lost() uint64 { return t.ring.lost.Load() }
 
-// Miss adds n queries to the lost ones that the subscriber received but could not process.
-func (t *Tap) Miss(n int) { t.ring.lost.Add(uint64(n)) }
+// AddLost adds n queries to the lost ones that the subscriber received but could not process.
+func (t *Tap) AddLost(n int) { t.ring.lost.Add(uint64(n)) }
 
 // Close ends the subscription. It may be called repeatedly.
 func (t *Tap) Close() {
@@ -133,7 +133,7 @@ func (t *Tap) Close() {
 	if s.closed == nil {
 		s.closed = make(map[string]uint64)
 	}
-	s.closed[t.o.Reader] += t.Lost()
+	s.closed[t.options.Reader] += t.Lost()
 	taps := slices.DeleteFunc(slices.Clone(*old), func(o *Tap) bool { return o == t })
 	if len(taps) > 0 {
 		s.taps.Store(&taps)
@@ -153,7 +153,7 @@ func (s *Set) Lost() map[string]uint64 {
 	}
 	if taps := s.taps.Load(); taps != nil {
 		for _, t := range *taps {
-			lost[t.o.Reader] += t.Lost()
+			lost[t.options.Reader] += t.Lost()
 		}
 	}
 	return lost

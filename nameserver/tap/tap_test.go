@@ -77,7 +77,7 @@ func TestFullRingDropsMessages(t *testing.T) {
 	if lost := s.Lost(); lost["a"] != more {
 		t.Errorf("%v lost in total, want %d", lost, more)
 	}
-	if s.Listened() {
+	if s.HasSubscribers() {
 		t.Error("there are still subscribers")
 	}
 }
@@ -114,7 +114,7 @@ func TestConcurrentWriters(t *testing.T) {
 			select {
 			case <-done:
 				ended = true // the last messages may have arrived by now
-			case <-time.After(Pause):
+			case <-time.After(PollInterval):
 			}
 			continue
 		}

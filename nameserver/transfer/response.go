@@ -11,16 +11,16 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// sendZone sends the whole zone between two copies of the SOA (RFC 5936 section 2.2), including
+// sendAXFR sends the whole zone between two copies of the SOA (RFC 5936 section 2.2), including
 // glue and occluded records (section 3.5). Signatures follow the RRset that they cover.
-func (a *session) sendZone(view View, zone uint32, apexKey []byte, soa record.Set) error {
+func (a *session) sendAXFR(view View, zone uint32, apexKey []byte, soa record.Set) error {
 	if err := a.sendRRset(a.soa.owner, record.TypeSOA, soa); err != nil {
 		return err
 	}
 	var names record.KeyNames
 	var err error
 	each := view.EachSet
-	if v, ok := view.(viewReader); ok && a.viewName != "" {
+	if v, ok := view.(splitHorizonReader); ok && a.viewName != "" {
 		each = func(zone uint32, fn func(name []byte, t record.Type, set record.Set) bool) {
 			v.EachInView(zone, a.viewName, fn)
 		}
@@ -42,8 +42,9 @@ func (a *session) sendZone(view View, zone uint32, apexKey []byte, soa record.Se
 	return a.sendRecord(a.soa)
 }
 
-// viewReader is a View that can return the zone content for clients of a view.
-type viewReader interface {
+// splitHorizonReader is a store snapshot that can return a zone as the clients of a named DNS view
+// see it.
+type splitHorizonReader interface {
 	EachInView(zone uint32, view string, fn func(name []byte, t record.Type, set record.Set) bool)
 }
 
@@ -67,9 +68,9 @@ func (a *session) sendRRset(owner []byte, t record.Type, set record.Set) error {
 	return nil
 }
 
-// sendIncrement sends the differences between two copies of the SOA: each consists of the old SOA
+// sendIXFR sends the differences between two copies of the SOA: each consists of the old SOA
 // and the deleted records, then the new SOA and the added records (RFC 1995 section 4).
-func (a *session) sendIncrement(c *increment, diffs iter.Seq[store.Diff]) error {
+func (a *session) sendIXFR(c *ixfrBody, diffs iter.Seq[store.Diff]) error {
 	if err := a.sendRecord(a.soa); err != nil {
 		return err
 	}
@@ -177,12 +178,12 @@ func (a *session) sendMessage() error {
 	if err := a.send(a.packer.b); err != nil {
 		return err
 	}
-	a.octets += len(a.packer.b)
-	a.server.counters.octets.Add(uint64(len(a.packer.b)))
+	a.bytesSent += len(a.packer.b)
+	a.server.counters.bytesSent.Add(uint64(len(a.packer.b)))
 	a.server.counters.records.Add(uint64(a.packer.count))
 	a.hasSent, a.writing = true, false
 	if !a.server.options.PlainThreads {
-		scheduling.GiveWay()
+		scheduling.Yield()
 	}
 	return a.server.pacer.wait(a.server.ctx, len(a.packer.b))
 }
@@ -222,14 +223,15 @@ func (a *session) appendOptions(b, soa []byte) []byte {
 	return binary.BigEndian.AppendUint32(b, numbers.Expire)
 }
 
-// sendUDP responds to an IXFR query with one message: the increment if it fits and is preferred,
-// otherwise only the SOA, so that the client repeats the query over TCP (RFC 1995 section 2).
+// sendUDP responds to an IXFR query with one message: the differences if they fit and are better
+// than an AXFR, otherwise only the SOA, so that the client repeats the query over TCP (RFC 1995
+// section 2).
 func (a *session) sendUDP(view View, diffs iter.Seq[store.Diff]) error {
 	if diffs == nil {
 		return a.sendSOA()
 	}
-	c, ok := condense(a.soa.owner, diffs, maxCondenseUDP)
-	if !ok || !c.isPreferred(view, a.zone) {
+	c, ok := condense(a.soa.owner, diffs, maxCondenseBytesUDP)
+	if !ok || !c.isBetterThanAXFR(view, a.zone) {
 		return a.sendSOA()
 	}
 	a.packer = a.server.pool.Get().(*packer)
@@ -271,7 +273,7 @@ func (a *session) sendSOA() error {
 		a.packer.b[2] |= flagTC
 	}
 	a.started = a.server.options.Now()
-	a.server.counters.current.Add(1)
+	a.server.counters.soaOnly.Add(1)
 	return a.sendMessage()
 }
 

@@ -31,9 +31,9 @@ const (
 	// DefaultRate is the default total rate of all transfers in bytes per second, half of a gigabit
 	// connection.
 	DefaultRate = 64 << 20
-	// clientShare is the divisor for the slots of one client, identified by its key, or its address
-	// without a key.
-	clientShare = 2
+	// slotsPerClientDivisor limits one client to this fraction of the slots. A client is identified
+	// by its TSIG key, or by its address if it has none.
+	slotsPerClientDivisor = 2
 	// slotWait is the maximum time that a query waits for a free slot. After SERVFAIL, secondaries
 	// query another node or try again later. The number of waiting queries per client is limited to
 	// its number of slots, because each of them occupies a connection.
@@ -69,7 +69,7 @@ type Options struct {
 	MaxUDP  int // maximum size of UDP responses in bytes; default 1232
 	Now     func() time.Time
 	Log     *slog.Logger
-	// PlainThreads disables yielding the CPU between messages (package scheduling).
+	// PlainThreads disables scheduler tuning: transfers do not yield the CPU between messages.
 	PlainThreads bool
 	// Down reports whether a secondary zone has expired and must not be transferred. Nil: never.
 	Down func(zone uint32) bool
@@ -87,7 +87,7 @@ type Server struct {
 	pacer      pacer
 	pool       sync.Pool // *packer
 	counters   counters
-	refusalLog access.Seldom // log lines about refused queries
+	refusalLog access.LogLimiter // log lines about refused queries
 
 	mu      sync.Mutex
 	slots   chan struct{}      // one per simultaneous transfer
@@ -124,11 +124,11 @@ func New(o Options) *Server {
 	return s
 }
 
-// Change changes Options.Max and Options.Rate. It is safe for concurrent use. Running transfers
+// SetLimits changes Options.Max and Options.Rate. It is safe for concurrent use. Running transfers
 // continue and don't count toward the new maximum.
-func (s *Server) Change(most, rate int) {
-	if most <= 0 {
-		most = DefaultMax
+func (s *Server) SetLimits(limit, rate int) {
+	if limit <= 0 {
+		limit = DefaultMax
 	}
 	if rate == 0 {
 		rate = DefaultRate
@@ -136,8 +136,8 @@ func (s *Server) Change(most, rate int) {
 	s.pacer.rate.Store(int64(rate))
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if most != cap(s.slots) {
-		s.slots = make(chan struct{}, most)
+	if limit != cap(s.slots) {
+		s.slots = make(chan struct{}, limit)
 	}
 }
 
@@ -206,13 +206,13 @@ func (s *Server) Handle(msg []byte, from netip.AddrPort, t access.Transport, sen
 // response.
 func (a *session) authorize(view View, from netip.AddrPort, wellFormed bool) (code rcode, ok bool) {
 	rules := a.server.options.Access.At(view)
-	who, sig, _, err := rules.Verify(a.req.msg, from.Addr(), a.server.options.Now())
-	who.TLS = a.transport.Encrypted()
-	a.sig, a.client = sig, who
-	_, here := view.FindZone(a.req.apex)
+	requester, sig, _, err := rules.Verify(a.req.msg, from.Addr(), a.server.options.Now())
+	requester.TLS = a.transport.Encrypted()
+	a.sig, a.client = sig, requester
+	_, zoneExists := view.FindZone(a.req.apex)
 	switch {
-	case errors.Is(err, access.ErrClosed): // another node can respond
-		if a.server.refusalLog.Now(a.server.options.Now()) {
+	case errors.Is(err, access.ErrUndecryptableKey): // another node can respond
+		if a.server.refusalLog.Allow(a.server.options.Now()) {
 			a.server.options.Log.Error("failed to respond to a transfer query", slog.Any("err", err))
 		}
 		return 0, false
@@ -221,18 +221,18 @@ func (a *session) authorize(view View, from netip.AddrPort, wellFormed bool) (co
 	case sig != nil && !sig.Good():
 		a.logRefusal(from, sig.KeyName(), sig.Error.String())
 		return notAuth, true
-	case !wellFormed && !here && a.req.questionLen > 0: // report the unknown zone first
+	case !wellFormed && !zoneExists && a.req.questionLen > 0: // report the unknown zone first
 		return notAuth, true
 	case !wellFormed:
 		return formErr, true
 	case a.req.class != classIN:
 		return refused, true
-	case !here && sig != nil: // only clients with a key can find out which zones exist
+	case !zoneExists && sig != nil: // only clients with a key can find out which zones exist
 		return notAuth, true
-	case !rules.Allows(who, access.Transfer, a.req.apex, "", 0):
-		a.logRefusal(from, who.Key, "no access rule allows it")
+	case !rules.Allows(requester, access.Transfer, a.req.apex, "", 0):
+		a.logRefusal(from, requester.Key, "no access rule allows it")
 		return refused, true
-	case !here:
+	case !zoneExists:
 		return notAuth, true
 	}
 	return noError, true
@@ -240,7 +240,7 @@ func (a *session) authorize(view View, from netip.AddrPort, wellFormed bool) (co
 
 // logRefusal logs which client was refused, and why.
 func (a *session) logRefusal(from netip.AddrPort, key record.Name, why string) {
-	if a.server.refusalLog.Now(a.server.options.Now()) {
+	if a.server.refusalLog.Allow(a.server.options.Now()) {
 		a.server.options.Log.Info("transfer refused", slog.String("zone", a.req.apex.String()), slog.String("from", from.Addr().String()), slog.String("key", keyText(key)), slog.String("why", why))
 	}
 }
@@ -277,23 +277,23 @@ func (a *session) respond(view View, zone record.Zone) error {
 	if a.transport == access.UDP {
 		return a.sendUDP(view, diffs)
 	}
-	leave, ok := a.server.acquireSlot(a.client)
+	release, ok := a.server.acquireSlot(a.client)
 	if !ok {
 		a.server.counters.busy.Add(1)
 		return a.sendError(servFail)
 	}
-	defer leave()
+	defer release()
 	a.started = a.server.options.Now()
 	a.packer = a.server.pool.Get().(*packer)
 	defer a.server.pool.Put(a.packer)
-	kind := &a.server.counters.axfr
+	counter := &a.server.counters.axfr
 	err := error(nil)
-	if c, ok := a.buildIncrement(view, diffs); ok {
-		kind = &a.server.counters.ixfr
-		err = a.sendIncrement(&c, diffs)
+	if c, ok := a.buildIXFR(view, diffs); ok {
+		counter = &a.server.counters.ixfr
+		err = a.sendIXFR(&c, diffs)
 	} else {
 		diffs = nil
-		err = a.sendZone(view, zone.ID, apexKey, soa)
+		err = a.sendAXFR(view, zone.ID, apexKey, soa)
 	}
 	if err == nil {
 		err = a.sendMessage()
@@ -303,38 +303,38 @@ func (a *session) respond(view View, zone record.Zone) error {
 		a.server.options.Log.Info("transfer aborted", slog.String("zone", zone.Apex.String()), slog.Int("records", a.records), slog.Any("err", err))
 		return err
 	}
-	kind.Add(1)
+	counter.Add(1)
 	a.server.options.Log.Debug("transfer sent", slog.String("zone", zone.Apex.String()), slog.Uint64("serial", uint64(zone.Serial)), slog.Bool("whole", diffs == nil),
-		slog.Int("records", a.records), slog.Int("octets", a.octets), slog.Duration("took", a.server.options.Now().Sub(a.started)))
+		slog.Int("records", a.records), slog.Int("octets", a.bytesSent), slog.Duration("took", a.server.options.Now().Sub(a.started)))
 	return nil
 }
 
-// buildIncrement creates the content of an IXFR; false: the whole zone must be sent.
-func (a *session) buildIncrement(view View, diffs iter.Seq[store.Diff]) (c increment, ok bool) {
+// buildIXFR creates the content of an IXFR; false: the whole zone must be sent.
+func (a *session) buildIXFR(view View, diffs iter.Seq[store.Diff]) (c ixfrBody, ok bool) {
 	if diffs == nil {
 		return c, false
 	}
-	if c, ok = condense(a.soa.owner, diffs, maxCondense); !ok {
-		c = measure(a.soa.owner, diffs)
+	if c, ok = condense(a.soa.owner, diffs, maxCondenseBytes); !ok {
+		c = measureDiffs(a.soa.owner, diffs)
 	}
-	return c, c.isPreferred(view, a.zone)
+	return c, c.isBetterThanAXFR(view, a.zone)
 }
 
 // acquireSlot waits for a free slot of the client and of the Server, up to slotWait.
-func (s *Server) acquireSlot(who access.Who) (leave func(), ok bool) {
-	name := string(who.Key)
+func (s *Server) acquireSlot(requester access.Client) (release func(), ok bool) {
+	name := string(requester.Key)
 	if name == "" {
-		name = "from " + who.From.String()
+		name = "from " + requester.From.String()
 	}
 	s.mu.Lock()
 	all := s.slots
-	most := max(1, cap(all)/clientShare)
+	limit := max(1, cap(all)/slotsPerClientDivisor)
 	c := s.clients[name]
 	if c == nil {
-		c = &client{slots: make(chan struct{}, most)}
+		c = &client{slots: make(chan struct{}, limit)}
 		s.clients[name] = c
 	}
-	if c.requests == 2*most {
+	if c.requests == 2*limit {
 		s.mu.Unlock()
 		return nil, false
 	}
@@ -363,9 +363,9 @@ func (s *Server) acquireSlot(who access.Who) (leave func(), ok bool) {
 }
 
 // acquire waits for a free slot until ctx ends.
-func acquire(ctx context.Context, places chan struct{}) bool {
+func acquire(ctx context.Context, slots chan struct{}) bool {
 	select {
-	case places <- struct{}{}:
+	case slots <- struct{}{}:
 		return true
 	case <-ctx.Done():
 		return false
@@ -374,14 +374,14 @@ func acquire(ctx context.Context, places chan struct{}) bool {
 
 // counters are the counters of Stats.
 type counters struct {
-	axfr, ixfr, current, refused, busy, failed, octets, records atomic.Uint64
+	axfr, ixfr, soaOnly, refused, busy, failed, bytesSent, records atomic.Uint64
 }
 
 // Stats contains statistics since the start of the Server.
 type Stats struct {
 	Open    int    // currently running
 	AXFR    uint64 // whole zones
-	IXFR    uint64 // increments
+	IXFR    uint64 // incremental transfers
 	Current uint64 // responses with only the SOA
 	Refused uint64 // denied, or invalid signature or format
 	Busy    uint64 // no free slot
@@ -394,8 +394,8 @@ type Stats struct {
 func (s *Server) Stats() Stats {
 	c := &s.counters
 	return Stats{
-		Open: int(s.active.Load()), AXFR: c.axfr.Load(), IXFR: c.ixfr.Load(), Current: c.current.Load(), Refused: c.refused.Load(),
-		Busy: c.busy.Load(), Failed: c.failed.Load(), Octets: c.octets.Load(), Records: c.records.Load(),
+		Open: int(s.active.Load()), AXFR: c.axfr.Load(), IXFR: c.ixfr.Load(), Current: c.soaOnly.Load(), Refused: c.refused.Load(),
+		Busy: c.busy.Load(), Failed: c.failed.Load(), Octets: c.bytesSent.Load(), Records: c.records.Load(),
 	}
 }
 
@@ -437,26 +437,26 @@ func (p *pacer) wait(ctx context.Context, n int) error {
 	}
 }
 
-// session is the state of the response to a query.
+// session is the state of one outgoing transfer.
 type session struct {
 	server    *Server
 	req       request
 	transport access.Transport
 	send      func(message []byte) error
-	client    access.Who
+	client    access.Client
 	sig       *tsig.Request // nil without a signature
 
-	zone     uint32
-	viewName string // the view whose content is sent; empty: default content
-	soa      resourceRecord
-	packer   *packer
-	signer   *tsig.Signer // for responses with several messages
-	hasSent  bool         // the first message was sent
-	writing  bool         // a message was started
-	maxSize  int          // maximum size of the message without its trailer
-	started  time.Time
-	records  int
-	octets   int
+	zone      uint32
+	viewName  string // the DNS view (split horizon) whose records are sent; empty: default records
+	soa       resourceRecord
+	packer    *packer
+	signer    *tsig.Signer // for responses with several messages
+	hasSent   bool         // the first message was sent
+	writing   bool         // a message was started
+	maxSize   int          // maximum size of the message without its trailer
+	started   time.Time
+	records   int
+	bytesSent int
 }
 
 // resourceRecord is a resource record.

@@ -179,7 +179,7 @@ func TestAXFRWhileTheZoneChanges(t *testing.T) {
 	}
 	b := newTestServer(t, Options{Rate: -1}, text.String())
 	m := newQuery(dns.TypeAXFR, 0)
-	msg, asked := tsig.Ask(pack(t, m), &tsig.Key{Name: record.MustName("good."), Algorithm: tsig.SHA256, MinMAC: 32, Secret: secret}, time.Now())
+	msg, asked := tsig.SignRequest(pack(t, m), &tsig.Key{Name: record.MustName("good."), Algorithm: tsig.SHA256, MinMAC: 32, Secret: secret}, time.Now())
 	var rrs []dns.RR
 	messages := 0
 	err := b.Handle(msg, remoteAddr, access.TCP, func(msg []byte) error {
@@ -202,8 +202,8 @@ func TestAXFRWhileTheZoneChanges(t *testing.T) {
 		b.store.Must(storetest.Remove(t, fmt.Sprintf("h%d.sub%d.example.org. 300 A 10.0.%d.%d", 4999-messages, (4999-messages)%7, (4999-messages)/256, (4999-messages)%256))...)
 		return nil
 	})
-	if err != nil || !asked.Settled() {
-		t.Fatalf("%v, complete: %v", err, asked.Settled())
+	if err != nil || !asked.AllVerified() {
+		t.Fatalf("%v, complete: %v", err, asked.AllVerified())
 	}
 	if messages < 5 || len(rrs) != 5000+13+1 {
 		t.Errorf("%d records in %d messages", len(rrs), messages)
@@ -373,8 +373,8 @@ func TestIXFR(t *testing.T) {
 // A journal that is too long to be combined is sent difference by difference, with the same result.
 // Over UDP only the SOA is sent.
 func TestIXFRWithLongJournal(t *testing.T) {
-	b := newTestServer(t, Options{Rate: -1}, zoneText+textRecords(5*maxCondense/2/250))
-	bounds := record.JournalBounds{Count: 10_000, Bytes: 4 * maxCondense}.Append(nil)
+	b := newTestServer(t, Options{Rate: -1}, zoneText+textRecords(5*maxCondenseBytes/2/250))
+	bounds := record.JournalBounds{Count: 10_000, Bytes: 4 * maxCondenseBytes}.Append(nil)
 	b.store.Must(record.Op{Kind: record.OpZoneSetting, Owner: record.MustName("example.org."), Type: record.ZoneJournal, Data: [][]byte{bounds}})
 	before, _, _ := b.query(newQuery(dns.TypeAXFR, 0), localAddr, true)
 	have := texts(before[:len(before)-1])
@@ -383,7 +383,7 @@ func TestIXFRWithLongJournal(t *testing.T) {
 		lines[i%2] = append(lines[i%2], fmt.Sprintf(`long.example.org. 60 TXT "%d%s"`, i, strings.Repeat("x", 240)))
 	}
 	changes := 0
-	for size := 0; size <= maxCondense; size += 32 * 240 {
+	for size := 0; size <= maxCondenseBytes; size += 32 * 240 {
 		if b.store.Must(storetest.Add(t, lines[changes%2]...)...); changes > 0 {
 			b.store.Must(storetest.Remove(t, lines[(changes+1)%2]...)...)
 		}
@@ -643,21 +643,21 @@ func TestSlotsPerClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New(Options{Max: 4})
 		defer s.Close()
-		key, other := access.Who{Key: record.MustName("good.")}, access.Who{From: localAddr.Addr()}
-		begin := func(who access.Who) func() {
-			leave, ok := s.acquireSlot(who)
+		key, other := access.Client{Key: record.MustName("good.")}, access.Client{From: localAddr.Addr()}
+		begin := func(requester access.Client) func() {
+			release, ok := s.acquireSlot(requester)
 			if !ok {
 				t.Fatal("no slot although one is free")
 			}
-			return leave
+			return release
 		}
 		first, second := begin(key), begin(key)
 		start := time.Now()
 		waits := make(chan time.Duration, 3)
 		for range 2 {
 			go func() {
-				if leave, ok := s.acquireSlot(key); ok {
-					defer leave()
+				if release, ok := s.acquireSlot(key); ok {
+					defer release()
 				}
 				waits <- time.Since(start)
 			}()
@@ -723,7 +723,7 @@ func TestSignedTransferIncludesNewZone(t *testing.T) {
 	}{{"", false, dns.RcodeNotAuth}, {"nobody.", false, dns.RcodeNotAuth}, {"good.", true, dns.RcodeSuccess}} {
 		msg := pack(t, newQuery(dns.TypeAXFR, 0))
 		if tt.key != "" {
-			msg, _ = tsig.Ask(msg, &tsig.Key{Name: record.MustName(tt.key), Algorithm: tsig.SHA256, MinMAC: 32, Secret: secret}, time.Now())
+			msg, _ = tsig.SignRequest(msg, &tsig.Key{Name: record.MustName(tt.key), Algorithm: tsig.SHA256, MinMAC: 32, Secret: secret}, time.Now())
 		}
 		rcode := -1
 		if err := b.Handle(msg, localAddr, access.TCP, func(m []byte) error { rcode = int(m[3] & 15); return nil }); err != nil || rcode != tt.rcode || (caught > 0) != tt.caught {
@@ -737,13 +737,13 @@ func TestChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New(Options{Max: 1, Rate: -1})
 		defer s.Close()
-		who := access.Who{Key: record.MustName("a.")}
-		first, ok := s.acquireSlot(who)
-		if _, more := s.acquireSlot(access.Who{Key: record.MustName("b.")}); !ok || more {
+		requester := access.Client{Key: record.MustName("a.")}
+		first, ok := s.acquireSlot(requester)
+		if _, more := s.acquireSlot(access.Client{Key: record.MustName("b.")}); !ok || more {
 			t.Fatalf("one slot: %t, %t", ok, more)
 		}
-		s.Change(2, 1000)
-		second, ok := s.acquireSlot(access.Who{Key: record.MustName("b.")})
+		s.SetLimits(2, 1000)
+		second, ok := s.acquireSlot(access.Client{Key: record.MustName("b.")})
 		if got := s.Stats().Open; !ok || got != 2 || s.pacer.rate.Load() != 1000 {
 			t.Fatalf("two slots: %t, %d running, %d bytes per second", ok, got, s.pacer.rate.Load())
 		}

@@ -27,10 +27,10 @@ const (
 	SHA256                      // hmac-sha256
 	SHA384                      // hmac-sha384
 	SHA512                      // hmac-sha512
-	algorithms
+	algorithmCount
 )
 
-var algorithmTable = [algorithms]struct {
+var algorithmTable = [algorithmCount]struct {
 	short string
 	name  record.Name // in messages
 	make  func() hash.Hash
@@ -45,7 +45,7 @@ var algorithmTable = [algorithms]struct {
 }
 
 // Valid reports whether a is a known algorithm.
-func (a Algorithm) Valid() bool { return a > 0 && a < algorithms }
+func (a Algorithm) Valid() bool { return a > 0 && a < algorithmCount }
 
 // Size returns the length of a complete MAC in bytes.
 func (a Algorithm) Size() int { return algorithmTable[a].size }
@@ -77,7 +77,7 @@ type Key struct {
 func ParseAlgorithm(s string) (a Algorithm, minMAC int, err error) {
 	text := strings.TrimSuffix(strings.ToLower(s), ".")
 	text = strings.Replace(text, "hmac-md5.sig-alg.reg.int", "hmac-md5", 1)
-	for a := MD5; a < algorithms; a++ {
+	for a := MD5; a < algorithmCount; a++ {
 		rest, ok := strings.CutPrefix(text, algorithmTable[a].short)
 		switch {
 		case !ok:

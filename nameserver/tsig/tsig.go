@@ -92,13 +92,13 @@ func (r *Request) Sum() []byte { return r.sum }
 // KeyName returns the key name in the TSIG record in lower case, even if the key is unknown.
 func (r *Request) KeyName() record.Name { return r.keyName }
 
-// Find returns the key with this name in lower case, or nil.
-type Find func(name record.Name) *Key
+// KeyFunc returns the key with this name in lower case, or nil.
+type KeyFunc func(name record.Name) *Key
 
 // Verify verifies the TSIG record of msg (RFC 8945 section 5.2). Without one, the Request is nil.
 // Otherwise end is the length of the message without the record, and Request.Error is the result of
 // the verification. The error is about invalid messages and wraps ErrFormat. msg is not changed.
-func Verify(msg []byte, find Find, now time.Time) (req *Request, end int, err error) {
+func Verify(msg []byte, find KeyFunc, now time.Time) (req *Request, end int, err error) {
 	at, err := findRecord(msg)
 	if err != nil || at == 0 {
 		return nil, len(msg), err
@@ -123,7 +123,7 @@ func Present(msg []byte) bool {
 // checkMACSize checks the length of the MAC (RFC 8945 section 5.2.2.1): one that is longer than the
 // hash, or shorter than half of it or 10 bytes, is a format error, regardless of the key.
 func (r *Request) checkMACSize() error {
-	for a := MD5; a < algorithms; a++ {
+	for a := MD5; a < algorithmCount; a++ {
 		if size := len(r.mac); r.algorithm == algorithmTable[a].name && (size > a.Size() || size < max(minMACSize, a.Size()/2)) {
 			return fmt.Errorf("%w: MAC of %d bytes for %v", ErrFormat, size, a)
 		}
@@ -204,7 +204,7 @@ func parseRecord(msg []byte, at int) (*Request, error) {
 }
 
 // verify performs the checks of RFC 8945 sections 5.2.1 to 5.2.4 in their order.
-func (r *Request) verify(msg []byte, end int, find Find, now time.Time) {
+func (r *Request) verify(msg []byte, end int, find KeyFunc, now time.Time) {
 	key := find(r.keyName)
 	if key == nil || r.algorithm != algorithmTable[key.Algorithm].name { // each key has one algorithm
 		r.Error = BadKey

@@ -23,7 +23,7 @@ func key(a Algorithm) *Key {
 	return &Key{Name: record.MustName("k.example."), Algorithm: a, MinMAC: a.Size(), Secret: secret}
 }
 
-func keyFinder(keys ...*Key) Find {
+func keyFinder(keys ...*Key) KeyFunc {
 	return func(n record.Name) *Key {
 		for _, k := range keys {
 			if k.Name == n {
@@ -57,7 +57,7 @@ func wireName(a Algorithm) string { return algorithmTable[a].name.String() }
 
 // Signatures of this package and the dns package are compatible.
 func TestInteroperability(t *testing.T) {
-	for a := SHA1; a < algorithms; a++ { // the dns package doesn't support MD5
+	for a := SHA1; a < algorithmCount; a++ { // the dns package doesn't support MD5
 		t.Run(a.String(), func(t *testing.T) {
 			msg := signedUpdate(t, "K.Example.", wireName(a), secret, now)
 			r, end, err := Verify(msg, keyFinder(key(a)), now)
@@ -106,7 +106,7 @@ func TestVerify(t *testing.T) {
 	for _, tt := range []struct {
 		rule   string
 		msg    []byte
-		keys   Find
+		keys   KeyFunc
 		at     time.Time
 		want   Error
 		format bool
@@ -254,7 +254,7 @@ func FuzzVerify(f *testing.F) {
 func TestManyMessages(t *testing.T) {
 	k := key(SHA256)
 	text := base64.StdEncoding.EncodeToString(secret)
-	query, asked := Ask([]byte{0, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}, k, now)
+	query, asked := SignRequest([]byte{0, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}, k, now)
 	r, _, err := Verify(query, keyFinder(k), now)
 	if err != nil || !r.Good() {
 		t.Fatalf("request signed by Ask: %v, %v", r, err)
@@ -274,7 +274,7 @@ func TestManyMessages(t *testing.T) {
 			t.Fatal(err)
 		}
 		prior = m.IsTsig().MAC
-		if end, err := asked.Check(msg, now); err != nil || end != 12 || !asked.Settled() {
+		if end, err := asked.Check(msg, now); err != nil || end != 12 || !asked.AllVerified() {
 			t.Errorf("message %d: %d, %v", i, end, err)
 		}
 	}
@@ -283,8 +283,8 @@ func TestManyMessages(t *testing.T) {
 func TestReplyVerification(t *testing.T) {
 	k := key(SHA256)
 	text := base64.StdEncoding.EncodeToString(secret)
-	begin := func() (*Asked, string) {
-		query, a := Ask([]byte{0, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}, k, now)
+	begin := func() (*ResponseVerifier, string) {
+		query, a := SignRequest([]byte{0, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}, k, now)
 		r, _, _ := Verify(query, keyFinder(k), now)
 		return a, hex.EncodeToString(r.mac)
 	}
@@ -306,7 +306,7 @@ func TestReplyVerification(t *testing.T) {
 		if _, err := a.Check(one, now); err != nil {
 			t.Error(err)
 		}
-		if _, err := a.Check(two, now); err != nil || !a.Settled() {
+		if _, err := a.Check(two, now); err != nil || !a.AllVerified() {
 			t.Error(err)
 		}
 	})
@@ -327,16 +327,16 @@ func TestReplyVerification(t *testing.T) {
 		if _, err := a.Check(one, now); err != nil {
 			t.Fatal(err)
 		}
-		if end, err := a.Check(plain, now); err != nil || end != len(plain) || a.Settled() {
-			t.Errorf("%d, %v, complete: %v", end, err, a.Settled())
+		if end, err := a.Check(plain, now); err != nil || end != len(plain) || a.AllVerified() {
+			t.Errorf("%d, %v, complete: %v", end, err, a.AllVerified())
 		}
 		// The MAC of the last message includes the previous MAC, the unsigned message and the last
 		// message.
 		m, _ := parseRecord(one, 12)
 		mac := k.mac([]byte{0, 32}, m.mac, plain, plain, appendTime(nil, uint64(now.Unix()), fudge))
 		last := appendRecord(bytes.Clone(plain), k.Name, algorithmTable[SHA256].name, uint64(now.Unix()), fudge, mac, NoError, nil)
-		if _, err := a.Check(last, now); err != nil || !a.Settled() {
-			t.Errorf("%v, complete: %v", err, a.Settled())
+		if _, err := a.Check(last, now); err != nil || !a.AllVerified() {
+			t.Errorf("%v, complete: %v", err, a.AllVerified())
 		}
 	})
 	t.Run("RFC 8945 5.3.1: more than 99 unsigned", func(t *testing.T) {
@@ -374,10 +374,10 @@ func TestReplyVerification(t *testing.T) {
 			t.Error("taken")
 		}
 	})
-	for a := MD5; a < algorithms; a++ {
+	for a := MD5; a < algorithmCount; a++ {
 		t.Run("RFC 8945 5.3.2: invalid messages are ignored, "+a.String(), func(t *testing.T) {
 			k := key(a)
-			query, asked := Ask([]byte{0, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}, k, now)
+			query, asked := SignRequest([]byte{0, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}, k, now)
 			r, _, err := Verify(query, keyFinder(k), now)
 			if err != nil || !r.Good() {
 				t.Fatal(err)
@@ -395,7 +395,7 @@ func TestReplyVerification(t *testing.T) {
 						t.Fatal("a truncated message was accepted")
 					}
 				}
-				if _, err := asked.Check(good, now); err != nil || !asked.Settled() {
+				if _, err := asked.Check(good, now); err != nil || !asked.AllVerified() {
 					t.Errorf("message %d after invalid ones: %v", i, err)
 				}
 			}
@@ -403,7 +403,7 @@ func TestReplyVerification(t *testing.T) {
 	}
 	for _, code := range []Error{BadKey, BadSig, BadTime} {
 		t.Run("RFC 8945 5.3.2: the server returns "+code.String(), func(t *testing.T) {
-			query, a := Ask([]byte{0, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}, k, now)
+			query, a := SignRequest([]byte{0, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}, k, now)
 			at, keys := now, keyFinder(k)
 			switch code {
 			case BadKey:
@@ -426,13 +426,13 @@ func TestReplyVerification(t *testing.T) {
 // Any response can be checked, and only signed ones are valid.
 func FuzzCheck(f *testing.F) {
 	k := key(SHA256)
-	query, _ := Ask([]byte{0, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}, k, now)
+	query, _ := SignRequest([]byte{0, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}, k, now)
 	r, _, _ := Verify(query, keyFinder(k), now)
 	good := r.Sign([]byte{0, 7, 0x84, 0, 0, 0, 0, 0, 0, 0, 0, 0}, now)
 	f.Add(good)
 	f.Add(good[:20])
 	f.Fuzz(func(t *testing.T, msg []byte) {
-		_, a := Ask([]byte{0, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}, k, now)
+		_, a := SignRequest([]byte{0, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}, k, now)
 		if end, err := a.Check(msg, now); err == nil && (end > len(msg) || !bytes.Equal(msg[2:end], good[2:end])) {
 			t.Fatalf("%x has no valid signature", msg)
 		}

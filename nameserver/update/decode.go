@@ -37,15 +37,15 @@ const (
 
 // message is a parsed UPDATE message.
 type message struct {
-	zone        record.Name
-	class       uint16
-	questionLen int // length of the zone section in bytes
-	edns        bool
-	padded      bool // pad the response; only with edns
-	pre         []record.Precondition
-	ops         []record.Op
-	rrsetIndex  map[rrsetKey]int // indexes in pre, until it is sorted
-	fault       error            // reason why secondaries would refuse the zone with an added record
+	zone          record.Name
+	class         uint16
+	questionLen   int // length of the zone section in bytes
+	edns          bool
+	padded        bool // pad the response; only with edns
+	pre           []record.Precondition
+	ops           []record.Op
+	rrsetIndex    map[rrsetKey]int // indexes in pre, until it is sorted
+	invalidRecord error            // reason why secondaries would refuse the zone with an added record
 }
 
 type rrsetKey struct {
@@ -115,8 +115,8 @@ func (m *message) decode(c cursor, signed int) rcode {
 		if !ok {
 			return formErr
 		}
-		if why := m.addPrerequisite(&r, c.msg); code == noError {
-			code = why
+		if rrCode := m.addPrerequisite(&r, c.msg); code == noError {
+			code = rrCode
 		}
 	}
 	for range count(8) {
@@ -124,8 +124,8 @@ func (m *message) decode(c cursor, signed int) rcode {
 		if !ok {
 			return formErr
 		}
-		if why := m.addUpdate(&r, c.msg); code == noError {
-			code = why
+		if rrCode := m.addUpdate(&r, c.msg); code == noError {
+			code = rrCode
 		}
 	}
 	opts := 0
@@ -187,7 +187,7 @@ func (m *message) addPrerequisite(r *rr, msg []byte) rcode {
 }
 
 // addRRsetRecord adds a record to the RRset that a prerequisite compares (RFC 2136 section 3.2.3).
-// Records with the same name and type valid one prerequisite.
+// Records with the same name and type form one prerequisite.
 func (m *message) addRRsetRecord(r *rr, msg []byte) rcode {
 	data, code := rdata(r, msg, zonefile.Readable)
 	if code != noError {
@@ -240,18 +240,18 @@ func (m *message) addUpdate(r *rr, msg []byte) rcode {
 		return formErr
 	}
 	valid := zonefile.Readable // existing records can be removed even if they are no longer valid
-	var fault *wire.Error
+	var wireErr *wire.Error
 	if op.Kind == record.OpAdd {
 		valid = func(t record.Type, data []byte) bool {
 			err := wire.Check(r.owner, t, data)
-			if m.fault == nil {
-				m.fault = err
+			if m.invalidRecord == nil {
+				m.invalidRecord = err
 			}
-			return !errors.As(err, &fault) || !fault.Broken
+			return !errors.As(err, &wireErr) || !wireErr.Broken
 		}
 	}
 	data, code := rdata(r, msg, valid)
-	if code == noError && fault != nil {
+	if code == noError && wireErr != nil {
 		return refused // the message itself is well-formed
 	}
 	if code == noError {

@@ -84,10 +84,10 @@ type Server struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 
-	lockedKeyLog access.Seldom // log lines about keys that this node cannot decrypt
-	refusalLog   access.Seldom // log lines about refused messages
+	undecryptableLog access.LogLimiter // log lines about keys that this node cannot decrypt
+	refusalLog       access.LogLimiter // log lines about refused messages
 
-	warningLog access.Seldom // log lines about records that secondaries may refuse
+	warningLog access.LogLimiter // log lines about records that secondaries may refuse
 
 	mu      sync.Mutex
 	pending map[pendingKey]struct{} // messages received over UDP
@@ -158,7 +158,7 @@ func (s *Server) Handle(msgs [][]byte, from netip.AddrPort, t access.Transport) 
 // checkAll responds to messages that can be refused without the cluster, and returns the others. If
 // isCurrent is false, this node may lack a new key, rule or zone that permits a message. Such
 // messages get no response yet, and outdated is true.
-func (s *Server) checkAll(messages []*request, tries uint8, isCurrent bool, replies [][]byte) (open []*request, outdated bool) {
+func (s *Server) checkAll(messages []*request, tries uint8, isCurrent bool, replies [][]byte) (accepted []*request, outdated bool) {
 	view := s.options.View()
 	if view == nil {
 		return nil, false // another node can respond, or this one after a retry
@@ -171,7 +171,7 @@ func (s *Server) checkAll(messages []*request, tries uint8, isCurrent bool, repl
 		code, decided := a.check(view)
 		switch {
 		case !decided:
-			open = append(open, a)
+			accepted = append(accepted, a)
 		case a.mayBeOutdated && !isCurrent:
 			outdated = true
 		case !a.noReply:
@@ -179,7 +179,7 @@ func (s *Server) checkAll(messages []*request, tries uint8, isCurrent bool, repl
 			a.logRefusal(code)
 		}
 	}
-	return open, outdated
+	return accepted, outdated
 }
 
 // request is the state of one message.
@@ -192,7 +192,7 @@ type request struct {
 	transport     access.Transport
 	snapshot      *access.Snapshot
 	message       message
-	client        access.Who
+	client        access.Client
 	sig           *tsig.Request // nil without a signature
 	noReply       bool
 	mayBeOutdated bool // refused because of a missing key, rule or zone
@@ -202,23 +202,23 @@ type request struct {
 // is checked first, so that prerequisites reveal nothing to unauthorized clients. If decided is
 // true, the response has this code, or there is no response if a.noReply is set.
 func (a *request) check(view View) (code rcode, decided bool) {
-	keyLocked := false
+	undecryptable := false
 	sig, end, err := tsig.Verify(a.msg, func(name record.Name) *tsig.Key {
 		var key *tsig.Key
-		key, keyLocked = a.snapshot.Key(name)
+		key, undecryptable = a.snapshot.Key(name)
 		return key
 	}, a.server.options.Now())
 	switch {
 	case err != nil:
 		return formErr, true
-	case keyLocked && sig != nil && !sig.Good():
+	case undecryptable && sig != nil && !sig.Good():
 		a.noReply = true // the key exists; a node with the secret can respond
-		if a.server.lockedKeyLog.Now(a.server.options.Now()) {
+		if a.server.undecryptableLog.Allow(a.server.options.Now()) {
 			a.server.options.Log.Error("cannot decrypt a TSIG key because the cluster's secret is missing", slog.String("key", sig.KeyName().String()))
 		}
 		return 0, true
 	}
-	a.sig, a.client = sig, access.Who{From: a.from.Addr().Unmap(), TLS: a.transport.Encrypted()}
+	a.sig, a.client = sig, access.Client{From: a.from.Addr().Unmap(), TLS: a.transport.Encrypted()}
 	version, options, edns := dns.FindOPT(a.msg)
 	a.message.edns, a.message.padded = edns, a.transport.Pads(dns.HasOption(options, dns.OptionPadding))
 	signed := 0
@@ -273,7 +273,7 @@ func (a *request) check(view View) (code rcode, decided bool) {
 
 // logRefusal logs why a message was refused, because the client only gets the response code.
 func (a *request) logRefusal(code rcode) {
-	if code != refused && code != notAuth && a.message.fault == nil || !a.server.refusalLog.Now(a.server.options.Now()) {
+	if code != refused && code != notAuth && a.message.invalidRecord == nil || !a.server.refusalLog.Allow(a.server.options.Now()) {
 		return
 	}
 	key, why := "", "no access rule allows it"
@@ -285,8 +285,8 @@ func (a *request) logRefusal(code rcode) {
 		why = a.sig.Error.String()
 	case code == notAuth:
 		why = "not a zone of this cluster"
-	case a.message.fault != nil:
-		why = a.message.fault.Error()
+	case a.message.invalidRecord != nil:
+		why = a.message.invalidRecord.Error()
 	}
 	zone := ""
 	if a.message.zone != "" {
@@ -304,7 +304,7 @@ func (a *request) warn() {
 		if op.Kind != record.OpAdd {
 			continue
 		}
-		if f := wire.CheckPowerDNS(op.Owner, op.Type, op.Data[0]); f != nil && a.server.warningLog.Now(a.server.options.Now()) {
+		if f := wire.CheckPowerDNS(op.Owner, op.Type, op.Data[0]); f != nil && a.server.warningLog.Allow(a.server.options.Now()) {
 			a.server.options.Log.Warn("secondaries may refuse the zone", slog.String("zone", a.message.zone.String()), slog.String("why", f.Error()))
 		}
 		if view == nil {
@@ -319,7 +319,7 @@ func (a *request) warn() {
 			continue
 		}
 		set := view.Get(zone.ID, key, op.Type)
-		if set != nil && set.Count() > zonefile.MaxRecordsPerType && a.server.warningLog.Now(a.server.options.Now()) {
+		if set != nil && set.Count() > zonefile.MaxRecordsPerType && a.server.warningLog.Allow(a.server.options.Now()) {
 			a.server.options.Log.Warn("secondaries may refuse the zone", slog.String("zone", a.message.zone.String()),
 				slog.String("why", zonefile.TooManyRecords(op.Owner, op.Type)))
 		}
@@ -329,23 +329,23 @@ func (a *request) warn() {
 // propose proposes the changes of messages in their order, on the precondition that the keys and
 // rules have not changed since the access check. It creates the responses to those that were
 // decided in time, and returns the messages that must be checked again.
-func (s *Server) propose(ctx context.Context, open []*request, replies [][]byte) (again []*request) {
+func (s *Server) propose(ctx context.Context, accepted []*request, replies [][]byte) (again []*request) {
 	var changes []record.Change
-	var asked []*request
-	for _, a := range open {
-		pre := append([]record.Precondition{a.snapshot.Now()}, a.message.pre...)
+	var proposed []*request
+	for _, a := range accepted {
+		pre := append([]record.Precondition{a.snapshot.Precondition()}, a.message.pre...)
 		change := record.Change{ID: a.requestID(), By: a.author(), Pre: pre, Ops: a.message.ops}
 		if err := change.Fits(); err != nil { // one that is too large must not affect the others
 			s.options.Log.Debug("refused an update that exceeds a limit", slog.Any("err", err))
 			replies[a.index] = a.reply(refused)
 			continue
 		}
-		leave, ok := s.admit(pendingKey{change.ID, a.from}, a.client, a.transport != access.UDP)
+		release, ok := s.admit(pendingKey{change.ID, a.from}, a.client, a.transport != access.UDP)
 		if !ok {
 			break // later messages may depend on this one
 		}
-		defer leave()
-		changes, asked = append(changes, change), append(asked, a)
+		defer release()
+		changes, proposed = append(changes, change), append(proposed, a)
 	}
 	if len(changes) == 0 {
 		return nil
@@ -353,17 +353,17 @@ func (s *Server) propose(ctx context.Context, open []*request, replies [][]byte)
 	results, err := s.options.Propose(ctx, changes)
 	for i := range results {
 		if results[i].Cause == record.CauseSetting {
-			again = append(again, asked[i])
+			again = append(again, proposed[i])
 			continue
 		}
-		replies[asked[i].index] = asked[i].reply(resultCode(&results[i]))
+		replies[proposed[i].index] = proposed[i].reply(resultCode(&results[i]))
 		if results[i].Status == record.OK {
-			asked[i].warn()
+			proposed[i].warn()
 		}
 	}
-	if len(results) < len(asked) {
-		s.options.Log.Debug("failed to apply updates in time", slog.String("zone", asked[len(results)].message.zone.String()),
-			slog.Int("messages", len(asked)-len(results)), slog.Any("err", err))
+	if len(results) < len(proposed) {
+		s.options.Log.Debug("failed to apply updates in time", slog.String("zone", proposed[len(results)].message.zone.String()),
+			slog.Int("messages", len(proposed)-len(results)), slog.Any("err", err))
 	}
 	return again
 }
@@ -443,10 +443,10 @@ func (a *request) author() string {
 
 // admit registers a waiting message. It fails if the same client already waits for the same
 // message, or if too many messages of its key or address wait.
-func (s *Server) admit(k pendingKey, who access.Who, tcp bool) (release func(), ok bool) {
-	name := string(who.Key)
+func (s *Server) admit(k pendingKey, client access.Client, tcp bool) (release func(), ok bool) {
+	name := string(client.Key)
 	if name == "" {
-		name = "from " + who.From.String()
+		name = "from " + client.From.String()
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -7,12 +7,12 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Source is a Reader that also provides the records of views, as store.View does.
+// Source is a snapshot of the store that also provides the records of DNS views.
 type Source interface {
 	lookup.Reader
-	// InView appends the RRsets that a view defines for a name. near reports whether any view may
-	// define records at the name or below it.
-	InView(zone uint32, key []byte, view string, dst []record.TypeSet) (sets []record.TypeSet, near bool)
+	// InView appends the RRsets that a view defines for a name. mayHaveRecords reports whether any
+	// view may define records at the name or below it.
+	InView(zone uint32, key []byte, view string, dst []record.TypeSet) (sets []record.TypeSet, mayHaveRecords bool)
 	// DeepInViews reports whether any view may define a zone cut, a DNAME or a wildcard.
 	DeepInViews(zone uint32) bool
 	// BelowInView reports whether a name exists in a view because of records below it.
@@ -26,43 +26,44 @@ type Reader struct {
 	view string           // name of the view; empty: none
 	own  []record.TypeSet // RRsets that the view defines for the current name
 
-	watched []string // the views to compare with
-	varied  bool
+	otherViews []string // the views to compare with
+	differs    bool
 }
 
-// Over makes r read from s with the records of a view; an empty name means none.
-func (r *Reader) Over(s Source, view string) {
-	r.Source, r.view, r.watched, r.varied = s, view, nil, false
+// Reset makes r read from s with the records of a view; an empty name means none.
+func (r *Reader) Reset(s Source, view string) {
+	r.Source, r.view, r.otherViews, r.differs = s, view, nil, false
 }
 
-// Watch sets the views with which Varied compares the data that is read from now on.
-func (r *Reader) Watch(views []string) { r.watched = views }
+// CompareWith sets the views with which DiffersInOtherViews compares the data that is read from now
+// on.
+func (r *Reader) CompareWith(views []string) { r.otherViews = views }
 
-// Varied reports whether any of the data that was read may be different in one of the watched
-// views.
-func (r *Reader) Varied() bool { return r.varied }
+// DiffersInOtherViews reports whether any of the data that was read may be different in one of the
+// other views.
+func (r *Reader) DiffersInOtherViews() bool { return r.differs }
 
 // readOwn reads the RRsets that the view defines for a name into r.own, and checks those of the
-// watched views.
-func (r *Reader) readOwn(zone uint32, key []byte) (near bool) {
-	for _, view := range r.watched {
-		if r.varied {
+// other views.
+func (r *Reader) readOwn(zone uint32, key []byte) (mayHaveRecords bool) {
+	for _, view := range r.otherViews {
+		if r.differs {
 			break
 		}
 		r.own, _ = r.InView(zone, key, view, r.own[:0])
-		r.varied = len(r.own) > 0
+		r.differs = len(r.own) > 0
 	}
 	r.own = r.own[:0]
 	if r.view != "" {
-		r.own, near = r.InView(zone, key, r.view, r.own)
+		r.own, mayHaveRecords = r.InView(zone, key, r.view, r.own)
 	}
-	return near
+	return mayHaveRecords
 }
 
-// watchMissing checks whether a name that does not exist here exists in one of the watched views.
-func (r *Reader) watchMissing(zone uint32, key []byte) {
-	for _, view := range r.watched {
-		r.varied = r.varied || r.BelowInView(zone, key, view)
+// compareMissing checks whether a name that does not exist here exists in one of the other views.
+func (r *Reader) compareMissing(zone uint32, key []byte) {
+	for _, view := range r.otherViews {
+		r.differs = r.differs || r.BelowInView(zone, key, view)
 	}
 }
 
@@ -95,9 +96,9 @@ func (r *Reader) Node(zone uint32, key []byte, dst []record.TypeSet) (sets []rec
 	start := len(dst)
 	dst, exists = r.Source.Node(zone, key, dst)
 	if !exists {
-		r.watchMissing(zone, key)
+		r.compareMissing(zone, key)
 	}
-	if near := r.readOwn(zone, key); !near {
+	if mayHaveRecords := r.readOwn(zone, key); !mayHaveRecords {
 		return dst, exists
 	}
 	merged := dst[:start]

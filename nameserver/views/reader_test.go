@@ -64,7 +64,7 @@ func TestResolveInView(t *testing.T) {
 		{"a wildcard in the view", "x.wild.z.test.", record.TypeA, lookup.Success, lookup.Success},
 	} {
 		for view, want := range map[string]lookup.Outcome{"office": tt.office, "home": tt.home} {
-			r.Over(v, view)
+			r.Reset(v, view)
 			q := lookup.Question{Name: []byte(record.MustName(tt.qname)), Type: tt.qtype}
 			var a lookup.Answer
 			lookup.Resolve(&r, &q, &a)

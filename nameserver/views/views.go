@@ -18,15 +18,15 @@ import (
 
 // Table maps clients to views. It is immutable.
 type Table struct {
-	names    []string // names of the views; the first is empty, for no view
-	byPrefix *prefixes.Table[uint8]
-	byPlace  *prefixes.Table[uint8] // by country; nil: no view depends on it
-	placed   []string               // the views in byPlace
+	names      []string // names of the views; the first is empty, for no view
+	byPrefix   *prefixes.Table[uint8]
+	byLocation *prefixes.Table[uint8] // by country; nil: no view depends on it
+	geoViews   []string               // the views in byLocation
 }
 
 // New returns the table for a list of views, or nil if no client can be in one. Without a GeoIP
 // database, views by country or continent have no clients.
-func New(list []record.ClientView, places *countries.Map) *Table {
+func New(list []record.ClientView, geoIP *countries.Map) *Table {
 	t := &Table{names: []string{""}}
 	var entries []prefixes.Entry[uint8]
 	for _, v := range list[:min(len(list), record.MaxViews)] {
@@ -34,31 +34,31 @@ func New(list []record.ClientView, places *countries.Map) *Table {
 		for _, p := range v.Prefixes {
 			entries = append(entries, prefixes.Entry[uint8]{Prefix: p, Value: uint8(len(t.names) - 1)})
 		}
-		if v.HasLocations() && places != nil {
-			t.placed = append(t.placed, v.Name)
+		if v.HasLocations() && geoIP != nil {
+			t.geoViews = append(t.geoViews, v.Name)
 		}
 	}
-	if len(entries)+len(t.placed) == 0 {
+	if len(entries)+len(t.geoViews) == 0 {
 		return nil
 	}
 	t.byPrefix = prefixes.New(entries, 0)
-	if len(t.placed) > 0 {
-		of := map[countries.Place]uint8{}
-		for _, p := range places.Places() {
-			name, _ := viewOfPlace(list, p)
-			of[p] = uint8(max(0, slices.Index(t.names, name)))
+	if len(t.geoViews) > 0 {
+		viewIndex := map[countries.Location]uint8{}
+		for _, p := range geoIP.Locations() {
+			name, _ := viewOfLocation(list, p)
+			viewIndex[p] = uint8(max(0, slices.Index(t.names, name)))
 		}
 		var b prefixes.Builder[uint8]
-		for first, p := range places.Runs {
-			b.From(first, of[p])
+		for first, p := range geoIP.Runs {
+			b.From(first, viewIndex[p])
 		}
-		t.byPlace = b.Table()
+		t.byLocation = b.Table()
 	}
 	return t
 }
 
-// viewOfPlace returns the view of a country, otherwise of its continent, and the reason.
-func viewOfPlace(list []record.ClientView, p countries.Place) (name, reason string) {
+// viewOfLocation returns the view of a country, otherwise of its continent, and the reason.
+func viewOfLocation(list []record.ClientView, p countries.Location) (name, reason string) {
 	for _, v := range list {
 		if slices.Contains(v.Countries, p.Country) {
 			return v.Name, record.CountryWord + p.Country
@@ -76,30 +76,30 @@ func viewOfPlace(list []record.ClientView, p countries.Place) (name, reason stri
 // prefix, otherwise the one of its country.
 func (t *Table) Of(from netip.Addr) string {
 	i := t.byPrefix.Of(from)
-	if i == 0 && t.byPlace != nil {
-		i = t.byPlace.Of(from)
+	if i == 0 && t.byLocation != nil {
+		i = t.byLocation.Of(from)
 	}
 	return t.names[i]
 }
 
-// Placed returns the views by country or continent.
-func (t *Table) Placed() []string { return t.placed }
+// GeoViews returns the names of the views that select clients by country or continent.
+func (t *Table) GeoViews() []string { return t.geoViews }
 
 // OfSubnet is Of for a resolver that sends the subnet of its client: if the view depends on the
 // country, that of the client is used. length is the length of the surrounding prefix with the same
 // result (RFC 7871 section 7.2.1). ok is false if the view depends on the resolver's address
 // instead.
 func (t *Table) OfSubnet(from, client netip.Addr) (name string, length int, ok bool) {
-	if i := t.byPrefix.Of(from); i != 0 || t.byPlace == nil {
+	if i := t.byPrefix.Of(from); i != 0 || t.byLocation == nil {
 		return t.names[i], 0, false
 	}
-	i, length := t.byPlace.Around(client)
+	i, length := t.byLocation.LookupWithScope(client)
 	return t.names[i], length, true
 }
 
 // Explain returns the view of a client and the reason: a prefix, a country or a continent. It takes
 // time proportional to the size of the GeoIP database.
-func Explain(list []record.ClientView, places *countries.Map, from netip.Addr) (name, reason string) {
+func Explain(list []record.ClientView, geoIP *countries.Map, from netip.Addr) (name, reason string) {
 	from = from.Unmap()
 	longest := -1
 	for _, v := range list {
@@ -109,8 +109,8 @@ func Explain(list []record.ClientView, places *countries.Map, from netip.Addr) (
 			}
 		}
 	}
-	if name == "" && places != nil {
-		name, reason = viewOfPlace(list, places.Of(from))
+	if name == "" && geoIP != nil {
+		name, reason = viewOfLocation(list, geoIP.Of(from))
 	}
 	if name == "" {
 		reason = "in no view"

@@ -17,7 +17,7 @@ func worldDatabase(tb testing.TB) []byte {
 	var b countries.Builder
 	add := func(p netip.Prefix) {
 		i := r.IntN(250)
-		place := countries.Place{Country: string([]byte{'A' + byte(i/16), 'A' + byte(i%16)}), Continent: record.Continents[i%7]}
+		place := countries.Location{Country: string([]byte{'A' + byte(i/16), 'A' + byte(i%16)}), Continent: record.Continents[i%7]}
 		if err := b.Add(p, place); err != nil {
 			tb.Fatal(err)
 		}

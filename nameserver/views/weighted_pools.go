@@ -7,8 +7,8 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Shared is a Reader with an RRset for each address of weighted pools, as store.View has.
-type Shared interface {
+// PoolSource is a snapshot of the store with an RRset for each address of weighted pools.
+type PoolSource interface {
 	lookup.Reader
 	// HasShares reports whether there may be weighted pools. It is called for each query.
 	HasShares() bool
@@ -17,20 +17,20 @@ type Shared interface {
 	Share(zone uint32, key []byte, view string, t record.Type, from netip.Addr) record.Set
 }
 
-// Shares shows the zones as one client sees them, with a single address from each weighted pool.
-// One goroutine may use it at a time, for any number of queries.
-type Shares struct {
+// PoolReader shows the zones as one client sees them, with a single address from each weighted
+// pool. One goroutine may use it at a time, for any number of queries.
+type PoolReader struct {
 	lookup.Reader // the data that all clients of the view see
-	pools         Shared
+	pools         PoolSource
 	view          string
 	from          netip.Addr
 	qtype         record.Type
 }
 
-// Over makes r read from all, the data that a view of s shows to all clients, for a query of the
+// Reset makes r read from all, the records that all clients of a view share, for a query of the
 // given type from the client at from. It returns false if weighted pools do not affect such
 // queries.
-func (r *Shares) Over(all lookup.Reader, pools Shared, view string, from netip.Addr, qtype record.Type) bool {
+func (r *PoolReader) Reset(all lookup.Reader, pools PoolSource, view string, from netip.Addr, qtype record.Type) bool {
 	if !from.IsValid() || !qtype.IsGenerated() && qtype != record.TypeANY && qtype != record.TypeRRSIG {
 		return false
 	}
@@ -40,7 +40,7 @@ func (r *Shares) Over(all lookup.Reader, pools Shared, view string, from netip.A
 
 // Node returns all RRsets of a name, with the addresses selected for this client. Other methods
 // need no changes, since queries for addresses are answered from Node.
-func (r *Shares) Node(zone uint32, key []byte, dst []record.TypeSet) (sets []record.TypeSet, exists bool) {
+func (r *PoolReader) Node(zone uint32, key []byte, dst []record.TypeSet) (sets []record.TypeSet, exists bool) {
 	start := len(dst)
 	sets, exists = r.Reader.Node(zone, key, dst)
 	for i := start; i < len(sets); i++ {

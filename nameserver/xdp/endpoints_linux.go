@@ -34,26 +34,26 @@ func (i *Interface) watchAddresses() {
 
 // updateEndpoints determines the endpoints and updates the table of the XDP program.
 func (i *Interface) updateEndpoints() error {
-	now, err := i.findEndpoints()
+	current, err := i.findEndpoints()
 	if err != nil {
 		return err
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if i.closed || maps.Equal(now, i.endpoints) {
+	if i.closed || maps.Equal(current, i.endpoints) {
 		return nil
 	}
 	for p := range i.endpoints {
-		if _, stays := now[p]; !stays {
+		if _, stays := current[p]; !stays {
 			_ = i.tables.endpoints.Delete(p)
 		}
 	}
-	for p := range now {
+	for p := range current {
 		if err := i.tables.endpoints.Put(p, uint8(1)); err != nil {
 			return fmt.Errorf("addresses: %w", err)
 		}
 	}
-	i.endpoints = now
+	i.endpoints = current
 	return nil
 }
 
@@ -69,8 +69,8 @@ func (i *Interface) findEndpoints() (map[endpoint]struct{}, error) {
 	if err != nil {
 		return nil, err
 	}
-	tags := vlansOf(i.o.Name)
-	stripped := len(tags) > 0 && stripsTags(i.o.Name)
+	tags := vlansOf(i.options.Name)
+	stripped := len(tags) > 0 && stripsTags(i.options.Name)
 	out := make(map[endpoint]struct{})
 	i.removed.Store(!slices.ContainsFunc(all, func(ifi net.Interface) bool { return ifi.Index == i.index }))
 	for _, ifi := range all {
@@ -95,7 +95,7 @@ func (i *Interface) findEndpoints() (map[endpoint]struct{}, error) {
 			if addr = addr.Unmap(); addr.IsLoopback() || addr.IsLinkLocalUnicast() { // replies outside of the worker would need the interface
 				continue
 			}
-			for _, b := range i.o.Bound {
+			for _, b := range i.options.Bound {
 				if b.Addr() == addr || b.Addr().IsUnspecified() && b.Addr().Is4() == addr.Is4() {
 					if len(out) < maxEndpoints {
 						out[newEndpoint(tag, netip.AddrPortFrom(addr, b.Port()))] = struct{}{}

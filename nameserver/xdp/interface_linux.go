@@ -26,7 +26,7 @@ const addressInterval = 2 * time.Second
 // Interface is a network interface on which queries are received through AF_XDP. Its methods are
 // safe for concurrent use.
 type Interface struct {
-	o       Options
+	options Options
 	index   int
 	driver  string
 	tables  tables
@@ -39,7 +39,7 @@ type Interface struct {
 	program   *ebpf.Program
 	link      link.Link
 	endpoints map[endpoint]struct{}
-	floods    bool
+	filtering bool
 	closed    bool
 	closing   chan struct{}
 	watcher   sync.WaitGroup
@@ -48,7 +48,7 @@ type Interface struct {
 // Open attaches the XDP program to an interface in native driver mode. The generic mode is slower
 // than sockets and therefore rejected. It requires CAP_NET_ADMIN, CAP_NET_RAW and CAP_BPF.
 func Open(o Options) (*Interface, error) {
-	i := &Interface{o: o, stop: -1, closing: make(chan struct{})}
+	i := &Interface{options: o, stop: -1, closing: make(chan struct{})}
 	if err := i.open(); err != nil {
 		i.Close()
 		return nil, fmt.Errorf("interface %s: %w", o.Name, withHint(err))
@@ -72,17 +72,17 @@ func withHint(err error) error {
 }
 
 func (i *Interface) open() error {
-	ifi, err := net.InterfaceByName(i.o.Name)
+	ifi, err := net.InterfaceByName(i.options.Name)
 	if err != nil {
 		return err
 	}
 	i.index = ifi.Index
 	i.mtu.Store(int64(ifi.MTU))
-	i.driver = driverOf(i.o.Name)
+	i.driver = driverOf(i.options.Name)
 	if i.stop, err = unix.Eventfd(0, unix.EFD_CLOEXEC); err != nil {
 		return err
 	}
-	queues, err := filepath.Glob(filepath.Join("/sys/class/net", i.o.Name, "queues", "rx-*"))
+	queues, err := filepath.Glob(filepath.Join("/sys/class/net", i.options.Name, "queues", "rx-*"))
 	if err != nil || len(queues) == 0 {
 		return fmt.Errorf("no receive queues: %w", errors.Join(err, syscall.EOPNOTSUPP))
 	}
@@ -165,9 +165,9 @@ func (i *Interface) Close() {
 // MTU returns the current maximum size of a frame, including its Ethernet header.
 func (i *Interface) MTU() int { return int(i.mtu.Load()) + ethernetSize }
 
-// HoldOff makes the program drop most packets from the given prefixes, instead of those from the
-// previous call.
-func (i *Interface) HoldOff(prefixes []netip.Prefix) error {
+// FilterPrefixes makes the program drop most packets from the given prefixes, instead of those from
+// the previous call.
+func (i *Interface) FilterPrefixes(prefixes []netip.Prefix) error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	if i.closed {
@@ -195,11 +195,11 @@ func (i *Interface) HoldOff(prefixes []netip.Prefix) error {
 			return err
 		}
 	}
-	floods := len(wanted) > 0
-	if floods == i.floods {
+	filtering := len(wanted) > 0
+	if filtering == i.filtering {
 		return nil
 	}
-	program, err := newProgram(i.tables, floods)
+	program, err := newProgram(i.tables, filtering)
 	if err != nil {
 		return err
 	}
@@ -208,7 +208,7 @@ func (i *Interface) HoldOff(prefixes []netip.Prefix) error {
 		return err
 	}
 	_ = i.program.Close()
-	i.program, i.floods = program, floods
+	i.program, i.filtering = program, filtering
 	return nil
 }
 
@@ -216,7 +216,7 @@ func (i *Interface) HoldOff(prefixes []netip.Prefix) error {
 func (i *Interface) Stats() Stats {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	s := Stats{Interface: i.o.Name, Driver: i.driver, Mode: "copy", Queues: len(i.queues)}
+	s := Stats{Interface: i.options.Name, Driver: i.driver, Mode: "copy", Queues: len(i.queues)}
 	for _, q := range i.queues {
 		s.Taken += q.packets.Load()
 		s.Lost += q.lost()

@@ -95,9 +95,9 @@ const (
 
 // newProgram creates a program that redirects UDP packets to the socket of their queue if they are
 // not fragmented, have no IP options, contain a message of opcode QUERY, and are sent to one of the
-// endpoints. The kernel handles all others, and those of queues without a socket. If floods is set,
-// the program also drops most packets from filtered prefixes. Otherwise it omits this lookup.
-func newProgram(m tables, floods bool) (*ebpf.Program, error) {
+// endpoints. The kernel handles all others, and those of queues without a socket. If filtering is
+// set, the program also drops most packets from filtered prefixes. Otherwise it omits this lookup.
+func newProgram(m tables, filtering bool) (*ebpf.Program, error) {
 	ins := asm.Instructions{
 		asm.Mov.Reg(asm.R6, asm.R1),
 		asm.LoadMem(asm.R2, asm.R6, 0, asm.Word), // start of the packet
@@ -141,7 +141,7 @@ func newProgram(m tables, floods bool) (*ebpf.Program, error) {
 		asm.LoadMem(asm.R5, asm.R7, 16, asm.Word),
 		asm.StoreMem(asm.RFP, stackEndpoint+16, asm.R5, asm.Word),
 	}
-	if floods {
+	if filtering {
 		ins = append(ins,
 			asm.LoadMem(asm.R5, asm.R7, 12, asm.Word),
 			asm.And.Imm(asm.R5, 0xffffff),
@@ -167,7 +167,7 @@ func newProgram(m tables, floods bool) (*ebpf.Program, error) {
 	for i := int16(0); i < 16; i += 4 {
 		ins = append(ins, asm.LoadMem(asm.R5, asm.R7, 24+i, asm.Word), asm.StoreMem(asm.RFP, stackEndpoint+4+i, asm.R5, asm.Word))
 	}
-	if floods {
+	if filtering {
 		ins = append(ins,
 			asm.LoadMem(asm.R5, asm.R7, 8, asm.DWord),
 			asm.LoadImm(asm.R4, 1<<56-1, asm.DWord),
@@ -181,7 +181,7 @@ func newProgram(m tables, floods bool) (*ebpf.Program, error) {
 	}
 	accept := lookup(m.endpoints, stackEndpoint)
 	accept = append(accept, asm.JEq.Imm(asm.R0, 0, "pass"))
-	if floods {
+	if filtering {
 		accept = append(asm.Instructions{asm.StoreMem(asm.RFP, stackPrefix, asm.R5, asm.DWord)}, accept...)
 		accept = append(accept, lookup(m.filtered, stackPrefix)...)
 		accept = append(accept,

@@ -44,11 +44,11 @@ func TestProgram(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer plain.Close()
-	floods, err := newProgram(tables, true)
+	filtering, err := newProgram(tables, true)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer floods.Close()
+	defer filtering.Close()
 
 	const from, from6 = "192.0.2.2:4000", "[2001:db8::2]:4000"
 	update := []byte("\x12\x34\x28\x00\x00\x01\x00\x00\x00\x00\x00\x00")
@@ -87,7 +87,7 @@ func TestProgram(t *testing.T) {
 		const tries = 1000
 		dropped := 0
 		for range tries {
-			switch got, _, err := floods.Test(f); {
+			switch got, _, err := filtering.Test(f); {
 			case err == nil && got == xdpDrop:
 				dropped++
 			case err != nil || got != tt.want:

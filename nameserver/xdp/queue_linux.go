@@ -44,7 +44,7 @@ type Queue struct {
 	sendConsumed uint32 // consumer index of send, as last read
 	free         []uint64
 	inKernel     int  // number of frames that the kernel may fill
-	touched      byte // has no meaning, but keeps the compiler from removing the reads in Touch
+	prefetchSink byte // has no meaning, but keeps the compiler from removing the reads in Prefetch
 	zeroCopy     bool
 	poll         [2]unix.PollFd
 	wait         unix.Timespec
@@ -186,22 +186,22 @@ func (q *Queue) Frame(i int) []byte {
 	return q.memory[d.Addr : d.Addr+uint64(d.Len)]
 }
 
-// Touch prefetches the first n frames found by Receive. Another core wrote them, so each causes a
-// cache miss; this way the misses overlap.
-func (q *Queue) Touch(n int) {
+// Prefetch prefetches the first n frames found by Receive. Another core wrote them, so each causes
+// a cache miss; this way the misses overlap.
+func (q *Queue) Prefetch(n int) {
 	for i := range uint32(n) {
 		at := q.received.entry(q.received.local + i).Addr
-		q.touched |= q.memory[at] | q.memory[at+cacheLine]
+		q.prefetchSink |= q.memory[at] | q.memory[at+cacheLine]
 	}
 }
 
 // cacheLine is the size of a cache line in bytes.
 const cacheLine = 64
 
-// Free returns memory for one reply, starting with its Ethernet header. It returns nil if there is
-// none, or if the ring of replies is full. Before the next call, the memory must be
-// passed to Send or Unused.
-func (q *Queue) Free() (at uint64, frame []byte) {
+// AllocFrame returns memory for one reply, starting with its Ethernet header. It returns nil if
+// there is none, or if the ring of replies is full. Before the next call, the memory must be passed
+// to Send or ReleaseFrame.
+func (q *Queue) AllocFrame() (at uint64, frame []byte) {
 	if q.send.local-q.sendConsumed == ringSize {
 		q.sendConsumed = atomic.LoadUint32(q.send.consumer)
 	}
@@ -215,8 +215,8 @@ func (q *Queue) Free() (at uint64, frame []byte) {
 	return at, q.memory[at : start+frameSize : start+frameSize]
 }
 
-// Unused returns the memory of a reply that is not sent.
-func (q *Queue) Unused(at uint64) { q.free = append(q.free, at&^(frameSize-1)) }
+// ReleaseFrame returns the memory of a reply that is not sent.
+func (q *Queue) ReleaseFrame(at uint64) { q.free = append(q.free, at&^(frameSize-1)) }
 
 // Send queues a reply of size bytes for the next Flush.
 func (q *Queue) Send(at uint64, size int) {

@@ -18,7 +18,7 @@ func TestRepliesDoNotOverflowRing(t *testing.T) {
 	q.send = ring[unix.XDPDesc]{producer: &producer, consumer: &consumer, flags: &flags, entries: make([]unix.XDPDesc, ringSize), local: start, remote: start}
 	q.received.consumer = &received
 	fill := func() (n int) {
-		for at, b := q.Free(); b != nil; at, b = q.Free() {
+		for at, b := q.AllocFrame(); b != nil; at, b = q.AllocFrame() {
 			q.Send(at, 100)
 			n++
 		}

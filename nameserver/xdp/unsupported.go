@@ -28,8 +28,8 @@ func (*Interface) Close() {}
 // MTU returns 0.
 func (*Interface) MTU() int { return 0 }
 
-// HoldOff does nothing.
-func (*Interface) HoldOff([]netip.Prefix) error { return nil }
+// FilterPrefixes does nothing.
+func (*Interface) FilterPrefixes([]netip.Prefix) error { return nil }
 
 // Stats returns no counters.
 func (*Interface) Stats() Stats { return Stats{} }
@@ -40,14 +40,14 @@ func (*Queue) Receive(int, time.Duration) int { return 0 }
 // Frame returns nil.
 func (*Queue) Frame(int) []byte { return nil }
 
-// Touch does nothing.
-func (*Queue) Touch(int) {}
+// Prefetch does nothing.
+func (*Queue) Prefetch(int) {}
 
-// Free returns no memory.
-func (*Queue) Free() (uint64, []byte) { return 0, nil }
+// AllocFrame returns no memory.
+func (*Queue) AllocFrame() (uint64, []byte) { return 0, nil }
 
-// Unused does nothing.
-func (*Queue) Unused(uint64) {}
+// ReleaseFrame does nothing.
+func (*Queue) ReleaseFrame(uint64) {}
 
 // Send does nothing.
 func (*Queue) Send(uint64, int) {}

@@ -36,14 +36,14 @@ func readFrames(in *framestream.Reader, skipped *Skipped, put Put) error {
 		case errors.Is(err, io.EOF):
 			return nil
 		case errors.Is(err, io.ErrUnexpectedEOF):
-			skipped.add(cutShort)
+			skipped.add(skipIncomplete)
 			return nil
 		case err != nil:
 			return fmt.Errorf("dnstap: %w", err)
 		}
 		var tap dnstap.Dnstap
 		if err := proto.Unmarshal(buf[:n], &tap); err != nil {
-			skipped.add(cutShort)
+			skipped.add(skipIncomplete)
 			continue
 		}
 		m := tap.GetMessage()

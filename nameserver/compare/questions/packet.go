@@ -78,12 +78,12 @@ func readIP(p []byte, skipped *Skipped, put Put) error {
 		head, size := int(p[0]&15)*4, be16(p, 2)
 		if head < 20 || size > len(p) || size < head {
 			if p[9] == protoUDP && len(p) > head+4 && isDNSPort(be16(p, head+2)) {
-				skipped.add(cutShort)
+				skipped.add(skipIncomplete)
 			}
 			return nil
 		}
 		if be16(p, 6)&0x3fff != 0 { // a fragment
-			skipped.add(cutShort)
+			skipped.add(skipIncomplete)
 			return nil
 		}
 		return readSegment(p[9], p[head:size], skipped, put)
@@ -96,7 +96,7 @@ func readIP(p []byte, skipped *Skipped, put Put) error {
 			next, rest = rest[0], rest[8+int(rest[1])*8:]
 		}
 		if next == protoFragment {
-			skipped.add(cutShort)
+			skipped.add(skipIncomplete)
 			return nil
 		}
 		return readSegment(next, rest, skipped, put)

@@ -65,7 +65,7 @@ func readPcap(r *bufio.Reader, skipped *Skipped, put Put) error {
 // tcpdump was killed.
 func endOfCapture(err error, skipped *Skipped) error {
 	if errors.Is(err, io.ErrUnexpectedEOF) {
-		skipped.add(cutShort)
+		skipped.add(skipIncomplete)
 		return nil
 	}
 	if errors.Is(err, io.EOF) {

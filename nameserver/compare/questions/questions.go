@@ -52,11 +52,11 @@ func (l *Skipped) Counts() map[string]uint64 {
 // Reasons for skipping input. They are keys in the JSON output of `eider compare`, so they must not
 // change.
 const (
-	notQuery   = "no queries, as UPDATE and NOTIFY"
-	notIN      = "about the server (class CH) or of other classes"
-	transfer   = "zone transfers"
-	cutShort   = "cut short, fragments or no DNS"
-	unreadable = "lines of a log without a question"
+	skipNotQuery   = "no queries, as UPDATE and NOTIFY"
+	skipOtherClass = "about the server (class CH) or of other classes"
+	skipTransfer   = "zone transfers"
+	skipIncomplete = "cut short, fragments or no DNS"
+	skipNoQuestion = "lines of a log without a question"
 )
 
 // Read reads questions and detects the format: a capture (pcap, pcapng), dnstap, the output of
@@ -124,28 +124,28 @@ func readMessage(p []byte, skipped *Skipped, put Put) error {
 // parse returns the question of a query or of its reply, or a reason for skipping the message.
 func parse(p []byte) (q compare.Question, reason string) {
 	if len(p) < 12 {
-		return q, cutShort
+		return q, skipIncomplete
 	}
 	if p[2]>>3&15 != dns.OpcodeQuery {
-		return q, notQuery
+		return q, skipNotQuery
 	}
 	name, n, err := record.NameFromWire(p[12:])
 	end := 12 + n
 	if err != nil || end+4 > len(p) || binary.BigEndian.Uint16(p[4:]) != 1 {
-		return q, cutShort
+		return q, skipIncomplete
 	}
 	q = compare.Question{Name: name, Type: binary.BigEndian.Uint16(p[end:]), Flags: binary.BigEndian.Uint16(p[2:]) & (reply.RD | reply.AD | reply.CD)}
 	switch {
 	case binary.BigEndian.Uint16(p[end+2:]) != dns.ClassINET:
-		return q, notIN
+		return q, skipOtherClass
 	case q.Type == dns.TypeAXFR || q.Type == dns.TypeIXFR:
-		return q, transfer
+		return q, skipTransfer
 	case binary.BigEndian.Uint16(p[10:]) == 0: // no EDNS
 		return q, ""
 	}
 	r, err := reply.Parse(p)
 	if err != nil {
-		return q, cutShort
+		return q, skipIncomplete
 	}
 	q.EDNS, q.DO, q.Size = r.EDNS, r.DO, r.Room
 	return q, ""

@@ -155,7 +155,7 @@ func TestRead(t *testing.T) {
 		{"VLAN, IPv6 with options, and TCP with two questions", pcap(binary.LittleEndian, linkEthernet, ethernet(etherVLAN, append([]byte{0, 7, 0x86, 0xdd}, ipv6(protoTCP, tcp(53, one, plain))...))), []string{said, saidPlain}, nil},
 		{"tcpdump -i any", pcap(binary.LittleEndian, linkCooked, append([]byte{15: 0, 14: 8}, ipv4(protoUDP, udp(one, 53))...)), []string{said}, nil},
 		{"tcpdump -i any, version 2", pcap(binary.LittleEndian, linkCooked2, append([]byte{0: 8, 19: 0}, ipv4(protoUDP, udp(one, 53))...)), []string{said}, nil},
-		{"an incomplete capture", pcap(binary.LittleEndian, linkRaw, ipv4(protoUDP, udp(one, 53)), ipv4(protoUDP, udp(one, 53)))[:24+16+len(ipv4(protoUDP, udp(one, 53)))+30], []string{said}, map[string]uint64{cutShort: 1}},
+		{"an incomplete capture", pcap(binary.LittleEndian, linkRaw, ipv4(protoUDP, udp(one, 53)), ipv4(protoUDP, udp(one, 53)))[:24+16+len(ipv4(protoUDP, udp(one, 53)))+30], []string{said}, map[string]uint64{skipIncomplete: 1}},
 		{"pcapng", pcapng(binary.LittleEndian, linkEthernet, ethernet(etherIPv4, ipv4(protoUDP, udp(one, 53)))), []string{said}, nil},
 		{"compressed pcapng in the other byte order", zipped(pcapng(binary.BigEndian, linkEthernet, ethernet(etherIPv4, ipv4(protoUDP, udp(one, 53))))), []string{said}, nil},
 		{
@@ -165,7 +165,7 @@ func TestRead(t *testing.T) {
 				ipv4(protoUDP, udp(query(t, "version.bind.", func(m *dns.Msg) { m.Question[0].Qclass = dns.ClassCHAOS }), 53)),
 				ipv4(protoUDP, udp(query(t, "example.org.", func(m *dns.Msg) { m.Question[0].Qtype = dns.TypeIXFR }), 53))),
 			nil,
-			map[string]uint64{notQuery: 1, notIN: 1, transfer: 1},
+			map[string]uint64{skipNotQuery: 1, skipOtherClass: 1, skipTransfer: 1},
 		},
 		{
 			"dnstap: queries of clients, and a response without its query",
@@ -180,12 +180,12 @@ func TestRead(t *testing.T) {
 		{
 			"eider tail", []byte("15:04:05.000  192.0.2.100  udp    www.example.org.             A       NOERROR      92\n15:04:05.000  192.0.2.100  udp    id.server.             CH TXT       NOERROR      92\n15:04:05.000  192.0.2.100  tcp    example.org.             UPDATE       NOERROR      92  3ms\n; 3 queries, 0 of them not shown\n"),
 			[]string{"www.example.org. A +dnssec 1232"},
-			map[string]uint64{notIN: 1, notQuery: 1},
+			map[string]uint64{skipOtherClass: 1, skipNotQuery: 1},
 		},
 		{
 			"eider tail --json", []byte(`{"time":"2026-01-01T00:00:00Z","client":"192.0.2.1","transport":"udp","name":"a\\032b.example.org.","type":"AAAA","rcode":"NOERROR","size":1}` + "\n" + `{"summary":{"end":true}}`),
 			[]string{`a\032b.example.org. AAAA +dnssec 1232`},
-			map[string]uint64{unreadable: 1},
+			map[string]uint64{skipNoQuestion: 1},
 		},
 		{
 			"a query log of BIND", []byte("01-Jan-2026 00:00:00.000 queries: info: client @0x7f 192.0.2.1#5353 (www.example.org): query: www.example.org IN TXT +E(0)DC (192.0.2.2)\n01-Jan-2026 client @0x7f 192.0.2.1#5353 (x): query: x IN A - (192.0.2.2)\n"),

@@ -36,14 +36,14 @@ func readText(r io.Reader, skipped *Skipped, put Put) error {
 		if logged := strings.Contains(line, " query: "); logged && !isLog {
 			known, isLog = true, true
 			for ; others > 0; others-- {
-				skipped.add(unreadable)
+				skipped.add(skipNoQuestion)
 			}
 		}
 		if err != nil {
 			err = fmt.Errorf("line %d: %w", n, err)
 			switch {
 			case isLog:
-				skipped.add(unreadable)
+				skipped.add(skipNoQuestion)
 			case known:
 				return err
 			default:
@@ -79,7 +79,7 @@ func parseLine(line string) (q compare.Question, reason string, err error) {
 		return parseQueryLog(line)
 	case len(fields) >= 7 && len(fields[0]) == len("15:04:05.000") && fields[0][2] == ':' && fields[0][8] == '.': // the format of eider tail
 		if len(fields) > 7 && isClass(fields[4]) {
-			return q, notIN, nil
+			return q, skipOtherClass, nil
 		}
 		return newQuestion(fields[3], fields[4])
 	case line[0] == '$' || len(fields) > 6 && strings.Contains(strings.ToUpper(line), " SOA "):
@@ -98,9 +98,9 @@ func isClass(s string) bool {
 func newQuestion(name, kind string) (q compare.Question, reason string, err error) {
 	switch strings.ToUpper(kind) {
 	case "UPDATE", "NOTIFY", "-":
-		return q, notQuery, nil
+		return q, skipNotQuery, nil
 	case "AXFR", "IXFR":
-		return q, transfer, nil
+		return q, skipTransfer, nil
 	}
 	t, ok := zonefile.ParseType(kind)
 	if !ok {
@@ -110,7 +110,7 @@ func newQuestion(name, kind string) (q compare.Question, reason string, err erro
 	if err != nil {
 		return q, "", err
 	}
-	return compare.Signed(owner, uint16(t)), "", nil
+	return compare.DNSSECQuestion(owner, uint16(t)), "", nil
 }
 
 // parseJSON parses a line of `eider tail --json`.
@@ -124,9 +124,9 @@ func parseJSON(line string) (q compare.Question, reason string, err error) {
 	}
 	switch {
 	case entry.Summary != nil || entry.Name == "":
-		return q, unreadable, nil
+		return q, skipNoQuestion, nil
 	case entry.Class != "" && entry.Class != "IN":
-		return q, notIN, nil
+		return q, skipOtherClass, nil
 	}
 	return newQuestion(entry.Name, entry.Type)
 }
@@ -137,10 +137,10 @@ func parseQueryLog(line string) (q compare.Question, reason string, err error) {
 	_, rest, _ := strings.Cut(line, " query: ")
 	fields := strings.Fields(rest)
 	if len(fields) < 4 {
-		return q, unreadable, nil
+		return q, skipNoQuestion, nil
 	}
 	if fields[1] != "IN" {
-		return q, notIN, nil
+		return q, skipOtherClass, nil
 	}
 	q, reason, err = newQuestion(fields[0], fields[2])
 	flags := fields[3]

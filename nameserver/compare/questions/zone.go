@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// missing is a label that does not occur in zones, for testing wildcards and NXDOMAIN.
-	missing = "eider-compare"
+	// missingLabel is a label that does not occur in zones, for testing wildcards and NXDOMAIN.
+	missingLabel = "eider-compare"
 	// missingType is a type that hardly any name has.
 	missingType = dns.TypeLOC
 )
@@ -50,13 +50,13 @@ func (z *Zone) Record(apex, owner record.Name, t uint16) error {
 			return err
 		}
 	}
-	return z.Put(compare.Signed(owner, t))
+	return z.Put(compare.DNSSECQuestion(owner, t))
 }
 
 // addName passes on the questions for a name, and for its ancestors in the zone.
 func (z *Zone) addName(apex, owner record.Name) error {
 	z.owner, z.types = owner, append(z.types[:0], missingType)
-	if err := z.Put(compare.Signed(owner, missingType)); err != nil {
+	if err := z.Put(compare.DNSSECQuestion(owner, missingType)); err != nil {
 		return err
 	}
 	if err := z.addMissing(owner, dns.TypeA); err != nil || owner.Equal(apex) {
@@ -68,7 +68,7 @@ func (z *Zone) addName(apex, owner record.Name) error {
 	}
 	z.parent = parent
 	for ; len(parent) > len(apex); parent = parent.Parent() { // the parent may be an empty non-terminal
-		if err := z.Put(compare.Signed(parent, dns.TypeA)); err != nil {
+		if err := z.Put(compare.DNSSECQuestion(parent, dns.TypeA)); err != nil {
 			return err
 		}
 		if err := z.addMissing(parent, dns.TypeA); err != nil {
@@ -80,8 +80,8 @@ func (z *Zone) addName(apex, owner record.Name) error {
 
 // addMissing passes on a question for a missing name below name, unless it would be too long.
 func (z *Zone) addMissing(name record.Name, t uint16) error {
-	if len(name)+1+len(missing) > record.MaxName {
+	if len(name)+1+len(missingLabel) > record.MaxName {
 		return nil
 	}
-	return z.Put(compare.Signed(name.Below(missing), t))
+	return z.Put(compare.DNSSECQuestion(name.Below(missingLabel), t))
 }

@@ -26,7 +26,7 @@ func (r *Reply) Loop() bool {
 			return true
 		}
 		for _, d := range r.Sections[Answer] {
-			if d.Type == dns.TypeDNAME && a.Owner != d.Owner && Under(a.Owner, d.Owner) && Under(a.Data, d.Owner) && Under(d.Data, d.Owner) {
+			if d.Type == dns.TypeDNAME && a.Owner != d.Owner && IsSubdomain(a.Owner, d.Owner) && IsSubdomain(a.Data, d.Owner) && IsSubdomain(d.Data, d.Owner) {
 				return true
 			}
 		}

@@ -12,21 +12,21 @@ type Part string
 
 // The parts.
 const (
-	Rcode     Part = "rcode"
-	Flags     Part = "flags"
-	Echo      Part = "question"
-	EDNS      Part = "edns"
-	InAnswer  Part = "answer"
-	InAuth    Part = "authority"
-	InGlue    Part = "additional"
-	Truncated Part = "tc"
-	Unsound   Part = "unsound" // our reply is invalid
+	Rcode      Part = "rcode"
+	Flags      Part = "flags"
+	InQuestion Part = "question"
+	EDNS       Part = "edns"
+	InAnswer   Part = "answer"
+	InAuth     Part = "authority"
+	InGlue     Part = "additional"
+	Truncated  Part = "tc"
+	Invalid    Part = "unsound" // our reply is invalid
 )
 
-// Parts returns the parts in which two normalized replies differ: sections are compared as
+// DifferingParts returns the parts in which two normalized replies differ: sections are compared as
 // multisets and names without regard to case. In the additional section, only required glue matters
 // (RFC 9471). If a reply is truncated, its sections are not compared.
-func Parts(a, b *Reply) (parts []Part) {
+func DifferingParts(a, b *Reply) (parts []Part) {
 	if a.Rcode != b.Rcode {
 		parts = append(parts, Rcode)
 	}
@@ -39,7 +39,7 @@ func Parts(a, b *Reply) (parts []Part) {
 		parts = append(parts, Flags)
 	}
 	if a.Question != b.Question {
-		parts = append(parts, Echo)
+		parts = append(parts, InQuestion)
 	}
 	if a.EDNS != b.EDNS || a.DO != b.DO || a.Version != b.Version {
 		parts = append(parts, EDNS)
@@ -62,8 +62,8 @@ func Parts(a, b *Reply) (parts []Part) {
 	return parts
 }
 
-// One returns the record as a string, for comparisons.
-func (rr Record) One() string {
+// Key returns the record as a string, for comparisons.
+func (rr Record) Key() string {
 	return fmt.Sprintf("%s|%d|%d|%d|%s", rr.Owner, rr.Type, rr.Class, rr.TTL, rr.Data)
 }
 
@@ -71,7 +71,7 @@ func (rr Record) One() string {
 func Multiset(rrs []Record) []string {
 	out := make([]string, len(rrs))
 	for i, rr := range rrs {
-		out[i] = rr.One()
+		out[i] = rr.Key()
 	}
 	slices.Sort(out)
 	return out
@@ -99,25 +99,25 @@ func (r *Reply) Glue() []string {
 	}
 	var out []string
 	for _, rr := range r.Sections[Additional] {
-		if (rr.Type == dns.TypeA || rr.Type == dns.TypeAAAA) && Under(rr.Owner, cut) {
-			out = append(out, rr.One())
+		if (rr.Type == dns.TypeA || rr.Type == dns.TypeAAAA) && IsSubdomain(rr.Owner, cut) {
+			out = append(out, rr.Key())
 		}
 	}
 	slices.Sort(out)
 	return out
 }
 
-// Under reports whether a name is at or below ancestor, both in lower-case wire form.
-func Under(name, ancestor string) bool {
+// IsSubdomain reports whether a name is at or below ancestor, both in lower-case wire form.
+func IsSubdomain(name, ancestor string) bool {
 	for len(name) > len(ancestor) && len(name) > 1 {
 		name = name[1+int(name[0]):]
 	}
 	return name == ancestor
 }
 
-// Sound checks a single reply and returns the first problem, or "": aliases must be in order and
+// Validate checks a single reply and returns the first problem, or "": aliases must be in order and
 // lead to the answer, and no record may be duplicated.
-func Sound(qname string, qtype uint16, r *Reply) string {
+func Validate(qname string, qtype uint16, r *Reply) string {
 	for i, s := range r.Sections {
 		if set := Multiset(s); len(slices.Compact(set)) != len(s) {
 			return fmt.Sprintf("duplicate record in section %d", i)
@@ -139,7 +139,7 @@ func Sound(qname string, qtype uint16, r *Reply) string {
 	for _, rr := range r.Sections[Answer] {
 		switch {
 		case rr.Type == dns.TypeRRSIG:
-		case rr.Type == dns.TypeDNAME && Under(at, rr.Owner) && at != rr.Owner:
+		case rr.Type == dns.TypeDNAME && IsSubdomain(at, rr.Owner) && at != rr.Owner:
 		case rr.Owner != at:
 			return fmt.Sprintf("%q is not the target of the aliases", rr.Owner)
 		case rr.Type == dns.TypeCNAME && qtype != dns.TypeCNAME:

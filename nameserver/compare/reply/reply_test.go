@@ -60,7 +60,7 @@ func TestParts(t *testing.T) {
 		{"additional data for an answer does not matter", reply(t, nil, base, nil, []string{"x.example. 60 A 192.0.2.9"}), nil},
 		{"TC", reply(t, func(m *dns.Msg) { m.Truncated = true }, nil), []Part{Truncated}},
 	} {
-		got := Parts(a, tt.b)
+		got := DifferingParts(a, tt.b)
 		if len(got) != len(tt.want) || len(got) > 0 && got[0] != tt.want[0] {
 			t.Errorf("%s: %v, want %v", tt.rule, got, tt.want)
 		}
@@ -70,10 +70,10 @@ func TestParts(t *testing.T) {
 func TestGlueOfReferrals(t *testing.T) {
 	cut := []string{"sub.example. 60 NS ns.sub.example.", "sub.example. 60 NS ns.other."}
 	a := reply(t, nil, nil, cut, []string{"ns.sub.example. 60 A 192.0.2.1", "ns.other. 60 A 192.0.2.2"})
-	if got := Parts(a, reply(t, nil, nil, cut, []string{"ns.sub.example. 60 A 192.0.2.1"})); got != nil {
+	if got := DifferingParts(a, reply(t, nil, nil, cut, []string{"ns.sub.example. 60 A 192.0.2.1"})); got != nil {
 		t.Errorf("RFC 9471: glue outside of the delegated zone is optional: %v", got)
 	}
-	if got := Parts(a, reply(t, nil, nil, cut)); len(got) != 1 || got[0] != InGlue {
+	if got := DifferingParts(a, reply(t, nil, nil, cut)); len(got) != 1 || got[0] != InGlue {
 		t.Errorf("RFC 9471: glue in the delegated zone is required: %v", got)
 	}
 }
@@ -94,7 +94,7 @@ func TestSound(t *testing.T) {
 		{"RA", reply(t, func(m *dns.Msg) { m.RecursionAvailable = true }), false},
 		{"AD", reply(t, func(m *dns.Msg) { m.AuthenticatedData = true }), false},
 	} {
-		if problem := Sound(qname, dns.TypeA, tt.r); (problem == "") != tt.ok {
+		if problem := Validate(qname, dns.TypeA, tt.r); (problem == "") != tt.ok {
 			t.Errorf("%s: %q", tt.rule, problem)
 		}
 	}

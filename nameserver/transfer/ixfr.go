@@ -12,17 +12,17 @@ import (
 )
 
 const (
-	// maxCondense is the maximum size in bytes of the differences that a transfer combines in
+	// maxCondenseBytes is the maximum size in bytes of the differences that a transfer combines in
 	// memory. A zone may have a longer journal (record.MaxJournalBytes), whose differences are sent
 	// one by one.
-	maxCondense = 4 << 20
-	// maxCondenseUDP is the limit for UDP queries, which need no transfer slot and may have a
+	maxCondenseBytes = 4 << 20
+	// maxCondenseBytesUDP is the limit for UDP queries, which need no transfer slot and may have a
 	// spoofed address. Longer differences rarely fit into a message even when combined.
-	maxCondenseUDP = 64 << 10
+	maxCondenseBytesUDP = 64 << 10
 )
 
-// increment is the content of an IXFR between the first and the last SOA.
-type increment struct {
+// ixfrBody is the content of an IXFR between the first and the last SOA.
+type ixfrBody struct {
 	records      []resourceRecord // nil if it is too long and sent directly from the journal
 	size         int              // upper bound in bytes
 	changesNSEC3 bool             // NSEC3 is enabled, disabled or has new parameters
@@ -31,8 +31,8 @@ type increment struct {
 	nsec3Params  []byte           // NSEC3 parameters of the last such record
 }
 
-// count updates the size and the other properties for a record.
-func (c *increment) count(apex []byte, r *resourceRecord) {
+// addToTotals updates the size and the other properties for a record.
+func (c *ixfrBody) addToTotals(apex []byte, r *resourceRecord) {
 	c.size += r.size()
 	switch {
 	case r.t == record.TypeNSEC3PARAM:
@@ -40,19 +40,19 @@ func (c *increment) count(apex []byte, r *resourceRecord) {
 	case r.t == record.TypeNSEC && bytes.EqualFold(r.owner, apex): // a changed record occurs twice
 		c.changesNSEC = !c.changesNSEC
 	case r.t == record.TypeNSEC3:
-		by := r.rdata[:min(len(r.rdata), 5+int(r.rdata[4]))] // including the flags (RFC 5155 section 3.2)
-		c.mixedNSEC3 = c.mixedNSEC3 || c.nsec3Params != nil && !bytes.Equal(by, c.nsec3Params)
-		c.nsec3Params = by
+		params := r.rdata[:min(len(r.rdata), 5+int(r.rdata[4]))] // including the flags (RFC 5155 section 3.2)
+		c.mixedNSEC3 = c.mixedNSEC3 || c.nsec3Params != nil && !bytes.Equal(params, c.nsec3Params)
+		c.nsec3Params = params
 	}
 }
 
-// measure determines the properties of differences that are too long to be combined.
-func measure(apex []byte, diffs iter.Seq[store.Diff]) (c increment) {
+// measureDiffs determines the properties of differences that are too long to be combined.
+func measureDiffs(apex []byte, diffs iter.Seq[store.Diff]) (c ixfrBody) {
 	for d := range diffs {
 		for _, sets := range [...][]record.RRset{d.Removed, d.Added} {
 			for i := range sets {
 				for r := range records(&sets[i]) {
-					c.count(apex, &r)
+					c.addToTotals(apex, &r)
 				}
 			}
 		}
@@ -60,27 +60,27 @@ func measure(apex []byte, diffs iter.Seq[store.Diff]) (c increment) {
 	return c
 }
 
-// mixedWeight is the factor for the size of an increment that changes NSEC3 parameters: replacing a
-// complete chain takes at least a third of the zone.
-const mixedWeight = 4
+// nsec3ChangeFactor is the factor for the size of an IXFR that changes NSEC3 parameters: replacing
+// a complete chain takes at least a third of the zone.
+const nsec3ChangeFactor = 4
 
-// isPreferred reports whether the client gets the increment instead of the whole zone. The whole
+// isBetterThanAXFR reports whether the client gets the IXFR instead of the whole zone. The whole
 // zone is sent if it is not longer (RFC 1995 section 5), or if the kind of NSEC or NSEC3 chain
-// changes: Knot DNS 3.2 crashes on such an increment, and again at each start. It reads only as
-// much of the zone as the increment is long.
-func (c *increment) isPreferred(view View, zone uint32) bool {
+// changes: Knot DNS 3.2 crashes on such an IXFR, and again at each start. It reads only as much of
+// the zone as the IXFR is long.
+func (c *ixfrBody) isBetterThanAXFR(view View, zone uint32) bool {
 	if c.changesNSEC3 || c.changesNSEC {
 		return false
 	}
-	left := c.size
+	remaining := c.size
 	if c.mixedNSEC3 { // a change of opt-out: in small steps for large zones, otherwise at once
-		left *= mixedWeight
+		remaining *= nsec3ChangeFactor
 	}
 	view.EachSet(zone, func(name []byte, t record.Type, set record.Set) bool {
-		left -= rrsetSize(len(name), t, set)
-		return left >= 0
+		remaining -= rrsetSize(len(name), t, set)
+		return remaining >= 0
 	})
-	return left < 0
+	return remaining < 0
 }
 
 // rrsetSize returns the maximum size in bytes of an RRset in a message.
@@ -95,9 +95,9 @@ func rrsetSize(owner int, t record.Type, set record.Set) (n int) {
 
 // condense returns the records of an IXFR between the first and the last SOA: either all
 // differences, or a single combined one if that is shorter (RFC 1995 section 5). The result depends
-// only on the journal, so it is the same on all nodes. ok is false if the differences exceed most
-// bytes.
-func condense(apex []byte, diffs iter.Seq[store.Diff], most int) (c increment, ok bool) {
+// only on the journal, so it is the same on all nodes. ok is false if the differences exceed
+// maxBytes.
+func condense(apex []byte, diffs iter.Seq[store.Diff], maxBytes int) (c ixfrBody, ok bool) {
 	var all []resourceRecord
 	n, size := 0, 0
 	net := netDiff{removed: make(map[string]resourceRecord), added: make(map[string]resourceRecord)}
@@ -121,7 +121,7 @@ func condense(apex []byte, diffs iter.Seq[store.Diff], most int) (c increment, o
 				}
 			}
 		}
-		if n++; size > most {
+		if n++; size > maxBytes {
 			return c, false
 		}
 	}
@@ -132,7 +132,7 @@ func condense(apex []byte, diffs iter.Seq[store.Diff], most int) (c increment, o
 	}
 	c.records = all
 	for i := range all {
-		c.count(apex, &all[i])
+		c.addToTotals(apex, &all[i])
 	}
 	return c, true
 }

@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// everywhere contains all IPv4 and IPv6 addresses.
-var everywhere = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
+// allAddresses contains all IPv4 and IPv6 addresses.
+var allAddresses = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
 
 // OpenTo reports whether all clients in the given networks may query the zone with this apex key.
 // Without networks, it checks all clients.
 func (g *Guards) OpenTo(from []netip.Prefix, apexKey []byte) bool {
 	if len(from) == 0 {
-		from = everywhere
+		from = allAddresses
 	}
 	return g == nil || g.admitsAll(&Rule{Allow: Query, Prefixes: from}, apexKey)
 }
@@ -38,7 +38,7 @@ func (g *Guards) admitsAll(clients *Rule, apexKey []byte) bool {
 	}
 	from := clients.Prefixes
 	if len(from) == 0 {
-		from = everywhere
+		from = allAddresses
 	}
 	return !slices.ContainsFunc(from, func(p netip.Prefix) bool { // no rule covers all of p
 		return !slices.ContainsFunc(rules, func(r Rule) bool {

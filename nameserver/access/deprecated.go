@@ -1,0 +1,61 @@
+package access
+
+import (
+	"time"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Who is the former name of Client.
+//
+// Deprecated: Use Client.
+type Who = Client
+
+// Seldom is the former name of LogLimiter.
+//
+// Deprecated: Use LogLimiter.
+type Seldom = LogLimiter
+
+// Now is the former name of Allow.
+//
+// Deprecated: Use Allow.
+func (s *LogLimiter) Now(at time.Time) bool { return s.Allow(at) }
+
+// ErrClosed is the former name of ErrUndecryptableKey.
+//
+// Deprecated: Use ErrUndecryptableKey.
+var ErrClosed = ErrUndecryptableKey
+
+// Closed is the former name of UndecryptableKeys.
+//
+// Deprecated: Use UndecryptableKeys.
+func (s *Snapshot) Closed() int { return s.UndecryptableKeys() }
+
+// Now is the former name of Precondition.
+//
+// Deprecated: Use Precondition.
+func (s *Snapshot) Now() record.Precondition { return s.Precondition() }
+
+// For is the former name of RulesFor.
+//
+// Deprecated: Use RulesFor.
+func (s *Snapshot) For(client Client, op Operation) (out []Rule) { return s.RulesFor(client, op) }
+
+// Allowing is the former name of RulesAllowing.
+//
+// Deprecated: Use RulesAllowing.
+func (s *Snapshot) Allowing(op Operation, zone, owner record.Name, t record.Type) (out []Rule) {
+	return s.RulesAllowing(op, zone, owner, t)
+}
+
+// RestoredBeside is the former name of RestoredWithRules.
+//
+// Deprecated: Use RestoredWithRules.
+func RestoredBeside(old []byte, rules int, now time.Time) []byte {
+	return RestoredWithRules(old, rules, now)
+}
+
+// SealedBy is the former name of KeysFingerprint.
+//
+// Deprecated: Use KeysFingerprint.
+func SealedBy(view Reader) string { return KeysFingerprint(view) }
