@@ -16,8 +16,8 @@ import (
 // panics on an entry: a change that makes the code panic is refused. Call it from one goroutine,
 // after Load.
 func (s *Store) Apply(batch []Entry) [][]record.Result {
-	s.writing.Lock()
-	defer s.writing.Unlock()
+	s.machineMu.Lock()
+	defer s.machineMu.Unlock()
 	at, loaded := s.position()
 	if !loaded {
 		panic("store: Apply called before Load returned")
@@ -26,11 +26,11 @@ func (s *Store) Apply(batch []Entry) [][]record.Result {
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if at.Index > s.applied.Index { // a fold may have advanced it further
+	if at.Index > s.applied.Index { // a checkpoint may have advanced it further
 		s.applied.Index, s.applied.Term = at.Index, at.Term
 	}
 	s.applied.Chain, s.applied.Format, s.applied.Level = at.Chain, at.Format, at.Level
-	s.changes += changes
+	s.dirtyChanges += changes
 	s.publish(s.applied.Index, false)
 	return results
 }
@@ -43,19 +43,19 @@ func (s *Store) position() (at Meta, loaded bool) {
 }
 
 // publish publishes the state of the state machine. replaced means that it does not derive from the
-// current view. The caller holds writing and mu.
+// current view. The caller holds machineMu and mu.
 func (s *Store) publish(index uint64, replaced bool) {
 	t, counters := s.machine.Tree(), s.machine.Counters()
-	s.decided.Store(counters.NextRequest)
-	s.signed.Store(counters.Signed)
+	s.requestCount.Store(counters.NextRequest)
+	s.signedZones.Store(counters.Signed)
 	s.views.Publish(view.State{
 		Index: index, Root: t.Root, Entries: t.Entries, Names: s.indexer.Freeze(), Settings: s.machine.Settings(), Level: s.applied.Level,
 	}, replaced)
 }
 
-// publishAgain publishes a View of the current tree and index. Its content equals that of the
-// previous View. The caller holds writing.
-func (s *Store) publishAgain() {
+// republish publishes a View of the current tree and index. Its content equals that of the
+// previous View. The caller holds machineMu.
+func (s *Store) republish() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	state := s.state()
@@ -66,8 +66,8 @@ func (s *Store) publishAgain() {
 // reportPanic counts and reports a change that panicked.
 func (s *Store) reportPanic(reason string, stack []byte) {
 	s.panics.Add(1)
-	if s.o.Panicked != nil {
-		s.o.Panicked(reason, stack)
+	if s.options.Panicked != nil {
+		s.options.Panicked(reason, stack)
 	}
 }
 
@@ -79,11 +79,11 @@ func (s *Store) Panics() uint64 { return s.panics.Load() }
 // Unix nanoseconds. It returns their effect on signed zones. It skips changes that cannot affect
 // these. Apply is blocked in the meantime. The caller must ensure that no entry is in flight.
 func (s *Store) PreviewEntry(changes [][]byte, time int64) (*PreviewedEntry, error) {
-	if s.signed.Load() == 0 && !slices.ContainsFunc(changes, apply.MayStartSigning) {
+	if s.signedZones.Load() == 0 && !slices.ContainsFunc(changes, apply.MayStartSigning) {
 		return &PreviewedEntry{Changes: len(changes)}, nil
 	}
-	s.writing.Lock()
-	defer s.writing.Unlock()
+	s.machineMu.Lock()
+	defer s.machineMu.Unlock()
 	at, loaded := s.position()
 	if !loaded {
 		return nil, ErrNotLoaded

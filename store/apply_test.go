@@ -56,18 +56,18 @@ func addA(owner string, n int) record.Change {
 func TestFailedFoldLosesNothing(t *testing.T) {
 	s := open(t)
 	s.Apply([]Entry{{Index: 1, Term: 1, Changes: [][]byte{encode(t, createZone("a.test."))}}})
-	if err := s.Fold(Witness{}); err != nil {
+	if err := s.Fold(LogPosition{}); err != nil {
 		t.Fatal(err)
 	}
 	s.Apply([]Entry{{Index: 2, Term: 1, Changes: [][]byte{encode(t, addA("x.a.test.", 1))}}})
 	s.file.Close() // the next commit fails
-	if err := s.Fold(Witness{}); err == nil {
+	if err := s.Fold(LogPosition{}); err == nil {
 		t.Fatal("a fold into a closed file succeeded")
 	}
 	if s.Dirty() == 0 || s.Durable().Index != 1 {
 		t.Fatalf("after a failed fold: dirty %d, durable %d", s.Dirty(), s.Durable().Index)
 	}
-	if err := s.Fold(Witness{}); err != nil {
+	if err := s.Fold(LogPosition{}); err != nil {
 		t.Fatalf("the fold after a failed one: %v", err)
 	}
 	if s.Dirty() != 0 || s.Durable().Index != 2 {
@@ -267,7 +267,7 @@ func TestResultsAreDroppedWithinABatch(t *testing.T) {
 func TestPanicsAreReported(t *testing.T) {
 	s := open(t)
 	var reported string
-	s.o.Panicked = func(reason string, _ []byte) { reported = reason }
+	s.options.Panicked = func(reason string, _ []byte) { reported = reason }
 	s.machine.Panicked("boom", nil)
 	if s.Panics() != 1 || reported != "boom" {
 		t.Errorf("%d panics counted, reported %q", s.Panics(), reported)

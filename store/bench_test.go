@@ -65,7 +65,7 @@ func BenchmarkQuery(b *testing.B) {
 			s := open(b)
 			fill(b, s, n)
 			// As after a start: with packed pages.
-			if err := s.Fold(Witness{}); err != nil {
+			if err := s.Fold(LogPosition{}); err != nil {
 				b.Fatal(err)
 			}
 			reload(b, s)
@@ -183,7 +183,7 @@ func BenchmarkLoad(b *testing.B) {
 		b.Run(fmt.Sprintf("rrsets=%d", 2*n), func(b *testing.B) {
 			s := open(b)
 			fill(b, s, n)
-			if err := s.Fold(Witness{}); err != nil {
+			if err := s.Fold(LogPosition{}); err != nil {
 				b.Fatal(err)
 			}
 			b.ReportAllocs()
@@ -193,7 +193,7 @@ func BenchmarkLoad(b *testing.B) {
 					b.Fatal(err)
 				}
 				new(apply.Machine).Restore(t)
-				if t.Entries < s.backgroundFrom {
+				if t.Entries < s.backgroundMinKeys {
 					names.Of(t.Root)
 				}
 			}
@@ -213,7 +213,7 @@ func BenchmarkFold(b *testing.B) {
 				b.Fatal(err)
 			}
 			fill(b, s, 1_000_000)
-			if err := s.Fold(Witness{}); err != nil {
+			if err := s.Fold(LogPosition{}); err != nil {
 				b.Fatal(err)
 			}
 			rnd := rand.New(rand.NewPCG(1, 2))
@@ -227,7 +227,7 @@ func BenchmarkFold(b *testing.B) {
 				}
 				s.Apply([]Entry{e})
 				b.StartTimer()
-				if err := s.Fold(Witness{}); err != nil {
+				if err := s.Fold(LogPosition{}); err != nil {
 					b.Fatal(err)
 				}
 			}
@@ -244,7 +244,7 @@ func BenchmarkViewMemory(b *testing.B) {
 				before := heap()
 				fill(b, s, 1_000_000)
 				if packed {
-					if err := s.Fold(Witness{}); err != nil {
+					if err := s.Fold(LogPosition{}); err != nil {
 						b.Fatal(err)
 					}
 					reload(b, s)

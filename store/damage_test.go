@@ -42,7 +42,7 @@ func pagesInUse(t *testing.T, s *store.Store) []byte {
 func TestEveryDamagedPageIsRefusedOrHarmless(t *testing.T) {
 	s := storetest.Open(t)
 	s.LoadText(exampleZone)
-	if err := s.Fold(store.Witness{}); err != nil {
+	if err := s.Fold(store.LogPosition{}); err != nil {
 		t.Fatal(err)
 	}
 	whole := pagesInUse(t, s.Store)

@@ -19,7 +19,7 @@ import (
 func TestDamagedPagesDuringFold(t *testing.T) {
 	made := storetest.Open(t)
 	made.LoadText(exampleZone)
-	if err := made.Fold(store.Witness{}); err != nil {
+	if err := made.Fold(store.LogPosition{}); err != nil {
 		t.Fatal(err)
 	}
 	whole := pagesInUse(t, made.Store)
@@ -36,7 +36,7 @@ func TestDamagedPagesDuringFold(t *testing.T) {
 			want := changed(t, s)
 			done := make(chan error, 1)
 			go func() {
-				err := s.Fold(store.Witness{})
+				err := s.Fold(store.LogPosition{})
 				if errors.Is(err, store.ErrDamaged) {
 					rewritten++
 					err = s.Rewrite(func(string) {})
@@ -105,7 +105,7 @@ func rot(t *testing.T, path string, at, size int64, do func([]byte)) {
 func TestDamagedPagesDuringSnapshot(t *testing.T) {
 	made := storetest.Open(t)
 	made.LoadText(exampleZone)
-	if err := made.Fold(store.Witness{}); err != nil {
+	if err := made.Fold(store.LogPosition{}); err != nil {
 		t.Fatal(err)
 	}
 	whole := pagesInUse(t, made.Store)
@@ -156,7 +156,7 @@ func TestDamagedPagesDuringSnapshot(t *testing.T) {
 func TestDamagedMetaPages(t *testing.T) {
 	made := storetest.Open(t)
 	made.LoadText(exampleZone)
-	if err := made.Fold(store.Witness{}); err != nil {
+	if err := made.Fold(store.LogPosition{}); err != nil {
 		t.Fatal(err)
 	}
 	whole := pagesInUse(t, made.Store)
@@ -190,7 +190,7 @@ func TestDamagedMetaPages(t *testing.T) {
 			if err := s.Scrub(t.Context()); !errors.Is(err, store.ErrDamaged) {
 				t.Errorf("scrub: %v", err)
 			}
-			if err := s.Fold(store.Witness{}); !errors.Is(err, store.ErrDamaged) {
+			if err := s.Fold(store.LogPosition{}); !errors.Is(err, store.ErrDamaged) {
 				t.Errorf("fold: %v", err)
 			}
 			if err := errors.Join(s.Rewrite(func(string) {}), s.Close()); err != nil {

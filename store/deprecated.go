@@ -57,4 +57,14 @@ const MaxTakenInto = MaxReusedNames
 // Look is the former name of Inspect.
 //
 // Deprecated: Use Inspect.
-func Look(path string) (Facts, error) { return Inspect(path) }
+func Look(path string) (FileInfo, error) { return Inspect(path) }
+
+// Witness is the former name of LogPosition.
+//
+// Deprecated: Use LogPosition.
+type Witness = LogPosition
+
+// Facts is the former name of FileInfo.
+//
+// Deprecated: Use FileInfo.
+type Facts = FileInfo

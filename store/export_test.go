@@ -142,11 +142,11 @@ type HeldIndexes struct{ waiting []func() }
 func HoldIndexes(s *Store) *HeldIndexes {
 	h := new(HeldIndexes)
 	goOn := func() bool { return false }
-	s.largeFrom, s.beginLarge = 0, func(l *names.Large) {
+	s.largeZoneMinPages, s.startLargeIndex = 0, func(l *names.Large) {
 		h.waiting = append(h.waiting, func() { l.Build(goOn); s.useLargeIndex(l) })
 	}
-	s.backgroundFrom, s.beginWhole = 0, func(w *names.Whole) {
-		h.waiting = append(h.waiting, func() { w.Build(goOn); s.useWholeIndex(w) })
+	s.backgroundMinKeys, s.startFullIndex = 0, func(w *names.Whole) {
+		h.waiting = append(h.waiting, func() { w.Build(goOn); s.useFullIndex(w) })
 	}
 	return h
 }

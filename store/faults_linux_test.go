@@ -16,7 +16,7 @@ import (
 func TestFoldIntoReadOnlyFile(t *testing.T) {
 	s := open(t)
 	applyOne(t, s, createZone("a.test."))
-	if err := s.Fold(Witness{}); err != nil {
+	if err := s.Fold(LogPosition{}); err != nil {
 		t.Fatal(err)
 	}
 	durable := s.Durable()
@@ -29,14 +29,14 @@ func TestFoldIntoReadOnlyFile(t *testing.T) {
 	if err := syscall.Dup3(int(readOnly.Fd()), descriptorOf(t, s.path), syscall.O_CLOEXEC); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Fold(Witness{}); !errors.Is(err, syscall.EBADF) {
+	if err := s.Fold(LogPosition{}); !errors.Is(err, syscall.EBADF) {
 		t.Errorf("it says %v", err)
 	}
 	if s.Durable().Index != durable.Index {
 		t.Errorf("it says that index %d is durable", s.Durable().Index)
 	}
 	asAfterAKill(t, s, "after the fold")
-	if err := s.Fold(Witness{}); err != nil || s.Durable().Index != s.Applied() {
+	if err := s.Fold(LogPosition{}); err != nil || s.Durable().Index != s.Applied() {
 		t.Errorf("the next fold: index %d of %d is durable: %v", s.Durable().Index, s.Applied(), err)
 	}
 	v := s.View()

@@ -26,9 +26,9 @@ func faultSteps(t *testing.T, other string) []struct {
 		name string
 		do   func(s *Store) error
 	}{
-		{"fold", func(s *Store) error { change(s); return s.Fold(Witness{}) }},
+		{"fold", func(s *Store) error { change(s); return s.Fold(LogPosition{}) }},
 		{"write anew", func(s *Store) error { change(s); return s.Rewrite(func(string) {}) }},
-		{"fold into that", func(s *Store) error { change(s); return s.Fold(Witness{}) }},
+		{"fold into that", func(s *Store) error { change(s); return s.Fold(LogPosition{}) }},
 		{"copy", func(s *Store) error {
 			c, err := s.Snapshot()
 			if err != nil {
@@ -42,7 +42,7 @@ func faultSteps(t *testing.T, other string) []struct {
 			copyFile(t, other, received)
 			return s.Replace(received)
 		}},
-		{"fold into the received file", func(s *Store) error { change(s); return s.Fold(Witness{}) }},
+		{"fold into the received file", func(s *Store) error { change(s); return s.Fold(LogPosition{}) }},
 	}
 }
 
@@ -54,7 +54,7 @@ func TestDiskFailures(t *testing.T) {
 	for i := range 60 {
 		applyOne(t, donor, addA("donor.a.test.", i))
 	}
-	if err := donor.Fold(Witness{}); err != nil {
+	if err := donor.Fold(LogPosition{}); err != nil {
 		t.Fatal(err)
 	}
 	for _, forGood := range []bool{false, true} {
@@ -106,7 +106,7 @@ func faultAt(t *testing.T, donor string, n int, forGood bool) (failed string) {
 	if was := d.Disarm(); was != "" {
 		failed = was
 	}
-	if err := s.Fold(Witness{}); err != nil {
+	if err := s.Fold(LogPosition{}); err != nil {
 		t.Errorf("fold, once the disk works: %v", err)
 	}
 	v := s.View()

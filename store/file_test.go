@@ -78,7 +78,7 @@ func TestFoldWritesPosition(t *testing.T) {
 	if s.Dirty() == 0 {
 		t.Error("not dirty after a load")
 	}
-	if err := s.Fold(store.Witness{Index: 50, Term: 3, ConfigIndex: 30, Config: []byte("conf 30")}); err != nil {
+	if err := s.Fold(store.LogPosition{Index: 50, Term: 3, ConfigIndex: 30, Config: []byte("conf 30")}); err != nil {
 		t.Fatal(err)
 	}
 	if s.Dirty() != 0 {
@@ -111,7 +111,7 @@ func TestReplaceWhileQueriesGoOn(t *testing.T) {
 	from.LoadText(exampleZone, childZone)
 	to.LoadText(signedZone)
 	from.Advance(100, 1)
-	if err := from.Fold(store.Witness{}); err != nil {
+	if err := from.Fold(store.LogPosition{}); err != nil {
 		t.Fatal(err)
 	}
 	old := to.View()
@@ -146,7 +146,7 @@ func TestGarbageIsPurgedInSteps(t *testing.T) {
 	s := storetest.Open(t)
 	big := exampleZone + "$GENERATE 1-30000 h$ A 192.0.2.1\n"
 	s.LoadText(big)
-	if err := s.Fold(store.Witness{}); err != nil {
+	if err := s.Fold(store.LogPosition{}); err != nil {
 		t.Fatal(err)
 	}
 	s.LoadText(exampleZone)
@@ -157,7 +157,7 @@ func TestGarbageIsPurgedInSteps(t *testing.T) {
 		}
 		path := filepath.Join(t.TempDir(), "copy")
 		s.Advance(s.Current().Index+1, 1)
-		if err := s.Fold(store.Witness{}); err != nil {
+		if err := s.Fold(store.LogPosition{}); err != nil {
 			t.Fatal(err)
 		}
 		snapshotTo(t, s.Store, path)
@@ -227,7 +227,7 @@ func TestDamageIsFound(t *testing.T) {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := storetest.Open(t)
 			s.LoadText(exampleZone)
-			if err := s.Fold(store.Witness{}); err != nil {
+			if err := s.Fold(store.LogPosition{}); err != nil {
 				t.Fatal(err)
 			}
 			path := filepath.Join(t.TempDir(), "copy")
@@ -260,7 +260,7 @@ func TestDamageIsFound(t *testing.T) {
 func TestFileViewRefusesOnDamage(t *testing.T) {
 	s := storetest.Open(t)
 	s.LoadText(exampleZone)
-	if err := s.Fold(store.Witness{}); err != nil {
+	if err := s.Fold(store.LogPosition{}); err != nil {
 		t.Fatal(err)
 	}
 	path := filepath.Join(t.TempDir(), "copy")
@@ -292,7 +292,7 @@ func TestFileViewRefusesOnDamage(t *testing.T) {
 func TestLoadCanBeStopped(t *testing.T) {
 	s := storetest.Open(t)
 	s.LoadText(exampleZone)
-	if err := s.Fold(store.Witness{}); err != nil {
+	if err := s.Fold(store.LogPosition{}); err != nil {
 		t.Fatal(err)
 	}
 	path := filepath.Join(t.TempDir(), "copy")
@@ -307,7 +307,7 @@ func TestLoadCanBeStopped(t *testing.T) {
 	if err := again.Load(ctx); !errors.Is(err, context.Canceled) {
 		t.Fatalf("got %v", err)
 	}
-	if err := again.Fold(store.Witness{}); !errors.Is(err, store.ErrNotLoaded) {
+	if err := again.Fold(store.LogPosition{}); !errors.Is(err, store.ErrNotLoaded) {
 		t.Errorf("fold before load: got %v", err)
 	}
 	if err := again.Load(context.Background()); err != nil {

@@ -7,23 +7,24 @@ import (
 	"github.com/eider-dns/eider/store/file"
 )
 
-// Witness is a log position that the cluster has reached without further changes for the store.
-// Raft's own entries are not passed to the store.
-type Witness struct {
+// LogPosition is a position in the Raft log that the cluster has reached without further changes
+// for the store. Raft's own entries are not passed to the store.
+type LogPosition struct {
 	Index, Term uint64
 	ConfigIndex uint64
 	Config      []byte
 }
 
-// Fold writes the changes since the last fold to the file, in one synced transaction with the
-// index, the term and the configuration. A later witness advances the index and term, but never
-// reverts the configuration. Fold may run next to Apply and blocks neither writers nor readers.
+// Fold writes a checkpoint: it writes the changes since the last one to the file, in one synced
+// transaction with the index, the term and the configuration. A later position w advances the index
+// and term, but never reverts the configuration. Fold may run concurrently with Apply and blocks
+// neither writers nor readers.
 //
 // If the commit fails, no data is lost and all changes remain dirty. The file is opened again,
 // since bbolt's handle is unreliable after a failed sync, and the error is returned.
-func (s *Store) Fold(w Witness) error {
-	s.folding.Lock()
-	defer s.folding.Unlock()
+func (s *Store) Fold(w LogPosition) error {
+	s.fileMu.Lock()
+	defer s.fileMu.Unlock()
 	if err := s.checkWritable(); err != nil {
 		return err
 	}
@@ -40,20 +41,20 @@ func (s *Store) Fold(w Witness) error {
 		return err
 	}
 	s.mu.Lock()
-	s.changes -= changes
-	idle := s.changes == 0
+	s.dirtyChanges -= changes
+	idle := s.dirtyChanges == 0
 	s.mu.Unlock()
 	s.reclaimMemory(to.Root, to.Entries, written, idle)
 	return nil
 }
 
 // currentState returns the current state for the file, and the number of changes since the last
-// fold.
+// checkpoint.
 func (s *Store) currentState() (to file.State, changes int) {
 	s.mu.Lock() // the view and its position must match
 	defer s.mu.Unlock()
 	state := s.state()
-	return file.State{Root: state.Root, Entries: state.Entries, At: s.applied}, s.changes
+	return file.State{Root: state.Root, Entries: state.Entries, At: s.applied}, s.dirtyChanges
 }
 
 // Scrub reads all keys of the file in a transaction that blocks nothing. It verifies their
@@ -64,11 +65,11 @@ func (s *Store) Scrub(ctx context.Context) error { return s.file.Scrub(ctx) }
 
 // Rewrite writes a new file from memory, which contains all data of the file and was verified when
 // it was read. The new file replaces the old one; before that, keep is called with the path of the
-// old one. Queries and changes continue, folds wait. After an error, the store continues with the
-// old file.
+// old one. Queries and changes continue, checkpoints wait. After an error, the store continues with
+// the old file.
 func (s *Store) Rewrite(keep func(path string)) error {
-	s.folding.Lock()
-	defer s.folding.Unlock()
+	s.fileMu.Lock()
+	defer s.fileMu.Unlock()
 	if err := s.checkWritable(); err != nil {
 		return err
 	}
@@ -77,7 +78,7 @@ func (s *Store) Rewrite(keep func(path string)) error {
 		return err
 	}
 	s.mu.Lock()
-	s.changes -= changes
+	s.dirtyChanges -= changes
 	s.mu.Unlock()
 	return nil
 }

@@ -87,11 +87,11 @@ func TestIndexOfReloadedZone(t *testing.T) {
 	t.Parallel()
 	for _, from := range []int{4, names.LargeFrom} {
 		s := openLarge(t, nil)
-		s.indexer.MakeLarge(from, s.beginLarge)
+		s.indexer.MakeLarge(from, s.startLargeIndex)
 		const names = 3000
 		for range 8 {
 			fill(t, s, names)
-			s.closings.Wait()
+			s.background.Wait()
 		}
 		v := s.View()
 		if n := IndexGarbage(v); n > 2*names {
@@ -129,7 +129,7 @@ func TestLargeContentBesideAFullBucket(t *testing.T) {
 		for part := range slices.Chunk(append(ops, record.Op{Kind: record.OpLoadCommit, Load: load}), 1000) {
 			applyOne(t, s, record.Change{Ops: part})
 		}
-		s.closings.Wait()
+		s.background.Wait()
 		wantNames(t, s, 0)
 	}
 }

@@ -22,9 +22,9 @@ func openLarge(t *testing.T, begin func(s *Store, l *names.Large)) *Store {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { s.Close() })
-	s.largeFrom = 4
+	s.largeZoneMinPages = 4
 	if begin != nil {
-		s.beginLarge = func(l *names.Large) { begin(s, l) }
+		s.startLargeIndex = func(l *names.Large) { begin(s, l) }
 	}
 	if err := s.Load(context.Background()); err != nil {
 		t.Fatal(err)
@@ -64,7 +64,7 @@ func TestNamesOfALargeLoad(t *testing.T) {
 	find()
 	applyOne(t, s, addA("new.example.org.", 1))
 	fill(t, s, 4000) // replaces it, with or without an index
-	s.closings.Wait()
+	s.background.Wait()
 	wantNames(t, s, 0)
 }
 
@@ -98,9 +98,9 @@ func TestIndexOfReplacedContentIsRemoved(t *testing.T) {
 	t.Parallel()
 	s := openLarge(t, nil)
 	fill(t, s, 40_000)
-	s.closings.Wait()
+	s.background.Wait()
 	fill(t, s, 1000)
-	s.closings.Wait()
+	s.background.Wait()
 	v := s.View()
 	defer v.Close()
 	if n := IndexGarbage(v); n > 0 {
@@ -159,7 +159,7 @@ func TestObsoleteIndexIsDiscarded(t *testing.T) {
 		s, other := openLarge(t, func(_ *Store, l *names.Large) { held = append(held, l) }), open(t)
 		fill(t, s, 1000)
 		fill(t, other, 3000)
-		if err := other.Fold(Witness{}); err != nil {
+		if err := other.Fold(LogPosition{}); err != nil {
 			t.Fatal(err)
 		}
 		r, err := other.Snapshot()
@@ -201,7 +201,7 @@ func TestFirstChangeNeedsNoIndex(t *testing.T) {
 	for i := range zones {
 		applyOne(t, s, createZone(fmt.Sprintf("z%d.test.", i)))
 	}
-	if err := s.Fold(Witness{}); err != nil {
+	if err := s.Fold(LogPosition{}); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Close(); err != nil {
@@ -212,7 +212,7 @@ func TestFirstChangeNeedsNoIndex(t *testing.T) {
 	}
 	defer s.Close()
 	held := HoldIndexes(s)
-	s.largeFrom = 1 << 30
+	s.largeZoneMinPages = 1 << 30
 	if err := s.Load(context.Background()); err != nil {
 		t.Fatal(err)
 	}

@@ -34,7 +34,7 @@ func TestLevelStaysWithTheState(t *testing.T) {
 	if got := s.Current().Level; got != 7 {
 		t.Errorf("level %d of the state, want 7", got)
 	}
-	if err := s.Fold(Witness{}); err != nil {
+	if err := s.Fold(LogPosition{}); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Close(); err != nil {

@@ -21,7 +21,7 @@ func TestCompactBesideApply(t *testing.T) {
 	fill(t, s, names)
 	fill(t, still, names)
 	for _, each := range []*Store{s, still} {
-		if err := each.Fold(Witness{}); err != nil {
+		if err := each.Fold(LogPosition{}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -45,12 +45,12 @@ func TestCompactBesideApply(t *testing.T) {
 		})
 	}
 	beside(func() {
-		s.folding.Lock()
+		s.fileMu.Lock()
 		s.compact()
-		s.folding.Unlock()
+		s.fileMu.Unlock()
 	})
 	beside(func() {
-		if err := s.Fold(Witness{}); err != nil {
+		if err := s.Fold(LogPosition{}); err != nil {
 			t.Error(err)
 		}
 	})
@@ -70,12 +70,12 @@ func TestCompactBesideApply(t *testing.T) {
 	close(stop)
 	wg.Wait()
 
-	if err := s.Fold(Witness{}); err != nil {
+	if err := s.Fold(LogPosition{}); err != nil {
 		t.Fatal(err)
 	}
-	s.folding.Lock()
+	s.fileMu.Lock()
 	s.compact()
-	s.folding.Unlock()
+	s.fileMu.Unlock()
 	v, w := s.View(), still.View()
 	if got, want := v.Digest(), w.Digest(); got != want {
 		t.Errorf("digest %x, without moves %x", got, want)

@@ -11,23 +11,23 @@ import (
 const (
 	// reclaimMinKeys is the minimum number of keys for which reclaiming memory is useful.
 	reclaimMinKeys = 50_000
-	// reclaimShare is the fraction of all keys, one in so many, that must be written before memory
-	// is reclaimed again.
-	reclaimShare = 4
+	// reclaimDivisor divides the number of all keys; that many must be written before memory is
+	// reclaimed again.
+	reclaimDivisor = 4
 	// reclaimMinKeysInLoad is the minimum number of keys for which memory is reclaimed while
 	// changes continue. With fewer, freed memory would be allocated again within seconds, and the
 	// kernel would have to clear each page.
 	reclaimMinKeysInLoad = 500_000
 )
 
-// reclaimMemory returns memory that loads and folds have freed to the kernel, which Go alone would
-// do within minutes, and requests huge pages for the rest. Queries access names at random. Without
-// huge pages, most accesses to more than 100 MB would need a page table walk. If the operator has
-// set transparent huge pages to "never", there are none. It takes two garbage collections and 0.1 s
-// per 100 MB, in the background.
+// reclaimMemory returns memory that loads and checkpoints have freed to the kernel, which Go alone
+// would do within minutes, and requests huge pages for the rest. Queries access names at random.
+// Without huge pages, most accesses to more than 100 MB would need a page table walk. If the
+// operator has set transparent huge pages to "never", there are none. It takes two garbage
+// collections and 0.1 s per 100 MB, in the background.
 //
-// idle means that no changes are waiting to be folded. During a load, memory is only reclaimed once
-// there are many keys, and again when their number has doubled.
+// idle means that no changes are waiting for a checkpoint. During a load, memory is only reclaimed
+// once there are many keys, and again when their number has doubled.
 func (s *Store) reclaimMemory(root *tree.Node, keys, written int, idle bool) {
 	s.writtenSinceReclaim += written
 	if !reclaimDue(keys, s.writtenSinceReclaim, s.keysAtReclaim, idle) {
@@ -35,7 +35,7 @@ func (s *Store) reclaimMemory(root *tree.Node, keys, written int, idle bool) {
 	}
 	s.writtenSinceReclaim, s.keysAtReclaim = 0, keys
 	s.releaseMemory(root)
-	if unused, used := heapUsage(); idle && unused > max(compactFrom, used/compactShare) {
+	if unused, used := heapUsage(); idle && unused > max(compactMinBytes, used/compactDivisor) {
 		s.compact()
 		s.releaseMemory(s.file.Folded())
 	}
@@ -45,20 +45,20 @@ func (s *Store) reclaimMemory(root *tree.Node, keys, written int, idle bool) {
 // at the last time, and written the number of keys written since. It takes 2 s of processor time
 // for two million names, so it requires that a fraction of all keys was written.
 func reclaimDue(keys, written, keysAtReclaim int, idle bool) bool {
-	due := idle && written >= max(reclaimMinKeys, keys/reclaimShare)
+	due := idle && written >= max(reclaimMinKeys, keys/reclaimDivisor)
 	return keys >= reclaimMinKeys && (due || keys >= max(reclaimMinKeysInLoad, 2*keysAtReclaim))
 }
 
 // releaseMemory does the work of reclaimMemory. Only one call runs at a time, and none after the
 // store was closed.
 func (s *Store) releaseMemory(root *tree.Node) {
-	if s.ending.Load() || !s.reclaiming.TryLock() {
+	if s.stopping.Load() || !s.reclaimMu.TryLock() {
 		return
 	}
-	defer s.reclaiming.Unlock()
+	defer s.reclaimMu.Unlock()
 	runtime.GC() // the second collection frees what pools hold
 	debug.FreeOSMemory()
-	tree.CollapseHeap(unsafe.Pointer(root), s.ending.Load)
+	tree.CollapseHeap(unsafe.Pointer(root), s.stopping.Load)
 }
 
 // releaseAfterRead is releaseMemory for a state that was read from a file and already answers

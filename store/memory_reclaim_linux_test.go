@@ -69,7 +69,7 @@ func TestLargeStoreUsesHugePages(t *testing.T) {
 	}
 	first := open(t)
 	fill(t, first, 60_000)
-	if err := errors.Join(first.Fold(Witness{}), first.Close()); err != nil {
+	if err := errors.Join(first.Fold(LogPosition{}), first.Close()); err != nil {
 		t.Fatal(err)
 	}
 	s, err := Open(first.path, Options{NoSync: true})
@@ -83,7 +83,7 @@ func TestLargeStoreUsesHugePages(t *testing.T) {
 	if err := s.Load(context.Background()); err != nil {
 		t.Fatal(err)
 	}
-	s.closings.Wait()
+	s.background.Wait()
 	if after := hugeKB(t); after < before+hugePage>>10 {
 		t.Errorf("%d KiB in huge pages after a load, %d before", after, before)
 	}

@@ -110,7 +110,7 @@ func TestMemoryOfASignedName(t *testing.T) {
 	look("loaded", perPlain)
 	signSteps(t, s, record.MustName("bench.test."))
 	look("signed", perSigned)
-	if err := s.Fold(Witness{}); err != nil {
+	if err := s.Fold(LogPosition{}); err != nil {
 		t.Fatal(err)
 	}
 	reload(t, s)

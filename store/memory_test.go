@@ -73,10 +73,10 @@ func TestMemoryOfAName(t *testing.T) {
 	before := heap()
 	look := func(when string) {
 		t.Helper()
-		if err := s.Fold(Witness{}); err != nil { // otherwise the store also keeps the last folded state
+		if err := s.Fold(LogPosition{}); err != nil { // otherwise the store also keeps the last folded state
 			t.Fatal(err)
 		}
-		s.closings.Wait() // for the index of the load
+		s.background.Wait() // for the index of the load
 		got := float64(heap()-before) / hosts
 		t.Logf("%s: %.0f octets a host", when, got)
 		if got > perHost {
@@ -85,7 +85,7 @@ func TestMemoryOfAName(t *testing.T) {
 	}
 	benchZone(t, s, hosts)
 	look("loaded")
-	if err := s.Fold(Witness{}); err != nil {
+	if err := s.Fold(LogPosition{}); err != nil {
 		t.Fatal(err)
 	}
 	reload(t, s)

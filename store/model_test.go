@@ -339,7 +339,7 @@ func TestStoreAgainstModel(t *testing.T) {
 				setting = value
 			},
 			"fold": func(t *rapid.T) {
-				if err := rough.s.Fold(store.Witness{}); err != nil {
+				if err := rough.s.Fold(store.LogPosition{}); err != nil {
 					t.Fatal(err)
 				}
 				if got := rough.s.Durable().Index; got != uint64(len(log)) {
@@ -348,7 +348,7 @@ func TestStoreAgainstModel(t *testing.T) {
 			},
 			"crash": func(*rapid.T) { reopen() },
 			"replace": func(t *rapid.T) {
-				if err := calm.s.Fold(store.Witness{}); err != nil {
+				if err := calm.s.Fold(store.LogPosition{}); err != nil {
 					t.Fatal(err)
 				}
 				r, err := calm.s.Snapshot()

@@ -122,7 +122,7 @@ func TestNotesStayWithTheZone(t *testing.T) {
 		}, want},
 	} {
 		tt.do()
-		if err := s.Fold(store.Witness{}); err != nil {
+		if err := s.Fold(store.LogPosition{}); err != nil {
 			t.Fatal(err)
 		}
 		v := s.View()

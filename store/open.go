@@ -23,9 +23,9 @@ func Open(path string, o Options) (*Store, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("open store file %s: %w", path, err), f.Close())
 	}
-	s := &Store{path: path, o: o, file: f, applied: at, largeFrom: names.LargeFrom}
-	s.beginLarge = s.indexLarge
-	s.backgroundFrom, s.beginWhole = indexInBackgroundFrom, s.indexWhole
+	s := &Store{path: path, options: o, file: f, applied: at, largeZoneMinPages: names.LargeFrom}
+	s.startLargeIndex = s.indexLarge
+	s.backgroundMinKeys, s.startFullIndex = backgroundIndexMinKeys, s.buildFullIndex
 	s.views.Attach, s.machine.Panicked = o.Attach, s.reportPanic
 	s.views.PublishFile(at.Applied(), from)
 	return s, nil
@@ -36,8 +36,8 @@ func Open(path string, o Options) (*Store, error) {
 // ErrDamaged with its key. The store then continues to answer from the file, and Apply must not be
 // called.
 func (s *Store) Load(ctx context.Context) error {
-	s.folding.Lock()
-	defer s.folding.Unlock()
+	s.fileMu.Lock()
+	defer s.fileMu.Unlock()
 	if err := s.checkWritable(); !errors.Is(err, ErrNotLoaded) {
 		return err
 	}
@@ -61,8 +61,8 @@ func (s *Store) Replace(path string) error {
 	if at := s.Current().Index; meta.Index < at {
 		return fmt.Errorf("cannot replace the store at index %d with %s at index %d: %w", at, path, meta.Index, ErrOlder)
 	}
-	s.folding.Lock()
-	defer s.folding.Unlock()
+	s.fileMu.Lock()
+	defer s.fileMu.Unlock()
 	if err := s.checkWritable(); errors.Is(err, ErrClosed) {
 		return err
 	}
@@ -79,38 +79,38 @@ func (s *Store) Replace(path string) error {
 }
 
 // install makes a tree that was read from a file the state of the store, and reclaims memory. With
-// many names, their index is built afterwards. The caller holds folding.
+// many names, their index is built afterwards. The caller holds fileMu.
 func (s *Store) install(t tree.Tree, at Meta) {
 	s.writtenSinceReclaim, s.keysAtReclaim = 0, t.Entries
-	if t.Entries >= s.backgroundFrom {
+	if t.Entries >= s.backgroundMinKeys {
 		indexer, whole := names.Later(t.Freeze())
 		s.installState(t, at, indexer)
-		s.beginWhole(whole)
+		s.startFullIndex(whole)
 		return
 	}
 	s.installState(t, at, names.Of(t.Root))
 	if t.Entries >= reclaimMinKeys {
-		s.closings.Go(s.releaseAfterRead)
+		s.background.Go(s.releaseAfterRead)
 	}
 }
 
 // installState replaces the state in memory. It keeps a newer cluster configuration.
 func (s *Store) installState(t tree.Tree, at Meta, indexer *names.Indexer) {
-	s.writing.Lock()
-	defer s.writing.Unlock()
+	s.machineMu.Lock()
+	defer s.machineMu.Unlock()
 	s.machine.Restore(t)
 	s.indexer = indexer
-	s.indexer.MakeLarge(s.largeFrom, s.beginLarge)
+	s.indexer.MakeLarge(s.largeZoneMinPages, s.startLargeIndex)
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	conf, confIndex := s.applied.Config, s.applied.ConfigIndex
 	s.applied = at
 	s.applied.Entries, s.applied.Sum = 0, 0
-	s.changes = 0
+	s.dirtyChanges = 0
 	if confIndex > s.applied.ConfigIndex {
 		s.applied.Config, s.applied.ConfigIndex = conf, confIndex
-		s.changes++
+		s.dirtyChanges++
 	}
 	s.loaded = true
 	s.publish(s.applied.Applied(), true)

@@ -138,7 +138,7 @@ func TestPreviewAgainstApply(t *testing.T) {
 				}
 			},
 			"after a start": func(t *rapid.T) {
-				if err := m.calm.s.Fold(store.Witness{}); err != nil {
+				if err := m.calm.s.Fold(store.LogPosition{}); err != nil {
 					t.Fatal(err)
 				}
 				m.calm.s.Close()

@@ -15,7 +15,7 @@ import (
 func TestReadersBesideApply(t *testing.T) {
 	first := open(t)
 	first.Apply([]Entry{{Index: 1, Changes: [][]byte{encode(t, createZone("a.test."))}}})
-	if err := first.Fold(Witness{}); err != nil {
+	if err := first.Fold(LogPosition{}); err != nil {
 		t.Fatal(err)
 	}
 	first.Close()
@@ -38,7 +38,7 @@ func TestReadersBesideApply(t *testing.T) {
 		})
 	}
 	beside(func() {
-		if err := s.Fold(Witness{}); err != nil && !errors.Is(err, ErrNotLoaded) {
+		if err := s.Fold(LogPosition{}); err != nil && !errors.Is(err, ErrNotLoaded) {
 			t.Error(err)
 		}
 	})

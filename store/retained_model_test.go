@@ -271,7 +271,7 @@ func keptAgainstModel(t *rapid.T, signed bool, makers *addressModel) {
 		"time passes":       func(t *rapid.T) { m.now += 20 * 24 * 3600e9 },
 		"fold": func(t *rapid.T) {
 			m.rough.s.Apply(m.log)
-			if err := m.rough.s.Fold(store.Witness{}); err != nil {
+			if err := m.rough.s.Fold(store.LogPosition{}); err != nil {
 				t.Fatal(err)
 			}
 		},
@@ -280,7 +280,7 @@ func keptAgainstModel(t *rapid.T, signed bool, makers *addressModel) {
 			m.rough = openRough(t, m.rough.path, large)
 		},
 		"replace": func(t *rapid.T) {
-			if err := m.calm.s.Fold(store.Witness{}); err != nil {
+			if err := m.calm.s.Fold(store.LogPosition{}); err != nil {
 				t.Fatal(err)
 			}
 			r, err := m.calm.s.Snapshot()

@@ -74,11 +74,11 @@ func TestRewrittenFileEqualsFolds(t *testing.T) {
 		e := []Entry{{Index: a.Applied() + 1, Term: 1, Time: 1, Changes: [][]byte{encode(t, c)}}}
 		a.Apply(e)
 		b.Apply(e)
-		fold := func() error { return b.Fold(Witness{}) }
+		fold := func() error { return b.Fold(LogPosition{}) }
 		if rnd.IntN(2) == 0 {
 			fold = func() error { return b.Rewrite(func(string) {}) }
 		}
-		if err := a.Fold(Witness{}); err != nil {
+		if err := a.Fold(LogPosition{}); err != nil {
 			t.Fatal(err)
 		}
 		if err := fold(); err != nil {
@@ -103,7 +103,7 @@ func TestLargeFoldRewritesFile(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := s.Fold(Witness{}); err != nil {
+		if err := s.Fold(LogPosition{}); err != nil {
 			t.Fatal(err)
 		}
 		if s.Dirty() != 0 || s.Durable().Index != s.Applied() {
@@ -152,7 +152,7 @@ func TestCrashDuringRewrite(t *testing.T) {
 	t.Parallel()
 	s := open(t)
 	fill(t, s, 2000)
-	if err := s.Fold(Witness{}); err != nil {
+	if err := s.Fold(LogPosition{}); err != nil {
 		t.Fatal(err)
 	}
 	old := s.Applied()
@@ -208,7 +208,7 @@ func TestNewFileRemovedDuringRewrite(t *testing.T) {
 	t.Parallel()
 	s := open(t)
 	fill(t, s, 500)
-	if err := s.Fold(Witness{}); err != nil {
+	if err := s.Fold(LogPosition{}); err != nil {
 		t.Fatal(err)
 	}
 	for range 10 {

@@ -14,8 +14,8 @@ import (
 // the reader may be a slow network. Damage is only detected as far as the copy requires, and
 // returned as ErrDamaged; Verify checks the copy completely.
 func (s *Store) Snapshot() (*Copy, error) {
-	s.folding.Lock()
-	defer s.folding.Unlock()
+	s.fileMu.Lock()
+	defer s.fileMu.Unlock()
 	if err := s.checkWritable(); errors.Is(err, ErrClosed) {
 		return nil, err
 	}
@@ -32,27 +32,27 @@ func Verify(path string) (Meta, error) {
 
 // Verify checks a file on the disk of the store.
 func (s *Store) Verify(path string) (Meta, error) {
-	f, err := readFacts(s.o.Disk, path)
+	f, err := readFileInfo(s.options.Disk, path)
 	return f.Meta, err
 }
 
-// Examine is Verify, and returns the number of zones.
+// Examine is like Verify, and also returns the number of zones.
 func Examine(path string) (Meta, int, error) {
 	f, err := Inspect(path)
 	return f.Meta, f.Zones, err
 }
 
-// Facts is the result of Inspect.
-type Facts struct {
+// FileInfo is the result of Inspect.
+type FileInfo struct {
 	Meta
 	Zones   int
 	Cluster [16]byte // the cluster of the state; zero: none yet
 }
 
-// Inspect is Verify, and returns more information.
-func Inspect(path string) (Facts, error) { return readFacts(nil, path) }
+// Inspect is like Verify, and also returns the number of zones and the cluster ID.
+func Inspect(path string) (FileInfo, error) { return readFileInfo(nil, path) }
 
-func readFacts(d disk.Disk, path string) (f Facts, err error) {
+func readFileInfo(d disk.Disk, path string) (f FileInfo, err error) {
 	f.Meta, err = file.Verify(d, path, func(key, val []byte) error {
 		switch {
 		case key[0] == layout.Zone:
@@ -63,7 +63,7 @@ func readFacts(d disk.Disk, path string) (f Facts, err error) {
 		return codec.Check(key, val)
 	})
 	if err != nil {
-		return Facts{}, err
+		return FileInfo{}, err
 	}
 	return f, nil
 }

@@ -3,7 +3,7 @@
 //
 // It opens and closes the store, tracks the applied index and connects the other packages. Data
 // enters only by Apply (package apply) and is read only by a View, which never changes (package
-// view). Fold updates the file on disk (package file).
+// view). Fold writes a checkpoint to the file on disk (package file).
 //
 // The package must not depend on Raft or a DNS library. Reading works without a quorum.
 package store
@@ -46,7 +46,7 @@ type Copy = file.Copy
 
 // Options of a store. The zero value is suitable for a node.
 type Options struct {
-	// NoSync disables syncs after folds, for tests and benchmarks.
+	// NoSync disables syncs after checkpoints, for tests and benchmarks.
 	NoSync bool
 	// Disk is the disk of the file. nil means the disk of the system. bbolt does not use it for
 	// writes.
@@ -64,40 +64,40 @@ type Options struct {
 // Advance, Load and Replace must be called from one goroutine, that of the state machine. Fold,
 // Snapshot and the other methods may run concurrently.
 type Store struct {
-	path    string
-	o       Options
-	views   view.Publisher // publications hold mu
-	decided atomic.Uint64  // see Requests
-	signed  atomic.Uint32  // number of signed zones in view
-	panics  atomic.Uint64
+	path         string
+	options      Options
+	views        view.Publisher // holds the current View; publishing requires mu
+	requestCount atomic.Uint64  // total number of applied changes with a request ID
+	signedZones  atomic.Uint32  // number of signed zones in the current View
+	panics       atomic.Uint64
 
 	// State of the state machine, used only by its goroutine.
-	writing sync.Mutex // held by Apply, and by others that move its memory
-	machine apply.Machine
-	indexer *names.Indexer
+	machineMu sync.Mutex // held by Apply, and by others that move its memory
+	machine   apply.Machine
+	indexer   *names.Indexer
 
-	// For the indexer: the number of pages from which on content is large, and the function that
-	// indexes it.
-	largeFrom  int
-	beginLarge func(l *names.Large)
+	// The number of tree pages from which on a zone is indexed in the background, and the function
+	// that does so.
+	largeZoneMinPages int
+	startLargeIndex   func(l *names.Large)
 	// The number of keys from which on a state that was read from a file is indexed in the
 	// background, and the function that does so.
-	backgroundFrom int
-	beginWhole     func(w *names.Whole)
+	backgroundMinKeys int
+	startFullIndex    func(w *names.Whole)
 
-	mu      sync.Mutex // guards the following fields, held briefly
-	applied Meta       // position of the current view: index, term and configuration
-	changes int        // applied since the last fold
-	loaded  bool
-	closed  bool
+	mu           sync.Mutex // guards the following fields, held briefly
+	applied      Meta       // position of the current view: index, term and configuration
+	dirtyChanges int        // number of changes applied since the last checkpoint
+	loaded       bool
+	closed       bool
 
-	folding  sync.Mutex // held while the whole file is read or written
-	file     *file.File
-	closings sync.WaitGroup // goroutines that Close waits for
-	ending   atomic.Bool    // tells them to stop
+	fileMu     sync.Mutex // held while the whole file is read or written
+	file       *file.File
+	background sync.WaitGroup // goroutines that Close waits for
+	stopping   atomic.Bool    // tells them to stop
 
-	writtenSinceReclaim, keysAtReclaim int        // number of keys written since memory was last reclaimed, and total number of keys then; guarded by folding
-	reclaiming                         sync.Mutex // held while memory is reclaimed
+	writtenSinceReclaim, keysAtReclaim int        // number of keys written since memory was last reclaimed, and total number of keys then; guarded by fileMu
+	reclaimMu                          sync.Mutex // held while memory is reclaimed
 }
 
 // View returns the current state. It costs one atomic load and never blocks. Close it after use.
@@ -108,8 +108,8 @@ func (s *Store) state() view.State { return view.StateOf(s.View()) }
 
 // Requests returns the total number of applied changes with an id, and the number of stored results
 // (MaxRequests). It matches the current view.
-func (s *Store) Requests() (decided uint64, remembered int) {
-	return s.decided.Load(), MaxRequests
+func (s *Store) Requests() (applied uint64, stored int) {
+	return s.requestCount.Load(), MaxRequests
 }
 
 // Applied returns the index of the last entry that is visible in views (Meta.Applied).
@@ -130,11 +130,11 @@ func (s *Store) Current() Meta {
 // Durable returns the position of the file, from which the node starts after a power failure.
 func (s *Store) Durable() Meta { return s.file.Durable() }
 
-// Dirty returns the number of changes that are not folded yet.
+// Dirty returns the number of changes since the last checkpoint.
 func (s *Store) Dirty() (changes int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.changes
+	return s.dirtyChanges
 }
 
 // SetConfiguration stores the cluster configuration of the entry at index, unless a later one is
@@ -143,7 +143,7 @@ func (s *Store) SetConfiguration(index, term uint64, conf []byte) {
 	s.mu.Lock()
 	if index > s.applied.ConfigIndex {
 		s.applied.ConfigIndex, s.applied.Config = index, append([]byte(nil), conf...)
-		s.changes++
+		s.dirtyChanges++
 	}
 	s.mu.Unlock()
 	s.Advance(index, term)
@@ -167,15 +167,15 @@ func (s *Store) Advance(index, term uint64) {
 	}
 }
 
-// Close closes the file without a fold. Open views stay valid. Close waits for those that read from
-// the file.
+// Close closes the file without a checkpoint. Open views stay valid. Close waits for those that
+// read from the file.
 func (s *Store) Close() error {
-	s.folding.Lock()
-	defer s.folding.Unlock()
+	s.fileMu.Lock()
+	defer s.fileMu.Unlock()
 	s.mu.Lock()
 	wasClosed, loaded := s.closed, s.loaded
 	s.closed = true
-	s.ending.Store(true)
+	s.stopping.Store(true)
 	s.mu.Unlock()
 	if wasClosed {
 		return nil
@@ -184,7 +184,7 @@ func (s *Store) Close() error {
 		s.views.Publish(view.State{Index: s.applied.Applied(), Root: tree.New().Root, Names: names.New().Freeze()}, true)
 	}
 	err := s.file.Close()
-	s.closings.Wait()
+	s.background.Wait()
 	return err
 }
 

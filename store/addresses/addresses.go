@@ -24,7 +24,7 @@ func (s *Set) RData() (data [2][][]byte) {
 	return data
 }
 
-// Share is an address that part of the clients get.
+// Share is an address of a weighted pool, which a part of the clients get.
 type Share struct {
 	netip.Addr
 	weight int
@@ -41,21 +41,21 @@ type Source struct {
 
 // Generate returns the addresses that a POOL or an ALIAS generates from the observations. known is
 // false if there are no observations yet. The name then keeps its addresses.
-func Generate(s Source, observed func(record.Subject) (record.Observation, bool)) (m Set, known bool) {
+func Generate(s Source, observed func(record.Subject) (record.Observation, bool)) (set Set, known bool) {
 	if s.Type == record.TypeAlias {
 		o, ok := s.target(observed)
 		return Set{Common: o.Addresses}, ok
 	}
 	p, err := record.ParsePool(string(s.RData))
 	if err != nil { // it was checked when it was set
-		return m, false
+		return set, false
 	}
-	if m.Common = OfPool(s.Level, &p, observed); p.Weights != nil {
-		m.Weighted = true
-		m.Common, m.Shares = splitByWeight(&p, m.Common)
+	if set.Common = OfPool(s.Level, &p, observed); p.Weights != nil {
+		set.Weighted = true
+		set.Common, set.Shares = splitByWeight(&p, set.Common)
 	}
-	slices.SortFunc(m.Common, netip.Addr.Compare)
-	return m, true
+	slices.SortFunc(set.Common, netip.Addr.Compare)
+	return set, true
 }
 
 // OfPool returns the addresses of a pool that are served, in the order of the record.
@@ -90,18 +90,18 @@ func OfPool(level uint16, p *record.Pool, observed func(record.Subject) (record.
 	return list
 }
 
-// chooseAddresses returns the addresses of a pool that fits accepts. IPv4 and IPv6 addresses are
-// chosen separately, each from the first group that has any, so that clients with a single address
-// family get an address, too. Addresses with weight 0 are returned only if no other address of
-// either family is left. Otherwise dual-stack clients would reach a server by IPv6 that must not
+// chooseAddresses returns the addresses of a pool for which accept is true. IPv4 and IPv6 addresses
+// are chosen separately, each from the first group that has any, so that clients with a single
+// address family get an address, too. Addresses with weight 0 are returned only if no other address
+// of either family is left. Otherwise dual-stack clients would reach a server by IPv6 that must not
 // have traffic yet.
-func chooseAddresses(p *record.Pool, groups [][]netip.Addr, fits func(netip.Addr) bool) (list []netip.Addr) {
-	for _, idle := range [...]bool{false, true} {
+func chooseAddresses(p *record.Pool, groups [][]netip.Addr, accept func(netip.Addr) bool) (list []netip.Addr) {
+	for _, allowZeroWeight := range [...]bool{false, true} {
 		for _, is4 := range [...]bool{true, false} {
 			for _, group := range groups {
 				n := len(list)
 				for _, a := range group {
-					if a.Is4() == is4 && fits(a) && (idle || p.Weights == nil || p.Weights[a] > 0) {
+					if a.Is4() == is4 && accept(a) && (allowZeroWeight || p.Weights == nil || p.Weights[a] > 0) {
 						list = append(list, a)
 					}
 				}

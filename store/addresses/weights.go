@@ -16,7 +16,7 @@ import (
 // splitByWeight splits the served addresses of a pool with weights. It returns the common address
 // of each family, and the share of each address if a family has several.
 func splitByWeight(p *record.Pool, served []netip.Addr) (common []netip.Addr, shares []Share) {
-	seeds := lotSeeds(p)
+	seeds := selectionSeeds(p)
 	for _, is4 := range [...]bool{true, false} {
 		var family []Share
 		heaviest := 0
@@ -39,10 +39,10 @@ func splitByWeight(p *record.Pool, served []netip.Addr) (common []netip.Addr, sh
 	return common, shares
 }
 
-// lotSeeds returns the seeds for selecting addresses. The first IPv6 address of a group has the
-// seed of its first IPv4 address, and so on. Dual-stack clients thus reach the same server by both
-// families if the weights are the same.
-func lotSeeds(p *record.Pool) map[netip.Addr]record.Seed {
+// selectionSeeds returns the seeds for selecting addresses. The first IPv6 address of a group has
+// the seed of its first IPv4 address, and so on. Dual-stack clients thus reach the same server by
+// both families if the weights are the same.
+func selectionSeeds(p *record.Pool) map[netip.Addr]record.Seed {
 	seeds := make(map[netip.Addr]record.Seed)
 	for _, group := range p.Groups {
 		var v4 []netip.Addr
@@ -53,14 +53,14 @@ func lotSeeds(p *record.Pool) map[netip.Addr]record.Seed {
 		}
 		n := 0
 		for _, a := range group {
-			of := a
+			seedAddr := a
 			if !a.Is4() {
 				if n < len(v4) {
-					of = v4[n]
+					seedAddr = v4[n]
 				}
 				n++
 			}
-			seeds[a] = layout.ShareSeed(record.SeedOf(of))
+			seeds[a] = layout.ShareSeed(record.SeedOf(seedAddr))
 		}
 	}
 	return seeds

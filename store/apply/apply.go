@@ -11,10 +11,10 @@ import (
 func (b *batchState) run(batch []Entry, applied uint64) (out [][]record.Result, err *failedRun) {
 	defer func() {
 		if r := recover(); r != nil {
-			err = &failedRun{at: b.at, panicValue: fmt.Sprintf("the state machine cannot digest it: %v", r), stack: debug.Stack(), expected: b.asReleased}
+			err = &failedRun{at: b.at, panicValue: fmt.Sprintf("the state machine cannot digest it: %v", r), stack: debug.Stack(), expected: b.reproducesOldBug}
 		}
 	}()
-	b.asReleased = false
+	b.reproducesOldBug = false
 	out = make([][]record.Result, len(batch))
 	for i := range batch {
 		e := &batch[i]
@@ -27,9 +27,9 @@ func (b *batchState) run(batch []Entry, applied uint64) (out [][]record.Result, 
 		b.level = max(b.level, e.Level)
 		if b.level >= level4 {
 			b.format = max(b.format, formatAt(b.level))
-			b.expire()
+			b.expireRetained()
 		}
-		b.moved, b.unsignable = b.moved[:0], b.excluded.unsignable[i]
+		b.signedChanged, b.unsignable = b.signedChanged[:0], b.excluded.unsignable[i]
 		out[i] = make([]record.Result, len(e.Changes))
 		for j, encoded := range e.Changes {
 			if b.signingScope != nil && !b.signingScope.startChange() {
@@ -37,7 +37,7 @@ func (b *batchState) run(batch []Entry, applied uint64) (out [][]record.Result, 
 			}
 			b.at = position{entry: i, change: j}
 			out[i][j] = b.applyEncoded(encoded, b.excluded.panicked[b.at])
-			b.decided++
+			b.changeCount++
 			b.format = max(b.format, formatOf(encoded))
 		}
 		if unsigned := b.unsignedZones(); unsigned != nil {
@@ -55,7 +55,7 @@ func (b *batchState) applyEncoded(encoded []byte, panicked error) record.Result 
 	if err != nil {
 		return b.result(refuseError(record.CauseFormat, err))
 	}
-	b.senders = c.By != ""
+	b.hasEquivalentIDs = c.By != ""
 	if res, ok := b.storedResult(c.ID); ok {
 		return res
 	}
@@ -76,18 +76,18 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 	ch := &b.ch
 	ch.reset()
 	before := b.counters
-	b.by = c.By
+	b.author = c.By
 	if c.Each {
 		return b.applyIndependent(c)
 	}
-	if len(b.moved) > 0 && signsRRsets(c) {
+	if len(b.signedChanged) > 0 && signsRRsets(c) {
 		return b.signingChange(c)
 	}
 	ch.failover = b.isFailover(c)
 	ch.guardsOverridden = ch.failover || c.Marked(record.OpOverrule)
 	within := c.ConfirmWithin()
 	if ch.unconfirmed = within > 0; ch.unconfirmed {
-		b.by = record.TrialBy(c.By, record.TrialID(c.ID))
+		b.author = record.TrialBy(c.By, record.TrialID(c.ID))
 	}
 	if len(b.unsignable) > 0 || within > 0 {
 		b.savepoint() // otherwise rollback could not revert the writes of finish
@@ -102,8 +102,8 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 	if err == nil && within > 0 && ch.changed {
 		err = b.requireConfirmation(c, ch.undo[0].root, within)
 	}
-	if err == nil && (before.Signed|b.counters.Signed > 0 || len(b.moved)+len(b.unsignable) > 0) {
-		err = b.recordMovedZones()
+	if err == nil && (before.Signed|b.counters.Signed > 0 || len(b.signedChanged)+len(b.unsignable) > 0) {
+		err = b.recordSignedZones()
 	}
 	if err != nil {
 		b.rollback()

@@ -12,7 +12,8 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// exclusions lists what previous runs of a batch have excluded.
+// exclusions lists the changes to refuse because they made an earlier attempt to apply the batch
+// fail (Machine.applyBatch).
 type exclusions struct {
 	panicked   map[position]error      // changes that panicked, with the panic
 	unsignable map[int]unsignableZones // by the number of the entry
@@ -60,11 +61,11 @@ type batchState struct {
 	index    uint64
 	time     int64
 
-	asReleased bool   // the current op reproduces a bug of a released version: its panic is not reported
-	by         string // the author of the current change
-	senders    bool   // the id of the change may have equivalent ones (record.RequestID.Equivalents)
-	decided    int
-	at         position // the current change
+	reproducesOldBug bool   // the current op reproduces a bug of a released version: its panic is not reported
+	author           string // the author of the current change
+	hasEquivalentIDs bool   // request IDs may have equivalent ones (record.RequestID.Equivalents); true for changes with an author
+	changeCount      int
+	at               position // the current change
 
 	format byte // required version of the store's file
 	level  uint16
@@ -72,11 +73,11 @@ type batchState struct {
 	hash   hash.Hash // scratch of extendChain
 	hashed []byte
 
-	moved        []movedZone     // signed zones that the current entry has changed
-	unsignable   unsignableZones // signed zones that it must not change
-	signing      bool            // the current change is a signing change
-	isPreview    bool            // no signing changes follow
-	signingScope *signingScope   // records the effects on signed zones; nil: not needed
+	signedChanged []signedZoneChange // signed zones that the current entry has changed
+	unsignable    unsignableZones    // signed zones that it must not change
+	signing       bool               // the current change is a signing change
+	isPreview     bool               // no signing changes follow
+	signingScope  *signingScope      // records the effects on signed zones; nil: not needed
 
 	ch                      changeState    // of the current change; its buffers are reused
 	diff                    journal.Writer // scratch of finishZone
@@ -92,8 +93,8 @@ type batchState struct {
 }
 
 // reset prepares b for a new batch after the position at, and keeps its buffers.
-func (b *batchState) reset(m *Machine, at *file.Meta, without exclusions) *batchState {
-	b.m, b.tree, b.counters, b.excluded, b.decided, b.zoneSettings.valid, b.sources = m, &m.tree, m.counters, without, 0, false, sourcesUnknown
+func (b *batchState) reset(m *Machine, at *file.Meta, excluded exclusions) *batchState {
+	b.m, b.tree, b.counters, b.excluded, b.changeCount, b.zoneSettings.valid, b.sources = m, &m.tree, m.counters, excluded, 0, false, sourcesUnknown
 	b.chain, b.format, b.level = at.Chain, at.Format, at.Level
 	return b
 }
@@ -151,18 +152,19 @@ func (b *batchState) result(err error) record.Result {
 }
 
 // reason returns a reason as results contain it: as text below level6, else coded.
-func (b *batchState) reason(why error) (text, coded string) {
+func (b *batchState) reason(cause error) (text, coded string) {
 	switch {
-	case why == nil:
+	case cause == nil:
 		return "", ""
 	case b.level < level6:
-		return releasedText(b.level, why), ""
+		return releasedText(b.level, cause), ""
 	}
-	return "", record.EncodeReason(why)
+	return "", record.EncodeReason(cause)
 }
 
-// contentID returns the id for new zone content.
-func (b *batchState) contentID() (uint32, error) {
+// newContentID allocates the ID under which the records of a new zone, load or set of comments are
+// stored.
+func (b *batchState) newContentID() (uint32, error) {
 	if b.counters.NextZone == math.MaxUint32 {
 		return 0, refuse(record.ReasonNoZoneIDs)
 	}

@@ -18,12 +18,12 @@ import (
 // catalogTTL is the TTL of all records in a catalog. Resolvers do not query them.
 const catalogTTL = 0
 
-// memberLabel is the number of hash bytes in the label of a member. The label has twice as many
-// characters.
-const memberLabel = 8
+// memberLabelBytes is the number of hash bytes in the label of a member. The label has twice as
+// many characters.
+const memberLabelBytes = 8
 
-// producer returns the catalog of that name if this cluster produces it, else nil.
-func (b *batchState) producer(catalog record.Name) *zoneState {
+// producedCatalog returns the catalog of that name if this cluster produces it, else nil.
+func (b *batchState) producedCatalog(catalog record.Name) *zoneState {
 	key := catalog.Key()
 	z := b.zoneAt(key)
 	if z == nil || string(b.zoneSettingValue(key, record.ZoneCatalog)) != record.CatalogProducer || b.zoneSettingValue(key, record.ZoneSecondary) != nil {
@@ -53,14 +53,14 @@ func (b *batchState) setCatalog(apexKey []byte, value []byte) error {
 		return nil
 	case value != nil && b.zoneSettingValue(apexKey, record.ZoneSecondary) != nil:
 		return refuse(record.ReasonCatalogSecondary, z.apex)
-	case version == "" || z.apex.Lower().Below("group", string(make([]byte, 2*memberLabel)), "zones") == "":
+	case version == "" || z.apex.Lower().Below("group", string(make([]byte, 2*memberLabelBytes)), "zones") == "":
 		return refuse(record.ReasonCatalogName, z.apex)
-	case value == nil && b.below(z, z.apex.Lower().Below("zones").Key()):
+	case value == nil && b.hasRecordsAtOrBelow(z, z.apex.Lower().Below("zones").Key()):
 		return refuse(record.ReasonCatalogMembers, z.apex)
 	case value == nil:
 		b.dropName(z, version.Key())
 		return nil
-	case !produces && b.below(z, z.apex.Lower().Below("zones").Key()):
+	case !produces && b.hasRecordsAtOrBelow(z, z.apex.Lower().Below("zones").Key()):
 		return refuse(record.ReasonCatalogInUse, z.apex)
 	}
 	return b.addTo(target{z: z, owner: version, name: version.Key(), t: record.TypeTXT, data: [][]byte{{1, '2'}}, ttl: catalogTTL})
@@ -74,14 +74,14 @@ var catalogNames = [2][]byte{record.Name("\x05zones\x00").Key(), record.Name("\x
 // catalog no longer lists.
 func (b *batchState) checkCatalog(z *zoneState, name []byte) error {
 	below := bytes.TrimPrefix(name, z.apexKey)
-	if !bytes.HasPrefix(below, catalogNames[0]) && !bytes.HasPrefix(below, catalogNames[1]) || z.isLoad || b.producer(z.apex) == nil {
+	if !bytes.HasPrefix(below, catalogNames[0]) && !bytes.HasPrefix(below, catalogNames[1]) || z.isLoad || b.producedCatalog(z.apex) == nil {
 		return nil
 	}
 	return refuse(record.ReasonCatalogRecords, z.apex)
 }
 
-// below reports whether a name or a name below it has records.
-func (b *batchState) below(z *zoneState, name []byte) bool {
+// hasRecordsAtOrBelow reports whether a name or a name below it has records.
+func (b *batchState) hasRecordsAtOrBelow(z *zoneState, name []byte) bool {
 	prefix := append(layout.AppendID(nil, layout.RRset, z.id), name...)
 	var c tree.Cursor
 	return c.Seek(b.tree.Root, prefix) && c.HasPrefix(prefix)
@@ -128,7 +128,7 @@ func (b *batchState) joinCatalog(apex record.Name, apexKey, value []byte) ([]byt
 // newLabel returns the label of a zone that joins a catalog in this log entry.
 func (b *batchState) newLabel(apex record.Name) string {
 	sum := sha256.Sum256(binary.BigEndian.AppendUint64([]byte(apex.Lower()), b.index))
-	return hex.EncodeToString(sum[:memberLabel])
+	return hex.EncodeToString(sum[:memberLabelBytes])
 }
 
 // addMember adds a zone to its catalog.
@@ -145,7 +145,7 @@ func refuseNoProducer(catalog record.Name) error {
 
 // addProperty adds a record to a catalog. Its owner has the given labels below the apex.
 func (b *batchState) addProperty(catalog record.Name, t record.Type, data []byte, labels ...string) error {
-	z := b.producer(catalog)
+	z := b.producedCatalog(catalog)
 	if z == nil {
 		return refuseNoProducer(catalog)
 	}
@@ -168,7 +168,7 @@ func (b *batchState) leaveCatalog(apexKey []byte) {
 
 // removeMember removes the member with the given label, and its properties, from a catalog.
 func (b *batchState) removeMember(catalog record.Name, label string) {
-	if z := b.producer(catalog); z != nil {
+	if z := b.producedCatalog(catalog); z != nil {
 		b.dropName(z, catalog.Below("group", label, "zones").Key())
 		b.dropName(z, catalog.Below("coo", label, "zones").Key())
 		b.dropName(z, catalog.Below(label, "zones").Key())
@@ -206,11 +206,11 @@ func (b *batchState) joinOrMove(apex record.Name, apexKey []byte, old, next reco
 		next.From, next.Step = "", 0
 		b.removeMember(next.Catalog, next.ID)
 		return next.Encode(), b.addMember(apex, next)
-	case b.producer(next.Catalog) == nil:
+	case b.producedCatalog(next.Catalog) == nil:
 		return nil, refuseNoProducer(next.Catalog)
 	}
 	next.From, next.Step = owner, record.MoveAnnounced
-	b.dropName(b.producer(owner), owner.Below("coo", next.ID, "zones").Key())
+	b.dropName(b.producedCatalog(owner), owner.Below("coo", next.ID, "zones").Key())
 	return next.Encode(), b.addProperty(owner, record.TypePTR, []byte(next.Catalog), "coo", next.ID, "zones")
 }
 
@@ -240,7 +240,7 @@ func (b *batchState) continueMove(apex record.Name, m record.Member, step record
 func (b *batchState) addToCatalog(apex record.Name, apexKey []byte, next record.Member) ([]byte, error) {
 	b.leaveCatalog(apexKey)
 	next.From, next.Step = "", 0
-	if len(next.ID) != 2*memberLabel || b.hasMember(next.Catalog, next.ID) {
+	if len(next.ID) != 2*memberLabelBytes || b.hasMember(next.Catalog, next.ID) {
 		next.ID = b.newLabel(apex)
 	}
 	return next.Encode(), b.addMember(apex, next)
@@ -248,6 +248,6 @@ func (b *batchState) addToCatalog(apex record.Name, apexKey []byte, next record.
 
 // hasMember reports whether a catalog has a member with the given label.
 func (b *batchState) hasMember(catalog record.Name, label string) bool {
-	z := b.producer(catalog)
-	return z != nil && b.below(z, catalog.Below(label, "zones").Key())
+	z := b.producedCatalog(catalog)
+	return z != nil && b.hasRecordsAtOrBelow(z, catalog.Below(label, "zones").Key())
 }

@@ -45,7 +45,7 @@ func TestChainDependsOnEntries(t *testing.T) {
 			continue
 		}
 		other.Advance(other.Applied()+1, 1)
-		if err := other.Fold(store.Witness{}); err != nil {
+		if err := other.Fold(store.LogPosition{}); err != nil {
 			t.Fatal(err)
 		}
 		if i%140 == 0 {

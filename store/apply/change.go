@@ -15,7 +15,7 @@ import (
 // changeState is the state of the change that is being applied. Its slices are reused.
 type changeState struct {
 	undo            []undo
-	first           int                 // index in undo where the current op starts, if it can be reverted alone
+	opStart         int                 // index in undo where the current op starts, if it can be reverted alone
 	keys            map[string]struct{} // of the first entries in undo, once there are many
 	indexedWrites   int
 	arena           []byte // backs data that must outlive writes to the tree: undo keys and values, rdata
@@ -43,7 +43,7 @@ func (ch *changeState) reset() {
 	}
 	clear(ch.zones)
 	clear(ch.undo)
-	ch.keys, ch.indexedWrites, ch.first = nil, 0, 0
+	ch.keys, ch.indexedWrites, ch.opStart = nil, 0, 0
 	ch.undo, ch.arena, ch.zones = ch.undo[:0], ch.arena[:0], ch.zones[:0]
 	ch.changed, ch.settingsWritten, ch.removed, ch.absentTargets, ch.warning = false, false, 0, 0, nil
 	ch.guardsOverridden, ch.failover, ch.guardsChecked, ch.unconfirmed, ch.contentLost = false, false, false, false, false
@@ -73,8 +73,8 @@ func (ch *changeState) recordPrevious(key, old []byte, had bool) {
 
 // isRecorded reports whether undo has the key.
 func (ch *changeState) isRecorded(key []byte) bool {
-	if len(ch.undo)-ch.first <= maxLinearSearch {
-		return slices.ContainsFunc(ch.undo[ch.first:], func(u undo) bool { return bytes.Equal(u.key, key) })
+	if len(ch.undo)-ch.opStart <= maxLinearSearch {
+		return slices.ContainsFunc(ch.undo[ch.opStart:], func(u undo) bool { return bytes.Equal(u.key, key) })
 	}
 	if ch.keys == nil {
 		ch.keys = make(map[string]struct{}, len(ch.undo))
@@ -169,7 +169,8 @@ func (b *batchState) revertWrites(undos []undo) {
 	}
 }
 
-// zoneState is the state of a zone or a load in the current change.
+// zoneState is the state of a zone or a load in the current change. Its content is the set of
+// records stored under id; replacing the whole zone creates content with a new id.
 type zoneState struct {
 	id               uint32
 	apex             record.Name

@@ -13,8 +13,9 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// The content of a zone in a view is transferred to secondaries as a zone. It therefore must not
-// have a CNAME at the apex or names below a DNAME, as outside of views (checkNeighbors).
+// The records that the clients of a DNS view (split horizon) see are transferred to secondaries as
+// a zone. They therefore must not have a CNAME at the apex or names below a DNAME, as outside of
+// views (checkNeighbors).
 
 // checkAndAdaptViews refuses invalid records in views of a zone, and adapts the others to the
 // records outside of views. writes lists the writes to its RRsets to check.
@@ -88,7 +89,7 @@ func (b *batchState) checkViewsBelow(z *zoneState, name []byte) error {
 
 // checkViewsAt checks the records that views have at a name against the names above and below it.
 func (b *batchState) checkViewsAt(z *zoneState, name []byte) error {
-	set, had, _ := b.find(z, name, record.TypeView)
+	set, had, _ := b.findRRset(z, name, record.TypeView)
 	if !had {
 		return nil
 	}
@@ -198,13 +199,13 @@ func (b *batchState) adaptViews(z *zoneState, writes []undo) error {
 // adaptName is like adaptViews for a single name. sources reports whether the change affects the
 // sources of its addresses.
 func (b *batchState) adaptName(z *zoneState, name []byte, sources bool) error {
-	set, had, _ := b.find(z, name, record.TypeView)
+	set, had, _ := b.findRRset(z, name, record.TypeView)
 	if !had {
 		return nil
 	}
 	owner, _ := record.NameFromKey(name)
 	if sources && b.level >= level6 {
-		if err := b.checkEffect(z, owner, name, cloneRData(set)); err != nil {
+		if err := b.checkViewSourceServed(z, owner, name, cloneRData(set)); err != nil {
 			return err
 		}
 	}
@@ -224,9 +225,9 @@ func (b *batchState) adaptName(z *zoneState, name []byte, sources bool) error {
 	return nil
 }
 
-// checkEffect refuses a POOL or an ALIAS in a view if its addresses would never be served, because
-// the name has no address of the same type outside of views.
-func (b *batchState) checkEffect(z *zoneState, owner record.Name, name []byte, views [][]byte) error {
+// checkViewSourceServed refuses a POOL or an ALIAS in a view if its addresses would never be
+// served, because the name has no address of the same type outside of views.
+func (b *batchState) checkViewSourceServed(z *zoneState, owner record.Name, name []byte, views [][]byte) error {
 	for _, d := range views {
 		v, _ := record.SplitInView(d)
 		if !v.Type.IsAddressSource() || slices.ContainsFunc(addresses.Types[:], func(t record.Type) bool {
@@ -239,9 +240,9 @@ func (b *batchState) checkEffect(z *zoneState, owner record.Name, name []byte, v
 	return nil
 }
 
-// isPending reports whether a name has no address of a type outside of views, but its POOL or ALIAS
-// may generate one.
-func (b *batchState) isPending(z *zoneState, name []byte, t record.Type) bool {
+// awaitsGeneratedAddress reports whether a name has no address of a type outside of views, but its
+// POOL or ALIAS may generate one.
+func (b *batchState) awaitsGeneratedAddress(z *zoneState, name []byte, t record.Type) bool {
 	return b.level >= level6 && t.Address() && names.SetIn(b.tree.Root, z.id, name, t) == nil && b.mayHaveAddress(z, name, t)
 }
 

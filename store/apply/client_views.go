@@ -15,9 +15,9 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// VIEW records contain the records that clients of a view get at a name instead of the common ones.
-// Users write them, and the journal, history and loads contain them. For queries, they are
-// converted to RRsets (layout.InView) whenever they change.
+// VIEW records contain the records that clients of a DNS view (split horizon) get at a name instead
+// of the common ones. Users write them, and the journal, history and loads contain them. For
+// queries, they are converted to RRsets (layout.InView) whenever they change.
 
 // setViewRecords adds or replaces VIEW records.
 func (b *batchState) setViewRecords(tg target) error {
@@ -53,7 +53,7 @@ func (b *batchState) setViewRecords(tg target) error {
 
 // viewRecords returns a copy of the VIEW records of a name.
 func (b *batchState) viewRecords(tg *target) [][]byte {
-	set, had, _ := b.find(tg.z, tg.name, record.TypeView)
+	set, had, _ := b.findRRset(tg.z, tg.name, record.TypeView)
 	if !had {
 		return nil
 	}
@@ -192,7 +192,7 @@ func (b *batchState) generateInViews(z *zoneState, owner record.Name, name []byt
 		set := record.RRset{Owner: owner.Lower(), Type: t, TTL: v.TTL, Data: data}
 		generated[string(record.AppendTypeKey(append(bytes.Clone(prefix), v.View...), t))] = set.Append(nil)
 	}
-	set, _, _ := b.find(z, name, record.TypeView)
+	set, _, _ := b.findRRset(z, name, record.TypeView)
 	if set != nil {
 		for list := cloneRData(set); len(list) > 0; { // records of the same view and type are adjacent
 			v, _ := record.SplitInView(list[0])
@@ -213,7 +213,7 @@ func (b *batchState) generateInViews(z *zoneState, owner record.Name, name []byt
 				})
 			case v.Type == record.Nothing:
 				put(&v, v.Type, nil)
-			case sameTypes && b.isPending(z, name, v.Type): // treated like the addresses that a POOL generates
+			case sameTypes && b.awaitsGeneratedAddress(z, name, v.Type): // treated like the addresses that a POOL generates
 			default:
 				put(&v, v.Type, data)
 			}
@@ -331,7 +331,7 @@ func (b *batchState) addressesInView(z *zoneState, name []byte, view string) (li
 
 // hasSourceInView reports whether a name has a POOL or an ALIAS in any view.
 func (b *batchState) hasSourceInView(z *zoneState, name []byte) bool {
-	set, had, _ := b.find(z, name, record.TypeView)
+	set, had, _ := b.findRRset(z, name, record.TypeView)
 	if !had {
 		return false
 	}

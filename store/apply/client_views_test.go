@@ -127,7 +127,7 @@ func TestViewRRsetsMatchViewRecords(t *testing.T) {
 			s.Apply(record.Change{Ops: []record.Op{op}})
 		}
 		checkViewConflicts(rt, s.Store)
-		if err := s.Fold(store.Witness{}); err != nil {
+		if err := s.Fold(store.LogPosition{}); err != nil {
 			rt.Fatal(err)
 		}
 		file, err := os.ReadFile(s.Path)

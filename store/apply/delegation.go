@@ -19,8 +19,8 @@ func (b *batchState) removeParentDS(apex record.Name, apexKey []byte) {
 	if b.level < level4 || len(apexKey) == 0 {
 		return
 	}
-	ref, here := names.ZoneIn(b.tree.Root, record.ParentKey(apexKey))
-	if !here {
+	ref, found := names.ZoneIn(b.tree.Root, record.ParentKey(apexKey))
+	if !found {
 		return
 	}
 	parentKey := apexKey[:ref.KeyLen]
@@ -59,9 +59,9 @@ func (b *batchState) warnAboutDS(op *record.Op) {
 		return
 	}
 	key := op.Owner.AppendKey(nil)
-	child, here := names.ZoneIn(b.tree.Root, key)
+	child, found := names.ZoneIn(b.tree.Root, key)
 	parent, delegated := names.ZoneIn(b.tree.Root, record.ParentKey(key))
-	if !here || !delegated || child.KeyLen != len(key) {
+	if !found || !delegated || child.KeyLen != len(key) {
 		return
 	}
 	rdata := func(zone uint32, t record.Type) (list [][]byte) {

@@ -121,9 +121,9 @@ func (b *batchState) finishZone(z *zoneState) {
 	if digested {
 		b.writeDigest(z, serial, algorithm)
 	}
-	signed := z.signingEnded || b.clusterSigns(z.apexKey) || b.level >= level5 && b.movedZoneAt(z.apexKey) != nil
+	signed := z.signingEnded || b.clusterSigns(z.apexKey) || b.level >= level5 && b.changedSignedZone(z.apexKey) != nil
 	d := &b.diff
-	*d = journal.Writer{From: z.serial, To: serial, Index: b.index, Time: b.time, By: b.by, Signed: signed, Removed: d.Removed[:0], Added: d.Added[:0]}
+	*d = journal.Writer{From: z.serial, To: serial, Index: b.index, Time: b.time, By: b.author, Signed: signed, Removed: d.Removed[:0], Added: d.Added[:0]}
 	if z.signedRoot != nil { // most RRsets have lost their signatures, so secondaries should transfer the whole zone
 		d.Start, d.Like = true, z.serial
 	}
@@ -146,7 +146,7 @@ func (b *batchState) finishZone(z *zoneState) {
 func (b *batchState) fillDiff(d *journal.Writer, z *zoneState, writes []undo, skip []byte) {
 	maxBytes := math.MaxInt
 	if len(writes) > maxLinearSearch {
-		maxBytes = int(b.withUnconfirmed(b.journalBounds(z.apexKey)).Bytes) // the same limit as in appendDiff, so that no partial diff is stored
+		maxBytes = int(b.extendIfUnconfirmed(b.journalBounds(z.apexKey)).Bytes) // the same limit as in appendDiff, so that no partial diff is stored
 	}
 	for i := range writes {
 		if len(d.Removed)+len(d.Added) > maxBytes {

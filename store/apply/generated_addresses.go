@@ -14,8 +14,9 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// A POOL or an ALIAS generates all A and AAAA records of its name from the observations. They are
-// generated when it is written, and by OpRemake, but at no other time, so that each serial
+// A POOL or an ALIAS, the address source of its name, generates all A and AAAA records of the name
+// from observations: the results of health checks and of resolving ALIAS targets. They are
+// generated when the source is written, and by OpRemake, but at no other time, so that each serial
 // identifies one version of the zone.
 
 // sourcePresence records whether any zone has a POOL, an ALIAS or a VIEW. Most changes need no
@@ -86,9 +87,9 @@ func (b *batchState) checkGenerated(tg *target, op *record.Op) error {
 			return nil // it is removed, too
 		}
 	case t == record.TypeNS && len(tg.data) > 0:
-		b.asReleased = tg.t == record.TypeRRSIG // f4d0e8bb reads signatures as servers, too, and may panic
-		err := b.checkServers(tg)
-		b.asReleased = false
+		b.reproducesOldBug = tg.t == record.TypeRRSIG // f4d0e8bb reads signatures as servers, too, and may panic
+		err := b.checkNameServers(tg)
+		b.reproducesOldBug = false
 		return err
 	case !b.excludedBySource(t) || t == record.TypeCNAME && len(tg.data) == 0:
 		return nil
@@ -108,9 +109,9 @@ func sourceText(t record.Type, rdata []byte) string {
 	return string(rdata)
 }
 
-// checkServers refuses name servers with generated addresses: resolvers cache addresses of name
+// checkNameServers refuses name servers with generated addresses: resolvers cache addresses of name
 // servers for a long time, and the parent zone may have copies.
-func (b *batchState) checkServers(tg *target) error {
+func (b *batchState) checkNameServers(tg *target) error {
 	for _, d := range tg.data {
 		server := record.Name(d)
 		if !server.In(tg.z.apex) {
@@ -138,14 +139,14 @@ func (b *batchState) setSource(tg target) error {
 	if err := b.writeRRset(tg, tg.data, nil, !tg.replace); err != nil {
 		return err
 	}
-	if tg.t == record.TypePool && tg.ttl > longTTL && !tg.z.isLoad && b.ch.warning == nil {
+	if tg.t == record.TypePool && tg.ttl > poolWarningTTL && !tg.z.isLoad && b.ch.warning == nil {
 		b.ch.warning = record.NewReason(record.ReasonNotePoolTTL, tg.owner, tg.ttl)
 	}
 	return b.generateAddresses(tg.z, tg.owner, tg.name)
 }
 
-// longTTL is the longest TTL of a POOL without a warning, in seconds.
-const longTTL = 300
+// poolWarningTTL is the longest TTL of a POOL without a warning, in seconds.
+const poolWarningTTL = 300
 
 // checkSource refuses a POOL or an ALIAS where generated addresses are invalid.
 func (b *batchState) checkSource(tg *target) error {
@@ -171,8 +172,8 @@ func (b *batchState) checkSource(tg *target) error {
 		}
 	}
 	// A delegation can be added above an existing POOL or ALIAS. A dump of such a zone must load.
-	hidden := z.isLoad && b.level >= level6
-	for cut := tg.name; len(cut) > len(z.apexKey) && !hidden; cut = record.ParentKey(cut) {
+	allowOccluded := z.isLoad && b.level >= level6
+	for cut := tg.name; len(cut) > len(z.apexKey) && !allowOccluded; cut = record.ParentKey(cut) {
 		if names.SetIn(b.tree.Root, z.id, cut, record.TypeNS) != nil {
 			cutName, _ := record.NameFromKey(cut)
 			return refuse(record.ReasonMakerDelegated, cutName, tg.owner, tg.t)
@@ -281,7 +282,7 @@ func (b *batchState) restoreAddresses(z *zoneState, name []byte) {
 			return
 		}
 	}
-	writes := b.ch.undo[b.ch.first:]
+	writes := b.ch.undo[b.ch.opStart:]
 	for _, key := range keys {
 		if i := slices.IndexFunc(writes, func(u undo) bool { return u.had && bytes.Equal(u.key, key) }); i >= 0 {
 			b.put(key, writes[i].old)
@@ -331,8 +332,8 @@ func (b *batchState) regenerate(op *record.Op) error {
 	return b.generateAddresses(z, set.Owner(op.Owner.Lower()), b.name)
 }
 
-// generateShares generates the RRsets of shares for clients that are in no view, or whose view has
-// no records of its own at the name.
+// generateShares generates the per-address RRsets of a weighted pool, for clients that are in no
+// view or whose view has no records of its own at the name.
 func (b *batchState) generateShares(z *zoneState, owner record.Name, name []byte, ttl uint32, shares []addresses.Share) {
 	prefix := layout.AppendShares(nil, z.id, name, "")
 	generated := map[string]record.Set{}

@@ -151,7 +151,7 @@ func TestObserveAndRemake(t *testing.T) {
 	s.Must(record.Observe("lb.example.", nil, &record.Observation{Addresses: []netip.Addr{netip.MustParseAddr("198.51.100.1")}}))
 	s.Must(record.Remake(name("z.test."), name("lb.z.test.")))
 
-	if err := s.Fold(store.Witness{}); err != nil {
+	if err := s.Fold(store.LogPosition{}); err != nil {
 		t.Fatal(err)
 	}
 	path := filepath.Join(t.TempDir(), "copy")
@@ -188,7 +188,7 @@ func levelled(level byte) record.Op {
 // outcomeFor resolves a query from a client of a view, or of no view if it is empty.
 func outcomeFor(v *store.View, view, qname string, t record.Type) lookup.Outcome {
 	var r views.Reader
-	r.Over(v, view)
+	r.Reset(v, view)
 	var a lookup.Answer
 	lookup.Resolve(&r, &lookup.Question{Name: []byte(record.MustName(qname)), Type: t}, &a)
 	return a.Outcome

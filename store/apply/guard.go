@@ -47,7 +47,7 @@ func (b *batchState) setGuard(z *zoneState, value []byte) ([]byte, error) {
 		if old != nil && old.String() == next.String() {
 			return bytes.Clone(b.zoneSettingValue(z.apexKey, record.ZoneGuard)), nil
 		}
-		next.By = b.by
+		next.By = b.author
 		if value = next.Encode(); len(value) > record.MaxSetting {
 			return nil, refuse(record.ReasonGuardSize, len(value), record.MaxSetting)
 		}
@@ -133,7 +133,7 @@ func (b *batchState) checkRemovals(z *zoneState, g *record.Guard, m *rrsetChange
 	before := window.count()
 	window.update(m, minuteOf(b.time), b.ch.guardsOverridden)
 	if removed := window.count(); removed > before && removed > 1 && !b.ch.guardsOverridden { // a single removal is always allowed, for tiny zones
-		remaining := b.countUpTo(z, &window, removed*(100-g.Removals)/g.Removals+1)
+		remaining := b.countRRsetsUpTo(z, &window, removed*(100-g.Removals)/g.Removals+1)
 		if removed*100 >= g.Removals*(remaining+removed) {
 			return refuse(record.ReasonGuardRemovals, z.apex, g.RemovalsText(), guardAuthor(g.By), removed, remaining+removed)
 		}
@@ -146,8 +146,8 @@ func (b *batchState) checkRemovals(z *zoneState, g *record.Guard, m *rrsetChange
 	return nil
 }
 
-// countUpTo counts the RRsets of a zone. It may stop after enough.
-func (b *batchState) countUpTo(z *zoneState, window *removalWindow, enough int) int {
+// countRRsetsUpTo counts the RRsets of a zone. It may stop after enough.
+func (b *batchState) countRRsetsUpTo(z *zoneState, window *removalWindow, enough int) int {
 	if window.minRRsets >= enough {
 		return window.minRRsets
 	}

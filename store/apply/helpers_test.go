@@ -45,10 +45,10 @@ func addTo(t *testing.T, n int) []record.Op {
 	return storetest.Add(t, fmt.Sprintf("h%d.z.test. 60 A 192.0.2.1", n))
 }
 
-func wantRefused(t *testing.T, s *storetest.Store, why string, ops ...record.Op) {
+func wantRefused(t *testing.T, s *storetest.Store, cause string, ops ...record.Op) {
 	t.Helper()
-	if res := s.Apply(record.Change{Ops: ops})[0]; res.Status != record.Refused || !strings.Contains(res.Reason, why) {
-		t.Errorf("got %v: %s, want a refusal with %q", res.Status, res.Reason, why)
+	if res := s.Apply(record.Change{Ops: ops})[0]; res.Status != record.Refused || !strings.Contains(res.Reason, cause) {
+		t.Errorf("got %v: %s, want a refusal with %q", res.Status, res.Reason, cause)
 	}
 }
 

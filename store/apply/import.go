@@ -24,8 +24,8 @@ type importState struct {
 	types            int
 	cname, dname, ns bool
 
-	hidden []byte // the key of the last owner of a DNAME record
-	wire   []byte // scratch for a name
+	dnameOwner []byte // the key of the last owner of a DNAME record
+	wire       []byte // scratch for a name
 }
 
 // importZones applies a change whose ops are OpZoneImport.
@@ -69,7 +69,7 @@ func (b *batchState) importZone(op *record.Op) error {
 	if err := z.check(op); err != nil {
 		return err
 	}
-	id, err := b.contentID()
+	id, err := b.newContentID()
 	if err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func (b *batchState) importZone(op *record.Op) error {
 	}
 	created := zoneState{id: id, apex: op.Owner, apexKey: z.apexKey, serial: z.serial}
 	b.writeZone(&created)
-	b.diff = journal.Writer{Removed: b.diff.Removed[:0], Added: b.diff.Added[:0], Start: true, To: z.serial, Index: b.index, Time: b.time, By: op.ImportedBy(b.by)}
+	b.diff = journal.Writer{Removed: b.diff.Removed[:0], Added: b.diff.Added[:0], Start: true, To: z.serial, Index: b.index, Time: b.time, By: op.ImportedBy(b.author)}
 	b.appendDiff(&created, &b.diff)
 	return nil
 }
@@ -98,7 +98,7 @@ func (z *importState) lastOwner() []byte {
 // reset prepares z for consecutive RRsets.
 func (z *importState) reset() {
 	z.keys, z.ends, z.sets = z.keys[:0], z.ends[:0], z.sets[:0]
-	z.types, z.cname, z.dname, z.ns, z.hidden = 0, false, false, false, nil
+	z.types, z.cname, z.dname, z.ns, z.dnameOwner = 0, false, false, false, nil
 }
 
 // check decodes an import and refuses everything that a load refuses or might refuse.
@@ -177,14 +177,14 @@ func (z *importState) checkRules(apex record.Name, name []byte, atApex bool, t r
 		reason = record.ReasonImportSecond
 	case z.dname && z.ns && !atApex:
 		reason = record.ReasonImportNSDNAME
-	case z.hidden != nil && len(name) > len(z.hidden) && bytes.HasPrefix(name, z.hidden):
+	case z.dnameOwner != nil && len(name) > len(z.dnameOwner) && bytes.HasPrefix(name, z.dnameOwner):
 		reason = record.ReasonImportDNAME
 	}
 	if reason != 0 {
 		return refuse(reason, apex)
 	}
 	if t == record.TypeDNAME {
-		z.hidden = append([]byte(nil), name...)
+		z.dnameOwner = append([]byte(nil), name...)
 	}
 	return nil
 }

@@ -7,10 +7,9 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// independentDiffShare limits the size of a diff of independent ops to this part of the zone's
-// journal, unless a single op needs more. Otherwise one change could push older diffs out of the
-// journal.
-const independentDiffShare = 32
+// independentDiffDivisor limits a diff of independent ops to this fraction of the zone's journal,
+// unless a single op needs more. Otherwise one change could push older diffs out of the journal.
+const independentDiffDivisor = 32
 
 // independentOps is the state of a change with record.Change.Each.
 type independentOps struct {
@@ -27,13 +26,13 @@ func (b *batchState) applyIndependent(c *record.Change) record.Result {
 		return b.importZones(c)
 	}
 	start := undo{root: b.tree.Freeze(), entries: b.tree.Entries}
-	counters, moved := b.counters, slices.Clone(b.moved)
+	counters, moved := b.counters, slices.Clone(b.signedChanged)
 	e := independentOps{res: record.Result{Status: record.Unchanged, Index: b.index}}
 	var err error
 	if len(c.Pre) > 0 || len(c.Ops) > record.MaxEach {
 		err = refuse(record.ReasonBadEach)
 	}
-	b.decided += len(c.Ops) // fold as early as after that many separate changes
+	b.changeCount += len(c.Ops) // write a checkpoint as early as after that many separate changes
 	for i := 0; i < len(c.Ops) && err == nil; i++ {
 		op := &c.Ops[i]
 		b.at.op = i + 1
@@ -47,7 +46,7 @@ func (b *batchState) applyIndependent(c *record.Change) record.Result {
 	if err != nil {
 		b.revertWrites([]undo{start})
 		b.m.settings.All++ // cached settings may be those of reverted writes
-		b.counters, b.moved = counters, append(b.moved[:0], moved...)
+		b.counters, b.signedChanged = counters, append(b.signedChanged[:0], moved...)
 		return b.result(err)
 	}
 	return e.res
@@ -57,7 +56,7 @@ func (b *batchState) applyIndependent(c *record.Change) record.Result {
 // only this op.
 func (b *batchState) applyIndependentOp(op *record.Op) record.OpOutcome {
 	ch := &b.ch
-	ch.first, ch.keys, ch.indexedWrites = len(ch.undo), nil, len(ch.undo)
+	ch.opStart, ch.keys, ch.indexedWrites = len(ch.undo), nil, len(ch.undo)
 	ch.removed, ch.absentTargets, ch.warning, ch.guardsChecked = 0, 0, nil, true
 	err := b.checkIndependentOp(op)
 	if err == nil {
@@ -69,19 +68,19 @@ func (b *batchState) applyIndependentOp(op *record.Op) record.OpOutcome {
 			err = b.checkSecondary(z)
 		}
 		if err == nil && z.edited {
-			err = b.checkGuard(z, ch.undo[ch.first:])
+			err = b.checkGuard(z, ch.undo[ch.opStart:])
 		}
 		if err == nil && z.edited && b.level >= level6 && b.sources != noSources { // otherwise one invalid op would refuse all others
-			err = b.checkAndAdaptViews(z, writesOf(z, ch.undo[ch.first:]))
+			err = b.checkAndAdaptViews(z, writesOf(z, ch.undo[ch.opStart:]))
 		}
 		if err == nil {
 			z.checkNS, z.edited = false, false // until the next op for this zone
 		}
 	}
 	if err != nil {
-		b.revertWrites(ch.undo[ch.first:])
-		clear(ch.undo[ch.first:])
-		ch.undo = ch.undo[:ch.first]
+		b.revertWrites(ch.undo[ch.opStart:])
+		clear(ch.undo[ch.opStart:])
+		ch.undo = ch.undo[:ch.opStart]
 		for i := range ch.zones { // results of checks may depend on reverted writes
 			z := &ch.zones[i]
 			z.checkNS, z.edited, z.noOrphans, z.withoutDNAME = false, false, false, nil
@@ -92,7 +91,7 @@ func (b *batchState) applyIndependentOp(op *record.Op) record.OpOutcome {
 	b.warnAboutDS(op)
 	end := record.OpOutcome{Status: record.OK}
 	end.Reason, end.Coded = b.reason(ch.warning)
-	if !b.changesRRsets(ch.undo[ch.first:]) {
+	if !b.changesRRsets(ch.undo[ch.opStart:]) {
 		end.Status = record.Unchanged
 		if ch.absentTargets > 0 && ch.removed == 0 {
 			end.Status = record.NotFound
@@ -133,12 +132,12 @@ func (b *batchState) changesRRsets(undos []undo) bool {
 func (b *batchState) diffIsFull(e *independentOps, op *record.Op) bool {
 	ch := &b.ch
 	if e.zones == 0 {
-		e.maxDiffBytes = MaxZoneJournal / independentDiffShare
+		e.maxDiffBytes = MaxZoneJournal / independentDiffDivisor
 	}
 	for ; e.zones < len(ch.zones); e.zones++ {
-		e.maxDiffBytes = min(e.maxDiffBytes, int(b.journalBounds(ch.zones[e.zones].apexKey).Bytes)/independentDiffShare)
+		e.maxDiffBytes = min(e.maxDiffBytes, int(b.journalBounds(ch.zones[e.zones].apexKey).Bytes)/independentDiffDivisor)
 	}
-	for _, u := range ch.undo[ch.first:] {
+	for _, u := range ch.undo[ch.opStart:] {
 		e.writtenBytes += len(u.key) + 2*len(u.old)
 	}
 	for _, d := range op.Data {
@@ -150,12 +149,12 @@ func (b *batchState) diffIsFull(e *independentOps, op *record.Op) bool {
 // finishPart gives the changed zones new serials and diffs, and adds them to the result.
 func (b *batchState) finishPart(res *record.Result) error {
 	ch := &b.ch
-	ch.first, ch.warning = 0, nil
+	ch.opStart, ch.warning = 0, nil
 	if err := b.finish(); err != nil {
 		return err
 	}
-	if b.counters.Signed > 0 || len(b.moved)+len(b.unsignable) > 0 {
-		if err := b.recordMovedZones(); err != nil {
+	if b.counters.Signed > 0 || len(b.signedChanged)+len(b.unsignable) > 0 {
+		if err := b.recordSignedZones(); err != nil {
 			return err
 		}
 	}

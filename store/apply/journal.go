@@ -50,7 +50,7 @@ func (b *batchState) appendDiffTo(zone uint32, bounds record.JournalBounds, d *j
 	b.val = d.Append(b.val[:0])
 	size := uint64(len(b.val))
 	if h.Count >= bounds.Count || h.Bytes+size > uint64(bounds.Bytes) || bounds.Age > 0 {
-		bounds = b.withUnconfirmed(bounds)
+		bounds = b.extendIfUnconfirmed(bounds)
 	}
 	if size > uint64(bounds.Bytes) {
 		b.dropJournal(zone) // older diffs are useless without it
@@ -69,7 +69,7 @@ func (b *batchState) appendDiffTo(zone uint32, bounds record.JournalBounds, d *j
 	h.Count++
 	h.Bytes += size
 	b.counters.JournalBytes += size
-	b.trim(zone, &h, bounds)
+	b.trimToBounds(zone, &h, bounds)
 	b.setJournalHead(zone, h)
 	for b.counters.JournalBytes > MaxJournal {
 		var c tree.Cursor
@@ -96,9 +96,9 @@ func (b *batchState) journalBounds(apexKey []byte) record.JournalBounds {
 	return bounds
 }
 
-// trim drops the oldest diffs of a zone until its limits are met. The age of a diff depends on the
-// time of the current entry, so old diffs are only dropped when the zone changes.
-func (b *batchState) trim(zone uint32, h *journal.Head, bounds record.JournalBounds) {
+// trimToBounds drops the oldest diffs of a zone until its limits are met. The age of a diff depends
+// on the time of the current entry, so old diffs are only dropped when the zone changes.
+func (b *batchState) trimToBounds(zone uint32, h *journal.Head, bounds record.JournalBounds) {
 	for h.Count > bounds.Count || h.Bytes > uint64(bounds.Bytes) || bounds.Age > 0 && b.oldestAge(zone) > int64(bounds.Age)*1e9 {
 		b.dropOldest(zone, h)
 	}
@@ -121,17 +121,17 @@ func (b *batchState) trimJournal(z *zoneState) {
 	if h.Count == 0 {
 		return
 	}
-	b.trim(z.id, &h, b.withUnconfirmed(b.journalBounds(z.apexKey)))
+	b.trimToBounds(z.id, &h, b.extendIfUnconfirmed(b.journalBounds(z.apexKey)))
 	b.setJournalHead(z.id, h)
 }
 
 // appendStart adds the beginning of new content, with its author, to the journal below level4. The
 // first release does so for changes with an author.
 func (b *batchState) appendStart(z *zoneState) {
-	if b.by == "" {
+	if b.author == "" {
 		return
 	}
-	b.appendDiff(z, &journal.Writer{From: z.previousSerial, To: z.serial, Index: b.index, Time: b.time, By: b.by, Start: true})
+	b.appendDiff(z, &journal.Writer{From: z.previousSerial, To: z.serial, Index: b.index, Time: b.time, By: b.author, Start: true})
 }
 
 // dropOldest removes the oldest diff of a zone.

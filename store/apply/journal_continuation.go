@@ -32,7 +32,7 @@ func (b *batchState) continueJournal(z *zoneState) {
 	}
 	comparable := z.previousContent != 0 && record.SerialLess(z.previousSerial, z.serial) && b.compareContents(z)
 	if signed && b.signingScope != nil {
-		b.touchContent(z, comparable)
+		b.markContentForSigning(z, comparable)
 	}
 	if !comparable {
 		b.diff = journal.Writer{Removed: b.diff.Removed[:0], Added: b.diff.Added[:0], Start: true, Like: z.restoredSerial}
@@ -41,7 +41,7 @@ func (b *batchState) continueJournal(z *zoneState) {
 		}
 	}
 	d := &b.diff
-	d.From, d.To, d.Index, d.Time, d.By, d.Signed = z.previousSerial, z.serial, b.index, b.time, b.by, signed
+	d.From, d.To, d.Index, d.Time, d.By, d.Signed = z.previousSerial, z.serial, b.index, b.time, b.author, signed
 	b.appendDiff(z, d)
 	switch {
 	case !z.replacesPrevious:
@@ -52,10 +52,10 @@ func (b *batchState) continueJournal(z *zoneState) {
 	}
 }
 
-// touchContent marks the RRsets of new content that may lack signatures, in addition to those that
-// compareContents has found: all of them if the comparison was incomplete, and signed RRsets that
-// ops of this change have modified.
-func (b *batchState) touchContent(z *zoneState, compared bool) {
+// markContentForSigning marks the RRsets of new content that may lack signatures, in addition to
+// those that compareContents has found: all of them if the comparison was incomplete, and signed
+// RRsets that ops of this change have modified.
+func (b *batchState) markContentForSigning(z *zoneState, compared bool) {
 	scope := b.signingScope.zone(z.apexKey)
 	scope.allTouched = scope.allTouched || !compared
 	for _, u := range b.ch.touchedIn(z.id) {

@@ -8,8 +8,9 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// MaxLoads is the maximum number of open loads. If there are more, the oldest one is aborted, for
-// example one that a crash has left open.
+// MaxLoads is the maximum number of open loads. A load uploads a whole zone in several log entries
+// and is invisible until it is committed. If there are more, the oldest one is aborted, for example
+// one that a crash has left open.
 const MaxLoads = 64
 
 // loadSkippedDNSSEC is a flag of a load. It means that DNSSEC records were skipped, since the
@@ -31,7 +32,7 @@ func (b *batchState) loadBegin(op *record.Op) error {
 		}
 	}
 	b.limitLoads()
-	id, err := b.contentID()
+	id, err := b.newContentID()
 	if err != nil {
 		return err
 	}
@@ -131,7 +132,7 @@ func (b *batchState) loadAdd(op *record.Op) error {
 		return nil
 	}
 	if z.loadInfo.Flags&record.OpSigner != 0 { // further records of a signed RRset
-		if set, had, _ := b.find(z, b.name, op.Type); had && set.SigCount() > 0 {
+		if set, had, _ := b.findRRset(z, b.name, op.Type); had && set.SigCount() > 0 {
 			if err := b.setSignatures(z, op.Owner, op.Type, nil); err != nil {
 				return err
 			}
@@ -167,7 +168,7 @@ func (b *batchState) loadSigned(z *zoneState, op *record.Op, data [][]byte) erro
 	if len(data) > 0 {
 		return b.writeRRset(target{z: z, owner: op.Owner, name: b.name, t: op.Type, data: data, ttl: op.TTL, lenient: true}, data, nil, false)
 	}
-	if _, had, _ := b.find(z, b.name, op.Type); had {
+	if _, had, _ := b.findRRset(z, b.name, op.Type); had {
 		b.deleteRRset(z, b.name, bytes.Clone(b.key))
 	}
 	return nil
@@ -189,7 +190,7 @@ func (b *batchState) loadCommit(op *record.Op) error {
 		b.ch.warning = record.NewReason(record.ReasonNoteZoneExisted)
 		return nil
 	}
-	if exists && b.producer(load.apex) != nil {
+	if exists && b.producedCatalog(load.apex) != nil {
 		return refuse(record.ReasonCatalogLoad, load.apex)
 	}
 	if n := load.loadInfo.Count; op.TTL != 0 && uint64(op.TTL) != n {
@@ -221,7 +222,7 @@ func (b *batchState) loadCommit(op *record.Op) error {
 	}
 	numbers, _ := record.ParseSOA(soa.First())
 	serial := numbers.Serial
-	if pulled := op.Flags&record.OpPulled != 0; (!pulled || b.hasOwnSerials(load.apexKey)) && (exists || tombstone) {
+	if transferred := op.Flags&record.OpPulled != 0; (!transferred || b.hasOwnSerials(load.apexKey)) && (exists || tombstone) {
 		serial = b.nextSerial(load.apexKey, last, serial, b.externallySigned(load.apexKey, soa))
 	}
 	if exists || tombstone { // otherwise all writes can be reverted by key, which is cheaper for many small zones

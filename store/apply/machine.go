@@ -27,7 +27,7 @@ type Machine struct {
 
 	tree     trackedTree
 	counters codec.Counters
-	requests requests
+	requests requestIndex
 	settings SettingsVersion
 
 	scratch    batchState
@@ -37,7 +37,7 @@ type Machine struct {
 // Restore replaces the state.
 func (m *Machine) Restore(t tree.Tree) {
 	r := scan.Reader{Root: t.Root}
-	m.tree, m.counters, m.requests = trackedTree{Tree: t}, codec.ReadCounters(r), requests{}
+	m.tree, m.counters, m.requests = trackedTree{Tree: t}, codec.ReadCounters(r), requestIndex{}
 	for key, val := range r.Prefix([]byte{layout.Request}) {
 		id, _, _ := codec.SplitRequest(val)
 		m.requests.load(id, binary.BigEndian.Uint64(key[1:]))
@@ -66,16 +66,16 @@ func (m *Machine) Apply(batch []Entry, at *file.Meta, index *names.Indexer) (res
 	}
 	index.Update(m.tree.Freeze(), &m.tree.written)
 	b.ch.reset() // it may hold an old root with deleted zones
-	return results, b.decided
+	return results, b.changeCount
 }
 
 // applyBatch runs a batch until it succeeds. If a change panics, possibly while writing the tree, or
 // a zone lacks signatures, it starts again from the previous root without that change.
 func (m *Machine) applyBatch(batch []Entry, at *file.Meta) [][]record.Result {
 	root, entries := m.tree.Freeze(), m.tree.Entries
-	var without exclusions
+	var excluded exclusions
 	for {
-		b := m.scratch.reset(m, at, without)
+		b := m.scratch.reset(m, at, excluded)
 		results, err := b.run(batch, at.Index)
 		if err == nil {
 			b.commit(batch, at)
@@ -84,7 +84,7 @@ func (m *Machine) applyBatch(batch []Entry, at *file.Meta) [][]record.Result {
 		m.tree.Back(root, entries)
 		m.tree.written.Reset()
 		m.requests.revert()
-		without.add(err)
+		excluded.add(err)
 		if err.unsignable == nil && !err.expected && m.Panicked != nil {
 			m.Panicked(err.panicValue, err.stack)
 		}

@@ -37,7 +37,7 @@ func (b *batchState) setNote(op *record.Op) error {
 	}
 	id := codec.NotesID(b.zoneSettingValue(z.apexKey, record.ZoneNotes))
 	if id == 0 {
-		if id, err = b.contentID(); err != nil {
+		if id, err = b.newContentID(); err != nil {
 			return err
 		}
 		b.put(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneNotes), binary.BigEndian.AppendUint32(nil, id))

@@ -32,8 +32,8 @@ func (b *batchState) observe(op *record.Op) error {
 	}
 	if len(is) > 0 {
 		o, err := record.DecodeObservation(is)
-		closed := b.level >= level6 && o.State == record.Down // the audience may not query the target
-		if err != nil || (o.State == 0) != (target != "") && !(closed && target != "") {
+		denied := b.level >= level6 && o.State == record.Down // the audience may not query the target
+		if err != nil || (o.State == 0) != (target != "") && !(denied && target != "") {
 			return refuse(record.ReasonBadObservation, subject, err)
 		}
 	}

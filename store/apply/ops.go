@@ -69,9 +69,9 @@ func byCovered(sigs [][]byte) iter.Seq2[record.Type, [][]byte] {
 	}
 }
 
-// writeRRset adds records and signatures to an RRset if join is set. Otherwise it replaces the
+// writeRRset adds records and signatures to an RRset if merge is set. Otherwise it replaces the
 // RRset.
-func (b *batchState) writeRRset(tg target, data, sigs [][]byte, join bool) error {
+func (b *batchState) writeRRset(tg target, data, sigs [][]byte, merge bool) error {
 	old, had, orphan := b.findForWrite(&tg)
 	set := record.RRset{Owner: tg.owner, Type: tg.t, TTL: tg.ttl}
 	if old != nil {
@@ -82,7 +82,7 @@ func (b *batchState) writeRRset(tg target, data, sigs [][]byte, join bool) error
 	if had && (len(data) == 0 || tg.keepTTL) {
 		set.TTL = old.TTL() // signatures have the TTL of their RRset (RFC 4034, section 3)
 	}
-	if !join && !slices.EqualFunc(b.setData, record.SortRData(tg.t, data), bytes.Equal) {
+	if !merge && !slices.EqualFunc(b.setData, record.SortRData(tg.t, data), bytes.Equal) {
 		if had && !sameRData(tg.t, b.setData, data) { // the case of names does not affect signatures
 			b.setSigs = b.setSigs[:0] // they are for other data
 		}
@@ -110,7 +110,7 @@ func (b *batchState) writeRRset(tg target, data, sigs [][]byte, join bool) error
 	}
 	set.Data, set.Sigs = b.setData, b.setSigs
 	if b.counters.Signed > 0 && !tg.z.isLoad && !b.signing && b.clusterSigns(tg.z.apexKey) {
-		if err := checkSize(tg.owner, tg.t, set.Data, [][]byte{signatureRoom}, tg.lenient); err != nil {
+		if err := checkSize(tg.owner, tg.t, set.Data, [][]byte{signaturePlaceholder}, tg.lenient); err != nil {
 			return err
 		}
 	}
@@ -133,19 +133,19 @@ func (b *batchState) writeRRset(tg target, data, sigs [][]byte, join bool) error
 	return nil
 }
 
-// findForWrite is find for an RRset that will be written. It also finds its neighbors.
+// findForWrite is like findRRset for an RRset that will be written. It also finds its neighbors.
 func (b *batchState) findForWrite(tg *target) (set record.Set, had, orphan bool) {
 	if layout.Of(tg.t) != layout.RRset {
-		return b.find(tg.z, tg.name, tg.t)
+		return b.findRRset(tg.z, tg.name, tg.t)
 	}
 	b.setData, b.setSigs = b.setData[:0], b.setSigs[:0]
 	if tg.neighbors == nil {
 		tg.neighbors = b.findNeighbors(tg.z, tg.name, tg.t)
 	}
-	if tg.neighbors.set != nil || !b.orphaned(tg.z) {
+	if tg.neighbors.set != nil || !b.hasOrphanSignatures(tg.z) {
 		return tg.neighbors.set, tg.neighbors.set != nil, false
 	}
-	return b.find(tg.z, tg.name, tg.t)
+	return b.findRRset(tg.z, tg.name, tg.t)
 }
 
 // union adds rdata to a sorted list. Existing records keep their case.
@@ -173,7 +173,7 @@ func (b *batchState) setSOA(tg target) error {
 	if len(tg.data) != 1 {
 		return refuse(record.ReasonSecondSOA, tg.owner, len(tg.data))
 	}
-	old, had, _ := b.find(tg.z, tg.name, record.TypeSOA)
+	old, had, _ := b.findRRset(tg.z, tg.name, record.TypeSOA)
 	if !had {
 		return refuse(record.ReasonNoSOA, tg.z.apex)
 	}
@@ -234,7 +234,7 @@ func (b *batchState) remove(op *record.Op) error {
 // removeFromRRset removes records and signatures from the RRset of type t. If no records are left,
 // the RRset is removed with its signatures.
 func (b *batchState) removeFromRRset(tg target, t record.Type, data, sigs [][]byte) {
-	set, had, orphan := b.find(tg.z, tg.name, t)
+	set, had, orphan := b.findRRset(tg.z, tg.name, t)
 	if !had && !orphan {
 		b.ch.absentTargets++
 		return
@@ -306,7 +306,7 @@ func (b *batchState) removeRRset(op *record.Op) error {
 		}
 		return nil
 	}
-	_, had, orphan := b.find(tg.z, tg.name, tg.t)
+	_, had, orphan := b.findRRset(tg.z, tg.name, tg.t)
 	switch {
 	case !had && !orphan:
 		b.ch.absentTargets++

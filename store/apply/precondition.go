@@ -96,7 +96,7 @@ func (b *batchState) readRRset(z *zoneState, name []byte, t record.Type) (data [
 		}
 		return record.SortRData(t, data), 0
 	}
-	set, had, _ := b.find(z, name, t)
+	set, had, _ := b.findRRset(z, name, t)
 	if !had {
 		return nil, 0
 	}
@@ -124,7 +124,7 @@ func (b *batchState) hasRecords(z *zoneState, name []byte) bool {
 // signature.
 func (b *batchState) hasRRset(z *zoneState, name []byte, t record.Type) bool {
 	if t != record.TypeRRSIG {
-		_, had, _ := b.find(z, name, t)
+		_, had, _ := b.findRRset(z, name, t)
 		return had
 	}
 	for _, space := range [...]byte{layout.Orphan, layout.RRset, layout.NSEC, layout.NSEC3} {

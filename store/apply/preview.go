@@ -142,7 +142,7 @@ func (r *Preview) diffZone(apexKey []byte, maxBytes int) (out ZoneDiff, size int
 	if previous.ID == current.ID && previous.Serial == current.Serial {
 		return out, 0, false
 	}
-	w := journal.Writer{From: previous.Serial, To: current.Serial, Index: r.at.Index, Time: r.now, By: r.m.scratch.by, Start: !had, Deleted: !has}
+	w := journal.Writer{From: previous.Serial, To: current.Serial, Index: r.at.Index, Time: r.now, By: r.m.scratch.author, Start: !had, Deleted: !has}
 	out.Zone = current.Apex
 	if !has {
 		out.Zone, w.To = previous.Apex, previous.Serial

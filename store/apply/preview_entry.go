@@ -81,10 +81,10 @@ func (m *Machine) PreviewEntry(changes [][]byte, time int64, at *file.Meta, inde
 	}
 	for {
 		p, after := m.applyOnFork(at, changes, time)
-		if p.decided <= 1 || p.signatures-p.before <= maxPreviewed {
-			return p.previewed(m.tree.Root, after, &m.previewing)
+		if p.changeCount <= 1 || p.signatures-p.previousSignatures <= maxEntrySignatures {
+			return p.toPreviewedEntry(m.tree.Root, after, &m.previewing)
 		}
-		changes = changes[:p.decided-1] // the last one needs an entry of its own
+		changes = changes[:p.changeCount-1] // the last one needs an entry of its own
 	}
 }
 
@@ -107,7 +107,7 @@ func (r *Preview) PreviewEntry(c record.Change) (*PreviewedEntry, error) {
 	}
 	before := r.m.tree.Freeze()
 	p, after := r.m.applyOnFork(&r.at, [][]byte{encoded}, r.now)
-	return p.previewed(before, after, &r.m.previewing), nil
+	return p.toPreviewedEntry(before, after, &r.m.previewing), nil
 }
 
 // applyOnFork applies changes to a copy of the state. It returns their effects and the new root.
@@ -116,28 +116,28 @@ func (m *Machine) applyOnFork(at *file.Meta, changes [][]byte, time int64) (*sig
 	for _, c := range changes {
 		entry.Level = max(entry.Level, record.Level(c))
 	}
-	for without := (exclusions{}); ; {
+	for excluded := (exclusions{}); ; {
 		fork := &Machine{tree: trackedTree{Tree: m.tree.Fork()}, counters: m.counters}
 		fork.requests.seq = m.requests.seq // only read
 		p := &signingScope{zones: make(map[string]*touchedZone)}
-		b := m.previewing.reset(fork, at, without)
+		b := m.previewing.reset(fork, at, excluded)
 		b.isPreview, b.signingScope = true, p
 		_, err := b.run([]Entry{entry}, at.Index)
 		b.ch.reset()
-		p.moved = b.moved
+		p.signedChanged = b.signedChanged
 		if err == nil {
 			return p, fork.tree.Freeze()
 		}
-		without.add(err)
+		excluded.add(err)
 	}
 }
 
-// previewed returns the recorded effects between two roots.
-func (p *signingScope) previewed(before, after *tree.Node, fork *batchState) *PreviewedEntry {
-	out := &PreviewedEntry{Changes: p.decided, Deleted: p.deleted}
-	slices.SortFunc(p.moved, func(a, b movedZone) int { return cmp.Compare(a.apexKey, b.apexKey) })
-	for i := range p.moved {
-		apexKey := p.moved[i].apexKey
+// toPreviewedEntry returns the recorded effects between two roots.
+func (p *signingScope) toPreviewedEntry(before, after *tree.Node, fork *batchState) *PreviewedEntry {
+	out := &PreviewedEntry{Changes: p.changeCount, Deleted: p.deleted}
+	slices.SortFunc(p.signedChanged, func(a, b signedZoneChange) int { return cmp.Compare(a.apexKey, b.apexKey) })
+	for i := range p.signedChanged {
+		apexKey := p.signedChanged[i].apexKey
 		v, _ := codec.ReadZone(after, []byte(apexKey))
 		recorded := p.zone([]byte(apexKey))
 		z := PreviewedZone{Apex: v.Apex, ID: v.ID, Serial: v.Serial, First: recorded.first, Whole: recorded.allTouched, root: after, key: []byte(apexKey), fork: fork}

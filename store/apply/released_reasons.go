@@ -298,10 +298,10 @@ var textsBeforeKept = map[record.ReasonNumber]string{
 }
 
 // releasedText returns a reason as these releases store it.
-func releasedText(level uint16, why error) string {
+func releasedText(level uint16, cause error) string {
 	var r *record.Reason
-	if !errors.As(why, &r) {
-		return why.Error()
+	if !errors.As(cause, &r) {
+		return cause.Error()
 	}
 	text := releasedTexts[r.Number]
 	if first, ok := textsBeforeKept[r.Number]; ok && level < level4 {

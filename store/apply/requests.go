@@ -39,7 +39,7 @@ func (b *batchState) storedResult(id record.RequestID) (record.Result, bool) {
 // first release does not know them. Changes without an author may be applied by that release, too,
 // so they have none.
 func (b *batchState) equivalentIDs(id record.RequestID) (same, first record.RequestID) {
-	if !b.senders {
+	if !b.hasEquivalentIDs {
 		return same, first
 	}
 	return id.Equivalents()
@@ -73,22 +73,22 @@ func (b *batchState) storeResult(id record.RequestID, res *record.Result) {
 	}
 }
 
-// requests finds the stored result of a request id. Changes by a batch are kept separately until it
-// ends.
-type requests struct {
+// requestIndex finds the stored result of a request id. Changes by a batch are kept separately
+// until it ends.
+type requestIndex struct {
 	seq     map[record.RequestID]uint64
 	added   map[record.RequestID]uint64
 	dropped []record.RequestID
 }
 
-func (r *requests) load(id record.RequestID, seq uint64) {
+func (r *requestIndex) load(id record.RequestID, seq uint64) {
 	if r.seq == nil {
 		r.seq = make(map[record.RequestID]uint64)
 	}
 	r.seq[id] = seq
 }
 
-func (r *requests) find(id record.RequestID) (seq uint64, ok bool) {
+func (r *requestIndex) find(id record.RequestID) (seq uint64, ok bool) {
 	if seq, ok = r.added[id]; ok {
 		return seq, true
 	}
@@ -96,7 +96,7 @@ func (r *requests) find(id record.RequestID) (seq uint64, ok bool) {
 	return seq, ok
 }
 
-func (r *requests) add(id record.RequestID, seq uint64) {
+func (r *requestIndex) add(id record.RequestID, seq uint64) {
 	if r.added == nil {
 		r.added = make(map[record.RequestID]uint64)
 	}
@@ -104,7 +104,7 @@ func (r *requests) add(id record.RequestID, seq uint64) {
 }
 
 // drop removes the oldest request, which may be one of this batch.
-func (r *requests) drop(id record.RequestID) {
+func (r *requestIndex) drop(id record.RequestID) {
 	if _, ok := r.added[id]; ok {
 		delete(r.added, id)
 		return
@@ -113,7 +113,7 @@ func (r *requests) drop(id record.RequestID) {
 }
 
 // commit applies the changes of the batch; revert discards them.
-func (r *requests) commit() {
+func (r *requestIndex) commit() {
 	for _, id := range r.dropped {
 		delete(r.seq, id)
 	}
@@ -123,7 +123,7 @@ func (r *requests) commit() {
 	r.revert()
 }
 
-func (r *requests) revert() {
+func (r *requestIndex) revert() {
 	clear(r.added)
 	r.dropped = r.dropped[:0]
 }

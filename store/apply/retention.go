@@ -52,15 +52,15 @@ func (b *batchState) retentionBounds() record.KeptBounds {
 // can fail any more.
 func (b *batchState) retain(apexKey []byte, k codec.Retained) {
 	bounds := b.retentionBounds()
-	k.Index, k.Time, k.By = b.index, b.time, b.by
+	k.Index, k.Time, k.By = b.index, b.time, b.author
 	maxBytes := uint64(0)
 	if bounds.Age > 0 {
 		maxBytes = bounds.Octets
 	}
 	var fits bool
-	if k.Records, k.Bytes, fits = b.measure(k.ID, maxBytes); fits && k.NotesID() != 0 {
+	if k.Records, k.Bytes, fits = b.measureContent(k.ID, maxBytes); fits && k.NotesID() != 0 {
 		var notesBytes uint64
-		_, notesBytes, fits = b.measure(k.NotesID(), maxBytes-k.Bytes)
+		_, notesBytes, fits = b.measureContent(k.NotesID(), maxBytes-k.Bytes)
 		k.Bytes += notesBytes
 	}
 	if !fits {
@@ -86,9 +86,9 @@ func (b *batchState) retain(apexKey []byte, k codec.Retained) {
 	b.tree.written.Move(k.ID, apexKey)
 }
 
-// measure counts the records of some content and the bytes of its keys and values. complete is
-// false if there are more than maxBytes.
-func (b *batchState) measure(id uint32, maxBytes uint64) (records, size uint64, complete bool) {
+// measureContent counts the records of some content and the bytes of its keys and values. complete
+// is false if there are more than maxBytes.
+func (b *batchState) measureContent(id uint32, maxBytes uint64) (records, size uint64, complete bool) {
 	for _, space := range layout.OfContent {
 		if space == layout.Journal {
 			continue
@@ -120,8 +120,8 @@ func (b *batchState) retainedOf(apexKey []byte) (list []codec.Retained) {
 	return list
 }
 
-// release removes a version from the list, but not its content.
-func (b *batchState) release(apexKey []byte, k *codec.Retained) {
+// unlistRetained removes a version from the list, but not its content.
+func (b *batchState) unlistRetained(apexKey []byte, k *codec.Retained) {
 	b.tree.Delete(codec.AppendRetainedKey(nil, apexKey, k.ID))
 	b.tree.Delete(codec.AppendAgeKey(nil, k.Index, k.ID))
 	s := b.retainedTotal()
@@ -131,7 +131,7 @@ func (b *batchState) release(apexKey []byte, k *codec.Retained) {
 
 // dropRetained removes a version and its content.
 func (b *batchState) dropRetained(apexKey []byte, k *codec.Retained) {
-	b.release(apexKey, k)
+	b.unlistRetained(apexKey, k)
 	b.dropContents(k)
 }
 
@@ -164,8 +164,8 @@ func (b *batchState) dropOldestRetained() {
 	}
 }
 
-// expire removes versions that have expired, and those that exceed new limits.
-func (b *batchState) expire() {
+// expireRetained removes versions that have expired, and those that exceed new limits.
+func (b *batchState) expireRetained() {
 	if _, kept := b.tree.Get([]byte{layout.KeptAge}); !kept {
 		return
 	}

@@ -15,9 +15,9 @@ import (
 // of the previous content are still valid for all unchanged RRsets. A small load thus needs as few
 // new signatures as a small change.
 
-// maxReusedSets is the maximum number of RRsets in content for that. Each takes about 2
-// microseconds, during which other changes wait. Larger loads reuse signatures in steps while they
-// are open.
+// maxReusedSets is the maximum number of RRsets in a zone whose signatures one change reuses. Each
+// takes about 2 microseconds, during which other changes wait. Larger loads reuse signatures in
+// steps while they are open.
 const maxReusedSets = 100_000
 
 // MaxReusedNames is the maximum number of names for which one op reuses signatures in an open load.

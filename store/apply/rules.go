@@ -18,11 +18,11 @@ const (
 	// level4: names in rdata keep their case, deleted zones are retained, and DS records of deleted
 	// zones are removed.
 	level4
-	// level5: POOL, ALIAS and VIEW are supported, and changes on trial. A serial leap also exceeds the
-	// serials of the current day and hour, not only those after the last known one. The journal
-	// contains the signatures that are removed when signing ends. A zone that is restored without its
-	// previous signatures starts a new history. Later changes in the entry that ends signing count as
-	// changes of a signed zone.
+	// level5: POOL, ALIAS and VIEW are supported, and changes that need confirmation. A serial jump
+	// also exceeds the serials of the current day and hour, not only those after the last known
+	// one. The journal contains the signatures that are removed when signing ends. A zone that is
+	// restored without its previous signatures starts a new history. Later changes in the entry
+	// that ends signing count as changes of a signed zone.
 	level5
 	// level6: results hold numbers of reasons instead of texts, and the bugs of releases up to
 	// f4d0e8bb are corrected.
@@ -48,9 +48,9 @@ const (
 	messageRecord = 12
 )
 
-// signatureRoom has the size of the signatures of an RRset that the cluster signs: two by the
-// largest supported keys.
-var signatureRoom = make([]byte, 2*(messageRecord+18+record.MaxName+512))
+// signaturePlaceholder has the size of the signatures of an RRset that the cluster signs: two by
+// the largest supported keys.
+var signaturePlaceholder = make([]byte, 2*(messageRecord+18+record.MaxName+512))
 
 // checkSize refuses an RRset that exceeds the limits.
 func checkSize(owner record.Name, t record.Type, data, sigs [][]byte, lenient bool) error {

@@ -74,7 +74,7 @@ func (b *batchState) startOwnSerials(z *zoneState) {
 // replace their members, and consumers would delete these. It also refuses zones with records that
 // no primary sends.
 func (b *batchState) setSecondary(z *zoneState, value []byte) error {
-	if value != nil && b.producer(z.apex) != nil {
+	if value != nil && b.producedCatalog(z.apex) != nil {
 		return refuse(record.ReasonZoneIsProducer, z.apex)
 	}
 	was := b.zoneSettingValue(z.apexKey, record.ZoneSecondary) != nil

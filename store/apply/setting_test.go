@@ -61,7 +61,7 @@ func TestSettingsAreDurable(t *testing.T) {
 		}
 	}
 	check(s.View(), "memory")
-	if err := s.Fold(store.Witness{}); err != nil {
+	if err := s.Fold(store.LogPosition{}); err != nil {
 		t.Fatal(err)
 	}
 	path := t.TempDir() + "/copy"

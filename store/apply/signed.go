@@ -51,7 +51,7 @@ func (b *batchState) setSigning(z *zoneState, value []byte) {
 // This is so if the cluster signs the zone, or did until a change of the current entry, or if this
 // change restored the zone and restoreContent restores its signatures.
 func (b *batchState) hasClusterSignatures(apexKey []byte) bool {
-	return b.clusterSigns(apexKey) || b.movedZoneAt(apexKey) != nil || slices.ContainsFunc(b.ch.zones, func(z zoneState) bool { return (z.signingEnded || z.signedRoot != nil) && z.isApex(apexKey) })
+	return b.clusterSigns(apexKey) || b.changedSignedZone(apexKey) != nil || slices.ContainsFunc(b.ch.zones, func(z zoneState) bool { return (z.signingEnded || z.signedRoot != nil) && z.isApex(apexKey) })
 }
 
 // removeSignatures removes all records that the cluster's signing has generated from some content.
@@ -142,7 +142,7 @@ func (b *batchState) ownKeys(apexKey []byte) (keys ownKeys) {
 	return keys
 }
 
-// matches reports whether a record (record.Type.OfKeys) belongs to one of the keys, or contains a
+// matches reports whether a record (record.Type.IsKey) belongs to one of the keys, or contains a
 // request to the parent zone that only the signer may make.
 func (keys ownKeys) matches(t record.Type, rdata []byte) bool {
 	switch t {
@@ -170,11 +170,11 @@ func signsRRsets(c *record.Change) bool {
 	})
 }
 
-// movedZoneAt returns the state of a signed zone that the current entry has changed, or nil.
-func (b *batchState) movedZoneAt(apexKey []byte) *movedZone {
-	for i := range b.moved {
-		if b.moved[i].apexKey == string(apexKey) {
-			return &b.moved[i]
+// changedSignedZone returns the state of a signed zone that the current entry has changed, or nil.
+func (b *batchState) changedSignedZone(apexKey []byte) *signedZoneChange {
+	for i := range b.signedChanged {
+		if b.signedChanged[i].apexKey == string(apexKey) {
+			return &b.signedChanged[i]
 		}
 	}
 	return nil
@@ -197,13 +197,13 @@ func (b *batchState) touch(op *record.Op) error {
 	return nil
 }
 
-// recordMovedZones records the signed zones that a change has modified. It returns an error if the
+// recordSignedZones records the signed zones that a change has modified. It returns an error if the
 // change must not modify one of them.
-func (b *batchState) recordMovedZones() error {
+func (b *batchState) recordSignedZones() error {
 	for i := range b.ch.zones {
 		z := &b.ch.zones[i]
-		if why, is := b.unsignable[string(z.apexKey)]; is && z.changed && !z.isLoad {
-			return refuseError(record.CauseSigning, why)
+		if cause, is := b.unsignable[string(z.apexKey)]; is && z.changed && !z.isLoad {
+			return refuseError(record.CauseSigning, cause)
 		}
 	}
 	for i := range b.ch.zones {
@@ -211,14 +211,14 @@ func (b *batchState) recordMovedZones() error {
 		if !z.changed || z.isLoad {
 			continue
 		}
-		m := b.movedZoneAt(z.apexKey)
+		m := b.changedSignedZone(z.apexKey)
 		switch {
 		case z.deleted:
-			b.moved = slices.DeleteFunc(b.moved, func(m movedZone) bool { return m.apexKey == string(z.apexKey) })
+			b.signedChanged = slices.DeleteFunc(b.signedChanged, func(m signedZoneChange) bool { return m.apexKey == string(z.apexKey) })
 		case m != nil:
-			*m = movedZone{apexKey: m.apexKey}
+			*m = signedZoneChange{apexKey: m.apexKey}
 		case z.signingEnded || b.clusterSigns(z.apexKey):
-			b.moved = append(b.moved, movedZone{apexKey: string(z.apexKey)})
+			b.signedChanged = append(b.signedChanged, signedZoneChange{apexKey: string(z.apexKey)})
 		}
 	}
 	return nil
@@ -227,8 +227,8 @@ func (b *batchState) recordMovedZones() error {
 // unsignedZones returns the signed zones that the current entry would leave without signatures for
 // their serial, each with the reason. It returns nil if there are none.
 func (b *batchState) unsignedZones() (zones unsignableZones) {
-	for i := 0; i < len(b.moved) && !b.isPreview; i++ {
-		m := &b.moved[i]
+	for i := 0; i < len(b.signedChanged) && !b.isPreview; i++ {
+		m := &b.signedChanged[i]
 		if m.signed {
 			continue
 		}

@@ -12,7 +12,7 @@ func (b *batchState) signingChange(c *record.Change) record.Result {
 		return b.result(refuse(record.ReasonSigningNoSerial))
 	}
 	b.name = c.Pre[0].Owner.AppendKey(b.name[:0])
-	m := b.movedZoneAt(b.name)
+	m := b.changedSignedZone(b.name)
 	if m == nil {
 		return b.result(refuse(record.ReasonSigningNotMoved, c.Pre[0].Owner))
 	}
@@ -81,7 +81,7 @@ func (b *batchState) setSignatures(z *zoneState, owner record.Name, t record.Typ
 	if len(sigs) > 0 && !allCover(sigs, t) {
 		return refuse(record.ReasonOtherSignatures, owner, t)
 	}
-	set, had, _ := b.find(z, b.name, t)
+	set, had, _ := b.findRRset(z, b.name, t)
 	if !had {
 		return refuse(record.ReasonSignNoRRset, owner, t)
 	}
@@ -96,7 +96,7 @@ func (b *batchState) setSignatures(z *zoneState, owner record.Name, t record.Typ
 }
 
 // finishSigning finishes a signing change. Its writes belong to the serial of the previous changes.
-func (b *batchState) finishSigning(m *movedZone) error {
+func (b *batchState) finishSigning(m *signedZoneChange) error {
 	ch := &b.ch
 	for i := range ch.zones {
 		if z := &ch.zones[i]; string(z.apexKey) != m.apexKey || z.isLoad {
@@ -110,7 +110,7 @@ func (b *batchState) finishSigning(m *movedZone) error {
 		return nil
 	}
 	d := &b.diff
-	*d = journal.Writer{From: z.serial, To: z.serial, Index: b.index, Time: b.time, By: b.by, Signed: true, Removed: d.Removed[:0], Added: d.Added[:0]}
+	*d = journal.Writer{From: z.serial, To: z.serial, Index: b.index, Time: b.time, By: b.author, Signed: true, Removed: d.Removed[:0], Added: d.Added[:0]}
 	b.fillDiff(d, z, writes, nil)
 	b.appendDiff(z, d)
 	ch.changed = true

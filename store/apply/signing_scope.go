@@ -13,19 +13,19 @@ type DeletedZone struct {
 	DNSSEC, Signing []byte // the values of these settings
 }
 
-// maxPreviewed is the estimated number of signatures after which an entry accepts no further
+// maxEntrySignatures is the estimated number of signatures after which an entry accepts no further
 // changes. They take about 10 ms of one processor. A change that needs more gets an entry of its
 // own.
-const maxPreviewed = 500
+const maxEntrySignatures = 500
 
 // signingScope records the effects of changes on signed zones.
 type signingScope struct {
-	zones      map[string]*touchedZone // by apex key
-	moved      []movedZone             // zones to sign
-	decided    int                     // number of changes
-	signatures int                     // estimated number of signatures
-	before     int                     // the same without the last change
-	deleted    []DeletedZone
+	zones              map[string]*touchedZone // by apex key
+	signedChanged      []signedZoneChange      // zones to sign
+	changeCount        int                     // number of previewed changes
+	signatures         int                     // estimated number of signatures
+	previousSignatures int                     // the same without the last change
+	deleted            []DeletedZone
 }
 
 func (p *signingScope) delete(apex record.Name, dnssec, signing []byte) {
@@ -41,18 +41,18 @@ type touchedZone struct {
 
 // startChange is called before each change. It returns false if the entry is full.
 func (p *signingScope) startChange() bool {
-	if p.signatures > maxPreviewed {
+	if p.signatures > maxEntrySignatures {
 		return false
 	}
-	p.before = p.signatures
-	p.decided++
+	p.previousSignatures = p.signatures
+	p.changeCount++
 	return true
 }
 
 func (p *signingScope) zone(apexKey []byte) *touchedZone {
 	z := p.zones[string(apexKey)]
 	if z == nil {
-		z = &touchedZone{first: p.decided - 1, touched: make(map[string]struct{}), names: make(map[string]bool)}
+		z = &touchedZone{first: p.changeCount - 1, touched: make(map[string]struct{}), names: make(map[string]bool)}
 		p.zones[string(apexKey)] = z
 		p.signatures++ // for the SOA
 	}
@@ -77,8 +77,9 @@ func (z *touchedZone) add(p *signingScope, key []byte) {
 	}
 }
 
-// movedZone is a signed zone that the current entry has changed, or one that was signed before.
-type movedZone struct {
+// signedZoneChange is a signed zone that the current entry has changed, or one that was signed
+// before.
+type signedZoneChange struct {
 	apexKey string
 	signed  bool  // its signing changes were applied
 	refused error // of the first refused signing change

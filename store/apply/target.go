@@ -24,8 +24,8 @@ type target struct {
 	neighbors *neighbors // result of findNeighbors, if nothing was written since
 }
 
-// orphaned reports whether z has signatures without the RRset that they cover.
-func (b *batchState) orphaned(z *zoneState) bool {
+// hasOrphanSignatures reports whether z has signatures without the RRset that they cover.
+func (b *batchState) hasOrphanSignatures(z *zoneState) bool {
 	if !z.noOrphans {
 		b.key = layout.AppendID(b.key[:0], layout.Orphan, z.id)
 		var c tree.Cursor
@@ -34,9 +34,9 @@ func (b *batchState) orphaned(z *zoneState) bool {
 	return !z.noOrphans
 }
 
-// find returns an RRset. If it does not exist, it may return only signatures, as an orphan. The Set
-// is valid until the next write.
-func (b *batchState) find(z *zoneState, name []byte, t record.Type) (set record.Set, had, orphan bool) {
+// findRRset returns an RRset. If it does not exist, it may return only signatures, as an orphan.
+// The Set is valid until the next write.
+func (b *batchState) findRRset(z *zoneState, name []byte, t record.Type) (set record.Set, had, orphan bool) {
 	b.setData, b.setSigs = b.setData[:0], b.setSigs[:0]
 	b.key = layout.AppendSet(b.key[:0], layout.Of(t), z.id, name, t)
 	if val, ok := b.tree.Get(b.key); ok {

@@ -29,8 +29,8 @@ func (b *batchState) hasUnconfirmed() bool {
 		bytes.Compare(c.AppendKey(nil), codec.AppendSettingKey(end[:0], record.SettingTrials+record.MaxTrials)) < 0
 }
 
-// withUnconfirmed returns the current limits of a journal.
-func (b *batchState) withUnconfirmed(bounds record.JournalBounds) record.JournalBounds {
+// extendIfUnconfirmed returns the current limits of a journal.
+func (b *batchState) extendIfUnconfirmed(bounds record.JournalBounds) record.JournalBounds {
 	if b.ch.unconfirmed || b.hasUnconfirmed() {
 		return unconfirmedJournal
 	}

@@ -29,12 +29,12 @@ func (b *batchState) retainDeleted(z *zoneState, last uint32) {
 		k.ID, k.Serial = z.previousContent, z.previousSerial
 	}
 	b.restoreContent(k.ID)
-	b.appendDiffTo(k.ID, bounds, &journal.Writer{From: k.Serial, To: k.Serial, Index: b.index, Time: b.time, By: b.by, Deleted: true})
+	b.appendDiffTo(k.ID, bounds, &journal.Writer{From: k.Serial, To: k.Serial, Index: b.index, Time: b.time, By: b.author, Deleted: true})
 	b.retain(z.apexKey, k)
 }
 
 // encodeSettings encodes the settings of a zone for a retained version. It omits a pending serial
-// leap, which the tombstone contains, and the recent removals.
+// jump, which the tombstone contains, and the recent removals.
 func (b *batchState) encodeSettings(apexKey []byte) (out []byte) {
 	for _, s := range settingsOf(b.tree.Root, apexKey) {
 		if s.n != record.ZoneLeap && s.n != record.ZoneRemovals {
@@ -101,7 +101,7 @@ func (b *batchState) zoneUndelete(op *record.Op) error {
 	k, newest := list[at], list[len(list)-1]
 	last, _, _ := b.lastSerial(apexKey)
 	b.savepoint()
-	b.release(apexKey, &k)
+	b.unlistRetained(apexKey, &k)
 	b.ch.changed = true
 	member := b.restoreSettings(apexKey, &k)
 	var signedRoot *tree.Node
@@ -110,10 +110,10 @@ func (b *batchState) zoneUndelete(op *record.Op) error {
 			signedRoot = nil
 		}
 	}
-	counts := b.assignsSerials(apexKey)
+	ownSerials := b.assignsSerials(apexKey)
 	soa := names.SetIn(b.tree.Root, k.ID, apexKey, record.TypeSOA)
 	serial := k.Serial
-	if counts && (last != serial || !b.externallySigned(apexKey, soa)) { // an externally signed zone keeps its serial if there is no later one
+	if ownSerials && (last != serial || !b.externallySigned(apexKey, soa)) { // an externally signed zone keeps its serial if there is no later one
 		serial = b.nextSerial(apexKey, last, serial, b.externallySigned(apexKey, soa))
 	}
 	if b.signingScope != nil && b.clusterSigns(apexKey) {
@@ -158,7 +158,7 @@ func (b *batchState) rejoinCatalog(apex record.Name, apexKey, member []byte) err
 		return nil
 	}
 	m, err := record.DecodeMember(member)
-	if err != nil || b.producer(m.Catalog) == nil {
+	if err != nil || b.producedCatalog(m.Catalog) == nil {
 		b.ch.warning = record.NewReason(record.ReasonNoteMember, m.Catalog)
 		return nil
 	}
@@ -180,7 +180,7 @@ func (b *batchState) zoneRollback(op *record.Op) error {
 	if old.created {
 		return refuse(record.ReasonRollbackNew, op.Owner)
 	}
-	if b.producer(old.apex) != nil {
+	if b.producedCatalog(old.apex) != nil {
 		return refuse(record.ReasonRollbackCatalog, op.Owner)
 	}
 	list := b.retainedOf(apexKey)
@@ -191,7 +191,7 @@ func (b *batchState) zoneRollback(op *record.Op) error {
 	k := list[at]
 	old = b.zoneAt(apexKey) // looking up a catalog may have moved it
 	b.savepoint()
-	b.release(apexKey, &k)
+	b.unlistRetained(apexKey, &k)
 	b.restoreNotes(apexKey, k.NotesID())
 	if k.Signed && !b.clusterSigns(apexKey) {
 		b.removeSignatures(k.ID, apexKey)

@@ -59,7 +59,7 @@ func (b *batchState) ignoredByUpdate(tg target) bool {
 	}
 	kept := tg.t == record.TypeSOA
 	if tg.t == record.TypeNS {
-		set, had, _ := b.find(tg.z, tg.name, record.TypeNS)
+		set, had, _ := b.findRRset(tg.z, tg.name, record.TypeNS)
 		kept = had && set.Count() == 1 && contains(tg.t, tg.data, set.First())
 	}
 	if kept {

@@ -54,7 +54,7 @@ func (b *batchState) createZone(op *record.Op, apex record.Name) error {
 	if err := checkSize(apex, record.TypeNS, ns, nil, op.Flags&record.OpLenient != 0); err != nil {
 		return err
 	}
-	id, err := b.contentID()
+	id, err := b.newContentID()
 	if err != nil {
 		return err
 	}
@@ -80,7 +80,7 @@ func (b *batchState) zoneDelete(op *record.Op) error {
 		b.ch.absentTargets++
 		return nil
 	}
-	if b.level >= level3 && b.producer(z.apex) != nil && b.below(z, z.apex.Lower().Below("zones").Key()) {
+	if b.level >= level3 && b.producedCatalog(z.apex) != nil && b.hasRecordsAtOrBelow(z, z.apex.Lower().Below("zones").Key()) {
 		return refuse(record.ReasonCatalogDelete, z.apex)
 	}
 	if err := b.checkDeletion(z); err != nil {
@@ -91,7 +91,7 @@ func (b *batchState) zoneDelete(op *record.Op) error {
 	b.removeParentDS(apex, apexKey)
 	z = b.zoneAt(apexKey) // looking up other zones may have moved it
 	last := z.serial
-	if b.needsSerialLeap(apexKey) {
+	if b.needsSerialJump(apexKey) {
 		z.serial = record.SerialIncrement.Leap(z.serial, b.time)
 	}
 	if b.signingScope != nil && op.Flags&record.OpLenient == 0 && b.clusterSigns(apexKey) {
@@ -180,29 +180,30 @@ func (b *batchState) writeZone(z *zoneState) {
 	b.tree.Put(append(append(b.key[:0], layout.Zone), z.apexKey...), v.Append(b.val[:0]))
 }
 
-// needsSerialLeap reports whether the next serial of a zone must leap.
-func (b *batchState) needsSerialLeap(apexKey []byte) bool {
+// needsSerialJump reports whether the next serial of a zone must jump ahead, past serials that lost
+// changes may have used (record.ZoneLeap).
+func (b *batchState) needsSerialJump(apexKey []byte) bool {
 	return b.level >= level3 && b.zoneSettingValue(apexKey, record.ZoneLeap) != nil && b.assignsSerials(apexKey)
 }
 
 // nextSerial returns the given serial if it is later than last, else the next one according to the
-// policy of the zone. It applies a pending leap, unless the given serial is signed: validators
-// would reject another one.
+// policy of the zone. It applies a pending serial jump, unless the given serial is signed:
+// validators would reject another one.
 func (b *batchState) nextSerial(apexKey []byte, last, given uint32, signed bool) uint32 {
-	leap, later := b.needsSerialLeap(apexKey), record.SerialLess(last, given)
-	if !leap && later {
+	jump, later := b.needsSerialJump(apexKey), record.SerialLess(last, given)
+	if !jump && later {
 		return given
 	}
 	policy := record.SerialPolicy(b.zoneSettingValue(apexKey, record.ZoneSerialPolicy))
-	if !leap {
+	if !jump {
 		return policy.Next(last, b.time)
 	}
 	b.delete(codec.AppendZoneSettingKey(nil, apexKey, record.ZoneLeap))
 	if b.level >= level5 {
 		last = policy.Next(last, b.time) // lost changes may have used serials of the current day
 	}
-	if leap := policy.Leap(last, b.time); !record.SerialLess(leap, given) && !(signed && later) {
-		return leap
+	if jump := policy.Leap(last, b.time); !record.SerialLess(jump, given) && !(signed && later) {
+		return jump
 	}
 	return given
 }

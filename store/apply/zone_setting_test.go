@@ -180,7 +180,7 @@ func TestZoneSettingsFollowZone(t *testing.T) {
 	s.Must(newZone(t, record.OpZoneCreate, "z.test.", 5))
 	check(s.View(), "after the zone was created again")
 
-	if err := s.Fold(store.Witness{}); err != nil {
+	if err := s.Fold(store.LogPosition{}); err != nil {
 		t.Fatal(err)
 	}
 	path := t.TempDir() + "/copy"

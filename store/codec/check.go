@@ -67,8 +67,8 @@ func Check(key, val []byte) error {
 	return nil
 }
 
-// ContentInUse returns the ids of all content that belongs to a zone, a load or a retained
-// version.
+// ContentInUse returns the IDs under which zones, loads and retained versions store their records
+// and comments.
 func ContentInUse(root *tree.Node) map[uint32]bool {
 	r, used := scan.Reader{Root: root}, map[uint32]bool{}
 	for _, space := range [3]byte{layout.Zone, layout.Load, layout.Kept} {

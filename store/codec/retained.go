@@ -8,7 +8,8 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Retained is the value of a key in layout.Kept.
+// Retained describes a deleted or replaced version of a zone that can be restored. It is the value
+// of a key in layout.Kept.
 type Retained struct {
 	ID       uint32
 	Serial   uint32 // the last serial
@@ -87,7 +88,8 @@ func EachRetainedSetting(v []byte, fn func(n record.ZoneSetting, value []byte)) 
 	return true
 }
 
-// NotesID returns the id of the comments deleted with the zone, or 0.
+// NotesID returns the ID under which the comments and disabled records of the deleted zone are
+// stored, or 0.
 func (k *Retained) NotesID() (id uint32) {
 	EachRetainedSetting(k.Settings, func(n record.ZoneSetting, value []byte) {
 		if n == record.ZoneNotes {

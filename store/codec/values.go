@@ -12,7 +12,8 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// Zone is the value of a key in layout.Zone.
+// Zone is the value of a key in layout.Zone. Its records are stored under ID, which changes when
+// the whole zone is replaced.
 type Zone struct {
 	ID     uint32
 	Serial uint32
@@ -42,9 +43,9 @@ func DecodeZone(v []byte) (z Zone, ok bool) {
 // Record returns the zone as views return it.
 func (z *Zone) Record() record.Zone { return record.Zone{Apex: z.Apex, ID: z.ID, Serial: z.Serial} }
 
-// Load is the value of a key in layout.Load.
+// Load describes an unfinished upload of a whole zone. It is the value of a key in layout.Load.
 type Load struct {
-	ID    uint32 // id of the content
+	ID    uint32 // zone ID under which its records are stored
 	Flags uint8  // of the OpLoadBegin
 	Order uint64 // increases with each load
 	Count uint64 // number of records received so far
@@ -76,7 +77,7 @@ func DecodeLoad(v []byte) (l Load, ok bool) {
 // Counters are the sequence numbers and totals of the state machine. They are one value in
 // layout.Meta.
 type Counters struct {
-	NextZone     uint32 // id of the next content
+	NextZone     uint32 // next zone ID
 	NextDiff     uint64 // sequence of the next diff, over all zones
 	NextRequest  uint64 // sequence of the next stored result
 	FirstRequest uint64 // of the oldest stored result

@@ -10,7 +10,8 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// Comparison compares two contents of a zone in a root that is not written to.
+// Comparison computes the diff between two versions of a zone, given by their zone IDs, in a tree
+// that is not written to.
 type Comparison struct {
 	Root                  *tree.Node
 	PreviousRoot          *tree.Node // contains the previous content; nil: root does

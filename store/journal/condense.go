@@ -19,10 +19,10 @@ func Condense(diffs iter.Seq[Diff]) (out Diff, ok bool) {
 		}
 		ok = true
 		out.To, out.Index, out.Time, out.By = d.To, d.Index, d.Time, d.By
-		count(net, d.Removed, -1)
-		count(net, d.Added, 1)
+		countRecords(net, d.Removed, -1)
+		countRecords(net, d.Added, 1)
 	}
-	out.Removed, out.Added = collect(net, -1), collect(net, 1)
+	out.Removed, out.Added = collectRRsets(net, -1), collectRRsets(net, 1)
 	return out, ok
 }
 
@@ -37,13 +37,13 @@ type netRecord struct {
 
 // netChange is the net change of a record: added (1), removed (-1) or unchanged (0).
 type netChange struct {
-	by    int
+	delta int
 	owner record.Name // with the case of its first removal or last addition
 }
 
-// count counts records as added (1) or removed (-1). A record exists at most once, so each sum is
-// -1, 0 or 1.
-func count(net map[netRecord]netChange, sets []record.RRset, by int) {
+// countRecords counts records as added (1) or removed (-1). A record exists at most once, so each
+// sum is -1, 0 or 1.
+func countRecords(net map[netRecord]netChange, sets []record.RRset, delta int) {
 	for i := range sets {
 		s := &sets[i]
 		r := netRecord{owner: string(s.Owner.Key()), t: s.Type, ttl: s.TTL}
@@ -51,10 +51,10 @@ func count(net map[netRecord]netChange, sets []record.RRset, by int) {
 			for _, d := range list {
 				r.data = string(d)
 				c, known := net[r]
-				if !known || by > 0 && c.by == 0 {
+				if !known || delta > 0 && c.delta == 0 {
 					c.owner = s.Owner
 				}
-				c.by += by
+				c.delta += delta
 				net[r] = c
 			}
 			r.sig = true
@@ -62,12 +62,12 @@ func count(net map[netRecord]netChange, sets []record.RRset, by int) {
 	}
 }
 
-// collect returns the added or the removed records as RRsets: the SOA first, as in a Diff, the
-// others in canonical order.
-func collect(net map[netRecord]netChange, by int) (sets []record.RRset) {
+// collectRRsets returns the added or the removed records as RRsets: the SOA first, as in a Diff,
+// the others in canonical order.
+func collectRRsets(net map[netRecord]netChange, delta int) (sets []record.RRset) {
 	var list []netRecord
 	for r, c := range net {
-		if c.by == by {
+		if c.delta == delta {
 			list = append(list, r)
 		}
 	}

@@ -13,12 +13,12 @@ const HeaderSize = 4 + 4 + 8 + 8 + 4
 
 // Flags in the length of the first list, which is smaller than apply.MaxJournal.
 const (
-	diffBy      = 1 << 31 // the author follows the header: length and text
-	diffStart   = 1 << 30
-	diffDeleted = 1 << 29
-	diffLike    = 1 << 28 // a serial follows the author
-	diffSigned  = 1 << 27
-	diffFlags   = diffBy | diffStart | diffDeleted | diffLike | diffSigned
+	diffBy       = 1 << 31 // the author follows the header: length and text
+	diffStart    = 1 << 30
+	diffDeleted  = 1 << 29
+	diffRestored = 1 << 28 // a serial follows the author
+	diffSigned   = 1 << 27
+	diffFlags    = diffBy | diffStart | diffDeleted | diffRestored | diffSigned
 )
 
 // Writer encodes a Diff: a header with the length of the first of two lists, which contain
@@ -68,7 +68,7 @@ func (d *Writer) Append(dst []byte) Encoded {
 		length |= diffDeleted
 	}
 	if d.Like != 0 {
-		length |= diffLike
+		length |= diffRestored
 	}
 	if d.Signed {
 		length |= diffSigned
@@ -177,7 +177,7 @@ func (v Encoded) Decode() (d Diff, ok bool) {
 		}
 		d.By, v = string(v[1:1+int(v[0])]), v[1+int(v[0]):]
 	}
-	if length&diffLike != 0 {
+	if length&diffRestored != 0 {
 		if len(v) < 4 {
 			return d, false
 		}

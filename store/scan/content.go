@@ -7,7 +7,8 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Content returns the content with that id, of a zone or an open load, for signing and validation.
+// Content returns the records with that zone ID, of a zone or an open load, for signing and
+// validation.
 func (r Reader) Content(id uint32) dnssec.Content { return content{r, id} }
 
 type content struct {

@@ -11,8 +11,8 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// RRsets iterates over all RRsets of some content, starting at the owner from. If from is empty,
-// the SOA comes first and not in its regular place.
+// RRsets iterates over all RRsets with a zone ID, starting at the owner from. If from is empty, the
+// SOA comes first and not in its regular place.
 func (r Reader) RRsets(zone uint32, from record.Name) iter.Seq[record.RRset] {
 	return func(yield func(record.RRset) bool) {
 		var start, skip []byte
@@ -60,44 +60,44 @@ const servedSpaceCount = 4
 
 // mergeSpaces iterates over several key spaces of RRsets together, sorted by name and type.
 func (r Reader) mergeSpaces(spaces []byte, zone uint32, start []byte, fn func(name []byte, t record.Type, set record.Set) bool) {
-	var walkers []*walker
+	var cursors []*spaceCursor
 	for _, space := range spaces {
-		if w := (&walker{prefix: layout.AppendID(nil, space, zone)}); w.start(r, start) {
-			walkers = append(walkers, w)
+		if w := (&spaceCursor{prefix: layout.AppendID(nil, space, zone)}); w.start(r, start) {
+			cursors = append(cursors, w)
 		}
 	}
-	for len(walkers) > 0 {
+	for len(cursors) > 0 {
 		least := 0
-		for i, w := range walkers[1:] {
-			if bytes.Compare(w.key[layout.IDLen:], walkers[least].key[layout.IDLen:]) < 0 {
+		for i, w := range cursors[1:] {
+			if bytes.Compare(w.key[layout.IDLen:], cursors[least].key[layout.IDLen:]) < 0 {
 				least = i + 1
 			}
 		}
-		w := walkers[least]
+		w := cursors[least]
 		key := w.key[layout.IDLen:]
 		n := len(key) - 3
 		if !fn(key[:n], record.Type(binary.BigEndian.Uint16(key[n+1:])), w.val) {
 			return
 		}
 		if !w.next() {
-			walkers = append(walkers[:least], walkers[least+1:]...)
+			cursors = append(cursors[:least], cursors[least+1:]...)
 		}
 	}
 }
 
-// walker is a position in one key space of some content.
-type walker struct {
+// spaceCursor iterates over the RRsets with one zone ID in one key space.
+type spaceCursor struct {
 	cursor // its key and val are set in memory, too
 	prefix []byte
 }
 
 // start moves to the first RRset at or after a name, and reports whether there is one.
-func (w *walker) start(r Reader, name []byte) bool {
+func (w *spaceCursor) start(r Reader, name []byte) bool {
 	return w.Seek(r, slices.Concat(w.prefix, name), w.prefix) && w.read()
 }
 
 // next is cursor.Next, but reads each entry in memory only once.
-func (w *walker) next() bool {
+func (w *spaceCursor) next() bool {
 	if w.inFile {
 		return w.Next(w.prefix)
 	}
@@ -105,15 +105,15 @@ func (w *walker) next() bool {
 }
 
 // read sets key and val, and reports whether the key has the prefix.
-func (w *walker) read() bool {
+func (w *spaceCursor) read() bool {
 	if !w.inFile {
 		w.key, w.val = w.tree.Read(w.key)
 	}
 	return bytes.HasPrefix(w.key, w.prefix)
 }
 
-// SetsIn iterates over the RRsets of some content in one key space of a root that is not written
-// to. A key is valid until the next step.
+// SetsIn iterates over the RRsets with a zone ID in one key space of a root that is not written to.
+// A key is valid until the next step.
 func SetsIn(root *tree.Node, space byte, id uint32) iter.Seq2[[]byte, record.Set] {
 	return SetsFrom(root, space, id, nil)
 }
@@ -132,7 +132,7 @@ func SetsFrom(root *tree.Node, space byte, id uint32, from []byte) iter.Seq2[[]b
 	}
 }
 
-// HasSets reports whether some content has RRsets in a key space.
+// HasSets reports whether a key space has RRsets with a zone ID.
 func HasSets(root *tree.Node, space byte, id uint32) bool {
 	for range SetsIn(root, space, id) {
 		return true
@@ -147,10 +147,10 @@ type Pair struct {
 	Had, Has bool // the old, the new version has the RRset
 }
 
-// Pairs iterates over the RRsets in one key space of two contents together, in key order.
+// Pairs iterates over the RRsets in one key space of two versions of a zone together, in key order.
 func Pairs(oldRoot *tree.Node, oldID uint32, newRoot *tree.Node, newID uint32, space byte) iter.Seq[Pair] {
 	return func(yield func(Pair) bool) {
-		old, cur := walker{prefix: layout.AppendID(nil, space, oldID)}, walker{prefix: layout.AppendID(nil, space, newID)}
+		old, cur := spaceCursor{prefix: layout.AppendID(nil, space, oldID)}, spaceCursor{prefix: layout.AppendID(nil, space, newID)}
 		hasOld, hasNew := old.start(Reader{Root: oldRoot}, nil), cur.start(Reader{Root: newRoot}, nil)
 		for hasOld || hasNew {
 			p := Pair{Had: hasOld, Has: hasNew}

@@ -14,14 +14,14 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// AddressSource is a POOL or an ALIAS in a zone.
+// AddressSource is a POOL or an ALIAS record, from which the cluster generates A and AAAA records.
 type AddressSource struct {
 	Zone  record.Zone
 	Owner record.Name
 	Type  record.Type // record.TypePool or record.TypeAlias
 	TTL   uint32      // seconds
-	RData []byte      // valid while the view is open
-	View  string      // the view whose clients get its addresses; empty: all clients
+	RData []byte      // valid until View.Close
+	View  string      // the DNS view (split horizon) whose clients get its addresses; empty: all clients
 }
 
 // AddressSources iterates over all POOL and ALIAS records, by zone, with the names in canonical
@@ -38,14 +38,14 @@ func (v *View) AddressSourcesOf(zone record.Zone) iter.Seq[AddressSource] {
 func (v *View) sources(prefix []byte) iter.Seq[AddressSource] {
 	return func(yield func(AddressSource) bool) {
 		for zone, set := range v.localSets(prefix) {
-			m := AddressSource{Zone: zone, Owner: set.Owner, Type: set.Type, TTL: set.TTL}
+			src := AddressSource{Zone: zone, Owner: set.Owner, Type: set.Type, TTL: set.TTL}
 			if set.Type == record.TypeView {
-				if !m.inViews(set.Data, yield) {
+				if !src.yieldViewSources(set.Data, yield) {
 					return
 				}
 				continue
 			}
-			if m.RData = set.Data[0]; !yield(m) {
+			if src.RData = set.Data[0]; !yield(src) {
 				return
 			}
 		}
@@ -53,16 +53,17 @@ func (v *View) sources(prefix []byte) iter.Seq[AddressSource] {
 }
 
 // localSets iterates over the current POOL, ALIAS and VIEW records whose keys have the prefix.
+// These types are local: they are never sent to clients or secondaries.
 func (v *View) localSets(prefix []byte) iter.Seq2[record.Zone, record.RRset] {
 	return func(yield func(record.Zone, record.RRset) bool) {
 		var zone record.Zone
 		id, served := uint32(0), false
 		for key, val := range v.data.Prefix(prefix) {
-			of, name, t, _ := layout.SplitSet(key)
-			if of != id {
-				id = of
-				zone, served = v.FindZone(v.apexOf(of))
-				served = served && zone.ID == of // otherwise it is a load or a retained version
+			setZone, name, t, _ := layout.SplitSet(key)
+			if setZone != id {
+				id = setZone
+				zone, served = v.FindZone(v.apexOf(setZone))
+				served = served && zone.ID == setZone // otherwise it is a load or a retained version
 			}
 			if served && !yield(zone, scan.RRsetOf(name, t, val)) {
 				return
@@ -72,43 +73,43 @@ func (v *View) localSets(prefix []byte) iter.Seq2[record.Zone, record.RRset] {
 }
 
 // AddressSourcesAt iterates over the sources of a name in a zone: one for all clients, and one for
-// each view.
+// each DNS view.
 func (v *View) AddressSourcesAt(zone record.Zone, owner record.Name) iter.Seq[AddressSource] {
 	return v.sources(append(append(layout.AppendID(nil, layout.Maker, zone.ID), owner.Key()...), 0))
 }
 
 // HasCurrentAddresses reports whether the name of a source has the addresses that follow from the
 // current observations. Otherwise, record.Remake generates them.
-func (v *View) HasCurrentAddresses(m *AddressSource) bool {
-	key := m.Owner.Key()
-	if m.View == "" && !v.nameExists(m, key) {
+func (v *View) HasCurrentAddresses(src *AddressSource) bool {
+	key := src.Owner.Key()
+	if src.View == "" && !v.nameExists(src, key) {
 		return false
 	}
-	source := addresses.Source{Audience: record.Audience{View: m.View, Zone: m.Zone.Apex}, Type: m.Type, RData: m.RData, Level: v.level}
+	source := addresses.Source{Audience: record.Audience{View: src.View, Zone: src.Zone.Apex}, Type: src.Type, RData: src.RData, Level: v.level}
 	generated, known := addresses.Generate(source, v.Observation)
 	if !known {
 		return true
 	}
-	if m.View != "" {
+	if src.View != "" {
 		empty := len(generated.Common) == 0 && v.level >= record.CorrectedLevel
-		if v.ZoneSetting(m.Zone.Apex, record.ZoneDNSSEC) != nil { // views have no types that do not exist outside of them
-			empty = empty && v.Get(m.Zone.ID, key, record.TypeNoAddress) != nil
-			lacks := func(a netip.Addr) bool { return v.Get(m.Zone.ID, key, addresses.TypeOf(a)) == nil }
+		if v.ZoneSetting(src.Zone.Apex, record.ZoneDNSSEC) != nil { // views have no types that do not exist outside of them
+			empty = empty && v.Get(src.Zone.ID, key, record.TypeNoAddress) != nil
+			lacks := func(a netip.Addr) bool { return v.Get(src.Zone.ID, key, addresses.TypeOf(a)) == nil }
 			generated.Common = slices.DeleteFunc(generated.Common, lacks)
 			generated.Shares = slices.DeleteFunc(generated.Shares, func(s addresses.Share) bool { return lacks(s.Addr) })
 		}
-		return v.isCurrentInView(m, key, generated.Common, empty) && v.hasCurrentShares(m, key, &generated)
+		return v.isCurrentInView(src, key, generated.Common, empty) && v.hasCurrentShares(src, key, &generated)
 	}
 	rest := generated.Common
 	for _, t := range addresses.Types {
-		if set := v.Get(m.Zone.ID, key, t); set != nil {
+		if set := v.Get(src.Zone.ID, key, t); set != nil {
 			var ok bool
-			if rest, ok = cutAddresses(rest, set, m.TTL); !ok {
+			if rest, ok = cutAddresses(rest, set, src.TTL); !ok {
 				return false
 			}
 		}
 	}
-	return len(rest) == 0 && v.hasCurrentShares(m, key, &generated)
+	return len(rest) == 0 && v.hasCurrentShares(src, key, &generated)
 }
 
 // cutAddresses removes the addresses of an RRset from the start of a list. It returns false if the
@@ -124,8 +125,8 @@ func cutAddresses(list []netip.Addr, set record.Set, ttl uint32) (rest []netip.A
 
 // nameExists reports whether the name of a POOL or an ALIAS outside of views exists: it has either
 // an address or a record of type NoAddress.
-func (v *View) nameExists(m *AddressSource, key []byte) bool {
-	has := func(t record.Type) bool { return v.Get(m.Zone.ID, key, t) != nil }
+func (v *View) nameExists(src *AddressSource, key []byte) bool {
+	has := func(t record.Type) bool { return v.Get(src.Zone.ID, key, t) != nil }
 	return v.level < record.CorrectedLevel || has(record.TypeNoAddress) != (has(record.TypeA) || has(record.TypeAAAA))
 }
 
@@ -133,8 +134,8 @@ func (v *View) nameExists(m *AddressSource, key []byte) bool {
 // takes some microseconds.
 func (v *View) OutdatedSources() iter.Seq[AddressSource] {
 	return func(yield func(AddressSource) bool) {
-		for m := range v.AddressSources() {
-			if !v.HasCurrentAddresses(&m) && !yield(m) {
+		for src := range v.AddressSources() {
+			if !v.HasCurrentAddresses(&src) && !yield(src) {
 				return
 			}
 		}
@@ -149,15 +150,15 @@ func (v *View) ServedAddresses(p *record.Pool) []netip.Addr {
 	return list
 }
 
-// inViews yields the POOL and ALIAS records among VIEW records of a name.
-func (m AddressSource) inViews(data [][]byte, yield func(AddressSource) bool) bool {
+// yieldViewSources yields the POOL and ALIAS records among VIEW records of a name.
+func (src AddressSource) yieldViewSources(data [][]byte, yield func(AddressSource) bool) bool {
 	for _, d := range data {
 		v, ok := record.SplitInView(d)
 		if !ok || !v.Type.IsAddressSource() {
 			continue
 		}
-		m.View, m.Type, m.TTL, m.RData = v.View, v.Type, v.TTL, v.RData
-		if !yield(m) {
+		src.View, src.Type, src.TTL, src.RData = v.View, v.Type, v.TTL, v.RData
+		if !yield(src) {
 			return false
 		}
 	}
@@ -166,8 +167,8 @@ func (m AddressSource) inViews(data [][]byte, yield func(AddressSource) bool) bo
 
 // isCurrentInView is HasCurrentAddresses for the records of a view. empty reports whether the name
 // must have a record of type NoAddress.
-func (v *View) isCurrentInView(m *AddressSource, key []byte, list []netip.Addr, empty bool) bool {
-	sets, _ := v.InView(m.Zone.ID, key, m.View, nil)
+func (v *View) isCurrentInView(src *AddressSource, key []byte, list []netip.Addr, empty bool) bool {
+	sets, _ := v.InView(src.Zone.ID, key, src.View, nil)
 	for _, s := range sets {
 		if s.Type == record.TypeNoAddress {
 			if !empty {
@@ -179,25 +180,26 @@ func (v *View) isCurrentInView(m *AddressSource, key []byte, list []netip.Addr, 
 			continue
 		}
 		var ok bool
-		if list, ok = cutAddresses(list, s.Set, m.TTL); !ok {
+		if list, ok = cutAddresses(list, s.Set, src.TTL); !ok {
 			return false
 		}
 	}
 	return len(list) == 0 && !empty
 }
 
-// hasCurrentShares reports whether the shares of a pool follow from the current observations.
-func (v *View) hasCurrentShares(m *AddressSource, key []byte, generated *addresses.Set) bool {
+// hasCurrentShares reports whether the per-address RRsets of a weighted pool follow from the
+// current observations.
+func (v *View) hasCurrentShares(src *AddressSource, key []byte, generated *addresses.Set) bool {
 	if !generated.Weighted {
 		return true // setting the pool has removed them
 	}
 	want := map[string][]byte{}
-	addresses.ShareSets(generated.Shares, m.View, func(view string, t record.Type, data [][]byte) {
-		want[string(record.AppendTypeKey(append(layout.AppendInView(nil, m.Zone.ID, key, ""), view...), t))] = data[0]
+	addresses.ShareSets(generated.Shares, src.View, func(view string, t record.Type, data [][]byte) {
+		want[string(record.AppendTypeKey(append(layout.AppendInView(nil, src.Zone.ID, key, ""), view...), t))] = data[0]
 	})
-	for k, val := range v.data.Prefix(layout.AppendShares(nil, m.Zone.ID, key, m.View)) {
+	for k, val := range v.data.Prefix(layout.AppendShares(nil, src.Zone.ID, key, src.View)) {
 		set := record.Set(val)
-		if address, ok := want[string(k)]; !ok || set.TTL() != m.TTL || !bytes.Equal(set.First(), address) {
+		if address, ok := want[string(k)]; !ok || set.TTL() != src.TTL || !bytes.Equal(set.First(), address) {
 			return false
 		}
 		delete(want, string(k))
@@ -205,7 +207,8 @@ func (v *View) hasCurrentShares(m *AddressSource, key []byte, generated *address
 	return len(want) == 0
 }
 
-// Observation returns the observation of a subject, if there is one.
+// Observation returns the stored result of a health check or of resolving an ALIAS target, if there
+// is one.
 func (v *View) Observation(s record.Subject) (o record.Observation, ok bool) {
 	val, _ := v.data.Get(codec.AppendObservationKey(nil, s))
 	o, err := record.DecodeObservation(val)
@@ -223,15 +226,16 @@ func (v *View) Observations() iter.Seq2[record.Subject, record.Observation] {
 	}
 }
 
-// SameAddressSources reports whether two views of one Store have the same POOL and ALIAS records. It
-// returns false while one of them reads from the file. It does not detect created and deleted
-// zones. The cost is at most that of all differences between the views, and usually negligible.
+// SameAddressSources reports whether two snapshots of one Store have the same POOL and ALIAS
+// records. It returns false while one of them reads from the file. It does not detect created and
+// deleted zones. The cost is at most that of all differences between the snapshots, and usually
+// negligible.
 func (v *View) SameAddressSources(other *View) bool { return v.sameSpace(other, layout.Maker) }
 
 // SameObservations is SameAddressSources for observations.
 func (v *View) SameObservations(other *View) bool { return v.sameSpace(other, layout.Observation) }
 
-// sameSpace reports whether a key space is the same in both views.
+// sameSpace reports whether a key space is the same in both snapshots.
 func (v *View) sameSpace(other *View, space byte) bool {
 	if v.data.Root == nil || other.data.Root == nil {
 		return false

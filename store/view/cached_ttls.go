@@ -49,17 +49,17 @@ func (v *View) CachedTTLs(apex record.Name, since, now int64) (out CachedTTLs) {
 }
 
 // add adds an RRset that was removed some seconds ago. first is its first record.
-func (g *CachedTTLs) add(t record.Type, atApex bool, ttl uint32, first []byte, ago int64) {
-	left := func(ttl uint32) uint32 { return uint32(max(0, int64(ttl)-max(ago, 0))) }
-	g.Any = max(g.Any, left(ttl))
+func (c *CachedTTLs) add(t record.Type, atApex bool, ttl uint32, first []byte, ago int64) {
+	remaining := func(ttl uint32) uint32 { return uint32(max(0, int64(ttl)-max(ago, 0))) }
+	c.Any = max(c.Any, remaining(ttl))
 	switch {
 	case !atApex:
 	case t == record.TypeDNSKEY:
-		g.DNSKEY = max(g.DNSKEY, left(ttl))
+		c.DNSKEY = max(c.DNSKEY, remaining(ttl))
 	case t == record.TypeNS:
-		g.NS = max(g.NS, left(ttl))
+		c.NS = max(c.NS, remaining(ttl))
 	case t == record.TypeSOA:
 		soa, _ := record.ParseSOA(first)
-		g.None = max(g.None, left(min(ttl, soa.Minimum)))
+		c.None = max(c.None, remaining(min(ttl, soa.Minimum)))
 	}
 }

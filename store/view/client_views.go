@@ -9,10 +9,12 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// InView appends the RRsets of a view at a name to dst. Each replaces the common RRset of its type,
-// even if it is empty. One of type record.Nothing or CNAME replaces all of them. anyView reports
-// whether any view may have records at the name or below. InView does not lock, and does not
-// allocate if dst has room.
+// InView appends to dst the RRsets that a DNS view (split horizon) has at a name. In this file,
+// "view" always means a DNS view; the type View is a snapshot of the store.
+//
+// Each RRset replaces the common RRset of its type, even if it is empty. One of type record.Nothing
+// or CNAME replaces all of them. anyView reports whether any view may have records at the name or
+// below. InView does not lock, and does not allocate if dst has room.
 func (v *View) InView(zone uint32, key []byte, view string, dst []record.TypeSet) (sets []record.TypeSet, anyView bool) {
 	if v.data.File != nil {
 		for k, val := range v.data.Prefix(layout.AppendInView(nil, zone, key, view)) {
@@ -42,7 +44,7 @@ func (v *View) InView(zone uint32, key []byte, view string, dst []record.TypeSet
 func (v *View) EachInView(zone uint32, view string, fn func(name []byte, t record.Type, set record.Set) bool) {
 	var names [][]byte // names with records of the view
 	for key := range v.data.Prefix(layout.AppendID(nil, layout.InView, zone)) {
-		if _, name, of, _, ok := layout.SplitInView(key); ok && of == view && (len(names) == 0 || !bytes.Equal(names[len(names)-1], name)) {
+		if _, name, viewName, _, ok := layout.SplitInView(key); ok && viewName == view && (len(names) == 0 || !bytes.Equal(names[len(names)-1], name)) {
 			names = append(names, bytes.Clone(name))
 		}
 	}
@@ -112,16 +114,16 @@ func (v *View) inViews(prefix []byte) iter.Seq2[record.Name, []byte] {
 	}
 }
 
-// maxBelow is the number of names that are checked before a name above them counts as existing. It
-// bounds the cost for names that the view hides, and for names of other views.
-const maxBelow = 1000
+// maxNamesBelow is the number of names that are checked before a name above them counts as
+// existing. It bounds the cost for names that the view hides, and for names of other views.
+const maxNamesBelow = 1000
 
 // BelowInView reports whether clients of a view get records at a name below another: records of the
 // view, or others that it does not hide. It neither allocates nor locks, except right after a
 // start.
 func (v *View) BelowInView(zone uint32, key []byte, view string) bool {
 	if v.data.File != nil {
-		return v.fileBelow(zone, key, view)
+		return v.belowInViewFromFile(zone, key, view)
 	}
 	if v.names.BelowInViews(zone, key) && v.hasOwnBelow(zone, key, view) {
 		return true
@@ -133,7 +135,7 @@ func (v *View) BelowInView(zone uint32, key []byte, view string) bool {
 	for ok := c.Seek(v.data.Root, append(above, 1)); ok && c.HasPrefix(above); {
 		at := c.AppendKey(here[:0])
 		_, name, _, _ := layout.SplitSet(at)
-		if n++; n > maxBelow || !v.isHidden(zone, name, view) {
+		if n++; n > maxNamesBelow || !v.isHidden(zone, name, view) {
 			return true
 		}
 		at = at[:layout.IDLen+len(name)+1] // prefix of all RRsets of the name
@@ -171,7 +173,7 @@ func (v *View) hasOwnBelow(zone uint32, key []byte, view string) bool {
 	name = name[:len(name)-1]
 	n := 0
 	for ok := c.Seek(v.data.Root, append(name, 1)); ok && c.HasPrefix(name); ok = c.Next() {
-		if n++; n > maxBelow {
+		if n++; n > maxNamesBelow {
 			return true
 		}
 		if t, ok := layout.TypeInView(c.AppendKey(here[:0]), view); ok && t != record.Nothing {
@@ -181,8 +183,8 @@ func (v *View) hasOwnBelow(zone uint32, key []byte, view string) bool {
 	return false
 }
 
-// fileBelow is BelowInView for a view that reads from the file.
-func (v *View) fileBelow(zone uint32, key []byte, view string) bool {
+// belowInViewFromFile is BelowInView for a snapshot that reads from the file.
+func (v *View) belowInViewFromFile(zone uint32, key []byte, view string) bool {
 	name := layout.AppendInView(nil, zone, key, "")
 	name = name[:len(name)-1]
 	for k := range v.data.From(append(bytes.Clone(name), 1), name) {

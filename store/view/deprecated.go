@@ -63,3 +63,8 @@ func (v *View) Rehearse(now int64) (*apply.Preview, error) { return v.Preview(no
 //
 // Deprecated: Use SameAddressSources.
 func (v *View) SameMakers(other *View) bool { return v.SameAddressSources(other) }
+
+// Mark is the former name of ZonesOnly.
+//
+// Deprecated: Use ZonesOnly.
+func (v *View) Mark() *View { return v.ZonesOnly() }

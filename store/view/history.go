@@ -30,7 +30,7 @@ func (v *View) Journal(apex record.Name, from uint32) (diffs iter.Seq[journal.Di
 	last := uint64(0)
 	for key, val := range v.scanDiffs(z.ID, nil) {
 		before, index := val.From(), val.Index()
-		within := index == last && val.IsSigned()
+		sameEntry := index == last && val.IsSigned()
 		last = index
 		switch {
 		case val.IsDeleted():
@@ -40,7 +40,7 @@ func (v *View) Journal(apex record.Name, from uint32) (diffs iter.Seq[journal.Di
 			}
 			earlier = earlier || start != nil || before != 0 && before == from
 			start = nil
-		case before != from || within:
+		case before != from || sameEntry:
 		case start != nil, earlier: // the serial occurs twice, and the requested one is ambiguous
 			return nil, false
 		default:

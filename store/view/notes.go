@@ -9,8 +9,8 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// NoteOf returns the note of an RRset in the zone with that apex. It may be empty. It is valid
-// while the View is open.
+// NoteOf returns the note of an RRset, its comments and disabled records, in the zone with that
+// apex. It may be empty. It is valid while the View is open.
 func (v *View) NoteOf(apex, owner record.Name, t record.Type) record.Note {
 	id := codec.NotesID(v.ZoneSetting(apex, record.ZoneNotes))
 	if id == 0 {

@@ -69,7 +69,7 @@ func (p *Publisher) PublishFile(index uint64, from *file.View) {
 	v := &View{index: index, data: scan.Reader{File: from}}
 	v.refs.Store(1)
 	for range v.data.Prefix([]byte{layout.InView}) {
-		v.shares = true
+		v.hasWeightedPools = true
 		break
 	}
 	p.attach(v)
@@ -84,7 +84,7 @@ func (p *Publisher) Publish(s State, replaced bool) {
 		before = nil
 	}
 	v := s.newView()
-	v.deleted, v.shares = countDeletedZones(v, before), v.names.AnyShares()
+	v.deletedZones, v.hasWeightedPools = countDeletedZones(v, before), v.names.AnyShares()
 	p.attach(v)
 	if old := p.current.Swap(v); old != nil {
 		old.Close()
@@ -94,7 +94,7 @@ func (p *Publisher) Publish(s State, replaced bool) {
 // Republish publishes a state with the same keys and values as the current one, which is in memory.
 func (p *Publisher) Republish(s State) {
 	v, old := s.newView(), p.current.Load()
-	v.deleted, v.attached, v.shares = old.deleted, old.attached, old.shares
+	v.deletedZones, v.attached, v.hasWeightedPools = old.deletedZones, old.attached, old.hasWeightedPools
 	p.current.Store(v)
 }
 

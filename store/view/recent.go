@@ -125,8 +125,8 @@ func (v *View) apexOf(zone uint32) record.Name {
 	return ""
 }
 
-// maxSince is the maximum number of diffs that Since returns.
-const maxSince = 10_000
+// maxDiffsSince is the maximum number of diffs that Since returns.
+const maxDiffsSince = 10_000
 
 // Since returns the diffs of all zones by log entries after index, oldest first. complete is false
 // if some of them may be missing, or if there are too many.
@@ -144,7 +144,7 @@ func (v *View) Since(index uint64) (list []JournalEntry, complete bool) {
 			}
 			break
 		}
-		if !consecutive || len(list) == maxSince {
+		if !consecutive || len(list) == maxDiffsSince {
 			return nil, false
 		}
 		if _, known := apexes[zone]; !known {

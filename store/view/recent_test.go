@@ -28,7 +28,7 @@ func TestRecent(t *testing.T) {
 	s.Must(record.Op{Kind: record.OpZoneDelete, Owner: name("z3.test.")}) // this removes its journal
 	want = slices.DeleteFunc(want, func(w string) bool { return w[:8] == "z3.test." })
 	slices.Reverse(want)
-	if err := s.Fold(store.Witness{}); err != nil {
+	if err := s.Fold(store.LogPosition{}); err != nil {
 		t.Fatal(err)
 	}
 	copied := filepath.Join(t.TempDir(), "copy.db")
@@ -97,7 +97,7 @@ func TestSince(t *testing.T) {
 	set("b.test.", 999)
 	after := s.View()
 	defer after.Close()
-	for _, before := range []*store.View{before, before.Mark()} {
+	for _, before := range []*store.View{before, before.ZonesOnly()} {
 		if zones, ok := after.ZonesSince(before); !ok || len(zones) != 1 || zones[0].Apex.String() != "b.test." {
 			t.Errorf("changed zones: %v, %v", zones, ok)
 		}
@@ -186,7 +186,7 @@ func TestChangeBefore(t *testing.T) {
 	s.Must(record.Op{Kind: record.OpZoneDelete, Owner: name("z3.test.")})
 	last = slices.DeleteFunc(last, func(z string) bool { return z == "z3.test." })
 	slices.Reverse(last)
-	if err := s.Fold(store.Witness{}); err != nil {
+	if err := s.Fold(store.LogPosition{}); err != nil {
 		t.Fatal(err)
 	}
 	copied := filepath.Join(t.TempDir(), "copy.db")

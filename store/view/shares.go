@@ -8,12 +8,12 @@ import (
 	"github.com/eider-dns/eider/store/tree"
 )
 
-// Share returns the RRset with the address that the client at from gets from a pool with weights,
-// instead of the common RRset of the view. It returns nil if there are no shares. It neither
-// allocates nor locks, except right after a start.
+// Share returns the RRset with the address that the client at from gets from a weighted pool,
+// instead of the common RRset of its DNS view. It returns nil if the name has no weighted pool. It
+// neither allocates nor locks, except right after a start.
 func (v *View) Share(zone uint32, key []byte, view string, t record.Type, from netip.Addr) record.Set {
 	if v.data.File != nil {
-		return v.fileShare(zone, key, view, t, from)
+		return v.shareFromFile(zone, key, view, t, from)
 	}
 	if len(key) > record.MaxKey || !v.names.Shares(zone, key) {
 		return nil
@@ -34,8 +34,8 @@ func (v *View) Share(zone uint32, key []byte, view string, t record.Type, from n
 	return best.set
 }
 
-// fileShare is Share for a view that reads from the file.
-func (v *View) fileShare(zone uint32, key []byte, view string, t record.Type, from netip.Addr) record.Set {
+// shareFromFile is Share for a snapshot that reads from the file.
+func (v *View) shareFromFile(zone uint32, key []byte, view string, t record.Type, from netip.Addr) record.Set {
 	if view != "" {
 		prefix := layout.AppendInView(nil, zone, key, view)
 		if _, has := v.data.Get(record.AppendTypeKey(prefix[:len(prefix)-1], t)); !has {
@@ -49,7 +49,8 @@ func (v *View) fileShare(zone uint32, key []byte, view string, t record.Type, fr
 	return best.set
 }
 
-// shareSelection finds the address with the lowest lot.
+// shareSelection selects the address of a weighted pool with the lowest hash value for a client
+// (record.Client.Lot).
 type shareSelection struct {
 	client record.Client
 	t      record.Type
@@ -68,4 +69,4 @@ func (d *shareSelection) consider(key, val []byte) {
 }
 
 // HasShares reports whether any name may have a pool with weights.
-func (v *View) HasShares() bool { return v.shares }
+func (v *View) HasShares() bool { return v.hasWeightedPools }

@@ -120,7 +120,7 @@ func TestSharesBeforeLoad(t *testing.T) {
 	s.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns admin 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\nwww POOL 192.0.2.1*9 192.0.2.2*1\n")
 	s.Must(clientViews("office")...)
 	s.Must(storetest.Add(t, "www.z.test.@office 60 POOL 10.0.0.1*5 10.0.0.2*5")...)
-	if err := s.Fold(store.Witness{}); err != nil {
+	if err := s.Fold(store.LogPosition{}); err != nil {
 		t.Fatal(err)
 	}
 	path := filepath.Join(t.TempDir(), "copy")

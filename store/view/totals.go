@@ -24,7 +24,7 @@ func (v *View) Totals() (t Totals, ok bool) {
 		return t, false
 	}
 	_, size := v.KeptTotal()
-	t = Totals{Zones: v.names.Zones(), Deleted: v.deleted, Kept: size}
+	t = Totals{Zones: v.names.Zones(), Deleted: v.deletedZones, Kept: size}
 	if v.names.None() {
 		t.Zones = names.CountZones(v.data.Root)
 	}
@@ -45,7 +45,7 @@ func countDeletedZones(v, before *View) (n int) {
 		}
 		return n
 	}
-	n = before.deleted
+	n = before.deletedZones
 	if v.sameRetained(before) {
 		return n
 	}

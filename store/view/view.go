@@ -14,22 +14,22 @@ import (
 	"github.com/eider-dns/eider/store/scan"
 )
 
-// View is an immutable state of the store. Any number of goroutines may use it. Returned data is
-// valid until Close.
+// View is an immutable snapshot of the store, not to be confused with a DNS view (split horizon).
+// Any number of goroutines may use it. Returned data is valid until Close.
 //
 // It reads from memory, where Close does nothing. Right after a start, it reads from the file, and
 // the last Close ends the read transaction.
 type View struct {
-	index   uint64
-	data    scan.Reader
-	entries int
-	names   names.Index // for data.Root
-	deleted int         // number of deleted zones (totals.go)
+	index        uint64
+	data         scan.Reader
+	entries      int
+	names        names.Index // for data.Root
+	deletedZones int         // number of deleted zones (totals.go)
 
-	settings apply.SettingsVersion
-	attached any
-	level    uint16 // Meta.Level
-	shares   bool   // there may be pools with weights
+	settings         apply.SettingsVersion
+	attached         any
+	level            uint16 // Meta.Level
+	hasWeightedPools bool   // there may be pools with weights
 
 	refs atomic.Int64 // of a view on the file: number of users, plus one for the store; 0: closed
 }
@@ -142,8 +142,8 @@ func (v *View) Before(zone uint32, key []byte, t record.Type, buf []byte) (owner
 	return names.BeforeIn(v.data.Root, zone, key, t, buf)
 }
 
-// Content returns the content with that id, of a zone or an open load, for signing and validation.
-// It is valid while the view is open.
+// Content returns the records with that zone ID, of a zone or an open load, for signing and
+// validation. They are valid while the view is open.
 func (v *View) Content(id uint32) dnssec.Content { return v.data.Content(id) }
 
 // Digest returns a SHA-256 hash of all keys and values, without the index. It is the same on all

@@ -33,7 +33,7 @@ func bothViews(t *testing.T, zones ...string) (resident, file *store.View) {
 	s := storetest.Open(t)
 	s.LoadText(zones...)
 	s.Must(storetest.Add(t, "orphan.signed.test "+signature)...)
-	if err := s.Fold(store.Witness{}); err != nil {
+	if err := s.Fold(store.LogPosition{}); err != nil {
 		t.Fatal(err)
 	}
 	copied := filepath.Join(t.TempDir(), "copy.db")

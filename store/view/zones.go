@@ -66,7 +66,7 @@ func (v *View) zonesFrom(start []byte) iter.Seq[record.Zone] {
 	}
 }
 
-// CountRRsets counts the RRsets of some content without reading them. This takes some milliseconds
+// CountRRsets counts the RRsets with a zone ID without reading them. This takes some milliseconds
 // for a million. ok is false while the view reads from the file.
 func (v *View) CountRRsets(zone uint32) (n int, ok bool) {
 	if v.data.File != nil {
@@ -92,9 +92,9 @@ func (v *View) ZonesSince(before *View) (zones []record.Zone, ok bool) {
 	return zones, ok
 }
 
-// Mark returns a view that only supports ZonesSince, for callers that hold it for a long time. It
-// does not keep the records and the index of v in memory. Close it instead of v.
-func (v *View) Mark() *View {
+// ZonesOnly returns a view that only supports ZonesSince, for callers that hold it for a long time.
+// It does not keep the records and the index of v in memory. Close it instead of v.
+func (v *View) ZonesOnly() *View {
 	if v.data.File != nil {
 		return v
 	}
@@ -119,7 +119,7 @@ func (v *View) EachZoneSince(before *View, fn func(z record.Zone, exists bool)) 
 	return true
 }
 
-// OpenLoad is a load that has started and not ended.
+// OpenLoad is an upload of a whole zone that has started, and is neither committed nor aborted.
 type OpenLoad struct {
 	Load    record.LoadID
 	Apex    record.Name
