@@ -29,7 +29,7 @@ type Options struct {
 
 	// SSORole maps the groups of a user of the identity provider to a role ("" if none applies), the
 	// groups it is based on, and the lifetime of sessions. It is nil without an identity provider.
-	SSORole func(groups []string) (role tokens.Role, basis []string, life time.Duration)
+	SSORole func(groups []string) (role tokens.Role, basis []string, lifetime time.Duration)
 }
 
 // Manager authenticates callers, and manages tokens, users and sessions. Its methods are safe for
@@ -146,16 +146,16 @@ func (m *Manager) CheckRuleSubject(ctx context.Context, rule access.Rule) error 
 		}
 	}
 	if rule.Person != "" && !strings.HasPrefix(rule.Person, tokens.SSOPrefix) && m.users != nil {
-		p, ok := m.users.Named(rule.Person)
+		user, ok := m.users.Named(rule.Person)
 		if !ok && m.opts.Tokens.CatchUp != nil {
 			m.opts.Tokens.CatchUp(ctx)
-			p, ok = m.users.Named(rule.Person)
+			user, ok = m.users.Named(rule.Person)
 		}
 		switch {
 		case !ok:
 			return &access.NotFoundError{What: fmt.Sprintf("user %s; add the user first: eider user add %s --role rules", rule.Person, rule.Person)}
-		case p.Role != tokens.Rules:
-			return fmt.Errorf("user %s has the role %s; access rules apply only to the role %s", p.Name, p.Role, tokens.Rules)
+		case user.Role != tokens.Rules:
+			return fmt.Errorf("user %s has the role %s; access rules apply only to the role %s", user.Name, user.Role, tokens.Rules)
 		}
 	}
 	return nil

@@ -21,14 +21,14 @@ var errNotUser = errors.New("second factors are only available to users who sign
 
 // NewFactor returns a new secret for a second factor. It is not stored.
 func (m *Manager) NewFactor(caller operator.Caller) (tokens.Enrolment, error) {
-	if _, ok := m.Person(caller); !ok {
+	if _, ok := m.UserOf(caller); !ok {
 		return tokens.Enrolment{}, errNotUser
 	}
 	return tokens.NewFactor(caller.Person, "Eider "+m.opts.Cluster), nil
 }
 
-// Person returns the user account of a caller, if the cluster manages its password.
-func (m *Manager) Person(caller operator.Caller) (tokens.User, bool) {
+// UserOf returns the user account of a caller, if the cluster manages its password.
+func (m *Manager) UserOf(caller operator.Caller) (tokens.User, bool) {
 	if caller.Person == "" || m.users == nil {
 		return tokens.User{}, false
 	}
@@ -38,31 +38,31 @@ func (m *Manager) Person(caller operator.Caller) (tokens.User, bool) {
 // SetFactor enables a second factor. It returns the recovery codes and a new session. All other
 // sessions of the user end.
 func (m *Manager) SetFactor(ctx context.Context, caller operator.Caller, in FactorProof) (recoveryCodes []string, session SignedIn, err error) {
-	if _, ok := m.Person(caller); !ok {
+	if _, ok := m.UserOf(caller); !ok {
 		return nil, session, errNotUser
 	}
-	p, recoveryCodes, err := m.users.SetFactor(ctx, caller.Person, in.Password, in.Secret, in.Code)
+	user, recoveryCodes, err := m.users.SetFactor(ctx, caller.Person, in.Password, in.Secret, in.Code)
 	if err != nil {
 		return nil, session, err
 	}
-	newSession, _ := userSession(p, nil)
+	newSession, _ := userSession(user, nil)
 	session, err = m.startSession(newSession, caller.From)
 	return recoveryCodes, session, err
 }
 
-// DropFactor disables the second factor and returns a new session.
-func (m *Manager) DropFactor(ctx context.Context, caller operator.Caller, in FactorProof) (session SignedIn, err error) {
-	if _, ok := m.Person(caller); !ok {
+// DisableFactor disables the second factor and returns a new session.
+func (m *Manager) DisableFactor(ctx context.Context, caller operator.Caller, in FactorProof) (session SignedIn, err error) {
+	if _, ok := m.UserOf(caller); !ok {
 		return session, errNotUser
 	}
-	newSession, err := userSession(m.users.DropFactor(ctx, caller.Person, in.Password, in.Code))
+	newSession, err := userSession(m.users.DisableFactor(ctx, caller.Person, in.Password, in.Code))
 	if err != nil {
 		return session, err
 	}
 	return m.startSession(newSession, caller.From)
 }
 
-// ForgetFactor removes the second factor of a user.
-func (m *Manager) ForgetFactor(ctx context.Context, name string) (record.Result, error) {
-	return m.users.ForgetFactor(ctx, name)
+// RemoveLostFactor removes the second factor of a user.
+func (m *Manager) RemoveLostFactor(ctx context.Context, name string) (record.Result, error) {
+	return m.users.RemoveLostFactor(ctx, name)
 }

@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	// maxBrowser is the longest User-Agent that is stored, in bytes.
-	maxBrowser = 256
-	// listTimeout is the maximum time to add a session to the cluster's list. The session is valid
+	// maxUserAgentSize is the longest User-Agent that is stored, in bytes.
+	maxUserAgentSize = 256
+	// registerTimeout is the maximum time to add a session to the cluster's list. The session is valid
 	// even if it is not listed.
-	listTimeout = 10 * time.Second
+	registerTimeout = 10 * time.Second
 	// signOutTimeout is the maximum time that signing out waits for the cluster.
 	signOutTimeout = time.Second
 	// signOutRetry is the interval between attempts to end a session while no quorum is available.
@@ -28,26 +28,26 @@ var errSessionEnded = errors.New("this session was ended; sign in again")
 // BrowserSession is a session of a user of the web interface.
 type BrowserSession struct {
 	ID      string    `json:"id"`
-	Who     string    `json:"who"` // the user, as in the zone history
-	Begun   time.Time `json:"begun"`
+	Who     string    `json:"who"`   // the user, as in the zone history
+	Begun   time.Time `json:"begun"` // time of the sign-in
 	Until   time.Time `json:"until"`
 	From    string    `json:"from,omitempty"`    // address of the client, or of a proxy in front of the node
 	Browser string    `json:"browser,omitempty"` // User-Agent header
 	Current bool      `json:"current,omitempty"` // the session that sent this request
 }
 
-// ListSession adds a session to the cluster's list, unless it is listed already. It does not wait
-// for the cluster, since signing in needs no quorum.
-func (m *Manager) ListSession(signedIn SignedIn, browser string) {
+// RegisterSession adds a session to the cluster's list, unless it is listed already. It does not
+// wait for the cluster, since signing in needs no quorum.
+func (m *Manager) RegisterSession(signedIn SignedIn, userAgent string) {
 	id := tokens.SessionID(signedIn.Text)
-	session, err := m.opts.Sessions.Open(tokens.ForSession, signedIn.Text, time.Now())
+	session, err := m.opts.Sessions.Verify(tokens.ForSession, signedIn.Text, time.Now())
 	if err != nil || m.sessionList == nil || m.sessionList.Has(id) {
 		return
 	}
 	from, _, _ := net.SplitHostPort(signedIn.From)
-	entry := tokens.ListedSession{ID: id, Until: session.Until, Session: &session, Begun: time.Now().UTC().Truncate(time.Second), From: from, Browser: browser[:min(len(browser), maxBrowser)]}
+	entry := tokens.ListedSession{ID: id, Until: session.Until, Session: &session, Begun: time.Now().UTC().Truncate(time.Second), From: from, Browser: userAgent[:min(len(userAgent), maxUserAgentSize)]}
 	go func() {
-		ctx, cancel := context.WithTimeout(operator.WithCaller(m.ctx, signedIn.Caller), listTimeout)
+		ctx, cancel := context.WithTimeout(operator.WithCaller(m.ctx, signedIn.Caller), registerTimeout)
 		defer cancel()
 		if err := m.sessionList.Add(ctx, entry); err != nil {
 			m.opts.Log.Info("session not listed", slog.String("who", signedIn.Who), slog.Any("err", err))
@@ -62,7 +62,7 @@ func (m *Manager) SignOut(ctx context.Context, signedIn SignedIn) {
 		return
 	}
 	id := tokens.SessionID(signedIn.Text)
-	m.sessionList.EndHere(id, signedIn.Until)
+	m.sessionList.EndLocally(id, signedIn.Until)
 	end := func(ctx context.Context) bool {
 		ctx, cancel := context.WithTimeout(operator.WithCaller(ctx, signedIn.Caller), signOutTimeout)
 		defer cancel()
@@ -95,9 +95,9 @@ func (m *Manager) Sessions(caller operator.Caller) ([]BrowserSession, error) {
 	if m.sessionList == nil {
 		return out, nil
 	}
-	open, err := m.sessionList.Open()
-	for i := range open {
-		e := &open[i]
+	active, err := m.sessionList.Active()
+	for i := range active {
+		e := &active[i]
 		owner, err := m.ownerOf(e.Session)
 		if err != nil || owner.Who != caller.Who && caller.Role != tokens.Admin {
 			continue // its token, user or group was removed, or it belongs to another user

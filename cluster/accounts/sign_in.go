@@ -17,8 +17,8 @@ const (
 	sessionLifetime = 12 * time.Hour
 	// linkLifetime is the lifetime of a sign-in link, which may remain visible on a screen.
 	linkLifetime = 10 * time.Minute
-	// resumeTimeout limits the time that an invalid session waits for this node to catch up.
-	resumeTimeout = time.Second
+	// catchUpTimeout limits the time that an invalid session waits for this node to catch up.
+	catchUpTimeout = time.Second
 	// nonceSize is the length of the Nonce of a session in bytes.
 	nonceSize = 8
 	// signInPath is the page for sign-in links. Browsers do not send the part after #, so it does
@@ -87,7 +87,7 @@ func (m *Manager) startSession(session tokens.Session, from string) (SignedIn, e
 func (m *Manager) verifySignIn(ctx context.Context, in SignIn) (tokens.Session, error) {
 	switch {
 	case in.Link != "":
-		return m.opts.Sessions.Open(tokens.ForLink, in.Link, time.Now())
+		return m.opts.Sessions.Verify(tokens.ForLink, in.Link, time.Now())
 	case in.Token != "":
 		t, err := m.findToken(in.Token)
 		return tokens.Session{Kind: tokens.ByToken, Name: t.Name, Mark: t.Mark[:]}, err
@@ -96,17 +96,17 @@ func (m *Manager) verifySignIn(ctx context.Context, in SignIn) (tokens.Session, 
 		if err != nil {
 			return tokens.Session{}, err
 		}
-		return userSession(m.users.SetPasswordWith(ctx, secret, in.Password, in.Code))
+		return userSession(m.users.SetPasswordWithCode(ctx, secret, in.Password, in.Code))
 	case in.Name != "" && in.Fresh != "" && m.users != nil:
-		return userSession(m.users.ChangePasswordWith(ctx, in.Name, in.Password, in.Fresh, in.Code))
+		return userSession(m.users.ChangePasswordWithCode(ctx, in.Name, in.Password, in.Fresh, in.Code))
 	case in.Name != "" && m.users != nil:
 		return userSession(m.users.SignIn(ctx, in.Name, in.Password, in.Code))
 	}
 	return tokens.Session{}, errNoSignInMethod
 }
 
-func userSession(p tokens.User, err error) (tokens.Session, error) {
-	return tokens.Session{Kind: tokens.ByPassword, Name: p.Name, Mark: p.Mark[:]}, err
+func userSession(user tokens.User, err error) (tokens.Session, error) {
+	return tokens.Session{Kind: tokens.ByPassword, Name: user.Name, Mark: user.Mark[:]}, err
 }
 
 // Resume returns the caller of a session. from is the client's address. It verifies that the token
@@ -115,7 +115,7 @@ func userSession(p tokens.User, err error) (tokens.Session, error) {
 func (m *Manager) Resume(text, from string) (SignedIn, error) {
 	out, err := m.resume(text, from)
 	if (errors.Is(err, errSessionInvalid) || errors.Is(err, ErrInvalidToken)) && m.opts.Tokens != nil && m.opts.Tokens.CatchUp != nil {
-		ctx, cancel := context.WithTimeout(context.Background(), resumeTimeout)
+		ctx, cancel := context.WithTimeout(context.Background(), catchUpTimeout)
 		defer cancel()
 		m.opts.Tokens.CatchUp(ctx)
 		out, err = m.resume(text, from)
@@ -127,7 +127,7 @@ func (m *Manager) resume(text, from string) (SignedIn, error) {
 	if m.opts.Sessions == nil {
 		return SignedIn{}, errNoSessions
 	}
-	session, err := m.opts.Sessions.Open(tokens.ForSession, text, time.Now())
+	session, err := m.opts.Sessions.Verify(tokens.ForSession, text, time.Now())
 	if err != nil {
 		return SignedIn{}, err
 	}
@@ -157,12 +157,12 @@ func (m *Manager) ownerOf(session *tokens.Session) (out operator.Caller, err err
 		if m.users == nil {
 			return operator.Caller{}, errSessionInvalid
 		}
-		p, ok := m.users.Named(session.Name)
-		if !ok || string(p.Mark[:]) != string(session.Mark) {
+		user, ok := m.users.Named(session.Name)
+		if !ok || string(user.Mark[:]) != string(session.Mark) {
 			return operator.Caller{}, errSessionInvalid
 		}
-		out.Who, out.Role, out.Person = userPrefix+p.Name, p.Role, p.Name
-		if !p.Factor && m.opts.NeedsFactor != nil && m.opts.NeedsFactor(p.Role) {
+		out.Who, out.Role, out.Person = userPrefix+user.Name, user.Role, user.Name
+		if !user.Factor && m.opts.NeedsFactor != nil && m.opts.NeedsFactor(user.Role) {
 			out.Role = tokens.FactorRequired
 		}
 	case tokens.BySSO:
@@ -183,17 +183,17 @@ func (m *Manager) ownerOf(session *tokens.Session) (out operator.Caller, err err
 // ErrNoGroup: the identity provider knows the user, but no group of the user has a role.
 var ErrNoGroup = errors.New("no group of this user has a role")
 
-// SignInElsewhere starts a session for a user authenticated by the identity provider.
-func (m *Manager) SignInElsewhere(name string, groups []string, from string) (SignedIn, error) {
+// SignInWithSSO starts a session for a user authenticated by the identity provider.
+func (m *Manager) SignInWithSSO(name string, groups []string, from string) (SignedIn, error) {
 	if m.opts.Sessions == nil || m.opts.SSORole == nil {
 		return SignedIn{}, errNoSessions
 	}
-	role, validGroups, life := m.opts.SSORole(groups)
+	role, validGroups, lifetime := m.opts.SSORole(groups)
 	if role == "" {
 		m.CountRefusal()
 		return SignedIn{}, fmt.Errorf("%s: %w", name, ErrNoGroup)
 	}
-	return m.startSession(tokens.Session{Kind: tokens.BySSO, Name: name, Groups: validGroups, Until: time.Now().Add(life)}, from)
+	return m.startSession(tokens.Session{Kind: tokens.BySSO, Name: name, Groups: validGroups, Until: time.Now().Add(lifetime)}, from)
 }
 
 // WebLink is a link that signs in to the web interface.

@@ -26,20 +26,20 @@ func (m *Manager) Tokens() ([]tokens.Token, error) { return m.opts.Tokens.List()
 
 // AddToken creates a token and returns it with its secret.
 func (m *Manager) AddToken(ctx context.Context, in NewToken) (NewToken, error) {
-	var life time.Duration
+	var lifetime time.Duration
 	if in.Life != "" {
 		var err error
-		if life, err = time.ParseDuration(in.Life); err != nil || life <= 0 {
+		if lifetime, err = time.ParseDuration(in.Life); err != nil || lifetime <= 0 {
 			return NewToken{}, fmt.Errorf("life: invalid duration %q; it must be positive, for example \"2160h\"", operator.Truncate(in.Life))
 		}
 	}
-	secret, res, err := m.opts.Tokens.AddToken(ctx, tokens.Token{Name: in.Name, Role: in.Role, WaitAll: in.WaitAll}, life)
+	secret, res, err := m.opts.Tokens.AddToken(ctx, tokens.Token{Name: in.Name, Role: in.Role, WaitAll: in.WaitAll}, lifetime)
 	if err != nil {
 		return NewToken{}, err
 	}
 	out := NewToken{Name: in.Name, Role: in.Role, WaitAll: in.WaitAll, Token: secret.Text(), Index: res.Index}
-	if life > 0 {
-		out.Expires = time.Now().Add(life).UTC().Truncate(time.Second)
+	if lifetime > 0 {
+		out.Expires = time.Now().Add(lifetime).UTC().Truncate(time.Second)
 	}
 	return out, nil
 }

@@ -12,8 +12,8 @@ import (
 // invitePath is the page where a user sets a password.
 const invitePath = "/ui/#invite="
 
-// NewPerson is the request to create a user, and the response with an invitation link.
-type NewPerson struct {
+// NewUser is the request to create a user, and the response with an invitation link.
+type NewUser struct {
 	Name  string      `json:"name"`
 	Role  tokens.Role `json:"role"`
 	Link  string      `json:"link,omitempty"` // only in the response
@@ -24,21 +24,21 @@ type NewPerson struct {
 var errNoWebInterface = errors.New("the web interface is disabled on this node: set \"http_loc\" in the configuration, or use another node")
 
 // AddPerson adds a user and returns an invitation link to set the password.
-func (m *Manager) AddPerson(ctx context.Context, name string, role tokens.Role) (NewPerson, error) {
+func (m *Manager) AddPerson(ctx context.Context, name string, role tokens.Role) (NewUser, error) {
 	if m.WebURL() == "" {
-		return NewPerson{}, errNoWebInterface
+		return NewUser{}, errNoWebInterface
 	}
 	user, secret, res, err := m.users.Add(ctx, name, role)
-	return NewPerson{user.Name, user.Role, m.WebURL() + invitePath + secret.Text(), user.Invited, res.Index}, err
+	return NewUser{user.Name, user.Role, m.WebURL() + invitePath + secret.Text(), user.Invited, res.Index}, err
 }
 
 // ResetPerson removes the password of a user and returns a link to set a new one.
-func (m *Manager) ResetPerson(ctx context.Context, name string) (NewPerson, error) {
+func (m *Manager) ResetPerson(ctx context.Context, name string) (NewUser, error) {
 	if m.WebURL() == "" {
-		return NewPerson{}, errNoWebInterface
+		return NewUser{}, errNoWebInterface
 	}
 	user, secret, res, err := m.users.Reset(ctx, name)
-	return NewPerson{user.Name, user.Role, m.WebURL() + invitePath + secret.Text(), user.Invited, res.Index}, err
+	return NewUser{user.Name, user.Role, m.WebURL() + invitePath + secret.Text(), user.Invited, res.Index}, err
 }
 
 // People lists the users.

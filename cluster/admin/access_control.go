@@ -78,7 +78,7 @@ func (s *Server) Key(ctx context.Context, caller operator.Caller, name record.Na
 		return client.Key{}, err
 	}
 	if s.audit != nil {
-		s.audit.Act(operator.WithCaller(ctx, caller), "secret of key "+key.Name.String()+" read", s.appliedIndex(), nil)
+		s.audit.LogAction(operator.WithCaller(ctx, caller), "secret of key "+key.Name.String()+" read", s.appliedIndex(), nil)
 	}
 	return keyWithSecret(key), nil
 }

@@ -36,7 +36,7 @@ const DefaultTimeout = 2 * time.Second
 // Options configures a Server. Only Proposer and Reader are required.
 type Options struct {
 	Proposer  operator.Proposer
-	Reader    func() operator.Reader                         // returns the current view; never blocks
+	Reader    func() operator.Reader                         // returns a snapshot of the store; never blocks
 	Wait      func(ctx context.Context, index uint64) error  // waits until this node has applied index
 	ReadIndex func(ctx context.Context) (uint64, error)      // see cluster.Node.ReadIndex
 	Local     func() monitor.NodeStatus                      // returns the status of this node, except for what the Server adds
@@ -50,9 +50,9 @@ type Options struct {
 	Tokens      *tokens.Store          // API tokens
 	Sessions    *tokens.Signer         // signs web sessions; nil: the web interface is disabled
 	NeedsFactor func(tokens.Role) bool // reports whether users with a role need a second factor; nil: never
-	// Elsewhere maps the groups of a user of the identity provider to a role ("" if none applies),
-	// the groups it is based on, and the lifetime of sessions. It is nil without an identity
-	// provider.
+	// Elsewhere configures single sign-on. It maps the groups of a user of the identity provider to
+	// a role ("" if none applies), the groups it is based on, and the lifetime of sessions. It is
+	// nil without an identity provider.
 	Elsewhere     func(groups []string) (role tokens.Role, basis []string, life time.Duration)
 	Cluster       string                                           // cluster name, shown by authenticator apps
 	Keys          *pki.Keeper                                      // verifies operator certificates at http_loc; nil: these are not accepted
@@ -63,7 +63,7 @@ type Options struct {
 	Puller        Puller                                           // transfers secondary zones; nil: disabled
 	Catalogs      Catalogs                                         // catalog consumer; nil: disabled
 	Aliases       Aliases                                          // resolves ALIAS targets; nil: disabled
-	Arrivals      Arrivals                                         // notifies secondaries; nil: disabled
+	Arrivals      SecondaryTracker                                 // tracks the serials of secondaries; nil: they are not notified
 	Signer        Signer                                           // signs zones; nil: disabled
 	Checks        Checks                                           // health checks of pool addresses; nil: disabled
 	RotateCookies func(ctx context.Context) (record.Result, error) // replaces the secrets of DNS Cookies
@@ -96,7 +96,7 @@ type Server struct {
 	signer        Signer
 	checks        Checks
 	aliases       Aliases
-	secondaries   Arrivals
+	secondaries   SecondaryTracker
 	backup        func(io.Writer) error
 	rotateCookies func(ctx context.Context) (record.Result, error)
 	reload        func() (client.Reloaded, error)
@@ -108,13 +108,13 @@ type Server struct {
 	collector     monitor.Collector
 	observer      tail.Observer
 
-	http    *http.Server
-	mux     *http.ServeMux
-	httpIn  *connListener // connections that use HTTP
-	ctx     context.Context
-	cancel  context.CancelFunc
-	running sync.WaitGroup
-	leaving chan struct{} // holds a value while a request to leave the cluster is being answered
+	http            *http.Server
+	mux             *http.ServeMux
+	httpListener    *connListener // connections that use HTTP
+	ctx             context.Context
+	cancel          context.CancelFunc
+	running         sync.WaitGroup
+	leaveInProgress chan struct{} // holds a value while a request to leave the cluster is being answered
 
 	backingUp sync.Mutex // allows one backup at a time
 
@@ -141,9 +141,9 @@ func New(o Options) (*Server, error) {
 		members: o.Members, access: o.Access, audit: o.Audit, transfers: o.Puller, catalogs: o.Catalogs, signer: o.Signer, checks: o.Checks,
 		aliases: o.Aliases, secondaries: o.Arrivals, backup: o.Backup, rotateCookies: o.RotateCookies, reload: o.Reload,
 		version: o.Version, timeout: o.Timeout, scaleTimeout: o.Patience, log: cmp.Or(o.Log, slog.New(slog.DiscardHandler)),
-		collector: monitor.Collector{Reader: o.Reader, Queries: o.Queries, Traffic: o.Traffic},
-		observer:  tail.Observer{Reader: o.Reader, Tap: o.Tap},
-		httpIn:    newConnListener(), leaving: make(chan struct{}, 1),
+		collector:    monitor.Collector{Reader: o.Reader, Queries: o.Queries, Traffic: o.Traffic},
+		observer:     tail.Observer{Reader: o.Reader, Tap: o.Tap},
+		httpListener: newConnListener(), leaveInProgress: make(chan struct{}, 1),
 		conns: make(map[net.Conn]struct{}), unauthenticatedByHost: make(map[string]int),
 	}
 	if s.timeout <= 0 {
@@ -167,8 +167,8 @@ func (s *Server) ServeLines(ctx context.Context, r io.Reader, w io.Writer) error
 	return s.console.Serve(ctx, console.StdinAuthor, r, w)
 }
 
-// AskedOf counts the queries for a zone that this node answers. See tail.Observer.Count.
-func (s *Server) AskedOf(ctx context.Context, apex record.Name, duration time.Duration) (tail.QueryCounts, error) {
+// CountQueries counts the queries for a zone that this node answers. See tail.Observer.Count.
+func (s *Server) CountQueries(ctx context.Context, apex record.Name, duration time.Duration) (tail.QueryCounts, error) {
 	return s.observer.Count(ctx, apex, duration)
 }
 
@@ -201,7 +201,7 @@ func (s *Server) Close() error {
 	s.closed = true
 	s.mu.Unlock()
 	select { // the client that asked the node to leave gets its response first
-	case s.leaving <- struct{}{}:
+	case s.leaveInProgress <- struct{}{}:
 	case <-time.After(leaveResponseTimeout):
 	}
 	s.mu.Lock()

@@ -12,8 +12,9 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// doAnySize is like Do, but uses DoWhole if the change needs too many signatures.
-func (s *Server) doAnySize(ctx context.Context, caller operator.Caller, c record.Change) (record.Result, error) {
+// doOrLoad is like Do, but loads the resulting zone (DoWhole) if the change needs too many
+// signatures.
+func (s *Server) doOrLoad(ctx context.Context, caller operator.Caller, c record.Change) (record.Result, error) {
 	res, err := s.Do(ctx, caller, c)
 	if err != nil || res.Cause != record.CauseSignatures {
 		return res, err
@@ -91,24 +92,24 @@ func (s *Server) applyAsLoad(ctx context.Context, caller operator.Caller, c reco
 		}
 	}
 	pre := append(c.Pre[:len(c.Pre):len(c.Pre)], record.Precondition{Kind: record.PreSerialIs, Owner: apex, Serial: zone.Serial})
-	load := draft.Load{Flags: record.OpLenient, By: c.By, Pre: pre, ID: c.ID, Steps: true, More: noteOps(view, apex, c.Ops)}
+	load := draft.Load{Flags: record.OpLenient, By: c.By, Pre: pre, ID: c.ID, Steps: true, More: annotationOps(view, apex, c.Ops)}
 	return load.Run(ctx, s.As(caller), content)
 }
 
-// noteOps returns the ops to apply after a load, which does not change comments and disabled
+// annotationOps returns the ops to apply after a load, which does not change comments and disabled
 // records. For each affected name, these are all ops in order, since they leave the loaded data
 // unchanged when applied again. Markers and the confirmation of a change are always included.
-func noteOps(view operator.Reader, apex record.Name, ops []record.Op) (out []record.Op) {
-	noted := make(map[record.Name]bool)
+func annotationOps(view operator.Reader, apex record.Name, ops []record.Op) (out []record.Op) {
+	annotated := make(map[record.Name]bool)
 	for _, op := range ops {
 		if op.Kind == record.OpNote || op.Flags&record.OpNoted != 0 {
 			if note := view.NoteOf(apex, op.Owner, op.Type); op.Kind == record.OpNote || !note.Empty() {
-				noted[op.Owner.Lower()] = true
+				annotated[op.Owner.Lower()] = true
 			}
 		}
 	}
 	for _, op := range ops {
-		if op.Kind.Marker() || history.EndsTrial(&op) || noted[op.Owner.Lower()] && op.Kind != record.OpZoneReturn {
+		if op.Kind.Marker() || history.EndsTrial(&op) || annotated[op.Owner.Lower()] && op.Kind != record.OpZoneReturn {
 			out = append(out, op)
 		}
 	}

@@ -18,9 +18,9 @@ import (
 	"github.com/eider-dns/eider/cluster/tokens"
 )
 
-// Asking returns the caller of a request at the admin socket or operator_loc. err is set if its
-// credentials are no longer valid. For other requests, known is false.
-func (s *Server) Asking(r *http.Request) (caller operator.Caller, known bool, err error) {
+// RequestCaller returns the caller of a request at the admin socket or operator_loc. err is set if
+// its credentials are no longer valid. For other requests, known is false.
+func (s *Server) RequestCaller(r *http.Request) (caller operator.Caller, known bool, err error) {
 	if caller, known = operator.LookupCaller(r.Context()); known {
 		err = s.recheckRequest(r)
 	}
@@ -83,9 +83,9 @@ func reject(w http.ResponseWriter, status int, err error) {
 	writeError(w, status, err)
 }
 
-// MayScrape reports why a request outside operator_loc may not read metrics. Operator certificates
-// and tokens of all roles except "rules" are sufficient.
-func (s *Server) MayScrape(r *http.Request) error {
+// AuthorizeMetrics returns an error if a request outside operator_loc may not read metrics.
+// Operator certificates and tokens of all roles except "rules" are sufficient.
+func (s *Server) AuthorizeMetrics(r *http.Request) error {
 	if r.TLS != nil && len(r.TLS.PeerCertificates) > 0 {
 		_, err := s.Operator(r.TLS, r.RemoteAddr)
 		return err

@@ -118,8 +118,8 @@ func (s *Server) retainSigningSettings(changes ...record.Change) {
 	}
 }
 
-// waitForLevel waits until the current view satisfies l.
-func (s *Server) waitForLevel(ctx context.Context, l client.Level) error {
+// waitForConsistency waits until the current view satisfies l.
+func (s *Server) waitForConsistency(ctx context.Context, l client.Level) error {
 	if l.Consistency == client.Local {
 		return nil
 	}

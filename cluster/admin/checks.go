@@ -18,6 +18,7 @@ import (
 // Checks provides the health of pool addresses, as *checks.Checker does.
 type Checks interface {
 	Addresses(ctx context.Context) []checks.Address
+	// Changes returns the changes that apply an override.
 	Changes(w checks.Override, by string) ([]record.Change, error)
 	Paused() (since time.Time, paused bool)
 }
@@ -32,10 +33,10 @@ func (s *Server) CheckedAddresses(ctx context.Context) ([]checks.Address, error)
 	return s.checks.Addresses(ctx), nil
 }
 
-// SayOfAddress overrides the state of a pool address, regardless of health checks. The result
+// OverrideAddress overrides the state of a pool address, regardless of health checks. The result
 // contains all changed zones. Its reason lists the names whose responses still contain a drained
 // address.
-func (s *Server) SayOfAddress(ctx context.Context, caller operator.Caller, override checks.Override) (total record.Result, err error) {
+func (s *Server) OverrideAddress(ctx context.Context, caller operator.Caller, override checks.Override) (total record.Result, err error) {
 	if s.checks == nil {
 		return total, errNoChecks
 	}

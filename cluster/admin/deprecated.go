@@ -6,6 +6,7 @@ import (
 	"io"
 	"iter"
 	"log/slog"
+	"net/http"
 	"net/netip"
 	"net/url"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/audit"
+	"github.com/eider-dns/eider/cluster/checks"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/console"
 	"github.com/eider-dns/eider/cluster/diagnose"
@@ -24,6 +26,7 @@ import (
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
@@ -57,9 +60,9 @@ func CommentsOf(view Reader, apex record.Name) func(set *record.RRset) []string 
 	return operator.CommentsOf(view, apex)
 }
 
-// Deprecated: Use operator.MayPropose.
+// Deprecated: Use operator.CheckGuardPermission.
 func MayPropose(ctx context.Context, changes []record.Change) error {
-	return operator.MayPropose(ctx, changes)
+	return operator.CheckGuardPermission(ctx, changes)
 }
 
 // Deprecated: Use operator.ZonesAfter.
@@ -84,7 +87,7 @@ func SetAt(view Reader, owner record.Name, t record.Type) (record.RRset, record.
 // Deprecated: Use package accounts.
 type (
 	FactorProof = accounts.FactorProof
-	NewPerson   = accounts.NewPerson
+	NewPerson   = accounts.NewUser
 	NewToken    = accounts.NewToken
 	SignIn      = accounts.SignIn
 	SignedIn    = accounts.SignedIn
@@ -107,13 +110,13 @@ func RuleText(r *access.Rule) string { return audit.RuleText(r) }
 
 // Deprecated: Use package client.
 type (
-	ChangeDone   = client.ChangeDone
+	ChangeDone   = client.ChangeResult
 	Changed      = client.Changed
 	Client       = client.Client
 	Consistency  = client.Consistency
 	DSSeen       = client.DSSeen
 	DigestInfo   = client.DigestInfo
-	Done         = client.Done
+	Done         = client.MemberResult
 	Filter       = client.Filter
 	Key          = client.Key
 	KeyChange    = client.KeyChange
@@ -134,12 +137,12 @@ const (
 	BackupType   = client.BackupType
 	Linearizable = client.Linearizable
 	Local        = client.Local
-	MemberActs   = client.MemberActs
+	MemberActs   = client.MemberOpsSummary
 	Session      = client.Session
 )
 
-// Deprecated: Use client.MemberQuery.
-var MemberQuery = client.MemberQuery
+// Deprecated: Use client.MemberParameters.
+var MemberQuery = client.MemberParameters
 
 // Deprecated: Use client.New.
 func NewClient(addr string) *Client { return client.New(addr) }
@@ -192,8 +195,8 @@ func Explain(view Reader, name record.Name, from netip.Addr, types []record.Type
 	return diagnose.Explain(view, name, from, types)
 }
 
-// Deprecated: Use diagnose.Reverse.
-func Reverse(prefix netip.Prefix) string { return diagnose.Reverse(prefix) }
+// Deprecated: Use diagnose.ReverseName.
+func Reverse(prefix netip.Prefix) string { return diagnose.ReverseName(prefix) }
 
 // Deprecated: Use diagnose.DelegationProblems.
 func Lacks(view Reader, zone record.Zone) []string { return diagnose.DelegationProblems(view, zone) }
@@ -251,7 +254,7 @@ type (
 	Tail        = tail.Filter
 	TailQuery   = tail.Query
 	TailSummary = tail.Summary
-	TopOne      = tail.TopOne
+	TopOne      = tail.TopEntry
 	Asked       = tail.QueryCounts
 )
 
@@ -538,4 +541,79 @@ func (s *Server) Try(view Reader, caller Caller, c record.Change) (record.Result
 type PoolReader interface {
 	MakersOf(zone record.Zone) iter.Seq[store.AddressSource]
 	Answered(p *record.Pool) []netip.Addr
+}
+
+// Deprecated: Use Mount.
+func (s *Server) Beside(path string, h http.Handler) { s.Mount(path, h) }
+
+// Deprecated: Use RequestCaller.
+func (s *Server) Asking(r *http.Request) (caller operator.Caller, known bool, err error) {
+	return s.RequestCaller(r)
+}
+
+// Deprecated: Use CountQueries.
+func (s *Server) AskedOf(ctx context.Context, apex record.Name, duration time.Duration) (tail.QueryCounts, error) {
+	return s.CountQueries(ctx, apex, duration)
+}
+
+// Deprecated: Use AuthorizeMetrics.
+func (s *Server) MayScrape(r *http.Request) error { return s.AuthorizeMetrics(r) }
+
+// Deprecated: Use OverrideAddress.
+func (s *Server) SayOfAddress(ctx context.Context, caller operator.Caller, override checks.Override) (total record.Result, err error) {
+	return s.OverrideAddress(ctx, caller, override)
+}
+
+// Deprecated: Use ZonePropagation.
+type ZoneWhere = ZonePropagation
+
+// Deprecated: Use NodeZoneStatus.
+type NodePlace = NodeZoneStatus
+
+// Deprecated: Use SecondaryZoneStatus.
+type SecondaryPlace = SecondaryZoneStatus
+
+// Deprecated: Use Propagation.
+func (s *Server) WhereIs(ctx context.Context, view operator.Reader, z record.Zone) (out ZonePropagation, err error) {
+	return s.Propagation(ctx, view, z)
+}
+
+// Deprecated: Use WaitForSecondaries.
+func (s *Server) Arrived(ctx context.Context, zones []record.ZoneSerial) ([]notify.Place, error) {
+	return s.WaitForSecondaries(ctx, zones)
+}
+
+// Deprecated: Use LaggingSecondaries.
+func (s *Server) BehindAt(ctx context.Context, after string, limit int) (notify.List, error) {
+	return s.LaggingSecondaries(ctx, after, limit)
+}
+
+// Deprecated: Use SecondaryTracker.
+type Arrivals = SecondaryTracker
+
+// Deprecated: Use ConfirmDS.
+func (s *Server) SawDS(ctx context.Context, caller operator.Caller, apex record.Name, parent client.DSSeen) error {
+	return s.ConfirmDS(ctx, caller, apex, parent)
+}
+
+// Deprecated: Use SigningActions.
+type SigningNeeds = SigningActions
+
+// Deprecated: Use SigningActions.
+func (s *Server) SigningNeeds() SigningActions { return s.SigningActions() }
+
+// Deprecated: Use ZoneActions.
+type ZoneNeeds = ZoneActions
+
+// Deprecated: Use SigningStatus.
+func (s *Server) Signing(apex record.Name) (z SignedZone, err error) {
+	return s.SigningStatus(apex)
+}
+
+// Deprecated: Use Differences.
+func (p *Preview) Different() []history.ChangeEntry { return p.Differences() }
+
+// Deprecated: Use RevertExpiredTrials.
+func (s *Server) EndTrials(ctx context.Context, now time.Time) (undone []string, err error) {
+	return s.RevertExpiredTrials(ctx, now)
 }

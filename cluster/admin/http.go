@@ -18,24 +18,25 @@ import (
 )
 
 const (
-	maxHeader     = 16 << 10         // bytes
-	headerTimeout = 10 * time.Second // for the whole header
-	bodyTimeout   = 30 * time.Second // for the request body
+	maxHeaderBytes = 16 << 10         // bytes
+	headerTimeout  = 10 * time.Second // for the whole header
+	bodyTimeout    = 30 * time.Second // for the request body
 
-	linesType = "application/x-ndjson"
+	jsonLinesType = "application/x-ndjson" // Content-Type of one JSON value per line
 )
 
+// httpServer returns the HTTP server for the admin socket and operator_loc.
 func (s *Server) httpServer() *http.Server {
 	s.mux = http.NewServeMux()
 	for _, r := range client.Routes() {
 		s.mux.HandleFunc(r.Pattern(), s.routeHandler(r))
 	}
-	s.mux.Handle("GET "+ProfilePath, profiles())
+	s.mux.Handle("GET "+ProfilePath, profileHandler())
 	return &http.Server{
 		Handler:           httppanic.Recover(s.log, s.admitRequest(s.mux)),
 		ReadHeaderTimeout: headerTimeout,
 		IdleTimeout:       client.IdleTimeout,
-		MaxHeaderBytes:    maxHeader,
+		MaxHeaderBytes:    maxHeaderBytes,
 		ConnContext:       connContext,
 		ErrorLog:          log.New(io.Discard, "", 0),
 	}
@@ -115,9 +116,10 @@ func writeJSON(w http.ResponseWriter, code int, v any) {
 	_, _ = w.Write(append(b, '\n')) // errors mean that the client has disconnected
 }
 
-// Beside serves another handler below a path, which must end in a slash. Callers with the role
-// "read" may only send GET and HEAD requests. The handler can restrict access further by Asking.
-func (s *Server) Beside(path string, h http.Handler) {
+// Mount serves another handler below a path, which must end in a slash. Callers with the role
+// "read" may only send GET and HEAD requests. The handler can get the caller from RequestCaller to
+// restrict access further.
+func (s *Server) Mount(path string, h http.Handler) {
 	s.mux.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) {
 		if conn, remote := r.Context().Value(connKey{}).(*adminConn); remote {
 			if secured, ok := conn.Conn.(*tls.Conn); ok { // net/http does not detect TLS inside adminConn
@@ -130,21 +132,21 @@ func (s *Server) Beside(path string, h http.Handler) {
 	})
 }
 
-// streamBuffer is the size in bytes of the buffer for long responses.
-const streamBuffer = 32 << 10
+// streamBufferSize is the size in bytes of the buffer for long responses.
+const streamBufferSize = 32 << 10
 
-// flushWriter applies writeTimeout to each write instead of the whole response.
-type flushWriter struct {
+// deadlineWriter applies writeTimeout to each write instead of the whole response.
+type deadlineWriter struct {
 	w       io.Writer
 	control *http.ResponseController
 	written bool // Write was called
 }
 
-func (f *flushWriter) Write(p []byte) (int, error) {
+func (f *deadlineWriter) Write(p []byte) (int, error) {
 	f.written = true
 	setDeadline(f.control.SetWriteDeadline, writeTimeout)
 	return f.w.Write(p)
 }
 
-// maxAccessBody is the maximum size in bytes of a key, access rule or token in a request.
-const maxAccessBody = 16 << 10
+// maxAccessBodySize is the maximum size in bytes of a key, access rule or token in a request.
+const maxAccessBodySize = 16 << 10

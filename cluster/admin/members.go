@@ -46,15 +46,15 @@ func (s *Server) Members(ctx context.Context) (MemberList, error) {
 
 // ActOnMembers runs a membership operation as a caller: join, remove, promote, demote, cleanup,
 // upgrade, transfer, leave or recover. MemberQuery describes the parameters.
-func (s *Server) ActOnMembers(ctx context.Context, caller operator.Caller, act string, q url.Values) (result client.Done, err error) {
+func (s *Server) ActOnMembers(ctx context.Context, caller operator.Caller, operation string, q url.Values) (result client.MemberResult, err error) {
 	if s.members == nil {
 		return result, errNoMembers
 	}
 	ctx = operator.WithCaller(ctx, caller)
 	id := q.Get("id")
-	if act == "leave" || act == "remove" {
+	if operation == "leave" || operation == "remove" {
 		status, leaving := s.Cluster(ctx), id
-		if act == "leave" {
+		if operation == "leave" {
 			leaving = status.Asked
 		}
 		formerHosts := status.HostsOf(leaving)
@@ -67,7 +67,7 @@ func (s *Server) ActOnMembers(ctx context.Context, caller operator.Caller, act s
 			}
 		}()
 	}
-	switch act {
+	switch operation {
 	case "leave":
 		result.Index, err = s.members.Leave(ctx)
 	case "recover":
@@ -75,7 +75,7 @@ func (s *Server) ActOnMembers(ctx context.Context, caller operator.Caller, act s
 	case "transfer":
 		err = s.members.TransferLeadership(ctx, id)
 	case "join", "remove", "promote", "demote", "cleanup", "upgrade":
-		op := cluster.MemberOp{Kind: cluster.MemberKind(act), ID: id, By: q.Get("replaces"), Vote: q.Get("vote") != "no"}
+		op := cluster.MemberOp{Kind: cluster.MemberKind(operation), ID: id, By: q.Get("replaces"), Vote: q.Get("vote") != "no"}
 		if text := q.Get("after"); text != "" {
 			if op.For, err = time.ParseDuration(text); err != nil {
 				return result, &StatusError{http.StatusBadRequest, fmt.Sprintf("after: invalid duration %q; for example \"24h\"", operator.Truncate(text))}
@@ -83,7 +83,7 @@ func (s *Server) ActOnMembers(ctx context.Context, caller operator.Caller, act s
 		}
 		result.Index, err = s.members.ChangeMembers(ctx, op)
 	default:
-		return result, &StatusError{http.StatusNotFound, fmt.Sprintf("unknown membership operation %q", operator.Truncate(act))}
+		return result, &StatusError{http.StatusNotFound, fmt.Sprintf("unknown membership operation %q", operator.Truncate(operation))}
 	}
 	return result, err
 }

@@ -21,7 +21,7 @@ func TestSchemasKeepTheirNames(t *testing.T) {
 			Schemas map[string]struct{ Properties map[string]any }
 		}
 	}
-	if err := json.Unmarshal(route.Describe(route.About{Failure: apiError{}}, client.Routes()), &doc); err != nil {
+	if err := json.Unmarshal(route.OpenAPI(route.DocumentInfo{Failure: apiError{}}, client.Routes()), &doc); err != nil {
 		t.Fatal(err)
 	}
 	for line := range strings.Lines(releasedSchemas) {

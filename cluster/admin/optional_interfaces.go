@@ -23,25 +23,25 @@ type (
 		LastDiff(z record.Zone) (store.JournalEntry, bool)
 	}
 	poolDetails interface {
-		KeptBy(address netip.Addr) (names []string)
+		KeptBy(address netip.Addr) (names []string) // names that still get a drained address
 		Outdated(most int) (first []checks.Outdated, all int)
 	}
-	overruler interface {
-		Overrule(ctx context.Context, apex record.Name) error
+	guardOverrider interface {
+		Overrule(ctx context.Context, apex record.Name) error // transfers a zone, ignoring its guard
 	}
-	waitingLister interface {
-		Waiting(limit int) (zones []record.Name, more bool)
+	signingActionLister interface {
+		Waiting(limit int) (zones []record.Name, more bool) // zones that need an action by an operator
 	}
 )
 
 // The implementations have these methods. Otherwise, renaming one of them would disable a function
 // without an error.
 var (
-	_ AddressReader     = (*store.View)(nil)
-	_ previewer         = (*store.View)(nil)
-	_ journalReader     = (*store.View)(nil)
-	_ zoneSummaryReader = (*store.View)(nil)
-	_ poolDetails       = (*checks.Checker)(nil)
-	_ overruler         = (*secondary.Puller)(nil)
-	_ waitingLister     = (*signer.Signer)(nil)
+	_ AddressReader       = (*store.View)(nil)
+	_ previewer           = (*store.View)(nil)
+	_ journalReader       = (*store.View)(nil)
+	_ zoneSummaryReader   = (*store.View)(nil)
+	_ poolDetails         = (*checks.Checker)(nil)
+	_ guardOverrider      = (*secondary.Puller)(nil)
+	_ signingActionLister = (*signer.Signer)(nil)
 )

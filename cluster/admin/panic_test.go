@@ -15,7 +15,7 @@ import (
 func TestSocketLogsPanics(t *testing.T) {
 	var log bytes.Buffer
 	s := newServer(t, newFakeCluster(), func(o *Options) { o.Log = slog.New(slog.NewTextHandler(&log, nil)) })
-	s.Beside("/eider/", http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic("out of range") }))
+	s.Mount("/eider/", http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic("out of range") }))
 	path := socketPath(t)
 	if _, err := s.Listen(path); err != nil {
 		t.Fatal(err)

@@ -31,10 +31,10 @@ func (s *Server) PreviewChange(view operator.Reader, caller operator.Caller, c r
 	}
 	operator.SetAuthor(operator.WithCaller(s.ctx, caller), &c)
 	s.retainSigningSettings(c)
-	if err := operator.MayPropose(operator.WithCaller(s.ctx, caller), []record.Change{c}); err != nil {
+	if err := operator.CheckGuardPermission(operator.WithCaller(s.ctx, caller), []record.Change{c}); err != nil {
 		return record.Result{}, nil, err
 	}
-	if err := checkLevel(view, &c); err != nil {
+	if err := checkFeatureLevel(view, &c); err != nil {
 		return record.Result{}, nil, err
 	}
 	now := time.Now().UnixNano()
@@ -43,11 +43,11 @@ func (s *Server) PreviewChange(view operator.Reader, caller operator.Caller, c r
 		return record.Result{}, nil, previewError(err)
 	}
 	if preview.Result.Status == record.OK {
-		following, err := v.Preview(now)
+		sequence, err := v.Preview(now)
 		if err != nil {
 			return record.Result{}, nil, previewError(err)
 		}
-		res, refused, err := s.previewSigning(following, c)
+		res, refused, err := s.previewSigning(sequence, c)
 		if refused && res.Cause == record.CauseSignatures && canApplyAsLoad(&c, preview.Result) {
 			refused = false // DoWhole can apply it
 		}
@@ -73,24 +73,24 @@ func (s *Server) Preview(view operator.Reader, caller operator.Caller) (*Preview
 	if !ok {
 		return nil, errNoPreview
 	}
-	r, err := v.Preview(time.Now().UnixNano())
+	preview, err := v.Preview(time.Now().UnixNano())
 	if err != nil {
 		return nil, previewError(err)
 	}
-	return &Preview{r, s, view, operator.WithCaller(s.ctx, caller)}, nil
+	return &Preview{preview, s, view, operator.WithCaller(s.ctx, caller)}, nil
 }
 
 // Propose evaluates changes in order, including checks of the signer.
-func (r *Preview) Propose(ctx context.Context, changes []record.Change) (out []record.Result, err error) {
+func (p *Preview) Propose(ctx context.Context, changes []record.Change) (out []record.Result, err error) {
 	for i := range changes {
-		operator.SetAuthor(r.ctx, &changes[i])
-		if err := operator.MayPropose(r.ctx, changes[i:i+1]); err != nil {
+		operator.SetAuthor(p.ctx, &changes[i])
+		if err := operator.CheckGuardPermission(p.ctx, changes[i:i+1]); err != nil {
 			return out, err
 		}
-		if err := checkLevel(r.view, &changes[i]); err != nil {
+		if err := checkFeatureLevel(p.view, &changes[i]); err != nil {
 			return out, err
 		}
-		res, refused, err := r.server.previewSigning(r.Preview, changes[i])
+		res, refused, err := p.server.previewSigning(p.Preview, changes[i])
 		if err != nil {
 			return out, err
 		}
@@ -98,7 +98,7 @@ func (r *Preview) Propose(ctx context.Context, changes []record.Change) (out []r
 			out = append(out, res)
 			continue
 		}
-		results, err := r.Preview.Propose(ctx, changes[i:i+1])
+		results, err := p.Preview.Propose(ctx, changes[i:i+1])
 		if out = append(out, results...); err != nil {
 			return out, err
 		}
@@ -108,11 +108,11 @@ func (r *Preview) Propose(ctx context.Context, changes []record.Change) (out []r
 
 // previewSigning reports whether the signer would refuse a change after the preceding ones, and the
 // result. Loads are signed in steps and not checked.
-func (s *Server) previewSigning(r *store.Preview, c record.Change) (res record.Result, refused bool, err error) {
+func (s *Server) previewSigning(preview *store.Preview, c record.Change) (res record.Result, refused bool, err error) {
 	if s.signer == nil || isLoadStep(&c) {
 		return res, false, nil
 	}
-	entry, err := r.PreviewEntry(c)
+	entry, err := preview.PreviewEntry(c)
 	if err != nil {
 		return res, false, err
 	}
@@ -133,9 +133,9 @@ func isLoadStep(c *record.Change) bool {
 	return false
 }
 
-// Different returns the differences that all changes so far would cause.
-func (r *Preview) Different() []history.ChangeEntry {
-	return history.PreviewEntries(r.view, r.Preview.Different())
+// Differences returns the differences that all changes so far would cause.
+func (p *Preview) Differences() []history.ChangeEntry {
+	return history.PreviewEntries(p.view, p.Preview.Different())
 }
 
 func previewError(err error) error {
@@ -145,9 +145,9 @@ func previewError(err error) error {
 	return err
 }
 
-// checkLevel returns an error if the change requires a higher feature level than the cluster has.
-// If only the author requires it, it removes the author, as proposing the change does.
-func checkLevel(v operator.Reader, c *record.Change) error {
+// checkFeatureLevel returns an error if the change requires a higher feature level than the cluster
+// has. If only the author requires it, it removes the author, as proposing the change does.
+func checkFeatureLevel(v operator.Reader, c *record.Change) error {
 	level := operator.FeatureLevel(v)
 	if level >= cluster.FeatureLevel {
 		return nil

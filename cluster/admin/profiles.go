@@ -13,13 +13,13 @@ import (
 const (
 	// ProfilePath is the prefix of the routes that serve profiles of the running process.
 	ProfilePath = "/debug/pprof/"
-	// maxProfile is the maximum time to record and send a profile.
-	maxProfile = 10 * time.Minute
+	// maxProfileTime is the maximum time to record and send a profile.
+	maxProfileTime = 10 * time.Minute
 )
 
-// profiles returns a handler for the profiles of net/http/pprof. They expose the memory of the
-// process and therefore require the role admin.
-func profiles() http.Handler {
+// profileHandler returns a handler for the profiles of net/http/pprof. They expose the memory of
+// the process and therefore require the role admin.
+func profileHandler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc(ProfilePath, pprof.Index)
 	mux.HandleFunc(ProfilePath+"cmdline", pprof.Cmdline)
@@ -31,7 +31,7 @@ func profiles() http.Handler {
 			writeError(w, http.StatusForbidden, errors.New("profiles require the role admin"))
 			return
 		}
-		setDeadline(http.NewResponseController(w).SetWriteDeadline, maxProfile)
+		setDeadline(http.NewResponseController(w).SetWriteDeadline, maxProfileTime)
 		mux.ServeHTTP(w, r)
 	})
 }

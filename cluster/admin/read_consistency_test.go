@@ -33,7 +33,7 @@ func TestReadLevels(t *testing.T) {
 		}
 	})
 	read := func(l client.Level) error {
-		_, err := c.At(l).Zones(t.Context(), func(client.ZoneInfo) error { return nil })
+		_, err := c.WithLevel(l).Zones(t.Context(), func(client.ZoneInfo) error { return nil })
 		return err
 	}
 	if err := read(client.Level{}); err != nil || waited != 0 || confirmed != 0 {

@@ -18,8 +18,8 @@ const (
 	handshakeTimeout          = 5 * time.Second
 	maxUnauthenticated        = 32 // connections without a certificate or valid token
 	maxUnauthenticatedPerHost = 8  // the same, per address
-	// maxRemote reserves part of maxConns for the admin socket.
-	maxRemote = maxConns / 2
+	// maxRemoteConns reserves part of maxConns for the admin socket.
+	maxRemoteConns = maxConns / 2
 )
 
 // ListenRemote serves operators on other hosts at a host:port until Close. It requires TLS 1.3 and
@@ -73,27 +73,27 @@ func (s *Server) markAuthenticated(c *adminConn) {
 }
 
 func (s *Server) markAuthenticatedLocked(c *adminConn) {
-	if c.host == "" {
+	if c.unauthenticatedHost == "" {
 		return
 	}
 	s.unauthenticated--
-	if s.unauthenticatedByHost[c.host]--; s.unauthenticatedByHost[c.host] == 0 {
-		delete(s.unauthenticatedByHost, c.host)
+	if s.unauthenticatedByHost[c.unauthenticatedHost]--; s.unauthenticatedByHost[c.unauthenticatedHost] == 0 {
+		delete(s.unauthenticatedByHost, c.unauthenticatedHost)
 	}
-	c.host = ""
+	c.unauthenticatedHost = ""
 }
 
 // reserveRemote counts a new remote connection, unless a limit is reached. The caller must hold
 // s.mu.
 func (s *Server) reserveRemote(c *adminConn) bool {
 	host, _, err := net.SplitHostPort(c.raw.RemoteAddr().String())
-	if err != nil || s.remoteConns >= maxRemote || s.unauthenticated >= maxUnauthenticated || s.unauthenticatedByHost[host] >= maxUnauthenticatedPerHost {
+	if err != nil || s.remoteConns >= maxRemoteConns || s.unauthenticated >= maxUnauthenticated || s.unauthenticatedByHost[host] >= maxUnauthenticatedPerHost {
 		return false
 	}
 	s.remoteConns++
 	s.unauthenticated++
 	s.unauthenticatedByHost[host]++
-	c.host = host
+	c.unauthenticatedHost = host
 	return true
 }
 

@@ -168,7 +168,7 @@ func TestRemoteRoles(t *testing.T) {
 			if (readErr == nil) != tt.readErr || (changeErr == nil && len(results) == 1) != tt.changeErr || (secretErr == nil) != tt.secretErr {
 				t.Errorf("look %v, change %v, secret %v", readErr, changeErr, secretErr)
 			}
-			conn, err := c.Lines(t.Context())
+			conn, err := c.DialLines(t.Context())
 			if err == nil {
 				defer conn.Close()
 				conn.SetDeadline(time.Now().Add(testTimeout))
@@ -311,7 +311,7 @@ func TestRemoteLimitsUnauthenticatedConnections(t *testing.T) {
 	clients := make([]*client.Client, 2*maxUnauthenticatedPerHost) // authenticated connections are not limited
 	for i := range clients {
 		clients[i] = r.client("alice", "")
-		conn, err := clients[i].Lines(t.Context())
+		conn, err := clients[i].DialLines(t.Context())
 		if err != nil {
 			t.Fatalf("connection %d: %v", i, err)
 		}
@@ -330,7 +330,7 @@ func TestRemoteRechecksOpenConnections(t *testing.T) {
 	token := r.token("ci", tokens.Admin)
 	open := func(c *client.Client) (net.Conn, *bufio.Reader) {
 		t.Helper()
-		conn, err := c.Lines(t.Context())
+		conn, err := c.DialLines(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -354,7 +354,7 @@ func TestRemoteRechecksOpenConnections(t *testing.T) {
 		t.Fatal(err)
 	}
 	webRequest := &http.Request{TLS: &tls.ConnectionState{PeerCertificates: []*x509.Certificate{pair.Leaf}}} // a connection to http_loc
-	if caller, err := r.server.Operator(webRequest.TLS, ""); err != nil || caller.Who != "operator alice" || r.server.MayScrape(webRequest) != nil {
+	if caller, err := r.server.Operator(webRequest.TLS, ""); err != nil || caller.Who != "operator alice" || r.server.AuthorizeMetrics(webRequest) != nil {
 		t.Errorf("at http_loc: %v, %v", caller, err)
 	}
 	if _, err := r.tokens.Remove(t.Context(), "ci"); err != nil {
@@ -385,7 +385,7 @@ func TestRemoteRechecksOpenConnections(t *testing.T) {
 	if _, err := alice.Status(t.Context()); err == nil || !strings.Contains(err.Error(), "invalid certificate") {
 		t.Errorf("a request on the open connection: %v", err)
 	}
-	if caller, err := r.server.Operator(webRequest.TLS, ""); err == nil || r.server.MayScrape(webRequest) == nil {
+	if caller, err := r.server.Operator(webRequest.TLS, ""); err == nil || r.server.AuthorizeMetrics(webRequest) == nil {
 		t.Errorf("still accepted at http_loc: %v", caller)
 	}
 }
@@ -413,14 +413,14 @@ func TestRemoteAdditionalHandler(t *testing.T) {
 	r := startRemoteServer(t)
 	r.issue(r.ca, pki.Name{Cluster: "eider", Role: pki.RoleOperator, ID: "alice"})
 	recheckErr := make(chan error, 1)
-	r.server.Beside("/more/", http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
-		caller, known, err := r.server.Asking(req)
+	r.server.Mount("/more/", http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		caller, known, err := r.server.RequestCaller(req)
 		fmt.Fprint(w, caller.Who, " ", caller.Role, " ", known, " ", err, " ", req.TLS != nil)
 		if req.URL.Path == "/more/later" {
 			if _, err := r.tokens.Remove(req.Context(), "ci"); err != nil {
 				t.Error(err)
 			}
-			_, _, err := r.server.Asking(req)
+			_, _, err := r.server.RequestCaller(req)
 			recheckErr <- err
 		}
 	}))

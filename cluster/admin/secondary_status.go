@@ -11,27 +11,32 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Arrivals reports which secondaries have received the changes of zones, as *notify.Sender does.
-type Arrivals interface {
+// SecondaryTracker reports which secondaries have received the changes of zones, as *notify.Sender
+// does. A notify.Place is the state of one zone on one secondary.
+type SecondaryTracker interface {
+	// Where queries all secondaries of a zone for their serial.
 	Where(ctx context.Context, apex record.Name) ([]notify.Place, error)
+	// Behind lists the zones for which secondaries lag behind.
 	Behind(ctx context.Context, after string, limit int) (notify.List, error)
+	// Tally returns a summary for the status of the leader.
 	Tally() notify.Tally
+	// Arrived waits until all secondaries have the serials, and returns those that do not.
 	Arrived(ctx context.Context, zones []record.ZoneSerial) (lacking []notify.Place, err error)
 }
 
 var errNoNotify = errors.New("this node does not notify secondaries")
 
-// ZoneWhere lists the nodes and secondaries of a zone with their serials.
-type ZoneWhere struct {
-	Zone        string           `json:"zone"`
-	Serial      uint32           `json:"serial"`           // on this node
-	Changed     time.Time        `json:"changed,omitzero"` // time of the last change; zero if the journal does not contain it
-	Nodes       []NodePlace      `json:"nodes"`
-	Secondaries []SecondaryPlace `json:"secondaries"`
+// ZonePropagation lists the nodes and secondaries of a zone with their serials.
+type ZonePropagation struct {
+	Zone        string                `json:"zone"`
+	Serial      uint32                `json:"serial"`           // on this node
+	Changed     time.Time             `json:"changed,omitzero"` // time of the last change; zero if the journal does not contain it
+	Nodes       []NodeZoneStatus      `json:"nodes"`
+	Secondaries []SecondaryZoneStatus `json:"secondaries"`
 }
 
-// NodePlace is the state of a zone on a cluster node.
-type NodePlace struct {
+// NodeZoneStatus is the state of a zone on a cluster node.
+type NodeZoneStatus struct {
 	Node    string    `json:"node"`
 	Has     bool      `json:"has"` // the node has the current version
 	Serial  *uint32   `json:"serial,omitempty"`
@@ -40,8 +45,8 @@ type NodePlace struct {
 	Why     string    `json:"why,omitempty"` // reason why Has is false
 }
 
-// SecondaryPlace is the state of a zone on a secondary.
-type SecondaryPlace struct {
+// SecondaryZoneStatus is the state of a zone on a secondary.
+type SecondaryZoneStatus struct {
 	notify.Place
 	Changes int `json:"changes,omitempty"` // number of missing changes; 0 if none, or if the journal does not contain its serial
 }
@@ -59,19 +64,19 @@ func recentChanges(view operator.Reader, apex record.Name) (out []zoneChange) {
 	if !ok {
 		return nil
 	}
-	for k := range v.Recent(apex) {
-		out = append(out, zoneChange{k.Index, k.To, time.Unix(0, k.Time).UTC()})
+	for entry := range v.Recent(apex) {
+		out = append(out, zoneChange{entry.Index, entry.To, time.Unix(0, entry.Time).UTC()})
 	}
 	return out
 }
 
-// WhereIs returns the state of a zone on all nodes, based on their applied index, and on all
+// Propagation returns the state of a zone on all nodes, based on their applied index, and on all
 // secondaries, which it queries for the SOA record.
-func (s *Server) WhereIs(ctx context.Context, view operator.Reader, z record.Zone) (out ZoneWhere, err error) {
+func (s *Server) Propagation(ctx context.Context, view operator.Reader, z record.Zone) (out ZonePropagation, err error) {
 	if s.secondaries == nil {
 		return out, errNoNotify
 	}
-	out = ZoneWhere{Zone: z.Apex.String(), Serial: z.Serial, Nodes: []NodePlace{}, Secondaries: []SecondaryPlace{}}
+	out = ZonePropagation{Zone: z.Apex.String(), Serial: z.Serial, Nodes: []NodeZoneStatus{}, Secondaries: []SecondaryZoneStatus{}}
 	changes := recentChanges(view, z.Apex)
 	if len(changes) > 0 {
 		out.Changed = changes[0].time
@@ -89,8 +94,8 @@ func (s *Server) WhereIs(ctx context.Context, view operator.Reader, z record.Zon
 }
 
 // nodeZoneStatus determines the serial of a zone on a node from the node's applied index.
-func nodeZoneStatus(n *monitor.NodeStatus, serial uint32, changes []zoneChange) NodePlace {
-	status := NodePlace{Node: n.ID}
+func nodeZoneStatus(n *monitor.NodeStatus, serial uint32, changes []zoneChange) NodeZoneStatus {
+	status := NodeZoneStatus{Node: n.ID}
 	switch {
 	case n.Role == monitor.RoleUnreachable:
 		status.Why = "unreachable: " + n.Error
@@ -113,8 +118,8 @@ func nodeZoneStatus(n *monitor.NodeStatus, serial uint32, changes []zoneChange) 
 	return status
 }
 
-func secondaryZoneStatus(status notify.Place, changes []zoneChange) SecondaryPlace {
-	out := SecondaryPlace{Place: status}
+func secondaryZoneStatus(status notify.Place, changes []zoneChange) SecondaryZoneStatus {
+	out := SecondaryZoneStatus{Place: status}
 	if status.Has || status.Serial == nil || status.Cause == notify.Ahead.String() {
 		return out
 	}
@@ -132,17 +137,17 @@ func secondaryZoneStatus(status notify.Place, changes []zoneChange) SecondaryPla
 	return out
 }
 
-// Arrived waits until all secondaries have the zones at the given serials, or ctx is done. It
-// returns those without confirmation. It fails if this node does not notify secondaries.
-func (s *Server) Arrived(ctx context.Context, zones []record.ZoneSerial) ([]notify.Place, error) {
+// WaitForSecondaries waits until all secondaries have the zones at the given serials, or ctx is
+// done. It returns those without confirmation. It fails if this node does not notify secondaries.
+func (s *Server) WaitForSecondaries(ctx context.Context, zones []record.ZoneSerial) ([]notify.Place, error) {
 	if s.secondaries == nil {
 		return nil, errNoNotify
 	}
 	return s.secondaries.Arrived(ctx, zones)
 }
 
-// BehindAt lists the zones of which secondaries lack changes.
-func (s *Server) BehindAt(ctx context.Context, after string, limit int) (notify.List, error) {
+// LaggingSecondaries lists the zones of which secondaries lack changes.
+func (s *Server) LaggingSecondaries(ctx context.Context, after string, limit int) (notify.List, error) {
 	if s.secondaries == nil {
 		return notify.List{}, errNoNotify
 	}

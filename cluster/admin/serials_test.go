@@ -93,7 +93,7 @@ func TestRollbackOverLoads(t *testing.T) {
 					t.Fatalf("seed %d, %s, to serial %d: got\n%s\nwant\n%s", seed, journal, serials[target], text, contents[serials[target]])
 				case err == nil && target < lastLoad:
 					rollbacksOverLoads++
-				case err != nil && (!errors.As(err, &answer) || answer.Status != http.StatusConflict || !strings.Contains(err.Error(), history.ErrNotKept.Error())):
+				case err != nil && (!errors.As(err, &answer) || answer.Status != http.StatusConflict || !strings.Contains(err.Error(), history.ErrSerialUnavailable.Error())):
 					t.Fatalf("seed %d, %s, to serial %d: %v", seed, journal, serials[target], err)
 				case err != nil && journal == "":
 					t.Fatalf("seed %d, to serial %d, which the journal reaches: %v", seed, serials[target], err)
@@ -117,7 +117,7 @@ func TestRollbackOverLoads(t *testing.T) {
 				}
 				return nil
 			}); err != nil {
-				if !strings.Contains(err.Error(), history.ErrNotKept.Error()) {
+				if !strings.Contains(err.Error(), history.ErrSerialUnavailable.Error()) {
 					t.Errorf("seed %d: diff from %d to %d: %v", seed, serials[a], serials[b], err)
 				}
 				continue

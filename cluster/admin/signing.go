@@ -22,11 +22,13 @@ import (
 type Signer interface {
 	Status(apex record.Name) ([]signer.Status, error)
 	Check(apex record.Name) (signer.Report, error)
+	// Roll starts a key rollover.
 	Roll(ctx context.Context, apex record.Name, which signer.Which) error
+	// SawDS records the key tags of the DS records in the parent zone.
 	SawDS(ctx context.Context, apex record.Name, tags []uint16, ttl time.Duration) error
 	Import(ctx context.Context, apex record.Name, keys []dnssec.Key) error
 	Export(apex record.Name) ([]dnssec.Key, error)
-	Foresee(entry *store.PreviewedEntry) *record.Refusal // previews a change; named before the term was settled
+	Foresee(entry *store.PreviewedEntry) *record.Refusal // previews a change; nil: it can be signed
 }
 
 var errNoSigner = errors.New("this node does not sign zones")
@@ -65,9 +67,9 @@ func dsForms(apex record.Name, k signer.Key) DSForms {
 	}
 }
 
-// Signing returns the signing status of a zone. The error wraps signer.ErrNotSigned if this cluster
-// does not sign the zone.
-func (s *Server) Signing(apex record.Name) (z SignedZone, err error) {
+// SigningStatus returns the signing status of a zone. The error wraps signer.ErrNotSigned if this
+// cluster does not sign the zone.
+func (s *Server) SigningStatus(apex record.Name) (z SignedZone, err error) {
 	if s.signer == nil {
 		return z, errNoSigner
 	}
@@ -88,29 +90,29 @@ func (s *Server) Signing(apex record.Name) (z SignedZone, err error) {
 	return z, nil
 }
 
-// SigningNeeds lists signed zones that need an action by an operator.
-type SigningNeeds struct {
-	Zones []ZoneNeeds `json:"zones"`
-	More  bool        `json:"more,omitempty"` // the list is incomplete
+// SigningActions lists signed zones that need an action by an operator.
+type SigningActions struct {
+	Zones []ZoneActions `json:"zones"`
+	More  bool          `json:"more,omitempty"` // the list is incomplete
 }
 
-// ZoneNeeds lists the actions needed for a zone.
-type ZoneNeeds struct {
+// ZoneActions lists the actions needed for a zone.
+type ZoneActions struct {
 	Zone  string        `json:"zone"`
 	Steps []signer.Step `json:"steps"`
 }
 
-// maxSigningNeeds is the maximum number of zones in SigningNeeds.
-const maxSigningNeeds = 20
+// maxActionZones is the maximum number of zones in SigningActions.
+const maxActionZones = 20
 
-// SigningNeeds returns the signed zones that need an action by an operator.
-func (s *Server) SigningNeeds() SigningNeeds {
-	out := SigningNeeds{Zones: []ZoneNeeds{}}
-	lister, ok := s.signer.(waitingLister)
+// SigningActions returns the signed zones that need an action by an operator.
+func (s *Server) SigningActions() SigningActions {
+	out := SigningActions{Zones: []ZoneActions{}}
+	lister, ok := s.signer.(signingActionLister)
 	if !ok {
 		return out
 	}
-	zones, incomplete := lister.Waiting(maxSigningNeeds)
+	zones, incomplete := lister.Waiting(maxActionZones)
 	out.More = incomplete
 	for _, apex := range zones {
 		list, err := s.signer.Status(apex)
@@ -119,7 +121,7 @@ func (s *Server) SigningNeeds() SigningNeeds {
 		}
 		steps := slices.DeleteFunc(list[0].Steps(time.Now()), func(step signer.Step) bool { return step.Who != signer.ForYou })
 		if len(steps) > 0 {
-			out.Zones = append(out.Zones, ZoneNeeds{list[0].Zone, steps})
+			out.Zones = append(out.Zones, ZoneActions{list[0].Zone, steps})
 		}
 	}
 	return out
@@ -148,8 +150,8 @@ func (s *Server) RollKeys(ctx context.Context, caller operator.Caller, apex reco
 	return s.signer.Roll(operator.WithCaller(ctx, caller), apex, which)
 }
 
-// SawDS records the DS records of a zone's parent.
-func (s *Server) SawDS(ctx context.Context, caller operator.Caller, apex record.Name, parent client.DSSeen) error {
+// ConfirmDS records the DS records of a zone's parent.
+func (s *Server) ConfirmDS(ctx context.Context, caller operator.Caller, apex record.Name, parent client.DSSeen) error {
 	if s.signer == nil {
 		return errNoSigner
 	}

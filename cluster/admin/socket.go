@@ -75,7 +75,7 @@ func (s *Server) serveListener(l net.Listener) error {
 		return net.ErrClosed
 	}
 	if len(s.listeners) == 0 {
-		s.running.Go(func() { _ = s.http.Serve(s.httpIn) }) // returns only after Close
+		s.running.Go(func() { _ = s.http.Serve(s.httpListener) }) // returns only after Close
 		s.running.Go(func() { s.collector.Run(s.ctx, s.isLeader) })
 	}
 	s.listeners = append(s.listeners, l)
@@ -231,13 +231,13 @@ func (s *Server) serveConn(c *adminConn) {
 		wait = authTimeout
 	}
 	setDeadline(c.SetReadDeadline, wait)
-	isHTTP, err := sniff(c.in)
+	isHTTP, err := detectHTTP(c.in)
 	switch {
 	case err != nil:
 		_ = c.Close()
 	case isHTTP:
 		setDeadline(c.SetReadDeadline, 0)
-		s.httpIn.deliver(c) // the HTTP server closes it
+		s.httpListener.deliver(c) // the HTTP server closes it
 	case c.keys != nil && c.caller.Role == "":
 		caller, err := s.readAuthLine(c)
 		if err != nil {
@@ -279,9 +279,9 @@ func (s *Server) serveConnLines(c *adminConn) {
 
 var httpMethods = []string{"GET /", "POST /", "HEAD /", "PUT /", "DELETE /", "PATCH /", "OPTIONS /", "OPTIONS *", "PRI * "}
 
-// sniff reports whether the input starts with an HTTP request line. It waits for no more bytes than
-// necessary: "A" is sufficient to detect a line.
-func sniff(in *bufio.Reader) (isHTTP bool, err error) {
+// detectHTTP reports whether the input starts with an HTTP request line. It waits for no more bytes
+// than necessary: "A" is sufficient to detect a line.
+func detectHTTP(in *bufio.Reader) (isHTTP bool, err error) {
 	for n := 1; ; n++ {
 		b, err := in.Peek(n)
 		if len(b) < n {
@@ -310,10 +310,10 @@ type adminConn struct {
 	in     *bufio.Reader
 	server *Server
 
-	keys   *pki.Keeper     // nil for local connections
-	caller operator.Caller // authenticated client
-	token  string          // token of a line connection, if it used one
-	host   string          // address under which it is counted as unauthenticated; guarded by server.mu
+	keys                *pki.Keeper     // nil for local connections
+	caller              operator.Caller // authenticated client
+	token               string          // token of a line connection, if it used one
+	unauthenticatedHost string          // address under which it is counted as unauthenticated; guarded by server.mu
 }
 
 func (c *adminConn) Read(p []byte) (int, error) { return c.in.Read(p) }

@@ -52,7 +52,7 @@ func newListeningServer(t testing.TB, f *fakeCluster, change ...func(*Options)) 
 
 func TestSocketLines(t *testing.T) {
 	_, c := newListeningServer(t, newFakeCluster("example.com"))
-	conn, err := c.Lines(t.Context())
+	conn, err := c.DialLines(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -91,7 +91,7 @@ func TestSniff(t *testing.T) {
 		t.Run(tt.rule, func(t *testing.T) {
 			for _, r := range []io.Reader{strings.NewReader(tt.in), &oneByteReader{strings.NewReader(tt.in)}} {
 				in := bufio.NewReader(r)
-				isHTTP, err := sniff(in)
+				isHTTP, err := detectHTTP(in)
 				if err != nil || isHTTP != tt.http {
 					t.Errorf("%q: HTTP %v, %v; want %v", tt.in, isHTTP, err, tt.http)
 				}
@@ -101,7 +101,7 @@ func TestSniff(t *testing.T) {
 			}
 		})
 	}
-	if _, err := sniff(bufio.NewReader(strings.NewReader(""))); !errors.Is(err, io.EOF) {
+	if _, err := detectHTTP(bufio.NewReader(strings.NewReader(""))); !errors.Is(err, io.EOF) {
 		t.Errorf("nothing at all: %v, want EOF", err)
 	}
 }
@@ -380,7 +380,7 @@ func TestConnectionCap(t *testing.T) {
 	_, c := newListeningServer(t, newFakeCluster("example.com"))
 	var conns []net.Conn
 	for range maxConns {
-		conn, err := c.Lines(t.Context())
+		conn, err := c.DialLines(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -410,7 +410,7 @@ func TestCloseEndsConnections(t *testing.T) {
 	s, c := newListeningServer(t, newFakeCluster(), func(o *Options) {
 		o.Wait = func(ctx context.Context, _ uint64) error { <-ctx.Done(); return ctx.Err() }
 	})
-	line, err := c.Lines(t.Context())
+	line, err := c.DialLines(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

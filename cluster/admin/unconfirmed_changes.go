@@ -17,7 +17,8 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Trials returns the unconfirmed changes, sorted by expiration.
+// Trials returns the trials, sorted by expiration. A trial is a change that is reverted unless it
+// is confirmed in time.
 func Trials(view operator.Reader, caller operator.Caller) []client.Trial {
 	out := []client.Trial{}
 	for _, t := range history.OpenTrials(view) {
@@ -59,7 +60,7 @@ func (s *Server) ConfirmTrial(ctx context.Context, caller operator.Caller, id st
 	if err != nil {
 		return record.Result{}, err
 	}
-	pre, op := t.Over()
+	pre, op := t.EndOp()
 	return s.Do(ctx, caller, record.Change{Pre: []record.Precondition{pre}, Ops: []record.Op{op}})
 }
 
@@ -75,9 +76,9 @@ func (s *Server) UndoTrial(ctx context.Context, caller operator.Caller, id strin
 // undoAuthor is the author of automatic reverts.
 const undoAuthor = "not confirmed"
 
-// EndTrials reverts expired unconfirmed changes. The leader calls it periodically. The error names
-// the changes that could not be reverted; the next call tries again.
-func (s *Server) EndTrials(ctx context.Context, now time.Time) (undone []string, err error) {
+// RevertExpiredTrials reverts expired unconfirmed changes. The leader calls it periodically. The
+// error names the changes that could not be reverted; the next call tries again.
+func (s *Server) RevertExpiredTrials(ctx context.Context, now time.Time) (undone []string, err error) {
 	view := s.Here()
 	if view == nil {
 		return nil, nil
@@ -89,7 +90,7 @@ func (s *Server) EndTrials(ctx context.Context, now time.Time) (undone []string,
 	for i := range expired {
 		t := &expired[i]
 		res, err := s.undo(ctx, operator.Caller{Who: undoAuthor}, t)
-		if errors.Is(err, history.ErrDeleted) {
+		if errors.Is(err, history.ErrZoneDeleted) {
 			s.undoExistingZones(ctx, t)
 			continue
 		}
@@ -172,7 +173,7 @@ func (s *Server) applyUndo(ctx context.Context, caller operator.Caller, maxOps i
 		if tooLarge != nil {
 			return record.Result{Status: record.Refused, Cause: record.CauseSignatures, Reason: tooLarge.Error()}, nil, nil
 		}
-		res, err = s.doAnySize(ctx, caller, change)
+		res, err = s.doOrLoad(ctx, caller, change)
 		if err != nil || res.Status != record.Refused || !isConflict(res.Cause) {
 			return res, notUndone, err
 		}

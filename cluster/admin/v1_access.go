@@ -15,9 +15,9 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// withSettings wraps the handler of a route about keys, access rules, tokens or users. It returns
+// withFeature wraps the handler of a route about keys, access rules, tokens or users. It returns
 // 404 on nodes that do not have the settings.
-func withSettings(name string, available func(*Server) bool, next handler) handler {
+func withFeature(name string, available func(*Server) bool, next handler) handler {
 	return func(s *Server, r *request) (any, error) {
 		if !available(s) {
 			return nil, &StatusError{http.StatusNotFound, name + " are not available on this node"}
@@ -31,18 +31,20 @@ func withSettings(name string, available func(*Server) bool, next handler) handl
 }
 
 func withAccess(next handler) handler {
-	return withSettings("keys and access rules", func(s *Server) bool { return s.access != nil }, next)
+	return withFeature("keys and access rules", func(s *Server) bool { return s.access != nil }, next)
 }
 
 func withAccounts(name string, next handler) handler {
-	return withSettings(name, (*Server).HasAccounts, next)
+	return withFeature(name, (*Server).HasAccounts, next)
 }
 
 func withWeb(next handler) handler {
-	return withSettings(`the web interface ("http_loc" in the configuration) and sign-in links`, (*Server).HasWeb, next)
+	return withFeature(`the web interface ("http_loc" in the configuration) and sign-in links`, (*Server).HasWeb, next)
 }
 
-func changed(res record.Result, err error) (any, error) { return client.Changed{Index: res.Index}, err }
+func changedResponse(res record.Result, err error) (any, error) {
+	return client.Changed{Index: res.Index}, err
+}
 
 func (s *Server) getKeys(*request) (any, error) { return s.Keys() }
 
@@ -58,7 +60,7 @@ func (s *Server) postKey(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return changed(s.access.AddKey(r.Context(), key))
+	return changedResponse(s.access.AddKey(r.Context(), key))
 }
 
 func (s *Server) postRemoveKey(r *request) (any, error) {
@@ -66,7 +68,7 @@ func (s *Server) postRemoveKey(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return changed(s.access.RemoveKey(r.Context(), name))
+	return changedResponse(s.access.RemoveKey(r.Context(), name))
 }
 
 func (s *Server) getKey(r *request) (any, error) {
@@ -93,7 +95,7 @@ func (s *Server) postRemoveRule(r *request) (any, error) {
 	if err != nil {
 		return nil, errors.New("invalid rule ID; `eider acl list` shows the IDs")
 	}
-	return changed(s.RemoveRule(r.Context(), id))
+	return changedResponse(s.RemoveRule(r.Context(), id))
 }
 
 func (s *Server) getTokens(*request) (any, error) { return s.Tokens() }
@@ -114,13 +116,13 @@ func (s *Server) postToken(r *request) (any, error) {
 }
 
 func (s *Server) postRemoveToken(r *request) (any, error) {
-	return changed(s.RemoveToken(r.Context(), r.query.Get("name")))
+	return changedResponse(s.RemoveToken(r.Context(), r.query.Get("name")))
 }
 
 func (s *Server) getUsers(*request) (any, error) { return s.People() }
 
 func (s *Server) postUser(r *request) (any, error) {
-	var in accounts.NewPerson
+	var in accounts.NewUser
 	if err := r.decode(&in); err != nil {
 		return nil, fmt.Errorf("invalid user: expected a JSON object with name and role: %w", err)
 	}
@@ -132,7 +134,7 @@ func (s *Server) postResetUser(r *request) (any, error) {
 }
 
 func (s *Server) postRemoveUser(r *request) (any, error) {
-	return changed(s.RemovePerson(r.Context(), r.query.Get("name")))
+	return changedResponse(s.RemovePerson(r.Context(), r.query.Get("name")))
 }
 
 func (s *Server) postWebLink(r *request) (any, error) { return s.NewLink(r.caller()) }

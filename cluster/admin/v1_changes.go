@@ -45,7 +45,7 @@ func (s *Server) serveChanges(r *request, propose func(context.Context, []record
 		return nil, withStatus(http.StatusUnsupportedMediaType, fmt.Errorf("invalid Content-Type %q; expected %s", t, client.ChangesType))
 	}
 	timeout, timeoutErr := r.timeout(s.changeTimeout())
-	known, causesErr := r.number("causes", uint32(defaultKnownCauses))
+	knownCauses, causesErr := r.number("causes", uint32(defaultKnownCauses))
 	if err := cmp.Or(timeoutErr, causesErr); err != nil {
 		return nil, err
 	}
@@ -72,7 +72,7 @@ func (s *Server) serveChanges(r *request, propose func(context.Context, []record
 	if len(changes) > 0 {
 		results, err = propose(ctx, changes)
 	}
-	results, err = translateCauses(results, err, record.Cause(min(known, uint32(record.KnownCauses))))
+	results, err = translateCauses(results, err, record.Cause(min(knownCauses, uint32(record.KnownCauses))))
 	_, _ = r.stream(client.ChangesType).Write(client.AppendResultFrames(nil, len(changes), results, err)) // errors mean that the client has disconnected
 	return nil, nil
 }
@@ -125,14 +125,14 @@ func (s *Server) postRollback(r *request) (any, error) {
 	case len(change.Ops) == 0:
 		return changeResponse(record.Result{Status: record.Unchanged, Index: view.Index(), Zones: []record.ZoneSerial{{Zone: zone.Apex, Serial: zone.Serial}}}, nil)
 	}
-	options.Mark(&change)
+	options.AddTo(&change)
 	ctx, cancel := context.WithTimeout(r.Context(), timeout)
 	defer cancel()
-	return changeResponse(s.doAnySize(ctx, r.caller(), change))
+	return changeResponse(s.doOrLoad(ctx, r.caller(), change))
 }
 
-// postTrial confirms or reverts an unconfirmed change.
-func (s *Server) postTrial(r *request) (any, error) {
+// postEndTrial confirms or reverts an unconfirmed change.
+func (s *Server) postEndTrial(r *request) (any, error) {
 	end := s.ConfirmTrial
 	if r.query.Get("undo") == "1" {
 		end = s.UndoTrial
@@ -152,7 +152,7 @@ func changeResponse(res record.Result, err error) (any, error) {
 	case res.Status == record.Refused:
 		return nil, &StatusError{http.StatusConflict, "refused: " + res.Reason}
 	}
-	out := client.ChangeDone{Status: res.Status.String(), Index: res.Index, Note: res.Reason}
+	out := client.ChangeResult{Status: res.Status.String(), Index: res.Index, Note: res.Reason}
 	for _, z := range res.Zones {
 		out.Zones = append(out.Zones, client.ZoneInfo{Zone: z.Zone.String(), Serial: z.Serial})
 	}
@@ -169,7 +169,7 @@ func (s *Server) postRefresh(r *request) (any, error) {
 		return nil, withStatus(http.StatusNotFound, errNoTransfers)
 	}
 	force := r.query.Get("force") == "1"
-	if puller, ok := s.transfers.(overruler); ok && force && r.caller().Token == "" {
+	if puller, ok := s.transfers.(guardOverrider); ok && force && r.caller().Token == "" {
 		err = puller.Overrule(r.Context(), apex)
 	} else {
 		err = s.transfers.Refresh(r.Context(), apex, force)
@@ -195,15 +195,15 @@ func checkReservedSettings(c *record.Change) error {
 const defaultKnownCauses = record.CauseSetting + 1
 
 // translateCauses replaces refusal causes that the client does not know.
-func translateCauses(results []record.Result, err error, known record.Cause) ([]record.Result, error) {
+func translateCauses(results []record.Result, err error, knownCauses record.Cause) ([]record.Result, error) {
 	for i := range results {
 		for j := range results[i].Each {
-			if e := &results[i].Each[j]; e.Cause >= known {
+			if e := &results[i].Each[j]; e.Cause >= knownCauses {
 				e.Cause = record.CauseRule
 			}
 		}
 		switch {
-		case results[i].Cause < known:
+		case results[i].Cause < knownCauses:
 		case results[i].Cause == record.CauseSigning: // not applied yet
 			return results[:i], &operator.OutcomeError{Text: results[i].Reason, Kind: operator.ErrNoLeader}
 		default:

@@ -102,7 +102,7 @@ func (s *Server) getZoneKeys(r *request, apex record.Name) (any, error) {
 		out[i].Private, err = keys[i].MarshalPrivate()
 	}
 	if err == nil && s.audit != nil {
-		s.audit.Act(r.Context(), "private keys of zone "+apex.String()+" read", s.appliedIndex(), nil)
+		s.audit.LogAction(r.Context(), "private keys of zone "+apex.String()+" read", s.appliedIndex(), nil)
 	}
 	return signerResponse(out, err)
 }

@@ -35,7 +35,7 @@ var handlers = map[string]handler{
 	"POST /v1/members/{act}":     withTimeout((*Server).postMembers),
 	"GET /v1/backup":             (*Server).getBackup,
 	"GET /v1/tail":               (*Server).getTail,
-	"GET /v1/openapi.json":       (*Server).getSpec,
+	"GET /v1/openapi.json":       (*Server).getOpenAPI,
 	"POST /v1/rotate-cookies":    withTimeout((*Server).postRotateCookies),
 	"POST /v1/config/reload":     (*Server).postReload,
 	"GET /v1/digest":             withView((*Server).getDigest),
@@ -51,7 +51,7 @@ var handlers = map[string]handler{
 	"POST /v1/zone":              (*Server).postZone,
 	"POST /v1/zone/rollback":     (*Server).postRollback,
 	"POST /v1/zone/refresh":      withDefaultTimeout((*Server).postRefresh),
-	"POST /v1/trials/end":        withTimeout((*Server).postTrial),
+	"POST /v1/trials/end":        withTimeout((*Server).postEndTrial),
 	"POST /v1/propose":           (*Server).postPropose,
 	"POST /v1/try":               (*Server).postPreview,
 	"GET /v1/keys":               withAccess((*Server).getKeys),
@@ -72,7 +72,7 @@ var handlers = map[string]handler{
 	"GET /v1/dnssec":             withSigner(zoneOptional, (*Server).getDNSSEC),
 	"GET /v1/dnssec/check":       withSigner(zoneRequired, (*Server).getDNSSECCheck),
 	"POST /v1/dnssec/roll":       withSigner(zoneRequired, changeSigning((*Server).RollKeys)),
-	"POST /v1/dnssec/ds-seen":    withSigner(zoneRequired, changeSigning((*Server).SawDS)),
+	"POST /v1/dnssec/ds-seen":    withSigner(zoneRequired, changeSigning((*Server).ConfirmDS)),
 	"POST /v1/dnssec/keys":       withSigner(zoneRequired, (*Server).postZoneKeys),
 	"GET /v1/dnssec/keys/export": withSigner(zoneRequired, (*Server).getZoneKeys),
 }
@@ -83,7 +83,7 @@ func (s *Server) routeHandler(rt *route.Route) http.HandlerFunc {
 	return func(w http.ResponseWriter, req *http.Request) {
 		if rt.In != nil {
 			setDeadline(http.NewResponseController(w).SetReadDeadline, bodyTimeout)
-			req.Body = http.MaxBytesReader(w, req.Body, rt.Limit(maxAccessBody))
+			req.Body = http.MaxBytesReader(w, req.Body, rt.BodyLimit(maxAccessBodySize))
 		}
 		r := &request{Request: req, w: w, query: req.URL.Query()}
 		r.respond(handle(s, r))
@@ -190,8 +190,8 @@ func (r *request) zone(view operator.Reader) (record.Zone, error) {
 	return zone, nil
 }
 
-// level parses the consistency level.
-func (r *request) level() (client.Level, error) {
+// consistency parses the consistency level.
+func (r *request) consistency() (client.Level, error) {
 	index, err := r.index()
 	if err != nil {
 		return client.Level{}, err
@@ -210,8 +210,8 @@ func (r *request) level() (client.Level, error) {
 // decode decodes the JSON body.
 func (r *request) decode(v any) error { return json.NewDecoder(route.NewJSONReader(r.Body)).Decode(v) }
 
-// within calls next with a context that ends after the timeout.
-func (r *request) within(timeout time.Duration, s *Server, next handler) (any, error) {
+// callWithTimeout calls next with a context that ends after the timeout.
+func (r *request) callWithTimeout(timeout time.Duration, s *Server, next handler) (any, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), timeout)
 	defer cancel()
 	r.Request = r.WithContext(ctx)
@@ -225,23 +225,23 @@ func withTimeout(next handler) handler {
 		if err != nil {
 			return nil, err
 		}
-		return r.within(timeout, s, next)
+		return r.callWithTimeout(timeout, s, next)
 	}
 }
 
 // withDefaultTimeout limits the handler of a route without a timeout parameter.
 func withDefaultTimeout(next handler) handler {
-	return func(s *Server, r *request) (any, error) { return r.within(s.changeTimeout(), s, next) }
+	return func(s *Server, r *request) (any, error) { return r.callWithTimeout(s.changeTimeout(), s, next) }
 }
 
 // withView passes a view with the requested consistency to a handler.
 func withView(next func(*Server, *request, operator.Reader) (any, error)) handler {
 	return func(s *Server, r *request) (any, error) {
-		l, err := r.level()
+		l, err := r.consistency()
 		if err != nil {
 			return nil, err
 		}
-		if err := s.waitForLevel(r.Context(), l); err != nil {
+		if err := s.waitForConsistency(r.Context(), l); err != nil {
 			return nil, withStatus(http.StatusServiceUnavailable, fmt.Errorf("cannot read at level %s: %w; level local returns the data of this node", l.Consistency, err))
 		}
 		view, err := s.Now()
@@ -265,15 +265,15 @@ func withZone(next func(*Server, *request, operator.Reader, record.Zone) (any, e
 }
 
 // stream sets the Content-Type of a long response and returns the writer for its body.
-func (r *request) stream(contentType string) *flushWriter {
+func (r *request) stream(contentType string) *deadlineWriter {
 	r.w.Header().Set("Content-Type", contentType)
-	return &flushWriter{w: r.w, control: http.NewResponseController(r.w)}
+	return &deadlineWriter{w: r.w, control: http.NewResponseController(r.w)}
 }
 
 // writeItems responds with one JSON value per line, followed by a client.StreamEnd.
 func writeItems[T any](r *request, view operator.Reader, items iter.Seq[T]) (any, error) {
 	r.w.Header().Set(client.IndexHeader, strconv.FormatUint(view.Index(), 10))
-	out := bufio.NewWriterSize(r.stream(linesType), streamBuffer)
+	out := bufio.NewWriterSize(r.stream(jsonLinesType), streamBufferSize)
 	enc := json.NewEncoder(out)
 	enc.SetEscapeHTML(false)
 	for item := range items {

@@ -38,18 +38,18 @@ func (s *Server) getDisks(r *request) (any, error) {
 // postMembers runs the membership operation named in the path. A node that leaves the cluster
 // stops, so Close waits until the response is sent.
 func (s *Server) postMembers(r *request) (any, error) {
-	act := r.PathValue("act")
-	if act == "leave" {
+	operation := r.PathValue("act")
+	if operation == "leave" {
 		select {
-		case s.leaving <- struct{}{}:
+		case s.leaveInProgress <- struct{}{}:
 			defer func() {
 				_ = http.NewResponseController(r.w).Flush() // errors mean that the client has disconnected
-				<-s.leaving
+				<-s.leaveInProgress
 			}()
 		case <-r.Context().Done():
 		}
 	}
-	result, err := s.ActOnMembers(r.Context(), r.caller(), act, r.query)
+	result, err := s.ActOnMembers(r.Context(), r.caller(), operation, r.query)
 	r.respond(result, changeError(http.StatusConflict, err))
 	return nil, nil
 }
@@ -77,8 +77,8 @@ func (s *Server) getTail(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	body := r.stream(linesType)
-	out := bufio.NewWriterSize(body, streamBuffer)
+	body := r.stream(jsonLinesType)
+	out := bufio.NewWriterSize(body, streamBufferSize)
 	flush := func() error {
 		if err := out.Flush(); err != nil {
 			return err
@@ -92,9 +92,9 @@ func (s *Server) getTail(r *request) (any, error) {
 	return nil, withStatus(http.StatusNotImplemented, err)
 }
 
-// getSpec describes the routes as OpenAPI.
-func (s *Server) getSpec(r *request) (any, error) {
-	_, _ = r.stream("application/json").Write(route.Describe(route.About{ // errors mean that the client has disconnected
+// getOpenAPI describes the routes as OpenAPI.
+func (s *Server) getOpenAPI(r *request) (any, error) {
+	_, _ = r.stream("application/json").Write(route.OpenAPI(route.DocumentInfo{ // errors mean that the client has disconnected
 		Text: "API of the admin socket and operator_loc, used by the commands.", Version: s.version, Failure: apiError{},
 		Security: route.Object{"bearer": route.Object{"type": "http", "scheme": "bearer"}, "certificate": route.Object{"type": "mutualTLS"}},
 	}, client.Routes()))
@@ -115,7 +115,7 @@ func (s *Server) postReload(r *request) (any, error) {
 	}
 	result, err := s.reload()
 	if s.audit != nil {
-		s.audit.Act(r.Context(), "config reload", 0, err)
+		s.audit.LogAction(r.Context(), "config reload", 0, err)
 	}
 	return result, withStatus(http.StatusConflict, err)
 }

@@ -106,7 +106,7 @@ func (s *Server) getDiff(r *request, view operator.Reader, zone record.Zone) (an
 	if err := cmp.Or(fromErr, toErr); err != nil {
 		return nil, err
 	}
-	lines, err := history.Lines(view, zone, from, to)
+	lines, err := history.DiffLines(view, zone, from, to)
 	if err != nil {
 		return nil, withStatus(http.StatusConflict, err)
 	}
@@ -161,8 +161,8 @@ func matchingRRsets(view operator.Reader, f client.Filter) (iter.Seq[record.RRse
 	var ok bool
 	if f.Zone == "" {
 		if zone, ok = record.ZoneFor(view, f.Owner, f.Type); !ok {
-			if k, deleted := history.DeletedAncestor(view, f.Owner); deleted {
-				return nil, history.ZoneDeletedError(&k)
+			if version, deleted := history.DeletedAncestor(view, f.Owner); deleted {
+				return nil, history.ZoneDeletedError(&version)
 			}
 			return nil, fmt.Errorf("no zone contains %s; `eider zone list` shows the zones", f.Owner)
 		}

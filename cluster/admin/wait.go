@@ -73,9 +73,9 @@ func (s *Server) checkWait(ctx context.Context, f *client.WaitFor, indexSet *boo
 		}
 		return status, nil
 	}
-	askCtx, cancel := context.WithTimeout(ctx, s.changeTimeout())
+	statusCtx, cancel := context.WithTimeout(ctx, s.changeTimeout())
 	defer cancel()
-	status := s.Cluster(askCtx)
+	status := s.Cluster(statusCtx)
 	leader := status.Leader()
 	if leader == "" {
 		return status, errors.New("no node knows a leader")
@@ -90,7 +90,7 @@ func (s *Server) checkWait(ctx context.Context, f *client.WaitFor, indexSet *boo
 		}
 	}
 	if !*indexSet {
-		index, err := s.acknowledgedIndex(askCtx, status)
+		index, err := s.acknowledgedIndex(statusCtx, status)
 		if err != nil {
 			return status, err
 		}

@@ -16,6 +16,7 @@ import (
 type Puller interface {
 	Refresh(ctx context.Context, apex record.Name, force bool) error
 	Status(apex record.Name) (secondary.Status, bool)
+	// Failing returns some of the zones that cannot be refreshed, and their total number.
 	Failing(few int) (first []secondary.Failure, all int)
 }
 
@@ -58,9 +59,9 @@ func (s *Server) ZoneLine(view operator.Reader, z record.Zone) ZoneLine {
 		return line
 	}
 	line.RRsets, _ = v.CountRRsets(z.ID)
-	if k, ok := v.LastDiff(z); ok {
-		line.Changed = time.Unix(0, k.Time).UTC()
-		line.By, _ = record.CutTrial(k.By)
+	if entry, ok := v.LastDiff(z); ok {
+		line.Changed = time.Unix(0, entry.Time).UTC()
+		line.By, _ = record.CutTrial(entry.By)
 	}
 	return line
 }

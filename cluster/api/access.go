@@ -86,11 +86,11 @@ type userBody struct {
 	Role string `json:"role"` // admin, read or rules
 }
 
-func addUser(ctx context.Context, c *endpoint.Call, in userBody) (accounts.NewPerson, error) {
+func addUser(ctx context.Context, c *endpoint.Call, in userBody) (accounts.NewUser, error) {
 	return c.Backend.AddPerson(ctx, in.Name, tokens.Role(in.Role))
 }
 
-func resetUser(ctx context.Context, c *endpoint.Call, _ noBody) (accounts.NewPerson, error) {
+func resetUser(ctx context.Context, c *endpoint.Call, _ noBody) (accounts.NewUser, error) {
 	return c.Backend.ResetPerson(ctx, c.R.PathValue("name"))
 }
 
@@ -195,6 +195,6 @@ func getRRsetPermissions(c *endpoint.Call) error {
 }
 
 func removeLostFactor(ctx context.Context, c *endpoint.Call, _ noBody) (client.Changed, error) {
-	res, err := c.Admin.ForgetFactor(ctx, c.R.PathValue("name"))
+	res, err := c.Admin.RemoveLostFactor(ctx, c.R.PathValue("name"))
 	return client.Changed{Index: res.Index}, err
 }

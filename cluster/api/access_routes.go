@@ -9,16 +9,16 @@ import (
 
 // accessRoutes returns the routes for tokens, users, access rules and TSIG keys.
 func accessRoutes() []*endpoint.Route {
-	const get, post, del, all = http.MethodGet, http.MethodPost, http.MethodDelete, tokens.Admin
+	const get, post, del, adminRole = http.MethodGet, http.MethodPost, http.MethodDelete, tokens.Admin
 	return []*endpoint.Route{
-		endpoint.NewRoute(get, endpoint.EiderPath+"/may", all, "list who can change an RRset", []endpoint.Parameter{{"name", "owner name with the final dot"}, {"type", "record type"}}, nil, rrsetPermissions{}, 200, getRRsetPermissions),
+		endpoint.NewRoute(get, endpoint.EiderPath+"/may", adminRole, "list who can change an RRset", []endpoint.Parameter{{"name", "owner name with the final dot"}, {"type", "record type"}}, nil, rrsetPermissions{}, 200, getRRsetPermissions),
 		listRoute(endpoint.EiderPath+"/rules", tokens.Read, "list access rules", endpoint.Backend.Rules),
 		actionRoute(post, endpoint.EiderPath+"/rules", "add an access rule", 201, addRule),
 		actionRoute(del, endpoint.EiderPath+"/rules/{id}", "remove an access rule", 204, removeRule),
-		listRoute(endpoint.EiderPath+"/tokens", all, "list tokens without their secrets", endpoint.Backend.Tokens),
+		listRoute(endpoint.EiderPath+"/tokens", adminRole, "list tokens without their secrets", endpoint.Backend.Tokens),
 		actionRoute(post, endpoint.EiderPath+"/tokens", "create a token; only this response contains its secret", 201, addToken),
 		actionRoute(del, endpoint.EiderPath+"/tokens/{name}", "remove a token", 204, removeToken),
-		listRoute(endpoint.EiderPath+"/people", all, "list users", endpoint.Backend.People),
+		listRoute(endpoint.EiderPath+"/people", adminRole, "list users", endpoint.Backend.People),
 		actionRoute(post, endpoint.EiderPath+"/people", "add a user; the response contains the link for setting their password", 201, addUser),
 		actionRoute(post, endpoint.EiderPath+"/people/{name}/reset", "remove a user's password and end their sessions; the response contains the link for setting a new one", 200, resetUser),
 		actionRoute(del, endpoint.EiderPath+"/people/{name}", "remove a user", 204, removeUser),

@@ -22,9 +22,9 @@ import (
 	"github.com/eider-dns/eider/cluster/route"
 )
 
-// maxWorking is the number of requests that are handled at the same time. Up to maxWaiting others
+// maxActive is the number of requests that are handled at the same time. Up to maxWaiting others
 // wait.
-const maxWorking, maxWaiting = 64, 1024
+const maxActive, maxWaiting = 64, 1024
 
 // Options configures a Server.
 type Options = endpoint.Options
@@ -44,17 +44,17 @@ type Server struct {
 }
 
 // Prefixes are the paths that a Server handles at http_loc. At the admin socket and at
-// operator_loc, it only handles those below Own.
+// operator_loc, it only handles those below EiderPrefix.
 var Prefixes = []string{"/api", "/eider/v1", "/ui", "/"}
 
-// Own is the path prefix of the Eider API.
-const Own = endpoint.EiderPath + "/"
+// EiderPrefix is the path prefix of the Eider API.
+const EiderPrefix = endpoint.EiderPath + "/"
 
 // Routes returns all routes of the admin socket and operator_loc.
 func Routes() []*route.Route {
 	out := client.Routes()
 	for _, r := range (&Server{}).allRoutes() {
-		if strings.HasPrefix(r.Path, Own) {
+		if strings.HasPrefix(r.Path, EiderPrefix) {
 			out = append(out, &r.Route)
 		}
 	}
@@ -65,7 +65,7 @@ func Routes() []*route.Route {
 func New(o Options) *Server {
 	s := &Server{
 		Options: o, mux: http.NewServeMux(),
-		activeSlots: make(chan struct{}, maxWorking), waitingSlots: make(chan struct{}, maxWaiting), importSlot: make(chan struct{}, 1),
+		activeSlots: make(chan struct{}, maxActive), waitingSlots: make(chan struct{}, maxWaiting), importSlot: make(chan struct{}, 1),
 	}
 	s.env = endpoint.NewEnv(&s.Options)
 	s.events.backend = o.Door
@@ -157,19 +157,19 @@ func (s *Server) handler(r *endpoint.Route) http.HandlerFunc {
 			err = r.Check(s.env, req)
 		}
 		if err == nil {
-			leave := func() {}
-			if r.Role != route.Open { // unauthenticated requests use no slot
+			release := func() {}
+			if r.Role != route.NoAuth { // unauthenticated requests use no slot
 				if r.Method != http.MethodGet {
 					err = s.limiter.wait(req.Context(), caller.Who)
 				}
 				if err == nil {
-					leave, err = s.acquireSlot(req.Context())
+					release, err = s.acquireSlot(req.Context())
 				}
 			}
 			if err == nil {
-				leave = sync.OnceFunc(leave)
-				defer leave()
-				err = r.Serve(s.env, w, req, caller, leave)
+				release = sync.OnceFunc(release)
+				defer release()
+				err = r.Serve(s.env, w, req, caller, release)
 			}
 		}
 		if err != nil {
@@ -178,21 +178,21 @@ func (s *Server) handler(r *endpoint.Route) http.HandlerFunc {
 	}
 }
 
-// acquireSlot waits until fewer than maxWorking requests are active.
-func (s *Server) acquireSlot(ctx context.Context) (leave func(), err error) {
+// acquireSlot waits until fewer than maxActive requests are active.
+func (s *Server) acquireSlot(ctx context.Context) (release func(), err error) {
 	select {
 	case s.waitingSlots <- struct{}{}:
 	default:
 		return nil, endpoint.Errorf(http.StatusTooManyRequests, "%d requests are waiting already", maxWaiting)
 	}
 	defer func() { <-s.waitingSlots }()
-	timeout := time.NewTimer(endpoint.WriteWait)
+	timeout := time.NewTimer(endpoint.WriteLeaderWait)
 	defer timeout.Stop()
 	select {
 	case s.activeSlots <- struct{}{}:
 		return func() { <-s.activeSlots }, nil
 	case <-timeout.C:
-		return nil, endpoint.Errorf(http.StatusTooManyRequests, "%d requests are being handled", maxWorking)
+		return nil, endpoint.Errorf(http.StatusTooManyRequests, "%d requests are being handled", maxActive)
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}

@@ -16,13 +16,13 @@ import (
 
 // changesBody is a transaction on any number of zones. It is applied completely or not at all.
 type changesBody struct {
-	Ops    endpoint.BoundedList[stepBody]   `json:"ops"`
-	Expect endpoint.BoundedList[expectBody] `json:"expect"`
-	Reason string                           `json:"reason"`
+	Ops    endpoint.BoundedList[opBody]           `json:"ops"`
+	Expect endpoint.BoundedList[preconditionBody] `json:"expect"`
+	Reason string                                 `json:"reason"`
 }
 
-// stepBody is one operation of a transaction.
-type stepBody struct {
+// opBody is one operation of a transaction.
+type opBody struct {
 	Do      string   `json:"do"` // replace, add, remove, delete, comment, create-zone, delete-zone, set-zone
 	Name    string   `json:"name"`
 	Type    string   `json:"type"`
@@ -37,12 +37,12 @@ type stepBody struct {
 }
 
 // RejectUnknownMembers makes endpoint.BoundedList decode steps strictly.
-func (stepBody) RejectUnknownMembers() {}
+func (opBody) RejectUnknownMembers() {}
 
 // addsRecordsTo reports whether the transaction adds records to the RRset of a step.
-func (b *changesBody) addsRecordsTo(of *stepBody) bool {
-	return slices.ContainsFunc(b.Ops, func(s stepBody) bool {
-		return (s.Do == "add" || s.Do == "replace") && strings.EqualFold(s.Name, of.Name) && strings.EqualFold(s.Type, of.Type)
+func (b *changesBody) addsRecordsTo(op *opBody) bool {
+	return slices.ContainsFunc(b.Ops, func(s opBody) bool {
+		return (s.Do == "add" || s.Do == "replace") && strings.EqualFold(s.Name, op.Name) && strings.EqualFold(s.Type, op.Type)
 	})
 }
 
@@ -55,14 +55,14 @@ func postChanges(c *endpoint.Call) error {
 		return endpoint.Invalidf(`ops is empty; for example {"do": "replace", "name": "www.example.org.", "type": "A", "ttl": 300, "records": ["192.0.2.1"]}`)
 	}
 	change := record.Change{By: record.Author(body.Reason)}
-	var wrong endpoint.ErrorList
+	var errs endpoint.ErrorList
 	for i := range body.Expect {
 		pre, err := body.Expect[i].precondition()
-		wrong.Add(fmt.Sprintf("expect[%d]", i), err)
+		errs.Add(fmt.Sprintf("expect[%d]", i), err)
 		change.Pre = append(change.Pre, pre)
 	}
 	var view operator.Reader
-	if slices.ContainsFunc(body.Ops, func(b stepBody) bool { return b.Do == "comment" || b.Template != "" }) {
+	if slices.ContainsFunc(body.Ops, func(b opBody) bool { return b.Do == "comment" || b.Template != "" }) {
 		var err error
 		if view, err = c.OpenView(); err != nil {
 			return err
@@ -81,10 +81,10 @@ func postChanges(c *endpoint.Call) error {
 		default:
 			ops, err = b.ops()
 		}
-		wrong.Add(fmt.Sprintf("ops[%d]", i), err)
+		errs.Add(fmt.Sprintf("ops[%d]", i), err)
 		change.Ops = append(change.Ops, ops...)
 	}
-	if err := wrong.Err(); err != nil {
+	if err := errs.Err(); err != nil {
 		return err
 	}
 	change.Ops = deletionsFirst(change.Ops)
@@ -132,14 +132,14 @@ func zoneForIfMatch(c *endpoint.Call, ops []record.Op) (apex record.Name, err er
 // then replace other records of its name, whatever the order of the ops. No op moves past the
 // creation or deletion of a zone.
 func deletionsFirst(ops []record.Op) []record.Op {
-	type place struct {
+	type rrsetID struct {
 		owner record.Name
 		t     record.Type
 	}
-	at := func(op *record.Op) place { return place{op.Owner.Lower(), op.Type} }
-	opCount := map[place]int{}
+	idOf := func(op *record.Op) rrsetID { return rrsetID{op.Owner.Lower(), op.Type} }
+	opCount := map[rrsetID]int{}
 	for i := range ops {
-		opCount[at(&ops[i])]++
+		opCount[idOf(&ops[i])]++
 	}
 	out := make([]record.Op, 0, len(ops))
 	for len(ops) > 0 {
@@ -149,7 +149,7 @@ func deletionsFirst(ops []record.Op) []record.Op {
 		}
 		for _, deletions := range []bool{true, false} {
 			for i := range ops[:next] {
-				if (ops[i].Kind == record.OpRemoveRRset && opCount[at(&ops[i])] == 1) == deletions {
+				if (ops[i].Kind == record.OpRemoveRRset && opCount[idOf(&ops[i])] == 1) == deletions {
 					out = append(out, ops[i])
 				}
 			}
@@ -195,7 +195,7 @@ func parseRecords(owner record.Name, t record.Type, records []string, isNew bool
 }
 
 // ops returns the ops of a step: one, or one for each setting.
-func (b *stepBody) ops() ([]record.Op, error) {
+func (b *opBody) ops() ([]record.Op, error) {
 	if b.Do != "set-zone" {
 		if b.Settings != nil {
 			return nil, endpoint.Invalidf("%s: only set-zone has settings", b.Name)
@@ -217,7 +217,7 @@ func (b *stepBody) ops() ([]record.Op, error) {
 	return ops, nil
 }
 
-func (b *stepBody) op() (op record.Op, err error) {
+func (b *opBody) op() (op record.Op, err error) {
 	switch b.Do {
 	case "delete-zone":
 		if b.Type != "" || len(b.Records) > 0 {
@@ -268,8 +268,8 @@ func (b *stepBody) op() (op record.Op, err error) {
 	return op, nil
 }
 
-// expectBody is a precondition of a change: the serial of a zone, or the records of an RRset.
-type expectBody struct {
+// preconditionBody is a precondition of a change: the serial of a zone, or the records of an RRset.
+type preconditionBody struct {
 	Zone    string    `json:"zone"`
 	Serial  *uint32   `json:"serial"`
 	Name    string    `json:"name"`
@@ -277,7 +277,7 @@ type expectBody struct {
 	Records *[]string `json:"records"` // null or empty: the RRset must not exist
 }
 
-func (b *expectBody) precondition() (p record.Precondition, err error) {
+func (b *preconditionBody) precondition() (p record.Precondition, err error) {
 	if b.Zone != "" {
 		if b.Serial == nil || b.Name != "" {
 			return p, endpoint.Invalidf(`%s: expected a zone with its serial, or the name, type and records of an RRset`, b.Zone)
@@ -297,7 +297,7 @@ func (b *expectBody) precondition() (p record.Precondition, err error) {
 }
 
 // createZoneOps returns the ops of a create-zone step.
-func (b *stepBody) createZoneOps(view operator.Reader) ([]record.Op, error) {
+func (b *opBody) createZoneOps(view operator.Reader) ([]record.Op, error) {
 	if b.Type != "" || len(b.Records) > 0 {
 		return nil, endpoint.Invalidf("%s: create-zone only has a name, servers and a template; use separate steps for records", b.Name)
 	}

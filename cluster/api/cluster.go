@@ -51,11 +51,11 @@ func getMembers(c *endpoint.Call) error {
 func postMembers(c *endpoint.Call) error {
 	ctx, cancel := c.WriteContext()
 	defer cancel()
-	done, err := c.Backend.ActOnMembers(ctx, c.Caller, c.R.PathValue("act"), c.R.URL.Query())
+	result, err := c.Backend.ActOnMembers(ctx, c.Caller, c.R.PathValue("act"), c.R.URL.Query())
 	if err != nil {
 		return membershipError(err)
 	}
-	return c.WriteJSON(http.StatusOK, done)
+	return c.WriteJSON(http.StatusOK, result)
 }
 
 // membershipError returns the HTTP error for a failed membership change.

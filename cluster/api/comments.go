@@ -17,7 +17,7 @@ func eiderComments(view operator.Reader, apex, owner record.Name, t record.Type)
 	note := view.NoteOf(apex, owner, t)
 	for _, c := range note.UserComments() {
 		r := endpoint.Comment{Text: c.Text, By: c.Account}
-		if c.Time > 0 && c.Time <= maxUnix {
+		if c.Time > 0 && c.Time <= maxJSONTime {
 			r.Time = time.Unix(int64(c.Time), 0).UTC()
 		}
 		out = append(out, r)
@@ -25,12 +25,12 @@ func eiderComments(view operator.Reader, apex, owner record.Name, t record.Type)
 	return out
 }
 
-// maxUnix is the last time that JSON can represent, at the end of the year 9999.
-const maxUnix = 253402300799
+// maxJSONTime is the last time that JSON can represent, at the end of the year 9999.
+const maxJSONTime = 253402300799
 
 // commentOp returns the op of a comment step. Comments that exist already keep their time and
 // author. isCreated is true if another step adds records to the RRset.
-func commentOp(c *endpoint.Call, view operator.Reader, b *stepBody, isCreated bool) (op record.Op, err error) {
+func commentOp(c *endpoint.Call, view operator.Reader, b *opBody, isCreated bool) (op record.Op, err error) {
 	if len(b.Records) > 0 || b.TTL != nil {
 		return op, endpoint.Invalidf("%s %s: comment does not change records; use separate steps for them", b.Name, b.Type)
 	}

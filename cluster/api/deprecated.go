@@ -6,3 +6,6 @@ import "github.com/eider-dns/eider/cluster/api/endpoint"
 //
 // Deprecated: Use endpoint.Backend.
 type Door = endpoint.Backend
+
+// Deprecated: Use EiderPrefix.
+const Own = EiderPrefix

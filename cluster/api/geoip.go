@@ -25,14 +25,14 @@ const (
 )
 
 func getGeoIP(c *endpoint.Call, view operator.Reader) error {
-	m, err := countries.Load(view)
+	database, err := countries.Load(view)
 	if err != nil {
 		return endpoint.Errorf(http.StatusInternalServerError, "%v", err)
 	}
-	if m == nil {
+	if database == nil {
 		return endpoint.Errorf(http.StatusNotFound, "no GeoIP database is installed; install one: eider view geoip FILE.mmdb")
 	}
-	return c.WriteJSON(http.StatusOK, m.Summary())
+	return c.WriteJSON(http.StatusOK, database.Summary())
 }
 
 func (s *Server) putGeoIP(c *endpoint.Call) error {
@@ -51,24 +51,24 @@ func (s *Server) putGeoIP(c *endpoint.Call) error {
 			return endpoint.Invalidf("%v", err)
 		}
 	}
-	m, err := countries.Read(packed)
+	database, err := countries.Read(packed)
 	if err != nil {
 		return endpoint.Invalidf("%v", err)
 	}
 	if !isPacked {
-		if packed, m, err = withOtherFamily(c, packed, m); err != nil {
+		if packed, database, err = withOtherFamily(c, packed, database); err != nil {
 			return err
 		}
 	}
 	if err := storeGeoIP(c, packed); err != nil {
 		return err
 	}
-	return c.WriteJSON(http.StatusOK, m.Summary())
+	return c.WriteJSON(http.StatusOK, database.Summary())
 }
 
 // withOtherFamily completes a GeoIP database that contains only IPv4 or IPv6 with the addresses of
 // the other family in the current database.
-func withOtherFamily(c *endpoint.Call, packed []byte, m *countries.Map) ([]byte, *countries.Map, error) {
+func withOtherFamily(c *endpoint.Call, packed []byte, database *countries.Map) ([]byte, *countries.Map, error) {
 	view, err := c.OpenView()
 	if err != nil {
 		return nil, nil, err
@@ -76,13 +76,13 @@ func withOtherFamily(c *endpoint.Call, packed []byte, m *countries.Map) ([]byte,
 	defer view.Close()
 	current, err := countries.Load(view)
 	if err != nil || current == nil {
-		return packed, m, nil //nolint:nilerr // an unreadable database is replaced
+		return packed, database, nil //nolint:nilerr // an unreadable database is replaced
 	}
-	if merged, ok := m.Merge(current); ok {
+	if merged, ok := database.Merge(current); ok {
 		packed = merged
-		m, err = countries.Read(merged)
+		database, err = countries.Read(merged)
 	}
-	return packed, m, err
+	return packed, database, err
 }
 
 func deleteGeoIP(c *endpoint.Call) error {
@@ -97,13 +97,13 @@ func storeGeoIP(c *endpoint.Call, packed []byte) error {
 	ctx, cancel := context.WithTimeout(c.R.Context(), geoIPTimeout)
 	defer cancel()
 	ctx = operator.WithCaller(ctx, c.Caller)
-	view, err := c.OpenView()
+	state, err := c.OpenView()
 	if err != nil {
 		return err
 	}
-	defer view.Close()
+	defer state.Close()
 	setCurrent := func(old, next []byte) error {
-		return c.EditVersioned(ctx, "views", func(view operator.Reader) (record.Change, error) { return zoneconfig.SetGeoIP(view, old, next) })
+		return c.EditVersioned(ctx, "views", func(state operator.Reader) (record.Change, error) { return zoneconfig.SetGeoIP(state, old, next) })
 	}
 	proposeParts := func(expected []byte, ops []record.Op) error {
 		change := record.Change{Pre: []record.Precondition{zoneconfig.GeoIPUnchanged(expected)}, Ops: ops}
@@ -113,7 +113,7 @@ func storeGeoIP(c *endpoint.Call, packed []byte) error {
 		}
 		return c.CheckResult(change.Pre, res, err)
 	}
-	err = countries.Replace(packed, rand.Text(), view, setCurrent, proposeParts)
+	err = countries.Replace(packed, rand.Text(), state, setCurrent, proposeParts)
 	if errors.Is(err, countries.ErrSuperseded) {
 		return endpoint.Errorf(http.StatusConflict, "%v by another client, and this one was canceled", err)
 	}

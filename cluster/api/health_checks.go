@@ -67,7 +67,7 @@ func overrideAddress(c *endpoint.Call, override checks.Override) error {
 	override.Address = override.Address.Unmap()
 	ctx, cancel := c.WriteContext()
 	defer cancel()
-	res, err := c.Admin.SayOfAddress(ctx, c.Caller, override)
+	res, err := c.Admin.OverrideAddress(ctx, c.Caller, override)
 	switch {
 	case errors.Is(err, checks.ErrNoPool):
 		return endpoint.NotFoundf("%v", err)

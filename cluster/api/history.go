@@ -17,7 +17,7 @@ type changesPage struct {
 	Next    uint64                `json:"next,omitempty"` // value of `before` for the next page; 0 on the last page
 }
 
-var changesQuery = []endpoint.Parameter{
+var changesParameters = []endpoint.Parameter{
 	{"before", "only changes before this log index: the `next` of the previous page"},
 	{"limit", "approximate number of changes, 200 by default, at most 10000"},
 	{"since", "only changes since this time, for example 2026-12-20T03:00:00Z"},

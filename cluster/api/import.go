@@ -24,7 +24,7 @@ const (
 var importParameters = append([]endpoint.Parameter{
 	{"mode", "replace (default): replace all records of the zone; merge: add the records of the file to the zone"},
 	{"lenient", "1: accept invalid record data with a warning"},
-}, endpoint.WriteQuery...)
+}, endpoint.ChangeParameters...)
 
 // importResult is the response to an import or to its dry run.
 type importResult struct {
@@ -59,7 +59,7 @@ func (s *Server) postImport(c *endpoint.Call) error {
 		return err
 	}
 	defer release()
-	file := importFile{apex: apex, part: mode == "merge", lenient: q.Get("lenient") == "1"}
+	file := importFile{apex: apex, merge: mode == "merge", lenient: q.Get("lenient") == "1"}
 	defer file.close()
 	if err := importBody(c, &file); err != nil {
 		return err
@@ -82,7 +82,7 @@ func (s *Server) acquireImportSlot(ctx context.Context) (release func(), err err
 	select {
 	case s.importSlot <- struct{}{}:
 		return func() { <-s.importSlot }, nil
-	case <-time.After(endpoint.WriteWait):
+	case <-time.After(endpoint.WriteLeaderWait):
 		return nil, endpoint.Errorf(http.StatusTooManyRequests, "this node is importing another file; try again later")
 	case <-ctx.Done():
 		return nil, ctx.Err()
@@ -129,7 +129,7 @@ func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, w
 	if err != nil {
 		return err
 	}
-	res, whole, err := change.Commit(ctx, options.Through(proposer))
+	res, whole, err := change.Commit(ctx, options.WrapProposer(proposer))
 	response.Whole = whole
 	if preview == nil {
 		if err := c.CheckResult(change.Pre, res, err); err != nil {
@@ -144,7 +144,7 @@ func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, w
 	if err := endpoint.RefusalWithState(view, change.Pre, res); err != nil {
 		return err
 	}
-	response.ChangeResult = c.PreviewResult(view, res, preview.Different())
+	response.ChangeResult = c.PreviewResult(view, res, preview.Differences())
 	return c.WriteJSON(http.StatusOK, response)
 }
 
@@ -156,7 +156,7 @@ func importBody(c *endpoint.Call, file *importFile) error {
 	if err != nil || len(text) == 0 {
 		return c.BodyError(err, expected, alternative)
 	}
-	if file.text = text; !file.part && len(text) <= maxCheckedImport {
+	if file.text = text; !file.merge && len(text) <= maxCheckedImport {
 		return file.read()
 	}
 	err = file.readSorted(io.MultiReader(bytes.NewReader(text), body))

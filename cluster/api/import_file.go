@@ -19,16 +19,16 @@ import (
 type importFile struct {
 	apex    record.Name
 	text    []byte
-	part    bool // add the records to an existing zone
+	merge   bool // add the records to an existing zone
 	lenient bool // accept invalid record data with a warning
 
 	content  *draft.Content
-	records  *sorted.Records // used instead of content if part is set or the file is too large
+	records  *sorted.Records // used instead of content if merge is set or the file is too large
 	warnings []importWarning
 }
 
 func (f *importFile) options() zonefile.Options {
-	return zonefile.Options{Form: zonefile.RFC1035, Origin: f.apex, DefaultTTL: zoneconfig.DefaultTTL, Lenient: f.lenient, Part: f.part}
+	return zonefile.Options{Form: zonefile.RFC1035, Origin: f.apex, DefaultTTL: zoneconfig.DefaultTTL, Lenient: f.lenient, Part: f.merge}
 }
 
 // read parses the file and reports all errors at once.
@@ -64,15 +64,15 @@ func (f *importFile) read() error {
 	return problems.Err()
 }
 
-// readSorted reads a part or a large zone file and sorts its records. Those of a large file are
-// stored in a temporary file.
+// readSorted reads a file to merge or a large zone file, and sorts its records. Those of a large
+// file are stored in a temporary file.
 func (f *importFile) readSorted(body io.Reader) error {
 	f.records, f.warnings, f.text = new(sorted.Records), []importWarning{}, nil
 	o := f.options()
 	o.Warn = f.addWarning
 	hasNS, hasSOA, count, size := false, false, 0, 0
 	_, err := zonefile.Read(body, o, func(rr zonefile.RR) error {
-		if f.part {
+		if f.merge {
 			if err := draft.CheckRecord(f.apex, rr.Owner, rr.Type, rr.Data); err != nil {
 				return &zonefile.Error{Line: rr.Line, Column: rr.Column, What: err.Error(), Err: err}
 			}
@@ -95,7 +95,7 @@ func (f *importFile) readSorted(body io.Reader) error {
 		return endpoint.Invalidf("%v", err)
 	case err != nil:
 		return err
-	case !hasNS && !f.part:
+	case !hasNS && !f.merge:
 		return endpoint.Invalidf("zone %s has no NS record at its apex", f.apex)
 	}
 	return f.records.Sort()
@@ -122,7 +122,7 @@ func (f *importFile) change(view operator.Reader) (*draft.Draft, error) {
 	}
 	if f.records != nil {
 		content := f.source
-		if f.part {
+		if f.merge {
 			z, ok := record.ZoneAt(view, f.apex)
 			if !ok {
 				return nil, endpoint.NotFoundf("zone %s does not exist; use mode=replace to create it", f.apex)

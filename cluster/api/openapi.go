@@ -8,18 +8,18 @@ import (
 
 // buildOpenAPI generates the OpenAPI document from the routes.
 func (s *Server) buildOpenAPI() []byte {
-	rows := make([]*route.Route, len(s.routes))
+	routes := make([]*route.Route, len(s.routes))
 	for i, r := range s.routes {
-		rows[i] = &r.Route
+		routes[i] = &r.Route
 	}
-	return route.Describe(route.About{
+	return route.OpenAPI(route.DocumentInfo{
 		Text: "The PowerDNS API v1 and the Eider API, on every node of a cluster.", Version: s.Version, Failure: endpoint.ErrorBody{},
 		Security: route.Object{
 			"key":    route.Object{"type": "apiKey", "in": "header", "name": "X-API-Key"},
 			"bearer": route.Object{"type": "http", "scheme": "bearer"},
 			"cookie": route.Object{"type": "apiKey", "in": "cookie", "name": signin.SecureCookie},
 		},
-	}, rows)
+	}, routes)
 }
 
 func (s *Server) getOpenAPI(c *endpoint.Call) error {

@@ -21,7 +21,7 @@ const (
 	maxPageScan     = 100_000 // number of zones or RRsets to scan for matches
 )
 
-var pageQuery = []endpoint.Parameter{
+var pageParameters = []endpoint.Parameter{
 	{"after", "start of the page: the `next` of the previous page"},
 	{"limit", "maximum number of rows, 200 by default, at most 10000"},
 }
@@ -94,7 +94,7 @@ type rrsetsPage struct {
 }
 
 func getRRsets(c *endpoint.Call) error {
-	w, err := newRRsetSearch(c)
+	search, err := newRRsetSearch(c)
 	if err != nil {
 		return err
 	}
@@ -108,7 +108,7 @@ func getRRsets(c *endpoint.Call) error {
 	}
 	defer view.Close()
 	out := rrsetsPage{Zone: z.Apex.String(), Serial: z.Serial, Total: c.Backend.ZoneLine(endpoint.Unrestricted(view), z).RRsets, RRsets: []endpoint.RRset{}}
-	if end, more := w.searchZone(view, z, cursor, func(row endpoint.RRset) { out.RRsets = append(out.RRsets, row) }); more {
+	if end, more := search.searchZone(view, z, cursor, func(row endpoint.RRset) { out.RRsets = append(out.RRsets, row) }); more {
 		out.Next = end.String()
 	}
 	c.W.Header().Set("ETag", endpoint.ETag(z.Serial))
@@ -121,28 +121,30 @@ type rrsetCursor struct {
 	t     record.Type
 }
 
-func (m rrsetCursor) String() string { return m.owner.String() + " " + zonefile.TypeString(m.t) }
+func (cursor rrsetCursor) String() string {
+	return cursor.owner.String() + " " + zonefile.TypeString(cursor.t)
+}
 
 // parseCursor parses the text of a cursor.
-func parseCursor(text string) (m rrsetCursor, err error) {
+func parseCursor(text string) (cursor rrsetCursor, err error) {
 	if text == "" {
-		return m, nil
+		return cursor, nil
 	}
 	name, typ, _ := strings.Cut(text, " ")
 	t, ok := zonefile.ParseType(typ)
-	if m.owner, err = record.ParseName(name); err != nil || !ok {
-		return m, endpoint.Invalidf(`after: invalid position %.80q; expected the value of next, "NAME TYPE"`, text)
+	if cursor.owner, err = record.ParseName(name); err != nil || !ok {
+		return cursor, endpoint.Invalidf(`after: invalid position %.80q; expected the value of next, "NAME TYPE"`, text)
 	}
-	m.t = t
-	return m, nil
+	cursor.t = t
+	return cursor, nil
 }
 
-// covers reports whether a set was on this page or an earlier one. The SOA is always first.
-func (m rrsetCursor) covers(set *record.RRset) bool {
-	if m.owner == "" || !set.Owner.Equal(m.owner) {
+// includes reports whether a set was on this page or an earlier one. The SOA is always first.
+func (cursor rrsetCursor) includes(set *record.RRset) bool {
+	if cursor.owner == "" || !set.Owner.Equal(cursor.owner) {
 		return false
 	}
-	return set.Type == record.TypeSOA || m.t != record.TypeSOA && set.Type <= m.t
+	return set.Type == record.TypeSOA || cursor.t != record.TypeSOA && set.Type <= cursor.t
 }
 
 // parseTypes parses a comma-separated list of record types.

@@ -17,8 +17,8 @@ func getTrials(c *endpoint.Call, view operator.Reader) error {
 	return c.WriteJSON(http.StatusOK, visibleTrials(c, view))
 }
 
-// visibleTrials returns the pending changes that the caller may see: with the role rules, only
-// their own.
+// visibleTrials returns the trials (changes that are undone unless they are confirmed) that the
+// caller may see: with the role rules, only their own.
 func visibleTrials(c *endpoint.Call, view operator.Reader) []client.Trial {
 	all := admin.Trials(view, c.Caller)
 	if c.IsRestricted() {

@@ -23,7 +23,7 @@ func getQueryCount(c *endpoint.Call) error {
 		return err
 	}
 	c.ReleaseSlot()
-	out, err := c.Admin.AskedOf(c.R.Context(), z.Apex, d)
+	out, err := c.Admin.CountQueries(c.R.Context(), z.Apex, d)
 	switch {
 	case errors.Is(err, tail.ErrTooManyObservers):
 		return endpoint.Errorf(http.StatusTooManyRequests, "%v", err)

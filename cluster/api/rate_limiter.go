@@ -25,7 +25,7 @@ type rateLimiter struct {
 }
 
 // reserve reserves a change and returns how long it must wait. It returns false, and reserves
-// nothing, if that exceeds endpoint.WriteWait.
+// nothing, if that exceeds endpoint.WriteLeaderWait.
 func (p *rateLimiter) reserve(caller string, now time.Time) (wait time.Duration, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -44,7 +44,7 @@ func (p *rateLimiter) reserve(caller string, now time.Time) (wait time.Duration,
 		until = now
 	}
 	until = until.Add(changeInterval)
-	if wait = until.Sub(now) - changeBurst*changeInterval; wait > endpoint.WriteWait {
+	if wait = until.Sub(now) - changeBurst*changeInterval; wait > endpoint.WriteLeaderWait {
 		return wait, false
 	}
 	p.reservedUntil[caller] = until

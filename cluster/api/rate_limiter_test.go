@@ -26,7 +26,7 @@ func TestRateLimit(t *testing.T) {
 			t.Fatalf("change %d after the burst waits %v, want %v", n+1, wait, want)
 		}
 	}
-	if want := int(endpoint.WriteWait / changeInterval); n != want {
+	if want := int(endpoint.WriteLeaderWait / changeInterval); n != want {
 		t.Errorf("%d changes wait, want %d", n, want)
 	}
 	if wait, ok := p.reserve("other", now); !ok || wait != 0 {

@@ -36,65 +36,65 @@ func newRRsetSearch(c *endpoint.Call) (*rrsetSearch, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &rrsetSearch{match: match, types: types, limit: limit}
+	search := &rrsetSearch{match: match, types: types, limit: limit}
 	if text := q.Get("name"); text != "" {
-		if w.name, err = endpoint.ParseAbsoluteName("name", text); err != nil {
+		if search.name, err = endpoint.ParseAbsoluteName("name", text); err != nil {
 			return nil, err
 		}
 	}
-	return w, nil
+	return search, nil
 }
 
 // searchZone calls add for each match in a zone after a cursor. If the page is full, more is true
 // and end is the cursor for the next page.
-func (w *rrsetSearch) searchZone(view operator.Reader, z record.Zone, cursor rrsetCursor, add func(endpoint.RRset)) (end rrsetCursor, more bool) {
+func (search *rrsetSearch) searchZone(view operator.Reader, z record.Zone, cursor rrsetCursor, add func(endpoint.RRset)) (end rrsetCursor, more bool) {
 	from := cursor.owner
-	if from == "" && !w.name.Equal(z.Apex) { // at the apex, the SOA must come first
-		from = w.name
+	if from == "" && !search.name.Equal(z.Apex) { // at the apex, the SOA must come first
+		from = search.name
 	}
-	hasNotes := view.ZoneSetting(z.Apex, record.ZoneNotes) != nil
+	hasComments := view.ZoneSetting(z.Apex, record.ZoneNotes) != nil
 	sets := view.RRsets(z.ID, from)
-	if len(w.types) == 0 { // an explicit type also selects generated records
+	if len(search.types) == 0 { // an explicit type also selects generated records
 		sets = draft.GeneratedIn(view, z.Apex).Without(z.Apex, sets)
 	}
 	for set, addresses := range draft.Written(sets) {
-		if w.name != "" && !set.Owner.Equal(w.name) {
+		if search.name != "" && !set.Owner.Equal(search.name) {
 			break
 		}
-		if len(set.Data) == 0 || cursor.covers(&set) {
+		if len(set.Data) == 0 || cursor.includes(&set) {
 			continue
 		}
-		if w.scanned++; w.found == w.limit || w.scanned > maxPageScan || w.size > maxPageBytes {
+		if search.scanned++; search.found == search.limit || search.scanned > maxPageScan || search.size > maxPageBytes {
 			return cursor, true
 		}
-		if cursor = (rrsetCursor{set.Owner, set.Type}); len(w.types) > 0 && !slices.Contains(w.types, set.Type) {
+		if cursor = (rrsetCursor{set.Owner, set.Type}); len(search.types) > 0 && !slices.Contains(search.types, set.Type) {
 			continue
 		}
 		row := endpoint.NewRRset(set)
 		row.Answered = endpoint.GeneratedAddresses(view, &set, addresses)
-		if hasNotes {
+		if hasComments {
 			row.Comments = eiderComments(view, z.Apex, set.Owner, set.Type)
 		}
-		if !w.match(row.Name) && !slices.ContainsFunc(row.Records, w.match) && !slices.ContainsFunc(row.Comments, func(r endpoint.Comment) bool { return w.match(r.Text) }) {
+		if !search.match(row.Name) && !slices.ContainsFunc(row.Records, search.match) && !slices.ContainsFunc(row.Comments, func(r endpoint.Comment) bool { return search.match(r.Text) }) {
 			continue
 		}
 		for _, data := range row.Records {
-			w.size += len(data)
+			search.size += len(data)
 		}
-		w.found++
+		search.found++
 		add(row)
 	}
 	return cursor, false
 }
 
-// foundPage is a page of matches in all zones, zone by zone in canonical order.
-type foundPage struct {
-	RRsets []foundRRset `json:"rrsets"`
-	Next   string       `json:"next,omitempty"`
+// searchPage is a page of matches in all zones, zone by zone in canonical order.
+type searchPage struct {
+	RRsets []zoneRRset `json:"rrsets"`
+	Next   string      `json:"next,omitempty"`
 }
 
-// foundRRset is an RRset with its zone.
-type foundRRset struct {
+// zoneRRset is an RRset with its zone.
+type zoneRRset struct {
 	Zone      string `json:"zone"`
 	Secondary bool   `json:"secondary,omitempty"` // the zone can only be changed at its primaries
 	endpoint.RRset
@@ -102,7 +102,7 @@ type foundRRset struct {
 
 // getAllRRsets searches all zones.
 func getAllRRsets(c *endpoint.Call) error {
-	w, err := newRRsetSearch(c)
+	search, err := newRRsetSearch(c)
 	if err != nil {
 		return err
 	}
@@ -122,11 +122,11 @@ func getAllRRsets(c *endpoint.Call) error {
 		return err
 	}
 	defer view.Close()
-	out := foundPage{RRsets: []foundRRset{}}
+	out := searchPage{RRsets: []zoneRRset{}}
 	searchZone := func(z record.Zone) bool {
 		secondary := view.ZoneSetting(z.Apex, record.ZoneSecondary) != nil
-		end, more := w.searchZone(view, z, cursor, func(row endpoint.RRset) {
-			out.RRsets = append(out.RRsets, foundRRset{z.Apex.String(), secondary, row})
+		end, more := search.searchZone(view, z, cursor, func(row endpoint.RRset) {
+			out.RRsets = append(out.RRsets, zoneRRset{z.Apex.String(), secondary, row})
 		})
 		if cursor = (rrsetCursor{}); more {
 			if out.Next = z.Apex.String(); end.owner != "" {
@@ -135,8 +135,8 @@ func getAllRRsets(c *endpoint.Call) error {
 		}
 		return !more && c.R.Context().Err() == nil
 	}
-	if w.name != "" {
-		if z, ok := view.ZoneOf(w.name); ok {
+	if search.name != "" {
+		if z, ok := view.ZoneOf(search.name); ok {
 			searchZone(z)
 		}
 		return c.WriteJSON(http.StatusOK, out)

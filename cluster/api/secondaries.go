@@ -11,11 +11,11 @@ import (
 )
 
 func getZoneSerials(c *endpoint.Call, view operator.Reader, z record.Zone) error {
-	where, err := c.Admin.WhereIs(c.R.Context(), endpoint.Unrestricted(view), z)
+	propagation, err := c.Admin.Propagation(c.R.Context(), endpoint.Unrestricted(view), z)
 	if err != nil {
 		return endpoint.Errorf(http.StatusServiceUnavailable, "%v", err)
 	}
-	return c.WriteJSON(http.StatusOK, where)
+	return c.WriteJSON(http.StatusOK, propagation)
 }
 
 func getSecondaryStatus(c *endpoint.Call) error {
@@ -51,7 +51,7 @@ func getLaggingSecondaries(c *endpoint.Call) error {
 	}
 	ctx, cancel := c.WriteContext()
 	defer cancel()
-	list, err := c.Admin.BehindAt(ctx, c.R.URL.Query().Get("after"), limit)
+	list, err := c.Admin.LaggingSecondaries(ctx, c.R.URL.Query().Get("after"), limit)
 	if err != nil {
 		return endpoint.Errorf(http.StatusServiceUnavailable, "cannot get the lagging secondaries from the leader: %v", err)
 	}

@@ -16,17 +16,17 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-func getViews(c *endpoint.Call, view operator.Reader) error {
-	return c.WriteJSON(http.StatusOK, zoneconfig.CountedViews(view))
+func getViews(c *endpoint.Call, state operator.Reader) error {
+	return c.WriteJSON(http.StatusOK, zoneconfig.CountedViews(state))
 }
 
-func getView(c *endpoint.Call, view operator.Reader) error {
-	list, name := zoneconfig.ClientViews(view), c.R.PathValue("name")
+func getView(c *endpoint.Call, state operator.Reader) error {
+	list, name := zoneconfig.ClientViews(state), c.R.PathValue("name")
 	i := slices.IndexFunc(list, func(v record.ClientView) bool { return v.Name == name })
 	if i < 0 {
 		return endpoint.Errorf(http.StatusNotFound, "view %s does not exist", name)
 	}
-	out := zoneconfig.ViewRecords{ClientView: list[i], Records: zoneconfig.ListViewRecords(view, name, zoneconfig.MaxViewRecords+1)}
+	out := zoneconfig.ViewRecords{ClientView: list[i], Records: zoneconfig.ListViewRecords(state, name, zoneconfig.MaxViewRecords+1)}
 	if out.More = len(out.Records) > zoneconfig.MaxViewRecords; out.More {
 		out.Records = out.Records[:zoneconfig.MaxViewRecords]
 	}
@@ -35,16 +35,18 @@ func getView(c *endpoint.Call, view operator.Reader) error {
 
 // saveView accepts the format that getViews returns, so that clients can send back what they read.
 func saveView(ctx context.Context, c *endpoint.Call, v zoneconfig.CountedView) (record.ClientView, error) {
-	return v.ClientView, c.EditVersioned(ctx, "views", func(view operator.Reader) (record.Change, error) { return zoneconfig.SetClientView(view, v.ClientView) })
-}
-
-func removeView(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) {
-	return noBody{}, c.EditVersioned(ctx, "views", func(view operator.Reader) (record.Change, error) {
-		return zoneconfig.RemoveClientView(view, c.R.PathValue("name"))
+	return v.ClientView, c.EditVersioned(ctx, "views", func(state operator.Reader) (record.Change, error) {
+		return zoneconfig.SetClientView(state, v.ClientView)
 	})
 }
 
-func getExplained(c *endpoint.Call) error {
+func removeView(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) {
+	return noBody{}, c.EditVersioned(ctx, "views", func(state operator.Reader) (record.Change, error) {
+		return zoneconfig.RemoveClientView(state, c.R.PathValue("name"))
+	})
+}
+
+func getExplanation(c *endpoint.Call) error {
 	q := c.R.URL.Query()
 	name, err := zonefile.ParseName(q.Get("name"))
 	if err != nil {
@@ -62,12 +64,12 @@ func getExplained(c *endpoint.Call) error {
 		}
 		types = []record.Type{t}
 	}
-	view, err := c.OpenView()
+	state, err := c.OpenView()
 	if err != nil {
 		return err
 	}
-	defer view.Close()
-	out, err := diagnose.Explain(view, name, from, types)
+	defer state.Close()
+	out, err := diagnose.Explain(state, name, from, types)
 	var notFound *access.NotFoundError
 	if errors.As(err, &notFound) {
 		return endpoint.Errorf(http.StatusNotFound, "%v", err)

@@ -51,87 +51,87 @@ type eventHub struct {
 
 // subscribe returns a channel for all events from now on. The channel is closed if the subscriber
 // is too slow.
-func (w *eventHub) subscribe() (events chan []event, err error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if len(w.subscribers) == maxWatchers {
+func (hub *eventHub) subscribe() (events chan []event, err error) {
+	hub.mu.Lock()
+	defer hub.mu.Unlock()
+	if len(hub.subscribers) == maxWatchers {
 		return nil, endpoint.Errorf(http.StatusTooManyRequests, "there are %d clients already", maxWatchers)
 	}
-	view, err := w.backend.Now()
+	view, err := hub.backend.Now()
 	if err != nil {
 		return nil, endpoint.Errorf(http.StatusServiceUnavailable, "%v", err)
 	}
-	if w.subscribers == nil {
-		w.subscribers = make(map[chan []event]struct{})
+	if hub.subscribers == nil {
+		hub.subscribers = make(map[chan []event]struct{})
 	}
 	events = make(chan []event, maxQueuedBatches)
-	w.subscribers[events] = struct{}{}
-	if len(w.subscribers) == 1 {
+	hub.subscribers[events] = struct{}{}
+	if len(hub.subscribers) == 1 {
 		var ctx context.Context
-		ctx, w.stop = context.WithCancel(context.Background())
-		go w.followChanges(ctx, view)
-		go w.pollNodes(ctx)
+		ctx, hub.stop = context.WithCancel(context.Background())
+		go hub.followChanges(ctx, view)
+		go hub.pollNodes(ctx)
 	} else {
 		view.Close()
 	}
 	return events, nil
 }
 
-func (w *eventHub) unsubscribe(events chan []event) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if _, found := w.subscribers[events]; found {
-		delete(w.subscribers, events)
-		w.stopIfUnused()
+func (hub *eventHub) unsubscribe(events chan []event) {
+	hub.mu.Lock()
+	defer hub.mu.Unlock()
+	if _, found := hub.subscribers[events]; found {
+		delete(hub.subscribers, events)
+		hub.stopIfUnused()
 	}
 }
 
 // stopIfUnused stops following the cluster after the last subscriber left. The caller holds mu.
-func (w *eventHub) stopIfUnused() {
-	if len(w.subscribers) == 0 {
-		w.stop()
+func (hub *eventHub) stopIfUnused() {
+	if len(hub.subscribers) == 0 {
+		hub.stop()
 	}
 }
 
 // publish sends events to all subscribers. It ignores events of a goroutine whose ctx was canceled.
-func (w *eventHub) publish(ctx context.Context, events []event) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
+func (hub *eventHub) publish(ctx context.Context, events []event) {
+	hub.mu.Lock()
+	defer hub.mu.Unlock()
 	if len(events) == 0 || ctx.Err() != nil {
 		return
 	}
-	for subscriber := range w.subscribers {
+	for subscriber := range hub.subscribers {
 		select {
 		case subscriber <- events:
 		default:
 			close(subscriber)
-			delete(w.subscribers, subscriber)
+			delete(hub.subscribers, subscriber)
 		}
 	}
-	w.stopIfUnused()
+	hub.stopIfUnused()
 }
 
 // followChanges publishes the changes after a view as this node applies them.
-func (w *eventHub) followChanges(ctx context.Context, before operator.Reader) {
-	before = trimView(before)
+func (hub *eventHub) followChanges(ctx context.Context, before operator.Reader) {
+	before = markerOf(before)
 	defer func() { before.Close() }()
 	for sleepContext(ctx, minChangeInterval) {
-		if w.backend.Applied(ctx, before.Index()+1) != nil {
+		if hub.backend.Applied(ctx, before.Index()+1) != nil {
 			continue
 		}
-		now, err := w.backend.Now()
+		current, err := hub.backend.Now()
 		if err != nil {
 			continue
 		}
-		changes, complete := history.Since(now, before)
-		w.publish(ctx, changeEvents(changes, complete, before.Index(), now.Index()))
+		changes, complete := history.Since(current, before)
+		hub.publish(ctx, changeEvents(changes, complete, before.Index(), current.Index()))
 		before.Close()
-		before = trimView(now)
+		before = markerOf(current)
 	}
 }
 
-// trimView releases all data of a view that history.Since does not need.
-func trimView(view operator.Reader) operator.Reader {
+// markerOf releases all data of a view that history.Since does not need.
+func markerOf(view operator.Reader) operator.Reader {
 	if v, ok := view.(*store.View); ok {
 		return v.Mark()
 	}
@@ -139,14 +139,14 @@ func trimView(view operator.Reader) operator.Reader {
 }
 
 // pollNodes publishes the status of the nodes.
-func (w *eventHub) pollNodes(ctx context.Context) {
+func (hub *eventHub) pollNodes(ctx context.Context) {
 	for {
 		pollCtx, cancel := context.WithTimeout(ctx, nodeInterval)
-		status := w.backend.Cluster(pollCtx)
+		status := hub.backend.Cluster(pollCtx)
 		cancel()
 		nodes := newEvent("nodes", 0, clusterBody{status, monitor.Warnings(status, time.Now())})
 		nodes.restrictedText = newEvent("nodes", 0, restrictedStatus(status)).text
-		w.publish(ctx, []event{nodes})
+		hub.publish(ctx, []event{nodes})
 		if !sleepContext(ctx, nodeInterval) {
 			return
 		}
@@ -182,9 +182,9 @@ func newEvent(name string, index uint64, v any) event {
 	return event{index: index, text: b.Bytes()}
 }
 
-// gap reports that the changes after a log index are no longer available, so that clients must
+// gapEvent reports that the changes after a log index are no longer available, so that clients must
 // reload their data.
-type gap struct {
+type gapEvent struct {
 	After uint64 `json:"after"`
 	Index uint64 `json:"index"` // later changes follow as events
 }
@@ -193,7 +193,7 @@ type gap struct {
 // ID, so that a client that was disconnected in between receives all events of the entry again.
 func changeEvents(changes []history.ChangeEntry, complete bool, after, index uint64) []event {
 	if !complete {
-		return []event{newEvent("gap", index, gap{after, index})}
+		return []event{newEvent("gap", index, gapEvent{after, index})}
 	}
 	out := make([]event, 0, len(changes))
 	for i := range changes {

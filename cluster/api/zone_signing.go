@@ -21,11 +21,11 @@ func getSigning(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
-	return signing(c, z)
+	return writeSigningStatus(c, z)
 }
 
-func signing(c *endpoint.Call, z record.Zone) error {
-	signed, err := c.Admin.Signing(z.Apex)
+func writeSigningStatus(c *endpoint.Call, z record.Zone) error {
+	signed, err := c.Admin.SigningStatus(z.Apex)
 	if errors.Is(err, signer.ErrNotSigned) {
 		signed.Zone, signed.Serial, signed.State, err = z.Apex.String(), z.Serial, stateUnsigned, nil
 	}
@@ -35,8 +35,8 @@ func signing(c *endpoint.Call, z record.Zone) error {
 	return c.WriteJSON(http.StatusOK, signed)
 }
 
-func getSigningNeeds(c *endpoint.Call) error {
-	return c.WriteJSON(http.StatusOK, c.Admin.SigningNeeds())
+func getSigningActions(c *endpoint.Call) error {
+	return c.WriteJSON(http.StatusOK, c.Admin.SigningActions())
 }
 
 func getSigningCheck(c *endpoint.Call) error {
@@ -52,7 +52,7 @@ func getSigningCheck(c *endpoint.Call) error {
 }
 
 // changeKeys decodes the body into in, performs act, and responds with the resulting DNSSEC status.
-func changeKeys(c *endpoint.Call, in any, act func(ctx context.Context, apex record.Name) error) error {
+func changeKeys(c *endpoint.Call, in any, change func(ctx context.Context, apex record.Name) error) error {
 	if err := c.ReadJSON(in); err != nil {
 		return err
 	}
@@ -62,10 +62,10 @@ func changeKeys(c *endpoint.Call, in any, act func(ctx context.Context, apex rec
 	}
 	ctx, cancel := c.WriteContext()
 	defer cancel()
-	if err := act(ctx, z.Apex); err != nil {
+	if err := change(ctx, z.Apex); err != nil {
 		return endpoint.ChangeError(err)
 	}
-	return signing(c, z)
+	return writeSigningStatus(c, z)
 }
 
 func postRollKeys(c *endpoint.Call) error {
@@ -78,6 +78,6 @@ func postRollKeys(c *endpoint.Call) error {
 func postDSSeen(c *endpoint.Call) error {
 	var seen client.DSSeen
 	return changeKeys(c, &seen, func(ctx context.Context, apex record.Name) error {
-		return c.Admin.SawDS(ctx, c.Caller, apex, seen)
+		return c.Admin.ConfirmDS(ctx, c.Caller, apex, seen)
 	})
 }

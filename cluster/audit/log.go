@@ -20,8 +20,8 @@ import (
 const (
 	// maxNamedOps is the maximum number of ops of a change that are named; the others are counted.
 	maxNamedOps = 8
-	// errorInterval is the minimum interval between logged write errors.
-	errorInterval = time.Minute
+	// errorLogInterval is the minimum interval between logged write errors.
+	errorLogInterval = time.Minute
 	// writeTimeout limits the time that a line waits for space in a pipe, since all changes
 	// wait for it.
 	writeTimeout = time.Second
@@ -51,33 +51,34 @@ type Log struct {
 
 // Open opens the file at path for appending. If path is empty, lines are written to log.
 func Open(node, path string, log *slog.Logger) (*Log, error) {
-	a := &Log{node: node, log: log}
-	use, err := a.Next(path)
+	l := &Log{node: node, log: log}
+	activate, err := l.PrepareSwitch(path)
 	if err != nil {
 		return nil, err
 	}
-	use()
-	return a, nil
+	activate()
+	return l, nil
 }
 
-// Next opens the file at a new path; calling use switches to it. An empty path means no file.
-func (a *Log) Next(path string) (use func(), err error) {
+// PrepareSwitch opens the file at a new path; calling activate switches to it. An empty path means
+// no file.
+func (l *Log) PrepareSwitch(path string) (activate func(), err error) {
 	var f *os.File
-	var lines *slog.Logger
+	var fileLog *slog.Logger
 	if path != "" {
 		if f, err = openFile(path); err != nil {
 			return nil, err
 		}
-		lines = slog.New(slog.NewJSONHandler(a, nil))
+		fileLog = slog.New(slog.NewJSONHandler(l, nil))
 	}
 	return func() {
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		if a.file != nil {
-			a.file.Close()
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if l.file != nil {
+			l.file.Close()
 		}
-		a.path, a.file, a.unwritten = path, f, nil
-		a.fileLog.Store(lines)
+		l.path, l.file, l.unwritten = path, f, nil
+		l.fileLog.Store(fileLog)
 	}, nil
 }
 
@@ -94,72 +95,72 @@ func openFile(path string) (*os.File, error) {
 
 // Reopen opens the file again after it was renamed (SIGHUP). If this fails, the old file stays in
 // use. It does not wait for the reader of a pipe.
-func (a *Log) Reopen() error {
-	a.mu.Lock()
-	path := a.path
-	a.mu.Unlock()
+func (l *Log) Reopen() error {
+	l.mu.Lock()
+	path := l.path
+	l.mu.Unlock()
 	if path == "" {
 		return nil
 	}
-	use, err := a.Next(path)
+	activate, err := l.PrepareSwitch(path)
 	if err != nil {
 		return err
 	}
-	use()
+	activate()
 	return nil
 }
 
 // Close closes the file. Later lines are lost.
-func (a *Log) Close() error {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.file == nil {
+func (l *Log) Close() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.file == nil {
 		return nil
 	}
-	return a.file.Close()
+	return l.file.Close()
 }
 
 // Write writes a line of the JSON handler. A full disk or a blocked pipe is logged, but does not
 // prevent changes.
-func (a *Log) Write(p []byte) (int, error) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.file == nil { // the file was disabled in the meantime
-		a.log.Info(string(p)) //nolint:sloglint // the line is all there is to say
+func (l *Log) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.file == nil { // the file was disabled in the meantime
+		l.log.Info(string(p)) //nolint:sloglint // the line is all there is to say
 		return len(p), nil
 	}
 	wait := writeTimeout
-	if a.blocked {
+	if l.blocked {
 		wait = blockedTimeout
 	}
-	_ = a.file.SetWriteDeadline(time.Now().Add(wait)) // not supported by regular files
-	n, err := a.writeLine(p)
-	a.blocked = errors.Is(err, os.ErrDeadlineExceeded)
-	if err != nil && !errors.Is(err, os.ErrClosed) && time.Since(a.lastError) > errorInterval {
-		a.lastError = time.Now()
-		a.log.Error("audit log not written", slog.Any("err", err))
+	_ = l.file.SetWriteDeadline(time.Now().Add(wait)) // not supported by regular files
+	n, err := l.writeLine(p)
+	l.blocked = errors.Is(err, os.ErrDeadlineExceeded)
+	if err != nil && !errors.Is(err, os.ErrClosed) && time.Since(l.lastError) > errorLogInterval {
+		l.lastError = time.Now()
+		l.log.Error("audit log not written", slog.Any("err", err))
 	}
 	return n, err
 }
 
 // writeLine writes a line. If only a part is written, because a pipe is full, the rest is written
 // before the next line. If that fails, the next line is dropped.
-func (a *Log) writeLine(line []byte) (n int, err error) {
-	if len(a.unwritten) > 0 {
-		n, err = a.file.Write(a.unwritten)
-		if a.unwritten = a.unwritten[n:]; err != nil {
+func (l *Log) writeLine(line []byte) (n int, err error) {
+	if len(l.unwritten) > 0 {
+		n, err = l.file.Write(l.unwritten)
+		if l.unwritten = l.unwritten[n:]; err != nil {
 			return 0, err
 		}
 	}
-	if n, err = a.file.Write(line); n > 0 {
-		a.unwritten = bytes.Clone(line[n:])
+	if n, err = l.file.Write(line); n > 0 {
+		l.unwritten = bytes.Clone(line[n:])
 	}
 	return n, err
 }
 
-// Changes logs each change that was proposed through this node. Ops of changes with Each set are
+// LogChanges logs each change that was proposed through this node. Ops of changes with Each set are
 // logged separately.
-func (a *Log) Changes(ctx context.Context, changes []record.Change, results []record.Result, err error) {
+func (l *Log) LogChanges(ctx context.Context, changes []record.Change, results []record.Result, err error) {
 	for i := range changes {
 		c := &changes[i]
 		var res *record.Result
@@ -167,34 +168,34 @@ func (a *Log) Changes(ctx context.Context, changes []record.Change, results []re
 			res = &results[i]
 		}
 		if !c.Each {
-			a.logChange(ctx, c.By, c.Ops, res, err)
+			l.logChange(ctx, c.By, c.Ops, res, err)
 			continue
 		}
 		level := slog.LevelDebug
-		for j := 0; j < len(c.Ops) && a.logger(ctx, &level) != nil; j++ {
+		for j := 0; j < len(c.Ops) && l.logger(ctx, &level) != nil; j++ {
 			result := res
 			if res != nil {
 				opResult := res.ForOp(j, &c.Ops[j])
 				result = &opResult
 			}
-			a.logChange(ctx, c.ByOf(j), c.Ops[j:j+1], result, err)
+			l.logChange(ctx, c.ByOf(j), c.Ops[j:j+1], result, err)
 		}
 	}
 }
 
 // logChange logs a change, with err as the outcome if r is nil.
-func (a *Log) logChange(ctx context.Context, author string, ops []record.Op, r *record.Result, err error) {
+func (l *Log) logChange(ctx context.Context, author string, ops []record.Op, r *record.Result, err error) {
 	level := slog.LevelDebug
 	for _, op := range ops {
 		if op.Kind == record.OpSetting {
 			level = slog.LevelInfo
 		}
 	}
-	logger := a.logger(ctx, &level)
+	logger := l.logger(ctx, &level)
 	if logger == nil {
 		return
 	}
-	attrs := a.callerAttrs(ctx, author)
+	attrs := l.callerAttrs(ctx, author)
 	attrs = append(attrs, slog.String("what", formatOps(ops)))
 	if r == nil {
 		attrs = append(attrs, outcomeAttrs(err)...)
@@ -207,14 +208,14 @@ func (a *Log) logChange(ctx context.Context, author string, ops []record.Op, r *
 	logger.LogAttrs(ctx, level, auditMessage, attrs...)
 }
 
-// Act logs an operation that is not a change.
-func (a *Log) Act(ctx context.Context, action string, index uint64, err error) {
+// LogAction logs an operation that is not a change.
+func (l *Log) LogAction(ctx context.Context, action string, index uint64, err error) {
 	level := slog.LevelInfo
-	logger := a.logger(ctx, &level)
+	logger := l.logger(ctx, &level)
 	if logger == nil {
 		return
 	}
-	attrs := append(a.callerAttrs(ctx, ""), slog.String("what", operator.Sanitize(action)))
+	attrs := append(l.callerAttrs(ctx, ""), slog.String("what", operator.Sanitize(action)))
 	if err == nil {
 		attrs = append(attrs, slog.Uint64("index", index), slog.String("outcome", record.OK.String()))
 	} else {
@@ -224,26 +225,26 @@ func (a *Log) Act(ctx context.Context, action string, index uint64, err error) {
 }
 
 // logger returns the destination of a line, or nil if it is not logged.
-func (a *Log) logger(ctx context.Context, level *slog.Level) *slog.Logger {
+func (l *Log) logger(ctx context.Context, level *slog.Level) *slog.Logger {
 	switch {
-	case a.fileLog.Load() != nil:
+	case l.fileLog.Load() != nil:
 		*level = slog.LevelInfo
-		return a.fileLog.Load()
-	case a.log.Enabled(ctx, *level):
-		return a.log
+		return l.fileLog.Load()
+	case l.log.Enabled(ctx, *level):
+		return l.log
 	}
 	return nil
 }
 
 // callerAttrs returns the author: that of the change, otherwise of the request, otherwise this
 // node.
-func (a *Log) callerAttrs(ctx context.Context, author string) []slog.Attr {
+func (l *Log) callerAttrs(ctx context.Context, author string) []slog.Attr {
 	c := operator.CallerOf(ctx)
 	if author == "" {
 		author = c.Who
 	}
 	if author == "" {
-		author = "node " + a.node
+		author = "node " + l.node
 	}
 	attrs := []slog.Attr{slog.String("who", operator.Sanitize(author))}
 	if c.From != "" {

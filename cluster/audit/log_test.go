@@ -19,30 +19,30 @@ import (
 
 func TestAuditFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "audit.log")
-	a, err := Open("0", path, slog.New(slog.DiscardHandler))
+	l, err := Open("0", path, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer a.Close()
+	defer l.Close()
 	ctx := operator.WithCaller(t.Context(), operator.Caller{Who: "token ci", Role: tokens.Admin, From: "192.0.2.1:5"})
 	owner := record.MustName("a.test.")
 	manyOps := make([]record.Op, maxNamedOps+3)
 	for i := range manyOps {
 		manyOps[i] = record.Op{Kind: record.OpRemoveName, Owner: owner}
 	}
-	a.Changes(ctx, []record.Change{
+	l.LogChanges(ctx, []record.Change{
 		{By: "operator alice", Ops: []record.Op{{Kind: record.OpAdd, Owner: owner, Type: 16, Data: [][]byte{[]byte("\x06hidden")}}}},
 		{Ops: []record.Op{{Kind: record.OpSetting, Type: record.SettingKeys, Data: [][]byte{[]byte("hidden")}}}},
 		{By: "evil\nname", Ops: manyOps},
 	}, []record.Result{{Status: record.OK, Index: 7}, {Status: record.Refused, Index: 8, Reason: "a rule"}}, fmt.Errorf("%w: gone", operator.ErrUnknown))
-	a.Act(context.Background(), "member remove 2", 9, nil)
+	l.LogAction(context.Background(), "member remove 2", 9, nil)
 	if err := os.Rename(path, path+".1"); err != nil {
 		t.Fatal(err)
 	}
-	if err := a.Reopen(); err != nil {
+	if err := l.Reopen(); err != nil {
 		t.Fatal(err)
 	}
-	a.Act(ctx, "leadership transfer", 0, errors.New("no other node"))
+	l.LogAction(ctx, "leadership transfer", 0, errors.New("no other node"))
 	first, err := os.ReadFile(path + ".1")
 	if err != nil {
 		t.Fatal(err)
@@ -77,16 +77,16 @@ func TestAuditFile(t *testing.T) {
 // the info level.
 func TestAuditLogLevels(t *testing.T) {
 	var out bytes.Buffer
-	a, err := Open("0", "", slog.New(slog.NewTextHandler(&out, nil)))
+	l, err := Open("0", "", slog.New(slog.NewTextHandler(&out, nil)))
 	if err != nil {
 		t.Fatal(err)
 	}
 	ok := []record.Result{{Status: record.OK, Index: 1}}
-	a.Changes(t.Context(), []record.Change{{Ops: []record.Op{{Kind: record.OpAdd, Owner: record.MustName("a.test."), Type: 1}}}}, ok, nil)
+	l.LogChanges(t.Context(), []record.Change{{Ops: []record.Op{{Kind: record.OpAdd, Owner: record.MustName("a.test."), Type: 1}}}}, ok, nil)
 	if out.Len() > 0 {
 		t.Errorf("a record at the info level: %s", &out)
 	}
-	a.Changes(t.Context(), []record.Change{{Ops: []record.Op{{Kind: record.OpSetting, Type: 3}}}}, ok, nil)
+	l.LogChanges(t.Context(), []record.Change{{Ops: []record.Op{{Kind: record.OpSetting, Type: 3}}}}, ok, nil)
 	if !strings.Contains(out.String(), `msg=audit who="node 0" what="SETTING tokens" index=1 outcome=OK`) {
 		t.Errorf("got %s", &out)
 	}

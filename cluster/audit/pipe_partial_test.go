@@ -25,13 +25,13 @@ func TestAuditPipeContainsCompleteLines(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer reader.Close()
-	a, err := Open("0", path, slog.New(slog.DiscardHandler))
+	l, err := Open("0", path, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
 	longLine := strings.Repeat("x", 5000) // more than a pipe accepts atomically (PIPE_BUF)
 	for range 20 {                        // more than the 64 KiB of a pipe
-		a.Act(context.Background(), longLine, 9, nil)
+		l.LogAction(context.Background(), longLine, 9, nil)
 	}
 	read := make(chan int)
 	go func() {
@@ -44,9 +44,9 @@ func TestAuditPipeContainsCompleteLines(t *testing.T) {
 		read <- lines
 	}()
 	for range 3 {
-		a.Act(context.Background(), "member remove 3", 9, nil)
+		l.LogAction(context.Background(), "member remove 3", 9, nil)
 	}
-	if err := a.Close(); err != nil {
+	if err := l.Close(); err != nil {
 		t.Error(err)
 	}
 	if n := <-read; n < 10 {

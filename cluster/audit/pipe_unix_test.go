@@ -29,13 +29,13 @@ func TestAuditPipeDoesNotBlock(t *testing.T) {
 	}
 	defer reader.Close()
 	var log bytes.Buffer
-	a, err := Open("0", path, slog.New(slog.NewTextHandler(&log, nil)))
+	l, err := Open("0", path, slog.New(slog.NewTextHandler(&log, nil)))
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer a.Close()
+	defer l.Close()
 	for range 2000 { // lines of more than 100 bytes, into a buffer of 64 KiB
-		a.Act(context.Background(), "member remove 2", 9, nil)
+		l.LogAction(context.Background(), "member remove 2", 9, nil)
 	}
 	if n := strings.Count(log.String(), "audit log not written"); n != 1 {
 		t.Errorf("%d errors were logged:\n%s", n, log.String())
@@ -44,7 +44,7 @@ func TestAuditPipeDoesNotBlock(t *testing.T) {
 	if _, err := reader.Read(b); err != nil {
 		t.Fatal(err)
 	}
-	a.Act(context.Background(), "member remove 3", 9, nil)
+	l.LogAction(context.Background(), "member remove 3", 9, nil)
 	if n, err := reader.Read(b); err != nil || !strings.Contains(string(b[:n]), "member remove 3") {
 		t.Errorf("after reading resumed: %q, %v", b[:n], err)
 	}

@@ -37,11 +37,11 @@ var (
 	ErrBusy = errors.New("too many changes are waiting")
 )
 
-// Machine is the part of the state machine that this package needs.
-type Machine interface {
+// StateMachine is the part of the state machine that this package needs.
+type StateMachine interface {
 	// Requests returns the number of changes with an ID ever processed, and how many of the latest
 	// results are remembered for retries. It must be safe for concurrent use.
-	Requests() (decided uint64, remembered int)
+	Requests() (processed uint64, remembered int)
 }
 
 // Batcher combines the changes that arrive while an entry is being committed into the next one.
@@ -52,7 +52,7 @@ type Batcher struct {
 	ctx     context.Context
 	cluster [16]byte
 	level   uint16
-	machine Machine
+	machine StateMachine
 	wake    chan struct{}
 
 	mu            sync.Mutex
@@ -64,23 +64,23 @@ type Batcher struct {
 
 	requestsInFlight int // maximum number of requests in pending entries
 
-	mostCallers, remainingCallers gatherBackoff
-	lastTime                      int64  // of the last entry, in Unix nanoseconds
-	confirmedTerm                 uint64 // latest term for which the state machine is known to have applied all earlier entries
+	mostCallersBackoff, lastCallersBackoff gatherBackoff
+	lastTime                               int64  // of the last entry, in Unix nanoseconds
+	confirmedTerm                          uint64 // latest term for which the state machine is known to have applied all earlier entries
 }
 
 // New returns a Batcher for one Raft instance. ctx ends with that instance, and its cause is
 // returned to waiting callers. Entries have the given cluster ID and at most the given feature
 // level.
-func New(ctx context.Context, cluster [16]byte, level uint16, m Machine) *Batcher {
+func New(ctx context.Context, cluster [16]byte, level uint16, m StateMachine) *Batcher {
 	return &Batcher{ctx: ctx, cluster: cluster, level: level, machine: m, wake: make(chan struct{}, 1)}
 }
 
-// Propose adds encoded changes to the next entries in their order, and waits for the results. since
-// is 0 for the first attempt. If an earlier attempt may have appended the changes, it is the result
-// of FirstTry before that attempt.
-func (b *Batcher) Propose(ctx context.Context, changes [][]byte, since uint64) Outcome {
-	p := &proposal{changes: changes, since: since, done: make(chan struct{})}
+// Propose adds encoded changes to the next entries in their order, and waits for the results.
+// firstTry is 0 for the first attempt. If an earlier attempt may have appended the changes, it is
+// the result of FirstTry before that attempt.
+func (b *Batcher) Propose(ctx context.Context, changes [][]byte, firstTry uint64) Outcome {
+	p := &proposal{changes: changes, firstTry: firstTry, done: make(chan struct{})}
 	if err := b.submit(p); err != nil {
 		return Outcome{Err: err}
 	}
@@ -119,8 +119,8 @@ func (b *Batcher) submit(p *proposal) error {
 	return nil
 }
 
-// Waiting returns the number of queued changes.
-func (b *Batcher) Waiting() int {
+// QueuedChanges returns the number of queued changes.
+func (b *Batcher) QueuedChanges() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.queuedChanges
@@ -148,21 +148,21 @@ func (b *Batcher) nextEntry() (changes [][]byte, parts []entryPart) {
 			p.mu.Unlock()
 			continue
 		}
-		if p.since > 0 && p.taken < len(p.changes) && mayBeForgotten(b.machine, p.since, b.requestsInFlight) {
-			p.finish(ErrForgotten)
+		if p.firstTry > 0 && p.proposed < len(p.changes) && mayBeForgotten(b.machine, p.firstTry, b.requestsInFlight) {
+			p.finish(ErrRetryTooLate)
 		}
 		n := 0
-		for !p.abandoned && p.err == nil && p.taken < len(p.changes) {
-			c := p.changes[p.taken]
-			added := len(c) + record.EntryOverhead
-			if full = len(changes) > 0 && size+added > record.MaxEntry; full {
+		for !p.abandoned && p.err == nil && p.proposed < len(p.changes) {
+			c := p.changes[p.proposed]
+			changeSize := len(c) + record.EntryOverhead
+			if full = len(changes) > 0 && size+changeSize > record.MaxEntry; full {
 				break
 			}
 			changes = append(changes, c)
-			size += added
+			size += changeSize
 			b.queuedBytes -= len(c)
 			b.queuedChanges--
-			p.taken++
+			p.proposed++
 			n++
 		}
 		if n > 0 {
@@ -172,7 +172,7 @@ func (b *Batcher) nextEntry() (changes [][]byte, parts []entryPart) {
 		if p.queued = full; full {
 			remaining = append(remaining, p)
 		} else {
-			for _, c := range p.changes[p.taken:] { // abandoned: the remaining changes are never proposed
+			for _, c := range p.changes[p.proposed:] { // abandoned: the remaining changes are never proposed
 				b.queuedBytes -= len(c)
 				b.queuedChanges--
 			}
@@ -203,7 +203,7 @@ func (b *Batcher) refuseQueued(reason error) {
 		if p.inFlight {
 			remaining = append(remaining, p)
 		} else {
-			for _, c := range p.changes[p.taken:] {
+			for _, c := range p.changes[p.proposed:] {
 				b.queuedBytes -= len(c)
 				b.queuedChanges--
 			}
@@ -239,7 +239,7 @@ func (b *Batcher) Run(r *raft.Raft, mayAppend func() error) {
 				break
 			}
 			b.lastTime = max(b.lastTime+1, time.Now().UnixNano())
-			n, more, err := b.complete(ctx, r, changes, &inFlight)
+			n, added, err := b.completeEntry(ctx, r, changes, &inFlight)
 			if errors.Is(err, errDependent) {
 				b.requeue(parts, 0)
 				inFlight.waitAll(b)
@@ -256,7 +256,7 @@ func (b *Batcher) Run(r *raft.Raft, mayAppend func() error) {
 				deliverResults(parts, nil, 0, err)
 				continue
 			}
-			inFlight.propose(ctx, b, r, parts, changes[:n], more)
+			inFlight.propose(ctx, b, r, parts, changes[:n], added)
 		}
 	}
 }

@@ -11,23 +11,24 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Completer is a Machine that can add changes to an entry before it is proposed. Entries may be
-// pending if it added nothing to them, or nothing that affects this entry (Separator). All other
-// previous entries have been applied.
+// Completer is a StateMachine that can add changes, such as signatures, to an entry before it is
+// proposed. Entries may be pending if it added nothing to them, or nothing that affects this entry
+// (IndependenceChecker). All other previous entries have been applied.
 type Completer interface {
 	// Complete determines the content of the next entry with the given time in Unix nanoseconds:
-	// the first n of the changes, at least one, and more, whose results are discarded. The
-	// remaining changes are left for the following entry. An error only concerns the first change.
-	// If it wraps a *record.Refusal, the change gets this result; otherwise, it is not made and may
-	// be proposed again.
-	Complete(changes [][]byte, time int64) (n int, more [][]byte, err error)
+	// the first n of the changes, at least one, and the added ones, whose results are discarded.
+	// The remaining changes are left for the following entry. An error only concerns the first
+	// change. If it wraps a *record.Refusal, the change gets this result; otherwise, it is not made
+	// and may be proposed again.
+	Complete(changes [][]byte, time int64) (n int, added [][]byte, err error)
 }
 
-// Separator is a Completer that reports whether its additions to an entry remain valid although
-// pending entries contain others. A Completer without this method is called when no entry is
-// pending.
-type Separator interface {
-	Apart(more, others [][]byte) bool
+// IndependenceChecker is a Completer that reports whether its additions to an entry remain valid
+// although pending entries contain others. A Completer without this method is called when no entry
+// is pending.
+type IndependenceChecker interface {
+	// Apart reports whether two lists of added changes are independent.
+	Apart(added, others [][]byte) bool
 }
 
 // ErrUnsigned means that the change was not made because the zone could not be signed.
@@ -40,17 +41,17 @@ var errNotReady = errors.New("the leader has not applied all entries of earlier 
 // errDependent means that an entry must wait until the pending ones are applied.
 var errDependent = errors.New("the entry depends on pending entries")
 
-// complete calls the Completer, if the state machine is one. If it modifies or rejects the entry,
-// its decision is only valid if it has applied all relevant previous entries: in a new term, those
-// committed by previous leaders, otherwise the pending ones.
-func (b *Batcher) complete(ctx context.Context, r *raft.Raft, changes [][]byte, inFlight *pendingEntries) (n int, more [][]byte, err error) {
+// completeEntry calls the Completer, if the state machine is one. If it modifies or rejects the
+// entry, its decision is only valid if it has applied all relevant previous entries: in a new term,
+// those committed by previous leaders, otherwise the pending ones.
+func (b *Batcher) completeEntry(ctx context.Context, r *raft.Raft, changes [][]byte, inFlight *pendingEntries) (n int, added [][]byte, err error) {
 	c, ok := b.machine.(Completer)
 	if !ok {
 		return len(changes), nil, nil
 	}
-	n, more, err = c.Complete(changes, b.lastTime)
-	unmodified := err == nil && n == len(changes) && len(more) == 0
-	if !unmodified && inFlight.removeCompleted(b) > 0 && (err != nil || !b.isIndependent(more, inFlight)) {
+	n, added, err = c.Complete(changes, b.lastTime)
+	unmodified := err == nil && n == len(changes) && len(added) == 0
+	if !unmodified && inFlight.removeCompleted(b) > 0 && (err != nil || !b.isIndependent(added, inFlight)) {
 		inFlight.requireSequential()
 		return 0, nil, errDependent
 	}
@@ -59,7 +60,7 @@ func (b *Batcher) complete(ctx context.Context, r *raft.Raft, changes [][]byte, 
 			return 0, nil, fmt.Errorf("%w: %w", errNotReady, err)
 		}
 		b.confirmedTerm = term
-		n, more, err = c.Complete(changes, b.lastTime)
+		n, added, err = c.Complete(changes, b.lastTime)
 	}
 	if err == nil && (n < 1 || n > len(changes)) {
 		err = fmt.Errorf("the state machine accepted %d of %d changes", n, len(changes))
@@ -67,21 +68,21 @@ func (b *Batcher) complete(ctx context.Context, r *raft.Raft, changes [][]byte, 
 	if err != nil {
 		return 0, nil, err
 	}
-	return n, more, nil
+	return n, added, nil
 }
 
 // isIndependent reports whether the additions to an entry remain valid together with those of the
 // pending entries.
-func (b *Batcher) isIndependent(more [][]byte, inFlight *pendingEntries) bool {
+func (b *Batcher) isIndependent(added [][]byte, inFlight *pendingEntries) bool {
 	var others [][]byte
-	for _, f := range inFlight.list {
-		others = append(others, f.added...)
+	for _, entry := range inFlight.list {
+		others = append(others, entry.added...)
 	}
-	if len(more) == 0 || len(others) == 0 {
+	if len(added) == 0 || len(others) == 0 {
 		return true
 	}
-	s, ok := b.machine.(Separator)
-	return ok && s.Apart(more, others)
+	s, ok := b.machine.(IndependenceChecker)
+	return ok && s.Apart(added, others)
 }
 
 // requeue returns all changes except for the first n to the front of the queue. It returns the
@@ -112,8 +113,8 @@ func (b *Batcher) requeue(parts []entryPart, n int) []entryPart {
 func (b *Batcher) requeueChanges(p *proposal, n int, inFlight bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.taken -= n
-	for _, c := range p.changes[p.taken : p.taken+n] {
+	p.proposed -= n
+	for _, c := range p.changes[p.proposed : p.proposed+n] {
 		b.queuedBytes += len(c)
 		b.queuedChanges++
 	}
@@ -141,9 +142,9 @@ func (b *Batcher) refuseFirst(reason error) {
 		p.finish(reason)
 		return
 	}
-	b.queuedBytes -= len(p.changes[p.taken])
+	b.queuedBytes -= len(p.changes[p.proposed])
 	b.queuedChanges--
-	p.taken++
+	p.proposed++
 	if !p.abandoned {
 		reason := refusal.Reason[:min(len(refusal.Reason), record.MaxReason)]
 		p.results = append(p.results, record.Result{Status: record.Refused, Cause: refusal.Cause, Reason: reason})
@@ -165,7 +166,7 @@ func (p *proposal) retryUnsigned(results []record.Result) bool {
 	before := len(p.results)
 	p.results = append(p.results, results[:at]...)
 	if slices.ContainsFunc(results[at:], func(r record.Result) bool { return !isUnsigned(r) }) {
-		p.unsure = before + len(results) // later changes are made and return the same results when they are retried
+		p.maybeAppended = before + len(results) // later changes are made and return the same results when they are retried
 	}
 	p.finish(fmt.Errorf("%w: %s", ErrUnsigned, record.FormatReasons(results[at : at+1])[0].Reason))
 	return true

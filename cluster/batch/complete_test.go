@@ -68,7 +68,7 @@ func TestUnsignedChangesAreRetried(t *testing.T) {
 		{"no later change was made", []record.Result{done, undone, undone}, 1, 0},
 		{"the last change was made", []record.Result{undone, undone, done}, 0, 3},
 	} {
-		p := &proposal{changes: make([][]byte, 3), taken: 3, inFlight: true, done: make(chan struct{})}
+		p := &proposal{changes: make([][]byte, 3), proposed: 3, inFlight: true, done: make(chan struct{})}
 		deliverResults([]entryPart{{p, 3}}, tt.results, 7, nil)
 		o := p.outcome()
 		if len(o.Results) != tt.results0 || o.Unsure != tt.unsure || !errors.Is(o.Err, ErrUnsigned) || !strings.Contains(o.Err.Error(), "missing key") {

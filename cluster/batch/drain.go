@@ -6,16 +6,16 @@ import "context"
 // until the caller no longer depends on this. Queued changes fail in the meantime and may be
 // proposed again.
 func (b *Batcher) Drain(ctx context.Context) error {
-	quiet := make(chan struct{})
+	drained := make(chan struct{})
 	b.mu.Lock()
-	b.drainWaiters = append(b.drainWaiters, quiet)
+	b.drainWaiters = append(b.drainWaiters, drained)
 	b.mu.Unlock()
 	select {
 	case b.wake <- struct{}{}:
 	default:
 	}
 	select {
-	case <-quiet:
+	case <-drained:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()

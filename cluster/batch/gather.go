@@ -46,8 +46,8 @@ func (b *Batcher) gather(ctx context.Context, callers int, duration time.Duratio
 	if callers < minGatherCallers {
 		return
 	}
-	if b.waitForCallers(ctx, &b.mostCallers, min(callers-callers/8, fullGatherCallers), min(gatherFactor*duration, maxGatherTime)) {
-		b.waitForCallers(ctx, &b.remainingCallers, min(callers, fullGatherCallers), min(duration/remainingFraction, maxGatherTime))
+	if b.waitForCallers(ctx, &b.mostCallersBackoff, min(callers-callers/8, fullGatherCallers), min(gatherFactor*duration, maxGatherTime)) {
+		b.waitForCallers(ctx, &b.lastCallersBackoff, min(callers, fullGatherCallers), min(duration/remainingFraction, maxGatherTime))
 	}
 }
 

@@ -75,12 +75,12 @@ func TestGatherBackoff(t *testing.T) {
 		}
 		submitChanges(t, b, 1)
 		b.nextEntry()
-		for b.mostCallers.skip > 0 {
+		for b.mostCallersBackoff.skip > 0 {
 			b.gather(t.Context(), 16, slow)
 		}
 		time.AfterFunc(time.Microsecond, func() { submitChanges(t, b, 16) })
 		b.gather(t.Context(), 16, slow)
-		if b.mostCallers.failures != 0 {
+		if b.mostCallersBackoff.failures != 0 {
 			t.Error("callers returned, but the backoff was not reset")
 		}
 	})
@@ -102,7 +102,7 @@ func TestGatherBackoffForRemainingCallers(t *testing.T) {
 		if most := maxGatherTime * (maxGatherFailures + entries>>maxGatherFailures); waited == 0 || waited > most {
 			t.Errorf("waited %v for %d entries, want more than 0 and at most %v", waited, entries, most)
 		}
-		for b.remainingCallers.skip > 0 {
+		for b.lastCallersBackoff.skip > 0 {
 			submitChanges(t, b, 14)
 			b.gather(t.Context(), 16, slow)
 			b.nextEntry()
@@ -110,7 +110,7 @@ func TestGatherBackoffForRemainingCallers(t *testing.T) {
 		time.AfterFunc(time.Microsecond, func() { submitChanges(t, b, 2) })
 		submitChanges(t, b, 14)
 		b.gather(t.Context(), 16, slow)
-		if b.remainingCallers.failures != 0 || b.mostCallers.failures != 0 {
+		if b.lastCallersBackoff.failures != 0 || b.mostCallersBackoff.failures != 0 {
 			t.Error("all callers returned, but the backoff was not reset")
 		}
 	})

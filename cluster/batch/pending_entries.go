@@ -49,8 +49,8 @@ type pendingEntries struct {
 }
 
 // propose proposes an entry.
-func (f *pendingEntries) propose(ctx context.Context, b *Batcher, r *raft.Raft, parts []entryPart, changes, more [][]byte) {
-	logEntry := record.Entry{Cluster: b.cluster, Time: b.lastTime, Level: 1, Changes: slices.Concat(changes, more)}
+func (f *pendingEntries) propose(ctx context.Context, b *Batcher, r *raft.Raft, parts []entryPart, changes, added [][]byte) {
+	logEntry := record.Entry{Cluster: b.cluster, Time: b.lastTime, Level: 1, Changes: slices.Concat(changes, added)}
 	for _, c := range logEntry.Changes { // the lowest level required, so that older releases can apply it
 		logEntry.Level = max(logEntry.Level, min(record.Level(c), b.level))
 	}
@@ -59,7 +59,7 @@ func (f *pendingEntries) propose(ctx context.Context, b *Batcher, r *raft.Raft, 
 		deliverResults(parts, nil, 0, err)
 		return
 	}
-	entry := &pendingEntry{changes: len(changes), added: more, term: r.CurrentTerm(), done: make(chan struct{})}
+	entry := &pendingEntry{changes: len(changes), added: added, term: r.CurrentTerm(), done: make(chan struct{})}
 	var previous *pendingEntry
 	if len(f.list) > 0 {
 		previous = f.list[len(f.list)-1]
@@ -83,7 +83,7 @@ func (f *pendingEntries) propose(ctx context.Context, b *Batcher, r *raft.Raft, 
 }
 
 // maxRequests returns the maximum number of requests in an entry: an UPDATE counts as two.
-func maxRequests(f *pendingEntry) int { return 2 * (f.changes + len(f.added)) }
+func maxRequests(e *pendingEntry) int { return 2 * (e.changes + len(e.added)) }
 
 func (b *Batcher) addInFlight(requests int) {
 	b.mu.Lock()
@@ -105,8 +105,8 @@ func (b *Batcher) wakeIfReady() {
 }
 
 // wait returns the results of the state machine for an entry, without those of the added changes.
-func (f *pendingEntry) wait(ctx context.Context) ([]record.Result, uint64, error) {
-	err := Await(ctx, f.future)
+func (e *pendingEntry) wait(ctx context.Context) ([]record.Result, uint64, error) {
+	err := Await(ctx, e.future)
 	switch {
 	case err == nil:
 	case errors.Is(err, context.Canceled):
@@ -116,18 +116,18 @@ func (f *pendingEntry) wait(ctx context.Context) ([]record.Result, uint64, error
 	default:
 		return nil, 0, fmt.Errorf("%w: %w", ErrUnknown, err)
 	}
-	switch answer := f.future.Response().(type) {
+	switch response := e.future.Response().(type) {
 	case []record.Result:
-		if len(answer) == f.changes+len(f.added) {
-			return answer[:f.changes], f.future.Index(), nil
+		if len(response) == e.changes+len(e.added) {
+			return response[:e.changes], e.future.Index(), nil
 		}
-		err = fmt.Errorf("the state machine returned %d results for %d changes", len(answer), f.changes+len(f.added))
+		err = fmt.Errorf("the state machine returned %d results for %d changes", len(response), e.changes+len(e.added))
 	case error:
-		err = answer
+		err = response
 	default:
-		err = fmt.Errorf("the state machine returned a %T", answer)
+		err = fmt.Errorf("the state machine returned a %T", response)
 	}
-	return nil, 0, fmt.Errorf("%w: committed at index %d but not applied on this node: %w", ErrUnknown, f.future.Index(), err)
+	return nil, 0, fmt.Errorf("%w: committed at index %d but not applied on this node: %w", ErrUnknown, e.future.Index(), err)
 }
 
 // removeCompleted removes committed and failed entries, and returns the number of pending ones.
@@ -199,10 +199,10 @@ func (f *pendingEntries) requireSequential() {
 // notifyDrained wakes all callers of Drain.
 func (b *Batcher) notifyDrained() {
 	b.mu.Lock()
-	quiet := b.drainWaiters
+	drained := b.drainWaiters
 	b.drainWaiters = nil
 	b.mu.Unlock()
-	for _, c := range quiet {
+	for _, c := range drained {
 		close(c)
 	}
 }

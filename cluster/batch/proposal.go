@@ -10,20 +10,20 @@ import (
 
 // proposal contains the changes of one caller.
 type proposal struct {
-	changes [][]byte      // encoded changes
-	since   uint64        // result of FirstTry if the changes may have been appended earlier, otherwise 0 (retry.go)
-	done    chan struct{} // closed when err is valid
+	changes  [][]byte      // encoded changes
+	firstTry uint64        // result of FirstTry if the changes may have been appended earlier, otherwise 0 (retry.go)
+	done     chan struct{} // closed when err is valid
 
 	queued bool // in the queue; protected by the Batcher's lock
 
-	mu        sync.Mutex
-	taken     int             // number of changes added to entries
-	results   []record.Result // results of the first changes
-	index     uint64          // index of the last entry with results
-	err       error           // nil if all changes have results
-	inFlight  bool            // an entry with some of the changes is pending
-	abandoned bool            // the caller no longer waits
-	unsure    int             // number of changes that may have been made although earlier ones have no results; valid with err
+	mu            sync.Mutex
+	proposed      int             // number of changes added to entries
+	results       []record.Result // results of the first changes
+	index         uint64          // index of the last entry with results
+	err           error           // nil if all changes have results
+	inFlight      bool            // an entry with some of the changes is pending
+	abandoned     bool            // the caller no longer waits
+	maybeAppended int             // number of changes that may have been made although earlier ones have no results; valid with err
 }
 
 // finish ends a proposal. The caller holds p.mu.
@@ -53,7 +53,7 @@ func (p *proposal) abandon(reason error) Outcome {
 	p.finish(reason)
 	o := Outcome{Results: slices.Clone(p.results), Index: p.index, Err: reason}
 	if p.inFlight || errors.Is(p.err, ErrUnknown) { // the entry may have failed without results in the meantime
-		o.Unsure = p.taken
+		o.Unsure = p.proposed
 	}
 	return o
 }
@@ -62,9 +62,9 @@ func (p *proposal) abandon(reason error) Outcome {
 func (p *proposal) outcome() Outcome {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	o := Outcome{Results: p.results, Index: p.index, Err: p.err, Unsure: p.unsure}
+	o := Outcome{Results: p.results, Index: p.index, Err: p.err, Unsure: p.maybeAppended}
 	if errors.Is(p.err, ErrUnknown) {
-		o.Unsure = p.taken
+		o.Unsure = p.proposed
 	}
 	return o
 }

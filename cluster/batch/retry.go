@@ -8,9 +8,9 @@ import "errors"
 // contains the number of requests that had been processed before the first attempt, and a leader
 // only accepts it while the ID would still be known.
 
-// ErrForgotten means that a change can no longer be retried, and that its outcome remains unknown.
-// Nodes recognize this error by its text (cluster/forward.go), which must not change.
-var ErrForgotten = errors.New("so much has changed since the first try that nobody can tell whether it was done")
+// ErrRetryTooLate means that a change can no longer be retried, and that its outcome remains
+// unknown. Nodes recognize this error by its text (cluster/forward.go), which must not change.
+var ErrRetryTooLate = errors.New("so much has changed since the first try that nobody can tell whether it was done")
 
 const (
 	// ageUnit is the number of requests per step of an Age.
@@ -23,41 +23,42 @@ const (
 	maxEntryRequests = 8192
 )
 
-// FirstTry returns the value to remember before the first attempt of a change. It is never 0.
-func FirstTry(sm Machine) uint64 {
-	decided, _ := sm.Requests()
-	return max(decided, 1)
+// FirstTry returns the number of processed requests, to remember before the first attempt of a
+// change. It is never 0.
+func FirstTry(sm StateMachine) uint64 {
+	processed, _ := sm.Requests()
+	return max(processed, 1)
 }
 
-// mayBeForgotten reports whether the leader's state machine may have forgotten a request first
-// tried at since, when it has applied the pending requests and the next entry.
-func mayBeForgotten(sm Machine, since uint64, inFlight int) bool {
-	decided, remembered := sm.Requests()
-	return decided+uint64(inFlight)+maxEntryRequests > since+uint64(remembered)
+// mayBeForgotten reports whether the leader's state machine may have forgotten the ID of a request,
+// given its FirstTry, when it has applied the pending requests and the next entry.
+func mayBeForgotten(sm StateMachine, firstTry uint64, inFlight int) bool {
+	processed, remembered := sm.Requests()
+	return processed+uint64(inFlight)+maxEntryRequests > firstTry+uint64(remembered)
 }
 
-// Age encodes the time of the first attempt for another node. 0 means that this is the first
-// attempt.
+// Age is a result of FirstTry in 16 bits, for forwarding a retry to the leader. 0 means that this
+// is the first attempt.
 type Age uint16
 
 // AgeOf returns the Age for a result of FirstTry, and 0 for 0.
-func AgeOf(since uint64) Age {
-	if since == 0 {
+func AgeOf(firstTry uint64) Age {
+	if firstTry == 0 {
 		return 0
 	}
-	return Age(1 + since/ageUnit%ageSteps)
+	return Age(1 + firstTry/ageUnit%ageSteps)
 }
 
 // Since returns the value that was passed to AgeOf, rounded down to a step. The sending node may be
 // slightly ahead of this leader.
-func (a Age) Since(sm Machine) uint64 {
+func (a Age) Since(sm StateMachine) uint64 {
 	if a == 0 {
 		return 0
 	}
-	decided, _ := sm.Requests()
-	steps := (decided/ageUnit%ageSteps + ageSteps - uint64(a-1)) % ageSteps
+	processed, _ := sm.Requests()
+	steps := (processed/ageUnit%ageSteps + ageSteps - uint64(a-1)) % ageSteps
 	if steps > ageSteps/2 {
-		return max(decided, 1)
+		return max(processed, 1)
 	}
-	return max(decided/ageUnit*ageUnit-min(steps*ageUnit, decided/ageUnit*ageUnit), 1)
+	return max(processed/ageUnit*ageUnit-min(steps*ageUnit, processed/ageUnit*ageUnit), 1)
 }

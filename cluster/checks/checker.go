@@ -24,9 +24,9 @@ const (
 	// 1/poolReadShare of the time.
 	poolReadInterval = 2 * time.Second
 	poolReadShare    = 100
-	// reviewInterval is the interval at which the leader checks whether the addresses of all names
+	// fullScanInterval is the interval at which the leader checks whether the addresses of all names
 	// are up to date.
-	reviewInterval = time.Minute
+	fullScanInterval = time.Minute
 	// reportInterval is the interval at which the leader requests the results of each node.
 	reportInterval = 400 * time.Millisecond
 	// reportTimeout limits each request of the leader, and resultsTimeout a request by a user, who
@@ -49,13 +49,13 @@ const (
 type Options struct {
 	ID      string                   // ID of this node
 	Labels  func() map[string]string // labels of this node
-	Eyes    *Prober
-	View    func() View // returns the newest state
+	Eyes    *Prober                  // performs the probes
+	View    func() View              // returns the newest state
 	Propose func(ctx context.Context, changes []record.Change) ([]record.Result, error)
 	Leading func() bool                                                           // reports whether this node is the leader
 	Nodes   func() []string                                                       // returns the IDs of all nodes, or nil while they are unknown
 	Voters  func() int                                                            // returns the number of voters
-	Ask     func(ctx context.Context, id string, question []byte) ([]byte, error) // sends a request to Asked of another node
+	Ask     func(ctx context.Context, id string, question []byte) ([]byte, error) // sends a request to HandleRequest of another node
 
 	Now func() time.Time // time.Now if nil
 	Log *slog.Logger     // may be nil
@@ -72,17 +72,17 @@ type Checker struct {
 
 	state   atomic.Pointer[poolState]
 	started time.Time
-	probes  [outcomes]atomic.Uint64
+	probes  [outcomeCount]atomic.Uint64
 
 	disputed atomic.Int64 // on the leader: number of subjects for which a node disagrees with the decided state
-	updates  updates
+	updates  updateTracker
 
 	// The fields below are only used by the goroutine of update.
 	lastView     View              // view from which state was read
 	lastRead     time.Time         // time at which all pools were read
 	readDuration time.Duration     // duration of reading all pools
-	pending      map[poolName]bool // names whose addresses may be outdated
-	lastReview   time.Time         // on the leader: time at which all names were checked; zero: not yet
+	staleNames   map[poolName]bool // names whose addresses may be outdated
+	lastFullScan time.Time         // on the leader: time at which all names were checked; zero: not yet
 	cache        poolCache
 	flaps        *flapTracker
 	votes        voteCounter
@@ -101,10 +101,10 @@ func Open(o Options) *Checker {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	c := &Checker{o: o, started: o.Now(), cache: poolCache{}, flaps: newFlapTracker(), votes: voteCounter{}, pending: map[poolName]bool{}, budgets: map[record.Name]*changeBudget{}, unusedSince: map[record.Subject]time.Time{}}
+	c := &Checker{o: o, started: o.Now(), cache: poolCache{}, flaps: newFlapTracker(), votes: voteCounter{}, staleNames: map[poolName]bool{}, budgets: map[record.Name]*changeBudget{}, unusedSince: map[record.Subject]time.Time{}}
 	c.reports.reports = map[string]nodeReport{}
 	c.reports.lastRequest = map[string]time.Time{}
-	c.updates.zones, c.updates.refused = map[record.Name]bool{}, map[poolName]refusal{}
+	c.updates.zones, c.updates.refused = map[record.Name]bool{}, map[poolName]refusedUpdate{}
 	c.updates.completed.L = &c.updates.mu
 	c.local = newLocalProbes(o.ID, o.Eyes, o.Now, func(out Outcome) { c.probes[out].Add(1) })
 	c.ctx, c.cancel = context.WithCancel(context.Background())
@@ -158,29 +158,29 @@ func (c *Checker) runEvery(d time.Duration, fn func()) {
 
 // update follows the store and, on the leader, makes decisions.
 func (c *Checker) update() {
-	w := c.refreshState()
-	if w == nil || !c.o.Leading() {
+	state := c.refreshState()
+	if state == nil || !c.o.Leading() {
 		c.reports.reset()
 		clear(c.votes)
-		clear(c.pending)
+		clear(c.staleNames)
 		c.updates.clear()
-		c.lastReview = time.Time{}
+		c.lastFullScan = time.Time{}
 		c.disputed.Store(0)
 		return
 	}
-	if len(w.pools)+len(w.observed) == 0 {
+	if len(state.pools)+len(state.observed) == 0 {
 		return
 	}
-	if now := c.o.Now(); now.Sub(c.lastReview) > reviewInterval { // a new leader does not know which names its predecessor has not updated
-		c.lastReview = now
-		for at := range w.pools {
-			c.pending[at] = true
+	if now := c.o.Now(); now.Sub(c.lastFullScan) > fullScanInterval { // a new leader does not know which names its predecessor has not updated
+		c.lastFullScan = now
+		for name := range state.pools {
+			c.staleNames[name] = true
 		}
 	}
-	if len(w.subjects)+len(w.observed) > 0 {
+	if len(state.targets)+len(state.observed) > 0 {
 		c.requestReports()
 	}
-	c.decide(w)
+	c.decide(state)
 }
 
 // currentState returns the state of the newest view, or nil before the first view.
@@ -190,8 +190,8 @@ func (c *Checker) currentState() *poolState {
 		return nil
 	}
 	defer v.Close()
-	if w := c.state.Load(); w != nil && w.applied == v.Applied() {
-		return w
+	if state := c.state.Load(); state != nil && state.applied == v.Applied() {
+		return state
 	}
 	return &poolState{v.Applied(), poolCache{}.buildIndex(v), readObservations(v)}
 }
@@ -225,7 +225,7 @@ func (c *Checker) refreshState() *poolState {
 	if !sameObservations {
 		next.observed = readObservations(v)
 		c.flaps.update(next)
-		next.changedNames(old.observed, func(at poolName) { c.pending[at] = true })
+		next.changedNames(old.observed, func(name poolName) { c.staleNames[name] = true })
 	}
 	if next.poolIndex != old.poolIndex || !sameObservations {
 		c.local.setTargets(next)
@@ -234,20 +234,20 @@ func (c *Checker) refreshState() *poolState {
 	return next
 }
 
-// Asked handles a request that a Checker sent with Options.Ask.
-func (c *Checker) Asked(b []byte) ([]byte, error) {
-	var q reportRequest
-	if err := json.Unmarshal(b, &q); err != nil {
+// HandleRequest handles a request that a Checker sent with Options.Ask.
+func (c *Checker) HandleRequest(b []byte) ([]byte, error) {
+	var request reportRequest
+	if err := json.Unmarshal(b, &request); err != nil {
 		return nil, fmt.Errorf("invalid request about health checks: %w", err)
 	}
 	var r report
-	if q.Schedule != nil {
-		c.local.setSchedule(*q.Schedule)
+	if request.Schedule != nil {
+		c.local.setSchedule(*request.Schedule)
 		r = c.local.report()
 		r.Labels = c.o.Labels()
 	}
-	if q.Table {
-		r.Table = c.local.allResults()
+	if request.AllResults {
+		r.AllResults = c.local.allResults()
 	}
 	return json.Marshal(r)
 }
@@ -256,8 +256,8 @@ func (c *Checker) Asked(b []byte) ([]byte, error) {
 // nodes stop probing and the decided states stay as they are. It is false if there are no addresses
 // to probe.
 func (c *Checker) Paused() (since time.Time, paused bool) {
-	w := c.state.Load()
-	if w == nil || len(w.subjects) == 0 {
+	state := c.state.Load()
+	if state == nil || len(state.targets) == 0 {
 		return time.Time{}, false
 	}
 	c.local.mu.Lock()

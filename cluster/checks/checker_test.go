@@ -104,7 +104,7 @@ func (w *testCluster) request(to string, q []byte) ([]byte, error) {
 	if dead || c == nil {
 		return nil, errors.New("node unavailable")
 	}
-	return c.Asked(q)
+	return c.HandleRequest(q)
 }
 
 // propose applies changes like the store.

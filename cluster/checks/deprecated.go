@@ -1,5 +1,12 @@
 package checks
 
+import (
+	"context"
+	"net/netip"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
 // Own is the former name of NodeAddresses.
 //
 // Deprecated: use NodeAddresses.
@@ -34,3 +41,22 @@ type Rota = Schedule
 //
 // Deprecated: use AddressSource.
 type Maker = AddressSource
+
+// Deprecated: Use HandleRequest.
+func (c *Checker) Asked(b []byte) ([]byte, error) { return c.HandleRequest(b) }
+
+// Deprecated: Use ShouldProbe.
+func (g *Guard) Judge(target netip.AddrPort) (shouldProbe bool, err error) {
+	return g.ShouldProbe(target)
+}
+
+// Deprecated: Use CheckPool.
+func (g *Guard) Pool(p *record.Pool) error { return g.CheckPool(p) }
+
+// Deprecated: Use Probe.
+func (p *Prober) Look(ctx context.Context, a netip.Addr, c *record.Check) Outcome {
+	return p.Probe(ctx, a, c)
+}
+
+// Deprecated: Use CheckCapacity.
+func (c *Checker) Room(p *record.Pool) error { return c.CheckCapacity(p) }

@@ -8,12 +8,12 @@ import (
 
 // Prefixes of IPv6 addresses that contain an IPv4 address.
 var (
-	compatible = netip.MustParsePrefix("::/96")           // RFC 4291 section 2.5.5.1
-	translated = netip.MustParsePrefix("::ffff:0:0:0/96") // RFC 2765, SIIT
-	nat64      = netip.MustParsePrefix("64:ff9b::/96")    // RFC 6052
-	localNAT64 = netip.MustParsePrefix("64:ff9b:1::/48")  // RFC 8215
-	sixToFour  = netip.MustParsePrefix("2002::/16")       // RFC 3056
-	teredo     = netip.MustParsePrefix("2001::/32")       // RFC 4380
+	ipv4Compatible = netip.MustParsePrefix("::/96")           // RFC 4291 section 2.5.5.1
+	ipv4Translated = netip.MustParsePrefix("::ffff:0:0:0/96") // RFC 2765, SIIT
+	nat64          = netip.MustParsePrefix("64:ff9b::/96")    // RFC 6052
+	localNAT64     = netip.MustParsePrefix("64:ff9b:1::/48")  // RFC 8215
+	sixToFour      = netip.MustParsePrefix("2002::/16")       // RFC 3056
+	teredo         = netip.MustParsePrefix("2001::/32")       // RFC 4380
 
 	thisNetwork = netip.MustParsePrefix("0.0.0.0/8")
 )
@@ -38,7 +38,7 @@ func embeddedAddresses(a netip.Addr) []netip.Addr {
 		}
 	}
 	switch {
-	case compatible.Contains(a), translated.Contains(a), nat64.Contains(a):
+	case ipv4Compatible.Contains(a), ipv4Translated.Contains(a), nat64.Contains(a):
 		add(12, 13, 14, 15)
 	case localNAT64.Contains(a): // operators choose the position (RFC 6052 section 2.2)
 		add(6, 7, 9, 10)

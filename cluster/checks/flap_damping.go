@@ -15,8 +15,8 @@ const (
 	maxHold = 2 * time.Hour
 )
 
-// flapHistory contains the recent state changes of a subject. Each node derives it from the decided
-// states, so that a new leader knows as much as the previous one.
+// flapHistory contains the recent state changes of an address. Each node derives it from the
+// decided states, so that a new leader knows as much as the previous one.
 type flapHistory struct {
 	changes []time.Time // within flapWindow, oldest first
 	holds   int         // number of consecutive times that it was held down
@@ -24,8 +24,8 @@ type flapHistory struct {
 }
 
 // recordChange records a decided state change.
-func (s *flapHistory) recordChange(at time.Time) {
-	s.changes = append(s.recentChanges(at), at)
+func (s *flapHistory) recordChange(when time.Time) {
+	s.changes = append(s.recentChanges(when), when)
 }
 
 func (s *flapHistory) recentChanges(now time.Time) []time.Time {
@@ -54,7 +54,7 @@ func (s *flapHistory) holdTime(now time.Time) time.Duration {
 }
 
 // changeBudget limits how often health checks change a zone: maxZoneChanges per minute. The first
-// changes are made immediately. Later ones are collected for gatherTime, so that a site whose
+// changes are made immediately. Later ones are collected for coalesceTime, so that a site whose
 // addresses fail one after the other does not use up the budget. The zero value is a full budget.
 type changeBudget struct {
 	tokens   float64
@@ -65,22 +65,22 @@ type changeBudget struct {
 const (
 	// maxZoneChanges is the maximum number of changes of a zone per minute.
 	maxZoneChanges = 20
-	// burstChanges is the number of changes that are made immediately, and gatherTime the interval
+	// burstChanges is the number of changes that are made immediately, and coalesceTime the interval
 	// between later ones.
 	burstChanges = 4
-	gatherTime   = 600 * time.Millisecond
+	coalesceTime = 600 * time.Millisecond
 )
 
 // ready reports whether the zone may be changed now.
-func (a *changeBudget) ready(now time.Time) bool {
-	if a.refilled.IsZero() {
-		a.tokens = maxZoneChanges
+func (b *changeBudget) ready(now time.Time) bool {
+	if b.refilled.IsZero() {
+		b.tokens = maxZoneChanges
 	} else {
-		a.tokens = min(maxZoneChanges, a.tokens+now.Sub(a.refilled).Minutes()*maxZoneChanges)
+		b.tokens = min(maxZoneChanges, b.tokens+now.Sub(b.refilled).Minutes()*maxZoneChanges)
 	}
-	a.refilled = now
-	return a.tokens >= 1 && (a.tokens > maxZoneChanges-burstChanges || now.Sub(a.lastUse) >= gatherTime)
+	b.refilled = now
+	return b.tokens >= 1 && (b.tokens > maxZoneChanges-burstChanges || now.Sub(b.lastUse) >= coalesceTime)
 }
 
 // use records a change.
-func (a *changeBudget) use(now time.Time) { a.tokens, a.lastUse = a.tokens-1, now }
+func (b *changeBudget) use(now time.Time) { b.tokens, b.lastUse = b.tokens-1, now }

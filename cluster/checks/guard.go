@@ -82,19 +82,19 @@ func findRange(list []addressRange, a netip.Addr) *addressRange {
 	return nil
 }
 
-// Judge reports whether an address must be probed. Documentation addresses are healthy without a
-// probe. The error, an ErrForbidden, contains the reason and how to allow the address.
-func (g *Guard) Judge(at netip.AddrPort) (shouldProbe bool, err error) {
-	if !at.Addr().IsValid() || at.Port() == 0 {
-		return false, fmt.Errorf("%v: %w: invalid address or port", at, ErrForbidden)
+// ShouldProbe reports whether an address must be probed. Documentation addresses are healthy
+// without a probe. The error, an ErrForbidden, contains the reason and how to allow the address.
+func (g *Guard) ShouldProbe(target netip.AddrPort) (shouldProbe bool, err error) {
+	if !target.Addr().IsValid() || target.Port() == 0 {
+		return false, fmt.Errorf("%v: %w: invalid address or port", target, ErrForbidden)
 	}
-	if at.Addr().Zone() != "" {
-		return false, fmt.Errorf("%v: %w: the address is only valid on one link", at.Addr(), ErrForbidden)
+	if target.Addr().Zone() != "" {
+		return false, fmt.Errorf("%v: %w: the address is only valid on one link", target.Addr(), ErrForbidden)
 	}
-	targets := embeddedAddresses(at.Addr())
+	targets := embeddedAddresses(target.Addr())
 	for _, a := range targets {
 		if b := findRange(forbiddenRanges, a); b != nil {
-			return false, fmt.Errorf("%s: %w: %s", describeAddress(at.Addr(), a), ErrForbidden, b.kind)
+			return false, fmt.Errorf("%s: %w: %s", describeAddress(target.Addr(), a), ErrForbidden, b.kind)
 		}
 	}
 	for _, a := range targets {
@@ -107,20 +107,20 @@ func (g *Guard) Judge(at netip.AddrPort) (shouldProbe bool, err error) {
 		own = g.Own()
 	}
 	for _, a := range targets {
-		if err := g.checkAddress(at, a, own); err != nil {
+		if err := g.checkAddress(target, a, own); err != nil {
 			return false, err
 		}
 	}
 	return true, nil
 }
 
-// checkAddress checks a, one of the addresses to which a connection to at may lead.
-func (g *Guard) checkAddress(at netip.AddrPort, a netip.Addr, own NodeAddresses) error {
+// checkAddress checks a, one of the addresses to which a connection to target may lead.
+func (g *Guard) checkAddress(target netip.AddrPort, a netip.Addr, own NodeAddresses) error {
 	isOwn, special := slices.Contains(own.Addresses, a), findRange(restrictedRanges, a)
-	if (isOwn || a.IsLoopback()) && slices.Contains(own.Ports, at.Port()) {
-		return fmt.Errorf("%s port %d: %w: a node of this cluster uses this port", describeAddress(at.Addr(), a), at.Port(), ErrForbidden)
+	if (isOwn || a.IsLoopback()) && slices.Contains(own.Ports, target.Port()) {
+		return fmt.Errorf("%s port %d: %w: a node of this cluster uses this port", describeAddress(target.Addr(), a), target.Port(), ErrForbidden)
 	}
-	if g.isAllowed(a, at.Port()) {
+	if g.isAllowed(a, target.Port()) {
 		return nil
 	}
 	description := ""
@@ -129,13 +129,13 @@ func (g *Guard) checkAddress(at netip.AddrPort, a netip.Addr, own NodeAddresses)
 		description = special.kind
 	case isOwn:
 		description = "an address of a node of this cluster"
-	case !slices.Contains(standardPorts, at.Port()) && !g.isAllowed(netip.Addr{}, at.Port()):
-		return fmt.Errorf("%s port %d: %w unless check_allow in the configuration of the nodes contains the port, for example \":%d\"; only 80 and 443 need no entry", at.Addr(), at.Port(), ErrForbidden, at.Port())
+	case !slices.Contains(standardPorts, target.Port()) && !g.isAllowed(netip.Addr{}, target.Port()):
+		return fmt.Errorf("%s port %d: %w unless check_allow in the configuration of the nodes contains the port, for example \":%d\"; only 80 and 443 need no entry", target.Addr(), target.Port(), ErrForbidden, target.Port())
 	default:
 		return nil
 	}
 	return fmt.Errorf("%s: %w unless check_allow in the configuration of the nodes contains it, for example %q: it is %s",
-		describeAddress(at.Addr(), a), ErrForbidden, netip.PrefixFrom(a, a.BitLen()).String(), description)
+		describeAddress(target.Addr(), a), ErrForbidden, netip.PrefixFrom(a, a.BitLen()).String(), description)
 }
 
 // isAllowed reports whether check_allow contains an address and port. If a is invalid, it reports
@@ -163,14 +163,14 @@ func describeAddress(entered, target netip.Addr) string {
 	return fmt.Sprintf("%v, which leads to %v", entered, target)
 }
 
-// Pool returns an error if a pool contains an address that nodes must not probe.
-func (g *Guard) Pool(p *record.Pool) error {
+// CheckPool returns an error if a pool contains an address that nodes must not probe.
+func (g *Guard) CheckPool(p *record.Pool) error {
 	if p.Check.Kind == "" {
 		return nil
 	}
 	for _, group := range p.Groups {
 		for _, a := range group {
-			if _, err := g.Judge(netip.AddrPortFrom(a, p.Check.Port)); err != nil {
+			if _, err := g.ShouldProbe(netip.AddrPortFrom(a, p.Check.Port)); err != nil {
 				return err
 			}
 		}

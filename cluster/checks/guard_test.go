@@ -117,7 +117,7 @@ func TestGuard(t *testing.T) {
 		t.Run(tt.rule, func(t *testing.T) {
 			at, m := netip.MustParseAddrPort(tt.at), &mockDialer{}
 			g := &Guard{Allow: allow(t, tt.allow...), Own: own}
-			shouldProbe, err := g.Judge(at)
+			shouldProbe, err := g.ShouldProbe(at)
 			got := probed
 			switch {
 			case err != nil:
@@ -133,7 +133,7 @@ func TestGuard(t *testing.T) {
 			}
 			prober := Prober{Guard: g, Dial: m.dial}
 			for _, kind := range []string{record.CheckTCP, record.CheckHTTP, record.CheckHTTPS} {
-				prober.Look(t.Context(), at.Addr(), &record.Check{Kind: kind, Port: at.Port(), Path: "/"})
+				prober.Probe(t.Context(), at.Addr(), &record.Check{Kind: kind, Port: at.Port(), Path: "/"})
 			}
 			if n := m.called.Load(); (n > 0) != (tt.want == probed) {
 				t.Errorf("%s with check_allow=%q, which is %s: %d connections", tt.at, tt.allow, tt.want, n)
@@ -171,7 +171,7 @@ func TestGuardRejectsAllAddressForms(t *testing.T) {
 		a := rapid.SampledFrom(forms).Draw(t, "form")(v4)
 		m := &mockDialer{}
 		prober := Prober{Guard: guard, Dial: m.dial}
-		got := prober.Look(context.Background(), a, &record.Check{Kind: record.CheckTCP, Port: rapid.Uint16Min(1).Draw(t, "port")})
+		got := prober.Probe(context.Background(), a, &record.Check{Kind: record.CheckTCP, Port: rapid.Uint16Min(1).Draw(t, "port")})
 		if got != forbidden || m.called.Load() > 0 {
 			t.Fatalf("%v, which contains %v: %v, %d connections", a, netip.AddrFrom4(v4), got, m.called.Load())
 		}

@@ -20,15 +20,15 @@ import (
 
 // probeHTTP performs an HTTP or HTTPS check of the address a. It follows as many redirects as the
 // check allows.
-func (e *Prober) probeHTTP(ctx context.Context, a netip.Addr, c *record.Check) Outcome {
-	u, err := url.Parse(c.Kind + "://" + host(a, c) + c.Path)
+func (p *Prober) probeHTTP(ctx context.Context, a netip.Addr, c *record.Check) Outcome {
+	u, err := url.Parse(c.Kind + "://" + hostHeader(a, c) + c.Path)
 	if err != nil { // the path contains an invalid escape; it is sent unchanged
-		u = &url.URL{Scheme: c.Kind, Host: host(a, c), Path: "/"}
+		u = &url.URL{Scheme: c.Kind, Host: hostHeader(a, c), Path: "/"}
 	}
 	target := c.Path
 	addresses := map[string]netip.Addr{u.Hostname(): a}
 	for redirects := 0; ; redirects++ {
-		out, location := e.sendGet(ctx, netip.AddrPortFrom(addresses[u.Hostname()], portOf(u)), u, target, c)
+		out, location := p.sendGet(ctx, netip.AddrPortFrom(addresses[u.Hostname()], portOf(u)), u, target, c)
 		if redirects > 0 && out == forbidden {
 			return badRedirect
 		}
@@ -43,7 +43,7 @@ func (e *Prober) probeHTTP(ctx context.Context, a netip.Addr, c *record.Check) O
 			return badRedirect
 		}
 		if _, known := addresses[next.Hostname()]; !known {
-			to, out := e.resolveRedirect(ctx, next)
+			to, out := p.resolveRedirect(ctx, next)
 			if out != healthy {
 				return out
 			}
@@ -54,17 +54,17 @@ func (e *Prober) probeHTTP(ctx context.Context, a netip.Addr, c *record.Check) O
 }
 
 // resolveRedirect returns the first address of the host of a redirect that the guard allows.
-func (e *Prober) resolveRedirect(ctx context.Context, u *url.URL) (netip.Addr, Outcome) {
+func (p *Prober) resolveRedirect(ctx context.Context, u *url.URL) (netip.Addr, Outcome) {
 	var found []netip.Addr
 	if a, err := netip.ParseAddr(u.Hostname()); err == nil {
 		found = []netip.Addr{a}
-	} else if e.Resolve != nil {
-		if found, err = e.Resolve(ctx, u.Hostname()); err != nil {
+	} else if p.Resolve != nil {
+		if found, err = p.Resolve(ctx, u.Hostname()); err != nil {
 			return netip.Addr{}, localFailure
 		}
 	}
 	for _, a := range found {
-		if shouldProbe, err := e.Guard.Judge(netip.AddrPortFrom(a, portOf(u))); err == nil && shouldProbe {
+		if shouldProbe, err := p.Guard.ShouldProbe(netip.AddrPortFrom(a, portOf(u))); err == nil && shouldProbe {
 			return a, healthy
 		}
 	}
@@ -73,15 +73,15 @@ func (e *Prober) resolveRedirect(ctx context.Context, u *url.URL) (netip.Addr, O
 
 // sendGet sends a GET request for target, the path and query of u, to an address. location is the
 // target of a redirect, or empty.
-func (e *Prober) sendGet(ctx context.Context, to netip.AddrPort, u *url.URL, target string, c *record.Check) (out Outcome, location string) {
-	conn, err := e.connect(ctx, to)
+func (p *Prober) sendGet(ctx context.Context, to netip.AddrPort, u *url.URL, target string, c *record.Check) (out Outcome, location string) {
+	conn, err := p.connect(ctx, to)
 	if err != nil {
 		return connectOutcome(err), ""
 	}
 	defer conn.Close()
 	if end, ok := ctx.Deadline(); ok {
 		if err := conn.SetDeadline(end); err != nil {
-			return broken, ""
+			return closedEarly, ""
 		}
 	}
 	if u.Scheme == record.CheckHTTPS {
@@ -89,7 +89,7 @@ func (e *Prober) sendGet(ctx context.Context, to netip.AddrPort, u *url.URL, tar
 			return out, ""
 		}
 	}
-	_, err = fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: eider-check (node %s)\r\nAccept: */*\r\nConnection: close\r\n\r\n", target, u.Host, e.Node)
+	_, err = fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: eider-check (node %s)\r\nAccept: */*\r\nConnection: close\r\n\r\n", target, u.Host, p.Node)
 	if err != nil {
 		return readOutcome(err), ""
 	}
@@ -116,7 +116,7 @@ func startTLS(ctx context.Context, conn net.Conn, name string) (net.Conn, Outcom
 	case isTimeout(err):
 		return nil, timedOut
 	case err != nil:
-		return nil, noTLS
+		return nil, tlsFailed
 	}
 	return out, healthy
 }
@@ -150,11 +150,11 @@ func readResponse(conn net.Conn, c *record.Check) (out Outcome, location string)
 	case isTimeout(err):
 		return timedOut, ""
 	}
-	return wordMissing, location
+	return textMissing, location
 }
 
-// host returns the Host header of the first request. It omits the default port.
-func host(a netip.Addr, c *record.Check) string {
+// hostHeader returns the Host header of the first request. It omits the default port.
+func hostHeader(a netip.Addr, c *record.Check) string {
 	name := c.Name
 	if name == "" {
 		name = a.String()

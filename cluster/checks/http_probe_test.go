@@ -44,7 +44,7 @@ func TestHTTPSCheckAcceptsOldServers(t *testing.T) {
 				t.Fatal(err)
 			}
 			prober := Prober{Guard: &Guard{Allow: allow(t, "127.0.0.0/8")}, Dial: Dial}
-			if got := prober.Look(t.Context(), pool.Groups[0][0], &pool.Check); got != tt.want {
+			if got := prober.Probe(t.Context(), pool.Groups[0][0], &pool.Check); got != tt.want {
 				t.Errorf("%v, want %v", got, tt.want)
 			}
 		})
@@ -107,7 +107,7 @@ func TestCheckFollowsRedirects(t *testing.T) {
 				last = to.String()
 				return new(net.Dialer).DialContext(ctx, "tcp", server.Listener.Addr().String()) // all connections go to the local test server
 			}, Resolve: func(_ context.Context, name string) ([]netip.Addr, error) { return names[name], nil }}
-			if got := prober.Look(t.Context(), netip.MustParseAddr("8.8.8.8"), &c); got != tt.want || last != tt.last {
+			if got := prober.Probe(t.Context(), netip.MustParseAddr("8.8.8.8"), &c); got != tt.want || last != tt.last {
 				t.Errorf("%v, connected to %s last; want %v and %s", got, last, tt.want, tt.last)
 			}
 			if up, conclusive := tt.want.health(); !conclusive || up != (tt.want == healthy) {

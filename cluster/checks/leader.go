@@ -52,15 +52,15 @@ func (c *Checker) requestReports() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	var candidates []candidate
-	for id, h := range n.reports {
-		if now.Sub(h.received) > reportLifetime {
+	for id, received := range n.reports {
+		if now.Sub(received.received) > reportLifetime {
 			delete(n.reports, id)
 			continue
 		}
-		candidates = append(candidates, candidate{id, h.report.Labels})
+		candidates = append(candidates, candidate{id, received.report.Labels})
 	}
 	n.schedule = Schedule{Nodes: chooseProbers(candidates), Clock: now.UnixMilli()}
-	q, err := json.Marshal(reportRequest{Schedule: &n.schedule})
+	request, err := json.Marshal(reportRequest{Schedule: &n.schedule})
 	if err != nil {
 		return // cannot fail for this type
 	}
@@ -72,7 +72,7 @@ func (c *Checker) requestReports() {
 		n.requests.Go(func() {
 			ctx, cancel := context.WithTimeout(c.ctx, reportTimeout)
 			defer cancel()
-			b, err := c.o.Ask(ctx, id, q)
+			b, err := c.o.Ask(ctx, id, request)
 			var r report
 			if err == nil {
 				err = json.Unmarshal(b, &r)
@@ -96,8 +96,8 @@ func (n *reportCollector) proberReports() (int, []nodeReport) {
 	defer n.mu.Unlock()
 	var out []nodeReport
 	for _, id := range n.schedule.Nodes {
-		if h, ok := n.reports[id]; ok {
-			out = append(out, h)
+		if received, ok := n.reports[id]; ok {
+			out = append(out, received)
 		}
 	}
 	return len(n.schedule.Nodes), out
@@ -105,12 +105,12 @@ func (n *reportCollector) proberReports() (int, []nodeReport) {
 
 // decide proposes the state changes on which the nodes agree, then the resulting addresses. Both
 // only depend on the view and the reports, so the next leader completes what is missing.
-func (c *Checker) decide(w *poolState) {
-	if list := slices.Concat(c.stateChanges(w), c.expiredObservations(w)); len(list) > 0 {
+func (c *Checker) decide(state *poolState) {
+	if list := slices.Concat(c.stateChanges(state), c.expiredObservations(state)); len(list) > 0 {
 		for batch := range slices.Chunk(list, maxObservationBatch) {
 			changes := make([]record.Change, len(batch))
 			for i, n := range batch {
-				changes[i] = record.Change{ID: newID(), By: "check", Ops: []record.Op{observe(n.subject, n.previous, n.next)}}
+				changes[i] = record.Change{ID: newID(), By: "check", Ops: []record.Op{observeOp(n.subject, n.previous, n.next)}}
 			}
 			results, ok := c.propose(changes)
 			c.logChanges(batch, results)
@@ -118,11 +118,11 @@ func (c *Checker) decide(w *poolState) {
 				return
 			}
 		}
-		if w = c.refreshState(); w == nil {
+		if state = c.refreshState(); state == nil {
 			return
 		}
 	}
-	c.updateNames(w)
+	c.updateNames(state)
 }
 
 // maxLoggedChanges is the maximum number of addresses that are logged for changes at the same time.
@@ -145,7 +145,7 @@ func (c *Checker) logChanges(batch []stateChange, results []record.Result) {
 	}
 }
 
-// stateChange is a proposed change of an observation.
+// stateChange is a proposed change of the replicated state of an address (record.Observation).
 type stateChange struct {
 	subject        record.Subject
 	previous, next *record.Observation // nil: none
@@ -157,23 +157,23 @@ type stateChange struct {
 func hasEnoughProbers(probers, voters int) bool { return probers >= min(3, voters/2+1) }
 
 // stateChanges returns the changes that follow from the reports.
-func (c *Checker) stateChanges(w *poolState) (list []stateChange) {
+func (c *Checker) stateChanges(state *poolState) (list []stateChange) {
 	probers, reports := c.reports.proberReports()
 	if !hasEnoughProbers(probers, c.o.Voters()) {
 		return nil
 	}
 	now := c.o.Now()
 	down := func(k uint64) (next, known bool) {
-		s := w.subjects[k]
-		return s != nil && w.observed[s.subject].State == record.Down, s != nil
+		s := state.targets[k]
+		return s != nil && state.observed[s.subject].State == record.Down, s != nil
 	}
 	tallies, disputed := c.votes.count(probers, reports, down), int64(0)
 	for k, t := range tallies {
 		if t.disagreeing > 0 {
 			disputed++
 		}
-		s := w.subjects[k]
-		previous := w.observed[s.subject]
+		s := state.targets[k]
+		previous := state.observed[s.subject]
 		if !t.isDecided() || previous.Until > now.Unix() {
 			continue
 		}
@@ -194,8 +194,8 @@ func (c *Checker) stateChanges(w *poolState) (list []stateChange) {
 	return list
 }
 
-// observe is like record.Observe, but accepts an empty previous observation.
-func observe(s record.Subject, previous, next *record.Observation) record.Op {
+// observeOp is like record.Observe, but accepts an empty previous observation.
+func observeOp(s record.Subject, previous, next *record.Observation) record.Op {
 	if previous != nil && previous.State == 0 {
 		previous = nil
 	}
@@ -204,9 +204,9 @@ func observe(s record.Subject, previous, next *record.Observation) record.Op {
 
 // expiredObservations returns the removal of expired overrides, and of observations that no pool
 // uses any more.
-func (c *Checker) expiredObservations(w *poolState) (list []stateChange) {
+func (c *Checker) expiredObservations(state *poolState) (list []stateChange) {
 	now := c.o.Now()
-	for s, o := range w.observed {
+	for s, o := range state.observed {
 		if _, _, ofAlias := s.Alias(); ofAlias {
 			continue
 		}
@@ -216,7 +216,7 @@ func (c *Checker) expiredObservations(w *poolState) (list []stateChange) {
 			}
 			continue
 		}
-		if w.subjects[subjectKey(s)] != nil {
+		if state.targets[subjectKey(s)] != nil {
 			delete(c.unusedSince, s)
 			continue
 		}
@@ -232,8 +232,8 @@ func (c *Checker) expiredObservations(w *poolState) (list []stateChange) {
 
 // updateNames proposes new addresses for names that do not match the decided states: after a state
 // change, or if the previous leader did not complete it.
-func (c *Checker) updateNames(w *poolState) {
-	if len(c.pending) == 0 {
+func (c *Checker) updateNames(state *poolState) {
+	if len(c.staleNames) == 0 {
 		return
 	}
 	v := c.o.View()
@@ -243,7 +243,7 @@ func (c *Checker) updateNames(w *poolState) {
 	defer v.Close()
 	now := c.o.Now()
 	zones := map[record.Name][]poolName{}
-	for name := range c.pending {
+	for name := range c.staleNames {
 		zones[name.zone] = append(zones[name.zone], name)
 	}
 	for zone, names := range zones {
@@ -258,41 +258,41 @@ func (c *Checker) updateNames(w *poolState) {
 		names = slices.DeleteFunc(names, func(name poolName) bool {
 			upToDate := v.Made(name.zone, name.owner)
 			if upToDate {
-				delete(c.pending, name)
+				delete(c.staleNames, name)
 				c.updates.succeeded(name)
 			}
 			return upToDate || c.updates.isDelayed(name, now)
 		})
 		if len(names) > 0 {
 			budget.use(now)
-			c.startUpdate(w, zone, names)
+			c.startUpdate(state, zone, names)
 		}
 	}
 }
 
 // splitBatches splits names into the batches of separate changes. In a pool with weights, each
 // address may need its own signature, so eight addresses count as one name.
-func (w *poolState) splitBatches(names []poolName) (list [][]poolName) {
+func (state *poolState) splitBatches(names []poolName) (list [][]poolName) {
 	size := maxBatch
-	for _, at := range names {
+	for _, name := range names {
 		n := 1
-		if p := w.pools[at]; p != nil {
+		if p := state.pools[name]; p != nil {
 			n += len(p.weights) / 8
 		}
 		if size += n; size > maxBatch {
 			list, size = append(list, nil), n
 		}
-		list[len(list)-1] = append(list[len(list)-1], at)
+		list[len(list)-1] = append(list[len(list)-1], name)
 	}
 	return list
 }
 
 // batchReason returns the reason for a change of several names: that of the first one, and the
 // number of other reasons.
-func (w *poolState) batchReason(names []poolName) string {
-	first, reasons := w.reason(names[0]), map[string]bool{}
-	for _, at := range names[1:] {
-		if reason := w.reason(at); reason != first {
+func (state *poolState) batchReason(names []poolName) string {
+	first, reasons := state.reason(names[0]), map[string]bool{}
+	for _, name := range names[1:] {
+		if reason := state.reason(name); reason != first {
 			reasons[reason] = true
 		}
 	}

@@ -32,7 +32,7 @@ type localProbes struct {
 	lastHealthy time.Time // time at which any address was healthy; zero: never
 }
 
-// probeState is the state of one subject.
+// probeState is the state of one subject, an address with a health check.
 type probeState struct {
 	subject record.Subject
 	address netip.Addr
@@ -43,7 +43,7 @@ type probeState struct {
 	active bool
 
 	outcome Outcome
-	runs    int       // number of consecutive probes with the same health
+	streak  int       // number of consecutive probes with the same health
 	since   time.Time // time of the first of them
 	last    time.Time // time of the last of them
 }
@@ -53,19 +53,19 @@ func newLocalProbes(id string, prober *Prober, now func() time.Time, count func(
 }
 
 // setTargets replaces the probed addresses by those of state.
-func (w *localProbes) setTargets(state *poolState) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for k := range w.subjects {
-		if _, found := state.subjects[k]; !found {
-			delete(w.subjects, k)
+func (l *localProbes) setTargets(state *poolState) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for k := range l.subjects {
+		if _, found := state.targets[k]; !found {
+			delete(l.subjects, k)
 		}
 	}
-	for k, s := range state.subjects {
-		target := w.subjects[k]
+	for k, s := range state.targets {
+		target := l.subjects[k]
 		if target == nil {
 			target = &probeState{subject: s.subject, address: s.address, check: s.check}
-			w.subjects[k] = target
+			l.subjects[k] = target
 		}
 		target.down = state.observed[s.subject].State == record.Down
 	}
@@ -73,96 +73,96 @@ func (w *localProbes) setTargets(state *poolState) {
 
 // setSchedule sets the schedule from the leader. A new leader has not received any reports yet and
 // sends an empty schedule: the nodes then continue with the previous one.
-func (w *localProbes) setSchedule(r Schedule) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.scheduled = w.now()
+func (l *localProbes) setSchedule(r Schedule) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.scheduled = l.now()
 	if len(r.Nodes) > 0 && len(r.Nodes) <= maxProbers {
-		w.schedule = r
+		l.schedule = r
 	}
-	w.clockOffset = r.Clock - w.scheduled.UnixMilli()
+	l.clockOffset = r.Clock - l.scheduled.UnixMilli()
 }
 
 // startProbes starts all probes that are due. It does not wait for them.
-func (w *localProbes) startProbes(ctx context.Context) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	now := w.now()
+func (l *localProbes) startProbes(ctx context.Context) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := l.now()
 	position := -1
-	for i, id := range w.schedule.Nodes {
-		if id == w.id {
+	for i, id := range l.schedule.Nodes {
+		if id == l.id {
 			position = i
 		}
 	}
-	if position < 0 || now.Sub(w.scheduled) > scheduleLifetime {
+	if position < 0 || now.Sub(l.scheduled) > scheduleLifetime {
 		return
 	}
-	clock := now.UnixMilli() + w.clockOffset
-	for k, s := range w.subjects {
+	clock := now.UnixMilli() + l.clockOffset
+	for k, s := range l.subjects {
 		round := roundAt(k, s.check.Every(), clock)
 		switch {
 		case round == s.round || s.active:
 		case s.round == 0: // a zone file can add thousands of addresses; their first probes are spread over time
 			s.round = round
-		case assignedNode(k, round, len(w.schedule.Nodes)) != position:
+		case assignedNode(k, round, len(l.schedule.Nodes)) != position:
 			s.round = round
-		case w.active < maxActiveProbes:
+		case l.active < maxActiveProbes:
 			s.round, s.active = round, true
-			w.active++
-			w.running.Go(func() {
-				o := w.prober.Look(ctx, s.address, &s.check)
+			l.active++
+			l.running.Go(func() {
+				o := l.prober.Probe(ctx, s.address, &s.check)
 				if ctx.Err() == nil {
-					w.count(o)
+					l.count(o)
 				}
-				w.recordResult(s, o)
+				l.recordResult(s, o)
 			})
 		}
 	}
 }
 
 // recordResult records the result of a probe.
-func (w *localProbes) recordResult(s *probeState, o Outcome) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.active--
-	now := w.now()
+func (l *localProbes) recordResult(s *probeState, o Outcome) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.active--
+	now := l.now()
 	up, conclusive := o.health()
 	wasUp, wasConclusive := s.outcome.health()
-	if s.runs == 0 || conclusive != wasConclusive || up != wasUp {
-		s.runs, s.since = 0, now
+	if s.streak == 0 || conclusive != wasConclusive || up != wasUp {
+		s.streak, s.since = 0, now
 	}
 	s.active, s.outcome, s.last = false, o, now
-	s.runs++
+	s.streak++
 	if up {
-		w.lastHealthy = now
+		l.lastHealthy = now
 	}
 }
 
 // hasTargets reports whether there are addresses to probe.
-func (w *localProbes) hasTargets() bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return len(w.subjects) > 0
+func (l *localProbes) hasTargets() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.subjects) > 0
 }
 
 // report returns the results that differ from the decided states, and those that are unusable.
-func (w *localProbes) report() report {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	now := w.now()
+func (l *localProbes) report() report {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := l.now()
 	r := report{LastUp: -1, AllDown: -1}
-	if !w.lastHealthy.IsZero() {
-		r.LastUp = now.Sub(w.lastHealthy).Milliseconds()
+	if !l.lastHealthy.IsZero() {
+		r.LastUp = now.Sub(l.lastHealthy).Milliseconds()
 	}
 	var downSince time.Time
 	anyUp := false
-	for k, s := range w.subjects {
-		if s.runs == 0 {
+	for k, s := range l.subjects {
+		if s.streak == 0 {
 			continue
 		}
 		up, conclusive := s.outcome.health()
 		if !conclusive || up == s.down {
-			r.Rows = r.Rows.add(probeResult{k, s.outcome, uint8(min(s.runs, 255))})
+			r.Disagreements = r.Disagreements.add(probeResult{k, s.outcome, uint8(min(s.streak, 255))})
 		}
 		if anyUp = anyUp || up; conclusive && !up && s.since.After(downSince) {
 			downSince = s.since
@@ -175,13 +175,13 @@ func (w *localProbes) report() report {
 }
 
 // allResults returns the last results of all subjects.
-func (w *localProbes) allResults() []LastResult {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	out := make([]LastResult, 0, len(w.subjects))
-	for _, s := range w.subjects {
-		if s.runs > 0 {
-			out = append(out, LastResult{Subject: string(s.subject), Outcome: s.outcome, Runs: s.runs, Since: s.since, At: s.last})
+func (l *localProbes) allResults() []LastResult {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	out := make([]LastResult, 0, len(l.subjects))
+	for _, s := range l.subjects {
+		if s.streak > 0 {
+			out = append(out, LastResult{Subject: string(s.subject), Outcome: s.outcome, Runs: s.streak, Since: s.since, At: s.last})
 		}
 	}
 	return out

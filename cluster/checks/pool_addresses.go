@@ -34,7 +34,7 @@ type Address struct {
 type NodeResult struct {
 	Node  string    `json:"node"`
 	Up    bool      `json:"up"`
-	Saw   string    `json:"saw"`
+	Saw   string    `json:"saw"`   // outcome of the last probe
 	Looks int       `json:"looks"` // number of consecutive probes with this result
 	Since time.Time `json:"since"` // time of the first of them
 	At    time.Time `json:"at"`    // time of the last of them
@@ -43,14 +43,14 @@ type NodeResult struct {
 // Addresses returns all addresses of pools, sorted, with one entry for each health check. It
 // contains the results of the nodes that respond within resultsTimeout.
 func (c *Checker) Addresses(ctx context.Context) []Address {
-	w := c.currentState()
-	if w == nil {
+	state := c.currentState()
+	if state == nil {
 		return []Address{}
 	}
 	results := c.collectResults(ctx)
-	out := make([]Address, 0, len(w.members))
-	for s, names := range w.members {
-		out = append(out, c.newAddress(w, s, names, results[string(s)]))
+	out := make([]Address, 0, len(state.namesBySubject))
+	for s, names := range state.namesBySubject {
+		out = append(out, c.newAddress(state, s, names, results[string(s)]))
 	}
 	slices.SortFunc(out, func(a, b Address) int {
 		return cmp.Or(netip.MustParseAddr(a.Address).Compare(netip.MustParseAddr(b.Address)), strings.Compare(a.Check, b.Check))
@@ -58,14 +58,14 @@ func (c *Checker) Addresses(ctx context.Context) []Address {
 	return out
 }
 
-func (c *Checker) newAddress(w *poolState, s record.Subject, names []poolName, results []NodeResult) Address {
+func (c *Checker) newAddress(state *poolState, s record.Subject, names []poolName, results []NodeResult) Address {
 	address, check, _ := strings.Cut(string(s), " ")
 	out := Address{Address: address, Check: check, State: record.Up.String(), Nodes: results}
-	for _, at := range names {
-		name := at.owner.String()
+	for _, pool := range names {
+		name := pool.owner.String()
 		out.Names = append(out.Names, name)
-		if a, err := netip.ParseAddr(address); err == nil && w.pools[at] != nil {
-			if weight, has := w.pools[at].weights[a]; has {
+		if a, err := netip.ParseAddr(address); err == nil && state.pools[pool] != nil {
+			if weight, has := state.pools[pool].weights[a]; has {
 				if out.Weights == nil {
 					out.Weights = map[string]int{}
 				}
@@ -74,8 +74,8 @@ func (c *Checker) newAddress(w *poolState, s record.Subject, names []poolName, r
 		}
 	}
 	slices.Sort(out.Names)
-	o := w.observed[s]
-	if override := w.observed[record.Subject(address)]; override.State != 0 {
+	o := state.observed[s]
+	if override := state.observed[record.Subject(address)]; override.State != 0 {
 		o = override // an override takes precedence over health checks
 	}
 	if o.State != 0 {
@@ -91,7 +91,7 @@ func (c *Checker) newAddress(w *poolState, s record.Subject, names []poolName, r
 		}
 	}
 	if a, k, _, err := s.Split(); err == nil && k.Kind != "" {
-		if shouldProbe, err := c.o.Eyes.Guard.Judge(netip.AddrPortFrom(a, k.Port)); err != nil {
+		if shouldProbe, err := c.o.Eyes.Guard.ShouldProbe(netip.AddrPortFrom(a, k.Port)); err != nil {
 			out.Note = err.Error()
 		} else if !shouldProbe {
 			out.Note = "documentation addresses are considered healthy"
@@ -104,7 +104,7 @@ func (c *Checker) newAddress(w *poolState, s record.Subject, names []poolName, r
 func (c *Checker) collectResults(ctx context.Context) map[string][]NodeResult {
 	ctx, cancel := context.WithTimeout(ctx, resultsTimeout)
 	defer cancel()
-	q, err := json.Marshal(reportRequest{Table: true})
+	request, err := json.Marshal(reportRequest{AllResults: true})
 	if err != nil {
 		return nil // cannot fail for this type
 	}
@@ -113,14 +113,14 @@ func (c *Checker) collectResults(ctx context.Context) map[string][]NodeResult {
 	out := map[string][]NodeResult{}
 	for _, id := range c.o.Nodes() {
 		requests.Go(func() {
-			b, err := c.o.Ask(ctx, id, q)
+			b, err := c.o.Ask(ctx, id, request)
 			var r report
 			if err != nil || json.Unmarshal(b, &r) != nil {
 				return // unavailable, or running an earlier release
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			for _, s := range r.Table {
+			for _, s := range r.AllResults {
 				up, _ := s.Outcome.health()
 				out[s.Subject] = append(out[s.Subject], NodeResult{Node: id, Up: up, Saw: s.Outcome.String(), Looks: s.Runs, Since: s.Since.UTC(), At: s.At.UTC()})
 			}
@@ -137,16 +137,16 @@ func (c *Checker) collectResults(ctx context.Context) map[string][]NodeResult {
 // default, this causes 1,000 connections per second.
 const MaxChecks = 10_000
 
-// Room returns an error if a pool would exceed MaxChecks.
-func (c *Checker) Room(p *record.Pool) error {
-	w := c.state.Load()
-	if w == nil || len(w.subjects) < MaxChecks || p.Check.Kind == "" {
+// CheckCapacity returns an error if a pool would exceed MaxChecks.
+func (c *Checker) CheckCapacity(p *record.Pool) error {
+	state := c.state.Load()
+	if state == nil || len(state.targets) < MaxChecks || p.Check.Kind == "" {
 		return nil
 	}
 	for _, group := range p.Groups {
 		for _, a := range group {
-			if _, known := w.members[record.SubjectOf(a, &p.Check)]; !known {
-				return fmt.Errorf("the limit of %d addresses with health checks is reached; let names share addresses and checks", len(w.subjects))
+			if _, known := state.namesBySubject[record.SubjectOf(a, &p.Check)]; !known {
+				return fmt.Errorf("the limit of %d addresses with health checks is reached; let names share addresses and checks", len(state.targets))
 			}
 		}
 	}
@@ -166,22 +166,22 @@ var ErrNoPool = fmt.Errorf("no pool contains this address")
 // KeptBy returns the names whose responses still contain an address after it is drained, because it
 // is the only healthy address of their pools.
 func (c *Checker) KeptBy(a netip.Addr) (names []string) {
-	w := c.currentState()
-	if w == nil {
+	state := c.currentState()
+	if state == nil {
 		return nil
 	}
-	for _, at := range w.names[a] {
-		p := w.pools[at]
+	for _, name := range state.namesByAddress[a] {
+		p := state.pools[name]
 		isOnly := !p.emptyIfUnhealthy
-		for i, s := range p.members {
+		for i, s := range p.subjects {
 			if p.addresses[i] == a {
-				isOnly = isOnly && w.observed[s].State != record.Down
+				isOnly = isOnly && state.observed[s].State != record.Down
 			} else {
-				isOnly = isOnly && w.state(s) != record.Up
+				isOnly = isOnly && state.state(s) != record.Up
 			}
 		}
 		if isOnly {
-			names = append(names, at.owner.String())
+			names = append(names, name.owner.String())
 		}
 	}
 	slices.Sort(names)
@@ -191,12 +191,12 @@ func (c *Checker) KeptBy(a netip.Addr) (names []string) {
 // Changes returns the changes that apply an override: first the state itself, then the affected
 // names. Their By contains the action; the caller adds the author.
 func (c *Checker) Changes(override Override, by string) ([]record.Change, error) {
-	w := c.currentState()
-	if w == nil || len(w.names[override.Address]) == 0 {
+	state := c.currentState()
+	if state == nil || len(state.namesByAddress[override.Address]) == 0 {
 		return nil, fmt.Errorf("%v: %w; `eider check` lists all addresses", override.Address, ErrNoPool)
 	}
 	s, now := record.SubjectOf(override.Address, nil), c.o.Now()
-	previous := w.observed[s]
+	previous := state.observed[s]
 	var next *record.Observation
 	reason := fmt.Sprintf("%v controlled by health checks", override.Address)
 	if override.State != 0 {
@@ -212,10 +212,10 @@ func (c *Checker) Changes(override Override, by string) ([]record.Change, error)
 	if next == nil && previous.State == 0 {
 		return nil, nil
 	}
-	out := []record.Change{{ID: newID(), By: reason, Ops: []record.Op{observe(s, &previous, next)}}}
+	out := []record.Change{{ID: newID(), By: reason, Ops: []record.Op{observeOp(s, &previous, next)}}}
 	zones := map[record.Name][]record.Op{}
-	for _, at := range w.names[override.Address] {
-		zones[at.zone] = append(zones[at.zone], record.Remake(at.zone, at.owner))
+	for _, name := range state.namesByAddress[override.Address] {
+		zones[name.zone] = append(zones[name.zone], record.Remake(name.zone, name.owner))
 	}
 	for _, ops := range zones {
 		for batch := range slices.Chunk(ops, maxBatch) {

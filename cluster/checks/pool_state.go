@@ -49,11 +49,11 @@ type poolState struct {
 
 // poolIndex maps addresses to the names that use them.
 type poolIndex struct {
-	subjects map[uint64]*checkTarget       // probed addresses with their health checks, by subjectKey
-	names    map[netip.Addr][]poolName     // by address in a pool
-	members  map[record.Subject][]poolName // by pool address and check, whether probed or not
-	targets  map[record.Subject][]poolName // by ALIAS target
-	pools    map[poolName]*parsedPool      // nil for an ALIAS
+	targets            map[uint64]*checkTarget       // probed addresses with their health checks, by subjectKey
+	namesByAddress     map[netip.Addr][]poolName     // by address in a pool
+	namesBySubject     map[record.Subject][]poolName // by pool address and check, whether probed or not
+	namesByAliasTarget map[record.Subject][]poolName // by ALIAS target
+	pools              map[poolName]*parsedPool      // nil for an ALIAS
 }
 
 // checkTarget is an address with a health check.
@@ -70,11 +70,11 @@ type poolCache map[string]*parsedPool
 
 type parsedPool struct {
 	addresses        []netip.Addr
-	members          []record.Subject // subject of each address
+	subjects         []record.Subject // subject of each address
 	groups           [][]record.Subject
 	emptyIfUnhealthy bool               // responses are empty if no address is healthy
 	weights          map[netip.Addr]int // nil: no weights
-	subjects         []*checkTarget     // probed addresses; excludes documentation addresses
+	targets          []*checkTarget     // probed addresses; excludes documentation addresses
 	used             bool               // is in the index that is being built
 }
 
@@ -89,9 +89,9 @@ func parsePool(rdata []byte) (*parsedPool, error) {
 		for _, a := range group {
 			s := record.SubjectOf(a, &pool.Check)
 			out.groups[i] = append(out.groups[i], s)
-			out.addresses, out.members = append(out.addresses, a), append(out.members, s)
+			out.addresses, out.subjects = append(out.addresses, a), append(out.subjects, s)
 			if pool.Check.Kind != "" && findRange(documentationRanges, a) == nil {
-				out.subjects = append(out.subjects, &checkTarget{key: subjectKey(s), subject: s, address: a, check: pool.Check})
+				out.targets = append(out.targets, &checkTarget{key: subjectKey(s), subject: s, address: a, check: pool.Check})
 			}
 		}
 	}
@@ -100,15 +100,15 @@ func parsePool(rdata []byte) (*parsedPool, error) {
 
 // buildIndex returns the index of a view.
 func (p poolCache) buildIndex(v View) *poolIndex {
-	out := &poolIndex{subjects: map[uint64]*checkTarget{}, names: map[netip.Addr][]poolName{}, members: map[record.Subject][]poolName{}, targets: map[record.Subject][]poolName{}, pools: map[poolName]*parsedPool{}}
+	out := &poolIndex{targets: map[uint64]*checkTarget{}, namesByAddress: map[netip.Addr][]poolName{}, namesBySubject: map[record.Subject][]poolName{}, namesByAliasTarget: map[record.Subject][]poolName{}, pools: map[poolName]*parsedPool{}}
 	for _, pool := range p {
 		pool.used = false
 	}
 	v.Makers(func(m AddressSource) bool {
-		at := poolName{m.Zone, m.Owner}
+		name := poolName{m.Zone, m.Owner}
 		if m.Type != record.TypePool {
 			target := record.SubjectOfTarget(record.Name(m.RData))
-			out.targets[target], out.pools[at] = append(out.targets[target], at), nil
+			out.namesByAliasTarget[target], out.pools[name] = append(out.namesByAliasTarget[target], name), nil
 			return true
 		}
 		pool := p[string(m.RData)]
@@ -119,13 +119,13 @@ func (p poolCache) buildIndex(v View) *poolIndex {
 			}
 			p[string(m.RData)] = pool
 		}
-		pool.used, out.pools[at] = true, pool
+		pool.used, out.pools[name] = true, pool
 		for i, a := range pool.addresses {
-			out.names[a] = append(out.names[a], at)
-			out.members[pool.members[i]] = append(out.members[pool.members[i]], at)
+			out.namesByAddress[a] = append(out.namesByAddress[a], name)
+			out.namesBySubject[pool.subjects[i]] = append(out.namesBySubject[pool.subjects[i]], name)
 		}
-		for _, s := range pool.subjects {
-			out.subjects[s.key] = s
+		for _, s := range pool.targets {
+			out.targets[s.key] = s
 		}
 		return true
 	})
@@ -144,26 +144,26 @@ func readObservations(v View) map[record.Subject]record.Observation {
 }
 
 // changedNames calls yield for each name that depends on an observation that differs from before.
-func (w *poolState) changedNames(before map[record.Subject]record.Observation, yield func(poolName)) {
+func (state *poolState) changedNames(before map[record.Subject]record.Observation, yield func(poolName)) {
 	yieldNames := func(s record.Subject) {
 		if target, _, ok := s.Alias(); ok { // for any view or zone
 			s = record.SubjectOfTarget(target)
 		}
-		list := slices.Concat(w.members[s], w.targets[s])
+		list := slices.Concat(state.namesBySubject[s], state.namesByAliasTarget[s])
 		if a, err := netip.ParseAddr(string(s)); err == nil {
-			list = w.names[a]
+			list = state.namesByAddress[a]
 		}
-		for _, at := range list {
-			yield(at)
+		for _, name := range list {
+			yield(name)
 		}
 	}
-	for s, o := range w.observed {
+	for s, o := range state.observed {
 		if old, existed := before[s]; !existed || old.State != o.State || !slices.Equal(old.Addresses, o.Addresses) {
 			yieldNames(s)
 		}
 	}
 	for s := range before {
-		if _, existed := w.observed[s]; !existed {
+		if _, existed := state.observed[s]; !existed {
 			yieldNames(s)
 		}
 	}
@@ -171,16 +171,16 @@ func (w *poolState) changedNames(before map[record.Subject]record.Observation, y
 
 // reason returns the latest observation that affects a name. It is the reason for changes of its
 // addresses, even if another leader made the decision.
-func (w *poolState) reason(at poolName) string {
-	p := w.pools[at]
+func (state *poolState) reason(name poolName) string {
+	p := state.pools[name]
 	if p == nil {
 		return "alias: new addresses of its target"
 	}
 	var last record.Observation
 	out := "check: updated addresses"
 	for i, a := range p.addresses {
-		for _, s := range []record.Subject{record.SubjectOf(a, nil), p.members[i]} {
-			if o, ok := w.observed[s]; ok && o.Since >= last.Since {
+		for _, s := range []record.Subject{record.SubjectOf(a, nil), p.subjects[i]} {
+			if o, ok := state.observed[s]; ok && o.Since >= last.Since {
 				last, out = o, fmt.Sprintf("check: %v %v, %s", a, o.State, o.By)
 			}
 		}
@@ -190,10 +190,10 @@ func (w *poolState) reason(at poolName) string {
 
 // state returns the state of an address: that of its override, of its health check, or healthy by
 // default.
-func (w *poolState) state(s record.Subject) record.State {
+func (state *poolState) state(s record.Subject) record.State {
 	address, _, _ := strings.Cut(string(s), " ")
 	for _, s := range []record.Subject{record.Subject(address), s} {
-		if o := w.observed[s]; o.State != 0 {
+		if o := state.observed[s]; o.State != 0 {
 			return o.State
 		}
 	}
@@ -212,35 +212,35 @@ func newFlapTracker() *flapTracker {
 }
 
 // update compares a state with the previous one.
-func (h *flapTracker) update(w *poolState) {
-	for s, now := range w.observed {
-		before := h.observed[s]
-		if now.State == 0 || now.State == before.State && now.Until == before.Until {
+func (received *flapTracker) update(state *poolState) {
+	for s, current := range state.observed {
+		before := received.observed[s]
+		if current.State == 0 || current.State == before.State && current.Until == before.Until {
 			continue
 		}
-		about := h.flaps[s]
-		if about == nil {
-			about = new(flapHistory)
-			h.flaps[s] = about
+		history := received.flaps[s]
+		if history == nil {
+			history = new(flapHistory)
+			received.flaps[s] = history
 		}
-		if now.Until != 0 && now.State == record.Down {
-			about.recordHold(time.Unix(now.Until, 0))
-		} else if now.State != before.State && before.State != 0 || now.State == record.Down {
-			about.recordChange(time.Unix(now.Since, 0))
-		}
-	}
-	for s := range h.flaps {
-		if _, exists := w.observed[s]; !exists {
-			delete(h.flaps, s)
+		if current.Until != 0 && current.State == record.Down {
+			history.recordHold(time.Unix(current.Until, 0))
+		} else if current.State != before.State && before.State != 0 || current.State == record.Down {
+			history.recordChange(time.Unix(current.Since, 0))
 		}
 	}
-	h.observed = w.observed
+	for s := range received.flaps {
+		if _, exists := state.observed[s]; !exists {
+			delete(received.flaps, s)
+		}
+	}
+	received.observed = state.observed
 }
 
 // get returns the history of a subject.
-func (h *flapTracker) get(s record.Subject) *flapHistory {
-	if about := h.flaps[s]; about != nil {
-		return about
+func (received *flapTracker) get(s record.Subject) *flapHistory {
+	if history := received.flaps[s]; history != nil {
+		return history
 	}
 	return new(flapHistory)
 }

@@ -52,27 +52,27 @@ const (
 	refused                     // connection refused
 	timedOut                    // no response in time
 	noRoute                     // no route to the address
-	broken                      // the connection was closed early
-	noTLS                       // the TLS handshake failed
-	noHTTP                      // the response is not HTTP, or its header is too long
+	closedEarly                 // the connection was closed early
+	tlsFailed                   // the TLS handshake failed
+	notHTTP                     // the response is not HTTP, or its header is too long
 	badStatus                   // unexpected HTTP status
-	wordMissing                 // the response does not contain the expected text
+	textMissing                 // the response does not contain the expected text
 	localFailure                // this node has no network for the address, or no free sockets
 	forbidden                   // the Guard of this node does not allow the address
 	badRedirect                 // a redirect that cannot be followed; the address is unhealthy
-	outcomes                    // number of outcomes
+	outcomeCount                // number of outcomes
 )
 
-var outcomeTexts = [outcomes]string{
+var outcomeTexts = [outcomeCount]string{
 	notProbed: "not probed yet", healthy: "up", refused: "connection refused", timedOut: "no response in time", noRoute: "no route to host",
-	broken: "the connection was closed before a response", noTLS: "TLS handshake failed", noHTTP: "the response is not HTTP, or its header is longer than 16 KiB",
-	badStatus: "unexpected HTTP status", wordMissing: "the first 16 KiB of the response do not contain the expected text",
+	closedEarly: "the connection was closed before a response", tlsFailed: "TLS handshake failed", notHTTP: "the response is not HTTP, or its header is longer than 16 KiB",
+	badStatus: "unexpected HTTP status", textMissing: "the first 16 KiB of the response do not contain the expected text",
 	localFailure: "not probed: this node has no network for the address, or no free sockets", forbidden: "not probed: check_allow in the configuration of this node does not allow it",
 	badRedirect: "redirected to a name without addresses, or to an address that check_allow in the configuration does not allow",
 }
 
 func (o Outcome) String() string {
-	if o < outcomes {
+	if o < outcomeCount {
 		return outcomeTexts[o]
 	}
 	return fmt.Sprintf("outcome %d of a newer release", uint8(o))
@@ -85,25 +85,26 @@ func (o Outcome) health() (isHealthy, conclusive bool) {
 
 // connect opens all connections of this package. It asks the Guard about the exact address
 // immediately before.
-func (e *Prober) connect(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
-	shouldProbe, err := e.Guard.Judge(to)
+func (p *Prober) connect(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+	shouldProbe, err := p.Guard.ShouldProbe(to)
 	if err != nil {
 		return nil, err
 	}
 	if !shouldProbe {
 		return nil, fmt.Errorf("%v: %w: it is a documentation address", to, ErrForbidden)
 	}
-	return e.Dial(ctx, to)
+	return p.Dial(ctx, to)
 }
 
-// Look probes an address once. The timeout is maxProbeTime, but at most half of the probe interval.
-func (e *Prober) Look(ctx context.Context, a netip.Addr, c *record.Check) Outcome {
+// Probe probes an address once. The timeout is maxProbeTime, but at most half of the probe
+// interval.
+func (p *Prober) Probe(ctx context.Context, a netip.Addr, c *record.Check) Outcome {
 	ctx, cancel := context.WithTimeout(ctx, min(maxProbeTime, c.Every()/2))
 	defer cancel()
 	if c.Kind != record.CheckTCP {
-		return e.probeHTTP(ctx, a, c)
+		return p.probeHTTP(ctx, a, c)
 	}
-	conn, err := e.connect(ctx, netip.AddrPortFrom(a, c.Port))
+	conn, err := p.connect(ctx, netip.AddrPortFrom(a, c.Port))
 	if err != nil {
 		return connectOutcome(err)
 	}
@@ -123,7 +124,7 @@ func connectOutcome(err error) Outcome {
 	case errors.Is(err, syscall.EHOSTUNREACH):
 		return noRoute
 	case errors.Is(err, syscall.ECONNRESET):
-		return broken
+		return closedEarly
 	}
 	return localFailure // ENETUNREACH without IPv6, EMFILE, EADDRNOTAVAIL, or a local firewall
 }
@@ -135,9 +136,9 @@ func readOutcome(err error) Outcome {
 	case isTimeout(err):
 		return timedOut
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
-		return broken
+		return closedEarly
 	}
-	return noHTTP
+	return notHTTP
 }
 
 // isTimeout reports whether err is a timeout.

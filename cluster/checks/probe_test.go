@@ -93,19 +93,19 @@ func TestProbe(t *testing.T) {
 		{"HTTPS response with any certificate", https + "/health name=www.example.org", healthy},
 		{"Host header with the name of the check", http1 + "/health name=www.example.org word=www.example.org", healthy},
 		{"Host header with the address by default", http1 + "/health word=127.0.0.1", healthy},
-		{"missing text", http1 + "/health word=ill", wordMissing},
+		{"missing text", http1 + "/health word=ill", textMissing},
 		{"unexpected status", http1 + "/busy", badStatus},
 		{"expected status", http1 + "/busy status=500-599", healthy},
 		{"a redirect is unhealthy by default", http1 + "/moved", badStatus},
 		{"an accepted redirect is not followed", http1 + "/moved status=302", healthy},
 		{"interim response", http1 + "/early word=well", healthy},
-		{"endless response", http1 + "/endless word=well", wordMissing},
-		{"text after maxResponse bytes", http1 + "/late word=well", wordMissing},
-		{"endless header", http1 + "/head", noHTTP},
+		{"endless response", http1 + "/endless word=well", textMissing},
+		{"text after maxResponse bytes", http1 + "/late word=well", textMissing},
+		{"endless header", http1 + "/head", notHTTP},
 		{"no response", http1 + "/hangs every=2s", timedOut},
-		{"HTTP server for an HTTPS check", "https:" + port(plain.Listener), noTLS},
+		{"HTTP server for an HTTPS check", "https:" + port(plain.Listener), tlsFailed},
 		{"HTTPS server for an HTTP check", "http:" + port(secure.Listener), badStatus},
-		{"other protocol", "http:" + smtp, noHTTP},
+		{"other protocol", "http:" + smtp, notHTTP},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			c, err := record.ParseCheck(tt.check)
@@ -117,7 +117,7 @@ func TestProbe(t *testing.T) {
 				conn, err := Dial(ctx, to)
 				return countingConn{conn, &octets}, err
 			}}
-			if got := prober.Look(t.Context(), netip.MustParseAddr("127.0.0.1"), &c); got != tt.want {
+			if got := prober.Probe(t.Context(), netip.MustParseAddr("127.0.0.1"), &c); got != tt.want {
 				t.Errorf("%s: %v, want %v", tt.check, got, tt.want)
 			}
 			if n := octets.Load(); n > maxResponse && c.Kind == record.CheckHTTP {
@@ -150,7 +150,7 @@ func TestConnectOutcome(t *testing.T) {
 			prober := Prober{Guard: &Guard{}, Dial: func(context.Context, netip.AddrPort) (net.Conn, error) {
 				return nil, &net.OpError{Op: "dial", Err: os.NewSyscallError("connect", tt.err)}
 			}}
-			got := prober.Look(t.Context(), netip.MustParseAddr("8.8.8.8"), &record.Check{Kind: record.CheckTCP, Port: 443})
+			got := prober.Probe(t.Context(), netip.MustParseAddr("8.8.8.8"), &record.Check{Kind: record.CheckTCP, Port: 443})
 			if got != tt.want {
 				t.Errorf("%v is %q, want %q", tt.err, got, tt.want)
 			}
@@ -167,6 +167,6 @@ func TestProbeTimeout(t *testing.T) {
 			}
 			return nil, context.DeadlineExceeded
 		}}
-		prober.Look(t.Context(), netip.MustParseAddr("8.8.8.8"), &record.Check{Kind: record.CheckTCP, Port: 443, EveryOther: every})
+		prober.Probe(t.Context(), netip.MustParseAddr("8.8.8.8"), &record.Check{Kind: record.CheckTCP, Port: 443, EveryOther: every})
 	}
 }

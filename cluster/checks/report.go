@@ -8,8 +8,8 @@ import (
 // reportRequest is a request of the leader to a node.
 type reportRequest struct {
 	Schedule *Schedule `json:"rota,omitempty"`
-	// Table requests the last results of all subjects.
-	Table bool `json:"table,omitempty"`
+	// AllResults requests the last results of all subjects.
+	AllResults bool `json:"table,omitempty"`
 }
 
 // report is the response of a node. To stay short, it only contains results that differ from the
@@ -21,13 +21,13 @@ type report struct {
 	LastUp int64 `json:"good"`
 	// AllDown is the time since all probed addresses are unhealthy in milliseconds; -1: at least
 	// one is healthy.
-	AllDown int64      `json:"dark"`
-	Rows    resultList `json:"rows,omitempty"`
-	// Table contains the last results of all subjects.
-	Table []LastResult `json:"table,omitempty"`
+	AllDown       int64      `json:"dark"`
+	Disagreements resultList `json:"rows,omitempty"`
+	// AllResults contains the last results of all subjects.
+	AllResults []LastResult `json:"table,omitempty"`
 }
 
-// LastResult is the last result of a node for a subject.
+// LastResult is the last result of a node for a subject, an address with a health check.
 type LastResult struct {
 	Subject string    `json:"subject"`
 	Outcome Outcome   `json:"outcome"`
@@ -40,7 +40,7 @@ type LastResult struct {
 type probeResult struct {
 	key     uint64
 	outcome Outcome
-	runs    uint8 // number of consecutive probes, at most 255
+	streak  uint8 // number of consecutive probes, at most 255
 }
 
 const resultSize = 8 + 1 + 1
@@ -49,8 +49,8 @@ const resultSize = 8 + 1 + 1
 // site.
 type resultList []byte
 
-func (r resultList) add(w probeResult) resultList {
-	return append(binary.BigEndian.AppendUint64(r, w.key), byte(w.outcome), w.runs)
+func (r resultList) add(result probeResult) resultList {
+	return append(binary.BigEndian.AppendUint64(r, result.key), byte(result.outcome), result.streak)
 }
 
 // each yields all results. It ignores an incomplete one at the end.

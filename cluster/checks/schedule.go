@@ -26,8 +26,8 @@ type Schedule struct {
 	Clock int64    `json:"clock"` // clock of the leader in Unix milliseconds
 }
 
-// subjectKey returns a short identifier of a subject. It also spreads the probes evenly over time
-// and nodes.
+// subjectKey returns a short identifier of an address with its health check. It also spreads the
+// probes evenly over time and nodes.
 func subjectKey(s record.Subject) uint64 {
 	sum := sha256.Sum256([]byte(s))
 	return binary.BigEndian.Uint64(sum[:])

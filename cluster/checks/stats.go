@@ -16,7 +16,7 @@ const (
 type Stats struct {
 	Members  map[string]int    // number of addresses by state
 	Pools    map[string]int    // number of names by active group
-	Looks    map[string]uint64 // number of probes of this node since its start, by result
+	Looks    map[string]uint64 // number of probes of this node since its start: up, down, or blind (inconclusive)
 	Disputed int               // on the leader: number of addresses for which a node disagrees with the decided state
 	Outdated int               // on the leader: number of names whose address updates are refused
 	Paused   bool
@@ -41,16 +41,16 @@ func (c *Checker) Stats() Stats {
 		}
 		out.Looks[outcome] += n
 	}
-	w := c.state.Load()
-	if w == nil {
+	state := c.state.Load()
+	if state == nil {
 		return out
 	}
-	for s := range w.members {
-		out.Members[w.state(s).String()]++
+	for s := range state.namesBySubject {
+		out.Members[state.state(s).String()]++
 	}
-	for _, p := range w.pools {
+	for _, p := range state.pools {
 		if p != nil {
-			out.Pools[w.activeGroup(p)]++
+			out.Pools[state.activeGroup(p)]++
 		}
 	}
 	return out
@@ -58,13 +58,13 @@ func (c *Checker) Stats() Stats {
 
 // activeGroup returns which group of a pool is in responses. Addresses with weight 0 are only used
 // if no other address is healthy.
-func (w *poolState) activeGroup(p *parsedPool) string {
-	for _, idle := range [...]bool{false, true} {
-		at := 0 // index in p.addresses
+func (state *poolState) activeGroup(p *parsedPool) string {
+	for _, zeroWeight := range [...]bool{false, true} {
+		index := 0 // index in p.addresses
 		for i, group := range p.groups {
 			for _, s := range group {
-				weight, weighted := p.weights[p.addresses[at]]
-				if at++; w.state(s) != record.Up || idle != (weighted && weight == 0) {
+				weight, weighted := p.weights[p.addresses[index]]
+				if index++; state.state(s) != record.Up || zeroWeight != (weighted && weight == 0) {
 					continue
 				}
 				switch {

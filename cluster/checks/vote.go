@@ -38,13 +38,14 @@ func isolatedNodes(reports []nodeReport) map[string]bool {
 	return out
 }
 
-// tally counts the results that contradict the decided state of a subject.
+// tally counts the results that contradict the decided state of a subject, an address with a health
+// check.
 type tally struct {
 	probers     int // nodes whose results are usable
 	disagreeing int // nodes whose latest result contradicts the state
 	probes      int // number of contradicting probes since a majority disagrees
 	outcome     Outcome
-	runs        map[string]uint8 // consecutive probes of each disagreeing node
+	streaks     map[string]uint8 // consecutive probes of each disagreeing node
 }
 
 // isMajority reports whether most nodes disagree with the decided state.
@@ -61,21 +62,21 @@ type voteCounter map[uint64]map[string]uint8 // probe counts of the nodes at tha
 // count evaluates the reports of the scheduled nodes. The result contains a tally for each disputed
 // subject. A node without a report counts as agreeing with the decided state. down returns that
 // state; unknown subjects are ignored.
-func (j voteCounter) count(probers int, reports []nodeReport, down func(key uint64) (isDown, known bool)) map[uint64]*tally {
+func (c voteCounter) count(probers int, reports []nodeReport, down func(key uint64) (isDown, known bool)) map[uint64]*tally {
 	isolated := isolatedNodes(reports)
 	out := map[uint64]*tally{}
-	for _, h := range reports {
-		if isolated[h.node] {
+	for _, received := range reports {
+		if isolated[received.node] {
 			continue
 		}
-		for r := range h.report.Rows.each {
+		for r := range received.report.Disagreements.each {
 			isDown, known := down(r.key)
 			if !known {
 				continue
 			}
 			t := out[r.key]
 			if t == nil {
-				t = &tally{probers: probers - len(isolated), runs: map[string]uint8{}}
+				t = &tally{probers: probers - len(isolated), streaks: map[string]uint8{}}
 				out[r.key] = t
 			}
 			up, usable := r.outcome.health()
@@ -83,29 +84,29 @@ func (j voteCounter) count(probers int, reports []nodeReport, down func(key uint
 			case !usable:
 				t.probers--
 			case up == isDown:
-				t.disagreeing, t.outcome, t.runs[h.node] = t.disagreeing+1, r.outcome, r.runs
+				t.disagreeing, t.outcome, t.streaks[received.node] = t.disagreeing+1, r.outcome, r.streak
 			}
 		}
 	}
-	for k := range j {
+	for k := range c {
 		if t := out[k]; t == nil || !t.isMajority() {
-			delete(j, k)
+			delete(c, k)
 		}
 	}
 	for k, t := range out {
 		if !t.isMajority() {
 			continue
 		}
-		initial := j[k]
+		initial := c[k]
 		if initial == nil {
-			initial = t.runs
-			j[k] = initial
+			initial = t.streaks
+			c[k] = initial
 		}
-		for node, runs := range t.runs {
-			if before, ok := initial[node]; ok && before <= runs {
-				t.probes += 1 + int(runs-before)
+		for node, streak := range t.streaks {
+			if before, ok := initial[node]; ok && before <= streak {
+				t.probes += 1 + int(streak-before)
 			} else {
-				t.probes += int(runs)
+				t.probes += int(streak)
 			}
 		}
 	}

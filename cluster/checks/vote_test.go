@@ -13,7 +13,7 @@ var noon = time.Date(2026, 6, 1, 12, 0, 0, 0, time.UTC)
 // newReport returns the report of a node that disagrees about subject 1, but has recently reached
 // another address.
 func newReport(node string, o Outcome, runs uint8) nodeReport {
-	return nodeReport{node, noon, report{AllDown: -1, LastUp: 0, Rows: resultList(nil).add(probeResult{1, o, runs})}}
+	return nodeReport{node, noon, report{AllDown: -1, LastUp: 0, Disagreements: resultList(nil).add(probeResult{1, o, runs})}}
 }
 
 func emptyReport(node string) nodeReport {
@@ -21,9 +21,9 @@ func emptyReport(node string) nodeReport {
 }
 
 func TestStateDecision(t *testing.T) {
-	dark := func(h nodeReport, dark, good time.Duration) nodeReport {
-		h.report.AllDown, h.report.LastUp = dark.Milliseconds(), good.Milliseconds()
-		return h
+	dark := func(received nodeReport, dark, good time.Duration) nodeReport {
+		received.report.AllDown, received.report.LastUp = dark.Milliseconds(), good.Milliseconds()
+		return received
 	}
 	for _, tt := range []struct {
 		rule    string
@@ -148,7 +148,7 @@ func (s *sim) run(from, to int64) {
 					r.LastUp = clock - v.good
 				}
 				if o := map[bool]Outcome{true: refused, false: healthy}[v.down]; v.down != s.down[i] {
-					r.Rows = r.Rows.add(probeResult{k, o, v.runs})
+					r.Disagreements = r.Disagreements.add(probeResult{k, o, v.runs})
 				}
 			}
 			if anyDown && !anyGood {

@@ -40,7 +40,7 @@ func (c *Client) Keys(ctx context.Context) ([]access.KeyInfo, error) {
 	return v1Keys.call(ctx, c, nil, noBody{})
 }
 
-// Key is one TSIG key with its secret.
+// Key returns a TSIG key with its secret.
 func (c *Client) Key(ctx context.Context, name record.Name) (Key, error) {
 	return v1Key.call(ctx, c, nameQuery(name.String()), noBody{})
 }
@@ -60,15 +60,15 @@ func (c *Client) Rules(ctx context.Context) ([]access.Rule, error) {
 	return v1Rules.call(ctx, c, nil, noBody{})
 }
 
-// AddToken creates a token. If life is 0, it does not expire.
-func (c *Client) AddToken(ctx context.Context, name string, role tokens.Role, life time.Duration) (accounts.NewToken, error) {
-	return c.MakeToken(ctx, accounts.NewToken{Name: name, Role: role}, life)
+// AddToken creates a token. If lifetime is 0, it does not expire.
+func (c *Client) AddToken(ctx context.Context, name string, role tokens.Role, lifetime time.Duration) (accounts.NewToken, error) {
+	return c.AddTokenWithOptions(ctx, accounts.NewToken{Name: name, Role: role}, lifetime)
 }
 
-// MakeToken is like AddToken, with further options.
-func (c *Client) MakeToken(ctx context.Context, in accounts.NewToken, life time.Duration) (accounts.NewToken, error) {
-	if life > 0 {
-		in.Life = life.String()
+// AddTokenWithOptions is like AddToken, with further options.
+func (c *Client) AddTokenWithOptions(ctx context.Context, in accounts.NewToken, lifetime time.Duration) (accounts.NewToken, error) {
+	if lifetime > 0 {
+		in.Life = lifetime.String()
 	}
 	return v1AddToken.call(ctx, c, nil, in)
 }
@@ -83,24 +83,24 @@ func (c *Client) Tokens(ctx context.Context) ([]tokens.Token, error) {
 	return v1Tokens.call(ctx, c, nil, noBody{})
 }
 
-// AddPerson adds a user who signs in with a password.
-func (c *Client) AddPerson(ctx context.Context, name string, role tokens.Role) (accounts.NewPerson, error) {
-	return v1AddPerson.call(ctx, c, nil, accounts.NewPerson{Name: name, Role: role})
+// AddUser adds a user who signs in with a password.
+func (c *Client) AddUser(ctx context.Context, name string, role tokens.Role) (accounts.NewUser, error) {
+	return v1AddUser.call(ctx, c, nil, accounts.NewUser{Name: name, Role: role})
 }
 
-// ResetPerson removes the password of a user.
-func (c *Client) ResetPerson(ctx context.Context, name string) (accounts.NewPerson, error) {
-	return v1ResetPerson.call(ctx, c, nameQuery(name), noBody{})
+// ResetUser removes the password of a user.
+func (c *Client) ResetUser(ctx context.Context, name string) (accounts.NewUser, error) {
+	return v1ResetUser.call(ctx, c, nameQuery(name), noBody{})
 }
 
-// RemovePerson removes a user.
-func (c *Client) RemovePerson(ctx context.Context, name string) (Changed, error) {
-	return v1RemovePerson.call(ctx, c, nameQuery(name), noBody{})
+// RemoveUser removes a user.
+func (c *Client) RemoveUser(ctx context.Context, name string) (Changed, error) {
+	return v1RemoveUser.call(ctx, c, nameQuery(name), noBody{})
 }
 
-// People lists the users.
-func (c *Client) People(ctx context.Context) ([]tokens.User, error) {
-	return v1People.call(ctx, c, nil, noBody{})
+// Users lists the users.
+func (c *Client) Users(ctx context.Context) ([]tokens.User, error) {
+	return v1Users.call(ctx, c, nil, noBody{})
 }
 
 // WebLink creates a link that signs in to the node's web interface.

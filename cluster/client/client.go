@@ -54,8 +54,8 @@ type Client struct {
 	level            Level
 }
 
-// At returns a client that reads at another consistency level.
-func (c *Client) At(l Level) *Client {
+// WithLevel returns a client that reads at another consistency level.
+func (c *Client) WithLevel(l Level) *Client {
 	copied := *c
 	copied.level = l
 	return &copied
@@ -134,9 +134,9 @@ func (c *Client) Addr() string { return c.address }
 // Close closes idle connections.
 func (c *Client) Close() { c.transport.CloseIdleConnections() }
 
-// Lines opens a connection for the line protocol, which has one response line per line. The caller
-// must close it.
-func (c *Client) Lines(ctx context.Context) (net.Conn, error) {
+// DialLines opens a connection for the line protocol, which has one response line per line. The
+// caller must close it.
+func (c *Client) DialLines(ctx context.Context) (net.Conn, error) {
 	conn, err := c.dial(ctx)
 	if err != nil {
 		return nil, err

@@ -9,22 +9,22 @@ import (
 
 // DNSSEC returns the signing status of a zone, or of all signed zones if apex is empty.
 func (c *Client) DNSSEC(ctx context.Context, apex record.Name) ([]signer.Status, error) {
-	return v1Signed.call(ctx, c, zoneQuery(apex), noBody{})
+	return v1DNSSEC.call(ctx, c, zoneQuery(apex), noBody{})
 }
 
 // CheckDNSSEC verifies the signatures of a zone as served by the node.
 func (c *Client) CheckDNSSEC(ctx context.Context, apex record.Name) (signer.Report, error) {
-	return v1CheckSigned.call(ctx, c, zoneQuery(apex), noBody{})
+	return v1CheckDNSSEC.call(ctx, c, zoneQuery(apex), noBody{})
 }
 
 // RollKeys starts a key rollover and returns the signing status.
-func (c *Client) RollKeys(ctx context.Context, apex record.Name, which KeyRoll) ([]signer.Status, error) {
-	return v1Roll.call(ctx, c, zoneQuery(apex), which)
+func (c *Client) RollKeys(ctx context.Context, apex record.Name, roll KeyRoll) ([]signer.Status, error) {
+	return v1RollKeys.call(ctx, c, zoneQuery(apex), roll)
 }
 
-// SawDS reports the DS records of a zone's parent.
-func (c *Client) SawDS(ctx context.Context, apex record.Name, parent DSSeen) ([]signer.Status, error) {
-	return v1SawDS.call(ctx, c, zoneQuery(apex), parent)
+// ConfirmDS reports the DS records of a zone's parent.
+func (c *Client) ConfirmDS(ctx context.Context, apex record.Name, parent DSSeen) ([]signer.Status, error) {
+	return v1ConfirmDS.call(ctx, c, zoneQuery(apex), parent)
 }
 
 // ImportZoneKeys imports the keys with which a zone is signed on another server.

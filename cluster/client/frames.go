@@ -18,7 +18,7 @@ const (
 	// proposes. Longer lists are sent in several requests.
 	maxProposeChanges = 1024
 	MaxProposeBody    = 4 << 20
-	frameHeader       = 4
+	frameLengthSize   = 4
 )
 
 // Kinds of response frames.
@@ -39,7 +39,7 @@ func appendChange(dst []byte, c *record.Change) ([]byte, error) {
 	if err != nil {
 		return dst[:start], err
 	}
-	binary.BigEndian.PutUint32(dst[start:], uint32(len(dst)-start-frameHeader))
+	binary.BigEndian.PutUint32(dst[start:], uint32(len(dst)-start-frameLengthSize))
 	return dst, nil
 }
 
@@ -53,11 +53,11 @@ func DecodeChanges(body []byte) ([]record.Change, error) {
 		if len(changes) == maxProposeChanges {
 			return nil, fmt.Errorf("%w: more than %d changes", errFrame, maxProposeChanges)
 		}
-		if len(body) < frameHeader || uint64(len(body)-frameHeader) < uint64(binary.BigEndian.Uint32(body)) {
+		if len(body) < frameLengthSize || uint64(len(body)-frameLengthSize) < uint64(binary.BigEndian.Uint32(body)) {
 			return nil, fmt.Errorf("%w: change %d is truncated", errFrame, len(changes))
 		}
-		n := frameHeader + int(binary.BigEndian.Uint32(body))
-		c, err := record.DecodeChange(body[frameHeader:n:n])
+		n := frameLengthSize + int(binary.BigEndian.Uint32(body))
+		c, err := record.DecodeChange(body[frameLengthSize:n:n])
 		if err != nil {
 			return nil, fmt.Errorf("%w: change %d: %w", errFrame, len(changes), err)
 		}
@@ -88,7 +88,7 @@ func AppendResultFrames(dst []byte, n int, results []record.Result, err error) [
 			text := err.Error()
 			dst = append(dst, text[:min(len(text), maxErrorText)]...)
 		}
-		binary.BigEndian.PutUint32(dst[start+1:], uint32(len(dst)-start-1-frameHeader))
+		binary.BigEndian.PutUint32(dst[start+1:], uint32(len(dst)-start-1-frameLengthSize))
 	}
 	return dst
 }
@@ -99,7 +99,7 @@ func readResultFrames(r io.Reader, n int) ([]record.Result, error) {
 	results := make([]record.Result, 0, n)
 	var failure error
 	for range n {
-		var head [1 + frameHeader]byte
+		var head [1 + frameLengthSize]byte
 		if _, err := io.ReadFull(r, head[:]); err != nil {
 			return results, fmt.Errorf("%w: the node's response was interrupted: %w", operator.ErrUnknown, err)
 		}

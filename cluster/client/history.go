@@ -95,7 +95,7 @@ func (c *Client) history(ctx context.Context, q url.Values, apex record.Name, ea
 	return v1History.call(ctx, c, q, func(e history.ChangeEntry) error {
 		if e.Zone == "" { // older releases return only the records
 			e.Zone = apex.String()
-			e.Count()
+			e.Summarize()
 		}
 		return each(e)
 	})
@@ -111,8 +111,8 @@ func (c *Client) Diff(ctx context.Context, apex record.Name, from uint32, to *ui
 	return v1Diff.call(ctx, c, q, each)
 }
 
-// ChangeDone is the response to a change.
-type ChangeDone struct {
+// ChangeResult is the response to a change.
+type ChangeResult struct {
 	Status string     `json:"status"` // OK, UNCHANGED, NOT-FOUND
 	Index  uint64     `json:"index"`
 	Zones  []ZoneInfo `json:"zones,omitempty"`
@@ -120,12 +120,12 @@ type ChangeDone struct {
 }
 
 // Rollback restores the content that a zone had at a serial, with a new serial.
-func (c *Client) Rollback(ctx context.Context, apex record.Name, serial uint32) (ChangeDone, error) {
-	return c.RollbackMarked(ctx, apex, serial, operator.ChangeOptions{})
+func (c *Client) Rollback(ctx context.Context, apex record.Name, serial uint32) (ChangeResult, error) {
+	return c.RollbackWithOptions(ctx, apex, serial, operator.ChangeOptions{})
 }
 
-// RollbackMarked is like Rollback, with options.
-func (c *Client) RollbackMarked(ctx context.Context, apex record.Name, serial uint32, options operator.ChangeOptions) (ChangeDone, error) {
+// RollbackWithOptions is like Rollback, with options.
+func (c *Client) RollbackWithOptions(ctx context.Context, apex record.Name, serial uint32, options operator.ChangeOptions) (ChangeResult, error) {
 	q := url.Values{"zone": {apex.String()}, "serial": {strconv.FormatUint(uint64(serial), 10)}}
 	options.SetParams(q)
 	return v1Rollback.call(ctx, c, q, noBody{})
@@ -147,7 +147,7 @@ func (c *Client) Trials(ctx context.Context) ([]Trial, error) {
 }
 
 // EndTrial confirms an unconfirmed change, or reverts it if undo is set.
-func (c *Client) EndTrial(ctx context.Context, id string, undo bool) (ChangeDone, error) {
+func (c *Client) EndTrial(ctx context.Context, id string, undo bool) (ChangeResult, error) {
 	q := url.Values{"id": {id}}
 	if undo {
 		q.Set("undo", "1")

@@ -8,8 +8,8 @@ import (
 	"github.com/eider-dns/eider/cluster/monitor"
 )
 
-// Done is the result of a membership operation. Index is 0 if no log entry was needed.
-type Done struct {
+// MemberResult is the result of a membership operation. Index is 0 if no log entry was needed.
+type MemberResult struct {
 	Index uint64 `json:"index"`
 	Epoch uint64 `json:"epoch,omitempty"` // after a recovery
 
@@ -22,7 +22,7 @@ func (c *Client) Members(ctx context.Context) (cluster.Members, error) {
 }
 
 // ChangeMembers runs a membership operation (cluster.Node.ChangeMembers).
-func (c *Client) ChangeMembers(ctx context.Context, op cluster.MemberOp) (Done, error) {
+func (c *Client) ChangeMembers(ctx context.Context, op cluster.MemberOp) (MemberResult, error) {
 	q := url.Values{"id": {op.ID}, "replaces": {op.By}}
 	if !op.Vote {
 		q.Set("vote", "no")
@@ -40,7 +40,7 @@ func (c *Client) TransferLeadership(ctx context.Context, id string) error {
 }
 
 // Leave removes the node from the cluster and stops it.
-func (c *Client) Leave(ctx context.Context) (Done, error) {
+func (c *Client) Leave(ctx context.Context) (MemberResult, error) {
 	return c.changeMembers(ctx, "leave", url.Values{})
 }
 
@@ -50,7 +50,7 @@ func (c *Client) Disks(ctx context.Context) ([]cluster.Disk, error) {
 }
 
 // Recover makes the node the only voter of its cluster and starts a new epoch.
-func (c *Client) Recover(ctx context.Context, ignoreWarnings bool) (Done, error) {
+func (c *Client) Recover(ctx context.Context, ignoreWarnings bool) (MemberResult, error) {
 	q := url.Values{}
 	if ignoreWarnings {
 		q.Set("anyway", "1")
@@ -58,7 +58,7 @@ func (c *Client) Recover(ctx context.Context, ignoreWarnings bool) (Done, error)
 	return c.changeMembers(ctx, "recover", q)
 }
 
-func (c *Client) changeMembers(ctx context.Context, act string, q url.Values) (Done, error) {
-	q.Set("act", act)
-	return v1Act.call(ctx, c, q, noBody{})
+func (c *Client) changeMembers(ctx context.Context, operation string, q url.Values) (MemberResult, error) {
+	q.Set("act", operation)
+	return v1ChangeMembers.call(ctx, c, q, noBody{})
 }

@@ -63,22 +63,22 @@ func (c *Client) Wait(ctx context.Context, f WaitFor) (monitor.ClusterStatus, er
 }
 
 const (
-	// levelTimeout is the maximum time for the leader of a new cluster to determine the feature
+	// featureLevelTimeout is the maximum time for the leader of a new cluster to determine the feature
 	// level. Releases without feature levels never report one.
-	levelTimeout      = 10 * time.Second
-	levelPollInterval = 20 * time.Millisecond
+	featureLevelTimeout      = 10 * time.Second
+	featureLevelPollInterval = 20 * time.Millisecond
 )
 
 // FeatureLevel returns the feature level of the cluster. In a new cluster, it waits until the level
 // is set. It returns 0 if the leader does not report one.
 func (c *Client) FeatureLevel(ctx context.Context) (uint16, error) {
-	for deadline := time.Now().Add(levelTimeout); ; {
+	for deadline := time.Now().Add(featureLevelTimeout); ; {
 		st, err := c.Status(ctx)
 		if err != nil || st.ClusterLevel > 0 || time.Now().After(deadline) {
 			return st.ClusterLevel, err
 		}
 		select {
-		case <-time.After(levelPollInterval):
+		case <-time.After(featureLevelPollInterval):
 		case <-ctx.Done():
 			return 0, ctx.Err()
 		}
@@ -93,13 +93,13 @@ func (c *Client) Backup(ctx context.Context, w io.Writer) error {
 
 // Tail passes each observed query to each and returns the last summary. If ctx is done early, it
 // returns no error.
-func (c *Client) Tail(ctx context.Context, t tail.Filter, each func(tail.Query) error) (sum tail.Summary, err error) {
-	resp, err := c.openStream(ctx, v1Tail.Route, t.Params())
+func (c *Client) Tail(ctx context.Context, filter tail.Filter, each func(tail.Query) error) (summary tail.Summary, err error) {
+	resp, err := c.openStream(ctx, v1Tail.Route, filter.Params())
 	if isUnknownRoute(err) {
-		return sum, errors.New("this node runs an older release that cannot show queries; use an upgraded node")
+		return summary, errors.New("this node runs an older release that cannot show queries; use an upgraded node")
 	}
 	if err != nil {
-		return sum, err
+		return summary, err
 	}
 	defer resp.Body.Close()
 	return tail.ReadStream(ctx, resp.Body, each)
@@ -131,5 +131,5 @@ type Rotated struct {
 
 // RotateCookies replaces the secrets of DNS Cookies.
 func (c *Client) RotateCookies(ctx context.Context) (Rotated, error) {
-	return v1Rotate.call(ctx, c, nil, noBody{})
+	return v1RotateCookies.call(ctx, c, nil, noBody{})
 }

@@ -25,8 +25,8 @@ func (c *Client) Propose(ctx context.Context, changes []record.Change) ([]record
 		if err != nil {
 			return results, err
 		}
-		accepted, err := c.proposeBody(ctx, v1Propose, body, n)
-		results = append(results, accepted...)
+		partial, err := c.proposeBody(ctx, v1Propose, body, n)
+		results = append(results, partial...)
 		if err != nil {
 			return results, err
 		}
@@ -39,7 +39,7 @@ func (c *Client) Propose(ctx context.Context, changes []record.Change) ([]record
 func frameChanges(changes []record.Change) (body []byte, n int, err error) {
 	size := 0
 	for i := 0; i < min(len(changes), maxProposeChanges) && size < MaxProposeBody; i++ {
-		size += frameHeader + len(changes[i].By) + 1 + changes[i].Size()
+		size += frameLengthSize + len(changes[i].By) + 1 + changes[i].Size()
 	}
 	body = make([]byte, 0, min(size, MaxProposeBody))
 	for n < len(changes) && n < maxProposeChanges {

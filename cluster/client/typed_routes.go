@@ -59,7 +59,7 @@ func (a jsonRoute[In, Out]) call(ctx context.Context, c *Client, q url.Values, i
 		body = in
 	}
 	path := a.URL(c.queryParams(ctx, a.Route, q))
-	if a.Method != http.MethodGet || a.Takes("timeout") && !a.Takes("consistency") {
+	if a.Method != http.MethodGet || a.HasParameter("timeout") && !a.HasParameter("consistency") {
 		var cancel context.CancelFunc
 		ctx, cancel = withGrace(ctx)
 		defer cancel()
@@ -72,7 +72,7 @@ func (a jsonRoute[In, Out]) call(ctx context.Context, c *Client, q url.Values, i
 func Call[Out any](ctx context.Context, c *Client, method, path string, in any) (out Out, err error) {
 	var body []byte
 	if in != nil {
-		if body, err = route.MarshalText(in); err != nil {
+		if body, err = route.MarshalValidUTF8(in); err != nil {
 			return out, err
 		}
 	}
@@ -95,9 +95,9 @@ func (c *Client) queryParams(ctx context.Context, r *route.Route, q url.Values) 
 	params := url.Values{}
 	maps.Copy(params, q)
 	switch {
-	case r.Takes("consistency"):
+	case r.HasParameter("consistency"):
 		c.level.setParams(params)
-	case r.Takes("timeout"):
+	case r.HasParameter("timeout"):
 		setTimeout(ctx, params)
 	}
 	return params
@@ -146,7 +146,7 @@ func getFile(path string, role tokens.Role, summary, contentType string, q query
 // (frames.go).
 func postChanges(path, summary string) *route.Route {
 	framed := route.Body{Type: ChangesType, Max: MaxProposeBody}
-	return addRoute(route.Route{Method: http.MethodPost, Path: path, Role: tokens.Admin, Sum: summary, Query: query{timeoutArg, {"causes", "highest refusal cause that the client knows"}}, In: framed, Out: framed})
+	return addRoute(route.Route{Method: http.MethodPost, Path: path, Role: tokens.Admin, Sum: summary, Query: query{timeoutParam, {"causes", "highest refusal cause that the client knows"}}, In: framed, Out: framed})
 }
 
 // openStream sends a GET request to a route with a long response. The caller must close the body.

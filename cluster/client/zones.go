@@ -49,7 +49,7 @@ type ZoneDetail struct {
 	Serial   uint32                       `json:"serial"`
 	Index    uint64                       `json:"index"` // applied index of the data
 	Settings []zoneconfig.ZoneSettingInfo `json:"settings"`
-	Lacks    []string                     `json:"lacks,omitempty"` // see DelegationProblems
+	Lacks    []string                     `json:"lacks,omitempty"` // problems of the delegation (diagnose.DelegationProblems)
 
 	Secondary *secondary.Status `json:"secondary,omitempty"`
 	Catalog   *catalog.Status   `json:"catalog,omitempty"` // of a catalog consumer
@@ -60,14 +60,14 @@ func (c *Client) Zone(ctx context.Context, apex record.Name) (ZoneDetail, error)
 	return v1Zone.call(ctx, c, zoneQuery(apex), noBody{})
 }
 
-// Made returns which records of a zone the cluster generates.
-func (c *Client) Made(ctx context.Context, apex record.Name) (m draft.Generated, err error) {
+// GeneratedRecords returns which records of a zone the cluster generates.
+func (c *Client) GeneratedRecords(ctx context.Context, apex record.Name) (generated draft.Generated, err error) {
 	z, err := c.Zone(ctx, apex)
 	for _, s := range z.Settings {
-		m.Digest = m.Digest || s.Set && s.Key == "zonemd"
-		m.Signatures = m.Signatures || s.Set && s.Key == "dnssec"
+		generated.Digest = generated.Digest || s.Set && s.Key == "zonemd"
+		generated.Signatures = generated.Signatures || s.Set && s.Key == "dnssec"
 	}
-	return m, err
+	return generated, err
 }
 
 // Refresh makes the leader check the primaries of a secondary zone. If force is set, it transfers
@@ -86,8 +86,8 @@ func (c *Client) Dump(ctx context.Context, apex record.Name, w io.Writer) (index
 	return c.copyBody(ctx, v1Dump, zoneQuery(apex), "zone "+apex.String(), w)
 }
 
-// Deleted passes each deleted zone that can be restored to each.
-func (c *Client) Deleted(ctx context.Context, each func(history.DeletedZone) error) (index uint64, err error) {
+// DeletedZones passes each deleted zone that can be restored to each.
+func (c *Client) DeletedZones(ctx context.Context, each func(history.DeletedZone) error) (index uint64, err error) {
 	return v1Deleted.call(ctx, c, nil, each)
 }
 

@@ -27,9 +27,9 @@ const (
 	// maxBatch is the maximum number of lines that are read ahead and proposed together. This many
 	// changes of one record fill a log entry (record.MaxEntry).
 	maxBatch = 896
-	// lineBuffer is the size of the input buffer in bytes. It is larger than MaxLine, so that an
+	// lineBufferSize is the size of the input buffer in bytes. It is larger than MaxLine, so that an
 	// overlong line can be distinguished from an incomplete one.
-	lineBuffer = 2 * MaxLine
+	lineBufferSize = 2 * MaxLine
 )
 
 // Console serves the line protocol. Its methods are safe for concurrent use.
@@ -50,7 +50,7 @@ type Console struct {
 //
 // Serve does not notice the end of ctx while r.Read blocks; close r to interrupt it.
 func (c *Console) Serve(ctx context.Context, author string, r io.Reader, w io.Writer) error {
-	in := bufio.NewReaderSize(text.NewReader(r), lineBuffer)
+	in := bufio.NewReaderSize(text.NewReader(r), lineBufferSize)
 	out := bufio.NewWriter(w)
 	session := &lineSession{console: c, author: author}
 	defer session.inputEnded()
@@ -131,11 +131,11 @@ type lineSession struct {
 // reply is the response to a line: text, the response of change, or the result of deferred, which
 // is called after the preceding changes.
 type reply struct {
-	line     int
-	text     string
-	lines    string // line numbers of an error, if not line
-	change   *pendingChange
-	deferred func() string
+	line        int
+	text        string
+	lineNumbers string // line numbers of an error, if not line
+	change      *pendingChange
+	lateText    func() string
 }
 
 // String returns the response line without its end. Errors include the line number, since input and
@@ -143,13 +143,13 @@ type reply struct {
 func (r reply) String() string {
 	text := r.text
 	switch {
-	case r.deferred != nil:
-		text = r.deferred()
+	case r.lateText != nil:
+		text = r.lateText()
 	case r.change != nil:
 		text = r.change.response
 	}
 	if strings.HasPrefix(text, "ERROR: ") {
-		return text + cmp.Or(r.lines, lineSuffix(r.line))
+		return text + cmp.Or(r.lineNumbers, lineSuffix(r.line))
 	}
 	return text
 }
@@ -199,20 +199,20 @@ func (s *lineSession) serve(ctx context.Context, batch []Line, out io.Writer) (q
 
 // propose adds a change to the pending ones. It first flushes these if the change depends on their
 // results.
-func (s *lineSession) propose(ctx context.Context, a *pendingChange) {
-	separate := a.setsTTL && len(a.ops) > 1
-	if len(s.pending) > 0 && (separate || a.setsTTL != s.pending[0].setsTTL || a.setsTTL && s.ttlRRsets[a.rrsetKey()]) {
+func (s *lineSession) propose(ctx context.Context, change *pendingChange) {
+	separate := change.setsTTL && len(change.ops) > 1
+	if len(s.pending) > 0 && (separate || change.setsTTL != s.pending[0].setsTTL || change.setsTTL && s.ttlRRsets[change.rrsetKey()]) {
 		s.flush(ctx)
 	}
-	s.pending = append(s.pending, a)
+	s.pending = append(s.pending, change)
 	switch {
 	case separate:
 		s.flush(ctx)
-	case a.setsTTL:
+	case change.setsTTL:
 		if s.ttlRRsets == nil {
 			s.ttlRRsets = make(map[string]bool)
 		}
-		s.ttlRRsets[a.rrsetKey()] = true
+		s.ttlRRsets[change.rrsetKey()] = true
 	}
 }
 
@@ -259,14 +259,14 @@ func (s *lineSession) handle(cmd command, err error, view operator.Reader) reply
 	case verbCommit, verbAbort:
 		return s.endTransaction(cmd.verb == verbCommit)
 	case verbStatus:
-		return reply{deferred: s.console.statusLine}
+		return reply{lateText: s.console.statusLine}
 	case verbQuit:
 		if s.tx != nil {
 			return reply{text: fmt.Sprintf("OK bye, dropped=%d", len(s.tx.ops))}
 		}
 		return reply{text: "OK bye"}
 	}
-	return reply{text: help}
+	return reply{text: helpText}
 }
 
 // reject responds to an invalid line. The line makes an open transaction fail. After an invalid

@@ -44,7 +44,7 @@ func TestServe(t *testing.T) {
 		{"an invalid line is an ERROR, and the next line is processed", "bogus\nADD: a.example.com A x\nADD: a.example.com A 192.0.2.1\n", []string{"ERROR: ", "ERROR: ", "OK"}},
 		{"CR LF", "ADD: a.example.com A 192.0.2.1\r\n", []string{"OK"}},
 		{"the last line needs no line end", "ADD: a.example.com A 192.0.2.1", []string{"OK"}},
-		{"an overlong line is one error", "ADD: " + strings.Repeat("a", 3*lineBuffer) + "\nADD: a.example.com A 192.0.2.1\n", []string{"ERROR: the line is longer than", "OK"}},
+		{"an overlong line is one error", "ADD: " + strings.Repeat("a", 3*lineBufferSize) + "\nADD: a.example.com A 192.0.2.1\n", []string{"ERROR: the line is longer than", "OK"}},
 		{"an overlong line at the end", strings.Repeat("a", MaxLine+1), []string{"ERROR: the line is longer than"}},
 		{"QUIT stops reading", "QUIT\nADD: a.example.com A 192.0.2.1\n", []string{"OK bye"}},
 		{"the response to HELP is one line", "help\n", []string{"HELP: ADD: owner"}},
@@ -121,10 +121,10 @@ func TestServeProposesBatches(t *testing.T) {
 		t.Fatalf("%d responses, want %d", len(got), lines)
 	}
 	serial := 1
-	for i, a := range got {
+	for i, pending := range got {
 		serial++
-		if want := fmt.Sprintf("serial=%d", serial); !strings.HasSuffix(a, want) {
-			t.Fatalf("response %d is %q, want %s: wrong order", i, a, want)
+		if want := fmt.Sprintf("serial=%d", serial); !strings.HasSuffix(pending, want) {
+			t.Fatalf("response %d is %q, want %s: wrong order", i, pending, want)
 		}
 	}
 	if len(d.proposals) > 2*lines/maxBatch {

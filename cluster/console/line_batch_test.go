@@ -94,15 +94,15 @@ func TestBatchedLinesEqualSeparateLines(t *testing.T) {
 				t.Fatalf("%d answers, want %d", len(got), len(want))
 			}
 			for i := range got {
-				if a, b := serials.ReplaceAllString(got[i], ""), serials.ReplaceAllString(want[i], ""); a != b {
+				if pending, b := serials.ReplaceAllString(got[i], ""), serials.ReplaceAllString(want[i], ""); pending != b {
 					t.Fatalf("response %d: %q, separately %q", i, got[i], want[i])
 				}
 			}
 			if separate.largest > 2 || batched.lines != separate.lines || batched.changes > separate.changes/2 {
 				t.Errorf("%d changes for %d lines, separately %d for %d", batched.changes, batched.lines, separate.changes, separate.lines)
 			}
-			if a, b := zoneData(batched), zoneData(separate); a != b {
-				t.Errorf("the zones contain\n%s\nseparately\n%s", a, b)
+			if pending, b := zoneData(batched), zoneData(separate); pending != b {
+				t.Errorf("the zones contain\n%s\nseparately\n%s", pending, b)
 			}
 		})
 	}

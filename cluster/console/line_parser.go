@@ -40,8 +40,8 @@ var verbs = map[string]verb{
 	"ABORT": verbAbort, "STATUS": verbStatus, "HELP": verbHelp, "QUIT": verbQuit,
 }
 
-// help is the response to HELP. Like all responses, it is one line.
-const help = "HELP: ADD: owner [ttl] [class] type rdata | REMOVE: owner [ttl] [class] type [rdata] | REMOVE: owner | " +
+// helpText is the response to HELP. Like all responses, it is one line.
+const helpText = "HELP: ADD: owner [ttl] [class] type rdata | REMOVE: owner [ttl] [class] type [rdata] | REMOVE: owner | " +
 	"SET: owner [ttl] [class] type rdata, replaces the RRset | TTL: owner type ttl | " +
 	"BEGIN [force] [confirm=10m], then such lines, then COMMIT or ABORT: apply all or none; force overrides guards, confirm reverts the change unless it is confirmed | STATUS | QUIT"
 

@@ -19,16 +19,16 @@ type pendingChange struct {
 }
 
 func newPendingChange(author string, ops []record.Op, notes []string) *pendingChange {
-	a := &pendingChange{author: author, ops: ops, notes: notes}
+	change := &pendingChange{author: author, ops: ops, notes: notes}
 	for i := range ops {
-		a.setsTTL = a.setsTTL || isTTLChange(&ops[i])
+		change.setsTTL = change.setsTTL || isTTLChange(&ops[i])
 	}
-	return a
+	return change
 }
 
 // rrsetKey returns the key of the first op's RRset.
-func (a *pendingChange) rrsetKey() string {
-	return string(record.AppendTypeKey(a.ops[0].Owner.Key(), a.ops[0].Type))
+func (p *pendingChange) rrsetKey() string {
+	return string(record.AppendTypeKey(p.ops[0].Owner.Key(), p.ops[0].Type))
 }
 
 // newChange returns a change with a new request ID.
@@ -77,15 +77,15 @@ func (c *Console) groupChanges(pending []*pendingChange) (groups []changeGroup, 
 }
 
 // change returns the change to propose, with a new request ID.
-func (p changeGroup) change() *record.Change {
-	if len(p) == 1 {
-		return newChange(p[0].author, p[0].ops)
+func (g changeGroup) change() *record.Change {
+	if len(g) == 1 {
+		return newChange(g[0].author, g[0].ops)
 	}
-	ops := make([]record.Op, len(p))
-	for i, a := range p {
-		ops[i] = a.ops[0]
+	ops := make([]record.Op, len(g))
+	for i, pending := range g {
+		ops[i] = pending.ops[0]
 	}
-	c := newChange(p[0].author, ops)
+	c := newChange(g[0].author, ops)
 	c.Each = true
 	return c
 }
@@ -99,9 +99,9 @@ func (c *Console) proposeGroups(ctx context.Context, groups []changeGroup) (err 
 			return err
 		}
 	}
-	for _, p := range groups {
-		for _, a := range p {
-			a.response = fmt.Sprintf("REFUSED: %s %s is changed too often by others; nothing was done, try again", a.ops[0].Owner, a.ops[0].Type)
+	for _, group := range groups {
+		for _, pending := range group {
+			pending.response = fmt.Sprintf("REFUSED: %s %s is changed too often by others; nothing was done, try again", pending.ops[0].Owner, pending.ops[0].Type)
 		}
 	}
 	return err
@@ -136,16 +136,16 @@ func (c *Console) proposeOnce(ctx context.Context, groups []changeGroup) (retry 
 	created := createdZones{console: c}
 	defer created.close()
 	for i, group := range proposed {
-		a := group[0]
+		first := group[0]
 		switch {
-		case i < len(results) && a.setsTTL && rrsetChanged(results[i]):
+		case i < len(results) && first.setsTTL && rrsetChanged(results[i]):
 			retry = append(retry, group)
 		case i < len(results) && len(group) > 1 && results[i].Status == record.Refused: // a single line may have caused it
 			for j := range group {
 				retry = append(retry, group[j:j+1])
 			}
 		case i < len(results) && results[i].Status != 0:
-			if a.setsTTL && a.ops[0].Type == record.TypeSOA {
+			if first.setsTTL && first.ops[0].Type == record.TypeSOA {
 				results[i].Reason = "" // the note about the incremented SOA serial, which is expected here
 			}
 			c.setResponses(group, &results[i], &created)
@@ -159,30 +159,30 @@ func (c *Console) proposeOnce(ctx context.Context, groups []changeGroup) (retry 
 }
 
 // respond sets the same response for all lines.
-func (p changeGroup) respond(line string) {
-	for _, a := range p {
-		a.response = line
+func (g changeGroup) respond(line string) {
+	for _, pending := range g {
+		pending.response = line
 	}
 }
 
 // setResponses sets the responses for the result of a group.
 func (c *Console) setResponses(group changeGroup, res *record.Result, created *createdZones) {
 	if len(group) == 1 {
-		a := group[0]
-		a.response = formatResult(diagnose.ExplainNoZone(c.Reader, *res, a.ops), append(a.notes, created.notes(*res, a.ops)...)...)
+		pending := group[0]
+		pending.response = formatResult(diagnose.ExplainNoZone(c.Reader, *res, pending.ops), append(pending.notes, created.notes(*res, pending.ops)...)...)
 		return
 	}
 	lastSerial, lastResponse := record.ZoneSerial{}, "" // consecutive lines often have the same response
-	for i, a := range group {
-		result := res.ForOp(i, &a.ops[0])
-		plain := result.Status == record.OK && result.Reason == "" && len(a.notes) == 0 && len(result.Zones) == 1
+	for i, pending := range group {
+		result := res.ForOp(i, &pending.ops[0])
+		plain := result.Status == record.OK && result.Reason == "" && len(pending.notes) == 0 && len(result.Zones) == 1
 		if plain && lastResponse != "" && result.Zones[0] == lastSerial {
-			a.response = lastResponse
+			pending.response = lastResponse
 			continue
 		}
-		a.response = formatResult(diagnose.ExplainNoZone(c.Reader, result, a.ops), a.notes...)
+		pending.response = formatResult(diagnose.ExplainNoZone(c.Reader, result, pending.ops), pending.notes...)
 		if plain {
-			lastSerial, lastResponse = result.Zones[0], a.response
+			lastSerial, lastResponse = result.Zones[0], pending.response
 		}
 	}
 }
@@ -194,32 +194,32 @@ type createdZones struct {
 	reported map[record.Name]bool
 }
 
-func (n *createdZones) close() {
-	if n.view != nil {
-		n.view.Close()
+func (c *createdZones) close() {
+	if c.view != nil {
+		c.view.Close()
 	}
 }
 
 // notes returns a note for each zone that a change created. The history of such a zone starts with
 // this change.
-func (n *createdZones) notes(res record.Result, ops []record.Op) (notes []string) {
+func (c *createdZones) notes(res record.Result, ops []record.Op) (notes []string) {
 	if res.Status != record.OK {
 		return nil
 	}
 	for i := range ops {
 		apex := ops[i].Zone
-		if ops[i].Kind != record.OpZoneEnsure || n.reported[apex] {
+		if ops[i].Kind != record.OpZoneEnsure || c.reported[apex] {
 			continue
 		}
-		if n.view == nil {
-			if n.view = n.console.Reader(); n.view == nil {
+		if c.view == nil {
+			if c.view = c.console.Reader(); c.view == nil {
 				return notes
 			}
-			n.reported = make(map[record.Name]bool)
+			c.reported = make(map[record.Name]bool)
 		}
-		for d := range n.view.History(apex) {
+		for d := range c.view.History(apex) {
 			if d.Start && d.Index == res.Index {
-				n.reported[apex] = true
+				c.reported[apex] = true
 				notes = append(notes, fmt.Sprintf("auto_zone created the zone %s", apex))
 			}
 			break

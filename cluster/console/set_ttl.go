@@ -36,8 +36,8 @@ func setTTL(c *record.Change, view operator.Reader) (response string) {
 		if isTTLChange(op) {
 			set, zone, _ := operator.LookupRRset(view, owner, op.Type)
 			stored, data := set.Data, set.Data
-			for _, b := range previous[owner] {
-				data = applyToRRset(data, b, op.Type, owner.Equal(zone.Apex))
+			for _, earlier := range previous[owner] {
+				data = applyToRRset(data, earlier, op.Type, owner.Equal(zone.Apex))
 			}
 			if len(data) == 0 {
 				if len(ops) == 1 {

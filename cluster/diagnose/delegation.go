@@ -75,7 +75,7 @@ func occludedRRset(view operator.Reader, parent record.Zone, cut record.Name) st
 		case record.TypeNS, record.TypeDS, record.TypeNSEC, record.TypeNSEC3, record.TypeRRSIG:
 			continue
 		case record.TypeA, record.TypeAAAA:
-			if isServer(rdataOf(view, parent, cut, record.TypeNS), set.Owner) { // glue
+			if isNameServer(rdataOf(view, parent, cut, record.TypeNS), set.Owner) { // glue
 				continue
 			}
 		}
@@ -84,6 +84,6 @@ func occludedRRset(view operator.Reader, parent record.Zone, cut record.Name) st
 	return ""
 }
 
-func isServer(servers [][]byte, name record.Name) bool {
+func isNameServer(servers [][]byte, name record.Name) bool {
 	return slices.ContainsFunc(servers, func(data []byte) bool { return record.Name(data).Equal(name) })
 }

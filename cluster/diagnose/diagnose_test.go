@@ -66,7 +66,7 @@ func TestReverse(t *testing.T) {
 		"192.0.2.1/32":  "1.2.0.192.in-addr.arpa",
 		"2001:db8::/32": "8.b.d.0.1.0.0.2.ip6.arpa",
 	} {
-		if got := Reverse(netip.MustParsePrefix(prefix)); got != want {
+		if got := ReverseName(netip.MustParsePrefix(prefix)); got != want {
 			t.Errorf("%s: %q, want %q", prefix, got, want)
 		}
 	}

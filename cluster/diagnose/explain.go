@@ -47,8 +47,8 @@ type ExplainedRecord struct {
 
 // Explain returns the responses that a client at an address gets for a name, using the code that
 // answers queries. Without types, it covers all types at the name, or A and AAAA if there are none.
-func Explain(view operator.Reader, name record.Name, from netip.Addr, types []record.Type) (Explained, error) {
-	state, ok := view.(*store.View)
+func Explain(data operator.Reader, name record.Name, from netip.Addr, types []record.Type) (Explained, error) {
+	state, ok := data.(*store.View)
 	if !ok {
 		return Explained{}, operator.ErrNoData
 	}
@@ -105,7 +105,7 @@ func Explain(view operator.Reader, name record.Name, from netip.Addr, types []re
 				}
 			}
 			for _, d := range data {
-				answer.Records = append(answer.Records, ExplainedRecord{Owner: owner.String(), TTL: e.TTL, Type: zonefile.TypeString(e.Type), RData: zonefile.FormatRData(e.Type, d), Why: answerSource(state, owner, e.Type, d, out.View, from)})
+				answer.Records = append(answer.Records, ExplainedRecord{Owner: owner.String(), TTL: e.TTL, Type: zonefile.TypeString(e.Type), RData: zonefile.FormatRData(e.Type, d), Why: answerReason(state, owner, e.Type, d, out.View, from)})
 			}
 		}
 		out.Answers = append(out.Answers, answer)
@@ -141,54 +141,54 @@ func typesOf(state *store.View, reader lookup.Reader, zone record.Zone, name rec
 	return types
 }
 
-// answerSource returns the reason why a response contains a record.
-func answerSource(state *store.View, owner record.Name, t record.Type, data []byte, view string, from netip.Addr) string {
+// answerReason returns the reason why a response contains a record.
+func answerReason(state *store.View, owner record.Name, t record.Type, data []byte, viewName string, from netip.Addr) string {
 	zone, ok := state.ZoneOf(owner)
 	if !ok {
 		return ""
 	}
-	owning, source := owner, ""
+	sourceName, source := owner, ""
 	for {
-		if viewSets, _ := state.InView(zone.ID, owning.Key(), view, nil); view != "" && slices.ContainsFunc(viewSets, func(s record.TypeSet) bool { return s.Type == t }) {
-			source = "view " + view
+		if viewSets, _ := state.InView(zone.ID, sourceName.Key(), viewName, nil); viewName != "" && slices.ContainsFunc(viewSets, func(s record.TypeSet) bool { return s.Type == t }) {
+			source = "view " + viewName
 			break
 		}
-		if state.Get(zone.ID, owning.Key(), t) != nil {
+		if state.Get(zone.ID, sourceName.Key(), t) != nil {
 			source = "all clients"
 			break
 		}
-		if strings.HasPrefix(string(owning), "\x01*") {
-			owning = owning.Parent()
+		if strings.HasPrefix(string(sourceName), "\x01*") {
+			sourceName = sourceName.Parent()
 		}
-		if owning.Equal(zone.Apex) || owning == record.Root {
+		if sourceName.Equal(zone.Apex) || sourceName == record.Root {
 			return "synthesized from a DNAME"
 		}
-		owning = "\x01*" + owning.Parent()
+		sourceName = "\x01*" + sourceName.Parent()
 	}
-	if owning != owner {
-		source += ", by " + owning.String()
+	if sourceName != owner {
+		source += ", by " + sourceName.String()
 	}
 	for generator := range state.AddressSourcesOf(zone) {
-		if !generator.Owner.Equal(owning) || !t.IsGenerated() || (generator.View != "") != strings.HasPrefix(source, "view") || generator.View != "" && generator.View != view {
+		if !generator.Owner.Equal(sourceName) || !t.IsGenerated() || (generator.View != "") != strings.HasPrefix(source, "view") || generator.View != "" && generator.View != viewName {
 			continue
 		}
 		if generator.Type == record.TypeAlias {
 			return source + ", ALIAS of " + record.Name(generator.RData).String()
 		}
-		return source + ", " + poolSource(state, generator.RData, data, from)
+		return source + ", " + poolReason(state, generator.RData, data, from)
 	}
 	return source
 }
 
-// poolSource returns the reason why a pool returns an address to a client.
-func poolSource(state *store.View, rdata, data []byte, from netip.Addr) string {
+// poolReason returns the reason why a pool returns an address to a client.
+func poolReason(state *store.View, rdata, data []byte, from netip.Addr) string {
 	p, err := record.ParsePool(string(rdata))
 	a, ok := netip.AddrFromSlice(data)
 	if err != nil || !ok {
 		return "POOL"
 	}
 	group := slices.IndexFunc(p.Groups, func(g []netip.Addr) bool { return slices.Contains(g, a) })
-	source := fmt.Sprintf("POOL, group %d of %d", group+1, len(p.Groups)) + poolShare(state.ServedAddresses(&p), &p, a, from)
+	source := fmt.Sprintf("POOL, group %d of %d", group+1, len(p.Groups)) + weightReason(state.ServedAddresses(&p), &p, a, from)
 	for _, c := range []*record.Check{nil, &p.Check} {
 		if c != nil && c.Kind == "" {
 			continue
@@ -203,14 +203,14 @@ func poolSource(state *store.View, rdata, data []byte, from netip.Addr) string {
 	return source + ", assumed healthy"
 }
 
-// poolShare returns the reason why a weighted pool returns an address to a client. It starts with a
-// comma, and is empty for pools without weights.
-func poolShare(answered []netip.Addr, p *record.Pool, a, from netip.Addr) string {
+// weightReason returns the reason why a weighted pool returns an address to a client. It starts
+// with a comma, and is empty for pools without weights.
+func weightReason(served []netip.Addr, p *record.Pool, a, from netip.Addr) string {
 	if p.Weights == nil {
 		return ""
 	}
 	total, hasOthers := 0, false
-	for _, other := range answered {
+	for _, other := range served {
 		if other.Is4() == a.Is4() {
 			total += max(p.Weights[other], 1)
 			hasOthers = hasOthers || other != a

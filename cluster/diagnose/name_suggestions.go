@@ -54,8 +54,8 @@ func ExplainNoZone(reader func() operator.Reader, res record.Result, ops []recor
 		if _, ok := view.ZoneOf(owner); ok || owner == record.Root {
 			continue
 		}
-		if past, deleted := history.DeletedAncestor(view, owner); deleted {
-			res.Reason = history.ZoneDeletedError(&past).Error()
+		if version, deleted := history.DeletedAncestor(view, owner); deleted {
+			res.Reason = history.ZoneDeletedError(&version).Error()
 			return res
 		}
 		if reverse, isAddress := reverseNameOf(owner); isAddress {
@@ -106,12 +106,12 @@ func reverseNameOf(name record.Name) (reverse string, ok bool) {
 	if err != nil {
 		return "", false
 	}
-	return Reverse(netip.PrefixFrom(addr, addr.BitLen())), true
+	return ReverseName(netip.PrefixFrom(addr, addr.BitLen())), true
 }
 
-// Reverse returns the reverse zone of a prefix, or the reverse name of a single address (RFC 1035
-// section 3.5, RFC 3596 section 2.5), without the final dot.
-func Reverse(prefix netip.Prefix) string {
+// ReverseName returns the reverse zone of a prefix, or the reverse name of a single address (RFC
+// 1035 section 3.5, RFC 3596 section 2.5), without the final dot.
+func ReverseName(prefix netip.Prefix) string {
 	step, format, suffix := 8, "%d.", "in-addr.arpa"
 	if prefix.Addr().Is6() {
 		step, format, suffix = 4, "%x.", "ip6.arpa"
@@ -176,10 +176,10 @@ func UnqualifiedNames(text string) (names []record.Name) {
 // and is not a name with a special meaning (RFC 6761; "invalid" is used by catalogs, RFC 9432
 // section 4.1).
 func LooksUnqualified(name record.Name) bool {
-	return name.Labels() == 1 && !name.Equal(localhost) && !name.Equal(invalid)
+	return name.Labels() == 1 && !name.Equal(localhostName) && !name.Equal(invalidName)
 }
 
-var localhost, invalid = record.MustName("localhost."), record.MustName("invalid.")
+var localhostName, invalidName = record.MustName("localhost."), record.MustName("invalid.")
 
 // zoneApexes iterates over the apexes of a view.
 func zoneApexes(view operator.Reader) iter.Seq[record.Name] {

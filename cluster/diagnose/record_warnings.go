@@ -15,36 +15,36 @@ import (
 )
 
 // RecordWarnings returns warnings about the names and records that an op adds.
-func RecordWarnings(op *record.Op, view operator.Reader) (notes []string) {
+func RecordWarnings(op *record.Op, view operator.Reader) (warnings []string) {
 	if op.Kind != record.OpAdd && op.Kind != record.OpReplaceRRset || view == nil {
 		return nil
 	}
 	for _, data := range op.Data {
 		if mistake := LikelyMistake(view, op.Owner, op.Type, data); mistake != "" {
-			notes = append(notes, mistake)
+			warnings = append(warnings, mistake)
 			continue
 		}
 		if f := wire.CheckPowerDNS(op.Owner, op.Type, data); f != nil {
-			notes = append(notes, f.Error())
+			warnings = append(warnings, f.Error())
 		}
 		for _, target := range zonefile.Targets(op.Type, data) {
-			if _, ours := view.ZoneOf(target); !LooksUnqualified(target) || ours {
+			if _, isLocal := view.ZoneOf(target); !LooksUnqualified(target) || isLocal {
 				continue
 			}
-			note := fmt.Sprintf("names are absolute, and %s is a top-level domain", target)
+			warning := fmt.Sprintf("names are absolute, and %s is a top-level domain", target)
 			zone, ok := view.ZoneOf(op.Owner)
 			if ok && zone.Apex != record.Root {
 				if suggestion := Qualify(target, zone.Apex); suggestion != "" {
-					note += fmt.Sprintf("; did you mean %s?", suggestion)
+					warning += fmt.Sprintf("; did you mean %s?", suggestion)
 				}
 			}
-			notes = append(notes, note)
+			warnings = append(warnings, warning)
 		}
 	}
 	if op.Kind == record.OpAdd && recordCount(op, view)+len(op.Data) > zonefile.MaxRecordsPerType {
-		notes = append(notes, zonefile.TooManyRecords(op.Owner, op.Type))
+		warnings = append(warnings, zonefile.TooManyRecords(op.Owner, op.Type))
 	}
-	return append(notes, replacedAddresses(op, view)...)
+	return append(warnings, replacedAddressWarnings(op, view)...)
 }
 
 // LikelyMistake calls zonefile.LikelyMistake for a record of a zone in view.
@@ -106,9 +106,9 @@ func RepeatedOrigin(owner record.Name, t record.Type, data []byte) (name record.
 	return "", false
 }
 
-// replacedAddresses returns notes about the addresses that a name loses when it gets a POOL or an
-// ALIAS, which generates all addresses of the name. Users may overlook one address family.
-func replacedAddresses(op *record.Op, view operator.Reader) (notes []string) {
+// replacedAddressWarnings returns notes about the addresses that a name loses when it gets a POOL
+// or an ALIAS, which generates all addresses of the name. Users may overlook one address family.
+func replacedAddressWarnings(op *record.Op, view operator.Reader) (warnings []string) {
 	if !op.Type.IsAddressSource() || len(op.Data) != 1 {
 		return nil
 	}
@@ -119,41 +119,41 @@ func replacedAddresses(op *record.Op, view operator.Reader) (notes []string) {
 			return nil // applying the op reports the error
 		}
 	}
-	addresses, generated := slices.Concat(pool.Groups...), hasSource(view, op.Owner)
+	addresses, generated := slices.Concat(pool.Groups...), hasAddressSource(view, op.Owner)
 	for _, t := range []record.Type{record.TypeA, record.TypeAAAA} {
 		previous := addressesAt(view, op.Owner, t)
 		switch {
 		case len(previous) == 0:
 		case op.Type == record.TypeAlias:
 			target := record.Name(op.Data[0])
-			if _, ours := view.ZoneOf(target); !ours {
+			if _, isLocal := view.ZoneOf(target); !isLocal {
 				if !generated {
-					notes = append(notes, fmt.Sprintf("the %s records of %s are replaced by those of %s, if it has any", t, op.Owner, target))
+					warnings = append(warnings, fmt.Sprintf("the %s records of %s are replaced by those of %s, if it has any", t, op.Owner, target))
 				}
 			} else if len(addressesAt(view, target, t)) == 0 {
-				notes = append(notes, fmt.Sprintf("%s loses its %s records unless %s has some: an ALIAS provides all addresses of its name", op.Owner, t, target))
+				warnings = append(warnings, fmt.Sprintf("%s loses its %s records unless %s has some: an ALIAS provides all addresses of its name", op.Owner, t, target))
 			}
 		case !slices.ContainsFunc(addresses, func(a netip.Addr) bool { return a.Is4() == (t == record.TypeA) }):
-			notes = append(notes, fmt.Sprintf("%s loses its %s records: a POOL provides all addresses of its name", op.Owner, t))
+			warnings = append(warnings, fmt.Sprintf("%s loses its %s records: a POOL provides all addresses of its name", op.Owner, t))
 		case !generated:
 			removed := slices.DeleteFunc(previous, func(a netip.Addr) bool { return slices.Contains(addresses, a) })
 			if len(removed) > 0 {
-				notes = append(notes, fmt.Sprintf("%s loses %s: a POOL provides all addresses of its name", op.Owner, strings.Trim(fmt.Sprint(removed), "[]")))
+				warnings = append(warnings, fmt.Sprintf("%s loses %s: a POOL provides all addresses of its name", op.Owner, strings.Trim(fmt.Sprint(removed), "[]")))
 			}
 		}
 	}
-	return notes
+	return warnings
 }
 
-// hasSource reports whether a POOL or an ALIAS already generates the addresses of a name.
-func hasSource(view operator.Reader, owner record.Name) bool {
+// hasAddressSource reports whether a POOL or an ALIAS already generates the addresses of a name.
+func hasAddressSource(view operator.Reader, owner record.Name) bool {
 	v, ok := view.(addressSourceReader)
 	zone, inZone := view.ZoneOf(owner)
 	if !ok || !inZone {
 		return false
 	}
-	for m := range v.AddressSourcesAt(zone, owner) {
-		if m.View == "" {
+	for source := range v.AddressSourcesAt(zone, owner) {
+		if source.View == "" {
 			return true
 		}
 	}

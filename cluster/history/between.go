@@ -8,8 +8,8 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// ErrNotKept means that the journal does not lead to a serial.
-var ErrNotKept = errors.New("not among the available serials")
+// ErrSerialUnavailable means that the journal does not lead to a serial.
+var ErrSerialUnavailable = errors.New("not among the available serials")
 
 // Between returns the difference between two serials of a zone, with all records.
 func Between(view View, zone record.Zone, from, to uint32) (ChangeEntry, error) {
@@ -20,8 +20,8 @@ func Between(view View, zone record.Zone, from, to uint32) (ChangeEntry, error) 
 	return visibleChange(view, zone.Apex, &d, true), nil
 }
 
-// Lines returns the difference between two serials as records, including generated ones.
-func Lines(view View, zone record.Zone, from, to uint32) ([]DiffLine, error) {
+// DiffLines returns the difference between two serials as records, including generated ones.
+func DiffLines(view View, zone record.Zone, from, to uint32) ([]DiffLine, error) {
 	d, err := between(view, zone, from, to)
 	return diffLines(&d), err
 }

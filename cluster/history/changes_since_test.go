@@ -26,9 +26,9 @@ func TestAfterWithoutJournal(t *testing.T) {
 	} else if _, found := v.LastDiff(z); found {
 		t.Fatal("the journal is not empty")
 	}
-	list, whole := history.After(v, before.Index)
-	if !whole || len(list) != 1 || list[0].Zone != other.String() || list[0].Added != 1 {
-		t.Errorf("after index %d: %+v, %v", before.Index, list, whole)
+	list, complete := history.After(v, before.Index)
+	if !complete || len(list) != 1 || list[0].Zone != other.String() || list[0].Added != 1 {
+		t.Errorf("after index %d: %+v, %v", before.Index, list, complete)
 	}
 	if by, at := history.LastChange(v, other.Below("www"), record.TypeA); at.IsZero() {
 		t.Errorf("last change of the RRset: %q, %v", by, at)

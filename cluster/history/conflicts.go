@@ -55,18 +55,18 @@ func soaChanged(d *store.Diff, t record.Type) bool {
 // lastAuthors returns the last author of each RRset of a zone that changed after a log entry.
 func lastAuthors(view View, apex record.Name, index uint64) map[string]string {
 	authors := make(map[string]string)
-	all, ok := recent(view, apex)
+	all, ok := recentEntries(view, apex)
 	if !ok {
 		return authors
 	}
-	for k := range all {
-		if k.Index <= index {
+	for entry := range all {
+		if entry.Index <= index {
 			break
 		}
-		d, _ := k.Diff()
+		d, _ := entry.Diff()
 		for set := range allRRsets(&d) {
 			if name := rrsetKey(set); authors[name] == "" {
-				authors[name] = k.By
+				authors[name] = entry.By
 			}
 		}
 	}
@@ -99,12 +99,12 @@ func conflicts(set record.RRset, own, others rrsetIndex) bool {
 }
 
 // withoutGenerated returns a difference without generated records.
-func withoutGenerated(m draft.Generated, apex record.Name, d *store.Diff) *store.Diff {
-	if !m.Signatures {
+func withoutGenerated(generated draft.Generated, apex record.Name, d *store.Diff) *store.Diff {
+	if !generated.Signatures {
 		return d
 	}
 	out := *d
-	out.Removed = slices.Collect(m.Without(apex, slices.Values(d.Removed)))
-	out.Added = slices.Collect(m.Without(apex, slices.Values(d.Added)))
+	out.Removed = slices.Collect(generated.Without(apex, slices.Values(d.Removed)))
+	out.Added = slices.Collect(generated.Without(apex, slices.Values(d.Added)))
 	return &out
 }

@@ -25,11 +25,11 @@ type DeletedZone struct {
 // DeletedZones returns the deleted zones that can be restored.
 func DeletedZones(view View) iter.Seq[DeletedZone] {
 	return func(yield func(DeletedZone) bool) {
-		for k := range view.Kept() {
-			by, _ := record.CutTrial(k.By)
-			if k.Deleted && !yield(DeletedZone{
-				Zone: k.Apex.String(), Serial: k.Serial, Records: k.Records, Octets: k.Octets, By: by, Index: k.Index,
-				Deleted: time.Unix(0, k.Time).UTC(), Until: view.KeptUntil(&k).UTC(),
+		for version := range view.Kept() {
+			by, _ := record.CutTrial(version.By)
+			if version.Deleted && !yield(DeletedZone{
+				Zone: version.Apex.String(), Serial: version.Serial, Records: version.Records, Octets: version.Octets, By: by, Index: version.Index,
+				Deleted: time.Unix(0, version.Time).UTC(), Until: view.KeptUntil(&version).UTC(),
 			}) {
 				return
 			}
@@ -39,9 +39,9 @@ func DeletedZones(view View) iter.Seq[DeletedZone] {
 
 // LastDeleted returns the version of a deleted zone that an undelete restores first.
 func LastDeleted(view View, apex record.Name) (store.ZoneVersion, bool) {
-	for _, k := range slices.Backward(view.KeptOf(apex)) {
-		if k.Deleted {
-			return k, true
+	for _, version := range slices.Backward(view.KeptOf(apex)) {
+		if version.Deleted {
+			return version, true
 		}
 	}
 	return store.ZoneVersion{}, false
@@ -50,22 +50,22 @@ func LastDeleted(view View, apex record.Name) (store.ZoneVersion, bool) {
 // DeletedAncestor returns the closest deleted zone that contained a name without a current zone.
 func DeletedAncestor(view View, owner record.Name) (store.ZoneVersion, bool) {
 	for {
-		if k, ok := LastDeleted(view, owner); ok || owner == record.Root {
-			return k, ok
+		if version, ok := LastDeleted(view, owner); ok || owner == record.Root {
+			return version, ok
 		}
 		owner = owner.Parent()
 	}
 }
 
 // ZoneDeletedError returns the error for a zone that was deleted, with instructions to restore it.
-func ZoneDeletedError(k *store.ZoneVersion) error {
-	return fmt.Errorf("the zone %s was deleted at %s; to restore it, run: eider zone undelete %s", k.Apex, time.Unix(0, k.Time).UTC().Format(time.RFC3339), k.Apex)
+func ZoneDeletedError(version *store.ZoneVersion) error {
+	return fmt.Errorf("the zone %s was deleted at %s; to restore it, run: eider zone undelete %s", version.Apex, time.Unix(0, version.Time).UTC().Format(time.RFC3339), version.Apex)
 }
 
 // ZoneNotFoundError returns the error for an unknown zone.
 func ZoneNotFoundError(view View, apex record.Name) error {
-	if k, ok := LastDeleted(view, apex); ok {
-		return ZoneDeletedError(&k)
+	if version, ok := LastDeleted(view, apex); ok {
+		return ZoneDeletedError(&version)
 	}
 	return fmt.Errorf("there is no zone %s; to list all zones, run: eider zone list", apex)
 }

@@ -1,6 +1,8 @@
 package history
 
 import (
+	"time"
+
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -36,3 +38,23 @@ func Would(view View, zones []store.ZoneDiff) []ChangeEntry { return PreviewEntr
 //
 // Deprecated: use AppliedEntries.
 func Done(view View, res record.Result) []ChangeEntry { return AppliedEntries(view, res) }
+
+// Deprecated: Use ErrSerialUnavailable.
+var ErrNotKept = ErrSerialUnavailable
+
+// Deprecated: Use DiffLines.
+func Lines(view View, zone record.Zone, from, to uint32) ([]DiffLine, error) {
+	return DiffLines(view, zone, from, to)
+}
+
+// Deprecated: Use EndOp.
+func (t *OpenTrial) Over() (record.Precondition, record.Op) { return t.EndOp() }
+
+// Deprecated: Use ErrLaterTrial.
+var ErrLater = ErrLaterTrial
+
+// Deprecated: Use OverdueTrials.
+func Overdue(view View, now time.Time) (ids []string) { return OverdueTrials(view, now) }
+
+// Deprecated: Use Summarize.
+func (e *ChangeEntry) Count() { e.Summarize() }

@@ -40,21 +40,21 @@ const maxRRsetsNamed = 3
 // counted as changes of a user.
 func ChangesWithSerial(t string) bool { return t == "SOA" || t == "ZONEMD" }
 
-func newChangeEntry(apex record.Name, d *store.Diff, all bool) ChangeEntry {
+func newChangeEntry(apex record.Name, d *store.Diff, withRecords bool) ChangeEntry {
 	by, id := record.CutTrial(d.By)
 	e := ChangeEntry{Zone: apex.String(), Index: d.Index, Time: time.Unix(0, d.Time).UTC(), By: by, From: d.From, To: d.To, Start: d.Start, Deleted: d.Deleted}
 	if id != "" {
 		e.Trial = trialPending
 	}
 	e.Changes = diffLines(d)
-	if e.Count(); !all {
+	if e.Summarize(); !withRecords {
 		e.Changes = nil
 	}
 	return e
 }
 
-// Count counts the removed and added records in Changes and sets the first affected RRsets.
-func (e *ChangeEntry) Count() {
+// Summarize counts the removed and added records in Changes and sets the first affected RRsets.
+func (e *ChangeEntry) Summarize() {
 	var sets []string
 	for _, l := range e.Changes {
 		if ChangesWithSerial(l.Type) {

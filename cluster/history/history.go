@@ -25,26 +25,30 @@ type View interface {
 	draft.View
 	Index() uint64 // last applied index
 	History(apex record.Name) iter.Seq[store.Diff]
+	// Kept returns the retained versions of deleted and replaced zones.
 	Kept() iter.Seq[store.ZoneVersion]
+	// KeptOf returns the retained versions of one zone.
 	KeptOf(apex record.Name) []store.ZoneVersion
-	KeptUntil(k *store.ZoneVersion) time.Time
+	// KeptUntil returns the time at which a retained version expires.
+	KeptUntil(entry *store.ZoneVersion) time.Time
+	// Difference compares two versions of a zone, given by their zone IDs.
 	Difference(apex record.Name, from, to uint32) (store.Diff, bool)
 }
 
 // visibleChange returns a difference as it is shown to users, without signatures and other records
 // generated for them.
-func visibleChange(view View, apex record.Name, d *store.Diff, all bool) ChangeEntry {
-	if m := draft.GeneratedIn(view, apex); m.Signatures {
+func visibleChange(view View, apex record.Name, d *store.Diff, withRecords bool) ChangeEntry {
+	if generated := draft.GeneratedIn(view, apex); generated.Signatures {
 		out := *d
-		out.Removed = slices.Collect(m.Without(apex, slices.Values(d.Removed)))
-		out.Added = slices.Collect(m.Without(apex, slices.Values(d.Added)))
+		out.Removed = slices.Collect(generated.Without(apex, slices.Values(d.Removed)))
+		out.Added = slices.Collect(generated.Without(apex, slices.Values(d.Added)))
 		d = &out
 	}
-	return newChangeEntry(apex, d, all)
+	return newChangeEntry(apex, d, withRecords)
 }
 
-// PreviewEntries describes the differences of a preview in the same form as Done, without generated records,
-// which a preview does not contain.
+// PreviewEntries describes the differences of a preview in the same form as AppliedEntries, without
+// generated records, which a preview does not contain.
 func PreviewEntries(view View, zones []store.ZoneDiff) []ChangeEntry {
 	entries := make([]ChangeEntry, 0, len(zones))
 	for i := range zones {

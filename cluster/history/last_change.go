@@ -17,18 +17,18 @@ func LastChange(view View, owner record.Name, t record.Type) (by string, at time
 	if !ok {
 		return "", at
 	}
-	all, ok := recent(view, z.Apex)
+	all, ok := recentEntries(view, z.Apex)
 	if !ok {
 		return "", at
 	}
 	n := 0
-	for k := range all {
-		d, _ := k.Diff()
+	for entry := range all {
+		d, _ := entry.Diff()
 		for _, sets := range [2][]record.RRset{d.Removed, d.Added} {
 			for i := range sets {
 				if sets[i].Type == t && sets[i].Owner.Equal(owner) {
-					by, _ = record.CutTrial(k.By)
-					return by, time.Unix(0, k.Time).UTC()
+					by, _ = record.CutTrial(entry.By)
+					return by, time.Unix(0, entry.Time).UTC()
 				}
 			}
 		}

@@ -58,31 +58,31 @@ func List(view View, f Filter) (iter.Seq[ChangeEntry], error) {
 			journalZone = "" // changes of deleted zones are only in the journal of all zones
 		}
 	}
-	all, ok := recent(view, journalZone)
+	all, ok := recentEntries(view, journalZone)
 	if !ok {
 		return nil, ErrNoJournal
 	}
 	by := strings.ToLower(f.By)
 	return func(yield func(ChangeEntry) bool) {
 		n, trials := uint32(0), newTrialStatus(view)
-		for k := range all {
-			trials.addAuthor(k.By)
-			if at := time.Unix(0, k.Time); at.Before(f.Since) {
+		for entry := range all {
+			trials.addAuthor(entry.By)
+			if at := time.Unix(0, entry.Time); at.Before(f.Since) {
 				if at.Add(maxClockSkew).Before(f.Since) {
 					return
 				}
 				continue
 			}
-			if f.Before > 0 && k.Index >= f.Before || !f.Until.IsZero() && !time.Unix(0, k.Time).Before(f.Until) || !f.inZone(k.Zone) || !strings.Contains(strings.ToLower(k.By), by) || journalZone == "" && f.Zone != "" && !k.Zone.Equal(f.Zone) {
+			if f.Before > 0 && entry.Index >= f.Before || !f.Until.IsZero() && !time.Unix(0, entry.Time).Before(f.Until) || !f.inZone(entry.Zone) || !strings.Contains(strings.ToLower(entry.By), by) || journalZone == "" && f.Zone != "" && !entry.Zone.Equal(f.Zone) {
 				continue
 			}
-			d, ok := k.Diff()
+			d, ok := entry.Diff()
 			if !ok || !f.matches(&d) {
 				continue
 			}
-			e := visibleChange(view, k.Zone, &d, f.Diff)
-			e.Again = k.Again
-			trials.setStatus(&e, k.By)
+			e := visibleChange(view, entry.Zone, &d, f.Diff)
+			e.Again = entry.Again
+			trials.setStatus(&e, entry.By)
 			if !yield(e) {
 				return
 			}
@@ -93,13 +93,13 @@ func List(view View, f Filter) (iter.Seq[ChangeEntry], error) {
 	}, nil
 }
 
-// recent returns the diffs in the journal of one zone or of all zones, newest first.
-func recent(view View, apex record.Name) (iter.Seq[store.JournalEntry], bool) {
+// recentEntries returns the diffs in the journal of one zone or of all zones, newest first.
+func recentEntries(view View, apex record.Name) (iter.Seq[store.JournalEntry], bool) {
 	v, ok := view.(interface {
-		Recent(apex record.Name) iter.Seq[store.JournalEntry]
+		recentEntries(apex record.Name) iter.Seq[store.JournalEntry]
 	})
 	if !ok {
 		return nil, false
 	}
-	return v.Recent(apex), true
+	return v.recentEntries(apex), true
 }

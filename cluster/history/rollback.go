@@ -26,8 +26,8 @@ func Rollback(view View, zone record.Zone, serial uint32) (record.Change, error)
 	}
 	previous, from, base := s.reachable(to), len(s.list)-1, zone
 	if previous[from] < 0 {
-		if from = s.storedVersion(previous); from < 0 {
-			return c, fmt.Errorf("serial %d of %s: %w: its content was removed when the zone was loaded or created again", serial, zone.Apex, ErrNotKept)
+		if from = s.latestRetained(previous); from < 0 {
+			return c, fmt.Errorf("serial %d of %s: %w: its content was removed when the zone was loaded or created again", serial, zone.Apex, ErrSerialUnavailable)
 		}
 		base = record.Zone{Apex: zone.Apex, ID: s.list[from].id, Serial: s.list[from].serial}
 		c.Ops = []record.Op{{Kind: record.OpZoneReturn, Owner: zone.Apex, TTL: base.Serial}}
@@ -48,7 +48,7 @@ func undoOps(view View, zone record.Zone, d store.Diff) []record.Op {
 	for _, set := range d.Removed {
 		removed[rrsetKey(set)], names[rrsetKey(set)] = set, set
 	}
-	addGenerators(names)
+	addAddressSources(names)
 	var current, previous []record.RRset // in canonical order
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		set := names[name]
@@ -64,16 +64,16 @@ func undoOps(view View, zone record.Zone, d store.Diff) []record.Op {
 	return draft.Compare(zone.Apex, generated.Without(zone.Apex, slices.Values(current)), generated.Without(zone.Apex, slices.Values(previous)), record.OpLenient, false).Ops()
 }
 
-var generatorTypes = [...]record.Type{record.TypePool, record.TypeAlias}
+var addressSourceTypes = [...]record.Type{record.TypePool, record.TypeAlias}
 
-// addGenerators adds the POOL and ALIAS RRsets of names with addresses, since they determine which
-// addresses are generated.
-func addGenerators(sets map[string]record.RRset) {
+// addAddressSources adds the POOL and ALIAS RRsets of names with addresses, since they determine
+// which addresses are generated.
+func addAddressSources(sets map[string]record.RRset) {
 	for _, set := range slices.Collect(maps.Values(sets)) {
-		for _, t := range generatorTypes {
-			generator := record.RRset{Owner: set.Owner, Type: t}
-			if name := rrsetKey(generator); set.Type.IsGenerated() && sets[name].Owner == "" {
-				sets[name] = generator
+		for _, t := range addressSourceTypes {
+			source := record.RRset{Owner: set.Owner, Type: t}
+			if name := rrsetKey(source); set.Type.IsGenerated() && sets[name].Owner == "" {
+				sets[name] = source
 			}
 		}
 	}

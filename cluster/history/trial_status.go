@@ -50,15 +50,15 @@ func undoneBy(by string) string {
 // undoneSince reports whether UndoContent has restored a zone after the change with this ID and log
 // index.
 func undoneSince(view View, apex record.Name, id string, index uint64) bool {
-	all, ok := recent(view, apex)
+	all, ok := recentEntries(view, apex)
 	if !ok {
 		return false
 	}
-	for k := range all {
-		if k.Index <= index {
+	for entry := range all {
+		if entry.Index <= index {
 			break
 		}
-		if undoneBy(k.By) == id {
+		if undoneBy(entry.By) == id {
 			return true
 		}
 	}
@@ -79,21 +79,21 @@ func (s trialStatus) setStatus(e *ChangeEntry, by string) {
 	}
 }
 
-// EndsTrial reports whether op is the operation returned by OpenTrial.Over.
+// EndsTrial reports whether op is the operation returned by OpenTrial.EndOp.
 func EndsTrial(op *record.Op) bool {
 	return op.Kind == record.OpSetting && record.IsTrialSetting(op.Type) && len(op.Data) == 0
 }
 
-// Overdue returns the IDs of unconfirmed changes that should have been undone some time ago. It
-// omits those that wait for a later one (ErrLater).
-func Overdue(view View, now time.Time) (ids []string) {
+// OverdueTrials returns the IDs of unconfirmed changes that should have been undone some time ago.
+// It omits those that wait for a later one (ErrLaterTrial).
+func OverdueTrials(view View, now time.Time) (ids []string) {
 	list := OpenTrials(view)
 	for i := range list {
 		t := &list[i]
 		if now.UnixNano()-t.Until < int64(undoTimeout) {
 			break
 		}
-		if _, _, err := Undo(view, t, func(record.ZoneSetting) string { return "" }); errors.Is(err, ErrDeleted) {
+		if _, _, err := Undo(view, t, func(record.ZoneSetting) string { return "" }); errors.Is(err, ErrZoneDeleted) {
 			continue
 		}
 		if !slices.ContainsFunc(list, func(o OpenTrial) bool {

@@ -13,7 +13,8 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// OpenTrial is a change that must be confirmed, and the setting in which it is stored.
+// OpenTrial is a trial, a change that is undone unless it is confirmed in time, and the setting in
+// which it is stored.
 type OpenTrial struct {
 	record.Trial
 	setting record.Setting
@@ -37,38 +38,38 @@ func OpenTrials(view View) (list []OpenTrial) {
 	return list
 }
 
-// Over returns the operation that ends the trial, and the precondition that it is still open.
-func (t *OpenTrial) Over() (record.Precondition, record.Op) {
+// EndOp returns the operation that ends the trial, and the precondition that it is still open.
+func (t *OpenTrial) EndOp() (record.Precondition, record.Op) {
 	return record.Precondition{Kind: record.PreSettingIs, Type: t.setting, Data: [][]byte{t.value}}, record.Op{Kind: record.OpSetting, Type: t.setting}
 }
 
-// ErrLater is wrapped by the error of Undo if a later unconfirmed change has modified the same
+// ErrLaterTrial is wrapped by the error of Undo if a later unconfirmed change has modified the same
 // data. Undoing that one afterwards would restore unconfirmed data.
-var ErrLater = errors.New("which is unconfirmed as well and must be confirmed or undone first")
+var ErrLaterTrial = errors.New("which is unconfirmed as well and must be confirmed or undone first")
 
-// ErrDeleted is wrapped by the error of Undo if the zone was deleted after the change. Undeleting
-// the zone would restore the unconfirmed change, so the change stays on trial as long as the zone
-// can be undeleted.
-var ErrDeleted = errors.New("the change is undone once the zone is undeleted")
+// ErrZoneDeleted is wrapped by the error of Undo if the zone was deleted after the change.
+// Undeleting the zone would restore the unconfirmed change, so the change stays on trial as long as
+// the zone can be undeleted.
+var ErrZoneDeleted = errors.New("the change is undone once the zone is undeleted")
 
-// maxKept is the maximum number of unreverted items that are listed.
-const maxKept = 20
+// maxNotUndone is the maximum number of unreverted items that are listed.
+const maxNotUndone = 20
 
 // Undo returns the change that undoes an unconfirmed one, except for RRsets that others have
-// changed since. These remain as they are and are listed in kept. settings returns the names of
-// settings.
-func Undo(view View, t *OpenTrial, settings func(record.ZoneSetting) string) (c record.Change, kept []string, err error) {
-	if c, kept, err = t.undo(view, t.Zones, settings); err == nil {
-		_, op := t.Over()
+// changed since. These remain as they are and are listed in notUndone. settings returns the names
+// of settings.
+func Undo(view View, t *OpenTrial, settings func(record.ZoneSetting) string) (c record.Change, notUndone []string, err error) {
+	if c, notUndone, err = t.undo(view, t.Zones, settings); err == nil {
+		_, op := t.EndOp()
 		c.Ops = append(c.Ops, op)
 	}
-	return c, kept, err
+	return c, notUndone, err
 }
 
 // UndoContent returns the part of Undo that restores the records of a single zone, for changes that
 // are too large to be undone at once. If there is nothing to restore, the result has no operations.
 // The trial remains open, and a later Undo skips the zone.
-func UndoContent(view View, t *OpenTrial, zone record.TrialZone) (c record.Change, kept []string, err error) {
+func UndoContent(view View, t *OpenTrial, zone record.TrialZone) (c record.Change, notUndone []string, err error) {
 	if zone.Made || zone.Deleted || zone.From == zone.To {
 		return c, nil, nil
 	}
@@ -78,7 +79,7 @@ func UndoContent(view View, t *OpenTrial, zone record.TrialZone) (c record.Chang
 
 // undo returns the change that reverts the effect of the trial on the given zones, provided that it
 // is still open.
-func (t *OpenTrial) undo(view View, zones []record.TrialZone, settings func(record.ZoneSetting) string) (c record.Change, kept []string, err error) {
+func (t *OpenTrial) undo(view View, zones []record.TrialZone, settings func(record.ZoneSetting) string) (c record.Change, notUndone []string, err error) {
 	later := slices.DeleteFunc(OpenTrials(view), func(o OpenTrial) bool { return o.Index <= t.Index })
 	for i := range zones {
 		u := zoneUndo{view: view, trial: &zones[i], settingName: settings, id: t.ID, index: t.Index, laterTrials: later}
@@ -86,30 +87,30 @@ func (t *OpenTrial) undo(view View, zones []record.TrialZone, settings func(reco
 			return c, nil, err
 		}
 		if u.blockedBy != "" {
-			return c, nil, fmt.Errorf("%s was changed again by change %s, %w", u.kept[len(u.kept)-1], u.blockedBy, ErrLater)
+			return c, nil, fmt.Errorf("%s was changed again by change %s, %w", u.notUndone[len(u.notUndone)-1], u.blockedBy, ErrLaterTrial)
 		}
-		c.Pre, c.Ops, kept = append(c.Pre, u.pre...), append(c.Ops, u.ops...), append(kept, u.kept...)
+		c.Pre, c.Ops, notUndone = append(c.Pre, u.pre...), append(c.Ops, u.ops...), append(notUndone, u.notUndone...)
 	}
-	if more := len(kept) - maxKept; more > 0 {
-		kept = append(kept[:maxKept], fmt.Sprintf("%d more", more))
+	if more := len(notUndone) - maxNotUndone; more > 0 {
+		notUndone = append(notUndone[:maxNotUndone], fmt.Sprintf("%d more", more))
 	}
-	pre, _ := t.Over()
+	pre, _ := t.EndOp()
 	c.Pre = append(c.Pre, pre)
 	c.By = undoPrefix + t.ID + " of " + t.By
-	if len(kept) > 0 {
-		c.By = undoPrefix + t.ID + " but for " + strings.Join(kept, ", ") + ", of " + t.By
+	if len(notUndone) > 0 {
+		c.By = undoPrefix + t.ID + " but for " + strings.Join(notUndone, ", ") + ", of " + t.By
 	}
 	c.By = record.Author(c.By)
-	return c, kept, nil
+	return c, notUndone, nil
 }
 
 // zoneUndo collects the operations that undo a change in one zone.
 type zoneUndo struct {
-	view  View
-	trial *record.TrialZone
-	pre   []record.Precondition
-	ops   []record.Op
-	kept  []string
+	view      View
+	trial     *record.TrialZone
+	pre       []record.Precondition
+	ops       []record.Op
+	notUndone []string
 
 	settingName func(record.ZoneSetting) string
 	id          string      // ID of the change
@@ -118,15 +119,15 @@ type zoneUndo struct {
 	blockedBy   string      // ID of the one that must end first
 
 	authors  map[string]string // last author of each changed RRset, by rrsetKey
-	reported map[string]bool   // RRsets that are in kept
+	reported map[string]bool   // RRsets that are in notUndone
 }
 
-// keep records a property of the whole zone that was changed again.
-func (u *zoneUndo) keep(format string, args ...any) {
+// skip records a property of the whole zone that is not undone, since it was changed again.
+func (u *zoneUndo) skip(format string, args ...any) {
 	if u.blockedBy != "" {
 		return
 	}
-	u.kept = append(u.kept, fmt.Sprintf(format, args...))
+	u.notUndone = append(u.notUndone, fmt.Sprintf(format, args...))
 	for i := range u.laterTrials {
 		if slices.ContainsFunc(u.laterTrials[i].Zones, func(z record.TrialZone) bool { return z.Zone == u.trial.Zone }) {
 			u.blockedBy = u.laterTrials[i].ID
@@ -143,26 +144,26 @@ func (u *zoneUndo) run() error {
 	unchanged := record.Precondition{Kind: record.PreSerialIs, Owner: apex, Serial: zone.Serial}
 	switch {
 	case u.trial.Deleted && exists:
-		u.keep("the zone %s, which was created again", u.trial.Zone)
+		u.skip("the zone %s, which was created again", u.trial.Zone)
 	case u.trial.Deleted:
 		u.pre = append(u.pre, record.Precondition{Kind: record.PreZoneAbsent, Owner: apex})
 		u.ops = append(u.ops, record.Op{Kind: record.OpZoneUndelete, Owner: apex, TTL: u.trial.From})
 	case !exists && len(u.view.KeptOf(apex)) > 0 && !u.hasLaterTrial(u.trial.Zone):
-		return fmt.Errorf("%s was deleted: %w", u.trial.Zone, ErrDeleted)
+		return fmt.Errorf("%s was deleted: %w", u.trial.Zone, ErrZoneDeleted)
 	case !exists:
-		u.keep("the zone %s, which was deleted", u.trial.Zone)
+		u.skip("the zone %s, which was deleted", u.trial.Zone)
 	case u.trial.Made && u.changedByOthers(zone):
-		u.keep("the zone %s", u.trial.Zone)
+		u.skip("the zone %s", u.trial.Zone)
 	case u.trial.Made:
 		u.pre, u.ops = append(u.pre, unchanged), append(u.ops, record.Op{Kind: record.OpZoneDelete, Flags: record.OpLenient, Owner: apex})
 	default:
 		u.undoSettings(apex)
-		u.undoNotes(apex)
+		u.undoAnnotations(apex)
 		if err := u.undoContent(zone); err != nil {
 			return err
 		}
 	}
-	if exists && len(u.ops) == 0 && len(u.kept) > 0 && u.blockedBy == "" {
+	if exists && len(u.ops) == 0 && len(u.notUndone) > 0 && u.blockedBy == "" {
 		u.ops = append(u.ops, record.Op{Kind: record.OpTouch, Owner: apex}) // record in the history what was not undone, and why
 	}
 	return nil
@@ -200,7 +201,7 @@ func (u *zoneUndo) undoSettings(apex record.Name) {
 	}
 	for _, s := range u.trial.Settings {
 		if string(u.view.ZoneSetting(apex, s.Number)) != string(s.Is) {
-			u.keep("%s= of %s", u.settingName(s.Number), apex)
+			u.skip("%s= of %s", u.settingName(s.Number), apex)
 			continue
 		}
 		u.pre = append(u.pre, record.Precondition{Kind: record.PreZoneSettingIs, Owner: apex, Type: s.Number, Data: data(s.Is)})
@@ -222,8 +223,8 @@ func (u *zoneUndo) undoContent(zone record.Zone) error {
 	others := changedRRsets(zone.Apex, withoutGenerated(generated, zone.Apex, &since))
 	maps.DeleteFunc(others, func(_ string, set record.RRset) bool { return u.isGenerated(zone, &set) })
 	if len(others) == 0 {
-		back, err := Rollback(u.view, zone, u.trial.From)
-		u.pre, u.ops = append(u.pre, back.Pre...), append(u.ops, back.Ops...)
+		revert, err := Rollback(u.view, zone, u.trial.From)
+		u.pre, u.ops = append(u.pre, revert.Pre...), append(u.ops, revert.Ops...)
 		return err
 	}
 	trialDiff, err := between(u.view, zone, u.trial.From, u.trial.To)
@@ -245,18 +246,18 @@ func (u *zoneUndo) undoContent(zone record.Zone) error {
 		}
 		u.pre = append(u.pre, pre)
 	}
-	back := undoOps(u.view, zone, trialDiff)
-	if len(back) == 0 { // record in the history what was not undone, and why
-		back = []record.Op{{Kind: record.OpTouch, Owner: zone.Apex}}
+	revert := undoOps(u.view, zone, trialDiff)
+	if len(revert) == 0 { // record in the history what was not undone, and why
+		revert = []record.Op{{Kind: record.OpTouch, Owner: zone.Apex}}
 	}
-	u.ops = append(u.ops, back...)
+	u.ops = append(u.ops, revert...)
 	return nil
 }
 
 // isGenerated reports whether an RRset contains addresses generated by a POOL or ALIAS. Users
 // cannot change them, and they appear and disappear with the POOL or ALIAS.
 func (u *zoneUndo) isGenerated(zone record.Zone, set *record.RRset) bool {
-	return set.Type.IsGenerated() && slices.ContainsFunc(generatorTypes[:], func(t record.Type) bool {
+	return set.Type.IsGenerated() && slices.ContainsFunc(addressSourceTypes[:], func(t record.Type) bool {
 		return len(draft.RRsetIn(u.view, zone.ID, set.Owner, t).Data) > 0
 	})
 }
@@ -265,11 +266,11 @@ func (u *zoneUndo) isGenerated(zone record.Zone, set *record.RRset) bool {
 // conflicts with all other types at its name.
 func (u *zoneUndo) withoutConflicts(sets []record.RRset, own, others rrsetIndex) (out []record.RRset) {
 	for _, set := range sets {
-		if _, counts := own.sets[rrsetKey(set)]; !counts {
+		if _, isOwn := own.sets[rrsetKey(set)]; !isOwn {
 			continue
 		}
 		if conflicts(set, own, others) {
-			u.keepRRset(set, others)
+			u.skipRRset(set, others)
 		} else {
 			out = append(out, set)
 		}
@@ -277,8 +278,9 @@ func (u *zoneUndo) withoutConflicts(sets []record.RRset, own, others rrsetIndex)
 	return out
 }
 
-// keepRRset records an RRset that others have changed since, and the author.
-func (u *zoneUndo) keepRRset(set record.RRset, others rrsetIndex) {
+// skipRRset records an RRset that is not undone because others have changed it since, and the
+// author.
+func (u *zoneUndo) skipRRset(set record.RRset, others rrsetIndex) {
 	name := rrsetKey(set)
 	if u.reported[name] || u.blockedBy != "" {
 		return
@@ -288,7 +290,7 @@ func (u *zoneUndo) keepRRset(set record.RRset, others rrsetIndex) {
 	if author, _ := record.CutTrial(u.authors[name]); author != "" {
 		text += " (" + author + ")"
 	}
-	u.kept = append(u.kept, text)
+	u.notUndone = append(u.notUndone, text)
 	for _, t := range others.types[string(set.Owner.Key())] {
 		_, id := record.CutTrial(u.authors[rrsetKey(record.RRset{Owner: set.Owner, Type: t})])
 		if slices.ContainsFunc(u.laterTrials, func(o OpenTrial) bool { return o.ID == id }) {

@@ -46,14 +46,14 @@ func TestUndoWaitsForLaterTrials(t *testing.T) {
 		v := s.View()
 		open := history.OpenTrials(v)
 		_, _, err := history.Undo(v, &open[0], func(record.ZoneSetting) string { return "serial" })
-		if errors.Is(err, history.ErrLater) != (tt.waits != "") || err != nil && !strings.HasPrefix(err.Error(), tt.waits+" was changed again by change 02000000") {
+		if errors.Is(err, history.ErrLaterTrial) != (tt.waits != "") || err != nil && !strings.HasPrefix(err.Error(), tt.waits+" was changed again by change 02000000") {
 			t.Errorf("%s: %v", tt.rule, err)
 		}
 		due := time.Unix(0, open[0].Until)
-		if late := history.Overdue(v, due.Add(time.Second)); len(late) > 0 {
+		if late := history.OverdueTrials(v, due.Add(time.Second)); len(late) > 0 {
 			t.Errorf("%s: immediately overdue: %q", tt.rule, late)
 		}
-		if late := history.Overdue(v, due.Add(2*time.Hour)); len(late) == 0 {
+		if late := history.OverdueTrials(v, due.Add(2*time.Hour)); len(late) == 0 {
 			t.Errorf("%s: never overdue", tt.rule)
 		}
 		v.Close()

@@ -54,7 +54,7 @@ func TestUndoAfterZoneChanges(t *testing.T) {
 		v := s.View()
 		c, _, err := history.Undo(v, &history.OpenTrials(v)[0], func(record.ZoneSetting) string { return "" })
 		v.Close()
-		if errors.Is(err, history.ErrDeleted) != tt.waits || err != nil && !tt.waits {
+		if errors.Is(err, history.ErrZoneDeleted) != tt.waits || err != nil && !tt.waits {
 			t.Errorf("%s: %v", tt.rule, err)
 		}
 		if !strings.Contains(c.By, tt.contains) || tt.op != 0 && !slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Kind == tt.op }) {

@@ -22,7 +22,7 @@ type version struct {
 	serial       uint32
 	id           uint32      // ID of the retained content, or 0
 	diff         *store.Diff // difference from the previous version, or nil
-	restores     int         // index of the version that was restored here, or -1
+	restoredFrom int         // index of the version that was restored here, or -1
 	changedSince *store.Diff // difference from that version except for the serial, or nil
 }
 
@@ -31,43 +31,43 @@ type diffPath []store.Diff
 
 func versionsOf(view View, zone record.Zone) *versions {
 	s := &versions{view: view, zone: zone}
-	add := func(at version) { s.list = append(s.list, at) }
+	add := func(v version) { s.list = append(s.list, v) }
 	for d := range view.History(zone.Apex) {
 		if d.Deleted {
 			continue
 		}
 		if n := len(s.list); (n == 0 || s.list[n-1].serial != d.From) && (!d.Start || d.From != 0) {
-			add(version{serial: d.From, restores: -1})
+			add(version{serial: d.From, restoredFrom: -1})
 		}
-		next := version{serial: d.To, restores: -1}
+		next := version{serial: d.To, restoredFrom: -1}
 		switch {
 		case !d.Start:
 			next.diff = &d
 		case d.Like != 0:
-			if next.restores = s.indexOf(d.Like); next.restores >= 0 && len(d.Added)+len(d.Removed) > 0 {
+			if next.restoredFrom = s.indexOf(d.Like); next.restoredFrom >= 0 && len(d.Added)+len(d.Removed) > 0 {
 				next.changedSince = &d
 			}
 		}
 		add(next)
 	}
-	kept := view.KeptOf(zone.Apex)
+	retained := view.KeptOf(zone.Apex)
 	var older []version // versions before the start of the journal
-	for _, k := range kept {
-		if s.indexOf(k.Serial) < 0 {
-			older = append(older, version{serial: k.Serial, restores: -1})
+	for _, retainedVersion := range retained {
+		if s.indexOf(retainedVersion.Serial) < 0 {
+			older = append(older, version{serial: retainedVersion.Serial, restoredFrom: -1})
 		}
 	}
 	for i := range s.list {
-		if s.list[i].restores >= 0 {
-			s.list[i].restores += len(older)
+		if s.list[i].restoredFrom >= 0 {
+			s.list[i].restoredFrom += len(older)
 		}
 	}
 	s.list = slices.Concat(older, s.list)
 	if n := len(s.list); n == 0 || s.list[n-1].serial != zone.Serial {
-		add(version{serial: zone.Serial, restores: -1})
+		add(version{serial: zone.Serial, restoredFrom: -1})
 	}
-	for _, k := range kept {
-		s.list[s.indexOf(k.Serial)].id = k.ID
+	for _, retainedVersion := range retained {
+		s.list[s.indexOf(retainedVersion.Serial)].id = retainedVersion.ID
 	}
 	s.list[len(s.list)-1].id = zone.ID
 	return s
@@ -75,8 +75,8 @@ func versionsOf(view View, zone record.Zone) *versions {
 
 // indexOf returns the index of the latest version with a serial, or -1.
 func (s *versions) indexOf(serial uint32) int {
-	for i, at := range slices.Backward(s.list) {
-		if at.serial == serial {
+	for i, v := range slices.Backward(s.list) {
+		if v.serial == serial {
 			return i
 		}
 	}
@@ -87,9 +87,9 @@ func (s *versions) indexOf(serial uint32) int {
 func (s *versions) find(serial uint32) (int, error) {
 	i := s.indexOf(serial)
 	if i < 0 {
-		return i, fmt.Errorf("serial %d of %s: %w, which range from %d to %d; `eider zone history` lists them", serial, s.zone.Apex, ErrNotKept, s.list[0].serial, s.zone.Serial)
+		return i, fmt.Errorf("serial %d of %s: %w, which range from %d to %d; `eider zone history` lists them", serial, s.zone.Apex, ErrSerialUnavailable, s.list[0].serial, s.zone.Serial)
 	}
-	if slices.ContainsFunc(s.list[:i], func(at version) bool { return at.serial == serial }) {
+	if slices.ContainsFunc(s.list[:i], func(v version) bool { return v.serial == serial }) {
 		return i, fmt.Errorf("the zone %s had serial %d several times with different content", s.zone.Apex, serial)
 	}
 	return i, nil
@@ -100,20 +100,20 @@ func (s *versions) find(serial uint32) (int, error) {
 func (s *versions) reachable(from int) []int {
 	previous := make([]int, len(s.list))
 	restoredBy := make(map[int][]int)
-	for i, at := range s.list {
+	for i, v := range s.list {
 		previous[i] = -1
-		if at.restores >= 0 {
-			restoredBy[at.restores] = append(restoredBy[at.restores], i)
+		if v.restoredFrom >= 0 {
+			restoredBy[v.restoredFrom] = append(restoredBy[v.restoredFrom], i)
 		}
 	}
 	previous[from] = from
 	for queue := []int{from}; len(queue) > 0; queue = queue[1:] {
 		i := queue[0]
 		next := restoredBy[i]
-		if at := s.list[i]; at.diff != nil {
+		if v := s.list[i]; v.diff != nil {
 			next = append(slices.Clip(next), i-1)
 		}
-		if to := s.list[i].restores; to >= 0 {
+		if to := s.list[i].restoredFrom; to >= 0 {
 			next = append(slices.Clip(next), to)
 		}
 		if i+1 < len(s.list) && s.list[i+1].diff != nil {
@@ -130,19 +130,19 @@ func (s *versions) reachable(from int) []int {
 }
 
 // path returns the diffs to a version, based on the result of reachable.
-func (s *versions) path(previous []int, to int) (w diffPath) {
+func (s *versions) path(previous []int, to int) (path diffPath) {
 	for ; previous[to] != to; to = previous[to] {
 		switch from := previous[to]; {
 		case to == from+1 && s.list[to].diff != nil:
-			w = append(w, *s.list[to].diff)
+			path = append(path, *s.list[to].diff)
 		case to == from-1 && s.list[from].diff != nil:
-			w = append(w, reversed(s.list[from].diff))
+			path = append(path, reversed(s.list[from].diff))
 		default:
-			w = append(w, s.restoreDiff(from, to))
+			path = append(path, s.restoreDiff(from, to))
 		}
 	}
-	slices.Reverse(w)
-	return w
+	slices.Reverse(path)
+	return path
 }
 
 // restoreDiff returns the difference between a version and one that was restored from it, in either
@@ -150,9 +150,9 @@ func (s *versions) path(previous []int, to int) (w diffPath) {
 func (s *versions) restoreDiff(from, to int) store.Diff {
 	var d store.Diff
 	switch a, b := &s.list[from], &s.list[to]; {
-	case b.restores == from && b.changedSince != nil:
+	case b.restoredFrom == from && b.changedSince != nil:
 		d = *b.changedSince
-	case a.restores == to && a.changedSince != nil:
+	case a.restoredFrom == to && a.changedSince != nil:
 		d = reversed(a.changedSince)
 	}
 	d.From, d.To = s.list[from].serial, s.list[to].serial
@@ -160,28 +160,28 @@ func (s *versions) restoreDiff(from, to int) store.Diff {
 }
 
 func reversed(d *store.Diff) store.Diff {
-	back := *d
-	back.From, back.To, back.Removed, back.Added = d.To, d.From, d.Added, d.Removed
-	return back
+	revert := *d
+	revert.From, revert.To, revert.Removed, revert.Added = d.To, d.From, d.Added, d.Removed
+	return revert
 }
 
 // condense combines all diffs into one.
-func (w diffPath) condense() store.Diff {
-	w = slices.Clone(w)
-	for i := range w { // a step between identical versions only changes the serial
-		if len(w[i].Removed)+len(w[i].Added) > 0 {
+func (path diffPath) condense() store.Diff {
+	path = slices.Clone(path)
+	for i := range path { // a step between identical versions only changes the serial
+		if len(path[i].Removed)+len(path[i].Added) > 0 {
 			continue
 		}
 		switch {
-		case i > 0 && len(w[i-1].Added) > 0:
-			w[i].Removed = w[i-1].Added[:1]
-			w[i].Added = withSerial(w[i].Removed[0], w[i].To)
-		case i+1 < len(w) && len(w[i+1].Removed) > 0:
-			w[i].Added = w[i+1].Removed[:1]
-			w[i].Removed = withSerial(w[i].Added[0], w[i].From)
+		case i > 0 && len(path[i-1].Added) > 0:
+			path[i].Removed = path[i-1].Added[:1]
+			path[i].Added = withSerial(path[i].Removed[0], path[i].To)
+		case i+1 < len(path) && len(path[i+1].Removed) > 0:
+			path[i].Added = path[i+1].Removed[:1]
+			path[i].Removed = withSerial(path[i].Added[0], path[i].From)
 		}
 	}
-	d, _ := store.Condense(slices.Values(w))
+	d, _ := store.Condense(slices.Values(path))
 	return d
 }
 
@@ -201,13 +201,13 @@ func (s *versions) between(from, to int) (store.Diff, error) {
 		return s.path(fromStart, to).condense(), nil
 	}
 	fromEnd := s.reachable(to)
-	a, b := s.storedVersion(fromStart), s.storedVersion(fromEnd)
+	a, b := s.latestRetained(fromStart), s.latestRetained(fromEnd)
 	if a < 0 || b < 0 {
 		missing := s.list[from].serial
 		if a >= 0 {
 			missing = s.list[to].serial
 		}
-		return store.Diff{}, fmt.Errorf("serial %d of %s: %w: its content was removed when the zone was loaded or created again, and no diff leads to it", missing, s.zone.Apex, ErrNotKept)
+		return store.Diff{}, fmt.Errorf("serial %d of %s: %w: its content was removed when the zone was loaded or created again, and no diff leads to it", missing, s.zone.Apex, ErrSerialUnavailable)
 	}
 	d, ok := s.view.Difference(s.zone.Apex, s.list[a].id, s.list[b].id)
 	if !ok {
@@ -221,10 +221,10 @@ func (s *versions) between(from, to int) (store.Diff, error) {
 	return all.condense(), nil
 }
 
-// storedVersion returns the latest reachable version whose content is retained, or -1.
-func (s *versions) storedVersion(previous []int) int {
-	for i, at := range slices.Backward(s.list) {
-		if at.id != 0 && previous[i] >= 0 {
+// latestRetained returns the latest reachable version whose content is retained, or -1.
+func (s *versions) latestRetained(previous []int) int {
+	for i, v := range slices.Backward(s.list) {
+		if v.id != 0 && previous[i] >= 0 {
 			return i
 		}
 	}

@@ -24,3 +24,6 @@ type Trip = PendingSignIn
 //
 // Deprecated: use ParsePendingSignIn.
 func TripOf(text string) (Trip, bool) { return ParsePendingSignIn(text) }
+
+// Deprecated: Use ErrorCode.
+func Reason(err error) string { return ErrorCode(err) }

@@ -139,13 +139,13 @@ type PendingSignIn struct {
 }
 
 // Text returns the cookie value.
-func (t PendingSignIn) Text() string { return t.State + "." + t.Nonce + "." + t.Verifier }
+func (p PendingSignIn) Text() string { return p.State + "." + p.Nonce + "." + p.Verifier }
 
 // ParsePendingSignIn parses the result of Text.
-func ParsePendingSignIn(text string) (t PendingSignIn, ok bool) {
+func ParsePendingSignIn(text string) (p PendingSignIn, ok bool) {
 	parts := strings.Split(text, ".")
 	if len(parts) != 3 || parts[0] == "" || parts[1] == "" || parts[2] == "" {
-		return t, false
+		return p, false
 	}
 	return PendingSignIn{parts[0], parts[1], parts[2]}, true
 }
@@ -266,9 +266,9 @@ func isTrue(claim any) bool {
 	return claim == true || strings.EqualFold(text, "true")
 }
 
-// GroupsElsewhere reports whether the provider omitted the groups because the user has too many
+// GroupsOmitted reports whether the provider omitted the groups because the user has too many
 // (aggregated and distributed claims, OpenID Connect Core 1.0 section 5.6.2).
-func (i *Identity) GroupsElsewhere() bool {
+func (i *Identity) GroupsOmitted() bool {
 	return len(i.Groups) == 0 && slices.Contains(i.Claims, "_claim_names")
 }
 
@@ -286,11 +286,12 @@ func findClaim(claims map[string]any, name string) any {
 	return findClaim(object, rest)
 }
 
-// Reason returns a code for the type of an error. The sign-in page contains a text for each code.
-func Reason(err error) string {
-	for kind, word := range map[error]string{ErrUnavailable: "away", ErrDenied: "denied", ErrExpired: "late"} {
+// ErrorCode returns a code for the type of an error. The sign-in page contains a text for each
+// code.
+func ErrorCode(err error) string {
+	for kind, code := range map[error]string{ErrUnavailable: "away", ErrDenied: "denied", ErrExpired: "late"} {
 		if errors.Is(err, kind) {
-			return word
+			return code
 		}
 	}
 	return "wrong"

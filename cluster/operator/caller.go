@@ -57,8 +57,9 @@ func SetAuthor(ctx context.Context, c *record.Change) {
 	c.By = record.Author(by)
 }
 
-// Authored returns the changes with the caller of ctx as the author of those that have none.
-func Authored(ctx context.Context, changes []record.Change) []record.Change {
+// WithDefaultAuthor returns the changes with the caller of ctx as the author of those that have
+// none.
+func WithDefaultAuthor(ctx context.Context, changes []record.Change) []record.Change {
 	caller := CallerOf(ctx).Who
 	if caller == "" || !slices.ContainsFunc(changes, func(c record.Change) bool { return c.By == "" }) {
 		return changes
@@ -79,9 +80,9 @@ var ErrUserRequired = errors.New("only users may do this, not tokens")
 // not make.
 var ErrAdminRequired = errors.New("this requires the role admin")
 
-// MayPropose returns an error if the caller of ctx may not make the changes: tokens and users with
-// the role "rules" can neither set nor override guards.
-func MayPropose(ctx context.Context, changes []record.Change) error {
+// CheckGuardPermission returns an error if the caller of ctx may not make the changes: tokens and
+// users with the role "rules" can neither set nor override guards.
+func CheckGuardPermission(ctx context.Context, changes []record.Change) error {
 	caller, reason := CallerOf(ctx), ErrUserRequired
 	switch {
 	case caller.Token != "":

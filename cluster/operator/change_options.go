@@ -118,17 +118,17 @@ func ParseChangeOptions(q url.Values) (o ChangeOptions, err error) {
 	return o, err
 }
 
-// Mark adds the options to a change.
-func (o ChangeOptions) Mark(c *record.Change) {
+// AddTo adds the options to a change.
+func (o ChangeOptions) AddTo(c *record.Change) {
 	if ops := o.Ops(); len(ops) > 0 {
 		c.Ops = append(c.Ops[:len(c.Ops):len(c.Ops)], ops...)
 	}
 }
 
-// Through returns a Proposer that adds the options to changes. Intermediate steps of a load are not
-// visible and get no options. Force is added only after a guard has refused a change, so that
-// clusters without guards accept it, too.
-func (o ChangeOptions) Through(p Proposer) Proposer {
+// WrapProposer returns a Proposer that adds the options to changes. Intermediate steps of a load
+// are not visible and get no options. Force is added only after a guard has refused a change, so
+// that clusters without guards accept it, too.
+func (o ChangeOptions) WrapProposer(p Proposer) Proposer {
 	if o == (ChangeOptions{}) {
 		return p
 	}
@@ -148,7 +148,7 @@ func (p *optionsProposer) Propose(ctx context.Context, changes []record.Change) 
 				return nil, errors.New("confirmation is not supported for so many new zones at once; load fewer at a time")
 			}
 			if hasVisibleEffect(&changes[i]) {
-				ChangeOptions{Confirm: p.options.Confirm}.Mark(&changes[i])
+				ChangeOptions{Confirm: p.options.Confirm}.AddTo(&changes[i])
 			}
 		}
 	}
@@ -159,7 +159,7 @@ func (p *optionsProposer) Propose(ctx context.Context, changes []record.Change) 
 		}
 		retry := changes[i]
 		retry.ID = NewRequestID() // the result of the original ID is final
-		ChangeOptions{Force: true}.Mark(&retry)
+		ChangeOptions{Force: true}.AddTo(&retry)
 		retried, err := p.Proposer.Propose(ctx, []record.Change{retry})
 		if err != nil {
 			return results[:i], err

@@ -45,10 +45,10 @@ func TestTokensCannotOverrideGuards(t *testing.T) {
 		{"changing the guard", true, []record.Op{add, {Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneGuard}}},
 	} {
 		changes := []record.Change{{Ops: []record.Op{add}}, {Ops: tt.ops}}
-		if err := MayPropose(token, changes); errors.Is(err, ErrUserRequired) != tt.people {
+		if err := CheckGuardPermission(token, changes); errors.Is(err, ErrUserRequired) != tt.people {
 			t.Errorf("%s, by a token: %v", tt.rule, err)
 		}
-		if err := MayPropose(person, changes); err != nil {
+		if err := CheckGuardPermission(person, changes); err != nil {
 			t.Errorf("%s, by a user: %v", tt.rule, err)
 		}
 	}

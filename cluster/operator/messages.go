@@ -12,20 +12,20 @@ import (
 )
 
 const (
-	// maxSanitized is the maximum length in bytes of text that Sanitize does not truncate.
-	maxSanitized = 2048
+	// maxSanitizedBytes is the maximum length in bytes of text that Sanitize does not truncate.
+	maxSanitizedBytes = 2048
 
-	// maxQuote is the maximum number of input bytes that an error message quotes.
-	maxQuote = 60
+	// maxQuotedBytes is the maximum number of input bytes that an error message quotes.
+	maxQuotedBytes = 60
 )
 
 // Sanitize makes text safe for a response line or a log: it escapes control and unprintable characters as
-// \DDD, and truncates it to maxSanitized. Data from the network can neither end the line nor
+// \DDD, and truncates it to maxSanitizedBytes. Data from the network can neither end the line nor
 // control a terminal.
 func Sanitize(s string) string {
-	cut := len(s) > maxSanitized
+	cut := len(s) > maxSanitizedBytes
 	if cut {
-		s = s[:maxSanitized]
+		s = s[:maxSanitizedBytes]
 	}
 	plain := true
 	for i := 0; i < len(s) && plain; i++ {
@@ -58,15 +58,15 @@ func escapeUnprintable(s string) string {
 
 // Truncate shortens an input for an error message.
 func Truncate(s string) string {
-	if len(s) <= maxQuote {
+	if len(s) <= maxQuotedBytes {
 		return s
 	}
-	return strings.ToValidUTF8(s[:maxQuote], "") + "..."
+	return strings.ToValidUTF8(s[:maxQuotedBytes], "") + "..."
 }
 
-// enableDNSSEC matches a nonexistent command that the state machine suggests when it refuses a
+// obsoleteCommand matches a nonexistent command that the state machine suggests when it refuses a
 // change.
-var enableDNSSEC = regexp.MustCompile("eider dnssec enable ([^`]+)")
+var obsoleteCommand = regexp.MustCompile("eider dnssec enable ([^`]+)")
 
 // CorrectedReason replaces nonexistent commands in the reason of a result. Below feature level 6,
 // nodes of all releases store the released text as part of the result, so it cannot be corrected.
@@ -74,7 +74,7 @@ func CorrectedReason(reason string) string {
 	if !strings.Contains(reason, "dnssec enable") {
 		return reason
 	}
-	return enableDNSSEC.ReplaceAllString(reason, "eider zone set $1 dnssec=on")
+	return obsoleteCommand.ReplaceAllString(reason, "eider zone set $1 dnssec=on")
 }
 
 // CorrectedReasons applies CorrectedReason to each result.

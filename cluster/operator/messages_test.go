@@ -20,8 +20,8 @@ func TestSanitize(t *testing.T) {
 			}
 		})
 	}
-	if got := Sanitize(strings.Repeat("x", 10*maxSanitized)); len(got) != maxSanitized+3 {
-		t.Errorf("a long text has %d bytes, want %d", len(got), maxSanitized+3)
+	if got := Sanitize(strings.Repeat("x", 10*maxSanitizedBytes)); len(got) != maxSanitizedBytes+3 {
+		t.Errorf("a long text has %d bytes, want %d", len(got), maxSanitizedBytes+3)
 	}
 }
 

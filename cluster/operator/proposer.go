@@ -78,7 +78,7 @@ func NewRequestID() (id record.RequestID) {
 
 // Retryable interprets an error of a Proposer: retry reports whether retrying may help, sure whether
 // the change was definitely not applied.
-func Retryable(err error) (retry, sure bool) {
+func Retryable(err error) (retry, outcomeKnown bool) {
 	o := OutcomeOf(err)
 	return o == NotDone, o != Unknown
 }

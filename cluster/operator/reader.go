@@ -11,8 +11,8 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Reader is an immutable view of the store, as *store.View is. The returned data is valid until
-// Close.
+// Reader is an immutable snapshot of the store, called a view, as *store.View is. The returned data
+// is valid until Close.
 type Reader interface {
 	Index() uint64 // last applied index
 	Zone(key []byte) (record.ZoneRef, bool)
@@ -21,14 +21,20 @@ type Reader interface {
 	Zones() iter.Seq[record.Zone]
 	Setting(id record.Setting) []byte
 	ZoneSetting(apex record.Name, n record.ZoneSetting) []byte
+	// NoteOf returns the comments and disabled records of an RRset.
 	NoteOf(apex, owner record.Name, t record.Type) record.Note
+	// Notes iterates over the RRsets of a zone that have comments or disabled records.
 	Notes(apex, from record.Name) iter.Seq[store.NotedSet]
 	RRsets(zone uint32, from record.Name) iter.Seq[record.RRset]
 	History(apex record.Name) iter.Seq[store.Diff]
 	Journal(apex record.Name, from uint32) (iter.Seq[store.Diff], bool)
+	// Kept returns the retained versions of deleted and replaced zones.
 	Kept() iter.Seq[store.ZoneVersion]
+	// KeptOf returns the retained versions of one zone.
 	KeptOf(apex record.Name) []store.ZoneVersion
+	// KeptUntil returns the time at which a retained version expires.
 	KeptUntil(k *store.ZoneVersion) time.Time
+	// Difference compares two versions of a zone, given by their zone IDs.
 	Difference(apex record.Name, from, to uint32) (store.Diff, bool)
 	Digest() [32]byte
 	Close()

@@ -35,13 +35,13 @@ func (c *boundedConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Handshake performs a TLS handshake over raw, as the client if dialed is true. It uses the
+// Handshake performs a TLS handshake over raw, as the client if isClient is true. It uses the
 // deadline of raw, and does not close raw on an error.
-func Handshake(raw net.Conn, conf *tls.Config, dialed bool) (*tls.Conn, error) {
+func Handshake(raw net.Conn, conf *tls.Config, isClient bool) (*tls.Conn, error) {
 	bounded := &boundedConn{Conn: raw}
 	bounded.remaining.Store(MaxHandshake)
 	conn := tls.Server(bounded, conf)
-	if dialed {
+	if isClient {
 		conn = tls.Client(bounded, conf)
 	}
 	if err := conn.Handshake(); err != nil {

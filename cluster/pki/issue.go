@@ -45,7 +45,7 @@ type CA struct {
 }
 
 // NewCA creates a CA that is valid for the given time.
-func NewCA(cluster string, now time.Time, life time.Duration) (*CA, error) {
+func NewCA(cluster string, now time.Time, lifetime time.Duration) (*CA, error) {
 	if err := (Name{cluster, RoleNode, "0"}).Check(); err != nil {
 		return nil, err
 	}
@@ -55,7 +55,7 @@ func NewCA(cluster string, now time.Time, life time.Duration) (*CA, error) {
 	}
 	template := &x509.Certificate{
 		SerialNumber: newSerial(), Subject: pkix.Name{CommonName: "Eider cluster " + cluster + ", made " + now.UTC().Format("2006-01-02 15:04:05")},
-		NotBefore: now.Add(-backdate), NotAfter: now.Add(life),
+		NotBefore: now.Add(-backdate), NotAfter: now.Add(lifetime),
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
 	cert, err := sign(template, template, key.Public(), key)
@@ -65,7 +65,7 @@ func NewCA(cluster string, now time.Time, life time.Duration) (*CA, error) {
 // Issue creates a key and a certificate. A node can use its certificate as a client and as a
 // server, and the certificate contains hosts for clients that verify host names. An operator can
 // only use theirs as a client.
-func (ca *CA) Issue(name Name, hosts []string, now time.Time, life time.Duration) (*x509.Certificate, crypto.Signer, error) {
+func (ca *CA) Issue(name Name, hosts []string, now time.Time, lifetime time.Duration) (*x509.Certificate, crypto.Signer, error) {
 	if err := name.Check(); err != nil {
 		return nil, nil, err
 	}
@@ -75,7 +75,7 @@ func (ca *CA) Issue(name Name, hosts []string, now time.Time, life time.Duration
 	}
 	template := &x509.Certificate{
 		SerialNumber: newSerial(), Subject: pkix.Name{CommonName: string(name.Role) + " " + name.ID},
-		NotBefore: now.Add(-backdate), NotAfter: now.Add(life), URIs: []*url.URL{name.uri()},
+		NotBefore: now.Add(-backdate), NotAfter: now.Add(lifetime), URIs: []*url.URL{name.uri()},
 		BasicConstraintsValid: true, KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	}
 	if name.Role == RoleNode {

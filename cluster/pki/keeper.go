@@ -29,7 +29,7 @@ const (
 
 // Files are the paths of a node's certificates.
 type Files struct {
-	CA   string // trusted CA certificates; empty for a certificate for clients outside of the cluster (Public)
+	CA   string // trusted CA certificates; empty for a certificate for clients outside of the cluster (PublicCertificate)
 	Cert string // the node's certificate, followed by intermediate ones
 	Key  string
 }
@@ -73,7 +73,7 @@ type fileVersion struct {
 	size     int64
 }
 
-// Open loads the files and follows them until Close. For a Public certificate, it returns a Keeper
+// Open loads the files and follows them until Close. For a public certificate, it returns a Keeper
 // and an error if the files are still unusable.
 func Open(o Options) (*Keeper, error) {
 	if o.Now == nil {
@@ -129,8 +129,8 @@ func (k *Keeper) run(ctx context.Context) {
 // poll reloads the files if they have changed.
 func (k *Keeper) poll() {
 	k.mu.Lock()
-	now := k.fileVersions()
-	same := now == k.versions && k.lastError == ""
+	versions := k.fileVersions()
+	same := versions == k.versions && k.lastError == ""
 	k.mu.Unlock()
 	if !same {
 		_ = k.Reload() // logs its errors
@@ -178,9 +178,9 @@ func (k *Keeper) Reload() error {
 	return nil
 }
 
-// Next loads a certificate and key from other files. The Keeper uses these files once use is
-// called.
-func (k *Keeper) Next(cert, key string) (use func(), err error) {
+// PrepareSwitch loads a certificate and key from other files. The Keeper uses these files once
+// activate is called.
+func (k *Keeper) PrepareSwitch(cert, key string) (activate func(), err error) {
 	o := k.o
 	o.Files.Cert, o.Files.Key = cert, key
 	if _, err := (&Keeper{o: o}).load(); err != nil {
@@ -222,7 +222,7 @@ func (k *Keeper) load() (*certificates, error) {
 	if k.o.isPublic() {
 		return loadPublic(f)
 	}
-	s, err := loadTrust(f.CA)
+	s, err := loadCAs(f.CA)
 	if err != nil {
 		return nil, withHint(err, "`eider certificate init` creates a CA and the certificates of all nodes")
 	}
@@ -273,7 +273,7 @@ func withHint(err error, hint string) error {
 	return err
 }
 
-func loadTrust(path string) (*certificates, error) {
+func loadCAs(path string) (*certificates, error) {
 	certs, err := ReadCertificates(path)
 	if err != nil {
 		return nil, err
@@ -363,11 +363,11 @@ func (s *certificates) intermediates() *x509.CertPool {
 	return pool
 }
 
-// CAs returns the number of trusted CAs, which is two during a rotation.
-func (k *Keeper) CAs() int { return len(k.state.Load().cas) }
+// CACount returns the number of trusted CAs, which is two during a rotation.
+func (k *Keeper) CACount() int { return len(k.state.Load().cas) }
 
-// Failed returns the number of failed reloads.
-func (k *Keeper) Failed() uint64 { return k.failed.Load() }
+// FailedReloads returns the number of failed reloads.
+func (k *Keeper) FailedReloads() uint64 { return k.failed.Load() }
 
 // warnExpiry logs a warning once a day if a certificate expires soon.
 func (k *Keeper) warnExpiry() {

@@ -159,9 +159,9 @@ func (f *testFiles) ca(cas ...*CA) *CA {
 	return ca
 }
 
-func (f *testFiles) issue(ca *CA, name Name, life time.Duration) {
+func (f *testFiles) issue(ca *CA, name Name, lifetime time.Duration) {
 	f.t.Helper()
-	cert, key, err := ca.Issue(name, []string{"127.0.0.1", "ns1.example"}, time.Now(), life)
+	cert, key, err := ca.Issue(name, []string{"127.0.0.1", "ns1.example"}, time.Now(), lifetime)
 	f.must(err)
 	f.must(WritePair(f.files.Cert, f.files.Key, []*x509.Certificate{cert}, key, true))
 }
@@ -269,8 +269,8 @@ func TestReload(t *testing.T) {
 			t.Error("a partial file was accepted")
 		}
 	}
-	if now, _ := k.Expiry(); now != before || k.Failed() != 1 || strings.Count(f.log.String(), "not reloaded") != 1 {
-		t.Errorf("expires %v, before %v; %d failures; log %s", now, before, k.Failed(), f.log)
+	if now, _ := k.Expiry(); now != before || k.FailedReloads() != 1 || strings.Count(f.log.String(), "not reloaded") != 1 {
+		t.Errorf("expires %v, before %v; %d failures; log %s", now, before, k.FailedReloads(), f.log)
 	}
 	f.issue(ca, self, 40*24*time.Hour)
 	f.must(k.Reload())

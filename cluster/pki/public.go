@@ -11,26 +11,26 @@ import (
 	"time"
 )
 
-// Public is a certificate for clients outside of the cluster, issued by any CA that they trust.
-// Like a Keeper, it reloads its files. It is safe for concurrent use.
-type Public struct{ k *Keeper }
+// PublicCertificate is a certificate for clients outside of the cluster, issued by any CA that they
+// trust. Like a Keeper, it reloads its files. It is safe for concurrent use.
+type PublicCertificate struct{ k *Keeper }
 
 // OpenPublic loads a certificate, followed by intermediate ones, and its key, and follows the files
-// until Close. If the files are still unusable, it returns a Public and an error. To distinguish
+// until Close. If the files are still unusable, it also returns an error. To distinguish
 // its messages from those of the cluster's certificates, add an attribute to log.
-func OpenPublic(cert, key string, log *slog.Logger) (*Public, error) {
+func OpenPublic(cert, key string, log *slog.Logger) (*PublicCertificate, error) {
 	return openPublic(Options{Files: Files{Cert: cert, Key: key}, Log: log})
 }
 
-func openPublic(o Options) (*Public, error) {
+func openPublic(o Options) (*PublicCertificate, error) {
 	k, err := Open(o)
-	return &Public{k}, err
+	return &PublicCertificate{k}, err
 }
 
 var errNoCertificate = errors.New("no usable certificate yet")
 
 // Get returns the current certificate. It can be used as tls.Config.GetCertificate.
-func (p *Public) Get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+func (p *PublicCertificate) Get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	pair := &p.k.state.Load().pair
 	if pair.Leaf == nil {
 		return nil, errNoCertificate
@@ -39,17 +39,17 @@ func (p *Public) Get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 }
 
 // Expiry returns the expiration of the certificate, or zero before the first certificate is loaded.
-func (p *Public) Expiry() time.Time {
+func (p *PublicCertificate) Expiry() time.Time {
 	if leaf := p.k.state.Load().pair.Leaf; leaf != nil {
 		return leaf.NotAfter
 	}
 	return time.Time{}
 }
 
-// Due returns the time by which the certificate should have been renewed. Programs renew these
-// certificates when a third of their lifetime is left, so the warning comes later than for cluster
-// certificates.
-func (p *Public) Due() time.Time {
+// RenewalDue returns the time by which the certificate should have been renewed. Programs renew
+// these certificates when a third of their lifetime is left, so the warning comes later than for
+// cluster certificates.
+func (p *PublicCertificate) RenewalDue() time.Time {
 	leaf := p.k.state.Load().pair.Leaf
 	if leaf == nil {
 		return time.Time{}
@@ -61,17 +61,19 @@ func publicWarnBefore(leaf *x509.Certificate) time.Duration {
 	return min(WarnBefore, leaf.NotAfter.Sub(leaf.NotBefore)/4)
 }
 
-// Failed returns the number of failed reloads.
-func (p *Public) Failed() uint64 { return p.k.Failed() }
+// FailedReloads returns the number of failed reloads.
+func (p *PublicCertificate) FailedReloads() uint64 { return p.k.FailedReloads() }
 
 // Reload is like Keeper.Reload.
-func (p *Public) Reload() error { return p.k.Reload() }
+func (p *PublicCertificate) Reload() error { return p.k.Reload() }
 
-// Next is like Keeper.Next.
-func (p *Public) Next(cert, key string) (use func(), err error) { return p.k.Next(cert, key) }
+// PrepareSwitch is like Keeper.PrepareSwitch.
+func (p *PublicCertificate) PrepareSwitch(cert, key string) (activate func(), err error) {
+	return p.k.PrepareSwitch(cert, key)
+}
 
 // Close stops following the files.
-func (p *Public) Close() { p.k.Close() }
+func (p *PublicCertificate) Close() { p.k.Close() }
 
 // isPublic reports whether the certificate is for clients outside of the cluster, which have their
 // own CAs.

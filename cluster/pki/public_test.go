@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-func (f *testFiles) openPublic(look time.Duration) (*Public, error) {
+func (f *testFiles) openPublic(look time.Duration) (*PublicCertificate, error) {
 	p, err := openPublic(Options{Files: Files{Cert: f.files.Cert, Key: f.files.Key}, Look: look, Log: slog.New(slog.NewTextHandler(f.log, nil))})
 	f.t.Cleanup(p.Close)
 	return p, err
@@ -67,8 +67,8 @@ func TestOpenPublicRejectsInvalidFiles(t *testing.T) {
 func TestPublicCertificateAddedAfterStart(t *testing.T) {
 	f := newTestFiles(t)
 	p, err := f.openPublic(time.Millisecond)
-	if err == nil || p.Failed() != 1 || !p.Expiry().IsZero() || !p.Due().IsZero() {
-		t.Errorf("without files: %v, %d failures, expires %v", err, p.Failed(), p.Expiry())
+	if err == nil || p.FailedReloads() != 1 || !p.Expiry().IsZero() || !p.RenewalDue().IsZero() {
+		t.Errorf("without files: %v, %d failures, expires %v", err, p.FailedReloads(), p.Expiry())
 	}
 	if _, err := p.Get(nil); err == nil {
 		t.Error("Get returned a certificate without files")
@@ -86,7 +86,7 @@ func TestPublicCertificateIsReloaded(t *testing.T) {
 	f.must(err)
 	before := p.Expiry()
 	f.must(os.WriteFile(f.files.Cert, []byte("half a certif"), 0o600))
-	f.waitUntil("failure not counted", func() bool { return p.Failed() > 0 })
+	f.waitUntil("failure not counted", func() bool { return p.FailedReloads() > 0 })
 	if pair, err := p.Get(nil); err != nil || !pair.Leaf.NotAfter.Equal(before) {
 		t.Errorf("with a partial file: %v, %v", pair, err)
 	}
@@ -99,7 +99,7 @@ func TestPublicCertificateIsReloaded(t *testing.T) {
 	f.waitUntil("no warning about the expiration", func() bool { return strings.Contains(f.log.String(), "expires soon") })
 }
 
-// A Public switches to other files, provided that they contain a certificate.
+// A PublicCertificate switches to other files, provided that they contain a certificate.
 func TestPublicSwitchesToOtherFiles(t *testing.T) {
 	f, other := newTestFiles(t), newTestFiles(t)
 	ca := f.ca()
@@ -107,16 +107,16 @@ func TestPublicSwitchesToOtherFiles(t *testing.T) {
 	p, err := f.openPublic(-1)
 	f.must(err)
 	before := p.Expiry()
-	if _, err := p.Next(other.files.Cert, other.files.Key); err == nil {
+	if _, err := p.PrepareSwitch(other.files.Cert, other.files.Key); err == nil {
 		t.Error("missing files were accepted")
 	}
 	other.issue(ca, self, 2*time.Hour)
-	use, err := p.Next(other.files.Cert, other.files.Key)
+	activate, err := p.PrepareSwitch(other.files.Cert, other.files.Key)
 	f.must(err)
 	if !p.Expiry().Equal(before) {
 		t.Error("the new files are used too early")
 	}
-	use()
+	activate()
 	if !p.Expiry().After(before) {
 		t.Error("the new files are not used")
 	}

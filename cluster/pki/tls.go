@@ -115,7 +115,7 @@ type Client struct {
 // Config loads the files. The configuration accepts any node of the cluster, whatever its host
 // name.
 func (c Client) Config() (*tls.Config, error) {
-	s, err := loadTrust(c.CA)
+	s, err := loadCAs(c.CA)
 	if err != nil {
 		return nil, err
 	}

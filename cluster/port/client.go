@@ -104,9 +104,9 @@ func (c *client) call(ctx context.Context, m Method, payload []byte) ([]byte, er
 	return c.callUntil(ctx, nil, m, payload)
 }
 
-// callUntil is like call, but also returns when until is closed, as if ctx had been canceled.
-func (c *client) callUntil(ctx context.Context, until <-chan struct{}, m Method, payload []byte) ([]byte, error) {
-	if len(payload)+frameHeader > c.maxRequest {
+// callUntil is like call, but also returns when canceled is closed, as if ctx had been canceled.
+func (c *client) callUntil(ctx context.Context, canceled <-chan struct{}, m Method, payload []byte) ([]byte, error) {
+	if len(payload)+frameHeaderSize > c.maxRequest {
 		return nil, fmt.Errorf("%w: %d bytes exceed the limit of %d", ErrNotSent, len(payload), c.maxRequest)
 	}
 	response := make(chan frame, 1)
@@ -133,13 +133,13 @@ func (c *client) callUntil(ctx context.Context, until <-chan struct{}, m Method,
 		return nil, fmt.Errorf("%w: connection closed", ErrNotSent)
 	case <-ctx.Done():
 		return nil, fmt.Errorf("%w: %w", ErrNotSent, ctx.Err())
-	case <-until:
+	case <-canceled:
 		return nil, fmt.Errorf("%w: %w", ErrNotSent, context.Canceled)
 	}
 	select {
 	case f := <-response:
 		return f.result()
-	case <-until:
+	case <-canceled:
 		c.closeIfSilent()
 		return nil, context.Canceled
 	case <-c.done:

@@ -98,7 +98,7 @@ func TestSilenceAfterLaterResponse(t *testing.T) {
 func TestCalls(t *testing.T) {
 	client, server := net.Pipe()
 	release := make(chan struct{})
-	go serveCalls(server, Hello{}, nodeLimits, func(_ context.Context, _ Hello, m Method, payload []byte) ([]byte, error) {
+	go serveCalls(server, Hello{}, memberLimits, func(_ context.Context, _ Hello, m Method, payload []byte) ([]byte, error) {
 		switch string(payload) {
 		case "slow":
 			<-release
@@ -148,16 +148,16 @@ func TestCallersDoNotWaitForConnecting(t *testing.T) {
 		<-unreachable
 		return dial(network, address, timeout)
 	}
-	k := NewCalls(p)
+	k := NewClientPool(p)
 	address := other.options.Listener.Addr().String()
 	canceled := make(chan struct{})
 	close(canceled)
 	for _, first := range []bool{true, false} {
-		if _, err := k.AskUntil(t.Context(), canceled, address, propose, nil); !errors.Is(err, ErrNotSent) {
+		if _, err := k.CallUntil(t.Context(), canceled, address, propose, nil); !errors.Is(err, ErrNotSent) {
 			t.Errorf("first call %t, canceled: %v", first, err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
-		if _, err := k.Ask(ctx, address, propose, nil); !errors.Is(err, ErrNotSent) || !errors.Is(err, context.DeadlineExceeded) {
+		if _, err := k.Call(ctx, address, propose, nil); !errors.Is(err, ErrNotSent) || !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("first call %t, timeout: %v", first, err)
 		}
 		cancel()

@@ -36,7 +36,7 @@ func (p *Port) dial(address string, s Service, timeout time.Duration) (net.Conn,
 	p.conns[conn] = struct{}{}
 	p.mu.Unlock()
 	conn.SetDeadline(deadline)
-	secured, err := p.secure(conn, true)
+	secured, err := p.startTLS(conn, true)
 	if err != nil {
 		p.closeConn(conn)
 		return nil, Hello{}, fmt.Errorf("connect to node at %s: %w", address, err)
@@ -53,7 +53,7 @@ func (p *Port) dial(address string, s Service, timeout time.Duration) (net.Conn,
 
 // exchangeHello performs the handshake on an outgoing connection.
 func (p *Port) exchangeHello(conn net.Conn, s Service) (Hello, error) {
-	if _, err := conn.Write(p.hello(s, nil).append(nil, false)); err != nil {
+	if _, err := conn.Write(p.newHello(s, nil).append(nil, false)); err != nil {
 		return Hello{}, err
 	}
 	h, err := readHello(conn, true)
@@ -63,7 +63,7 @@ func (p *Port) exchangeHello(conn net.Conn, s Service) (Hello, error) {
 	if err := checkPeerID(conn, h.ID); err != nil {
 		return h, err
 	}
-	if h.Status != statusWelcome {
+	if h.Status != statusAccepted {
 		p.options.Gate.Refused(&h)
 		return h, fmt.Errorf("%w: %s", errRefused, h.Reason)
 	}

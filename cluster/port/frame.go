@@ -15,7 +15,7 @@ import (
 //
 //	length[4] sequence[8] method-or-status[1] payload
 const (
-	frameHeader = 8 + 1
+	frameHeaderSize = 8 + 1
 	// maxRequest is the maximum size of a request: a change of record.MaxChange, or many small
 	// ones.
 	maxRequest = 1 << 20
@@ -40,15 +40,15 @@ type frame struct {
 // readFrame reads a frame of at most limit bytes. It allocates little more than twice the amount of
 // data received.
 func readFrame(r *bufio.Reader, limit int) (frame, error) {
-	var head [4 + frameHeader]byte
+	var head [4 + frameHeaderSize]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
 		return frame{}, err
 	}
 	n := int64(binary.BigEndian.Uint32(head[:]))
-	if n < frameHeader || n > int64(limit) {
+	if n < frameHeaderSize || n > int64(limit) {
 		return frame{}, fmt.Errorf("frame of %d bytes exceeds the limit of %d", n, limit)
 	}
-	n -= frameHeader
+	n -= frameHeaderSize
 	const step = 64 << 10
 	payload := make([]byte, min(n, step))
 	for at := 0; ; {
@@ -66,8 +66,8 @@ func readFrame(r *bufio.Reader, limit int) (frame, error) {
 }
 
 func (f *frame) write(w *bufio.Writer) error {
-	var head [4 + frameHeader]byte
-	binary.BigEndian.PutUint32(head[:], uint32(frameHeader+len(f.payload)))
+	var head [4 + frameHeaderSize]byte
+	binary.BigEndian.PutUint32(head[:], uint32(frameHeaderSize+len(f.payload)))
 	binary.BigEndian.PutUint64(head[4:], f.seq)
 	head[12] = f.kind
 	if _, err := w.Write(head[:]); err != nil {

@@ -16,7 +16,7 @@ import (
 //	acceptor: magic[4] version[1] status[1]  cluster[16] epoch[8] incarnation[16] idLen[1] id reasonLen[1] reason
 const (
 	protocolVersion = 1
-	helloFixed      = 4 + 1 + 1 + 16 + 8 + 16 + 1
+	helloFixedSize  = 4 + 1 + 1 + 16 + 8 + 16 + 1
 	maxReason       = 255
 )
 
@@ -35,8 +35,8 @@ const (
 func (s Service) valid() bool { return s == ServiceRaft || s == ServiceCalls || s == ServiceJoin }
 
 const (
-	statusWelcome byte = 0
-	statusRefused byte = 1
+	statusAccepted byte = 0
+	statusRefused  byte = 1
 )
 
 var (
@@ -46,13 +46,13 @@ var (
 
 // Hello is a frame of the handshake. It identifies a node.
 type Hello struct {
-	Service     Service // set by the dialer
-	Status      byte    // set by the acceptor
-	Cluster     [16]byte
-	Epoch       uint64 // includes a part of the recovery ID
-	Incarnation [16]byte
-	ID          string
-	Reason      string // set by the acceptor
+	Service     Service  // set by the dialer
+	Status      byte     // set by the acceptor
+	Cluster     [16]byte // cluster ID
+	Epoch       uint64   // changes when the cluster is recovered; includes a part of the recovery ID
+	Incarnation [16]byte // identifies the node's data directory
+	ID          string   // node ID
+	Reason      string   // set by the acceptor
 }
 
 func (h *Hello) append(dst []byte, isResponse bool) []byte {
@@ -80,7 +80,7 @@ func (h *Hello) append(dst []byte, isResponse bool) []byte {
 // reads nothing after the frame.
 func readHello(r io.Reader, isResponse bool) (Hello, error) {
 	var h Hello
-	var b [helloFixed]byte
+	var b [helloFixedSize]byte
 	if _, err := io.ReadFull(r, b[:len(magic)]); err != nil {
 		return h, fmt.Errorf("%w: %w", errNotNode, err)
 	}

@@ -8,8 +8,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Here returns a raft.StreamLayer whose connections lead to the Raft instance of this node.
-func (s *Stream) Here() raft.StreamLayer { return &localStream{stream: s, closed: make(chan struct{})} }
+// Loopback returns a raft.StreamLayer whose connections lead to the Raft instance of this node.
+func (s *Stream) Loopback() raft.StreamLayer {
+	return &localStream{stream: s, closed: make(chan struct{})}
+}
 
 type localStream struct {
 	stream *Stream
@@ -17,11 +19,11 @@ type localStream struct {
 }
 
 func (h *localStream) Dial(raft.ServerAddress, time.Duration) (net.Conn, error) {
-	near, far := net.Pipe()
-	if !h.stream.deliver(&trackedConn{Conn: far, drop: func(c net.Conn) { c.Close() }}) {
-		return nil, errors.Join(net.ErrClosed, near.Close(), far.Close())
+	dialer, acceptor := net.Pipe()
+	if !h.stream.deliver(&trackedConn{Conn: acceptor, onClose: func(c net.Conn) { c.Close() }}) {
+		return nil, errors.Join(net.ErrClosed, dialer.Close(), acceptor.Close())
 	}
-	return near, nil
+	return dialer, nil
 }
 
 // Accept waits until the stream is closed, since there are no incoming connections.

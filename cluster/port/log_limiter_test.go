@@ -13,7 +13,7 @@ func TestLogLimiter(t *testing.T) {
 		defer func() { startTime = real }()
 		var s LogLimiter
 		for i, want := range []bool{true, false, false, true, false} {
-			if got := s.Now(); got != want {
+			if got := s.Allow(); got != want {
 				t.Errorf("after %d s: %v, want %v", 4*i, got, want)
 			}
 			time.Sleep(4 * time.Second)

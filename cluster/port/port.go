@@ -4,8 +4,8 @@
 // No data of unauthenticated peers reaches the decoders of Raft or of calls, and the resources that
 // they can use are limited.
 //
-// The package does not depend on cluster membership or the meaning of calls: a Gate and a Handler
-// provide these.
+// The package does not depend on cluster membership or the meaning of calls: an Admitter and a
+// Handler provide these.
 package port
 
 import (
@@ -29,14 +29,14 @@ const (
 	maxConns             = 1024 // all connections; a cluster of twelve nodes needs about ten for each
 	maxJoins             = 128  // connections of the join service, which are unauthenticated without TLS
 	maxJoinsPerHost      = 32   // the same, from one address, which several nodes behind NAT may share
-	acceptPause          = 50 * time.Millisecond
+	acceptRetryDelay     = 50 * time.Millisecond
 )
 
 // ErrClosed means that the port is closed, which is the last step when a node shuts down.
 var ErrClosed = errors.New("node stopped")
 
-// Gate decides which nodes may connect. It must be safe for concurrent use.
-type Gate interface {
+// Admitter decides which nodes may connect. It must be safe for concurrent use.
+type Admitter interface {
 	// Self returns the handshake message of this node without service, status and reason.
 	Self() Hello
 	// Admit returns an error if another node is not a member of this cluster.
@@ -51,7 +51,7 @@ type Options struct {
 	Advertise string       // address of this node for other nodes
 	Plaintext bool         // allow addresses other than loopback without Keys
 	Keys      *pki.Keeper  // certificates for mutual TLS; nil: plaintext
-	Gate      Gate
+	Gate      Admitter
 	Handle    Handler // handles calls
 	Log       *slog.Logger
 	// Dial opens connections. Default: net.DialTimeout.
@@ -61,11 +61,11 @@ type Options struct {
 // Port is the TCP port for communication between nodes. It performs the handshake and passes each
 // connection to Raft or to the handler of calls. It is safe for concurrent use.
 type Port struct {
-	options  Options
-	stream   atomic.Pointer[Stream]
-	rejected [rejectionCount]atomic.Uint64
-	warnings LogLimiter    // limits warnings about rejected connections
-	mirrored atomic.Uint64 // number of connections with this node's own identity
+	options          Options
+	stream           atomic.Pointer[Stream]
+	rejected         [rejectionReasons]atomic.Uint64
+	warnings         LogLimiter    // limits warnings about rejected connections
+	ownIdentityConns atomic.Uint64 // number of connections with this node's own identity
 
 	mu         sync.Mutex
 	conns      map[net.Conn]struct{}
@@ -92,17 +92,17 @@ func (p *Port) Attach(s *Stream) { p.stream.Store(s) }
 // Detach reverts Attach. Existing connections remain open until s is closed.
 func (p *Port) Detach(s *Stream) { p.stream.CompareAndSwap(s, nil) }
 
-// Mirrored returns the number of incoming connections with the ID and incarnation of this node: it
-// has connected to itself, or a copy of it is running.
-func (p *Port) Mirrored() uint64 { return p.mirrored.Load() }
+// OwnIdentityConns returns the number of incoming connections with the ID and incarnation of this
+// node: it has connected to itself, or a copy of it is running.
+func (p *Port) OwnIdentityConns() uint64 { return p.ownIdentityConns.Load() }
 
-// Listen opens the port. Without open, only loopback addresses are allowed.
-func Listen(address string, open bool) (net.Listener, error) {
+// Listen opens the port. Without allowRemote, only loopback addresses are allowed.
+func Listen(address string, allowRemote bool) (net.Listener, error) {
 	l, err := net.Listen("tcp", address)
 	if err != nil {
 		return nil, fmt.Errorf("listen on the cluster port %s: %w", address, err)
 	}
-	if a, ok := l.Addr().(*net.TCPAddr); ok && !open && !a.IP.IsLoopback() {
+	if a, ok := l.Addr().(*net.TCPAddr); ok && !allowRemote && !a.IP.IsLoopback() {
 		l.Close()
 		return nil, config.PlaintextError("the cluster port " + address)
 	}
@@ -117,7 +117,7 @@ func (p *Port) acceptConns() {
 				return
 			}
 			p.options.Log.Warn("failed to accept a connection", slog.Any("err", err))
-			pause := time.NewTimer(acceptPause) // usually a lack of file descriptors
+			pause := time.NewTimer(acceptRetryDelay) // usually a lack of file descriptors
 			<-pause.C
 			continue
 		}
@@ -203,11 +203,11 @@ func (p *Port) closeConn(conn net.Conn) {
 func (p *Port) handleConn(raw net.Conn, host string) {
 	defer p.wg.Done()
 	raw.SetDeadline(time.Now().Add(handshakeTimeout)) // for the whole handshake
-	conn, err := p.secure(raw, false)
+	conn, err := p.startTLS(raw, false)
 	if err != nil {
 		p.finishHandshake(host)
 		p.closeConn(raw)
-		p.recordRejection(handshakeRejection(err), raw.RemoteAddr(), err)
+		p.recordRejection(tlsRejection(err), raw.RemoteAddr(), err)
 		return
 	}
 	h, err := readHello(conn, false)
@@ -217,16 +217,16 @@ func (p *Port) handleConn(raw net.Conn, host string) {
 	if err != nil { // send no response to unknown peers
 		p.finishHandshake(host)
 		p.closeConn(conn)
-		p.recordRejection(rejectedHello, conn.RemoteAddr(), err)
+		p.recordRejection(rejectedHandshake, conn.RemoteAddr(), err)
 		return
 	}
 	rejection := p.checkHello(&h)
-	_, err = conn.Write(p.hello(h.Service, rejection).append(nil, true))
+	_, err = conn.Write(p.newHello(h.Service, rejection).append(nil, true))
 	p.finishHandshake(host)
 	if rejection != nil || err != nil {
 		p.closeConn(conn)
 		if rejection != nil {
-			p.rejected[rejectedCluster].Add(1)
+			p.rejected[rejectedNonMember].Add(1)
 		}
 		p.options.Log.Debug("rejected the connection of a node", slog.String("node", h.ID), slog.Any("err", rejection))
 		return
@@ -245,12 +245,12 @@ func (p *Port) handleConn(raw net.Conn, host string) {
 		p.closeConn(conn)
 		return
 	}
-	if s := p.stream.Load(); s == nil || !s.deliver(&trackedConn{Conn: conn, drop: p.closeConn}) {
+	if s := p.stream.Load(); s == nil || !s.deliver(&trackedConn{Conn: conn, onClose: p.closeConn}) {
 		p.closeConn(conn)
 	}
 }
 
-func (p *Port) hello(s Service, rejection error) *Hello {
+func (p *Port) newHello(s Service, rejection error) *Hello {
 	h := p.options.Gate.Self()
 	h.Service = s
 	if rejection != nil {
@@ -264,7 +264,7 @@ func (p *Port) checkHello(h *Hello) error {
 	self := p.options.Gate.Self()
 	if h.ID == self.ID {
 		if h.Incarnation == self.Incarnation {
-			p.mirrored.Add(1)
+			p.ownIdentityConns.Add(1)
 		}
 		return fmt.Errorf("this node has the same ID, %q; two nodes must not share an ID", self.ID)
 	}
@@ -277,8 +277,8 @@ func (p *Port) checkHello(h *Hello) error {
 	return p.options.Gate.Admit(h)
 }
 
-// CutAll closes all connections, since the information in their handshakes is outdated.
-func (p *Port) CutAll() {
+// CloseConns closes all connections, since the information in their handshakes is outdated.
+func (p *Port) CloseConns() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for c := range p.conns {

@@ -13,7 +13,7 @@ func newID() (id [16]byte) {
 	return id
 }
 
-// openGate is a Gate that admits every node.
+// openGate is an Admitter that admits every node.
 type openGate struct{ self Hello }
 
 func (o openGate) Self() Hello      { return o.self }
@@ -51,9 +51,9 @@ func TestHandshakeLimitPerHost(t *testing.T) {
 		if n, err := last.Read(make([]byte, 1)); err == nil { // closed immediately or after the timeout
 			t.Fatalf("sent %d bytes to a silent peer", n)
 		}
-		if p.Strangers()["crowd"] > 0 {
+		if p.Rejections()["crowd"] > 0 {
 			return
 		}
 	}
-	t.Errorf("%d silent connections remain open: %v", 2*maxHandshakesPerHost, p.Strangers())
+	t.Errorf("%d silent connections remain open: %v", 2*maxHandshakesPerHost, p.Rejections())
 }

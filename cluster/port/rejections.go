@@ -17,17 +17,18 @@ const (
 	rejectedLimit       = iota // a limit is exceeded
 	rejectedTLS                // no TLS 1.3
 	rejectedCertificate        // not the certificate of a node of this cluster
-	rejectedHello              // invalid handshake, or one with the ID of another node
-	rejectedCluster            // a node with a different cluster, epoch or disk
-	rejectionCount
+	rejectedHandshake          // invalid handshake message, or its node ID differs from the certificate
+	rejectedNonMember          // a node of another cluster or epoch, or with a replaced data directory
+	rejectionReasons
 )
 
-var rejectionNames = [rejectionCount]string{"crowd", "tls", "certificate", "hello", "cluster"}
+// rejectionNames are the values of the label "reason" in metrics and logs.
+var rejectionNames = [rejectionReasons]string{"crowd", "tls", "certificate", "hello", "cluster"}
 
-// Strangers returns the number of rejected connections since the start, by reason: crowd, tls,
-// certificate, hello, cluster.
-func (p *Port) Strangers() map[string]uint64 {
-	out := make(map[string]uint64, rejectionCount)
+// Rejections returns the number of rejected connections since the start, by reason: crowd (too many
+// connections), tls, certificate, hello (invalid handshake), cluster (not a member).
+func (p *Port) Rejections() map[string]uint64 {
+	out := make(map[string]uint64, rejectionReasons)
 	for i, name := range rejectionNames {
 		out[name] = p.rejected[i].Load()
 	}
@@ -36,17 +37,17 @@ func (p *Port) Strangers() map[string]uint64 {
 
 // recordRejection counts a rejected connection. Peers without a valid certificate are logged as
 // warnings, with limited frequency.
-func (p *Port) recordRejection(kind int, from net.Addr, err error) {
-	p.rejected[kind].Add(1)
+func (p *Port) recordRejection(reason int, from net.Addr, err error) {
+	p.rejected[reason].Add(1)
 	level := slog.LevelDebug
-	if p.options.Keys != nil && kind != rejectedCluster && !errors.Is(err, io.EOF) && p.warnings.Now() {
+	if p.options.Keys != nil && reason != rejectedNonMember && !errors.Is(err, io.EOF) && p.warnings.Allow() {
 		level = slog.LevelWarn
 	}
-	p.options.Log.Log(context.Background(), level, "rejected a connection on the cluster port", slog.String("from", from.String()), slog.String("reason", rejectionNames[kind]), slog.Any("err", err))
+	p.options.Log.Log(context.Background(), level, "rejected a connection on the cluster port", slog.String("from", from.String()), slog.String("reason", rejectionNames[reason]), slog.Any("err", err))
 }
 
-// handshakeRejection returns the reason why a TLS handshake failed.
-func handshakeRejection(err error) int {
+// tlsRejection returns the reason why a TLS handshake failed.
+func tlsRejection(err error) int {
 	var refused *pki.RefusedError
 	if errors.As(err, &refused) {
 		return rejectedCertificate
@@ -63,8 +64,8 @@ const logInterval = 10 * time.Second
 // startTime is the reference for monotonic time, since the system clock may be set back.
 var startTime = time.Now()
 
-// Now reports whether a message may be logged now. If so, the caller must log it.
-func (s *LogLimiter) Now() bool {
+// Allow reports whether a message may be logged now. If so, the caller must log it.
+func (s *LogLimiter) Allow() bool {
 	now, next := int64(time.Since(startTime)), s.next.Load()
 	return now >= next && s.next.CompareAndSwap(next, now+int64(logInterval))
 }

@@ -35,13 +35,13 @@ type callLimits struct {
 // available to anyone who knows the protocol. A joining node sends one request per connection and
 // waits until a leader has admitted it.
 var (
-	nodeLimits = callLimits{maxRequest: maxRequest, concurrent: maxCalls}
-	joinLimits = callLimits{maxRequest: maxJoinRequest, concurrent: 4, total: 16, firstTimeout: handshakeTimeout, idleTimeout: joinIdleTimeout}
+	memberLimits = callLimits{maxRequest: maxRequest, concurrent: maxCalls}
+	joinLimits   = callLimits{maxRequest: maxJoinRequest, concurrent: 4, total: 16, firstTimeout: handshakeTimeout, idleTimeout: joinIdleTimeout}
 )
 
 // serve handles the calls of a connection.
 func (p *Port) serve(conn net.Conn, from Hello) {
-	limits := nodeLimits
+	limits := memberLimits
 	if from.Service == ServiceJoin {
 		limits = joinLimits
 	}
@@ -83,7 +83,7 @@ func serveCalls(conn net.Conn, from Hello, limits callLimits, handle Handler) {
 			if err != nil {
 				response.kind, response.payload = responseError, []byte(err.Error())
 			}
-			if len(response.payload) > maxResponse-frameHeader {
+			if len(response.payload) > maxResponse-frameHeaderSize {
 				response.kind, response.payload = responseError, []byte("the response is too large")
 			}
 			select {

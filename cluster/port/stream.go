@@ -38,9 +38,9 @@ func (s *Stream) track(c *trackedConn) bool {
 	if s.ctx.Err() != nil {
 		return false
 	}
-	drop := c.drop
-	c.drop = func(conn net.Conn) {
-		drop(conn)
+	onClose := c.onClose
+	c.onClose = func(conn net.Conn) {
+		onClose(conn)
 		s.mu.Lock()
 		delete(s.conns, c)
 		s.mu.Unlock()
@@ -79,7 +79,7 @@ func (s *Stream) Dial(address raft.ServerAddress, timeout time.Duration) (net.Co
 	if err != nil {
 		return nil, err
 	}
-	c := &trackedConn{Conn: conn, drop: s.port.closeConn}
+	c := &trackedConn{Conn: conn, onClose: s.port.closeConn}
 	if !s.track(c) {
 		c.Close()
 		return nil, net.ErrClosed
@@ -113,11 +113,11 @@ func (a address) String() string { return string(a) }
 // trackedConn removes itself from the port when Raft closes it.
 type trackedConn struct {
 	net.Conn
-	drop func(net.Conn)
-	once sync.Once
+	onClose func(net.Conn)
+	once    sync.Once
 }
 
 func (c *trackedConn) Close() error {
-	c.once.Do(func() { c.drop(c.Conn) })
+	c.once.Do(func() { c.onClose(c.Conn) })
 	return nil
 }

@@ -21,9 +21,9 @@ type secureConn struct {
 // does not read. It is not needed, since all frames contain their length.
 func (c *secureConn) Close() error { return c.raw.Close() }
 
-// secure performs the TLS handshake on a new connection if TLS is configured. The deadline is
+// startTLS performs the TLS handshake on a new connection if TLS is configured. The deadline is
 // already set, and no other data has been read.
-func (p *Port) secure(raw net.Conn, dialed bool) (net.Conn, error) {
+func (p *Port) startTLS(raw net.Conn, dialed bool) (net.Conn, error) {
 	if p.options.Keys == nil {
 		return raw, nil
 	}
@@ -47,14 +47,14 @@ func (p *Port) secure(raw net.Conn, dialed bool) (net.Conn, error) {
 }
 
 // replaceConn replaces a connection in the set of open connections.
-func (p *Port) replaceConn(old, now net.Conn) bool {
+func (p *Port) replaceConn(old, replacement net.Conn) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if _, ok := p.conns[old]; !ok || p.closed {
 		return false
 	}
 	delete(p.conns, old)
-	p.conns[now] = struct{}{}
+	p.conns[replacement] = struct{}{}
 	return true
 }
 
@@ -67,9 +67,9 @@ func checkPeerID(conn net.Conn, id string) error {
 	return nil
 }
 
-// Recheck closes connections whose CA is no longer trusted. It is called after the certificates
-// have changed, so that removing a CA takes effect immediately.
-func (p *Port) Recheck() {
+// CloseUntrusted closes connections whose CA is no longer trusted. It is called after the
+// certificates have changed, so that removing a CA takes effect immediately.
+func (p *Port) CloseUntrusted() {
 	p.mu.Lock()
 	var untrusted []*secureConn
 	for conn := range p.conns {

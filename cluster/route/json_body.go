@@ -30,16 +30,16 @@ type jsonReader struct {
 	line int
 	col  int // of the previous byte, from 1
 
-	begun   bool
-	partial []byte // incomplete UTF-8 sequence
-	open    []jsonLevel
-	inText  bool
-	escape  bool   // the previous byte was a backslash
-	digits  int    // remaining digits of \uXXXX
-	unit    []byte // digits read so far
-	high    rune   // high surrogate that requires a low surrogate next; 0: none
-	name    []byte // of the member, with escape sequences
-	isName  bool
+	begun         bool
+	partial       []byte // incomplete UTF-8 sequence
+	open          []jsonLevel
+	inString      bool
+	escape        bool   // the previous byte was a backslash
+	hexDigitsLeft int    // remaining digits of \uXXXX
+	hexDigits     []byte // digits read so far
+	highSurrogate rune   // high surrogate that requires a low surrogate next; 0: none
+	name          []byte // of the member, with escape sequences
+	isName        bool
 }
 
 // jsonLevel is an open object or array.
@@ -76,42 +76,42 @@ func (j *jsonReader) scanByte(c byte) error {
 	if len(j.partial) > 0 || c >= utf8.RuneSelf {
 		j.partial = append(j.partial, c)
 		if !utf8.FullRune(j.partial) {
-			return j.scanText(c)
+			return j.scanString(c)
 		}
 		if r, size := utf8.DecodeRune(j.partial); r == utf8.RuneError && size <= 1 {
 			return &BodyError{(&text.NotUTF8Error{Line: j.line, Column: max(1, j.col-len(j.partial)+1), Byte: j.partial[0]}).Error()}
 		}
 		j.partial = j.partial[:0]
 	}
-	return j.scanText(c)
+	return j.scanString(c)
 }
 
-// scanText scans a byte inside or outside a string.
-func (j *jsonReader) scanText(c byte) error {
-	if !j.inText {
+// scanString scans a byte inside or outside a string.
+func (j *jsonReader) scanString(c byte) error {
+	if !j.inString {
 		return j.scanStructure(c)
 	}
 	if j.isName {
 		j.name = append(j.name, c)
 	}
 	switch {
-	case j.digits > 0:
-		j.unit = append(j.unit, c)
-		if j.digits--; j.digits == 0 {
+	case j.hexDigitsLeft > 0:
+		j.hexDigits = append(j.hexDigits, c)
+		if j.hexDigitsLeft--; j.hexDigitsLeft == 0 {
 			return j.checkEscape()
 		}
 	case j.escape && c == 'u':
-		j.escape, j.digits = false, 4
+		j.escape, j.hexDigitsLeft = false, 4
 	case j.escape:
-		if j.escape = false; j.high != 0 {
+		if j.escape = false; j.highSurrogate != 0 {
 			return j.surrogateError()
 		}
 	case c == '\\':
 		j.escape = true
-	case j.high != 0:
+	case j.highSurrogate != 0:
 		return j.surrogateError()
 	case c == '"':
-		j.inText = false
+		j.inString = false
 		return j.checkMember()
 	}
 	return nil
@@ -119,22 +119,22 @@ func (j *jsonReader) scanText(c byte) error {
 
 // checkEscape checks that surrogates written as \uXXXX are paired.
 func (j *jsonReader) checkEscape() error {
-	v, err := strconv.ParseUint(string(j.unit), 16, 16)
+	v, err := strconv.ParseUint(string(j.hexDigits), 16, 16)
 	r := rune(v)
-	j.unit = j.unit[:0]
+	j.hexDigits = j.hexDigits[:0]
 	switch {
 	case err != nil: // the decoder reports it
 		return nil
-	case j.high != 0:
-		if utf16.DecodeRune(j.high, r) == utf8.RuneError {
+	case j.highSurrogate != 0:
+		if utf16.DecodeRune(j.highSurrogate, r) == utf8.RuneError {
 			return j.surrogateError()
 		}
-		j.high = 0
+		j.highSurrogate = 0
 	case utf16.IsSurrogate(r):
 		if r >= 0xdc00 {
 			return j.surrogateError()
 		}
-		j.high = r
+		j.highSurrogate = r
 	}
 	return nil
 }
@@ -167,7 +167,7 @@ func (j *jsonReader) scanStructure(c byte) error {
 	last := len(j.open) - 1
 	switch c {
 	case '"':
-		j.inText = true
+		j.inString = true
 		if j.isName = last >= 0 && j.open[last].expectsName; j.isName {
 			j.name = j.name[:0]
 		}
@@ -194,9 +194,9 @@ func (j *jsonReader) scanStructure(c byte) error {
 	return nil
 }
 
-// MarshalText returns v as JSON, or an error if it contains invalid UTF-8, which encoding/json
+// MarshalValidUTF8 returns v as JSON, or an error if it contains invalid UTF-8, which encoding/json
 // would replace by U+FFFD.
-func MarshalText(v any) ([]byte, error) {
+func MarshalValidUTF8(v any) ([]byte, error) {
 	b, err := json.Marshal(v)
 	if err != nil {
 		return nil, err

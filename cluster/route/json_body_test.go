@@ -40,7 +40,7 @@ func TestJSONReader(t *testing.T) {
 
 func TestMarshalText(t *testing.T) {
 	for text, ok := range map[string]bool{"Grüße": true, "\ufffd": true, `\ufffd`: true, `\\ufffd`: true, "Gr\xfc\xdfe": false, "\\\xfc": false, "\ufffd\xfc": false} {
-		b, err := MarshalText(map[string]string{"a": text})
+		b, err := MarshalValidUTF8(map[string]string{"a": text})
 		if (err == nil) != ok {
 			t.Errorf("%q: %s, %v", text, b, err)
 		}

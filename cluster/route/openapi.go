@@ -17,18 +17,18 @@ import (
 // Object is a JSON object.
 type Object = map[string]any
 
-// About contains general information for an OpenAPI document.
-type About struct {
+// DocumentInfo contains general information for an OpenAPI document.
+type DocumentInfo struct {
 	Text, Version string
 	Failure       any    // value of the type of all error responses
 	Security      Object // OpenAPI security schemes by name; nil: no authentication
 }
 
-// Describe returns an OpenAPI 3.1 document for routes and the types of their bodies.
-func Describe(about About, rows []*Route) []byte {
+// OpenAPI returns an OpenAPI 3.1 document for routes and the types of their bodies.
+func OpenAPI(info DocumentInfo, routes []*Route) []byte {
 	s, paths := schemas{byName: Object{}, goTypes: map[string]string{}}, Object{}
-	failure := Object{"description": "error; nothing was changed unless the text says otherwise", "content": s.content(about.Failure, Answers)}
-	for _, r := range rows {
+	failure := Object{"description": "error; nothing was changed unless the text says otherwise", "content": s.content(info.Failure, Responses)}
+	for _, r := range routes {
 		methods, _ := paths[r.Path].(Object)
 		if methods == nil {
 			methods = Object{}
@@ -36,21 +36,21 @@ func Describe(about About, rows []*Route) []byte {
 		}
 		op := s.operation(r)
 		op["responses"].(Object)["default"] = failure
-		if about.Security != nil && r.Role == Open {
+		if info.Security != nil && r.Role == NoAuth {
 			op["security"] = []any{}
 		}
 		methods[strings.ToLower(r.Method)] = op
 	}
 	out := Object{
 		"openapi":    "3.1.0",
-		"info":       Object{"title": "Eider", "version": about.Version, "description": about.Text},
+		"info":       Object{"title": "Eider", "version": info.Version, "description": info.Text},
 		"paths":      paths,
 		"components": Object{"schemas": s.byName},
 	}
-	if about.Security != nil {
-		out["components"].(Object)["securitySchemes"] = about.Security
+	if info.Security != nil {
+		out["components"].(Object)["securitySchemes"] = info.Security
 		options := []any{}
-		for _, name := range slices.Sorted(maps.Keys(about.Security)) {
+		for _, name := range slices.Sorted(maps.Keys(info.Security)) {
 			options = append(options, Object{name: []any{}})
 		}
 		out["security"] = options
@@ -64,48 +64,48 @@ func Describe(about About, rows []*Route) []byte {
 
 // operation describes a route.
 func (s schemas) operation(r *Route) Object {
-	answer := Object{"description": http.StatusText(r.Status)}
+	response := Object{"description": http.StatusText(r.Status)}
 	if r.Out != nil {
-		answer["content"] = s.content(r.Out, Answers)
+		response["content"] = s.content(r.Out, Responses)
 	}
-	responses := Object{strconv.Itoa(r.Status): answer}
+	responses := Object{strconv.Itoa(r.Status): response}
 	if r.Preview != nil && reflect.TypeOf(r.Preview) != reflect.TypeOf(r.Out) {
-		preview := s.value(r.Preview, Answers)
+		preview := s.value(r.Preview, Responses)
 		if r.Status == http.StatusOK {
-			preview = Object{"anyOf": []any{s.value(r.Out, Answers), preview}}
+			preview = Object{"anyOf": []any{s.value(r.Out, Responses), preview}}
 		}
 		responses["200"] = Object{"description": "with dry_run=1: the expected result", "content": Object{typeJSON: Object{"schema": preview}}}
 	}
 	op := Object{"summary": r.Sum, "operationId": operationID(r), "parameters": parameters(r), "responses": responses}
 	if r.In != nil {
 		body := Object{"required": true, "content": s.content(r.In, Requests)}
-		if limit := r.Limit(0); limit > 0 {
+		if limit := r.BodyLimit(0); limit > 0 {
 			body["description"] = fmt.Sprintf("at most %d bytes", limit)
 		}
 		op["requestBody"] = body
 	}
-	if r.Role != Open {
+	if r.Role != NoAuth {
 		op["description"] = "Requires " + describeRoles(r.Roles()) + "."
 	}
 	return op
 }
 
-const typeJSON, typeLines = "application/json", "application/x-ndjson"
+const typeJSON, typeJSONLines = "application/json", "application/x-ndjson"
 
 // content describes a body.
-func (s schemas) content(v any, by Side) Object {
+func (s schemas) content(v any, direction Direction) Object {
 	b, isBody := v.(Body)
 	if !isBody {
-		return Object{typeJSON: Object{"schema": s.value(v, by)}}
+		return Object{typeJSON: Object{"schema": s.value(v, direction)}}
 	}
 	kind := typeJSON
 	if b.Lines {
-		kind = typeLines
+		kind = typeJSONLines
 	}
 	if b.Of == nil {
 		return Object{cmp.Or(b.Type, kind): Object{}}
 	}
-	return Object{cmp.Or(b.Type, kind): Object{"schema": s.value(b.Of, by)}}
+	return Object{cmp.Or(b.Type, kind): Object{"schema": s.value(b.Of, direction)}}
 }
 
 // describeRoles names the tokens that have one of the roles.
@@ -114,7 +114,7 @@ func describeRoles(roles []tokens.Role) string {
 		return describeRoles(roles[:1]) + ", or one of role rules if access rules allow it"
 	}
 	switch role := roles[0]; role {
-	case Anyone:
+	case AnyRole:
 		return "any token"
 	case tokens.Admin:
 		return "a token of role admin"

@@ -17,8 +17,8 @@ import (
 
 // Roles of routes that cannot be assigned to a token.
 const (
-	Open   tokens.Role = ""    // no authentication
-	Anyone tokens.Role = "any" // any authenticated caller
+	NoAuth  tokens.Role = ""    // no authentication
+	AnyRole tokens.Role = "any" // any authenticated caller
 )
 
 // Route describes an HTTP route.
@@ -47,8 +47,8 @@ type Body struct {
 // Pattern returns the route in the syntax of http.ServeMux.
 func (r *Route) Pattern() string { return r.Method + " " + r.Path }
 
-// Takes reports whether the route has a query parameter.
-func (r *Route) Takes(name string) bool {
+// HasParameter reports whether the route has a query parameter.
+func (r *Route) HasParameter(name string) bool {
 	return slices.ContainsFunc(r.Query, func(p Parameter) bool { return p[0] == name })
 }
 
@@ -62,15 +62,16 @@ func (r *Route) Roles() []tokens.Role {
 
 // Allows reports whether a role can use the route.
 func (r *Route) Allows(role tokens.Role) bool {
-	return role == tokens.Admin || r.Role == Open || r.Role == Anyone && role != "" || slices.Contains(r.Roles(), role)
+	return role == tokens.Admin || r.Role == NoAuth || r.Role == AnyRole && role != "" || slices.Contains(r.Roles(), role)
 }
 
-// Limit returns the maximum length of the body in bytes. table is the default limit.
-func (r *Route) Limit(table int64) int64 {
+// BodyLimit returns the maximum length of the body in bytes, or defaultLimit if the route sets
+// none.
+func (r *Route) BodyLimit(defaultLimit int64) int64 {
 	if b, ok := r.In.(Body); ok && b.Max > 0 {
 		return b.Max
 	}
-	return table
+	return defaultLimit
 }
 
 // URL returns the path and query string of a request. Values of q that belong to the path are
@@ -78,8 +79,8 @@ func (r *Route) Limit(table int64) int64 {
 func (r *Route) URL(q url.Values) string {
 	path, rest := r.Path, maps.Clone(q)
 	for name := range q {
-		if place := "{" + name + "}"; strings.Contains(path, place) {
-			path = strings.Replace(path, place, url.PathEscape(q.Get(name)), 1)
+		if placeholder := "{" + name + "}"; strings.Contains(path, placeholder) {
+			path = strings.Replace(path, placeholder, url.PathEscape(q.Get(name)), 1)
 			delete(rest, name)
 		}
 	}

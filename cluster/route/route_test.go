@@ -33,10 +33,10 @@ type Token struct {
 }
 
 func TestDescribe(t *testing.T) {
-	doc := string(Describe(About{Failure: struct{}{}, Security: Object{"bearer": Object{}}}, []*Route{
+	doc := string(OpenAPI(DocumentInfo{Failure: struct{}{}, Security: Object{"bearer": Object{}}}, []*Route{
 		{Method: "GET", Path: "/a", Role: tokens.Read, Out: []tokens.Token{}, Status: 200},
 		{Method: "POST", Path: "/a", Role: tokens.Admin, In: Body{Of: Token{}, Max: 9}, Out: Body{Of: Token{}, Lines: true}, Status: 201},
-		{Method: "GET", Path: "/b/{id}", Role: Open, Query: []Parameter{{"q", "text"}}, Out: time.Time{}, Status: 200},
+		{Method: "GET", Path: "/b/{id}", Role: NoAuth, Query: []Parameter{{"q", "text"}}, Out: time.Time{}, Status: 200},
 	}))
 	var parsed any
 	if err := json.Unmarshal([]byte(doc), &parsed); err != nil {

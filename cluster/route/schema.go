@@ -10,18 +10,20 @@ import (
 	"unicode"
 )
 
-// Side is the origin of a body. Responses contain all members; in a request, any member may be
+// Direction is the origin of a body. Responses contain all members; in a request, any member may be
 // missing or null.
-type Side int
+type Direction int
 
 // Origins of a body.
 const (
-	Answers Side = iota
+	Responses Direction = iota
 	Requests
 )
 
-// Formed is implemented by types with a custom JSON encoding. Form returns their schema.
-type Formed interface{ Form(by Side) Object }
+// SchemaProvider is implemented by types with a custom JSON encoding. Form returns their schema.
+type SchemaProvider interface {
+	Form(direction Direction) Object
+}
 
 // schemas contains the JSON Schemas of named structs. If two packages have a type with the same
 // name, the second schema also contains the package name.
@@ -35,15 +37,27 @@ type schemas struct {
 // renamed. Keys are written like "tokens.Token", or like "TokensToken" for the name that a type
 // gets if another one has the same name.
 var schemaNames = map[string]string{
+	"accounts.NewUser":          "NewPerson",
+	"admin.NodeZoneStatus":      "NodePlace",
+	"admin.SecondaryZoneStatus": "SecondaryPlace",
+	"admin.SigningActions":      "SigningNeeds",
+	"admin.ZoneActions":         "ZoneNeeds",
+	"admin.ZonePropagation":     "ZoneWhere",
 	"api.importResult":          "importDone",
 	"api.importWarning":         "importFinding",
 	"api.laggingPage":           "behindPage",
+	"api.opBody":                "stepBody",
 	"api.permissionRule":        "mayRule",
 	"api.poolInfo":              "poolLine",
+	"api.preconditionBody":      "expectBody",
 	"api.rrsetPermissions":      "mayBody",
+	"api.searchPage":            "foundPage",
 	"api.stateOverride":         "checkWord",
 	"api.userBody":              "personBody",
+	"api.zoneRRset":             "foundRRset",
 	"checks.NodeResult":         "Says",
+	"client.ChangeResult":       "ChangeDone",
+	"client.MemberResult":       "Done",
 	"endpoint.ChangeResult":     "changesDone",
 	"endpoint.Comment":          "remark",
 	"endpoint.currentRRset":     "rrsetNow",
@@ -51,20 +65,24 @@ var schemaNames = map[string]string{
 	"endpoint.ErrorBody":        "errorBody",
 	"endpoint.RRset":            "ownRRset",
 	"endpoint.SecondaryStatus":  "arrival",
+	"monitor.IncompatibleRRset": "Unfit",
 	"powerdns.flushResult":      "flushed",
 	"powerdns.networkList":      "networks",
 	"powerdns.networkResponse":  "oneNetwork",
+	"powerdns.recordContent":    "dnsData",
 	"signin.factorEnrollment":   "factorOffer",
 	"signin.recoveryCodes":      "factorPaper",
 	"signin.signInMethods":      "waysBody",
-	"monitor.IncompatibleRRset": "Unfit",
 	"tail.Query":                "TailQuery",
 	"tail.QueryCounts":          "Asked",
+	"tail.TopEntry":             "TopOne",
 	"tokens.User":               "Person",
 	"ClientKey":                 "AdminKey",
 }
 
-func (s schemas) value(v any, by Side) Object { return s.schema(reflect.TypeOf(v), by) }
+func (s schemas) value(v any, direction Direction) Object {
+	return s.schema(reflect.TypeOf(v), direction)
+}
 
 var (
 	marshalerType     = reflect.TypeFor[json.Marshaler]()
@@ -72,15 +90,15 @@ var (
 )
 
 // schema returns the schema of a type as encoding/json encodes it.
-func (s schemas) schema(t reflect.Type, by Side) Object {
-	if custom, ok := reflect.Zero(t).Interface().(Formed); ok {
-		return custom.Form(by)
+func (s schemas) schema(t reflect.Type, direction Direction) Object {
+	if custom, ok := reflect.Zero(t).Interface().(SchemaProvider); ok {
+		return custom.Form(direction)
 	}
 	if t.Implements(marshalerType) {
 		return Object{} // unknown encoding
 	}
 	typed := func(name string) Object {
-		if by == Requests {
+		if direction == Requests {
 			return Object{"type": []string{name, "null"}}
 		}
 		return Object{"type": name}
@@ -90,15 +108,15 @@ func (s schemas) schema(t reflect.Type, by Side) Object {
 	}
 	switch t.Kind() {
 	case reflect.Pointer:
-		return s.schema(t.Elem(), by)
+		return s.schema(t.Elem(), direction)
 	case reflect.Slice:
 		if t.Elem().Kind() == reflect.Uint8 {
 			return Object{"type": []string{"string", "null"}} // in base64
 		}
-		return Object{"type": []string{"array", "null"}, "items": s.schema(t.Elem(), by)}
+		return Object{"type": []string{"array", "null"}, "items": s.schema(t.Elem(), direction)}
 	case reflect.Map:
 		out := typed("object")
-		out["additionalProperties"] = s.schema(t.Elem(), by)
+		out["additionalProperties"] = s.schema(t.Elem(), direction)
 		return out
 	case reflect.Bool:
 		return typed("boolean")
@@ -109,30 +127,30 @@ func (s schemas) schema(t reflect.Type, by Side) Object {
 	case reflect.Int, reflect.Int64, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
 		return typed("integer")
 	case reflect.Struct:
-		return s.structure(t, by)
+		return s.structure(t, direction)
 	}
 	panic("no schema for " + t.String())
 }
 
 // structure returns the schema of a struct. Named structs are added to the schemas and referenced.
-func (s schemas) structure(t reflect.Type, by Side) Object {
+func (s schemas) structure(t reflect.Type, direction Direction) Object {
 	name := cmp.Or(schemaNames[t.String()], t.Name())
 	if name == "" {
 		return Object{"type": "object"}
 	}
-	if by == Requests && !strings.HasSuffix(name, "Body") {
+	if direction == Requests && !strings.HasSuffix(name, "Body") {
 		name += "Request"
 	}
 	if known := s.goTypes[name]; known != "" && known != t.String() {
 		name = title(path.Base(t.PkgPath())) + title(name)
 		name = cmp.Or(schemaNames[name], name)
 	}
-	if _, there := s.byName[name]; !there {
+	if _, exists := s.byName[name]; !exists {
 		members, required := Object{}, []string{}
 		out := Object{"type": "object", "properties": members}
 		s.byName[name], s.goTypes[name] = out, t.String()
-		s.fields(t, by, members, &required)
-		if by == Answers {
+		s.fields(t, direction, members, &required)
+		if direction == Responses {
 			out["required"] = required
 		}
 	}
@@ -142,15 +160,15 @@ func (s schemas) structure(t reflect.Type, by Side) Object {
 func title(word string) string { return string(unicode.ToUpper(rune(word[0]))) + word[1:] }
 
 // fields adds the members of a struct. It appends those that are never omitted to required.
-func (s schemas) fields(t reflect.Type, by Side, members Object, required *[]string) {
+func (s schemas) fields(t reflect.Type, direction Direction, members Object, required *[]string) {
 	for i := range t.NumField() {
 		f := t.Field(i)
 		name, option, _ := strings.Cut(f.Tag.Get("json"), ",")
 		switch {
 		case f.Anonymous:
-			s.fields(f.Type, by, members, required)
+			s.fields(f.Type, direction, members, required)
 		case name != "" && name != "-":
-			members[name] = s.schema(f.Type, by)
+			members[name] = s.schema(f.Type, direction)
 			if option != "omitempty" && option != "omitzero" {
 				*required = append(*required, name)
 			}

@@ -152,9 +152,9 @@ func (k *Keeper) rotateIfDue() {
 	}
 }
 
-// Look publishes the current keys immediately. Nodes call it after replaying the log, before they
-// answer queries.
-func (k *Keeper) Look() { k.publish() }
+// Refresh publishes the current keys immediately. Nodes call it after replaying the log, before
+// they answer queries.
+func (k *Keeper) Refresh() { k.publish() }
 
 // publish publishes the keys if they have changed, and returns the setting.
 func (k *Keeper) publish() []byte {

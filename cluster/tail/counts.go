@@ -15,11 +15,11 @@ import (
 // QueryCounts counts the queries for a zone during a period, with the most frequent names and rcodes. It
 // contains no client addresses.
 type QueryCounts struct {
-	Seconds float64  `json:"seconds"`
-	Queries uint64   `json:"queries"` // a lower limit if lost is not 0
-	Lost    uint64   `json:"lost"`    // queries for any zone that were not examined, since they arrived too fast
-	Names   []TopOne `json:"names"`   // with type, for example "www.example.org. A"
-	Rcodes  []TopOne `json:"rcodes"`
+	Seconds float64    `json:"seconds"`
+	Queries uint64     `json:"queries"` // a lower limit if lost is not 0
+	Lost    uint64     `json:"lost"`    // queries for any zone that were not examined, since they arrived too fast
+	Names   []TopEntry `json:"names"`   // with type, for example "www.example.org. A"
+	Rcodes  []TopEntry `json:"rcodes"`
 }
 
 // MaxCountPeriod is the maximum period of Observer.Count.
@@ -49,7 +49,7 @@ func (o *Observer) Count(ctx context.Context, apex record.Name, duration time.Du
 		}
 	}
 	identity := func(key string) string { return key }
-	out.Seconds, out.Lost, out.Names, out.Rcodes = time.Since(start).Seconds(), queries.Lost(), append([]TopOne{}, names.top(identity)...), append([]TopOne{}, rcodes.top(identity)...)
+	out.Seconds, out.Lost, out.Names, out.Rcodes = time.Since(start).Seconds(), queries.Lost(), append([]TopEntry{}, names.top(identity)...), append([]TopEntry{}, rcodes.top(identity)...)
 	return out, nil
 }
 
@@ -60,10 +60,10 @@ func (o *Observer) countZoneQueries(ctx context.Context, queries *tap.Tap, apex 
 		return 0
 	}
 	defer view.Close()
-	t := Filter{Zone: apex}
+	filter := Filter{Zone: apex}
 	var m tap.Message
 	for i := 0; queries.Next(&m) && (i%batchSize != 0 || ctx.Err() == nil); i++ {
-		q, name, ok := t.match(&m)
+		q, name, ok := filter.match(&m)
 		if !ok {
 			continue
 		}
@@ -85,8 +85,8 @@ const (
 	maxTopKeys = 10_000
 )
 
-// TopOne is an entry of a list of the most frequent names, clients or zones.
-type TopOne struct {
+// TopEntry is an entry of a list of the most frequent names, clients or zones.
+type TopEntry struct {
 	Of      string `json:"of"`      // name or address; empty: outside all zones
 	Queries uint64 `json:"queries"` // lower limit
 }
@@ -109,22 +109,22 @@ func (f frequencyCounter) add(key string) {
 }
 
 // top returns the most frequent keys, formatted by format.
-func (f frequencyCounter) top(format func(key string) string) (list []TopOne) {
-	type one struct {
+func (f frequencyCounter) top(format func(key string) string) (list []TopEntry) {
+	type keyCount struct {
 		key string
 		n   uint64
 	}
-	var first []one
-	order := func(a, b one) int { return cmp.Or(cmp.Compare(b.n, a.n), cmp.Compare(a.key, b.key)) }
+	var first []keyCount
+	order := func(a, b keyCount) int { return cmp.Or(cmp.Compare(b.n, a.n), cmp.Compare(a.key, b.key)) }
 	for key, n := range f {
-		i, _ := slices.BinarySearchFunc(first, one{key, n}, order)
+		i, _ := slices.BinarySearchFunc(first, keyCount{key, n}, order)
 		if i < maxTopEntries {
-			first = slices.Insert(first, i, one{key, n})
+			first = slices.Insert(first, i, keyCount{key, n})
 			first = first[:min(len(first), maxTopEntries)]
 		}
 	}
 	for _, entry := range first {
-		list = append(list, TopOne{format(entry.key), entry.n})
+		list = append(list, TopEntry{format(entry.key), entry.n})
 	}
 	return list
 }

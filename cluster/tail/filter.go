@@ -49,21 +49,21 @@ type Query struct {
 	Transport string     `json:"transport"`
 	Name      string     `json:"name"` // presentation format; empty: no question section
 	Class     string     `json:"class,omitempty"`
-	Type      string     `json:"type"`  // or the opcode, unless it is QUERY: UPDATE, NOTIFY
-	Rcode     string     `json:"rcode"` // or Dropped
-	Size      int        `json:"size"`  // size of the response in bytes
-	Took      float64    `json:"took_seconds,omitempty"`
+	Type      string     `json:"type"`                   // or the opcode, unless it is QUERY: UPDATE, NOTIFY
+	Rcode     string     `json:"rcode"`                  // or Dropped
+	Size      int        `json:"size"`                   // size of the response in bytes
+	Took      float64    `json:"took_seconds,omitempty"` // processing time in seconds
 }
 
 // Summary contains the total numbers so far.
 type Summary struct {
-	End      bool     `json:"end"`       // last summary
-	Queries  uint64   `json:"queries"`   // matching queries
-	NotShown uint64   `json:"not_shown"` // matching queries beyond MaxRate per second
-	Lost     uint64   `json:"lost"`      // queries that arrived too fast to be examined
-	Names    []TopOne `json:"names,omitempty"`
-	Clients  []TopOne `json:"clients,omitempty"`
-	Zones    []TopOne `json:"zones,omitempty"`
+	End      bool       `json:"end"`       // last summary
+	Queries  uint64     `json:"queries"`   // matching queries
+	NotShown uint64     `json:"not_shown"` // matching queries beyond MaxRate per second
+	Lost     uint64     `json:"lost"`      // queries that arrived too fast to be examined
+	Names    []TopEntry `json:"names,omitempty"`
+	Clients  []TopEntry `json:"clients,omitempty"`
+	Zones    []TopEntry `json:"zones,omitempty"`
 }
 
 // Parameters describes the parameters that Parse reads.
@@ -78,72 +78,72 @@ var Parameters = []route.Parameter{
 }
 
 // Parse parses the parameters of a request. Errors start with the parameter name.
-func Parse(q url.Values) (t Filter, err error) {
+func Parse(q url.Values) (f Filter, err error) {
 	if s := q.Get("zone"); s != "" {
-		if t.Zone, err = zonefile.ParseName(s); err != nil {
-			return t, fmt.Errorf("zone: %w", err)
+		if f.Zone, err = zonefile.ParseName(s); err != nil {
+			return f, fmt.Errorf("zone: %w", err)
 		}
 	}
 	if s := strings.ToUpper(q.Get("type")); s != "" {
 		if kind, ok := zonefile.ParseType(s); ok {
 			s = zonefile.TypeString(kind)
 		} else if s != opcodeNames[message.OpcodeUpdate] && s != opcodeNames[message.OpcodeNotify] {
-			return t, fmt.Errorf("type: unknown type %q; for example \"AAAA\", \"TYPE65280\" or \"UPDATE\"", operator.Truncate(q.Get("type")))
+			return f, fmt.Errorf("type: unknown type %q; for example \"AAAA\", \"TYPE65280\" or \"UPDATE\"", operator.Truncate(q.Get("type")))
 		}
-		t.Type = s
+		f.Type = s
 	}
 	if s := strings.ToUpper(q.Get("rcode")); s != "" {
 		if code, ok := message.ParseRcode(s); ok {
 			s = message.RcodeName(code)
 		} else if s != Dropped {
-			return t, fmt.Errorf("rcode: unknown rcode %q; for example \"NXDOMAIN\", or \"dropped\" for queries without a response", operator.Truncate(q.Get("rcode")))
+			return f, fmt.Errorf("rcode: unknown rcode %q; for example \"NXDOMAIN\", or \"dropped\" for queries without a response", operator.Truncate(q.Get("rcode")))
 		}
-		t.Rcode = s
+		f.Rcode = s
 	}
 	if s := q.Get("from"); s != "" {
 		if addr, err := netip.ParseAddr(s); err == nil {
-			t.From = netip.PrefixFrom(addr.Unmap(), addr.Unmap().BitLen())
-		} else if t.From, err = netip.ParsePrefix(s); err != nil {
-			return t, fmt.Errorf("from: invalid address or prefix %q; for example \"192.0.2.0/24\"", operator.Truncate(s))
+			f.From = netip.PrefixFrom(addr.Unmap(), addr.Unmap().BitLen())
+		} else if f.From, err = netip.ParsePrefix(s); err != nil {
+			return f, fmt.Errorf("from: invalid address or prefix %q; for example \"192.0.2.0/24\"", operator.Truncate(s))
 		}
-		t.From = t.From.Masked()
+		f.From = f.From.Masked()
 	}
 	if s := q.Get("sample"); s != "" {
-		if t.Sample, err = strconv.Atoi(s); err != nil || t.Sample < 1 || t.Sample > maxSample {
-			return t, fmt.Errorf("sample: invalid number %q; it must be from 1 to %d, for example 100 to show one of 100 queries", operator.Truncate(s), maxSample)
+		if f.Sample, err = strconv.Atoi(s); err != nil || f.Sample < 1 || f.Sample > maxSample {
+			return f, fmt.Errorf("sample: invalid number %q; it must be from 1 to %d, for example 100 to show one of 100 queries", operator.Truncate(s), maxSample)
 		}
 	}
-	t.For = DefaultDuration
+	f.For = DefaultDuration
 	if s := q.Get("for"); s != "" {
-		if t.For, err = time.ParseDuration(s); err != nil || t.For <= 0 || t.For > MaxDuration {
-			return t, fmt.Errorf("for: invalid duration %q; the maximum is %v; for example \"30s\"", operator.Truncate(s), MaxDuration)
+		if f.For, err = time.ParseDuration(s); err != nil || f.For <= 0 || f.For > MaxDuration {
+			return f, fmt.Errorf("for: invalid duration %q; the maximum is %v; for example \"30s\"", operator.Truncate(s), MaxDuration)
 		}
 	}
-	t.Top = q.Get("top") == "1"
-	return t, nil
+	f.Top = q.Get("top") == "1"
+	return f, nil
 }
 
 // Params is the inverse of Parse.
-func (t Filter) Params() url.Values {
+func (f Filter) Params() url.Values {
 	q := url.Values{}
 	set := func(word, value string) {
 		if value != "" {
 			q.Set(word, value)
 		}
 	}
-	if t.Zone != "" {
-		set("zone", t.Zone.String())
+	if f.Zone != "" {
+		set("zone", f.Zone.String())
 	}
-	set("type", t.Type)
-	set("rcode", t.Rcode)
-	if t.From.IsValid() {
-		set("from", t.From.String())
+	set("type", f.Type)
+	set("rcode", f.Rcode)
+	if f.From.IsValid() {
+		set("from", f.From.String())
 	}
-	if t.Sample > 0 {
-		set("sample", strconv.Itoa(t.Sample))
+	if f.Sample > 0 {
+		set("sample", strconv.Itoa(f.Sample))
 	}
-	set("for", cmp.Or(t.For, DefaultDuration).String())
-	if t.Top {
+	set("for", cmp.Or(f.For, DefaultDuration).String())
+	if f.Top {
 		set("top", "1")
 	}
 	return q
@@ -154,9 +154,9 @@ var opcodeNames = map[int]string{1: "IQUERY", 2: "STATUS", message.OpcodeNotify:
 
 // match converts a query for display and returns its name. ok is false if it does not match t.
 // Client and sample were checked before.
-func (t *Filter) match(m *tap.Message) (q Query, name record.Name, ok bool) {
+func (f *Filter) match(m *tap.Message) (q Query, name record.Name, ok bool) {
 	name, qtype, qclass, hasQuestion := m.Question()
-	if t.Zone != "" && (!hasQuestion || !name.In(t.Zone)) {
+	if f.Zone != "" && (!hasQuestion || !name.In(f.Zone)) {
 		return q, name, false
 	}
 	if q.Rcode = Dropped; len(m.Reply) > 0 {
@@ -168,7 +168,7 @@ func (t *Filter) match(m *tap.Message) (q Query, name record.Name, ok bool) {
 	} else if hasQuestion {
 		q.Type = zonefile.TypeString(qtype)
 	}
-	if t.Type != "" && q.Type != t.Type || t.Rcode != "" && q.Rcode != t.Rcode {
+	if f.Type != "" && q.Type != f.Type || f.Rcode != "" && q.Rcode != f.Rcode {
 		return q, name, false
 	}
 	if hasQuestion {

@@ -53,7 +53,7 @@ func (o *Observer) Stream(ctx context.Context, filter Filter, w io.Writer, flush
 	stream := &tailStream{filter: filter, reader: o.Reader, queries: queries, json: json.NewEncoder(w), flush: flush}
 	stream.json.SetEscapeHTML(false)
 	if filter.Top {
-		stream.tops = newTopCounters()
+		stream.counters = newTopCounters()
 	}
 	stream.run(ctx, authorized)
 	return nil
@@ -61,14 +61,14 @@ func (o *Observer) Stream(ctx context.Context, filter Filter, w io.Writer, flush
 
 // tailStream is the state of a request to observe queries.
 type tailStream struct {
-	filter  Filter
-	reader  func() operator.Reader
-	queries *tap.Tap
-	tops    *topCounters // nil: queries are sent
-	totals  Summary
-	quota   int // number of queries that may still be sent in this second
-	json    *json.Encoder
-	flush   func() error
+	filter   Filter
+	reader   func() operator.Reader
+	queries  *tap.Tap
+	counters *topCounters // nil: queries are sent
+	totals   Summary
+	quota    int // number of queries that may still be sent in this second
+	json     *json.Encoder
+	flush    func() error
 }
 
 // run sends queries until the duration has passed, ctx is done or authorized fails.
@@ -112,13 +112,13 @@ func (stream *tailStream) sendQueries() (more bool) {
 			continue
 		}
 		stream.totals.Queries++
-		if stream.tops != nil {
+		if stream.counters != nil {
 			if view == nil {
 				if view = stream.reader(); view != nil {
 					defer view.Close()
 				}
 			}
-			stream.tops.add(&m, name, view)
+			stream.counters.add(&m, name, view)
 			continue
 		}
 		if stream.quota == 0 {
@@ -139,8 +139,8 @@ func (stream *tailStream) sendQueries() (more bool) {
 // sendSummary sends the numbers so far.
 func (stream *tailStream) sendSummary(end bool) error {
 	stream.totals.End, stream.totals.Lost = end, stream.queries.Lost()
-	if stream.tops != nil {
-		stream.tops.writeTo(&stream.totals)
+	if stream.counters != nil {
+		stream.counters.writeTo(&stream.totals)
 	}
 	_ = stream.json.Encode(summaryLine{Summary: &stream.totals})
 	return stream.flush()
@@ -153,23 +153,23 @@ type summaryLine struct {
 
 // ReadStream reads the output of Observer.Stream. It passes each query to each and returns the last
 // summary. If ctx is done early, it returns no error.
-func ReadStream(ctx context.Context, r io.Reader, each func(Query) error) (sum Summary, err error) {
-	for in := json.NewDecoder(r); !sum.End; {
+func ReadStream(ctx context.Context, r io.Reader, each func(Query) error) (summary Summary, err error) {
+	for in := json.NewDecoder(r); !summary.End; {
 		var line struct {
 			Query
 			summaryLine
 		}
 		if err := in.Decode(&line); err != nil {
 			if ctx.Err() != nil {
-				return sum, nil
+				return summary, nil
 			}
-			return sum, fmt.Errorf("the node's response was interrupted: %w", err)
+			return summary, fmt.Errorf("the node's response was interrupted: %w", err)
 		}
 		if line.Summary != nil {
-			sum = *line.Summary
+			summary = *line.Summary
 		} else if err := each(line.Query); err != nil {
-			return sum, err
+			return summary, err
 		}
 	}
-	return sum, nil
+	return summary, nil
 }

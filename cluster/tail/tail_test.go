@@ -115,7 +115,7 @@ func TestParseErrors(t *testing.T) {
 }
 
 // collectTail observes the queries that send puts, until all of them are counted.
-func collectTail(t *testing.T, options Filter, total uint64, send func(set *tap.Set)) (shown []Query, sum Summary) {
+func collectTail(t *testing.T, options Filter, total uint64, send func(set *tap.Set)) (shown []Query, summary Summary) {
 	t.Helper()
 	var set tap.Set
 	view := storetest.Open(t)
@@ -132,7 +132,7 @@ func collectTail(t *testing.T, options Filter, total uint64, send func(set *tap.
 		t.Fatal(err)
 	}
 	send(&set)
-	for sum.Queries < total {
+	for summary.Queries < total {
 		var line struct {
 			Query
 			summaryLine
@@ -141,7 +141,7 @@ func collectTail(t *testing.T, options Filter, total uint64, send func(set *tap.
 			t.Fatal(err)
 		}
 		if line.Summary != nil {
-			sum = *line.Summary
+			summary = *line.Summary
 		} else {
 			shown = append(shown, line.Query)
 		}
@@ -151,20 +151,20 @@ func collectTail(t *testing.T, options Filter, total uint64, send func(set *tap.
 	if err := <-done; err != nil || set.Listened() {
 		t.Errorf("%v; the tap is still open: %t", err, set.Listened())
 	}
-	return shown, sum
+	return shown, summary
 }
 
 // Control characters in names are escaped.
 func TestTailEscapesNames(t *testing.T) {
 	const all = 100
 	unusual := tapMessage(t, `\027[2J\010.example.org.`, dns.TypeTXT, dns.RcodeSuccess, "192.0.2.1:5353")
-	shown, sum := collectTail(t, Filter{}, all, func(set *tap.Set) {
+	shown, summary := collectTail(t, Filter{}, all, func(set *tap.Set) {
 		for range all {
 			set.Put(unusual, 0)
 		}
 	})
-	if len(shown) != all || sum.Lost != 0 {
-		t.Errorf("%d are shown, %+v", len(shown), sum)
+	if len(shown) != all || summary.Lost != 0 {
+		t.Errorf("%d are shown, %+v", len(shown), summary)
 	}
 	for _, q := range shown {
 		if q.Name != `\027[2J\010.example.org.` || q.Client.String() != "192.0.2.1" || q.Port != 5353 || q.Transport != "udp" || q.Size != unusual.Size || time.Since(q.Time).Abs() > time.Hour {
@@ -198,14 +198,14 @@ func TestTailRateLimit(t *testing.T) {
 }
 
 func TestTailTop(t *testing.T) {
-	shown, sum := collectTail(t, Filter{Top: true}, 100, func(set *tap.Set) {
+	shown, summary := collectTail(t, Filter{Top: true}, 100, func(set *tap.Set) {
 		for i := range 100 {
 			set.Put(tapMessage(t, []string{"www.example.org.", "WwW.eXample.org.", fmt.Sprintf("x%d.example.net.", i)}[i%3], dns.TypeA, 0, fmt.Sprintf("192.0.2.%d:53", i%4/2)), 0)
 		}
 	})
-	if len(shown) != 0 || len(sum.Names) != maxTopEntries || sum.Names[0] != (TopOne{"www.example.org.", 67}) ||
-		fmt.Sprint(sum.Clients) != "[{192.0.2.0 50} {192.0.2.1 50}]" || fmt.Sprint(sum.Zones) != "[{example.org. 67} { 33}]" {
-		t.Errorf("%d are shown, %+v", len(shown), sum)
+	if len(shown) != 0 || len(summary.Names) != maxTopEntries || summary.Names[0] != (TopEntry{"www.example.org.", 67}) ||
+		fmt.Sprint(summary.Clients) != "[{192.0.2.0 50} {192.0.2.1 50}]" || fmt.Sprint(summary.Zones) != "[{example.org. 67} { 33}]" {
+		t.Errorf("%d are shown, %+v", len(shown), summary)
 	}
 }
 

@@ -238,7 +238,7 @@ func (t *Importer) addPrimaries(ctx context.Context) error {
 		})
 		for _, task := range created {
 			if err == nil {
-				err = t.addNotes(ctx, task.zone.Apex, task.zone.Notes[countFitting(task.zone.Notes):])
+				err = t.addAnnotations(ctx, task.zone.Apex, task.zone.Notes[countFitting(task.zone.Notes):])
 			}
 			if err == nil {
 				err = t.sign(ctx, task)
@@ -271,9 +271,9 @@ func (t *Importer) addPrimaries(ctx context.Context) error {
 	return flush()
 }
 
-// notesSize is the maximum size in bytes of comments and disabled records in one change. It leaves
-// room for other operations within record.MaxChange.
-const notesSize = record.MaxChange / 2
+// maxAnnotationsSize is the maximum size in bytes of comments and disabled records in one change.
+// It leaves room for other operations within record.MaxChange.
+const maxAnnotationsSize = record.MaxChange / 2
 
 // countFitting returns the number of leading ops that fit into one change.
 func countFitting(ops []record.Op) int {
@@ -283,15 +283,16 @@ func countFitting(ops []record.Op) int {
 		for _, d := range ops[i].Data {
 			size += 2 + len(d)
 		}
-		if size > notesSize {
+		if size > maxAnnotationsSize {
 			return i
 		}
 	}
 	return len(ops)
 }
 
-// addNotes adds the comments and disabled records that did not fit into the zone's first change.
-func (t *Importer) addNotes(ctx context.Context, apex record.Name, ops []record.Op) error {
+// addAnnotations adds the comments and disabled records that did not fit into the zone's first
+// change.
+func (t *Importer) addAnnotations(ctx context.Context, apex record.Name, ops []record.Op) error {
 	for len(ops) > 0 {
 		n := countFitting(ops)
 		refused, err := t.propose(ctx, ops[:n]...)

@@ -162,7 +162,7 @@ func (t *Importer) findRefused(ctx context.Context, r *dryRun, z *plan.Zone, rec
 	for _, part := range order {
 		for len(part) > 0 {
 			n := 0
-			for size := 0; n < len(part) && n < record.MaxEach && size < notesSize; n++ {
+			for size := 0; n < len(part) && n < record.MaxEach && size < maxAnnotationsSize; n++ {
 				size += 2*record.MaxName + len(records[part[n]].Data)
 			}
 			if err := add(part[:n]); err != nil {

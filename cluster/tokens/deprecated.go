@@ -1,5 +1,12 @@
 package tokens
 
+import (
+	"context"
+	"time"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
 // ErrCode is the former name of ErrCodeRequired.
 //
 // Deprecated: use ErrCodeRequired.
@@ -64,3 +71,36 @@ const Unready = FactorRequired
 //
 // Deprecated: use Store.
 type Keeper = Store
+
+// Deprecated: Use Verify.
+func (s *Signer) Open(purpose Purpose, text string, now time.Time) (out Session, err error) {
+	return s.Verify(purpose, text, now)
+}
+
+// Deprecated: Use Purpose.
+type Use = Purpose
+
+// Deprecated: Use CheckPassword.
+func (s *UserStore) Check(ctx context.Context, name, password string) (User, error) {
+	return s.CheckPassword(ctx, name, password)
+}
+
+// Deprecated: Use SetPasswordWithCode.
+func (s *UserStore) SetPasswordWith(ctx context.Context, secret Secret, password, code string) (out User, err error) {
+	return s.SetPasswordWithCode(ctx, secret, password, code)
+}
+
+// Deprecated: Use ChangePasswordWithCode.
+func (s *UserStore) ChangePasswordWith(ctx context.Context, name, old, password, code string) (out User, err error) {
+	return s.ChangePasswordWithCode(ctx, name, old, password, code)
+}
+
+// Deprecated: Use DisableFactor.
+func (s *UserStore) DropFactor(ctx context.Context, name, password, code string) (user User, err error) {
+	return s.DisableFactor(ctx, name, password, code)
+}
+
+// Deprecated: Use RemoveLostFactor.
+func (s *UserStore) ForgetFactor(ctx context.Context, name string) (record.Result, error) {
+	return s.RemoveLostFactor(ctx, name)
+}

@@ -42,14 +42,14 @@ var (
 	errInvalidInvitation  = errors.New("invalid or expired invitation link; run `eider user reset NAME` for a new one")
 )
 
-// password is the stored hash of a password.
-type password struct {
+// passwordHash is the stored hash of a password.
+type passwordHash struct {
 	Salt   []byte `json:"salt"`
 	Rounds int    `json:"rounds"`
 	Hash   []byte `json:"hash"`
 }
 
-func (p *password) hash(text string) ([]byte, error) {
+func (p *passwordHash) hash(text string) ([]byte, error) {
 	return pbkdf2.Key(sha256.New, text, p.Salt, p.Rounds, sha256.Size)
 }
 
@@ -68,7 +68,7 @@ type failureCount struct {
 	n     int
 }
 
-func newTries() attemptLimiter {
+func newAttemptLimiter() attemptLimiter {
 	return attemptLimiter{hashSlots: make(chan struct{}, maxHashing), rounds: pbkdf2Rounds, failures: map[string]*failureCount{}, hashTime: 200 * time.Millisecond}
 }
 
@@ -83,11 +83,11 @@ func (t *attemptLimiter) withHashSlot(ctx context.Context, f func() ([]byte, err
 	}
 }
 
-func (t *attemptLimiter) hashPassword(ctx context.Context, text string) (*password, error) {
+func (t *attemptLimiter) hashPassword(ctx context.Context, text string) (*passwordHash, error) {
 	if n := utf8.RuneCountInString(text); n < minPassword || len(text) > maxPassword {
 		return nil, fmt.Errorf("%w: it has %d characters; use at least %d characters and at most %d bytes", ErrInvalidPassword, n, minPassword, maxPassword)
 	}
-	p := &password{Salt: make([]byte, saltSize), Rounds: t.rounds}
+	p := &passwordHash{Salt: make([]byte, saltSize), Rounds: t.rounds}
 	_, _ = rand.Read(p.Salt) // never fails
 	var err error
 	p.Hash, err = t.withHashSlot(ctx, func() ([]byte, error) { return p.hash(text) })
@@ -96,7 +96,7 @@ func (t *attemptLimiter) hashPassword(ctx context.Context, text string) (*passwo
 
 // verify compares a password with its hash. If p is nil, it waits as long as a computation would
 // take, without using the CPU, so that the response time does not reveal which users exist.
-func (t *attemptLimiter) verify(ctx context.Context, name string, p *password, text string, now time.Time) error {
+func (t *attemptLimiter) verify(ctx context.Context, name string, p *passwordHash, text string, now time.Time) error {
 	if len(text) > maxPassword || len(name) > MaxName {
 		return errWrongCredentials
 	}
@@ -141,8 +141,8 @@ func (t *attemptLimiter) countAttempt(name string, now time.Time) (*failureCount
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.failures) >= maxCountedNames {
-		for other, w := range t.failures {
-			if now.Sub(w.since) >= failureWindow {
+		for other, count := range t.failures {
+			if now.Sub(count.since) >= failureWindow {
 				delete(t.failures, other)
 			}
 		}
@@ -150,14 +150,14 @@ func (t *attemptLimiter) countAttempt(name string, now time.Time) (*failureCount
 			name = ""
 		}
 	}
-	w := t.failures[name]
-	if w == nil || now.Sub(w.since) >= failureWindow {
-		w = &failureCount{since: now}
-		t.failures[name] = w
+	count := t.failures[name]
+	if count == nil || now.Sub(count.since) >= failureWindow {
+		count = &failureCount{since: now}
+		t.failures[name] = count
 	}
-	if w.n >= maxFailures {
+	if count.n >= maxFailures {
 		return nil, ErrTooManyAttempts
 	}
-	w.n++
-	return w, nil
+	count.n++
+	return count, nil
 }

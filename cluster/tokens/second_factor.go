@@ -60,11 +60,11 @@ type Sealer interface {
 
 // secondFactor is the stored data of a second factor.
 type secondFactor struct {
-	Sealed      []byte    `json:"sealed"`          // the encrypted secret
-	Used        int64     `json:"used"`            // step of the last accepted code; codes up to this step are rejected
-	Paper       [][]byte  `json:"paper,omitempty"` // hashes of the unused recovery codes
-	Failures    int       `json:"wrong,omitempty"` // number of consecutive wrong codes
-	LastFailure time.Time `json:"since,omitzero"`  // time of the last wrong code
+	Sealed         []byte    `json:"sealed"`          // the encrypted secret
+	LastStep       int64     `json:"used"`            // step of the last accepted code; codes up to this step are rejected
+	RecoveryHashes [][]byte  `json:"paper,omitempty"` // hashes of the unused recovery codes
+	Failures       int       `json:"wrong,omitempty"` // number of consecutive wrong codes
+	LastFailure    time.Time `json:"since,omitzero"`  // time of the last wrong code
 }
 
 // sealContext binds an encrypted secret to its user, so that it is invalid for others.
@@ -78,14 +78,14 @@ type Enrolment struct {
 
 var secretEncoding = base32.StdEncoding.WithPadding(base32.NoPadding)
 
-// NewFactor generates a secret for a user. SetFactor stores it. where is the name of the cluster in
-// the authenticator app.
-func NewFactor(name, where string) Enrolment {
+// NewFactor generates a secret for a user. SetFactor stores it. issuer is the name of the cluster
+// in the authenticator app.
+func NewFactor(name, issuer string) Enrolment {
 	secret := make([]byte, factorSecretSize)
 	_, _ = rand.Read(secret) // never fails
 	e := Enrolment{Secret: secretEncoding.EncodeToString(secret)}
-	q := url.Values{"secret": {e.Secret}, "issuer": {where}}
-	e.URL = "otpauth://totp/" + url.PathEscape(where+":"+name) + "?" + strings.ReplaceAll(q.Encode(), "+", "%20")
+	q := url.Values{"secret": {e.Secret}, "issuer": {issuer}}
+	e.URL = "otpauth://totp/" + url.PathEscape(issuer+":"+name) + "?" + strings.ReplaceAll(q.Encode(), "+", "%20")
 	return e
 }
 
@@ -142,9 +142,9 @@ func (f secondFactor) verify(secret func() (string, error), code string, now tim
 	code = strings.ToLower(strings.NewReplacer("-", "", " ", "").Replace(code))
 	if len(code) != codeDigits {
 		hash := hashRecoveryCode(code)
-		remaining := slices.DeleteFunc(slices.Clone(f.Paper), func(stored []byte) bool { return subtle.ConstantTimeCompare(stored, hash) == 1 })
-		if len(remaining) < len(f.Paper) {
-			f.Paper, f.Failures, f.LastFailure = remaining, 0, time.Time{}
+		remaining := slices.DeleteFunc(slices.Clone(f.RecoveryHashes), func(stored []byte) bool { return subtle.ConstantTimeCompare(stored, hash) == 1 })
+		if len(remaining) < len(f.RecoveryHashes) {
+			f.RecoveryHashes, f.Failures, f.LastFailure = remaining, 0, time.Time{}
 			return &f, nil
 		}
 	} else {
@@ -153,11 +153,11 @@ func (f secondFactor) verify(secret func() (string, error), code string, now tim
 			return nil, fmt.Errorf("cannot decrypt the second factor: %w; use a recovery code instead", err)
 		}
 		step, ok := findStep(encoded, code, now)
-		if ok && step <= f.Used {
+		if ok && step <= f.LastStep {
 			return nil, ErrUsedCode
 		}
 		if ok {
-			f.Used, f.Failures, f.LastFailure = step, 0, time.Time{}
+			f.LastStep, f.Failures, f.LastFailure = step, 0, time.Time{}
 			return &f, nil
 		}
 	}
@@ -165,29 +165,29 @@ func (f secondFactor) verify(secret func() (string, error), code string, now tim
 	return &f, ErrWrongCode
 }
 
-func (p *UserStore) openSecret(u *storedUser) (string, error) {
-	if p.store.Secret == nil {
+func (s *UserStore) openSecret(u *storedUser) (string, error) {
+	if s.store.Secret == nil {
 		return "", errNoSealer
 	}
-	secret, err := p.store.Secret.Open(sealContext(u.Name), u.Factor.Sealed)
+	secret, err := s.store.Secret.Open(sealContext(u.Name), u.Factor.Sealed)
 	return secretEncoding.EncodeToString(secret), err
 }
 
 // verifyCode verifies a code of the user that matches. It returns after the outcome is committed,
 // so that each code works only once and each wrong code is counted, on any node.
-func (p *UserStore) verifyCode(ctx context.Context, matches func(*storedUser) bool, code string) error {
+func (s *UserStore) verifyCode(ctx context.Context, matches func(*storedUser) bool, code string) error {
 	if code == "" {
 		return ErrCodeRequired
 	}
 	var result error
-	_, err := p.store.edit(ctx, userList, func(view Reader, list *listState) (record.Op, error) {
+	_, err := s.store.edit(ctx, userList, func(view Reader, list *listState) (record.Op, error) {
 		for i := range list.slots {
 			u, ok := readUser(view, i)
 			if !ok || !matches(&u) || u.Factor == nil {
 				continue
 			}
 			var updated *secondFactor
-			if updated, result = u.Factor.verify(func() (string, error) { return p.openSecret(&u) }, code, p.store.now()); updated == nil {
+			if updated, result = u.Factor.verify(func() (string, error) { return s.openSecret(&u) }, code, s.store.now()); updated == nil {
 				return record.Op{}, result
 			}
 			u.Factor = updated
@@ -202,23 +202,23 @@ func (p *UserStore) verifyCode(ctx context.Context, matches func(*storedUser) bo
 }
 
 // verifyFactor verifies a code if the user that matches has a second factor.
-func (p *UserStore) verifyFactor(ctx context.Context, matches func(*storedUser) bool, code string) error {
-	if u, ok := p.find(matches); !ok || u.Factor == nil {
+func (s *UserStore) verifyFactor(ctx context.Context, matches func(*storedUser) bool, code string) error {
+	if u, ok := s.find(matches); !ok || u.Factor == nil {
 		return nil
 	}
-	return p.verifyCode(ctx, matches, code)
+	return s.verifyCode(ctx, matches, code)
 }
 
 // SignIn returns the user with this name if the password is correct, and also the code if they have
 // a second factor. Errors wrap ErrTooManyAttempts, ErrTooManyCodes, ErrCodeRequired, ErrWrongCode
 // or ErrUsedCode, or report that the cluster is unavailable. Otherwise they do not reveal whether
 // the name or the password was wrong.
-func (p *UserStore) SignIn(ctx context.Context, name, password, code string) (User, error) {
-	user, err := p.Check(ctx, name, password)
+func (s *UserStore) SignIn(ctx context.Context, name, password, code string) (User, error) {
+	user, err := s.CheckPassword(ctx, name, password)
 	if err != nil || !user.Factor {
 		return user, err
 	}
-	return user, p.verifyCode(ctx, unchangedSince(user), code)
+	return user, s.verifyCode(ctx, unchangedSince(user), code)
 }
 
 // unchangedSince returns a condition for the user, with the same password and second factor.
@@ -228,41 +228,41 @@ func unchangedSince(user User) func(*storedUser) bool {
 
 // SetFactor stores the second factor of a user, who proves with a code that the authenticator app
 // has the secret. Only this call returns the recovery codes.
-func (p *UserStore) SetFactor(ctx context.Context, name, password, secret, code string) (user User, codes []string, err error) {
-	if user, err = p.Check(ctx, name, password); err != nil {
+func (s *UserStore) SetFactor(ctx context.Context, name, password, secret, code string) (user User, codes []string, err error) {
+	if user, err = s.CheckPassword(ctx, name, password); err != nil {
 		return user, nil, err
 	}
 	raw, err := secretEncoding.DecodeString(secret)
 	if err != nil || len(raw) != factorSecretSize {
 		return user, nil, errors.New("invalid secret of a second factor")
 	}
-	step, ok := findStep(secret, strings.ReplaceAll(code, " ", ""), p.store.now())
+	step, ok := findStep(secret, strings.ReplaceAll(code, " ", ""), s.store.now())
 	if !ok {
 		return user, nil, fmt.Errorf("%w; the clocks of the device and of this node may differ", ErrWrongCode)
 	}
-	if p.store.Secret == nil {
+	if s.store.Secret == nil {
 		return user, nil, errNoSealer
 	}
-	sealed, err := p.store.Secret.Seal(sealContext(name), raw)
+	sealed, err := s.store.Secret.Seal(sealContext(name), raw)
 	if err != nil {
 		return user, nil, err
 	}
 	codes, hashes := newRecoveryCodes()
-	return p.changeFactor(ctx, user, codes, func(u *storedUser) error {
+	return s.changeFactor(ctx, user, codes, func(u *storedUser) error {
 		if u.Factor != nil {
 			return errHasFactor
 		}
-		u.Factor = &secondFactor{Sealed: sealed, Used: step, Paper: hashes}
+		u.Factor = &secondFactor{Sealed: sealed, LastStep: step, RecoveryHashes: hashes}
 		return nil
 	})
 }
 
-// DropFactor removes the second factor of a user, who must know the password and a code.
-func (p *UserStore) DropFactor(ctx context.Context, name, password, code string) (user User, err error) {
-	if user, err = p.SignIn(ctx, name, password, code); err != nil {
+// DisableFactor removes the second factor of a user, who must know the password and a code.
+func (s *UserStore) DisableFactor(ctx context.Context, name, password, code string) (user User, err error) {
+	if user, err = s.SignIn(ctx, name, password, code); err != nil {
 		return user, err
 	}
-	user, _, err = p.changeFactor(ctx, user, nil, func(u *storedUser) error {
+	user, _, err = s.changeFactor(ctx, user, nil, func(u *storedUser) error {
 		if u.Factor == nil {
 			return errNoFactor
 		}
@@ -273,9 +273,9 @@ func (p *UserStore) DropFactor(ctx context.Context, name, password, code string)
 }
 
 // changeFactor changes the second factor of a user, which ends their other sessions.
-func (p *UserStore) changeFactor(ctx context.Context, user User, codes []string, edit func(*storedUser) error) (User, []string, error) {
+func (s *UserStore) changeFactor(ctx context.Context, user User, codes []string, edit func(*storedUser) error) (User, []string, error) {
 	out := user
-	_, err := p.store.edit(ctx, userList, func(view Reader, list *listState) (record.Op, error) {
+	_, err := s.store.edit(ctx, userList, func(view Reader, list *listState) (record.Op, error) {
 		for i := range list.slots {
 			u, ok := readUser(view, i)
 			if !ok || !unchangedSince(user)(&u) {
@@ -295,10 +295,10 @@ func (p *UserStore) changeFactor(ctx context.Context, user User, codes []string,
 	return out, codes, nil
 }
 
-// ForgetFactor removes the second factor of a user who has lost it.
-func (p *UserStore) ForgetFactor(ctx context.Context, name string) (record.Result, error) {
+// RemoveLostFactor removes the second factor of a user who has lost it.
+func (s *UserStore) RemoveLostFactor(ctx context.Context, name string) (record.Result, error) {
 	missing := false
-	res, err := p.update(ctx, &NoUserError{name}, func(u *storedUser) bool { return u.Name == name }, func(u *storedUser) *storedUser {
+	res, err := s.update(ctx, &NoUserError{name}, func(u *storedUser) bool { return u.Name == name }, func(u *storedUser) *storedUser {
 		missing = u.Factor == nil
 		u.Factor = nil
 		return u
@@ -310,13 +310,13 @@ func (p *UserStore) ForgetFactor(ctx context.Context, name string) (record.Resul
 }
 
 // computeMark returns a value that changes with the password and second factor of a user.
-func computeMark(p *storedUser) (m Mark) {
-	if p.Secret == nil {
+func computeMark(u *storedUser) (m Mark) {
+	if u.PasswordHash == nil {
 		return m
 	}
-	copy(m[:], p.Secret.Salt)
-	if p.Factor != nil {
-		sum := sha256.Sum256(bytes.Join([][]byte{p.Secret.Salt, p.Factor.Sealed}, nil))
+	copy(m[:], u.PasswordHash.Salt)
+	if u.Factor != nil {
+		sum := sha256.Sum256(bytes.Join([][]byte{u.PasswordHash.Salt, u.Factor.Sealed}, nil))
 		copy(m[:], sum[:])
 	}
 	return m

@@ -110,7 +110,7 @@ func TestSecondFactor(t *testing.T) {
 	if user, _ := p.Named("alice"); user.Paper != recoveryCodeCount-2 {
 		t.Errorf("%d recovery codes are left", user.Paper)
 	}
-	if _, err := p.ChangePasswordWith(t.Context(), "alice", longEnough, longEnough+" 2", ""); !errors.Is(err, ErrCodeRequired) {
+	if _, err := p.ChangePasswordWithCode(t.Context(), "alice", longEnough, longEnough+" 2", ""); !errors.Is(err, ErrCodeRequired) {
 		t.Errorf("the password was changed without a code: %v", err)
 	}
 	_, invite, _, err := p.Reset(t.Context(), "alice")
@@ -120,11 +120,11 @@ func TestSecondFactor(t *testing.T) {
 	if _, err := p.SetPassword(t.Context(), invite, longEnough); !errors.Is(err, ErrCodeRequired) {
 		t.Errorf("an invitation bypassed the second factor: %v", err)
 	}
-	if _, err := p.SetPasswordWith(t.Context(), invite, longEnough, code()); err != nil {
+	if _, err := p.SetPasswordWithCode(t.Context(), invite, longEnough, code()); err != nil {
 		t.Error(err)
 	}
 	*now = now.Add(codeStep * time.Second)
-	if user, err := p.DropFactor(t.Context(), "alice", longEnough, code()); err != nil || user.Factor {
+	if user, err := p.DisableFactor(t.Context(), "alice", longEnough, code()); err != nil || user.Factor {
 		t.Errorf("after removing the factor: %+v, %v", user, err)
 	}
 	try("afterwards", "", nil)
@@ -160,10 +160,10 @@ func TestWrongCodesCauseLockout(t *testing.T) {
 	if _, err := p.SignIn(t.Context(), "alice", longEnough, "12345x"); !errors.Is(err, ErrWrongCode) {
 		t.Errorf("a correct code did not reset the failures: %v", err)
 	}
-	if _, err := p.ForgetFactor(t.Context(), "alice"); err != nil {
+	if _, err := p.RemoveLostFactor(t.Context(), "alice"); err != nil {
 		t.Error(err)
 	}
-	if _, err := p.ForgetFactor(t.Context(), "alice"); !errors.Is(err, errNoFactor) {
+	if _, err := p.RemoveLostFactor(t.Context(), "alice"); !errors.Is(err, errNoFactor) {
 		t.Errorf("removed twice: %v", err)
 	}
 }

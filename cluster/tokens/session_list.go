@@ -30,15 +30,15 @@ type ListedSession struct {
 type SessionList struct {
 	store *Store
 
-	mu    sync.Mutex
-	read  []byte               // value of record.SettingSessions when ended was read
-	ended map[string]bool      // by ID
-	here  map[string]time.Time // expiry of the sessions ended on this node, by ID; the change may not be committed yet
+	mu           sync.Mutex
+	lastCounter  []byte               // value of record.SettingSessions when ended was read
+	ended        map[string]bool      // by ID
+	endedLocally map[string]time.Time // expiry of the sessions ended on this node, by ID; the change may not be committed yet
 }
 
 // NewSessionList returns the session list that is stored through k.
-func NewSessionList(k *Store) *SessionList {
-	return &SessionList{store: k, here: map[string]time.Time{}}
+func NewSessionList(store *Store) *SessionList {
+	return &SessionList{store: store, endedLocally: map[string]time.Time{}}
 }
 
 // errUpToDate cancels an edit that changes nothing.
@@ -105,11 +105,11 @@ func (l *SessionList) End(ctx context.Context, id string, until time.Time) error
 	})
 }
 
-// EndHere ends a session on this node only. It is used while no quorum is available.
-func (l *SessionList) EndHere(id string, until time.Time) {
+// EndLocally ends a session on this node only. It is used while no quorum is available.
+func (l *SessionList) EndLocally(id string, until time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.here[id] = until
+	l.endedLocally[id] = until
 }
 
 // HasEnded reports whether a session was ended.
@@ -123,23 +123,23 @@ func (l *SessionList) HasEnded(id string) bool {
 	if view != nil {
 		l.refresh(view)
 	}
-	_, endedHere := l.here[id]
-	return endedHere || l.ended[id]
+	_, endedLocally := l.endedLocally[id]
+	return endedLocally || l.ended[id]
 }
 
 // refresh reloads the list if it has changed.
 func (l *SessionList) refresh(view Reader) {
 	current := sessionList.read(view)
-	if l.ended != nil && bytes.Equal(current.encoded, l.read) {
+	if l.ended != nil && bytes.Equal(current.encoded, l.lastCounter) {
 		return
 	}
-	l.read, l.ended = current.encoded, map[string]bool{}
+	l.lastCounter, l.ended = current.encoded, map[string]bool{}
 	for i := range current.slots {
 		if s, ok := readSession(view, i); ok && s.Ended {
 			l.ended[s.ID] = true
 		}
 	}
-	maps.DeleteFunc(l.here, func(id string, until time.Time) bool { return l.ended[id] || !l.store.now().Before(until) })
+	maps.DeleteFunc(l.endedLocally, func(id string, until time.Time) bool { return l.ended[id] || !l.store.now().Before(until) })
 }
 
 // Has reports whether a session is listed, ended or not.
@@ -148,8 +148,8 @@ func (l *SessionList) Has(id string) bool {
 	return err == nil && slices.ContainsFunc(all, func(s ListedSession) bool { return s.ID == id })
 }
 
-// Open returns the sessions that were neither ended nor expired, newest first.
-func (l *SessionList) Open() ([]ListedSession, error) {
+// Active returns the sessions that were neither ended nor expired, newest first.
+func (l *SessionList) Active() ([]ListedSession, error) {
 	all, err := l.readAll()
 	all = slices.DeleteFunc(all, func(s ListedSession) bool {
 		return s.Ended || s.Session == nil || !l.store.now().Before(s.Until) || l.HasEnded(s.ID)

@@ -21,7 +21,7 @@ func TestSessionList(t *testing.T) {
 	}
 	open := func(rule string, want int) {
 		t.Helper()
-		if list, err := l.Open(); err != nil || len(list) != want {
+		if list, err := l.Active(); err != nil || len(list) != want {
 			t.Errorf("%s: %+v, %v", rule, list, err)
 		}
 	}
@@ -40,7 +40,7 @@ func TestSessionList(t *testing.T) {
 		}
 	}
 
-	l.EndHere("b", until)
+	l.EndLocally("b", until)
 	open("a session that was ended on this node is not open", 0)
 	if other := NewSessionList(k); other.HasEnded("b") || !l.HasEnded("b") {
 		t.Error("EndHere must end a session on one node only")

@@ -34,13 +34,13 @@ type Session struct {
 	Nonce  []byte   `json:"i,omitempty"` // distinguishes sessions of a user that started in the same second
 }
 
-// Use is the purpose of a signature. A signature for one purpose is invalid for others.
-type Use string
+// Purpose is the purpose of a signature. A signature for one purpose is invalid for others.
+type Purpose string
 
 // The purposes.
 const (
-	ForLink    Use = "link"    // link that starts a session
-	ForSession Use = "session" // session cookie
+	ForLink    Purpose = "link"    // link that starts a session
+	ForSession Purpose = "session" // session cookie
 )
 
 // Signer signs sessions, so that nodes need not store them. It is safe for concurrent use.
@@ -65,9 +65,9 @@ func (s *Signer) keys() [][]byte {
 	return [][]byte{s.processKey[:]}
 }
 
-func mac(key []byte, use Use, payload string) []byte {
+func mac(key []byte, purpose Purpose, payload string) []byte {
 	h := hmac.New(sha256.New, key)
-	h.Write([]byte(string(use) + "\x00" + payload))
+	h.Write([]byte(string(purpose) + "\x00" + payload))
 	return h.Sum(nil)
 }
 
@@ -77,21 +77,21 @@ var (
 	errSessionExpired = errors.New("the session has expired")
 )
 
-// maxSession is the maximum length of a signed session in bytes. Browsers accept cookies of up to
-// 4096 bytes.
-const maxSession = 3584
+// maxSessionSize is the maximum length of a signed session in bytes. Browsers accept cookies of up
+// to 4096 bytes.
+const maxSessionSize = 3584
 
 var errLongSession = errors.New("the group names are too long for a session cookie; assign roles to fewer groups")
 
 // Sign returns a signed session that consists of letters, digits, '-', '_' and a '.'.
-func (s *Signer) Sign(use Use, session Session) (string, error) {
+func (s *Signer) Sign(purpose Purpose, session Session) (string, error) {
 	b, err := json.Marshal(session)
 	if err != nil {
 		return "", err
 	}
 	payload := sessionEncoding.EncodeToString(b)
-	text := payload + "." + sessionEncoding.EncodeToString(mac(s.keys()[0], use, payload))
-	if len(text) > maxSession {
+	text := payload + "." + sessionEncoding.EncodeToString(mac(s.keys()[0], purpose, payload))
+	if len(text) > maxSessionSize {
 		return "", errLongSession
 	}
 	return text, nil
@@ -104,10 +104,10 @@ func SessionID(text string) string {
 	return hex.EncodeToString(hash[:8])
 }
 
-// Open verifies the result of Sign for the same purpose. It fails if the session has expired.
-func (s *Signer) Open(use Use, text string, now time.Time) (out Session, err error) {
+// Verify verifies the result of Sign for the same purpose. It fails if the session has expired.
+func (s *Signer) Verify(purpose Purpose, text string, now time.Time) (out Session, err error) {
 	payload, tag, ok := strings.Cut(text, ".")
-	if !ok || len(text) > maxSession {
+	if !ok || len(text) > maxSessionSize {
 		return out, errInvalidSession
 	}
 	tagBytes, err := sessionEncoding.DecodeString(tag)
@@ -116,7 +116,7 @@ func (s *Signer) Open(use Use, text string, now time.Time) (out Session, err err
 	}
 	valid := false
 	for _, key := range s.keys() {
-		valid = valid || hmac.Equal(tagBytes, mac(key, use, payload))
+		valid = valid || hmac.Equal(tagBytes, mac(key, purpose, payload))
 	}
 	if !valid {
 		return out, errInvalidSession

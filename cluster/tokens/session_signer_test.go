@@ -29,7 +29,7 @@ func TestSignedSessions(t *testing.T) {
 	for _, tt := range []struct {
 		rule string
 		s    *Signer
-		use  Use
+		use  Purpose
 		text string
 		at   time.Duration
 		ok   bool
@@ -47,7 +47,7 @@ func TestSignedSessions(t *testing.T) {
 		{"signed without a secret, on the same node", alone, ForSession, lone, 0, true},
 		{"signed without a secret, on another node", NewSigner(none), ForSession, lone, 0, false},
 	} {
-		got, err := tt.s.Open(tt.use, tt.text, now.Add(tt.at))
+		got, err := tt.s.Verify(tt.use, tt.text, now.Add(tt.at))
 		if (err == nil) != tt.ok || tt.ok && (got.Name != want.Name || got.Kind != want.Kind || !bytes.Equal(got.Mark, want.Mark)) {
 			t.Errorf("%s: %+v, %v", tt.rule, got, err)
 		}
@@ -65,7 +65,7 @@ func FuzzOpen(f *testing.F) {
 	f.Add(good)
 	f.Add(".")
 	f.Fuzz(func(t *testing.T, text string) {
-		if got, err := s.Open(ForSession, text, now); err == nil && text != good {
+		if got, err := s.Verify(ForSession, text, now); err == nil && text != good {
 			t.Fatalf("%q was accepted as %+v", text, got)
 		}
 	})

@@ -70,25 +70,25 @@ func (s *listState) add(view Reader, value []byte) (record.Op, error) {
 
 // edit proposes the op that build returns for the current state. If the list changes in the
 // meantime, it calls build again.
-func (k *Store) edit(ctx context.Context, l settingList, build func(view Reader, s *listState) (record.Op, error)) (record.Result, error) {
-	return record.Edit(ctx, l.name, k.Propose, k.CatchUp, func() (record.Change, error) { return k.buildChange(l, build) })
+func (s *Store) edit(ctx context.Context, l settingList, build func(view Reader, list *listState) (record.Op, error)) (record.Result, error) {
+	return record.Edit(ctx, l.name, s.Propose, s.CatchUp, func() (record.Change, error) { return s.buildChange(l, build) })
 }
 
-func (k *Store) buildChange(l settingList, build func(view Reader, s *listState) (record.Op, error)) (record.Change, error) {
-	view := k.View()
+func (s *Store) buildChange(l settingList, build func(view Reader, list *listState) (record.Op, error)) (record.Change, error) {
+	view := s.View()
 	if view == nil {
 		return record.Change{}, errNoView
 	}
 	defer view.Close()
-	s := l.read(view)
-	op, err := build(view, &s)
+	list := l.read(view)
+	op, err := build(view, &list)
 	if err != nil {
 		return record.Change{}, err
 	}
-	value := binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint64(nil, s.version+1), s.slots)
+	value := binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint64(nil, list.version+1), list.slots)
 	pre := record.Precondition{Kind: record.PreSettingIs, Type: l.counter}
-	if s.encoded != nil {
-		pre.Data = [][]byte{s.encoded}
+	if list.encoded != nil {
+		pre.Data = [][]byte{list.encoded}
 	}
 	return record.Change{
 		Pre: []record.Precondition{pre},

@@ -41,74 +41,75 @@ const (
 )
 
 // ParseRole parses a role that can be assigned to a token.
-func ParseRole(list string) (Role, error) {
-	if r := Role(list); r == Admin || r == Read || r == Metrics || r == Rules {
+func ParseRole(text string) (Role, error) {
+	if r := Role(text); r == Admin || r == Read || r == Metrics || r == Rules {
 		return r, nil
 	}
-	return "", fmt.Errorf("invalid role %q; valid roles: admin, read, metrics, rules", list)
+	return "", fmt.Errorf("invalid role %q; valid roles: admin, read, metrics, rules", text)
 }
 
 const (
-	// prefix lets secret scanners recognize tokens in files.
-	prefix = "eider_"
+	// tokenPrefix lets secret scanners recognize tokens in files.
+	tokenPrefix = "eider_"
 	// secretSize is the length of a token in bytes. 256 random bits cannot be guessed, so a single
 	// round of SHA-256 is sufficient. Slow hashes are only necessary for passwords.
 	secretSize = 32
 	// MaxName is the maximum length of a name in bytes.
 	MaxName = 63
 	// textSize is the length of a token in text form.
-	textSize = len(prefix) + (secretSize*8+5)/6
+	textSize = len(tokenPrefix) + (secretSize*8+5)/6
 )
 
 // Secret is the secret value of a token.
 type Secret [secretSize]byte
 
 // New generates a token.
-func New() (list Secret) {
-	_, _ = rand.Read(list[:]) // never fails
-	return list
+func New() (secret Secret) {
+	_, _ = rand.Read(secret[:]) // never fails
+	return secret
 }
 
 // Text returns the text form of a token. It is only shown once.
-func (list Secret) Text() string { return prefix + base64.RawURLEncoding.EncodeToString(list[:]) }
+func (s Secret) Text() string { return tokenPrefix + base64.RawURLEncoding.EncodeToString(s[:]) }
 
 // String hides the token in logs.
-func (list Secret) String() string { return "a token" }
+func (s Secret) String() string { return "a token" }
 
 // GoString hides the token in logs.
-func (list Secret) GoString() string { return "a token" }
+func (s Secret) GoString() string { return "a token" }
 
 var errInvalidToken = errors.New("invalid token; create one with `eider token add`")
 
 // Parse parses the result of Text. The error does not contain the text.
-func Parse(text string) (list Secret, err error) {
-	rest, ok := strings.CutPrefix(text, prefix)
+func Parse(text string) (secret Secret, err error) {
+	rest, ok := strings.CutPrefix(text, tokenPrefix)
 	if !ok || len(text) != textSize {
-		return list, errInvalidToken
+		return secret, errInvalidToken
 	}
 	b, err := base64.RawURLEncoding.Strict().DecodeString(rest)
 	if err != nil || len(b) != secretSize {
-		return list, errInvalidToken
+		return secret, errInvalidToken
 	}
 	return Secret(b), nil
 }
 
-func (list Secret) hash() [sha256.Size]byte {
-	return sha256.Sum256(append([]byte("eider token\x00"), list[:]...))
+func (s Secret) hash() [sha256.Size]byte {
+	return sha256.Sum256(append([]byte("eider token\x00"), s[:]...))
 }
 
 // Token describes a token without its secret.
 type Token struct {
 	Name    string    `json:"name"`
 	Role    Role      `json:"role"`
-	Made    time.Time `json:"made"`
+	Made    time.Time `json:"made"`               // time of creation
 	Expires time.Time `json:"expires,omitzero"`   // zero: never expires
 	WaitAll bool      `json:"wait_all,omitempty"` // responses to changes wait until all nodes serve them
 
 	Mark Mark `json:"-"` // identifies this token if another one had the same name
 }
 
-// Mark distinguishes tokens or users of the same name. It does not grant access.
+// Mark is a fingerprint of the credentials of a token or user. Sessions contain it, so that they
+// end when the credentials change. It does not grant access.
 type Mark [8]byte
 
 // Expired reports whether the token has expired.
@@ -137,9 +138,9 @@ type Store struct {
 	Secret  Sealer                // encrypts second factors; nil: they are disabled
 }
 
-func (k *Store) now() time.Time {
-	if k.Now != nil {
-		return k.Now()
+func (s *Store) now() time.Time {
+	if s.Now != nil {
+		return s.Now()
 	}
 	return time.Now()
 }
@@ -154,15 +155,15 @@ func readToken(view Reader, slot uint16) (t storedToken, ok bool) {
 }
 
 // Named returns the token with this name unless it has expired.
-func (k *Store) Named(name string) (found Token, ok bool) {
-	view := k.View()
+func (s *Store) Named(name string) (found Token, ok bool) {
+	view := s.View()
 	if view == nil {
 		return Token{}, false
 	}
 	defer view.Close()
 	for i := range tokenList.slotCount(view) {
 		if t, exists := readToken(view, i); exists && t.Name == name {
-			return t.Token, !t.Expired(k.now())
+			return t.Token, !t.Expired(s.now())
 		}
 	}
 	return Token{}, false
@@ -170,8 +171,8 @@ func (k *Store) Named(name string) (found Token, ok bool) {
 
 // Find returns the token with this secret unless it has expired. It compares all tokens in constant
 // time.
-func (k *Store) Find(secret Secret) (found Token, ok bool) {
-	view := k.View()
+func (s *Store) Find(secret Secret) (found Token, ok bool) {
+	view := s.View()
 	if view == nil {
 		return Token{}, false
 	}
@@ -182,12 +183,12 @@ func (k *Store) Find(secret Secret) (found Token, ok bool) {
 			found, ok = t.Token, true
 		}
 	}
-	return found, ok && !found.Expired(k.now())
+	return found, ok && !found.Expired(s.now())
 }
 
 // List returns all tokens, sorted by name, including expired ones.
-func (k *Store) List() ([]Token, error) {
-	view := k.View()
+func (s *Store) List() ([]Token, error) {
+	view := s.View()
 	if view == nil {
 		return nil, errNoView
 	}
@@ -207,13 +208,13 @@ type NotFoundError struct{ Name string }
 
 func (e *NotFoundError) Error() string { return fmt.Sprintf("token %q does not exist", e.Name) }
 
-// Add adds a token with an unused name. A life of 0 means that it never expires.
-func (k *Store) Add(ctx context.Context, name string, role Role, life time.Duration) (Secret, record.Result, error) {
-	return k.AddToken(ctx, Token{Name: name, Role: role}, life)
+// Add adds a token with an unused name. A lifetime of 0 means that it never expires.
+func (s *Store) Add(ctx context.Context, name string, role Role, lifetime time.Duration) (Secret, record.Result, error) {
+	return s.AddToken(ctx, Token{Name: name, Role: role}, lifetime)
 }
 
 // AddToken is like Add, with the other fields of t. It sets Made and Expires.
-func (k *Store) AddToken(ctx context.Context, t Token, life time.Duration) (Secret, record.Result, error) {
+func (s *Store) AddToken(ctx context.Context, t Token, lifetime time.Duration) (Secret, record.Result, error) {
 	name, role := t.Name, t.Role
 	if err := checkName(name); err != nil {
 		return Secret{}, record.Result{}, err
@@ -223,15 +224,15 @@ func (k *Store) AddToken(ctx context.Context, t Token, life time.Duration) (Secr
 	}
 	secret := New()
 	hash := secret.hash()
-	t.Made, t.Expires = k.now().UTC().Truncate(time.Second), time.Time{}
-	if life > 0 {
-		t.Expires = t.Made.Add(life)
+	t.Made, t.Expires = s.now().UTC().Truncate(time.Second), time.Time{}
+	if lifetime > 0 {
+		t.Expires = t.Made.Add(lifetime)
 	}
 	value, err := json.Marshal(storedToken{t, hash[:]})
 	if err != nil {
 		return Secret{}, record.Result{}, err
 	}
-	res, err := k.edit(ctx, tokenList, func(view Reader, list *listState) (record.Op, error) {
+	res, err := s.edit(ctx, tokenList, func(view Reader, list *listState) (record.Op, error) {
 		for i := range list.slots {
 			if existing, ok := readToken(view, i); ok && existing.Name == name {
 				return record.Op{}, fmt.Errorf("the token %q already exists; remove it first, or use another name", name)
@@ -243,8 +244,8 @@ func (k *Store) AddToken(ctx context.Context, t Token, life time.Duration) (Secr
 }
 
 // Remove removes a token. Nodes reject it as soon as they have applied the change.
-func (k *Store) Remove(ctx context.Context, name string) (record.Result, error) {
-	return k.edit(ctx, tokenList, func(view Reader, list *listState) (record.Op, error) {
+func (s *Store) Remove(ctx context.Context, name string) (record.Result, error) {
+	return s.edit(ctx, tokenList, func(view Reader, list *listState) (record.Op, error) {
 		for i := range list.slots {
 			if existing, ok := readToken(view, i); ok && existing.Name == name {
 				return record.Op{Kind: record.OpSetting, Type: record.SettingToken + record.Setting(i)}, nil

@@ -12,8 +12,8 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// invitationLife is the validity of an invitation link.
-const invitationLife = 72 * time.Hour
+// invitationLifetime is the validity of an invitation link.
+const invitationLifetime = 72 * time.Hour
 
 // SSOPrefix is the prefix of users that an identity provider has authenticated. The cluster does
 // not store them, and no stored user can have such a name.
@@ -26,7 +26,7 @@ func IsUserRole(role Role) bool { return role == Admin || role == Read || role =
 type User struct {
 	Name string    `json:"name"`
 	Role Role      `json:"role"`
-	Made time.Time `json:"made"`
+	Made time.Time `json:"made"` // time of creation
 
 	Invited  time.Time `json:"invited,omitzero"` // the invitation link is valid until then
 	Password bool      `json:"password"`         // has a password
@@ -44,23 +44,23 @@ type storedUser struct {
 	Made          time.Time     `json:"made"`
 	InviteExpires time.Time     `json:"until,omitzero"` // expiration of the invitation
 	Invite        []byte        `json:"invite,omitempty"`
-	Secret        *password     `json:"secret,omitempty"`
-	Factor        *secondFactor `json:"factor,omitempty"` // requires its own feature level (ofFewRights in package record)
+	PasswordHash  *passwordHash `json:"secret,omitempty"`
+	Factor        *secondFactor `json:"factor,omitempty"` // requires its own feature level
 }
 
-func (p *storedUser) user() User {
-	out := User{Name: p.Name, Role: p.Role, Made: p.Made, Invited: p.InviteExpires, Password: p.Secret != nil}
-	if out.Mark = computeMark(p); p.Factor != nil {
-		out.Factor, out.Paper = true, len(p.Factor.Paper)
+func (u *storedUser) user() User {
+	out := User{Name: u.Name, Role: u.Role, Made: u.Made, Invited: u.InviteExpires, Password: u.PasswordHash != nil}
+	if out.Mark = computeMark(u); u.Factor != nil {
+		out.Factor, out.Paper = true, len(u.Factor.RecoveryHashes)
 	}
 	return out
 }
 
 // renewInvitation generates a new invitation and removes the password.
-func (p *storedUser) renewInvitation(now time.Time) Secret {
+func (u *storedUser) renewInvitation(now time.Time) Secret {
 	secret := New()
 	hash := secret.hash()
-	p.Invite, p.InviteExpires, p.Secret = hash[:], now.Add(invitationLife).UTC().Truncate(time.Second), nil
+	u.Invite, u.InviteExpires, u.PasswordHash = hash[:], now.Add(invitationLifetime).UTC().Truncate(time.Second), nil
 	return secret
 }
 
@@ -71,16 +71,18 @@ type UserStore struct {
 }
 
 // NewUserStore returns the users that are stored through k.
-func NewUserStore(k *Store) *UserStore { return &UserStore{store: k, attempts: newTries()} }
+func NewUserStore(store *Store) *UserStore {
+	return &UserStore{store: store, attempts: newAttemptLimiter()}
+}
 
-func readUser(view Reader, slot uint16) (p storedUser, ok bool) {
+func readUser(view Reader, slot uint16) (u storedUser, ok bool) {
 	b := view.Setting(record.SettingUser + record.Setting(slot))
-	return p, b != nil && json.Unmarshal(b, &p) == nil
+	return u, b != nil && json.Unmarshal(b, &u) == nil
 }
 
 // find returns the first user that matches.
-func (p *UserStore) find(matches func(*storedUser) bool) (found storedUser, ok bool) {
-	view := p.store.View()
+func (s *UserStore) find(matches func(*storedUser) bool) (found storedUser, ok bool) {
+	view := s.store.View()
 	if view == nil {
 		return found, false
 	}
@@ -94,14 +96,14 @@ func (p *UserStore) find(matches func(*storedUser) bool) (found storedUser, ok b
 }
 
 // Named returns the user with this name.
-func (p *UserStore) Named(name string) (User, bool) {
-	found, ok := p.find(func(u *storedUser) bool { return u.Name == name })
+func (s *UserStore) Named(name string) (User, bool) {
+	found, ok := s.find(func(u *storedUser) bool { return u.Name == name })
 	return found.user(), ok
 }
 
 // List returns all users, sorted by name.
-func (p *UserStore) List() ([]User, error) {
-	view := p.store.View()
+func (s *UserStore) List() ([]User, error) {
+	view := s.store.View()
 	if view == nil {
 		return nil, errNoView
 	}
@@ -122,21 +124,21 @@ type NoUserError struct{ Name string }
 func (e *NoUserError) Error() string { return fmt.Sprintf("user %q does not exist", e.Name) }
 
 // Add adds a user, who sets a password with the returned secret.
-func (p *UserStore) Add(ctx context.Context, name string, role Role) (User, Secret, record.Result, error) {
+func (s *UserStore) Add(ctx context.Context, name string, role Role) (User, Secret, record.Result, error) {
 	if checkName(name) != nil {
 		return User{}, Secret{}, record.Result{}, fmt.Errorf("invalid user name %.80q; use 1 to %d letters, digits, '.', '-' or '_'; for example \"alice\"", name, MaxName)
 	}
 	if !IsUserRole(role) {
 		return User{}, Secret{}, record.Result{}, fmt.Errorf("invalid role %q for a user; valid roles: admin, read, rules", role)
 	}
-	now := p.store.now()
+	now := s.store.now()
 	created := storedUser{Name: name, Role: role, Made: now.UTC().Truncate(time.Second)}
 	secret := created.renewInvitation(now)
 	value, err := json.Marshal(created)
 	if err != nil {
 		return User{}, Secret{}, record.Result{}, err
 	}
-	res, err := p.store.edit(ctx, userList, func(view Reader, list *listState) (record.Op, error) {
+	res, err := s.store.edit(ctx, userList, func(view Reader, list *listState) (record.Op, error) {
 		for i := range list.slots {
 			if u, ok := readUser(view, i); ok && u.Name == name {
 				return record.Op{}, fmt.Errorf("the user %q already exists; `eider user reset %s` lets them set a new password", name, name)
@@ -148,8 +150,8 @@ func (p *UserStore) Add(ctx context.Context, name string, role Role) (User, Secr
 }
 
 // update replaces the user that matches by the result of edit, or removes the user if that is nil.
-func (p *UserStore) update(ctx context.Context, missing error, matches func(*storedUser) bool, edit func(*storedUser) *storedUser) (record.Result, error) {
-	return p.store.edit(ctx, userList, func(view Reader, list *listState) (record.Op, error) {
+func (s *UserStore) update(ctx context.Context, missing error, matches func(*storedUser) bool, edit func(*storedUser) *storedUser) (record.Result, error) {
+	return s.store.edit(ctx, userList, func(view Reader, list *listState) (record.Op, error) {
 		for i := range list.slots {
 			u, ok := readUser(view, i)
 			if !ok || !matches(&u) {
@@ -166,15 +168,15 @@ func (p *UserStore) update(ctx context.Context, missing error, matches func(*sto
 }
 
 // Remove removes a user and ends their sessions.
-func (p *UserStore) Remove(ctx context.Context, name string) (record.Result, error) {
-	return p.update(ctx, &NoUserError{name}, func(u *storedUser) bool { return u.Name == name }, func(*storedUser) *storedUser { return nil })
+func (s *UserStore) Remove(ctx context.Context, name string) (record.Result, error) {
+	return s.update(ctx, &NoUserError{name}, func(u *storedUser) bool { return u.Name == name }, func(*storedUser) *storedUser { return nil })
 }
 
 // Reset removes the password of a user, which ends their sessions. It returns the secret for
 // setting a new one.
-func (p *UserStore) Reset(ctx context.Context, name string) (out User, secret Secret, res record.Result, err error) {
-	res, err = p.update(ctx, &NoUserError{name}, func(u *storedUser) bool { return u.Name == name }, func(u *storedUser) *storedUser {
-		secret = u.renewInvitation(p.store.now())
+func (s *UserStore) Reset(ctx context.Context, name string) (out User, secret Secret, res record.Result, err error) {
+	res, err = s.update(ctx, &NoUserError{name}, func(u *storedUser) bool { return u.Name == name }, func(u *storedUser) *storedUser {
+		secret = u.renewInvitation(s.store.now())
 		out = u.user()
 		return u
 	})
@@ -182,43 +184,43 @@ func (p *UserStore) Reset(ctx context.Context, name string) (out User, secret Se
 }
 
 // hasInvitation returns a condition for the user with this valid invitation.
-func (p *UserStore) hasInvitation(secret Secret) func(*storedUser) bool {
+func (s *UserStore) hasInvitation(secret Secret) func(*storedUser) bool {
 	hash := secret.hash()
 	return func(u *storedUser) bool {
-		return subtle.ConstantTimeCompare(u.Invite, hash[:]) == 1 && p.store.now().Before(u.InviteExpires)
+		return subtle.ConstantTimeCompare(u.Invite, hash[:]) == 1 && s.store.now().Before(u.InviteExpires)
 	}
 }
 
 // setUser returns the op that stores a user in a slot.
-func (list *listState) setUser(slot uint16, p *storedUser) (record.Op, error) {
-	value, err := json.Marshal(p)
+func (list *listState) setUser(slot uint16, u *storedUser) (record.Op, error) {
+	value, err := json.Marshal(u)
 	return list.set(slot, value), err
 }
 
 // SetPassword sets the password of the user with this invitation, which is then invalid. For users
-// with a second factor, call SetPasswordWith.
-func (p *UserStore) SetPassword(ctx context.Context, secret Secret, password string) (out User, err error) {
-	return p.SetPasswordWith(ctx, secret, password, "")
+// with a second factor, call SetPasswordWithCode.
+func (s *UserStore) SetPassword(ctx context.Context, secret Secret, password string) (out User, err error) {
+	return s.SetPasswordWithCode(ctx, secret, password, "")
 }
 
-// SetPasswordWith is like SetPassword, with a code of the second factor.
-func (p *UserStore) SetPasswordWith(ctx context.Context, secret Secret, password, code string) (out User, err error) {
-	matches := p.hasInvitation(secret)
-	if _, ok := p.find(matches); !ok && p.store.CatchUp != nil { // the user may have been added on another node a moment ago
-		p.store.CatchUp(ctx)
+// SetPasswordWithCode is like SetPassword, with a code of the second factor.
+func (s *UserStore) SetPasswordWithCode(ctx context.Context, secret Secret, password, code string) (out User, err error) {
+	matches := s.hasInvitation(secret)
+	if _, ok := s.find(matches); !ok && s.store.CatchUp != nil { // the user may have been added on another node a moment ago
+		s.store.CatchUp(ctx)
 	}
-	if _, ok := p.find(matches); !ok {
+	if _, ok := s.find(matches); !ok {
 		return out, errInvalidInvitation
 	}
-	created, err := p.attempts.hashPassword(ctx, password)
+	created, err := s.attempts.hashPassword(ctx, password)
 	if err != nil {
 		return out, err
 	}
-	if err := p.verifyFactor(ctx, matches, code); err != nil {
+	if err := s.verifyFactor(ctx, matches, code); err != nil {
 		return out, err
 	}
-	_, err = p.update(ctx, errInvalidInvitation, matches, func(u *storedUser) *storedUser {
-		u.Secret, u.Invite, u.InviteExpires = created, nil, time.Time{}
+	_, err = s.update(ctx, errInvalidInvitation, matches, func(u *storedUser) *storedUser {
+		u.PasswordHash, u.Invite, u.InviteExpires = created, nil, time.Time{}
 		out = u.user()
 		return u
 	})
@@ -226,38 +228,38 @@ func (p *UserStore) SetPasswordWith(ctx context.Context, secret Secret, password
 }
 
 // ChangePassword replaces the password of a user who knows the old one. Their other sessions end.
-// For users with a second factor, call ChangePasswordWith.
-func (p *UserStore) ChangePassword(ctx context.Context, name, old, password string) (out User, err error) {
-	return p.ChangePasswordWith(ctx, name, old, password, "")
+// For users with a second factor, call ChangePasswordWithCode.
+func (s *UserStore) ChangePassword(ctx context.Context, name, old, password string) (out User, err error) {
+	return s.ChangePasswordWithCode(ctx, name, old, password, "")
 }
 
-// ChangePasswordWith is like ChangePassword, with a code of the second factor.
-func (p *UserStore) ChangePasswordWith(ctx context.Context, name, old, password, code string) (out User, err error) {
-	user, err := p.Check(ctx, name, old)
+// ChangePasswordWithCode is like ChangePassword, with a code of the second factor.
+func (s *UserStore) ChangePasswordWithCode(ctx context.Context, name, old, password, code string) (out User, err error) {
+	user, err := s.CheckPassword(ctx, name, old)
 	if err != nil {
 		return out, err
 	}
-	created, err := p.attempts.hashPassword(ctx, password)
+	created, err := s.attempts.hashPassword(ctx, password)
 	if err != nil {
 		return out, err
 	}
-	if err := p.verifyFactor(ctx, unchangedSince(user), code); err != nil {
+	if err := s.verifyFactor(ctx, unchangedSince(user), code); err != nil {
 		return out, err
 	}
-	_, err = p.update(ctx, errCredentialsChanged, unchangedSince(user), func(u *storedUser) *storedUser {
-		u.Secret = created
+	_, err = s.update(ctx, errCredentialsChanged, unchangedSince(user), func(u *storedUser) *storedUser {
+		u.PasswordHash = created
 		out = u.user()
 		return u
 	})
 	return out, err
 }
 
-// Check returns the user with this name if the password is correct. It ignores second factors;
-// SignIn checks them. Errors are ErrTooManyAttempts, or do not reveal whether the name or the
-// password was wrong.
-func (p *UserStore) Check(ctx context.Context, name, password string) (User, error) {
-	found, _ := p.find(func(u *storedUser) bool { return u.Name == name })
-	if err := p.attempts.verify(ctx, name, found.Secret, password, p.store.now()); err != nil {
+// CheckPassword returns the user with this name if the password is correct. It ignores second
+// factors; SignIn checks them. Errors are ErrTooManyAttempts, or do not reveal whether the name or
+// the password was wrong.
+func (s *UserStore) CheckPassword(ctx context.Context, name, password string) (User, error) {
+	found, _ := s.find(func(u *storedUser) bool { return u.Name == name })
+	if err := s.attempts.verify(ctx, name, found.PasswordHash, password, s.store.now()); err != nil {
 		return User{}, err
 	}
 	return found.user(), nil

@@ -15,7 +15,7 @@ func TestUserPasswords(t *testing.T) {
 	const good = "correct horse battery"
 	signsIn := func(rule, text string, want bool) {
 		t.Helper()
-		if got, err := p.Check(ctx, "alice", text); (err == nil) != want || want && got.Name != "alice" {
+		if got, err := p.CheckPassword(ctx, "alice", text); (err == nil) != want || want && got.Name != "alice" {
 			t.Errorf("%s: %+v, %v", rule, got, err)
 		}
 	}
@@ -52,7 +52,7 @@ func TestUserPasswords(t *testing.T) {
 	if after, _ := p.Named("alice"); after.Mark == alice.Mark {
 		t.Error("sessions stay valid after a reset")
 	}
-	*now = now.Add(invitationLife)
+	*now = now.Add(invitationLifetime)
 	if _, err := p.SetPassword(ctx, invite, good); err == nil {
 		t.Error("an expired invitation was accepted")
 	}
@@ -79,19 +79,19 @@ func TestWrongPasswordsAreLimited(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 * maxFailures {
-		if _, err := p.Check(t.Context(), "alice", "correct horse battery"); err != nil {
+		if _, err := p.CheckPassword(t.Context(), "alice", "correct horse battery"); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for _, name := range []string{"alice", "nobody"} {
 		for i := range 2 * maxFailures {
-			if _, err := p.Check(t.Context(), name, "wrong"); errors.Is(err, ErrTooManyAttempts) != (i >= maxFailures) {
+			if _, err := p.CheckPassword(t.Context(), name, "wrong"); errors.Is(err, ErrTooManyAttempts) != (i >= maxFailures) {
 				t.Errorf("%s, attempt %d: %v", name, i+1, err)
 			}
 		}
 	}
 	*now = now.Add(time.Minute)
-	if _, err := p.Check(t.Context(), "alice", "correct horse battery"); err != nil {
+	if _, err := p.CheckPassword(t.Context(), "alice", "correct horse battery"); err != nil {
 		t.Errorf("after a minute: %v", err)
 	}
 }

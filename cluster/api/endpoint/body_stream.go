@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// BodyStream reads the body of a request. Each read times out after bodyWait.
+// BodyStream reads the body of a request. Each read times out after bodyTimeout.
 type BodyStream struct {
 	c       *Call
 	control *http.ResponseController
@@ -22,7 +22,7 @@ func (c *Call) NewBodyStream() *BodyStream {
 }
 
 func (b *BodyStream) Read(p []byte) (int, error) {
-	_ = b.control.SetReadDeadline(time.Now().Add(bodyWait)) // test recorders do not support it
+	_ = b.control.SetReadDeadline(time.Now().Add(bodyTimeout)) // test recorders do not support it
 	n, err := b.source.Read(p)
 	b.c.bodyHash.Write(p[:n])
 	if err != nil && !errors.Is(err, io.EOF) {

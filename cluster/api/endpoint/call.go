@@ -24,15 +24,16 @@ const (
 	// maxBody is the maximum length of a request body in bytes. Larger zones are loaded by `eider
 	// zone load`.
 	maxBody = 4 << 20
-	// readWait is the time to wait for a leader before a read. Without one, the response shows the
-	// data of this node.
-	readWait = 250 * time.Millisecond
-	// WriteWait is the time to wait for a leader before a change. It is longer than an election,
+	// readLeaderWait is the time to wait for a leader before a read. Without one, the response
+	// shows the data of this node.
+	readLeaderWait = 250 * time.Millisecond
+	// WriteLeaderWait is the time to wait for a leader before a change. It is longer than an election,
 	// and short enough for clients that time out after 5 s.
-	WriteWait = 4500 * time.Millisecond
-	// bodyWait is the timeout for receiving a body, and sendWait for sending a part of a response.
-	bodyWait = 30 * time.Second
-	sendWait = 30 * time.Second
+	WriteLeaderWait = 4500 * time.Millisecond
+	// bodyTimeout is the timeout for receiving a body, and sendTimeout for sending a part of a
+	// response.
+	bodyTimeout = 30 * time.Second
+	sendTimeout = 30 * time.Second
 )
 
 // Call is the state of one request.
@@ -72,16 +73,16 @@ func (c *Call) NoContent() error {
 	return nil
 }
 
-// ExtendWriteDeadline gives the client sendWait for the next part of the response.
+// ExtendWriteDeadline gives the client sendTimeout for the next part of the response.
 func (c *Call) ExtendWriteDeadline() {
-	_ = http.NewResponseController(c.W).SetWriteDeadline(time.Now().Add(sendWait)) // fails with a test recorder
+	_ = http.NewResponseController(c.W).SetWriteDeadline(time.Now().Add(sendTimeout)) // fails with a test recorder
 }
 
 // ReadJSON decodes the body, whatever its content type. The PowerDNS API ignores unknown members,
 // since its clients send some. The Eider API rejects them: a misspelled member may be a condition,
 // or limit an access rule.
 func (c *Call) ReadJSON(v any) error {
-	_ = http.NewResponseController(c.W).SetReadDeadline(time.Now().Add(bodyWait))
+	_ = http.NewResponseController(c.W).SetReadDeadline(time.Now().Add(bodyTimeout))
 	dec := json.NewDecoder(route.NewJSONReader(io.TeeReader(http.MaxBytesReader(c.W, c.R.Body, c.bodyLimit), c.bodyHash)))
 	if isEiderAPI(c.R) {
 		dec.DisallowUnknownFields()

@@ -15,12 +15,12 @@ import (
 
 // Error is an error with its HTTP status.
 type Error struct {
-	Status    int
-	Text      string
-	details   []string      // all errors, if there are several
-	current   *currentState // with status 412
-	isGuard   bool
-	NeedsCode bool
+	Status         int
+	Text           string
+	details        []string      // all errors, if there are several
+	current        *currentState // with status 412
+	refusedByGuard bool
+	NeedsCode      bool // the sign-in requires a code of the second factor
 }
 
 func (e *Error) Error() string { return e.Text }
@@ -83,7 +83,7 @@ func WriteError(w http.ResponseWriter, err error) {
 	if !errors.As(err, &e) {
 		e = &Error{Status: http.StatusInternalServerError, Text: err.Error()}
 	}
-	b, _ := json.Marshal(ErrorBody{Error: e.Text, Errors: e.details, Now: e.current, Rule: e.isGuard, Code: e.NeedsCode}) // strings can always be encoded
+	b, _ := json.Marshal(ErrorBody{Error: e.Text, Errors: e.details, Now: e.current, Rule: e.refusedByGuard, Code: e.NeedsCode}) // strings can always be encoded
 	h := w.Header()
 	h.Set("Content-Type", "application/json")
 	switch e.Status {
@@ -134,7 +134,7 @@ func RefusalError(res record.Result) error {
 	case record.CauseExists:
 		return Errorf(http.StatusConflict, "Conflict: %s", res.Reason)
 	case record.CauseGuard:
-		return &Error{Status: http.StatusConflict, Text: res.Reason, isGuard: true}
+		return &Error{Status: http.StatusConflict, Text: res.Reason, refusedByGuard: true}
 	case record.CauseSerial, record.CauseYXDomain, record.CauseYXRRset, record.CauseNXDomain, record.CauseNXRRset, record.CauseSetting:
 		return Errorf(http.StatusPreconditionFailed, "%s", res.Reason)
 	}

@@ -15,8 +15,8 @@ type JSONArray struct {
 	count  int
 }
 
-// listBuffer is the size of the output buffer in bytes.
-const listBuffer = 64 << 10
+// arrayBufferSize is the size of the output buffer in bytes.
+const arrayBufferSize = 64 << 10
 
 func (l *JSONArray) writeHeader() {
 	if l.out != nil {
@@ -28,7 +28,7 @@ func (l *JSONArray) writeHeader() {
 	l.Call.ExtendWriteDeadline()
 	l.Call.W.Header().Set("Content-Type", "application/json")
 	l.Call.W.WriteHeader(l.Status)
-	l.out = bufio.NewWriterSize(l.Call.W, listBuffer)
+	l.out = bufio.NewWriterSize(l.Call.W, arrayBufferSize)
 	_, _ = l.out.WriteString(l.Prefix + "[") // the writer returns the error later
 }
 

@@ -36,13 +36,13 @@ func DecodeID(id string) string {
 
 // ParseAbsoluteName parses a name that must end in a dot, as in PowerDNS. Internationalized names
 // are converted to A-labels (xn--).
-func ParseAbsoluteName(what, text string) (record.Name, error) {
+func ParseAbsoluteName(field, text string) (record.Name, error) {
 	if !strings.HasSuffix(text, ".") {
-		return "", Invalidf("%s %q is not canonical: it must end in a dot", what, text)
+		return "", Invalidf("%s %q is not canonical: it must end in a dot", field, text)
 	}
 	name, err := zonefile.ParseName(text)
 	if err != nil {
-		return "", Invalidf("%s: %v", what, err)
+		return "", Invalidf("%s: %v", field, err)
 	}
 	return name, nil
 }

@@ -51,12 +51,12 @@ func (c *Call) WriteResult(res record.Result) error {
 	return c.WriteJSON(http.StatusOK, c.NewChangeResult(res, c.Backend.Different(res)))
 }
 
-// dryRun is the name of the parameter that only tests a change.
-const dryRun = "dry_run"
+// dryRunParam is the name of the parameter that only tests a change.
+const dryRunParam = "dry_run"
 
 // IsPreview reports whether the request must not change anything. Any value other than 0 and false
 // enables the parameter.
-func IsPreview(r *http.Request) bool { return IsSet(r, dryRun) }
+func IsPreview(r *http.Request) bool { return IsSet(r, dryRunParam) }
 
 // IsSet reports whether a parameter is present and neither 0 nor false.
 func IsSet(r *http.Request, name string) bool {
@@ -65,10 +65,10 @@ func IsSet(r *http.Request, name string) bool {
 	return q.Has(name) && value != "0" && value != "false"
 }
 
-// errAnswered is returned by handlers that have sent a response already.
-var errAnswered = errors.New("answered")
+// errResponseSent is returned by handlers that have sent a response already.
+var errResponseSent = errors.New("answered")
 
-// preview responds with the expected result of a change and returns errAnswered.
+// preview responds with the expected result of a change and returns errResponseSent.
 func (c *Call) preview(change record.Change) error {
 	view, err := c.OpenView()
 	if err != nil {
@@ -89,7 +89,7 @@ func (c *Call) preview(change record.Change) error {
 	if err := c.WriteJSON(http.StatusOK, c.PreviewResult(view, res, diff)); err != nil {
 		return err
 	}
-	return errAnswered
+	return errResponseSent
 }
 
 // PreviewResult returns the result of a dry run on the view.

@@ -224,9 +224,9 @@ func ZoneContaining(view operator.Reader, owner record.Name, t record.Type) (rec
 const (
 	// maxRuleAttempts is the number of attempts when access rules change at the same time.
 	maxRuleAttempts = 4
-	// maxWholeAttempts is the number of attempts to sign and replace the whole zone
+	// maxWholeZoneAttempts is the number of attempts to sign and replace the whole zone
 	// (admin.Server.DoWhole) when it changes at the same time.
-	maxWholeAttempts = 5
+	maxWholeZoneAttempts = 5
 )
 
 // propose proposes a change and checks the permissions of the caller. If a concurrent change
@@ -237,7 +237,7 @@ func (c *Call) propose(change record.Change) (record.Result, error) {
 	ctx, cancel := c.changeContext(&change)
 	defer func() { cancel() }()
 	mayOverride := IsSet(c.R, ForceParam)
-	for ruleAttempts, wholeAttempts := 1, 0; ; {
+	for ruleAttempts, wholeZoneAttempts := 1, 0; ; {
 		change = original
 		change.Pre = append([]record.Precondition(nil), original.Pre...)
 		if err := c.checkPermission(&change); err != nil {
@@ -248,7 +248,7 @@ func (c *Call) propose(change record.Change) (record.Result, error) {
 			ctxWhole, cancelWhole := context.WithTimeout(c.R.Context(), WholeZoneTimeout)
 			res, err = c.Backend.DoWhole(ctxWhole, c.Caller, change, res)
 			cancelWhole()
-			wholeAttempts++
+			wholeZoneAttempts++
 			cancel()
 			ctx, cancel = c.changeContext(&change) // the next attempt needs a new deadline
 		}
@@ -262,7 +262,7 @@ func (c *Call) propose(change record.Change) (record.Result, error) {
 			original.Ops = append(original.Ops[:len(original.Ops):len(original.Ops)], record.Overrule())
 		case !admin.LostRace(&change, res):
 			return res, nil
-		case wholeAttempts == maxWholeAttempts:
+		case wholeZoneAttempts == maxWholeZoneAttempts:
 			return res, Errorf(http.StatusServiceUnavailable, "not done, may be repeated: the zone is changed too frequently")
 		}
 		if original.ID != (record.RequestID{}) {

@@ -32,7 +32,7 @@ type Parameter = route.Parameter
 // NewRoute returns a route. in and out are values of the types of the request and response body.
 func NewRoute(method, path string, role tokens.Role, summary string, query []Parameter, in, out any, status int, handle func(*Call) error) *Route {
 	r := &Route{Route: route.Route{Method: method, Path: path, Role: role, Sum: summary, Query: query, In: in, Out: out, Status: status}, handle: handle}
-	if r.Takes(dryRun) {
+	if r.HasParameter(dryRunParam) {
 		r.Preview = ChangeResult{}
 	}
 	return r
@@ -58,20 +58,20 @@ func (r *Route) Check(env *Env, req *http.Request) error {
 	for name := range req.URL.Query() {
 		isDryRun := strings.NewReplacer("-", "", "_", "").Replace(strings.ToLower(name)) == "dryrun"
 		switch {
-		case r.Takes(name), name == dryRun && !IsPreview(req):
-		case name == dryRun:
+		case r.HasParameter(name), name == dryRunParam && !IsPreview(req):
+		case name == dryRunParam:
 			return Invalidf("%s %s does not support dry runs; nothing was changed", r.Method, r.Path)
 		case isDryRun:
-			return Invalidf("unknown parameter %.40q, use %s; nothing was changed", name, dryRun)
+			return Invalidf("unknown parameter %.40q, use %s; nothing was changed", name, dryRunParam)
 		case isEiderAPI(req):
 			return Invalidf("%s %s has no parameter %.40q; nothing was changed", r.Method, r.Path, name)
 		}
 	}
 	wait := req.URL.Query().Get("wait")
-	if r.Takes("wait") && wait != "" && wait != "all" && wait != "secondaries" {
+	if r.HasParameter("wait") && wait != "" && wait != "all" && wait != "secondaries" {
 		return Invalidf("wait: invalid value %.40q, expected all or secondaries; nothing was changed", wait)
 	}
-	if r.Takes("within") {
+	if r.HasParameter("within") {
 		_, err := parseWithin(req.URL.Query())
 		return err
 	}
@@ -80,8 +80,8 @@ func (r *Route) Check(env *Env, req *http.Request) error {
 
 // Serve runs the handler for an authorized caller. The handler calls releaseSlot before a long wait.
 func (r *Route) Serve(env *Env, w http.ResponseWriter, req *http.Request, caller operator.Caller, releaseSlot func()) error {
-	err := r.handle(&Call{Env: env, W: w, R: req, Caller: caller, bodyHash: sha256.New(), ReleaseSlot: releaseSlot, Route: r, bodyLimit: r.Limit(maxBody)})
-	if errors.Is(err, errAnswered) {
+	err := r.handle(&Call{Env: env, W: w, R: req, Caller: caller, bodyHash: sha256.New(), ReleaseSlot: releaseSlot, Route: r, bodyLimit: r.BodyLimit(maxBody)})
+	if errors.Is(err, errResponseSent) {
 		return nil
 	}
 	return err

@@ -49,7 +49,7 @@ func (c *Call) WaitForSecondaries(zones []record.ZoneSerial) (out SecondaryStatu
 	c.ReleaseSlot()
 	ctx, cancel := context.WithTimeout(c.R.Context(), timeout)
 	defer cancel()
-	out.Lacking, err = c.Admin.Arrived(ctx, zones)
+	out.Lacking, err = c.Admin.WaitForSecondaries(ctx, zones)
 	if out.Arrived = err == nil && len(out.Lacking) == 0; err != nil {
 		out.Error = err.Error()
 	}

@@ -21,20 +21,20 @@ import (
 // MaxServedWait is the time that a change with wait=all waits for the other nodes.
 const MaxServedWait = 2 * time.Second
 
-// maxHeader is the maximum length of Idempotency-Key and Eider-Reason in bytes.
-const maxHeader = 255
+// maxHeaderValue is the maximum length of Idempotency-Key and Eider-Reason in bytes.
+const maxHeaderValue = 255
 
-// WriteQuery contains the parameters of all changes.
-var WriteQuery = []Parameter{
+// ChangeParameters contains the parameters of all changes.
+var ChangeParameters = []Parameter{
 	{"wait", "all: wait until all reachable nodes serve the change, at most 2 seconds; secondaries: wait until all notified secondaries have it"},
-	WithinQuery,
-	{dryRun, "1: test the change and return its result without applying it"},
+	WithinParameter,
+	{dryRunParam, "1: test the change and return its result without applying it"},
 	{"confirm", "undo the change unless it is confirmed within this time, for example 10m"},
 	{ForceParam, "1: override the guards of a zone (users only, not tokens); delete a zone although the parent zone may have a DS record for it"},
 }
 
-// WithinQuery is the time to wait for secondaries.
-var WithinQuery = Parameter{"within", "time to wait for secondaries, for example 30s; 10s by default, at most 10m"}
+// WithinParameter is the time to wait for secondaries.
+var WithinParameter = Parameter{"within", "time to wait for secondaries, for example 30s; 10s by default, at most 10m"}
 
 // SubmitOps submits ops on one zone, if its serial matches If-Match.
 func (c *Call) SubmitOps(apex record.Name, ops []record.Op) (record.Result, error) {
@@ -59,8 +59,8 @@ func (c *Call) Submit(change record.Change) (record.Result, error) {
 		return record.Result{}, err
 	}
 	if key := c.R.Header.Get("Idempotency-Key"); key != "" {
-		if len(key) > maxHeader {
-			return record.Result{}, Errorf(http.StatusBadRequest, "Idempotency-Key: at most %d bytes", maxHeader)
+		if len(key) > maxHeaderValue {
+			return record.Result{}, Errorf(http.StatusBadRequest, "Idempotency-Key: at most %d bytes", maxHeaderValue)
 		}
 		change.ID = c.RequestID(key)
 	}
@@ -68,7 +68,7 @@ func (c *Call) Submit(change record.Change) (record.Result, error) {
 	if err != nil {
 		return record.Result{}, err
 	}
-	operator.ChangeOptions{Confirm: options.Confirm}.Mark(&change)
+	operator.ChangeOptions{Confirm: options.Confirm}.AddTo(&change)
 	if IsPreview(c.R) {
 		if err := c.checkPermission(&change); err != nil {
 			return record.Result{}, err
@@ -133,8 +133,8 @@ func (c *Call) SetWarning(text string) {
 // the change, and the reason from the request.
 func (c *Call) Author(prefix string) (string, error) {
 	reason := c.R.Header.Get("Eider-Reason")
-	if len(reason) > maxHeader || strings.ContainsFunc(reason, func(r rune) bool { return r < ' ' || r > '~' }) {
-		return "", Errorf(http.StatusBadRequest, "Eider-Reason: at most %d ASCII characters", maxHeader)
+	if len(reason) > maxHeaderValue || strings.ContainsFunc(reason, func(r rune) bool { return r < ' ' || r > '~' }) {
+		return "", Errorf(http.StatusBadRequest, "Eider-Reason: at most %d ASCII characters", maxHeaderValue)
 	}
 	if prefix != "" && reason != "" {
 		prefix += ": "
@@ -198,7 +198,7 @@ func (c *Call) changeContext(change *record.Change) (context.Context, context.Ca
 
 // WriteContext returns a context with the timeout for waiting for a leader.
 func (c *Call) WriteContext() (context.Context, context.CancelFunc) {
-	return context.WithTimeout(c.R.Context(), WriteWait)
+	return context.WithTimeout(c.R.Context(), WriteLeaderWait)
 }
 
 // RequestID returns the ID of a change that the client may send again, to any node. It depends on
@@ -206,7 +206,7 @@ func (c *Call) WriteContext() (context.Context, context.CancelFunc) {
 // current state.
 func (c *Call) RequestID(key string) (id record.RequestID) {
 	q := c.R.URL.Query()
-	q.Del(dryRun)
+	q.Del(dryRunParam)
 	q.Del("wait")
 	q.Del("within")
 	h := sha256.New()

@@ -11,11 +11,11 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// OpenView returns the current state as the caller may see it. It contains every change that any
-// node has acknowledged. If no leader confirms that within readWait, it is the state of this node,
-// and the response says so.
+// OpenView returns a snapshot of the store as the caller may see it. It contains every change that
+// any node has acknowledged. If no leader confirms that within readLeaderWait, it is the state of
+// this node, and the response says so.
 func (c *Call) OpenView() (operator.Reader, error) {
-	view, confirmed, err := c.openViewWithin(readWait)
+	view, confirmed, err := c.openViewWithin(readLeaderWait)
 	if err == nil && !confirmed {
 		c.W.Header().Set("Eider-Stale", staleness(c.Backend.Status()))
 	}
@@ -79,7 +79,7 @@ func (c *Call) OpenZone() (view operator.Reader, z record.Zone, err error) {
 	// A client would create the missing zone again. During an election it may exist, and only be
 	// missing on this node.
 	c.W.Header().Del("Eider-Stale")
-	view, confirmed, err := c.openViewWithin(WriteWait)
+	view, confirmed, err := c.openViewWithin(WriteLeaderWait)
 	if err != nil {
 		return nil, z, err
 	}

@@ -42,16 +42,16 @@ func formatContent(t record.Type, data []byte) string {
 
 // formatLOC formats LOC data of version 0 (RFC 1876 section 2) with all fields.
 func formatLOC(data []byte) string {
-	angle := func(b []byte, after, before string) string {
-		v, side := int64(binary.BigEndian.Uint32(b))-1<<31, after // thousandths of a second of arc
+	angle := func(b []byte, positive, negative string) string {
+		v, side := int64(binary.BigEndian.Uint32(b))-1<<31, positive // thousandths of a second of arc
 		if v < 0 {
-			v, side = -v, before
+			v, side = -v, negative
 		}
 		return fmt.Sprintf("%d %d %d.%03d %s", v/3600000, v/60000%60, v/1000%60, v%1000, side)
 	}
-	metres := func(b byte) string { return fmt.Sprintf("%.2fm", float64(b>>4)*math.Pow10(int(b&15))/100) }
+	meters := func(b byte) string { return fmt.Sprintf("%.2fm", float64(b>>4)*math.Pow10(int(b&15))/100) }
 	height := float64(int64(binary.BigEndian.Uint32(data[12:]))-100000_00) / 100
-	return fmt.Sprintf("%s %s %.2fm %s %s %s", angle(data[4:], "N", "S"), angle(data[8:], "E", "W"), height, metres(data[1]), metres(data[2]), metres(data[3]))
+	return fmt.Sprintf("%s %s %.2fm %s %s %s", angle(data[4:], "N", "S"), angle(data[8:], "E", "W"), height, meters(data[1]), meters(data[2]), meters(data[3]))
 }
 
 // unquoteSvcParams removes the quotes of the SVCB parameters (RFC 9460 section 2.1) that PowerDNS

@@ -50,7 +50,7 @@ func (w *keyAlgorithm) UnmarshalJSON(b []byte) error {
 }
 
 // Form returns the JSON Schema.
-func (keyAlgorithm) Form(route.Side) route.Object {
+func (keyAlgorithm) Form(route.Direction) route.Object {
 	return route.Object{"type": []string{"string", "integer", "null"}}
 }
 
@@ -85,16 +85,16 @@ func (b *cryptoKeyBody) dnssecSetting() (string, error) {
 }
 
 // cryptoKeys returns the keys of a zone, or none if the zone is not signed.
-func cryptoKeys(view operator.Reader, z record.Zone) []cryptoKey {
+func cryptoKeys(state operator.Reader, z record.Zone) []cryptoKey {
 	list := []cryptoKey{}
-	if !isSigned(view, z.Apex) {
+	if !isSigned(state, z.Apex) {
 		return list
 	}
-	keys, _, _ := operator.LookupRRset(view, z.Apex, record.TypeDNSKEY)
+	keys, _, _ := operator.LookupRRset(state, z.Apex, record.TypeDNSKEY)
 	publishedKeys := keys.Data
 	hasZSK := false // with separate KSK and ZSK
 	for n := record.ZoneKey; n < record.ZoneKey+record.MaxZoneKeys; n++ {
-		dnskey, _, ok := record.SplitZoneKey(view.ZoneSetting(z.Apex, n))
+		dnskey, _, ok := record.SplitZoneKey(state.ZoneSetting(z.Apex, n))
 		if !ok {
 			continue
 		}
@@ -121,13 +121,13 @@ func cryptoKeys(view operator.Reader, z record.Zone) []cryptoKey {
 	return list
 }
 
-func getCryptoKeys(c *endpoint.Call, view operator.Reader, z record.Zone) error {
-	return c.WriteJSON(http.StatusOK, cryptoKeys(view, z))
+func getCryptoKeys(c *endpoint.Call, state operator.Reader, z record.Zone) error {
+	return c.WriteJSON(http.StatusOK, cryptoKeys(state, z))
 }
 
 // findKey returns the key in the path.
-func findKey(c *endpoint.Call, view operator.Reader, z record.Zone) (cryptoKey, error) {
-	for _, k := range cryptoKeys(view, z) {
+func findKey(c *endpoint.Call, state operator.Reader, z record.Zone) (cryptoKey, error) {
+	for _, k := range cryptoKeys(state, z) {
 		if strconv.Itoa(k.ID) == c.R.PathValue("id") {
 			return k, nil
 		}
@@ -135,8 +135,8 @@ func findKey(c *endpoint.Call, view operator.Reader, z record.Zone) (cryptoKey, 
 	return cryptoKey{}, endpoint.NotFoundf("%s has no such key", z.Apex)
 }
 
-func getCryptoKey(c *endpoint.Call, view operator.Reader, z record.Zone) error {
-	k, err := findKey(c, view, z)
+func getCryptoKey(c *endpoint.Call, state operator.Reader, z record.Zone) error {
+	k, err := findKey(c, state, z)
 	if err != nil {
 		return err
 	}
@@ -153,21 +153,21 @@ func postCryptoKey(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
-	err = editZone(c, func(view operator.Reader, z record.Zone) (change record.Change, err error) {
-		if isSigned(view, z.Apex) {
+	err = editZone(c, func(state operator.Reader, z record.Zone) (change record.Change, err error) {
+		if isSigned(state, z.Apex) {
 			return change, endpoint.Invalidf("%s is signed already; the cluster replaces its keys automatically, or when you run `eider dnssec roll`", z.Apex)
 		}
-		return setDNSSEC(view, z, policy)
+		return setDNSSEC(state, z, policy)
 	})
 	if err != nil {
 		return err
 	}
-	view, z, err := c.OpenZone()
+	state, z, err := c.OpenZone()
 	if err != nil {
 		return err
 	}
-	defer view.Close()
-	keys := cryptoKeys(view, z)
+	defer state.Close()
+	keys := cryptoKeys(state, z)
 	if len(keys) == 0 {
 		return endpoint.Errorf(http.StatusNotFound, "DNSSEC of %s was disabled again by another client", z.Apex)
 	}
@@ -180,12 +180,12 @@ func putCryptoKey(c *endpoint.Call) error {
 	if err := c.ReadJSON(&body); err != nil {
 		return err
 	}
-	view, z, err := c.OpenZone()
+	state, z, err := c.OpenZone()
 	if err != nil {
 		return err
 	}
-	defer view.Close()
-	k, err := findKey(c, view, z)
+	defer state.Close()
+	k, err := findKey(c, state, z)
 	switch {
 	case err != nil:
 		return err
@@ -198,11 +198,11 @@ func putCryptoKey(c *endpoint.Call) error {
 // deleteCryptoKey disables DNSSEC for a zone, whichever key is in the path. The signatures stay
 // until no resolver expects them.
 func deleteCryptoKey(c *endpoint.Call) error {
-	err := editZone(c, func(view operator.Reader, z record.Zone) (change record.Change, err error) {
-		if _, err := findKey(c, view, z); err != nil {
+	err := editZone(c, func(state operator.Reader, z record.Zone) (change record.Change, err error) {
+		if _, err := findKey(c, state, z); err != nil {
 			return change, err
 		}
-		return setDNSSEC(view, z, "off")
+		return setDNSSEC(state, z, "off")
 	})
 	if err != nil {
 		return err
@@ -210,9 +210,9 @@ func deleteCryptoKey(c *endpoint.Call) error {
 	return c.NoContent()
 }
 
-// setDNSSEC returns the change of the zone setting dnssec. It requires that the setting is still as
-// in the view.
-func setDNSSEC(view operator.Reader, z record.Zone, policy string) (record.Change, error) {
+// setDNSSEC returns the change of the zone setting dnssec. It requires that the setting still has
+// its value in state.
+func setDNSSEC(state operator.Reader, z record.Zone, policy string) (record.Change, error) {
 	ops, err := zoneconfig.ParseSettings(z.Apex, []string{"dnssec=" + policy})
-	return record.Change{Pre: []record.Precondition{settingUnchanged(view, z.Apex, record.ZoneDNSSEC)}, Ops: ops}, err
+	return record.Change{Pre: []record.Precondition{settingUnchanged(state, z.Apex, record.ZoneDNSSEC)}, Ops: ops}, err
 }

@@ -11,8 +11,8 @@ import (
 
 // isSigned reports whether DNSSEC is enabled for a zone. After it was disabled, the zone has
 // signatures until no resolver expects them, but is not considered signed.
-func isSigned(view operator.Reader, apex record.Name) bool {
-	policy, ok := zoneconfig.PolicyOf(view, apex)
+func isSigned(state operator.Reader, apex record.Name) bool {
+	policy, ok := zoneconfig.PolicyOf(state, apex)
 	return ok && !policy.Off
 }
 
@@ -22,8 +22,8 @@ var denialByParam = map[string]string{"1 0 0 -": "nsec3", "1 1 0 -": "nsec3-opto
 
 // nsec3Param returns the NSEC3PARAM data of a zone, or an empty string if it uses NSEC or is not
 // signed.
-func nsec3Param(view operator.Reader, apex record.Name) string {
-	if policy, ok := zoneconfig.PolicyOf(view, apex); ok && !policy.Off {
+func nsec3Param(state operator.Reader, apex record.Name) string {
+	if policy, ok := zoneconfig.PolicyOf(state, apex); ok && !policy.Off {
 		for param, mode := range denialByParam {
 			if mode == policy.Denial {
 				return param
@@ -34,14 +34,14 @@ func nsec3Param(view operator.Reader, apex record.Name) string {
 }
 
 // signingSettings returns the zone settings that the request requires for DNSSEC.
-func (b *zoneBody) signingSettings(view operator.Reader, apex record.Name) (settings []string, err error) {
+func (b *zoneBody) signingSettings(state operator.Reader, apex record.Name) (settings []string, err error) {
 	if b.NSEC3Narrow {
 		return nil, endpoint.Invalidf("nsec3narrow is not supported; use nsec3param alone")
 	}
 	if b.Presigned {
 		return nil, endpoint.Invalidf("presigned is not supported: zones that contain signatures are served unchanged")
 	}
-	policy, signed := zoneconfig.PolicyOf(view, apex)
+	policy, signed := zoneconfig.PolicyOf(state, apex)
 	isOn := signed && !policy.Off
 	shouldSign := isOn
 	if b.DNSSEC != nil {

@@ -31,22 +31,22 @@ type metadataBody struct {
 // Kinds that have an effect. Other kinds are stored if they begin with customPrefix, and rejected
 // otherwise, so that no setting is silently ignored.
 const (
-	kindPrefixes = "ALLOW-AXFR-FROM"
-	kindKeys     = "TSIG-ALLOW-AXFR"
-	kindNotify   = "ALSO-NOTIFY"
-	customPrefix = "X-"
+	kindAllowAXFRFrom = "ALLOW-AXFR-FROM"
+	kindTSIGAllowAXFR = "TSIG-ALLOW-AXFR"
+	kindAlsoNotify    = "ALSO-NOTIFY"
+	customPrefix      = "X-"
 )
 
-func metadataOf(view operator.Reader, apex record.Name, kind string) []string {
-	original := clientDataOf(view, apex).Metadata[kind]
+func metadataOf(state operator.Reader, apex record.Name, kind string) []string {
+	original := apiClientDataOf(state, apex).Metadata[kind]
 	switch kind {
-	case kindPrefixes, kindKeys:
-		return inClientOrder(transferList(view, apex, kind == kindKeys), original, func(text string) string {
-			entry, _ := parseTransferEntry(text, kind == kindKeys) // the value was validated when it was stored
+	case kindAllowAXFRFrom, kindTSIGAllowAXFR:
+		return inClientOrder(transferList(state, apex, kind == kindTSIGAllowAXFR), original, func(text string) string {
+			entry, _ := parseTransferEntry(text, kind == kindTSIGAllowAXFR) // the value was validated when it was stored
 			return entry
 		})
-	case kindNotify:
-		return inClientOrder(alsoNotify(view, apex), original, normalizeAddress)
+	case kindAlsoNotify:
+		return inClientOrder(alsoNotify(state, apex), original, normalizeAddress)
 	}
 	return append([]string{}, original...)
 }
@@ -63,21 +63,21 @@ func inClientOrder(values, original []string, normalize func(text string) string
 	return append(out, values...)
 }
 
-func getAllMetadata(c *endpoint.Call, view operator.Reader, z record.Zone) error {
+func getAllMetadata(c *endpoint.Call, state operator.Reader, z record.Zone) error {
 	out := []metadata{}
-	kinds := slices.AppendSeq([]string{kindPrefixes, kindNotify, kindKeys}, maps.Keys(clientDataOf(view, z.Apex).Metadata))
+	kinds := slices.AppendSeq([]string{kindAllowAXFRFrom, kindAlsoNotify, kindTSIGAllowAXFR}, maps.Keys(apiClientDataOf(state, z.Apex).Metadata))
 	slices.Sort(kinds)
 	for _, kind := range slices.Compact(kinds) {
-		if values := metadataOf(view, z.Apex, kind); len(values) > 0 {
+		if values := metadataOf(state, z.Apex, kind); len(values) > 0 {
 			out = append(out, metadata{"Metadata", kind, values})
 		}
 	}
 	return c.WriteJSON(http.StatusOK, out)
 }
 
-func getMetadata(c *endpoint.Call, view operator.Reader, z record.Zone) error {
+func getMetadata(c *endpoint.Call, state operator.Reader, z record.Zone) error {
 	kind := strings.ToUpper(c.R.PathValue("kind"))
-	return c.WriteJSON(http.StatusOK, metadata{"Metadata", kind, metadataOf(view, z.Apex, kind)})
+	return c.WriteJSON(http.StatusOK, metadata{"Metadata", kind, metadataOf(state, z.Apex, kind)})
 }
 
 var errNoMetadata = endpoint.Invalidf(`metadata is not specified or not an array; for example {"metadata": ["192.0.2.0/24"]}`)
@@ -133,21 +133,21 @@ func deleteMetadata(c *endpoint.Call) error {
 
 // setMetadata replaces the values of a kind by the result of update, and returns the stored values.
 func setMetadata(c *endpoint.Call, kind string, update func(existing []string) []string) (values []string, err error) {
-	if kind != kindPrefixes && kind != kindKeys && kind != kindNotify && (!strings.HasPrefix(kind, customPrefix) || len(kind) == len(customPrefix)) {
-		return nil, endpoint.Invalidf("Unsupported metadata kind '%.80s'; valid kinds: %s, %s, %s and names that begin with %s", kind, kindPrefixes, kindKeys, kindNotify, customPrefix)
+	if kind != kindAllowAXFRFrom && kind != kindTSIGAllowAXFR && kind != kindAlsoNotify && (!strings.HasPrefix(kind, customPrefix) || len(kind) == len(customPrefix)) {
+		return nil, endpoint.Invalidf("Unsupported metadata kind '%.80s'; valid kinds: %s, %s, %s and names that begin with %s", kind, kindAllowAXFRFrom, kindTSIGAllowAXFR, kindAlsoNotify, customPrefix)
 	}
-	err = editZone(c, func(view operator.Reader, z record.Zone) (record.Change, error) {
-		values := update(metadataOf(view, z.Apex, kind))
-		saved, err := clientDataOf(view, z.Apex).withMetadata(kind, values).saveChange(view, z.Apex)
+	err = editZone(c, func(state operator.Reader, z record.Zone) (record.Change, error) {
+		values := update(metadataOf(state, z.Apex, kind))
+		saved, err := apiClientDataOf(state, z.Apex).withMetadata(kind, values).saveChange(state, z.Apex)
 		if err != nil {
 			return saved, err
 		}
 		var change record.Change
 		switch kind {
-		case kindPrefixes, kindKeys:
-			change, err = setTransferList(view, z.Apex, kind == kindKeys, values)
-		case kindNotify:
-			change, err = setAlsoNotify(view, z.Apex, values)
+		case kindAllowAXFRFrom, kindTSIGAllowAXFR:
+			change, err = setTransferList(state, z.Apex, kind == kindTSIGAllowAXFR, values)
+		case kindAlsoNotify:
+			change, err = setAlsoNotify(state, z.Apex, values)
 		}
 		change.Pre, change.Ops = append(change.Pre, saved.Pre...), append(change.Ops, saved.Ops...)
 		return change, err
@@ -155,36 +155,36 @@ func setMetadata(c *endpoint.Call, kind string, update func(existing []string) [
 	if err != nil {
 		return nil, err
 	}
-	view, z, err := c.OpenZone()
+	state, z, err := c.OpenZone()
 	if err != nil {
 		return nil, err
 	}
-	defer view.Close()
-	return metadataOf(view, z.Apex, kind), nil
+	defer state.Close()
+	return metadataOf(state, z.Apex, kind), nil
 }
 
 // withMetadata returns a copy of the data with new values of a kind.
-func (k clientData) withMetadata(kind string, values []string) clientData {
+func (data apiClientData) withMetadata(kind string, values []string) apiClientData {
 	all := map[string][]string{}
-	maps.Copy(all, k.Metadata)
+	maps.Copy(all, data.Metadata)
 	if all[kind] = values; len(values) == 0 {
 		delete(all, kind)
 	}
-	k.Metadata = all
-	return k
+	data.Metadata = all
+	return data
 }
 
 // saveChange returns the change that stores the data with a zone.
-func (k clientData) saveChange(view operator.Reader, apex record.Name) (record.Change, error) {
-	c := record.Change{Pre: []record.Precondition{settingUnchanged(view, apex, record.ZoneClient)}}
+func (data apiClientData) saveChange(state operator.Reader, apex record.Name) (record.Change, error) {
+	c := record.Change{Pre: []record.Precondition{settingUnchanged(state, apex, record.ZoneClient)}}
 	op := record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneClient}
-	value, err := json.Marshal(k)
+	value, err := json.Marshal(data)
 	switch {
 	case err != nil:
 		return c, err
 	case len(value) > record.MaxSetting:
 		return c, endpoint.Invalidf("kind, account and metadata of the zone are %d bytes long; the limit is %d", len(value), record.MaxSetting)
-	case string(value) == string(view.ZoneSetting(apex, record.ZoneClient)):
+	case string(value) == string(state.ZoneSetting(apex, record.ZoneClient)):
 		return c, nil
 	case string(value) != "{}":
 		op.Data = [][]byte{value}
@@ -195,9 +195,9 @@ func (k clientData) saveChange(view operator.Reader, apex record.Name) (record.C
 
 // alsoNotify returns the servers that are notified in addition to the name servers of a zone, as
 // ADDR or ADDR:PORT.
-func alsoNotify(view operator.Reader, apex record.Name) []string {
+func alsoNotify(state operator.Reader, apex record.Name) []string {
 	out := []string{}
-	setting, err := notify.Decode(view.ZoneSetting(apex, record.ZoneNotify))
+	setting, err := notify.Decode(state.ZoneSetting(apex, record.ZoneNotify))
 	if err != nil {
 		return out
 	}
@@ -225,8 +225,8 @@ func normalizeAddress(text string) string {
 
 // setAlsoNotify replaces the additional servers to notify. Servers that are configured already keep
 // their TSIG key, which the PowerDNS API cannot express.
-func setAlsoNotify(view operator.Reader, apex record.Name, values []string) (c record.Change, err error) {
-	existing, err := notify.Decode(view.ZoneSetting(apex, record.ZoneNotify))
+func setAlsoNotify(state operator.Reader, apex record.Name, values []string) (c record.Change, err error) {
+	existing, err := notify.Decode(state.ZoneSetting(apex, record.ZoneNotify))
 	if err != nil {
 		return c, endpoint.Invalidf("notify: %v", err)
 	}
@@ -250,7 +250,7 @@ func setAlsoNotify(view operator.Reader, apex record.Name, values []string) (c r
 	}
 	ops, err := zoneconfig.ParseSettings(apex, []string{"notify=" + text})
 	if err != nil {
-		return c, endpoint.Invalidf("%s: %v", kindNotify, err)
+		return c, endpoint.Invalidf("%s: %v", kindAlsoNotify, err)
 	}
-	return record.Change{Pre: []record.Precondition{settingUnchanged(view, apex, record.ZoneNotify)}, Ops: ops}, nil
+	return record.Change{Pre: []record.Precondition{settingUnchanged(state, apex, record.ZoneNotify)}, Ops: ops}, nil
 }

@@ -35,9 +35,9 @@ type networkBody struct {
 }
 
 // listNetworks returns the networks of all views, sorted.
-func listNetworks(view operator.Reader) []network {
+func listNetworks(state operator.Reader) []network {
 	out := []network{}
-	for _, v := range zoneconfig.ClientViews(view) {
+	for _, v := range zoneconfig.ClientViews(state) {
 		for _, p := range v.Prefixes {
 			out = append(out, network{p, v.Name})
 		}
@@ -46,8 +46,8 @@ func listNetworks(view operator.Reader) []network {
 	return out
 }
 
-func getNetworks(c *endpoint.Call, view operator.Reader) error {
-	return c.WriteJSON(http.StatusOK, networkList{listNetworks(view)})
+func getNetworks(c *endpoint.Call, state operator.Reader) error {
+	return c.WriteJSON(http.StatusOK, networkList{listNetworks(state)})
 }
 
 // networkParam returns the network in the path.
@@ -65,12 +65,12 @@ func getNetwork(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
-	view, err := c.OpenView()
+	state, err := c.OpenView()
 	if err != nil {
 		return err
 	}
-	defer view.Close()
-	for _, n := range listNetworks(view) {
+	defer state.Close()
+	for _, n := range listNetworks(state) {
 		if n.Network == p {
 			return c.WriteJSON(http.StatusOK, networkResponse{n, networkList{[]network{n}}})
 		}
@@ -93,14 +93,14 @@ func putNetwork(c *endpoint.Call) error {
 	oldView := ""
 	ctx, cancel := c.WriteContext()
 	defer cancel()
-	err = c.EditVersioned(operator.WithCaller(ctx, c.Caller), "views", func(view operator.Reader) (record.Change, error) {
+	err = c.EditVersioned(operator.WithCaller(ctx, c.Caller), "views", func(state operator.Reader) (record.Change, error) {
 		oldView = ""
-		for _, n := range listNetworks(view) {
+		for _, n := range listNetworks(state) {
 			if n.Network == p {
 				oldView = n.View
 			}
 		}
-		return zoneconfig.SetPrefixView(view, p, *body.View)
+		return zoneconfig.SetPrefixView(state, p, *body.View)
 	})
 	if err != nil {
 		return endpoint.AccessError(err)

@@ -12,8 +12,8 @@ import (
 // number is a non-negative integer in a format that PowerDNS clients use: 60, 60.0 or "60". It
 // distinguishes a missing number from 0.
 type number struct {
-	n    uint64
-	sent bool
+	n       uint64
+	present bool
 }
 
 func numberOf[T ~uint32 | ~uint64](n T) number { return number{uint64(n), true} }
@@ -44,8 +44,8 @@ func (v *number) UnmarshalJSON(b []byte) error {
 }
 
 // Form returns the JSON Schema.
-func (number) Form(by route.Side) route.Object {
-	if by == route.Requests {
+func (number) Form(direction route.Direction) route.Object {
+	if direction == route.Requests {
 		return route.Object{"type": []string{"integer", "string", "null"}}
 	}
 	return route.Object{"type": "integer"}

@@ -30,12 +30,12 @@ func originalText(t record.Type, data []byte, text string) (c record.Comment, di
 
 // sortAsSent sorts records in the order in which the client sent them. PowerDNS-Admin shows the
 // first comment of an RRset next to its first record.
-func sortAsSent(records []dnsData, originals []record.Comment) {
+func sortAsSent(records []recordContent, originals []record.Comment) {
 	position := make(map[string]int, len(originals))
 	for i, c := range originals {
 		position[c.Text] = i - len(originals) // records without an original text come last
 	}
-	slices.SortStableFunc(records, func(a, b dnsData) int { return position[a.Content] - position[b.Content] })
+	slices.SortStableFunc(records, func(a, b recordContent) int { return position[a.Content] - position[b.Content] })
 }
 
 // SplitComments separates the visible comments from those that store original texts.
@@ -108,31 +108,31 @@ func escapeLineEnds(text string) string {
 	return b.String()
 }
 
-// zoneNotes reads the comments and disabled records of a zone. It is nil until all nodes support
-// them.
-type zoneNotes struct {
-	view        operator.Reader
-	apex        record.Name
-	carriedOver bool // the change contains comments that were read from the view
+// annotationReader reads the comments and disabled records of a zone. It is nil until all nodes
+// support them.
+type annotationReader struct {
+	state          operator.Reader
+	apex           record.Name
+	copiedExisting bool // the change contains existing comments that were read from state
 }
 
-func zoneNotesOf(view operator.Reader, apex record.Name) *zoneNotes {
-	if !supportsNotes(view) {
+func newAnnotationReader(state operator.Reader, apex record.Name) *annotationReader {
+	if !supportsAnnotations(state) {
 		return nil
 	}
-	return &zoneNotes{view: view, apex: apex}
+	return &annotationReader{state: state, apex: apex}
 }
 
 // commentsAfter returns all comments of an RRset after a change: those in the request, or the
 // existing ones if comments is nil, followed by the original texts of its records. The original
 // texts are omitted if the note would exceed record.MaxNote.
-func (z *zoneNotes) commentsAfter(op *record.Op, kind string, set *rrset, comments, originals []record.Comment, disabled [][]byte) []record.Comment {
-	if z == nil || kind == "PRUNE" || set.Records != nil && len(set.Records) == 0 {
+func (z *annotationReader) commentsAfter(op *record.Op, changeType string, set *rrset, comments, originals []record.Comment, disabled [][]byte) []record.Comment {
+	if z == nil || changeType == "PRUNE" || set.Records != nil && len(set.Records) == 0 {
 		return comments
 	}
-	note := z.view.NoteOf(z.apex, op.Owner, op.Type)
+	note := z.state.NoteOf(z.apex, op.Owner, op.Type)
 	existing, oldOriginals := SplitComments(note.Comments)
-	if kind == "EXTEND" || set.Records == nil {
+	if changeType == "EXTEND" || set.Records == nil {
 		originals = append(oldOriginals, originals...)
 	}
 	if len(oldOriginals) == 0 && len(originals) == 0 {
@@ -142,7 +142,7 @@ func (z *zoneNotes) commentsAfter(op *record.Op, kind string, set *rrset, commen
 	if comments == nil {
 		result = append([]record.Comment{}, existing...)
 	}
-	z.carriedOver = z.carriedOver || comments == nil || set.Records == nil || kind == "EXTEND"
+	z.copiedExisting = z.copiedExisting || comments == nil || set.Records == nil || changeType == "EXTEND"
 	updated := record.Note{Comments: append(slices.Clone(result), originals...), Disabled: append(slices.Clone(note.Disabled), disabled...)}
 	if b, err := updated.Append(nil); err != nil || len(b) > record.MaxNote {
 		return result
@@ -152,12 +152,12 @@ func (z *zoneNotes) commentsAfter(op *record.Op, kind string, set *rrset, commen
 
 // ttlOf returns the TTL of an RRset, whether it is served or disabled, or that of op if it does not
 // exist.
-func (z *zoneNotes) ttlOf(op *record.Op) uint32 {
+func (z *annotationReader) ttlOf(op *record.Op) uint32 {
 	if z != nil {
-		if set, _, ok := operator.LookupRRset(z.view, op.Owner, op.Type); ok && len(set.Data) > 0 {
+		if set, _, ok := operator.LookupRRset(z.state, op.Owner, op.Type); ok && len(set.Data) > 0 {
 			return set.TTL
 		}
-		if note := z.view.NoteOf(z.apex, op.Owner, op.Type); len(note.Disabled) > 0 {
+		if note := z.state.NoteOf(z.apex, op.Owner, op.Type); len(note.Disabled) > 0 {
 			return note.TTL
 		}
 	}
@@ -179,8 +179,8 @@ func parseComments(set *rrset) (list []record.Comment, err error) {
 	return list, nil
 }
 
-// isHidden reports whether a note has neither visible comments nor disabled records.
-func isHidden(n *record.Note) bool {
+// hasNoVisibleAnnotation reports whether a note has neither visible comments nor disabled records.
+func hasNoVisibleAnnotation(n *record.Note) bool {
 	visible, _ := SplitComments(n.Comments)
 	return len(visible) == 0 && len(n.Disabled) == 0
 }

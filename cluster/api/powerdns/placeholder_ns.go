@@ -25,14 +25,14 @@ func (n *annotatedRRset) isPlaceholderNS(apex record.Name) bool {
 }
 
 // keepNameServer adds the placeholder if ops would remove the last name server of a zone.
-func keepNameServer(apex record.Name, ops []record.Op, notes *zoneNotes) ([]record.Op, error) {
+func keepNameServer(apex record.Name, ops []record.Op, annotations *annotationReader) ([]record.Op, error) {
 	lastNS := -1
 	for i := range ops {
 		if ops[i].Type == record.TypeNS && ops[i].Kind <= record.OpReplaceRRset && ops[i].Owner.Equal(apex) {
 			lastNS = i
 		}
 	}
-	if notes == nil || lastNS < 0 || ops[lastNS].Kind != record.OpRemoveRRset {
+	if annotations == nil || lastNS < 0 || ops[lastNS].Kind != record.OpRemoveRRset {
 		return ops, nil
 	}
 	data, err := zoneconfig.DefaultZoneData(apex)

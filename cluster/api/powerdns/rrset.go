@@ -16,17 +16,17 @@ import (
 
 // rrset is an RRset in the format of PowerDNS: names are absolute, and texts are quoted.
 type rrset struct {
-	Name       string                        `json:"name"`
-	Type       string                        `json:"type"`
-	TTL        number                        `json:"ttl"` // in seconds
-	ChangeType string                        `json:"changetype,omitempty"`
-	Records    endpoint.BoundedList[dnsData] `json:"records"`
-	Comments   endpoint.BoundedList[comment] `json:"comments"`
-	Answered   []string                      `json:"answered,omitempty"` // of a POOL or ALIAS: the generated addresses; ignored in requests
+	Name       string                              `json:"name"`
+	Type       string                              `json:"type"`
+	TTL        number                              `json:"ttl"` // in seconds
+	ChangeType string                              `json:"changetype,omitempty"`
+	Records    endpoint.BoundedList[recordContent] `json:"records"`
+	Comments   endpoint.BoundedList[comment]       `json:"comments"`
+	Answered   []string                            `json:"answered,omitempty"` // of a POOL or ALIAS: the generated addresses; ignored in requests
 }
 
-// dnsData is the data of one record.
-type dnsData struct {
+// recordContent is the data of one record.
+type recordContent struct {
 	Content  string `json:"content"`
 	Disabled bool   `json:"disabled"`
 	SetPTR   bool   `json:"set-ptr,omitempty"` // rejected: PTR records are only created explicitly
@@ -35,16 +35,16 @@ type dnsData struct {
 // mergeRRsets merges entries for the same RRset. When creating a zone, PowerDNS clients may send
 // each record as a separate RRset.
 func mergeRRsets(sets []rrset) []rrset {
-	at := make(map[string]int, len(sets))
+	indexOf := make(map[string]int, len(sets))
 	out := make([]rrset, 0, len(sets))
 	for i := range sets {
 		key := strings.ToLower(sets[i].Name + " " + sets[i].Type)
-		if first, exists := at[key]; exists && sets[i].Records != nil {
+		if first, exists := indexOf[key]; exists && sets[i].Records != nil {
 			out[first].Records = append(out[first].Records, sets[i].Records...)
 			out[first].Comments = append(out[first].Comments, sets[i].Comments...)
 			continue
 		}
-		at[key] = len(out)
+		indexOf[key] = len(out)
 		out = append(out, sets[i])
 	}
 	return out
@@ -59,23 +59,23 @@ type comment struct {
 
 // formatRRset returns an RRset with its comments and disabled records. A record that is both served
 // and disabled is shown as served.
-func formatRRset(set *record.RRset, note *record.Note, disabled bool) rrset {
+func formatRRset(set *record.RRset, note *record.Note, includeDisabled bool) rrset {
 	visible, originals := SplitComments(note.Comments)
 	format := newContentFormatter(set.Owner, set.Type, originals)
 	out := rrset{
 		Name: formatName(set.Owner), Type: zonefile.TypeString(set.Type), TTL: numberOf(set.TTL),
-		Records: make([]dnsData, 0, len(set.Data)+len(note.Disabled)), Comments: make([]comment, 0, len(visible)),
+		Records: make([]recordContent, 0, len(set.Data)+len(note.Disabled)), Comments: make([]comment, 0, len(visible)),
 	}
 	for _, data := range set.Data {
-		out.Records = append(out.Records, dnsData{Content: format(data)})
+		out.Records = append(out.Records, recordContent{Content: format(data)})
 	}
 	if len(set.Data) == 0 {
 		out.TTL = numberOf(note.TTL)
 	}
 	for _, data := range note.Disabled {
 		served := slices.ContainsFunc(set.Data, func(d []byte) bool { return record.EqualRData(set.Type, d, data) })
-		if disabled && !served {
-			out.Records = append(out.Records, dnsData{Content: format(data), Disabled: true})
+		if includeDisabled && !served {
+			out.Records = append(out.Records, recordContent{Content: format(data), Disabled: true})
 		}
 	}
 	if len(visible) > 1 {
@@ -97,25 +97,25 @@ type annotatedRRset struct {
 // annotatedRRsets returns the RRsets of a zone in canonical order, starting at a name. Without a
 // name, the SOA comes first. It omits records that the cluster generates, since clients delete
 // records that they do not know.
-func annotatedRRsets(view operator.Reader, z record.Zone, from record.Name) iter.Seq[annotatedRRset] {
+func annotatedRRsets(state operator.Reader, z record.Zone, from record.Name) iter.Seq[annotatedRRset] {
 	return func(yield func(annotatedRRset) bool) {
-		next, stop := iter.Pull(view.Notes(z.Apex, from))
+		next, stop := iter.Pull(state.Notes(z.Apex, from))
 		defer stop()
 		note, hasNote := next()
 		isSOA := func(s *record.RRset) bool {
 			return from == "" && s.Type == record.TypeSOA && s.Owner.Equal(z.Apex)
 		}
-		for set, addresses := range draft.Written(draft.GeneratedIn(view, z.Apex).Without(z.Apex, view.RRsets(z.ID, from))) {
+		for set, addresses := range draft.Written(draft.GeneratedIn(state, z.Apex).Without(z.Apex, state.RRsets(z.ID, from))) {
 			if len(set.Data) == 0 {
 				continue // only signatures
 			}
 			if isSOA(&set) {
-				if !yield(annotatedRRset{RRset: set, note: view.NoteOf(z.Apex, set.Owner, set.Type)}) {
+				if !yield(annotatedRRset{RRset: set, note: state.NoteOf(z.Apex, set.Owner, set.Type)}) {
 					return
 				}
 				continue
 			}
-			current := annotatedRRset{RRset: set, generated: endpoint.GeneratedAddresses(view, &set, addresses)}
+			current := annotatedRRset{RRset: set, generated: endpoint.GeneratedAddresses(state, &set, addresses)}
 			for hasNote {
 				order := compareRRsets(&note.RRset, &set)
 				if order > 0 {
@@ -123,13 +123,13 @@ func annotatedRRsets(view operator.Reader, z record.Zone, from record.Name) iter
 				}
 				if order == 0 {
 					current.note = note.Note
-				} else if !isSOA(&note.RRset) && !isHidden(&note.Note) && !yield(annotatedRRset{RRset: note.RRset, note: note.Note}) {
+				} else if !isSOA(&note.RRset) && !hasNoVisibleAnnotation(&note.Note) && !yield(annotatedRRset{RRset: note.RRset, note: note.Note}) {
 					return
 				}
 				note, hasNote = next()
 			}
 			if current.isPlaceholderNS(z.Apex) {
-				if current.Data = nil; isHidden(&current.note) {
+				if current.Data = nil; hasNoVisibleAnnotation(&current.note) {
 					continue
 				}
 			}
@@ -138,7 +138,7 @@ func annotatedRRsets(view operator.Reader, z record.Zone, from record.Name) iter
 			}
 		}
 		for ; hasNote; note, hasNote = next() {
-			if !isSOA(&note.RRset) && !isHidden(&note.Note) && !yield(annotatedRRset{RRset: note.RRset, note: note.Note}) {
+			if !isSOA(&note.RRset) && !hasNoVisibleAnnotation(&note.Note) && !yield(annotatedRRset{RRset: note.RRset, note: note.Note}) {
 				return
 			}
 		}
@@ -147,10 +147,10 @@ func annotatedRRsets(view operator.Reader, z record.Zone, from record.Name) iter
 
 // annotationsOnly returns the RRsets of a zone that have comments or disabled records, without
 // their served records.
-func annotationsOnly(view operator.Reader, z record.Zone) iter.Seq[annotatedRRset] {
+func annotationsOnly(state operator.Reader, z record.Zone) iter.Seq[annotatedRRset] {
 	return func(yield func(annotatedRRset) bool) {
-		for set := range view.Notes(z.Apex, "") {
-			if !isHidden(&set.Note) && !yield(annotatedRRset{RRset: set.RRset, note: set.Note}) {
+		for set := range state.Notes(z.Apex, "") {
+			if !hasNoVisibleAnnotation(&set.Note) && !yield(annotatedRRset{RRset: set.RRset, note: set.Note}) {
 				return
 			}
 		}

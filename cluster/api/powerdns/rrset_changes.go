@@ -27,10 +27,10 @@ func patchZone(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
-	before, now := z.Serial, z.Serial
+	before, after := z.Serial, z.Serial
 	for _, changed := range res.Zones {
 		if changed.Zone.Equal(z.Apex) {
-			now = changed.Serial
+			after = changed.Serial
 		}
 	}
 	for _, diff := range c.Backend.Different(res) {
@@ -38,8 +38,8 @@ func patchZone(c *endpoint.Call) error {
 	}
 	h := c.W.Header()
 	h.Set("X-PDNS-Old-Serial", strconv.FormatUint(uint64(before), 10))
-	h.Set("X-PDNS-New-Serial", strconv.FormatUint(uint64(now), 10))
-	h.Set("ETag", endpoint.ETag(now))
+	h.Set("X-PDNS-New-Serial", strconv.FormatUint(uint64(after), 10))
+	h.Set("ETag", endpoint.ETag(after))
 	return c.NoContent()
 }
 
@@ -58,18 +58,18 @@ func applyPatch(c *endpoint.Call, body *patchBody) (z record.Zone, res record.Re
 // patchOps returns the ops of a PATCH request and their zone.
 func patchOps(c *endpoint.Call, body *patchBody) (z record.Zone, ops []record.Op, err error) {
 	for open, confirmed := c.OpenLocalZone, false; ; open, confirmed = c.OpenZone, true {
-		view, z, err := open()
+		state, z, err := open()
 		if err != nil {
 			return z, nil, err
 		}
-		notes := zoneNotesOf(view, z.Apex)
+		annotations := newAnnotationReader(state, z.Apex)
 		if body.RRsets == nil {
 			err = errNoRRsets
 		} else {
-			ops, err = rrsetOps(z.Apex, body.RRsets, notes)
+			ops, err = rrsetOps(z.Apex, body.RRsets, annotations)
 		}
-		view.Close()
-		if err != nil || confirmed || notes == nil || !notes.carriedOver { // comments that are written back must be up to date, so the second attempt asks the leader
+		state.Close()
+		if err != nil || confirmed || annotations == nil || !annotations.copiedExisting { // comments that are written back must be up to date, so the second attempt asks the leader
 			return z, ops, err
 		}
 	}
@@ -77,19 +77,19 @@ func patchOps(c *endpoint.Call, body *patchBody) (z record.Zone, ops []record.Op
 
 var errNoRRsets = endpoint.Invalidf(`No rrsets given in update request: expected {"rrsets": [...]}`)
 
-// supportsNotes reports whether all nodes support comments and disabled records. Before, there are
-// none, and changes only mention them if the client does.
-func supportsNotes(view operator.Reader) bool {
-	level := view.Setting(record.SettingLevel)
-	return len(level) == 2 && binary.BigEndian.Uint16(level) >= notesLevel
+// supportsAnnotations reports whether all nodes support comments and disabled records. Before,
+// there are none, and changes only mention them if the client does.
+func supportsAnnotations(state operator.Reader) bool {
+	level := state.Setting(record.SettingLevel)
+	return len(level) == 2 && binary.BigEndian.Uint16(level) >= annotationsLevel
 }
 
-// notesLevel is the feature level that introduced comments and disabled records.
-const notesLevel = 4
+// annotationsLevel is the feature level that introduced comments and disabled records.
+const annotationsLevel = 4
 
 // rrsetOps returns the ops for the RRsets of a request in their order, except that deletions come
 // first: a CNAME can then replace other records of its name.
-func rrsetOps(apex record.Name, sets []rrset, notes *zoneNotes) ([]record.Op, error) {
+func rrsetOps(apex record.Name, sets []rrset, annotations *annotationReader) ([]record.Op, error) {
 	type key struct {
 		owner string
 		t     record.Type
@@ -104,18 +104,18 @@ func rrsetOps(apex record.Name, sets []rrset, notes *zoneNotes) ([]record.Op, er
 	changeTypes := map[key]string{} // DELETE and REPLACE are allowed once for each RRset
 	for i := range sets {
 		set := &sets[i]
-		target, kind, err := parseTarget(apex, set)
+		target, changeType, err := parseTarget(apex, set)
 		if err != nil {
 			return nil, err
 		}
 		k := key{target.Owner.Lower().String(), target.Type}
-		if kind == "DELETE" || kind == "REPLACE" {
-			if strings.Contains(changeTypes[k], kind) {
-				return nil, endpoint.Invalidf("Duplicate RRset %s IN %s with changetype %s", set.Name, set.Type, kind)
+		if changeType == "DELETE" || changeType == "REPLACE" {
+			if strings.Contains(changeTypes[k], changeType) {
+				return nil, endpoint.Invalidf("Duplicate RRset %s IN %s with changetype %s", set.Name, set.Type, changeType)
 			}
-			changeTypes[k] += kind
+			changeTypes[k] += changeType
 		}
-		ops, err := opsForRRset(target, kind, set, notes)
+		ops, err := opsForRRset(target, changeType, set, annotations)
 		if err != nil {
 			return nil, err
 		}
@@ -134,11 +134,11 @@ func rrsetOps(apex record.Name, sets []rrset, notes *zoneNotes) ([]record.Op, er
 			}
 		}
 	}
-	return keepNameServer(apex, ops, notes)
+	return keepNameServer(apex, ops, annotations)
 }
 
 // parseTarget returns the RRset to change and the changetype.
-func parseTarget(apex record.Name, set *rrset) (op record.Op, kind string, err error) {
+func parseTarget(apex record.Name, set *rrset) (op record.Op, changeType string, err error) {
 	owner, err := endpoint.ParseAbsoluteName("RRset", set.Name)
 	if err != nil {
 		return op, "", err
@@ -150,14 +150,14 @@ func parseTarget(apex record.Name, set *rrset) (op record.Op, kind string, err e
 	if !ok || t.Meta() && !t.Local() {
 		return op, "", endpoint.Invalidf("RRset %s IN %.40s: unknown type given", set.Name, set.Type)
 	}
-	kind = strings.ToUpper(set.ChangeType)
-	if kind != "DELETE" && kind != "REPLACE" && kind != "EXTEND" && kind != "PRUNE" {
-		return op, kind, endpoint.Invalidf("Changetype %.40q not understood; valid types: REPLACE, DELETE, EXTEND, PRUNE", set.ChangeType)
+	changeType = strings.ToUpper(set.ChangeType)
+	if changeType != "DELETE" && changeType != "REPLACE" && changeType != "EXTEND" && changeType != "PRUNE" {
+		return op, changeType, endpoint.Invalidf("Changetype %.40q not understood; valid types: REPLACE, DELETE, EXTEND, PRUNE", set.ChangeType)
 	}
 	if set.TTL.n > maxTTL {
-		return op, kind, endpoint.Invalidf("RRset %s IN %s: the ttl is %d, the maximum is %d seconds (RFC 2181 section 8)", set.Name, set.Type, set.TTL.n, maxTTL)
+		return op, changeType, endpoint.Invalidf("RRset %s IN %s: the ttl is %d, the maximum is %d seconds (RFC 2181 section 8)", set.Name, set.Type, set.TTL.n, maxTTL)
 	}
-	return record.Op{Zone: apex, Owner: owner, Type: t, TTL: uint32(set.TTL.n)}, kind, nil
+	return record.Op{Zone: apex, Owner: owner, Type: t, TTL: uint32(set.TTL.n)}, changeType, nil
 }
 
 // maxTTL is the maximum TTL in seconds (RFC 2181 section 8).
@@ -165,47 +165,47 @@ const maxTTL = 1<<31 - 1
 
 // checkComplete returns an error if members are missing that the changetype requires. It sets the
 // default TTL.
-func (set *rrset) checkComplete(op *record.Op, kind string) error {
+func (set *rrset) checkComplete(op *record.Op, changeType string) error {
 	switch {
-	case kind == "REPLACE" && set.Records == nil && set.Comments == nil:
+	case changeType == "REPLACE" && set.Records == nil && set.Comments == nil:
 		return endpoint.Invalidf("No change for RRset %s IN %s: records and comments are missing", set.Name, set.Type)
-	case kind == "REPLACE" && set.Records != nil && !set.TTL.sent:
+	case changeType == "REPLACE" && set.Records != nil && !set.TTL.present:
 		return endpoint.Invalidf("RRset %s IN %s: Key 'ttl' is missing", set.Name, set.Type)
-	case kind != "REPLACE" && len(set.Records) != 1:
-		return endpoint.Invalidf("RRset %s IN %s: %s requires exactly one record", set.Name, set.Type, kind)
-	case !set.TTL.sent:
+	case changeType != "REPLACE" && len(set.Records) != 1:
+		return endpoint.Invalidf("RRset %s IN %s: %s requires exactly one record", set.Name, set.Type, changeType)
+	case !set.TTL.present:
 		op.TTL = zoneconfig.DefaultTTL // for a new RRset
 	}
 	return nil
 }
 
 // opsForRRset returns the ops for one RRset of a request.
-func opsForRRset(op record.Op, kind string, set *rrset, notes *zoneNotes) ([]record.Op, error) {
-	if notes != nil {
+func opsForRRset(op record.Op, changeType string, set *rrset, annotations *annotationReader) ([]record.Op, error) {
+	if annotations != nil {
 		op.Flags = record.OpNoted
 	}
-	if kind == "DELETE" {
+	if changeType == "DELETE" {
 		if op.Kind = record.OpRemoveRRset; op.Type == record.TypeSOA {
 			return nil, nil // a zone always has a SOA
 		}
 		return []record.Op{op}, nil
 	}
-	if err := set.checkComplete(&op, kind); err != nil {
+	if err := set.checkComplete(&op, changeType); err != nil {
 		return nil, err
 	}
-	served, disabled, originals, err := parseRecordData(&op, kind, set)
+	served, disabled, originals, err := parseRecordData(&op, changeType, set)
 	if err != nil {
 		return nil, err
 	}
 	var ops []record.Op
 	op.Data = served
 	switch {
-	case kind == "PRUNE":
+	case changeType == "PRUNE":
 		op.Kind, op.Data, disabled = record.OpRemove, append(served, disabled...), nil
-	case kind == "EXTEND" && len(disabled) > 0: // the record may currently be served
+	case changeType == "EXTEND" && len(disabled) > 0: // the record may currently be served
 		op.Kind, op.Data = record.OpRemove, disabled
-	case kind == "EXTEND":
-		if op.Kind = record.OpAdd; !set.TTL.sent {
+	case changeType == "EXTEND":
+		if op.Kind = record.OpAdd; !set.TTL.present {
 			op.Flags |= record.OpKeepTTL
 		}
 	case set.Records == nil: // only comments
@@ -226,11 +226,11 @@ func opsForRRset(op record.Op, kind string, set *rrset, notes *zoneNotes) ([]rec
 	if err != nil {
 		return nil, err
 	}
-	if comments = notes.commentsAfter(&op, kind, set, comments, originals, disabled); len(disabled) == 0 && len(comments) == 0 && (comments == nil || notes == nil) {
+	if comments = annotations.commentsAfter(&op, changeType, set, comments, originals, disabled); len(disabled) == 0 && len(comments) == 0 && (comments == nil || annotations == nil) {
 		return ops, nil
 	}
-	if !set.TTL.sent {
-		op.TTL = notes.ttlOf(&op)
+	if !set.TTL.present {
+		op.TTL = annotations.ttlOf(&op)
 	}
 	note, err := record.NoteOp(op.Zone, op.Owner, op.Type, op.TTL, comments, disabled)
 	if err != nil {
@@ -241,14 +241,14 @@ func opsForRRset(op record.Op, kind string, set *rrset, notes *zoneNotes) ([]rec
 
 // parseRecordData parses the records of an RRset. It returns the data of served and disabled
 // records, and the texts that the client sent for them.
-func parseRecordData(op *record.Op, kind string, set *rrset) (served, disabled [][]byte, originals []record.Comment, err error) {
+func parseRecordData(op *record.Op, changeType string, set *rrset) (served, disabled [][]byte, originals []record.Comment, err error) {
 	seen := make(map[string]bool, len(set.Records))
 	for _, rec := range set.Records {
 		if rec.SetPTR {
 			return nil, nil, nil, endpoint.Invalidf("Record %s/%s '%s': set-ptr is not supported; send the PTR record as a separate RRset", set.Name, set.Type, rec.Content)
 		}
 		data, err := parseContent(op.Type, rec.Content)
-		if err == nil && kind != "PRUNE" { // invalid records can still be removed
+		if err == nil && changeType != "PRUNE" { // invalid records can still be removed
 			data = record.WithServerName(op.Owner, op.Type, data)
 			err = wire.Check(op.Owner, op.Type, data)
 		}

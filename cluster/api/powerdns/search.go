@@ -58,15 +58,15 @@ func (s *server) getSearch(c *endpoint.Call) error {
 	case <-c.R.Context().Done():
 		return c.R.Context().Err()
 	}
-	view, err := c.OpenView()
+	state, err := c.OpenView()
 	if err != nil {
 		return err
 	}
-	defer view.Close()
-	f := search{c: c, view: view, match: match, limit: limit, deadline: time.Now().Add(searchTimeout), results: []searchResult{}}
+	defer state.Close()
+	f := search{c: c, state: state, match: match, limit: limit, deadline: time.Now().Add(searchTimeout), results: []searchResult{}}
 	all := kind == "" || kind == "all"
 	f.zones, f.records, f.comments = all || kind == "zone", all || kind == "record", all || kind == "comment"
-	for z := range view.Zones() {
+	for z := range state.Zones() {
 		if !f.searchZone(z) {
 			break
 		}
@@ -77,7 +77,7 @@ func (s *server) getSearch(c *endpoint.Call) error {
 // search is the state of one search.
 type search struct {
 	c        *endpoint.Call
-	view     operator.Reader
+	state    operator.Reader
 	match    func(string) bool
 	limit    int
 	deadline time.Time
@@ -90,53 +90,53 @@ type search struct {
 
 // hasBudget reports whether the search may continue: neither the time limit nor the maximum number
 // of results is reached.
-func (f *search) hasBudget() bool {
-	f.scanned++
-	return len(f.results) < f.limit && (f.scanned%16 != 0 || time.Now().Before(f.deadline) && f.c.R.Context().Err() == nil)
+func (s *search) hasBudget() bool {
+	s.scanned++
+	return len(s.results) < s.limit && (s.scanned%16 != 0 || time.Now().Before(s.deadline) && s.c.R.Context().Err() == nil)
 }
 
-func (f *search) add(r searchResult) {
-	if len(f.results) < f.limit {
-		f.results = append(f.results, r)
+func (s *search) add(r searchResult) {
+	if len(s.results) < s.limit {
+		s.results = append(s.results, r)
 	}
 }
 
 // searchZone searches a zone and its content. It returns false if the search must end.
-func (f *search) searchZone(z record.Zone) bool {
+func (s *search) searchZone(z record.Zone) bool {
 	id, apex := formatZoneID(z.Apex), formatName(z.Apex)
-	if f.zones && f.match(apex) {
-		f.add(searchResult{ObjectType: "zone", ZoneID: id, Name: apex})
+	if s.zones && s.match(apex) {
+		s.add(searchResult{ObjectType: "zone", ZoneID: id, Name: apex})
 	}
-	if !f.hasBudget() {
+	if !s.hasBudget() {
 		return false
 	}
-	if !f.records && !f.comments {
+	if !s.records && !s.comments {
 		return true
 	}
-	sets := annotatedRRsets(f.view, z, "")
-	if !f.records {
-		sets = annotationsOnly(f.view, z)
+	sets := annotatedRRsets(s.state, z, "")
+	if !s.records {
+		sets = annotationsOnly(s.state, z)
 	}
 	for set := range sets {
-		if !f.hasBudget() {
+		if !s.hasBudget() {
 			return false
 		}
-		f.searchRRset(id, apex, &set)
+		s.searchRRset(id, apex, &set)
 	}
 	return true
 }
 
-func (f *search) searchRRset(id, apex string, set *annotatedRRset) {
+func (s *search) searchRRset(id, apex string, set *annotatedRRset) {
 	formatted := formatRRset(&set.RRset, &set.note, true)
-	nameMatches := f.match(formatted.Name)
+	nameMatches := s.match(formatted.Name)
 	for _, rec := range formatted.Records {
-		if f.records && (nameMatches || f.match(rec.Content)) {
-			f.add(searchResult{ObjectType: "record", ZoneID: id, Zone: apex, Name: formatted.Name, Type: formatted.Type, TTL: new(uint32(formatted.TTL.n)), Content: rec.Content, Disabled: new(rec.Disabled)})
+		if s.records && (nameMatches || s.match(rec.Content)) {
+			s.add(searchResult{ObjectType: "record", ZoneID: id, Zone: apex, Name: formatted.Name, Type: formatted.Type, TTL: new(uint32(formatted.TTL.n)), Content: rec.Content, Disabled: new(rec.Disabled)})
 		}
 	}
 	for _, comment := range formatted.Comments {
-		if f.comments && (nameMatches || f.match(comment.Content)) {
-			f.add(searchResult{ObjectType: "comment", ZoneID: id, Zone: apex, Name: formatted.Name, Type: formatted.Type, Content: comment.Content})
+		if s.comments && (nameMatches || s.match(comment.Content)) {
+			s.add(searchResult{ObjectType: "comment", ZoneID: id, Zone: apex, Name: formatted.Name, Type: formatted.Type, Content: comment.Content})
 		}
 	}
 }

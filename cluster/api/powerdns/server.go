@@ -44,12 +44,12 @@ const emulatedVersion = "5.0.1"
 var versionPattern = regexp.MustCompile(`\d+\.\d+\.\d+`)
 
 func newServerInfo(eiderVersion string) serverInfo {
-	const at = "/api/v1/servers/localhost"
+	const url = "/api/v1/servers/localhost"
 	version := emulatedVersion + "-eider"
 	if version3 := versionPattern.FindString(eiderVersion); version3 != "" {
 		version += "-" + version3
 	}
-	return serverInfo{"Server", "localhost", "authoritative", version, at, at + "/config{/config_setting}", at + "/zones{/zone}"}
+	return serverInfo{"Server", "localhost", "authoritative", version, url, url + "/config{/config_setting}", url + "/zones{/zone}"}
 }
 
 // CheckServerID returns an error unless the server in the path is localhost, the only one.
@@ -99,18 +99,18 @@ func (s *server) getStatistics(c *endpoint.Call) error {
 	if st.Role == "leader" {
 		isLeader = 1
 	}
-	figures := map[string]uint64{
+	counters := map[string]uint64{
 		"uptime": uint64(time.Since(s.started) / time.Second), "queries": st.Queries, "queries-per-second": uint64(st.QueriesPerSecond),
 		"zones": uint64(st.Zones), "raft-applied": st.Applied, "raft-lag": st.Lag, "raft-leader": uint64(isLeader),
 	}
 	if c.Figures != nil {
-		maps.Copy(figures, c.Figures())
+		maps.Copy(counters, c.Figures())
 	}
 	only := c.R.URL.Query().Get("statistic")
 	out := []statistic{}
-	for _, name := range slices.Sorted(maps.Keys(figures)) {
+	for _, name := range slices.Sorted(maps.Keys(counters)) {
 		if only == "" || only == name {
-			out = append(out, statistic{"StatisticItem", name, strconv.FormatUint(figures[name], 10)})
+			out = append(out, statistic{"StatisticItem", name, strconv.FormatUint(counters[name], 10)})
 		}
 	}
 	if only != "" && len(out) == 0 {

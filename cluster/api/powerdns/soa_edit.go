@@ -28,9 +28,9 @@ var knownSOAEdits = []string{"", "NONE", "EPOCH", "INCREMENT-WEEKS", "INCEPTION-
 
 // soaEditAPI returns the soa_edit_api of a zone. It is the client's spelling if that still matches
 // the serial policy.
-func soaEditAPI(view operator.Reader, apex record.Name) string {
-	name := soaEditName(record.SerialPolicy(view.ZoneSetting(apex, record.ZoneSerialPolicy)))
-	if original := clientDataOf(view, apex).SOAEditAPI; original != nil && soaEditName(soaEditPolicies[strings.ToUpper(*original)]) == name {
+func soaEditAPI(state operator.Reader, apex record.Name) string {
+	name := soaEditName(record.SerialPolicy(state.ZoneSetting(apex, record.ZoneSerialPolicy)))
+	if original := apiClientDataOf(state, apex).SOAEditAPI; original != nil && soaEditName(soaEditPolicies[strings.ToUpper(*original)]) == name {
 		return *original
 	}
 	return name

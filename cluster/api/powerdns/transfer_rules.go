@@ -32,9 +32,9 @@ func transferEntries(r *access.Rule) (out []string) {
 }
 
 // transferList returns one of the lists for a zone.
-func transferList(view operator.Reader, apex record.Name, byKey bool) []string {
+func transferList(state operator.Reader, apex record.Name, byKey bool) []string {
 	out := []string{}
-	for _, r := range access.RulesIn(view) {
+	for _, r := range access.RulesIn(state) {
 		if isTransferRule(&r, apex, byKey) {
 			out = append(out, transferEntries(&r)...)
 		}
@@ -45,7 +45,7 @@ func transferList(view operator.Reader, apex record.Name, byKey bool) []string {
 
 // setTransferList returns the change of access rules that makes them match a list. Rules that also
 // allow other operations are not changed, so their entries must be in the list.
-func setTransferList(view operator.Reader, apex record.Name, byKey bool, values []string) (record.Change, error) {
+func setTransferList(state operator.Reader, apex record.Name, byKey bool, values []string) (record.Change, error) {
 	missing := map[string]bool{}
 	var entries []string
 	for _, text := range values {
@@ -58,7 +58,7 @@ func setTransferList(view operator.Reader, apex record.Name, byKey bool, values 
 		}
 		missing[entry] = true
 	}
-	for _, r := range access.RulesIn(view) {
+	for _, r := range access.RulesIn(state) {
 		if !isTransferRule(&r, apex, byKey) || r.Allow == access.Transfer {
 			continue
 		}
@@ -88,7 +88,7 @@ func setTransferList(view operator.Reader, apex record.Name, byKey bool, values 
 		r := &newRules[len(newRules)-1]
 		r.Prefixes = append(r.Prefixes, netip.MustParsePrefix(entry)) // was formatted by parseTransferEntry
 	}
-	change, err := access.Replace(view, func(r *access.Rule) bool {
+	change, err := access.Replace(state, func(r *access.Rule) bool {
 		return isTransferRule(r, apex, byKey) && r.Allow == access.Transfer
 	}, newRules)
 	if err != nil {

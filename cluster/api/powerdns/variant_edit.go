@@ -16,7 +16,7 @@ import (
 
 // variantEdit computes the VIEW records for a change of a variant.
 type variantEdit struct {
-	view     operator.Reader
+	state    operator.Reader
 	zone     record.Zone
 	viewName string
 
@@ -32,7 +32,7 @@ func (e *variantEdit) patch(sets []rrset) (ops []record.Op, err error) {
 		return nil, err
 	}
 	for _, key := range slices.Sorted(maps.Keys(requested)) {
-		n := nameDataAt(e.view, e.zone, requested[key][0].Owner)
+		n := nameDataAt(e.state, e.zone, requested[key][0].Owner)
 		wanted := slices.Clone(record.RRsetsInView(e.viewName, n.sets, n.viewData))
 		for i := range requested[key] {
 			wanted = applyOp(wanted, &requested[key][i])
@@ -63,7 +63,7 @@ func (e *variantEdit) replace(sets []rrset) (ops []record.Op, err error) {
 		ops, err = e.appendOps(ops, n, wanted)
 		return err
 	}
-	for n := range eachName(e.view, e.zone, "") {
+	for n := range eachName(e.state, e.zone, "") {
 		if err := next(n); err != nil {
 			return nil, err
 		}
@@ -102,7 +102,7 @@ func (e *variantEdit) opsByOwner(sets []rrset) (map[record.Name][]record.Op, err
 
 // sameSOA reports whether the op contains the current SOA, ignoring the serial.
 func (e *variantEdit) sameSOA(op *record.Op) bool {
-	soa := e.view.Get(e.zone.ID, e.zone.Apex.Key(), record.TypeSOA)
+	soa := e.state.Get(e.zone.ID, e.zone.Apex.Key(), record.TypeSOA)
 	return len(op.Data) == 1 && soa != nil && op.TTL == soa.TTL() &&
 		record.EqualRData(record.TypeSOA, record.WithSerial(op.Data[0], 0), record.WithSerial(soa.First(), 0))
 }

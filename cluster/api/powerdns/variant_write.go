@@ -17,9 +17,9 @@ func patchVariant(c *endpoint.Call, body *patchBody, viewName string) (z record.
 	if body.RRsets == nil {
 		return z, res, errNoRRsets
 	}
-	res, err = editOpenedZone(c, c.OpenZone, func(view operator.Reader, current record.Zone) (change record.Change, err error) {
+	res, err = editOpenedZone(c, c.OpenZone, func(state operator.Reader, current record.Zone) (change record.Change, err error) {
 		z = current
-		edit := variantEdit{view: view, zone: z, viewName: viewName}
+		edit := variantEdit{state: state, zone: z, viewName: viewName}
 		change.Ops, err = edit.patch(body.RRsets)
 		change.Pre = edit.pre
 		return change, err
@@ -28,11 +28,11 @@ func patchVariant(c *endpoint.Call, body *patchBody, viewName string) (z record.
 }
 
 // variantChange returns the change that applies the request to a variant.
-func (b *zoneBody) variantChange(view operator.Reader, z record.Zone, viewName string) (change record.Change, err error) {
-	if change, err = b.saveVariant(view, z.Apex, viewName, false); err != nil || b.RRsets == nil {
+func (b *zoneBody) variantChange(state operator.Reader, z record.Zone, viewName string) (change record.Change, err error) {
+	if change, err = b.saveVariant(state, z.Apex, viewName, false); err != nil || b.RRsets == nil {
 		return change, err
 	}
-	ops, err := (&variantEdit{view: view, zone: z, viewName: viewName}).replace(b.RRsets)
+	ops, err := (&variantEdit{state: state, zone: z, viewName: viewName}).replace(b.RRsets)
 	return addContentOps(change, z, ops), err
 }
 
@@ -45,12 +45,12 @@ func addContentOps(change record.Change, z record.Zone, ops []record.Op) record.
 
 // saveVariant returns the change that stores the settings of a variant. They only matter to API
 // clients.
-func (b *zoneBody) saveVariant(view operator.Reader, apex record.Name, viewName string, created bool) (change record.Change, err error) {
-	if err := b.checkViewSettings(view, apex); err != nil {
+func (b *zoneBody) saveVariant(state operator.Reader, apex record.Name, viewName string, created bool) (change record.Change, err error) {
+	if err := b.checkViewSettings(state, apex); err != nil {
 		return change, err
 	}
-	k := clientDataOf(view, apex)
-	v := k.Variants[viewName]
+	data := apiClientDataOf(state, apex)
+	v := data.Variants[viewName]
 	if created {
 		v.Created, v.Removed = true, false
 	}
@@ -69,11 +69,11 @@ func (b *zoneBody) saveVariant(view operator.Reader, apex record.Name, viewName 
 		}
 		v.SOAEditAPI = b.SOAEditAPI
 	}
-	return k.withVariant(viewName, &v).saveChange(view, apex)
+	return data.withVariant(viewName, &v).saveChange(state, apex)
 }
 
 // checkViewSettings rejects settings that cannot differ between views.
-func (b *zoneBody) checkViewSettings(view operator.Reader, apex record.Name) error {
+func (b *zoneBody) checkViewSettings(state operator.Reader, apex record.Name) error {
 	hasEntries := func(list *[]string) bool { return list != nil && len(*list) > 0 }
 	value := func(s *string) string {
 		if s == nil {
@@ -91,8 +91,8 @@ func (b *zoneBody) checkViewSettings(view operator.Reader, apex record.Name) err
 		{"master_tsig_key_ids", hasEntries(b.PrimaryKeys)},
 		{"catalog", value(b.Catalog) != ""},
 		{"soa_edit", value(b.SOAEdit) != ""},
-		{"dnssec", b.DNSSEC != nil && *b.DNSSEC && !isSigned(view, apex)},
-		{"nsec3param", value(b.NSEC3Param) != "" && value(b.NSEC3Param) != nsec3Param(view, apex)},
+		{"dnssec", b.DNSSEC != nil && *b.DNSSEC && !isSigned(state, apex)},
+		{"nsec3param", value(b.NSEC3Param) != "" && value(b.NSEC3Param) != nsec3Param(state, apex)},
 		{"nsec3narrow", b.NSEC3Narrow},
 		{"presigned", b.Presigned},
 	} {
@@ -104,14 +104,14 @@ func (b *zoneBody) checkViewSettings(view operator.Reader, apex record.Name) err
 }
 
 // withVariant returns a copy of the data with new settings of a variant; nil removes them.
-func (k clientData) withVariant(viewName string, v *variant) clientData {
+func (data apiClientData) withVariant(viewName string, v *variant) apiClientData {
 	all := map[string]variant{}
-	maps.Copy(all, k.Variants)
+	maps.Copy(all, data.Variants)
 	if delete(all, viewName); v != nil {
 		all[viewName] = *v
 	}
-	k.Variants = all
-	return k
+	data.Variants = all
+	return data
 }
 
 // postVariant creates a variant, and the view if it does not exist. The variant has the default
@@ -122,12 +122,12 @@ func postVariant(c *endpoint.Call, b *zoneBody, zone, viewName string) error {
 		return err
 	}
 	c.R.SetPathValue("zone", formatVariantID(apex, viewName))
-	_, err = editOpenedZone(c, zoneOpener(c, apex), func(view operator.Reader, z record.Zone) (record.Change, error) {
-		exists := hasVariant(view, z, viewName)
+	_, err = editOpenedZone(c, zoneOpener(c, apex), func(state operator.Reader, z record.Zone) (record.Change, error) {
+		exists := hasVariant(state, z, viewName)
 		if exists && c.R.Header.Get("Idempotency-Key") == "" {
 			return record.Change{}, endpoint.Errorf(http.StatusConflict, "Conflict: the zone %s already exists", variantName(apex, viewName))
 		}
-		change, err := b.createVariant(view, z, viewName)
+		change, err := b.createVariant(state, z, viewName)
 		if exists { // either this request created it earlier and gets the stored result, or the precondition fails
 			change.Pre = append(change.Pre, record.Precondition{Kind: record.PreZoneAbsent, Owner: apex})
 			change.Ops = append(change.Ops, record.Op{Kind: record.OpTouch, Owner: apex})
@@ -137,30 +137,30 @@ func postVariant(c *endpoint.Call, b *zoneBody, zone, viewName string) error {
 	if err != nil {
 		return err
 	}
-	view, z, err := c.OpenZone()
+	state, z, err := c.OpenZone()
 	if err != nil {
 		return err
 	}
-	defer view.Close()
-	return writeZone(c, http.StatusCreated, view, z)
+	defer state.Close()
+	return writeZone(c, http.StatusCreated, state, z)
 }
 
-func (b *zoneBody) createVariant(view operator.Reader, z record.Zone, viewName string) (change record.Change, err error) {
+func (b *zoneBody) createVariant(state operator.Reader, z record.Zone, viewName string) (change record.Change, err error) {
 	sets, servers, err := b.initialContent(z.Apex)
 	if err != nil {
 		return change, err
 	}
-	if change, err = b.saveVariant(view, z.Apex, viewName, true); err != nil {
+	if change, err = b.saveVariant(state, z.Apex, viewName, true); err != nil {
 		return change, err
 	}
-	edit, replaceAll := variantEdit{view: view, zone: z, viewName: viewName}, len(sets) > 0
+	edit, replaceAll := variantEdit{state: state, zone: z, viewName: viewName}, len(sets) > 0
 	if len(servers) > 0 {
 		ns := rrset{Name: formatName(z.Apex), Type: "NS", TTL: numberOf(uint32(zoneconfig.DefaultTTL)), ChangeType: "REPLACE"}
-		if set := view.Get(z.ID, z.Apex.Key(), record.TypeNS); set != nil {
+		if set := state.Get(z.ID, z.Apex.Key(), record.TypeNS); set != nil {
 			ns.TTL = numberOf(set.TTL())
 		}
 		for _, name := range servers {
-			ns.Records = append(ns.Records, dnsData{Content: name.String()})
+			ns.Records = append(ns.Records, recordContent{Content: name.String()})
 		}
 		sets = append(sets, ns)
 	}
@@ -170,10 +170,10 @@ func (b *zoneBody) createVariant(view operator.Reader, z record.Zone, viewName s
 	} else {
 		ops, err = edit.patch(sets)
 	}
-	if err != nil || hasView(view, viewName) {
+	if err != nil || hasView(state, viewName) {
 		return addContentOps(change, z, ops), err
 	}
-	created, err := zoneconfig.SetClientView(view, record.ClientView{Name: viewName})
+	created, err := zoneconfig.SetClientView(state, record.ClientView{Name: viewName})
 	if err != nil {
 		return change, endpoint.Invalidf("%v", err)
 	}
@@ -184,9 +184,9 @@ func (b *zoneBody) createVariant(view operator.Reader, z record.Zone, viewName s
 
 // deleteVariant deletes a variant. Clients of the view then get the default records.
 func deleteVariant(c *endpoint.Call, viewName string) error {
-	err := editZone(c, func(view operator.Reader, z record.Zone) (record.Change, error) {
-		change, err := clientDataOf(view, z.Apex).withVariant(viewName, nil).saveChange(view, z.Apex)
-		change.Ops = append(zoneconfig.RemoveViewRecords(endpoint.Unrestricted(view), z, viewName), change.Ops...)
+	err := editZone(c, func(state operator.Reader, z record.Zone) (record.Change, error) {
+		change, err := apiClientDataOf(state, z.Apex).withVariant(viewName, nil).saveChange(state, z.Apex)
+		change.Ops = append(zoneconfig.RemoveViewRecords(endpoint.Unrestricted(state), z, viewName), change.Ops...)
 		return change, err
 	})
 	if err != nil {
@@ -201,17 +201,17 @@ func deleteVariant(c *endpoint.Call, viewName string) error {
 func removeUnusedView(c *endpoint.Call, viewName string) {
 	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.MaxServedWait)
 	defer cancel()
-	_ = c.EditVersioned(ctx, "views", func(view operator.Reader) (unchanged record.Change, err error) {
-		for _, v := range zoneconfig.ClientViews(view) {
+	_ = c.EditVersioned(ctx, "views", func(state operator.Reader) (unchanged record.Change, err error) {
+		for _, v := range zoneconfig.ClientViews(state) {
 			if v.Name == viewName && (len(v.Prefixes) > 0 || v.HasLocations()) {
 				return unchanged, nil
 			}
 		}
-		for z := range view.Zones() {
-			if zoneNameInView(view, z, viewName) != "" || hasVariant(view, z, viewName) {
+		for z := range state.Zones() {
+			if zoneNameInView(state, z, viewName) != "" || hasVariant(state, z, viewName) {
 				return unchanged, nil
 			}
 		}
-		return zoneconfig.RemoveClientView(view, viewName)
+		return zoneconfig.RemoveClientView(state, viewName)
 	})
 }

@@ -41,27 +41,27 @@ func pathViewName(c *endpoint.Call) string {
 }
 
 // checkVariant returns an error if a zone has no variant for a view.
-func checkVariant(view operator.Reader, z record.Zone, viewName string) error {
-	if !hasVariant(view, z, viewName) {
+func checkVariant(state operator.Reader, z record.Zone, viewName string) error {
+	if !hasVariant(state, z, viewName) {
 		return endpoint.ZoneNotFound(variantName(z.Apex, viewName))
 	}
 	return nil
 }
 
-func hasVariant(view operator.Reader, z record.Zone, viewName string) bool {
-	return hasView(view, viewName) && (clientDataOf(view, z.Apex).Variants[viewName].Created || zoneconfig.HasViewRecords(endpoint.Unrestricted(view), z, viewName))
+func hasVariant(state operator.Reader, z record.Zone, viewName string) bool {
+	return hasView(state, viewName) && (apiClientDataOf(state, z.Apex).Variants[viewName].Created || zoneconfig.HasViewRecords(endpoint.Unrestricted(state), z, viewName))
 }
 
-func hasView(view operator.Reader, name string) bool {
-	return slices.ContainsFunc(zoneconfig.ClientViews(view), func(v record.ClientView) bool { return v.Name == name })
+func hasView(state operator.Reader, name string) bool {
+	return slices.ContainsFunc(zoneconfig.ClientViews(state), func(v record.ClientView) bool { return v.Name == name })
 }
 
 // createdVariants returns the views whose variants were created by API clients. Lists of zones only
 // contain these: clients that do not know variants would mistake their records for the default
 // ones.
-func createdVariants(view operator.Reader, z record.Zone) (list []string) {
-	for viewName, v := range clientDataOf(view, z.Apex).Variants {
-		if v.Created && hasView(view, viewName) {
+func createdVariants(state operator.Reader, z record.Zone) (list []string) {
+	for viewName, v := range apiClientDataOf(state, z.Apex).Variants {
+		if v.Created && hasView(state, viewName) {
 			list = append(list, viewName)
 		}
 	}
@@ -70,18 +70,18 @@ func createdVariants(view operator.Reader, z record.Zone) (list []string) {
 }
 
 // variantInfo returns the summary of a zone, or of its variant for a view.
-func variantInfo(view operator.Reader, z record.Zone, viewName string) zoneInfo {
-	info := newZoneInfo(view, z)
+func variantInfo(state operator.Reader, z record.Zone, viewName string) zoneInfo {
+	info := newZoneInfo(state, z)
 	if viewName != "" {
-		k := clientDataOf(view, z.Apex)
-		info.setVariant(&k, z.Apex, viewName)
+		data := apiClientDataOf(state, z.Apex)
+		info.setVariant(&data, z.Apex, viewName)
 	}
 	return info
 }
 
 // setVariant replaces the members that are different in a variant.
-func (info *zoneInfo) setVariant(k *clientData, apex record.Name, viewName string) {
-	v := k.Variants[viewName]
+func (info *zoneInfo) setVariant(data *apiClientData, apex record.Name, viewName string) {
+	v := data.Variants[viewName]
 	info.ID, info.Name = formatVariantID(apex, viewName), variantName(apex, viewName)
 	info.URL = zonesURL + info.ID
 	if info.Kind, info.Account = v.Kind, v.Account; info.Kind == "" {
@@ -103,10 +103,10 @@ type nameData struct {
 }
 
 // eachName returns the names of a zone in canonical order, starting at a name.
-func eachName(view operator.Reader, z record.Zone, from record.Name) iter.Seq[*nameData] {
+func eachName(state operator.Reader, z record.Zone, from record.Name) iter.Seq[*nameData] {
 	return func(yield func(*nameData) bool) {
 		n := new(nameData)
-		for set, addresses := range draft.Written(draft.GeneratedIn(view, z.Apex).Without(z.Apex, view.RRsets(z.ID, from))) {
+		for set, addresses := range draft.Written(draft.GeneratedIn(state, z.Apex).Without(z.Apex, state.RRsets(z.ID, from))) {
 			if len(set.Data) == 0 {
 				continue // only signatures
 			}
@@ -129,8 +129,8 @@ func eachName(view operator.Reader, z record.Zone, from record.Name) iter.Seq[*n
 }
 
 // nameDataAt returns the records of a name, which may have none.
-func nameDataAt(view operator.Reader, z record.Zone, owner record.Name) *nameData {
-	for n := range eachName(view, z, owner) {
+func nameDataAt(state operator.Reader, z record.Zone, owner record.Name) *nameData {
+	for n := range eachName(state, z, owner) {
 		if n.owner.Equal(owner) {
 			return n
 		}
@@ -141,15 +141,15 @@ func nameDataAt(view operator.Reader, z record.Zone, owner record.Name) *nameDat
 
 // rrsetsInView returns the RRsets that clients of a view get. Default records have the text form of
 // the client that sent them. Comments and disabled records belong to the zone, not to the view.
-func rrsetsInView(view operator.Reader, z record.Zone, from record.Name, viewName string) iter.Seq[annotatedRRset] {
+func rrsetsInView(state operator.Reader, z record.Zone, from record.Name, viewName string) iter.Seq[annotatedRRset] {
 	return func(yield func(annotatedRRset) bool) {
-		for n := range eachName(view, z, from) {
+		for n := range eachName(state, z, from) {
 			for _, set := range record.RRsetsInView(viewName, n.sets, n.viewData) {
 				annotated := annotatedRRset{RRset: set}
 				if set.Owner == "" {
 					annotated.Owner = n.owner
 				} else {
-					note := view.NoteOf(z.Apex, set.Owner, set.Type)
+					note := state.NoteOf(z.Apex, set.Owner, set.Type)
 					annotated.note = note
 					if annotated.isPlaceholderNS(z.Apex) {
 						continue
@@ -158,7 +158,7 @@ func rrsetsInView(view operator.Reader, z record.Zone, from record.Name, viewNam
 					annotated.note.Disabled = nil
 				}
 				if set.Type.IsAddressSource() && set.Owner != "" {
-					annotated.generated = endpoint.GeneratedAddresses(view, &set, slices.DeleteFunc(record.RRsetsInView(viewName, n.addresses, n.viewData), func(s record.RRset) bool { return s.Owner == "" }))
+					annotated.generated = endpoint.GeneratedAddresses(state, &set, slices.DeleteFunc(record.RRsetsInView(viewName, n.addresses, n.viewData), func(s record.RRset) bool { return s.Owner == "" }))
 				}
 				if !yield(annotated) {
 					return
@@ -170,16 +170,16 @@ func rrsetsInView(view operator.Reader, z record.Zone, from record.Name, viewNam
 
 // servedRRsets returns all records that clients of a view get in responses, as in a zone transfer:
 // the SOA first, the others in canonical order.
-func servedRRsets(view operator.Reader, z record.Zone, viewName string) iter.Seq[record.RRset] {
+func servedRRsets(state operator.Reader, z record.Zone, viewName string) iter.Seq[record.RRset] {
 	return func(yield func(record.RRset) bool) {
-		state, ok := view.(interface {
-			EachInView(zone uint32, view string, fn func(name []byte, t record.Type, set record.Set) bool)
+		viewReader, ok := state.(interface {
+			EachInView(zone uint32, viewName string, fn func(name []byte, t record.Type, set record.Set) bool)
 		})
-		soa := view.Get(z.ID, z.Apex.Key(), record.TypeSOA)
+		soa := state.Get(z.ID, z.Apex.Key(), record.TypeSOA)
 		if !ok || soa == nil || !yield(soa.RRset(z.Apex, record.TypeSOA)) {
 			return
 		}
-		state.EachInView(z.ID, viewName, func(name []byte, t record.Type, set record.Set) bool {
+		viewReader.EachInView(z.ID, viewName, func(name []byte, t record.Type, set record.Set) bool {
 			owner, err := record.NameFromKey(name)
 			return err == nil && (t == record.TypeSOA || yield(set.RRset(owner, t)))
 		})

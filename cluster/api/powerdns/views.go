@@ -28,9 +28,9 @@ type viewZone struct {
 	Name string `json:"name"`
 }
 
-func getViewNames(c *endpoint.Call, view operator.Reader) error {
+func getViewNames(c *endpoint.Call, state operator.Reader) error {
 	out := viewNames{[]string{}}
-	for _, v := range zoneconfig.ClientViews(view) {
+	for _, v := range zoneconfig.ClientViews(state) {
 		out.Views = append(out.Views, v.Name)
 	}
 	return c.WriteJSON(http.StatusOK, out)
@@ -43,18 +43,18 @@ func viewNotFound(name string) error {
 	return endpoint.NotFoundf("view %.80s does not exist", name)
 }
 
-func getViewZones(c *endpoint.Call, view operator.Reader) error {
-	if !hasView(view, viewParam(c)) {
+func getViewZones(c *endpoint.Call, state operator.Reader) error {
+	if !hasView(state, viewParam(c)) {
 		return viewNotFound(viewParam(c))
 	}
-	return c.WriteJSON(http.StatusOK, viewZones{viewZoneNames(view, viewParam(c))})
+	return c.WriteJSON(http.StatusOK, viewZones{viewZoneNames(state, viewParam(c))})
 }
 
 // viewZoneNames returns the names of the zones in a view.
-func viewZoneNames(view operator.Reader, viewName string) []string {
+func viewZoneNames(state operator.Reader, viewName string) []string {
 	out := []string{}
-	for z := range view.Zones() {
-		if name := zoneNameInView(view, z, viewName); name != "" {
+	for z := range state.Zones() {
+		if name := zoneNameInView(state, z, viewName); name != "" {
 			out = append(out, name)
 		}
 	}
@@ -62,13 +62,13 @@ func viewZoneNames(view operator.Reader, viewName string) []string {
 }
 
 // zoneNameInView returns the name under which a view contains a zone, or an empty string.
-func zoneNameInView(view operator.Reader, z record.Zone, viewName string) string {
-	k := clientDataOf(view, z.Apex)
-	v, stored := k.Variants[viewName]
+func zoneNameInView(state operator.Reader, z record.Zone, viewName string) string {
+	data := apiClientDataOf(state, z.Apex)
+	v, stored := data.Variants[viewName]
 	switch {
-	case stored && !v.Removed || zoneconfig.HasViewRecords(endpoint.Unrestricted(view), z, viewName):
+	case stored && !v.Removed || zoneconfig.HasViewRecords(endpoint.Unrestricted(state), z, viewName):
 		return variantName(z.Apex, viewName)
-	case slices.Contains(k.DefaultViews, viewName):
+	case slices.Contains(data.DefaultViews, viewName):
 		return formatName(z.Apex)
 	}
 	return ""
@@ -90,28 +90,28 @@ func postViewZone(c *endpoint.Call) error {
 	case variant != "" && variant != viewName:
 		return endpoint.Invalidf("%.300s is a variant for another view than %.80s; use %s", body.Name, viewName, variantName(apex, viewName))
 	}
-	_, err = editOpenedZone(c, zoneOpener(c, apex), func(view operator.Reader, z record.Zone) (change record.Change, err error) {
-		if !hasView(view, viewName) {
-			if change, err = zoneconfig.SetClientView(view, record.ClientView{Name: viewName}); err != nil {
+	_, err = editOpenedZone(c, zoneOpener(c, apex), func(state operator.Reader, z record.Zone) (change record.Change, err error) {
+		if !hasView(state, viewName) {
+			if change, err = zoneconfig.SetClientView(state, record.ClientView{Name: viewName}); err != nil {
 				return change, endpoint.Invalidf("%v", err)
 			}
 		}
-		k := clientDataOf(view, z.Apex)
-		v, stored := k.Variants[viewName]
-		k.DefaultViews = slices.DeleteFunc(slices.Clone(k.DefaultViews), func(name string) bool { return name == viewName })
+		data := apiClientDataOf(state, z.Apex)
+		v, stored := data.Variants[viewName]
+		data.DefaultViews = slices.DeleteFunc(slices.Clone(data.DefaultViews), func(name string) bool { return name == viewName })
 		switch {
 		case variant != "":
 			v.Removed = false
-			k = k.withVariant(viewName, &v)
-		case zoneconfig.HasViewRecords(endpoint.Unrestricted(view), z, viewName):
+			data = data.withVariant(viewName, &v)
+		case zoneconfig.HasViewRecords(endpoint.Unrestricted(state), z, viewName):
 			return change, endpoint.Invalidf("view %s has its own records in %s; DELETE the zone %s first", viewName, z.Apex, variantName(z.Apex, viewName))
 		default:
-			k.DefaultViews = append(k.DefaultViews, viewName)
+			data.DefaultViews = append(data.DefaultViews, viewName)
 			if v.Removed = true; stored {
-				k = k.withVariant(viewName, v.ifCreated())
+				data = data.withVariant(viewName, v.ifCreated())
 			}
 		}
-		saved, err := k.saveChange(view, z.Apex)
+		saved, err := data.saveChange(state, z.Apex)
 		change.Pre, change.Ops = append(change.Pre, saved.Pre...), append(change.Ops, saved.Ops...)
 		return change, err
 	})
@@ -137,26 +137,26 @@ func deleteViewZone(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
-	view, err := c.OpenView()
+	state, err := c.OpenView()
 	if err != nil {
 		return err
 	}
-	z, ok := view.ZoneOf(apex)
-	view.Close()
+	z, ok := state.ZoneOf(apex)
+	state.Close()
 	if !ok || !z.Apex.Equal(apex) {
 		return c.NoContent()
 	}
-	_, err = editOpenedZone(c, zoneOpener(c, apex), func(view operator.Reader, z record.Zone) (change record.Change, err error) {
-		k := clientDataOf(view, z.Apex)
+	_, err = editOpenedZone(c, zoneOpener(c, apex), func(state operator.Reader, z record.Zone) (change record.Change, err error) {
+		data := apiClientDataOf(state, z.Apex)
 		switch variant {
 		case "":
-			k.DefaultViews = slices.DeleteFunc(slices.Clone(k.DefaultViews), func(name string) bool { return name == viewName })
-			return k.saveChange(view, z.Apex)
+			data.DefaultViews = slices.DeleteFunc(slices.Clone(data.DefaultViews), func(name string) bool { return name == viewName })
+			return data.saveChange(state, z.Apex)
 		case viewName:
-			v := k.Variants[viewName]
+			v := data.Variants[viewName]
 			v.Removed = true
-			change, err = k.withVariant(viewName, v.ifCreated()).saveChange(view, z.Apex)
-			change.Ops = append(zoneconfig.RemoveViewRecords(endpoint.Unrestricted(view), z, viewName), change.Ops...)
+			change, err = data.withVariant(viewName, v.ifCreated()).saveChange(state, z.Apex)
+			change.Ops = append(zoneconfig.RemoveViewRecords(endpoint.Unrestricted(state), z, viewName), change.Ops...)
 		}
 		return change, err
 	})

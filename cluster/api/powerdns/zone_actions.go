@@ -31,12 +31,12 @@ func putNotify(c *endpoint.Call) error {
 }
 
 func putRetrieve(c *endpoint.Call) error {
-	view, z, err := c.OpenZone()
+	state, z, err := c.OpenZone()
 	if err != nil {
 		return err
 	}
-	isSecondary := view.ZoneSetting(z.Apex, record.ZoneSecondary) != nil
-	view.Close()
+	isSecondary := state.ZoneSetting(z.Apex, record.ZoneSecondary) != nil
+	state.Close()
 	if !isSecondary {
 		return endpoint.Invalidf("%s is not a secondary zone, so it has no primaries", z.Apex)
 	}
@@ -56,7 +56,7 @@ func putRectify(c *endpoint.Call) error {
 }
 
 // getExport responds with a zone file, either as text or in a JSON object.
-func getExport(c *endpoint.Call, view operator.Reader, z record.Zone) error {
+func getExport(c *endpoint.Call, state operator.Reader, z record.Zone) error {
 	var err error
 	out := io.Writer(c)
 	contentType, suffix := "text/plain", ""
@@ -68,9 +68,9 @@ func getExport(c *endpoint.Call, view operator.Reader, z record.Zone) error {
 		_, err = io.WriteString(out, `{"zone":"`)
 		out = jsonStringWriter{out}
 	}
-	sets := view.RRsets(z.ID, "")
+	sets := state.RRsets(z.ID, "")
 	if viewName := pathViewName(c); viewName != "" {
-		sets = servedRRsets(endpoint.Unrestricted(view), z, viewName)
+		sets = servedRRsets(endpoint.Unrestricted(state), z, viewName)
 	}
 	if err == nil {
 		err = zonefile.Format(out, z.Apex, sets) // without comments, as PowerDNS does

@@ -9,21 +9,21 @@ import (
 // editZone submits the change that build returns for the zone in the path. The preconditions of the
 // change must ensure that the zone is unchanged. If it has changed, build is called again. Nothing
 // is submitted if the change has no ops.
-func editZone(c *endpoint.Call, build func(view operator.Reader, z record.Zone) (record.Change, error)) error {
+func editZone(c *endpoint.Call, build func(state operator.Reader, z record.Zone) (record.Change, error)) error {
 	_, err := editOpenedZone(c, c.OpenZone, build)
 	return err
 }
 
 // editOpenedZone is like editZone for the zone that open returns. It returns the result of the
 // change.
-func editOpenedZone(c *endpoint.Call, open func() (operator.Reader, record.Zone, error), build func(view operator.Reader, z record.Zone) (record.Change, error)) (record.Result, error) {
+func editOpenedZone(c *endpoint.Call, open func() (operator.Reader, record.Zone, error), build func(state operator.Reader, z record.Zone) (record.Change, error)) (record.Result, error) {
 	for ; ; c.Attempt++ {
-		view, z, err := open()
+		state, z, err := open()
 		if err != nil {
 			return record.Result{}, err
 		}
-		change, err := build(view, z)
-		view.Close()
+		change, err := build(state, z)
+		state.Close()
 		if err != nil || len(change.Ops) == 0 && !endpoint.IsPreview(c.R) {
 			return record.Result{}, err
 		}
@@ -41,10 +41,10 @@ func editOpenedZone(c *endpoint.Call, open func() (operator.Reader, record.Zone,
 	}
 }
 
-// settingUnchanged returns the precondition that a zone setting still has the value in the view.
-func settingUnchanged(view operator.Reader, apex record.Name, n record.ZoneSetting) record.Precondition {
+// settingUnchanged returns the precondition that a zone setting still has its value in state.
+func settingUnchanged(state operator.Reader, apex record.Name, n record.ZoneSetting) record.Precondition {
 	p := record.Precondition{Kind: record.PreZoneSettingIs, Owner: apex, Type: n}
-	if value := view.ZoneSetting(apex, n); value != nil {
+	if value := state.ZoneSetting(apex, n); value != nil {
 		p.Data = [][]byte{value}
 	}
 	return p
@@ -53,15 +53,15 @@ func settingUnchanged(view operator.Reader, apex record.Name, n record.ZoneSetti
 // zoneOpener returns a function like OpenZone for a zone that is not in the path.
 func zoneOpener(c *endpoint.Call, apex record.Name) func() (operator.Reader, record.Zone, error) {
 	return func() (operator.Reader, record.Zone, error) {
-		view, err := c.OpenView()
+		state, err := c.OpenView()
 		if err != nil {
 			return nil, record.Zone{}, err
 		}
-		z, ok := record.ZoneAt(view, apex)
+		z, ok := record.ZoneAt(state, apex)
 		if !ok {
-			view.Close()
+			state.Close()
 			return nil, z, endpoint.Invalidf("zone %s does not exist; create it first, since a variant only contains the differences", apex)
 		}
-		return view, z, nil
+		return state, z, nil
 	}
 }

@@ -15,18 +15,18 @@ var catalogKinds = map[string]string{record.CatalogProducer: "Producer", record.
 
 // setKind sets the kind of a zone and returns the required zone settings. current is the catalog
 // role of the zone. A client that does not know catalogs cannot remove it.
-func (k *clientData) setKind(kind, current string) (settings []string, err error) {
+func (data *apiClientData) setKind(kind, current string) (settings []string, err error) {
 	role := ""
 	switch strings.ToLower(kind) {
 	case "", "native":
-		k.Kind = ""
+		data.Kind = ""
 	case "master", "primary":
-		k.Kind = "Master"
+		data.Kind = "Master"
 	case "slave", "secondary":
 	case "producer":
-		k.Kind, role = "", record.CatalogProducer
+		data.Kind, role = "", record.CatalogProducer
 	case "consumer":
-		k.Kind, role = "", record.CatalogConsumer
+		data.Kind, role = "", record.CatalogConsumer
 	default:
 		return nil, endpoint.Invalidf("invalid kind %.40q; valid kinds: Native, Master, Slave, Producer, Consumer", kind)
 	}
@@ -41,9 +41,9 @@ func (k *clientData) setKind(kind, current string) (settings []string, err error
 
 // checkMasters returns an error if the masters do not match the kind. A zone that is no longer of
 // kind Slave loses its masters.
-func (b *zoneBody) checkMasters(view operator.Reader, apex record.Name) error {
+func (b *zoneBody) checkMasters(state operator.Reader, apex record.Name) error {
 	isSecondary := slices.Contains([]string{"slave", "secondary", "consumer"}, strings.ToLower(*b.Kind))
-	hasMasters := len(primariesOf(view, apex)) > 0
+	hasMasters := len(primariesOf(state, apex)) > 0
 	if b.Masters != nil {
 		hasMasters = len(*b.Masters) > 0
 	}
@@ -71,16 +71,16 @@ func (b *zoneBody) firstSerial() uint32 {
 
 // contentOps returns the ops that replace all RRsets of a zone. The SOA is only replaced if the
 // request contains one. VIEW records stay.
-func (b *zoneBody) contentOps(view operator.Reader, z record.Zone) ([]record.Op, error) {
+func (b *zoneBody) contentOps(state operator.Reader, z record.Zone) ([]record.Op, error) {
 	type key struct {
 		owner string
 		t     record.Type
 	}
-	notes, sent := zoneNotesOf(view, z.Apex), map[key]bool{}
+	annotations, sent := newAnnotationReader(state, z.Apex), map[key]bool{}
 	for i := range b.RRsets {
 		set := &b.RRsets[i]
 		set.ChangeType = "REPLACE"
-		if set.Comments == nil && notes != nil {
+		if set.Comments == nil && annotations != nil {
 			set.Comments = endpoint.BoundedList[comment]{}
 		}
 		op, _, err := parseTarget(z.Apex, set)
@@ -89,12 +89,12 @@ func (b *zoneBody) contentOps(view operator.Reader, z record.Zone) ([]record.Op,
 		}
 		sent[key{op.Owner.Lower().String(), op.Type}] = true
 	}
-	replacements, err := rrsetOps(z.Apex, b.RRsets, notes)
+	replacements, err := rrsetOps(z.Apex, b.RRsets, annotations)
 	if err != nil {
 		return nil, err
 	}
 	var ops []record.Op
-	for set := range annotatedRRsets(view, z, "") {
+	for set := range annotatedRRsets(state, z, "") {
 		if set.Type == record.TypeSOA || set.Type == record.TypeView || sent[key{set.Owner.Lower().String(), set.Type}] {
 			continue
 		}
@@ -102,10 +102,10 @@ func (b *zoneBody) contentOps(view operator.Reader, z record.Zone) ([]record.Op,
 			return nil, endpoint.Invalidf("the zone has too many RRsets to replace them in one change; use `eider zone replace`, or POST the zone file to %s/%s/import", endpoint.EiderPath+"/zones", formatZoneID(z.Apex))
 		}
 		op := record.Op{Kind: record.OpRemoveRRset, Zone: z.Apex, Owner: set.Owner, Type: set.Type}
-		if notes != nil {
+		if annotations != nil {
 			op.Flags = record.OpNoted
 		}
 		ops = append(ops, op)
 	}
-	return keepNameServer(z.Apex, append(ops, replacements...), notes)
+	return keepNameServer(z.Apex, append(ops, replacements...), annotations)
 }

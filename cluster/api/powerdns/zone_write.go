@@ -40,12 +40,12 @@ type zoneBody struct {
 
 // settingsChange returns the change of the zone settings. isNew is true if the zone is being
 // created.
-func (b *zoneBody) settingsChange(view operator.Reader, apex record.Name, isNew bool) (c record.Change, err error) {
-	settings, err := b.signingSettings(view, apex)
+func (b *zoneBody) settingsChange(state operator.Reader, apex record.Name, isNew bool) (c record.Change, err error) {
+	settings, err := b.signingSettings(state, apex)
 	if err != nil {
 		return c, err
 	}
-	next := clientDataOf(view, apex)
+	next := apiClientDataOf(state, apex)
 	if b.SOAEditAPI != nil {
 		policy, err := parseSOAEdit(*b.SOAEditAPI)
 		if err != nil {
@@ -57,23 +57,23 @@ func (b *zoneBody) settingsChange(view operator.Reader, apex record.Name, isNew 
 		}
 	}
 	if b.Kind != nil {
-		catalog, err := next.setKind(*b.Kind, string(view.ZoneSetting(apex, record.ZoneCatalog)))
+		catalog, err := next.setKind(*b.Kind, string(state.ZoneSetting(apex, record.ZoneCatalog)))
 		if err != nil {
 			return c, err
 		}
 		settings = append(settings, catalog...)
-		if err := b.checkMasters(view, apex); err != nil {
+		if err := b.checkMasters(state, apex); err != nil {
 			return c, err
 		}
 	}
 	if b.Masters != nil || b.SecondaryKeys != nil {
-		list, err := b.primaries(view, apex)
+		list, err := b.primaries(state, apex)
 		if err != nil {
 			return c, err
 		}
 		if len(list) > 0 {
 			settings = append(settings, "primaries="+secondary.FormatPrimaries(list))
-		} else if view.ZoneSetting(apex, record.ZoneSecondary) != nil {
+		} else if state.ZoneSetting(apex, record.ZoneSecondary) != nil {
 			settings = append(settings, "primaries=")
 		}
 	}
@@ -95,7 +95,7 @@ func (b *zoneBody) settingsChange(view operator.Reader, apex record.Name, isNew 
 		}
 		next.SOAEdit = *b.SOAEdit
 	}
-	saved, err := next.saveChange(view, apex)
+	saved, err := next.saveChange(state, apex)
 	if err != nil {
 		return c, err
 	}
@@ -105,7 +105,7 @@ func (b *zoneBody) settingsChange(view operator.Reader, apex record.Name, isNew 
 	if b.PrimaryKeys == nil {
 		return c, nil
 	}
-	rules, err := setTransferList(view, apex, true, *b.PrimaryKeys)
+	rules, err := setTransferList(state, apex, true, *b.PrimaryKeys)
 	if len(rules.Ops) > 0 {
 		c.Ops, c.Pre = append(c.Ops, rules.Ops...), append(c.Pre, rules.Pre...)
 	}
@@ -114,8 +114,8 @@ func (b *zoneBody) settingsChange(view operator.Reader, apex record.Name, isNew 
 
 // primaries returns the requested primaries. Existing ones keep options that the PowerDNS API
 // cannot express. New ones use the TSIG key of the others.
-func (b *zoneBody) primaries(view operator.Reader, apex record.Name) ([]secondary.Primary, error) {
-	list := primariesOf(view, apex)
+func (b *zoneBody) primaries(state operator.Reader, apex record.Name) ([]secondary.Primary, error) {
+	list := primariesOf(state, apex)
 	if b.Masters != nil {
 		existing := list
 		list = nil
@@ -144,7 +144,7 @@ func (b *zoneBody) primaries(view operator.Reader, apex record.Name) ([]secondar
 		return nil, endpoint.Invalidf("slave_tsig_key_ids: the zone has no masters")
 	case len(ids) == 1:
 		name, err := record.ParseName(ids[0])
-		if err != nil || !access.HasKey(view, name) {
+		if err != nil || !access.HasKey(state, name) {
 			return nil, endpoint.Invalidf("slave_tsig_key_ids: unknown key %.80q", ids[0])
 		}
 		key = name.Lower()
@@ -160,15 +160,15 @@ func putZone(c *endpoint.Call) error {
 	if err := c.ReadJSON(&body); err != nil {
 		return err
 	}
-	err := editZone(c, func(view operator.Reader, z record.Zone) (record.Change, error) {
+	err := editZone(c, func(state operator.Reader, z record.Zone) (record.Change, error) {
 		if viewName := pathViewName(c); viewName != "" {
-			return body.variantChange(view, z, viewName)
+			return body.variantChange(state, z, viewName)
 		}
-		change, err := body.settingsChange(view, z.Apex, false)
+		change, err := body.settingsChange(state, z.Apex, false)
 		if err != nil || body.RRsets == nil {
 			return change, err
 		}
-		content, err := body.contentOps(view, z)
+		content, err := body.contentOps(state, z)
 		change.Pre = append(change.Pre, record.Precondition{Kind: record.PreSerialIs, Owner: z.Apex, Serial: z.Serial})
 		change.Ops = append(content, change.Ops...)
 		return change, err
@@ -209,46 +209,46 @@ func postZone(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
-	view, err := c.OpenView()
+	state, err := c.OpenView()
 	if err != nil {
 		return err
 	}
-	change, err := body.createChange(view, apex)
-	if z, ok := view.ZoneOf(apex); err == nil && c.R.Header.Get("If-Match") != "" && !(ok && z.Apex.Equal(apex)) {
+	change, err := body.createChange(state, apex)
+	if z, ok := state.ZoneOf(apex); err == nil && c.R.Header.Get("If-Match") != "" && !(ok && z.Apex.Equal(apex)) {
 		err = endpoint.Errorf(http.StatusPreconditionFailed, "If-Match: zone %s does not exist", apex)
 	}
-	view.Close()
+	state.Close()
 	if err != nil {
 		return err
 	}
 	if _, err := c.Submit(change); err != nil {
 		return err
 	}
-	if view, err = c.OpenView(); err != nil {
+	if state, err = c.OpenView(); err != nil {
 		return err
 	}
-	defer view.Close()
-	z, ok := record.ZoneAt(view, apex)
+	defer state.Close()
+	z, ok := record.ZoneAt(state, apex)
 	if !ok {
 		return endpoint.Errorf(http.StatusNotFound, "the zone %s was created, but deleted by another client since", apex)
 	}
-	return writeZone(c, http.StatusCreated, view, z)
+	return writeZone(c, http.StatusCreated, state, z)
 }
 
 // createChange returns the change that creates the zone.
-func (b *zoneBody) createChange(view operator.Reader, apex record.Name) (change record.Change, err error) {
+func (b *zoneBody) createChange(state operator.Reader, apex record.Name) (change record.Change, err error) {
 	if b.SOAEditAPI == nil {
 		b.SOAEditAPI = new("DEFAULT")
 	}
-	if change, err = b.settingsChange(view, apex, true); err != nil {
+	if change, err = b.settingsChange(state, apex, true); err != nil {
 		return change, err
 	}
 	sets, servers, err := b.initialContent(apex)
 	if err != nil {
 		return change, err
 	}
-	notes := zoneNotesOf(view, apex)
-	ops, err := rrsetOps(apex, sets, notes)
+	annotations := newAnnotationReader(state, apex)
+	ops, err := rrsetOps(apex, sets, annotations)
 	if err != nil {
 		return change, err
 	}
@@ -260,7 +260,7 @@ func (b *zoneBody) createChange(view operator.Reader, apex record.Name) (change 
 	created := zoneconfig.CreateZone(record.Op{Kind: record.OpZoneCreate, Owner: apex, TTL: zoneconfig.DefaultTTL, Data: data}, change.Ops)
 	change.Ops = append(created, ops...)
 	hasServers := len(servers) > 0 || slices.ContainsFunc(ops, func(op record.Op) bool { return op.Type == record.TypeNS && op.Owner.Equal(apex) })
-	if isSecondary := b.Masters != nil && len(*b.Masters) > 0; hasServers || isSecondary || notes == nil {
+	if isSecondary := b.Masters != nil && len(*b.Masters) > 0; hasServers || isSecondary || annotations == nil {
 		return change, nil
 	}
 	note, err := markPlaceholder(apex)
@@ -300,16 +300,16 @@ func parseZoneText(apex record.Name, text string) ([]rrset, error) {
 		t     record.Type
 	}
 	var out []rrset
-	at := map[key]int{}
+	indexOf := map[key]int{}
 	_, err := zonefile.Read(strings.NewReader(text), zonefile.Options{Name: "zone", Form: zonefile.RFC1035, Origin: apex, DefaultTTL: zoneconfig.DefaultTTL}, func(rr zonefile.RR) error {
 		k := key{rr.Owner.Lower().String(), rr.Type}
-		i, ok := at[k]
+		i, ok := indexOf[k]
 		if !ok {
 			i = len(out)
-			at[k] = i
+			indexOf[k] = i
 			out = append(out, rrset{Name: rr.Owner.String(), Type: zonefile.TypeString(rr.Type), TTL: numberOf(rr.TTL), ChangeType: "REPLACE"})
 		}
-		out[i].Records = append(out[i].Records, dnsData{Content: zonefile.FormatRData(rr.Type, rr.Data)})
+		out[i].Records = append(out[i].Records, recordContent{Content: zonefile.FormatRData(rr.Type, rr.Data)})
 		return nil
 	})
 	if err != nil {

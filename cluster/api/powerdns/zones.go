@@ -43,8 +43,9 @@ type zoneFull struct {
 	RRsets        []rrset  `json:"rrsets,omitempty"`
 }
 
-// clientData is stored with a zone for API clients and has no effect on Eider (record.ZoneClient).
-type clientData struct {
+// apiClientData is stored with a zone for API clients and has no effect on Eider
+// (record.ZoneClient).
+type apiClientData struct {
 	Kind         string              `json:"kind,omitempty"`
 	Account      string              `json:"account,omitempty"`
 	SOAEditAPI   *string             `json:"soa_edit_api,omitempty"` // as sent by the client, if the serial policy has another name
@@ -55,35 +56,35 @@ type clientData struct {
 	DefaultViews []string            `json:"plain,omitempty"`    // views to which the zone was added without a variant; has no effect
 }
 
-func clientDataOf(view operator.Reader, apex record.Name) (k clientData) {
-	_ = json.Unmarshal(view.ZoneSetting(apex, record.ZoneClient), &k) // only written here; missing data leaves k empty
-	return k
+func apiClientDataOf(state operator.Reader, apex record.Name) (data apiClientData) {
+	_ = json.Unmarshal(state.ZoneSetting(apex, record.ZoneClient), &data) // only written here; missing data leaves k empty
+	return data
 }
 
 // zonesURL is the path of zones in responses.
 const zonesURL = "/api/v1/servers/localhost/zones/"
 
-func newZoneInfo(view operator.Reader, z record.Zone) zoneInfo {
-	k := clientDataOf(view, z.Apex)
+func newZoneInfo(state operator.Reader, z record.Zone) zoneInfo {
+	data := apiClientDataOf(state, z.Apex)
 	info := zoneInfo{
-		ID: formatZoneID(z.Apex), Name: formatName(z.Apex), Kind: k.Kind, Account: k.Account,
-		Serial: z.Serial, NotifiedSerial: z.Serial, EditedSerial: z.Serial, DNSSEC: isSigned(view, z.Apex), Masters: []string{},
+		ID: formatZoneID(z.Apex), Name: formatName(z.Apex), Kind: data.Kind, Account: data.Account,
+		Serial: z.Serial, NotifiedSerial: z.Serial, EditedSerial: z.Serial, DNSSEC: isSigned(state, z.Apex), Masters: []string{},
 	}
 	info.URL = zonesURL + info.ID
 	if info.Kind == "" {
 		info.Kind = "Native"
 	}
-	if view.ZoneSetting(z.Apex, record.ZoneSecondary) != nil {
+	if state.ZoneSetting(z.Apex, record.ZoneSecondary) != nil {
 		info.Kind = "Slave"
-		for _, p := range primariesOf(view, z.Apex) {
+		for _, p := range primariesOf(state, z.Apex) {
 			info.Masters = append(info.Masters, addressText(p.Addr))
 		}
 	}
-	if kind := catalogKinds[string(view.ZoneSetting(z.Apex, record.ZoneCatalog))]; kind != "" {
+	if kind := catalogKinds[string(state.ZoneSetting(z.Apex, record.ZoneCatalog))]; kind != "" {
 		info.Kind = kind
 	}
-	if value := view.ZoneSetting(z.Apex, record.ZoneMember); value != nil {
-		if m, err := record.DecodeMember(value); err == nil && endpoint.IsZoneVisible(view, m.Catalog) {
+	if value := state.ZoneSetting(z.Apex, record.ZoneMember); value != nil {
+		if m, err := record.DecodeMember(value); err == nil && endpoint.IsZoneVisible(state, m.Catalog) {
 			info.Catalog = m.Catalog.String()
 		}
 	}
@@ -91,8 +92,8 @@ func newZoneInfo(view operator.Reader, z record.Zone) zoneInfo {
 }
 
 // primariesOf returns the primaries of a secondary zone, or nil for other zones.
-func primariesOf(view operator.Reader, apex record.Name) []secondary.Primary {
-	value := view.ZoneSetting(apex, record.ZoneSecondary)
+func primariesOf(state operator.Reader, apex record.Name) []secondary.Primary {
+	value := state.ZoneSetting(apex, record.ZoneSecondary)
 	if value == nil {
 		return nil
 	}
@@ -101,9 +102,9 @@ func primariesOf(view operator.Reader, apex record.Name) []secondary.Primary {
 }
 
 // primaryKeyIDs returns the IDs of the TSIG keys for transfers from the primaries.
-func primaryKeyIDs(view operator.Reader, apex record.Name) []string {
+func primaryKeyIDs(state operator.Reader, apex record.Name) []string {
 	out := []string{}
-	for _, p := range primariesOf(view, apex) {
+	for _, p := range primariesOf(state, apex) {
 		if id := p.Key.String(); p.Key != "" && !slices.Contains(out, id) {
 			out = append(out, id)
 		}
@@ -111,24 +112,24 @@ func primaryKeyIDs(view operator.Reader, apex record.Name) []string {
 	return out
 }
 
-func getZones(c *endpoint.Call, view operator.Reader) error {
+func getZones(c *endpoint.Call, state operator.Reader) error {
 	out := endpoint.JSONArray{Call: c}
 	if text := c.R.URL.Query().Get("zone"); text != "" {
 		apex, viewName, err := endpoint.ParseVariantID(text)
 		if err != nil {
 			return err
 		}
-		if z, ok := record.ZoneAt(view, apex); ok && (viewName == "" || hasVariant(view, z, viewName)) {
-			out.Add(variantInfo(view, z, viewName))
+		if z, ok := record.ZoneAt(state, apex); ok && (viewName == "" || hasVariant(state, z, viewName)) {
+			out.Add(variantInfo(state, z, viewName))
 		}
 		return out.Finish("")
 	}
-	for z := range view.Zones() {
-		if !out.Add(newZoneInfo(view, z)) {
+	for z := range state.Zones() {
+		if !out.Add(newZoneInfo(state, z)) {
 			return nil
 		}
-		for _, viewName := range createdVariants(view, z) {
-			if !out.Add(variantInfo(view, z, viewName)) {
+		for _, viewName := range createdVariants(state, z) {
+			if !out.Add(variantInfo(state, z, viewName)) {
 				return nil
 			}
 		}
@@ -136,28 +137,28 @@ func getZones(c *endpoint.Call, view operator.Reader) error {
 	return out.Finish("")
 }
 
-func getZone(c *endpoint.Call, view operator.Reader, z record.Zone) error {
+func getZone(c *endpoint.Call, state operator.Reader, z record.Zone) error {
 	c.W.Header().Set("ETag", endpoint.ETag(z.Serial))
-	return writeZone(c, http.StatusOK, view, z)
+	return writeZone(c, http.StatusOK, state, z)
 }
 
 // writeZone responds with a zone. It streams the RRsets, so the memory it needs does not depend on
 // the size of the zone. VIEW records are only included if the type is requested: some clients fail
 // on unknown types or delete such records.
-func writeZone(c *endpoint.Call, status int, view operator.Reader, z record.Zone) error {
+func writeZone(c *endpoint.Call, status int, state operator.Reader, z record.Zone) error {
 	q := c.R.URL.Query()
-	k := clientDataOf(view, z.Apex)
+	data := apiClientDataOf(state, z.Apex)
 	full := zoneFull{
-		zoneInfo: newZoneInfo(view, z), Type: "Zone", SOAEdit: k.SOAEdit, SOAEditAPI: soaEditAPI(view, z.Apex), APIRectify: k.APIRectify, NSEC3Param: nsec3Param(view, z.Apex),
-		PrimaryKeys: transferList(view, z.Apex, true), SecondaryKeys: primaryKeyIDs(view, z.Apex),
+		zoneInfo: newZoneInfo(state, z), Type: "Zone", SOAEdit: data.SOAEdit, SOAEditAPI: soaEditAPI(state, z.Apex), APIRectify: data.APIRectify, NSEC3Param: nsec3Param(state, z.Apex),
+		PrimaryKeys: transferList(state, z.Apex, true), SecondaryKeys: primaryKeyIDs(state, z.Apex),
 	}
 	for i := range full.PrimaryKeys {
 		full.PrimaryKeys[i] += "." // the ID of a key ends in a dot
 	}
 	viewName := pathViewName(c)
 	if viewName != "" {
-		full.setVariant(&k, z.Apex, viewName)
-		if original := k.Variants[viewName].SOAEditAPI; original != nil {
+		full.setVariant(&data, z.Apex, viewName)
+		if original := data.Variants[viewName].SOAEditAPI; original != nil {
 			full.SOAEditAPI = *original
 		}
 	}
@@ -177,19 +178,19 @@ func writeZone(c *endpoint.Call, status int, view operator.Reader, z record.Zone
 		return err
 	}
 	out := endpoint.JSONArray{Call: c, Status: status, Prefix: string(head[:len(head)-1]) + `,"rrsets":`}
-	disabled := q.Get("include_disabled") != "false"
-	sets := annotatedRRsets(view, z, from)
+	includeDisabled := q.Get("include_disabled") != "false"
+	sets := annotatedRRsets(state, z, from)
 	if viewName != "" {
-		sets = rrsetsInView(view, z, from, viewName)
+		sets = rrsetsInView(state, z, from, viewName)
 	}
 	for set := range sets {
 		if onlyName && !set.Owner.Equal(from) {
 			break
 		}
-		if t != 0 && set.Type != t || t == 0 && set.Type == record.TypeView || !disabled && len(set.Data) == 0 && len(set.note.Comments) == 0 {
+		if t != 0 && set.Type != t || t == 0 && set.Type == record.TypeView || !includeDisabled && len(set.Data) == 0 && len(set.note.Comments) == 0 {
 			continue
 		}
-		row := formatRRset(&set.RRset, &set.note, disabled)
+		row := formatRRset(&set.RRset, &set.note, includeDisabled)
 		row.Answered = set.generated
 		if !out.Add(row) {
 			return nil

@@ -27,13 +27,13 @@ func TestInvisibleCatalogIsOmitted(t *testing.T) {
 		}
 		st.Must(ops...)
 	}
-	view := st.View()
-	defer view.Close()
-	z, _ := view.ZoneOf("\x07example\x03org\x00")
+	state := st.View()
+	defer state.Close()
+	z, _ := state.ZoneOf("\x07example\x03org\x00")
 	env := endpoint.NewEnv(&endpoint.Options{Rules: access.NewCache(access.NewSecret("")).At})
 	c := endpoint.Call{Env: env, R: httptest.NewRequest("GET", "/", nil), Caller: operator.Caller{Role: tokens.Rules}}
-	part := c.Restrict(view)
-	if all, seen := newZoneInfo(view, z).Catalog, newZoneInfo(part, z).Catalog; all != "catalog.test." || seen != "" {
+	part := c.Restrict(state)
+	if all, seen := newZoneInfo(state, z).Catalog, newZoneInfo(part, z).Catalog; all != "catalog.test." || seen != "" {
 		t.Errorf("catalog %q, with access rules %q", all, seen)
 	}
 }

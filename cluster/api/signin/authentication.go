@@ -16,14 +16,14 @@ import (
 // the admin socket and at operator_loc were authenticated there.
 func Authorize(env *endpoint.Env, r *http.Request, target *route.Route) (operator.Caller, error) {
 	var caller operator.Caller
-	var resolved bool
+	var authenticated bool
 	var err error
 	if env.Admin != nil {
-		caller, resolved, err = env.Admin.Asking(r)
+		caller, authenticated, err = env.Admin.RequestCaller(r)
 	}
 	switch {
-	case !resolved:
-		caller, err = authenticate(env, r, target.Role == route.Open)
+	case !authenticated:
+		caller, err = authenticate(env, r, target.Role == route.NoAuth)
 	case err != nil:
 		err = endpoint.Errorf(http.StatusUnauthorized, "Unauthorized: %v", err)
 	}
@@ -45,11 +45,11 @@ func Authorize(env *endpoint.Env, r *http.Request, target *route.Route) (operato
 
 // authenticate returns the caller of a request at http_loc. On an open route, the caller has no
 // name. A token in the header takes precedence over a browser session.
-func authenticate(env *endpoint.Env, r *http.Request, open bool) (operator.Caller, error) {
+func authenticate(env *endpoint.Env, r *http.Request, noAuth bool) (operator.Caller, error) {
 	if r.TLS == nil && !env.Plaintext && !(isLoopback(r.RemoteAddr) && isLoopback(r.Host)) && !isProxied(env, r) {
 		return operator.Caller{}, endpoint.Errorf(http.StatusForbidden, "this interface accepts plain HTTP only from this host; set http_auth with tls, or external_url and http_plaintext behind a proxy that terminates TLS")
 	}
-	if open {
+	if noAuth {
 		return operator.Caller{From: r.RemoteAddr}, nil
 	}
 	return checkCredentials(env, r)
@@ -65,7 +65,7 @@ func checkCredentials(env *endpoint.Env, r *http.Request) (operator.Caller, erro
 	if key == "" {
 		session, err := browserSession(env, r)
 		if err != nil && r.TLS != nil && len(r.TLS.PeerCertificates) > 0 { // http_auth requested it
-			if err := sameOrigin(r); err != nil {
+			if err := checkSameOrigin(r); err != nil {
 				return operator.Caller{}, err
 			}
 			caller, err := env.Backend.Operator(r.TLS, r.RemoteAddr)

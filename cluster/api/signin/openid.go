@@ -113,7 +113,7 @@ func finishOpenID(c *endpoint.Call) error {
 	if err != nil {
 		return redirectOpenIDError(c, err, claimAttrs(&identity)...)
 	}
-	session, err := c.Admin.SignInElsewhere(identity.Name, identity.Groups, c.R.RemoteAddr)
+	session, err := c.Admin.SignInWithSSO(identity.Name, identity.Groups, c.R.RemoteAddr)
 	if err != nil {
 		return redirectOpenIDError(c, err, claimAttrs(&identity)...)
 	}
@@ -122,8 +122,8 @@ func finishOpenID(c *endpoint.Call) error {
 	return nil
 }
 
-// maxClaims is the maximum length of a list of groups or claims in a log line, in bytes.
-const maxClaims = 2000
+// maxLoggedClaims is the maximum length of a list of groups or claims in a log line, in bytes.
+const maxLoggedClaims = 2000
 
 // claimAttrs returns log attributes with the groups and the names of all claims from the provider,
 // so that an operator can compare them with the configuration.
@@ -132,8 +132,8 @@ func claimAttrs(identity *oidc.Identity) []slog.Attr {
 		return nil
 	}
 	groups, claims := strings.Join(identity.Groups, ", "), strings.Join(identity.Claims, ", ")
-	out := []slog.Attr{slog.String("user", identity.Name), slog.String("groups", groups[:min(len(groups), maxClaims)]), slog.String("claims", claims[:min(len(claims), maxClaims)])}
-	if identity.GroupsElsewhere() {
+	out := []slog.Attr{slog.String("user", identity.Name), slog.String("groups", groups[:min(len(groups), maxLoggedClaims)]), slog.String("claims", claims[:min(len(claims), maxLoggedClaims)])}
+	if identity.GroupsOmitted() {
 		out = append(out, slog.String("hint", "the provider omitted the groups because the user has too many; configure it to send application roles"))
 	}
 	return out
@@ -142,7 +142,7 @@ func claimAttrs(identity *oidc.Identity) []slog.Attr {
 // redirectOpenIDError redirects the browser to the sign-in page with a code for the error, and logs
 // the details.
 func redirectOpenIDError(c *endpoint.Call, err error, attrs ...slog.Attr) error {
-	reason := oidc.Reason(err)
+	reason := oidc.ErrorCode(err)
 	if errors.Is(err, accounts.ErrNoGroup) {
 		reason = "nobody"
 	}

@@ -22,12 +22,12 @@ type factorBody = accounts.FactorProof
 
 // recoveryCodes replace the second factor if the device is lost. Each code works once.
 type recoveryCodes struct {
-	Paper []string `json:"paper"`
+	Codes []string `json:"paper"`
 }
 
 // requirePassword returns an error for callers that did not sign in with a password.
 func requirePassword(c *endpoint.Call) error {
-	if _, ok := c.Admin.Person(c.Caller); !ok {
+	if _, ok := c.Admin.UserOf(c.Caller); !ok {
 		return endpoint.Errorf(http.StatusForbidden, "a second factor requires a password, and %s signed in without one", c.Caller.Who)
 	}
 	return nil
@@ -89,7 +89,7 @@ func removeFactor(c *endpoint.Call) error {
 	}
 	ctx, cancel := c.WriteContext()
 	defer cancel()
-	session, err := c.Admin.DropFactor(ctx, c.Caller, in)
+	session, err := c.Admin.DisableFactor(ctx, c.Caller, in)
 	if err != nil {
 		return credentialError(err)
 	}

@@ -59,7 +59,7 @@ func browserSession(env *endpoint.Env, r *http.Request) (accounts.SignedIn, erro
 	if err != nil {
 		return accounts.SignedIn{}, endpoint.Errorf(http.StatusUnauthorized, "Unauthorized: send a token as X-API-Key; create one with `eider token add NAME`, or open the web interface with `eider web`")
 	}
-	if err := sameOrigin(r); err != nil {
+	if err := checkSameOrigin(r); err != nil {
 		return accounts.SignedIn{}, err
 	}
 	session, err := env.Backend.Resume(cookie.Value, r.RemoteAddr)
@@ -69,35 +69,35 @@ func browserSession(env *endpoint.Env, r *http.Request) (accounts.SignedIn, erro
 	return session, nil
 }
 
-// sameOrigin returns an error if a page of another origin sent a request that can change data.
+// checkSameOrigin returns an error if a page of another origin sent a request that can change data.
 // Browsers add the cookie to requests of any page.
-func sameOrigin(r *http.Request) error {
+func checkSameOrigin(r *http.Request) error {
 	if err := new(http.CrossOriginProtection).Check(r); err != nil {
 		return endpoint.Errorf(http.StatusForbidden, "the request was sent by a page of another origin: %v", err)
 	}
 	return nil
 }
 
-// maxSignIn is the maximum length of the body of an unauthenticated request, in bytes.
-const maxSignIn = 8 << 10
+// maxSignInBody is the maximum length of the body of an unauthenticated request, in bytes.
+const maxSignInBody = 8 << 10
 
 type signInBody = accounts.SignIn
 
 // sessionBody describes the caller and their permissions.
 type sessionBody struct {
-	Who      string      `json:"who"` // name in the change history
-	Role     tokens.Role `json:"role"`
-	Until    string      `json:"until,omitempty"`    // expiration of the session; empty for tokens
-	Node     string      `json:"node"`               // ID of the node that responded
-	Password bool        `json:"password,omitempty"` // the caller signed in with a password and can change it
-	Factor   bool        `json:"factor,omitempty"`   // has a second factor
-	Paper    int         `json:"paper_codes"`        // number of unused recovery codes
+	Who           string      `json:"who"` // name in the change history
+	Role          tokens.Role `json:"role"`
+	Until         string      `json:"until,omitempty"`    // expiration of the session; empty for tokens
+	Node          string      `json:"node"`               // ID of the node that responded
+	Password      bool        `json:"password,omitempty"` // the caller signed in with a password and can change it
+	Factor        bool        `json:"factor,omitempty"`   // has a second factor
+	RecoveryCodes int         `json:"paper_codes"`        // number of unused recovery codes
 
-	Groups []string      `json:"groups,omitempty"` // for role admin: groups of the OpenID provider that access rules may name
-	Rules  []string      `json:"rules,omitempty"`  // for role rules: access rules of the caller, as flags of `eider acl add`
-	May    []access.Rule `json:"may,omitempty"`    // the same access rules as objects
-	Views  []string      `json:"views,omitempty"`  // for role rules: names of all views, if the caller may change VIEW records
-	Ask    string        `json:"ask,omitempty"`    // for role rules: who can grant more permissions
+	Groups        []string      `json:"groups,omitempty"` // for role admin: groups of the OpenID provider that access rules may name
+	Rules         []string      `json:"rules,omitempty"`  // for role rules: access rules of the caller, as flags of `eider acl add`
+	RuleObjects   []access.Rule `json:"may,omitempty"`    // the same access rules as objects
+	Views         []string      `json:"views,omitempty"`  // for role rules: names of all views, if the caller may change VIEW records
+	AdminContacts string        `json:"ask,omitempty"`    // for role rules: who can grant more permissions
 }
 
 func writeSession(c *endpoint.Call, session accounts.SignedIn) error {
@@ -106,8 +106,8 @@ func writeSession(c *endpoint.Call, session accounts.SignedIn) error {
 		out.Until = session.Until.Format(time.RFC3339)
 	}
 	if c.Admin != nil {
-		if user, ok := c.Admin.Person(session.Caller); ok {
-			out.Password, out.Factor, out.Paper = true, user.Factor, user.Paper
+		if user, ok := c.Admin.UserOf(session.Caller); ok {
+			out.Password, out.Factor, out.RecoveryCodes = true, user.Factor, user.Paper
 		}
 	}
 	if session.Role == tokens.Admin && c.Groups != nil {
@@ -119,9 +119,9 @@ func writeSession(c *endpoint.Call, session accounts.SignedIn) error {
 			return err
 		}
 		defer view.Close()
-		out.Ask = c.AdminContacts()
+		out.AdminContacts = c.AdminContacts()
 		for _, r := range c.Rules(view).For(c.AccessIdentity(), access.Update) {
-			out.Rules, out.May = append(out.Rules, audit.RuleText(&r)), append(out.May, r)
+			out.Rules, out.RuleObjects = append(out.Rules, audit.RuleText(&r)), append(out.RuleObjects, r)
 			if out.Views == nil && slices.Contains(r.Types, record.TypeView) {
 				for _, v := range zoneconfig.ClientViews(view) {
 					out.Views = append(out.Views, v.Name)
@@ -137,13 +137,13 @@ func getSession(c *endpoint.Call) error {
 	if err != nil || session.Who != c.Caller.Who { // the request was authenticated by a token
 		session = accounts.SignedIn{Caller: c.Caller}
 	} else {
-		listSession(c, session) // the session may have started without a quorum, or on a node of an earlier release
+		registerSession(c, session) // the session may have started without a quorum, or on a node of an earlier release
 	}
 	return writeSession(c, session)
 }
 
 func postSession(c *endpoint.Call) error {
-	if err := sameOrigin(c.R); err != nil {
+	if err := checkSameOrigin(c.R); err != nil {
 		return err
 	}
 	var in signInBody
@@ -163,7 +163,7 @@ func setSessionCookie(c *endpoint.Call, session accounts.SignedIn) {
 	cookie := sessionCookie(c.Env, c.R)
 	cookie.Value, cookie.Expires = session.Text, session.Until
 	http.SetCookie(c.W, cookie)
-	listSession(c, session)
+	registerSession(c, session)
 }
 
 // signInError returns the HTTP error for a failed sign-in.
@@ -183,7 +183,7 @@ func signInError(err error) error {
 }
 
 func deleteSession(c *endpoint.Call) error {
-	if err := sameOrigin(c.R); err != nil {
+	if err := checkSameOrigin(c.R); err != nil {
 		return err
 	}
 	if session, err := browserSession(c.Env, c.R); err == nil && c.Admin != nil {

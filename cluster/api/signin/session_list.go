@@ -9,10 +9,10 @@ import (
 	"github.com/eider-dns/eider/cluster/tokens"
 )
 
-// listSession adds a browser session to the session list of the cluster.
-func listSession(c *endpoint.Call, session accounts.SignedIn) {
+// registerSession adds a browser session to the session list of the cluster.
+func registerSession(c *endpoint.Call, session accounts.SignedIn) {
 	if c.Admin != nil {
-		c.Admin.ListSession(session, c.R.UserAgent())
+		c.Admin.RegisterSession(session, c.R.UserAgent())
 	}
 }
 

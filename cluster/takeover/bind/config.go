@@ -66,12 +66,12 @@ type reader struct {
 	catalogZones map[record.Name]statement
 	refusedKeys  map[record.Name]bool // keys that grant no access, in lower case
 
-	gate      gate             // clients that reach the zones
-	viewAt    plan.Location    // location of the view
-	closed    access.Operation // operations denied in all zones
-	budget    int              // remaining number of elements for the current list
-	merged    bool             // the plan will be merged with those of other views
-	byCountry bool             // views may match clients by country
+	viewClients clientFilter     // clients that reach the zones
+	viewAt      plan.Location    // location of the view
+	closed      access.Operation // operations denied in all zones
+	budget      int              // remaining number of elements for the current list
+	merged      bool             // the plan will be merged with those of other views
+	byCountry   bool             // views may match clients by country
 }
 
 // defaultDir is the default working directory of named.
@@ -162,13 +162,13 @@ func (r *reader) read(all []statement) error {
 			r.closed |= r.checkOptions(all[i].block(), "options")
 		}
 	}
-	r.gate = openGate
+	r.viewClients = allClients
 	enclosing := global
 	if !r.ZonesOnly {
 		closed := r.closed
 		r.refuseUselessKeys(all, view, func() {
 			r.closed = closed
-			r.buildGate(global, views, view)
+			r.computeViewClients(global, views, view)
 		})
 	}
 	if view != nil {

@@ -20,7 +20,7 @@ type keyUsage struct {
 
 // refuseUselessKeys removes the keys that grant no access: those that are only denied, and those
 // that do not match the view. Requests with an unknown key are refused, as they were before. enter
-// computes r.gate; it runs again after the removal.
+// computes r.viewClients; it runs again after the removal.
 func (r *reader) refuseUselessKeys(all []statement, view *statement, enter func()) {
 	n := keyUsage{r.acls, map[string]bool{}, map[record.Name]bool{}, map[record.Name]bool{}, map[record.Name]bool{}}
 	for i := range all {
@@ -37,7 +37,7 @@ func (r *reader) refuseUselessKeys(all []statement, view *statement, enter func(
 	remarks := len(r.plan.Remarks)
 	enter()
 	for _, k := range slices.Clone(r.plan.Keys) {
-		if n.outgoing[k.Name] || (n.allowed[k.Name] || !n.denied[k.Name]) && plan.MayAllowKey(r.gate.list, k.Name) {
+		if n.outgoing[k.Name] || (n.allowed[k.Name] || !n.denied[k.Name]) && plan.MayAllowKey(r.viewClients.list, k.Name) {
 			continue
 		}
 		r.plan.RefuseKey(k.Name)

@@ -36,9 +36,9 @@ func writeBlock(b *strings.Builder, block []statement) {
 	}
 }
 
-// allow returns the rules that allow op to the clients that match both the gate and the address
+// allow returns the rules that allow op to the clients that match both the filter and the address
 // match list in s.
-func (r *reader) allow(s *statement, op access.Operation, clients gate) []access.Rule {
+func (r *reader) allow(s *statement, op access.Operation, clients clientFilter) []access.Rule {
 	secure := strings.EqualFold(argumentOf(s.words, "transport"), "tls") // allow-transfer port 853 transport tls { ... }
 	if port := argumentOf(s.words, "port"); port != "" && !secure {
 		r.plan.CloseZones(s.at, op, "`eider acl add --prefix PREFIX`, and a firewall", "`%s` is limited to port %s, which access rules cannot express", s.name(), port)

@@ -11,18 +11,19 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// gate is an access list that clients must pass before any other list applies.
-type gate struct {
+// clientFilter is an address match list that clients must match in addition to the list of an
+// operation: that of their view, and possibly allow-query.
+type clientFilter struct {
 	text string // cache key: equal for equal lists
 	list []plan.Match
 }
 
-// openGate allows all clients.
-var openGate = gate{list: []plan.Match{{}}}
+// allClients allows all clients.
+var allClients = clientFilter{list: []plan.Match{{}}}
 
-// and returns a gate that requires both g and list.
-func (g gate) and(text string, list []plan.Match) gate {
-	return gate{text: g.text + text + "\n", list: plan.MatchBoth(g.list, list)}
+// and returns a filter that requires both f and list.
+func (f clientFilter) and(text string, list []plan.Match) clientFilter {
+	return clientFilter{text: f.text + text + "\n", list: plan.MatchBoth(f.list, list)}
 }
 
 // selectView returns the view named in the options, the only view, or nil.
@@ -52,13 +53,13 @@ func (r *reader) readAllViews(all []statement, views []*statement, global *scope
 		if err := sub.read(all); err != nil {
 			return err
 		}
-		parts[i] = plan.View{Plan: sub.plan, At: v.at, Name: o.View, Clients: plan.UnsignedClients(sub.gate.list), Resolves: allowsRecursion(newScope(v.block(), global))}
+		parts[i] = plan.View{Plan: sub.plan, At: v.at, Name: o.View, Clients: plan.UnsignedClients(sub.viewClients.list), Resolves: allowsRecursion(newScope(v.block(), global))}
 		if r.matchesByRequest(v) {
 			parts[i].Clients = plan.UnsignedClients(nil)
 		} else {
 			_, parts[i].Places = r.splitRegions(newScope(v.block(), nil).find("match-clients"))
 		}
-		for _, key := range plan.KeysThatExtendAccess(sub.gate.list) {
+		for _, key := range plan.KeysThatExtendAccess(sub.viewClients.list) {
 			sub.plan.NotImported(v.at, "`eider view set NAME PREFIX`, with the addresses of these clients", "key %s selects view %q from any address; Eider selects views by address only", key, o.View)
 		}
 	}
@@ -89,15 +90,15 @@ func isClassIN(s *statement) bool {
 	return class == "" || strings.EqualFold(class, "IN")
 }
 
-// buildGate sets r.gate to the clients that reach view. It excludes blackholed clients and those of
-// earlier views.
-func (r *reader) buildGate(global *scope, views []*statement, view *statement) {
-	r.gate = openGate
+// computeViewClients sets r.viewClients to the clients that reach view. It excludes blackholed
+// clients and those of earlier views.
+func (r *reader) computeViewClients(global *scope, views []*statement, view *statement) {
+	r.viewClients = allClients
 	if view != nil {
 		r.viewAt = view.at
 	}
 	if s := global.find("blackhole"); s != nil {
-		r.gate = r.gate.and("not "+statementText(s), []plan.Match{{Not: true, List: r.elements(s)}, {}})
+		r.viewClients = r.viewClients.and("not "+statementText(s), []plan.Match{{Not: true, List: r.elements(s)}, {}})
 	}
 	for _, v := range views {
 		in := newScope(v.block(), nil)
@@ -106,18 +107,18 @@ func (r *reader) buildGate(global *scope, views []*statement, view *statement) {
 		switch {
 		case v != view && fallsThrough:
 		case v != view && clients != nil && !r.isAny(clients):
-			r.gate = r.gate.and("not "+statementText(clients), []plan.Match{{Not: true, List: r.elements(clients)}, {}})
+			r.viewClients = r.viewClients.and("not "+statementText(clients), []plan.Match{{Not: true, List: r.elements(clients)}, {}})
 			if r.merged {
 				continue
 			}
 			r.plan.Difference(v.at, hintAccess, "clients of view %q are denied access to the later view %q", v.text(1), r.viewName(view))
 		case v != view:
 			if r.merged {
-				r.gate = r.gate.and("nobody", nil)
+				r.viewClients = r.viewClients.and("nobody", nil)
 			}
 			r.closed |= r.plan.CloseZones(v.at, plan.AllOperations, "`--ignore match-destinations` or `--ignore match-recursive-only`, if that option separates the views", "view %q matches all clients and precedes view %q", v.text(1), r.viewName(view))
 		case clients != nil:
-			r.gate = r.gate.and(statementText(clients), r.elements(clients))
+			r.viewClients = r.viewClients.and(statementText(clients), r.elements(clients))
 			return
 		default:
 			return
@@ -181,19 +182,19 @@ func findZone(views []*statement, view, name string, global *scope) (scopedZone,
 	return scopedZone{}, false
 }
 
-// queryGate returns the allow-query statement, if it restricts anything, and the clients that may
-// query the zone.
-func (r *reader) queryGate(in *scope) (*statement, gate) {
+// queryClients returns the allow-query statement, if it restricts anything, and the clients that
+// may query the zone.
+func (r *reader) queryClients(in *scope) (*statement, clientFilter) {
 	s := in.find("allow-query")
 	if s == nil || r.isAny(s) {
-		return nil, r.gate
+		return nil, r.viewClients
 	}
-	return s, r.gate.and(statementText(s), r.elements(s))
+	return s, r.viewClients.and(statementText(s), r.elements(s))
 }
 
 // queryRules returns the rules for queries, or nil if all clients may query the zone.
 func (r *reader) queryRules(in *scope) []access.Rule {
-	s, clients := r.queryGate(in)
+	s, clients := r.queryClients(in)
 	if rules, ok := r.rules["query "+clients.text]; ok {
 		return rules
 	}

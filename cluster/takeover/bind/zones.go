@@ -91,7 +91,7 @@ func (r *reader) addRules(z *plan.Zone, in *scope) {
 	z.Rules = append(z.Rules, r.transferRules(z, in)...)
 	z.Rules = append(z.Rules, r.queryRules(in)...)
 	if n := in.find("allow-notify"); n != nil && z.Secondary() {
-		z.Rules = append(z.Rules, r.allow(n, access.Notify, r.gate)...)
+		z.Rules = append(z.Rules, r.allow(n, access.Notify, r.viewClients)...)
 	}
 }
 
@@ -287,7 +287,7 @@ func (r *reader) notifyTargets(also *statement) string {
 // transferRules returns the rules for outgoing zone transfers.
 func (r *reader) transferRules(z *plan.Zone, in *scope) []access.Rule {
 	if s := in.find("allow-transfer"); s != nil {
-		return r.allow(s, access.Transfer, r.gate)
+		return r.allow(s, access.Transfer, r.viewClients)
 	}
 	also := in.find("also-notify")
 	if also == nil {
@@ -302,5 +302,5 @@ func (r *reader) transferRules(z *plan.Zone, in *scope) []access.Rule {
 			list = append(list, plan.Match{Set: plan.Addresses(p)})
 		}
 	}
-	return r.buildRules(also, plan.MatchBoth(r.gate.list, list), access.Transfer)
+	return r.buildRules(also, plan.MatchBoth(r.viewClients.list, list), access.Transfer)
 }

@@ -203,7 +203,7 @@ func (r *reader) fetchZone(ctx context.Context, a *apiClient, path string) (d do
 			r.addRecord(&d, row{set.Name, set.Type, rr.Content, set.TTL, rr.Disabled})
 		}
 		for _, c := range set.Comments {
-			note := d.noteFor(set.Name, set.Type)
+			note := d.annotationsFor(set.Name, set.Type)
 			note.comments = append(note.comments, record.Comment{Time: c.ModifiedAt, Account: c.Account, Text: c.Content})
 		}
 	}

@@ -130,8 +130,8 @@ func (r *reader) mayServe(settings ...string) bool {
 	return !r.knowsDefaults || slices.ContainsFunc(settings, r.isOn)
 }
 
-// restricts reports whether a restrictive setting is on, as PowerDNS interprets it.
-func (r *reader) restricts(name string) bool {
+// isRestrictionOn reports whether a restrictive setting is on, as PowerDNS interprets it.
+func (r *reader) isRestrictionOn(name string) bool {
 	s, present := r.settings[name]
 	return present && s.value != "no" && s.value != "off"
 }

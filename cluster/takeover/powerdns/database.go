@@ -225,7 +225,7 @@ func (r *reader) readDomains(ctx context.Context, path string, known map[string]
 	if err == nil {
 		err = queryOptional(ctx, path, "comments", "SELECT domain_id AS domain, name, type, coalesce(account, '') AS account, comment, modified_at AS time FROM comments ORDER BY domain_id, id", func(row commentRow) error {
 			if i, ok := index[row.Domain]; ok {
-				set := all[i].noteFor(row.Name, row.Type)
+				set := all[i].annotationsFor(row.Name, row.Type)
 				set.comments = append(set.comments, record.Comment{Time: row.Time, Account: row.Account, Text: row.Comment})
 			}
 			return nil

@@ -36,7 +36,7 @@ func (r *reader) convertFile(d *domain, z *plan.Zone) {
 			}
 			d.at = at
 		default:
-			d.autoHints = append(d.autoHints, autoHintRecord{row{name: u.Owner.String(), kind: strings.ToUpper(u.Words[0]), content: content, ttl: u.TTL}, u.Origin})
+			d.autoHintRecords = append(d.autoHintRecords, autoHintRecord{row{name: u.Owner.String(), kind: strings.ToUpper(u.Words[0]), content: content, ttl: u.TTL}, u.Origin})
 		}
 		return nil
 	}

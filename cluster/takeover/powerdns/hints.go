@@ -24,7 +24,7 @@ func hasAutoHint(kind, content string) bool {
 // spool from offset start. The hints become the current addresses of the target; if `svc-autohints`
 // is off, they are removed.
 func (r *reader) addAutoHints(d *domain, start int64) {
-	if len(d.autoHints) == 0 {
+	if len(d.autoHintRecords) == 0 {
 		return
 	}
 	addresses := map[record.Name][]netip.Addr{}
@@ -37,7 +37,7 @@ func (r *reader) addAutoHints(d *domain, start int64) {
 			return nil
 		})
 	}
-	for _, h := range d.autoHints {
+	for _, h := range d.autoHintRecords {
 		words := strings.Fields(h.content)
 		target, err := zonefile.ParseName(h.name)
 		if len(words) > 1 && words[1] != "." {
@@ -71,5 +71,5 @@ func (r *reader) addAutoHints(d *domain, start int64) {
 		r.plan.Difference(d.at, "`eider record set`, when the addresses change", "%s records with automatic hints: the hints become the current addresses and are not updated automatically", h.kind)
 		r.addRecord(d, h.row)
 	}
-	d.autoHints = nil
+	d.autoHintRecords = nil
 }

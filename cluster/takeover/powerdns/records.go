@@ -51,7 +51,7 @@ func (r *reader) addRecord(d *domain, row row) {
 		}
 	case "SVCB", "HTTPS":
 		if hasAutoHint(row.kind, row.content) && !row.disabled {
-			d.autoHints = append(d.autoHints, autoHintRecord{row: row})
+			d.autoHintRecords = append(d.autoHintRecords, autoHintRecord{row: row})
 			return
 		}
 	case "SOA":
@@ -70,14 +70,14 @@ func (r *reader) addRecord(d *domain, row row) {
 // import.
 func (r *reader) addAlias(d *domain, next row) {
 	if d.aliases == nil {
-		d.aliases = make(map[string]writtenAlias)
+		d.aliases = make(map[string]spooledAlias)
 	}
 	name := strings.ToLower(strings.TrimSuffix(next.name, "."))
 	if previous, ok := d.aliases[name]; ok {
-		r.spool.commentOut(previous.at)
+		r.spool.commentOut(previous.offset)
 		r.plan.NotImported(d.at, "`eider record set` with a POOL, to answer with both", "the ALIAS record of %s in zone %s to %s: a name can have only one, and PowerDNS uses the last, to %s", next.name, d.name, previous.target, next.content)
 	}
-	d.aliases[name] = writtenAlias{next.content, r.spool.size}
+	d.aliases[name] = spooledAlias{next.content, r.spool.size}
 	r.writeRecord(d, next)
 }
 
@@ -97,7 +97,7 @@ func (r *reader) writeRecord(d *domain, row row) {
 		line = zonefile.FormatRR(rr)
 	}
 	if row.disabled {
-		set := d.noteFor(row.name, row.kind)
+		set := d.annotationsFor(row.name, row.kind)
 		set.disabled = append(set.disabled, line)
 		return
 	}

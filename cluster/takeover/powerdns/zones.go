@@ -28,28 +28,28 @@ func (m metadata) first(kind string) string {
 
 // domain is a zone in PowerDNS.
 type domain struct {
-	at      plan.Location
-	name    string
-	kind    string // NATIVE, MASTER, SLAVE, PRODUCER, CONSUMER
-	masters []string
-	meta    metadata
-	keys    []signingKey
-	hasNSEC bool   // the records include NSEC or NSEC3
-	soaEdit string // SOA-EDIT rule
-	text    func(context.Context) ([]byte, error)
-	notes   map[string]*rawNote // by name and type
+	at          plan.Location
+	name        string
+	kind        string // NATIVE, MASTER, SLAVE, PRODUCER, CONSUMER
+	masters     []string
+	meta        metadata
+	keys        []signingKey
+	hasNSEC     bool   // the records include NSEC or NSEC3
+	soaEdit     string // SOA-EDIT rule
+	text        func(context.Context) ([]byte, error)
+	annotations map[string]*rawAnnotations // comments and disabled records, by name and type
 
-	luaRecords map[string]luaRecord // by name
-	servers    map[string]bool      // names that NS records point to
-	autoHints  []autoHintRecord
-	aliases    map[string]writtenAlias // by name
-	fromFile   bool                    // from a zone file of the BIND backend
+	luaRecords      map[string]luaRecord // by name
+	servers         map[string]bool      // names that NS records point to
+	autoHintRecords []autoHintRecord
+	aliases         map[string]spooledAlias // by name
+	fromFile        bool                    // from a zone file of the BIND backend
 }
 
-// writtenAlias is an ALIAS record in the spool.
-type writtenAlias struct {
+// spooledAlias is an ALIAS record in the spool, the temporary file with the converted records.
+type spooledAlias struct {
 	target string
-	at     int64 // offset of its line
+	offset int64 // offset of its line
 }
 
 // addNameServer adds the target of an NS record.
@@ -122,7 +122,7 @@ func (r *reader) addZone(d *domain, file *plan.Zone) error {
 		r.plan.SkipZone(d.at, apex.String(), plan.HintTransfer, "the zone is presigned, and PowerDNS does not store the NSEC records that its signatures cover")
 		return nil
 	default:
-		z.Notes = r.noteOps(d, apex)
+		z.Notes = r.annotationOps(d, apex)
 		z.Unsigned = d.presigned() && r.Unsigned
 	}
 	r.setSigning(&z, d)
@@ -208,7 +208,7 @@ var defaultClients = []string{"127.0.0.0/8", "::1"}
 
 // addRules adds the transfer and update rules of a zone.
 func (r *reader) addRules(z *plan.Zone, d *domain) {
-	if !r.restricts("disable-axfr") {
+	if !r.isRestrictionOn("disable-axfr") {
 		z.Rules = append(z.Rules, r.sharedRules(access.Transfer, d.meta["ALLOW-AXFR-FROM"], d.meta["TSIG-ALLOW-AXFR"], func() []plan.Match {
 			from := []plan.Match{}
 			for _, list := range [2][]plan.Match{r.matches(d, "allow-axfr-ips", access.Transfer, r.listOr("allow-axfr-ips", defaultClients...)), r.matches(d, "zone "+d.name+": ALLOW-AXFR-FROM", access.Transfer, d.meta["ALLOW-AXFR-FROM"])} {
@@ -242,7 +242,7 @@ func (r *reader) addRules(z *plan.Zone, d *domain) {
 		}
 		return
 	}
-	if len(keys) == 0 && r.restricts("dnsupdate-require-tsig") {
+	if len(keys) == 0 && r.isRestrictionOn("dnsupdate-require-tsig") {
 		r.plan.Difference(d.at, "`eider acl add --key KEY --allow update`", "updates remain denied: `dnsupdate-require-tsig` is on, and zones have no `TSIG-ALLOW-DNSUPDATE`")
 		return
 	}
@@ -344,7 +344,7 @@ func (r *reader) addSettings(z *plan.Zone, d *domain) {
 func (r *reader) reportImplicitTransfer(z *plan.Zone, d *domain, addr, key string) {
 	host, _, _ := strings.Cut(addr, "@")
 	from, err := netip.ParseAddr(host)
-	if err != nil || key != "" || r.restricts("disable-axfr") || !r.isOn("primary") || d.kind == "NATIVE" {
+	if err != nil || key != "" || r.isRestrictionOn("disable-axfr") || !r.isOn("primary") || d.kind == "NATIVE" {
 		return
 	}
 	if !slices.ContainsFunc(z.Rules, func(rule access.Rule) bool {

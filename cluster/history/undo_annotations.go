@@ -7,24 +7,24 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// undoNotes restores the previous comments and disabled records, unless they changed again after
-// the change on trial.
-func (u *zoneUndo) undoNotes(apex record.Name) {
+// undoAnnotations restores the previous comments and disabled records, unless they changed again
+// after the change on trial.
+func (u *zoneUndo) undoAnnotations(apex record.Name) {
 	view, ok := u.view.(interface {
-		NoteOf(apex, owner record.Name, t record.Type) record.Note
+		undoAnnotations(apex, owner record.Name, t record.Type) record.Note
 	})
 	if !ok {
 		return
 	}
 	for _, n := range u.trial.Notes {
 		owner, err := record.ParseName(n.Owner)
-		current := view.NoteOf(apex, owner, n.Type)
+		current := view.undoAnnotations(apex, owner, n.Type)
 		encoded, encodeErr := current.Append(nil)
 		if current.Empty() {
 			encoded = nil
 		}
 		if err != nil || encodeErr != nil || !bytes.Equal(encoded, n.Is) {
-			u.keep("the comments of %s %s", n.Owner, zonefile.TypeString(n.Type))
+			u.skip("the comments of %s %s", n.Owner, zonefile.TypeString(n.Type))
 			continue
 		}
 		previous, _ := record.DecodeNote(n.Was) // a missing note decodes as an empty one

@@ -10,29 +10,30 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// rawNote holds the comments and disabled records of an RRset, unparsed.
-type rawNote struct {
+// rawAnnotations holds the comments and disabled records of an RRset, unparsed.
+type rawAnnotations struct {
 	name, kind string
 	disabled   []string // in zone file format
 	comments   []record.Comment
 }
 
-// noteFor returns the note of an RRset, and creates it if necessary.
-func (d *domain) noteFor(name, kind string) *rawNote {
+// annotationsFor returns the comments and disabled records of an RRset, and creates the entry if
+// necessary.
+func (d *domain) annotationsFor(name, kind string) *rawAnnotations {
 	key := strings.ToLower(strings.TrimSuffix(name, ".")) + " " + kind
-	if d.notes == nil {
-		d.notes = map[string]*rawNote{}
+	if d.annotations == nil {
+		d.annotations = map[string]*rawAnnotations{}
 	}
-	if d.notes[key] == nil {
-		d.notes[key] = &rawNote{name: name, kind: kind}
+	if d.annotations[key] == nil {
+		d.annotations[key] = &rawAnnotations{name: name, kind: kind}
 	}
-	return d.notes[key]
+	return d.annotations[key]
 }
 
-// noteOps returns the operations that store the comments and disabled records of a zone. It adds
-// remarks about invalid ones.
-func (r *reader) noteOps(d *domain, apex record.Name) (ops []record.Op) {
-	for _, set := range d.notes {
+// annotationOps returns the operations that store the comments and disabled records of a zone. It
+// adds remarks about invalid ones.
+func (r *reader) annotationOps(d *domain, apex record.Name) (ops []record.Op) {
+	for _, set := range d.annotations {
 		owner, err := record.ParseName(set.name)
 		t, ok := zonefile.ParseType(set.kind)
 		if err != nil || !ok || t.Meta() || !owner.In(apex) {

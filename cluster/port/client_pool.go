@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// Calls sends calls to other nodes over one shared connection per address. It is safe for
+// ClientPool sends calls to other nodes over one shared connection per address. It is safe for
 // concurrent use.
-type Calls struct {
+type ClientPool struct {
 	port  *Port
 	mu    sync.Mutex
 	peers map[string]*peerConn
@@ -21,42 +21,42 @@ type peerConn struct {
 	client *client
 }
 
-// NewCalls returns a Calls that uses the port's identity.
-func NewCalls(p *Port) *Calls { return &Calls{port: p, peers: map[string]*peerConn{}} }
+// NewClientPool returns a pool that uses the port's identity.
+func NewClientPool(p *Port) *ClientPool { return &ClientPool{port: p, peers: map[string]*peerConn{}} }
 
-// Ask sends a request to the node at an address and returns its response. If the error wraps
+// Call sends a request to the node at an address and returns its response. If the error wraps
 // ErrNotSent, the node did not receive the request. A RemoteError is its response. After any other
 // error, it may have processed the request.
-func (k *Calls) Ask(ctx context.Context, address string, m Method, payload []byte) ([]byte, error) {
-	return k.AskUntil(ctx, nil, address, m, payload)
+func (pool *ClientPool) Call(ctx context.Context, address string, m Method, payload []byte) ([]byte, error) {
+	return pool.CallUntil(ctx, nil, address, m, payload)
 }
 
-// AskUntil is like Ask, but also returns when until is closed.
-func (k *Calls) AskUntil(ctx context.Context, until <-chan struct{}, address string, m Method, payload []byte) ([]byte, error) {
-	c, err := k.connect(ctx, until, address)
+// CallUntil is like Call, but also returns when canceled is closed.
+func (pool *ClientPool) CallUntil(ctx context.Context, canceled <-chan struct{}, address string, m Method, payload []byte) ([]byte, error) {
+	c, err := pool.connect(ctx, canceled, address)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNotSent, err)
 	}
-	return c.callUntil(ctx, until, m, payload)
+	return c.callUntil(ctx, canceled, m, payload)
 }
 
 // connect returns the connection to an address, and establishes it if necessary. If a caller gives
 // up, connecting continues for later callers: an unreachable host may not respond for seconds,
 // while another node has become the leader.
-func (k *Calls) connect(ctx context.Context, until <-chan struct{}, address string) (*client, error) {
-	k.mu.Lock()
-	peer := k.peers[address]
+func (pool *ClientPool) connect(ctx context.Context, canceled <-chan struct{}, address string) (*client, error) {
+	pool.mu.Lock()
+	peer := pool.peers[address]
 	if peer == nil {
 		peer = &peerConn{lock: make(chan struct{}, 1)}
 		peer.lock <- struct{}{}
-		k.peers[address] = peer
+		pool.peers[address] = peer
 	}
-	k.mu.Unlock()
+	pool.mu.Unlock()
 	select {
 	case <-peer.lock:
 	case <-ctx.Done():
 		return nil, ctx.Err()
-	case <-until:
+	case <-canceled:
 		return nil, context.Canceled
 	}
 	if c := peer.client; c != nil && c.isOpen() {
@@ -69,9 +69,9 @@ func (k *Calls) connect(ctx context.Context, until <-chan struct{}, address stri
 	}
 	connected := make(chan outcome, 1)
 	go func() {
-		conn, _, err := k.port.dial(address, ServiceCalls, TimeLeft(ctx, handshakeTimeout))
+		conn, _, err := pool.port.dial(address, ServiceCalls, TimeLeft(ctx, handshakeTimeout))
 		if err == nil {
-			peer.client = newClient(conn, maxRequest, func() { k.port.closeConn(conn) })
+			peer.client = newClient(conn, maxRequest, func() { pool.port.closeConn(conn) })
 		}
 		connected <- outcome{peer.client, err}
 		peer.lock <- struct{}{}
@@ -84,22 +84,22 @@ func (k *Calls) connect(ctx context.Context, until <-chan struct{}, address stri
 		return o.c, nil
 	case <-ctx.Done():
 		return nil, ctx.Err()
-	case <-until:
+	case <-canceled:
 		return nil, context.Canceled
 	}
 }
 
 // Join sends a request on a separate connection, which is also available to nodes that are not
 // members. It also returns the other node's handshake message.
-func (k *Calls) Join(ctx context.Context, address string, m Method, payload []byte) ([]byte, Hello, error) {
-	conn, h, err := k.port.dial(address, ServiceJoin, TimeLeft(ctx, handshakeTimeout))
+func (pool *ClientPool) Join(ctx context.Context, address string, m Method, payload []byte) ([]byte, Hello, error) {
+	conn, h, err := pool.port.dial(address, ServiceJoin, TimeLeft(ctx, handshakeTimeout))
 	if err != nil {
 		return nil, h, fmt.Errorf("%w: %w", ErrNotSent, err)
 	}
-	c := newClient(conn, maxJoinRequest, func() { k.port.closeConn(conn) })
+	c := newClient(conn, maxJoinRequest, func() { pool.port.closeConn(conn) })
 	defer c.close()
-	answer, err := c.call(ctx, m, payload)
-	return answer, h, err
+	response, err := c.call(ctx, m, payload)
+	return response, h, err
 }
 
 // TimeLeft returns the time until the deadline of ctx, but at most limit.

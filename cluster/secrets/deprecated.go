@@ -1,0 +1,4 @@
+package secrets
+
+// Deprecated: Use Refresh.
+func (k *Keeper) Look() { k.Refresh() }

@@ -1,0 +1,4 @@
+package tail
+
+// Deprecated: Use TopEntry.
+type TopOne = TopEntry
