@@ -100,7 +100,7 @@ func (n *Node) markStart(r *raftInstance) (*raftInstance, error) {
 	err := r.logs.Mark(mark, prior)
 	if err == nil {
 		if err := n.identity.Change(func(i *datadir.Identity) { i.StartMark, i.RaftDir = mark, datadir.SeparateLogDir(n.dir, n.raftDir) }); err != nil {
-			n.log.Warn("failed to store the start mark in "+datadir.IdentityFile, slog.Any("err", err))
+			n.log.Warn("failed to store the start mark", slog.String("file", datadir.IdentityFile), slog.Any("err", err))
 			return r, nil
 		}
 		err = r.logs.Mark(mark, mark) // the previous mark is no longer valid

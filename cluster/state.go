@@ -26,7 +26,7 @@ func (n *Node) setState(state, reason string) {
 	}
 	switch state {
 	case stateFailed:
-		n.log.Error("Raft stopped; the node keeps answering queries", slog.String("err", reason))
+		n.log.Error("replication stopped; the node keeps answering queries", slog.String("err", reason))
 	case stateJoining:
 		n.log.Info("looking for the cluster", slog.String("reason", reason))
 	}

@@ -41,7 +41,6 @@ type WaitFor struct {
 	Leader bool        // this node knows a leader and has applied the leader's committed data
 	All    bool        // all nodes are reachable, follow the same leader, have applied Index and, unless non-voters, are voters
 	Zone   record.Name // the zone exists on this node, with All on every node
-
 }
 
 // Wait waits until the conditions are met and returns the status at that time.

@@ -272,7 +272,7 @@ func (p *Port) checkHello(h *Hello) error {
 		return nil
 	}
 	if h.Service == ServiceRaft && p.stream.Load() == nil {
-		return errors.New("Raft is not running on this node")
+		return errors.New("this node is not running Raft")
 	}
 	return p.options.Gate.Admit(h)
 }

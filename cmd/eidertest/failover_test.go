@@ -214,7 +214,7 @@ func TestForbiddenCheckTargetsAreRefused(t *testing.T) {
 			t.Errorf("%s, as a line: %q %v", tt.rule, got, err)
 		}
 		body := fmt.Sprintf(`{"ops":[{"do":"replace","name":"bad.zone.test.","type":"POOL","ttl":60,"records":[%q]}]}`, tt.pool)
-		if status, response, _ := (apiClient{t, c.Nodes[1], token}).do("POST", "/eider/v1/changes", body); status/100 != 4 || !strings.Contains(string(response), "check") {
+		if status, response, _ := (apiClient{t, c.Nodes[1], token}).do("POST", "/eider/v1/changes", body); status/100 != 4 || !strings.Contains(response, "check") {
 			t.Errorf("%s, over HTTP: %d %s", tt.rule, status, response)
 		}
 		if out, err := c.Run("record", "set", "bad.zone.test", "60", "POOL", tt.pool); err == nil {

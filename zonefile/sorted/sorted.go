@@ -93,6 +93,7 @@ func appendRecord(dst []byte, rr *zonefile.RR) []byte {
 
 // sizeAt and sortKeyAt decode the record at the start of b.
 func sizeAt(b []byte) int { return int(binary.LittleEndian.Uint32(b)) }
+
 func sortKeyAt(b []byte) []byte {
 	return b[headerSize : headerSize+int(binary.LittleEndian.Uint16(b[4:]))]
 }

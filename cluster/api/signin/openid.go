@@ -147,7 +147,7 @@ func redirectOpenIDError(c *endpoint.Call, err error, attrs ...slog.Attr) error 
 		reason = "nobody"
 	}
 	if c.Log != nil {
-		c.Log.LogAttrs(context.Background(), slog.LevelWarn, "OpenID Connect sign-in failed", append([]slog.Attr{slog.String("from", c.R.RemoteAddr), slog.Any("err", err)}, attrs...)...)
+		c.Log.LogAttrs(context.Background(), slog.LevelWarn, "failed to sign in with OpenID Connect", append([]slog.Attr{slog.String("from", c.R.RemoteAddr), slog.Any("err", err)}, attrs...)...)
 	}
 	http.Redirect(c.W, c.R, "/ui/#refused="+reason, http.StatusFound)
 	return nil
