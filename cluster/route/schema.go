@@ -37,6 +37,11 @@ type schemas struct {
 // renamed. Keys are written like "tokens.Token", or like "TokensToken" for the name that a type
 // gets if another one has the same name.
 var schemaNames = map[string]string{
+	"alias.UnresolvedTarget":    "Missing",
+	"notify.LaggingSecondary":   "Late",
+	"notify.SecondaryStatus":    "Place",
+	"signer.LocalParent":        "Above",
+	"signer.MultiSignerStatus":  "Elsewhere",
 	"accounts.NewUser":          "NewPerson",
 	"admin.NodeZoneStatus":      "NodePlace",
 	"admin.SecondaryZoneStatus": "SecondaryPlace",

@@ -38,7 +38,7 @@ var points = []struct {
 	{name: "receive", install: true, edits: pointBefore("checkpoint/snapshot_store.go", "\tn, err := s.file.Write(p)", "receive")},
 	{name: "install-before", install: true, edits: pointBefore("store/file/snapshot.go", "\t\terr = f.o.Disk.Rename(path, f.path)", "install-before")},
 	{name: "install-after", install: true, edits: pointBefore("store/file/snapshot.go", "\tf.swap(db)", "install-after")},
-	{name: "move-before", signed: true, edits: pointBefore("nameserver/signer/key_rollover.go", "\terr = s.proposeStep(cfg.zone.Apex, nil, &change, restFactor)", "move-before")},
+	{name: "move-before", signed: true, edits: pointBefore("nameserver/signer/key_rollover.go", "\terr = s.proposeStep(cfg.zone.Apex, nil, &change, pauseFactor)", "move-before")},
 	{name: "move-after", signed: true, edits: []edit{{ourModule, "nameserver/signer/key_rollover.go", afterMove, "\tif move != rollover.None || newChain { // not a mere note\n\t\tchaosPoint(\"move-after\")\n\t}\n" + afterMove}}},
 }
 
