@@ -186,7 +186,7 @@ func (s fsmSnapshot) Persist(to raft.SnapshotSink) error {
 	if !ok {
 		return fmt.Errorf("cannot write a checkpoint to a snapshot of type %T", to)
 	}
-	return s.fsm.writeCheckpoint(store.Witness{
+	return s.fsm.writeCheckpoint(store.LogPosition{
 		Index: sink.meta.Index, Term: sink.meta.Term,
 		ConfigIndex: sink.meta.ConfigurationIndex, Config: raft.EncodeConfiguration(sink.meta.Configuration),
 	})

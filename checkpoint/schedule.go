@@ -57,7 +57,7 @@ func (f *FSM) runWriter() {
 				timer.Stop()
 				return
 			}
-			err := f.writeCheckpoint(store.Witness{})
+			err := f.writeCheckpoint(store.LogPosition{})
 			if errors.Is(err, store.ErrDamaged) {
 				f.rewrite(err)
 			}
@@ -75,7 +75,7 @@ func (f *FSM) writeDelay() time.Duration {
 }
 
 // writeCheckpoint durably writes all applied changes to the store's file.
-func (f *FSM) writeCheckpoint(w store.Witness) error {
+func (f *FSM) writeCheckpoint(w store.LogPosition) error {
 	f.writeMu.Lock()
 	defer f.writeMu.Unlock()
 	start, changes := time.Now(), f.store.Dirty()
@@ -105,13 +105,13 @@ func (f *FSM) notifyWritten(err error) {
 }
 
 // Checkpoint writes a checkpoint that includes all entries applied before the call.
-func (f *FSM) Checkpoint() error { return f.writeCheckpoint(store.Witness{}) }
+func (f *FSM) Checkpoint() error { return f.writeCheckpoint(store.LogPosition{}) }
 
 // Close writes a last checkpoint and stops all goroutines. The store remains open.
 func (f *FSM) Close() error {
 	f.closing.Do(func() { close(f.done) })
 	f.stopped.Wait()
-	return f.writeCheckpoint(store.Witness{})
+	return f.writeCheckpoint(store.LogPosition{})
 }
 
 func (f *FSM) reportFailure(err error) {

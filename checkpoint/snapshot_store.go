@@ -216,7 +216,7 @@ func (f *FSM) install(r *receivedSnapshot) (err error) {
 	if current := f.store.Current().Index; r.meta.Index <= current {
 		// Raft regards the snapshot as installed and may trim the log up to its index, so the file
 		// must contain at least as much.
-		if err := f.writeCheckpoint(store.Witness{}); err != nil {
+		if err := f.writeCheckpoint(store.LogPosition{}); err != nil {
 			return fmt.Errorf("write a checkpoint after the snapshot at index %d: %w", r.meta.Index, err)
 		}
 		f.log.Info("ignored an outdated snapshot", slog.Uint64("index", r.meta.Index), slog.Uint64("own", current))

@@ -55,7 +55,7 @@ func (n *Node) forward(ctx context.Context, target leader, changes [][]byte, sin
 		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
-	response, err := n.calls.AskUntil(ctx, canceled, target.address, callPropose, request)
+	response, err := n.calls.CallUntil(ctx, canceled, target.address, callPropose, request)
 	var remote port.RemoteError
 	if errors.Is(err, port.ErrNotSent) || errors.As(err, &remote) {
 		return failedOutcome(fmt.Errorf("forward to leader %s: %w", target.id, err))
@@ -184,8 +184,8 @@ func parseForwardResult(b []byte, sent int) (proposeResult, error) {
 	result.leader = leader{texts[0], texts[1]}
 	if code != forwardDone {
 		result.Err = port.RemoteError(texts[2])
-		if texts[2] == batch.ErrForgotten.Error() { // ends the retries
-			result.Err = batch.ErrForgotten
+		if texts[2] == batch.ErrRetryTooLate.Error() { // ends the retries
+			result.Err = batch.ErrRetryTooLate
 		}
 	}
 	if len(b) < 4 {

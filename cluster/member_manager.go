@@ -80,7 +80,7 @@ func (m *memberManager) run(r *raftInstance) {
 		case <-r.ctx.Done():
 			return
 		}
-		tick.Reset(scheduling.Next(m.pollInterval(r)))
+		tick.Reset(scheduling.UntilNextTick(m.pollInterval(r)))
 		if m.sawOlderRelease.Swap(false) && m.node.upgradeMark() != nil && m.node.clearUpgrade(r.ctx) != nil {
 			m.sawOlderRelease.Store(true) // no leader yet: retry
 		}

@@ -16,7 +16,7 @@ func (n *Node) Ask(ctx context.Context, id string, request []byte) ([]byte, erro
 	if !ok {
 		return nil, fmt.Errorf("there is no node %s in the cluster", id)
 	}
-	return n.calls.Ask(ctx, address, callRequest, request)
+	return n.calls.Call(ctx, address, callRequest, request)
 }
 
 func (n *Node) onRequest(request []byte) ([]byte, error) {
@@ -44,7 +44,7 @@ func (n *Node) Tell(ctx context.Context, message []byte) error {
 	case err != nil:
 		return err
 	}
-	_, err = n.calls.Ask(ctx, to.address, callLeaderMessage, message)
+	_, err = n.calls.Call(ctx, to.address, callLeaderMessage, message)
 	return err
 }
 

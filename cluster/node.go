@@ -36,8 +36,8 @@ type Node struct {
 	fsm           *fsm
 	identity      *datadir.IdentityStore
 	port          *port.Port
-	calls         *port.Calls
-	snapshotCalls *port.Calls // sends snapshots on separate connections, so that other calls do not wait
+	calls         *port.ClientPool
+	snapshotCalls *port.ClientPool // sends snapshots on separate connections, so that other calls do not wait
 	members       *memberManager
 
 	roundTrips        replication.RoundTrips
@@ -142,9 +142,9 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 		Gate: &peerAdmission{identity: n.identity, log: n.log, isFenced: func(t datadir.Token) bool { table := n.table(); return table != nil && table.table.fenced(t) }, onConnect: n.requestMeasurement},
 	})
 	if o.Keys != nil {
-		o.Keys.OnChange(n.port.Recheck)
+		o.Keys.OnChange(n.port.CloseUntrusted)
 	}
-	n.calls, n.snapshotCalls = port.NewCalls(n.port), port.NewCalls(n.port)
+	n.calls, n.snapshotCalls = port.NewClientPool(n.port), port.NewClientPool(n.port)
 	n.members = newMembers(n)
 	n.port.Start()
 	n.retrying.Go(n.retryWrites)
@@ -255,4 +255,4 @@ func (n *Node) Shutdown(ctx context.Context) error {
 
 // Strangers returns the number of connections that the cluster port has rejected since the start,
 // by reason: crowd, tls, certificate, hello, cluster.
-func (n *Node) Strangers() map[string]uint64 { return n.port.Strangers() }
+func (n *Node) Strangers() map[string]uint64 { return n.port.Rejections() }

@@ -58,7 +58,7 @@ func (g *peerAdmission) Admit(peer *port.Hello) error {
 // there while this one was running. The operator must decide which one to keep. A node that starts
 // or looks for its leader yields automatically (checkDiskValid).
 func (g *peerAdmission) warnLaterEpoch(id *datadir.Identity, peer *port.Hello) {
-	if datadir.EpochFromHandshake(peer.Epoch) <= id.Epoch || peer.Cluster != id.Cluster || id.Nodes[peer.ID] != peer.Incarnation || !g.logLimit.Now() {
+	if datadir.EpochFromHandshake(peer.Epoch) <= id.Epoch || peer.Cluster != id.Cluster || id.Nodes[peer.ID] != peer.Incarnation || !g.logLimit.Allow() {
 		return
 	}
 	g.log.Error("the cluster was recovered on another node while this one is running; changes of one of them will be lost, so stop one",

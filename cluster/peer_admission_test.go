@@ -53,7 +53,7 @@ func TestHandshakeRefusals(t *testing.T) {
 			must(t, mine.Change(func(a *datadir.Identity) {
 				must(t, its.Change(func(b *datadir.Identity) { tt.change(a, b) }))
 			}))
-			_, err := port.NewCalls(a).Ask(t.Context(), port.NewStream(b).Addr().String(), callStatus, nil)
+			_, err := port.NewClientPool(a).Call(t.Context(), port.NewStream(b).Addr().String(), callStatus, nil)
 			if tt.why == "" && err != nil || tt.why != "" && (err == nil || !strings.Contains(err.Error(), tt.why)) {
 				t.Errorf("got %v, want %q", err, tt.why)
 			}

@@ -82,9 +82,9 @@ func (n *Node) removedError(id string) error {
 func (n *Node) isRunningAt(address string, local datadir.Identity) bool {
 	ctx, cancel := context.WithTimeout(n.ctx, peerTimeout)
 	defer cancel()
-	before := n.port.Mirrored()
+	before := n.port.OwnIdentityConns()
 	_, h, _ := n.calls.Join(ctx, address, callHello, nil)
-	return h.ID == local.ID && h.Incarnation == local.Incarnation && n.port.Mirrored() == before
+	return h.ID == local.ID && h.Incarnation == local.Incarnation && n.port.OwnIdentityConns() == before
 }
 
 // requestHalt makes the supervisor stop Raft permanently.

@@ -101,7 +101,7 @@ func (n *Node) proposeAll(ctx context.Context, changes [][]byte) (results []reco
 			pause = minBackoff
 			continue // continue with the next part of a large batch
 		}
-		if ctx.Err() == nil && !n.isStopping() && !errors.Is(result.Err, batch.ErrForgotten) {
+		if ctx.Err() == nil && !n.isStopping() && !errors.Is(result.Err, batch.ErrRetryTooLate) {
 			n.waitForLeaderChange(ctx, &pause)
 			if ctx.Err() == nil {
 				continue

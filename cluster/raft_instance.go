@@ -77,7 +77,7 @@ func (r *raftInstance) start() error {
 		Health: r.logs, Entries: r.logs, RoundTrips: &n.roundTrips, Log: n.log, Spawn: r.wg.Go,
 		Halted: func() bool { return n.haltedAt.Load() != 0 }, IsReplicating: r.isReplicating, Followers: r.followers, Applied: applied,
 		CallSnapshot: func(ctx context.Context, to raft.ServerAddress, payload []byte) ([]byte, error) {
-			return n.snapshotCalls.Ask(ctx, string(to), callSnapshot, payload)
+			return n.snapshotCalls.Call(ctx, string(to), callSnapshot, payload)
 		},
 	})
 	n.fsm.onInstall, n.fsm.onCommit = r.logs.DropStale, r.trans.Notifier.OnCommit

@@ -67,7 +67,7 @@ func (n *Node) confirmIndexOnce(ctx context.Context) (uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, port.TimeLeft(ctx, maxForwardTime))
 	defer cancel()
 	request := binary.BigEndian.AppendUint32(nil, uint32(port.TimeLeft(ctx, maxForwardTime).Milliseconds()))
-	answer, err := n.calls.AskUntil(ctx, changed, leader.address, callRead, request)
+	answer, err := n.calls.CallUntil(ctx, changed, leader.address, callRead, request)
 	if err == nil && len(answer) != 8 {
 		err = fmt.Errorf("%w: an index of %d bytes", errInvalidCall, len(answer))
 	}

@@ -233,7 +233,7 @@ func (n *Node) recoverInstance(r *raftInstance, request recoveryRequest) (*raftI
 		return r, err
 	}
 	err = writeRecovery(next.logs, n.identity, n.currentCheckpoint())
-	n.port.CutAll()
+	n.port.CloseConns()
 	if err == nil {
 		n.log.Warn("cluster recovered: this node is its only voter", slog.Uint64("epoch", n.identity.Get().Epoch), slog.Uint64("index", n.Applied()))
 	}

@@ -142,7 +142,7 @@ func (n *Node) onLeaderSilence() ([]byte, error) {
 }
 
 func (n *Node) queryLeaderSilence(ctx context.Context, address string) (s leaderSilence, err error) {
-	answer, err := n.calls.Ask(ctx, address, callLeaderSilence, nil)
+	answer, err := n.calls.Call(ctx, address, callLeaderSilence, nil)
 	if err == nil {
 		err = json.Unmarshal(answer, &s)
 	}

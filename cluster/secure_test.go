@@ -49,7 +49,7 @@ func TestTLSRotation(t *testing.T) {
 	c.Trust(ca, c.CA())
 	c.Until("all nodes trust both CAs", func() error {
 		for i := range 3 {
-			if n := c.Keys(i).CAs(); n != 2 {
+			if n := c.Keys(i).CACount(); n != 2 {
 				return fmt.Errorf("node %d trusts %d", i, n)
 			}
 		}
@@ -69,7 +69,7 @@ func TestTLSRotation(t *testing.T) {
 	c.Trust(ca)
 	c.Until("the old CA is removed", func() error {
 		for i := range 3 {
-			if n := c.Keys(i).CAs(); n != 1 {
+			if n := c.Keys(i).CACount(); n != 1 {
 				return fmt.Errorf("node %d trusts %d", i, n)
 			}
 		}

@@ -145,7 +145,7 @@ func (n *Node) status() Status {
 	if at := findServer(c, n.id); at != nil {
 		s.Voter = at.Suffrage == raft.Voter && (state == raft.Leader || !n.fsm.isVoteless())
 	}
-	s.Queued, s.LogBytes, s.Degraded = r.batcher.Waiting(), r.logs.Bytes.Load(), r.logs.Degraded()
+	s.Queued, s.LogBytes, s.Degraded = r.batcher.QueuedChanges(), r.logs.Bytes.Load(), r.logs.Degraded()
 	s.LogStore = r.logs.KeptIn()
 	s.LogSlowest = r.logs.Slowest().String()
 	return s
@@ -274,7 +274,7 @@ func (n *Node) currentReport() []byte {
 // this node is not the leader.
 func (n *Node) queryStatus(ctx context.Context, address string, update []byte) (statusAnswer, error) {
 	var st statusAnswer
-	b, err := n.calls.Ask(ctx, address, callStatus, update)
+	b, err := n.calls.Call(ctx, address, callStatus, update)
 	if err != nil {
 		return st, err
 	}

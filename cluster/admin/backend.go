@@ -112,7 +112,7 @@ func (s *Server) retainSigningSettings(changes ...record.Change) {
 			if view == nil {
 				return
 			}
-			op.Data = [][]byte{signer.Remembered(op.Data[0], func(n record.ZoneSetting) []byte { return view.ZoneSetting(op.Owner, n) })}
+			op.Data = [][]byte{signer.MergePolicy(op.Data[0], func(n record.ZoneSetting) []byte { return view.ZoneSetting(op.Owner, n) })}
 			view.Close()
 		}
 	}

@@ -467,7 +467,7 @@ func TestTailPermissionsAndLimit(t *testing.T) {
 	if _, err := c.Tail(t.Context(), tail.Filter{For: time.Millisecond}, nil); err != nil {
 		t.Errorf("an administrator: %v", err)
 	}
-	eventually(t, func() bool { return !set.Listened() })
+	eventually(t, func() bool { return !set.HasSubscribers() })
 	results := make(chan error, tail.MaxObservers)
 	for range tail.MaxObservers {
 		go func() {

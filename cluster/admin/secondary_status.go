@@ -15,13 +15,13 @@ import (
 // does. A notify.Place is the state of one zone on one secondary.
 type SecondaryTracker interface {
 	// Where queries all secondaries of a zone for their serial.
-	Where(ctx context.Context, apex record.Name) ([]notify.Place, error)
+	Where(ctx context.Context, apex record.Name) ([]notify.SecondaryStatus, error)
 	// Behind lists the zones for which secondaries lag behind.
-	Behind(ctx context.Context, after string, limit int) (notify.List, error)
+	Behind(ctx context.Context, after string, limit int) (notify.BehindPage, error)
 	// Tally returns a summary for the status of the leader.
-	Tally() notify.Tally
+	Tally() notify.LagSummary
 	// Arrived waits until all secondaries have the serials, and returns those that do not.
-	Arrived(ctx context.Context, zones []record.ZoneSerial) (lacking []notify.Place, err error)
+	Arrived(ctx context.Context, zones []record.ZoneSerial) (lacking []notify.SecondaryStatus, err error)
 }
 
 var errNoNotify = errors.New("this node does not notify secondaries")
@@ -118,9 +118,9 @@ func nodeZoneStatus(n *monitor.NodeStatus, serial uint32, changes []zoneChange) 
 	return status
 }
 
-func secondaryZoneStatus(status notify.Place, changes []zoneChange) SecondaryZoneStatus {
+func secondaryZoneStatus(status notify.SecondaryStatus, changes []zoneChange) SecondaryZoneStatus {
 	out := SecondaryZoneStatus{Place: status}
-	if status.Has || status.Serial == nil || status.Cause == notify.Ahead.String() {
+	if status.Has || status.Serial == nil || status.Cause == notify.CauseNewerSerial.String() {
 		return out
 	}
 	since := time.Time{}
@@ -139,7 +139,7 @@ func secondaryZoneStatus(status notify.Place, changes []zoneChange) SecondaryZon
 
 // WaitForSecondaries waits until all secondaries have the zones at the given serials, or ctx is
 // done. It returns those without confirmation. It fails if this node does not notify secondaries.
-func (s *Server) WaitForSecondaries(ctx context.Context, zones []record.ZoneSerial) ([]notify.Place, error) {
+func (s *Server) WaitForSecondaries(ctx context.Context, zones []record.ZoneSerial) ([]notify.SecondaryStatus, error) {
 	if s.secondaries == nil {
 		return nil, errNoNotify
 	}
@@ -147,9 +147,9 @@ func (s *Server) WaitForSecondaries(ctx context.Context, zones []record.ZoneSeri
 }
 
 // LaggingSecondaries lists the zones of which secondaries lack changes.
-func (s *Server) LaggingSecondaries(ctx context.Context, after string, limit int) (notify.List, error) {
+func (s *Server) LaggingSecondaries(ctx context.Context, after string, limit int) (notify.BehindPage, error) {
 	if s.secondaries == nil {
-		return notify.List{}, errNoNotify
+		return notify.BehindPage{}, errNoNotify
 	}
 	return s.secondaries.Behind(ctx, after, limit)
 }

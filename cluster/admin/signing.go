@@ -23,7 +23,7 @@ type Signer interface {
 	Status(apex record.Name) ([]signer.Status, error)
 	Check(apex record.Name) (signer.Report, error)
 	// Roll starts a key rollover.
-	Roll(ctx context.Context, apex record.Name, which signer.Which) error
+	Roll(ctx context.Context, apex record.Name, which signer.RolloverRequest) error
 	// SawDS records the key tags of the DS records in the parent zone.
 	SawDS(ctx context.Context, apex record.Name, tags []uint16, ttl time.Duration) error
 	Import(ctx context.Context, apex record.Name, keys []dnssec.Key) error
@@ -82,7 +82,7 @@ func (s *Server) SigningStatus(apex record.Name) (z SignedZone, err error) {
 	if z.State != signer.StateSigned {
 		return z, nil // with DS records, resolvers would reject the zone now or soon
 	}
-	keys, early := z.ForParent()
+	keys, early := z.KeysForParent()
 	z.Early = early
 	for _, k := range keys {
 		z.DS = append(z.DS, dsForms(apex, k))
@@ -119,7 +119,7 @@ func (s *Server) SigningActions() SigningActions {
 		if err != nil {
 			continue // no longer signed
 		}
-		steps := slices.DeleteFunc(list[0].Steps(time.Now()), func(step signer.Step) bool { return step.Who != signer.ForYou })
+		steps := slices.DeleteFunc(list[0].Steps(time.Now()), func(step signer.Step) bool { return step.Who != signer.ByOperator })
 		if len(steps) > 0 {
 			out.Zones = append(out.Zones, ZoneActions{list[0].Zone, steps})
 		}
@@ -140,7 +140,7 @@ func (s *Server) RollKeys(ctx context.Context, caller operator.Caller, apex reco
 	if s.signer == nil {
 		return errNoSigner
 	}
-	which := signer.Which{KSK: roll.KSK, ZSK: roll.ZSK}
+	which := signer.RolloverRequest{KSK: roll.KSK, ZSK: roll.ZSK}
 	if roll.Algorithm != "" {
 		var err error
 		if which.Algorithm, err = signer.ParseAlgorithm(roll.Algorithm); err != nil {

@@ -66,5 +66,5 @@ func (s *Server) Cluster(ctx context.Context) monitor.ClusterStatus {
 
 // Aliases resolves the targets of ALIAS records, as *alias.Follower does.
 type Aliases interface {
-	Missing(few int) (first []alias.Missing, all int)
+	Missing(few int) (first []alias.UnresolvedTarget, all int)
 }

@@ -170,7 +170,7 @@ func getRRsetPermissions(c *endpoint.Call) error {
 		return err
 	}
 	out := rrsetPermissions{Zone: zone.String(), Rules: []permissionRule{}, Tokens: []tokens.Token{}, Users: []tokens.User{}}
-	for _, r := range c.Rules(view).Allowing(access.Update, zone, owner, t) {
+	for _, r := range c.Rules(view).RulesAllowing(access.Update, zone, owner, t) {
 		out.Rules = append(out.Rules, permissionRule{r, audit.RuleText(&r)})
 	}
 	list, err := c.Backend.Tokens()

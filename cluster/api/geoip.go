@@ -45,7 +45,7 @@ func (s *Server) putGeoIP(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
-	isPacked := countries.Packed(packed) // as in a backup
+	isPacked := countries.IsPacked(packed) // as in a backup
 	if !isPacked {
 		if packed, err = mmdb.Pack(packed); err != nil {
 			return endpoint.Invalidf("%v", err)

@@ -39,9 +39,9 @@ func getSecondaryStatus(c *endpoint.Call) error {
 
 // laggingPage is a page of the secondaries that lag behind.
 type laggingPage struct {
-	Behind   []notify.Place `json:"behind"`
-	Next     string         `json:"next,omitempty"`
-	Complete bool           `json:"complete"` // the status of all other secondaries is known
+	Behind   []notify.SecondaryStatus `json:"behind"`
+	Next     string                   `json:"next,omitempty"`
+	Complete bool                     `json:"complete"` // the status of all other secondaries is known
 }
 
 func getLaggingSecondaries(c *endpoint.Call) error {

@@ -133,7 +133,7 @@ func (hub *eventHub) followChanges(ctx context.Context, before operator.Reader) 
 // markerOf releases all data of a view that history.Since does not need.
 func markerOf(view operator.Reader) operator.Reader {
 	if v, ok := view.(*store.View); ok {
-		return v.Mark()
+		return v.ZonesOnly()
 	}
 	return view
 }

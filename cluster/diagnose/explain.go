@@ -66,14 +66,14 @@ func Explain(data operator.Reader, name record.Name, from netip.Addr, types []re
 	var reader lookup.Reader = state
 	if out.View != "" {
 		r := new(views.Reader)
-		r.Over(state, out.View)
+		r.Reset(state, out.View)
 		reader = r
 	}
 	if len(types) == 0 {
 		types = typesOf(state, reader, zone, name)
 	}
 	rules := access.NewCache(access.NewSecret("")).At(state) // the client has no TSIG key
-	client := access.Who{From: from.Unmap()}
+	client := access.Client{From: from.Unmap()}
 	allowed := rules.MayQuery(client, zone.Apex.Key())
 	guards := rules.Guards(nil)
 	for _, t := range types {
@@ -84,7 +84,7 @@ func Explain(data operator.Reader, name record.Name, from netip.Addr, types []re
 		}
 		var a lookup.Answer
 		reader := reader
-		if shares := new(views.Shares); shares.Over(reader, state, out.View, from, t) {
+		if shares := new(views.PoolReader); shares.Reset(reader, state, out.View, from, t) {
 			reader = shares
 		}
 		if guards != nil { // also restricts the zones of ALIAS targets
@@ -117,7 +117,7 @@ func Explain(data operator.Reader, name record.Name, from netip.Addr, types []re
 type guardedReader struct {
 	lookup.Reader
 	guards *access.Guards
-	client access.Who
+	client access.Client
 }
 
 // Zone returns the zone with an apex if the client may query it.

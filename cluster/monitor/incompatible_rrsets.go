@@ -124,7 +124,7 @@ func (s *compatibilityScanner) scan(view *store.View, pause func() bool) {
 			s.scanZone(view, zone)
 		}
 	})
-	s.mark = view.Mark()
+	s.mark = view.ZonesOnly()
 	if !s.complete {
 		s.complete, changed = true, true
 		for zone := range view.ZonesAfter(s.next) {

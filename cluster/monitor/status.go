@@ -78,7 +78,7 @@ type NodeStatus struct {
 	NotPulled  int                 `json:"zones_not_pulled,omitempty"` // number of secondary zones whose last refresh failed; reported by the leader
 	PullErrors []secondary.Failure `json:"pull_errors,omitempty"`      // the first of them
 
-	Behind []notify.Late `json:"secondaries_behind,omitempty"` // secondaries that lack changes; reported by the leader
+	Behind []notify.LaggingSecondary `json:"secondaries_behind,omitempty"` // secondaries that lack changes; reported by the leader
 
 	SecretID   string `json:"secret_id,omitempty"`        // identifies the secret_file; "none": no file; empty: not reported
 	KeysClosed int    `json:"zone_keys_closed,omitempty"` // number of signed zones whose keys it cannot decrypt, so that another node must become the leader
@@ -93,8 +93,8 @@ type NodeStatus struct {
 
 	Unfit []IncompatibleRRset `json:"unfit,omitempty"` // one record of each of the first such zones
 
-	AliasErrors   []alias.Missing `json:"alias_errors,omitempty"`   // ALIAS targets without addresses; reported by the leader
-	AliasesFailed int             `json:"aliases_failed,omitempty"` // total number
+	AliasErrors   []alias.UnresolvedTarget `json:"alias_errors,omitempty"`   // ALIAS targets without addresses; reported by the leader
+	AliasesFailed int                      `json:"aliases_failed,omitempty"` // total number
 
 	Outdated      []checks.Outdated `json:"outdated_addresses,omitempty"` // reported by the leader: names whose POOL or ALIAS could not update their addresses
 	OutdatedNames int               `json:"outdated_names,omitempty"`     // the number of all such names

@@ -99,7 +99,7 @@ func (l *warningList) addNode(n *NodeStatus, now time.Time) {
 const maxSecondaryWarnings = 10
 
 // addLaggingSecondaries adds a warning for each secondary that lacks changes.
-func (l *warningList) addLaggingSecondaries(lagging []notify.Late) {
+func (l *warningList) addLaggingSecondaries(lagging []notify.LaggingSecondary) {
 	for i, secondary := range lagging {
 		if i == maxSecondaryWarnings {
 			l.add("%d more secondaries lack changes; `eider zone propagation` lists them", len(lagging)-i)

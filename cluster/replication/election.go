@@ -20,7 +20,7 @@ func (t *Transport) StartElection() error {
 // localTransport returns a transport to the Raft instance of this node. A timeout of 0 means none.
 // The caller must close it.
 func (t *Transport) localTransport(timeout time.Duration) *raft.NetworkTransport {
-	return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: t.stream.Here(), MaxPool: 1, MaxRPCsInFlight: 1, Timeout: timeout, Logger: t.config.Logger})
+	return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: t.stream.Loopback(), MaxPool: 1, MaxRPCsInFlight: 1, Timeout: timeout, Logger: t.config.Logger})
 }
 
 // TriggerElection makes a node start an election although it has a leader. It returns nil when the

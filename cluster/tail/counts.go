@@ -38,7 +38,7 @@ func (o *Observer) Count(ctx context.Context, apex record.Name, duration time.Du
 	start := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, min(duration, MaxCountPeriod))
 	defer cancel()
-	tick := time.NewTicker(tap.Pause)
+	tick := time.NewTicker(tap.PollInterval)
 	defer tick.Stop()
 	names, rcodes := frequencyCounter{}, frequencyCounter{}
 	for ctx.Err() == nil {

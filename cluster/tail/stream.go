@@ -73,7 +73,7 @@ type tailStream struct {
 
 // run sends queries until the duration has passed, ctx is done or authorized fails.
 func (stream *tailStream) run(ctx context.Context, authorized func() error) {
-	tick := time.NewTicker(tap.Pause)
+	tick := time.NewTicker(tap.PollInterval)
 	defer tick.Stop()
 	now := time.Now()
 	end, nextSummary := now.Add(stream.filter.For), now

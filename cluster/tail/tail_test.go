@@ -148,8 +148,8 @@ func collectTail(t *testing.T, options Filter, total uint64, send func(set *tap.
 	}
 	cancel()
 	r.Close()
-	if err := <-done; err != nil || set.Listened() {
-		t.Errorf("%v; the tap is still open: %t", err, set.Listened())
+	if err := <-done; err != nil || set.HasSubscribers() {
+		t.Errorf("%v; the tap is still open: %t", err, set.HasSubscribers())
 	}
 	return shown, summary
 }

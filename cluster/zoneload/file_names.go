@@ -81,10 +81,10 @@ func ParseNewZone(text string) (record.Name, error) {
 // address. For any other text it returns "".
 func reverseOf(text string) string {
 	if prefix, err := netip.ParsePrefix(text); err == nil {
-		return diagnose.Reverse(prefix)
+		return diagnose.ReverseName(prefix)
 	}
 	if addr, err := netip.ParseAddr(text); err == nil {
-		return diagnose.Reverse(netip.PrefixFrom(addr, map[bool]int{true: 24, false: 64}[addr.Is4()])) // the network that probably contains it
+		return diagnose.ReverseName(netip.PrefixFrom(addr, map[bool]int{true: 24, false: 64}[addr.Is4()])) // the network that probably contains it
 	}
 	labels := strings.Split(strings.TrimSuffix(text, "."), ".")
 	if zone := reverseZone(labels); zone != "" {
@@ -94,7 +94,7 @@ func reverseOf(text string) string {
 	if err != nil || len(labels) > 3 {
 		return ""
 	}
-	return diagnose.Reverse(netip.PrefixFrom(addr, 8*len(labels)))
+	return diagnose.ReverseName(netip.PrefixFrom(addr, 8*len(labels)))
 }
 
 // reverseZone returns the reverse zone for a file name such as 192.168.1 or 1.168.192. The order is

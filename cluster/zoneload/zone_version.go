@@ -94,7 +94,7 @@ func (r *VersionReader) Held(ctx context.Context, apex record.Name) (ZoneVersion
 	var z client.ZoneDetail
 	err := errors.New("not requested")
 	if r.requests == 1 {
-		z, err = r.Node.At(client.Level{Consistency: client.Linearizable}).Zone(ctx, apex)
+		z, err = r.Node.WithLevel(client.Level{Consistency: client.Linearizable}).Zone(ctx, apex)
 	}
 	var reqErr *client.RequestError
 	if err != nil && (!errors.As(err, &reqErr) || reqErr.Status != http.StatusNotFound) {

@@ -225,7 +225,7 @@ func (c *loadClient) read() entry {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*proposeTimeout)
 	defer cancel()
 	var err error
-	e.index, err = target.client.At(l).Records(ctx, client.Filter{Owner: record.MustName(e.op.rrset), Type: record.TypeA}, func(r history.Record) error {
+	e.index, err = target.client.WithLevel(l).Records(ctx, client.Filter{Owner: record.MustName(e.op.rrset), Type: record.TypeA}, func(r history.Record) error {
 		v := 0
 		if _, err := fmt.Sscanf(r.RData, "10.9.0.%d", &v); err != nil || v < 0 || v >= values {
 			return fmt.Errorf("%s is %s", r.Owner, r.RData)

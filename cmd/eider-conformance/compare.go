@@ -96,10 +96,10 @@ func (r *runner) compare(s *serverSet, a *query) verdict {
 		if c.OursWhole, v.invalid = parseReply(a.tcpReplies[last]); v.invalid != "" {
 			return v
 		}
-		if v.invalid = reply.Sound(c.Name, a.q.Type, c.OursWhole); v.invalid != "" {
+		if v.invalid = reply.Validate(c.Name, a.q.Type, c.OursWhole); v.invalid != "" {
 			return v
 		}
-	} else if v.invalid = reply.Sound(c.Name, a.q.Type, c.Ours); v.invalid != "" {
+	} else if v.invalid = reply.Validate(c.Name, a.q.Type, c.Ours); v.invalid != "" {
 		return v
 	}
 	if cd := c.Ours.Flags&reply.CD != 0; cd != a.q.CD && v.invalid == "" {

@@ -119,15 +119,15 @@ func userCommands() *cli.Command {
 				"eider user add bob --role read",
 				"eider user add carol --role rules"),
 			requestFlags(&cli.StringFlag{Name: "role", Value: string(tokens.Admin), Usage: "`ROLE`: admin, read or rules"}, webURLFlag()),
-			parseInvitation, inviteUser((*client.Client).AddPerson)),
+			parseInvitation, inviteUser((*client.Client).AddUser)),
 		clientCommand("list", "list the users of the web interface", "",
 			helpText("It shows who has set a password, when invitations expire, and who has a second factor.", "eider user list", "eider user list --json"),
-			requestFlags(), noArgs, printList((*client.Client).People, "NAME\tROLE\tCREATED\tPASSWORD\tSECOND FACTOR", formatUser)),
+			requestFlags(), noArgs, printList((*client.Client).Users, "NAME\tROLE\tCREATED\tPASSWORD\tSECOND FACTOR", formatUser)),
 		clientCommand("reset", "reset a user's password", "NAME",
 			helpText("The old password and all sessions of the user become invalid at once. It prints a link to set a new password, as `eider user add` does.", "eider user reset alice"),
 			requestFlags(webURLFlag()),
-			parseInvitation, inviteUser(func(node *client.Client, ctx context.Context, name string, _ tokens.Role) (accounts.NewPerson, error) { //nolint:revive // as a method of Client
-				return node.ResetPerson(ctx, name)
+			parseInvitation, inviteUser(func(node *client.Client, ctx context.Context, name string, _ tokens.Role) (accounts.NewUser, error) { //nolint:revive // as a method of Client
+				return node.ResetUser(ctx, name)
 			})),
 		clientCommand("remove-2fa", "remove a user's second factor", "NAME",
 			helpText("For users who have lost their phone and their recovery codes. The password stays valid. Their sessions end, and they sign in with only the password\n"+
@@ -135,7 +135,7 @@ func userCommands() *cli.Command {
 			requestFlags(), oneArg("the NAME of a user"), runChange(removeSecondFactor)),
 		clientCommand("remove", "remove a user of the web interface", "NAME",
 			helpText("Nodes end the user's sessions as soon as they have applied the change. Access rules that name the user remain and would apply to a new user of that name:\nsee `eider acl list`.", "eider user remove alice"),
-			requestFlags(), oneArg("the NAME of a user"), runRemoval((*client.Client).RemovePerson, ruleUser)))
+			requestFlags(), oneArg("the NAME of a user"), runRemoval((*client.Client).RemoveUser, ruleUser)))
 }
 
 func sessionCommands() *cli.Command {

@@ -126,10 +126,10 @@ func listRoutes(c *cli.Context, word string) error {
 		for _, p := range r.Query {
 			fmt.Fprintf(w, "\t  ?%s=\t%s\n", p[0], p[1])
 		}
-		if most := r.Limit(0); most > 0 {
+		if most := r.BodyLimit(0); most > 0 {
 			fmt.Fprintf(w, "\t  BODY\tat most %d bytes\n", most)
 		}
-		if r.Role != route.Open && r.Role != tokens.Read {
+		if r.Role != route.NoAuth && r.Role != tokens.Read {
 			fmt.Fprintf(w, "\t  role\t%s\n", r.Role)
 		}
 	}

@@ -252,7 +252,7 @@ type memberCondition func(members map[string]cluster.Member) (missing string)
 
 // printMemberChange prints the result of a membership change, and the zones whose NS records still
 // contain the node that left.
-func printMemberChange(c *cli.Context, done client.Done, err error) error {
+func printMemberChange(c *cli.Context, done client.MemberResult, err error) error {
 	if err != nil {
 		return err
 	}

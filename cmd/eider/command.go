@@ -163,7 +163,7 @@ func readCommand[In any](name, usage, args, help string, flags []cli.Flag, parse
 		if err != nil {
 			return err
 		}
-		return request(ctx, c, node.At(level), in)
+		return request(ctx, c, node.WithLevel(level), in)
 	})
 }
 

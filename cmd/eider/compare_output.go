@@ -77,7 +77,7 @@ func printDifference(w io.Writer, d compare.Difference, indent string) error {
 
 // differenceJSON returns a difference for --json.
 func differenceJSON(d compare.Difference) any {
-	old, new := d.Said()
+	old, new := d.ReplyTexts()
 	return struct {
 		Name   string            `json:"name"`
 		Type   string            `json:"type"`

@@ -34,7 +34,7 @@ func consoleCommand() *cli.Command {
 }
 
 func runConsole(ctx context.Context, c *cli.Context, node *client.Client) error {
-	conn, err := node.Lines(ctx)
+	conn, err := node.DialLines(ctx)
 	if err != nil {
 		return err
 	}

@@ -86,7 +86,7 @@ func printSigningStatus(c *cli.Context, list []signer.Status, err error) error {
 			}
 		}
 		if until := "  signatures valid until "; !z.Expires.IsZero() {
-			if z.Ended(time.Now()) {
+			if z.HasExpiredSignature(time.Now()) {
 				until = "  signatures expired "
 			}
 			text += until + formatTime(z.Expires)

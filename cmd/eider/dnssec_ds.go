@@ -19,7 +19,7 @@ import (
 // printDS prints the DS records that the parent zone should have. If it is too early to publish
 // them, a comment says so.
 func printDS(c *cli.Context, z *signer.Status) error {
-	keys, early := z.ForParent()
+	keys, early := z.KeysForParent()
 	if z.Elsewhere != nil && !c.Bool("json") {
 		printKeysForOtherSigners(c, z)
 	}
@@ -82,7 +82,7 @@ func parseDSSeen(c *cli.Context) (p parentDS, err error) {
 }
 
 func reportDS(ctx context.Context, c *cli.Context, node *client.Client, p parentDS) error {
-	list, err := node.SawDS(ctx, p.apex, p.DSSeen)
+	list, err := node.ConfirmDS(ctx, p.apex, p.DSSeen)
 	return printSigningStatus(c, list, err)
 }
 

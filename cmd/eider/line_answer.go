@@ -93,7 +93,7 @@ func formatResult(start string, zones []zoneSerial, note string) string {
 
 // printChangeDone prints the result of a change; start begins the line that is printed without
 // --json.
-func printChangeDone(c *cli.Context, done client.ChangeDone, start string) error {
+func printChangeDone(c *cli.Context, done client.ChangeResult, start string) error {
 	if c.Bool("json") {
 		return writeJSON(c, done)
 	}

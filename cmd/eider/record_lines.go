@@ -39,7 +39,7 @@ func printAnswer(c *cli.Context, reply string) error {
 
 // sendLines sends lines and returns the answer to each.
 func sendLines(ctx context.Context, node *client.Client, lines []string) ([]string, error) {
-	conn, err := node.Lines(ctx)
+	conn, err := node.DialLines(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -161,7 +161,7 @@ func (r *restorer) isGuarded(zone *savedZone) bool {
 
 // forceProposer overrides the guards of zones: a restore is meant to replace their content.
 func (r *restorer) forceProposer() operator.Proposer {
-	return operator.ChangeOptions{Force: true}.Through(r.node)
+	return operator.ChangeOptions{Force: true}.WrapProposer(r.node)
 }
 
 // run restores the backup.

@@ -44,7 +44,7 @@ func (r *restorer) restoreAccess(ctx context.Context) error {
 			}
 		}
 	}
-	last := record.Op{Kind: record.OpSetting, Type: record.SettingAccess, Data: [][]byte{access.RestoredBeside(r.view.Setting(record.SettingAccess), used, time.Now())}}
+	last := record.Op{Kind: record.OpSetting, Type: record.SettingAccess, Data: [][]byte{access.RestoredWithRules(r.view.Setting(record.SettingAccess), used, time.Now())}}
 	if err := r.propose(ctx, "keys and access rules", append(ops, last)); err != nil {
 		return err
 	}

@@ -104,7 +104,7 @@ func (r *restorer) previewKeyError(ctx context.Context, ops []record.Op) (why st
 		res, err = r.node.Preview(ctx, record.Change{Ops: ops})
 		return err
 	})
-	if err != nil || res.Status != record.Refused || !strings.Contains(res.Reason, signer.DoesNotOpen) {
+	if err != nil || res.Status != record.Refused || !strings.Contains(res.Reason, signer.UndecryptableKeyText) {
 		return "", err
 	}
 	// The caller gives its own advice, so drop that of the leader, whose wording depends on its release.
@@ -143,7 +143,7 @@ func (r *restorer) checkSameSecret(ctx context.Context) error {
 // usable once the secret file is installed.
 func (r *restorer) warnUnreadableTSIGKeys(ctx context.Context) error {
 	st, err := r.node.Status(ctx)
-	if by := access.SealedBy(r.view); err == nil && by != "" && st.SecretID != "" && st.SecretID != by {
+	if by := access.KeysFingerprint(r.view); err == nil && by != "" && st.SecretID != "" && st.SecretID != by {
 		printNotice(r.c, "restore: warning: the node cannot decrypt the TSIG keys of the backup, so transfers and updates that use them will fail: copy the secret_file of the original cluster to every node. No restart is needed")
 	}
 	return err

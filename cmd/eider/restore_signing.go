@@ -24,7 +24,7 @@ func (r *restorer) signingOps(apex record.Name) (ops []record.Op) {
 		}
 	}
 	if v := r.setting(zone, record.ZoneSigning); v != nil {
-		ops = append(ops, record.Op{Kind: record.OpZoneSetting, Flags: record.OpSigner, Owner: zone.Apex, Type: record.ZoneSigning, Data: [][]byte{signer.Restored(v, time.Now().Unix())}})
+		ops = append(ops, record.Op{Kind: record.OpZoneSetting, Flags: record.OpSigner, Owner: zone.Apex, Type: record.ZoneSigning, Data: [][]byte{signer.RestoredState(v, time.Now().Unix())}})
 	}
 	return append(ops, record.Op{Kind: record.OpZoneSetting, Owner: zone.Apex, Type: record.ZoneDNSSEC, Data: [][]byte{policy}})
 }
@@ -37,7 +37,7 @@ func (r *restorer) restoreSigning(ctx context.Context) error {
 		if policy == nil {
 			continue
 		}
-		made, err := r.node.Made(ctx, zone.Apex)
+		made, err := r.node.GeneratedRecords(ctx, zone.Apex)
 		if err != nil {
 			return err
 		}

@@ -18,7 +18,7 @@ import (
 )
 
 func openSessions(node *client.Client, ctx context.Context) ([]accounts.BrowserSession, error) { //nolint:revive // as a method of Client
-	return client.Call[[]accounts.BrowserSession](ctx, node, http.MethodGet, api.Own+"sessions", nil)
+	return client.Call[[]accounts.BrowserSession](ctx, node, http.MethodGet, api.EiderPrefix+"sessions", nil)
 }
 
 func sessionLine(s *accounts.BrowserSession) string {
@@ -60,7 +60,7 @@ func endSessions(ctx context.Context, c *cli.Context, node *client.Client, e ses
 	}
 	var failed []error
 	for _, id := range e.ids {
-		if _, err := client.Call[struct{}](ctx, node, http.MethodDelete, api.Own+"sessions/"+url.PathEscape(id), nil); err != nil {
+		if _, err := client.Call[struct{}](ctx, node, http.MethodDelete, api.EiderPrefix+"sessions/"+url.PathEscape(id), nil); err != nil {
 			failed = append(failed, err)
 			continue
 		}

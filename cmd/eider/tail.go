@@ -89,7 +89,7 @@ func printTailSummary(out io.Writer, t tail.Filter, sum *tail.Summary) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
 	for _, list := range []struct {
 		title string
-		top   []tail.TopOne
+		top   []tail.TopEntry
 	}{{"name", sum.Names}, {"client", sum.Clients}, {"zone", sum.Zones}} {
 		if len(list.top) == 0 {
 			continue

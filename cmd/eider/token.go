@@ -44,7 +44,7 @@ func parseNewToken(c *cli.Context) (t tokenRequest, err error) {
 }
 
 func createToken(ctx context.Context, c *cli.Context, node *client.Client, t tokenRequest) error {
-	made, err := node.MakeToken(ctx, t.NewToken, t.lifetime)
+	made, err := node.AddTokenWithOptions(ctx, t.NewToken, t.lifetime)
 	if err != nil {
 		return err
 	}

@@ -34,7 +34,7 @@ func parseInvitation(c *cli.Context) (g invitation, err error) {
 }
 
 // inviteUser returns a requestFunc that creates a link to set a password, and prints it.
-func inviteUser(do func(node *client.Client, ctx context.Context, name string, role tokens.Role) (accounts.NewPerson, error)) requestFunc[invitation] { //nolint:revive // as a method of Client
+func inviteUser(do func(node *client.Client, ctx context.Context, name string, role tokens.Role) (accounts.NewUser, error)) requestFunc[invitation] { //nolint:revive // as a method of Client
 	return func(ctx context.Context, c *cli.Context, node *client.Client, g invitation) error {
 		made, err := do(node, ctx, g.name, g.role)
 		if err != nil {
@@ -66,5 +66,5 @@ func formatUser(p *tokens.User) string {
 }
 
 func removeSecondFactor(node *client.Client, ctx context.Context, name string) (client.Changed, error) { //nolint:revive // as a method of Client
-	return client.Call[client.Changed](ctx, node, http.MethodDelete, api.Own+"people/"+url.PathEscape(name)+"/factor", nil)
+	return client.Call[client.Changed](ctx, node, http.MethodDelete, api.EiderPrefix+"people/"+url.PathEscape(name)+"/factor", nil)
 }

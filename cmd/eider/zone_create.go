@@ -67,7 +67,7 @@ func proposeChange(ctx context.Context, c *cli.Context, node *client.Client, ops
 		p = previewProposer{node}
 	}
 	change := record.Change{Ops: ops}
-	results, err := changeOptions(c).Through(p).Propose(ctx, []record.Change{change})
+	results, err := changeOptions(c).WrapProposer(p).Propose(ctx, []record.Change{change})
 	if err != nil {
 		return 0, err
 	}

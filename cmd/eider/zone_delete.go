@@ -40,7 +40,7 @@ func deleteZone(ctx context.Context, c *cli.Context, node *client.Client, apex r
 	defer cancel()
 	if !c.Bool("dry-run") {
 		var until time.Time
-		_, err := node.Deleted(ctx, func(z history.DeletedZone) error {
+		_, err := node.DeletedZones(ctx, func(z history.DeletedZone) error {
 			if z.Zone == apex.String() {
 				until = z.Until
 			}

@@ -44,7 +44,7 @@ func newZoneEditor(ctx context.Context, c *cli.Context, node *client.Client, ape
 	if e.current, err = parseZone(bytes.NewReader(dump.text), apex); err != nil {
 		return nil, err
 	}
-	if e.generated, err = node.Made(ctx, apex); err != nil {
+	if e.generated, err = node.GeneratedRecords(ctx, apex); err != nil {
 		return nil, err
 	}
 	if text, other := e.editableText(); other {
@@ -170,7 +170,7 @@ func (e *zoneEditor) commit(ctx context.Context, next *draft.Content) (again, ke
 		}
 	}
 	d.Signing = signingProgress(e.c)
-	res, whole, err := d.Commit(ctx, changeOptions(e.c).Through(e.node))
+	res, whole, err := d.Commit(ctx, changeOptions(e.c).WrapProposer(e.node))
 	switch {
 	case err != nil:
 		return false, true, err

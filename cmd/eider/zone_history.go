@@ -85,7 +85,7 @@ func parseRollback(c *cli.Context) (v zoneVersion, err error) {
 }
 
 func rollbackZone(ctx context.Context, c *cli.Context, node *client.Client, v zoneVersion) error {
-	done, err := node.RollbackMarked(ctx, v.apex, v.serial, changeOptions(c))
+	done, err := node.RollbackWithOptions(ctx, v.apex, v.serial, changeOptions(c))
 	if err != nil {
 		return err
 	}

@@ -73,7 +73,7 @@ func parseZoneListStart(c *cli.Context) (record.Name, error) {
 
 func listZones(ctx context.Context, c *cli.Context, node *client.Client, after record.Name) error {
 	if c.Bool("deleted") {
-		return printStream(c, func(each func(history.DeletedZone) error) (uint64, error) { return node.Deleted(ctx, each) }, func(w io.Writer, z history.DeletedZone) error {
+		return printStream(c, func(each func(history.DeletedZone) error) (uint64, error) { return node.DeletedZones(ctx, each) }, func(w io.Writer, z history.DeletedZone) error {
 			_, err := fmt.Fprintln(w, formatDeletedZone(z))
 			return err
 		})

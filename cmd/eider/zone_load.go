@@ -52,7 +52,7 @@ func loadZones(c *cli.Context) error {
 		var loaded []zoneSerial
 		shown := time.Now()
 		loader := zoneload.Loader{
-			Proposer: changeOptions(c).Through(node), IfAbsent: c.Bool("if-absent"), Lenient: c.Bool("lenient"), Strict: c.Bool("strict"),
+			Proposer: changeOptions(c).WrapProposer(node), IfAbsent: c.Bool("if-absent"), Lenient: c.Bool("lenient"), Strict: c.Bool("strict"),
 			Patience: c.Duration(flagRetryFor), Warn: warningPrinter(c), Check: true,
 			Progress: func(p zoneload.Progress) {
 				if c.Bool("quiet") || time.Since(shown) < time.Second {

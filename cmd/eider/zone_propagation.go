@@ -18,7 +18,7 @@ import (
 )
 
 func printZonePropagation(ctx context.Context, c *cli.Context, node *client.Client, zone string) error {
-	w, err := client.Call[admin.ZoneWhere](ctx, node, http.MethodGet, "/eider/v1/zones/"+url.PathEscape(zone)+"/where", nil)
+	w, err := client.Call[admin.ZonePropagation](ctx, node, http.MethodGet, "/eider/v1/zones/"+url.PathEscape(zone)+"/where", nil)
 	if err != nil {
 		return err
 	}

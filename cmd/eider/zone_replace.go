@@ -108,7 +108,7 @@ func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, next 
 	if c.Bool("lenient") {
 		flags = record.OpLenient
 	}
-	made, err := node.Made(ctx, apex) // the cluster updates generated records itself
+	made, err := node.GeneratedRecords(ctx, apex) // the cluster updates generated records itself
 	if err != nil {
 		return err
 	}
@@ -125,7 +125,7 @@ func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, next 
 		return printReplaced(c, out)
 	}
 	d.Signing = signingProgress(c)
-	res, whole, err := d.Commit(ctx, changeOptions(c).Through(node))
+	res, whole, err := d.Commit(ctx, changeOptions(c).WrapProposer(node))
 	if err != nil {
 		return err
 	}

@@ -27,11 +27,11 @@ func parseReverseNetwork(text string) (netip.Prefix, error) {
 // name servers and the mailbox of the zone that create creates, and PTR records for those addresses
 // of the name servers that are in the network.
 func reverseZoneOps(network netip.Prefix, create record.Op, addresses []record.Op) []record.Op {
-	create.Owner = record.MustName(diagnose.Reverse(network) + ".")
+	create.Owner = record.MustName(diagnose.ReverseName(network) + ".")
 	ops := []record.Op{create}
 	for _, op := range addresses {
 		if addr, _ := netip.AddrFromSlice(op.Data[0]); network.Contains(addr) {
-			owner := record.MustName(diagnose.Reverse(netip.PrefixFrom(addr, addr.BitLen())) + ".")
+			owner := record.MustName(diagnose.ReverseName(netip.PrefixFrom(addr, addr.BitLen())) + ".")
 			ops = append(ops, record.Op{Kind: record.OpAdd, Owner: owner, Type: record.TypePTR, TTL: op.TTL, Data: [][]byte{[]byte(op.Owner)}})
 		}
 	}

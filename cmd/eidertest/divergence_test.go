@@ -30,7 +30,7 @@ func makeStoreDiverge(t *testing.T, path string) {
 	if res := s.Apply([]store.Entry{{Index: durable.Index + 1, Term: durable.Term, Cluster: s.Cluster(), Changes: [][]byte{b}}})[0][0]; res.Status != record.OK {
 		t.Fatalf("%+v", res)
 	}
-	must(t, s.Fold(store.Witness{}))
+	must(t, s.Fold(store.LogPosition{}))
 }
 
 // A node whose state diverges reports it in the cluster status, its metrics and its log. Emptying

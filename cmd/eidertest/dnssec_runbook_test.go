@@ -106,7 +106,7 @@ func corruptSignatures(t *testing.T, path, zone string, sigs ...*dns.RRSIG) {
 			t.Fatalf("%+v", res)
 		}
 	}
-	must(t, s.Fold(store.Witness{}))
+	must(t, s.Fold(store.LogPosition{}))
 }
 
 // Each symptom in docs/dnssec.md is provoked, and then fixed with the commands from its row or from

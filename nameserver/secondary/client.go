@@ -95,7 +95,7 @@ type exchange struct {
 	client   *Client
 	conn     net.Conn
 	r        *bufio.Reader
-	signed   *tsig.Asked // nil if unsigned
+	signed   *tsig.ResponseVerifier // nil if unsigned
 	id       uint16
 	apex     record.Name
 	qtype    record.Type
@@ -128,7 +128,7 @@ func (c *Client) query(ctx context.Context, apex record.Name, t record.Type, soa
 	x.conn, x.r = conn, bufio.NewReaderSize(conn, 64<<10)
 	msg := newQuery(x.id, apex, t, soa, expire)
 	if c.Key != nil {
-		msg, x.signed = tsig.Ask(msg, c.Key, c.now())
+		msg, x.signed = tsig.SignRequest(msg, c.Key, c.now())
 	}
 	_ = conn.SetWriteDeadline(time.Now().Add(x.stall))
 	if _, err = conn.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(msg))), msg...)); err != nil {
@@ -203,7 +203,7 @@ func wrapEOF(err error) error {
 
 // checkSigned returns an error if the response has to be signed and its end is not.
 func (x *exchange) checkSigned() error {
-	if x.signed != nil && !x.signed.Settled() {
+	if x.signed != nil && !x.signed.AllVerified() {
 		return fmt.Errorf("%w: the last message is not signed", errMessage)
 	}
 	return nil

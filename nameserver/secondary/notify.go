@@ -35,7 +35,7 @@ func (p *Puller) Notify(packet []byte, from netip.AddrPort, t access.Transport) 
 	view := p.options.View()
 	defer view.Close()
 	snapshot := p.options.Access.At(view)
-	client := access.Who{From: from.Addr().Unmap(), TLS: t.Encrypted()}
+	client := access.Client{From: from.Addr().Unmap(), TLS: t.Encrypted()}
 	keyUnavailable := false
 	signed, _, err := tsig.Verify(packet, func(name record.Name) (key *tsig.Key) {
 		key, keyUnavailable = snapshot.Key(name)
@@ -108,7 +108,7 @@ func parseNotify(packet []byte) (apex record.Name, end, code int) {
 
 // logRefused logs why a NOTIFY was refused, since the response contains only the rcode.
 func (p *Puller) logRefused(apex record.Name, from netip.AddrPort, signed *tsig.Request, reason string) {
-	if !p.refusedLog.Now(p.options.Now()) {
+	if !p.refusedLog.Allow(p.options.Now()) {
 		return
 	}
 	key := ""
@@ -124,7 +124,7 @@ func (p *Puller) logRefused(apex record.Name, from netip.AddrPort, signed *tsig.
 // authorize decides whether a NOTIFY is accepted, and otherwise returns the reason. Clients without
 // permission get the same response for all names, so that it does not disclose which zones exist.
 // Clients with permission get NOTAUTH if the zone is not secondary.
-func (p *Puller) authorize(view View, snapshot *access.Snapshot, client access.Who, apex record.Name) (code int, reason string) {
+func (p *Puller) authorize(view View, snapshot *access.Snapshot, client access.Client, apex record.Name) (code int, reason string) {
 	allowed := snapshot.Allows(client, access.Notify, apex, "", 0)
 	value := view.ZoneSetting(apex, record.ZoneSecondary)
 	switch {

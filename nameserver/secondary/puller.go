@@ -95,9 +95,9 @@ type Puller struct {
 	running          sync.WaitGroup
 	stats            stats
 	memory           *memoryPool
-	slotFreed        chan struct{} // signals that a refresh has finished
-	refusedLog       access.Seldom // limits log entries about refused NOTIFYs
-	unreachableSince sync.Map      // when (time.Time) a Primary was last unreachable. The key is the whole Primary, since a TLS error may concern only one zone's configuration
+	slotFreed        chan struct{}     // signals that a refresh has finished
+	refusedLog       access.LogLimiter // limits log entries about refused NOTIFYs
+	unreachableSince sync.Map          // when (time.Time) a Primary was last unreachable. The key is the whole Primary, since a TLS error may concern only one zone's configuration
 
 	mu              sync.Mutex // guards the fields below
 	tasks           map[record.Name]*task

@@ -53,7 +53,7 @@ func TestStoredTextIsReturned(t *testing.T) {
 	for i, level := range []uint16{record.CorrectedLevel - 1, record.CorrectedLevel} {
 		s := storetest.Reopen(t, path)
 		results = append(results, s.Apply([]store.Entry{{Index: uint64(i + 1), Term: 1, Level: level, Changes: [][]byte{encoded}}})[0][0])
-		if err := errors.Join(s.Fold(store.Witness{}), s.Close()); err != nil {
+		if err := errors.Join(s.Fold(store.LogPosition{}), s.Close()); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -28,7 +28,7 @@ func Open(tb testing.TB) *Store {
 	path := filepath.Join(tb.TempDir(), "store.db")
 	s := &Store{Store: Reopen(tb, path), tb: tb, Path: path}
 	tb.Cleanup(func() {
-		if err := s.Fold(store.Witness{}); err != nil {
+		if err := s.Fold(store.LogPosition{}); err != nil {
 			tb.Errorf("fold at the end: %v", err)
 		}
 		if err := s.Close(); err != nil {

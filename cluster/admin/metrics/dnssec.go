@@ -30,7 +30,7 @@ func (s sink) dnssec(t signer.Stats) {
 		s.gauge(dnssecExpiryDesc, time.Until(t.Expires).Seconds())
 	}
 	s.gauge(dnssecClosedDesc, float64(t.Closed))
-	for _, reason := range signer.Reasons() {
+	for _, reason := range signer.WaitReasons() {
 		s.gauge(rolloverWaitsDesc, t.Waits[reason].Seconds(), reason)
 	}
 	s.gauge(dnssecWrongDSDesc, float64(t.WrongDS))

@@ -35,7 +35,7 @@ type Sources struct {
 
 	Transfers func() transfer.Stats
 	Notifies  func() notify.Stats
-	Behind    func() notify.Tally
+	Behind    func() notify.LagSummary
 	Pulls     func() secondary.Stats
 	Catalogs  func() catalog.Stats
 	DNSSEC    func() signer.Stats

@@ -34,7 +34,7 @@ func (s sink) notifies(n notify.Stats) {
 	s.gauge(notifyWaitingDesc, float64(n.Waiting))
 }
 
-func (s sink) outdatedZones(t notify.Tally) {
+func (s sink) outdatedZones(t notify.LagSummary) {
 	for cause, n := range t.Causes {
 		s.gauge(outdatedZonesDesc, float64(n), cause)
 	}

@@ -23,8 +23,8 @@ import (
 func (c *Call) IsRestricted() bool { return c.Caller.Role == tokens.Rules }
 
 // AccessIdentity returns the caller in the form that access rules match.
-func (c *Call) AccessIdentity() access.Who {
-	identity := access.Who{Token: c.Caller.Token, Person: c.Caller.Person, Groups: c.Caller.Groups, TLS: c.R.TLS != nil}
+func (c *Call) AccessIdentity() access.Client {
+	identity := access.Client{Token: c.Caller.Token, Person: c.Caller.Person, Groups: c.Caller.Groups, TLS: c.R.TLS != nil}
 	if from, err := netip.ParseAddrPort(c.R.RemoteAddr); err == nil {
 		identity.From = from.Addr().Unmap()
 	}
@@ -175,7 +175,7 @@ func (c *Call) checkPermission(change *record.Change) error {
 			return Errorf(http.StatusForbidden, "no access rule allows %s to change %s %s; %s", c.Caller.Who, op.Owner, zonefile.TypeString(op.Type), c.AdminContacts())
 		}
 	}
-	change.Pre = append(change.Pre, rules.Now())
+	change.Pre = append(change.Pre, rules.Precondition())
 	return nil
 }
 

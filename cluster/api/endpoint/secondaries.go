@@ -18,9 +18,9 @@ const (
 
 // SecondaryStatus is the result of waiting for secondaries.
 type SecondaryStatus struct {
-	Arrived bool           `json:"arrived"`           // all secondaries have the serial
-	Lacking []notify.Place `json:"lacking,omitempty"` // secondaries that do not have it yet
-	Error   string         `json:"error,omitempty"`   // reason why the status is unknown
+	Arrived bool                     `json:"arrived"`           // all secondaries have the serial
+	Lacking []notify.SecondaryStatus `json:"lacking,omitempty"` // secondaries that do not have it yet
+	Error   string                   `json:"error,omitempty"`   // reason why the status is unknown
 }
 
 // parseWithin returns the time to wait for secondaries.

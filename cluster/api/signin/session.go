@@ -120,7 +120,7 @@ func writeSession(c *endpoint.Call, session accounts.SignedIn) error {
 		}
 		defer view.Close()
 		out.AdminContacts = c.AdminContacts()
-		for _, r := range c.Rules(view).For(c.AccessIdentity(), access.Update) {
+		for _, r := range c.Rules(view).RulesFor(c.AccessIdentity(), access.Update) {
 			out.Rules, out.RuleObjects = append(out.Rules, audit.RuleText(&r)), append(out.RuleObjects, r)
 			if out.Views == nil && slices.Contains(r.Types, record.TypeView) {
 				for _, v := range zoneconfig.ClientViews(view) {

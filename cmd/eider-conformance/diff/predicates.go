@@ -101,7 +101,7 @@ func groupRRsets(rrs []Record) map[string][]string {
 		if rr.Type == dns.TypeRRSIG && len(rr.Data) > 2 {
 			key += fmt.Sprintf("|%x", rr.Data[:2])
 		}
-		m[key] = append(m[key], rr.One())
+		m[key] = append(m[key], rr.Key())
 	}
 	for key, set := range m {
 		slices.Sort(set)
@@ -299,7 +299,7 @@ func (c *Case) hasSynthesizedGlue() bool {
 			continue // Knot sometimes keeps the wildcard as the owner
 		}
 		for _, z := range c.Zones {
-			if slices.Contains(z.Types[rr.Owner], rr.Type) && !slices.Contains(ours, rr.One()) && slices.Contains(theirs, rr.One()) {
+			if slices.Contains(z.Types[rr.Owner], rr.Type) && !slices.Contains(ours, rr.Key()) && slices.Contains(theirs, rr.Key()) {
 				return false
 			}
 		}

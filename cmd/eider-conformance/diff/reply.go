@@ -20,13 +20,13 @@ type (
 const (
 	Rcode     = reply.Rcode
 	Flags     = reply.Flags
-	Echo      = reply.Echo
+	Echo      = reply.InQuestion
 	EDNS      = reply.EDNS
 	InAnswer  = reply.InAnswer
 	InAuth    = reply.InAuth
 	InGlue    = reply.InGlue
 	Truncated = reply.Truncated
-	Unsound   = reply.Unsound
+	Unsound   = reply.Invalid
 )
 
 // Header flags.
@@ -52,10 +52,10 @@ const (
 func Parse(p []byte) (*Reply, error) { return reply.Parse(p) }
 
 // Parts is reply.Parts.
-func Parts(a, b *Reply) []Part { return reply.Parts(a, b) }
+func Parts(a, b *Reply) []Part { return reply.DifferingParts(a, b) }
 
 // Under is reply.Under.
-func Under(name, ancestor string) bool { return reply.Under(name, ancestor) }
+func Under(name, ancestor string) bool { return reply.IsSubdomain(name, ancestor) }
 
 // Sound is reply.Sound.
-func Sound(qname string, qtype uint16, r *Reply) string { return reply.Sound(qname, qtype, r) }
+func Sound(qname string, qtype uint16, r *Reply) string { return reply.Validate(qname, qtype, r) }

@@ -82,7 +82,7 @@ func (v aliasView) Aliases() []alias.Alias { return v.refreshTargets().aliases }
 
 func (v aliasView) As(view string) lookup.Reader {
 	r := new(views.Reader)
-	r.Over(v.View, view)
+	r.Reset(v.View, view)
 	return r
 }
 

@@ -14,7 +14,7 @@ func (n *Node) countSecondaries(ctx context.Context, apex record.Name, serial ui
 		switch {
 		case err == nil && p.Serial != nil && !record.SerialLess(*p.Serial, serial):
 			current++
-		case err == nil && p.Cause == notify.Refused.String():
+		case err == nil && p.Cause == notify.CauseRefused.String():
 			refused++
 		default:
 			outdated++

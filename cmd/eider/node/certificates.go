@@ -77,7 +77,7 @@ func (n *Node) closeCertificates() {
 func (n *Node) metricsGuard() *metrics.Guard {
 	var guard *metrics.Guard
 	if n.settings.Config.HTTPAuth {
-		guard = &metrics.Guard{TLS: n.keys.AdminServer(), Allow: n.admin.MayScrape}
+		guard = &metrics.Guard{TLS: n.keys.AdminServer(), Allow: n.admin.AuthorizeMetrics}
 	}
 	if n.httpCert == nil {
 		return guard
@@ -113,13 +113,13 @@ func (n *Node) connectionStats() (metrics.PortStats, bool) {
 	}
 	st := metrics.PortStats{Strangers: c.Strangers(), Operators: n.admin.Refused()}
 	if n.keys != nil {
-		st.FailedReloads = n.keys.Failed()
+		st.FailedReloads = n.keys.FailedReloads()
 	}
 	if n.httpCert != nil {
-		st.FailedReloads += n.httpCert.Failed()
+		st.FailedReloads += n.httpCert.FailedReloads()
 	}
 	if n.queryCert != nil {
-		st.FailedReloads += n.queryCert.Failed()
+		st.FailedReloads += n.queryCert.FailedReloads()
 	}
 	return st, true
 }

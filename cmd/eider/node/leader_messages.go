@@ -19,9 +19,9 @@ const secondariesRequest = 's'
 // answerNode answers a request of another node.
 func (n *Node) answerNode(question []byte) ([]byte, error) {
 	if len(question) > 0 && question[0] == secondariesRequest {
-		return n.notifies.Asked(question[1:])
+		return n.notifies.HandleLeaderQuery(question[1:])
 	}
-	return n.checks.Asked(question)
+	return n.checks.HandleRequest(question)
 }
 
 // requestFromLeader sends a request about secondaries to the leader.

@@ -55,9 +55,9 @@ type Node struct {
 	log               *slog.Logger
 	store             *store.Store
 	audit             *audit.Log
-	keys              *pki.Keeper // certificates of the cluster; nil without "tls"
-	httpCert          *pki.Public // certificate of http_loc; nil if it has none of its own
-	queryCert         *pki.Public // certificate for DNS over TLS, QUIC and HTTPS; nil if there is none
+	keys              *pki.Keeper            // certificates of the cluster; nil without "tls"
+	httpCert          *pki.PublicCertificate // certificate of http_loc; nil if it has none of its own
+	queryCert         *pki.PublicCertificate // certificate for DNS over TLS, QUIC and HTTPS; nil if there is none
 	dns               *nameserver.Server
 	secret            *access.Secret
 	access            *access.Cache
@@ -139,7 +139,7 @@ func (n *Node) start(ctx context.Context) error {
 		}
 	}
 	if err == nil {
-		n.secrets.Look() // load the previous cookie secrets before the first answer
+		n.secrets.Refresh() // load the previous cookie secrets before the first answer
 		now := time.Now()
 		n.answeringSince.Store(&now)
 		go n.serve()

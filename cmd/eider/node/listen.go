@@ -77,7 +77,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 	}
 	n.openID.Store(newOpenIDClient(&s.Config.OpenID))
 	more := n.newAPI()
-	n.admin.Beside(api.Own, more)
+	n.admin.Mount(api.EiderPrefix, more)
 	n.scheduleBackups(s.Config.Backup)
 	n.deletedZones = n.keepDeletedZones()
 	if s.Node.OperatorLoc != "" {
@@ -99,7 +99,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 func (n *Node) newPuller() *secondary.Puller {
 	return secondary.Open(secondary.Options{
 		View: func() secondary.View { return n.store.View() }, Access: n.access, Propose: n.proposer.Propose,
-		Leading: n.isLeader, Expired: n.dns.SetDown, Memory: n.settings.Config.Limits.PullMemory,
+		Leading: n.isLeader, Expired: n.dns.SetExpiredZones, Memory: n.settings.Config.Limits.PullMemory,
 		Roots: secondary.RootsIn(n.settings.Config.PrimaryCAFile),
 		Tell:  n.sendToLeader, Log: n.log,
 	})

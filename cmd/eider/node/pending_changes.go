@@ -31,7 +31,7 @@ func (n *Node) undoExpiredTrials(ctx context.Context) {
 		if now := time.Now(); !n.isLeader() || now.Before(rest) {
 			continue
 		}
-		undone, err := n.admin.EndTrials(ctx, time.Now())
+		undone, err := n.admin.RevertExpiredTrials(ctx, time.Now())
 		if len(undone) > 0 {
 			n.log.Info("undid unconfirmed changes", slog.String("ids", strings.Join(undone, " ")))
 		}

@@ -25,10 +25,10 @@ func (n *Node) newCheckGuard() *checks.Guard {
 
 // checkPool returns an error if a pool is not allowed.
 func (n *Node) checkPool(p *record.Pool) error {
-	if err := n.checkGuard.Pool(p); err != nil || n.checks == nil {
+	if err := n.checkGuard.CheckPool(p); err != nil || n.checks == nil {
 		return err
 	}
-	return n.checks.Room(p)
+	return n.checks.CheckCapacity(p)
 }
 
 // ownAddresses contains the addresses and ports of all nodes of the cluster.

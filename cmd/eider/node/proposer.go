@@ -67,12 +67,12 @@ func (l *deferredProposer) Propose(ctx context.Context, changes []record.Change)
 		return nil, err
 	}
 	var results []record.Result
-	changes = operator.Authored(ctx, changes)
-	if err = operator.MayPropose(ctx, changes); err == nil {
+	changes = operator.WithDefaultAuthor(ctx, changes)
+	if err = operator.CheckGuardPermission(ctx, changes); err == nil {
 		results, err = proposeChecked(l.checkPool, changes, func(changes []record.Change) ([]record.Result, error) { return n.Propose(ctx, changes) })
 	}
 	results = operator.CorrectedReasons(l.signatures.addNotes(results))
-	l.audit.Changes(ctx, changes, results, err)
+	l.audit.LogChanges(ctx, changes, results, err)
 	l.notifySecondaries(ctx, changes, results)
 	return results, err
 }
@@ -123,7 +123,7 @@ func (l *deferredProposer) ChangeMembers(ctx context.Context, op cluster.MemberO
 		return 0, err
 	}
 	index, err := n.ChangeMembers(ctx, op)
-	l.audit.Act(ctx, strings.TrimSpace(fmt.Sprintf("member %s %s %s", op.Kind, op.ID, op.By)), index, err)
+	l.audit.LogAction(ctx, strings.TrimSpace(fmt.Sprintf("member %s %s %s", op.Kind, op.ID, op.By)), index, err)
 	return index, err
 }
 
@@ -134,7 +134,7 @@ func (l *deferredProposer) TransferLeadership(ctx context.Context, id string) er
 		return err
 	}
 	err = n.TransferLeadership(ctx, id)
-	l.audit.Act(ctx, strings.TrimSpace("leadership transfer "+id), 0, err)
+	l.audit.LogAction(ctx, strings.TrimSpace("leadership transfer "+id), 0, err)
 	return err
 }
 
@@ -145,7 +145,7 @@ func (l *deferredProposer) Leave(ctx context.Context) (uint64, error) {
 		return 0, err
 	}
 	index, err := n.Leave(ctx)
-	l.audit.Act(ctx, "member leave", index, err)
+	l.audit.LogAction(ctx, "member leave", index, err)
 	return index, err
 }
 
@@ -165,7 +165,7 @@ func (l *deferredProposer) Recover(ctx context.Context, anyway bool) (uint64, er
 		return 0, err
 	}
 	index, err := n.Recover(ctx, anyway)
-	l.audit.Act(ctx, fmt.Sprintf("recover anyway=%t", anyway), index, err)
+	l.audit.LogAction(ctx, fmt.Sprintf("recover anyway=%t", anyway), index, err)
 	return index, err
 }
 

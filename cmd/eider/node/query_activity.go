@@ -67,7 +67,7 @@ func watchQueryActivity(ctx context.Context, stats func() nameserver.Stats, tune
 		changed := w.update(answers)
 		hasUDPQueries.Store(w.active)
 		if changed && tune {
-			scheduling.SpareRoom(w.active)
+			scheduling.SetExtraProcs(w.active)
 		}
 	}
 }

@@ -106,9 +106,9 @@ func (n *Node) openChangedFiles(next *activeConfig) (use []func(), err error) {
 		newCert, newKey string
 		next            func(cert, key string) (func(), error)
 	}{
-		{n.keys != nil, "cert_file", from.CertFile, from.KeyFile, to.CertFile, to.KeyFile, n.keys.Next},
-		{n.queryCert != nil, "query_cert_file", from.QueryCert, from.QueryKey, to.QueryCert, to.QueryKey, n.queryCert.Next},
-		{n.httpCert != nil, "http_cert_file", from.HTTPCert, from.HTTPKey, to.HTTPCert, to.HTTPKey, n.httpCert.Next},
+		{n.keys != nil, "cert_file", from.CertFile, from.KeyFile, to.CertFile, to.KeyFile, n.keys.PrepareSwitch},
+		{n.queryCert != nil, "query_cert_file", from.QueryCert, from.QueryKey, to.QueryCert, to.QueryKey, n.queryCert.PrepareSwitch},
+		{n.httpCert != nil, "http_cert_file", from.HTTPCert, from.HTTPKey, to.HTTPCert, to.HTTPKey, n.httpCert.PrepareSwitch},
 	} {
 		if !pair.there || pair.oldCert == pair.newCert && pair.oldKey == pair.newKey {
 			continue
@@ -120,7 +120,7 @@ func (n *Node) openChangedFiles(next *activeConfig) (use []func(), err error) {
 		use = append(use, f)
 	}
 	if from.AuditFile != to.AuditFile { // last, since it stays open
-		f, err := n.audit.Next(to.AuditFile)
+		f, err := n.audit.PrepareSwitch(to.AuditFile)
 		if err != nil {
 			return nil, fmt.Errorf("nodes.%s.%w", to.ID, err)
 		}
@@ -149,11 +149,11 @@ func (n *Node) reloadFiles() {
 func (n *Node) apply(next *activeConfig) {
 	old := n.active.Swap(next)
 	limits := &next.config.Limits
-	if err := n.dns.Change(nameserverOptions(next)); err != nil {
+	if err := n.dns.Reconfigure(nameserverOptions(next)); err != nil {
 		n.log.Error("failed to apply the limits of the configuration", slog.Any("err", err)) // cannot happen: the configuration was validated
 	}
 	n.stale.update()
-	n.transfers.Change(limits.Transfers, transferRate(limits))
+	n.transfers.SetLimits(limits.Transfers, transferRate(limits))
 	n.puller.SetMemory(limits.PullMemory)
 	n.admin.SetAutoZone(next.config.AutoZone)
 	n.admin.SetWebURL(n.webURL())

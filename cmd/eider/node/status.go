@@ -39,7 +39,7 @@ func (n *Node) status() monitor.NodeStatus {
 		}
 	}
 	if n.signer != nil {
-		st.KeysClosed = n.signer.Closed()
+		st.KeysClosed = n.signer.UndecryptableZones()
 		st.ZoneFaults = n.signer.Findings()
 		st.ClusterClock, _ = n.signer.Time()
 	}
@@ -49,10 +49,10 @@ func (n *Node) status() monitor.NodeStatus {
 		st.CertificateExpires, st.CAExpires = n.keys.Expiry()
 	}
 	if n.httpCert != nil {
-		st.HTTPCertExpires, st.HTTPCertDue = n.httpCert.Expiry(), n.httpCert.Due()
+		st.HTTPCertExpires, st.HTTPCertDue = n.httpCert.Expiry(), n.httpCert.RenewalDue()
 	}
 	if n.queryCert != nil {
-		st.QueryCertExpires, st.QueryCertDue = n.queryCert.Expiry(), n.queryCert.Due()
+		st.QueryCertExpires, st.QueryCertDue = n.queryCert.Expiry(), n.queryCert.RenewalDue()
 	}
 	if fsm := n.fsm.Load(); fsm != nil {
 		f := fsm.Stats()

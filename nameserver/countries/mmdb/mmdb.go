@@ -28,7 +28,7 @@ func Pack(file []byte) ([]byte, error) {
 	}
 	defer r.Close()
 	b := countries.Builder{About: countries.About{Kind: r.Metadata.DatabaseType, Built: r.Metadata.BuildTime()}}
-	known := map[uintptr]countries.Place{} // by offset, since networks share their data
+	known := map[uintptr]countries.Location{} // by offset, since networks share their data
 	found := false
 	add := func(within netip.Prefix, skip netip.Prefix) error {
 		for result := range r.NetworksWithin(within) {
@@ -41,13 +41,13 @@ func Pack(file []byte) ([]byte, error) {
 			}
 			where, seen := known[result.Offset()]
 			if !seen {
-				where = countries.Place{Country: codeAt(result, countryAt), Continent: codeAt(result, continentAt)}
+				where = countries.Location{Country: codeAt(result, countryAt), Continent: codeAt(result, continentAt)}
 				if where.Continent == "" {
 					where.Continent = countries.ContinentOf(where.Country)
 				}
 				known[result.Offset()] = where
 			}
-			found = found || where != countries.Place{}
+			found = found || where != countries.Location{}
 			if err := b.Add(p, where); err != nil {
 				return err
 			}

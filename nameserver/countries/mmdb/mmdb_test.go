@@ -41,13 +41,13 @@ func TestPublishers(t *testing.T) {
 	for _, tt := range []struct {
 		rule string
 		data mmdbtype.Map
-		want countries.Place
+		want countries.Location
 	}{
-		{"MaxMind, DB-IP", mmdbtype.Map{"country": mmdbtype.Map{"iso_code": is("DE")}, "continent": mmdbtype.Map{"code": is("EU")}}, countries.Place{Country: "DE", Continent: "EU"}},
-		{"IPinfo", mmdbtype.Map{"country": is("Germany"), "country_code": is("DE"), "continent": is("Europe"), "continent_code": is("EU")}, countries.Place{Country: "DE", Continent: "EU"}},
-		{"two-letter codes only", mmdbtype.Map{"country": is("DE"), "continent": is("EU")}, countries.Place{Country: "DE", Continent: "EU"}},
-		{"a country without a continent", mmdbtype.Map{"country_code": is("DE")}, countries.Place{Country: "DE", Continent: "EU"}},
-		{"continents only", mmdbtype.Map{"continent": mmdbtype.Map{"code": is("AS")}}, countries.Place{Continent: "AS"}},
+		{"MaxMind, DB-IP", mmdbtype.Map{"country": mmdbtype.Map{"iso_code": is("DE")}, "continent": mmdbtype.Map{"code": is("EU")}}, countries.Location{Country: "DE", Continent: "EU"}},
+		{"IPinfo", mmdbtype.Map{"country": is("Germany"), "country_code": is("DE"), "continent": is("Europe"), "continent_code": is("EU")}, countries.Location{Country: "DE", Continent: "EU"}},
+		{"two-letter codes only", mmdbtype.Map{"country": is("DE"), "continent": is("EU")}, countries.Location{Country: "DE", Continent: "EU"}},
+		{"a country without a continent", mmdbtype.Map{"country_code": is("DE")}, countries.Location{Country: "DE", Continent: "EU"}},
+		{"continents only", mmdbtype.Map{"continent": mmdbtype.Map{"code": is("AS")}}, countries.Location{Continent: "AS"}},
 	} {
 		for _, version := range []int{4, 6} {
 			data := map[string]mmdbtype.Map{"203.0.113.0/24": tt.data}
@@ -63,7 +63,7 @@ func TestPublishers(t *testing.T) {
 				t.Fatalf("%s: %+v, %v", tt.rule, m, err)
 			}
 			for address := range data {
-				if p := netip.MustParsePrefix(address); m.Of(p.Addr()) != tt.want || m.Of(p.Addr().Prev()) != (countries.Place{}) {
+				if p := netip.MustParsePrefix(address); m.Of(p.Addr()) != tt.want || m.Of(p.Addr().Prev()) != (countries.Location{}) {
 					t.Errorf("%s: %v is in %+v", tt.rule, p, m.Of(p.Addr()))
 				}
 			}
