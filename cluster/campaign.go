@@ -144,6 +144,9 @@ func canWin(id string, local leaderSilence, voters int, list []silentVoter, now 
 			votes++
 		case local.isBehind(voter.leaderSilence):
 			yields = true
+		case voter.Priority != 0 && voter.Priority != local.Priority:
+			votes++
+			yields = yields || voter.Priority > local.Priority
 		default:
 			votes++
 			// It starts an election when its own timeout expires, unless it hears of this one

@@ -15,7 +15,7 @@ func TestCanWin(t *testing.T) {
 	at := time.Now()
 	local := leaderSilence{Term: 3, Index: 30}
 	voter := func(id string, silent time.Duration, term, index uint64) silentVoter {
-		return silentVoter{leaderSilence{silent.Milliseconds(), term, index}, raft.ServerID(id), at.Add(-silent)}
+		return silentVoter{leaderSilence{SilentMS: silent.Milliseconds(), Term: term, Index: index}, raft.ServerID(id), at.Add(-silent)}
 	}
 	for _, tt := range []struct {
 		rule                string
@@ -35,6 +35,27 @@ func TestCanWin(t *testing.T) {
 		hasMajority, yields := canWin("b", local, tt.voters, tt.list, at, timeout, far)
 		if hasMajority != tt.hasMajority || yields != tt.yields {
 			t.Errorf("%s: majority %t, yields %t", tt.rule, hasMajority, yields)
+		}
+	}
+}
+
+// Of two voters with the same log, a full node starts the election rather than a witness, whatever
+// their IDs. With an older release, which has no priority, the lower ID still decides.
+func TestWitnessYieldsElection(t *testing.T) {
+	now := time.Now()
+	for _, tt := range []struct {
+		other                        raft.ServerID
+		localPriority, otherPriority int
+		yields                       bool
+	}{
+		{"c", priorityWitness, priorityFull, true},
+		{"a", priorityFull, priorityWitness, false},
+		{"c", priorityWitness, 0, false},
+		{"a", priorityFull, 0, true},
+	} {
+		other := silentVoter{leaderSilence{SilentMS: 1000, Priority: tt.otherPriority}, tt.other, now.Add(-time.Second)}
+		if wins, yields := canWin("b", leaderSilence{Priority: tt.localPriority}, 3, []silentVoter{other}, now, time.Second, 0); !wins || yields != tt.yields {
+			t.Errorf("%+v: majority %t, yields %t", tt, wins, yields)
 		}
 	}
 }

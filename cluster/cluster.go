@@ -72,6 +72,10 @@ type Options struct {
 	Log          *slog.Logger                          // nil: no logging
 	Keys         *pki.Keeper                           // certificates for mutual TLS; required if the configuration has "tls"
 
+	// MayLead reports whether a witness may transfer its leadership to the node that returned this
+	// Report. If it is nil, it may.
+	MayLead func(report []byte) bool
+
 	// Found is the result of a preceding datadir.Inspect of Dir. If it is nil, Open calls it.
 	Found *datadir.Inspection
 	// Load sets StateMachine and Snapshots once their state is in memory, while Open reads the log.
@@ -91,6 +95,8 @@ type Tuning struct {
 	TrailingEntries uint64        // entries kept in the log after a snapshot; limits.trailing_entries
 	SnapshotEntries uint64        // number of new entries that triggers a snapshot; limits.snapshot_entries
 	SnapshotBytes   int64         // number of new log bytes that triggers a snapshot
+	HeldBytes       int64         // size of the log up to which it keeps entries for lagging nodes; default: that of raftlog
+	CacheBytes      int           // size of the newest entries that are kept in memory; default: that of raftlog
 	SnapshotAge     time.Duration // age of the oldest new entry that triggers a snapshot
 	Stable          time.Duration // time for which a node must keep up before it becomes a voter
 	Poll            time.Duration // interval at which the leader queries the status of all nodes
@@ -127,9 +133,19 @@ const (
 	DefaultGather = time.Second
 )
 
-func (t Tuning) withDefaults(l config.Limits) Tuning {
-	setDefault(&t.TrailingEntries, uint64(l.TrailingEntries))
-	setDefault(&t.SnapshotEntries, uint64(l.SnapshotEntries))
+// Defaults of Tuning on a witness, which has little memory and disk space.
+const (
+	witnessHeldBytes  = 16 << 20
+	witnessCacheBytes = 256 << 10
+)
+
+func (t Tuning) withDefaults(c *config.Config, self config.Node) Tuning {
+	if self.Witness {
+		setDefault(&t.HeldBytes, witnessHeldBytes)
+		setDefault(&t.CacheBytes, witnessCacheBytes)
+	}
+	setDefault(&t.TrailingEntries, uint64(c.LogRetention(self)))
+	setDefault(&t.SnapshotEntries, uint64(c.Limits.SnapshotEntries))
 	setDefault(&t.TrailingEntries, DefaultTrailingEntries)
 	setDefault(&t.SnapshotEntries, DefaultSnapshotEntries)
 	setDefault(&t.KeepEntries, min(DefaultKeepEntries, t.TrailingEntries))

@@ -104,6 +104,9 @@ func referenceNode(chains map[string]record.Chain, leader string, nodes int) str
 func (m *memberManager) transferToHealthy(r *raftInstance, target string) {
 	ctx, cancel := context.WithTimeout(r.ctx, transferTimeout)
 	defer cancel()
+	if m.node.isWitness(target) {
+		target = "" // prefer a full node that has not diverged
+	}
 	if err := r.transferLeadership(ctx, target); err != nil {
 		m.node.log.Warn("failed to transfer leadership", slog.Any("err", err))
 	}

@@ -75,7 +75,7 @@ func (r *raftInstance) transferLocked(ctx context.Context, to string) error {
 }
 
 // eligibleSuccessors returns the nodes that may become the leader: the requested one, or all
-// healthy ones.
+// healthy ones. The latter include witnesses only if no full node is available.
 func (r *raftInstance) eligibleSuccessors(to string) ([]raft.Server, error) {
 	m, c, t := r.node.members, r.raft.GetConfiguration().Configuration(), r.node.table()
 	known := m.incarnations()
@@ -99,9 +99,9 @@ func (r *raftInstance) eligibleSuccessors(to string) ([]raft.Server, error) {
 		return nil, errors.New("there is no other voter")
 	}
 	if healthy := slices.DeleteFunc(slices.Clone(successors), func(s raft.Server) bool { return m.hasProblem(string(s.ID)) }); len(healthy) > 0 {
-		return healthy, nil
+		successors = healthy
 	}
-	return successors, nil
+	return r.preferFullNodes(successors), nil
 }
 
 // hasProblem reports whether a node has a problem that may prevent it from being the leader.

@@ -67,6 +67,8 @@ type leaderUpdate struct {
 	// Voteless contains the non-voters. A node that returns may still have an older configuration
 	// in which it was a voter.
 	Voteless []string `json:"voteless,omitempty"`
+	// Witnesses contains the witnesses. It is nil if the leader runs a release without them.
+	Witnesses []string `json:"witnesses"`
 }
 
 // run polls all nodes while this node is the leader, and looks for a leader when there is none. It
@@ -133,7 +135,7 @@ func (m *memberManager) poll(r *raftInstance) {
 	defer cancel()
 	var calls sync.WaitGroup
 	var mu sync.Mutex
-	answers, chains := map[string]Status{}, map[string][]byte{}
+	answers, chains, reports := map[string]Status{}, map[string][]byte{}, map[string][]byte{}
 	for _, s := range servers {
 		if string(s.ID) == n.id {
 			continue
@@ -143,8 +145,9 @@ func (m *memberManager) poll(r *raftInstance) {
 			if err != nil || st.ID != string(s.ID) {
 				return
 			}
+			n.witnesses.set(st.ID, st.Witness)
 			mu.Lock()
-			answers[st.ID], chains[st.ID] = st.Status, st.Chain
+			answers[st.ID], chains[st.ID], reports[st.ID] = st.Status, st.Chain, st.Report
 			mu.Unlock()
 		})
 	}
@@ -165,6 +168,9 @@ func (m *memberManager) poll(r *raftInstance) {
 	}
 	m.reconcile(r)
 	m.findConflictingRecovery(r.ctx, r)
+	if n.self.Witness {
+		m.transferToFullNode(r, reports)
+	}
 	if len(servers) == 1 && len(n.identity.Get().Nodes) > 0 { // the other nodes have left and cannot readmit this one
 		if err := n.identity.Change(func(i *datadir.Identity) { clear(i.Nodes) }); err != nil {
 			n.log.Warn("failed to remove former members from the node's identity", slog.Any("err", err))
@@ -180,12 +186,16 @@ func (m *memberManager) encodeLeaderUpdate(r *raftInstance) ([]byte, error) {
 	}
 	m.stateMu.Unlock()
 	var voteless []string
+	witnesses := []string{}
 	for _, s := range r.servers() {
 		if s.Suffrage != raft.Voter {
 			voteless = append(voteless, string(s.ID))
 		}
+		if m.node.isWitness(string(s.ID)) {
+			witnesses = append(witnesses, string(s.ID))
+		}
 	}
-	return json.Marshal(leaderUpdate{Term: r.raft.CurrentTerm(), Safe: m.node.safe.Load(), Nodes: m.incarnations(), Diverged: diverged, Voteless: voteless})
+	return json.Marshal(leaderUpdate{Term: r.raft.CurrentTerm(), Safe: m.node.safe.Load(), Nodes: m.incarnations(), Diverged: diverged, Voteless: voteless, Witnesses: witnesses})
 }
 
 // incarnations returns the incarnations of all nodes, including this one.

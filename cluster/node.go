@@ -30,6 +30,8 @@ type Node struct {
 	tuning        Tuning
 	log           *slog.Logger
 	report        func() []byte
+	mayLead       func(report []byte) bool
+	witnesses     witnessSet
 	onMessage     func(note []byte) error
 	onAppRequest  func(question []byte) ([]byte, error)
 	snaps         raft.SnapshotStore
@@ -94,12 +96,15 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{
-		id: o.ID, self: self, config: o.Config, dir: o.Dir, tuning: o.Tuning.withDefaults(o.Config.Limits), log: o.Log, report: o.Report, onMessage: o.Told, onAppRequest: o.Asked,
+		id: o.ID, self: self, config: o.Config, dir: o.Dir, tuning: o.Tuning.withDefaults(o.Config, self), log: o.Log, report: o.Report, mayLead: o.MayLead, onMessage: o.Told, onAppRequest: o.Asked,
 		state: stateStarting, leaderChanged: make(chan struct{}), stopped: make(chan struct{}), done: make(chan struct{}),
 		haltRequests: make(chan error, 1), removed: make(chan struct{}), restartRequired: make(chan struct{}), recoveryRequests: make(chan recoveryRequest), process: datadir.NewToken(),
 		measureRequests: make(chan struct{}, 1),
 	}
 	n.autoJoin.Store(o.Config.AutoJoin)
+	for _, node := range o.Config.Nodes {
+		n.witnesses.set(node.ID, node.Witness)
+	}
 	if n.dir == "" {
 		n.dir = self.DataDir
 	}

@@ -121,7 +121,7 @@ func (n *Node) openLog() (*raftInstance, error) {
 	r := &raftInstance{node: n, ctx: ctx, cancel: func() { cancel(ErrStopped) }}
 	var err error
 	if r.logs, err = raftlog.Open(r.ctx, raftlog.Options{
-		Dir: n.raftDir, Kind: n.self.LogEngine(), KeepEntries: n.tuning.KeepEntries, StallAfter: n.tuning.StallAfter,
+		Dir: n.raftDir, Kind: n.self.LogEngine(), KeepEntries: n.tuning.KeepEntries, HeldBytes: n.tuning.HeldBytes, CacheBytes: n.tuning.CacheBytes, StallAfter: n.tuning.StallAfter,
 		Log: n.log, Safe: n.safe.Load, Snapshot: n.lastSnapshot,
 	}); err != nil {
 		r.cancel()

@@ -108,7 +108,16 @@ type leaderSilence struct {
 	SilentMS int64  `json:"for"` // milliseconds since the last contact with a leader; 0: this node is the leader
 	Term     uint64 `json:"term"`
 	Index    uint64 `json:"index"` // index of the last entry; Term is its term
+	// Priority decides between voters with equal logs: the higher one starts the election. It is 0
+	// for releases that decide only by ID.
+	Priority int `json:"priority,omitempty"`
 }
+
+// Values of leaderSilence.Priority.
+const (
+	priorityWitness = 1
+	priorityFull    = 2
+)
 
 // isBehind reports whether the log ends before the other one.
 func (s leaderSilence) isBehind(o leaderSilence) bool {
@@ -116,7 +125,10 @@ func (s leaderSilence) isBehind(o leaderSilence) bool {
 }
 
 func (r *raftInstance) leaderSilence() leaderSilence {
-	var s leaderSilence
+	s := leaderSilence{Priority: priorityFull}
+	if r.node.self.Witness {
+		s.Priority = priorityWitness
+	}
 	if r.raft.State() == raft.Leader {
 		return s
 	}

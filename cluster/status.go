@@ -38,11 +38,12 @@ type Status struct {
 	Reason       string   `json:"reason"`      // why it is joining or failed, or another problem
 	Leader       string   `json:"leader"`      // ID of the leader; "": unknown
 	LeaderAddr   string   `json:"leader_addr"`
-	Voter        bool     `json:"voter"`      // currently a voter
-	Voters       int      `json:"voters"`     // number of voters in the cluster, as far as it knows; 0: unknown
-	NonVoters    int      `json:"non_voters"` // number of non-voters
-	WantsVote    bool     `json:"wants_vote"` // according to its configuration
-	ToVote       bool     `json:"to_vote"`    // whether it should be a voter when it has caught up
+	Voter        bool     `json:"voter"`             // currently a voter
+	Witness      bool     `json:"witness,omitempty"` // answers no queries, and leads only while no full node can
+	Voters       int      `json:"voters"`            // number of voters in the cluster, as far as it knows; 0: unknown
+	NonVoters    int      `json:"non_voters"`        // number of non-voters
+	WantsVote    bool     `json:"wants_vote"`        // according to its configuration
+	ToVote       bool     `json:"to_vote"`           // whether it should be a voter when it has caught up
 	Term         uint64   `json:"term"`
 	Commit       uint64   `json:"commit"`      // index of the last command or configuration known to be committed
 	Applied      uint64   `json:"applied"`     // index of the last command or configuration applied (StateMachine.Applied)
@@ -86,6 +87,7 @@ func (s Status) Staleness() (d time.Duration, ok bool) {
 type NodeStatus struct {
 	ID        string        `json:"id"`
 	Address   string        `json:"address"`
+	Witness   bool          `json:"witness,omitempty"` // also known for most unreachable nodes
 	Reachable bool          `json:"reachable"`
 	Error     string        `json:"error,omitempty"` // why the node is unreachable
 	Took      time.Duration `json:"took"`            // duration of the query, in nanoseconds
@@ -102,7 +104,7 @@ func (n *Node) status() Status {
 	n.mu.Lock()
 	s := Status{
 		ID: n.id, Address: n.self.RaftLoc, Cluster: id.Name, ClusterID: id.Cluster.String(), Incarnation: id.Incarnation.String(),
-		State: n.state, Reason: n.reason, Leader: l.id, LeaderAddr: l.address, WantsVote: n.self.Voter, Epoch: id.Epoch, Recovery: id.RecoveryText(),
+		State: n.state, Reason: n.reason, Leader: l.id, LeaderAddr: l.address, WantsVote: n.self.Voter, Witness: n.self.Witness, Epoch: id.Epoch, Recovery: id.RecoveryText(),
 		Applied: n.fsm.waiters.applied.Load(), Safe: n.safe.Load(), StalenessMS: -1, Level: FeatureLevel, ClusterLevel: n.clusterLevel(), Aside: slices.Clone(n.quarantined), Diverged: n.diverged.Load(),
 	}
 	n.mu.Unlock()
@@ -254,6 +256,11 @@ func (n *Node) applyLeaderUpdate(from port.Hello, update leaderUpdate) {
 	}
 	n.safe.Store(update.Safe)
 	n.fsm.setHasVote(!slices.Contains(update.Voteless, n.id))
+	if update.Witnesses != nil {
+		for _, s := range r.servers() {
+			n.witnesses.set(string(s.ID), slices.Contains(update.Witnesses, string(s.ID)))
+		}
+	}
 	if update.Diverged != nil {
 		n.setDiverged(update.Diverged[n.id])
 	}
@@ -296,7 +303,7 @@ func (n *Node) ClusterStatus(ctx context.Context) []NodeStatus {
 	out := make([]NodeStatus, len(ids))
 	var calls sync.WaitGroup
 	for i, id := range ids {
-		out[i] = NodeStatus{ID: id, Address: addresses[id]}
+		out[i] = NodeStatus{ID: id, Address: addresses[id], Witness: n.isWitness(id)}
 		if id == n.id {
 			out[i].Reachable, out[i].Status, out[i].Report = true, n.status(), n.currentReport()
 			continue
@@ -311,7 +318,7 @@ func (n *Node) ClusterStatus(ctx context.Context) []NodeStatus {
 			case answer.ID != id:
 				s.Error = fmt.Sprintf("node %s responds at this address", answer.ID)
 			default:
-				s.Reachable, s.Status, s.Report = true, answer.Status, answer.Report
+				s.Reachable, s.Witness, s.Status, s.Report = true, answer.Witness, answer.Status, answer.Report
 			}
 		})
 	}

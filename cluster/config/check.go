@@ -30,8 +30,8 @@ func (d *decoder) check(c *Config) {
 		d.checkEncrypted(join("nodes", n.ID), n)
 		d.checkHTTPTLS(join("nodes", n.ID), c, n)
 	}
-	if len(c.Nodes) > 0 && len(c.Join) == 0 && !slices.ContainsFunc(c.Nodes, func(n Node) bool { return !n.servesNoDNS() }) {
-		d.problem("nodes: every node has \"query_loc\": [], so none would serve DNS; give at least one an address, for example \"127.0.0.1:10053\"")
+	if c.lacksNameServer() {
+		d.problem("nodes: every node has \"query_loc\": [] or is a witness, so none would serve DNS; give at least one an address, for example \"127.0.0.1:10053\"")
 	}
 	if c.Expect > 0 && len(c.Join) == 0 {
 		d.problem("expect: %d requires \"join\", the addresses of the other nodes; for example \"join\": [\"eider.default.svc:4321\"]", c.Expect)

@@ -136,6 +136,7 @@ type Node struct {
 	CertFile      string // certificate and key files for the cluster port; empty without TLS
 	KeyFile       string
 	Voter         bool
+	Witness       bool // votes and stores all data, answers no queries, and leads only while no full node can
 	Labels        map[string]string
 	Stale         Stale
 	Dnstap        Dnstap

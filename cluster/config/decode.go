@@ -121,9 +121,13 @@ func isInvalidIDRune(r rune) bool {
 
 func (d *decoder) node(path, id string, o *object) Node {
 	n := Node{ID: id, Voter: true, DataDir: filepath.Join(DataDirParent, id)}
+	n.Witness = o.values["witness"] == true // determines whether query_loc is required
 	n.fields().decode(d, path, o)
+	if n.Witness {
+		d.checkWitness(path, &n)
+	}
 	if len(n.QueryXDP) > 0 && n.servesNoDNS() {
-		d.problem("%s.query_xdp: %q has no effect, since query_loc is []; set an address there, for example \"127.0.0.1:10053\"", path, n.QueryXDP)
+		d.problem("%s.query_xdp: %q has no effect, since %s", path, n.QueryXDP, n.whyNoDNS())
 	}
 	if n.Stale.Limit > 0 || n.Stale.Expire {
 		n.Stale.Answer = cmp.Or(n.Stale.Answer, StaleEDE)
@@ -136,6 +140,14 @@ func (d *decoder) node(path, id string, o *object) Node {
 
 // servesNoDNS reports whether query_loc is an empty list, as opposed to missing or invalid.
 func (n Node) servesNoDNS() bool { return n.QueryLoc != nil && len(n.QueryLoc) == 0 }
+
+// whyNoDNS completes the error about a key that needs query_loc.
+func (n Node) whyNoDNS() string {
+	if n.Witness {
+		return "a witness answers no queries; remove it"
+	}
+	return `query_loc is []; set an address there, for example "127.0.0.1:10053"`
+}
 
 // limitValue binds stale_limit: a duration or "expire".
 func (s *Stale) limitValue() value {

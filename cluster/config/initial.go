@@ -28,9 +28,18 @@ const (
 
 // ParseInitialNode parses a node of a new cluster: ID=HOST[:RAFTPORT[:DNSPORT[:OPERATORPORT]]]. An
 // IPv6 address must be in brackets.
-func ParseInitialNode(text string) (Node, error) {
+func ParseInitialNode(text string) (Node, error) { return parseInitial(text, false) }
+
+// ParseInitialWitness parses a witness of a new cluster: ID=HOST[:RAFTPORT[:OPERATORPORT]].
+func ParseInitialWitness(text string) (Node, error) { return parseInitial(text, true) }
+
+func parseInitial(text string, witness bool) (Node, error) {
+	syntax, maxPorts := "ID=HOST[:RAFTPORT[:DNSPORT[:OPERATORPORT]]], for example ns1=192.0.2.1 or ns1=[2001:db8::1]:4321:53", "three"
+	if witness {
+		syntax, maxPorts = "ID=HOST[:RAFTPORT[:OPERATORPORT]], for example nas=192.0.2.3 or nas=[2001:db8::3]:4321", "two"
+	}
 	invalid := func(why string) (Node, error) {
-		return Node{}, fmt.Errorf("%q %s; expected ID=HOST[:RAFTPORT[:DNSPORT[:OPERATORPORT]]], for example ns1=192.0.2.1 or ns1=[2001:db8::1]:4321:53", text, why)
+		return Node{}, fmt.Errorf("%q %s; expected %s", text, why, syntax)
 	}
 	id, addr, ok := strings.Cut(text, "=")
 	if !ok {
@@ -56,9 +65,12 @@ func ParseInitialNode(text string) (Node, error) {
 	if host == "" {
 		return invalid("has no host")
 	}
-	n := Node{ID: id, Voter: true}
+	n := Node{ID: id, Voter: true, Witness: witness}
 	raft, query := strconv.Itoa(initialRaftPort), strconv.Itoa(initialQueryPort)
 	if list := strings.Split(ports, ":"); ports != "" {
+		if witness {
+			list = slices.Insert(list, 1, "") // no DNS port
+		}
 		if raft = list[0]; len(list) > 1 {
 			query = list[1]
 		}
@@ -66,7 +78,7 @@ func ParseInitialNode(text string) (Node, error) {
 			n.OperatorLoc = net.JoinHostPort(host, list[2])
 		}
 		if len(list) > 3 {
-			return invalid("has more than three ports (an IPv6 address needs brackets)")
+			return invalid("has more than " + maxPorts + " ports (an IPv6 address needs brackets)")
 		}
 	}
 	n.RaftLoc = net.JoinHostPort(host, raft)
@@ -75,7 +87,9 @@ func ParseInitialNode(text string) (Node, error) {
 	} else if err != nil && host != "localhost" {
 		host = "" // a name may have several addresses, so listen on all
 	}
-	n.QueryLoc = []string{net.JoinHostPort(host, query)}
+	if !witness {
+		n.QueryLoc = []string{net.JoinHostPort(host, query)}
+	}
 	return n, nil
 }
 
@@ -104,7 +118,11 @@ func InitialConfig(cluster string, nodes []Node) ([]byte, *Config, error) {
 		if i == len(nodes)-1 {
 			comma = ""
 		}
-		fmt.Fprintf(&b, "    %s: {\"raft_loc\": %s, \"query_loc\": %s, \"operator_loc\": %s, \"http_loc\": %s}%s\n", q(n.ID), q(n.RaftLoc), q(n.QueryLoc[0]), q(n.OperatorLoc), q(n.HTTPLoc), comma)
+		role := `"witness": true`
+		if !n.Witness {
+			role = `"query_loc": ` + q(n.QueryLoc[0])
+		}
+		fmt.Fprintf(&b, "    %s: {\"raft_loc\": %s, %s, \"operator_loc\": %s, \"http_loc\": %s}%s\n", q(n.ID), q(n.RaftLoc), role, q(n.OperatorLoc), q(n.HTTPLoc), comma)
 	}
 	b.WriteString("  }\n}\n")
 	conf, err := Parse(b.Bytes(), FileName)
@@ -116,8 +134,11 @@ func setOperatorLocs(nodes []Node) {
 	used := map[string]bool{}
 	for _, n := range nodes {
 		host, _, _ := net.SplitHostPort(n.RaftLoc)
-		_, port, _ := net.SplitHostPort(n.QueryLoc[0])
-		used[n.RaftLoc], used[net.JoinHostPort(host, port)] = true, true
+		used[n.RaftLoc] = true
+		for _, loc := range n.QueryLoc {
+			_, port, _ := net.SplitHostPort(loc)
+			used[net.JoinHostPort(host, port)] = true
+		}
 		if n.OperatorLoc != "" {
 			used[n.OperatorLoc] = true
 		}
@@ -140,7 +161,7 @@ func setHTTPLocs(nodes []Node) {
 	used := map[string]bool{} // by host and port
 	at := func(n *Node, port string) string { return net.JoinHostPort(hostOf(n.RaftLoc), port) }
 	for i := range nodes {
-		for _, loc := range []string{nodes[i].RaftLoc, nodes[i].QueryLoc[0], nodes[i].OperatorLoc} {
+		for _, loc := range append([]string{nodes[i].RaftLoc, nodes[i].OperatorLoc}, nodes[i].QueryLoc...) {
 			_, port, _ := net.SplitHostPort(loc)
 			used[at(&nodes[i], port)] = true
 		}

@@ -58,10 +58,14 @@ func (c *Config) fields(shared *Node) fields {
 }
 
 func (n *Node) fields() fields {
+	queryLoc := queryLocValue(&n.QueryLoc).omitIf(n.Witness)
+	if !n.Witness {
+		queryLoc = queryLoc.required(`"127.0.0.1:10053"`)
+	}
 	return fields{
 		{"raft_loc", stringValue(&n.RaftLoc, `"127.0.0.1:4321"`).required(`"127.0.0.1:4321"`)},
 		{"raft_listen", stringValue(&n.RaftListen, `"0.0.0.0:4321"`)},
-		{"query_loc", queryLocValue(&n.QueryLoc).required(`"127.0.0.1:10053"`)},
+		{"query_loc", queryLoc},
 		{"query_tls_loc", locsValue(&n.QueryTLSLoc).omitEmpty()},
 		{"query_quic_loc", locsValue(&n.QueryQUICLoc).omitEmpty()},
 		{"query_https_loc", locsValue(&n.QueryHTTPSLoc).omitEmpty()},
@@ -82,6 +86,7 @@ func (n *Node) fields() fields {
 		{"cert_file", stringValue(&n.CertFile, `"tls/node-0.pem"`)},
 		{"key_file", stringValue(&n.KeyFile, `"tls/node-0.key"`)},
 		{"voter", boolValue(&n.Voter, "true")},
+		{"witness", boolValue(&n.Witness, "true").omitEmpty()},
 		{"labels", labelsValue(&n.Labels)},
 		{"stale_limit", n.Stale.limitValue()},
 		{"stale_answer", enumValue(&n.Stale.Answer, StaleAnswer, StaleEDE, StaleServfail)},

@@ -33,7 +33,7 @@ var changedValues = map[string]string{
 	"nodes.ID.proxy_from":   `["192.0.2.5"]`, "nodes.ID.admin_loc": `"b"`, "nodes.ID.operator_loc": `"127.0.0.1:9"`, "nodes.ID.http_loc": `"127.0.0.1:9"`,
 	"nodes.ID.data_dir": `"b"`, "nodes.ID.raft_dir": `"b"`, "nodes.ID.log_store": `"bolt"`, "nodes.ID.audit_file": `"b"`, "nodes.ID.cert_file": `"b"`, "nodes.ID.key_file": `"b"`,
 	"nodes.ID.http_cert_file": `"b"`, "nodes.ID.http_key_file": `"b"`, "nodes.ID.query_cert_file": `"b"`, "nodes.ID.query_key_file": `"b"`,
-	"nodes.ID.voter": `false`, "nodes.ID.labels": `{"site": "b"}`, "nodes.ID.stale_limit": `"2h"`, "nodes.ID.stale_answer": `"servfail"`,
+	"nodes.ID.voter": `false`, "nodes.ID.witness": `true`, "nodes.ID.labels": `{"site": "b"}`, "nodes.ID.stale_limit": `"2h"`, "nodes.ID.stale_answer": `"servfail"`,
 	"nodes.ID.dnstap.to": `"/b"`, "nodes.ID.dnstap.sample": `2`,
 
 	"timeouts.propose": `"3s"`, "timeouts.heartbeat": `"740ms"`, "timeouts.election": `"760ms"`, "timeouts.leader_lease": `"400ms"`, "timeouts.commit": `"60ms"`,
@@ -66,6 +66,10 @@ func withValue(t *testing.T, key, value string) *Config {
 	case "http_plaintext":
 		delete(nodes["0"].(map[string]any), "http_cert_file")
 		delete(nodes["0"].(map[string]any), "http_key_file")
+	case "nodes.ID.witness":
+		for _, key := range []string{"query_loc", "query_tls_loc", "query_cert_file", "query_key_file"} {
+			delete(at, key)
+		}
 	case "expect":
 		tree["join"] = []string{"127.0.0.1:9"}
 		delete(nodes, "1")

@@ -119,7 +119,7 @@ func (d *decoder) checkEncrypted(path string, n Node) {
 		}
 	}
 	if enabled.key != "" && n.servesNoDNS() {
-		d.problem("%s.%s: %q has no effect, since query_loc is []; set an address there, for example \"127.0.0.1:10053\"", path, enabled.key, enabled.locs)
+		d.problem("%s.%s: %q has no effect, since %s", path, enabled.key, enabled.locs, n.whyNoDNS())
 	}
 }
 

@@ -24,6 +24,8 @@ type NodeStatus struct {
 	Voter  bool   `json:"voter"`
 	ToVote bool   `json:"to_vote"` // it becomes a voter once it has caught up
 
+	Witness bool `json:"witness,omitempty"` // it answers no queries, and leads only while no full node can
+
 	Epoch     uint64 `json:"epoch"`      // incremented by each recovery of the cluster
 	Voters    int    `json:"voters"`     // number of voters known to this node
 	NonVoters int    `json:"non_voters"` // number of non-voters
@@ -151,7 +153,7 @@ func DecodeReport(b []byte) (NodeStatus, error) {
 // StatusOf returns the part of a node's status that package cluster provides.
 func StatusOf(st cluster.Status) NodeStatus {
 	out := NodeStatus{
-		ID: st.ID, Role: st.State, Leader: st.Leader, Voter: st.Voter, ToVote: st.ToVote, Epoch: st.Epoch, Voters: st.Voters, NonVoters: st.NonVoters, RaftAddr: st.Address, Error: st.Reason, Troubles: st.Troubles,
+		ID: st.ID, Role: st.State, Leader: st.Leader, Voter: st.Voter, ToVote: st.ToVote, Witness: st.Witness, Epoch: st.Epoch, Voters: st.Voters, NonVoters: st.NonVoters, RaftAddr: st.Address, Error: st.Reason, Troubles: st.Troubles,
 		Term: st.Term, Commit: st.Commit, Applied: st.Applied, Checkpointed: min(st.Durable, st.Applied), LogFirst: st.FirstIndex, LogLast: st.LastIndex, LogStore: st.LogStore,
 		Staleness: -1, SetAside: st.Aside, Level: st.Level, ClusterLevel: st.ClusterLevel, Diverged: st.Diverged, LeftBehind: st.LeftBehind, Upgrade: st.Upgrade, Left: st.Left,
 	}
@@ -172,7 +174,7 @@ func NodesOf(nodes []cluster.NodeStatus) []NodeStatus {
 		report, err := DecodeReport(n.Report)
 		switch {
 		case !n.Reachable:
-			out[i] = NodeStatus{ID: n.ID, Role: RoleUnreachable, RaftAddr: n.Address, Staleness: -1, Error: n.Error}
+			out[i] = NodeStatus{ID: n.ID, Role: RoleUnreachable, Witness: n.Witness, RaftAddr: n.Address, Staleness: -1, Error: n.Error}
 		case err != nil || report.ID != n.ID:
 			out[i] = StatusOf(n.Status)
 		default:

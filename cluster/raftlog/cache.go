@@ -9,14 +9,16 @@ import (
 const (
 	// cacheEntries is the maximum number of entries kept in memory for followers.
 	cacheEntries = 512
-	// cacheBytes is the maximum size of their data. During a bulk load, each entry has 64 KiB, and
-	// the last ones would remain in memory until the same number of new entries arrived.
+	// cacheBytes is the default maximum size of their data. During a bulk load, each entry has 64
+	// KiB, and the last ones would remain in memory until as many new entries arrived.
 	cacheBytes = 8 << 20
 )
 
 // cachedLog keeps the newest entries in memory, like raft.LogCache, but also limits their size.
 type cachedLog struct {
 	raft.LogStore
+
+	maxBytes int
 
 	mu     sync.RWMutex
 	ring   [cacheEntries]*raft.Log
@@ -25,7 +27,9 @@ type cachedLog struct {
 	size   int
 }
 
-func newCachedLog(log raft.LogStore) *cachedLog { return &cachedLog{LogStore: log} }
+func newCachedLog(log raft.LogStore) *cachedLog {
+	return &cachedLog{LogStore: log, maxBytes: cacheBytes}
+}
 
 // IsMonotonic implements raft.MonotonicLogStore by asking the underlying log.
 func (c *cachedLog) IsMonotonic() bool {
@@ -72,7 +76,7 @@ func (c *cachedLog) add(l *raft.Log) {
 	}
 	c.next = l.Index + 1
 	c.size += len(l.Data)
-	for c.next-c.oldest > cacheEntries || c.size > cacheBytes && c.oldest < l.Index {
+	for c.next-c.oldest > cacheEntries || c.size > c.maxBytes && c.oldest < l.Index {
 		c.evict(c.oldest)
 		c.oldest++
 	}

@@ -1,6 +1,7 @@
 package raftlog
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -128,7 +129,9 @@ func (l *Store) initCache() {
 	if l.segments != nil {
 		l.entries = l.segments
 	}
-	l.LogStore = newCachedLog(l.entries)
+	cache := newCachedLog(l.entries)
+	cache.maxBytes = cmp.Or(l.options.CacheBytes, cacheBytes)
+	l.LogStore = cache
 }
 
 // saveExtent stores the extent of the segments, so that missing ones are detected later.

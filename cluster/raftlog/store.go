@@ -53,6 +53,8 @@ type Options struct {
 	// one is kept.
 	Kind        string
 	KeepEntries uint64        // number of entries that always remain at the end of the log
+	HeldBytes   int64         // size of the log up to which it keeps entries for lagging nodes; default: 1 GiB
+	CacheBytes  int           // size of the newest entries that are kept in memory; default: 8 MiB
 	StallAfter  time.Duration // duration after which a write counts as stalled
 	Log         *slog.Logger
 	// Safe returns the index up to which the checkpoints of all live nodes include the entries.

@@ -1,6 +1,7 @@
 package raftlog
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 )
@@ -72,7 +73,7 @@ func (l *Store) lastDeletable(first, last uint64) uint64 {
 		return 0
 	}
 	limit := last - l.options.KeepEntries
-	if last-first < maxHeldEntries && l.size.Load() < maxHeldBytes {
+	if last-first < maxHeldEntries && l.size.Load() < cmp.Or(l.options.HeldBytes, maxHeldBytes) {
 		limit = min(limit, l.safeIndex())
 	}
 	return limit

@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -72,6 +73,13 @@ func planCluster(c *cli.Context) (*newCluster, error) {
 		node, err := config.ParseInitialNode(text)
 		if err != nil {
 			return nil, usageErrorf(c, "--node: %w", err)
+		}
+		nodes = append(nodes, node)
+	}
+	for _, text := range c.StringSlice(flagWitness) {
+		node, err := config.ParseInitialWitness(text)
+		if err != nil {
+			return nil, usageErrorf(c, "--witness: %w", err)
 		}
 		nodes = append(nodes, node)
 	}
@@ -195,7 +203,7 @@ func (n *newCluster) printNextSteps(c *cli.Context) {
 	if n.dir != "." {
 		fmt.Fprintf(&next, "  cd %s\n", shellQuote(n.dir))
 	}
-	first := n.conf.Nodes[0]
+	first := n.conf.Nodes[slices.IndexFunc(n.conf.Nodes, func(node config.Node) bool { return !node.Witness })]
 	for _, node := range n.conf.Nodes {
 		host, _, _ := net.SplitHostPort(node.RaftLoc)
 		start := fmt.Sprintf("eider node -n %s -c %s", node.ID, config.FileName)
@@ -224,6 +232,9 @@ func (n *newCluster) printNextSteps(c *cli.Context) {
 	if len(n.conf.Nodes)%2 == 0 {
 		printLine(c, "\n%s", n.conf.Warnings()[0])
 	}
+	if len(n.conf.Nodes) == 2 {
+		printLine(c, "the third voter can be a witness on a small host: --witness ID=HOST")
+	}
 	keyFlag := ""
 	if !n.hasNewCA {
 		keyFlag = " --ca-key " + shellQuote(n.caKey)
@@ -233,10 +244,7 @@ func (n *newCluster) printNextSteps(c *cli.Context) {
 
 // nameServerFlags returns --ns flags for the nodes that answer on a non-local address and port 53.
 func nameServerFlags(nodes []config.Node) (flags string) {
-	for i, node := range nodes {
-		if len(node.QueryLoc) == 0 {
-			continue
-		}
+	for i, node := range slices.DeleteFunc(slices.Clone(nodes), func(n config.Node) bool { return len(n.QueryLoc) == 0 }) {
 		host, port, _ := net.SplitHostPort(node.QueryLoc[0])
 		if _, err := netip.ParseAddr(host); err == nil && !isLoopback(host) && port == "53" {
 			flags += fmt.Sprintf(" --ns ns%d.example.org=%s", i+1, host)

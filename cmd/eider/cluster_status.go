@@ -73,11 +73,11 @@ func printClusterStatus(ctx context.Context, c *cli.Context, node *client.Client
 	fmt.Fprintln(w, "NODE\tROLE\tVOTE\tTERM\tAPPLIED\tCHECKPOINT\tLAG\tSTALE\tQPS\tZONES\tQUERY\tLABELS\tVERSION")
 	for _, n := range st.Nodes {
 		if n.Role == monitor.RoleUnreachable {
-			fmt.Fprintf(w, "%s\t%s\t-\t-\t-\t-\t-\t-\t-\t-\t%s\t-\t%s\n", n.ID, n.Role, strings.Join(n.QueryAddrs, ","), n.Error)
+			fmt.Fprintf(w, "%s\t%s\t-\t-\t-\t-\t-\t-\t-\t-\t%s\t-\t%s\n", n.ID, formatRole(n), strings.Join(n.QueryAddrs, ","), n.Error)
 			continue
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%d\t%d\t%d\t%s\t%.0f\t%d\t%s\t%s\t%s\n", n.ID, formatRole(n), yesNo(n.Voter), n.Term, n.Applied, n.Checkpointed,
-			n.Lag, formatStaleness(n), n.QueriesPerSecond, n.Zones, strings.Join(n.QueryAddrs, ","), formatLabels(n), n.Version)
+			n.Lag, formatStaleness(n), n.QueriesPerSecond, n.Zones, cmp.Or(strings.Join(n.QueryAddrs, ","), "-"), formatLabels(n), n.Version)
 	}
 	if err := w.Flush(); err != nil {
 		return err
@@ -98,10 +98,14 @@ func formatLabels(n monitor.NodeStatus) string {
 }
 
 func formatRole(n monitor.NodeStatus) string {
-	if n.Diverged > 0 {
-		return n.Role + ",diverged"
+	role := n.Role
+	if n.Witness {
+		role += ",witness"
 	}
-	return n.Role
+	if n.Diverged > 0 {
+		role += ",diverged"
+	}
+	return role
 }
 
 // checkDiverged returns an error if the content of a node differs from that of the others.

@@ -29,6 +29,7 @@ const (
 	flagLogLevel  = "log-level"
 	flagLogFormat = "log-format"
 	flagJoin      = "join"
+	flagWitness   = "witness"
 )
 
 // nodeFlags returns the flags of `eider node`.
@@ -36,6 +37,7 @@ func nodeFlags() []cli.Flag {
 	return []cli.Flag{
 		nodeFlag(), configFlag(), zoneFileFlag(), includeFlag(), dataDirFlag(), silentFlag(),
 		strictFlag("exit on an invalid zone file instead of skipping it"), lenientFlag(), logLevelFlag(), logFormatFlag(), joinFlag(),
+		boolFlag(flagWitness, "run as a witness: vote and store all data, but answer no queries; overrides the node's query_loc"),
 	}
 }
 

@@ -40,6 +40,9 @@ exists on this host, or whose ID is the host name.
 To join a running cluster, the configuration must contain the new node, and --join the cluster ports
 of members. The node waits until an operator admits it with "eider cluster join ID" on any member.
 
+A witness is the third voter of a cluster with two full nodes, on a small host. It answers no queries,
+and leads only while no full node can. Use --witness, or "witness": true in the configuration.
+
 Standard input accepts lines such as ADD: OWNER [TTL] TYPE RDATA and
 REMOVE: OWNER [TTL] TYPE [RDATA]; each receives one answer line. HELP lists the others.
 The node continues to run after the end of the input. SIGTERM and Ctrl-C stop it cleanly. SIGHUP
@@ -54,7 +57,8 @@ Examples:
    eider node -n 0 -c cluster-config.json -z example.org.zone
    eider -n 0 -c cluster-config.json -z zf0.txt -s          (short form)
    eider node -n 1 -c cluster-config.json -z example.com=db.example -z zones/
-   eider node -n 3 -c node3.json --join 192.0.2.1:4321,192.0.2.2:4321`,
+   eider node -n 3 -c node3.json --join 192.0.2.1:4321,192.0.2.2:4321
+   eider node -n 2 -c cluster-config.json --witness`,
 		nodeFlags(),
 		runNode)
 }
@@ -109,7 +113,7 @@ func runNode(c *cli.Context) error {
 
 // wantsWelcome reports whether a user started a single node without a configuration on a terminal.
 func wantsWelcome(c *cli.Context) bool {
-	return c.String(flagConfig) == "" && !c.IsSet(flagJoin) && !c.Bool(flagSilent) && isTerminal(c.App.ErrWriter)
+	return c.String(flagConfig) == "" && !c.IsSet(flagJoin) && !c.Bool(flagWitness) && !c.Bool(flagSilent) && isTerminal(c.App.ErrWriter)
 }
 
 // nodeError adds the command name to an error. It returns a usageError if a restart does not help.
@@ -192,10 +196,21 @@ func settingsFromFlags(c *cli.Context) (s node.Settings, err error) {
 		}
 		return s, &usageError{err: prefixError("node", fmt.Errorf("%s: %w", c.String(flagConfig), err))}
 	}
+	if c.Bool(flagWitness) {
+		if err := s.Config.MakeWitness(id); err != nil {
+			return s, newUsageError("node", fmt.Errorf("--witness: %w", err))
+		}
+		s.Node, _ = s.Config.Node(id) // found above
+	}
 	if dir := c.String(flagDataDir); dir != "" {
 		setDataDir(&s.Node, dir)
 		if c.String(flagConfig) == "" {
 			s.Config.SecretFile = filepath.Join(dir, config.SecretFileName)
+		}
+	}
+	if s.Node.Witness && len(s.Config.Nodes) == 1 && len(s.Config.Join) == 0 {
+		if _, err := os.Stat(filepath.Join(s.Node.DataDir, datadir.IdentityFile)); errors.Is(err, fs.ErrNotExist) { // it would bootstrap a cluster
+			return s, newUsageError("node", errors.New("a witness cannot be the only node of a cluster; use --join, or a configuration that lists the full nodes"))
 		}
 	}
 	if s.File != "" {
@@ -221,6 +236,9 @@ func reloadConfig(c *cli.Context, path, id string) (*config.Config, error) {
 	}
 	if err = addJoinAddresses(c, conf); err == nil {
 		_, err = conf.Node(id)
+	}
+	if err == nil && c.Bool(flagWitness) {
+		err = conf.MakeWitness(id)
 	}
 	if err == nil {
 		err = conf.CheckPlainText()

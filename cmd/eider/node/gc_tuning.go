@@ -43,6 +43,10 @@ const (
 	maxBurstGarbage = 64 << 20
 )
 
+// witnessGCPercent is GOGC on a witness, which has little memory and no queries that a collection
+// could delay.
+const witnessGCPercent = 10
+
 // nextMinPercent returns the minimum percentage after a collection; after is the time since the
 // previous one.
 func nextMinPercent(least int, after time.Duration, forced bool) int {
@@ -79,8 +83,12 @@ func gcPercent(room, inUse uint64, least int) int {
 
 // tuneGC adjusts GOGC after each collection, for the lifetime of the process, unless the
 // environment sets GOGC or GOMEMLIMIT.
-func tuneGC() {
+func tuneGC(witness bool) {
 	if os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "" {
+		return
+	}
+	if witness {
+		debug.SetGCPercent(witnessGCPercent)
 		return
 	}
 	debug.SetGCPercent(maxGCPercent)

@@ -45,6 +45,10 @@ const stopTimeout = 5 * time.Second
 // contains all applied changes, the node answers immediately.
 const settleTimeout = 5 * time.Second
 
+// witnessCheckpointChanges is the number of changes after which a witness writes a checkpoint
+// without delay. Until then, each changed page of the store is in memory twice.
+const witnessCheckpointChanges = 250
+
 // Node contains the components of a running node, in the order of their start.
 type Node struct {
 	settings          *Settings
@@ -149,6 +153,9 @@ func (n *Node) start(ctx context.Context) error {
 	if err != nil {
 		return errors.Join(err, n.cleanUp(err))
 	}
+	if s.Node.Witness {
+		unmapStartupPages()
+	}
 	return nil
 }
 
@@ -167,7 +174,7 @@ func (n *Node) cleanUp(why error) error {
 // serve answers queries until the server is shut down.
 func (n *Node) serve() {
 	if len(n.settings.Node.QueryLoc) == 0 {
-		return // a tie-breaker votes and stores all data, but does not answer queries
+		return // the node votes and stores all data, but does not answer queries
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -183,10 +190,7 @@ func (n *Node) startRaft(ctx context.Context) error {
 	c, err := cluster.Open(ctx, cluster.Options{
 		ID: s.Node.ID, Config: s.Config, Dir: s.Node.DataDir,
 		Told: n.receiveMessage, Asked: n.answerNode, Load: func(o *cluster.Options) error { return n.loadStore(ctx, o) }, Report: n.encodeStatus, Log: s.Log, Keys: n.keys, Found: n.inspection,
-		Tuning: cluster.Tuning{
-			TrailingEntries: uint64(s.Config.Limits.TrailingEntries), SnapshotEntries: uint64(s.Config.Limits.SnapshotEntries),
-			KeepEntries: min(uint64(s.Config.Limits.TrailingEntries), cluster.DefaultKeepEntries),
-		},
+		MayLead: n.canSignAsWell,
 	})
 	if err != nil {
 		return cmp.Or(datadir.ExplainReadError(err), err)
@@ -201,10 +205,14 @@ func (n *Node) loadStore(ctx context.Context, o *cluster.Options) error {
 	if err := n.store.Load(ctx); err != nil {
 		return err
 	}
-	fsm, err := checkpoint.New(n.store, checkpoint.Options{
+	options := checkpoint.Options{
 		Dir: s.Node.DataDir, Observe: n.applied, VerifyEvery: s.Config.Limits.VerifyEvery, Keep: n.quarantineDamaged, Log: n.log,
 		Failed: func(err error) { datadir.FreeQuarantineSpace(s.Node.DataDir, err, n.log) },
-	})
+	}
+	if s.Node.Witness {
+		options.FoldChanges = witnessCheckpointChanges
+	}
+	fsm, err := checkpoint.New(n.store, options)
 	if err != nil {
 		return err
 	}

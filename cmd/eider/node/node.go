@@ -44,7 +44,7 @@ var ErrAnew = errors.New("the node has to restart")
 // after a clean stop, files are not verified before.
 func Start(ctx context.Context, s Settings) (*Node, error) {
 	s.Log = slog.New(newRepeatFilter(s.Log.Handler()))
-	tuneGC()
+	tuneGC(s.Node.Witness)
 	if s.Config.Limits.TuneThreads {
 		if err := scheduling.RelaxMonitor(); err != nil {
 			s.Log.Debug("failed to slow down the runtime monitor", slog.Any("err", err))

@@ -30,6 +30,9 @@ func (n *Node) readiness() (but []string, err error) {
 	case st.Stale:
 		but = append(but, fmt.Sprintf("stale: no contact with a leader for %v, which exceeds stale_limit", since))
 	}
+	if st.Witness {
+		but = append(but, "this node is a witness and answers no queries")
+	}
 	if st.Diverged > 0 {
 		but = append(but, fmt.Sprintf("diverged: its content differs from that of other nodes, first detected at index %d", st.Diverged))
 	}

@@ -172,6 +172,9 @@ func (n *Node) apply(next *activeConfig) {
 // nameserverOptions returns the options of the query server that can change at run time.
 func nameserverOptions(c *activeConfig) nameserver.Options {
 	limits, acl := &c.config.Limits, &c.config.QueryACL
+	if c.node.Witness {
+		limits = &config.Limits{TCPConnections: 1, TCPPerClient: 1} // saves the table of the rate limiter
+	}
 	return nameserver.Options{
 		MaxTCP: limits.TCPConnections, MaxTCPPerPrefix: limits.TCPPerClient,
 		RateLimit: nameserver.RateLimit{Rate: limits.RRL, Slip: limits.RRLSlip, Exempt: limits.RRLExempt},

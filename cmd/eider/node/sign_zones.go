@@ -28,12 +28,12 @@ func (n *Node) isSingleNode() bool {
 	return c != nil && c.Alone()
 }
 
-// appliedEverywhere reports whether all nodes of the cluster have applied index. It returns false
-// if any node is unreachable.
+// appliedEverywhere reports whether all nodes except witnesses have applied index. It returns false
+// if any of them is unreachable.
 func (n *Node) appliedEverywhere(ctx context.Context, index uint64) bool {
 	nodes := n.nodes(ctx)
 	for i := range nodes {
-		if nodes[i].Role == monitor.RoleUnreachable || nodes[i].Applied < index {
+		if st := &nodes[i]; !st.Witness && (st.Role == monitor.RoleUnreachable || st.Applied < index) {
 			return false
 		}
 	}
@@ -77,14 +77,25 @@ func medianClockOffset(nodes []monitor.NodeStatus, own string, asked time.Time) 
 	return ahead, ok && !compared
 }
 
-// transferToSigner transfers leadership to a node that can decrypt the keys of all signed zones.
+// transferToSigner transfers leadership to a node that can decrypt the keys of all signed zones,
+// preferably a full node.
 func (n *Node) transferToSigner(ctx context.Context) error {
-	for _, st := range n.nodes(ctx) {
-		if st.ID != n.settings.Node.ID && st.Voter && st.Role == "follower" && st.KeysClosed == 0 {
-			return n.proposer.TransferLeadership(ctx, st.ID)
+	nodes := n.nodes(ctx)
+	for _, witness := range []bool{false, true} {
+		for _, st := range nodes {
+			if st.ID != n.settings.Node.ID && st.Witness == witness && st.Voter && st.Role == "follower" && st.KeysClosed == 0 {
+				return n.proposer.TransferLeadership(ctx, st.ID)
+			}
 		}
 	}
 	return errors.New("no other node can decrypt them either; copy the secret_file of the cluster to every node")
+}
+
+// canSignAsWell reports whether the node with this status report can decrypt the keys of as many
+// zones as this one. Otherwise, it would return the leadership (transferToSigner).
+func (n *Node) canSignAsWell(report []byte) bool {
+	st, err := monitor.DecodeReport(report)
+	return err != nil || st.KeysClosed <= n.signer.Closed()
 }
 
 var _ admin.Signer = (*signer.Signer)(nil)

@@ -15,7 +15,7 @@ func (n *Node) status() monitor.NodeStatus {
 	if c := n.proposer.get(); c != nil {
 		st = monitor.StatusOf(c.Status())
 	}
-	st.Clock = time.Now()
+	st.Clock, st.Witness = time.Now(), n.settings.Node.Witness
 	st.SecretID = n.secret.Fingerprint()
 	st.ID, st.Labels = n.settings.Node.ID, n.activeConfig().node.Labels
 	durable := n.store.Durable()

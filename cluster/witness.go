@@ -1,0 +1,110 @@
+package cluster
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// witnessSet contains the IDs of the nodes that are known to be witnesses. It is not replicated:
+// it starts with the configuration, and follows the leader's polls. If it is outdated, a witness may
+// become the leader, and then transfers leadership. It is safe for concurrent use.
+type witnessSet struct {
+	mu  sync.Mutex
+	ids map[string]bool
+}
+
+func (w *witnessSet) has(id string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.ids[id]
+}
+
+func (w *witnessSet) set(id string, isWitness bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.ids == nil {
+		w.ids = map[string]bool{}
+	}
+	if isWitness {
+		w.ids[id] = true
+	} else {
+		delete(w.ids, id)
+	}
+}
+
+// isWitness reports whether a node is a witness, as far as this node knows.
+func (n *Node) isWitness(id string) bool {
+	if id == n.id {
+		return n.self.Witness
+	}
+	return n.witnesses.has(id)
+}
+
+// splitWitnesses separates full nodes from witnesses, and keeps their order.
+func (n *Node) splitWitnesses(servers []raft.Server) (full, witnesses []raft.Server) {
+	for _, s := range servers {
+		if n.isWitness(string(s.ID)) {
+			witnesses = append(witnesses, s)
+		} else {
+			full = append(full, s)
+		}
+	}
+	return full, witnesses
+}
+
+// preferFullNodes removes the witnesses from successors if one of the full nodes is reachable.
+func (r *raftInstance) preferFullNodes(successors []raft.Server) []raft.Server {
+	full, _ := r.node.splitWitnesses(successors)
+	if len(r.trans.Successors(full, raft.ServerID(r.node.id), r.heartbeatTimeout())) == 0 {
+		return successors
+	}
+	return full
+}
+
+// transferToFullNode transfers the leadership of a witness to a full node that is healthy and has
+// caught up, if there is one. reports contains the Options.Report of the nodes that responded to
+// the poll.
+func (m *memberManager) transferToFullNode(r *raftInstance, reports map[string][]byte) {
+	if !m.mu.TryLock() {
+		return // a membership change may be waiting for the next poll
+	}
+	defer m.mu.Unlock()
+	successors, err := r.eligibleSuccessors("")
+	if err != nil || r.raft.State() != raft.Leader {
+		return
+	}
+	n := m.node
+	successors = slices.DeleteFunc(successors, func(s raft.Server) bool {
+		id := string(s.ID)
+		return n.isWitness(id) || !m.isCaughtUp(id) || m.hasProblem(id) || n.mayLead != nil && !n.mayLead(reports[id])
+	})
+	if len(successors) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(r.ctx, admitTimeout)
+	defer cancel()
+	if err := r.transferTo(ctx, successors); err == nil {
+		n.log.Info("witness transferred leadership to a full node")
+	} else if r.ctx.Err() == nil && r.raft.State() == raft.Leader {
+		n.log.Warn("failed to transfer leadership", slog.Any("err", err))
+		m.restartCatchUp(successors) // an attempt delays changes, so do not repeat it with each poll
+	}
+}
+
+// restartCatchUp makes nodes count as caught up only after they have kept up for another
+// Tuning.Stable.
+func (m *memberManager) restartCatchUp(servers []raft.Server) {
+	m.stateMu.Lock()
+	defer m.stateMu.Unlock()
+	for _, s := range servers {
+		if p, ok := m.polled[string(s.ID)]; ok {
+			p.since = time.Time{}
+			m.polled[string(s.ID)] = p
+		}
+	}
+}
