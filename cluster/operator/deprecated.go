@@ -16,8 +16,3 @@ func (o ChangeOptions) Through(p Proposer) Proposer { return o.WrapProposer(p) }
 func MayPropose(ctx context.Context, changes []record.Change) error {
 	return CheckGuardPermission(ctx, changes)
 }
-
-// Deprecated: Use WithDefaultAuthor.
-func Authored(ctx context.Context, changes []record.Change) []record.Change {
-	return WithDefaultAuthor(ctx, changes)
-}

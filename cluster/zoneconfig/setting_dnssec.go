@@ -14,7 +14,7 @@ var dnssecSetting = zoneSetting{
 
 // parentSetting configures where the DS records of a signed zone are queried.
 var parentSetting = zoneSetting{
-	key: "parent", number: record.ZoneParent, defaultText: "the zone above, if it is one of the cluster's", help: signer.ParentHelp,
+	key: "parent", number: record.ZoneParent, defaultText: "the parent zone, if it is on this cluster", help: signer.ParentHelp,
 	parse: func(text string) ([]byte, error) {
 		if text == "off" {
 			return []byte(text), nil

@@ -57,7 +57,7 @@ var (
 		parse: primariesSetting.parse, format: primariesSetting.format,
 	}
 	originSetting = zoneSetting{
-		key: "from", number: record.ZoneOrigin, defaultText: "here by itself",
+		key: "from", number: record.ZoneOrigin, defaultText: "not created by a catalog",
 		help: "read-only: the catalog that created the zone, its label and its group; from= detaches the zone from the catalog",
 		parse: func(string) ([]byte, error) {
 			return nil, errors.New("this setting is managed by catalogs; only from= is allowed, which detaches the zone")

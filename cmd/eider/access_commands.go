@@ -52,7 +52,7 @@ func aclCommands() *cli.Command {
 		clientCommand("add", "add an access rule for a key, token, user or network", "",
 			helpText("Everything that no rule allows is denied. If a rule has both --key and --prefix, both must match. A message with several updates\n"+
 				"is applied only if rules allow all of them. Source addresses of UDP messages can be forged: prefer keys.\n"+
-				"transfer stands for AXFR and IXFR, notify for NOTIFY messages of a primary, query for all other queries.\n"+
+				"Operations: transfer covers AXFR and IXFR, notify covers NOTIFY messages of a primary, and query covers all other queries.\n"+
 				"Everyone may query a zone without a query rule. If a zone has query rules, only matching clients may query it.\n"+
 				"A rule with --tls applies only to encrypted connections (query_tls_loc, query_quic_loc, query_https_loc). The client still needs the key or an address.\n"+
 				"--owner and --type restrict updates. --owner is NAME, subtree:NAME, wildcard:*.NAME (all names below NAME), self (the name of the key) or any.\nIf a rule lists types, it does not allow removing all types of a name at once.",

@@ -12,7 +12,7 @@ import (
 func zoneCommands() *cli.Command {
 	return group("zone", "manage zones",
 		localCommand("load", "load zones from files, replacing existing content", "FILE|ZONE=FILE|DIR...",
-			helpText("Each file is read and checked completely before its zone is replaced, all at once.\nA directory stands for its zone files. Without $ORIGIN, the zone name is that of the file (example.com, example.com.zone, db.example.com, 192.168.1.db), or ZONE.\nWith --from-primary the argument is a ZONE, which is transferred once (AXFR). If a zone changes while it is loaded, it is not replaced, unless --force is set.\nFor small differences, `eider zone replace` is faster.",
+			helpText("Each file is read and checked completely before its zone is replaced, all at once.\nFor a directory, all its zone files are loaded. Without $ORIGIN, the zone name is that of the file (example.com, example.com.zone, db.example.com, 192.168.1.db), or ZONE.\nWith --from-primary the argument is a ZONE, which is transferred once (AXFR). If a zone changes while it is loaded, it is not replaced, unless --force is set.\nFor small differences, `eider zone replace` is faster.",
 				"eider zone load example.com.zone",
 				"eider zone load example.org=./old/db.example",
 				"eider zone load example.net --from-primary 192.0.2.1 --key transfer-key",

@@ -165,6 +165,12 @@ func unpackTarGz(t *testing.T, from, dir string) {
 	}
 }
 
+// rewordedDefaults maps the released descriptions of unset zone settings to the current ones.
+var rewordedDefaults = map[string]string{
+	"the zone above, if it is one of the cluster's": "the parent zone, if it is on this cluster",
+	"here by itself": "not created by a catalog",
+}
+
 // isCompatibleJSON reports whether got contains everything in want, in order. Objects may have more
 // keys and lists more elements. Volatile fields are ignored.
 func isCompatibleJSON(want, got any) bool {
@@ -185,6 +191,9 @@ func isCompatibleJSON(want, got any) bool {
 	}
 	gotValue, ok := got.(map[string]any)
 	for key, value := range wantValue {
+		if reworded, found := rewordedDefaults[fmt.Sprint(value)]; found && key == "value" {
+			value = reworded
+		}
 		if key == "lacks" && ok {
 			value, gotValue[key] = suggestedCommands(value), suggestedCommands(gotValue[key])
 		}

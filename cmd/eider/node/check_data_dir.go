@@ -55,10 +55,10 @@ func checkIsDataDir(dir, raftDir string) error {
 	below := os.DirFS(dir)
 	for _, pattern := range []string{"*/" + storeFile, "*/*/" + storeFile} { // the default of data_dir is eider-data/ID
 		if found, _ := fs.Glob(below, pattern); len(found) > 0 {
-			return fmt.Errorf("%s is no data directory; did you mean %s?", dir, filepath.Join(dir, filepath.Dir(found[0])))
+			return fmt.Errorf("%s is not a data directory; did you mean %s?", dir, filepath.Join(dir, filepath.Dir(found[0])))
 		}
 	}
-	return fmt.Errorf("%s is no data directory: it contains no files of a node; name the data_dir of the configuration, or eider-data/ID in the working directory of the node", dir)
+	return fmt.Errorf("%s is not a data directory: it contains no files of a node; name the data_dir of the configuration, or eider-data/ID in the working directory of the node", dir)
 }
 
 // checkStore verifies the checkpoint.
@@ -86,7 +86,7 @@ func checkStore(dir string) (at datadir.Checkpoint, of [16]byte, f datadir.Findi
 	return at, of, f, nil
 }
 
-// checkCleanStop reports whether the node was stopped cleanly. If not, that is no damage.
+// checkCleanStop reports whether the node was stopped cleanly. If not, the files are not necessarily damaged.
 func checkCleanStop(dir, raftDir string) datadir.Finding {
 	f := datadir.Finding{File: cleanFile, OK: true}
 	b, err := os.ReadFile(filepath.Join(dir, cleanFile))

@@ -1,0 +1,61 @@
+package eidertest_test
+
+import (
+	"bufio"
+	"net"
+	"net/http"
+	"os/exec"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// Without a configuration, a node on a terminal prints a sign-in link and commands that work. If
+// another program has the default port of the web interface, the node uses a free one.
+func TestFirstStartShowsNextSteps(t *testing.T) {
+	t.Parallel()
+	skipIfShort(t)
+	for _, addr := range []string{"127.0.0.1:4321", "127.0.0.1:10053"} {
+		l, err := net.Listen("tcp", addr)
+		if err != nil {
+			t.Skip("the default ports are in use:", err)
+		}
+		l.Close()
+	}
+	if l, err := net.Listen("tcp", "127.0.0.1:10083"); err == nil {
+		defer l.Close()
+	}
+	ptmx, terminal := openTerminal(t)
+	node := exec.Command(eider, "node")
+	node.Dir, node.Stderr = t.TempDir(), terminal
+	node.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	must(t, node.Start())
+	defer func() { _ = node.Process.Kill(); _ = node.Wait() }()
+	must(t, ptmx.SetReadDeadline(time.Now().Add(2*time.Minute)))
+	var screen, commands string
+	for lines := bufio.NewScanner(ptmx); !strings.Contains(screen, "Ctrl-C"); screen += lines.Text() + "\n" {
+		if !lines.Scan() {
+			t.Fatalf("%v after:\n%s", lines.Err(), screen)
+		}
+		if strings.Contains(lines.Text(), eider) {
+			commands += lines.Text() + "\n"
+		}
+	}
+	page := regexp.MustCompile(`(http://127\.0\.0\.1:\d+/ui/)#link=\S+`).FindStringSubmatch(screen)
+	if page == nil || strings.Contains(screen, "level=INFO") {
+		t.Fatalf("want a sign-in link, and no log:\n%s", screen)
+	}
+	response, err := http.Get(page[1])
+	must(t, err)
+	response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		t.Errorf("%s: %s", page[1], response.Status)
+	}
+	shell := exec.Command("sh", "-ec", commands)
+	shell.Dir = node.Dir
+	if out, err := shell.CombinedOutput(); err != nil || !strings.Contains(string(out), "192.0.2.1\n") {
+		t.Errorf("%s%v\n%s", commands, err, out)
+	}
+}
