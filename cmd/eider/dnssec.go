@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -42,11 +41,7 @@ func dnssecCommands() *cli.Command {
 				stringFlag("algorithm", "`ALGORITHM` of the new keys: ecdsa or ed25519; replaces all keys"),
 				timeoutFlag(defaultTimeout), jsonFlag()),
 			parseKeyRoll, rollKeys),
-		clientCommand("check", "verify all signatures and denials of a zone", "ZONE",
-			helpText("It verifies the zone as the connected node serves it, also if the zone was signed elsewhere.",
-				"eider dnssec check example.com", "eider dnssec check example.com -n ns2 -c cluster-config.json"),
-			connectionFlags(jsonFlag()),
-			zoneArg, checkSignatures),
+		dnssecCheckCommand(),
 		clientCommand("import", "import the keys of a zone that was signed elsewhere", "ZONE FILE...",
 			helpText("FILE is a K*.private file of BIND, next to its K*.key file, or a .pem file of Knot. Name the files of all keys in the DNSKEY RRset of the zone;\nfiles of other keys are skipped. Load the zone with its signatures first, and enable DNSSEC afterwards:\nthe zone then always has valid signatures.",
 				"eider zone load example.com --from-primary 192.0.2.1",
@@ -114,22 +109,4 @@ func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 func showSigning(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
 	list, err := node.DNSSEC(ctx, apex)
 	return printSigningStatus(c, list, err)
-}
-
-func checkSignatures(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
-	r, err := node.CheckDNSSEC(ctx, apex)
-	switch {
-	case err != nil:
-		return err
-	case c.Bool("json"):
-		err = writeJSON(c, r)
-	case len(r.Problems) == 0:
-		printLine(c, "OK zone=%s serial=%d signatures=%d", r.Zone, r.Serial, r.Signatures)
-	default:
-		printLine(c, "%s", strings.Join(r.Problems, "\n"))
-	}
-	if err == nil && len(r.Problems) > 0 {
-		return fmt.Errorf("%s has DNSSEC errors at serial %d", r.Zone, r.Serial)
-	}
-	return err
 }

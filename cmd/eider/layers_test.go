@@ -32,7 +32,7 @@ var allowedImports = map[string][]string{
 	"store/dnssec":           {"store/dnssec/validator", "store/record"},
 	"store/dnssec/rollover":  {},
 	"store/dnssec/validator": {"store/record"}, // shares no code with the signer
-	"store/draft":            {"store/record"},
+	"store/draft":            {"store/dnssec/validator", "store/record"},
 	"store/file": {
 		"store/boltfile", "store/disk", "store/layout", "store/names", "store/newfile", "store/record", "store/tree", "go.etcd.io/bbolt",
 		"golang.org/x/sys",
@@ -237,8 +237,8 @@ var allowedImports = map[string][]string{
 		"cluster/console", "cluster/datadir", "cluster/diagnose", "cluster/history", "cluster/monitor", "cluster/operator", "cluster/pki",
 		"cluster/route", "cluster/tail", "cluster/takeover", "cluster/takeover/plan", "cluster/takeover/servers", "cluster/tokens",
 		"cluster/zoneconfig", "cluster/zoneload", "cmd/eider/node", "nameserver/access", "nameserver/catalog", "nameserver/compare",
-		"nameserver/compare/questions", "nameserver/compare/reply", "nameserver/countries", "nameserver/secondary", "nameserver/signer",
-		"nameserver/tsig", "store", "store/backup", "store/dnssec", "store/draft", "store/newfile", "store/record", "zonefile",
+		"nameserver/compare/questions", "nameserver/compare/reply", "nameserver/countries", "nameserver/parent", "nameserver/secondary", "nameserver/signer",
+		"nameserver/tsig", "store", "store/backup", "store/dnssec", "store/dnssec/validator", "store/draft", "store/newfile", "store/record", "zonefile",
 		"zonefile/text", "github.com/miekg/dns", "github.com/urfave/cli",
 	},
 	"cmd/eider-bench": {

@@ -162,32 +162,42 @@ func (c *Content) Check() error {
 // view of the store, except that the SOA is not first. If the records of an RRset have different
 // TTLs, the first one added wins (RFC 2181 section 5.2).
 func (c *Content) RRsets() iter.Seq[record.RRset] {
+	c.sort()
+	return func(yield func(record.RRset) bool) {
+		for i := 0; i < len(c.entries); {
+			set, n := firstRRset(c.entries[i:])
+			if i += n; !yield(set) {
+				return
+			}
+		}
+	}
+}
+
+func (c *Content) sort() {
 	if !c.sorted {
 		slices.SortFunc(c.entries, func(a, b entry) int {
 			return cmp.Or(bytes.Compare(a.key, b.key), cmp.Compare(a.t, b.t), cmpBool(a.sig, b.sig), record.CompareRData(a.dataType(), a.data, b.data), bytes.Compare(a.data, b.data))
 		})
 		c.sorted = true
 	}
-	return func(yield func(record.RRset) bool) {
-		for i := 0; i < len(c.entries); {
-			first := &c.entries[i]
-			set, seq := record.RRset{Owner: first.owner, Type: first.t, TTL: first.ttl}, first.seq
-			for ; i < len(c.entries) && c.entries[i].t == first.t && bytes.Equal(c.entries[i].key, first.key); i++ {
-				switch e := &c.entries[i]; {
-				case !e.sig:
-					if e.seq < seq {
-						set.TTL, seq = e.ttl, e.seq
-					}
-					set.Data = appendUnique(e.t, set.Data, e.data)
-				default:
-					set.Sigs = appendUnique(record.TypeRRSIG, set.Sigs, e.data)
-				}
+}
+
+// firstRRset returns the first RRset of sorted entries, and the number of its entries.
+func firstRRset(entries []entry) (set record.RRset, n int) {
+	first := &entries[0]
+	set, seq := record.RRset{Owner: first.owner, Type: first.t, TTL: first.ttl}, first.seq
+	for ; n < len(entries) && entries[n].t == first.t && bytes.Equal(entries[n].key, first.key); n++ {
+		switch e := &entries[n]; {
+		case !e.sig:
+			if e.seq < seq {
+				set.TTL, seq = e.ttl, e.seq
 			}
-			if !yield(set) {
-				return
-			}
+			set.Data = appendUnique(e.t, set.Data, e.data)
+		default:
+			set.Sigs = appendUnique(record.TypeRRSIG, set.Sigs, e.data)
 		}
 	}
+	return set, n
 }
 
 func cmpBool(a, b bool) int {

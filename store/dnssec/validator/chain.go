@@ -48,9 +48,22 @@ func (c *checker) readChain(p []byte) {
 		c.report(c.Apex, 0, " uses %d NSEC3 iterations, so resolvers treat it as insecure", n)
 		return
 	}
-	if apexNSEC3 := c.Get(c.nsec3Key(c.apexKey), record.TypeNSEC3); apexNSEC3 != nil && len(apexNSEC3.First()) > flagsAt {
-		c.optOut = apexNSEC3.First()[flagsAt]&optOutFlag != 0
+	if apexNSEC3 := c.Get(c.nsec3Key(c.apexKey), record.TypeNSEC3); apexNSEC3 != nil {
+		c.optOut = hasOptOut(apexNSEC3)
 	}
+}
+
+func hasOptOut(nsec3 record.Set) bool {
+	return len(nsec3.First()) > flagsAt && nsec3.First()[flagsAt]&optOutFlag != 0
+}
+
+// previousNSEC3 returns the key of the last NSEC3 before key, wrapping around. It returns nil if
+// there is none.
+func previousNSEC3(c Content, key []byte) []byte {
+	if previous := c.Before(OfNSEC3, key, nil); previous != nil {
+		return previous
+	}
+	return c.Before(OfNSEC3, pastSubtree, nil)
 }
 
 // checkNSEC checks the NSEC of a name. c.nodes must hold its RRsets.
@@ -117,7 +130,14 @@ func (c *checker) matchNSEC3(key []byte, kind nameKind, hasData bool) {
 		types = c.bitmapTypes(kind, false)
 		optional = c.optOut && kind == delegation && !slices.Contains(types, record.TypeDS)
 	}
-	set := c.Get(c.nsec3Key(key), record.TypeNSEC3)
+	hashed := c.nsec3Key(key)
+	set := c.Get(hashed, record.TypeNSEC3)
+	if c.external != nil {
+		if c.external.checkedHashes != nil {
+			c.external.checkedHashes[string(hashed)] = true
+		}
+		optional = set == nil && exists && c.isOptedOut(key, hashed)
+	}
 	if set == nil {
 		if exists && !optional {
 			c.report(c.owner(key), 0, " has no NSEC3, so its existence can be denied")
@@ -126,7 +146,11 @@ func (c *checker) matchNSEC3(key []byte, kind nameKind, hasData bool) {
 	}
 	c.matched++
 	if !exists {
-		if !optional {
+		switch {
+		case optional:
+		case kind == occluded: // no query is answered at this name
+			c.warn(KindUnused, c.owner(key), 0, " has a superfluous NSEC3")
+		default:
 			c.report(c.owner(key), 0, " has a superfluous NSEC3")
 		}
 		return
@@ -162,9 +186,11 @@ func (c *checker) checkNSEC3Link(key []byte) {
 	switch {
 	case next == nil || set.Count() != 1:
 		c.report(owner, record.TypeNSEC3, " does not match the zone's NSEC3PARAM")
-	case !bytes.Equal(text, after[len(c.apexKey):]):
+	case after == nil || !bytes.Equal(text, after[len(c.apexKey):]):
 		c.report(owner, record.TypeNSEC3, " does not point to the next NSEC3, which is %s", displayName(c.owner(after)))
-	case c.optOut != (set.First()[flagsAt]&optOutFlag != 0):
-		c.report(owner, record.TypeNSEC3, " differs from the NSEC3 of the apex in its opt-out flag")
+	case set.First()[flagsAt] > optOutFlag: // RFC 5155 section 8.2
+		c.report(owner, record.TypeNSEC3, " has unknown flags, so resolvers ignore it")
+	case c.optOut != hasOptOut(set):
+		c.warn(KindOptOut, owner, record.TypeNSEC3, " differs from the NSEC3 of the apex in its opt-out flag")
 	}
 }

@@ -148,9 +148,7 @@ func (c *checker) checkNSEC3Links(sets []Touched) {
 	for _, t := range sets {
 		key := t.Key
 		if c.Get(key, t.Type) == nil {
-			if key = c.Before(OfNSEC3, t.Key, nil); key == nil {
-				key = c.Before(OfNSEC3, pastSubtree, nil)
-			}
+			key = previousNSEC3(c, t.Key)
 		}
 		if key != nil && !c.skip {
 			c.checkNSEC3Link(key)

@@ -8,6 +8,7 @@ import (
 	"crypto/ed25519"
 	"crypto/elliptic"
 	"crypto/rsa"
+	"crypto/sha1" // for zones of other signers
 	"crypto/sha256"
 	"crypto/sha512"
 	"encoding/binary"
@@ -17,11 +18,13 @@ import (
 
 // Supported algorithms (RFC 8624 section 3.1).
 const (
-	algRSASHA256 = 8
-	algRSASHA512 = 10
-	algP256      = 13
-	algP384      = 14
-	algEd25519   = 15
+	algRSASHA1      = 5
+	algRSASHA1NSEC3 = 7
+	algRSASHA256    = 8
+	algRSASHA512    = 10
+	algP256         = 13
+	algP384         = 14
+	algEd25519      = 15
 )
 
 // Offsets in DNSKEY rdata (RFC 4034 section 2.1).
@@ -33,8 +36,9 @@ const (
 
 // Flags of a DNSKEY (RFC 4034 section 2.1.1).
 const (
-	zoneFlag = 256
-	sepFlag  = 1
+	zoneFlag   = 256
+	revokeFlag = 128 // RFC 5011 section 2.1
+	sepFlag    = 1
 )
 
 // Key verifies the signatures of a DNSKEY. It is safe for concurrent use.
@@ -71,7 +75,7 @@ func NewKey(dnskey []byte) *Key {
 		if len(key) == ed25519.PublicKeySize {
 			k.public = ed25519.PublicKey(key)
 		}
-	case algRSASHA256, algRSASHA512:
+	case algRSASHA1, algRSASHA1NSEC3, algRSASHA256, algRSASHA512:
 		if p := parseRSA(key); p != nil {
 			k.public = p
 		}
@@ -134,6 +138,20 @@ func parseRSA(key []byte) *rsa.PublicKey {
 	return &rsa.PublicKey{N: new(big.Int).SetBytes(key[1+size:]), E: e}
 }
 
+// minRSA is the minimum size of an RSA modulus in bits that package rsa accepts.
+const minRSA = 1024
+
+// isUnverifiable reports whether resolvers may support the key although this package does not. That
+// is not the case for a malformed key of a supported elliptic curve.
+func (k *Key) isUnverifiable() bool {
+	if p, ok := k.public.(*rsa.PublicKey); ok {
+		return p.N.BitLen() < minRSA
+	}
+	return k.public == nil && k.algorithm != algP256 && k.algorithm != algP384 && k.algorithm != algEd25519
+}
+
+func (k *Key) hasFlag(flag uint16) bool { return binary.BigEndian.Uint16(k.dnskey)&flag != 0 }
+
 // digest returns the hash of text for an ECDSA key.
 func (k *Key) digest(text []byte) []byte {
 	if k.algorithm == algP256 {
@@ -156,7 +174,11 @@ func (k *Key) verifies(text, sig []byte) bool {
 		}
 		return ed25519.Verify(p, text, sig)
 	case *rsa.PublicKey:
-		if k.algorithm == algRSASHA256 {
+		switch k.algorithm {
+		case algRSASHA1, algRSASHA1NSEC3:
+			sum := sha1.Sum(text)
+			return rsa.VerifyPKCS1v15(p, crypto.SHA1, sum[:], sig) == nil
+		case algRSASHA256:
 			sum := sha256.Sum256(text)
 			return rsa.VerifyPKCS1v15(p, crypto.SHA256, sum[:], sig) == nil
 		}

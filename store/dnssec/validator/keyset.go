@@ -126,7 +126,7 @@ func dsMatchesKey(apex record.Name, ds []byte, keys record.Set, signers map[uint
 	}
 	return anyOf(keys, func(dnskey []byte) bool {
 		tag := tagOf(dnskey)
-		if tag != binary.BigEndian.Uint16(ds) || dnskey[algorithmAt] != ds[2] || signers != nil && !signers[keyID(ds[2], tag)] {
+		if len(dnskey) <= algorithmAt || tag != binary.BigEndian.Uint16(ds) || dnskey[algorithmAt] != ds[2] || signers != nil && !signers[keyID(ds[2], tag)] {
 			return false
 		}
 		text := append([]byte(apex.Lower()), dnskey...)

@@ -35,6 +35,8 @@ type signedSet struct {
 	fresh    bool // newly signed, so it is verified even with Zone.Verified
 	valid    int
 	messages []string
+
+	external externalResult
 }
 
 func (s *signedSet) report(format string, args ...any) {
@@ -75,7 +77,11 @@ func (c *checker) verifyQueued() {
 	work := func() {
 		w := worker{apex: c.Apex}
 		for i := next.Add(1) - 1; i < int64(len(c.sets)); i = next.Add(1) - 1 {
-			c.checkSignatures(&c.sets[i], &w)
+			if c.external != nil {
+				c.checkExternalSignatures(&c.sets[i], &w)
+			} else {
+				c.checkSignatures(&c.sets[i], &w)
+			}
 		}
 		verifyClaims(w.claims)
 	}
@@ -89,7 +95,10 @@ func (c *checker) verifyQueued() {
 		s := &c.sets[i]
 		c.valid += s.valid
 		for _, text := range s.messages {
-			c.problems = append(c.problems, Problem{s.owner, s.t, text})
+			c.problems = append(c.problems, Problem{Owner: s.owner, Type: s.t, Text: text})
+		}
+		if c.external != nil {
+			c.collectExternal(s)
 		}
 	}
 	c.sets = c.sets[:0]
@@ -164,7 +173,7 @@ func (c *checker) checkFields(s *signedSet, rrsig []byte) bool {
 func (c *checker) checkPeriod(s *signedSet, sig []byte) bool {
 	expiration, inception := binary.BigEndian.Uint32(sig[expirationAt:]), binary.BigEndian.Uint32(sig[inceptionAt:])
 	left := int32(expiration - c.now) // RFC 4034 section 3.1.5
-	until := time.Unix(int64(c.now)+int64(left), 0).UTC().Format("2006-01-02 15:04 UTC")
+	until := displayTime(c.unixTime(expiration))
 	minLeft := (int64(expiration-inception) - inceptionOffset) / 3
 	if c.Least > 0 {
 		minLeft = int64(c.Least / time.Second)
@@ -181,6 +190,11 @@ func (c *checker) checkPeriod(s *signedSet, sig []byte) bool {
 	}
 	return true
 }
+
+// unixTime converts a time in an RRSIG to the nearest Unix time (RFC 4034 section 3.1.5).
+func (c *checker) unixTime(t uint32) int64 { return c.Now/int64(time.Second) + int64(int32(t-c.now)) }
+
+func displayTime(unix int64) string { return time.Unix(unix, 0).UTC().Format("2006-01-02 15:04 UTC") }
 
 // labels returns the Labels field for an owner, which excludes the root and a leading asterisk (RFC
 // 4034 section 3.1.3).

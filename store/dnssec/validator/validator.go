@@ -49,6 +49,10 @@ type Problem struct {
 	Owner record.Name
 	Type  record.Type // 0 if it concerns the name
 	Text  string      // the message after owner and type
+
+	// Only External sets the following fields.
+	Kind    Kind
+	Warning bool // resolvers still accept the zone
 }
 
 // String returns a sentence without a final period.
@@ -91,6 +95,8 @@ type checker struct {
 	valid    int
 	problems []Problem
 	nodes    []record.TypeSet
+
+	external *externalRun // nil if the cluster signs the zone
 }
 
 // newChecker reads the apex. It returns nil if the zone has no SOA, or neither published nor coming
@@ -140,7 +146,16 @@ func (z *Zone) key(dnskey []byte) *Key {
 }
 
 func (c *checker) report(owner record.Name, t record.Type, format string, args ...any) {
-	c.problems = append(c.problems, Problem{owner, t, fmt.Sprintf(format, args...)})
+	c.problems = append(c.problems, Problem{Owner: owner, Type: t, Text: fmt.Sprintf(format, args...)})
+}
+
+// warn reports a defect that resolvers tolerate. It is an error only in a zone that the cluster
+// signs, where it indicates a bug.
+func (c *checker) warn(kind Kind, owner record.Name, t record.Type, format string, args ...any) {
+	c.report(owner, t, format, args...)
+	if p := &c.problems[len(c.problems)-1]; c.external != nil {
+		p.Kind, p.Warning = kind, true
+	}
 }
 
 func (c *checker) owner(key []byte) record.Name {

@@ -7,6 +7,8 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+const msgUnsigned = " is not signed: it has no DNSKEY"
+
 // Walk validates a zone in steps, between which the zone may change. The zero value starts at the
 // apex.
 type Walk struct {
@@ -26,7 +28,7 @@ func (w *Walk) Step(z *Zone, version any, limit int) (valid int, problems []Prob
 	c := z.newChecker()
 	if c == nil {
 		*w = Walk{}
-		return 0, []Problem{{z.Apex, 0, " is not signed: it has no DNSKEY"}}, true
+		return 0, []Problem{{Owner: z.Apex, Text: msgUnsigned}}, true
 	}
 	if w.hashes && (c.param == nil || c.skip) { // the chain has changed
 		*w = Walk{}
@@ -108,7 +110,7 @@ func (c *checker) checkName(key []byte) {
 		if kind.signs(ts.Type) {
 			c.queueSet(key, owner, ts)
 		} else if ts.Set.SigCount() > 0 {
-			c.report(owner, ts.Type, " is signed but not authoritative: there is a delegation or DNAME at or above it")
+			c.warn(KindUnused, owner, ts.Type, " is signed but not authoritative: there is a delegation or DNAME at or above it")
 		}
 	}
 	InViews(c.Content, key, func(_ string, t record.Type, set record.Set) {
@@ -134,6 +136,9 @@ func (c *checker) queue(key []byte, t record.Type) {
 }
 
 func (c *checker) queueSet(key []byte, owner record.Name, ts record.TypeSet) {
+	if c.external != nil && c.fresh != nil && !c.isFresh(key, ts.Type) && !c.isFresh(key, allTypes) {
+		return // unchanged since it was validated
+	}
 	c.sets = append(c.sets, signedSet{owner: owner, t: ts.Type, set: ts.Set, fresh: c.isFresh(key, ts.Type)})
 }
 

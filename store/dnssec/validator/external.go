@@ -1,0 +1,323 @@
+package validator
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// External is a version of a zone that another server signed. Other signers make choices that ours
+// does not, so defects that resolvers tolerate are only warnings.
+type External struct {
+	Content
+	Apex record.Name
+	Now  time.Time
+	DS   [][]byte // usable DS rdata in the parent zone; empty if there is none or it is unknown
+
+	// Previous is the preceding version, or nil.
+	Previous Content
+	// Incremental means that Previous had no errors and differs only in the RRsets Touched. Only
+	// these and their neighbors in the chain are validated then, unless the keys or the NSEC3
+	// parameters changed.
+	Incremental bool
+	Touched     []Touched
+
+	MinValidity time.Duration // an RRset whose signatures expire sooner is an error
+	Limit       int           // maximum number of errors, and of warnings, to list
+	StopAtError bool          // skip the rest of a large zone after an error
+}
+
+// Report is the result of validating an External zone.
+type Report struct {
+	Errors, Warnings int
+	Problems         []Problem // errors first
+	Signatures       int       // number of signatures that were verified successfully
+	Incremental      bool      // only changed RRsets were verified
+	Expires          time.Time // when the first verified RRset loses its last signature; zero: none
+	ValidFrom        time.Time // when the last RRset that is not valid yet becomes valid; zero: none
+}
+
+// externalRun holds the additional state of a checker for an External zone.
+type externalRun struct {
+	*External
+	report        Report
+	warnings      []Problem
+	required      []uint8         // algorithms that must sign each RRset
+	checkedHashes map[string]bool // keys of the NSEC3 records of all checked names; nil if not needed
+}
+
+// allTypes marks all RRsets of a name in checker.fresh.
+const allTypes record.Type = 0
+
+// Validate validates the zone. It returns an error only if ctx is done.
+func (e *External) Validate(ctx context.Context) (Report, error) {
+	run := &externalRun{External: e}
+	c := e.newChecker(run)
+	if c == nil {
+		return Report{Errors: 1, Problems: []Problem{{Owner: e.Apex, Text: msgUnsigned, Kind: KindUnsigned}}}, nil
+	}
+	c.checkExternalKeys()
+	done := false
+	if run.report.Incremental = e.Incremental && c.isUnchanged(record.TypeDNSKEY) && c.isUnchanged(record.TypeNSEC3PARAM); run.report.Incremental {
+		done = c.checkTouched()
+	}
+	for w := (Walk{from: c.apexKey}); ctx.Err() == nil; {
+		done = done || w.checkNames(c, namesPerStep)
+		c.verifyQueued()
+		if run.takeProblems(c); done || e.StopAtError && run.report.Errors > 0 {
+			break
+		}
+	}
+	run.report.Signatures = c.valid
+	run.report.Problems = append(run.report.Problems, run.warnings...)
+	return run.report, ctx.Err()
+}
+
+// newChecker returns a checker that sees only the NSEC3 chain in use, or nil for an unsigned zone.
+func (e *External) newChecker(run *externalRun) *checker {
+	z := &Zone{Content: e.Content, Apex: e.Apex, Now: e.Now.UnixNano(), DS: e.DS}
+	state := z.apexState(e.Apex.Key())
+	if state.Param != nil {
+		state.Param = activeParam(e.Get(e.Apex.Key(), record.TypeNSEC3PARAM))
+		z.Content = singleChain{e.Content, state.Param}
+	}
+	z.Next = &state
+	c := z.newChecker()
+	if c != nil {
+		c.external = run
+	}
+	return c
+}
+
+// takeProblems moves the problems of c to the report.
+func (run *externalRun) takeProblems(c *checker) {
+	for _, p := range c.problems {
+		count, list := &run.report.Errors, &run.report.Problems
+		if p.Warning {
+			count, list = &run.report.Warnings, &run.warnings
+		}
+		if *count++; len(*list) < max(run.Limit, 1) {
+			p.Kind = cmp.Or(p.Kind, KindDenial) // all others are reported with their kind
+			*list = append(*list, p)
+		}
+	}
+	c.problems = c.problems[:0]
+}
+
+// fail reports an error of the given kind.
+func (c *checker) fail(kind Kind, t record.Type, format string, args ...any) {
+	c.report(c.Apex, t, format, args...)
+	c.problems[len(c.problems)-1].Kind = kind
+}
+
+// isUnchanged reports whether an RRset at the apex has the same records as in the previous version.
+func (c *checker) isUnchanged(t record.Type) bool {
+	return sameData(c.Get(c.apexKey, t), c.external.Previous.Get(c.apexKey, t))
+}
+
+// checkExternalKeys checks the DNSKEY RRset and the DS, CDS and CDNSKEY records that refer to it.
+func (c *checker) checkExternalKeys() {
+	keys := c.Get(c.apexKey, record.TypeDNSKEY)
+	var previous record.Set
+	if c.external.Previous != nil {
+		previous = c.external.Previous.Get(c.apexKey, record.TypeDNSKEY)
+	}
+	isNew := func(k *Key) bool { return previous == nil || !contains(previous, k.dnskey) }
+	c.keys = slices.DeleteFunc(c.keys, func(k *Key) bool {
+		return len(k.dnskey) <= publicAt || !k.hasFlag(zoneFlag) || k.dnskey[protocolAt] != 3
+	})
+	c.algorithms = nil
+	byID := make(map[uint32]*Key)
+	for _, k := range c.keys {
+		if k.isUnverifiable() {
+			c.warn(KindUnverified, c.Apex, record.TypeDNSKEY, " has key %d with unsupported algorithm %d or key size", k.tag, k.algorithm)
+		}
+		if twin := byID[keyID(k.algorithm, k.tag)]; twin != nil {
+			c.fail(KindKeys, record.TypeDNSKEY, " has two keys with key tag %d", k.tag)
+			c.problems[len(c.problems)-1].Warning = !isNew(k) && !isNew(twin) // refusing would not remove it
+		}
+		byID[keyID(k.algorithm, k.tag)] = k
+		if !k.hasFlag(revokeFlag) && !slices.Contains(c.algorithms, k.algorithm) {
+			c.algorithms = append(c.algorithms, k.algorithm)
+		}
+	}
+	for _, ds := range c.DS {
+		if dsMatchesKey(c.Apex, ds, keys, nil) {
+			c.external.required = append(c.external.required, ds[2])
+		}
+	}
+	c.checkEntryPoint(keys)
+	from := len(c.problems)
+	c.checkCDS(keys)
+	for i := from; i < len(c.problems); i++ {
+		c.problems[i].Kind = KindCDS
+	}
+}
+
+// checkEntryPoint checks that the DNSKEY RRset has a valid signature from a key that matches a DS
+// record or, without DS records, from a KSK.
+func (c *checker) checkEntryPoint(keys record.Set) {
+	s, w := signedSet{owner: c.Apex, t: record.TypeDNSKEY, set: keys}, worker{apex: c.Apex}
+	signers := record.RRset{Owner: c.Apex, Type: record.TypeDNSKEY}
+	signedByKSK := false
+	for it := keys.Sigs(); it.Next() && s.external.failures < maxFailures; {
+		if k, _ := c.verifyExternal(&s, it.RData(), &w); k != nil && !k.hasFlag(revokeFlag) {
+			signers.Data, signedByKSK = append(signers.Data, k.dnskey), signedByKSK || k.hasFlag(sepFlag)
+		}
+	}
+	if len(c.DS) > 0 {
+		set := signers.Append(nil)
+		if !slices.ContainsFunc(c.DS, func(ds []byte) bool { return dsMatchesKey(c.Apex, ds, set, nil) }) {
+			c.fail(KindDS, record.TypeDNSKEY, " is not signed by any key that matches the DS in the parent zone")
+		}
+	} else if !signedByKSK && len(signers.Data) > 0 && slices.ContainsFunc(c.keys, func(k *Key) bool { return k.hasFlag(sepFlag) && !k.hasFlag(revokeFlag) }) {
+		c.fail(KindKeys, record.TypeDNSKEY, " is not signed by a KSK")
+	}
+}
+
+// checkTouched checks the touched names and their neighbors in the chain, and marks the RRsets to
+// verify. It returns false if the chain has to be checked for all names.
+func (c *checker) checkTouched() (done bool) {
+	c.fresh = make(map[string]struct{}, len(c.external.Touched))
+	var names, hashes [][]byte
+	mark := func(key []byte, t record.Type) {
+		c.fresh[string(record.AppendTypeKey(slices.Clip(key), t))] = struct{}{}
+	}
+	for _, t := range c.external.Touched {
+		if mark(t.Key, t.Type); t.Type == record.TypeNSEC3 {
+			hashes = append(hashes, t.Key)
+			continue
+		}
+		if names = append(names, t.Key); c.param == nil {
+			names = append(names, c.predecessor(t.Key))
+		}
+		isCut := t.Type == record.TypeNS || t.Type == record.TypeDNAME
+		if !isCut || (c.Get(t.Key, t.Type) == nil) == (c.external.Previous.Get(t.Key, t.Type) == nil) {
+			continue
+		}
+		for at := t.Key; at != nil && bytes.HasPrefix(at, t.Key); at = c.After(OfData, at, nil) { // they gain or lose authority
+			mark(at, allTypes)
+			names = append(names, at)
+		}
+	}
+	slices.SortFunc(names, bytes.Compare)
+	before := len(c.problems)
+	c.external.checkedHashes = make(map[string]bool)
+	for _, key := range slices.CompactFunc(names, bytes.Equal) {
+		c.checkName(key)
+	}
+	if c.param == nil || c.skip || c.checkTouchedNSEC3(hashes) {
+		return true
+	}
+	c.problems, c.sets, c.last, c.matched, c.external.checkedHashes = c.problems[:before], c.sets[:0], nil, 0, nil
+	return false
+}
+
+// checkTouchedNSEC3 checks touched NSEC3 records and their predecessors. It returns false if they
+// may affect names that were not checked, which cannot be derived from a hash.
+func (c *checker) checkTouchedNSEC3(hashes [][]byte) (done bool) {
+	previous := singleChain{c.external.Previous, c.param}
+	var links [][]byte
+	for _, key := range hashes {
+		was, is := previous.Get(key, record.TypeNSEC3), c.Get(key, record.TypeNSEC3)
+		if was == nil && is == nil { // of another chain
+			continue
+		}
+		if !c.external.checkedHashes[string(key)] && (was == nil || is == nil || !bytes.Equal(c.bitmapOf(was), c.bitmapOf(is))) {
+			return false
+		}
+		for _, link := range [][]byte{key, previousNSEC3(c, key)} {
+			for _, set := range []record.Set{previous.Get(link, record.TypeNSEC3), c.Get(link, record.TypeNSEC3)} {
+				if set != nil && hasOptOut(set) != c.optOut { // omitted delegations may have lost their cover
+					return false
+				}
+			}
+			links = append(links, link)
+		}
+	}
+	slices.SortFunc(links, bytes.Compare)
+	for _, key := range slices.CompactFunc(links, bytes.Equal) {
+		c.checkNSEC3Link(key)
+		c.queue(key, record.TypeNSEC3)
+	}
+	return true
+}
+
+func (c *checker) bitmapOf(nsec3 record.Set) []byte {
+	_, bitmap := c.splitNSEC3(nsec3.First())
+	return bitmap
+}
+
+// isOptedOut reports whether a name needs no NSEC3: it is an insecure delegation or has only such
+// descendants, and an NSEC3 with opt-out covers it (RFC 5155 section 7.1).
+func (c *checker) isOptedOut(key, hashed []byte) bool {
+	for at := key; at != nil && bytes.HasPrefix(at, key); at = c.After(OfData, at, nil) {
+		if len(c.Node(at, nil)) == 0 {
+			continue
+		}
+		if len(at) == len(c.apexKey) || c.Get(at, record.TypeNS) == nil || c.Get(at, record.TypeDS) != nil {
+			return false
+		}
+		at = append(slices.Clip(at), pastSubtree...)
+	}
+	if c.Get(c.nsec3Key(record.ParentKey(key)), record.TypeNSEC3) == nil {
+		return true // resolvers need the cover of the highest omitted name, which is checked separately
+	}
+	return hasOptOut(c.Get(previousNSEC3(c, hashed), record.TypeNSEC3))
+}
+
+// activeParam returns the NSEC3PARAM rdata that responses use: the first supported one (RFC 5155
+// section 4.1.2). If there is none, it returns rdata that readChain rejects.
+func activeParam(set record.Set) []byte {
+	unusable := []byte{}
+	for it := set.Data(); it.Next(); {
+		p := it.RData()
+		if len(p) < saltAt || len(p) != saltAt+int(p[4]) || p[0] != 1 || p[flagsAt] != 0 {
+			continue
+		}
+		if int(p[2])<<8|int(p[3]) <= maxIterations {
+			return p
+		}
+		unusable = p
+	}
+	return unusable
+}
+
+// singleChain hides the NSEC3 records with other parameters. Zones have two chains while their
+// signer changes the salt.
+type singleChain struct {
+	Content
+	param []byte
+}
+
+func (s singleChain) Get(key []byte, t record.Type) record.Set {
+	set := s.Content.Get(key, t)
+	if t == record.TypeNSEC3 && set != nil && !anyOf(set, s.matches) {
+		return nil
+	}
+	return set
+}
+
+func (s singleChain) matches(rdata []byte) bool {
+	return len(s.param) >= saltAt && len(rdata) >= len(s.param) && rdata[0] == s.param[0] && bytes.Equal(rdata[2:len(s.param)], s.param[2:])
+}
+
+func (s singleChain) After(of Owners, key, buf []byte) []byte {
+	return s.skipOthers(s.Content.After, of, key, buf)
+}
+
+func (s singleChain) Before(of Owners, key, buf []byte) []byte {
+	return s.skipOthers(s.Content.Before, of, key, buf)
+}
+
+func (s singleChain) skipOthers(step func(Owners, []byte, []byte) []byte, of Owners, key, buf []byte) []byte {
+	key = step(of, key, buf)
+	for of == OfNSEC3 && key != nil && s.Get(key, record.TypeNSEC3) == nil {
+		key = step(of, key, nil)
+	}
+	return key
+}
