@@ -120,6 +120,21 @@ groups:
         expr: eider_dnssec_zones_faulty > 0
         labels: {severity: page}
         annotations: {summary: "{{ $labels.instance }} found bogus data in {{ $value }} signed zones, or refused a change that would make them bogus; see eider cluster status"}
+      - alert: EiderSignedZoneRefused
+        expr: eider_dnssec_validation_zones{state="refused"} > 0
+        for: 5m
+        labels: {severity: warn}
+        annotations: {summary: "new versions of {{ $value }} zones fail DNSSEC validation and are refused{{ with query `min(eider_dnssec_validation_expiry_seconds)` }}; the served signatures expire in {{ . | first | value | humanizeDuration }}{{ end }}; see eider cluster status"}
+      - alert: EiderLastValidZoneExpires
+        expr: eider_dnssec_validation_expiry_seconds < 3 * 86400
+        for: 5m
+        labels: {severity: page}
+        annotations: {summary: "new versions of a zone are refused, and its served signatures expire in {{ $value | humanizeDuration }}; see eider cluster status"}
+      - alert: EiderSignedZoneInvalid
+        expr: eider_dnssec_validation_zones{state="invalid"} > 0
+        for: 5m
+        labels: {severity: page}
+        annotations: {summary: "{{ $value }} zones are served although they fail DNSSEC validation: resolvers reject some or all responses; see eider cluster status"}
       - alert: EiderKeyRollHeld
         expr: eider_dnssec_move_waits_seconds{for!="caches"} > 7 * 86400
         for: 15m

@@ -3,6 +3,7 @@ package zoneconfig
 import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/nameserver/validation"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -10,6 +11,19 @@ import (
 var dnssecSetting = zoneSetting{
 	key: "dnssec", number: record.ZoneDNSSEC, defaultText: "off", emptyValue: "off", help: signer.PolicyHelp,
 	parse: parseWith(signer.ParsePolicy, signer.Policy.Encode), format: formatWith(signer.DecodePolicy, signer.Policy.String),
+}
+
+// validationSetting is the policy for new versions of a zone that another server signs.
+var validationSetting = zoneSetting{
+	key: "dnssec-validation", number: record.ZoneValidation, defaultText: "off", help: validation.PolicyHelp,
+	parse: func(text string) ([]byte, error) {
+		p, err := validation.ParsePolicy(text)
+		if p == validation.Off {
+			return nil, err
+		}
+		return []byte(p), nil
+	},
+	format: formatText,
 }
 
 // parentSetting configures where the DS records of a signed zone are queried.

@@ -86,6 +86,7 @@ var zoneSettings = []zoneSetting{
 	},
 	guardSetting,
 	dnssecSetting,
+	validationSetting,
 	parentSetting,
 	primariesSetting,
 	catalogSetting,

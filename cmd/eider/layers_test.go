@@ -89,8 +89,8 @@ var allowedImports = map[string][]string{
 	"nameserver/resolver/resolvertest": {"github.com/miekg/dns"},
 	"nameserver/scheduling":            {"golang.org/x/sys"}, // knows nothing of DNS
 	"nameserver/secondary": {
-		"nameserver/access", "nameserver/message", "nameserver/scheduling", "nameserver/tsig", "store/draft", "store/record", "store/zonemd",
-		"golang.org/x/crypto",
+		"nameserver/access", "nameserver/message", "nameserver/scheduling", "nameserver/tsig", "nameserver/validation", "store/draft",
+		"store/record", "store/zonemd", "golang.org/x/crypto",
 	},
 	"nameserver/signer": {
 		"nameserver/access", "nameserver/parent", "nameserver/resolver", "nameserver/scheduling", "store", "store/dnssec",
@@ -100,8 +100,12 @@ var allowedImports = map[string][]string{
 	"nameserver/transfer": {"nameserver/access", "nameserver/message", "nameserver/scheduling", "nameserver/tsig", "store", "store/record"},
 	"nameserver/tsig":     {"nameserver/message", "store/record"},
 	"nameserver/update":   {"nameserver/access", "nameserver/message", "nameserver/tsig", "store/record", "zonefile", "zonefile/wire"},
-	"nameserver/views":    {"nameserver/countries", "nameserver/lookup", "nameserver/prefixes", "store/record"},
-	"nameserver/xdp":      {"github.com/cilium/ebpf", "golang.org/x/sys"},
+	"nameserver/validation": {
+		"nameserver/parent", "nameserver/resolver", "nameserver/signer", "store", "store/dnssec", "store/dnssec/validator", "store/draft",
+		"store/record",
+	},
+	"nameserver/views": {"nameserver/countries", "nameserver/lookup", "nameserver/prefixes", "store/record"},
+	"nameserver/xdp":   {"github.com/cilium/ebpf", "golang.org/x/sys"},
 
 	"checkpoint": {"store", "store/disk", "store/record", "github.com/hashicorp/raft"},
 
@@ -121,7 +125,7 @@ var allowedImports = map[string][]string{
 	"cluster/admin/metrics": {
 		"checkpoint", "cluster/admin", "cluster/checks", "cluster/monitor", "nameserver", "nameserver/alias", "nameserver/catalog",
 		"nameserver/dnstap", "nameserver/httppanic", "nameserver/notify", "nameserver/secondary", "nameserver/signer", "nameserver/transfer",
-		"github.com/prometheus/client_golang",
+		"nameserver/validation", "github.com/prometheus/client_golang",
 	},
 	"cluster/admin/takeover":          {"cluster/takeover"},
 	"cluster/admin/takeover/bind":     {"cluster/takeover/bind", "cluster/takeover/plan"},
@@ -225,7 +229,7 @@ var allowedImports = map[string][]string{
 	"cluster/tokens": {"store/record", "github.com/pquerna/otp"},
 	"cluster/zoneconfig": {
 		"cluster/operator", "nameserver/access", "nameserver/countries", "nameserver/notify", "nameserver/secondary", "nameserver/signer",
-		"store", "store/record", "store/zonemd", "zonefile",
+		"nameserver/validation", "store", "store/record", "store/zonemd", "zonefile",
 	},
 	"cluster/zoneload": {
 		"cluster/client", "cluster/diagnose", "cluster/operator", "cluster/zoneconfig", "store/draft", "store/record", "store/zonemd",

@@ -101,6 +101,9 @@ func newID() (id record.RequestID) {
 // commitSteps commits each step of an IXFR as one change. If the error wraps ErrIncrement, the
 // steps do not match the local zone.
 func (p *Puller) commitSteps(ctx context.Context, h *zoneState, steps []Step, now Refreshed) error {
+	if !h.ownSerials && p.options.Validator.Validates(h.zone.Apex) {
+		return p.commitValidatedSteps(ctx, h, steps, now, true)
+	}
 	changes := make([]record.Change, len(steps))
 	for i := range steps {
 		more := h.serialOps(steps[i].To)
@@ -149,15 +152,26 @@ func (p *Puller) commitContent(ctx context.Context, memory *reservation, h *zone
 		return err
 	}
 	next := draft.Draft{Whole: content, Flags: transferFlags, Pre: h.preconditions(h.primarySerial), More: h.refreshOps(now, content.Serial()), By: now.author()}
+	var d *draft.Diff
 	if h.transferred || content.Records() <= record.MaxOps { // for a new zone, the difference would be as large as the zone
-		d, err := p.diff(h, content)
-		switch {
+		var err error
+		switch d, err = p.diff(h, content); {
 		case err != nil:
 			return err
 		case d.Empty():
 			next.Diff, next.By = d, ""
 		case h.ownSerials || record.SerialLess(h.primarySerial, content.Serial()):
 			next.Diff = d
+		}
+	}
+	if !h.ownSerials || h.leavesSigning {
+		switch verdict, err := p.options.Validator.CheckContent(ctx, content, d, now.Primary); {
+		case err != nil:
+			return err
+		case verdict != nil && verdict.Err != nil:
+			return p.storeVerdict(ctx, h, h.primarySerial, verdict)
+		case verdict != nil:
+			next.More = append(next.More, verdict.Op())
 		}
 	}
 	if h.overrideGuard {
@@ -192,4 +206,13 @@ func (p *Puller) propose(ctx context.Context, changes []record.Change) ([]record
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
 	return p.options.Propose(ctx, changes)
+}
+
+// proposeOne proposes a change, and returns a refusal as an error.
+func (p *Puller) proposeOne(ctx context.Context, c record.Change) error {
+	results, err := p.propose(ctx, []record.Change{c})
+	if err == nil && len(results) == 1 {
+		err = refusalError(results[0])
+	}
+	return err
 }

@@ -69,11 +69,7 @@ func (p *Puller) setFormerExpiry(ctx context.Context, z *task) error {
 		return nil
 	}
 	r := Refreshed{Expires: p.options.Now().Unix() + int64(soa.Expire), Former: true}
-	results, err := p.propose(ctx, []record.Change{{ID: newID(), Pre: h.preconditions(h.primarySerial), Ops: h.refreshOps(r, h.primarySerial)}})
-	if err == nil && len(results) == 1 {
-		err = refusalError(results[0])
-	}
-	return err
+	return p.proposeOne(ctx, record.Change{ID: newID(), Pre: h.preconditions(h.primarySerial), Ops: h.refreshOps(r, h.primarySerial)})
 }
 
 // supportsFormer reports whether all nodes support Refreshed.Former.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/scheduling"
+	"github.com/eider-dns/eider/nameserver/validation"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -59,6 +60,8 @@ type Options struct {
 	Leading func() bool                                  // reports whether this node is the leader, which transfers the zones
 	Tell    func(ctx context.Context, note []byte) error // passes a request to Puller.Told on the leader; nil if there is no other node
 	Expired func(zones map[uint32]struct{})              // receives the IDs of expired zone contents, which must not be served; may be nil or empty
+
+	Validator *validation.Validator // nil disables DNSSEC validation
 
 	Roots  func() (*x509.CertPool, error) // as in Client
 	Limits Limits

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/eider-dns/eider/nameserver/validation"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -230,14 +231,23 @@ func (p *Puller) refreshFrom(ctx context.Context, z *task, c *Client, mode refre
 	case whole || record.SerialLess(h.primarySerial, numbers.Serial):
 	case numbers.Serial == h.primarySerial:
 		p.count(&p.stats.current)
-		return numbers, false, p.recordCheck(ctx, h, now, expire)
+		if err := p.recordCheck(ctx, h, now, expire); err != nil {
+			return numbers, false, err
+		}
+		return numbers, false, p.validateServed(ctx, h, now.Primary)
 	default:
 		return numbers, false, fmt.Errorf("primary %v: serial %d is lower than the local serial %d; %w", c.Primary, numbers.Serial, h.primarySerial, errLowerSerial)
 	}
 	start := time.Now()
-	kind, err := p.transferZone(ctx, c, h, whole || h.ownSerials && !h.isSigned, now)
-	if errors.Is(err, errGuard) && h.transferred { // the primary responded, so the zone does not expire while the user decides
-		if noted := p.recordCheck(ctx, h, now, expire); noted != nil {
+	if mode == refreshNormal {
+		err = p.options.Validator.Refused(ctx, z.apex, numbers.Serial, now.Primary)
+	}
+	var kind string
+	if err == nil {
+		kind, err = p.transferZone(ctx, c, h, whole || h.ownSerials && !h.isSigned, now)
+	}
+	if (errors.Is(err, errGuard) || errors.Is(err, validation.ErrRefused)) && h.transferred { // the primary responded, so the zone does not expire while the user decides
+		if noted := p.recordCheck(ctx, h, now, expire); noted != nil && !errors.Is(noted, errChanged) { // earlier steps may have been committed
 			err = errors.Join(err, noted)
 		}
 	}
@@ -331,9 +341,5 @@ func (p *Puller) recordCheck(ctx context.Context, h *zoneState, now Refreshed, e
 	if gained := now.Expires - h.refreshed.Expires; gained < step && gained > -step {
 		return nil
 	}
-	results, err := p.propose(ctx, []record.Change{{ID: newID(), Pre: h.preconditions(h.primarySerial), Ops: h.refreshOps(now, h.primarySerial)}})
-	if err == nil && len(results) == 1 {
-		err = refusalError(results[0])
-	}
-	return err
+	return p.proposeOne(ctx, record.Change{ID: newID(), Pre: h.preconditions(h.primarySerial), Ops: h.refreshOps(now, h.primarySerial)})
 }

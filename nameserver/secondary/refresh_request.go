@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/eider-dns/eider/nameserver/validation"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -219,7 +220,7 @@ func (p *Puller) Failing(limit int) (first []Failure, total int) {
 	defer p.mu.Unlock()
 	var failing []*task
 	for _, z := range p.tasks {
-		if z.failures > 0 && z.lastErr != nil {
+		if z.failures > 0 && z.lastErr != nil && !errors.Is(z.lastErr, validation.ErrRefused) { // package validation reports these
 			failing = append(failing, z)
 		}
 	}

@@ -145,6 +145,8 @@ func (o *Op) version() byte {
 	switch {
 	case o.hasLocalType() && slices.ContainsFunc(o.Data, followsRedirects):
 		return version6
+	case o.Kind == OpZoneSetting && (o.Type == ZoneValidation || o.Type == ZoneValidated) && len(o.Data) > 0:
+		return ValidationLevel // an older leader would not validate the zone
 	case o.Kind >= OpOverrule || o.hasLocalType() || o.Kind == OpZoneSetting && o.Type == ZoneGuard || o.Kind == OpSetting && IsTrialSetting(o.Type):
 		return version5
 	case o.Kind == OpSetting && (o.Type == SettingViews || o.Type == SettingMap || o.Type >= SettingView && o.Type < SettingView+MaxViews || IsGeoIPSetting(o.Type)):
@@ -222,6 +224,9 @@ func isRestrictedToken(t Setting, value []byte) bool {
 // CorrectedLevel is the feature level from which on the state machine no longer reproduces the bugs
 // of earlier releases.
 const CorrectedLevel = version6
+
+// ValidationLevel is the feature level that ZoneValidation requires.
+const ValidationLevel = version6
 
 // FactorLevel is the feature level that users with a second factor require.
 const FactorLevel = version5

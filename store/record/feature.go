@@ -21,6 +21,7 @@ var features = []struct {
 	{version6, "names that exist while their POOL or ALIAS has no address"},
 	{version6, "failover in spite of guards"},
 	{version6, "zones that move between catalogs without interruption (member=)"},
+	{version6, "validation of zones that other servers sign (dnssec-validation=)"},
 }
 
 // FeaturesUpTo returns the features that become available when the feature level rises from one

@@ -58,6 +58,11 @@ const (
 	ZoneGuard ZoneSetting = 21
 	// ZoneRemovals counts recent removals for Guard.Removals. Only the state machine sets it.
 	ZoneRemovals ZoneSetting = 22
+	// ZoneValidation is the policy for new versions of a zone that another server signs
+	// (nameserver/validation). The state machine does not interpret it.
+	ZoneValidation ZoneSetting = 23
+	// ZoneValidated holds the results of that validation.
+	ZoneValidated ZoneSetting = 24
 	// ZoneKey is the first of MaxZoneKeys settings with one signing key each. The signer writes
 	// them with OpSigner.
 	ZoneKey ZoneSetting = 0x100

@@ -25,6 +25,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/nameserver/transfer"
+	"github.com/eider-dns/eider/nameserver/validation"
 )
 
 // Sources provides the data of the metrics. Missing sources are omitted. The functions must not
@@ -33,14 +34,15 @@ type Sources struct {
 	Queries func() nameserver.Stats
 	Status  func() monitor.NodeStatus // of this node
 
-	Transfers func() transfer.Stats
-	Notifies  func() notify.Stats
-	Behind    func() notify.LagSummary
-	Pulls     func() secondary.Stats
-	Catalogs  func() catalog.Stats
-	DNSSEC    func() signer.Stats
-	Checks    func() checks.Stats
-	Aliases   func() []alias.Target
+	Transfers  func() transfer.Stats
+	Notifies   func() notify.Stats
+	Behind     func() notify.LagSummary
+	Pulls      func() secondary.Stats
+	Catalogs   func() catalog.Stats
+	DNSSEC     func() signer.Stats
+	Validation func() validation.Stats
+	Checks     func() checks.Stats
+	Aliases    func() []alias.Target
 
 	State   func() (checkpoint.Stats, bool)
 	Taps    func() (dnstap.Stats, bool)                 // of dnstap, if enabled
@@ -151,7 +153,7 @@ func NewRegistry(sources Sources) *prometheus.Registry {
 
 // Describe implements prometheus.Collector.
 func (c *collector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range slices.Concat(tapDescs, transferDescs, secondaryDescs, catalogDescs, dnssecDescs, checkDescs, aliasDescs, allDescs) {
+	for _, d := range slices.Concat(tapDescs, transferDescs, secondaryDescs, catalogDescs, dnssecDescs, validationDescs, checkDescs, aliasDescs, allDescs) {
 		ch <- d
 	}
 }
@@ -174,6 +176,9 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	if c.sources.Aliases != nil {
 		metrics.aliases(c.sources.Aliases())
+	}
+	if c.sources.Validation != nil {
+		metrics.validation(c.sources.Validation())
 	}
 	if c.sources.DNSSEC != nil {
 		metrics.dnssec(c.sources.DNSSEC())

@@ -118,6 +118,7 @@ func (n *Node) start(ctx context.Context) error {
 	n.ownAddresses.start(n.clusterAddresses)
 	n.checkGuard = n.newCheckGuard()
 	n.proposer.checkPool = n.checkPool
+	n.proposer.validator = n.newValidator()
 	n.proposer.signatures = &soaSignatureCheck{view: func() *store.View { return n.store.View() }, log: n.log}
 	if err = n.openCertificates(); err != nil {
 		return err
@@ -249,6 +250,9 @@ func (n *Node) stop(ctx context.Context) error {
 	}
 	if n.puller != nil {
 		n.puller.Close()
+	}
+	if n.proposer.validator != nil {
+		n.proposer.validator.Close()
 	}
 	if n.signer != nil {
 		n.signer.Close()

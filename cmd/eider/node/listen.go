@@ -89,7 +89,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 		return err
 	}
 	n.http, err = metrics.ListenBeside(s.Node.HTTPLoc, metrics.Sources{
-		Queries: n.dns.Stats, Transfers: n.transfers.Stats, Notifies: n.notifies.Stats, Behind: n.notifies.Tally, Pulls: n.puller.Stats, Catalogs: n.catalogs.Stats, DNSSEC: n.signer.Stats, Checks: n.checks.Stats, Aliases: n.aliases.Targets, Status: n.admin.Status, State: n.checkpointStats, Port: n.connectionStats, Backups: n.backupStats, Taps: n.dnstapStats,
+		Queries: n.dns.Stats, Transfers: n.transfers.Stats, Notifies: n.notifies.Stats, Behind: n.notifies.Tally, Pulls: n.puller.Stats, Catalogs: n.catalogs.Stats, DNSSEC: n.signer.Stats, Validation: n.proposer.validator.Stats, Checks: n.checks.Stats, Aliases: n.aliases.Targets, Status: n.admin.Status, State: n.checkpointStats, Port: n.connectionStats, Backups: n.backupStats, Taps: n.dnstapStats,
 		Version: n.settings.Version, Commit: n.settings.Commit, Go: runtime.Version(), Log: n.log,
 	}, n.readiness, n.metricsGuard(), apiHandlers(more))
 	return err
@@ -101,7 +101,7 @@ func (n *Node) newPuller() *secondary.Puller {
 		View: func() secondary.View { return n.store.View() }, Access: n.access, Propose: n.proposer.Propose,
 		Leading: n.isLeader, Expired: n.dns.SetExpiredZones, Memory: n.settings.Config.Limits.PullMemory,
 		Roots: secondary.RootsIn(n.settings.Config.PrimaryCAFile),
-		Tell:  n.sendToLeader, Log: n.log,
+		Tell:  n.sendToLeader, Validator: n.proposer.validator, Log: n.log,
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/validation"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -19,6 +20,7 @@ type deferredProposer struct {
 	ready      chan struct{}
 	audit      *audit.Log // audit log of all calls; this field and the next ones are set before the first proposal
 	signatures *soaSignatureCheck
+	validator  *validation.Validator
 	checkPool  func(*record.Pool) error                          // returns an error if a pool is not allowed
 	notify     func(ctx context.Context, apex record.Name) error // notifies the secondaries of a zone
 }
@@ -69,7 +71,9 @@ func (l *deferredProposer) Propose(ctx context.Context, changes []record.Change)
 	var results []record.Result
 	changes = operator.WithDefaultAuthor(ctx, changes)
 	if err = operator.CheckGuardPermission(ctx, changes); err == nil {
-		results, err = proposeChecked(l.checkPool, changes, func(changes []record.Change) ([]record.Result, error) { return n.Propose(ctx, changes) })
+		results, err = proposeChecked(l.checkPool, changes, func(changes []record.Change) ([]record.Result, error) {
+			return l.validator.Propose(ctx, changes, n.Propose)
+		})
 	}
 	results = operator.CorrectedReasons(l.signatures.addNotes(results))
 	l.audit.LogChanges(ctx, changes, results, err)

@@ -40,7 +40,7 @@ func (n *Node) status() monitor.NodeStatus {
 	}
 	if n.signer != nil {
 		st.KeysClosed = n.signer.UndecryptableZones()
-		st.ZoneFaults = n.signer.Findings()
+		st.ZoneFaults = append(n.signer.Findings(), n.proposer.validator.Findings()...)
 		st.ClusterClock, _ = n.signer.Time()
 	}
 	st.Stale = n.stale != nil && n.stale.exceeded.Load()

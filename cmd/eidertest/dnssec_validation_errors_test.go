@@ -1,0 +1,292 @@
+package eidertest_test
+
+import (
+	"encoding/base64"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/store/dnssec/validator"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// signingError damages v, which adds the name "spoiled" to previous and removes "gone".
+type signingError func(v, previous *signedVersion)
+
+func wrongSignature(edit func(*signatureInput)) signingError {
+	return func(v, _ *signedVersion) { v.resign(v.name("spoiled"), dns.TypeA, edit) }
+}
+
+func missingSignature(label string, t uint16) signingError {
+	return func(v, _ *signedVersion) { delete(v.sigs, rrsetID{v.name(label), t}) }
+}
+
+func staleNSEC(labels ...string) signingError {
+	return func(v, previous *signedVersion) {
+		for _, label := range labels {
+			v.copyRRset(previous, rrsetID{v.name(label), dns.TypeNSEC})
+		}
+	}
+}
+
+func wrongNSEC3(edit func(*dns.NSEC3)) signingError {
+	return func(v, _ *signedVersion) { editRecord(v, v.hashed("spoiled"), dns.TypeNSEC3, edit) }
+}
+
+func flipSignatureBit(v, _ *signedVersion) {
+	sig := v.sigs[rrsetID{v.name("spoiled"), dns.TypeA}][0].(*dns.RRSIG)
+	b, _ := base64.StdEncoding.DecodeString(sig.Signature)
+	b[5] ^= 1
+	sig.Signature = base64.StdEncoding.EncodeToString(b)
+}
+
+func rrsigTime(d time.Duration) uint32 { return uint32(time.Now().Add(d).Unix()) }
+
+// signingErrors are those of TestLongNothingBogusIsAnswered in cmd/eider-chaos. Names that start
+// with "hash" need NSEC3, and "load" has a zone that exceeds one change.
+var signingErrors = map[string]signingError{
+	"tag":         wrongSignature(func(in *signatureInput) { in.KeyTag++ }),
+	"algorithm":   wrongSignature(func(in *signatureInput) { in.Algorithm = dns.ECDSAP256SHA256 }),
+	"expired":     wrongSignature(func(in *signatureInput) { in.Expiration = rrsigTime(-time.Minute) }),
+	"future":      wrongSignature(func(in *signatureInput) { in.Inception = rrsigTime(120 * time.Hour) }),
+	"soon":        wrongSignature(func(in *signatureInput) { in.Expiration = rrsigTime(time.Hour) }),
+	"labels":      wrongSignature(func(in *signatureInput) { in.Labels-- }),
+	"more-labels": wrongSignature(func(in *signatureInput) { in.Labels++ }),
+	"ttl":         wrongSignature(func(in *signatureInput) { in.OrigTtl++ }),
+	"signer":      wrongSignature(func(in *signatureInput) { in.SignerName = "test." }),
+	"twin":        wrongSignature(func(in *signatureInput) { in.key = newSigningKey(in.SignerName, 256) }),
+	"retired":     wrongSignature(func(in *signatureInput) { in.key = newSigningKey(in.SignerName, 256); in.KeyTag = in.key.KeyTag() }),
+	"old-data":    wrongSignature(func(in *signatureInput) { in.records = in.records[:1] }),
+	"case": wrongSignature(func(in *signatureInput) {
+		for _, rr := range in.records {
+			rr.Header().Name = strings.ToUpper(rr.Header().Name)
+		}
+	}),
+	"order":    wrongSignature(func(in *signatureInput) { in.reversed = true }),
+	"bit":      flipSignatureBit,
+	"load":     flipSignatureBit,
+	"unsigned": missingSignature("spoiled", dns.TypeA),
+	"old-soa": func(v, _ *signedVersion) {
+		v.resign(v.apex, dns.TypeSOA, func(in *signatureInput) { in.records[0].(*dns.SOA).Serial-- })
+	},
+	"unsigned-soa":  missingSignature("", dns.TypeSOA),
+	"no-nsec":       staleNSEC("spoiled"),
+	"gap":           staleNSEC("ns"),
+	"left":          staleNSEC("gone", "b"),
+	"unsigned-nsec": missingSignature("spoiled", dns.TypeNSEC),
+	"next": func(v, _ *signedVersion) {
+		editRecord(v, v.name("spoiled"), dns.TypeNSEC, func(r *dns.NSEC) { r.NextDomain = v.name("t") })
+	},
+	"types": func(v, _ *signedVersion) {
+		editRecord(v, v.name("spoiled"), dns.TypeNSEC, func(r *dns.NSEC) { r.TypeBitMap = typeBitmap(append(r.TypeBitMap, dns.TypeTXT)...) })
+	},
+	"hash-missing":  func(v, _ *signedVersion) { delete(v.sets, rrsetID{v.hashed("spoiled"), dns.TypeNSEC3}) },
+	"hash-unsigned": func(v, _ *signedVersion) { delete(v.sigs, rrsetID{v.hashed("spoiled"), dns.TypeNSEC3}) },
+	"hash-next":     wrongNSEC3(func(r *dns.NSEC3) { r.NextDomain = strings.Repeat("7", 32) }),
+	"hash-types":    wrongNSEC3(func(r *dns.NSEC3) { r.TypeBitMap = typeBitmap(append(r.TypeBitMap, dns.TypeTXT)...) }),
+	"hash-flag":     wrongNSEC3(func(r *dns.NSEC3) { r.Flags ^= 1 }),
+	"hash-salt":     wrongNSEC3(func(r *dns.NSEC3) { r.Salt, r.SaltLength = "07", 1 }),
+	"keys-unsigned": missingSignature("", dns.TypeDNSKEY),
+	"keys-replaced": func(v, _ *signedVersion) {
+		k := newSigningKey(v.apex, 257)
+		v.sets[rrsetID{v.apex, dns.TypeDNSKEY}] = []dns.RR{k.DNSKEY}
+		v.resign(v.apex, dns.TypeDNSKEY, func(in *signatureInput) { in.key, in.KeyTag = k, k.KeyTag() })
+	},
+	"keys-by-zsk": func(v, _ *signedVersion) {
+		v.resign(v.apex, dns.TypeDNSKEY, func(in *signatureInput) { in.key, in.KeyTag = v.zsk, v.zsk.KeyTag() })
+	},
+	"keys-of-a-tag": func(v, _ *signedVersion) {
+		twin := *v.ksk.DNSKEY
+		b, _ := base64.StdEncoding.DecodeString(twin.PublicKey)
+		twin.PublicKey = base64.StdEncoding.EncodeToString(append(b[2:], b[:2]...))
+		v.add(&twin)
+		v.resign(v.apex, dns.TypeDNSKEY, nil)
+	},
+	"cds": func(v, _ *signedVersion) {
+		*v = *v.sign(v.serial, append(slices.Clone(spoiledLines), newSigningKey(v.apex, 257).ToDS(dns.SHA256).ToCDS().String())...)
+	},
+	"ds": func(v, _ *signedVersion) { *v = *newExternalSigner(v.apex).sign(v.serial, spoiledLines...) },
+}
+
+var (
+	intactLines  = []string{"a A 192.0.2.1", "b A 192.0.2.1", "gone A 192.0.2.1", "m A 192.0.2.1", "z A 192.0.2.1"}
+	spoiledLines = []string{"a A 192.0.2.1", "b A 192.0.2.1", "spoiled A 192.0.2.8", "spoiled A 192.0.2.9", "m A 192.0.2.1", "z A 192.0.2.1"}
+)
+
+func manyHosts(prefix string, n int) (lines []string) {
+	for i := range n {
+		lines = append(lines, fmt.Sprintf("%s%d A 192.0.2.1", prefix, i))
+	}
+	return lines
+}
+
+// servedSerial returns the serial of a zone, or 0 if it is not served.
+func servedSerial(n *eidertest.Node, apex string) uint32 {
+	if r, err := n.Ask("tcp", apex, dns.TypeSOA); err == nil && len(r.Answer) > 0 {
+		return r.Answer[0].(*dns.SOA).Serial
+	}
+	return 0
+}
+
+func waitServedSerial(t *testing.T, n *eidertest.Node, apex string, serial uint32) {
+	t.Helper()
+	must(t, eidertest.Until(fmt.Sprintf("node %s serves serial %d of %s", n.ID, serial, apex), func() bool { return servedSerial(n, apex) == serial }))
+}
+
+// waitRefused waits until a node logs the refusal of a serial.
+func waitRefused(t *testing.T, c *eidertest.Cluster, apex string, serial uint32) {
+	t.Helper()
+	must(t, eidertest.Until(fmt.Sprintf("serial %d of %s is refused", serial, apex), func() bool {
+		return slices.ContainsFunc(c.Nodes, func(n *eidertest.Node) bool {
+			if servedSerial(n, apex) == serial {
+				t.Fatalf("node %s serves serial %d of %s", n.ID, serial, apex)
+			}
+			return strings.Contains(n.Log(), fmt.Sprintf("zone=%s serial=%d refused=true", apex, serial))
+		})
+	}))
+}
+
+// No signing error is served, however it arrives, and the corrected version is. The exception is a
+// differing opt-out flag, which RFC 5155 section 6 allows.
+func TestEnforceRefusesSigningErrors(t *testing.T) {
+	skipIfShort(t)
+	skipIfSigned(t, "another server signs the zones")
+	t.Parallel()
+	for _, source := range []string{"axfr", "ixfr", "file"} {
+		t.Run(source, func(t *testing.T) {
+			t.Parallel()
+			c, primary := startCluster(t, 1, nil), startVersionServer(t)
+			node := c.Nodes[0]
+			zones := map[string][3]*signedVersion{} // valid, broken, corrected
+			for name, damage := range signingErrors {
+				s, lines := newExternalSigner(name+".test."), spoiledLines
+				if s.nsec3 = strings.HasPrefix(name, "hash"); name == "load" {
+					lines = append(manyHosts("h", 1500), lines...)
+				}
+				versions := [3]*signedVersion{s.sign(10, intactLines...), s.sign(11, lines...), s.sign(12, lines...)}
+				damage(versions[1], versions[0])
+				zones[name] = versions
+				args := []string{"zone", "create", s.apex, "dnssec-validation=enforce", "notify=off"}
+				if name == "ds" {
+					primary.setDS(s.ksk)
+					args = append(args, "parent="+primary.addr)
+				}
+				if source != "file" {
+					primary.locked(func() { primary.wholeOnly[s.apex] = source == "axfr" })
+					primary.publish(versions[0])
+					args = append(args, "primaries="+primary.addr)
+				}
+				run(t, c, args...)
+			}
+			for step := range 3 {
+				load := []string{"zone", "load", "-c", c.Config}
+				for _, versions := range zones {
+					if v := versions[step]; source == "file" {
+						load = append(load, writeFile(t, filepath.Join(c.Dir, v.apex+"zone"), v.text()))
+					} else if step > 0 {
+						primary.publish(v)
+					}
+				}
+				if source == "file" {
+					if out, err := c.Run(load...); (err != nil) != (step == 1) {
+						t.Fatalf("step %d: %v\n%s", step, err, out)
+					}
+				}
+				for name, versions := range zones {
+					if v := versions[step]; step == 1 && name != "hash-flag" {
+						waitRefused(t, c, v.apex, v.serial)
+						waitServedSerial(t, node, v.apex, 10)
+					} else {
+						waitServedSerial(t, node, v.apex, v.serial)
+					}
+				}
+			}
+			if n := metricValue(t, node, `eider_secondary_transfers_total{by="fallback"}`); source == "ixfr" && n > 2 {
+				t.Errorf("%d incremental transfers failed; only those of the large zone may", n)
+			}
+		})
+	}
+}
+
+func (v *signedVersion) content(t *testing.T) *draft.Content {
+	t.Helper()
+	content := draft.New(record.MustName(v.apex), draft.Bounds{})
+	for _, rr := range v.records() {
+		h := rr.Header()
+		must(t, content.Add(record.MustName(h.Name), record.Type(h.Rrtype), h.Ttl, packedRR(rr)[len(h.Name)+1+10:]))
+	}
+	return content
+}
+
+// Incremental validation finds an error exactly if complete validation does. The second version is
+// a random mixture of two valid ones, with some chain records from a third.
+func TestIncrementalValidationEqualsComplete(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	random := rand.New(rand.NewPCG(1, 2))
+	var all []string
+	for _, owner := range []string{"a", "b", "x.b", "y.b", "p.x.b", "*.c", "q.r.d", "s.r.d", "d"} {
+		all = append(all, owner+" A 192.0.2.1", owner+" TXT t")
+		if owner[0] != '*' {
+			all = append(all, owner+" NS ns.test.", owner+" NS ns.test.\n"+owner+" DS 1 15 2 "+strings.Repeat("00", 32))
+		}
+	}
+	toggle := func(lines []string, n int) []string {
+		lines = slices.Clone(lines)
+		for range n {
+			if len(lines) > 0 && random.IntN(5) < 2 {
+				at := random.IntN(len(lines))
+				lines = slices.Delete(lines, at, at+1)
+			} else if line := all[random.IntN(len(all))]; !slices.ContainsFunc(lines, func(l string) bool { return strings.HasPrefix(l, line) || strings.HasPrefix(line, l) }) {
+				lines = append(lines, line)
+			}
+		}
+		return lines
+	}
+	s, outcomes := newExternalSigner("z.test."), map[bool]int{}
+	for round := range 1500 {
+		s.nsec3, s.optOut = round%3 > 0, round%3 == 2
+		lines := toggle(nil, 14)
+		nextLines := toggle(lines, 1+random.IntN(2))
+		previous, next := s.sign(1, lines...), s.sign(2, nextLines...)
+		damage := random.IntN(5)
+		other := previous
+		if damage > 1 {
+			s.optOut = s.optOut != (damage == 4)
+			other = s.sign(2, toggle(nextLines, random.IntN(3))...)
+		}
+		ids := slices.SortedFunc(maps.Keys(next.sets), compareRRsetIDs)
+		for _, id := range append(ids, slices.SortedFunc(maps.Keys(other.sets), compareRRsetIDs)...) {
+			isChain := id.t == dns.TypeNSEC || id.t == dns.TypeNSEC3
+			if damage == 2 && isChain || damage != 0 && damage != 2 && id.t != dns.TypeSOA && random.IntN(8) == 0 {
+				next.copyRRset(other, id)
+			}
+		}
+		before, after := previous.content(t), next.content(t)
+		zone := validator.External{Content: after.Indexed(), Apex: after.Apex(), Now: time.Now(), Previous: before.Indexed(), Limit: 5}
+		complete, err := zone.Validate(t.Context())
+		must(t, err)
+		zone.Incremental, zone.Touched = true, draft.Compare(after.Apex(), before.RRsets(), after.RRsets(), 0, true).Touched()
+		incremental, err := zone.Validate(t.Context())
+		must(t, err)
+		if outcomes[complete.Errors > 0]++; (complete.Errors > 0) != (incremental.Errors > 0) || damage == 0 && len(complete.Problems) > 0 {
+			t.Fatalf("round %d: complete: %v\nincremental: %v\nfrom:\n%s\nto:\n%s", round, complete.Problems, incremental.Problems, previous.text(), next.text())
+		}
+	}
+	if outcomes[true] < 300 || outcomes[false] < 300 {
+		t.Errorf("%d invalid and %d valid versions; want enough of both", outcomes[true], outcomes[false])
+	}
+}
+
+func compareRRsetIDs(a, b rrsetID) int {
+	return strings.Compare(fmt.Sprint(a), fmt.Sprint(b))
+}

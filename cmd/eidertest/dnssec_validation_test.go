@@ -1,0 +1,269 @@
+package eidertest_test
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+// brokenVersion returns a version with one invalid signature.
+func (s *externalSigner) brokenVersion(serial uint32, lines ...string) *signedVersion {
+	v := s.sign(serial, append(lines, spoiledLines...)...)
+	flipSignatureBit(v, nil)
+	return v
+}
+
+// startValidatingSecondary starts a cluster with a secondary zone at serial 10.
+func startValidatingSecondary(t *testing.T, nodes int, s *externalSigner, policy string, lines ...string) (*eidertest.Cluster, *versionServer) {
+	t.Helper()
+	skipIfSigned(t, "another server signs the zone")
+	c, primary := startCluster(t, nodes, nil), startVersionServer(t)
+	primary.publish(s.sign(10, lines...))
+	run(t, c, "zone", "create", s.apex, "primaries="+primary.addr, "dnssec-validation="+policy, "notify=off")
+	for _, n := range c.Nodes {
+		waitServedSerial(t, n, s.apex, 10)
+	}
+	return c, primary
+}
+
+// waitRefreshes waits for two more SOA queries, so that a whole refresh lies in between.
+func (s *versionServer) waitRefreshes(t *testing.T, apex string) {
+	t.Helper()
+	before := s.count(apex, dns.TypeSOA)
+	must(t, eidertest.Until("two refreshes", func() bool { return s.count(apex, dns.TypeSOA) >= before+2 }))
+}
+
+// waitValidationZones waits for a value of the leader's metric.
+func waitValidationZones(t *testing.T, c *eidertest.Cluster, state string, want int) {
+	t.Helper()
+	must(t, eidertest.Until(fmt.Sprintf("%d zones are %s", want, state), func() bool {
+		return metricValue(t, c.Nodes[leaderIndex(t, c)], `eider_dnssec_validation_zones{state="`+state+`"}`) == want
+	}))
+}
+
+func requireTexts(t *testing.T, out string, texts ...string) {
+	t.Helper()
+	for _, text := range texts {
+		if !strings.Contains(out, text) {
+			t.Errorf("missing %q in:\n%s", text, out)
+		}
+	}
+}
+
+// A broken version is transferred once, even across elections, and reported until it is corrected.
+func TestRefusedVersionIsRememberedAndReported(t *testing.T) {
+	t.Parallel()
+	s := newExternalSigner("signed.test.")
+	c, primary := startValidatingSecondary(t, 3, s, "enforce", intactLines...)
+	primary.publish(s.brokenVersion(11))
+	waitValidationZones(t, c, "refused", 1)
+	leader := c.Nodes[leaderIndex(t, c)]
+	status, _ := c.Run("cluster", "status", "-c", c.Config)
+	requireTexts(t, status, "serial 11 of signed.test. failed DNSSEC validation: spoiled.signed.test. A has an invalid signature",
+		"serial 10 is still served, and its signatures are valid until "+s.expiration.UTC().Format(time.RFC3339))
+	if left := metricValue(t, leader, "eider_dnssec_validation_expiry_seconds"); left < 19*86400 || left > 20*86400 {
+		t.Errorf("the signatures expire in %d s, want 20 days", left)
+	}
+
+	transfers := primary.count(s.apex, dns.TypeAXFR, dns.TypeIXFR)
+	leader.Kill()
+	waitValidationZones(t, c, "refused", 1)
+	primary.waitRefreshes(t, s.apex)
+	if n := primary.count(s.apex, dns.TypeAXFR, dns.TypeIXFR) - transfers; n > 0 {
+		t.Errorf("the refused serial was transferred %d more times", n)
+	}
+	must(t, leader.Start())
+	for _, n := range c.Nodes {
+		waitServedSerial(t, n, s.apex, 10)
+	}
+
+	primary.publish(s.sign(12, spoiledLines...))
+	waitServedSerial(t, leader, s.apex, 12)
+	waitValidationZones(t, c, "refused", 0)
+	if history := run(t, c, "zone", "history", s.apex, "--json"); regexp.MustCompile(`"(serial|to)": ?11\b`).MatchString(history) || !regexp.MustCompile(`"(serial|to)": ?12\b`).MatchString(history) {
+		t.Errorf("the broken step of the IXFR was committed:\n%s", history)
+	}
+}
+
+// With log, a broken version is served and reported. A change of the policy takes effect without a
+// new version.
+func TestValidationPolicyChanges(t *testing.T) {
+	t.Parallel()
+	s := newExternalSigner("signed.test.")
+	c, primary := startValidatingSecondary(t, 1, s, "off", intactLines...)
+	node := c.Nodes[0]
+	primary.publish(s.brokenVersion(11))
+	waitServedSerial(t, node, s.apex, 11)
+	run(t, c, "zone", "set", s.apex, "dnssec-validation=enforce")
+	waitValidationZones(t, c, "invalid", 1)
+
+	primary.publish(s.brokenVersion(12, "new A 192.0.2.1")) // the error is not in the difference
+	waitRefused(t, c, s.apex, 12)
+	run(t, c, "zone", "set", s.apex, "dnssec-validation=log")
+	waitServedSerial(t, node, s.apex, 12)
+	status, _ := c.Run("cluster", "status", "-c", c.Config)
+	requireTexts(t, status, "serial 12 of signed.test. is served although it failed DNSSEC validation")
+
+	primary.publish(s.sign(13))
+	waitValidationZones(t, c, "invalid", 0)
+	if out, err := c.Run("zone", "set", s.apex, "dnssec-validation=on", "-c", c.Config); err == nil || !strings.Contains(out, "valid values: off, log, enforce") {
+		t.Errorf("invalid policy: %v\n%s", err, out)
+	}
+}
+
+// Within an hour of the expiration, only on-expiry=accept gives up the last valid version.
+func TestPolicyForExpiringSignatures(t *testing.T) {
+	t.Parallel()
+	s := newExternalSigner("signed.test.")
+	c, primary := startValidatingSecondary(t, 1, s, "enforce,on-expiry=accept")
+	primary.publish(s.brokenVersion(11))
+	waitRefused(t, c, s.apex, 11)
+
+	run(t, c, "zone", "set", s.apex, "dnssec-validation=enforce,on-expiry=keep")
+	for i, left := range []time.Duration{3 * time.Hour, 50 * time.Minute} { // one step would be an error
+		s.expiration = time.Now().Add(left)
+		primary.publish(s.sign(uint32(12 + i)))
+		waitServedSerial(t, c.Nodes[0], s.apex, uint32(12+i))
+	}
+	s.expiration = time.Now().Add(240 * time.Hour)
+	primary.publish(s.brokenVersion(14))
+	waitRefused(t, c, s.apex, 14)
+	waitValidationZones(t, c, "refused", 1)
+	if left := metricValue(t, c.Nodes[0], "eider_dnssec_validation_expiry_seconds"); left > 3000 {
+		t.Errorf("the signatures expire in %d s, want at most 50 minutes", left)
+	}
+	run(t, c, "zone", "set", s.apex, "dnssec-validation=enforce,on-expiry=accept")
+	waitServedSerial(t, c.Nodes[0], s.apex, 14)
+	waitValidationZones(t, c, "invalid", 1)
+}
+
+// A new KSK, or the end of signing, is accepted as soon as the parent zone allows it.
+func TestValidationFollowsTheParent(t *testing.T) {
+	t.Parallel()
+	s := newExternalSigner("kid.zone.test.")
+	c, primary := startValidatingSecondary(t, 1, s, "enforce")
+	node, unsigned := c.Nodes[0], s.sign(11)
+	clear(unsigned.sigs)
+	delete(unsigned.sets, rrsetID{s.apex, dns.TypeDNSKEY})
+	primary.publish(unsigned)
+	waitRefused(t, c, s.apex, 11) // the DS is unknown
+
+	primary.setDS(s.ksk)
+	run(t, c, "zone", "set", s.apex, "parent="+primary.addr)
+	s.ksk = newSigningKey(s.apex, 257)
+	primary.publish(s.sign(12))
+	waitRefused(t, c, s.apex, 12)
+	primary.setDS(s.ksk)
+	waitServedSerial(t, node, s.apex, 12)
+
+	run(t, c, "zone", "replace", "zone.test", writeFile(t, zoneFile(c), zone+"kid NS ns1\n"+s.ksk.ToDS(dns.SHA256).String()+"\n"))
+	run(t, c, "zone", "set", s.apex, "parent=")
+	unsigned = s.sign(13)
+	clear(unsigned.sigs)
+	delete(unsigned.sets, rrsetID{s.apex, dns.TypeDNSKEY})
+	primary.publish(unsigned)
+	waitRefused(t, c, s.apex, 13)
+	run(t, c, "zone", "replace", "zone.test", writeFile(t, zoneFile(c), zone+"kid NS ns1\n"))
+	waitServedSerial(t, node, s.apex, 13)
+}
+
+// A small change costs few signatures, whether it arrives by IXFR, AXFR or `zone replace`.
+func TestValidationIsIncremental(t *testing.T) {
+	t.Parallel()
+	for _, nsec3 := range []bool{false, true} {
+		s, hosts := newExternalSigner("signed.test."), manyHosts("h", 1000)
+		s.nsec3 = nsec3
+		c, primary := startValidatingSecondary(t, 1, s, "enforce", hosts...)
+		for i, source := range []string{"ixfr", "axfr", "file"} {
+			before := metricValue(t, c.Nodes[0], "eider_dnssec_validation_signatures_total")
+			hosts = append(hosts[1:], source+".new A 192.0.2.1")
+			v := s.sign(uint32(11+i), hosts...)
+			if source == "file" {
+				run(t, c, "zone", "set", s.apex, "primaries=")
+				run(t, c, "zone", "replace", s.apex, writeFile(t, filepath.Join(c.Dir, "next"), v.text()))
+			} else {
+				primary.locked(func() { primary.wholeOnly[s.apex] = source == "axfr" })
+				primary.publish(v)
+			}
+			waitServedSerial(t, c.Nodes[0], s.apex, v.serial)
+			if n := metricValue(t, c.Nodes[0], "eider_dnssec_validation_signatures_total") - before; n < 4 || n > 20 {
+				t.Errorf("NSEC3 %t, %s: %d signatures were verified", nsec3, source, n)
+			}
+		}
+	}
+}
+
+// Steps that exceed one change are committed in parts, but never up to a broken version.
+func TestLargeIXFRWithBrokenSteps(t *testing.T) {
+	t.Parallel()
+	s := newExternalSigner("signed.test.")
+	c, primary := startValidatingSecondary(t, 1, s, "enforce")
+	first, second := manyHosts("a", 500), manyHosts("b", 500)
+	primary.publish(s.sign(11, first...), s.sign(12, slices.Concat(first, second)...))
+	waitServedSerial(t, c.Nodes[0], s.apex, 12)
+	if n := primary.count(s.apex, dns.TypeAXFR); n != 1 {
+		t.Errorf("%d whole transfers, want only the first", n)
+	}
+	primary.publish(s.brokenVersion(13, first...), s.sign(14))
+	waitServedSerial(t, c.Nodes[0], s.apex, 14)
+	if log := c.Nodes[0].Log(); !strings.Contains(log, "serial 13 in between is invalid") {
+		t.Errorf("the broken step did not cause a whole transfer:\n%s", log)
+	}
+}
+
+// With enforce, nothing changes a signed primary zone except a valid new version.
+func TestEnforceProtectsPrimaryZone(t *testing.T) {
+	t.Parallel()
+	skipIfSigned(t, "another server signs the zone")
+	c, s := startCluster(t, 3, nil), newExternalSigner("signed.test.")
+	path, follower := filepath.Join(c.Dir, "signed.test.zone"), followerOf(t, c)
+	run(t, c, "zone", "load", writeFile(t, path, s.sign(10).text()))
+	run(t, c, "zone", "set", s.apex, "dnssec-validation=enforce", "notify=off", "-n", follower.ID)
+	for _, step := range []struct {
+		file *signedVersion
+		args []string
+	}{
+		{s.sign(10), []string{"record", "add", "www.signed.test", "A", "192.0.2.2"}},
+		{s.sign(9, "www A 192.0.2.2"), []string{"zone", "load", path}}, // Eider would raise the serial
+		{s.brokenVersion(11), []string{"zone", "load", "--force", path}},
+		{s.brokenVersion(11), []string{"zone", "replace", s.apex, path}},
+	} {
+		writeFile(t, path, step.file.text())
+		if out, err := c.Run(append(step.args, "-c", c.Config, "-n", follower.ID)...); err == nil || !strings.Contains(out, "failed DNSSEC validation") {
+			t.Errorf("%v: %v\n%s", step.args, err, out)
+		}
+	}
+	waitServedSerial(t, follower, s.apex, 10)
+	waitValidationZones(t, c, "refused", 1)
+	run(t, c, "zone", "replace", s.apex, writeFile(t, path, s.sign(11, "www A 192.0.2.2").text()), "-n", follower.ID)
+	waitValidationZones(t, c, "refused", 0)
+	run(t, c, "zone", "set", s.apex, "dnssec-validation=log", "-n", follower.ID)
+	requireTexts(t, run(t, c, "zone", "load", writeFile(t, path, s.brokenVersion(12).text()), "-n", follower.ID), "OK", "failed DNSSEC validation")
+}
+
+// The setting is refused until all nodes can validate.
+func TestValidationNeedsFeatureLevel(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	old, err := eidertest.Released("f4d0e8bb")
+	if err != nil {
+		t.Skipf("cannot build the release: %v", err)
+	}
+	c := newCluster(t, 3, nil)
+	c.Nodes[0].Bin = old
+	must(t, c.StartAll())
+	run(t, c, "cluster", "wait", "--all", "-n", c.Nodes[1].ID)
+	run(t, c, "zone", "create", "signed.test", "notify=off", "-n", c.Nodes[1].ID)
+	if out, err := c.Run("zone", "set", "signed.test", "dnssec-validation=enforce", "-c", c.Config, "-n", c.Nodes[1].ID); err == nil || !strings.Contains(out, "feature level 6") {
+		t.Errorf("%v\n%s", err, out)
+	}
+	run(t, c, "zone", "set", "signed.test", "dnssec-validation=off", "-n", c.Nodes[1].ID)
+}

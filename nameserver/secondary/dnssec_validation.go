@@ -1,0 +1,93 @@
+package secondary
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/eider-dns/eider/nameserver/validation"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// commitValidatedSteps commits the steps of an IXFR to a zone with record.ZoneValidation. It merges
+// them into one change, since signers may publish broken versions in between. If they do not fit,
+// each half is committed in this way.
+func (p *Puller) commitValidatedSteps(ctx context.Context, h *zoneState, steps []Step, now Refreshed, isLast bool) error {
+	step := mergeSteps(steps)
+	largestVerdict := record.Op{Kind: record.OpZoneSetting, Owner: h.zone.Apex, Type: record.ZoneValidated, Data: [][]byte{make([]byte, record.MaxSetting)}}
+	c, err := step.change(h, now.author(), append(h.refreshOps(now, step.To), largestVerdict)...)
+	if half := len(steps) / 2; err != nil && half > 0 {
+		if err := p.commitValidatedSteps(ctx, h, steps[:half], now, false); err != nil {
+			return err
+		}
+		return p.commitValidatedSteps(ctx, h, steps[half:], now, isLast)
+	}
+	if err != nil {
+		return err
+	}
+	c.Ops = c.Ops[:len(c.Ops)-1]
+	verdict, res, err := p.options.Validator.CheckChange(ctx, h.zone.Apex, c, now.Primary)
+	if err = errors.Join(err, refusalError(res)); err != nil {
+		return err
+	}
+	switch {
+	case verdict == nil:
+	case verdict.Err == nil:
+		c.Ops = append(c.Ops, verdict.Op())
+	case isLast:
+		return p.storeVerdict(ctx, h, step.From, verdict)
+	default:
+		return fmt.Errorf("%w: the steps exceed one change, and serial %d in between is invalid", ErrIncrement, step.To)
+	}
+	return p.proposeOne(ctx, c)
+}
+
+// mergeSteps returns one step with the effect of consecutive ones. A record that is removed and
+// added again remains in both lists, since its TTL may have changed.
+func mergeSteps(steps []Step) Step {
+	last := steps[len(steps)-1]
+	if len(steps) == 1 {
+		return last
+	}
+	merged := Step{From: steps[0].From, To: last.To, SOA: last.SOA}
+	added := make(map[recordKey]int) // positions in merged.Added
+	for i := range steps {
+		for _, r := range steps[i].Removed {
+			key := keyOf(&r)
+			if at, ok := added[key]; ok {
+				merged.Added[at] = rr{}
+				delete(added, key)
+			} else {
+				merged.Removed = append(merged.Removed, r)
+			}
+		}
+		for _, r := range steps[i].Added {
+			key := keyOf(&r)
+			if at, ok := added[key]; ok {
+				merged.Added[at] = rr{}
+			}
+			added[key], merged.Added = len(merged.Added), append(merged.Added, r)
+		}
+	}
+	merged.Added = slices.DeleteFunc(merged.Added, func(r rr) bool { return r.owner == "" })
+	return merged
+}
+
+// storeVerdict stores a verdict without a new version while the zone has this serial of the primary.
+// It returns the error of the verdict.
+func (p *Puller) storeVerdict(ctx context.Context, h *zoneState, serial uint32, verdict *validation.Verdict) error {
+	return errors.Join(verdict.Err, p.proposeOne(ctx, record.Change{ID: newID(), Pre: h.preconditions(serial), Ops: []record.Op{verdict.Op()}}))
+}
+
+// validateServed validates the served version if necessary, after a primary has confirmed it.
+func (p *Puller) validateServed(ctx context.Context, h *zoneState, primary string) error {
+	if h.ownSerials {
+		return nil
+	}
+	verdict, err := p.options.Validator.CheckServed(ctx, h.zone.Apex, primary)
+	if verdict == nil {
+		return err
+	}
+	return p.storeVerdict(ctx, h, h.primarySerial, verdict)
+}

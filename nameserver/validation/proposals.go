@@ -1,0 +1,253 @@
+package validation
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// ProposeFunc proposes changes and returns their results in order.
+type ProposeFunc func(ctx context.Context, changes []record.Change) ([]record.Result, error)
+
+// Propose passes changes to next, except those that would make a validated primary zone invalid.
+// All changes of a node pass here, so it covers loads, replacements and single records on any
+// interface.
+func (v *Validator) Propose(ctx context.Context, changes []record.Change, next ProposeFunc) (results []record.Result, err error) {
+	for {
+		rest := changes[len(results):]
+		at := v.firstValidated(rest)
+		if at < 0 && len(results) == 0 {
+			return next(ctx, changes)
+		}
+		var part []record.Result
+		switch {
+		case at < 0:
+			part, err = next(ctx, rest)
+		case at > 0:
+			part, err = next(ctx, rest[:at])
+		default:
+			part, err = v.proposeValidated(ctx, rest[0], next)
+		}
+		if results = append(results, part...); err != nil || len(part) == 0 || len(results) == len(changes) {
+			return results, err
+		}
+	}
+}
+
+// firstValidated returns the index of the first change that affects a validated zone, or -1.
+func (v *Validator) firstValidated(changes []record.Change) int {
+	view := v.options.View()
+	defer view.Close()
+	if view.Level() < record.ValidationLevel {
+		return -1
+	}
+	finder := zoneFinder{view: view}
+	for i := range changes {
+		if finder.addChange(&changes[i]); len(finder.zones) > 0 {
+			return i
+		}
+	}
+	return -1
+}
+
+// zoneFinder collects the validated primary zones whose content changes may affect.
+type zoneFinder struct {
+	view  *store.View
+	zones []record.Zone
+	last  uint32 // ID of the last zone that is not validated
+	key   []byte
+}
+
+func (f *zoneFinder) addChange(c *record.Change) {
+	for i := range c.Ops {
+		switch op := &c.Ops[i]; {
+		case op.Flags&record.OpPulled != 0 || !changesContent(op):
+		case op.Zone != "":
+			f.addName(op.Zone)
+		case op.Type == record.TypeDS && op.Owner.Valid() && op.Owner != record.Root: // it belongs to the parent zone
+			f.addName(op.Owner.Parent())
+			fallthrough
+		default:
+			f.addName(op.Owner)
+		}
+	}
+	f.zones = slices.DeleteFunc(f.zones, func(z record.Zone) bool { return startsSigning(c, z.Apex) })
+}
+
+// startsSigning reports whether a change lets the cluster sign a zone, as a restore does.
+func startsSigning(c *record.Change, apex record.Name) bool {
+	return slices.ContainsFunc(c.Ops, func(op record.Op) bool {
+		return op.Kind == record.OpZoneSetting && op.Type == record.ZoneDNSSEC && len(op.Data) > 0 && op.Owner.Equal(apex)
+	})
+}
+
+// changesContent reports whether an op may change the served records of an existing zone.
+func changesContent(op *record.Op) bool {
+	switch op.Kind {
+	case record.OpAdd, record.OpRemove, record.OpRemoveRRset, record.OpRemoveName, record.OpReplaceRRset, record.OpLoadCommit, record.OpZoneReturn, record.OpTouch:
+		return true
+	}
+	return op.Kind == record.OpZoneSetting && op.Type == record.ZoneZONEMD
+}
+
+func (f *zoneFinder) addName(name record.Name) {
+	if !name.Valid() {
+		return // the state machine refuses it
+	}
+	f.key = name.AppendKey(f.key[:0])
+	ref, ok := f.view.Zone(f.key)
+	if !ok || ref.ID == f.last {
+		return
+	}
+	switch zone, ok := f.view.ZoneOf(name); {
+	case !ok || policyOf(f.view, zone.Apex) == Off || f.view.ZoneSetting(zone.Apex, record.ZoneSecondary) != nil:
+		f.last = ref.ID
+	case !slices.Contains(f.zones, zone):
+		f.zones = append(f.zones, zone)
+	}
+}
+
+// job is the validation of a change.
+type job struct {
+	digest   [sha256.Size]byte     // of the change, since clients choose its ID
+	done     chan struct{}         // closed when the fields below are set
+	pre      []record.Precondition // under which the verdicts hold
+	verdicts []*Verdict
+	err      error
+}
+
+const (
+	// maxWait is the time after which a client is asked to repeat a change that is still being
+	// validated, so that large loads do not time out.
+	maxWait = 3 * time.Second
+	// jobRetention is the time for which a finished job waits for its client.
+	jobRetention = time.Minute
+)
+
+// proposeValidated validates one change, proposes it unless it is refused, and stores the verdicts.
+func (v *Validator) proposeValidated(ctx context.Context, c record.Change, next ProposeFunc) ([]record.Result, error) {
+	if err := v.options.CatchUp(ctx); err != nil {
+		return nil, fmt.Errorf("%w: cannot validate the change: %w", record.ErrNotDone, err)
+	}
+	j := v.startJob(c)
+	var repeat <-chan time.Time
+	if c.ID != (record.RequestID{}) && hasVersion(&c) { // only these clients repeat a change
+		repeat = time.After(maxWait)
+	}
+	select {
+	case <-ctx.Done():
+		return nil, fmt.Errorf("%w: the change is still being validated: %w", record.ErrNotDone, ctx.Err())
+	case <-repeat:
+		return []record.Result{{Status: record.Refused, Cause: record.CauseSigning, Reason: "the signatures are still being validated"}}, nil
+	case <-j.done:
+	}
+	if v.removeJob(c.ID, j); j.err != nil {
+		return nil, fmt.Errorf("%w: cannot validate the change: %w", record.ErrNotDone, j.err)
+	}
+	if at := slices.IndexFunc(j.verdicts, func(r *Verdict) bool { return r.Err != nil }); at >= 0 {
+		refused := j.verdicts[at]
+		if hasVersion(&c) { // a mistaken edit needs no alert
+			storeVerdict(ctx, refused, next)
+		}
+		return []record.Result{{Status: record.Refused, Cause: record.CauseRule, Reason: refused.state.describeRefusal(refused.apex, time.Now())}}, nil
+	}
+	if !c.Each { // it cannot have preconditions, or leave a signed zone valid
+		c.Pre = append(slices.Clip(c.Pre), j.pre...)
+	}
+	results, err := next(ctx, []record.Change{c})
+	if len(results) == 1 && results[0].Status == record.OK {
+		results = slices.Clone(results) // other goroutines may use them
+		var notes []string
+		for _, verdict := range j.verdicts {
+			if storeVerdict(ctx, verdict, next); verdict.state.Problem != "" {
+				notes = append(notes, fmt.Sprintf("%v failed DNSSEC validation: %s", verdict.apex, verdict.state.Problem))
+			}
+		}
+		if results[0].Reason == "" {
+			results[0].Reason = strings.Join(notes, "; ")
+		}
+	}
+	return results, err
+}
+
+// hasVersion reports whether a change is the output of a signer instead of an edit.
+func hasVersion(c *record.Change) bool {
+	return slices.ContainsFunc(c.Ops, func(op record.Op) bool {
+		return op.Kind == record.OpLoadCommit || op.Kind == record.OpAdd && op.Type == record.TypeRRSIG
+	})
+}
+
+// storeVerdict stores a verdict. If that fails, the next version is validated completely.
+func storeVerdict(ctx context.Context, r *Verdict, next ProposeFunc) {
+	c := record.Change{Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: r.apex, Serial: r.state.Serial}}, Ops: []record.Op{r.Op()}}
+	_, _ = rand.Read(c.ID[:]) // never fails
+	_, _ = next(ctx, []record.Change{c})
+}
+
+// startJob returns the job of a change, which is new unless the change is repeated.
+func (v *Validator) startJob(c record.Change) *job {
+	encoded, _ := c.AppendProposal(nil) // runJob handles a malformed change
+	digest := sha256.Sum256(encoded)
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if j := v.jobs[c.ID]; j != nil && j.digest == digest {
+		return j
+	}
+	j := &job{digest: digest, done: make(chan struct{})}
+	if j.err = v.ctx.Err(); j.err != nil {
+		close(j.done)
+		return j
+	}
+	if c.ID != (record.RequestID{}) {
+		v.jobs[c.ID] = j
+	}
+	v.running.Go(func() {
+		j.err = v.runJob(j, c)
+		close(j.done)
+		time.AfterFunc(jobRetention, func() { v.removeJob(c.ID, j) })
+	})
+	return j
+}
+
+func (v *Validator) removeJob(id record.RequestID, j *job) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.jobs[id] == j {
+		delete(v.jobs, id)
+	}
+}
+
+// runJob applies a change to a copy of the state, and validates the resulting zones.
+func (v *Validator) runJob(j *job, c record.Change) error {
+	view := v.options.View()
+	defer view.Close()
+	preview, err := view.Preview(time.Now().UnixNano())
+	if err != nil {
+		return err
+	}
+	if _, err := preview.ProposeOnce(v.ctx, c); err != nil {
+		return v.ctx.Err() // otherwise the change is malformed, which the proposer reports
+	}
+	finder := zoneFinder{view: view}
+	finder.addChange(&c)
+	for _, zone := range finder.zones {
+		verdict, err := v.validatePreview(v.ctx, view, preview, zone, "")
+		if err != nil {
+			return err
+		}
+		if verdict != nil {
+			j.verdicts = append(j.verdicts, verdict)
+		}
+		if policyOf(view, zone.Apex) != Log && view.Get(zone.ID, zone.Apex.Key(), record.TypeDNSKEY) != nil {
+			j.pre = append(j.pre, record.Precondition{Kind: record.PreSerialIs, Owner: zone.Apex, Serial: zone.Serial})
+		}
+	}
+	return nil
+}

@@ -1,0 +1,88 @@
+package validation
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// failedZone is a zone whose served or latest version is invalid.
+type failedZone struct {
+	apex record.Name
+	state
+}
+
+// failedZones returns the failed zones if this node is the leader. Do not modify the result.
+func (v *Validator) failedZones() []failedZone {
+	if !v.options.Leading() {
+		return nil
+	}
+	v.failedMu.Lock()
+	defer v.failedMu.Unlock()
+	view := v.options.View()
+	defer view.Close()
+	if number := view.Settings(); number != v.failedSettings || number == 0 {
+		v.failed, v.failedSettings = nil, number
+		for zone := range view.ZoneSettings(record.ZoneValidated) {
+			if s := stateOf(view, zone); (s.Refused != nil || s.Problem != "") && policyOf(view, zone.Apex) != Off {
+				v.failed = append(v.failed, failedZone{zone.Apex, s})
+			}
+		}
+	}
+	return v.failed
+}
+
+// maxFindings limits the zones that Findings lists.
+const maxFindings = 10
+
+// Findings describes the first zones that failed validation. Only the leader reports them.
+func (v *Validator) Findings() (list []signer.Finding) {
+	zones := v.failedZones()
+	for _, z := range zones[:min(len(zones), maxFindings)] {
+		add := func(format string, args ...any) {
+			list = append(list, signer.Finding{Zone: z.apex.String(), Text: fmt.Sprintf(format, args...)})
+		}
+		if z.Problem != "" {
+			add("serial %d of %v is served although it failed DNSSEC validation: %s; correct the zone at its signer", z.Serial, z.apex, z.Problem)
+		}
+		if z.Refused != nil {
+			add("new versions are refused since %s: %s; correct the zone at its signer", time.Unix(z.Refused.Since, 0).UTC().Format(time.RFC3339), z.describeRefusal(z.apex, time.Now()))
+		}
+	}
+	if more := len(zones) - maxFindings; more > 0 {
+		list = append(list, signer.Finding{Zone: zones[maxFindings].apex.String(), Text: fmt.Sprintf("%d more zones failed DNSSEC validation; the log names them", more)})
+	}
+	return list
+}
+
+// Stats are statistics of a Validator. The numbers of zones and Expires are only set on the leader.
+type Stats struct {
+	RefusedZones int       // zones whose latest version was refused
+	InvalidZones int       // zones whose served version is invalid
+	Expires      time.Time // first expiration of a served signature in the refused zones; zero: none
+
+	Valid, Invalid uint64 // versions validated since the start
+	Signatures     uint64 // signatures verified since the start
+	Took           time.Duration
+}
+
+// Stats returns the current statistics.
+func (v *Validator) Stats() Stats {
+	s := Stats{Valid: v.valid.Load(), Invalid: v.invalid.Load(), Signatures: v.signatures.Load(), Took: time.Duration(v.nanoseconds.Load())}
+	var expires int64
+	for _, z := range v.failedZones() {
+		if z.Problem != "" {
+			s.InvalidZones++
+		}
+		if z.Refused != nil {
+			s.RefusedZones++
+			expires = earliest(expires, z.Expires)
+		}
+	}
+	if expires != 0 {
+		s.Expires = time.Unix(expires, 0)
+	}
+	return s
+}

@@ -1,0 +1,198 @@
+// Package validation validates new versions of zones that other servers sign, before they are
+// proposed (record.ZoneValidation).
+package validation
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/eider-dns/eider/nameserver/resolver"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/dnssec/validator"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Options are the dependencies of a Validator. All are required.
+type Options struct {
+	View      func() *store.View
+	CatchUp   func(ctx context.Context) error // waits until this node has applied all committed changes
+	Leading   func() bool                     // reports whether this node is the leader
+	Resolvers func() resolver.Servers         // find the name servers of parent zones
+	Log       *slog.Logger
+}
+
+// Validator validates versions of zones according to their Policy. It is safe for concurrent use.
+type Validator struct {
+	options Options
+	ctx     context.Context
+	cancel  context.CancelFunc
+	parents sync.Map // parentQuery to *parentResponse
+
+	valid, invalid, signatures atomic.Uint64
+	nanoseconds                atomic.Int64
+
+	mu      sync.Mutex // guards jobs and the start of goroutines
+	jobs    map[record.RequestID]*job
+	running sync.WaitGroup
+
+	failedMu       sync.Mutex // guards the fields below
+	failed         []failedZone
+	failedSettings uint64 // View.Settings when failed was read
+}
+
+// New returns a Validator. The caller must close it.
+func New(o Options) *Validator {
+	v := &Validator{options: o, jobs: make(map[record.RequestID]*job)}
+	v.ctx, v.cancel = context.WithCancel(context.Background())
+	return v
+}
+
+// Close stops the validation of loads.
+func (v *Validator) Close() {
+	v.mu.Lock()
+	v.cancel()
+	v.mu.Unlock()
+	v.running.Wait()
+}
+
+// ErrRefused is wrapped by errors about a version that failed validation and must not be served.
+var ErrRefused = errors.New("refused")
+
+// Verdict is the result for a version of a zone.
+type Verdict struct {
+	Err error // wraps ErrRefused; nil if the version may be served
+
+	apex  record.Name
+	state state
+}
+
+// Op returns the op that stores the verdict: with the version if that is accepted, otherwise in a
+// change that requires the served serial.
+func (r *Verdict) Op() record.Op { return r.state.op(r.apex) }
+
+// version is a candidate for the next version of a zone.
+type version struct {
+	serial      uint32
+	content     validator.Content
+	incremental bool // touched lists the RRsets that differ from the served version
+	touched     []validator.Touched
+	primary     string // its source; empty for a load
+	isServed    bool   // it is the served version, which cannot be refused
+}
+
+// A signer that replaces signatures with more than longValidity left by ones with less than
+// shortValidity has a wrong clock or configuration, and no operator could react in time.
+const (
+	longValidity  = 24 * time.Hour
+	shortValidity = 2 * time.Hour
+)
+
+// validate validates the next version of a zone in view. It returns an error only if ctx is done.
+func (v *Validator) validate(ctx context.Context, view *store.View, zone record.Zone, next *version) (*Verdict, error) {
+	s, served, apexKey := stateOf(view, zone), view.Content(zone.ID), zone.Apex.Key()
+	servedKeys := served.Get(apexKey, record.TypeDNSKEY)
+	v.updateDS(ctx, view, zone.Apex, &s, !bytes.Equal(servedKeys, next.content.Get(apexKey, record.TypeDNSKEY)))
+	now := time.Now()
+	if s.Expires != 0 && s.Expires < now.Unix() { // incremental validation never raises it
+		s.Expires = firstExpiration(view, zone, now)
+	}
+	check := validator.External{
+		Content: next.content, Apex: zone.Apex, Now: now, DS: s.DS, Previous: served, StopAtError: true,
+		Incremental: next.incremental && s.Validated && s.Problem == "" && s.Expires >= now.Unix(), Touched: next.touched,
+	}
+	if s.Expires > now.Add(longValidity).Unix() {
+		check.MinValidity = shortValidity
+	}
+	report, err := check.Validate(ctx)
+	if err != nil {
+		return nil, err
+	}
+	took := time.Since(now)
+	v.nanoseconds.Add(int64(took))
+	v.signatures.Add(uint64(report.Signatures))
+	verdict := &Verdict{apex: zone.Apex, state: state{Serial: next.serial, Validated: true, DS: s.DS, DSAt: s.DSAt}}
+	problem := summarize(&report, &s, servedKeys != nil)
+	if problem == "" {
+		v.valid.Add(1)
+		if !report.Expires.IsZero() {
+			verdict.state.Expires = report.Expires.Unix()
+		}
+		if report.Incremental {
+			verdict.state.Expires = earliest(verdict.state.Expires, s.Expires)
+		}
+		v.options.Log.Debug("zone validated", slog.String("zone", zone.Apex.String()), slog.Uint64("serial", uint64(next.serial)),
+			slog.Bool("incremental", report.Incremental), slog.Int("signatures", report.Signatures), slog.Duration("took", took))
+		return verdict, nil
+	}
+	v.invalid.Add(1)
+	policy := policyOf(view, zone.Apex)
+	if s.Refused == nil && policy != Log {
+		s.Expires = max(s.Expires, firstExpiration(view, zone, now))
+	}
+	refuses := !next.isServed && policy.refuses(s.Expires, now)
+	v.options.Log.Warn("zone failed DNSSEC validation", slog.String("zone", zone.Apex.String()), slog.Uint64("serial", uint64(next.serial)),
+		slog.Bool("refused", refuses), slog.String("err", problem))
+	if !refuses {
+		verdict.state.Problem = problem
+		return verdict, nil
+	}
+	s.refuse(next, problem, report.ValidFrom, now)
+	verdict.state, verdict.Err = s, refusalError(&s, zone.Apex, now)
+	return verdict, nil
+}
+
+// maxProblem limits the bytes of a stored problem.
+const maxProblem = 400
+
+// summarize returns the first error of a report, or "" if the version is acceptable. An unsigned
+// version is acceptable if the parent zone has no DS or, if that is unknown, the served version is
+// unsigned, too.
+func summarize(r *validator.Report, s *state, wasSigned bool) string {
+	if r.Errors == 0 {
+		return ""
+	}
+	first := r.Problems[0]
+	text := first.String()
+	switch text = text[:min(len(text), maxProblem)]; {
+	case first.Kind != validator.KindUnsigned && r.Errors > 1:
+		return fmt.Sprintf("%s, and at least %d more", text, r.Errors-1)
+	case first.Kind != validator.KindUnsigned:
+		return text
+	case len(s.DS) > 0:
+		return text + ", but the parent zone has a DS"
+	case s.DSAt == 0 && wasSigned:
+		return text + ", and the parent zone may still have a DS"
+	}
+	return ""
+}
+
+// refuse records the refusal of a version.
+func (s *state) refuse(next *version, problem string, validFrom, now time.Time) {
+	r := &refusal{Serial: next.serial, Problem: problem, Since: now.Unix()}
+	if !validFrom.IsZero() {
+		r.Retry = validFrom.Unix()
+	}
+	if previous := s.Refused; previous != nil {
+		if r.Since = previous.Since; previous.Serial == r.Serial {
+			r.Primaries = previous.Primaries
+		}
+	}
+	if id := primaryID(next.primary); next.primary != "" && !slices.Contains(r.Primaries, id) {
+		r.Primaries = append(r.Primaries, id)
+	}
+	s.Refused = r
+}
+
+func primaryID(primary string) uint32 { return crc32.ChecksumIEEE([]byte(primary)) }
+
+func refusalError(s *state, apex record.Name, now time.Time) error {
+	return fmt.Errorf("%w: %s", ErrRefused, s.describeRefusal(apex, now))
+}
