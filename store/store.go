@@ -48,6 +48,8 @@ type Copy = file.Copy
 type Options struct {
 	// NoSync disables syncs after checkpoints, for tests and benchmarks.
 	NoSync bool
+	// LowMemory keeps the pages of the file out of the resident set, which makes folds slower.
+	LowMemory bool
 	// Disk is the disk of the file. nil means the disk of the system. bbolt does not use it for
 	// writes.
 	Disk disk.Disk

@@ -85,7 +85,9 @@ func (s *Server) Propagation(ctx context.Context, view operator.Reader, z record
 	go func() { nodes <- s.Cluster(ctx) }()
 	secondaries, err := s.secondaries.Where(ctx, z.Apex)
 	for _, n := range (<-nodes).Nodes {
-		out.Nodes = append(out.Nodes, nodeZoneStatus(&n, z.Serial, changes))
+		if !n.Witness {
+			out.Nodes = append(out.Nodes, nodeZoneStatus(&n, z.Serial, changes))
+		}
 	}
 	for _, status := range secondaries {
 		out.Secondaries = append(out.Secondaries, secondaryZoneStatus(status, changes))

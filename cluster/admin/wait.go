@@ -125,7 +125,7 @@ const (
 )
 
 // Served waits until all reachable nodes have applied an index, or ctx is done. It returns the IDs
-// of the nodes that have applied it and of the others.
+// of the nodes that have applied it and of the others. It ignores witnesses.
 func (s *Server) Served(ctx context.Context, index uint64) (serving, behind []string) {
 	for pause := minServedInterval; ; pause = min(2*pause, maxServedInterval) {
 		statusCtx, cancel := context.WithTimeout(ctx, servedStatusTimeout)
@@ -135,6 +135,7 @@ func (s *Server) Served(ctx context.Context, index uint64) (serving, behind []st
 		lagging := false
 		for _, n := range status.Nodes {
 			switch {
+			case n.Witness:
 			case n.Role == monitor.RoleUnreachable:
 				behind = append(behind, n.ID)
 			case n.Applied >= index:

@@ -17,11 +17,13 @@ func clusterCommands() *cli.Command {
 				"Default ports are 4321 (cluster), 53 (DNS) and 8053 (operators); metrics and health checks use port 8080 on loopback. If HOST is a name, the node answers DNS on all addresses of the host.\n"+
 				"A cluster can start with one node; others can join later (eider cluster join).",
 				"eider cluster init --node ns1=192.0.2.1 --node ns2=198.51.100.2 --node ns3=203.0.113.3",
+				"eider cluster init --node ns1=192.0.2.1 --node ns2=192.0.2.2 --witness nas=192.0.2.3",
 				"eider cluster init prod --cluster prod --node ns1=[2001:db8::1]:4321:53",
 				"eider cluster init --node ns1=192.0.2.1 --ca company-ca.pem:company-ca.key",
 				"eider cluster init --node ns1=192.0.2.1 --secret /backup/secret.key"),
 			[]cli.Flag{
 				&cli.StringSliceFlag{Name: flagNode, Usage: "node to create, `ID=HOST[:RAFTPORT[:DNSPORT[:OPERATORPORT]]]`; repeatable"},
+				&cli.StringSliceFlag{Name: flagWitness, Usage: "witness to create, a voter that answers no queries, `ID=HOST[:RAFTPORT[:OPERATORPORT]]`; repeatable"},
 				&cli.StringFlag{Name: "cluster", Value: config.DefaultCluster, Usage: "cluster `NAME`, used in certificates and between nodes"},
 				stringFlag("ca", "existing CA to use, `CERT:KEY`, two PEM files; default: a new CA"),
 				stringFlag("secret", "secret_file `FILE` of a lost cluster, needed to decrypt the keys in its backups; default: a new secret"),
@@ -96,7 +98,7 @@ func clusterCommands() *cli.Command {
 			connectionFlags(timeoutFlag(defaultTimeout)),
 			nodeIDArg, demoteNode),
 		clientCommand("transfer-leader", "transfer leadership to another node", "[ID]",
-			helpText("It waits until the new leader is elected. Without an ID, the cluster chooses a node with all changes.",
+			helpText("It waits until the new leader is elected. Without an ID, the cluster chooses a node with all changes,\nand a witness only if no full node is available.",
 				"eider cluster transfer-leader 1"),
 			connectionFlags(timeoutFlag(defaultTimeout)),
 			optionalArg("at most one node ID"), transferLeadership),

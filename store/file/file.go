@@ -37,6 +37,8 @@ var (
 type Options struct {
 	Disk   disk.Disk // nil: disk.System. The writes of bbolt bypass it
 	NoSync bool      // folds are not synced
+	// LowMemory makes each fold remove the pages of the file from the resident set.
+	LowMemory bool
 
 	// Check validates a value whose checksum is correct. It must be safe for concurrent use.
 	Check func(key, val []byte) error

@@ -82,6 +82,9 @@ func (f *File) commit(write func(*bbolt.Tx) error) (err error) {
 		_ = tx.Rollback()
 		return err
 	}
+	if f.o.LowMemory {
+		unmapPages(tx)
+	}
 	return tx.Commit()
 }
 

@@ -106,7 +106,7 @@ func (n *Node) storeOptions() store.Options {
 	var rules *access.Snapshot
 	var number uint64
 	var count []byte
-	return store.Options{Panicked: n.reportPanic, Attach: func(v *store.View) any {
+	return store.Options{LowMemory: n.settings.Node.Witness, Panicked: n.reportPanic, Attach: func(v *store.View) any {
 		mu.Lock()
 		defer mu.Unlock()
 		next := viewAttachment{}
