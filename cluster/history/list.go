@@ -96,10 +96,10 @@ func List(view View, f Filter) (iter.Seq[ChangeEntry], error) {
 // recentEntries returns the diffs in the journal of one zone or of all zones, newest first.
 func recentEntries(view View, apex record.Name) (iter.Seq[store.JournalEntry], bool) {
 	v, ok := view.(interface {
-		recentEntries(apex record.Name) iter.Seq[store.JournalEntry]
+		Recent(apex record.Name) iter.Seq[store.JournalEntry]
 	})
 	if !ok {
 		return nil, false
 	}
-	return v.recentEntries(apex), true
+	return v.Recent(apex), true
 }

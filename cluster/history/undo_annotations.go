@@ -11,14 +11,14 @@ import (
 // after the change on trial.
 func (u *zoneUndo) undoAnnotations(apex record.Name) {
 	view, ok := u.view.(interface {
-		undoAnnotations(apex, owner record.Name, t record.Type) record.Note
+		NoteOf(apex, owner record.Name, t record.Type) record.Note
 	})
 	if !ok {
 		return
 	}
 	for _, n := range u.trial.Notes {
 		owner, err := record.ParseName(n.Owner)
-		current := view.undoAnnotations(apex, owner, n.Type)
+		current := view.NoteOf(apex, owner, n.Type)
 		encoded, encodeErr := current.Append(nil)
 		if current.Empty() {
 			encoded = nil
