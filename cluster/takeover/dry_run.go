@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -156,7 +157,7 @@ func findError(l zoneload.Loaded, lenient bool) error {
 	}
 	text := strings.Replace(bad[0].String(), "error: ", "", 1)
 	if more := len(bad) - 1; more > 0 {
-		text += fmt.Sprintf(" (and %d more errors; see `eider zone check`)", more)
+		text += fmt.Sprintf(" (and %s; see `eider zone check`)", operator.Count(more, "more error"))
 	}
 	return errors.New(text)
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/audit"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/nameserver/access"
 )
@@ -42,7 +43,7 @@ func (t *Importer) Show(w io.Writer) {
 			created = append(created, task.describe(t.Without))
 		}
 	}
-	fmt.Fprintf(w, "From %s: %d zones, %d records.\n", t.Plan.Server, len(created), records)
+	fmt.Fprintf(w, "From %s: %s, %s.\n", t.Plan.Server, operator.Count(len(created), "zone"), operator.Count(records, "record"))
 	showList(w, "Zones to create", created)
 	showList(w, "Existing zones (unchanged)", existing)
 	showList(w, "Zones that cannot be imported", invalid)
@@ -73,7 +74,7 @@ func (t *Importer) Show(w io.Writer) {
 	}
 	showList(w, "Access rules to add (--zone '*' means all zones, including future ones)", rules)
 	if t.existingRules > 0 {
-		fmt.Fprintf(w, "%d access rules exist already.\n", t.existingRules)
+		fmt.Fprintf(w, "Existing access rules (unchanged): %d\n", t.existingRules)
 	}
 	var views, old []string
 	for i := range t.views {
@@ -101,7 +102,7 @@ func deniesQueries(r access.Rule) bool {
 func (t *task) describe(without access.Operation) string {
 	suffix := ""
 	if n := len(t.keys); n > 0 {
-		suffix = fmt.Sprintf(", signed with its existing keys: %d", n)
+		suffix = fmt.Sprintf(", signed with %s", operator.Count(n, "existing key"))
 	}
 	closed := t.zone.Closed
 	if slices.ContainsFunc(t.zone.Rules, deniesQueries) {
@@ -113,7 +114,7 @@ func (t *task) describe(without access.Operation) string {
 	if t.zone.Secondary() {
 		return fmt.Sprintf("%s secondary %s", t.zone.Apex, strings.Join(t.zone.Settings, " ")) + suffix
 	}
-	text := fmt.Sprintf("%s serial %d, %d records from %s", t.zone.Apex, t.Serial, t.Records, t.zone.Source())
+	text := fmt.Sprintf("%s serial %d, %s from %s", t.zone.Apex, t.Serial, operator.Count(t.Records, "record"), t.zone.Source())
 	if t.merged != nil {
 		text += t.merged.summary()
 	}
@@ -121,7 +122,7 @@ func (t *task) describe(without access.Operation) string {
 		text += ", " + strings.Join(t.zone.Settings, " ")
 	}
 	if n := len(t.zone.Notes); n > 0 {
-		text += fmt.Sprintf(", %d RRsets with comments or disabled records", n)
+		text += fmt.Sprintf(", %s with comments or disabled records", operator.Count(n, "RRset"))
 	}
 	switch {
 	case t.zone.Unsigned:
@@ -178,7 +179,7 @@ func (t *Importer) showRemarks(w io.Writer) {
 			n++
 			text := fmt.Sprintf("%s: %s", g.At, g.What)
 			if g.more > 0 {
-				text = fmt.Sprintf("%s and %d more places: %s", g.At, g.more, g.What)
+				text = fmt.Sprintf("%s and %s: %s", g.At, operator.Count(g.more, "more place"), g.What)
 			}
 			if lines[g.Instead] == nil {
 				order = append(order, g.Instead)

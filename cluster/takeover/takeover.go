@@ -161,7 +161,7 @@ func (t *Importer) checkSecret(ctx context.Context) error {
 	}
 	st, err := t.Node.Status(ctx)
 	if err == nil && st.SecretID == "none" {
-		t.blocker = errors.New("the node has no secret to seal keys with; run `eider key init-secret`, and copy the file to every node")
+		t.blocker = errors.New("the node has no secret to encrypt keys with; run `eider key init-secret`, and copy the file to every node")
 	}
 	return err
 }

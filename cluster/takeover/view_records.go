@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -189,7 +190,7 @@ func (t *Importer) reportViews(task *task) {
 		case d.presigned && d.records > 0:
 			t.Plan.NotImported(at, "provide the keys, so that the cluster signs the zone; or remove the DS record from the parent zone and use --unsigned", "presigned zones cannot differ by view: clients of view %s get the default records", d.view)
 		case d.typesDiffer > 0:
-			t.Plan.NotImported(at, "a separate zone with `eider acl add --allow query --hidden`; or remove the DS record from the parent zone and use --unsigned", "in a signed zone, a name must have the same types in all views: %d names differ in view %s and get the default records", d.typesDiffer, d.view)
+			t.Plan.NotImported(at, "a separate zone with `eider acl add --allow query --hidden`; or remove the DS record from the parent zone and use --unsigned", "in a signed zone, a name must have the same types in all views: clients of view %s get the default records for %s", d.view, operator.Count(d.typesDiffer, "name"))
 		case d.unsupported > 0:
 			t.Plan.NotImported(at, "", "some types, such as DS, cannot differ by view: clients of view %s get the default records", d.view)
 		}

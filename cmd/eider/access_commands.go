@@ -62,8 +62,8 @@ func aclCommands() *cli.Command {
 				"eider acl add --zone example.com --user carol --allow update --owner www.example.com --type A,AAAA",
 				"eider acl add --zone example.com --key secondary --prefix 192.0.2.0/24 --allow transfer",
 				"eider acl add --zone example.com --key secondary --tls --allow transfer",
-				"eider acl add --zone corp.example.com --prefix 10.0.0.0/8 --allow query --hidden  # others get what example.com says",
-				"eider acl add --zone '*' --key secondary --allow transfer                  # every zone, later ones too",
+				"eider acl add --zone corp.example.com --prefix 10.0.0.0/8 --allow query --hidden  # other clients are answered from example.com",
+				"eider acl add --zone '*' --key secondary --allow transfer                  # all current and future zones",
 				"eider acl add --zone dyn.example.com --prefix 192.0.2.0/24 --prefix 2001:db8::/32 --allow update --type A,AAAA"),
 			requestFlags(
 				zoneNameFlag("`ZONE` that the rule applies to; * for every zone (not for query)"),

@@ -50,7 +50,7 @@ func certificateCommands() *cli.Command {
 		localCommand("retire-ca", "trust only the newest CA", "",
 			helpText("This is the last step of a CA rotation: only the CA with the current key remains in tls.ca_file. Nodes that receive the file close all connections\nthat use certificates of removed CAs. The command refuses if local certificates of nodes or operators still depend on an old CA, unless --force is set.",
 				"eider certificate retire-ca"),
-			[]cli.Flag{configFlag(), boolFlag("force", "continue although nodes or operators still use the old CA"), caKeyFlag()},
+			[]cli.Flag{configFlag(), boolFlag("force", "continue even if nodes or operators still use the old CA"), caKeyFlag()},
 			withCertificates(0, 0, "no argument", retireCA)),
 		localCommand("show", "show the owner and expiration of certificates", "[FILE...]",
 			helpText("Without FILE it shows the CA, all configured nodes, and the operator certificates in the directory of the CA.",

@@ -13,6 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/pki"
 )
 
@@ -114,7 +115,7 @@ func rotateCA(c *cli.Context, s *certificateStore, validity time.Duration) error
 	if err := ca.WriteKey(s.caKey); err != nil {
 		return err
 	}
-	printLine(c, "created a new CA; %s contains it and %d older ones: copy the file to every node, then issue new certificates for all nodes and operators", s.caFile, len(old))
+	printLine(c, "created a new CA; %s contains it and %s: copy the file to every node, then issue new certificates for all nodes and operators", s.caFile, operator.Count(len(old), "older CA"))
 	return nil
 }
 

@@ -21,7 +21,7 @@ func changeOptions(c *cli.Context) operator.ChangeOptions {
 
 func confirmFlag() cli.Flag {
 	return &cli.DurationFlag{
-		Name: "confirm", DefaultText: "it stays", Usage: "undo the change unless it is confirmed within `DURATION`, for example 10m",
+		Name: "confirm", DefaultText: "no undo", Usage: "undo the change unless it is confirmed within `DURATION`, for example 10m",
 		Action: func(c *cli.Context, within time.Duration) error {
 			if err := operator.CheckConfirm(within); err != nil { // 0s would make the change permanent
 				return usageErrorf(c, "--%v", err)

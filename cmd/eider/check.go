@@ -10,6 +10,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cmd/eider/node"
 )
 
@@ -67,7 +68,7 @@ func checkDataDir(c *cli.Context) error {
 		return err
 	}
 	if bad > 0 {
-		return fmt.Errorf("%s: %d files are damaged or unusable", dir, bad)
+		return fmt.Errorf("%s: %s", dir, operator.Count(bad, "damaged or unusable file"))
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/operator"
 )
 
 func printMembers(ctx context.Context, c *cli.Context, node *client.Client, _ struct{}) error {
@@ -28,9 +29,9 @@ func printMembers(ctx context.Context, c *cli.Context, node *client.Client, _ st
 	}
 	printLine(c, "cluster %s id %s epoch %d configuration %d", m.Cluster, m.ClusterID, m.Epoch, m.Index)
 	w := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "NODE\tADDRESS\tIN\tVOTE\tWISH\tREPLACES")
+	fmt.Fprintln(w, "NODE\tADDRESS\tJOINED\tVOTE\tINTENDED\tREPLACES")
 	for _, n := range m.Nodes {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", n.ID, orDash(n.Address), yesNo(n.In), yesNo(n.Voter), orDash(n.Vote), orDash(n.Replaces))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", n.ID, orDash(n.Address), yesNo(n.In), yesNo(n.Voter), formatIntendedRole(n.Vote), orDash(n.Replaces))
 	}
 	if err := w.Flush(); err != nil {
 		return err
@@ -39,12 +40,23 @@ func printMembers(ctx context.Context, c *cli.Context, node *client.Client, _ st
 		printLine(c, "node %s at %s requests to join (%v ago); to admit it: eider cluster join %s", a.ID, a.Address, time.Since(a.At).Round(time.Second), a.ID)
 	}
 	if m.Fenced > 0 {
-		printLine(c, "%d data directories can never join again", m.Fenced)
+		printLine(c, "%s can never join again", operator.Count(m.Fenced, "removed data directory"))
 	}
 	if m.Cleanup > 0 {
 		printLine(c, "nodes that are unreachable for %v are removed automatically while there are more than %d voters", m.Cleanup, cluster.CleanupVoters)
 	}
 	return nil
+}
+
+// formatIntendedRole formats [cluster.Member.Vote].
+func formatIntendedRole(vote string) string {
+	switch vote {
+	case "yes":
+		return "voter"
+	case "no":
+		return "non-voter"
+	}
+	return "as-configured"
 }
 
 func orDash(s string) string {
@@ -86,16 +98,16 @@ func waitForMembers(ctx context.Context, node *client.Client, cond func(members 
 			if missing == "" {
 				missing = "the node does not respond"
 			}
-			return fmt.Errorf("the membership change was accepted and continues, but is not complete within %v: %s", describeTimeout(ctx), missing)
+			return fmt.Errorf("the membership change was accepted and continues, but did not complete %s: %s", describeTimeout(ctx), missing)
 		}
 	}
 }
 
 func describeTimeout(ctx context.Context) string {
 	if errors.Is(context.Cause(ctx), context.Canceled) {
-		return "the time until the interruption"
+		return "before the interruption"
 	}
-	return "--timeout"
+	return "within --timeout"
 }
 
 // catchUpTimeout is the default time for a new node to receive all data.

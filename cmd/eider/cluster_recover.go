@@ -48,7 +48,7 @@ func recoverFromNode(ctx context.Context, c *cli.Context, node *client.Client) e
 	case leads:
 		printLine(c, "node %s is the leader: the cluster has a majority and needs no recovery", leader)
 	case leader != "":
-		printLine(c, "node %s was the leader until recently and does not respond as such; try again in a few seconds", leader)
+		printLine(c, "node %s was the leader until recently and may still be; try again in a few seconds", leader)
 	case best >= 0:
 		printLine(c, "nothing was changed; to recover from node %s, connect to it and run: eider cluster recover --yes", disks[best].ID)
 	}
@@ -110,7 +110,7 @@ func printDisks(c *cli.Context, disks []cluster.Disk) (int, error) {
 		return best, errors.Join(err, writeJSON(c, disks))
 	}
 	w := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "NODE\tEPOCH\tTERM\tINDEX\tAPPLIED\tCHECKPOINT\tSTATE\tVOTER\tWHERE\t")
+	fmt.Fprintln(w, "NODE\tEPOCH\tTERM\tINDEX\tAPPLIED\tCHECKPOINT\tSTATE\tVOTER\tLOCATION\t")
 	for i, d := range disks {
 		note := ""
 		if i == best {

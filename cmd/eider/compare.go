@@ -35,7 +35,7 @@ func compareCommand() *cli.Command {
 			&cli.StringSliceFlag{Name: "transfer", Usage: "generate queries from `ZONE`, transferred from OLD; repeatable"},
 			stringFlag("dnstap", "receive queries from a nameserver that sends dnstap to the unix socket `PATH`, which is created"),
 			stringFlag("from", "source `ADDR` of the queries, to test views"),
-			&cli.IntFlag{Name: "rate", Value: defaultRate, Usage: "maximum rate of `N` queries a second for each server; 0 for no limit"},
+			&cli.IntFlag{Name: "rate", Value: defaultRate, Usage: "maximum rate of `N` queries per second for each server; 0 for no limit"},
 			&cli.DurationFlag{Name: "timeout", Value: time.Second, Usage: "wait `DURATION` for a response before each retry, the last over TCP"},
 			&cli.DurationFlag{Name: "settle", Value: 10 * time.Second, Usage: "at the end, wait `DURATION` for zones whose serials differ, and repeat their queries"},
 			&cli.DurationFlag{Name: "for", Usage: "stop after `DURATION`"},
@@ -154,7 +154,7 @@ func compareProgress(c *cli.Context, run *compare.Comparison) (stop func()) {
 				return
 			case <-tick.C:
 				n, differences := run.Counts()
-				fmt.Fprintf(c.App.ErrWriter, "\r%s queries, %s differences, %s a second\x1b[K", formatCount(n), formatCount(differences), formatCount(n-last))
+				fmt.Fprintf(c.App.ErrWriter, "\r%s, %s, %s per second\x1b[K", formatCountOf(n, "query"), formatCountOf(differences, "difference"), formatCount(n-last))
 				last = n
 			}
 		}
@@ -170,7 +170,7 @@ func formatSkipped(left *questions.Skipped) string {
 	counts := left.Counts()
 	var parts []string
 	for why, n := range counts {
-		parts = append(parts, formatCount(n)+" "+why)
+		parts = append(parts, formatCountOf(n, questions.SkippedNoun(why)))
 	}
 	if len(parts) == 0 {
 		return ""

@@ -5,6 +5,7 @@ import (
 	"io"
 	"strconv"
 
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/compare"
 	"github.com/eider-dns/eider/nameserver/compare/questions"
 	"github.com/eider-dns/eider/nameserver/compare/reply"
@@ -15,16 +16,16 @@ const maxDifferenceLines = 12
 
 // printComparison prints the number of queries, then the differences by cause.
 func printComparison(w io.Writer, s compare.Summary, left *questions.Skipped, all bool) error {
-	text := fmt.Sprintf("%s queries, %s differences%s", formatCount(s.Questions), formatCount(s.Differences), formatSkipped(left))
+	text := fmt.Sprintf("%s, %s%s", formatCountOf(s.Questions, "query"), formatCountOf(s.Differences, "difference"), formatSkipped(left))
 	if s.Moved > 0 {
-		text += fmt.Sprintf("; %s responses matched on a retry, because zones changed during the comparison", formatCount(s.Moved))
+		text += fmt.Sprintf("; %s matched on a retry, because zones changed during the comparison", formatCountOf(s.Moved, "response"))
 	}
 	for _, server := range []struct {
 		name string
 		of   compare.Server
 	}{{"OLD", s.Old}, {"NEW", s.New}} {
 		if server.of.Repeated > 0 {
-			text += fmt.Sprintf("; %s was slow to answer %s", server.name, formatCount(server.of.Repeated))
+			text += fmt.Sprintf("; %s was slow to answer %s", server.name, formatCountOf(server.of.Repeated, "query"))
 		}
 	}
 	if _, err := fmt.Fprintln(w, text); err != nil {
@@ -37,14 +38,14 @@ func printComparison(w io.Writer, s compare.Summary, left *questions.Skipped, al
 				fmt.Fprintln(w, "\nIgnored, because servers may legitimately differ:")
 			}
 			own = true
-			fmt.Fprintf(w, "  %s  %s: %s\n", formatCount(g.Count), g.Cause, g.Text)
+			fmt.Fprintf(w, "  %s  %s: %s\n", formatCount(g.Count), g.Cause.Label(), g.Text)
 			continue
 		}
 		detail := ""
 		if g.Detail != "" {
 			detail = " (" + g.Detail + ")"
 		}
-		fmt.Fprintf(w, "\n%s  %s%s: %s\n", formatCount(g.Count), g.Cause, detail, g.Text)
+		fmt.Fprintf(w, "\n%s  %s%s: %s\n", formatCount(g.Count), g.Cause.Label(), detail, g.Text)
 		for _, d := range g.Examples {
 			if all {
 				break // all differences were already printed
@@ -66,7 +67,7 @@ func printDifference(w io.Writer, d compare.Difference, indent string) error {
 	lines := d.Lines()
 	for i, l := range lines {
 		if i == maxDifferenceLines {
-			text += fmt.Sprintf("\n%s    and %d more lines", indent, len(lines)-i)
+			text += fmt.Sprintf("\n%s    and %s", indent, operator.Count(len(lines)-i, "more line"))
 			break
 		}
 		text += "\n" + indent + "  " + l
@@ -122,6 +123,11 @@ func summaryJSON(s compare.Summary, left *questions.Skipped) any {
 		Old         server            `json:"old"`
 		New         server            `json:"new"`
 	}{s.Questions, s.Again, s.Differences, s.Moved, groups, left.Counts(), server(s.Old), server(s.New)}
+}
+
+// formatCountOf is [operator.Count] with thousands separators.
+func formatCountOf(n uint64, noun string) string {
+	return formatCount(n) + " " + operator.Plural(n, noun)
 }
 
 // formatCount formats a number with thousands separators.

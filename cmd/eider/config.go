@@ -13,12 +13,13 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/operator"
 )
 
 func configCommands() *cli.Command {
 	return group("config", "check, show and reload the configuration",
 		localCommand("check", "check a cluster configuration and list all errors", "[FILE]",
-			helpText("The default FILE is that of -c, or cluster-config.json. Valid but unwise settings produce warnings.", "eider config check", "eider config check -c cluster-config.json"),
+			helpText("The default FILE is that of -c, or cluster-config.json. Valid but risky settings produce warnings.", "eider config check", "eider config check -c cluster-config.json"),
 			[]cli.Flag{configFlag(), nodeFlag(), jsonFlag()},
 			checkConfig),
 		localCommand("show", "show the effective configuration with all defaults", "[FILE]",
@@ -97,7 +98,7 @@ func checkConfig(c *cli.Context) error {
 	for _, w := range conf.Warnings() {
 		printWarning(c, "%s: %s", path, w)
 	}
-	printLine(c, "OK %s: cluster %q, %d nodes, %d voters", path, conf.Cluster, len(conf.Nodes), conf.Voters())
+	printLine(c, "OK %s: cluster %q, %s, %s", path, conf.Cluster, operator.Count(len(conf.Nodes), "node"), operator.Count(conf.Voters(), "voter"))
 	return nil
 }
 
@@ -165,8 +166,8 @@ func reloadNodeConfig(ctx context.Context, c *cli.Context, node *client.Client, 
 		printLine(c, "%s", formatKeyChange(d))
 	}
 	for _, d := range done.Waits {
-		printLine(c, "%s, after a restart", formatKeyChange(d))
+		printLine(c, "%s (requires a restart)", formatKeyChange(d))
 	}
-	printLine(c, "OK %s: %d changed, %d after a restart", done.File, len(done.Changed), len(done.Waits))
+	printLine(c, "OK %s: %s applied, %d pending a restart", done.File, operator.Count(len(done.Changed), "change"), len(done.Waits))
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 )
 
 func confirmCommand() *cli.Command {
@@ -46,7 +47,7 @@ func confirmChanges(ctx context.Context, c *cli.Context, node *client.Client, id
 	if len(ids) == 0 {
 		others := ""
 		if len(pending) > 0 {
-			others = fmt.Sprintf("; %d changes of other users are pending, see `eider confirm --list`", len(pending))
+			others = fmt.Sprintf("; other users have %s, see `eider confirm --list`", operator.Count(len(pending), "pending change"))
 		}
 		return fmt.Errorf("you have no pending changes%s", others)
 	}

@@ -40,7 +40,7 @@ func importCompareFlags() []cli.Flag {
 // checkImportCompare returns an error if the flags of importCompareFlags are invalid.
 func checkImportCompare(c *cli.Context) error {
 	if c.IsSet("compare") && c.Bool("no-compare") {
-		return usageErrorf(c, "--compare and --no-compare exclude each other")
+		return usageErrorf(c, "--compare and --no-compare are mutually exclusive")
 	}
 	if c.IsSet("compare") && strings.TrimPrefix(c.String("compare"), "@") == "" {
 		return usageErrorf(c, "--compare is empty; for example --compare 192.0.2.1")

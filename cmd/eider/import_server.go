@@ -14,6 +14,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/takeover"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/takeover/servers"
@@ -27,9 +28,9 @@ func importCommand() *cli.Command {
 			"The old server is not changed, and serials are preserved. Existing zones of the cluster are skipped, so you can repeat the command, for example after an interruption.",
 			"eider import /etc/bind/named.conf --dry-run",
 			"eider import /etc/bind/named.conf",
-			"eider import knot                                  # where its config is as a rule; or bind, nsd, powerdns",
+			"eider import knot                                  # from the default path; also bind, nsd, powerdns",
 			"eider import http://127.0.0.1:8081 --api-key-file key",
-			"eider import --root /mnt/old /etc/bind/named.conf  # a copy of another machine's files"),
+			"eider import --root /mnt/old /etc/bind/named.conf  # from files copied from another host"),
 		connectionFlags(append(importCompareFlags(),
 			boolFlag("dry-run", "show the planned changes without making them; does not need a running node"),
 			&cli.BoolFlag{DisableDefaultText: true, Name: "yes", Aliases: []string{"y"}, Usage: "do not ask for confirmation"},
@@ -38,7 +39,7 @@ func importCommand() *cli.Command {
 			stringFlag("view", "import only the view `NAME` of named.conf"),
 			stringFlag("api-key-file", "`FILE` with the API key of PowerDNS"),
 			boolFlag("unsigned", "import zones without the signatures that the server generates; remove their DS records first"),
-			&cli.StringSliceFlag{Name: "ignore", Usage: "ignore `WORD` in the configuration, if it restricts zones without keeping any client out; comma-separated"},
+			&cli.StringSliceFlag{Name: "ignore", Usage: "ignore the unsupported option or ACL element `WORD`, which would otherwise deny clients; only for those that do not restrict access; comma-separated"},
 			boolFlag("open", "also import zones that existing access rules would open to clients that the old server denies"),
 			&cli.StringSliceFlag{Name: "without", Usage: "do not import access rules for `OPERATION`: transfer, update, notify, query; comma-separated"},
 			lenientFlag(),
@@ -123,7 +124,7 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 	case t.CheckPrerequisites() != nil:
 		return fmt.Errorf("nothing was imported: %w", t.CheckPrerequisites())
 	case t.IsEmpty() && t.InvalidZones() > 0:
-		return fmt.Errorf("nothing was imported: %d zones cannot be imported, and there is nothing else to do", t.InvalidZones())
+		return fmt.Errorf("nothing was imported: %s cannot be imported, and there is nothing else to do", operator.Count(t.InvalidZones(), "zone"))
 	case t.IsEmpty():
 		printText(c, "\nNothing to import.")
 		return nil
@@ -131,7 +132,7 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 	case !isTerminal(c.App.Reader):
 		return usageErrorf(c, needsConfirmation)
 	default:
-		fmt.Fprint(c.App.Writer, "\nDo this? [y/N] ")
+		fmt.Fprint(c.App.Writer, "\nProceed with the import? [y/N] ")
 		answer, err := bufio.NewReader(c.App.Reader).ReadString('\n')
 		if err != nil && answer == "" { // /dev/null looks like a terminal
 			fmt.Fprintln(c.App.Writer)
@@ -150,14 +151,19 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 			return err
 		}
 	} else {
-		printLine(c, "\nImported %d keys, %d access rules and %d zones with %d records; %d zones existed already.", done.Keys, done.Rules, done.Zones, done.Records, done.Here)
+		existing := ""
+		if done.Here > 0 {
+			existing = "; skipped " + operator.Count(done.Here, "existing zone")
+		}
+		printLine(c, "\nImported %s, %s and %s with %s%s.", operator.Count(done.Keys, "key"), operator.Count(done.Rules, "access rule"),
+			operator.Count(done.Zones, "zone"), operator.Count(done.Records, "record"), existing)
 	}
 	if err == nil {
 		compareImported(ctx, c, node, p)
 	}
 	switch {
 	case err != nil:
-		return fmt.Errorf("%w\n%d zones remain; repeat the command to continue", err, done.Left)
+		return fmt.Errorf("%w\n%s remaining; repeat the command to continue", err, operator.Count(done.Left, "zone"))
 	case len(done.Failures) > 0:
 		return quietError{}
 	}

@@ -56,7 +56,7 @@ func query(c *cli.Context) error {
 		}
 		return nil
 	}
-	fmt.Fprintf(c.App.Writer, "%v\n;; %s, %s, %v, %d octets\n", r, server, conn.Net, took.Round(time.Microsecond), r.Len())
+	fmt.Fprintf(c.App.Writer, "%v\n;; %s, %s, %v, %d bytes\n", r, server, conn.Net, took.Round(time.Microsecond), r.Len())
 	return nil
 }
 

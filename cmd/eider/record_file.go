@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/console"
 	"github.com/eider-dns/eider/cluster/diagnose"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -166,7 +167,7 @@ func addParts(ctx context.Context, c *cli.Context, node *client.Client, parts []
 					not = append(not, a.line)
 				}
 			}
-			fmt.Fprintf(c.App.ErrWriter, "%d added, %d not: %s\n", done, len(not), lineList(slices.Compact(not)))
+			fmt.Fprintf(c.App.ErrWriter, "%d added, %d not added: %s\n", done, len(not), lineList(slices.Compact(not)))
 			return withPartialCount(printAnswer(c, reply), done)
 		}
 		if err := printAnswer(c, reply); err != nil {
@@ -184,5 +185,5 @@ func withPartialCount(err error, done int) error {
 	if done == 0 || errors.As(err, &quiet) {
 		return err
 	}
-	return fmt.Errorf("%w; the first %d records were added. You can repeat the command", cmp.Or(err, errors.New("failed")), done)
+	return fmt.Errorf("%w; %s already added, and you can repeat the command", cmp.Or(err, errors.New("failed")), operator.Count(done, "record"))
 }

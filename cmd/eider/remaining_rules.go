@@ -7,6 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -43,12 +44,8 @@ func warnRemainingRules(ctx context.Context, c *cli.Context, node *client.Client
 	if len(left) == 0 {
 		return
 	}
-	noun := "rule"
-	if len(left) > 1 {
-		noun = "rules"
-	}
-	printWarning(c, "%d access %s %s; `eider acl list` shows them, `eider acl remove NUMBER` removes one: %s",
-		len(left), noun, what, joinFirst(left[:min(len(left), maxListedRules)], len(left)))
+	printWarning(c, "%s %s; `eider acl list` shows them, `eider acl remove NUMBER` removes one: %s",
+		operator.Count(len(left), "access rule"), what, joinFirst(left[:min(len(left), maxListedRules)], len(left)))
 }
 
 func ruleToken(r *access.Rule) string { return r.Token }

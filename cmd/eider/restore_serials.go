@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -91,7 +92,7 @@ func (r *restorer) publishCatalogs(ctx context.Context) error {
 		}
 		if n := r.missingMembers(zone.originalName); n > 0 {
 			r.failures++
-			printNotice(r.c, "restore: catalog %s: %d members were not restored, and consumers would delete them; the catalog keeps a serial that consumers ignore. To complete it: eider restore %s", zone.Apex, n, r.c.Args().First())
+			printNotice(r.c, "restore: catalog %s lacks %s, which consumers would delete; the catalog keeps a serial that consumers ignore. To complete it: eider restore %s", zone.Apex, operator.Count(n, "member zone"), r.c.Args().First())
 			continue
 		}
 		now, err := r.node.Zone(ctx, zone.Apex)

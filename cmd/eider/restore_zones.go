@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
@@ -95,7 +96,7 @@ func suggestZones(view *store.View, apex record.Name) string {
 		}
 	}
 	if len(all) == 0 {
-		return fmt.Sprintf(", nor any of its %d zones has a similar name", n)
+		return fmt.Sprintf(", and no similar name among its %s", operator.Count(n, "zone"))
 	}
 	slices.SortFunc(all, func(a, b near) int { return cmp.Or(cmp.Compare(a.steps, b.steps), strings.Compare(a.name, b.name)) })
 	var names []string

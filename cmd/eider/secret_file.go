@@ -12,6 +12,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
 )
 
@@ -47,7 +48,7 @@ func initSecret(c *cli.Context) error {
 	if err := access.Init(conf.SecretFile); err != nil {
 		return err
 	}
-	printLine(c, "created %s; copy it to every node, readable only for the user eider", conf.SecretFile)
+	printLine(c, "created %s; copy it to every node, readable only by the user eider", conf.SecretFile)
 	return nil
 }
 
@@ -68,7 +69,7 @@ func checkNoKeys(c *cli.Context, path string) error {
 			continue
 		}
 		if len(keys) > 0 {
-			return fmt.Errorf("the cluster already has %d TSIG keys, encrypted with another secret; copy the secret_file of the cluster that created them to %s. If that file is lost, remove the keys first: eider key list", len(keys), path)
+			return fmt.Errorf("the cluster already has %s encrypted with another secret; copy the original secret_file to %s. If that file is lost, remove the keys first: eider key list", operator.Count(len(keys), "TSIG key"), path)
 		}
 		return nil
 	}

@@ -21,7 +21,7 @@ func webCommand() *cli.Command {
 	return clientCommand("web", "print a sign-in link for the web interface", "",
 		helpText("The link is valid for 10 minutes and grants full access for 12 hours. Changes appear in the history under your name.",
 			"eider web",
-			"eider web --url https://dns.example.org        # as a browser reaches the node, if that is not its http_loc"),
+			"eider web --url https://dns.example.org        # if browsers do not reach the node at its http_loc"),
 		connectionFlags(
 			webURLFlag(), timeoutFlag(defaultTimeout), jsonFlag()),
 		parseWebURL, createSignInLink)

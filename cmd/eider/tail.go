@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tail"
 )
 
@@ -18,7 +19,7 @@ func tailCommand() *cli.Command {
 	return clientCommand("tail", "show queries in real time", "",
 		helpText(fmt.Sprintf("Columns: time, client, transport, name, type, response code, size of the response in bytes, and the duration of transfers, updates and signed queries.\n"+
 			"For UPDATE and NOTIFY messages, the type column contains that name. DROPPED instead of a response code means that the rate limit suppressed the response.\n"+
-			"It shows queries to the connected node, at most %d a second; the summary contains the number of hidden ones.\nIt requires the role admin, since it reveals client addresses.", tail.MaxRate),
+			"It shows queries to the connected node, at most %d per second; the summary contains the number of hidden ones.\nIt requires the role admin, since it reveals client addresses.", tail.MaxRate),
 			"eider tail",
 			"eider tail --zone example.com --type MX",
 			"eider tail --rcode NXDOMAIN --from 192.0.2.0/24 --json | jq -r .name",
@@ -107,18 +108,18 @@ func printTailSummary(out io.Writer, t tail.Filter, sum *tail.Summary) error {
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	text := fmt.Sprintf("; %d queries", sum.Queries)
+	text := "; " + operator.Count(sum.Queries, "query")
 	if t.Sample > 1 {
-		text += fmt.Sprintf(", one of %d", t.Sample)
+		text += fmt.Sprintf(", sampled 1 in %d", t.Sample)
 	}
 	if !t.Top {
 		text += fmt.Sprintf(", %d of them hidden", sum.NotShown)
 		if sum.NotShown > 0 {
-			text += fmt.Sprintf(" (limit: %d a second; use --sample for a sample, or --top to count all)", tail.MaxRate)
+			text += fmt.Sprintf(" (limit: %d per second; use --sample for a sample, or --top to count all)", tail.MaxRate)
 		}
 	}
 	if sum.Lost > 0 {
-		text += fmt.Sprintf("; %d more were too fast to inspect", sum.Lost)
+		text += fmt.Sprintf("; %d more missed because of the query rate", sum.Lost)
 	}
 	_, err := fmt.Fprintln(out, text)
 	return err
@@ -131,7 +132,7 @@ func parseTail(c *cli.Context) (t tail.Filter, err error) {
 	q := url.Values{}
 	for _, flag := range []string{"zone", "type", "rcode", "from", "sample", "for"} {
 		if q.Set(flag, c.String(flag)); c.IsSet(flag) && c.String(flag) == "" {
-			return t, usageErrorf(c, "--%s: it is empty", flag)
+			return t, usageErrorf(c, "--%s is empty", flag)
 		}
 	}
 	if t, err = tail.Parse(q); err != nil {

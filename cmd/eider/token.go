@@ -55,7 +55,7 @@ func createToken(ctx context.Context, c *cli.Context, node *client.Client, t tok
 	printLine(c, "%s", made.Token)
 	until := "does not expire"
 	if t.lifetime > 0 {
-		until = "ends " + made.Expires.Format(time.RFC3339)
+		until = "expires " + made.Expires.Format(time.RFC3339)
 	}
 	printNotice(c, "created token %s with role %s, %s; it is not shown again", made.Name, made.Role, until)
 	return nil

@@ -12,6 +12,7 @@ import (
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/api"
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 )
 
@@ -60,7 +61,7 @@ func formatUser(p *tokens.User) string {
 	}
 	second := "none"
 	if p.Factor {
-		second = fmt.Sprintf("yes, %d recovery codes", p.Paper)
+		second = "yes, " + operator.Count(p.Paper, "recovery code")
 	}
 	return fmt.Sprintf("%s\t%s\t%s\t%s\t%s", p.Name, p.Role, p.Made.Format(time.RFC3339), state, second)
 }

@@ -15,7 +15,7 @@ import (
 )
 
 func viewCommands() *cli.Command {
-	return group("view", "manage views, which give some clients other answers",
+	return group("view", "manage views, which vary answers by client",
 		clientCommand("set", "define the clients of a view", "NAME PREFIX|country=DE|continent=EU...",
 			helpText("Clients of a view receive its specific records where a name has some. To add such records, append the view to the owner: www@office.\n"+
 				"A client belongs to the view with the longest matching prefix, or else to the view of its country or continent.\n"+
@@ -87,11 +87,16 @@ func parseView(c *cli.Context) (v record.ClientView, err error) {
 }
 
 func setView(ctx context.Context, c *cli.Context, node *client.Client, v record.ClientView) error {
-	_, err := client.Call[record.ClientView](ctx, node, "POST", viewsRoute, v)
-	if err == nil && v.HasLocations() {
-		err = warnNoGeoIP(ctx, c, node)
+	if _, err := client.Call[record.ClientView](ctx, node, "POST", viewsRoute, v); err != nil {
+		return err
 	}
-	return err
+	if !c.Bool("json") {
+		printLine(c, "OK view=%s", v.Name)
+	}
+	if v.HasLocations() {
+		return warnNoGeoIP(ctx, c, node)
+	}
+	return nil
 }
 
 func listViews(ctx context.Context, c *cli.Context, node *client.Client, name string) error {

@@ -13,6 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/countries"
 )
 
@@ -72,7 +73,7 @@ func updateGeoIP(ctx context.Context, c *cli.Context, node *client.Client, path 
 	if c.Bool("json") {
 		return writeJSON(c, m)
 	}
-	printLine(c, "%s of %s, %d networks", m.Kind, m.Built.Format(time.DateOnly), m.Networks)
+	printLine(c, "%s of %s, %s", m.Kind, m.Built.Format(time.DateOnly), operator.Count(m.Networks, "network"))
 	printLine(c, "continents: %s", strings.Join(m.Continents, " "))
 	printLine(c, "countries: %s", strings.Join(m.Countries, " "))
 	return nil

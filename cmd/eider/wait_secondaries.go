@@ -68,7 +68,7 @@ func waitForSecondaries(c *cli.Context, node *client.Client, zones ...zoneSerial
 	if n := len(lacking) - maxListedSecondaries; n > 0 {
 		lacking, more = lacking[:maxListedSecondaries], fmt.Sprintf(", and %d more", n)
 	}
-	return errors.New("the change succeeded, but some secondaries do not have it after " + c.Duration("wait").String() + ": " + strings.Join(lacking, ", ") + more + "; `eider zone propagation` lists the secondaries that are behind")
+	return errors.New("the change succeeded, but some secondaries are still behind after " + c.Duration("wait").String() + ": " + strings.Join(lacking, ", ") + more + "; `eider zone propagation` lists the secondaries that are behind")
 }
 
 // maxListedSecondaries is the maximum number of secondaries in an error.

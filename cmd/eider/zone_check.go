@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/store/record"
@@ -94,9 +95,9 @@ func printFindings(c *cli.Context, path string, report zonefile.Report, err erro
 	case only != nil:
 		return only
 	case bad > 0:
-		return fmt.Errorf("%s: %d errors", path, bad)
+		return fmt.Errorf("%s: %s", path, operator.Count(bad, "error"))
 	case odd > 0 && c.Bool("strict"):
-		return fmt.Errorf("%s: %d warnings", path, odd)
+		return fmt.Errorf("%s: %s", path, operator.Count(odd, "warning"))
 	}
 	return nil
 }

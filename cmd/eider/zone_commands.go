@@ -24,7 +24,7 @@ func zoneCommands() *cli.Command {
 				stringFlag("ca-file", "`FILE` of the CAs that may certify NAME; default: the system's"),
 				stringFlag("key", "`NAME` of the TSIG key for the transfer"),
 				retryFlag(30*time.Second),
-				&cli.BoolFlag{DisableDefaultText: true, Name: "quiet", Aliases: []string{"q"}, Usage: "no progress"}, jsonFlag()),
+				&cli.BoolFlag{DisableDefaultText: true, Name: "quiet", Aliases: []string{"q"}, Usage: "do not show progress"}, jsonFlag()),
 			loadZones),
 		clientCommand("replace", "update a zone to match a zone file", "ZONE FILE",
 			helpText("The difference is committed as one change with one serial, which secondaries receive by IXFR.\nIf it is too large for one change, the whole zone is loaded, and secondaries transfer it completely.\nIf the zone changes concurrently, the command is refused. The serial of the file is used if it is later than that of the zone.",

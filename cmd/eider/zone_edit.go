@@ -162,7 +162,7 @@ func (e *zoneEditor) commit(ctx context.Context, next *draft.Content) (again, ke
 	}
 	warnLikelyMistakes(e.c, d.Diff, next)
 	if !e.c.Bool("yes") {
-		switch promptChoice(ctx, e.c, "Commit this? [y]es, [e]dit again or [n]o?", "yen") {
+		switch promptChoice(ctx, e.c, "Commit these changes? [y]es, [e]dit again or [n]o?", "yen") {
 		case 'e':
 			return true, true, nil
 		case 'n':

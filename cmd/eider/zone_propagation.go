@@ -14,6 +14,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -27,7 +28,7 @@ func printZonePropagation(ctx context.Context, c *cli.Context, node *client.Clie
 	}
 	printLine(c, "%s serial %d, changed %s", w.Zone, w.Serial, timeOrDash(w.Changed))
 	out := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(out, "AT\tSERIAL\tSTATE\tSINCE\tWHY")
+	fmt.Fprintln(out, "SERVER\tSERIAL\tSTATE\tSINCE\tREASON")
 	for _, n := range w.Nodes {
 		fmt.Fprintf(out, "node %s\t%s\t%s\t%s\t%s\n", n.Node, serialOrDash(n.Serial), formatPropagation(n.Has, n.Changes, ""), timeOrDash(n.Since), orDash(n.Why))
 	}
@@ -42,10 +43,8 @@ func formatPropagation(has bool, changes int, cause string) string {
 	switch {
 	case has:
 		return "up to date"
-	case changes == 1:
-		return "1 change behind"
-	case changes > 1:
-		return fmt.Sprintf("%d changes behind", changes)
+	case changes > 0:
+		return operator.Count(changes, "change") + " behind"
 	case cause == "old":
 		return "behind"
 	case cause == "ahead", cause == "expired":
@@ -90,7 +89,7 @@ func printLagging(ctx context.Context, c *cli.Context, node *client.Client) erro
 			return err
 		}
 		if first && len(page.Behind) > 0 && !c.Bool("json") {
-			fmt.Fprintln(out, "ZONE\tSECONDARY\tSERIAL\tSINCE\tWHY")
+			fmt.Fprintln(out, "ZONE\tSECONDARY\tSERIAL\tSINCE\tREASON")
 		}
 		for _, r := range page.Behind {
 			if c.Bool("json") {
@@ -102,7 +101,7 @@ func printLagging(ctx context.Context, c *cli.Context, node *client.Client) erro
 			fmt.Fprintf(out, "%s\t%s\t%s\t%s\t%s\n", r.Zone, r.Secondary, serialOrDash(r.Serial), timeOrDash(r.Since), cmp.Or(r.Why, r.Cause))
 		}
 		if first && len(page.Behind) == 0 && !c.Bool("json") {
-			printLine(c, "all secondaries are up to date, as far as known")
+			printLine(c, "no secondary is known to be behind")
 		}
 		if after = page.Next; after == "" && !page.Complete {
 			printNotice(c, "the list may be incomplete: some secondaries have not been checked yet, or more zones are behind")

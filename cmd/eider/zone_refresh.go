@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/catalog"
 	"github.com/eider-dns/eider/nameserver/secondary"
@@ -41,12 +42,13 @@ func confirmRemovals(ctx context.Context, c *cli.Context, node *client.Client, a
 // printCatalogStatus prints the state of a catalog consumer.
 func printCatalogStatus(c *cli.Context, s *catalog.Status) {
 	if s.Problem != "" {
-		printLine(c, "NOT APPLIED, %d zones remain unchanged: %s", s.Zones, s.Problem)
+		printLine(c, "NOT APPLIED, %s unchanged: %s", operator.Count(s.Zones, "zone"), s.Problem)
 		return
 	}
-	printLine(c, "catalog consumer: %d members, %d zones created from it; pending: create %d, change %d, reset %d, remove %d", s.Members, s.Zones, s.Create, s.Change, s.Reset, s.Remove)
+	printLine(c, "catalog consumer: %s, %s created from it; pending: create %d, change %d, reset %d, remove %d",
+		operator.Count(s.Members, "member"), operator.Count(s.Zones, "zone"), s.Create, s.Change, s.Reset, s.Remove)
 	if s.Held {
-		printLine(c, "HELD: %d removals and %d resets wait for `eider zone refresh --confirm-removals`", s.Remove, s.Reset)
+		printLine(c, "HELD: %s and %s wait for `eider zone refresh --confirm-removals`", operator.Count(s.Remove, "removal"), operator.Count(s.Reset, "reset"))
 	}
 	if len(s.Going) > 0 {
 		printLine(c, "to be removed or reset: %s", joinFirst(s.Going, s.Remove+s.Reset))
@@ -93,13 +95,13 @@ func printTransferStatus(c *cli.Context, s *secondary.Status) {
 		printLine(c, "next refresh at %s", at(s.Next))
 	}
 	if s.Error != "" {
-		printLine(c, "failed %d times: %s", s.Failures, s.Error)
+		printLine(c, "failed %s: %s", operator.Count(s.Failures, "time"), s.Error)
 	}
 }
 
 func parseRefresh(c *cli.Context) (record.Name, error) {
 	if c.Bool("confirm-removals") && c.Bool("force") {
-		return "", usageErrorf(c, "--force and --confirm-removals exclude each other")
+		return "", usageErrorf(c, "--force and --confirm-removals are mutually exclusive")
 	}
 	return zoneArg(c)
 }

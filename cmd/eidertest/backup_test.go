@@ -195,7 +195,7 @@ func TestRestoreOfCatalogs(t *testing.T) {
 	}
 	// Consumers must not transfer the catalog without its member zone, or they would delete that
 	// zone.
-	if out, err := fresh.Run("restore", "-c", fresh.Config, "--zone", "catalog.test", file); err == nil || !strings.Contains(out, "1 members were not restored") {
+	if out, err := fresh.Run("restore", "-c", fresh.Config, "--zone", "catalog.test", file); err == nil || !strings.Contains(out, "lacks 1 member zone,") {
 		t.Errorf("restoring only the catalog: %v %s", err, out)
 	}
 	if now := uint32(serial(fresh)); int32(now-uint32(serial(c))) >= 0 { // RFC 1982

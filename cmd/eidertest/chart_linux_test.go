@@ -302,7 +302,7 @@ func runKubernetesManual(t *testing.T, hostsScript string, env ...string) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	for _, want := range []string{"OK /etc/eider/nodes/eider-0.json: 0 changed, 0 after a restart", "five: 1", "eider-0 misses 0", "eider-1 misses 0", "eider-2 misses 0"} {
+	for _, want := range []string{"OK /etc/eider/nodes/eider-0.json: 0 changes applied, 0 pending a restart", "five: 1", "eider-0 misses 0", "eider-1 misses 0", "eider-2 misses 0"} {
 		if !strings.Contains("\n"+string(out), "\n"+want+"\n") {
 			t.Errorf("no line %q in\n%s", want, out)
 		}

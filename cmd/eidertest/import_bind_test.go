@@ -122,7 +122,7 @@ dnssec-policy strong { keys { ksk lifetime unlimited algorithm ecdsap256sha256; 
 options {` + bindLoopbackOptions + ` allow-transfer { 127.0.0.1; }; notify no; };
 zone one.signed.test { type primary; file "z1"; dnssec-policy default; inline-signing yes; };
 zone two.signed.test { type primary; file "z2"; dnssec-policy strong; allow-update { 127.0.0.1; }; };
-`}, wantOutput: []string{", signed with its existing keys: 1", ", signed with its existing keys: 2"},
+`}, wantOutput: []string{", signed with 1 existing key", ", signed with 2 existing keys"},
 	},
 	{
 		name: "resolver options and server lists", make: others.BIND, zones: []string{"mixed.test"}, keys: []string{"mix-a"}, owners: []string{"www"},

@@ -91,14 +91,14 @@ view-less-thing { };
 	if err == nil {
 		t.Error("exit status 0 despite the broken zone")
 	}
-	wantTexts(t, out, "broken.test", "after replacing it, add its 1 access rules: eider acl add --zone raw.test. --key mine. --allow transfer", "Imported 0 keys, 0 access rules and 3 zones with 16 records; 0 zones existed already")
+	wantTexts(t, out, "broken.test", "after replacing it, add its 1 access rule: eider acl add --zone raw.test. --key mine. --allow transfer", "Imported 0 keys, 0 access rules and 3 zones with 16 records.")
 	waitData(t, c.Nodes[0], "part.including.test", dns.TypeA, "192.0.2.3")
 
 	writeFile(t, dir+"/broken", oldZone(9))
 	run(t, c, "record", "add", "mine.raw.test", "60", "A", "192.0.2.4")
 	run(t, c, "zone", "set", "told.test", "notify=off")
 	run(t, c, "key", "remove", "mine")
-	wantTexts(t, runImport(t, c, false, ignoreFlag, conf, "--yes", "--unsigned"), "Imported 1 keys, 0 access rules and 2 zones with 10 records; 3 zones existed already")
+	wantTexts(t, runImport(t, c, false, ignoreFlag, conf, "--yes", "--unsigned"), "Imported 1 key, 0 access rules and 2 zones with 10 records; skipped 3 existing zones")
 	waitData(t, c.Nodes[0], "www.broken.test", dns.TypeA, "10.0.0.9")
 	waitData(t, c.Nodes[0], "www.signed.test", dns.TypeA, "10.0.0.7")
 	waitData(t, c.Nodes[0], "mine.raw.test", dns.TypeA, "192.0.2.4")
@@ -137,7 +137,7 @@ func TestImportResumesAfterCrash(t *testing.T) {
 	if out == "it did not fail" {
 		t.Skip("the import finished before the node was killed")
 	}
-	wantTexts(t, out, "zones remain; repeat the command to continue")
+	wantTexts(t, out, " remaining; repeat the command to continue")
 	must(t, c.StartAll())
 	waitLeaderKnown(t, c)
 	start := time.Now()
@@ -171,7 +171,7 @@ func TestImportSignedSecondaryZone(t *testing.T) {
 		fmt.Sprintf("zone pulled.test { type secondary; primaries { %s port %s; }; file \"z\"; dnssec-policy default; inline-signing yes; };\n", host, port))
 	old := others.BIND.StartForTest(t, others.Setup{Dir: dir, Port: free[0], Own: conf})
 	must(t, eidertest.Until("the old server has signed the zone", func() bool { return servesDenialOfExistence(old.Addr, "pulled.test") }))
-	wantTexts(t, runImport(t, c, false, conf, "--yes"), "pulled.test. secondary primaries="+host+"@"+port, "signed with its existing keys: 1", " 1 zones with ")
+	wantTexts(t, runImport(t, c, false, conf, "--yes"), "pulled.test. secondary primaries="+host+"@"+port, "signed with 1 existing key", " 1 zone with ")
 	must(t, eidertest.Until("the zone is transferred and signed", func() bool { return servesDenialOfExistence(c.Nodes[0].Query, "pulled.test") }))
 	waitData(t, c.Nodes[0], "www.pulled.test", dns.TypeA, "10.0.0.7")
 	wantTexts(t, run(t, c, "dnssec", "check", "pulled.test"), "OK zone=pulled.test.")

@@ -334,7 +334,7 @@ func TestImportSignedViews(t *testing.T) {
 	must(t, c.StartAll())
 	waitLeaderKnown(t, c)
 	out := run(t, c, "import", "--yes", "--no-compare", conf)
-	for _, want := range []string{"signed with its existing keys: 1", "including 2 for view inside", "2 names differ in view inside and get the default records"} {
+	for _, want := range []string{"signed with 1 existing key", "including 2 for view inside", "clients of view inside get the default records for 2 names"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("the plan lacks %q:\n%s", want, out)
 		}

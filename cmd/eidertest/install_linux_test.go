@@ -93,7 +93,7 @@ func TestManualInstall(t *testing.T) {
 		if strings.Count(out, "+ ssh 192.0.2.") > 2+len(hosts) || !strings.Contains(out, tt.wantOutput) || !strings.Contains(out, "\nstarts: "+tt.starts+"\n") {
 			t.Errorf("%s: want the upgrade to stop at the first node with %q:\n%s", tt.rule, tt.wantOutput, out)
 		}
-		if out := run(sameShell, tt.repairScript); strings.Contains(tt.repairScript, "reload") && (strings.Count(out, "auto_zoen") < len(hosts) || strings.Count(out, "\nOK /etc/eider/cluster-config.json: 0 changed") != len(hosts)) {
+		if out := run(sameShell, tt.repairScript); strings.Contains(tt.repairScript, "reload") && (strings.Count(out, "auto_zoen") < len(hosts) || strings.Count(out, "\nOK /etc/eider/cluster-config.json: 0 changes applied") != len(hosts)) {
 			t.Errorf("systemctl reload does not distinguish an invalid configuration from a valid one:\n%s", out)
 		}
 	}

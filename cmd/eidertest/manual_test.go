@@ -315,7 +315,7 @@ func TestManualMembers(t *testing.T) {
 	if err := <-exited; err != nil {
 		t.Fatalf("%v\n%s", err, out.String())
 	}
-	for _, want := range []string{"most recent", "OK epoch=1", "leader 6", "3 data directories can never join again"} {
+	for _, want := range []string{"most recent", "OK epoch=1", "leader 6", "3 removed data directories can never join again"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("block output lacks %q:\n%s", want, out.String())
 		}

@@ -110,7 +110,7 @@ func migrateWithoutKeys(t *testing.T, kind signingProviderKind) {
 		}))
 	}
 	until("the status lists missing keys", func() bool { return st.Elsewhere != nil && len(st.Elsewhere.Missing) > 0 && st.Waits == "others" })
-	if out := run(t, c, "dnssec", "status", "example.org"); !strings.Contains(out, "have the other signers publish the keys") || !strings.Contains(out, "do not direct resolvers") {
+	if out := run(t, c, "dnssec", "status", "example.org"); !strings.Contains(out, "ask the other signers to publish the keys") || !strings.Contains(out, "do not direct resolvers") {
 		t.Errorf("unexpected instructions for the first step:\n%s", out)
 	}
 	provider.publishKeys(t, run(t, c, "dnssec", "ds", "example.org"))

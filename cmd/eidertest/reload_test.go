@@ -54,7 +54,7 @@ func TestConfigReload(t *testing.T) {
 		t.Helper()
 		return dns.RcodeToString[exchangeUntilAnswered(t, dialFrom(t, node, address), newQuery("www.zone.test.", "")).Rcode]
 	}
-	if out := run(t, c, "config", "reload"); out != "OK "+c.Config+": 0 changed, 0 after a restart\n" {
+	if out := run(t, c, "config", "reload"); out != "OK "+c.Config+": 0 changes applied, 0 pending a restart\n" {
 		t.Errorf("reload without changes:\n%s", out)
 	}
 	waitConfigDiffers(0, "")
@@ -73,7 +73,7 @@ func TestConfigReload(t *testing.T) {
 	out := run(t, c, "config", "reload")
 	for _, want := range []string{
 		"limits.transfers: 16 -> 3\n", "nodes.0.labels: none -> {\"site\":\"north\"}\n", "query_acl.deny: [] -> [\"127.0.0.66/32\"]\n",
-		"limits.udp_size: 1232 -> 1400, after a restart\n", "OK " + c.Config + ": 8 changed, 1 after a restart\n",
+		"limits.udp_size: 1232 -> 1400 (requires a restart)\n", "OK " + c.Config + ": 8 changes applied, 1 pending a restart\n",
 	} {
 		if !strings.Contains(out, want) {
 			t.Errorf("no line %q in\n%s", want, out)

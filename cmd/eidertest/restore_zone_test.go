@@ -35,7 +35,7 @@ func TestRestoreOneZone(t *testing.T) {
 	for _, tt := range []struct{ zone, want string }{
 		{"zones.test", "similar names: zone.test."},
 		{"sub.other.test", "similar names: other.test."},
-		{"nothing-like-it.example", "nor any of its 2 zones has a similar name"},
+		{"nothing-like-it.example", "no similar name among its 2 zones"},
 	} {
 		if out, err := c.Run("restore", "-c", c.Config, "--zone", tt.zone, file); err == nil || !strings.Contains(out, "the backup has no zone "+tt.zone) || !strings.Contains(out, tt.want) {
 			t.Errorf("%s: %s", tt.zone, out)

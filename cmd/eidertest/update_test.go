@@ -457,7 +457,7 @@ func TestMissingOrWrongSecret(t *testing.T) {
 	must(t, err)
 	must(t, c.Nodes[0].Start())
 	leaderIndex(t, c)
-	if out, err := c.Run("key", "init-secret", "-c", c.Config); err == nil || !strings.Contains(out, "the cluster already has 1 TSIG keys, encrypted with another secret; copy") {
+	if out, err := c.Run("key", "init-secret", "-c", c.Config); err == nil || !strings.Contains(out, "the cluster already has 1 TSIG key encrypted with another secret; copy") {
 		t.Errorf("init-secret with existing encrypted keys: %v %s", err, out)
 	}
 	file := filepath.Join(t.TempDir(), "eider.backup")

@@ -181,7 +181,7 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 
 	// A --wait timeout reports that the change succeeded, and lists the lagging secondaries.
 	out, err := c.Run("record", "add", "waits.zone.test", "A", "192.0.2.9", "--wait", "1s", socket(leader))
-	if err == nil || !strings.Contains(out, "OK index=") || !strings.Contains(out, "the change succeeded, but some secondaries do not have it after 1s: ") || !strings.Contains(out, "zone.test. at "+unreachable+" (no response)") {
+	if err == nil || !strings.Contains(out, "OK index=") || !strings.Contains(out, "the change succeeded, but some secondaries are still behind after 1s: ") || !strings.Contains(out, "zone.test. at "+unreachable+" (no response)") {
 		t.Errorf("%v: %s", err, out)
 	}
 	a.token = apiToken(t, c, "writer", "admin")
@@ -210,7 +210,7 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 	}
 	must(t, eidertest.Until("no secondary is behind", func() bool {
 		out, err := c.Run("zone", "where", socket(leader))
-		return err == nil && strings.Contains(out, "all secondaries are up to date")
+		return err == nil && strings.Contains(out, "no secondary is known to be behind")
 	}))
 }
 
@@ -292,7 +292,7 @@ func TestArrivedUsesFreshSerials(t *testing.T) {
 	knot.unsignedErrors.Store(true)
 	s.rcode.Store(dns.RcodeRefused)
 	out, err := c.Run("zone", "set", "-c", c.Config, "zone.test", "notify=only:"+s.target()+","+knot.target()+"%"+xfrKey, "--wait", "1s")
-	if err == nil || !strings.Contains(out, "do not have it after 1s: zone.test. at "+s.target()) {
+	if err == nil || !strings.Contains(out, "are still behind after 1s: zone.test. at "+s.target()) {
 		t.Errorf("a new secondary that lacks the zone: %v\n%s", err, out)
 	}
 	serial := zoneSerial(t, c.Nodes[0], "zone.test.")

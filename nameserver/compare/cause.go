@@ -1,5 +1,7 @@
 package compare
 
+import "cmp"
+
 // Cause is the reason why two replies are considered different.
 type Cause string
 
@@ -37,6 +39,12 @@ const (
 	Unanswered      Cause = "no reply of either"
 )
 
+// Label returns the name of the cause in text output. The value of a Cause appears in JSON and must
+// not change.
+func (c Cause) Label() string { return cmp.Or(labels[c], string(c)) }
+
+var labels = map[Cause]string{DenialRecords: "nsec", OptionalRecords: "optional records", OmittedGlue: "omitted glue", Unanswered: "unanswered"}
+
 // Meaning describes a cause.
 type Meaning struct {
 	Cause  Cause
@@ -63,7 +71,7 @@ var Meanings = []Meaning{
 	{Serial, true, "NEW has a lower serial, so secondaries of OLD would not update from it"},
 
 	{SerialAhead, false, "NEW has a higher serial"},
-	{OwnSignatures, false, "each server signs for itself: different keys, times, NSEC or NSEC3"},
+	{OwnSignatures, false, "each server signs independently: different keys, times, NSEC or NSEC3"},
 	{AliasFollowed, false, "one server follows an alias into another of its zones; resolvers do the same"},
 	{Loop, false, "an alias loop is followed a different number of times"},
 	{PartialAny, false, "ANY may be answered partially (RFC 8482)"},
@@ -71,7 +79,7 @@ var Meanings = []Meaning{
 	{Unanswered, false, "neither server replies, even over TCP"},
 	{OmittedGlue, false, "one server omits addresses that do not fit over UDP; the replies over TCP are the same"},
 	{NegativeTTL, false, "different TTLs of the SOA record in a negative answer"},
-	{OptionalRecords, false, "different optional records outside of the answer"},
+	{OptionalRecords, false, "the authority or additional sections differ in records that are not required"},
 	{Header, false, "flags that depend on the server, such as RA, or EDNS"},
 }
 

@@ -27,7 +27,7 @@ func (s *Signer) joinOtherSigners(z *store.PreviewedZone, p Policy, published []
 		}
 	}
 	if !slices.ContainsFunc(algorithms, func(a algorithmOption) bool { return a.number == algorithm }) || p.Algorithm != 0 && p.Algorithm != algorithm {
-		return state, nil, refusalf("the signers of %v use algorithm %d, and this cluster must use the same: let them change to 13 (ecdsa), or have the parent zone remove the DS first", z.Apex, algorithm)
+		return state, nil, refusalf("the signers of %v use algorithm %d, and this cluster must use the same: ask them to switch to 13 (ecdsa), or ask the parent zone to remove the DS first", z.Apex, algorithm)
 	}
 	p.Algorithm = algorithm
 	if state, ops, err = s.initialState(z, p, &State{}, now); err != nil {

@@ -116,7 +116,7 @@ func (l *stepList) addProblems(now time.Time) {
 		}
 		l.addOperatorStep(StepRemoveDS, "remove the DS records %s from %s (eider zone edit %s): %s", strings.Trim(fmt.Sprint(a.Others), "[]"), a.Zone, a.Zone, reason)
 	} else if l.WrongDS && a == nil && l.Waits != "parent" {
-		l.addOperatorStep(StepRemoveDS, "have the parent zone remove each DS that `eider dnssec ds %s` does not list: it matches no key of the zone%s", l.Zone, l.bogusNote())
+		l.addOperatorStep(StepRemoveDS, "ask the parent zone to remove each DS that `eider dnssec ds %s` does not list: it matches no key of the zone%s", l.Zone, l.bogusNote())
 	}
 	if l.SOAExpire != 0 {
 		l.addOperatorStep(StepSOAExpire, "reduce the EXPIRE value in the SOA of %s from %d to %d or less (eider zone edit %s): secondaries that cannot reach any node answer for that long, even with expired signatures", l.Zone, l.SOAExpire, l.LeastLeft, l.Zone)
@@ -150,13 +150,13 @@ func (l *stepList) addParentDSSteps() {
 	case a != nil:
 		l.addWait(StepParent, "for the DS in %s, which the cluster updates automatically", a.Zone)
 	case leaving && l.Looks:
-		l.addOperatorStep(StepNoDS, "have the parent zone remove its DS; the cluster detects this automatically%s", l.bogusNote())
+		l.addOperatorStep(StepNoDS, "ask the parent zone to remove its DS; the cluster detects this automatically%s", l.bogusNote())
 	case leaving:
-		l.addOperatorStep(StepNoDS, "have the parent zone remove its DS, wait until `dig DS %s` returns none, and confirm it: eider dnssec ds-seen %s none%s", l.Zone, l.Zone, l.bogusNote())
+		l.addOperatorStep(StepNoDS, "ask the parent zone to remove its DS, wait until `dig DS %s` returns none, and confirm it: eider dnssec ds-seen %s none%s", l.Zone, l.Zone, l.bogusNote())
 	case l.Looks:
-		l.addOperatorStep(StepDS, "have the parent zone publish exactly the DS that `eider dnssec ds %s` lists; the cluster detects this automatically%s", l.Zone, l.bogusNote())
+		l.addOperatorStep(StepDS, "ask the parent zone to publish exactly the DS that `eider dnssec ds %s` lists; the cluster detects this automatically%s", l.Zone, l.bogusNote())
 	default:
-		l.addOperatorStep(StepDS, "have the parent zone publish exactly the DS that `eider dnssec ds %s` lists, and confirm it: eider dnssec ds-seen %s %s%s", l.Zone, l.Zone, l.requestedTags(), l.bogusNote())
+		l.addOperatorStep(StepDS, "ask the parent zone to publish exactly the DS that `eider dnssec ds %s` lists, and confirm it: eider dnssec ds-seen %s %s%s", l.Zone, l.Zone, l.requestedTags(), l.bogusNote())
 	}
 }
 
@@ -165,7 +165,7 @@ func (l *stepList) addParentDSSteps() {
 func (l *stepList) addMultiSignerSteps() {
 	e := l.Elsewhere
 	if len(e.Missing) > 0 {
-		l.addOperatorStep(StepOthers, "have the other signers publish the keys of this cluster, too: `eider dnssec ds %s` lists their DNSKEY records", l.Zone)
+		l.addOperatorStep(StepOthers, "ask the other signers to publish the keys of this cluster, too: `eider dnssec ds %s` lists their DNSKEY records", l.Zone)
 	}
 	if e.Strange {
 		l.addOperatorStep(StepOthers, "add the DNSKEY records that only the other signers publish: dig +noall +answer DNSKEY %s @ADDR | eider record add -f -", l.Zone)
@@ -175,7 +175,7 @@ func (l *stepList) addMultiSignerSteps() {
 		l.addOperatorStep(StepOthers, "you can now add this cluster to the NS records of %s, there and in the parent zone", l.Zone)
 		l.add("then", StepOthers, "to continue without the other signers: remove them from the NS records, wait until the old records have expired everywhere (two days with most parent zones), and run: eider zone set %s dnssec=%s", l.Zone, withoutMultiSigner(l.Policy))
 	case !e.From.IsZero():
-		l.addWait(StepOthers, "until %s: do not direct resolvers to this cluster before, they would reject its responses", formatTime(e.From))
+		l.addWait(StepOthers, "until %s before you direct resolvers to this cluster: they would reject its responses", formatTime(e.From))
 	default:
 		l.add("until", StepOthers, "then, do not direct resolvers to this cluster: they would reject its responses")
 	}
@@ -183,7 +183,7 @@ func (l *stepList) addMultiSignerSteps() {
 
 // rolloverStepTexts describes the rollover steps by the name of their rollover.Move.
 var rolloverStepTexts = map[string]string{
-	"publish": "a new key is published", "resign": "the zone is signed with other keys", "ask": "another DS is requested from the parent zone (CDS)", "retire": "a key is removed",
+	"publish": "a new key is published", "resign": "the zone is re-signed with the new keys", "ask": "a new DS is requested from the parent zone (CDS)", "retire": "a key is removed",
 }
 
 // describeNextStep describes the next rollover step; "" if there is none.

@@ -108,7 +108,7 @@ func ParsePolicy(text string) (Policy, error) {
 			p.Algorithm = algorithm
 		case isDenial && !hasValue:
 			if p.Denial != "" && p.Denial != key {
-				return Policy{}, errors.New("nsec, nsec3 and nsec3-optout exclude each other")
+				return Policy{}, errors.New("nsec, nsec3 and nsec3-optout are mutually exclusive")
 			}
 			p.Denial = key
 		case key == "validity" && hasValue:

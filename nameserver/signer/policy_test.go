@@ -13,7 +13,7 @@ func TestPolicyText(t *testing.T) {
 		{"ksk+zsk", "on,ksk+zsk", ""},
 		{"ecdsa,validity=14d,propagation=10m,ksk+zsk", "on,ecdsa,ksk+zsk,validity=14d,propagation=10m", ""},
 		{"nsec3-optout", "on,nsec3-optout", ""},
-		{"nsec,nsec3", "", "exclude each other"},
+		{"nsec,nsec3", "", "mutually exclusive"},
 		{"ksk+zsk,zsk=90d", "on,ksk+zsk,zsk=90d", ""},
 		{"zsk=90d", "", "requires ksk+zsk"},
 		{"validity=36h", "on,validity=36h", ""},

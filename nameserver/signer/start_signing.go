@@ -18,7 +18,7 @@ func (s *Signer) startSigning(z *store.PreviewedZone, policy Policy, imported *S
 	published := dnskeys(z, z.Apex)
 	switch {
 	case len(published) > 0 && z.ZoneSetting(record.ZoneSecondary) != nil:
-		return nil, refusalf("%v is served as its primary signed it; to sign it here, have the primary send it unsigned", z.Apex)
+		return nil, refusalf("%v is served as its primary signed it; to sign it here, configure the primary to send it unsigned", z.Apex)
 	case z.ZoneSetting(record.ZoneCatalog) != nil:
 		return nil, refusalf("%v is a catalog zone; catalog zones are not signed", z.Apex)
 	case policy.Others != "" && imported.Imported:
@@ -28,7 +28,7 @@ func (s *Signer) startSigning(z *store.PreviewedZone, policy Policy, imported *S
 	case len(published) > 0 && !imported.Imported && policy.Others == "":
 		return nil, refusalf("%v is signed with keys that this cluster does not have, and resolvers with a cached DS would reject it with other keys: import them (`eider dnssec import`); "+
 			"or, if you cannot get them, sign the zone together with the name server that has them (dnssec=on,%s=ADDR); "+
-			"or have the parent zone remove the DS, wait a day, remove the DNSKEY records, and enable signing then", z.Apex, multiSignerOption)
+			"or ask the parent zone to remove the DS, wait a day, remove the DNSKEY records, and enable signing then", z.Apex, multiSignerOption)
 	}
 	var state State
 	cached := s.previousTTLs(z, len(published) > 0, now/1e9)

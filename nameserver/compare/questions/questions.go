@@ -59,6 +59,18 @@ const (
 	skipNoQuestion = "lines of a log without a question"
 )
 
+var skippedNouns = map[string]string{
+	skipNotQuery:   "non-query message",
+	skipOtherClass: "non-IN query",
+	skipTransfer:   "zone transfer",
+	skipIncomplete: "incomplete or non-DNS packet",
+	skipNoQuestion: "unrelated log line",
+}
+
+// SkippedNoun returns the singular noun for input that was skipped for a reason, which is a key of
+// [Skipped.Counts].
+func SkippedNoun(reason string) string { return skippedNouns[reason] }
+
 // Read reads questions and detects the format: a capture (pcap, pcapng), dnstap, the output of
 // `eider tail`, a query log of BIND, or lines with a name and a type. The input may be compressed
 // with gzip.
