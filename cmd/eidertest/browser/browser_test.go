@@ -202,11 +202,12 @@ func (p *tab) typeInto(selector, text string) {
 	p.run(chromedp.KeyEvent(text))
 }
 
-// commit commits the changes in the review dialog.
+// commit commits the changes in the review dialog. It focuses the result, which otherwise expires.
 func (p *tab) commit() {
 	p.Helper()
 	p.click("Commit to")
 	p.wait(`!document.querySelector('dialog') && document.querySelector('.tray').innerText.includes('committed')`)
+	eval[any](p, `document.querySelector('.tray button').focus()`)
 }
 
 func (p *tab) navigate(hash string) {

@@ -290,6 +290,18 @@ func TestLongTour(t *testing.T) {
 	p.click("Close")
 	discard()
 	p.tour("zone", []stop{
+		{name: "address-as-host", hash: home, action: func() {
+			p.typeInto(".search input", "nomatch")
+			p.waitForText("0 records")
+			p.click("Edit as text")
+			p.typeInto("dialog textarea", "x CNAME 192.0.2.7")
+			p.click("Stage changes")
+			p.click("Review")
+		}, want: "These records will not resolve"},
+	})
+	p.click("Close")
+	discard()
+	p.tour("zone", []stop{
 		{name: "invalid-rdata", hash: home, action: func() {
 			p.typeInto(".search input", "nomatch")
 			p.waitForText("0 records")
@@ -334,7 +346,6 @@ func TestLongTour(t *testing.T) {
 		}, want: "www.zone.test"},
 	})
 	p.click("Confirm")
-	p.click("Close") // the commit notification
 	p.tour("history", []stop{
 		{name: "opened", hash: home + "/history", action: func() {
 			p.clickSelector(".entry summary")

@@ -16,16 +16,16 @@ function axisMaximum(n) {
  * @param {{name: string, values: (number | null)[]}[]} lines of the same length, latest value
  * last; null if unknown
  * @param {(n: number) => string} format returns a value with its unit
- * @param {number} [every] seconds between values
+ * @param {{every?: number, least?: number}} [scale] the seconds between values, and the lowest end of the axis
  */
-export function chart(title, lines, format, every = 1) {
+export function chart(title, lines, format, { every = 1, least = 1 } = {}) {
   const top = Math.max(0, ...lines.flatMap((l) => l.values.map((v) => v ?? 0)));
-  const most = axisMaximum(top || 1);
+  const most = axisMaximum(Math.max(top, least));
   const last = lines.map((l) => ({ name: l.name, value: l.values.at(-1) ?? null }));
   const said = last.map((l) => `${l.name} ${l.value === null ? '-' : format(l.value)}`).join(', ');
   return h('figure.chart', { key: title },
     h('figcaption', null, title),
-    h('div.plot', { 'aria-hidden': 'true' }, h('span', null, top ? format(most) : ''), h('span', null, '0'),
+    h('div.plot', { 'aria-hidden': 'true' }, h('span', null, format(most)), h('span', null, '0'),
       h('svg', { viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none' },
         h('path.grid', { d: `M0 1H${width}M0 ${height - 1}H${width}` }),
         lines.map((l, i) => h('path', { key: l.name, class: `line n${i % 6}`, d: path(l.values, most) }))),

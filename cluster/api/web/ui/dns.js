@@ -124,16 +124,28 @@ export function dataError(type, data) {
 }
 
 /**
+ * Finds an address or a URL in place of a host name. Both are valid DNS names, so the server accepts them.
+ * @param {string} type
+ * @param {string} data
+ * @returns {'' | 'address' | 'link'} a key of `t.dataErrors`
+ */
+export function hostError(type, data) {
+  const name = hostOf(type, data);
+  if (v4.test(withoutDot(name)) || /^[0-9a-f]*:[0-9a-f]*:/i.test(name)) return 'address';
+  return /:|\/(?!\d)/.test(name) ? 'link' : ''; // RFC 2317 uses labels such as 0/25
+}
+
+/** The first host name in the data; empty if the type has none. @param {string} type @param {string} data */
+const hostOf = (type, data) => (type in nameFields && data.split(/\s+/)[nameFields[type][0]]) || '';
+
+/**
  * Finds some of the problems that `eider zone check` reports.
  * @param {string} type @param {string} data @param {string} apex
  * @param {(name: string, type: string) => boolean} has reports whether the zone has an RRset
- * @returns {'' | 'address' | 'link' | 'alias' | 'missing'} a key of `t.dataWarnings`
+ * @returns {'' | 'alias' | 'missing'} a key of `t.dataWarnings`
  */
 export function dataWarning(type, data, apex, has) {
-  if (!(type in nameFields)) return '';
-  const name = data.split(/\s+/)[nameFields[type][0]] ?? '';
-  if (v4.test(withoutDot(name)) || /^[0-9a-f]*:[0-9a-f:.]+$/i.test(name)) return 'address';
-  if (/[/:]/.test(name)) return 'link';
+  const name = hostOf(type, data);
   if (!['MX', 'NS', 'SRV'].includes(type) || name === '.') return '';
   if (has(name, 'CNAME')) return 'alias'; // RFC 2181 section 10.3
   const inside = `.${name.toLowerCase()}`.endsWith(apex === '.' ? '.' : `.${apex.toLowerCase()}`);

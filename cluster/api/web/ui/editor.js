@@ -1,5 +1,5 @@
 // The form that edits a record in its table row.
-import { absoluteName, completeData, dataError, parseTTL, relativeName, shortTTL, types, defaultTTL } from './dns.js';
+import { absoluteName, completeData, dataError, hostError, parseTTL, relativeName, shortTTL, types, defaultTTL } from './dns.js';
 import { h } from './dom.js';
 import * as fields from './fields.js';
 import { openRuleForm } from './create_access.js';
@@ -133,6 +133,7 @@ function showError(at, why) {
 async function stageEdit(event) {
   event.preventDefault();
   if (!editing) return;
+  if (/(?<!\\)\s/.test(editing.name.trim()) && !fillFromLine(editing.name.trim(), true)) return showError('name', t.dataErrors.space);
   const mine = editing;
   const { row, type, view } = mine;
   const set = targetRRset(mine);
@@ -146,6 +147,8 @@ async function stageEdit(event) {
   if (lacks >= 0) return showError(`data${lacks}`, t.isMissing(fields.partLabel(fields.layout(type)?.parts[lacks].what ?? '')));
   const why = !mine.parts && dataError(type, data);
   if (why) return showError('data', t.dataErrors[why]);
+  const notHost = data !== row?.now && hostError(type, data);
+  if (notHost) return showError(mine.parts ? `data${Math.max(0, mine.parts.findIndex((part) => /[.:/]/.test(part)))}` : 'data', t.dataErrors[notHost]);
   const bad = ['A', 'AAAA', NOTHING].includes(type) ? null : await fields.validateData(type, name, data);
   if (editing !== mine) return; // closed in the meantime
   if (bad) return showError(mine.parts ? bad.at : 'data', bad.why);
@@ -169,6 +172,20 @@ export function stageRemoval(row) {
 }
 
 /**
+ * Fills all fields from a zone file line, and reports whether the text is one.
+ * @param {string} text
+ * @param {boolean} inName the text was entered as the name, so it may rename an existing record
+ */
+function fillFromLine(text, inName) {
+  const line = editing && editing.row?.set.type !== 'SOA' && parseLine(text, inName ? '' : editing.type);
+  if (!editing || !line) return false;
+  const [name, view] = splitOwner(line.name);
+  Object.assign(editing, { type: line.type, data: line.data, parts: null, why: '', at: '' }, line.ttl && { ttl: line.ttl }, name && (inName || !editing.row) && { name, view });
+  updateParts();
+  return true;
+}
+
+/**
  * Handles a pasted zone file line: a full line fills all fields, and multi-line data is joined.
  * @param {ClipboardEvent} event
  */
@@ -176,10 +193,9 @@ function onPaste(event) {
   const text = event.clipboardData?.getData('text') ?? '';
   const el = /** @type {HTMLInputElement} */ (event.target);
   if (!editing || el.selectionEnd !== el.value.length || el.selectionStart !== 0) return; // paste into the middle of the text as usual
-  const got = parseLine(text, editing.type);
-  const [name, view] = splitOwner(got?.name ?? '');
-  if (got && editing.row?.set.type !== 'SOA') Object.assign(editing, { type: got.type, data: got.data, ...(got.ttl && { ttl: got.ttl }), ...(name && !editing.row && { name, view }) });
-  else if (el === document.querySelector('.parts input') && fields.isComplete(editing.type, text)) editing.data = text.trim();
+  if (fillFromLine(text, el.name === 'name')) return event.preventDefault();
+  if (el.name === 'name') return;
+  if (el === document.querySelector('.parts input') && fields.isComplete(editing.type, text)) editing.data = text.trim();
   else if (/^\s*[("]/.test(text) || (text.trim().includes('\n') && editing.type !== 'TXT')) editing.data = unfoldLines(text).trim();
   else return;
   event.preventDefault();
@@ -262,6 +278,7 @@ export function editorRow(i) {
   const some = editing.view ? [...types.filter((type) => type !== 'DS'), NOTHING] : types; // DS records cannot depend on the view
   const offered = some.includes(editing.type) ? some : [editing.type, ...some];
   const whom = fixed || !mayChange(zone.apex, { name: targetRRset(editing).name, type: VIEW }) ? [] : [...new Set([...list.views.map((v) => v.name), ...(state.session?.views ?? []), ...views, editing.view])].filter(Boolean).sort();
+  const [severity, hint] = recordHint(editing);
   return h('tr.editing', { key: 'form', role: 'row', 'data-row': i },
     h('td', { colspan: 6, role: 'cell' },
       h('form.fields', { class: editing.parts ? 'apart' : '', onsubmit: stageEdit, onkeydown: (/** @type {KeyboardEvent} */ e) => {
@@ -269,7 +286,7 @@ export function editorRow(i) {
         e.stopPropagation();
         suspendEdit();
       } },
-      h('label', null, h('span', null, t.colName), h('input.mono', { ...fieldProps('name'), value: editing.name, placeholder: '@', title: t.ownerHint, disabled: fixed, mounted: focusIf(!row) })),
+      h('label', null, h('span', null, t.colName), h('input.mono', { ...fieldProps('name'), value: editing.name, onpaste: onPaste, placeholder: '@', title: t.ownerHint, disabled: fixed, mounted: focusIf(!row) })),
       h('label', null, h('span', null, t.colType), h('select.mono', { ...fieldProps('type'), value: editing.type, disabled: fixed }, offered.map((type) => h('option', { value: type }, type)))),
       h('label', null, h('span', null, t.colTTL), h('input.mono', { ...fieldProps('ttl'), value: editing.ttl })),
       editing.type === NOTHING ? h('p.wide.muted', { key: 'nothing' }, t.noRecordsInView) : editing.parts ? h('div.parts.wide', { key: 'parts' }, editing.parts.map((_, i) => partField(/** @type {Editing} */ (editing).type, i)))
@@ -289,7 +306,7 @@ export function editorRow(i) {
           finishEdit();
         } }, t.removeButton),
         row && !fixed && isAdmin() && h('button.quiet', { type: 'button', onclick: () => openRuleForm(zone.apex, row.set) }, t.grantAccess)),
-      h('p', { id: 'remark', class: editing.why ? 'bad' : '', 'aria-live': 'polite' }, recordHint(editing)))));
+      h('p', { id: 'remark', class: severity, 'aria-live': 'polite' }, hint))));
 }
 
 /** @param {boolean} wanted */

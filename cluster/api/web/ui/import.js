@@ -9,6 +9,9 @@ import { t } from './text.js';
 import { loadZone as openZone, zone } from './zone.js';
 import { zoneLink } from './zones.js';
 
+const maxEditable = 256_000; // bytes; larger files are not shown
+
+/** `file` is sent as it is, until the user edits its text. */
 const form = { name: '', text: '', file: /** @type {File | null} */ (null), mode: 'replace' };
 
 /** @param {string} apex of the zone; empty if it must be detected */
@@ -32,12 +35,21 @@ function submitPreview(event) {
   });
 }
 
-/** Detects the zone name from $ORIGIN, the SOA record or the file name. @param {File} file */
-async function guessZone(file) {
-  const head = await file.slice(0, 20_000).text();
+/** Shows a file, and detects the zone name from $ORIGIN, the SOA record or the file name. @param {File} file */
+async function readFile(file) {
+  const head = await file.slice(0, maxEditable).text();
+  if (form.file !== file) return;
+  form.text = file.size > maxEditable ? '' : head;
   const origin = /^\$ORIGIN\s+(\S+)/im.exec(head)?.[1] ?? /^([^\s;@$]\S*\.)\s.*\bSOA\b/im.exec(head)?.[1] ?? file.name.replace(/^db\.|\.(zone|txt|db|hosts)$/g, '');
   form.name ||= withoutDot(origin);
   redraw();
+}
+
+/** A new file input is empty, for example after Back. @param {HTMLInputElement} input */
+function showChosenFile(input) {
+  const chosen = new DataTransfer();
+  if (form.file) chosen.items.add(form.file);
+  input.files = chosen.files;
 }
 
 /** @param {string} mode @param {string} text */
@@ -49,13 +61,14 @@ const modeOption = (mode, text) => h('label.check', { key: mode }, h('input', { 
 const importDialog = () =>
   dialog(t.importTitle, { key: 'import', class: 'wide', focus: 'input' },
     h('form.form', { onsubmit: submitPreview },
-      h('label', null, h('b', null, t.importFile), h('input', { type: 'file', onchange: (/** @type {any} */ e) => {
+      h('label', null, h('b', null, t.importFile), h('input', { type: 'file', mounted: showChosenFile, onchange: (/** @type {any} */ e) => {
         form.file = e.target.files[0] ?? null;
-        if (form.file) guessZone(form.file);
+        if (form.file) readFile(form.file);
         redraw();
       } })),
-      !form.file && h('label.grow', { key: 'text' }, h('b', null, t.importText), h('textarea.mono', { value: form.text, spellcheck: 'false', placeholder: '$TTL 1h\n@   SOA  ns1 hostmaster 1 2h 15m 2w 5m\n@   NS   ns1\nns1 A    192.0.2.1', oninput: (/** @type {any} */ e) => {
-        form.text = e.target.value;
+      (form.file?.size ?? 0) <= maxEditable && h('label.grow', { key: 'text' }, h('b', null, form.file ? t.importContents : t.importText), h('textarea.mono', { value: form.text, spellcheck: 'false', placeholder: '$TTL 1h\n@   SOA  ns1 hostmaster 1 2h 15m 2w 5m\n@   NS   ns1\nns1 A    192.0.2.1', oninput: (/** @type {any} */ e) => {
+        Object.assign(form, { text: e.target.value, file: null });
+        showChosenFile(e.target.form.querySelector('[type=file]'));
         redraw();
       } })),
       formField(form, 'name', t.zone, '', { required: true, placeholder: 'example.com' }),

@@ -5,6 +5,7 @@ import { h } from './dom.js';
 
 const blockSize = 40; // rows
 const overscan = 1200; // px rendered above and below the visible area
+const coveredEdge = 130; // px at the top and bottom of the window that bars can cover
 
 /** A spacer in place of hidden rows. @param {string} key @param {number} px */
 export const spacer = (key, px) => px > 0 && h('tbody.room', { key, role: 'presentation' }, h('tr', { role: 'presentation', style: { height: `${px}px` } }, h('td', { role: 'presentation' })));
@@ -69,14 +70,20 @@ export class LongTable {
     if (first !== this.first || last !== this.last) this.redraw();
   }
 
-  /** Scrolls to a row. @param {number} row */
-  scrollToRow(row) {
-    if (!this.table) return;
-    let y = this.table.getBoundingClientRect().top + scrollY;
-    const i = Math.floor(row / blockSize);
-    for (let n = 0; n < i; n++) y += this.height(n);
-    y += (row % blockSize) * this.guess;
-    if (y < scrollY || y > scrollY + innerHeight * 0.8) scrollTo(0, y - innerHeight / 2);
+  /**
+   * Scrolls until a row is visible.
+   * @param {number} row
+   * @param {() => void} render renders the page immediately
+   */
+  scrollToRow(row, render) {
+    for (let attempt = 0; attempt < 4 && this.table; attempt++) { // each attempt replaces estimated heights with measured ones
+      render();
+      const box = this.table.querySelector(`tr[data-row="${row}"]`)?.getBoundingClientRect();
+      if (box && box.top > coveredEdge && box.bottom < innerHeight - coveredEdge) return;
+      let top = this.table.getBoundingClientRect().top + (row % blockSize) * this.guess;
+      for (let i = 0; i < Math.floor(row / blockSize); i++) top += this.height(i);
+      scrollBy(0, (box?.top ?? top) - innerHeight / 2);
+    }
   }
 
   /** Measures the rendered rows. */

@@ -15,7 +15,7 @@ import * as members from './nodes.js';
 import { overviewPage } from './overview.js';
 import { nodeDots, clusterNotices, dialog, pageHeader } from './components.js';
 import * as records from './records.js';
-import { confirmDiscard, openReview, changeTray } from './review.js';
+import { clearResult, confirmDiscard, openReview, changeTray } from './review.js';
 import { isRestricted, reloadRights } from './rights.js';
 import { load as loadSessions } from './sessions.js';
 import * as settings from './settings.js';
@@ -39,6 +39,7 @@ async function loadRoute() {
   const before = state.route;
   state.route = { page: page || 'overview', zone: name, tab };
   state.dialog = null;
+  if (name !== before.zone || state.route.page !== before.page) clearResult(); // its Undo would refer to another page
   subscribe();
   if (!state.session) return;
   if (state.session.role === 'unready') return redraw();
@@ -182,9 +183,9 @@ function onRemoteChange(change) {
   reloadLater('records', () => {
     const [which, index] = [remoteChanges, newestIndex];
     [remoteChanges, newestIndex] = [[], 0];
-    if (index <= zone.index || state.route.zone !== zone.apex) return; // own changes, or another zone is open now
-    if (index < Infinity) zone.index = index;
-    if (which) reloadRRsets(zone.apex, which);
+    if ((!which && index <= zone.index) || state.route.zone !== zone.apex) return; // a large change of this page, or another zone is open now
+    if (index < Infinity) zone.index = Math.max(zone.index, index);
+    if (which) reloadRRsets(zone.apex, which).catch(() => loadZone(zone.apex)); // which shows the error
     else loadZone(zone.apex);
   });
 }

@@ -72,7 +72,7 @@ function memberActions(m) {
 function memberRow(m) {
   const now = state.cluster?.nodes.find((n) => n.id === m.id);
   const up = now && now.role !== 'unreachable';
-  return row({ key: m.id, class: up ? '' : 'down' },
+  return row({ key: m.id, class: up || !m.in ? '' : 'down' },
     [capitalizeNode(nodeName(m.id)), m.replaces && h('small', null, ` ${t.inPlaceOf(nodeName(m.replaces))}`)],
     [!m.in ? t.expected : now ? nodeStatus(now) : t.unreachable, up && h('small', null, ` ${m.voter ? t.votes : t.votesNot}, ${t.perSecond(number(Math.round(now.queries_per_second)))}`)],
     h('span.mono', null, (now?.query_addrs ?? []).join(' '), m.address && h('small', null, ` ${t.clusterPort(m.address)}`)),

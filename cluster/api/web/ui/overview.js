@@ -61,7 +61,7 @@ function charts() {
   }) }));
   return h('div.charts', { key: 'charts' },
     chart(t.queries, line((n) => n.queries_per_second), (n) => number(Math.round(n))),
-    chart(t.latency, line((n) => n.latency_p99_seconds), t.micros),
+    chart(t.latency, line((n) => n.latency_p99_seconds), t.micros, { least: 1e-5 }),
     chart(t.answers, responseCodes(), (n) => number(Math.round(n))),
     chart(t.lag, line((n) => n.lag), (n) => number(n)));
 }

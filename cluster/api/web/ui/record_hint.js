@@ -1,5 +1,5 @@
 // The hint below the record form: an error, a warning, or the resulting data.
-import { completeData, dataWarning, dataError, parseTTL } from './dns.js';
+import { completeData, dataWarning, dataError, hostError, parseTTL } from './dns.js';
 import { targetRRset, siblingRecords } from './editor.js';
 import * as fields from './fields.js';
 import { NOTHING } from './view_records.js';
@@ -7,18 +7,23 @@ import { unescapeBytes } from './idna.js';
 import { t } from './text.js';
 import { zone } from './zone.js';
 
-/** @param {import('./editor.js').Editing} one */
+/**
+ * @param {import('./editor.js').Editing} one
+ * @returns {['bad' | 'warning' | '', string]} the severity and the text
+ */
 export function recordHint(one) {
   const { row, type, view, parts } = one;
-  if (one.why) return one.why;
-  if (view && row && !row.view) return t.removedForOthers;
-  if (type === NOTHING || (parts && fields.missingPart(type, parts) >= 0)) return '';
+  if (one.why) return ['bad', one.why];
+  if (view && row && !row.view) return ['warning', t.removedForOthers];
+  if (type === NOTHING || (parts && fields.missingPart(type, parts) >= 0)) return ['', ''];
   const data = completeData(type, one.data, zone.apex);
+  const notHost = hostError(type, data);
+  if (notHost) return ['bad', t.dataErrors[notHost]];
   const has = (/** @type {string} */ name, /** @type {string} */ kind) => [view, ''].some((of) => siblingRecords(name, kind, of).length > 0);
   const odd = !dataError(type, data) && dataWarning(type, data, zone.apex, has);
-  if (odd) return t.dataWarnings[odd];
-  if (data && unescapeBytes(data) !== one.data.trim()) return t.becomes(unescapeBytes(data));
+  if (odd) return ['warning', t.dataWarnings[odd]];
+  if (data && unescapeBytes(data) !== one.data.trim()) return ['', t.becomes(unescapeBytes(data))];
   const have = siblingRecords(targetRRset(one).name, type, view);
   const all = have.length + (row ? 0 : 1);
-  return have.length > 0 && all > 1 && parseTTL(one.ttl) !== have[0].ttl ? t.ttlAll(all) : '';
+  return ['', have.length > 0 && all > 1 && parseTTL(one.ttl) !== have[0].ttl ? t.ttlAll(all) : ''];
 }

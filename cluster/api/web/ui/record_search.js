@@ -10,6 +10,7 @@ import { mayChange } from './rights.js';
 import * as staged from './staged.js';
 import { redraw, announce } from './state.js';
 import { number, t } from './text.js';
+import { isPlaceholder } from './zone.js';
 import { zoneLink } from './zones.js';
 
 /**
@@ -31,37 +32,57 @@ const longTable = new LongTable(redraw);
 addEventListener('scroll', () => longTable.onScroll(), { passive: true });
 export const measureTable = () => longTable.measureRows();
 let reading = 0;
+let loading = false;
+/** A change arrived while the results were loading. */
+let outdated = false;
 
 /** Searches all records, page by page. The text needs at least two characters. @param {string} text */
 export async function searchRecords(text) {
   const q = text.trim();
-  const mine = ++reading;
   const view = /^@([\w-]+)$/.exec(q)?.[1].toLowerCase() ?? '';
   Object.assign(results, { q, view, hits: [], done: q.length < 2, why: '' });
   Object.assign(edit, { from: view ? '' : q, to: '', ttl: '' });
   edit.picked.clear();
   longTable.heights = [];
   redraw();
+  await loadResults();
+}
+
+/** Repeats the search after a change. The results, the selection and the form stay until it is complete. */
+export async function refreshResults() {
+  if (loading) outdated = true; // restarting would never finish while changes keep arriving
+  else await loadResults();
+}
+
+async function loadResults() {
+  const mine = ++reading;
+  const { q, view, done: isRefresh } = results;
+  [loading, outdated] = [q.length >= 2, false];
+  /** @type {Hit[]} */
+  let hits = [];
   try {
-    for (let after = ''; !results.done;) {
+    for (let after = ''; loading;) {
       const got = await get(`/eider/v1/rrsets?limit=2000&${new URLSearchParams(view ? { type: VIEW, q: `${view} *` } : { q })}&after=${encodeURIComponent(after)}`);
       if (mine !== reading) return;
-      results.hits = results.hits.concat(got.rrsets.flatMap(hitsOf));
+      hits = hits.concat(got.rrsets.filter((/** @type {FoundRRset} */ set) => !(set.secondary && isPlaceholder(set))).flatMap(hitsOf));
       after = got.next ?? '';
-      results.done = !after;
+      loading = Boolean(after);
+      if (!isRefresh || !loading) Object.assign(results, { hits, done: !loading, why: '' });
       redraw();
     }
   } catch (e) {
     if (mine !== reading) return;
+    loading = false;
     Object.assign(results, { done: true, why: /** @type {Error} */ (e).message });
     redraw();
   }
+  if (outdated) await loadResults();
 }
 
 /** The matching records of an RRset: all of them if its name matches. @param {FoundRRset} set @returns {Hit[]} */
 function hitsOf(set) {
   const q = results.q.toLowerCase();
-  const all = set.records.map((record, i) => ({ set, i, id: `${set.zone} ${set.name} ${set.type} ${i}`, one: parseRecord(set, record) }));
+  const all = set.records.map((record, i) => ({ set, i, id: `${set.zone} ${set.name} ${set.type} ${record}`, one: parseRecord(set, record) }));
   if (results.view) return all.filter((hit) => hit.one.view === results.view);
   return /[*?]/.test(q) || [set.name, ...staged.commentTexts(set)].some((text) => text.toLowerCase().includes(q)) ? all : all.filter(({ one }) => `${one.data} ${one.view}`.toLowerCase().includes(q));
 }

@@ -14,7 +14,7 @@ import { emptyState, viewLabel, searchField, iconButton, loadError } from './com
 import { isAdmin, mayChange } from './rights.js';
 import { noView, findRows, total, types, views } from './record_rows.js';
 import * as staged from './staged.js';
-import { redraw, state } from './state.js';
+import { redraw, redrawNow, state } from './state.js';
 import { capitalize, t } from './text.js';
 import { load } from './views.js';
 import { zone } from './zone.js';
@@ -28,9 +28,12 @@ addEventListener('scroll', () => longTable.onScroll(), { passive: true });
 addEventListener('resize', () => longTable.onScroll(), { passive: true });
 
 setRevealRow((id) => {
-  const at = findRows(view.find, view.type, view.whom).findIndex((row) => row.id === id);
-  if (at >= 0) longTable.scrollToRow(at);
+  const position = () => currentRows().findIndex((row) => row.id === id);
+  if (position() < 0 && (view.type || view.whom)) setFilter({ type: '', whom: '' }); // the search never hides staged records
+  if (position() >= 0) longTable.scrollToRow(position(), redrawNow);
 });
+
+const currentRows = () => findRows(view.find, view.type, view.whom);
 
 /** Resets the page. @param {string} find search text */
 export function reset(find) {
@@ -214,14 +217,14 @@ export const measureTable = () => longTable.measureRows();
 const list = (rows) => (rows.length > 0 || editing ? table(rows) : zone.done && isFiltered() && emptyState(t.nothingFound, t.nothingFoundHow, h('button', { type: 'button', onclick: () => setFilter({ find: '', type: '', whom: '' }) }, t.clearSearch)));
 
 export function recordsPage() {
-  const rows = findRows(view.find, view.type, view.whom);
+  const rows = currentRows();
   if (zone.why && !zone.sets.length) return loadError(zone.why);
   const bareZone = zone.done && !isFiltered() && !editing && total > 0 && zone.sets.every((s) => s.type === 'SOA' || s.type === 'NS') && !staged.all(zone.apex).length;
   return h('section', { key: `records ${zone.apex}` },
     loadError(zone.why),
     zone.secondary && h('div.notice', { key: 'pulled' }, h('p', null, h('b', null, t.isSecondary), ' ', t.isSecondaryHelp), h('p', null, transferProblem()),
       isAdmin() && h('div.acts', null, h('button', { type: 'button', onclick: refreshZone }, t.refreshNow), h('span', { role: 'status' }, view.pulled))),
-    ...(zone.secondary && zone.done && !zone.serial ? [] : [toolbar(rows), list(rows)]),
+    ...(zone.done && !zone.sets.length ? [] : [toolbar(rows), list(rows)]),
     bareZone && isAdmin() && mayEdit() && emptyState(t.onlyServers, t.onlyServersHow,
       h('button.primary', { type: 'button', onclick: () => startEdit(null) }, t.addRecord),
       h('button', { type: 'button', onclick: () => openImport(zone.apex) }, t.paste)));

@@ -1,11 +1,12 @@
 // The review and commit of staged changes: the tray, the dry run, the commit, and conflicts with
 // the changes of others.
 import { Failure, requestJSON, shortError } from './api.js';
-import { withoutDot, displayName, relativeName, shortTTL } from './dns.js';
+import { withoutDot, displayName, hostError, relativeName, shortTTL } from './dns.js';
 import { h } from './dom.js';
-import { VIEW, typeName, zoneFileLine, rrsetOfLine, relativeOwner } from './view_records.js';
+import { VIEW, parseRecord, typeName, zoneFileLine, rrsetOfLine, relativeOwner } from './view_records.js';
 import { canCommit, loadStatus } from './cluster_status.js';
 import { ctrlKey, diffLines, offlineNotice, dialog, iconButton } from './components.js';
+import { refreshResults } from './record_search.js';
 import { isAdmin } from './rights.js';
 import * as staged from './staged.js';
 import { redraw, announce, showDialog, state } from './state.js';
@@ -15,6 +16,7 @@ import { reloadRRsets, zone } from './zone.js';
 /**
  * @typedef {import('./staged.js').Entry} Entry
  * @typedef {{sign: string, owner: string, ttl: number, type: string, rdata: string}} Line
+ * @typedef {{zones: {zone: string, serial: number}[], lines: Map<string, Line[]>, warnings: string[], notHosts: string[]}} Preview
  * @typedef {{entry: Entry, is: import('./state.js').RRset & {by?: string, time?: string}}} Conflict
  */
 
@@ -31,14 +33,15 @@ const commit = {
   trial: false,
   /** The errors of each RRset, if the server returned several. @type {{what: string, why: string}[]} */
   rrsetErrors: [],
-  /**
-   * The result of the dry run.
-   * @type {{zones: {zone: string, serial: number}[], diff: {changes?: Line[], warnings?: string[]}[]} | null}
-   */
+  /** The transactions that passed the dry run. There are several if one would be too large. @type {Entry[][]} */
+  parts: [],
+  /** The progress of a change in several parts. */
+  progress: '',
+  /** The result of the dry run, with the lines of each RRset. @type {Preview | null} */
   preview: null,
   /** RRsets that others changed in the meantime. @type {Conflict[]} */
   conflicts: [],
-  /** The last commit. @type {{n: number, index: number, serials: string, undo: Entry[]} | null} */
+  /** The last commit. @type {{n: number, index: number, serials: string, zones: string[], undo: Entry[]} | null} */
   done: null,
 };
 
@@ -56,7 +59,7 @@ export function changeTray() {
   const late = nodes.filter((node) => node.role === 'unreachable' || node.applied < done.index).map((node) => node.id);
   const waits = nodes.some((node) => node.role !== 'unreachable' && node.applied < done.index);
   return h('div.tray', { key: 'done', role: 'region', 'aria-label': t.committed(done.n) },
-    h('p', null, h('b', null, t.committed(done.n)), done.serials && ` ${t.asSerial} ${done.serials}`, `, ${waits ? t.replicating : late.length ? t.servedSome(late) : t.servedByAll}`),
+    h('p', null, h('b', null, t.committed(done.n)), ` ${t.toZones(done.zones)}`, done.serials && ` ${t.asSerial} ${done.serials}`, `, ${waits ? t.replicating : late.length ? t.servedSome(late) : t.servedByAll}`),
     h('button.quiet', { type: 'button', onclick: stageUndo }, t.undoAll),
     iconButton('close', t.close, () => {
       commit.done = null;
@@ -66,6 +69,16 @@ export function changeTray() {
 
 /** Hides the result of the last commit. */
 export const clearResult = () => (commit.done = null);
+
+const resultTime = 10_000; // ms
+
+/** Hides a result after a while, but not under the pointer or the focus. @param {typeof commit.done} done */
+async function hideResultLater(done) {
+  do await sleep(resultTime);
+  while (commit.done === done && (document.querySelector('.tray:hover') || document.activeElement?.closest('.tray')));
+  if (commit.done === done) clearResult();
+  redraw();
+}
 
 /**
  * Asks for confirmation before an action that discards all staged changes.
@@ -105,48 +118,74 @@ function stageUndo() {
 
 export async function openReview() {
   if (!staged.total() || staged.batching) return;
+  if (isSending()) return showDialog(reviewDialog);
   Object.assign(commit, { done: null, conflicts: [], force: false, trial: false });
   showDialog(reviewDialog);
   await checkChange();
 }
 
-/** Sends the change as a dry run. */
+const isSending = () => commit.step === 'send' || commit.step === 'retry';
+const sleep = (/** @type {number} */ ms) => new Promise((done) => setTimeout(done, ms));
+const rrsetKey = (/** @type {{name: string, type: string}} */ set) => `${set.name.toLowerCase()} ${set.type}`;
+const isTooLarge = (/** @type {Failure} */ e) => e.status === 413 || e.message.endsWith('; split it');
+let currentCheck = 0;
+
+/** Sends the change as a dry run. It halves the change until the server accepts the size of each part. */
 async function checkChange() {
-  Object.assign(commit, { step: 'check', ok: false, why: '', guarded: false, rrsetErrors: [], preview: null });
+  const mine = ++currentCheck;
+  const all = staged.all();
+  Object.assign(commit, { step: 'check', ok: false, why: '', guarded: false, rrsetErrors: [], preview: null, parts: [], progress: '' });
   redraw();
-  if (staged.all().length > maxRRsets) {
-    Object.assign(commit, { step: '', why: t.tooMany(maxRRsets) });
-    return;
+  if (all.length > maxRRsets) await sleep(100); // the dialog appears first
+  /** @type {Preview} */
+  const preview = { zones: [], lines: new Map(), warnings: [], notHosts: [] };
+  const parts = staged.split(all, maxRRsets);
+  for (let i = 0, checked = 0; i < parts.length && mine === currentCheck;) {
+    try {
+      addToPreview(preview, parts[i], await requestJSON('POST', `/eider/v1/changes?dry_run=1${commit.force ? '&force=1' : ''}`, staged.buildRequest(parts[i])));
+      checked += parts[i++].length;
+      if (parts.length > 1) commit.progress = t.doneOf(checked, all.length);
+      if (i === parts.length && mine === currentCheck) Object.assign(commit, { ok: true, step: '', preview, parts, progress: '' });
+    } catch (e) {
+      const halves = isTooLarge(/** @type {Failure} */ (e)) ? staged.split(parts[i], Math.ceil(parts[i].length / 2)) : [];
+      if (halves.length > 1) parts.splice(i, 1, ...halves);
+      else if (mine === currentCheck) return showFailure(/** @type {Failure} */ (e), parts[i]);
+    }
+    redraw();
   }
-  try {
-    const preview = await requestJSON('POST', `/eider/v1/changes?dry_run=1${commit.force ? '&force=1' : ''}`, staged.buildRequest(staged.all()));
-    Object.assign(commit, { ok: true, step: '', preview });
-  } catch (e) {
-    showFailure(/** @type {Failure} */ (e));
-  }
-  redraw();
 }
 
-const sleep = (/** @type {number} */ ms) => new Promise((done) => setTimeout(done, ms));
+/**
+ * @param {Preview} preview
+ * @param {Entry[]} part
+ * @param {{zones: Preview['zones'], diff: {changes?: Line[], warnings?: string[]}[]}} got the result of its dry run
+ */
+function addToPreview(preview, part, got) {
+  preview.zones.push(...got.zones);
+  preview.warnings.push(...got.diff.flatMap((d) => d.warnings ?? []));
+  for (const line of got.diff.flatMap((d) => d.changes ?? [])) {
+    const key = rrsetKey(rrsetOfLine(line));
+    preview.lines.set(key, [...(preview.lines.get(key) ?? []), line]);
+  }
+  for (const e of part) {
+    for (const record of staged.remainingRecords(e)) {
+      const { type, data } = parseRecord(e, record);
+      const why = !e.had?.records.includes(record) && hostError(type, data);
+      if (why) preview.notHosts.push(`${withoutDot(e.name)} ${type} ${data}: ${t.dataErrors[why]}`);
+    }
+  }
+}
 
-async function commitChange() {
-  if (commit.step || !canCommit()) return;
-  const some = staged.all();
-  Object.assign(commit, { step: 'send', why: '' });
-  redraw();
-  for (let i = 0; ; i++) {
+/** Commits one transaction, and retries while there is no leader. @param {Entry[]} part */
+async function sendPart(part) {
+  const body = { ...staged.buildRequest(part), reason: commit.reason.trim() };
+  const query = new URLSearchParams({ ...(commit.force && { force: '1' }), ...(commit.trial && commit.parts.length === 1 && { confirm: '10m' }) });
+  for (let attempt = 0; ; attempt++) {
     try {
-      const body = { ...staged.buildRequest(some), reason: commit.reason.trim() };
-      const got = await requestJSON('POST', `/eider/v1/changes?${new URLSearchParams({ ...(commit.force && { force: '1' }), ...(commit.trial && { confirm: '10m' }) })}`, body, { 'Idempotency-Key': staged.id });
-      await showCommitted(some, got);
-      return;
+      return await requestJSON('POST', `/eider/v1/changes?${query}`, body, { 'Idempotency-Key': staged.id });
     } catch (e) {
       const again = e instanceof Failure && (e.status === 0 || e.status >= 503 || e.status === 429);
-      if (!again || i === 5) {
-        showFailure(/** @type {Failure} */ (e));
-        redraw();
-        return;
-      }
+      if (!again || attempt === 5) throw e;
       commit.step = 'retry'; // the same key prevents that the change is applied twice
       redraw();
       await sleep(1000);
@@ -154,23 +193,47 @@ async function commitChange() {
   }
 }
 
-/** @param {Entry[]} some @param {{index: number, zones: {zone: string, serial: number}[]}} got */
-async function showCommitted(some, got) {
-  Object.assign(commit, { step: '', reason: '', done: { n: staged.total(), index: got.index, serials: serials(got.zones), undo: some } });
-  await reloadRRsets(zone.apex, some.filter((e) => e.zone === zone.apex)).catch(() => undefined); // shown as staged until then
-  if (got.zones.some((z) => z.zone === zone.apex)) zone.index = got.index;
-  staged.discard(some);
-  showDialog(null);
-  announce(t.committed(commit.done?.n ?? 0));
-  for (let i = 0; i < 30 && state.cluster?.nodes.some((n) => n.role !== 'unreachable' && n.applied < got.index); i++) {
+async function commitChange() {
+  if (commit.step || !commit.ok || !canCommit()) return;
+  const { parts } = commit;
+  const [all, n, zones] = [staged.all(), staged.total(), staged.zones().map(displayName)];
+  let got;
+  for (const [i, part] of parts.entries()) {
+    Object.assign(commit, { step: 'send', why: '', progress: parts.length > 1 ? t.doneOf(i + 1, parts.length) : '' });
+    redraw();
+    try {
+      got = await sendPart(part);
+    } catch (e) {
+      showFailure(/** @type {Failure} */ (e), part);
+      commit.progress = i > 0 ? t.partlyCommitted(i, parts.length) : '';
+      if (!state.dialog) showDialog(reviewDialog);
+      return;
+    }
+    if (i < parts.length - 1) staged.discard(part);
+  }
+  await showCommitted({ n, index: got.index, serials: zones.length > 1 && parts.length > 1 ? '' : serials(got.zones), zones, undo: all }, parts[parts.length - 1]);
+}
+
+/** @param {NonNullable<typeof commit.done>} done @param {Entry[]} lastPart is shown as staged until the records are reloaded */
+async function showCommitted(done, lastPart) {
+  const inZone = done.undo.filter((e) => e.zone === zone.apex);
+  await reloadRRsets(zone.apex, inZone).catch(() => undefined);
+  if (inZone.length) zone.index = Math.max(zone.index, done.index);
+  if (state.route.page === 'zones' && !state.route.zone) refreshResults();
+  Object.assign(commit, { step: '', ok: false, reason: '', progress: '', done });
+  staged.discard(lastPart);
+  if (state.dialog === reviewDialog) showDialog(null);
+  announce(t.committed(done.n));
+  for (let i = 0; i < 30 && state.cluster?.nodes.some((n) => n.role !== 'unreachable' && n.applied < done.index); i++) {
     await loadStatus();
     await sleep(150);
   }
+  hideResultLater(done);
 }
 
-/** Groups the errors of a change by RRset. @param {string[]} errors */
-function errorsByRRset(errors) {
-  const { ops } = staged.buildRequest(staged.all());
+/** Groups the errors of a change by RRset. @param {string[]} errors @param {Entry[]} part */
+function errorsByRRset(errors, part) {
+  const { ops } = staged.buildRequest(part);
   return errors.map((text) => {
     const [, at, why] = /^(?:ops|expect)\[(\d+)\]: (.*)$/s.exec(text) ?? ['', '', text];
     const op = at ? ops[Number(at)] : undefined;
@@ -178,9 +241,10 @@ function errorsByRRset(errors) {
   });
 }
 
-/** @param {Failure} e */
-function showFailure(e) {
-  Object.assign(commit, { step: '', ok: false, why: e.message, guarded: Boolean(e.body?.rule), rrsetErrors: errorsByRRset(e.body?.errors ?? []) });
+/** @param {Failure} e @param {Entry[]} part the entries of the failed request */
+function showFailure(e, part) {
+  redraw();
+  Object.assign(commit, { step: '', ok: false, progress: '', why: e.message, guarded: Boolean(e.body?.rule), rrsetErrors: errorsByRRset(e.body?.errors ?? [], part) });
   commit.conflicts = [];
   for (const is of e.body?.now?.rrsets ?? []) {
     const entry = staged.all().find((one) => one.type === is.type && one.name.toLowerCase() === is.name.toLowerCase());
@@ -230,11 +294,12 @@ function overrideGuard() {
 /** The result of the dry run. */
 function checkStatus() {
   if (commit.step === 'retry') return h('p.checked', { role: 'status' }, t.retrying);
-  if (commit.step === 'check') return h('p.checked', { role: 'status' }, t.checking);
+  if (commit.step === 'check') return h('p.checked', { role: 'status' }, `${t.checking} ${commit.progress}`);
   if (commit.rrsetErrors.length) return h('div.notice.stop', { role: 'alert' }, h('b', null, t.refused), commit.rrsetErrors.map((f, i) => h('p', { key: `${i}` }, f.what && h('b.mono', null, f.what), ` ${f.why}`)));
   if (commit.why) return h('div.notice.stop', { role: 'alert' }, h('p', null, h('b', null, t.refused), ' ', commit.why), commit.guarded && isAdmin() && isUser() && h('button.danger', { type: 'button', onclick: overrideGuard }, t.overrideGuard));
   if (!canCommit()) return offlineNotice();
-  return commit.ok && h('p.checked', { role: 'status' }, h('i', { 'aria-hidden': 'true' }, '\u2713'), t.checked(state.cluster?.asked ?? ''), commit.preview?.zones.length ? [` ${t.asSerial} `, h('span.mono', { key: 'serials' }, serials(commit.preview.zones))] : null);
+  if (commit.preview?.notHosts.length) return h('div.notice.stop', { role: 'alert' }, h('b', null, t.wontResolve), commit.preview.notHosts.slice(0, maxUnchecked).map((text) => h('p', null, text)));
+  return commit.ok && h('p.checked', { role: 'status' }, h('i', { 'aria-hidden': 'true' }, '\u2713'), t.checked(state.cluster?.asked ?? ''), commit.parts.length === 1 && commit.preview?.zones.length ? [` ${t.asSerial} `, h('span.mono', { key: 'serials' }, serials(commit.preview.zones))] : null);
 }
 
 /** @param {{serial: number}[]} zones */
@@ -242,12 +307,12 @@ const serials = (zones) => [...new Set(zones.map((z) => z.serial))].join(', ');
 
 const maxShown = 300; // RRsets
 const maxUnchecked = 50; // until the dry run is complete
-const maxRRsets = 10_000; // RRsets per change; the server rejects more
+const maxRRsets = 10_000; // in one part
 
 /** The differences: from the dry run, or from the staged changes until it is complete. */
 function changeList() {
   const all = staged.all();
-  const some = all.slice(0, commit.step === 'check' || all.length > maxRRsets ? maxUnchecked : maxShown);
+  const some = all.slice(0, commit.step === 'check' ? maxUnchecked : maxShown);
   const more = all.length > some.length && h('p.muted', { key: 'more' }, t.andMore(all.length - some.length));
   /** @type {import('./dom.js').Node[]} */
   const out = [];
@@ -264,10 +329,8 @@ function changeList() {
     }
     return [...out, more];
   }
-  const lines = commit.preview.diff.flatMap((d) => d.changes ?? []).map((l) => ({ l, of: rrsetOfLine(l) }));
   for (const entry of some) {
-    const mine = lines.filter(({ of }) => of.type === entry.type && of.name.toLowerCase() === entry.name.toLowerCase());
-    group(entry.name, [...mine.map(({ l }) => ({ sign: l.sign, name: relativeOwner(l.owner, entry.zone), ttl: shortTTL(l.ttl), type: l.type, data: l.rdata })), ...staged.commentLines(entry)]);
+    group(entry.name, [...(commit.preview.lines.get(rrsetKey(entry)) ?? []).map((l) => ({ sign: l.sign, name: relativeOwner(l.owner, entry.zone), ttl: shortTTL(l.ttl), type: l.type, data: l.rdata })), ...staged.commentLines(entry)]);
     out.push(dropButton(entry));
   }
   return [...out, more];
@@ -278,27 +341,30 @@ const dropButton = (e) => h('button.quiet.drop', { type: 'button', key: `drop ${
 
 /** New warnings of `eider zone check`. */
 function warningList() {
-  const all = (commit.preview?.diff ?? []).flatMap((d) => d.warnings ?? []);
+  const all = [...new Set(commit.preview?.warnings)];
   return all.length > 0 && h('div.notice', { key: 'warned' }, h('b', null, t.warnings(all.length)), all.map((w) => h('p', { key: w }, w)));
 }
+
+/** Tells that earlier parts were committed before one failed. */
+const partialNotice = () => !commit.step && commit.progress && h('p.bad', { key: 'partial', role: 'alert' }, commit.progress);
 
 function reviewDialog() {
   if (commit.conflicts.length) {
     return dialog(t.reviewTitle(staged.total()), { key: 'review' },
-      h('p.notice', { role: 'alert' }, h('b', null, t.conflict), ' ', t.conflictMore),
+      h('p.notice', { role: 'alert' }, h('b', null, t.conflict), ' ', commit.progress || t.conflictMore),
       h('div.diff', { tabindex: 0, role: 'group', 'aria-label': t.conflict }, commit.conflicts.map(conflictSection)));
   }
   return dialog(t.reviewTitle(staged.total()), { key: 'review' },
     h('div.diff', { tabindex: 0, role: 'group', 'aria-label': t.review }, changeList()),
-    warningList(), checkStatus(),
+    warningList(), partialNotice(), checkStatus(),
     h('form.commit', { id: 'commit', onsubmit: (/** @type {Event} */ e) => {
       e.preventDefault();
       commitChange();
     } },
     h('label.reason', null, h('span', null, h('b', null, t.reason), ` ${t.reasonMore}`),
       h('input', { value: commit.reason, placeholder: t.reasonHint, autocomplete: 'off', maxlength: 200, oninput: (/** @type {any} */ e) => (commit.reason = e.target.value) })),
-    h('label.check', null, h('input', { type: 'checkbox', checked: commit.trial, onchange: (/** @type {any} */ e) => (commit.trial = e.target.checked) }), ' ', t.undoUnlessConfirmed),
-    h('footer', null, h('p', null, t.oneChange),
-      h('button.primary', { disabled: Boolean(commit.step) || !commit.ok || !canCommit() }, commit.step === 'send' || commit.step === 'retry' ? t.committing : t.commitTo(staged.zones().map(displayName))))));
+    commit.parts.length < 2 && h('label.check', null, h('input', { type: 'checkbox', checked: commit.trial, onchange: (/** @type {any} */ e) => (commit.trial = e.target.checked) }), ' ', t.undoUnlessConfirmed),
+    h('footer', null, h('p', null, commit.parts.length > 1 ? t.severalChanges(commit.parts.length) : t.oneChange),
+      h('button.primary', { disabled: Boolean(commit.step) || !commit.ok || !canCommit() }, isSending() ? `${t.committing} ${commit.progress}` : t.commitTo(staged.zones().map(displayName))))));
 }
 

@@ -229,6 +229,25 @@ export function discard(some) {
   changed();
 }
 
+/**
+ * Splits entries into parts of about `size` entries. The RRsets of a name stay together, since a
+ * CNAME can only replace other records in one change.
+ * @param {Entry[]} some
+ * @param {number} size
+ */
+export function split(some, size) {
+  if (some.length <= size) return [some];
+  /** @type {Entry[][]} */
+  const parts = [[]];
+  const byName = /** @type {Map<string, Entry[]>} */ (new Map());
+  for (const e of some) byName.set(e.name.toLowerCase(), [...(byName.get(e.name.toLowerCase()) ?? []), e]);
+  for (const ofName of byName.values()) {
+    if (parts[parts.length - 1].length + ofName.length > size) parts.push([]);
+    parts[parts.length - 1].push(...ofName);
+  }
+  return parts.filter((part) => part.length);
+}
+
 /** The body of POST /eider/v1/changes for the staged entries. @param {Entry[]} some */
 export function buildRequest(some) {
   const ops = some.flatMap((e) => {

@@ -24,9 +24,12 @@ export const zone = {
 const firstPage = 200;
 const pageSize = 10_000;
 
+/** Whether the server stores the RRset in place of a secondary zone's first transfer. @param {RRset} set */
+export const isPlaceholder = (set) => set.ttl === 0 && (set.type === 'SOA' ? set.records[0] === '. . 0 0 0 0 0' : set.type === 'NS' && set.records[0] === '.');
+
 /** Loads a zone. The previous records stay visible until the first page is loaded. @param {string} apex */
 export async function loadZone(apex) {
-  if (zone.apex !== apex) Object.assign(zone, { apex, serial: 0, index: 0, sets: [], missing: false });
+  if (zone.apex !== apex) Object.assign(zone, { apex, serial: 0, index: 0, sets: [], missing: false, secondary: false });
   Object.assign(zone, { done: false, why: '' });
   const mine = ++reading;
   /** @type {RRset[]} */
@@ -40,7 +43,7 @@ export async function loadZone(apex) {
     for (let after = '', limit = firstPage; ; limit = pageSize) {
       const got = await get(`${zonePath(apex)}/rrsets?limit=${limit}&after=${encodeURIComponent(after)}`);
       if (mine !== reading) return;
-      sets = sets.concat(got.rrsets);
+      if (got.serial || !got.rrsets.every(isPlaceholder)) sets = sets.concat(got.rrsets);
       after = got.next ?? '';
       if (!whole || !after) Object.assign(zone, { sets, serial: got.serial, apex: got.zone, done: !after, version: zone.version + 1 });
       redraw();
@@ -65,24 +68,29 @@ export async function loadRRset(apex, set) {
   return (await get(`${zonePath(apex)}/rrsets?name=${encodeURIComponent(set.name)}&type=${set.type}`)).rrsets[0] ?? null;
 }
 
-/** Reloads some RRsets of the open zone. @param {string} apex @param {{name: string, type: string}[]} which */
+/**
+ * Reloads all RRsets of some names of the open zone. A change of generated addresses thus updates
+ * their POOL or ALIAS.
+ * @param {string} apex
+ * @param {{name: string}[]} which
+ */
 export async function reloadRRsets(apex, which) {
   if (!apex || apex !== zone.apex) return;
-  if (which.length > 20) {
+  const names = [...new Set([apex, ...which.map((set) => set.name)].map((name) => name.toLowerCase()))]; // the apex has the serial
+  if (names.length > 20 || !zone.done) {
     await loadZone(apex);
     return;
   }
-  const soa = { name: apex, type: 'SOA' };
-  const now = await Promise.all([soa, ...which].map(async (set) => ({ set, is: await loadRRset(apex, set) })));
-  if (apex !== zone.apex) return;
+  const pages = await Promise.all(names.map((name) => get(`${zonePath(apex)}/rrsets?limit=${firstPage}&name=${encodeURIComponent(name)}`)));
+  if (apex !== zone.apex || (!pages[0].serial && pages[0].rrsets.every(isPlaceholder))) return;
   const sets = [...zone.sets];
-  for (const { set, is } of now) {
-    const at = findPosition(sets, set);
-    if (is) sets.splice(at.index, at.there ? 1 : 0, is);
-    else if (at.there) sets.splice(at.index, 1);
-    if (set === soa && is) zone.serial = Number(is.records[0].split(' ')[2]);
-  }
-  Object.assign(zone, { sets, version: zone.version + 1 });
+  names.forEach((name, i) => {
+    const end = findPosition(sets, { name, type: '' }).index;
+    let start = end;
+    while (sets[start - 1]?.name.toLowerCase() === name) start--;
+    sets.splice(start, end - start, ...pages[i].rrsets);
+  });
+  Object.assign(zone, { sets, serial: pages[0].serial, version: zone.version + 1 });
   redraw();
 }
 

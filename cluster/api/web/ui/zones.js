@@ -35,6 +35,7 @@ export async function load() {
   const zones = [];
   const mine = ++reading;
   list.why = '';
+  everywhere.refreshResults();
   if (!isRestricted()) get('/eider/v1/deleted').then((deleted) => {
     list.deleted = deleted;
     redraw();
@@ -130,7 +131,7 @@ const checkboxCell = (z) => h('td.pick', { role: 'cell' }, state.session?.role =
 const row = (z, i) =>
   h('tr.first', { key: z.name, role: 'row', 'data-row': i, 'aria-rowindex': i + 2 }, checkboxCell(z),
     h('th', { role: 'rowheader', scope: 'row' }, h('a', { href: zoneLink(z.name) }, displayName(z.name)), asciiIfDifferent(z.name) && h('small.mono', null, ` ${withoutDot(z.name)}`), z.secondary && h('small', null, ` ${z.expired && z.serial ? t.expired : t.secondary}`), z.signed && h('small', null, ` ${t.signedMark}`)),
-    h('td', { role: 'cell' }, number(z.rrsets), h('span.unit', null, ` ${t.rrsets}`)),
+    h('td', { role: 'cell' }, number(z.secondary && !z.serial ? 0 : z.rrsets), h('span.unit', null, ` ${t.rrsets}`)),
     h('td', { role: 'cell' }, z.serial ? [h('span.unit', null, `${t.serial} `), h('span.mono', null, z.serial)] : t.notTransferred),
     h('td', { role: 'cell' }, z.changed && timeAgo(z.changed), z.by && h('span.by', { title: z.by }, ` ${z.by.split(': ')[0]}`)));
 
