@@ -72,6 +72,8 @@ func TestLongManyRecordsAndZones(t *testing.T) {
 		{"", ``, has("100,003 records")},
 		{"find a record", put(".search input", "10.1.134.159"), has("host-099999")},
 		{"show all records", put(".search input", ""), has("host-000000")},
+		{"sort by data", press("Sort by Data"), `document.querySelector('[aria-sort]').textContent === 'Data'`},
+		{"sort by name", press("Sort by Name"), has("host-000000")},
 		{"go to the last record", `scrollTo(0, 1e9)`, has("host-099999")},
 		{"edit a record", press("Edit host-09999"), `document.querySelector('[name=data]')`},
 		{"type", put("[name=data]", "10.9.9.9"), `true`},

@@ -145,8 +145,8 @@ func TestLongCommonTasks(t *testing.T) {
 				o.press(zone("main"))
 				o.press("Add record")
 				o.fill("[name=name]", "new")
-				o.fill("[name=data]", "192.0.2.5\r")
-				o.reviewAndCommit()
+				o.fill("[name=data]", "192.0.2.5")
+				o.press("Save")
 				waitForRecord("new."+zone("main"), dns.TypeA, "192.0.2.5")
 			}},
 			{"set the TTL of ten records", func(o *operator) {

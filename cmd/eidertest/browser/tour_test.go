@@ -263,6 +263,10 @@ func TestLongTour(t *testing.T) {
 		{name: "as-text", hash: home, action: click("Edit as text"), want: "Deleted lines remove records"},
 		{name: "as-text-invalid", action: func() { p.typeInto("dialog textarea", "www A"); p.click("Stage changes") }, want: "Line 1:"},
 		{name: "shortcuts", hash: home, action: func() { p.wait(`document.querySelector('.records')`); p.run(chromedp.KeyEvent("?")) }, want: "this list"},
+		{name: "disable", hash: home, action: click("Edit mail AAAA", "Disable"), want: "All nodes stop serving this record"},
+		{name: "disabled", action: click("Disable"), want: "1 disabled record"},
+		{name: "enable", action: click("Enable"), want: "All nodes serve this record again"},
+		{name: "enabled", action: func() { p.click("Enable"); p.wait(`!document.querySelector('.disabled, dialog')`) }, want: "2001:db8::25"},
 		{name: "grant-access", hash: home, action: click("Edit www A", "Grant access"), want: "Default: all zones"},
 		{name: "staged", hash: home, action: func() {
 			p.click("Remove shop CNAME")
@@ -434,6 +438,8 @@ func TestLongTour(t *testing.T) {
 	p.tour("settings", []stop{
 		{name: "refused", hash: home + "/settings", action: func() { p.typeInto("form.settings label input", "sometimes"); p.click("Save settings") }, want: "Not committed."},
 		{name: "template", action: click("Save as template"), want: "Save template"},
+		{name: "clone", action: click("Close", "Clone zone"), want: "Name of the new zone"},
+		{name: "clone-preview", action: fill("dialog [name=name]", "copy.test\n"), want: "records added"},
 		{name: "delete", action: func() { p.click("Close"); p.wait(`!document.querySelector('dialog')`); p.click("Delete") }, want: "All nodes stop serving"},
 	})
 	p.tour("access", []stop{

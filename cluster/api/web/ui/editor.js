@@ -1,11 +1,14 @@
 // The form that edits a record in its table row.
 import { absoluteName, completeData, dataError, hostError, parseTTL, relativeName, shortTTL, types, defaultTTL } from './dns.js';
+import { ctrlKey } from './components.js';
+import { canDisable, disableRecord } from './disabled_records.js';
 import { h } from './dom.js';
 import * as fields from './fields.js';
 import { openRuleForm } from './create_access.js';
 import { NOTHING, VIEW, rrsetOf, typeName, splitOwner, parseRecord, formatRecord } from './view_records.js';
 import { toUnicode, unescapeBytes } from './idna.js';
 import { recordHint } from './record_hint.js';
+import { canSave, saveNow, saving } from './review.js';
 import { isAdmin, mayChange } from './rights.js';
 import { views } from './record_rows.js';
 import * as staged from './staged.js';
@@ -129,10 +132,10 @@ function showError(at, why) {
   /** @type {HTMLElement | null} */ (document.querySelector(`.fields [name=${at}]`))?.focus();
 }
 
-/** @param {Event} event */
-async function stageEdit(event) {
+/** @param {Event} event @param {boolean} [save] also commit the edit, if it is the only one */
+async function stageEdit(event, save) {
   event.preventDefault();
-  if (!editing) return;
+  if (!editing || saving) return;
   if (/(?<!\\)\s/.test(editing.name.trim()) && !fillFromLine(editing.name.trim(), true)) return showError('name', t.dataErrors.space);
   const mine = editing;
   const { row, type, view } = mine;
@@ -159,16 +162,18 @@ async function stageEdit(event) {
   const have = staged.entryOf(zone.apex, set)?.now ?? had?.records ?? [];
   const is = (/** @type {string} */ r) => formatRecord({ ...parseRecord({ ...set, ttl }, r), ttl }).record === one.record;
   if (have.some((r, i) => r !== null && is(r) && !(same && i === row.i))) return showError(mine.parts ? 'data0' : 'data', t.dataErrors.there);
+  const isOnlyEdit = canSave();
   if (row && !same) staged.stage(zone.apex, row.set, editing.had, row.i, null, row.set.ttl);
   staged.stage(zone.apex, set, had, same ? row.i : -1, one.record, one.ttl);
   if (mine.says !== null) staged.stageComments(zone.apex, { ...set, ttl: one.ttl, records: [] }, had, mine.says.split('\n').map((text) => text.trim()).filter(Boolean));
   const at = staged.entryOf(zone.apex, set)?.now.indexOf(one.record) ?? 0;
   finishEdit(`${currentRRset(name, set.type)?.name ?? name} ${set.type} ${at}`);
+  if (save && isOnlyEdit) await saveNow();
 }
 
 /** @param {Row} row */
 export function stageRemoval(row) {
-  staged.stage(zone.apex, row.set, currentRRset(row.set.name, row.set.type), row.i, null, row.set.ttl);
+  if (!saving) staged.stage(zone.apex, row.set, currentRRset(row.set.name, row.set.type), row.i, null, row.set.ttl);
 }
 
 /**
@@ -282,9 +287,10 @@ export function editorRow(i) {
   return h('tr.editing', { key: 'form', role: 'row', 'data-row': i },
     h('td', { colspan: 6, role: 'cell' },
       h('form.fields', { class: editing.parts ? 'apart' : '', onsubmit: stageEdit, onkeydown: (/** @type {KeyboardEvent} */ e) => {
-        if (e.key !== 'Escape') return;
+        if (e.key === 'Escape') suspendEdit();
+        else if (e.key === 'Enter' && (e.ctrlKey || e.metaKey) && canSave()) stageEdit(e, true);
+        else return;
         e.stopPropagation();
-        suspendEdit();
       } },
       h('label', null, h('span', null, t.colName), h('input.mono', { ...fieldProps('name'), value: editing.name, onpaste: onPaste, placeholder: '@', title: t.ownerHint, disabled: fixed, mounted: focusIf(!row) })),
       h('label', null, h('span', null, t.colType), h('select.mono', { ...fieldProps('type'), value: editing.type, disabled: fixed }, offered.map((type) => h('option', { value: type }, type)))),
@@ -298,13 +304,15 @@ export function editorRow(i) {
         /** @type {HTMLTextAreaElement} */ (e.target).form?.requestSubmit();
       } })),
       h('div.acts', null,
-        h('button.primary', null, row ? t.stageEdit : t.stageNew),
+        canSave() && h('button.primary', { key: 'save', type: 'button', title: t.saveNowHow, onclick: (/** @type {Event} */ e) => stageEdit(e, true) }, t.saveNow, h('kbd', { 'aria-hidden': 'true' }, `${ctrlKey} \u23ce`)),
+        h('button', { key: 'stage', class: canSave() ? '' : 'primary', title: t.stageHow, disabled: saving }, row ? t.stageEdit : t.stageNew, h('kbd', { 'aria-hidden': 'true' }, '\u23ce')),
         h('button', { type: 'button', onclick: () => finishEdit() }, t.cancel),
         fields.layout(editing.type) && h('button.quiet', { key: 'turn', type: 'button', onclick: toggleMode }, editing.parts ? t.inText : t.inFields),
         row && !fixed && h('button.danger', { type: 'button', onclick: () => {
           stageRemoval(row);
           finishEdit();
         } }, t.removeButton),
+        row && canDisable(row) && h('button.quiet', { key: 'disable', type: 'button', onclick: () => disableRecord(row, () => finishEdit()) }, t.disable),
         row && !fixed && isAdmin() && h('button.quiet', { type: 'button', onclick: () => openRuleForm(zone.apex, row.set) }, t.grantAccess)),
       h('p', { id: 'remark', class: severity, 'aria-live': 'polite' }, hint))));
 }

@@ -1,16 +1,21 @@
 // The rows of a zone's table: its records, including staged changes, filtered by the search.
 import { relativeName } from './dns.js';
 import { VIEW, parseRecord } from './view_records.js';
+import { isRestricted, mayChange } from './rights.js';
 import * as staged from './staged.js';
+import { state } from './state.js';
 import { findPosition, zone } from './zone.js';
 
 /**
  * @typedef {import('./state.js').RRset} RRset
  * @typedef {{id: string, set: RRset, i: number, name: string, view: string, type: string,
  *   was: string | null, now: string | null, ttl: number, hadTTL: number,
- *   how: '' | 'added' | 'edited' | 'removed', first: boolean, last: boolean, says: string[]}} Row
+ *   how: '' | 'added' | 'edited' | 'removed', first: boolean, last: boolean, says: string[], dataKey?: string}} Row
  * view, type, was, now and the TTLs are display values (see view_records.js). says are the comments
  * of the RRset, set for its first record only.
+ * @typedef {'name' | 'type' | 'ttl' | 'data'} Column
+ * @typedef {{find: string, type: string, whom: string, onlyOwn: boolean, sort: Column, descending: boolean}} Filter
+ * whom is a view. onlyOwn hides the records that the user cannot change.
  */
 
 let key = '';
@@ -67,13 +72,11 @@ function newRow(set, i, name, was, now, ttl, hadTTL, how) {
 
 /**
  * All rows that match the filter. They are cached until the data changes.
- * @param {string} find
- * @param {string} type
- * @param {string} view
+ * @param {Filter} filter
  * @returns {Row[]}
  */
-export function findRows(find, type, view) {
-  const wanted = `${zone.apex} ${zone.version} ${staged.version} ${type} ${view} ${find}`;
+export function findRows({ find, type, whom: view, onlyOwn, sort, descending }) {
+  const wanted = JSON.stringify([zone.apex, zone.version, staged.version, find, type, view, onlyOwn, sort, descending, state.session?.may]);
   if (wanted === key) return rows;
   key = wanted;
   const needle = find.trim().toLowerCase().replace(`.${zone.apex.replace(/\.$/, '')}`, ''); // search relative names
@@ -102,17 +105,33 @@ export function findRows(find, type, view) {
     for (const one of all) {
       if (forViews && ((type && one.type !== type) || (view && one.view !== view))) continue;
       if (!named && !one.how && !`${one.now ?? ''} ${one.view}`.toLowerCase().includes(needle) && !one.says.join('\n').toLowerCase().includes(needle)) continue;
-      const before = rows.at(-1);
-      one.first = before?.name !== one.name;
-      one.last = false;
-      if (before) before.last = one.first;
       rows.push(one);
     }
   }
-  if (rows.length) rows[rows.length - 1].last = true;
+  sortRows(sort, descending);
+  if (isRestricted()) {
+    const own = new Set(rows.filter((one) => mayChange(zone.apex, one.set)));
+    rows = [...own, ...(onlyOwn ? [] : rows.filter((one) => !own.has(one)))];
+  }
+  rows.forEach((one, i) => {
+    one.first = rows[i - 1]?.name !== one.name;
+    one.last = rows[i + 1]?.name !== one.name;
+  });
   types = /** @type {string[]} */ ([...ofTypes]).sort();
   views = /** @type {string[]} */ ([...ofViews]).sort();
   return rows;
+}
+
+/** A key that sorts numbers by value: 192.0.2.9 before 192.0.2.10. @param {Row} one */
+const dataKey = (one) => (one.dataKey ??= (one.now ?? one.was ?? '').toLowerCase().replace(/\d+/g, (digits) => digits.padStart(10, '0')));
+
+/** Sorts the rows, which start in the canonical order of their names. @param {Column} column @param {boolean} descending */
+function sortRows(column, descending) {
+  if (column !== 'name') {
+    const keyOfRow = column === 'data' ? dataKey : (/** @type {Row} */ one) => one[column];
+    const sign = descending ? -1 : 1;
+    rows.sort((a, b) => sign * (keyOfRow(a) < keyOfRow(b) ? -1 : Number(keyOfRow(a) > keyOfRow(b))));
+  } else if (descending) rows.reverse();
 }
 
 /** The RRsets of the zone, to find new ones among the staged changes. */

@@ -1,7 +1,8 @@
 // The records page of a zone.
 import { requestJSON, shortError } from './api.js';
 import { openTextEditor as openText } from './text_editor.js';
-import { parseTTL, relativeName, shortTTL } from './dns.js';
+import { disabledSection } from './disabled_records.js';
+import { displayName, parseTTL, relativeName, shortTTL } from './dns.js';
 import { h } from './dom.js';
 import { startEdit, editing, discardEdit, editorRow, describeRow, stageRemoval, setRevealRow } from './editor.js';
 import { loadLayouts } from './fields.js';
@@ -11,7 +12,8 @@ import { NOTHING, formatRecord } from './view_records.js';
 import { asciiIfDifferent, toUnicode, unescapeBytes } from './idna.js';
 import { LongTable, spacer } from './long_table.js';
 import { emptyState, viewLabel, searchField, iconButton, loadError } from './components.js';
-import { isAdmin, mayChange } from './rights.js';
+import { saving } from './review.js';
+import { isAdmin, isRestricted, mayChange } from './rights.js';
 import { noView, findRows, total, types, views } from './record_rows.js';
 import * as staged from './staged.js';
 import { redraw, redrawNow, state } from './state.js';
@@ -22,9 +24,14 @@ import { zoneLink } from './zones.js';
 
 /** @typedef {import('./record_rows.js').Row} Row */
 
-const view = { find: '', type: '', whom: '', ttl: '', pulled: '', doing: '', picked: /** @type {Set<string>} */ (new Set()), /** Incremented when the selection changes. */ picks: 0 };
+const noFilter = { find: '', type: '', whom: '', onlyOwn: false };
+const view = { ...noFilter, sort: /** @type {import('./record_rows.js').Column} */ ('name'), descending: false, /** The row where a range starts. */ anchor: '', ttl: '', pulled: '', doing: '', picked: /** @type {Set<string>} */ (new Set()), /** Incremented when the selection changes. */ picks: 0 };
+const toolbarHeight = 56; // px, as in ui.css
 const longTable = new LongTable(redraw);
-addEventListener('scroll', () => longTable.onScroll(), { passive: true });
+addEventListener('scroll', () => {
+  longTable.onScroll();
+  markPinned();
+}, { passive: true });
 addEventListener('resize', () => longTable.onScroll(), { passive: true });
 
 setRevealRow((id) => {
@@ -33,14 +40,14 @@ setRevealRow((id) => {
   if (position() >= 0) longTable.scrollToRow(position(), redrawNow);
 });
 
-const currentRows = () => findRows(view.find, view.type, view.whom);
+const currentRows = () => findRows(view);
 
 /** Resets the page. @param {string} find search text */
 export function reset(find) {
   discardEdit();
   loadLayouts();
   if (isAdmin()) load(); // users and keys for access rules
-  Object.assign(view, { find, type: '', whom: '', ttl: '', pulled: '' });
+  Object.assign(view, noFilter, { find, sort: 'name', descending: false, anchor: '', ttl: '', pulled: '' });
   view.picked.clear();
   view.picks++;
   longTable.heights = [];
@@ -62,10 +69,12 @@ async function refreshZone() {
   redraw();
 }
 
-/** @param {{find?: string, type?: string, whom?: string}} only filters to change */
+/** @param {Partial<import('./record_rows.js').Filter>} only filters to change */
 function setFilter(only) {
   Object.assign(view, only);
   longTable.heights = [];
+  const top = longTable.table?.getBoundingClientRect().top ?? 0;
+  if (top < 0) scrollBy(0, top - toolbarHeight); // the first rows of the new list
   redraw();
 }
 
@@ -86,7 +95,7 @@ function selected(rows) {
 }
 
 /** Whether the table is filtered. */
-const isFiltered = () => Boolean(view.find || view.type || view.whom);
+const isFiltered = () => Boolean(view.find || view.type || view.whom || view.onlyOwn);
 
 /** @param {'type' | 'whom'} name @param {string} label @param {string[][]} options */
 const filter = (name, label, options) => h('label.filter', { key: name }, h('span.sr', null, label),
@@ -95,11 +104,13 @@ const filter = (name, label, options) => h('label.filter', { key: name }, h('spa
 /** @param {Row[]} rows */
 function toolbar(rows) {
   const { picked } = selected(rows);
-  if (picked.length) return h('div.tools', { key: 'tools' }, bulkActions(picked));
-  return h('div.tools', { key: 'tools' },
+  const name = h('b.zone-name', { key: 'zone', 'aria-hidden': 'true' }, displayName(zone.apex));
+  if (picked.length) return h('div.tools.sticky', { key: 'tools' }, name, bulkActions(picked));
+  return h('div.tools.sticky', { key: 'tools' }, name,
     searchField(t.recordsFind, view.find, (find) => setFilter({ find })),
     filter('type', t.typeFilter, [['', t.allTypes], ...types.map((type) => [type, type])]),
     (views.length > 0 || view.whom) && filter('whom', t.viewFilter, [['', t.allViews], [noView, t.forEverybody], ...views.map((name) => [name, capitalize(t.inView(name))])]),
+    isRestricted() && mayEdit() && h('label.check', { key: 'own' }, h('input', { type: 'checkbox', name: 'own', checked: view.onlyOwn, onchange: (/** @type {any} */ e) => setFilter({ onlyOwn: e.target.checked }) }), t.onlyOwn),
     h('p.count', { role: 'status' }, t.recordsCount(isFiltered() ? rows.length : total, !zone.done)),
     mayEdit() && isAdmin() && h('button.quiet.text', { type: 'button', onclick: () => openText(rows, isFiltered()) }, t.asText),
     mayEdit() && h('button', { type: 'button', id: 'add', onclick: () => startEdit(null) }, icon('add'), t.addRecord));
@@ -136,7 +147,7 @@ function bulkActions(picked) {
   };
   /** @param {Row[]} rows @param {number | null} ttl */
   const stage = async (rows, ttl) => {
-    if (view.doing) return;
+    if (view.doing || saving) return;
     await stageAll(rows, ttl, (n) => {
       view.doing = t.doneOf(n, rows.length);
       redraw();
@@ -165,10 +176,16 @@ function bulkActions(picked) {
   } }, t.clearPicked));
 }
 
-/** @param {string} id @param {boolean} on */
-function selectRow(id, on) {
-  if (on) view.picked.add(id);
-  else view.picked.delete(id);
+/** Selects or deselects a row; with Shift, all rows since the previous click. @param {number} at @param {MouseEvent} event */
+function selectRow(at, event) {
+  const rows = currentRows();
+  const anchor = event.shiftKey ? rows.findIndex((row) => row.id === view.anchor) : -1;
+  const from = anchor < 0 ? at : anchor;
+  for (const row of rows.slice(Math.min(from, at), Math.max(from, at) + 1).filter(pickable)) {
+    if (/** @type {HTMLInputElement} */ (event.target).checked) view.picked.add(row.id);
+    else view.picked.delete(row.id);
+  }
+  view.anchor = rows[at].id;
   view.picks++;
   redraw();
 }
@@ -179,8 +196,8 @@ function recordRow(row, at) {
   const entry = row.how && staged.entryOf(zone.apex, row.set);
   const fixed = row.set.type === 'SOA';
   return h('tr', { key: row.id, role: 'row', class: `${row.how} ${row.first ? 'first' : ''} ${row.last ? 'last' : ''}`, 'data-row': at, 'aria-rowindex': at + 2 },
-    h('td.pick', { role: 'cell' }, mayEdit(row.set) && !fixed && h('input', { type: 'checkbox', 'aria-label': t.select(what), checked: view.picked.has(row.id), onchange: (/** @type {any} */ e) => selectRow(row.id, e.target.checked) })),
-    h('th', { role: 'rowheader', scope: 'row' }, row.first ? toUnicode(row.name) : h('span.sr', null, toUnicode(row.name)), row.first && asciiIfDifferent(row.name) && h('small.mono', null, ` ${row.name}`)),
+    h('td.pick', { role: 'cell' }, mayEdit(row.set) && !fixed && h('input', { type: 'checkbox', 'aria-label': t.select(what), checked: view.picked.has(row.id), onclick: (/** @type {MouseEvent} */ e) => selectRow(at, e) })),
+    h('th', { role: 'rowheader', scope: 'row' }, toUnicode(row.name), row.first && asciiIfDifferent(row.name) && h('small.mono', null, ` ${row.name}`)),
     h('td.type.mono', { role: 'cell' }, row.type),
     h('td.ttl.mono', { role: 'cell' }, row.how === 'edited' && row.ttl !== row.hadTTL && h('del', null, shortTTL(row.hadTTL)), shortTTL(row.how === 'removed' ? row.hadTTL : row.ttl)),
     h('td.data.mono', { role: 'cell' }, row.was !== null && row.was !== row.now && h('del', null, unescapeBytes(row.was)), row.type === NOTHING && row.how !== 'removed' ? h('i', null, t.noRecordsInView) : unescapeBytes(row.now ?? ''), viewLabel(row.view), row.how && h('em', null, t[row.how]), row.says.map((text, i) => h('small.said', { key: `said ${i}` }, text)), row.set.answered && !row.how && h('small.said', { key: 'answered' }, t.answeredNow(row.set.answered))),
@@ -188,6 +205,13 @@ function recordRow(row, at) {
       entry && iconButton('undo', t.undo(what), () => staged.unstage(entry, row.i), { key: 'undo' }),
       row.how !== 'removed' && iconButton('edit', t.edit(what), () => startEdit(row), { key: 'edit', 'data-edit': row.id }),
       !row.how && !fixed && iconButton('remove', t.remove(what), () => stageRemoval(row), { key: 'remove' })]));
+}
+
+/** @param {import('./record_rows.js').Column} sort @param {string} title */
+function columnHeader(sort, title) {
+  const isSorted = view.sort === sort;
+  return h('th', { key: sort, role: 'columnheader', scope: 'col', 'aria-sort': isSorted && (view.descending ? 'descending' : 'ascending') },
+    h('button.sort', { type: 'button', title: t.sortBy(title), onclick: () => setFilter({ sort, descending: isSorted && !view.descending }) }, title, icon('up')));
 }
 
 /** @param {Row[]} rows */
@@ -203,7 +227,7 @@ function table(rows) {
         view.picks++;
         redraw();
       } }) : h('span.sr', null, t.select(''))),
-      [t.colName, t.colType, t.colTTL, t.colData].map((name) => h('th', { key: name, role: 'columnheader', scope: 'col' }, name)),
+      columnHeader('name', t.colName), columnHeader('type', t.colType), columnHeader('ttl', t.colTTL), columnHeader('data', t.colData),
       h('th', { role: 'columnheader' }, h('span.sr', null, t.colActions)))),
     spacer('above', above),
     h('tbody', { key: 'rows', role: 'rowgroup' }, shown),
@@ -211,10 +235,19 @@ function table(rows) {
 }
 
 /** Measures the row heights after rendering. */
-export const measureTable = () => longTable.measureRows();
+export function measureTable() {
+  longTable.measureRows();
+  markPinned();
+}
+
+/** The toolbar shows the name of the zone while it sticks to the top of the window. */
+function markPinned() {
+  const bar = document.querySelector('.sticky');
+  bar?.toggleAttribute('data-pinned', bar.getBoundingClientRect().top < 1);
+}
 
 /** @param {Row[]} rows */
-const list = (rows) => (rows.length > 0 || editing ? table(rows) : zone.done && isFiltered() && emptyState(t.nothingFound, t.nothingFoundHow, h('button', { type: 'button', onclick: () => setFilter({ find: '', type: '', whom: '' }) }, t.clearSearch)));
+const list = (rows) => (rows.length > 0 || editing ? table(rows) : zone.done && isFiltered() && emptyState(t.nothingFound, t.nothingFoundHow, h('button', { type: 'button', onclick: () => setFilter(noFilter) }, t.clearSearch)));
 
 export function recordsPage() {
   const rows = currentRows();
@@ -224,7 +257,7 @@ export function recordsPage() {
     loadError(zone.why),
     zone.secondary && h('div.notice', { key: 'pulled' }, h('p', null, h('b', null, t.isSecondary), ' ', t.isSecondaryHelp), h('p', null, transferProblem()),
       isAdmin() && h('div.acts', null, h('button', { type: 'button', onclick: refreshZone }, t.refreshNow), h('span', { role: 'status' }, view.pulled))),
-    ...(zone.done && !zone.sets.length ? [] : [toolbar(rows), list(rows)]),
+    ...(zone.done && !zone.sets.length ? [] : [disabledSection(), toolbar(rows), list(rows)]),
     bareZone && isAdmin() && mayEdit() && emptyState(t.onlyServers, t.onlyServersHow,
       h('button.primary', { type: 'button', onclick: () => startEdit(null) }, t.addRecord),
       h('button', { type: 'button', onclick: () => openImport(zone.apex) }, t.paste)));

@@ -48,6 +48,7 @@ const commit = {
 /** The tray at the bottom of each page: staged changes or the last commit. */
 export function changeTray() {
   const n = staged.batching ? 0 : staged.total();
+  if (saving) return h('div.tray', { key: 'saving', role: 'status' }, h('p', null, commit.step === 'retry' ? t.retrying : t.saving));
   if (n > 0) {
     return h('div.tray', { key: 'tray', role: 'region', 'aria-label': t.review }, h('p', null, h('b', null, t.staged(n)), ` ${t.stagedMore}`),
       h('button.quiet', { type: 'button', onclick: () => confirmDiscard(() => announce(t.discarded)) }, t.discard),
@@ -72,8 +73,15 @@ export const clearResult = () => (commit.done = null);
 
 const resultTime = 10_000; // ms
 
-/** Hides a result after a while, but not under the pointer or the focus. @param {typeof commit.done} done */
-async function hideResultLater(done) {
+/**
+ * Shows the replication of a commit. Then hides the result, but not under the pointer or the focus.
+ * @param {NonNullable<typeof commit.done>} done
+ */
+async function followResult(done) {
+  for (let i = 0; i < 30 && state.cluster?.nodes.some((n) => n.role !== 'unreachable' && n.applied < done.index); i++) {
+    await loadStatus();
+    await sleep(150);
+  }
   do await sleep(resultTime);
   while (commit.done === done && (document.querySelector('.tray:hover') || document.activeElement?.closest('.tray')));
   if (commit.done === done) clearResult();
@@ -117,11 +125,34 @@ function stageUndo() {
 }
 
 export async function openReview() {
-  if (!staged.total() || staged.batching) return;
+  if (!staged.total() || staged.batching || saving) return;
   if (isSending()) return showDialog(reviewDialog);
-  Object.assign(commit, { done: null, conflicts: [], force: false, trial: false });
+  resetOptions();
   showDialog(reviewDialog);
   await checkChange();
+}
+
+const resetOptions = () => Object.assign(commit, { done: null, conflicts: [], force: false, trial: false });
+
+/** Whether Save is in progress. No other edit may be staged in the meantime. */
+export let saving = false;
+
+/** Whether a new edit would be the only one, so that Save can commit it. */
+export const canSave = () => !staged.total() && canCommit();
+
+/** Commits the staged edit without a review, unless the dry run has an error or a warning. */
+export async function saveNow() {
+  if (!staged.total()) return;
+  resetOptions();
+  commit.reason = '';
+  saving = true;
+  const { version } = staged;
+  await checkChange();
+  const isClean = commit.ok && !commit.preview?.warnings.length && !commit.preview?.notHosts.length;
+  if (version === staged.version && isClean && canCommit()) await commitChange();
+  else if (version === staged.version) showDialog(reviewDialog);
+  saving = false;
+  redraw();
 }
 
 const isSending = () => commit.step === 'send' || commit.step === 'retry';
@@ -224,11 +255,7 @@ async function showCommitted(done, lastPart) {
   staged.discard(lastPart);
   if (state.dialog === reviewDialog) showDialog(null);
   announce(t.committed(done.n));
-  for (let i = 0; i < 30 && state.cluster?.nodes.some((n) => n.role !== 'unreachable' && n.applied < done.index); i++) {
-    await loadStatus();
-    await sleep(150);
-  }
-  hideResultLater(done);
+  followResult(done);
 }
 
 /** Groups the errors of a change by RRset. @param {string[]} errors @param {Entry[]} part */

@@ -1,4 +1,5 @@
 // The settings page of a zone.
+import { openClone } from './clone_zone.js';
 import { confirmAction } from './confirm_action.js';
 import { requestJSON, get, zonePath } from './api.js';
 import { withoutDot, displayName } from './dns.js';
@@ -75,5 +76,6 @@ export const settingsPage = () =>
       state.session?.role === 'admin' && h('button.primary', { disabled: view.busy || !Object.keys(view.edits).length || !canCommit() }, t.save),
       state.session?.role === 'admin' && h('button', { type: 'button', onclick: () => openImport(view.zone) }, t.importTitle),
       state.session?.role === 'admin' && zone.done && zone.sets.length < 100 && h('button', { key: 'template', type: 'button', onclick: templateFromZone }, t.templateOf),
+      state.session?.role === 'admin' && h('button', { key: 'clone', type: 'button', disabled: !zone.done || !zone.sets.length, onclick: openClone }, t.clone),
       h('a.button', { key: 'export', href: `${zoneAPI()}/export`, download: `${withoutDot(view.zone)}.zone` }, t.export),
       state.session?.role === 'admin' && h('button.danger', { type: 'button', onclick: deleteZone }, t.deleteZone(''))));

@@ -1,0 +1,54 @@
+// The form that copies the records of the open zone into a new zone.
+import { Failure, get, zonePath } from './api.js';
+import { dialog, formField, formFooter } from './components.js';
+import { confirmAction } from './confirm_action.js';
+import { displayName, relativeName, withoutDot } from './dns.js';
+import { h } from './dom.js';
+import { toASCII } from './idna.js';
+import { redraw, showDialog } from './state.js';
+import { t } from './text.js';
+import { joinOwner, parseRecord } from './view_records.js';
+import { zone } from './zone.js';
+import { zoneLink } from './zones.js';
+
+/** Types whose data is only valid for the original zone. */
+const boundToZone = ['RRSIG', 'NSEC', 'NSEC3', 'NSEC3PARAM', 'DNSKEY', 'CDS', 'CDNSKEY', 'DS', 'ZONEMD'];
+
+const form = { name: '', rename: true, at: '', why: '', busy: false };
+
+export function openClone() {
+  Object.assign(form, { name: '', rename: true, at: '', why: '', busy: false });
+  showDialog(cloneDialog);
+}
+
+/** The records of the open zone as a zone file. @param {string} apex of the new zone */
+function zoneFile(apex) {
+  const oldName = new RegExp(`(?<=^|[\\s.=])${withoutDot(zone.apex).replace(/\W/g, '\\$&')}(?=\\.?(\\s|$))`, 'gi');
+  return zone.sets.filter((set) => !boundToZone.includes(set.type)).flatMap((set) => set.records.map((record) => {
+    const { view, ttl, type, data } = parseRecord(set, record);
+    const owner = relativeName(set.name, zone.apex);
+    const keep = !form.rename || type === 'SOA' || type === 'TXT' || (type === 'NS' && owner === '@');
+    return `${joinOwner(owner, view)} ${ttl} ${type} ${keep ? data : data.replace(oldName, () => withoutDot(apex))}\n`;
+  })).join('');
+}
+
+/** @param {Event} event */
+async function previewClone(event) {
+  event.preventDefault();
+  const apex = toASCII(form.name.trim().replace(/\.?$/, '.'));
+  form.busy = true;
+  redraw();
+  const why = await get(zonePath(apex)).then(() => t.zoneExists, (e) => (e instanceof Failure && e.status === 404 ? '' : e.message)); // an import would replace it
+  Object.assign(form, { busy: false, why, at: why && 'name' });
+  if (why) return redraw();
+  confirmAction({
+    title: t.cloneAs(displayName(apex)), text: t.cloneRecords, button: t.createZone, method: 'POST', path: `${zonePath(apex)}/import`, body: zoneFile(apex), preview: true, back: () => showDialog(cloneDialog),
+    done: (_, stayed) => stayed && (location.hash = zoneLink(apex)),
+  });
+}
+
+const cloneDialog = () => dialog(t.cloneTitle(displayName(zone.apex)), { key: 'clone', focus: 'input' },
+  h('form.form', { onsubmit: previewClone },
+    formField(form, 'name', t.cloneName, t.cloneHow, { required: true, placeholder: 'example.com' }),
+    h('label.check', null, h('input', { type: 'checkbox', checked: form.rename, onchange: (/** @type {any} */ e) => (form.rename = e.target.checked) }), t.cloneRename(displayName(zone.apex))),
+    formFooter(form, t.importPreview)));
