@@ -226,6 +226,7 @@ func TestLongTour(t *testing.T) {
 		{name: "zones", hash: "#/zones", want: "6 zones"},
 		{name: "zone", hash: home, want: "2001:db8::80"},
 		{name: "zone-history", hash: home + "/history", want: "created or imported"},
+		{name: "zone-pools", hash: home + "/pools", want: "Standby 1"},
 		{name: "zone-queries", hash: home + "/queries", want: "No queries yet"},
 		{name: "zone-unsigned", hash: home + "/dnssec", want: "This zone is not signed"},
 		{name: "zone-signed", hash: "#/zones/signed.test./dnssec", want: "DS record for the parent zone"},
@@ -435,8 +436,14 @@ func TestLongTour(t *testing.T) {
 		{name: "remove-refused", action: click("Remove"), want: "Not committed."},
 		{name: "records", hash: "#/views", action: click("for 2 names"), want: "3 in 1 zone"},
 	})
+	p.tour("pools", []stop{
+		{name: "none", hash: "#/zones/signed.test./pools", want: "No pools yet"},
+		{name: "add", action: click("Add pool"), want: "Health check"},
+		{name: "edit", hash: home + "/pools", action: click("Edit pool", "Equivalent command"), want: "eider record set"},
+		{name: "drain", hash: home + "/pools", action: click("Drain"), want: "Wait for the TTL"},
+	})
 	p.tour("settings", []stop{
-		{name: "refused", hash: home + "/settings", action: func() { p.typeInto("form.settings label input", "sometimes"); p.click("Save settings") }, want: "Not committed."},
+		{name: "refused", hash: home + "/settings", action: func() { p.typeInto("[data-setting=guard] [name=removals]", "300"); p.click("Save settings") }, want: "Not committed."},
 		{name: "template", action: click("Save as template"), want: "Save template"},
 		{name: "clone", action: click("Close", "Clone zone"), want: "Name of the new zone"},
 		{name: "clone-preview", action: fill("dialog [name=name]", "copy.test\n"), want: "records added"},

@@ -26,7 +26,7 @@ export const searchField = (label, value, change) =>
  * A button that only shows an icon.
  * @param {string} name
  * @param {string} title
- * @param {() => void} onclick
+ * @param {(event: Event) => void} onclick
  * @param {import('./dom.js').Props} [props]
  */
 export const iconButton = (name, title, onclick, props) => h('button.icon-only', { type: 'button', title, 'aria-label': title, onclick, ...props }, icon(name));

@@ -4,6 +4,7 @@ import { displayName, shortTTL } from './dns.js';
 import { h } from './dom.js';
 import { relativeOwner } from './view_records.js';
 import { diffLines, formFooter, dialog } from './components.js';
+import { equivalentCommand } from './controls.js';
 import { isUser, clearResult } from './review.js';
 import { redraw, announce, showDialog, state } from './state.js';
 import { t } from './text.js';
@@ -12,10 +13,10 @@ import { t } from './text.js';
  * @typedef {{changes?: {sign: string, owner: string, ttl: number, type: string, rdata: string}[],
  * removed: number, added: number, zone: string, from: number, start?: boolean}} ZoneDiff
  * @typedef {{title: string, text: string, button: string, danger?: boolean, method: string, path:
- * string, body?: unknown, headers?: Record<string, string>, about?: string[], back?: () => void,
+ * string, body?: unknown, headers?: Record<string, string>, about?: string[], back?: () => void, command?: string[],
  *   preview?: boolean, done: (got: any, stayed: boolean) => void}} Action
  * about: the affected zones; back: opens the previous form; preview: the server supports a dry run;
- * stayed: the user is still on the same page
+ * command: the arguments of the equivalent command; stayed: the user is still on the same page
  */
 
 /**
@@ -110,5 +111,6 @@ function actionDialog() {
     current.diff.length > 0 && h('p.muted', null, current.diff.map((d) => t.counts(d.added, d.removed)).join('; ')),
     h('div.diff', { tabindex: act.preview ? 0 : null, role: 'group', 'aria-label': act.title }, changeLines(current.diff), act.preview && ready && !current.diff.length && h('p.muted', null, t.noDifference)),
     why && h('div.notice.stop', { role: 'alert' }, h('p', null, h('b', null, t.refused), ' ', why), current.guarded && isUser() && h('button', { type: 'button', onclick: overrideGuard }, t.overrideGuard)),
+    act.command && equivalentCommand(act.command),
     h('form.commit', { id: 'commit', onsubmit: submit }, formFooter({ why: '', busy: busy || !ready }, act.button, { danger: act.danger, beside: h('button', { type: 'button', onclick: act.back ?? (() => showDialog(null)) }, act.back ? t.backToPassword : t.cancel) })));
 }

@@ -39,6 +39,9 @@ export const withoutDot = (name) => (name === '.' ? '.' : name.replace(/\.$/, ''
 /** A name for display: decoded from punycode and without the trailing dot. @param {string} name */
 export const displayName = (name) => toUnicode(withoutDot(name));
 
+/** Whether an absolute name is at or below the apex. @param {string} name @param {string} apex */
+export const isInZone = (name, apex) => apex === '.' || `.${name.toLowerCase()}`.endsWith(`.${apex.toLowerCase()}`);
+
 /** The name relative to its zone: www, or @ for the apex. @param {string} name @param {string} apex */
 export function relativeName(name, apex) {
   if (name.toLowerCase() === apex.toLowerCase()) return '@';
@@ -148,8 +151,7 @@ export function dataWarning(type, data, apex, has) {
   const name = hostOf(type, data);
   if (!['MX', 'NS', 'SRV'].includes(type) || name === '.') return '';
   if (has(name, 'CNAME')) return 'alias'; // RFC 2181 section 10.3
-  const inside = `.${name.toLowerCase()}`.endsWith(apex === '.' ? '.' : `.${apex.toLowerCase()}`);
-  return inside && !['A', 'AAAA', 'POOL', 'ALIAS'].some((kind) => has(name, kind)) ? 'missing' : '';
+  return isInZone(name, apex) && !['A', 'AAAA', 'POOL', 'ALIAS'].some((kind) => has(name, kind)) ? 'missing' : '';
 }
 
 /** A key that sorts names in canonical order (RFC 4034 section 6.1). @param {string} name */

@@ -1,5 +1,5 @@
 // The form that edits a record in its table row.
-import { absoluteName, completeData, dataError, hostError, parseTTL, relativeName, shortTTL, types, defaultTTL } from './dns.js';
+import { absoluteName, completeData, dataError, hostError, isInZone, parseTTL, relativeName, shortTTL, types, defaultTTL } from './dns.js';
 import { ctrlKey } from './components.js';
 import { canDisable, disableRecord } from './disabled_records.js';
 import { h } from './dom.js';
@@ -144,7 +144,7 @@ async function stageEdit(event, save) {
   const ttl = parseTTL(editing.ttl);
   const data = type === NOTHING ? '' : completeData(type, editing.data, zone.apex);
   if (!(ttl >= 0 && ttl < 2 ** 31)) return showError('ttl', t.dataErrors.ttl);
-  if (!`.${name.toLowerCase()}`.endsWith(zone.apex === '.' ? '.' : `.${zone.apex.toLowerCase()}`)) return showError('name', t.dataErrors.outside);
+  if (!isInZone(name, zone.apex)) return showError('name', t.dataErrors.outside);
   if (!mayChange(zone.apex, set)) return showError('name', t.changeNotAllowed(`${relativeName(name, zone.apex)} ${typeName(set.type)}`, state.session?.ask ?? ''));
   const lacks = mine.parts ? fields.missingPart(type, mine.parts) : -1;
   if (lacks >= 0) return showError(`data${lacks}`, t.isMissing(fields.partLabel(fields.layout(type)?.parts[lacks].what ?? '')));

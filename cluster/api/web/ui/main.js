@@ -14,6 +14,7 @@ import { LongTable } from './long_table.js';
 import * as members from './nodes.js';
 import { overviewPage } from './overview.js';
 import { nodeDots, clusterNotices, dialog, pageHeader } from './components.js';
+import * as pools from './pools.js';
 import * as records from './records.js';
 import { clearResult, confirmDiscard, openReview, changeTray } from './review.js';
 import { isRestricted, reloadRights } from './rights.js';
@@ -29,7 +30,8 @@ import * as views from './views.js';
 import * as zones from './zones.js';
 
 const pages = [['overview', t.overview], ['zones', t.zones], ['views', t.views], ['history', t.history], ['access', t.access], ['nodes', t.nodes]];
-const tabs = [['', t.records], ['history', t.history], ['queries', t.queriesTab], ['dnssec', t.dnssec], ['settings', t.settings]];
+const tabs = [['', t.records], ['pools', t.pools], ['history', t.history], ['queries', t.queriesTab], ['dnssec', t.dnssec], ['settings', t.settings]];
+const tabPages = new Map([['pools', pools.poolsPage], ['history', history.historyPage], ['queries', queryCounts.queriesPage], ['dnssec', signing.signingPage], ['settings', settings.settingsPage]]);
 
 async function loadRoute() {
   if (/^#(link|invite|staged)=/.test(location.hash)) await loadSession();
@@ -50,6 +52,7 @@ async function loadRoute() {
   }
   if (tab === 'settings') settings.load(name);
   else if (tab === 'dnssec') signing.load(name);
+  else if (tab === 'pools') pools.load(name);
   else if (tab === 'queries') queryCounts.load(name);
   else if (tab === 'history' || state.route.page === 'history' || state.route.page === 'overview') history.load(name, decodeURIComponent(find));
   else if (state.route.page === 'nodes') members.load();
@@ -72,8 +75,8 @@ function zonePage() {
   return h('div', { key: 'zone' },
     pageHeader(h('span', null, h('a', { href: '#/zones' }, t.zones), asciiIfDifferent(zone.apex) && h('span.mono', null, ` ${withoutDot(zone.apex)}`)), displayName(zone.apex),
       !zone.why && h('dl', null, zone.serial > 0 && h('div', null, h('dt', null, t.serial), h('dd.mono', null, zone.serial)), h('div', null, h('dt', null, t.servedBy), h('dd', null, zone.serial || !zone.done ? nodeDots(zone.index) : t.notTransferred)))),
-    h('nav.tabs', { 'aria-label': t.tabs }, tabs.filter(([tab]) => !isRestricted() || !['dnssec', 'settings', 'queries'].includes(tab)).map(([tab, text]) => h('a', { key: tab, href: `${zones.zoneLink(zone.apex)}${tab && `/${tab}`}`, 'aria-current': state.route.tab === tab ? 'page' : null }, text))),
-    state.route.tab === 'history' ? history.historyPage() : state.route.tab === 'queries' ? queryCounts.queriesPage() : state.route.tab === 'settings' ? settings.settingsPage() : state.route.tab === 'dnssec' ? signing.signingPage() : records.recordsPage());
+    h('nav.tabs', { 'aria-label': t.tabs }, tabs.filter(([tab]) => !isRestricted() || !['pools', 'dnssec', 'settings', 'queries'].includes(tab)).map(([tab, text]) => h('a', { key: tab, href: `${zones.zoneLink(zone.apex)}${tab && `/${tab}`}`, 'aria-current': state.route.tab === tab ? 'page' : null }, text))),
+    (tabPages.get(state.route.tab) ?? records.recordsPage)());
 }
 
 function currentPage() {

@@ -15,6 +15,7 @@ export function recordHint(one) {
   const { row, type, view, parts } = one;
   if (one.why) return ['bad', one.why];
   if (view && row && !row.view) return ['warning', t.removedForOthers];
+  if ((type === 'POOL' || type === 'ALIAS') && ['A', 'AAAA'].some((kind) => siblingRecords(targetRRset(one).name, kind, view).length)) return ['warning', t.replacesAddresses];
   if (type === NOTHING || (parts && fields.missingPart(type, parts) >= 0)) return ['', ''];
   const data = completeData(type, one.data, zone.apex);
   const notHost = hostError(type, data);

@@ -1,6 +1,6 @@
 // The permissions of the signed-in user, used to hide actions that the server would reject.
 import { get } from './api.js';
-import { withoutDot } from './dns.js';
+import { isInZone, withoutDot } from './dns.js';
 import { VIEW } from './view_records.js';
 import { redraw, state } from './state.js';
 import { t } from './text.js';
@@ -21,9 +21,6 @@ export async function reloadRights() {
   redraw();
 }
 
-/** @param {string} name @param {string} above */
-const isBelow = (name, above) => above === '.' || `.${name.toLowerCase()}`.endsWith(`.${above.toLowerCase()}`);
-
 /** The owner names of a rule. @param {Rule} r @returns {[string, string]} the kind of match and the name */
 function ruleOwner(r) {
   const at = r.owner.indexOf(':');
@@ -38,7 +35,7 @@ function covers(r, set) {
   if ((r.types?.length || ['POOL', 'ALIAS', VIEW].includes(set.type)) && !r.types?.includes(set.type)) return false;
   const [how, name] = ruleOwner(r);
   const same = set.name.toLowerCase() === name.toLowerCase();
-  return how === 'any' || (how === 'exact' ? same : isBelow(set.name, name) && !(how === 'wildcard' && same));
+  return how === 'any' || (how === 'exact' ? same : isInZone(set.name, name) && !(how === 'wildcard' && same));
 }
 
 /**

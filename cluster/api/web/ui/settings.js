@@ -7,21 +7,45 @@ import { h } from './dom.js';
 import { openImport } from './import.js';
 import { canCommit } from './cluster_status.js';
 import { notice } from './components.js';
-import { redraw, announce, state } from './state.js';
+import { equivalentCommand } from './controls.js';
+import { isUser } from './review.js';
+import { isAdmin } from './rights.js';
+import { settingForms, textForm } from './setting_forms.js';
+import { redraw, announce } from './state.js';
 import { templateFromZone } from './templates.js';
 import { t } from './text.js';
 import { zone } from './zone.js';
+import { zoneLink } from './zones.js';
 
 /** @typedef {{key: string, value: string, set?: boolean, help?: string}} Setting */
 
-const view = { zone: '', settings: /** @type {Setting[]} */ ([]), edits: /** @type {Record<string, string>} */ ({}), head: '', why: '', busy: false };
+/** A setting with its form. `saved` is the draft's text before any edit. @typedef {Setting & {draft: any, saved: string}} Field */
+
+const view = { zone: '', fields: /** @type {Field[]} */ ([]), head: '', why: '', busy: false, isSaved: false };
+
+/** @param {string} key */
+const formOf = (key) => settingForms[key] ?? textForm;
+
+/** @param {Setting} s @returns {Field} */
+function newField(s) {
+  const draft = formOf(s.key).parse(s.set ? s.value : '');
+  return { ...s, draft, saved: formOf(s.key).format(draft) };
+}
+
+/** The keys and new values of the edited settings. */
+const edits = () => view.fields.map((f) => [f.key, formOf(f.key).format(f.draft)]).filter(([, value], i) => value !== view.fields[i].saved);
 
 /** @param {string} apex */
 export async function load(apex) {
-  if (view.zone !== apex) Object.assign(view, { zone: apex, settings: [], edits: {}, why: '' });
+  if (view.zone !== apex) Object.assign(view, { zone: apex, fields: [] });
+  Object.assign(view, { why: '', isSaved: false });
   try {
     const got = await get(`${zonePath(apex)}/settings`);
-    if (view.zone === apex) view.settings = got.settings;
+    if (view.zone !== apex) return;
+    const edited = new Map(edits().map(([key]) => [key, view.fields.find((f) => f.key === key)]));
+    const order = Object.keys(settingForms);
+    view.fields = got.settings.map((/** @type {Setting} */ s) => edited.get(s.key) ?? newField(s));
+    view.fields.sort((a, b) => order.indexOf(a.key) - order.indexOf(b.key));
   } catch (e) {
     Object.assign(view, { head: t.loadFailed, why: /** @type {Error} */ (e).message });
   }
@@ -34,10 +58,10 @@ async function save(event) {
   Object.assign(view, { busy: true, head: t.refused, why: '' });
   redraw();
   try {
-    await requestJSON('PATCH', `${zonePath(view.zone)}/settings`, view.edits);
-    view.edits = {};
-    announce(t.saved);
+    await requestJSON('PATCH', `${zonePath(view.zone)}/settings`, Object.fromEntries(edits()));
+    for (const f of view.fields) f.saved = formOf(f.key).format(f.draft);
     await load(view.zone);
+    view.isSaved = true;
   } catch (e) {
     view.why = /** @type {Error} */ (e).message;
   }
@@ -55,27 +79,43 @@ const deleteZone = () => confirmAction({
   },
 });
 
-/** @param {Setting} s */
-function settingField(s) {
-  const value = view.edits[s.key] ?? (s.set ? s.value : '');
-  return h('label.setting', { key: s.key },
-    h('span', null, h('b', null, s.key), h('small', null, s.help ?? '')),
-    h('input.mono', { value, placeholder: s.set ? '' : s.value || t.notSet, autocomplete: 'off', spellcheck: 'false', disabled: state.session?.role !== 'admin', oninput: (/** @type {any} */ e) => {
-      if (e.target.value === (s.set ? s.value : '')) delete view.edits[s.key];
-      else view.edits[s.key] = e.target.value;
-      redraw();
-    } }));
+/** Whether a setting applies to the zone. @param {Field} field */
+function isRelevant({ key, set }) {
+  if (key === 'template') return set || view.fields.some((f) => f.key === 'catalog' && f.draft.value === 'consumer');
+  return key !== 'from' || set;
+}
+
+/** @param {Field} field */
+function settingRow({ key, help, draft, set }) {
+  const [title, how] = t.settingTexts[key] ?? [key, help];
+  return h('div.setting', { key, role: 'group', 'aria-labelledby': `setting-${key}`, 'data-setting': key },
+    h('div', null, h('b', { id: `setting-${key}` }, title), ' ', h('span.mono.muted', null, key), h('small', null, how)),
+    key === 'dnssec' ? h('div.acts', null, h('a.button', { href: `${zoneLink(view.zone)}/dnssec` }, set && draft.value !== 'off' ? t.manageDNSSEC : t.setUpDNSSEC))
+      : h('fieldset', { disabled: !isAdmin() || (key === 'guard' && !isUser()) }, formOf(key).controls(draft, title)));
+}
+
+/** The bar that saves the edits. It stays in the window once there are any. */
+function saveBar() {
+  const changed = edits();
+  return h('div.save-bar', { key: 'save', class: changed.length || view.isSaved ? 'pending' : '' },
+    view.why && notice('stop', view.head, view.why),
+    isAdmin() && view.fields.length > 0 && h('div.acts', null,
+      h('button.primary', { disabled: view.busy || !changed.length || !canCommit() }, t.save),
+      changed.length > 0 && h('button', { key: 'reset', type: 'button', onclick: () => {
+        Object.assign(view, { fields: view.fields.map(newField), why: '' });
+        redraw();
+      } }, t.cancel),
+      h('span.muted', { role: 'status' }, changed.length ? t.unsavedSettings(changed.length) : view.isSaved && t.saved)),
+    changed.length > 0 && equivalentCommand(['zone', 'set', withoutDot(view.zone), ...changed.map((pair) => pair.join('='))]));
 }
 
 export const settingsPage = () =>
   h('form.settings', { key: `settings ${view.zone}`, onsubmit: save },
-    view.settings.length > 0 && h('p.muted', null, t.settingsHow),
-    h('div.rows', null, view.settings.map(settingField)),
-    view.why && notice('stop', view.head, view.why),
-    view.settings.length > 0 && h('div.acts.end', null,
-      state.session?.role === 'admin' && h('button.primary', { disabled: view.busy || !Object.keys(view.edits).length || !canCommit() }, t.save),
-      state.session?.role === 'admin' && h('button', { type: 'button', onclick: () => openImport(view.zone) }, t.importTitle),
-      state.session?.role === 'admin' && zone.done && zone.sets.length < 100 && h('button', { key: 'template', type: 'button', onclick: templateFromZone }, t.templateOf),
-      state.session?.role === 'admin' && h('button', { key: 'clone', type: 'button', disabled: !zone.done || !zone.sets.length, onclick: openClone }, t.clone),
+    h('div.rows', null, view.fields.filter(isRelevant).map(settingRow)),
+    saveBar(),
+    view.fields.length > 0 && h('div.acts.end', { key: 'zone' },
+      isAdmin() && h('button', { type: 'button', onclick: () => openImport(view.zone) }, t.importTitle),
       h('a.button', { key: 'export', href: `${zoneAPI()}/export`, download: `${withoutDot(view.zone)}.zone` }, t.export),
-      state.session?.role === 'admin' && h('button.danger', { type: 'button', onclick: deleteZone }, t.deleteZone(''))));
+      isAdmin() && h('button', { key: 'clone', type: 'button', disabled: !zone.done || !zone.sets.length, onclick: openClone }, t.clone),
+      isAdmin() && zone.done && zone.sets.length < 100 && h('button', { key: 'template', type: 'button', onclick: templateFromZone }, t.templateOf),
+      isAdmin() && h('button.danger', { type: 'button', onclick: deleteZone }, t.deleteZone(''))));

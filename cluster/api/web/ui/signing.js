@@ -1,7 +1,8 @@
 // The DNSSEC page of a zone: next steps, the DS record for the parent zone, and the keys.
 import { confirmAction } from './confirm_action.js';
 import { get, zonePath } from './api.js';
-import { displayName } from './dns.js';
+import { amountControl, equivalentCommand, formatAmount, parseDuration } from './controls.js';
+import { displayName, withoutDot } from './dns.js';
 import { h } from './dom.js';
 import { icon } from './icons.js';
 import { canCommit } from './cluster_status.js';
@@ -87,13 +88,16 @@ const setDNSSEC = (dnssec, words, back) => changeSigning(words, 'PATCH', 'settin
 
 /** The choices of the dnssec setting. Other options of the setting are kept. */
 const choices = { algorithm: ['', 'ed25519'], keys: ['', 'ksk+zsk'], denial: ['', 'nsec3', 'nsec3-optout'] };
-const form = { algorithm: '', keys: '', denial: '', rest: /** @type {string[]} */ ([]) };
+const form = { algorithm: '', keys: '', denial: '', rest: /** @type {string[]} */ ([]), durations: /** @type {Record<string, import('./controls.js').Amount>} */ ({}) };
+/** The options that are durations, with their usual unit. */
+const durationUnits = { zsk: 'd', validity: 'd', propagation: 'h' };
 
 function openOptions() {
   const words = (view.is?.policy ?? 'on').split(',').filter((w) => w !== 'on' && w !== 'off' && w !== 'ecdsa' && w !== 'nsec');
   const has = (/** @type {string[]} */ of) => of.find((w) => w && words.includes(w)) ?? '';
   Object.assign(form, { algorithm: has(choices.algorithm), keys: has(choices.keys), denial: has(choices.denial) });
-  form.rest = words.filter((w) => !Object.values(choices).flat().includes(w));
+  for (const [name, unit] of Object.entries(durationUnits)) form.durations[name] = parseDuration(words.find((w) => w.startsWith(`${name}=`))?.split('=')[1] ?? '', unit);
+  form.rest = words.filter((w) => !Object.values(choices).flat().includes(w) && !(w.split('=')[0] in durationUnits));
   showDialog(optionsDialog);
 }
 
@@ -104,19 +108,30 @@ const choice = (name) => h('label', { key: name }, h('b', null, t.signingChoices
     redraw();
   } }, choices[name].map((value, i) => h('option', { value }, t.signingChoices[name].options[i]))));
 
-/** The options that the form does not show. */
-const otherWords = () => form.rest.filter((w) => form.keys || !w.startsWith('zsk='));
+/** The durations that apply. Only a separate ZSK has a rollover interval. */
+const durationNames = () => Object.keys(durationUnits).filter((name) => form.keys || name !== 'zsk');
+
+/** @param {string} name */
+const durationField = (name) => h('div', { key: name }, amountControl(form.durations, name, t.signingDurations[name].name, t.timeUnits), h('small', null, t.signingDurations[name].how));
+
+/** The value of the dnssec setting. */
+function policy() {
+  const denial = form.denial || (view.is?.policy?.includes('nsec') ? 'nsec' : '');
+  const durations = durationNames().filter((name) => formatAmount(form.durations[name])).map((name) => `${name}=${formatAmount(form.durations[name])}`);
+  return ['on', form.algorithm, form.keys, denial, ...durations, ...form.rest].filter(Boolean).join(',');
+}
 
 /** @param {Event} event */
 function submitOptions(event) {
   event.preventDefault();
   const fresh = view.is?.state === 'unsigned';
-  const denial = form.denial || (view.is?.policy?.includes('nsec') ? 'nsec' : '');
-  setDNSSEC(['on', form.algorithm, form.keys, denial, ...otherWords()].filter(Boolean).join(','), { title: t.signTitle(displayName(view.zone)), text: fresh ? t.signText : t.signingChange, button: fresh ? t.sign : t.save }, () => showDialog(optionsDialog));
+  setDNSSEC(policy(), { title: t.signTitle(displayName(view.zone)), text: fresh ? t.signText : t.signingChange, button: fresh ? t.sign : t.save }, () => showDialog(optionsDialog));
 }
 
 const optionsDialog = () => dialog(t.signingHow, { key: 'signing', focus: 'select' },
-  h('form.form', { onsubmit: submitOptions }, choice('algorithm'), choice('keys'), choice('denial'), otherWords().length > 0 && h('p.muted', { key: 'rest' }, t.signingRest(otherWords().join(', '))),
+  h('form.form', { onsubmit: submitOptions }, choice('algorithm'), choice('keys'), choice('denial'), durationNames().map(durationField),
+    form.rest.length > 0 && h('p.muted', { key: 'rest' }, t.signingRest(form.rest.join(', '))),
+    equivalentCommand(['zone', 'set', withoutDot(view.zone), `dnssec=${policy()}`]),
     formFooter({ why: '', busy: false }, t.next)));
 
 /** The button of a step. @param {Step} step @param {Signing} z */

@@ -1,0 +1,129 @@
+package browser_test
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+// waitForCommand waits until a form shows an equivalent command.
+func (p *tab) waitForCommand(want string) {
+	p.Helper()
+	p.wait(fmt.Sprintf(`document.querySelector('.command pre')?.textContent === %q`, want))
+}
+
+// Settings, DNSSEC options and pools are edited in forms, without the syntax of commands.
+func TestLongForms(t *testing.T) {
+	eidertest.Long(t)
+	t.Parallel()
+	b := startBrowser(t)
+	c, _ := startClusterWith(t, map[string]any{"secret_file": "secret.key", "check_allow": []string{"127.0.0.1/32"}})
+	p := openTab(t, b, c.Nodes[0], invite(t, c, "bob", "admin")) // tokens cannot set guards
+	p.acceptInvite()
+	const home = "#/zones/zone.test."
+	wantSettings := func(zone string, want ...string) {
+		p.Helper()
+		shown := strings.Join(strings.Fields(runEider(t, c, "zone", "show", zone)), " ")
+		for _, setting := range want {
+			if !strings.Contains(shown, setting) {
+				p.Errorf("%q is missing in %s", setting, shown)
+			}
+		}
+	}
+
+	p.step("zone settings", home+"/settings", func() {
+		p.click("Add required record")
+		p.typeInto("[data-setting=guard] [name=name]", "www")
+		p.typeInto("[data-setting=guard] [name=types]", "a, aaaa")
+		p.typeInto("[name=removals]", "30")
+		p.selectOption("[data-setting=serial] select", "unixtime")
+		p.typeInto("[data-name=age] input", "90")
+		p.selectOption("[data-name=age] select", "m")
+		p.selectOption("[data-setting=notify] select", "only")
+		p.clickSelector("[data-setting=notify] .items > button")
+		p.typeInto("[data-setting=notify] [name=address]", "127.0.0.1")
+		p.typeInto("[data-setting=notify] [name=port]", "1")
+		p.waitForCommand(`eider zone set zone.test 'guard=www A|AAAA, removals<30%' serial=unixtime journal=age:90m notify=only:127.0.0.1@1`)
+		p.inspect("settings-edited")
+		p.click("Save settings")
+		p.waitForText("Saved.")
+		wantSettings("zone.test", "* guard www A|AAAA, removals<30%", "* serial unixtime", "* journal age:1h30m0s", "* notify only:127.0.0.1@1")
+
+		p.open(home + "/settings")
+		p.waitForValue("[data-name=age] input", "90")
+		p.waitForValue("[name=types]", "A AAAA")
+		p.click("Remove required record 1")
+		p.typeInto("[name=removals]", "300\n")
+		p.waitForText("Not committed.")
+		p.typeInto("[name=removals]", "\b")
+		p.waitForCommand(`eider zone set zone.test guard=`) // only the edited setting is sent
+		p.click("Save settings")
+		p.waitForText("Saved.")
+		wantSettings("zone.test", "guard none", "* serial unixtime")
+	})
+	runEider(t, c, "key", "add", "transfer-key")
+	runEider(t, c, "zone", "create", "secondary.test", "primaries=tls://127.0.0.1@1%transfer-key#ns.test,::1@2")
+	p.step("primaries keep their options", "#/zones/secondary.test./settings", func() {
+		p.waitForValue("[name=tlsName]", "ns.test")
+		p.typeInto("[data-setting=primaries] [name=port]", "3\n")
+		p.waitForText("Saved.")
+		wantSettings("secondary.test", "tls://127.0.0.1@3%transfer-key", "#ns.test,::1@2")
+	})
+	p.step("DNSSEC options", home+"/dnssec", func() {
+		p.click("Signing options")
+		p.selectOption("dialog label:nth-of-type(2) select", "ksk+zsk")
+		p.typeInto("[data-name=zsk] input", "90")
+		p.typeInto("[data-name=propagation] input", "2")
+		p.waitForCommand("eider zone set zone.test dnssec=on,ksk+zsk,zsk=90d,propagation=2h")
+		p.inspect("signing-options")
+		p.click("Next")
+		p.click("Enable DNSSEC")
+		p.waitForText("Key tag")
+		wantSettings("zone.test", "zsk=90d", "propagation=2h")
+		p.click("Signing options")
+		p.waitForValue("[data-name=zsk] input", "90")
+	})
+
+	failing := httptest.NewServer(http.NotFoundHandler())
+	t.Cleanup(failing.Close)
+	server, err := url.Parse(failing.URL)
+	must(t, err)
+	p.step("pools", home+"/pools", func() {
+		p.click("Add pool")
+		p.typeInto("dialog [name=name]", "app")
+		p.typeInto("dialog [name=address]", "192.0.2.700\n")
+		p.waitForText("Not committed.")
+		p.typeInto("dialog [name=address]", "192.0.2.10")
+		p.typeInto(".items > :nth-child(2) [name=address]", "192.0.2.11")
+		p.selectOption(".items > :nth-child(2) select", "1")
+		p.waitForCommand("eider record set app.zone.test. 1m POOL 192.0.2.10 else 192.0.2.11 check=https:/")
+		p.inspect("pool-form")
+		p.click("Save")
+		p.waitServed(c.Nodes, "app.zone.test.", "192.0.2.10")
+		p.click("Drain")
+		p.waitForCommand("eider check drain 192.0.2.10")
+		p.click("Drain")
+		p.waitServed(c.Nodes, "app.zone.test.", "192.0.2.11")
+		p.waitForText("by person bob")
+		p.click("Undrain")
+		p.click("Undrain")
+		p.waitServed(c.Nodes, "app.zone.test.", "192.0.2.10")
+
+		p.click("Edit pool")
+		p.waitForValue(".items > :nth-child(2) select", "1")
+		p.typeInto("dialog [name=address]", server.Hostname())
+		p.selectOption("[name=kind]", "http")
+		p.typeInto("dialog [name=port]", server.Port())
+		p.typeInto("dialog [name=every]", "2\n")
+		p.waitForText("Unhealthy")
+		p.wait(`/HTTP status.*node \d: failed/s.test(document.querySelector('tr.down').innerText)`)
+		p.waitServed(c.Nodes, "app.zone.test.", "192.0.2.11")
+		p.inspect("pools")
+	})
+	p.wantNoErrors("422")
+}
