@@ -191,17 +191,19 @@ func timesChanged(t *testing.T, node *eidertest.Node, token, rrset string) (n in
 
 // pages maps each page to a text that appears when it has loaded.
 var pages = map[string]string{
-	"#/":                          "Latest changes",
-	"#/zones":                     "1 zone",
-	"#/zones/zone.test.":          "192.0.2.80",
-	"#/zones/zone.test./history":  "created or imported",
-	"#/zones/zone.test./queries":  "No queries yet",
-	"#/zones/zone.test./dnssec":   "This zone is not signed",
-	"#/zones/zone.test./settings": "zonemd",
-	"#/views":                     "No views yet",
-	"#/history":                   "created or imported",
-	"#/access":                    "for API clients",
-	"#/nodes":                     "voter",
+	"#/":                            "Latest changes",
+	"#/zones":                       "1 zone",
+	"#/zones/zone.test.":            "192.0.2.80",
+	"#/zones/zone.test./history":    "created or imported",
+	"#/zones/zone.test./queries":    "No queries yet",
+	"#/zones/zone.test./dnssec":     "This zone is not signed",
+	"#/zones/zone.test./settings":   "zonemd",
+	"#/zones/zone.test./pools":      "No pools yet",
+	"#/zones/zone.test./delegation": "Test the delegation",
+	"#/views":                       "No views yet",
+	"#/history":                     "created or imported",
+	"#/access":                      "for API clients",
+	"#/nodes":                       "voter",
 }
 
 // No page has WCAG violations, as checked by axe, or logs an error.

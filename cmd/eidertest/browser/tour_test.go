@@ -230,6 +230,7 @@ func TestLongTour(t *testing.T) {
 		{name: "zone-queries", hash: home + "/queries", want: "No queries yet"},
 		{name: "zone-unsigned", hash: home + "/dnssec", want: "This zone is not signed"},
 		{name: "zone-signed", hash: "#/zones/signed.test./dnssec", want: "DS record for the parent zone"},
+		{name: "zone-delegation", hash: home + "/delegation", want: "at least two nameservers"},
 		{name: "zone-settings", hash: home + "/settings", want: "zonemd"},
 		{name: "zone-secondary", hash: "#/zones/secondary.test.", want: "This is a secondary zone"},
 		{name: "views", hash: "#/views", want: "for 2 names"},

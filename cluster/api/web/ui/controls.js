@@ -74,7 +74,7 @@ export function listControl(items, noun, empty, controls) {
 }
 
 /** Quotes a word for a POSIX shell. @param {string} word */
-const quote = (word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
+export const shellWord = (word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
 
 /** The command that does the same as a form. @param {string[]} words its arguments */
-export const equivalentCommand = (words) => h('details.command', { key: 'command' }, h('summary', null, t.equivalentCommand), h('pre.mono', null, ['eider', ...words.map(quote)].join(' ')));
+export const equivalentCommand = (words) => h('details.command', { key: 'command' }, h('summary', null, t.equivalentCommand), h('pre.mono', null, ['eider', ...words.map(shellWord)].join(' ')));

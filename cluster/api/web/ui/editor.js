@@ -7,6 +7,7 @@ import * as fields from './fields.js';
 import { openRuleForm } from './create_access.js';
 import { NOTHING, VIEW, rrsetOf, typeName, splitOwner, parseRecord, formatRecord } from './view_records.js';
 import { toUnicode, unescapeBytes } from './idna.js';
+import { mailExamples } from './mail_records.js';
 import { recordHint } from './record_hint.js';
 import { canSave, saveNow, saving } from './review.js';
 import { isAdmin, mayChange } from './rights.js';
@@ -274,6 +275,13 @@ function commentText() {
   return editing.says ?? (staged.entryOf(zone.apex, set)?.says ?? staged.commentTexts(currentRRset(set.name, set.type))).join('\n');
 }
 
+/** A button that fills the form with an example. @param {[string, {name: string, data: string}]} example */
+const exampleButton = ([kind, { name, data }]) => h('button.quiet', { key: kind, type: 'button', title: t.mailExamples[kind], onclick: () => {
+  if (editing) Object.assign(editing, { name: editing.name || name, data, why: '', at: '' });
+  redraw();
+  /** @type {HTMLElement | null} */ (document.querySelector('.fields [name=data]'))?.focus();
+} }, kind);
+
 /** The table row with the form. @param {number} [i] row number in the table */
 export function editorRow(i) {
   if (!editing) return null;
@@ -308,6 +316,7 @@ export function editorRow(i) {
         h('button', { key: 'stage', class: canSave() ? '' : 'primary', title: t.stageHow, disabled: saving }, row ? t.stageEdit : t.stageNew, h('kbd', { 'aria-hidden': 'true' }, '\u23ce')),
         h('button', { type: 'button', onclick: () => finishEdit() }, t.cancel),
         fields.layout(editing.type) && h('button.quiet', { key: 'turn', type: 'button', onclick: toggleMode }, editing.parts ? t.inText : t.inFields),
+        !row && editing.type === 'TXT' && !editing.data && Object.entries(mailExamples).map(exampleButton),
         row && !fixed && h('button.danger', { type: 'button', onclick: () => {
           stageRemoval(row);
           finishEdit();

@@ -1,12 +1,12 @@
 // The first steps in a cluster without zones.
 import { dialog, emptyState } from './components.js';
 import { h } from './dom.js';
+import { manualLink } from './help.js';
 import { openImport } from './import.js';
 import { openNewZone } from './new_zone.js';
 import { showDialog, state } from './state.js';
 import { t } from './text.js';
 
-const manual = 'https://github.com/eider-dns/eider/blob/main/docs/';
 const servers = [['BIND', '/etc/bind/named.conf'], ['Knot DNS', '/etc/knot/knot.conf'], ['NSD', '/etc/nsd/nsd.conf'], ['PowerDNS', '/etc/powerdns/pdns.conf']];
 
 /** Shows commands, since the import reads files on the host of the other server. */
@@ -14,7 +14,7 @@ const migrateDialog = () => dialog(t.migrate, {},
   h('p', null, t.migrateHow),
   servers.map(([name, file]) => h('div', { key: name }, h('p.muted', null, name), h('pre', null, `eider import ${file} --dry-run`))),
   h('p', null, t.migrateNext),
-  h('p', null, h('a.button', { href: `${manual}migration.md`, target: '_blank', rel: 'noreferrer' }, t.migrateGuide)));
+  h('p', null, h('a.button', manualLink('migration.md'), t.migrateGuide)));
 
 /** Offers administrators the ways to add a first zone. */
 export function firstSteps() {

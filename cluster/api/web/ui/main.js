@@ -2,9 +2,11 @@
 import * as access from './access.js';
 import * as queryCounts from './query_counts.js';
 import { accountPage } from './account.js';
+import * as delegation from './delegation.js';
 import { withoutDot, displayName } from './dns.js';
 import { h, paint } from './dom.js';
 import { editing } from './editor.js';
+import { helpLink } from './help.js';
 import * as history from './history.js';
 import { icon } from './icons.js';
 import { parseRRsetName } from './view_records.js';
@@ -30,8 +32,8 @@ import * as views from './views.js';
 import * as zones from './zones.js';
 
 const pages = [['overview', t.overview], ['zones', t.zones], ['views', t.views], ['history', t.history], ['access', t.access], ['nodes', t.nodes]];
-const tabs = [['', t.records], ['pools', t.pools], ['history', t.history], ['queries', t.queriesTab], ['dnssec', t.dnssec], ['settings', t.settings]];
-const tabPages = new Map([['pools', pools.poolsPage], ['history', history.historyPage], ['queries', queryCounts.queriesPage], ['dnssec', signing.signingPage], ['settings', settings.settingsPage]]);
+const tabs = [['', t.records], ['pools', t.pools], ['history', t.history], ['queries', t.queriesTab], ['dnssec', t.dnssec], ['delegation', t.delegation], ['settings', t.settings]];
+const tabPages = new Map([['pools', pools.poolsPage], ['history', history.historyPage], ['queries', queryCounts.queriesPage], ['dnssec', signing.signingPage], ['delegation', delegation.delegationPage], ['settings', settings.settingsPage]]);
 
 async function loadRoute() {
   if (/^#(link|invite|staged)=/.test(location.hash)) await loadSession();
@@ -52,6 +54,7 @@ async function loadRoute() {
   }
   if (tab === 'settings') settings.load(name);
   else if (tab === 'dnssec') signing.load(name);
+  else if (tab === 'delegation') delegation.load(name);
   else if (tab === 'pools') pools.load(name);
   else if (tab === 'queries') queryCounts.load(name);
   else if (tab === 'history' || state.route.page === 'history' || state.route.page === 'overview') history.load(name, decodeURIComponent(find));
@@ -75,7 +78,7 @@ function zonePage() {
   return h('div', { key: 'zone' },
     pageHeader(h('span', null, h('a', { href: '#/zones' }, t.zones), asciiIfDifferent(zone.apex) && h('span.mono', null, ` ${withoutDot(zone.apex)}`)), displayName(zone.apex),
       !zone.why && h('dl', null, zone.serial > 0 && h('div', null, h('dt', null, t.serial), h('dd.mono', null, zone.serial)), h('div', null, h('dt', null, t.servedBy), h('dd', null, zone.serial || !zone.done ? nodeDots(zone.index) : t.notTransferred)))),
-    h('nav.tabs', { 'aria-label': t.tabs }, tabs.filter(([tab]) => !isRestricted() || !['pools', 'dnssec', 'settings', 'queries'].includes(tab)).map(([tab, text]) => h('a', { key: tab, href: `${zones.zoneLink(zone.apex)}${tab && `/${tab}`}`, 'aria-current': state.route.tab === tab ? 'page' : null }, text))),
+    h('nav.tabs', { 'aria-label': t.tabs }, tabs.filter(([tab]) => !isRestricted() || !['pools', 'dnssec', 'delegation', 'settings', 'queries'].includes(tab)).map(([tab, text]) => h('a', { key: tab, href: `${zones.zoneLink(zone.apex)}${tab && `/${tab}`}`, 'aria-current': state.route.tab === tab ? 'page' : null }, text))),
     (tabPages.get(state.route.tab) ?? records.recordsPage)());
 }
 
@@ -105,7 +108,7 @@ function renderFrame() {
       h('a.brand', { href: '#/' }, h('img', { src: 'icon.svg', alt: '', width: 28, height: 28 }), t.name),
       pages.filter(([name]) => state.session?.role !== 'unready' && (!isRestricted() || !['views', 'access', 'nodes'].includes(name))).map(([name, text]) => h('a', { key: name, href: `#/${name}`, 'aria-current': state.route.page === name ? 'page' : null }, icon(name), text)),
       h('div.who', null, h('span', null, state.session.who, h('small', null, t.at(state.session.node), state.session.role === 'read' && `, ${t.readOnly}`)), h('a', { key: 'account', href: '#/account', 'aria-current': state.route.page === 'account' ? 'page' : null }, t.account), h('button.quiet', { key: 'out', type: 'button', onclick: () => confirmDiscard(signOut) }, t.signOut))),
-    h('main', { key: 'main', id: 'page' }, clusterNotices(), state.session.role !== 'unready' && trialNotices(), currentPage()),
+    h('main', { key: 'main', id: 'page' }, clusterNotices(), state.session.role !== 'unready' && trialNotices(), h('div.page', { key: 'page' }, currentPage(), helpLink())),
     changeTray(),
     state.dialog?.(),
     h('p.sr', { key: 'said', 'aria-live': 'polite' }, state.announcement),

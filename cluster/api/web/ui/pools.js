@@ -78,7 +78,7 @@ export function poolsPage() {
   const { pools } = view;
   if (view.zone && (Date.now() - view.read > reloadInterval || view.version !== zone.version)) load(view.zone);
   const add = mayEdit() && h('button', { key: 'add', type: 'button', id: 'add', class: pools?.length ? '' : 'primary', onclick: () => openPoolForm(null) }, icon('add'), t.addPool);
-  return h('section', { key: `pools ${view.zone}` }, loadError(view.why),
+  return h('section.pools', { key: `pools ${view.zone}` }, loadError(view.why),
     pools && (pools.length ? [h('div.tools', { key: 'tools' }, h('p.count', null, t.poolsCount(pools.length)), add), ...pools.slice(0, view.shown).map(poolSection)] : emptyState(t.noPools, t.noPoolsHow, add)),
     pools && pools.length > view.shown && h('div.acts.end', { key: 'more' }, h('button', { type: 'button', onclick: () => {
       view.shown += pageSize;

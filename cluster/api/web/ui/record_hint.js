@@ -2,6 +2,7 @@
 import { completeData, dataWarning, dataError, hostError, parseTTL } from './dns.js';
 import { targetRRset, siblingRecords } from './editor.js';
 import * as fields from './fields.js';
+import { checkMailRecord } from './mail_records.js';
 import { NOTHING } from './view_records.js';
 import { unescapeBytes } from './idna.js';
 import { t } from './text.js';
@@ -23,8 +24,11 @@ export function recordHint(one) {
   const has = (/** @type {string} */ name, /** @type {string} */ kind) => [view, ''].some((of) => siblingRecords(name, kind, of).length > 0);
   const odd = !dataError(type, data) && dataWarning(type, data, zone.apex, has);
   if (odd) return ['warning', t.dataWarnings[odd]];
-  if (data && unescapeBytes(data) !== one.data.trim()) return ['', t.becomes(unescapeBytes(data))];
   const have = siblingRecords(targetRRset(one).name, type, view);
+  const mail = type === 'TXT' && checkMailRecord(targetRRset(one).name, data, have.map((other) => other.data).filter((other) => other !== row?.now));
   const all = have.length + (row ? 0 : 1);
-  return ['', have.length > 0 && all > 1 && parseTTL(one.ttl) !== have[0].ttl ? t.ttlAll(all) : ''];
+  const ttlHint = have.length > 0 && all > 1 && parseTTL(one.ttl) !== have[0].ttl ? t.ttlAll(all) : '';
+  if (mail) return [mail[0], `${mail[1]} ${ttlHint}`];
+  if (data && unescapeBytes(data) !== one.data.trim()) return ['', t.becomes(unescapeBytes(data))];
+  return ['', ttlHint];
 }

@@ -260,5 +260,6 @@ export function recordsPage() {
     ...(zone.done && !zone.sets.length ? [] : [disabledSection(), toolbar(rows), list(rows)]),
     bareZone && isAdmin() && mayEdit() && emptyState(t.onlyServers, t.onlyServersHow,
       h('button.primary', { type: 'button', onclick: () => startEdit(null) }, t.addRecord),
-      h('button', { type: 'button', onclick: () => openImport(zone.apex) }, t.paste)));
+      h('button', { type: 'button', onclick: () => openImport(zone.apex) }, t.paste),
+      h('a.button', { href: `${zoneLink(zone.apex)}/delegation` }, t.setUpDelegation)));
 }

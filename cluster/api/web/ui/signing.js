@@ -159,7 +159,7 @@ async function copy(text) {
 }
 
 /** @param {string} name @param {string} value */
-const copyLine = (name, value) => h('div.copy', { key: name }, h('dt', null, name), h('dd.mono', null, value),
+export const copyLine = (name, value) => h('div.copy', { key: name }, h('dt', null, name), h('dd.mono', null, value),
   h('dd', null, navigator.clipboard && h('button.quiet', { type: 'button', 'aria-label': `${t.copy} ${name}`, onclick: () => copy(value) }, icon('copy'), view.copied === value ? t.copied : t.copy)));
 
 /** @type {Record<string, (k: Forms) => [string, string][]>} */

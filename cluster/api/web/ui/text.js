@@ -40,6 +40,8 @@ export const t = {
   loading: 'Loading',
   justNow: 'just now',
   search: 'Search',
+  help: 'Help',
+  helpHow: 'Open the manual in a new tab',
 
   requestFailed: 'The node is not responding.',
   loadFailed: 'Failed to load.',
@@ -227,6 +229,40 @@ export const t = {
   dataWarnings: {
     alias: 'This name is a CNAME. Resolvers may not follow it',
     missing: 'This name has no address in this zone',
+  },
+
+  /** @type {Record<string, string>} */
+  mailExamples: { SPF: 'List the servers that send mail for this domain', DKIM: 'Publish the key that signs your mail', DMARC: 'Tell receivers what to do with forged mail' },
+  spf: {
+    version: 'SPF: a space must follow v=spf1.',
+    second: 'SPF: this name already has an SPF record. Two records fail every check; add the senders to the existing one.',
+    invalidTerm: (/** @type {string} */ term) => `SPF: \u201c${term}\u201d is invalid. Use mx, a, ip4:192.0.2.1, ip6:2001:db8::1 or include:example.net, separated by spaces.`,
+    tooManyLookups: (/** @type {number} */ n) => `SPF: this needs at least ${n} DNS lookups; receivers allow 10.`,
+    noAll: 'SPF: end the record with ~all or -all. Otherwise it says nothing about other senders.',
+    afterAll: 'SPF: receivers ignore the senders after \u201call\u201d.',
+    passAll: 'SPF: this lets anyone send mail for the domain. Use ~all or -all.',
+    redirect: 'SPF: the policy of the other domain applies to all other senders.',
+    /** By the qualifier of "all". @type {Record<string, string>} */
+    others: { '-': 'SPF: mail from other senders fails.', '~': 'SPF: mail from other senders is marked as suspicious.', '?': 'SPF: no statement about other senders.' },
+  },
+  dmarc: {
+    name: 'DMARC: the name must start with _dmarc.',
+    version: 'DMARC: the record must start with \u201cv=DMARC1;\u201d.',
+    second: 'DMARC: this name already has a DMARC record. Receivers ignore both.',
+    noPolicy: 'DMARC: add p=none, p=quarantine or p=reject, separated by semicolons.',
+    percent: 'DMARC: pct must be a number from 0 to 100.',
+    address: 'DMARC: write report addresses as mailto:reports@example.org.',
+    noReports: 'To get reports, add \u201c; rua=mailto:ADDRESS\u201d.',
+    /** @type {Record<string, string>} */
+    policies: { none: 'DMARC: mail that fails is delivered as usual.', quarantine: 'DMARC: mail that fails is treated as spam.', reject: 'DMARC: mail that fails is rejected.' },
+  },
+  dkim: {
+    name: 'DKIM: the name must be SELECTOR._domainkey, with the selector of your mail server.',
+    noKey: 'DKIM: paste the public key of your mail server after p=. An empty key revokes the selector.',
+    notBase64: 'DKIM: the key is not valid base64.',
+    incomplete: 'DKIM: the key is incomplete or does not match the type k=. Copy it again.',
+    privateKey: 'This is a private key. Do not publish it.',
+    complete: (/** @type {string} */ kind) => `DKIM: the ${kind} key is complete.`,
   },
 
   comment: 'Comment',
@@ -702,6 +738,24 @@ export const t = {
   signedNeeds: 'DNSSEC: action required',
   moreZones: 'More zones are not shown.',
   next: 'Next',
+
+  delegation: 'Delegation',
+  setUpDelegation: 'Set up the delegation',
+  delegationAfterTransfer: 'The nameservers are shown after the first zone transfer.',
+  delegationServers: '1. Enter the nameservers at your registrar',
+  delegationServersHow: 'Resolvers find the zone once its parent zone lists these servers.',
+  nameserverNumber: (/** @type {number} */ n) => `Nameserver ${n}`,
+  delegationGlue: 'Nameservers within the zone also need their addresses there (glue or host records):',
+  serverWithoutAddress: (/** @type {string} */ name) => `${name} has no A or AAAA record.`,
+  onlyOneServer: 'Most registries require at least two nameservers.',
+  editRecords: 'Edit records',
+  delegationTest: '2. Test the delegation',
+  delegationTestHow: 'Run these commands outside your network. The first must end with your nameservers; the others must return the SOA record.',
+  parentZone: 'Parent zone',
+  delegationDS: '3. Add the DS record',
+  delegationUnsigned: 'The zone is not signed, so the registrar must have no DS record. Enable DNSSEC after the delegation works.',
+  delegationNoDSYet: 'Do not add a DS record now. The DNSSEC page shows the next step.',
+  delegationDSHow: 'Enter it at your registrar after the delegation works. The DNSSEC page has other formats.',
 
   pools: 'Pools',
   poolsCount: (/** @type {number} */ n) => countOf(n, 'pool'),

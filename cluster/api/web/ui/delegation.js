@@ -1,0 +1,61 @@
+// The Delegation tab of a zone: what to enter at the registrar, and how to test the result.
+import { get, zonePath } from './api.js';
+import { loadError, notice } from './components.js';
+import { shellWord } from './controls.js';
+import { isInZone, withoutDot } from './dns.js';
+import { h } from './dom.js';
+import { copyLine } from './signing.js';
+import { redraw } from './state.js';
+import { t } from './text.js';
+import { findPosition, zone } from './zone.js';
+import { zoneLink } from './zones.js';
+
+const reloadInterval = 10_000; // ms; the DS record becomes ready without an event
+
+const view = { zone: '', read: 0, signing: /** @type {import('./signing.js').Signing | null} */ (null), why: '' };
+
+/** @param {string} apex */
+export async function load(apex) {
+  if (view.zone !== apex) Object.assign(view, { zone: apex, signing: null, why: '' });
+  view.read = Date.now();
+  const result = await get(`${zonePath(apex)}/dnssec`).then((signing) => ({ signing, why: '' }), (e) => ({ why: e.message }));
+  if (view.zone === apex) Object.assign(view, result);
+  redraw();
+}
+
+/** The committed records of an RRset. @param {string} name @param {string} type */
+function recordsOf(name, type) {
+  const at = findPosition(zone.sets, { name, type });
+  return at.there ? zone.sets[at.index].records : [];
+}
+
+/** @param {string} title @param {...(import('./dom.js').Kid | import('./dom.js').Kid[])} kids */
+const step = (title, ...kids) => h('section', { key: title }, h('h2', null, title), ...kids);
+
+/** @param {import('./signing.js').Signing} z */
+function dsStep(z) {
+  const isReady = Boolean(z.ds?.length) && !z.early && z.state === 'signed';
+  return step(t.delegationDS, h('p.muted', null, z.state === 'unsigned' ? t.delegationUnsigned : !isReady ? t.delegationNoDSYet : z.secure ? t.isSecureMore : t.delegationDSHow),
+    isReady && h('dl.copies', null, (z.ds ?? []).map((k) => copyLine(`${t.dsLine} ${k.tag}`, k.ds))),
+    h('div.acts.forms', null, h('a.button', { href: `${zoneLink(zone.apex)}/dnssec` }, z.state === 'unsigned' ? t.setUpDNSSEC : t.manageDNSSEC)));
+}
+
+export function delegationPage() {
+  if (view.zone && Date.now() - view.read > reloadInterval) load(view.zone);
+  const why = loadError(zone.why || view.why);
+  if (why || !zone.done || !zone.sets.length) return h('div', { key: 'delegation' }, why || h('p.muted', null, zone.done ? t.delegationAfterTransfer : t.loading));
+  const servers = recordsOf(zone.apex, 'NS');
+  const inZone = servers.filter((name) => isInZone(name, zone.apex)).map((name) => ({ name: withoutDot(name), addresses: [...recordsOf(name, 'A'), ...recordsOf(name, 'AAAA')] }));
+  const glue = inZone.filter((s) => s.addresses.length);
+  const problems = [...inZone.filter((s) => !s.addresses.length).map((s) => t.serverWithoutAddress(s.name)), ...(servers.length < 2 ? [t.onlyOneServer] : [])];
+  const name = withoutDot(zone.apex);
+  return h('div.signing', { key: 'delegation' },
+    problems.length > 0 && notice('', t.needsAttention, problems.join(' '), h('a.button', { href: zoneLink(zone.apex) }, t.editRecords)),
+    step(t.delegationServers, h('p.muted', null, t.delegationServersHow),
+      h('dl.copies', null, servers.map((server, i) => copyLine(t.nameserverNumber(i + 1), withoutDot(server)))),
+      glue.length > 0 && h('p.muted.forms', null, t.delegationGlue),
+      glue.length > 0 && h('dl.copies', null, glue.flatMap((s) => s.addresses.map((address) => copyLine(s.name, address))))),
+    step(t.delegationTest, h('p.muted', null, t.delegationTestHow),
+      h('dl.copies', null, copyLine(t.parentZone, `dig +trace ${shellWord(name)} NS`), servers.map((server, i) => copyLine(t.nameserverNumber(i + 1), `dig +norecurse ${shellWord(`@${withoutDot(server)}`)} ${shellWord(name)} SOA`)))),
+    view.signing && dsStep(view.signing));
+}

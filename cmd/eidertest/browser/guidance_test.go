@@ -1,0 +1,102 @@
+package browser_test
+
+import (
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/x509"
+	"encoding/base64"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+// The pages link to the manual, check records for email, and guide through the delegation.
+func TestLongGuidance(t *testing.T) {
+	eidertest.Long(t)
+	t.Parallel()
+	b := startBrowser(t)
+	c, token := startCluster(t)
+	p := openSignedIn(t, b, c.Nodes[0], token)
+	const home = "#/zones/zone.test."
+
+	p.step("each page links to a section of the manual", "#/account", func() {
+		for hash, text := range pages {
+			p.navigate(hash)
+			p.waitForText(text)
+			_, section, _ := strings.Cut(eval[string](p, `document.querySelector('a.help').href`), "/docs/")
+			file, anchor, _ := strings.Cut(section, "#")
+			page, err := os.ReadFile("../../../docs/" + file)
+			if err != nil || section == "web.md" || !strings.Contains(strings.ToLower(string(page)), "# "+strings.ReplaceAll(anchor, "-", " ")) {
+				p.Errorf("%s links to %s: %v", hash, section, err)
+			}
+		}
+	})
+
+	private, err := rsa.GenerateKey(rand.Reader, 2048)
+	must(t, err)
+	der, err := x509.MarshalPKIXPublicKey(&private.PublicKey)
+	must(t, err)
+	key := base64.StdEncoding.EncodeToString(der)
+	runEider(t, c, "record", "set", "taken.zone.test", "TXT", `"v=spf1 -all"`)
+	p.step("records for email are checked", home, func() {
+		p.click("Add record")
+		p.selectOption("[name=type]", "TXT")
+		p.click("DMARC")
+		p.waitForValue("[name=name]", "_dmarc")
+		p.waitForText("mail that fails is delivered as usual")
+		for _, tt := range []struct{ name, data, class, want string }{
+			{"@", "v=spf1 mx a:mail.example.net/24 ip4:192.0.2.0/24 ip6:2001:db8::1 include:example.net -all", "", "other senders fails"},
+			{"@", "v=spf1 ip4:192.0.2.700 -all", "warning", "ip4:192.0.2.700"},
+			{"@", "v=spf1 include=example.net -all", "warning", "is invalid"},
+			{"@", "v=spf1 " + strings.Repeat("include:example.net ", 11) + "-all", "warning", "11 DNS lookups"},
+			{"@", "v=spf1 +all", "warning", "anyone"},
+			{"@", "v=spf1 mx", "warning", "end the record"},
+			{"@", "v=spf1 -all mx", "warning", "ignore the senders"},
+			{"taken", "v=spf1 mx -all", "warning", "already has an SPF record"},
+			{"@", "v=DMARC1; p=reject", "warning", "must start with _dmarc"},
+			{"_dmarc", "v=DMARC1; p=rejected", "warning", "add p=none"},
+			{"_dmarc", "v=DMARC1; p=reject; rua=a@example.org", "warning", "mailto:"},
+			{"_dmarc", "v=DMARC1; p=reject; rua=mailto:a@example.org;", "", "is rejected"},
+			{"s._domainkey", "v=DKIM1; k=rsa; p=" + key, "", "RSA key is complete"},
+			{"s._domainkey", "v=DKIM1; k=rsa; p=" + key[:200], "warning", "incomplete"},
+			{"s._domainkey", "v=DKIM1; p=ab*c", "warning", "base64"},
+			{"s", "v=DKIM1; p=" + key, "warning", "SELECTOR._domainkey"},
+			{"s._domainkey", "-----BEGIN PRIVATE KEY-----", "warning", "Do not publish"},
+		} {
+			eval[any](p, fmt.Sprintf(`for (const [name, value] of [['name', %q], ['data', %q]]) Object.assign(document.querySelector('.fields').elements[name], { value }).dispatchEvent(new Event('input', { bubbles: true })); null`, tt.name, tt.data))
+			got := eval[[]string](p, `((e) => [e.className, e.textContent])(document.querySelector('#remark'))`)
+			if got[0] != tt.class || !strings.Contains(got[1], tt.want) {
+				p.Errorf("%s %.60s: got %q, want %q and %q", tt.name, tt.data, got, tt.class, tt.want)
+			}
+		}
+		p.inspect("mail-warning")
+	})
+
+	p.step("a new zone leads to its delegation", "#/zones", func() {
+		p.click("New zone")
+		p.typeInto("dialog [name=servers]", "ns1.new.test")
+		p.typeInto("dialog [name=name]", "new.test\n")
+		p.click("Set up the delegation")
+		p.waitForText("ns1.new.test has no A or AAAA record. Most registries require at least two nameservers.")
+		p.waitForText("the registrar must have no DS record")
+		runEider(t, c, "record", "add", "ns1.new.test", "A", "192.0.2.53")
+		runEider(t, c, "record", "add", "new.test", "NS", "ns2.example.net.")
+		p.waitForText("dig +norecurse @ns2.example.net new.test SOA")
+		p.waitForText("192.0.2.53")
+		p.wait(`!document.querySelector('.signing .notice')`)
+		p.inspect("delegation")
+	})
+	runEider(t, c, "zone", "set", "zone.test", "dnssec=on")
+	p.step("the DS record is withheld until caches have expired", home+"/delegation", func() {
+		p.waitForText("Do not add a DS record now")
+	})
+	loadZone(t, c, "soon.test", "$TTL 1\n@ SOA ns1 host 1 3600 900 1209600 1\n@ NS ns1\nns1 A 192.0.2.1\n")
+	runEider(t, c, "zone", "set", "soon.test", "dnssec=on,propagation=1s")
+	p.step("the DS record is shown when it can be published", "#/zones/soon.test./delegation", func() {
+		p.waitForText(" IN DS ")
+	})
+	p.wantNoErrors(noGeoIP)
+}
