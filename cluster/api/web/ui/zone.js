@@ -28,7 +28,11 @@ const pageSize = 10_000;
 export const isPlaceholder = (set) => set.ttl === 0 && (set.type === 'SOA' ? set.records[0] === '. . 0 0 0 0 0' : set.type === 'NS' && set.records[0] === '.');
 
 /** Loads a zone. The previous records stay visible until the first page is loaded. @param {string} apex */
-export async function loadZone(apex) {
+export const loadZone = (apex) => (loading = loadPages(apex));
+let loading = Promise.resolve();
+
+/** @param {string} apex */
+async function loadPages(apex) {
   if (zone.apex !== apex) Object.assign(zone, { apex, serial: 0, index: 0, sets: [], missing: false, secondary: false });
   Object.assign(zone, { done: false, why: '' });
   const mine = ++reading;
@@ -77,10 +81,11 @@ export async function loadRRset(apex, set) {
 export async function reloadRRsets(apex, which) {
   if (!apex || apex !== zone.apex) return;
   const names = [...new Set([apex, ...which.map((set) => set.name)].map((name) => name.toLowerCase()))]; // the apex has the serial
-  if (names.length > 20 || !zone.done) {
+  if (names.length > 20) {
     await loadZone(apex);
     return;
   }
+  while (!zone.done) await loading; // its pages may be older than the change
   const pages = await Promise.all(names.map((name) => get(`${zonePath(apex)}/rrsets?limit=${firstPage}&name=${encodeURIComponent(name)}`)));
   if (apex !== zone.apex || (!pages[0].serial && pages[0].rrsets.every(isPlaceholder))) return;
   const sets = [...zone.sets];
