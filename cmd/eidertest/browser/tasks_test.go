@@ -147,6 +147,7 @@ func TestLongCommonTasks(t *testing.T) {
 				o.fill("[name=name]", "new")
 				o.fill("[name=data]", "192.0.2.5")
 				o.press("Save")
+				o.waitForText("1 change committed")
 				waitForRecord("new."+zone("main"), dns.TypeA, "192.0.2.5")
 			}},
 			{"set the TTL of ten records", func(o *operator) {
