@@ -85,7 +85,7 @@ func (n *Node) tryJoin(r *raftInstance, start time.Time) (bool, error) {
 	case len(n.config.Join) > 0:
 		reason := fmt.Sprintf("no node of a running cluster responds at %s", strings.Join(n.config.Join, ", "))
 		for id, peer := range answers {
-			reason = fmt.Sprintf("node %s responds, but is %s in cluster %q; this node must join cluster %q", id, peer.State, peer.Name, local.Name)
+			reason = fmt.Sprintf("node %s responds, but is not a running member of cluster %q (state %s, cluster %q); with --join or \"join\", this node only joins a running cluster", id, local.Name, peer.State, peer.Name)
 		}
 		n.setState(stateJoining, reason)
 		return false, nil

@@ -54,7 +54,7 @@ func (m *memberManager) nextReconciliation(r *raftInstance) (id, reason string) 
 	c := r.raft.GetConfiguration().Configuration()
 	t := m.node.table()
 	if t == nil {
-		return "", "the table of members is created"
+		return "", "the member list is not initialized yet"
 	}
 	if len(m.node.identity.Get().PreRecoveryIDs) > 0 {
 		return "", "the nodes from before the recovery may rejoin"
@@ -77,7 +77,7 @@ func (m *memberManager) nextReconciliation(r *raftInstance) (id, reason string) 
 	}
 	for _, s := range c.Servers {
 		if _, ok := t.table.Nodes[string(s.ID)]; !ok {
-			return "", "nodes are missing in the table of members"
+			return "", "nodes are missing from the member list"
 		}
 	}
 	return m.expiredMember(c, t.table.Cleanup)

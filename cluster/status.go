@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -314,7 +315,7 @@ func (n *Node) ClusterStatus(ctx context.Context) []NodeStatus {
 			s.Took = time.Since(start)
 			switch {
 			case err != nil:
-				s.Error = err.Error()
+				s.Error = strings.TrimPrefix(err.Error(), port.ErrNotSent.Error()+": ")
 			case answer.ID != id:
 				s.Error = fmt.Sprintf("node %s responds at this address", answer.ID)
 			default:

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/store/record"
@@ -52,7 +53,7 @@ func (l *warningList) addNode(n *NodeStatus, now time.Time) {
 		l.add("node %s: %s was renamed to %s: %s", n.ID, a.File, a.To, a.Why)
 	}
 	for _, f := range n.PullErrors {
-		l.add("node %s: transfer of zone %s failed %d times: %s", n.ID, f.Zone, f.Failures, f.Error)
+		l.add("node %s: transfer of zone %s failed %s: %s", n.ID, f.Zone, operator.Count(f.Failures, "time"), f.Error)
 	}
 	if omitted := n.NotPulled - len(n.PullErrors); omitted > 0 {
 		l.add("node %s: transfers of %d more secondary zones failed; `eider zone list` shows the secondary zones", n.ID, omitted)
@@ -75,7 +76,7 @@ func (l *warningList) addNode(n *NodeStatus, now time.Time) {
 		l.add("%d more names keep their previous addresses", omitted)
 	}
 	if n.ApplyPanics > 0 {
-		l.add("node %s: %d changes were refused because of a bug in Eider; please report it with the node's log", n.ID, n.ApplyPanics)
+		l.add("node %s: %s refused because of a bug in Eider; please report it with the node's log", n.ID, operator.Count(n.ApplyPanics, "change"))
 	}
 	for _, id := range n.NotUndone {
 		l.add("change %s was not confirmed and cannot be reverted: `eider confirm --undo %s` shows the reason, `eider confirm %s` keeps the change", id, id, id)
@@ -102,7 +103,7 @@ const maxSecondaryWarnings = 10
 func (l *warningList) addLaggingSecondaries(lagging []notify.LaggingSecondary) {
 	for i, secondary := range lagging {
 		if i == maxSecondaryWarnings {
-			l.add("%d more secondaries lack changes; `eider zone propagation` lists them", len(lagging)-i)
+			l.add("%d more secondaries are behind; `eider zone propagation` lists them", len(lagging)-i)
 			return
 		}
 		zones, others := "1 zone", ""
@@ -115,7 +116,7 @@ func (l *warningList) addLaggingSecondaries(lagging []notify.LaggingSecondary) {
 		if secondary.Zones > len(secondary.First) {
 			others = " and others (`eider zone propagation`)"
 		}
-		l.add("secondary %s lacks changes of %s since %s, %s%s: %s", secondary.Secondary, zones, secondary.Since.Format(time.RFC3339), strings.Join(secondary.First, ", "), others, secondary.Why)
+		l.add("secondary %s is behind on %s since %s, %s%s: %s", secondary.Secondary, zones, secondary.Since.Format(time.RFC3339), strings.Join(secondary.First, ", "), others, secondary.Why)
 	}
 }
 

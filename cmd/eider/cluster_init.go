@@ -184,12 +184,12 @@ func (n *newCluster) writeFiles(c *cli.Context) error {
 	printLine(c, "created %s and its key: operator %s, valid for %d days", cert, n.operator.ID, int(pki.DefaultOperatorLife/(24*time.Hour)))
 	seal, from := access.Init, ""
 	if n.oldSecretFile != "" {
-		seal, from = func(path string) error { return access.InitFrom(path, n.oldSecretFile) }, ", as "+n.oldSecretFile+" does"
+		seal, from = func(path string) error { return access.InitFrom(path, n.oldSecretFile) }, ", copied from "+n.oldSecretFile
 	}
 	if err := seal(n.secretFile()); err != nil {
 		return err
 	}
-	printLine(c, "created %s: encrypts TSIG and DNSSEC keys%s, for every node", n.secretFile(), from)
+	printLine(c, "created %s: the secret that encrypts TSIG and DNSSEC keys%s; every node needs it", n.secretFile(), from)
 	if err := newfile.Create(n.configPath, n.configText, 0o644); err != nil {
 		return err
 	}

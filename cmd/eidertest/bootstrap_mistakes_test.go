@@ -164,7 +164,7 @@ func TestWipedMajorityFormsSeparateCluster(t *testing.T) {
 	}))
 	must(t, eidertest.Until("the leader creates the member table", func() bool {
 		return slices.ContainsFunc(c.Nodes, func(n *eidertest.Node) bool {
-			return n != survivor && strings.Contains(n.Log(), "the table of members is created")
+			return n != survivor && strings.Contains(n.Log(), "the member list is not initialized yet")
 		})
 	}))
 	must(t, survivor.Start())

@@ -36,7 +36,7 @@ func TestCheckDataDir(t *testing.T) {
 	must(t, err)
 	before := fileDigests(t, node.DataDir)
 	out, err := c.Run("check", node.DataDir)
-	if err != nil || !strings.Contains(out, "1 zones") || !strings.Contains(out, "stopped cleanly") || !strings.Contains(out, "node "+node.ID+" of cluster") {
+	if err != nil || !strings.Contains(out, "1 zone,") || !strings.Contains(out, "stopped cleanly") || !strings.Contains(out, "node "+node.ID+" of cluster") {
 		t.Errorf("stopped: %v\n%s", err, out)
 	}
 	other := c.Nodes[(leaderIndex(t, c)+1)%3]

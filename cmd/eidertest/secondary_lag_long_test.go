@@ -270,7 +270,7 @@ func TestLongLaggingSecondariesAreReported(t *testing.T) {
 	}
 	out, err := c.Run("cluster", "status", socket(survivor))
 	must(t, err)
-	if !strings.Contains(out, fmt.Sprintf("secondary %s lacks changes of %d zones", down, len(changed))) {
+	if !strings.Contains(out, fmt.Sprintf("secondary %s is behind on %d zones", down, len(changed))) {
 		t.Errorf("cluster status does not report the number of lagging zones of %s:\n%s", down, out)
 	}
 	must(t, c.Nodes[leader].Start())

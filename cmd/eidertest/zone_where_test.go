@@ -155,8 +155,8 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 	}))
 	must(t, eidertest.Until("the status names the lagging secondaries", func() bool {
 		out, err := c.Run("cluster", "status", socket(followerOf(t, c)))
-		return err == nil && strings.Contains(out, "secondary "+unreachable+" lacks changes of 1 zone since ") && strings.Contains(out, "zone.test.: no response") &&
-			strings.Count(out, " lacks changes of ") == 5
+		return err == nil && strings.Contains(out, "secondary "+unreachable+" is behind on 1 zone since ") && strings.Contains(out, "zone.test.: no response") &&
+			strings.Count(out, " is behind on ") == 5
 	}))
 	leader := c.Nodes[leaderIndex(t, c)]
 	for _, cause := range []string{"refused", "old", "ahead", "expired", "silent"} {

@@ -19,7 +19,7 @@ func (h *zoneState) checkSignatures(content *draft.Content) error {
 	case !h.ownSerials || h.leavesSigning || h.isSigned && h.transferred || !hasDNSKEY(content):
 		return nil
 	case h.isSigned:
-		return fmt.Errorf("the primary of %v sends a signed zone, so resolvers may expect its signatures: run `eider zone set %v dnssec=off` to serve it unchanged, or have the primary send it unsigned", h.zone.Apex, h.zone.Apex)
+		return fmt.Errorf("the primary of %v sends a signed zone, so resolvers may expect its signatures: run `eider zone set %v dnssec=off` to serve it unchanged, or configure the primary to send it unsigned", h.zone.Apex, h.zone.Apex)
 	}
 	return fmt.Errorf("the primary sends %v signed with serial %d, which is lower than the local serial %d; increase it on the primary", h.zone.Apex, content.Serial(), h.zone.Serial)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 )
 
@@ -79,7 +80,7 @@ func checkStore(dir string) (at datadir.Checkpoint, of [16]byte, f datadir.Findi
 		f.Then = "the next start moves it to quarantine and refuses queries until other nodes have restored the data. A single-node cluster does not start; restore a backup with `eider restore`"
 	default:
 		f.OK = true
-		f.Says = fmt.Sprintf("checkpoint at index %d of term %d: %d zones, %d entries, sum %016x", facts.Index, facts.Term, facts.Zones, facts.Entries, facts.Sum)
+		f.Says = fmt.Sprintf("checkpoint at index %d of term %d: %s, %s, sum %016x", facts.Index, facts.Term, operator.Count(facts.Zones, "zone"), operator.Count(facts.Entries, "entry"), facts.Sum)
 		at = datadir.Checkpoint{Index: facts.Index, Applied: facts.Applied(), Term: facts.Term, Configuration: facts.Config, Sum: facts.Sum}
 		of = facts.Cluster
 	}

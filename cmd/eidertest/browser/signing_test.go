@@ -78,7 +78,7 @@ func TestLongSigning(t *testing.T) {
 		p.T = t
 		p.check(eidertest.Until("the zone to need a DS record", func() bool {
 			out, _ := c.Run("dnssec", "status", "soon.test", "-c", c.Config)
-			return strings.Contains(out, "have the parent zone publish exactly the DS")
+			return strings.Contains(out, "ask the parent zone to publish exactly the DS")
 		}))
 		p.navigate("#/overview")
 		p.waitForText("publish the DS record of soon.test in the parent zone")

@@ -226,7 +226,7 @@ func TestLongCommonTasks(t *testing.T) {
 			{"confirm a published DS", func(o *operator) {
 				o.check(eidertest.Until("the zone to need a DS record", func() bool {
 					out, _ := c.Run("dnssec", "status", zone("soon"), "-c", c.Config)
-					return strings.Contains(out, "have the parent zone publish exactly the DS")
+					return strings.Contains(out, "ask the parent zone to publish exactly the DS")
 				}))
 				o.run(chromedp.Reload()) // the page polls this state infrequently
 				o.waitForText("publish the DS record of " + zone("soon"))
