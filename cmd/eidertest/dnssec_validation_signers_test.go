@@ -238,24 +238,46 @@ func signWithBIND(t *testing.T, text string, keys ...signingKey) (records []dns.
 	return records
 }
 
-// startBINDResolver starts a validating BIND that sends all queries to one server.
-func startBINDResolver(t *testing.T, anchor signingKey, server string) string {
+// startForwarders starts a validating Unbound and BIND, and returns their addresses by name. They
+// send all queries to one server, so bogus responses cannot make them try the root servers.
+func startForwarders(t *testing.T, anchor signingKey, server string) map[string]string {
 	t.Helper()
-	dir := t.TempDir()
-	free, err := eidertest.FreePorts(1)
-	must(t, err)
-	config := writeFile(t, filepath.Join(dir, "named.conf"), fmt.Sprintf(`options {
+	addrs := map[string]string{}
+	for _, r := range []struct{ program, debian, portSeparator, flags, config string }{
+		{"unbound", "unbound", "@", "-d", `server:
+  directory: %q
+  interface: 127.0.0.1@%d
+  username: ""
+  chroot: ""
+  pidfile: ""
+  use-syslog: no
+  do-not-query-localhost: no
+  local-zone: "test." nodefault
+  module-config: "validator iterator"
+  trust-anchor: "%[4]s DNSKEY 257 3 15 %[5]s"
+forward-zone:
+  name: "."
+  forward-addr: %[3]s
+`},
+		{"named", "bind9", " port ", "-g -n 1", `options {
   directory %q; pid-file none; session-keyfile none; listen-on port %d { 127.0.0.1; }; listen-on-v6 { none; };
   dnssec-validation yes; trust-anchor-telemetry no; forward only; forwarders { %s; };
 };
 controls { };
 trust-anchors { %q static-key 257 3 15 %q; };
-`, dir, free[0], strings.Replace(server, ":", " port ", 1), anchor.Hdr.Name, anchor.PublicKey))
-	resolver, err := others.Run("named", dir, fmt.Sprintf("127.0.0.1:%d", free[0]), requireProgram(t, "named", "Debian: bind9"), "-g", "-n", "1", "-c", config)
-	must(t, err)
-	t.Cleanup(resolver.Stop)
-	must(t, resolver.Await())
-	return resolver.Addr
+`},
+	} {
+		dir := t.TempDir()
+		free, err := eidertest.FreePorts(1)
+		must(t, err)
+		config := writeFile(t, filepath.Join(dir, "config"), fmt.Sprintf(r.config, dir, free[0], strings.Replace(server, ":", r.portSeparator, 1), anchor.Hdr.Name, anchor.PublicKey))
+		resolver, err := others.Run(r.program, dir, fmt.Sprintf("127.0.0.1:%d", free[0]), requireProgram(t, r.program, "Debian: "+r.debian), append(strings.Fields(r.flags), "-c", config)...)
+		must(t, err)
+		t.Cleanup(resolver.Stop)
+		must(t, resolver.Await())
+		addrs[r.program] = resolver.Addr
+	}
+	return addrs
 }
 
 // countSecure sends n queries for existing and missing names to a resolver, and counts the
@@ -289,7 +311,6 @@ func TestLongCollidingKeysAreNotServed(t *testing.T) {
 	eidertest.Long(t)
 	skipIfSigned(t, "BIND signs the zone")
 	const apex = "de.test."
-	unbound := requireProgram(t, "unbound", "Debian: unbound")
 	ksk, zsks, dir := newSigningKey(apex, 257), collidingKeys(apex), t.TempDir()
 	writeZone := func(serial int, zsks []signingKey) {
 		text := fmt.Sprintf("$TTL 1\n@ SOA ns host %d 1 1 86400 1\n@ NS ns\nns A 127.0.0.1\n%s\n", serial, strings.Join(manyHosts("h", 300), "\n"))
@@ -314,26 +335,23 @@ func TestLongCollidingKeysAreNotServed(t *testing.T) {
 	run(t, c, "acl", "add", "--zone", apex, "--prefix", "127.0.0.1/32", "--allow", "transfer")
 	run(t, c, "zone", "create", apex, "primaries="+primary.Addr, "dnssec-validation=enforce", "notify=off")
 	waitServedSerial(t, c.Nodes[0], apex, 10)
-	secondary := others.Knot.StartForTest(t, others.Setup{Dir: t.TempDir(), Zones: []others.Zone{{Apex: apex, File: "zone", Primaries: []string{c.Nodes[0].Query}}}})
-	must(t, eidertest.Until("the secondary has the zone", func() bool { _, serial := transferOf(secondary.Addr, apex, ""); return serial == 10 }))
+	secondary := others.Knot.StartForTest(t, others.Setup{Dir: t.TempDir(), Zones: []others.Zone{{Apex: apex, File: filepath.Join(dir, "copy"), Primaries: []string{c.Nodes[0].Query}}}})
+	must(t, eidertest.Until("the secondary has the zone", func() bool { _, serial := transferOf(secondary.Addr, "de.test", ""); return serial == 10 }))
 
 	writeZone(11, zsks)
 	primary.Stop()
 	must(t, primary.Restart())
 	waitRefused(t, c, apex, 11)
-	resolvers := func(server string) map[string]string {
-		return map[string]string{"Unbound": startResolver(t, unbound, ksk.String(), [2]string{"de.test", server}), "BIND": startBINDResolver(t, ksk, server)}
-	}
-	for name, resolver := range resolvers(primary.Addr) {
+	for name, resolver := range startForwarders(t, ksk, primary.Addr) {
 		secure := countSecure(resolver, apex, 100)
-		if t.Logf("%s before the primary: %d of 100 responses are secure", name, secure); secure > 70 {
+		if t.Logf("%s querying the primary: %d of 100 responses are secure", name, secure); secure > 70 {
 			t.Errorf("%s does not reject the broken version", name)
 		}
 	}
 	for _, server := range []string{c.Nodes[1].Query, secondary.Addr} {
-		for name, resolver := range resolvers(server) {
+		for name, resolver := range startForwarders(t, ksk, server) {
 			if secure := countSecure(resolver, apex, 25_000); secure != 25_000 {
-				t.Errorf("%s before %s: %d of 25000 responses are secure", name, server, secure)
+				t.Errorf("%s querying %s: %d of 25000 responses are secure", name, server, secure)
 			}
 		}
 	}

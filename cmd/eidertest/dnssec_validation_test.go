@@ -1,7 +1,9 @@
 package eidertest_test
 
 import (
+	"bufio"
 	"fmt"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -266,4 +268,32 @@ func TestValidationNeedsFeatureLevel(t *testing.T) {
 		t.Errorf("%v\n%s", err, out)
 	}
 	run(t, c, "zone", "set", "signed.test", "dnssec-validation=off", "-n", c.Nodes[1].ID)
+}
+
+// A load waits for a validation that takes longer than one request.
+func TestLoadOutlastsSlowValidation(t *testing.T) {
+	skipIfShort(t)
+	skipIfSigned(t, "another server signs the zone")
+	t.Parallel()
+	c, s, parent := startCluster(t, 1, nil), newExternalSigner("signed.test."), startVersionServer(t)
+	parent.setDS(s.ksk)
+	run(t, c, "zone", "create", s.apex, "dnssec-validation=enforce", "parent="+parent.addr, "notify=off")
+	path := writeFile(t, filepath.Join(c.Dir, "signed.test.zone"), s.sign(10, manyHosts("h", 1500)...).text())
+	load := exec.CommandContext(t.Context(), eider, "zone", "load", path, "-c", c.Config)
+	progress, err := load.StderrPipe()
+	must(t, err)
+	parent.locked(func() { // it does not respond in the meantime
+		must(t, load.Start())
+		for lines := bufio.NewScanner(progress); lines.Scan(); {
+			if strings.Contains(lines.Text(), "still being validated") {
+				return
+			}
+		}
+		t.Error("the load did not report that it waits")
+	})
+	must(t, load.Wait())
+	waitServedSerial(t, c.Nodes[0], s.apex, 10)
+	if n := metricValue(t, c.Nodes[0], `eider_dnssec_validations_total{outcome="valid"}`); n != 1 {
+		t.Errorf("the zone was validated %d times", n)
+	}
 }
