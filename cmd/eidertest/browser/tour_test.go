@@ -383,8 +383,8 @@ func TestLongTour(t *testing.T) {
 			p.click("Close")
 			p.wait(`!document.querySelector('dialog')`)
 			p.clickSelector(".chosen button:nth-of-type(3)")
-		}, want: "Value"},
-		{name: "set-next", action: func() { p.typeInto("dialog input", "count:100"); p.click("Next") }, want: "Save settings"},
+		}, want: "This replaces the current value"},
+		{name: "set-next", action: func() { p.selectOption("dialog [name=value]", "unixtime"); p.click("Next") }, want: "Save settings"},
 		{name: "delete", action: func() {
 			p.click("Close")
 			p.wait(`!document.querySelector('dialog')`)

@@ -45,7 +45,7 @@ const primariesForm = {
 };
 
 /** The form of settings that this page does not know. @type {SettingForm} */
-export const textForm = {
+const textForm = {
   parse: (value) => ({ value }),
   format: (draft) => draft.value.trim(),
   controls: (draft) => [textControl(draft, 'value', t.settingValue)],
@@ -99,3 +99,6 @@ export const settingForms = {
     controls: (draft) => [switchControl(draft, 'attached', t.managedBy(draft.value))],
   },
 };
+
+/** @param {string} key of a setting */
+export const formOf = (key) => settingForms[key] ?? textForm;

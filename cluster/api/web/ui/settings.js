@@ -10,7 +10,7 @@ import { notice } from './components.js';
 import { equivalentCommand } from './controls.js';
 import { isUser } from './review.js';
 import { isAdmin } from './rights.js';
-import { settingForms, textForm } from './setting_forms.js';
+import { formOf, settingForms } from './setting_forms.js';
 import { redraw, announce } from './state.js';
 import { templateFromZone } from './templates.js';
 import { t } from './text.js';
@@ -22,9 +22,6 @@ import { zoneLink } from './zones.js';
 /** A setting with its form. `saved` is the draft's text before any edit. @typedef {Setting & {draft: any, saved: string}} Field */
 
 const view = { zone: '', fields: /** @type {Field[]} */ ([]), head: '', why: '', busy: false, isSaved: false };
-
-/** @param {string} key */
-const formOf = (key) => settingForms[key] ?? textForm;
 
 /** @param {Setting} s @returns {Field} */
 function newField(s) {

@@ -112,7 +112,7 @@ const choice = (name) => h('label', { key: name }, h('b', null, t.signingChoices
 const durationNames = () => Object.keys(durationUnits).filter((name) => form.keys || name !== 'zsk');
 
 /** @param {string} name */
-const durationField = (name) => h('div', { key: name }, amountControl(form.durations, name, t.signingDurations[name].name, t.timeUnits), h('small', null, t.signingDurations[name].how));
+const durationField = (name) => h('div.duration', { key: name }, amountControl(form.durations, name, t.signingDurations[name].name, t.timeUnits), h('small', null, t.signingDurations[name].how));
 
 /** The value of the dnssec setting. */
 function policy() {

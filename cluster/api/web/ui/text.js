@@ -807,6 +807,8 @@ export const t = {
   setFor: (/** @type {string} */ zones) => `Change a setting in ${zones}`,
   setting: 'Setting',
   settingValue: 'Value',
+  replacesSetting: 'This replaces the current value in each zone.',
+  resetSetting: (/** @type {string} */ key) => `The setting ${key} returns to its default.`,
   foundIn: (/** @type {string} */ n, /** @type {number} */ zones, /** @type {boolean} */ more) => `${n} in ${countOf(zones, 'zone')}${more ? ' so far' : ''}`,
   replaceFrom: 'Replace',
   replaceTo: 'With',

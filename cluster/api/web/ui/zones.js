@@ -11,9 +11,11 @@ import { icon } from './icons.js';
 import { openImport } from './import.js';
 import { asciiIfDifferent, toUnicode } from './idna.js';
 import { LongTable, spacer } from './long_table.js';
-import { timeAgo, emptyState, formField, formFooter, tableHead, searchField, dialog, pageHeader, loadError } from './components.js';
+import { timeAgo, emptyState, formFooter, tableHead, searchField, dialog, pageHeader, loadError } from './components.js';
+import { selectControl } from './controls.js';
 import { openNewZone, deletedZones } from './new_zone.js';
 import { isRestricted } from './rights.js';
+import { formOf, settingForms } from './setting_forms.js';
 import { redraw, announce, showDialog, state } from './state.js';
 import { number, t } from './text.js';
 
@@ -109,18 +111,22 @@ function bulkActions(some) {
 /** Asks for a setting and changes it in all selected zones. @param {Zone[]} some */
 async function openSettingForm(some) {
   const all = /** @type {import('./settings.js').Setting[]} */ ((await get(`${zonePath(some[0].name)}/settings`).catch(() => ({ settings: [] }))).settings);
-  const one = { key: all[0]?.key ?? '', value: '' };
-  const view = () => dialog(t.setFor(t.zonesCount(some.length)), { key: 'setall', focus: 'select' },
-    h('form.form', { onsubmit: (/** @type {Event} */ e) => {
-      e.preventDefault();
-      changeZones(some, { title: t.setFor(t.zonesCount(some.length)), text: `${one.key}=${one.value}`, button: t.save }, (z) => ({ do: 'set-zone', name: z.name, settings: { [one.key]: one.value } }), () => showDialog(view));
-    } },
-    h('label', { key: 'key' }, h('b', null, t.setting), h('select', { value: one.key, onchange: (/** @type {any} */ e) => {
-      one.key = e.target.value;
-      redraw();
-    } }, all.map((s) => h('option', { value: s.key }, s.key)))),
-    formField(one, 'value', t.settingValue, all.find((s) => s.key === one.key)?.help),
-    formFooter({ why: '', busy: !all.length }, t.next)));
+  const fields = all.filter((s) => s.key !== 'from').map(({ key, help }) => ({ key, draft: formOf(key).parse(''), texts: (key in settingForms && t.settingTexts[key]) || [key, help ?? ''] }));
+  const chosen = { key: fields[0]?.key ?? '' };
+  const title = t.setFor(t.zonesCount(some.length));
+  const view = () => {
+    const field = fields.find((f) => f.key === chosen.key);
+    return dialog(title, { key: 'setall', focus: 'select' },
+      h('form.form', { onsubmit: (/** @type {Event} */ e) => {
+        e.preventDefault();
+        const value = formOf(chosen.key).format(field?.draft);
+        changeZones(some, { title, text: value ? `${chosen.key}=${value}` : t.resetSetting(chosen.key), button: t.save }, (z) => ({ do: 'set-zone', name: z.name, settings: { [chosen.key]: value } }), () => showDialog(view));
+      } },
+      selectControl(chosen, 'key', t.setting, Object.fromEntries(fields.map((f) => [f.key, f.texts[0]]))),
+      field && h('fieldset', { key: field.key }, h('legend', null, h('small', null, field.texts[1])), formOf(field.key).controls(field.draft, t.settingValue)),
+      h('p.muted', { key: 'replaces' }, t.replacesSetting),
+      formFooter({ why: '', busy: !field }, t.next)));
+  };
   showDialog(view);
 }
 
