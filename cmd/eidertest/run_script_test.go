@@ -23,9 +23,14 @@ func TestInterruptThenTerminate(t *testing.T) {
 	for range 5 {
 		before := len(node.Log())
 		node.Signal(syscall.SIGINT)
-		node.Signal(syscall.SIGTERM)
-		if !node.Wait(eidertest.Patience) {
-			t.Fatal("the node does not stop")
+		// Two signals that arrive together are handled as one, so SIGTERM is sent during the shutdown.
+		for deadline := time.Now().Add(eidertest.Patience); !node.Wait(100 * time.Microsecond); {
+			if strings.Contains(node.Log()[before:], "msg=stopping") {
+				node.Signal(syscall.SIGTERM)
+			}
+			if time.Now().After(deadline) {
+				t.Fatal("the node does not stop")
+			}
 		}
 		if log := node.Log()[before:]; !strings.Contains(log, "msg=stopped") {
 			t.Errorf("the node did not stop cleanly:\n%s", log)
