@@ -13,24 +13,29 @@ import (
 func TestImportMemory(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	c := newCluster(t, 1, nil)
-	must(t, c.StartAll())
-	waitLeaderKnown(t, c)
 	const size = 24 << 20
 	var text strings.Builder
 	text.WriteString("$TTL 60\n@ SOA ns.example. h.example. 1 2 3 4 5\n@ NS ns.example.\n")
 	for i := 0; text.Len() < size; i++ {
 		fmt.Fprintf(&text, "%x A 10.0.0.1\n", i)
 	}
-	out, err := runProgram(t, nil, text.String(), c.Bin, "api", "POST", "/eider/v1/zones/large.test/import?dry_run=1", "-", "-c", c.Config, "--timeout=5m")
-	if err != nil || !strings.Contains(out, `"dry_run":true`) {
-		t.Fatalf("%v: %.300s", err, out)
-	}
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", c.Nodes[0].Pid()))
-	must(t, err)
-	peak, err := strconv.Atoi(regexp.MustCompile(`VmHWM:\s+(\d+) kB`).FindStringSubmatch(string(status))[1])
-	must(t, err)
-	if t.Logf("%d MB for a file of %d MB", peak>>10, size>>20); peak<<10 > 10*size {
-		t.Errorf("the node used %d MB for a file of %d MB", peak>>10, size>>20)
+	for _, mode := range []string{"replace", "merge"} {
+		t.Run(mode, func(t *testing.T) {
+			c := newCluster(t, 1, nil)
+			must(t, c.StartAll())
+			waitLeaderKnown(t, c)
+			run(t, c, "zone", "create", "large.test")
+			out, err := runProgram(t, nil, text.String(), c.Bin, "api", "POST", "/eider/v1/zones/large.test/import?dry_run=1&mode="+mode, "-", "-c", c.Config, "--timeout=5m")
+			if err != nil || !strings.Contains(out, `"dry_run":true`) {
+				t.Fatalf("%v: %.300s", err, out)
+			}
+			status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", c.Nodes[0].Pid()))
+			must(t, err)
+			peak, err := strconv.Atoi(regexp.MustCompile(`VmHWM:\s+(\d+) kB`).FindStringSubmatch(string(status))[1])
+			must(t, err)
+			if t.Logf("%d MB for a file of %d MB", peak>>10, size>>20); peak<<10 > 10*size {
+				t.Errorf("the node used %d MB for a file of %d MB", peak>>10, size>>20)
+			}
+		})
 	}
 }
