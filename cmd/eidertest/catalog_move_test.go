@@ -11,12 +11,13 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
 
-// While a zone moves between two catalogs, a consumer of both keeps serving it (RFC 9432 section
-// 4.3.1). Knot does not support changes of ownership and serves the zone again within seconds.
+// While a zone moves between two catalogs, a consumer of both keeps it (RFC 9432 section 4.3.1).
+// PowerDNS serves it throughout. BIND transfers it again and responds with SERVFAIL until then.
+// Knot does not support changes of ownership and serves the zone again within seconds.
 func TestCatalogMove(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	for _, m := range []*others.Make{others.BIND, others.Knot} {
+	for _, m := range []*others.Make{others.BIND, others.Knot, others.PowerDNS} {
 		t.Run(m.Name, func(t *testing.T) {
 			t.Parallel()
 			c := startSecondaryCluster(t, "old.test", "new.test", "m1.test", "m2.test")
@@ -37,21 +38,28 @@ func TestCatalogMove(t *testing.T) {
 			}
 			must(t, eidertest.Until("the consumer serves the zone", func() bool { return rcode("m1.test") == dns.RcodeSuccess }))
 			run(t, c, "zone", "set", "m1.test", "member=new.test")
-			refused := 0
-			must(t, eidertest.Until("the old catalog no longer lists the zone", func() bool {
-				if rcode("m1.test") == dns.RcodeRefused {
-					refused++
+			var failures []string
+			watch := func() {
+				if code := rcode("m1.test"); code > dns.RcodeSuccess && (m != others.BIND || code != dns.RcodeServerFailure) {
+					failures = append(failures, dns.RcodeToString[code])
 				}
+			}
+			must(t, eidertest.Until("the old catalog no longer lists the zone", func() bool {
+				watch()
 				return !strings.Contains(run(t, c, "zone", "dump", "old.test"), "m1.test")
 			}))
-			if refused > 0 && m == others.BIND {
-				t.Errorf("the consumer refused the zone %d times while it moved", refused)
-			}
 			if dump := run(t, c, "zone", "dump", "new.test"); !strings.Contains(dump, "m1.test") {
 				t.Errorf("the new catalog does not list the zone:\n%s", dump)
 			}
 			run(t, c, "zone", "create", "m2.test", "member=old.test", notify) // the consumer processes it after the move
-			must(t, eidertest.Until("the consumer follows the old catalog", func() bool { return rcode("m2.test") == dns.RcodeSuccess }))
+			must(t, eidertest.Until("the consumer follows the old catalog", func() bool {
+				done := rcode("m2.test") == dns.RcodeSuccess
+				watch()
+				return done
+			}))
+			if len(failures) > 0 && m != others.Knot {
+				t.Errorf("the consumer failed to serve the zone while it moved: %v", failures)
+			}
 			must(t, eidertest.Until("the consumer serves the zone", func() bool { return rcode("m1.test") == dns.RcodeSuccess }))
 			run(t, c, "record", "add", "www.m1.test", "A", "192.0.2.1")
 			must(t, eidertest.Until("the consumer follows the zone", func() bool {

@@ -1,8 +1,12 @@
 package eidertest_test
 
 import (
+	"bytes"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"strings"
 	"testing"
 
@@ -18,9 +22,13 @@ func startCatTestConsumer(t *testing.T, m *others.Make, c *eidertest.Cluster, po
 	return startCatalogConsumer(t, m, c, port, "cat.test")
 }
 
-// startCatalogConsumer starts Knot or BIND as a consumer of the catalogs and returns its address.
+// startCatalogConsumer starts Knot, BIND or PowerDNS as a consumer of the catalogs and returns its
+// address.
 func startCatalogConsumer(t *testing.T, m *others.Make, c *eidertest.Cluster, port int, catalogs ...string) string {
 	t.Helper()
+	if m == others.PowerDNS {
+		return startPowerDNSConsumer(t, c, port, catalogs)
+	}
 	s := others.Setup{Dir: t.TempDir(), Port: port, Keys: []others.Key{{Name: "out", Secret: updateSecret}}}
 	var addrs []string
 	var primaries strings.Builder
@@ -45,6 +53,42 @@ func startCatalogConsumer(t *testing.T, m *others.Make, c *eidertest.Cluster, po
 		s.Options += " };\n"
 	}
 	return m.StartForTest(t, s).Addr
+}
+
+// startPowerDNSConsumer starts PowerDNS as a consumer of the catalogs and returns its address. Member
+// zones do not inherit the TSIG key of their catalog there, so transfers are allowed by address.
+func startPowerDNSConsumer(t *testing.T, c *eidertest.Cluster, port int, catalogs []string) string {
+	t.Helper()
+	run(t, c, "acl", "add", "--zone", "*", "--prefix", "127.0.0.0/8", "--allow", "transfer")
+	s := others.Setup{Dir: t.TempDir(), Port: port, Options: "secondary=yes\ngsqlite3-dnssec=yes\nsecurity-poll-suffix=\n"}
+	server, url, err := others.StartAPI(s, "gsqlite3")
+	if errors.Is(err, others.ErrMissing) {
+		t.Skip(err)
+	}
+	must(t, err)
+	t.Cleanup(func() {
+		if server.Stop(); t.Failed() {
+			t.Logf("end of the log of PowerDNS:\n%s", server.LogTail())
+		}
+	})
+	var primaries []string
+	for _, n := range c.Nodes {
+		primaries = append(primaries, n.Query)
+	}
+	for _, catalog := range catalogs {
+		body, err := json.Marshal(map[string]any{"name": catalog + ".", "kind": "Consumer", "masters": primaries})
+		must(t, err)
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url+"/api/v1/servers/localhost/zones", bytes.NewReader(body))
+		must(t, err)
+		req.Header.Set("X-API-Key", others.APIKey)
+		res, err := http.DefaultClient.Do(req)
+		must(t, err)
+		must(t, res.Body.Close())
+		if res.StatusCode != http.StatusCreated {
+			t.Fatalf("create the catalog %s at PowerDNS: %s", catalog, res.Status)
+		}
+	}
+	return server.Addr
 }
 
 // Knot and BIND follow the catalog as member zones are added, removed and added again.
