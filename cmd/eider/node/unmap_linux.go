@@ -1,8 +1,10 @@
 package node
 
 import (
+	"debug/elf"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 )
@@ -19,27 +21,48 @@ func unmapStartupPages() {
 	if err != nil {
 		return
 	}
-	for _, m := range unmodifiedMappings(string(smaps), executable) {
+	for _, m := range unmodifiedMappings(string(smaps), executable, readOnlySize("/proc/self/exe")) {
 		_, _, _ = syscall.Syscall(syscall.SYS_MADVISE, m[0], m[1]-m[0], syscall.MADV_DONTNEED)
 	}
 }
 
-// unmodifiedMappings returns the address ranges in smaps (proc_pid_smaps(5)) of the read-only
-// mappings of a file that have no private copies of pages. Such copies contain the relocations of a
-// position-independent executable, and must not be discarded.
-func unmodifiedMappings(smaps, file string) (ranges [][2]uintptr) {
-	var from, to uintptr
+// readOnlySize returns the offset of the first page of an ELF file that belongs to a writable
+// segment, or 0 if it is unknown. The loader relocates such segments, and may then make them read-only.
+func readOnlySize(path string) uint64 {
+	f, err := elf.Open(path)
+	if err != nil {
+		return 0
+	}
+	defer f.Close()
+	var offsets []uint64
+	for _, p := range f.Progs {
+		if p.Type == elf.PT_LOAD && p.Flags&elf.PF_W != 0 {
+			offsets = append(offsets, p.Off)
+		}
+	}
+	if len(offsets) == 0 {
+		return 0
+	}
+	return slices.Min(offsets) &^ uint64(os.Getpagesize()-1)
+}
+
+// unmodifiedMappings returns the address ranges in smaps (proc_pid_smaps(5)) that map the first size
+// bytes of a file, are read-only, and have no private copies of pages, which must not be discarded.
+// The limit is necessary because emulations of Linux may not report these copies.
+func unmodifiedMappings(smaps, file string, size uint64) (ranges [][2]uintptr) {
+	var from, to, offset uint64
 	matches, modified := false, false
 	for line := range strings.Lines(smaps) {
 		switch f := strings.Fields(line); {
 		case len(f) < 2:
 		case !strings.HasSuffix(f[0], ":"): // the first line of a mapping
-			_, err := fmt.Sscanf(f[0], "%x-%x", &from, &to)
-			matches, modified = err == nil && !strings.Contains(f[1], "w") && strings.HasSuffix(line, " "+file+"\n"), false
+			var permissions string
+			_, err := fmt.Sscanf(line, "%x-%x %s %x", &from, &to, &permissions, &offset)
+			matches, modified = err == nil && offset < size && !strings.Contains(permissions, "w") && strings.HasSuffix(line, " "+file+"\n"), true
 		case f[0] == "Anonymous:":
 			modified = f[1] != "0"
 		case f[0] == "Swap:" && matches && !modified && f[1] == "0": // follows Anonymous
-			ranges = append(ranges, [2]uintptr{from, to})
+			ranges = append(ranges, [2]uintptr{uintptr(from), uintptr(min(to, from+size-offset))})
 		}
 	}
 	return ranges
