@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -238,8 +239,9 @@ func signWithBIND(t *testing.T, text string, keys ...signingKey) (records []dns.
 	return records
 }
 
-// startForwarders starts a validating Unbound and BIND, and returns their addresses by name. They
-// send all queries to one server, so bogus responses cannot make them try the root servers.
+// startForwarders starts a validating Unbound, BIND and, if it is installed, Knot Resolver, and
+// returns their addresses by name. They send all queries to one server, so bogus responses cannot
+// make them try the root servers.
 func startForwarders(t *testing.T, anchor signingKey, server string) map[string]string {
 	t.Helper()
 	addrs := map[string]string{}
@@ -266,7 +268,19 @@ forward-zone:
 controls { };
 trust-anchors { %q static-key 257 3 15 %q; };
 `},
+		{"kresd", "knot-resolver", "@", "-n", `cache.open(10 * MB, "lmdb://" .. %q)
+net.listen("127.0.0.1", %d)
+for _, name in ipairs({"priming", "detect_time_skew", "ta_signal_query"}) do modules.unload(name) end
+trust_anchors.remove(".")
+trust_anchors.add("%[4]s DNSKEY 257 3 15 %[5]s")
+policy.add(policy.suffix(policy.FORWARD(%[3]q), {todname(%[4]q)}))
+policy.add(policy.all(policy.REFUSE))
+`},
 	} {
+		if _, err := exec.LookPath("/usr/sbin/kresd"); err != nil && r.program == "kresd" {
+			t.Log("skipping Knot Resolver, which is not installed")
+			continue
+		}
 		dir := t.TempDir()
 		free, err := eidertest.FreePorts(1)
 		must(t, err)
