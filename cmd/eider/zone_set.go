@@ -59,12 +59,18 @@ func showZone(ctx context.Context, c *cli.Context, node *client.Client, apex rec
 		return writeJSON(c, z)
 	}
 	printLine(c, "zone=%s serial=%d index=%d", z.Zone, z.Serial, z.Index)
+	width := 10 // as in earlier releases; a longer key is only listed if it is set
 	for _, s := range z.Settings {
-		mark := " "
 		if s.Set {
-			mark = "*"
+			width = max(width, len(s.Key))
 		}
-		printLine(c, "%s %-10s %s", mark, s.Key, s.Value)
+	}
+	for _, s := range z.Settings {
+		if s.Set {
+			printLine(c, "* %-*s %s", width, s.Key, s.Value)
+		} else if len(s.Key) <= width {
+			printLine(c, "  %-*s %s", width, s.Key, s.Value)
+		}
 	}
 	for _, problem := range z.Lacks {
 		printLine(c, "not ready yet: %s", problem)

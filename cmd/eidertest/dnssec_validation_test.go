@@ -2,7 +2,9 @@ package eidertest_test
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
+	"net"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -243,6 +245,9 @@ func TestEnforceProtectsPrimaryZone(t *testing.T) {
 			t.Errorf("%v: %v\n%s", step.args, err, out)
 		}
 	}
+	if out, err := c.Run("zone", "replace", s.apex, writeFile(t, path, s.sign(11).text()), "--confirm", "1h", "-c", c.Config); err == nil || !strings.Contains(out, "could not be reverted") {
+		t.Errorf("a change that cannot be reverted: %v\n%s", err, out)
+	}
 	waitServedSerial(t, follower, s.apex, 10)
 	waitValidationZones(t, c, "refused", 1)
 	run(t, c, "zone", "replace", s.apex, writeFile(t, path, s.sign(11, "www A 192.0.2.2").text()), "-n", follower.ID)
@@ -296,4 +301,44 @@ func TestLoadOutlastsSlowValidation(t *testing.T) {
 	if n := metricValue(t, c.Nodes[0], `eider_dnssec_validations_total{outcome="valid"}`); n != 1 {
 		t.Errorf("the zone was validated %d times", n)
 	}
+}
+
+// An edit that was validated against the unsigned zone is not applied to a signed version.
+func TestEditCannotOvertakeFirstSignedVersion(t *testing.T) {
+	skipIfSigned(t, "another server signs the zone")
+	t.Parallel()
+	c, s, parent := startCluster(t, 1, nil), newExternalSigner("signed.test."), startVersionServer(t)
+	parent.setDS(s.ksk)
+	run(t, c, "zone", "create", s.apex, "dnssec-validation=enforce", "notify=off")
+	run(t, c, "record", "add", "first.signed.test", "A", "192.0.2.1")
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	defer silent.Close()
+	run(t, c, "zone", "set", s.apex, "parent="+strings.Replace(silent.Addr().String(), ":", "@", 1))
+	edit := exec.CommandContext(t.Context(), eider, "record", "add", "www.signed.test", "A", "192.0.2.2", "-c", c.Config)
+	must(t, edit.Start())
+	must(t, silent.(*net.TCPListener).SetDeadline(time.Now().Add(time.Minute)))
+	query, err := silent.Accept() // the validation of the edit waits for the DS records
+	must(t, err)
+	run(t, c, "zone", "set", s.apex, "parent="+parent.addr)
+	_, loadErr := c.Run("zone", "load", writeFile(t, filepath.Join(c.Dir, "signed.test.zone"), s.sign(10).text()), "-c", c.Config)
+	must(t, errors.Join(silent.Close(), query.Close()))
+	if editErr := edit.Wait(); editErr != nil && loadErr != nil || loadErr == nil && servedSerial(c.Nodes[0], s.apex) != 10 { // on a slow host, the edit may come first
+		t.Errorf("the signed version is not served unchanged; edit: %v, load: %v", editErr, loadErr)
+	}
+}
+
+// The status names zones whose signatures cannot be verified, and zone show stays aligned.
+func TestUnverifiedSignaturesAreReported(t *testing.T) {
+	t.Parallel()
+	s := newExternalSigner("signed.test.")
+	c, primary := startValidatingSecondary(t, 1, s, "enforce", "@ DNSKEY 256 3 16 "+strings.Repeat("AAAA", 19))
+	isReported := func() bool {
+		status, _ := c.Run("cluster", "status", "-c", c.Config)
+		return strings.Contains(status, "DNSSEC validation cannot detect wrong signatures in signed.test.")
+	}
+	must(t, eidertest.Until("the Ed448 key is reported", isReported))
+	primary.publish(s.sign(11))
+	must(t, eidertest.Until("the report ends", func() bool { return !isReported() }))
+	requireTexts(t, run(t, c, "zone", "show", s.apex), "* dnssec-validation enforce\n", "* notify            off\n")
 }

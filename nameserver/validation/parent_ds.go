@@ -1,8 +1,10 @@
 package validation
 
 import (
+	"bytes"
 	"context"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/parent"
@@ -51,7 +53,8 @@ func (v *Validator) updateDS(ctx context.Context, view *store.View, apex record.
 		}
 	}
 	s.DS, s.DSAt = nil, r.at
-	for _, ds := range dnssec.UsableDS(r.ds) {
+	// Name servers may rotate the records, which must not count as a change.
+	for _, ds := range slices.SortedFunc(slices.Values(dnssec.UsableDS(r.ds)), bytes.Compare) {
 		if len(s.DS) < maxStoredDS {
 			s.DS = append(s.DS, ds[:min(len(ds), maxDSSize+1)]) // a longer one matches no key either way
 		}

@@ -45,7 +45,7 @@ func (v *Validator) Propose(ctx context.Context, changes []record.Change, next P
 func (v *Validator) firstValidated(changes []record.Change) int {
 	view := v.options.View()
 	defer view.Close()
-	if view.Level() < record.ValidationLevel {
+	if v.isUnused(view) {
 		return -1
 	}
 	finder := zoneFinder{view: view}
@@ -69,6 +69,10 @@ func (f *zoneFinder) addChange(c *record.Change) {
 	for i := range c.Ops {
 		switch op := &c.Ops[i]; {
 		case op.Flags&record.OpPulled != 0 || !changesContent(op):
+		case op.Kind == record.OpLoadCommit: // the load of a new zone does not change its parent zone
+			if _, exists := f.view.FindZone(op.Owner); exists {
+				f.addName(op.Owner)
+			}
 		case op.Zone != "":
 			f.addName(op.Zone)
 		case op.Type == record.TypeDS && op.Owner.Valid() && op.Owner != record.Root: // it belongs to the parent zone
@@ -120,6 +124,7 @@ type job struct {
 	done     chan struct{}         // closed when the fields below are set
 	pre      []record.Precondition // under which the verdicts hold
 	verdicts []*Verdict
+	refusal  []record.Result // regardless of the verdicts
 	err      error
 }
 
@@ -150,6 +155,9 @@ func (v *Validator) proposeValidated(ctx context.Context, c record.Change, next 
 	}
 	if v.removeJob(c.ID, j); j.err != nil {
 		return nil, fmt.Errorf("%w: cannot validate the change: %w", record.ErrNotDone, j.err)
+	}
+	if j.refusal != nil {
+		return slices.Clone(j.refusal), nil
 	}
 	if at := slices.IndexFunc(j.verdicts, func(r *Verdict) bool { return r.Err != nil }); at >= 0 {
 		refused := j.verdicts[at]
@@ -208,10 +216,11 @@ func (v *Validator) startJob(c record.Change) *job {
 	if c.ID != (record.RequestID{}) {
 		v.jobs[c.ID] = j
 	}
+	id := c.ID // the timer must not retain the change
 	v.running.Go(func() {
 		j.err = v.runJob(j, c)
 		close(j.done)
-		time.AfterFunc(jobRetention, func() { v.removeJob(c.ID, j) })
+		time.AfterFunc(jobRetention, func() { v.removeJob(id, j) })
 	})
 	return j
 }
@@ -232,8 +241,14 @@ func (v *Validator) runJob(j *job, c record.Change) error {
 	if err != nil {
 		return err
 	}
-	if _, err := preview.ProposeOnce(v.ctx, c); err != nil {
+	res, err := preview.ProposeOnce(v.ctx, c)
+	if err != nil {
 		return v.ctx.Err() // otherwise the change is malformed, which the proposer reports
+	}
+	if res.Status == record.Refused { // if it were proposed, it might succeed without validation
+		res.Index = view.Index()
+		j.refusal = []record.Result{res}
+		return nil
 	}
 	finder := zoneFinder{view: view}
 	finder.addChange(&c)
@@ -245,8 +260,16 @@ func (v *Validator) runJob(j *job, c record.Change) error {
 		if verdict != nil {
 			j.verdicts = append(j.verdicts, verdict)
 		}
-		if policyOf(view, zone.Apex) != Log && view.Get(zone.ID, zone.Apex.Key(), record.TypeDNSKEY) != nil {
+		becomesSigned := verdict != nil && verdict.Err == nil && verdict.state.Expires != 0
+		switch {
+		case policyOf(view, zone.Apex) == Log:
+		case becomesSigned && slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Kind == record.OpConfirm }):
+			j.refusal = []record.Result{{Status: record.Refused, Cause: record.CauseRule, Reason: fmt.Sprintf(
+				"the change could not be reverted, since %v has dnssec-validation=enforce; repeat it without a confirmation timeout", zone.Apex)}}
+		case becomesSigned || view.Get(zone.ID, zone.Apex.Key(), record.TypeDNSKEY) != nil:
 			j.pre = append(j.pre, record.Precondition{Kind: record.PreSerialIs, Owner: zone.Apex, Serial: zone.Serial})
+		default: // edits of an unsigned zone may overtake each other, but not a signed version
+			j.pre = append(j.pre, record.Precondition{Kind: record.PreRRsetAbsent, Owner: zone.Apex, Type: record.TypeDNSKEY})
 		}
 	}
 	return nil

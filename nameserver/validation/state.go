@@ -13,13 +13,14 @@ import (
 // state is the value of record.ZoneValidated: the results for the served version of a zone and for
 // a refused one. Times are Unix seconds.
 type state struct {
-	Serial    uint32   `json:"serial"`              // of the served version
-	Validated bool     `json:"validated,omitempty"` // the served version was validated
-	Problem   string   `json:"problem,omitempty"`   // its first error
-	Expires   int64    `json:"expires,omitempty"`   // none of its RRsets loses its last signature before
-	DS        [][]byte `json:"ds,omitempty"`        // usable DS rdata in the parent zone
-	DSAt      int64    `json:"ds_at,omitempty"`     // when DS was determined; 0: it is unknown
-	Refused   *refusal `json:"refused,omitempty"`
+	Serial     uint32   `json:"serial"`               // of the served version
+	Validated  bool     `json:"validated,omitempty"`  // the served version was validated
+	Problem    string   `json:"problem,omitempty"`    // its first error
+	Unverified bool     `json:"unverified,omitempty"` // it has a key whose signatures cannot be verified
+	Expires    int64    `json:"expires,omitempty"`    // none of its RRsets loses its last signature before
+	DS         [][]byte `json:"ds,omitempty"`         // usable DS rdata in the parent zone
+	DSAt       int64    `json:"ds_at,omitempty"`      // when DS was determined; 0: it is unknown
+	Refused    *refusal `json:"refused,omitempty"`
 }
 
 // refusal describes the last refused version.

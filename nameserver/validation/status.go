@@ -14,24 +14,32 @@ type failedZone struct {
 	state
 }
 
-// failedZones returns the failed zones if this node is the leader. Do not modify the result.
-func (v *Validator) failedZones() []failedZone {
+// failedZones returns the failed zones, and those with unverified signatures, if this node is the
+// leader. Do not modify the results.
+func (v *Validator) failedZones() (failed []failedZone, unverified []record.Name) {
 	if !v.options.Leading() {
-		return nil
+		return nil, nil
 	}
 	v.failedMu.Lock()
 	defer v.failedMu.Unlock()
 	view := v.options.View()
 	defer view.Close()
+	if v.isUnused(view) {
+		return nil, nil
+	}
 	if number := view.Settings(); number != v.failedSettings || number == 0 {
-		v.failed, v.failedSettings = nil, number
+		v.failed, v.unverified, v.failedSettings = nil, nil, number
 		for zone := range view.ZoneSettings(record.ZoneValidated) {
-			if s := stateOf(view, zone); (s.Refused != nil || s.Problem != "") && policyOf(view, zone.Apex) != Off {
+			switch s := stateOf(view, zone); {
+			case policyOf(view, zone.Apex) == Off:
+			case s.Refused != nil || s.Problem != "":
 				v.failed = append(v.failed, failedZone{zone.Apex, s})
+			case s.Unverified:
+				v.unverified = append(v.unverified, zone.Apex)
 			}
 		}
 	}
-	return v.failed
+	return v.failed, v.unverified
 }
 
 // maxFindings limits the zones that Findings lists.
@@ -39,7 +47,7 @@ const maxFindings = 10
 
 // Findings describes the first zones that failed validation. Only the leader reports them.
 func (v *Validator) Findings() (list []signer.Finding) {
-	zones := v.failedZones()
+	zones, unverified := v.failedZones()
 	for _, z := range zones[:min(len(zones), maxFindings)] {
 		add := func(format string, args ...any) {
 			list = append(list, signer.Finding{Zone: z.apex.String(), Text: fmt.Sprintf(format, args...)})
@@ -53,6 +61,14 @@ func (v *Validator) Findings() (list []signer.Finding) {
 	}
 	if more := len(zones) - maxFindings; more > 0 {
 		list = append(list, signer.Finding{Zone: zones[maxFindings].apex.String(), Text: fmt.Sprintf("%d more zones failed DNSSEC validation; the log names them", more)})
+	}
+	if len(unverified) > 0 {
+		names := unverified[0].String()
+		if len(unverified) > 1 {
+			names = fmt.Sprintf("%s and %d more zones", names, len(unverified)-1)
+		}
+		list = append(list, signer.Finding{Zone: unverified[0].String(), Text: "DNSSEC validation cannot detect wrong signatures in " + names +
+			": a key has an unsupported algorithm or size, such as Ed448 or RSA below 1024 bits; change the algorithm at the signer, or set dnssec-validation=off"})
 	}
 	return list
 }
@@ -72,7 +88,8 @@ type Stats struct {
 func (v *Validator) Stats() Stats {
 	s := Stats{Valid: v.valid.Load(), Invalid: v.invalid.Load(), Signatures: v.signatures.Load(), Took: time.Duration(v.nanoseconds.Load())}
 	var expires int64
-	for _, z := range v.failedZones() {
+	zones, _ := v.failedZones()
+	for _, z := range zones {
 		if z.Problem != "" {
 			s.InvalidZones++
 		}

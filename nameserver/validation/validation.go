@@ -39,12 +39,16 @@ type Validator struct {
 	valid, invalid, signatures atomic.Uint64
 	nanoseconds                atomic.Int64
 
+	unusedAt atomic.Uint64 // View.Validations when no zone had a policy
+	noSearch atomic.Bool   // the search for a zone with a policy is running, or has found one
+
 	mu      sync.Mutex // guards jobs and the start of goroutines
 	jobs    map[record.RequestID]*job
 	running sync.WaitGroup
 
 	failedMu       sync.Mutex // guards the fields below
 	failed         []failedZone
+	unverified     []record.Name
 	failedSettings uint64 // View.Settings when failed was read
 }
 
@@ -61,6 +65,23 @@ func (v *Validator) Close() {
 	v.cancel()
 	v.mu.Unlock()
 	v.running.Wait()
+}
+
+// isUnused reports whether it is known that no zone has a policy. It searches the settings once
+// after the store is loaded or restored, and returns false for good after it has found a policy.
+func (v *Validator) isUnused(view *store.View) bool {
+	switch number := view.Validations(); {
+	case view.Level() < record.ValidationLevel || number != 0 && number == v.unusedAt.Load():
+		return true
+	case number == 0 || v.noSearch.Swap(true):
+		return false
+	}
+	for range view.ZoneSettings(record.ZoneValidation) {
+		return false
+	}
+	v.unusedAt.Store(view.Validations())
+	v.noSearch.Store(false)
+	return true
 }
 
 // ErrRefused is wrapped by errors about a version that failed validation and must not be served.
@@ -118,7 +139,7 @@ func (v *Validator) validate(ctx context.Context, view *store.View, zone record.
 	took := time.Since(now)
 	v.nanoseconds.Add(int64(took))
 	v.signatures.Add(uint64(report.Signatures))
-	verdict := &Verdict{apex: zone.Apex, state: state{Serial: next.serial, Validated: true, DS: s.DS, DSAt: s.DSAt}}
+	verdict := &Verdict{apex: zone.Apex, state: state{Serial: next.serial, Validated: true, Unverified: report.Unverified, DS: s.DS, DSAt: s.DSAt}}
 	problem := summarize(&report, &s, servedKeys != nil)
 	if problem == "" {
 		v.valid.Add(1)

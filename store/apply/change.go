@@ -126,6 +126,9 @@ func (b *batchState) countSettingWrite(key []byte) {
 	if ok && n == record.ZoneCatalog {
 		b.m.settings.Catalogs++
 	}
+	if ok && n == record.ZoneValidation {
+		b.m.settings.Validations++
+	}
 }
 
 // delete removes a key. It can be rolled back.

@@ -44,6 +44,7 @@ func (m *Machine) Restore(t tree.Tree) {
 	}
 	m.settings.All++
 	m.settings.Catalogs++
+	m.settings.Validations++
 }
 
 // Tree returns the tree with the state. The caller may move its pages, but not change its keys.
@@ -103,8 +104,9 @@ type Entry struct {
 
 // SettingsVersion counts the changes of zone settings in this process.
 type SettingsVersion struct {
-	All      uint64
-	Catalogs uint64 // of record.ZoneCatalog
+	All         uint64
+	Catalogs    uint64 // of record.ZoneCatalog
+	Validations uint64 // changes whenever a zone gets the setting record.ZoneValidation
 }
 
 // formatOf returns the file version that is needed after an entry with an encoded change: 2 has

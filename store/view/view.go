@@ -44,6 +44,10 @@ func (v *View) Settings() uint64 { return v.settings.All }
 // Catalogs is Settings for the setting record.ZoneCatalog.
 func (v *View) Catalogs() uint64 { return v.settings.Catalogs }
 
+// Validations returns a number that changes whenever a zone gets the setting record.ZoneValidation.
+// It is 0 until the store is loaded.
+func (v *View) Validations() uint64 { return v.settings.Validations }
+
 // Attached returns the value that Publisher.Attach has returned for this view.
 func (v *View) Attached() any { return v.attached }
 

@@ -36,6 +36,7 @@ type Report struct {
 	Errors, Warnings int
 	Problems         []Problem // errors first
 	Signatures       int       // number of signatures that were verified successfully
+	Unverified       bool      // a key is unsupported, so its signatures were accepted without verification
 	Incremental      bool      // only changed RRsets were verified
 	Expires          time.Time // when the first verified RRset loses its last signature; zero: none
 	ValidFrom        time.Time // when the last RRset that is not valid yet becomes valid; zero: none
@@ -134,6 +135,7 @@ func (c *checker) checkExternalKeys() {
 	byID := make(map[uint32]*Key)
 	for _, k := range c.keys {
 		if k.isUnverifiable() {
+			c.external.report.Unverified = true
 			c.warn(KindUnverified, c.Apex, record.TypeDNSKEY, " has key %d with unsupported algorithm %d or key size", k.tag, k.algorithm)
 		}
 		if twin := byID[keyID(k.algorithm, k.tag)]; twin != nil {
