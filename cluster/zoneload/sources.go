@@ -80,7 +80,7 @@ func (l LeftOut) String() string {
 		if l.More > 0 {
 			omitted = fmt.Sprintf(" and %d more", l.More)
 		}
-		parts = append(parts, fmt.Sprintf("skipped, as these are not named like zone files or have no SOA record: %s%s", strings.Join(l.Files, ", "), omitted))
+		parts = append(parts, fmt.Sprintf("skipped, as these are not named like zone files, have no SOA record or repeat a zone: %s%s", strings.Join(l.Files, ", "), omitted))
 	}
 	if len(l.Backups) > 0 {
 		parts = append(parts, "skipped backup files: "+strings.Join(l.Backups, ", "))

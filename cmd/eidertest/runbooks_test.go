@@ -144,6 +144,15 @@ var runbooks = map[string]string{
 	"troubleshooting: nodes cannot connect":             "TestManualAlerts",
 	"troubleshooting: a node reports disk errors":       "TestFullDisks",
 	"troubleshooting: a user cannot sign in":            "TestSecondFactor",
+
+	"members: there are only two hosts":         "TestWitnessJoins",
+	"two-machines: When the witness leads":      "TestWitnessHasOnlyCopyOfLastChange",
+	"two-machines: one full node":               "TestWitnessClusterSurvivesEachLoss",
+	"two-machines: the witness":                 "TestWitnessClusterSurvivesEachLoss",
+	"two-machines: the network between":         "TestStaleLimit",
+	"two-machines: a full node and the witness": "TestKillTwoOfThree",
+	"two-machines: both full nodes":             "TestWitnessHasOnlyCopyOfLastChange",
+	"two-machines: the disk of any":             "TestWipedAndLaggingNodes",
 }
 
 // Every symptom in the manual has a test. When you add one, write the test and list it in runbooks.

@@ -68,7 +68,11 @@ func (r *reader) addAutoHints(d *domain, start int64) {
 			}
 		}
 		h.content = strings.Join(params, " ")
-		r.plan.Difference(d.at, "`eider record set`, when the addresses change", "%s records with automatic hints: the hints become the current addresses and are not updated automatically", h.kind)
+		if r.isOn("svc-autohints") {
+			r.plan.Difference(d.at, "`eider record set`, when the addresses change", "%s records with automatic hints: the hints become the current addresses and are not updated automatically", h.kind)
+		} else {
+			r.plan.Difference(d.at, "`eider record set`, to add hints", "%s records with automatic hints: the hints are removed, as `svc-autohints` is off", h.kind)
+		}
 		r.addRecord(d, h.row)
 	}
 	d.autoHintRecords = nil
