@@ -155,9 +155,17 @@ func (n *Node) start(ctx context.Context) error {
 		return errors.Join(err, n.cleanUp(err))
 	}
 	if s.Node.Witness {
-		unmapStartupPages()
+		go unmapUnusedPages()
 	}
 	return nil
+}
+
+// unmapUnusedPages calls unmapStartupPages for the lifetime of the process, since rarely used code
+// maps its pages again.
+func unmapUnusedPages() {
+	for ; ; time.Sleep(10 * time.Second) {
+		unmapStartupPages()
+	}
 }
 
 // cleanUp stops a node that failed to start. If it was only interrupted, the stop is recorded as
