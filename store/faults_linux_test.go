@@ -21,19 +21,20 @@ func TestFoldIntoReadOnlyFile(t *testing.T) {
 	}
 	durable := s.Durable()
 	applyOne(t, s, addA("x.a.test.", 1))
+	writable := descriptorOf(t, s.path) // before the file has a second descriptor
 	readOnly, err := os.Open(s.path)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer readOnly.Close()
-	if err := syscall.Dup3(int(readOnly.Fd()), descriptorOf(t, s.path), syscall.O_CLOEXEC); err != nil {
+	if err := syscall.Dup3(int(readOnly.Fd()), writable, syscall.O_CLOEXEC); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Fold(LogPosition{}); !errors.Is(err, syscall.EBADF) {
-		t.Errorf("it says %v", err)
+		t.Errorf("got %v, want EBADF", err)
 	}
 	if s.Durable().Index != durable.Index {
-		t.Errorf("it says that index %d is durable", s.Durable().Index)
+		t.Errorf("index %d is reported as durable", s.Durable().Index)
 	}
 	asAfterAKill(t, s, "after the fold")
 	if err := s.Fold(LogPosition{}); err != nil || s.Durable().Index != s.Applied() {
