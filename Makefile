@@ -71,11 +71,12 @@ quick: build ## vet, lint of changed packages, and unit tests
 	$(TEST) -short -timeout 5m $$($(GO) list ./... | grep -vE '$(PROCESSES)|cmd/eider$$')
 
 # The end-to-end tests of make test: start, write at any node, kill, restart, transfer, sign.
+# Unit tests run four packages at a time, since many of them mostly wait.
 CORE     := LegacyInterface|ChangeAtEveryNode|KillTwoOfThree|KillAllInTheMiddle|WipedAndLaggingNodes|HistoryIsLinearizable|TransferAfterUpdate|SecondaryFollowsPrimary|ZoneStaysSigned|BackupAndRestore|NativeAPI
 
 test: ## unit tests, golden zones and core end-to-end tests; about three minutes
 	@echo "Running the unit tests and the core end-to-end tests: about three minutes on two cores, after the build. make test-all runs the rest."
-	$(TEST) -short -timeout 15m $$($(GO) list ./... | grep -vE '$(PROCESSES)')
+	$(TEST) -short -p 4 -timeout 15m $$($(GO) list ./... | grep -vE '$(PROCESSES)')
 	$(TEST) -timeout 15m -run '^Test($(CORE))$$' ./cmd/eidertest
 
 # Tests named TestLong... need an idle host, so their packages run one after the other.
