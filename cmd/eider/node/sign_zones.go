@@ -95,7 +95,7 @@ func (n *Node) transferToSigner(ctx context.Context) error {
 // zones as this one. Otherwise, it would return the leadership (transferToSigner).
 func (n *Node) canSignAsWell(report []byte) bool {
 	st, err := monitor.DecodeReport(report)
-	return err != nil || st.KeysClosed <= n.signer.Closed()
+	return err != nil || st.KeysClosed <= n.signer.UndecryptableZones()
 }
 
 var _ admin.Signer = (*signer.Signer)(nil)
