@@ -51,6 +51,7 @@ func FuzzParseRData(f *testing.F) {
 	for typ, text := range examples {
 		f.Add(uint16(typ), text)
 	}
+	f.Add(uint16(record.Nothing), "")
 	f.Fuzz(func(t *testing.T, n uint16, text string) {
 		data, err := ParseRData(record.Type(n), text)
 		if err != nil {

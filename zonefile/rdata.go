@@ -94,7 +94,8 @@ func (r *rdataParser) parse(t record.Type, head token, tokens []token) ([]byte, 
 	r.generic = len(tokens) > 0 && !tokens[0].quoted && string(tokens[0].text) == `\#`
 	switch layout := layoutOf(t); {
 	case t == record.Nothing:
-		if len(tokens) > 0 {
+		isEmpty := len(tokens) == 0 || r.generic && len(tokens) == 2 && string(tokens[1].text) == "0"
+		if !isEmpty {
 			return nil, tokens[0].errorf("expected the end of the record after %s, got %s", record.NothingText, tokens[0])
 		}
 		return r.wire, nil
