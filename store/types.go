@@ -41,6 +41,8 @@ type (
 	View          = view.View
 	AddressSource = view.AddressSource
 	CachedTTLs    = view.CachedTTLs
+	ClaimedSet    = view.ClaimedSet
+	LeasedSet     = view.LeasedSet
 	JournalEntry  = view.JournalEntry
 	NotedSet      = view.NotedSet
 	OpenLoad      = view.OpenLoad

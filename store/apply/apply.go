@@ -83,18 +83,24 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 	if len(b.signedChanged) > 0 && signsRRsets(c) {
 		return b.signingChange(c)
 	}
+	var err error
+	if ch.writer, err = c.Writer(); err != nil {
+		return b.result(refuseError(record.CauseRule, err))
+	}
+	if ch.writer.ID != "" {
+		b.author = record.OwnerBy(c.By, ch.writer.ID)
+	}
 	ch.failover = b.isFailover(c)
 	ch.guardsOverridden = ch.failover || c.Marked(record.OpOverrule)
 	within := c.ConfirmWithin()
 	if ch.unconfirmed = within > 0; ch.unconfirmed {
-		b.author = record.TrialBy(c.By, record.TrialID(c.ID))
+		b.author = record.TrialBy(b.author, record.TrialID(c.ID))
 	}
 	if len(b.unsignable) > 0 || within > 0 {
 		b.savepoint() // otherwise rollback could not revert the writes of finish
 	}
-	err := b.checkPreconditions(c.Pre)
-	for i := 0; i < len(c.Ops) && err == nil; i++ {
-		err = b.applyOp(&c.Ops[i])
+	if err = b.checkPreconditions(c.Pre); err == nil {
+		err = b.applyOps(c.Ops)
 	}
 	if err == nil {
 		err = b.finish()
@@ -116,6 +122,24 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 	return b.changeResult()
 }
 
+// applyOps applies the ops of a change in order, until one is refused.
+func (b *batchState) applyOps(ops []record.Op) (err error) {
+	for i := 0; i < len(ops) && err == nil; i++ {
+		switch {
+		case ops[i].Kind == record.OpWriter && i+1 < len(ops) && !ops[i+1].Kind.Marker(): // it would be ignored
+			err = refuse(record.ReasonBadMarker, record.OpWriter)
+		case b.ch.writer.Limited:
+			err = b.applyLimited(&ops[i])
+		default:
+			err = b.applyOp(&ops[i])
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return b.checkConflicts()
+}
+
 // applyOp applies one op.
 func (b *batchState) applyOp(op *record.Op) error {
 	if b.m.BeforeOp != nil {
@@ -134,7 +158,7 @@ func (b *batchState) applyOp(op *record.Op) error {
 	}
 	switch op.Kind {
 	case record.OpAdd:
-		return b.addRecords(op)
+		return b.writeWithClaims(op, b.addRecords)
 	case record.OpRemove:
 		return b.remove(op)
 	case record.OpRemoveRRset:
@@ -142,7 +166,7 @@ func (b *batchState) applyOp(op *record.Op) error {
 	case record.OpRemoveName:
 		return b.removeName(op)
 	case record.OpReplaceRRset:
-		return b.replaceRRset(op)
+		return b.writeWithClaims(op, b.replaceRRset)
 	case record.OpZoneCreate:
 		return b.zoneCreate(op)
 	case record.OpZoneEnsure:
@@ -177,7 +201,9 @@ func (b *batchState) applyOp(op *record.Op) error {
 		return b.observe(op)
 	case record.OpRemake:
 		return b.regenerate(op)
-	case record.OpOverrule, record.OpConfirm:
+	case record.OpExpire:
+		return b.expireLeases(op)
+	case record.OpOverrule, record.OpConfirm, record.OpWriter:
 		return b.checkMarker(op)
 	}
 	return refuse(record.ReasonUnknownOp, op.Kind)
@@ -185,7 +211,7 @@ func (b *batchState) applyOp(op *record.Op) error {
 
 // checkMarker checks an op that only sets options of the change (Change.Marked).
 func (b *batchState) checkMarker(op *record.Op) error {
-	if op.Zone != "" || op.Owner != record.Root || op.Type != 0 || (op.TTL != 0) != (op.Kind == record.OpConfirm) || op.Flags != 0 || len(op.Data) > 0 {
+	if op.Zone != "" || op.Owner != record.Root || op.Type != 0 || (op.TTL != 0) != (op.Kind == record.OpConfirm) || op.Flags != 0 || (len(op.Data) > 0) != (op.Kind == record.OpWriter) {
 		return refuse(record.ReasonBadMarker, op.Kind)
 	}
 	return nil
@@ -196,6 +222,7 @@ func (b *batchState) changeResult() record.Result {
 	ch := &b.ch
 	res := record.Result{Status: record.OK, Index: b.index}
 	res.Reason, res.Coded = b.reason(ch.warning)
+	b.reportConflicts(&res)
 	if !ch.changed {
 		res.Status = record.Unchanged
 		if ch.absentTargets > 0 && ch.removed == 0 {

@@ -27,9 +27,12 @@ type changeState struct {
 	absentTargets   int    // number of removing ops that found nothing
 	warning         error  // a record.Reason for the result of a change that is not refused
 
-	guardsOverridden bool // guards do not apply (record.OpOverrule)
-	failover         bool // it only updates generated records (isFailover)
-	guardsChecked    bool // the guards were checked for each op
+	writer    record.Writer
+	conflicts conflicts // of a limited writer
+
+	guardsOverridden bool // guards and owners do not apply (record.OpOverrule)
+	failover         bool // it only updates generated records or ends leases (isFailover)
+	guardsChecked    bool // guards and owners were checked for each op
 	unconfirmed      bool // it will be undone unless a user confirms it (record.OpConfirm)
 	contentLost      bool // some removed content was not stored and cannot be restored
 }
@@ -47,6 +50,7 @@ func (ch *changeState) reset() {
 	ch.undo, ch.arena, ch.zones = ch.undo[:0], ch.arena[:0], ch.zones[:0]
 	ch.changed, ch.settingsWritten, ch.removed, ch.absentTargets, ch.warning = false, false, 0, 0, nil
 	ch.guardsOverridden, ch.failover, ch.guardsChecked, ch.unconfirmed, ch.contentLost = false, false, false, false, false
+	ch.writer, ch.conflicts = record.Writer{}, conflicts{}
 }
 
 // save returns a copy of b that stays valid until the next change.
@@ -187,6 +191,7 @@ type zoneState struct {
 	loadInfo         codec.Load
 	loadID           record.LoadID
 	created          bool // this change created the content: it needs no diff, and its serial is set
+	loaded           bool // with created: by OpLoadCommit
 	changed          bool // it has another serial, or was deleted
 	deleted          bool // deleted, or only listed in the result
 	hidden           bool // replaced, and not listed in the result

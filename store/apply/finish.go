@@ -31,6 +31,9 @@ func (b *batchState) finish() error {
 	}
 	for i := 0; i < len(ch.zones) && !ch.guardsChecked; i++ {
 		z := &ch.zones[i]
+		if err := b.checkOwners(z, ch.touched); err != nil {
+			return err
+		}
 		if err := b.checkGuard(z, ch.touched); err != nil {
 			return err
 		}

@@ -58,11 +58,11 @@ func (b *batchState) setGuard(z *zoneState, value []byte) ([]byte, error) {
 }
 
 // isFailover reports whether a change only updates the records that POOL and ALIAS records
-// generate. Guards protect against deletions and do not apply to such a change: they would keep the
-// addresses of failed servers in responses.
+// generate, or ends leases. Guards protect against deletions and do not apply to such a change:
+// they would keep the addresses of failed servers and stale records in responses.
 func (b *batchState) isFailover(c *record.Change) bool {
 	return b.level >= level6 && !slices.ContainsFunc(c.Ops, func(op record.Op) bool {
-		return op.Kind != record.OpRemake && op.Kind != record.OpObserve && !op.Kind.Marker()
+		return op.Kind != record.OpRemake && op.Kind != record.OpObserve && op.Kind != record.OpExpire && !op.Kind.Marker()
 	})
 }
 

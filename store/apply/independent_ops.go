@@ -68,6 +68,9 @@ func (b *batchState) applyIndependentOp(op *record.Op) record.OpOutcome {
 			err = b.checkSecondary(z)
 		}
 		if err == nil && z.edited {
+			err = b.checkOwners(z, ch.undo[ch.opStart:])
+		}
+		if err == nil && z.edited {
 			err = b.checkGuard(z, ch.undo[ch.opStart:])
 		}
 		if err == nil && z.edited && b.level >= level6 && b.sources != noSources { // otherwise one invalid op would refuse all others
@@ -111,10 +114,13 @@ func (b *batchState) checkIndependentOp(op *record.Op) error {
 	return nil
 }
 
-// changesRRsets reports whether the writes changed any RRset.
+// changesRRsets reports whether the writes changed any RRset or its claims.
 func (b *batchState) changesRRsets(undos []undo) bool {
 	for i := range undos {
 		u := &undos[i]
+		if u.key[0] == layout.Claim {
+			return true
+		}
 		if !layout.HoldsSet(u.key[0]) {
 			continue
 		}

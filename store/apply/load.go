@@ -228,7 +228,7 @@ func (b *batchState) loadCommit(op *record.Op) error {
 	if exists || tombstone { // otherwise all writes can be reverted by key, which is cheaper for many small zones
 		b.savepoint()
 	}
-	next := zoneState{id: load.id, apex: load.apex, apexKey: load.apexKey, previousSerial: last, serial: serial, created: true, changed: true}
+	next := zoneState{id: load.id, apex: load.apex, apexKey: load.apexKey, previousSerial: last, serial: serial, created: true, loaded: true, changed: true}
 	switch old := b.zoneAt(load.apexKey); {
 	case old != nil && b.level >= level4:
 		b.replaceContent(&next, old)

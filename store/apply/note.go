@@ -8,12 +8,29 @@ import (
 	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/tree"
 )
 
 // Notes are comments and disabled records that users store with RRsets. Queries never return them.
 // They are separate content, whose id is a setting of the zone. They therefore stay when the data
 // of the zone is replaced, and are deleted, retained and restored with the zone without being
 // moved.
+
+// notesID returns the content id of the notes and claims of a zone, or 0.
+func (b *batchState) notesID(z *zoneState) uint32 {
+	return codec.NotesID(b.zoneSettingValue(z.apexKey, record.ZoneNotes))
+}
+
+// ensureNotesID is notesID, but allocates an id if there is none.
+func (b *batchState) ensureNotesID(z *zoneState) (id uint32, err error) {
+	if id = b.notesID(z); id != 0 {
+		return id, nil
+	}
+	if id, err = b.newContentID(); err == nil {
+		b.put(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneNotes), binary.BigEndian.AppendUint32(nil, id))
+	}
+	return id, err
+}
 
 // setNote applies OpNote.
 func (b *batchState) setNote(op *record.Op) error {
@@ -35,12 +52,9 @@ func (b *batchState) setNote(op *record.Op) error {
 	if err != nil {
 		return err
 	}
-	id := codec.NotesID(b.zoneSettingValue(z.apexKey, record.ZoneNotes))
-	if id == 0 {
-		if id, err = b.newContentID(); err != nil {
-			return err
-		}
-		b.put(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneNotes), binary.BigEndian.AppendUint32(nil, id))
+	id, err := b.ensureNotesID(z)
+	if err != nil {
+		return err
 	}
 	n := b.readNote(id, b.name, op.Type)
 	if len(op.Data[0]) > 0 {
@@ -66,7 +80,7 @@ func (b *batchState) updateNote(op *record.Op) error {
 	if err != nil {
 		return err
 	}
-	id := codec.NotesID(b.zoneSettingValue(z.apexKey, record.ZoneNotes))
+	id := b.notesID(z)
 	if id == 0 {
 		return nil
 	}
@@ -121,14 +135,19 @@ func (b *batchState) dropNotes(apex record.Name) error {
 	if z == nil {
 		return refuse(record.ReasonNoSuchZone, apex)
 	}
-	id := codec.NotesID(b.zoneSettingValue(z.apexKey, record.ZoneNotes))
+	id := b.notesID(z)
 	if id == 0 {
 		b.ch.absentTargets++
 		return nil
 	}
 	b.savepoint()
-	b.dropContent(id)
-	b.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneNotes))
+	var c tree.Cursor
+	if claims := layout.AppendID(nil, layout.Claim, id); c.Seek(b.tree.Root, claims) && c.HasPrefix(claims) {
+		b.deleteSpace(layout.Note, id) // the claims keep the id
+	} else {
+		b.dropContent(id)
+		b.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneNotes))
+	}
 	b.ch.changed = true
 	b.ch.removed++
 	return nil

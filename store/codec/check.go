@@ -31,6 +31,13 @@ func Check(key, val []byte) error {
 		if _, err := record.DecodeNote(val); err != nil {
 			return fmt.Errorf("%w: key %x: %w", file.ErrDamaged, key, err)
 		}
+	case space == layout.Claim:
+		_, _, _, ok = layout.SplitSet(key)
+		list, _ := record.DecodeClaims(val)
+		ok = ok && len(list) > 0
+	case space == layout.Lease:
+		_, _, _, _, ok = layout.SplitLease(key)
+		ok = ok && record.Name(val).Valid()
 	case space == layout.Zone:
 		_, ok = DecodeZone(val)
 	case space == layout.Load:

@@ -32,16 +32,19 @@ const (
 	InView      = 'u' // zone id, owner, 0x00, view, 0x00, type -> record.Set: RRsets of views (client_views.go) and weighted addresses (generated_addresses.go)
 	Kept        = 'v' // apex, 0x00, zone id -> codec.Retained (retention.go)
 	KeptAge     = 'w' // log index, zone id -> apex: retained versions, oldest first; no suffix -> their total size
+	Claim       = 'x' // notes id, owner, 0x00, type -> record.Claims (claims.go)
+	Lease       = 'y' // notes id, end of the first lease, owner, 0x00, type -> apex: an index of Claim
 	Zone        = 'z' // apex -> codec.Zone
 )
 
-// OfContent lists the key spaces whose keys start with a content ID: those of zone data and notes.
-var OfContent = [...]byte{Journal, Note, Orphan, Maker, RRset, NSEC, NSEC3, InView}
+// OfContent lists the key spaces whose keys start with a content ID: those of zone data, notes
+// and claims.
+var OfContent = [...]byte{Journal, Note, Orphan, Maker, RRset, NSEC, NSEC3, InView, Claim, Lease}
 
 // IsContent reports whether space is in OfContent.
 func IsContent(space byte) bool {
 	switch space {
-	case Journal, Note, Orphan, Maker, RRset, NSEC, NSEC3, InView:
+	case Journal, Note, Orphan, Maker, RRset, NSEC, NSEC3, InView, Claim, Lease:
 		return true
 	}
 	return false
@@ -49,7 +52,11 @@ func IsContent(space byte) bool {
 
 // HoldsSet reports whether space holds RRsets that were written to zones.
 func HoldsSet(space byte) bool {
-	return IsContent(space) && space != Journal && space != Note && space != InView
+	switch space {
+	case Orphan, Maker, RRset, NSEC, NSEC3:
+		return true
+	}
+	return false
 }
 
 // Of returns the key space for RRsets of type t.
@@ -112,6 +119,21 @@ func TypeInView(key []byte, view string) (t record.Type, ok bool) {
 		return 0, false
 	}
 	return record.Type(binary.BigEndian.Uint16(key[end+1:])), true
+}
+
+// AppendLease appends the key of an RRset in Lease; expires is in Unix seconds.
+func AppendLease(dst []byte, id uint32, expires int64, name []byte, t record.Type) []byte {
+	dst = binary.BigEndian.AppendUint64(AppendID(dst, Lease, id), uint64(expires))
+	return record.AppendTypeKey(append(dst, name...), t)
+}
+
+// SplitLease is the inverse of AppendLease.
+func SplitLease(key []byte) (id uint32, expires int64, name []byte, t record.Type, ok bool) {
+	id, rest, t, ok := SplitSet(key)
+	if !ok || len(rest) < 8 {
+		return 0, 0, nil, 0, false
+	}
+	return id, int64(binary.BigEndian.Uint64(rest)), rest[8:], t, true
 }
 
 // AppendSeq appends the key of a sequence number.

@@ -76,8 +76,8 @@ const (
 	// per RRset, but is much cheaper if they are in canonical order. Data holds one ImportedSet per
 	// RRset and may be empty.
 	OpLoadSets
-	// OpOverrule is a marker (OpKind.Marker) that overrides guards (ZoneGuard) for the change. Only
-	// users may request it; the proposer enforces this.
+	// OpOverrule is a marker (OpKind.Marker) that overrides guards (ZoneGuard) and the owners of
+	// records for the change. Only users may request it; the proposer enforces this.
 	OpOverrule
 	// OpConfirm is a marker that undoes the change unless it is confirmed within TTL seconds
 	// (Trial).
@@ -89,6 +89,11 @@ const (
 	// OpRemake regenerates the addresses of Owner from its POOL or ALIAS and the current
 	// observations (see Remake).
 	OpRemake
+	// OpWriter is a marker that sets the owner and the lease of the records that the change adds,
+	// and may limit the change to the records of that owner (Writer).
+	OpWriter
+	// OpExpire removes the records of the RRset Owner/Type whose lease has ended (see Expire).
+	OpExpire
 
 	opKinds // one more than the last
 )
@@ -97,7 +102,7 @@ var opNames = [opKinds]string{
 	"", "ADD", "REMOVE", "REMOVE-RRSET", "REMOVE-NAME", "REPLACE",
 	"ZONE-CREATE", "ZONE-ENSURE", "ZONE-DELETE", "LOAD-BEGIN", "LOAD-ADD", "LOAD-COMMIT", "LOAD-ABORT", "SETTING", "ZONE-SETTING",
 	"ZONE-UNDELETE", "ZONE-RETURN", "NOTE", "SIGN", "TOUCH", "ZONE-IMPORT", "LOAD-SETS", "OVERRULE", "CONFIRM",
-	"OBSERVE", "REMAKE",
+	"OBSERVE", "REMAKE", "WRITER", "EXPIRE",
 }
 
 func (k OpKind) String() string {
@@ -387,7 +392,8 @@ const (
 	CauseSetting          // PreSettingIs or PreZoneSettingIs failed
 	CauseSigning          // the zone could not be signed, or not yet; the result is not stored, so the change can be retried
 	CauseSignatures       // the change needs too many signatures; use a load instead
-	CauseGuard            // a guard of the zone (ZoneGuard)
+	CauseGuard            // a guard of the zone (ZoneGuard), or the owner of a record; OpOverrule overrides both
+	CauseOwner            // a limited writer (Writer.Limited) addressed records of others; also set if the change was not refused
 	causes
 )
 

@@ -143,6 +143,10 @@ func (c *Change) version() byte {
 // version returns the oldest encoding version that can express o.
 func (o *Op) version() byte {
 	switch {
+	case o.Kind >= OpWriter, o.Kind == OpZoneSetting && o.Type == ZoneReverse && len(o.Data) > 0:
+		return OwnerLevel
+	case o.Kind == OpSetting && len(o.Data) == 1 && isOwnRecordsRule(o.Type, o.Data[0]):
+		return OwnerLevel // older releases would not limit the writer
 	case o.hasLocalType() && slices.ContainsFunc(o.Data, followsRedirects):
 		return version6
 	case o.Kind == OpZoneSetting && (o.Type == ZoneValidation || o.Type == ZoneValidated) && len(o.Data) > 0:
@@ -207,6 +211,12 @@ func isLocalTypeRule(t Setting, value []byte) bool {
 	}
 	_, types, _ := bytes.Cut(value, []byte(`,"types":[`))
 	return bytes.Contains(types, []byte(`"POOL"`)) || bytes.Contains(types, []byte(`"ALIAS"`)) || bytes.Contains(types, []byte(`"VIEW"`))
+}
+
+// isOwnRecordsRule reports whether a setting holds an access rule that limits a writer to its own
+// records.
+func isOwnRecordsRule(t Setting, value []byte) bool {
+	return t >= SettingRules && t < SettingRules+MaxAccess && bytes.Contains(value, []byte(`,"own":true`))
 }
 
 // isRestrictedToken reports whether a setting holds a token with the role "rules", or an access

@@ -22,6 +22,8 @@ var features = []struct {
 	{version6, "failover in spite of guards"},
 	{version6, "zones that move between catalogs without interruption (member=)"},
 	{version6, "validation of zones that other servers sign (dnssec-validation=)"},
+	{version6, "owners and leases of records (--owner, --expires), and access rules for own records"},
+	{version6, "PTR records that follow addresses (reverse=auto)"},
 }
 
 // FeaturesUpTo returns the features that become available when the feature level rises from one

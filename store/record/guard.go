@@ -107,7 +107,7 @@ func DecodeGuard(value []byte) (g Guard, err error) {
 
 // Marker reports whether ops of this kind only modify how the whole change is applied. Markers
 // follow all other ops.
-func (k OpKind) Marker() bool { return k == OpOverrule || k == OpConfirm }
+func (k OpKind) Marker() bool { return k == OpOverrule || k == OpConfirm || k == OpWriter }
 
 // Marked reports whether c has a marker of the given kind.
 func (c *Change) Marked(kind OpKind) bool { return c.marker(kind) != nil }
@@ -122,5 +122,5 @@ func (c *Change) marker(kind OpKind) *Op {
 	return nil
 }
 
-// Overrule returns the marker that overrides guards.
+// Overrule returns the marker that overrides guards and owners.
 func Overrule() Op { return Op{Kind: OpOverrule, Owner: Root} }

@@ -279,6 +279,17 @@ const (
 	ReasonImportUnsorted
 	ReasonDigestAlgorithm
 	ReasonInvalid
+	ReasonOwnerID
+	ReasonLeaseLong
+	ReasonLeaseType
+	ReasonLeaseGuard
+	ReasonLeaseLoad
+	ReasonLoadedClaims
+	ReasonOtherOwner
+	ReasonLimitedOp
+	ReasonConflict
+	ReasonNoteConflict
+	ReasonNoteSharedTTL
 )
 
 // reasons has the cause and the message of each reason. The wording may change at any time.
@@ -563,4 +574,15 @@ var reasons = [...]struct {
 	ReasonImportUnsorted:     {CauseNone, ErrSet, "invalid imported %v RRset: its records are not in canonical order"},
 	ReasonDigestAlgorithm:    {CauseNone, nil, "unknown zone digest %.40q; valid digests: sha384, sha512"},
 	ReasonInvalid:            {CauseFormat, nil, "invalid value"},
+	ReasonOwnerID:            {CauseFormat, nil, "invalid owner %q: use at most %v printable ASCII characters without spaces"},
+	ReasonLeaseLong:          {CauseRule, nil, "invalid lease of %v seconds: at most %v are allowed"},
+	ReasonLeaseType:          {CauseRule, nil, "cannot give %v %v a lease: the SOA, the NS records of the apex, DNSSEC records and records of views are permanent"},
+	ReasonLeaseGuard:         {CauseGuard, nil, "cannot give %v %v a lease: the record is permanent, and zone %v has a guard; to override the guard, use --force"},
+	ReasonLeaseLoad:          {CauseRule, nil, "cannot load %v with a lease: add leased records in smaller changes"},
+	ReasonLoadedClaims:       {CauseRule, nil, "cannot load %v with an owner: it adds more than %v RRsets; load it without an owner, or in several steps"},
+	ReasonOtherOwner:         {CauseGuard, nil, "cannot change %v %v: the record belongs to %q; make the change as that owner, or override the owner with --force"},
+	ReasonLimitedOp:          {CauseOwner, nil, "cannot apply %v of %v: the writer is limited to its own records"},
+	ReasonConflict:           {CauseOwner, nil, "cannot change %v: the name has records of others, and %q is limited to its own records; use another name, or transfer the records with: eider owner set"},
+	ReasonNoteConflict:       {CauseNone, nil, "%[1]v has records of others, and %[2]q is limited to its own records; skipped operations: %[3]v; the rest was applied"},
+	ReasonNoteSharedTTL:      {CauseNone, nil, "%v %v keeps its TTL of %v, since the RRset has records of other owners"},
 }

@@ -39,7 +39,8 @@ const (
 	// ZoneLeap is set while the next serial of the zone must skip ahead (SettingLeap). Only the
 	// state machine sets it.
 	ZoneLeap ZoneSetting = 12
-	// ZoneNotes is the content ID of the notes of the zone. Only the state machine sets it.
+	// ZoneNotes is the content ID of the notes and claims of the zone. Only the state machine sets
+	// it.
 	ZoneNotes ZoneSetting = 13
 	// ZoneDNSSEC enables and configures signing. Changing it advances the serial.
 	ZoneDNSSEC ZoneSetting = 14
@@ -63,6 +64,9 @@ const (
 	ZoneValidation ZoneSetting = 23
 	// ZoneValidated holds the results of that validation.
 	ZoneValidated ZoneSetting = 24
+	// ZoneReverse makes the leader maintain the PTR records of a reverse zone (OwnerReverse). The
+	// state machine does not interpret it.
+	ZoneReverse ZoneSetting = 25
 	// ZoneKey is the first of MaxZoneKeys settings with one signing key each. The signer writes
 	// them with OpSigner.
 	ZoneKey ZoneSetting = 0x100

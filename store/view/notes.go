@@ -12,7 +12,7 @@ import (
 // NoteOf returns the note of an RRset, its comments and disabled records, in the zone with that
 // apex. It may be empty. It is valid while the View is open.
 func (v *View) NoteOf(apex, owner record.Name, t record.Type) record.Note {
-	id := codec.NotesID(v.ZoneSetting(apex, record.ZoneNotes))
+	id := v.notesID(apex)
 	if id == 0 {
 		return record.Note{}
 	}
@@ -35,7 +35,7 @@ func (v *View) KeptNotes(k *ZoneVersion) iter.Seq[NotedSet] {
 // Notes iterates over the notes of a zone in canonical order, starting at the owner from. An RRset
 // may have a note without having data.
 func (v *View) Notes(apex, from record.Name) iter.Seq[NotedSet] {
-	return v.notesFrom(codec.NotesID(v.ZoneSetting(apex, record.ZoneNotes)), from)
+	return v.notesFrom(v.notesID(apex), from)
 }
 
 // notesFrom iterates over the notes of a zone id, starting at a name.

@@ -1,0 +1,360 @@
+package apply
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/scan"
+	"github.com/eider-dns/eider/store/tree"
+)
+
+// Claims are the owners and leases of records (record.Writer). They are stored under the content id
+// of the zone's notes. Ops write the claims of the records that they add. Claims of removed records
+// are checked and dropped at the end of the change, when its net effect is known.
+
+// claimPresence caches whether any zone has claims, so that other clusters need no lookups.
+type claimPresence uint8
+
+const (
+	claimsUnknown claimPresence = iota
+	noClaims
+	hasClaims
+)
+
+// anyClaims reports whether any zone may have claims.
+func (b *batchState) anyClaims() bool {
+	if b.claims == claimsUnknown {
+		var c tree.Cursor
+		space := [1]byte{layout.Claim}
+		if b.claims = noClaims; b.level >= level6 && c.Seek(b.tree.Root, space[:]) && c.HasPrefix(space[:]) {
+			b.claims = hasClaims
+		}
+	}
+	return b.claims == hasClaims
+}
+
+// claimedSet identifies an RRset in a zone.
+type claimedSet struct {
+	z    *zoneState
+	name []byte // key
+	t    record.Type
+}
+
+func (s claimedSet) ownerName() record.Name {
+	name, _ := record.NameFromKey(s.name)
+	return name
+}
+
+// readClaims returns a copy of the claims of an RRset.
+func (b *batchState) readClaims(s claimedSet) record.Claims {
+	id := b.notesID(s.z)
+	if id == 0 {
+		return nil
+	}
+	val, _ := b.tree.Get(layout.AppendSet(nil, layout.Claim, id, s.name, s.t))
+	list, _ := record.DecodeClaims(bytes.Clone(val))
+	return list
+}
+
+// writeClaims replaces the claims old of an RRset, and updates the index of leases.
+func (b *batchState) writeClaims(s claimedSet, old, list record.Claims) error {
+	list = slices.DeleteFunc(list, func(c record.Claim) bool { return c.Owner == "" && c.Expires == 0 })
+	if len(old)+len(list) == 0 {
+		return nil
+	}
+	id, err := b.ensureNotesID(s.z)
+	if err != nil {
+		return err
+	}
+	key := layout.AppendSet(nil, layout.Claim, id, s.name, s.t)
+	if len(list) == 0 {
+		b.ch.changed = b.delete(key) || b.ch.changed
+	} else {
+		b.claims = hasClaims
+		b.ch.changed = b.put(key, list.Append(nil)) || b.ch.changed
+	}
+	was, is := old.FirstExpiry(), list.FirstExpiry()
+	if was != is && was != 0 {
+		b.delete(layout.AppendLease(nil, id, was, s.name, s.t))
+	}
+	if was != is && is != 0 {
+		b.put(layout.AppendLease(nil, id, is, s.name, s.t), []byte(s.z.apex))
+	}
+	return nil
+}
+
+// recordsIn returns the sorted records of an RRset in some content, valid until the next write, and
+// its TTL.
+func (b *batchState) recordsIn(id uint32, s claimedSet) (data [][]byte, ttl uint32) {
+	return recordsOf(names.SetIn(b.tree.Root, id, s.name, s.t))
+}
+
+// recordsOf returns the sorted records and the TTL of a set, which may be empty.
+func recordsOf(set record.Set) (data [][]byte, ttl uint32) {
+	if len(set) == 0 {
+		return nil, 0
+	}
+	for it := set.Data(); it.Next(); {
+		data = append(data, it.RData())
+	}
+	return data, set.TTL()
+}
+
+func hasRecord(t record.Type, sorted [][]byte, rdata []byte) bool {
+	_, found := record.SearchRData(t, sorted, rdata)
+	return found
+}
+
+// exceptRecords returns the records of list that are not in sorted, regardless of case.
+func exceptRecords(t record.Type, list, sorted [][]byte) [][]byte {
+	return slices.DeleteFunc(slices.Clone(list), func(d []byte) bool { return hasRecord(t, sorted, d) })
+}
+
+// resolveSet returns the RRset of an op. Its zone is valid until the next zone is looked up.
+func (b *batchState) resolveSet(op *record.Op) (s claimedSet, err error) {
+	s = claimedSet{name: op.Owner.Key(), t: op.Type}
+	s.z, err = b.zoneFor(op.Zone, op.Owner, s.name, op.Type)
+	return s, err
+}
+
+// writeWithClaims applies OpAdd or OpReplaceRRset with write, and updates the claims of its records.
+func (b *batchState) writeWithClaims(op *record.Op, write func(*record.Op) error) error {
+	w := &b.ch.writer
+	if *w == (record.Writer{}) && !b.anyClaims() || op.Flags&(record.OpSigner|record.OpPulled) != 0 || len(op.Data) == 0 {
+		return write(op)
+	}
+	s, err := b.resolveSet(op)
+	if err != nil {
+		return write(op) // it may find another zone, or reports the error
+	}
+	lease := w.LeaseOf(s.t)
+	if !record.Claimable(s.t, s.z.isApex(s.name)) {
+		if lease != 0 {
+			return refuse(record.ReasonLeaseType, op.Owner, s.t)
+		}
+		return write(op)
+	}
+	old := b.readClaims(s)
+	if w.ID == "" && lease == 0 && len(old) == 0 {
+		return write(op)
+	}
+	if _, err := b.checkRData(s.t, op.Data); err != nil {
+		return err
+	}
+	before, ttl := b.recordsIn(s.z.id, s)
+	if err := b.checkNewLeases(s, op, old, before); err != nil {
+		return err
+	}
+	isForeign := func(c record.Claim) bool { return c.Excludes(w.ID) && hasRecord(s.t, before, c.RData) }
+	if op.Kind == record.OpAdd && op.Flags&record.OpKeepTTL == 0 && op.TTL != ttl && !b.ch.guardsOverridden && slices.ContainsFunc(old, isForeign) {
+		shared := *op
+		shared.Flags |= record.OpKeepTTL
+		op, b.ch.warning = &shared, record.NewReason(record.ReasonNoteSharedTTL, op.Owner, s.t, ttl)
+	}
+	if err := write(op); err != nil {
+		return err
+	}
+	if s, err = b.resolveSet(op); err != nil { // the op may have moved the zone
+		return err
+	}
+	return b.claimRecords(s, op, old)
+}
+
+// checkNewLeases refuses a lease for a permanent record of a zone with a guard, since guards do not
+// apply when a lease ends.
+func (b *batchState) checkNewLeases(s claimedSet, op *record.Op, old record.Claims, existing [][]byte) error {
+	if b.ch.writer.LeaseOf(s.t) == 0 || b.ch.guardsOverridden || b.guardOf(s.z.apexKey) == nil {
+		return nil
+	}
+	for _, d := range op.Data {
+		if hasRecord(s.t, existing, d) && old.Of(s.t, d).Expires == 0 {
+			return refuse(record.ReasonLeaseGuard, op.Owner, s.t, s.z.apex)
+		}
+	}
+	return nil
+}
+
+// claimRecords gives the records of an applied op the owner and the lease of the writer.
+func (b *batchState) claimRecords(s claimedSet, op *record.Op, old record.Claims) error {
+	w := &b.ch.writer
+	lease, start := int64(w.LeaseOf(s.t)), w.Start
+	if start == 0 {
+		start = max(b.time, 0)/1e9 + 1
+	}
+	written, _ := b.recordsIn(s.z.id, s)
+	if !s.t.IsAddressSource() { // a POOL or ALIAS is the only record of its RRset
+		given := record.SortRData(s.t, op.Data)
+		written = slices.DeleteFunc(written, func(d []byte) bool { return !hasRecord(s.t, given, d) })
+	}
+	list := slices.Clone(old)
+	for _, d := range written {
+		c := old.Of(s.t, d)
+		switch foreign := c.Excludes(w.ID); {
+		case foreign && lease == 0 && !w.Reassign:
+			continue
+		case foreign && !b.ch.guardsOverridden:
+			return refuse(record.ReasonOtherOwner, op.Owner, s.t, c.Owner)
+		case !foreign || w.Reassign:
+			c.Owner = w.ID
+		}
+		if lease != 0 {
+			c.Expires = start + lease
+		} else if op.Kind == record.OpAdd && !w.Reassign {
+			c.Expires = 0
+		}
+		if at, found := list.Search(s.t, d); found {
+			list[at] = c
+		} else {
+			list = slices.Insert(list, at, c)
+		}
+	}
+	return b.writeClaims(s, old, list)
+}
+
+// checkOwners refuses writes that remove or modify records of other owners, and drops the claims of
+// removed records. writes are those of the change, or of one op if the ops are independent.
+func (b *batchState) checkOwners(z *zoneState, writes []undo) error {
+	if z.deleted || z.isLoad {
+		return nil
+	}
+	if b.anyClaims() && b.notesID(z) != 0 {
+		check := b.checkWrittenClaims
+		if z.created {
+			check = b.checkAllClaims
+		}
+		if err := check(z, writes); err != nil {
+			return err
+		}
+	}
+	if z.loaded && !z.transferred {
+		return b.claimLoaded(z)
+	}
+	return nil
+}
+
+func (b *batchState) checkWrittenClaims(z *zoneState, writes []undo) error {
+	for _, u := range writesOf(z, writes) {
+		_, name, t, _ := layout.SplitSet(u.key)
+		if err := b.checkClaims(claimedSet{z, name, t}, u.old); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkAllClaims is checkWrittenClaims for a zone with new content.
+func (b *batchState) checkAllClaims(z *zoneState, _ []undo) error {
+	for key := range (scan.Reader{Root: b.tree.Freeze()}).Prefix(layout.AppendID(nil, layout.Claim, b.notesID(z))) {
+		_, name, t, _ := layout.SplitSet(key)
+		var previous record.Set
+		if z.replacesPrevious {
+			previous = names.SetIn(b.tree.Root, z.previousContent, name, t)
+		}
+		if err := b.checkClaims(claimedSet{z, name, t}, previous); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkClaims is checkOwners for one RRset and its value before the change.
+func (b *batchState) checkClaims(s claimedSet, previous record.Set) error {
+	old := b.readClaims(s)
+	if len(old) == 0 {
+		return nil
+	}
+	data, ttl := b.recordsIn(s.z.id, s)
+	modified := len(previous) > 0 && previous.TTL() != ttl
+	protected := s.z.edited && !b.ch.guardsOverridden // not against the signer and the primary
+	var list record.Claims
+	for _, c := range old {
+		exists := hasRecord(s.t, data, c.RData)
+		if protected && len(previous) > 0 && (!exists || modified) && c.Excludes(b.ch.writer.ID) {
+			return refuse(record.ReasonOtherOwner, s.ownerName(), s.t, c.Owner)
+		}
+		if exists {
+			list = append(list, c)
+		}
+	}
+	if len(list) == len(old) {
+		return nil
+	}
+	return b.writeClaims(s, old, list)
+}
+
+// maxLoadedClaims is the maximum number of RRsets that one load gives an owner. Each blocks other
+// changes for about two microseconds.
+const maxLoadedClaims = 100_000
+
+// claimLoaded gives the records that a load adds to the zone the owner of the writer.
+func (b *batchState) claimLoaded(z *zoneState) error {
+	w := &b.ch.writer
+	if w.Lease|w.KeyLease != 0 {
+		return refuse(record.ReasonLeaseLoad, z.apex)
+	}
+	if w.ID == "" {
+		return nil
+	}
+	root, previous, count := b.tree.Freeze(), uint32(0), 0 // id 0 has no content
+	if z.replacesPrevious {
+		previous = z.previousContent
+	}
+	for _, space := range [...]byte{layout.RRset, layout.Maker} {
+		for p := range scan.Pairs(root, previous, root, z.id, space) {
+			_, name, t, _ := layout.SplitSet(p.Key)
+			s := claimedSet{z, name, t}
+			if !p.Has || !record.Claimable(t, z.isApex(name)) || b.isGenerated(s) {
+				continue
+			}
+			was, _ := recordsOf(p.Old)
+			is, _ := recordsOf(p.New)
+			added := exceptRecords(t, is, was)
+			if len(added) == 0 {
+				continue
+			}
+			if count++; count > maxLoadedClaims {
+				return refuse(record.ReasonLoadedClaims, z.apex, maxLoadedClaims)
+			}
+			if err := b.claimRecords(s, &record.Op{Kind: record.OpReplaceRRset, Owner: s.ownerName(), Data: added}, b.readClaims(s)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// isGenerated reports whether a POOL or an ALIAS generates an RRset.
+func (b *batchState) isGenerated(s claimedSet) bool {
+	return (s.t.Address() || s.t == record.TypeNoAddress) && b.hasSource(s.z, s.name)
+}
+
+// expireLeases applies OpExpire.
+func (b *batchState) expireLeases(op *record.Op) error {
+	if len(op.Data) != 1 || len(op.Data[0]) != 8 || op.Flags != 0 {
+		return refuse(record.ReasonBadMarker, op.Kind)
+	}
+	s, err := b.resolveSet(op)
+	if err != nil {
+		return err
+	}
+	now := int64(binary.BigEndian.Uint64(op.Data[0]))
+	old := b.readClaims(s)
+	var list record.Claims
+	var ended [][]byte
+	for _, c := range old {
+		if c.Expires != 0 && c.Expires <= now {
+			ended = append(ended, c.RData)
+		} else {
+			list = append(list, c)
+		}
+	}
+	isSecondary := b.zoneSettingValue(s.z.apexKey, record.ZoneSecondary) != nil // its records now belong to the primary
+	if err := b.writeClaims(s, old, list); err != nil || len(ended) == 0 || isSecondary {
+		return err
+	}
+	return b.remove(&record.Op{Kind: record.OpRemove, Zone: op.Zone, Owner: op.Owner, Type: op.Type, Data: ended})
+}

@@ -1,0 +1,119 @@
+package record
+
+import (
+	"encoding/binary"
+	"slices"
+	"strings"
+)
+
+// OwnerID identifies the owner of a record; it is unrelated to the record's owner name. It is a
+// name that was given with a change, or one of the prefixes below followed by the name of an
+// identity. The empty ID means no owner.
+type OwnerID string
+
+// The prefixes of OwnerIDs.
+const (
+	OwnerKey   = "key:" // a TSIG key, in lower case and without the final dot
+	OwnerToken = "token:"
+	OwnerUser  = "user:"
+)
+
+// OwnerReverse owns the PTR records that the leader maintains (ZoneReverse). Any other writer may
+// change them or take them over.
+const OwnerReverse OwnerID = "auto:reverse"
+
+// MaxOwnerID is the maximum length of an OwnerID in bytes.
+const MaxOwnerID = 255
+
+// Valid reports whether id consists of at most MaxOwnerID printable ASCII characters other than
+// space.
+func (id OwnerID) Valid() bool {
+	return len(id) <= MaxOwnerID && !strings.ContainsFunc(string(id), func(r rune) bool { return r <= ' ' || r > '~' })
+}
+
+// Claim holds the owner and the lease of one record. Claims are stored beside the zone like notes:
+// they are never served, and changing them changes no serial.
+type Claim struct {
+	RData   []byte
+	Owner   OwnerID
+	Expires int64 // end of the lease in Unix seconds; 0: the record is permanent
+}
+
+// Excludes reports whether the record belongs to another owner than the writer id, who therefore
+// needs an override to change it.
+func (c Claim) Excludes(id OwnerID) bool {
+	return c.Owner != "" && c.Owner != id && c.Owner != OwnerReverse
+}
+
+// Claims lists the claims of an RRset in the order of their rdata. Records with neither an owner
+// nor a lease have no entry.
+type Claims []Claim
+
+// Search returns the position of the claim of a record of type t, or where it would be inserted.
+func (list Claims) Search(t Type, rdata []byte) (at int, found bool) {
+	return slices.BinarySearchFunc(list, rdata, func(c Claim, d []byte) int { return CompareRData(t, c.RData, d) })
+}
+
+// Of returns the claim of a record of type t. It has no owner and no lease if there is none.
+func (list Claims) Of(t Type, rdata []byte) Claim {
+	if at, found := list.Search(t, rdata); found {
+		return list[at]
+	}
+	return Claim{RData: rdata}
+}
+
+// OwnedBy returns the rdata of the records of one owner.
+func (list Claims) OwnedBy(id OwnerID) (data [][]byte) {
+	for _, c := range list {
+		if c.Owner == id {
+			data = append(data, c.RData)
+		}
+	}
+	return data
+}
+
+// FirstExpiry returns the end of the lease that ends first, or 0 if there is no lease.
+func (list Claims) FirstExpiry() (first int64) {
+	for _, c := range list {
+		if c.Expires != 0 && (first == 0 || c.Expires < first) {
+			first = c.Expires
+		}
+	}
+	return first
+}
+
+// Append appends the encoding of the list.
+func (list Claims) Append(dst []byte) []byte {
+	for _, c := range list {
+		dst = binary.BigEndian.AppendUint64(dst, uint64(c.Expires))
+		dst = append(append(dst, byte(len(c.Owner))), c.Owner...)
+		dst = append(binary.BigEndian.AppendUint16(dst, uint16(len(c.RData))), c.RData...)
+	}
+	return dst
+}
+
+// DecodeClaims is the inverse of Claims.Append. The rdata shares memory with b.
+func DecodeClaims(b []byte) (list Claims, err error) {
+	r := reader{b: b}
+	for len(r.b) > 0 && r.err == nil {
+		c := Claim{Expires: int64(r.u64())}
+		c.Owner = OwnerID(r.next(int(r.u8())))
+		c.RData = r.next(int(r.u16()))
+		list = append(list, c)
+	}
+	if r.err != nil {
+		return nil, r.err
+	}
+	return list, nil
+}
+
+// Claimable reports whether records of type t can have an owner or a lease. The SOA, the NS records
+// at an apex and generated DNSSEC records belong to the zone. VIEW records are merged when they are
+// written, so their rdata does not identify them.
+func Claimable(t Type, atApex bool) bool {
+	switch t {
+	case TypeSOA, TypeRRSIG, TypeNSEC, TypeNSEC3, TypeNSEC3PARAM, TypeZONEMD, TypeView, TypeNoAddress:
+		return false
+	}
+	return t != TypeNS || !atApex
+}

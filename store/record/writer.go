@@ -1,0 +1,151 @@
+package record
+
+import (
+	"encoding/binary"
+	"slices"
+	"strings"
+	"time"
+)
+
+// OwnerLevel is the feature level that owners and leases require.
+const OwnerLevel = version6
+
+// MaxLease is the longest lease.
+const MaxLease = 10 * 365 * 24 * time.Hour
+
+// Writer describes how a change affects the owners and leases of records (OpWriter). The zero
+// Writer applies to changes without that marker.
+//
+// A record that the change adds gets the owner ID and the lease, also if it exists without an
+// owner. OpAdd without a lease makes a record permanent. A change that removes a record of another
+// owner, or changes its TTL or lease, is refused with CauseGuard unless it has OpOverrule. A load
+// gives the owner to the records that it adds.
+type Writer struct {
+	ID OwnerID
+
+	// Limited confines the writer to its own records, and to names without records of others;
+	// records without an owner count as those of others. Removals only affect its own records. Ops
+	// that conflict are skipped and the others applied (Result.HasConflict).
+	Limited bool
+
+	// Reassign gives the added records the owner ID even if they have another one, which needs
+	// OpOverrule. They keep their leases, unless Lease is set.
+	Reassign bool
+
+	Lease    uint32 // seconds; 0: none
+	KeyLease uint32 // for KEY records (RFC 9664); 0: the same as Lease
+
+	// Start is the start of the leases in Unix seconds, by the cluster's agreed time
+	// (Change.StartLeases). 0 means the time of the entry.
+	Start int64
+}
+
+const (
+	writerLimited = 1 << iota
+	writerReassign
+)
+
+// typeKEY is the type of the records that have a lease of their own.
+const typeKEY Type = 25
+
+// LeaseOf returns the lease in seconds for records of type t.
+func (w *Writer) LeaseOf(t Type) uint32 {
+	if t == typeKEY && w.KeyLease != 0 {
+		return w.KeyLease
+	}
+	return w.Lease
+}
+
+// Op returns the marker for w.
+func (w Writer) Op() Op {
+	var flags byte
+	if w.Limited {
+		flags |= writerLimited
+	}
+	if w.Reassign {
+		flags |= writerReassign
+	}
+	b := binary.BigEndian.AppendUint32([]byte{flags}, w.Lease)
+	b = binary.BigEndian.AppendUint32(b, w.KeyLease)
+	b = binary.BigEndian.AppendUint64(b, uint64(w.Start))
+	return Op{Kind: OpWriter, Owner: Root, Data: [][]byte{append(b, w.ID...)}}
+}
+
+// maxTime is the last second of the year 9999.
+const maxTime = 253402300799
+
+// Writer returns the writer of c, which is zero without an OpWriter. It returns an error if the
+// marker is invalid.
+func (c *Change) Writer() (Writer, error) {
+	op := c.marker(OpWriter)
+	if op == nil {
+		return Writer{}, nil
+	}
+	if len(op.Data) != 1 {
+		return Writer{}, NewReason(ReasonBadMarker, op.Kind)
+	}
+	r := reader{b: op.Data[0]}
+	flags := r.u8()
+	w := Writer{Limited: flags&writerLimited != 0, Reassign: flags&writerReassign != 0, Lease: r.u32(), KeyLease: r.u32(), Start: int64(r.u64())}
+	w.ID = OwnerID(r.b)
+	switch {
+	case r.err != nil, flags&^(writerLimited|writerReassign) != 0, w.Start < 0, w.Start > maxTime, w.Limited && (w.ID == "" || w.Reassign):
+		return Writer{}, NewReason(ReasonBadMarker, op.Kind)
+	case !w.ID.Valid():
+		return Writer{}, NewReason(ReasonOwnerID, w.ID, MaxOwnerID)
+	case time.Duration(max(w.Lease, w.KeyLease))*time.Second > MaxLease:
+		return Writer{}, NewReason(ReasonLeaseLong, max(w.Lease, w.KeyLease), uint32(MaxLease/time.Second))
+	}
+	return w, nil
+}
+
+// SetWriter replaces the writer of c. It does not modify the ops that c shares with its copies.
+func (c *Change) SetWriter(w Writer) {
+	c.Ops = slices.DeleteFunc(slices.Clone(c.Ops), func(op Op) bool { return op.Kind == OpWriter })
+	if w != (Writer{}) {
+		c.Ops = append(c.Ops, w.Op())
+	}
+}
+
+// HasLease reports whether c gives records a lease.
+func (c *Change) HasLease() bool {
+	w, _ := c.Writer()
+	return w.Lease|w.KeyLease != 0
+}
+
+// StartLeases sets the start of the leases of c. It rounds up, so that no lease ends early.
+func (c *Change) StartLeases(now time.Time) {
+	if w, _ := c.Writer(); c.HasLease() {
+		w.Start = now.Add(time.Second - 1).Unix()
+		c.SetWriter(w)
+	}
+}
+
+// Expire returns the op that removes those records of an RRset whose lease has ended at the time
+// now. It has no effect on a lease that was renewed in the meantime.
+func Expire(zone, name Name, t Type, now time.Time) Op {
+	return Op{Kind: OpExpire, Zone: zone, Owner: name, Type: t, Data: [][]byte{binary.BigEndian.AppendUint64(nil, uint64(now.Unix()))}}
+}
+
+// HasConflict reports whether ops of a limited writer were skipped; Reason describes them. If all
+// ops were skipped, the change is refused.
+func (res *Result) HasConflict() bool { return res.Cause == CauseOwner }
+
+const ownerMark = " [owner: "
+
+// OwnerBy returns the author of a change with an owner, as stored in journals. It is only for
+// display, and may be truncated.
+func OwnerBy(by string, id OwnerID) string {
+	mark := ownerMark + string(id[:min(len(id), maxReasonText)]) + "]"
+	room := MaxBy - len(mark) - len(TrialBy("", TrialID(RequestID{})))
+	return by[:min(len(by), room)] + mark
+}
+
+// CutOwner is the inverse of OwnerBy. Call CutTrial first. id is empty if the change had no owner.
+func CutOwner(by string) (author string, id OwnerID) {
+	at := strings.LastIndex(by, ownerMark)
+	if at < 0 || !strings.HasSuffix(by, "]") {
+		return by, ""
+	}
+	return by[:at], OwnerID(by[at+len(ownerMark) : len(by)-1])
+}

@@ -1,0 +1,98 @@
+package view
+
+import (
+	"bytes"
+	"encoding/binary"
+	"iter"
+	"math"
+
+	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+)
+
+func (v *View) notesID(apex record.Name) uint32 {
+	return codec.NotesID(v.ZoneSetting(apex, record.ZoneNotes))
+}
+
+// ClaimsOf returns the owners and leases of the records of an RRset in the zone with that apex. They
+// are valid while the View is open.
+func (v *View) ClaimsOf(apex, name record.Name, t record.Type) record.Claims {
+	id := v.notesID(apex)
+	if id == 0 {
+		return nil
+	}
+	val, _ := v.data.Get(layout.AppendSet(nil, layout.Claim, id, name.Key(), t))
+	list, _ := record.DecodeClaims(val)
+	return list
+}
+
+// ClaimedSet is an RRset with the claims of its records.
+type ClaimedSet struct {
+	Name   record.Name // in lower case
+	Type   record.Type
+	Claims record.Claims
+}
+
+// Claims iterates over the RRsets of a zone that have claims, in canonical order, starting at the
+// name from, which may be empty.
+func (v *View) Claims(apex, from record.Name) iter.Seq[ClaimedSet] {
+	return func(yield func(ClaimedSet) bool) {
+		prefix := layout.AppendID(nil, layout.Claim, v.notesID(apex)) // id 0 has no content
+		start := prefix
+		if from != "" {
+			start = append(bytes.Clone(prefix), from.Key()...)
+		}
+		for key, val := range v.data.From(start, prefix) {
+			_, nameKey, t, _ := layout.SplitSet(key)
+			name, err := record.NameFromKey(nameKey)
+			list, bad := record.DecodeClaims(val)
+			if err == nil && bad == nil && !yield(ClaimedSet{name, t, list}) {
+				return
+			}
+		}
+	}
+}
+
+// HasClaims reports whether any record of a zone has an owner or a lease.
+func (v *View) HasClaims(apex record.Name) bool {
+	for range v.Claims(apex, "") {
+		return true
+	}
+	return false
+}
+
+// LeasedSet is an RRset of which at least one record has a lease.
+type LeasedSet struct {
+	Zone, Name record.Name
+	Type       record.Type
+	Expires    int64 // end of its first lease, Unix seconds
+}
+
+// Leases iterates over the RRsets with a lease that ends at or before until, in Unix seconds: zone
+// by zone, and within a zone by the end of the lease. Apart from the results, it costs one seek per
+// zone that has leases.
+func (v *View) Leases(until int64) iter.Seq[LeasedSet] {
+	return func(yield func(LeasedSet) bool) {
+		space := []byte{layout.Lease}
+		for start := space; start != nil; {
+			keys := v.data.From(start, space)
+			start = nil
+			var checked uint32
+			for key, apex := range keys {
+				id, expires, nameKey, t, _ := layout.SplitLease(key)
+				if expires > until || id != checked && v.notesID(record.Name(apex)) != id { // the latter: a deleted zone
+					if id < math.MaxUint32 {
+						start = binary.BigEndian.AppendUint32([]byte{layout.Lease}, id+1)
+					}
+					break
+				}
+				checked = id
+				name, err := record.NameFromKey(nameKey)
+				if err == nil && !yield(LeasedSet{record.Name(apex), name, t, expires}) {
+					return
+				}
+			}
+		}
+	}
+}
