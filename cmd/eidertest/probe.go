@@ -81,19 +81,19 @@ func (p *Probe) run(conn net.Conn, rate int, name string, qtype uint16, isCorrec
 	m.RecursionDesired = false
 	tick := time.NewTicker(time.Second / time.Duration(rate))
 	defer tick.Stop()
-	for running := true; running; {
+	for running := true; running; { // sends at least one query, however soon it is stopped
+		m.Id++
+		packet, err := m.Pack()
+		if err != nil {
+			panic(err)
+		}
+		mu.Lock()
+		p.Sent++
+		pending[m.Id] = time.Now()
+		mu.Unlock()
+		_, _ = conn.Write(packet)
 		select {
 		case <-tick.C:
-			m.Id++
-			packet, err := m.Pack()
-			if err != nil {
-				panic(err)
-			}
-			mu.Lock()
-			p.Sent++
-			pending[m.Id] = time.Now()
-			mu.Unlock()
-			_, _ = conn.Write(packet)
 		case <-p.stop:
 			running = false
 		}
@@ -113,12 +113,12 @@ func (p *Probe) run(conn net.Conn, rate int, name string, qtype uint16, isCorrec
 	p.Lost = len(pending)
 }
 
-// Stop stops the probe and waits for late responses. It returns an error if no query was sent, or
-// if any response was wrong or lost.
+// Stop stops the probe and waits for late responses. It returns an error if any response was wrong
+// or lost.
 func (p *Probe) Stop() error {
 	close(p.stop)
 	p.done.Wait()
-	if p.Sent == 0 || p.Lost > 0 || p.Wrong > 0 {
+	if p.Lost > 0 || p.Wrong > 0 {
 		return fmt.Errorf("%d queries: %d correct, %d wrong, %d unanswered; first wrong response: %s", p.Sent, p.Right, p.Wrong, p.Lost, p.WrongAnswer)
 	}
 	return nil
