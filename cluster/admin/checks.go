@@ -101,6 +101,7 @@ type Pool struct {
 	TTL     uint32 // seconds
 	Pool    record.Pool
 	Answers []netip.Addr // current responses contain these; with weights, each client gets one of them
+	View    string       // empty: the pool is for all clients
 }
 
 // AddressReader is a Reader with pools, as *store.View is.
@@ -120,7 +121,7 @@ func Pools(view operator.Reader, z record.Zone) (out []Pool) {
 			continue
 		}
 		if p, err := record.ParsePool(string(source.RData)); err == nil { // records of a later release are skipped
-			out = append(out, Pool{source.Owner, source.TTL, p, reader.ServedAddresses(&p)})
+			out = append(out, Pool{source.Owner, source.TTL, p, reader.ServedAddresses(&p), source.View})
 		}
 	}
 	return out

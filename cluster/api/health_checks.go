@@ -83,6 +83,7 @@ func overrideAddress(c *endpoint.Call, override checks.Override) error {
 // poolInfo describes a name with a POOL record.
 type poolInfo struct {
 	Name    string           `json:"name"`
+	View    string           `json:"view,omitempty"` // empty: the pool is for all clients
 	TTL     uint32           `json:"ttl"`
 	Pool    string           `json:"pool"`    // record data as entered
 	Answers []string         `json:"answers"` // addresses in current responses
@@ -100,7 +101,7 @@ func getPools(c *endpoint.Call, view operator.Reader, z record.Zone) error {
 	}
 	out := []poolInfo{}
 	for _, p := range admin.Pools(view, z) {
-		pool := poolInfo{Name: p.Owner.String(), TTL: p.TTL, Pool: p.Pool.String(), Answers: []string{}, Members: []checks.Address{}}
+		pool := poolInfo{Name: p.Owner.String(), View: p.View, TTL: p.TTL, Pool: p.Pool.String(), Answers: []string{}, Members: []checks.Address{}}
 		for _, a := range p.Answers {
 			pool.Answers = append(pool.Answers, a.String())
 		}

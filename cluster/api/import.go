@@ -22,7 +22,7 @@ const (
 )
 
 var importParameters = append([]endpoint.Parameter{
-	{"mode", "replace (default): replace all records of the zone; merge: add the records of the file to the zone"},
+	{"mode", "replace (default): replace all records of the zone; merge: add the records of the file to the zone; create: fail if the zone exists"},
 	{"lenient", "1: accept invalid record data with a warning"},
 }, endpoint.ChangeParameters...)
 
@@ -43,8 +43,8 @@ type importWarning struct {
 func (s *Server) postImport(c *endpoint.Call) error {
 	q := c.R.URL.Query()
 	mode := q.Get("mode")
-	if mode != "" && mode != "replace" && mode != "merge" {
-		return endpoint.Invalidf("mode: invalid value %.40q; valid values: replace, merge", mode)
+	if mode != "" && mode != "replace" && mode != "merge" && mode != "create" {
+		return endpoint.Invalidf("mode: invalid value %.40q; valid values: replace, merge, create", mode)
 	}
 	apex, err := endpoint.ParseZoneID(c.R.PathValue("zone"))
 	if err != nil {
@@ -59,7 +59,7 @@ func (s *Server) postImport(c *endpoint.Call) error {
 		return err
 	}
 	defer release()
-	file := importFile{apex: apex, merge: mode == "merge", lenient: q.Get("lenient") == "1"}
+	file := importFile{apex: apex, merge: mode == "merge", create: mode == "create", lenient: q.Get("lenient") == "1"}
 	defer file.close()
 	if err := importBody(c, &file); err != nil {
 		return err

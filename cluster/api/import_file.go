@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/operator"
@@ -20,6 +21,7 @@ type importFile struct {
 	apex    record.Name
 	text    []byte
 	merge   bool // add the records to an existing zone
+	create  bool // fail if the zone exists
 	lenient bool // accept invalid record data with a warning
 
 	content  *draft.Content
@@ -116,6 +118,9 @@ func (f *importFile) close() {
 
 // change returns the change that applies the file to the current zone.
 func (f *importFile) change(view operator.Reader) (*draft.Draft, error) {
+	if _, exists := record.ZoneAt(view, f.apex); exists && f.create { // the draft of a new zone requires that it is still absent
+		return nil, endpoint.Errorf(http.StatusConflict, "zone %s already exists", f.apex)
+	}
 	var flags uint8
 	if f.lenient {
 		flags = record.OpLenient

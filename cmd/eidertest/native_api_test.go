@@ -412,6 +412,7 @@ func (o *nativeAPI) imports(t *testing.T) {
 	}
 	o.request(t, 412, "POST", "zones/in.test/import", file("a A 192.0.2.1"), nil, "If-Match", `"1"`)
 	o.request(t, 404, "POST", "zones/none.test/import?mode=merge", "a 60 A 192.0.2.1\n", nil)
+	o.request(t, 409, "POST", "zones/in.test/import?mode=create", file(), nil)
 	o.request(t, 422, "POST", "zones/in.test/import?mode=mix", file(), nil)
 }
 
