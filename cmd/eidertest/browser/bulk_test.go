@@ -38,8 +38,7 @@ func TestLongBulkChanges(t *testing.T) {
 	p.waitForText("Stage 214 records in 214 zones")
 	p.screenshot("everywhere")
 	p.typeInto("[name=to]", "198.51.100.7\n") // Enter immediately follows the last digit
-	p.waitForText("214 changes staged")
-	p.click("Review")
+	p.waitForText("Review 214 changes")
 	p.commit()
 	for _, i := range []int{0, 77, zones - 1} {
 		for name, want := range map[string]string{"www": "198.51.100.7", "next": "192.0.2.101"} {

@@ -62,7 +62,6 @@ func TestLongFeedback(t *testing.T) {
 		p.clickSelector(".found tbody input")
 		p.typeInto("[name=from]", "192.0.2.80")
 		p.typeInto("[name=to]", "192.0.2.88\n")
-		p.click("Review")
 		p.commit()
 		p.wait(`document.querySelector('.found .data').textContent === '192.0.2.88'`)
 		p.navigate(home)
@@ -131,14 +130,13 @@ func TestLongFeedback(t *testing.T) {
 		p.wait(`!document.body.innerText.includes('so far')`)
 		p.clickSelector(".records thead input")
 		p.typeInto(".bulk input", "10m\n")
-		p.waitForText("5,000 changes staged")
-		p.click("Review")
+		p.waitForText("Review 5,000 changes")
 		p.waitForText("Too large for one transaction")
 		runEider(t, c, "record", "set", "host-4999-in-a-building-in-a-building.many.test", "A", "192.0.2.10")
 		p.click("Commit to")
 		p.waitForText("parts were committed")
-		p.click("Use yours")
-		p.commit()
+		p.click("Use yours") // the commit continues
+		p.waitForText("committed to many.test")
 		if n := strings.Count(runEider(t, c, "zone", "dump", "many.test"), "\t600\t"); n != 5000 {
 			p.Errorf("%d records have the new TTL", n)
 		}
@@ -164,6 +162,21 @@ func TestLongFeedback(t *testing.T) {
 		p.wait(`document.querySelector('.found') && !document.body.innerText.includes('so far')`)
 		p.typeInto(".search input", "secondary")
 		p.wait(`!document.querySelector('.found') && document.querySelector('.zones tbody td:nth-of-type(2)').textContent.startsWith('0')`)
+	})
+	p.step("a page that failed to load is loaded again", "#/zones", func() {
+		p.waitForText("many.test")
+		eval[any](p, `{ window.realFetch = fetch; window.fetch = async () => Response.json({ error: 'disk error' }, { status: 500 }); } null`)
+		p.navigate(home)
+		p.waitForText("Disk error")
+		eval[any](p, `void (window.fetch = realFetch)`)
+		p.click("Try again")
+		p.waitForText("192.0.2.88")
+
+		eval[any](p, `void (window.fetch = () => Promise.reject(new TypeError('no connection')))`)
+		p.navigate(home + "/history")
+		p.waitForText("This page is loaded when the node responds again")
+		eval[any](p, `void (window.fetch = realFetch)`)
+		p.waitForText("created or imported")
 	})
 	p.step("charts have a scale and failed nodes stand out", "#/", func() {
 		p.wait(`document.querySelector('.plot') && [...document.querySelectorAll('.plot span:first-child')].every((e) => parseFloat(e.textContent) > 0)`)

@@ -33,7 +33,8 @@ func TestLongRecordHistory(t *testing.T) {
 	p.screenshot("record-history")
 	p.click("just now")
 	p.click("Undo this change")
-	p.waitForText("1 change staged")
+	p.waitForText("Review 1 change")
+	p.click("Close")
 	p.typeInto(".narrow input", "other")
 	p.wait(`document.querySelector('.history').innerText.includes('other') && document.querySelectorAll('.history .entry').length === 2`)
 	p.navigate("#/zones/zone.test.")
@@ -46,12 +47,20 @@ func TestLongRecordHistory(t *testing.T) {
 	p.click("Grant access")
 	p.wait(`document.querySelector('dialog select')?.options.length > 1`)
 	eval[any](p, `(() => { const s = document.querySelector('dialog select'); s.value = 'token cert'; s.dispatchEvent(new Event('change')); })()`)
-	p.wait(`!document.querySelector('dialog [required]')`) // with a token, the address is optional
+	p.wait(`!document.querySelector('dialog [name=prefixes][required]')`) // with a token, the address is optional
 	p.screenshot("grant-access")
 	p.click("Add rule")
 	p.wait(`!document.querySelector('dialog')`)
 	if out, err := c.Run("acl", "list", "-c", c.Config); err != nil || !strings.Contains(out, "other.zone.test") {
 		t.Errorf("no rule for the name: %v\n%s", err, out)
+	}
+	p.click("Grant access")
+	p.selectOption("dialog [name=who]", "token cert")
+	p.selectOption("dialog [name=scope]", "wildcard")
+	p.click("Add rule")
+	p.wait(`!document.querySelector('dialog')`)
+	if out := runEider(t, c, "acl", "list"); !strings.Contains(out, "*.other.zone.test") {
+		t.Errorf("no rule for the names below: %s", out)
 	}
 	p.navigate("#/history")
 	p.wait(`document.querySelectorAll('.history .entry').length > 3`)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -28,6 +29,15 @@ func (p *tab) cpuTime() float64 {
 	p.Fatal("the browser reports no TaskDuration metric")
 	return 0
 }
+
+// frame describes the first frame after an action that shows its result or the progress bar.
+type frame struct {
+	HasProgress bool
+	Time        float64 // ms, including the layout
+}
+
+// slowActions process all rows or wait for the server, so they must show the progress bar.
+var slowActions = []string{"open the list of zones", "select all zones", "open a zone", "find a record", "show all records", "sort by data", "sort by name", "select all records"}
 
 // With 100,000 records in one zone and 20,000 zones, every action completes immediately or shows
 // its progress.
@@ -61,6 +71,7 @@ func TestLongManyRecordsAndZones(t *testing.T) {
 		return fmt.Sprintf(`{ const e = document.querySelector(%q); e.value = %q; e.dispatchEvent(new Event('input', { bubbles: true })); }`, selector, text)
 	}
 	has := func(text string) string { return fmt.Sprintf(`document.body.innerText.includes(%q)`, text) }
+	const progress = `document.querySelector('[data-busy]')`
 	for _, tt := range []struct{ action, script, done string }{
 		{"open the list of zones", `location.hash = '#/zones'`, `document.querySelector('table.zones')`},
 		{"", ``, has("20,002 zones")}, // the count grows as pages are loaded
@@ -81,15 +92,27 @@ func TestLongManyRecordsAndZones(t *testing.T) {
 		{"select all records", `document.querySelector('.records thead input').click()`, `document.querySelector('.bulk')`},
 		{"type a TTL", put(".bulk input", "10m"), `true`},
 		{"set the TTL of all", press("Set TTL"), has(" of 100,0")}, // progress
-		{"", ``, has("changes staged")},
+		{"", ``, `document.querySelector('dialog')`},
+		{"close the review", press("Close"), `!document.querySelector('dialog')`},
 		{"open the review", press("Review"), `document.querySelector('dialog')`},
 	} {
+		p.wait("!" + progress)
 		before := p.cpuTime()
-		eval[any](p, fmt.Sprintf(`(async () => { %s; while (!(%s)) await new Promise(requestAnimationFrame); })()`, tt.script, tt.done))
-		if took := p.cpuTime() - before; tt.action != "" {
-			if t.Logf("%s: %.0f ms", tt.action, took); took > maxCPU {
-				t.Errorf("%s took %.0f ms of CPU time", tt.action, took)
-			}
+		first := eval[frame](p, fmt.Sprintf(`(async () => {
+			const start = performance.now();
+			%[1]s;
+			do await new Promise(requestAnimationFrame); while (!(%[3]s || %[2]s));
+			const first = { HasProgress: Boolean(%[3]s), Height: document.body.offsetHeight, Time: performance.now() - start };
+			while (!(%[2]s)) await new Promise(requestAnimationFrame);
+			return first;
+		})()`, tt.script, tt.done, progress))
+		took := p.cpuTime() - before
+		if tt.action == "" {
+			continue
+		}
+		t.Logf("%-22s first frame after %3.0f ms, progress bar: %-5v, result after %3.0f ms of CPU time", tt.action, first.Time, first.HasProgress, took)
+		if !first.HasProgress && (took > maxCPU || slices.Contains(slowActions, tt.action)) {
+			t.Errorf("%s took %.0f ms of CPU time without a progress bar", tt.action, took)
 		}
 	}
 	p.wantNoErrors("413", "422")

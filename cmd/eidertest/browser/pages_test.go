@@ -115,7 +115,6 @@ func TestLongWebInterface(t *testing.T) {
 		p.waitServed(c.Nodes, "www.zone.test.", "192.0.2.81")
 		p.waitForText("served by every node")
 		p.click("Undo")
-		p.click("Review")
 		p.commit()
 		p.waitServed(c.Nodes, "www.zone.test.", "192.0.2.80")
 		p.wantNoErrors()

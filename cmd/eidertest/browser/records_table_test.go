@@ -60,7 +60,6 @@ func TestLongRecordsTable(t *testing.T) {
 		p.typeInto("[name=data]", "192.0.2.9")
 		p.click("Save")
 		p.click("Use yours")
-		p.commit()
 		p.waitServed(c.Nodes, "new.zone.test.", "192.0.2.9")
 	})
 	p.step("columns are sortable", home, func() {
@@ -115,8 +114,14 @@ func TestLongRecordsTable(t *testing.T) {
 	p.step("a zone is cloned", home+"/settings", func() {
 		p.click("Clone zone")
 		p.typeInto("dialog [name=name]", "many.test\n")
-		p.waitForText("A zone with this name already exists")
+		p.waitForText("many.test. already exists")
+		p.click("Back")
 		p.typeInto("dialog [name=name]", "copy.test\n")
+		p.waitForText("records added")
+		runEider(t, c, "zone", "create", "copy.test")
+		p.click("Create zone")
+		p.waitForText("copy.test. already exists") // a zone created after the preview is not replaced
+		runEider(t, c, "zone", "delete", "copy.test")
 		p.click("Create zone")
 		p.wait(`document.title.startsWith('copy.test')`)
 		dump := strings.Join(strings.Fields(runEider(t, c, "zone", "dump", "copy.test")), " ")
@@ -126,7 +131,7 @@ func TestLongRecordsTable(t *testing.T) {
 			}
 		}
 	})
-	p.wantNoErrors("404", "412")
+	p.wantNoErrors("404", "409", "412")
 
 	link := invite(t, c, "carol", "rules")
 	runEider(t, c, "acl", "add", "--zone", "zone.test", "--user", "carol", "--allow", "update", "--owner", "www.zone.test", "--type", "A")

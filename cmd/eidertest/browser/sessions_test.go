@@ -38,11 +38,12 @@ func TestLongSessions(t *testing.T) {
 	alice.wait(`!document.querySelector('dialog') && !document.body.innerText.includes('Go-http-client')`)
 
 	alice.navigate("#/access")
-	alice.waitForText("person bob")
+	const bobsSession = `document.querySelector('[title="End the session of bob"]')`
+	alice.wait(bobsSession)
 	alice.inspect("access-sessions")
-	alice.click("End the session of person bob")
+	alice.click("End the session of bob")
 	alice.click("Sign out")
-	alice.wait(`!document.querySelector('dialog') && !document.body.innerText.includes('person bob')`)
+	alice.wait(`!document.querySelector('dialog') && !` + bobsSession)
 	bob.navigate("#/account")
 	bob.waitForText("Or use a token")
 	bob.wantNoErrors("401")

@@ -466,7 +466,7 @@ func TestLongTour(t *testing.T) {
 		{name: "key-secret", hash: "#/access", action: click("Show the secret of ddns-key"), want: "in base64"},
 		{name: "rule", hash: "#/access", action: click("Add rule"), want: "Default: all zones"},
 		{name: "remove-token", hash: "#/access", action: click("Remove acme"), want: "All nodes refuse this token"},
-		{name: "end-session", hash: "#/access", action: click("End the session of person carol"), want: "on all nodes"},
+		{name: "end-session", hash: "#/access", action: click("End the session of carol"), want: "on all nodes"},
 	})
 	p.tour("account", []stop{
 		{name: "password", hash: "#/account", action: click("Change password"), want: "Confirm password"},
@@ -532,7 +532,7 @@ func TestLongTour(t *testing.T) {
 		{name: "new-zone", hash: "#/zones", action: click("New zone"), want: "Create zone"},
 		{name: "token", hash: "#/access", action: click("Add token"), want: "The program that uses the token"},
 		{name: "remove-token", hash: "#/access", action: click("Remove acme"), want: "All nodes refuse this token"},
-		{name: "end-session", hash: "#/access", action: click("End the session of person carol"), want: "on all nodes"},
+		{name: "end-session", hash: "#/access", action: click("End the session of carol"), want: "on all nodes"},
 		{name: "password", hash: "#/account", action: click("Change password"), want: "Confirm password"},
 		{name: "options", hash: home + "/dnssec", action: click("Signing options"), want: "Denial of existence"},
 	})

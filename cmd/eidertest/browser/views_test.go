@@ -129,7 +129,7 @@ func TestLongViews(t *testing.T) {
 		reviewAndCommit()
 		p.waitServed(c.Nodes, "www.zone.test.", "10.0.0.12")
 		p.click("Undo")
-		reviewAndCommit()
+		p.commit()
 		p.waitServed(c.Nodes, "www.zone.test.", "10.0.0.10", "10.0.0.11")
 		p.wantNoErrors(noGeoIP)
 	})
@@ -193,7 +193,7 @@ func TestLongViews(t *testing.T) {
 		p.clickSelector(".entry summary")
 		p.waitForText("www@home 1h A 10.9.9.9")
 		p.click("Undo this change")
-		reviewAndCommit()
+		p.commit()
 		p.waitServed(c.Nodes, "www.zone.test.", "10.0.0.10", "10.0.0.11")
 	})
 	step("explain the answer for a client", func(t *testing.T) {
@@ -239,7 +239,7 @@ func TestLongViews(t *testing.T) {
 		p.waitForText("5 in 1 zone")
 		p.wait(`(() => { const e = document.querySelector('.found thead input'); if (e && !e.checked) e.click(); return document.querySelector('.everywhere'); })()`)
 		p.click("Remove")
-		reviewAndCommit()
+		p.commit()
 		for _, n := range c.Nodes {
 			p.check(eidertest.Until("the default answer at node "+n.ID, func() bool { return slices.Equal(n.Data("www.zone.test.", dns.TypeA), []string{"192.0.2.80"}) }))
 		}

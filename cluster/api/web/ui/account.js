@@ -8,7 +8,7 @@ import { confirmDiscard } from './review.js';
 import { sessions } from './sessions.js';
 import { changePassword, hasPassword, signOut } from './signin.js';
 import { state } from './state.js';
-import { t } from './text.js';
+import { t, userName } from './text.js';
 import { zoneLink } from './zones.js';
 
 /** Lists the access rules of the signed-in user. */
@@ -21,7 +21,7 @@ export function rightsSection() {
 
 export function accountPage() {
   const { session: who } = state;
-  return h('div', { key: 'account' }, pageHeader(t.account, who?.who.replace(/^person /, '') ?? '', h('button', { type: 'button', onclick: () => confirmDiscard(signOut) }, t.signOut)),
+  return h('div', { key: 'account' }, pageHeader(t.account, userName(who?.who ?? ''), h('button', { type: 'button', onclick: () => confirmDiscard(signOut) }, t.signOut)),
     who?.role === 'unready' ? notice('', t.needsFactor, t.needsFactorHow) : isRestricted() ? rightsSection() : h('p.muted', { key: 'role' }, t.yourRole[who?.role ?? '']),
     hasPassword() && h('section.mine', { key: 'password' }, h('h2', null, t.password), h('button', { type: 'button', onclick: changePassword }, t.changePassword)),
     hasPassword() && factorSection(),

@@ -1,9 +1,10 @@
 // The form that adds one record to many zones. It is staged in each zone.
-import { absoluteName, completeData, parseTTL, defaultTTL } from './dns.js';
+import { absoluteName, completeData, displayName, parseTTL, defaultTTL } from './dns.js';
 import { h } from './dom.js';
 import { validateData } from './fields.js';
 import { NOTHING, rrsetOf, splitOwner, parseRecord, formatRecord } from './view_records.js';
 import { dialog } from './components.js';
+import { canSave, saveNow } from './review.js';
 import * as staged from './staged.js';
 import { redraw, announce, showDialog } from './state.js';
 import { capitalize, t } from './text.js';
@@ -11,6 +12,7 @@ import { loadRRset } from './zone.js';
 import { parseLine } from './zone_file.js';
 
 const batchSize = 50; // zones that are checked in one request
+const maxSaved = 20; // zones; a record for more zones is always reviewed
 const form = { zones: /** @type {string[]} */ ([]), text: '', why: '', done: -1 };
 let onStaged = () => {};
 
@@ -21,8 +23,10 @@ export function addRecordToZones(zones, then) {
   showDialog(addRecordDialog);
 }
 
-/** @param {Event} event */
-async function stageRecord(event) {
+const offersSave = () => form.zones.length <= maxSaved && canSave();
+
+/** @param {Event} event @param {boolean} [save] also commit the record */
+async function stageRecord(event, save) {
   event.preventDefault();
   const got = parseLine(form.text, '');
   const { zones } = form;
@@ -51,6 +55,7 @@ async function stageRecord(event) {
   showDialog(null);
   announce(t.stagedIn(zones.length, zones.length));
   onStaged();
+  if (save) await saveNow();
 }
 
 /** @param {string} why */
@@ -61,9 +66,11 @@ function showError(why) {
 
 const addRecordDialog = () => dialog(t.addTo(t.zonesCount(form.zones.length)), { key: 'addall', focus: 'input' },
   h('form.form', { onsubmit: stageRecord },
+    form.zones.length <= maxSaved && h('p.muted', null, form.zones.map(displayName).join(', ')),
     h('label', null, h('b', null, t.record), h('small', null, t.addToHow), h('input.mono', { name: 'record', value: form.text, required: true, placeholder: '@ 1h MX 10 mail.example.net.', autocomplete: 'off', spellcheck: 'false', 'aria-invalid': form.why ? 'true' : null, oninput: (/** @type {any} */ e) => {
       Object.assign(form, { text: e.target.value, why: '' });
       redraw();
     } })),
     h('p', { class: form.why ? 'bad' : 'checked', role: 'status' }, form.why || (form.done >= 0 && t.doneOf(form.done, form.zones.length))),
-    h('footer', null, h('span'), h('button.primary', { disabled: form.done >= 0 }, t.stageNew))));
+    h('footer', null, h('button', { key: 'stage', class: offersSave() ? '' : 'primary', title: t.stageHow, disabled: form.done >= 0 }, t.stageNew),
+      offersSave() && h('button.primary', { key: 'save', type: 'button', title: t.saveNowHow, disabled: form.done >= 0, onclick: (/** @type {Event} */ e) => stageRecord(e, true) }, t.saveNow))));

@@ -1,4 +1,5 @@
 // Requests to the node that served the page.
+import { trackRequest } from './progress.js';
 import { state, redraw } from './state.js';
 import { t } from './text.js';
 
@@ -26,7 +27,7 @@ export async function requestJSON(method, path, body, headers = {}) {
   const sent = body === undefined || typeof body === 'string' || body instanceof Blob ? body : JSON.stringify(body);
   let answer;
   try {
-    answer = await fetch(path, { method, headers, body: sent, cache: 'no-store' });
+    answer = await trackRequest(fetch(path, { method, headers, body: sent, cache: 'no-store' }));
   } catch {
     setReachable(false);
     throw new Failure(0, t.requestFailed);
@@ -60,7 +61,7 @@ export const get = (path) => requestJSON('GET', path);
 
 /** Saves a response as a file. @param {string} path @param {unknown} body @param {string} name */
 export async function download(path, body, name) {
-  const answer = await fetch(path, { method: 'POST', body: JSON.stringify(body) });
+  const answer = await trackRequest(fetch(path, { method: 'POST', body: JSON.stringify(body) }));
   if (!answer.ok) throw new Failure(answer.status, (await answer.json()).error);
   const link = Object.assign(document.createElement('a'), { href: URL.createObjectURL(await answer.blob()), download: name });
   link.click();

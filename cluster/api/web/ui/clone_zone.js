@@ -1,11 +1,11 @@
 // The form that copies the records of the open zone into a new zone.
-import { Failure, get, zonePath } from './api.js';
+import { zonePath } from './api.js';
 import { dialog, formField, formFooter } from './components.js';
 import { confirmAction } from './confirm_action.js';
 import { displayName, relativeName, withoutDot } from './dns.js';
 import { h } from './dom.js';
 import { toASCII } from './idna.js';
-import { redraw, showDialog } from './state.js';
+import { showDialog } from './state.js';
 import { t } from './text.js';
 import { joinOwner, parseRecord } from './view_records.js';
 import { zone } from './zone.js';
@@ -14,10 +14,10 @@ import { zoneLink } from './zones.js';
 /** Types whose data is only valid for the original zone. */
 const boundToZone = ['RRSIG', 'NSEC', 'NSEC3', 'NSEC3PARAM', 'DNSKEY', 'CDS', 'CDNSKEY', 'DS', 'ZONEMD'];
 
-const form = { name: '', rename: true, at: '', why: '', busy: false };
+const form = { name: '', rename: true };
 
 export function openClone() {
-  Object.assign(form, { name: '', rename: true, at: '', why: '', busy: false });
+  Object.assign(form, { name: '', rename: true });
   showDialog(cloneDialog);
 }
 
@@ -33,16 +33,11 @@ function zoneFile(apex) {
 }
 
 /** @param {Event} event */
-async function previewClone(event) {
+function previewClone(event) {
   event.preventDefault();
   const apex = toASCII(form.name.trim().replace(/\.?$/, '.'));
-  form.busy = true;
-  redraw();
-  const why = await get(zonePath(apex)).then(() => t.zoneExists, (e) => (e instanceof Failure && e.status === 404 ? '' : e.message)); // an import would replace it
-  Object.assign(form, { busy: false, why, at: why && 'name' });
-  if (why) return redraw();
   confirmAction({
-    title: t.cloneAs(displayName(apex)), text: t.cloneRecords, button: t.createZone, method: 'POST', path: `${zonePath(apex)}/import`, body: zoneFile(apex), preview: true, back: () => showDialog(cloneDialog),
+    title: t.cloneAs(displayName(apex)), text: t.cloneRecords, button: t.createZone, method: 'POST', path: `${zonePath(apex)}/import?mode=create`, body: zoneFile(apex), preview: true, back: () => showDialog(cloneDialog),
     done: (_, stayed) => stayed && (location.hash = zoneLink(apex)),
   });
 }
@@ -51,4 +46,4 @@ const cloneDialog = () => dialog(t.cloneTitle(displayName(zone.apex)), { key: 'c
   h('form.form', { onsubmit: previewClone },
     formField(form, 'name', t.cloneName, t.cloneHow, { required: true, placeholder: 'example.com' }),
     h('label.check', null, h('input', { type: 'checkbox', checked: form.rename, onchange: (/** @type {any} */ e) => (form.rename = e.target.checked) }), t.cloneRename(displayName(zone.apex))),
-    formFooter(form, t.importPreview)));
+    formFooter({ why: '', busy: false }, t.importPreview)));

@@ -16,6 +16,9 @@ export function leader() {
 
 export const unreachableNodes = () => (state.cluster?.nodes ?? []).filter((n) => n.role === 'unreachable').map((n) => n.id);
 
+/** The nodes that answer queries. */
+export const servingNodes = () => (state.cluster?.nodes ?? []).filter((n) => !n.witness);
+
 /** Whether changes can be committed now. */
 export const canCommit = () => !state.nodeDown && (!state.cluster || leader() !== '');
 

@@ -1,10 +1,10 @@
 // Components that several pages use.
 import { h } from './dom.js';
 import { icon } from './icons.js';
-import { canCommit, leader, unreachableNodes } from './cluster_status.js';
+import { canCommit, leader, servingNodes, unreachableNodes } from './cluster_status.js';
 import { serialize } from './staged.js';
 import { redraw, showDialog, state } from './state.js';
-import { formatTime, nodeName, relativeTime, t, capitalizeNode } from './text.js';
+import { formatTime, nodeName, relativeTime, sentence, t, capitalizeNode } from './text.js';
 
 /** @typedef {import('./dom.js').Kid} Kid */
 
@@ -67,12 +67,16 @@ export const formField = (form, name, label, how, props) =>
  * @param {{danger?: boolean, beside?: Kid}} [more]
  */
 export const formFooter = (form, button, { danger, beside } = {}) => [
-  form.why && !form.at && notice('stop', t.refused, form.why),
+  form.why && !form.at && h('div', { key: 'refusal', mounted: (/** @type {HTMLElement} */ el) => el.scrollIntoView({ block: 'nearest' }) }, refusal(form.why)),
   !canCommit() && offlineNotice(),
-  h('footer', { key: 'foot' }, beside || h('span'), h(danger ? 'button.danger' : 'button.primary', { disabled: form.busy || !canCommit() }, button))];
+  h('footer', { key: 'foot' }, beside || h('button', { key: 'cancel', type: 'button', onclick: () => showDialog(null) }, t.cancel), h(danger ? 'button.danger' : 'button.primary', { disabled: form.busy || !canCommit() }, button))];
 
-/** An error notice, unless the page already shows that the node is not responding. @param {string} why */
-export const loadError = (why) => Boolean(why) && !state.nodeDown && notice('stop', t.loadFailed, why);
+/** Explains why a change was rejected. @param {string} why */
+export const refusal = (why) => notice('stop', t.refused, sentence(why));
+
+/** Explains why data is missing or old. @param {string} why */
+export const loadError = (why) => Boolean(why) && (state.nodeDown ? h('p.muted.offline', { key: 'offline' }, t.loadsLater)
+  : notice('stop', t.loadFailed, sentence(why), h('button', { type: 'button', onclick: () => dispatchEvent(new Event('reloadpage')) }, t.tryAgain)));
 
 /** Explains why changes are not possible now. */
 export const offlineNotice = () => (state.nodeDown ? notice('stop', t.nodeDown) : notice('stop', t.noMajority, t.cannotCommit));
@@ -123,15 +127,18 @@ export const row = (props, name, ...cells) => h('tr.first', { role: 'row', ...pr
 /** Marks a record that belongs to a view. @param {string} view */
 export const viewLabel = (view) => view && [' ', h('span.view', { key: 'view' }, t.inView(view))];
 
+/** A short label next to a name. @param {string} text @param {string} [kind] */
+export const badge = (text, kind) => [' ', h('span.badge', { key: text, class: kind }, text)];
+
 /** A relative time with the exact time as its title. @param {string} time */
 export const timeAgo = (time) => h('span', { title: formatTime(time) }, relativeTime(time));
 
 /** A dot for each node, filled if the node has applied the log entry. @param {number} index */
 export const nodeDots = (index) =>
-  h('ul.nodes', null, (state.cluster?.nodes ?? []).map((n) => {
+  h('ul.nodes', null, servingNodes().map((n) => {
     const how = n.role === 'unreachable' ? 'down' : n.applied >= index ? 'has' : 'late';
     const said = { down: t.unreachable, has: t.serves, late: t.behind }[how];
-    return h('li', { key: n.id, class: how, title: `${capitalizeNode(nodeName(n.id))} ${said}` }, h('i'), /^\d+$/.test(n.id) ? n.id : n.id, h('span.sr', null, ` ${said}`));
+    return h('li', { key: n.id, class: how, title: `${capitalizeNode(nodeName(n.id))} ${said}` }, h('i'), n.id, h('span.sr', null, ` ${said}`));
   }));
 
 /**

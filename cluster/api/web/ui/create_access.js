@@ -22,7 +22,7 @@ const defaults = {
   people: { name: '', role: 'admin' },
   reset: { name: '' },
   keys: { name: '', algorithm: 'hmac-sha256', secret: '' },
-  rules: { zone: '', who: '', prefixes: '', allow: 'update', owner: '', types: '' },
+  rules: { zone: '', who: '', prefixes: '', allow: 'update', scope: 'any', owner: '', types: '' },
 };
 
 /** @param {Kind} kind @param {string} [name] */
@@ -42,8 +42,18 @@ function openForm(kind, known) {
 export function openRuleForm(zone, set) {
   const [person] = lists.people.filter((x) => x.role === 'rules');
   const [token] = lists.tokens.filter((x) => x.role === 'rules');
-  openForm('rules', { zone: withoutDot(zone), owner: withoutDot(set.name), types: set.type, who: person ? `person ${person.name}` : token ? `token ${token.name}` : '' });
+  openForm('rules', { zone: withoutDot(zone), scope: 'exact', owner: withoutDot(set.name), types: set.type, who: person ? `person ${person.name}` : token ? `token ${token.name}` : '' });
   load(); // for the choice of users and keys
+}
+
+/** Whether the rule in the form is limited to a name. */
+const needsName = () => form.fields.allow === 'update' && !['any', 'self'].includes(form.fields.scope);
+
+/** The names of the rule in the syntax of the API. */
+function ruleNames() {
+  const { allow, scope, owner } = form.fields;
+  if (!needsName()) return allow === 'update' ? scope : 'any';
+  return `${scope}:${scope === 'wildcard' ? owner.trim().replace(/^(\*\.)?/, '*.') : owner.trim()}`;
 }
 
 /** The method and body of the create request. @returns {[string, unknown]} */
@@ -53,9 +63,9 @@ function buildRequest() {
   if (form.kind !== 'rules') return [`/eider/v1/${form.kind}`, f];
   const [kind, ...name] = f.who.split(' ');
   return ['/eider/v1/rules', {
-    zone: f.zone.trim() || '*', ...(name.length && { [kind]: name.join(' ') }), allow: [f.allow], owner: f.owner.trim() || 'any',
+    zone: f.zone.trim() || '*', ...(name.length && { [kind]: name.join(' ') }), allow: [f.allow], owner: ruleNames(),
     ...(f.prefixes.trim() && { prefixes: parsePrefixes(f.prefixes) }),
-    ...(f.types.trim() && { types: splitList(f.types.toUpperCase()) }),
+    ...(f.allow === 'update' && f.types.trim() && { types: splitList(f.types.toUpperCase()) }),
   }];
 }
 
@@ -110,7 +120,7 @@ const secretDialog = () =>
 
 /** @param {string} name @param {string} label @param {[string, string][]} options */
 const selectField = (name, label, options) =>
-  h('label', { key: name }, h('b', null, label), h('select', { value: form.fields[name], onchange: (/** @type {any} */ e) => {
+  h('label', { key: name }, h('b', null, label), h('select', { name, value: form.fields[name], onchange: (/** @type {any} */ e) => {
     form.fields[name] = e.target.value;
     redraw();
   } }, options.map(([value, text]) => h('option', { value }, text))));
@@ -130,7 +140,8 @@ const fields = {
     formField(form.fields, 'prefixes', t.from, t.fromHow, { placeholder: '192.0.2.0/24', required: !form.fields.who }),
     selectField('allow', t.may, Object.entries(t.operations)),
     formField(form.fields, 'zone', t.zone, t.ruleZone, { placeholder: 'example.org' }),
-    form.fields.allow === 'update' && formField(form.fields, 'owner', t.names, t.namesHow, { placeholder: 'subtree:_acme-challenge.example.org' }),
+    form.fields.allow === 'update' && selectField('scope', t.names, Object.entries(t.nameScopes)),
+    needsName() && formField(form.fields, 'owner', t.colName, '', { required: true, placeholder: 'www.example.org' }),
     form.fields.allow === 'update' && formField(form.fields, 'types', t.ruleTypes, t.ruleTypesHow, { placeholder: 'TXT' })],
 };
 

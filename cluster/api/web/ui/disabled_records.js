@@ -8,7 +8,7 @@ import { h } from './dom.js';
 import { toUnicode, unescapeBytes } from './idna.js';
 import { mayChange } from './rights.js';
 import * as staged from './staged.js';
-import { announce, redraw } from './state.js';
+import { announce, redraw, state } from './state.js';
 import { t } from './text.js';
 import { VIEW } from './view_records.js';
 import { reloadRRsets, zone } from './zone.js';
@@ -70,7 +70,7 @@ export function disabledSection() {
   const isLarge = zone.sets.length > maxAutomatic;
   if (zone.done && (!isLarge || list.open) && !list.loading && list.version !== zone.version) load();
   const { records } = list;
-  return (isLarge || Boolean(records?.length || list.why)) && h('details.disabled', { key: 'disabled', open: list.open, ontoggle: (/** @type {any} */ e) => {
+  return (isLarge || Boolean(records?.length || (list.why && !state.nodeDown))) && h('details.disabled', { key: 'disabled', open: list.open, ontoggle: (/** @type {any} */ e) => {
     list.open = e.target.open;
     redraw();
   } }, h('summary', null, t.disabledRecords(records?.length)), loadError(list.why),

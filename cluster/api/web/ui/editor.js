@@ -121,7 +121,7 @@ let revealRow = () => {};
 export const setRevealRow = (how) => (revealRow = how);
 
 /** The last loaded version of an RRset. @param {string} name @param {string} type */
-function currentRRset(name, type) {
+export function currentRRset(name, type) {
   const at = findPosition(zone.sets, { name, type });
   return at.there ? zone.sets[at.index] : null;
 }
@@ -282,6 +282,9 @@ const exampleButton = ([kind, { name, data }]) => h('button.quiet', { key: kind,
   /** @type {HTMLElement | null} */ (document.querySelector('.fields [name=data]'))?.focus();
 } }, kind);
 
+/** The names of all known views. @param {string} current is included, unless it is empty */
+export const viewNames = (current) => [...new Set([...list.views.map((v) => v.name), ...(state.session?.views ?? []), ...views, current])].filter(Boolean).sort();
+
 /** The table row with the form. @param {number} [i] row number in the table */
 export function editorRow(i) {
   if (!editing) return null;
@@ -290,7 +293,7 @@ export function editorRow(i) {
   const fixed = row?.set.type === 'SOA';
   const some = editing.view ? [...types.filter((type) => type !== 'DS'), NOTHING] : types; // DS records cannot depend on the view
   const offered = some.includes(editing.type) ? some : [editing.type, ...some];
-  const whom = fixed || !mayChange(zone.apex, { name: targetRRset(editing).name, type: VIEW }) ? [] : [...new Set([...list.views.map((v) => v.name), ...(state.session?.views ?? []), ...views, editing.view])].filter(Boolean).sort();
+  const whom = fixed || !mayChange(zone.apex, { name: targetRRset(editing).name, type: VIEW }) ? [] : viewNames(editing.view);
   const [severity, hint] = recordHint(editing);
   return h('tr.editing', { key: 'form', role: 'row', 'data-row': i },
     h('td', { colspan: 6, role: 'cell' },

@@ -6,10 +6,11 @@ import { h } from './dom.js';
 import { VIEW, typeName, rrsetOfLine, parseRRsetName, relativeOwner } from './view_records.js';
 import { toASCII } from './idna.js';
 import { emptyState, loadError } from './components.js';
+import { stageAndReview } from './review.js';
 import { isAdmin, mayChange } from './rights.js';
 import * as staged from './staged.js';
 import { redraw, announce, state } from './state.js';
-import { formatTime, number, relativeTime, t } from './text.js';
+import { formatTime, number, relativeTime, t, userName } from './text.js';
 import { loadRRset, loadZone as openZone } from './zone.js';
 
 /**
@@ -105,7 +106,6 @@ async function stageUndo(e) {
     const records = [...(is?.records ?? []).filter((r) => !set.come.includes(r) || set.gone.includes(r)), ...set.gone.filter((r) => !is?.records.includes(r))];
     staged.stageSet(e.zone, { name: set.name, type: set.type, ttl: set.ttl, records }, is);
   }
-  announce(t.undone);
 }
 
 /** Restores the zone as it was before a change. @param {Entry} e */
@@ -129,7 +129,7 @@ export function summarize(e) {
 /** Splits the author of a change from its reason. @param {string} [by] */
 export const splitAuthor = (by = '') => {
   const at = by.indexOf(': ');
-  return at < 0 ? [by, ''] : [by.slice(0, at), by.slice(at + 2)];
+  return at < 0 ? [userName(by), ''] : [userName(by.slice(0, at)), by.slice(at + 2)];
 };
 
 /** @param {Entry} e */
@@ -147,7 +147,7 @@ function historyEntry(e) {
       h('p.muted', null, t.serials(e.from, e.to)),
       e.start || e.deleted ? h('p.muted', null, t.noBefore) : typeof did === 'string' ? h('p.bad', null, did) : did ? changeLines([did]) : h('p.muted', null, t.loading),
       mayUndo && h('div.acts', null,
-        e.added + e.removed > 0 && e.added + e.removed <= maxUndo && h('button', { type: 'button', title: t.undoThisHow, onclick: () => stageUndo(e) }, t.undoThis),
+        e.added + e.removed > 0 && e.added + e.removed <= maxUndo && h('button', { type: 'button', title: t.undoThisHow, onclick: () => stageAndReview(() => stageUndo(e)) }, t.undoThis),
         isAdmin() && h('button', { type: 'button', title: t.restoreSerialHelp, onclick: () => rollBack(e) }, t.restoreSerial(e.from)))));
 }
 

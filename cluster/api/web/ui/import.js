@@ -35,13 +35,15 @@ function submitPreview(event) {
   });
 }
 
-/** Shows a file, and detects the zone name from $ORIGIN, the SOA record or the file name. @param {File} file */
+/** The zone name in $ORIGIN or the SOA record; empty if there is none. @param {string} text */
+const originOf = (text) => withoutDot(/^\$ORIGIN\s+(\S+)\s/im.exec(text)?.[1] ?? /^([^\s;@$]\S*\.)\s.*\bSOA\b/im.exec(text)?.[1] ?? '');
+
+/** Shows a file, and detects the zone name from its text or its name. @param {File} file */
 async function readFile(file) {
   const head = await file.slice(0, maxEditable).text();
   if (form.file !== file) return;
   form.text = file.size > maxEditable ? '' : head;
-  const origin = /^\$ORIGIN\s+(\S+)/im.exec(head)?.[1] ?? /^([^\s;@$]\S*\.)\s.*\bSOA\b/im.exec(head)?.[1] ?? file.name.replace(/^db\.|\.(zone|txt|db|hosts)$/g, '');
-  form.name ||= withoutDot(origin);
+  form.name ||= originOf(head) || withoutDot(file.name.replace(/^db\.|\.(zone|txt|db|hosts)$/g, ''));
   redraw();
 }
 
@@ -67,7 +69,7 @@ const importDialog = () =>
         redraw();
       } })),
       (form.file?.size ?? 0) <= maxEditable && h('label.grow', { key: 'text' }, h('b', null, form.file ? t.importContents : t.importText), h('textarea.mono', { value: form.text, spellcheck: 'false', placeholder: '$TTL 1h\n@   SOA  ns1 hostmaster 1 2h 15m 2w 5m\n@   NS   ns1\nns1 A    192.0.2.1', oninput: (/** @type {any} */ e) => {
-        Object.assign(form, { text: e.target.value, file: null });
+        Object.assign(form, { text: e.target.value, file: null, name: form.name || originOf(e.target.value) });
         showChosenFile(e.target.form.querySelector('[type=file]'));
         redraw();
       } })),

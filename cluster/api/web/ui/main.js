@@ -25,7 +25,7 @@ import * as settings from './settings.js';
 import * as signing from './signing.js';
 import { signOut, signInPage, loadSession } from './signin.js';
 import { redrawNow, setRenderer, redraw, showDialog, state } from './state.js';
-import { t } from './text.js';
+import { t, userName } from './text.js';
 import { loadZone, reloadRRsets, zone } from './zone.js';
 import { trialNotices } from './pending_changes.js';
 import * as views from './views.js';
@@ -47,11 +47,22 @@ async function loadRoute() {
   subscribe();
   if (!state.session) return;
   if (state.session.role === 'unready') return redraw();
-  if (isRestricted()) reloadRights();
   if (name && (name !== before.zone || !zone.apex || zone.missing)) {
     records.reset(tab ? '' : decodeURIComponent(find));
     loadZone(name);
   }
+  loadPage(find);
+  redrawNow();
+  scrollTo(0, 0);
+  document.querySelector('.tabs [aria-current]')?.scrollIntoView({ block: 'nearest', inline: 'center' });
+  /** @type {HTMLElement | null} */ (document.querySelector('h1'))?.focus({ preventScroll: true }); // later, it would steal the focus from keyboard users
+}
+
+/** Loads the data of the current page. @param {string} [find] the query of its URL */
+function loadPage(find = '') {
+  const { zone: name, tab } = state.route;
+  if (isRestricted()) reloadRights();
+  if (name && zone.why) loadZone(name);
   if (tab === 'settings') settings.load(name);
   else if (tab === 'dnssec') signing.load(name);
   else if (tab === 'delegation') delegation.load(name);
@@ -68,9 +79,6 @@ async function loadRoute() {
     zones.load();
     if (find) zones.searchZones(decodeURIComponent(find));
   }
-  redrawNow();
-  scrollTo(0, 0);
-  /** @type {HTMLElement | null} */ (document.querySelector('h1'))?.focus({ preventScroll: true }); // later, it would steal the focus from keyboard users
 }
 
 function zonePage() {
@@ -107,7 +115,7 @@ function renderFrame() {
     h('nav.rail', { key: 'rail', 'aria-label': t.navigation },
       h('a.brand', { href: '#/' }, h('img', { src: 'icon.svg', alt: '', width: 28, height: 28 }), t.name),
       pages.filter(([name]) => state.session?.role !== 'unready' && (!isRestricted() || !['views', 'access', 'nodes'].includes(name))).map(([name, text]) => h('a', { key: name, href: `#/${name}`, 'aria-current': state.route.page === name ? 'page' : null }, icon(name), text)),
-      h('div.who', null, h('span', null, state.session.who, h('small', null, t.at(state.session.node), state.session.role === 'read' && `, ${t.readOnly}`)), h('a', { key: 'account', href: '#/account', 'aria-current': state.route.page === 'account' ? 'page' : null }, t.account), h('button.quiet', { key: 'out', type: 'button', onclick: () => confirmDiscard(signOut) }, t.signOut))),
+      h('div.who', null, h('span', null, userName(state.session.who), h('small', null, t.at(state.session.node), state.session.role === 'read' && `, ${t.readOnly}`)), h('a', { key: 'account', href: '#/account', 'aria-current': state.route.page === 'account' ? 'page' : null }, t.account), h('button.quiet', { key: 'out', type: 'button', onclick: () => confirmDiscard(signOut) }, t.signOut))),
     h('main', { key: 'main', id: 'page' }, clusterNotices(), state.session.role !== 'unready' && trialNotices(), h('div.page', { key: 'page' }, currentPage(), helpLink())),
     changeTray(),
     state.dialog?.(),
@@ -115,7 +123,11 @@ function renderFrame() {
   ];
 }
 
+let wasDown = false;
+
 function paintAll() {
+  if (wasDown && !state.nodeDown && state.session) loadPage();
+  wasDown = state.nodeDown;
   paint(document.body, renderFrame());
   records.measureTable();
   zones.measureTables();
@@ -197,6 +209,7 @@ function onRemoteChange(change) {
 }
 
 addEventListener('hashchange', loadRoute);
+addEventListener('reloadpage', () => loadPage());
 document.body.replaceChildren();
 redraw();
 await loadSession();

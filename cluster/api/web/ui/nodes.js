@@ -5,7 +5,7 @@ import { h } from './dom.js';
 import { icon } from './icons.js';
 import { canCommit, leader, loadStatus } from './cluster_status.js';
 import { formField, formFooter, notice, row, dialog, table, pageHeader, loadError } from './components.js';
-import { nodeStatus } from './overview.js';
+import { nodeAddresses, nodeStatus } from './overview.js';
 import { redraw, announce, showDialog, state } from './state.js';
 import { nodeName, number, t, capitalizeNode } from './text.js';
 
@@ -63,7 +63,7 @@ function memberActions(m) {
       button(t.removeNode, () => changeMember('remove', m.id, { title: t.removeNodeTitle(name), text: t.removeNodeText, button: t.removeNode, danger: true }), true)];
   }
   return [
-    m.voter && m.id !== leader() && button(t.makeLeader, () => changeMember('transfer', m.id, { title: t.makeLeaderTitle(name), text: t.makeLeaderText, button: t.makeLeader })),
+    m.voter && !now.witness && m.id !== leader() && button(t.makeLeader, () => changeMember('transfer', m.id, { title: t.makeLeaderTitle(name), text: t.makeLeaderText, button: t.makeLeader })),
     m.voter ? button(t.demote, () => changeMember('demote', m.id, { title: t.demoteTitle(name), text: t.demoteText, button: t.demote }))
       : button(t.promote, () => changeMember('promote', m.id, { title: t.promoteTitle(name), text: t.promoteText, button: t.promote }))];
 }
@@ -74,8 +74,8 @@ function memberRow(m) {
   const up = now && now.role !== 'unreachable';
   return row({ key: m.id, class: up || !m.in ? '' : 'down' },
     [capitalizeNode(nodeName(m.id)), m.replaces && h('small', null, ` ${t.inPlaceOf(nodeName(m.replaces))}`)],
-    [!m.in ? t.expected : now ? nodeStatus(now) : t.unreachable, up && h('small', null, ` ${m.voter ? t.votes : t.votesNot}, ${t.perSecond(number(Math.round(now.queries_per_second)))}`)],
-    h('span.mono', null, (now?.query_addrs ?? []).join(' '), m.address && h('small', null, ` ${t.clusterPort(m.address)}`)),
+    [!m.in ? t.expected : now ? nodeStatus(now) : t.unreachable, up && h('small', null, ` ${m.voter ? t.votes : t.votesNot}`, !now.witness && `, ${t.perSecond(number(Math.round(now.queries_per_second)))}`)],
+    [nodeAddresses(now), m.address && h('small.mono', null, ` ${t.clusterPort(m.address)}`)],
     state.session?.role === 'admin' && h('div.acts', null, memberActions(m)));
 }
 

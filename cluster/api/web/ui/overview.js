@@ -11,7 +11,7 @@ import { timeAgo, notice, row, table, pageHeader } from './components.js';
 import { isRestricted } from './rights.js';
 import { describeStep } from './signing.js';
 import { redraw, state } from './state.js';
-import { nodeName, number, t, capitalizeNode } from './text.js';
+import { nodeName, number, t, capitalizeNode, userName } from './text.js';
 import { zoneLink } from './zones.js';
 
 /** @typedef {import('./state.js').NodeStatus} NodeStatus */
@@ -67,7 +67,10 @@ function charts() {
 }
 
 const nodesTable = () => table('nodes-list', t.nodes, [t.node, t.status, t.zones, t.address], (state.cluster?.nodes ?? []).map((n) => row({ key: n.id, class: n.role === 'unreachable' ? 'down' : '' },
-  capitalizeNode(nodeName(n.id)), nodeStatus(n), n.role !== 'unreachable' && [number(n.zones), h('span.unit', null, ` ${t.zones.toLowerCase()}`)], h('span.mono', null, (n.query_addrs ?? []).join(' ')))));
+  capitalizeNode(nodeName(n.id)), nodeStatus(n), n.role !== 'unreachable' && [number(n.zones), h('span.unit', null, ` ${t.zones.toLowerCase()}`)], nodeAddresses(n))));
+
+/** The addresses at which a node answers queries. @param {NodeStatus} [n] */
+export const nodeAddresses = (n) => (n?.witness ? t.witness : h('span.mono', null, (n?.query_addrs ?? []).join(' ')));
 
 function changesSection() {
   const last = latestChanges(8);
@@ -87,5 +90,5 @@ export function overviewPage() {
     (cluster.needs ?? []).map((need) => notice('', t.needsAttention, shortError(need))),
     historyError(),
     isRestricted() ? rightsSection() : [hasNoZones && firstSteps(), signingSection(), charts(), nodesTable()], changesSection(),
-    h('p.me', null, state.session?.who, h('a.button', { href: '#/account' }, t.account)));
+    h('p.me', null, userName(state.session?.who ?? ''), h('a.button', { href: '#/account' }, t.account)));
 }

@@ -3,13 +3,14 @@ import { dialog, formFooter } from './components.js';
 import { controlRow, equivalentCommand, listControl, numberControl, selectControl, switchControl, textControl } from './controls.js';
 import { absoluteName, defaultTTL, isInZone, parseTTL, relativeName, shortTTL } from './dns.js';
 import { h } from './dom.js';
-import { siblingRecords } from './editor.js';
+import { currentRRset, siblingRecords, viewNames } from './editor.js';
 import { validateData } from './fields.js';
 import { toUnicode } from './idna.js';
 import { canSave, saveNow, saving } from './review.js';
 import * as staged from './staged.js';
 import { redraw, showDialog, state } from './state.js';
 import { t } from './text.js';
+import { formatRecord, parseRecord, rrsetOf } from './view_records.js';
 import { zone } from './zone.js';
 
 const newMember = { address: '', group: '0', weight: '' };
@@ -32,7 +33,8 @@ export function parsePool(data) {
   return { members, nothing, kind, port, path, host, status, word, redirects, every: every && String(parseTTL(every)), unknown };
 }
 
-const form = { ...parsePool(''), name: '', ttl: '', had: /** @type {import('./state.js').RRset | null} */ (null), why: '', busy: false };
+/** `had` is the RRset of the edited pool when the form was opened, and null for a new pool. */
+const form = { ...parsePool(''), name: '', view: '', ttl: '', had: /** @type {import('./state.js').RRset | null} */ (null), why: '', busy: false };
 
 /** The words of the record data. */
 function dataWords() {
@@ -48,8 +50,8 @@ function dataWords() {
 
 /** @param {import('./pools.js').Pool | null} pool null for a new one */
 export function openPoolForm(pool) {
-  const had = pool && { name: pool.name, type: 'POOL', ttl: pool.ttl, records: [pool.pool] };
-  Object.assign(form, parsePool(pool?.pool ?? 'check=https:/'), { had, name: pool ? toUnicode(relativeName(pool.name, zone.apex)) : '', ttl: shortTTL(pool?.ttl ?? defaultTTL('POOL')), why: '', busy: false });
+  const had = pool && (pool.view ? currentRRset(pool.name, rrsetOf(pool.name, 'POOL', pool.view).type) : { name: pool.name, type: 'POOL', ttl: pool.ttl, records: [pool.pool] });
+  Object.assign(form, parsePool(pool?.pool ?? 'check=https:/'), { had, view: pool?.view ?? '', name: pool ? toUnicode(relativeName(pool.name, zone.apex)) : '', ttl: shortTTL(pool?.ttl ?? defaultTTL('POOL')), why: '', busy: false });
   if (!pool) form.members = [{ ...newMember }, { ...newMember }];
   showDialog(poolDialog);
 }
@@ -60,8 +62,23 @@ const ownerName = () => absoluteName(form.name, zone.apex);
 async function formError(ttl, data) {
   if (!(ttl >= 0 && ttl < 2 ** 31)) return t.dataErrors.ttl;
   if (!isInZone(ownerName(), zone.apex)) return t.dataErrors.outside;
-  if (!form.had && siblingRecords(ownerName(), 'POOL', '').length) return t.poolExists;
+  if (!form.had && siblingRecords(ownerName(), 'POOL', form.view).length) return t.poolExists;
   return form.members.some((m) => m.address.trim()) ? (await validateData('POOL', ownerName(), data))?.why ?? '' : t.isMissing(t.ipAddress);
+}
+
+/** Stages the pool. The RRset of a view also holds the other records of the name. @param {number} ttl @param {string} data */
+function stagePool(ttl, data) {
+  const { had, view } = form;
+  const set = rrsetOf(ownerName(), 'POOL', view);
+  const at = had?.records.map((record) => parseRecord(had, record)).findIndex((one) => one.type === 'POOL' && one.view === view) ?? -1;
+  const one = formatRecord({ view, type: 'POOL', ttl, data });
+  staged.stage(zone.apex, set, had ?? currentRRset(set.name, set.type), at, one.record, one.ttl);
+}
+
+function viewControl() {
+  const names = viewNames(form.view);
+  const options = Object.fromEntries(names.map((name) => [name, t.inView(name)]));
+  return names.length > 0 && !form.had && selectControl(form, 'view', t.forWhom, { '': t.everybody, ...options });
 }
 
 /** @param {Event} event */
@@ -73,7 +90,7 @@ async function savePool(event) {
   Object.assign(form, { why: await formError(ttl, data), busy: false });
   if (form.why || state.dialog !== poolDialog) return redraw();
   const isOnlyEdit = canSave();
-  staged.stageSet(zone.apex, { name: ownerName(), type: 'POOL', ttl, records: [data] }, form.had);
+  stagePool(ttl, data);
   showDialog(null);
   if (isOnlyEdit) await saveNow();
 }
@@ -87,13 +104,13 @@ function checkControls() {
     isHTTP && controlRow('response', textControl(form, 'status', t.checkStatus, { placeholder: '200-299' }), textControl(form, 'word', t.checkWord), numberControl(form, 'redirects', t.checkRedirects, '0'))];
 }
 
-const poolDialog = () => dialog(form.had ? t.editPool : t.addPool, { key: 'pool', class: 'wide', focus: 'input:enabled' },
+const poolDialog = () => dialog(form.had ? `${t.editPool}${form.view && `, ${t.inView(form.view)}`}` : t.addPool, { key: 'pool', class: 'wide', focus: 'input:enabled' },
   h('form.form', { onsubmit: savePool, oninput: () => (form.why = '') },
-    controlRow('name', textControl(form, 'name', t.colName, { placeholder: '@', disabled: Boolean(form.had) }), textControl(form, 'ttl', t.colTTL, { inputmode: 'text' })),
-    !form.had && ['A', 'AAAA'].some((type) => siblingRecords(ownerName(), type, '').length) && h('p.warning', { key: 'replaces', role: 'status' }, t.replacesAddresses),
+    controlRow('name', textControl(form, 'name', t.colName, { placeholder: '@', disabled: Boolean(form.had) }), textControl(form, 'ttl', t.colTTL, { inputmode: 'text' }), viewControl()),
+    !form.had && ['A', 'AAAA'].some((type) => siblingRecords(ownerName(), type, form.view).length) && h('p.warning', { key: 'replaces', role: 'status' }, t.replacesAddresses),
     h('fieldset', { key: 'members' }, h('legend', null, h('b', null, t.poolAddresses), h('small', null, t.poolAddressesHow)),
       listControl(form.members, t.poolAddress, newMember, (m) => [textControl(m, 'address', t.ipAddress), selectControl(m, 'group', t.poolGroup, t.poolGroups), numberControl(m, 'weight', t.weight)]),
       switchControl(form, 'nothing', t.poolNothing)),
     h('fieldset', { key: 'check' }, h('legend', null, h('b', null, t.healthCheck), h('small', null, t.healthCheckHow)), checkControls()),
-    equivalentCommand(['record', 'set', ownerName(), form.ttl.trim(), 'POOL', ...dataWords()]),
+    equivalentCommand(['record', 'set', `${ownerName()}${form.view && `@${form.view}`}`, form.ttl.trim(), 'POOL', ...dataWords()]),
     formFooter({ why: form.why, busy: form.busy || saving }, canSave() ? t.saveNow : t.stageEdit)));

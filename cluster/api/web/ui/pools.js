@@ -1,7 +1,7 @@
 // The Pools tab of a zone: the addresses of each POOL record with their health.
 import { get, zonePath } from './api.js';
 import { canCommit } from './cluster_status.js';
-import { emptyState, loadError, row, table, timeAgo } from './components.js';
+import { emptyState, loadError, row, table, timeAgo, viewLabel } from './components.js';
 import { confirmAction } from './confirm_action.js';
 import { displayName, shortTTL } from './dns.js';
 import { h } from './dom.js';
@@ -10,13 +10,14 @@ import { openPoolForm, parsePool } from './pool_form.js';
 import { isAdmin } from './rights.js';
 import * as staged from './staged.js';
 import { announce, redraw } from './state.js';
-import { formatTime, nodeName, t } from './text.js';
+import { formatTime, nodeName, t, userName } from './text.js';
+import { rrsetOf } from './view_records.js';
 import { zone } from './zone.js';
 
 /**
  * @typedef {{address: string, check?: string, state: string, since?: string, until?: string, by?: string, names: string[],
  * nodes?: {node: string, up: boolean, saw: string}[], error?: string, note?: string}} Member
- * @typedef {{name: string, ttl: number, pool: string, answers: string[], members: Member[]}} Pool
+ * @typedef {{name: string, view?: string, ttl: number, pool: string, answers: string[], members: Member[]}} Pool
  */
 
 const reloadInterval = 5000; // ms; the results of single nodes change without an event
@@ -56,19 +57,19 @@ function memberRow(pool, m) {
   const action = m.state === 'drained' ? t.undrain : t.drain;
   return row({ key: m.address, class: m.state === 'down' ? 'down' : '' },
     [h('span.mono', null, m.address), h('small', null, ` ${t.poolGroups[group]}${weight && `, ${t.weight.toLowerCase()} ${weight}`}`)],
-    [t.memberStates[m.state] ?? m.state, h('small', null, pool.answers.includes(m.address) ? t.inResponses : t.notInResponses)],
-    [m.since && timeAgo(m.since), m.by && h('small', null, t.decidedBy(m.by)), m.until && h('small', null, t.until(formatTime(m.until)))],
+    [m.state === 'up' && !m.check ? t.notChecked : t.memberStates[m.state] ?? m.state, h('small', null, pool.answers.includes(m.address) ? t.inResponses : t.notInResponses)],
+    [m.since && timeAgo(m.since), m.by && h('small', null, t.decidedBy(userName(m.by))), m.until && h('small', null, t.until(formatTime(m.until)))],
     [m.error || m.note || (!m.check && t.noCheck), m.nodes && h('small', null, m.nodes.map((n) => `${nodeName(n.node)}: ${n.up ? t.probePassed : t.probeFailed}`).join(', '))],
     isAdmin() && h('button', { type: 'button', 'aria-label': `${action} ${m.address}`, disabled: !canCommit(), onclick: () => toggleDrain(m) }, action));
 }
 
 /** @param {Pool} pool */
 function poolSection(pool) {
-  const name = displayName(pool.name);
-  const isStaged = Boolean(staged.entryOf(zone.apex, { name: pool.name, type: 'POOL' }));
-  return h('div.pool', { key: pool.name },
-    h('div.tools', null, h('h2', null, name), h('p.count', null, `${t.colTTL} ${shortTTL(pool.ttl)}`, isStaged && `, ${t.poolStaged}`),
-      mayEdit() && h('button', { type: 'button', 'aria-label': `${t.editPool} ${name}`, disabled: isStaged, onclick: () => openPoolForm(pool) }, t.editPool)),
+  const name = `${displayName(pool.name)}${pool.view ? `, ${t.inView(pool.view)}` : ''}`;
+  const isStaged = Boolean(staged.entryOf(zone.apex, rrsetOf(pool.name, 'POOL', pool.view ?? '')));
+  return h('div.pool', { key: name },
+    h('div.tools', null, h('h2', null, displayName(pool.name), viewLabel(pool.view ?? '')), h('p.count', null, `${t.colTTL} ${shortTTL(pool.ttl)}`, isStaged && `, ${t.poolStaged}`),
+      mayEdit() && h('button', { type: 'button', 'aria-label': `${t.editPool} ${name}`, disabled: isStaged || !zone.done, onclick: () => openPoolForm(pool) }, t.editPool)),
     table('members', name, [t.ipAddress, t.status, t.since, t.healthCheck, t.colActions], pool.members.map((m) => memberRow(pool, m))));
 }
 
@@ -77,7 +78,7 @@ const mayEdit = () => isAdmin() && !zone.secondary;
 export function poolsPage() {
   const { pools } = view;
   if (view.zone && (Date.now() - view.read > reloadInterval || view.version !== zone.version)) load(view.zone);
-  const add = mayEdit() && h('button', { key: 'add', type: 'button', id: 'add', class: pools?.length ? '' : 'primary', onclick: () => openPoolForm(null) }, icon('add'), t.addPool);
+  const add = mayEdit() && h('button', { key: 'add', type: 'button', id: 'add', class: 'primary', onclick: () => openPoolForm(null) }, icon('add'), t.addPool);
   return h('section.pools', { key: `pools ${view.zone}` }, loadError(view.why),
     pools && (pools.length ? [h('div.tools', { key: 'tools' }, h('p.count', null, t.poolsCount(pools.length)), add), ...pools.slice(0, view.shown).map(poolSection)] : emptyState(t.noPools, t.noPoolsHow, add)),
     pools && pools.length > view.shown && h('div.acts.end', { key: 'more' }, h('button', { type: 'button', onclick: () => {

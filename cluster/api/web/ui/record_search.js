@@ -6,6 +6,8 @@ import { VIEW, parseRecord, formatRecord } from './view_records.js';
 import { unescapeBytes } from './idna.js';
 import { LongTable, spacer } from './long_table.js';
 import { tableHead, viewLabel, loadError } from './components.js';
+import { afterProgress } from './progress.js';
+import { stageAndReview } from './review.js';
 import { mayChange } from './rights.js';
 import * as staged from './staged.js';
 import { redraw, announce } from './state.js';
@@ -121,6 +123,9 @@ function stageHits(hits, becomes, ttl) {
   redraw();
 }
 
+/** @type {typeof stageHits} */
+const changeHits = (hits, becomes, ttl) => void stageAndReview(() => afterProgress(hits.length, () => stageHits(hits, becomes, ttl)));
+
 /**
  * @param {'from' | 'to' | 'ttl'} name
  * @param {string} label
@@ -138,14 +143,14 @@ function bulkForm(picked) {
   const seconds = parseTTL(edit.ttl);
   return h('form.everywhere', { key: 'bulk', onsubmit: (/** @type {Event} */ e) => {
     e.preventDefault();
-    if (fits.length && !wrong) stageHits(fits, replaceText);
+    if (fits.length && !wrong) changeHits(fits, replaceText);
   } },
   h('b', { key: 'n', role: 'status' }, t.selected(picked.length)),
   field('from', t.replaceFrom), field('to', t.replaceTo, { 'aria-invalid': wrong ? 'true' : null }),
   h('button.primary', { key: 'do', disabled: !fits.length || Boolean(wrong) }, t.replaceIn(fits.length, new Set(fits.map((hit) => hit.set.zone)).size)),
   field('ttl', t.colTTL, { placeholder: '5m' }),
-  h('button', { key: 'set', type: 'button', disabled: !(seconds >= 0), onclick: () => stageHits(picked, (data) => data, seconds) }, t.setTTL),
-  h('button.danger', { key: 'gone', type: 'button', onclick: () => stageHits(picked, () => null) }, t.removeButton));
+  h('button', { key: 'set', type: 'button', disabled: !(seconds >= 0), onclick: () => changeHits(picked, (data) => data, seconds) }, t.setTTL),
+  h('button.danger', { key: 'gone', type: 'button', onclick: () => changeHits(picked, () => null) }, t.removeButton));
 }
 
 /** @param {Hit} hit @param {number} at */
@@ -170,8 +175,11 @@ export function resultsSection() {
   const picked = can.filter((hit) => edit.picked.has(hit.id));
   const { from, to, above, below } = longTable.visibleRange(hits.length);
   const all = h('input', { type: 'checkbox', 'aria-label': t.selectAll, checked: can.length > 0 && picked.length === can.length, indeterminate: picked.length > 0 && picked.length < can.length, disabled: !can.length, onchange: (/** @type {any} */ e) => {
-    edit.picked = new Set(e.target.checked ? can.map((hit) => hit.id) : []);
-    redraw();
+    const chosen = e.target.checked ? can : [];
+    afterProgress(chosen.length, () => {
+      edit.picked = new Set(chosen.map((hit) => hit.id));
+      redraw();
+    });
   } });
   return h('section', { key: 'found' }, h('h2', null, t.recordsFound), h('p.muted', { role: 'status' }, t.foundIn(number(hits.length), new Set(hits.map((hit) => hit.set.zone)).size, !done)),
     loadError(why), picked.length > 0 && bulkForm(picked),

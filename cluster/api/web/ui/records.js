@@ -12,7 +12,8 @@ import { NOTHING, formatRecord } from './view_records.js';
 import { asciiIfDifferent, toUnicode, unescapeBytes } from './idna.js';
 import { LongTable, spacer } from './long_table.js';
 import { emptyState, viewLabel, searchField, iconButton, loadError } from './components.js';
-import { saving } from './review.js';
+import { afterProgress } from './progress.js';
+import { saving, stageAndReview } from './review.js';
 import { isAdmin, isRestricted, mayChange } from './rights.js';
 import { noView, findRows, total, types, views } from './record_rows.js';
 import * as staged from './staged.js';
@@ -26,6 +27,8 @@ import { zoneLink } from './zones.js';
 
 const noFilter = { find: '', type: '', whom: '', onlyOwn: false };
 const view = { ...noFilter, sort: /** @type {import('./record_rows.js').Column} */ ('name'), descending: false, /** The row where a range starts. */ anchor: '', ttl: '', pulled: '', doing: '', picked: /** @type {Set<string>} */ (new Set()), /** Incremented when the selection changes. */ picks: 0 };
+/** The filter of the shown rows. In a large zone, it follows the controls once progress is shown. */
+let applied = { ...view };
 const toolbarHeight = 56; // px, as in ui.css
 const longTable = new LongTable(redraw);
 addEventListener('scroll', () => {
@@ -36,11 +39,11 @@ addEventListener('resize', () => longTable.onScroll(), { passive: true });
 
 setRevealRow((id) => {
   const position = () => currentRows().findIndex((row) => row.id === id);
-  if (position() < 0 && (view.type || view.whom)) setFilter({ type: '', whom: '' }); // the search never hides staged records
+  if (position() < 0 && (view.type || view.whom)) applied = { ...Object.assign(view, { type: '', whom: '' }) }; // the search never hides staged records
   if (position() >= 0) longTable.scrollToRow(position(), redrawNow);
 });
 
-const currentRows = () => findRows(view);
+const currentRows = () => findRows(applied);
 
 /** Resets the page. @param {string} find search text */
 export function reset(find) {
@@ -50,6 +53,7 @@ export function reset(find) {
   Object.assign(view, noFilter, { find, sort: 'name', descending: false, anchor: '', ttl: '', pulled: '' });
   view.picked.clear();
   view.picks++;
+  applied = { ...view };
   longTable.heights = [];
 }
 
@@ -72,10 +76,13 @@ async function refreshZone() {
 /** @param {Partial<import('./record_rows.js').Filter>} only filters to change */
 function setFilter(only) {
   Object.assign(view, only);
-  longTable.heights = [];
-  const top = longTable.table?.getBoundingClientRect().top ?? 0;
-  if (top < 0) scrollBy(0, top - toolbarHeight); // the first rows of the new list
-  redraw();
+  afterProgress(total, () => {
+    applied = { ...view };
+    longTable.heights = [];
+    const top = longTable.table?.getBoundingClientRect().top ?? 0;
+    if (top < 0) scrollBy(0, top - toolbarHeight); // the first rows of the new list
+    redraw();
+  });
 }
 
 /** @param {{name: string, type: string}} [set] default: any RRset */
@@ -95,7 +102,7 @@ function selected(rows) {
 }
 
 /** Whether the table is filtered. */
-const isFiltered = () => Boolean(view.find || view.type || view.whom || view.onlyOwn);
+const isFiltered = () => Boolean(applied.find || applied.type || applied.whom || applied.onlyOwn);
 
 /** @param {'type' | 'whom'} name @param {string} label @param {string[][]} options */
 const filter = (name, label, options) => h('label.filter', { key: name }, h('span.sr', null, label),
@@ -113,7 +120,7 @@ function toolbar(rows) {
     isRestricted() && mayEdit() && h('label.check', { key: 'own' }, h('input', { type: 'checkbox', name: 'own', checked: view.onlyOwn, onchange: (/** @type {any} */ e) => setFilter({ onlyOwn: e.target.checked }) }), t.onlyOwn),
     h('p.count', { role: 'status' }, t.recordsCount(isFiltered() ? rows.length : total, !zone.done)),
     mayEdit() && isAdmin() && h('button.quiet.text', { type: 'button', onclick: () => openText(rows, isFiltered()) }, t.asText),
-    mayEdit() && h('button', { type: 'button', id: 'add', onclick: () => startEdit(null) }, icon('add'), t.addRecord));
+    mayEdit() && h('button', { type: 'button', id: 'add', class: editing ? '' : 'primary', onclick: () => startEdit(null) }, icon('add'), t.addRecord));
 }
 
 /**
@@ -146,15 +153,14 @@ function bulkActions(picked) {
     view.ttl = view.doing = '';
   };
   /** @param {Row[]} rows @param {number | null} ttl */
-  const stage = async (rows, ttl) => {
-    if (view.doing || saving) return;
+  const stage = (rows, ttl) => view.doing || saving || stageAndReview(async () => {
     await stageAll(rows, ttl, (n) => {
       view.doing = t.doneOf(n, rows.length);
       redraw();
     });
     done();
     redraw();
-  };
+  });
   const seconds = parseTTL(view.ttl);
   return h('form.bulk', { onsubmit: (/** @type {Event} */ e) => {
     e.preventDefault();
@@ -209,8 +215,8 @@ function recordRow(row, at) {
 
 /** @param {import('./record_rows.js').Column} sort @param {string} title */
 function columnHeader(sort, title) {
-  const isSorted = view.sort === sort;
-  return h('th', { key: sort, role: 'columnheader', scope: 'col', 'aria-sort': isSorted && (view.descending ? 'descending' : 'ascending') },
+  const isSorted = applied.sort === sort;
+  return h('th', { key: sort, role: 'columnheader', scope: 'col', 'aria-sort': isSorted && (applied.descending ? 'descending' : 'ascending') },
     h('button.sort', { type: 'button', title: t.sortBy(title), onclick: () => setFilter({ sort, descending: isSorted && !view.descending }) }, title, icon('up')));
 }
 
@@ -223,9 +229,12 @@ function table(rows) {
   return h('table.records', { role: 'table', 'aria-label': t.records, 'aria-rowcount': rows.length + 1, mounted: (/** @type {HTMLElement} */ el) => (longTable.table = el) },
     h('thead', { role: 'rowgroup' }, h('tr', { role: 'row' },
       h('th.pick', { role: 'columnheader' }, mayEdit() ? h('input', { type: 'checkbox', 'aria-label': t.selectAll, checked: selected(rows).all, onchange: (/** @type {any} */ e) => {
-        view.picked = new Set(e.target.checked ? rows.filter(pickable).map((r) => r.id) : []);
-        view.picks++;
-        redraw();
+        const chosen = e.target.checked ? rows : [];
+        afterProgress(chosen.length, () => {
+          view.picked = new Set(chosen.filter(pickable).map((r) => r.id));
+          view.picks++;
+          redraw();
+        });
       } }) : h('span.sr', null, t.select(''))),
       columnHeader('name', t.colName), columnHeader('type', t.colType), columnHeader('ttl', t.colTTL), columnHeader('data', t.colData),
       h('th', { role: 'columnheader' }, h('span.sr', null, t.colActions)))),
@@ -259,7 +268,7 @@ export function recordsPage() {
       isAdmin() && h('div.acts', null, h('button', { type: 'button', onclick: refreshZone }, t.refreshNow), h('span', { role: 'status' }, view.pulled))),
     ...(zone.done && !zone.sets.length ? [] : [disabledSection(), toolbar(rows), list(rows)]),
     bareZone && isAdmin() && mayEdit() && emptyState(t.onlyServers, t.onlyServersHow,
-      h('button.primary', { type: 'button', onclick: () => startEdit(null) }, t.addRecord),
+      h('button', { type: 'button', onclick: () => startEdit(null) }, t.addRecord),
       h('button', { type: 'button', onclick: () => openImport(zone.apex) }, t.paste),
       h('a.button', { href: `${zoneLink(zone.apex)}/delegation` }, t.setUpDelegation)));
 }

@@ -4,13 +4,13 @@ import { Failure, requestJSON, shortError } from './api.js';
 import { withoutDot, displayName, hostError, relativeName, shortTTL } from './dns.js';
 import { h } from './dom.js';
 import { VIEW, parseRecord, typeName, zoneFileLine, rrsetOfLine, relativeOwner } from './view_records.js';
-import { canCommit, loadStatus } from './cluster_status.js';
+import { canCommit, loadStatus, servingNodes } from './cluster_status.js';
 import { ctrlKey, diffLines, offlineNotice, dialog, iconButton } from './components.js';
 import { refreshResults } from './record_search.js';
 import { isAdmin } from './rights.js';
 import * as staged from './staged.js';
 import { redraw, announce, showDialog, state } from './state.js';
-import { relativeTime, t } from './text.js';
+import { relativeTime, sentence, t, userName } from './text.js';
 import { reloadRRsets, zone } from './zone.js';
 
 /**
@@ -41,6 +41,8 @@ const commit = {
   preview: null,
   /** RRsets that others changed in the meantime. @type {Conflict[]} */
   conflicts: [],
+  /** The conflicts interrupted a commit, which continues once they are resolved. */
+  interrupted: false,
   /** The last commit. @type {{n: number, index: number, serials: string, zones: string[], undo: Entry[]} | null} */
   done: null,
 };
@@ -56,7 +58,7 @@ export function changeTray() {
   }
   const { done } = commit;
   if (!done) return null;
-  const nodes = state.cluster?.nodes ?? [];
+  const nodes = servingNodes();
   const late = nodes.filter((node) => node.role === 'unreachable' || node.applied < done.index).map((node) => node.id);
   const waits = nodes.some((node) => node.role !== 'unreachable' && node.applied < done.index);
   return h('div.tray', { key: 'done', role: 'region', 'aria-label': t.committed(done.n) },
@@ -120,8 +122,17 @@ function stageUndo() {
     staged.stageSet(e.zone, want, had);
     if (e.says && e.had) staged.stageComments(e.zone, want, had, e.said ?? []);
   }
-  commit.done = null;
-  announce(t.undone);
+  openReview();
+}
+
+/**
+ * Runs a function that stages the result of one action. The review opens if nothing else is staged.
+ * @param {() => unknown} stage
+ */
+export async function stageAndReview(stage) {
+  const [isOnlyEdit, { route }] = [!staged.total(), state];
+  await stage();
+  if (isOnlyEdit && state.route === route && !state.dialog) openReview();
 }
 
 export async function openReview() {
@@ -132,7 +143,7 @@ export async function openReview() {
   await checkChange();
 }
 
-const resetOptions = () => Object.assign(commit, { done: null, conflicts: [], force: false, trial: false });
+const resetOptions = () => Object.assign(commit, { done: null, conflicts: [], interrupted: false, force: false, trial: false });
 
 /** Whether Save is in progress. No other edit may be staged in the meantime. */
 export let saving = false;
@@ -148,13 +159,15 @@ export async function saveNow() {
   saving = true;
   const { version } = staged;
   await checkChange();
-  const isClean = commit.ok && !commit.preview?.warnings.length && !commit.preview?.notHosts.length;
-  if (version === staged.version && isClean && canCommit()) await commitChange();
+  commit.interrupted = commit.conflicts.length > 0;
+  if (version === staged.version && isClean()) await commitChange();
   else if (version === staged.version) showDialog(reviewDialog);
   saving = false;
   redraw();
 }
 
+/** Whether the change can be committed, and its dry run found nothing that the user must read. */
+const isClean = () => commit.ok && !commit.preview?.warnings.length && !commit.preview?.notHosts.length && canCommit();
 const isSending = () => commit.step === 'send' || commit.step === 'retry';
 const sleep = (/** @type {number} */ ms) => new Promise((done) => setTimeout(done, ms));
 const rrsetKey = (/** @type {{name: string, type: string}} */ set) => `${set.name.toLowerCase()} ${set.type}`;
@@ -236,6 +249,7 @@ async function commitChange() {
       got = await sendPart(part);
     } catch (e) {
       showFailure(/** @type {Failure} */ (e), part);
+      commit.interrupted = true;
       commit.progress = i > 0 ? t.partlyCommitted(i, parts.length) : '';
       if (!state.dialog) showDialog(reviewDialog);
       return;
@@ -288,9 +302,11 @@ async function resolveConflict(c, records) {
   staged.rebase(c.entry, c.is.records.length ? c.is : null, records);
   commit.conflicts = commit.conflicts.filter((other) => other !== c);
   await reloadRRsets(c.entry.zone, [c.entry]).catch(() => undefined);
-  if (commit.conflicts.length) redraw();
-  else if (staged.total()) await checkChange();
-  else showDialog(null);
+  if (commit.conflicts.length) return redraw();
+  if (!staged.total()) return showDialog(null);
+  const { version } = staged;
+  await checkChange();
+  if (commit.interrupted && version === staged.version && state.dialog === reviewDialog && isClean()) await commitChange();
 }
 
 /** @param {Conflict} c */
@@ -302,7 +318,7 @@ function conflictSection(c) {
   const other = (/** @type {string[]} */ records) => records.length !== both.length || records.some((r) => !both.includes(r));
   const list = (/** @type {string} */ head, /** @type {string[]} */ records) => h('div', { key: head }, h('h4', null, head), records.length ? records.map((r) => h('p.mono', null, c.entry.type === VIEW ? zoneFileLine('@', c.entry, r) : r)) : h('p', null, t.noRecords));
   return h('section.conflict', { key: `${c.entry.name} ${c.entry.type}` },
-    h('h3', null, `${withoutDot(c.entry.name)} ${typeName(c.entry.type)}`, c.is.by && c.is.time && `, ${t.changedBy(c.is.by, relativeTime(c.is.time))}`),
+    h('h3', null, `${withoutDot(c.entry.name)} ${typeName(c.entry.type)}`, c.is.by && c.is.time && `, ${t.changedBy(userName(c.is.by), relativeTime(c.is.time))}`),
     h('div.versions', null, list(t.theirs, theirs), list(t.mine, mine)),
     h('div.acts', null,
       h('button', { type: 'button', onclick: () => resolveConflict(c, theirs) }, t.useTheirs),
@@ -323,7 +339,7 @@ function checkStatus() {
   if (commit.step === 'retry') return h('p.checked', { role: 'status' }, t.retrying);
   if (commit.step === 'check') return h('p.checked', { role: 'status' }, `${t.checking} ${commit.progress}`);
   if (commit.rrsetErrors.length) return h('div.notice.stop', { role: 'alert' }, h('b', null, t.refused), commit.rrsetErrors.map((f, i) => h('p', { key: `${i}` }, f.what && h('b.mono', null, f.what), ` ${f.why}`)));
-  if (commit.why) return h('div.notice.stop', { role: 'alert' }, h('p', null, h('b', null, t.refused), ' ', commit.why), commit.guarded && isAdmin() && isUser() && h('button.danger', { type: 'button', onclick: overrideGuard }, t.overrideGuard));
+  if (commit.why) return h('div.notice.stop', { role: 'alert' }, h('p', null, h('b', null, t.refused), ' ', sentence(commit.why)), commit.guarded && isAdmin() && isUser() && h('button.danger', { type: 'button', onclick: overrideGuard }, t.overrideGuard));
   if (!canCommit()) return offlineNotice();
   if (commit.preview?.notHosts.length) return h('div.notice.stop', { role: 'alert' }, h('b', null, t.wontResolve), commit.preview.notHosts.slice(0, maxUnchecked).map((text) => h('p', null, text)));
   return commit.ok && h('p.checked', { role: 'status' }, h('i', { 'aria-hidden': 'true' }, '\u2713'), t.checked(state.cluster?.asked ?? ''), commit.parts.length === 1 && commit.preview?.zones.length ? [` ${t.asSerial} `, h('span.mono', { key: 'serials' }, serials(commit.preview.zones))] : null);
@@ -369,7 +385,7 @@ const dropButton = (e) => h('button.quiet.drop', { type: 'button', key: `drop ${
 /** New warnings of `eider zone check`. */
 function warningList() {
   const all = [...new Set(commit.preview?.warnings)];
-  return all.length > 0 && h('div.notice', { key: 'warned' }, h('b', null, t.warnings(all.length)), all.map((w) => h('p', { key: w }, w)));
+  return all.length > 0 && h('div.notice', { key: 'warned' }, h('b', null, t.warnings(all.length)), all.map((w) => h('p', { key: w }, sentence(w))));
 }
 
 /** Tells that earlier parts were committed before one failed. */
@@ -377,11 +393,11 @@ const partialNotice = () => !commit.step && commit.progress && h('p.bad', { key:
 
 function reviewDialog() {
   if (commit.conflicts.length) {
-    return dialog(t.reviewTitle(staged.total()), { key: 'review' },
-      h('p.notice', { role: 'alert' }, h('b', null, t.conflict), ' ', commit.progress || t.conflictMore),
+    return dialog(t.reviewTitle(staged.total()), { key: 'review', class: 'review' },
+      h('p.notice', { role: 'alert' }, h('b', null, t.conflict), ' ', commit.progress || t.nothingCommitted, ' ', commit.interrupted ? t.chooseToCommit : t.chooseRecords),
       h('div.diff', { tabindex: 0, role: 'group', 'aria-label': t.conflict }, commit.conflicts.map(conflictSection)));
   }
-  return dialog(t.reviewTitle(staged.total()), { key: 'review' },
+  return dialog(t.reviewTitle(staged.total()), { key: 'review', class: 'review' },
     h('div.diff', { tabindex: 0, role: 'group', 'aria-label': t.review }, changeList()),
     warningList(), partialNotice(), checkStatus(),
     h('form.commit', { id: 'commit', onsubmit: (/** @type {Event} */ e) => {

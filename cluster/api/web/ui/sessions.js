@@ -4,7 +4,7 @@ import { get } from './api.js';
 import { h } from './dom.js';
 import { timeAgo, row, table, iconButton, loadError } from './components.js';
 import { redraw, announce, state } from './state.js';
-import { t } from './text.js';
+import { t, userName } from './text.js';
 
 /** @typedef {{id: string, who: string, begun: string, until: string, from?: string, browser?: string, current?: boolean}} Session */
 
@@ -33,7 +33,7 @@ export function browserName(agent) {
 
 /** @param {Session} s */
 const end = (s) => confirmAction({
-  title: t.endSession, text: t.endSessionHow(s.who, browserName(s.browser ?? '')), button: t.signOut, danger: true, method: 'DELETE', path: `/eider/v1/sessions/${s.id}`,
+  title: t.endSession, text: t.endSessionHow(userName(s.who), browserName(s.browser ?? '')), button: t.signOut, danger: true, method: 'DELETE', path: `/eider/v1/sessions/${s.id}`,
   done: () => {
     announce(t.done);
     load();
@@ -41,8 +41,8 @@ const end = (s) => confirmAction({
 });
 
 /** @param {Session} s @param {boolean} everyone */
-const line = (s, everyone) => row({ key: s.id }, everyone ? s.who : browserName(s.browser ?? '') || t.unknownBrowser, everyone ? browserName(s.browser ?? '') : s.from, timeAgo(s.begun), timeAgo(s.until),
-  s.current ? t.thisBrowser : h('div.do', null, iconButton('close', t.endSessionOf(everyone ? s.who : browserName(s.browser ?? '')), () => end(s))));
+const line = (s, everyone) => row({ key: s.id }, everyone ? userName(s.who) : browserName(s.browser ?? '') || t.unknownBrowser, everyone ? browserName(s.browser ?? '') : s.from, timeAgo(s.begun), timeAgo(s.until),
+  s.current ? t.thisBrowser : h('div.do', null, iconButton('close', t.endSessionOf(everyone ? userName(s.who) : browserName(s.browser ?? '')), () => end(s))));
 
 /** The list of open sessions. @param {boolean} everyone include the sessions of all users */
 export function sessions(everyone) {

@@ -14,7 +14,7 @@ import { t } from './text.js';
 const joinWords = (words) => words.filter(Boolean).join(',');
 
 /** Parses [tls://]ADDR[@PORT][%KEY][#NAME]. @param {string} text @returns {Server} */
-function parseServer(text) {
+export function parseServer(text) {
   const [, tls, address = text, port = '', key = '', tlsName = ''] = /^(tls:\/\/)?([^@%#]*)(?:@([^%#]*))?(?:%([^#]*))?(?:#(.*))?$/.exec(text) ?? [];
   return { address, port, key, tls: Boolean(tls), tlsName };
 }
@@ -23,10 +23,10 @@ function parseServer(text) {
 const prefixed = (prefix, value) => value.trim() && prefix + value.trim();
 
 /** @param {Server[]} servers */
-const formatServers = (servers) => joinWords(servers.map((s) => s.address.trim() && `${s.tls ? 'tls://' : ''}${s.address.trim()}${prefixed('@', s.port)}${prefixed('%', s.key)}${s.tls ? prefixed('#', s.tlsName) : ''}`));
+export const formatServers = (servers) => joinWords(servers.map((s) => s.address.trim() && `${s.tls ? 'tls://' : ''}${s.address.trim()}${prefixed('@', s.port)}${prefixed('%', s.key)}${s.tls ? prefixed('#', s.tlsName) : ''}`));
 
 /** @param {Server[]} servers @param {{key?: boolean, tls?: boolean}} has */
-const serverList = (servers, has) => listControl(servers, t.server, parseServer(''), (s) => [
+export const serverList = (servers, has, noun = t.server) => listControl(servers, noun, parseServer(''), (s) => [
   textControl(s, 'address', t.ipAddress, { required: true }), numberControl(s, 'port', t.port, s.tls ? '853' : '53'),
   has.key && textControl(s, 'key', t.tsigKey), has.tls && switchControl(s, 'tls', t.tls), s.tls && textControl(s, 'tlsName', t.tlsName, { placeholder: t.tlsUnverified })]);
 
@@ -80,6 +80,7 @@ export const settingForms = {
     controls: (draft, title) => [selectControl(draft, 'mode', title, t.notifyOptions, true), draft.mode !== 'off' && serverList(draft.servers, { key: true })],
   },
   primaries: primariesForm,
+  'dnssec-validation': choiceForm(t.validationOptions, 'off'),
   parent: {
     parse: (text) => (text in t.parentOptions ? { mode: text, servers: [parseServer('')] } : { mode: 'servers', servers: splitList(text).map(parseServer) }),
     format: ({ mode, servers }) => (mode === 'servers' ? formatServers(servers) : mode),

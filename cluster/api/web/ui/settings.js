@@ -6,7 +6,7 @@ import { withoutDot, displayName } from './dns.js';
 import { h } from './dom.js';
 import { openImport } from './import.js';
 import { canCommit } from './cluster_status.js';
-import { notice } from './components.js';
+import { loadError, refusal } from './components.js';
 import { equivalentCommand } from './controls.js';
 import { isUser } from './review.js';
 import { isAdmin } from './rights.js';
@@ -21,7 +21,7 @@ import { zoneLink } from './zones.js';
 
 /** A setting with its form. `saved` is the draft's text before any edit. @typedef {Setting & {draft: any, saved: string}} Field */
 
-const view = { zone: '', fields: /** @type {Field[]} */ ([]), head: '', why: '', busy: false, isSaved: false };
+const view = { zone: '', fields: /** @type {Field[]} */ ([]), loadWhy: '', why: '', busy: false, isSaved: false };
 
 /** @param {Setting} s @returns {Field} */
 function newField(s) {
@@ -35,7 +35,7 @@ const edits = () => view.fields.map((f) => [f.key, formOf(f.key).format(f.draft)
 /** @param {string} apex */
 export async function load(apex) {
   if (view.zone !== apex) Object.assign(view, { zone: apex, fields: [] });
-  Object.assign(view, { why: '', isSaved: false });
+  Object.assign(view, { why: '', loadWhy: '', isSaved: false });
   try {
     const got = await get(`${zonePath(apex)}/settings`);
     if (view.zone !== apex) return;
@@ -44,7 +44,7 @@ export async function load(apex) {
     view.fields = got.settings.map((/** @type {Setting} */ s) => edited.get(s.key) ?? newField(s));
     view.fields.sort((a, b) => order.indexOf(a.key) - order.indexOf(b.key));
   } catch (e) {
-    Object.assign(view, { head: t.loadFailed, why: /** @type {Error} */ (e).message });
+    view.loadWhy = /** @type {Error} */ (e).message;
   }
   redraw();
 }
@@ -52,7 +52,7 @@ export async function load(apex) {
 /** @param {Event} event */
 async function save(event) {
   event.preventDefault();
-  Object.assign(view, { busy: true, head: t.refused, why: '' });
+  Object.assign(view, { busy: true, why: '' });
   redraw();
   try {
     await requestJSON('PATCH', `${zonePath(view.zone)}/settings`, Object.fromEntries(edits()));
@@ -79,6 +79,7 @@ const deleteZone = () => confirmAction({
 /** Whether a setting applies to the zone. @param {Field} field */
 function isRelevant({ key, set }) {
   if (key === 'template') return set || view.fields.some((f) => f.key === 'catalog' && f.draft.value === 'consumer');
+  if (key === 'dnssec-validation') return set || !view.fields.some((f) => f.key === 'dnssec' && f.set && f.value !== 'off');
   return key !== 'from' || set;
 }
 
@@ -95,7 +96,7 @@ function settingRow({ key, help, draft, set }) {
 function saveBar() {
   const changed = edits();
   return h('div.save-bar', { key: 'save', class: changed.length || view.isSaved ? 'pending' : '' },
-    view.why && notice('stop', view.head, view.why),
+    view.why && refusal(view.why),
     isAdmin() && view.fields.length > 0 && h('div.acts', null,
       h('button.primary', { disabled: view.busy || !changed.length || !canCommit() }, t.save),
       changed.length > 0 && h('button', { key: 'reset', type: 'button', onclick: () => {
@@ -107,7 +108,7 @@ function saveBar() {
 }
 
 export const settingsPage = () =>
-  h('form.settings', { key: `settings ${view.zone}`, onsubmit: save },
+  h('form.settings', { key: `settings ${view.zone}`, onsubmit: save }, loadError(view.loadWhy),
     h('div.rows', null, view.fields.filter(isRelevant).map(settingRow)),
     saveBar(),
     view.fields.length > 0 && h('div.acts.end', { key: 'zone' },

@@ -131,7 +131,7 @@ async function submitPassword(event) {
 const passwordField = (name, label, kind) => formField(passwordForm, name, label, '', { type: 'password', required: true, autocomplete: kind, minlength: name === 'old' ? null : 12 });
 
 const passwordDialog = () => dialog(t.changePassword, { key: 'password', focus: 'input' },
-  h('form.form', { onsubmit: submitPassword }, passwordField('old', t.password, 'current-password'), passwordField('fresh', t.newPassword, 'new-password'), passwordField('again', t.passwordAgain, 'new-password'),
+  h('form.form', { onsubmit: submitPassword }, passwordField('old', t.currentPassword, 'current-password'), passwordField('fresh', t.newPassword, 'new-password'), passwordField('again', t.passwordAgain, 'new-password'),
     state.session?.factor && codeField(passwordForm),
     formFooter(passwordForm, t.changePassword)));
 

@@ -7,6 +7,7 @@ import { h } from './dom.js';
 import { icon } from './icons.js';
 import { canCommit } from './cluster_status.js';
 import { timeAgo, emptyState, formFooter, notice, row, dialog, table, loadError } from './components.js';
+import { formatServers, parseServer, serverList } from './setting_forms.js';
 import { redraw, announce, showDialog, state } from './state.js';
 import { formatTime, number, t } from './text.js';
 
@@ -88,16 +89,18 @@ const setDNSSEC = (dnssec, words, back) => changeSigning(words, 'PATCH', 'settin
 
 /** The choices of the dnssec setting. Other options of the setting are kept. */
 const choices = { algorithm: ['', 'ed25519'], keys: ['', 'ksk+zsk'], denial: ['', 'nsec3', 'nsec3-optout'] };
-const form = { algorithm: '', keys: '', denial: '', rest: /** @type {string[]} */ ([]), durations: /** @type {Record<string, import('./controls.js').Amount>} */ ({}) };
+const form = { algorithm: '', keys: '', denial: '', signers: /** @type {import('./setting_forms.js').Server[]} */ ([]), rest: /** @type {string[]} */ ([]), durations: /** @type {Record<string, import('./controls.js').Amount>} */ ({}) };
 /** The options that are durations, with their usual unit. */
 const durationUnits = { zsk: 'd', validity: 'd', propagation: 'h' };
+const signerOption = 'multi-signer=';
 
 function openOptions() {
   const words = (view.is?.policy ?? 'on').split(',').filter((w) => w !== 'on' && w !== 'off' && w !== 'ecdsa' && w !== 'nsec');
   const has = (/** @type {string[]} */ of) => of.find((w) => w && words.includes(w)) ?? '';
   Object.assign(form, { algorithm: has(choices.algorithm), keys: has(choices.keys), denial: has(choices.denial) });
   for (const [name, unit] of Object.entries(durationUnits)) form.durations[name] = parseDuration(words.find((w) => w.startsWith(`${name}=`))?.split('=')[1] ?? '', unit);
-  form.rest = words.filter((w) => !Object.values(choices).flat().includes(w) && !(w.split('=')[0] in durationUnits));
+  form.signers = words.filter((w) => w.startsWith(signerOption)).map((w) => parseServer(w.slice(signerOption.length)));
+  form.rest = words.filter((w) => !w.startsWith(signerOption) && !Object.values(choices).flat().includes(w) && !(w.split('=')[0] in durationUnits));
   showDialog(optionsDialog);
 }
 
@@ -118,7 +121,8 @@ const durationField = (name) => h('div.duration', { key: name }, amountControl(f
 function policy() {
   const denial = form.denial || (view.is?.policy?.includes('nsec') ? 'nsec' : '');
   const durations = durationNames().filter((name) => formatAmount(form.durations[name])).map((name) => `${name}=${formatAmount(form.durations[name])}`);
-  return ['on', form.algorithm, form.keys, denial, ...durations, ...form.rest].filter(Boolean).join(',');
+  const signers = form.signers.map((s) => formatServers([s])).filter(Boolean).map((s) => signerOption + s);
+  return ['on', form.algorithm, form.keys, denial, ...durations, ...signers, ...form.rest].filter(Boolean).join(',');
 }
 
 /** @param {Event} event */
@@ -130,6 +134,7 @@ function submitOptions(event) {
 
 const optionsDialog = () => dialog(t.signingHow, { key: 'signing', focus: 'select' },
   h('form.form', { onsubmit: submitOptions }, choice('algorithm'), choice('keys'), choice('denial'), durationNames().map(durationField),
+    h('fieldset', { key: 'signers' }, h('legend', null, h('b', null, t.otherSigners), h('small', null, t.otherSignersHow)), serverList(form.signers, {}, t.otherSigner)),
     form.rest.length > 0 && h('p.muted', { key: 'rest' }, t.signingRest(form.rest.join(', '))),
     equivalentCommand(['zone', 'set', withoutDot(view.zone), `dnssec=${policy()}`]),
     formFooter({ why: '', busy: false }, t.next)));

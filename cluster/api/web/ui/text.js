@@ -28,6 +28,12 @@ export const nodeName = (id) => (/^\d+$/.test(id) ? `node ${id}` : id);
 /** Capitalizes the first letter. @param {string} text */
 export const capitalize = (text) => text.replace(/^./, (c) => c.toUpperCase());
 
+/** Capitalizes a message of the server, unless it starts with a domain name or a value. @param {string} text */
+export const sentence = (text) => (/^[a-z]+ (?![A-Z]+\b)/.test(text) ? capitalize(text) : text);
+
+/** The display name of a user, token or other author. @param {string} who */
+export const userName = (who) => who.replace(/^person /, '');
+
 /** Capitalizes "node" at the start of a sentence, but not the names of nodes. @param {string} text */
 export const capitalizeNode = (text) => text.replace(/^node /, 'Node ');
 
@@ -45,6 +51,8 @@ export const t = {
 
   requestFailed: 'The node is not responding.',
   loadFailed: 'Failed to load.',
+  tryAgain: 'Try again',
+  loadsLater: 'This page is loaded when the node responds again.',
   incompleteResponse: 'The response was incomplete.',
   nodeDown: 'This node is not responding.',
   nodeDownHelp: 'Your staged changes are kept in this tab. The page reconnects automatically.',
@@ -68,6 +76,7 @@ export const t = {
   signInTo: (/** @type {string} */ host) => `to Eider at ${host}`,
   password: 'Password',
   orToken: 'Or use a token',
+  currentPassword: 'Current password',
   newPassword: 'New password (at least 12 characters)',
   passwordAgain: 'Confirm password',
   setPassword: 'Set password',
@@ -339,10 +348,11 @@ export const t = {
   servedSome: (/** @type {string[]} */ ids) => `not yet served by ${ids.map(nodeName).join(', ')}`,
   replicating: 'being replicated',
   undoAll: 'Undo',
-  undone: 'The undo is staged. Review and commit it.',
 
   conflict: 'Someone else changed the same records.',
-  conflictMore: 'Nothing was committed. Choose which records to keep.',
+  nothingCommitted: 'Nothing was committed.',
+  chooseRecords: 'Choose which records to keep.',
+  chooseToCommit: 'Choose which records to keep, and the commit continues.',
   theirs: 'Theirs (current)',
   mine: 'Yours',
   useTheirs: 'Keep theirs',
@@ -390,7 +400,8 @@ export const t = {
     journal: ['History', 'Limits of the changes that are kept for undo and incremental transfers. Default: 1,000 changes and 1\u00a0MiB.'],
     notify: ['Notify secondaries', 'These servers get a NOTIFY message after each change.'],
     primaries: ['Primaries', 'With primaries, this is a secondary zone: transfers replace its records. The first server is preferred.'],
-    parent: ['DS check', 'Where Eider looks for the DS record, so that key rollovers continue automatically.'],
+    'dnssec-validation': ['DNSSEC validation', 'If another server signs this zone, Eider can validate each new version before it is served.'],
+    parent: ['DS check', 'Where Eider looks for the DS record, to continue key rollovers and to validate new versions.'],
     zonemd: ['Zone digest', 'A ZONEMD record lets secondaries verify the zone. For zones with up to 2,000 records, including signatures.'],
     catalog: ['Catalog', 'A catalog lists zones, so that secondaries add and remove them automatically.'],
     member: ['Catalog membership', 'Lists this zone in a catalog of this cluster.'],
@@ -398,6 +409,7 @@ export const t = {
     from: ['Origin', 'A catalog created this zone and can delete it. Detaching the zone is permanent.'],
   },
   serialOptions: { '': 'Add 1 (default)', unixtime: 'Unix time', dateserial: 'Date (YYYYMMDDnn)' },
+  validationOptions: { '': 'Off (default)', log: 'Report invalid versions, but serve them', enforce: 'Refuse invalid versions', 'enforce,on-expiry=accept': 'Refuse them until the old signatures expire' },
   zonemdOptions: { '': 'Off (default)', sha384: 'SHA-384', sha512: 'SHA-512' },
   catalogOptions: { '': 'Not a catalog (default)', producer: 'Producer: list zones for secondaries', consumer: 'Consumer: serve the listed zones' },
   notifyOptions: { '': 'Nameservers and listed servers (default)', only: 'Only listed servers', off: 'No servers' },
@@ -448,7 +460,6 @@ export const t = {
   cloneRename: (/** @type {string} */ zone) => `Point host names in ${zone} to the new zone, except its nameservers`,
   cloneAs: (/** @type {string} */ zone) => `Create ${zone}`,
   cloneRecords: 'The new zone gets these records:',
-  zoneExists: 'A zone with this name already exists',
   createZone: 'Create zone',
   deletedZones: (/** @type {number} */ n) => countOf(n, 'deleted zone'),
   deletedWhen: 'Deleted',
@@ -478,6 +489,7 @@ export const t = {
   done: 'Done.',
   votes: 'voter',
   votesNot: 'non-voter',
+  witness: 'witness, answers no queries',
   perSecond: (/** @type {string} */ n) => `${n} queries/s`,
   expected: 'expected, has not connected yet',
   inPlaceOf: (/** @type {string} */ node) => `replaces ${node}`,
@@ -607,7 +619,7 @@ export const t = {
   fromHow: 'Addresses or networks. With a key or token, both must match',
   ruleZone: 'Default: all zones, including new ones',
   names: 'Names',
-  namesHow: 'A name, subtree:NAME or self. Default: the whole zone',
+  nameScopes: { any: 'all names', exact: 'one name', subtree: 'a name and all names below it', wildcard: 'all names below a name', self: 'the name of the key' },
   ruleTypes: 'Types',
   ruleTypesHow: 'Default: all',
   newToken: (/** @type {string} */ name) => `Token ${name}`,
@@ -674,6 +686,9 @@ export const t = {
     validity: { name: 'Signature validity', how: 'Default: 31 days. Signatures are renewed long before they expire.' },
     propagation: { name: 'Propagation time', how: 'The maximum time until all secondaries have a change. Default: 1 hour.' },
   },
+  otherSigners: 'Other signers',
+  otherSignersHow: 'Servers that also sign this zone with their own keys, for example during a migration (RFC 8901). Add their DNSKEY records to the zone first.',
+  otherSigner: 'signer',
   unsign: 'Disable DNSSEC',
   unsignTitle: (/** @type {string} */ zone) => `Disable DNSSEC for ${zone}`,
   unsignText: 'First, the DS record must be removed from the parent zone. The zone stays signed until no resolver expects signatures; this page shows the progress.',
@@ -790,7 +805,8 @@ export const t = {
   notInResponses: 'not in responses',
   since: 'Since',
   decidedBy: (/** @type {string} */ who) => `by ${who}`,
-  noCheck: 'none',
+  noCheck: 'no health check',
+  notChecked: 'Enabled',
   probePassed: 'passed',
   probeFailed: 'failed',
   drain: 'Drain',
@@ -808,6 +824,7 @@ export const t = {
   setting: 'Setting',
   settingValue: 'Value',
   replacesSetting: 'This replaces the current value in each zone.',
+  setSetting: (/** @type {string} */ key, /** @type {string} */ value) => `The setting ${key} becomes \u201c${value}\u201d in these zones:`,
   resetSetting: (/** @type {string} */ key) => `The setting ${key} returns to its default.`,
   foundIn: (/** @type {string} */ n, /** @type {number} */ zones, /** @type {boolean} */ more) => `${n} in ${countOf(zones, 'zone')}${more ? ' so far' : ''}`,
   replaceFrom: 'Replace',

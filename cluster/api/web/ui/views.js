@@ -83,7 +83,7 @@ const placeFields = () => [
       redraw();
     } }), places.continentName(code))),
     form.at === 'continents' && h('small.bad', { key: 'bad', role: 'alert' }, form.why)),
-  countrymap.geoip.now === null && (form.countries.trim() || form.continents.length) && h('p.checked', { key: 'nomap', role: 'status' }, t.noGeoIPHelp)];
+  countrymap.geoip.now === null && (form.countries.trim() || form.continents.length > 0) && h('p.checked', { key: 'nomap', role: 'status' }, t.noGeoIPHelp)];
 
 const viewDialog = () => dialog(form.was ? t.changeView(form.was.name) : t.addView, { key: 'view', focus: form.was ? 'textarea' : 'input' },
   h('form.form', { onsubmit: save },

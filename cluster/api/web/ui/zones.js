@@ -11,13 +11,14 @@ import { icon } from './icons.js';
 import { openImport } from './import.js';
 import { asciiIfDifferent, toUnicode } from './idna.js';
 import { LongTable, spacer } from './long_table.js';
-import { timeAgo, emptyState, formFooter, tableHead, searchField, dialog, pageHeader, loadError } from './components.js';
+import { badge, timeAgo, emptyState, formFooter, tableHead, searchField, dialog, pageHeader, loadError } from './components.js';
 import { selectControl } from './controls.js';
 import { openNewZone, deletedZones } from './new_zone.js';
+import { afterProgress } from './progress.js';
 import { isRestricted } from './rights.js';
 import { formOf, settingForms } from './setting_forms.js';
 import { redraw, announce, showDialog, state } from './state.js';
-import { number, t } from './text.js';
+import { number, t, userName } from './text.js';
 
 /**
  * @typedef {{name: string, serial: number, secondary?: boolean, expired?: boolean,
@@ -74,14 +75,14 @@ export const zoneLink = (apex) => `#/zones/${encodeURIComponent(apex)}`;
 /** The names of the selected zones. */
 const picked = new Set();
 
-/** @param {Iterable<string>} names @param {boolean} on */
-function selectZones(names, on) {
+/** @param {string[]} names @param {boolean} on */
+const selectZones = (names, on) => afterProgress(names.length, () => {
   for (const name of names) {
     if (on) picked.add(name);
     else picked.delete(name);
   }
   redraw();
-}
+});
 
 /**
  * A change of all selected zones, with a preview.
@@ -120,7 +121,7 @@ async function openSettingForm(some) {
       h('form.form', { onsubmit: (/** @type {Event} */ e) => {
         e.preventDefault();
         const value = formOf(chosen.key).format(field?.draft);
-        changeZones(some, { title, text: value ? `${chosen.key}=${value}` : t.resetSetting(chosen.key), button: t.save }, (z) => ({ do: 'set-zone', name: z.name, settings: { [chosen.key]: value } }), () => showDialog(view));
+        changeZones(some, { title, text: value ? t.setSetting(chosen.key, value) : t.resetSetting(chosen.key), button: t.save }, (z) => ({ do: 'set-zone', name: z.name, settings: { [chosen.key]: value } }), () => showDialog(view));
       } },
       selectControl(chosen, 'key', t.setting, Object.fromEntries(fields.map((f) => [f.key, f.texts[0]]))),
       field && h('fieldset', { key: field.key }, h('legend', null, h('small', null, field.texts[1])), formOf(field.key).controls(field.draft, t.settingValue)),
@@ -136,10 +137,10 @@ const checkboxCell = (z) => h('td.pick', { role: 'cell' }, state.session?.role =
 /** @param {Zone} z @param {number} i */
 const row = (z, i) =>
   h('tr.first', { key: z.name, role: 'row', 'data-row': i, 'aria-rowindex': i + 2 }, checkboxCell(z),
-    h('th', { role: 'rowheader', scope: 'row' }, h('a', { href: zoneLink(z.name) }, displayName(z.name)), asciiIfDifferent(z.name) && h('small.mono', null, ` ${withoutDot(z.name)}`), z.secondary && h('small', null, ` ${z.expired && z.serial ? t.expired : t.secondary}`), z.signed && h('small', null, ` ${t.signedMark}`)),
+    h('th', { role: 'rowheader', scope: 'row' }, h('a', { href: zoneLink(z.name) }, displayName(z.name)), asciiIfDifferent(z.name) && h('small.mono', null, ` ${withoutDot(z.name)}`), z.secondary && badge(z.expired && z.serial ? t.expired : t.secondary, z.expired && z.serial ? 'stop' : ''), z.signed && badge(t.signedMark)),
     h('td', { role: 'cell' }, number(z.secondary && !z.serial ? 0 : z.rrsets), h('span.unit', null, ` ${t.rrsets}`)),
     h('td', { role: 'cell' }, z.serial ? [h('span.unit', null, `${t.serial} `), h('span.mono', null, z.serial)] : t.notTransferred),
-    h('td', { role: 'cell' }, z.changed && timeAgo(z.changed), z.by && h('span.by', { title: z.by }, ` ${z.by.split(': ')[0]}`)));
+    h('td', { role: 'cell' }, z.changed && timeAgo(z.changed), z.by && h('span.by', { title: z.by }, ` ${userName(z.by.split(': ')[0])}`)));
 
 /** @param {Zone[]} zones */
 function table(zones) {
@@ -157,13 +158,13 @@ export function measureTables() {
 }
 
 const importZone = h('button.quiet', { type: 'button', onclick: () => openImport('') }, t.import);
-const newZone = h('button', { type: 'button', id: 'add', onclick: () => openNewZone() }, icon('add'), t.newZone);
+const newZone = h('button.primary', { type: 'button', id: 'add', onclick: () => openNewZone() }, icon('add'), t.newZone);
 
 export function zonesPage() {
   const q = list.find.trim().toLowerCase().replace(/\.$/, '');
   const some = q ? list.zones.filter((z) => z.name.toLowerCase().includes(q) || toUnicode(z.name).toLowerCase().includes(q)) : list.zones;
-  const nothing = list.done && !some.length && !everywhere.results.hits.length;
-  const chosen = some.filter((z) => picked.has(z.name));
+  const nothing = list.done && !some.length && !everywhere.results.hits.length && !(q && everywhere.results.why);
+  const chosen = picked.size ? some.filter((z) => picked.has(z.name)) : [];
   return h('div', { key: 'zones' }, pageHeader('', t.zones),
     loadError(list.why),
     (list.zones.length > 0 || !list.done) && h('div.tools', null, searchField(t.zonesFind, list.find, searchZones), h('p.count', { role: 'status' }, t.zonesCount(some.length, !list.done)), state.session?.role === 'admin' && importZone, state.session?.role === 'admin' && newZone),
