@@ -181,6 +181,10 @@ func parseNumber(text []byte, limit uint64) (uint64, bool) {
 	return v, v <= limit
 }
 
+// ParseSeconds parses a duration in the syntax of TTLs, such as 300 or 1h30m. The caller checks the
+// range.
+func ParseSeconds(text string) (seconds int64, ok bool) { return parseDuration([]byte(text)) }
+
 // parseDuration parses seconds or a duration such as "1h30m". The units are s, m, h, d and w in any
 // case; a final number without a unit is in seconds. For values that exceed 32 bits, it returns
 // math.MaxInt64 and true.

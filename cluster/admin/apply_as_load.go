@@ -54,9 +54,10 @@ func changesOnlyContent(c *record.Change) bool {
 }
 
 // canApplyAsLoad reports whether a change can be applied by loading the resulting content, based on
-// its preview.
+// its preview. A load can give records an owner, but cannot start leases or be limited to an owner.
 func canApplyAsLoad(c *record.Change, previewed record.Result) bool {
-	return changesOnlyContent(c) && previewed.Status == record.OK && len(previewed.Zones) == 1
+	w, _ := c.Writer()
+	return w == record.Writer{ID: w.ID} && changesOnlyContent(c) && previewed.Status == record.OK && len(previewed.Zones) == 1
 }
 
 func (s *Server) applyAsLoad(ctx context.Context, caller operator.Caller, c record.Change, res record.Result) (record.Result, error) {
@@ -69,6 +70,9 @@ func (s *Server) applyAsLoad(ctx context.Context, caller operator.Caller, c reco
 	defer view.Close()
 	if !confirmed {
 		return res, operator.ErrNoLeader
+	}
+	if c, err = s.authorizeChange(caller, c); err != nil {
+		return res, err
 	}
 	preview, err := s.Preview(view, caller)
 	if err != nil {

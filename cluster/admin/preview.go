@@ -31,7 +31,8 @@ func (s *Server) PreviewChange(view operator.Reader, caller operator.Caller, c r
 	}
 	operator.SetAuthor(operator.WithCaller(s.ctx, caller), &c)
 	s.retainSigningSettings(c)
-	if err := operator.CheckGuardPermission(operator.WithCaller(s.ctx, caller), []record.Change{c}); err != nil {
+	c, err := s.authorizeChange(caller, c)
+	if err != nil {
 		return record.Result{}, nil, err
 	}
 	if err := checkFeatureLevel(view, &c); err != nil {
@@ -56,6 +57,12 @@ func (s *Server) PreviewChange(view operator.Reader, caller operator.Caller, c r
 		}
 	}
 	return preview.Result, history.PreviewEntries(view, preview.Zones), nil
+}
+
+// authorizeChange is operator.Authorize for one change.
+func (s *Server) authorizeChange(caller operator.Caller, c record.Change) (record.Change, error) {
+	changes, err := operator.Authorize(operator.WithCaller(s.ctx, caller), []record.Change{c})
+	return changes[0], err
 }
 
 // Preview is a Proposer that evaluates changes on a view without applying them.
@@ -84,7 +91,7 @@ func (s *Server) Preview(view operator.Reader, caller operator.Caller) (*Preview
 func (p *Preview) Propose(ctx context.Context, changes []record.Change) (out []record.Result, err error) {
 	for i := range changes {
 		operator.SetAuthor(p.ctx, &changes[i])
-		if err := operator.CheckGuardPermission(p.ctx, changes[i:i+1]); err != nil {
+		if changes[i], err = p.server.authorizeChange(operator.CallerOf(p.ctx), changes[i]); err != nil {
 			return out, err
 		}
 		if err := checkFeatureLevel(p.view, &changes[i]); err != nil {

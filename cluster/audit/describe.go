@@ -23,9 +23,11 @@ func formatOps(ops []record.Op) string {
 	}
 	var text strings.Builder
 	for i, op := range ops {
-		if i == maxNamedOps {
-			fmt.Fprintf(&text, "; and %d more", len(ops)-i)
-			break
+		if i >= maxNamedOps && op.Kind != record.OpWriter { // the owner is always named
+			if i == maxNamedOps {
+				fmt.Fprintf(&text, "; and %d more", len(ops)-i)
+			}
+			continue
 		}
 		if i > 0 {
 			text.WriteString("; ")
@@ -43,6 +45,8 @@ func formatOps(ops []record.Op) string {
 			}
 		case record.OpAdd, record.OpRemove, record.OpRemoveRRset, record.OpReplaceRRset, record.OpLoadAdd:
 			fmt.Fprintf(&text, " %s %s", op.Owner, zonefile.TypeString(op.Type))
+		case record.OpWriter:
+			text.WriteString(formatWriter(op))
 		default:
 			if op.Owner != "" {
 				fmt.Fprintf(&text, " %s", op.Owner)
@@ -50,6 +54,24 @@ func formatOps(ops []record.Op) string {
 		}
 	}
 	return text.String()
+}
+
+// formatWriter describes the owner and the lease of a change.
+func formatWriter(op record.Op) (text string) {
+	w, _ := (&record.Change{Ops: []record.Op{op}}).Writer()
+	if w.ID != "" {
+		text += " owner=" + string(w.ID)
+	}
+	if w.Lease != 0 {
+		text += fmt.Sprintf(" expires=%ds", w.Lease)
+	}
+	if w.Limited {
+		text += " limited"
+	}
+	if w.Reassign {
+		text += " reassign"
+	}
+	return text
 }
 
 // formatSetting names a setting as in the CLI: a key or token by its name, an access rule by its

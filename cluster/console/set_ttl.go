@@ -51,6 +51,9 @@ func setTTL(c *record.Change, view operator.Reader) (response string) {
 			}
 			c.Pre = append(c.Pre, pre)
 			op.Data = data[:1]
+			if record.Claimable(op.Type, owner.Equal(zone.Apex)) && (c.Marked(record.OpWriter) || len(operator.ClaimsOf(view, zone.Apex, owner, op.Type)) > 0) {
+				op.Kind, op.Data = record.OpReplaceRRset, data // OpAdd would end the lease of one record
+			}
 		}
 		previous[owner] = append(previous[owner], op)
 	}

@@ -81,7 +81,8 @@ var ErrUserRequired = errors.New("only users may do this, not tokens")
 var ErrAdminRequired = errors.New("this requires the role admin")
 
 // CheckGuardPermission returns an error if the caller of ctx may not make the changes: tokens and
-// users with the role "rules" can neither set nor override guards.
+// users with the role "rules" can neither set guards, nor override guards and owners, nor act as
+// another identity.
 func CheckGuardPermission(ctx context.Context, changes []record.Change) error {
 	caller, reason := CallerOf(ctx), ErrUserRequired
 	switch {
@@ -94,7 +95,10 @@ func CheckGuardPermission(ctx context.Context, changes []record.Change) error {
 	for i := range changes {
 		c := &changes[i]
 		if c.Marked(record.OpOverrule) {
-			return fmt.Errorf("overriding the guard of a zone: %w", reason)
+			return fmt.Errorf("overriding the guard of a zone or the owner of a record: %w", reason)
+		}
+		if w, _ := c.Writer(); caller.isOtherIdentity(w.ID) {
+			return fmt.Errorf("making a change as the owner %q: %w", w.ID, reason)
 		}
 		for j := range c.Ops {
 			if op := &c.Ops[j]; op.Kind == record.OpZoneSetting && op.Type == record.ZoneGuard {

@@ -16,9 +16,12 @@ import (
 // ChangeOptions modify how a change is applied. They are set by command flags, words after BEGIN or
 // HTTP parameters.
 type ChangeOptions struct {
-	Force   bool          // override guards; not available to tokens
+	Force   bool          // override guards and owners; not available to tokens
 	Confirm time.Duration // revert the change unless it is confirmed within this time; 0: no confirmation needed
 	Zone    record.Name   // zone to change, even for names in a child zone; empty: the closest zone to each name
+
+	Owner   record.OwnerID // owner of the added records, whose records the change may remove (ParseOwner); empty: none
+	Expires time.Duration  // lease of the added records, in whole seconds; 0: none
 }
 
 // Ops returns the marker ops (record.OpKind.Marker) for the options.
@@ -29,6 +32,9 @@ func (o ChangeOptions) Ops() (ops []record.Op) {
 	if o.Confirm != 0 {
 		ops = append(ops, record.Confirm(o.Confirm))
 	}
+	if w := (record.Writer{ID: o.Owner, Lease: uint32(o.Expires / time.Second)}); w != (record.Writer{}) {
+		ops = append(ops, w.Op())
+	}
 	return ops
 }
 
@@ -37,6 +43,8 @@ const (
 	forceKey   = "force"
 	confirmKey = "confirm"
 	zoneKey    = "zone"
+	ownerKey   = "owner"
+	expiresKey = "expires"
 )
 
 // parseConfirm parses the confirmation time.
@@ -72,6 +80,12 @@ func (o ChangeOptions) Words() string {
 	if o.Zone != "" {
 		words = append(words, zoneKey+"="+o.Zone.String())
 	}
+	if o.Owner != "" {
+		words = append(words, ownerKey+"="+string(o.Owner))
+	}
+	if o.Expires != 0 {
+		words = append(words, expiresKey+"="+o.Expires.String())
+	}
 	return strings.Join(words, " ")
 }
 
@@ -92,8 +106,16 @@ func ParseOptionWords(text string) (o ChangeOptions, err error) {
 			if o.Zone, err = zonefile.ParseName(value); err != nil {
 				return o, fmt.Errorf("%s: %w", zoneKey, err)
 			}
+		case hasValue && strings.EqualFold(key, ownerKey):
+			if o.Owner, err = ParseOwner(value); err != nil {
+				return o, err
+			}
+		case hasValue && strings.EqualFold(key, expiresKey):
+			if o.Expires, err = ParseExpires(value); err != nil {
+				return o, err
+			}
 		default:
-			return o, fmt.Errorf("the options of BEGIN are %s, %s=10m and %s=example.com, not %q", forceKey, confirmKey, zoneKey, Truncate(word))
+			return o, fmt.Errorf("the options of BEGIN are %s, %s=10m, %s=NAME, %s=24h and %s=example.com, not %q", forceKey, confirmKey, ownerKey, expiresKey, zoneKey, Truncate(word))
 		}
 	}
 	return o, nil
@@ -107,6 +129,12 @@ func (o ChangeOptions) SetParams(q url.Values) {
 	if o.Confirm != 0 {
 		q.Set(confirmKey, o.Confirm.String())
 	}
+	if o.Owner != "" {
+		q.Set(ownerKey, string(o.Owner))
+	}
+	if o.Expires != 0 {
+		q.Set(expiresKey, o.Expires.String())
+	}
 }
 
 // ParseChangeOptions parses the parameters of a request.
@@ -115,7 +143,19 @@ func ParseChangeOptions(q url.Values) (o ChangeOptions, err error) {
 	if q.Has(confirmKey) {
 		o.Confirm, err = parseConfirm(q.Get(confirmKey))
 	}
+	if q.Has(ownerKey) && err == nil {
+		o.Owner, err = ParseOwner(q.Get(ownerKey))
+	}
+	if q.Has(expiresKey) && err == nil {
+		o.Expires, err = ParseExpires(q.Get(expiresKey))
+	}
 	return o, err
+}
+
+// WithoutForce returns the options for the first attempt of a change (WrapProposer).
+func (o ChangeOptions) WithoutForce() ChangeOptions {
+	o.Force = false
+	return o
 }
 
 // AddTo adds the options to a change.
@@ -126,8 +166,8 @@ func (o ChangeOptions) AddTo(c *record.Change) {
 }
 
 // WrapProposer returns a Proposer that adds the options to changes. Intermediate steps of a load
-// are not visible and get no options. Force is added only after a guard has refused a change, so
-// that clusters without guards accept it, too.
+// are not visible and get no options. Force is added only after a guard or an owner has refused a
+// change, so that clusters without them accept it, too.
 func (o ChangeOptions) WrapProposer(p Proposer) Proposer {
 	if o == (ChangeOptions{}) {
 		return p
@@ -141,14 +181,16 @@ type optionsProposer struct {
 }
 
 func (p *optionsProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
-	if p.options.Confirm != 0 {
+	if options := p.options.WithoutForce(); len(options.Ops()) > 0 {
 		changes = slices.Clone(changes)
 		for i := range changes {
-			if changes[i].Each {
+			switch {
+			case changes[i].Each && options.Confirm != 0:
 				return nil, errors.New("confirmation is not supported for so many new zones at once; load fewer at a time")
-			}
-			if hasVisibleEffect(&changes[i]) {
-				ChangeOptions{Confirm: p.options.Confirm}.AddTo(&changes[i])
+			case changes[i].Each:
+				return nil, errors.New("an owner is not supported for so many new zones at once; load fewer at a time")
+			case hasVisibleEffect(&changes[i]):
+				options.AddTo(&changes[i])
 			}
 		}
 	}

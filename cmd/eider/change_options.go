@@ -11,12 +11,36 @@ import (
 // changeFlags adds the flags for the options of a zone change. Commands with a broader --force
 // define it themselves and use confirmFlag and waitFlag.
 func changeFlags(more ...cli.Flag) []cli.Flag {
-	return append(more, confirmFlag(), waitFlag(), boolFlag("force", "override the guards of the zone"))
+	return append(more, confirmFlag(), waitFlag(), boolFlag("force", "override the guards of the zone and the owners of records"))
 }
 
-// changeOptions returns the options set by changeFlags.
+// recordFlags is changeFlags for commands that change records.
+func recordFlags(more ...cli.Flag) []cli.Flag { return changeFlags(append(more, ownerFlag())...) }
+
+// changeOptions returns the options set by changeFlags, ownerFlag and expiresFlag.
 func changeOptions(c *cli.Context) operator.ChangeOptions {
-	return operator.ChangeOptions{Force: c.Bool("force"), Confirm: c.Duration("confirm")}
+	o := operator.ChangeOptions{Force: c.Bool("force"), Confirm: c.Duration("confirm")}
+	o.Owner, _ = operator.ParseOwner(c.String("owner")) // the flags have checked their values
+	o.Expires, _ = operator.ParseExpires(c.String("expires"))
+	return o
+}
+
+func ownerFlag() cli.Flag {
+	return checkedFlag("owner", "make the change as the owner `NAME` of records; self: your token", operator.ParseOwner)
+}
+
+func expiresFlag() cli.Flag {
+	return checkedFlag("expires", "remove the records after `DURATION`, for example 24h or 7d", operator.ParseExpires)
+}
+
+// checkedFlag returns a flag whose value parse must accept. Errors of parse start with the name.
+func checkedFlag[T any](name, usage string, parse func(string) (T, error)) cli.Flag {
+	return &cli.StringFlag{Name: name, Usage: usage, Action: func(c *cli.Context, text string) error {
+		if _, err := parse(text); err != nil {
+			return usageErrorf(c, "--%v", err)
+		}
+		return nil
+	}}
 }
 
 func confirmFlag() cli.Flag {

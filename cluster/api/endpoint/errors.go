@@ -73,7 +73,7 @@ type ErrorBody struct {
 	Error  string        `json:"error"`
 	Errors []string      `json:"errors,omitempty"` // each with its position in the body, such as ops[2]
 	Now    *currentState `json:"now,omitempty"`    // with 412: the current state, where it differs from the expected one
-	Rule   bool          `json:"rule,omitempty"`   // with 409: a guard of the zone rejected the change; users can override it with force=1
+	Rule   bool          `json:"rule,omitempty"`   // with 409: a guard of the zone or the owner of a record rejected the change; users can override it with force=1
 	Code   bool          `json:"code,omitempty"`   // a code of the second factor is required, or the code was wrong
 }
 
@@ -100,7 +100,7 @@ func WriteError(w http.ResponseWriter, err error) {
 // unknown.
 func ChangeError(err error) error {
 	switch retryable, outcomeKnown := operator.Retryable(err); {
-	case errors.Is(err, operator.ErrUserRequired):
+	case errors.Is(err, operator.ErrUserRequired), errors.Is(err, operator.ErrAdminRequired):
 		return Errorf(http.StatusForbidden, "%v", err)
 	case errors.Is(err, operator.ErrLevel):
 		return Errorf(http.StatusServiceUnavailable, "not done: %v", err)
@@ -133,6 +133,8 @@ func RefusalError(res record.Result) error {
 		return NotFoundf("%s", res.Reason)
 	case record.CauseExists:
 		return Errorf(http.StatusConflict, "Conflict: %s", res.Reason)
+	case record.CauseOwner:
+		return Errorf(http.StatusConflict, "%s", res.Reason)
 	case record.CauseGuard:
 		return &Error{Status: http.StatusConflict, Text: res.Reason, refusedByGuard: true}
 	case record.CauseSerial, record.CauseYXDomain, record.CauseYXRRset, record.CauseNXDomain, record.CauseNXRRset, record.CauseSetting:

@@ -156,7 +156,7 @@ func (c *Call) checkPermission(change *record.Change) error {
 	}
 	for i := range change.Ops {
 		op := &change.Ops[i]
-		if op.Kind == record.OpConfirm { // callers that may make a change may also make it a pending change
+		if op.Kind == record.OpConfirm || op.Kind == record.OpWriter { // any change may be pending; operator.Authorize checks the owner
 			continue
 		}
 		switch op.Kind {

@@ -30,7 +30,9 @@ var ChangeParameters = []Parameter{
 	WithinParameter,
 	{dryRunParam, "1: test the change and return its result without applying it"},
 	{"confirm", "undo the change unless it is confirmed within this time, for example 10m"},
-	{ForceParam, "1: override the guards of a zone (users only, not tokens); delete a zone although the parent zone may have a DS record for it"},
+	{ForceParam, "1: override the guards of a zone and the owners of records (users only, not tokens); delete a zone although the parent zone may have a DS record for it"},
+	{"owner", "owner of the added records, whose records the change may remove: a name, or self for the token or user"},
+	{"expires", "remove the added records after this time, for example 24h or 7d"},
 }
 
 // WithinParameter is the time to wait for secondaries.
@@ -68,7 +70,7 @@ func (c *Call) Submit(change record.Change) (record.Result, error) {
 	if err != nil {
 		return record.Result{}, err
 	}
-	operator.ChangeOptions{Confirm: options.Confirm}.AddTo(&change)
+	options.WithoutForce().AddTo(&change)
 	if IsPreview(c.R) {
 		if err := c.checkPermission(&change); err != nil {
 			return record.Result{}, err
@@ -264,8 +266,8 @@ func (c *Call) EditVersioned(ctx context.Context, kind string, build func(operat
 	return err
 }
 
-// ForceParam is the parameter that overrides the guards of a zone. It also allows deleting a zone whose
-// parent zone may have a DS record for it.
+// ForceParam is the parameter that overrides guards and owners. It also allows deleting a zone
+// whose parent zone may have a DS record for it.
 const ForceParam = "force"
 
 // DeleteZoneOp returns the op that deletes a zone. force ignores a DS record in the parent zone.

@@ -70,7 +70,7 @@ func (l *deferredProposer) Propose(ctx context.Context, changes []record.Change)
 	}
 	var results []record.Result
 	changes = operator.WithDefaultAuthor(ctx, changes)
-	if err = operator.CheckGuardPermission(ctx, changes); err == nil {
+	if changes, err = operator.Authorize(ctx, changes); err == nil {
 		results, err = proposeChecked(l.checkPool, changes, func(changes []record.Change) ([]record.Result, error) {
 			return l.validator.Propose(ctx, changes, n.Propose)
 		})

@@ -1,0 +1,82 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// OwnerSelf stands for the identity of the caller. The node replaces it (Authorize).
+const OwnerSelf record.OwnerID = "self"
+
+// ParseOwner parses the owner of a change: OwnerSelf, a name, or the identity of a key, token or
+// user. Owners that the cluster maintains are invalid.
+func ParseOwner(text string) (record.OwnerID, error) {
+	id := record.OwnerID(text)
+	if id == "" || !id.Valid() {
+		return "", fmt.Errorf("%s: invalid name %q; use 1 to %d printable ASCII characters without spaces", ownerKey, Truncate(text), record.MaxOwnerID)
+	}
+	kind, name, isIdentity := strings.Cut(text, ":")
+	switch prefix := kind + ":"; {
+	case !isIdentity, name != "" && (prefix == record.OwnerToken || prefix == record.OwnerUser):
+		return id, nil
+	case name != "" && prefix == record.OwnerKey:
+		return record.OwnerID(strings.TrimSuffix(strings.ToLower(text), ".")), nil
+	}
+	return "", fmt.Errorf("%s: invalid name %q; use a name without a colon, %s, key:NAME, token:NAME or user:NAME", ownerKey, Truncate(text), OwnerSelf)
+}
+
+// ParseExpires parses the duration of a lease, which is written like a TTL.
+func ParseExpires(text string) (time.Duration, error) {
+	seconds, ok := zonefile.ParseSeconds(text)
+	if !ok || seconds == 0 || seconds > int64(record.MaxLease/time.Second) {
+		return 0, fmt.Errorf("%s: invalid duration %q; it must be from 1s to %.0fd, for example 90s, 24h or 7d", expiresKey, Truncate(text), record.MaxLease.Hours()/24)
+	}
+	return time.Duration(seconds) * time.Second, nil
+}
+
+// OwnerID returns the identity of the caller as an owner of records. It is empty for callers that
+// are neither a token nor a user.
+func (c Caller) OwnerID() record.OwnerID {
+	switch {
+	case c.Token != "":
+		return record.OwnerID(record.OwnerToken + c.Token)
+	case c.Person != "":
+		return record.OwnerID(record.OwnerUser + c.Person)
+	}
+	return ""
+}
+
+var errNoIdentity = errors.New(`cannot use the owner "self": the caller is neither a token nor a user; give a name instead`)
+
+// Authorize returns the changes with the identity of the caller of ctx in place of OwnerSelf. It
+// returns an error if the caller may not make them (CheckGuardPermission).
+func Authorize(ctx context.Context, changes []record.Change) ([]record.Change, error) {
+	resolved := changes
+	for i := range changes {
+		w, _ := changes[i].Writer() // the state machine refuses an invalid marker
+		if w.ID != OwnerSelf {
+			continue
+		}
+		if w.ID = CallerOf(ctx).OwnerID(); w.ID == "" {
+			return changes, errNoIdentity
+		}
+		if &resolved[0] == &changes[0] {
+			resolved = slices.Clone(changes)
+		}
+		resolved[i].SetWriter(w)
+	}
+	return resolved, CheckGuardPermission(ctx, resolved)
+}
+
+// isOtherIdentity reports whether an owner is the identity of someone other than the caller. Any
+// caller may use names that are not identities.
+func (c Caller) isOtherIdentity(id record.OwnerID) bool {
+	return strings.Contains(string(id), ":") && id != c.OwnerID()
+}
