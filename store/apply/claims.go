@@ -201,6 +201,7 @@ func (b *batchState) claimRecords(s claimedSet, op *record.Op, old record.Claims
 		case !foreign || w.Reassign:
 			c.Owner = w.ID
 		}
+		c.RData = d // its case may have changed
 		if lease != 0 {
 			c.Expires = start + lease
 		} else if op.Kind == record.OpAdd && !w.Reassign {
@@ -236,8 +237,17 @@ func (b *batchState) checkOwners(z *zoneState, writes []undo) error {
 	return nil
 }
 
+// checkWrittenClaims checks the RRsets that were modified, and then those whose claims were: a
+// record may have been added and removed again.
 func (b *batchState) checkWrittenClaims(z *zoneState, writes []undo) error {
-	for _, u := range writesOf(z, writes) {
+	writes = writesOf(z, writes)
+	prefix := layout.AppendID(nil, layout.Claim, b.notesID(z))
+	for _, u := range b.ch.undo[b.ch.opStart:] {
+		if bytes.HasPrefix(u.key, prefix) {
+			writes = append(writes, undo{key: u.key})
+		}
+	}
+	for _, u := range writes {
 		_, name, t, _ := layout.SplitSet(u.key)
 		if err := b.checkClaims(claimedSet{z, name, t}, u.old); err != nil {
 			return err

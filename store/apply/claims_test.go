@@ -1,0 +1,324 @@
+package apply_test
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+const claimedApex = "example.org."
+
+// claimedRecord is the state of one record.
+type claimedRecord struct {
+	ttl     uint32
+	owner   record.OwnerID
+	expires int64
+}
+
+// claimedRecords returns the records of the example zone by "name type data", with relative names.
+// It checks that every claim belongs to a record, and that the index of leases matches the claims.
+func claimedRecords(t *testing.T, s *storetest.Store) map[string]claimedRecord {
+	t.Helper()
+	v := s.View()
+	defer v.Close()
+	key := func(owner record.Name, typ record.Type, rdata []byte) string {
+		f := strings.Fields(string(zonefile.AppendRRset(nil, record.RRset{Owner: owner.Lower(), Type: typ, Data: [][]byte{rdata}})))
+		return strings.ToLower(strings.TrimSuffix(f[0], "."+claimedApex)) + " " + f[3] + " " + strings.ToLower(strings.Join(f[4:], " "))
+	}
+	out := map[string]claimedRecord{}
+	if z, ok := v.FindZone(name(claimedApex)); ok {
+		for set := range v.RRsets(z.ID, "") {
+			for _, d := range set.Data {
+				if set.Type != record.TypeSOA && set.Type != record.TypeNSEC {
+					out[key(set.Owner, set.Type, d)] = claimedRecord{ttl: set.TTL}
+				}
+			}
+		}
+	}
+	leases := map[string]int64{}
+	for set := range v.Claims(name(claimedApex), "") {
+		for _, c := range set.Claims {
+			k := key(set.Name, set.Type, c.RData)
+			r, exists := out[k]
+			if !exists {
+				t.Fatalf("claim without a record: %s", k)
+			}
+			out[k] = claimedRecord{r.ttl, c.Owner, c.Expires}
+		}
+		if first := set.Claims.FirstExpiry(); first != 0 {
+			leases[fmt.Sprint(set.Name, set.Type)] = first
+		}
+	}
+	indexed, count := map[string]int64{}, 0
+	for l := range v.Leases(math.MaxInt64) {
+		indexed[fmt.Sprint(l.Name, l.Type)] = l.Expires
+		count++
+	}
+	if !maps.Equal(leases, indexed) || count != len(leases) {
+		t.Fatalf("index of leases: %v (%d keys), want %v", indexed, count, leases)
+	}
+	return out
+}
+
+// claimOps parses steps such as "add h 60 A 192.0.2.1", separated by ";". Names are relative.
+func claimOps(t *testing.T, text string) (ops []record.Op) {
+	t.Helper()
+	for step := range strings.SplitSeq(text, ";") {
+		f := strings.Fields(step)
+		if f[0] == "force" {
+			ops = append(ops, record.Overrule())
+			continue
+		}
+		owner := strings.TrimPrefix(f[1]+"."+claimedApex, "@.")
+		typ, _ := record.ParseType(f[min(2, len(f)-1)])
+		switch kind := map[string]record.OpKind{"add": record.OpAdd, "remove": record.OpRemove, "replace": record.OpReplaceRRset}[f[0]]; {
+		case kind != 0:
+			ops = append(ops, storetest.Op(t, kind, owner+" "+strings.Join(f[2:], " ")))
+		case f[0] == "clear" && len(f) == 2:
+			ops = append(ops, record.Op{Kind: record.OpRemoveName, Owner: name(owner)})
+		case f[0] == "clear":
+			ops = append(ops, record.Op{Kind: record.OpRemoveRRset, Owner: name(owner), Type: typ})
+		case f[0] == "expire":
+			var at int64
+			_, _ = fmt.Sscan(f[3], &at)
+			ops = append(ops, record.Expire(name(claimedApex), name(owner), typ, time.Unix(at, 0)))
+		default:
+			t.Fatalf("unknown step %q", step)
+		}
+	}
+	return ops
+}
+
+// loadOps returns a load of the example zone with its apex and these records.
+func loadOps(t *testing.T, id byte, lines ...string) []record.Op {
+	t.Helper()
+	load := record.LoadID{id, 1}
+	ops := []record.Op{{Kind: record.OpLoadBegin, Owner: name(claimedApex), Load: load}}
+	for _, line := range append([]string{"@ 300 SOA ns1.example.org. admin.example.org. 1 1 1 1 1", "@ 300 NS ns1.example.org."}, lines...) {
+		op := claimOps(t, "add "+line)[0]
+		op.Kind, op.Load = record.OpLoadAdd, load
+		ops = append(ops, op)
+	}
+	return append(ops, record.Op{Kind: record.OpLoadCommit, Owner: name(claimedApex), Load: load})
+}
+
+func applyAs(s *storetest.Store, w record.Writer, ops []record.Op) record.Result {
+	c := record.Change{Ops: ops}
+	c.SetWriter(w)
+	return s.Apply(c)[0]
+}
+
+func serialOfClaimed(s *storetest.Store) uint32 {
+	v := s.View()
+	defer v.Close()
+	z, _ := v.FindZone(name(claimedApex))
+	return z.Serial
+}
+
+func TestRecordsBelongToTheirOwners(t *testing.T) {
+	git, k8s := record.Writer{ID: "git"}, record.Writer{ID: "key:k8s", Limited: true}
+	leased := record.Writer{Lease: 50, KeyLease: 70, Start: 2000}
+	const ofGit, ofK8s, lease = "g A 192.0.2.1", "k A 192.0.2.2", "l A 192.0.2.3"
+	for _, tt := range []struct {
+		rule   string
+		writer record.Writer
+		steps  string
+		ops    []record.Op
+		status record.Status
+		cause  record.Cause
+		want   map[string]claimedRecord // the differences; zero: removed
+	}{
+		{"a new record gets the owner", git, "add n 60 A 192.0.2.9", nil, record.OK, 0, map[string]claimedRecord{"n A 192.0.2.9": {60, "git", 0}}},
+		{"a record without an owner is adopted", git, "add www 300 A 192.0.2.10", nil, record.OK, 0, map[string]claimedRecord{"www A 192.0.2.10": {300, "git", 0}}},
+		{"the owner removes its record", git, "clear g", nil, record.OK, 0, map[string]claimedRecord{ofGit: {}}},
+		{"others cannot remove it", record.Writer{}, "add n 60 A 192.0.2.9; clear g", nil, record.Refused, record.CauseGuard, nil},
+		{"others cannot change its TTL", record.Writer{}, "replace g 99 A 192.0.2.1", nil, record.Refused, record.CauseGuard, nil},
+		{"others cannot give it a lease", leased, "add g 60 A 192.0.2.1", nil, record.Refused, record.CauseGuard, nil},
+		{"adding it again does not take it over", record.Writer{ID: "other"}, "add g 60 A 192.0.2.1", nil, record.Unchanged, 0, nil},
+		{"only the net effect counts", record.Writer{}, "clear g; add g 60 A 192.0.2.1", nil, record.Unchanged, 0, nil},
+		{"a record next to it keeps the TTL", record.Writer{}, "add g 99 A 192.0.2.9", nil, record.OK, 0, map[string]claimedRecord{"g A 192.0.2.9": {ttl: 60}}},
+		{"an override removes it", record.Writer{}, "clear g; force", nil, record.OK, 0, map[string]claimedRecord{ofGit: {}}},
+		{"reassigning needs an override", record.Writer{ID: "new", Reassign: true}, "add g 60 A 192.0.2.1", nil, record.Refused, record.CauseGuard, nil},
+		{"a record is released", record.Writer{Reassign: true}, "add g 60 A 192.0.2.1; force", nil, record.OK, 0, map[string]claimedRecord{ofGit: {ttl: 60}}},
+		{"reassigning keeps the lease", record.Writer{ID: "new", Reassign: true}, "add l 60 A 192.0.2.3", nil, record.OK, 0, map[string]claimedRecord{lease: {60, "new", 1100}}},
+		{"automatic records need no override", record.Writer{}, "clear p", nil, record.OK, 0, map[string]claimedRecord{"p PTR a.test.": {}}},
+		{"the name servers of the apex get no owner", git, "add @ 300 NS ns2.example.org.", nil, record.OK, 0, map[string]claimedRecord{"example.org. NS ns2.example.org.": {ttl: 300}}},
+		{"an invalid owner is refused", record.Writer{ID: "a b"}, "add n 60 A 192.0.2.9", nil, record.Refused, record.CauseRule, nil},
+
+		{"a limited writer uses a free name", k8s, "add n 60 A 192.0.2.9", nil, record.OK, 0, map[string]claimedRecord{"n A 192.0.2.9": {60, "key:k8s", 0}}},
+		{"it cannot use a name of others", k8s, "add www 60 TXT x", nil, record.Refused, record.CauseOwner, nil},
+		{"it cannot override", k8s, "clear g; force", nil, record.Refused, record.CauseOwner, nil},
+		{"the rest of its request is applied", k8s, "clear www A; add n 60 A 192.0.2.9", nil, record.OK, record.CauseOwner, map[string]claimedRecord{"n A 192.0.2.9": {60, "key:k8s", 0}}},
+		{"it cannot remove a record by another spelling", k8s, "remove k 60 MX 10 MAIL.test.", nil, record.Refused, record.CauseOwner, nil},
+		{"it removes only its part of a name", k8s, "clear k", nil, record.OK, 0, map[string]claimedRecord{ofK8s: {}, "k MX 20 own.test.": {}}},
+		{"it removes only its part of an RRset", k8s, "clear k MX", nil, record.OK, 0, map[string]claimedRecord{"k MX 20 own.test.": {}}},
+		{"it replaces only its part of an RRset", k8s, "replace k 99 MX 30 new.test.", nil, record.OK, 0, map[string]claimedRecord{"k MX 20 own.test.": {}, "k MX 30 new.test.": {60, "key:k8s", 0}}},
+		{"it replaces its record at a shared name in two ops", k8s, "remove k 60 A 192.0.2.2; add k 99 A 192.0.2.9", nil, record.OK, 0, map[string]claimedRecord{ofK8s: {}, "k A 192.0.2.9": {99, "key:k8s", 0}}},
+		{"it cannot hide names of others by a delegation", k8s, "add ent 60 NS ns.test.", nil, record.Refused, record.CauseOwner, nil},
+		{"it cannot load the zone", k8s, "", loadOps(t, 1), record.Refused, record.CauseOwner, nil},
+		{"it cannot delete the zone", k8s, "", []record.Op{{Kind: record.OpZoneDelete, Owner: name(claimedApex)}}, record.Refused, record.CauseOwner, nil},
+
+		{"a lease is renewed", leased, "add l 60 A 192.0.2.3", nil, record.OK, 0, map[string]claimedRecord{lease: {60, "", 2050}}},
+		{"KEY records have their own lease", leased, `add n 60 KEY 256 3 13 AAAA`, nil, record.OK, 0, map[string]claimedRecord{`n KEY 256 3 13 aaaa`: {60, "", 2070}}},
+		{"adding without a lease makes a record permanent", record.Writer{}, "add l 60 A 192.0.2.3", nil, record.OK, 0, map[string]claimedRecord{lease: {ttl: 60}}},
+		{"replacing the RRset keeps the lease", record.Writer{}, "replace l 99 A 192.0.2.3", nil, record.OK, 0, map[string]claimedRecord{lease: {99, "", 1100}}},
+		{"a lease does not end early", record.Writer{}, "expire l A 1099", nil, record.Unchanged, 0, nil},
+		{"a lease ends", record.Writer{}, "expire l A 1100", nil, record.OK, 0, map[string]claimedRecord{lease: {}}},
+		{"name servers of the apex get no lease", leased, "add @ 300 NS ns2.example.org.", nil, record.Refused, record.CauseRule, nil},
+		{"a load cannot remove records of others", git, "", loadOps(t, 1, "g 60 A 192.0.2.1"), record.Refused, record.CauseGuard, nil},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			s := storetest.Open(t)
+			s.LoadText(exampleZone)
+			applyAs(s, git, claimOps(t, "add g 60 A 192.0.2.1"))
+			applyAs(s, k8s, claimOps(t, "add k 60 A 192.0.2.2; add k 60 MX 20 own.test."))
+			applyAs(s, record.Writer{}, claimOps(t, "add k 60 MX 10 mail.test."))
+			applyAs(s, record.Writer{Lease: 100, Start: 1000}, claimOps(t, "add l 60 A 192.0.2.3"))
+			applyAs(s, record.Writer{ID: record.OwnerReverse}, claimOps(t, "add p 60 PTR a.test."))
+			want := claimedRecords(t, s)
+			maps.Copy(want, tt.want)
+			maps.DeleteFunc(want, func(_ string, r claimedRecord) bool { return r == claimedRecord{} })
+			if tt.ops == nil {
+				tt.ops = claimOps(t, tt.steps)
+			}
+			if res := applyAs(s, tt.writer, tt.ops); res.Status != tt.status || res.Cause != tt.cause || res.Cause != 0 && res.Reason == "" {
+				t.Errorf("got %v, cause %d (%s), want %v, cause %d", res.Status, res.Cause, res.Reason, tt.status, tt.cause)
+			}
+			if got := claimedRecords(t, s); !maps.Equal(got, want) {
+				t.Errorf("got  %v\nwant %v", got, want)
+			}
+		})
+	}
+}
+
+func TestClaimsSurviveLoadsAndDeletion(t *testing.T) {
+	s := storetest.Open(t)
+	s.LoadText(exampleZone)
+	s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingKept, Data: [][]byte{record.KeptBounds{Age: 86400, Octets: 1 << 20}.Append(nil)}})
+	applyAs(s, record.Writer{ID: "dhcp", Lease: 100, Start: 1000}, claimOps(t, "add l 60 A 192.0.2.3"))
+	applyAs(s, record.Writer{ID: "git"}, loadOps(t, 1, "l 60 A 192.0.2.3", "www 300 A 192.0.2.10", "n 60 A 192.0.2.9"))
+	want := map[string]claimedRecord{
+		"example.org. NS ns1.example.org.": {ttl: 300}, "www A 192.0.2.10": {ttl: 300},
+		"l A 192.0.2.3": {60, "dhcp", 1100}, "n A 192.0.2.9": {60, "git", 0},
+	}
+	check := func(after string, want map[string]claimedRecord) {
+		t.Helper()
+		if got := claimedRecords(t, s); !maps.Equal(got, want) {
+			t.Errorf("after %s: got %v, want %v", after, got, want)
+		}
+	}
+	check("a load", want)
+	s.Must(record.Op{Kind: record.OpNote, Owner: name(claimedApex)})
+	check("removing all comments", want)
+	s.Must(record.Op{Kind: record.OpZoneDelete, Owner: name(claimedApex)})
+	check("deleting the zone", nil)
+	s.Must(record.Op{Kind: record.OpZoneUndelete, Owner: name(claimedApex)})
+	check("restoring the zone", want)
+}
+
+func TestGuardsApplyWhenALeaseStarts(t *testing.T) {
+	s := storetest.Open(t)
+	s.LoadText(exampleZone)
+	s.Must(guard(claimedApex, 0, "www A"))
+	w := record.Writer{Lease: 100, Start: 1000}
+	if res := applyAs(s, w, claimOps(t, "add www 300 A 192.0.2.10")); res.Cause != record.CauseGuard {
+		t.Errorf("a lease for a permanent record: %v %s", res.Status, res.Reason)
+	}
+	applyAs(s, w, claimOps(t, "add www 300 A 192.0.2.10; force"))
+	if res := applyAs(s, record.Writer{}, claimOps(t, "expire www A 1100")); res.Status != record.OK {
+		t.Errorf("the end of the lease: %v %s", res.Status, res.Reason)
+	}
+}
+
+// Random writers never change records of others, whatever the kind of change. The serial changes
+// exactly when records do.
+func TestClaimsAgainstModel(t *testing.T) {
+	writers := []record.Writer{{}, {ID: "git"}, {ID: "key:a", Limited: true}, {ID: "key:b", Limited: true}}
+	for seed := range uint64(6) {
+		rng := rand.New(rand.NewPCG(seed, 46))
+		pick := func(list ...string) string { return list[rng.IntN(len(list))] }
+		line := func() string {
+			return pick("a", "b", "c.b", "d") + pick(" 60 ", " 60 ", " 90 ") + pick("A 192.0.2.1", "A 192.0.2.2", "A 192.0.2.3", "MX 1 m.test.", "MX 1 M.test.", "MX 2 n.test.", "CNAME c.test.")
+		}
+		s := storetest.Open(t)
+		s.LoadText(exampleZone)
+		signed := seed%3 == 2
+		if signed {
+			s.Must(zoneSet(claimedApex, record.ZoneDNSSEC, "{}"))
+		}
+		outcomes := map[string]int{}
+		for i := range 1500 {
+			now := int64(1000 + i)
+			w := writers[rng.IntN(len(writers))]
+			var steps []string
+			for range 1 + rng.IntN(3) {
+				l := strings.Fields(line())
+				steps = append(steps, pick("add "+line(), "add "+line(), "replace "+line(), "remove "+line(), "clear "+l[0]+" "+l[2], "clear "+l[0]))
+			}
+			c := record.Change{Ops: claimOps(t, strings.Join(steps, ";"))}
+			expiring, isLoad := "", false
+			switch n := rng.IntN(20); {
+			case n < 4:
+				w.Lease, w.Start = uint32(1+rng.IntN(40)), now
+			case n < 7:
+				l := strings.Fields(line())
+				expiring, w = l[0]+" "+l[2]+" ", record.Writer{}
+				c.Ops = claimOps(t, fmt.Sprint("expire ", expiring, now))
+			case n < 9:
+				w, c.Each = record.Writer{}, true
+			case n == 9:
+				for j := range c.Ops {
+					if c.Ops[j].Kind <= record.OpRemoveRRset {
+						c.Ops[j].Flags |= record.OpUpdate
+					}
+				}
+			case n == 10 && !signed:
+				c.Ops, isLoad = loadOps(t, byte(i), line(), line()), true
+			}
+			c.SetWriter(w)
+			before, serial := claimedRecords(t, s), serialOfClaimed(s)
+			res := s.Apply(c)[0]
+			after := claimedRecords(t, s)
+			outcomes[fmt.Sprint(res.Status, res.Cause)]++
+			fail := func(rule, key string) {
+				t.Fatalf("seed %d, step %d: %s: %s\n%+v %q: %v %s\nbefore %v\nafter  %v", seed, i, rule, key, w, steps, res.Status, res.Reason, before, after)
+			}
+			for key, was := range before {
+				is, exists := after[key]
+				switch {
+				case expiring != "":
+					if due := strings.HasPrefix(key, expiring) && was.expires != 0 && was.expires <= now; due == exists {
+						fail("exactly the due records expire", key)
+					}
+				case was.owner != w.ID && (was.owner != "" || w.Limited) && is != was:
+					fail("a record of others changed", key)
+				}
+			}
+			for key, is := range after {
+				if _, existed := before[key]; !existed && is.owner != w.ID {
+					fail("a new record has another owner", key)
+				}
+			}
+			sameRecords := maps.EqualFunc(before, after, func(a, b claimedRecord) bool { return a.ttl == b.ttl })
+			onlyAdds := !slices.ContainsFunc(steps, func(s string) bool { return !strings.HasPrefix(s, "add") }) // others may change the case
+			if moved := serialOfClaimed(s) != serial; !sameRecords && !moved || sameRecords && moved && onlyAdds && !isLoad && len(steps) == 1 {
+				fail("the serial follows the records", "")
+			}
+			if res.Status == record.Refused && !maps.Equal(before, after) {
+				fail("a refused change had an effect", "")
+			}
+		}
+		if len(outcomes) < 7 {
+			t.Errorf("seed %d has too few kinds of outcomes: %v", seed, outcomes)
+		}
+	}
+}
