@@ -209,6 +209,9 @@ func RuleText(r *access.Rule) string {
 	if r.Hidden {
 		flags = append(flags, "--hidden")
 	}
+	if r.Own {
+		flags = append(flags, "--own")
+	}
 	if r.Match != access.MatchAny {
 		flags = append(flags, "--owner", r.OwnerText())
 	}

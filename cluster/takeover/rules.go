@@ -173,7 +173,7 @@ func covers(a, b *access.Rule) bool {
 	within := func(p netip.Prefix) bool {
 		return slices.ContainsFunc(a.Prefixes, func(q netip.Prefix) bool { return q.Bits() <= p.Bits() && q.Contains(p.Addr()) })
 	}
-	return a.Allow&b.Allow == b.Allow && (a.Key == "" || a.Key == b.Key) && (!a.TLS || b.TLS) && a.Match == access.MatchAny && len(a.Types) == 0 &&
+	return a.Allow&b.Allow == b.Allow && (a.Key == "" || a.Key == b.Key) && (!a.TLS || b.TLS) && (!a.Own || b.Own) && a.Match == access.MatchAny && len(a.Types) == 0 &&
 		(len(a.Prefixes) == 0 || len(b.Prefixes) > 0 && !slices.ContainsFunc(b.Prefixes, func(p netip.Prefix) bool { return !within(p) }))
 }
 
@@ -188,7 +188,7 @@ func everyZoneText(r access.Rule) string {
 type ruleKey struct {
 	key, owner                 record.Name
 	token, person, group, view string
-	tls, hidden                bool
+	tls, hidden, own           bool
 	allow                      access.Operation
 	match                      access.Match
 	prefixes                   *netip.Prefix
@@ -200,7 +200,7 @@ type ruleKey struct {
 // the same ID.
 func (t *Importer) ruleID(r *access.Rule) int {
 	key := ruleKey{
-		key: r.Key, owner: r.Owner, token: r.Token, person: r.Person, group: r.Group, view: r.View, tls: r.TLS, hidden: r.Hidden, allow: r.Allow, match: r.Match,
+		key: r.Key, owner: r.Owner, token: r.Token, person: r.Person, group: r.Group, view: r.View, tls: r.TLS, hidden: r.Hidden, own: r.Own, allow: r.Allow, match: r.Match,
 		prefixes: unsafe.SliceData(r.Prefixes), prefixCount: len(r.Prefixes), types: unsafe.SliceData(r.Types), typeCount: len(r.Types),
 	}
 	if id, ok := t.ruleKeys[key]; ok {

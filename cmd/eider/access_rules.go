@@ -76,7 +76,7 @@ func parseRule(c *cli.Context) (r access.Rule, err error) {
 		}
 		r.Prefixes = append(r.Prefixes, p)
 	}
-	r.TLS, r.Hidden, r.View = c.Bool("tls"), c.Bool("hidden"), c.String("view")
+	r.TLS, r.Hidden, r.View, r.Own = c.Bool("tls"), c.Bool("hidden"), c.String("view"), c.Bool("own")
 	for _, text := range splitLists(c.StringSlice("allow")) {
 		op, err := access.ParseOperation(text)
 		if err != nil {

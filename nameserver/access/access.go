@@ -112,7 +112,8 @@ type Snapshot struct {
 	undecryptableKeys map[record.Name]struct{} // keys that this node cannot decrypt
 	rules             map[record.Name][]Rule   // by apex in lower case
 
-	queryRules map[string][]Rule // rules for queries, by apex key
+	queryRules  map[string][]Rule // rules for queries, by apex key
+	hasOwnRules bool              // any rule has Own
 }
 
 // Key returns the key with this name in lower case. If the key exists, but this node cannot decrypt
@@ -242,6 +243,7 @@ func (c *Cache) At(view Reader) *Snapshot {
 		if ok {
 			zone := r.Zone.Lower()
 			s.rules[zone] = append(s.rules[zone], r)
+			s.hasOwnRules = s.hasOwnRules || r.Own
 			if r.Allow&Query != 0 {
 				key := string(r.Zone.Key())
 				s.queryRules[key] = append(s.queryRules[key], r)
@@ -335,6 +337,7 @@ type Rule struct {
 	TLS      bool           // only encrypted connections: TLS, QUIC or HTTPS
 	Hidden   bool           // clients without access get responses from the parent zone
 	View     string         // only for Transfer: transfers contain the zone as clients of this view see it
+	Own      bool           // the client can only change and transfer its own records (Snapshot.Writer)
 	Allow    Operation
 	Match    Match
 	Owner    record.Name
@@ -368,6 +371,10 @@ func (r *Rule) Check() error {
 		return fmt.Errorf("owners and types are only possible for updates; %s always applies to whole zones", strings.Join(r.Allow.Names(), ","))
 	case r.Hidden && r.Allow != Query:
 		return fmt.Errorf("a rule with --hidden can only allow queries; for example --allow query --hidden")
+	case r.Own && r.principalCount() == 0:
+		return fmt.Errorf("a rule with --own needs a key, a token, a user or a group, because an address cannot own records; for example --key dhcp")
+	case r.Own && (r.Allow&^(Update|Transfer) != 0 || r.View != ""):
+		return fmt.Errorf("a rule with --own can only allow update and transfer, without --view; for example --allow update,transfer --own")
 	case len(r.Prefixes) > MaxRuleList || len(r.Types) > MaxRuleList:
 		return fmt.Errorf("too many prefixes or types: at most %d prefixes and %d types per rule; add another rule", MaxRuleList, MaxRuleList)
 	case len(r.Group) > MaxGroup || strings.ContainsFunc(r.Group, func(c rune) bool { return c < ' ' || c == 0x7f }):
@@ -491,6 +498,7 @@ type ruleJSON struct {
 	TLS      bool           `json:"tls,omitempty"`    // older releases ignore the whole rule
 	Hidden   bool           `json:"hidden,omitempty"` // like TLS
 	View     string         `json:"view,omitempty"`   // like TLS
+	Own      bool           `json:"own,omitempty"`    // needs record.OwnerLevel
 	Allow    []string       `json:"allow"`
 	Owner    string         `json:"owner"`
 	Types    []string       `json:"types,omitempty"`
@@ -498,7 +506,7 @@ type ruleJSON struct {
 
 // MarshalJSON returns the format that UnmarshalJSON parses.
 func (r Rule) MarshalJSON() ([]byte, error) {
-	j := ruleJSON{ID: r.ID, Zone: r.Zone.String(), Token: r.Token, Person: r.Person, Group: r.Group, Prefixes: r.Prefixes, TLS: r.TLS, Hidden: r.Hidden, View: r.View, Allow: r.Allow.Names(), Owner: r.OwnerText()}
+	j := ruleJSON{ID: r.ID, Zone: r.Zone.String(), Token: r.Token, Person: r.Person, Group: r.Group, Prefixes: r.Prefixes, TLS: r.TLS, Hidden: r.Hidden, View: r.View, Own: r.Own, Allow: r.Allow.Names(), Owner: r.OwnerText()}
 	if r.Key != "" {
 		j.Key = r.Key.String()
 	}
@@ -518,7 +526,7 @@ func (r *Rule) UnmarshalJSON(b []byte) error {
 	if err != nil {
 		return err
 	}
-	*r = Rule{ID: j.ID, Token: j.Token, Person: j.Person, Group: j.Group, Prefixes: j.Prefixes, TLS: j.TLS, Hidden: j.Hidden, View: j.View}
+	*r = Rule{ID: j.ID, Token: j.Token, Person: j.Person, Group: j.Group, Prefixes: j.Prefixes, TLS: j.TLS, Hidden: j.Hidden, View: j.View, Own: j.Own}
 	if r.Zone, err = record.ParseName(j.Zone); err != nil {
 		return fmt.Errorf("zone: %w", err)
 	}

@@ -17,7 +17,7 @@ import (
 // isTransferRule reports whether a rule corresponds to an entry in the list of keys (byKey) or
 // networks.
 func isTransferRule(r *access.Rule, apex record.Name, byKey bool) bool {
-	return r.Zone.Equal(apex) && r.Allow&access.Transfer != 0 && !r.TLS && (r.Key != "") == byKey && (!byKey || len(r.Prefixes) == 0)
+	return r.Zone.Equal(apex) && r.Allow&access.Transfer != 0 && !r.TLS && !r.Own && (r.Key != "") == byKey && (!byKey || len(r.Prefixes) == 0)
 }
 
 // transferEntries returns the list entries that correspond to a rule.

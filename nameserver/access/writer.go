@@ -1,0 +1,53 @@
+package access
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Writer returns the writer that the rules impose on the client's changes in a zone. If any of the
+// client's rules for the zone has Own, the writer is limited to the records of Client.OwnerID;
+// otherwise it is zero. The address and transport of the client do not matter, so no other rule can
+// lift the limit.
+func (s *Snapshot) Writer(client Client, zone record.Name) record.Writer {
+	limits := func(r Rule) bool { return r.Own && r.matchesPrincipal(client) && r.appliesToZone(zone) }
+	if !s.hasOwnRules || !slices.ContainsFunc(s.rules[zone.Lower()], limits) && !slices.ContainsFunc(s.rules[EveryZone], limits) {
+		return record.Writer{}
+	}
+	return record.Writer{ID: client.OwnerID(), Limited: true}
+}
+
+// OwnerID returns the client's identity as an owner of records; empty without a key, token or user.
+func (c Client) OwnerID() record.OwnerID {
+	switch {
+	case c.Key != "":
+		return ownerID(record.OwnerKey, strings.TrimSuffix(c.Key.Lower().String(), "."))
+	case c.Token != "":
+		return ownerID(record.OwnerToken, c.Token)
+	case c.Person != "":
+		return ownerID(record.OwnerUser, c.Person)
+	}
+	return ""
+}
+
+// ownerID returns a valid ID that differs for all names. Names from an identity provider can
+// contain any character, so it uses percent-encoding, and shortens long names with a hash.
+func ownerID(prefix, name string) record.OwnerID {
+	id := []byte(prefix)
+	for _, b := range []byte(name) {
+		if b <= ' ' || b > '~' || b == '%' {
+			id = fmt.Appendf(id, "%%%02X", b)
+		} else {
+			id = append(id, b)
+		}
+	}
+	if len(id) > record.MaxOwnerID {
+		suffix := fmt.Sprintf("%%%%%.16x", sha256.Sum256(id))
+		id = append(id[:record.MaxOwnerID-len(suffix)], suffix...)
+	}
+	return record.OwnerID(id)
+}
