@@ -96,6 +96,11 @@ groups:
         for: 2m
         labels: {severity: page}
         annotations: {summary: "{{ $value }} names keep their previous addresses, because the update from their POOL or ALIAS is refused; see eider cluster status"}
+      - alert: EiderLeasesOverdue
+        expr: eider_leases_overdue > 0
+        for: 10m
+        labels: {severity: warn}
+        annotations: {summary: "{{ $labels.instance }} serves {{ $value }} RRsets with records whose lease has ended; see the log of the leader"}
       - alert: EiderCatalog
         expr: eider_catalogs_broken > 0 or eider_catalog_removals_held > 0 or eider_catalog_clashes > 0
         for: 15m

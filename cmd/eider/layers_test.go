@@ -123,7 +123,7 @@ var allowedImports = map[string][]string{
 		"store/draft", "store/record", "zonefile",
 	},
 	"cluster/admin/metrics": {
-		"checkpoint", "cluster/admin", "cluster/checks", "cluster/monitor", "nameserver", "nameserver/alias", "nameserver/catalog",
+		"checkpoint", "cluster/admin", "cluster/checks", "cluster/leases", "cluster/monitor", "nameserver", "nameserver/alias", "nameserver/catalog",
 		"nameserver/dnstap", "nameserver/httppanic", "nameserver/notify", "nameserver/secondary", "nameserver/signer", "nameserver/transfer",
 		"nameserver/validation", "github.com/prometheus/client_golang",
 	},
@@ -181,6 +181,7 @@ var allowedImports = map[string][]string{
 		"store/draft", "store/record", "zonefile", "zonefile/wire", "golang.org/x/net",
 	},
 	"cluster/history": {"store", "store/draft", "store/record", "zonefile"},
+	"cluster/leases":  {"nameserver/scheduling", "store", "store/record", "store/view"},
 	"cluster/monitor": {
 		"cluster", "cluster/checks", "cluster/datadir", "cluster/history", "cluster/operator", "cluster/pki", "nameserver/alias",
 		"nameserver/notify", "nameserver/scheduling", "nameserver/secondary", "nameserver/signer", "store", "store/draft", "store/record",

@@ -82,6 +82,7 @@ var runbooks = map[string]string{
 	"alerts: `EiderPoolLastGroup`":                "TestFailover",
 	"alerts: `EiderChecksDisagree`":               "TestOneNodeCannotFailAddress",
 	"alerts: `EiderChecksPaused`":                 "TestNoFailoverWithoutQuorum",
+	"alerts: `EiderLeasesOverdue`":                "TestLeasesEndAfterOutage",
 	"alerts: `EiderAddressesOutdated`":            "TestRefusedAddressesAreReported",
 	"alerts: `EiderAliasMissing`":                 "TestAlias",
 	"alerts: `EiderCatalog`":                      "TestCatalogConsumer",

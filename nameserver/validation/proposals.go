@@ -95,7 +95,7 @@ func startsSigning(c *record.Change, apex record.Name) bool {
 // changesContent reports whether an op may change the served records of an existing zone.
 func changesContent(op *record.Op) bool {
 	switch op.Kind {
-	case record.OpAdd, record.OpRemove, record.OpRemoveRRset, record.OpRemoveName, record.OpReplaceRRset, record.OpLoadCommit, record.OpZoneReturn, record.OpTouch:
+	case record.OpAdd, record.OpRemove, record.OpRemoveRRset, record.OpRemoveName, record.OpReplaceRRset, record.OpLoadCommit, record.OpZoneReturn, record.OpTouch, record.OpExpire:
 		return true
 	}
 	return op.Kind == record.OpZoneSetting && op.Type == record.ZoneZONEMD

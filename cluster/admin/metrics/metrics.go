@@ -16,6 +16,7 @@ import (
 
 	"github.com/eider-dns/eider/checkpoint"
 	"github.com/eider-dns/eider/cluster/checks"
+	"github.com/eider-dns/eider/cluster/leases"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/nameserver"
 	"github.com/eider-dns/eider/nameserver/alias"
@@ -42,6 +43,7 @@ type Sources struct {
 	DNSSEC     func() signer.Stats
 	Validation func() validation.Stats
 	Checks     func() checks.Stats
+	Leases     func() leases.Stats
 	Aliases    func() []alias.Target
 
 	State   func() (checkpoint.Stats, bool)
@@ -153,7 +155,7 @@ func NewRegistry(sources Sources) *prometheus.Registry {
 
 // Describe implements prometheus.Collector.
 func (c *collector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range slices.Concat(tapDescs, transferDescs, secondaryDescs, catalogDescs, dnssecDescs, validationDescs, checkDescs, aliasDescs, allDescs) {
+	for _, d := range slices.Concat(tapDescs, transferDescs, secondaryDescs, catalogDescs, dnssecDescs, validationDescs, checkDescs, leaseDescs, aliasDescs, allDescs) {
 		ch <- d
 	}
 }
@@ -182,6 +184,9 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	if c.sources.DNSSEC != nil {
 		metrics.dnssec(c.sources.DNSSEC())
+	}
+	if c.sources.Leases != nil {
+		metrics.leases(c.sources.Leases())
 	}
 	if c.sources.Checks != nil {
 		metrics.checks(c.sources.Checks())

@@ -19,6 +19,7 @@ import (
 	"github.com/eider-dns/eider/cluster/checks"
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cluster/leases"
 	"github.com/eider-dns/eider/cluster/oidc"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cluster/raftlog"
@@ -73,6 +74,8 @@ type Node struct {
 	puller            *secondary.Puller
 	catalogs          *catalog.Follower
 	signer            *signer.Signer
+	leaseClock        *leases.Clock
+	expirer           *leases.Expirer
 	checks            *checks.Checker
 	aliases           *alias.Follower
 	admin             *admin.Server
@@ -117,6 +120,8 @@ func (n *Node) start(ctx context.Context) error {
 	n.proposer.notify = n.notifySecondaries
 	n.ownAddresses.start(n.clusterAddresses)
 	n.checkGuard = n.newCheckGuard()
+	n.leaseClock = leases.NewClock(func(ctx context.Context) { n.clockOffset(ctx) })
+	n.proposer.startLeases = n.startLeases
 	n.proposer.checkPool = n.checkPool
 	n.proposer.validator = n.newValidator()
 	n.proposer.signatures = &soaSignatureCheck{view: func() *store.View { return n.store.View() }, log: n.log}
@@ -252,6 +257,9 @@ func (n *Node) stop(ctx context.Context) error {
 	if n.transfers != nil {
 		n.transfers.Close() // secondaries with partial transfers try another node
 		n.notifies.Close()
+	}
+	if n.expirer != nil {
+		n.expirer.Close()
 	}
 	if n.catalogs != nil {
 		n.catalogs.Close() // the next leader continues, as for the components below

@@ -58,6 +58,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 	n.puller = n.newPuller()
 	n.catalogs = catalog.Open(catalog.Options{View: func() catalog.View { return n.store.View() }, Propose: n.proposer.Propose, Leading: n.isLeader, Secondaries: n.countSecondaries, Log: n.log})
 	n.signer = n.newSigner()
+	n.expirer = n.newExpirer()
 	n.checks = n.newChecker()
 	n.aliases = n.newAliasFollower()
 	if n.admin, err = admin.New(admin.Options{
@@ -89,7 +90,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 		return err
 	}
 	n.http, err = metrics.ListenBeside(s.Node.HTTPLoc, metrics.Sources{
-		Queries: n.dns.Stats, Transfers: n.transfers.Stats, Notifies: n.notifies.Stats, Behind: n.notifies.Tally, Pulls: n.puller.Stats, Catalogs: n.catalogs.Stats, DNSSEC: n.signer.Stats, Validation: n.proposer.validator.Stats, Checks: n.checks.Stats, Aliases: n.aliases.Targets, Status: n.admin.Status, State: n.checkpointStats, Port: n.connectionStats, Backups: n.backupStats, Taps: n.dnstapStats,
+		Queries: n.dns.Stats, Transfers: n.transfers.Stats, Notifies: n.notifies.Stats, Behind: n.notifies.Tally, Pulls: n.puller.Stats, Catalogs: n.catalogs.Stats, DNSSEC: n.signer.Stats, Validation: n.proposer.validator.Stats, Checks: n.checks.Stats, Leases: n.expirer.Stats, Aliases: n.aliases.Targets, Status: n.admin.Status, State: n.checkpointStats, Port: n.connectionStats, Backups: n.backupStats, Taps: n.dnstapStats,
 		Version: n.settings.Version, Commit: n.settings.Commit, Go: runtime.Version(), Log: n.log,
 	}, n.readiness, n.metricsGuard(), apiHandlers(more))
 	return err

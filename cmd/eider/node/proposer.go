@@ -23,6 +23,8 @@ type deferredProposer struct {
 	validator  *validation.Validator
 	checkPool  func(*record.Pool) error                          // returns an error if a pool is not allowed
 	notify     func(ctx context.Context, apex record.Name) error // notifies the secondaries of a zone
+
+	startLeases func(context.Context, []record.Change) ([]record.Change, error)
 }
 
 func newDeferredProposer() *deferredProposer { return &deferredProposer{ready: make(chan struct{})} }
@@ -71,6 +73,9 @@ func (l *deferredProposer) Propose(ctx context.Context, changes []record.Change)
 	var results []record.Result
 	changes = operator.WithDefaultAuthor(ctx, changes)
 	if changes, err = operator.Authorize(ctx, changes); err == nil {
+		changes, err = l.startLeases(ctx, changes)
+	}
+	if err == nil {
 		results, err = proposeChecked(l.checkPool, changes, func(changes []record.Change) ([]record.Result, error) {
 			return l.validator.Propose(ctx, changes, n.Propose)
 		})

@@ -1,0 +1,129 @@
+package leases
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
+)
+
+// fixture is a leader that was a follower before, with one zone.
+type fixture struct {
+	*Expirer
+	t         *testing.T
+	store     *storetest.Store
+	refuse    record.Name // changes of this name are refused
+	proposals int
+}
+
+func newFixture(t *testing.T) *fixture {
+	f := &fixture{t: t, store: storetest.Open(t)}
+	f.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, record.OwnerLevel}}})
+	f.store.LoadText("zone.test. 60 SOA ns.zone.test. h.zone.test. 1 60 60 60 60\nzone.test. 60 NS ns.other.test.\n")
+	clock := NewClock(nil)
+	clock.Observe(comparison(0, 0, 0))
+	f.Expirer = newExpirer(Options{
+		Clock: clock, View: f.store.View, Propose: f.propose, CatchUp: func(context.Context) error { return nil },
+		Leading: func() bool { return true }, Log: slog.New(slog.DiscardHandler),
+	})
+	f.knowsOutage = true
+	return f
+}
+
+func (f *fixture) propose(_ context.Context, changes []record.Change) (results []record.Result, err error) {
+	f.proposals++
+	for _, c := range changes {
+		if slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Owner == f.refuse }) {
+			results = append(results, record.Result{Status: record.Refused})
+		} else {
+			results = append(results, f.store.Apply(c)...)
+		}
+	}
+	return results, nil
+}
+
+// lease adds n names whose leases end after d, and returns the first one.
+func (f *fixture) lease(prefix string, n int, d time.Duration) record.Name {
+	var c record.Change
+	for i := range n {
+		c.Ops = append(c.Ops, storetest.Add(f.t, fmt.Sprintf("%s%d.zone.test. 60 A 192.0.2.1", prefix, i))...)
+	}
+	c.SetWriter(record.Writer{Lease: 1, Start: time.Now().Add(d).Unix() - 1})
+	if res := f.store.Apply(c)[0]; res.Status != record.OK {
+		f.t.Fatalf("%+v", res)
+	}
+	return c.Ops[0].Owner
+}
+
+// drain proposes removals until the Expirer would wait.
+func (f *fixture) drain() {
+	for f.removeDue(f.t.Context(), time.Now()) {
+	}
+}
+
+func TestOnlyEndedLeasesAreRemoved(t *testing.T) {
+	f := newFixture(t)
+	f.lease("old", maxProposalSets+1, -time.Hour)
+	f.lease("new", 1, time.Hour)
+	if got, want := f.Stats(), (Stats{Leased: maxProposalSets + 2, Overdue: maxProposalSets + 1}); got != want {
+		t.Errorf("before: got %+v, want %+v", got, want)
+	}
+	f.drain()
+	if got, want := f.Stats(), (Stats{Leased: 1, Expired: maxProposalSets + 1}); got != want || f.proposals != 2 {
+		t.Errorf("got %+v after %d proposals, want %+v after 2", got, f.proposals, want)
+	}
+}
+
+func TestRefusedRemovalBlocksNoOtherAndIsRetriedLater(t *testing.T) {
+	f := newFixture(t)
+	f.refuse = f.lease("old", 10, -time.Hour)
+	f.drain()
+	f.drain()
+	if got := f.Stats(); got.Leased != 1 || f.proposals != 2 {
+		t.Fatalf("got %+v after %d proposals", got, f.proposals)
+	}
+	f.refuse = ""
+	for set := range f.refused {
+		f.refused[set] = time.Now()
+	}
+	f.drain()
+	if got := f.Stats(); got.Leased != 0 || len(f.refused) != 0 {
+		t.Errorf("after the delay: got %+v, refused %v", got, f.refused)
+	}
+}
+
+func TestNoLeaseEndsDuringGracePeriod(t *testing.T) {
+	for name, outage := range map[string]func(*fixture){
+		"no quorum":         func(f *fixture) { f.grace.lastContact = time.Now().Add(-time.Hour) },
+		"all nodes stopped": func(f *fixture) { f.knowsOutage = false },
+	} {
+		f := newFixture(t)
+		f.lease("old", 1, -time.Hour)
+		outage(f)
+		f.step(t.Context())
+		if f.proposals != 0 || time.Until(f.grace.end) > maxGrace {
+			t.Errorf("%s: %d proposals, grace period until %v", name, f.proposals, f.grace.end)
+		}
+		f.grace = gracePeriod{lastContact: time.Now().Add(time.Hour)}
+		if f.step(t.Context()); f.Stats().Leased != 0 {
+			t.Errorf("%s: the lease did not end after the grace period", name)
+		}
+	}
+}
+
+func TestGracePeriodLastsAsLongAsOutage(t *testing.T) {
+	now := time.Now()
+	for outage, want := range map[time.Duration]time.Duration{3 * time.Second: 0, time.Minute: time.Minute, time.Hour: maxGrace} {
+		g := gracePeriod{lastContact: now.Add(-outage)}
+		g.recordContact(now)
+		g.recordContact(now.Add(time.Second))
+		if got := max(g.end.Sub(now), 0); got != want {
+			t.Errorf("outage of %v: got %v, want %v", outage, got, want)
+		}
+	}
+}

@@ -1,0 +1,59 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/leases"
+	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// leaderContactAge is the age up to which a contact shows that the cluster has a leader.
+const leaderContactAge = 2 * time.Second
+
+// newExpirer returns the component that ends leases while this node is the leader.
+func (n *Node) newExpirer() *leases.Expirer {
+	return leases.Open(leases.Options{
+		Clock: n.leaseClock, View: func() *store.View { return n.store.View() }, Propose: n.proposer.Propose,
+		CatchUp: func(ctx context.Context) error { _, err := n.proposer.ReadIndex(ctx); return err },
+		Leading: n.isLeader, HasLeader: n.hasLeader, Log: n.log,
+	})
+}
+
+// hasLeader reports whether this node is in contact with a leader.
+func (n *Node) hasLeader() bool {
+	c := n.proposer.get()
+	if c == nil {
+		return false
+	}
+	age, ok := c.Staleness()
+	return ok && age < leaderContactAge
+}
+
+// startLeases sets the start of the leases in changes to the agreed time.
+func (n *Node) startLeases(ctx context.Context, changes []record.Change) ([]record.Change, error) {
+	changes, err := n.leaseClock.Start(ctx, changes, n.settings.Config.Timeouts.Propose)
+	if err != nil {
+		err = fmt.Errorf("%w: %w; changes require a majority of the nodes, see `eider cluster status`", cluster.ErrNoLeader, err)
+	}
+	return changes, err
+}
+
+// observeClocks passes the clocks of the nodes, which were queried since begin, to the lease clock.
+func (n *Node) observeClocks(nodes []monitor.NodeStatus, begin time.Time) {
+	c := leases.Comparison{Begin: begin, End: time.Now(), Nodes: len(nodes)}
+	for i := range nodes {
+		st := &nodes[i]
+		if !st.Clock.IsZero() {
+			c.Clocks = append(c.Clocks, st.Clock)
+		}
+		if st.ID == n.settings.Node.ID {
+			c.SoleVoter = st.Voter && st.Voters == 1
+		}
+	}
+	n.leaseClock.Observe(c)
+}

@@ -1,0 +1,76 @@
+package eidertest_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+// addLeased adds a record with a lease through a node.
+func addLeased(t *testing.T, node *eidertest.Node, lease, record string) {
+	t.Helper()
+	var got []string
+	must(t, eidertest.Until("the record is added", func() bool {
+		var err error
+		got, err = node.Lines("BEGIN expires="+lease, "ADD: "+record, "COMMIT")
+		must(t, err)
+		return !strings.HasPrefix(got[len(got)-1], "UNAVAILABLE")
+	}))
+	if last := got[len(got)-1]; !strings.HasPrefix(last, "OK") && !strings.HasPrefix(last, "UNCHANGED") {
+		t.Fatalf("node %s, %s: %q", node.ID, record, got)
+	}
+}
+
+// waitLeases waits until a node has leases for that many RRsets.
+func waitLeases(t *testing.T, node *eidertest.Node, want float64) {
+	t.Helper()
+	must(t, eidertest.Until("the expected number of leases", func() bool {
+		got, err := node.Figure("eider_leases")
+		return err == nil && got == want
+	}))
+}
+
+func TestLeaseEndsInSignedZone(t *testing.T) {
+	t.Parallel()
+	skipIfSigned(t, "it enables DNSSEC itself")
+	c := startCluster(t, 3, map[string]any{"secret_file": "secret.key"})
+	run(t, c, "key", "init-secret")
+	run(t, c, "dnssec", "enable", "zone.test")
+	node, added := followerOf(t, c), time.Now()
+	addLeased(t, node, "1h", "www.zone.test 300 A 192.0.2.81")
+	addLeased(t, node, "2s", "www.zone.test 300 A 192.0.2.82")
+	addLeased(t, node, "2s", "short.zone.test 300 A 192.0.2.83")
+	waitData(t, node, "short.zone.test.", dns.TypeA)
+	if elapsed := time.Since(added); elapsed < 2*time.Second {
+		t.Errorf("a lease of 2s ended after %v", elapsed)
+	}
+	for _, node := range c.Nodes {
+		waitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80", "192.0.2.81")
+		waitLeases(t, node, 1)
+	}
+	run(t, c, "dnssec", "check", "zone.test")
+	if out := run(t, c, "changes", "zone.test"); !strings.Contains(out, "lease expired") {
+		t.Errorf("the history lacks the author of the removal:\n%s", out)
+	}
+}
+
+// A lease that ends while there is no quorum stays until there is one again. The witness may be the
+// next leader.
+func TestLeasesEndAfterOutage(t *testing.T) {
+	t.Parallel()
+	c, witness, full := newWitnessCluster(t)
+	startWitnessCluster(t, c)
+	addLeased(t, witness, "1h", "long.zone.test 60 A 192.0.2.1")
+	full[1].Kill()
+	addLeased(t, witness, "3s", "short.zone.test 60 A 192.0.2.1") // full[1] lacks it and cannot be elected
+	full[0].Kill()
+	must(t, full[1].Start())
+	waitData(t, full[1], "long.zone.test.", dns.TypeA, "192.0.2.1")
+	waitLeases(t, witness, 1)
+	requireSameStores(t, c)
+	waitData(t, full[1], "short.zone.test.", dns.TypeA)
+}
