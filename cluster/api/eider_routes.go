@@ -61,6 +61,7 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 		endpoint.NewRoute(get, eiderZonePath+"/settings", readRole, "list the settings of a zone with descriptions", nil, nil, zoneSettings{}, 200, endpoint.OnZone(getSettings)),
 		endpoint.NewRoute(patch, eiderZonePath+"/settings", adminRole, "change settings of a zone; an empty value removes a setting", endpoint.ChangeParameters, map[string]string{}, endpoint.ChangeResult{}, 200, patchSettings),
 		endpoint.NewRoute(post, eiderZonePath+"/import", adminRole, "import a zone file from the body; only differences are applied", importParameters, route.Body{Type: "text/dns", Max: maxImportSize}, importResult{}, 200, s.postImport),
+		syncStateRoute(),
 
 		endpoint.NewRoute(get, endpoint.EiderPath+"/export", readRole, "download the zone files of all zones as a ZIP archive", []endpoint.Parameter{textQuery}, nil, route.Body{Type: "application/zip"}, 200, getExports),
 		endpoint.NewRoute(post, endpoint.EiderPath+"/export", readRole, "download the zone files of the given zones as a ZIP archive", nil, exportBody{}, route.Body{Type: "application/zip"}, 200, postExports),

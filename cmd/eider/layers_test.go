@@ -140,6 +140,7 @@ var allowedImports = map[string][]string{
 		"cluster/route", "cluster/tail", "cluster/tokens", "cluster/zoneconfig", "nameserver/access", "nameserver/countries",
 		"nameserver/countries/mmdb", "nameserver/notify", "nameserver/signer", "store", "store/draft", "store/record", "zonefile",
 		"zonefile/sorted", "zonefile/wire",
+		"cluster/zonesync",
 	},
 	"cluster/api/endpoint": {
 		"cluster/accounts", "cluster/admin", "cluster/client", "cluster/diagnose", "cluster/history", "cluster/monitor", "cluster/oidc",
@@ -232,6 +233,9 @@ var allowedImports = map[string][]string{
 		"cluster/operator", "nameserver/access", "nameserver/countries", "nameserver/notify", "nameserver/secondary", "nameserver/signer",
 		"nameserver/validation", "store", "store/record", "store/zonemd", "zonefile",
 	},
+	"cluster/zonesync": {
+		"cluster/client", "cluster/operator", "cluster/zoneload", "store/draft", "store/record", "zonefile", "zonefile/text",
+	},
 	"cluster/zoneload": {
 		"cluster/client", "cluster/diagnose", "cluster/operator", "cluster/zoneconfig", "store/draft", "store/record", "store/zonemd",
 		"zonefile", "zonefile/sorted", "zonefile/text", "zonefile/wire",
@@ -245,6 +249,7 @@ var allowedImports = map[string][]string{
 		"nameserver/compare/questions", "nameserver/compare/reply", "nameserver/countries", "nameserver/parent", "nameserver/secondary", "nameserver/signer",
 		"nameserver/tsig", "store", "store/backup", "store/dnssec", "store/dnssec/validator", "store/draft", "store/newfile", "store/record", "zonefile",
 		"zonefile/text", "github.com/miekg/dns", "github.com/urfave/cli",
+		"cluster/zonesync",
 	},
 	"cmd/eider-bench": {
 		"cluster/pki", "cluster/raftlog/segments", "cmd/eidertest", "cmd/eidertest/mesh", "cmd/eidertest/others", "github.com/miekg/dns",

@@ -60,9 +60,12 @@ func signalContext() (ctx context.Context, stop func()) {
 func exitStatus(err error, stderr io.Writer) int {
 	var quiet quietError
 	var misuse *usageError
+	var status statusError
 	switch {
 	case err == nil:
 		return exitOK
+	case errors.As(err, &status):
+		return int(status)
 	case errors.As(err, &quiet):
 		return exitFailed
 	}
@@ -125,6 +128,11 @@ func commandPath(c *cli.Context) string {
 type quietError struct{}
 
 func (quietError) Error() string { return "failed" }
+
+// statusError makes a command exit with a status of its own, without a message.
+type statusError int
+
+func (e statusError) Error() string { return fmt.Sprintf("exit status %d", int(e)) }
 
 // formerNames maps commands to the names that earlier releases used for them.
 var formerNames = map[string][]string{

@@ -34,6 +34,7 @@ func zoneCommands() *cli.Command {
 				boolFlag("dry-run", "show the difference without changing the zone"),
 				lenientFlag(), jsonFlag())...),
 			parseZoneReplacement, replaceZone),
+		zoneSyncCommand(),
 		clientCommand("edit", "edit a zone in your editor", "ZONE",
 			helpText("It opens the zone as a zone file in $VISUAL or $EDITOR, validates the result, shows the difference, and commits it as one change after you confirm.\nIf the zone changes concurrently, the command is refused. Uncommitted text remains in a file whose name is printed.\nComments in the text are ignored; use `eider record comment`.",
 				"eider zone edit example.com",

@@ -1,0 +1,94 @@
+package zoneload
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// FileZone is a zone that was read from a file.
+type FileZone struct {
+	Path    string
+	Apex    record.Name // as written
+	Content *draft.Content
+	Lenient bool // due to Loader.Lenient or the format of the file
+}
+
+// Read validates sources like Load, but passes their zones to each instead of proposing them. For an
+// invalid file, each gets the error. Files must have an SOA record. Read stops at the first error
+// of each.
+func (l *Loader) Read(ctx context.Context, sources []Source, each func(FileZone, error) error) error {
+	run := &loadRun{Loader: l}
+	return run.forEachFile(ctx, sources, func(f *readFile) error {
+		zones, err := run.zonesOf(f)
+		if err != nil {
+			return each(FileZone{Path: f.source.Path}, err)
+		}
+		for _, z := range zones {
+			if err := each(z, nil); err != nil {
+				return err
+			}
+		}
+		return ctx.Err()
+	})
+}
+
+// zonesOf returns the zones of a file, and reports its warnings.
+func (r *loadRun) zonesOf(f *readFile) ([]FileZone, error) {
+	src, sum := f.source, f.summary
+	if f.err != nil {
+		return nil, f.err
+	}
+	for _, rr := range sum.Synthesized {
+		if rr.Type == record.TypeSOA {
+			return nil, NoSOA(src.Path, rr.Owner)
+		}
+	}
+	lenient := r.Lenient || sum.Form == zonefile.Legacy
+	if err := errors.Join(r.checkDigests(src, &f.digests, sum), f.loadErrors(lenient)); err != nil {
+		return nil, err
+	}
+	if r.Warn != nil {
+		r.reportFindings(f)
+	}
+	zones, contents := make([]FileZone, len(sum.Apexes)), map[record.Name]*draft.Content{}
+	for i, apex := range sum.Apexes {
+		zones[i] = FileZone{src.Path, apex, draft.New(apex, draft.Bounds{}), lenient}
+		contents[apex.Lower()] = zones[i].Content
+	}
+	err := f.records.each(src.Path, src.options(r.Lenient), func(rr draft.Record) error {
+		for name := rr.Owner.Lower(); ; name = name.Parent() {
+			if content, ok := contents[name]; ok {
+				return content.Add(rr.Owner, rr.Type, rr.TTL, rr.Data)
+			}
+			if name == record.Root {
+				return fmt.Errorf("%s is outside the zones of this file", rr.Owner)
+			}
+		}
+	})
+	for i := 0; i < len(zones) && err == nil; i++ {
+		err = zones[i].Content.Check()
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", src.Path, err)
+	}
+	return zones, nil
+}
+
+// loadErrors returns the findings of the full check for which the cluster would refuse the file.
+func (f *readFile) loadErrors(lenient bool) error {
+	if f.report == nil || lenient {
+		return nil
+	}
+	var errs []error
+	for _, finding := range f.report.Findings {
+		if finding.Fatal && !finding.Loads {
+			errs = append(errs, errors.New(finding.String()))
+		}
+	}
+	return errors.Join(errs...)
+}

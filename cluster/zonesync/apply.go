@@ -1,0 +1,237 @@
+package zonesync
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Result is the outcome for one zone of a plan.
+type Result struct {
+	Zone   string `json:"zone"`
+	Status string `json:"status"` // OK, UNCHANGED (applied before) or ERROR
+	Index  uint64 `json:"index,omitempty"`
+	Serial uint32 `json:"serial,omitempty"`
+	Reason string `json:"reason,omitempty"` // the error, or a note
+}
+
+// StatusError is the Status of a zone whose plan was not applied, or not completely.
+const StatusError = "ERROR"
+
+// StaleError lists the RRsets that have changed since a plan was created.
+type StaleError []string
+
+// maxListed is the maximum number of RRsets or zones in an error.
+const maxListed = 50
+
+func (e StaleError) Error() string {
+	return "the plan is stale; create a new one:" + formatList(e)
+}
+
+func formatList(items []string) string {
+	text := "\n  " + strings.Join(items[:min(len(items), maxListed)], "\n  ")
+	if len(items) > maxListed {
+		text += fmt.Sprintf("\n  and %d more", len(items)-maxListed)
+	}
+	return text
+}
+
+const (
+	// maxAttempts is the number of times that a zone is verified and proposed if concurrent changes
+	// break the preconditions.
+	maxAttempts = 8
+	// maxSerialAttempts is the number of those attempts in which a change of a TTL or the SOA
+	// requires the verified serial. In a zone that changes constantly, it would never succeed.
+	maxSerialAttempts = 4
+)
+
+// Verify returns a StaleError if the plan no longer matches the cluster. pending reports whether
+// any of its changes remain to be made.
+func (s *Syncer) Verify(ctx context.Context, plan *Plan) (pending bool, err error) {
+	updates, err := s.prepare(ctx, plan)
+	return slices.ContainsFunc(updates, func(u *update) bool { return len(u.changes) > 0 }), err
+}
+
+// prepare returns the verified updates for all zones with changes.
+func (s *Syncer) prepare(ctx context.Context, plan *Plan) (updates []*update, err error) {
+	options := s.Options
+	options.Owner = plan.Owner
+	for _, z := range plan.Zones {
+		if len(z.Changes) > 0 {
+			updates = append(updates, &update{plan: z, options: options})
+		}
+	}
+	if err := s.refresh(ctx, updates); err != nil {
+		return nil, err
+	}
+	var all StaleError
+	for _, u := range updates {
+		if stale := StaleError(nil); errors.As(u.err, &stale) {
+			all = append(all, stale...)
+		}
+	}
+	if len(all) > 0 {
+		return nil, all
+	}
+	return updates, nil
+}
+
+// refresh verifies updates against the current zones. Stale ones get a StaleError.
+func (s *Syncer) refresh(ctx context.Context, updates []*update) error {
+	apexes := make([]record.Name, len(updates))
+	for i, u := range updates {
+		apexes[i] = u.plan.Apex
+	}
+	zones, _, err := s.readZones(ctx, apexes)
+	for i, zone := range zones {
+		u := updates[i]
+		var stale []string
+		u.zone, u.result = zone, record.Result{}
+		if u.changes, stale = newComparison(zone, u.plan, u.options.Owner).verify(); len(stale) > 0 {
+			u.err = StaleError(stale)
+		}
+	}
+	return err
+}
+
+// Apply applies a plan. It first verifies and previews all zones; if it returns an error, nothing
+// was changed. From then on, zones succeed or fail independently.
+func (s *Syncer) Apply(ctx context.Context, plan *Plan) ([]Result, error) {
+	updates, err := s.prepare(ctx, plan)
+	if err == nil {
+		err = s.preview(ctx, updates)
+	}
+	if err != nil {
+		return nil, err
+	}
+	sender := draft.Sender{Proposer: operator.ChangeOptions{Force: s.Options.Force}.WrapProposer(s.Node), Patience: max(s.Patience, draft.DefaultTimeout), Signing: s.Signing}
+	pending := slices.Clone(updates)
+	for attempt := 1; len(pending) > 0; attempt++ {
+		propose(ctx, sender, pending)
+		pending = slices.DeleteFunc(pending, func(u *update) bool { return !u.canRetry() })
+		if attempt == maxAttempts {
+			break
+		}
+		for _, u := range pending {
+			u.ignoreSerial = attempt >= maxSerialAttempts
+			u.tooManySignatures = u.tooManySignatures || u.result.Cause == record.CauseSignatures
+		}
+		if s.refresh(ctx, pending) != nil {
+			break // the refusals remain the results
+		}
+		pending = slices.DeleteFunc(pending, func(u *update) bool { return u.err != nil })
+	}
+	results := make([]Result, len(updates))
+	for i, u := range updates {
+		results[i] = u.outcome()
+	}
+	return results, nil
+}
+
+// propose proposes updates and sets their results: first the content, then remaining adoptions.
+func propose(ctx context.Context, sender draft.Sender, updates []*update) {
+	var changes []record.Change
+	var owners, loads []*update // owners has the update of each change
+	adoptions := make([][]RRsetChange, len(updates))
+	for i, u := range updates {
+		change, ok, rest := u.contentChange()
+		switch adoptions[i] = rest; {
+		case ok:
+			changes, owners = append(changes, change), append(owners, u)
+		case u.changesContent():
+			loads = append(loads, u)
+		default:
+			u.result = record.Result{Status: record.Unchanged}
+		}
+	}
+	err := proposeChanges(ctx, sender, changes, owners)
+	loader := draft.Loader{Sender: sender}
+	for _, u := range loads {
+		if err != nil {
+			break
+		}
+		z, content, invalid := u.load()
+		if u.err = invalid; invalid == nil {
+			z.Done = func(z *draft.Zone) error { u.result, u.err = z.Result, z.Err; return nil }
+			err = loader.Load(ctx, z, content.RRsets())
+		}
+	}
+	if err == nil {
+		err = loader.Flush(ctx)
+	}
+	changes, owners = nil, nil
+	for i, u := range updates {
+		switch {
+		case u.result.Status == 0:
+			u.err = cmp.Or(u.err, fmt.Errorf("not applied after the failure of another zone: %w", cmp.Or(err, operator.ErrNoResult)))
+		case u.result.Status != record.Refused:
+			for _, change := range u.adoptionChanges(adoptions[i]) {
+				changes, owners = append(changes, change), append(owners, u)
+			}
+		}
+	}
+	_ = proposeChanges(ctx, sender, changes, owners) // the updates have the error
+}
+
+// proposeChanges proposes changes and passes the outcome of each to its update.
+func proposeChanges(ctx context.Context, sender draft.Sender, changes []record.Change, owners []*update) error {
+	if len(changes) == 0 {
+		return nil
+	}
+	results, err := sender.Propose(ctx, changes)
+	for i, u := range owners {
+		switch {
+		case i >= len(results):
+			u.err = err
+		case u.result.Status != record.Refused:
+			note := u.result.Reason // of the content, such as how to confirm it
+			if u.result = results[i]; u.result.Reason == "" {
+				u.result.Reason = note
+			}
+		}
+	}
+	return err
+}
+
+// lostRace reports whether a change was refused because the zone changed after it was verified.
+func lostRace(res record.Result) bool {
+	switch res.Cause {
+	case record.CauseSerial, record.CauseNXRRset, record.CauseYXRRset, record.CauseExists:
+		return true
+	}
+	return false
+}
+
+func (u *update) canRetry() bool {
+	return u.err == nil && (lostRace(u.result) || u.result.Cause == record.CauseSignatures)
+}
+
+func (u *update) outcome() Result {
+	out := Result{Zone: u.plan.Apex.String(), Status: StatusError}
+	switch res := u.result; {
+	case u.err != nil:
+		out.Reason = u.err.Error()
+	case lostRace(res):
+		out.Reason = "the zone changes too frequently; try again, or with fewer changes: " + res.Reason
+	case res.Status == record.Refused:
+		out.Reason = "refused: " + res.Reason
+	default:
+		out.Status, out.Index, out.Serial = res.Status.String(), res.Index, u.zone.Serial
+		if res.Reason != record.NewReason(record.ReasonNoteSerial).Error() { // the serial of the file is never used
+			out.Reason = res.Reason
+		}
+		for _, z := range res.Zones {
+			if z.Zone.Equal(u.plan.Apex) {
+				out.Serial = z.Serial
+			}
+		}
+	}
+	return out
+}

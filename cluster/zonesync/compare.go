@@ -1,0 +1,216 @@
+package zonesync
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// comparison compares wanted records with one zone of the cluster.
+type comparison struct {
+	zone  *zoneState
+	plan  *ZonePlan
+	owner record.OwnerID
+
+	heldByOthers map[string]int // number of wanted records that exist but are not managed, by describeClaim
+}
+
+func newComparison(zone *zoneState, plan *ZonePlan, owner record.OwnerID) *comparison {
+	return &comparison{zone: zone, plan: plan, owner: owner, heldByOthers: map[string]int{}}
+}
+
+// compareFile fills the plan with the changes that make the zone match a file.
+func (c *comparison) compareFile(file *draft.Content) {
+	plan := c.plan
+	if c.zone.Secondary {
+		plan.Conflicts = []string{fmt.Sprintf("the zone is a secondary zone; remove its file, or make it a primary zone: eider zone set %s primaries=", plan.Apex)}
+		return
+	}
+	plan.Create = !c.zone.Exists
+	wanted := nameIndex{}
+	for set := range writtenSets(plan.Apex, draft.Generated{Digest: c.zone.Digest, Signatures: c.zone.Signed}, file.RRsets()) {
+		if set.Type == record.TypeView { // as the state machine stores them
+			set.TTL, set.Data = 0, record.SortRData(set.Type, record.MergeInViews(nil, set.Data, false, false))
+		}
+		wanted.add(claimedSet{RRset: set})
+	}
+	for name := range c.zone.names {
+		if _, ok := wanted[name]; !ok {
+			wanted[name] = nil
+		}
+	}
+	for name, sets := range wanted {
+		for _, set := range c.zone.names[name] {
+			// VIEW records have no owners. An owner only manages those of names where the file has some.
+			if !sets.has(set.Type) && (set.Type != record.TypeView || c.owner == "") {
+				sets = append(sets, claimedSet{RRset: record.RRset{Owner: set.Owner, Type: set.Type}})
+			}
+		}
+		changes, conflict := c.compareName(name, sets)
+		if conflict != "" {
+			plan.Conflicts = append(plan.Conflicts, conflict)
+			continue
+		}
+		for i := range changes {
+			change, want := &changes[i], &sets[i]
+			if len(want.Data) > 0 && change.TTL != want.TTL {
+				plan.Notes = append(plan.Notes, fmt.Sprintf("%s %s keeps the TTL %d instead of %d, since it includes a record %s",
+					change.Name, zonefile.TypeString(change.Type), change.TTL, want.TTL, describeClaim(change.Others[0])))
+			}
+			if !change.isEmpty() {
+				plan.Changes = append(plan.Changes, *change)
+			}
+		}
+	}
+	sortChanges(plan.Changes)
+	slices.Sort(plan.Conflicts)
+	slices.Sort(plan.Notes)
+	for _, holder := range slices.Sorted(maps.Keys(c.heldByOthers)) {
+		plan.Notes = append(plan.Notes, fmt.Sprintf("not managed: %s of the file, already in the zone as records %s", operator.Count(c.heldByOthers[holder], "record"), holder))
+	}
+}
+
+// compareName returns a change, which may be empty, for each wanted RRset of a name. An RRset
+// without data is to be removed. If a new record cannot exist next to one that is not managed,
+// conflict describes both.
+func (c *comparison) compareName(name record.Name, wanted nameSets) (changes []RRsetChange, conflict string) {
+	current := c.zone.names[name]
+	isManaged := func(t record.Type, claim record.Claim) bool {
+		return !record.Claimable(t, name.Equal(c.plan.Apex)) || claim.Owner == c.owner && claim.Expires == 0 ||
+			claim.Owner == record.OwnerReverse && wanted.has(record.TypeCNAME) // a delegation as in RFC 2317 takes precedence
+	}
+	for _, want := range wanted {
+		changes = append(changes, c.compareRRset(current.find(want.Type), want.RRset, isManaged))
+	}
+	for i := range changes {
+		added := &changes[i]
+		for _, set := range current {
+			if len(added.Add) == 0 || !excludeEachOther(added.Type, set.Type) {
+				continue
+			}
+			for _, data := range set.Data {
+				if claim := set.claims.Of(set.Type, data); !isManaged(set.Type, claim) {
+					return nil, fmt.Sprintf("%s stays unchanged: its new %s record cannot exist next to %s %s, a record %s",
+						added.Name, zonefile.TypeString(added.Type), zonefile.TypeString(set.Type), zonefile.FormatRData(set.Type, data), describeClaim(claim))
+				}
+			}
+		}
+	}
+	return changes, ""
+}
+
+// compareRRset returns the change that gives an RRset the wanted records.
+func (c *comparison) compareRRset(current claimedSet, want record.RRset, isManaged func(record.Type, record.Claim) bool) RRsetChange {
+	t := want.Type
+	change := RRsetChange{Name: want.Owner, Type: t, OldTTL: want.TTL, TTL: want.TTL, Add: without(t, want.Data, current.Data)}
+	if t == record.TypeSOA && len(current.Data) == 1 {
+		current.Data = [][]byte{record.WithSerial(current.Data[0], c.plan.Serial)}
+		change.Add = without(t, want.Data, current.Data)
+	}
+	for _, data := range current.Data {
+		claim := current.claims.Of(t, data)
+		_, isWanted := record.SearchRData(t, want.Data, data)
+		switch managed := isManaged(t, claim); {
+		case managed && isWanted:
+			change.Keep = append(change.Keep, data)
+		case managed:
+			change.Remove = append(change.Remove, data)
+		case isWanted && claim.Owner == "" && claim.Expires == 0:
+			change.Adopt = append(change.Adopt, data)
+		default:
+			if change.Others = append(change.Others, claim); isWanted {
+				c.heldByOthers[describeClaim(claim)]++
+			}
+		}
+	}
+	if len(current.Data) > 0 {
+		change.OldTTL = current.TTL
+	}
+	if len(change.Others) > 0 || len(want.Data) == 0 { // all records of an RRset share the TTL
+		change.TTL = change.OldTTL
+	}
+	return change
+}
+
+// without returns the records of list that are not in sorted. It ignores the case of names.
+func without(t record.Type, list, sorted [][]byte) (rest [][]byte) {
+	for _, data := range list {
+		if _, found := record.SearchRData(t, sorted, data); !found {
+			rest = append(rest, data)
+		}
+	}
+	return rest
+}
+
+// excludeEachOther reports whether a name cannot have a record of type a and another one of type b.
+func excludeEachOther(a, b record.Type) bool {
+	excludes := func(a, b record.Type) bool {
+		switch {
+		case a == record.TypeCNAME:
+			return b != record.TypeRRSIG && b != record.TypeNSEC && b != record.TypeView
+		case a.IsAddressSource():
+			return b.IsAddressSource() || b.Address()
+		}
+		return a == record.TypeDNAME && b == a
+	}
+	return excludes(a, b) || excludes(b, a)
+}
+
+// describeClaim completes "a record" for a record that is not managed.
+func describeClaim(claim record.Claim) string {
+	var owner string
+	if claim.Owner != "" {
+		owner = fmt.Sprintf("of the owner %q", claim.Owner)
+	}
+	switch {
+	case claim.Expires == 0:
+		return cmp.Or(owner, "without an owner")
+	case owner == "":
+		return "with a lease"
+	}
+	return owner + " with a lease"
+}
+
+// verify compares the plan with the current zone. It returns the changes that remain to be made,
+// and describes the RRsets for which the plan is stale. RRsets that already have their planned
+// records need no change, so that an interrupted plan can be applied again.
+func (c *comparison) verify() (remaining []RRsetChange, stale []string) {
+	plan := c.plan
+	switch {
+	case c.zone.Secondary:
+		return nil, []string{fmt.Sprintf("%s is now a secondary zone", plan.Apex)}
+	case !c.zone.Exists && !plan.Create:
+		return nil, []string{fmt.Sprintf("the zone %s does not exist", plan.Apex)}
+	}
+	for rest := plan.Changes; len(rest) > 0; {
+		var wanted nameSets
+		name := rest[0].Name.Lower()
+		for n := 0; n < len(rest) && rest[n].Name.Equal(name); n++ {
+			wanted = append(wanted, claimedSet{RRset: rest[n].wanted()})
+		}
+		changes, conflict := c.compareName(name, wanted)
+		if conflict != "" {
+			stale = append(stale, conflict)
+		}
+		for i := range changes {
+			switch change, planned := &changes[i], &rest[i]; {
+			case change.follows(planned):
+			case change.equal(planned):
+				remaining = append(remaining, *change)
+			default:
+				stale = append(stale, describeStale(planned, c.zone.names[name].find(planned.Type)))
+			}
+		}
+		rest = rest[len(wanted):]
+	}
+	if plan.Create && c.zone.Exists && len(remaining)+len(stale) > 0 {
+		return nil, []string{fmt.Sprintf("the zone %s was created in the meantime", plan.Apex)}
+	}
+	return remaining, stale
+}

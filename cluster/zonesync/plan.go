@@ -1,0 +1,116 @@
+// Package zonesync compares zone files with the zones of a cluster, and applies the resulting plan.
+//
+// It runs in the client. Nodes only provide the state of zones (WriteState), and evaluate the
+// preconditions of the changes.
+package zonesync
+
+import (
+	"slices"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Plan lists the changes that make zones match their files.
+type Plan struct {
+	Owner  record.OwnerID // owner of the managed records; empty: records without an owner
+	Zones  []*ZonePlan    // only zones with changes, conflicts or notes
+	InSync int            // number of zones without changes and conflicts
+}
+
+// ZonePlan is the part of a plan for one zone.
+type ZonePlan struct {
+	Apex    record.Name
+	File    string
+	Create  bool   // the zone does not exist
+	Lenient bool   // record.OpLenient
+	Serial  uint32 // of the file; only used for new zones and for those that cover it with a signature or digest
+
+	Changes   []RRsetChange // in canonical order
+	Conflicts []string      // parts of the file that cannot be applied
+	Notes     []string
+}
+
+// RRsetChange is the change of the managed records of an RRset. All signatures of a name form one
+// RRset of type RRSIG. Lists are in canonical order.
+type RRsetChange struct {
+	Name        record.Name
+	Type        record.Type
+	OldTTL, TTL uint32 // equal unless the TTL changes
+
+	Remove, Add [][]byte
+	Adopt       [][]byte // records without an owner that get the owner of the plan
+	Keep        [][]byte // managed records that stay
+
+	Others record.Claims // records that are not managed and stay; only for display
+}
+
+// changesContent reports whether clients can see the change.
+func (c *RRsetChange) changesContent() bool { return len(c.Remove)+len(c.Add) > 0 || c.OldTTL != c.TTL }
+
+func (c *RRsetChange) isEmpty() bool { return !c.changesContent() && len(c.Adopt) == 0 }
+
+// wanted returns the managed records after the change.
+func (c *RRsetChange) wanted() record.RRset {
+	return record.RRset{Owner: c.Name, Type: c.Type, TTL: c.TTL, Data: record.SortRData(c.Type, slices.Concat(c.Keep, c.Adopt, c.Add))}
+}
+
+// equal reports whether two changes of an RRset start from the same managed records and have the
+// same effect.
+func (c *RRsetChange) equal(o *RRsetChange) bool {
+	same := func(a, b [][]byte) bool {
+		return slices.EqualFunc(a, b, func(x, y []byte) bool { return record.EqualRData(c.Type, x, y) })
+	}
+	return c.OldTTL == o.OldTTL && c.TTL == o.TTL && same(c.Remove, o.Remove) && same(c.Add, o.Add) && same(c.Adopt, o.Adopt) && same(c.Keep, o.Keep)
+}
+
+// follows reports whether c, which was computed for the records that done wants, shows that done
+// has been applied.
+func (c *RRsetChange) follows(done *RRsetChange) bool {
+	wanted := len(done.Keep) + len(done.Adopt) + len(done.Add)
+	return c.isEmpty() && len(c.Keep) == wanted && (wanted == 0 || c.TTL == done.TTL) &&
+		!slices.ContainsFunc(c.Others, func(other record.Claim) bool {
+			_, found := record.SearchRData(c.Type, done.Remove, other.RData)
+			return found
+		})
+}
+
+// Counts summarizes a plan or a part of it.
+type Counts struct {
+	Created   int `json:"created"`   // zones
+	Changed   int `json:"changed"`   // zones
+	Added     int `json:"added"`     // records
+	Removed   int `json:"removed"`   // records
+	Adopted   int `json:"adopted"`   // records
+	TTLs      int `json:"ttls"`      // RRsets that get another TTL
+	Conflicts int `json:"conflicts"` // names and zones that are skipped
+}
+
+// Count returns the summary of the plan.
+func (p *Plan) Count() (n Counts) {
+	for _, z := range p.Zones {
+		z.addTo(&n)
+	}
+	return n
+}
+
+// HasChanges reports whether applying the plan would change anything.
+func (p *Plan) HasChanges() bool {
+	return slices.ContainsFunc(p.Zones, func(z *ZonePlan) bool { return len(z.Changes) > 0 })
+}
+
+func (z *ZonePlan) addTo(n *Counts) {
+	switch {
+	case z.Create:
+		n.Created++
+	case len(z.Changes) > 0:
+		n.Changed++
+	}
+	n.Conflicts += len(z.Conflicts)
+	for i := range z.Changes {
+		c := &z.Changes[i]
+		n.Added, n.Removed, n.Adopted = n.Added+len(c.Add), n.Removed+len(c.Remove), n.Adopted+len(c.Adopt)
+		if c.OldTTL != c.TTL {
+			n.TTLs++
+		}
+	}
+}

@@ -1,0 +1,90 @@
+package zonesync
+
+import (
+	"bytes"
+	"cmp"
+	"iter"
+	"slices"
+
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// zoneState is a zone of the cluster at one index.
+type zoneState struct {
+	ZoneHeader
+	names nameIndex
+}
+
+// claimedSet is an RRset with the owners and leases of its records.
+type claimedSet struct {
+	record.RRset
+	claims record.Claims
+}
+
+// nameSets holds the RRsets of one name.
+type nameSets []claimedSet
+
+// find returns the RRset of a type. It has no data if there is none.
+func (sets nameSets) find(t record.Type) claimedSet {
+	for _, s := range sets {
+		if s.Type == t {
+			return s
+		}
+	}
+	return claimedSet{}
+}
+
+func (sets nameSets) has(t record.Type) bool { return len(sets.find(t).Data) > 0 }
+
+// nameIndex maps names in lower case to their RRsets.
+type nameIndex map[record.Name]nameSets
+
+// add adds an RRset. Its signatures join the RRSIG RRset of the name.
+func (names nameIndex) add(set claimedSet) {
+	name := set.Owner.Lower()
+	sets, sigs := names[name], set.Sigs
+	if set.Sigs = nil; len(set.Data) > 0 {
+		sets = append(sets, set)
+	}
+	if len(sigs) > 0 {
+		at := slices.IndexFunc(sets, func(s claimedSet) bool { return s.Type == record.TypeRRSIG })
+		if at < 0 {
+			at, sets = len(sets), append(sets, claimedSet{RRset: record.RRset{Owner: set.Owner, Type: record.TypeRRSIG, TTL: set.TTL}})
+		}
+		sets[at].Data = record.SortRData(record.TypeRRSIG, slices.Concat(sets[at].Data, sigs))
+	}
+	names[name] = sets
+}
+
+// writtenSets omits the records that the cluster generates.
+func writtenSets(apex record.Name, generated draft.Generated, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
+	return func(yield func(record.RRset) bool) {
+		for set := range draft.Written(generated.Without(apex, sets)) {
+			if !yield(set) {
+				return
+			}
+		}
+	}
+}
+
+// sortChanges sorts changes in canonical order, with the SOA first.
+func sortChanges(changes []RRsetChange) {
+	type keyedChange struct {
+		key    []byte
+		rank   int
+		change *RRsetChange
+	}
+	unsorted := slices.Clone(changes)
+	keyed := make([]keyedChange, len(changes))
+	for i := range unsorted {
+		c := &unsorted[i]
+		if keyed[i] = (keyedChange{c.Name.Key(), int(c.Type), c}); c.Type == record.TypeSOA {
+			keyed[i].rank = -1
+		}
+	}
+	slices.SortFunc(keyed, func(a, b keyedChange) int { return cmp.Or(bytes.Compare(a.key, b.key), cmp.Compare(a.rank, b.rank)) })
+	for i := range keyed {
+		changes[i] = *keyed[i].change
+	}
+}

@@ -1,0 +1,163 @@
+package zonesync
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// StatePath is the route that responds with WriteState.
+const StatePath = "/eider/v1/sync-state"
+
+// StateLine is a line of the response of StatePath. Each zone is followed by its RRsets.
+type StateLine struct {
+	Zone  *ZoneHeader `json:"zone,omitempty"`
+	RRset *WireRRset  `json:"rrset,omitempty"`
+
+	End    bool           `json:"end,omitempty"`    // set in the last line, so that clients detect truncation
+	Caller record.OwnerID `json:"caller,omitempty"` // in the last line: the identity of the caller as an owner
+}
+
+// ZoneHeader describes a zone.
+type ZoneHeader struct {
+	Name      string `json:"name"`
+	Exists    bool   `json:"exists"`
+	Serial    uint32 `json:"serial,omitempty"`
+	Secondary bool   `json:"secondary,omitempty"`
+	Signed    bool   `json:"signed,omitempty"` // the cluster generates its DNSSEC records
+	Digest    bool   `json:"digest,omitempty"` // the cluster generates its ZONEMD record
+}
+
+// WireRRset is an RRset with its name and data in wire format.
+type WireRRset struct {
+	Name   []byte   `json:"name"`
+	Type   uint16   `json:"type"`
+	TTL    uint32   `json:"ttl"`
+	Data   [][]byte `json:"data,omitempty"`
+	Sigs   [][]byte `json:"sigs,omitempty"`
+	Claims []byte   `json:"claims,omitempty"` // record.Claims
+}
+
+// WriteState writes zones without their generated records, with the owners and leases of the others.
+func WriteState(w io.Writer, view operator.Reader, caller operator.Caller, apexes []record.Name) error {
+	out := bufio.NewWriterSize(w, 64<<10)
+	enc := json.NewEncoder(out)
+	for _, apex := range apexes {
+		z, exists := record.ZoneAt(view, apex)
+		generated := draft.GeneratedIn(view, apex)
+		if err := enc.Encode(StateLine{Zone: &ZoneHeader{
+			Name: apex.String(), Exists: exists, Serial: z.Serial, Signed: generated.Signatures, Digest: generated.Digest,
+			Secondary: view.ZoneSetting(apex, record.ZoneSecondary) != nil,
+		}}); err != nil {
+			return err
+		}
+		if !exists {
+			continue
+		}
+		for set := range writtenSets(apex, generated, view.RRsets(z.ID, "")) {
+			claims := operator.ClaimsOf(view, apex, set.Owner, set.Type)
+			if err := enc.Encode(StateLine{RRset: &WireRRset{[]byte(set.Owner), uint16(set.Type), set.TTL, set.Data, set.Sigs, claims.Append(nil)}}); err != nil {
+				return err
+			}
+		}
+	}
+	return errors.Join(enc.Encode(StateLine{End: true, Caller: caller.OwnerID()}), out.Flush())
+}
+
+const (
+	// maxQuery is the size in bytes up to which a request is filled with names of zones. The header
+	// of a request is limited to 16 KiB.
+	maxQuery = 8 << 10
+	// readTimeout limits one request for the state of zones.
+	readTimeout = 5 * time.Minute
+	// retryPause is the delay before a request is repeated.
+	retryPause = 200 * time.Millisecond
+)
+
+// readZones returns the current state of zones, and the identity of the caller.
+func (s *Syncer) readZones(ctx context.Context, apexes []record.Name) (zones []*zoneState, caller record.OwnerID, err error) {
+	for len(zones) < len(apexes) {
+		var query strings.Builder
+		count := 0
+		for _, apex := range apexes[len(zones):] {
+			query.WriteString("&zone=" + url.QueryEscape(apex.String()))
+			if count++; query.Len() > maxQuery {
+				break
+			}
+		}
+		var part []*zoneState
+		err = s.retry(ctx, func() (err error) {
+			part, caller, err = s.requestZones(ctx, query.String()[1:])
+			return err
+		})
+		if err == nil && len(part) != count {
+			err = fmt.Errorf("the node returned %d zones instead of %d", len(part), count)
+		}
+		if err != nil {
+			return nil, "", fmt.Errorf("reading the zones: %w", err)
+		}
+		zones = append(zones, part...)
+	}
+	return zones, caller, nil
+}
+
+func (s *Syncer) requestZones(ctx context.Context, query string) (zones []*zoneState, caller record.OwnerID, err error) {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	resp, err := s.Node.Request(ctx, http.MethodGet, StatePath+"?"+query, nil)
+	var refused *client.RequestError
+	switch {
+	case errors.As(err, &refused) && refused.Status == http.StatusNotFound:
+		return nil, "", errors.New("the node runs an older release that does not support this command; upgrade it, or use `eider zone replace`")
+	case refused != nil && refused.Status != http.StatusServiceUnavailable:
+		return nil, "", err
+	case err != nil:
+		return nil, "", &operator.OutcomeError{Text: err.Error(), Kind: operator.ErrNoLeader}
+	}
+	defer resp.Body.Close()
+	for dec := json.NewDecoder(resp.Body); ; {
+		var line StateLine
+		if err := dec.Decode(&line); err != nil {
+			return nil, "", &operator.OutcomeError{Text: "the node's response was interrupted: " + err.Error(), Kind: operator.ErrNoLeader}
+		}
+		switch set := line.RRset; {
+		case line.End:
+			return zones, line.Caller, nil
+		case line.Zone != nil:
+			zones = append(zones, &zoneState{*line.Zone, nameIndex{}})
+		case set != nil:
+			claims, err := record.DecodeClaims(set.Claims)
+			if err != nil || len(zones) == 0 || !record.Name(set.Name).Valid() {
+				return nil, "", errors.New("the node's response contains an invalid RRset")
+			}
+			zones[len(zones)-1].names.add(claimedSet{record.RRset{Owner: record.Name(set.Name), Type: record.Type(set.Type), TTL: set.TTL, Data: set.Data, Sigs: set.Sigs}, claims})
+		}
+	}
+}
+
+// retry repeats a request without side effects while the cluster is unavailable, up to s.Patience.
+func (s *Syncer) retry(ctx context.Context, request func() error) error {
+	for deadline := time.Now().Add(s.Patience); ; {
+		err := request()
+		if err == nil || operator.OutcomeOf(err) == operator.Failed || time.Now().After(deadline) {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(retryPause):
+		}
+	}
+}

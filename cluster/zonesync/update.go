@@ -1,0 +1,194 @@
+package zonesync
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// update converts the verified changes of a zone to changes of the state machine.
+type update struct {
+	plan    *ZonePlan
+	zone    *zoneState    // the state against which changes were verified
+	changes []RRsetChange // those of the plan that remain to be made
+	options operator.ChangeOptions
+
+	ignoreSerial      bool // the zone changes too often for a precondition on its serial
+	tooManySignatures bool // for one change
+
+	result record.Result // Status is 0 if there is none
+	err    error         // the reason why there is no result
+}
+
+func (u *update) author() string { return record.Author("sync " + u.plan.File) }
+
+func (u *update) flags() uint8 {
+	if u.plan.Lenient {
+		return record.OpLenient
+	}
+	return 0
+}
+
+func (u *update) changesContent() bool {
+	return slices.ContainsFunc(u.changes, func(c RRsetChange) bool { return c.changesContent() })
+}
+
+// markers returns the ops for the options of the change that updates the content.
+func (u *update) markers() []record.Op { return u.options.WithoutForce().Ops() }
+
+func (u *update) serialPrecondition() record.Precondition {
+	return record.Precondition{Kind: record.PreSerialIs, Owner: u.plan.Apex, Serial: u.zone.Serial}
+}
+
+// hasSealedSerial reports whether the changes include signatures or a digest of the file, which
+// are only valid with its serial.
+func (u *update) hasSealedSerial() bool {
+	return slices.ContainsFunc(u.changes, func(c RRsetChange) bool { return c.Type == record.TypeRRSIG || c.Type == record.TypeZONEMD })
+}
+
+// contentChange returns one change for all RRsets whose content changes. ok is false if the zone
+// must be loaded instead. adoptions are the adoptions that the change or the load does not include.
+func (u *update) contentChange() (change record.Change, ok bool, adoptions []RRsetChange) {
+	var content []RRsetChange
+	for _, c := range u.changes {
+		if c.changesContent() {
+			content = append(content, c)
+		} else {
+			adoptions = append(adoptions, c)
+		}
+	}
+	if len(content) == 0 {
+		return change, false, adoptions
+	}
+	if !u.plan.Create && !u.tooManySignatures && !u.hasSealedSerial() {
+		if change, ok = u.changeFor(u.changes); ok {
+			return change, true, nil
+		}
+		if change, ok = u.changeFor(content); ok {
+			return change, true, adoptions
+		}
+	}
+	return record.Change{}, false, slices.DeleteFunc(slices.Clone(u.changes), func(c RRsetChange) bool { return len(c.Adopt) == 0 })
+}
+
+// changeFor returns a change that is bound to the verified state of its RRsets. ok is false if it
+// is too large.
+func (u *update) changeFor(changes []RRsetChange) (change record.Change, ok bool) {
+	change = record.Change{ID: operator.NewRequestID(), By: u.author()}
+	var additions []record.Op // they follow the removals, so that a CNAME can replace other data
+	needsSerial := false
+	for i := range changes {
+		c := &changes[i]
+		op := record.Op{Kind: record.OpAdd, Flags: u.flags(), Zone: u.plan.Apex, Owner: c.Name, Type: c.Type, TTL: c.TTL, Data: c.wanted().Data}
+		switch {
+		case len(op.Data) > 0 && (c.Type == record.TypeSOA || c.Type.Local()):
+			switch op.Kind = record.OpReplaceRRset; c.Type {
+			case record.TypeSOA:
+				op.Data = [][]byte{record.WithSerial(op.Data[0], u.zone.Serial)}
+			case record.TypeView:
+				op.Flags |= record.OpWhole
+			}
+		case len(c.Remove) > 0:
+			change.Ops = append(change.Ops, record.Op{Kind: record.OpRemove, Zone: op.Zone, Owner: c.Name, Type: c.Type, Data: c.Remove})
+			fallthrough
+		default:
+			if c.OldTTL == c.TTL {
+				op.Flags, op.Data = op.Flags|record.OpKeepTTL, slices.Concat(c.Add, c.Adopt)
+			}
+		}
+		if len(op.Data) > 0 {
+			additions = append(additions, op)
+		}
+		// Preconditions on RRsets ignore the TTL, and that on an SOA would include the serial.
+		needsSerial = needsSerial || c.OldTTL != c.TTL || c.Type == record.TypeSOA
+		current := u.zone.names[c.Name.Lower()]
+		if isGenerated := c.Type.IsGenerated() && (current.has(record.TypePool) || current.has(record.TypeAlias)); !isGenerated && c.Type != record.TypeSOA {
+			change.Pre = append(change.Pre, u.precondition(c, current.find(c.Type).Data))
+		}
+	}
+	if needsSerial && !u.ignoreSerial {
+		change.Pre = append(change.Pre, u.serialPrecondition())
+	}
+	change.Ops = slices.Concat(change.Ops, additions, u.markers())
+	return change, change.Fits() == nil && change.Size() < record.MaxChange-reservedBytes
+}
+
+// reservedBytes is the room in a change for the author and the markers that are added later.
+const reservedBytes = 1 << 10
+
+func (u *update) precondition(c *RRsetChange, data [][]byte) record.Precondition {
+	pre := record.Precondition{Kind: record.PreRRsetEquals, Zone: u.plan.Apex, Owner: c.Name, Type: c.Type, Data: data}
+	if len(data) == 0 {
+		pre.Kind = record.PreRRsetAbsent
+	}
+	return pre
+}
+
+// recordsAfter returns all records of an RRset after its change.
+func recordsAfter(c *RRsetChange) [][]byte {
+	data := c.wanted().Data
+	for _, other := range c.Others {
+		data = append(data, other.RData)
+	}
+	return record.SortRData(c.Type, data)
+}
+
+// adoptionChanges returns changes that only give existing records the owner. They follow the
+// change of the content.
+func (u *update) adoptionChanges(adoptions []RRsetChange) (changes []record.Change) {
+	size := record.MaxEntry
+	for i := range adoptions {
+		c := &adoptions[i]
+		part := record.Change{
+			Pre: []record.Precondition{u.precondition(c, recordsAfter(c))},
+			Ops: []record.Op{{Kind: record.OpAdd, Flags: u.flags() | record.OpKeepTTL, Zone: u.plan.Apex, Owner: c.Name, Type: c.Type, TTL: c.TTL, Data: c.Adopt}},
+		}
+		if size += part.Size(); size > record.MaxEntry-reservedBytes {
+			changes, size = append(changes, record.Change{ID: operator.NewRequestID(), By: u.author()}), part.Size()
+		}
+		last := &changes[len(changes)-1]
+		last.Pre, last.Ops = append(last.Pre, part.Pre...), append(last.Ops, part.Ops...)
+	}
+	for i := range changes {
+		changes[i].SetWriter(record.Writer{ID: u.options.Owner})
+	}
+	return changes
+}
+
+// load returns the whole zone after the changes, including the records of others. It is bound to
+// the serial of the verified state, since it would discard any later change.
+func (u *update) load() (*draft.Zone, *draft.Content, error) {
+	apex := u.plan.Apex
+	z := &draft.Zone{Apex: apex, Flags: u.flags(), By: u.author(), More: u.markers(), Steps: u.tooManySignatures, Pre: []record.Precondition{u.serialPrecondition()}}
+	if u.plan.Create {
+		z.Pre = []record.Precondition{{Kind: record.PreZoneAbsent, Owner: apex}}
+	}
+	serial := u.zone.Serial
+	if u.plan.Create || u.hasSealedSerial() {
+		serial = u.plan.Serial
+	}
+	names := maps.Clone(u.zone.names)
+	for i := range u.changes {
+		c := &u.changes[i]
+		name := c.Name.Lower()
+		others := slices.DeleteFunc(slices.Clone(names[name]), func(s claimedSet) bool { return s.Type == c.Type })
+		names[name] = append(others, claimedSet{RRset: record.RRset{Owner: c.Name, Type: c.Type, TTL: c.TTL, Data: recordsAfter(c)}})
+	}
+	content := draft.New(apex, draft.Bounds{})
+	for _, sets := range names {
+		for _, set := range sets {
+			for _, data := range set.Data {
+				if set.Type == record.TypeSOA {
+					data = record.WithSerial(data, serial)
+				}
+				if err := content.Add(set.Owner, set.Type, set.TTL, data); err != nil {
+					return nil, nil, err
+				}
+			}
+		}
+	}
+	return z, content, content.Check()
+}

@@ -1,0 +1,173 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneload"
+	"github.com/eider-dns/eider/cluster/zonesync"
+)
+
+// exitWouldChange is the exit status of `zone sync --check` if there are changes.
+const exitWouldChange = 3
+
+func zoneSyncCommand() *cli.Command {
+	return clientCommand("sync", "update zones to match a directory of zone files", "DIR|FILE|ZONE=FILE...",
+		helpText("It prints a plan, and applies it after you confirm. Without a terminal, applying requires --yes.\n"+
+			"It manages the records of --owner, or else those without an owner. Other records and zones without a file stay. The serial is ignored.\n"+
+			"A plan is refused if the records that it changes were changed in the meantime. All zones are checked before any is changed; each then changes atomically.\n"+
+			"Status 1: a failure, a conflict with records of others, or a plan that was not confirmed. Status 3, with --check: something would change.",
+			"eider zone sync zones",
+			"eider zone sync --owner git --yes zones",
+			"eider zone sync --owner git --check zones",
+			"eider zone sync --owner git --out plan.json zones",
+			"eider zone sync --plan plan.json --yes"),
+		connectionFlags(
+			checkedFlag("owner", "manage only the records of the owner `NAME`, and adopt identical ones without an owner; self: your token", operator.ParseOwner),
+			boolFlag("yes", "apply the plan without asking for confirmation", "y"),
+			boolFlag("dry-run", "show the plan without applying it"),
+			boolFlag("check", "like --dry-run, with status 3 if something would change"),
+			stringFlag("out", "save the plan to `FILE` without applying it"),
+			stringFlag("plan", "use the plan saved in `FILE` instead of zone files"),
+			boolFlag("force", "override the guards of the zones"),
+			confirmFlag(), waitFlag(), lenientFlag(), retryFlag(30*time.Second), jsonFlag()),
+		parseSyncInput, syncZones)
+}
+
+// syncInput holds either zone files or a saved plan.
+type syncInput struct {
+	sources []zoneload.Source
+	plan    *zonesync.Plan
+}
+
+// onlyShowsPlan reports whether a flag prevents applying the plan.
+func onlyShowsPlan(c *cli.Context) bool {
+	return c.Bool("dry-run") || c.Bool("check") || c.IsSet("out")
+}
+
+func parseSyncInput(c *cli.Context) (in syncInput, err error) {
+	switch {
+	case c.Bool("yes") && onlyShowsPlan(c):
+		return in, usageErrorf(c, "--yes cannot be combined with --dry-run, --check or --out, which apply nothing")
+	case c.Bool("json") && !c.Bool("yes") && !onlyShowsPlan(c):
+		return in, usageErrorf(c, "--json requires --yes, --dry-run, --check or --out")
+	case !c.IsSet("plan"):
+		if err := checkArgs(c, 1, -1, "DIR"); err != nil {
+			return in, err
+		}
+		in.sources, err = zoneSources(c)
+		return in, err
+	case c.NArg() > 0 || c.IsSet("out") || c.IsSet("lenient"):
+		return in, usageErrorf(c, "--plan cannot be combined with zone files, --out or --lenient")
+	}
+	file, err := os.Open(c.String("plan"))
+	if err != nil {
+		return in, err
+	}
+	defer file.Close()
+	if in.plan, err = zonesync.ReadPlan(file); err != nil {
+		return in, fmt.Errorf("%s: %w", file.Name(), err)
+	}
+	if c.IsSet("owner") && changeOptions(c).Owner != in.plan.Owner {
+		return in, usageErrorf(c, "--owner: the plan is for the owner %q; omit the flag", in.plan.Owner)
+	}
+	return in, nil
+}
+
+func syncZones(ctx context.Context, c *cli.Context, node *client.Client, in syncInput) (err error) {
+	syncer := zonesync.Syncer{
+		Node: node, Options: changeOptions(c), Lenient: c.Bool("lenient"), Patience: c.Duration(flagRetryFor),
+		Warn: warningPrinter(c), Signing: signingProgress(c),
+	}
+	plan, pending := in.plan, false
+	switch {
+	case plan == nil:
+		plan, err = syncer.Plan(ctx, in.sources)
+		pending = err == nil && plan.HasChanges()
+	case c.Bool("yes"):
+		pending = plan.HasChanges() // Apply verifies it
+	default:
+		pending, err = syncer.Verify(ctx, plan)
+	}
+	if err == nil && c.IsSet("out") {
+		err = savePlan(plan, c.String("out"))
+	}
+	if err == nil && !c.Bool("json") {
+		err = plan.Print(c.App.Writer)
+	}
+	if err != nil {
+		return err
+	}
+	var results []zonesync.Result
+	switch {
+	case pending && !onlyShowsPlan(c):
+		if results, err = applyPlan(ctx, c, &syncer, plan); err != nil {
+			return fmt.Errorf("nothing was applied: %w", err)
+		}
+	case !pending && plan.HasChanges():
+		printNotice(c, "the plan has already been applied")
+	}
+	if c.Bool("json") {
+		err = plan.WriteJSON(c.App.Writer, results)
+	}
+	err = errors.Join(err, reportSyncResults(c, node, results))
+	if n := plan.Count().Conflicts; n > 0 {
+		err = errors.Join(err, fmt.Errorf("the files cannot be applied completely: the plan lists %s", operator.Count(n, "conflict")))
+	}
+	if err == nil && pending && c.Bool("check") {
+		return statusError(exitWouldChange)
+	}
+	return err
+}
+
+func savePlan(plan *zonesync.Plan, path string) error {
+	var text bytes.Buffer
+	if err := plan.WriteJSON(&text, nil); err != nil {
+		return err
+	}
+	return os.WriteFile(path, text.Bytes(), 0o666)
+}
+
+// applyPlan applies a plan once the user has confirmed it.
+func applyPlan(ctx context.Context, c *cli.Context, syncer *zonesync.Syncer, plan *zonesync.Plan) ([]zonesync.Result, error) {
+	switch {
+	case c.Bool("yes"):
+	case !isTerminal(c.App.Reader):
+		return nil, errors.New("there is no terminal to confirm the plan; use --yes to apply it, or --dry-run to only show it")
+	case promptChoice(ctx, c, "Apply this plan? [y]es or [n]o?", "yn") != 'y':
+		return nil, errors.New("the plan was not confirmed; in scripts, use --yes")
+	}
+	return syncer.Apply(ctx, plan)
+}
+
+// reportSyncResults prints the result of each zone, and waits for secondaries. It returns an error
+// if a zone has failed.
+func reportSyncResults(c *cli.Context, node *client.Client, results []zonesync.Result) error {
+	var applied []zoneSerial
+	for _, r := range results {
+		if r.Status != zonesync.StatusError {
+			applied = append(applied, zoneSerial{r.Zone, r.Serial})
+		}
+		switch {
+		case c.Bool("json"):
+		case r.Status == zonesync.StatusError:
+			printNotice(c, "zone sync: zone %s: %s", r.Zone, r.Reason)
+		case r.Index == 0:
+			printLine(c, "%s zone=%s serial=%d", r.Status, r.Zone, r.Serial)
+		default:
+			printLine(c, "%s index=%d zone=%s serial=%d%s", r.Status, r.Index, r.Zone, r.Serial, formatNote(r.Reason))
+		}
+	}
+	if failed := len(results) - len(applied); failed > 0 {
+		return fmt.Errorf("%d of %s failed; run the command again to apply what remains", failed, operator.Count(len(results), "zone"))
+	}
+	return waitForSecondaries(c, node, applied...)
+}
