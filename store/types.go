@@ -46,6 +46,7 @@ type (
 	JournalEntry  = view.JournalEntry
 	NotedSet      = view.NotedSet
 	OpenLoad      = view.OpenLoad
+	SetChange     = view.SetChange
 	Totals        = view.Totals
 	ZoneVersion   = view.ZoneVersion
 )

@@ -69,6 +69,12 @@ func (l *warningList) addNode(n *NodeStatus, now time.Time) {
 	if omitted := n.AliasesFailed - len(n.AliasErrors); omitted > 0 {
 		l.add("%d more ALIAS targets cannot be resolved", omitted)
 	}
+	for _, f := range n.ReverseErrors {
+		l.add("zone %s has %s since %s, because updates by reverse=auto fail: %s", f.Zone, operator.Count(f.Addresses, "outdated PTR record"), f.Since.Format(time.RFC3339), f.Error)
+	}
+	if omitted := n.ReverseFailed - len(n.ReverseErrors); omitted > 0 {
+		l.add("%d more zones have outdated PTR records", omitted)
+	}
 	for _, o := range n.Outdated {
 		l.add("%s keeps its previous addresses since %s, because updates from its POOL or ALIAS are refused: %s; correct this, and the leader updates them within seconds", o.Name, o.Since.Format(time.RFC3339), o.Reason)
 	}

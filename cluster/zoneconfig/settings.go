@@ -11,6 +11,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/nameserver/reverse"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/zonemd"
@@ -85,6 +86,11 @@ var zoneSettings = []zoneSetting{
 		format: formatText,
 	},
 	guardSetting,
+	{
+		key: "reverse", number: record.ZoneReverse, defaultText: "off",
+		help:  "auto: the PTR records of this reverse zone follow the A and AAAA records of the cluster; off: they remain as they are",
+		parse: reverse.ParseSetting, format: formatText,
+	},
 	dnssecSetting,
 	validationSetting,
 	parentSetting,

@@ -87,6 +87,7 @@ var allowedImports = map[string][]string{
 	"nameserver/ratelimit":             {"golang.org/x/net", "golang.org/x/sys"},
 	"nameserver/resolver":              {"github.com/miekg/dns"},
 	"nameserver/resolver/resolvertest": {"github.com/miekg/dns"},
+	"nameserver/reverse":               {"nameserver/access", "nameserver/scheduling", "store", "store/record"},
 	"nameserver/scheduling":            {"golang.org/x/sys"}, // knows nothing of DNS
 	"nameserver/secondary": {
 		"nameserver/access", "nameserver/message", "nameserver/scheduling", "nameserver/tsig", "nameserver/validation", "store/draft",
@@ -125,7 +126,7 @@ var allowedImports = map[string][]string{
 	"cluster/admin/metrics": {
 		"checkpoint", "cluster/admin", "cluster/checks", "cluster/leases", "cluster/monitor", "nameserver", "nameserver/alias", "nameserver/catalog",
 		"nameserver/dnstap", "nameserver/httppanic", "nameserver/notify", "nameserver/secondary", "nameserver/signer", "nameserver/transfer",
-		"nameserver/validation", "github.com/prometheus/client_golang",
+		"nameserver/validation", "github.com/prometheus/client_golang", "nameserver/reverse",
 	},
 	"cluster/admin/takeover":          {"cluster/takeover"},
 	"cluster/admin/takeover/bind":     {"cluster/takeover/bind", "cluster/takeover/plan"},
@@ -186,7 +187,7 @@ var allowedImports = map[string][]string{
 	"cluster/monitor": {
 		"cluster", "cluster/checks", "cluster/datadir", "cluster/history", "cluster/operator", "cluster/pki", "nameserver/alias",
 		"nameserver/notify", "nameserver/scheduling", "nameserver/secondary", "nameserver/signer", "store", "store/draft", "store/record",
-		"zonefile", "zonefile/wire",
+		"zonefile", "zonefile/wire", "nameserver/reverse",
 	},
 	"cluster/oidc":     {"github.com/coreos/go-oidc", "golang.org/x/oauth2"},
 	"cluster/operator": {"cluster", "cluster/tokens", "store", "store/draft", "store/record", "zonefile"},
@@ -231,7 +232,7 @@ var allowedImports = map[string][]string{
 	"cluster/tokens": {"store/record", "github.com/pquerna/otp"},
 	"cluster/zoneconfig": {
 		"cluster/operator", "nameserver/access", "nameserver/countries", "nameserver/notify", "nameserver/secondary", "nameserver/signer",
-		"nameserver/validation", "store", "store/record", "store/zonemd", "zonefile",
+		"nameserver/validation", "store", "store/record", "store/zonemd", "zonefile", "nameserver/reverse",
 	},
 	"cluster/zonesync": {
 		"cluster/client", "cluster/operator", "cluster/zoneload", "store/draft", "store/record", "zonefile", "zonefile/text",

@@ -11,7 +11,7 @@ import (
 var restoredSettings = []record.ZoneSetting{
 	record.ZoneSecondary, record.ZoneRefresh, record.ZoneNotify, record.ZoneSerialPolicy, record.ZoneJournal, record.ZoneZONEMD,
 	record.ZoneCatalog, record.ZoneMember, record.ZoneTemplate, record.ZoneOrigin, record.ZoneParent, record.ZoneClient,
-	record.ZonePrimarySerial, record.ZoneGuard, record.ZoneValidation,
+	record.ZonePrimarySerial, record.ZoneGuard, record.ZoneValidation, record.ZoneReverse,
 }
 
 // restoreZoneSettings restores the settings of each zone and removes newer ones. The refresh state

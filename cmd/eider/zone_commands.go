@@ -65,7 +65,7 @@ func zoneCommands() *cli.Command {
 			connectionFlags(
 				&cli.StringSliceFlag{Name: "ns", Usage: "name server `NAME[=ADDRESS,...]`; repeatable, the first one is that of the SOA record"},
 				stringFlag("rname", "responsible mailbox `NAME` of the SOA record, for example hostmaster.example.com"),
-				&cli.StringSliceFlag{Name: "reverse", Usage: "also create the reverse zone of `NETWORK`, with the same name servers; repeatable"},
+				&cli.StringSliceFlag{Name: "reverse", Usage: "also create the reverse zone of `NETWORK`, with the same name servers and, if given, reverse=auto; repeatable"},
 				stringFlag("template", "template `NAME` for initial records and settings"),
 				boolFlag("if-absent", "do nothing if the zone exists or has existed"),
 				confirmFlag(), waitFlag(), timeoutFlag(defaultTimeout), jsonFlag()),

@@ -99,6 +99,7 @@ type newZone struct {
 	rname     record.Name   // mailbox in the SOA; "" for the default
 	settings  []record.Op
 	networks  []netip.Prefix // get reverse zones
+	reverse   []record.Op    // the setting reverse=, if it applies to those zones
 }
 
 func parseNewZone(c *cli.Context) (z newZone, err error) {
@@ -121,6 +122,12 @@ func parseNewZone(c *cli.Context) (z newZone, err error) {
 		}
 		if !slices.Contains(z.networks, network) {
 			z.networks = append(z.networks, network)
+		}
+	}
+	if at := slices.IndexFunc(z.settings, func(op record.Op) bool { return op.Type == record.ZoneReverse }); at >= 0 && len(z.networks) > 0 {
+		z.reverse = []record.Op{z.settings[at]}
+		if !zonefile.IsReverse(z.apex) {
+			z.settings = slices.Delete(z.settings, at, at+1)
 		}
 	}
 	if text := c.String("rname"); text != "" {
@@ -149,7 +156,7 @@ func createZone(ctx context.Context, c *cli.Context, node *client.Client, z newZ
 	}
 	ops = append(ops, z.addresses...)
 	for _, network := range z.networks {
-		ops = append(ops, reverseZoneOps(network, ops[0], z.addresses)...)
+		ops = append(ops, reverseZoneOps(network, ops[0], z.addresses, z.reverse)...)
 	}
 	if err := proposeZoneChange(ctx, c, node, z.apex, ops, "already existed and will apply to it"); err != nil {
 		return err

@@ -25,10 +25,16 @@ func parseReverseNetwork(text string) (netip.Prefix, error) {
 
 // reverseZoneOps returns the operations that create the reverse zone of a network. The zone has the
 // name servers and the mailbox of the zone that create creates, and PTR records for those addresses
-// of the name servers that are in the network.
-func reverseZoneOps(network netip.Prefix, create record.Op, addresses []record.Op) []record.Op {
+// of the name servers that are in the network. If settings contains reverse=auto, the leader adds
+// these records instead.
+func reverseZoneOps(network netip.Prefix, create record.Op, addresses, settings []record.Op) []record.Op {
 	create.Owner = record.MustName(diagnose.ReverseName(network) + ".")
 	ops := []record.Op{create}
+	for _, op := range settings {
+		if op.Owner = create.Owner; len(op.Data) > 0 {
+			return append(ops, op)
+		}
+	}
 	for _, op := range addresses {
 		if addr, _ := netip.AddrFromSlice(op.Data[0]); network.Contains(addr) {
 			owner := record.MustName(diagnose.ReverseName(netip.PrefixFrom(addr, addr.BitLen())) + ".")

@@ -133,6 +133,9 @@ func (b *batchState) countSettingWrite(key []byte) {
 	if ok && n == record.ZoneValidation {
 		b.m.settings.Validations++
 	}
+	if ok && n == record.ZoneReverse {
+		b.m.settings.Reverses++
+	}
 }
 
 // delete removes a key. It can be rolled back.

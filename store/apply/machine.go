@@ -45,6 +45,7 @@ func (m *Machine) Restore(t tree.Tree) {
 	m.settings.All++
 	m.settings.Catalogs++
 	m.settings.Validations++
+	m.settings.Reverses++
 }
 
 // Tree returns the tree with the state. The caller may move its pages, but not change its keys.
@@ -107,6 +108,7 @@ type SettingsVersion struct {
 	All         uint64
 	Catalogs    uint64 // of record.ZoneCatalog
 	Validations uint64 // changes whenever a zone gets the setting record.ZoneValidation
+	Reverses    uint64 // of record.ZoneReverse
 }
 
 // formatOf returns the file version that is needed after an entry with an encoded change: 2 has

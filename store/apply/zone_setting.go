@@ -65,6 +65,9 @@ func appendSettings(list []zoneSettingEntry, root *tree.Node, prefix []byte) []z
 // dropZoneSettings removes all settings of a zone. Call savepoint before.
 func (b *batchState) dropZoneSettings(apexKey []byte) {
 	catalog := b.zoneSettingValue(apexKey, record.ZoneCatalog) != nil
+	if b.zoneSettingValue(apexKey, record.ZoneReverse) != nil {
+		b.m.settings.Reverses++
+	}
 	if b.clusterSigns(apexKey) {
 		b.counters.Signed--
 	}

@@ -48,6 +48,9 @@ func (v *View) Catalogs() uint64 { return v.settings.Catalogs }
 // It is 0 until the store is loaded.
 func (v *View) Validations() uint64 { return v.settings.Validations }
 
+// Reverses is Settings for the setting record.ZoneReverse.
+func (v *View) Reverses() uint64 { return v.settings.Reverses }
+
 // Attached returns the value that Publisher.Attach has returned for this view.
 func (v *View) Attached() any { return v.attached }
 

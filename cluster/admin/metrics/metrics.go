@@ -23,6 +23,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/catalog"
 	"github.com/eider-dns/eider/nameserver/dnstap"
 	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/nameserver/reverse"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/nameserver/transfer"
@@ -45,6 +46,7 @@ type Sources struct {
 	Checks     func() checks.Stats
 	Leases     func() leases.Stats
 	Aliases    func() []alias.Target
+	Reverse    func() reverse.Stats
 
 	State   func() (checkpoint.Stats, bool)
 	Taps    func() (dnstap.Stats, bool)                 // of dnstap, if enabled
@@ -155,7 +157,7 @@ func NewRegistry(sources Sources) *prometheus.Registry {
 
 // Describe implements prometheus.Collector.
 func (c *collector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range slices.Concat(tapDescs, transferDescs, secondaryDescs, catalogDescs, dnssecDescs, validationDescs, checkDescs, leaseDescs, aliasDescs, allDescs) {
+	for _, d := range slices.Concat(tapDescs, transferDescs, secondaryDescs, catalogDescs, dnssecDescs, validationDescs, checkDescs, leaseDescs, aliasDescs, reverseDescs, allDescs) {
 		ch <- d
 	}
 }
@@ -175,6 +177,9 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	if c.sources.Catalogs != nil {
 		metrics.catalogs(c.sources.Catalogs())
+	}
+	if c.sources.Reverse != nil {
+		metrics.reverse(c.sources.Reverse())
 	}
 	if c.sources.Aliases != nil {
 		metrics.aliases(c.sources.Aliases())

@@ -245,7 +245,7 @@ func parseRecordData(op *record.Op, changeType string, set *rrset) (served, disa
 	seen := make(map[string]bool, len(set.Records))
 	for _, rec := range set.Records {
 		if rec.SetPTR {
-			return nil, nil, nil, endpoint.Invalidf("Record %s/%s '%s': set-ptr is not supported; send the PTR record as a separate RRset", set.Name, set.Type, rec.Content)
+			return nil, nil, nil, endpoint.Invalidf("Record %s/%s '%s': set-ptr is not supported; send the PTR record as a separate RRset, or set reverse=auto on the reverse zone", set.Name, set.Type, rec.Content)
 		}
 		data, err := parseContent(op.Type, rec.Content)
 		if err == nil && changeType != "PRUNE" { // invalid records can still be removed

@@ -29,6 +29,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/alias"
 	"github.com/eider-dns/eider/nameserver/catalog"
 	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/nameserver/reverse"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/nameserver/transfer"
@@ -78,6 +79,7 @@ type Node struct {
 	expirer           *leases.Expirer
 	checks            *checks.Checker
 	aliases           *alias.Follower
+	reverse           *reverse.Maintainer
 	admin             *admin.Server
 	http              *metrics.Listener // nil without http_loc
 	fsm               atomic.Pointer[checkpoint.FSM]
@@ -122,7 +124,7 @@ func (n *Node) start(ctx context.Context) error {
 	n.checkGuard = n.newCheckGuard()
 	n.leaseClock = leases.NewClock(func(ctx context.Context) { n.clockOffset(ctx) })
 	n.proposer.startLeases = n.startLeases
-	n.proposer.checkPool = n.checkPool
+	n.proposer.check = n.checkChange
 	n.proposer.validator = n.newValidator()
 	n.proposer.signatures = &soaSignatureCheck{view: func() *store.View { return n.store.View() }, log: n.log}
 	if err = n.openCertificates(); err != nil {
@@ -278,6 +280,9 @@ func (n *Node) stop(ctx context.Context) error {
 	}
 	if n.aliases != nil {
 		n.aliases.Close()
+	}
+	if n.reverse != nil {
+		n.reverse.Close()
 	}
 	n.ownAddresses.close()
 	backups := n.backups.Load()

@@ -61,6 +61,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 	n.expirer = n.newExpirer()
 	n.checks = n.newChecker()
 	n.aliases = n.newAliasFollower()
+	n.reverse = n.newReverseMaintainer()
 	if n.admin, err = admin.New(admin.Options{
 		Proposer: n.proposer, Reader: n.adminView,
 		Wait: n.proposer.WaitApplied, ReadIndex: n.proposer.ReadIndex, Local: n.status, Nodes: n.nodes, Queries: func() uint64 { s := n.dns.Stats(); return s.Total() }, Traffic: n.queryStats,
@@ -90,7 +91,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 		return err
 	}
 	n.http, err = metrics.ListenBeside(s.Node.HTTPLoc, metrics.Sources{
-		Queries: n.dns.Stats, Transfers: n.transfers.Stats, Notifies: n.notifies.Stats, Behind: n.notifies.Tally, Pulls: n.puller.Stats, Catalogs: n.catalogs.Stats, DNSSEC: n.signer.Stats, Validation: n.proposer.validator.Stats, Checks: n.checks.Stats, Leases: n.expirer.Stats, Aliases: n.aliases.Targets, Status: n.admin.Status, State: n.checkpointStats, Port: n.connectionStats, Backups: n.backupStats, Taps: n.dnstapStats,
+		Queries: n.dns.Stats, Transfers: n.transfers.Stats, Notifies: n.notifies.Stats, Behind: n.notifies.Tally, Pulls: n.puller.Stats, Catalogs: n.catalogs.Stats, DNSSEC: n.signer.Stats, Validation: n.proposer.validator.Stats, Checks: n.checks.Stats, Leases: n.expirer.Stats, Aliases: n.aliases.Targets, Reverse: n.reverse.Stats, Status: n.admin.Status, State: n.checkpointStats, Port: n.connectionStats, Backups: n.backupStats, Taps: n.dnstapStats,
 		Version: n.settings.Version, Commit: n.settings.Commit, Go: runtime.Version(), Log: n.log,
 	}, n.readiness, n.metricsGuard(), apiHandlers(more))
 	return err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/checks"
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/nameserver/reverse"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -128,12 +129,21 @@ func (n *Node) clusterAddresses() (locs []string) {
 	return locs
 }
 
-// proposeChecked proposes changes and refuses those with pools that may not be checked. All changes
+// checkChange returns an error if a change has a pool that may not be checked, or settings that do
+// not fit its zone.
+func (n *Node) checkChange(c *record.Change) error {
+	if err := checkChangedPools(n.checkPool, c); err != nil {
+		return err
+	}
+	return reverse.CheckChange(n.store.View, c)
+}
+
+// proposeChecked proposes changes and refuses those for which check returns an error. All changes
 // pass here, whatever interface they come from. Results are in the order of changes.
-func proposeChecked(may func(*record.Pool) error, changes []record.Change, propose func([]record.Change) ([]record.Result, error)) ([]record.Result, error) {
+func proposeChecked(check func(*record.Change) error, changes []record.Change, propose func([]record.Change) ([]record.Result, error)) ([]record.Result, error) {
 	refused := map[int]record.Result{}
 	for i := range changes {
-		if err := checkChangedPools(may, &changes[i]); err != nil {
+		if err := check(&changes[i]); err != nil {
 			refused[i] = record.Result{Status: record.Refused, Cause: record.CauseRule, Reason: err.Error()}
 		}
 	}

@@ -50,7 +50,8 @@ func TestProposeChecked(t *testing.T) {
 		{"none has a result", 0, errors.New("no leader"), 0},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			results, err := proposeChecked(g.CheckPool, changes, func(rest []record.Change) ([]record.Result, error) {
+			check := func(c *record.Change) error { return checkChangedPools(g.CheckPool, c) }
+			results, err := proposeChecked(check, changes, func(rest []record.Change) ([]record.Result, error) {
 				var got []string
 				for _, c := range rest {
 					got = append(got, c.By)

@@ -21,7 +21,7 @@ type deferredProposer struct {
 	audit      *audit.Log // audit log of all calls; this field and the next ones are set before the first proposal
 	signatures *soaSignatureCheck
 	validator  *validation.Validator
-	checkPool  func(*record.Pool) error                          // returns an error if a pool is not allowed
+	check      func(*record.Change) error                        // returns an error if a change is not allowed
 	notify     func(ctx context.Context, apex record.Name) error // notifies the secondaries of a zone
 
 	startLeases func(context.Context, []record.Change) ([]record.Change, error)
@@ -76,7 +76,7 @@ func (l *deferredProposer) Propose(ctx context.Context, changes []record.Change)
 		changes, err = l.startLeases(ctx, changes)
 	}
 	if err == nil {
-		results, err = proposeChecked(l.checkPool, changes, func(changes []record.Change) ([]record.Result, error) {
+		results, err = proposeChecked(l.check, changes, func(changes []record.Change) ([]record.Result, error) {
 			return l.validator.Propose(ctx, changes, n.Propose)
 		})
 	}

@@ -43,6 +43,10 @@ func (n *Node) status() monitor.NodeStatus {
 		st.ZoneFaults = append(n.signer.Findings(), n.proposer.validator.Findings()...)
 		st.ClusterClock, _ = n.signer.Time()
 	}
+	if n.reverse != nil {
+		failures := n.reverse.Stats().Failures
+		st.ReverseErrors, st.ReverseFailed = failures[:min(len(failures), maxReverseErrors)], len(failures)
+	}
 	st.Stale = n.stale != nil && n.stale.exceeded.Load()
 	st.ConfigDiffers = n.configWatch.text()
 	if n.keys != nil {

@@ -1,0 +1,133 @@
+package reverse
+
+import (
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+var treeIPv4, treeIPv6 = record.MustName("in-addr.arpa."), record.MustName("ip6.arpa.")
+
+// inReverseTree reports whether a name is at or below in-addr.arpa or ip6.arpa.
+func inReverseTree(name record.Name) bool { return name.In(treeIPv4) || name.In(treeIPv6) }
+
+// addressRange describes the addresses whose PTR records belong in a reverse zone.
+type addressRange struct {
+	apex   record.Name  // in lower case
+	prefix netip.Prefix // the enclosing /24 if the zone is classless
+
+	classless   bool // RFC 2317
+	first, last byte // of a classless zone: the range of the last byte of its addresses
+}
+
+// rangeOf returns the addresses of the zone with that apex, or false if it is not a reverse zone.
+func rangeOf(apex record.Name) (r addressRange, ok bool) {
+	r.apex = apex.Lower()
+	if r.prefix, ok = prefixOf(r.apex); ok || !r.apex.In(treeIPv4) {
+		return r, ok
+	}
+	if r.prefix, ok = prefixOf(r.apex.Parent()); !ok || r.prefix.Bits() != 24 {
+		return r, false
+	}
+	r.classless = true
+	r.first, r.last, ok = parseClassless(firstLabel(r.apex))
+	return r, ok
+}
+
+func firstLabel(name record.Name) string { return string(name[1 : 1+name[0]]) }
+
+// prefixOf returns the network of a name in lower case (RFC 1035 section 3.5, RFC 3596 section 2.5).
+func prefixOf(name record.Name) (netip.Prefix, bool) {
+	size, base, step := 4, 10, 8 // step is the number of bits per label
+	if name.In(treeIPv6) {
+		size, base, step = 16, 16, 4
+	} else if !name.In(treeIPv4) {
+		return netip.Prefix{}, false
+	}
+	bits := (name.Labels() - treeIPv4.Labels()) * step
+	if bits > 8*size {
+		return netip.Prefix{}, false
+	}
+	var raw [16]byte
+	for bit := bits - step; bit >= 0; bit, name = bit-step, name.Parent() {
+		value, ok := parseNumber(firstLabel(name), base, step)
+		if !ok {
+			return netip.Prefix{}, false
+		}
+		raw[bit/8] |= value << (8 - step - bit%8)
+	}
+	addr, _ := netip.AddrFromSlice(raw[:size])
+	return netip.PrefixFrom(addr, bits), true
+}
+
+// parseNumber parses a number of at most 8 bits without leading zeros.
+func parseNumber(text string, base, bits int) (byte, bool) {
+	n, err := strconv.ParseUint(text, base, bits)
+	return byte(n), err == nil && (len(text) == 1 || text[0] != '0')
+}
+
+// parseClassless parses the first label of a classless zone: FIRST/LENGTH, FIRST-LENGTH or
+// FIRST-LAST. If both readings of a hyphen are valid, 25 to 30 are lengths.
+func parseClassless(label string) (first, last byte, ok bool) {
+	at := strings.IndexAny(label, "/-")
+	if at < 0 {
+		return 0, 0, false
+	}
+	first, firstOK := parseNumber(label[:at], 10, 8)
+	second, secondOK := parseNumber(label[at+1:], 10, 8)
+	if !firstOK || !secondOK {
+		return 0, 0, false
+	}
+	isRange := label[at] == '-' && first <= second
+	if second >= 25 && second <= 32 && (!isRange || second <= 30) {
+		if hosts := byte(1)<<(32-second) - 1; first&hosts == 0 {
+			return first, first | hosts, true
+		}
+	}
+	return first, second, isRange
+}
+
+func (r *addressRange) contains(addr netip.Addr) bool {
+	return r.prefix.Contains(addr) && (!r.classless || addr.As4()[3] >= r.first && addr.As4()[3] <= r.last)
+}
+
+// nameOf returns the name of the PTR record of an address in the range.
+func (r *addressRange) nameOf(addr netip.Addr) record.Name {
+	var wire []byte
+	appendLabel := func(n byte, base int) {
+		label := strconv.FormatUint(uint64(n), base)
+		wire = append(append(wire, byte(len(label))), label...)
+	}
+	if r.classless {
+		appendLabel(addr.As4()[3], 10)
+		return record.Name(wire) + r.apex
+	}
+	for _, b := range slices.Backward(addr.AsSlice()) {
+		if addr.Is4() {
+			appendLabel(b, 10)
+		} else {
+			appendLabel(b&0xf, 16)
+			appendLabel(b>>4, 16)
+		}
+	}
+	if addr.Is4() {
+		return record.Name(wire) + treeIPv4
+	}
+	return record.Name(wire) + treeIPv6
+}
+
+// addressOf is the inverse of nameOf for a name in lower case at or below the apex. It returns
+// false if the name belongs to no address in the range.
+func (r *addressRange) addressOf(name record.Name) (netip.Addr, bool) {
+	if !r.classless {
+		p, ok := prefixOf(name)
+		return p.Addr(), ok && p.IsSingleIP()
+	}
+	raw, ok := r.prefix.Addr().As4(), false
+	raw[3], ok = parseNumber(firstLabel(name), 10, 8)
+	addr := netip.AddrFrom4(raw)
+	return addr, ok && name.Parent() == r.apex && r.contains(addr)
+}

@@ -1,0 +1,247 @@
+// Package reverse keeps the PTR records of reverse zones in step with the A and AAAA records of the
+// cluster (record.ZoneReverse).
+//
+// It runs on the leader and stores nothing but the records, which belong to record.OwnerReverse. It
+// must not depend on the interface through which an address has changed.
+package reverse
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"log/slog"
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/scheduling"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+)
+
+const (
+	// pollInterval is the interval at which the leader looks for changes.
+	pollInterval = 250 * time.Millisecond
+	// editsPerRound is the number of edits after which the leader looks for newer changes.
+	editsPerRound = 2 * editsPerChange
+)
+
+// Options are the options of a Maintainer. Only Propose may block.
+type Options struct {
+	View    func() *store.View
+	Guards  func(*store.View) *access.Guards // returns the same pointer while the access rules are unchanged
+	Propose func(ctx context.Context, changes []record.Change) ([]record.Result, error)
+	Leading func() bool // reports whether this node is the leader
+	Log     *slog.Logger
+}
+
+// Failure describes a zone whose PTR records are outdated because their updates fail.
+type Failure struct {
+	Zone      string    `json:"zone"`
+	Addresses int       `json:"addresses"` // number of outdated addresses
+	Since     time.Time `json:"since"`
+	Error     string    `json:"error"`
+}
+
+// Stats is the state of a Maintainer. On other nodes than the leader, only Updates is set.
+type Stats struct {
+	Zones    int       // number of zones with the setting
+	Pending  int       // number of checks of addresses that are queued
+	Failures []Failure // ordered by zone
+	Updates  uint64    // number of PTR records that this process has added, changed or removed
+}
+
+// Maintainer maintains PTR records while this node is the leader. Its exported methods are safe for
+// concurrent use.
+type Maintainer struct {
+	options Options
+	ctx     context.Context
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+	stats   atomic.Pointer[Stats]
+	updates atomic.Uint64
+
+	// The following fields belong to the goroutine of run.
+	tracker tracker
+	failing map[*zone]bool // zones that may have failed edits
+}
+
+// Open starts a Maintainer. It runs until Close.
+func Open(o Options) *Maintainer {
+	m := newMaintainer(o)
+	m.running.Go(m.run)
+	return m
+}
+
+func newMaintainer(o Options) *Maintainer {
+	m := &Maintainer{options: o, failing: map[*zone]bool{}}
+	m.ctx, m.cancel = context.WithCancel(context.Background())
+	return m
+}
+
+// Close stops the Maintainer. Changes that were already proposed may still be applied.
+func (m *Maintainer) Close() {
+	m.cancel()
+	m.running.Wait()
+}
+
+// Stats returns the current state. The caller must not modify Failures.
+func (m *Maintainer) Stats() (s Stats) {
+	if current := m.stats.Load(); current != nil {
+		s = *current
+	}
+	s.Updates = m.updates.Load()
+	return s
+}
+
+func (m *Maintainer) run() {
+	tick := scheduling.NewTicker(pollInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-m.ctx.Done():
+			return
+		case <-tick.C:
+		}
+		for m.ctx.Err() == nil && m.round(time.Now()) {
+		}
+	}
+}
+
+// round looks for changes and proposes a limited number of edits. It reports whether tasks remain.
+func (m *Maintainer) round(now time.Time) (more bool) {
+	t := &m.tracker
+	if m.options.Leading() {
+		v := m.options.View()
+		defer v.Close() // a resident view remains valid
+		if v.Resident() {
+			t.advance(v, m.options.Guards(v))
+		}
+	} else {
+		*t = tracker{}
+	}
+	if t.view == nil {
+		clear(m.failing)
+		m.stats.Store(nil)
+		return false
+	}
+	m.update(m.nextTasks, now)
+	m.retry(now)
+	m.publishStats()
+	return len(t.tasks) > 0
+}
+
+// nextTasks iterates over the queued tasks, newest first, and removes them.
+func (m *Maintainer) nextTasks(yield func(task) bool) {
+	for t := &m.tracker; len(t.tasks) > 0; {
+		next := t.tasks[len(t.tasks)-1]
+		if t.tasks = t.tasks[:len(t.tasks)-1]; !yield(next) {
+			return
+		}
+	}
+	m.tracker.tasks = nil // releases the memory of a backlog
+}
+
+// update plans tasks until it has editsPerRound edits, and proposes these. It reports whether all
+// of them succeeded.
+func (m *Maintainer) update(tasks iter.Seq[task], now time.Time) (ok bool) {
+	var batches []*batch
+	planned := map[task]bool{}
+	for next := range tasks {
+		if planned[next] {
+			continue
+		}
+		e, needed := m.tracker.plan(next.zone, next.addr)
+		if !needed {
+			next.zone.retry.resolve(next.addr)
+			continue
+		}
+		at := slices.IndexFunc(batches, func(b *batch) bool { return b.zone == next.zone && b.edits[0].op.Kind == e.op.Kind })
+		if at < 0 {
+			at, batches = len(batches), append(batches, &batch{zone: next.zone})
+		}
+		batches[at].edits = append(batches[at].edits, e)
+		if planned[next] = true; len(planned) == editsPerRound {
+			break
+		}
+	}
+	failed := m.proposeBatches(batches)
+	ok = true
+	for i, b := range batches {
+		isFailed := map[netip.Addr]bool{}
+		if len(failed[i]) > 0 {
+			b.zone.retry.add(failed[i], b.err, m.tracker.view.ZoneSetting(b.zone.apex, record.ZoneGuard), now)
+			m.failing[b.zone], ok = true, false
+		}
+		for j := range failed[i] {
+			isFailed[failed[i][j].addr] = true
+		}
+		for j := range b.edits {
+			if addr := b.edits[j].addr; !isFailed[addr] {
+				b.zone.retry.resolve(addr)
+			}
+		}
+	}
+	return ok
+}
+
+// proposeBatches proposes batches concurrently, so that they share log entries. It returns the
+// failed edits of each.
+func (m *Maintainer) proposeBatches(batches []*batch) [][]edit {
+	failed := make([][]edit, len(batches))
+	var running sync.WaitGroup
+	for i, b := range batches {
+		running.Go(func() {
+			for edits := range slices.Chunk(b.edits, editsPerChange) {
+				failed[i] = append(failed[i], m.propose(b, edits)...)
+			}
+		})
+	}
+	running.Wait()
+	return failed
+}
+
+// retry tries the failed edits of zones again whose delay has passed.
+func (m *Maintainer) retry(now time.Time) {
+	for z := range m.failing {
+		r := &z.retry
+		if r.addresses == nil || m.tracker.zones.byApex[z.apex] != z {
+			delete(m.failing, z)
+			continue
+		}
+		if !r.start(m.tracker.view.ZoneSetting(z.apex, record.ZoneGuard), now) {
+			continue
+		}
+		ok := m.update(func(yield func(task) bool) {
+			for addr := range r.addresses { // in random order, so that none is always last
+				if !yield(task{z, addr}) {
+					return
+				}
+			}
+		}, now)
+		switch {
+		case ok:
+			for addr := range r.addresses {
+				m.tracker.tasks = append(m.tracker.tasks, task{z, addr})
+			}
+			*r = retryState{}
+		case !r.reported && m.ctx.Err() == nil:
+			r.reported = true
+			m.options.Log.Warn("failed to update PTR records", slog.String("zone", z.apex.String()), slog.Int("addresses", len(r.addresses)), slog.Any("err", r.err))
+		}
+	}
+}
+
+func (m *Maintainer) publishStats() {
+	s := &Stats{Zones: len(m.tracker.zones.byApex), Pending: len(m.tracker.tasks)}
+	for z := range m.failing {
+		if r := &z.retry; r.reported {
+			s.Failures = append(s.Failures, Failure{z.apex.String(), len(r.addresses), r.since.UTC().Truncate(time.Second), r.err.Error()})
+		}
+	}
+	slices.SortFunc(s.Failures, func(a, b Failure) int { return cmp.Compare(a.Zone, b.Zone) })
+	m.stats.Store(s)
+}

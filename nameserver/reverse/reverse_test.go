@@ -1,0 +1,256 @@
+package reverse
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
+)
+
+const testZone = "2.0.192.in-addr.arpa."
+
+// fixture is a store with a Maintainer whose rounds and clock the test controls.
+type fixture struct {
+	*storetest.Store
+	t   *testing.T
+	m   *Maintainer
+	now time.Time
+	log bytes.Buffer
+
+	mu        sync.Mutex
+	proposals int
+	before    func() error // is called before each proposal; its error is that of the proposal
+}
+
+func newFixture(t *testing.T, zones ...string) *fixture {
+	f := &fixture{Store: storetest.Open(t), t: t, now: time.Unix(1e9, 0)}
+	f.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{binary.BigEndian.AppendUint16(nil, record.OwnerLevel)}})
+	for _, apex := range zones {
+		f.LoadText(zoneText(apex))
+		if inReverseTree(record.MustName(apex)) {
+			f.Must(settingOp(apex, record.ZoneReverse, Auto))
+		}
+	}
+	f.elect()
+	return f
+}
+
+// elect replaces the Maintainer with that of a new leader.
+func (f *fixture) elect() {
+	f.m = newMaintainer(Options{
+		View: f.View, Guards: func(*store.View) *access.Guards { return nil }, Leading: func() bool { return true },
+		Propose: f.propose, Log: slog.New(slog.NewTextHandler(&f.log, nil)),
+	})
+}
+
+func (f *fixture) propose(_ context.Context, changes []record.Change) ([]record.Result, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.proposals++; f.before != nil {
+		if err := f.before(); err != nil {
+			return nil, err
+		}
+	}
+	return f.Apply(changes...), nil
+}
+
+// settle runs rounds until one proposes nothing, and returns the number of proposals.
+func (f *fixture) settle() int {
+	f.t.Helper()
+	start := f.proposals
+	for range 1000 {
+		if n := f.proposals; !f.m.round(f.now) && f.proposals == n {
+			return n - start
+		}
+	}
+	f.t.Fatal("the maintainer does not stop proposing changes")
+	return 0
+}
+
+// wait lets time pass in steps of the poll interval, and returns the number of proposals.
+func (f *fixture) wait(d time.Duration) (proposals int) {
+	for range d / pollInterval {
+		f.now = f.now.Add(pollInterval)
+		proposals += f.settle()
+	}
+	return proposals
+}
+
+func (f *fixture) add(lines ...string)    { f.Must(storetest.Add(f.t, lines...)...) }
+func (f *fixture) remove(lines ...string) { f.Must(storetest.Remove(f.t, lines...)...) }
+
+// wantPTR settles and compares the PTR records of a name.
+func (f *fixture) wantPTR(name, want string) {
+	f.t.Helper()
+	f.settle()
+	v, key := f.View(), record.MustName(name).Key()
+	ref, _ := v.Zone(key)
+	var got []string
+	if set := v.Get(ref.ID, key, record.TypePTR); set != nil {
+		for it := set.Data(); it.Next(); {
+			got = append(got, record.Name(it.RData()).String())
+		}
+	}
+	if strings.Join(got, " ") != want {
+		f.t.Fatalf("%s has the PTR records %q, want %q", name, got, want)
+	}
+}
+
+func zoneText(apex string, lines ...string) string {
+	return fmt.Sprintf("%s 60 SOA ns.other. mail.other. 1 7200 900 86400 60\n%[1]s 60 NS ns.other.\n%s\n", apex, strings.Join(lines, "\n"))
+}
+
+func settingOp(apex string, n record.ZoneSetting, value string) record.Op {
+	op := record.Op{Kind: record.OpZoneSetting, Owner: record.MustName(apex), Type: n}
+	if value != "" {
+		op.Data = [][]byte{[]byte(value)}
+	}
+	return op
+}
+
+func TestZoneNamesMapToAddresses(t *testing.T) {
+	for apex, want := range map[string]string{
+		"in-addr.arpa.": "0.0.0.0/0", "10.IN-ADDR.arpa.": "10.0.0.0/8", "1.2.0.192.in-addr.arpa.": "192.0.2.1/32",
+		"8.B.d.0.1.0.0.2.ip6.arpa.": "2001:db8::/32", "d.f.ip6.arpa.": "fd00::/8", "f.ip6.arpa.": "f000::/4",
+		"64/26." + testZone: "64-127", "64-26." + testZone: "64-127", "64-127." + testZone: "64-127", "0-25." + testZone: "0-127",
+		"0-31." + testZone: "0-31", "24-27." + testZone: "24-27", "64-31." + testZone: "64-65", "10-20." + testZone: "10-20",
+		"65/26." + testZone: "", "0/24." + testZone: "", "20-10." + testZone: "", "x." + testZone: "", "0/25.10.in-addr.arpa.": "",
+		"256.in-addr.arpa.": "", "010.in-addr.arpa.": "", "5.1.2.0.192.in-addr.arpa.": "", "db8.ip6.arpa.": "", "home.arpa.": "", ".": "",
+	} {
+		got := ""
+		r, ok := rangeOf(record.MustName(apex))
+		if ok {
+			addr := r.prefix.Addr()
+			if got = r.prefix.String(); r.classless {
+				got, addr = fmt.Sprintf("%d-%d", r.first, r.last), netip.AddrFrom4([4]byte{192, 0, 2, r.last})
+			}
+			if back, ok := r.addressOf(r.nameOf(addr)); !ok || back != addr || !r.nameOf(addr).In(r.apex) {
+				t.Errorf("%s: %s has the name %s, which is read as %s", apex, addr, r.nameOf(addr), back)
+			}
+		}
+		if got != want {
+			t.Errorf("%s has the addresses %q, want %q", apex, got, want)
+		}
+	}
+}
+
+func TestManualRecordWinsRace(t *testing.T) {
+	const name = "1." + testZone
+	for race, prepare := range map[string]func(f *fixture){
+		"addition":    func(f *fixture) { f.add("a.test. 60 A 192.0.2.1") },
+		"replacement": func(f *fixture) { f.add("m.test. 60 A 192.0.2.1"); f.settle(); f.add("m.test. 90 A 192.0.2.1") },
+		"removal":     func(f *fixture) { f.add("m.test. 60 A 192.0.2.1"); f.settle(); f.remove("m.test. A 192.0.2.1") },
+	} {
+		t.Run(race, func(t *testing.T) {
+			f := newFixture(t, "test.", testZone)
+			prepare(f)
+			f.add("other.test. 60 A 192.0.2.2")
+			f.before = func() error { f.add(name + " 60 PTR m.test."); return nil }
+			f.wantPTR(name, "m.test.")
+			f.wantPTR("2."+testZone, "other.test.")
+			if n := f.wait(time.Minute); n != 0 || f.log.Len() > 0 {
+				t.Errorf("%d more proposals, log: %s", n, &f.log)
+			}
+		})
+	}
+}
+
+func TestRefusedEditIsReportedAndBlocksNoOther(t *testing.T) {
+	f := newFixture(t, "test.", testZone)
+	var lines []string
+	for i := range 200 {
+		lines = append(lines, fmt.Sprintf("h%d.test. 60 A 192.0.2.%d", i, i))
+	}
+	f.add(lines...)
+	f.settle()
+	guard := record.Guard{Keeps: []record.RequiredRRset{{Text: "7 PTR", Name: record.MustName("7."), Types: []record.Type{record.TypePTR}}}}
+	f.Must(settingOp(testZone, record.ZoneGuard, string(guard.Encode())))
+	f.remove(lines...)
+	f.wantPTR("7."+testZone, "h7.test.")
+	f.wantPTR("8."+testZone, "")
+	if n := f.wait(10 * time.Minute); n > 20 {
+		t.Errorf("%d retries in ten minutes", n)
+	}
+	if s := f.m.Stats(); len(s.Failures) != 1 || s.Failures[0].Addresses != 1 || strings.Count(f.log.String(), "\n") != 1 {
+		t.Errorf("stats: %+v, log: %s", s, &f.log)
+	}
+	f.add(lines[9])
+	f.wantPTR("9."+testZone, "h9.test.")
+	f.Must(settingOp(testZone, record.ZoneGuard, ""))
+	f.wantPTR("7."+testZone, "")
+	if s := f.m.Stats(); len(s.Failures) != 0 {
+		t.Errorf("stats without the guard: %+v", s)
+	}
+}
+
+// addMany loads the zone test. with n addresses in 10.0.0.0/8.
+func (f *fixture) addMany(n int) {
+	var lines []string
+	for i := range n {
+		lines = append(lines, fmt.Sprintf("h%d.test. 60 A 10.0.%d.%d", i, i/256, i%256))
+	}
+	f.LoadText(zoneText("test.", lines...))
+}
+
+func TestEditsResumeAfterFailedProposals(t *testing.T) {
+	const n = 3 * editsPerRound
+	f := newFixture(t, "10.in-addr.arpa.")
+	f.addMany(n)
+	f.before = func() error { return errors.New("no quorum") }
+	f.wait(5 * time.Second)
+	if s := f.m.Stats(); len(s.Failures) != 1 || s.Failures[0].Addresses != n {
+		t.Errorf("stats without a quorum: %+v", s)
+	}
+	f.before = nil
+	f.wait(maxRetryDelay)
+	if s := f.m.Stats(); s.Updates != n || len(s.Failures) != 0 {
+		t.Errorf("stats: %+v", s)
+	}
+}
+
+func TestBacklogDoesNotDelayNewChange(t *testing.T) {
+	f := newFixture(t, "10.in-addr.arpa.")
+	f.addMany(4 * editsPerRound)
+	f.m.round(f.now)
+	f.add("new.test. 60 A 10.9.9.9")
+	if !f.m.round(f.now) || !strings.Contains(storetest.Dump(f.View(), "10.in-addr.arpa."), "new.test.") {
+		t.Error("the new address waits for the backlog")
+	}
+}
+
+func TestWorkDependsOnChange(t *testing.T) {
+	f := newFixture(t, "10.in-addr.arpa.")
+	f.addMany(1000)
+	f.settle()
+	f.add("new.test. 60 A 10.9.9.9", "outside.test. 60 A 192.0.2.1", "test. 60 TXT x")
+	if f.m.tracker.advance(f.View(), nil); len(f.m.tracker.tasks) != 1 || len(f.m.tracker.index) != 1001 {
+		t.Errorf("%d tasks, %d addresses in the index", len(f.m.tracker.tasks), len(f.m.tracker.index))
+	}
+	f.Must(settingOp("10.in-addr.arpa.", record.ZoneReverse, ""))
+	if f.settle(); f.m.tracker.view != nil || f.m.tracker.index != nil {
+		t.Error("the maintainer holds data although no zone has the setting")
+	}
+}
+
+func TestLongestNamesFitInChange(t *testing.T) {
+	f := newFixture(t, "test.", "ip6.arpa.")
+	long := strings.Repeat(strings.Repeat("x", 60)+".", 4)
+	for i := range editsPerChange {
+		f.add(fmt.Sprintf("%03d.%stest. 60 AAAA 2001:db8::%x", i, long, i))
+	}
+	if n := f.settle(); n != 1 || f.m.Stats().Updates != editsPerChange {
+		t.Errorf("%d proposals, stats: %+v", n, f.m.Stats())
+	}
+}

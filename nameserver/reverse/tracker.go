@@ -1,0 +1,233 @@
+package reverse
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// task is an address whose PTR record in a zone may be outdated.
+type task struct {
+	zone *zone
+	addr netip.Addr
+}
+
+// tracker compares consecutive views of the store. It keeps the index of addresses current, and
+// derives tasks from the differences. The zero tracker has seen no view.
+type tracker struct {
+	version uint64 // View.Reverses when zones was read
+	started bool
+	zones   zoneSet
+
+	// The following fields are zero while there are no zones.
+	view   *store.View
+	guards *access.Guards
+	index  addressIndex // only the addresses that zones covers
+	tasks  []task       // a stack, so that a backlog does not delay new changes; may have duplicates
+}
+
+// advance moves to a later view, which must be resident. guards are its access rules for queries.
+func (t *tracker) advance(v *store.View, guards *access.Guards) {
+	before, backlog := t.view, len(t.tasks)
+	var added []*zone
+	if !t.started || v.Reverses() != t.version {
+		t.started, t.version = true, v.Reverses()
+		t.zones, added = readZones(v, t.zones)
+	}
+	if len(t.zones.byApex) == 0 {
+		*t = tracker{version: t.version, started: true}
+		return
+	}
+	if v == before {
+		return
+	}
+	checkAll := len(added) > 0 || guards != t.guards || v.Catalogs() != before.Catalogs()
+	t.view, t.guards = v, guards
+	whole := map[*zone]bool{} // zones to check completely
+	if len(added) > 0 {
+		t.rebuildIndex()
+	} else {
+		t.compare(before, whole)
+	}
+	if checkAll {
+		for _, z := range t.zones.byApex {
+			whole[z] = true
+		}
+		t.tasks, backlog = nil, 0
+	}
+	t.queueZones(whole)
+	slices.SortFunc(t.tasks[backlog:], func(a, b task) int { // the lowest address is taken first
+		return cmp.Or(cmp.Compare(b.zone.apex, a.zone.apex), b.addr.Compare(a.addr))
+	})
+}
+
+// rebuildIndex reads the addresses of all forward zones.
+func (t *tracker) rebuildIndex() {
+	t.index = addressIndex{}
+	for z := range t.view.Zones() {
+		if !inReverseTree(z.Apex) {
+			t.compareForward(t.view, z.Apex.Lower(), 0, z.ID)
+		}
+	}
+}
+
+// compare processes the differences to an earlier view. It adds the zones that need a complete
+// check to whole.
+func (t *tracker) compare(before *store.View, whole map[*zone]bool) {
+	t.view.EachZoneSince(before, func(z record.Zone, exists bool) {
+		apex := z.Apex.Lower()
+		old, existed := before.FindZone(apex)
+		if !exists {
+			z.ID = 0
+		}
+		if !inReverseTree(apex) {
+			t.compareForward(before, apex, old.ID, z.ID)
+			if exists != existed {
+				t.queueHiddenBy(apex)
+			}
+			return
+		}
+		for parent := range t.zones.enclosing(apex) {
+			if exists != existed {
+				whole[parent] = true
+			}
+		}
+		if managed := t.zones.byApex[apex]; managed != nil && (old.ID != z.ID || !t.compareReverse(before, managed, z.ID)) {
+			whole[managed] = true
+		}
+	})
+	for key := range t.view.ChangedAnnotations(before, record.TypePTR) {
+		name := nameOfKey(key)
+		for z := range t.zones.enclosing(name) {
+			t.queueName(z, name)
+		}
+	}
+}
+
+// compareForward processes the differences between two versions of a forward zone.
+func (t *tracker) compareForward(before *store.View, apex record.Name, oldID, newID uint32) {
+	removed := removals{}
+	for c := range t.view.ChangedSets(before, oldID, newID) {
+		switch {
+		case c.Type.Address():
+			t.compareAddresses(apex, &c, removed)
+		case oldID == 0 || newID == 0: // all its addresses have changed
+		case isCut(&c):
+			t.queueBelow(newID, nameOfKey(c.Key))
+		case c.Type.IsAddressSource():
+			t.queueAddresses(t.view.Get(newID, c.Key, record.TypeA))
+			t.queueAddresses(t.view.Get(newID, c.Key, record.TypeAAAA))
+		}
+	}
+	t.index.remove(removed)
+}
+
+// compareAddresses processes the change of an A or AAAA RRset.
+func (t *tracker) compareAddresses(apex record.Name, c *store.SetChange, removed removals) {
+	old := map[netip.Addr]bool{}
+	for addr := range addressesIn(c.Old) {
+		old[addr] = true
+	}
+	for addr := range addressesIn(c.New) {
+		if !old[addr] && t.zones.covers(addr) {
+			t.index[addr] = append(t.index[addr], host{nameOfKey(c.Key), apex})
+		}
+		if !old[addr] || c.Old.TTL() != c.New.TTL() {
+			t.queueAddress(addr)
+		}
+		delete(old, addr)
+	}
+	for addr := range old {
+		if t.index[addr] != nil {
+			removed.add(addr, host{nameOfKey(c.Key), apex})
+			t.queueAddress(addr)
+		}
+	}
+}
+
+// compareReverse processes the changes of a reverse zone. It returns false if the whole zone needs
+// a check.
+func (t *tracker) compareReverse(before *store.View, z *zone, id uint32) bool {
+	for c := range t.view.ChangedSets(before, id, id) {
+		if isCut(&c) {
+			return false
+		}
+		t.queueName(z, nameOfKey(c.Key))
+	}
+	return true
+}
+
+// isCut reports whether a change adds or removes a delegation or a DNAME.
+func isCut(c *store.SetChange) bool {
+	return (c.Type == record.TypeNS || c.Type == record.TypeDNAME) && (c.Old == nil) != (c.New == nil)
+}
+
+// queueHiddenBy queues the addresses that other zones store at or below the apex of a zone.
+func (t *tracker) queueHiddenBy(apex record.Name) {
+	for name := apex; name != record.Root; {
+		name = name.Parent()
+		if parent, ok := t.view.FindZone(name); ok {
+			t.queueBelow(parent.ID, apex)
+		}
+	}
+}
+
+// queueBelow queues the addresses at and below a name in the content with that ID.
+func (t *tracker) queueBelow(id uint32, name record.Name) {
+	for set := range t.view.RRsets(id, name) {
+		if !set.Owner.In(name) {
+			return
+		}
+		if set.Type.Address() {
+			t.queueAddresses(t.view.Get(id, set.Owner.Key(), set.Type))
+		}
+	}
+}
+
+// queueZones queues every address of the zones that has a host or an automatic record.
+func (t *tracker) queueZones(zones map[*zone]bool) {
+	if len(zones) == 0 {
+		return
+	}
+	for addr := range t.index {
+		for z := range t.zones.containing(addr) {
+			if zones[z] {
+				t.tasks = append(t.tasks, task{z, addr})
+			}
+		}
+	}
+	for z := range zones {
+		for set := range t.view.Claims(z.apex, "") {
+			if addr, ok := z.addressOf(set.Name); ok && t.index[addr] == nil {
+				t.tasks = append(t.tasks, task{z, addr})
+			}
+		}
+	}
+}
+
+func (t *tracker) queueAddresses(set record.Set) {
+	for addr := range addressesIn(set) {
+		t.queueAddress(addr)
+	}
+}
+
+func (t *tracker) queueAddress(addr netip.Addr) {
+	for z := range t.zones.containing(addr) {
+		t.tasks = append(t.tasks, task{z, addr})
+	}
+}
+
+func (t *tracker) queueName(z *zone, name record.Name) {
+	if addr, ok := z.addressOf(name); ok {
+		t.tasks = append(t.tasks, task{z, addr})
+	}
+}
+
+func nameOfKey(key []byte) record.Name {
+	name, _ := record.NameFromKey(key) // checked when it was stored
+	return name
+}

@@ -1,0 +1,80 @@
+package reverse
+
+import (
+	"iter"
+	"net/netip"
+	"slices"
+
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// zone is a reverse zone with the setting Auto.
+type zone struct {
+	addressRange
+	retry retryState
+}
+
+// zoneSet contains all zones with the setting Auto.
+type zoneSet struct {
+	byApex   map[record.Name]*zone
+	byPrefix map[netip.Prefix][]*zone
+	lengths  []int // of the keys of byPrefix
+}
+
+// readZones returns the zones of a view. It reuses those of previous, and also returns the others.
+func readZones(v *store.View, previous zoneSet) (s zoneSet, added []*zone) {
+	s = zoneSet{byApex: map[record.Name]*zone{}, byPrefix: map[netip.Prefix][]*zone{}}
+	for stored, value := range v.ZoneSettings(record.ZoneReverse) {
+		r, ok := rangeOf(stored.Apex)
+		if !ok || string(value) != Auto {
+			continue
+		}
+		z := previous.byApex[r.apex]
+		if z == nil {
+			z = &zone{addressRange: r}
+			added = append(added, z)
+		}
+		s.byApex[r.apex], s.byPrefix[r.prefix] = z, append(s.byPrefix[r.prefix], z)
+		if !slices.Contains(s.lengths, r.prefix.Bits()) {
+			s.lengths = append(s.lengths, r.prefix.Bits())
+		}
+	}
+	return s, added
+}
+
+// containing iterates over the zones whose range contains an address.
+func (s *zoneSet) containing(addr netip.Addr) iter.Seq[*zone] {
+	return func(yield func(*zone) bool) {
+		for _, bits := range s.lengths {
+			prefix, err := addr.Prefix(bits)
+			if err != nil {
+				continue // a length of the other address family
+			}
+			for _, z := range s.byPrefix[prefix] {
+				if z.contains(addr) && !yield(z) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// covers reports whether any zone contains an address.
+func (s *zoneSet) covers(addr netip.Addr) bool {
+	for range s.containing(addr) {
+		return true
+	}
+	return false
+}
+
+// enclosing iterates over the zones whose apex is at or above a name in lower case.
+func (s *zoneSet) enclosing(name record.Name) iter.Seq[*zone] {
+	return func(yield func(*zone) bool) {
+		for ; name != record.Root; name = name.Parent() {
+			if z := s.byApex[name]; z != nil && !yield(z) {
+				return
+			}
+		}
+	}
+}
