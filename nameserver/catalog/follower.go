@@ -248,9 +248,9 @@ func (f *Follower) logProblem(p *plan) {
 	case p.err != nil:
 		problem = fmt.Errorf("not followed: %w", p.err)
 	case p.needsConfirmation:
-		problem = fmt.Errorf("%d removals and %d resets need confirmation: eider zone refresh --confirm-removals %v", len(p.remove), len(p.reset), p.apex)
+		problem = fmt.Errorf("changes of member zones need confirmation (removals: %d, resets: %d): eider zone refresh --confirm-removals %v", len(p.remove), len(p.reset), p.apex)
 	case len(p.clashes) > 0:
-		problem = fmt.Errorf("%d members are ignored because zones with these names already exist, the first one is %v", len(p.clashes), p.clashes[0])
+		problem = fmt.Errorf("member %v is ignored because a zone with that name exists; ignored members: %d", p.clashes[0], len(p.clashes))
 	}
 	text := fmt.Sprint(problem)
 	if problem != nil && f.loggedProblems[p.apex] != text {
