@@ -201,12 +201,12 @@ func (n *CommitNotifier) sendMissing(f *follower, last raftlog.End) bool {
 	}
 	for f.sent < last.Index {
 		m := raft.AppendEntriesRequest{RPCHeader: n.header, Term: f.term, PrevLogEntry: f.sent, PrevLogTerm: before.Term}
-		for i := f.sent + 1; i <= last.Index && len(m.Entries) < n.trans.config.MaxAppendEntries; i++ {
+		for i, size := f.sent+1, 0; i <= last.Index && len(m.Entries) < n.trans.config.MaxAppendEntries && size < maxMessageBytes; i++ {
 			e := new(raft.Log)
 			if n.trans.Entries.GetLog(i, e) != nil || raftlog.CheckSendable(e) != nil {
 				return false
 			}
-			m.Entries = append(m.Entries, e)
+			m.Entries, size = append(m.Entries, e), size+len(e.Data)
 			before = *e
 		}
 		if !f.enqueue(m) {

@@ -126,6 +126,7 @@ func (t *Transport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (ra
 // AppendEntries fails while the local log is stalled. Otherwise, the messages sent after each
 // commit timeout would keep the followers attached to a leader that cannot commit anything.
 func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	args.Entries = fittingEntries(args.Entries) // the library sends the others next
 	for _, e := range args.Entries {
 		if err := raftlog.CheckSendable(e); err != nil {
 			return err
@@ -151,6 +152,21 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 		t.waitUntilReachable(id, args.Term)
 	}
 	return err
+}
+
+// maxMessageBytes limits the data of the entries in a message, which must arrive within
+// transportTimeout. It is the size of 64 full entries; only single large changes exceed these.
+const maxMessageBytes = 4 << 20
+
+// fittingEntries returns the first entries that fit into a message, and at least one.
+func fittingEntries(entries []*raft.Log) []*raft.Log {
+	size := 0
+	for i, e := range entries {
+		if size += len(e.Data); size > maxMessageBytes && i > 0 {
+			return entries[:i]
+		}
+	}
+	return entries
 }
 
 // recordExchange records whether a node responded to a message.
