@@ -90,7 +90,7 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 	if ch.writer.ID != "" {
 		b.author = record.OwnerBy(c.By, ch.writer.ID)
 	}
-	ch.failover = b.isFailover(c)
+	ch.failover, ch.preconditions = b.isFailover(c), c.Pre
 	ch.guardsOverridden = ch.failover || c.Marked(record.OpOverrule)
 	within := c.ConfirmWithin()
 	if ch.unconfirmed = within > 0; ch.unconfirmed {

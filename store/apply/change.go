@@ -27,8 +27,9 @@ type changeState struct {
 	absentTargets   int    // number of removing ops that found nothing
 	warning         error  // a record.Reason for the result of a change that is not refused
 
-	writer    record.Writer
-	conflicts conflicts // of a limited writer
+	preconditions []record.Precondition
+	writer        record.Writer
+	conflicts     conflicts // of a limited writer
 
 	guardsOverridden bool // guards and owners do not apply (record.OpOverrule)
 	failover         bool // it only updates generated records or ends leases (isFailover)
@@ -46,7 +47,7 @@ func (ch *changeState) reset() {
 	}
 	clear(ch.zones)
 	clear(ch.undo)
-	ch.keys, ch.indexedWrites, ch.opStart = nil, 0, 0
+	ch.keys, ch.indexedWrites, ch.opStart, ch.preconditions = nil, 0, 0, nil
 	ch.undo, ch.arena, ch.zones = ch.undo[:0], ch.arena[:0], ch.zones[:0]
 	ch.changed, ch.settingsWritten, ch.removed, ch.absentTargets, ch.warning = false, false, 0, 0, nil
 	ch.guardsOverridden, ch.failover, ch.guardsChecked, ch.unconfirmed, ch.contentLost = false, false, false, false, false

@@ -28,6 +28,9 @@ func (b *batchState) finish() error {
 		if err := b.checkAndAdaptViews(z, ch.touchedIn(z.id)); err != nil {
 			return err
 		}
+		if err := b.checkValidated(z); err != nil {
+			return err
+		}
 	}
 	for i := 0; i < len(ch.zones) && !ch.guardsChecked; i++ {
 		z := &ch.zones[i]

@@ -228,3 +228,9 @@ func (r *Preview) ChangedZone(apex record.Name) (z ChangedZone, ok bool) {
 	})
 	return z, true
 }
+
+// ZoneSetting returns the value of a setting after the changes so far, or nil.
+func (r *Preview) ZoneSetting(apex record.Name, n record.ZoneSetting) []byte {
+	value, _ := r.m.tree.Root.Get(codec.AppendZoneSettingKey(nil, apex.Key(), n))
+	return value
+}

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"bytes"
 	"slices"
 
 	"github.com/eider-dns/eider/store/dnssec"
@@ -241,4 +242,29 @@ func (b *batchState) unsignedZones() (zones unsignableZones) {
 		}
 	}
 	return zones
+}
+
+// checkValidated refuses a new version of a zone that another server signs if record.ZoneValidation
+// is enforced, but the proposer has not validated it: the setting or the signed version may have
+// been unknown to it. The proposer declares the validation by record.ValidatedWith, or for a new
+// zone by PreZoneAbsent. A Preview is exempt, since it is the input of the validation.
+func (b *batchState) checkValidated(z *zoneState) error {
+	if b.level < record.ValidationLevel || b.isPreview && b.signingScope == nil || z.deleted || z.isLoad || z.signingEnded {
+		return nil
+	}
+	if policy := b.zoneSettingValue(z.apexKey, record.ZoneValidation); policy == nil || string(policy) == record.ValidationLog || b.clusterSigns(z.apexKey) {
+		return nil
+	}
+	writes := b.ch.touchedIn(z.id)
+	if len(writes) == 0 && !z.created && !z.needsSerial && !z.digestChanged || slices.ContainsFunc(b.ch.preconditions, func(p record.Precondition) bool {
+		return (p.DeclaresValidation() || p.Kind == record.PreZoneAbsent) && p.Owner.Equal(z.apex)
+	}) {
+		return nil
+	}
+	hasKeys := func(id uint32) bool { return names.SetIn(b.tree.Root, id, z.apexKey, record.TypeDNSKEY) != nil }
+	keys := layout.AppendSet(nil, layout.RRset, z.id, z.apexKey, record.TypeDNSKEY)
+	if hasKeys(z.id) || z.replacesPrevious && hasKeys(z.previousContent) || slices.ContainsFunc(writes, func(u undo) bool { return bytes.Equal(u.key, keys) }) {
+		return refuse(record.ReasonNotValidated, z.apex)
+	}
+	return nil
 }

@@ -60,8 +60,8 @@ func (c *Change) checkLimits() error {
 			return err
 		}
 	}
-	if n := c.Size(); n > MaxChange {
-		return fmt.Errorf("a change is %d bytes long, at most %d are allowed; split it", n, MaxChange)
+	if n := c.Size(); n > MaxChange && n > c.maxSize() {
+		return fmt.Errorf("a change is %d bytes long, at most %d are allowed; split it", n, c.maxSize())
 	}
 	return nil
 }
@@ -133,6 +133,9 @@ func (c *Change) version() byte {
 		if c.Pre[i].Kind >= PreZoneSettingIs {
 			version = version2
 		}
+	}
+	if c.requiresValidationPolicy() {
+		version = ValidationLevel
 	}
 	for i := range c.Ops {
 		version = max(version, c.Ops[i].version())
@@ -442,7 +445,7 @@ func (r *reader) data() [][]byte {
 // machine. They must equal those of earlier releases: do not reword them.
 func DecodeChange(b []byte) (Change, error) {
 	var c Change
-	if len(b) > MaxChange+1+MaxBy {
+	if len(b) > MaxChange+1+MaxBy && (b[0] < ValidationLevel || len(b) > MaxValidatedChange+1+MaxBy) {
 		return c, fmt.Errorf("%w: a change of %d octets, at most %d are allowed", ErrEncoding, len(b), MaxChange)
 	}
 	r := reader{b: b}
@@ -488,8 +491,8 @@ func DecodeChange(b []byte) (Change, error) {
 	if r.err == nil && len(r.b) > 0 {
 		r.fail(fmt.Sprintf("%d octets too many", len(r.b)))
 	}
-	if r.err == nil && c.sizeWithoutAuthor(len(b)) > MaxChange {
-		r.fail(fmt.Sprintf("a change of %d octets, at most %d are allowed", len(b), MaxChange))
+	if r.err == nil && c.sizeWithoutAuthor(len(b)) > c.maxSize() {
+		r.fail(fmt.Sprintf("a change of %d octets, at most %d are allowed", len(b), c.maxSize()))
 	}
 	if r.err == nil && version != c.version() {
 		r.fail(fmt.Sprintf("change version %d where %d would do", version, c.version()))

@@ -290,6 +290,7 @@ const (
 	ReasonConflict
 	ReasonNoteConflict
 	ReasonNoteSharedTTL
+	ReasonNotValidated
 )
 
 // reasons has the cause and the message of each reason. The wording may change at any time.
@@ -585,4 +586,5 @@ var reasons = [...]struct {
 	ReasonConflict:           {CauseOwner, nil, "cannot change %v: the name has records of others, and %q is limited to its own records; use another name, or transfer the records with: eider owner set"},
 	ReasonNoteConflict:       {CauseNone, nil, "%[1]v has records of others, and %[2]q is limited to its own records; skipped operations: %[3]v; the rest was applied"},
 	ReasonNoteSharedTTL:      {CauseNone, nil, "%v %v keeps its TTL of %v, since the RRset has records of other owners"},
+	ReasonNotValidated:       {CauseSetting, nil, "cannot change zone %v: it was signed, or dnssec-validation was enabled, while the change was in progress; try again"},
 }
