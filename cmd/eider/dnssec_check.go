@@ -28,7 +28,7 @@ import (
 
 func dnssecCheckCommand() *cli.Command {
 	return localCommand("check", "verify all signatures and denials of a zone", "[ZONE]",
-		helpText("It verifies the zone as the connected node serves it. With --file or --from-primary it verifies any signed zone, and needs no node.\nErrors make validating resolvers reject responses; warnings do not. The exit status is 1 if there are errors or the zone cannot be read.",
+		helpText("It verifies the zone as the connected node serves it. With --file or --from-primary it verifies any signed zone, and needs no node.\nErrors make validating resolvers reject responses; warnings do not. The exit status is 1 if there are errors or the zone cannot be read or verified.",
 			"eider dnssec check example.com",
 			"eider dnssec check example.com --ds auto",
 			"eider dnssec check --file example.com.signed --ds dsset-example.com. --min-validity 72h",
@@ -48,10 +48,11 @@ func dnssecCheckCommand() *cli.Command {
 // dnssecReport is the output of --json.
 type dnssecReport struct {
 	signer.Report
-	Errors   int             `json:"errors"`
-	Warnings int             `json:"warnings"`
-	Expires  time.Time       `json:"expires,omitzero"` // of the first signature
-	Findings []dnssecFinding `json:"findings,omitempty"`
+	Errors     int             `json:"errors"`
+	Warnings   int             `json:"warnings"`
+	Unverified bool            `json:"unverified,omitempty"` // signatures of a key cannot be verified
+	Expires    time.Time       `json:"expires,omitzero"`     // of the first signature
+	Findings   []dnssecFinding `json:"findings,omitempty"`
 }
 
 type dnssecFinding struct {
@@ -112,7 +113,7 @@ func checkDNSSEC(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	r := dnssecReport{Report: signer.Report{Zone: content.Apex().String(), Serial: content.Serial(), Signatures: found.Signatures}, Errors: found.Errors, Warnings: found.Warnings, Expires: found.Expires}
+	r := dnssecReport{Report: signer.Report{Zone: content.Apex().String(), Serial: content.Serial(), Signatures: found.Signatures}, Errors: found.Errors, Warnings: found.Warnings, Unverified: found.Unverified, Expires: found.Expires}
 	for _, p := range found.Problems {
 		r.add(p)
 	}
@@ -173,9 +174,12 @@ var errDNSSEC = errors.New("has DNSSEC errors")
 // check failed.
 func printDNSSECReport(c *cli.Context, r *dnssecReport) error {
 	var failure error
-	if r.Errors > 0 {
+	switch {
+	case r.Errors > 0:
 		failure = fmt.Errorf("%s %w at serial %d", r.Zone, errDNSSEC, r.Serial)
-	} else if r.Warnings > 0 && c.Bool("strict") {
+	case r.Unverified:
+		failure = fmt.Errorf("cannot verify %s at serial %d: a key has an unsupported algorithm or size", r.Zone, r.Serial)
+	case r.Warnings > 0 && c.Bool("strict"):
 		failure = fmt.Errorf("%s has DNSSEC warnings at serial %d", r.Zone, r.Serial)
 	}
 	if c.Bool("json") {

@@ -31,7 +31,7 @@ var allowedImports = map[string][]string{
 	"store/disk/disktest":    {"store/disk"},
 	"store/dnssec":           {"store/dnssec/validator", "store/record"},
 	"store/dnssec/rollover":  {},
-	"store/dnssec/validator": {"store/record"}, // shares no code with the signer
+	"store/dnssec/validator": {"store/record", "github.com/cloudflare/circl"}, // shares no code with the signer
 	"store/draft":            {"store/dnssec/validator", "store/record"},
 	"store/file": {
 		"store/boltfile", "store/disk", "store/layout", "store/names", "store/newfile", "store/record", "store/tree", "go.etcd.io/bbolt",

@@ -191,6 +191,6 @@ func (c *checker) checkNSEC3Link(key []byte) {
 	case set.First()[flagsAt] > optOutFlag: // RFC 5155 section 8.2
 		c.report(owner, record.TypeNSEC3, " has unknown flags, so resolvers ignore it")
 	case c.optOut != hasOptOut(set):
-		c.warn(KindOptOut, owner, record.TypeNSEC3, " differs from the NSEC3 of the apex in its opt-out flag")
+		c.reportMixedOptOut(owner)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/eider-dns/eider/store/record"
@@ -45,10 +46,11 @@ type Report struct {
 // externalRun holds the additional state of a checker for an External zone.
 type externalRun struct {
 	*External
-	report        Report
-	warnings      []Problem
-	required      []uint8         // algorithms that must sign each RRset
-	checkedHashes map[string]bool // keys of the NSEC3 records of all checked names; nil if not needed
+	report            Report
+	warnings          []Problem
+	required          []uint8         // algorithms that must sign each RRset
+	checkedHashes     map[string]bool // keys of the NSEC3 records of all checked names; nil if not needed
+	allowsMixedOptOut func() bool
 }
 
 // allTypes marks all RRsets of a name in checker.fresh.
@@ -89,7 +91,7 @@ func (e *External) newChecker(run *externalRun) *checker {
 	z.Next = &state
 	c := z.newChecker()
 	if c != nil {
-		c.external = run
+		c.external, run.allowsMixedOptOut = run, sync.OnceValue(func() bool { return c.isRebuildingChain() || c.hadMixedOptOut() })
 	}
 	return c
 }
@@ -136,7 +138,7 @@ func (c *checker) checkExternalKeys() {
 	for _, k := range c.keys {
 		if k.isUnverifiable() {
 			c.external.report.Unverified = true
-			c.warn(KindUnverified, c.Apex, record.TypeDNSKEY, " has key %d with unsupported algorithm %d or key size", k.tag, k.algorithm)
+			c.warn(KindUnverified, c.Apex, record.TypeDNSKEY, msgUnverifiable, k.tag, k.algorithm)
 		}
 		if twin := byID[keyID(k.algorithm, k.tag)]; twin != nil {
 			c.fail(KindKeys, record.TypeDNSKEY, " has two keys with key tag %d", k.tag)

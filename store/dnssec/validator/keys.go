@@ -7,13 +7,13 @@ import (
 	"crypto/ecdsa"
 	"crypto/ed25519"
 	"crypto/elliptic"
-	"crypto/rsa"
-	"crypto/sha1" // for zones of other signers
 	"crypto/sha256"
 	"crypto/sha512"
 	"encoding/binary"
 	"math/big"
 	"math/rand/v2"
+
+	"github.com/cloudflare/circl/sign/ed448"
 )
 
 // Supported algorithms (RFC 8624 section 3.1).
@@ -25,6 +25,7 @@ const (
 	algP256         = 13
 	algP384         = 14
 	algEd25519      = 15
+	algEd448        = 16
 )
 
 // Offsets in DNSKEY rdata (RFC 4034 section 2.1).
@@ -75,6 +76,10 @@ func NewKey(dnskey []byte) *Key {
 		if len(key) == ed25519.PublicKeySize {
 			k.public = ed25519.PublicKey(key)
 		}
+	case algEd448:
+		if len(key) == ed448.PublicKeySize {
+			k.public = ed448.PublicKey(key)
+		}
 	case algRSASHA1, algRSASHA1NSEC3, algRSASHA256, algRSASHA512:
 		if p := parseRSA(key); p != nil {
 			k.public = p
@@ -122,32 +127,10 @@ func tagOf(dnskey []byte) uint16 {
 	return uint16(sum + sum>>16)
 }
 
-// maxRSA is the maximum size of an RSA modulus in bytes (RFC 3110 section 2).
-const maxRSA = 512
-
-// parseRSA parses an RSA key (RFC 3110 section 2). It returns nil if the key is unsupported.
-func parseRSA(key []byte) *rsa.PublicKey {
-	size := int(key[0])
-	if size == 0 || size > 4 || len(key) <= 1+size || len(key) > 1+size+maxRSA {
-		return nil
-	}
-	e := 0
-	for _, c := range key[1 : 1+size] {
-		e = e<<8 | int(c)
-	}
-	return &rsa.PublicKey{N: new(big.Int).SetBytes(key[1+size:]), E: e}
-}
-
-// minRSA is the minimum size of an RSA modulus in bits that package rsa accepts.
-const minRSA = 1024
-
 // isUnverifiable reports whether resolvers may support the key although this package does not. That
 // is not the case for a malformed key of a supported elliptic curve.
 func (k *Key) isUnverifiable() bool {
-	if p, ok := k.public.(*rsa.PublicKey); ok {
-		return p.N.BitLen() < minRSA
-	}
-	return k.public == nil && k.algorithm != algP256 && k.algorithm != algP384 && k.algorithm != algEd25519
+	return k.public == nil && (k.algorithm < algP256 || k.algorithm > algEd448)
 }
 
 func (k *Key) hasFlag(flag uint16) bool { return binary.BigEndian.Uint16(k.dnskey)&flag != 0 }
@@ -173,17 +156,10 @@ func (k *Key) verifies(text, sig []byte) bool {
 			return bytes.Equal(ed25519.Sign(k.seed, text), sig)
 		}
 		return ed25519.Verify(p, text, sig)
-	case *rsa.PublicKey:
-		switch k.algorithm {
-		case algRSASHA1, algRSASHA1NSEC3:
-			sum := sha1.Sum(text)
-			return rsa.VerifyPKCS1v15(p, crypto.SHA1, sum[:], sig) == nil
-		case algRSASHA256:
-			sum := sha256.Sum256(text)
-			return rsa.VerifyPKCS1v15(p, crypto.SHA256, sum[:], sig) == nil
-		}
-		sum := sha512.Sum512(text)
-		return rsa.VerifyPKCS1v15(p, crypto.SHA512, sum[:], sig) == nil
+	case ed448.PublicKey:
+		return ed448.Verify(p, text, sig, "") // no context (RFC 8080 section 4)
+	case *rsaKey:
+		return p.verifies(k.algorithm, text, sig)
 	}
 	return false
 }

@@ -27,7 +27,7 @@ var explanations = map[Kind]string{
 	KindAlgorithm:  "Each algorithm of the DNSKEY RRset should sign each RRset (RFC 4035 section 2.2). If the parent zone has a DS record for the algorithm, some resolvers insist on it.",
 	KindTTL:        "Resolvers cache an RRset at most for the original TTL in its signature. Sign the zone again after changing a TTL.",
 	KindDenial:     "NSEC or NSEC3 records prove that a name or type does not exist. With a wrong chain, resolvers reject negative responses or deny names that exist. Sign the zone again after adding or removing records.",
-	KindOptOut:     "NSEC3 records with opt-out do not protect against forged delegations. Mixed flags are valid, but usually mean that a change of the chain is unfinished.",
+	KindOptOut:     "Resolvers treat names that an NSEC3 record with opt-out covers as insecure, and accept forged delegations there. Signers use one flag for the whole chain, except while they rebuild it. Sign the zone again with a new chain.",
 	KindKeys:       "The chain of trust enters the zone at a key that signs the DNSKEY RRset, and resolvers try only few keys with the same tag. Check the keys of the signer.",
 	KindCDS:        "A parent zone that follows CDS or CDNSKEY records would publish a DS record that makes the zone bogus (RFC 7344 section 4.1). Correct or remove them.",
 	KindDS:         "Resolvers reject the whole zone unless a DS record of the parent zone matches a key that signs the DNSKEY RRset. Keep the old key until the parent zone has the new DS record.",

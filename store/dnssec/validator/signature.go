@@ -127,7 +127,7 @@ func (c *checker) checkSignatures(s *signedSet, w *worker) {
 				continue
 			}
 			known = true
-			if valid = k.public == nil || c.Verified && !s.fresh; !valid {
+			if valid = k.isUnverifiable() || c.Verified && !s.fresh; !valid {
 				if valid = w.verifies(k, s, rrsig, rrsig[at:]); valid {
 					s.valid++
 				}

@@ -7,7 +7,10 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-const msgUnsigned = " is not signed: it has no DNSKEY"
+const (
+	msgUnsigned     = " is not signed: it has no DNSKEY"
+	msgUnverifiable = " has key %d with unsupported algorithm %d or key size, so its signatures cannot be verified"
+)
 
 // Walk validates a zone in steps, between which the zone may change. The zero value starts at the
 // apex.
@@ -153,12 +156,17 @@ func (c *checker) isFresh(key []byte, t record.Type) bool {
 const namesPerStep = 10_000
 
 // Verify validates a whole zone at the time now, in Unix nanoseconds. It returns the number of
-// valid signatures and up to limit messages about missing, wrong, superfluous or expiring records.
-// A final message counts the omitted ones.
+// valid signatures and up to limit messages about missing, wrong, superfluous or expiring records,
+// and keys whose signatures cannot be verified. A final message counts the omitted ones.
 func Verify(c Content, apex record.Name, now int64, limit int) (signatures int, problems []string) {
 	z := &Zone{Content: c, Apex: apex, Now: now}
 	var w Walk
 	more := 0
+	for _, dnskey := range z.apexState(apex.Key()).Keys {
+		if k := NewKey(dnskey); k.isUnverifiable() {
+			problems = append(problems, Problem{Owner: apex, Type: record.TypeDNSKEY, Text: fmt.Sprintf(msgUnverifiable, k.tag, k.algorithm)}.String())
+		}
+	}
 	for done := false; !done; {
 		var valid int
 		var found []Problem
