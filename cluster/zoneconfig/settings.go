@@ -104,8 +104,12 @@ var zoneSettings = []zoneSetting{
 // SettingsHelp returns one line per setting.
 func SettingsHelp() string {
 	var b strings.Builder
+	width := 0
 	for _, s := range zoneSettings {
-		fmt.Fprintf(&b, "   %-10s %s\n", s.key, s.help)
+		width = max(width, len(s.key))
+	}
+	for _, s := range zoneSettings {
+		fmt.Fprintf(&b, "   %-*s %s\n", width, s.key, s.help)
 	}
 	return b.String()
 }
