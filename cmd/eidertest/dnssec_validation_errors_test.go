@@ -52,7 +52,7 @@ func flipSignatureBit(v, _ *signedVersion) {
 func rrsigTime(d time.Duration) uint32 { return uint32(time.Now().Add(d).Unix()) }
 
 // signingErrors are those of TestLongNothingBogusIsAnswered in cmd/eider-chaos. Names that start
-// with "hash" need NSEC3, and "load" has a zone that exceeds one change.
+// with "hash" need NSEC3, and "load" has a zone that exceeds record.MaxChange.
 var signingErrors = map[string]signingError{
 	"tag":         wrongSignature(func(in *signatureInput) { in.KeyTag++ }),
 	"algorithm":   wrongSignature(func(in *signatureInput) { in.Algorithm = dns.ECDSAP256SHA256 }),
@@ -155,8 +155,7 @@ func waitRefused(t *testing.T, c *eidertest.Cluster, apex string, serial uint32)
 	}))
 }
 
-// No signing error is served, however it arrives, and the corrected version is. The exception is a
-// differing opt-out flag, which RFC 5155 section 6 allows.
+// No signing error is served, however it arrives, and the corrected version is.
 func TestEnforceRefusesSigningErrors(t *testing.T) {
 	skipIfShort(t)
 	skipIfSigned(t, "another server signs the zones")
@@ -201,8 +200,8 @@ func TestEnforceRefusesSigningErrors(t *testing.T) {
 						t.Fatalf("step %d: %v\n%s", step, err, out)
 					}
 				}
-				for name, versions := range zones {
-					if v := versions[step]; step == 1 && name != "hash-flag" {
+				for _, versions := range zones {
+					if v := versions[step]; step == 1 {
 						waitRefused(t, c, v.apex, v.serial)
 						waitServedSerial(t, node, v.apex, 10)
 					} else {
@@ -210,8 +209,8 @@ func TestEnforceRefusesSigningErrors(t *testing.T) {
 					}
 				}
 			}
-			if n := metricValue(t, node, `eider_secondary_transfers_total{by="fallback"}`); source == "ixfr" && n > 2 {
-				t.Errorf("%d incremental transfers failed; only those of the large zone may", n)
+			if n := metricValue(t, node, `eider_secondary_transfers_total{by="fallback"}`); source == "ixfr" && n > 0 {
+				t.Errorf("%d incremental transfers failed", n)
 			}
 		})
 	}
@@ -284,6 +283,38 @@ func TestIncrementalValidationEqualsComplete(t *testing.T) {
 	}
 	if outcomes[true] < 300 || outcomes[false] < 300 {
 		t.Errorf("%d invalid and %d valid versions; want enough of both", outcomes[true], outcomes[false])
+	}
+}
+
+// Mixed opt-out flags are only a warning while BIND rebuilds the chain, or if they are served already.
+func TestMixedOptOutFlags(t *testing.T) {
+	t.Parallel()
+	s := newExternalSigner("z.test.")
+	s.nsec3 = true
+	mixed := func(lines ...string) *signedVersion {
+		v := s.sign(2, append(lines, spoiledLines...)...)
+		signingErrors["hash-flag"](v, nil)
+		return v
+	}
+	uniform := s.sign(1, spoiledLines...)
+	for _, tt := range []struct {
+		rule           string
+		previous, next *signedVersion
+		warning        bool
+	}{
+		{"a stray flag", uniform, mixed(), false},
+		{"BIND rebuilds the chain", uniform, mixed(`@ TYPE65534 \# 6 000181000000`), true},
+		{"BIND builds another chain", uniform, mixed(`@ TYPE65534 \# 7 000181000001AB`), false},
+		{"BIND has signed with a key", uniform, mixed(`@ TYPE65534 \# 5 0D08E30001`), false},
+		{"it is served already", mixed(), mixed("new A 192.0.2.1"), true},
+	} {
+		next := tt.next.content(t)
+		zone := validator.External{Content: next.Indexed(), Apex: next.Apex(), Now: time.Now(), Previous: tt.previous.content(t).Indexed(), Limit: 5}
+		report, err := zone.Validate(t.Context())
+		must(t, err)
+		if p := report.Problems; len(p) != 1 || p[0].Kind != validator.KindOptOut || p[0].Warning != tt.warning {
+			t.Errorf("%s: %d errors in %v", tt.rule, report.Errors, p)
+		}
 	}
 }
 

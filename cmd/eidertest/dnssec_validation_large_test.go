@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -21,55 +22,92 @@ func residentMemory(pid int) string {
 	return strings.Join(strings.Fields(strings.Join(regexp.MustCompile(`Vm(RSS|HWM):.*`).FindAllString(string(status), -1), " ")), " ")
 }
 
-// A change of 1000 names in a zone with a million is validated within a second. The test logs the
-// time from the IXFR query to the new serial, also for Knot DNS. The zone resembles a top-level
-// domain: NSEC3 with opt-out, and a DS at every tenth delegation.
+// processorTime returns the user and system time of a process, on Linux.
+func processorTime(pid int) time.Duration {
+	const userAt, tick = 11, 10 * time.Millisecond // after the name of the program
+	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	_, rest, _ := strings.Cut(string(stat), ") ")
+	fields := strings.Fields(rest)
+	if len(fields) <= userAt+1 {
+		return 0
+	}
+	user, _ := strconv.Atoi(fields[userAt])
+	system, _ := strconv.Atoi(fields[userAt+1])
+	return time.Duration(user+system) * tick
+}
+
+// millionNames returns a zone with a million delegations, a full NSEC chain, and a DS at every tenth
+// name. change holds the RRsets that differ before and after 500 names get another DS and 500 are
+// added.
+func millionNames(s *externalSigner) (whole *signedVersion, change []*signedVersion) {
+	var lines []string
+	for i := range 1_000_000 {
+		if lines = append(lines, fmt.Sprintf("d%06d NS ns", i)); i%10 == 0 {
+			lines = append(lines, fmt.Sprintf("d%06d DS 1 15 2 %064x", i, i))
+		}
+	}
+	whole = s.sign(10, lines...)
+	for _, serial := range []uint32{10, 11} {
+		v := &signedVersion{externalSigner: s, serial: serial, sets: map[rrsetID][]dns.RR{}, sigs: map[rrsetID][]dns.RR{}}
+		v.add(whole.sets[rrsetID{s.apex, dns.TypeSOA}]...)
+		editRecord(v, s.apex, dns.TypeSOA, func(soa *dns.SOA) { soa.Serial = serial })
+		for i := 0; i < 1_000_000; i += 2000 {
+			secure, neighbor, added := s.name(fmt.Sprintf("d%06d", i)), s.name(fmt.Sprintf("d%06d", i+1001)), s.name(fmt.Sprintf("d%06dx", i+1001))
+			v.add(whole.sets[rrsetID{secure, dns.TypeDS}]...)
+			editRecord(v, secure, dns.TypeDS, func(ds *dns.DS) { ds.KeyTag += uint16(serial - 10) })
+			v.add(whole.sets[rrsetID{neighbor, dns.TypeNSEC}]...)
+			editRecord(v, neighbor, dns.TypeNSEC, func(nsec *dns.NSEC) {
+				if serial > 10 {
+					v.add(&dns.NS{Hdr: shortHeader(added, dns.TypeNS), Ns: s.name("ns")}, &dns.NSEC{Hdr: shortHeader(added, dns.TypeNSEC), NextDomain: nsec.NextDomain, TypeBitMap: nsec.TypeBitMap})
+					v.resign(added, dns.TypeNSEC, nil)
+					nsec.NextDomain = added
+				}
+			})
+		}
+		change = append(change, v)
+	}
+	return whole, change
+}
+
+// A change of 1000 names in a zone with a million is validated within a second, and served sooner
+// than by Knot DNS. The test logs times and memory.
 func TestLongMillionNamesAreValidatedIncrementally(t *testing.T) {
 	eidertest.Long(t)
 	skipIfSigned(t, "another server signs the zone")
 	s := newExternalSigner("large.test.")
-	s.nsec3, s.optOut = true, true
-	var lines []string
-	for i := range 1_000_000 {
-		if lines = append(lines, fmt.Sprintf("d%d NS ns", i)); i%10 == 0 {
-			lines = append(lines, fmt.Sprintf("d%d DS 1 15 2 %064x", i, i))
-		}
-	}
-	whole := s.sign(10, lines...)
-	var steps []*signedVersion // only the RRsets that change: 500 in each step
-	for step := range 3 {
-		v := &signedVersion{externalSigner: s, serial: uint32(10 + step), sets: map[rrsetID][]dns.RR{}, sigs: map[rrsetID][]dns.RR{}}
-		v.add(whole.sets[rrsetID{s.apex, dns.TypeSOA}]...)
-		editRecord(v, s.apex, dns.TypeSOA, func(soa *dns.SOA) { soa.Serial = v.serial })
-		for i := range 1000 {
-			name := s.name(fmt.Sprintf("d%d", 1000*i))
-			v.add(whole.sets[rrsetID{name, dns.TypeDS}]...)
-			editRecord(v, name, dns.TypeDS, func(ds *dns.DS) { ds.KeyTag += uint16(min(1, max(0, step-i%2))) })
-		}
-		steps = append(steps, v)
-	}
-	measure := func(name string, start func(primary string) (addr string, pid int), beforeChange func()) {
+	whole, change := millionNames(s)
+	measure := func(name string, start func(primary string) (addr string, pid int), beforeChange func()) (took time.Duration) {
 		primary := startVersionServer(t)
 		primary.publish(whole)
 		begin := time.Now()
 		addr, pid := start(strings.Replace(primary.addr, "@", ":", 1))
-		hasSerial := func(serial uint32) bool {
-			r, err := dns.Exchange(new(dns.Msg).SetQuestion(s.apex, dns.TypeSOA), addr)
-			return err == nil && len(r.Answer) > 0 && r.Answer[0].(*dns.SOA).Serial == serial
-		}
-		must(t, eidertest.Until(name+" has the zone", func() bool { return hasSerial(10) }))
-		t.Logf("%s: first transfer in %v; %s", name, time.Since(begin), residentMemory(pid))
-		primary.waitRefreshes(t, s.apex)
-		beforeChange()
-		primary.locked(func() { primary.versions[s.apex] = steps })
-		for deadline := time.Now().Add(eidertest.Patience); !hasSerial(12); time.Sleep(5 * time.Millisecond) { // Until polls too rarely for a measurement
-			if time.Now().After(deadline) {
-				t.Fatalf("%s does not apply the change", name)
+		waitSerial := func(serial uint32, interval time.Duration) { // Until is too coarse, and too impatient
+			for deadline := time.Now().Add(30 * time.Minute); ; time.Sleep(interval) {
+				if r, err := dns.Exchange(new(dns.Msg).SetQuestion(s.apex, dns.TypeSOA), addr); err == nil && len(r.Answer) > 0 && r.Answer[0].(*dns.SOA).Serial == serial {
+					return
+				}
+				if time.Now().After(deadline) {
+					t.Fatalf("%s does not serve serial %d", name, serial)
+				}
 			}
 		}
-		primary.locked(func() {
-			t.Logf("%s: change served %v after the IXFR query; %s", name, time.Since(primary.lastIXFR), residentMemory(pid))
-		})
+		waitSerial(10, 250*time.Millisecond)
+		t.Logf("%s: first transfer in %v, CPU %v; %s", name, time.Since(begin), processorTime(pid), residentMemory(pid))
+		must(t, eidertest.Until(name+" is idle", func() bool {
+			before := processorTime(pid)
+			primary.waitRefreshes(t, s.apex)
+			return processorTime(pid)-before < 50*time.Millisecond
+		}))
+		beforeChange()
+		before := processorTime(pid)
+		primary.locked(func() { primary.versions[s.apex] = change })
+		waitSerial(11, 5*time.Millisecond)
+		primary.locked(func() { took = time.Since(primary.lastIXFR) })
+		t.Logf("%s: change served %v after the IXFR query, CPU %v; %s", name, took, processorTime(pid)-before, residentMemory(pid))
+		if n := primary.count(s.apex, dns.TypeAXFR); n != 1 {
+			t.Errorf("%s: %d whole transfers, want only the first", name, n)
+		}
+		return took
 	}
 
 	c := startCluster(t, 1, nil)
@@ -79,7 +117,7 @@ func TestLongMillionNamesAreValidatedIncrementally(t *testing.T) {
 		must(t, err)
 		return v
 	}
-	measure("Eider", func(primary string) (string, int) {
+	ours := measure("Eider", func(primary string) (string, int) {
 		run(t, c, "zone", "create", s.apex, "primaries="+primary, "dnssec-validation=enforce", "notify=off")
 		return node.Query, node.Pid()
 	}, func() { before = seconds() })
@@ -88,9 +126,12 @@ func TestLongMillionNamesAreValidatedIncrementally(t *testing.T) {
 		t.Error("validating the change took more than a second")
 	}
 	c.StopAll()
-	measure("Knot", func(primary string) (string, int) {
+	theirs := measure("Knot", func(primary string) (string, int) {
 		dir := t.TempDir()
 		knot := others.Knot.StartForTest(t, others.Setup{Dir: dir, Zones: []others.Zone{{Apex: s.apex, File: filepath.Join(dir, "zone"), Primaries: []string{primary}, More: "    dnssec-validation: on\n"}}})
 		return knot.Addr, knot.Pid()
 	}, func() {})
+	if ours >= theirs {
+		t.Error("Knot DNS served the change sooner")
+	}
 }

@@ -60,7 +60,7 @@ var signWith = map[string]func(t *testing.T, dir string, cases []signerCase) (pr
 	},
 	"ldns": func(t *testing.T, dir string, cases []signerCase) string {
 		for _, z := range cases {
-			keys := runSigner(t, dir, "ldns-keygen -a %s -b 1024 -k %s", z.algorithm, z.apex) + " " + runSigner(t, dir, "ldns-keygen -a %s -b 1024 %s", z.algorithm, z.apex)
+			keys := runSigner(t, dir, "ldns-keygen -a %s -b 1024 -k %s", z.algorithm, z.apex) + " " + runSigner(t, dir, "ldns-keygen -a %s -b 768 %s", z.algorithm, z.apex)
 			runSigner(t, dir, "ldns-signzone %s -o %s %s %s", map[string]string{"nsec3": "-n -t 0", "optout": "-n -p -s ab"}[z.denial], z.apex, z.file, keys)
 		}
 		return ""
@@ -105,7 +105,8 @@ func runSigner(t *testing.T, dir, format string, args ...any) string {
 	return strings.TrimSpace(out)
 }
 
-// Zones of other signers pass with all common algorithms and kinds of denial.
+// Zones of other signers pass with all common algorithms and kinds of denial, but not with a forged
+// address.
 func TestMatrixValidZonesOfOtherSigners(t *testing.T) {
 	eidertest.Matrix(t)
 	skipIfSigned(t, "other servers sign the zones")
@@ -123,14 +124,17 @@ func TestMatrixValidZonesOfOtherSigners(t *testing.T) {
 			}
 			primary, c := sign(t, dir, cases), startCluster(t, 1, nil)
 			for _, z := range cases {
-				create, check := []string{"zone", "create", z.apex, "dnssec-validation=enforce", "notify=off"}, []string{"dnssec", "check", z.apex}
-				if z.algorithm != "ED448" { // it causes a warning
-					check = append(check, "--strict")
-				}
+				create, check := []string{"zone", "create", z.apex, "dnssec-validation=enforce", "notify=off"}, []string{"dnssec", "check", z.apex, "--strict"}
 				if primary == "" {
 					run(t, c, create...)
 					run(t, c, "zone", "load", z.apex+"="+z.file+".signed")
 					check = append(check, "--file", z.file+".signed")
+					signed, err := os.ReadFile(z.file + ".signed")
+					must(t, err)
+					forged := writeFile(t, z.file+".forged", strings.Replace(string(signed), "192.0.2.2", "192.0.2.3", 1))
+					if out, err := c.Run("dnssec", "check", z.apex, "--file", forged); err == nil || !strings.Contains(out, "A has an invalid signature") {
+						t.Errorf("%s with a forged address: %v\n%s", z.apex, err, out)
+					}
 				} else {
 					run(t, c, append(create, "primaries="+primary)...)
 					check = append(check, "--from-primary", primary)

@@ -97,6 +97,33 @@ func TestRefusedVersionIsRememberedAndReported(t *testing.T) {
 	}
 }
 
+// The broken versions of two primaries are transferred once each.
+func TestRefusedVersionsOfSeveralPrimaries(t *testing.T) {
+	t.Parallel()
+	skipIfSigned(t, "another server signs the zone")
+	s, c, primaries := newExternalSigner("signed.test."), startCluster(t, 1, nil), []*versionServer{startVersionServer(t), startVersionServer(t)}
+	for _, p := range primaries {
+		p.publish(s.sign(10))
+	}
+	run(t, c, "zone", "create", s.apex, "primaries="+primaries[0].addr+","+primaries[1].addr, "dnssec-validation=enforce", "notify=off")
+	waitServedSerial(t, c.Nodes[0], s.apex, 10)
+	for i, p := range primaries {
+		p.publish(s.brokenVersion(uint32(11 + i)))
+		waitRefused(t, c, s.apex, uint32(11+i))
+	}
+	for _, p := range primaries {
+		p.waitRefreshes(t, s.apex)
+		if n := p.count(s.apex, dns.TypeIXFR); n != 1 {
+			t.Errorf("%d transfers of a broken version", n)
+		}
+	}
+	primaries[1].publish(s.sign(10)) // it withdraws its version
+	must(t, eidertest.Until("the remaining version is reported", func() bool {
+		status, _ := c.Run("cluster", "status", "-c", c.Config)
+		return strings.Contains(status, "serial 11 of signed.test. failed")
+	}))
+}
+
 // With log, a broken version is served and reported. A change of the policy takes effect without a
 // new version.
 func TestValidationPolicyChanges(t *testing.T) {
@@ -205,12 +232,42 @@ func TestValidationIsIncremental(t *testing.T) {
 	}
 }
 
+// largeRecords returns TXT records with about size bytes in total.
+func largeRecords(prefix string, size int) (lines []string) {
+	for i := range size / 250 {
+		lines = append(lines, fmt.Sprintf("%s%d TXT %0250d", prefix, i/100, i))
+	}
+	return lines
+}
+
+// A step of an IXFR with the size of 1000 names and their RSA signatures reaches all nodes as one
+// change, also one that was down.
+func TestLargeIXFRStepIsIncremental(t *testing.T) {
+	t.Parallel()
+	s, hosts := newExternalSigner("signed.test."), manyHosts("h", 300)
+	c, primary := startValidatingSecondary(t, 3, s, "enforce", hosts...)
+	stopped := followerOf(t, c)
+	stopped.Kill()
+	for i, prefix := range []string{"a", "b", "c"} { // more than one Raft message holds
+		hosts = append(hosts, largeRecords(prefix, 1600<<10)...)
+		primary.publish(s.sign(uint32(11+i), hosts...))
+		waitServedSerial(t, c.Nodes[leaderIndex(t, c)], s.apex, uint32(11+i))
+	}
+	must(t, stopped.Start())
+	for _, n := range c.Nodes {
+		waitServedSerial(t, n, s.apex, 13)
+		if strings.Contains(n.Log(), "incremental transfer failed") {
+			t.Errorf("node %s transferred the whole zone", n.ID)
+		}
+	}
+}
+
 // Steps that exceed one change are committed in parts, but never up to a broken version.
 func TestLargeIXFRWithBrokenSteps(t *testing.T) {
 	t.Parallel()
 	s := newExternalSigner("signed.test.")
 	c, primary := startValidatingSecondary(t, 1, s, "enforce")
-	first, second := manyHosts("a", 500), manyHosts("b", 500)
+	first, second := largeRecords("a", 2<<20), largeRecords("b", 2<<20)
 	primary.publish(s.sign(11, first...), s.sign(12, slices.Concat(first, second)...))
 	waitServedSerial(t, c.Nodes[0], s.apex, 12)
 	if n := primary.count(s.apex, dns.TypeAXFR); n != 1 {
@@ -328,16 +385,24 @@ func TestEditCannotOvertakeFirstSignedVersion(t *testing.T) {
 	}
 }
 
-// The status names zones whose signatures cannot be verified, and zone show stays aligned.
+// The status and the check name zones whose signatures cannot be verified, and zone show stays aligned.
 func TestUnverifiedSignaturesAreReported(t *testing.T) {
 	t.Parallel()
 	s := newExternalSigner("signed.test.")
-	c, primary := startValidatingSecondary(t, 1, s, "enforce", "@ DNSKEY 256 3 16 "+strings.Repeat("AAAA", 19))
+	c, primary := startValidatingSecondary(t, 1, s, "enforce", "@ DNSKEY 256 3 12 "+strings.Repeat("AAAA", 19))
 	isReported := func() bool {
 		status, _ := c.Run("cluster", "status", "-c", c.Config)
 		return strings.Contains(status, "DNSSEC validation cannot detect wrong signatures in signed.test.")
 	}
-	must(t, eidertest.Until("the Ed448 key is reported", isReported))
+	must(t, eidertest.Until("the GOST key is reported", isReported))
+	if valid := metricValue(t, c.Nodes[0], `eider_dnssec_validations_total{outcome="valid"}`); valid > 0 {
+		t.Error("the version counts as valid")
+	}
+	for _, source := range [][]string{{"-c", c.Config}, {"--from-primary", primary.addr}} {
+		if out, err := c.Run(append([]string{"dnssec", "check", s.apex}, source...)...); err == nil || !strings.Contains(out, "its signatures cannot be verified") {
+			t.Errorf("dnssec check %v: %v\n%s", source, err, out)
+		}
+	}
 	primary.publish(s.sign(11))
 	must(t, eidertest.Until("the report ends", func() bool { return !isReported() }))
 	requireTexts(t, run(t, c, "zone", "show", s.apex), "* dnssec-validation enforce\n", "* notify            off\n")

@@ -56,13 +56,13 @@ func (h *zoneState) refreshOps(r Refreshed, serial uint32) []record.Op {
 
 // change converts an IXFR step to one change, so that the zone's own secondaries see the same
 // serials. Signatures are removed first and added last, since they belong to an RRset.
-func (s *Step) change(h *zoneState, by string, more ...record.Op) (record.Change, error) {
+func (s *Step) change(h *zoneState, by string, pre []record.Precondition, more ...record.Op) (record.Change, error) {
 	removed, soa, added := h.primaryRecords(s.Removed), h.primaryRecords([]rr{s.SOA}), h.primaryRecords(s.Added)
 	ops := slices.Concat(
 		s.ops(record.OpRemove, h.zone.Apex, removed, true), s.ops(record.OpRemove, h.zone.Apex, removed, false),
 		s.ops(record.OpAdd, h.zone.Apex, soa, false),
 		s.ops(record.OpAdd, h.zone.Apex, added, false), s.ops(record.OpAdd, h.zone.Apex, added, true), more)
-	c := record.Change{ID: newID(), By: by, Pre: h.preconditions(s.From), Ops: ops}
+	c := record.Change{ID: newID(), By: by, Pre: append(h.preconditions(s.From), pre...), Ops: ops}
 	if len(ops) > record.MaxOps {
 		return c, fmt.Errorf("%w: a step of %d ops exceeds the limit of a change", ErrIncrement, len(ops))
 	}
@@ -101,8 +101,8 @@ func newID() (id record.RequestID) {
 // commitSteps commits each step of an IXFR as one change. If the error wraps ErrIncrement, the
 // steps do not match the local zone.
 func (p *Puller) commitSteps(ctx context.Context, h *zoneState, steps []Step, now Refreshed) error {
-	if !h.ownSerials && p.options.Validator.Validates(h.zone.Apex) {
-		return p.commitValidatedSteps(ctx, h, steps, now, true)
+	if pre, validated := p.options.Validator.Precondition(h.zone.Apex); validated && !h.ownSerials {
+		return p.commitValidatedSteps(ctx, h, steps, now, pre, true)
 	}
 	changes := make([]record.Change, len(steps))
 	for i := range steps {
@@ -111,7 +111,7 @@ func (p *Puller) commitSteps(ctx context.Context, h *zoneState, steps []Step, no
 			more = h.refreshOps(now, steps[i].To)
 		}
 		var err error
-		if changes[i], err = steps[i].change(h, now.author(), more...); err != nil {
+		if changes[i], err = steps[i].change(h, now.author(), nil, more...); err != nil {
 			return err
 		}
 	}
@@ -164,7 +164,8 @@ func (p *Puller) commitContent(ctx context.Context, memory *reservation, h *zone
 			next.Diff = d
 		}
 	}
-	if !h.ownSerials || h.leavesSigning {
+	if pre, validated := p.options.Validator.Precondition(h.zone.Apex); validated && (!h.ownSerials || h.leavesSigning) {
+		next.Pre = append(next.Pre, pre)
 		switch verdict, err := p.options.Validator.CheckContent(ctx, content, d, now.Primary); {
 		case err != nil:
 			return err

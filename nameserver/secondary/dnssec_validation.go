@@ -11,17 +11,17 @@ import (
 )
 
 // commitValidatedSteps commits the steps of an IXFR to a zone with record.ZoneValidation. It merges
-// them into one change, since signers may publish broken versions in between. If they do not fit,
-// each half is committed in this way.
-func (p *Puller) commitValidatedSteps(ctx context.Context, h *zoneState, steps []Step, now Refreshed, isLast bool) error {
+// them into one change, since signers may publish broken versions in between. If they exceed
+// record.MaxValidatedChange, each half is committed in this way.
+func (p *Puller) commitValidatedSteps(ctx context.Context, h *zoneState, steps []Step, now Refreshed, pre record.Precondition, isLast bool) error {
 	step := mergeSteps(steps)
 	largestVerdict := record.Op{Kind: record.OpZoneSetting, Owner: h.zone.Apex, Type: record.ZoneValidated, Data: [][]byte{make([]byte, record.MaxSetting)}}
-	c, err := step.change(h, now.author(), append(h.refreshOps(now, step.To), largestVerdict)...)
+	c, err := step.change(h, now.author(), []record.Precondition{pre}, append(h.refreshOps(now, step.To), largestVerdict)...)
 	if half := len(steps) / 2; err != nil && half > 0 {
-		if err := p.commitValidatedSteps(ctx, h, steps[:half], now, false); err != nil {
+		if err := p.commitValidatedSteps(ctx, h, steps[:half], now, pre, false); err != nil {
 			return err
 		}
-		return p.commitValidatedSteps(ctx, h, steps[half:], now, isLast)
+		return p.commitValidatedSteps(ctx, h, steps[half:], now, pre, isLast)
 	}
 	if err != nil {
 		return err

@@ -37,11 +37,11 @@ type parentResponse struct {
 	at int64
 }
 
-// updateDS sets the DS records of s according to record.ZoneParent. If the parent zone is
-// unreachable, s keeps its records for as long as resolvers may cache them. fresh bypasses the
+// updateDS sets the DS records of s according to record.ZoneParent in settings. If the parent zone
+// is unreachable, s keeps its records for as long as resolvers may cache them. fresh bypasses the
 // cache.
-func (v *Validator) updateDS(ctx context.Context, view *store.View, apex record.Name, s *state, fresh bool) {
-	servers, now := string(view.ZoneSetting(apex, record.ZoneParent)), time.Now()
+func (v *Validator) updateDS(ctx context.Context, view *store.View, settings zoneSettings, apex record.Name, s *state, fresh bool) {
+	servers, now := string(settings.ZoneSetting(apex, record.ZoneParent)), time.Now()
 	r, isLocal := localDS(view, apex, now)
 	switch {
 	case isLocal && (servers == "" || servers == "auto"):

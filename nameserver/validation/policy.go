@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -14,7 +13,7 @@ type Policy string
 // The policies. Their values are stored.
 const (
 	Off            Policy = ""
-	Log            Policy = "log"
+	Log            Policy = record.ValidationLog
 	Enforce        Policy = "enforce"
 	AcceptOnExpiry Policy = "enforce,on-expiry=accept"
 )
@@ -39,9 +38,14 @@ func ParsePolicy(text string) (Policy, error) {
 	return Off, fmt.Errorf("invalid value %.60q; valid values: off, log, enforce, enforce,on-expiry=accept", text)
 }
 
+// zoneSettings is a store.View or a store.Preview.
+type zoneSettings interface {
+	ZoneSetting(apex record.Name, n record.ZoneSetting) []byte
+}
+
 // policyOf returns the policy of a zone. It is Off while the cluster signs the zone, since the
 // signer validates it.
-func policyOf(view *store.View, apex record.Name) Policy {
+func policyOf(view zoneSettings, apex record.Name) Policy {
 	p := Policy(view.ZoneSetting(apex, record.ZoneValidation))
 	if p == Off || view.ZoneSetting(apex, record.ZoneDNSSEC) != nil {
 		return Off

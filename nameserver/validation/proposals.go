@@ -1,6 +1,7 @@
 package validation
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -9,16 +10,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
 // ProposeFunc proposes changes and returns their results in order.
 type ProposeFunc func(ctx context.Context, changes []record.Change) ([]record.Result, error)
 
-// Propose passes changes to next, except those that would make a validated primary zone invalid.
-// All changes of a node pass here, so it covers loads, replacements and single records on any
-// interface.
+// Propose passes changes to next, except those that would make a validated zone invalid. All
+// changes of a node pass here, so it covers loads, replacements, restored zones and single records
+// on any interface.
 func (v *Validator) Propose(ctx context.Context, changes []record.Change, next ProposeFunc) (results []record.Result, err error) {
 	for {
 		rest := changes[len(results):]
@@ -38,83 +38,6 @@ func (v *Validator) Propose(ctx context.Context, changes []record.Change, next P
 		if results = append(results, part...); err != nil || len(part) == 0 || len(results) == len(changes) {
 			return results, err
 		}
-	}
-}
-
-// firstValidated returns the index of the first change that affects a validated zone, or -1.
-func (v *Validator) firstValidated(changes []record.Change) int {
-	view := v.options.View()
-	defer view.Close()
-	if v.isUnused(view) {
-		return -1
-	}
-	finder := zoneFinder{view: view}
-	for i := range changes {
-		if finder.addChange(&changes[i]); len(finder.zones) > 0 {
-			return i
-		}
-	}
-	return -1
-}
-
-// zoneFinder collects the validated primary zones whose content changes may affect.
-type zoneFinder struct {
-	view  *store.View
-	zones []record.Zone
-	last  uint32 // ID of the last zone that is not validated
-	key   []byte
-}
-
-func (f *zoneFinder) addChange(c *record.Change) {
-	for i := range c.Ops {
-		switch op := &c.Ops[i]; {
-		case op.Flags&record.OpPulled != 0 || !changesContent(op):
-		case op.Kind == record.OpLoadCommit: // the load of a new zone does not change its parent zone
-			if _, exists := f.view.FindZone(op.Owner); exists {
-				f.addName(op.Owner)
-			}
-		case op.Zone != "":
-			f.addName(op.Zone)
-		case op.Type == record.TypeDS && op.Owner.Valid() && op.Owner != record.Root: // it belongs to the parent zone
-			f.addName(op.Owner.Parent())
-			fallthrough
-		default:
-			f.addName(op.Owner)
-		}
-	}
-	f.zones = slices.DeleteFunc(f.zones, func(z record.Zone) bool { return startsSigning(c, z.Apex) })
-}
-
-// startsSigning reports whether a change lets the cluster sign a zone, as a restore does.
-func startsSigning(c *record.Change, apex record.Name) bool {
-	return slices.ContainsFunc(c.Ops, func(op record.Op) bool {
-		return op.Kind == record.OpZoneSetting && op.Type == record.ZoneDNSSEC && len(op.Data) > 0 && op.Owner.Equal(apex)
-	})
-}
-
-// changesContent reports whether an op may change the served records of an existing zone.
-func changesContent(op *record.Op) bool {
-	switch op.Kind {
-	case record.OpAdd, record.OpRemove, record.OpRemoveRRset, record.OpRemoveName, record.OpReplaceRRset, record.OpLoadCommit, record.OpZoneReturn, record.OpTouch, record.OpExpire:
-		return true
-	}
-	return op.Kind == record.OpZoneSetting && op.Type == record.ZoneZONEMD
-}
-
-func (f *zoneFinder) addName(name record.Name) {
-	if !name.Valid() {
-		return // the state machine refuses it
-	}
-	f.key = name.AppendKey(f.key[:0])
-	ref, ok := f.view.Zone(f.key)
-	if !ok || ref.ID == f.last {
-		return
-	}
-	switch zone, ok := f.view.ZoneOf(name); {
-	case !ok || policyOf(f.view, zone.Apex) == Off || f.view.ZoneSetting(zone.Apex, record.ZoneSecondary) != nil:
-		f.last = ref.ID
-	case !slices.Contains(f.zones, zone):
-		f.zones = append(f.zones, zone)
 	}
 }
 
@@ -166,7 +89,7 @@ func (v *Validator) proposeValidated(ctx context.Context, c record.Change, next 
 		}
 		return []record.Result{{Status: record.Refused, Cause: record.CauseRule, Reason: refused.state.describeRefusal(refused.apex, time.Now())}}, nil
 	}
-	if !c.Each { // it cannot have preconditions, or leave a signed zone valid
+	if !c.Each { // it cannot have preconditions, so the state machine refuses it for a signed zone
 		c.Pre = append(slices.Clip(c.Pre), j.pre...)
 	}
 	results, err := next(ctx, []record.Change{c})
@@ -252,7 +175,15 @@ func (v *Validator) runJob(j *job, c record.Change) error {
 	}
 	finder := zoneFinder{view: view}
 	finder.addChange(&c)
-	for _, zone := range finder.zones {
+	for _, apex := range finder.apexes {
+		policy := policyOf(preview, apex)
+		if policy == Off || view.ZoneSetting(apex, record.ZoneDNSSEC) != nil { // the signer validates the end of signing, too
+			continue
+		}
+		zone, exists := view.FindZone(apex)
+		if !exists {
+			zone = record.Zone{Apex: apex}
+		}
 		verdict, err := v.validatePreview(v.ctx, view, preview, zone, "")
 		if err != nil {
 			return err
@@ -261,15 +192,18 @@ func (v *Validator) runJob(j *job, c record.Change) error {
 			j.verdicts = append(j.verdicts, verdict)
 		}
 		becomesSigned := verdict != nil && verdict.Err == nil && verdict.state.Expires != 0
+		declaration := record.ValidatedWith(apex, bytes.Clone(view.ZoneSetting(apex, record.ZoneValidation)))
 		switch {
-		case policyOf(view, zone.Apex) == Log:
+		case policy == Log:
+		case !exists: // reverting it deletes the zone
+			j.pre = append(j.pre, record.Precondition{Kind: record.PreZoneAbsent, Owner: apex})
 		case becomesSigned && slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Kind == record.OpConfirm }):
 			j.refusal = []record.Result{{Status: record.Refused, Cause: record.CauseRule, Reason: fmt.Sprintf(
-				"the change could not be reverted, since %v has dnssec-validation=enforce; repeat it without a confirmation timeout", zone.Apex)}}
-		case becomesSigned || view.Get(zone.ID, zone.Apex.Key(), record.TypeDNSKEY) != nil:
-			j.pre = append(j.pre, record.Precondition{Kind: record.PreSerialIs, Owner: zone.Apex, Serial: zone.Serial})
+				"the change could not be reverted, since %v has dnssec-validation=enforce; repeat it without a confirmation timeout", apex)}}
+		case becomesSigned || view.Get(zone.ID, apex.Key(), record.TypeDNSKEY) != nil:
+			j.pre = append(j.pre, record.Precondition{Kind: record.PreSerialIs, Owner: apex, Serial: zone.Serial}, declaration)
 		default: // edits of an unsigned zone may overtake each other, but not a signed version
-			j.pre = append(j.pre, record.Precondition{Kind: record.PreRRsetAbsent, Owner: zone.Apex, Type: record.TypeDNSKEY})
+			j.pre = append(j.pre, record.Precondition{Kind: record.PreRRsetAbsent, Owner: apex, Type: record.TypeDNSKEY}, declaration)
 		}
 	}
 	return nil

@@ -1,9 +1,11 @@
 package validation
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/eider-dns/eider/store"
@@ -23,17 +25,18 @@ type state struct {
 	Refused    *refusal `json:"refused,omitempty"`
 }
 
-// refusal describes the last refused version.
-type refusal struct {
-	Serial    uint32   `json:"serial"`
-	Problem   string   `json:"problem"`
-	Since     int64    `json:"since"`               // of the first refusal after the served version
-	Retry     int64    `json:"retry,omitempty"`     // when its signatures become valid; 0: they are valid
-	Primaries []uint32 `json:"primaries,omitempty"` // checksums of those that sent it
+// isValid reports whether the version is known to have no errors at the time now.
+func (s *state) isValid(now time.Time) bool {
+	return s.Validated && s.Problem == "" && s.Expires >= now.Unix()
+}
+
+// hasSameDS reports whether two states are based on the same knowledge of the parent zone.
+func (s *state) hasSameDS(other *state) bool {
+	return (s.DSAt == 0) == (other.DSAt == 0) && slices.EqualFunc(s.DS, other.DS, bytes.Equal)
 }
 
 // stateOf returns the state of a zone. It is empty if the zone was changed without validation.
-func stateOf(view *store.View, zone record.Zone) state {
+func stateOf(view zoneSettings, zone record.Zone) state {
 	var s state
 	if json.Unmarshal(view.ZoneSetting(zone.Apex, record.ZoneValidated), &s) != nil || s.Serial != zone.Serial {
 		return state{Serial: zone.Serial}

@@ -68,7 +68,7 @@ func (v *Validator) Findings() (list []signer.Finding) {
 			names = fmt.Sprintf("%s and %d more zones", names, len(unverified)-1)
 		}
 		list = append(list, signer.Finding{Zone: unverified[0].String(), Text: "DNSSEC validation cannot detect wrong signatures in " + names +
-			": a key has an unsupported algorithm or size, such as Ed448 or RSA below 1024 bits; change the algorithm at the signer, or set dnssec-validation=off"})
+			": a key has an unsupported algorithm or size, such as DSA or GOST; change the algorithm at the signer, or set dnssec-validation=off"})
 	}
 	return list
 }
@@ -80,13 +80,14 @@ type Stats struct {
 	Expires      time.Time // first expiration of a served signature in the refused zones; zero: none
 
 	Valid, Invalid uint64 // versions validated since the start
+	Unverified     uint64 // further ones without errors, but with a key whose signatures cannot be verified
 	Signatures     uint64 // signatures verified since the start
 	Took           time.Duration
 }
 
 // Stats returns the current statistics.
 func (v *Validator) Stats() Stats {
-	s := Stats{Valid: v.valid.Load(), Invalid: v.invalid.Load(), Signatures: v.signatures.Load(), Took: time.Duration(v.nanoseconds.Load())}
+	s := Stats{Valid: v.valid.Load(), Invalid: v.invalid.Load(), Unverified: v.unverifiable.Load(), Signatures: v.signatures.Load(), Took: time.Duration(v.nanoseconds.Load())}
 	var expires int64
 	zones, _ := v.failedZones()
 	for _, z := range zones {

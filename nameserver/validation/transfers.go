@@ -1,9 +1,8 @@
 package validation
 
 import (
-	"bytes"
 	"context"
-	"slices"
+	"fmt"
 	"time"
 
 	"github.com/eider-dns/eider/store"
@@ -14,14 +13,14 @@ import (
 // The methods in this file serve package secondary. They may be called on a nil Validator, and
 // return no verdict for a zone that is not validated.
 
-// Validates reports whether a zone is validated.
-func (v *Validator) Validates(apex record.Name) bool {
-	validated := false
-	_, _ = v.withZone(apex, func(*store.View, record.Zone) (*Verdict, error) {
-		validated = true
+// Precondition reports whether a zone is validated. If so, changes that have passed CheckChange or
+// CheckContent need the precondition.
+func (v *Validator) Precondition(apex record.Name) (pre record.Precondition, validated bool) {
+	_, _ = v.withZone(apex, func(view *store.View, _ record.Zone) (*Verdict, error) {
+		pre, validated = record.ValidatedWith(apex, []byte(policyOf(view, apex))), true
 		return nil, nil
 	})
-	return validated
+	return pre, validated
 }
 
 // withZone calls fn with the current version of a zone if that is validated.
@@ -42,7 +41,7 @@ func (v *Validator) withZone(apex record.Name, fn func(*store.View, record.Zone)
 // version, or nil.
 func (v *Validator) CheckContent(ctx context.Context, content *draft.Content, diff *draft.Diff, primary string) (*Verdict, error) {
 	return v.withZone(content.Apex(), func(view *store.View, zone record.Zone) (*Verdict, error) {
-		next := version{serial: content.Serial(), content: content.Indexed(), primary: primary}
+		next := version{serial: content.Serial(), content: content.Indexed(), settings: view, primary: primary}
 		if diff != nil {
 			next.incremental, next.touched = true, diff.Touched()
 		}
@@ -75,7 +74,11 @@ func (v *Validator) validatePreview(ctx context.Context, view *store.View, previ
 	if !changed {
 		return nil, nil
 	}
-	return v.validate(ctx, view, zone, &version{serial: z.Serial, content: z.Content, incremental: !z.Replaced, touched: z.Touched, primary: primary})
+	next := version{serial: z.Serial, content: z.Content, settings: preview, incremental: !z.Replaced, touched: z.Touched, primary: primary}
+	if zone.ID == 0 {
+		next.restored = stateOf(preview, z.Zone)
+	}
+	return v.validate(ctx, view, zone, &next)
 }
 
 // CheckServed is called when a primary has no newer version. It validates the served version if
@@ -84,14 +87,14 @@ func (v *Validator) validatePreview(ctx context.Context, view *store.View, previ
 func (v *Validator) CheckServed(ctx context.Context, apex record.Name, primary string) (*Verdict, error) {
 	return v.withZone(apex, func(view *store.View, zone record.Zone) (*Verdict, error) {
 		s := stateOf(view, zone)
-		if s.Refused != nil && slices.Contains(s.Refused.Primaries, primaryID(primary)) {
-			s.Refused = nil
+		if s.Refused.offerOf(primary) != nil {
+			s.withdraw(primary)
 			return &Verdict{apex: apex, state: s}, nil
 		}
 		if s.Refused != nil || s.Validated && (s.Problem == "" || !v.hasOtherDS(ctx, view, apex, s)) {
 			return nil, nil
 		}
-		return v.validate(ctx, view, zone, &version{serial: zone.Serial, content: view.Content(zone.ID), isServed: true})
+		return v.validate(ctx, view, zone, &version{serial: zone.Serial, content: view.Content(zone.ID), settings: view, isServed: true})
 	})
 }
 
@@ -100,10 +103,13 @@ func (v *Validator) CheckServed(ctx context.Context, apex record.Name, primary s
 func (v *Validator) Refused(ctx context.Context, apex record.Name, serial uint32, primary string) error {
 	_, err := v.withZone(apex, func(view *store.View, zone record.Zone) (*Verdict, error) {
 		s, now := stateOf(view, zone), time.Now()
-		r := s.Refused
-		if r == nil || r.Serial != serial || !slices.Contains(r.Primaries, primaryID(primary)) || r.Retry != 0 && r.Retry <= now.Unix() ||
+		offer := s.Refused.offerOf(primary)
+		if offer == nil || offer.Serial != serial || offer.Retry != 0 && offer.Retry <= now.Unix() ||
 			!policyOf(view, apex).refuses(s.Expires, now) || v.hasOtherDS(ctx, view, apex, s) {
 			return nil, nil
+		}
+		if serial != s.Refused.Serial { // only the problem of the last one is stored
+			return nil, fmt.Errorf("%w: serial %d of %v failed DNSSEC validation", ErrRefused, serial, zone.Apex)
 		}
 		return nil, refusalError(&s, zone.Apex, now)
 	})
@@ -113,6 +119,6 @@ func (v *Validator) Refused(ctx context.Context, apex record.Name, serial uint32
 // hasOtherDS reports whether the DS records in the parent zone differ from those in s.
 func (v *Validator) hasOtherDS(ctx context.Context, view *store.View, apex record.Name, s state) bool {
 	current := s
-	v.updateDS(ctx, view, apex, &current, false)
-	return (current.DSAt == 0) != (s.DSAt == 0) || !slices.EqualFunc(current.DS, s.DS, bytes.Equal)
+	v.updateDS(ctx, view, view, apex, &current, false)
+	return !current.hasSameDS(&s)
 }

@@ -7,9 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"log/slog"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -36,8 +34,8 @@ type Validator struct {
 	cancel  context.CancelFunc
 	parents sync.Map // parentQuery to *parentResponse
 
-	valid, invalid, signatures atomic.Uint64
-	nanoseconds                atomic.Int64
+	valid, invalid, unverifiable, signatures atomic.Uint64
+	nanoseconds                              atomic.Int64
 
 	unusedAt atomic.Uint64 // View.Validations when no zone had a policy
 	noSearch atomic.Bool   // the search for a zone with a policy is running, or has found one
@@ -103,7 +101,9 @@ func (r *Verdict) Op() record.Op { return r.state.op(r.apex) }
 type version struct {
 	serial      uint32
 	content     validator.Content
-	incremental bool // touched lists the RRsets that differ from the served version
+	settings    zoneSettings // that apply to it
+	restored    state        // of a deleted zone with this content, or zero
+	incremental bool         // touched lists the RRsets that differ from the served version
 	touched     []validator.Touched
 	primary     string // its source; empty for a load
 	isServed    bool   // it is the served version, which cannot be refused
@@ -116,18 +116,27 @@ const (
 	shortValidity = 2 * time.Hour
 )
 
-// validate validates the next version of a zone in view. It returns an error only if ctx is done.
+// validate validates the next version of a zone in view, whose ID is 0 if it does not exist yet. It
+// returns an error only if ctx is done.
 func (v *Validator) validate(ctx context.Context, view *store.View, zone record.Zone, next *version) (*Verdict, error) {
 	s, served, apexKey := stateOf(view, zone), view.Content(zone.ID), zone.Apex.Key()
 	servedKeys := served.Get(apexKey, record.TypeDNSKEY)
-	v.updateDS(ctx, view, zone.Apex, &s, !bytes.Equal(servedKeys, next.content.Get(apexKey, record.TypeDNSKEY)))
+	stored := s
+	v.updateDS(ctx, view, next.settings, zone.Apex, &s, !bytes.Equal(servedKeys, next.content.Get(apexKey, record.TypeDNSKEY)))
+	if s.Refused != nil && !s.hasSameDS(&stored) {
+		s.Refused.Offers = nil // they may be valid now
+	}
 	now := time.Now()
 	if s.Expires != 0 && s.Expires < now.Unix() { // incremental validation never raises it
 		s.Expires = firstExpiration(view, zone, now)
 	}
 	check := validator.External{
 		Content: next.content, Apex: zone.Apex, Now: now, DS: s.DS, Previous: served, StopAtError: true,
-		Incremental: next.incremental && s.Validated && s.Problem == "" && s.Expires >= now.Unix(), Touched: next.touched,
+		Incremental: next.incremental && s.isValid(now), Touched: next.touched,
+	}
+	previousExpires := s.Expires
+	if next.restored.isValid(now) { // only the DS records may have changed
+		check.Previous, check.Incremental, check.Touched, previousExpires = next.content, true, nil, next.restored.Expires
 	}
 	if s.Expires > now.Add(longValidity).Unix() {
 		check.MinValidity = shortValidity
@@ -142,19 +151,23 @@ func (v *Validator) validate(ctx context.Context, view *store.View, zone record.
 	verdict := &Verdict{apex: zone.Apex, state: state{Serial: next.serial, Validated: true, Unverified: report.Unverified, DS: s.DS, DSAt: s.DSAt}}
 	problem := summarize(&report, &s, servedKeys != nil)
 	if problem == "" {
-		v.valid.Add(1)
+		if report.Unverified {
+			v.unverifiable.Add(1)
+		} else {
+			v.valid.Add(1)
+		}
 		if !report.Expires.IsZero() {
 			verdict.state.Expires = report.Expires.Unix()
 		}
 		if report.Incremental {
-			verdict.state.Expires = earliest(verdict.state.Expires, s.Expires)
+			verdict.state.Expires = earliest(verdict.state.Expires, previousExpires)
 		}
 		v.options.Log.Debug("zone validated", slog.String("zone", zone.Apex.String()), slog.Uint64("serial", uint64(next.serial)),
 			slog.Bool("incremental", report.Incremental), slog.Int("signatures", report.Signatures), slog.Duration("took", took))
 		return verdict, nil
 	}
 	v.invalid.Add(1)
-	policy := policyOf(view, zone.Apex)
+	policy := policyOf(next.settings, zone.Apex)
 	if s.Refused == nil && policy != Log {
 		s.Expires = max(s.Expires, firstExpiration(view, zone, now))
 	}
@@ -194,25 +207,6 @@ func summarize(r *validator.Report, s *state, wasSigned bool) string {
 	}
 	return ""
 }
-
-// refuse records the refusal of a version.
-func (s *state) refuse(next *version, problem string, validFrom, now time.Time) {
-	r := &refusal{Serial: next.serial, Problem: problem, Since: now.Unix()}
-	if !validFrom.IsZero() {
-		r.Retry = validFrom.Unix()
-	}
-	if previous := s.Refused; previous != nil {
-		if r.Since = previous.Since; previous.Serial == r.Serial {
-			r.Primaries = previous.Primaries
-		}
-	}
-	if id := primaryID(next.primary); next.primary != "" && !slices.Contains(r.Primaries, id) {
-		r.Primaries = append(r.Primaries, id)
-	}
-	s.Refused = r
-}
-
-func primaryID(primary string) uint32 { return crc32.ChecksumIEEE([]byte(primary)) }
 
 func refusalError(s *state, apex record.Name, now time.Time) error {
 	return fmt.Errorf("%w: %s", ErrRefused, s.describeRefusal(apex, now))
