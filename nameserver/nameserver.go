@@ -267,6 +267,23 @@ func (s *Server) Handle(packet, dst []byte, t Transport) []byte {
 	return append(dst[:0], reply...)
 }
 
+// Preview returns the response that a client would get to a query over TCP, or nil if the message
+// is not an ordinary query. If from is the zero Addr, the client is unknown (see answer). Counters,
+// rate limits and taps do not see the query.
+func (s *Server) Preview(packet []byte, from netip.Addr) (reply []byte) {
+	w := newScratch(new(counters), s.policy.Load())
+	w.from = from
+	defer func() {
+		if p := recover(); p != nil {
+			reply = s.replyAfterPanic(w, packet, TCP, p)
+		}
+	}()
+	if w.kind = s.classify(w, packet, TCP); w.kind == msgNone || w.kind == msgUpdate || w.kind.isSlow() {
+		return nil
+	}
+	return s.respond(w, packet, TCP)
+}
+
 // Shutdown stops accepting queries, answers those already received and closes all sockets. If ctx
 // expires first, it closes all connections and returns the error of ctx.
 func (s *Server) Shutdown(ctx context.Context) error {

@@ -41,6 +41,11 @@ func (m *Manager) ResetPerson(ctx context.Context, name string) (NewUser, error)
 	return NewUser{user.Name, user.Role, m.WebURL() + invitePath + secret.Text(), user.Invited, res.Index}, err
 }
 
+// SetUserRole changes the role of a user, also for existing sessions.
+func (m *Manager) SetUserRole(ctx context.Context, name string, role tokens.Role) (record.Result, error) {
+	return m.users.SetRole(ctx, name, role)
+}
+
 // People lists the users.
 func (m *Manager) People() ([]tokens.User, error) { return m.users.List() }
 

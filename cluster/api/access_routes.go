@@ -21,6 +21,7 @@ func accessRoutes() []*endpoint.Route {
 		listRoute(endpoint.EiderPath+"/people", adminRole, "list users", endpoint.Backend.People),
 		actionRoute(post, endpoint.EiderPath+"/people", "add a user; the response contains the link for setting their password", 201, addUser),
 		actionRoute(post, endpoint.EiderPath+"/people/{name}/reset", "remove a user's password and end their sessions; the response contains the link for setting a new one", 200, resetUser),
+		actionRoute(post, endpoint.EiderPath+"/people/{name}/role", "change a user's role, also for their current sessions", 200, setUserRole).WithAdmin(),
 		actionRoute(del, endpoint.EiderPath+"/people/{name}", "remove a user", 204, removeUser),
 		actionRoute(del, endpoint.EiderPath+"/people/{name}/factor", "remove the second factor of a user who has lost it", 200, removeLostFactor).WithAdmin(),
 

@@ -255,8 +255,9 @@ func (s *Server) getWatch(c *endpoint.Call) error {
 				return nil
 			}
 		case <-ticker.C:
-			if c.Caller, err = signin.Authorize(c.Env, c.R, &c.Route.Route); err != nil {
-				return nil
+			role := c.Caller.Role
+			if c.Caller, err = signin.Authorize(c.Env, c.R, &c.Route.Route); err != nil || c.Caller.Role != role {
+				return nil // the web interface reloads the role when the stream ends
 			}
 		case <-c.R.Context().Done():
 			return nil

@@ -118,7 +118,11 @@ func formatSetting(op *record.Op) string {
 	case record.IsTrialSetting(t):
 		return "end of an unconfirmed change"
 	case t >= record.SettingUser && t < record.SettingUser+record.MaxUsers:
-		return numbered("person", record.SettingUser)
+		var user tokens.User
+		if json.Unmarshal(value, &user) != nil || user.Role == "" {
+			return numbered("person", record.SettingUser)
+		}
+		return numbered("person", record.SettingUser) + " with role " + string(user.Role)
 	case t >= record.SettingSession && t < record.SettingSession+record.MaxSessions:
 		return formatSession(value)
 	}

@@ -104,6 +104,7 @@ type Config struct {
 	// level is raised, which prevents downgrades. The leader's value applies.
 	UpgradeAfter time.Duration
 	Backup       Backup
+	TopQueries   TopQueries
 	Timeouts     Timeouts
 	Limits       Limits
 }

@@ -144,6 +144,8 @@ func TestProblems(t *testing.T) {
 		{"dnstap without a host", withNode(validKeys + `, "dnstap": {"to": ":6000"}`), []string{`nodes.1.dnstap.to: ":6000" has no host`}},
 		{"dnstap with an invalid port", withNode(validKeys + `, "dnstap": {"to": "192.0.2.9:x"}`), []string{`nodes.1.dnstap.to: "192.0.2.9:x" has the invalid port "x"`}},
 		{"dnstap to a path too long", withNode(validKeys + `, "dnstap": {"to": "/` + strings.Repeat("x", 120) + `"}`), []string{`nodes.1.dnstap.to: "/xxx`, `is 103`}},
+		{"top_queries without a retention time", withGlobal(`"top_queries": {"sample": 10}`), []string{`top_queries.keep: missing; for example "24h"`}},
+		{"top_queries for too long", withGlobal(`"top_queries": {"keep": "169h"}`), []string{`top_queries.keep: "169h" is not a duration from 1h to 168h`}},
 		{"sample of zero", withNode(validKeys + `, "dnstap": {"to": "/run/dnstap.sock", "sample": 0}`), []string{`nodes.1.dnstap.sample: 0 is not an integer from 1 to 1000000; for example 100`}},
 		{"dnstap as a URL", withNode(validKeys + `, "dnstap": {"to": "tcp://192.0.2.9:6000"}`), []string{`nodes.1.dnstap.to: "tcp://192.0.2.9:6000" must not start with "tcp://"; for example "192.0.2.9:6000"`}},
 		{"an interface that is a number", withNode(validKeys + `, "query_xdp": 5`), []string{`nodes.1.query_xdp: 5 is neither a network interface nor a list of them; for example ["eth0"]`}},

@@ -49,6 +49,7 @@ func (c *Config) fields(shared *Node) fields {
 		{"check_allow", listValue(&c.CheckAllow, MaxPrefixes, "prefixes and ports", checkExample, ParseCheckTarget).omitEmpty()},
 		{"resolvers", listValue(&c.Resolvers, MaxResolvers, "addresses", resolversExample, parseResolver).omitEmpty()},
 		{"backup", c.Backup.value()},
+		{"top_queries", c.TopQueries.value()},
 		{"timeouts", objectValue(`{"propose": "2s"}`, c.Timeouts.fields())},
 		{"limits", objectValue(`{"udp_size": 1232}`, c.Limits.fields())},
 		{"log_store", enumValue(&shared.LogStore, LogBolt, LogWAL)},

@@ -46,7 +46,7 @@ func manualKeys(t *testing.T) map[string]string {
 // docs/configuration.md lists exactly the valid keys, as the errors for unknown keys name them.
 func TestManualHasEveryKey(t *testing.T) {
 	const unknown = `{"?": 0}`
-	_, err := Parse([]byte(`{"?": 0, "nodes": {"ID": {"?": 0, "dnstap": `+unknown+`}}, "tls": `+unknown+`, "openid": `+unknown+`, "query_acl": `+unknown+`, "backup": `+unknown+`, "timeouts": `+unknown+`, "limits": `+unknown+`}`), "f")
+	_, err := Parse([]byte(`{"?": 0, "nodes": {"ID": {"?": 0, "dnstap": `+unknown+`}}, "tls": `+unknown+`, "openid": `+unknown+`, "query_acl": `+unknown+`, "backup": `+unknown+`, "top_queries": `+unknown+`, "timeouts": `+unknown+`, "limits": `+unknown+`}`), "f")
 	if err == nil {
 		t.Fatal("unknown keys were accepted")
 	}

@@ -12,7 +12,7 @@ import (
 
 // baseConfig is a configuration in which all reloadable features are in use.
 const baseConfig = `{
-	"cluster": "a", "secret_file": "a", "openid": {"issuer": "https://a.test", "client_id": "a", "secret_file": "a", "roles": {"a": "admin"}}, "primary_ca_file": "a", "query_acl": {"deny": ["192.0.2.1"]}, "backup": {"dir": "a"}, "tls": {"ca_file": "a/ca.pem"},
+	"cluster": "a", "secret_file": "a", "openid": {"issuer": "https://a.test", "client_id": "a", "secret_file": "a", "roles": {"a": "admin"}}, "primary_ca_file": "a", "query_acl": {"deny": ["192.0.2.1"]}, "backup": {"dir": "a"}, "top_queries": {"keep": "1h"}, "tls": {"ca_file": "a/ca.pem"},
 	"nodes": {
 		"0": {"raft_loc": "127.0.0.1:1", "query_loc": "127.0.0.1:2", "query_tls_loc": "127.0.0.1:3", "query_cert_file": "a", "query_key_file": "a",
 			"operator_loc": "127.0.0.1:4", "http_loc": "127.0.0.1:5", "http_cert_file": "a", "http_key_file": "a", "dnstap": {"to": "/a"}, "stale_limit": "1h"},
@@ -25,7 +25,7 @@ var changedValues = map[string]string{
 	"second_factor": `"admins"`, "auto_zone": `true`, "auto_join": `true`, "upgrade_after": `"9h"`, "join": `["127.0.0.1:9"]`, "expect": `1`, "log_store": `"bolt"`, "http_plaintext": `true`, "http_auth": `true`,
 	"openid.issuer": `"https://b.test"`, "openid.client_id": `"b"`, "openid.secret_file": `"b"`, "openid.name": `"email"`, "openid.groups": `"roles"`, "openid.scopes": `["groups"]`, "openid.roles": `{"b": "read"}`, "openid.session": `"1h"`,
 	"primary_ca_file": `"b"`, "query_acl.allow": `["192.0.2.2"]`, "query_acl.deny": `["192.0.2.2"]`, "proxy_from": `["192.0.2.5"]`, "resolvers": `["192.0.2.53:53", "[2001:db8::53]:5353"]`, "check_allow": `["10.0.0.0/8", "192.0.2.0/24:8443", "[2001:db8::/32]:8443", ":8080"]`,
-	"backup.dir": `"b"`, "backup.every": `"1h"`, "backup.keep": `3`,
+	"backup.dir": `"b"`, "backup.every": `"1h"`, "backup.keep": `3`, "top_queries.keep": `"2h"`, "top_queries.sample": `3`,
 
 	"nodes.ID.raft_loc": `"127.0.0.1:9"`, "nodes.ID.raft_listen": `"127.0.0.1:9"`, "nodes.ID.query_loc": `"127.0.0.1:9"`, "nodes.ID.query_tls_loc": `"127.0.0.1:9"`, "nodes.ID.query_quic_loc": `"127.0.0.1:9"`, "nodes.ID.query_https_loc": `"127.0.0.1:9"`,
 	"nodes.ID.query_xdp":    `["eth0"]`,

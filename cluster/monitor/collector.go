@@ -131,12 +131,12 @@ func (c *Collector) fillRates(st *NodeStatus) {
 	for i := range counts {
 		counts[i] = last.Latency[i] - c.samples[0].Latency[i]
 	}
-	st.LatencyP50, st.LatencyP99 = quantile(counts, 0.5), quantile(counts, 0.99)
+	st.LatencyP50, st.LatencyP99 = LatencyQuantile(counts, 0.5), LatencyQuantile(counts, 0.99)
 }
 
-// quantile returns a quantile of the latency in seconds, interpolated within its bucket, or 0
-// without data.
-func quantile(counts []uint64, fraction float64) float64 {
+// LatencyQuantile returns a quantile of Traffic.Latency in seconds, interpolated within its bucket,
+// or 0 without data.
+func LatencyQuantile(counts []uint64, fraction float64) float64 {
 	total := uint64(0)
 	for _, n := range counts {
 		total += n

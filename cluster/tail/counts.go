@@ -108,25 +108,37 @@ func (f frequencyCounter) add(key string) {
 	}
 }
 
-// top returns the most frequent keys, formatted by format.
-func (f frequencyCounter) top(format func(key string) string) (list []TopEntry) {
-	type keyCount struct {
-		key string
-		n   uint64
-	}
-	var first []keyCount
-	order := func(a, b keyCount) int { return cmp.Or(cmp.Compare(b.n, a.n), cmp.Compare(a.key, b.key)) }
+// top returns the maxTopEntries most frequent keys, formatted by format.
+func (f frequencyCounter) top(format func(key string) string) []TopEntry {
+	return formatEntries(f.mostFrequent(maxTopEntries), format)
+}
+
+// mostFrequent returns up to limit keys, most frequent first.
+func (f frequencyCounter) mostFrequent(limit int) (list []TopEntry) {
+	order := func(a, b TopEntry) int { return cmp.Or(cmp.Compare(b.Queries, a.Queries), cmp.Compare(a.Of, b.Of)) }
 	for key, n := range f {
-		i, _ := slices.BinarySearchFunc(first, keyCount{key, n}, order)
-		if i < maxTopEntries {
-			first = slices.Insert(first, i, keyCount{key, n})
-			first = first[:min(len(first), maxTopEntries)]
+		if i, _ := slices.BinarySearchFunc(list, TopEntry{key, n}, order); i < limit {
+			list = slices.Insert(list, i, TopEntry{key, n})
+			list = list[:min(len(list), limit)]
 		}
 	}
-	for _, entry := range first {
-		list = append(list, TopEntry{format(entry.key), entry.n})
+	return list
+}
+
+// formatEntries replaces the keys in a list by their text.
+func formatEntries(list []TopEntry, format func(key string) string) []TopEntry {
+	for i := range list {
+		list[i].Of = format(list[i].Of)
 	}
 	return list
+}
+
+// formatName returns the presentation format of a name in wire format, which may be empty.
+func formatName(key string) string {
+	if key == "" {
+		return ""
+	}
+	return record.Name(key).String()
 }
 
 // topCounters counts names, clients and zones.
@@ -151,12 +163,6 @@ func (t *topCounters) add(m *tap.Message, name record.Name, view operator.Reader
 }
 
 func (t *topCounters) writeTo(s *Summary) {
-	name := func(key string) string {
-		if key == "" {
-			return ""
-		}
-		return record.Name(key).String()
-	}
-	s.Names, s.Zones = t.names.top(name), t.zones.top(name)
+	s.Names, s.Zones = t.names.top(formatName), t.zones.top(formatName)
 	s.Clients = t.clients.top(func(key string) string { return key })
 }

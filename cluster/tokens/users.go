@@ -22,6 +22,13 @@ const SSOPrefix = "sso/"
 // IsUserRole reports whether a role can be assigned to users.
 func IsUserRole(role Role) bool { return role == Admin || role == Read || role == Rules }
 
+func checkUserRole(role Role) error {
+	if !IsUserRole(role) {
+		return fmt.Errorf("invalid role %.40q for a user; valid roles: admin, read, rules", role)
+	}
+	return nil
+}
+
 // User is an account that signs in with a name and password.
 type User struct {
 	Name string    `json:"name"`
@@ -128,8 +135,8 @@ func (s *UserStore) Add(ctx context.Context, name string, role Role) (User, Secr
 	if checkName(name) != nil {
 		return User{}, Secret{}, record.Result{}, fmt.Errorf("invalid user name %.80q; use 1 to %d letters, digits, '.', '-' or '_'; for example \"alice\"", name, MaxName)
 	}
-	if !IsUserRole(role) {
-		return User{}, Secret{}, record.Result{}, fmt.Errorf("invalid role %q for a user; valid roles: admin, read, rules", role)
+	if err := checkUserRole(role); err != nil {
+		return User{}, Secret{}, record.Result{}, err
 	}
 	now := s.store.now()
 	created := storedUser{Name: name, Role: role, Made: now.UTC().Truncate(time.Second)}
@@ -181,6 +188,17 @@ func (s *UserStore) Reset(ctx context.Context, name string) (out User, secret Se
 		return u
 	})
 	return out, secret, res, err
+}
+
+// SetRole changes the role of a user. Sessions stay valid and get the new role.
+func (s *UserStore) SetRole(ctx context.Context, name string, role Role) (record.Result, error) {
+	if err := checkUserRole(role); err != nil {
+		return record.Result{}, err
+	}
+	return s.update(ctx, &NoUserError{name}, func(u *storedUser) bool { return u.Name == name }, func(u *storedUser) *storedUser {
+		u.Role = role
+		return u
+	})
 }
 
 // hasInvitation returns a condition for the user with this valid invitation.

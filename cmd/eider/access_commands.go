@@ -132,6 +132,7 @@ func userCommands() *cli.Command {
 			parseInvitation, inviteUser(func(node *client.Client, ctx context.Context, name string, _ tokens.Role) (accounts.NewUser, error) { //nolint:revive // as a method of Client
 				return node.ResetUser(ctx, name)
 			})),
+		setRoleCommand(),
 		clientCommand("remove-2fa", "remove a user's second factor", "NAME",
 			helpText("For users who have lost their phone and their recovery codes. The password stays valid. Their sessions end, and they sign in with only the password\n"+
 				"until they set up a new second factor. `eider user list` shows who has one.", "eider user remove-2fa alice"),

@@ -136,6 +136,7 @@ var allowedImports = map[string][]string{
 	"cluster/admin/takeover/powerdns": {"cluster/takeover/plan", "cluster/takeover/powerdns"},
 	"cluster/admin/takeover/servers":  {"cluster/takeover/plan", "cluster/takeover/servers"},
 	"cluster/api": {
+		"cluster/inspect", "cluster/statistics",
 		"cluster/accounts", "cluster/admin", "cluster/api/endpoint", "cluster/api/powerdns", "cluster/api/signin", "cluster/api/web",
 		"cluster/audit", "cluster/checks", "cluster/client", "cluster/diagnose", "cluster/history", "cluster/monitor", "cluster/operator",
 		"cluster/route", "cluster/tail", "cluster/tokens", "cluster/zoneconfig", "nameserver/access", "nameserver/countries",
@@ -144,6 +145,7 @@ var allowedImports = map[string][]string{
 		"cluster/zonesync",
 	},
 	"cluster/api/endpoint": {
+		"cluster/inspect",
 		"cluster/accounts", "cluster/admin", "cluster/client", "cluster/diagnose", "cluster/history", "cluster/monitor", "cluster/oidc",
 		"cluster/operator", "cluster/route", "cluster/tokens", "nameserver/access", "nameserver/notify", "store", "store/record", "zonefile",
 		"zonefile/wire",
@@ -183,7 +185,11 @@ var allowedImports = map[string][]string{
 		"store/draft", "store/record", "zonefile", "zonefile/wire", "golang.org/x/net",
 	},
 	"cluster/history": {"store", "store/draft", "store/record", "zonefile"},
-	"cluster/leases":  {"nameserver/scheduling", "store", "store/record", "store/view"},
+	"cluster/inspect": {
+		"cluster/monitor", "cluster/operator", "cluster/statistics", "cluster/tail", "nameserver/message", "nameserver/parent",
+		"nameserver/signer", "store/dnssec", "store/draft", "store/record", "zonefile", "github.com/miekg/dns",
+	},
+	"cluster/leases": {"nameserver/scheduling", "store", "store/record", "store/view"},
 	"cluster/monitor": {
 		"cluster", "cluster/checks", "cluster/datadir", "cluster/history", "cluster/operator", "cluster/pki", "nameserver/alias",
 		"nameserver/notify", "nameserver/scheduling", "nameserver/secondary", "nameserver/signer", "store", "store/draft", "store/record",
@@ -202,6 +208,7 @@ var allowedImports = map[string][]string{
 	"cluster/route":            {"cluster/tokens", "zonefile/text"},
 	"cluster/secrets":          {"nameserver/scheduling", "store/record"},
 	"cluster/segments":         {"cluster/raftlog/segments"},
+	"cluster/statistics":       {"nameserver/scheduling", "store/newfile"},
 	"cluster/tail":             {"cluster/operator", "cluster/route", "nameserver/message", "nameserver/tap", "store/record", "zonefile"},
 	"cluster/takeover": {
 		"cluster", "cluster/audit", "cluster/client", "cluster/operator", "cluster/takeover/plan", "cluster/zoneconfig", "cluster/zoneload",

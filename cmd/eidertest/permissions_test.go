@@ -38,7 +38,7 @@ const secretWord = "confidential"
 // it.
 func TestRoutePermissions(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 1, nil)
+	c := startCluster(t, 1, refusingResolver(t))
 	n := c.Nodes[0]
 	for _, args := range [][]string{
 		{"zone", "create", secretWord + ".test"},
@@ -58,7 +58,8 @@ func TestRoutePermissions(t *testing.T) {
 
 	query := map[string]string{ // required query parameters by route
 		"/api/v1/servers/{server}/search-data": "?q=*&max=1000", "/eider/v1/zones/{zone}/diff": "?from=1", "/eider/v1/zones/{zone}/rollback": "?serial=1",
-		"/eider/v1/may": "?name=www.{zone}.&type=A", "/eider/v1/changes": "?diff=1", "/eider/v1/zones/{zone}/history": "?diff=1",
+		"/eider/v1/lookup": "?name=www.{zone}.&type=TXT",
+		"/eider/v1/may":    "?name=www.{zone}.&type=A", "/eider/v1/changes": "?diff=1", "/eider/v1/zones/{zone}/history": "?diff=1",
 	}
 	body := map[string]string{
 		"POST /eider/v1/changes":                      `{"ops":[{"do":"replace","name":"www.{zone}.","type":"A","records":["192.0.2.1"]}],"expect":[{"name":"www.{zone}.","type":"A","records":["192.0.2.1"]}]}`,

@@ -1,5 +1,5 @@
-// Package parent queries the name servers of a parent zone for DS records, and other servers that
-// sign a zone for their DNSKEY records.
+// Package parent queries the name servers of a parent zone for DS records and delegations, and
+// other servers that sign a zone for their DNSKEY records.
 //
 // A result is only valid if more than half of the parent's name servers responded and all responses
 // agree. Servers of large zones are updated at different times, and an outdated response could
@@ -77,28 +77,9 @@ func (a *Asker) Names(ctx context.Context, zone record.Name) (apex record.Name, 
 // DS queries the DS records of a zone. If servers are given, all of them must respond; otherwise it
 // queries the name servers of the parent zone.
 func (a *Asker) DS(ctx context.Context, zone record.Name, servers []netip.AddrPort) (Answer, error) {
-	if zone.Labels() == 0 {
-		return Answer{}, errors.New("the root zone has no parent zone")
-	}
-	var out Answer
-	var find []func(context.Context) ([]netip.AddrPort, error)
-	for _, s := range servers {
-		out.Servers = append(out.Servers, Server{Name: s.String()})
-		find = append(find, func(context.Context) ([]netip.AddrPort, error) { return []netip.AddrPort{s}, nil })
-	}
-	if len(servers) == 0 {
-		apex, names, err := a.Names(ctx, zone)
-		if err != nil {
-			return Answer{}, err
-		}
-		if len(names) == 0 {
-			return Answer{}, fmt.Errorf("parent zone of %v not found; specify its name servers: eider zone set %v parent=ADDRESS[,ADDRESS]", zone, zone)
-		}
-		out.Parent = apex
-		for _, name := range names {
-			out.Servers = append(out.Servers, Server{Name: name})
-			find = append(find, func(ctx context.Context) ([]netip.AddrPort, error) { return a.addresses(ctx, name) })
-		}
+	out, find, err := a.findServers(ctx, zone, servers)
+	if err != nil {
+		return Answer{}, err
 	}
 	sets := make([][][]byte, len(find))
 	ttls := make([]uint32, len(find))
@@ -115,6 +96,33 @@ func (a *Asker) DS(ctx context.Context, zone record.Name, servers []netip.AddrPo
 	}
 	all.Wait()
 	return out.combine(sets, ttls, len(servers) > 0)
+}
+
+// findServers returns an Answer with the names of the servers to query, and for each of them a
+// function that returns its addresses.
+func (a *Asker) findServers(ctx context.Context, zone record.Name, servers []netip.AddrPort) (out Answer, find []func(context.Context) ([]netip.AddrPort, error), err error) {
+	if zone.Labels() == 0 {
+		return out, nil, errors.New("the root zone has no parent zone")
+	}
+	for _, s := range servers {
+		out.Servers = append(out.Servers, Server{Name: s.String()})
+		find = append(find, func(context.Context) ([]netip.AddrPort, error) { return []netip.AddrPort{s}, nil })
+	}
+	if len(servers) == 0 {
+		apex, names, err := a.Names(ctx, zone)
+		if err != nil {
+			return out, nil, err
+		}
+		if len(names) == 0 {
+			return out, nil, fmt.Errorf("parent zone of %v not found; specify its name servers: eider zone set %v parent=ADDRESS[,ADDRESS]", zone, zone)
+		}
+		out.Parent = apex
+		for _, name := range names {
+			out.Servers = append(out.Servers, Server{Name: name})
+			find = append(find, func(ctx context.Context) ([]netip.AddrPort, error) { return a.addresses(ctx, name) })
+		}
+	}
+	return out, find, nil
 }
 
 // combine combines the responses of all servers.

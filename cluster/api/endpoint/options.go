@@ -10,6 +10,7 @@ import (
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/inspect"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/oidc"
 	"github.com/eider-dns/eider/cluster/operator"
@@ -87,6 +88,8 @@ type Options struct {
 	Figures   func() map[string]uint64                          // returns query counters by their PowerDNS names; may be nil
 	Plaintext bool                                              // accept plain HTTP from other hosts: a reverse proxy terminates TLS
 	Version   string
+
+	Inspector *inspect.Inspector // provides statistics, lookups and the verification of delegations; may be nil
 
 	External func() string // URL of the node behind a reverse proxy; nil or empty: browsers connect directly
 

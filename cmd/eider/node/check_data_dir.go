@@ -12,6 +12,7 @@ import (
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/statistics"
 	"github.com/eider-dns/eider/store"
 )
 
@@ -38,7 +39,7 @@ func CheckFolder(dir, raftDir string) ([]datadir.Finding, error) {
 
 // neutralFiles may exist in a data directory before the first start of a node, or after all other
 // files were lost.
-var neutralFiles = []string{cleanFile, datadir.QuarantineDir, config.AdminSocketName, config.SecretFileName, "lost+found"}
+var neutralFiles = []string{cleanFile, datadir.QuarantineDir, config.AdminSocketName, config.SecretFileName, statistics.FileName, "lost+found"}
 
 // checkIsDataDir returns an error if a directory contains files, but none of a node. Otherwise all
 // files of the node would be reported as missing but valid.

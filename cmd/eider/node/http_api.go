@@ -15,7 +15,7 @@ func (n *Node) newAPI() *api.Server {
 	return api.New(api.Options{
 		Door: n.admin, Plaintext: n.settings.Config.HTTPPlaintext, Version: n.settings.Version,
 		External: func() string { return n.activeConfig().node.ExternalURL },
-		OpenID:   n.openID.Load, Groups: n.openIDRuleGroups, Log: n.log,
+		OpenID:   n.openID.Load, Groups: n.openIDRuleGroups, Log: n.log, Inspector: n.inspector,
 		Rules: n.access.At, Notify: n.notifySecondaries, Settings: n.configValues, Figures: n.powerDNSStats,
 	})
 }

@@ -12,14 +12,17 @@ import (
 // follows. Other messages are for the puller.
 const notifyMessage = 'n'
 
-// secondariesRequest starts a request about secondaries. Other requests are for the health checks
-// and start like JSON.
+// secondariesRequest starts a request about secondaries. Requests without such a prefix are for the
+// health checks and start like JSON.
 const secondariesRequest = 's'
 
 // answerNode answers a request of another node.
 func (n *Node) answerNode(question []byte) ([]byte, error) {
 	if len(question) > 0 && question[0] == secondariesRequest {
 		return n.notifies.HandleLeaderQuery(question[1:])
+	}
+	if len(question) > 0 && question[0] == inspectionRequest {
+		return n.inspector.HandleRequest(question[1:])
 	}
 	return n.checks.HandleRequest(question)
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/eider-dns/eider/cluster/checks"
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cluster/inspect"
 	"github.com/eider-dns/eider/cluster/leases"
 	"github.com/eider-dns/eider/cluster/oidc"
 	"github.com/eider-dns/eider/cluster/pki"
@@ -72,6 +73,8 @@ type Node struct {
 	notifies          *notify.Sender
 	secrets           *secrets.Keeper
 	taps              dnstapOutput
+	recorders         queryRecorders
+	inspector         *inspect.Inspector
 	puller            *secondary.Puller
 	catalogs          *catalog.Follower
 	signer            *signer.Signer
@@ -154,6 +157,7 @@ func (n *Node) start(ctx context.Context) error {
 		n.secrets.Refresh() // load the previous cookie secrets before the first answer
 		now := time.Now()
 		n.answeringSince.Store(&now)
+		n.startRecorders()
 		go n.serve()
 		n.log.Info("answering", slog.Any("addrs", n.dns.Addrs()), slog.Uint64("index", n.store.Applied()))
 		err = <-settled
@@ -307,6 +311,7 @@ func (n *Node) stop(ctx context.Context) error {
 	if n.dns != nil {
 		errs = append(errs, n.dns.Shutdown(ctx))
 		n.setDnstap(config.Dnstap{}) // after the last queries
+		n.stopRecorders(ctx)
 	}
 	if backups != nil {
 		backups.close(ctx)

@@ -54,6 +54,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 		return err
 	}
 	n.setDnstap(s.Node.Dnstap)
+	n.inspector = n.newInspector()
 	n.secrets = n.newCookieKeeper()
 	n.puller = n.newPuller()
 	n.catalogs = catalog.Open(catalog.Options{View: func() catalog.View { return n.store.View() }, Propose: n.proposer.Propose, Leading: n.isLeader, Secondaries: n.countSecondaries, Log: n.log})

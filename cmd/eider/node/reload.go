@@ -167,6 +167,7 @@ func (n *Node) apply(next *activeConfig) {
 		n.scheduleBackups(next.config.Backup)
 	}
 	n.setDnstap(next.node.Dnstap)
+	n.setTopQueries(next.config.TopQueries)
 }
 
 // nameserverOptions returns the options of the query server that can change at run time.

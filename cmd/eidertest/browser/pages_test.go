@@ -201,6 +201,8 @@ var pages = map[string]string{
 	"#/zones/zone.test./delegation": "Test the delegation",
 	"#/views":                       "No views yet",
 	"#/history":                     "created or imported",
+	"#/statistics":                  "Top names and clients",
+	"#/lookup":                      "Test a name",
 	"#/access":                      "for API clients",
 	"#/nodes":                       "voter",
 }

@@ -10,6 +10,7 @@ import { emptyState, row, table, iconButton, pageHeader, loadError } from './com
 import { describeRule } from './rights.js';
 import { sessions } from './sessions.js';
 import { redraw, announce, state } from './state.js';
+import { openRoleForm } from './user_role.js';
 import { formatDate, t } from './text.js';
 
 /**
@@ -76,7 +77,7 @@ const tokenValidity = (x) => (!x.expires ? t.noExpiry : new Date(x.expires) < ne
 const listColumns = {
   tokens: { columns: [t.colName, t.role, t.valid], row: (x) => ({ id: x.name, name: x.name, cells: [t.roles[x.role] ?? x.role, tokenValidity(x)] }) },
   people: { columns: [t.colName, t.role, t.password, t.factor], row: (x) => ({ id: x.name, name: x.name, cells: [t.roles[x.role] ?? x.role, x.password ? t.isSet : x.invited ? t.invited(formatDate(x.invited)) : t.notSet, [h('span.unit', null, `${t.factor} `), x.factor ? t.isOn : t.isOff]],
-    more: [x.factor && iconButton('close', t.forgetFactor(x.name), () => removeFactor(x.name), { key: 'factor' }), iconButton('undo', t.reset(x.name), () => openCreate('reset', x.name), { key: 'reset' })] }) },
+    more: [iconButton('edit', t.changeRoleOf(x.name), () => openRoleForm(x, lists.rules.some((r) => r.person === x.name), load), { key: 'role' }), x.factor && iconButton('close', t.forgetFactor(x.name), () => removeFactor(x.name), { key: 'factor' }), iconButton('undo', t.reset(x.name), () => openCreate('reset', x.name), { key: 'reset' })] }) },
   keys: { columns: [t.colName, t.algorithm], row: (x) => ({ id: x.name, name: withoutDot(x.name), cells: [x.algorithm], more: iconButton('copy', t.showSecret(withoutDot(x.name)), () => showKey(x.name)) }) },
   rules: { columns: [t.appliesTo, t.may, t.zone], row: (x) => ({ id: x.id, name: ruleSubject(x), cells: [rulePermission(x), ruleZone(x)] }) },
 };

@@ -1,9 +1,13 @@
-// Line charts of the last minutes, with one line per node.
+// Line charts over time.
 import { h } from './dom.js';
-import { t } from './text.js';
+import { redraw } from './state.js';
+import { formatMinute, t } from './text.js';
 
 const width = 240;
 const height = 64;
+
+/** The value under the pointer. */
+const pointed = { title: '', index: 0 };
 
 /** The end of an axis: the next 1, 2 or 5 times a power of ten. @param {number} n */
 function axisMaximum(n) {
@@ -16,23 +20,38 @@ function axisMaximum(n) {
  * @param {{name: string, values: (number | null)[]}[]} lines of the same length, latest value
  * last; null if unknown
  * @param {(n: number) => string} format returns a value with its unit
- * @param {{every?: number, least?: number}} [scale] the seconds between values, and the lowest end of the axis
+ * @param {{every?: number, least?: number, start?: number}} [scale] the seconds between values, and the
+ * lowest end of the axis. With the time of the first value, the legend shows the peaks or the values
+ * under the pointer instead of the latest ones
  */
-export function chart(title, lines, format, { every = 1, least = 1 } = {}) {
+export function chart(title, lines, format, { every = 1, least = 1, start = 0 } = {}) {
   const top = Math.max(0, ...lines.flatMap((l) => l.values.map((v) => v ?? 0)));
   const most = axisMaximum(Math.max(top, least));
-  const last = lines.map((l) => ({ name: l.name, value: l.values.at(-1) ?? null }));
+  const steps = Math.max(1, ...lines.map((l) => l.values.length)) - 1;
+  const at = start && pointed.title === title ? pointed.index : -1;
+  const last = lines.map((l) => ({ name: l.name, value: start && at < 0 ? peak(l.values) : l.values.at(at) ?? null }));
+  const heading = start > 0 && `${at < 0 ? t.peak : formatMinute(start + at * every * 1000)}:`;
+  /** @param {any} e */
+  const point = (e) => {
+    const box = e.currentTarget.getBoundingClientRect();
+    const share = Math.min(1, Math.max(0, (e.clientX - box.left) / box.width));
+    Object.assign(pointed, { title: e.type === 'pointerleave' ? '' : title, index: Math.round(share * steps) });
+    redraw();
+  };
   const said = last.map((l) => `${l.name} ${l.value === null ? '-' : format(l.value)}`).join(', ');
   return h('figure.chart', { key: title },
     h('figcaption', null, title),
     h('div.plot', { 'aria-hidden': 'true' }, h('span', null, format(most)), h('span', null, '0'),
-      h('svg', { viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none' },
-        h('path.grid', { d: `M0 1H${width}M0 ${height - 1}H${width}` }),
+      h('svg', { viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none', ...(start && { onpointermove: point, onpointerleave: point }) },
+        h('path.grid', { d: `M0 1H${width}M0 ${height - 1}H${width}${at < 0 ? '' : `M${(at / steps) * width} 0V${height}`}` }),
         lines.map((l, i) => h('path', { key: l.name, class: `line n${i % 6}`, d: path(l.values, most) }))),
-      h('span', null, t.ago((Math.max(0, ...lines.map((l) => l.values.length)) - 1) * every)), h('span', null, t.chartNow)),
-    h('p.sr', null, said),
-    h('ul', { 'aria-hidden': 'true' }, last.map((l, i) => h('li', { key: l.name }, h('i', { class: `n${i % 6}` }), h('span', null, l.name), h('b.mono', null, l.value === null ? '-' : format(l.value))))));
+      h('span', null, start ? formatMinute(start) : t.ago(steps * every)), h('span', null, t.chartNow)),
+    h('p.sr', null, heading, ' ', said),
+    h('ul', { 'aria-hidden': 'true' }, heading && h('li.muted', null, heading), last.map((l, i) => h('li', { key: l.name }, h('i', { class: `n${i % 6}` }), h('span', null, l.name), h('b.mono', null, l.value === null ? '-' : format(l.value))))));
 }
+
+/** @param {(number | null)[]} values */
+const peak = (values) => values.reduce((a, b) => (a === null || (b ?? 0) > a ? b : a), null);
 
 /** @param {(number | null)[]} values @param {number} most */
 function path(values, most) {
@@ -44,6 +63,7 @@ function path(values, most) {
       return;
     }
     d += `${pen}${((i / Math.max(1, values.length - 1)) * width).toFixed(1)} ${(height - 1 - (v / most) * (height - 2)).toFixed(1)}`;
+    if (pen === 'M') d += 'h0'; // a single value becomes a dot
     pen = 'L';
   });
   return d;

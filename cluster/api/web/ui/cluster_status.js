@@ -1,6 +1,7 @@
 // The status of the nodes, updated while the page is visible.
 import { get } from './api.js';
 import { redraw, state } from './state.js';
+import { reloadRole } from './user_role.js';
 
 const pollInterval = 2000; // ms
 
@@ -73,6 +74,7 @@ export function subscribe() {
   });
   source.addEventListener('change', (e) => listeners.forEach((call) => call(JSON.parse(e.data))));
   source.addEventListener('gap', () => listeners.forEach((call) => call()));
+  source.onopen = reloadRole; // it may have changed while the page was hidden
   source.onerror = pollStatus;
 }
 document.addEventListener('visibilitychange', subscribe);
@@ -81,6 +83,7 @@ document.addEventListener('visibilitychange', subscribe);
 async function pollStatus() {
   clearTimeout(timer);
   await loadStatus();
+  if (!state.nodeDown) await reloadRole(); // the node ends the stream when the role changes
   if (source?.readyState === EventSource.CLOSED) {
     source = null;
     if (state.session) timer = setTimeout(subscribe, pollInterval);

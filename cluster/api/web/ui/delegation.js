@@ -1,18 +1,44 @@
-// The Delegation tab of a zone: what to enter at the registrar, and how to test the result.
-import { get, zonePath } from './api.js';
+// The Delegation tab of a zone: what to enter at the registrar, and the verification of the result.
+import { get, shortError, zonePath } from './api.js';
 import { loadError, notice } from './components.js';
 import { shellWord } from './controls.js';
 import { isInZone, withoutDot } from './dns.js';
 import { h } from './dom.js';
 import { copyLine } from './signing.js';
 import { redraw } from './state.js';
-import { t } from './text.js';
+import { formatTime, t } from './text.js';
 import { findPosition, zone } from './zone.js';
 import { zoneLink } from './zones.js';
 
 const reloadInterval = 10_000; // ms; the DS record becomes ready without an event
 
 const view = { zone: '', read: 0, signing: /** @type {import('./signing.js').Signing | null} */ (null), why: '' };
+
+/** @typedef {{status: string, checks: {subject: string, status: string, text: string}[], servers: {name: string, error?: string}[]}} Report */
+
+const verification = { zone: '', busy: false, time: 0, why: '', report: /** @type {Report | null} */ (null) };
+
+/** Compares the zone with its parent zone. It runs only on request, since it queries other servers. */
+async function verify() {
+  const { apex } = zone;
+  if (verification.busy && verification.zone === apex) return;
+  Object.assign(verification, { zone: apex, busy: true, why: '', report: null });
+  redraw();
+  const result = await get(`${zonePath(apex)}/delegation`).then((report) => ({ report }), (e) => ({ why: e.message }));
+  if (verification.zone === apex) Object.assign(verification, result, { busy: false, time: Date.now() });
+  redraw();
+}
+
+function verificationResult() {
+  const { report, busy, why } = verification;
+  if (verification.zone !== zone.apex) return [];
+  if (!report) return [busy ? h('p.muted', null, t.verifying) : loadError(why)];
+  return [
+    notice({ ok: 'good', error: 'stop' }[report.status] ?? '', t.delegationResults[report.status], t.verifiedAt(formatTime(verification.time))),
+    h('ul.steps.verified', null, report.checks.map((c) => h('li', { key: c.subject, class: c.status }, h('b', null, t.delegationStatuses[c.status]),
+      h('p', null, h('strong', null, t.delegationSubjects[c.subject], ': '), shortError(c.text), '.')))),
+    ...report.servers.filter((s) => s.error).map((s) => h('p.muted.forms', null, t.parentServerFailed(withoutDot(s.name), shortError(s.error ?? ''))))];
+}
 
 /** @param {string} apex */
 export async function load(apex) {
@@ -43,7 +69,7 @@ function dsStep(z) {
 export function delegationPage() {
   if (view.zone && Date.now() - view.read > reloadInterval) load(view.zone);
   const why = loadError(zone.why || view.why);
-  if (why || !zone.done || !zone.sets.length) return h('div', { key: 'delegation' }, why || h('p.muted', null, zone.done ? t.delegationAfterTransfer : t.loading));
+  if (why || !zone.done || !zone.sets.length) return h('div', { key: 'delegation' }, why || (!zone.why && h('p.muted', null, zone.done ? t.delegationAfterTransfer : t.loading)));
   const servers = recordsOf(zone.apex, 'NS');
   const inZone = servers.filter((name) => isInZone(name, zone.apex)).map((name) => ({ name: withoutDot(name), addresses: [...recordsOf(name, 'A'), ...recordsOf(name, 'AAAA')] }));
   const glue = inZone.filter((s) => s.addresses.length);
@@ -55,7 +81,10 @@ export function delegationPage() {
       h('dl.copies', null, servers.map((server, i) => copyLine(t.nameserverNumber(i + 1), withoutDot(server)))),
       glue.length > 0 && h('p.muted.forms', null, t.delegationGlue),
       glue.length > 0 && h('dl.copies', null, glue.flatMap((s) => s.addresses.map((address) => copyLine(s.name, address))))),
-    step(t.delegationTest, h('p.muted', null, t.delegationTestHow),
+    step(t.delegationTest, h('p.muted', null, t.verifyDelegationHow),
+      h('div.acts.forms', null, h('button.primary', { type: 'button', onclick: verify }, t.verifyDelegation)),
+      h('div', { role: 'status' }, verificationResult()),
+      h('p.muted.forms', null, t.delegationTestHow),
       h('dl.copies', null, copyLine(t.parentZone, `dig +trace ${shellWord(name)} NS`), servers.map((server, i) => copyLine(t.nameserverNumber(i + 1), `dig +norecurse ${shellWord(`@${withoutDot(server)}`)} ${shellWord(name)} SOA`)))),
     view.signing && dsStep(view.signing));
 }

@@ -12,6 +12,8 @@ const sections = {
   zones: 'zones.md',
   views: 'views.md',
   history: 'history.md',
+  statistics: 'statistics.md#query-statistics',
+  lookup: 'statistics.md#lookup',
   access: 'access.md',
   nodes: 'members.md',
   account: 'users.md',

@@ -13,6 +13,7 @@ import { parseRRsetName } from './view_records.js';
 import { toASCII, asciiIfDifferent } from './idna.js';
 import { subscribe, onChange } from './cluster_status.js';
 import { LongTable } from './long_table.js';
+import { lookupPage } from './lookup.js';
 import * as members from './nodes.js';
 import { overviewPage } from './overview.js';
 import { nodeDots, clusterNotices, dialog, pageHeader } from './components.js';
@@ -25,13 +26,14 @@ import * as settings from './settings.js';
 import * as signing from './signing.js';
 import { signOut, signInPage, loadSession } from './signin.js';
 import { redrawNow, setRenderer, redraw, showDialog, state } from './state.js';
+import * as statistics from './statistics.js';
 import { t, userName } from './text.js';
 import { loadZone, reloadRRsets, zone } from './zone.js';
 import { trialNotices } from './pending_changes.js';
 import * as views from './views.js';
 import * as zones from './zones.js';
 
-const pages = [['overview', t.overview], ['zones', t.zones], ['views', t.views], ['history', t.history], ['access', t.access], ['nodes', t.nodes]];
+const pages = [['overview', t.overview], ['zones', t.zones], ['views', t.views], ['history', t.history], ['statistics', t.statistics], ['lookup', t.lookup], ['access', t.access], ['nodes', t.nodes]];
 const tabs = [['', t.records], ['pools', t.pools], ['history', t.history], ['queries', t.queriesTab], ['dnssec', t.dnssec], ['delegation', t.delegation], ['settings', t.settings]];
 const tabPages = new Map([['pools', pools.poolsPage], ['history', history.historyPage], ['queries', queryCounts.queriesPage], ['dnssec', signing.signingPage], ['delegation', delegation.delegationPage], ['settings', settings.settingsPage]]);
 
@@ -70,6 +72,7 @@ function loadPage(find = '') {
   else if (tab === 'queries') queryCounts.load(name);
   else if (tab === 'history' || state.route.page === 'history' || state.route.page === 'overview') history.load(name, decodeURIComponent(find));
   else if (state.route.page === 'nodes') members.load();
+  else if (state.route.page === 'statistics') statistics.load();
   else if (state.route.page === 'access') {
     access.load();
     loadSessions();
@@ -98,6 +101,8 @@ function currentPage() {
   if (name === 'zones') return zones.zonesPage();
   if (name === 'history') return h('div', { key: 'history' }, pageHeader('', t.history), history.historyPage());
   if (name === 'nodes') return members.nodesPage();
+  if (name === 'statistics') return statistics.statisticsPage();
+  if (name === 'lookup') return lookupPage();
   if (name === 'access') return access.accessPage();
   if (name === 'views') return views.viewsPage();
   if (name === 'account') return accountPage();
@@ -114,7 +119,7 @@ function renderFrame() {
     } }, t.skip),
     h('nav.rail', { key: 'rail', 'aria-label': t.navigation },
       h('a.brand', { href: '#/' }, h('img', { src: 'icon.svg', alt: '', width: 28, height: 28 }), t.name),
-      pages.filter(([name]) => state.session?.role !== 'unready' && (!isRestricted() || !['views', 'access', 'nodes'].includes(name))).map(([name, text]) => h('a', { key: name, href: `#/${name}`, 'aria-current': state.route.page === name ? 'page' : null }, icon(name), text)),
+      pages.filter(([name]) => state.session?.role !== 'unready' && (!isRestricted() || !['views', 'statistics', 'access', 'nodes'].includes(name))).map(([name, text]) => h('a', { key: name, href: `#/${name}`, 'aria-current': state.route.page === name ? 'page' : null }, icon(name), text)),
       h('div.who', null, h('span', null, userName(state.session.who), h('small', null, t.at(state.session.node), state.session.role === 'read' && `, ${t.readOnly}`)), h('a', { key: 'account', href: '#/account', 'aria-current': state.route.page === 'account' ? 'page' : null }, t.account), h('button.quiet', { key: 'out', type: 'button', onclick: () => confirmDiscard(signOut) }, t.signOut))),
     h('main', { key: 'main', id: 'page' }, clusterNotices(), state.session.role !== 'unready' && trialNotices(), h('div.page', { key: 'page' }, currentPage(), helpLink())),
     changeTray(),

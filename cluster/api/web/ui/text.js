@@ -22,6 +22,9 @@ export const formatTime = (time) => new Intl.DateTimeFormat(undefined, { dateSty
 /** @param {string | number | Date} time */
 export const formatDate = (time) => new Intl.DateTimeFormat(undefined, { dateStyle: 'medium' }).format(new Date(time));
 
+/** A short date with hours and minutes. @param {number} time */
+export const formatMinute = (time) => new Intl.DateTimeFormat(undefined, { month: 'short', day: 'numeric', hour: 'numeric', minute: '2-digit' }).format(time);
+
 /** The display name of a node: "node 0" for numeric IDs. @param {string} id */
 export const nodeName = (id) => (/^\d+$/.test(id) ? `node ${id}` : id);
 
@@ -645,7 +648,7 @@ export const t = {
   queriesTab: 'Queries',
   queriedNames: 'Queried names',
   noQueries: 'No queries yet',
-  queriesHelp: 'Queries to this node are counted while this page is open.',
+  queriesHelp: 'Queries to this node are counted while this page is open. The Statistics page has the history of all nodes.',
   ago: (/** @type {number} */ s) => (s < 1 ? '' : s < 100 ? `${s} s ago` : `${Math.round(s / 60)} min ago`),
   latency: 'Latency (99th percentile)',
   answers: 'Responses per second',
@@ -655,6 +658,69 @@ export const t = {
   node: 'Node',
   status: 'Status',
   chartNow: 'now',
+  peak: 'Peak',
+
+  statistics: 'Statistics',
+  statisticsHow: 'Each node stores its query statistics for 30 days.',
+  period: 'Period',
+  periods: { hour: '1 hour', day: '24 hours', week: '7 days', month: '30 days' },
+  queryTotal: (/** @type {number} */ n) => countOf(n, 'query', 'queries'),
+  percent: (/** @type {number} */ share) => (share < 0.01 ? '<1%' : `${Math.round(100 * share)}%`),
+  noQueriesInPeriod: 'No queries in this period',
+  allNodes: 'All nodes',
+  queriesByNode: 'Queries per second by node',
+  missingNode: (/** @type {string} */ node) => `${node} is not included:`,
+  missingNodeWhy: (/** @type {string} */ why) => `${why}.`,
+  rcode: 'Response code',
+  queryType: 'Query type',
+  transport: 'Transport',
+  client: 'Client',
+  outsideZones: 'Outside your zones',
+  topQueries: 'Top names and clients',
+  topDisabled: 'Names and client addresses are not recorded unless the configuration has top_queries.',
+  topEnableHow: 'How to enable it',
+  topNone: 'No queries were sampled yet.',
+  topSince: (/** @type {string} */ time) => `Estimated from a sample of the queries since ${time}.`,
+  topWithout: (/** @type {string[]} */ ids) => `Not enabled on ${ids.map(nodeName).join(', ')}.`,
+
+  lookup: 'Lookup',
+  lookUp: 'Look up',
+  lookupClient: 'Client address',
+  lookupClientOptional: 'optional',
+  lookupEmpty: 'Test a name',
+  lookupHow: 'See what the nodes of this cluster answer right now, and whether they agree.',
+  /** @type {Record<string, string>} */
+  lookupMeanings: { NODATA: 'The name has no record of this type.', NXDOMAIN: 'The name does not exist.', referral: 'The name is delegated to other nameservers.', REFUSED: 'No zone contains the name, or the client is not allowed to query it.' },
+  section: 'Section',
+  authoritative: 'Authoritative.',
+  extendedError: (/** @type {string} */ text) => `Extended error ${text}.`,
+  hiddenRecords: (/** @type {number} */ n) => `Not shown: ${countOf(n, 'record')} of other zones.`,
+  noResponseFrom: (/** @type {string} */ node) => `No response from ${node}.`,
+  sameResponse: (/** @type {number} */ n, /** @type {string} */ query) => `${n} nodes return the same response to ${query}.`,
+  responsesDiffer: (/** @type {string} */ query) => `The responses to ${query} differ.`,
+  responsesDifferWhy: 'A node may lag behind, or have other settings.',
+
+  changeRole: 'Change role',
+  changeRoleOf: (/** @type {string} */ name) => `Change the role of ${name}`,
+  /** @type {Record<string, string>} */
+  rolesHow: { admin: 'Can see and change everything.', read: 'Can see everything except secrets and client addresses.', rules: 'Can see and change what access rules allow.' },
+  roleAppliesNow: 'The role also applies to current sessions.',
+  userWithoutRules: (/** @type {string} */ name) => `${name} has no access rules`,
+  userWithoutRulesHow: 'and will see no zones until you add one.',
+  ownRole: 'This is your own account.',
+  ownRoleHow: 'Only another administrator or the eider command can restore your role.',
+
+  verifyDelegation: 'Verify delegation',
+  verifyDelegationHow: 'Compares this zone with the nameservers, addresses and DS records in its parent zone.',
+  verifying: 'Querying the parent zone\u2026',
+  /** @type {Record<string, string>} */
+  delegationResults: { ok: 'The delegation matches this zone.', warning: 'The delegation is incomplete.', error: 'The delegation does not work yet.', unknown: 'The delegation could not be verified.' },
+  /** @type {Record<string, string>} */
+  delegationSubjects: { parent: 'Parent zone', ns: 'Nameservers', glue: 'Addresses', ds: 'DS record' },
+  /** @type {Record<string, string>} */
+  delegationStatuses: { ok: 'OK', warning: 'Warning', error: 'Error', unknown: 'Unknown' },
+  verifiedAt: (/** @type {string} */ time) => `Checked ${time}.`,
+  parentServerFailed: (/** @type {string} */ name, /** @type {string} */ why) => `No result from ${name}: ${why}`,
   address: 'DNS address',
   clusterPort: (/** @type {string} */ address) => `cluster port ${address}`,
   noBefore: 'No earlier version to compare with.',
@@ -765,7 +831,7 @@ export const t = {
   onlyOneServer: 'Most registries require at least two nameservers.',
   editRecords: 'Edit records',
   delegationTest: '2. Test the delegation',
-  delegationTestHow: 'Run these commands outside your network. The first must end with your nameservers; the others must return the SOA record.',
+  delegationTestHow: 'To test that your nameservers are reachable, run these commands outside your network. The first must end with your nameservers; the others must return the SOA record.',
   parentZone: 'Parent zone',
   delegationDS: '3. Add the DS record',
   delegationUnsigned: 'The zone is not signed, so the registrar must have no DS record. Enable DNSSEC after the delegation works.',

@@ -1,0 +1,128 @@
+package api
+
+import (
+	"cmp"
+	"net/http"
+	"net/netip"
+
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/inspect"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/statistics"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// inspectionRoutes returns the routes for statistics, lookups and delegations.
+func inspectionRoutes() []*endpoint.Route {
+	period := []endpoint.Parameter{{"period", "hour, day (the default), week or month"}}
+	lookup := []endpoint.Parameter{
+		{"name", "query name"},
+		{"type", "query type, by default A"},
+		{"node", "ID of a member, by default all members"},
+		{"from", "address of the client, for views, weighted pools and access rules"},
+		{"dnssec", "1: set the DO bit"},
+	}
+	get := func(path string, role tokens.Role, summary string, query []endpoint.Parameter, out any, handle func(*endpoint.Call) error) *endpoint.Route {
+		return endpoint.NewRoute(http.MethodGet, path, role, summary, query, nil, out, http.StatusOK, func(c *endpoint.Call) error {
+			if c.Inspector == nil {
+				return endpoint.NotFoundf("the backend of this node does not support this request")
+			}
+			return handle(c)
+		})
+	}
+	return []*endpoint.Route{
+		get(endpoint.EiderPath+"/statistics", tokens.Read, "show the query statistics of all nodes", period, inspect.QueryStatistics{}, getStatistics),
+		get(endpoint.EiderPath+"/statistics/top", tokens.Admin, "list the most frequent names, clients and zones of the nodes with top_queries", period, inspect.TopQueries{}, getTopQueries),
+		get(endpoint.EiderPath+"/lookup", tokens.Read, "show the response of each node to a query", lookup, inspect.LookupResult{}, endpoint.OnView(getLookup)).AllowRules(),
+		get(eiderZonePath+"/delegation", tokens.Read, "compare a zone with its NS, glue and DS records in the parent zone; queries the name servers of that zone", nil, inspect.DelegationReport{}, getDelegation),
+	}
+}
+
+func parsePeriod(c *endpoint.Call) (statistics.Period, error) {
+	name := cmp.Or(c.R.URL.Query().Get("period"), "day")
+	p, ok := statistics.PeriodNamed(name)
+	if !ok {
+		return p, endpoint.Invalidf("period: unknown period %.40q; valid periods: hour, day, week, month", name)
+	}
+	return p, nil
+}
+
+func getStatistics(c *endpoint.Call) error {
+	p, err := parsePeriod(c)
+	if err != nil {
+		return err
+	}
+	return c.WriteJSON(http.StatusOK, c.Inspector.QueryStatistics(c.R.Context(), p))
+}
+
+func getTopQueries(c *endpoint.Call) error {
+	p, err := parsePeriod(c)
+	if err != nil {
+		return err
+	}
+	return c.WriteJSON(http.StatusOK, c.Inspector.TopQueries(c.R.Context(), p))
+}
+
+func parseLookup(c *endpoint.Call) (q inspect.Query, err error) {
+	params := c.R.URL.Query()
+	q.Node, q.DNSSEC = params.Get("node"), endpoint.IsSet(c.R, "dnssec")
+	if q.Name, err = zonefile.ParseName(params.Get("name")); err != nil {
+		return q, endpoint.Invalidf("name: %v", err)
+	}
+	var ok bool
+	if q.Type, ok = zonefile.ParseType(cmp.Or(params.Get("type"), "A")); !ok {
+		return q, endpoint.Invalidf("type: unknown record type %.40q; for example AAAA", params.Get("type"))
+	}
+	if text := params.Get("from"); text != "" {
+		if q.From, err = netip.ParseAddr(text); err != nil {
+			return q, endpoint.Invalidf("from: invalid address %.40q; for example 192.0.2.1", text)
+		}
+		q.From = q.From.Unmap().WithZone("")
+	}
+	return q, nil
+}
+
+// getLookup responds with the responses of nodes to a query. Callers of role rules can only look up
+// names in their zones, and get no records of other zones, to which a CNAME may lead.
+func getLookup(c *endpoint.Call, view operator.Reader) error {
+	q, err := parseLookup(c)
+	if err != nil {
+		return err
+	}
+	if c.IsRestricted() {
+		if q.From.IsValid() { // the responses would reveal views and access rules
+			return endpoint.Errorf(http.StatusForbidden, "from: %s cannot choose a client address; %s", c.Caller.Who, c.AdminContacts())
+		}
+		if _, ok := view.ZoneOf(q.Name); !ok {
+			return endpoint.NotFoundf("name: no zone contains %s", q.Name)
+		}
+	}
+	q.IsVisible = func(owner record.Name, t record.Type) bool {
+		z, ok := record.ZoneFor(endpoint.Unrestricted(view), owner, t)
+		return !c.IsRestricted() || ok && endpoint.IsZoneVisible(view, z.Apex)
+	}
+	out, err := c.Inspector.Lookup(c.R.Context(), q)
+	if err != nil {
+		return endpoint.Invalidf("%v", err)
+	}
+	return c.WriteJSON(http.StatusOK, out)
+}
+
+// getDelegation verifies the delegation of a zone. It releases the slot of the request while it
+// waits for the parent zone.
+func getDelegation(c *endpoint.Call) error {
+	view, z, err := c.OpenZone()
+	if err != nil {
+		return err
+	}
+	child := inspect.ReadChildZone(view, z)
+	view.Close()
+	c.ReleaseSlot()
+	out, err := c.Inspector.VerifyDelegation(c.R.Context(), child)
+	if err != nil {
+		return endpoint.Errorf(http.StatusTooManyRequests, "%v", err)
+	}
+	return c.WriteJSON(http.StatusOK, out)
+}

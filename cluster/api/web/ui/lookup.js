@@ -1,0 +1,94 @@
+// The Lookup page: the response of each node to a query.
+import { get, shortError } from './api.js';
+import { emptyState, loadError, notice, pageHeader, row, table } from './components.js';
+import { switchControl, textControl } from './controls.js';
+import { absoluteName, displayName } from './dns.js';
+import { h } from './dom.js';
+import { unescapeBytes } from './idna.js';
+import { isRestricted } from './rights.js';
+import { redraw, state } from './state.js';
+import { capitalize, capitalizeNode, nodeName, t } from './text.js';
+
+/**
+ * @typedef {{section: string, owner: string, ttl: number, type: string, rdata: string}} ResponseRecord
+ * @typedef {{node: string, error?: string, rcode?: string, authoritative: boolean, extended_error?: string, records: ResponseRecord[], hidden?: number}} NodeResponse
+ * @typedef {{name: string, type: string, nodes: NodeResponse[]}} Result
+ */
+
+const commonTypes = 'A AAAA CAA CNAME DNSKEY DS HTTPS MX NS PTR SOA SRV SSHFP SVCB TLSA TXT ANY'.split(' ');
+
+const query = { name: '', type: 'A', node: '', from: '', dnssec: false };
+/** at: the field that the error refers to; who: the user who may see the result */
+const view = { busy: false, at: '', why: '', who: '', result: /** @type {Result | null} */ (null) };
+
+/** @param {Event} event */
+async function submit(event) {
+  event.preventDefault();
+  if (view.busy) return;
+  Object.assign(view, { busy: true, at: '', why: '', who: state.session?.who, result: null });
+  redraw();
+  try {
+    const name = absoluteName(query.name.trim(), '.');
+    view.result = await get(`/eider/v1/lookup?${new URLSearchParams({ name, type: query.type.trim() || 'A', node: query.node, from: isRestricted() ? '' : query.from.trim(), ...(query.dnssec && { dnssec: '1' }) })}`);
+  } catch (e) {
+    const [, at = '', why] = /^(?:(name|type|node|from): )?(.*)$/s.exec(/** @type {Error} */ (e).message) ?? [];
+    Object.assign(view, { at, why });
+  }
+  view.busy = false;
+  redraw();
+}
+
+/** Groups the nodes whose responses differ at most in the order of records. @param {NodeResponse[]} nodes */
+function groupResponses(nodes) {
+  const groups = /** @type {Map<string, NodeResponse[]>} */ (new Map());
+  for (const n of nodes) {
+    const key = JSON.stringify({ ...n, node: '', records: n.records.map((r) => JSON.stringify(r)).sort() });
+    groups.set(key, [...(groups.get(key) ?? []), n]);
+  }
+  return [...groups.values()];
+}
+
+/** What a response means. @param {NodeResponse} r */
+function meaning({ rcode = '', records, authoritative, hidden }) {
+  if (rcode !== 'NOERROR') return t.lookupMeanings[rcode];
+  if (hidden || records.some((r) => r.section === 'answer')) return '';
+  return t.lookupMeanings[authoritative ? 'NODATA' : 'referral'];
+}
+
+/** @param {NodeResponse[]} group */
+function responseSection(group) {
+  const [r] = group;
+  const nodes = capitalizeNode(group.map((n) => nodeName(n.node)).join(', '));
+  return h('section', { key: nodes }, h('h2', null, nodes),
+    h('p.forms', null, h('b', { class: r.rcode === 'NOERROR' ? '' : 'bad' }, r.rcode), ' ',
+      h('span.muted', null, [r.authoritative && t.authoritative, meaning(r), r.extended_error && t.extendedError(r.extended_error), r.hidden && t.hiddenRecords(r.hidden)].filter(Boolean).join(' '))),
+    r.records.length > 0 && table('response', nodes, [t.colName, t.section, t.colType, t.colTTL, t.colData], r.records.map((x, i) =>
+      row({ key: `${i}` }, displayName(x.owner), h('span.by', null, x.section), h('span.mono', null, x.type), h('span.mono', null, x.ttl), h('span.mono', null, unescapeBytes(x.rdata))))));
+}
+
+/** @param {Result} result */
+function resultSections({ name, type, nodes }) {
+  const responses = nodes.filter((n) => !n.error);
+  const groups = groupResponses(responses);
+  const question = `${displayName(name)} ${type}`;
+  return [
+    ...nodes.filter((n) => n.error).map((n) => notice('stop', t.noResponseFrom(nodeName(n.node)), `${capitalize(shortError(n.error ?? ''))}.`)),
+    groups.length > 1 ? notice('', t.responsesDiffer(question), t.responsesDifferWhy) : responses.length > 1 && notice('good', t.sameResponse(responses.length, question)),
+    ...groups.map(responseSection)];
+}
+
+export function lookupPage() {
+  if (view.who !== state.session?.who) Object.assign(view, { at: '', why: '', result: null });
+  const invalid = (/** @type {string} */ name) => ({ 'aria-invalid': view.at === name ? 'true' : null, 'aria-describedby': view.at === name ? 'lookup-error' : null });
+  return h('div.signing', { key: 'lookup' }, pageHeader('', t.lookup),
+    h('form.controls.lookup', { onsubmit: submit },
+      textControl(query, 'name', t.colName, { required: true, placeholder: 'www.example.org', ...invalid('name') }),
+      textControl(query, 'type', t.colType, { list: 'lookup-types', placeholder: 'A', ...invalid('type') }),
+      h('label.control', null, h('span', null, t.node), h('select', { name: 'node', value: query.node, onchange: (/** @type {any} */ e) => (query.node = e.target.value) },
+        h('option', { key: 'all nodes', value: '' }, t.allNodes), (state.cluster?.nodes ?? []).map((n) => h('option', { key: n.id, value: n.id }, capitalizeNode(nodeName(n.id)))))),
+      !isRestricted() && textControl(query, 'from', t.lookupClient, { placeholder: t.lookupClientOptional, ...invalid('from') }),
+      switchControl(query, 'dnssec', t.dnssec), h('button.primary', null, t.lookUp),
+      h('datalist', { id: 'lookup-types' }, commonTypes.map((value) => h('option', { value })))),
+    h('div', { role: 'status' }, view.busy ? h('p.muted', null, t.loading) : view.result ? resultSections(view.result)
+      : view.at ? h('p.bad', { id: 'lookup-error' }, capitalize(view.why)) : loadError(view.why) || emptyState(t.lookupEmpty, t.lookupHow)));
+}

@@ -1,0 +1,53 @@
+// Changing the role of a user, and applying a changed role to the open page.
+import { get, requestJSON } from './api.js';
+import { dialog, formFooter, notice } from './components.js';
+import { equivalentCommand } from './controls.js';
+import { h } from './dom.js';
+import { announce, redraw, showDialog, state } from './state.js';
+import { t } from './text.js';
+
+const form = { name: '', before: '', role: '', hasRules: false, why: '', busy: false, done: () => {} };
+
+/** @param {import('./access.js').User} user @param {boolean} hasRules @param {() => void} done */
+export function openRoleForm({ name, role }, hasRules, done) {
+  Object.assign(form, { name, before: role, role, hasRules, why: '', busy: false, done });
+  showDialog(roleDialog);
+}
+
+/** Reloads the page's data if the role of the signed-in user has changed. */
+export async function reloadRole() {
+  const session = state.session && await get('/eider/v1/session').catch(() => null);
+  if (!session || session.who !== state.session?.who || session.role === state.session?.role) return;
+  state.session = session;
+  dispatchEvent(new Event('hashchange'));
+}
+
+/** @param {Event} event */
+async function submit(event) {
+  event.preventDefault();
+  Object.assign(form, { busy: true, why: '' });
+  redraw();
+  try {
+    await requestJSON('POST', `/eider/v1/people/${encodeURIComponent(form.name)}/role`, { role: form.role });
+    showDialog(null);
+    announce(t.done);
+    await reloadRole();
+    form.done();
+  } catch (e) {
+    form.why = /** @type {Error} */ (e).message;
+  }
+  form.busy = false;
+  redraw();
+}
+
+const roleDialog = () => dialog(t.changeRoleOf(form.name), { key: 'role', focus: 'select' },
+  h('form.form', { onsubmit: submit },
+    h('label', null, h('b', null, t.role), h('select', { name: 'role', value: form.role, onchange: (/** @type {any} */ e) => {
+      form.role = e.target.value;
+      redraw();
+    } }, Object.keys(t.rolesHow).map((value) => h('option', { value }, t.roles[value])))),
+    h('p.muted', null, t.rolesHow[form.role], ' ', t.roleAppliesNow),
+    form.role === 'rules' && !form.hasRules && notice('', t.userWithoutRules(form.name), t.userWithoutRulesHow),
+    form.role !== 'admin' && state.session?.who === `person ${form.name}` && notice('', t.ownRole, t.ownRoleHow),
+    equivalentCommand(['user', 'set-role', form.name, form.role]),
+    formFooter({ why: form.why, busy: form.busy || form.role === form.before }, t.changeRole)));

@@ -1,0 +1,288 @@
+package inspect
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/parent"
+	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store/dnssec"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+)
+
+const (
+	maxDelegationChecks = 4 // at the same time on one node
+	delegationTimeout   = 20 * time.Second
+)
+
+// ErrTooManyChecks: the maximum number of delegations are being verified on this node.
+var ErrTooManyChecks = fmt.Errorf("%d delegations are being verified on this node; try again in a moment", maxDelegationChecks)
+
+// The statuses of a DelegationCheck.
+const (
+	StatusOK      = "ok"
+	StatusWarning = "warning" // resolvers find the zone, but the setup is incomplete
+	StatusError   = "error"   // resolvers do not use this zone, or reject its responses
+	StatusUnknown = "unknown" // no name server of the parent zone responded
+)
+
+// bySeverity lists the statuses of comparisons, best first.
+var bySeverity = []string{StatusOK, StatusWarning, StatusError}
+
+// DelegationReport compares the delegation in the parent zone with a zone.
+type DelegationReport struct {
+	Status string            `json:"status"`           // the worst status of the checks
+	Parent string            `json:"parent,omitempty"` // apex of the parent zone, unless its servers are configured
+	Checks []DelegationCheck `json:"checks"`
+	// Servers lists the queried name servers of the parent zone. It is empty if this cluster has
+	// that zone.
+	Servers []ParentServer `json:"servers"`
+}
+
+// DelegationCheck is the result of one comparison.
+type DelegationCheck struct {
+	Subject string `json:"subject"` // parent, ns, glue or ds
+	Status  string `json:"status"`  // ok, warning, error or unknown
+	Text    string `json:"text"`
+}
+
+// ParentServer is a name server of the parent zone.
+type ParentServer struct {
+	Name  string `json:"name"`
+	Error string `json:"error,omitempty"`
+}
+
+// ChildZone contains the data of a zone that its delegation must match.
+type ChildZone struct {
+	apex        record.Name
+	servers     map[string][]netip.Addr // as in parent.Delegation, with the addresses within the zone
+	signingKeys [][]byte                // DNSKEY RDATA of the keys that sign the DNSKEY RRset
+
+	parentServers []netip.AddrPort   // from the zone setting "parent"
+	parentApex    record.Name        // set with local
+	local         *parent.Delegation // the delegation, if this cluster has it
+}
+
+// ReadChildZone copies the data for VerifyDelegation, so that the view can be closed before other
+// servers are queried.
+func ReadChildZone(view operator.Reader, z record.Zone) *ChildZone {
+	c := &ChildZone{apex: z.Apex, servers: readNameServers(view, z, z.Apex)}
+	keys := draft.RRsetIn(view, z.ID, z.Apex, record.TypeDNSKEY)
+	for _, key := range keys.Data {
+		if slices.ContainsFunc(keys.Sigs, func(sig []byte) bool { return isSignatureBy(sig, key) }) {
+			c.signingKeys = append(c.signingKeys, bytes.Clone(key))
+		}
+	}
+	c.parentServers, _ = signer.ParseParent(string(view.ZoneSetting(z.Apex, record.ZoneParent))) // none for "off" and without the setting
+	if z.Apex == record.Root || len(c.parentServers) > 0 {
+		return c
+	}
+	if p, ok := view.ZoneOf(z.Apex.Parent()); ok {
+		if servers := readNameServers(view, p, z.Apex); len(servers) > 0 {
+			c.parentApex, c.local = p.Apex, &parent.Delegation{NS: servers}
+			for _, ds := range draft.RRsetIn(view, p.ID, z.Apex, record.TypeDS).Data {
+				c.local.DS = append(c.local.DS, bytes.Clone(ds))
+			}
+		}
+	}
+	return c
+}
+
+// isSignatureBy reports whether RRSIG RDATA has the algorithm and tag of a key (RFC 4034 section 3.1).
+func isSignatureBy(sig, key []byte) bool {
+	return len(sig) >= 18 && sig[2] == dnssec.KeyAlgorithm(key) && binary.BigEndian.Uint16(sig[16:]) == dnssec.KeyTag(key)
+}
+
+// readNameServers returns the NS records at a zone cut, with the addresses of the names below it.
+func readNameServers(view operator.Reader, z record.Zone, cut record.Name) map[string][]netip.Addr {
+	servers := map[string][]netip.Addr{}
+	for _, data := range draft.RRsetIn(view, z.ID, cut, record.TypeNS).Data {
+		name := record.Name(data).Lower()
+		var addrs []netip.Addr
+		for _, t := range []record.Type{record.TypeA, record.TypeAAAA} {
+			for _, rdata := range draft.RRsetIn(view, z.ID, name, t).Data {
+				if addr, ok := netip.AddrFromSlice(rdata); ok && name.In(cut) {
+					addrs = append(addrs, addr)
+				}
+			}
+		}
+		servers[name.String()] = addrs
+	}
+	return servers
+}
+
+// VerifyDelegation compares a zone with the records in its parent zone. It queries only resolvers
+// and the name servers of the parent zone. The only error is ErrTooManyChecks.
+func (in *Inspector) VerifyDelegation(ctx context.Context, c *ChildZone) (DelegationReport, error) {
+	out := DelegationReport{Servers: []ParentServer{}}
+	if c.local != nil {
+		out.Parent, out.Checks = c.parentApex.String(), c.compare(c.local)
+		out.Status = worst(out.Checks).Status
+		return out, nil
+	}
+	defer in.delegationChecks.Add(-1)
+	if in.delegationChecks.Add(1) > maxDelegationChecks {
+		return out, ErrTooManyChecks
+	}
+	ctx, cancel := context.WithTimeout(ctx, delegationTimeout)
+	defer cancel()
+	apex, delegations, err := (&parent.Asker{Resolvers: in.Resolvers()}).Delegations(ctx, c.apex, c.parentServers)
+	if apex != "" {
+		out.Parent = apex.String()
+	}
+	bySubject := map[string][]DelegationCheck{}
+	for i := range delegations {
+		d := &delegations[i]
+		out.Servers = append(out.Servers, ParentServer{Name: d.Server})
+		if d.Err != nil {
+			out.Servers[i].Error = d.Err.Error()
+			continue
+		}
+		for _, check := range c.compare(d) {
+			bySubject[check.Subject] = append(bySubject[check.Subject], check)
+		}
+	}
+	for _, subject := range []string{"ns", "glue", "ds"} {
+		if checks := bySubject[subject]; len(checks) > 0 {
+			check := worst(checks)
+			if len(slices.Compact(checks)) > 1 {
+				check.Text += "; the name servers of the parent zone differ, so a change may be in progress"
+			}
+			out.Checks = append(out.Checks, check)
+		}
+	}
+	if len(out.Checks) == 0 {
+		text := "no name server of the parent zone sent a usable response"
+		if err != nil {
+			text = "cannot find the name servers of the parent zone: " + err.Error()
+		}
+		out.Checks = []DelegationCheck{{"parent", StatusUnknown, text}}
+	}
+	out.Status = worst(out.Checks).Status
+	return out, nil
+}
+
+func worst(checks []DelegationCheck) DelegationCheck {
+	return slices.MaxFunc(checks, func(a, b DelegationCheck) int {
+		return slices.Index(bySeverity, a.Status) - slices.Index(bySeverity, b.Status)
+	})
+}
+
+// compare returns the checks for the records at one name server of the parent zone.
+func (c *ChildZone) compare(d *parent.Delegation) []DelegationCheck {
+	if len(d.NS) == 0 {
+		return []DelegationCheck{{"ns", StatusError, "the parent zone has no NS records for this zone; enter the name servers at the registrar, which may take some hours to publish them"}}
+	}
+	return slices.Concat([]DelegationCheck{c.compareNS(d)}, c.compareGlue(d), []DelegationCheck{c.compareDS(d)})
+}
+
+func (c *ChildZone) compareNS(d *parent.Delegation) DelegationCheck {
+	own, delegated := slices.Sorted(maps.Keys(c.servers)), slices.Sorted(maps.Keys(d.NS))
+	missing, extra := difference(own, delegated), difference(delegated, own)
+	if len(extra) == len(delegated) {
+		return DelegationCheck{"ns", StatusError, fmt.Sprintf("the parent zone delegates to other name servers: %s; replace them at the registrar by %s", joinNames(extra), joinNames(own))}
+	}
+	var steps []string
+	if len(missing) > 0 {
+		steps = append(steps, "add "+joinNames(missing))
+	}
+	if len(extra) > 0 {
+		steps = append(steps, "remove "+joinNames(extra))
+	}
+	if len(steps) > 0 {
+		return DelegationCheck{"ns", StatusWarning, "the parent zone has other NS records than this zone; at the registrar, " + strings.Join(steps, " and ")}
+	}
+	return DelegationCheck{"ns", StatusOK, "the parent zone delegates to " + joinNames(own)}
+}
+
+// compareGlue returns no check if no delegated name server is within the zone.
+func (c *ChildZone) compareGlue(d *parent.Delegation) []DelegationCheck {
+	var checks []DelegationCheck
+	var problems []string
+	for _, text := range slices.Sorted(maps.Keys(d.NS)) {
+		addrs, isListed := c.servers[text]
+		if name, err := record.ParseName(text); err != nil || !isListed || !name.In(c.apex) {
+			continue
+		}
+		own, glue, name := addressTexts(addrs), addressTexts(d.NS[text]), strings.TrimSuffix(text, ".")
+		check := DelegationCheck{"glue", StatusError, ""}
+		switch {
+		case len(own) == 0:
+			check.Text = fmt.Sprintf("%s has no address in this zone", name)
+		case slices.Equal(own, glue):
+			check.Status = StatusOK
+		case len(glue) == 0:
+			check.Text = fmt.Sprintf("the parent zone has no address for %s: enter %s at the registrar", name, strings.Join(own, ", "))
+		default:
+			check.Text = fmt.Sprintf("the parent zone has %s for %s: enter %s at the registrar", strings.Join(glue, ", "), name, strings.Join(own, ", "))
+			if len(difference(glue, own)) < len(glue) {
+				check.Status = StatusWarning
+			}
+		}
+		if checks = append(checks, check); check.Text != "" {
+			problems = append(problems, check.Text)
+		}
+	}
+	switch {
+	case len(checks) == 0:
+		return nil
+	case len(problems) == 0:
+		return []DelegationCheck{{"glue", StatusOK, "the addresses in the parent zone match this zone"}}
+	}
+	return []DelegationCheck{{"glue", worst(checks).Status, strings.Join(problems, "; ")}}
+}
+
+func (c *ChildZone) compareDS(d *parent.Delegation) DelegationCheck {
+	var matching, other []string // key tags
+	for _, ds := range dnssec.UsableDS(d.DS) {
+		tag := strconv.Itoa(int(binary.BigEndian.Uint16(ds)))
+		if slices.ContainsFunc(c.signingKeys, func(key []byte) bool { return bytes.Equal(dnssec.DS(c.apex, key, ds[3]), ds) }) {
+			matching = append(matching, tag)
+		} else {
+			other = append(other, tag)
+		}
+	}
+	tags := func(list []string) string { return "key tag " + strings.Join(slices.Compact(list), ", ") }
+	isSigned := len(c.signingKeys) > 0
+	switch {
+	case len(other) > 0 && !isSigned:
+		return DelegationCheck{"ds", StatusError, fmt.Sprintf("the parent zone has a DS record (%s), but this zone is not signed, so validating resolvers reject its responses; remove the DS record at the registrar", tags(other))}
+	case len(other) > 0 && len(matching) == 0:
+		return DelegationCheck{"ds", StatusError, fmt.Sprintf("no DS record in the parent zone (%s) matches a key-signing key of this zone, so validating resolvers reject its responses; correct the DS record at the registrar", tags(other))}
+	case len(other) > 0:
+		return DelegationCheck{"ds", StatusWarning, fmt.Sprintf("the DS record with %s matches this zone, but the one with %s does not; this is expected during a key rollover and with several signers", tags(matching), tags(other))}
+	case len(matching) > 0:
+		return DelegationCheck{"ds", StatusOK, fmt.Sprintf("the DS record with %s matches this zone", tags(matching))}
+	case isSigned:
+		return DelegationCheck{"ds", StatusWarning, "this zone is signed, but the parent zone has no usable DS record, so resolvers do not validate it yet"}
+	}
+	return DelegationCheck{"ds", StatusOK, "this zone is not signed, and the parent zone has no DS record"}
+}
+
+// difference returns the elements of a that are not in b.
+func difference(a, b []string) []string {
+	return slices.DeleteFunc(slices.Clone(a), func(s string) bool { return slices.Contains(b, s) })
+}
+
+// joinNames formats absolute names as registrars expect them.
+func joinNames(names []string) string {
+	return strings.TrimSuffix(strings.ReplaceAll(strings.Join(names, ", "), "., ", ", "), ".")
+}
+
+func addressTexts(addrs []netip.Addr) (out []string) {
+	for _, addr := range addrs {
+		out = append(out, addr.String())
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
+}

@@ -1,0 +1,77 @@
+package inspect
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
+	"github.com/eider-dns/eider/store/dnssec"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// parentServer starts a name server of the parent zone with the given records.
+func parentServer(t *testing.T, records ...string) netip.AddrPort {
+	t.Helper()
+	return resolvertest.Serve(t, func(q dns.Question, m *dns.Msg) {
+		for _, text := range records {
+			switch rr := resolvertest.RR(text); {
+			case (rr.Header().Rrtype == dns.TypeDS) != (q.Qtype == dns.TypeDS):
+			case rr.Header().Rrtype == dns.TypeDS:
+				m.Answer = append(m.Answer, rr)
+			case rr.Header().Rrtype == dns.TypeNS:
+				m.Ns = append(m.Ns, rr)
+			default:
+				m.Extra = append(m.Extra, rr)
+			}
+		}
+		m.Authoritative = len(m.Ns) == 0
+	})
+}
+
+func TestDelegationIsComparedWithTheZone(t *testing.T) {
+	apex, key := record.MustName("z.test."), append([]byte{1, 1, 3, 15}, make([]byte, 32)...)
+	const ns1, ns2, glue = "z.test. NS NS1.z.test.", "z.test. NS ns2.other.test.", "ns1.z.test. A 192.0.2.1"
+	ds := fmt.Sprintf("z.test. DS %d 15 2 %x", dnssec.KeyTag(key), dnssec.DS(apex, key, 2)[4:])
+	otherDS := "z.test. DS 7 15 2 " + strings.Repeat("ab", 32)
+	one := func(records ...string) []netip.AddrPort { return []netip.AddrPort{parentServer(t, records...)} }
+	refusing := resolvertest.Serve(t, func(_ dns.Question, m *dns.Msg) { m.Rcode = dns.RcodeRefused })
+	in := Inspector{Resolvers: func() []netip.AddrPort { return []netip.AddrPort{refusing} }}
+	for _, tt := range []struct {
+		rule         string
+		isSigned     bool
+		servers      []netip.AddrPort
+		status, text string
+	}{
+		{"all records match, in any case", false, one(ns1, ns2, glue), StatusOK, "delegates to ns1.z.test, ns2.other.test"},
+		{"addresses outside the zone are ignored", false, one(ns1, ns2, glue, "ns2.other.test. A 192.0.2.9"), StatusOK, "addresses in the parent zone match"},
+		{"not delegated", false, one(), StatusError, "no NS records"},
+		{"delegated to other servers", false, one("z.test. NS old.test."), StatusError, "other name servers: old.test;"},
+		{"partly delegated", false, one(ns1, glue, "z.test. NS old.test."), StatusWarning, "add ns2.other.test and remove old.test"},
+		{"missing glue", false, one(ns1, ns2), StatusError, "no address for ns1.z.test: enter 192.0.2.1"},
+		{"wrong glue", false, one(ns1, ns2, "ns1.z.test. A 192.0.2.9"), StatusError, "has 192.0.2.9 for ns1.z.test"},
+		{"extra glue", false, one(ns1, ns2, glue, "ns1.z.test. AAAA 2001:db8::1"), StatusWarning, "2001:db8::1"},
+		{"DS for an unsigned zone", false, one(ns1, ns2, glue, ds), StatusError, "not signed"},
+		{"signed without a DS", true, one(ns1, ns2, glue), StatusWarning, "do not validate it yet"},
+		{"matching DS", true, one(ns1, ns2, glue, ds), StatusOK, "matches this zone"},
+		{"wrong DS", true, one(ns1, ns2, glue, otherDS), StatusError, "(key tag 7)"},
+		{"extra DS", true, one(ns1, ns2, glue, ds, otherDS), StatusWarning, "key rollover"},
+		{"the worst server decides", false, append(one(ns1, ns2, glue), one()...), StatusError, "may be in progress"},
+		{"one server fails", false, append(one(ns1, ns2, glue), refusing), StatusOK, "REFUSED"},
+		{"all servers fail", false, []netip.AddrPort{refusing}, StatusUnknown, "no name server of the parent zone"},
+		{"a referral to another zone is no result", false, one(". NS root.test."), StatusUnknown, "does not have the parent zone"},
+		{"the resolver fails", false, nil, StatusUnknown, "cannot find the name servers"},
+	} {
+		child := &ChildZone{apex: apex, parentServers: tt.servers, servers: map[string][]netip.Addr{"ns1.z.test.": {netip.MustParseAddr("192.0.2.1")}, "ns2.other.test.": nil}}
+		if tt.isSigned {
+			child.signingKeys = [][]byte{key}
+		}
+		got, err := in.VerifyDelegation(t.Context(), child)
+		if err != nil || got.Status != tt.status || !strings.Contains(fmt.Sprint(got), tt.text) {
+			t.Errorf("%s: got %v, %v; want %s and %q", tt.rule, got, err, tt.status, tt.text)
+		}
+	}
+}

@@ -1,0 +1,119 @@
+package statistics
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"io/fs"
+	"log/slog"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/eider-dns/eider/nameserver/scheduling"
+	"github.com/eider-dns/eider/store/newfile"
+)
+
+// FileName is the name of the file in the data directory.
+const FileName = "statistics.json"
+
+const (
+	sampleInterval = 10 * time.Second
+	// saveInterval is the time between writes of the file, and thus the most that a crash loses.
+	saveInterval = 5 * time.Minute
+)
+
+// Recorder samples the counters of a node. Its methods are safe for concurrent use.
+type Recorder struct {
+	path     string
+	counters func() Counts
+	log      *slog.Logger
+	stop     chan struct{}
+	stopped  chan struct{}
+
+	mu       sync.Mutex
+	history  history
+	last     Counts // the previous reading of the counters
+	lastTime time.Time
+}
+
+// Start loads the file at path and starts sampling. counters returns the totals since the start of
+// the process. If the file is unreadable, the statistics start empty.
+func Start(path string, counters func() Counts, log *slog.Logger) *Recorder {
+	r := &Recorder{path: path, counters: counters, log: log, stop: make(chan struct{}), stopped: make(chan struct{}), lastTime: time.Now()}
+	text, err := os.ReadFile(path)
+	if err == nil {
+		err = json.Unmarshal(text, &r.history)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		log.Warn("failed to load the query statistics", slog.String("file", path), slog.Any("err", err))
+	}
+	if err != nil || r.history == nil {
+		r.history = history{}
+	}
+	go r.run()
+	return r
+}
+
+// Close stops sampling and writes the file. It waits for the disk until ctx is done.
+func (r *Recorder) Close(ctx context.Context) {
+	close(r.stop)
+	select {
+	case <-r.stopped:
+	case <-ctx.Done():
+	}
+}
+
+// Intervals returns the intervals of a period, oldest first, including all responses so far.
+// Intervals in which the node was not running are missing.
+func (r *Recorder) Intervals(p Period) []Interval {
+	r.sample()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.history.intervals(p, r.lastTime)
+}
+
+func (r *Recorder) run() {
+	defer close(r.stopped)
+	tick := scheduling.NewTicker(sampleInterval)
+	defer tick.Stop()
+	lastSave, hasFailed := time.Now(), false
+	for isRunning := true; isRunning; {
+		select {
+		case <-r.stop:
+			isRunning = false
+		case <-tick.C:
+		}
+		r.sample()
+		if isRunning && time.Since(lastSave) < saveInterval {
+			continue
+		}
+		err := r.save()
+		if err != nil && !hasFailed {
+			r.log.Warn("failed to save the query statistics", slog.String("file", r.path), slog.Any("err", err))
+		}
+		lastSave, hasFailed = time.Now(), err != nil
+	}
+}
+
+func (r *Recorder) sample() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now, counts := time.Now(), r.counters()
+	r.history.add(now, now.Sub(r.lastTime), &r.last, &counts)
+	r.last, r.lastTime = counts, now
+}
+
+func (r *Recorder) save() error {
+	r.mu.Lock()
+	text, err := json.Marshal(r.history)
+	r.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	return newfile.Replace(r.path, 0o600, func(w io.Writer) error {
+		_, err := w.Write(text)
+		return err
+	})
+}

@@ -1,0 +1,49 @@
+package main
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/api"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/nameserver/access"
+)
+
+func setRoleCommand() *cli.Command {
+	return clientCommand("set-role", "change a user's role", "NAME ROLE",
+		helpText("ROLE is admin, read or rules. It also applies to the user's current sessions. The password, the second factor and the access rules remain;\n"+
+			"access rules only have an effect with the role rules.", "eider user set-role alice read"),
+		requestFlags(), parseUserRole, setUserRole)
+}
+
+func parseUserRole(c *cli.Context) (tokens.User, error) {
+	if err := checkArgs(c, 2, 2, "the NAME of a user with the new ROLE"); err != nil {
+		return tokens.User{}, err
+	}
+	user := tokens.User{Name: c.Args().Get(0), Role: tokens.Role(c.Args().Get(1))}
+	if !tokens.IsUserRole(user.Role) {
+		return user, usageErrorf(c, "invalid role %q for a user; valid roles: admin, read, rules", user.Role)
+	}
+	return user, nil
+}
+
+func setUserRole(ctx context.Context, c *cli.Context, node *client.Client, user tokens.User) error {
+	err := runChange(func(node *client.Client, ctx context.Context, name string) (client.Changed, error) { //nolint:revive // as a method of Client
+		return client.Call[client.Changed](ctx, node, http.MethodPost, api.EiderPrefix+"people/"+url.PathEscape(name)+"/role", map[string]tokens.Role{"role": user.Role})
+	})(ctx, c, node, user.Name)
+	if err != nil {
+		return err
+	}
+	isForUser := func(r *access.Rule) bool { return r.Person == user.Name }
+	if user.Role != tokens.Rules {
+		warnRemainingRules(ctx, c, node, "for "+user.Name+" will have no effect with the role "+string(user.Role), isForUser)
+	} else if rules, err := node.Rules(ctx); err == nil && !slices.ContainsFunc(rules, func(r access.Rule) bool { return isForUser(&r) }) {
+		printWarning(c, "%s has no access rules and sees no zones; add one: eider acl add --user %s --zone ZONE --allow update", user.Name, user.Name)
+	}
+	return nil
+}
