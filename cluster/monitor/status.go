@@ -99,8 +99,8 @@ type NodeStatus struct {
 	AliasErrors   []alias.UnresolvedTarget `json:"alias_errors,omitempty"`   // ALIAS targets without addresses; reported by the leader
 	AliasesFailed int                      `json:"aliases_failed,omitempty"` // total number
 
-	ReverseErrors []reverse.Failure `json:"reverse_errors,omitempty"` // zones with outdated PTR records; reported by the leader
-	ReverseFailed int               `json:"reverse_failed,omitempty"` // total number
+	ReverseErrors []reverse.OutdatedZone `json:"reverse_errors,omitempty"` // zones with outdated PTR records; reported by the leader
+	ReverseFailed int                    `json:"reverse_failed,omitempty"` // total number
 
 	Outdated      []checks.Outdated `json:"outdated_addresses,omitempty"` // reported by the leader: names whose POOL or ALIAS could not update their addresses
 	OutdatedNames int               `json:"outdated_names,omitempty"`     // the number of all such names

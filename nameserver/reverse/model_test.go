@@ -193,6 +193,10 @@ func TestRecordsMatchModel(t *testing.T) {
 			for range 300 {
 				for range 1 + r.IntN(3) {
 					t.Log(randomStep(f, r))
+					if r.IntN(3) == 0 {
+						t.Log("one round")
+						f.m.round(f.now)
+					}
 				}
 				if r.IntN(30) == 0 {
 					t.Log("new leader")

@@ -1,6 +1,7 @@
 package reverse
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -26,8 +27,9 @@ type batch struct {
 	zone  *zone
 	edits []edit
 
-	refusals int
-	err      error // of the last change that failed
+	applied, failed []edit
+	refusals        int
+	err             error // of the last change that failed
 }
 
 // newChange returns the change for edits of a batch. It never affects a record that another writer
@@ -50,25 +52,35 @@ func newChange(apex record.Name, edits []edit) record.Change {
 	return c
 }
 
-// propose proposes edits of a batch, and returns those that failed. It splits a refused change, so
+// propose proposes edits of a batch, and stores the outcome in it. It splits a refused change, so
 // that one edit does not block the others.
-func (m *Maintainer) propose(b *batch, edits []edit) (failed []edit) {
-	if b.refusals >= maxRefusals {
-		return edits
+func (m *Maintainer) propose(b *batch, edits []edit) {
+	switch {
+	case b.refusals < maxRefusals && m.proposeOnce(b, edits):
+		b.applied = append(b.applied, edits...)
+	case b.refusals >= maxRefusals || len(edits) == 1:
+		b.failed = append(b.failed, edits...)
+	default:
+		m.propose(b, edits[:len(edits)/2])
+		m.propose(b, edits[len(edits)/2:])
 	}
+}
+
+// proposeOnce proposes edits as one change, and reports whether it had an effect. A change without
+// one counts as refused, so that it is not repeated without a delay.
+func (m *Maintainer) proposeOnce(b *batch, edits []edit) bool {
 	ctx, cancel := context.WithTimeout(m.ctx, proposeTimeout)
+	defer cancel()
 	results, err := m.options.Propose(ctx, []record.Change{newChange(b.zone.apex, edits)})
-	cancel()
 	if err != nil {
 		b.err, b.refusals = err, maxRefusals
-		return edits
+		return false
 	}
-	res := results[0]
-	if res.Status != record.Refused {
-		m.updates.Add(uint64(len(edits)))
-		return nil
+	res := &results[0]
+	if res.Status == record.OK {
+		return true
 	}
-	b.err = errors.New(res.Reason)
+	b.err = errors.New(cmp.Or(res.Reason, "the change had no effect"))
 	switch res.Cause {
 	case record.CauseSignatures: // a smaller change succeeds
 	case record.CauseSetting, record.CauseNoZone, record.CauseSigning: // applies to every part
@@ -76,9 +88,5 @@ func (m *Maintainer) propose(b *batch, edits []edit) (failed []edit) {
 	default:
 		b.refusals++
 	}
-	if len(edits) == 1 {
-		return edits
-	}
-	half := len(edits) / 2
-	return append(append(failed, m.propose(b, edits[:half])...), m.propose(b, edits[half:])...)
+	return false
 }

@@ -10,7 +10,6 @@ import (
 	"context"
 	"iter"
 	"log/slog"
-	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -38,8 +37,8 @@ type Options struct {
 	Log     *slog.Logger
 }
 
-// Failure describes a zone whose PTR records are outdated because their updates fail.
-type Failure struct {
+// OutdatedZone is a zone whose PTR records are outdated because their updates fail.
+type OutdatedZone struct {
 	Zone      string    `json:"zone"`
 	Addresses int       `json:"addresses"` // number of outdated addresses
 	Since     time.Time `json:"since"`
@@ -48,10 +47,10 @@ type Failure struct {
 
 // Stats is the state of a Maintainer. On other nodes than the leader, only Updates is set.
 type Stats struct {
-	Zones    int       // number of zones with the setting
-	Pending  int       // number of checks of addresses that are queued
-	Failures []Failure // ordered by zone
-	Updates  uint64    // number of PTR records that this process has added, changed or removed
+	Zones    int            // number of zones with the setting
+	Pending  int            // number of checks of addresses that are queued
+	Failures []OutdatedZone // ordered by zone
+	Updates  uint64         // number of PTR records that this process has added, changed or removed
 }
 
 // Maintainer maintains PTR records while this node is the leader. Its exported methods are safe for
@@ -168,40 +167,28 @@ func (m *Maintainer) update(tasks iter.Seq[task], now time.Time) (ok bool) {
 			break
 		}
 	}
-	failed := m.proposeBatches(batches)
-	ok = true
-	for i, b := range batches {
-		isFailed := map[netip.Addr]bool{}
-		if len(failed[i]) > 0 {
-			b.zone.retry.add(failed[i], b.err, m.tracker.view.ZoneSetting(b.zone.apex, record.ZoneGuard), now)
-			m.failing[b.zone], ok = true, false
-		}
-		for j := range failed[i] {
-			isFailed[failed[i][j].addr] = true
-		}
-		for j := range b.edits {
-			if addr := b.edits[j].addr; !isFailed[addr] {
-				b.zone.retry.resolve(addr)
-			}
-		}
-	}
-	return ok
-}
-
-// proposeBatches proposes batches concurrently, so that they share log entries. It returns the
-// failed edits of each.
-func (m *Maintainer) proposeBatches(batches []*batch) [][]edit {
-	failed := make([][]edit, len(batches))
 	var running sync.WaitGroup
-	for i, b := range batches {
-		running.Go(func() {
+	for _, b := range batches {
+		running.Go(func() { // concurrent changes share log entries
 			for edits := range slices.Chunk(b.edits, editsPerChange) {
-				failed[i] = append(failed[i], m.propose(b, edits)...)
+				m.propose(b, edits)
 			}
 		})
 	}
 	running.Wait()
-	return failed
+	ok = true
+	for _, b := range batches {
+		if len(b.failed) > 0 {
+			b.zone.retry.add(b.failed, b.err, m.tracker.view.ZoneSetting(b.zone.apex, record.ZoneGuard), now)
+			m.failing[b.zone], ok = true, false
+		}
+		for i := range b.applied {
+			b.zone.retry.resolve(b.applied[i].addr)
+			m.tracker.written = append(m.tracker.written, task{b.zone, b.applied[i].addr})
+		}
+		m.updates.Add(uint64(len(b.applied)))
+	}
+	return ok
 }
 
 // retry tries the failed edits of zones again whose delay has passed.
@@ -239,9 +226,9 @@ func (m *Maintainer) publishStats() {
 	s := &Stats{Zones: len(m.tracker.zones.byApex), Pending: len(m.tracker.tasks)}
 	for z := range m.failing {
 		if r := &z.retry; r.reported {
-			s.Failures = append(s.Failures, Failure{z.apex.String(), len(r.addresses), r.since.UTC().Truncate(time.Second), r.err.Error()})
+			s.Failures = append(s.Failures, OutdatedZone{z.apex.String(), len(r.addresses), r.since.UTC().Truncate(time.Second), r.err.Error()})
 		}
 	}
-	slices.SortFunc(s.Failures, func(a, b Failure) int { return cmp.Compare(a.Zone, b.Zone) })
+	slices.SortFunc(s.Failures, func(a, b OutdatedZone) int { return cmp.Compare(a.Zone, b.Zone) })
 	m.stats.Store(s)
 }

@@ -167,6 +167,14 @@ func TestManualRecordWinsRace(t *testing.T) {
 	}
 }
 
+func TestRecordReturnsIfRemovedBeforeNextRound(t *testing.T) {
+	f := newFixture(t, "test.", testZone)
+	f.add("a.test. 60 A 192.0.2.1")
+	f.m.round(f.now)
+	f.remove("1." + testZone + " PTR a.test.")
+	f.wantPTR("1."+testZone, "a.test.")
+}
+
 func TestRefusedEditIsReportedAndBlocksNoOther(t *testing.T) {
 	f := newFixture(t, "test.", testZone)
 	var lines []string

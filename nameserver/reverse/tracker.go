@@ -28,6 +28,10 @@ type tracker struct {
 	guards *access.Guards
 	index  addressIndex // only the addresses that zones covers
 	tasks  []task       // a stack, so that a backlog does not delay new changes; may have duplicates
+
+	// written lists the edits that were applied after view. The next difference does not show
+	// those that another writer has reverted in the meantime.
+	written []task
 }
 
 // advance moves to a later view, which must be resident. guards are its access rules for queries.
@@ -47,6 +51,7 @@ func (t *tracker) advance(v *store.View, guards *access.Guards) {
 	}
 	checkAll := len(added) > 0 || guards != t.guards || v.Catalogs() != before.Catalogs()
 	t.view, t.guards = v, guards
+	t.tasks, t.written = append(t.tasks, t.written...), nil
 	whole := map[*zone]bool{} // zones to check completely
 	if len(added) > 0 {
 		t.rebuildIndex()
@@ -63,6 +68,7 @@ func (t *tracker) advance(v *store.View, guards *access.Guards) {
 	slices.SortFunc(t.tasks[backlog:], func(a, b task) int { // the lowest address is taken first
 		return cmp.Or(cmp.Compare(b.zone.apex, a.zone.apex), b.addr.Compare(a.addr))
 	})
+	t.tasks = t.tasks[:backlog+len(slices.Compact(t.tasks[backlog:]))]
 }
 
 // rebuildIndex reads the addresses of all forward zones.
