@@ -60,10 +60,17 @@ func (n *Node) requestInspection(ctx context.Context, id string, request []byte)
 	switch {
 	case errors.Is(err, port.ErrNotSent):
 		return nil, errors.New("the node is unreachable")
-	case err != nil && strings.Contains(err.Error(), "health checks"): // earlier releases pass unknown requests to them
+	case isUnknownRequest(err):
 		return nil, errors.New("the node runs a release without this feature")
 	}
 	return response, err
+}
+
+// isUnknownRequest reports whether err is the response of an earlier release to an inspectionRequest.
+// Release 0.3.0 passes it to the health checks.
+func isUnknownRequest(err error) bool {
+	var remote port.RemoteError
+	return errors.As(err, &remote) && (strings.HasPrefix(string(remote), "unknown call") || strings.HasPrefix(string(remote), "a question about checks"))
 }
 
 // startRecorders starts recording queries, if the node answers any.
