@@ -91,7 +91,7 @@ func (r *Recorder) run() {
 		}
 		err := r.save()
 		if err != nil && !hasFailed {
-			r.log.Warn("failed to save the query statistics", slog.String("file", r.path), slog.Any("err", err))
+			r.log.Warn("failed to write the query statistics", slog.String("file", r.path), slog.Any("err", err))
 		}
 		lastSave, hasFailed = time.Now(), err != nil
 	}
