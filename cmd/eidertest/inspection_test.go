@@ -128,8 +128,8 @@ func TestLookupAtEachNode(t *testing.T) {
 	waitInspected(admin, "lookup?name=zone.test&node="+c.Nodes[1].HTTP, 422, "not a member")
 	waitInspected(admin, "lookup?name=zone.test&type=AXFR", 422, "zone transfer")
 	waitInspected(admin, "lookup?name=a..b", 422, "name: ")
-	if all := inspected[inspect.QueryStatistics](admin, "statistics"); all.Rcodes["NXDOMAIN"] != 0 {
-		t.Errorf("a lookup was counted: %v", all.Rcodes)
+	if all := inspected[inspect.QueryStatistics](admin, "statistics"); all.Types["other"] != 0 {
+		t.Errorf("a lookup was counted: %v", all.Types)
 	}
 
 	waitInspected(restricted, "lookup?name=www.other.test", 404, "no zone contains")
@@ -148,6 +148,7 @@ func TestLookupAtEachNode(t *testing.T) {
 // The delegation of a signed zone is verified in a parent zone of the cluster, and at the servers of
 // the setting parent.
 func TestVerifyDelegation(t *testing.T) {
+	skipIfSigned(t, "it verifies the delegation of an unsigned zone")
 	t.Parallel()
 	config := refusingResolver(t)
 	config["secret_file"] = "secret.key"

@@ -13,14 +13,7 @@ import (
 // answer to complete each reply, possibly concurrently.
 func Serve(tb testing.TB, answer func(q dns.Question, m *dns.Msg)) netip.AddrPort {
 	tb.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		tb.Fatal(err)
-	}
-	p, err := net.ListenPacket("udp", l.Addr().String())
-	if err != nil {
-		tb.Fatal(err)
-	}
+	l, p := listen(tb)
 	h := dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
 		m := new(dns.Msg)
 		m.SetReply(q)
@@ -43,6 +36,26 @@ func Serve(tb testing.TB, answer func(q dns.Question, m *dns.Msg)) netip.AddrPor
 		})
 	}
 	return netip.MustParseAddrPort(l.Addr().String())
+}
+
+// listen opens a loopback port for TCP and UDP. A free TCP port may be in use for UDP, so it tries
+// several.
+func listen(tb testing.TB) (net.Listener, net.PacketConn) {
+	tb.Helper()
+	for attempt := 1; ; attempt++ {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			tb.Fatal(err)
+		}
+		p, err := net.ListenPacket("udp", l.Addr().String())
+		if err == nil {
+			return l, p
+		}
+		l.Close()
+		if attempt == 20 {
+			tb.Fatal(err)
+		}
+	}
 }
 
 // RR parses a record in the syntax of zone files.
