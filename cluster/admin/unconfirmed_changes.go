@@ -110,7 +110,7 @@ func (s *Server) RevertExpiredTrials(ctx context.Context, now time.Time) (undone
 // change can be reverted only after its deleted zone is restored.
 func (s *Server) undoExistingZones(ctx context.Context, t *history.OpenTrial) {
 	for _, zone := range t.Zones {
-		_, _, _ = s.applyUndo(ctx, operator.Caller{Who: undoAuthor}, record.MaxOps, func(view operator.Reader) (record.Change, []string, error) { return history.UndoContent(view, t, zone) })
+		_, _, _ = s.applyUndo(ctx, operator.Caller{Who: undoAuthor}, t.Owner, record.MaxOps, func(view operator.Reader) (record.Change, []string, error) { return history.UndoContent(view, t, zone) })
 	}
 }
 
@@ -131,17 +131,17 @@ func (s *Server) undo(ctx context.Context, caller operator.Caller, t *history.Op
 	if len(t.Zones) > 1 {
 		maxOps = maxCombinedUndoOps
 	}
-	res, notUndone, err := s.applyUndo(ctx, caller, maxOps, undoAll)
+	res, notUndone, err := s.applyUndo(ctx, caller, t.Owner, maxOps, undoAll)
 	if err == nil && res.Cause == record.CauseSignatures {
 		var allNotUndone []string
 		for _, zone := range t.Zones {
-			res, notUndone, err = s.applyUndo(ctx, caller, record.MaxOps, func(view operator.Reader) (record.Change, []string, error) { return history.UndoContent(view, t, zone) })
+			res, notUndone, err = s.applyUndo(ctx, caller, t.Owner, record.MaxOps, func(view operator.Reader) (record.Change, []string, error) { return history.UndoContent(view, t, zone) })
 			if err != nil || res.Status == record.Refused {
 				return res, err
 			}
 			allNotUndone = append(allNotUndone, notUndone...)
 		}
-		res, notUndone, err = s.applyUndo(ctx, caller, record.MaxOps, undoAll)
+		res, notUndone, err = s.applyUndo(ctx, caller, t.Owner, record.MaxOps, undoAll)
 		notUndone = append(allNotUndone, notUndone...)
 	}
 	if len(notUndone) > 0 && err == nil && res.Status != record.Refused {
@@ -151,8 +151,9 @@ func (s *Server) undo(ctx context.Context, caller operator.Caller, t *history.Op
 }
 
 // applyUndo proposes the change returned by build, unless it is empty. If it has more than maxOps
-// ops, it is refused. After conflicts with other changes, it is built again.
-func (s *Server) applyUndo(ctx context.Context, caller operator.Caller, maxOps int, build func(operator.Reader) (record.Change, []string, error)) (res record.Result, notUndone []string, err error) {
+// ops, it is refused. After conflicts with other changes, it is built again. The undo is made as
+// the owner of the unconfirmed change, who gets the removed records back.
+func (s *Server) applyUndo(ctx context.Context, caller operator.Caller, owner record.OwnerID, maxOps int, build func(operator.Reader) (record.Change, []string, error)) (res record.Result, notUndone []string, err error) {
 	for range maxUndoAttempts {
 		view, err := s.Now()
 		if err != nil {
@@ -163,6 +164,7 @@ func (s *Server) applyUndo(ctx context.Context, caller operator.Caller, maxOps i
 		if err != nil || len(change.Ops) == 0 {
 			return res, nil, err
 		}
+		change.SetWriter(record.Writer{ID: owner})
 		if caller.Token == "" && caller.Role != tokens.Rules { // the previous content may violate guards
 			change.Ops = append(change.Ops, record.Overrule())
 		}

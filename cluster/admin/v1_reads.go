@@ -127,32 +127,48 @@ func (s *Server) getRecords(r *request, view operator.Reader) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	sets, err := matchingRRsets(view, f)
+	zones, err := matchingRRsets(view, f)
 	if err != nil {
 		return nil, withStatus(http.StatusNotFound, err)
 	}
+	if f.OwnerID, err = r.caller().ResolveOwner(f.OwnerID); err != nil {
+		return nil, err
+	}
 	matchesType := func(t record.Type) bool { return f.Type == 0 || f.Type == t }
 	return writeItems(r, view, func(yield func(history.Record) bool) {
-		for set := range sets {
-			for rec := range history.RecordsOf(set, matchesType) {
-				if !yield(rec) {
-					return
+		for apex, sets := range zones {
+			hasClaims := operator.HasClaims(view, apex)
+			if !hasClaims && f.OwnerID != "" {
+				continue
+			}
+			for set := range sets {
+				var claims record.Claims
+				if hasClaims && matchesType(set.Type) {
+					claims = operator.ClaimsOf(view, apex, set.Owner, set.Type)
+				}
+				i := 0 // signatures follow the records
+				for rec := range history.RecordsOf(set, matchesType) {
+					if len(claims) > 0 && i < len(set.Data) {
+						claim := claims.Of(set.Type, set.Data[i])
+						rec.OwnerID, rec.Expires = claim.Owner, operator.LeaseEnd(claim)
+					}
+					if i++; (f.OwnerID == "" || rec.OwnerID == f.OwnerID) && !yield(rec) {
+						return
+					}
 				}
 			}
 		}
 	})
 }
 
-// matchingRRsets returns the matching RRsets, in canonical order within each zone. RRSIGs are part of the
-// RRset they cover.
-func matchingRRsets(view operator.Reader, f client.Filter) (iter.Seq[record.RRset], error) {
+// matchingRRsets returns the apex of each zone with its matching RRsets, in canonical order. RRSIGs
+// are part of the RRset they cover.
+func matchingRRsets(view operator.Reader, f client.Filter) (iter.Seq2[record.Name, iter.Seq[record.RRset]], error) {
 	if f.Zone == "" && f.Owner == "" {
-		return func(yield func(record.RRset) bool) {
+		return func(yield func(record.Name, iter.Seq[record.RRset]) bool) {
 			for z := range view.Zones() {
-				for set := range view.RRsets(z.ID, "") {
-					if !yield(set) {
-						return
-					}
+				if !yield(z.Apex, view.RRsets(z.ID, "")) {
+					return
 				}
 			}
 		}, nil
@@ -174,17 +190,15 @@ func matchingRRsets(view operator.Reader, f client.Filter) (iter.Seq[record.RRse
 			return nil, fmt.Errorf("%s is not in the zone %s", f.Owner, zone.Apex)
 		}
 	}
-	if f.Owner == "" {
-		return view.RRsets(zone.ID, ""), nil
-	}
-	return func(yield func(record.RRset) bool) {
+	sets := func(yield func(record.RRset) bool) {
 		for set := range view.RRsets(zone.ID, f.Owner) {
-			if !set.Owner.Equal(f.Owner) && (!f.Below || !set.Owner.In(f.Owner)) {
+			if f.Owner != "" && !set.Owner.Equal(f.Owner) && (!f.Below || !set.Owner.In(f.Owner)) {
 				return
 			}
 			if !yield(set) {
 				return
 			}
 		}
-	}, nil
+	}
+	return func(yield func(record.Name, iter.Seq[record.RRset]) bool) { yield(zone.Apex, sets) }, nil
 }

@@ -38,7 +38,7 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 	const get, post, patch = http.MethodGet, http.MethodPost, http.MethodPatch
 	const readRole, adminRole = tokens.Read, tokens.Admin
 	textQuery := endpoint.Parameter{"q", "only entries that contain this text, in any case; with the wildcards * and ?, the whole text must match"}
-	rrsetQuery := append([]endpoint.Parameter{textQuery, {"type", "only these record types, for example A,AAAA"}, {"name", "only this owner name"}}, pageParameters...)
+	rrsetQuery := append([]endpoint.Parameter{textQuery, {"type", "only these record types, for example A,AAAA"}, {"name", "only this owner name"}, {"owned_by", "only RRsets with a record of this owner"}}, pageParameters...)
 	return []*endpoint.Route{
 		endpoint.NewRoute(post, endpoint.EiderPath+"/changes", adminRole, "change records and zones in one transaction", endpoint.ChangeParameters, changesBody{}, endpoint.ChangeResult{}, 200, postChanges).AllowRules(),
 		endpoint.NewRoute(get, endpoint.EiderPath+"/zones", readRole, "list zones in canonical order, in pages", append([]endpoint.Parameter{textQuery}, pageParameters...), nil, zonesPage{}, 200, getEiderZones).AllowRules(),
@@ -46,6 +46,10 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 		endpoint.NewRoute(get, eiderZonePath+"/rrsets", readRole, "list the RRsets of a zone in canonical order, in pages", rrsetQuery, nil, rrsetsPage{}, 200, getRRsets).AllowRules(),
 
 		endpoint.NewRoute(get, endpoint.EiderPath+"/rrsets", readRole, "list the RRsets of all zones, zone by zone in canonical order, in pages", rrsetQuery, nil, searchPage{}, 200, getAllRRsets).AllowRules(),
+
+		endpoint.NewRoute(get, endpoint.EiderPath+"/owners", readRole, "count the records of each owner, zone by zone", []endpoint.Parameter{{"zone", "only this zone"}}, nil, []client.OwnerCount{}, 200, endpoint.OnView(getOwners)).AllowRules(),
+		endpoint.NewRoute(get, eiderZonePath+"/owners", readRole, "count the records of each owner in a zone", nil, nil, []client.OwnerCount{}, 200, endpoint.OnZone(getZoneOwners)).AllowRules(),
+		endpoint.NewRoute(post, endpoint.EiderPath+"/owners", adminRole, "give existing records another owner, or none", []endpoint.Parameter{{endpoint.ForceParam, "1: also change records that have an owner (users only, not tokens)"}}, client.OwnerChange{}, client.OwnerChangeResult{}, 200, postOwners),
 
 		endpoint.NewRoute(get, endpoint.EiderPath+"/types", readRole, "list record types with the fields of their data", nil, nil, []zonefile.Written{}, 200, func(c *endpoint.Call) error { return c.WriteJSON(http.StatusOK, zonefile.AllWritten()) }).AllowRules(),
 

@@ -24,7 +24,7 @@ var changesParameters = []endpoint.Parameter{
 	{"until", "only changes before this time"},
 	{"name", "only changes of this owner name, for example www.example.org; includes loading and deleting its zone"},
 	{"type", "only changes of this record type, for example MX"},
-	{"by", "only changes whose author contains this text"},
+	{"by", "only changes whose author or owner contains this text"},
 	{"diff", "1: include all removed and added records"},
 }
 
@@ -104,6 +104,9 @@ func getDiff(c *endpoint.Call) error {
 		return err
 	}
 	defer view.Close()
+	if err := c.CheckUnlimited(view, z.Apex, "compare serials"); err != nil {
+		return err
+	}
 	q := c.R.URL.Query()
 	if q.Get("from") == "" {
 		return endpoint.Invalidf("from: missing serial; the current serial is %d", z.Serial)
@@ -128,6 +131,9 @@ func postRollback(c *endpoint.Call) error {
 		return err
 	}
 	defer view.Close()
+	if err := c.CheckUnlimited(view, z.Apex, "roll back the zone"); err != nil {
+		return err
+	}
 	if c.R.URL.Query().Get("serial") == "" {
 		return endpoint.Invalidf("serial: missing serial to roll back to; the current serial is %d", z.Serial)
 	}

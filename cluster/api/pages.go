@@ -73,7 +73,7 @@ func getEiderZones(c *endpoint.Call) error {
 			break
 		}
 		if after = z.Apex; match(z.Apex.String()) {
-			out.Zones = append(out.Zones, c.Backend.ZoneLine(endpoint.Unrestricted(view), z))
+			out.Zones = append(out.Zones, c.ZoneLine(view, z))
 		}
 	}
 	return c.WriteJSON(http.StatusOK, out)
@@ -81,7 +81,7 @@ func getEiderZones(c *endpoint.Call) error {
 
 func getEiderZone(c *endpoint.Call, view operator.Reader, z record.Zone) error {
 	c.W.Header().Set("ETag", endpoint.ETag(z.Serial))
-	return c.WriteJSON(http.StatusOK, c.Backend.ZoneLine(endpoint.Unrestricted(view), z))
+	return c.WriteJSON(http.StatusOK, c.ZoneLine(view, z))
 }
 
 // rrsetsPage is a page of RRsets in canonical order; the SOA comes first.
@@ -107,7 +107,7 @@ func getRRsets(c *endpoint.Call) error {
 		return err
 	}
 	defer view.Close()
-	out := rrsetsPage{Zone: z.Apex.String(), Serial: z.Serial, Total: c.Backend.ZoneLine(endpoint.Unrestricted(view), z).RRsets, RRsets: []endpoint.RRset{}}
+	out := rrsetsPage{Zone: z.Apex.String(), Serial: z.Serial, Total: c.ZoneLine(view, z).RRsets, RRsets: []endpoint.RRset{}}
 	if end, more := search.searchZone(view, z, cursor, func(row endpoint.RRset) { out.RRsets = append(out.RRsets, row) }); more {
 		out.Next = end.String()
 	}

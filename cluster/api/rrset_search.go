@@ -14,8 +14,9 @@ import (
 // rrsetSearch selects the RRsets of a page.
 type rrsetSearch struct {
 	match func(string) bool
-	types []record.Type // empty: all types except generated records
-	name  record.Name   // only this owner name; empty: all names
+	types []record.Type  // empty: all types except generated records
+	name  record.Name    // only this owner name; empty: all names
+	owner record.OwnerID // only RRsets with a record of this owner; empty: all
 	limit int
 
 	found, scanned, size int
@@ -40,6 +41,14 @@ func newRRsetSearch(c *endpoint.Call) (*rrsetSearch, error) {
 	if text := q.Get("name"); text != "" {
 		if search.name, err = endpoint.ParseAbsoluteName("name", text); err != nil {
 			return nil, err
+		}
+	}
+	if text := q.Get("owned_by"); text != "" {
+		if search.owner, err = operator.ParseOwnerFilter(text); err == nil {
+			search.owner, err = c.Caller.ResolveOwner(search.owner)
+		}
+		if err != nil {
+			return nil, endpoint.Invalidf("%v", err)
 		}
 	}
 	return search, nil
@@ -70,7 +79,15 @@ func (search *rrsetSearch) searchZone(view operator.Reader, z record.Zone, curso
 		if cursor = (rrsetCursor{set.Owner, set.Type}); len(search.types) > 0 && !slices.Contains(search.types, set.Type) {
 			continue
 		}
+		var claims record.Claims
+		if hasComments { // claims are stored with the comments
+			claims = operator.ClaimsOf(view, z.Apex, set.Owner, set.Type)
+		}
+		if search.owner != "" && len(claims.OwnedBy(search.owner)) == 0 {
+			continue
+		}
 		row := endpoint.NewRRset(set)
+		row.Claims = endpoint.NewClaims(&set, claims)
 		row.Answered = endpoint.GeneratedAddresses(view, &set, addresses)
 		if hasComments {
 			row.Comments = eiderComments(view, z.Apex, set.Owner, set.Type)

@@ -36,8 +36,9 @@ const (
 type event struct {
 	index          uint64 // log index of the change; 0: not a change
 	text           []byte
-	zone           record.Name // zone of the change; empty: not a change
-	restrictedText []byte      // text for callers of role rules; nil: the same text
+	zone           record.Name    // zone of the change; empty: not a change
+	owner          record.OwnerID // as which the change was made
+	restrictedText []byte         // text for callers of role rules; nil: the same text
 }
 
 // eventHub sends events to all subscribers. It only follows the cluster while there are any.
@@ -203,7 +204,7 @@ func changeEvents(changes []history.ChangeEntry, complete bool, after, index uin
 			id = 0
 		}
 		event := newEvent("change", id, e)
-		event.index = e.Index
+		event.index, event.owner = e.Index, e.OwnerID
 		event.zone, _ = record.ParseName(e.Zone) // was formatted from a name
 		out = append(out, event)
 	}
@@ -265,11 +266,11 @@ func (s *Server) getWatch(c *endpoint.Call) error {
 	}
 }
 
-// sendEvents sends events, except changes up to the log index after and changes of invisible zones.
+// sendEvents sends events, except changes up to the log index after and invisible changes.
 // It returns false if the client has disconnected.
 func sendEvents(c *endpoint.Call, events []event, after uint64) bool {
 	var b []byte
-	isVisible := func(record.Name) bool { return true }
+	isVisible := func(*event) bool { return true }
 	if c.IsRestricted() {
 		view, err := c.Backend.Now()
 		if err != nil {
@@ -277,11 +278,11 @@ func sendEvents(c *endpoint.Call, events []event, after uint64) bool {
 		}
 		defer view.Close()
 		restricted := c.Restrict(view)
-		isVisible = func(apex record.Name) bool { return endpoint.IsZoneVisible(restricted, apex) }
+		isVisible = func(e *event) bool { return endpoint.IsChangeVisible(restricted, e.zone, e.owner) }
 	}
 	for _, e := range events {
 		switch {
-		case e.index != 0 && e.index <= after, e.zone != "" && !isVisible(e.zone):
+		case e.index != 0 && e.index <= after, e.zone != "" && !isVisible(&e):
 		case e.restrictedText != nil && c.IsRestricted():
 			b = append(b, e.restrictedText...)
 		default:

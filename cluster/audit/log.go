@@ -191,6 +191,9 @@ func (l *Log) logChange(ctx context.Context, author string, ops []record.Op, r *
 			level = slog.LevelInfo
 		}
 	}
+	if r != nil && r.HasConflict() { // clients of the PowerDNS API do not show it
+		level = slog.LevelInfo
+	}
 	logger := l.logger(ctx, &level)
 	if logger == nil {
 		return

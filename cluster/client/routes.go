@@ -26,7 +26,7 @@ const adminRole, readRole = tokens.Admin, tokens.Read
 var (
 	zoneParam             = parameter{"zone", "name of the zone"}
 	timeoutParam          = parameter{"timeout", "timeout, for example 5s"}
-	forceParam            = parameter{"force", "1: override guards"}
+	forceParam            = parameter{"force", "1: override guards and owners"}
 	consistencyParams     = query{{"consistency", "local, session or linearizable"}, {"index", "with session: minimum log index"}, {"timeout", "time to wait for it, for example 5s"}}
 	withConsistencyParams = func(more ...parameter) query { return slices.Concat(more, consistencyParams) }
 )
@@ -41,13 +41,13 @@ var (
 
 	v1Zones   = getStream[ZoneInfo]("/v1/zones", readRole, "zones with their serials", withConsistencyParams(parameter{"after", "only zones after this one, in canonical order"}))
 	v1Deleted = getStream[history.DeletedZone]("/v1/zones/deleted", readRole, "deleted zones that can be restored", consistencyParams)
-	v1Records = getStream[history.Record]("/v1/records", readRole, "records", withConsistencyParams(zoneParam, parameter{"owner", "only records of this name"}, parameter{"below", "1: include names below it"}, parameter{"type", "only records of this type"}))
+	v1Records = getStream[history.Record]("/v1/records", readRole, "records", withConsistencyParams(zoneParam, parameter{"owner", "only records of this name"}, parameter{"below", "1: include names below it"}, parameter{"type", "only records of this type"}, parameter{"owned_by", "only records of this owner"}))
 	v1Changes = getStream[history.ChangeEntry]("/v1/changes", readRole, "changes of all zones, newest first", withConsistencyParams(parameter{"since", "only changes since this time"}, parameter{"until", "only changes before this time"}, zoneParam, parameter{"name", "only changes of this name"}, parameter{"type", "only changes of this record type"}, parameter{"by", "only changes whose author contains this text"}, parameter{"limit", "maximum number of changes"}, parameter{"diff", "1: include all records"}))
 	v1History = getStream[history.ChangeEntry]("/v1/zone/history", readRole, "changes of a zone with all records, newest first", withConsistencyParams(zoneParam, parameter{"limit", "maximum number of changes"}, parameter{"dnssec", "1: include changes made by signing"}))
 	v1Diff    = getStream[history.DiffLine]("/v1/zone/diff", readRole, "records removed (-) and added (+) between two serials", withConsistencyParams(zoneParam, parameter{"from", "earlier serial"}, parameter{"to", "later serial; default: the current one"}))
 	v1Dump    = getFile("/v1/dump", readRole, "zone file of a zone", "text/dns", withConsistencyParams(zoneParam)) // RFC 4027
 
-	v1Rollback = postJSON[noBody, ChangeResult]("/v1/zone/rollback", "restore the content that a zone had at a serial, with a new serial", query{zoneParam, {"serial", "serial to restore"}, forceParam, {"confirm", "revert the rollback unless it is confirmed within this time, for example 10m"}, timeoutParam})
+	v1Rollback = postJSON[noBody, ChangeResult]("/v1/zone/rollback", "restore the content that a zone had at a serial, with a new serial", query{zoneParam, {"serial", "serial to restore"}, forceParam, {"owner", "make the change as this owner of records"}, {"confirm", "revert the rollback unless it is confirmed within this time, for example 10m"}, timeoutParam})
 	v1Trials   = getJSON[[]Trial]("/v1/trials", readRole, "changes that are reverted unless they are confirmed", consistencyParams)
 	v1EndTrial = postJSON[noBody, ChangeResult]("/v1/trials/end", "confirm or revert such a change", query{{"id", "ID of the change"}, {"undo", "1: revert it now"}, timeoutParam})
 	v1Refresh  = postJSON[noBody, struct{}]("/v1/zone/refresh", "check the primaries of a secondary zone for updates now", query{zoneParam, {"force", "1: transfer the whole zone"}})

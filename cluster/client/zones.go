@@ -105,6 +105,8 @@ type Filter struct {
 	Owner record.Name // only this owner, in its closest zone
 	Below bool        // with Owner: include names below it in the zone
 	Type  record.Type
+
+	OwnerID record.OwnerID // only records of this owner
 }
 
 func (f Filter) params() url.Values {
@@ -114,6 +116,9 @@ func (f Filter) params() url.Values {
 	}
 	if f.Owner != "" {
 		q.Set("owner", f.Owner.String())
+	}
+	if f.OwnerID != "" {
+		q.Set("owned_by", string(f.OwnerID))
 	}
 	if f.Below {
 		q.Set("below", "1")
@@ -142,6 +147,11 @@ func ParseFilter(q url.Values) (f Filter, err error) {
 			return f, fmt.Errorf("type: unknown type %q; for example \"AAAA\" or \"TYPE65280\"", operator.Truncate(s))
 		}
 		f.Type = t
+	}
+	if s := q.Get("owned_by"); s != "" {
+		if f.OwnerID, err = operator.ParseOwnerFilter(s); err != nil {
+			return f, err
+		}
 	}
 	f.Below = q.Get("below") == "1"
 	return f, nil

@@ -26,7 +26,7 @@ type DeletedZone struct {
 func DeletedZones(view View) iter.Seq[DeletedZone] {
 	return func(yield func(DeletedZone) bool) {
 		for version := range view.Kept() {
-			by, _ := record.CutTrial(version.By)
+			by, _ := SplitAuthor(version.By)
 			if version.Deleted && !yield(DeletedZone{
 				Zone: version.Apex.String(), Serial: version.Serial, Records: version.Records, Octets: version.Octets, By: by, Index: version.Index,
 				Deleted: time.Unix(0, version.Time).UTC(), Until: view.KeptUntil(&version).UTC(),

@@ -30,6 +30,8 @@ type ChangeEntry struct {
 	Trial   string     `json:"trial,omitempty"`   // status of a change that must be confirmed: pending, confirmed or undone
 	Partial bool       `json:"partial,omitempty"` // there are more differences than counted and listed here
 
+	OwnerID record.OwnerID `json:"owned_by,omitempty"` // owner as which the change was made
+
 	Warnings []string `json:"warnings,omitempty"` // for previews: new warnings of `eider zone check`
 }
 
@@ -40,9 +42,17 @@ const maxRRsetsNamed = 3
 // counted as changes of a user.
 func ChangesWithSerial(t string) bool { return t == "SOA" || t == "ZONEMD" }
 
+// SplitAuthor returns the author of a change and the owner as which it was made. by is the author as
+// stored in the journal.
+func SplitAuthor(by string) (author string, owner record.OwnerID) {
+	author, _ = record.CutTrial(by)
+	return record.CutOwner(author)
+}
+
 func newChangeEntry(apex record.Name, d *store.Diff, withRecords bool) ChangeEntry {
 	by, id := record.CutTrial(d.By)
 	e := ChangeEntry{Zone: apex.String(), Index: d.Index, Time: time.Unix(0, d.Time).UTC(), By: by, From: d.From, To: d.To, Start: d.Start, Deleted: d.Deleted}
+	e.By, e.OwnerID = record.CutOwner(by)
 	if id != "" {
 		e.Trial = trialPending
 	}
@@ -81,6 +91,9 @@ type Record struct {
 	TTL   uint32 `json:"ttl"` // seconds
 	Type  string `json:"type"`
 	RData string `json:"rdata"`
+
+	OwnerID record.OwnerID `json:"owned_by,omitempty"` // owner of the record; only in lists of records
+	Expires time.Time      `json:"expires,omitzero"`   // end of its lease; only in lists of records
 }
 
 // RecordsOf returns the records of an RRset and its RRSIG records, limited to the types that wants

@@ -18,7 +18,7 @@ type Filter struct {
 	Zone  record.Name // changes of this zone
 	Name  record.Name // changes of records with this name, including loading and deleting its zone
 	Type  record.Type // changes of records with this type
-	By    string      // author contains this text, ignoring case
+	By    string      // author or owner contains this text, ignoring case
 	Limit uint32      // maximum number of changes
 	Diff  bool        // include all records
 

@@ -287,7 +287,7 @@ func (u *zoneUndo) skipRRset(set record.RRset, others rrsetIndex) {
 	}
 	u.reported[name] = true
 	text := fmt.Sprintf("%s %s", strings.TrimSuffix(set.Owner.String(), "."), zonefile.TypeString(set.Type))
-	if author, _ := record.CutTrial(u.authors[name]); author != "" {
+	if author, _ := SplitAuthor(u.authors[name]); author != "" {
 		text += " (" + author + ")"
 	}
 	u.notUndone = append(u.notUndone, text)

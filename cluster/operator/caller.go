@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store/record"
@@ -52,7 +53,7 @@ func LookupCaller(ctx context.Context) (c Caller, ok bool) {
 func SetAuthor(ctx context.Context, c *record.Change) {
 	by := CallerOf(ctx).Who
 	if c.By != "" {
-		by += ": " + c.By
+		by += ": " + strings.ReplaceAll(c.By, "[owner: ", "(owner: ") // only the state machine names the owner (record.OwnerBy)
 	}
 	c.By = record.Author(by)
 }

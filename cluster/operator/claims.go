@@ -2,9 +2,13 @@ package operator
 
 import (
 	"iter"
+	"slices"
+	"strings"
+	"time"
 
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
 )
 
 // claimReader is a Reader that has the owners and leases of records.
@@ -30,4 +34,46 @@ func Claims(view Reader, apex, from record.Name) iter.Seq[store.ClaimedSet] {
 		return v.Claims(apex, from)
 	}
 	return func(func(store.ClaimedSet) bool) {}
+}
+
+// HasClaims reports whether any record of a zone has an owner or a lease.
+func HasClaims(view Reader, apex record.Name) bool {
+	for range Claims(view, apex, "") {
+		return true
+	}
+	return false
+}
+
+// LeaseEnd returns the end of the lease of a record, or the zero time if the record is permanent.
+func LeaseEnd(c record.Claim) time.Time {
+	if c.Expires == 0 {
+		return time.Time{}
+	}
+	return time.Unix(c.Expires, 0).UTC()
+}
+
+// DescribeClaim returns the owner and the end of the lease of a record as text for a comment. It is
+// empty if the record has neither.
+func DescribeClaim(id record.OwnerID, expires time.Time) string {
+	var words []string
+	if id != "" {
+		words = append(words, ownerKey+"="+string(id))
+	}
+	if !expires.IsZero() {
+		words = append(words, expiresKey+"="+expires.Format(time.RFC3339))
+	}
+	return strings.Join(words, " ")
+}
+
+// claimComments returns the comments that describe the claims of an RRset in a zone file: one if
+// they are the same for all its records, otherwise one for each claim.
+func claimComments(set *record.RRset, claims record.Claims) (texts []string) {
+	differs := func(c record.Claim) bool { return c.Owner != claims[0].Owner || c.Expires != claims[0].Expires }
+	if len(claims) > 0 && len(claims) == len(set.Data) && !slices.ContainsFunc(claims, differs) {
+		return []string{DescribeClaim(claims[0].Owner, LeaseEnd(claims[0]))}
+	}
+	for _, c := range claims {
+		texts = append(texts, DescribeClaim(c.Owner, LeaseEnd(c))+" for "+zonefile.FormatRData(set.Type, c.RData))
+	}
+	return texts
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -32,6 +33,14 @@ func ParseOwner(text string) (record.OwnerID, error) {
 	return "", fmt.Errorf("%s: invalid name %q; use a name without a colon, %s, key:NAME, token:NAME or user:NAME", ownerKey, Truncate(text), OwnerSelf)
 }
 
+// ParseOwnerFilter is ParseOwner for selecting records, so it also accepts record.OwnerReverse.
+func ParseOwnerFilter(text string) (record.OwnerID, error) {
+	if text == string(record.OwnerReverse) {
+		return record.OwnerReverse, nil
+	}
+	return ParseOwner(text)
+}
+
 // ParseExpires parses the duration of a lease, which is written like a TTL.
 func ParseExpires(text string) (time.Duration, error) {
 	seconds, ok := zonefile.ParseSeconds(text)
@@ -44,13 +53,18 @@ func ParseExpires(text string) (time.Duration, error) {
 // OwnerID returns the identity of the caller as an owner of records. It is empty for callers that
 // are neither a token nor a user.
 func (c Caller) OwnerID() record.OwnerID {
-	switch {
-	case c.Token != "":
-		return record.OwnerID(record.OwnerToken + c.Token)
-	case c.Person != "":
-		return record.OwnerID(record.OwnerUser + c.Person)
+	return access.Client{Token: c.Token, Person: c.Person}.OwnerID()
+}
+
+// ResolveOwner returns id, or the identity of the caller if id is OwnerSelf.
+func (c Caller) ResolveOwner(id record.OwnerID) (record.OwnerID, error) {
+	if id != OwnerSelf {
+		return id, nil
 	}
-	return ""
+	if id = c.OwnerID(); id == "" {
+		return "", errNoIdentity
+	}
+	return id, nil
 }
 
 var errNoIdentity = errors.New(`cannot use the owner "self": the caller is neither a token nor a user; give a name instead`)
@@ -64,8 +78,9 @@ func Authorize(ctx context.Context, changes []record.Change) ([]record.Change, e
 		if w.ID != OwnerSelf {
 			continue
 		}
-		if w.ID = CallerOf(ctx).OwnerID(); w.ID == "" {
-			return changes, errNoIdentity
+		var err error
+		if w.ID, err = CallerOf(ctx).ResolveOwner(w.ID); err != nil {
+			return changes, err
 		}
 		if &resolved[0] == &changes[0] {
 			resolved = slices.Clone(changes)

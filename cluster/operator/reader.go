@@ -61,8 +61,8 @@ func LookupRRset(view Reader, owner record.Name, t record.Type) (set record.RRse
 	return set, zone, ok
 }
 
-// CommentsOf returns a function that returns the comments of an RRset for a zone file, or nil if
-// the zone has no comments.
+// CommentsOf returns a function that returns the comments, owners and leases of an RRset for a zone
+// file, or nil if the zone has none.
 func CommentsOf(view Reader, apex record.Name) func(set *record.RRset) []string {
 	if view.ZoneSetting(apex, record.ZoneNotes) == nil {
 		return nil
@@ -72,7 +72,7 @@ func CommentsOf(view Reader, apex record.Name) func(set *record.RRset) []string 
 		for _, c := range note.UserComments() {
 			texts = append(texts, c.Text)
 		}
-		return texts
+		return append(texts, claimComments(set, ClaimsOf(view, apex, set.Owner, set.Type))...)
 	}
 }
 

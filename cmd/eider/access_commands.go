@@ -8,6 +8,7 @@ import (
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/store/record"
 )
 
 // The commands for keys, access rules, tokens, users and sessions. The arguments of clientCommand
@@ -31,7 +32,7 @@ func keyCommands() *cli.Command {
 			connectionFlags(jsonFlag()), noArgs, printList((*client.Client).Keys, "", formatKeyInfo)),
 		clientCommand("remove", "remove a TSIG key from the cluster", "NAME",
 			helpText("First remove the access rules that name the key (`eider acl list`), and the zone settings that do (primaries, notify, template).", "eider key remove ddns-key"),
-			requestFlags(), keyNameArg, runChange((*client.Client).RemoveKey)),
+			requestFlags(), keyNameArg, removeKey),
 		clientCommand("export", "print a TSIG key with its secret", "NAME",
 			helpText("nsupdate is the format of `nsupdate -k FILE` and BIND, knot that of Knot's configuration, and knsupdate that of `knsupdate -y`.",
 				"eider key export ddns-key > ddns.key && nsupdate -k ddns.key",
@@ -109,7 +110,7 @@ func tokenCommands() *cli.Command {
 			requestFlags(), noArgs, printList((*client.Client).Tokens, "NAME\tROLE\tCREATED\tEXPIRES", formatToken)),
 		clientCommand("remove", "remove a token", "NAME",
 			helpText("Nodes reject the token as soon as they have applied the change. Access rules that name it remain and would apply to a new token of that name:\nsee `eider acl list`.", "eider token remove external-dns"),
-			requestFlags(), oneArg("the NAME of a token"), runRemoval((*client.Client).RemoveToken, ruleToken)))
+			requestFlags(), oneArg("the NAME of a token"), runRemoval((*client.Client).RemoveToken, ruleToken, record.OwnerToken)))
 }
 
 func userCommands() *cli.Command {
@@ -139,7 +140,7 @@ func userCommands() *cli.Command {
 			requestFlags(), oneArg("the NAME of a user"), runChange(removeSecondFactor)),
 		clientCommand("remove", "remove a user of the web interface", "NAME",
 			helpText("Nodes end the user's sessions as soon as they have applied the change. Access rules that name the user remain and would apply to a new user of that name:\nsee `eider acl list`.", "eider user remove alice"),
-			requestFlags(), oneArg("the NAME of a user"), runRemoval((*client.Client).RemoveUser, ruleUser)))
+			requestFlags(), oneArg("the NAME of a user"), runRemoval((*client.Client).RemoveUser, ruleUser, record.OwnerUser)))
 }
 
 func sessionCommands() *cli.Command {

@@ -147,7 +147,7 @@ var allowedImports = map[string][]string{
 	"cluster/api/endpoint": {
 		"cluster/inspect",
 		"cluster/accounts", "cluster/admin", "cluster/client", "cluster/diagnose", "cluster/history", "cluster/monitor", "cluster/oidc",
-		"cluster/operator", "cluster/route", "cluster/tokens", "nameserver/access", "nameserver/notify", "store", "store/record", "zonefile",
+		"cluster/operator", "cluster/route", "cluster/tokens", "nameserver/access", "nameserver/notify", "store", "store/draft", "store/record", "zonefile",
 		"zonefile/wire",
 	},
 	"cluster/api/powerdns": {
@@ -196,7 +196,7 @@ var allowedImports = map[string][]string{
 		"zonefile", "zonefile/wire", "nameserver/reverse",
 	},
 	"cluster/oidc":     {"github.com/coreos/go-oidc", "golang.org/x/oauth2"},
-	"cluster/operator": {"cluster", "cluster/tokens", "store", "store/draft", "store/record", "zonefile"},
+	"cluster/operator": {"cluster", "cluster/tokens", "nameserver/access", "store", "store/draft", "store/record", "zonefile"},
 	"cluster/pki":      {"store/newfile"},
 	"cluster/port":     {"cluster/config", "cluster/pki", "github.com/hashicorp/raft"},
 	"cluster/raftlog": {

@@ -162,7 +162,7 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 		// Help sorts the categories by name.
 		Commands: slices.Concat(
 			category("Basics", nodeCommand(), zoneCommands(), recordCommands(), queryCommand(), webCommand(), changesCommand()),
-			category("DNS features", dnssecCommands(), viewCommands(), checkCommand(), templateCommands(), confirmCommand()),
+			category("DNS features", dnssecCommands(), viewCommands(), checkCommand(), templateCommands(), ownerCommands(), confirmCommand()),
 			category("Migration and backup", importCommand(), compareCommand(), backupCommand(), restoreCommand()),
 			category("Operation", clusterCommands(), configCommands(), tailCommand(), verifyCommand()),
 			category("Security", keyCommands(), aclCommands(), tokenCommands(), userCommands(), sessionCommands(), certificateCommands()),

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,6 +24,14 @@ type commentedRRset struct {
 	TTL      uint32    `json:"ttl"`
 	Records  []string  `json:"records"`
 	Comments []comment `json:"comments"`
+	Claims   []claim   `json:"claims,omitempty"`
+}
+
+// claim is the owner and the lease of a record.
+type claim struct {
+	Record  string         `json:"record"`
+	OwnerID record.OwnerID `json:"owned_by,omitempty"`
+	Expires time.Time      `json:"expires,omitzero"`
 }
 
 type comment struct {
@@ -97,7 +106,11 @@ func showRecords(ctx context.Context, c *cli.Context, node *client.Client, a rrs
 				printLine(c, "%s", zonefile.FormatRR(rr))
 				continue
 			}
-			printLine(c, "%s\t%d\tIN\t%s\t%s", set.Name, set.TTL, set.Type, data)
+			owner := ""
+			if i := slices.IndexFunc(set.Claims, func(cl claim) bool { return cl.Record == data }); i >= 0 {
+				owner = claimComment(set.Claims[i].OwnerID, set.Claims[i].Expires)
+			}
+			printLine(c, "%s\t%d\tIN\t%s\t%s%s", set.Name, set.TTL, set.Type, data, owner)
 		}
 	}
 	if len(sets) == 0 && !c.Bool("json") {

@@ -5,19 +5,28 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/record"
 )
 
 func parseRecordFilter(c *cli.Context) (f client.Filter, err error) {
 	if err := checkArgs(c, 0, 2, "[OWNER [TYPE]]"); err != nil {
 		return f, err
 	}
+	return parseFilterArgs(c, 0, "OWNER")
+}
+
+// parseFilterArgs parses --zone, --type, --below, and a name and a type in the arguments from the
+// index first on. label is the placeholder for the name in the help.
+func parseFilterArgs(c *cli.Context, first int, label string) (f client.Filter, err error) {
 	typeName := c.String("type")
-	if t := c.Args().Get(1); t != "" {
+	if t := c.Args().Get(first + 1); t != "" {
 		if typeName != "" {
 			return f, usageErrorf(c, "two types given: %s and --type %s", t, typeName)
 		}
@@ -28,13 +37,13 @@ func parseRecordFilter(c *cli.Context) (f client.Filter, err error) {
 			return f, err
 		}
 	}
-	if owner := c.Args().First(); owner != "" {
-		if f.Owner, err = parseNameArg(c, "OWNER", owner); err != nil {
+	if owner := c.Args().Get(first); owner != "" {
+		if f.Owner, err = parseNameArg(c, label, owner); err != nil {
 			return f, err
 		}
 	}
 	if f.Below = c.Bool("below"); f.Below && f.Owner == "" {
-		return f, usageErrorf(c, "--below requires an OWNER")
+		return f, usageErrorf(c, "--below requires the argument %s", label)
 	}
 	f.Zone, err = nameFlag(c, "zone")
 	return f, err
@@ -44,11 +53,19 @@ func listRecords(ctx context.Context, c *cli.Context, node *client.Client, f cli
 	n := 0
 	err := printStream(c, func(each func(history.Record) error) (uint64, error) { return node.Records(ctx, f, each) }, func(w io.Writer, r history.Record) error {
 		n++
-		_, err := fmt.Fprintf(w, "%s\t%d\tIN\t%s\t%s\n", r.Owner, r.TTL, r.Type, r.RData)
+		_, err := fmt.Fprintf(w, "%s\t%d\tIN\t%s\t%s%s\n", r.Owner, r.TTL, r.Type, r.RData, claimComment(r.OwnerID, r.Expires))
 		return err
 	})
 	if err == nil && n == 0 && !c.Bool("json") {
 		return errors.New("no such record")
 	}
 	return err
+}
+
+// claimComment returns the comment that follows a record with an owner or a lease.
+func claimComment(id record.OwnerID, expires time.Time) string {
+	if text := operator.DescribeClaim(id, expires); text != "" {
+		return "\t; " + text
+	}
+	return ""
 }

@@ -31,7 +31,7 @@ func restoreCommand() *cli.Command {
 	return localCommand("restore", "restore a backup into a new or existing cluster", "FILE",
 		helpText("The command first verifies the backup, and that the cluster can decrypt the keys of signed zones: every node needs the secret_file of the original cluster.\n"+
 			"Then it restores each zone on all nodes. A zone changes at once, with a new serial that is later than any it may have had since the backup,\n"+
-			"so that secondaries transfer it. Keys, access rules and zone settings are restored, too. Zones that are not in the backup are kept with their rules, and so are newer keys,\n"+
+			"so that secondaries transfer it. Keys, access rules, zone settings, owners and leases are restored, too. Zones that are not in the backup are kept with their rules, and so are newer keys,\n"+
 			"unless --exact is set. Concurrent changes to a zone are lost. Members and tokens are not restored, so revoked tokens stay revoked. You can repeat the command after an interruption.\n"+
 			"With --zone it restores only that zone and its settings, without keys and access rules. The zone may already have been deleted when the backup was made.",
 			"eider restore eider.backup",
@@ -178,6 +178,7 @@ func (r *restorer) run(ctx context.Context) error {
 		{true, r.publishCatalogs},
 		{true, r.restoreSigning},
 		{true, r.restoreComments},
+		{true, r.restoreOwners},
 		{whole, r.restoreTemplates},
 		{r.c.Bool("exact"), r.removeExtraZones},
 	} {

@@ -44,6 +44,9 @@ func formatZoneChange(e history.ChangeEntry, others bool) string {
 	if others {
 		zone = " zone=" + e.Zone
 	}
+	if e.OwnerID != "" {
+		what = "owner=" + string(e.OwnerID) + " " + what
+	}
 	switch e.Trial {
 	case "":
 	case "pending":

@@ -61,7 +61,7 @@ func (b *batchState) requireConfirmation(c *record.Change, before *tree.Node, wi
 	if within > uint32(record.MaxTrial/time.Second) {
 		return refuse(record.ReasonTrialTime, record.MaxTrial)
 	}
-	t := record.Trial{ID: record.TrialID(c.ID), By: c.By, Index: b.index, Until: b.time + int64(within)*int64(time.Second)}
+	t := record.Trial{ID: record.TrialID(c.ID), By: c.By, Owner: b.ch.writer.ID, Index: b.index, Until: b.time + int64(within)*int64(time.Second)}
 	var done [][]byte
 	for i := range b.ch.zones {
 		z := &b.ch.zones[i]

@@ -24,8 +24,9 @@ func IsTrialSetting(n Setting) bool { return n >= SettingTrials && n < SettingTr
 type Trial struct {
 	ID    string      `json:"id"`
 	By    string      `json:"by,omitempty"`
-	Index uint64      `json:"index"` // of the log entry
-	Until int64       `json:"until"` // Unix nanoseconds
+	Owner OwnerID     `json:"owner,omitempty"` // as which the change was made (Writer)
+	Index uint64      `json:"index"`           // of the log entry
+	Until int64       `json:"until"`           // Unix nanoseconds
 	Zones []TrialZone `json:"zones"`
 }
 

@@ -18,7 +18,15 @@ func (v *View) notesID(apex record.Name) uint32 {
 // ClaimsOf returns the owners and leases of the records of an RRset in the zone with that apex. They
 // are valid while the View is open.
 func (v *View) ClaimsOf(apex, name record.Name, t record.Type) record.Claims {
-	id := v.notesID(apex)
+	return v.claimsIn(v.notesID(apex), name, t)
+}
+
+// KeptClaimsOf is ClaimsOf for a deleted zone.
+func (v *View) KeptClaimsOf(k *ZoneVersion, name record.Name, t record.Type) record.Claims {
+	return v.claimsIn(codec.NotesID(k.Setting(record.ZoneNotes)), name, t)
+}
+
+func (v *View) claimsIn(id uint32, name record.Name, t record.Type) record.Claims {
 	if id == 0 {
 		return nil
 	}

@@ -37,7 +37,11 @@ func (c *Call) Restrict(view operator.Reader) operator.Reader {
 		return view
 	}
 	rules, identity := c.Rules(view), c.AccessIdentity()
-	return &restrictedView{view, rules, func(apex record.Name) bool { return rules.Allows(identity, access.Update, apex, "", 0) }}
+	return &restrictedView{
+		Reader: view, rules: rules,
+		isVisible: func(apex record.Name) bool { return rules.Allows(identity, access.Update, apex, "", 0) },
+		writerIn:  func(apex record.Name) record.Writer { return rules.Writer(identity, apex) },
+	}
 }
 
 // restrictedView only contains the zones for which the caller has an access rule. Other zones and
@@ -46,6 +50,7 @@ type restrictedView struct {
 	operator.Reader
 	rules     *access.Snapshot
 	isVisible func(apex record.Name) bool
+	writerIn  func(apex record.Name) record.Writer // the limit to own records (limited_access.go)
 }
 
 func (v *restrictedView) ZoneOf(name record.Name) (record.Zone, bool) {
@@ -105,7 +110,7 @@ func (v *restrictedView) Recent(apex record.Name) iter.Seq[store.JournalEntry] {
 			return
 		}
 		for k := range recent.Recent(apex) {
-			if v.isVisible(k.Zone) && !yield(k) {
+			if _, owner := history.SplitAuthor(k.By); IsChangeVisible(v, k.Zone, owner) && !yield(k) {
 				return
 			}
 		}
@@ -118,14 +123,14 @@ func IsZoneVisible(view operator.Reader, apex record.Name) bool {
 	return !restricted || v.isVisible(apex)
 }
 
-// visibleEntries returns the history entries of visible zones.
+// visibleEntries returns the history entries that the view may reveal.
 func visibleEntries(view operator.Reader, entries []history.ChangeEntry) []history.ChangeEntry {
 	if _, restricted := view.(*restrictedView); !restricted {
 		return entries
 	}
 	return slices.DeleteFunc(entries, func(e history.ChangeEntry) bool {
 		apex, err := record.ParseName(e.Zone)
-		return err != nil || !IsZoneVisible(view, apex)
+		return err != nil || !IsChangeVisible(view, apex, e.OwnerID)
 	})
 }
 
@@ -138,7 +143,8 @@ func Unrestricted(view operator.Reader) operator.Reader {
 }
 
 // checkPermission returns an error unless access rules allow the entire change. It adds a
-// precondition that the rules are still the same when the change is applied.
+// precondition that the rules are still the same when the change is applied, and limits the change
+// to the records of the caller if the rules require it.
 func (c *Call) checkPermission(change *record.Change) error {
 	if !c.IsRestricted() {
 		return nil
@@ -176,7 +182,7 @@ func (c *Call) checkPermission(change *record.Change) error {
 		}
 	}
 	change.Pre = append(change.Pre, rules.Precondition())
-	return nil
+	return c.limitChange(view.(*restrictedView), change)
 }
 
 // checkPrecondition returns an error if a precondition refers to an invisible zone. It sets the

@@ -27,6 +27,24 @@ type RRset struct {
 
 	Comments []Comment `json:"comments,omitempty"` // only in lists
 	Answered []string  `json:"answered,omitempty"` // only in lists, for POOL and ALIAS: the generated addresses
+	Claims   []Claim   `json:"claims,omitempty"`   // only in lists: the records that have an owner or a lease
+}
+
+// Claim is the owner and the lease of a record.
+type Claim struct {
+	Record  string         `json:"record"` // as in RRset.Records
+	OwnerID record.OwnerID `json:"owned_by,omitempty"`
+	Expires time.Time      `json:"expires,omitzero"` // end of the lease
+}
+
+// NewClaims formats the claims of an RRset.
+func NewClaims(set *record.RRset, claims record.Claims) (out []Claim) {
+	for _, data := range set.Data {
+		if at, found := claims.Search(set.Type, data); found {
+			out = append(out, Claim{zonefile.FormatRData(set.Type, data), claims[at].Owner, operator.LeaseEnd(claims[at])})
+		}
+	}
+	return out
 }
 
 // NewRRset formats an RRset without its comments.

@@ -81,7 +81,11 @@ func (c *Call) Submit(change record.Change) (record.Result, error) {
 	if err != nil {
 		return res, err
 	}
-	c.warnAboutRecords(change.Ops)
+	if res.HasConflict() {
+		c.SetWarning(res.Reason)
+	} else {
+		c.warnAboutRecords(change.Ops)
+	}
 	return res, c.CheckResult(change.Pre, res, nil)
 }
 

@@ -24,7 +24,9 @@ func patchZone(c *endpoint.Call) error {
 		return err
 	}
 	z, res, err := applyPatch(c, &body)
-	if err != nil {
+	// A conflict is only a warning, even if nothing was applied. external-dns sends new records first
+	// and stops at an error, so one foreign name would block all its updates and deletions.
+	if err != nil && !res.HasConflict() {
 		return err
 	}
 	before, after := z.Serial, z.Serial

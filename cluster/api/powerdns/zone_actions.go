@@ -69,7 +69,7 @@ func getExport(c *endpoint.Call, state operator.Reader, z record.Zone) error {
 		out = jsonStringWriter{out}
 	}
 	sets := state.RRsets(z.ID, "")
-	if viewName := pathViewName(c); viewName != "" {
+	if viewName := pathViewName(c); viewName != "" && !endpoint.IsLimited(state, z.Apex) {
 		sets = servedRRsets(endpoint.Unrestricted(state), z, viewName)
 	}
 	if err == nil {

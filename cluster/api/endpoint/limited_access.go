@@ -1,0 +1,192 @@
+package endpoint
+
+import (
+	"bytes"
+	"iter"
+	"net/http"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// An access rule can limit a caller to its own records in a zone (record.Writer). Clients delete
+// the records that they do not know, so the caller's view of that zone has only its own records,
+// the SOA and the NS records of the apex.
+
+// IsLimited reports whether the view contains only the caller's own records of a zone.
+func IsLimited(view operator.Reader, apex record.Name) bool {
+	v, restricted := view.(*restrictedView)
+	return restricted && v.writerIn(apex).Limited
+}
+
+// CheckUnlimited returns an error if the caller is limited to its own records of a zone. action
+// names a request that needs all records.
+func (c *Call) CheckUnlimited(view operator.Reader, apex record.Name, action string) error {
+	if IsLimited(view, apex) {
+		return Errorf(http.StatusForbidden, "cannot %s: %s is limited to its own records in %s", action, c.Caller.Who, apex)
+	}
+	return nil
+}
+
+// isZoneData reports whether an RRset is visible to all callers that see its zone.
+func isZoneData(apex, name record.Name, t record.Type) bool {
+	return (t == record.TypeSOA || t == record.TypeNS) && name.Equal(apex)
+}
+
+// RRsets iterates over the visible RRsets of a zone.
+func (v *restrictedView) RRsets(zone uint32, from record.Name) iter.Seq[record.RRset] {
+	var apex record.Name
+	for soa := range v.Reader.RRsets(zone, "") {
+		apex = soa.Owner
+		break
+	}
+	sets := v.Reader.RRsets(zone, from)
+	if apex == "" || !v.writerIn(apex).Limited {
+		return sets
+	}
+	return func(yield func(record.RRset) bool) {
+		id := v.writerIn(apex).ID
+		for set := range sets {
+			if set.Sigs = nil; !isZoneData(apex, set.Owner, set.Type) && !v.isGeneratedFor(id, apex, &set) {
+				set.Data = operator.ClaimsOf(v.Reader, apex, set.Owner, set.Type).OwnedBy(id)
+			}
+			if len(set.Data) > 0 && !yield(set) {
+				return
+			}
+		}
+	}
+}
+
+// isGeneratedFor reports whether a POOL or ALIAS of an owner generates an RRset.
+func (v *restrictedView) isGeneratedFor(id record.OwnerID, apex record.Name, set *record.RRset) bool {
+	return set.Type.Address() && (v.ownsAny(id, apex, set.Owner, record.TypePool) || v.ownsAny(id, apex, set.Owner, record.TypeAlias))
+}
+
+func (v *restrictedView) ownsAny(id record.OwnerID, apex, name record.Name, t record.Type) bool {
+	return len(operator.ClaimsOf(v.Reader, apex, name, t).OwnedBy(id)) > 0
+}
+
+// isNoteVisible reports whether the caller sees the comments and disabled records of an RRset.
+func (v *restrictedView) isNoteVisible(apex, name record.Name, t record.Type) bool {
+	w := v.writerIn(apex)
+	return !w.Limited || isZoneData(apex, name, t) || v.ownsAny(w.ID, apex, name, t)
+}
+
+func (v *restrictedView) NoteOf(apex, name record.Name, t record.Type) record.Note {
+	if !v.isNoteVisible(apex, name, t) {
+		return record.Note{}
+	}
+	return v.Reader.NoteOf(apex, name, t)
+}
+
+func (v *restrictedView) Notes(apex, from record.Name) iter.Seq[store.NotedSet] {
+	return func(yield func(store.NotedSet) bool) {
+		for set := range v.Reader.Notes(apex, from) {
+			if v.isNoteVisible(apex, set.Owner, set.Type) && !yield(set) {
+				return
+			}
+		}
+	}
+}
+
+// ClaimsOf returns the claims of the visible records of an RRset. operator.ClaimsOf uses it.
+func (v *restrictedView) ClaimsOf(apex, name record.Name, t record.Type) record.Claims {
+	return visibleClaims(v.writerIn(apex), operator.ClaimsOf(v.Reader, apex, name, t))
+}
+
+// Claims iterates over the claims of the visible records of a zone. operator.Claims uses it.
+func (v *restrictedView) Claims(apex, from record.Name) iter.Seq[store.ClaimedSet] {
+	return func(yield func(store.ClaimedSet) bool) {
+		w := v.writerIn(apex)
+		for set := range operator.Claims(v.Reader, apex, from) {
+			if set.Claims = visibleClaims(w, set.Claims); len(set.Claims) > 0 && !yield(set) {
+				return
+			}
+		}
+	}
+}
+
+func visibleClaims(w record.Writer, list record.Claims) record.Claims {
+	return slices.DeleteFunc(list, func(c record.Claim) bool { return w.Limited && c.Owner != w.ID })
+}
+
+// IsChangeVisible reports whether the view may reveal a change of a zone. owner is that of the
+// change, as in the journal. Limited callers see only their own changes.
+func IsChangeVisible(view operator.Reader, apex record.Name, owner record.OwnerID) bool {
+	v, restricted := view.(*restrictedView)
+	if !restricted {
+		return true
+	}
+	w := v.writerIn(apex)
+	_, own := record.CutOwner(record.OwnerBy("", w.ID)) // the journal truncates long IDs
+	return v.isVisible(apex) && (!w.Limited || owner == own)
+}
+
+// ZoneLine returns the list entry of a zone. It counts only the visible RRsets.
+func (c *Call) ZoneLine(view operator.Reader, z record.Zone) admin.ZoneLine {
+	line := c.Backend.ZoneLine(Unrestricted(view), z)
+	if IsLimited(view, z.Apex) {
+		line.By, line.RRsets = "", 2 // SOA and NS
+		for range operator.Claims(view, z.Apex, "") {
+			line.RRsets++
+		}
+	}
+	return line
+}
+
+// limitChange limits a change to the caller's own records if the access rules require it. The ops
+// and preconditions must have their zones.
+func (c *Call) limitChange(view *restrictedView, change *record.Change) error {
+	var limit record.Writer
+	var limited, unlimited record.Name
+	for i := range change.Ops {
+		op := &change.Ops[i]
+		if op.Kind.Marker() {
+			continue
+		}
+		switch w := view.writerIn(op.Zone); {
+		case !w.Limited:
+			unlimited = op.Zone
+		case op.Type == record.TypeView:
+			return c.CheckUnlimited(view, op.Zone, "change records of views")
+		default:
+			limit, limited = w, op.Zone
+		}
+	}
+	for i := range change.Pre {
+		view.widenPrecondition(&change.Pre[i])
+	}
+	requested, _ := change.Writer()
+	switch {
+	case limited == "":
+		return nil
+	case unlimited != "":
+		return Invalidf("%s is limited to its own records in %s, but not in %s; change these zones in separate requests", c.Caller.Who, limited, unlimited)
+	case requested.ID != "" && requested.ID != operator.OwnerSelf && requested.ID != limit.ID:
+		return c.CheckUnlimited(view, limited, "choose an owner")
+	}
+	limit.Lease = requested.Lease
+	change.SetWriter(limit)
+	return nil
+}
+
+// widenPrecondition replaces a precondition that holds for the visible records of an RRset with one
+// for all its records, since the state machine compares all of them.
+func (v *restrictedView) widenPrecondition(pre *record.Precondition) {
+	if pre.Kind != record.PreRRsetEquals && pre.Kind != record.PreRRsetAbsent || !v.writerIn(pre.Zone).Limited {
+		return
+	}
+	zone, _ := record.ZoneAt(v, pre.Zone)
+	all := draft.RRsetIn(v.Reader, zone.ID, pre.Owner, pre.Type).Data
+	if len(all) == 0 || isZoneData(zone.Apex, pre.Owner, pre.Type) || !sameRecords(pre.Type, v.ClaimsOf(zone.Apex, pre.Owner, pre.Type).OwnedBy(v.writerIn(zone.Apex).ID), pre.Data) {
+		return
+	}
+	pre.Kind, pre.Data = record.PreRRsetEquals, nil
+	for _, data := range all {
+		pre.Data = append(pre.Data, bytes.Clone(data)) // the change outlives the view
+	}
+}

@@ -1,0 +1,227 @@
+package api
+
+import (
+	"iter"
+	"maps"
+	"net/http"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+func getOwners(c *endpoint.Call, view operator.Reader) error {
+	var apex record.Name
+	var err error
+	if text := c.R.URL.Query().Get("zone"); text != "" {
+		if apex, err = endpoint.ParseAbsoluteName("zone", text); err != nil {
+			return err
+		}
+	}
+	zones, err := selectZones(view, apex)
+	if err != nil {
+		return err
+	}
+	return writeOwners(c, view, zones)
+}
+
+func getZoneOwners(c *endpoint.Call, view operator.Reader, z record.Zone) error {
+	return writeOwners(c, view, slices.Values([]record.Zone{z}))
+}
+
+// writeOwners responds with the number of records of each owner, zone by zone.
+func writeOwners(c *endpoint.Call, view operator.Reader, zones iter.Seq[record.Zone]) error {
+	out := endpoint.JSONArray{Call: c}
+	for z := range zones {
+		counts := map[record.OwnerID]client.OwnerCount{}
+		for set := range operator.Claims(view, z.Apex, "") {
+			for _, claim := range set.Claims {
+				count := counts[claim.Owner]
+				if count.Records++; claim.Expires != 0 {
+					count.Leased++
+				}
+				counts[claim.Owner] = count
+			}
+		}
+		for _, id := range slices.Sorted(maps.Keys(counts)) {
+			count := counts[id]
+			if count.Zone, count.Owner = z.Apex.String(), id; !out.Add(count) {
+				return nil
+			}
+		}
+	}
+	return out.Finish("")
+}
+
+// maxReassignedBytes limits the names and records of one request that changes owners. Its change
+// has each record twice, in an op and in a precondition.
+const maxReassignedBytes = record.MaxChange / 4
+
+// recordOverhead is an upper bound for the size of an op without its names and records, in bytes.
+const recordOverhead = 16
+
+// reassignment selects the records that get a new owner.
+type reassignment struct {
+	zone, name record.Name // empty: all
+	below      bool
+	t          record.Type    // 0: all
+	from, to   record.OwnerID // from is empty for any owner, to for none
+}
+
+func parseReassignment(c *endpoint.Call, body *client.OwnerChange) (r reassignment, err error) {
+	r.below = body.Below
+	if body.Zone == "" && body.Name == "" && body.From == "" {
+		return r, endpoint.Invalidf("no records are selected; give a zone, a name or a former owner")
+	}
+	if body.Zone != "" {
+		if r.zone, err = endpoint.ParseAbsoluteName("zone", body.Zone); err != nil {
+			return r, err
+		}
+	}
+	if body.Name != "" {
+		if r.name, err = endpoint.ParseAbsoluteName("name", body.Name); err != nil {
+			return r, err
+		}
+	}
+	if body.Type != "" {
+		var ok bool
+		if r.t, ok = zonefile.ParseType(body.Type); !ok {
+			return r, endpoint.Invalidf("type: unknown record type %.40q", body.Type)
+		}
+	}
+	if r.from, err = parseOptionalOwner(c, body.From); err == nil {
+		r.to, err = parseOptionalOwner(c, body.To)
+	}
+	return r, err
+}
+
+// parseOptionalOwner parses an owner, which may be empty or operator.OwnerSelf.
+func parseOptionalOwner(c *endpoint.Call, text string) (id record.OwnerID, err error) {
+	if text == "" {
+		return "", nil
+	}
+	if id, err = operator.ParseOwner(text); err == nil {
+		id, err = c.Caller.ResolveOwner(id)
+	}
+	if err != nil {
+		return "", endpoint.Invalidf("%v", err)
+	}
+	return id, nil
+}
+
+// zones returns the zones that may have selected records.
+func (r *reassignment) zones(view operator.Reader) (iter.Seq[record.Zone], error) {
+	apex := r.zone
+	if apex == "" && r.name != "" {
+		var err error
+		if apex, err = endpoint.ZoneContaining(view, r.name, r.t); err != nil {
+			return nil, err
+		}
+	}
+	return selectZones(view, apex)
+}
+
+// selectZones returns the zone with an apex, or all zones if apex is empty.
+func selectZones(view operator.Reader, apex record.Name) (iter.Seq[record.Zone], error) {
+	if apex == "" {
+		return view.Zones(), nil
+	}
+	z, ok := record.ZoneAt(view, apex)
+	if !ok {
+		return nil, endpoint.ZoneNotFound(apex)
+	}
+	return slices.Values([]record.Zone{z}), nil
+}
+
+// rrsets iterates over the RRsets of a zone with their selected records that do not have the new
+// owner yet.
+func (r *reassignment) rrsets(view operator.Reader, z record.Zone) iter.Seq2[record.RRset, [][]byte] {
+	return func(yield func(record.RRset, [][]byte) bool) {
+		if r.from != "" && !operator.HasClaims(view, z.Apex) {
+			return
+		}
+		for set := range draft.Written(draft.GeneratedIn(view, z.Apex).Without(z.Apex, view.RRsets(z.ID, r.name))) {
+			if r.name != "" && !set.Owner.Equal(r.name) && (!r.below || !set.Owner.In(r.name)) {
+				return
+			}
+			if r.t != 0 && set.Type != r.t || !record.Claimable(set.Type, set.Owner.Equal(z.Apex)) {
+				continue
+			}
+			claims := operator.ClaimsOf(view, z.Apex, set.Owner, set.Type)
+			selected := slices.DeleteFunc(slices.Clone(set.Data), func(data []byte) bool {
+				owner := claims.Of(set.Type, data).Owner
+				return owner == r.to || owner == record.OwnerReverse || r.from != "" && owner != r.from
+			})
+			if len(selected) > 0 && !yield(set, selected) {
+				return
+			}
+		}
+	}
+}
+
+// change returns the change for as many records as fit, and their number. The preconditions keep it
+// from adding a record again that was removed in the meantime.
+func (r *reassignment) change(view operator.Reader, zones iter.Seq[record.Zone]) (change record.Change, out client.OwnerChangeResult) {
+	size, zoneCount := 0, 0
+	for z := range zones {
+		before := len(change.Ops)
+		for set, selected := range r.rrsets(view, z) {
+			if out.More = size > maxReassignedBytes || zoneCount == record.MaxResultZones; out.More {
+				return change, out
+			}
+			change.Pre = append(change.Pre, record.Precondition{Kind: record.PreRRsetEquals, Zone: z.Apex, Owner: set.Owner, Type: set.Type, Data: set.Data})
+			change.Ops = append(change.Ops, record.Op{Kind: record.OpAdd, Flags: record.OpKeepTTL | record.OpLenient, Zone: z.Apex, Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: selected})
+			out.Records += len(selected)
+			for _, data := range set.Data {
+				size += recordOverhead + len(z.Apex) + len(set.Owner) + len(data)
+			}
+		}
+		if len(change.Ops) > before {
+			zoneCount++
+		}
+	}
+	return change, out
+}
+
+// postOwners gives existing records another owner, or none.
+func postOwners(c *endpoint.Call) error {
+	var body client.OwnerChange
+	if err := c.ReadJSON(&body); err != nil {
+		return err
+	}
+	r, err := parseReassignment(c, &body)
+	if err != nil {
+		return err
+	}
+	for ; ; c.Attempt++ {
+		if err := r.apply(c); !c.ShouldRetry(err) {
+			return err
+		}
+	}
+}
+
+func (r *reassignment) apply(c *endpoint.Call) error {
+	view, err := c.OpenView()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	zones, err := r.zones(view)
+	if err != nil {
+		return err
+	}
+	change, out := r.change(view, zones)
+	res := record.Result{Status: record.Unchanged, Index: view.Index()}
+	if len(change.Ops) > 0 {
+		change.SetWriter(record.Writer{ID: r.to, Reassign: true})
+		if res, err = c.Submit(change); err != nil {
+			return err
+		}
+	}
+	out.Status, out.Index, out.More = res.Status.String(), res.Index, out.More && res.Status == record.OK
+	return c.WriteJSON(http.StatusOK, out)
+}

@@ -1,0 +1,53 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// OwnerCount is the number of records that an owner has in a zone.
+type OwnerCount struct {
+	Zone    string         `json:"zone"`
+	Owner   record.OwnerID `json:"owner"` // empty: leased records without an owner
+	Records int            `json:"records"`
+	Leased  int            `json:"leased"` // records with a lease
+}
+
+// OwnerChange gives existing records another owner. It needs Zone, Name or From.
+type OwnerChange struct {
+	Zone  string `json:"zone,omitempty"`  // only records of this zone
+	Name  string `json:"name,omitempty"`  // only records of this name
+	Below bool   `json:"below,omitempty"` // include the names below Name
+	Type  string `json:"type,omitempty"`  // only records of this type
+	From  string `json:"from,omitempty"`  // only records of this owner
+	To    string `json:"to"`              // new owner; empty: none
+}
+
+// OwnerChangeResult is the result of an OwnerChange.
+type OwnerChangeResult struct {
+	Status  string `json:"status"` // OK, UNCHANGED
+	Index   uint64 `json:"index"`
+	Records int    `json:"records"`        // number of records whose owner has changed
+	More    bool   `json:"more,omitempty"` // not all records fit into one change; repeat the request
+}
+
+// Owners lists the owners of a zone, or of all zones if apex is empty.
+func (c *Client) Owners(ctx context.Context, apex record.Name) ([]OwnerCount, error) {
+	path := "/eider/v1/owners"
+	if apex != "" {
+		path += "?" + url.Values{"zone": {apex.String()}}.Encode()
+	}
+	return Call[[]OwnerCount](ctx, c, http.MethodGet, path, nil)
+}
+
+// ChangeOwner gives records another owner. force also changes records that have one.
+func (c *Client) ChangeOwner(ctx context.Context, change OwnerChange, force bool) (OwnerChangeResult, error) {
+	path := "/eider/v1/owners"
+	if force {
+		path += "?force=1"
+	}
+	return Call[OwnerChangeResult](ctx, c, http.MethodPost, path, change)
+}

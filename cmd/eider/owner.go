@@ -1,0 +1,147 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+func ownerCommands() *cli.Command {
+	selection := func() []cli.Flag {
+		return requestFlags(zoneNameFlag("only records in `ZONE`"), boolFlag("below", "include all names below NAME"),
+			stringFlag("type", "only records of `TYPE`"), stringFlag("from", "only records of the former `OWNER`"),
+			boolFlag("force", "also change records that have another owner; implied by --from"))
+	}
+	return group("owner", "list and change the owners of records",
+		clientCommand("list", "list owners, or the records of one owner", "[ZONE]",
+			helpText("LEASED is the number of records that expire. The owner - stands for leased records without an owner.",
+				"eider owner list",
+				"eider owner list example.com --owner key:external-dns"),
+			requestFlags(stringFlag("owner", "list the records of `OWNER` and when they expire")),
+			optionalZoneArg, listOwners),
+		clientCommand("set", "give existing records an owner", "OWNER [NAME [TYPE]]",
+			helpText("OWNER is a name, key:NAME, token:NAME or user:NAME. Select the records with NAME, --zone or --from.\n"+
+				"Records, leases and serials do not change. Many records take several changes; you can repeat the command after an interruption.",
+				"eider owner set key:external-dns shop.example.com",
+				"eider owner set git --zone example.com",
+				"eider owner set key:dhcp-new --from key:dhcp"),
+			selection(), parseOwnerSet, changeOwner),
+		clientCommand("release", "remove the owner of records", "[NAME [TYPE]]",
+			helpText("Select the records with NAME, --zone or --from. The records and their leases stay.",
+				"eider owner release --from key:old-dhcp",
+				"eider owner release --force shop.example.com A"),
+			selection(), parseOwnerRelease, changeOwner))
+}
+
+func listOwners(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
+	if c.IsSet("owner") {
+		id, err := operator.ParseOwnerFilter(c.String("owner"))
+		if err != nil {
+			return usageErrorf(c, "--%v", err)
+		}
+		return listRecords(ctx, c, node, client.Filter{Zone: apex, OwnerID: id})
+	}
+	get := func(node *client.Client, ctx context.Context) ([]client.OwnerCount, error) {
+		return node.Owners(ctx, apex)
+	}
+	return printList(get, "ZONE\tOWNER\tRECORDS\tLEASED", func(o *client.OwnerCount) string {
+		return fmt.Sprintf("%s\t%s\t%d\t%d", o.Zone, orDash(string(o.Owner)), o.Records, o.Leased)
+	})(ctx, c, node, struct{}{})
+}
+
+func parseOwnerSet(c *cli.Context) (change client.OwnerChange, err error) {
+	if err := checkArgs(c, 1, 3, "OWNER"); err != nil {
+		return change, err
+	}
+	if _, err := operator.ParseOwner(c.Args().First()); err != nil {
+		return change, usageErrorf(c, "%w", err)
+	}
+	change, err = parseOwnerSelection(c, 1)
+	change.To = c.Args().First()
+	return change, err
+}
+
+func parseOwnerRelease(c *cli.Context) (client.OwnerChange, error) {
+	if err := checkArgs(c, 0, 2, "[NAME [TYPE]]"); err != nil {
+		return client.OwnerChange{}, err
+	}
+	return parseOwnerSelection(c, 0)
+}
+
+// parseOwnerSelection returns the selected records; NAME is the argument at the index first.
+func parseOwnerSelection(c *cli.Context, first int) (change client.OwnerChange, err error) {
+	f, err := parseFilterArgs(c, first, "NAME")
+	switch {
+	case err != nil:
+		return change, err
+	case c.IsSet("from") && c.String("from") == "", c.NArg() > first && f.Owner == "": // probably an unset shell variable
+		return change, usageErrorf(c, "NAME and --from must not be empty")
+	case f.Zone == "" && f.Owner == "" && !c.IsSet("from"):
+		return change, usageErrorf(c, "no records are selected; give a NAME, --zone or --from")
+	}
+	change = client.OwnerChange{Below: f.Below, From: c.String("from")}
+	if f.Zone != "" {
+		change.Zone = f.Zone.String()
+	}
+	if f.Owner != "" {
+		change.Name = f.Owner.String()
+	}
+	if f.Type != 0 {
+		change.Type = zonefile.TypeString(f.Type)
+	}
+	return change, nil
+}
+
+func changeOwner(ctx context.Context, c *cli.Context, node *client.Client, change client.OwnerChange) error {
+	total := client.OwnerChangeResult{Status: record.Unchanged.String(), More: true}
+	for total.More {
+		res, err := node.ChangeOwner(ctx, change, c.Bool("force") || change.From != "")
+		if err != nil && total.Records > 0 {
+			err = fmt.Errorf("%w; %s already changed, and you can repeat the command", err, operator.Count(total.Records, "record"))
+		}
+		if err != nil {
+			return err
+		}
+		if total.Index, total.More = res.Index, res.More; res.Status == record.OK.String() {
+			total.Status, total.Records = res.Status, total.Records+res.Records
+		}
+	}
+	if c.Bool("json") {
+		return writeJSON(c, total)
+	}
+	printLine(c, "%s index=%d records=%d", total.Status, total.Index, total.Records)
+	return nil
+}
+
+// removeKey removes a TSIG key, and warns of the records that it owns.
+func removeKey(ctx context.Context, c *cli.Context, node *client.Client, name record.Name) error {
+	if err := runChange((*client.Client).RemoveKey)(ctx, c, node, name); err != nil {
+		return err
+	}
+	warnOwnedRecords(ctx, c, node, access.Client{Key: name}.OwnerID())
+	return nil
+}
+
+// warnOwnedRecords warns of the records of a removed identity. It ignores errors, since the removal
+// has succeeded.
+func warnOwnedRecords(ctx context.Context, c *cli.Context, node *client.Client, id record.OwnerID) {
+	counts, _ := node.Owners(ctx, "")
+	records := 0
+	for _, count := range counts {
+		if count.Owner == id {
+			records += count.Records
+		}
+	}
+	if kind, _, _ := strings.Cut(string(id), ":"); records > 0 {
+		printWarning(c, "%[1]s still owns %[2]s, which a new %[3]s of that name could change; `eider owner list --owner %[4]s` shows them, `eider owner release --from %[4]s` releases them",
+			id, operator.Count(records, "record"), kind, shellQuote(string(id)))
+	}
+}

@@ -1,0 +1,187 @@
+package eidertest_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+const ownersZonePath = "/api/v1/servers/localhost/zones/zone.test"
+
+// ownerRequest is a request and its expected response.
+type ownerRequest struct {
+	rule, method, path, body string
+	status                   int
+	want                     string // in the body or the warning
+}
+
+func (a apiClient) checkOwnerRequests(requests ...ownerRequest) {
+	a.Helper()
+	for _, r := range requests {
+		status, text, header := a.do(r.method, r.path, r.body)
+		if text += header.Get("Eider-Warning"); status != r.status || !strings.Contains(text, r.want) {
+			a.Errorf("%s: %s %s: %d %s, want %d %s", r.rule, r.method, r.path, status, text, r.status, r.want)
+		}
+	}
+}
+
+// addressStep returns a request to /changes for an A record in zone.test.
+func addressStep(do, label, address string) string {
+	return fmt.Sprintf(`{"ops":[{"do":%q,"name":"%s.zone.test.","type":"A","records":[%q]}]}`, do, label, address)
+}
+
+// A token that is limited to its own records neither sees nor changes those of others.
+func TestLimitedTokenHasOnlyItsOwnRecords(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	a := apiClient{t, c.Nodes[0], apiToken(t, c, "k8s", "rules")}
+	run(t, c, "zone", "create", "other.test", "-n", "0")
+	run(t, c, "acl", "add", "--zone", "zone.test", "--token", "k8s", "--allow", "update", "--own", "-n", "0")
+	run(t, c, "acl", "add", "--zone", "other.test", "--token", "k8s", "--allow", "update", "-n", "0")
+	run(t, c, "record", "add", "-n", "0", "foreign.zone.test", "A", "203.0.113.1")
+	run(t, c, "record", "comment", "-n", "0", "foreign.zone.test", "A", "a foreign comment")
+	run(t, c, "record", "add", "-n", "0", "--owner", "git", "foreign2.zone.test", "A", "203.0.113.2")
+
+	const changes = "/eider/v1/changes"
+	replace := func(labels ...string) string {
+		for i, label := range labels {
+			labels[i] = `{"changetype":"REPLACE","name":"` + label + `.zone.test.","type":"A","ttl":60,"records":[{"content":"192.0.2.1"}]}`
+		}
+		return `{"rrsets":[` + strings.Join(labels, ",") + `]}`
+	}
+	a.checkOwnerRequests(
+		ownerRequest{"a new name", "PATCH", ownersZonePath, replace("shop"), 204, ""},
+		ownerRequest{"the rest is applied", "PATCH", ownersZonePath, replace("foreign", "blog"), 204, "foreign.zone.test. has records of others"},
+		ownerRequest{"PowerDNS clients continue after a conflict", "PATCH", ownersZonePath, replace("foreign2"), 204, "has records of others"},
+		ownerRequest{"only a conflict", "POST", changes, addressStep("replace", "foreign", "192.0.2.1"), 409, "has records of others"},
+		ownerRequest{"a dry run of a conflict", "POST", changes + "?dry_run=1", addressStep("replace", "foreign", "192.0.2.1"), 409, "has records of others"},
+		ownerRequest{"a partial conflict", "POST", changes, `{"ops":[{"do":"delete","name":"foreign.zone.test.","type":"A"},{"do":"add","name":"wiki.zone.test.","type":"A","records":["192.0.2.2"]}]}`, 200, `"conflict":true`},
+		ownerRequest{"a lease", "POST", changes + "?expires=1h&owner=self", addressStep("add", "demo", "192.0.2.3"), 200, `"owned_by":"token:k8s"`},
+		ownerRequest{"another owner", "POST", changes + "?owner=git", addressStep("remove", "foreign2", "203.0.113.2"), 403, "cannot choose an owner"},
+		ownerRequest{"force", "POST", changes + "?force=1", addressStep("remove", "foreign2", "203.0.113.2"), 409, "has records of others"},
+		ownerRequest{"limited and unlimited zones", "POST", changes, `{"ops":[{"do":"delete","name":"a.zone.test.","type":"A"},{"do":"delete","name":"a.other.test.","type":"A"}]}`, 422, "separate requests"},
+		ownerRequest{"a rollback", "POST", "/eider/v1/zones/zone.test/rollback?serial=1", "", 403, "limited to its own records"},
+		ownerRequest{"a diff", "GET", "/eider/v1/zones/zone.test/diff?from=1", "", 403, "limited to its own records"},
+		ownerRequest{"taking records", "POST", "/eider/v1/owners", `{"zone":"zone.test.","to":"self"}`, 403, ""},
+		ownerRequest{"the count", "GET", "/eider/v1/zones/zone.test", "", 200, `"rrsets":6`},
+		ownerRequest{"owners", "GET", "/eider/v1/zones/zone.test/owners", "", 200, `[{"zone":"zone.test.","owner":"token:k8s","records":4,"leased":1}]`},
+		ownerRequest{"the SOA", "GET", ownersZonePath, "", 200, `"type":"SOA"`},
+		ownerRequest{"the name servers", "GET", ownersZonePath, "", 200, `"type":"NS"`},
+	)
+
+	run(t, c, "record", "add", "-n", "0", "shop.zone.test", "A", "203.0.113.3")
+	for _, path := range []string{
+		ownersZonePath, ownersZonePath + "/export", "/api/v1/servers/localhost/search-data?q=*",
+		"/eider/v1/rrsets", "/eider/v1/zones/zone.test/rrsets", "/eider/v1/changes?diff=1", "/eider/v1/zones/zone.test/history?diff=1",
+	} {
+		if _, text, _ := a.do("GET", path, ""); !strings.Contains(text, "shop.zone.test.") || strings.Contains(text, "foreign") || strings.Contains(text, "203.0.113.") {
+			t.Errorf("GET %s does not show exactly the own records: %s", path, text)
+		}
+	}
+
+	expecting := func(address string) string {
+		return strings.TrimSuffix(addressStep("replace", "shop", "192.0.2.9"), "}") + `,"expect":[{"name":"shop.zone.test.","type":"A","records":["` + address + `"]}]}`
+	}
+	a.checkOwnerRequests(
+		ownerRequest{"a wrong expectation", "POST", changes, expecting("192.0.2.7"), 412, `"records":["192.0.2.1"]`},
+		ownerRequest{"expecting the own part of a shared RRset", "POST", changes, expecting("192.0.2.1"), 200, ""},
+	)
+	for name, want := range map[string][]string{"shop": {"192.0.2.9", "203.0.113.3"}, "blog": {"192.0.2.1"}, "foreign": {"203.0.113.1"}, "foreign2": {"203.0.113.2"}} {
+		if got := slices.Sorted(slices.Values(c.Nodes[0].Data(name+".zone.test.", dns.TypeA))); !slices.Equal(got, want) {
+			t.Errorf("%s has %v, want %v", name, got, want)
+		}
+	}
+	if log := c.Nodes[0].Log(); !strings.Contains(log, "WRITER owner=token:k8s limited") || !strings.Contains(log, "has records of others") {
+		t.Errorf("the audit log does not report the conflicts:\n%s", tail(log, 3000))
+	}
+
+	// Undoing a removal returns the record to its owner.
+	a.checkOwnerRequests(ownerRequest{"a pending removal", "POST", changes + "?confirm=1h", addressStep("remove", "blog", "192.0.2.1"), 200, ""})
+	var trials []struct{ ID string }
+	_, text, _ := a.do("GET", "/eider/v1/trials", "")
+	if must(t, json.Unmarshal([]byte(text), &trials)); len(trials) != 1 {
+		t.Fatalf("pending changes: %s", text)
+	}
+	a.checkOwnerRequests(
+		ownerRequest{"the undo", "POST", "/eider/v1/trials/" + trials[0].ID + "/undo", "", 200, ""},
+		ownerRequest{"the restored record", "GET", "/eider/v1/rrsets?name=blog.zone.test.", "", 200, `"owned_by":"token:k8s"`},
+	)
+}
+
+// Tokens can use their own identity and plain names as owners. Only users override an owner.
+func TestTokensCannotOverrideOwners(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	a := apiClient{t, c.Nodes[0], apiToken(t, c, "robot", "admin")}
+	run(t, c, "record", "add", "-n", "0", "--owner", "key:dhcp", "pc.zone.test", "A", "192.0.2.1")
+	const changes, owners = "/eider/v1/changes", "/eider/v1/owners"
+	removal := addressStep("remove", "pc", "192.0.2.1")
+	a.checkOwnerRequests(
+		ownerRequest{"a foreign record", "POST", changes, removal, 409, `"rule":true`},
+		ownerRequest{"force", "POST", changes + "?force=1", removal, 403, "only users"},
+		ownerRequest{"another identity", "POST", changes + "?owner=key:dhcp", removal, 403, "only users"},
+		ownerRequest{"another identity in a dry run", "POST", changes + "?owner=key:dhcp&dry_run=1", removal, 403, "only users"},
+		ownerRequest{"an owner of the cluster", "POST", changes + "?owner=auto:reverse", removal, 422, "invalid name"},
+		ownerRequest{"an invalid lease", "POST", changes + "?expires=soon", removal, 422, "invalid duration"},
+		ownerRequest{"taking a record", "POST", owners + "?force=1", `{"from":"key:dhcp","to":"self"}`, 403, "only users"},
+		ownerRequest{"self in a dry run", "POST", changes + "?owner=self&dry_run=1", addressStep("add", "a", "192.0.2.2"), 200, `"owned_by":"token:robot"`},
+		ownerRequest{"self", "POST", changes + "?owner=self&expires=7d", addressStep("add", "a", "192.0.2.2"), 200, ""},
+		ownerRequest{"claims", "GET", "/eider/v1/rrsets?owned_by=self", "", 200, `"claims":[{"record":"192.0.2.2","owned_by":"token:robot","expires":"`},
+		ownerRequest{"a reason that imitates an owner", "POST", changes, `{"reason":"x [owner: git]",` + addressStep("add", "b", "192.0.2.3")[1:], 200, `x (owner: git]"`},
+		ownerRequest{"a record without an owner", "POST", owners, `{"name":"b.zone.test.","to":"git"}`, 200, `"records":1`},
+		ownerRequest{"a plain name", "POST", changes + "?owner=git", addressStep("remove", "b", "192.0.2.3"), 200, ""},
+		ownerRequest{"owners", "GET", owners, "", 200, `"owner":"key:dhcp","records":1`},
+	)
+	if status, text, _ := a.do("GET", owners+"?zone=none.test.", ""); status != http.StatusNotFound {
+		t.Errorf("owners of an unknown zone: %d %s", status, text)
+	}
+}
+
+// In a signed zone, owners apply to rollbacks, unconfirmed changes, and changes that are so large
+// that they become loads.
+func TestOwnersInSignedZone(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	run(t, c, "key", "init-secret")
+	eider := func(args ...string) string { return run(t, c, append(args, "-n", "0")...) }
+	eider("zone", "set", "zone.test", "dnssec=on")
+	eider("record", "add", "plain.zone.test", "A", "192.0.2.1")
+	var before struct{ Serial uint32 }
+	must(t, json.Unmarshal([]byte(eider("zone", "show", "--json", "zone.test")), &before))
+	eider("record", "add", "--owner", "git", "app.zone.test", "A", "192.0.2.2")
+	if text, err := c.Run("zone", "rollback", "zone.test", fmt.Sprint(before.Serial), "-c", c.Config, "-n", "0"); err == nil || !strings.Contains(text+err.Error(), `belongs to "git"`) {
+		t.Errorf("a rollback removed the record of an owner: %s, %v", text, err)
+	}
+	eider("zone", "rollback", "--force", "zone.test", fmt.Sprint(before.Serial))
+
+	eider("record", "add", "--owner", "git", "app.zone.test", "A", "192.0.2.2")
+	eider("record", "set", "--owner", "git", "--confirm", "1s", "app.zone.test", "A", "192.0.2.3")
+	must(t, eidertest.Until("the change is undone", func() bool {
+		return slices.Equal(c.Nodes[0].Data("app.zone.test.", dns.TypeA), []string{"192.0.2.2"})
+	}))
+	if text := eider("record", "list", "app.zone.test"); strings.Count(text, "owner=git") != 1 {
+		t.Errorf("the restored record has no owner, or signatures have one:\n%s", text)
+	}
+
+	const hosts = 4500 // more than one change can sign, or reassign
+	var ops []string
+	for i := range hosts {
+		ops = append(ops, fmt.Sprintf(`{"do":"add","name":"h%d.zone.test.","type":"A","records":["192.0.2.4"]}`, i))
+	}
+	a := apiClient{t, c.Nodes[0], apiToken(t, c, "robot", "admin")}
+	a.checkOwnerRequests(ownerRequest{"a large change", "POST", "/eider/v1/changes?owner=self", `{"ops":[` + strings.Join(ops, ",") + `]}`, 200, ""})
+	if text := eider("owner", "set", "git", "--from", "token:robot"); !strings.Contains(text, fmt.Sprintf("records=%d", hosts)) {
+		t.Errorf("reassigning %d records: %s", hosts, text)
+	}
+	if text := eider("zone", "history", "zone.test"); !strings.Contains(text, "owner=token:robot created or loaded") {
+		t.Errorf("the large change was not a load:\n%s", text)
+	}
+	eider("dnssec", "check", "zone.test")
+}
