@@ -77,6 +77,9 @@ func addToken(ctx context.Context, c *endpoint.Call, in tokenBody) (accounts.New
 
 func removeToken(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) {
 	_, err := c.Backend.RemoveToken(ctx, c.R.PathValue("name"))
+	if err == nil {
+		c.WarnOwnedRecords(access.Client{Token: c.R.PathValue("name")})
+	}
 	return noBody{}, err
 }
 
@@ -96,6 +99,9 @@ func resetUser(ctx context.Context, c *endpoint.Call, _ noBody) (accounts.NewUse
 
 func removeUser(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) {
 	_, err := c.Backend.RemovePerson(ctx, c.R.PathValue("name"))
+	if err == nil {
+		c.WarnOwnedRecords(access.Client{Person: c.R.PathValue("name")})
+	}
 	return noBody{}, err
 }
 
@@ -138,7 +144,10 @@ func removeKey(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) 
 	if err != nil {
 		return noBody{}, err
 	}
-	return noBody{}, c.Backend.RemoveKey(ctx, c.Caller, name)
+	if err = c.Backend.RemoveKey(ctx, c.Caller, name); err == nil {
+		c.WarnOwnedRecords(access.Client{Key: name})
+	}
+	return noBody{}, err
 }
 
 // rrsetPermissions lists who can change an RRset.

@@ -91,7 +91,8 @@ func Authorize(ctx context.Context, changes []record.Change) ([]record.Change, e
 }
 
 // isOtherIdentity reports whether an owner is the identity of someone other than the caller. Any
-// caller may use names that are not identities.
+// caller may use names that are not identities. record.OwnerReverse protects nothing, and a restore
+// needs it.
 func (c Caller) isOtherIdentity(id record.OwnerID) bool {
-	return strings.Contains(string(id), ":") && id != c.OwnerID()
+	return strings.Contains(string(id), ":") && id != c.OwnerID() && id != record.OwnerReverse
 }

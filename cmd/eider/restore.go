@@ -174,11 +174,11 @@ func (r *restorer) run(ctx context.Context) error {
 		{whole, r.restoreAccess}, // first, since zones with query rules would otherwise be public for a moment
 		{true, r.restoreViews},   // before the records that refer to them
 		{true, r.loadZones},
+		{true, r.restoreOwners}, // before reverse=auto, which would take automatic PTR records for manual ones
 		{true, r.restoreZoneSettings},
 		{true, r.publishCatalogs},
 		{true, r.restoreSigning},
 		{true, r.restoreComments},
-		{true, r.restoreOwners},
 		{whole, r.restoreTemplates},
 		{r.c.Bool("exact"), r.removeExtraZones},
 	} {

@@ -118,7 +118,8 @@ func TestLimitedTokenHasOnlyItsOwnRecords(t *testing.T) {
 // Tokens can use their own identity and plain names as owners. Only users override an owner.
 func TestTokensCannotOverrideOwners(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 1, nil)
+	c := startCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	run(t, c, "key", "init-secret")
 	a := apiClient{t, c.Nodes[0], apiToken(t, c, "robot", "admin")}
 	run(t, c, "record", "add", "-n", "0", "--owner", "key:dhcp", "pc.zone.test", "A", "192.0.2.1")
 	const changes, owners = "/eider/v1/changes", "/eider/v1/owners"
@@ -138,6 +139,8 @@ func TestTokensCannotOverrideOwners(t *testing.T) {
 		ownerRequest{"a record without an owner", "POST", owners, `{"name":"b.zone.test.","to":"git"}`, 200, `"records":1`},
 		ownerRequest{"a plain name", "POST", changes + "?owner=git", addressStep("remove", "b", "192.0.2.3"), 200, ""},
 		ownerRequest{"owners", "GET", owners, "", 200, `"owner":"key:dhcp","records":1`},
+		ownerRequest{"a key", "POST", "/eider/v1/keys", `{"name":"dhcp","algorithm":"hmac-sha256"}`, 201, ""},
+		ownerRequest{"removing an owner", "DELETE", "/eider/v1/keys/dhcp", "", 204, "key:dhcp still owns 1 record"},
 	)
 	if status, text, _ := a.do("GET", owners+"?zone=none.test.", ""); status != http.StatusNotFound {
 		t.Errorf("owners of an unknown zone: %d %s", status, text)
@@ -180,8 +183,8 @@ func TestOwnersInSignedZone(t *testing.T) {
 	if text := eider("owner", "set", "git", "--from", "token:robot"); !strings.Contains(text, fmt.Sprintf("records=%d", hosts)) {
 		t.Errorf("reassigning %d records: %s", hosts, text)
 	}
-	if text := eider("zone", "history", "zone.test"); !strings.Contains(text, "owner=token:robot created or loaded") {
-		t.Errorf("the large change was not a load:\n%s", text)
+	if text := eider("zone", "history", "zone.test"); !strings.Contains(text, fmt.Sprintf("owner=token:robot +%d", hosts)) {
+		t.Errorf("the history lacks the owner of the large change:\n%s", text)
 	}
 	eider("dnssec", "check", "zone.test")
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -129,5 +130,6 @@ func deleteKey(c *endpoint.Call) error {
 	if err := c.Backend.RemoveKey(ctx, c.Caller, name); err != nil {
 		return endpoint.KeyError(err)
 	}
+	c.WarnOwnedRecords(access.Client{Key: name})
 	return c.NoContent()
 }
