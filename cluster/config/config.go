@@ -200,6 +200,9 @@ type Limits struct {
 	DeletedFor    time.Duration // retention of deleted zones; 0 disables it; the leader's value applies
 	DeletedMemory int           // maximum bytes for deleted zones and for versions replaced by loads
 
+	// Limits for the leases that DNS UPDATE clients request (RFC 9664).
+	UpdateLeaseMin, UpdateLeaseMax, UpdateKeyLeaseMax time.Duration
+
 	RRL       int            // identical UDP responses per second and client prefix (/24, /56); 0 means unlimited
 	RRLSlip   int            // every nth response over the limit is sent truncated; 0 means none
 	RRLExempt []netip.Prefix // clients exempt from RRL
@@ -236,6 +239,7 @@ func defaultTimeouts() Timeouts {
 func defaultLimits() Limits {
 	return Limits{
 		UDPSize: 1232, TCPConnections: 1024, TCPPerClient: 64, Transfers: 16, TransferRate: 64 << 20, PullMemory: 2560 << 20, WorkerNice: DefaultWorkerNice, TuneThreads: true, TrailingEntries: 20_480, SnapshotEntries: 8192, VerifyEvery: time.Hour, DeletedFor: 30 * 24 * time.Hour, DeletedMemory: 256 << 20,
+		UpdateLeaseMin: defaultLeaseMin, UpdateLeaseMax: defaultLeaseMax, UpdateKeyLeaseMax: defaultKeyLeaseMax,
 		RRL: 200, RRLSlip: 2, RRLExempt: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")},
 	}
 }

@@ -19,6 +19,7 @@ func (c *Config) Reloaded(next *Config, id string) *Config {
 	to.RRL, to.RRLSlip, to.RRLExempt = from.RRL, from.RRLSlip, from.RRLExempt
 	to.TCPConnections, to.TCPPerClient = from.TCPConnections, from.TCPPerClient
 	to.Transfers, to.TransferRate, to.PullMemory = from.Transfers, from.TransferRate, from.PullMemory
+	to.UpdateLeaseMin, to.UpdateLeaseMax, to.UpdateKeyLeaseMax = from.UpdateLeaseMin, from.UpdateLeaseMax, from.UpdateKeyLeaseMax
 	out.Nodes = slices.Clone(c.Nodes)
 	for i := range out.Nodes {
 		if n, err := next.Node(id); err == nil && out.Nodes[i].ID == id {

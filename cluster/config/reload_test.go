@@ -39,7 +39,7 @@ var changedValues = map[string]string{
 	"timeouts.propose": `"3s"`, "timeouts.heartbeat": `"740ms"`, "timeouts.election": `"760ms"`, "timeouts.leader_lease": `"400ms"`, "timeouts.commit": `"60ms"`,
 
 	"limits.udp_size": `1400`, "limits.tcp_connections": `9`, "limits.tcp_per_client": `9`, "limits.rrl": `9`, "limits.rrl_slip": `9`, "limits.rrl_exempt": `["192.0.2.2"]`,
-	"limits.transfers": `9`, "limits.transfer_rate": `9`, "limits.pull_memory": `67108864`, "limits.workers": `9`, "limits.worker_nice": `-9`, "limits.tune_threads": `false`,
+	"limits.transfers": `9`, "limits.transfer_rate": `9`, "limits.update_lease_min": `"1s"`, "limits.update_lease_max": `"1h"`, "limits.update_key_lease_max": `"2h"`, "limits.pull_memory": `67108864`, "limits.workers": `9`, "limits.worker_nice": `-9`, "limits.tune_threads": `false`,
 	"limits.trailing_entries": `9`, "limits.snapshot_entries": `9`, "limits.verify_every": `"9h"`, "limits.deleted_for": `"9h"`, "limits.deleted_memory": `67108864`,
 }
 

@@ -31,8 +31,16 @@ func ruleFromFlags(c *cli.Context) (r access.Rule, err error) {
 
 func addRule(ctx context.Context, c *cli.Context, node *client.Client, rule access.Rule) error {
 	done, err := node.AddRule(ctx, rule)
-	if err := printChanged(c, done, err); err != nil || rule.Zone == access.EveryZone {
+	if err := printChanged(c, done, err); err != nil {
 		return err
+	}
+	rule.ID = done.Rule
+	warnLimitedRules(c, node, &rule)
+	if rule.Zone == access.EveryZone {
+		return nil
+	}
+	if rule.Own {
+		warnLimitedTargets(c, node, rule.Zone)
 	}
 	var no *client.RequestError
 	if _, err := node.Zone(ctx, rule.Zone); errors.As(err, &no) && no.Status == http.StatusNotFound {

@@ -125,7 +125,7 @@ var allowedImports = map[string][]string{
 	},
 	"cluster/admin/metrics": {
 		"checkpoint", "cluster/admin", "cluster/checks", "cluster/leases", "cluster/monitor", "nameserver", "nameserver/alias", "nameserver/catalog",
-		"nameserver/dnstap", "nameserver/httppanic", "nameserver/notify", "nameserver/secondary", "nameserver/signer", "nameserver/transfer",
+		"nameserver/dnstap", "nameserver/httppanic", "nameserver/notify", "nameserver/secondary", "nameserver/signer", "nameserver/transfer", "nameserver/update",
 		"nameserver/validation", "github.com/prometheus/client_golang", "nameserver/reverse",
 	},
 	"cluster/admin/takeover":          {"cluster/takeover"},

@@ -46,6 +46,7 @@ func setZone(ctx context.Context, c *cli.Context, node *client.Client, ops []rec
 	}
 	if named := zoneconfig.ReferencedKeys(ops); len(named) > 0 {
 		warnMissingKeys(c, node, named)
+		warnLimitedTargets(c, node, ops[0].Owner)
 	}
 	return nil
 }

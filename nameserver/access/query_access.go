@@ -24,7 +24,7 @@ func (s *Snapshot) Guards(catalogs []record.Name) *Guards {
 	}
 	for _, apex := range catalogs {
 		rules := slices.Concat(s.rules[apex.Lower()], s.rules[EveryZone])
-		g.zones[string(apex.Key())] = slices.DeleteFunc(rules, func(r Rule) bool { return r.Allow&(Query|Transfer) == 0 })
+		g.zones[string(apex.Key())] = slices.DeleteFunc(rules, func(r Rule) bool { return r.Allow&(Query|Transfer) == 0 || r.Own })
 	}
 	return g
 }

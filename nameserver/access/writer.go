@@ -14,11 +14,16 @@ import (
 // otherwise it is zero. The address and transport of the client do not matter, so no other rule can
 // lift the limit.
 func (s *Snapshot) Writer(client Client, zone record.Name) record.Writer {
-	limits := func(r Rule) bool { return r.Own && r.matchesPrincipal(client) && r.appliesToZone(zone) }
+	limits := func(r Rule) bool { return r.Limits(client, zone) }
 	if !s.hasOwnRules || !slices.ContainsFunc(s.rules[zone.Lower()], limits) && !slices.ContainsFunc(s.rules[EveryZone], limits) {
 		return record.Writer{}
 	}
 	return record.Writer{ID: client.OwnerID(), Limited: true}
+}
+
+// Limits reports whether the rule limits a client to its own records in a zone.
+func (r *Rule) Limits(client Client, zone record.Name) bool {
+	return r.Own && r.matchesPrincipal(client) && (r.Zone == EveryZone || r.Zone.Equal(zone)) && r.appliesToZone(zone)
 }
 
 // OwnerID returns the client's identity as an owner of records; empty without a key, token or user.

@@ -56,6 +56,7 @@ const (
 
 // EDNS options.
 const (
+	OptionLease     = 2  // RFC 9664
 	OptionNSID      = 3  // RFC 5001
 	OptionSubnet    = 8  // RFC 7871
 	OptionExpire    = 9  // RFC 7314

@@ -29,15 +29,27 @@ func Pad(b []byte, options, signature int) []byte {
 // HasOption reports whether the rdata of an OPT record contains an EDNS option. It ignores
 // everything after a malformed option.
 func HasOption(b []byte, code uint16) bool {
+	_, ok := FindOption(b, code)
+	return ok
+}
+
+// FindOption is like HasOption, and also returns the data of the first such option.
+func FindOption(b []byte, code uint16) (data []byte, ok bool) {
 	for len(b) >= 4 {
 		n := 4 + int(binary.BigEndian.Uint16(b[2:]))
 		if n > len(b) {
-			return false
+			return nil, false
 		}
 		if binary.BigEndian.Uint16(b) == code {
-			return true
+			return b[4:n], true
 		}
 		b = b[n:]
 	}
-	return false
+	return nil, false
+}
+
+// AppendOption appends an EDNS option to the rdata of an OPT record.
+func AppendOption(b []byte, code uint16, data []byte) []byte {
+	b = binary.BigEndian.AppendUint16(b, code)
+	return append(binary.BigEndian.AppendUint16(b, uint16(len(data))), data...)
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -156,10 +157,18 @@ func Decode(value []byte) (s Setting, err error) {
 	return s, nil
 }
 
-// targets returns the secondaries that get NOTIFYs for a zone: the configured ones and, unless Only
-// is set, those of its name servers whose addresses are in zones of this cluster. The primary in
-// the SOA and the cluster's own nodes are excluded (RFC 1996 sections 2.3 and 3.3).
+// targets returns the secondaries that get NOTIFYs for a zone. Those with a key that is limited to
+// its own records get none, because a serial does not identify the content of their transfers.
 func (s *Sender) targets(view View, zone record.Zone, soa []byte) []Target {
+	return slices.DeleteFunc(s.candidates(view, zone, soa), func(t Target) bool {
+		return t.Key != "" && s.options.Access != nil && s.options.Access().Writer(access.Client{Key: t.Key}, zone.Apex).Limited
+	})
+}
+
+// candidates returns the configured targets of a zone and, unless Only is set, those of its name
+// servers whose addresses are in zones of this cluster. The primary in the SOA and the cluster's
+// own nodes are excluded (RFC 1996 sections 2.3 and 3.3).
+func (s *Sender) candidates(view View, zone record.Zone, soa []byte) []Target {
 	setting, err := Decode(view.ZoneSetting(zone.Apex, record.ZoneNotify))
 	if err != nil || setting.Off {
 		return nil

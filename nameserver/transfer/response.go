@@ -266,6 +266,8 @@ func (a *session) sendSOA() error {
 		limit = min(a.req.size, a.server.options.MaxUDP)
 	}
 	switch {
+	case a.ownerID != "": // only over UDP; the SOA could mean that the client is up to date
+		a.packer.b[2] |= flagTC
 	case a.packer.add(a.soa.owner, a.soa.t, a.soa.ttl, a.soa.rdata, limit-a.trailerSize()):
 	case a.transport != access.UDP:
 		return errTooLong

@@ -9,6 +9,7 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -235,6 +236,7 @@ func (a *session) authorize(view View, from netip.AddrPort, wellFormed bool) (co
 	case !zoneExists:
 		return notAuth, true
 	}
+	a.ownerID = rules.Writer(requester, a.req.apex).ID
 	return noError, true
 }
 
@@ -264,14 +266,17 @@ func (a *session) respond(view View, zone record.Zone) error {
 	it.Next()
 	a.zone = zone.ID
 	a.soa = resourceRecord{owner: []byte(soa.Owner(zone.Apex)), t: record.TypeSOA, ttl: soa.TTL(), rdata: it.RData()}
+	rules := a.server.options.Access.At(view)
+	// view may be newer than the one that was authorized. A limit in either of them applies.
+	a.ownerID = cmp.Or(a.ownerID, rules.Writer(a.client, zone.Apex).ID)
 	var diffs iter.Seq[store.Diff]
-	if a.req.t == record.TypeIXFR {
+	if a.req.t == record.TypeIXFR && a.ownerID == "" {
 		if !record.SerialLess(a.req.serial, zone.Serial) {
 			return a.sendSOA() // the client has the current or a later serial
 		}
 		diffs, _ = view.Journal(zone.Apex, a.req.serial)
 	}
-	if a.viewName = a.server.options.Access.At(view).ViewFor(a.client, zone.Apex); a.viewName != "" {
+	if a.viewName = rules.ViewFor(a.client, zone.Apex); a.viewName != "" {
 		diffs = nil // the journal contains the changes for default clients
 	}
 	if a.transport == access.UDP {
@@ -291,6 +296,8 @@ func (a *session) respond(view View, zone record.Zone) error {
 	if c, ok := a.buildIXFR(view, diffs); ok {
 		counter = &a.server.counters.ixfr
 		err = a.sendIXFR(&c, diffs)
+	} else if a.ownerID != "" {
+		err = a.sendOwnRecords(view, zone)
 	} else {
 		diffs = nil
 		err = a.sendAXFR(view, zone.ID, apexKey, soa)
@@ -447,7 +454,8 @@ type session struct {
 	sig       *tsig.Request // nil without a signature
 
 	zone      uint32
-	viewName  string // the DNS view (split horizon) whose records are sent; empty: default records
+	viewName  string         // the DNS view (split horizon) whose records are sent; empty: default records
+	ownerID   record.OwnerID // only its records are sent; empty: all records
 	soa       resourceRecord
 	packer    *packer
 	signer    *tsig.Signer // for responses with several messages

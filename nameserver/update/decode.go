@@ -41,7 +41,8 @@ type message struct {
 	class         uint16
 	questionLen   int // length of the zone section in bytes
 	edns          bool
-	padded        bool // pad the response; only with edns
+	padded        bool  // pad the response; only with edns
+	lease         lease // granted for the Update Lease option
 	pre           []record.Precondition
 	ops           []record.Op
 	rrsetIndex    map[rrsetKey]int // indexes in pre, until it is sorted

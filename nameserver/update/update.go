@@ -74,8 +74,10 @@ type Options struct {
 	// CatchUp waits until View contains all changes that any node has confirmed. Nil if View is
 	// always current.
 	CatchUp func(ctx context.Context) error
-	Now     func() time.Time // default time.Now
-	Log     *slog.Logger
+	// LeaseLimits returns the current limits for leases. If it is nil, no leases are granted.
+	LeaseLimits func() LeaseLimits
+	Now         func() time.Time // default time.Now
+	Log         *slog.Logger
 }
 
 // Server processes messages. Its methods are safe for concurrent use.
@@ -87,7 +89,10 @@ type Server struct {
 	undecryptableLog access.LogLimiter // log lines about keys that this node cannot decrypt
 	refusalLog       access.LogLimiter // log lines about refused messages
 
+	resultLog  access.LogLimiter // log lines about conflicts
 	warningLog access.LogLimiter // log lines about records that secondaries may refuse
+
+	counters counters
 
 	mu      sync.Mutex
 	pending map[pendingKey]struct{} // messages received over UDP
@@ -253,6 +258,11 @@ func (a *request) check(view View) (code rcode, decided bool) {
 	if code := a.message.decode(c, signed); code != noError {
 		return code, true
 	}
+	if option, ok := dns.FindOption(options, dns.OptionLease); ok && a.server.supportsLeases(view) {
+		if a.message.lease, ok = a.server.options.LeaseLimits().grant(option); !ok {
+			return formErr, true
+		}
+	}
 	for i := range a.message.ops {
 		if op := &a.message.ops[i]; !a.snapshot.Allows(a.client, access.Update, a.message.zone, op.Owner, op.Type) {
 			a.mayBeOutdated = true
@@ -335,6 +345,9 @@ func (s *Server) propose(ctx context.Context, accepted []*request, replies [][]b
 	for _, a := range accepted {
 		pre := append([]record.Precondition{a.snapshot.Precondition()}, a.message.pre...)
 		change := record.Change{ID: a.requestID(), By: a.author(), Pre: pre, Ops: a.message.ops}
+		if w := a.writer(); w != (record.Writer{}) {
+			change.SetWriter(w)
+		}
 		if err := change.Fits(); err != nil { // one that is too large must not affect the others
 			s.options.Log.Debug("refused an update that exceeds a limit", slog.Any("err", err))
 			replies[a.index] = a.reply(refused)
@@ -356,7 +369,7 @@ func (s *Server) propose(ctx context.Context, accepted []*request, replies [][]b
 			again = append(again, proposed[i])
 			continue
 		}
-		replies[proposed[i].index] = proposed[i].reply(resultCode(&results[i]))
+		replies[proposed[i].index] = proposed[i].replyTo(&results[i])
 		if results[i].Status == record.OK {
 			proposed[i].warn()
 		}
@@ -385,6 +398,7 @@ func (s *Server) sharedContext() context.Context {
 var causeRcodes = map[record.Cause]rcode{
 	record.CauseNoZone: notAuth, record.CauseNotZone: notZone, record.CauseYXDomain: yxDomain, record.CauseYXRRset: yxRRset,
 	record.CauseNXDomain: nxDomain, record.CauseNXRRset: nxRRset, record.CauseRule: refused, record.CauseFormat: formErr, record.CauseSignatures: refused, record.CauseGuard: refused,
+	record.CauseOwner: refused,
 }
 
 // resultCode returns the response code for a result. A change without an effect is successful.
@@ -421,7 +435,7 @@ func (a *request) requestID() record.RequestID {
 	} else { // the hash includes the socket
 		h.Write([]byte("unsigned\x00" + from + "\x00"))
 		var w [8]byte
-		binary.BigEndian.PutUint64(w[:], uint64(now.UnixNano()/int64(unsignedWindow)))
+		binary.BigEndian.PutUint64(w[:], uint64(now.UnixNano()/int64(a.message.lease.repeatWindow())))
 		h.Write(w[:])
 		h.Write(a.msg)
 	}
@@ -465,8 +479,9 @@ func (s *Server) admit(k pendingKey, client access.Client, tcp bool) (release fu
 	}, true
 }
 
-// reply returns the response (RFC 2136 section 3.8), signed if the message was signed.
-func (a *request) reply(code rcode) []byte {
+// reply returns the response (RFC 2136 section 3.8), signed if the message was signed. options are
+// encoded EDNS options; they are omitted if the client does not use EDNS.
+func (a *request) reply(code rcode, options ...byte) []byte {
 	out := make([]byte, headerSize, 512)
 	copy(out, a.msg[:2])
 	out[2] = flagQR | opcodeUpdate<<3
@@ -477,13 +492,10 @@ func (a *request) reply(code rcode) []byte {
 	}
 	if a.message.edns {
 		out[11]++
-		out = append(out, 0, 0, byte(record.TypeOPT), replyUDP>>8, replyUDP&0xff, byte(code)>>4, 0, 0, 0, 0, 0)
+		out = append(out, 0, 0, byte(record.TypeOPT), replyUDP>>8, replyUDP&0xff, byte(code)>>4, 0, 0, 0)
+		out = append(binary.BigEndian.AppendUint16(out, uint16(len(options))), options...)
 		if a.message.padded {
-			signature := 0
-			if a.sig != nil {
-				signature = a.sig.Size()
-			}
-			out = dns.Pad(out, 0, signature)
+			out = dns.Pad(out, len(options), a.signatureSize())
 		}
 	}
 	if a.sig != nil {

@@ -27,6 +27,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/nameserver/transfer"
+	"github.com/eider-dns/eider/nameserver/update"
 	"github.com/eider-dns/eider/nameserver/validation"
 )
 
@@ -37,6 +38,7 @@ type Sources struct {
 	Status  func() monitor.NodeStatus // of this node
 
 	Transfers  func() transfer.Stats
+	Updates    func() update.Stats
 	Notifies   func() notify.Stats
 	Behind     func() notify.LagSummary
 	Pulls      func() secondary.Stats
@@ -157,7 +159,7 @@ func NewRegistry(sources Sources) *prometheus.Registry {
 
 // Describe implements prometheus.Collector.
 func (c *collector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range slices.Concat(tapDescs, transferDescs, secondaryDescs, catalogDescs, dnssecDescs, validationDescs, checkDescs, leaseDescs, aliasDescs, reverseDescs, allDescs) {
+	for _, d := range slices.Concat(tapDescs, transferDescs, updateDescs, secondaryDescs, catalogDescs, dnssecDescs, validationDescs, checkDescs, leaseDescs, aliasDescs, reverseDescs, allDescs) {
 		ch <- d
 	}
 }
@@ -171,6 +173,9 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	if c.sources.Transfers != nil {
 		metrics.transfers(c.sources.Transfers())
+	}
+	if c.sources.Updates != nil {
+		metrics.updateResults(c.sources.Updates())
 	}
 	if c.sources.Pulls != nil {
 		metrics.secondaries(c.sources.Pulls())

@@ -32,6 +32,10 @@ func (n *Node) listen(ctx context.Context) (err error) {
 	n.updates = update.New(update.Options{
 		View: func() update.View { return n.store.View() }, Access: n.access, Propose: n.proposer.Propose, Log: n.log,
 		CatchUp: func(ctx context.Context) error { _, err := n.proposer.ReadIndex(ctx); return err },
+		LeaseLimits: func() update.LeaseLimits {
+			l := &n.activeConfig().config.Limits
+			return update.LeaseLimits{Min: l.UpdateLeaseMin, Max: l.UpdateLeaseMax, MaxKey: l.UpdateKeyLeaseMax}
+		},
 	})
 	change := nameserverOptions(n.activeConfig())
 	if n.dns, err = nameserver.New(nameserver.Options{
@@ -92,7 +96,7 @@ func (n *Node) listen(ctx context.Context) (err error) {
 		return err
 	}
 	n.http, err = metrics.ListenBeside(s.Node.HTTPLoc, metrics.Sources{
-		Queries: n.dns.Stats, Transfers: n.transfers.Stats, Notifies: n.notifies.Stats, Behind: n.notifies.Tally, Pulls: n.puller.Stats, Catalogs: n.catalogs.Stats, DNSSEC: n.signer.Stats, Validation: n.proposer.validator.Stats, Checks: n.checks.Stats, Leases: n.expirer.Stats, Aliases: n.aliases.Targets, Reverse: n.reverse.Stats, Status: n.admin.Status, State: n.checkpointStats, Port: n.connectionStats, Backups: n.backupStats, Taps: n.dnstapStats,
+		Queries: n.dns.Stats, Transfers: n.transfers.Stats, Updates: n.updates.Stats, Notifies: n.notifies.Stats, Behind: n.notifies.Tally, Pulls: n.puller.Stats, Catalogs: n.catalogs.Stats, DNSSEC: n.signer.Stats, Validation: n.proposer.validator.Stats, Checks: n.checks.Stats, Leases: n.expirer.Stats, Aliases: n.aliases.Targets, Reverse: n.reverse.Stats, Status: n.admin.Status, State: n.checkpointStats, Port: n.connectionStats, Backups: n.backupStats, Taps: n.dnstapStats,
 		Version: n.settings.Version, Commit: n.settings.Commit, Go: runtime.Version(), Log: n.log,
 	}, n.readiness, n.metricsGuard(), apiHandlers(more))
 	return err

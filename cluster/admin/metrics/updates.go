@@ -1,0 +1,20 @@
+package metrics
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/eider-dns/eider/nameserver/update"
+)
+
+var (
+	updateConflictsDesc = desc("dns_update_conflicts_total", "UPDATE messages that addressed records of others: from a key with --own and applied in part (partial) or not at all (refused), or refused because of a guard or an owner (protected).", "outcome")
+	updateLeasesDesc    = desc("dns_update_leases_total", "UPDATE messages for which a lease was granted or renewed (RFC 9664).")
+	updateDescs         = []*prometheus.Desc{updateConflictsDesc, updateLeasesDesc}
+)
+
+func (s sink) updateResults(u update.Stats) {
+	s.counter(updateConflictsDesc, float64(u.Partial), "partial")
+	s.counter(updateConflictsDesc, float64(u.Conflicts), "refused")
+	s.counter(updateConflictsDesc, float64(u.Protected), "protected")
+	s.counter(updateLeasesDesc, float64(u.Leases))
+}

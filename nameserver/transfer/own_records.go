@@ -1,0 +1,58 @@
+package transfer
+
+import (
+	"iter"
+
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// A key that is limited to its own records (access.Rule.Own) transfers only these. Clients such as
+// external-dns then never try to remove other records. Owners change without a new serial, so the
+// serial does not identify this content: each query gets all of it, and there are no increments.
+
+// claimReader is a store snapshot that has the owners of records.
+type claimReader interface {
+	Claims(apex, from record.Name) iter.Seq[store.ClaimedSet]
+}
+
+// sendOwnRecords sends the records of a.ownerID in the format of an AXFR, without signatures. It
+// adds the NS records of the apex, because dnspython and others reject a zone without them.
+func (a *session) sendOwnRecords(view View, zone record.Zone) error {
+	if err := a.sendRecord(a.soa); err != nil {
+		return err
+	}
+	if err := a.sendSelected(view, zone.Apex, record.TypeNS, func([]byte) bool { return true }); err != nil {
+		return err
+	}
+	if v, ok := view.(claimReader); ok {
+		for set := range v.Claims(zone.Apex, "") {
+			if set.Type.Local() { // POOL and ALIAS do not exist in DNS messages
+				continue
+			}
+			isOwn := func(rdata []byte) bool { return set.Claims.Of(set.Type, rdata).Owner == a.ownerID }
+			if err := a.sendSelected(view, set.Name, set.Type, isOwn); err != nil {
+				return err
+			}
+		}
+	}
+	return a.sendRecord(a.soa)
+}
+
+// sendSelected sends the selected records of an RRset, which need not exist.
+func (a *session) sendSelected(view View, name record.Name, t record.Type, selected func(rdata []byte) bool) error {
+	set := view.Get(a.zone, name.Key(), t)
+	if set == nil {
+		return nil
+	}
+	owner := []byte(set.Owner(name))
+	for it := set.Data(); it.Next(); {
+		if !selected(it.RData()) {
+			continue
+		}
+		if err := a.sendRecord(resourceRecord{owner, t, set.TTL(), it.RData()}); err != nil {
+			return err
+		}
+	}
+	return nil
+}

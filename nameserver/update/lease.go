@@ -1,0 +1,85 @@
+package update
+
+import (
+	"encoding/binary"
+	"slices"
+	"time"
+
+	dns "github.com/eider-dns/eider/nameserver/message"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// LeaseLimits bounds the leases that a Server grants (RFC 9664). The values range from one second
+// to record.MaxLease.
+type LeaseLimits struct {
+	Min, Max time.Duration
+	MaxKey   time.Duration // for KEY records, if the client requests a separate lease for them
+}
+
+// Sizes of the Update Lease option in bytes: LEASE, or LEASE and KEY-LEASE.
+const (
+	leaseSize    = 4
+	keyLeaseSize = 8
+)
+
+// leaseWindows is the minimum number of windows per lease in which a repeated unsigned message is
+// recognized. A refresh may be identical to the previous message, and must not count as a
+// repetition.
+const leaseWindows = 10
+
+// lease is a granted lease in seconds. The zero value means none.
+type lease struct {
+	records uint32
+	keys    uint32 // 0 if the client sent the short option
+}
+
+// supportsLeases reports whether the Update Lease option is processed. Otherwise it is ignored like
+// an unknown option, and the client sees from the response that its records are permanent.
+func (s *Server) supportsLeases(view View) bool {
+	v, ok := view.(interface{ Level() uint16 })
+	return ok && v.Level() >= record.OwnerLevel && s.options.LeaseLimits != nil
+}
+
+// grant returns the lease for the data of an Update Lease option. ok is false if it is malformed.
+func (l LeaseLimits) grant(option []byte) (granted lease, ok bool) {
+	clamp := func(requested []byte, maximum time.Duration) uint32 {
+		return min(max(binary.BigEndian.Uint32(requested), uint32(l.Min/time.Second)), uint32(maximum/time.Second))
+	}
+	switch len(option) {
+	case leaseSize:
+		return lease{records: clamp(option, l.Max)}, true
+	case keyLeaseSize:
+		return lease{records: clamp(option, l.Max), keys: clamp(option[leaseSize:], l.MaxKey)}, true
+	}
+	return lease{}, false
+}
+
+// appendOption appends the Update Lease option of a response, in the form that the client used.
+func (l lease) appendOption(options []byte) []byte {
+	data := binary.BigEndian.AppendUint32(nil, l.records)
+	if l.keys != 0 {
+		data = binary.BigEndian.AppendUint32(data, l.keys)
+	}
+	return dns.AppendOption(options, dns.OptionLease, data)
+}
+
+// repeatWindow returns the time for which a repeated unsigned message is recognized.
+func (l lease) repeatWindow() time.Duration {
+	shortest := l.records
+	if l.keys != 0 {
+		shortest = min(shortest, l.keys)
+	}
+	if shortest == 0 {
+		return unsignedWindow
+	}
+	return min(unsignedWindow, time.Duration(shortest)*time.Second/leaseWindows)
+}
+
+// writer returns the owner and the lease for the change of a message.
+func (a *request) writer() record.Writer {
+	w := a.snapshot.Writer(a.client, a.message.zone)
+	if l := a.message.lease; l.records != 0 && slices.ContainsFunc(a.message.ops, func(op record.Op) bool { return op.Kind == record.OpAdd }) {
+		w.Lease, w.KeyLease = l.records, l.keys
+	}
+	return w
+}

@@ -1,0 +1,100 @@
+package update
+
+import (
+	"encoding/binary"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+
+	"github.com/eider-dns/eider/nameserver/access"
+	dns "github.com/eider-dns/eider/nameserver/message"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// edeProhibited is the Extended DNS Error for conflicts (RFC 8914 section 4.19).
+const edeProhibited = 18
+
+// Stats contains counters of messages since the start of the Server.
+type Stats struct {
+	Partial   uint64 // of a limited key, applied without the updates that conflict
+	Conflicts uint64 // of a limited key, refused because all updates conflict
+	Protected uint64 // refused because of a guard, or of the owner of a record
+	Leases    uint64 // answered with a lease
+}
+
+type counters struct {
+	partial, conflicts, protected, leases atomic.Uint64
+}
+
+// Stats returns the current counters.
+func (s *Server) Stats() Stats {
+	c := &s.counters
+	return Stats{Partial: c.partial.Load(), Conflicts: c.conflicts.Load(), Protected: c.protected.Load(), Leases: c.leases.Load()}
+}
+
+// replyTo returns the response for the result of the message's change, and counts and logs
+// conflicts.
+func (a *request) replyTo(res *record.Result) []byte {
+	code, counters := resultCode(res), &a.server.counters
+	hasLease := a.message.lease.records != 0
+	var options []byte
+	if code == noError && hasLease {
+		counters.leases.Add(1)
+		options = a.message.lease.appendOption(options)
+	}
+	switch {
+	case res.HasConflict() && code == noError:
+		counters.partial.Add(1)
+	case res.HasConflict():
+		counters.conflicts.Add(1)
+	case code == refused && res.Cause == record.CauseGuard:
+		counters.protected.Add(1)
+	case code != refused || !hasLease: // not all records can have a lease
+		return a.reply(code, options...)
+	}
+	a.logResult(code, res.Reason)
+	text := res.Reason
+	if code != noError {
+		text, _, _ = strings.Cut(text, "; ") // the rest is advice for users of the CLI
+	}
+	return a.reply(code, a.appendError(options, text)...)
+}
+
+// logResult logs why updates were not applied, since most clients do not show extended errors.
+func (a *request) logResult(code rcode, why string) {
+	if !a.server.resultLog.Allow(a.server.options.Now()) {
+		return
+	}
+	key := ""
+	if a.sig != nil {
+		key = a.client.Key.String()
+	}
+	log := a.server.options.Log.With(slog.String("zone", a.message.zone.String()), slog.String("from", a.client.From.String()), slog.String("key", key))
+	if code == noError {
+		log.Info("update partially applied", slog.String("why", why))
+	} else {
+		log.Info("update refused", slog.String("why", why))
+	}
+}
+
+// appendError appends an Extended DNS Error to the options of a response. Over UDP, it shortens the
+// text to the message size that all clients support.
+func (a *request) appendError(options []byte, text string) []byte {
+	if a.transport == access.UDP {
+		const errorSize = 6 // option code, length and INFO-CODE
+		room := dns.MinUDP - headerSize - a.message.questionLen - dns.OPTSize - len(options) - errorSize - a.signatureSize()
+		if room < 0 {
+			return options
+		}
+		text = strings.ToValidUTF8(text[:min(len(text), room)], "")
+	}
+	return dns.AppendOption(options, dns.OptionEDE, append(binary.BigEndian.AppendUint16(nil, edeProhibited), text...))
+}
+
+// signatureSize returns the size of the TSIG record of the response in bytes.
+func (a *request) signatureSize() int {
+	if a.sig == nil {
+		return 0
+	}
+	return a.sig.Size()
+}
