@@ -70,6 +70,7 @@ func TestReverseAutoNeedsPrimaryReverseZone(t *testing.T) {
 // A new leader continues, also with a signed reverse zone and a witness.
 func TestReverseAutoSurvivesLeaderChange(t *testing.T) {
 	t.Parallel()
+	skipIfSigned(t, "it creates its own secret")
 	c, witness, full := newWitnessCluster(t)
 	for _, node := range c.Nodes {
 		must(t, node.Top(map[string]any{"secret_file": "secret.key"}))
@@ -100,6 +101,7 @@ func TestReverseAutoSurvivesLeaderChange(t *testing.T) {
 
 func TestReverseAutoFollowsSecondaryZone(t *testing.T) {
 	t.Parallel()
+	skipIfSigned(t, "the primary must send the zone unsigned")
 	primary, c := startCluster(t, 1, nil), startCluster(t, 1, nil)
 	runEider(t, primary, "zone", "create", "office.test")
 	runEider(t, primary, "acl", "add", "--zone", "office.test", "--prefix", "127.0.0.0/8", "--allow", "transfer")
@@ -115,6 +117,7 @@ func TestReverseAutoFollowsSecondaryZone(t *testing.T) {
 
 func TestReverseAutoRevealsNoPrivateNames(t *testing.T) {
 	t.Parallel()
+	skipIfSigned(t, "it adds a name only in a view")
 	c := startCluster(t, 1, nil)
 	runEider(t, c, "zone", "create", autoZone, "reverse=auto")
 	runEider(t, c, "zone", "create", "closed.test")
@@ -163,6 +166,56 @@ func TestReverseAutoWithLoadsLeasesAndGuards(t *testing.T) {
 	}))
 	runEider(t, c, "zone", "set", autoZone, "guard=")
 	waitPTR(t, c.Nodes, "198.51.100.2")
+}
+
+func TestReverseAutoNeedsFeatureLevel(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	old, err := eidertest.Released("f4d0e8bb")
+	if err != nil {
+		t.Skipf("cannot build the release: %v", err)
+	}
+	c := newCluster(t, 3, nil)
+	c.Nodes[0].Bin = old
+	must(t, c.StartAll())
+	node := socket(c.Nodes[1])
+	runEider(t, c, "cluster", "wait", "--all", node)
+	runEider(t, c, "zone", "create", autoZone, "notify=off", "reverse=off", node)
+	if out, err := c.Run("zone", "set", autoZone, "reverse=auto", node); err == nil || !strings.Contains(out, "feature level 6") {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+// Scattered IPv6 addresses need more NSEC3 records than one change may sign.
+func TestReverseAutoSplitsChangesForSigning(t *testing.T) {
+	t.Parallel()
+	skipIfSigned(t, "it creates its own secret")
+	c := startCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	runEider(t, c, "key", "init-secret")
+	runEider(t, c, "zone", "create", "d.f.ip6.arpa", "reverse=auto", "dnssec=on,nsec3")
+	text := "$ORIGIN v6.test.\n$TTL 300\n@ SOA ns1.zone.test. hostmaster 1 7200 900 1209600 300\n@ NS ns1.zone.test.\n"
+	for i := range 300 {
+		text += fmt.Sprintf("h%d AAAA fd%02x:%x::1\n", i, i%256, i)
+	}
+	runEider(t, c, "zone", "load", writeFile(t, filepath.Join(c.Dir, "v6.test.zone"), text))
+	for i := range 300 {
+		waitPTR(t, c.Nodes, fmt.Sprintf("fd%02x:%x::1", i%256, i), fmt.Sprintf("h%d.v6.test.", i))
+	}
+}
+
+func TestReverseAutoContinuesAfterRestore(t *testing.T) {
+	t.Parallel()
+	skipIfSigned(t, "the backup would contain keys")
+	from, to := startCluster(t, 1, nil), startCluster(t, 1, nil)
+	runEider(t, from, "zone", "create", autoZone, "reverse=auto")
+	wantLine(t, from.Nodes[0], "ADD: a.zone.test. 60 A 198.51.100.1", "OK")
+	waitPTR(t, from.Nodes, "198.51.100.1", "a.zone.test.")
+	file := filepath.Join(from.Dir, "backup")
+	runEider(t, from, "backup", file)
+	runEider(t, to, "restore", "--exact", file)
+	wantLine(t, to.Nodes[0], "SET: a.zone.test. 60 A 198.51.100.2", "OK")
+	waitPTR(t, to.Nodes, "198.51.100.2", "a.zone.test.")
+	waitPTR(t, to.Nodes, "198.51.100.1")
 }
 
 // TestLongReverseAuto measures the first reconciliation of 100,000 addresses, and then the delay of
