@@ -87,7 +87,7 @@ func FuzzTransferIn(f *testing.F) {
 		for i := range tr.steps {
 			step := &tr.steps[i]
 			step.From = zone.Serial
-			c, err := step.change(h, "primary 192.0.2.1")
+			c, err := step.change(h, "primary 192.0.2.1", nil)
 			if err != nil {
 				continue
 			}
