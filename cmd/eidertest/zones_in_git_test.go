@@ -13,88 +13,79 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// examples/zones-in-git keeps a cluster in sync with a repository. The test commits changes and
-// runs the workflow's steps.
+// examples/zones-in-git keeps a cluster in sync with a repository. The test edits the files and runs
+// the eider commands of the workflow's jobs.
 func TestZonesInGit(t *testing.T) {
 	t.Parallel()
-	skipIfSigned(t, "it compares zones with their files")
-	requireTools(t, "git", "sh")
+	requireTools(t, "sh", "printenv")
 	c, addrs := startOperatorCluster(t)
 	repo := t.TempDir()
 	must(t, os.CopyFS(repo, os.DirFS("../../examples/zones-in-git")))
-	must(t, os.Chmod(filepath.Join(repo, "zones.sh"), 0o755))
 	ca, err := os.ReadFile(filepath.Join(c.Dir, "tls", "ca.pem"))
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(repo, "ca.pem"), ca, 0o644))
-	workflow, err := os.ReadFile(filepath.Join(repo, ".github", "workflows", "zones.yml"))
+	text, err := os.ReadFile(filepath.Join(repo, ".github", "workflows", "zones.yml"))
 	must(t, err)
-	show, apply, ok := strings.Cut(string(workflow), "\n  apply:\n")
-	if !ok {
-		t.Fatal("the workflow has no job apply")
-	}
+	workflow := string(text)
 	tokens := map[string]string{}
-	for _, m := range regexp.MustCompile(`eider (token add (\S+).*)`).FindAllStringSubmatch(show, -1) {
-		text, _, _ := strings.Cut(runEider(t, c, append(strings.Fields(m[1]), "-c", c.Config)...), "\n")
-		tokens[m[2]] = text
+	for _, m := range regexp.MustCompile(`eider (token add (\S+).*)`).FindAllStringSubmatch(workflow, -1) {
+		tokens[m[2]], _, _ = strings.Cut(runEider(t, c, append(strings.Fields(m[1]), "-c", c.Config)...), "\n")
 	}
-	env := append(os.Environ(), "PATH="+filepath.Dir(eider)+":"+os.Getenv("PATH"), "EIDER_SOCKET="+addrs[1], "GIT_CONFIG_GLOBAL=/dev/null",
-		"GIT_AUTHOR_NAME=a", "GIT_AUTHOR_EMAIL=a@example.org", "GIT_COMMITTER_NAME=a", "GIT_COMMITTER_EMAIL=a@example.org")
-	for _, m := range regexp.MustCompile(`(?m)^  (EIDER_\w+): (.*)$`).FindAllStringSubmatch(show, -1) {
-		if m[1] != "EIDER_SOCKET" {
-			env = append(env, m[1]+"="+m[2])
-		}
+	tokens["robot"], _, _ = strings.Cut(runEider(t, c, "token", "add", "robot", "--role", "rules", "-c", c.Config), "\n")
+	env := append(os.Environ(), "PATH="+filepath.Dir(eider)+":"+os.Getenv("PATH"))
+	for _, m := range regexp.MustCompile(`(?m)^  (EIDER_\w+): "?(.*?)"?$`).FindAllStringSubmatch(workflow, -1) {
+		env = append(env, m[1]+"="+m[2])
 	}
-	sh := func(script, token string) (string, error) {
+	sh := func(script, token string) (string, int) {
 		cmd := exec.Command("sh", "-ec", script)
-		cmd.Dir, cmd.Env = repo, append(env, "EIDER_TOKEN="+tokens[token])
-		out, err := cmd.CombinedOutput()
-		return string(out), err
+		cmd.Dir, cmd.Env = repo, append(env, "EIDER_SOCKET="+addrs[1], "TOKEN="+tokens[token])
+		out, _ := cmd.CombinedOutput()
+		return string(out), cmd.ProcessState.ExitCode()
 	}
-	steps := func(job string) string {
-		lines := ""
-		for _, m := range regexp.MustCompile(`- run: (.*)`).FindAllStringSubmatch(job, -1) {
-			lines += m[1] + "\n"
-		}
-		return lines
+	job := func(name string) string {
+		return regexp.MustCompile(`(?s)\n  ` + name + `:.*?- run: (printenv [^\n]*)`).FindStringSubmatch(workflow)[1]
 	}
-	if out, err := sh("git init -q -b main", ""); err != nil {
-		t.Fatal(out)
-	}
-
-	const file, conflictCase = "zones/example.com.zone", "a direct change in the cluster is not overwritten"
+	const file = "zones/example.com.zone"
 	for _, tt := range []struct {
-		name, change string // change is a shell command whose result is committed
-		job, token   string
-		want         string
-		fails        bool
+		name, edit, direct string // edit is a shell command, direct an eider command of an operator
+		command, token     string
+		want               string
+		status             int
 	}{
-		{"a new zone is previewed", "true", show, "git-show", "a new zone", false},
-		{"the zone is created", "true", apply, "git", "OK index=", false},
-		{"an invalid file fails with its line number", "echo 'ftp A 192.0.2' >> " + file, show, "git-show", file + ":8:", true},
-		{"a difference is shown", "sed -i 's/^ftp.*/ftp A 192.0.2.21/' " + file, show, "git-show", "+ ftp.example.com.\t3600\tIN\tA\t192.0.2.21", false},
-		{"the read-only token cannot apply", "true", apply, "git-show", "has the role read", true},
-		{"the difference is applied", "true", apply, "git", "removed=0 added=1", false},
-		{conflictCase, "echo 'new A 192.0.2.22' >> " + file, apply, "git", "zone history --diff example.com", true},
-		{"the direct change is committed on its own", "sed -i 's/^new.*/night A 192.0.2.99/' " + file, apply, "git", "UNCHANGED", false},
-		{"the remaining change is applied", "echo 'new A 192.0.2.22' >> " + file, apply, "git", "removed=0 added=1", false},
+		{"a new zone is planned", "", "", job("plan"), "git-plan", "new zone example.com.", 0},
+		{"the read-only token cannot apply", "", "", job("apply"), "git-plan", "has the role read", 1},
+		{"a restricted token cannot plan", "", "", job("plan"), "robot", "has the role rules", 1},
+		{"the zone is created", "", "", job("apply"), "git", "OK index=", 0},
+		{"an invalid file fails with its line number", "echo 'ftp A 192.0.2' >> " + file, "", job("plan"), "git-plan", file + ":8:", 1},
+		{"a difference is planned", "sed -i 's/^ftp.*/ftp A 192.0.2.21/' " + file, "", job("plan"), "git-plan", "+ ftp.example.com.  3600  A  192.0.2.21", 0},
+		{"a change of another name does not affect the plan", "", "record add night.example.com A 192.0.2.99", job("apply"), "git", "OK index=", 0},
+		{"records without the owner are no drift", "", "", job("drift"), "git-plan", "1 zone in sync", 0},
+		{"a removal is planned", "sed -i '/^ftp/d' " + file, "", job("plan"), "git-plan", "- ftp.example.com.", 0},
+		{"a stale plan is refused", "", "record add --owner git ftp.example.com A 192.0.2.22", job("apply"), "git", "ftp.example.com. A: expected 192.0.2.21", 1},
+		{"drift is detected", "", "", job("drift"), "git-plan", "2 records to remove", 3},
+		{"a guard refuses the sync", "", "zone set example.com guard=ftp\tA", job("sync"), "git", "nothing was applied", 1},
+		{"a token cannot override it", "", "", job("sync") + " --force", "git", "only users may do this", 1},
+		{"the manual run repairs the drift", "", "zone set example.com guard=", job("sync"), "git", "OK index=", 0},
+		{"self is the token", "echo 'new A 192.0.2.23' >> " + file, "", strings.Replace(job("sync"), "--owner git", "--owner self", 1), "git", `owner "token:git": 1 zone to change; 1 record to add.`, 0},
 	} {
-		if tt.name == conflictCase {
-			runEider(t, c, "record", "add", "-c", c.Config, "night.example.com", "A", "192.0.2.99")
+		if tt.direct != "" {
+			runEider(t, c, append(strings.Split(tt.direct, " "), "-c", c.Config)...)
 		}
-		out, err := sh(tt.change+"\ngit add -A; git commit -q --allow-empty -m change\n", "")
-		if err != nil {
-			t.Fatalf("%s: %v\n%s", tt.name, err, out)
+		if out, status := sh(tt.edit, ""); status != 0 {
+			t.Fatalf("%s: %s", tt.name, out)
 		}
-		must(t, eidertest.Until("a leader is elected and the node accepts the token", func() bool {
-			out, err = sh(steps(tt.job), tt.token)
-			return err == nil || !strings.Contains(out, "not done") && !strings.Contains(out, "authentication required")
+		var out string
+		var status int
+		must(t, eidertest.Until("the node accepts the token", func() bool {
+			out, status = sh(tt.command, tt.token)
+			return !strings.Contains(out, "authentication required")
 		}))
-		if (err != nil) != tt.fails || !strings.Contains(out, tt.want) {
-			t.Fatalf("%s: %v, want %q in\n%s", tt.name, err, tt.want, out)
+		if status != tt.status || !strings.Contains(out, tt.want) {
+			t.Fatalf("%s: status %d, want %d and %q in\n%s", tt.name, status, tt.status, tt.want, out)
 		}
 	}
 	for _, node := range c.Nodes {
-		waitData(t, node, "new.example.com.", dns.TypeA, "192.0.2.22")
+		waitData(t, node, "new.example.com.", dns.TypeA, "192.0.2.23")
 		waitData(t, node, "night.example.com.", dns.TypeA, "192.0.2.99")
 	}
 }
