@@ -2,6 +2,7 @@ package browser_test
 
 import (
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -198,12 +199,19 @@ func TestLongForms(t *testing.T) {
 		p.selectOption("[data-setting=parent] select", "off")
 		save("member.test", "* parent off")
 	})
-	loadZone(t, c, "consumed.test", "$TTL 0\n@ SOA invalid. invalid. 1 3600 900 1209600 0\n@ NS invalid.\nversion TXT \"2\"\na.zones PTR listed.test.\n")
+	primary := startEmptyCluster(t, map[string]any{"secret_file": "secret.key"})
+	primaryHost, primaryPort, err := net.SplitHostPort(primary.Nodes[0].Query)
+	must(t, err)
+	runEider(t, c, "zone", "create", "consumed.test")
+	runEider(t, primary, "acl", "add", "--zone", "consumed.test", "--prefix", "127.0.0.1/32", "--allow", "transfer")
+	loadZone(t, primary, "consumed.test", "$TTL 0\n@ SOA invalid. invalid. 9 3600 900 1209600 0\n@ NS invalid.\nversion TXT \"2\"\na.zones PTR listed.test.\n")
 	p.step("a catalog consumer", "#/zones/consumed.test./settings", func() {
 		p.selectOption("[data-setting=catalog] select", "consumer")
-		p.clickSelector("[data-setting=template] .items > button")
-		p.typeInto("[data-setting=template] [name=address]", "127.0.0.1")
-		p.typeInto("[data-setting=template] [name=port]", "1")
+		for setting, port := range map[string]string{"primaries": primaryPort, "template": "1"} {
+			p.clickSelector("[data-setting=" + setting + "] .items > button")
+			p.typeInto("[data-setting="+setting+"] [name=address]", primaryHost)
+			p.typeInto("[data-setting="+setting+"] [name=port]", port)
+		}
 		save("consumed.test", "* catalog consumer", "* template 127.0.0.1@1")
 		p.check(eidertest.Until("the member zone", func() bool { return strings.Contains(runEider(t, c, "zone", "list"), "listed.test") }))
 	})

@@ -233,7 +233,7 @@ func TestLongViews(t *testing.T) {
 		p.click("Remove view office")
 		p.waitForText("A view with records cannot be removed")
 		p.click("Remove")
-		p.waitForText("view office still has records")
+		p.waitForText("View office still has records")
 		p.click("Cancel")
 		p.click("for 4 names")
 		p.waitForText("5 in 1 zone")

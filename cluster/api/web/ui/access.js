@@ -19,7 +19,7 @@ import { formatDate, t } from './text.js';
  * boolean}} User
  * @typedef {{name: string, algorithm: string}} Key
  * @typedef {{id?: number, zone: string, key?: string, token?: string, person?: string, group?: string, prefixes?: string[], tls?:
- * boolean, allow: string[], owner: string, types?: string[]}} Rule
+ * boolean, allow: string[], owner: string, types?: string[], own?: boolean}} Rule
  * @typedef {import('./dom.js').Kid} Kid
  */
 
@@ -63,7 +63,7 @@ const removeFactor = (name) => confirmAction({
 /** The token, user, group or addresses of a rule as text. @param {Rule} r */
 const ruleSubject = (r) => [r.token && `${t.token} ${r.token}`, r.person, r.group && `${t.group} ${r.group}`, r.key && `${t.key} ${withoutDot(r.key)}`, r.prefixes?.join(', '), r.tls && t.overTLS].filter(Boolean).join(', ');
 /** The permissions of a rule as text. @param {Rule} r */
-const rulePermission = (r) => r.allow.map((a) => t.operations[a] ?? a).join(', ') + (r.owner === 'any' && !r.types?.length ? '' : `: ${describeRule(r)}`);
+const rulePermission = (r) => r.allow.map((a) => t.operations[a] ?? a).join(', ') + (r.owner === 'any' && !r.types?.length && !r.own ? '' : `: ${describeRule(r)}`);
 /** @param {Rule} r */
 const ruleZone = (r) => (/^\*\.?$/.test(r.zone) ? t.everyZone : displayName(r.zone));
 

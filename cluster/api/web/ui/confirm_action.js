@@ -5,6 +5,7 @@ import { h } from './dom.js';
 import { relativeOwner } from './view_records.js';
 import { diffLines, formFooter, dialog } from './components.js';
 import { equivalentCommand } from './controls.js';
+import { overrideLabel } from './owners.js';
 import { isUser, clearResult } from './review.js';
 import { redraw, announce, showDialog, state } from './state.js';
 import { sentence, t } from './text.js';
@@ -55,7 +56,7 @@ function showFailure(mine, e) {
   Object.assign(mine, { why: message, guarded: Boolean(body?.rule) });
 }
 
-/** Repeats the action and overrides the guard of the zone. */
+/** Repeats the action and overrides guards and owners. */
 function overrideGuard() {
   if (!current) return;
   current.act.path += `${current.act.path.includes('?') ? '&' : '?'}force=1`;
@@ -110,7 +111,7 @@ function actionDialog() {
     act.preview && !ready && !why && h('p.checked', { role: 'status' }, t.checking),
     current.diff.length > 0 && h('p.muted', null, current.diff.map((d) => t.counts(d.added, d.removed)).join('; ')),
     h('div.diff', { tabindex: act.preview ? 0 : null, role: 'group', 'aria-label': act.title }, changeLines(current.diff), act.preview && ready && !current.diff.length && h('p.muted', null, t.noDifference)),
-    why && h('div.notice.stop', { role: 'alert' }, h('p', null, h('b', null, t.refused), ' ', sentence(why)), current.guarded && isUser() && h('button', { type: 'button', onclick: overrideGuard }, t.overrideGuard)),
+    why && h('div.notice.stop', { role: 'alert' }, h('p', null, h('b', null, t.refused), ' ', sentence(why)), current.guarded && isUser() && h('button', { type: 'button', onclick: overrideGuard }, overrideLabel(why))),
     act.command && equivalentCommand(act.command),
     h('form.commit', { id: 'commit', onsubmit: submit }, formFooter({ why: '', busy: busy || !ready }, act.button, { danger: act.danger, beside: h('button', { type: 'button', onclick: act.back ?? (() => showDialog(null)) }, act.back ? t.backToPassword : t.cancel) })));
 }

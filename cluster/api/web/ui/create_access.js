@@ -5,6 +5,7 @@ import { withoutDot, splitList, parsePrefixes } from './dns.js';
 import { h } from './dom.js';
 import { icon } from './icons.js';
 import { formField, formFooter, dialog } from './components.js';
+import { switchControl } from './controls.js';
 import { redraw, announce, showDialog, state } from './state.js';
 import { formatTime, t } from './text.js';
 
@@ -49,6 +50,9 @@ export function openRuleForm(zone, set) {
 /** Whether the rule in the form is limited to a name. */
 const needsName = () => form.fields.allow === 'update' && !['any', 'self'].includes(form.fields.scope);
 
+/** Whether the rule can be limited to own records. An address cannot own records. */
+const mayBeOwner = () => Boolean(form.fields.who) && ['update', 'transfer'].includes(form.fields.allow);
+
 /** The names of the rule in the syntax of the API. */
 function ruleNames() {
   const { allow, scope, owner } = form.fields;
@@ -64,6 +68,7 @@ function buildRequest() {
   const [kind, ...name] = f.who.split(' ');
   return ['/eider/v1/rules', {
     zone: f.zone.trim() || '*', ...(name.length && { [kind]: name.join(' ') }), allow: [f.allow], owner: ruleNames(),
+    ...(mayBeOwner() && f.own && { own: true }),
     ...(f.prefixes.trim() && { prefixes: parsePrefixes(f.prefixes) }),
     ...(f.allow === 'update' && f.types.trim() && { types: splitList(f.types.toUpperCase()) }),
   }];
@@ -142,7 +147,8 @@ const fields = {
     formField(form.fields, 'zone', t.zone, t.ruleZone, { placeholder: 'example.org' }),
     form.fields.allow === 'update' && selectField('scope', t.names, Object.entries(t.nameScopes)),
     needsName() && formField(form.fields, 'owner', t.colName, '', { required: true, placeholder: 'www.example.org' }),
-    form.fields.allow === 'update' && formField(form.fields, 'types', t.ruleTypes, t.ruleTypesHow, { placeholder: 'TXT' })],
+    form.fields.allow === 'update' && formField(form.fields, 'types', t.ruleTypes, t.ruleTypesHow, { placeholder: 'TXT' }),
+    mayBeOwner() && h('div', { key: 'own' }, switchControl(form.fields, 'own', t.onlyOwnRecords), h('small', null, t.onlyOwnRecordsHow))],
 };
 
 const createDialog = () =>

@@ -11,7 +11,7 @@ import { mailExamples } from './mail_records.js';
 import { recordHint } from './record_hint.js';
 import { canSave, saveNow, saving } from './review.js';
 import { isAdmin, mayChange } from './rights.js';
-import { views } from './record_rows.js';
+import { hasClaims, views } from './record_rows.js';
 import * as staged from './staged.js';
 import { redraw, state } from './state.js';
 import { t } from './text.js';
@@ -296,7 +296,7 @@ export function editorRow(i) {
   const whom = fixed || !mayChange(zone.apex, { name: targetRRset(editing).name, type: VIEW }) ? [] : viewNames(editing.view);
   const [severity, hint] = recordHint(editing);
   return h('tr.editing', { key: 'form', role: 'row', 'data-row': i },
-    h('td', { colspan: 6, role: 'cell' },
+    h('td', { colspan: hasClaims ? 7 : 6, role: 'cell' },
       h('form.fields', { class: editing.parts ? 'apart' : '', onsubmit: stageEdit, onkeydown: (/** @type {KeyboardEvent} */ e) => {
         if (e.key === 'Escape') suspendEdit();
         else if (e.key === 'Enter' && (e.ctrlKey || e.metaKey) && canSave()) stageEdit(e, true);

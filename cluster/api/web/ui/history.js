@@ -6,6 +6,7 @@ import { h } from './dom.js';
 import { VIEW, typeName, rrsetOfLine, parseRRsetName, relativeOwner } from './view_records.js';
 import { toASCII } from './idna.js';
 import { emptyState, loadError } from './components.js';
+import { ownerName } from './owners.js';
 import { stageAndReview } from './review.js';
 import { isAdmin, mayChange } from './rights.js';
 import * as staged from './staged.js';
@@ -15,7 +16,7 @@ import { loadRRset, loadZone as openZone } from './zone.js';
 
 /**
  * @typedef {import('./confirm_action.js').ZoneDiff} ZoneDiff
- * @typedef {{zone: string, index: number, time: string, by?: string, from: number, to: number,
+ * @typedef {{zone: string, index: number, time: string, by?: string, owned_by?: string, from: number, to: number,
  * start?: boolean, deleted?: boolean, again?: boolean,
  *   removed: number, added: number, rrsets?: string[], more?: number}} Entry
  */
@@ -142,7 +143,7 @@ function historyEntry(e) {
     h('summary', null,
       h('time', { datetime: e.time, title: formatTime(e.time) }, relativeTime(e.time)),
       h('span.did', null, !list.of && h('b', null, displayName(e.zone), ' '), h('span', null, summarize(e)), why && h('span.why', null, ` ${why}`)),
-      h('span.by', null, who)),
+      h('span.by', null, who, e.owned_by && ownerName(e) !== who && t.asOwner(ownerName(e)))),
     h('div.what', null,
       h('p.muted', null, t.serials(e.from, e.to)),
       e.start || e.deleted ? h('p.muted', null, t.noBefore) : typeof did === 'string' ? h('p.bad', null, did) : did ? changeLines([did]) : h('p.muted', null, t.loading),

@@ -3,6 +3,7 @@ import { completeData, dataWarning, dataError, hostError, parseTTL } from './dns
 import { targetRRset, siblingRecords } from './editor.js';
 import * as fields from './fields.js';
 import { checkMailRecord } from './mail_records.js';
+import { claimHint } from './owners.js';
 import { NOTHING } from './view_records.js';
 import { unescapeBytes } from './idna.js';
 import { t } from './text.js';
@@ -30,5 +31,5 @@ export function recordHint(one) {
   const ttlHint = have.length > 0 && all > 1 && parseTTL(one.ttl) !== have[0].ttl ? t.ttlAll(all) : '';
   if (mail) return [mail[0], `${mail[1]} ${ttlHint}`];
   if (data && unescapeBytes(data) !== one.data.trim()) return ['', t.becomes(unescapeBytes(data))];
-  return ['', ttlHint];
+  return ['', ttlHint || claimHint(row?.claim)];
 }

@@ -1,6 +1,7 @@
 // The rows of a zone's table: its records, including staged changes, filtered by the search.
 import { relativeName } from './dns.js';
 import { VIEW, parseRecord } from './view_records.js';
+import { claimOf, ownerName } from './owners.js';
 import { isRestricted, mayChange } from './rights.js';
 import * as staged from './staged.js';
 import { state } from './state.js';
@@ -10,7 +11,7 @@ import { findPosition, zone } from './zone.js';
  * @typedef {import('./state.js').RRset} RRset
  * @typedef {{id: string, set: RRset, i: number, name: string, view: string, type: string,
  *   was: string | null, now: string | null, ttl: number, hadTTL: number,
- *   how: '' | 'added' | 'edited' | 'removed', first: boolean, last: boolean, says: string[], dataKey?: string}} Row
+ *   how: '' | 'added' | 'edited' | 'removed', first: boolean, last: boolean, says: string[], claim?: import('./owners.js').Claim, dataKey?: string}} Row
  * view, type, was, now and the TTLs are display values (see view_records.js). says are the comments
  * of the RRset, set for its first record only.
  * @typedef {'name' | 'type' | 'ttl' | 'data'} Column
@@ -27,6 +28,8 @@ export let total = 0;
 export let types = [];
 /** The views that have records in the zone. @type {string[]} */
 export let views = [];
+/** Whether any record of the zone has an owner or a lease. */
+export let hasClaims = false;
 /** The filter value for records without a view. It is not a valid view name. */
 export const noView = '@';
 
@@ -46,6 +49,7 @@ function cachedRows(set) {
       m.rows[0].says = staged.commentTexts(set);
       m.text += `\n${m.rows[0].says.join('\n')}`.toLowerCase();
     }
+    if (set.claims) m.text += `\n${set.claims.map(ownerName).join('\n')}`.toLowerCase();
     cache.set(set, m);
   }
   return m;
@@ -63,7 +67,7 @@ function cachedRows(set) {
  * @returns {Row}
  */
 function newRow(set, i, name, was, now, ttl, hadTTL, how) {
-  const one = { id: `${set.name} ${set.type} ${i}`, set, i, name, view: '', type: set.type, was, now, ttl, hadTTL, how, first: false, last: false, says: [] };
+  const one = { id: `${set.name} ${set.type} ${i}`, set, i, name, view: '', type: set.type, was, now, ttl, hadTTL, how, first: false, last: false, says: [], claim: claimOf(set, was) };
   if (set.type !== VIEW) return one;
   const had = was === null ? null : parseRecord(set, was);
   const has = now === null ? had : parseRecord(set, now);
@@ -84,8 +88,9 @@ export function findRows({ find, type, whom: view, onlyOwn, sort, descending }) 
   const touched = new Set(mine.map((e) => `${e.name.toLowerCase()} ${e.type}`));
   const [ofTypes, ofViews] = [new Set(), new Set()];
   rows = [];
-  total = 0;
+  [total, hasClaims] = [0, false];
   for (const set of withStagedSets(mine)) {
+    hasClaims ||= Boolean(set.claims);
     total += set.records.length;
     const forViews = set.type === VIEW;
     if (!forViews) ofTypes.add(set.type);
@@ -104,7 +109,7 @@ export function findRows({ find, type, whom: view, onlyOwn, sort, descending }) 
     const named = !needle || m.name.toLowerCase().includes(needle);
     for (const one of all) {
       if (forViews && ((type && one.type !== type) || (view && one.view !== view))) continue;
-      if (!named && !one.how && !`${one.now ?? ''} ${one.view}`.toLowerCase().includes(needle) && !one.says.join('\n').toLowerCase().includes(needle)) continue;
+      if (!named && !one.how && !`${one.now ?? ''} ${one.view} ${ownerName(one.claim)}`.toLowerCase().includes(needle) && !one.says.join('\n').toLowerCase().includes(needle)) continue;
       rows.push(one);
     }
   }

@@ -6,6 +6,7 @@ import { VIEW, parseRecord, formatRecord } from './view_records.js';
 import { unescapeBytes } from './idna.js';
 import { LongTable, spacer } from './long_table.js';
 import { tableHead, viewLabel, loadError } from './components.js';
+import { claimCell, claimOf } from './owners.js';
 import { afterProgress } from './progress.js';
 import { stageAndReview } from './review.js';
 import { mayChange } from './rights.js';
@@ -164,7 +165,7 @@ function hitRow(hit, at) {
       redraw();
     } })),
     h('th', { role: 'rowheader', scope: 'row' }, h('a', { href: `${zoneLink(set.zone)}?${encodeURIComponent(relativeName(set.name, set.zone))}` }, name)),
-    h('td.mono.type', { role: 'cell' }, one.type), h('td.mono', { role: 'cell' }, shortTTL(one.ttl)), h('td.mono.data', { role: 'cell' }, unescapeBytes(one.data), viewLabel(one.view), staged.entryOf(set.zone, set) && h('em', null, t.isStaged), i === 0 && staged.commentTexts(set).map((text, n) => h('small.said', { key: `said ${n}` }, text))));
+    h('td.mono.type', { role: 'cell' }, one.type), h('td.mono', { role: 'cell' }, shortTTL(one.ttl)), h('td.mono.data', { role: 'cell' }, unescapeBytes(one.data), viewLabel(one.view), h('span.claim', null, claimCell(claimOf(set, set.records[i]))), staged.entryOf(set.zone, set) && h('em', null, t.isStaged), i === 0 && staged.commentTexts(set).map((text, n) => h('small.said', { key: `said ${n}` }, text))));
 }
 
 /** The search results and the form for bulk changes. */

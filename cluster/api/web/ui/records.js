@@ -12,10 +12,11 @@ import { NOTHING, formatRecord } from './view_records.js';
 import { asciiIfDifferent, toUnicode, unescapeBytes } from './idna.js';
 import { LongTable, spacer } from './long_table.js';
 import { emptyState, viewLabel, searchField, iconButton, loadError } from './components.js';
+import { claimCell, reloadIfExpired } from './owners.js';
 import { afterProgress } from './progress.js';
 import { saving, stageAndReview } from './review.js';
 import { isAdmin, isRestricted, mayChange } from './rights.js';
-import { noView, findRows, total, types, views } from './record_rows.js';
+import { noView, findRows, hasClaims, total, types, views } from './record_rows.js';
 import * as staged from './staged.js';
 import { redraw, redrawNow, state } from './state.js';
 import { capitalize, t } from './text.js';
@@ -114,7 +115,7 @@ function toolbar(rows) {
   const name = h('b.zone-name', { key: 'zone', 'aria-hidden': 'true' }, displayName(zone.apex));
   if (picked.length) return h('div.tools.sticky', { key: 'tools' }, name, bulkActions(picked));
   return h('div.tools.sticky', { key: 'tools' }, name,
-    searchField(t.recordsFind, view.find, (find) => setFilter({ find })),
+    searchField(hasClaims ? t.recordsFindOwner : t.recordsFind, view.find, (find) => setFilter({ find })),
     filter('type', t.typeFilter, [['', t.allTypes], ...types.map((type) => [type, type])]),
     (views.length > 0 || view.whom) && filter('whom', t.viewFilter, [['', t.allViews], [noView, t.forEverybody], ...views.map((name) => [name, capitalize(t.inView(name))])]),
     isRestricted() && mayEdit() && h('label.check', { key: 'own' }, h('input', { type: 'checkbox', name: 'own', checked: view.onlyOwn, onchange: (/** @type {any} */ e) => setFilter({ onlyOwn: e.target.checked }) }), t.onlyOwn),
@@ -207,6 +208,7 @@ function recordRow(row, at) {
     h('td.type.mono', { role: 'cell' }, row.type),
     h('td.ttl.mono', { role: 'cell' }, row.how === 'edited' && row.ttl !== row.hadTTL && h('del', null, shortTTL(row.hadTTL)), shortTTL(row.how === 'removed' ? row.hadTTL : row.ttl)),
     h('td.data.mono', { role: 'cell' }, row.was !== null && row.was !== row.now && h('del', null, unescapeBytes(row.was)), row.type === NOTHING && row.how !== 'removed' ? h('i', null, t.noRecordsInView) : unescapeBytes(row.now ?? ''), viewLabel(row.view), row.how && h('em', null, t[row.how]), row.says.map((text, i) => h('small.said', { key: `said ${i}` }, text)), row.set.answered && !row.how && h('small.said', { key: 'answered' }, t.answeredNow(row.set.answered))),
+    hasClaims && h('td.owner', { key: 'owner', role: 'cell' }, claimCell(row.claim)),
     h('td.do', { role: 'cell' }, row.how !== 'added' && iconButton('history', t.whoChangedRecord(what), () => (location.hash = `${zoneLink(zone.apex)}/history?${encodeURIComponent(`${relativeName(row.set.name, zone.apex)} ${row.set.type}`)}`), { key: 'history' }), mayEdit(row.set) && [
       entry && iconButton('undo', t.undo(what), () => staged.unstage(entry, row.i), { key: 'undo' }),
       row.how !== 'removed' && iconButton('edit', t.edit(what), () => startEdit(row), { key: 'edit', 'data-edit': row.id }),
@@ -226,6 +228,7 @@ function table(rows) {
   const shown = [];
   if (editing && !editing.row) shown.push(editorRow());
   for (let i = from; i < to; i++) shown.push(editing?.row?.id === rows[i].id ? editorRow(i) : recordRow(rows[i], i));
+  if (hasClaims) reloadIfExpired(rows.slice(from, to));
   return h('table.records', { role: 'table', 'aria-label': t.records, 'aria-rowcount': rows.length + 1, mounted: (/** @type {HTMLElement} */ el) => (longTable.table = el) },
     h('thead', { role: 'rowgroup' }, h('tr', { role: 'row' },
       h('th.pick', { role: 'columnheader' }, mayEdit() ? h('input', { type: 'checkbox', 'aria-label': t.selectAll, checked: selected(rows).all, onchange: (/** @type {any} */ e) => {
@@ -237,7 +240,8 @@ function table(rows) {
         });
       } }) : h('span.sr', null, t.select(''))),
       columnHeader('name', t.colName), columnHeader('type', t.colType), columnHeader('ttl', t.colTTL), columnHeader('data', t.colData),
-      h('th', { role: 'columnheader' }, h('span.sr', null, t.colActions)))),
+      hasClaims && h('th.owner', { key: 'owner', role: 'columnheader', scope: 'col' }, t.colOwner),
+      h('th.actions', { role: 'columnheader' }, h('span.sr', null, t.colActions)))),
     spacer('above', above),
     h('tbody', { key: 'rows', role: 'rowgroup' }, shown),
     spacer('below', below));

@@ -6,6 +6,7 @@ import { h } from './dom.js';
 import { VIEW, parseRecord, typeName, zoneFileLine, rrsetOfLine, relativeOwner } from './view_records.js';
 import { canCommit, loadStatus, servingNodes } from './cluster_status.js';
 import { ctrlKey, diffLines, offlineNotice, dialog, iconButton } from './components.js';
+import { overrideLabel } from './owners.js';
 import { refreshResults } from './record_search.js';
 import { isAdmin } from './rights.js';
 import * as staged from './staged.js';
@@ -26,7 +27,7 @@ const commit = {
   step: '',
   ok: false,
   why: '',
-  /** A guard rejected the change. The user can override it. */
+  /** A guard or the owner of a record rejected the change. The user can override it. */
   guarded: false,
   force: false,
   /** Undo the change unless it is confirmed. */
@@ -202,9 +203,10 @@ async function checkChange() {
 /**
  * @param {Preview} preview
  * @param {Entry[]} part
- * @param {{zones: Preview['zones'], diff: {changes?: Line[], warnings?: string[]}[]}} got the result of its dry run
+ * @param {{zones: Preview['zones'], diff: {changes?: Line[], warnings?: string[]}[], conflict?: boolean, note?: string}} got the result of its dry run
  */
 function addToPreview(preview, part, got) {
+  if (got.conflict && got.note) preview.warnings.push(got.note); // the records of others are skipped
   preview.zones.push(...got.zones);
   preview.warnings.push(...got.diff.flatMap((d) => d.warnings ?? []));
   for (const line of got.diff.flatMap((d) => d.changes ?? [])) {
@@ -339,7 +341,7 @@ function checkStatus() {
   if (commit.step === 'retry') return h('p.checked', { role: 'status' }, t.retrying);
   if (commit.step === 'check') return h('p.checked', { role: 'status' }, `${t.checking} ${commit.progress}`);
   if (commit.rrsetErrors.length) return h('div.notice.stop', { role: 'alert' }, h('b', null, t.refused), commit.rrsetErrors.map((f, i) => h('p', { key: `${i}` }, f.what && h('b.mono', null, f.what), ` ${f.why}`)));
-  if (commit.why) return h('div.notice.stop', { role: 'alert' }, h('p', null, h('b', null, t.refused), ' ', sentence(commit.why)), commit.guarded && isAdmin() && isUser() && h('button.danger', { type: 'button', onclick: overrideGuard }, t.overrideGuard));
+  if (commit.why) return h('div.notice.stop', { role: 'alert' }, h('p', null, h('b', null, t.refused), ' ', sentence(commit.why)), commit.guarded && isAdmin() && isUser() && h('button.danger', { type: 'button', onclick: overrideGuard }, overrideLabel(commit.why)));
   if (!canCommit()) return offlineNotice();
   if (commit.preview?.notHosts.length) return h('div.notice.stop', { role: 'alert' }, h('b', null, t.wontResolve), commit.preview.notHosts.slice(0, maxUnchecked).map((text) => h('p', null, text)));
   return commit.ok && h('p.checked', { role: 'status' }, h('i', { 'aria-hidden': 'true' }, '\u2713'), t.checked(state.cluster?.asked ?? ''), commit.parts.length === 1 && commit.preview?.zones.length ? [` ${t.asSerial} `, h('span.mono', { key: 'serials' }, serials(commit.preview.zones))] : null);

@@ -48,5 +48,5 @@ export const mayChange = (apex, set) => isAdmin() || (isRestricted() && (state.s
 /** The names and types of a rule as text. @param {Rule} r */
 export function describeRule(r) {
   const [how, name] = ruleOwner(r);
-  return [how === 'any' ? t.everyName : how === 'subtree' ? t.andBelow(withoutDot(name)) : how === 'wildcard' ? t.allBelow(withoutDot(name)) : how === 'self' ? t.ownName : withoutDot(name), r.types?.length && `(${r.types.join(', ')})`].filter(Boolean).join(' ');
+  return [how === 'any' ? t.everyName : how === 'subtree' ? t.andBelow(withoutDot(name)) : how === 'wildcard' ? t.allBelow(withoutDot(name)) : how === 'self' ? t.ownName : withoutDot(name), r.types?.length && `(${r.types.join(', ')})`].filter(Boolean).join(' ') + (r.own ? `, ${t.ownRecordsOnly}` : '');
 }

@@ -53,6 +53,7 @@ const textForm = {
 
 /** In the order of the page. @type {Record<string, SettingForm>} */
 export const settingForms = {
+  reverse: choiceForm(t.reverseOptions, 'off'),
   guard: {
     parse(text) {
       const required = text.split(',').map((word) => word.trim().split(/\s+/)).filter((words) => words.length > 1);

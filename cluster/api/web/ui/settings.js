@@ -79,6 +79,7 @@ const deleteZone = () => confirmAction({
 /** Whether a setting applies to the zone. @param {Field} field */
 function isRelevant({ key, set }) {
   if (key === 'template') return set || view.fields.some((f) => f.key === 'catalog' && f.draft.value === 'consumer');
+  if (key === 'reverse') return set || (!zone.secondary && /(^|\.)(in-addr|ip6)\.arpa\.$/i.test(view.zone));
   if (key === 'dnssec-validation') return set || !view.fields.some((f) => f.key === 'dnssec' && f.set && f.value !== 'off');
   return key !== 'from' || set;
 }

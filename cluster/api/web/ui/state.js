@@ -2,7 +2,7 @@
 
 /**
  * @typedef {{name: string, type: string, ttl: number, records: string[], comments?: {text: string,
- * by?: string, time?: string}[], answered?: string[]}} RRset
+ * by?: string, time?: string}[], answered?: string[], claims?: import('./owners.js').Claim[]}} RRset
  * answered: the current addresses of a POOL or ALIAS
  * @typedef {{id: string, version?: string, role: string, leader: string, voter: boolean, term:
  * number, applied: number, lag: number,

@@ -113,7 +113,7 @@ function bulkActions(some) {
 async function openSettingForm(some) {
   const all = /** @type {import('./settings.js').Setting[]} */ ((await get(`${zonePath(some[0].name)}/settings`).catch(() => ({ settings: [] }))).settings);
   const fields = all.filter((s) => s.key !== 'from').map(({ key, help }) => ({ key, draft: formOf(key).parse(''), texts: (key in settingForms && t.settingTexts[key]) || [key, help ?? ''] }));
-  const chosen = { key: fields[0]?.key ?? '' };
+  const chosen = { key: 'serial' };
   const title = t.setFor(t.zonesCount(some.length));
   const view = () => {
     const field = fields.find((f) => f.key === chosen.key);

@@ -1,0 +1,51 @@
+// The owners and leases of records.
+import { h } from './dom.js';
+import { state } from './state.js';
+import { formatTime, relativeTime, t } from './text.js';
+import { reloadRRsets, zone } from './zone.js';
+
+/** The owner and the lease of a record. @typedef {{record: string, owned_by?: string, expires?: string}} Claim */
+
+/** The owner of the PTR records that the cluster maintains. */
+const reverseOwner = 'auto:reverse';
+
+/** The claims of each RRset by record. @type {WeakMap<Claim[], Map<string | null, Claim>>} */
+const indexes = new WeakMap();
+
+/** @param {import('./state.js').RRset} set @param {string | null} record */
+export function claimOf({ claims }, record) {
+  if (!claims) return undefined;
+  if (!indexes.has(claims)) indexes.set(claims, new Map(claims.map((claim) => [claim.record, claim])));
+  return indexes.get(claims)?.get(record);
+}
+
+/** The display name of an owner, in the form of authors; empty if there is none. @param {{owned_by?: string}} [of] */
+export const ownerName = (of) => (of?.owned_by === reverseOwner ? t.automaticPTR : (of?.owned_by ?? '').replace(/^user:/, '').replace(/^(key|token):/, '$1 '));
+
+/** The remaining time of a lease in ms. @param {Claim} [claim] */
+const timeLeft = (claim) => (claim?.expires ? Date.parse(claim.expires) - Date.now() : Infinity);
+
+/** @param {Claim} [claim] */
+export const claimCell = (claim) => [ownerName(claim), claim?.expires && h('small', { title: formatTime(claim.expires) }, timeLeft(claim) < 60_000 ? t.leaseEndsSoon : t.leaseEnds(relativeTime(claim.expires)))];
+
+/** Explains the effect of editing a record. @param {Claim} [claim] */
+export function claimHint(claim) {
+  if (claim?.owned_by === reverseOwner) return t.isAutomaticPTR;
+  const isOwn = claim?.owned_by === state.session?.who.replace(/^person /, 'user ').replace(' ', ':');
+  return [claim?.owned_by && !isOwn && t.belongsTo(ownerName(claim)), claim?.expires && t.hasLease].filter(Boolean).join(' ');
+}
+
+/** The text of the button that repeats a refused change with force. @param {string} why */
+export const overrideLabel = (why) => (why.includes(' belongs to "') ? t.overrideOwner : t.overrideGuard);
+
+const reloadInterval = 10_000; // ms
+const maxReloaded = 19; // names; more would reload the whole zone
+let lastReload = 0;
+
+/** Reloads rows whose lease is about to end, because renewals send no event. @param {import('./record_rows.js').Row[]} rows */
+export function reloadIfExpired(rows) {
+  const sets = [...new Set(rows.filter((row) => timeLeft(row.claim) < 60_000).map((row) => row.set))];
+  if (!sets.length || !zone.done || Date.now() - lastReload < reloadInterval) return;
+  lastReload = Date.now();
+  reloadRRsets(zone.apex, sets.slice(0, maxReloaded)).catch(() => undefined); // the next attempt follows
+}

@@ -1,0 +1,112 @@
+package browser_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+// waitForOwner waits until the Owner column of a name has a text.
+func (p *tab) waitForOwner(name, want string) {
+	p.Helper()
+	p.wait(fmt.Sprintf(`[...document.querySelectorAll('.records tbody tr')].find((tr) => tr.querySelector('th')?.innerText === %q)?.querySelector('.owner')?.innerText.replace(/\s+/g, ' ') === %q`, name, want))
+}
+
+// Owners and leases are shown, and an owner is only overridden deliberately.
+func TestLongOwners(t *testing.T) {
+	eidertest.Long(t)
+	t.Parallel()
+	b := startBrowser(t)
+	c, _ := startCluster(t)
+	p := openTab(t, b, c.Nodes[0], invite(t, c, "bob", "admin")) // tokens cannot override owners
+	p.acceptInvite()
+	const home = "#/zones/zone.test."
+
+	p.step("a zone without owners has no column", home, func() {
+		p.waitForText("192.0.2.80")
+		p.wait(`!document.querySelector('.records .owner')`)
+		runEider(t, c, "record", "add", "--owner", "git", "app.zone.test", "A", "192.0.2.20")
+		runEider(t, c, "record", "add", "--owner", "dhcp", "--expires", "150m", "laptop.zone.test", "A", "192.0.2.30")
+		p.waitForOwner("app", "git")
+		p.waitForOwner("laptop", "dhcp expires in 2 hr.")
+		p.waitForOwner("www", "")
+		p.inspect("owners")
+		p.typeInto(".search input", "dhcp")
+		p.wait(`document.querySelector('.count').textContent === '1 record'`)
+		p.navigate(home + "/history")
+		p.waitForText("as owner dhcp")
+		p.inspect("owners-history")
+		p.navigate("#/zones?laptop")
+		p.waitForText("expires in 2 hr.")
+	})
+	p.step("an owner is overridden", home, func() {
+		p.click("Edit app A")
+		p.waitForText("This record belongs to git")
+		p.typeInto("[name=data]", "192.0.2.21")
+		p.inspect("owners-edit")
+		p.click("Save")
+		p.waitForText("Not committed.")
+		p.inspect("owners-refused")
+		p.waitServed(c.Nodes, "app.zone.test.", "192.0.2.20")
+		p.click("Override the owner")
+		p.commit()
+		p.waitServed(c.Nodes, "app.zone.test.", "192.0.2.21")
+		p.waitForOwner("app", "")
+	})
+
+	link := invite(t, c, "carol", "rules")
+	p.step("a rule limits a user to own records", "#/access", func() {
+		p.click("Add rule")
+		p.selectOption("dialog [name=who]", "person carol")
+		p.typeInto("dialog [name=zone]", "zone.test")
+		p.clickSelector("dialog [name=own]")
+		p.inspect("owners-rule")
+		p.click("Add rule")
+		p.waitForText("own records only")
+	})
+	carol := openTab(t, b, c.Nodes[0], link)
+	carol.acceptInvite()
+	carol.step("a limited user edits own records", home, func() {
+		add := func(name, address string) {
+			carol.click("Add record")
+			carol.typeInto("[name=name]", name)
+			carol.typeInto("[name=data]", address)
+		}
+		add("mine", "192.0.2.40")
+		carol.click("Save")
+		carol.waitForOwner("mine", "carol")
+		carol.waitForText("1 change committed")
+		carol.click("Edit mine A")
+		carol.typeInto("[name=data]", "192.0.2.41")
+		carol.click("Save")
+		carol.waitServed(c.Nodes, "mine.zone.test.", "192.0.2.41")
+		carol.waitForText("1 change committed")
+		if strings.Contains(eval[string](carol, `document.body.innerText`), "192.0.2.80") {
+			carol.Error("the page shows the records of others")
+		}
+		add("www", "192.0.2.42")
+		carol.click("Save")
+		carol.waitForText("has records of others")
+		carol.inspect("owners-limited")
+		carol.waitServed(c.Nodes, "www.zone.test.", "192.0.2.80")
+		carol.wantNoErrors("409")
+	})
+
+	runEider(t, c, "zone", "create", "2.0.192.in-addr.arpa", "--ns", "ns1.zone.test")
+	p.step("PTR records follow addresses", "#/zones/2.0.192.in-addr.arpa./settings", func() {
+		p.selectOption("[data-setting=reverse] select", "auto")
+		p.waitForCommand("eider zone set 2.0.192.in-addr.arpa reverse=auto")
+		p.click("Save settings")
+		p.check(eidertest.Until("the PTR record", func() bool { return len(c.Nodes[0].Data("80.2.0.192.in-addr.arpa.", dns.TypePTR)) == 1 }))
+		p.click("Records")
+		p.waitForOwner("80", "automatic")
+		p.inspect("owners-reverse")
+		p.navigate(home + "/settings")
+		p.wait(`document.querySelector('[data-setting=serial]') && !document.querySelector('[data-setting=reverse]')`)
+	})
+	p.wantNoErrors("409")
+}
