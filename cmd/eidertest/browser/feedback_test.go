@@ -174,7 +174,7 @@ func TestLongFeedback(t *testing.T) {
 
 		eval[any](p, `void (window.fetch = () => Promise.reject(new TypeError('no connection')))`)
 		p.navigate(home + "/history")
-		p.waitForText("This page is loaded when the node responds again")
+		p.waitForText("unavailable until the node responds again")
 		eval[any](p, `void (window.fetch = realFetch)`)
 		p.waitForText("created or imported")
 	})

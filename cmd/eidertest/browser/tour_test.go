@@ -81,6 +81,10 @@ type coverage struct {
 // componentRegexp matches the call sites that render a page, dialog, table, notice or empty state.
 var componentRegexp = regexp.MustCompile(`\b(dialog|confirmAction|pageHeader|table|notice|loadError|emptyState)\(|'(div|p|details)\.notice`)
 
+// inspectedElsewhere lists the modules whose states need special nodes or a parent zone. The tests in
+// inspection_test.go inspect them.
+var inspectedElsewhere = []string{"statistics.js", "lookup.js", "delegation.js", "user_role.js"}
+
 // add adds the coverage of a tab since the previous call.
 func (c *coverage) add(p *tab) {
 	p.Helper()
@@ -88,7 +92,7 @@ func (c *coverage) add(p *tab) {
 	p.check(err)
 	for _, script := range got.Result {
 		_, name, ok := strings.Cut(script.URL, "/ui/")
-		if !ok {
+		if !ok || slices.Contains(inspectedElsewhere, name) {
 			continue
 		}
 		text, ok := c.sources[name]
@@ -239,6 +243,8 @@ func TestLongTour(t *testing.T) {
 		{name: "history", hash: "#/history", want: "created or imported"},
 		{name: "access", hash: "#/access", want: "ddns-key"},
 		{name: "nodes", hash: "#/nodes", want: "voter"},
+		{name: "statistics", hash: "#/statistics", want: "How to enable it"},
+		{name: "lookup", hash: "#/lookup", action: fill("[name=name]", "www.zone.test\n"), want: "NOERROR"},
 		{name: "account", hash: "#/account", want: "Change password"},
 	}
 	p.tour("full", pages)
@@ -481,6 +487,7 @@ func TestLongTour(t *testing.T) {
 		{name: "zone", hash: home, want: "2001:db8::25"},
 		{name: "zone-history", hash: home + "/history", want: "created or imported"},
 		{name: "history", hash: "#/history", want: "created or imported"},
+		{name: "lookup", hash: "#/lookup", action: func() { carol.typeInto("[name=name]", "www.zone.test\n") }, want: "NOERROR"},
 		{name: "views", hash: "#/views", want: "Only administrators can see this"},
 		{name: "access", hash: "#/access", want: "Only administrators can see this"},
 		{name: "account", hash: "#/account", want: "Change password"},

@@ -74,9 +74,9 @@ export const formFooter = (form, button, { danger, beside } = {}) => [
 /** Explains why a change was rejected. @param {string} why */
 export const refusal = (why) => notice('stop', t.refused, sentence(why));
 
-/** Explains why data is missing or old. @param {string} why */
-export const loadError = (why) => Boolean(why) && (state.nodeDown ? h('p.muted.offline', { key: 'offline' }, t.loadsLater)
-  : notice('stop', t.loadFailed, sentence(why), h('button', { type: 'button', onclick: () => dispatchEvent(new Event('reloadpage')) }, t.tryAgain)));
+/** Explains why data is missing or old. @param {string} why @param {(e: Event) => unknown} [retry] default: load the page again */
+export const loadError = (why, retry = () => dispatchEvent(new Event('reloadpage'))) => Boolean(why) && (state.nodeDown ? h('p.muted.offline', { key: 'offline' }, t.loadsLater)
+  : notice('stop', t.loadFailed, sentence(why), h('button', { type: 'button', onclick: retry }, t.tryAgain)));
 
 /** Explains why changes are not possible now. */
 export const offlineNotice = () => (state.nodeDown ? notice('stop', t.nodeDown) : notice('stop', t.noMajority, t.cannotCommit));

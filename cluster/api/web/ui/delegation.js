@@ -32,7 +32,7 @@ async function verify() {
 function verificationResult() {
   const { report, busy, why } = verification;
   if (verification.zone !== zone.apex) return [];
-  if (!report) return [busy ? h('p.muted', null, t.verifying) : loadError(why)];
+  if (!report) return [busy ? h('p.muted', null, t.verifying) : loadError(why, verify)];
   return [
     notice({ ok: 'good', error: 'stop' }[report.status] ?? '', t.delegationResults[report.status], t.verifiedAt(formatTime(verification.time))),
     h('ul.steps.verified', null, report.checks.map((c) => h('li', { key: c.subject, class: c.status }, h('b', null, t.delegationStatuses[c.status]),

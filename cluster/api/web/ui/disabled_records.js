@@ -73,7 +73,7 @@ export function disabledSection() {
   return (isLarge || Boolean(records?.length || (list.why && !state.nodeDown))) && h('details.disabled', { key: 'disabled', open: list.open, ontoggle: (/** @type {any} */ e) => {
     list.open = e.target.open;
     redraw();
-  } }, h('summary', null, t.disabledRecords(records?.length)), loadError(list.why),
+  } }, h('summary', null, t.disabledRecords(records?.length)), loadError(list.why, load),
   list.open && !records && !list.why && h('p.muted', { role: 'status' }, t.loading),
   list.open && records && records.length > 0 && table('', t.disabledRecords(), [t.colName, t.colType, t.colTTL, t.colData, t.colActions], records.map((one) =>
     row({ key: describe(one) }, toUnicode(relativeName(one.name, zone.apex)), h('span.mono', null, one.type), h('span.mono', null, shortTTL(one.ttl)), h('span.mono', null, unescapeBytes(one.data)),

@@ -90,5 +90,5 @@ export function lookupPage() {
       switchControl(query, 'dnssec', t.dnssec), h('button.primary', null, t.lookUp),
       h('datalist', { id: 'lookup-types' }, commonTypes.map((value) => h('option', { value })))),
     h('div', { role: 'status' }, view.busy ? h('p.muted', null, t.loading) : view.result ? resultSections(view.result)
-      : view.at ? h('p.bad', { id: 'lookup-error' }, capitalize(view.why)) : loadError(view.why) || emptyState(t.lookupEmpty, t.lookupHow)));
+      : view.at ? h('p.bad', { id: 'lookup-error' }, capitalize(view.why)) : loadError(view.why, submit) || emptyState(t.lookupEmpty, t.lookupHow)));
 }

@@ -55,7 +55,7 @@ export const t = {
   requestFailed: 'The node is not responding.',
   loadFailed: 'Failed to load.',
   tryAgain: 'Try again',
-  loadsLater: 'This page is loaded when the node responds again.',
+  loadsLater: 'This data is unavailable until the node responds again.',
   incompleteResponse: 'The response was incomplete.',
   nodeDown: 'This node is not responding.',
   nodeDownHelp: 'Your staged changes are kept in this tab. The page reconnects automatically.',
