@@ -151,23 +151,25 @@ func TestLongForms(t *testing.T) {
 		p.waitServed(c.Nodes, "app.zone.test.", "192.0.2.11")
 		p.inspect("pools")
 	})
+	runEider(t, c, "zone", "create", "split.test")
+	runEider(t, c, "record", "set", "app.split.test", "POOL", "192.0.2.10 else 192.0.2.11")
 	runEider(t, c, "view", "set", "office", "127.0.0.0/8")
-	runEider(t, c, "record", "set", "app.zone.test@office", "TXT", "kept")
-	p.step("the pool of a view", home+"/pools", func() {
+	runEider(t, c, "record", "set", "app.split.test@office", "TXT", "kept")
+	p.step("the pool of a view", "#/zones/split.test./pools", func() {
 		p.click("Add pool")
 		p.typeInto("dialog [name=name]", "app")
 		p.selectOption("dialog [name=view]", "office")
 		p.selectOption("[name=kind]", "")
 		p.typeInto("dialog [name=address]", "192.0.2.20")
-		p.waitForCommand("eider record set app.zone.test.@office 1m POOL 192.0.2.20")
+		p.waitForCommand("eider record set app.split.test.@office 1m POOL 192.0.2.20")
 		p.click("Save")
-		p.waitServed(c.Nodes, "app.zone.test.", "192.0.2.20")
-		p.clickSelector(`[aria-label="Edit pool app.zone.test, view office"]:enabled`)
+		p.waitServed(c.Nodes, "app.split.test.", "192.0.2.20")
+		p.clickSelector(`[aria-label="Edit pool app.split.test, view office"]:enabled`)
 		p.typeInto("dialog [name=address]", "192.0.2.21\n")
-		p.waitServed(c.Nodes, "app.zone.test.", "192.0.2.21")
+		p.waitServed(c.Nodes, "app.split.test.", "192.0.2.21")
 		p.waitForText("192.0.2.21")
 		p.inspect("pool-of-view")
-		if dump := runEider(t, c, "zone", "dump", "zone.test"); !strings.Contains(dump, "kept") || !strings.Contains(dump, "else 192.0.2.11") {
+		if dump := runEider(t, c, "zone", "dump", "split.test"); !strings.Contains(dump, "kept") || !strings.Contains(dump, "else 192.0.2.11") {
 			p.Errorf("other records of the name changed:\n%s", dump)
 		}
 	})
