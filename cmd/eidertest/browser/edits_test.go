@@ -199,6 +199,6 @@ func TestLongEdits(t *testing.T) {
 		p.click("Discard")
 		p.typeInto("input[name=token]", token+"\n")
 		p.wait(`document.querySelector('nav.rail') && !document.querySelector('.tray')`)
-		p.wantNoErrors("401")
+		p.wantNoErrors("401", "422") // the review splits the large change after a refused dry run
 	})
 }
