@@ -39,7 +39,7 @@ func TestLeaseEndsInSignedZone(t *testing.T) {
 	skipIfSigned(t, "it enables DNSSEC itself")
 	c := startCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	run(t, c, "key", "init-secret")
-	run(t, c, "dnssec", "enable", "zone.test")
+	run(t, c, "zone", "set", "zone.test", "dnssec=on")
 	node, added := followerOf(t, c), time.Now()
 	addLeased(t, node, "1h", "www.zone.test 300 A 192.0.2.81")
 	addLeased(t, node, "2s", "www.zone.test 300 A 192.0.2.82")
