@@ -53,7 +53,7 @@ func TestLeaseEndsInSignedZone(t *testing.T) {
 		waitLeases(t, node, 1)
 	}
 	run(t, c, "dnssec", "check", "zone.test")
-	if out := run(t, c, "changes", "zone.test"); !strings.Contains(out, "lease expired") {
+	if out := run(t, c, "changes", "--zone", "zone.test"); !strings.Contains(out, "lease expired") {
 		t.Errorf("the history lacks the author of the removal:\n%s", out)
 	}
 }
