@@ -253,7 +253,7 @@ var allowedImports = map[string][]string{
 		"cluster", "cluster/accounts", "cluster/admin", "cluster/api", "cluster/audit", "cluster/checks", "cluster/client", "cluster/config",
 		"cluster/console", "cluster/datadir", "cluster/diagnose", "cluster/history", "cluster/monitor", "cluster/operator", "cluster/pki",
 		"cluster/route", "cluster/tail", "cluster/takeover", "cluster/takeover/plan", "cluster/takeover/servers", "cluster/tokens",
-		"cluster/zoneconfig", "cluster/zoneload", "cmd/eider/node", "nameserver/access", "nameserver/catalog", "nameserver/compare",
+		"cluster/zoneconfig", "cluster/zoneload", "cmd/eider/node", "nameserver/access", "nameserver/notify", "nameserver/catalog", "nameserver/compare",
 		"nameserver/compare/questions", "nameserver/compare/reply", "nameserver/countries", "nameserver/parent", "nameserver/secondary", "nameserver/signer",
 		"nameserver/tsig", "store", "store/backup", "store/dnssec", "store/dnssec/validator", "store/draft", "store/newfile", "store/record", "zonefile",
 		"zonefile/text", "github.com/miekg/dns", "github.com/urfave/cli",
