@@ -88,7 +88,7 @@ type batchState struct {
 	zoneSettings            cachedSettings
 	guard                   cachedGuard
 	sources                 sourcePresence
-	claims                  claimPresence
+	noClaims                bool // see anyClaims
 	importing               importState
 	rdata, setData, setSigs [][]byte // scratch
 }
@@ -96,7 +96,7 @@ type batchState struct {
 // reset prepares b for a new batch after the position at, and keeps its buffers.
 func (b *batchState) reset(m *Machine, at *file.Meta, excluded exclusions) *batchState {
 	b.m, b.tree, b.counters, b.excluded, b.changeCount, b.zoneSettings.valid, b.sources = m, &m.tree, m.counters, excluded, 0, false, sourcesUnknown
-	b.chain, b.format, b.level, b.claims = at.Chain, at.Format, at.Level, claimsUnknown
+	b.chain, b.format, b.level, b.noClaims = at.Chain, at.Format, at.Level, false
 	return b
 }
 

@@ -91,6 +91,18 @@ func (ch *changeState) isRecorded(key []byte) bool {
 	return is
 }
 
+// valueBefore returns the value of a key before the change, or before the op if the ops are
+// independent. It searches all writes.
+func (b *batchState) valueBefore(key []byte) []byte {
+	for _, u := range b.ch.undo[b.ch.opStart:] {
+		if bytes.Equal(u.key, key) {
+			return u.old
+		}
+	}
+	val, _ := b.tree.Get(key)
+	return val
+}
+
 // undo reverts one write: key had the value old, or did not exist. With a root, it reverts all
 // writes since then at once.
 type undo struct {
@@ -168,6 +180,7 @@ func (b *batchState) rollback() {
 
 // revertWrites reverts writes, the last one first.
 func (b *batchState) revertWrites(undos []undo) {
+	b.noClaims = false
 	for i := len(undos) - 1; i >= 0; i-- {
 		switch u := &undos[i]; {
 		case u.root != nil:

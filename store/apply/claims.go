@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
@@ -16,25 +17,16 @@ import (
 // of the zone's notes. Ops write the claims of the records that they add. Claims of removed records
 // are checked and dropped at the end of the change, when its net effect is known.
 
-// claimPresence caches whether any zone has claims, so that other clusters need no lookups.
-type claimPresence uint8
-
-const (
-	claimsUnknown claimPresence = iota
-	noClaims
-	hasClaims
-)
-
-// anyClaims reports whether any zone may have claims.
+// anyClaims reports whether any zone has claims, so that other clusters need no lookups. The result
+// must not depend on the previous changes of the batch, which differs between nodes. Only their
+// absence is therefore cached, until a write or its reversal may add one.
 func (b *batchState) anyClaims() bool {
-	if b.claims == claimsUnknown {
+	if !b.noClaims {
 		var c tree.Cursor
 		space := [1]byte{layout.Claim}
-		if b.claims = noClaims; b.level >= level6 && c.Seek(b.tree.Root, space[:]) && c.HasPrefix(space[:]) {
-			b.claims = hasClaims
-		}
+		b.noClaims = b.level < level6 || !c.Seek(b.tree.Root, space[:]) || !c.HasPrefix(space[:])
 	}
-	return b.claims == hasClaims
+	return !b.noClaims
 }
 
 // claimedSet identifies an RRset in a zone.
@@ -74,7 +66,7 @@ func (b *batchState) writeClaims(s claimedSet, old, list record.Claims) error {
 	if len(list) == 0 {
 		b.ch.changed = b.delete(key) || b.ch.changed
 	} else {
-		b.claims = hasClaims
+		b.noClaims = false
 		b.ch.changed = b.put(key, list.Append(nil)) || b.ch.changed
 	}
 	was, is := old.FirstExpiry(), list.FirstExpiry()
@@ -164,15 +156,52 @@ func (b *batchState) writeWithClaims(op *record.Op, write func(*record.Op) error
 	return b.claimRecords(s, op, old)
 }
 
-// checkNewLeases refuses a lease for a permanent record of a zone with a guard, since guards do not
-// apply when a lease ends.
+// checkNewLeases refuses a lease for a permanent record in a zone with a guard, since guards do not
+// apply when a lease ends, and in an unconfirmed change, whose undo would not revert it.
 func (b *batchState) checkNewLeases(s claimedSet, op *record.Op, old record.Claims, existing [][]byte) error {
-	if b.ch.writer.LeaseOf(s.t) == 0 || b.ch.guardsOverridden || b.guardOf(s.z.apexKey) == nil {
+	isPermanent := func(d []byte) bool { return hasRecord(s.t, existing, d) && old.Of(s.t, d).Expires == 0 }
+	switch {
+	case b.ch.writer.LeaseOf(s.t) == 0 || !slices.ContainsFunc(op.Data, isPermanent):
+	case b.ch.unconfirmed:
+		return refuse(record.ReasonLeaseTrial, op.Owner, s.t)
+	case !b.ch.guardsOverridden && b.guardOf(s.z.apexKey) != nil:
+		return refuse(record.ReasonLeaseGuard, op.Owner, s.t, s.z.apex)
+	}
+	return nil
+}
+
+// checkPermanentRecords refuses a change after which a guard relies on leased records only, unless
+// it did before: the end of the leases would break the guard.
+func (b *batchState) checkPermanentRecords(z *zoneState) error {
+	g := b.guardOf(z.apexKey)
+	if g == nil || b.ch.guardsOverridden {
 		return nil
 	}
-	for _, d := range op.Data {
-		if hasRecord(s.t, existing, d) && old.Of(s.t, d).Expires == 0 {
-			return refuse(record.ReasonLeaseGuard, op.Owner, s.t, s.z.apex)
+	current := func(key []byte) []byte { val, _ := b.tree.Get(key); return val }
+	previous := z.id
+	if z.replacesPrevious {
+		previous = z.previousContent
+	}
+	for i := range g.Keeps {
+		k := &g.Keeps[i]
+		name := k.Under(z.apex)
+		if name == "" {
+			continue
+		}
+		key := name.Key()
+		hasPermanent := func(id uint32, valueOf func([]byte) []byte) bool {
+			return slices.ContainsFunc(k.Types, func(t record.Type) bool {
+				data, _ := recordsOf(valueOf(layout.AppendSet(nil, layout.Of(t), id, key, t)))
+				claims, _ := record.DecodeClaims(valueOf(layout.AppendSet(nil, layout.Claim, b.notesID(z), key, t)))
+				if source, _ := b.sourceAt(z, key); source != 0 && t.Address() && len(claims) == 0 {
+					claims, _ = record.DecodeClaims(valueOf(layout.AppendSet(nil, layout.Claim, b.notesID(z), key, source)))
+					return len(data) > 0 && claims.FirstExpiry() == 0
+				}
+				return slices.ContainsFunc(data, func(d []byte) bool { return claims.Of(t, d).Expires == 0 })
+			})
+		}
+		if b.hasAny(z.id, key, k.Types) && !hasPermanent(z.id, current) && hasPermanent(previous, b.valueBefore) {
+			return refuse(record.ReasonLeasesOnly, z.apex, k.Text, guardAuthor(g.By), name)
 		}
 	}
 	return nil
@@ -191,6 +220,10 @@ func (b *batchState) claimRecords(s claimedSet, op *record.Op, old record.Claims
 		written = slices.DeleteFunc(written, func(d []byte) bool { return !hasRecord(s.t, given, d) })
 	}
 	list := slices.Clone(old)
+	if len(written) > 0 && !slices.ContainsFunc(written, func(d []byte) bool { return !old.Of(s.t, d).Excludes(w.ID) }) &&
+		!b.ch.guardsOverridden && b.ch.warning == nil {
+		b.ch.warning = record.NewReason(record.ReasonNoteOtherOwner, op.Owner, s.t, old.Of(s.t, written[0]).Owner)
+	}
 	for _, d := range written {
 		c := old.Of(s.t, d)
 		switch foreign := c.Excludes(w.ID); {
@@ -230,6 +263,9 @@ func (b *batchState) checkOwners(z *zoneState, writes []undo) error {
 		if err := check(z, writes); err != nil {
 			return err
 		}
+		if err := b.checkPermanentRecords(z); err != nil {
+			return err
+		}
 	}
 	if z.loaded && !z.transferred {
 		return b.claimLoaded(z)
@@ -241,6 +277,13 @@ func (b *batchState) checkOwners(z *zoneState, writes []undo) error {
 // record may have been added and removed again.
 func (b *batchState) checkWrittenClaims(z *zoneState, writes []undo) error {
 	writes = writesOf(z, writes)
+	for _, u := range writes {
+		if _, name, t, _ := layout.SplitSet(u.key); t.IsAddressSource() { // it may generate the addresses that the name had
+			for _, t := range [...]record.Type{record.TypeA, record.TypeAAAA} {
+				writes = append(writes, undo{key: layout.AppendSet(nil, layout.RRset, z.id, name, t), old: bytes.Clone(names.SetIn(b.tree.Root, z.id, name, t))})
+			}
+		}
+	}
 	prefix := layout.AppendID(nil, layout.Claim, b.notesID(z))
 	for _, u := range b.ch.undo[b.ch.opStart:] {
 		if bytes.HasPrefix(u.key, prefix) {
@@ -278,8 +321,11 @@ func (b *batchState) checkClaims(s claimedSet, previous record.Set) error {
 		return nil
 	}
 	data, ttl := b.recordsIn(s.z.id, s)
+	if b.isGenerated(s) {
+		data = nil // they belong to their POOL or ALIAS
+	}
 	modified := len(previous) > 0 && previous.TTL() != ttl
-	protected := s.z.edited && !b.ch.guardsOverridden // not against the signer and the primary
+	protected := s.z.edited && !b.ch.guardsOverridden && !b.isMaintainedDS(s) // not against the signer and the primary
 	var list record.Claims
 	for _, c := range old {
 		exists := hasRecord(s.t, data, c.RData)
@@ -294,6 +340,12 @@ func (b *batchState) checkClaims(s claimedSet, previous record.Set) error {
 		return nil
 	}
 	return b.writeClaims(s, old, list)
+}
+
+// isMaintainedDS reports whether an RRset is the DS of a zone that the cluster signs, or has signed
+// until this change. The signer changes it with ordinary ops.
+func (b *batchState) isMaintainedDS(s claimedSet) bool {
+	return s.t == record.TypeDS && (b.clusterSigns(s.name) || b.ch.isRecorded(codec.AppendZoneSettingKey(nil, s.name, record.ZoneDNSSEC)))
 }
 
 // maxLoadedClaims is the maximum number of RRsets that one load gives an owner. Each blocks other

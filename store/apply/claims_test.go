@@ -152,6 +152,7 @@ func TestRecordsBelongToTheirOwners(t *testing.T) {
 		{"reassigning keeps the lease", record.Writer{ID: "new", Reassign: true}, "add l 60 A 192.0.2.3", nil, record.OK, 0, map[string]claimedRecord{lease: {60, "new", 1100}}},
 		{"automatic records need no override", record.Writer{}, "clear p", nil, record.OK, 0, map[string]claimedRecord{"p PTR a.test.": {}}},
 		{"the name servers of the apex get no owner", git, "add @ 300 NS ns2.example.org.", nil, record.OK, 0, map[string]claimedRecord{"example.org. NS ns2.example.org.": {ttl: 300}}},
+		{"a pool cannot replace addresses of others", record.Writer{}, "replace g 60 POOL 192.0.2.1", nil, record.Refused, record.CauseGuard, nil},
 		{"an invalid owner is refused", record.Writer{ID: "a b"}, "add n 60 A 192.0.2.9", nil, record.Refused, record.CauseRule, nil},
 
 		{"a limited writer uses a free name", k8s, "add n 60 A 192.0.2.9", nil, record.OK, 0, map[string]claimedRecord{"n A 192.0.2.9": {60, "key:k8s", 0}}},
@@ -164,6 +165,7 @@ func TestRecordsBelongToTheirOwners(t *testing.T) {
 		{"it replaces only its part of an RRset", k8s, "replace k 99 MX 30 new.test.", nil, record.OK, 0, map[string]claimedRecord{"k MX 20 own.test.": {}, "k MX 30 new.test.": {60, "key:k8s", 0}}},
 		{"it replaces its record at a shared name in two ops", k8s, "remove k 60 A 192.0.2.2; add k 99 A 192.0.2.9", nil, record.OK, 0, map[string]claimedRecord{ofK8s: {}, "k A 192.0.2.9": {99, "key:k8s", 0}}},
 		{"it cannot hide names of others by a delegation", k8s, "add ent 60 NS ns.test.", nil, record.Refused, record.CauseOwner, nil},
+		{"it uses an apex without other records", k8s, "add @ 60 TXT x", nil, record.OK, 0, map[string]claimedRecord{`example.org. TXT "x"`: {60, "key:k8s", 0}}},
 		{"it cannot load the zone", k8s, "", loadOps(t, 1), record.Refused, record.CauseOwner, nil},
 		{"it cannot delete the zone", k8s, "", []record.Op{{Kind: record.OpZoneDelete, Owner: name(claimedApex)}}, record.Refused, record.CauseOwner, nil},
 
@@ -171,6 +173,7 @@ func TestRecordsBelongToTheirOwners(t *testing.T) {
 		{"KEY records have their own lease", leased, `add n 60 KEY 256 3 13 AAAA`, nil, record.OK, 0, map[string]claimedRecord{`n KEY 256 3 13 aaaa`: {60, "", 2070}}},
 		{"adding without a lease makes a record permanent", record.Writer{}, "add l 60 A 192.0.2.3", nil, record.OK, 0, map[string]claimedRecord{lease: {ttl: 60}}},
 		{"replacing the RRset keeps the lease", record.Writer{}, "replace l 99 A 192.0.2.3", nil, record.OK, 0, map[string]claimedRecord{lease: {99, "", 1100}}},
+		{"an unconfirmed change cannot lease a permanent record", leased, "", append(claimOps(t, "add www 300 A 192.0.2.10; add n 60 TXT x"), record.Confirm(time.Minute)), record.Refused, record.CauseRule, nil},
 		{"a lease does not end early", record.Writer{}, "expire l A 1099", nil, record.Unchanged, 0, nil},
 		{"a lease ends", record.Writer{}, "expire l A 1100", nil, record.OK, 0, map[string]claimedRecord{lease: {}}},
 		{"name servers of the apex get no lease", leased, "add @ 300 NS ns2.example.org.", nil, record.Refused, record.CauseRule, nil},
@@ -236,6 +239,116 @@ func TestGuardsApplyWhenALeaseStarts(t *testing.T) {
 	applyAs(s, w, claimOps(t, "add www 300 A 192.0.2.10; force"))
 	if res := applyAs(s, record.Writer{}, claimOps(t, "expire www A 1100")); res.Status != record.OK {
 		t.Errorf("the end of the lease: %v %s", res.Status, res.Reason)
+	}
+}
+
+func TestGuardedNamesKeepAPermanentRecord(t *testing.T) {
+	s := storetest.Open(t)
+	s.LoadText(exampleZone)
+	applyAs(s, record.Writer{}, claimOps(t, "add g 60 A 192.0.2.1"))
+	s.Must(guard(claimedApex, 0, "g A|AAAA"))
+	leased := record.Writer{Lease: 100, Start: 1000}
+	for _, step := range []struct {
+		writer record.Writer
+		ops    []record.Op
+		status record.Status
+	}{
+		{leased, claimOps(t, "replace g 60 A 192.0.2.2"), record.Refused},
+		{leased, claimOps(t, "clear g A; add g 60 A 192.0.2.1"), record.Refused},
+		{leased, claimOps(t, "add g 60 AAAA 2001:db8::1"), record.OK},
+		{record.Writer{}, claimOps(t, "clear g A"), record.Refused},
+		{record.Writer{}, loadOps(t, 1, "g 60 AAAA 2001:db8::1"), record.Refused},
+		{record.Writer{}, claimOps(t, "clear g A; force"), record.OK},
+		{leased, claimOps(t, "replace g 60 AAAA 2001:db8::2"), record.OK}, // it has no permanent record to lose
+	} {
+		if res := applyAs(s, step.writer, step.ops); res.Status != step.status || res.Status == record.Refused && res.Cause != record.CauseGuard {
+			t.Errorf("%v: got %v (%s), want %v", step.ops, res.Status, res.Reason, step.status)
+		}
+	}
+}
+
+func TestGeneratedAddressesHaveNoClaims(t *testing.T) {
+	for _, ops := range [][]record.Op{
+		claimOps(t, "replace l 60 POOL 192.0.2.3"),
+		claimOps(t, "replace l 60 POOL 192.0.2.3 192.0.2.4"),
+		loadOps(t, 1, "l 60 POOL 192.0.2.3"),
+	} {
+		s := storetest.Open(t)
+		s.LoadText(exampleZone)
+		applyAs(s, record.Writer{Lease: 100, Start: 1000}, claimOps(t, "add l 60 A 192.0.2.3"))
+		s.Must(ops...)
+		if got := claimedRecords(t, s)["l A 192.0.2.3"]; got != (claimedRecord{ttl: 60}) {
+			t.Errorf("%v: the generated address is %+v", ops, got)
+		}
+	}
+}
+
+func TestAddingARecordOfAnotherOwnerWarns(t *testing.T) {
+	s := storetest.Open(t)
+	s.LoadText(exampleZone)
+	applyAs(s, record.Writer{ID: "git"}, claimOps(t, "add g 60 A 192.0.2.1"))
+	for steps, warns := range map[string]bool{"add g 60 A 192.0.2.1": true, "replace g 60 A 192.0.2.1": true, "replace g 60 A 192.0.2.1; add n 60 TXT x; force": false} {
+		if res := applyAs(s, record.Writer{}, claimOps(t, steps)); strings.Contains(res.Reason, `belongs to "git"`) != warns {
+			t.Errorf("%s: %v %q", steps, res.Status, res.Reason)
+		}
+	}
+}
+
+// The signer replaces these records during a key rollover, and it has no owner.
+func TestOwnersDoNotProtectTheDSOfSignedChildZones(t *testing.T) {
+	const ds = "300 DS 1 13 2 0000000000000000000000000000000000000000000000000000000000000000"
+	s := storetest.Open(t)
+	s.LoadText(exampleZone)
+	applyAs(s, record.Writer{ID: "git"}, claimOps(t, "add child "+ds))
+	s.LoadText(strings.ReplaceAll(exampleZone, claimedApex, "child."+claimedApex))
+	if res := applyAs(s, record.Writer{}, claimOps(t, "remove child "+ds)); res.Status != record.Refused {
+		t.Errorf("unsigned child zone: %v", res.Status)
+	}
+	s.Must(zoneSet("child."+claimedApex, record.ZoneDNSSEC, "{}"))
+	s.Must(claimOps(t, "remove child "+ds)...)
+}
+
+func TestLimitedWritersRespectDisabledRecords(t *testing.T) {
+	s := storetest.Open(t)
+	s.LoadText(exampleZone)
+	k8s := record.Writer{ID: "key:k8s", Limited: true}
+	disable := func(line string) record.Op {
+		op := claimOps(t, "add "+line)[0]
+		op.Kind, op.Data = record.OpNote, [][]byte{nil, op.Data[0]}
+		return op
+	}
+	s.Must(disable("off 60 A 192.0.2.1"))
+	replace := claimOps(t, "replace off 60 A 192.0.2.2")
+	replace[0].Flags = record.OpNoted
+	if res := applyAs(s, k8s, replace); res.Status != record.Refused || res.Cause != record.CauseOwner {
+		t.Errorf("a name with a disabled record: %v %s", res.Status, res.Reason)
+	}
+	if res := applyAs(s, k8s, append(claimOps(t, "add k 60 A 192.0.2.2"), disable("k 60 A 192.0.2.3"))); res.Status != record.OK || res.HasConflict() {
+		t.Errorf("disabling a part of its RRset: %v %s", res.Status, res.Reason)
+	}
+	if res := applyAs(s, k8s, append(claimOps(t, "clear k A"), disable("k 60 A 192.0.2.2"))); res.Status != record.Refused {
+		t.Errorf("disabling all of its RRset: %v %s", res.Status, res.Reason)
+	}
+}
+
+// Nodes apply the same entries in different batches.
+func TestResultsDoNotDependOnRemovedClaims(t *testing.T) {
+	release := record.Change{Ops: claimOps(t, "clear g; force")}
+	invalid := record.Change{Each: true, Ops: []record.Op{{Kind: record.OpAdd, Owner: name("n." + claimedApex), Type: record.TypeA, Data: [][]byte{{1}}}}}
+	var zones [2][]record.ZoneSerial
+	for i := range zones {
+		s := storetest.Open(t)
+		s.LoadText(exampleZone)
+		applyAs(s, record.Writer{ID: "git"}, claimOps(t, "add g 60 A 192.0.2.1"))
+		if i == 0 {
+			zones[i] = s.Apply(release, invalid)[1].Zones
+		} else {
+			s.Apply(release)
+			zones[i] = s.Apply(invalid)[0].Zones
+		}
+	}
+	if !slices.Equal(zones[0], zones[1]) {
+		t.Errorf("zones of the result: %v in one batch, %v in two", zones[0], zones[1])
 	}
 }
 

@@ -44,6 +44,11 @@ func (b *batchState) applyLimited(op *record.Op) error {
 		}
 	}
 	ops, conflict := b.narrow(s, op)
+	if op.Kind == record.OpNote && len(op.Data) > 1 && !conflict {
+		if data, _ := b.recordsIn(s.z.id, s); len(data) == 0 { // the name would then count as one of others
+			return refuse(record.ReasonLimitedDisable, op.Owner, s.t, b.ch.writer.ID)
+		}
+	}
 	c := &b.ch.conflicts
 	if conflict {
 		if c.skipped++; c.first == nil {
@@ -71,7 +76,7 @@ func (b *batchState) narrow(s claimedSet, op *record.Op) (ops []record.Op, confl
 	}
 	adds := op.Kind == record.OpAdd || op.Kind == record.OpReplaceRRset && len(op.Data) > 0
 	hidesNames := adds && (s.t == record.TypeNS || s.t == record.TypeDNAME)
-	if !b.hasForeignRecords(s, hidesNames) {
+	if !b.hasForeignRecords(s, hidesNames, adds && !s.t.IsKey()) {
 		return []record.Op{*op}, false
 	}
 	if op.Kind == record.OpRemoveName {
@@ -139,17 +144,28 @@ func (b *batchState) foreignRecords(s claimedSet) [][]byte {
 	})
 }
 
-// hasForeignRecords reports whether a name has records that the writer does not own. With below, it
-// includes the names below it.
-func (b *batchState) hasForeignRecords(at claimedSet, below bool) bool {
-	for _, space := range [...]byte{layout.RRset, layout.Maker} {
-		prefix := append(layout.AppendID(nil, space, at.z.id), at.name...)
+// hasForeignRecords reports whether a name has records that the writer does not own. Disabled
+// records count unless it owns a part of their RRset. With below, it includes the names below it.
+// With exceptApex, it ignores the SOA, NS and DNSSEC records of the apex.
+func (b *batchState) hasForeignRecords(at claimedSet, below, exceptApex bool) bool {
+	for _, space := range [...]byte{layout.RRset, layout.Maker, layout.Note} {
+		id := at.z.id
+		if space == layout.Note {
+			id = b.notesID(at.z)
+		}
+		prefix := append(layout.AppendID(nil, space, id), at.name...)
 		if !below {
 			prefix = append(prefix, 0)
 		}
-		for key := range (scan.Reader{Root: b.tree.Root}).Prefix(prefix) {
+		for key, val := range (scan.Reader{Root: b.tree.Root}).Prefix(prefix) {
 			_, name, t, _ := layout.SplitSet(key)
-			if len(b.foreignRecords(claimedSet{at.z, name, t})) > 0 {
+			switch s := (claimedSet{at.z, name, t}); {
+			case space == layout.Note:
+				if record.DisabledIn(val) > 0 && len(b.readClaims(s).OwnedBy(b.ch.writer.ID)) == 0 {
+					return true
+				}
+			case exceptApex && at.z.isApex(name) && (t == record.TypeSOA || t == record.TypeNS || record.MadeBySigning(t, true)):
+			case len(b.foreignRecords(s)) > 0:
 				return true
 			}
 		}

@@ -291,6 +291,10 @@ const (
 	ReasonNoteConflict
 	ReasonNoteSharedTTL
 	ReasonNotValidated
+	ReasonLeasesOnly
+	ReasonLeaseTrial
+	ReasonLimitedDisable
+	ReasonNoteOtherOwner
 )
 
 // reasons has the cause and the message of each reason. The wording may change at any time.
@@ -587,4 +591,8 @@ var reasons = [...]struct {
 	ReasonNoteConflict:       {CauseNone, nil, "%[1]v has records of others, and %[2]q is limited to its own records; skipped operations: %[3]v; the rest was applied"},
 	ReasonNoteSharedTTL:      {CauseNone, nil, "%v %v keeps its TTL of %v, since the RRset has records of other owners"},
 	ReasonNotValidated:       {CauseSetting, nil, "cannot change zone %v: it was signed, or dnssec-validation was enabled, while the change was in progress; try again"},
+	ReasonLeasesOnly:         {CauseGuard, nil, "cannot leave %[4]v with leased records only: zone %[1]v has the guard %[2]q, set by %[3]q; keep a permanent record, or override the guard with --force"},
+	ReasonLeaseTrial:         {CauseRule, nil, "cannot give %v %v a lease in a change with confirmation: the undo would not make the record permanent again; give it the lease in a separate change"},
+	ReasonLimitedDisable:     {CauseRule, nil, "cannot disable all records of %v %v: disabled records have no owner, and %q is limited to its own records; remove them instead"},
+	ReasonNoteOtherOwner:     {CauseNone, nil, "%v %v already exists and belongs to %q, so it keeps that owner and any lease; to take it over: eider owner set"},
 }
