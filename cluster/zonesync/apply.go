@@ -48,7 +48,8 @@ const (
 	// break the preconditions.
 	maxAttempts = 8
 	// maxSerialAttempts is the number of those attempts in which a change of a TTL or the SOA
-	// requires the verified serial. In a zone that changes constantly, it would never succeed.
+	// requires the verified serial, which works at every feature level. In a zone that changes
+	// constantly, it would never succeed, so later attempts use record.PreRRsetAndTTL.
 	maxSerialAttempts = 4
 )
 

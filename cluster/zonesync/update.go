@@ -102,11 +102,18 @@ func (u *update) changeFor(changes []RRsetChange) (change record.Change, ok bool
 		if len(op.Data) > 0 {
 			additions = append(additions, op)
 		}
-		// Preconditions on RRsets ignore the TTL, and that on an SOA would include the serial.
-		needsSerial = needsSerial || c.OldTTL != c.TTL || c.Type == record.TypeSOA
+		// Below feature level 6, preconditions on RRsets ignore the TTL, and include the serial of an SOA.
+		setsTTL := c.OldTTL != c.TTL || c.Type == record.TypeSOA
+		needsSerial = needsSerial || setsTTL
 		current := u.zone.names[c.Name.Lower()]
-		if isGenerated := c.Type.IsGenerated() && (current.has(record.TypePool) || current.has(record.TypeAlias)); !isGenerated && c.Type != record.TypeSOA {
-			change.Pre = append(change.Pre, u.precondition(c, current.find(c.Type).Data))
+		set := current.find(c.Type)
+		switch pre := u.precondition(c, set.Data); {
+		case c.Type.IsGenerated() && (current.has(record.TypePool) || current.has(record.TypeAlias)):
+		case setsTTL && u.ignoreSerial && len(set.Data) > 0:
+			pre.Kind, pre.Serial = record.PreRRsetAndTTL, set.TTL
+			change.Pre = append(change.Pre, pre)
+		case c.Type != record.TypeSOA:
+			change.Pre = append(change.Pre, pre)
 		}
 	}
 	if needsSerial && !u.ignoreSerial {

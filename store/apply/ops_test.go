@@ -383,3 +383,19 @@ func TestPreconditions(t *testing.T) {
 		row("all preconditions must be met", append(pre(record.PreZoneExists, "example.org", 0), pre(record.PreRRsetAbsent, "www.example.org", record.TypeA)...), record.CauseYXRRset),
 	})
 }
+
+func TestPreconditionIncludesTheTTL(t *testing.T) {
+	is := func(line string) []record.Precondition {
+		op := storetest.Op(t, record.OpAdd, line)
+		return []record.Precondition{{Kind: record.PreRRsetAndTTL, Owner: op.Owner, Type: op.Type, Serial: op.TTL, Data: op.Data}}
+	}
+	const soa = "example.org. 300 SOA ns1.example.org. admin.example.org. 1 3600 600 86400 "
+	add := storetest.Add(t, "new.example.org. 60 A 192.0.2.9")
+	runOps(t, []opsRow{
+		{rule: "the same data and TTL", pre: is("www.example.org. 300 A 192.0.2.10"), ops: add, status: record.OK},
+		{rule: "another TTL", pre: is("www.example.org. 60 A 192.0.2.10"), ops: add, status: record.Refused, cause: record.CauseNXRRset},
+		{rule: "other data", pre: is("www.example.org. 300 A 192.0.2.11"), ops: add, status: record.Refused, cause: record.CauseNXRRset},
+		{rule: "an SOA with another serial", pre: is(soa + "60"), ops: add, status: record.OK},
+		{rule: "an SOA with other timers", pre: is(soa + "61"), ops: add, status: record.Refused, cause: record.CauseNXRRset},
+	})
+}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/eider-dns/eider/store/journal"
 	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/tree"
 )
@@ -47,12 +48,17 @@ func (b *batchState) checkPrecondition(p *record.Precondition) error {
 		if b.hasRRset(z, name, p.Type) {
 			return refuse(record.ReasonRRsetExists, p.Owner, p.Type)
 		}
-	case record.PreRRsetEquals:
+	case record.PreRRsetEquals, record.PreRRsetAndTTL:
 		want, err := b.checkRData(p.Type, p.Data)
 		if err != nil {
 			return err
 		}
-		if data, _ := b.readRRset(z, name, p.Type); !sameRData(p.Type, data, want) {
+		withTTL := p.Kind == record.PreRRsetAndTTL
+		if withTTL && p.Type == record.TypeSOA && len(want) == 1 {
+			soa, _ := record.ParseSOA(names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeSOA).First())
+			want[0] = record.WithSerial(want[0], soa.Serial)
+		}
+		if data, ttl := b.readRRset(z, name, p.Type); !sameRData(p.Type, data, want) || withTTL && ttl != p.Serial {
 			return refuse(record.ReasonOtherRData, p.Owner, p.Type)
 		}
 	case record.PreNameExists:

@@ -227,6 +227,7 @@ const (
 	PreSerialIs                         // the zone with apex Owner has serial Serial, or has only been re-signed since
 	PreSettingIs                        // the setting Type has the single value in Data, or is unset if Data is empty
 	PreZoneSettingIs                    // the same for a setting of the zone with apex Owner
+	PreRRsetAndTTL                      // like PreRRsetEquals, and its TTL is Serial; the serial of an SOA is ignored
 	preKinds
 )
 

@@ -130,8 +130,11 @@ func (c *Change) version() byte {
 		return version
 	}
 	for i := range c.Pre {
-		if c.Pre[i].Kind >= PreZoneSettingIs {
-			version = version2
+		switch kind := c.Pre[i].Kind; {
+		case kind >= PreRRsetAndTTL:
+			version = version6
+		case kind >= PreZoneSettingIs:
+			version = max(version, version2)
 		}
 	}
 	if c.requiresValidationPolicy() {
