@@ -106,12 +106,15 @@ func TestLimitedKeyChangesOnlyItsOwnRecords(t *testing.T) {
 	t.Parallel()
 	c := startOwnKeysCluster(t, 3)
 	node := followerOf(t, c)
-	one, two, all := keyClient{t, node, "one"}, keyClient{t, node, "two"}, keyClient{t, node, "all"}
+	run(t, c, "key", "add", "dhcp", "--secret", updateSecret)
+	run(t, c, "acl", "add", "--zone", "zone.test", "--key", "dhcp", "--allow", "update", "--own")
+	one, two, all := keyClient{t, node, "one"}, keyClient{t, node, "dhcp"}, keyClient{t, node, "all"}
 	one.update(nil, dns.RcodeSuccess, "", "+a A 192.0.2.1")
 	two.update(nil, dns.RcodeSuccess, "a.zone.test. has records of others", "+a A 192.0.2.2", "+b A 192.0.2.2")
-	two.update(nil, dns.RcodeRefused, `"key:two" is limited`, "-a")
+	two.update(nil, dns.RcodeRefused, `"key:dhcp" is limited`, "-a")
 	two.update(nil, dns.RcodeRefused, "www.zone.test.", "-www A 192.0.2.80")
 	two.update(nil, dns.RcodeRefused, "zone.test.", "+@ NS ns.other.test.")
+	one.update(nil, dns.RcodeSuccess, "b.zone.test.", "-b") // this key may transfer the zone
 	all.update(nil, dns.RcodeRefused, `belongs to "key:one"`, "-a", "+c A 192.0.2.3")
 	all.update(nil, dns.RcodeSuccess, "", "-gone")
 	waitData(t, node, "a.zone.test.", dns.TypeA, "192.0.2.1")
@@ -133,7 +136,7 @@ func TestLimitedKeyChangesOnlyItsOwnRecords(t *testing.T) {
 		nsupdate := requireProgram(t, "nsupdate", "Debian: bind9-dnsutils")
 		host, port := hostPort(t, node)
 		send := func(updates string) (string, error) {
-			return runProgram(t, nil, fmt.Sprintf("server %s %s\nzone zone.test\n%s\nsend\n", host, port, updates), nsupdate, "-y", "hmac-sha256:one:"+updateSecret)
+			return runProgram(t, nil, fmt.Sprintf("server %s %s\nzone zone.test\n%s\nsend\n", host, port, updates), nsupdate, "-y", "hmac-sha256:dhcp:"+updateSecret)
 		}
 		if out, err := send("del www.zone.test\nadd n.zone.test 60 A 192.0.2.4"); err != nil {
 			t.Fatalf("%v\n%s", err, out)
@@ -342,6 +345,7 @@ func TestExternalDNSInstancesShareAZone(t *testing.T) {
 		}
 		sync("one", "192.0.2.1", "a", "shared")
 		sync("two", "192.0.2.2", "b", "shared", "www")
+		sync("two", "192.0.2.2", "b", "shared", "www") // only conflicts remain
 		want(map[string][]string{"a": {"192.0.2.1"}, "shared": {"192.0.2.1"}, "b": {"192.0.2.2"}, "www": {"192.0.2.80"}})
 		sync("one", "192.0.2.11", "a")
 		sync("two", "192.0.2.2", "b", "shared")

@@ -3,6 +3,7 @@ package update
 import (
 	"encoding/binary"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -16,7 +17,7 @@ const edeProhibited = 18
 
 // Stats contains counters of messages since the start of the Server.
 type Stats struct {
-	Partial   uint64 // of a limited key, applied without the updates that conflict
+	Partial   uint64 // of a limited key, answered with NOERROR although updates were skipped
 	Conflicts uint64 // of a limited key, refused because all updates conflict
 	Protected uint64 // refused because of a guard, or of the owner of a record
 	Leases    uint64 // answered with a lease
@@ -37,6 +38,9 @@ func (s *Server) Stats() Stats {
 func (a *request) replyTo(res *record.Result) []byte {
 	code, counters := resultCode(res), &a.server.counters
 	hasLease := a.message.lease.records != 0
+	if res.HasConflict() && !hasLease && a.transfersOwnRecords() {
+		code = noError
+	}
 	var options []byte
 	if code == noError && hasLease {
 		counters.leases.Add(1)
@@ -54,10 +58,17 @@ func (a *request) replyTo(res *record.Result) []byte {
 	}
 	a.logResult(code, res.Reason)
 	text := res.Reason
-	if code != noError {
+	if res.Status == record.Refused {
 		text, _, _ = strings.Cut(text, "; ") // the rest is advice for users of the CLI
 	}
 	return a.reply(code, a.appendError(options, text)...)
+}
+
+// transfersOwnRecords reports whether the client's rule with Own also allows transfers. Such a
+// client sees the outcome in its next transfer, so a conflict is never an error for it: external-dns
+// would exit, and stop maintaining its other records.
+func (a *request) transfersOwnRecords() bool {
+	return slices.ContainsFunc(a.snapshot.RulesFor(a.client, access.Transfer), func(r access.Rule) bool { return r.Limits(a.client, a.message.zone) })
 }
 
 // logResult logs why updates were not applied, since most clients do not show extended errors.

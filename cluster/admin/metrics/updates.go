@@ -7,7 +7,7 @@ import (
 )
 
 var (
-	updateConflictsDesc = desc("dns_update_conflicts_total", "UPDATE messages that addressed records of others: from a key with --own and applied in part (partial) or not at all (refused), or refused because of a guard or an owner (protected).", "outcome")
+	updateConflictsDesc = desc("dns_update_conflicts_total", "UPDATE messages that addressed records of others: from a key with --own and answered with NOERROR after skipping updates (partial) or with REFUSED (refused), or refused because of a guard or an owner (protected).", "outcome")
 	updateLeasesDesc    = desc("dns_update_leases_total", "UPDATE messages for which a lease was granted or renewed (RFC 9664).")
 	updateDescs         = []*prometheus.Desc{updateConflictsDesc, updateLeasesDesc}
 )
