@@ -29,7 +29,9 @@ type changeState struct {
 
 	preconditions []record.Precondition
 	writer        record.Writer
-	conflicts     conflicts // of a limited writer
+	conflicts     conflicts   // of a limited writer
+	replacedName  record.Name // of the last OpReplaceRRset
+	replacedType  record.Type
 
 	guardsOverridden bool // guards and owners do not apply (record.OpOverrule)
 	failover         bool // it only updates generated records or ends leases (isFailover)
@@ -51,7 +53,7 @@ func (ch *changeState) reset() {
 	ch.undo, ch.arena, ch.zones = ch.undo[:0], ch.arena[:0], ch.zones[:0]
 	ch.changed, ch.settingsWritten, ch.removed, ch.absentTargets, ch.warning = false, false, 0, 0, nil
 	ch.guardsOverridden, ch.failover, ch.guardsChecked, ch.unconfirmed, ch.contentLost = false, false, false, false, false
-	ch.writer, ch.conflicts = record.Writer{}, conflicts{}
+	ch.writer, ch.conflicts, ch.replacedType = record.Writer{}, conflicts{}, 0
 }
 
 // save returns a copy of b that stays valid until the next change.

@@ -116,6 +116,9 @@ func (b *batchState) resolveSet(op *record.Op) (s claimedSet, err error) {
 // writeWithClaims applies OpAdd or OpReplaceRRset with write, and updates the claims of its records.
 func (b *batchState) writeWithClaims(op *record.Op, write func(*record.Op) error) error {
 	w := &b.ch.writer
+	if op.Kind == record.OpReplaceRRset {
+		b.ch.replacedName, b.ch.replacedType = op.Owner, op.Type
+	}
 	if *w == (record.Writer{}) && !b.anyClaims() || op.Flags&(record.OpSigner|record.OpPulled) != 0 || len(op.Data) == 0 {
 		return write(op)
 	}
@@ -219,6 +222,8 @@ func (b *batchState) claimRecords(s claimedSet, op *record.Op, old record.Claims
 		given := record.SortRData(s.t, op.Data)
 		written = slices.DeleteFunc(written, func(d []byte) bool { return !hasRecord(s.t, given, d) })
 	}
+	// Input lines replace an RRset by a SET for its first record and an ADD for each other one.
+	keepsLeases := w.Reassign || op.Kind != record.OpAdd || op.Type == b.ch.replacedType && op.Owner.Equal(b.ch.replacedName)
 	list := slices.Clone(old)
 	if len(written) > 0 && !slices.ContainsFunc(written, func(d []byte) bool { return !old.Of(s.t, d).Excludes(w.ID) }) &&
 		!b.ch.guardsOverridden && b.ch.warning == nil {
@@ -237,7 +242,7 @@ func (b *batchState) claimRecords(s claimedSet, op *record.Op, old record.Claims
 		c.RData = d // its case may have changed
 		if lease != 0 {
 			c.Expires = start + lease
-		} else if op.Kind == record.OpAdd && !w.Reassign {
+		} else if !keepsLeases {
 			c.Expires = 0
 		}
 		if at, found := list.Search(s.t, d); found {

@@ -173,6 +173,7 @@ func TestRecordsBelongToTheirOwners(t *testing.T) {
 		{"KEY records have their own lease", leased, `add n 60 KEY 256 3 13 AAAA`, nil, record.OK, 0, map[string]claimedRecord{`n KEY 256 3 13 aaaa`: {60, "", 2070}}},
 		{"adding without a lease makes a record permanent", record.Writer{}, "add l 60 A 192.0.2.3", nil, record.OK, 0, map[string]claimedRecord{lease: {ttl: 60}}},
 		{"replacing the RRset keeps the lease", record.Writer{}, "replace l 99 A 192.0.2.3", nil, record.OK, 0, map[string]claimedRecord{lease: {99, "", 1100}}},
+		{"replacing the RRset in several ops keeps the lease", record.Writer{}, "replace l 60 A 192.0.2.9; add l 60 A 192.0.2.3", nil, record.OK, 0, map[string]claimedRecord{"l A 192.0.2.9": {ttl: 60}}},
 		{"an unconfirmed change cannot lease a permanent record", leased, "", append(claimOps(t, "add www 300 A 192.0.2.10; add n 60 TXT x"), record.Confirm(time.Minute)), record.Refused, record.CauseRule, nil},
 		{"a lease does not end early", record.Writer{}, "expire l A 1099", nil, record.Unchanged, 0, nil},
 		{"a lease ends", record.Writer{}, "expire l A 1100", nil, record.OK, 0, map[string]claimedRecord{lease: {}}},

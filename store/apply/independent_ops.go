@@ -57,7 +57,7 @@ func (b *batchState) applyIndependent(c *record.Change) record.Result {
 func (b *batchState) applyIndependentOp(op *record.Op) record.OpOutcome {
 	ch := &b.ch
 	ch.opStart, ch.keys, ch.indexedWrites = len(ch.undo), nil, len(ch.undo)
-	ch.removed, ch.absentTargets, ch.warning, ch.guardsChecked = 0, 0, nil, true
+	ch.removed, ch.absentTargets, ch.warning, ch.guardsChecked, ch.replacedType = 0, 0, nil, true, 0
 	err := b.checkIndependentOp(op)
 	if err == nil {
 		err = b.applyOp(op)

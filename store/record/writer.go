@@ -17,9 +17,9 @@ const MaxLease = 10 * 365 * 24 * time.Hour
 // Writer applies to changes without that marker.
 //
 // A record that the change adds gets the owner ID and the lease, also if it exists without an
-// owner. OpAdd without a lease makes a record permanent. A change that removes a record of another
-// owner, or changes its TTL or lease, is refused with CauseGuard unless it has OpOverrule. A load
-// gives the owner to the records that it adds.
+// owner. OpAdd without a lease makes a record permanent, unless it completes an OpReplaceRRset. A
+// change that removes a record of another owner, or changes its TTL or lease, is refused with
+// CauseGuard unless it has OpOverrule. A load gives the owner to the records that it adds.
 type Writer struct {
 	ID OwnerID
 
