@@ -9,6 +9,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -42,12 +43,14 @@ func (r *restorer) restoreOwners(ctx context.Context) error {
 	return nil
 }
 
-// savedClaim returns the claim of a record in the backup.
-func (r *restorer) savedClaim(zone *savedZone, op *record.Op) record.Claim {
+// savedClaim returns the claim of a record in the backup. ok is false if the backup does not have
+// the record.
+func (r *restorer) savedClaim(zone *savedZone, op *record.Op) (claim record.Claim, ok bool) {
+	_, ok = record.SearchRData(op.Type, draft.RRsetIn(r.view, zone.ID, op.Owner, op.Type).Data, op.Data[0])
 	if zone.deletedVersion != nil {
-		return r.view.KeptClaimsOf(zone.deletedVersion, op.Owner, op.Type).Of(op.Type, op.Data[0])
+		return r.view.KeptClaimsOf(zone.deletedVersion, op.Owner, op.Type).Of(op.Type, op.Data[0]), ok
 	}
-	return r.view.ClaimsOf(zone.Apex, op.Owner, op.Type).Of(op.Type, op.Data[0])
+	return r.view.ClaimsOf(zone.Apex, op.Owner, op.Type).Of(op.Type, op.Data[0]), ok
 }
 
 // restoreClaims changes the claims of a zone that differ from the backup. A lease that has ended
@@ -61,7 +64,10 @@ func (r *restorer) restoreClaims(ctx context.Context, zone *savedZone) error {
 			return nil //nolint:nilerr // a record that was loaded leniently cannot be added again
 		}
 		op := record.Op{Kind: record.OpAdd, Flags: record.OpKeepTTL | record.OpLenient, Zone: zone.Apex, Owner: rr.Owner, Type: rr.Type, TTL: rec.TTL, Data: [][]byte{rr.Data}}
-		saved := r.savedClaim(zone, &op)
+		saved, ok := r.savedClaim(zone, &op)
+		if !ok { // added since the load, for example by reverse=auto or a DHCP server
+			return nil
+		}
 		if saved.Expires == 0 && !rec.Expires.IsZero() {
 			permanent.add(record.Writer{ID: rec.OwnerID}, op)
 		}

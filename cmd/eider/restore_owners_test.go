@@ -1,0 +1,22 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
+)
+
+func TestRestoreHasNoClaimForRecordsAddedAfterTheBackup(t *testing.T) {
+	s := storetest.Open(t)
+	s.LoadText("$ORIGIN example.org.\n@ 300 SOA ns.test. admin 1 1 1 1 1\n@ 300 NS ns.test.\nwww 300 A 192.0.2.1\n")
+	r := restorer{view: s.View()}
+	defer r.view.Close()
+	for line, want := range map[string]bool{"www.example.org. 300 A 192.0.2.1": true, "www.example.org. 300 A 192.0.2.2": false, "new.example.org. 300 A 192.0.2.1": false} {
+		op := storetest.Op(t, record.OpAdd, line)
+		zone, _ := r.view.ZoneOf(op.Owner)
+		if _, ok := r.savedClaim(&savedZone{Zone: zone}, &op); ok != want {
+			t.Errorf("%s: in the backup: %t, want %t", line, ok, want)
+		}
+	}
+}
