@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/file"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
@@ -66,7 +67,7 @@ func (b *batchState) writeClaims(s claimedSet, old, list record.Claims) error {
 	if len(list) == 0 {
 		b.ch.changed = b.delete(key) || b.ch.changed
 	} else {
-		b.noClaims = false
+		b.noClaims, b.format = false, max(b.format, file.FormatClaims) // older releases would report the key as damage
 		b.ch.changed = b.put(key, list.Append(nil)) || b.ch.changed
 	}
 	was, is := old.FirstExpiry(), list.FirstExpiry()

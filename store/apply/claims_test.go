@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/eider-dns/eider/store/file"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 	"github.com/eider-dns/eider/zonefile"
@@ -329,6 +330,19 @@ func TestLimitedWritersRespectDisabledRecords(t *testing.T) {
 	}
 	if res := applyAs(s, k8s, append(claimOps(t, "clear k A"), disable("k 60 A 192.0.2.2"))); res.Status != record.Refused {
 		t.Errorf("disabling all of its RRset: %v %s", res.Status, res.Reason)
+	}
+}
+
+// Older releases then refuse the file, instead of reporting damage and discarding it.
+func TestTheFirstClaimRaisesTheFileFormat(t *testing.T) {
+	s := storetest.Open(t)
+	s.LoadText(exampleZone)
+	if got := s.Current().Format; got >= file.FormatClaims {
+		t.Errorf("format without claims: %d", got)
+	}
+	applyAs(s, record.Writer{ID: "git"}, claimOps(t, "add g 60 A 192.0.2.1"))
+	if got := s.Current().Format; got != file.FormatClaims {
+		t.Errorf("format with a claim: %d", got)
 	}
 }
 

@@ -28,6 +28,7 @@ const (
 	FormatSettings = 2 // adds zone settings, and authors in the journal
 	FormatKept     = 3 // adds retained versions
 	FormatMade     = 4 // adds POOL, ALIAS and observations
+	FormatClaims   = 5 // adds owners and leases
 )
 
 var errNoMeta = fmt.Errorf("%w: it is not a store file, or its creation was interrupted", ErrDamaged)
@@ -77,8 +78,8 @@ func (m *fileMeta) append(dst []byte) []byte {
 }
 
 func decodeFileMeta(v []byte) (m fileMeta, err error) {
-	if len(v) > 0 && (v[0] < FormatFirst || v[0] > FormatMade) {
-		return m, fmt.Errorf("%w: version %d, this release supports %d to %d", ErrFormat, v[0], FormatFirst, FormatMade)
+	if len(v) > 0 && (v[0] < FormatFirst || v[0] > FormatClaims) {
+		return m, fmt.Errorf("%w: version %d, this release supports %d to %d", ErrFormat, v[0], FormatFirst, FormatClaims)
 	}
 	if len(v) < fileMetaHeader {
 		return m, fmt.Errorf("%w: its meta value is %d bytes long", ErrDamaged, len(v))
