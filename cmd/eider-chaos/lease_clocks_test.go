@@ -36,6 +36,7 @@ func TestLongWrongClockEndsNoLeaseEarly(t *testing.T) {
 }
 
 func wrongClock(t *testing.T, bin string, offset int, leader string) {
+	t.Parallel()
 	c, err := eidertest.New(bin, t.TempDir(), 3, nil)
 	if err != nil {
 		t.Fatal(err)

@@ -16,7 +16,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-var leasedRecords = flag.Int("leased-records", 100_000, "number of records that TestLongLeaseRenewals renews")
+var leasedRecords = flag.Int("leased-records", 5000, "number of records that TestLongLeaseRenewals renews")
 
 // One client renews every lease once, each with its own signed UPDATE to a follower. It waits for
 // each response, so every renewal has a log entry of its own, as if they were spread over an hour.

@@ -74,3 +74,35 @@ func TestLeasesEndAfterOutage(t *testing.T) {
 	requireSameStores(t, c)
 	waitData(t, full[1], "short.zone.test.", dns.TypeA)
 }
+
+// After an outage, clients have time to renew the leases that ended during it.
+func TestLongLeasesGetGracePeriod(t *testing.T) {
+	eidertest.Long(t)
+	const lease, outage = 5 * time.Second, 20 * time.Second
+	for name, stopped := range map[string]int{"no quorum": 2, "all nodes stopped": 3} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := startCluster(t, 3, nil)
+			node := c.Nodes[2]
+			addLeased(t, node, lease.String(), "renewed.zone.test 60 A 192.0.2.1")
+			addLeased(t, node, lease.String(), "abandoned.zone.test 60 A 192.0.2.2")
+			for _, node := range c.Nodes[:stopped] {
+				node.Kill()
+			}
+			pause(t.Context(), outage)
+			restarted := time.Now()
+			for _, node := range c.Nodes[:stopped] {
+				must(t, node.Start())
+			}
+			leaderIndex(t, c)
+			addLeased(t, node, "1h", "renewed.zone.test 60 A 192.0.2.1")
+			waitData(t, node, "abandoned.zone.test.", dns.TypeA)
+			if elapsed := time.Since(restarted); elapsed < outage/2 {
+				t.Errorf("the lease ended %v after an outage of %v", elapsed, outage)
+			}
+			if out := run(t, c, "changes", "--by", "lease expired"); strings.Contains(out, "renewed") {
+				t.Errorf("a renewed record was removed:\n%s", out)
+			}
+		})
+	}
+}

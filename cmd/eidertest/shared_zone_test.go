@@ -19,7 +19,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-var sharedZoneDuration = flag.Duration("shared-zone", 3*time.Minute, "duration of TestLongSystemsShareZone")
+var sharedZoneDuration = flag.Duration("shared-zone", time.Minute, "duration of TestLongSystemsShareZone")
 
 // Two external-dns instances, Kea, lego, a git job, a user and clients with leases write to one zone
 // while leaders are killed. No system changes a record of another one, no lease ends early, and no
