@@ -76,7 +76,7 @@ func TestLongMillionNamesAreValidatedIncrementally(t *testing.T) {
 	skipIfSigned(t, "another server signs the zone")
 	s := newExternalSigner("large.test.")
 	whole, change := millionNames(s)
-	measure := func(name string, start func(primary string) (addr string, pid int), beforeChange func()) (took time.Duration) {
+	measure := func(t *testing.T, name string, start func(primary string) (addr string, pid int), beforeChange func()) (took time.Duration) {
 		primary := startVersionServer(t)
 		primary.publish(whole)
 		begin := time.Now()
@@ -110,28 +110,33 @@ func TestLongMillionNamesAreValidatedIncrementally(t *testing.T) {
 		return took
 	}
 
-	c := startCluster(t, 1, nil)
-	node, before := c.Nodes[0], 0.0
-	seconds := func() float64 {
-		v, err := node.Figure("eider_dnssec_validation_seconds_total")
-		must(t, err)
-		return v
-	}
-	ours := measure("Eider", func(primary string) (string, int) {
-		run(t, c, "zone", "create", s.apex, "primaries="+primary, "dnssec-validation=enforce", "notify=off")
-		return node.Query, node.Pid()
-	}, func() { before = seconds() })
-	took := seconds() - before
-	if t.Logf("Eider: validation of the zone took %.2f s, of the change %.3f s", before, took); took > 1 {
-		t.Error("validating the change took more than a second")
-	}
-	c.StopAll()
-	theirs := measure("Knot", func(primary string) (string, int) {
-		dir := t.TempDir()
-		knot := others.Knot.StartForTest(t, others.Setup{Dir: dir, Zones: []others.Zone{{Apex: s.apex, File: filepath.Join(dir, "zone"), Primaries: []string{primary}, More: "    dnssec-validation: on\n"}}})
-		return knot.Addr, knot.Pid()
-	}, func() {})
-	if ours >= theirs {
+	var ours, theirs time.Duration
+	t.Run("eider", func(t *testing.T) {
+		c := startCluster(t, 1, nil)
+		node, before := c.Nodes[0], 0.0
+		seconds := func() float64 {
+			v, err := node.Figure("eider_dnssec_validation_seconds_total")
+			must(t, err)
+			return v
+		}
+		ours = measure(t, "Eider", func(primary string) (string, int) {
+			run(t, c, "zone", "create", s.apex, "primaries="+primary, "dnssec-validation=enforce", "notify=off")
+			return node.Query, node.Pid()
+		}, func() { before = seconds() })
+		took := seconds() - before
+		if t.Logf("Eider: validation of the zone took %.2f s, of the change %.3f s", before, took); took > 1 {
+			t.Error("validating the change took more than a second")
+		}
+		c.StopAll()
+	})
+	t.Run("knot", func(t *testing.T) {
+		theirs = measure(t, "Knot", func(primary string) (string, int) {
+			dir := t.TempDir()
+			knot := others.Knot.StartForTest(t, others.Setup{Dir: dir, Options: "  tcp-remote-io-timeout: 0\n", Zones: []others.Zone{{Apex: s.apex, File: filepath.Join(dir, "zone"), Primaries: []string{primary}, More: "    dnssec-validation: on\n"}}})
+			return knot.Addr, knot.Pid()
+		}, func() {})
+	})
+	if theirs > 0 && ours >= theirs {
 		t.Error("Knot DNS served the change sooner")
 	}
 }
