@@ -114,6 +114,9 @@ func changeOwner(ctx context.Context, c *cli.Context, node *client.Client, chang
 			total.Status, total.Records = res.Status, total.Records+res.Records
 		}
 	}
+	if total.Records == 0 {
+		printWarning(c, "no record matches, or all already have this owner; check with `eider record list`")
+	}
 	if c.Bool("json") {
 		return writeJSON(c, total)
 	}
