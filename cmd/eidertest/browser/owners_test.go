@@ -88,6 +88,7 @@ func TestLongOwners(t *testing.T) {
 		if strings.Contains(eval[string](carol, `document.body.innerText`), "192.0.2.80") {
 			carol.Error("the page shows the records of others")
 		}
+		carol.wait(`document.querySelectorAll('[data-edit]').length === 1`) // not the SOA and NS records
 		add("www", "192.0.2.42")
 		carol.click("Save")
 		carol.waitForText("has records of others")

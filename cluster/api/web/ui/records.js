@@ -208,7 +208,7 @@ function recordRow(row, at) {
     h('td.type.mono', { role: 'cell' }, row.type),
     h('td.ttl.mono', { role: 'cell' }, row.how === 'edited' && row.ttl !== row.hadTTL && h('del', null, shortTTL(row.hadTTL)), shortTTL(row.how === 'removed' ? row.hadTTL : row.ttl)),
     h('td.data.mono', { role: 'cell' }, row.was !== null && row.was !== row.now && h('del', null, unescapeBytes(row.was)), row.type === NOTHING && row.how !== 'removed' ? h('i', null, t.noRecordsInView) : unescapeBytes(row.now ?? ''), viewLabel(row.view), row.how && h('em', null, t[row.how]), row.says.map((text, i) => h('small.said', { key: `said ${i}` }, text)), row.set.answered && !row.how && h('small.said', { key: 'answered' }, t.answeredNow(row.set.answered))),
-    hasClaims && h('td.owner', { key: 'owner', role: 'cell' }, claimCell(row.claim)),
+    hasClaims && h('td.owner', { key: 'owner', role: 'cell' }, row.claim?.owned_by && h('span.unit', null, `${t.colOwner} `), claimCell(row.claim)),
     h('td.do', { role: 'cell' }, row.how !== 'added' && iconButton('history', t.whoChangedRecord(what), () => (location.hash = `${zoneLink(zone.apex)}/history?${encodeURIComponent(`${relativeName(row.set.name, zone.apex)} ${row.set.type}`)}`), { key: 'history' }), mayEdit(row.set) && [
       entry && iconButton('undo', t.undo(what), () => staged.unstage(entry, row.i), { key: 'undo' }),
       row.how !== 'removed' && iconButton('edit', t.edit(what), () => startEdit(row), { key: 'edit', 'data-edit': row.id }),

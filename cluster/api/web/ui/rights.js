@@ -43,7 +43,10 @@ function covers(r, set) {
  * @param {string} apex
  * @param {{name: string, type: string}} [set]
  */
-export const mayChange = (apex, set) => isAdmin() || (isRestricted() && (state.session?.may ?? []).some((r) => appliesToZone(r, apex) && (!set || covers(r, set))));
+export const mayChange = (apex, set) => isAdmin() || (isRestricted() && (state.session?.may ?? []).some((r) => appliesToZone(r, apex) && (!set || (covers(r, set) && !(r.own && belongsToZone(apex, set))))));
+
+/** Whether no client can own an RRset. @param {string} apex @param {{name: string, type: string}} set */
+const belongsToZone = (apex, set) => set.type === 'SOA' || (set.type === 'NS' && set.name.toLowerCase() === apex.toLowerCase());
 
 /** The names and types of a rule as text. @param {Rule} r */
 export function describeRule(r) {

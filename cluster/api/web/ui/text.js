@@ -31,8 +31,8 @@ export const nodeName = (id) => (/^\d+$/.test(id) ? `node ${id}` : id);
 /** Capitalizes the first letter. @param {string} text */
 export const capitalize = (text) => text.replace(/^./, (c) => c.toUpperCase());
 
-/** Capitalizes a message of the server, unless it starts with a domain name or a value. @param {string} text */
-export const sentence = (text) => (/^[a-z]+ (?![A-Z]+\b)/.test(text) ? capitalize(text) : text);
+/** Capitalizes each line of a message of the server, unless it starts with a domain name or a value. @param {string} text */
+export const sentence = (text) => text.replace(/^[a-z]+ (?![A-Z]+\b)/gm, capitalize);
 
 /** The display name of a user, token or other author. @param {string} who */
 export const userName = (who) => who.replace(/^person /, '');
