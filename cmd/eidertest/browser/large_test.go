@@ -37,7 +37,7 @@ type frame struct {
 }
 
 // slowActions process all rows or wait for the server, so they must show the progress bar.
-var slowActions = []string{"open the list of zones", "select all zones", "open a zone", "find a record", "show all records", "sort by data", "sort by name", "select all records"}
+var slowActions = []string{"open the list of zones", "find a zone", "show all zones", "select all zones", "open a zone", "find a record", "show all records", "sort by data", "sort by name", "select all records"}
 
 // With 100,000 records in one zone and 20,000 zones, every action completes immediately or shows
 // its progress.
@@ -84,7 +84,7 @@ func TestLongManyRecordsAndZones(t *testing.T) {
 		{"find a record", put(".search input", "10.1.134.159"), has("host-099999")},
 		{"show all records", put(".search input", ""), has("host-000000")},
 		{"sort by data", press("Sort by Data"), `document.querySelector('[aria-sort]').textContent === 'Data'`},
-		{"sort by name", press("Sort by Name"), has("host-000000")},
+		{"sort by name", press("Sort by Name"), `document.querySelector('[aria-sort]').textContent === 'Name'`},
 		{"go to the last record", `scrollTo(0, 1e9)`, has("host-099999")},
 		{"edit a record", press("Edit host-09999"), `document.querySelector('[name=data]')`},
 		{"type", put("[name=data]", "10.9.9.9"), `true`},

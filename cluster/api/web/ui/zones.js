@@ -66,7 +66,7 @@ export function searchZones(text) {
   list.find = text;
   clearTimeout(timer);
   timer = setTimeout(() => everywhere.searchRecords(text), 250);
-  redraw();
+  afterProgress(list.zones.length, redraw);
 }
 
 /** @param {string} apex */
