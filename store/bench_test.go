@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"sync"
 	"testing"
 
@@ -137,12 +138,27 @@ func benchApply(b *testing.B, n int) {
 }
 
 // BenchmarkApplyUpdate applies changes that add one or more names, like DNS UPDATE, in entries of
-// several changes. The journal of the zone is full.
+// several changes. The journal of the zone is full. With "claims", a record of another zone has an
+// owner, which should make no difference.
 func BenchmarkApplyUpdate(b *testing.B) {
-	for _, size := range []struct{ changes, ops int }{{8, 1}, {64, 1}, {12, 100}} {
-		b.Run(fmt.Sprintf("changes=%d/ops=%d", size.changes, size.ops), func(b *testing.B) {
+	for _, size := range []struct {
+		changes, ops int
+		suffix       string
+	}{{8, 1, ""}, {64, 1, ""}, {12, 100, ""}, {64, 1, "/level6"}, {64, 1, "/claims"}} {
+		b.Run(fmt.Sprintf("changes=%d/ops=%d%s", size.changes, size.ops, size.suffix), func(b *testing.B) {
 			s := open(b)
 			fill(b, s, 10_000)
+			if size.suffix != "" {
+				other := record.MustName("other.test.")
+				c := addA("www.other.test.", 1)
+				c.Ops = slices.Insert(c.Ops, 0, record.Op{Kind: record.OpZoneCreate, Owner: other, Data: [][]byte{soaOf("other.test.", 1), []byte(other)}})
+				if size.suffix == "/claims" {
+					c.SetWriter(record.Writer{ID: "git"})
+				}
+				if res := s.Apply([]Entry{{Index: s.Applied() + 1, Level: record.OwnerLevel, Changes: [][]byte{encode(b, c)}}})[0][0]; res.Status != record.OK {
+					b.Fatalf("%+v", res)
+				}
+			}
 			index, next := s.Applied(), 0
 			entry := func() Entry {
 				index++

@@ -30,6 +30,16 @@ func (b *batchState) anyClaims() bool {
 	return !b.noClaims
 }
 
+// mayHaveClaims reports whether the zone of an op may have claims. It does not allocate.
+func (b *batchState) mayHaveClaims(op *record.Op) bool {
+	if !b.anyClaims() {
+		return false
+	}
+	b.name = op.Owner.AppendKey(b.name[:0])
+	z, err := b.zoneFor(op.Zone, op.Owner, b.name, op.Type)
+	return err == nil && b.notesID(z) != 0
+}
+
 // claimedSet identifies an RRset in a zone.
 type claimedSet struct {
 	z    *zoneState
@@ -120,7 +130,7 @@ func (b *batchState) writeWithClaims(op *record.Op, write func(*record.Op) error
 	if op.Kind == record.OpReplaceRRset {
 		b.ch.replacedName, b.ch.replacedType = op.Owner, op.Type
 	}
-	if *w == (record.Writer{}) && !b.anyClaims() || op.Flags&(record.OpSigner|record.OpPulled) != 0 || len(op.Data) == 0 {
+	if *w == (record.Writer{}) && !b.mayHaveClaims(op) || op.Flags&(record.OpSigner|record.OpPulled) != 0 || len(op.Data) == 0 {
 		return write(op)
 	}
 	s, err := b.resolveSet(op)
@@ -261,7 +271,7 @@ func (b *batchState) checkOwners(z *zoneState, writes []undo) error {
 	if z.deleted || z.isLoad {
 		return nil
 	}
-	if b.anyClaims() && b.notesID(z) != 0 {
+	if !b.noClaims && b.notesID(z) != 0 && b.anyClaims() {
 		check := b.checkWrittenClaims
 		if z.created {
 			check = b.checkAllClaims
