@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"bytes"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -56,7 +57,7 @@ func (t *Transport) sendHeartbeats(id raft.ServerID, target raft.ServerAddress, 
 		select {
 		case <-answered:
 			t.mu.Lock()
-			*resp = state.resp
+			*resp = cloneResponse(state.resp)
 			t.mu.Unlock()
 			return nil
 		case err := <-failed:
@@ -85,6 +86,13 @@ func (t *Transport) sendHeartbeat(state *heartbeatState, id raft.ServerID, targe
 	state.resp = resp
 	close(state.answered)
 	state.answered = make(chan struct{})
+}
+
+// cloneResponse returns a copy of a stored response that shares no memory with it. The library
+// decodes its next response into the slices of the previous one.
+func cloneResponse(resp raft.AppendEntriesResponse) raft.AppendEntriesResponse {
+	resp.ID, resp.Addr = bytes.Clone(resp.ID), bytes.Clone(resp.Addr)
+	return resp
 }
 
 // hasRecentContact reports whether a distant node responded so recently that the next response

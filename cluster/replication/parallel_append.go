@@ -238,7 +238,7 @@ func (n *CommitNotifier) answerFromPipeline(id raft.ServerID, to raft.ServerAddr
 		if !hasFreshAnswer || !f.resp.Success || !n.trans.isDistant(id) || f.match < args.PrevLogEntry {
 			return false
 		}
-		*resp = f.resp
+		*resp = cloneResponse(f.resp)
 		return f.notifiedCommit >= min(args.LeaderCommitIndex, endIndex(args)) || f.enqueue(*args)
 	}
 	pipeline := f.pipeline
@@ -268,6 +268,6 @@ func (n *CommitNotifier) answerFromPipeline(id raft.ServerID, to raft.ServerAddr
 		return false
 	}
 	args.Entries = args.Entries[:min(uint64(len(args.Entries)), f.match-args.PrevLogEntry)]
-	*resp = f.resp
+	*resp = cloneResponse(f.resp)
 	return true
 }
