@@ -1,6 +1,7 @@
 package eidertest_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -104,5 +105,34 @@ func TestLongLeasesGetGracePeriod(t *testing.T) {
 				t.Errorf("a renewed record was removed:\n%s", out)
 			}
 		})
+	}
+}
+
+// A node answers from its file before it has loaded the store. If it ignored the Update Lease option
+// during that time, the record would be permanent.
+func TestStartingNodeGrantsLeases(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	node := c.Nodes[0]
+	run(t, c, "acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.1", "--allow", "update")
+	const restarts = 5
+	for i := range restarts {
+		_, err := node.Stop()
+		must(t, err)
+		must(t, node.Start())
+		m := leaseUpdate(fmt.Sprintf("host%d.zone.test.", i), "192.0.2.1", 3600)
+		client := dns.Client{Net: "tcp", Timeout: eidertest.Patience}
+		for deadline := time.Now().Add(eidertest.Patience); ; { // without a pause, to be the first client
+			r, _, err := client.Exchange(m, node.Query)
+			if err == nil && r.Rcode == dns.RcodeSuccess {
+				break
+			}
+			if time.Now().After(deadline) {
+				t.Fatalf("no lease was granted: %v, %v", r, err)
+			}
+		}
+		if got, err := node.Figure("eider_leases"); err != nil || got != float64(i+1) {
+			t.Fatalf("%v leases after restart %d (%v)", got, i+1, err)
+		}
 	}
 }

@@ -54,7 +54,7 @@ func (v *View) Reverses() uint64 { return v.settings.Reverses }
 // Attached returns the value that Publisher.Attach has returned for this view.
 func (v *View) Attached() any { return v.attached }
 
-// Level returns the feature level of the cluster.
+// Level returns the feature level of the cluster. It is 0 until the store is loaded.
 func (v *View) Level() uint16 { return v.level }
 
 // Resident reports whether the view reads from memory.
