@@ -108,10 +108,10 @@ func (c *comparison) compareName(name record.Name, wanted nameSets) (changes []R
 // compareRRset returns the change that gives an RRset the wanted records.
 func (c *comparison) compareRRset(current claimedSet, want record.RRset, isManaged func(record.Type, record.Claim) bool) RRsetChange {
 	t := want.Type
-	change := RRsetChange{Name: want.Owner, Type: t, OldTTL: want.TTL, TTL: want.TTL, Add: without(t, want.Data, current.Data)}
+	change := RRsetChange{Name: want.Owner, Type: t, OldTTL: want.TTL, TTL: want.TTL, Add: record.WithoutRDataFold(t, want.Data, current.Data)}
 	if t == record.TypeSOA && len(current.Data) == 1 {
 		current.Data = [][]byte{record.WithSerial(current.Data[0], c.plan.Serial)}
-		change.Add = without(t, want.Data, current.Data)
+		change.Add = record.WithoutRDataFold(t, want.Data, current.Data)
 	}
 	for _, data := range current.Data {
 		claim := current.claims.Of(t, data)
@@ -136,16 +136,6 @@ func (c *comparison) compareRRset(current claimedSet, want record.RRset, isManag
 		change.TTL = change.OldTTL
 	}
 	return change
-}
-
-// without returns the records of list that are not in sorted. It ignores the case of names.
-func without(t record.Type, list, sorted [][]byte) (rest [][]byte) {
-	for _, data := range list {
-		if _, found := record.SearchRData(t, sorted, data); !found {
-			rest = append(rest, data)
-		}
-	}
-	return rest
 }
 
 // excludeEachOther reports whether a name cannot have a record of type a and another one of type b.

@@ -16,6 +16,8 @@ type claimReader interface {
 	Claims(apex, from record.Name) iter.Seq[store.ClaimedSet]
 }
 
+var _ claimReader = (*store.View)(nil)
+
 // sendOwnRecords sends the records of a.ownerID in the format of an AXFR, without signatures. It
 // adds the NS records of the apex, because dnspython and others reject a zone without them.
 func (a *session) sendOwnRecords(view View, zone record.Zone) error {

@@ -107,16 +107,6 @@ func recordsOf(set record.Set) (data [][]byte, ttl uint32) {
 	return data, set.TTL()
 }
 
-func hasRecord(t record.Type, sorted [][]byte, rdata []byte) bool {
-	_, found := record.SearchRData(t, sorted, rdata)
-	return found
-}
-
-// exceptRecords returns the records of list that are not in sorted, regardless of case.
-func exceptRecords(t record.Type, list, sorted [][]byte) [][]byte {
-	return slices.DeleteFunc(slices.Clone(list), func(d []byte) bool { return hasRecord(t, sorted, d) })
-}
-
 // resolveSet returns the RRset of an op. Its zone is valid until the next zone is looked up.
 func (b *batchState) resolveSet(op *record.Op) (s claimedSet, err error) {
 	s = claimedSet{name: op.Owner.Key(), t: op.Type}
@@ -155,7 +145,7 @@ func (b *batchState) writeWithClaims(op *record.Op, write func(*record.Op) error
 	if err := b.checkNewLeases(s, op, old, before); err != nil {
 		return err
 	}
-	isForeign := func(c record.Claim) bool { return c.Excludes(w.ID) && hasRecord(s.t, before, c.RData) }
+	isForeign := func(c record.Claim) bool { return c.Excludes(w.ID) && record.HasRData(s.t, before, c.RData) }
 	if op.Kind == record.OpAdd && op.Flags&record.OpKeepTTL == 0 && op.TTL != ttl && !b.ch.guardsOverridden && slices.ContainsFunc(old, isForeign) {
 		shared := *op
 		shared.Flags |= record.OpKeepTTL
@@ -173,7 +163,7 @@ func (b *batchState) writeWithClaims(op *record.Op, write func(*record.Op) error
 // checkNewLeases refuses a lease for a permanent record in a zone with a guard, since guards do not
 // apply when a lease ends, and in an unconfirmed change, whose undo would not revert it.
 func (b *batchState) checkNewLeases(s claimedSet, op *record.Op, old record.Claims, existing [][]byte) error {
-	isPermanent := func(d []byte) bool { return hasRecord(s.t, existing, d) && old.Of(s.t, d).Expires == 0 }
+	isPermanent := func(d []byte) bool { return record.HasRData(s.t, existing, d) && old.Of(s.t, d).Expires == 0 }
 	switch {
 	case b.ch.writer.LeaseOf(s.t) == 0 || !slices.ContainsFunc(op.Data, isPermanent):
 	case b.ch.unconfirmed:
@@ -231,7 +221,7 @@ func (b *batchState) claimRecords(s claimedSet, op *record.Op, old record.Claims
 	written, _ := b.recordsIn(s.z.id, s)
 	if !s.t.IsAddressSource() { // a POOL or ALIAS is the only record of its RRset
 		given := record.SortRData(s.t, op.Data)
-		written = slices.DeleteFunc(written, func(d []byte) bool { return !hasRecord(s.t, given, d) })
+		written = slices.DeleteFunc(written, func(d []byte) bool { return !record.HasRData(s.t, given, d) })
 	}
 	// Input lines replace an RRset by a SET for its first record and an ADD for each other one.
 	keepsLeases := w.Reassign || op.Kind != record.OpAdd || op.Type == b.ch.replacedType && op.Owner.Equal(b.ch.replacedName)
@@ -344,7 +334,7 @@ func (b *batchState) checkClaims(s claimedSet, previous record.Set) error {
 	protected := s.z.edited && !b.ch.guardsOverridden && !b.isMaintainedDS(s) // not against the signer and the primary
 	var list record.Claims
 	for _, c := range old {
-		exists := hasRecord(s.t, data, c.RData)
+		exists := record.HasRData(s.t, data, c.RData)
 		if protected && len(previous) > 0 && (!exists || modified) && c.Excludes(b.ch.writer.ID) {
 			return refuse(record.ReasonOtherOwner, s.ownerName(), s.t, c.Owner)
 		}
@@ -390,7 +380,7 @@ func (b *batchState) claimLoaded(z *zoneState) error {
 			}
 			was, _ := recordsOf(p.Old)
 			is, _ := recordsOf(p.New)
-			added := exceptRecords(t, is, was)
+			added := record.WithoutRDataFold(t, is, was)
 			if len(added) == 0 {
 				continue
 			}

@@ -98,8 +98,8 @@ func (b *batchState) narrow(s claimedSet, op *record.Op) (ops []record.Op, confl
 	if len(foreign) == 0 && len(own) > 0 {
 		return []record.Op{*op}, false
 	}
-	data := exceptRecords(s.t, record.SortRData(s.t, op.Data), foreign)
-	conflict = slices.ContainsFunc(op.Data, func(d []byte) bool { return hasRecord(s.t, foreign, d) })
+	data := record.WithoutRDataFold(s.t, record.SortRData(s.t, op.Data), foreign)
+	conflict = slices.ContainsFunc(op.Data, func(d []byte) bool { return record.HasRData(s.t, foreign, d) })
 	part := func(kind record.OpKind, data [][]byte) {
 		if len(data) > 0 {
 			flags := op.Flags&^record.OpNoted | record.OpKeepTTL
@@ -110,7 +110,7 @@ func (b *batchState) narrow(s claimedSet, op *record.Op) (ops []record.Op, confl
 	case op.Kind == record.OpAdd, op.Kind == record.OpRemove:
 		part(op.Kind, data)
 	case adds:
-		part(record.OpRemove, exceptRecords(s.t, own, data))
+		part(record.OpRemove, record.WithoutRDataFold(s.t, own, data))
 		part(record.OpAdd, data)
 	default:
 		part(record.OpRemove, own)

@@ -127,6 +127,22 @@ func WithoutRData(t Type, a, b [][]byte) (out [][]byte) {
 	return out
 }
 
+// HasRData reports whether a list in canonical order contains rdata. It ignores the case of names.
+func HasRData(t Type, sorted [][]byte, rdata []byte) bool {
+	_, found := SearchRData(t, sorted, rdata)
+	return found
+}
+
+// WithoutRDataFold is like WithoutRData, but ignores the case of names.
+func WithoutRDataFold(t Type, a, b [][]byte) (out [][]byte) {
+	for _, d := range a {
+		if !HasRData(t, b, d) {
+			out = append(out, d)
+		}
+	}
+	return out
+}
+
 // PatchRData returns list without removed and with added, in canonical order. Removal ignores the
 // case of names.
 func PatchRData(t Type, list, removed, added [][]byte) (out [][]byte) {
