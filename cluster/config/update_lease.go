@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// The default limits for leases are those that RFC 9664 recommends.
+// The default limits for leases are those that RFC 9664 section 8 recommends.
 const (
 	defaultLeaseMin    = 30 * time.Second
 	defaultLeaseMax    = 24 * time.Hour

@@ -25,7 +25,7 @@ const (
 	delegationTimeout   = 20 * time.Second
 )
 
-// ErrTooManyChecks: the maximum number of delegations are being verified on this node.
+// ErrTooManyChecks is returned if this node is verifying the maximum number of delegations.
 var ErrTooManyChecks = fmt.Errorf("%d delegations are being verified on this node; try again in a moment", maxDelegationChecks)
 
 // The statuses of a DelegationCheck.

@@ -13,7 +13,7 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// OwnerSelf stands for the identity of the caller. The node replaces it (Authorize).
+// OwnerSelf is a placeholder that Authorize replaces with the identity of the caller.
 const OwnerSelf record.OwnerID = "self"
 
 // ParseOwner parses the owner of a change: OwnerSelf, a name, or the identity of a key, token or

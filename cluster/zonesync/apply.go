@@ -139,20 +139,20 @@ func (s *Syncer) Apply(ctx context.Context, plan *Plan) ([]Result, error) {
 // propose proposes updates and sets their results: first the content, then remaining adoptions.
 func propose(ctx context.Context, sender draft.Sender, updates []*update) {
 	var changes []record.Change
-	var owners, loads []*update // owners has the update of each change
+	var origins, loads []*update // origins has the update of each change
 	adoptions := make([][]RRsetChange, len(updates))
 	for i, u := range updates {
 		change, ok, rest := u.contentChange()
 		switch adoptions[i] = rest; {
 		case ok:
-			changes, owners = append(changes, change), append(owners, u)
+			changes, origins = append(changes, change), append(origins, u)
 		case u.changesContent():
 			loads = append(loads, u)
 		default:
 			u.result = record.Result{Status: record.Unchanged}
 		}
 	}
-	err := proposeChanges(ctx, sender, changes, owners)
+	err := proposeChanges(ctx, sender, changes, origins)
 	loader := draft.Loader{Sender: sender}
 	for _, u := range loads {
 		if err != nil {
@@ -167,27 +167,27 @@ func propose(ctx context.Context, sender draft.Sender, updates []*update) {
 	if err == nil {
 		err = loader.Flush(ctx)
 	}
-	changes, owners = nil, nil
+	changes, origins = nil, nil
 	for i, u := range updates {
 		switch {
 		case u.result.Status == 0:
 			u.err = cmp.Or(u.err, fmt.Errorf("not applied after the failure of another zone: %w", cmp.Or(err, operator.ErrNoResult)))
 		case u.result.Status != record.Refused:
 			for _, change := range u.adoptionChanges(adoptions[i]) {
-				changes, owners = append(changes, change), append(owners, u)
+				changes, origins = append(changes, change), append(origins, u)
 			}
 		}
 	}
-	_ = proposeChanges(ctx, sender, changes, owners) // the updates have the error
+	_ = proposeChanges(ctx, sender, changes, origins) // the updates have the error
 }
 
 // proposeChanges proposes changes and passes the outcome of each to its update.
-func proposeChanges(ctx context.Context, sender draft.Sender, changes []record.Change, owners []*update) error {
+func proposeChanges(ctx context.Context, sender draft.Sender, changes []record.Change, origins []*update) error {
 	if len(changes) == 0 {
 		return nil
 	}
 	results, err := sender.Propose(ctx, changes)
-	for i, u := range owners {
+	for i, u := range origins {
 		switch {
 		case i >= len(results):
 			u.err = err

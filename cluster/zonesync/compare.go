@@ -190,7 +190,7 @@ func (c *comparison) verify() (remaining []RRsetChange, stale []string) {
 		}
 		for i := range changes {
 			switch change, planned := &changes[i], &rest[i]; {
-			case change.follows(planned):
+			case change.showsApplied(planned):
 			case change.equal(planned):
 				remaining = append(remaining, *change)
 			default:

@@ -63,9 +63,9 @@ func (c *RRsetChange) equal(o *RRsetChange) bool {
 	return c.OldTTL == o.OldTTL && c.TTL == o.TTL && same(c.Remove, o.Remove) && same(c.Add, o.Add) && same(c.Adopt, o.Adopt) && same(c.Keep, o.Keep)
 }
 
-// follows reports whether c, which was computed for the records that done wants, shows that done
-// has been applied.
-func (c *RRsetChange) follows(done *RRsetChange) bool {
+// showsApplied reports whether the planned change done has already been applied. c compares the
+// current RRset with the records that done results in.
+func (c *RRsetChange) showsApplied(done *RRsetChange) bool {
 	wanted := len(done.Keep) + len(done.Adopt) + len(done.Add)
 	return c.isEmpty() && len(c.Keep) == wanted && (wanted == 0 || c.TTL == done.TTL) &&
 		!slices.ContainsFunc(c.Others, func(other record.Claim) bool {

@@ -26,7 +26,7 @@ func (r *recorder) Propose(_ context.Context, changes []record.Change) ([]record
 // in one request, so a zone that exceeds its size is not previewed.
 func (s *Syncer) preview(ctx context.Context, updates []*update) error {
 	var batch []record.Change
-	var owners []*update
+	var origins []*update
 	var refusals []string
 	var guarded []*update
 	flush := func() error {
@@ -39,7 +39,7 @@ func (s *Syncer) preview(ctx context.Context, updates []*update) error {
 		})
 		var reported *update
 		for i, res := range results {
-			u := owners[i]
+			u := origins[i]
 			// Apply handles concurrent changes and signing.
 			if u == reported || res.Status != record.Refused || lostRace(res) || res.Cause == record.CauseSigning || res.Cause == record.CauseSignatures {
 				continue
@@ -50,7 +50,7 @@ func (s *Syncer) preview(ctx context.Context, updates []*update) error {
 				refusals = append(refusals, fmt.Sprintf("%s (%s): %s", u.plan.Apex, u.plan.File, res.Reason))
 			}
 		}
-		batch, owners = nil, nil
+		batch, origins = nil, nil
 		return err
 	}
 	run := func(updates []*update, options operator.ChangeOptions) error {
@@ -74,7 +74,7 @@ func (s *Syncer) preview(ctx context.Context, updates []*update) error {
 				size = client.BatchSize{}
 				size.Add(r.changes)
 			}
-			batch, owners = append(batch, r.changes...), append(owners, slices.Repeat([]*update{u}, len(r.changes))...)
+			batch, origins = append(batch, r.changes...), append(origins, slices.Repeat([]*update{u}, len(r.changes))...)
 		}
 		return flush()
 	}

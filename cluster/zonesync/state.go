@@ -25,7 +25,7 @@ type claimedSet struct {
 // nameSets holds the RRsets of one name.
 type nameSets []claimedSet
 
-// find returns the RRset of a type. It has no data if there is none.
+// find returns the RRset of a type. Its Data is empty if the name lacks the type.
 func (sets nameSets) find(t record.Type) claimedSet {
 	for _, s := range sets {
 		if s.Type == t {

@@ -19,8 +19,8 @@ type update struct {
 	ignoreSerial      bool // the zone changes too often for a precondition on its serial
 	tooManySignatures bool // for one change
 
-	result record.Result // Status is 0 if there is none
-	err    error         // the reason why there is no result
+	result record.Result // Status is 0 until the change is applied or refused
+	err    error         // the error that prevented a result
 }
 
 func (u *update) author() string { return record.Author("sync " + u.plan.File) }
@@ -43,9 +43,9 @@ func (u *update) serialPrecondition() record.Precondition {
 	return record.Precondition{Kind: record.PreSerialIs, Owner: u.plan.Apex, Serial: u.zone.Serial}
 }
 
-// hasSealedSerial reports whether the changes include signatures or a digest of the file, which
+// needsFileSerial reports whether the changes include signatures or a digest of the file, which
 // are only valid with its serial.
-func (u *update) hasSealedSerial() bool {
+func (u *update) needsFileSerial() bool {
 	return slices.ContainsFunc(u.changes, func(c RRsetChange) bool { return c.Type == record.TypeRRSIG || c.Type == record.TypeZONEMD })
 }
 
@@ -63,7 +63,7 @@ func (u *update) contentChange() (change record.Change, ok bool, adoptions []RRs
 	if len(content) == 0 {
 		return change, false, adoptions
 	}
-	if !u.plan.Create && !u.tooManySignatures && !u.hasSealedSerial() {
+	if !u.plan.Create && !u.tooManySignatures && !u.needsFileSerial() {
 		if change, ok = u.changeFor(u.changes); ok {
 			return change, true, nil
 		}
@@ -174,7 +174,7 @@ func (u *update) load() (*draft.Zone, *draft.Content, error) {
 		z.Pre = []record.Precondition{{Kind: record.PreZoneAbsent, Owner: apex}}
 	}
 	serial := u.zone.Serial
-	if u.plan.Create || u.hasSealedSerial() {
+	if u.plan.Create || u.needsFileSerial() {
 		serial = u.plan.Serial
 	}
 	names := maps.Clone(u.zone.names)

@@ -22,7 +22,7 @@ func ownerCommands() *cli.Command {
 	}
 	return group("owner", "list and change the owners of records",
 		clientCommand("list", "list owners, or the records of one owner", "[ZONE]",
-			helpText("LEASED is the number of records that expire. The owner - stands for leased records without an owner.",
+			helpText("LEASED is the number of records that expire. Leased records without an owner are listed under \"-\".",
 				"eider owner list",
 				"eider owner list example.com --owner key:external-dns"),
 			requestFlags(stringFlag("owner", "list the records of `OWNER` and when they expire")),

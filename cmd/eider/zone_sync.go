@@ -141,7 +141,7 @@ func applyPlan(ctx context.Context, c *cli.Context, syncer *zonesync.Syncer, pla
 	switch {
 	case c.Bool("yes"):
 	case !isTerminal(c.App.Reader):
-		return nil, errors.New("there is no terminal to confirm the plan; use --yes to apply it, or --dry-run to only show it")
+		return nil, errors.New("cannot confirm the plan without a terminal; use --yes to apply it, or --dry-run to only show it")
 	case promptChoice(ctx, c, "Apply this plan? [y]es or [n]o?", "yn") != 'y':
 		return nil, errors.New("the plan was not confirmed; in scripts, use --yes")
 	}

@@ -119,7 +119,7 @@ func TestZoneSyncRequiresQuorum(t *testing.T) {
 	}))
 }
 
-// Generated PTR records are no difference, but a CNAME of the file replaces one.
+// The plan ignores generated PTR records, but a CNAME of the file replaces one.
 func TestZoneSyncWithGeneratedPTRs(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1, nil)
@@ -145,7 +145,7 @@ func TestZoneSyncOfSignedZones(t *testing.T) {
 	original, err := os.ReadFile(exampleZoneFile(t))
 	must(t, err)
 	for _, records := range []string{"", "new.example.org. A 192.0.2.1", "$GENERATE 1-5000 host$.example.org. A 192.0.2.1"} {
-		// Records of the signer are no difference, and new signatures do not make a plan stale.
+		// The plan ignores records of the signer, and new signatures do not make a plan stale.
 		file := "example.org=" + writeFile(t, filepath.Join(dir, "edited"), string(original)+"\n"+records+"\n")
 		if out := run(t, c, "zone", "sync", "--owner", "git", "--out", plan, file); strings.Contains(out, "RRSIG") || strings.Contains(out, "DNSKEY") {
 			t.Fatalf("the plan includes records of the signer:\n%s", tail(out, 2000))

@@ -59,7 +59,7 @@ func TestZonesInGit(t *testing.T) {
 		{"an invalid file fails with its line number", "echo 'ftp A 192.0.2' >> " + file, "", job("plan"), "git-plan", file + ":8:", 1},
 		{"a difference is planned", "sed -i 's/^ftp.*/ftp A 192.0.2.21/' " + file, "", job("plan"), "git-plan", "+ ftp.example.com.  3600  A  192.0.2.21", 0},
 		{"a change of another name does not affect the plan", "", "record add night.example.com A 192.0.2.99", job("apply"), "git", "OK index=", 0},
-		{"records without the owner are no drift", "", "", job("drift"), "git-plan", "1 zone in sync", 0},
+		{"the drift check ignores records without the owner", "", "", job("drift"), "git-plan", "1 zone in sync", 0},
 		{"a removal is planned", "sed -i '/^ftp/d' " + file, "", job("plan"), "git-plan", "- ftp.example.com.", 0},
 		{"a stale plan is refused", "", "record add --owner git ftp.example.com A 192.0.2.22", job("apply"), "git", "ftp.example.com. A: expected 192.0.2.21", 1},
 		{"drift is detected", "", "", job("drift"), "git-plan", "2 records to remove", 3},

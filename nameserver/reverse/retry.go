@@ -19,7 +19,7 @@ type retryState struct {
 	delay     time.Duration
 	due       time.Time
 	guard     string // the zone's guard at the last attempt; another one ends the delay
-	reported  bool   // a retry has failed too, so the cause was no race with another writer
+	reported  bool   // a retry has failed too, which rules out a race with another writer
 }
 
 // add records failed edits.

@@ -23,7 +23,7 @@ type tracker struct {
 	started bool
 	zones   zoneSet
 
-	// The following fields are zero while there are no zones.
+	// The following fields are zero unless a zone has the setting.
 	view   *store.View
 	guards *access.Guards
 	index  addressIndex // only the addresses that zones covers

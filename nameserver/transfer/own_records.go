@@ -9,7 +9,7 @@ import (
 
 // A key that is limited to its own records (access.Rule.Own) transfers only these. Clients such as
 // external-dns then never try to remove other records. Owners change without a new serial, so the
-// serial does not identify this content: each query gets all of it, and there are no increments.
+// serial does not identify this content: every transfer is a full one, also for IXFR.
 
 // claimReader is a store snapshot that has the owners of records.
 type claimReader interface {

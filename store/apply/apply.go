@@ -90,8 +90,8 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 	if ch.writer.ID != "" {
 		b.author = record.OwnerBy(c.By, ch.writer.ID)
 	}
-	ch.failover, ch.preconditions = b.isFailover(c), c.Pre
-	ch.guardsOverridden = ch.failover || c.Marked(record.OpOverrule)
+	ch.maintenance, ch.preconditions = b.isMaintenance(c), c.Pre
+	ch.guardsOverridden = ch.maintenance || c.Marked(record.OpOverrule)
 	within := c.ConfirmWithin()
 	if ch.unconfirmed = within > 0; ch.unconfirmed {
 		b.author = record.TrialBy(b.author, record.TrialID(c.ID))

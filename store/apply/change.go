@@ -34,7 +34,7 @@ type changeState struct {
 	replacedType  record.Type
 
 	guardsOverridden bool // guards and owners do not apply (record.OpOverrule)
-	failover         bool // it only updates generated records or ends leases (isFailover)
+	maintenance      bool // it only updates generated records or ends leases (isMaintenance)
 	guardsChecked    bool // guards and owners were checked for each op
 	unconfirmed      bool // it will be undone unless a user confirms it (record.OpConfirm)
 	contentLost      bool // some removed content was not stored and cannot be restored
@@ -52,7 +52,7 @@ func (ch *changeState) reset() {
 	ch.keys, ch.indexedWrites, ch.opStart, ch.preconditions = nil, 0, 0, nil
 	ch.undo, ch.arena, ch.zones = ch.undo[:0], ch.arena[:0], ch.zones[:0]
 	ch.changed, ch.settingsWritten, ch.removed, ch.absentTargets, ch.warning = false, false, 0, 0, nil
-	ch.guardsOverridden, ch.failover, ch.guardsChecked, ch.unconfirmed, ch.contentLost = false, false, false, false, false
+	ch.guardsOverridden, ch.maintenance, ch.guardsChecked, ch.unconfirmed, ch.contentLost = false, false, false, false, false
 	ch.writer, ch.conflicts, ch.replacedType = record.Writer{}, conflicts{}, 0
 }
 

@@ -38,7 +38,7 @@ func writesOf(z *zoneState, undos []undo) (writes []undo) {
 
 // checkViews refuses a change that makes the content of a view invalid.
 func (b *batchState) checkViews(z *zoneState, writes []undo) error {
-	if b.level < level6 || z.deleted || z.isLoad || b.signing || b.ch.failover || !scan.HasSets(b.tree.Root, layout.Maker, z.id) {
+	if b.level < level6 || z.deleted || z.isLoad || b.signing || b.ch.maintenance || !scan.HasSets(b.tree.Root, layout.Maker, z.id) {
 		return nil
 	}
 	if z.created {
@@ -189,7 +189,7 @@ func (b *batchState) adaptViews(z *zoneState, writes []undo) error {
 			}
 			sources, writes = sources || t.Local() || t.Address(), writes[1:]
 		}
-		if err := b.adaptName(z, name, sources && !b.ch.failover); err != nil {
+		if err := b.adaptName(z, name, sources && !b.ch.maintenance); err != nil {
 			return err
 		}
 	}

@@ -57,10 +57,10 @@ func (b *batchState) setGuard(z *zoneState, value []byte) ([]byte, error) {
 	return value, nil
 }
 
-// isFailover reports whether a change only updates the records that POOL and ALIAS records
+// isMaintenance reports whether a change only updates the records that POOL and ALIAS records
 // generate, or ends leases. Guards protect against deletions and do not apply to such a change:
 // they would keep the addresses of failed servers and stale records in responses.
-func (b *batchState) isFailover(c *record.Change) bool {
+func (b *batchState) isMaintenance(c *record.Change) bool {
 	return b.level >= level6 && !slices.ContainsFunc(c.Ops, func(op record.Op) bool {
 		return op.Kind != record.OpRemake && op.Kind != record.OpObserve && op.Kind != record.OpExpire && !op.Kind.Marker()
 	})
@@ -127,7 +127,7 @@ func (b *batchState) checkRemovals(z *zoneState, g *record.Guard, m *rrsetChange
 	old, _ := b.tree.Get(key)
 	window := decodeRemovalWindow(old)
 	window.expire(minuteOf(b.time))
-	if b.ch.failover {
+	if b.ch.maintenance {
 		m.addedHashes = nil // otherwise a later removal of such an RRset would not be counted
 	}
 	before := window.count()

@@ -21,7 +21,7 @@ func (b *batchState) notesID(z *zoneState) uint32 {
 	return codec.NotesID(b.zoneSettingValue(z.apexKey, record.ZoneNotes))
 }
 
-// ensureNotesID is notesID, but allocates an id if there is none.
+// ensureNotesID is like notesID, but allocates an id for a zone without one.
 func (b *batchState) ensureNotesID(z *zoneState) (id uint32, err error) {
 	if id = b.notesID(z); id != 0 {
 		return id, nil
