@@ -32,6 +32,7 @@ type follower struct {
 	match          uint64          // last entry known to be replicated
 	sent           uint64          // last entry replicated or in flight
 	notifiedCommit uint64          // last commit index sent
+	leaderCommit   uint64          // highest commit index that the Raft library has tried to send
 	pipeline       *appendPipeline // nil: the Raft library sends entries
 
 	progress chan struct{}              // closed with the next response, or when the pipeline stops

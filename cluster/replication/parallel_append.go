@@ -120,7 +120,9 @@ func (n *CommitNotifier) setCommitIndex(f *follower, m *raft.AppendEntriesReques
 	if n.term == m.Term { // the library announces commits of earlier terms
 		m.LeaderCommitIndex = max(m.LeaderCommitIndex, n.index)
 	}
-	m.LeaderCommitIndex = min(m.LeaderCommitIndex, endIndex(m))
+	// n.index omits the entries of linearizable reads. A follower that does not learn of their commit
+	// takes no snapshot, and no node can trim its log.
+	m.LeaderCommitIndex = min(max(m.LeaderCommitIndex, f.leaderCommit), endIndex(m))
 	if len(m.Entries) == 0 && f.notifiedCommit >= m.LeaderCommitIndex {
 		return false
 	}
@@ -234,6 +236,7 @@ func (n *CommitNotifier) answerFromPipeline(id raft.ServerID, to raft.ServerAddr
 	if f == nil || f.pipeline == nil || !f.pipeline.connected || f.term != args.Term || f.address != to {
 		return false
 	}
+	f.leaderCommit = max(f.leaderCommit, args.LeaderCommitIndex)
 	if len(args.Entries) == 0 {
 		if !hasFreshAnswer || !f.resp.Success || !n.trans.isDistant(id) || f.match < args.PrevLogEntry {
 			return false
