@@ -104,10 +104,10 @@ type Tuning struct {
 	Gather          time.Duration // time to wait for further nodes when a majority is ready to bootstrap
 }
 
-// FeatureLevel is the highest level of entries that this release proposes. An entry has the lowest
-// level that its changes allow. A node that does not support the level of an entry stops applying
-// instead of skipping the entry.
-const FeatureLevel = 6
+// FeatureLevel is the highest level of entries that this release proposes. An entry has the highest
+// level of its changes. A node that does not support the level of an entry stops applying instead
+// of skipping the entry.
+const FeatureLevel = 7
 
 // Defaults of Tuning.
 const (

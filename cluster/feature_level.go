@@ -55,21 +55,18 @@ func decodeLevel(value []byte) uint16 {
 	return binary.BigEndian.Uint16(value)
 }
 
-// adaptToLevel returns an encoded change that every node can apply. If only the field By needs a
-// higher level, it omits that field. Otherwise, it returns an error.
-func (n *Node) adaptToLevel(ctx context.Context, c record.Change, encoded []byte) ([]byte, error) {
-	required := record.Level(encoded)
-	if required <= 1 || required <= n.waitFirstLevel(ctx) {
-		return encoded, nil
+// encodeAtLevel returns c in an encoding that every node can apply, or an error if there is none.
+func (n *Node) encodeAtLevel(ctx context.Context, c *record.Change) ([]byte, error) {
+	level := n.clusterLevel()
+	adapted, required := c.AtLevel(level)
+	if level == 0 && (required > 1 || c.Attribution() != record.Attribution{}) {
+		level = n.waitFirstLevel(ctx)
+		adapted, required = c.AtLevel(level)
 	}
-	if c.By != "" {
-		c.By = ""
-		stripped, err := c.AppendProposal(nil)
-		if err != nil || record.Level(stripped) <= 1 {
-			return stripped, err
-		}
+	if required <= max(level, 1) {
+		return adapted.AppendProposal(make([]byte, 0, 16+len(c.By)+len(c.Reason)+c.Size()))
 	}
-	if err := UndeleteLevelError(c); err != nil {
+	if err := UndeleteLevelError(adapted); err != nil {
 		return nil, err
 	}
 	return nil, FeatureLevelError(required, n.setting, func() string { return n.nodesBelowLevel(ctx, required) })

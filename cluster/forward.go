@@ -77,9 +77,14 @@ func (n *Node) onPropose(ctx context.Context, payload []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	for i, c := range changes {
-		if _, err := record.DecodeChange(c); err != nil {
+	undisputed := len(changes) // number of changes before the first disputed one
+	for i, encoded := range changes {
+		c, err := record.DecodeChange(encoded)
+		if err != nil {
 			return nil, fmt.Errorf("change %d of %d: %w", i+1, len(changes), err)
+		}
+		if age == 0 && record.IsDisputed(&c, encoded) { // a repeated change may be in the log, so a refusal could be untrue
+			undisputed = min(undisputed, i)
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -93,8 +98,28 @@ func (n *Node) onPropose(ctx context.Context, payload []byte) ([]byte, error) {
 		result.leader, _ = n.knownLeader()
 		return appendForwardResult(nil, result), nil
 	}
-	return appendForwardResult(nil, n.proposeLocal(ctx, r, changes, age.Since(n.fsm.sm))), nil
+	var result proposeResult
+	if undisputed > 0 {
+		result = n.proposeLocal(ctx, r, changes[:undisputed], age.Since(n.fsm.sm))
+	}
+	if undisputed < len(changes) && len(result.Results) == undisputed {
+		result.Results = append(result.Results, disputedResult)
+		if len(result.Results) < len(changes) {
+			result.Err = errSendAgain
+		}
+	}
+	return appendForwardResult(nil, result), nil
 }
+
+// disputedResult refuses a change from an older node that other releases would not apply
+// (record.IsDisputed).
+var disputedResult = record.Result{
+	Status: record.Refused, Cause: record.CauseRule,
+	Reason: `a POOL, an ALIAS or a record of a view with the text "redirects=" needs feature level 6; ` +
+		"upgrade all nodes, and run `eider cluster upgrade finish`",
+}
+
+var errSendAgain = errors.New("the changes after a refused one were not proposed")
 
 var errInvalidCall = errors.New("invalid call")
 

@@ -43,11 +43,8 @@ func (n *Node) Propose(ctx context.Context, changes []record.Change) ([]record.R
 		if c.ID == (record.RequestID{}) {
 			c.ID = record.RequestID(datadir.NewToken())
 		}
-		b, err := c.AppendProposal(make([]byte, 0, 1+len(c.By)+c.Size()))
-		if err != nil {
-			return nil, fmt.Errorf("change %d of %d: %w", i+1, len(changes), err)
-		}
-		if encoded[i], err = n.adaptToLevel(ctx, c, b); err != nil {
+		var err error
+		if encoded[i], err = n.encodeAtLevel(ctx, &c); err != nil {
 			return nil, fmt.Errorf("change %d of %d: %w", i+1, len(changes), err)
 		}
 	}

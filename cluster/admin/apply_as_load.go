@@ -97,7 +97,7 @@ func (s *Server) applyAsLoad(ctx context.Context, caller operator.Caller, c reco
 	}
 	pre := append(c.Pre[:len(c.Pre):len(c.Pre)], record.Precondition{Kind: record.PreSerialIs, Owner: apex, Serial: zone.Serial})
 	load := draft.Load{Flags: record.OpLenient, By: c.By, Pre: pre, ID: c.ID, Steps: true, More: annotationOps(view, apex, c.Ops)}
-	return load.Run(ctx, s.As(caller), content)
+	return load.Run(ctx, operator.WithReason(s.As(caller), c.Reason, c.Undoes), content)
 }
 
 // annotationOps returns the ops to apply after a load, which does not change comments and disabled

@@ -85,6 +85,7 @@ func (f *fakeCluster) Propose(ctx context.Context, changes []record.Change) ([]r
 	f.index++
 	var out []record.Result
 	for _, c := range changes {
+		c, _ = c.AtLevel(3)
 		b, err := c.AppendBinary(nil)
 		if err != nil {
 			return out, err

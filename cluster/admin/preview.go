@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/eider-dns/eider/cluster"
@@ -35,7 +36,7 @@ func (s *Server) PreviewChange(view operator.Reader, caller operator.Caller, c r
 	if err != nil {
 		return record.Result{}, nil, err
 	}
-	if err := checkFeatureLevel(view, &c); err != nil {
+	if err := adaptToLevel(view, &c); err != nil {
 		return record.Result{}, nil, err
 	}
 	now := time.Now().UnixNano()
@@ -89,12 +90,13 @@ func (s *Server) Preview(view operator.Reader, caller operator.Caller) (*Preview
 
 // Propose evaluates changes in order, including checks of the signer.
 func (p *Preview) Propose(ctx context.Context, changes []record.Change) (out []record.Result, err error) {
+	changes = slices.Clone(changes) // the caller may propose its changes again
 	for i := range changes {
 		operator.SetAuthor(p.ctx, &changes[i])
 		if changes[i], err = p.server.authorizeChange(operator.CallerOf(p.ctx), changes[i]); err != nil {
 			return out, err
 		}
-		if err := checkFeatureLevel(p.view, &changes[i]); err != nil {
+		if err := adaptToLevel(p.view, &changes[i]); err != nil {
 			return out, err
 		}
 		res, refused, err := p.server.previewSigning(p.Preview, changes[i])
@@ -152,34 +154,19 @@ func previewError(err error) error {
 	return err
 }
 
-// checkFeatureLevel returns an error if the change requires a higher feature level than the cluster
-// has. If only the author requires it, it removes the author, as proposing the change does.
-func checkFeatureLevel(v operator.Reader, c *record.Change) error {
+// adaptToLevel adapts a change to the feature level of the cluster, as proposing it does. It returns
+// an error if the change requires a higher one.
+func adaptToLevel(v operator.Reader, c *record.Change) error {
 	level := operator.FeatureLevel(v)
-	if level >= cluster.FeatureLevel {
+	adapted, required := c.AtLevel(level)
+	if required <= max(level, 1) {
+		*c = adapted
 		return nil
 	}
-	required := func() uint16 {
-		b, err := c.AppendBinary(nil)
-		if err != nil {
-			return 0 // the preview returns this error
-		}
-		return record.Level(b)
-	}
-	if n := required(); n <= 1 || n <= level {
-		return nil
-	}
-	by := c.By
-	c.By = ""
-	n := required()
-	if n <= 1 {
-		return nil
-	}
-	c.By = by
-	if err := cluster.UndeleteLevelError(*c); err != nil {
+	if err := cluster.UndeleteLevelError(adapted); err != nil {
 		return err
 	}
-	return cluster.FeatureLevelError(n, v.Setting, nil)
+	return cluster.FeatureLevelError(required, v.Setting, nil)
 }
 
 // Different returns the differences caused by an applied change, as far as the journals of its

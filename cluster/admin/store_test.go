@@ -50,6 +50,7 @@ func (d *storeProposer) Propose(_ context.Context, changes []record.Change) ([]r
 	d.index++
 	e := store.Entry{Index: d.index, Term: 1, Time: 1, Level: d.level}
 	for _, c := range changes {
+		c, _ = c.AtLevel(max(d.level, 2)) // with its author
 		b, err := c.AppendBinary(nil)
 		if err != nil {
 			return nil, err

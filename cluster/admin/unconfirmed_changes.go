@@ -33,8 +33,7 @@ func Trials(view operator.Reader, caller operator.Caller) []client.Trial {
 
 // isAuthor reports whether the caller made the change.
 func isAuthor(t *history.OpenTrial, caller operator.Caller) bool {
-	author, _, _ := strings.Cut(t.By, ": ")
-	return author == caller.Who
+	return cmp.Or(t.Author, record.ParseAttribution(t.By).Author) == record.Author(caller.Who)
 }
 
 // ErrNoTrial is wrapped by errors about changes that are not waiting for confirmation.
@@ -73,9 +72,6 @@ func (s *Server) UndoTrial(ctx context.Context, caller operator.Caller, id strin
 	return s.undo(ctx, caller, &t)
 }
 
-// undoAuthor is the author of automatic reverts.
-const undoAuthor = "not confirmed"
-
 // RevertExpiredTrials reverts expired unconfirmed changes. The leader calls it periodically. The
 // error names the changes that could not be reverted; the next call tries again.
 func (s *Server) RevertExpiredTrials(ctx context.Context, now time.Time) (undone []string, err error) {
@@ -89,7 +85,7 @@ func (s *Server) RevertExpiredTrials(ctx context.Context, now time.Time) (undone
 	var failures []error
 	for i := range expired {
 		t := &expired[i]
-		res, err := s.undo(ctx, operator.Caller{Who: undoAuthor}, t)
+		res, err := s.undo(ctx, operator.Caller{Who: history.AutomaticUndo}, t)
 		if errors.Is(err, history.ErrZoneDeleted) {
 			s.undoExistingZones(ctx, t)
 			continue
@@ -110,7 +106,7 @@ func (s *Server) RevertExpiredTrials(ctx context.Context, now time.Time) (undone
 // change can be reverted only after its deleted zone is restored.
 func (s *Server) undoExistingZones(ctx context.Context, t *history.OpenTrial) {
 	for _, zone := range t.Zones {
-		_, _, _ = s.applyUndo(ctx, operator.Caller{Who: undoAuthor}, t.Owner, record.MaxOps, func(view operator.Reader) (record.Change, []string, error) { return history.UndoContent(view, t, zone) })
+		_, _, _ = s.applyUndo(ctx, operator.Caller{Who: history.AutomaticUndo}, t.Owner, record.MaxOps, func(view operator.Reader) (record.Change, []string, error) { return history.UndoContent(view, t, zone) })
 	}
 }
 
@@ -141,6 +137,7 @@ func (s *Server) undo(ctx context.Context, caller operator.Caller, t *history.Op
 			}
 			allNotUndone = append(allNotUndone, notUndone...)
 		}
+		t = t.WithoutContent()
 		res, notUndone, err = s.applyUndo(ctx, caller, t.Owner, record.MaxOps, undoAll)
 		notUndone = append(allNotUndone, notUndone...)
 	}

@@ -65,6 +65,7 @@ func (s *Server) serveChanges(r *request, propose func(context.Context, []record
 		if err := checkReservedSettings(&changes[i]); err != nil {
 			return nil, fmt.Errorf("change %d: %w", i, err)
 		}
+		changes[i].Undoes = "" // only this node states that a change is an undo
 		operator.SetAuthor(r.Context(), &changes[i])
 	}
 	s.retainSigningSettings(changes...)

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/catalog"
@@ -62,7 +61,7 @@ func (s *Server) ZoneLine(view operator.Reader, z record.Zone) ZoneLine {
 	line.RRsets, _ = v.CountRRsets(z.ID)
 	if entry, ok := v.LastDiff(z); ok {
 		line.Changed = time.Unix(0, entry.Time).UTC()
-		line.By, _ = history.SplitAuthor(entry.By)
+		line.By = entry.Attribution.String()
 	}
 	return line
 }

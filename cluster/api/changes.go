@@ -54,7 +54,7 @@ func postChanges(c *endpoint.Call) error {
 	if len(body.Ops) == 0 {
 		return endpoint.Invalidf(`ops is empty; for example {"do": "replace", "name": "www.example.org.", "type": "A", "ttl": 300, "records": ["192.0.2.1"]}`)
 	}
-	change := record.Change{By: record.Author(body.Reason)}
+	change := record.Change{Reason: body.Reason}
 	var errs endpoint.ErrorList
 	for i := range body.Expect {
 		pre, err := body.Expect[i].precondition()

@@ -40,6 +40,9 @@ type importWarning struct {
 	Text   string `json:"text"`
 }
 
+// importAuthor describes an import in the history.
+const importAuthor = "import"
+
 func (s *Server) postImport(c *endpoint.Call) error {
 	q := c.R.URL.Query()
 	mode := q.Get("mode")
@@ -50,7 +53,11 @@ func (s *Server) postImport(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
-	by, err := c.Author("import")
+	options, err := c.ChangeOptions()
+	if err != nil {
+		return err
+	}
+	reason, err := c.Reason(record.Change{By: importAuthor, Ops: options.Ops()})
 	if err != nil {
 		return err
 	}
@@ -69,7 +76,7 @@ func (s *Server) postImport(c *endpoint.Call) error {
 		return err
 	}
 	for ; ; c.Attempt++ { // retry after concurrent changes, unless the request requires a serial
-		err := applyImport(c, &file, by, serial, hasSerial)
+		err := applyImport(c, &file, reason, serial, hasSerial)
 		if hasSerial || endpoint.IsPreview(c.R) || !c.ShouldRetry(err) {
 			return err
 		}
@@ -91,7 +98,7 @@ func (s *Server) acquireImportSlot(ctx context.Context) (release func(), err err
 
 // applyImport applies a zone file to the current zone. If hasSerial is set, the zone must have this
 // serial.
-func applyImport(c *endpoint.Call, file *importFile, author string, serial uint32, hasSerial bool) error {
+func applyImport(c *endpoint.Call, file *importFile, reason string, serial uint32, hasSerial bool) error {
 	view, err := c.OpenView()
 	if err != nil {
 		return err
@@ -104,15 +111,15 @@ func applyImport(c *endpoint.Call, file *importFile, author string, serial uint3
 	if hasSerial {
 		change.Pre = append(change.Pre, record.Precondition{Kind: record.PreSerialIs, Owner: file.apex, Serial: serial})
 	}
-	change.By = author
+	change.By = importAuthor
 	if key := c.R.Header.Get("Idempotency-Key"); key != "" {
 		change.ID = c.RequestID(key)
 	}
-	return commitImport(c, view, change, file.warnings)
+	return commitImport(c, view, change, reason, file.warnings)
 }
 
 // commitImport commits an import or, for a dry run, responds with its differences.
-func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, warnings []importWarning) error {
+func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, reason string, warnings []importWarning) error {
 	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.WholeZoneTimeout)
 	defer cancel()
 	response := importResult{Warnings: warnings}
@@ -129,7 +136,7 @@ func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, w
 	if err != nil {
 		return err
 	}
-	res, whole, err := change.Commit(ctx, options.WrapProposer(proposer))
+	res, whole, err := change.Commit(ctx, options.WrapProposer(operator.WithReason(proposer, reason, "")))
 	response.Whole = whole
 	if preview == nil {
 		if err := c.CheckResult(change.Pre, res, err); err != nil {

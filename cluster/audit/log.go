@@ -168,7 +168,7 @@ func (l *Log) LogChanges(ctx context.Context, changes []record.Change, results [
 			res = &results[i]
 		}
 		if !c.Each {
-			l.logChange(ctx, c.By, c.Ops, res, err)
+			l.logChange(ctx, c.Attribution().String(), c.Ops, res, err)
 			continue
 		}
 		level := slog.LevelDebug

@@ -52,9 +52,10 @@ func soaChanged(d *store.Diff, t record.Type) bool {
 	return len(before.Data) != 1 || len(after.Data) != 1 || before.TTL != after.TTL || string(record.WithSerial(before.Data[0], 1)) != string(record.WithSerial(after.Data[0], 1))
 }
 
-// lastAuthors returns the last author of each RRset of a zone that changed after a log entry.
-func lastAuthors(view View, apex record.Name, index uint64) map[string]string {
-	authors := make(map[string]string)
+// lastAuthors returns the attribution of the last change of each RRset of a zone that changed after
+// a log entry.
+func lastAuthors(view View, apex record.Name, index uint64) map[string]record.Attribution {
+	authors := make(map[string]record.Attribution)
 	all, ok := recentEntries(view, apex)
 	if !ok {
 		return authors
@@ -65,8 +66,9 @@ func lastAuthors(view View, apex record.Name, index uint64) map[string]string {
 		}
 		d, _ := entry.Diff()
 		for set := range allRRsets(&d) {
-			if name := rrsetKey(set); authors[name] == "" {
-				authors[name] = entry.By
+			name := rrsetKey(set)
+			if _, known := authors[name]; !known {
+				authors[name] = entry.Attribution
 			}
 		}
 	}

@@ -26,10 +26,9 @@ type DeletedZone struct {
 func DeletedZones(view View) iter.Seq[DeletedZone] {
 	return func(yield func(DeletedZone) bool) {
 		for version := range view.Kept() {
-			by, _ := SplitAuthor(version.By)
 			if version.Deleted && !yield(DeletedZone{
-				Zone: version.Apex.String(), Serial: version.Serial, Records: version.Records, Octets: version.Octets, By: by, Index: version.Index,
-				Deleted: time.Unix(0, version.Time).UTC(), Until: view.KeptUntil(&version).UTC(),
+				Zone: version.Apex.String(), Serial: version.Serial, Records: version.Records, Octets: version.Octets, Index: version.Index,
+				By: version.By, Deleted: time.Unix(0, version.Time).UTC(), Until: view.KeptUntil(&version).UTC(),
 			}) {
 				return
 			}

@@ -58,3 +58,12 @@ func Overdue(view View, now time.Time) (ids []string) { return OverdueTrials(vie
 
 // Deprecated: Use Summarize.
 func (e *ChangeEntry) Count() { e.Summarize() }
+
+// SplitAuthor returns the author of a change and the owner as which it was made. by is the text
+// that the journal stores below record.AttributionLevel.
+//
+// Deprecated: use the field Attribution of the diff or journal entry.
+func SplitAuthor(by string) (author string, owner record.OwnerID) {
+	a := record.ParseAttribution(by)
+	return a.String(), a.Owner
+}

@@ -14,9 +14,10 @@ import (
 // ChangeEntry describes the effect of one change on one zone, as shown by `eider changes`.
 type ChangeEntry struct {
 	Zone    string     `json:"zone"`
-	Index   uint64     `json:"index"` // index of the log entry
-	Time    time.Time  `json:"time"`  // when the leader proposed it
-	By      string     `json:"by,omitempty"`
+	Index   uint64     `json:"index"`        // index of the log entry
+	Time    time.Time  `json:"time"`         // when the leader proposed it
+	By      string     `json:"by,omitempty"` // the author, followed by the reason
+	Reason  string     `json:"reason,omitempty"`
 	From    uint32     `json:"from"` // previous serial
 	To      uint32     `json:"to"`
 	Start   bool       `json:"start,omitempty"` // the zone was created or loaded
@@ -42,18 +43,13 @@ const maxRRsetsNamed = 3
 // counted as changes of a user.
 func ChangesWithSerial(t string) bool { return t == "SOA" || t == "ZONEMD" }
 
-// SplitAuthor returns the author of a change and the owner as which it was made. by is the author as
-// stored in the journal.
-func SplitAuthor(by string) (author string, owner record.OwnerID) {
-	author, _ = record.CutTrial(by)
-	return record.CutOwner(author)
-}
-
 func newChangeEntry(apex record.Name, d *store.Diff, withRecords bool) ChangeEntry {
-	by, id := record.CutTrial(d.By)
-	e := ChangeEntry{Zone: apex.String(), Index: d.Index, Time: time.Unix(0, d.Time).UTC(), By: by, From: d.From, To: d.To, Start: d.Start, Deleted: d.Deleted}
-	e.By, e.OwnerID = record.CutOwner(by)
-	if id != "" {
+	a := &d.Attribution
+	e := ChangeEntry{
+		Zone: apex.String(), Index: d.Index, Time: time.Unix(0, d.Time).UTC(), From: d.From, To: d.To, Start: d.Start, Deleted: d.Deleted,
+		By: a.String(), Reason: a.Reason, OwnerID: a.Owner,
+	}
+	if a.Trial != "" {
 		e.Trial = trialPending
 	}
 	e.Changes = diffLines(d)

@@ -27,8 +27,7 @@ func LastChange(view View, owner record.Name, t record.Type) (by string, at time
 		for _, sets := range [2][]record.RRset{d.Removed, d.Added} {
 			for i := range sets {
 				if sets[i].Type == t && sets[i].Owner.Equal(owner) {
-					by, _ = SplitAuthor(entry.By)
-					return by, time.Unix(0, entry.Time).UTC()
+					return entry.Attribution.String(), time.Unix(0, entry.Time).UTC()
 				}
 			}
 		}

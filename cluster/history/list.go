@@ -18,15 +18,28 @@ type Filter struct {
 	Zone  record.Name // changes of this zone
 	Name  record.Name // changes of records with this name, including loading and deleting its zone
 	Type  record.Type // changes of records with this type
-	By    string      // author or owner contains this text, ignoring case
+	By    string      // author, reason or owner contains this text, ignoring case
 	Limit uint32      // maximum number of changes
 	Diff  bool        // include all records
 
 	Before uint64 // changes of log entries before this index; 0: all
 }
 
-// inZone reports whether changes of a zone may affect f.Name.
-func (f *Filter) inZone(apex record.Name) bool { return f.Name == "" || f.Name.In(apex) }
+// inZone reports whether a zone is f.Zone, and its changes may affect f.Name.
+func (f *Filter) inZone(apex record.Name) bool {
+	return (f.Zone == "" || apex.Equal(f.Zone)) && (f.Name == "" || f.Name.In(apex))
+}
+
+// isTooLate reports whether f.Before or f.Until excludes a change.
+func (f *Filter) isTooLate(entry *store.JournalEntry) bool {
+	return f.Before > 0 && entry.Index >= f.Before || !f.Until.IsZero() && !time.Unix(0, entry.Time).Before(f.Until)
+}
+
+// matchesAuthor reports whether the attribution of a change contains f.By.
+func (f *Filter) matchesAuthor(a *record.Attribution) bool {
+	contains := func(text string) bool { return strings.Contains(strings.ToLower(text), strings.ToLower(f.By)) }
+	return f.By == "" || contains(a.String()) || contains(string(a.Owner)) || contains(a.Trial)
+}
 
 // matches reports whether a change affected records with f.Name and f.Type.
 func (f *Filter) matches(d *store.Diff) bool {
@@ -62,18 +75,17 @@ func List(view View, f Filter) (iter.Seq[ChangeEntry], error) {
 	if !ok {
 		return nil, ErrNoJournal
 	}
-	by := strings.ToLower(f.By)
 	return func(yield func(ChangeEntry) bool) {
 		n, trials := uint32(0), newTrialStatus(view)
 		for entry := range all {
-			trials.addAuthor(entry.By)
+			trials.addLater(&entry.Attribution)
 			if at := time.Unix(0, entry.Time); at.Before(f.Since) {
 				if at.Add(maxClockSkew).Before(f.Since) {
 					return
 				}
 				continue
 			}
-			if f.Before > 0 && entry.Index >= f.Before || !f.Until.IsZero() && !time.Unix(0, entry.Time).Before(f.Until) || !f.inZone(entry.Zone) || !strings.Contains(strings.ToLower(entry.By), by) || journalZone == "" && f.Zone != "" && !entry.Zone.Equal(f.Zone) {
+			if f.isTooLate(&entry) || !f.inZone(entry.Zone) || !f.matchesAuthor(&entry.Attribution) {
 				continue
 			}
 			d, ok := entry.Diff()
@@ -82,7 +94,7 @@ func List(view View, f Filter) (iter.Seq[ChangeEntry], error) {
 			}
 			e := visibleChange(view, entry.Zone, &d, f.Diff)
 			e.Again = entry.Again
-			trials.setStatus(&e, entry.By)
+			trials.setStatus(&e, entry.Attribution.Trial)
 			if !yield(e) {
 				return
 			}

@@ -3,7 +3,6 @@ package history
 import (
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/store/record"
@@ -16,11 +15,10 @@ const (
 	trialUndone    = "undone"
 )
 
-// undoPrefix precedes the ID of the undone change in the author of an undo.
-const undoPrefix = "undo "
+// AutomaticUndo is the author of the undo of a change that was not confirmed in time.
+const AutomaticUndo = "not confirmed"
 
-// trialStatus determines the status of unconfirmed changes from the authors in the journal: the
-// author of an undo contains the ID of the undone change.
+// trialStatus determines the status of unconfirmed changes from the attributions in the journal.
 type trialStatus struct {
 	open, undone map[string]bool
 }
@@ -33,22 +31,16 @@ func newTrialStatus(view View) trialStatus {
 	return s
 }
 
-// addAuthor processes the author of a later change.
-func (s trialStatus) addAuthor(by string) {
-	if id := undoneBy(by); id != "" {
-		s.undone[id] = true
+// addLater processes the attribution of a later change.
+func (s trialStatus) addLater(a *record.Attribution) {
+	if a.Undoes != "" {
+		s.undone[a.Undoes] = true
 	}
 }
 
-// undoneBy returns the ID of the change that was undone by a change with this author, or "".
-func undoneBy(by string) string {
-	_, rest, _ := strings.Cut(by, undoPrefix)
-	id, _, _ := strings.Cut(rest, " ")
-	return id
-}
-
 // undoneSince reports whether UndoContent has restored a zone after the change with this ID and log
-// index.
+// index. If the attribution is a text, in which any reason may look like an undo, it relies only on
+// the cluster's own changes.
 func undoneSince(view View, apex record.Name, id string, index uint64) bool {
 	all, ok := recentEntries(view, apex)
 	if !ok {
@@ -58,16 +50,15 @@ func undoneSince(view View, apex record.Name, id string, index uint64) bool {
 		if entry.Index <= index {
 			break
 		}
-		if undoneBy(entry.By) == id {
+		if a := &entry.Attribution; a.Undoes == id && (!a.FromText || a.Author == AutomaticUndo) {
 			return true
 		}
 	}
 	return false
 }
 
-// setStatus sets the status in an entry. by is the author as stored in the journal.
-func (s trialStatus) setStatus(e *ChangeEntry, by string) {
-	_, id := record.CutTrial(by)
+// setStatus sets the status in an entry. id is that of its trial, or empty.
+func (s trialStatus) setStatus(e *ChangeEntry, id string) {
 	switch {
 	case id == "":
 	case s.open[id]:

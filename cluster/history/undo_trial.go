@@ -77,6 +77,18 @@ func UndoContent(view View, t *OpenTrial, zone record.TrialZone) (c record.Chang
 	return t.undo(view, []record.TrialZone{zone}, nil)
 }
 
+// WithoutContent returns the part of t that remains to be undone after UndoContent for each zone.
+func (t *OpenTrial) WithoutContent() *OpenTrial {
+	rest := *t
+	rest.Zones = slices.Clone(t.Zones)
+	for i := range rest.Zones {
+		if z := &rest.Zones[i]; !z.Made && !z.Deleted {
+			z.From = z.To
+		}
+	}
+	return &rest
+}
+
 // undo returns the change that reverts the effect of the trial on the given zones, provided that it
 // is still open.
 func (t *OpenTrial) undo(view View, zones []record.TrialZone, settings func(record.ZoneSetting) string) (c record.Change, notUndone []string, err error) {
@@ -96,11 +108,11 @@ func (t *OpenTrial) undo(view View, zones []record.TrialZone, settings func(reco
 	}
 	pre, _ := t.EndOp()
 	c.Pre = append(c.Pre, pre)
-	c.By = undoPrefix + t.ID + " of " + t.By
+	details := "of " + t.By
 	if len(notUndone) > 0 {
-		c.By = undoPrefix + t.ID + " but for " + strings.Join(notUndone, ", ") + ", of " + t.By
+		details = "but for " + strings.Join(notUndone, ", ") + ", " + details
 	}
-	c.By = record.Author(c.By)
+	c.Undoes, c.Reason = t.ID, record.UndoReason(t.ID, details)
 	return c, notUndone, nil
 }
 
@@ -118,8 +130,8 @@ type zoneUndo struct {
 	laterTrials []OpenTrial // later unconfirmed changes
 	blockedBy   string      // ID of the one that must end first
 
-	authors  map[string]string // last author of each changed RRset, by rrsetKey
-	reported map[string]bool   // RRsets that are in notUndone
+	authors  map[string]record.Attribution // last author of each changed RRset, by rrsetKey
+	reported map[string]bool               // RRsets that are in notUndone
 }
 
 // skip records a property of the whole zone that is not undone, since it was changed again.
@@ -287,12 +299,12 @@ func (u *zoneUndo) skipRRset(set record.RRset, others rrsetIndex) {
 	}
 	u.reported[name] = true
 	text := fmt.Sprintf("%s %s", strings.TrimSuffix(set.Owner.String(), "."), zonefile.TypeString(set.Type))
-	if author, _ := SplitAuthor(u.authors[name]); author != "" {
-		text += " (" + author + ")"
+	if author := u.authors[name].String(); author != "" {
+		text += " (" + record.Shorten(author, record.MaxBy) + ")"
 	}
 	u.notUndone = append(u.notUndone, text)
 	for _, t := range others.types[string(set.Owner.Key())] {
-		_, id := record.CutTrial(u.authors[rrsetKey(record.RRset{Owner: set.Owner, Type: t})])
+		id := u.authors[rrsetKey(record.RRset{Owner: set.Owner, Type: t})].Trial
 		if slices.ContainsFunc(u.laterTrials, func(o OpenTrial) bool { return o.ID == id }) {
 			u.blockedBy = id
 		}

@@ -57,8 +57,8 @@ func TestUndoAfterZoneChanges(t *testing.T) {
 		if errors.Is(err, history.ErrZoneDeleted) != tt.waits || err != nil && !tt.waits {
 			t.Errorf("%s: %v", tt.rule, err)
 		}
-		if !strings.Contains(c.By, tt.contains) || tt.op != 0 && !slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Kind == tt.op }) {
-			t.Errorf("%s: it is undone by %q with %v, want %v", tt.rule, c.By, c.Ops, tt.op)
+		if !strings.Contains(c.Reason, tt.contains) || tt.op != 0 && !slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Kind == tt.op }) {
+			t.Errorf("%s: it is undone by %q with %v, want %v", tt.rule, c.Reason, c.Ops, tt.op)
 		}
 		if len(c.Ops) > 0 {
 			if res := s.Apply(c)[0]; res.Status != record.OK {

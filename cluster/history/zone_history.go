@@ -24,7 +24,7 @@ func OfZone(view View, apex record.Name, limit int, signed bool) iter.Seq[Change
 	wasDeleted, deleted := map[uint64]bool{}, false // wasDeleted: log indexes of changes that follow a deletion
 	trials := newTrialStatus(view)
 	for d := range all(apex) {
-		trials.addAuthor(d.By)
+		trials.addLater(&d.Attribution)
 		if deleted {
 			wasDeleted[d.Index] = true
 		}
@@ -41,7 +41,7 @@ func OfZone(view View, apex record.Name, limit int, signed bool) iter.Seq[Change
 			d := &last[i]
 			e := visibleChange(view, apex, d, true)
 			e.Again = !d.Deleted && wasDeleted[d.Index]
-			trials.setStatus(&e, d.By)
+			trials.setStatus(&e, d.Attribution.Trial)
 			if !yield(e) {
 				return
 			}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store/record"
@@ -48,14 +47,31 @@ func LookupCaller(ctx context.Context) (c Caller, ok bool) {
 	return c, ok
 }
 
-// SetAuthor prefixes the author of a change with the caller of the request. What the client
-// provided, such as a file name, follows.
+// SetAuthor makes the caller of the request the author of a change. What the client provided as the
+// author, such as a file name, becomes the beginning of the reason.
 func SetAuthor(ctx context.Context, c *record.Change) {
-	by := CallerOf(ctx).Who
-	if c.By != "" {
-		by += ": " + strings.ReplaceAll(c.By, "[owner: ", "(owner: ") // only the state machine names the owner (record.OwnerBy)
+	c.By, c.Reason = record.Author(CallerOf(ctx).Who), record.JoinReasons(c.By, c.Reason)
+}
+
+// WithReason returns a Proposer that sets Change.Reason and Change.Undoes in every change but the
+// intermediate steps of a load.
+func WithReason(p Proposer, reason, undoes string) Proposer {
+	return &reasonProposer{p, reason, undoes}
+}
+
+type reasonProposer struct {
+	Proposer
+	reason, undoes string
+}
+
+func (p *reasonProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	changes = slices.Clone(changes)
+	for i := range changes {
+		if hasVisibleEffect(&changes[i]) {
+			changes[i].Reason, changes[i].Undoes = p.reason, p.undoes
+		}
 	}
-	c.By = record.Author(by)
+	return p.Proposer.Propose(ctx, changes)
 }
 
 // WithDefaultAuthor returns the changes with the caller of ctx as the author of those that have

@@ -76,7 +76,7 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 	ch := &b.ch
 	ch.reset()
 	before := b.counters
-	b.author = c.By
+	b.by = attributionOf(c)
 	if c.Each {
 		return b.applyIndependent(c)
 	}
@@ -88,13 +88,13 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 		return b.result(refuseError(record.CauseRule, err))
 	}
 	if ch.writer.ID != "" {
-		b.author = record.OwnerBy(c.By, ch.writer.ID)
+		b.by.setOwner(ch.writer.ID)
 	}
 	ch.maintenance, ch.preconditions = b.isMaintenance(c), c.Pre
 	ch.guardsOverridden = ch.maintenance || c.Marked(record.OpOverrule)
 	within := c.ConfirmWithin()
 	if ch.unconfirmed = within > 0; ch.unconfirmed {
-		b.author = record.TrialBy(b.author, record.TrialID(c.ID))
+		b.by.setTrial(record.TrialID(c.ID))
 	}
 	if len(b.unsignable) > 0 || within > 0 {
 		b.savepoint() // otherwise rollback could not revert the writes of finish

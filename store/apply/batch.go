@@ -61,9 +61,9 @@ type batchState struct {
 	index    uint64
 	time     int64
 
-	reproducesOldBug bool   // the current op reproduces a bug of a released version: its panic is not reported
-	author           string // the author of the current change
-	hasEquivalentIDs bool   // request IDs may have equivalent ones (record.RequestID.Equivalents); true for changes with an author
+	reproducesOldBug bool        // the current op reproduces a bug of a released version: its panic is not reported
+	by               attribution // of the current change
+	hasEquivalentIDs bool        // request IDs may have equivalent ones (record.RequestID.Equivalents); true for changes with an author
 	changeCount      int
 	at               position // the current change
 

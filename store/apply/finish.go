@@ -129,7 +129,8 @@ func (b *batchState) finishZone(z *zoneState) {
 	}
 	signed := z.signingEnded || b.clusterSigns(z.apexKey) || b.level >= level5 && b.changedSignedZone(z.apexKey) != nil
 	d := &b.diff
-	*d = journal.Writer{From: z.serial, To: serial, Index: b.index, Time: b.time, By: b.author, Signed: signed, Removed: d.Removed[:0], Added: d.Added[:0]}
+	*d = journal.Writer{From: z.serial, To: serial, Signed: signed, Removed: d.Removed[:0], Added: d.Added[:0]}
+	b.stamp(d)
 	if z.signedRoot != nil { // most RRsets have lost their signatures, so secondaries should transfer the whole zone
 		d.Start, d.Like = true, z.serial
 	}

@@ -47,7 +47,7 @@ func (b *batchState) setGuard(z *zoneState, value []byte) ([]byte, error) {
 		if old != nil && old.String() == next.String() {
 			return bytes.Clone(b.zoneSettingValue(z.apexKey, record.ZoneGuard)), nil
 		}
-		next.By = b.author
+		next.By = b.by.asciiText()
 		if value = next.Encode(); len(value) > record.MaxSetting {
 			return nil, refuse(record.ReasonGuardSize, len(value), record.MaxSetting)
 		}

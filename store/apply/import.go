@@ -81,7 +81,9 @@ func (b *batchState) importZone(op *record.Op) error {
 	}
 	created := zoneState{id: id, apex: op.Owner, apexKey: z.apexKey, serial: z.serial}
 	b.writeZone(&created)
-	b.diff = journal.Writer{Removed: b.diff.Removed[:0], Added: b.diff.Added[:0], Start: true, To: z.serial, Index: b.index, Time: b.time, By: op.ImportedBy(b.author)}
+	b.diff = journal.Writer{Removed: b.diff.Removed[:0], Added: b.diff.Added[:0], Start: true, To: z.serial}
+	b.stamp(&b.diff)
+	b.by.completeImport(&b.diff, op)
 	b.appendDiff(&created, &b.diff)
 	return nil
 }

@@ -128,10 +128,10 @@ func (b *batchState) trimJournal(z *zoneState) {
 // appendStart adds the beginning of new content, with its author, to the journal below level4. The
 // first release does so for changes with an author.
 func (b *batchState) appendStart(z *zoneState) {
-	if b.author == "" {
+	if b.by.text == "" {
 		return
 	}
-	b.appendDiff(z, &journal.Writer{From: z.previousSerial, To: z.serial, Index: b.index, Time: b.time, By: b.author, Start: true})
+	b.appendDiff(z, b.stamp(&journal.Writer{From: z.previousSerial, To: z.serial, Start: true}))
 }
 
 // dropOldest removes the oldest diff of a zone.

@@ -41,8 +41,8 @@ func (b *batchState) continueJournal(z *zoneState) {
 		}
 	}
 	d := &b.diff
-	d.From, d.To, d.Index, d.Time, d.By, d.Signed = z.previousSerial, z.serial, b.index, b.time, b.author, signed
-	b.appendDiff(z, d)
+	d.From, d.To, d.Signed = z.previousSerial, z.serial, signed
+	b.appendDiff(z, b.stamp(d))
 	switch {
 	case !z.replacesPrevious:
 	case comparable, z.transferred: // the journal or the primary has the previous content

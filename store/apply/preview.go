@@ -144,7 +144,8 @@ func (r *Preview) diffZone(apexKey []byte, maxBytes int) (out ZoneDiff, size int
 	if previous.ID == current.ID && previous.Serial == current.Serial {
 		return out, 0, false
 	}
-	w := journal.Writer{From: previous.Serial, To: current.Serial, Index: r.at.Index, Time: r.now, By: r.m.scratch.author, Start: !had, Deleted: !has}
+	w := journal.Writer{From: previous.Serial, To: current.Serial, Index: r.at.Index, Time: r.now, Start: !had, Deleted: !has}
+	w.By, w.Attribution = r.m.scratch.by.text, r.m.scratch.by.fields
 	out.Zone = current.Apex
 	if !has {
 		out.Zone, w.To = previous.Apex, previous.Serial

@@ -89,9 +89,17 @@ func (m *Machine) PreviewEntry(changes [][]byte, time int64, at *file.Meta, inde
 }
 
 // MayStartSigning reports whether an encoded change may affect a signed zone although there is none
-// yet. It does not decode the change.
+// yet.
 func MayStartSigning(change []byte) bool {
-	return record.Level(change) >= level4 && !record.IsEach(change)
+	if record.Level(change) < level4 || record.IsEach(change) {
+		return false
+	}
+	c, err := record.DecodeChange(change)
+	return err == nil && slices.ContainsFunc(c.Ops, mayStartSigning)
+}
+
+func mayStartSigning(op record.Op) bool {
+	return op.Kind == record.OpZoneUndelete || op.Kind == record.OpZoneSetting && op.Type == record.ZoneDNSSEC
 }
 
 // PreviewEntry returns the effect of a change on signed zones after the changes so far, like
@@ -102,7 +110,7 @@ func (r *Preview) PreviewEntry(c record.Change) (*PreviewedEntry, error) {
 	if err != nil {
 		return nil, fmt.Errorf("invalid change: %w", err)
 	}
-	if r.m.counters.Signed == 0 && record.Level(encoded) < level4 {
+	if r.m.counters.Signed == 0 && !slices.ContainsFunc(c.Ops, mayStartSigning) {
 		return &PreviewedEntry{Changes: 1}, nil
 	}
 	before := r.m.tree.Freeze()
@@ -168,7 +176,7 @@ func (m *Machine) mayAffectSigned(changes [][]byte, index *names.Indexer) bool {
 
 // opMayAffectSigned reports whether an op may change a zone that the cluster signs.
 func (m *Machine) opMayAffectSigned(op *record.Op, index *names.Indexer) bool {
-	if op.Kind == record.OpZoneUndelete || op.Kind == record.OpZoneSetting && op.Type == record.ZoneDNSSEC {
+	if mayStartSigning(*op) {
 		return true
 	}
 	if m.counters.Signed == 0 {

@@ -52,7 +52,7 @@ func (b *batchState) retentionBounds() record.KeptBounds {
 // can fail any more.
 func (b *batchState) retain(apexKey []byte, k codec.Retained) {
 	bounds := b.retentionBounds()
-	k.Index, k.Time, k.By = b.index, b.time, b.author
+	k.Index, k.Time, k.By, k.Attribution = b.index, b.time, b.by.text, b.by.fields
 	maxBytes := uint64(0)
 	if bounds.Age > 0 {
 		maxBytes = bounds.Octets

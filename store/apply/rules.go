@@ -27,6 +27,8 @@ const (
 	// level6: results hold numbers of reasons instead of texts, and the bugs of releases up to
 	// f4d0e8bb are corrected.
 	level6
+	// level7: the history stores the attribution of a change in fields.
+	level7
 )
 
 // Limits of the state machine. They must be the same on all nodes, so they are constants.

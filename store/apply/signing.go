@@ -110,7 +110,8 @@ func (b *batchState) finishSigning(m *signedZoneChange) error {
 		return nil
 	}
 	d := &b.diff
-	*d = journal.Writer{From: z.serial, To: z.serial, Index: b.index, Time: b.time, By: b.author, Signed: true, Removed: d.Removed[:0], Added: d.Added[:0]}
+	*d = journal.Writer{From: z.serial, To: z.serial, Signed: true, Removed: d.Removed[:0], Added: d.Added[:0]}
+	b.stamp(d)
 	b.fillDiff(d, z, writes, nil)
 	b.appendDiff(z, d)
 	ch.changed = true

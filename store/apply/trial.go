@@ -62,6 +62,9 @@ func (b *batchState) requireConfirmation(c *record.Change, before *tree.Node, wi
 		return refuse(record.ReasonTrialTime, record.MaxTrial)
 	}
 	t := record.Trial{ID: record.TrialID(c.ID), By: c.By, Owner: b.ch.writer.ID, Index: b.index, Until: b.time + int64(within)*int64(time.Second)}
+	if b.by.inFields {
+		t.By, t.Author = record.Shorten(b.by.fields.String(), record.MaxBy), c.By // the history has the whole reason
+	}
 	var done [][]byte
 	for i := range b.ch.zones {
 		z := &b.ch.zones[i]

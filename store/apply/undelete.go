@@ -29,7 +29,7 @@ func (b *batchState) retainDeleted(z *zoneState, last uint32) {
 		k.ID, k.Serial = z.previousContent, z.previousSerial
 	}
 	b.restoreContent(k.ID)
-	b.appendDiffTo(k.ID, bounds, &journal.Writer{From: k.Serial, To: k.Serial, Index: b.index, Time: b.time, By: b.author, Deleted: true})
+	b.appendDiffTo(k.ID, bounds, b.stamp(&journal.Writer{From: k.Serial, To: k.Serial, Deleted: true}))
 	b.retain(z.apexKey, k)
 }
 

@@ -17,17 +17,20 @@ type Retained struct {
 	Time     int64  // of that entry
 	Records  uint64 // including signatures
 	Bytes    uint64
-	Deleted  bool // the zone was deleted; otherwise it got new content
-	Signed   bool // by the cluster
-	By       string
+	Deleted  bool   // the zone was deleted; otherwise it got new content
+	Signed   bool   // by the cluster
+	By       string // the attribution of a change below record.AttributionLevel
 	Apex     record.Name
 	Settings []byte // of the zone, if deleted: number, length and value of each
+
+	Attribution record.Attribution // replaces By from that level on
 }
 
 // Flags of a Retained.
 const (
 	retainedDeleted = 1 << iota
 	retainedSigned
+	retainedAttribution // a record.Attribution follows By, which is empty
 )
 
 const retainedHeader = 4 + 4 + 8 + 8 + 8 + 8 + 1 + 1
@@ -46,7 +49,11 @@ func (k *Retained) Append(dst []byte) []byte {
 	if k.Signed {
 		flag |= retainedSigned
 	}
-	dst = append(append(dst, flag, byte(len(k.By))), k.By...)
+	if k.Attribution != (record.Attribution{}) {
+		dst = k.Attribution.Append(append(dst, flag|retainedAttribution, 0))
+	} else {
+		dst = append(append(dst, flag, byte(len(k.By))), k.By...)
+	}
 	return append(append(append(dst, byte(len(k.Apex))), k.Apex...), k.Settings...)
 }
 
@@ -58,13 +65,21 @@ func DecodeRetained(v []byte) (k Retained, ok bool) {
 	k.ID, k.Serial = binary.BigEndian.Uint32(v), binary.BigEndian.Uint32(v[4:])
 	k.Index, k.Time = binary.BigEndian.Uint64(v[8:]), int64(binary.BigEndian.Uint64(v[16:]))
 	k.Records, k.Bytes = binary.BigEndian.Uint64(v[24:]), binary.BigEndian.Uint64(v[32:])
-	k.Deleted, k.Signed = v[40]&retainedDeleted != 0, v[40]&retainedSigned != 0
-	n := int(v[41])
-	if v = v[retainedHeader:]; len(v) < n+1 || len(v) < n+1+int(v[n]) {
+	flags, n := v[40], int(v[41])
+	k.Deleted, k.Signed = flags&retainedDeleted != 0, flags&retainedSigned != 0
+	v = v[retainedHeader:]
+	if len(v) < n {
 		return k, false
 	}
-	k.By = string(v[:n])
-	v = v[n:]
+	k.By, v = string(v[:n]), v[n:]
+	if flags&retainedAttribution != 0 {
+		if k.Attribution, v, ok = record.CutAttribution(v); !ok {
+			return k, false
+		}
+	}
+	if len(v) == 0 || len(v) < 1+int(v[0]) {
+		return k, false
+	}
 	n = 1 + int(v[0])
 	k.Apex, k.Settings = record.Name(v[1:n]), v[n:]
 	return k, k.Apex.Valid() && EachRetainedSetting(k.Settings, func(record.ZoneSetting, []byte) {})

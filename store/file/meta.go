@@ -24,11 +24,12 @@ var (
 // can express its content, so the previous release can read files and snapshots until the feature
 // level rises. The version never decreases.
 const (
-	FormatFirst    = 1
-	FormatSettings = 2 // adds zone settings, and authors in the journal
-	FormatKept     = 3 // adds retained versions
-	FormatMade     = 4 // adds POOL, ALIAS and observations
-	FormatClaims   = 5 // adds owners and leases
+	FormatFirst      = 1
+	FormatSettings   = 2 // adds zone settings, and authors in the journal
+	FormatKept       = 3 // adds retained versions
+	FormatMade       = 4 // adds POOL, ALIAS and observations
+	FormatClaims     = 5 // adds owners and leases
+	FormatAttributed = 6 // adds attributions in fields to journals and retained versions
 )
 
 var errNoMeta = fmt.Errorf("%w: it is not a store file, or its creation was interrupted", ErrDamaged)
@@ -78,8 +79,8 @@ func (m *fileMeta) append(dst []byte) []byte {
 }
 
 func decodeFileMeta(v []byte) (m fileMeta, err error) {
-	if len(v) > 0 && (v[0] < FormatFirst || v[0] > FormatClaims) {
-		return m, fmt.Errorf("%w: version %d, this release supports %d to %d", ErrFormat, v[0], FormatFirst, FormatClaims)
+	if len(v) > 0 && (v[0] < FormatFirst || v[0] > FormatAttributed) {
+		return m, fmt.Errorf("%w: version %d, this release supports %d to %d", ErrFormat, v[0], FormatFirst, FormatAttributed)
 	}
 	if len(v) < fileMetaHeader {
 		return m, fmt.Errorf("%w: its meta value is %d bytes long", ErrDamaged, len(v))

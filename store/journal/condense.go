@@ -9,8 +9,8 @@ import (
 )
 
 // Condense merges consecutive diffs into one: the difference between the first and the last serial,
-// without intermediate records (RFC 1995, section 5). Index, Time and By are those of the last
-// diff. ok is false if there are no diffs.
+// without intermediate records (RFC 1995, section 5). Index, time and attribution are those of the
+// last diff. ok is false if there are no diffs.
 func Condense(diffs iter.Seq[Diff]) (out Diff, ok bool) {
 	net := make(map[netRecord]netChange)
 	for d := range diffs {
@@ -18,7 +18,7 @@ func Condense(diffs iter.Seq[Diff]) (out Diff, ok bool) {
 			out.From = d.From
 		}
 		ok = true
-		out.To, out.Index, out.Time, out.By = d.To, d.Index, d.Time, d.By
+		out.To, out.Index, out.Time, out.By, out.Attribution = d.To, d.Index, d.Time, d.By, d.Attribution
 		countRecords(net, d.Removed, -1)
 		countRecords(net, d.Added, 1)
 	}

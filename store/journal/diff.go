@@ -15,12 +15,14 @@ type Diff struct {
 	From, To       uint32 // serials
 	Index          uint64 // of the log entry
 	Time           int64  // the leader's clock when the change was proposed, Unix nanoseconds
-	By             string // the author of the change (record.Change)
+	By             string // the author and the reason of the change, for display
 	Start          bool   // the zone was created or loaded, and there is no diff from the previous content
 	Like           uint32 // with Start: the serial of the restored version, and Removed and Added are further effects of the change; 0: the content is new
 	Deleted        bool   // the zone was deleted
 	Signed         bool   // the cluster signs the zone, so the signer generates its DNSSEC records
 	Removed, Added []record.RRset
+
+	Attribution record.Attribution
 }
 
 // MergeSigning adds the effects of a signing change. A diff that contains no records, such as a

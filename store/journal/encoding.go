@@ -13,7 +13,7 @@ const HeaderSize = 4 + 4 + 8 + 8 + 4
 
 // Flags in the length of the first list, which is smaller than apply.MaxJournal.
 const (
-	diffBy       = 1 << 31 // the author follows the header: length and text
+	diffBy       = 1 << 31 // the length and text of the author follow the header, or 0 and a record.Attribution
 	diffStart    = 1 << 30
 	diffDeleted  = 1 << 29
 	diffRestored = 1 << 28 // a serial follows the author
@@ -27,7 +27,8 @@ type Writer struct {
 	From, To       uint32
 	Index          uint64
 	Time           int64
-	By             string
+	By             string             // the attribution of a change below record.AttributionLevel
+	Attribution    record.Attribution // replaces By from that level on
 	Start, Deleted bool
 	Signed         bool
 	Like           uint32
@@ -73,11 +74,15 @@ func (d *Writer) Append(dst []byte) Encoded {
 	if d.Signed {
 		length |= diffSigned
 	}
-	if d.By == "" {
-		dst = binary.BigEndian.AppendUint32(dst, length)
-	} else {
+	switch {
+	case d.By != "":
 		dst = binary.BigEndian.AppendUint32(dst, length|diffBy)
 		dst = append(append(dst, byte(len(d.By))), d.By...)
+	case d.Attribution != record.Attribution{}:
+		dst = binary.BigEndian.AppendUint32(dst, length|diffBy)
+		dst = d.Attribution.Append(append(dst, 0))
+	default:
+		dst = binary.BigEndian.AppendUint32(dst, length)
 	}
 	if d.Like != 0 {
 		dst = binary.BigEndian.AppendUint32(dst, d.Like)
@@ -156,10 +161,31 @@ func (v Encoded) IsSigning() bool {
 
 // By returns Diff.By.
 func (v Encoded) By() string {
-	if v.flags()&diffBy == 0 || len(v) <= HeaderSize || len(v) < HeaderSize+1+int(v[HeaderSize]) {
-		return ""
+	by, _ := v.Attribution()
+	return by
+}
+
+// Attribution returns Diff.By and Diff.Attribution.
+func (v Encoded) Attribution() (by string, a record.Attribution) {
+	by, a, _, _ = v.cutAttribution()
+	return by, a
+}
+
+// cutAttribution decodes the attribution after the header, and returns the bytes after it.
+func (v Encoded) cutAttribution() (by string, a record.Attribution, rest []byte, ok bool) {
+	rest = v[HeaderSize:]
+	switch {
+	case v.flags()&diffBy == 0:
+		return "", a, rest, true
+	case len(rest) == 0 || len(rest) < 1+int(rest[0]):
+		return "", a, nil, false
+	case rest[0] == 0:
+		a, rest, ok = record.CutAttribution(rest[1:])
+		return a.String(), a, rest, ok
 	}
-	return string(v[HeaderSize+1 : HeaderSize+1+int(v[HeaderSize])])
+	end := 1 + int(rest[0])
+	by = string(rest[1:end])
+	return by, record.ParseAttribution(by), rest[end:], true
 }
 
 // Decode decodes the whole diff. It returns false if the encoding is invalid.
@@ -170,12 +196,8 @@ func (v Encoded) Decode() (d Diff, ok bool) {
 	d = Diff{From: v.From(), To: v.To(), Index: v.Index(), Time: v.Time(), Start: v.IsStart(), Deleted: v.IsDeleted(), Signed: v.IsSigned()}
 	length := v.flags()
 	n := int(length &^ diffFlags)
-	v = v[HeaderSize:]
-	if length&diffBy != 0 {
-		if len(v) == 0 || len(v) < 1+int(v[0]) {
-			return d, false
-		}
-		d.By, v = string(v[1:1+int(v[0])]), v[1+int(v[0]):]
+	if d.By, d.Attribution, v, ok = v.cutAttribution(); !ok {
+		return d, false
 	}
 	if length&diffRestored != 0 {
 		if len(v) < 4 {

@@ -294,6 +294,9 @@ const (
 	SettingSession Setting = 0xA000
 )
 
+// IsGeoIPSetting reports whether a setting holds a part of a GeoIP database.
+func IsGeoIPSetting(t Setting) bool { return t >= SettingMapParts && t < SettingMapParts+2*MaxMapParts }
+
 // MaxSessions is the maximum number of sessions that a cluster lists. Each uses one setting until
 // it expires, which takes at most a day.
 const MaxSessions = 4096
@@ -340,6 +343,13 @@ type Change struct {
 	Pre  []Precondition
 	Ops  []Op
 	Each bool // the ops succeed or fail independently (independent_ops.go)
+
+	Reason string // text about the change in UTF-8, for the history
+	Undoes string // ID of the unconfirmed change that this one undoes (UndoReason)
+
+	// Level is the feature level that the change requires, if that is 7 or higher. Whoever builds a
+	// change with a value that earlier levels do not support sets it. Otherwise it is 0.
+	Level uint16
 }
 
 // Limits of a change.

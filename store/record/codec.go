@@ -1,7 +1,6 @@
 package record
 
 import (
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -12,18 +11,8 @@ import (
 // ErrEncoding is wrapped by all errors about an invalid encoding of a Change, Entry or Result.
 var ErrEncoding = errors.New("bad encoding")
 
-// A change is encoded in the oldest version that can express it, so that older releases can read it
-// where possible and each change has exactly one encoding. The version is also the feature level
-// that the change requires. Setting SettingLevel to 3 or higher requires that level.
+// Versions of entries and results. version.go has those of changes.
 const (
-	version1 = 1
-	version2 = 2 // adds By, and ops and preconditions from OpZoneSetting on
-	version3 = 3 // adds SettingLeap and transfers over TLS
-	version4 = 4 // adds OpNoted, signing and Each; rdata keeps its case, and deleted zones are retained
-	version5 = 5 // adds guards, trials, POOL, ALIAS and views; SettingLeap also skips serials served after the last change
-	// version6 is the version of a change that sets SettingLevel to 6 or higher. From then
-	// on, the state machine no longer reproduces the bugs of earlier releases.
-	version6      = 6
 	entryVersion  = 1
 	resultVersion = 1
 	resultEach    = 2 // with Each
@@ -49,6 +38,12 @@ func (c *Change) checkLimits() error {
 	}
 	if !validAuthor(c.By) {
 		return fmt.Errorf("invalid author %q of a change: too long or not printable ASCII", c.By)
+	}
+	if a := c.Attribution(); !a.isValidInChange() {
+		return fmt.Errorf("invalid reason %.40q of a change: longer than %d bytes or not UTF-8", c.Reason, maxStoredReason)
+	}
+	if c.Level > latestVersion {
+		return fmt.Errorf("a change needs feature level %d, this release supports up to %d", c.Level, latestVersion)
 	}
 	for i := range c.Pre {
 		if err := checkDataLimits(c.Pre[i].Data); err != nil {
@@ -85,9 +80,13 @@ func (c *Change) AppendBinary(dst []byte) ([]byte, error) {
 		return dst, err
 	}
 	version := c.version()
-	dst = append(dst, version)
+	dst = append(dst, byte(version))
 	dst = append(dst, c.ID[:]...)
-	if version >= version2 {
+	switch {
+	case version >= version7:
+		a := c.Attribution()
+		dst = a.Append(dst)
+	case version >= version2:
 		dst = append(append(dst, byte(len(c.By))), c.By...)
 	}
 	dst = binary.BigEndian.AppendUint16(dst, c.preconditionCount())
@@ -114,152 +113,8 @@ func (c *Change) AppendBinary(dst []byte) ([]byte, error) {
 	return dst, nil
 }
 
-// version returns the oldest encoding version that can express c.
-func (c *Change) version() byte {
-	version := byte(version1)
-	if c.By != "" {
-		version = version2
-	}
-	if c.Each {
-		version = version4
-		for i := range c.Ops {
-			if c.Ops[i].hasLocalType() {
-				version = max(version, c.Ops[i].version())
-			}
-		}
-		return version
-	}
-	for i := range c.Pre {
-		switch kind := c.Pre[i].Kind; {
-		case kind >= PreRRsetAndTTL:
-			version = version6
-		case kind >= PreZoneSettingIs:
-			version = max(version, version2)
-		}
-	}
-	if c.requiresValidationPolicy() {
-		version = ValidationLevel
-	}
-	for i := range c.Ops {
-		version = max(version, c.Ops[i].version())
-	}
-	return version
-}
-
-// version returns the oldest encoding version that can express o.
-func (o *Op) version() byte {
-	switch {
-	case o.Kind >= OpWriter, o.Kind == OpZoneSetting && o.Type == ZoneReverse && len(o.Data) > 0:
-		return OwnerLevel
-	case o.Kind == OpSetting && len(o.Data) == 1 && isOwnRecordsRule(o.Type, o.Data[0]):
-		return OwnerLevel // older releases would not limit the writer
-	case o.hasLocalType() && slices.ContainsFunc(o.Data, followsRedirects):
-		return version6
-	case o.Kind == OpZoneSetting && (o.Type == ZoneValidation || o.Type == ZoneValidated) && len(o.Data) > 0:
-		return ValidationLevel // an older leader would not validate the zone
-	case o.Kind >= OpOverrule || o.hasLocalType() || o.Kind == OpZoneSetting && o.Type == ZoneGuard || o.Kind == OpSetting && IsTrialSetting(o.Type):
-		return version5
-	case o.Kind == OpSetting && (o.Type == SettingViews || o.Type == SettingMap || o.Type >= SettingView && o.Type < SettingView+MaxViews || IsGeoIPSetting(o.Type)):
-		return version5 // older releases would ignore views
-	case o.Kind == OpSetting && len(o.Data) == 1 && isRestrictedUser(o.Type, o.Data[0]):
-		return version5 // older releases would apply the access rules for all clients, or skip the second factor
-	case o.Kind >= OpZoneUndelete || o.Flags&(OpNoted|OpSigner) != 0:
-		return version4
-	case o.Kind == OpZoneSetting && (o.Type == ZoneDNSSEC || o.Type == ZonePrimarySerial):
-		return version4
-	case o.Kind == OpSetting && (o.Type == SettingUsers || o.Type >= SettingUser && o.Type < SettingUser+MaxUsers):
-		return version4
-	case o.Kind == OpSetting && len(o.Data) == 1 && isLocalTypeRule(o.Type, o.Data[0]):
-		return version5 // older releases would misread the access rule
-	case o.Kind == OpSetting && len(o.Data) == 1 && isRestrictedToken(o.Type, o.Data[0]):
-		return version4 // older releases would reject the token
-	case o.Kind == OpSetting && o.Type == SettingLeap:
-		return version3
-	case o.Kind == OpSetting && o.Type == SettingLevel && len(o.Data) == 1 && len(o.Data[0]) == 2:
-		if level := binary.BigEndian.Uint16(o.Data[0]); level >= version3 {
-			return byte(min(level, version6)) // a release without support for that level must stop here
-		}
-	case o.Kind == OpZoneSetting && (o.Type == ZoneSecondary || o.Type == ZoneTemplate) && len(o.Data) == 1 && hasPrimaryTLS(o.Data[0]):
-		return version3 // an older leader could not transfer the zone
-	}
-	if o.Kind >= OpZoneSetting || o.Flags&OpPulled != 0 {
-		return version2
-	}
-	return version1
-}
-
-// IsGeoIPSetting reports whether a setting holds a part of a GeoIP database.
-func IsGeoIPSetting(t Setting) bool { return t >= SettingMapParts && t < SettingMapParts+2*MaxMapParts }
-
-// hasLocalType reports whether o affects POOL, ALIAS or VIEW records.
-func (o *Op) hasLocalType() bool {
-	return o.Type.Local() && (o.Kind <= OpReplaceRRset || o.Kind == OpLoadAdd || o.Kind == OpNote)
-}
-
-// followsRedirects reports whether the data of a POOL, or of a VIEW with one, has a check that follows
-// redirects.
-func followsRedirects(data []byte) bool { return bytes.Contains(data, []byte(redirectsOption)) }
-
-// hasPrimaryTLS reports whether a value of ZoneSecondary lists a primary that uses TLS. Quotes
-// inside JSON strings are escaped, so no other text can match.
-func hasPrimaryTLS(value []byte) bool {
-	return bytes.Contains(value, []byte(`["tls://`)) || bytes.Contains(value, []byte(`,"tls://`))
-}
-
-// isLocalTypeRule reports whether a setting holds an access rule for a view, or for the type POOL,
-// ALIAS or VIEW. The types are the last field of the JSON value.
-func isLocalTypeRule(t Setting, value []byte) bool {
-	if t < SettingRules || t >= SettingRules+MaxAccess {
-		return false
-	}
-	if bytes.Contains(value, []byte(`,"view":"`)) {
-		return true // older releases would ignore the rule
-	}
-	_, types, _ := bytes.Cut(value, []byte(`,"types":[`))
-	return bytes.Contains(types, []byte(`"POOL"`)) || bytes.Contains(types, []byte(`"ALIAS"`)) || bytes.Contains(types, []byte(`"VIEW"`))
-}
-
-// isOwnRecordsRule reports whether a setting holds an access rule that limits a writer to its own
-// records.
-func isOwnRecordsRule(t Setting, value []byte) bool {
-	return t >= SettingRules && t < SettingRules+MaxAccess && bytes.Contains(value, []byte(`,"own":true`))
-}
-
-// isRestrictedToken reports whether a setting holds a token with the role "rules", or an access
-// rule for a token. Quotes inside JSON strings are escaped, so no name can match.
-func isRestrictedToken(t Setting, value []byte) bool {
-	switch {
-	case t >= SettingToken && t < SettingToken+MaxTokens:
-		return bytes.Contains(value, []byte(`,"role":"rules"`))
-	case t >= SettingRules && t < SettingRules+MaxAccess:
-		return bytes.Contains(value, []byte(`,"token":"`))
-	}
-	return false
-}
-
-// CorrectedLevel is the feature level from which on the state machine no longer reproduces the bugs
-// of earlier releases.
-const CorrectedLevel = version6
-
-// ValidationLevel is the feature level that ZoneValidation requires.
-const ValidationLevel = version6
-
-// FactorLevel is the feature level that users with a second factor require.
-const FactorLevel = version5
-
-// isRestrictedUser reports whether a setting holds a user with the role "rules" or a second factor,
-// or an access rule for a user or group.
-func isRestrictedUser(t Setting, value []byte) bool {
-	switch {
-	case t >= SettingUser && t < SettingUser+MaxUsers:
-		return bytes.Contains(value, []byte(`,"role":"rules"`)) || bytes.Contains(value, []byte(`,"factor":`))
-	case t >= SettingRules && t < SettingRules+MaxAccess:
-		return bytes.Contains(value, []byte(`,"person":"`)) || bytes.Contains(value, []byte(`,"group":"`))
-	}
-	return false
-}
-
-// Size returns the number of bytes that count towards MaxChange: the encoding without the author.
+// Size returns the number of bytes that count towards MaxChange: the encoding without the
+// attribution, so that adding one never makes a change too large.
 func (c *Change) Size() int {
 	size := 1 + len(c.ID) + 2 + 2
 	for i := range c.Pre {
@@ -282,48 +137,6 @@ func dataSize(data [][]byte) int {
 		size += 2 + len(d)
 	}
 	return size
-}
-
-// sizeWithoutAuthor returns Size, given the length of the encoding. The author is excluded so that
-// adding one never makes a change too large.
-func (c *Change) sizeWithoutAuthor(size int) int {
-	if c.version() < version2 {
-		return size
-	}
-	return size - 1 - len(c.By)
-}
-
-// Level returns the feature level (Entry.Level) that an encoded change requires, which is its
-// version. The result is arbitrary for invalid input.
-func Level(encoded []byte) uint16 {
-	if len(encoded) == 0 {
-		return version1
-	}
-	return uint16(encoded[0])
-}
-
-// MaxBy is the maximum length of an author in bytes, enough for a key name and an address.
-const MaxBy = 255
-
-// Author returns s as a valid Change.By: printable ASCII of at most MaxBy bytes.
-func Author(s string) string {
-	out := []byte(s[:min(len(s), MaxBy)])
-	for i, c := range out {
-		if c < ' ' || c > '~' {
-			out[i] = '?'
-		}
-	}
-	return string(out)
-}
-
-// validAuthor reports whether Author would leave s unchanged.
-func validAuthor(s string) bool {
-	for i := range len(s) {
-		if s[i] < ' ' || s[i] > '~' {
-			return false
-		}
-	}
-	return len(s) <= MaxBy
 }
 
 func (k OpKind) isLoad() bool { return k >= OpLoadBegin && k <= OpLoadAbort || k == OpLoadSets }
@@ -441,27 +254,41 @@ func (r *reader) data() [][]byte {
 	return out
 }
 
-// DecodeChange is the inverse of AppendBinary, and only accepts canonical encodings. The result
-// shares memory with b.
+// attribution reads the attribution of a change in the given version.
+func (r *reader) attribution(c *Change, version byte) {
+	switch {
+	case r.err != nil:
+	case version >= version7:
+		a, rest, ok := CutAttribution(r.b)
+		if !ok || !a.isValidInChange() {
+			r.fail("the author or the reason of a change is invalid")
+		}
+		c.Level, c.By, c.Reason, c.Undoes, r.b = uint16(version), a.Author, a.Reason, a.Undoes, rest
+	case version >= version2:
+		c.By = string(r.next(int(r.u8())))
+		if !validAuthor(c.By) {
+			r.fail("the author of a change is not printable")
+		}
+	}
+}
+
+// DecodeChange is the inverse of AppendBinary. The result shares memory with b.
 //
 // Below CorrectedLevel, its error messages, including those of reader, become results of the state
 // machine. They must equal those of earlier releases: do not reword them.
 func DecodeChange(b []byte) (Change, error) {
 	var c Change
-	if len(b) > MaxChange+1+MaxBy && (b[0] < ValidationLevel || len(b) > MaxValidatedChange+1+MaxBy) {
+	if len(b) > MaxChange+1+MaxBy && (b[0] < ValidationLevel || len(b) > MaxValidatedChange+maxAttribution) {
 		return c, fmt.Errorf("%w: a change of %d octets, at most %d are allowed", ErrEncoding, len(b), MaxChange)
 	}
 	r := reader{b: b}
 	version := r.u8()
-	if version < version1 || version > version6 {
-		r.fail(fmt.Sprintf("change version %d, this build knows up to %d", version, version6))
+	if version < version1 || version > latestVersion {
+		r.fail(fmt.Sprintf("change version %d, this build knows up to %d", version, latestVersion))
 	}
 	copy(c.ID[:], r.next(len(c.ID)))
-	if version >= version2 {
-		if c.By = string(r.next(int(r.u8()))); !validAuthor(c.By) {
-			r.fail("the author of a change is not printable")
-		}
-	}
+	r.attribution(&c, version)
+	size := 1 + len(c.ID) + len(r.b) // as in Change.Size
 	pre := r.u16()
 	if c.Each = version >= version4 && pre == eachMark; c.Each {
 		pre = 0
@@ -494,11 +321,11 @@ func DecodeChange(b []byte) (Change, error) {
 	if r.err == nil && len(r.b) > 0 {
 		r.fail(fmt.Sprintf("%d octets too many", len(r.b)))
 	}
-	if r.err == nil && c.sizeWithoutAuthor(len(b)) > c.maxSize() {
+	if r.err == nil && size > c.maxSize() {
 		r.fail(fmt.Sprintf("a change of %d octets, at most %d are allowed", len(b), c.maxSize()))
 	}
-	if r.err == nil && version != c.version() {
-		r.fail(fmt.Sprintf("change version %d where %d would do", version, c.version()))
+	if r.err == nil && version <= version6 {
+		r.checkReleasedVersion(&c, version)
 	}
 	if r.err != nil {
 		return Change{}, r.err

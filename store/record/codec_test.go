@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -61,7 +62,10 @@ func TestChangeVersions(t *testing.T) {
 		{"level 3", Change{Ops: []Op{{Kind: OpSetting, Type: SettingLevel, Data: [][]byte{{0, 3}}}}}, 3},
 		{"level 4", Change{Ops: []Op{{Kind: OpSetting, Type: SettingLevel, Data: [][]byte{{0, 4}}}}}, 4},
 		{"level 5", Change{Ops: []Op{{Kind: OpSetting, Type: SettingLevel, Data: [][]byte{{0, 5}}}}}, 5},
-		{"the newest level", Change{Ops: []Op{{Kind: OpSetting, Type: SettingLevel, Data: [][]byte{{0, 6}}}}}, 6},
+		{"level 6", Change{Ops: []Op{{Kind: OpSetting, Type: SettingLevel, Data: [][]byte{{0, 6}}}}}, 6},
+		{"a stated level", Change{Level: 7, Ops: fullChange.Ops}, 7},
+		{"all fields of an attribution", Change{Level: 7, By: "token ci", Reason: "Büro", Undoes: "0123abcd", Ops: fullChange.Ops}, 7},
+		{"independent ops with a reason", Change{Level: 7, Reason: strings.Repeat("x", maxStoredReason), Each: true, Ops: fullChange.Ops}, 7},
 		{"a guard", Change{Ops: []Op{{Kind: OpZoneSetting, Type: ZoneGuard}}}, 5},
 		{"overriding a guard", Change{Ops: []Op{{Kind: OpTouch, Owner: Root}, Overrule()}}, 5},
 		{"a POOL", Change{Ops: []Op{{Kind: OpAdd, Owner: Root, Type: TypePool, Data: [][]byte{[]byte("192.0.2.1")}}}}, 5},
@@ -83,6 +87,9 @@ func TestChangeVersions(t *testing.T) {
 		b, err := tt.change.AppendBinary(nil)
 		if err != nil || Level(b) != tt.level {
 			t.Errorf("%s: level %d, %v, want %d", tt.rule, Level(b), err, tt.level)
+		}
+		if IsEach(b) != tt.change.Each {
+			t.Errorf("%s: IsEach returns %t", tt.rule, IsEach(b))
 		}
 		if got, err := DecodeChange(b); err != nil || !reflect.DeepEqual(got, tt.change) {
 			t.Errorf("%s: got %+v, %v", tt.rule, got, err)
@@ -110,6 +117,10 @@ func TestChangeLimits(t *testing.T) {
 		change Change
 	}{
 		{"over MaxChange", Change{Ops: []Op{{Kind: OpAdd, Data: [][]byte{make([]byte, 65535), make([]byte, 65535), make([]byte, 65535), make([]byte, 65535), make([]byte, 65535)}}}}},
+		{"a long reason", Change{Reason: strings.Repeat("x", maxStoredReason+1)}},
+		{"a reason that is not UTF-8", Change{Reason: "B\xfcro"}},
+		{"an invalid ID of an undone change", Change{Undoes: "yesterday"}},
+		{"a future level", Change{Level: latestVersion + 1}},
 		{"over MaxOps", Change{Ops: make([]Op, MaxOps+1)}},
 		{"over MaxEach", Change{Each: true, Ops: make([]Op, MaxEach+1)}},
 		{"independent ops with a precondition", Change{Each: true, Pre: fullChange.Pre}},
@@ -164,7 +175,7 @@ func TestResultRoundTrip(t *testing.T) {
 	}
 }
 
-// A decoded change must encode to the same bytes, or nodes could store different logs.
+// A decoded change encodes to the same bytes, unless a later release has raised its version.
 func FuzzDecodeChange(f *testing.F) {
 	b, _ := fullChange.AppendBinary(nil)
 	f.Add(b)
@@ -174,16 +185,24 @@ func FuzzDecodeChange(f *testing.F) {
 	f.Add(b)
 	b, _ = (&Change{By: "console", Each: true, Ops: fullChange.Ops}).AppendBinary(nil)
 	f.Add(b)
+	b, _ = (&Change{By: "token ci", Reason: "Büro", Undoes: "0123abcd", Each: true, Ops: fullChange.Ops}).AppendBinary(nil)
+	f.Add(b)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		c, err := DecodeChange(data)
 		if err != nil {
 			return
 		}
-		if again, err := c.AppendBinary(nil); err != nil || !bytes.Equal(again, data) {
+		raisesLevel := slices.ContainsFunc(c.Ops, func(o Op) bool { return o.raisedLevel() > Level(data) })
+		again, err := c.AppendBinary(nil)
+		if err != nil || !bytes.Equal(again, data) && !IsDisputed(&c, data) && !raisesLevel {
 			t.Fatalf("decoded %x, encoded %x, %v", data, again, err)
 		}
-		if got, want := c.Size(), c.sizeWithoutAuthor(len(data)); got != want {
-			t.Fatalf("%x has size %d, want %d", data, got, want)
+		if IsEach(data) != c.Each {
+			t.Fatalf("%x: IsEach returns %t", data, !c.Each)
+		}
+		c.By, c.Reason, c.Undoes, c.Level = "", "", "", version7
+		if bare, _ := c.AppendBinary(nil); c.Size() != len(bare)-1 { // an empty attribution has one byte
+			t.Fatalf("%x has size %d, want %d", data, c.Size(), len(bare)-1)
 		}
 	})
 }

@@ -24,6 +24,7 @@ var features = []struct {
 	{version6, "validation of zones that other servers sign (dnssec-validation=)"},
 	{version6, "owners and leases of records (--owner, --expires), and access rules for own records"},
 	{version6, "PTR records that follow addresses (reverse=auto)"},
+	{version7, "reasons of changes that are long or have letters outside ASCII"},
 }
 
 // FeaturesUpTo returns the features that become available when the feature level rises from one
@@ -38,7 +39,7 @@ func FeaturesUpTo(from, to uint16) (names []string) {
 }
 
 // releases maps feature levels to their newest release. Update it with each release.
-var releases = map[uint16]string{3: "28f9352", 4: "f154247", 5: "f4d0e8bb"}
+var releases = map[uint16]string{3: "28f9352", 4: "f154247", 5: "f4d0e8bb", 6: "ff0ed9c0"}
 
 // Release returns the newest release whose highest feature level is level, or "".
 func Release(level uint16) string { return releases[level] }

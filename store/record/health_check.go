@@ -30,11 +30,6 @@ const (
 	maxCheckWord = 64
 )
 
-// redirectsOption precedes the number of redirects in the text of a Check. No other part of a POOL
-// can contain it, since parts are separated by spaces. Releases with feature level 5 or lower do
-// not support it.
-const redirectsOption = " redirects="
-
 // Check describes the health check of an address.
 type Check struct {
 	Kind       string // CheckTCP, CheckHTTP or CheckHTTPS; empty: no check
@@ -207,7 +202,7 @@ func (c *Check) String() string {
 		b.WriteString(" word=" + c.Word)
 	}
 	if c.Redirects != 0 {
-		fmt.Fprintf(&b, "%s%d", redirectsOption, c.Redirects)
+		fmt.Fprintf(&b, " redirects=%d", c.Redirects)
 	}
 	if c.EveryOther != 0 {
 		fmt.Fprintf(&b, " every=%ds", c.EveryOther/time.Second)

@@ -135,11 +135,17 @@ func Outcomes(encoded []byte) int {
 }
 
 func countIndependentOps(encoded []byte) (n int, each bool) {
-	const by = 1 + len(RequestID{}) // offset of the length of the author
-	if Level(encoded) < version4 || len(encoded) <= by || len(encoded) < by+1+int(encoded[by])+4 {
+	const header = 1 + len(RequestID{})
+	if Level(encoded) < version4 || len(encoded) <= header {
 		return 0, false
 	}
-	counts := encoded[by+1+int(encoded[by]):]
+	counts := encoded[min(header+1+int(encoded[header]), len(encoded)):] // after the author
+	if Level(encoded) >= version7 {
+		_, counts, _ = splitAttribution(encoded[header:])
+	}
+	if len(counts) < 4 {
+		return 0, false
+	}
 	return int(binary.BigEndian.Uint16(counts[2:])), binary.BigEndian.Uint16(counts) == eachMark
 }
 

@@ -53,7 +53,7 @@ func TestRedirectsNeedLevelSix(t *testing.T) {
 	for _, tt := range []struct {
 		rule string
 		c    Change
-		want byte
+		want uint16
 	}{
 		{"a pool", Change{Ops: []Op{{Kind: OpReplaceRRset, Owner: Root, Type: TypePool, Data: [][]byte{pool}}}}, 6},
 		{"one of several independent ops", Change{Each: true, Ops: []Op{{Kind: OpAdd, Owner: Root, Type: TypeA}, {Kind: OpAdd, Owner: Root, Type: TypePool, Data: [][]byte{pool}}}}, 6},

@@ -22,12 +22,13 @@ func IsTrialSetting(n Setting) bool { return n >= SettingTrials && n < SettingTr
 // Trial is a change that is undone unless it is confirmed in time (OpConfirm). Until then, it is
 // the value of a setting from SettingTrials on.
 type Trial struct {
-	ID    string      `json:"id"`
-	By    string      `json:"by,omitempty"`
-	Owner OwnerID     `json:"owner,omitempty"` // as which the change was made (Writer)
-	Index uint64      `json:"index"`           // of the log entry
-	Until int64       `json:"until"`           // Unix nanoseconds
-	Zones []TrialZone `json:"zones"`
+	ID     string      `json:"id"`
+	By     string      `json:"by,omitempty"`     // the author and the reason, for display
+	Author string      `json:"author,omitempty"` // set from AttributionLevel on
+	Owner  OwnerID     `json:"owner,omitempty"`  // as which the change was made (Writer)
+	Index  uint64      `json:"index"`            // of the log entry
+	Until  int64       `json:"until"`            // Unix nanoseconds
+	Zones  []TrialZone `json:"zones"`
 }
 
 // TrialZone holds the effects of a trial on one zone.
@@ -72,24 +73,12 @@ func DecodeTrial(value []byte) (t Trial, err error) {
 }
 
 // TrialID returns the short ID that users see for a trial.
-func TrialID(id RequestID) string { return hex.EncodeToString(id[:4]) }
+func TrialID(id RequestID) string { return hex.EncodeToString(id[:trialIDLen/2]) }
 
-const trialMark = " [on trial: "
+const trialIDLen = 8
 
-// TrialBy returns the author of a trial as stored in journals. It includes the trial ID, so that
-// the history shows it after the trial has ended.
-func TrialBy(by, id string) string {
-	mark := trialMark + id + "]"
-	return by[:min(len(by), MaxBy-len(mark))] + mark
-}
-
-// CutTrial is the inverse of TrialBy. id is empty if the change needed no confirmation.
-func CutTrial(by string) (author, id string) {
-	author, id, ok := strings.Cut(by, trialMark)
-	if !ok || !strings.HasSuffix(id, "]") {
-		return by, ""
-	}
-	return author, strings.TrimSuffix(id, "]")
+func isTrialID(s string) bool {
+	return len(s) == trialIDLen && strings.Trim(s, "0123456789abcdef") == ""
 }
 
 // Confirm returns the marker that undoes a change unless it is confirmed in time.

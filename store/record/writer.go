@@ -3,7 +3,6 @@ package record
 import (
 	"encoding/binary"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -130,22 +129,3 @@ func Expire(zone, name Name, t Type, now time.Time) Op {
 // HasConflict reports whether ops of a limited writer were skipped; Reason describes them. If all
 // ops were skipped, the change is refused.
 func (res *Result) HasConflict() bool { return res.Cause == CauseOwner }
-
-const ownerMark = " [owner: "
-
-// OwnerBy returns the author of a change with an owner, as stored in journals. It is only for
-// display, and may be truncated.
-func OwnerBy(by string, id OwnerID) string {
-	mark := ownerMark + string(id[:min(len(id), maxReasonText)]) + "]"
-	room := MaxBy - len(mark) - len(TrialBy("", TrialID(RequestID{})))
-	return by[:min(len(by), room)] + mark
-}
-
-// CutOwner is the inverse of OwnerBy. Call CutTrial first. id is empty if the change had no owner.
-func CutOwner(by string) (author string, id OwnerID) {
-	at := strings.LastIndex(by, ownerMark)
-	if at < 0 || !strings.HasSuffix(by, "]") {
-		return by, ""
-	}
-	return by[:at], OwnerID(by[at+len(ownerMark) : len(by)-1])
-}

@@ -113,12 +113,20 @@ func (o *Op) ImportedBy(by string) string {
 	return Author(by + string(o.Data[0]))
 }
 
-// ByOf returns the author of op i.
-func (c *Change) ByOf(i int) string {
-	if o := &c.Ops[i]; o.Kind == OpZoneImport {
-		return o.ImportedBy(c.By)
+// ByOf returns the author and the reason of op i, for display.
+func (c *Change) ByOf(i int) string { return c.Attribution().OfImport(&c.Ops[i]).String() }
+
+// OfImport returns the attribution of an op, given that of its change. Only that of an OpZoneImport
+// differs: its suffix completes the text.
+func (a Attribution) OfImport(o *Op) Attribution {
+	switch {
+	case o.Kind != OpZoneImport:
+	case a.Reason == "":
+		a.Author = o.ImportedBy(a.Author)
+	default:
+		a.Reason += o.ImportedBy("")
 	}
-	return c.By
+	return a
 }
 
 // keyedOp is an op with the key of its RRset.

@@ -19,8 +19,10 @@ type JournalEntry struct {
 	Index uint64      // of the log entry
 	To    uint32      // the new serial
 	Time  int64       // the leader's clock when the change was proposed, Unix nanoseconds
-	By    string      // the author of the change
+	By    string      // the author and the reason of the change, for display
 	val   journal.Encoded
+
+	Attribution record.Attribution
 
 	// Again reports whether this change restored or recreated a deleted zone.
 	Again bool
@@ -87,7 +89,8 @@ func (v *View) recentOf(apex record.Name) iter.Seq[JournalEntry] {
 // nil.
 func journalEntry(apex record.Name, val, before journal.Encoded) JournalEntry {
 	again := before != nil && before.IsDeleted() && !val.IsDeleted()
-	return JournalEntry{Zone: apex, Index: val.Index(), To: val.To(), Time: val.Time(), By: val.By(), val: val, Again: again}
+	by, a := val.Attribution()
+	return JournalEntry{Zone: apex, Index: val.Index(), To: val.To(), Time: val.Time(), By: by, Attribution: a, val: val, Again: again}
 }
 
 // diffBefore returns the previous diff in the journal of a zone, or nil.

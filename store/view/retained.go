@@ -21,7 +21,7 @@ type ZoneVersion struct {
 	Deleted     bool   // the zone was deleted; otherwise it got new content
 	Index       uint64 // of the log entry that did so
 	Time        int64  // of that entry, Unix nanoseconds
-	By          string // the author of the change (record.Change)
+	By          string // the author and the reason of the change, for display
 	Records     uint64 // including signatures
 	Octets      uint64 // size that counts towards the limits, in bytes
 	settings    []byte
@@ -38,8 +38,12 @@ func (k *ZoneVersion) Setting(n record.ZoneSetting) (value []byte) {
 }
 
 func zoneVersion(k *codec.Retained) ZoneVersion {
+	a := k.Attribution
+	if k.By != "" {
+		a = record.ParseAttribution(k.By)
+	}
 	return ZoneVersion{
-		Zone: record.Zone{Apex: k.Apex, ID: k.ID, Serial: k.Serial}, Deleted: k.Deleted, Index: k.Index, Time: k.Time, By: k.By,
+		Zone: record.Zone{Apex: k.Apex, ID: k.ID, Serial: k.Serial}, Deleted: k.Deleted, Index: k.Index, Time: k.Time, By: a.String(),
 		Records: k.Records, Octets: k.Bytes, settings: k.Settings,
 	}
 }

@@ -122,8 +122,8 @@ func IsChangeVisible(view operator.Reader, apex record.Name, owner record.OwnerI
 		return true
 	}
 	w := v.writerIn(apex)
-	_, own := record.CutOwner(record.OwnerBy("", w.ID)) // the journal truncates long IDs
-	return v.isVisible(apex) && (!w.Limited || owner == own)
+	_, truncated := record.CutOwner(record.OwnerBy("", w.ID)) // as stored below record.AttributionLevel
+	return v.isVisible(apex) && (!w.Limited || owner == w.ID || owner == truncated)
 }
 
 // ZoneLine returns the list entry of a zone. It counts only the visible RRsets.

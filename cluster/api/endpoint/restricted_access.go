@@ -110,7 +110,7 @@ func (v *restrictedView) Recent(apex record.Name) iter.Seq[store.JournalEntry] {
 			return
 		}
 		for k := range recent.Recent(apex) {
-			if _, owner := history.SplitAuthor(k.By); IsChangeVisible(v, k.Zone, owner) && !yield(k) {
+			if IsChangeVisible(v, k.Zone, k.Attribution.Owner) && !yield(k) {
 				return
 			}
 		}

@@ -21,7 +21,7 @@ import (
 // MaxServedWait is the time that a change with wait=all waits for the other nodes.
 const MaxServedWait = 2 * time.Second
 
-// maxHeaderValue is the maximum length of Idempotency-Key and Eider-Reason in bytes.
+// maxHeaderValue is the maximum length of Idempotency-Key in bytes.
 const maxHeaderValue = 255
 
 // ChangeParameters contains the parameters of all changes.
@@ -56,10 +56,6 @@ func (c *Call) SubmitForZone(apex record.Name, change record.Change) (record.Res
 // Submit submits a change with the options of the request. It returns an error unless the change
 // was applied, or changed nothing.
 func (c *Call) Submit(change record.Change) (record.Result, error) {
-	var err error
-	if change.By, err = c.Author(change.By); err != nil {
-		return record.Result{}, err
-	}
 	if key := c.R.Header.Get("Idempotency-Key"); key != "" {
 		if len(key) > maxHeaderValue {
 			return record.Result{}, Errorf(http.StatusBadRequest, "Idempotency-Key: at most %d bytes", maxHeaderValue)
@@ -71,6 +67,9 @@ func (c *Call) Submit(change record.Change) (record.Result, error) {
 		return record.Result{}, err
 	}
 	options.WithoutForce().AddTo(&change)
+	if change.Reason, err = c.Reason(change); err != nil {
+		return record.Result{}, err
+	}
 	if IsPreview(c.R) {
 		if err := c.checkPermission(&change); err != nil {
 			return record.Result{}, err
@@ -127,25 +126,17 @@ func (c *Call) warnAboutRecords(ops []record.Op) {
 	}
 }
 
-// SetWarning sets the Eider-Warning header of the response. It escapes characters outside ASCII.
+// SetWarning adds a text to the Eider-Warning header of the response. It escapes characters
+// outside ASCII.
 func (c *Call) SetWarning(text string) {
 	if strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r > '~' }) {
 		text = strings.ReplaceAll(strings.Trim(strconv.QuoteToASCII(text), `"`), `\"`, `"`)
 	}
-	c.W.Header().Set("Eider-Warning", text)
-}
-
-// Author returns the text that follows the caller in the change history: prefix, which describes
-// the change, and the reason from the request.
-func (c *Call) Author(prefix string) (string, error) {
-	reason := c.R.Header.Get("Eider-Reason")
-	if len(reason) > maxHeaderValue || strings.ContainsFunc(reason, func(r rune) bool { return r < ' ' || r > '~' }) {
-		return "", Errorf(http.StatusBadRequest, "Eider-Reason: at most %d ASCII characters", maxHeaderValue)
+	if previous := c.W.Header().Get("Eider-Warning"); previous == "" {
+		c.W.Header().Set("Eider-Warning", text)
+	} else if !strings.Contains(previous, text) { // a change may be submitted several times
+		c.W.Header().Set("Eider-Warning", text+"; "+previous)
 	}
-	if prefix != "" && reason != "" {
-		prefix += ": "
-	}
-	return record.Author(prefix + reason), nil
 }
 
 // CheckResult returns an error if a change was rejected or failed. Otherwise it waits for the other

@@ -1,0 +1,141 @@
+package record
+
+import (
+	"encoding/binary"
+	"strings"
+	"unicode/utf8"
+)
+
+// AttributionLevel is the feature level from which on an Attribution is stored in fields. Below it,
+// the history stores a single text (released_attribution.go).
+const AttributionLevel = version7
+
+// MaxBy is the maximum length of an author in bytes, enough for a key name and an address.
+const MaxBy = 255
+
+// maxStoredReason is the maximum length of Change.Reason in bytes. It leaves room for a description
+// of the change in front of the user's text.
+const maxStoredReason = 2048
+
+// maxAttribution is the maximum size of an encoded Attribution in bytes.
+const maxAttribution = 1 + 5*binary.MaxVarintLen16 + MaxBy + maxStoredReason + MaxOwnerID + 2*trialIDLen
+
+// Attribution is what the history knows about a change, apart from its effect.
+type Attribution struct {
+	Author string  // the user, token, key or part of the cluster that made the change
+	Reason string  // text from the client, which is only displayed
+	Owner  OwnerID // as which the change was made (Writer)
+	Trial  string  // ID of the change, if it needed confirmation
+	Undoes string  // ID of the unconfirmed change that this one undoes
+
+	// FromText is set if the fields were parsed from the text of an earlier feature level, where a
+	// reason can imitate them. It is not encoded.
+	FromText bool
+}
+
+// Attribution returns the parts of the attribution that the proposer of c states.
+func (c *Change) Attribution() Attribution {
+	return Attribution{Author: c.By, Reason: c.Reason, Undoes: c.Undoes}
+}
+
+// String returns the author and the reason, for display.
+func (a Attribution) String() string {
+	if a.Reason == "" {
+		return a.Author
+	}
+	return a.Author + ": " + a.Reason
+}
+
+// JoinReasons joins two parts of the text about a change, either of which may be empty.
+func JoinReasons(first, second string) string {
+	if first == "" || second == "" {
+		return first + second
+	}
+	return first + ": " + second
+}
+
+// Shorten returns text if it has at most size bytes, and otherwise its beginning followed by "...".
+func Shorten(text string, size int) string {
+	const ellipsis = "..."
+	if len(text) <= size {
+		return text
+	}
+	end := max(size-len(ellipsis), 0)
+	for end > 0 && !utf8.RuneStart(text[end]) {
+		end--
+	}
+	return text[:end] + ellipsis
+}
+
+// fields returns the encoded fields in their order.
+func (a *Attribution) fields() [5]*string {
+	return [...]*string{&a.Author, &a.Reason, (*string)(&a.Owner), &a.Trial, &a.Undoes}
+}
+
+// Append appends the encoding of a: one bit for each field that is not empty, and then the length
+// and text of these fields.
+func (a *Attribution) Append(dst []byte) []byte {
+	present := len(dst)
+	dst = append(dst, 0)
+	for i, field := range a.fields() {
+		if *field != "" {
+			dst[present] |= 1 << i
+			dst = append(binary.AppendUvarint(dst, uint64(len(*field))), *field...)
+		}
+	}
+	return dst
+}
+
+// CutAttribution decodes the Attribution at the start of b, and returns the bytes after it. It only
+// accepts canonical encodings.
+func CutAttribution(b []byte) (a Attribution, rest []byte, ok bool) {
+	texts, rest, ok := splitAttribution(b)
+	for i, field := range a.fields() {
+		*field = string(texts[i])
+	}
+	return a, rest, ok
+}
+
+// splitAttribution is CutAttribution without allocations.
+func splitAttribution(b []byte) (texts [5][]byte, rest []byte, ok bool) {
+	if len(b) == 0 || b[0]>>len(texts) != 0 {
+		return texts, nil, false
+	}
+	rest = b[1:]
+	for i := range texts {
+		if b[0]&(1<<i) == 0 {
+			continue
+		}
+		size, n := binary.Uvarint(rest)
+		if n <= 0 || rest[n-1] == 0 || size > uint64(len(rest)-n) { // a final zero is an empty or a padded length
+			return texts, nil, false
+		}
+		texts[i], rest = rest[n:n+int(size)], rest[n+int(size):]
+	}
+	return texts, rest, true
+}
+
+// isValidInChange reports whether a proposer may state a. The state machine adds the owner and the
+// ID of a trial.
+func (a *Attribution) isValidInChange() bool {
+	validReason := len(a.Reason) <= maxStoredReason && utf8.ValidString(a.Reason)
+	return validReason && validAuthor(a.Author) && a.Owner == "" && a.Trial == "" && (a.Undoes == "" || isTrialID(a.Undoes))
+}
+
+// Author returns s as a valid Change.By: printable ASCII of at most MaxBy bytes.
+func Author(s string) string {
+	out := []byte(s[:min(len(s), MaxBy)])
+	for i, c := range out {
+		if c < ' ' || c > '~' {
+			out[i] = '?'
+		}
+	}
+	return string(out)
+}
+
+// validAuthor reports whether Author would leave s unchanged.
+func validAuthor(s string) bool { return len(s) <= MaxBy && isPrintableASCII(s) }
+
+func isPrintableASCII(s string) bool {
+	return !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r > '~' })
+}

@@ -1,0 +1,188 @@
+package record
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"slices"
+)
+
+// This file is frozen. It holds the rules by which releases derive the version of a change from its
+// content, up to version 6. Their decoders refuse any other version, so a node that used other
+// rules would diverge from them. Versions up to 5 follow release f4d0e8bb, and version 6 follows
+// ff0ed9c0. Later versions are stated by the proposer (Change.Level), and have no such rules.
+
+// The last kinds of ops and preconditions that these releases know.
+const (
+	lastOp5  = OpRemake
+	lastPre5 = PreZoneSettingIs
+	lastOp6  = OpExpire
+	lastPre6 = PreRRsetAndTTL
+)
+
+// checkReleasedVersion fails unless the release that defines a version would decode c with it.
+func (r *reader) checkReleasedVersion(c *Change, version byte) {
+	expected := c.versionAt5()
+	if version == version6 || c.hasKindAfter(lastOp5, lastPre5) {
+		expected = c.versionAt6()
+	}
+	switch {
+	case version != expected:
+		r.fail(fmt.Sprintf("change version %d where %d would do", version, expected))
+	case version < version6 && c.hasKindAfter(lastOp5, lastPre5), c.hasKindAfter(lastOp6, lastPre6):
+		r.fail(fmt.Sprintf("change version %d with an op or a precondition of a later version", version))
+	}
+}
+
+// IsDisputed reports whether the releases disagree about c, which was decoded from encoded:
+// f4d0e8bb applies it, and ff0ed9c0 refuses it. Such a change must not enter the log.
+func IsDisputed(c *Change, encoded []byte) bool {
+	version := Level(encoded)
+	return version <= version5 && version != uint16(c.versionAt6())
+}
+
+func (c *Change) hasKindAfter(op OpKind, pre PreKind) bool {
+	return slices.ContainsFunc(c.Ops, func(o Op) bool { return o.Kind > op }) ||
+		slices.ContainsFunc(c.Pre, func(p Precondition) bool { return p.Kind > pre })
+}
+
+// versionAt6 returns the version of c according to ff0ed9c0. If that is below 6, every release that
+// supports the version agrees.
+func (c *Change) versionAt6() byte {
+	if !c.Each && (c.requiresValidationPolicy() || c.hasKindAfter(lastOp5, lastPre5)) {
+		return version6
+	}
+	for i := range c.Ops {
+		if o := &c.Ops[i]; (!c.Each || o.hasLocalType()) && o.needsVersion6() {
+			return version6
+		}
+	}
+	return c.versionAt5()
+}
+
+// needsVersion6 reports whether ff0ed9c0 requires version 6 for an op that f4d0e8bb knows.
+func (o *Op) needsVersion6() bool {
+	switch {
+	case o.Kind == OpZoneSetting:
+		return len(o.Data) > 0 && (o.Type == ZoneReverse || o.Type == ZoneValidation || o.Type == ZoneValidated)
+	case o.Kind == OpSetting && o.Type == SettingLevel:
+		return o.raisedLevel() >= version6 && o.Flags&(OpNoted|OpSigner) == 0
+	case o.Kind == OpSetting:
+		return isRuleSetting(o.Type) && o.valueContains(`,"own":true`)
+	case o.hasLocalType(): // meant for the check of a POOL, but it matches any record of a view
+		return slices.ContainsFunc(o.Data, func(data []byte) bool { return bytes.Contains(data, []byte(" redirects=")) })
+	}
+	return false
+}
+
+// versionAt5 returns the version of c according to f4d0e8bb.
+func (c *Change) versionAt5() byte {
+	if c.Each {
+		if slices.ContainsFunc(c.Ops, func(o Op) bool { return o.hasLocalType() }) {
+			return version5
+		}
+		return version4
+	}
+	version := byte(version1)
+	if c.By != "" || slices.ContainsFunc(c.Pre, func(p Precondition) bool { return p.Kind >= PreZoneSettingIs }) {
+		version = version2
+	}
+	for i := range c.Ops {
+		version = max(version, c.Ops[i].versionAt5())
+	}
+	return version
+}
+
+// versionAt5 returns the version of o according to f4d0e8bb. The first rule that matches decides.
+func (o *Op) versionAt5() byte {
+	isSetting, isZoneSetting := o.Kind == OpSetting, o.Kind == OpZoneSetting
+	switch {
+	case o.Kind >= OpOverrule, o.hasLocalType(), isZoneSetting && o.Type == ZoneGuard:
+		return version5
+	case isSetting && (IsTrialSetting(o.Type) || isViewSetting(o.Type) || o.setsRestrictedUser()):
+		return version5
+	case o.Kind >= OpZoneUndelete, o.Flags&(OpNoted|OpSigner) != 0:
+		return version4
+	case isZoneSetting && (o.Type == ZoneDNSSEC || o.Type == ZonePrimarySerial):
+		return version4
+	case isSetting && (o.Type == SettingUsers || isUserSetting(o.Type)):
+		return version4
+	case isSetting && o.setsLocalTypeRule():
+		return version5
+	case isSetting && o.setsRestrictedToken():
+		return version4
+	case isSetting && o.Type == SettingLeap:
+		return version3
+	case o.raisedLevel() >= version3:
+		return byte(min(o.raisedLevel(), version5))
+	case isZoneSetting && o.setsPrimaryWithTLS():
+		return version3
+	case o.Kind >= OpZoneSetting, o.Flags&OpPulled != 0:
+		return version2
+	}
+	return version1
+}
+
+// raisedLevel returns the feature level that o sets, or 0.
+func (o *Op) raisedLevel() uint16 {
+	if o.Kind != OpSetting || o.Type != SettingLevel || len(o.Data) != 1 || len(o.Data[0]) != 2 {
+		return 0
+	}
+	return binary.BigEndian.Uint16(o.Data[0])
+}
+
+// hasLocalType reports whether o affects POOL, ALIAS or VIEW records.
+func (o *Op) hasLocalType() bool {
+	return o.Type.Local() && (o.Kind <= OpReplaceRRset || o.Kind == OpLoadAdd || o.Kind == OpNote)
+}
+
+func isRuleSetting(t Setting) bool { return t >= SettingRules && t < SettingRules+MaxAccess }
+
+func isUserSetting(t Setting) bool { return t >= SettingUser && t < SettingUser+MaxUsers }
+
+func isViewSetting(t Setting) bool {
+	return t == SettingViews || t == SettingMap || t >= SettingView && t < SettingView+MaxViews || IsGeoIPSetting(t)
+}
+
+// valueContains reports whether o has a single value, which contains one of the texts. The values
+// are JSON, in whose strings quotes are escaped.
+func (o *Op) valueContains(texts ...string) bool {
+	return len(o.Data) == 1 && containsAny(o.Data[0], texts...)
+}
+
+func containsAny(value []byte, texts ...string) bool {
+	return slices.ContainsFunc(texts, func(text string) bool { return bytes.Contains(value, []byte(text)) })
+}
+
+// setsPrimaryWithTLS reports whether an OpZoneSetting lists a primary that uses TLS.
+func (o *Op) setsPrimaryWithTLS() bool {
+	return (o.Type == ZoneSecondary || o.Type == ZoneTemplate) && o.valueContains(`["tls://`, `,"tls://`)
+}
+
+// setsLocalTypeRule reports whether an OpSetting holds an access rule for a view, or for the type
+// POOL, ALIAS or VIEW. The types are the last field of the value.
+func (o *Op) setsLocalTypeRule() bool {
+	if !isRuleSetting(o.Type) || len(o.Data) != 1 {
+		return false
+	}
+	_, types, _ := bytes.Cut(o.Data[0], []byte(`,"types":[`))
+	return o.valueContains(`,"view":"`) || containsAny(types, `"POOL"`, `"ALIAS"`, `"VIEW"`)
+}
+
+// setsRestrictedToken reports whether an OpSetting holds a token with the role "rules", or an
+// access rule for a token.
+func (o *Op) setsRestrictedToken() bool {
+	if o.Type >= SettingToken && o.Type < SettingToken+MaxTokens {
+		return o.valueContains(`,"role":"rules"`)
+	}
+	return isRuleSetting(o.Type) && o.valueContains(`,"token":"`)
+}
+
+// setsRestrictedUser reports whether an OpSetting holds a user with the role "rules" or a second
+// factor, or an access rule for a user or group.
+func (o *Op) setsRestrictedUser() bool {
+	if isUserSetting(o.Type) {
+		return o.valueContains(`,"role":"rules"`, `,"factor":`)
+	}
+	return isRuleSetting(o.Type) && o.valueContains(`,"person":"`, `,"group":"`)
+}
