@@ -78,7 +78,9 @@ func (m *Manager) VerifyToken(text, from string) (operator.Caller, error) {
 	if err != nil {
 		return operator.Caller{}, err
 	}
-	return tokenCaller(t, from), nil
+	caller := tokenCaller(t, from)
+	caller.Credential = m.credential(caller, "", func() (operator.Caller, error) { return m.VerifyToken(text, from) })
+	return caller, nil
 }
 
 // Redeem is like VerifyToken, but counts invalid tokens in Refused.

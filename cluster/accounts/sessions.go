@@ -63,6 +63,7 @@ func (m *Manager) SignOut(ctx context.Context, signedIn SignedIn) {
 	}
 	id := tokens.SessionID(signedIn.Text)
 	m.sessionList.EndLocally(id, signedIn.Until)
+	signedIn.Credential = nil // it is invalid on this node now, and the other nodes must learn that
 	end := func(ctx context.Context) bool {
 		ctx, cancel := context.WithTimeout(operator.WithCaller(ctx, signedIn.Caller), signOutTimeout)
 		defer cancel()

@@ -139,6 +139,10 @@ func (m *Manager) resume(text, from string) (SignedIn, error) {
 		return SignedIn{}, err
 	}
 	caller.From = from
+	caller.Credential = m.credential(caller, tokens.SessionID(text), func() (operator.Caller, error) {
+		current, err := m.resume(text, from)
+		return current.Caller, err
+	})
 	return SignedIn{Caller: caller, Until: session.Until, Text: text}, nil
 }
 

@@ -57,13 +57,16 @@ func isAdminOnly(path string) bool {
 	})
 }
 
+// bearerChallenge is the WWW-Authenticate header of responses with status 401 (RFC 6750 section 3).
+const bearerChallenge = `Bearer realm="eider"`
+
 // authorize authenticates a request and checks the caller's role before the body is read. On
 // failure, it sends the response.
 func (s *Server) authorize(w http.ResponseWriter, r *http.Request) (*http.Request, bool) {
 	c, err := s.authenticate(r)
 	if err != nil {
 		s.CountRefusal()
-		w.Header().Set("WWW-Authenticate", `Bearer realm="eider"`) // RFC 6750 section 3
+		w.Header().Set("WWW-Authenticate", bearerChallenge)
 		reject(w, http.StatusUnauthorized, err)
 		return r, false
 	}
@@ -150,10 +153,8 @@ func (s *Server) recheckRequest(r *http.Request) error {
 	if !remote {
 		return nil
 	}
-	if text, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer "); ok && operator.CallerOf(r.Context()).Token != "" {
-		if _, err := s.VerifyToken(text, ""); err != nil {
-			return err
-		}
+	if err := operator.CallerOf(r.Context()).Verify(); err != nil {
+		return err
 	}
 	return s.recheckConn(conn)
 }

@@ -33,12 +33,15 @@ func (s *Server) Do(ctx context.Context, caller operator.Caller, c record.Change
 
 // View returns a view of the store, which the caller must close. If a leader confirms it before ctx
 // is done, it contains all acknowledged changes. Otherwise confirmed is false, and the view
-// contains the data of this node.
+// contains the data of this node. It fails if the caller of ctx turns out to have lost access.
 func (s *Server) View(ctx context.Context) (view operator.Reader, confirmed bool, err error) {
 	confirmed = s.readIndex == nil
 	if !confirmed {
 		_, err := s.readIndex(ctx)
 		confirmed = err == nil
+	}
+	if err := operator.CallerOf(ctx).Verify(); err != nil {
+		return nil, false, err
 	}
 	if view = s.reader(); view == nil {
 		return nil, false, operator.ErrNoData

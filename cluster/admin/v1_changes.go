@@ -73,6 +73,9 @@ func (s *Server) serveChanges(r *request, propose func(context.Context, []record
 	if len(changes) > 0 {
 		results, err = propose(ctx, changes)
 	}
+	if len(results) == 0 && LostAccessStatus(err) != 0 {
+		return nil, err
+	}
 	results, err = translateCauses(results, err, record.Cause(min(knownCauses, uint32(record.KnownCauses))))
 	_, _ = r.stream(client.ChangesType).Write(client.AppendResultFrames(nil, len(changes), results, err)) // errors mean that the client has disconnected
 	return nil, nil

@@ -86,6 +86,11 @@ func (s *Server) routeHandler(rt *route.Route) http.HandlerFunc {
 			req.Body = http.MaxBytesReader(w, req.Body, rt.BodyLimit(maxAccessBodySize))
 		}
 		r := &request{Request: req, w: w, query: req.URL.Query()}
+		wait, _ := r.timeout(s.changeTimeout()) // the handler reports an invalid one
+		if err := s.ConfirmCaller(req, rt, r.caller(), cmp.Or(wait, s.changeTimeout())); err != nil {
+			r.respond(nil, withStatus(http.StatusServiceUnavailable, err))
+			return
+		}
 		r.respond(handle(s, r))
 	}
 }
@@ -102,20 +107,24 @@ func (r *request) respond(result any, err error) {
 	var statusErr *StatusError
 	switch {
 	case errors.As(err, &statusErr):
+		if statusErr.Status == http.StatusUnauthorized {
+			r.w.Header().Set("WWW-Authenticate", bearerChallenge)
+		}
 		writeError(r.w, statusErr.Status, err)
 	case err != nil:
-		writeError(r.w, http.StatusBadRequest, err)
+		r.respond(nil, withStatus(http.StatusBadRequest, err))
 	case result != nil:
 		writeJSON(r.w, http.StatusOK, result)
 	}
 }
 
-// withStatus returns err as a StatusError, or nil if err is nil.
+// withStatus returns err as a StatusError, or nil if err is nil. A caller who has lost access gets
+// the status for that instead.
 func withStatus(status int, err error) error {
 	if err == nil {
 		return nil
 	}
-	return &StatusError{status, err.Error()}
+	return &StatusError{cmp.Or(LostAccessStatus(err), status), err.Error()}
 }
 
 // changeError sets the status for the error of a change: 503 if the cluster is unavailable,
@@ -243,6 +252,9 @@ func withView(next func(*Server, *request, operator.Reader) (any, error)) handle
 		}
 		if err := s.waitForConsistency(r.Context(), l); err != nil {
 			return nil, withStatus(http.StatusServiceUnavailable, fmt.Errorf("cannot read at level %s: %w; level local returns the data of this node", l.Consistency, err))
+		}
+		if err := r.caller().Verify(); err != nil { // this node may have caught up
+			return nil, err
 		}
 		view, err := s.Now()
 		if err != nil {

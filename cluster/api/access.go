@@ -10,7 +10,6 @@ import (
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
 )
@@ -27,7 +26,7 @@ func listRoute[T any](path string, role tokens.Role, summary string, list func(e
 			return endpoint.AccessError(err)
 		}
 		return c.WriteJSON(http.StatusOK, out)
-	})
+	}).SkipLeaderCheck()
 }
 
 // noBody stands for an empty request or response body.
@@ -52,7 +51,7 @@ func actionRoute[In, Out any](method, path, summary string, status int, action f
 		}
 		ctx, cancel := c.WriteContext()
 		defer cancel()
-		out, err := action(operator.WithCaller(ctx, c.Caller), c, in)
+		out, err := action(ctx, c, in)
 		if err != nil {
 			return endpoint.AccessError(err)
 		}

@@ -11,7 +11,9 @@ import (
 func accessRoutes() []*endpoint.Route {
 	const get, post, del, adminRole = http.MethodGet, http.MethodPost, http.MethodDelete, tokens.Admin
 	return []*endpoint.Route{
-		endpoint.NewRoute(get, endpoint.EiderPath+"/may", adminRole, "list who can change an RRset", []endpoint.Parameter{{"name", "owner name with the final dot"}, {"type", "record type"}}, nil, rrsetPermissions{}, 200, getRRsetPermissions),
+		endpoint.NewRoute(get, endpoint.EiderPath+"/may", adminRole, "list who can change an RRset",
+			[]endpoint.Parameter{{"name", "owner name with the final dot"}, {"type", "record type"}},
+			nil, rrsetPermissions{}, 200, getRRsetPermissions).SkipLeaderCheck(),
 		listRoute(endpoint.EiderPath+"/rules", tokens.Read, "list access rules", endpoint.Backend.Rules),
 		actionRoute(post, endpoint.EiderPath+"/rules", "add an access rule", 201, addRule),
 		actionRoute(del, endpoint.EiderPath+"/rules/{id}", "remove an access rule", 204, removeRule),

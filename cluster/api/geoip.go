@@ -96,7 +96,6 @@ func deleteGeoIP(c *endpoint.Call) error {
 func storeGeoIP(c *endpoint.Call, packed []byte) error {
 	ctx, cancel := context.WithTimeout(c.R.Context(), geoIPTimeout)
 	defer cancel()
-	ctx = operator.WithCaller(ctx, c.Caller)
 	state, err := c.OpenView()
 	if err != nil {
 		return err

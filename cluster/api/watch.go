@@ -257,7 +257,7 @@ func (s *Server) getWatch(c *endpoint.Call) error {
 			}
 		case <-ticker.C:
 			role := c.Caller.Role
-			if c.Caller, err = signin.Authorize(c.Env, c.R, &c.Route.Route); err != nil || c.Caller.Role != role {
+			if c.Caller, err = signin.Authorize(c.Env, c.Received, &c.Route.Route); err != nil || c.Caller.Role != role {
 				return nil // the web interface reloads the role when the stream ends
 			}
 		case <-c.R.Context().Done():

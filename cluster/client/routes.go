@@ -97,6 +97,16 @@ var (
 	v1Reload        = postJSON[noBody, Reloaded]("/v1/config/reload", "reload the configuration; the response lists the changed keys, and those that require a restart", nil)
 )
 
+// These routes for administrators work without a quorum.
+func init() {
+	for _, r := range []*route.Route{v1Backup, v1Reload.Route} {
+		r.Confirm = route.CheckAttempted
+	}
+	for _, r := range []*route.Route{v1Tokens.Route, v1Users.Route, v1Tail.Route, v1WebLink.Route} { // a link is bound to its token
+		r.Confirm = route.CheckSkipped
+	}
+}
+
 // maxSettingsBody is the maximum size in bytes of a request that changes zone settings.
 const maxSettingsBody = 64 << 10
 

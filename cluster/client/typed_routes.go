@@ -146,7 +146,10 @@ func getFile(path string, role tokens.Role, summary, contentType string, q query
 // (frames.go).
 func postChanges(path, summary string) *route.Route {
 	framed := route.Body{Type: ChangesType, Max: MaxProposeBody}
-	return addRoute(route.Route{Method: http.MethodPost, Path: path, Role: tokens.Admin, Sum: summary, Query: query{timeoutParam, {"causes", "highest refusal cause that the client knows"}}, In: framed, Out: framed})
+	return addRoute(route.Route{
+		Method: http.MethodPost, Path: path, Role: tokens.Admin, Sum: summary, In: framed, Out: framed, Confirm: route.CheckSkipped,
+		Query: query{timeoutParam, {"causes", "highest refusal cause that the client knows"}},
+	})
 }
 
 // openStream sends a GET request to a route with a long response. The caller must close the body.

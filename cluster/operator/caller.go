@@ -20,6 +20,8 @@ type Caller struct {
 	Person  string   // user name in access rules; empty: not a user
 	Groups  []string // groups of the user that access rules may name
 	WaitAll bool     // wait for all nodes before responding to a change
+
+	Credential Credential `json:"-"` // nil: its access does not depend on the replicated state
 }
 
 // localCaller is a client of the admin socket. Access is controlled by file permissions or limited

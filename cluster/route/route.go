@@ -28,9 +28,30 @@ type Route struct {
 	Ruled        bool        // also open to the role tokens.Rules, which access rules restrict
 	Sum          string      // summary in one line
 	Query        []Parameter
-	In, Out      any // values of the body types, or a Body; nil: no body, or not JSON
-	Status       int // HTTP status of success
-	Preview      any // response with dry_run, if its type differs from Out; nil: no dry run
+	In, Out      any         // values of the body types, or a Body; nil: no body, or not JSON
+	Status       int         // HTTP status of success
+	Preview      any         // response with dry_run, if its type differs from Out; nil: no dry run
+	Confirm      LeaderCheck // see the method LeaderCheck
+}
+
+// LeaderCheck determines whether a node catches up with the leader and verifies the token or session
+// of the caller again before it serves a request. A node that lags may not know of their removal.
+type LeaderCheck uint8
+
+// The kinds of checks. Changes are protected by preconditions in any case.
+const (
+	CheckRequired  LeaderCheck = iota // the request fails without a quorum
+	CheckAttempted                    // without a leader, the data of this node decides
+	CheckSkipped                      // the route reveals no secrets, and has no effect except changes
+)
+
+// LeaderCheck returns the check of a route. Only routes for administrators can reveal secrets or act
+// outside the log, and those with a dry run only make a change.
+func (r *Route) LeaderCheck() LeaderCheck {
+	if r.Role != tokens.Admin || r.Preview != nil {
+		return CheckSkipped
+	}
+	return r.Confirm
 }
 
 // Parameter is a query parameter: its name and description.

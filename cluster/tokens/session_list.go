@@ -33,6 +33,7 @@ type SessionList struct {
 	mu           sync.Mutex
 	lastCounter  []byte               // value of record.SettingSessions when ended was read
 	ended        map[string]bool      // by ID
+	slots        map[string]uint16    // by ID; read with ended
 	endedLocally map[string]time.Time // expiry of the sessions ended on this node, by ID; the change may not be committed yet
 }
 
@@ -127,16 +128,28 @@ func (l *SessionList) HasEnded(id string) bool {
 	return endedLocally || l.ended[id]
 }
 
+// Unchanged returns a precondition that fails once a session is ended. For a session that is not
+// listed, it fails after any change of the list.
+func (l *SessionList) Unchanged(id string) record.Precondition {
+	return l.store.unchanged(sessionList, func(view Reader) (uint16, bool) {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.refresh(view)
+		slot, ok := l.slots[id]
+		return slot, ok
+	})
+}
+
 // refresh reloads the list if it has changed.
 func (l *SessionList) refresh(view Reader) {
 	current := sessionList.read(view)
 	if l.ended != nil && bytes.Equal(current.encoded, l.lastCounter) {
 		return
 	}
-	l.lastCounter, l.ended = current.encoded, map[string]bool{}
+	l.lastCounter, l.ended, l.slots = current.encoded, map[string]bool{}, map[string]uint16{}
 	for i := range current.slots {
-		if s, ok := readSession(view, i); ok && s.Ended {
-			l.ended[s.ID] = true
+		if s, ok := readSession(view, i); ok {
+			l.ended[s.ID], l.slots[s.ID] = s.Ended, i
 		}
 	}
 	maps.DeleteFunc(l.endedLocally, func(id string, until time.Time) bool { return l.ended[id] || !l.store.now().Before(until) })

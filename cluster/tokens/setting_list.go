@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"encoding/json"
 	"fmt"
 
 	"github.com/eider-dns/eider/store/record"
@@ -44,6 +45,40 @@ func (l settingList) read(view Reader) listState {
 
 // slotCount returns the number of slots that may contain a value.
 func (l settingList) slotCount(view Reader) uint16 { return l.read(view).slots }
+
+// settingIs returns the precondition that a setting keeps the value that it has in view.
+func settingIs(view Reader, id record.Setting) record.Precondition {
+	pre := record.Precondition{Kind: record.PreSettingIs, Type: id}
+	if value := view.Setting(id); value != nil {
+		pre.Data = [][]byte{bytes.Clone(value)}
+	}
+	return pre
+}
+
+// unchanged returns the precondition that the slot which find returns keeps its value. If there is
+// none, the whole list must stay the same, since the entry could be added to any slot.
+func (s *Store) unchanged(l settingList, find func(view Reader) (slot uint16, ok bool)) record.Precondition {
+	view := s.View()
+	if view == nil {
+		return record.Precondition{Kind: record.PreSettingIs, Type: l.counter}
+	}
+	defer view.Close()
+	if slot, ok := find(view); ok {
+		return settingIs(view, l.first+record.Setting(slot))
+	}
+	return settingIs(view, l.counter)
+}
+
+// slotOf returns the slot of the token or user with this name.
+func (l settingList) slotOf(view Reader, name string) (slot uint16, ok bool) {
+	for i := range l.slotCount(view) {
+		var entry struct{ Name string }
+		if json.Unmarshal(view.Setting(l.first+record.Setting(i)), &entry) == nil && entry.Name == name {
+			return i, true
+		}
+	}
+	return 0, false
+}
 
 // set returns the op that sets the value of a slot, or removes it if value is nil.
 func (l settingList) set(slot uint16, value []byte) record.Op {
@@ -86,12 +121,8 @@ func (s *Store) buildChange(l settingList, build func(view Reader, list *listSta
 		return record.Change{}, err
 	}
 	value := binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint64(nil, list.version+1), list.slots)
-	pre := record.Precondition{Kind: record.PreSettingIs, Type: l.counter}
-	if list.encoded != nil {
-		pre.Data = [][]byte{list.encoded}
-	}
 	return record.Change{
-		Pre: []record.Precondition{pre},
+		Pre: []record.Precondition{settingIs(view, l.counter)},
 		Ops: []record.Op{op, {Kind: record.OpSetting, Type: l.counter, Data: [][]byte{value}}},
 	}, nil
 }

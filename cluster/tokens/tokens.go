@@ -169,6 +169,11 @@ func (s *Store) Named(name string) (found Token, ok bool) {
 	return Token{}, false
 }
 
+// Unchanged returns a precondition that fails once the token with this name is removed.
+func (s *Store) Unchanged(name string) record.Precondition {
+	return s.unchanged(tokenList, func(view Reader) (uint16, bool) { return tokenList.slotOf(view, name) })
+}
+
 // Find returns the token with this secret unless it has expired. It compares all tokens in constant
 // time.
 func (s *Store) Find(secret Secret) (found Token, ok bool) {
@@ -246,10 +251,8 @@ func (s *Store) AddToken(ctx context.Context, t Token, lifetime time.Duration) (
 // Remove removes a token. Nodes reject it as soon as they have applied the change.
 func (s *Store) Remove(ctx context.Context, name string) (record.Result, error) {
 	return s.edit(ctx, tokenList, func(view Reader, list *listState) (record.Op, error) {
-		for i := range list.slots {
-			if existing, ok := readToken(view, i); ok && existing.Name == name {
-				return record.Op{Kind: record.OpSetting, Type: record.SettingToken + record.Setting(i)}, nil
-			}
+		if slot, ok := list.slotOf(view, name); ok {
+			return list.set(slot, nil), nil
 		}
 		return record.Op{}, &NotFoundError{name}
 	})

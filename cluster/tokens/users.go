@@ -108,6 +108,11 @@ func (s *UserStore) Named(name string) (User, bool) {
 	return found.user(), ok
 }
 
+// Unchanged returns a precondition that fails once the user with this name is changed or removed.
+func (s *UserStore) Unchanged(name string) record.Precondition {
+	return s.store.unchanged(userList, func(view Reader) (uint16, bool) { return userList.slotOf(view, name) })
+}
+
 // List returns all users, sorted by name.
 func (s *UserStore) List() ([]User, error) {
 	view := s.store.View()

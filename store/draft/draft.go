@@ -10,6 +10,7 @@ package draft
 import (
 	"context"
 	"iter"
+	"slices"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -69,8 +70,11 @@ func (d *Draft) Commit(ctx context.Context, p Proposer) (res record.Result, whol
 	return res, true, err
 }
 
-// fitsWithAuthor sets the author of c and reports whether c is within the limits.
+// fitsWithAuthor sets the author of c and reports whether c is within the limits. It leaves room for
+// the preconditions on the credential of the caller, which the node adds.
 func fitsWithAuthor(c *record.Change, by string) bool {
 	c.By = by
-	return c.Fits() == nil
+	padded := *c
+	padded.Pre = append(slices.Clip(c.Pre), record.Precondition{Kind: record.PreSettingIs, Data: [][]byte{make([]byte, record.MaxSetting)}})
+	return padded.Fits() == nil
 }

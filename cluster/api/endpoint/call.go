@@ -40,7 +40,8 @@ const (
 type Call struct {
 	*Env
 	W        http.ResponseWriter
-	R        *http.Request
+	R        *http.Request // its context has the caller, so that all changes are made on their behalf
+	Received *http.Request // R without that caller, to authenticate it again
 	Caller   operator.Caller
 	bodyHash hash.Hash // hash of the body read so far
 

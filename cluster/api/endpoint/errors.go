@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
@@ -99,8 +100,11 @@ func WriteError(w http.ResponseWriter, err error) {
 // ChangeError returns the HTTP error for a change that was not committed, or whose outcome is
 // unknown.
 func ChangeError(err error) error {
+	lostAccess := admin.LostAccessStatus(err)
 	switch retryable, outcomeKnown := operator.Retryable(err); {
-	case errors.Is(err, operator.ErrUserRequired), errors.Is(err, operator.ErrAdminRequired):
+	case lostAccess == http.StatusUnauthorized:
+		return Errorf(http.StatusUnauthorized, "Unauthorized: %v", err)
+	case lostAccess == http.StatusForbidden, errors.Is(err, operator.ErrUserRequired), errors.Is(err, operator.ErrAdminRequired):
 		return Errorf(http.StatusForbidden, "%v", err)
 	case errors.Is(err, operator.ErrLevel):
 		return Errorf(http.StatusServiceUnavailable, "not done: %v", err)

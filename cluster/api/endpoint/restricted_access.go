@@ -2,7 +2,6 @@ package endpoint
 
 import (
 	"context"
-	"crypto/sha256"
 	"iter"
 	"net/http"
 	"net/netip"
@@ -236,8 +235,7 @@ const (
 )
 
 // propose proposes a change and checks the permissions of the caller. If a concurrent change
-// interferes, it tries again under the next request ID, since a rejected ID stays rejected. A
-// repeated request goes through the same IDs until it finds its result.
+// interferes, it tries again under the next request ID.
 func (c *Call) propose(change record.Change) (record.Result, error) {
 	original := change
 	ctx, cancel := c.changeContext(&change)
@@ -271,9 +269,6 @@ func (c *Call) propose(change record.Change) (record.Result, error) {
 		case wholeZoneAttempts == maxWholeZoneAttempts:
 			return res, Errorf(http.StatusServiceUnavailable, "not done, may be repeated: the zone is changed too frequently")
 		}
-		if original.ID != (record.RequestID{}) {
-			sum := sha256.Sum256(original.ID[:])
-			copy(original.ID[:], sum[:])
-		}
+		original.ID = operator.NextRequestID(original.ID)
 	}
 }

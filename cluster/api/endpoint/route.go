@@ -78,11 +78,33 @@ func (r *Route) Check(env *Env, req *http.Request) error {
 	return nil
 }
 
+// SkipLeaderCheck marks a route for administrators that reveals no secrets and has no effect, so
+// that it works without a quorum (route.CheckSkipped).
+func (r *Route) SkipLeaderCheck() *Route {
+	r.Confirm = route.CheckSkipped
+	return r
+}
+
 // Serve runs the handler for an authorized caller. The handler calls releaseSlot before a long wait.
 func (r *Route) Serve(env *Env, w http.ResponseWriter, req *http.Request, caller operator.Caller, releaseSlot func()) error {
-	err := r.handle(&Call{Env: env, W: w, R: req, Caller: caller, bodyHash: sha256.New(), ReleaseSlot: releaseSlot, Route: r, bodyLimit: r.BodyLimit(maxBody)})
-	if errors.Is(err, errResponseSent) {
+	if env.Admin != nil {
+		if err := env.Admin.ConfirmCaller(req, &r.Route, caller, WriteLeaderWait); err != nil {
+			return ChangeError(err)
+		}
+	}
+	err := r.handle(&Call{
+		Env: env, W: w, R: req.WithContext(operator.WithCaller(req.Context(), caller)), Received: req, Caller: caller,
+		bodyHash: sha256.New(), ReleaseSlot: releaseSlot, Route: r, bodyLimit: r.BodyLimit(maxBody),
+	})
+	if err == nil || errors.Is(err, errResponseSent) {
 		return nil
+	}
+	var httpErr *Error
+	if errors.As(err, &httpErr) && httpErr.Status == http.StatusGatewayTimeout {
+		return err // the change may have been applied
+	}
+	if invalid := caller.Verify(); invalid != nil { // however the handler has reported it
+		return ChangeError(invalid)
 	}
 	return err
 }

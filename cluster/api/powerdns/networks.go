@@ -93,7 +93,7 @@ func putNetwork(c *endpoint.Call) error {
 	oldView := ""
 	ctx, cancel := c.WriteContext()
 	defer cancel()
-	err = c.EditVersioned(operator.WithCaller(ctx, c.Caller), "views", func(state operator.Reader) (record.Change, error) {
+	err = c.EditVersioned(ctx, "views", func(state operator.Reader) (record.Change, error) {
 		oldView = ""
 		for _, n := range listNetworks(state) {
 			if n.Network == p {

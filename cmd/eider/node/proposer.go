@@ -77,7 +77,9 @@ func (l *deferredProposer) Propose(ctx context.Context, changes []record.Change)
 	}
 	if err == nil {
 		results, err = proposeChecked(l.check, changes, func(changes []record.Change) ([]record.Result, error) {
-			return l.validator.Propose(ctx, changes, n.Propose)
+			return l.validator.Propose(ctx, changes, func(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+				return operator.ProposeAsCaller(ctx, n, changes)
+			})
 		})
 	}
 	results = operator.CorrectedReasons(l.signatures.addNotes(results))

@@ -1,0 +1,359 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/accounts"
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/pki"
+	"github.com/eider-dns/eider/cluster/route"
+	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
+)
+
+// laggingNode is a follower that sees an old view until it proposes a change or asks the leader.
+type laggingNode struct {
+	t     *testing.T
+	admin *admin.Server
+	api   *Server
+
+	mu       sync.Mutex
+	store    *storetest.Store // the data of the leader
+	stale    *store.View      // nil: the node is up to date
+	commits  int              // number of changes that were not refused
+	noQuorum bool
+	leader   string // ID of the leader that the node knows
+}
+
+// sharedView is a view that the test closes.
+type sharedView struct{ *store.View }
+
+func (sharedView) Close() {}
+
+func noError(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func newLaggingNode(t *testing.T) *laggingNode {
+	n := &laggingNode{t: t, store: storetest.Open(t)}
+	proposer := proposerFunc(func(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+		return operator.ProposeAsCaller(ctx, n, changes)
+	})
+	var err error
+	n.admin, err = admin.New(admin.Options{
+		Proposer: proposer, Reader: n.view, ReadIndex: n.readIndex, WebURL: "http://localhost",
+		Local:     func() monitor.NodeStatus { return monitor.NodeStatus{Leader: n.leader} },
+		Tokens:    &tokens.Store{View: func() tokens.Reader { return n.view() }, Propose: proposer},
+		Sessions:  tokens.NewSigner(func(string) ([]byte, error) { return nil, errors.ErrUnsupported }),
+		Elsewhere: func([]string) (tokens.Role, []string, time.Duration) { return tokens.Admin, nil, time.Hour },
+		Backup:    func(io.Writer) error { return nil },
+	})
+	noError(t, err)
+	t.Cleanup(func() { n.admin.Close() })
+	n.api = New(Options{Door: n.admin})
+	w := httptest.NewRecorder()
+	r := newRequest("POST", "/eider/v1/changes", `{"ops":[{"do":"create-zone","name":"example.org."}]}`)
+	if n.api.ServeHTTP(w, r.WithContext(operator.WithCaller(r.Context(), operator.Caller{Role: tokens.Admin}))); w.Code != http.StatusOK {
+		t.Fatal(w.Code, w.Body)
+	}
+	return n
+}
+
+type proposerFunc func(context.Context, []record.Change) ([]record.Result, error)
+
+func (f proposerFunc) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	return f(ctx, changes)
+}
+
+func (n *laggingNode) view() operator.Reader {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.stale != nil {
+		return sharedView{n.stale}
+	}
+	return n.store.View()
+}
+
+func (n *laggingNode) Applied() uint64 {
+	view := n.view()
+	defer view.Close()
+	return view.Index()
+}
+
+func (n *laggingNode) readIndex(context.Context) (uint64, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.noQuorum {
+		return 0, operator.ErrNoLeader
+	}
+	n.stale = nil
+	return n.store.Current().Index, nil
+}
+
+func (n *laggingNode) Propose(_ context.Context, changes []record.Change) ([]record.Result, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	results := n.store.Apply(changes...)
+	for _, res := range results {
+		if res.Status != record.Refused {
+			n.commits++
+		}
+	}
+	n.stale = nil
+	return results, nil
+}
+
+// snapshot returns the current data, to which fallBack returns the node.
+func (n *laggingNode) snapshot() *store.View {
+	view := n.store.View()
+	n.t.Cleanup(view.Close)
+	return view
+}
+
+func (n *laggingNode) fallBack(view *store.View) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.stale, n.commits = view, 0
+}
+
+func (n *laggingNode) addToken() string {
+	token, err := n.admin.AddToken(n.t.Context(), accounts.NewToken{Name: "robot", Role: tokens.Admin})
+	noError(n.t, err)
+	return token.Token
+}
+
+// addUser returns the session of the new administrator alice.
+func (n *laggingNode) addUser() accounts.SignedIn {
+	user, err := n.admin.AddPerson(n.t.Context(), "alice", tokens.Admin)
+	noError(n.t, err)
+	_, invite, _ := strings.Cut(user.Link, "#invite=")
+	session, err := n.admin.SignIn(n.t.Context(), accounts.SignIn{Invite: invite, Password: "correct horse battery"}, "")
+	noError(n.t, err)
+	return session
+}
+
+// sessions returns the session list of another node.
+func (n *laggingNode) sessions() *tokens.SessionList {
+	return tokens.NewSessionList(&tokens.Store{View: func() tokens.Reader { return n.view() }, Propose: n.Propose})
+}
+
+// send sends a request to http_loc with a token or a session.
+func (n *laggingNode) send(credential, method, path, body string) (int, string) {
+	w, r := httptest.NewRecorder(), newRequest(method, path, body)
+	if _, err := tokens.Parse(credential); err == nil {
+		r.Header.Set("X-API-Key", credential)
+	} else {
+		r.Header.Del("X-API-Key")
+		r.AddCookie(&http.Cookie{Name: "eider", Value: credential})
+	}
+	r.Header.Set("Idempotency-Key", "key")
+	n.api.ServeHTTP(w, r)
+	return w.Code, w.Body.String()
+}
+
+// remoteClient returns a client of operator_loc.
+func (n *laggingNode) remoteClient(token string) *client.Client {
+	t, dir, self := n.t, n.t.TempDir(), pki.Name{Cluster: "eider", Role: pki.RoleNode, ID: "0"}
+	files := pki.Files{CA: filepath.Join(dir, "ca.pem"), Cert: filepath.Join(dir, "0.pem"), Key: filepath.Join(dir, "0.key")}
+	ca, err := pki.NewCA("eider", time.Now(), time.Hour)
+	noError(t, err)
+	cert, key, err := ca.Issue(self, nil, time.Now(), time.Hour)
+	noError(t, err)
+	noError(t, pki.WriteBundle(files.CA, []*x509.Certificate{ca.Cert}))
+	noError(t, pki.WritePair(files.Cert, files.Key, []*x509.Certificate{cert}, key, true))
+	keys, err := pki.Open(pki.Options{Self: self, Look: -1, Files: files})
+	noError(t, err)
+	t.Cleanup(keys.Close)
+	addr, err := n.admin.ListenRemote("127.0.0.1:0", keys)
+	noError(t, err)
+	options := pki.Client{CA: files.CA, Cluster: "eider"}
+	conf, err := options.Config()
+	noError(t, err)
+	c := client.NewRemote(addr, conf, token)
+	t.Cleanup(c.Close)
+	return c
+}
+
+const addRecordBody = `{"ops":[{"do":"add","name":"www.example.org.","type":"A","ttl":60,"records":["192.0.2.1"]}]}`
+
+// validBodies has a body for each route that examines it before it contacts the leader.
+var validBodies = map[string]string{
+	"POST /eider/v1/changes":                      addRecordBody,
+	"PATCH /eider/v1/zones/{zone}/settings":       `{"serial":"unixtime"}`,
+	"POST /eider/v1/zones/{zone}/import":          "@ 60 SOA ns admin 1 1 1 1 1\n@ 60 NS ns.example.net.\n",
+	"POST /api/v1/servers/{server}/zones":         `{"name":"example.net.","kind":"Native","nameservers":["ns.example.org."]}`,
+	"PATCH /api/v1/servers/{server}/zones/{zone}": `{"rrsets":[{"changetype":"DELETE","name":"www.example.org.","type":"A"}]}`,
+
+	"POST /api/v1/servers/{server}/zones/{zone}/metadata":       `{"kind":"X-A","metadata":["a"]}`,
+	"PUT /api/v1/servers/{server}/zones/{zone}/metadata/{kind}": `{"metadata":["a"]}`,
+	"POST /api/v1/servers/{server}/views/{view}":                `{"name":"example.org."}`,
+	"POST /api/v1/servers/{server}/zones/{zone}/cryptokeys":     `{"keytype":"csk","active":true}`,
+}
+
+// localRoutes are the routes that a node serves with its own data, although they are not reads of
+// the role read. They must reveal no secrets and have no effect.
+var localRoutes = map[string]bool{
+	"GET /v1/tokens": true, "GET /v1/people": true, "GET /v1/tail": true, "POST /v1/web": true,
+	"PUT /api/v1/servers/{server}/cache/flush": true,
+}
+
+// isProtected reports whether a route must refuse a caller whose removal this node has not applied.
+func isProtected(r *route.Route) bool {
+	isRead := r.Method == http.MethodGet && r.Role != tokens.Admin
+	return !isRead && r.Role != route.NoAuth && !localRoutes[r.Pattern()]
+}
+
+func examplePath(r *route.Route) string {
+	path := strings.NewReplacer(
+		"{zone}", "example.org.", "{server}", "localhost", "{kind}", "X-A", "{act}", "transfer", "/may", "/may?name=example.org.&type=A",
+	).Replace(r.Path)
+	return regexp.MustCompile(`\{\w+\}`).ReplaceAllString(path, "1")
+}
+
+// Every route refuses a caller who has lost access, at a node that does not know that yet.
+func TestRoutesRefuseRevokedCallers(t *testing.T) {
+	endSession := func(n *laggingNode, s accounts.SignedIn) (string, func() error) {
+		return s.Text, func() error { return n.sessions().End(t.Context(), tokens.SessionID(s.Text), s.Until) }
+	}
+	removeToken := func(n *laggingNode) func() error {
+		return func() error { _, err := n.admin.RemoveToken(t.Context(), "robot"); return err }
+	}
+	for name, tt := range map[string]struct {
+		want  int
+		setUp func(n *laggingNode) (credential string, revoke func() error)
+	}{
+		"removed token": {401, func(n *laggingNode) (string, func() error) { return n.addToken(), removeToken(n) }},
+		"session of a removed token": {401, func(n *laggingNode) (string, func() error) {
+			session, err := n.admin.SignIn(t.Context(), accounts.SignIn{Token: n.addToken()}, "")
+			noError(n.t, err)
+			return session.Text, removeToken(n)
+		}},
+		"removed user": {401, func(n *laggingNode) (string, func() error) {
+			return n.addUser().Text, func() error { _, err := n.admin.RemovePerson(t.Context(), "alice"); return err }
+		}},
+		"reset password": {401, func(n *laggingNode) (string, func() error) {
+			return n.addUser().Text, func() error { _, err := n.admin.ResetPerson(t.Context(), "alice"); return err }
+		}},
+		"demoted user": {403, func(n *laggingNode) (string, func() error) {
+			return n.addUser().Text, func() error { _, err := n.admin.SetUserRole(t.Context(), "alice", tokens.Read); return err }
+		}},
+		"ended session": {401, func(n *laggingNode) (string, func() error) {
+			session := n.addUser()
+			noError(n.t, n.sessions().Add(t.Context(), tokens.ListedSession{ID: tokens.SessionID(session.Text), Until: session.Until}))
+			return endSession(n, session)
+		}},
+		"ended OpenID session that is not listed": {401, func(n *laggingNode) (string, func() error) {
+			session, err := n.admin.SignInWithSSO("bob", nil, "")
+			noError(n.t, err)
+			return endSession(n, session)
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newLaggingNode(t)
+			credential, revoke := tt.setUp(n)
+			before := n.snapshot()
+			noError(t, revoke())
+			for _, r := range n.api.routes {
+				if !isProtected(&r.Route) {
+					continue
+				}
+				n.fallBack(before)
+				status, text := n.send(credential, r.Method, examplePath(&r.Route), cmp.Or(validBodies[r.Pattern()], "{}"))
+				if n.commits > 0 || status != tt.want && (r.Role == tokens.Admin || status < 400) {
+					t.Errorf("%s: %d changes, status %d, want %d: %.200s", r.Pattern(), n.commits, status, tt.want, text)
+				}
+			}
+		})
+	}
+}
+
+// The same holds for the routes of operator_loc.
+func TestOperatorRoutesRefuseRemovedToken(t *testing.T) {
+	n := newLaggingNode(t)
+	c, before := n.remoteClient(n.addToken()), n.snapshot()
+	_, err := n.admin.RemoveToken(t.Context(), "robot")
+	noError(t, err)
+	changes := []record.Change{{Ops: []record.Op{{Kind: record.OpRemoveName, Owner: record.Name("\x03www\x07example\x03org\x00")}}}}
+	for _, r := range client.Routes() {
+		if !isProtected(r) {
+			continue
+		}
+		n.fallBack(before)
+		switch r.Path {
+		case "/v1/propose":
+			_, err = c.Propose(t.Context(), changes)
+		case "/v1/try":
+			_, err = c.Preview(t.Context(), changes[0])
+		default:
+			_, err = client.Call[any](t.Context(), c, r.Method, examplePath(r), nil)
+		}
+		var refused *client.RequestError
+		if n.commits > 0 || !errors.As(err, &refused) || refused.Status != http.StatusUnauthorized {
+			t.Errorf("%s: %d changes, error %v", r.Pattern(), n.commits, err)
+		}
+	}
+}
+
+// Without a quorum, a token gets a backup and can recover the cluster, but gets no other secrets.
+func TestLeaderCheckWithoutQuorum(t *testing.T) {
+	n := newLaggingNode(t)
+	c := n.remoteClient(n.addToken())
+	n.noQuorum = true
+	noError(t, c.Backup(t.Context(), io.Discard))
+	for _, tt := range []struct {
+		method, path, leader string
+		want                 int
+	}{
+		{"GET", "/v1/keys/export", "", http.StatusServiceUnavailable},
+		{"GET", "/v1/dnssec/keys/export", "", http.StatusServiceUnavailable},
+		{"POST", "/v1/members/leave", "", http.StatusServiceUnavailable},
+		{"POST", "/v1/members/recover", "", http.StatusNotFound},  // from the handler, since the node has no members
+		{"GET", "/v1/backup", "1", http.StatusServiceUnavailable}, // the node is far behind its leader
+	} {
+		n.leader = tt.leader
+		_, err := client.Call[any](t.Context(), c, tt.method, tt.path, nil)
+		var refused *client.RequestError
+		if !errors.As(err, &refused) || refused.Status != tt.want {
+			t.Errorf("%s: %v, want status %d", tt.path, err, tt.want)
+		}
+	}
+}
+
+// A change of the user or of the session list that leaves the session valid fails no request, and a
+// repeated request is applied once.
+func TestHarmlessChangesOfCredential(t *testing.T) {
+	n := newLaggingNode(t)
+	session := n.addUser()
+	before := n.snapshot()
+	user := before.Setting(record.SettingUser)
+	n.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingUser, Data: [][]byte{append([]byte(" "), user...)}})
+	noError(t, n.sessions().Add(t.Context(), tokens.ListedSession{ID: "other", Until: session.Until}))
+	n.fallBack(before)
+	status, first := n.send(session.Text, "POST", "/eider/v1/changes", addRecordBody)
+	if status != http.StatusOK {
+		t.Fatal(status, first)
+	}
+	if status, repeated := n.send(session.Text, "POST", "/eider/v1/changes", addRecordBody); repeated != first {
+		t.Errorf("repeated request: %d %s, want %s", status, repeated, first)
+	}
+}

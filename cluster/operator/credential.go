@@ -1,0 +1,113 @@
+package operator
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Credential verifies the token or session of a caller again, with the current data of this node.
+// It returns preconditions that hold until the token, the user or the session changes. Errors wrap
+// ErrRevoked or ErrDemoted.
+type Credential func() ([]record.Precondition, error)
+
+// Errors about a caller who lost access after the request was authenticated.
+var (
+	// ErrRevoked: the token or session is no longer valid.
+	ErrRevoked = errors.New("access was revoked")
+	// ErrDemoted: the user no longer has the role with which the request was authorized.
+	ErrDemoted = errors.New("the role was changed")
+)
+
+// Verify returns an error if this node knows that the caller has lost access.
+func (c Caller) Verify() error {
+	if c.Credential == nil {
+		return nil
+	}
+	_, err := c.Credential()
+	return err
+}
+
+// NextRequestID returns the ID under which a refused change is proposed again, since the result of
+// an ID is final. A repeated request goes through the same IDs until it finds its result.
+func NextRequestID(id record.RequestID) record.RequestID {
+	if id != (record.RequestID{}) {
+		sum := sha256.Sum256(id[:])
+		copy(id[:], sum[:])
+	}
+	return id
+}
+
+// AppliedProposer is a Proposer on a node, as *cluster.Node is.
+type AppliedProposer interface {
+	Proposer
+	Applied() uint64 // index of the last entry that the node has applied
+}
+
+// maxCredentialAttempts is the maximum number of attempts to propose a change while the settings
+// behind a valid credential keep changing.
+const maxCredentialAttempts = 16
+
+// ProposeAsCaller proposes changes on the condition that the Credential of the caller of ctx is
+// still valid when they are applied, however far this node lags. If it is not, the error wraps
+// ErrRevoked or ErrDemoted, and the changes without a result were not applied.
+func ProposeAsCaller(ctx context.Context, p AppliedProposer, changes []record.Change) ([]record.Result, error) {
+	credential := CallerOf(ctx).Credential
+	if credential == nil {
+		return p.Propose(ctx, changes)
+	}
+	separate, err := separateOps(changes)
+	if err != nil {
+		return nil, err
+	}
+	results, err := proposeIfValid(ctx, p, credential, separate)
+	return joinResults(changes, results, err)
+}
+
+// proposeIfValid adds the preconditions of a credential to changes and proposes them. If these fail
+// although the credential is still valid, it proposes the refused changes again.
+func proposeIfValid(ctx context.Context, p AppliedProposer, credential Credential, changes []record.Change) ([]record.Result, error) {
+	var done []record.Result
+	pre, err := credential()
+	if err != nil {
+		return nil, err
+	}
+	for range maxCredentialAttempts {
+		conditional := slices.Clone(changes)
+		for i := range conditional {
+			conditional[i].Pre = slices.Concat(pre, changes[i].Pre) // first, so that other refusals reveal nothing
+		}
+		applied := p.Applied()
+		results, err := p.Propose(ctx, conditional)
+		n := len(results) // once the preconditions fail, they fail for all later changes
+		for n > 0 && results[n-1].Cause == record.CauseSetting {
+			n--
+		}
+		if n == len(results) {
+			return append(done, results...), err
+		}
+		current, invalid := credential() // this node has applied the refusals, and thus their cause
+		// The result of an earlier request with this ID may be due to other preconditions.
+		isStoredResult := results[n].Index != 0 && results[n].Index <= applied
+		if invalid == nil && !isStoredResult && reflect.DeepEqual(current, pre) {
+			return append(done, results...), err // a precondition of the caller failed
+		}
+		done = append(done, results[:n]...)
+		if err != nil {
+			return done, err
+		}
+		if invalid != nil {
+			return done, invalid
+		}
+		pre, changes = current, slices.Clone(changes[n:])
+		for i := range changes {
+			changes[i].ID = NextRequestID(changes[i].ID)
+		}
+	}
+	return done, fmt.Errorf("%w: users or sessions are changed too frequently", ErrNoLeader)
+}

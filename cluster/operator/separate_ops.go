@@ -1,0 +1,89 @@
+package operator
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// separateOps replaces each change with Each, which cannot have preconditions, by one change per op.
+// The IDs follow from the original one, so that a repeated change is applied only once.
+func separateOps(changes []record.Change) ([]record.Change, error) {
+	out := make([]record.Change, 0, len(changes))
+	for i := range changes {
+		c := changes[i]
+		if !c.Each {
+			out = append(out, c)
+			continue
+		}
+		if err := c.Fits(); err != nil {
+			return nil, err
+		}
+		if c.ID == (record.RequestID{}) {
+			c.ID = NewRequestID()
+		}
+		for j, op := range c.Ops {
+			sum := sha256.Sum256(fmt.Appendf(nil, "%x op %d", c.ID, j))
+			single := record.Change{ID: record.RequestID(sum[:len(c.ID)]), By: c.ByOf(j), Ops: []record.Op{op}}
+			switch {
+			case op.Kind == record.OpZoneImport && len(op.Data) > 0:
+				single.Ops = []record.Op{
+					{Kind: record.OpLoadBegin, Flags: record.OpIfAbsent, Owner: op.Owner, Load: single.ID},
+					{Kind: record.OpLoadSets, Owner: op.Owner, Load: single.ID, Data: op.Data[1:]},
+					{Kind: record.OpLoadCommit, Owner: op.Owner, Load: single.ID},
+				}
+			case op.Kind > record.OpReplaceRRset:
+				return nil, record.NewReason(record.ReasonNotIndependent, op.Kind, op.Owner)
+			}
+			out = append(out, single)
+		}
+	}
+	return out, nil
+}
+
+// joinResults returns the outcome of changes, given that of the result of separateOps.
+func joinResults(changes []record.Change, results []record.Result, err error) ([]record.Result, error) {
+	out := make([]record.Result, 0, len(changes))
+	for i := range changes {
+		c := &changes[i]
+		switch {
+		case c.Each && len(results) >= len(c.Ops):
+			out, results = append(out, joinOps(c.Ops, results)), results[len(c.Ops):]
+		case len(results) == 0:
+			return out, err
+		case c.Each:
+			return out, fmt.Errorf("%w: only the first %d of %d ops have a result: %w", ErrUnknown, len(results), len(c.Ops), err)
+		default:
+			out, results = append(out, results[0]), results[1:]
+		}
+	}
+	return out, err
+}
+
+// joinOps returns the result of a change with Each, given the results of its ops.
+func joinOps(ops []record.Op, results []record.Result) record.Result {
+	joined := record.Result{Status: record.Unchanged}
+	for i := range ops {
+		res := results[i]
+		if ops[i].Kind == record.OpZoneImport && ops[i].Flags&record.OpIfAbsent == 0 && res.Status == record.Unchanged {
+			res.Status, res.Cause = record.Refused, record.ReasonZoneExisted.Cause()
+			res.Reason = record.NewReason(record.ReasonZoneExisted, ops[i].Owner).Error()
+		}
+		if res.Status == record.OK {
+			joined.Status = record.OK
+		}
+		joined.Index = max(joined.Index, res.Index)
+		joined.AddOutcome(i, record.OpOutcome{Status: res.Status, Cause: res.Cause, Reason: res.Reason})
+		for _, z := range res.Zones {
+			at := slices.IndexFunc(joined.Zones, func(listed record.ZoneSerial) bool { return listed.Zone == z.Zone })
+			if at >= 0 {
+				joined.Zones[at] = z
+			} else if len(joined.Zones) < record.MaxResultZones {
+				joined.Zones = append(joined.Zones, z)
+			}
+		}
+	}
+	return joined
+}

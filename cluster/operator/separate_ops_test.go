@@ -1,0 +1,111 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"slices"
+	"testing"
+
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// storeNode applies changes directly to a store.
+type storeNode struct{ *storetest.Store }
+
+func (n storeNode) Applied() uint64 { return n.Current().Index }
+
+func (n storeNode) Propose(_ context.Context, changes []record.Change) ([]record.Result, error) {
+	return n.Apply(changes...), nil
+}
+
+// withToken returns the context of a caller whose token is valid while the first slot is empty. Its
+// node learns of a value in that slot only by proposing a change.
+func (n storeNode) withToken(ctx context.Context) context.Context {
+	known := n.Applied()
+	return WithCaller(ctx, Caller{Credential: func() ([]record.Precondition, error) {
+		view := n.View()
+		defer view.Close()
+		if view.Index() > known && view.Setting(record.SettingToken) != nil {
+			return nil, ErrRevoked
+		}
+		return []record.Precondition{{Kind: record.PreSettingIs, Type: record.SettingToken}}, nil
+	}})
+}
+
+// independentChanges returns changes with Each whose ops have all kinds of outcomes.
+func independentChanges(t *testing.T) []record.Change {
+	op := func(kind record.OpKind, name string, rrType record.Type, text string) record.Op {
+		rr, err := zonefile.ParseRR(name+" 60 IN "+rrType.String()+" "+text, zonefile.LineOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return record.Op{Kind: kind, Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}}
+	}
+	zone := func(name string, flags uint8) record.Op {
+		soa := op(record.OpLoadAdd, name, record.TypeSOA, "ns.test. admin.test. 7 60 60 60 60")
+		imported, _ := record.ImportZone(soa.Owner, name, []record.Op{soa, op(record.OpLoadAdd, name, record.TypeNS, "ns.test.")})
+		imported.Flags = flags
+		return imported
+	}
+	return []record.Change{
+		{ID: NewRequestID(), By: "file ", Each: true, Ops: []record.Op{
+			zone("a.test.", 0), zone("b.test.", 0), zone("a.test.", 0), zone("b.test.", record.OpIfAbsent),
+		}},
+		{ID: NewRequestID(), Each: true, Ops: []record.Op{
+			op(record.OpAdd, "www.a.test.", record.TypeA, "192.0.2.1"),
+			op(record.OpAdd, "www.a.test.", record.TypeA, "192.0.2.1"),
+			op(record.OpAdd, "www.a.test.", record.TypeCNAME, "b.test."),
+			op(record.OpRemove, "www.b.test.", record.TypeA, "192.0.2.1"),
+			op(record.OpAdd, "www.b.test.", record.TypeA, "192.0.2.2"),
+			op(record.OpAdd, "www.c.test.", record.TypeA, "192.0.2.3"),
+		}},
+	}
+}
+
+// Changes with Each have the same outcomes for a caller with a credential, also when repeated.
+func TestIndependentOpsWithCredential(t *testing.T) {
+	plain, node, changes := storetest.Open(t), storeNode{storetest.Open(t)}, independentChanges(t)
+	want := plain.Apply(changes...)
+	want[0].Each[0].Reason = record.NewReason(record.ReasonZoneExisted, changes[0].Ops[2].Owner).Error() // lower levels have another text
+	for range 2 {
+		got, err := ProposeAsCaller(node.withToken(t.Context()), node, changes)
+		if err != nil || !reflect.DeepEqual(got, want) {
+			t.Fatalf("got %+v, %v\nwant %+v", got, err, want)
+		}
+	}
+	gotView, wantView := node.View(), plain.View()
+	defer gotView.Close()
+	defer wantView.Close()
+	for wantZone := range wantView.Zones() {
+		zone, _ := gotView.FindZone(wantZone.Apex)
+		if !reflect.DeepEqual(slices.Collect(gotView.RRsets(zone.ID, "")), slices.Collect(wantView.RRsets(wantZone.ID, ""))) {
+			t.Errorf("the records of %s differ", wantZone.Apex)
+		}
+	}
+}
+
+func TestIndependentOpsWithRevokedCredential(t *testing.T) {
+	node := storeNode{storetest.Open(t)}
+	node.Must(record.Op{Kind: record.OpSetting, Type: record.SettingToken, Data: [][]byte{{1}}})
+	results, err := ProposeAsCaller(node.withToken(t.Context()), node, independentChanges(t))
+	view := node.View()
+	defer view.Close()
+	if zones := slices.Collect(view.Zones()); len(results)+len(zones) > 0 || !errors.Is(err, ErrRevoked) || OutcomeOf(err) != Failed {
+		t.Errorf("results %v, error %v, zones %v", results, err, zones)
+	}
+}
+
+// The failure of a precondition of the caller remains a result.
+func TestOwnPreconditionWithCredential(t *testing.T) {
+	node := storeNode{storetest.Open(t)}
+	results, err := ProposeAsCaller(node.withToken(t.Context()), node, []record.Change{{
+		Pre: []record.Precondition{{Kind: record.PreSettingIs, Type: record.SettingViews, Data: [][]byte{{1}}}},
+		Ops: []record.Op{{Kind: record.OpSetting, Type: record.SettingViews}},
+	}})
+	if err != nil || results[0].Cause != record.CauseSetting || node.Applied() != 1 {
+		t.Errorf("results %v, error %v, %d entries", results, err, node.Applied())
+	}
+}
