@@ -53,6 +53,14 @@ func NewManager(ctx context.Context, o Options) *Manager {
 	return m
 }
 
+// now returns the time by which credentials expire.
+func (m *Manager) now() time.Time {
+	if m.opts.Tokens == nil || m.opts.Tokens.Now == nil {
+		return time.Now()
+	}
+	return m.opts.Tokens.Now()
+}
+
 // SetWebURL sets the URL of this node's web interface; empty: it is disabled.
 func (m *Manager) SetWebURL(url string) { m.webURL.Store(&url) }
 

@@ -40,12 +40,15 @@ type BrowserSession struct {
 // wait for the cluster, since signing in needs no quorum.
 func (m *Manager) RegisterSession(signedIn SignedIn, userAgent string) {
 	id := tokens.SessionID(signedIn.Text)
-	session, err := m.opts.Sessions.Verify(tokens.ForSession, signedIn.Text, time.Now())
+	session, err := m.opts.Sessions.Verify(tokens.ForSession, signedIn.Text, m.now())
 	if err != nil || m.sessionList == nil || m.sessionList.Has(id) {
 		return
 	}
 	from, _, _ := net.SplitHostPort(signedIn.From)
-	entry := tokens.ListedSession{ID: id, Until: session.Until, Session: &session, Begun: time.Now().UTC().Truncate(time.Second), From: from, Browser: userAgent[:min(len(userAgent), maxUserAgentSize)]}
+	entry := tokens.ListedSession{
+		ID: id, Until: session.Until, Session: &session, Begun: m.now().UTC().Truncate(time.Second), From: from,
+		Browser: userAgent[:min(len(userAgent), maxUserAgentSize)],
+	}
 	go func() {
 		ctx, cancel := context.WithTimeout(operator.WithCaller(m.ctx, signedIn.Caller), registerTimeout)
 		defer cancel()
@@ -76,7 +79,7 @@ func (m *Manager) SignOut(ctx context.Context, signedIn SignedIn) {
 	go func() {
 		retry := time.NewTicker(signOutRetry)
 		defer retry.Stop()
-		for time.Now().Before(signedIn.Until) {
+		for m.now().Before(signedIn.Until) {
 			select {
 			case <-retry.C:
 			case <-m.ctx.Done():

@@ -71,7 +71,7 @@ func (m *Manager) SignIn(ctx context.Context, in SignIn, from string) (SignedIn,
 // startSession sets the expiration and nonce of a session and signs it.
 func (m *Manager) startSession(session tokens.Session, from string) (SignedIn, error) {
 	if session.Until.IsZero() {
-		session.Until = time.Now().Add(sessionLifetime)
+		session.Until = m.now().Add(sessionLifetime)
 	}
 	session.Until = session.Until.UTC().Truncate(time.Second)
 	session.Nonce = make([]byte, nonceSize)
@@ -87,7 +87,7 @@ func (m *Manager) startSession(session tokens.Session, from string) (SignedIn, e
 func (m *Manager) verifySignIn(ctx context.Context, in SignIn) (tokens.Session, error) {
 	switch {
 	case in.Link != "":
-		return m.opts.Sessions.Verify(tokens.ForLink, in.Link, time.Now())
+		return m.opts.Sessions.Verify(tokens.ForLink, in.Link, m.now())
 	case in.Token != "":
 		t, err := m.findToken(in.Token)
 		return tokens.Session{Kind: tokens.ByToken, Name: t.Name, Mark: t.Mark[:]}, err
@@ -127,7 +127,7 @@ func (m *Manager) resume(text, from string) (SignedIn, error) {
 	if m.opts.Sessions == nil {
 		return SignedIn{}, errNoSessions
 	}
-	session, err := m.opts.Sessions.Verify(tokens.ForSession, text, time.Now())
+	session, err := m.opts.Sessions.Verify(tokens.ForSession, text, m.now())
 	if err != nil {
 		return SignedIn{}, err
 	}
@@ -197,7 +197,7 @@ func (m *Manager) SignInWithSSO(name string, groups []string, from string) (Sign
 		m.CountRefusal()
 		return SignedIn{}, fmt.Errorf("%s: %w", name, ErrNoGroup)
 	}
-	return m.startSession(tokens.Session{Kind: tokens.BySSO, Name: name, Groups: validGroups, Until: time.Now().Add(lifetime)}, from)
+	return m.startSession(tokens.Session{Kind: tokens.BySSO, Name: name, Groups: validGroups, Until: m.now().Add(lifetime)}, from)
 }
 
 // WebLink is a link that signs in to the web interface.
@@ -209,7 +209,7 @@ type WebLink struct {
 
 // NewLink creates a sign-in link for an administrator. It requires HasWeb.
 func (m *Manager) NewLink(c operator.Caller) (WebLink, error) {
-	session := tokens.Session{Kind: tokens.ByLink, Name: c.Who, Until: time.Now().Add(linkLifetime).UTC().Truncate(time.Second)}
+	session := tokens.Session{Kind: tokens.ByLink, Name: c.Who, Until: m.now().Add(linkLifetime).UTC().Truncate(time.Second)}
 	if name, ok := strings.CutPrefix(c.Who, tokenPrefix); ok && m.opts.Tokens != nil { // the link becomes invalid with the token
 		t, ok := m.opts.Tokens.Named(name)
 		if !ok {

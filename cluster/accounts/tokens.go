@@ -39,7 +39,7 @@ func (m *Manager) AddToken(ctx context.Context, in NewToken) (NewToken, error) {
 	}
 	out := NewToken{Name: in.Name, Role: in.Role, WaitAll: in.WaitAll, Token: secret.Text(), Index: res.Index}
 	if lifetime > 0 {
-		out.Expires = time.Now().Add(lifetime).UTC().Truncate(time.Second)
+		out.Expires = m.now().Add(lifetime).UTC().Truncate(time.Second)
 	}
 	return out, nil
 }

@@ -151,7 +151,7 @@ func (t *attemptLimiter) countAttempt(name string, now time.Time) (*failureCount
 		}
 	}
 	count := t.failures[name]
-	if count == nil || now.Sub(count.since) >= failureWindow {
+	if count == nil || now.Sub(count.since).Abs() >= failureWindow { // the time steps back when a wrong clock is corrected
 		count = &failureCount{since: now}
 		t.failures[name] = count
 	}
