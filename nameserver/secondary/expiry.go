@@ -20,7 +20,7 @@ type lifetime struct {
 // EXPIRE time (RFC 1035 section 3.3.13), or that were never transferred. It does nothing unless
 // settings have changed, the next zone expires, or the clock was set back.
 func (p *Puller) updateExpired() {
-	now := p.options.Now().Unix()
+	now := p.options.AgreedTime().Unix()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	view := p.options.View() // opened after locking, so that it is not older than the view used by Changed
@@ -68,7 +68,7 @@ func (p *Puller) setFormerExpiry(ctx context.Context, z *task) error {
 	if !ok {
 		return nil
 	}
-	r := Refreshed{Expires: p.options.Now().Unix() + int64(soa.Expire), Former: true}
+	r := Refreshed{Expires: p.options.AgreedTime().Unix() + int64(soa.Expire), Former: true}
 	return p.proposeOne(ctx, record.Change{ID: newID(), Pre: h.preconditions(h.primarySerial), Ops: h.refreshOps(r, h.primarySerial)})
 }
 
@@ -108,7 +108,7 @@ func (p *Puller) Left(zone uint32) (seconds uint32, ok bool) {
 // is acknowledged, so that a new and still empty zone is never served. more means that there are
 // other zones.
 func (p *Puller) Changed(zones []record.ZoneSerial, more bool) {
-	now := p.options.Now().Unix()
+	now := p.options.AgreedTime().Unix()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	view := p.options.View()

@@ -63,6 +63,10 @@ type Options struct {
 
 	Validator *validation.Validator // nil disables DNSSEC validation
 
+	// AgreedTime returns the time by which zones expire, which all nodes should agree on. It must
+	// not wait. nil means Now.
+	AgreedTime func() time.Time
+
 	Roots  func() (*x509.CertPool, error) // as in Client
 	Limits Limits
 	Memory int              // limit for the memory of all transfers in bytes; 0 means DefaultMemory
@@ -123,6 +127,9 @@ type Puller struct {
 func Open(o Options) *Puller {
 	if o.Now == nil {
 		o.Now = time.Now
+	}
+	if o.AgreedTime == nil {
+		o.AgreedTime = o.Now
 	}
 	if o.Rand == nil {
 		o.Rand = rand.Float64
@@ -336,9 +343,10 @@ func (p *Puller) finishRefresh(z *task, soa record.SOA, err error) {
 			p.options.Log.LogAttrs(p.ctx, slog.LevelWarn, "failed to refresh a secondary zone", slog.String("zone", z.apex.String()), slog.Int("failures", z.failures), slog.Any("err", err))
 		}
 		z.next = now.Add(time.Duration(float64(wait) * jitter))
-		if l, ok := (*p.lifetimes.Load())[z.contentID]; ok && errors.Is(err, errLowerSerial) && l.expires >= now.Unix() { // the lower serial is accepted when the zone has expired
-			if expired := time.Unix(l.expires+1, 0); expired.Before(z.next) {
-				z.next = expired
+		if l, ok := (*p.lifetimes.Load())[z.contentID]; ok && errors.Is(err, errLowerSerial) {
+			// The lower serial is accepted when the zone has expired.
+			if left := time.Unix(l.expires+1, 0).Sub(p.options.AgreedTime()); left > 0 && left < z.next.Sub(now) {
+				z.next = now.Add(left)
 			}
 		}
 	}

@@ -31,6 +31,7 @@ type testPuller struct {
 	leaderRequest atomic.Value // last request to the leader
 	clockOffset   atomic.Int64 // offset of the clock in seconds
 	frozenClock   atomic.Int64 // time of a stopped clock in Unix nanoseconds; 0 if it is running
+	agreedOffset  atomic.Int64 // offset of the agreed time from that clock in seconds
 	expiredZones  atomic.Int64 // number of expired zones
 	serial        int
 	history       [][]string // lines of the zone by serial, from 1
@@ -70,19 +71,20 @@ func newTestPuller(t *testing.T, ixfr func(b *testPuller, q *dns.Msg) []*dns.Msg
 	setting, err := EncodePrimaries([]Primary{b.primary.addr()})
 	must(t, err)
 	b.store.Must(Create(zoneName, setting)...)
+	localTime := func() time.Time {
+		now := time.Now()
+		if at := b.frozenClock.Load(); at != 0 {
+			now = time.Unix(0, at)
+		}
+		return now.Add(time.Duration(b.clockOffset.Load()) * time.Second)
+	}
 	b.puller = Open(Options{
 		View: func() View { return b.store.View() }, Access: access.NewCache(access.NewSecret("")), Propose: b.Propose, Leading: b.leading.Load,
 		Tell:    func(_ context.Context, note []byte) error { b.leaderRequest.Store(string(note)); return nil },
 		Expired: func(zones map[uint32]struct{}) { b.expiredZones.Store(int64(len(zones))) },
 		Limits:  Limits{Stall: testTimeout},
-		Now: func() time.Time {
-			now := time.Now()
-			if at := b.frozenClock.Load(); at != 0 {
-				now = time.Unix(0, at)
-			}
-			return now.Add(time.Duration(b.clockOffset.Load()) * time.Second)
-		},
-		Rand: func() float64 { return 0 },
+		Now:     localTime, Rand: func() float64 { return 0 },
+		AgreedTime: func() time.Time { return localTime().Add(time.Duration(b.agreedOffset.Load()) * time.Second) },
 	})
 	t.Cleanup(b.puller.Close)
 	return b
@@ -483,4 +485,16 @@ func TestZONEMDAfterIXFR(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A zone expires by the agreed time, and a refresh starts its lifetime at that time.
+func TestZonesExpireByAgreedTime(t *testing.T) {
+	b := newTestPuller(t, nil)
+	b.waitForSerial(1)
+	b.leading.Store(false)
+	b.waitFor("another node is the leader", func() bool { s, _ := b.puller.Status(zoneName); return !s.Leading })
+	b.agreedOffset.Store(40 * 86400) // the local clock is behind
+	b.waitFor("the zone has expired", func() bool { return b.expiredZones.Load() == 1 })
+	b.leading.Store(true)
+	b.waitFor("the zone is served again", func() bool { return b.expiredZones.Load() == 0 })
 }

@@ -95,7 +95,7 @@ var errLowerSerial = errors.New("`eider zone refresh --force` accepts it")
 // content is no longer served. errs are the errors of all primaries.
 func (p *Puller) acceptLowerSerial(ctx context.Context, z *task, index int, memory *reservation, errs []error) (soa record.SOA, err error) {
 	h, ok := p.readZone(z)
-	if !ok || h.wasPrimary && !h.refreshed.Former || p.options.Now().Unix() <= h.refreshed.Expires {
+	if !ok || h.wasPrimary && !h.refreshed.Former || p.options.AgreedTime().Unix() <= h.refreshed.Expires {
 		return soa, errors.Join(errs...)
 	}
 	if err = p.moveSlot(z, z.primaries[index]); err != nil {
@@ -207,7 +207,7 @@ func (p *Puller) refreshFrom(ctx context.Context, z *task, c *Client, mode refre
 	if !ok {
 		return numbers, false, errChanged
 	}
-	queriedAt := p.options.Now()
+	queriedAt := p.options.AgreedTime()
 	soa, expire, err := c.SOA(ctx, z.apex)
 	if ctx.Err() == nil {
 		p.recordReachability(c.Primary, err)
