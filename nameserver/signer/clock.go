@@ -59,8 +59,8 @@ func (s *Signer) Time() (now time.Time, compared bool) {
 func (s *Signer) compareClocks() {
 	warned := false
 	for wait := clockRetryInterval; ; {
+		local := time.Now() // the offset refers to the wall clock before the comparison, during which it may jump
 		if ahead, ok := s.options.Ahead(s.ctx); ok {
-			local := time.Now()
 			s.clock.Store(&clockReading{local: local, cluster: local.Round(0).Add(ahead)})
 			s.markClocksCompared()
 			wait = clockInterval
