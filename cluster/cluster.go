@@ -12,6 +12,7 @@
 package cluster
 
 import (
+	"context"
 	"log/slog"
 	"net"
 	"time"
@@ -75,6 +76,11 @@ type Options struct {
 	// MayLead reports whether a witness may transfer its leadership to the node that returned this
 	// Report. If it is nil, it may.
 	MayLead func(report []byte) bool
+
+	// AgreedTime returns the time on which most nodes agree, which the leader uses for log entries
+	// and the end of an upgrade. If ok is false, the time is only an estimate. It may wait briefly.
+	// If it is nil, the local clock is used.
+	AgreedTime func(context.Context) (now time.Time, ok bool)
 
 	// Found is the result of a preceding datadir.Inspect of Dir. If it is nil, Open calls it.
 	Found *datadir.Inspection

@@ -31,6 +31,7 @@ type Node struct {
 	log           *slog.Logger
 	report        func() []byte
 	mayLead       func(report []byte) bool
+	agreedTime    func(context.Context) (time.Time, bool)
 	witnesses     witnessSet
 	onMessage     func(note []byte) error
 	onAppRequest  func(question []byte) ([]byte, error)
@@ -99,7 +100,10 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 		id: o.ID, self: self, config: o.Config, dir: o.Dir, tuning: o.Tuning.withDefaults(o.Config, self), log: o.Log, report: o.Report, mayLead: o.MayLead, onMessage: o.Told, onAppRequest: o.Asked,
 		state: stateStarting, leaderChanged: make(chan struct{}), stopped: make(chan struct{}), done: make(chan struct{}),
 		haltRequests: make(chan error, 1), removed: make(chan struct{}), restartRequired: make(chan struct{}), recoveryRequests: make(chan recoveryRequest), process: datadir.NewToken(),
-		measureRequests: make(chan struct{}, 1),
+		measureRequests: make(chan struct{}, 1), agreedTime: o.AgreedTime,
+	}
+	if n.agreedTime == nil {
+		n.agreedTime = func(context.Context) (time.Time, bool) { return time.Now(), true }
 	}
 	n.autoJoin.Store(o.Config.AutoJoin)
 	for _, node := range o.Config.Nodes {

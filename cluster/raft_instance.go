@@ -89,6 +89,7 @@ func (r *raftInstance) start() error {
 		return fmt.Errorf("start raft: %w", err)
 	}
 	r.batcher, r.reads = batch.New(r.ctx, n.identity.Get().Cluster, FeatureLevel, n.fsm.sm), newBarriers()
+	r.batcher.Now = r.entryTime
 	r.started = time.Now()
 	r.oldestEntry.Store(r.started.UnixNano())
 	n.port.Attach(r.stream)

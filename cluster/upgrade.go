@@ -22,7 +22,7 @@ import (
 // upgradeMark is the value of record.SettingUpgrade.
 type upgradeMark struct {
 	Level uint16 `json:"level"` // level that all nodes support
-	Since int64  `json:"since"` // start in Unix seconds, by the clock of the leader
+	Since int64  `json:"since"` // start in Unix seconds, by the agreed time
 	After int64  `json:"after"` // seconds after which it is finished automatically
 }
 
@@ -128,7 +128,11 @@ func (m *memberManager) advanceUpgrade(r *raftInstance, servers []raft.Server, a
 	if unheard != "" || common <= level {
 		return
 	}
-	after, now := int64(n.config.UpgradeAfter/time.Second), time.Now().Unix()
+	agreed, ok := n.agreedTime(r.ctx)
+	if !ok && level > 0 && n.config.UpgradeAfter > 0 {
+		return
+	}
+	after, now := int64(n.config.UpgradeAfter/time.Second), agreed.Unix()
 	next := upgradeMark{Level: common, Since: now, After: after}
 	if mark != nil && mark.Level == common {
 		next.Since = mark.startedAt(now)

@@ -30,6 +30,10 @@ const (
 	EnqueueTimeout = time.Second
 )
 
+// maxStepBack is the largest step back of the clock that the times of entries do not follow. A
+// larger one corrects a wrong clock, whose time must not persist.
+const maxStepBack = 2 * time.Second
+
 var (
 	// ErrUnknown means that the change may be committed, now or later.
 	ErrUnknown = record.ErrUnknown
@@ -49,6 +53,9 @@ type StateMachine interface {
 // propose the next entry before the previous one is committed (pendingEntries). It is safe for
 // concurrent use.
 type Batcher struct {
+	// Now returns the time for the next entry. The default is time.Now. Set it before Run.
+	Now func() time.Time
+
 	ctx     context.Context
 	cluster [16]byte
 	level   uint16
@@ -73,7 +80,7 @@ type Batcher struct {
 // returned to waiting callers. Entries have the given cluster ID and at most the given feature
 // level.
 func New(ctx context.Context, cluster [16]byte, level uint16, m StateMachine) *Batcher {
-	return &Batcher{ctx: ctx, cluster: cluster, level: level, machine: m, wake: make(chan struct{}, 1)}
+	return &Batcher{Now: time.Now, ctx: ctx, cluster: cluster, level: level, machine: m, wake: make(chan struct{}, 1)}
 }
 
 // Propose adds encoded changes to the next entries in their order, and waits for the results.
@@ -230,6 +237,7 @@ func (b *Batcher) Run(r *raft.Raft, mayAppend func() error) {
 		}
 		for ctx.Err() == nil {
 			inFlight.waitForNext(ctx, b, r)
+			now := b.Now() // may wait, so it precedes mayAppend
 			if err := mayAppend(); err != nil {
 				b.refuseAll(err, &inFlight)
 				break
@@ -238,7 +246,7 @@ func (b *Batcher) Run(r *raft.Raft, mayAppend func() error) {
 			if len(changes) == 0 {
 				break
 			}
-			b.lastTime = max(b.lastTime+1, time.Now().UnixNano())
+			b.lastTime = nextEntryTime(b.lastTime, now.UnixNano())
 			n, added, err := b.completeEntry(ctx, r, changes, &inFlight)
 			if errors.Is(err, errDependent) {
 				b.requeue(parts, 0)
@@ -259,6 +267,14 @@ func (b *Batcher) Run(r *raft.Raft, mayAppend func() error) {
 			inFlight.propose(ctx, b, r, parts, changes[:n], added)
 		}
 	}
+}
+
+// nextEntryTime returns the time of the entry after one with the time last, in Unix nanoseconds.
+func nextEntryTime(last, now int64) int64 {
+	if last-now > int64(maxStepBack) {
+		return now
+	}
+	return max(last+1, now)
 }
 
 // deliverResults passes the results of an entry to its callers.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -67,4 +68,14 @@ func TestQueueLimit(t *testing.T) {
 		t.Errorf("queued %d changes of %d bytes", n, len(big))
 	}
 	b.refuseAll(context.Canceled, new(pendingEntries))
+}
+
+// The times of entries increase, except when a clock that was ahead is corrected.
+func TestNextEntryTime(t *testing.T) {
+	const last = int64(1000 * time.Hour)
+	for now, want := range map[int64]int64{last + 5: last + 5, last: last + 1, last - int64(time.Second): last + 1, 7: 7} {
+		if got := nextEntryTime(last, now); got != want {
+			t.Errorf("at %d: got %d, want %d", now, got, want)
+		}
+	}
 }

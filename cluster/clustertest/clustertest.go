@@ -48,6 +48,8 @@ type Options struct {
 	Report   func(i int) func() []byte
 	TLS      bool   // use mutual TLS between the nodes; see Keys
 	LogStore string // log_store of all nodes; overrides LogStoreEnv
+
+	AgreedTime func(context.Context) (time.Time, bool) // of all nodes, as in cluster.Options
 }
 
 // Cluster is a set of nodes. Only the goroutine of the test may call its methods, except for Node
@@ -201,6 +203,7 @@ func (c *Cluster) TryRestart(i int, change func(*config.Config)) error {
 	if c.options.Report != nil {
 		o.Report = c.options.Report(i)
 	}
+	o.AgreedTime = c.options.AgreedTime
 	n, err := cluster.Open(context.Background(), o)
 	if err != nil {
 		if m.Close != nil {

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -17,6 +18,8 @@ const (
 	disputedLifetime = 5 * time.Second
 	// compareRetryDelay is the delay after a comparison for which too few nodes responded.
 	compareRetryDelay = 200 * time.Millisecond
+	// maxAgreedWait limits the wait of Agreed. It is below the default timeout of a change.
+	maxAgreedWait = 3 * time.Second
 )
 
 // ErrTimeUnknown is returned if no other node has reported its time.
@@ -28,6 +31,9 @@ type Comparison struct {
 	Clocks     []time.Time // of the nodes that responded, including this one
 	Nodes      int         // number of nodes in the cluster
 	SoleVoter  bool        // this node is a quorum by itself
+
+	// LastEntry returns the time of the newest log entry, or the zero time. It may be nil.
+	LastEntry func() time.Time
 }
 
 // Bounds is an interval that contains the true time, unless most clocks are wrong. Leases start at
@@ -37,6 +43,7 @@ type Bounds struct{ Earliest, Latest time.Time }
 // reading holds the bounds at one moment of the local clock.
 type reading struct {
 	Bounds
+	likely   Bounds // equal to Bounds, or the more plausible of two clocks that differ
 	local    time.Time
 	disputed bool // more nodes could narrow the bounds
 }
@@ -47,23 +54,40 @@ func (r *reading) now() Bounds {
 	return Bounds{r.Earliest.Add(elapsed), r.Latest.Add(elapsed)}
 }
 
-// isCurrent reports whether r can be used without a new comparison. If the wall clock has jumped,
-// the host may have been suspended, which stops the monotonic clock.
-func (r *reading) isCurrent() bool {
+// time returns the wall clock if it is within the likely bounds, and otherwise the lower bound. The
+// result has no monotonic reading.
+func (r *reading) time() time.Time {
+	now := time.Now()
+	elapsed := now.Sub(r.local)
+	earliest, latest := r.likely.Earliest.Add(elapsed), r.likely.Latest.Add(elapsed)
+	if now.Before(earliest) || now.After(latest) {
+		return earliest
+	}
+	return now.Round(0)
+}
+
+// isValid reports whether r exists and the wall clock has not jumped since. After a jump, the host
+// may have been suspended, which stops the monotonic clock.
+func (r *reading) isValid() bool {
 	if r == nil {
 		return false
 	}
 	now := time.Now()
-	elapsed := now.Sub(r.local)
-	jump := now.Round(0).Sub(r.local.Round(0)) - elapsed
-	return jump.Abs() < time.Second && (!r.disputed || elapsed < disputedLifetime)
+	jump := now.Round(0).Sub(r.local.Round(0)) - now.Sub(r.local)
+	return jump.Abs() < time.Second
 }
 
-// Clock bounds the agreed time of the cluster. It is safe for concurrent use.
+// isCurrent reports whether the bounds can be used without a new comparison.
+func (r *reading) isCurrent() bool {
+	return r.isValid() && (!r.disputed || time.Since(r.local) < disputedLifetime)
+}
+
+// Clock tracks the agreed time of the cluster. It is safe for concurrent use.
 type Clock struct {
 	compare   func(context.Context)
 	comparing chan struct{} // holds a value while compare runs
 	last      atomic.Pointer[reading]
+	timedOut  atomic.Bool // Agreed has waited in vain since the last reading
 }
 
 // NewClock returns a Clock. The node passes its regular comparisons to Observe. The Clock calls
@@ -85,11 +109,69 @@ func (c *Clock) Observe(cmp Comparison) {
 	}
 	slices.SortFunc(clocks, time.Time.Compare)
 	low, high := clocks[(n-1)/2], clocks[n/2]
-	c.last.Store(&reading{
-		Bounds:   Bounds{low, high.Add(cmp.End.Sub(cmp.Begin))}, // each clock was read between Begin and End
-		local:    cmp.End,
-		disputed: high.Sub(low) > maxClockSpread || n == 1 && cmp.Nodes > 1,
-	})
+	took := cmp.End.Sub(cmp.Begin) // each clock was read between Begin and End
+	bounds := Bounds{low, high.Add(took)}
+	r := &reading{Bounds: bounds, likely: bounds, local: cmp.End, disputed: n == 1 && cmp.Nodes > 1}
+	if high.Sub(low) > maxClockSpread {
+		likely := c.choose(low, high, cmp.LastEntry)
+		r.likely, r.disputed = Bounds{likely, likely.Add(took)}, true
+	}
+	c.last.Store(r)
+	c.timedOut.Store(false)
+}
+
+// choose decides between two clocks that differ. It returns the one that is nearer to the latest
+// time known to have been reached, by the previous reading or the log; without either, the earlier
+// one.
+func (c *Clock) choose(low, high time.Time, lastEntry func() time.Time) time.Time {
+	middle := low.Add(high.Sub(low) / 2)
+	if r := c.last.Load(); r != nil && r.time().After(middle) {
+		return high
+	}
+	if lastEntry != nil && lastEntry().After(middle) {
+		return high
+	}
+	return low
+}
+
+// Run repeats comparisons that are missing, disputed or older than a jump of the wall clock, until
+// ctx ends.
+func (c *Clock) Run(ctx context.Context) {
+	tick := scheduling.NewTicker(time.Second)
+	defer tick.Stop()
+	for {
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return
+		}
+		if !c.last.Load().isCurrent() {
+			c.compare(ctx)
+		}
+	}
+}
+
+// Time returns the agreed time according to the last comparison, or the local time if there was
+// none. It never waits.
+func (c *Clock) Time() time.Time {
+	if r := c.last.Load(); r != nil {
+		return r.time()
+	}
+	return time.Now().Round(0)
+}
+
+// Agreed is like Time, but first waits for a comparison if the node has just started or its wall
+// clock has jumped. ok is false if too few nodes respond. Further calls then do not wait.
+func (c *Clock) Agreed(ctx context.Context) (now time.Time, ok bool) {
+	ok = c.last.Load().isValid()
+	if !ok && !c.timedOut.Load() {
+		waitCtx, cancel := context.WithTimeout(ctx, maxAgreedWait)
+		defer cancel()
+		_, err := c.Now(waitCtx)
+		ok = err == nil
+		c.timedOut.Store(!ok && ctx.Err() == nil)
+	}
+	return c.Time(), ok
 }
 
 // Now returns the bounds of the current time. If necessary, it compares the clocks until enough

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/eider-dns/eider/store/record"
@@ -84,4 +85,86 @@ func TestOnlySoleVoterTrustsItsOwnClock(t *testing.T) {
 	if w, _ := changes[1].Writer(); w.Start != 0 || len(started[0].Ops) != 0 {
 		t.Error("Start modified its argument, or a change without a lease")
 	}
+}
+
+const wrongBy = 40 * 24 * time.Hour
+
+func wantOffset(t *testing.T, c *Clock, want time.Duration) {
+	t.Helper()
+	if got := time.Until(c.Time()); (got - want).Abs() > time.Hour {
+		t.Errorf("the offset is %v, want %v", got, want)
+	}
+}
+
+func TestTimeFollowsTheMajority(t *testing.T) {
+	for _, offset := range []time.Duration{wrongBy, -wrongBy} {
+		c := NewClock(nil)
+		wantOffset(t, c, 0)
+		c.Observe(comparison(0, offset, offset))
+		wantOffset(t, c, offset)
+		c.Observe(comparison(0)) // isolated
+		wantOffset(t, c, offset)
+		c.Observe(comparison(0, offset, 0))
+		wantOffset(t, c, 0)
+	}
+}
+
+// The local clock is wrong, and only one other node responds.
+func TestTimeOfTwoClocks(t *testing.T) {
+	for _, correct := range []time.Duration{wrongBy, -wrongBy} {
+		c := NewClock(nil)
+		c.Observe(comparison(0, correct, correct+3*time.Second))
+		c.Observe(comparison(0, correct))
+		wantOffset(t, c, correct)
+
+		restarted, cmp := NewClock(nil), comparison(0, correct)
+		cmp.LastEntry = func() time.Time { return time.Now().Add(correct - 24*time.Hour) }
+		restarted.Observe(cmp)
+		wantOffset(t, restarted, correct)
+
+		empty := NewClock(nil)
+		empty.Observe(comparison(0, correct))
+		wantOffset(t, empty, min(0, correct))
+	}
+}
+
+// Writes wait for the first comparison, but not for later ones, and not repeatedly.
+func TestAgreedWaitsOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var c *Clock
+		offsets, comparisons := []time.Duration{0}, 0
+		compare := func(context.Context) {
+			comparisons++
+			c.Observe(comparison(offsets...))
+		}
+		c = NewClock(compare)
+		start := time.Now()
+		for range 3 {
+			if _, ok := c.Agreed(t.Context()); ok || time.Since(start) != maxAgreedWait {
+				t.Errorf("without other nodes: %t after %v", ok, time.Since(start))
+			}
+		}
+
+		c, offsets, comparisons = NewClock(compare), []time.Duration{0, -wrongBy}, 0
+		for range 3 {
+			if now, ok := c.Agreed(t.Context()); !ok || time.Until(now) != -wrongBy || comparisons != 1 {
+				t.Errorf("got %v, %t after %d comparisons", now, ok, comparisons)
+			}
+			time.Sleep(disputedLifetime) // uses the fake clock
+		}
+	})
+}
+
+func TestRunSettlesDispute(t *testing.T) {
+	var c *Clock
+	settled := make(chan struct{})
+	c = NewClock(func(context.Context) {
+		c.Observe(comparison(0, wrongBy, wrongBy))
+		close(settled)
+	})
+	c.Observe(comparison(0, wrongBy))
+	c.last.Load().local = time.Now().Add(-disputedLifetime)
+	go c.Run(t.Context())
+	<-settled
+	wantOffset(t, c, wrongBy)
 }

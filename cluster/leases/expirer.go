@@ -1,5 +1,5 @@
-// Package leases starts leases of records by the agreed time of the cluster, and removes the records
-// when their leases end.
+// Package leases tracks the agreed time of the cluster, starts leases of records by it, and removes
+// the records when their leases end.
 package leases
 
 import (

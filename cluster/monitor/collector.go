@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -86,7 +87,7 @@ func (c *Collector) Fill(st *NodeStatus) {
 	t := c.zones.count(view)
 	st.Zones, st.DeletedZones, st.KeptBytes = t.Zones, t.Deleted, t.Kept
 	if st.Role == "leader" {
-		st.NotUndone = history.OverdueTrials(view, time.Now())
+		st.NotUndone = history.OverdueTrials(view, cmp.Or(st.ClusterClock, time.Now()))
 		st.FormerServers = c.former.servers(view, st.Left, time.Now())
 	}
 }

@@ -12,12 +12,32 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// leaseClocks is a cluster in which the clock of node 0 is wrong.
-type leaseClocks struct {
+// skewedCluster is a cluster of three nodes in which the clock of node 0 can be set.
+type skewedCluster struct {
 	*upgrade
 	skewed *node
-	count  int      // of names
-	long   []string // names whose lease outlasts the test
+}
+
+// startSkewedCluster starts a cluster with correct clocks and the zone up.test.
+func startSkewedCluster(t *testing.T, bin string) *skewedCluster {
+	c, err := eidertest.New(bin, t.TempDir(), 3, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(c.StopAll)
+	s := &skewedCluster{upgrade: &upgrade{T: t, c: c}, skewed: &node{Node: c.Nodes[0], controlFile: filepath.Join(c.Dir, "0.orders")}}
+	s.skewed.Env = []string{"EIDER_CHAOS=" + s.skewed.controlFile}
+	s.must(c.StartAll())
+	s.run("cluster", "wait", "--all", "-c", c.Config)
+	s.run("zone", "create", "-c", c.Config, "up.test")
+	return s
+}
+
+// leaseClocks tracks the leases in a skewedCluster.
+type leaseClocks struct {
+	*skewedCluster
+	count int      // of names
+	long  []string // names whose lease outlasts the test
 }
 
 // One node's clock is an hour ahead or behind while that node leads or receives changes: after a
@@ -37,16 +57,8 @@ func TestLongWrongClockEndsNoLeaseEarly(t *testing.T) {
 
 func wrongClock(t *testing.T, bin string, offset int, leader string) {
 	t.Parallel()
-	c, err := eidertest.New(bin, t.TempDir(), 3, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(c.StopAll)
-	l := &leaseClocks{upgrade: &upgrade{T: t, c: c}, skewed: &node{Node: c.Nodes[0], controlFile: filepath.Join(c.Dir, "0.orders")}}
-	l.skewed.Env = []string{"EIDER_CHAOS=" + l.skewed.controlFile}
-	l.must(c.StartAll())
-	l.run("cluster", "wait", "--all", "-c", c.Config)
-	l.run("zone", "create", "-c", c.Config, "up.test")
+	l := &leaseClocks{skewedCluster: startSkewedCluster(t, bin)}
+	c := l.c
 	l.elect(leader)
 	l.addLongLeases()
 
@@ -89,7 +101,7 @@ func wrongClock(t *testing.T, bin string, offset int, leader string) {
 }
 
 // setClock shifts the clock of node 0, and waits until the node reports it.
-func (l *leaseClocks) setClock(offset int) {
+func (l *skewedCluster) setClock(offset int) {
 	l.must(l.skewed.setFaults(fmt.Sprint("clock ", offset)))
 	l.must(eidertest.Until("the clock is set", func() bool {
 		var st struct{ Clock time.Time }
@@ -97,7 +109,7 @@ func (l *leaseClocks) setClock(offset int) {
 	}))
 }
 
-func (l *leaseClocks) elect(id string) {
+func (l *skewedCluster) elect(id string) {
 	l.must(eidertest.Until("node "+id+" leads", func() bool {
 		var st struct{ Leader string }
 		if l.c.Nodes[1].Get("/v1/status", &st) == nil && st.Leader == id {

@@ -98,7 +98,7 @@ type Entry struct {
 	Index   uint64
 	Term    uint64
 	Cluster [16]byte // the cluster the entry was proposed in; zero: unknown
-	Time    int64    // the leader's clock when it was proposed, Unix nanoseconds
+	Time    int64    // the agreed time when it was proposed, Unix nanoseconds
 	Level   uint16   // its feature level
 	Changes [][]byte // encoded record.Changes
 }

@@ -447,7 +447,7 @@ const MaxResultZones = 16
 // Entry is a log entry: a batch of independent changes.
 type Entry struct {
 	Cluster [16]byte // cluster ID
-	Time    int64    // the leader's clock when it was proposed, Unix nanoseconds
+	Time    int64    // the agreed time when it was proposed, Unix nanoseconds
 	Level   uint16   // feature level needed to apply it
 	Changes [][]byte // encoded changes
 }

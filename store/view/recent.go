@@ -18,7 +18,7 @@ type JournalEntry struct {
 	Zone  record.Name // apex
 	Index uint64      // of the log entry
 	To    uint32      // the new serial
-	Time  int64       // the leader's clock when the change was proposed, Unix nanoseconds
+	Time  int64       // the agreed time when the change was proposed, Unix nanoseconds
 	By    string      // the author and the reason of the change, for display
 	val   journal.Encoded
 

@@ -19,7 +19,8 @@ const (
 )
 
 // deletedZonesKeeper applies the leader's configuration for deleted zones to the cluster. Every log
-// entry removes expired zones; if there are no other changes, the keeper adds an entry.
+// entry removes expired zones; if there are no other changes, the keeper adds an entry. It also
+// runs the undo of unconfirmed changes, and the clock that both depend on.
 type deletedZonesKeeper struct {
 	n       *Node
 	cancel  context.CancelFunc
@@ -30,6 +31,7 @@ func (n *Node) keepDeletedZones() *deletedZonesKeeper {
 	ctx, cancel := context.WithCancel(context.Background())
 	k := &deletedZonesKeeper{n: n, cancel: cancel}
 	k.running.Go(func() { k.run(ctx) })
+	k.running.Go(func() { n.clock.Run(ctx) })
 	k.running.Go(func() { n.undoExpiredTrials(ctx) })
 	return k
 }
@@ -51,7 +53,7 @@ func (k *deletedZonesKeeper) run(ctx context.Context) {
 			return
 		}
 		leaps.run(ctx)
-		if op, due := k.due(time.Now()); due && k.n.isLeader() {
+		if op, due := k.due(k.n.clock.Time()); due && k.n.isLeader() {
 			if _, err := k.n.proposer.Propose(ctx, []record.Change{{Ops: []record.Op{op}}}); err != nil {
 				k.n.log.Debug("failed to set the limits for deleted zones", slog.Any("err", err)) // retried at the next tick
 			}

@@ -18,7 +18,7 @@ const leaderContactAge = 2 * time.Second
 // newExpirer returns the component that ends leases while this node is the leader.
 func (n *Node) newExpirer() *leases.Expirer {
 	return leases.Open(leases.Options{
-		Clock: n.leaseClock, View: func() *store.View { return n.store.View() }, Propose: n.proposer.Propose,
+		Clock: n.clock, View: func() *store.View { return n.store.View() }, Propose: n.proposer.Propose,
 		CatchUp: func(ctx context.Context) error { _, err := n.proposer.ReadIndex(ctx); return err },
 		Leading: n.isLeader, HasLeader: n.hasLeader, Log: n.log,
 	})
@@ -36,16 +36,16 @@ func (n *Node) hasLeader() bool {
 
 // startLeases sets the start of the leases in changes to the agreed time.
 func (n *Node) startLeases(ctx context.Context, changes []record.Change) ([]record.Change, error) {
-	changes, err := n.leaseClock.Start(ctx, changes, n.settings.Config.Timeouts.Propose)
+	changes, err := n.clock.Start(ctx, changes, n.settings.Config.Timeouts.Propose)
 	if err != nil {
 		err = fmt.Errorf("%w: %w; changes require a majority of the nodes, see `eider cluster status`", cluster.ErrNoLeader, err)
 	}
 	return changes, err
 }
 
-// observeClocks passes the clocks of the nodes, which were queried since begin, to the lease clock.
+// observeClocks passes the clocks of the nodes, which were queried since begin, to n.clock.
 func (n *Node) observeClocks(nodes []monitor.NodeStatus, begin time.Time) {
-	c := leases.Comparison{Begin: begin, End: time.Now(), Nodes: len(nodes)}
+	c := leases.Comparison{Begin: begin, End: time.Now(), Nodes: len(nodes), LastEntry: n.proposer.get().LastEntryTime}
 	for i := range nodes {
 		st := &nodes[i]
 		if !st.Clock.IsZero() {
@@ -55,5 +55,5 @@ func (n *Node) observeClocks(nodes []monitor.NodeStatus, begin time.Time) {
 			c.SoleVoter = st.Voter && st.Voters == 1
 		}
 	}
-	n.leaseClock.Observe(c)
+	n.clock.Observe(c)
 }

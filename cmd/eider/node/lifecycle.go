@@ -78,7 +78,7 @@ type Node struct {
 	puller            *secondary.Puller
 	catalogs          *catalog.Follower
 	signer            *signer.Signer
-	leaseClock        *leases.Clock
+	clock             *leases.Clock // agreed time of the cluster
 	expirer           *leases.Expirer
 	checks            *checks.Checker
 	aliases           *alias.Follower
@@ -125,7 +125,7 @@ func (n *Node) start(ctx context.Context) error {
 	n.proposer.notify = n.notifySecondaries
 	n.ownAddresses.start(n.clusterAddresses)
 	n.checkGuard = n.newCheckGuard()
-	n.leaseClock = leases.NewClock(func(ctx context.Context) { n.clockOffset(ctx) })
+	n.clock = leases.NewClock(func(ctx context.Context) { n.clockOffset(ctx) })
 	n.proposer.startLeases = n.startLeases
 	n.proposer.check = n.checkChange
 	n.proposer.validator = n.newValidator()
@@ -210,7 +210,7 @@ func (n *Node) startRaft(ctx context.Context) error {
 	c, err := cluster.Open(ctx, cluster.Options{
 		ID: s.Node.ID, Config: s.Config, Dir: s.Node.DataDir,
 		Told: n.receiveMessage, Asked: n.answerNode, Load: func(o *cluster.Options) error { return n.loadStore(ctx, o) }, Report: n.encodeStatus, Log: s.Log, Keys: n.keys, Found: n.inspection,
-		MayLead: n.canSignAsWell,
+		MayLead: n.canSignAsWell, AgreedTime: n.clock.Agreed,
 	})
 	if err != nil {
 		return cmp.Or(datadir.ExplainReadError(err), err)

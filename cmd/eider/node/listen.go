@@ -71,7 +71,10 @@ func (n *Node) listen(ctx context.Context) (err error) {
 		Proposer: n.proposer, Reader: n.adminView,
 		Wait: n.proposer.WaitApplied, ReadIndex: n.proposer.ReadIndex, Local: n.status, Nodes: n.nodes, Queries: func() uint64 { s := n.dns.Stats(); return s.Total() }, Traffic: n.queryStats,
 		RotateCookies: n.secrets.Rotate, Members: n.proposer, Puller: n.puller, Catalogs: n.catalogs, Signer: n.signer, Checks: n.checks, Aliases: n.aliases, Arrivals: n.notifies, Backup: n.writeBackup,
-		Tokens:   &tokens.Store{View: func() tokens.Reader { return n.store.View() }, Propose: n.proposer.Propose, CatchUp: n.catchUpForEdit, Secret: n.secret},
+		Tokens: &tokens.Store{
+			View: func() tokens.Reader { return n.store.View() }, Propose: n.proposer.Propose, CatchUp: n.catchUpForEdit, Secret: n.secret,
+			Now: n.clock.Time,
+		},
 		Sessions: tokens.NewSigner(n.secret.Derive), Keys: n.keys, WebURL: n.webURL(), NeedsFactor: n.requiresFactor, Elsewhere: n.openIDRole, Cluster: s.Config.Cluster,
 		Tap: n.tap(),
 		Access: &access.Editor{
@@ -108,7 +111,7 @@ func (n *Node) newPuller() *secondary.Puller {
 		View: func() secondary.View { return n.store.View() }, Access: n.access, Propose: n.proposer.Propose,
 		Leading: n.isLeader, Expired: n.dns.SetExpiredZones, Memory: n.settings.Config.Limits.PullMemory,
 		Roots: secondary.RootsIn(n.settings.Config.PrimaryCAFile),
-		Tell:  n.sendToLeader, Validator: n.proposer.validator, Log: n.log,
+		Tell:  n.sendToLeader, Validator: n.proposer.validator, AgreedTime: n.clock.Time, Log: n.log,
 	})
 }
 
@@ -127,6 +130,7 @@ func (n *Node) newCookieKeeper() *secrets.Keeper {
 	return secrets.Open(secrets.Options{
 		Proposer: n.proposer,
 		Leading:  n.isLeader,
+		Now:      n.clock.Time,
 		Setting: func() []byte {
 			v := n.store.View()
 			defer v.Close()

@@ -31,7 +31,11 @@ func (n *Node) undoExpiredTrials(ctx context.Context) {
 		if now := time.Now(); !n.isLeader() || now.Before(rest) {
 			continue
 		}
-		undone, err := n.admin.RevertExpiredTrials(ctx, time.Now())
+		agreed, ok := n.clock.Agreed(ctx)
+		if !ok {
+			continue
+		}
+		undone, err := n.admin.RevertExpiredTrials(ctx, agreed)
 		if len(undone) > 0 {
 			n.log.Info("undid unconfirmed changes", slog.String("ids", strings.Join(undone, " ")))
 		}

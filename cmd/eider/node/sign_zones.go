@@ -40,8 +40,8 @@ func (n *Node) appliedEverywhere(ctx context.Context, index uint64) bool {
 	return len(nodes) > 0
 }
 
-// clockOffset compares the clocks for signatures and leases. It returns how far those of most nodes
-// are ahead of the local one.
+// clockOffset compares the clocks for signatures and deadlines. It returns how far those of most
+// nodes are ahead of the local one.
 func (n *Node) clockOffset(ctx context.Context) (time.Duration, bool) {
 	if n.proposer.get() == nil {
 		return 0, false
