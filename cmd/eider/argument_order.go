@@ -14,30 +14,31 @@ func normalizeArgs(app *cli.App, args []string) []string {
 	if len(args) > 1 && args[1] == "--version" { // the common way to ask for the version
 		args = slices.Concat(args[:1], []string{"version"}, args[2:])
 	}
-	if len(args) > 1 && strings.HasPrefix(args[1], "-") && !slices.Contains([]string{"-h", "--help", "-help", "--generate-bash-completion"}, args[1]) {
+	if len(args) > 1 && strings.HasPrefix(args[1], "-") && !slices.Contains([]string{"-h", "--help", "-help"}, args[1]) {
 		args = slices.Insert(slices.Clone(args), 1, "node")
 	}
 	if len(args) > 2 && args[1] == "help" { // the help command of cli supports only one name
 		args = append(slices.Concat(args[:1], args[2:]), "--help")
 	}
-	if len(args) > 0 && args[len(args)-1] == "--generate-bash-completion" {
+	if len(args) < 2 {
 		return args
 	}
-	commands, at := app.Commands, 1
-	var found *cli.Command
-	for at < len(args) {
-		i := slices.IndexFunc(commands, func(c *cli.Command) bool { return c.HasName(args[at]) })
-		if i < 0 {
-			break
-		}
-		found, commands = commands[i], commands[i].Subcommands
-		at++
-	}
-	if found == nil || len(found.Subcommands) > 0 && len(found.Flags) == 0 { // a group that is not a command itself
+	found, words := findCommand(app, args[1:])
+	if len(found.Subcommands) > 0 && len(found.Flags) == 0 { // a group that is not a command itself
 		return args
 	}
-	flags, rest := splitFlags(found.Flags, args[at:])
-	return slices.Concat(args[:at], flags, rest)
+	flags, rest := splitFlags(found.Flags, words)
+	return slices.Concat(args[:len(args)-len(words)], flags, rest)
+}
+
+// findCommand returns the command that the first words name, and the other words. If they name
+// none, it returns a group of all commands.
+func findCommand(app *cli.App, words []string) (found *cli.Command, rest []string) {
+	found = &cli.Command{Subcommands: app.Commands}
+	for len(words) > 0 && found.Command(words[0]) != nil {
+		found, words = found.Command(words[0]), words[1:]
+	}
+	return found, words
 }
 
 // splitFlags separates the flags that a command knows from its arguments. Unknown flags stay among

@@ -7,10 +7,17 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
+// The scripts never pass "--" to the program: it may be an earlier release, which would then run
+// the command. They pass "-" for an incomplete flag, and the shell selects the matching ones.
+
 const bashCompletion = `_eider_complete() {
-  local cur="${COMP_WORDS[COMP_CWORD]}"
+  local word cur="${COMP_WORDS[COMP_CWORD]}"
   local words=("${COMP_WORDS[@]:0:COMP_CWORD}")
-  [[ "$cur" == -* ]] && words+=("$cur")
+  COMPREPLY=()
+  for word in "${words[@]}"; do
+    [[ "$word" == -- ]] && return
+  done
+  [[ "$cur" == -* ]] && words+=(-)
   COMPREPLY=($(compgen -W "$(EIDER_WORD="$cur" "${words[@]}" --generate-bash-completion 2>/dev/null)" -- "$cur"))
 }
 complete -o bashdefault -o default -F _eider_complete eider
@@ -21,8 +28,10 @@ _eider_complete() {
   local -a opts before
   local cur="${words[CURRENT]}"
   before=("${words[@]:0:$((CURRENT-1))}")
-  [[ "$cur" == -* ]] && before+=("$cur")
-  opts=("${(@f)$(EIDER_WORD="$cur" "${before[@]}" --generate-bash-completion 2>/dev/null)}")
+  [[ "$cur" == -* ]] && before+=(-)
+  if (( ! ${before[(Ie)--]} )); then
+    opts=("${(@f)$(EIDER_WORD="$cur" "${before[@]}" --generate-bash-completion 2>/dev/null)}")
+  fi
   if [[ -n "${opts[1]}" ]]; then
     _describe 'eider' opts
   else
@@ -37,21 +46,22 @@ compdef _eider_complete eider
 const fishZoneCompletion = `
 function __eider_zones
   set -l words (commandline -opc)
+  contains -- -- $words; and return
   set -lx EIDER_WORD (commandline -ct)
   command eider $words[2..-1] --generate-bash-completion 2>/dev/null
 end
 complete -c eider -n 'test (count (commandline -opc)) -ge 3' -a '(__eider_zones)'
 `
 
+// completionShells is the argument of the completion command.
+const completionShells = "bash|zsh|fish"
+
 func completionCommand() *cli.Command {
-	cmd := localCommand("completion", "print the completion script of a shell", "bash|zsh|fish",
-		helpText("The script completes commands, flags, and the zone names of the node that the command would connect to.", `source <(eider completion bash)`, `eider completion fish > ~/.config/fish/completions/eider.fish`),
+	return localCommand("completion", "print the completion script of a shell", completionShells,
+		helpText("The script completes commands, flags, and the zone names of the node that the command would connect to.",
+			`source <(eider completion bash)`, `eider completion fish > ~/.config/fish/completions/eider.fish`),
 		nil,
 		writeCompletion)
-	cmd.BashComplete = func(c *cli.Context) {
-		fmt.Fprint(c.App.Writer, "bash\nzsh\nfish\n")
-	}
-	return cmd
 }
 
 func writeCompletion(c *cli.Context) error {

@@ -33,9 +33,17 @@ func main() { os.Exit(run(os.Args, os.Stdin, os.Stdout, os.Stderr)) }
 func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	ctx, stop := signalContext()
 	defer stop()
-	app := newApp(stdin, stdout, stderr)
+	return runApp(ctx, newApp(stdin, stdout, stderr), args)
+}
+
+// runApp runs a command line, or completes it for a shell, and returns the exit status.
+func runApp(ctx context.Context, app *cli.App, args []string) int {
+	if len(args) > 1 && args[len(args)-1] == completionFlag {
+		complete(ctx, app, args[1:len(args)-1])
+		return exitOK
+	}
 	err := app.RunContext(ctx, normalizeArgs(app, args))
-	return exitStatus(err, stderr)
+	return exitStatus(err, app.ErrWriter)
 }
 
 // signalContext returns a context that is cancelled on SIGINT or SIGTERM. If the same signal arrives
@@ -150,7 +158,6 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 		Usage:                     "authoritative DNS server, replicated with Raft",
 		UsageText:                 "eider COMMAND [VERB] [OPTIONS] [ARGUMENTS]\n   eider -n 0 -c cluster-config.json -z zf0.txt        (same as eider node ...)",
 		HideVersion:               true, // there is a version command
-		EnableBashCompletion:      true,
 		Suggest:                   true,
 		DisableSliceFlagSeparator: true, // file names may contain commas
 		Reader:                    stdin,
@@ -172,11 +179,9 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 	for _, cmd := range app.Commands {
 		cmd.OnUsageError = onUsageError
 		cmd.Aliases = formerNames[cmd.Name]
-		setCompletion(cmd)
 		for _, sub := range cmd.Subcommands {
 			sub.OnUsageError = onUsageError
 			sub.Aliases = formerNames[cmd.Name+" "+sub.Name]
-			setCompletion(sub)
 		}
 	}
 	return app

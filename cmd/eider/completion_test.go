@@ -1,0 +1,48 @@
+package main
+
+import (
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/urfave/cli/v2"
+)
+
+// No words that a completion script passes make a command or one of its hooks run.
+func TestCompletionRunsNoCommand(t *testing.T) {
+	t.Setenv("EIDER_SOCKET", filepath.Join(t.TempDir(), "none.sock"))
+	app := newApp(strings.NewReader(""), io.Discard, io.Discard)
+	var line []string
+	forbidden := func(*cli.Context) error {
+		t.Errorf("completion ran %q", line)
+		return nil
+	}
+	app.Action, app.Before, app.After = forbidden, forbidden, forbidden
+	starts := [][]string{nil, {"--version"}, {"-n", "0", "-c", "none.json"}, {"bogus"}}
+	var walk func(path []string, commands []*cli.Command)
+	walk = func(path []string, commands []*cli.Command) {
+		for _, cmd := range commands {
+			cmd.Action, cmd.Before, cmd.After = forbidden, forbidden, forbidden
+			for _, name := range cmd.Names() {
+				words := slices.Concat(path, []string{name})
+				starts = append(starts, words, slices.Concat([]string{"help"}, words), slices.Concat([]string{"--"}, words))
+				for _, f := range cmd.Flags {
+					starts = append(starts, slices.Concat(words, []string{"--" + f.Names()[0]}))
+				}
+				walk(words, cmd.Subcommands)
+			}
+		}
+	}
+	walk(nil, app.Commands)
+	ends := [][]string{nil, {"--"}, {"-"}, {""}, {"--zone"}, {"--bogus"}, {"x"}, {"x", "--"}, {"--", "x"}, {"--", "--"}, {completionFlag}}
+	for _, start := range starts {
+		for _, end := range ends {
+			line = slices.Concat([]string{"eider"}, start, end, []string{completionFlag})
+			if status := runApp(t.Context(), app, line); status != exitOK {
+				t.Errorf("%q: status %d", line, status)
+			}
+		}
+	}
+}
