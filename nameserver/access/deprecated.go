@@ -59,3 +59,21 @@ func RestoredBeside(old []byte, rules int, now time.Time) []byte {
 //
 // Deprecated: Use KeysFingerprint.
 func SealedBy(view Reader) string { return KeysFingerprint(view) }
+
+// Restored returns the value of record.SettingAccess for a cluster that restores keys and rules
+// from a backup, where the value is old; nil if there was never a key or rule. The result differs
+// from all earlier values, so that outdated nodes cannot use the previous rules.
+//
+// Deprecated: Use PlanRestore.
+func Restored(old []byte, now time.Time) []byte { return RestoredWithRules(old, 0, now) }
+
+// RestoredWithRules is like Restored for a cluster that keeps its own rules as well. rules is the
+// number of slots that they need.
+//
+// Deprecated: Use PlanRestore.
+func RestoredWithRules(old []byte, rules int, now time.Time) []byte {
+	s := decodeState(old)
+	s.rules = max(s.rules, uint16(min(rules, record.MaxAccess)))
+	s.version = uint64(now.UnixNano()) // greater than any number of changes
+	return s.encode()
+}

@@ -1,0 +1,143 @@
+package access
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net/netip"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// settingsMap is a Reader.
+type settingsMap map[record.Setting][]byte
+
+func (m settingsMap) Setting(id record.Setting) []byte { return m[id] }
+
+func (m settingsMap) apply(t *testing.T, c record.Change) {
+	t.Helper()
+	if err := c.Fits(); err != nil {
+		t.Fatal(err)
+	}
+	if len(c.Pre) != 1 || string(slices.Concat(c.Pre[0].Data...)) != string(m[record.SettingAccess]) {
+		t.Fatal("the change does not require the current state")
+	}
+	for _, op := range c.Ops {
+		m[op.Type] = slices.Concat(op.Data...)
+	}
+}
+
+// contents returns the names of the keys, the stored rules, and the zones with query rules.
+func (m settingsMap) contents() map[string]bool {
+	set := map[string]bool{}
+	for _, e := range readKeyEntries(m) {
+		set["key "+e.name.String()] = true
+	}
+	for _, e := range readRuleEntries(m) {
+		set["rule "+string(e.value)] = true
+		if e.restrictsQueries {
+			set["restricted "+e.name.String()] = true
+		}
+	}
+	return set
+}
+
+// randomAccess returns n keys and n rules in random slots. Two results have some in common.
+func randomAccess(t *testing.T, r *rand.Rand, n int) settingsMap {
+	t.Helper()
+	state := accessState{version: 1, keys: uint16(min(n+3, record.MaxAccess)), rules: uint16(min(n+3, record.MaxAccess))}
+	m := settingsMap{record.SettingAccess: state.encode()}
+	slots := r.Perm(int(state.keys))
+	for i, id := range r.Perm(n + n/2)[:n] {
+		key, err := json.Marshal(sealedKey{Name: fmt.Sprintf("k%d.", id), Sealed: strings.Repeat("x", 500+r.IntN(2))})
+		if err != nil {
+			t.Fatal(err)
+		}
+		rule := Rule{Zone: record.MustName(fmt.Sprintf("z%d.", id/3)), Allow: []Operation{Query, Transfer, Query | Update}[r.IntN(3)]}
+		for j := range 20 {
+			rule.Prefixes = append(rule.Prefixes, netip.PrefixFrom(netip.AddrFrom4([4]byte{10, byte(id % 3), byte(j), 0}), 24))
+		}
+		value, err := json.Marshal(rule)
+		if err != nil {
+			t.Fatal(err)
+		}
+		m[record.SettingKeys+record.Setting(slots[i])], m[record.SettingRules+record.Setting(slots[i])] = key, value
+	}
+	return m
+}
+
+// After every change of a restore, everything exists that exists before and after the restore, and
+// a new plan from there has the same result.
+func TestPlanRestore(t *testing.T) {
+	for seed, n := range []int{0, 2, 5, 5, 5, 5, 30, 30, 400, record.MaxAccess} {
+		r := rand.New(rand.NewPCG(uint64(seed), 0))
+		old, saved := randomAccess(t, r, n), randomAccess(t, r, n)
+		exact := seed%2 == 1
+		inBackup := func(apex record.Name) bool { return len(apex)%2 == 0 }
+		// restore returns the state after each change, and the number of changes before the zones.
+		restore := func(from settingsMap) (states []settingsMap, early int) {
+			states = []settingsMap{from}
+			for _, pending := range []bool{true, false} {
+				early = len(states) - 1
+				o := RestoreOptions{Exact: exact, InBackup: inBackup, KeysInUse: pending}
+				o.IsPending = func(record.Name) bool { return pending && n < record.MaxAccess } // otherwise there is no room
+				plan, err := PlanRestore(states[len(states)-1], saved, o)
+				if err != nil {
+					t.Fatalf("seed %d: %v", seed, err)
+				}
+				for _, c := range plan.Changes {
+					next := maps.Clone(states[len(states)-1])
+					next.apply(t, c)
+					states = append(states, next)
+				}
+			}
+			return states, early
+		}
+		states, early := restore(old)
+		if n <= 30 && early > 1 || n >= 400 && early < 2 {
+			t.Errorf("seed %d: %d changes for %d keys and rules", seed, early, n)
+		}
+		final := states[len(states)-1]
+		before, after := old.contents(), final.contents()
+		for _, e := range slices.Concat(readKeyEntries(saved), readRuleEntries(saved)) {
+			if string(final[e.slot]) != string(e.value) {
+				t.Fatalf("seed %d: slot %#x differs from the backup", seed, e.slot)
+			}
+		}
+		if exact && !reflect.DeepEqual(after, saved.contents()) {
+			t.Errorf("seed %d: the result differs from the backup", seed)
+		}
+		for i, state := range states {
+			now := state.contents()
+			for item := range before {
+				staysRestricted := strings.HasPrefix(item, "restricted ") && i <= early && n < record.MaxAccess
+				if !now[item] && (after[item] || staysRestricted || !exact && strings.HasPrefix(item, "key ")) {
+					t.Fatalf("seed %d: %.60s is missing after change %d", seed, item, i)
+				}
+			}
+			if i > 2 { // enough for the large cases, which are slow
+				continue
+			}
+			if again, _ := restore(state); !reflect.DeepEqual(again[len(again)-1].contents(), after) {
+				t.Errorf("seed %d: another result after an interruption at change %d", seed, i)
+			}
+		}
+		if again, _ := restore(final); len(again) > 1 {
+			t.Errorf("seed %d: a second restore makes changes", seed)
+		}
+	}
+}
+
+func TestPlanRestoreRefusesToDropKeys(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 1))
+	never := func(record.Name) bool { return false }
+	_, err := PlanRestore(randomAccess(t, r, 900), randomAccess(t, r, 900), RestoreOptions{InBackup: never, IsPending: never})
+	if err == nil {
+		t.Error("more than the maximum number of keys were accepted")
+	}
+}
