@@ -84,6 +84,52 @@ func setClientViews(view operator.Reader, list ...record.ClientView) (change rec
 	return change, nil
 }
 
+// RestoreClientViews returns the change that restores the client views of a backup, with the
+// precondition of SetClientView. Other views remain. With onlyMissing, so do those of the same
+// name. The change has no ops if there are no differences.
+//
+// If two views contain the same clients, the restored view gets them, or with onlyMissing the
+// existing one. reduced lists the views that lose clients in this way, with the remaining ones.
+func RestoreClientViews(view, saved operator.Reader, onlyMissing bool) (change record.Change, reduced []record.ClientView, err error) {
+	existing := ClientViews(view)
+	preferred, others := ClientViews(saved), ClientViews(view)
+	if onlyMissing {
+		preferred, others = others, preferred
+	}
+	wanted := slices.Clone(preferred)
+	for _, v := range others {
+		if slices.ContainsFunc(preferred, func(other record.ClientView) bool { return other.Name == v.Name }) {
+			continue
+		}
+		before := clientCount(&v)
+		for _, other := range preferred {
+			v.Prefixes, v.Countries = without(v.Prefixes, other.Prefixes), without(v.Countries, other.Countries)
+			v.Continents = without(v.Continents, other.Continents)
+		}
+		if clientCount(&v) < before {
+			reduced = append(reduced, v)
+		}
+		wanted = append(wanted, v)
+	}
+	changed := slices.DeleteFunc(wanted, func(v record.ClientView) bool {
+		return slices.ContainsFunc(existing, func(other record.ClientView) bool {
+			return other.Name == v.Name && slices.Equal(other.Prefixes, v.Prefixes) && slices.Equal(other.Locations(), v.Locations())
+		})
+	})
+	change, err = setClientViews(view, changed...)
+	return change, reduced, err
+}
+
+// clientCount returns the number of prefixes, countries and continents of a view.
+func clientCount(v *record.ClientView) int {
+	return len(v.Prefixes) + len(v.Countries) + len(v.Continents)
+}
+
+// without removes the elements of others from list.
+func without[T comparable](list, others []T) []T {
+	return slices.DeleteFunc(list, func(e T) bool { return slices.Contains(others, e) })
+}
+
 // findViewSlot returns the setting that stores a client view, or a free one. It normalizes and
 // sorts the prefixes.
 func findViewSlot(byID map[record.Setting]record.ClientView, v *record.ClientView) (id record.Setting, err error) {
