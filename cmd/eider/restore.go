@@ -3,8 +3,8 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"time"
 
@@ -12,7 +12,9 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cluster/zoneload"
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/backup"
@@ -59,7 +61,12 @@ func restore(c *cli.Context) error {
 	zones, err := zonesToRestore(c, view)
 	if err == nil {
 		err = withNode(c, func(ctx context.Context, node *client.Client) error {
-			r := &restorer{c: c, node: node, view: view, backupTime: f.Made, startTime: time.Now(), savedZones: map[record.Name]*savedZone{}, currentZones: map[record.Name]*currentZone{}, keysUnreadable: map[record.Name]bool{}}
+			r := &restorer{
+				c: c, node: node, view: view, backupTime: f.Made, startTime: time.Now(),
+				savedZones: map[record.Name]*savedZone{}, currentZones: map[record.Name]*currentZone{},
+				keysUnreadable: map[record.Name]bool{}, failedZones: map[record.Name]bool{},
+			}
+			defer r.discardCurrent()
 			for i := range zones {
 				r.zones, r.savedZones[zones[i].Apex.Lower()] = append(r.zones, &zones[i]), &zones[i]
 			}
@@ -88,14 +95,22 @@ type restorer struct {
 	currentZones   map[record.Name]*currentZone // zones that exist in the cluster
 	isSameCluster  bool                         // the backup is from this cluster
 	keysUnreadable map[record.Name]bool         // signed zones whose keys cannot be decrypted
+	failedZones    map[record.Name]bool         // zones that could not be loaded or deleted
 	failures       int
+
+	isAccessDeferred bool         // finishAccess has keys or access rules to remove
+	currentFile      *backup.File // see currentState
+	currentView      *store.View
 }
+
+// isWhole reports whether the whole backup is restored, and not only some zones.
+func (r *restorer) isWhole() bool { return len(r.c.StringSlice("zone")) == 0 }
 
 // currentZone is the current state of a zone that is to be restored.
 type currentZone struct {
 	serial          uint32
 	isSigned        bool // signed by this cluster
-	becameSecondary bool // secondary now but not in the backup: it must become primary first, since a secondary accepts no changes
+	becameSecondary bool // secondary now but not in the backup: it becomes primary with its content
 	keepsContent    bool // the content comes from another source now and in the backup, so it is not restored
 	isGuarded       bool // has guards
 }
@@ -106,7 +121,9 @@ func (r *restorer) inspectCluster(ctx context.Context, cluster string) error {
 	members, err := r.node.Members(ctx)
 	r.isSameCluster = err == nil && members.ClusterID == cluster // older nodes may not return it
 	var here []record.Name
-	_, err = r.node.Zones(ctx, func(z client.ZoneInfo) error {
+	// After this read, a node that lagged behind has all acknowledged changes.
+	upToDate := r.node.WithLevel(client.Level{Consistency: client.Linearizable, Wait: r.c.Duration(flagRetryFor)})
+	_, err = upToDate.Zones(ctx, func(z client.ZoneInfo) error {
 		apex, err := record.ParseName(z.Zone)
 		if err == nil && r.savedZones[apex.Lower()] != nil {
 			here = append(here, apex)
@@ -118,7 +135,9 @@ func (r *restorer) inspectCluster(ctx context.Context, cluster string) error {
 			return err
 		}
 		if zone := r.savedZones[apex.Lower()]; !apex.Equal(zone.originalName) {
-			return fmt.Errorf("--as: zone %s already exists; nothing was changed", apex)
+			if err := r.checkIsCopy(ctx, zone); err != nil {
+				return err
+			}
 		}
 		var now client.ZoneDetail
 		now, err = r.node.Zone(ctx, apex)
@@ -127,10 +146,36 @@ func (r *restorer) inspectCluster(ctx context.Context, cluster string) error {
 	if err != nil {
 		return err
 	}
-	if err := r.checkKeys(ctx); err != nil || len(r.c.StringSlice("zone")) > 0 {
+	if _, err := r.node.FeatureLevel(ctx); err != nil { // a new cluster accepts only small changes until its feature level is set
 		return err
 	}
+	if err := r.checkKeys(ctx); err != nil {
+		return err
+	}
+	if err := r.checkLimits(ctx); err != nil {
+		return err
+	}
+	if !r.isWhole() {
+		return r.warnUnrestrictedZones(ctx)
+	}
 	return r.warnUnreadableTSIGKeys(ctx)
+}
+
+// checkLimits returns an error if the views, keys or access rules of the backup do not fit next to
+// those that remain.
+func (r *restorer) checkLimits(ctx context.Context) error {
+	if !r.isWhole() && len(zoneconfig.ClientViews(r.view)) == 0 {
+		return nil
+	}
+	current, err := r.currentState(ctx)
+	if err != nil {
+		return err
+	}
+	_, _, err = zoneconfig.RestoreClientViews(current, r.view, !r.isWhole())
+	if err == nil && r.isWhole() {
+		_, err = access.PlanRestore(current, r.view, r.accessOptions())
+	}
+	return prefixError("nothing was changed", err)
 }
 
 func (r *restorer) compareZone(now *client.ZoneDetail, zone *savedZone) *currentZone {
@@ -166,13 +211,14 @@ func (r *restorer) forceProposer() operator.Proposer {
 
 // run restores the backup.
 func (r *restorer) run(ctx context.Context) error {
-	whole := len(r.c.StringSlice("zone")) == 0
+	whole := r.isWhole()
 	for _, step := range []struct {
 		wanted bool
 		do     func(context.Context) error
 	}{
-		{whole, r.restoreAccess}, // first, since zones with query rules would otherwise be public for a moment
-		{true, r.restoreViews},   // before the records that refer to them
+		{true, r.restoreViews}, // before the access rules and records that refer to them
+		{true, r.restoreGeoIP},
+		{whole, r.restoreAccess}, // before the zones, which would otherwise be public for a moment
 		{true, r.loadZones},
 		{true, r.restoreOwners}, // before reverse=auto, which would take automatic PTR records for manual ones
 		{true, r.restoreZoneSettings},
@@ -181,6 +227,7 @@ func (r *restorer) run(ctx context.Context) error {
 		{true, r.restoreComments},
 		{whole, r.restoreTemplates},
 		{r.c.Bool("exact"), r.removeExtraZones},
+		{whole, r.finishAccess}, // last, since the replaced and deleted zones would otherwise be public for a moment
 	} {
 		if !step.wanted {
 			continue
@@ -209,15 +256,18 @@ func (r *restorer) loadZones(ctx context.Context) error {
 			continue
 		case here != nil && here.keepsContent:
 			continue
-		case here != nil && here.becameSecondary:
-			err := r.propose(ctx, "primaries of zone "+zone.Apex.String(), []record.Op{
-				{Kind: record.OpZoneSetting, Owner: zone.Apex, Type: record.ZoneCatalog}, {Kind: record.OpZoneSetting, Owner: zone.Apex, Type: record.ZoneSecondary},
-			})
-			if err != nil {
-				return err
-			}
 		}
-		if err := loader.Load(ctx, r.draftZone(zone), r.zoneContent(zone)); err != nil {
+		isLoaded, err := r.hasSavedVersion(ctx, zone)
+		z := r.draftZone(zone)
+		switch {
+		case err != nil:
+		case isLoaded:
+			z.Result = record.Result{Status: record.Unchanged, Zones: []record.ZoneSerial{{Zone: zone.Apex, Serial: zone.Serial}}}
+			err = z.Done(z)
+		default:
+			err = loader.Load(ctx, z, r.zoneContent(zone))
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -234,6 +284,7 @@ func (r *restorer) draftZone(zone *savedZone) *draft.Zone {
 			o := zoneload.LoadedZone(zoneload.Source{Path: from}, z)
 			if o.Err != nil {
 				r.failures++
+				r.failedZones[zone.Apex.Lower()] = true
 				r.zones = slices.DeleteFunc(r.zones, func(z *savedZone) bool { return z == zone }) // skip the remaining steps
 			} else {
 				o.Note = cmp.Or(o.Note, r.remainingSteps(zone))
@@ -254,32 +305,74 @@ func (r *restorer) removeExtraZones(ctx context.Context) error {
 		}
 		return err
 	})
-	for _, op := range [2]record.Op{{Kind: record.OpZoneSetting, Type: record.ZoneMember}, {Kind: record.OpZoneDelete}} { // members must leave a catalog before it can be deleted
+	if err != nil {
+		return err
+	}
+	// Members must leave a catalog before it can be deleted.
+	for _, op := range [2]record.Op{{Kind: record.OpZoneSetting, Type: record.ZoneMember}, {Kind: record.OpZoneDelete}} {
 		for _, apex := range extra {
-			if op.Owner = apex; err == nil {
-				err = r.propose(ctx, "removal of zone "+apex.String(), []record.Op{op})
+			op.Owner = apex
+			before := r.failures
+			if err := r.propose(ctx, "removal of zone "+apex.String(), []record.Op{op}); err != nil {
+				return err
+			}
+			if r.failures > before {
+				r.failedZones[apex.Lower()] = true
 			}
 		}
 	}
-	return err
+	return nil
 }
 
-// propose proposes a change. It retries for up to --retry-for if there is no leader, and prints a
-// refusal; what describes the change.
+// propose proposes a change and prints a refusal; what describes the change.
 func (r *restorer) propose(ctx context.Context, what string, ops []record.Op) error {
+	res, err := r.proposeChange(ctx, record.Change{Ops: ops})
+	if err != nil {
+		return fmt.Errorf("%s: %w", what, err)
+	}
+	if res.Status == record.Refused {
+		r.failures++
+		printNotice(r.c, "restore: %s: %s", what, res.Reason)
+	}
+	return nil
+}
+
+// proposeChange proposes a change. It retries for up to --retry-for if there is no leader.
+func (r *restorer) proposeChange(ctx context.Context, change record.Change) (record.Result, error) {
 	var results []record.Result
 	err := r.retryWithoutLeader(ctx, func() (err error) {
-		results, err = r.forceProposer().Propose(ctx, []record.Change{{Ops: ops}})
+		results, err = r.forceProposer().Propose(ctx, []record.Change{change})
 		return err
 	})
 	switch {
 	case err != nil:
-		return fmt.Errorf("%s: %w", what, err)
+		return record.Result{}, err
 	case len(results) != 1:
-		return errors.New(what + ": no answer")
-	case results[0].Status == record.Refused:
-		r.failures++
-		printNotice(r.c, "restore: %s: %s", what, results[0].Reason)
+		return record.Result{}, operator.ErrNoResult
 	}
-	return nil
+	return results[0], nil
+}
+
+// chunkOps splits ops into parts that fit into one change each.
+func chunkOps(ops []record.Op) iter.Seq[[]record.Op] {
+	return func(yield func([]record.Op) bool) {
+		for rest := ops; len(rest) > 0; {
+			n := chunkLen(rest)
+			if !yield(rest[:n:n]) {
+				return
+			}
+			rest = rest[n:]
+		}
+	}
+}
+
+// chunkLen returns the number of ops in the first part of chunkOps.
+func chunkLen(ops []record.Op) (n int) {
+	for size := 0; n < len(ops) && size < maxSettingsData; n++ {
+		size += opOverhead + len(ops[n].Zone) + len(ops[n].Owner)
+		for _, d := range ops[n].Data {
+			size += len(d)
+		}
+	}
+	return n
 }

@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"slices"
 
 	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -19,36 +21,80 @@ func (r *restorer) restoreComments(ctx context.Context) error {
 		return err
 	}
 	for _, zone := range r.zones {
-		var ops []record.Op
-		size := 0
-		if r.currentZones[zone.Apex.Lower()] != nil && level >= commentsLevel {
-			ops = append(ops, record.Op{Kind: record.OpNote, Owner: zone.Apex}) // removes the existing ones
-		}
 		what := "comments and disabled records of zone " + zone.Apex.String()
-		for set := range r.annotatedRRsets(zone) {
-			op, err := record.NoteOp(zone.Apex, set.Owner, set.Type, set.Note.TTL, set.Note.Comments, set.Note.Disabled)
-			if err != nil {
-				return fmt.Errorf("%s: %w", what, err)
-			}
-			ops = append(ops, op)
-			for _, d := range op.Data {
-				size += len(d) + len(op.Owner)
-			}
-			if size > maxSettingsData {
-				if err := r.propose(ctx, what, ops); err != nil {
-					return err
-				}
-				ops, size = nil, 0
-			}
+		ops, err := r.commentOps(ctx, zone, r.currentZones[zone.Apex.Lower()] != nil && level >= commentsLevel)
+		if err != nil {
+			return fmt.Errorf("%s: %w", what, err)
 		}
-		if len(ops) == 0 {
-			continue
-		}
-		if err := r.propose(ctx, what, ops); err != nil {
-			return err
+		for part := range chunkOps(ops) {
+			if err := r.propose(ctx, what, part); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
+}
+
+// commentOps returns the ops that restore the comments and disabled records of a zone. replace
+// reports whether the zone may already have some.
+func (r *restorer) commentOps(ctx context.Context, zone *savedZone, replace bool) (ops []record.Op, err error) {
+	for set := range r.annotatedRRsets(zone) {
+		op, err := record.NoteOp(zone.Apex, set.Owner, set.Type, set.Note.TTL, set.Note.Comments, set.Note.Disabled)
+		if err != nil {
+			return nil, err
+		}
+		ops = append(ops, op)
+	}
+	if !replace {
+		return ops, nil
+	}
+	// Removing all is safe only if the same change adds those of the backup.
+	if all := slices.Concat([]record.Op{{Kind: record.OpNote, Owner: zone.Apex}}, ops); chunkLen(all) == len(all) {
+		return all, nil
+	}
+	current, err := r.currentState(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var removals []record.Op
+	saved := r.savedNotes(zone)
+	for set := range current.Notes(zone.Apex, "") {
+		wanted := saved[rrsetID{set.Owner.Lower(), set.Type}]
+		if len(set.Note.Comments) > 0 && len(wanted.Comments) == 0 {
+			op, _ := record.NoteOp(zone.Apex, set.Owner, set.Type, 0, []record.Comment{}, nil) // only long comments fail
+			removals = append(removals, op)
+		}
+		for _, d := range record.WithoutRDataFold(set.Type, set.Note.Disabled, wanted.Disabled) {
+			removals = append(removals, r.removeDisabledOp(zone, &set, d))
+		}
+	}
+	return append(removals, ops...), nil
+}
+
+// rrsetID identifies an RRset by its name in lower case and its type.
+type rrsetID struct {
+	name record.Name
+	t    record.Type
+}
+
+// savedNotes returns the result of annotatedRRsets by RRset.
+func (r *restorer) savedNotes(zone *savedZone) map[rrsetID]record.Note {
+	notes := map[rrsetID]record.Note{}
+	for set := range r.annotatedRRsets(zone) {
+		notes[rrsetID{set.Owner.Lower(), set.Type}] = set.Note
+	}
+	return notes
+}
+
+// removeDisabledOp returns the op that removes a disabled record of an RRset, and leaves the
+// restored records as they are.
+func (r *restorer) removeDisabledOp(zone *savedZone, set *store.NotedSet, data []byte) record.Op {
+	op := record.Op{Kind: record.OpRemove, Flags: record.OpNoted, Zone: zone.Apex, Owner: set.Owner, Type: set.Type, Data: [][]byte{data}}
+	restored := draft.RRsetIn(r.view, zone.ID, set.Owner, set.Type) // a renamed zone has nothing to remove (checkIsCopy)
+	if record.HasRData(set.Type, restored.Data, data) {
+		op.Kind, op.Flags, op.TTL = record.OpAdd, record.OpNoted|record.OpKeepTTL|record.OpLenient, restored.TTL
+	}
+	return op
 }
 
 // annotatedRRsets returns the RRsets of a zone in the backup that have comments or disabled
@@ -69,6 +115,7 @@ func (r *restorer) annotatedRRsets(zone *savedZone) iter.Seq[store.NotedSet] {
 					disabled = append(disabled, d)
 				}
 			}
+			slices.SortFunc(disabled, func(a, b []byte) int { return record.CompareRData(set.Type, a, b) })
 			set.Note.Disabled = disabled
 			if set.Owner = set.Owner.Under(zone.originalName, zone.Apex); set.Owner != "" && !yield(set) {
 				return

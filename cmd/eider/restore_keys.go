@@ -33,9 +33,6 @@ func (r *restorer) checkKeys(ctx context.Context) error {
 	if len(signed) == 0 {
 		return nil
 	}
-	if _, err := r.node.FeatureLevel(ctx); err != nil { // a new cluster accepts only small changes until its feature level is set
-		return err
-	}
 	why, err := r.findUnreadableKeys(ctx, signed)
 	if err != nil {
 		return err

@@ -110,14 +110,10 @@ func (m writerChanges) add(w record.Writer, op record.Op) { m[w] = append(m[w], 
 // changes returns the ops as changes of a limited size.
 func (m writerChanges) changes() (changes []record.Change) {
 	for w, ops := range m {
-		for len(ops) > 0 {
-			n := 0
-			for size := 0; n < len(ops) && size < maxSettingsData; n++ {
-				size += opOverhead + len(ops[n].Zone) + len(ops[n].Owner) + len(ops[n].Data[0])
-			}
-			change := record.Change{Ops: ops[:n]}
+		for part := range chunkOps(ops) {
+			change := record.Change{Ops: part}
 			change.SetWriter(w)
-			changes, ops = append(changes, change), ops[n:]
+			changes = append(changes, change)
 		}
 	}
 	return changes

@@ -5,6 +5,7 @@ import (
 	"iter"
 
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -39,6 +40,22 @@ func (r *restorer) hasOwnSerials(zone *savedZone) bool {
 		return r.setting(zone, record.ZonePrimarySerial) != nil && !r.keysUnreadable[zone.Apex.Lower()]
 	}
 	return r.isSignedHere(zone) || !r.wasSigned(zone)
+}
+
+// hasSavedVersion reports whether a zone whose serials come from another server already has the
+// serial and records of the backup, for example after an interrupted restore. Loading it again
+// would increase the serial.
+func (r *restorer) hasSavedVersion(ctx context.Context, zone *savedZone) (bool, error) {
+	here := r.currentZones[zone.Apex.Lower()]
+	if here == nil || here.becameSecondary || here.serial != zone.Serial || r.hasOwnSerials(zone) {
+		return false, nil
+	}
+	current, err := r.currentState(ctx)
+	if err != nil {
+		return false, err
+	}
+	existing, ok := current.FindZone(zone.Apex)
+	return ok && draft.Compare(zone.Apex, current.RRsets(existing.ID, ""), r.zoneContent(zone), 0, true).Empty(), nil
 }
 
 // isSignedHere reports whether the cluster signs a zone after the restore.

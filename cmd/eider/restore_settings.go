@@ -32,7 +32,7 @@ func (r *restorer) restoreZoneSettings(ctx context.Context) error {
 				if n == record.ZonePrimarySerial && (v == nil || r.keepsContent(zone)) {
 					continue
 				}
-				if n == record.ZoneGuard && (v == nil && !r.isGuarded(zone) || r.c.String("token-file") != "") {
+				if n == record.ZoneGuard && (v == nil && !r.isGuarded(zone) || !r.maySetGuards()) {
 					continue // older clusters do not support guards, and tokens cannot set them
 				}
 				if n == record.ZoneRefresh {
@@ -54,13 +54,32 @@ func (r *restorer) restoreZoneSettings(ctx context.Context) error {
 	return nil
 }
 
+// maySetGuards reports whether the credentials allow to change guards.
+func (r *restorer) maySetGuards() bool { return r.c.String("token-file") == "" }
+
 // settingsForContent returns the settings to change together with the content of a zone, so that
-// this change is sent to the right secondaries and is signed.
+// this change is accepted, sent to the right secondaries and signed, and so that the content is
+// never without its guard or the query restrictions of a catalog.
 func (r *restorer) settingsForContent(apex record.Name) []record.Op {
 	zone := r.savedZones[apex.Lower()]
 	var ops []record.Op
-	if v := r.setting(zone, record.ZoneNotify); v != nil {
-		ops = append(ops, record.Op{Kind: record.OpZoneSetting, Owner: zone.Apex, Type: record.ZoneNotify, Data: [][]byte{v}})
+	if here := r.currentZones[apex.Lower()]; here != nil && here.becameSecondary {
+		ops = []record.Op{
+			{Kind: record.OpZoneSetting, Owner: zone.Apex, Type: record.ZoneCatalog},
+			{Kind: record.OpZoneSetting, Owner: zone.Apex, Type: record.ZoneSecondary},
+		}
+	}
+	settings := []record.ZoneSetting{record.ZoneNotify}
+	if !r.isCatalogProducer(zone) { // a producer has no members yet
+		settings = append(settings, record.ZoneCatalog)
+	}
+	if r.maySetGuards() {
+		settings = append(settings, record.ZoneGuard)
+	}
+	for _, n := range settings {
+		if v := r.setting(zone, n); v != nil {
+			ops = append(ops, record.Op{Kind: record.OpZoneSetting, Owner: zone.Apex, Type: n, Data: [][]byte{v}})
+		}
 	}
 	return append(ops, r.signingOps(apex)...)
 }

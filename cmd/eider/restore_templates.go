@@ -14,8 +14,9 @@ func (r *restorer) restoreTemplates(ctx context.Context) error {
 			_, err := client.Call[zoneconfig.Template](ctx, r.node, "POST", templatesRoute, t)
 			return err
 		})
-		if err != nil {
-			return err
+		if err != nil { // no other step depends on templates
+			r.failures++
+			printNotice(r.c, "restore: template %s: %v", t.Name, err)
 		}
 	}
 	return nil

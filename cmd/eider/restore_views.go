@@ -1,55 +1,43 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"net/http"
-	"slices"
 
-	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/countries"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
-// restoreViews restores the views of the backup and keeps others. With --zone it restores only
-// missing views, which records may refer to.
+// restoreViews restores the views of the backup in one change, and keeps others. With --zone it
+// restores only missing views, which records may refer to.
 func (r *restorer) restoreViews(ctx context.Context) error {
-	var have []record.ClientView
-	if whole := len(r.c.StringSlice("zone")) == 0; !whole {
-		err := r.retryWithoutLeader(ctx, func() (err error) {
-			have, err = client.Call[[]record.ClientView](ctx, r.node, "GET", viewsRoute, nil)
-			return err
-		})
-		if err != nil {
-			return err
-		}
+	if len(zoneconfig.ClientViews(r.view)) == 0 {
+		return nil
 	}
-	if err := r.restoreGeoIP(ctx, have == nil); err != nil {
-		return err
-	}
-	for _, v := range zoneconfig.ClientViews(r.view) {
-		if slices.ContainsFunc(have, func(other record.ClientView) bool { return other.Name == v.Name }) {
-			continue
+	return r.applyPlan(ctx, "views", func(current *store.View) ([]record.Change, error) {
+		change, reduced, err := zoneconfig.RestoreClientViews(current, r.view, !r.isWhole())
+		if err != nil || len(change.Ops) == 0 {
+			return nil, err
 		}
-		err := r.retryWithoutLeader(ctx, func() error {
-			_, err := client.Call[record.ClientView](ctx, r.node, "POST", viewsRoute, v)
-			return err
-		})
-		if err != nil {
-			return err
+		for i := range reduced {
+			printNotice(r.c, "restore: warning: view %s loses the clients that are in another view; its remaining clients: %s",
+				reduced[i].Name, cmp.Or(formatViewClients(&reduced[i]), "none"))
 		}
-	}
-	return nil
+		return []record.Change{change}, nil
+	})
 }
 
-// restoreGeoIP restores the GeoIP database. An existing one is replaced only if whole is set.
-func (r *restorer) restoreGeoIP(ctx context.Context, whole bool) error {
+// restoreGeoIP restores the GeoIP database. With --zone, an existing one is kept.
+func (r *restorer) restoreGeoIP(ctx context.Context) error {
 	packed, err := countries.LoadPacked(r.view)
 	if err != nil || packed == nil {
 		return err
 	}
 	return r.retryWithoutLeader(ctx, func() error {
-		if !whole {
+		if !r.isWhole() {
 			has, err := hasGeoIP(ctx, r.node)
 			if has || err != nil {
 				return err

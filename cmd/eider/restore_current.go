@@ -1,0 +1,91 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/backup"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// maxPlanAttempts is the number of times that settings are planned if others change them
+// concurrently.
+const maxPlanAttempts = 5
+
+// currentState returns the state of the cluster, as of the first call or the last discardCurrent.
+// It comes from a backup: no other route of any release returns the slots of keys, rules and views,
+// or encrypted keys.
+func (r *restorer) currentState(ctx context.Context) (*store.View, error) {
+	if r.currentView != nil {
+		return r.currentView, nil
+	}
+	err := r.retryWithoutLeader(ctx, func() (err error) {
+		r.currentFile, err = downloadBackup(ctx, r.node)
+		var refused *client.RequestError
+		if errors.As(err, &refused) && refused.Status == http.StatusConflict { // another backup is in progress
+			return &operator.OutcomeError{Text: err.Error(), Kind: operator.ErrNoLeader}
+		}
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the current state of the cluster: %w", err)
+	}
+	r.currentView = r.currentFile.Store.View()
+	return r.currentView, nil
+}
+
+// discardCurrent releases the result of currentState.
+func (r *restorer) discardCurrent() {
+	if r.currentView != nil {
+		r.currentView.Close()
+		r.currentFile.Close() //nolint:errcheck // only removes a temporary copy
+		r.currentView, r.currentFile = nil, nil
+	}
+}
+
+// downloadBackup opens a new backup of a node.
+func downloadBackup(ctx context.Context, node *client.Client) (*backup.File, error) {
+	file, err := os.CreateTemp("", "eider-current-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.Remove(file.Name())
+	if err := errors.Join(node.Backup(ctx, file), file.Close()); err != nil {
+		return nil, err
+	}
+	return backup.Open(file.Name(), "")
+}
+
+// planFunc returns the changes that restore some settings. Their preconditions require current.
+type planFunc func(current *store.View) ([]record.Change, error)
+
+// applyPlan proposes the changes of plan one after the other. After a concurrent change, it plans
+// again. what describes the settings.
+func (r *restorer) applyPlan(ctx context.Context, what string, plan planFunc) error {
+	for attempt := 1; ; attempt++ {
+		current, err := r.currentState(ctx)
+		if err != nil {
+			return err
+		}
+		changes, err := plan(current)
+		var res record.Result
+		for i := 0; i < len(changes) && err == nil && res.Status != record.Refused; i++ {
+			res, err = r.proposeChange(ctx, changes[i])
+		}
+		switch {
+		case err != nil:
+			return fmt.Errorf("%s: %w", what, err)
+		case res.Status != record.Refused:
+			return nil
+		case res.Cause != record.CauseSetting || attempt == maxPlanAttempts:
+			return fmt.Errorf("%s: %s", what, res.Reason)
+		}
+		r.discardCurrent()
+	}
+}

@@ -1,0 +1,265 @@
+package eidertest_test
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httputil"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/store/backup"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// restoreInSteps runs a restore at the first node, and interrupts it after one write, then after
+// two, and so on until it succeeds. It calls check after each run.
+func restoreInSteps(t *testing.T, c *eidertest.Cluster, check func(), args ...string) {
+	t.Helper()
+	transport := &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "unix", c.Nodes[0].Socket)
+	}}
+	defer transport.CloseIdleConnections()
+	proxy := &httputil.ReverseProxy{
+		Transport: transport,
+		Rewrite:   func(r *httputil.ProxyRequest) { r.Out.URL.Scheme, r.Out.URL.Host = "http", r.In.Host },
+	}
+	var writesLeft atomic.Int64
+	server := &http.Server{ReadHeaderTimeout: eidertest.Patience, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodGet && writesLeft.Add(-1) < 0 {
+			http.Error(w, "interrupted", http.StatusBadRequest)
+			return
+		}
+		proxy.ServeHTTP(w, r)
+	})}
+	socket := c.Nodes[0].Socket + "2"
+	listener, err := net.Listen("unix", socket)
+	must(t, err)
+	go server.Serve(listener) //nolint:errcheck // ends with Close
+	defer server.Close()
+	for writes := int64(1); ; writes++ {
+		writesLeft.Store(writes)
+		out, err := c.Run(append([]string{"restore", "--socket", socket}, args...)...)
+		if check(); t.Failed() {
+			t.Fatalf("after %d writes: %s", writes, out)
+		}
+		if err == nil {
+			return
+		}
+		if writesLeft.Load() >= 0 {
+			t.Fatalf("the restore failed without an interruption: %v\n%s", err, out)
+		}
+	}
+}
+
+// runLines runs commands whose arguments contain no spaces.
+func runLines(t *testing.T, c *eidertest.Cluster, lines ...string) {
+	t.Helper()
+	for _, line := range lines {
+		run(t, c, strings.Fields(line)...)
+	}
+}
+
+// wantNoAnswer fails if an unsigned query gets an answer.
+func wantNoAnswer(t *testing.T, node *eidertest.Node, name string, qtype uint16) {
+	t.Helper()
+	if r, err := node.Ask("tcp", name, qtype); err != nil || len(r.Answer) > 0 {
+		t.Errorf("%s is not restricted: %v, %v", name, r, err)
+	}
+}
+
+// An interrupted restore loses no key and opens no zone, and another run completes it.
+func TestInterruptedRestoreKeepsAccess(t *testing.T) {
+	t.Parallel()
+	for _, mode := range []string{"--exact=false", "--exact"} {
+		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
+			c := startCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+			node := c.Nodes[0]
+			runLines(t, c, "key init-secret", "key add both", "acl add --zone zone.test --key both --allow update", "backup saved")
+			saved := run(t, c, "acl", "list") + run(t, c, "key", "list")
+			runLines(t, c, "acl remove 1", "key add newer", "key add newest", "zone create extra.test",
+				"acl add --zone extra.test --key newer --allow query", "acl add --zone zone.test --key newest --allow query,transfer",
+				"acl add --zone zone.test --key both --allow update", "record add private.zone.test A 192.0.2.9")
+			keys := []string{"both", "newer", "newest"}
+			if mode == "--exact" {
+				keys = keys[:1]
+			}
+			secrets := func() (text string) {
+				for _, name := range keys {
+					text += run(t, c, "key", "export", name)
+				}
+				return text
+			}
+			before := secrets()
+			restoreInSteps(t, c, func() {
+				if secrets() != before {
+					t.Error("a key has changed")
+				}
+				if rules := run(t, c, "acl", "list"); !strings.Contains(rules, "--key both. --allow update") {
+					t.Errorf("a rule is missing: %s", rules)
+				}
+				wantNoAnswer(t, node, "private.zone.test.", dns.TypeA)
+				wantNoAnswer(t, node, "extra.test.", dns.TypeSOA)
+			}, mode, "saved")
+			waitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+			if got := run(t, c, "acl", "list") + run(t, c, "key", "list"); mode == "--exact" && got != saved {
+				t.Errorf("rules and keys:\n%s\nwant\n%s", got, saved)
+			}
+		})
+	}
+}
+
+// Keys that are newer than the backup remain even if the backup has another secret.
+func TestRestoreKeepsKeysOfAnotherSecret(t *testing.T) {
+	t.Parallel()
+	source := startCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	runLines(t, source, "key init-secret", "key add theirs", "backup saved")
+	c := startCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	runLines(t, c, "key init-secret", "key add ours")
+	before := run(t, c, "key", "export", "ours")
+	if out := run(t, c, "restore", filepath.Join(source.Dir, "saved")); !strings.Contains(out, "different secret files") {
+		t.Errorf("no warning: %s", out)
+	}
+	if run(t, c, "key", "export", "ours") != before {
+		t.Error("the key has changed")
+	}
+}
+
+// Views are restored in one change, wherever their clients have moved.
+func TestRestoreOfMovedClients(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	runLines(t, c, "view set a 10.1.0.0/16 country=DE", "view set b 10.2.0.0/16", "view set c 10.3.0.0/16 10.4.0.0/16", "backup saved",
+		"view remove c", "view set a 10.9.0.0/16", "view set b 10.1.0.0/16", "view set a 10.2.0.0/16",
+		"view set newer 10.3.0.0/16 10.5.0.0/16 country=DE")
+	wantViews := func(want ...string) {
+		t.Helper()
+		if got := run(t, c, "view", "list"); got != strings.Join(want, "\n")+"\n" {
+			t.Errorf("views:\n%swant %q", got, want)
+		}
+	}
+	if out := run(t, c, "restore", "--zone", "zone.test", "saved"); !strings.Contains(out, "view c loses") {
+		t.Errorf("no warning: %s", out)
+	}
+	wantViews("a\t10.2.0.0/16", "b\t10.1.0.0/16", "c\t10.4.0.0/16", "newer\t10.3.0.0/16 10.5.0.0/16 country=DE")
+	restoreInSteps(t, c, func() {
+		wantViews("a\t10.1.0.0/16 country=DE", "b\t10.2.0.0/16", "c\t10.3.0.0/16 10.4.0.0/16", "newer\t10.5.0.0/16")
+	}, "saved")
+
+	runLines(t, c, "view remove c", "record add later.zone.test A 192.0.2.9")
+	for i := range record.MaxViews - 3 {
+		run(t, c, "view", "set", fmt.Sprint("v", i), fmt.Sprintf("172.16.%d.0/24", i))
+	}
+	if out, err := c.Run("restore", "-c", c.Config, "saved"); err == nil || !strings.Contains(out, "nothing was changed") {
+		t.Errorf("a restore that exceeds the number of views: %v %s", err, out)
+	}
+}
+
+// Comments and disabled records that need several changes are never removed to be added again.
+// A restore under another name can be repeated, too.
+func TestInterruptedRestoreKeepsComments(t *testing.T) {
+	t.Parallel()
+	skipIfSigned(t, "a signed zone is not a copy that --as can complete")
+	c := startCluster(t, 1, nil)
+	node := client.New(c.Nodes[0].Socket)
+	defer node.Close()
+	_, err := node.FeatureLevel(t.Context())
+	must(t, err)
+	apex := record.MustName("zone.test.")
+	annotate := func(label, comment string, disabled ...[]byte) {
+		op, err := record.NoteOp(apex, apex.Below(label), record.TypeA, 60, []record.Comment{{Text: comment}}, disabled)
+		must(t, err)
+		results, err := node.Propose(t.Context(), []record.Change{{Ops: []record.Op{op}}})
+		if err != nil || results[0].Status != record.OK {
+			t.Fatal(results, err)
+		}
+	}
+	const names = 100
+	for i := range names {
+		wantLine(t, c.Nodes[0], fmt.Sprintf("ADD: h%d.zone.test A 192.0.2.1", i), "OK")
+		annotate(fmt.Sprint("h", i), "saved "+strings.Repeat("x", 1500), []byte{192, 0, 2, 2})
+	}
+	run(t, c, "backup", "saved")
+	rrsets := func() (text string) {
+		run(t, c, "backup", "now")
+		f, err := backup.Open(filepath.Join(c.Dir, "now"), t.TempDir())
+		must(t, err)
+		defer f.Close()
+		view := f.Store.View()
+		defer view.Close()
+		for set := range view.Notes(apex, "") {
+			text += fmt.Sprintln(set.Owner, set.Note)
+		}
+		return text + fmt.Sprint(c.Nodes[0].Data("h1.zone.test.", dns.TypeA))
+	}
+	saved := rrsets()
+	wantLine(t, c.Nodes[0], "REMOVE: h1.zone.test A", "OK")
+	annotate("h1", "newer", []byte{192, 0, 2, 1}, []byte{192, 0, 2, 3})
+	annotate("www", "newer", []byte{192, 0, 2, 4})
+	comments := func(zone string) int { return strings.Count(run(t, c, "zone", "dump", zone), "saved x") }
+	restoreInSteps(t, c, func() {
+		if n := comments("zone.test"); n < names-1 {
+			t.Errorf("%d comments are left", n)
+		}
+	}, "saved")
+	if got := rrsets(); got != saved {
+		t.Errorf("the RRsets differ from the backup:\n%s", strings.ReplaceAll(got, "xxx", ""))
+	}
+
+	restoreInSteps(t, c, func() {}, "--zone", "zone.test", "--as", "copy.test", "saved")
+	if n := comments("copy.test"); n != names {
+		t.Errorf("the copy has %d comments", n)
+	}
+	for _, step := range [][2]string{
+		{"zone set copy.test serial=unixtime", "zone set copy.test serial="},
+		{"record comment www.copy.test A mine", "record comment www.copy.test A"},
+		{"record add mine.copy.test A 192.0.2.9", "record remove mine.copy.test A"},
+	} {
+		runLines(t, c, step[0])
+		out, err := c.Run("restore", "-c", c.Config, "--zone", "zone.test", "--as", "copy.test", "saved")
+		if err == nil || !strings.Contains(out, "already exists") {
+			t.Errorf("--as after %q: %v %s", step[0], err, out)
+		}
+		runLines(t, c, step[1])
+	}
+}
+
+// A zone is never served without its guard or the restrictions of a catalog, and a secondary zone
+// keeps the serial of its primary however often it is restored.
+func TestInterruptedRestoreOfZoneSettings(t *testing.T) {
+	t.Parallel()
+	skipIfSigned(t, "the test compares serials")
+	primary := startCluster(t, 1, nil)
+	runLines(t, primary, "zone create catalog.test --ns invalid catalog=producer", "zone set zone.test member=catalog.test",
+		"acl add --zone * --prefix 127.0.0.1 --allow transfer")
+	from := "primaries=" + strings.Replace(primary.Nodes[0].Query, ":", "@", 1)
+	source, c := newCluster(t, 1, nil), newCluster(t, 1, nil)
+	for _, cluster := range []*eidertest.Cluster{source, c} {
+		must(t, cluster.StartAll())
+		leaderIndex(t, cluster)
+	}
+	runLines(t, source, "zone create catalog.test catalog=consumer "+from, "zone create guarded.test", "zone create converted.test")
+	run(t, source, "zone", "set", "guarded.test", "guard=@ NS")
+	waitData(t, source.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
+	run(t, source, "backup", "saved")
+	primary.StopAll()
+	runLines(t, c, "zone create converted.test catalog=consumer "+from)
+	restoreInSteps(t, c, func() {
+		wantNoAnswer(t, c.Nodes[0], "version.catalog.test.", dns.TypeTXT)
+		if out, err := c.Run("zone", "show", "-c", c.Config, "guarded.test"); err == nil && !strings.Contains(out, "@ NS") {
+			t.Errorf("the zone has no guard: %s", out)
+		}
+	}, filepath.Join(source.Dir, "saved"))
+	if got, want := zoneSerial(t, c.Nodes[0], "zone.test."), zoneSerial(t, source.Nodes[0], "zone.test."); got != want {
+		t.Errorf("the secondary zone has serial %d, its primary %d", got, want)
+	}
+	wantLine(t, c.Nodes[0], "ADD: new.converted.test A 192.0.2.9", "OK")
+}
