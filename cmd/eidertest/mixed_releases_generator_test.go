@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strings"
+	"time"
 
 	"github.com/miekg/dns"
 
@@ -28,6 +29,9 @@ func newChangeGenerator(seed uint64, level int) *changeGenerator {
 
 // generatedApexes are sibling and nested zones. The first is signed if all releases support DNSSEC.
 var generatedApexes = []string{"signed.test.", "a.test.", "sub.a.test.", "x.sub.a.test.", "b.test.", "cut.b.test."}
+
+// generatedView is the view of some records, if all releases support views.
+const generatedView = "office"
 
 func pickRandom[T any](d *changeGenerator, from ...T) T { return from[d.IntN(len(from))] }
 
@@ -89,6 +93,7 @@ func (d *changeGenerator) typeAndRData() (rrtype, rdata string) {
 		{"A", fmt.Sprintf("192.0.2.%d", n)},
 		{"AAAA", fmt.Sprintf("2001:db8::%d", n)},
 		{"TXT", fmt.Sprintf(`"t%d" "%s"`, n, strings.Repeat("x", n*n*n/2))},
+		{"TXT", fmt.Sprintf("%q", d.keywords())},
 		{"MX", fmt.Sprintf("%d %s", n, name)},
 		{"SRV", fmt.Sprintf("1 %d 53 %s", n, name)},
 		{"CNAME", name},
@@ -123,6 +128,8 @@ func (d *changeGenerator) rr() string {
 func (d *changeGenerator) line() string {
 	t, rdata := d.typeAndRData()
 	switch n := d.IntN(100); {
+	case n < 10 && d.level >= 5:
+		return fmt.Sprintf("%s: %s@%s TXT %q", pickRandom(d, "ADD", "SET", "REMOVE"), d.owner(), generatedView, d.keywords())
 	case n < 50:
 		return "ADD: " + d.rr()
 	case n < 60:
@@ -243,7 +250,7 @@ func (d *changeGenerator) repairChanges() (changes []record.Change) {
 
 // change returns an encoded change, possibly one that no other interface would accept.
 func (d *changeGenerator) change() record.Change {
-	c := record.Change{By: pickRandom(d, "", "", "person ann", "token robot")}
+	c := record.Change{By: pickRandom(d, "", "", "person ann", "token robot", d.keywords())}
 	binary.BigEndian.PutUint64(c.ID[:], d.Uint64())
 	binary.BigEndian.PutUint64(c.ID[8:], d.Uint64())
 	if len(d.ids) > 0 && d.chance(3) {
@@ -270,6 +277,12 @@ func (d *changeGenerator) change() record.Change {
 		} else {
 			c.Ops = append(c.Ops, d.zoneOp())
 		}
+	}
+	if d.level >= 5 && d.chance(2) {
+		c.Ops = append(c.Ops, record.Confirm(time.Hour))
+	}
+	if d.level >= 6 && d.chance(10) {
+		c.SetWriter(record.Writer{ID: pickRandom[record.OwnerID](d, "git", "key:dhcp"), Limited: d.chance(30)})
 	}
 	return c
 }

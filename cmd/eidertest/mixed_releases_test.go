@@ -33,7 +33,8 @@ func TestLongMixedReleasesAgree(t *testing.T) {
 	eidertest.Long(t)
 	skipIfSigned(t, "the first release cannot sign zones")
 	binaries := map[string]string{"new": eider}
-	for _, commit := range []string{"28f9352", "f154247", "f4d0e8bb"} {
+	for _, level := range releaseLevels {
+		commit := record.Release(level)
 		bin, err := eidertest.Released(commit)
 		if err != nil {
 			t.Skipf("release binary unavailable: %v", err)
@@ -48,6 +49,7 @@ func TestLongMixedReleasesAgree(t *testing.T) {
 		{4, [3]string{"f154247", "new", "f154247"}},
 		{3, [3]string{"28f9352", "f154247", "new"}},
 		{5, [3]string{"f4d0e8bb", "new", "f4d0e8bb"}},
+		{6, [3]string{"ff0ed9c0", "new", "ff0ed9c0"}},
 	}
 	for i, m := range combinations {
 		t.Run(strings.Join(m.nodes[:], " "), func(t *testing.T) {
@@ -81,6 +83,9 @@ func startMixedCluster(t *testing.T, level int, oldest string, bin func(node int
 	}
 	if level >= 4 {
 		runEider(t, c, "zone", "set", "-c", c.Config, generatedApexes[0], "dnssec=on")
+	}
+	if level >= 5 {
+		runEider(t, c, "view", "set", "-c", c.Config, generatedView, "10.0.0.0/8")
 	}
 	for i, node := range c.Nodes {
 		if node.Bin = bin(i); node.Bin == oldest {

@@ -65,7 +65,19 @@ func writeLaterFeatures(t *testing.T, c *eidertest.Cluster) bool {
 		t.Fatalf("a disabled record: %d %s", status, text)
 	}
 	waitData(t, c.Nodes[0], "made.test.", dns.TypeA, "192.0.2.80")
+	writeOwnersAndTrials(t, c)
 	return true
+}
+
+// writeOwnersAndTrials adds a record with an owner, a confirmed and an undone change, unless the
+// release is older than ff0ed9c0.
+func writeOwnersAndTrials(t *testing.T, c *eidertest.Cluster) {
+	t.Helper()
+	if _, err := c.Run("record", "add", "synced.made.test", "A", "192.0.2.60", "--owner", "git", "-c", c.Config); err != nil {
+		return
+	}
+	run(t, c, "confirm", trialID(t, run(t, c, "record", "add", "kept.made.test", "A", "192.0.2.61", "--owner", "git", "--confirm", "1h")))
+	run(t, c, "confirm", "--undo", trialID(t, run(t, c, "record", "add", "undone.made.test", "A", "192.0.2.62", "--confirm", "1h")))
 }
 
 // verifyLaterFeatures verifies that the data of writeLaterFeatures still has the same effect.

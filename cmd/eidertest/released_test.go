@@ -21,6 +21,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/store/record"
 )
 
 // Each testdata/released-COMMIT.tar.gz contains a data directory written by a release, and the
@@ -154,6 +155,9 @@ func unpackTarGz(t *testing.T, from, dir string) {
 			return
 		}
 		must(t, err)
+		if h.Typeflag != tar.TypeReg {
+			continue
+		}
 		if !filepath.IsLocal(h.Name) {
 			t.Fatalf("%s contains the non-local path %s", from, h.Name)
 		}
@@ -252,7 +256,8 @@ func TestReleasedDataDir(t *testing.T) {
 		writeReleasedDataDir(t)
 	}
 	t.Parallel()
-	for _, commit := range []string{"28f9352", "f154247", "f4d0e8bb"} {
+	for _, level := range releaseLevels {
+		commit := record.Release(level)
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
 			checkReleasedDataDir(t, commit)
@@ -278,8 +283,11 @@ func checkReleasedDataDir(t *testing.T, commit string) {
 			t.Errorf("%s printed\n%s\nthe release printed\n%s", strings.Join(q, " "), got, want)
 		}
 	}
-	if commit == "f4d0e8bb" {
+	if commit == "f4d0e8bb" || commit == "ff0ed9c0" {
 		verifyLaterFeatures(t, c)
+	}
+	if commit == "ff0ed9c0" {
+		mustFail(t, c, "git", "record", "remove", "synced.made.test", "A", "-c", c.Config)
 	}
 	// Zones deleted by 28f9352 cannot be restored. Zones deleted later can.
 	runEider(t, c, "cluster", "upgrade", "finish", "-c", c.Config)

@@ -14,6 +14,7 @@ import (
 
 // The last kinds of ops and preconditions that these releases know.
 const (
+	lastOp4  = OpLoadSets
 	lastOp5  = OpRemake
 	lastPre5 = PreZoneSettingIs
 	lastOp6  = OpExpire
@@ -41,13 +42,24 @@ func IsDisputed(c *Change, encoded []byte) bool {
 	return version <= version5 && version != uint16(c.versionAt6())
 }
 
+// agreedLevel returns the lowest feature level at which all releases decode c in the given version.
+// It can exceed the version, which does not reflect every kind of op and flag.
+func (c *Change) agreedLevel(version uint16) uint16 {
+	switch {
+	case version < version6 && c.hasKindAfter(lastOp5, lastPre5):
+		return version7
+	case c.hasKindAfter(lastOp4, lastPre5), slices.ContainsFunc(c.Ops, func(o Op) bool { return o.Flags&OpWhole != 0 }):
+		return max(version, version5)
+	}
+	return version
+}
+
 func (c *Change) hasKindAfter(op OpKind, pre PreKind) bool {
 	return slices.ContainsFunc(c.Ops, func(o Op) bool { return o.Kind > op }) ||
 		slices.ContainsFunc(c.Pre, func(p Precondition) bool { return p.Kind > pre })
 }
 
-// versionAt6 returns the version of c according to ff0ed9c0. If that is below 6, every release that
-// supports the version agrees.
+// versionAt6 returns the version of c according to ff0ed9c0.
 func (c *Change) versionAt6() byte {
 	if !c.Each && (c.requiresValidationPolicy() || c.hasKindAfter(lastOp5, lastPre5)) {
 		return version6

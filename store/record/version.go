@@ -47,7 +47,7 @@ func (c *Change) AtLevel(level uint16) (adapted Change, required uint16) {
 	if level < version2 {
 		adapted.By = ""
 	}
-	return adapted, adapted.version()
+	return adapted, adapted.agreedLevel(adapted.version())
 }
 
 // version returns the version in which c is encoded.

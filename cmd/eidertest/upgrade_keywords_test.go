@@ -1,0 +1,80 @@
+package eidertest_test
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+// startUpgradingCluster starts three nodes of a release with zone.test, and upgrades the first one.
+func startUpgradingCluster(t *testing.T, commit string) *eidertest.Cluster {
+	t.Helper()
+	skipIfShort(t)
+	old, err := eidertest.Released(commit)
+	if err != nil {
+		t.Skipf("release binary unavailable: %v", err)
+	}
+	c := newCluster(t, 3, map[string]any{"secret_file": "secret.key"})
+	must(t, os.WriteFile(zoneFile(c), []byte(zone), 0o644))
+	run(t, c, "key", "init-secret")
+	for _, node := range c.Nodes {
+		node.Bin = old
+		must(t, node.Start())
+	}
+	run(t, c, "cluster", "wait", "--all")
+	run(t, c, "zone", "load", zoneFile(c))
+	restartWithBinary(t, c, c.Nodes[0], eider)
+	return c
+}
+
+func restartWithBinary(t *testing.T, c *eidertest.Cluster, node *eidertest.Node, bin string) {
+	t.Helper()
+	_, err := node.Stop()
+	must(t, err)
+	node.Bin = bin
+	must(t, node.Start())
+	run(t, c, "cluster", "wait", "--all", "-n", node.ID)
+}
+
+// Release f4d0e8bb accepts a record that ff0ed9c0 mistakes for a feature of level 6. This release
+// applies it if an older leader has committed it, and refuses it as leader.
+func TestKeywordInRecordDuringUpgrade(t *testing.T) {
+	t.Parallel()
+	c := startUpgradingCluster(t, "f4d0e8bb")
+	upgraded, old := c.Nodes[0], c.Nodes[1]
+	run(t, c, "view", "set", "office", "10.0.0.0/8")
+	add := func(label string) string { return "ADD: " + label + `.zone.test@office TXT "v=app1 redirects=off"` }
+	// addWithLeader returns the responses of the older node while leader is the leader throughout.
+	addWithLeader := func(leader *eidertest.Node, lines ...string) (responses []string) {
+		must(t, eidertest.Until("node "+leader.ID+" stays the leader", func() bool {
+			run(t, c, "cluster", "transfer-leader", leader.ID)
+			var err error
+			responses, err = old.Lines(lines...)
+			return err == nil && c.Nodes[leaderIndex(t, c)] == leader
+		}))
+		return responses
+	}
+
+	addWithLeader(old, add("applied"))
+	requireSameStores(t, c)
+	if out := run(t, c, "record", "list", "applied.zone.test", "--socket", upgraded.Socket); !strings.Contains(out, "redirects=off") {
+		t.Errorf("the upgraded node lacks the record:\n%s", out)
+	}
+
+	responses := addWithLeader(upgraded,
+		"BEGIN", "ADD: before.zone.test A 192.0.2.1", "COMMIT",
+		"BEGIN", add("refused"), "COMMIT",
+		"BEGIN", "ADD: after.zone.test A 192.0.2.1", "COMMIT")
+	if got := responses[5]; !strings.HasPrefix(got, "REFUSED") || !strings.Contains(got, "upgrade") {
+		t.Errorf("response to the disputed change: %s", got)
+	}
+	for _, got := range []string{responses[2], responses[8]} {
+		if !strings.HasPrefix(got, "OK") && !strings.HasPrefix(got, "UNCHANGED") {
+			t.Errorf("response to another change: %s", got)
+		}
+	}
+	wantLine(t, upgraded, add("local"), "ERROR")
+	requireSameStores(t, c)
+}
