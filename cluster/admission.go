@@ -65,7 +65,7 @@ func (m *memberManager) checkAdmission(ctx context.Context, r *raftInstance, c r
 	if isMember := peer.State == helloRunning || peer.State == helloFresh; isMember && (peer.Cluster != local.Cluster || peer.Epoch != local.Epoch || peer.Recovery != local.Recovery) {
 		return fmt.Errorf("node %s belongs to cluster %.8s at epoch %d, and this is cluster %.8s at epoch %d; to let it join, move its data directory away", peer.ID, peer.Cluster, peer.Epoch, local.Cluster, local.Epoch)
 	}
-	if level := n.clusterLevel(); peer.Level < level {
+	if level := n.ClusterLevel(); peer.Level < level {
 		return fmt.Errorf("node %s supports feature level %d, and the cluster is at %d; install the release of the other nodes (see `eider cluster status`)", peer.ID, max(peer.Level, 1), level)
 	}
 	for _, s := range c.Servers {

@@ -37,9 +37,9 @@ const (
 // cluster has.
 var ErrLevel = errors.New("feature level too low")
 
-// clusterLevel returns the feature level of the cluster that this node has applied, or 0 if the
+// ClusterLevel returns the feature level of the cluster that this node has applied, or 0 if the
 // leader has not set it yet.
-func (n *Node) clusterLevel() uint16 {
+func (n *Node) ClusterLevel() uint16 {
 	sm, ok := n.fsm.sm.(settingReader)
 	if !ok {
 		return FeatureLevel // the state machine has no settings
@@ -57,7 +57,7 @@ func decodeLevel(value []byte) uint16 {
 
 // encodeAtLevel returns c in an encoding that every node can apply, or an error if there is none.
 func (n *Node) encodeAtLevel(ctx context.Context, c *record.Change) ([]byte, error) {
-	level := n.clusterLevel()
+	level := n.ClusterLevel()
 	adapted, required := c.AtLevel(level)
 	if level == 0 && (required > 1 || c.Attribution() != record.Attribution{}) {
 		level = n.waitFirstLevel(ctx)
@@ -97,13 +97,13 @@ func (n *Node) nodesBelowLevel(ctx context.Context, required uint16) string {
 // waitFirstLevel returns the cluster's feature level. The first call waits for the leader to set
 // it; a leader of an older release never does.
 func (n *Node) waitFirstLevel(ctx context.Context) uint16 {
-	level := n.clusterLevel()
+	level := n.ClusterLevel()
 	if level > 0 || n.levelTimedOut.Load() {
 		return level
 	}
 	tick := time.NewTicker(firstLevelPoll)
 	defer tick.Stop()
-	for deadline := time.Now().Add(firstLevelTimeout); ; level = n.clusterLevel() {
+	for deadline := time.Now().Add(firstLevelTimeout); ; level = n.ClusterLevel() {
 		if level > 0 {
 			return level
 		}
@@ -125,7 +125,7 @@ func (n *Node) waitFirstLevel(ctx context.Context) uint16 {
 // feature level may be missing, even before a leader is elected. A node that has lost its leader
 // queries all other nodes with each poll, so it uses the normal interval.
 func (m *memberManager) pollInterval(r *raftInstance) time.Duration {
-	if time.Since(r.started) < firstLevelWindow && m.node.clusterLevel() == 0 && !m.isLeaderless(r) {
+	if time.Since(r.started) < firstLevelWindow && m.node.ClusterLevel() == 0 && !m.isLeaderless(r) {
 		return min(firstLevelPoll, m.node.tuning.Poll)
 	}
 	return m.node.tuning.Poll
@@ -151,7 +151,7 @@ func (m *memberManager) commonLevel(servers []raft.Server, answers map[string]St
 // raiseLevel sets the feature level that all of these servers support. The caller holds m.mu, since
 // a node that is being readmitted is temporarily not in the configuration.
 func (m *memberManager) raiseLevel(ctx context.Context, r *raftInstance, servers []raft.Server, level uint16) (index uint64, err error) {
-	n, previous := m.node, m.node.clusterLevel()
+	n, previous := m.node, m.node.ClusterLevel()
 	if !slices.Equal(r.servers(), servers) {
 		return 0, fmt.Errorf("%w: the members of the cluster have changed", errRetry)
 	}

@@ -120,7 +120,7 @@ func (m *memberManager) advanceUpgrade(r *raftInstance, servers []raft.Server, a
 		return
 	}
 	common, unheard := m.commonLevel(servers, answers)
-	level, mark := n.clusterLevel(), n.upgradeMark()
+	level, mark := n.ClusterLevel(), n.upgradeMark()
 	if mark != nil && common < mark.Level { // regardless of nodes that did not respond
 		_ = n.clearUpgrade(r.ctx) // the next poll retries it
 		return
@@ -188,7 +188,7 @@ func (m *memberManager) finishUpgrade(ctx context.Context, r *raftInstance) (uin
 		answers[id] = polled.status
 	}
 	m.stateMu.Unlock()
-	level := m.node.clusterLevel()
+	level := m.node.ClusterLevel()
 	switch common, unheard := m.commonLevel(servers, answers); {
 	case unheard != "":
 		return 0, fmt.Errorf("%w: the release of node %s is unknown", errRetry, unheard)

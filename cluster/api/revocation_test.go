@@ -42,6 +42,8 @@ type laggingNode struct {
 	leader   string // ID of the leader that the node knows
 }
 
+func (*laggingNode) ClusterLevel() uint16 { return record.ConditionalEachLevel }
+
 // sharedView is a view that the test closes.
 type sharedView struct{ *store.View }
 

@@ -46,7 +46,8 @@ func NextRequestID(id record.RequestID) record.RequestID {
 // AppliedProposer is a Proposer on a node, as *cluster.Node is.
 type AppliedProposer interface {
 	Proposer
-	Applied() uint64 // index of the last entry that the node has applied
+	Applied() uint64      // index of the last entry that the node has applied
+	ClusterLevel() uint16 // feature level of the cluster
 }
 
 // maxCredentialAttempts is the maximum number of attempts to propose a change while the settings
@@ -60,6 +61,9 @@ func ProposeAsCaller(ctx context.Context, p AppliedProposer, changes []record.Ch
 	credential := CallerOf(ctx).Credential
 	if credential == nil {
 		return p.Propose(ctx, changes)
+	}
+	if p.ClusterLevel() >= record.ConditionalEachLevel {
+		return proposeIfValid(ctx, p, credential, changes)
 	}
 	separate, err := separateOps(changes)
 	if err != nil {

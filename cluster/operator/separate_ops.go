@@ -8,8 +8,9 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// separateOps replaces each change with Each, which cannot have preconditions, by one change per op.
-// The IDs follow from the original one, so that a repeated change is applied only once.
+// separateOps replaces each change with Each, which cannot have preconditions below
+// record.ConditionalEachLevel, by one change per op. The IDs follow from the original one, so that a
+// repeated change is applied only once.
 func separateOps(changes []record.Change) ([]record.Change, error) {
 	out := make([]record.Change, 0, len(changes))
 	for i := range changes {
@@ -26,7 +27,8 @@ func separateOps(changes []record.Change) ([]record.Change, error) {
 		}
 		for j, op := range c.Ops {
 			sum := sha256.Sum256(fmt.Appendf(nil, "%x op %d", c.ID, j))
-			single := record.Change{ID: record.RequestID(sum[:len(c.ID)]), By: c.ByOf(j), Ops: []record.Op{op}}
+			by := c.Attribution().OfImport(&op)
+			single := record.Change{ID: record.RequestID(sum[:len(c.ID)]), By: by.Author, Reason: by.Reason, Ops: []record.Op{op}}
 			switch {
 			case op.Kind == record.OpZoneImport && len(op.Data) > 0:
 				single.Ops = []record.Op{

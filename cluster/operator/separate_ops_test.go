@@ -13,7 +13,12 @@ import (
 )
 
 // storeNode applies changes directly to a store.
-type storeNode struct{ *storetest.Store }
+type storeNode struct {
+	*storetest.Store
+	level uint16
+}
+
+func (n storeNode) ClusterLevel() uint16 { return n.level }
 
 func (n storeNode) Applied() uint64 { return n.Current().Index }
 
@@ -67,7 +72,15 @@ func independentChanges(t *testing.T) []record.Change {
 
 // Changes with Each have the same outcomes for a caller with a credential, also when repeated.
 func TestIndependentOpsWithCredential(t *testing.T) {
-	plain, node, changes := storetest.Open(t), storeNode{storetest.Open(t)}, independentChanges(t)
+	t.Run("split", func(t *testing.T) { testIndependentOpsWithCredential(t, record.ConditionalEachLevel-1) })
+	t.Run("whole", func(t *testing.T) { testIndependentOpsWithCredential(t, record.ConditionalEachLevel) })
+}
+
+func testIndependentOpsWithCredential(t *testing.T, level uint16) {
+	plain, node, changes := storetest.Open(t), storeNode{storetest.Open(t), level}, independentChanges(t)
+	for i := range changes {
+		changes[i], _ = changes[i].AtLevel(level)
+	}
 	want := plain.Apply(changes...)
 	want[0].Each[0].Reason = record.NewReason(record.ReasonZoneExisted, changes[0].Ops[2].Owner).Error() // lower levels have another text
 	for range 2 {
@@ -88,19 +101,33 @@ func TestIndependentOpsWithCredential(t *testing.T) {
 }
 
 func TestIndependentOpsWithRevokedCredential(t *testing.T) {
-	node := storeNode{storetest.Open(t)}
-	node.Must(record.Op{Kind: record.OpSetting, Type: record.SettingToken, Data: [][]byte{{1}}})
-	results, err := ProposeAsCaller(node.withToken(t.Context()), node, independentChanges(t))
-	view := node.View()
-	defer view.Close()
-	if zones := slices.Collect(view.Zones()); len(results)+len(zones) > 0 || !errors.Is(err, ErrRevoked) || OutcomeOf(err) != Failed {
-		t.Errorf("results %v, error %v, zones %v", results, err, zones)
+	for _, level := range []uint16{record.ConditionalEachLevel - 1, record.ConditionalEachLevel} {
+		node := storeNode{storetest.Open(t), level}
+		node.Must(record.Op{Kind: record.OpSetting, Type: record.SettingToken, Data: [][]byte{{1}}})
+		results, err := ProposeAsCaller(node.withToken(t.Context()), node, independentChanges(t))
+		view := node.View()
+		defer view.Close()
+		if zones := slices.Collect(view.Zones()); len(results)+len(zones) > 0 || !errors.Is(err, ErrRevoked) || OutcomeOf(err) != Failed {
+			t.Errorf("level %d: results %v, error %v, zones %v", level, results, err, zones)
+		}
+	}
+}
+
+// Lines that arrive together share a serial, also for a caller with a credential.
+func TestIndependentOpsWithCredentialShareASerial(t *testing.T) {
+	node, changes := storeNode{storetest.Open(t), record.ConditionalEachLevel}, independentChanges(t)
+	second := changes[1].Ops[0]
+	second.Data = [][]byte{{192, 0, 2, 9}}
+	changes[1].Ops = []record.Op{changes[1].Ops[0], second}
+	results, err := ProposeAsCaller(node.withToken(t.Context()), node, changes)
+	if err != nil || results[1].Zones[0].Serial != 8 {
+		t.Errorf("results %v, error %v", results, err)
 	}
 }
 
 // The failure of a precondition of the caller remains a result.
 func TestOwnPreconditionWithCredential(t *testing.T) {
-	node := storeNode{storetest.Open(t)}
+	node := storeNode{Store: storetest.Open(t)}
 	results, err := ProposeAsCaller(node.withToken(t.Context()), node, []record.Change{{
 		Pre: []record.Precondition{{Kind: record.PreSettingIs, Type: record.SettingViews, Data: [][]byte{{1}}}},
 		Ops: []record.Op{{Kind: record.OpSetting, Type: record.SettingViews}},

@@ -89,7 +89,7 @@ func (v *Validator) proposeValidated(ctx context.Context, c record.Change, next 
 		}
 		return []record.Result{{Status: record.Refused, Cause: record.CauseRule, Reason: refused.state.describeRefusal(refused.apex, time.Now())}}, nil
 	}
-	if !c.Each { // it cannot have preconditions, so the state machine refuses it for a signed zone
+	if !c.Each { // it cannot have these preconditions, so the state machine refuses it for a signed zone
 		c.Pre = append(slices.Clip(c.Pre), j.pre...)
 	}
 	results, err := next(ctx, []record.Change{c})

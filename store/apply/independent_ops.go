@@ -22,6 +22,9 @@ type independentOps struct {
 // applyIndependent applies the ops of a change independently of each other. They share a serial and
 // a diff, or a few of them if they write much.
 func (b *batchState) applyIndependent(c *record.Change) record.Result {
+	if err := b.checkPreconditions(c.Pre); err != nil {
+		return b.result(err)
+	}
 	if len(c.Ops) > 0 && c.Ops[0].Kind == record.OpZoneImport {
 		return b.importZones(c)
 	}
@@ -29,7 +32,7 @@ func (b *batchState) applyIndependent(c *record.Change) record.Result {
 	counters, moved := b.counters, slices.Clone(b.signedChanged)
 	e := independentOps{res: record.Result{Status: record.Unchanged, Index: b.index}}
 	var err error
-	if len(c.Pre) > 0 || len(c.Ops) > record.MaxEach {
+	if len(c.Ops) > record.MaxEach {
 		err = refuse(record.ReasonBadEach)
 	}
 	b.changeCount += len(c.Ops) // write a checkpoint as early as after that many separate changes

@@ -33,8 +33,11 @@ func (c *Change) checkLimits() error {
 	if len(c.Ops) > MaxOps || len(c.Pre) > MaxOps {
 		return fmt.Errorf("a change has %d ops and %d preconditions, at most %d are allowed", len(c.Ops), len(c.Pre), MaxOps)
 	}
-	if c.Each && (len(c.Ops) > MaxEach || len(c.Pre) > 0) {
-		return fmt.Errorf("a change of independent ops has %d ops and %d preconditions, at most %d ops and no preconditions are allowed", len(c.Ops), len(c.Pre), MaxEach)
+	if c.Each && len(c.Ops) > MaxEach {
+		return fmt.Errorf("a change has %d independent ops, at most %d are allowed", len(c.Ops), MaxEach)
+	}
+	if !c.hasValidPreconditions() {
+		return fmt.Errorf("a change has more than %d preconditions, or independent ops and preconditions on zones", eachMark-1)
 	}
 	if !validAuthor(c.By) {
 		return fmt.Errorf("invalid author %q of a change: too long or not printable ASCII", c.By)
@@ -272,6 +275,14 @@ func (r *reader) attribution(c *Change, version byte) {
 	}
 }
 
+func (r *reader) precondition() Precondition {
+	p := Precondition{Kind: PreKind(r.u8()), Zone: r.name(), Owner: r.name(), Type: Type(r.u16()), Serial: r.u32(), Data: r.data()}
+	if p.Kind == 0 || p.Kind >= preKinds {
+		r.fail(fmt.Sprintf("unknown precondition %d", p.Kind))
+	}
+	return p
+}
+
 // DecodeChange is the inverse of AppendBinary. The result shares memory with b.
 //
 // Below CorrectedLevel, its error messages, including those of reader, become results of the state
@@ -289,16 +300,13 @@ func DecodeChange(b []byte) (Change, error) {
 	copy(c.ID[:], r.next(len(c.ID)))
 	r.attribution(&c, version)
 	size := 1 + len(c.ID) + len(r.b) // as in Change.Size
-	pre := r.u16()
-	if c.Each = version >= version4 && pre == eachMark; c.Each {
-		pre = 0
+	var pre uint16
+	pre, c.Each = cutEachMark(r.u16(), version)
+	for ; pre > 0 && r.err == nil; pre-- {
+		c.Pre = append(c.Pre, r.precondition())
 	}
-	for n := int(pre); n > 0 && r.err == nil; n-- {
-		p := Precondition{Kind: PreKind(r.u8()), Zone: r.name(), Owner: r.name(), Type: Type(r.u16()), Serial: r.u32(), Data: r.data()}
-		if p.Kind == 0 || p.Kind >= preKinds {
-			r.fail(fmt.Sprintf("unknown precondition %d", p.Kind))
-		}
-		c.Pre = append(c.Pre, p)
+	if version >= version7 && !c.hasValidPreconditions() {
+		r.fail("independent ops with preconditions on zones")
 	}
 	ops := int(r.u16())
 	if c.Each && ops > MaxEach {

@@ -66,6 +66,7 @@ func TestChangeVersions(t *testing.T) {
 		{"a stated level", Change{Level: 7, Ops: fullChange.Ops}, 7},
 		{"all fields of an attribution", Change{Level: 7, By: "token ci", Reason: "Büro", Undoes: "0123abcd", Ops: fullChange.Ops}, 7},
 		{"independent ops with a reason", Change{Level: 7, Reason: strings.Repeat("x", maxStoredReason), Each: true, Ops: fullChange.Ops}, 7},
+		{"independent ops with a precondition", Change{Level: 7, Each: true, Pre: fullChange.Pre[2:], Ops: fullChange.Ops}, 7},
 		{"a guard", Change{Ops: []Op{{Kind: OpZoneSetting, Type: ZoneGuard}}}, 5},
 		{"overriding a guard", Change{Ops: []Op{{Kind: OpTouch, Owner: Root}, Overrule()}}, 5},
 		{"a POOL", Change{Ops: []Op{{Kind: OpAdd, Owner: Root, Type: TypePool, Data: [][]byte{[]byte("192.0.2.1")}}}}, 5},
@@ -88,8 +89,8 @@ func TestChangeVersions(t *testing.T) {
 		if err != nil || Level(b) != tt.level {
 			t.Errorf("%s: level %d, %v, want %d", tt.rule, Level(b), err, tt.level)
 		}
-		if IsEach(b) != tt.change.Each {
-			t.Errorf("%s: IsEach returns %t", tt.rule, IsEach(b))
+		if IsEach(b) != tt.change.Each || tt.change.Each && Outcomes(b) != len(tt.change.Ops) {
+			t.Errorf("%s: IsEach returns %t, and Outcomes %d", tt.rule, IsEach(b), Outcomes(b))
 		}
 		if got, err := DecodeChange(b); err != nil || !reflect.DeepEqual(got, tt.change) {
 			t.Errorf("%s: got %+v, %v", tt.rule, got, err)
@@ -123,7 +124,7 @@ func TestChangeLimits(t *testing.T) {
 		{"a future level", Change{Level: latestVersion + 1}},
 		{"over MaxOps", Change{Ops: make([]Op, MaxOps+1)}},
 		{"over MaxEach", Change{Each: true, Ops: make([]Op, MaxEach+1)}},
-		{"independent ops with a precondition", Change{Each: true, Pre: fullChange.Pre}},
+		{"independent ops with a precondition on a zone", Change{Each: true, Pre: fullChange.Pre}},
 		{"over MaxRecords", Change{Ops: []Op{{Kind: OpAdd, Data: make([][]byte, MaxRecords+1)}}}},
 		{"over MaxRData", Change{Ops: []Op{{Kind: OpAdd, Data: [][]byte{make([]byte, MaxRData+1)}}}}},
 	} {
@@ -185,7 +186,7 @@ func FuzzDecodeChange(f *testing.F) {
 	f.Add(b)
 	b, _ = (&Change{By: "console", Each: true, Ops: fullChange.Ops}).AppendBinary(nil)
 	f.Add(b)
-	b, _ = (&Change{By: "token ci", Reason: "Büro", Undoes: "0123abcd", Each: true, Ops: fullChange.Ops}).AppendBinary(nil)
+	b, _ = (&Change{By: "token ci", Reason: "Büro", Undoes: "0123abcd", Each: true, Pre: fullChange.Pre[2:], Ops: fullChange.Ops}).AppendBinary(nil)
 	f.Add(b)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		c, err := DecodeChange(data)

@@ -7,25 +7,42 @@ import (
 
 // A change with Each combines independent ops on RRsets at the cost of one change: one ID, and one
 // serial and diff per zone. The ops are applied in order, and each succeeds or fails separately.
-// Such a change has no preconditions.
+// Its preconditions can only be PreSettingIs, and apply to all ops.
 
 const (
 	// MaxEach is the maximum number of ops in a change with Each.
 	MaxEach = 1024
 	// EachLevel is the feature level that Each requires.
 	EachLevel = version4
+	// ConditionalEachLevel is the feature level that Each with preconditions requires.
+	ConditionalEachLevel = version7
 )
 
-// eachMark replaces the number of preconditions in a change with Each. No change has room for that
+// eachMark is added to the number of preconditions in a change with Each. No other change has that
 // many.
 const eachMark = 1 << 15
 
 // preconditionCount returns the encoded number of preconditions.
 func (c *Change) preconditionCount() uint16 {
 	if c.Each {
-		return eachMark
+		return eachMark | uint16(len(c.Pre))
 	}
 	return uint16(len(c.Pre))
+}
+
+// cutEachMark is the inverse of preconditionCount for a change in the given version.
+func cutEachMark(count uint16, version byte) (preconditions uint16, each bool) {
+	if version >= version4 && count == eachMark || version >= ConditionalEachLevel && count > eachMark {
+		return count - eachMark, true
+	}
+	return count, false
+}
+
+// hasValidPreconditions reports whether the number of preconditions differs from eachMark, and a
+// change with Each has only PreSettingIs.
+func (c *Change) hasValidPreconditions() bool {
+	isOtherKind := func(p Precondition) bool { return p.Kind != PreSettingIs }
+	return len(c.Pre) < eachMark && (!c.Each || !slices.ContainsFunc(c.Pre, isOtherKind))
 }
 
 // OpOutcome is the common outcome of consecutive ops in a change with Each.
@@ -143,10 +160,13 @@ func countIndependentOps(encoded []byte) (n int, each bool) {
 	if Level(encoded) >= version7 {
 		_, counts, _ = splitAttribution(encoded[header:])
 	}
-	if len(counts) < 4 {
-		return 0, false
+	r := reader{b: counts}
+	pre, each := cutEachMark(r.u16(), encoded[0])
+	for ; each && pre > 0 && r.err == nil; pre-- {
+		r.precondition()
 	}
-	return int(binary.BigEndian.Uint16(counts[2:])), binary.BigEndian.Uint16(counts) == eachMark
+	n = int(r.u16())
+	return n, each && r.err == nil
 }
 
 // MaxResultSize returns the maximum size in bytes of the result of an encoded change.

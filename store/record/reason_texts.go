@@ -322,7 +322,7 @@ var reasons = [...]struct {
 	ReasonNoZone:             {CauseNoZone, nil, "unknown zone %[1]v; create it first: eider zone create %[1]v"},
 	ReasonNotInZone:          {CauseNotZone, nil, "cannot change %v: the name is not in zone %v"},
 	ReasonNoZoneOf:           {CauseNoZone, nil, "cannot change %v: no zone of the cluster contains the name; create the zone first: eider zone create %v"},
-	ReasonBadEach:            {CauseFormat, nil, "cannot apply the change: it has too many independent operations, or has preconditions"},
+	ReasonBadEach:            {CauseFormat, nil, "cannot apply the change: it has too many independent operations"},
 	ReasonNotIndependent:     {CauseFormat, nil, "cannot apply %v of %v: the operation needs a change of its own"},
 	ReasonLastNS:             {CauseRule, nil, "cannot remove the last NS record of %v: a zone needs a name server; add another NS record first"},
 	ReasonGuardSize:          {CauseRule, nil, "cannot set the guard: it has %v bytes, at most %v are allowed"},

@@ -11,7 +11,7 @@ const (
 	version4 = 4 // adds OpNoted, signing and Each; rdata keeps its case, and deleted zones are retained
 	version5 = 5 // adds guards, trials, POOL, ALIAS and views; SettingLeap also skips serials served after the last change
 	version6 = 6 // adds owners, leases and validation; the state machine no longer reproduces the bugs of earlier releases
-	version7 = 7 // replaces By with an Attribution
+	version7 = 7 // replaces By with an Attribution, and adds preconditions to Each
 
 	latestVersion = version7
 )
@@ -53,7 +53,7 @@ func (c *Change) AtLevel(level uint16) (adapted Change, required uint16) {
 // version returns the version in which c is encoded.
 func (c *Change) version() uint16 {
 	stated := c.Level
-	if c.Reason != "" || c.Undoes != "" {
+	if c.Reason != "" || c.Undoes != "" || c.Each && len(c.Pre) > 0 {
 		stated = max(stated, version7)
 	}
 	for i := range c.Ops {
