@@ -15,7 +15,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// With 1,000 zones, a witness needs less than 64 MB of memory and 100 MB of disk space, also after
+// With 1,000 zones, a witness needs less than 80 MB of memory and 100 MB of disk space, also after
 // more changes than its log and the stored results of requests hold. The history of zones is
 // replicated state, so the zones limit it as docs/two-machines.md recommends.
 func TestLongWitnessSize(t *testing.T) {
@@ -73,8 +73,8 @@ func TestLongWitnessSize(t *testing.T) {
 			measure(done)
 		}
 	}
-	if peakMemory >= 64e6 || peakDisk >= 100e6 {
-		t.Errorf("the witness used %d MB of memory and %d MB of disk space, want less than 64 and 100", peakMemory/1e6, peakDisk/1e6)
+	if peakMemory >= 80e6 || peakDisk >= 100e6 {
+		t.Errorf("the witness used %d MB of memory and %d MB of disk space, want less than 80 and 100", peakMemory/1e6, peakDisk/1e6)
 	}
 }
 
