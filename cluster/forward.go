@@ -79,11 +79,10 @@ func (n *Node) onPropose(ctx context.Context, payload []byte) ([]byte, error) {
 	}
 	undisputed := len(changes) // number of changes before the first disputed one
 	for i, encoded := range changes {
-		c, err := record.DecodeChange(encoded)
-		if err != nil {
+		if _, err := record.DecodeChange(encoded); err != nil {
 			return nil, fmt.Errorf("change %d of %d: %w", i+1, len(changes), err)
 		}
-		if age == 0 && record.IsDisputed(&c, encoded) { // a repeated change may be in the log, so a refusal could be untrue
+		if age == 0 && record.IsDisputed(encoded) { // a repeated change may be in the log, so a refusal could be untrue
 			undisputed = min(undisputed, i)
 		}
 	}

@@ -57,6 +57,7 @@ func (n *Node) currentCheckpoint() (checkpoint datadir.Checkpoint) {
 // runSnapshots takes a snapshot when the log has grown enough since the last one.
 func (r *raftInstance) runSnapshots() {
 	var retry time.Time
+	disputed := r.lastDisputedEntry()
 	tick := scheduling.NewTicker(min(snapshotCheckInterval, r.node.tuning.Poll))
 	defer tick.Stop()
 	for {
@@ -67,6 +68,9 @@ func (r *raftInstance) runSnapshots() {
 		}
 		durable, last := r.node.durable(), max(r.node.Applied(), r.raft.AppliedIndex()) // the state machine does not see the entries of reads
 		r.trimLog(durable)
+		if disputed > 0 && r.dropDisputedEntries(disputed, durable) {
+			disputed = 0
+		}
 		if last <= durable {
 			r.oldestEntry.Store(time.Now().UnixNano())
 			continue

@@ -97,7 +97,21 @@ func (s *Server) applyAsLoad(ctx context.Context, caller operator.Caller, c reco
 	}
 	pre := append(c.Pre[:len(c.Pre):len(c.Pre)], record.Precondition{Kind: record.PreSerialIs, Owner: apex, Serial: zone.Serial})
 	load := draft.Load{Flags: record.OpLenient, By: c.By, Pre: pre, ID: c.ID, Steps: true, More: annotationOps(view, apex, c.Ops)}
-	return load.Run(ctx, operator.WithReason(s.As(caller), c.Reason, c.Undoes), content)
+	return load.Run(ctx, &attributingProposer{s.As(caller), &c}, content)
+}
+
+// attributingProposer gives the steps of a load the attribution of the change that the load replaces.
+type attributingProposer struct {
+	operator.Proposer
+	change *record.Change
+}
+
+func (p *attributingProposer) Propose(ctx context.Context, steps []record.Change) ([]record.Result, error) {
+	steps = slices.Clone(steps)
+	for i := range steps {
+		steps[i].Reason, steps[i].Undoes = p.change.Reason, p.change.Undoes
+	}
+	return p.Proposer.Propose(ctx, steps)
 }
 
 // annotationOps returns the ops to apply after a load, which does not change comments and disabled

@@ -57,7 +57,7 @@ func (s *Server) postImport(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
-	reason, err := c.Reason(record.Change{By: importAuthor, Ops: options.Ops()})
+	c.Caller.Reason, err = c.Reason(record.Change{By: importAuthor, Ops: options.Ops()})
 	if err != nil {
 		return err
 	}
@@ -76,7 +76,7 @@ func (s *Server) postImport(c *endpoint.Call) error {
 		return err
 	}
 	for ; ; c.Attempt++ { // retry after concurrent changes, unless the request requires a serial
-		err := applyImport(c, &file, reason, serial, hasSerial)
+		err := applyImport(c, &file, serial, hasSerial)
 		if hasSerial || endpoint.IsPreview(c.R) || !c.ShouldRetry(err) {
 			return err
 		}
@@ -98,7 +98,7 @@ func (s *Server) acquireImportSlot(ctx context.Context) (release func(), err err
 
 // applyImport applies a zone file to the current zone. If hasSerial is set, the zone must have this
 // serial.
-func applyImport(c *endpoint.Call, file *importFile, reason string, serial uint32, hasSerial bool) error {
+func applyImport(c *endpoint.Call, file *importFile, serial uint32, hasSerial bool) error {
 	view, err := c.OpenView()
 	if err != nil {
 		return err
@@ -115,11 +115,11 @@ func applyImport(c *endpoint.Call, file *importFile, reason string, serial uint3
 	if key := c.R.Header.Get("Idempotency-Key"); key != "" {
 		change.ID = c.RequestID(key)
 	}
-	return commitImport(c, view, change, reason, file.warnings)
+	return commitImport(c, view, change, file.warnings)
 }
 
 // commitImport commits an import or, for a dry run, responds with its differences.
-func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, reason string, warnings []importWarning) error {
+func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, warnings []importWarning) error {
 	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.WholeZoneTimeout)
 	defer cancel()
 	response := importResult{Warnings: warnings}
@@ -136,7 +136,7 @@ func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, r
 	if err != nil {
 		return err
 	}
-	res, whole, err := change.Commit(ctx, options.WrapProposer(operator.WithReason(proposer, reason, "")))
+	res, whole, err := change.Commit(ctx, options.WrapProposer(proposer))
 	response.Whole = whole
 	if preview == nil {
 		if err := c.CheckResult(change.Pre, res, err); err != nil {

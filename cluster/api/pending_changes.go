@@ -44,6 +44,10 @@ func finishTrial(c *endpoint.Call, finish func(context.Context, operator.Caller,
 			return endpoint.NotFoundf("%.20q: %v", c.R.PathValue("id"), admin.ErrNoTrial)
 		}
 	}
+	var err error
+	if c.Caller.Reason, err = c.Reason(record.Change{}); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.LargeChangeTimeout)
 	defer cancel()
 	res, err := finish(ctx, c.Caller, c.R.PathValue("id"))

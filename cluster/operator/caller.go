@@ -16,6 +16,8 @@ type Caller struct {
 	Role tokens.Role // empty: not authenticated yet
 	From string      // address of a remote client, for the audit log
 
+	Reason string // of the request; it follows the reason of each change
+
 	Token   string   // name of its token, if it used one
 	Person  string   // user name in access rules; empty: not a user
 	Groups  []string // groups of the user that access rules may name
@@ -53,27 +55,7 @@ func LookupCaller(ctx context.Context) (c Caller, ok bool) {
 // author, such as a file name, becomes the beginning of the reason.
 func SetAuthor(ctx context.Context, c *record.Change) {
 	c.By, c.Reason = record.Author(CallerOf(ctx).Who), record.JoinReasons(c.By, c.Reason)
-}
-
-// WithReason returns a Proposer that sets Change.Reason and Change.Undoes in every change but the
-// intermediate steps of a load.
-func WithReason(p Proposer, reason, undoes string) Proposer {
-	return &reasonProposer{p, reason, undoes}
-}
-
-type reasonProposer struct {
-	Proposer
-	reason, undoes string
-}
-
-func (p *reasonProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
-	changes = slices.Clone(changes)
-	for i := range changes {
-		if hasVisibleEffect(&changes[i]) {
-			changes[i].Reason, changes[i].Undoes = p.reason, p.undoes
-		}
-	}
-	return p.Proposer.Propose(ctx, changes)
+	c.Reason = record.Shorten(record.JoinReasons(c.Reason, CallerOf(ctx).Reason), record.MaxChangeReason)
 }
 
 // WithDefaultAuthor returns the changes with the caller of ctx as the author of those that have

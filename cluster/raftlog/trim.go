@@ -34,9 +34,17 @@ func (l *Store) DeleteRange(low, high uint64) error {
 		}
 		return err
 	}
-	entries := max(last-first+1, 1)
-	high = min(high, l.lastDeletable(first, last))
-	low = max(low, first)
+	return l.DropPrefix(min(high, l.lastDeletable(first, last)))
+}
+
+// DropPrefix deletes the entries up to high, even if other nodes lack them. It keeps the last entry.
+func (l *Store) DropPrefix(high uint64) error {
+	low, last, err := Span(l)
+	if err != nil || last == 0 {
+		return err
+	}
+	entries := last - low + 1
+	high = min(high, last-1)
 	for low <= high {
 		batchEnd := min(low+deleteBatch-1, high) // in segments, this removes files with a sync for each; appends only wait for one batch
 		if err := l.LogStore.DeleteRange(low, batchEnd); err != nil {

@@ -156,7 +156,8 @@ func (t *Importer) createSecondary(task *task) (c record.Change, err error) {
 		ops[0].Data[0] = record.WithSerial(ops[0].Data[0], task.Serial)
 	}
 	c = newChange(ops...)
-	c.By, c.Pre = record.Author("file "+task.zone.At.File), zoneload.ZoneVersion{}.Still(task.zone.Apex) // the zone must not exist
+	c.By = record.EscapeAuthor("file " + task.zone.At.File)
+	c.Pre = zoneload.ZoneVersion{}.Still(task.zone.Apex) // the zone must not exist
 	return c, nil
 }
 

@@ -241,7 +241,7 @@ func (r *loadRun) newZone(src Source, apex record.Name, reading time.Duration) *
 }
 
 // sourceAuthor returns the author of the changes of a load.
-func sourceAuthor(src Source) string { return record.Author(cmp.Or(src.From, "file "+src.Path)) }
+func sourceAuthor(src Source) string { return record.EscapeAuthor(cmp.Or(src.From, "file "+src.Path)) }
 
 func (src Source) options(lenient bool) zonefile.Options {
 	return zonefile.Options{Form: src.Form, Origin: src.Origin, DefaultTTL: zoneconfig.DefaultTTL, Before: src.Before, Lenient: lenient, Content: src.content, IncludeDirs: src.IncludeDirs, IncludeAny: src.IncludeAny, Include: src.Include}

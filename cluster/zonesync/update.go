@@ -23,7 +23,7 @@ type update struct {
 	err    error         // the error that prevented a result
 }
 
-func (u *update) author() string { return record.Author("sync " + u.plan.File) }
+func (u *update) author() string { return record.EscapeAuthor("sync " + u.plan.File) }
 
 func (u *update) flags() uint8 {
 	if u.plan.Lenient {

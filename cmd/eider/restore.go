@@ -279,7 +279,7 @@ func (r *restorer) loadZones(ctx context.Context) error {
 func (r *restorer) draftZone(zone *savedZone) *draft.Zone {
 	from := r.c.Args().First()
 	return &draft.Zone{
-		Apex: zone.Apex, Flags: record.OpLenient, By: record.Author("backup " + from), More: r.settingsForContent(zone.Apex),
+		Apex: zone.Apex, Flags: record.OpLenient, By: record.EscapeAuthor("backup " + from), More: r.settingsForContent(zone.Apex),
 		Done: func(z *draft.Zone) error {
 			o := zoneload.LoadedZone(zoneload.Source{Path: from}, z)
 			if o.Err != nil {

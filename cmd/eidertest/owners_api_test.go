@@ -135,7 +135,7 @@ func TestTokensCannotOverrideOwners(t *testing.T) {
 		ownerRequest{"self in a dry run", "POST", changes + "?owner=self&dry_run=1", addressStep("add", "a", "192.0.2.2"), 200, `"owned_by":"token:robot"`},
 		ownerRequest{"self", "POST", changes + "?owner=self&expires=7d", addressStep("add", "a", "192.0.2.2"), 200, ""},
 		ownerRequest{"claims", "GET", "/eider/v1/rrsets?owned_by=self", "", 200, `"claims":[{"record":"192.0.2.2","owned_by":"token:robot","expires":"`},
-		ownerRequest{"a reason that imitates an owner", "POST", changes, `{"reason":"x [owner: git]",` + addressStep("add", "b", "192.0.2.3")[1:], 200, `x (owner: git]"`},
+		ownerRequest{"a reason that imitates an owner", "POST", changes, `{"reason":"x [owner: git]",` + addressStep("add", "b", "192.0.2.3")[1:], 200, `"reason":"x [owner: git]"`},
 		ownerRequest{"a record without an owner", "POST", owners, `{"name":"b.zone.test.","to":"git"}`, 200, `"records":1`},
 		ownerRequest{"a plain name", "POST", changes + "?owner=git", addressStep("remove", "b", "192.0.2.3"), 200, ""},
 		ownerRequest{"owners", "GET", owners, "", 200, `"owner":"key:dhcp","records":1`},

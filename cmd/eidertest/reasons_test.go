@@ -122,6 +122,11 @@ func TestReasonIsKept(t *testing.T) {
 	if status, text, _ := api.do("DELETE", "/api/v1/servers/localhost/zones/moved.test.", "", "Eider-Reason", "gekündigt"); status >= 300 {
 		t.Fatalf("delete: %d %s", status, text)
 	}
+	id := trialID(t, run(t, c, "record", "add", "tried.zone.test", "A", "192.0.2.1", "--confirm", "1h"))
+	api.do("POST", "/eider/v1/trials/"+id+"/undo", "", "Eider-Reason", "störte")
+	if list := changesOfName(t, c, "tried"); !strings.HasSuffix(list[0].Reason, ": störte") || list[1].Trial != "undone" {
+		t.Errorf("history of an undo: %+v", list)
+	}
 	_, err := c.Nodes[0].Stop()
 	must(t, err)
 	must(t, c.Nodes[0].Start())

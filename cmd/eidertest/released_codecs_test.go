@@ -51,14 +51,14 @@ func TestReleasedCodecs(t *testing.T) {
 	disputed := 0
 	for i, encoded := range encodings {
 		version := record.Level(encoded)
-		c, err := record.DecodeChange(encoded)
+		_, err := record.DecodeChange(encoded)
 		if want := decodes[max(version, 5)][i] == '1'; want != (err == nil) {
 			t.Fatalf("%q: the release decodes it: %t; this one returns %v", encoded, want, err)
 		}
-		if err == nil && record.IsDisputed(&c, encoded) != (decodes[6][i] == '0') {
-			t.Fatalf("%q: IsDisputed returns %t", encoded, record.IsDisputed(&c, encoded))
+		if err == nil && record.IsDisputed(encoded) != (decodes[6][i] == '0') {
+			t.Fatalf("%q: IsDisputed returns %t", encoded, record.IsDisputed(encoded))
 		}
-		if err == nil && record.IsDisputed(&c, encoded) {
+		if err == nil && record.IsDisputed(encoded) {
 			disputed++
 		}
 		for _, level := range releaseLevels {

@@ -76,5 +76,40 @@ func TestKeywordInRecordDuringUpgrade(t *testing.T) {
 		}
 	}
 	wantLine(t, upgraded, add("local"), "ERROR")
+	mustFail(t, c, "could not undo", "record", "set", "applied.zone.test@office", "TXT", "x", "--confirm", "1h", "--socket", upgraded.Socket)
+	run(t, c, "record", "set", "other.zone.test@office", "TXT", "x", "--confirm", "1h", "--socket", upgraded.Socket)
+	requireSameStores(t, c)
+}
+
+// The steps of the changelog repair a cluster in which most nodes have skipped such a record. The
+// emptied node must not replay the entry, which it would apply.
+func TestRepairAfterKeywordInRecord(t *testing.T) {
+	t.Parallel()
+	c := startUpgradingCluster(t, "f4d0e8bb")
+	skipping, err := eidertest.Released("ff0ed9c0")
+	must(t, err)
+	diverged := c.Nodes[1]
+	run(t, c, "view", "set", "office", "10.0.0.0/8")
+	restartWithBinary(t, c, c.Nodes[0], skipping)
+	restartWithBinary(t, c, c.Nodes[2], skipping)
+	must(t, eidertest.Until("the oldest node has committed the record as leader", func() bool {
+		run(t, c, "cluster", "transfer-leader", diverged.ID)
+		response, _ := diverged.Line(`ADD: cfg.zone.test@office TXT "v=app1 redirects=off"`)
+		return strings.HasPrefix(response, "OK") || strings.HasPrefix(response, "UNCHANGED")
+	}))
+	run(t, c, "cluster", "wait", "--all")
+	for _, node := range c.Nodes {
+		restartWithBinary(t, c, node, eider)
+	}
+	for _, node := range c.Nodes {
+		must(t, eidertest.Until("node "+node.ID+" has trimmed its log", func() bool {
+			return strings.Contains(node.Log(), "removed log entries that earlier releases apply differently")
+		}))
+	}
+	_, err = diverged.Stop()
+	must(t, err)
+	must(t, os.RemoveAll(diverged.DataDir))
+	must(t, diverged.Start())
+	run(t, c, "cluster", "wait", "--all")
 	requireSameStores(t, c)
 }

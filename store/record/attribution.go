@@ -13,12 +13,12 @@ const AttributionLevel = version7
 // MaxBy is the maximum length of an author in bytes, enough for a key name and an address.
 const MaxBy = 255
 
-// maxStoredReason is the maximum length of Change.Reason in bytes. It leaves room for a description
+// MaxChangeReason is the maximum length of Change.Reason in bytes. It leaves room for a description
 // of the change in front of the user's text.
-const maxStoredReason = 2048
+const MaxChangeReason = 2048
 
 // maxAttribution is the maximum size of an encoded Attribution in bytes.
-const maxAttribution = 1 + 5*binary.MaxVarintLen16 + MaxBy + maxStoredReason + MaxOwnerID + 2*trialIDLen
+const maxAttribution = 1 + 5*binary.MaxVarintLen16 + MaxBy + MaxChangeReason + MaxOwnerID + 2*trialIDLen
 
 // Attribution is what the history knows about a change, apart from its effect.
 type Attribution struct {
@@ -118,7 +118,7 @@ func splitAttribution(b []byte) (texts [5][]byte, rest []byte, ok bool) {
 // isValidInChange reports whether a proposer may state a. The state machine adds the owner and the
 // ID of a trial.
 func (a *Attribution) isValidInChange() bool {
-	validReason := len(a.Reason) <= maxStoredReason && utf8.ValidString(a.Reason)
+	validReason := len(a.Reason) <= MaxChangeReason && utf8.ValidString(a.Reason)
 	return validReason && validAuthor(a.Author) && a.Owner == "" && a.Trial == "" && (a.Undoes == "" || isTrialID(a.Undoes))
 }
 

@@ -25,6 +25,7 @@ func TestReleasedText(t *testing.T) {
 			Change{By: "ann", Reason: UndoReason("0123abcd", "of bob: undo 89abcdef"), Undoes: "0123abcd"},
 			"ann: undo 0123abcd of bob: undo #89abcdef",
 		},
+		{"nor the beginning of one", Change{By: "ann", Reason: "x [on trial:"}, "ann: x (on trial:"},
 		{"a cut is visible", Change{By: "ann", Reason: long}, "ann: " + long[:247] + "..."},
 		{"marks have room", Change{By: "ann", Reason: long, Ops: trial}, "ann: " + long[:226] + "..."},
 	} {

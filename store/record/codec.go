@@ -43,7 +43,7 @@ func (c *Change) checkLimits() error {
 		return fmt.Errorf("invalid author %q of a change: too long or not printable ASCII", c.By)
 	}
 	if a := c.Attribution(); !a.isValidInChange() {
-		return fmt.Errorf("invalid reason %.40q of a change: longer than %d bytes or not UTF-8", c.Reason, maxStoredReason)
+		return fmt.Errorf("invalid reason %.40q of a change: longer than %d bytes or not UTF-8", c.Reason, MaxChangeReason)
 	}
 	if c.Level > latestVersion {
 		return fmt.Errorf("a change needs feature level %d, this release supports up to %d", c.Level, latestVersion)

@@ -65,7 +65,7 @@ func TestChangeVersions(t *testing.T) {
 		{"level 6", Change{Ops: []Op{{Kind: OpSetting, Type: SettingLevel, Data: [][]byte{{0, 6}}}}}, 6},
 		{"a stated level", Change{Level: 7, Ops: fullChange.Ops}, 7},
 		{"all fields of an attribution", Change{Level: 7, By: "token ci", Reason: "Büro", Undoes: "0123abcd", Ops: fullChange.Ops}, 7},
-		{"independent ops with a reason", Change{Level: 7, Reason: strings.Repeat("x", maxStoredReason), Each: true, Ops: fullChange.Ops}, 7},
+		{"independent ops with a reason", Change{Level: 7, Reason: strings.Repeat("x", MaxChangeReason), Each: true, Ops: fullChange.Ops}, 7},
 		{"independent ops with a precondition", Change{Level: 7, Each: true, Pre: fullChange.Pre[2:], Ops: fullChange.Ops}, 7},
 		{"a guard", Change{Ops: []Op{{Kind: OpZoneSetting, Type: ZoneGuard}}}, 5},
 		{"overriding a guard", Change{Ops: []Op{{Kind: OpTouch, Owner: Root}, Overrule()}}, 5},
@@ -118,7 +118,7 @@ func TestChangeLimits(t *testing.T) {
 		change Change
 	}{
 		{"over MaxChange", Change{Ops: []Op{{Kind: OpAdd, Data: [][]byte{make([]byte, 65535), make([]byte, 65535), make([]byte, 65535), make([]byte, 65535), make([]byte, 65535)}}}}},
-		{"a long reason", Change{Reason: strings.Repeat("x", maxStoredReason+1)}},
+		{"a long reason", Change{Reason: strings.Repeat("x", MaxChangeReason+1)}},
 		{"a reason that is not UTF-8", Change{Reason: "B\xfcro"}},
 		{"an invalid ID of an undone change", Change{Undoes: "yesterday"}},
 		{"a future level", Change{Level: latestVersion + 1}},
@@ -195,7 +195,7 @@ func FuzzDecodeChange(f *testing.F) {
 		}
 		raisesLevel := slices.ContainsFunc(c.Ops, func(o Op) bool { return o.raisedLevel() > Level(data) })
 		again, err := c.AppendBinary(nil)
-		if err != nil || !bytes.Equal(again, data) && !IsDisputed(&c, data) && !raisesLevel {
+		if err != nil || !bytes.Equal(again, data) && !IsDisputed(data) && !raisesLevel {
 			t.Fatalf("decoded %x, encoded %x, %v", data, again, err)
 		}
 		if IsEach(data) != c.Each {

@@ -22,7 +22,7 @@ const (
 // UndoReason returns the reason of a change that undoes the unconfirmed change with this ID.
 // details begins with "of" or "but for".
 func UndoReason(id, details string) string {
-	return Shorten(undoMark+id+" "+details, maxStoredReason)
+	return Shorten(undoMark+id+" "+details, MaxChangeReason)
 }
 
 // ParseAttribution parses the text that the history stores below AttributionLevel.
@@ -60,7 +60,11 @@ func (c *Change) ReleasedText() string {
 	return Shorten(text, room)
 }
 
-var imitatedMark = regexp.MustCompile(`\[owner: |\[on trial: |undo [0-9a-f]{8}`)
+// EscapeAuthor returns a text, such as a file name, as a valid Change.By for nodes of any release.
+// Unlike Author, it escapes the characters that By cannot hold, and marks a cut.
+func EscapeAuthor(text string) string { return Shorten(escapeMarks(text), MaxBy) }
+
+var imitatedMark = regexp.MustCompile(`\[owner:|\[on trial:|undo [0-9a-f]{8}`)
 
 // escapeMarks returns text as printable ASCII in which no release finds a mark.
 func escapeMarks(text string) string {

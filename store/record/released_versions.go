@@ -35,11 +35,14 @@ func (r *reader) checkReleasedVersion(c *Change, version byte) {
 	}
 }
 
-// IsDisputed reports whether the releases disagree about c, which was decoded from encoded:
-// f4d0e8bb applies it, and ff0ed9c0 refuses it. Such a change must not enter the log.
-func IsDisputed(c *Change, encoded []byte) bool {
-	version := Level(encoded)
-	return version <= version5 && version != uint16(c.versionAt6())
+// IsDisputed reports whether the releases disagree about an encoded change: f4d0e8bb applies it, and
+// ff0ed9c0 refuses it. Such a change must not enter the log.
+func IsDisputed(encoded []byte) bool {
+	if Level(encoded) > version5 {
+		return false
+	}
+	c, err := DecodeChange(encoded)
+	return err == nil && c.versionAt6() == version6
 }
 
 // agreedLevel returns the lowest feature level at which all releases decode c in the given version.

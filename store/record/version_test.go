@@ -24,9 +24,9 @@ func TestTextThatLooksLikeACheck(t *testing.T) {
 		decodes, disputed bool
 	}{{4, false, false}, {5, true, true}, {6, true, false}} {
 		encoded[0] = tt.version
-		got, err := DecodeChange(encoded)
-		if (err == nil) != tt.decodes || err == nil && IsDisputed(&got, encoded) != tt.disputed {
-			t.Errorf("version %d: disputed: %t, %v", tt.version, IsDisputed(&got, encoded), err)
+		_, err := DecodeChange(encoded)
+		if (err == nil) != tt.decodes || IsDisputed(encoded) != tt.disputed {
+			t.Errorf("version %d: disputed: %t, %v", tt.version, IsDisputed(encoded), err)
 		}
 	}
 }

@@ -129,10 +129,13 @@ func (n *Node) clusterAddresses() (locs []string) {
 	return locs
 }
 
-// checkChange returns an error if a change has a pool that may not be checked, or settings that do
-// not fit its zone.
+// checkChange returns an error if a change has a pool that may not be checked, could not be
+// undone, or has settings that do not fit its zone.
 func (n *Node) checkChange(c *record.Change) error {
 	if err := checkChangedPools(n.checkPool, c); err != nil {
+		return err
+	}
+	if err := n.checkUndoLevel(c); err != nil {
 		return err
 	}
 	return reverse.CheckChange(n.store.View, c)
