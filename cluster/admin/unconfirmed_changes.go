@@ -106,7 +106,8 @@ func (s *Server) RevertExpiredTrials(ctx context.Context, now time.Time) (undone
 // change can be reverted only after its deleted zone is restored.
 func (s *Server) undoExistingZones(ctx context.Context, t *history.OpenTrial) {
 	for _, zone := range t.Zones {
-		_, _, _ = s.applyUndo(ctx, operator.Caller{Who: history.AutomaticUndo}, t.Owner, record.MaxOps, func(view operator.Reader) (record.Change, []string, error) { return history.UndoContent(view, t, zone) })
+		build := func(view operator.Reader) (record.Change, []string, error) { return history.UndoContent(view, t, zone) }
+		_, _, _ = s.applyUndo(ctx, operator.Caller{Who: history.AutomaticUndo}, t.Owner, record.MaxOps, build)
 	}
 }
 

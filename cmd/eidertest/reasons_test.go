@@ -131,7 +131,8 @@ func TestReasonIsKept(t *testing.T) {
 	must(t, err)
 	must(t, c.Nodes[0].Start())
 	leaderIndex(t, c)
-	if out := run(t, c, "changes", "--by", "KÖLN", "--zone", "moved.test"); !strings.Contains(out, `by="token robot: import: Umzug nach Köln"`) {
+	out := run(t, c, "changes", "--by", "KÖLN", "--zone", "moved.test")
+	if !strings.Contains(out, `by="token robot: import: Umzug nach Köln"`) {
 		t.Errorf("history of the import:\n%s", out)
 	}
 	if out := run(t, c, "zone", "list", "--deleted"); !strings.Contains(out, `by="token robot: gekündigt"`) {

@@ -57,8 +57,10 @@ func TestRevocationOnLaggingFollower(t *testing.T) {
 		for _, r := range [][3]string{
 			{"POST", "/eider/v1/tokens", fmt.Sprintf(`{"name":"forbidden%d","role":"admin"}`, i)},
 			{"POST", "/eider/v1/changes", `{"ops":[{"do":"add","name":"forbidden.zone.test.","type":"A","records":["192.0.2.1"]}]}`},
-			{"PATCH", "/api/v1/servers/localhost/zones/zone.test.",
-				`{"rrsets":[{"changetype":"REPLACE","name":"forbidden.zone.test.","type":"AAAA","ttl":60,"records":[{"content":"::1"}]}]}`},
+			{
+				"PATCH", "/api/v1/servers/localhost/zones/zone.test.",
+				`{"rrsets":[{"changetype":"REPLACE","name":"forbidden.zone.test.","type":"AAAA","ttl":60,"records":[{"content":"::1"}]}]}`,
+			},
 			{"GET", "/eider/v1/keys/transfer", ""},
 			{"POST", "/eider/v1/members/transfer", ""},
 		} {

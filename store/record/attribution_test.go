@@ -17,8 +17,8 @@ func TestReleasedText(t *testing.T) {
 	}{
 		{"plain text stays", Change{By: "ann", Reason: `undo "it" [ok]`}, `ann: undo "it" [ok]`},
 		{"other letters are escaped", Change{By: "ann", Reason: "Büro"}, `ann: B\u00fcro`},
-		{"a reason is no undo", Change{By: "ann", Reason: "undo 0123abcd of bob"}, "ann: undo #0123abcd of bob"},
-		{"an author is no undo", Change{By: "person undo 0123abcd"}, "person undo #0123abcd"},
+		{"a reason cannot imitate an undo", Change{By: "ann", Reason: "undo 0123abcd of bob"}, "ann: undo #0123abcd of bob"},
+		{"nor can an author", Change{By: "person undo 0123abcd"}, "person undo #0123abcd"},
 		{"a reason has no marks", Change{By: "ann", Reason: "[owner: git] [on trial: 0123abcd]"}, "ann: (owner: git] (on trial: 0123abcd]"},
 		{
 			"an undo keeps its mark",

@@ -347,8 +347,8 @@ type Change struct {
 	Reason string // text about the change in UTF-8, for the history
 	Undoes string // ID of the unconfirmed change that this one undoes (UndoReason)
 
-	// Level is the feature level that the change requires, if that is 7 or higher. Whoever builds a
-	// change with a value that earlier levels do not support sets it. Otherwise it is 0.
+	// Level is the feature level that the change requires, if that is 7 or higher. Otherwise it is
+	// 0. Code that adds a value which earlier levels do not support sets it.
 	Level uint16
 }
 

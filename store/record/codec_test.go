@@ -65,7 +65,7 @@ func TestChangeVersions(t *testing.T) {
 		{"level 6", Change{Ops: []Op{{Kind: OpSetting, Type: SettingLevel, Data: [][]byte{{0, 6}}}}}, 6},
 		{"a stated level", Change{Level: 7, Ops: fullChange.Ops}, 7},
 		{"all fields of an attribution", Change{Level: 7, By: "token ci", Reason: "Büro", Undoes: "0123abcd", Ops: fullChange.Ops}, 7},
-		{"independent ops with a reason", Change{Level: 7, Reason: strings.Repeat("x", MaxChangeReason), Each: true, Ops: fullChange.Ops}, 7},
+		{"Each with a reason", Change{Level: 7, Reason: strings.Repeat("x", MaxChangeReason), Each: true, Ops: fullChange.Ops}, 7},
 		{"independent ops with a precondition", Change{Level: 7, Each: true, Pre: fullChange.Pre[2:], Ops: fullChange.Ops}, 7},
 		{"a guard", Change{Ops: []Op{{Kind: OpZoneSetting, Type: ZoneGuard}}}, 5},
 		{"overriding a guard", Change{Ops: []Op{{Kind: OpTouch, Owner: Root}, Overrule()}}, 5},
@@ -186,7 +186,8 @@ func FuzzDecodeChange(f *testing.F) {
 	f.Add(b)
 	b, _ = (&Change{By: "console", Each: true, Ops: fullChange.Ops}).AppendBinary(nil)
 	f.Add(b)
-	b, _ = (&Change{By: "token ci", Reason: "Büro", Undoes: "0123abcd", Each: true, Pre: fullChange.Pre[2:], Ops: fullChange.Ops}).AppendBinary(nil)
+	by.Reason, by.Undoes, by.Each, by.Pre = "Büro", "0123abcd", true, fullChange.Pre[2:]
+	b, _ = by.AppendBinary(nil)
 	f.Add(b)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		c, err := DecodeChange(data)

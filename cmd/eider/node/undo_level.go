@@ -7,7 +7,8 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-var errUndoNeedsLevel = errors.New("the cluster could not undo this change, since the records that it removes need a higher feature level; " +
+var errUndoNeedsLevel = errors.New("the cluster could not undo this change, " +
+	"since the records that it removes need a higher feature level; " +
 	"finish the upgrade with `eider cluster upgrade finish`, or omit --confirm")
 
 // checkUndoLevel returns an error if a change needs confirmation, and removes records that an older
