@@ -66,6 +66,9 @@ func complete(ctx context.Context, app *cli.App, words []string) {
 		for _, sub := range cmd.VisibleCommands() {
 			fmt.Fprintln(app.Writer, strings.Join(sub.Names(), "\n"))
 		}
+		if len(cmd.Subcommands) > 0 { // cli adds this command only when it runs the program
+			fmt.Fprintln(app.Writer, "help\nh")
+		}
 	}
 }
 
