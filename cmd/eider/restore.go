@@ -135,9 +135,8 @@ func (r *restorer) inspectCluster(ctx context.Context, cluster string) error {
 			return err
 		}
 		if zone := r.savedZones[apex.Lower()]; !apex.Equal(zone.originalName) {
-			if err := r.checkIsCopy(ctx, zone); err != nil {
-				return err
-			}
+			return fmt.Errorf("--as: zone %s already exists; nothing was changed. If it is the copy from an interrupted restore, "+
+				"delete it with `eider zone delete %[1]s` and repeat the command", apex)
 		}
 		var now client.ZoneDetail
 		now, err = r.node.Zone(ctx, apex)

@@ -90,7 +90,7 @@ func (r *restorer) savedNotes(zone *savedZone) map[rrsetID]record.Note {
 // restored records as they are.
 func (r *restorer) removeDisabledOp(zone *savedZone, set *store.NotedSet, data []byte) record.Op {
 	op := record.Op{Kind: record.OpRemove, Flags: record.OpNoted, Zone: zone.Apex, Owner: set.Owner, Type: set.Type, Data: [][]byte{data}}
-	restored := draft.RRsetIn(r.view, zone.ID, set.Owner, set.Type) // a renamed zone has nothing to remove (checkIsCopy)
+	restored := draft.RRsetIn(r.view, zone.ID, set.Owner, set.Type) // a renamed zone is new, so it has nothing to remove
 	if record.HasRData(set.Type, restored.Data, data) {
 		op.Kind, op.Flags, op.TTL = record.OpAdd, record.OpNoted|record.OpKeepTTL|record.OpLenient, restored.TTL
 	}

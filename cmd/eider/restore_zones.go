@@ -1,9 +1,7 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
-	"context"
 	"fmt"
 	"iter"
 	"slices"
@@ -159,44 +157,6 @@ func renameRRsets(zone *savedZone, sets iter.Seq[record.RRset]) iter.Seq[record.
 			}
 		}
 	}
-}
-
-// checkIsCopy returns an error unless the existing zone of the name given by --as is what an
-// earlier run of the same restore leaves: it has the same records, and no other settings or
-// comments.
-func (r *restorer) checkIsCopy(ctx context.Context, zone *savedZone) error {
-	current, err := r.currentState(ctx)
-	if err != nil {
-		return err
-	}
-	existing, ok := current.FindZone(zone.Apex)
-	if !ok {
-		return nil
-	}
-	generated := draft.Generated{Digest: true}
-	from, to := generated.Without(zone.Apex, current.RRsets(existing.ID, "")), generated.Without(zone.Apex, r.zoneContent(zone))
-	hasOtherSettings := slices.ContainsFunc(restoredSettings, func(n record.ZoneSetting) bool {
-		v := current.ZoneSetting(zone.Apex, n)
-		return v != nil && !bytes.Equal(v, r.setting(zone, n))
-	})
-	if hasOtherSettings || r.hasOtherNotes(current, zone) || !draft.Compare(zone.Apex, from, to, 0, false).Empty() {
-		return fmt.Errorf("--as: zone %s already exists; nothing was changed", zone.Apex)
-	}
-	return nil
-}
-
-// hasOtherNotes reports whether an RRset of a zone has comments or disabled records that differ
-// from those in the backup.
-func (r *restorer) hasOtherNotes(current *store.View, zone *savedZone) bool {
-	saved := r.savedNotes(zone)
-	for set := range current.Notes(zone.Apex, "") {
-		wanted := saved[rrsetID{set.Owner.Lower(), set.Type}]
-		hasOtherComments := !slices.Equal(set.Note.Comments, wanted.Comments)
-		if hasOtherComments || len(record.WithoutRDataFold(set.Type, set.Note.Disabled, wanted.Disabled)) > 0 {
-			return true
-		}
-	}
-	return false
 }
 
 // neverTransferred reports whether a zone is secondary and was never transferred.

@@ -164,10 +164,8 @@ func TestRestoreOfMovedClients(t *testing.T) {
 }
 
 // Comments and disabled records that need several changes are never removed to be added again.
-// A restore under another name can be repeated, too.
 func TestInterruptedRestoreKeepsComments(t *testing.T) {
 	t.Parallel()
-	skipIfSigned(t, "a signed zone is not a copy that --as can complete")
 	c := startCluster(t, 1, nil)
 	node := client.New(c.Nodes[0].Socket)
 	defer node.Close()
@@ -214,22 +212,31 @@ func TestInterruptedRestoreKeepsComments(t *testing.T) {
 		t.Errorf("the RRsets differ from the backup:\n%s", strings.ReplaceAll(got, "xxx", ""))
 	}
 
-	restoreInSteps(t, c, func() {}, "--zone", "zone.test", "--as", "copy.test", "saved")
+	runLines(t, c, "restore --zone zone.test --as copy.test saved")
 	if n := comments("copy.test"); n != names {
 		t.Errorf("the copy has %d comments", n)
 	}
-	for _, step := range [][2]string{
-		{"zone set copy.test serial=unixtime", "zone set copy.test serial="},
-		{"record comment www.copy.test A mine", "record comment www.copy.test A"},
-		{"record add mine.copy.test A 192.0.2.9", "record remove mine.copy.test A"},
-	} {
-		runLines(t, c, step[0])
-		out, err := c.Run("restore", "-c", c.Config, "--zone", "zone.test", "--as", "copy.test", "saved")
-		if err == nil || !strings.Contains(out, "already exists") {
-			t.Errorf("--as after %q: %v %s", step[0], err, out)
-		}
-		runLines(t, c, step[1])
+}
+
+// --as refuses an existing zone even if it has the records of the backup.
+func TestRestoreAsRefusesZoneWithSameRecords(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	runLines(t, c, "zone create a.test --ns ns.example.net", "zone create live.test --ns ns.example.net",
+		"zone set a.test notify=off", "backup saved")
+	settings := func() string {
+		_, text, _ := strings.Cut(run(t, c, "zone", "show", "live.test"), "\n") // the first line has the log index
+		return text
 	}
+	before := settings()
+	out, err := c.Run("restore", "-c", c.Config, "--zone", "a.test", "--as", "live.test", "saved")
+	if err == nil || !strings.Contains(out, "eider zone delete live.test.") {
+		t.Errorf("the restore was not refused: %v %s", err, out)
+	}
+	if after := settings(); after != before {
+		t.Errorf("the zone has changed:\n%s", after)
+	}
+	runLines(t, c, "zone delete live.test", "restore --zone a.test --as live.test saved")
 }
 
 // A zone is never served without its guard or the restrictions of a catalog, and a secondary zone
