@@ -14,7 +14,6 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cluster/zoneload"
-	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/backup"
@@ -96,6 +95,7 @@ type restorer struct {
 	isSameCluster  bool                         // the backup is from this cluster
 	keysUnreadable map[record.Name]bool         // signed zones whose keys cannot be decrypted
 	failedZones    map[record.Name]bool         // zones that could not be loaded or deleted
+	earlyZones     map[record.Name]bool         // see checkAccessLimits
 	failures       int
 
 	isAccessDeferred bool         // finishAccess has keys or access rules to remove
@@ -172,7 +172,7 @@ func (r *restorer) checkLimits(ctx context.Context) error {
 	}
 	_, _, err = zoneconfig.RestoreClientViews(current, r.view, !r.isWhole())
 	if err == nil && r.isWhole() {
-		_, err = access.PlanRestore(current, r.view, r.accessOptions())
+		err = r.checkAccessLimits(current)
 	}
 	return prefixError("nothing was changed", err)
 }
@@ -210,22 +210,24 @@ func (r *restorer) forceProposer() operator.Proposer {
 
 // run restores the backup.
 func (r *restorer) run(ctx context.Context) error {
-	whole := r.isWhole()
+	whole, exact, hasEarlyZones := r.isWhole(), r.c.Bool("exact"), len(r.earlyZones) > 0
 	for _, step := range []struct {
 		wanted bool
 		do     func(context.Context) error
 	}{
 		{true, r.restoreViews}, // before the access rules and records that refer to them
 		{true, r.restoreGeoIP},
+		{hasEarlyZones && exact, func(ctx context.Context) error { return r.removeExtraZones(ctx, true) }},
+		{hasEarlyZones, func(ctx context.Context) error { return r.loadZones(ctx, true) }},
 		{whole, r.restoreAccess}, // before the zones, which would otherwise be public for a moment
-		{true, r.loadZones},
+		{true, func(ctx context.Context) error { return r.loadZones(ctx, false) }},
 		{true, r.restoreOwners}, // before reverse=auto, which would take automatic PTR records for manual ones
 		{true, r.restoreZoneSettings},
 		{true, r.publishCatalogs},
 		{true, r.restoreSigning},
 		{true, r.restoreComments},
 		{whole, r.restoreTemplates},
-		{r.c.Bool("exact"), r.removeExtraZones},
+		{exact, func(ctx context.Context) error { return r.removeExtraZones(ctx, false) }},
 		{whole, r.finishAccess}, // last, since the replaced and deleted zones would otherwise be public for a moment
 	} {
 		if !step.wanted {
@@ -241,12 +243,14 @@ func (r *restorer) run(ctx context.Context) error {
 	return nil
 }
 
-// loadZones restores the content of zones.
-func (r *restorer) loadZones(ctx context.Context) error {
+// loadZones restores the content of the early zones, or of the others.
+func (r *restorer) loadZones(ctx context.Context, early bool) error {
 	loader := draft.Loader{Sender: draft.Sender{Proposer: r.forceProposer(), Patience: r.c.Duration(flagRetryFor), Signing: signingProgress(r.c)}}
 	for _, zone := range slices.Clone(r.zones) {
 		here := r.currentZones[zone.Apex.Lower()]
 		switch {
+		case r.earlyZones[zone.Apex.Lower()] != early:
+			continue
 		case here == nil && r.neverTransferred(zone): // loading it would make it answer queries before it is a secondary
 			if err := r.propose(ctx, "zone "+zone.Apex.String(), secondary.Create(zone.Apex, r.setting(zone, record.ZoneSecondary))); err != nil {
 				return err
@@ -294,12 +298,12 @@ func (r *restorer) draftZone(zone *savedZone) *draft.Zone {
 	}
 }
 
-// removeExtraZones deletes the zones that are not in the backup.
-func (r *restorer) removeExtraZones(ctx context.Context) error {
+// removeExtraZones deletes the zones that are not in the backup: the early ones, or the others.
+func (r *restorer) removeExtraZones(ctx context.Context, early bool) error {
 	var extra []record.Name
 	_, err := r.node.Zones(ctx, func(z client.ZoneInfo) error {
 		apex, err := record.ParseName(z.Zone)
-		if err == nil && r.savedZones[apex.Lower()] == nil {
+		if err == nil && r.savedZones[apex.Lower()] == nil && r.earlyZones[apex.Lower()] == early {
 			extra = append(extra, apex)
 		}
 		return err

@@ -15,8 +15,31 @@ func (r *restorer) accessOptions() access.RestoreOptions {
 	return access.RestoreOptions{
 		Exact: r.c.Bool("exact"), KeysInUse: true,
 		InBackup:  func(apex record.Name) bool { return r.savedZones[apex.Lower()] != nil },
-		IsPending: func(record.Name) bool { return true },
+		IsPending: func(apex record.Name) bool { return !r.earlyZones[apex.Lower()] || r.failedZones[apex.Lower()] },
 	}
+}
+
+// checkAccessLimits returns an error if the keys and access rules exceed their limits.
+//
+// Query rules that the backup does not have must remain until their zones are replaced or deleted.
+// If they do not fit next to the rules of the backup, these zones become early zones: they are
+// replaced or deleted before the rules are restored, which is safe since the backup does not
+// restrict them.
+func (r *restorer) checkAccessLimits(current *store.View) error {
+	if _, err := access.PlanRestore(current, r.view, r.accessOptions()); err == nil {
+		return nil
+	}
+	r.earlyZones = map[record.Name]bool{}
+	saved := access.RulesIn(r.view)
+	for _, rule := range access.RulesIn(current) {
+		apex := rule.Zone.Lower()
+		mayHaveMembers := r.savedZones[apex] == nil && current.ZoneSetting(apex, record.ZoneCatalog) != nil // so it is deleted last
+		if rule.Allow&access.Query != 0 && !restrictsQueries(saved, apex) && !mayHaveMembers {
+			r.earlyZones[apex] = true
+		}
+	}
+	_, err := access.PlanRestore(current, r.view, r.accessOptions())
+	return err
 }
 
 // restoreAccess restores keys and access rules, except for the removals that finishAccess makes.

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httputil"
+	"net/netip"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/backup"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -269,4 +271,54 @@ func TestInterruptedRestoreOfZoneSettings(t *testing.T) {
 		t.Errorf("the secondary zone has serial %d, its primary %d", got, want)
 	}
 	wantLine(t, c.Nodes[0], "ADD: new.converted.test A 192.0.2.9", "OK")
+}
+
+// A restore succeeds if its result fits the limit of access rules, and opens no zone on the way.
+func TestRestoreNearTheLimitOfRules(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct{ mode, restricted string }{{"--exact", "extra.test"}, {"--exact=false", "zone.test"}} {
+		t.Run(test.mode, func(t *testing.T) {
+			t.Parallel()
+			c := startCluster(t, 1, nil)
+			node := client.New(c.Nodes[0].Socket)
+			defer node.Close()
+			// restrictOnly replaces all rules with query rules for a zone.
+			restrictOnly := func(zone string) {
+				apex := record.MustName(zone + ".")
+				var rules []access.Rule
+				for i := range record.MaxAccess/2 + 10 {
+					prefix := netip.PrefixFrom(netip.AddrFrom4([4]byte{10, byte(i >> 8), byte(i), 0}), 24)
+					rules = append(rules, access.Rule{Zone: apex, Prefixes: []netip.Prefix{prefix}, Allow: access.Query})
+				}
+				run(t, c, "backup", "now")
+				f, err := backup.Open(filepath.Join(c.Dir, "now"), t.TempDir())
+				must(t, err)
+				defer f.Close()
+				view := f.Store.View()
+				defer view.Close()
+				change, err := access.Replace(view, func(*access.Rule) bool { return true }, rules)
+				must(t, err)
+				results, err := node.Propose(t.Context(), []record.Change{change})
+				if err != nil || results[0].Status != record.OK {
+					t.Fatal(results, err)
+				}
+			}
+			_, err := node.FeatureLevel(t.Context())
+			must(t, err)
+			runLines(t, c, "zone create saved.test", "record add private.saved.test A 192.0.2.9")
+			restrictOnly("saved.test")
+			saved := run(t, c, "acl", "list")
+			runLines(t, c, "backup saved", "zone delete saved.test", "zone create extra.test",
+				"record add private."+test.restricted+" A 192.0.2.9")
+			restrictOnly(test.restricted)
+			restoreInSteps(t, c, func() {
+				wantNoAnswer(t, c.Nodes[0], "private.saved.test.", dns.TypeA)
+				wantNoAnswer(t, c.Nodes[0], "private."+test.restricted+".", dns.TypeA)
+			}, test.mode, "saved")
+			waitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
+			if run(t, c, "acl", "list") != saved {
+				t.Error("the rules differ from the backup")
+			}
+		})
+	}
 }
