@@ -96,6 +96,7 @@ type restorer struct {
 	keysUnreadable map[record.Name]bool         // signed zones whose keys cannot be decrypted
 	failedZones    map[record.Name]bool         // zones that could not be loaded or deleted
 	earlyZones     map[record.Name]bool         // see checkAccessLimits
+	workingKeys    []record.Name                // see access.RestoreOptions
 	failures       int
 
 	isAccessDeferred bool         // finishAccess has keys or access rules to remove
@@ -157,7 +158,7 @@ func (r *restorer) inspectCluster(ctx context.Context, cluster string) error {
 	if !r.isWhole() {
 		return r.warnUnrestrictedZones(ctx)
 	}
-	return r.warnUnreadableTSIGKeys(ctx)
+	return r.inspectTSIGKeys(ctx)
 }
 
 // checkLimits returns an error if the views, keys or access rules of the backup do not fit next to

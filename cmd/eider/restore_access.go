@@ -13,7 +13,7 @@ import (
 // accessOptions returns the options for restoring keys and access rules before the zones.
 func (r *restorer) accessOptions() access.RestoreOptions {
 	return access.RestoreOptions{
-		Exact: r.c.Bool("exact"), KeysInUse: true,
+		Exact: r.c.Bool("exact"), KeysInUse: true, WorkingKeys: r.workingKeys,
 		InBackup:  func(apex record.Name) bool { return r.savedZones[apex.Lower()] != nil },
 		IsPending: func(apex record.Name) bool { return !r.earlyZones[apex.Lower()] || r.failedZones[apex.Lower()] },
 	}
@@ -56,11 +56,6 @@ func (r *restorer) restoreAccess(ctx context.Context) error {
 		for i := range plan.Removed { // before the change, so that an interruption cannot suppress it
 			printNotice(r.c, "restore: warning: an access rule that is not in the backup will be removed; to add it again: eider acl add %s",
 				audit.RuleText(&plan.Removed[i]))
-		}
-		ours, theirs := access.KeysFingerprint(current), access.KeysFingerprint(r.view)
-		if ours != "" && theirs != "" && ours != theirs {
-			printNotice(r.c, "restore: warning: the TSIG keys of the cluster and of the backup are encrypted with different secret files; "+
-				"before you replace the secret_file, save the keys that you still need with `eider key export`")
 		}
 		return plan.Changes, nil
 	})

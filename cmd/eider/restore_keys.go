@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -136,14 +137,47 @@ func (r *restorer) checkSameSecret(ctx context.Context) error {
 	return fmt.Errorf("nothing was changed: node %s has the secret_file of the backup, but node %s does not; copy the file there, since any node may become the leader and sign zones", st.Asked, strings.Join(others, ", node "))
 }
 
-// warnUnreadableTSIGKeys warns if the node cannot decrypt the TSIG keys of the backup. They become
-// usable once the secret file is installed.
-func (r *restorer) warnUnreadableTSIGKeys(ctx context.Context) error {
-	st, err := r.node.Status(ctx)
-	if by := access.KeysFingerprint(r.view); err == nil && by != "" && st.SecretID != "" && st.SecretID != by {
-		printNotice(r.c, "restore: warning: the node cannot decrypt the TSIG keys of the backup, so transfers and updates that use them will fail: copy the secret_file of the original cluster to every node. No restart is needed")
+// inspectTSIGKeys warns if the node cannot decrypt the TSIG keys of the backup, and records the
+// working keys that they must not replace. The others become usable once the secret file is
+// installed.
+func (r *restorer) inspectTSIGKeys(ctx context.Context) error {
+	theirs := access.KeysFingerprint(r.view)
+	if theirs == "" {
+		return nil
 	}
-	return err
+	st, err := r.node.Status(ctx)
+	if err != nil {
+		return err
+	}
+	current, err := r.currentState(ctx)
+	if err != nil {
+		return err
+	}
+	if ours := cmp.Or(st.SecretID, access.KeysFingerprint(current)); ours == "" || ours == theirs { // older nodes report no SecretID
+		return nil
+	}
+	keys, err := r.node.Keys(ctx)
+	if err != nil {
+		return err
+	}
+	printNotice(r.c, "restore: warning: the node cannot decrypt the TSIG keys of the backup, so transfers and updates that use them "+
+		"will fail: copy the secret_file of the original cluster to every node. No restart is needed")
+	for _, key := range keys {
+		name, err := record.ParseName(key.Name)
+		if err != nil || !key.Usable {
+			continue
+		}
+		r.workingKeys = append(r.workingKeys, name.Lower())
+		if access.HasKey(r.view, name) {
+			printNotice(r.c, "restore: warning: key %s is not restored: the cluster keeps its working key of that name; "+
+				"to get the key of the backup, repeat the restore after you have replaced the secret_file", name)
+		}
+	}
+	if len(r.workingKeys) > 0 && !r.c.Bool("exact") {
+		printNotice(r.c, "restore: warning: the TSIG keys of the cluster and of the backup are encrypted with different secret files; "+
+			"before you replace the secret_file, save the keys that you still need with `eider key export`")
+	}
+	return nil
 }
 
 // retryWithoutLeader calls do, and repeats it for up to --retry-for while there is no leader.

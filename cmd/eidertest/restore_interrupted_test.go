@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"net/netip"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -133,6 +134,36 @@ func TestRestoreKeepsKeysOfAnotherSecret(t *testing.T) {
 	if run(t, c, "key", "export", "ours") != before {
 		t.Error("the key has changed")
 	}
+}
+
+// A key that the cluster cannot decrypt replaces a working one only after the secret is replaced.
+func TestRestoreKeepsWorkingKeyOfSameName(t *testing.T) {
+	t.Parallel()
+	source := startCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	runLines(t, source, "key init-secret", "key add theirs", "key add both", "backup saved")
+	saved := filepath.Join(source.Dir, "saved")
+	c := startCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	runLines(t, c, "key init-secret", "key add both")
+	before := run(t, c, "key", "export", "both")
+	for _, mode := range []string{"--exact=false", "--exact"} {
+		if out := run(t, c, "restore", mode, saved); !strings.Contains(out, "key both. is not restored") {
+			t.Errorf("%s: no warning: %s", mode, out)
+		}
+		if run(t, c, "key", "export", "both") != before {
+			t.Errorf("%s: the key has changed", mode)
+		}
+		runLines(t, c, "key add newer", "key remove newer")
+	}
+	secret, err := os.ReadFile(filepath.Join(source.Dir, "secret.key"))
+	must(t, err)
+	must(t, os.WriteFile(filepath.Join(c.Dir, "secret.key"), secret, 0o600))
+	run(t, c, "restore", saved)
+	for _, name := range []string{"both", "theirs"} {
+		if run(t, c, "key", "export", name) != run(t, source, "key", "export", name) {
+			t.Errorf("key %s differs from the backup", name)
+		}
+	}
+	runLines(t, c, "key add newer")
 }
 
 // Views are restored in one change, wherever their clients have moved.

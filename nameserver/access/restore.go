@@ -22,6 +22,13 @@ type RestoreOptions struct {
 	IsPending func(apex record.Name) bool
 	// KeysInUse defers the removal of keys, which the settings of pending zones may contain.
 	KeysInUse bool
+	// WorkingKeys are the keys, in lower case, that the cluster can decrypt although it cannot
+	// decrypt those of the backup. Saved keys do not replace them.
+	WorkingKeys []record.Name
+}
+
+func (o RestoreOptions) isWorkingKey(e *slotEntry) bool {
+	return slices.Contains(o.WorkingKeys, e.name)
 }
 
 // RestorePlan turns the keys and rules of a cluster into those of a backup.
@@ -50,7 +57,9 @@ func PlanRestore(current, saved Reader, o RestoreOptions) (plan RestorePlan, err
 			"remove some from the cluster", len(wantedKeys), len(wantedRules), record.MaxAccess)
 	}
 	w := newSlotWriter(current, slices.Concat(keys, rules))
-	if KeyCount(saved) > 0 {
+	// New keys are accepted only if the secret has this fingerprint, so working keys determine it.
+	keepsWorkingKey := slices.ContainsFunc(wantedKeys, o.isWorkingKey)
+	if KeyCount(saved) > 0 && !keepsWorkingKey {
 		w.fingerprint = readState(saved).fingerprint
 	}
 	w.convert(record.SettingKeys, wantedKeys)
@@ -103,10 +112,15 @@ func readRuleEntries(view Reader) (list []*slotEntry) {
 
 // selectKeys returns the saved keys, followed by the current ones that remain.
 func (p *RestorePlan) selectKeys(current, saved []*slotEntry, o RestoreOptions) []*slotEntry {
-	wanted := slices.Clone(saved)
+	wanted := slices.DeleteFunc(slices.Clone(saved), func(e *slotEntry) bool {
+		return o.isWorkingKey(e) && slices.ContainsFunc(current, e.isReplacedBy)
+	})
 	for _, e := range current {
 		switch {
 		case slices.ContainsFunc(saved, e.isReplacedBy):
+			if o.isWorkingKey(e) {
+				wanted = append(wanted, e)
+			}
 		case !o.Exact:
 			wanted = append(wanted, e)
 		case o.KeysInUse && len(wanted) < record.MaxAccess:

@@ -129,9 +129,9 @@ func (w *slotWriter) endStep() {
 	}
 }
 
-// endChange appends a change with the pending slots, if there are any.
+// endChange appends a change with the pending slots, unless nothing differs.
 func (w *slotWriter) endChange() {
-	if len(w.pending) == 0 {
+	if len(w.pending) == 0 && w.fingerprint == w.state.fingerprint {
 		return
 	}
 	c := record.Change{Pre: []record.Precondition{w.state.precondition()}}
