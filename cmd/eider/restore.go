@@ -113,6 +113,7 @@ type currentZone struct {
 	isSigned        bool // signed by this cluster
 	becameSecondary bool // secondary now but not in the backup: it becomes primary with its content
 	keepsContent    bool // the content comes from another source now and in the backup, so it is not restored
+	awaitsTransfer  bool // a secondary without data, which gets that of the backup
 	isGuarded       bool // has guards
 }
 
@@ -186,10 +187,17 @@ func (r *restorer) compareZone(now *client.ZoneDetail, zone *savedZone) *current
 		}
 	}
 	pulled, was := set["primaries"] != "", r.setting(zone, record.ZoneSecondary) != nil
-	return &currentZone{
-		serial: now.Serial, isSigned: set["dnssec"] != "", becameSecondary: pulled && !was, isGuarded: set["guard"] != "",
-		keepsContent: pulled && was || !pulled && set["catalog"] == record.CatalogProducer && r.isCatalogProducer(zone),
+	// A new secondary zone has serial 0 even before the node has marked it as expired.
+	isEmpty := now.Secondary != nil && now.Secondary.Expires == 0 && (now.Secondary.Expired || now.Serial == 0)
+	isProducer := !pulled && set["catalog"] == record.CatalogProducer
+	here := &currentZone{serial: now.Serial, isSigned: set["dnssec"] != "", becameSecondary: pulled && !was, isGuarded: set["guard"] != ""}
+	if pulled && was {
+		here.awaitsTransfer = isEmpty && !r.neverTransferred(zone)
+		here.keepsContent = !here.awaitsTransfer
+	} else {
+		here.keepsContent = isProducer && r.isCatalogProducer(zone)
 	}
+	return here
 }
 
 // keepsContent reports whether the content of an existing zone is not restored.
@@ -282,8 +290,12 @@ func (r *restorer) loadZones(ctx context.Context, early bool) error {
 // changes after the backup.
 func (r *restorer) draftZone(zone *savedZone) *draft.Zone {
 	from := r.c.Args().First()
+	flags := uint8(record.OpLenient)
+	if here := r.currentZones[zone.Apex.Lower()]; here != nil && here.awaitsTransfer {
+		flags |= record.OpPulled // the zone remains a secondary and gets the serial of its primary
+	}
 	return &draft.Zone{
-		Apex: zone.Apex, Flags: record.OpLenient, By: record.EscapeAuthor("backup " + from), More: r.settingsForContent(zone.Apex),
+		Apex: zone.Apex, Flags: flags, By: record.EscapeAuthor("backup " + from), More: r.settingsForContent(zone.Apex),
 		Done: func(z *draft.Zone) error {
 			o := zoneload.LoadedZone(zoneload.Source{Path: from}, z)
 			if o.Err != nil {
