@@ -110,11 +110,11 @@ func (r *restorer) isWhole() bool { return len(r.c.StringSlice("zone")) == 0 }
 // currentZone is the current state of a zone that is to be restored.
 type currentZone struct {
 	serial          uint32
-	isSigned        bool // signed by this cluster
-	becameSecondary bool // secondary now but not in the backup: it becomes primary with its content
-	keepsContent    bool // the content comes from another source now and in the backup, so it is not restored
-	awaitsTransfer  bool // a secondary without data, which gets that of the backup
-	isGuarded       bool // has guards
+	isSigned        bool   // signed by this cluster
+	becameSecondary bool   // secondary now but not in the backup: it becomes primary with its content
+	keepsContent    bool   // the content comes from another source now and in the backup, so it is not restored
+	awaitsTransfer  bool   // a secondary without data, which gets that of the backup
+	guard           string // in the format of `zone set`; empty if there is none
 }
 
 // inspectCluster reads the current state of the zones and checks whether the backup can be
@@ -190,7 +190,7 @@ func (r *restorer) compareZone(now *client.ZoneDetail, zone *savedZone) *current
 	// A new secondary zone has serial 0 even before the node has marked it as expired.
 	isEmpty := now.Secondary != nil && now.Secondary.Expires == 0 && (now.Secondary.Expired || now.Serial == 0)
 	isProducer := !pulled && set["catalog"] == record.CatalogProducer
-	here := &currentZone{serial: now.Serial, isSigned: set["dnssec"] != "", becameSecondary: pulled && !was, isGuarded: set["guard"] != ""}
+	here := &currentZone{serial: now.Serial, isSigned: set["dnssec"] != "", becameSecondary: pulled && !was, guard: set["guard"]}
 	if pulled && was {
 		here.awaitsTransfer = isEmpty && !r.neverTransferred(zone)
 		here.keepsContent = !here.awaitsTransfer
@@ -206,10 +206,12 @@ func (r *restorer) keepsContent(zone *savedZone) bool {
 	return here != nil && here.keepsContent
 }
 
-// isGuarded reports whether a zone exists and has guards.
-func (r *restorer) isGuarded(zone *savedZone) bool {
-	here := r.currentZones[zone.Apex.Lower()]
-	return here != nil && here.isGuarded
+// currentGuard returns the guard of a zone before the restore; empty if it had none.
+func (r *restorer) currentGuard(zone *savedZone) string {
+	if here := r.currentZones[zone.Apex.Lower()]; here != nil {
+		return here.guard
+	}
+	return ""
 }
 
 // forceProposer overrides the guards of zones: a restore is meant to replace their content.
@@ -232,6 +234,7 @@ func (r *restorer) run(ctx context.Context) error {
 		{true, func(ctx context.Context) error { return r.loadZones(ctx, false) }},
 		{true, r.restoreOwners}, // before reverse=auto, which would take automatic PTR records for manual ones
 		{true, r.restoreZoneSettings},
+		{!r.maySetGuards(), r.reportGuards},
 		{true, r.publishCatalogs},
 		{true, r.restoreSigning},
 		{true, r.restoreComments},

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -32,8 +33,8 @@ func (r *restorer) restoreZoneSettings(ctx context.Context) error {
 				if n == record.ZonePrimarySerial && (v == nil || r.keepsContent(zone)) {
 					continue
 				}
-				if n == record.ZoneGuard && (v == nil && !r.isGuarded(zone) || !r.maySetGuards()) {
-					continue // older clusters do not support guards, and tokens cannot set them
+				if n == record.ZoneGuard && (v == nil && r.currentGuard(zone) == "" || !r.maySetGuards()) {
+					continue // older clusters do not support guards; for tokens, see reportGuards
 				}
 				if n == record.ZoneRefresh {
 					if v = secondary.Restored(v); v == nil || r.keepsContent(zone) {
@@ -56,6 +57,23 @@ func (r *restorer) restoreZoneSettings(ctx context.Context) error {
 
 // maySetGuards reports whether the credentials allow to change guards.
 func (r *restorer) maySetGuards() bool { return r.c.String("token-file") == "" }
+
+// reportGuards counts each zone whose guard differs from the backup as a failure. It is used if the
+// credentials do not allow to change guards.
+func (r *restorer) reportGuards(context.Context) error {
+	for _, zone := range r.zones {
+		want := ""
+		if guard, err := record.DecodeGuard(r.setting(zone, record.ZoneGuard)); err == nil {
+			want = guard.String()
+		}
+		if want != r.currentGuard(zone) {
+			r.failures++
+			printNotice(r.c, "restore: guard of zone %s: %v; repeat the restore without a token, or run as a user: "+
+				"eider zone set %[1]s guard='%[3]s'", zone.Apex, operator.ErrUserRequired, want)
+		}
+	}
+	return nil
+}
 
 // settingsForContent returns the settings to change together with the content of a zone, so that
 // this change is accepted, sent to the right secondaries and signed, and so that the content is

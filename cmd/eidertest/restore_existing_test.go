@@ -31,3 +31,26 @@ func TestRestoreFillsEmptySecondaryZone(t *testing.T) {
 		t.Errorf("the secondary zone has serial %d, its primary %d", got, want)
 	}
 }
+
+// A restore with a token fails if it would have to set or remove a guard.
+func TestRestoreWithTokenReportsGuards(t *testing.T) {
+	t.Parallel()
+	c, addrs := startOperatorCluster(t)
+	token, _, _ := strings.Cut(run(t, c, "token", "add", "restorer", "--role", "admin", "-n", "0"), "\n")
+	writeFile(t, filepath.Join(c.Dir, "token"), token)
+	runLines(t, c, "zone create same.test -n 0", "zone create newer.test -n 0", "zone set same.test guard=removals<50% -n 0",
+		"zone set zone.test guard=removals<30% -n 0", "backup saved -n 0",
+		"zone set zone.test guard= -n 0", "zone set newer.test guard=removals<30% -n 0")
+	args := []string{"restore", "--socket", addrs[0], "--ca", "tls/ca.pem", "--token-file", "token", "saved"}
+	out, err := c.Run(args...)
+	if err == nil || strings.Contains(out, "guard of zone same.test") {
+		t.Errorf("restore: %v %s", err, out)
+	}
+	for _, want := range []string{"eider zone set zone.test. guard='removals<30%'", "eider zone set newer.test. guard=''"} {
+		if !strings.Contains(out, want) {
+			t.Errorf("the output lacks %q: %s", want, out)
+		}
+	}
+	runLines(t, c, "zone set zone.test guard=removals<30% -n 0", "zone set newer.test guard= -n 0")
+	runEider(t, c, args...)
+}
