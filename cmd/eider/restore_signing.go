@@ -1,10 +1,16 @@
 package main
 
 import (
+	"bytes"
+	"cmp"
 	"context"
+	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -27,6 +33,59 @@ func (r *restorer) signingOps(apex record.Name) (ops []record.Op) {
 		ops = append(ops, record.Op{Kind: record.OpZoneSetting, Flags: record.OpSigner, Owner: zone.Apex, Type: record.ZoneSigning, Data: [][]byte{signer.RestoredState(v, time.Now().Unix())}})
 	}
 	return append(ops, record.Op{Kind: record.OpZoneSetting, Owner: zone.Apex, Type: record.ZoneDNSSEC, Data: [][]byte{policy}})
+}
+
+// warnOtherZoneKeys warns of signed zones that lack a key of the backup to which the DS record in
+// the parent zone may refer.
+func (r *restorer) warnOtherZoneKeys(ctx context.Context) error {
+	for _, zone := range r.zones {
+		here := r.currentZones[zone.Apex.Lower()]
+		if here == nil || !here.isSigned || r.setting(zone, record.ZoneDNSSEC) == nil {
+			continue
+		}
+		statuses, err := r.node.DNSSEC(ctx, zone.Apex)
+		if err != nil {
+			return err
+		}
+		var kept [][]byte
+		missing := r.savedKSKs(zone)
+		for _, status := range statuses {
+			for _, key := range status.Keys {
+				missing = slices.DeleteFunc(missing, func(dnskey []byte) bool { return bytes.Equal(dnskey, key.DNSKEY) })
+				if key.KSK && !key.Other {
+					kept = append(kept, key.DNSKEY)
+				}
+			}
+		}
+		if len(missing) > 0 {
+			printNotice(r.c, "restore: warning: zone %s is already signed and keeps its keys (key tags: %s), so those of the backup "+
+				"(key tags: %s) are not restored. If the parent zone has DS records only for those of the backup, "+
+				"resolvers reject the zone: replace the DS records, or run `eider zone delete %[1]s` and repeat the restore",
+				zone.Apex, formatKeyTags(kept), formatKeyTags(missing))
+		}
+	}
+	return nil
+}
+
+// savedKSKs returns the DNSKEY rdata of the KSKs and CSKs of a zone in the backup, except for those
+// of other signers.
+func (r *restorer) savedKSKs(zone *savedZone) (keys [][]byte) {
+	for n := record.ZoneKey; n < record.ZoneKey+record.MaxZoneKeys; n++ {
+		dnskey, private, ok := record.SplitZoneKey(r.setting(zone, n))
+		if ok && len(private) > 0 && dnssec.KeyFlags(dnskey)&dnssec.FlagSEP != 0 {
+			keys = append(keys, dnskey)
+		}
+	}
+	return keys
+}
+
+// formatKeyTags lists the key tags of DNSKEY rdata.
+func formatKeyTags(keys [][]byte) string {
+	var tags []string
+	for _, dnskey := range keys {
+		tags = append(tags, fmt.Sprint(dnssec.KeyTag(dnskey)))
+	}
+	return cmp.Or(strings.Join(tags, ", "), "none yet")
 }
 
 // restoreSigning restores the DNSSEC settings, and keys that could not be restored with the

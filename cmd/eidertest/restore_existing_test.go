@@ -1,11 +1,14 @@
 package eidertest_test
 
 import (
+	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
 // An existing secondary zone without data gets the records and the serial of the backup.
@@ -53,4 +56,38 @@ func TestRestoreWithTokenReportsGuards(t *testing.T) {
 	}
 	runLines(t, c, "zone set zone.test guard=removals<30% -n 0", "zone set newer.test guard= -n 0")
 	runEider(t, c, args...)
+}
+
+// A restore warns if a signed zone keeps other keys than those of the backup.
+func TestRestoreWarnsOfOtherZoneKeys(t *testing.T) {
+	t.Parallel()
+	c := startSigningCluster(t, 1, "on")
+	keyTag := func() (tag uint16) {
+		must(t, eidertest.Until("the zone has a KSK", func() bool {
+			for _, data := range c.Nodes[0].Data("example.org.", dns.TypeDNSKEY) {
+				rr, err := dns.NewRR("example.org. DNSKEY " + data)
+				must(t, err)
+				if key, ok := rr.(*dns.DNSKEY); ok && key.Flags&dns.SEP != 0 {
+					tag = key.KeyTag()
+					return true
+				}
+			}
+			return false
+		}))
+		return tag
+	}
+	saved := keyTag()
+	runLines(t, c, "backup saved")
+	if out := run(t, c, "restore", "saved"); strings.Contains(out, "warning") {
+		t.Errorf("a warning although the keys are the same: %s", out)
+	}
+	runLines(t, c, "zone delete example.org", "zone create example.org", "zone set example.org dnssec=on")
+	want := fmt.Sprintf("keeps its keys (key tags: %d), so those of the backup (key tags: %d)", keyTag(), saved)
+	if out := run(t, c, "restore", "saved"); !strings.Contains(out, want) {
+		t.Errorf("the output lacks %q: %s", want, out)
+	}
+	runLines(t, c, "zone delete example.org", "restore saved")
+	if got := keyTag(); got != saved {
+		t.Errorf("the key tag is %d after the suggested steps, want %d", got, saved)
+	}
 }
