@@ -226,6 +226,7 @@ func (r *restorer) run(ctx context.Context) error {
 		wanted bool
 		do     func(context.Context) error
 	}{
+		{true, r.warnPendingChanges},
 		{true, r.warnOtherZoneKeys},
 		{true, r.restoreViews}, // before the access rules and records that refer to them
 		{true, r.restoreGeoIP},

@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
+	"strings"
+	"time"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
@@ -60,6 +63,26 @@ func downloadBackup(ctx context.Context, node *client.Client) (*backup.File, err
 		return nil, err
 	}
 	return backup.Open(file.Name(), "")
+}
+
+// warnPendingChanges warns of unconfirmed changes of the zones to restore.
+func (r *restorer) warnPendingChanges(ctx context.Context) error {
+	pending, err := r.node.Trials(ctx)
+	var refused *client.RequestError
+	if errors.As(err, &refused) && refused.Status == http.StatusNotFound { // older nodes have no pending changes
+		return nil
+	}
+	for _, change := range pending {
+		zones := slices.DeleteFunc(change.Zones, func(zone string) bool {
+			apex, _ := record.ParseName(zone) // was formatted from a name
+			return r.savedZones[apex.Lower()] == nil
+		})
+		if len(zones) > 0 {
+			printNotice(r.c, "restore: warning: the pending change %s will be undone at %s, which can revert restored data in %s; "+
+				"to prevent this: eider confirm %[1]s", change.ID, change.Until.Format(time.RFC3339), strings.Join(zones, ", "))
+		}
+	}
+	return err
 }
 
 // planFunc returns the changes that restore some settings. Their preconditions require current.

@@ -91,3 +91,18 @@ func TestRestoreWarnsOfOtherZoneKeys(t *testing.T) {
 		t.Errorf("the key tag is %d after the suggested steps, want %d", got, saved)
 	}
 }
+
+// A restore warns of the pending changes of restored zones, and of no others.
+func TestRestoreWarnsOfPendingChanges(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	runLines(t, c, "zone create other.test", "backup saved", "record add new.zone.test A 192.0.2.9 --confirm 1h")
+	id := strings.Fields(run(t, c, "confirm", "--list"))[0]
+	if out := run(t, c, "restore", "--zone", "other.test", "saved"); strings.Contains(out, id) {
+		t.Errorf("a warning for another zone: %s", out)
+	}
+	if out := run(t, c, "restore", "saved"); !strings.Contains(out, "eider confirm "+id) {
+		t.Errorf("no warning: %s", out)
+	}
+	run(t, c, "confirm", id)
+}
