@@ -5,7 +5,10 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"os"
+	"os/signal"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -52,6 +55,7 @@ func restore(c *cli.Context) error {
 	if err := checkArgs(c, 1, 1, "FILE"); err != nil {
 		return err
 	}
+	defer surviveLostTerminal(c)()
 	f, err := backup.Open(c.Args().First(), "")
 	if err != nil {
 		return err
@@ -80,6 +84,22 @@ func restore(c *cli.Context) error {
 		return closing
 	}
 	return err
+}
+
+// surviveLostTerminal lets the command remove its temporary copies if its terminal or the reader of
+// its output is gone: until stop is called, SIGHUP cancels c.Context, and SIGPIPE has no effect.
+// SIGPIPE must not cancel it, since a broken connection to a node raises that signal, too.
+func surviveLostTerminal(c *cli.Context) (stop func()) {
+	brokenPipe := make(chan os.Signal, 1)
+	signal.Notify(brokenPipe, syscall.SIGPIPE)
+	stopHangUp := func() {}
+	if !signal.Ignored(syscall.SIGHUP) { // nohup ignores it
+		c.Context, stopHangUp = signal.NotifyContext(c.Context, syscall.SIGHUP)
+	}
+	return func() {
+		stopHangUp()
+		signal.Stop(brokenPipe)
+	}
 }
 
 // restorer restores a backup. The keys of its maps are the new names of zones, in lower case.
