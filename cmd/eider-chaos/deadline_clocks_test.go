@@ -80,7 +80,9 @@ func checkDeadlines(t *testing.T, bin string, offset int, leader, otherLeader st
 	d.must(nodes[0].Top(map[string]any{"limits": map[string]any{"deleted_for": "1s"}}))
 	d.must(d.c.StartAll())
 	d.elect(leader)
-	d.must(eidertest.Until("the deleted zones are removed", func() bool { return d.retry(nodes[1], "zone", "list", "--deleted", "--json") == "" }))
+	d.must(eidertest.Until("the deleted zones are removed", func() bool {
+		return d.retry(nodes[1], "zone", "list", "--deleted", "--json") == ""
+	}))
 	d.deleted = nil
 	d.startAndCheckRecords()
 }

@@ -64,11 +64,12 @@ func TestLongRollingUpgrade(t *testing.T) {
 		bin  string
 	}{{0, current}, {1, current}, {1, old}, {0, old}, {2, current}, {1, current}} {
 		u.restartWith(step.node, step.bin)
-		if out, err := c.Run("zone", "undelete", "--socket", c.Nodes[step.node].Socket, "gone.test"); step.bin == current && (err == nil || !strings.Contains(out, "an older release is running on node ")) {
-			t.Errorf("undelete was not refused while a node runs the older release: %s", out)
-		}
 		if step.bin != current {
 			continue
+		}
+		out, err := c.Run("zone", "undelete", "--socket", c.Nodes[step.node].Socket, "gone.test")
+		if err == nil || !strings.Contains(out, "cannot be undeleted") {
+			t.Errorf("undelete was not refused while a node runs the older release: %s", out)
 		}
 		if token == "" {
 			out, err := c.Run("token", "add", "robot", "--role", "admin", "--socket", c.Nodes[step.node].Socket)
@@ -88,11 +89,11 @@ func TestLongRollingUpgrade(t *testing.T) {
 		t.Errorf("%v: %s", err, out)
 	}
 	u.restartWith(0, current)
-	if err := eidertest.Until("undelete is refused until the upgrade is finished", func() bool { // the cluster must first notice that all nodes are upgraded
-		out, err = c.Run("zone", "undelete", "-c", c.Config, "gone.test")
+	if err := eidertest.Until("a guard is refused until the upgrade is finished", func() bool { // the cluster must first notice the upgrade
+		out, err = c.Run("zone", "set", "-c", c.Config, "up.test", "guard=@ NS")
 		return err == nil || strings.Contains(out, "eider cluster upgrade finish")
 	}); err != nil || !strings.Contains(out, "eider cluster upgrade finish") {
-		t.Errorf("undelete was not refused before the upgrade was finished: %v %s", err, out)
+		t.Errorf("a guard was not refused before the upgrade was finished: %v %s", err, out)
 	}
 	u.run("cluster", "upgrade", "finish", "-c", c.Config)
 	if out, err := c.Run("zone", "undelete", "-c", c.Config, "gone.test"); err == nil || !strings.Contains(out, "cannot restore zone gone.test.: no deleted version") { // zones deleted before the upgrade are not retained
