@@ -315,7 +315,7 @@ func (r *restorer) loadZones(ctx context.Context, early bool) error {
 // changes after the backup.
 func (r *restorer) draftZone(zone *savedZone) *draft.Zone {
 	from := r.c.Args().First()
-	flags := uint8(record.OpLenient)
+	flags := record.OpLenient
 	if here := r.currentZones[zone.Apex.Lower()]; here != nil && here.awaitsTransfer {
 		flags |= record.OpPulled // the zone remains a secondary and gets the serial of its primary
 	}
