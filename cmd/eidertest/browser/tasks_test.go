@@ -121,6 +121,7 @@ func TestLongCommonTasks(t *testing.T) {
 				o.waitForValue("dialog [name=name]", zone("new"))
 				o.press("Preview")
 				o.press("Commit")
+				o.wait(`location.href.includes('` + zone("new") + `')`) // a later navigation would interrupt the next task
 				waitForRecord("ns1."+zone("new"), dns.TypeA, "192.0.2.1")
 			}},
 			{"find and undo a change", records("main"), 4, func(o *operator) {
