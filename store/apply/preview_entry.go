@@ -89,13 +89,12 @@ func (m *Machine) PreviewEntry(changes [][]byte, time int64, at *file.Meta, inde
 }
 
 // MayStartSigning reports whether an encoded change may affect a signed zone although there is none
-// yet.
+// yet. It does not decode the change.
 func MayStartSigning(change []byte) bool {
 	if record.Level(change) < level4 || record.IsEach(change) {
 		return false
 	}
-	c, err := record.DecodeChange(change)
-	return err == nil && slices.ContainsFunc(c.Ops, mayStartSigning)
+	return record.HasOp(change, mayStartSigning)
 }
 
 func mayStartSigning(op record.Op) bool {

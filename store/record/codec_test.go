@@ -202,6 +202,17 @@ func FuzzDecodeChange(f *testing.F) {
 		if IsEach(data) != c.Each {
 			t.Fatalf("%x: IsEach returns %t", data, !c.Each)
 		}
+		seen := 0
+		HasOp(data, func(o Op) bool {
+			if want := c.Ops[seen]; o.Kind != want.Kind || o.Flags != want.Flags || o.Type != want.Type {
+				t.Fatalf("%x: HasOp reads op %d as %v", data, seen, o)
+			}
+			seen++
+			return false
+		})
+		if seen != len(c.Ops) {
+			t.Fatalf("%x: HasOp reads %d ops", data, seen)
+		}
 		c.By, c.Reason, c.Undoes, c.Level = "", "", "", version7
 		if bare, _ := c.AppendBinary(nil); c.Size() != len(bare)-1 { // an empty attribution has one byte
 			t.Fatalf("%x has size %d, want %d", data, c.Size(), len(bare)-1)

@@ -152,20 +152,11 @@ func Outcomes(encoded []byte) int {
 }
 
 func countIndependentOps(encoded []byte) (n int, each bool) {
-	const header = 1 + len(RequestID{})
-	if Level(encoded) < version4 || len(encoded) <= header {
+	if Level(encoded) < EachLevel {
 		return 0, false
 	}
-	counts := encoded[min(header+1+int(encoded[header]), len(encoded)):] // after the author
-	if Level(encoded) >= version7 {
-		_, counts, _ = splitAttribution(encoded[header:])
-	}
-	r := reader{b: counts}
-	pre, each := cutEachMark(r.u16(), encoded[0])
-	for ; each && pre > 0 && r.err == nil; pre-- {
-		r.precondition()
-	}
-	n = int(r.u16())
+	r := reader{b: encoded}
+	n, each = r.skipToOps()
 	return n, each && r.err == nil
 }
 
