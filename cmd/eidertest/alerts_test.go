@@ -1,7 +1,7 @@
 package eidertest_test
 
 import (
-	"net"
+	"fmt"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -12,6 +12,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
 )
 
 // alertChecker evaluates the alert expressions of examples/alerts.yml in Prometheus.
@@ -76,10 +77,9 @@ func TestManualAlerts(t *testing.T) {
 	a.waitAlert("EiderCertificateEnds", false)
 
 	// A primary that is down.
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	free, err := eidertest.FreePorts(1)
 	must(t, err)
-	addr := listener.Addr().String()
-	must(t, listener.Close())
+	addr := fmt.Sprintf("127.0.0.1:%d", free[0])
 	runShell(t, c, "eider zone create pulled.test primaries="+strings.Replace(addr, ":", "@", 1))
 	a.waitAlert("EiderZonesNotPulled", true)
 	a.waitAlert("EiderZonesExpired", true)
@@ -96,9 +96,7 @@ func TestManualAlerts(t *testing.T) {
 		w.WriteMsg(m)
 	})
 	for _, network := range []string{"tcp", "udp"} {
-		s := &dns.Server{Addr: addr, Net: network, Handler: response}
-		go s.ListenAndServe()
-		t.Cleanup(func() { s.Shutdown() })
+		resolvertest.Start(t, &dns.Server{Addr: addr, Net: network, Handler: response})
 	}
 	runShell(t, c, "eider zone refresh pulled.test")
 	a.waitAlert("EiderZonesNotPulled", false)

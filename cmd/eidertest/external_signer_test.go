@@ -6,7 +6,6 @@ import (
 	"encoding/base64"
 	"fmt"
 	"maps"
-	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -252,14 +252,8 @@ type versionServer struct {
 
 func startVersionServer(t *testing.T) *versionServer {
 	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	s := &versionServer{addr: strings.Replace(listener.Addr().String(), ":", "@", 1), versions: map[string][]*signedVersion{}, ds: map[string]dns.RR{}, queries: map[rrsetID]int{}, wholeOnly: map[string]bool{}}
-	started := make(chan struct{})
-	server := &dns.Server{Listener: listener, Handler: s, NotifyStartedFunc: func() { close(started) }}
-	go server.ActivateAndServe() //nolint:errcheck // it ends with Shutdown
-	<-started
-	t.Cleanup(func() { _ = server.Shutdown() })
+	s := &versionServer{versions: map[string][]*signedVersion{}, ds: map[string]dns.RR{}, queries: map[rrsetID]int{}, wholeOnly: map[string]bool{}}
+	s.addr = strings.Replace(resolvertest.Start(t, &dns.Server{Addr: "127.0.0.1:0", Net: "tcp", Handler: s}), ":", "@", 1)
 	return s
 }
 

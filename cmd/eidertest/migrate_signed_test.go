@@ -16,6 +16,7 @@ import (
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
+	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
 )
 
 // migrationZone has very short TTLs, so that resolvers keep querying.
@@ -45,15 +46,7 @@ func startDNSBalancer(t *testing.T, servers ...string) *dnsBalancer {
 	f := &dnsBalancer{addr: fmt.Sprintf("127.0.0.1:%d", free[0])}
 	f.setServers(servers...)
 	for _, network := range []string{"udp", "tcp"} {
-		started := make(chan struct{})
-		s := &dns.Server{Addr: f.addr, Net: network, Handler: f, NotifyStartedFunc: func() { close(started) }}
-		go func() {
-			if err := s.ListenAndServe(); err != nil {
-				t.Errorf("DNS balancer: %v", err)
-			}
-		}()
-		<-started
-		t.Cleanup(func() { _ = s.Shutdown() })
+		resolvertest.Start(t, &dns.Server{Addr: f.addr, Net: network, Handler: f})
 	}
 	return f
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
 )
 
 // oneShotSecondary is a secondary that behaves like CoreDNS. On NOTIFY it queries one node for the
@@ -36,8 +37,8 @@ func startOneShotSecondary(t *testing.T, zone string, nodes []string) *oneShotSe
 	must(t, err)
 	s := &oneShotSecondary{addr: "127.0.0.1:" + strconv.Itoa(ports[0]), nodes: nodes, zone: zone + ".", ignore: func(int) bool { return false }}
 	var refreshes sync.WaitGroup
-	up := make(chan struct{})
-	server := &dns.Server{Addr: s.addr, Net: "udp", NotifyStartedFunc: func() { close(up) }, Handler: dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
+	t.Cleanup(refreshes.Wait) // after the server has stopped
+	server := &dns.Server{Addr: s.addr, Net: "udp", Handler: dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
 		m := new(dns.Msg).SetReply(q)
 		m.Authoritative = true
 		s.mu.Lock()
@@ -51,12 +52,7 @@ func startOneShotSecondary(t *testing.T, zone string, nodes []string) *oneShotSe
 		s.mu.Unlock()
 		_ = w.WriteMsg(m)
 	}), MsgAcceptFunc: func(dns.Header) dns.MsgAcceptAction { return dns.MsgAccept }}
-	go func() { _ = server.ListenAndServe() }()
-	<-up
-	t.Cleanup(func() {
-		_ = server.Shutdown()
-		refreshes.Wait()
-	})
+	resolvertest.Start(t, server)
 	return s
 }
 

@@ -1,13 +1,13 @@
 package eidertest_test
 
 import (
-	"net"
 	"strings"
 	"testing"
 
 	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
 )
 
 // PowerDNS transfers ALIAS and LUA records with private types. `zone load` converts the ALIAS. For
@@ -21,9 +21,7 @@ func TestPowerDNSComputedRecords(t *testing.T) {
 		`lua.pdns.test. 60 IN TYPE65402 \# 14 00010b6966706f7274757028 2929`, // A "ifportup())"
 		"ns.pdns.test. 60 IN A 192.0.2.53",
 	}
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	primary := &dns.Server{Listener: listener, Handler: dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
+	primary := &dns.Server{Addr: "127.0.0.1:0", Net: "tcp", Handler: dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
 		m := new(dns.Msg).SetReply(q)
 		m.Authoritative = true
 		lines := zone[:1]
@@ -40,9 +38,7 @@ func TestPowerDNSComputedRecords(t *testing.T) {
 		}
 		_ = w.WriteMsg(m) // the client may have disconnected
 	})}
-	go func() { _ = primary.ActivateAndServe() }() // until it is shut down
-	t.Cleanup(func() { _ = primary.Shutdown() })
-	at := strings.Replace(listener.Addr().String(), ":", "@", 1)
+	at := strings.Replace(resolvertest.Start(t, primary), ":", "@", 1)
 
 	c := startCluster(t, 1, nil)
 	out := run(t, c, "zone", "load", "pdns.test", "--from-primary", at)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
+	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
 )
 
 // externalPrimary is a third-party primary. Updates and transfers use the TSIG key "out".
@@ -339,9 +340,7 @@ func TestLoadFromPrimaryOverChanges(t *testing.T) {
 	c := startCluster(t, 1, nil)
 	run(t, c, "zone", "create", "moved.test")
 	edits := 0
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	primary := &dns.Server{Listener: listener, Handler: dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
+	primary := &dns.Server{Addr: "127.0.0.1:0", Net: "tcp", Handler: dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
 		edits++
 		run(t, c, "record", "add", fmt.Sprintf("edit%d.moved.test", edits), "A", "192.0.2.9")
 		m := new(dns.Msg).SetReply(q)
@@ -352,9 +351,7 @@ func TestLoadFromPrimaryOverChanges(t *testing.T) {
 		}
 		w.WriteMsg(m)
 	})}
-	go primary.ActivateAndServe()
-	defer primary.Shutdown()
-	load := []string{"zone", "load", "-c", c.Config, "moved.test", "--from-primary", listener.Addr().String()}
+	load := []string{"zone", "load", "-c", c.Config, "moved.test", "--from-primary", resolvertest.Start(t, primary)}
 	if out, err := c.Run(load...); err == nil || !strings.Contains(out, "it was changed in the meantime; nothing was done: load it again, or use --force") {
 		t.Errorf("%v, %q", err, out)
 	}

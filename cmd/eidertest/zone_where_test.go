@@ -14,6 +14,7 @@ import (
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
+	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
 )
 
 // fakeSecondary answers SOA queries with a configurable serial or rcode. It never transfers a zone.
@@ -52,14 +53,10 @@ func startFakeSecondary(t *testing.T, key string) *fakeSecondary {
 		_ = w.WriteMsg(m)
 	})
 	for _, network := range []string{"udp", "tcp"} {
-		started := make(chan struct{})
-		server := &dns.Server{
-			Addr: s.addr, Net: network, NotifyStartedFunc: func() { close(started) }, MsgAcceptFunc: func(dns.Header) dns.MsgAcceptAction { return dns.MsgAccept },
+		resolvertest.Start(t, &dns.Server{
+			Addr: s.addr, Net: network, MsgAcceptFunc: func(dns.Header) dns.MsgAcceptAction { return dns.MsgAccept },
 			TsigSecret: map[string]string{xfrKey + ".": updateSecret}, Handler: handler,
-		}
-		go func() { _ = server.ListenAndServe() }()
-		<-started
-		t.Cleanup(func() { _ = server.Shutdown() })
+		})
 	}
 	return s
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/miekg/dns"
 	"go.uber.org/goleak"
 
+	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -42,18 +43,7 @@ func nameserver(t *testing.T, reply func(tcp bool, q *dns.Msg) *dns.Msg) (addr s
 				_ = w.WriteMsg(r)
 			}
 		})
-		began := make(chan struct{})
-		s.NotifyStartedFunc = func() { close(began) }
-		ended := make(chan struct{})
-		go func() {
-			defer close(ended)
-			_ = s.ActivateAndServe()
-		}()
-		<-began
-		t.Cleanup(func() {
-			_ = s.Shutdown()
-			<-ended
-		})
+		resolvertest.Start(t, s)
 	}
 	return addr
 }

@@ -1,12 +1,12 @@
 package signer_test
 
 import (
-	"net"
 	"strings"
 	"testing"
 
 	"github.com/miekg/dns"
 
+	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -31,16 +31,10 @@ func newKey(t *testing.T, algorithm uint8) dnssec.Key {
 // refusingServer starts a name server that refuses all queries, and returns it as ADDR@PORT.
 func refusingServer(t *testing.T) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	server := &dns.Server{Listener: l, Handler: dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
+	server := &dns.Server{Addr: "127.0.0.1:0", Net: "tcp", Handler: dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
 		_ = w.WriteMsg(new(dns.Msg).SetRcode(q, dns.RcodeRefused))
 	})}
-	go func() { _ = server.ActivateAndServe() }()
-	t.Cleanup(func() { _ = l.Close() })
-	return strings.Replace(l.Addr().String(), ":", "@", 1)
+	return strings.Replace(resolvertest.Start(t, server), ":", "@", 1)
 }
 
 // A zone with keys of another signer can only be signed together with it.

@@ -8,8 +8,10 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"runtime"
 	"strconv"
 	"sync"
+	"syscall"
 )
 
 const (
@@ -88,6 +90,12 @@ func reserveBlock() error {
 // isFree reports whether a port is free on loopback and on all addresses of this host, which tests
 // may use as well.
 func isFree(port int) bool {
+	// A process that is forked while a probe is open keeps the port in use until it calls exec. On
+	// some other systems, package net takes this lock, which is not reentrant.
+	if runtime.GOOS == "linux" {
+		syscall.ForkLock.RLock()
+		defer syscall.ForkLock.RUnlock()
+	}
 	for _, host := range [...]string{"127.0.0.1", ""} {
 		l, err := net.Listen("tcp", address(host, port))
 		if err != nil {

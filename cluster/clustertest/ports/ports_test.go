@@ -2,9 +2,12 @@ package ports
 
 import (
 	"bytes"
+	"net"
 	"os"
 	"os/exec"
+	"runtime"
 	"strconv"
+	"sync"
 	"testing"
 )
 
@@ -65,5 +68,40 @@ func TestPortsAreReused(t *testing.T) {
 	}
 	if len(reserved.blocks) > maxBlocks {
 		t.Errorf("reserved %d blocks", len(reserved.blocks))
+	}
+}
+
+// A port is free as soon as it is returned, even while other goroutines start commands.
+func TestCommandsDoNotInheritProbes(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("probes exclude forks on Linux only")
+	}
+	var commands sync.WaitGroup
+	done := make(chan struct{})
+	defer commands.Wait()
+	defer close(done)
+	for range 4 {
+		commands.Go(func() {
+			for {
+				select {
+				case <-done:
+					return
+				default:
+					_ = exec.Command("true").Run()
+				}
+			}
+		})
+	}
+	// Each port is used once, since the commands also inherit the sockets of this loop.
+	for range maxBlocks * blockSize / 3 {
+		list, err := Free(1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p, err := net.ListenPacket("udp", address("127.0.0.1", list[0]))
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.Close()
 	}
 }

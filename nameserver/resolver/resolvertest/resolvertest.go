@@ -20,22 +20,38 @@ func Serve(tb testing.TB, answer func(q dns.Question, m *dns.Msg)) netip.AddrPor
 		answer(q.Question[0], m)
 		_ = w.WriteMsg(m)
 	})
-	for _, s := range []*dns.Server{{Listener: l, Handler: h}, {PacketConn: p, Handler: h}} {
-		started := make(chan struct{})
-		s.NotifyStartedFunc = func() { close(started) }
-		ended := make(chan error, 1)
-		go func() { ended <- s.ActivateAndServe() }()
-		<-started
-		tb.Cleanup(func() {
-			if err := s.Shutdown(); err != nil {
-				tb.Error(err)
-			}
-			if err := <-ended; err != nil {
-				tb.Error(err)
-			}
-		})
+	Start(tb, &dns.Server{PacketConn: p, Handler: h})
+	return netip.MustParseAddrPort(Start(tb, &dns.Server{Listener: l, Handler: h}))
+}
+
+// Start runs s until the end of the test and returns its address. If s has no socket, it listens on
+// s.Addr. The test fails if the server cannot start.
+func Start(tb testing.TB, s *dns.Server) string {
+	tb.Helper()
+	serve := s.ActivateAndServe
+	if s.Listener == nil && s.PacketConn == nil {
+		serve = s.ListenAndServe
 	}
-	return netip.MustParseAddrPort(l.Addr().String())
+	started, ended := make(chan struct{}), make(chan error, 1)
+	s.NotifyStartedFunc = func() { close(started) }
+	go func() { ended <- serve() }()
+	select {
+	case <-started:
+	case err := <-ended:
+		tb.Fatalf("cannot start a DNS server: %v", err)
+	}
+	tb.Cleanup(func() {
+		if err := s.Shutdown(); err != nil {
+			tb.Error(err)
+		}
+		if err := <-ended; err != nil {
+			tb.Error(err)
+		}
+	})
+	if s.Listener != nil {
+		return s.Listener.Addr().String()
+	}
+	return s.PacketConn.LocalAddr().String()
 }
 
 // listen opens a loopback port for TCP and UDP. A free TCP port may be in use for UDP, so it tries
