@@ -48,6 +48,18 @@ func TestAliasRespectsViewsAndAccessRules(t *testing.T) {
 		}
 	}
 
+	// Secondaries are clients, too.
+	runEider(t, c, "acl", "add", "--zone", "also-closed.test", "--prefix", "127.0.0.3/32", "--allow", "transfer")
+	waitClosed := func(what string, addresses int) {
+		must(t, eidertest.Until(what, func() bool {
+			_, got := queryFromClient(t, c.Nodes[0], "127.0.0.2", "also-closed.test.", dns.TypeA)
+			return len(got) == addresses
+		}))
+	}
+	waitClosed("no address for a secondary without access to the target", 0)
+	runEider(t, c, "acl", "remove", "3")
+	waitClosed("the address returns", 1)
+
 	// When access to a zone is restricted, ALIAS records stop returning its addresses.
 	wantLine(t, c.Nodes[0], "ADD: late.zone.test. 60 ALIAS www.late.test.", "OK")
 	runEider(t, c, "zone", "create", "late.test")

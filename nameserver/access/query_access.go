@@ -9,6 +9,7 @@ import (
 // Guards decide which clients may query which zones. They are immutable.
 type Guards struct {
 	zones map[string][]Rule // rules that allow queries, by apex key
+	rules *Snapshot         // for the clients that may transfer a zone
 }
 
 // Guards returns the query restrictions of the rules and of the given catalog zones. Catalog zones
@@ -18,7 +19,7 @@ func (s *Snapshot) Guards(catalogs []record.Name) *Guards {
 	if len(s.queryRules) == 0 && len(catalogs) == 0 {
 		return nil
 	}
-	g := &Guards{zones: make(map[string][]Rule, len(s.queryRules)+len(catalogs))}
+	g := &Guards{zones: make(map[string][]Rule, len(s.queryRules)+len(catalogs)), rules: s}
 	for zone, rules := range s.queryRules {
 		g.zones[zone] = rules
 	}

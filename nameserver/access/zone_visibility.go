@@ -3,7 +3,12 @@ package access
 import (
 	"net/netip"
 	"slices"
+
+	"github.com/eider-dns/eider/store/record"
 )
+
+// Generated records copy data from one zone to another. The functions in this file decide whether
+// that reveals the data to clients that could not get it from its own zone.
 
 // allAddresses contains all IPv4 and IPv6 addresses.
 var allAddresses = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
@@ -11,39 +16,106 @@ var allAddresses = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.Must
 // OpenTo reports whether all clients in the given networks may query the zone with this apex key.
 // Without networks, it checks all clients.
 func (g *Guards) OpenTo(from []netip.Prefix, apexKey []byte) bool {
-	if len(from) == 0 {
-		from = allAddresses
-	}
-	return g == nil || g.admitsAll(&Rule{Allow: Query, Prefixes: from}, apexKey)
-}
-
-// OpenToAllOf reports whether all clients that may query the first zone may also query the second.
-// Both arguments are apex keys.
-func (g *Guards) OpenToAllOf(zone, apexKey []byte) bool {
-	if g == nil || string(zone) == string(apexKey) {
+	if g == nil {
 		return true
 	}
-	rules, guarded := g.zones[string(zone)]
-	if !guarded {
-		return g.OpenTo(nil, apexKey)
-	}
-	return !slices.ContainsFunc(rules, func(r Rule) bool { return r.Allow&(Query|Transfer) != 0 && !g.admitsAll(&r, apexKey) })
-}
-
-// admitsAll reports whether every client that matches a rule may query the zone.
-func (g *Guards) admitsAll(clients *Rule, apexKey []byte) bool {
 	rules, guarded := g.zones[string(apexKey)]
-	if !guarded {
+	return !guarded || admitAll(rules, &Rule{Prefixes: from})
+}
+
+// OpenToAllOf reports whether all clients of the first zone, including its secondaries, may read
+// the second. Both arguments are apex keys.
+func (g *Guards) OpenToAllOf(zone, apexKey []byte) bool {
+	if g.OpenTo(nil, apexKey) {
 		return true
 	}
+	apex, _ := record.NameFromKey(zone)
+	return g.OpenToAudience(record.Audience{Zone: apex}, nil, apexKey)
+}
+
+// OpenToAudience reports whether all clients that get the records of an audience, by queries or by
+// transfers, may read the zone with this apex key. viewPrefixes are the networks of the audience's
+// view; nil if any client may be in it.
+func (g *Guards) OpenToAudience(a record.Audience, viewPrefixes []netip.Prefix, apexKey []byte) bool {
+	if g.OpenTo(nil, apexKey) || a.Zone != "" && string(a.Zone.Key()) == string(apexKey) {
+		return true
+	}
+	return (g.OpenTo(viewPrefixes, apexKey) || g.openToQueryClients(a.Zone, apexKey)) && g.openToSecondaries(a, apexKey)
+}
+
+// openToQueryClients reports whether a zone is restricted to clients that may also query the zone
+// with this apex key.
+func (g *Guards) openToQueryClients(zone record.Name, apexKey []byte) bool {
+	if zone == "" {
+		return false
+	}
+	rules, guarded := g.zones[string(zone.Key())]
+	return guarded && !slices.ContainsFunc(rules, func(r Rule) bool { return !admitAll(g.zones[string(apexKey)], &r) })
+}
+
+// openToSecondaries reports whether all clients whose transfers contain the records of an audience
+// may query or transfer the zone with this apex key.
+func (g *Guards) openToSecondaries(a record.Audience, apexKey []byte) bool {
+	source, _ := record.NameFromKey(apexKey)
+	secondaries := g.rules.transferRules(a.Zone)
+	if len(secondaries) == 0 {
+		return true
+	}
+	queries := g.zones[string(apexKey)]
+	queriesAndTransfers := slices.Concat(queries, g.rules.transferRules(source))
+	for i := range secondaries {
+		r, allowed := &secondaries[i], queriesAndTransfers
+		if a.View != "" && r.View != a.View {
+			continue
+		}
+		if g.rules.Writer(Client{Key: r.Key}, source).Limited {
+			allowed = queries
+		}
+		if !admitAll(allowed, r) {
+			return false
+		}
+	}
+	return true
+}
+
+// transferRules returns the rules that allow transfers of all records of a zone, or of any zone if
+// zone is empty. Generated records belong to no key, so rules with Own do not reveal them.
+func (s *Snapshot) transferRules(zone record.Name) (out []Rule) {
+	collect := func(rules []Rule) {
+		for _, r := range rules {
+			applies := zone == "" || r.appliesToZone(zone) && !s.Writer(Client{Key: r.Key}, zone).Limited
+			if r.Allow&Transfer != 0 && !r.Own && applies {
+				out = append(out, r)
+			}
+		}
+	}
+	if zone != "" {
+		collect(s.rules[zone.Lower()])
+		collect(s.rules[EveryZone])
+		return out
+	}
+	for _, rules := range s.rules {
+		collect(rules)
+	}
+	return out
+}
+
+// admitAll reports whether rules allow queries or transfers to every client that matches the rule
+// clients.
+func admitAll(rules []Rule, clients *Rule) bool {
 	from := clients.Prefixes
 	if len(from) == 0 {
 		from = allAddresses
 	}
-	return !slices.ContainsFunc(from, func(p netip.Prefix) bool { // no rule covers all of p
-		return !slices.ContainsFunc(rules, func(r Rule) bool {
-			return r.Allow&(Query|Transfer) != 0 && !r.OverHTTP() && (r.Key == "" || r.Key == clients.Key) && (!r.TLS || clients.TLS) &&
-				(len(r.Prefixes) == 0 || slices.ContainsFunc(r.Prefixes, func(q netip.Prefix) bool { return q.Bits() <= p.Bits() && q.Contains(p.Addr()) }))
-		})
-	})
+	for _, network := range from {
+		first := Client{From: network.Addr(), Key: clients.Key, TLS: clients.TLS}
+		contains := func(p netip.Prefix) bool { return p.Bits() <= network.Bits() && p.Contains(network.Addr()) }
+		admits := func(r Rule) bool {
+			return r.allowsClient(first, Query|Transfer) && (len(r.Prefixes) == 0 || slices.ContainsFunc(r.Prefixes, contains))
+		}
+		if !slices.ContainsFunc(rules, admits) {
+			return false
+		}
+	}
+	return true
 }

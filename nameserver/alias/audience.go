@@ -31,6 +31,7 @@ type Audiences interface {
 	// As returns the zones as the clients of a DNS view see them.
 	As(view string) lookup.Reader
 	// MayQuery reports whether all clients of an audience may query the zone with this apex key.
+	// Secondaries are clients, too; it suffices that they may transfer that zone.
 	MayQuery(a record.Audience, apexKey []byte) bool
 }
 

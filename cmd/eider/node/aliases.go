@@ -1,6 +1,7 @@
 package node
 
 import (
+	"net/netip"
 	"slices"
 
 	"github.com/eider-dns/eider/nameserver/alias"
@@ -88,13 +89,14 @@ func (v aliasView) As(view string) lookup.Reader {
 
 func (v aliasView) MayQuery(a record.Audience, apexKey []byte) bool {
 	rules := accessGuards(v.View)
-	if rules == nil || a.Zone != "" && rules.OpenToAllOf(a.Zone.Key(), apexKey) {
+	if rules.OpenTo(nil, apexKey) {
 		return true
 	}
+	var prefixes []netip.Prefix
 	for _, view := range v.ClientViews() {
-		if view.Name == a.View && !view.HasLocations() && len(view.Prefixes) > 0 {
-			return rules.OpenTo(view.Prefixes, apexKey)
+		if view.Name == a.View && !view.HasLocations() {
+			prefixes = view.Prefixes
 		}
 	}
-	return rules.OpenTo(nil, apexKey)
+	return rules.OpenToAudience(a, prefixes, apexKey)
 }

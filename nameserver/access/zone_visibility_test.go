@@ -1,0 +1,61 @@
+package access
+
+import (
+	"net/netip"
+	"testing"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+func TestCopiedDataReachesOnlyClientsOfItsZone(t *testing.T) {
+	source, copied, key := record.MustName("source.test."), record.MustName("copy.test."), record.MustName("k.")
+	office := []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}
+	transfer := func(zone record.Name, view string) Rule {
+		return Rule{Zone: zone, Key: key, Allow: Transfer, View: view}
+	}
+	own := func(zone record.Name) Rule { return Rule{Zone: zone, Key: key, Allow: Update, Own: true} }
+	for name, tt := range map[string]struct {
+		rules        []Rule
+		common, view bool // the common records of the copy, and those of the view office, may have the data
+	}{
+		"no secondary":                 {nil, true, true},
+		"other query client":           {[]Rule{{Zone: copied, Key: key, Allow: Query}}, false, true},
+		"secondary of the copy":        {[]Rule{transfer(copied, "")}, false, true},
+		"secondary of the view":        {[]Rule{transfer(copied, "office")}, false, false},
+		"secondary in the network":     {[]Rule{{Zone: copied, Prefixes: office, Allow: Transfer}}, true, true},
+		"secondary that may query":     {[]Rule{transfer(copied, "office"), {Zone: source, Key: key, Allow: Query}}, true, true},
+		"secondary of both zones":      {[]Rule{transfer(copied, ""), transfer(source, "")}, true, true},
+		"secondary of all zones":       {[]Rule{transfer(EveryZone, "")}, true, true},
+		"source only over TLS":         {[]Rule{transfer(copied, ""), {Zone: source, Key: key, Allow: Transfer, TLS: true}}, false, true},
+		"own records of the source":    {[]Rule{transfer(EveryZone, ""), own(source)}, false, true},
+		"own records of the copy":      {[]Rule{transfer(copied, ""), own(copied)}, true, true},
+		"all zones below another name": {[]Rule{{Zone: EveryZone, Key: key, Allow: Update | Transfer, Match: MatchSubtree, Owner: copied}}, false, true},
+	} {
+		f := newFixture(t)
+		if _, err := f.AddKey(t.Context(), testKey("k.")); err != nil {
+			t.Fatal(err)
+		}
+		for _, r := range append(tt.rules, Rule{Zone: source, Prefixes: office, Allow: Query}, Rule{Zone: copied, Prefixes: office, Allow: Query}) {
+			if _, _, err := f.AddRule(t.Context(), r); err != nil {
+				t.Fatal(name, err)
+			}
+		}
+		g := f.snapshot(NewCache(f.Secret)).Guards(nil)
+		if got := g.OpenToAllOf(copied.Key(), source.Key()); got != tt.common {
+			t.Errorf("%s: got %v for the common records", name, got)
+		}
+		for _, zone := range []record.Name{copied, ""} {
+			if got := g.OpenToAudience(record.Audience{View: "office", Zone: zone}, office, source.Key()); got != tt.view {
+				t.Errorf("%s: got %v for the view in zone %q", name, got, zone)
+			}
+		}
+	}
+}
+
+func TestUnreadableQueryRuleOpensZoneToNoClient(t *testing.T) {
+	zone := record.MustName("source.test.")
+	s := &Snapshot{queryRules: map[string][]Rule{string(zone.Key()): {{Zone: zone, Allow: Query}}}} // as from denyQueriesRule
+	if s.Guards(nil).OpenTo(nil, zone.Key()) {
+		t.Error("the zone is open to all clients")
+	}
+}
