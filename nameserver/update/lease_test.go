@@ -59,6 +59,18 @@ func TestLeaseIsGrantedWithinLimits(t *testing.T) {
 	}
 }
 
+func TestTruncatedOptionIsAFormatError(t *testing.T) {
+	b := newLeaseServer(t)
+	before := b.dump()
+	for _, claimed := range []byte{2, 8} {
+		msg := pack(t, withLease(t, updateMsg(t, 1, "", "h.example.org. 60 IN A 192.0.2.1"), "00000064"))
+		msg[len(msg)-leaseSize-1] = claimed // the length of the option
+		if reply := b.Handle(msg, localAddr, false); reply[3]&15 != dns.RcodeFormatError || b.dump() != before {
+			t.Errorf("length %d: response %x; zone:\n%s", claimed, reply, b.dump())
+		}
+	}
+}
+
 // A client may refresh its lease with the same bytes from the same socket.
 func TestIdenticalRefreshRenewsLeaseWithoutNewSerial(t *testing.T) {
 	b := newLeaseServer(t)

@@ -243,6 +243,9 @@ func (a *request) check(view View) (code rcode, decided bool) {
 	if code != noError {
 		return code, true
 	}
+	if !new(dns.Query).ParseOptions(options) {
+		return formErr, true // RFC 6891 section 7
+	}
 	key := a.message.zone.Key()
 	ref, ok := view.Zone(key)
 	switch {

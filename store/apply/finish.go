@@ -23,6 +23,7 @@ func (b *batchState) finish() error {
 		}
 	}
 	ch.collectTouched(b.tree)
+	b.keepSignatures()
 	for i := range ch.zones {
 		z := &ch.zones[i]
 		if err := b.checkAndAdaptViews(z, ch.touchedIn(z.id)); err != nil {
