@@ -39,6 +39,9 @@ type Source struct {
 	directory string      // directory in which it was found; empty: named explicitly
 }
 
+// FromDirectory reports whether the file was found in a directory, and not named explicitly.
+func (src Source) FromDirectory() bool { return src.directory != "" }
+
 // newSource returns the source for a path that is not a directory.
 func newSource(path string, info fs.FileInfo, zone, origin record.Name) Source {
 	src := Source{Path: path, Zone: zone, Origin: origin}
@@ -180,8 +183,14 @@ func (f *finder) addDirectory(dir string) {
 // soaPattern matches an SOA record, which is near the start of a zone file.
 var soaPattern = regexp.MustCompile(`(?i)\sSOA\s`)
 
+// includePattern matches an $INCLUDE directive.
+var includePattern = regexp.MustCompile(`(?im)^\$INCLUDE\s`)
+
+// errFoundSOA stops the search for an SOA record.
+var errFoundSOA = errors.New("found an SOA record")
+
 // isZoneFile reports whether a file in a directory is a zone file: its name ends in .zone, or it is
-// named like a zone file and contains an SOA record.
+// named like a zone file and has an SOA record, which may be in an included file.
 func isZoneFile(path string) bool {
 	if strings.EqualFold(filepath.Ext(path), zoneSuffixes[0]) {
 		return true
@@ -195,7 +204,22 @@ func isZoneFile(path string) bool {
 	}
 	defer file.Close()
 	head, _ := io.ReadAll(io.LimitReader(text.NewReader(file), zonefile.DetectWindow))
-	return soaPattern.Match(head) || zonefile.IsRaw(head)
+	if soaPattern.Match(head) || zonefile.IsRaw(head) {
+		return true
+	}
+	includes := includePattern.Match(head)
+	if !includes && len(head) < zonefile.DetectWindow {
+		return false
+	}
+	o := zonefile.Options{Form: zonefile.RFC1035, Origin: record.Root, Part: true, Lenient: true, IncludeAny: true}
+	_, err = zonefile.ReadFile(path, o, func(rr zonefile.RR) error {
+		if rr.Type == record.TypeSOA {
+			return errFoundSOA
+		}
+		return nil
+	})
+	// An error may hide the SOA record of an included file. Loading the file reports it.
+	return errors.Is(err, errFoundSOA) || err != nil && includes
 }
 
 // TextSource returns a source for zone file content that is not a file. Messages and the zone

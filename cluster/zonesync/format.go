@@ -2,6 +2,7 @@ package zonesync
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -31,7 +32,7 @@ func (z *ZonePlan) print(w io.Writer) {
 	if z.Create {
 		title = "new zone"
 	}
-	fmt.Fprintf(w, "%s %s (%s)\n", title, z.Apex, operator.Sanitize(z.File))
+	fmt.Fprintf(w, "%s %s (%s)\n", title, z.Apex, cmp.Or(operator.Sanitize(z.File), "no file"))
 	nameWidth, ttlWidth, typeWidth := 0, 0, 0
 	for i := range z.Changes {
 		c := &z.Changes[i]

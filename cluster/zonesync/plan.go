@@ -15,12 +15,16 @@ type Plan struct {
 	Owner  record.OwnerID // owner of the managed records; empty: records without an owner
 	Zones  []*ZonePlan    // only zones with changes, conflicts or notes
 	InSync int            // number of zones without changes and conflicts
+
+	// Unresolved is the number of differences that the plan only names in notes: zones without a
+	// file, and records without an owner in RRsets of a file. It is not saved.
+	Unresolved int
 }
 
 // ZonePlan is the part of a plan for one zone.
 type ZonePlan struct {
 	Apex    record.Name
-	File    string
+	File    string // empty: the zone has no file, and the plan only a note
 	Create  bool   // the zone does not exist
 	Lenient bool   // record.OpLenient
 	Serial  uint32 // of the file; only used for new zones and for those that cover it with a signature or digest

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/client"
@@ -61,7 +62,11 @@ func (s *Syncer) Plan(ctx context.Context, sources []zoneload.Source) (*Plan, er
 	if err = errors.Join(append(invalid, err)...); err != nil {
 		return nil, err
 	}
-	return plan, s.addZones(ctx, plan, batch)
+	err = s.addZones(ctx, plan, batch)
+	if err == nil && plan.Owner != "" && slices.ContainsFunc(sources, zoneload.Source.FromDirectory) {
+		err = s.addZonesWithoutFile(ctx, plan, paths)
+	}
+	return plan, err
 }
 
 // addZones adds the plans for some files.
