@@ -7,9 +7,6 @@ import (
 	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/rsa"
-	"crypto/sha1" // for DS records of other signers
-	"crypto/sha256"
-	"crypto/sha512"
 	"crypto/x509"
 	"encoding/binary"
 	"errors"
@@ -65,17 +62,7 @@ func (k *Key) Tag() uint16 { return KeyTag(k.DNSKEY) }
 func (k *Key) Algorithm() uint8 { return KeyAlgorithm(k.DNSKEY) }
 
 // KeyTag returns the key tag of DNSKEY rdata (RFC 4034 appendix B).
-func KeyTag(dnskey []byte) uint16 {
-	var sum uint32
-	for i, c := range dnskey {
-		if i&1 == 0 {
-			sum += uint32(c) << 8
-		} else {
-			sum += uint32(c)
-		}
-	}
-	return uint16(sum + sum>>16)
-}
+func KeyTag(dnskey []byte) uint16 { return record.KeyTag(dnskey) }
 
 // KeyAlgorithm returns the algorithm of DNSKEY rdata, or 0 if it is too short.
 func KeyAlgorithm(dnskey []byte) uint8 {
@@ -232,28 +219,15 @@ func matchKey(dnskey []byte, private crypto.Signer) (Key, error) {
 
 // DS digest types (RFC 4034, RFC 4509, RFC 6605). Eider never publishes SHA-1 digests.
 const (
-	DigestSHA1   = 1
-	DigestSHA256 = 2
-	DigestSHA384 = 4
+	DigestSHA1   = record.DigestSHA1
+	DigestSHA256 = record.DigestSHA256
+	DigestSHA384 = record.DigestSHA384
 )
 
 // DS returns the DS or CDS rdata for a key of the zone at apex (RFC 4034 section 5.1.4), or nil for
 // an unsupported digest type.
 func DS(apex record.Name, dnskey []byte, digest uint8) []byte {
-	text := append([]byte(apex.Lower()), dnskey...)
-	ds := append(binary.BigEndian.AppendUint16(nil, KeyTag(dnskey)), KeyAlgorithm(dnskey), digest)
-	switch digest {
-	case DigestSHA1:
-		sum := sha1.Sum(text)
-		return append(ds, sum[:]...)
-	case DigestSHA256:
-		sum := sha256.Sum256(text)
-		return append(ds, sum[:]...)
-	case DigestSHA384:
-		sum := sha512.Sum384(text)
-		return append(ds, sum[:]...)
-	}
-	return nil
+	return record.DSOf(apex, dnskey, digest)
 }
 
 // DeleteCDS and DeleteCDNSKEY ask the parent zone to remove all DS records (RFC 8078 section 4).

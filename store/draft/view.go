@@ -13,9 +13,11 @@ type View interface {
 	RRsets(zone uint32, from record.Name) iter.Seq[record.RRset]
 }
 
-// GeneratedIn returns the kinds of records that the cluster generates for a zone.
+// GeneratedIn returns the records that the cluster generates for a zone. The result is valid while
+// the view is open.
 func GeneratedIn(view View, apex record.Name) Generated {
-	return Generated{Digest: view.ZoneSetting(apex, record.ZoneZONEMD) != nil, Signatures: view.ZoneSetting(apex, record.ZoneDNSSEC) != nil}
+	classes := ClassesIn(view, apex)
+	return Generated{Digest: classes.Digest, Signatures: classes.Signed, Records: classes}
 }
 
 // On returns a draft that replaces the content of a zone in view with next. ok is false if the zone

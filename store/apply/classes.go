@@ -1,0 +1,32 @@
+package apply
+
+import (
+	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// classifier returns the classifier for the records of a zone. Its results must only have an effect
+// from level7 on.
+func (b *batchState) classifier(z *zoneState) record.Classifier {
+	c := record.NewClassifier(currentZones{b}, z.apex)
+	content := &zoneState{id: z.id} // looking up a zone may move z
+	c.HasAddressSource = func(name record.Name) bool { return b.hasSource(content, name.Key()) }
+	return c
+}
+
+// currentZones implements record.ZoneSettings for the state within a change.
+type currentZones struct{ b *batchState }
+
+func (s currentZones) ZoneSetting(apex record.Name, n record.ZoneSetting) []byte {
+	return s.b.zoneSettingValue(apex.Key(), n)
+}
+
+func (s currentZones) ZoneOf(name record.Name) (record.Zone, bool) {
+	key := name.Key()
+	ref, ok := names.ZoneIn(s.b.tree.Root, key)
+	if !ok {
+		return record.Zone{}, false
+	}
+	apex, _ := record.NameFromKey(key[:ref.KeyLen])
+	return record.Zone{ID: ref.ID, Apex: apex}, true
+}

@@ -1,0 +1,117 @@
+package record
+
+import "slices"
+
+// Class determines who changes a record. Each record has exactly one.
+type Class uint8
+
+// The classes of records.
+const (
+	ClassUnowned   Class = iota // changed by any writer with access
+	ClassOwned                  // changed by its owner, or with an override
+	ClassGenerated              // changed by the cluster; it follows its source
+)
+
+// ZoneSettings provides zones with their settings. Views of the store implement it.
+type ZoneSettings interface {
+	Zones
+	ZoneSetting(apex Name, n ZoneSetting) []byte
+}
+
+// Classifier determines the classes of the records of one zone. With only Apex set, it describes a
+// zone in which the cluster generates nothing.
+type Classifier struct {
+	Apex    Name
+	Signed  bool // the cluster signs the zone
+	Digest  bool // the cluster generates its ZONEMD record
+	Catalog bool // the cluster produces this catalog
+	Reverse bool // the cluster maintains its PTR records
+
+	// HasAddressSource reports whether a name has a POOL or an ALIAS; nil: no name has one.
+	HasAddressSource func(name Name) bool
+
+	children ZoneSettings // provides the keys of child zones; nil: the cluster maintains no DS records
+}
+
+// NewClassifier returns the Classifier of a zone, which is valid as long as zones is. The caller
+// sets HasAddressSource.
+func NewClassifier(zones ZoneSettings, apex Name) Classifier {
+	has := func(n ZoneSetting) bool { return zones.ZoneSetting(apex, n) != nil }
+	c := Classifier{Apex: apex, Signed: has(ZoneDNSSEC), Digest: has(ZoneZONEMD)}
+	if !has(ZoneSecondary) {
+		c.Catalog = string(zones.ZoneSetting(apex, ZoneCatalog)) == CatalogProducer
+		c.Reverse, c.children = has(ZoneReverse), zones
+	}
+	return c
+}
+
+// ClassOf returns the class of the record of type t with the data and the owner of claim. The
+// record need not exist. Signatures have the type RRSIG.
+func (c *Classifier) ClassOf(name Name, t Type, claim Claim) Class {
+	switch {
+	case c.GeneratesRRset(name, t):
+		return ClassGenerated
+	case t == TypePTR && c.Reverse && claim.Owner == OwnerReverse:
+		return ClassGenerated
+	case t == TypeDS && c.maintainsDS(name, claim.RData):
+		return ClassGenerated
+	case claim.Owner != "":
+		return ClassOwned
+	}
+	return ClassUnowned
+}
+
+// GeneratesRRset reports whether every record of an RRset has ClassGenerated, whatever its data and
+// owner. Other RRsets of the types PTR and DS may contain single generated records.
+func (c *Classifier) GeneratesRRset(name Name, t Type) bool {
+	switch {
+	case c.Signed && MadeBySigning(t, name.Equal(c.Apex)):
+		return true
+	case c.Digest && t == TypeZONEMD && name.Equal(c.Apex):
+		return true
+	case c.Catalog && slices.ContainsFunc(catalogLabels[:], func(label string) bool { return name.In(c.Apex.Below(label)) }):
+		return true
+	}
+	return t.IsGenerated() && c.HasAddressSource != nil && c.HasAddressSource(name)
+}
+
+// catalogLabels are the labels below the apex of a catalog that contain its content (RFC 9432).
+var catalogLabels = [...]string{"zones", "version"}
+
+// maintainsDS reports whether a DS record belongs to a key with which the cluster signs a child
+// zone, unless the user manages the DS records of that zone (ZoneParent).
+func (c *Classifier) maintainsDS(child Name, ds []byte) bool {
+	if c.children == nil || len(ds) < 4 || child.Equal(c.Apex) || c.children.ZoneSetting(child, ZoneDNSSEC) == nil {
+		return false
+	}
+	if setting := c.children.ZoneSetting(child, ZoneParent); setting != nil && string(setting) != "auto" {
+		return false
+	}
+	if parent, ok := c.children.ZoneOf(child.Parent()); !ok || !parent.Apex.Equal(c.Apex) {
+		return false
+	}
+	for n := ZoneKey; n < ZoneKey+MaxZoneKeys; n++ {
+		dnskey, private, ok := SplitZoneKey(c.children.ZoneSetting(child, n))
+		if ok && len(private) > 0 && string(DSOf(child, dnskey, ds[3])) == string(ds) {
+			return true
+		}
+	}
+	return false
+}
+
+// ReplacesAutomaticPTR reports whether a record of type t that a user writes replaces the automatic
+// PTR record of its name.
+func (t Type) ReplacesAutomaticPTR() bool { return t == TypePTR || t == TypeCNAME }
+
+// SurvivesReplacement reports whether a generated record of type t stays if the content of its zone
+// is replaced by content that lacks it. has reports whether the new content has a type at the name
+// of the record. The result is false for records that are generated again from the new content.
+func SurvivesReplacement(t Type, has func(Type) bool) bool {
+	switch {
+	case t == TypeDS:
+		return has(TypeNS)
+	case t == TypePTR:
+		return !has(TypePTR) && !has(TypeCNAME)
+	}
+	return !t.IsGenerated() && !MadeBySigning(t, true)
+}
