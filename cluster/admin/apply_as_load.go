@@ -78,7 +78,7 @@ func (s *Server) applyAsLoad(ctx context.Context, caller operator.Caller, c reco
 	if err != nil {
 		return res, err
 	}
-	previewed, err := preview.Preview.Propose(ctx, []record.Change{{By: c.By, Pre: c.Pre, Ops: c.Ops}})
+	previewed, err := preview.Preview.Propose(ctx, []record.Change{{By: c.By, Pre: c.Pre, Ops: c.Ops, Level: c.Level}})
 	if err != nil || previewed[0].Status == record.Refused {
 		return previewed[0], err
 	}

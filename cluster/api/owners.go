@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bytes"
 	"iter"
 	"maps"
 	"net/http"
@@ -70,6 +71,8 @@ type reassignment struct {
 	below      bool
 	t          record.Type    // 0: all
 	from, to   record.OwnerID // from is empty for any owner, to for none
+
+	startZone, startName record.Name // where the previous request ended; empty: at the beginning
 }
 
 func parseReassignment(c *endpoint.Call, body *client.OwnerChange) (r reassignment, err error) {
@@ -84,6 +87,14 @@ func parseReassignment(c *endpoint.Call, body *client.OwnerChange) (r reassignme
 	}
 	if body.Name != "" {
 		if r.name, err = endpoint.ParseAbsoluteName("name", body.Name); err != nil {
+			return r, err
+		}
+	}
+	if body.Start != (client.OwnerPosition{}) {
+		if r.startZone, err = endpoint.ParseAbsoluteName("start.zone", body.Start.Zone); err != nil {
+			return r, err
+		}
+		if r.startName, err = endpoint.ParseAbsoluteName("start.name", body.Start.Name); err != nil {
 			return r, err
 		}
 	}
@@ -141,21 +152,15 @@ func selectZones(view operator.Reader, apex record.Name) (iter.Seq[record.Zone],
 // owner yet.
 func (r *reassignment) rrsets(view operator.Reader, z record.Zone) iter.Seq2[record.RRset, [][]byte] {
 	return func(yield func(record.RRset, [][]byte) bool) {
-		if r.from != "" && !operator.HasClaims(view, z.Apex) {
-			return
+		start := r.name
+		if z.Apex.Equal(r.startZone) {
+			start = r.startName
 		}
-		for set := range draft.Written(draft.GeneratedIn(view, z.Apex).Without(z.Apex, view.RRsets(z.ID, r.name))) {
-			if r.name != "" && !set.Owner.Equal(r.name) && (!r.below || !set.Owner.In(r.name)) {
+		for set := range draft.Written(draft.GeneratedIn(view, z.Apex).Without(z.Apex, view.RRsets(z.ID, start))) {
+			if !r.coversName(set.Owner) {
 				return
 			}
-			if r.t != 0 && set.Type != r.t || !record.Claimable(set.Type, set.Owner.Equal(z.Apex)) {
-				continue
-			}
-			claims := operator.ClaimsOf(view, z.Apex, set.Owner, set.Type)
-			selected := slices.DeleteFunc(slices.Clone(set.Data), func(data []byte) bool {
-				owner := claims.Of(set.Type, data).Owner
-				return owner == r.to || owner == record.OwnerReverse || r.from != "" && owner != r.from
-			})
+			selected := r.selectRecords(view, z, &set, set.Data)
 			if len(selected) > 0 && !yield(set, selected) {
 				return
 			}
@@ -163,14 +168,65 @@ func (r *reassignment) rrsets(view operator.Reader, z record.Zone) iter.Seq2[rec
 	}
 }
 
+// disabledOps iterates over the ops that give the selected disabled records of a zone the new owner.
+func (r *reassignment) disabledOps(view operator.Reader, z record.Zone) iter.Seq[record.Op] {
+	return func(yield func(record.Op) bool) {
+		if z.Apex.Equal(r.startZone) || operator.FeatureLevel(view) < record.GrantLevel { // they are done, or have no owners yet
+			return
+		}
+		for set := range view.Notes(z.Apex, r.name) {
+			if !r.coversName(set.Owner) {
+				return
+			}
+			selected := r.selectRecords(view, z, &set.RRset, set.Note.Disabled)
+			op, _ := record.NoteOp(z.Apex, set.Owner, set.Type, set.Note.TTL, nil, selected) // only comments can be invalid
+			if len(selected) > 0 && !yield(op) {
+				return
+			}
+		}
+	}
+}
+
+func (r *reassignment) coversName(name record.Name) bool {
+	return r.name == "" || name.Equal(r.name) || r.below && name.In(r.name)
+}
+
+// selectRecords returns the selected records in data, which belongs to set, that do not have the new
+// owner yet.
+func (r *reassignment) selectRecords(view operator.Reader, z record.Zone, set *record.RRset, data [][]byte) [][]byte {
+	if r.t != 0 && set.Type != r.t || !record.Claimable(set.Type, set.Owner.Equal(z.Apex)) {
+		return nil
+	}
+	claims := operator.ClaimsOf(view, z.Apex, set.Owner, set.Type)
+	return slices.DeleteFunc(slices.Clone(data), func(d []byte) bool {
+		owner := claims.Of(set.Type, d).Owner
+		return owner == r.to || owner == record.OwnerReverse || r.from != "" && owner != r.from
+	})
+}
+
 // change returns the change for as many records as fit, and their number. The preconditions keep it
 // from adding a record again that was removed in the meantime.
 func (r *reassignment) change(view operator.Reader, zones iter.Seq[record.Zone]) (change record.Change, out client.OwnerChangeResult) {
 	size, zoneCount := 0, 0
 	for z := range zones {
+		isDone := r.startZone != "" && bytes.Compare(z.Apex.Key(), r.startZone.Key()) < 0
+		if isDone || r.from != "" && !operator.HasClaims(view, z.Apex) {
+			continue
+		}
 		before := len(change.Ops)
+		isFull := func() bool { return size > maxReassignedBytes || zoneCount == record.MaxResultZones }
+		for op := range r.disabledOps(view, z) {
+			if out.More = isFull(); out.More {
+				return change, out
+			}
+			change.Ops, out.Records = append(change.Ops, op), out.Records+len(op.Data)-1
+			for _, data := range op.Data {
+				size += recordOverhead + len(z.Apex) + len(op.Owner) + len(data)
+			}
+		}
 		for set, selected := range r.rrsets(view, z) {
-			if out.More = size > maxReassignedBytes || zoneCount == record.MaxResultZones; out.More {
+			if out.More = isFull(); out.More {
+				out.Next = client.OwnerPosition{Zone: z.Apex.String(), Name: set.Owner.String()}
 				return change, out
 			}
 			change.Pre = append(change.Pre, record.Precondition{Kind: record.PreRRsetEquals, Zone: z.Apex, Owner: set.Owner, Type: set.Type, Data: set.Data})

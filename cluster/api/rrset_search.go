@@ -62,7 +62,7 @@ func (search *rrsetSearch) searchZone(view operator.Reader, z record.Zone, curso
 		from = search.name
 	}
 	hasComments := view.ZoneSetting(z.Apex, record.ZoneNotes) != nil
-	sets := view.RRsets(z.ID, from)
+	sets := endpoint.AtName(view, search.name).RRsets(z.ID, from)
 	if len(search.types) == 0 { // an explicit type also selects generated records
 		sets = draft.GeneratedIn(view, z.Apex).Without(z.Apex, sets)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
@@ -58,7 +59,7 @@ func formatOps(ops []record.Op) string {
 
 // formatWriter describes the owner and the lease of a change.
 func formatWriter(op record.Op) (text string) {
-	w, _ := (&record.Change{Ops: []record.Op{op}}).Writer()
+	w, _ := (&record.Change{Ops: []record.Op{op}, Level: record.GrantLevel}).Writer()
 	if w.ID != "" {
 		text += " owner=" + string(w.ID)
 	}
@@ -216,6 +217,12 @@ func RuleText(r *access.Rule) string {
 	if r.Own {
 		flags = append(flags, "--own")
 	}
+	if r.Shared {
+		flags = append(flags, "--shared")
+	}
+	if r.Expires != 0 {
+		flags = append(flags, "--expires", formatLease(r.Expires))
+	}
 	if r.Match != access.MatchAny {
 		flags = append(flags, "--owner", r.OwnerText())
 	}
@@ -223,6 +230,16 @@ func RuleText(r *access.Rule) string {
 		flags = append(flags, "--type", zonefile.TypeString(t))
 	}
 	return strings.Join(flags, " ")
+}
+
+// formatLease returns a duration in the largest unit that divides it.
+func formatLease(d time.Duration) string {
+	for i, unit := range [...]time.Duration{24 * time.Hour, time.Hour, time.Minute} {
+		if d%unit == 0 {
+			return fmt.Sprintf("%d%c", d/unit, "dhm"[i])
+		}
+	}
+	return fmt.Sprintf("%ds", d/time.Second)
 }
 
 // quoteShellWord quotes a text as one word for a shell, if necessary.

@@ -24,6 +24,14 @@ type OwnerChange struct {
 	Type  string `json:"type,omitempty"`  // only records of this type
 	From  string `json:"from,omitempty"`  // only records of this owner
 	To    string `json:"to"`              // new owner; empty: none
+
+	Start OwnerPosition `json:"start,omitzero"` // Next of the previous result; earlier records are not read again
+}
+
+// OwnerPosition is a name in a zone at which an OwnerChange continues.
+type OwnerPosition struct {
+	Zone string `json:"zone"`
+	Name string `json:"name"`
 }
 
 // OwnerChangeResult is the result of an OwnerChange.
@@ -32,6 +40,8 @@ type OwnerChangeResult struct {
 	Index   uint64 `json:"index"`
 	Records int    `json:"records"`        // number of records whose owner has changed
 	More    bool   `json:"more,omitempty"` // not all records fit into one change; repeat the request
+
+	Next OwnerPosition `json:"next,omitzero"` // with More: the Start of the next request, which may be empty
 }
 
 // Owners lists the owners of a zone, or of all zones if apex is empty.

@@ -88,6 +88,7 @@ func (c *Collector) Fill(st *NodeStatus) {
 	st.Zones, st.DeletedZones, st.KeptBytes = t.Zones, t.Deleted, t.Kept
 	if st.Role == "leader" {
 		st.NotUndone = history.OverdueTrials(view, cmp.Or(st.ClusterClock, time.Now()))
+		fillConflicts(st, view, cmp.Or(st.ClusterClock, time.Now()))
 		st.FormerServers = c.former.servers(view, st.Left, time.Now())
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/reverse"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store/record"
 )
 
 // NodeStatus is the status that a node reports.
@@ -104,6 +105,9 @@ type NodeStatus struct {
 
 	Outdated      []checks.Outdated `json:"outdated_addresses,omitempty"` // reported by the leader: names whose POOL or ALIAS could not update their addresses
 	OutdatedNames int               `json:"outdated_names,omitempty"`     // the number of all such names
+
+	Conflicts      []Conflict             `json:"conflicts,omitempty"`       // from the leader: the first of each limited writer
+	ConflictCounts map[record.OwnerID]int `json:"conflict_counts,omitempty"` // the number of all of them, by writer
 
 	// ApplyPanics is the number of changes refused because of a bug since the node started.
 	ApplyPanics uint64   `json:"apply_panics,omitempty"`

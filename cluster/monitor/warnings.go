@@ -87,6 +87,7 @@ func (l *warningList) addNode(n *NodeStatus, now time.Time) {
 	for _, id := range n.NotUndone {
 		l.add("change %s was not confirmed and cannot be reverted: `eider confirm --undo %s` shows the reason, `eider confirm %s` keeps the change", id, id, id)
 	}
+	l.addConflicts(n)
 	for _, f := range n.FormerServers {
 		l.add("%s", f)
 	}

@@ -57,9 +57,12 @@ func aclCommands() *cli.Command {
 				"Everyone may query a zone without a query rule. If a zone has query rules, only matching clients may query it.\n"+
 				"A rule with --tls applies only to encrypted connections (query_tls_loc, query_quic_loc, query_https_loc). The client still needs the key or an address.\n"+
 				"--owner and --type restrict updates. --owner is NAME, subtree:NAME, wildcard:*.NAME (all names below NAME), self (the name of the key) or any.\nIf a rule lists types, it does not allow removing all types of a name at once.\n"+
-				"With --own, the key, token or user owns the records that it adds. It cannot change other records or use names that have them,\nand its zone transfers and API responses contain only its own records. This applies to all of its rules for the zone.",
+				"With --own, the key, token or user owns the records that it adds. It cannot change other records or use names that have them,\nand its zone transfers and API responses contain only its own records. This applies to all of its rules for the zone.\n"+
+				"--shared lets it add records to names and RRsets of others. With --expires, every update of a name renews its records there.",
 				"eider acl add --zone example.com --key ddns-key --allow update",
 				"eider acl add --zone example.com --key external-dns --allow update,transfer --own",
+				"eider acl add --zone example.com --key dhcp --allow update --own --expires 8d",
+				"eider acl add --zone example.com --key certbot --allow update --own --shared --owner _acme-challenge.example.com --type TXT",
 				"eider acl add --zone example.com --key acme --allow update --owner subtree:_acme-challenge.www.example.com --type TXT",
 				"eider acl add --zone example.com --token acme --allow update --owner subtree:_acme-challenge.example.com --type TXT",
 				"eider acl add --zone example.com --user carol --allow update --owner www.example.com --type A,AAAA",
@@ -80,6 +83,8 @@ func aclCommands() *cli.Command {
 				boolFlag("hidden", "answer denied clients from the parent zone instead of refusing their queries"),
 				stringFlag("view", "with transfer only: transfer the zone as clients of `VIEW` see it"),
 				boolFlag("own", "limit the key, token or user to its own records"),
+				boolFlag("shared", "with --own: allow adding records next to those of others"),
+				stringFlag("expires", "with --own: default and maximum lease `DURATION` of the records, for example 8d"),
 				&cli.StringFlag{Name: "owner", Value: "any", Usage: "`OWNER` names that may be updated"},
 				&cli.StringSliceFlag{Name: "type", Usage: "record `TYPE`s that may be updated, for example A,AAAA; repeatable; default: all"}),
 			ruleFromFlags, addRule),

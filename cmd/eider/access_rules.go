@@ -13,6 +13,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -85,6 +86,12 @@ func parseRule(c *cli.Context) (r access.Rule, err error) {
 		r.Prefixes = append(r.Prefixes, p)
 	}
 	r.TLS, r.Hidden, r.View, r.Own = c.Bool("tls"), c.Bool("hidden"), c.String("view"), c.Bool("own")
+	r.Shared = c.Bool("shared")
+	if c.IsSet("expires") {
+		if r.Expires, err = operator.ParseExpires(c.String("expires")); err != nil {
+			return r, fmt.Errorf("--%w", err)
+		}
+	}
 	for _, text := range splitLists(c.StringSlice("allow")) {
 		op, err := access.ParseOperation(text)
 		if err != nil {

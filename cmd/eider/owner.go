@@ -110,6 +110,7 @@ func changeOwner(ctx context.Context, c *cli.Context, node *client.Client, chang
 		if err != nil {
 			return err
 		}
+		change.Start = res.Next
 		if total.Index, total.More = res.Index, res.More; res.Status == record.OK.String() {
 			total.Status, total.Records = res.Status, total.Records+res.Records
 		}

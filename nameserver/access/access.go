@@ -324,6 +324,8 @@ type Rule struct {
 	Hidden   bool           // clients without access get responses from the parent zone
 	View     string         // only for Transfer: transfers contain the zone as clients of this view see it
 	Own      bool           // the client can only change and transfer its own records (Snapshot.Writer)
+	Shared   bool           // with Own: it may add records next to those of others
+	Expires  time.Duration  // with Own: the default and maximum lease of its records, in whole seconds; 0: none
 	Allow    Operation
 	Match    Match
 	Owner    record.Name
@@ -361,6 +363,10 @@ func (r *Rule) Check() error {
 		return fmt.Errorf("a rule with --own needs a key, a token, a user or a group, because an address cannot own records; for example --key dhcp")
 	case r.Own && (r.Allow&^(Update|Transfer) != 0 || r.View != ""):
 		return fmt.Errorf("a rule with --own can only allow update and transfer, without --view; for example --allow update,transfer --own")
+	case (r.Shared || r.Expires != 0) && (!r.Own || r.Allow&Update == 0):
+		return fmt.Errorf("--shared and --expires need a rule for updates of own records; add --allow update --own")
+	case r.Expires < 0 || r.Expires > record.MaxLease || r.Expires%time.Second != 0:
+		return fmt.Errorf("invalid lease %v: it must be from 1s to %.0fd, in whole seconds", r.Expires, record.MaxLease.Hours()/24)
 	case len(r.Prefixes) > MaxRuleList || len(r.Types) > MaxRuleList:
 		return fmt.Errorf("too many prefixes or types: at most %d prefixes and %d types per rule; add another rule", MaxRuleList, MaxRuleList)
 	case len(r.Group) > MaxGroup || strings.ContainsFunc(r.Group, func(c rune) bool { return c < ' ' || c == 0x7f }):
@@ -414,9 +420,10 @@ func (r *Rule) appliesToZone(zone record.Name) bool {
 }
 
 func (r *Rule) coversRRset(client Client, owner record.Name, t record.Type) bool {
-	if (len(r.Types) > 0 || t.Local()) && !slices.Contains(r.Types, t) {
-		return false
-	}
+	return (len(r.Types) == 0 && !t.Local() || slices.Contains(r.Types, t)) && r.coversName(client, owner)
+}
+
+func (r *Rule) coversName(client Client, owner record.Name) bool {
 	switch r.Match {
 	case MatchAny:
 		return true
@@ -481,10 +488,12 @@ type ruleJSON struct {
 	Person   string         `json:"person,omitempty"` // older releases ignore the whole rule
 	Group    string         `json:"group,omitempty"`  // older releases ignore the whole rule
 	Prefixes []netip.Prefix `json:"prefixes,omitempty"`
-	TLS      bool           `json:"tls,omitempty"`    // older releases ignore the whole rule
-	Hidden   bool           `json:"hidden,omitempty"` // like TLS
-	View     string         `json:"view,omitempty"`   // like TLS
-	Own      bool           `json:"own,omitempty"`    // needs record.OwnerLevel
+	TLS      bool           `json:"tls,omitempty"`     // older releases ignore the whole rule
+	Hidden   bool           `json:"hidden,omitempty"`  // like TLS
+	View     string         `json:"view,omitempty"`    // like TLS
+	Own      bool           `json:"own,omitempty"`     // needs record.OwnerLevel
+	Shared   bool           `json:"shared,omitempty"`  // needs record.GrantLevel
+	Expires  uint32         `json:"expires,omitempty"` // seconds; like Shared
 	Allow    []string       `json:"allow"`
 	Owner    string         `json:"owner"`
 	Types    []string       `json:"types,omitempty"`
@@ -493,6 +502,7 @@ type ruleJSON struct {
 // MarshalJSON returns the format that UnmarshalJSON parses.
 func (r Rule) MarshalJSON() ([]byte, error) {
 	j := ruleJSON{ID: r.ID, Zone: r.Zone.String(), Token: r.Token, Person: r.Person, Group: r.Group, Prefixes: r.Prefixes, TLS: r.TLS, Hidden: r.Hidden, View: r.View, Own: r.Own, Allow: r.Allow.Names(), Owner: r.OwnerText()}
+	j.Shared, j.Expires = r.Shared, uint32(r.Expires/time.Second)
 	if r.Key != "" {
 		j.Key = r.Key.String()
 	}
@@ -513,6 +523,7 @@ func (r *Rule) UnmarshalJSON(b []byte) error {
 		return err
 	}
 	*r = Rule{ID: j.ID, Token: j.Token, Person: j.Person, Group: j.Group, Prefixes: j.Prefixes, TLS: j.TLS, Hidden: j.Hidden, View: j.View, Own: j.Own}
+	r.Shared, r.Expires = j.Shared, time.Duration(j.Expires)*time.Second
 	if r.Zone, err = record.ParseName(j.Zone); err != nil {
 		return fmt.Errorf("zone: %w", err)
 	}

@@ -63,8 +63,9 @@ func (e *Editor) plan(plan func(view Reader, s *accessState) (record.Op, error))
 	}
 	s.version++
 	return record.Change{
-		Pre: []record.Precondition{pre},
-		Ops: []record.Op{op, {Kind: record.OpSetting, Type: record.SettingAccess, Data: [][]byte{s.encode()}}},
+		Level: levelOf(op),
+		Pre:   []record.Precondition{pre},
+		Ops:   []record.Op{op, {Kind: record.OpSetting, Type: record.SettingAccess, Data: [][]byte{s.encode()}}},
 	}, nil
 }
 

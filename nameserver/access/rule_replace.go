@@ -85,6 +85,7 @@ func Replace(view Reader, remove func(*Rule) bool, next []Rule) (record.Change, 
 		return len(op.Data) == 1 && string(op.Data[0]) == string(view.Setting(op.Type))
 	})
 	if len(c.Ops) > 0 {
+		c.Level = levelOf(c.Ops...)
 		s.version++
 		c.Ops = append(c.Ops, record.Op{Kind: record.OpSetting, Type: record.SettingAccess, Data: [][]byte{s.encode()}})
 	}

@@ -143,6 +143,7 @@ func (w *slotWriter) endChange() {
 		}
 		c.Ops = append(c.Ops, op)
 	}
+	c.Level = levelOf(c.Ops...)
 	clear(w.pending)
 	w.state.version++
 	w.state.keys, w.state.rules, w.state.fingerprint = w.usedSlots(record.SettingKeys), w.usedSlots(record.SettingRules), w.fingerprint

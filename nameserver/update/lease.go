@@ -75,11 +75,36 @@ func (l lease) repeatWindow() time.Duration {
 	return min(unsignedWindow, time.Duration(shortest)*time.Second/leaseWindows)
 }
 
-// writer returns the owner and the lease for the change of a message.
-func (a *request) writer() record.Writer {
-	w := a.snapshot.Writer(a.client, a.message.zone)
-	if l := a.message.lease; l.records != 0 && slices.ContainsFunc(a.message.ops, func(op record.Op) bool { return op.Kind == record.OpAdd }) {
-		w.Lease, w.KeyLease = l.records, l.keys
+// setWriter determines the owner and the leases for the change of a message. If an access rule
+// limits the lease of an added record, it shortens the granted lease accordingly.
+func (a *request) setWriter(change *record.Change) {
+	w, granted := a.snapshot.Writer(a.client, a.message.zone), &a.message.lease
+	if granted.records != 0 && slices.ContainsFunc(a.message.ops, func(op record.Op) bool { return op.Kind == record.OpAdd }) {
+		w.Lease, w.KeyLease = granted.records, granted.keys
 	}
-	return w
+	if w.Limited {
+		grants := make([]record.Grant, len(a.message.ops))
+		for i, op := range a.message.ops {
+			grants[i] = a.snapshot.Grant(a.client, a.message.zone, op.Owner, op.Type)
+			if op.Kind == record.OpAdd {
+				granted.shorten(op.Type, grants[i].MaxLease(op.Type))
+			}
+		}
+		w.Grants = record.EncodeGrants(grants)
+	}
+	if w != (record.Writer{}) {
+		change.SetWriter(w)
+	}
+}
+
+// typeKEY is the type of the records that can have a lease of their own.
+const typeKEY record.Type = 25
+
+// shorten limits the lease that applies to records of type t, if there is one.
+func (l *lease) shorten(t record.Type, limit uint32) {
+	if t == typeKEY && l.keys != 0 {
+		l.keys = record.ShorterLease(l.keys, limit)
+	} else if l.records != 0 {
+		l.records = record.ShorterLease(l.records, limit)
+	}
 }

@@ -348,9 +348,7 @@ func (s *Server) propose(ctx context.Context, accepted []*request, replies [][]b
 	for _, a := range accepted {
 		pre := append([]record.Precondition{a.snapshot.Precondition()}, a.message.pre...)
 		change := record.Change{ID: a.requestID(), By: a.author(), Pre: pre, Ops: a.message.ops}
-		if w := a.writer(); w != (record.Writer{}) {
-			change.SetWriter(w)
-		}
+		a.setWriter(&change)
 		if err := change.Fits(); err != nil { // one that is too large must not affect the others
 			s.options.Log.Debug("refused an update that exceeds a limit", slog.Any("err", err))
 			replies[a.index] = a.reply(refused)

@@ -105,6 +105,9 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 	if err == nil {
 		err = b.finish()
 	}
+	if err == nil {
+		err = b.checkApplied()
+	}
 	if err == nil && within > 0 && ch.changed {
 		err = b.requireConfirmation(c, ch.undo[0].root, within)
 	}
@@ -114,8 +117,10 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 	if err != nil {
 		b.rollback()
 		b.counters = before
+		b.storeConflicts(err)
 		return b.result(err)
 	}
+	b.storeConflicts(nil)
 	for i := range c.Ops {
 		b.warnAboutDS(&c.Ops[i])
 	}
@@ -124,6 +129,9 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 
 // applyOps applies the ops of a change in order, until one is refused.
 func (b *batchState) applyOps(ops []record.Op) (err error) {
+	if b.ch.writer.Limited && b.level >= level7 {
+		return b.applyLimitedOps(ops)
+	}
 	for i := 0; i < len(ops) && err == nil; i++ {
 		switch {
 		case ops[i].Kind == record.OpWriter && i+1 < len(ops) && !ops[i+1].Kind.Marker(): // it would be ignored
@@ -223,6 +231,7 @@ func (b *batchState) changeResult() record.Result {
 	res := record.Result{Status: record.OK, Index: b.index}
 	res.Reason, res.Coded = b.reason(ch.warning)
 	b.reportConflicts(&res)
+	b.reportSkipped(&res)
 	if !ch.changed {
 		res.Status = record.Unchanged
 		if ch.absentTargets > 0 && ch.removed == 0 {

@@ -29,8 +29,9 @@ type changeState struct {
 
 	preconditions []record.Precondition
 	writer        record.Writer
-	conflicts     conflicts   // of a limited writer
-	replacedName  record.Name // of the last OpReplaceRRset
+	limited       *limitedPlan // of a limited writer
+	conflicts     conflicts    // the same below level7
+	replacedName  record.Name  // of the last OpReplaceRRset
 	replacedType  record.Type
 
 	guardsOverridden bool // guards and owners do not apply (record.OpOverrule)
@@ -53,7 +54,7 @@ func (ch *changeState) reset() {
 	ch.undo, ch.arena, ch.zones = ch.undo[:0], ch.arena[:0], ch.zones[:0]
 	ch.changed, ch.settingsWritten, ch.removed, ch.absentTargets, ch.warning = false, false, 0, 0, nil
 	ch.guardsOverridden, ch.maintenance, ch.guardsChecked, ch.unconfirmed, ch.contentLost = false, false, false, false, false
-	ch.writer, ch.conflicts, ch.replacedType = record.Writer{}, conflicts{}, 0
+	ch.writer, ch.limited, ch.conflicts, ch.replacedType = record.Writer{}, nil, conflicts{}, 0
 }
 
 // save returns a copy of b that stays valid until the next change.

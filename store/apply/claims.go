@@ -214,10 +214,7 @@ func (b *batchState) checkPermanentRecords(z *zoneState) error {
 // claimRecords gives the records of an applied op the owner and the lease of the writer.
 func (b *batchState) claimRecords(s claimedSet, op *record.Op, old record.Claims) error {
 	w := &b.ch.writer
-	lease, start := int64(w.LeaseOf(s.t)), w.Start
-	if start == 0 {
-		start = max(b.time, 0)/1e9 + 1
-	}
+	lease, start := int64(w.LeaseOf(s.t)), b.leaseStart()
 	written, _ := b.recordsIn(s.z.id, s)
 	if !s.t.IsAddressSource() { // a POOL or ALIAS is the only record of its RRset
 		given := record.SortRData(s.t, op.Data)

@@ -8,183 +8,209 @@ import (
 	"github.com/eider-dns/eider/store/scan"
 )
 
-// A limited writer (record.Writer) sees only its own records, so its ops are narrowed to them. Ops
-// on records of others are skipped instead of refusing the change: a client that sends all its
-// names in one request would otherwise be blocked by a single conflict.
+// A limited writer (record.Writer) sees only its own records, so its ops are narrowed to them. If an
+// op conflicts with records of others, all ops on its name are skipped instead of refusing the
+// change: a client that sends all its names in one request would otherwise be blocked by a single
+// conflict. Conflicts are determined before the first op is applied (limited_plan.go).
 
-// conflicts describes the ops of a limited writer that were skipped.
-type conflicts struct {
-	skipped, applied int // ops
-	first            *record.Op
-}
-
-// applyLimited applies an op of a limited writer.
-func (b *batchState) applyLimited(op *record.Op) error {
-	switch op.Kind {
-	case record.OpAdd, record.OpRemove, record.OpRemoveRRset, record.OpRemoveName, record.OpReplaceRRset:
-	case record.OpNote:
-		if op.Type == 0 {
-			return refuse(record.ReasonLimitedOp, op.Kind, op.Owner)
-		}
-	case record.OpZoneDelete, record.OpZoneReturn, record.OpZoneUndelete, record.OpLoadCommit, record.OpExpire:
-		return refuse(record.ReasonLimitedOp, op.Kind, op.Owner)
-	default:
-		return b.applyOp(op)
-	}
-	if !op.Owner.Valid() {
-		return b.applyOp(op) // reports the error
-	}
-	s, err := b.resolveSet(op)
+// applyLimitedOps applies the ops of a limited writer.
+func (b *batchState) applyLimitedOps(ops []record.Op) error {
+	plan, err := b.planLimited(ops)
 	if err != nil {
 		return err
 	}
-	if op.Kind != record.OpNote {
-		if _, err := b.checkRData(op.Type, op.Data); err != nil {
+	b.ch.limited = plan
+	requested := b.ch.writer
+	for i := range plan.ops {
+		switch p := &plan.ops[i]; {
+		case p.name == nil:
+			err = b.applyOp(p.Op)
+		case p.name.isSkipped():
+			plan.skipped++
+		default:
+			lease := record.ShorterLease(requested.LeaseOf(p.Type), p.grant.MaxLease(p.Type))
+			b.ch.writer.Lease, b.ch.writer.KeyLease = lease, 0
+			plan.renewed = plan.renewed || lease != 0 && len(addedData(p.Op)) > 0
+			err = b.applyNarrowed(p)
+			b.ch.writer = requested
+		}
+		if err != nil {
 			return err
 		}
 	}
-	ops, conflict := b.narrow(s, op)
-	if op.Kind == record.OpNote && len(op.Data) > 1 && !conflict {
-		if data, _ := b.recordsIn(s.z.id, s); len(data) == 0 { // the name would then count as one of others
-			return refuse(record.ReasonLimitedDisable, op.Owner, s.t, b.ch.writer.ID)
+	for _, n := range plan.names {
+		if len(n.first.grant.Leases) == 0 || n.isSkipped() {
+			continue
+		}
+		if err := b.renewName(n.first); err != nil {
+			return err
 		}
 	}
-	c := &b.ch.conflicts
-	if conflict {
-		if c.skipped++; c.first == nil {
-			c.first = op
-		}
-	} else if len(ops) == 0 {
+	return nil
+}
+
+// applyNarrowed applies an op to the writer's own records.
+func (b *batchState) applyNarrowed(p *limitedOp) error {
+	s, err := b.resolveSet(p.Op)
+	if err != nil {
+		return err
+	}
+	known := b.ownRecords(s)
+	ops := b.narrowToOwn(s, p, known)
+	if len(ops) == 0 {
 		b.ch.absentTargets++
 	}
-	if !conflict || len(ops) > 0 {
-		c.applied++
+	if p.Kind == record.OpReplaceRRset { // the records that stay keep their leases
+		b.ch.replacedName, b.ch.replacedType = p.Owner, p.Type
 	}
 	for i := range ops {
 		if err := b.applyOp(&ops[i]); err != nil {
 			return err
 		}
 	}
+	if !p.joins {
+		return nil
+	}
+	if s, err = b.resolveSet(p.Op); err != nil {
+		return err
+	}
+	old := b.readClaims(s)
+	list := slices.Clone(old)
+	for _, d := range record.WithoutRDataFold(s.t, addedData(p.Op), known) {
+		if at, found := list.Search(s.t, d); found {
+			list[at].Shared = true
+		}
+	}
+	return b.writeClaims(s, old, list)
+}
+
+// narrowToOwn returns the ops that have the effect of an op on the writer's own records. own are
+// those of its RRset.
+func (b *batchState) narrowToOwn(s claimedSet, p *limitedOp, own [][]byte) (ops []record.Op) {
+	op, isFree := *p.Op, len(p.name.foreign) == 0
+	if op.Kind == record.OpRemoveName && !isFree {
+		for _, set := range b.claimedSetsAt(s) {
+			if data := b.ownRecords(set); len(data) > 0 {
+				op.Kind, op.Flags, op.Zone, op.Type, op.Data = record.OpRemove, op.Flags&^record.OpNoted, s.z.apex, set.t, data
+				ops = append(ops, op)
+			}
+		}
+		return ops
+	}
+	served, disabled := b.othersIn(s)
+	adds := len(addedData(&op)) > 0
+	if len(served)+len(disabled) == 0 && (isFree || adds || len(own) > 0) {
+		if len(own) == 0 && op.Kind == record.OpRemoveRRset {
+			op.Flags &^= record.OpNoted // its comments are not the writer's
+		}
+		return []record.Op{op}
+	}
+	if op.Kind == record.OpNote { // the comments of an RRset with records of others are theirs
+		if !adds {
+			return nil
+		}
+		if len(disabled) > 0 {
+			op.TTL = b.readNote(b.notesID(s.z), s.name, s.t).TTL
+		}
+		op.Data = append([][]byte{nil}, op.Data[1:]...)
+		return []record.Op{op}
+	}
+	if len(served) > 0 {
+		op.Flags |= record.OpKeepTTL
+	}
+	part := func(kind record.OpKind, data [][]byte) {
+		if len(data) > 0 {
+			op.Kind, op.Data = kind, data
+			ops = append(ops, op)
+		}
+	}
+	given := record.SortRData(s.t, op.Data)
+	switch op.Kind {
+	case record.OpAdd:
+		part(record.OpAdd, given)
+	case record.OpRemove:
+		part(record.OpRemove, slices.DeleteFunc(slices.Clone(own), func(d []byte) bool { return !record.HasRData(s.t, given, d) }))
+	case record.OpRemoveRRset:
+		part(record.OpRemove, own)
+	default:
+		part(record.OpRemove, record.WithoutRDataFold(s.t, own, given))
+		part(record.OpAdd, given)
+	}
+	return ops
+}
+
+// renewName renews the writer's records at the name of an op whose types have an imposed lease, so
+// that none of them expires before the others. It shortens no lease that is within its limit.
+func (b *batchState) renewName(p *limitedOp) error {
+	at, err := b.resolveSet(p.Op)
+	if err != nil {
+		return err
+	}
+	w := &b.ch.writer
+	start := b.leaseStart()
+	mayLeasePermanent := b.guardOf(at.z.apexKey) == nil // see checkNewLeases
+	for _, s := range b.claimedSetsAt(at) {
+		limit := p.grant.MaxLease(s.t)
+		if limit == 0 {
+			continue
+		}
+		end := start + int64(record.ShorterLease(w.LeaseOf(s.t), limit))
+		old := b.readClaims(s)
+		list := slices.Clone(old)
+		for i := range list {
+			if c := &list[i]; c.Owner == w.ID && (c.Expires != 0 || mayLeasePermanent) {
+				c.Expires, b.ch.limited.renewed = min(max(c.Expires, end), start+int64(limit)), true
+			}
+		}
+		if err := b.writeClaims(s, old, list); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
-// narrow returns the ops that have the effect of op on the writer's own records. conflict reports
-// whether op also addresses records or names of others.
-func (b *batchState) narrow(s claimedSet, op *record.Op) (ops []record.Op, conflict bool) {
-	if op.Kind != record.OpRemoveName && !record.Claimable(s.t, s.z.isApex(s.name)) {
-		return nil, true
+// leaseStart returns the start of the leases of the change in Unix seconds.
+func (b *batchState) leaseStart() int64 {
+	if b.ch.writer.Start != 0 {
+		return b.ch.writer.Start
 	}
-	adds := op.Kind == record.OpAdd || op.Kind == record.OpReplaceRRset && len(op.Data) > 0
-	hidesNames := adds && (s.t == record.TypeNS || s.t == record.TypeDNAME)
-	if !b.hasForeignRecords(s, hidesNames, adds && !s.t.IsKey()) {
-		return []record.Op{*op}, false
-	}
-	if op.Kind == record.OpRemoveName {
-		return b.removalsOfOwn(s, op)
-	}
-	// Until the end of the change, own includes the records that it has removed. The writer can
-	// therefore replace its records in two ops.
-	own := b.readClaims(s).OwnedBy(b.ch.writer.ID)
-	foreign := b.foreignRecords(s)
-	if op.Kind == record.OpNote {
-		if len(own) == 0 || len(foreign) > 0 {
-			return nil, true
-		}
-		return []record.Op{*op}, false
-	}
-	if len(own) == 0 && adds {
-		return nil, true
-	}
-	if len(foreign) == 0 && len(own) > 0 {
-		return []record.Op{*op}, false
-	}
-	data := record.WithoutRDataFold(s.t, record.SortRData(s.t, op.Data), foreign)
-	conflict = slices.ContainsFunc(op.Data, func(d []byte) bool { return record.HasRData(s.t, foreign, d) })
-	part := func(kind record.OpKind, data [][]byte) {
-		if len(data) > 0 {
-			flags := op.Flags&^record.OpNoted | record.OpKeepTTL
-			ops = append(ops, record.Op{Kind: kind, Flags: flags, Zone: op.Zone, Owner: op.Owner, Type: op.Type, TTL: op.TTL, Data: data})
-		}
-	}
-	switch {
-	case op.Kind == record.OpAdd, op.Kind == record.OpRemove:
-		part(op.Kind, data)
-	case adds:
-		part(record.OpRemove, record.WithoutRDataFold(s.t, own, data))
-		part(record.OpAdd, data)
-	default:
-		part(record.OpRemove, own)
-		conflict = len(own) == 0 && len(foreign) > 0
-	}
-	return ops, conflict
+	return max(b.time, 0)/1e9 + 1
 }
 
-// removalsOfOwn narrows OpRemoveName at a name that has records of others.
-func (b *batchState) removalsOfOwn(s claimedSet, op *record.Op) (ops []record.Op, conflict bool) {
+// addedData returns the records that an op adds, served or disabled.
+func addedData(op *record.Op) [][]byte {
+	switch {
+	case op.Kind == record.OpAdd, op.Kind == record.OpReplaceRRset:
+		return op.Data
+	case op.Kind == record.OpNote && len(op.Data) > 0:
+		return op.Data[1:]
+	}
+	return nil
+}
+
+// ownRecords returns the writer's served and disabled records of an RRset. Until the end of the
+// change, they include those that it has removed.
+func (b *batchState) ownRecords(s claimedSet) [][]byte {
+	return b.readClaims(s).OwnedBy(b.ch.writer.ID)
+}
+
+// othersIn returns the records of an RRset that the writer does not own and cannot take over.
+func (b *batchState) othersIn(s claimedSet) (served, disabled [][]byte) {
+	claims := b.readClaims(s)
+	isAvailable := func(d []byte) bool { return claims.Of(s.t, d).IsAvailableTo(b.ch.writer.ID) }
+	disabled = slices.DeleteFunc(b.readNote(b.notesID(s.z), s.name, s.t).Disabled, isAvailable)
+	if !b.isGenerated(s) { // otherwise their POOL or ALIAS decides
+		served, _ = b.recordsIn(s.z.id, s)
+	}
+	return slices.DeleteFunc(served, isAvailable), disabled
+}
+
+// claimedSetsAt returns the RRsets with claims at the name of s.
+func (b *batchState) claimedSetsAt(s claimedSet) (sets []claimedSet) {
 	prefix := append(append(layout.AppendID(nil, layout.Claim, b.notesID(s.z)), s.name...), 0)
 	for key := range (scan.Reader{Root: b.tree.Root}).Prefix(prefix) {
 		_, _, s.t, _ = layout.SplitSet(key)
-		if own := b.readClaims(s).OwnedBy(b.ch.writer.ID); len(own) > 0 {
-			ops = append(ops, record.Op{Kind: record.OpRemove, Flags: op.Flags &^ record.OpNoted, Zone: s.z.apex, Owner: op.Owner, Type: s.t, Data: own})
-		}
+		sets = append(sets, s)
 	}
-	return ops, len(ops) == 0
-}
-
-// foreignRecords returns the records of an RRset that the writer does not own and cannot take over.
-func (b *batchState) foreignRecords(s claimedSet) [][]byte {
-	if b.isGenerated(s) {
-		return nil // their POOL or ALIAS decides
-	}
-	claims := b.readClaims(s)
-	data, _ := b.recordsIn(s.z.id, s)
-	return slices.DeleteFunc(data, func(d []byte) bool {
-		owner := claims.Of(s.t, d).Owner
-		return owner == b.ch.writer.ID || owner == record.OwnerReverse
-	})
-}
-
-// hasForeignRecords reports whether a name has records that the writer does not own. Disabled
-// records count unless it owns a part of their RRset. With below, it includes the names below it.
-// With exceptApex, it ignores the SOA, NS and DNSSEC records of the apex.
-func (b *batchState) hasForeignRecords(at claimedSet, below, exceptApex bool) bool {
-	for _, space := range [...]byte{layout.RRset, layout.Maker, layout.Note} {
-		id := at.z.id
-		if space == layout.Note {
-			id = b.notesID(at.z)
-		}
-		prefix := append(layout.AppendID(nil, space, id), at.name...)
-		if !below {
-			prefix = append(prefix, 0)
-		}
-		for key, val := range (scan.Reader{Root: b.tree.Root}).Prefix(prefix) {
-			_, name, t, _ := layout.SplitSet(key)
-			switch s := (claimedSet{at.z, name, t}); {
-			case space == layout.Note:
-				if record.DisabledIn(val) > 0 && len(b.readClaims(s).OwnedBy(b.ch.writer.ID)) == 0 {
-					return true
-				}
-			case exceptApex && at.z.isApex(name) && (t == record.TypeSOA || t == record.TypeNS || record.MadeBySigning(t, true)):
-			case len(b.foreignRecords(s)) > 0:
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// checkConflicts refuses a change of which every op was skipped.
-func (b *batchState) checkConflicts() error {
-	if c := &b.ch.conflicts; c.skipped > 0 && c.applied == 0 {
-		return refuse(record.ReasonConflict, c.first.Owner, b.ch.writer.ID)
-	}
-	return nil
-}
-
-// reportConflicts adds the skipped ops to the result of a change that was applied.
-func (b *batchState) reportConflicts(res *record.Result) {
-	if c := &b.ch.conflicts; c.skipped > 0 {
-		res.Cause = record.CauseOwner
-		res.Reason, res.Coded = b.reason(record.NewReason(record.ReasonNoteConflict, c.first.Owner, b.ch.writer.ID, c.skipped))
-	}
+	return sets
 }

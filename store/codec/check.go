@@ -35,6 +35,8 @@ func Check(key, val []byte) error {
 		_, _, _, ok = layout.SplitSet(key)
 		list, _ := record.DecodeClaims(val)
 		ok = ok && len(list) > 0
+	case space == layout.Conflict:
+		_, ok = record.DecodeConflict(val)
 	case space == layout.Lease:
 		_, _, _, _, ok = layout.SplitLease(key)
 		ok = ok && record.Name(val).Valid()

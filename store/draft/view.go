@@ -30,9 +30,18 @@ func On(view View, next *Content, flags uint8) (d *Draft, ok bool) {
 	return Of(view.RRsets(zone.ID, zone.Apex), zone.Serial, GeneratedIn(view, zone.Apex), next, flags), true
 }
 
+// filteredView is a View that hides RRsets, so that finding the next name can take long.
+type filteredView interface {
+	RRsetsAt(zone uint32, name record.Name) iter.Seq[record.RRset]
+}
+
 // RRsetIn returns an RRset of a zone content. It has no data if it does not exist.
 func RRsetIn(view View, content uint32, owner record.Name, t record.Type) record.RRset {
-	for set := range view.RRsets(content, owner) {
+	sets := view.RRsets
+	if v, ok := view.(filteredView); ok {
+		sets = v.RRsetsAt
+	}
+	for set := range sets(content, owner) {
 		if !set.Owner.Equal(owner) {
 			break
 		}

@@ -37,7 +37,18 @@ type Claim struct {
 	RData   []byte
 	Owner   OwnerID
 	Expires int64 // end of the lease in Unix seconds; 0: the record is permanent
+
+	// Shared means that the record was added next to those of others (Grant.Shared). It gives its
+	// owner no right to the name.
+	Shared bool
 }
+
+// claimShared is the bit for Claim.Shared in the encoded end of a lease.
+const claimShared = 1 << 63
+
+// IsAvailableTo reports whether a limited writer may change the record: it is its own or an
+// automatic one.
+func (c Claim) IsAvailableTo(id OwnerID) bool { return c.Owner == id || c.Owner == OwnerReverse }
 
 // Excludes reports whether the record belongs to another owner than the writer id, who therefore
 // needs an override to change it.
@@ -85,7 +96,11 @@ func (list Claims) FirstExpiry() (first int64) {
 // Append appends the encoding of the list.
 func (list Claims) Append(dst []byte) []byte {
 	for _, c := range list {
-		dst = binary.BigEndian.AppendUint64(dst, uint64(c.Expires))
+		expires := uint64(c.Expires)
+		if c.Shared {
+			expires |= claimShared
+		}
+		dst = binary.BigEndian.AppendUint64(dst, expires)
 		dst = append(append(dst, byte(len(c.Owner))), c.Owner...)
 		dst = append(binary.BigEndian.AppendUint16(dst, uint16(len(c.RData))), c.RData...)
 	}
@@ -96,7 +111,8 @@ func (list Claims) Append(dst []byte) []byte {
 func DecodeClaims(b []byte) (list Claims, err error) {
 	r := reader{b: b}
 	for len(r.b) > 0 && r.err == nil {
-		c := Claim{Expires: int64(r.u64())}
+		expires := r.u64()
+		c := Claim{Expires: int64(expires &^ claimShared), Shared: expires&claimShared != 0}
 		c.Owner = OwnerID(r.next(int(r.u8())))
 		c.RData = r.next(int(r.u16()))
 		list = append(list, c)

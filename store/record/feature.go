@@ -25,6 +25,7 @@ var features = []struct {
 	{version6, "owners and leases of records (--owner, --expires), and access rules for own records"},
 	{version6, "PTR records that follow addresses (reverse=auto)"},
 	{version7, "reasons of changes that are long or have letters outside ASCII"},
+	{version7, "access rules that share names or impose a lease (--shared, --expires)"},
 }
 
 // FeaturesUpTo returns the features that become available when the feature level rises from one

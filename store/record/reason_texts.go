@@ -295,6 +295,7 @@ const (
 	ReasonLeaseTrial
 	ReasonLimitedDisable
 	ReasonNoteOtherOwner
+	ReasonTypeDenied
 )
 
 // reasons has the cause and the message of each reason. The wording may change at any time.
@@ -595,4 +596,5 @@ var reasons = [...]struct {
 	ReasonLeaseTrial:         {CauseRule, nil, "cannot give %v %v a lease in a change with confirmation: the undo would not make the record permanent again; give it the lease in a separate change"},
 	ReasonLimitedDisable:     {CauseRule, nil, "cannot disable all records of %v %v: disabled records have no owner, and %q is limited to its own records; remove them instead"},
 	ReasonNoteOtherOwner:     {CauseNone, nil, "%v %v already exists and belongs to %q, so it keeps that owner and any lease; to take it over: eider owner set"},
+	ReasonTypeDenied:         {CauseOwner, nil, "cannot change %[1]v: no access rule allows %[2]q to write %[3]v records; add one with --type %[3]v"},
 }

@@ -22,10 +22,14 @@ const MaxLease = 10 * 365 * 24 * time.Hour
 type Writer struct {
 	ID OwnerID
 
-	// Limited confines the writer to its own records, and to names without records of others;
-	// records without an owner count as those of others. Removals only affect its own records. Ops
-	// that conflict are skipped and the others applied (Result.HasConflict).
+	// Limited confines the writer to its own records, and to names that it uses or that have no
+	// records of others; records without an owner count as those of others. Removals only affect its
+	// own records. The ops on a name with a conflict are skipped, and the others applied
+	// (Result.HasConflict).
 	Limited bool
+
+	// Grants are the terms of the access rules for the ops of a limited writer.
+	Grants Grants
 
 	// Reassign gives the added records the owner ID even if they have another one, which needs
 	// OpOverrule. They keep their leases, unless Lease is set.
@@ -67,7 +71,11 @@ func (w Writer) Op() Op {
 	b := binary.BigEndian.AppendUint32([]byte{flags}, w.Lease)
 	b = binary.BigEndian.AppendUint32(b, w.KeyLease)
 	b = binary.BigEndian.AppendUint64(b, uint64(w.Start))
-	return Op{Kind: OpWriter, Owner: Root, Data: [][]byte{append(b, w.ID...)}}
+	op := Op{Kind: OpWriter, Owner: Root, Data: [][]byte{append(b, w.ID...)}}
+	if w.Grants != "" {
+		op.Data = append(op.Data, []byte(w.Grants))
+	}
+	return op
 }
 
 // maxTime is the last second of the year 9999.
@@ -80,14 +88,20 @@ func (c *Change) Writer() (Writer, error) {
 	if op == nil {
 		return Writer{}, nil
 	}
-	if len(op.Data) != 1 {
+	hasGrants := len(op.Data) == 2 && c.Level >= GrantLevel
+	if len(op.Data) != 1 && !hasGrants {
 		return Writer{}, NewReason(ReasonBadMarker, op.Kind)
 	}
 	r := reader{b: op.Data[0]}
 	flags := r.u8()
 	w := Writer{Limited: flags&writerLimited != 0, Reassign: flags&writerReassign != 0, Lease: r.u32(), KeyLease: r.u32(), Start: int64(r.u64())}
 	w.ID = OwnerID(r.b)
+	if hasGrants {
+		w.Grants = Grants(op.Data[1])
+	}
 	switch {
+	case hasGrants && !w.Limited:
+		return Writer{}, NewReason(ReasonBadMarker, op.Kind)
 	case r.err != nil, flags&^(writerLimited|writerReassign) != 0, w.Start < 0, w.Start > maxTime, w.Limited && (w.ID == "" || w.Reassign):
 		return Writer{}, NewReason(ReasonBadMarker, op.Kind)
 	case !w.ID.Valid():
@@ -104,12 +118,15 @@ func (c *Change) SetWriter(w Writer) {
 	if w != (Writer{}) {
 		c.Ops = append(c.Ops, w.Op())
 	}
+	if w.Grants != "" {
+		c.Level = max(c.Level, GrantLevel)
+	}
 }
 
 // HasLease reports whether c gives records a lease.
 func (c *Change) HasLease() bool {
 	w, _ := c.Writer()
-	return w.Lease|w.KeyLease != 0
+	return w.Lease|w.KeyLease != 0 || w.Grants.hasLeases()
 }
 
 // StartLeases sets the start of the leases of c. It rounds up, so that no lease ends early.
@@ -126,6 +143,6 @@ func Expire(zone, name Name, t Type, now time.Time) Op {
 	return Op{Kind: OpExpire, Zone: zone, Owner: name, Type: t, Data: [][]byte{binary.BigEndian.AppendUint64(nil, uint64(now.Unix()))}}
 }
 
-// HasConflict reports whether ops of a limited writer were skipped; Reason describes them. If all
-// ops were skipped, the change is refused.
+// HasConflict reports whether ops of a limited writer were skipped; Reason describes them. If the
+// other ops have no effect, the change is refused.
 func (res *Result) HasConflict() bool { return res.Cause == CauseOwner }

@@ -340,6 +340,9 @@ func (s sink) status(st monitor.NodeStatus) {
 	s.gauge(configDesc, boolValue(st.ConfigDiffers != ""))
 	s.gauge(diskErrorsDesc, float64(len(st.Troubles)))
 	s.gauge(incompatibleZonesDesc, float64(st.UnfitZones))
+	for writer, count := range st.ConflictCounts {
+		s.gauge(conflictsDesc, float64(count), string(writer))
+	}
 	s.gauge(renamedFilesDesc, float64(len(st.SetAside)))
 	s.gauge(appliedDesc, float64(st.Applied))
 	s.gauge(checkpointedDesc, float64(st.Checkpointed))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
@@ -37,6 +38,28 @@ func isZoneData(apex, name record.Name, t record.Type) bool {
 	return (t == record.TypeSOA || t == record.TypeNS) && name.Equal(apex)
 }
 
+// AtName returns a view for reading one name. Its iterators may end after that name: those of a
+// limited caller would otherwise skip the records of others up to the end of the zone.
+func AtName(view operator.Reader, name record.Name) operator.Reader {
+	v, restricted := view.(*restrictedView)
+	if !restricted {
+		return view
+	}
+	bounded := *v
+	bounded.onlyName = name
+	return &bounded
+}
+
+// isPastEnd reports whether an iteration ends at a name (AtName).
+func (v *restrictedView) isPastEnd(name record.Name) bool {
+	return v.onlyName != "" && !name.Equal(v.onlyName)
+}
+
+// RRsetsAt is RRsets for reading one name. draft.RRsetIn uses it.
+func (v *restrictedView) RRsetsAt(zone uint32, name record.Name) iter.Seq[record.RRset] {
+	return AtName(v, name).RRsets(zone, name)
+}
+
 // RRsets iterates over the visible RRsets of a zone.
 func (v *restrictedView) RRsets(zone uint32, from record.Name) iter.Seq[record.RRset] {
 	var apex record.Name
@@ -51,14 +74,27 @@ func (v *restrictedView) RRsets(zone uint32, from record.Name) iter.Seq[record.R
 	return func(yield func(record.RRset) bool) {
 		id := v.writerIn(apex).ID
 		for set := range sets {
+			if v.isPastEnd(set.Owner) {
+				return
+			}
 			if set.Sigs = nil; !isZoneData(apex, set.Owner, set.Type) && !v.isGeneratedFor(id, apex, &set) {
-				set.Data = operator.ClaimsOf(v.Reader, apex, set.Owner, set.Type).OwnedBy(id)
+				set.Data = ownedBy(id, operator.ClaimsOf(v.Reader, apex, set.Owner, set.Type), set.Type, set.Data)
 			}
 			if len(set.Data) > 0 && !yield(set) {
 				return
 			}
 		}
 	}
+}
+
+// ownedBy returns the records in data that belong to an owner.
+func ownedBy(id record.OwnerID, claims record.Claims, t record.Type, data [][]byte) (own [][]byte) {
+	for _, d := range data {
+		if claims.Of(t, d).Owner == id {
+			own = append(own, d)
+		}
+	}
+	return own
 }
 
 // isGeneratedFor reports whether a POOL or ALIAS of an owner generates an RRset.
@@ -70,23 +106,43 @@ func (v *restrictedView) ownsAny(id record.OwnerID, apex, name record.Name, t re
 	return len(operator.ClaimsOf(v.Reader, apex, name, t).OwnedBy(id)) > 0
 }
 
-// isNoteVisible reports whether the caller sees the comments and disabled records of an RRset.
-func (v *restrictedView) isNoteVisible(apex, name record.Name, t record.Type) bool {
+// visibleNote returns the part of the note of an RRset that the caller sees. A limited caller sees
+// its own disabled records, and the comments if all records of the RRset are its own.
+func (v *restrictedView) visibleNote(apex, name record.Name, t record.Type, note record.Note) record.Note {
 	w := v.writerIn(apex)
-	return !w.Limited || isZoneData(apex, name, t) || v.ownsAny(w.ID, apex, name, t)
+	if !w.Limited || note.Empty() {
+		return note
+	}
+	if isZoneData(apex, name, t) {
+		return record.Note{}
+	}
+	claims := operator.ClaimsOf(v.Reader, apex, name, t)
+	if len(claims.OwnedBy(w.ID)) == 0 {
+		return record.Note{}
+	}
+	if operator.FeatureLevel(v) < record.GrantLevel { // disabled records have no owner yet
+		return note
+	}
+	zone, _ := record.ZoneAt(v, apex)
+	all := slices.Concat(draft.RRsetIn(v.Reader, zone.ID, name, t).Data, note.Disabled)
+	if len(ownedBy(w.ID, claims, t, all)) < len(all) {
+		note.Comments = nil
+	}
+	note.Disabled = ownedBy(w.ID, claims, t, note.Disabled)
+	return note
 }
 
 func (v *restrictedView) NoteOf(apex, name record.Name, t record.Type) record.Note {
-	if !v.isNoteVisible(apex, name, t) {
-		return record.Note{}
-	}
-	return v.Reader.NoteOf(apex, name, t)
+	return v.visibleNote(apex, name, t, v.Reader.NoteOf(apex, name, t))
 }
 
 func (v *restrictedView) Notes(apex, from record.Name) iter.Seq[store.NotedSet] {
 	return func(yield func(store.NotedSet) bool) {
 		for set := range v.Reader.Notes(apex, from) {
-			if v.isNoteVisible(apex, set.Owner, set.Type) && !yield(set) {
+			if v.isPastEnd(set.Owner) {
+				return
+			}
+			if set.Note = v.visibleNote(apex, set.Owner, set.Type, set.Note); !set.Note.Empty() && !yield(set) {
 				return
 			}
 		}
@@ -143,6 +199,8 @@ func (c *Call) ZoneLine(view operator.Reader, z record.Zone) admin.ZoneLine {
 func (c *Call) limitChange(view *restrictedView, change *record.Change) error {
 	var limit record.Writer
 	var limited, unlimited record.Name
+	var grants []record.Grant
+	identity := c.AccessIdentity()
 	for i := range change.Ops {
 		op := &change.Ops[i]
 		if op.Kind.Marker() {
@@ -155,6 +213,9 @@ func (c *Call) limitChange(view *restrictedView, change *record.Change) error {
 			return c.CheckUnlimited(view, op.Zone, "change records of views")
 		default:
 			limit, limited = w, op.Zone
+			grant := view.rules.Grant(identity, op.Zone, op.Owner, op.Type)
+			grant.Denied = !view.rules.Allows(identity, access.Update, op.Zone, op.Owner, op.Type)
+			grants = append(grants, grant)
 		}
 	}
 	for i := range change.Pre {
@@ -169,9 +230,16 @@ func (c *Call) limitChange(view *restrictedView, change *record.Change) error {
 	case requested.ID != "" && requested.ID != operator.OwnerSelf && requested.ID != limit.ID:
 		return c.CheckUnlimited(view, limited, "choose an owner")
 	}
-	limit.Lease = requested.Lease
+	limit.Lease, limit.Grants = requested.Lease, record.EncodeGrants(grants)
 	change.SetWriter(limit)
 	return nil
+}
+
+// isConflict reports whether an op that no rule allows is a conflict of its name instead of an error
+// (Call.SkipsAliases).
+func (c *Call) isConflict(view *restrictedView, op *record.Op) bool {
+	return c.SkipsAliases && op.Type == record.TypeAlias && view.writerIn(op.Zone).Limited &&
+		operator.FeatureLevel(view) >= record.GrantLevel && view.rules.AllowsName(c.AccessIdentity(), op.Zone, op.Owner)
 }
 
 // widenPrecondition replaces a precondition that holds for the visible records of an RRset with one
@@ -182,7 +250,8 @@ func (v *restrictedView) widenPrecondition(pre *record.Precondition) {
 	}
 	zone, _ := record.ZoneAt(v, pre.Zone)
 	all := draft.RRsetIn(v.Reader, zone.ID, pre.Owner, pre.Type).Data
-	if len(all) == 0 || isZoneData(zone.Apex, pre.Owner, pre.Type) || !sameRecords(pre.Type, v.ClaimsOf(zone.Apex, pre.Owner, pre.Type).OwnedBy(v.writerIn(zone.Apex).ID), pre.Data) {
+	own := ownedBy(v.writerIn(zone.Apex).ID, v.ClaimsOf(zone.Apex, pre.Owner, pre.Type), pre.Type, all)
+	if len(all) == 0 || isZoneData(zone.Apex, pre.Owner, pre.Type) || !sameRecords(pre.Type, own, pre.Data) {
 		return
 	}
 	pre.Kind, pre.Data = record.PreRRsetEquals, nil

@@ -50,6 +50,7 @@ type restrictedView struct {
 	rules     *access.Snapshot
 	isVisible func(apex record.Name) bool
 	writerIn  func(apex record.Name) record.Writer // the limit to own records (limited_access.go)
+	onlyName  record.Name                          // see AtName; empty: all names
 }
 
 func (v *restrictedView) ZoneOf(name record.Name) (record.Zone, bool) {
@@ -176,7 +177,8 @@ func (c *Call) checkPermission(change *record.Change) error {
 		} else if _, ok := record.ZoneAt(view, op.Zone); !ok {
 			return ZoneNotFound(op.Zone)
 		}
-		if op.Type == 0 || !rules.Allows(identity, access.Update, op.Zone, op.Owner, op.Type) {
+		isAllowed := op.Type != 0 && rules.Allows(identity, access.Update, op.Zone, op.Owner, op.Type)
+		if !isAllowed && !c.isConflict(view.(*restrictedView), op) {
 			return Errorf(http.StatusForbidden, "no access rule allows %s to change %s %s; %s", c.Caller.Who, op.Owner, zonefile.TypeString(op.Type), c.AdminContacts())
 		}
 	}

@@ -23,6 +23,7 @@ func patchZone(c *endpoint.Call) error {
 	if err := c.ReadJSON(&body); err != nil {
 		return err
 	}
+	c.SkipsAliases = true // external-dns sends one for a CNAME at the apex
 	z, res, err := applyPatch(c, &body)
 	// A conflict is only a warning, even if nothing was applied. external-dns sends new records first
 	// and stops at an error, so one foreign name would block all its updates and deletions.

@@ -179,6 +179,9 @@ func writeZone(c *endpoint.Call, status int, state operator.Reader, z record.Zon
 	}
 	out := endpoint.JSONArray{Call: c, Status: status, Prefix: string(head[:len(head)-1]) + `,"rrsets":`}
 	includeDisabled := q.Get("include_disabled") != "false"
+	if onlyName {
+		state = endpoint.AtName(state, from)
+	}
 	sets := annotatedRRsets(state, z, from)
 	if viewName != "" {
 		sets = rrsetsInView(state, z, from, viewName)

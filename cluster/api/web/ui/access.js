@@ -19,7 +19,7 @@ import { formatDate, t } from './text.js';
  * boolean}} User
  * @typedef {{name: string, algorithm: string}} Key
  * @typedef {{id?: number, zone: string, key?: string, token?: string, person?: string, group?: string, prefixes?: string[], tls?:
- * boolean, allow: string[], owner: string, types?: string[], own?: boolean}} Rule
+ * boolean, allow: string[], owner: string, types?: string[], own?: boolean, shared?: boolean, expires?: number}} Rule
  * @typedef {import('./dom.js').Kid} Kid
  */
 

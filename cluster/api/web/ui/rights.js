@@ -51,5 +51,5 @@ const belongsToZone = (apex, set) => set.type === 'SOA' || (set.type === 'NS' &&
 /** The names and types of a rule as text. @param {Rule} r */
 export function describeRule(r) {
   const [how, name] = ruleOwner(r);
-  return [how === 'any' ? t.everyName : how === 'subtree' ? t.andBelow(withoutDot(name)) : how === 'wildcard' ? t.allBelow(withoutDot(name)) : how === 'self' ? t.ownName : withoutDot(name), r.types?.length && `(${r.types.join(', ')})`].filter(Boolean).join(' ') + (r.own ? `, ${t.ownRecordsOnly}` : '');
+  return [how === 'any' ? t.everyName : how === 'subtree' ? t.andBelow(withoutDot(name)) : how === 'wildcard' ? t.allBelow(withoutDot(name)) : how === 'self' ? t.ownName : withoutDot(name), r.types?.length && `(${r.types.join(', ')})`].filter(Boolean).join(' ') + [r.own && t.ownRecordsOnly, r.shared && t.sharedNames, r.expires && t.ruleLease(r.expires)].map((text) => (text ? `, ${text}` : '')).join('');
 }

@@ -350,6 +350,8 @@ export const t = {
   onlyOwnRecords: 'Only its own records',
   onlyOwnRecordsHow: 'It owns the records that it adds. It cannot see or change others, or add records to their names.',
   ownRecordsOnly: 'own records only',
+  sharedNames: 'also next to records of others',
+  ruleLease: (/** @type {number} */ seconds) => `expiring after ${seconds % 86400 ? countOf(seconds, 'second') : countOf(seconds / 86400, 'day')}`,
   undoUnlessConfirmed: 'Undo after 10 minutes unless confirmed',
   needsConfirmation: (/** @type {string[]} */ zones) => `Your change to ${zones.join(', ')} needs confirmation.`,
   undoneIn: 'It will be undone in',

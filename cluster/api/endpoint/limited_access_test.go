@@ -1,0 +1,44 @@
+package endpoint
+
+import (
+	"iter"
+	"testing"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
+)
+
+// countingReader counts the RRsets that are read.
+type countingReader struct {
+	operator.Reader
+	count int
+}
+
+func (r *countingReader) RRsets(zone uint32, from record.Name) iter.Seq[record.RRset] {
+	return func(yield func(record.RRset) bool) {
+		for set := range r.Reader.RRsets(zone, from) {
+			if r.count++; !yield(set) {
+				return
+			}
+		}
+	}
+}
+
+func TestLimitedLookupReadsOnlyItsName(t *testing.T) {
+	s := storetest.Open(t)
+	text := "z.test. 60 SOA ns.test. h.test. 1 1 1 1 1\nz.test. 60 NS ns.test.\n"
+	for _, label := range "bcdefghij" {
+		text += string(label) + ".z.test. 60 A 192.0.2.1\n"
+	}
+	s.LoadText(text)
+	all := &countingReader{Reader: s.View()}
+	defer all.Close()
+	view := &restrictedView{
+		Reader: all, isVisible: func(record.Name) bool { return true },
+		writerIn: func(record.Name) record.Writer { return record.Writer{ID: "token:a", Limited: true} },
+	}
+	if set, _, ok := operator.LookupRRset(view, record.MustName("b.z.test."), record.TypeA); !ok || len(set.Data) > 0 || all.count > 3 {
+		t.Errorf("got %v after reading %d RRsets", set, all.count)
+	}
+}

@@ -1,0 +1,36 @@
+package api
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
+)
+
+func TestReassignmentContinuesAtItsPosition(t *testing.T) {
+	s := storetest.Open(t)
+	const hosts = 2000
+	for _, apex := range []string{"a.test.", "b.test."} {
+		var text strings.Builder
+		fmt.Fprintf(&text, "%s 60 SOA ns.test. h.test. 1 1 1 1 1\n%[1]s 60 NS ns.test.\n", apex)
+		for i := range hosts {
+			fmt.Fprintf(&text, "h%d.%s 60 A 192.0.2.1\n", i, apex)
+		}
+		s.LoadText(text.String())
+	}
+	view := s.View()
+	defer view.Close()
+	r, total := reassignment{to: "git"}, 0
+	for range 10 { // the changes are not applied, so only the position ends this
+		_, out := r.change(view, view.Zones())
+		if total += out.Records; !out.More {
+			break
+		}
+		r.startZone, r.startName = record.MustName(out.Next.Zone), record.MustName(out.Next.Name)
+	}
+	if total != 2*hosts {
+		t.Errorf("selected %d records, want %d", total, 2*hosts)
+	}
+}

@@ -1,0 +1,74 @@
+package monitor
+
+import (
+	"fmt"
+	"iter"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// Conflict is a name that a writer with an access rule for its own records could not change.
+type Conflict struct {
+	Writer record.OwnerID `json:"writer"`
+	Zone   string         `json:"zone"`
+	Name   string         `json:"name"`
+	Last   time.Time      `json:"last"` // time of the last attempt
+	Why    string         `json:"why"`
+	Remedy string         `json:"remedy"`
+}
+
+// maxListedConflicts is the maximum number of conflicts of one writer in a status.
+const maxListedConflicts = 20
+
+// conflictReader is a Reader that has the conflicts of limited writers.
+type conflictReader interface {
+	Conflicts(now time.Time) iter.Seq[record.Conflict]
+}
+
+var _ conflictReader = (*store.View)(nil)
+
+// fillConflicts adds the unresolved conflicts to a status.
+func fillConflicts(st *NodeStatus, view operator.Reader, now time.Time) {
+	v, ok := view.(conflictReader)
+	if !ok {
+		return
+	}
+	st.ConflictCounts = map[record.OwnerID]int{}
+	for c := range v.Conflicts(now) {
+		if st.ConflictCounts[c.Writer]++; st.ConflictCounts[c.Writer] <= maxListedConflicts {
+			st.Conflicts = append(st.Conflicts, describeConflict(&c))
+		}
+	}
+}
+
+func describeConflict(c *record.Conflict) Conflict {
+	out := Conflict{Writer: c.Writer, Zone: c.Zone.String(), Name: c.Name.String(), Last: time.Unix(c.Time, 0).UTC()}
+	switch typeName := zonefile.TypeString(c.Type); {
+	case c.Kind == record.ConflictDenied:
+		out.Why = fmt.Sprintf("no access rule allows it to write %s records", typeName)
+		out.Remedy = "add a rule for the type " + typeName
+	case c.Kind == record.ConflictZoneData:
+		out.Why = fmt.Sprintf("the %s records belong to the zone", typeName)
+		out.Remedy = "configure the program to leave them out"
+	default:
+		out.Why = fmt.Sprintf("%v %s has records of others", c.OtherName, zonefile.TypeString(c.OtherType))
+		out.Remedy = "use another name, remove these records, or share the name with an access rule; " +
+			"to give them to the writer: eider owner set --force WRITER NAME"
+	}
+	return out
+}
+
+// addConflicts adds a warning for each conflict that a node lists.
+func (l *warningList) addConflicts(n *NodeStatus) {
+	for i, c := range n.Conflicts {
+		l.add("%s cannot change %s (last attempt %s) because %s; %s", c.Writer, c.Name, c.Last.Format(time.RFC3339), c.Why, c.Remedy)
+		isLast := i+1 == len(n.Conflicts) || n.Conflicts[i+1].Writer != c.Writer
+		if omitted := n.ConflictCounts[c.Writer] - maxListedConflicts; isLast && omitted > 0 {
+			l.add("%s has %s", c.Writer, operator.Count(omitted, "more conflict"))
+		}
+	}
+}

@@ -1,0 +1,112 @@
+package apply
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/scan"
+)
+
+// Clients hide or ignore conflicts, so the state keeps them for the operator (View.Conflicts).
+
+// maxWriterConflicts is the maximum number of stored conflicts of one writer.
+const maxWriterConflicts = 1000
+
+// firstConflict returns the conflict that the result of the change names, or nil.
+func (plan *limitedPlan) firstConflict() *record.Conflict {
+	if plan == nil {
+		return nil
+	}
+	for _, n := range plan.names {
+		if n.conflict != nil {
+			return n.conflict
+		}
+		if n.partner != nil && n.partner.conflict != nil {
+			return n.partner.conflict
+		}
+	}
+	return nil
+}
+
+// checkApplied refuses a finished change that has a conflict and no effect.
+func (b *batchState) checkApplied() error {
+	switch c := b.ch.limited.firstConflict(); {
+	case c == nil, b.ch.changed, b.ch.limited.renewed:
+		return nil
+	case c.Kind == record.ConflictDenied:
+		return refuse(record.ReasonTypeDenied, c.Name, c.Writer, c.Type)
+	default:
+		return refuse(record.ReasonConflict, c.Name, c.Writer)
+	}
+}
+
+// reportSkipped adds the first conflict to the result of a change that was applied.
+func (b *batchState) reportSkipped(res *record.Result) {
+	c := b.ch.limited.firstConflict()
+	if c == nil {
+		return
+	}
+	reason := record.NewReason(record.ReasonNoteConflict, c.Name, c.Writer, b.ch.limited.skipped)
+	if c.Kind == record.ConflictDenied {
+		reason = record.NewReason(record.ReasonTypeDenied, c.Name, c.Writer, c.Type)
+	}
+	res.Cause = record.CauseOwner
+	res.Reason, res.Coded = b.reason(reason)
+}
+
+// storeConflicts stores the conflicts of a change, and drops those of the RRsets that it has
+// written. err is its outcome. These writes are final and do not count as an effect of the change.
+func (b *batchState) storeConflicts(err error) {
+	plan := b.ch.limited
+	var refused *refusal
+	if plan == nil || errors.As(err, &refused) && refused.cause != record.CauseOwner {
+		return
+	}
+	hash := sha256.Sum256([]byte(b.ch.writer.ID)) // an ID is too long for a key
+	prefix := append([]byte{layout.Conflict}, hash[:8]...)
+	keyOf := func(name record.Name, t record.Type) []byte {
+		return record.AppendTypeKey(name.AppendKey(append(b.key[:0], prefix...)), t)
+	}
+	for i := range plan.ops {
+		if p := &plan.ops[i]; err == nil && p.name != nil && !p.name.isSkipped() && len(addedData(p.Op)) > 0 {
+			b.tree.Delete(keyOf(p.Owner, p.Type))
+		}
+	}
+	if plan.firstConflict() == nil {
+		return
+	}
+	count := b.dropOldConflicts(prefix)
+	for _, n := range plan.names {
+		if n.conflict == nil {
+			continue
+		}
+		key := keyOf(n.conflict.Name, n.conflict.Type)
+		if _, known := b.tree.Get(key); !known {
+			if count == maxWriterConflicts {
+				continue
+			}
+			count++
+		}
+		b.tree.Put(key, n.conflict.Append(nil))
+	}
+}
+
+// dropOldConflicts drops the conflicts with a key prefix that are no longer reported. It returns the
+// number of the others.
+func (b *batchState) dropOldConflicts(prefix []byte) (count int) {
+	var old [][]byte
+	for key, val := range (scan.Reader{Root: b.tree.Root}).Prefix(prefix) {
+		if c, _ := record.DecodeConflict(val); c.IsRecent(b.time / 1e9) {
+			count++
+		} else {
+			old = append(old, bytes.Clone(key))
+		}
+	}
+	for _, key := range old {
+		b.tree.Delete(key)
+	}
+	return count
+}

@@ -1,0 +1,272 @@
+package apply
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/scan"
+)
+
+// limitedPlan is the decision about the ops of a limited writer.
+type limitedPlan struct {
+	ops    []limitedOp
+	names  []*limitedName // in the order of their first ops
+	byName map[zonedName]*limitedName
+
+	skipped int  // number of ops
+	renewed bool // a lease was set, even if its end has not moved
+}
+
+// zonedName identifies a name in a zone. The name is in lower case.
+type zonedName struct {
+	zone uint32
+	name record.Name
+}
+
+// limitedOp is an op of a limited writer.
+type limitedOp struct {
+	*record.Op
+	grant record.Grant
+	name  *limitedName // nil: the op is not about records
+	joins bool         // it adds records that only grant.Shared permits
+}
+
+// limitedName is a name that ops address, in the state before the change.
+type limitedName struct {
+	zonedName
+	apex    record.Name
+	first   *limitedOp
+	foreign []foreignSet // at the name
+	hasOwn  bool         // the writer has a record at the name
+	isHeld  bool         // it has one that gives it a right to the name (record.Claim.Shared)
+
+	foreignBelow *foreignSet // the first one below the name, if scannedBelow
+	scannedBelow bool
+
+	conflict *record.Conflict // of its first conflicting op
+	partner  *limitedName     // with a conflict that also skips this name (linkMarkers)
+}
+
+func (n *limitedName) isSkipped() bool { return n.conflict != nil || n.partner != nil }
+
+// foreignSet is an RRset with records of others.
+type foreignSet struct {
+	name       record.Name
+	t          record.Type
+	isServed   bool // otherwise these records are disabled
+	isZoneData bool // the SOA, NS or DNSSEC records of the apex
+}
+
+// find returns the first RRset at the name that has records of others and matches, or nil.
+func (n *limitedName) find(match func(foreignSet) bool) *foreignSet {
+	if i := slices.IndexFunc(n.foreign, match); i >= 0 {
+		return &n.foreign[i]
+	}
+	return nil
+}
+
+// planLimited finds the conflicts of ops. It changes nothing.
+func (b *batchState) planLimited(ops []record.Op) (*limitedPlan, error) {
+	count := slices.IndexFunc(ops, func(op record.Op) bool { return op.Kind.Marker() })
+	grants, ok := b.ch.writer.Grants.Decode()
+	isLate := func(op record.Op) bool { return !op.Kind.Marker() }
+	if !ok || grants != nil && len(grants) != count || slices.ContainsFunc(ops[count:], isLate) {
+		return nil, refuse(record.ReasonBadMarker, record.OpWriter)
+	}
+	plan := &limitedPlan{ops: make([]limitedOp, len(ops)), byName: map[zonedName]*limitedName{}}
+	for i := range ops {
+		p := &plan.ops[i]
+		p.Op = &ops[i]
+		if i < len(grants) {
+			p.grant = grants[i]
+		}
+		if err := b.planOp(plan, p); err != nil {
+			return nil, err
+		}
+	}
+	b.linkMarkers(plan)
+	return plan, nil
+}
+
+// planOp adds an op to the plan of its name.
+func (b *batchState) planOp(plan *limitedPlan, p *limitedOp) error {
+	data := p.Data
+	switch p.Kind {
+	case record.OpAdd, record.OpRemove, record.OpRemoveRRset, record.OpRemoveName, record.OpReplaceRRset:
+	case record.OpNote:
+		if p.Type == 0 || len(data) == 0 {
+			return refuse(record.ReasonLimitedOp, p.Kind, p.Owner)
+		}
+		data = data[1:]
+	case record.OpZoneDelete, record.OpZoneReturn, record.OpZoneUndelete, record.OpLoadCommit, record.OpExpire:
+		return refuse(record.ReasonLimitedOp, p.Kind, p.Owner)
+	default:
+		return nil
+	}
+	if !p.Owner.Valid() {
+		return refuse(record.ReasonOpWithoutOwner, p.Kind)
+	}
+	s, err := b.resolveSet(p.Op)
+	if err != nil {
+		return err
+	}
+	if _, err := b.checkRData(p.Type, data); err != nil {
+		return err
+	}
+	id := zonedName{s.z.id, p.Owner.Lower()}
+	if plan.byName[id] == nil {
+		n := b.inspectName(s)
+		n.first, plan.byName[id], plan.names = p, n, append(plan.names, n)
+	}
+	p.name = plan.byName[id]
+	switch n := p.name; {
+	case n.conflict != nil:
+	case p.grant.Denied:
+		n.conflict = b.newConflict(record.ConflictDenied, p, nil)
+	case p.Kind != record.OpRemoveName && !record.Claimable(s.t, s.z.isApex(s.name)):
+		n.conflict = b.newConflict(record.ConflictZoneData, p, nil)
+	default:
+		if other := b.obstacleTo(s, p); other != nil {
+			n.conflict = b.newConflict(record.ConflictTaken, p, other)
+		}
+	}
+	return nil
+}
+
+func (b *batchState) newConflict(kind record.ConflictKind, p *limitedOp, other *foreignSet) *record.Conflict {
+	c := &record.Conflict{Kind: kind, Writer: b.ch.writer.ID, Zone: p.name.apex, Name: p.name.name, Type: p.Type, Time: b.time / 1e9}
+	if other != nil {
+		c.OtherName, c.OtherType = other.name, other.t
+	}
+	return c
+}
+
+// inspectName returns the state of the name of s.
+func (b *batchState) inspectName(s claimedSet) *limitedName {
+	n := &limitedName{zonedName: zonedName{s.z.id, s.ownerName()}, apex: s.z.apex, foreign: slices.Collect(b.foreignSets(s, false))}
+	for _, set := range b.claimedSetsAt(s) {
+		n.hasOwn = n.hasOwn || len(b.ownRecords(set)) > 0
+		n.isHeld = n.isHeld || b.holdsRRset(set)
+	}
+	return n
+}
+
+// holdsRRset reports whether the writer has a record in an RRset that gives it a right to the name.
+func (b *batchState) holdsRRset(s claimedSet) bool {
+	return slices.ContainsFunc(b.readClaims(s), func(c record.Claim) bool { return c.Owner == b.ch.writer.ID && !c.Shared })
+}
+
+// foreignSets iterates over the RRsets with records of others at a name, or else below it.
+func (b *batchState) foreignSets(at claimedSet, below bool) iter.Seq[foreignSet] {
+	return func(yield func(foreignSet) bool) {
+		for _, space := range [...]byte{layout.RRset, layout.Maker, layout.Note} {
+			id := at.z.id
+			if space == layout.Note {
+				id = b.notesID(at.z)
+			}
+			prefix := append(layout.AppendID(nil, space, id), at.name...)
+			start := append(slices.Clone(prefix), 1) // a 0 separates the name from its types
+			if !below {
+				prefix = append(prefix, 0)
+				start = prefix
+			}
+			for key := range (scan.Reader{Root: b.tree.Root}).From(start, prefix) {
+				_, name, t, _ := layout.SplitSet(key)
+				s := claimedSet{at.z, name, t}
+				served, disabled := b.othersIn(s)
+				isZoneData := at.z.isApex(name) && (t == record.TypeSOA || t == record.TypeNS || record.MadeBySigning(t, true))
+				if len(served)+len(disabled) > 0 && !yield(foreignSet{s.ownerName(), t, len(served) > 0, isZoneData}) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// obstacleTo returns an RRset whose records of others conflict with an op, or nil.
+func (b *batchState) obstacleTo(s claimedSet, p *limitedOp) *foreignSet {
+	n := p.name
+	same := n.find(func(f foreignSet) bool { return f.t == s.t })
+	served, disabled := b.othersIn(s)
+	addresses := func(list [][]byte, of [][]byte) bool {
+		return slices.ContainsFunc(list, func(d []byte) bool { return record.HasRData(s.t, of, d) })
+	}
+	added, comments := addedData(p.Op), hasUserComments(p.Op)
+	switch {
+	case len(added) > 0 || comments:
+		if comments && same != nil || addresses(added, served) || addresses(added, disabled) {
+			return same
+		}
+		return b.obstacleToAdding(s, p, same)
+	case p.Kind == record.OpRemove && addresses(p.Data, served):
+		return same
+	case p.Kind == record.OpRemove, p.Kind == record.OpNote, n.hasOwn, p.grant.Shared: // it only removes own records, if any
+		return nil
+	}
+	return n.find(func(f foreignSet) bool { return p.Kind == record.OpRemoveName || f.t == s.t && f.isServed })
+}
+
+// obstacleToAdding is obstacleTo for an op that adds records or comments. same is its RRset if that
+// has records of others. It sets p.joins.
+func (b *batchState) obstacleToAdding(s claimedSet, p *limitedOp, same *foreignSet) *foreignSet {
+	n := p.name
+	isIgnored := s.t == record.TypeCNAME && p.Flags&record.OpUpdate != 0 // at the apex; otherwise it is refused
+	if f := n.find(func(f foreignSet) bool { return f.isServed && (!f.isZoneData || isIgnored) && excludes(s.t, f.t) }); f != nil {
+		return f
+	}
+	own := b.ownRecords(s)
+	if b.holdsRRset(s) || len(own) > 0 && len(record.WithoutRDataFold(s.t, addedData(p.Op), own)) == 0 {
+		return nil
+	}
+	if s.t == record.TypeNS || s.t == record.TypeDNAME { // they hide the names below
+		if !n.scannedBelow {
+			n.scannedBelow = true
+			for f := range b.foreignSets(s, true) {
+				n.foreignBelow = &f
+				break
+			}
+		}
+		if n.foreignBelow != nil {
+			return n.foreignBelow
+		}
+	}
+	other := same
+	if other == nil {
+		other = n.find(func(f foreignSet) bool { return !f.isZoneData || s.t.IsKey() })
+	}
+	switch {
+	case other == nil:
+		return nil
+	case s.t == record.TypeNS, s.t == record.TypeDNAME, s.t.IsKey() && s.z.isApex(s.name):
+		return other
+	case n.isHeld && same == nil:
+		return n.find(func(f foreignSet) bool { return s.t == record.TypeDS && f.t == record.TypeNS }) // the delegation is not its own
+	case p.grant.Shared && s.t != record.TypeDS && s.t != record.TypeCNAME && !s.t.IsAddressSource():
+		p.joins = true
+		return nil
+	}
+	return other
+}
+
+// excludes reports whether a new record of type t cannot exist next to one of another type, or
+// would replace it.
+func excludes(t, other record.Type) bool {
+	if t == record.TypeCNAME || other == record.TypeCNAME {
+		return true
+	}
+	if t.IsAddressSource() {
+		return other.Address() || other.IsAddressSource()
+	}
+	return t.Address() && other.IsAddressSource() || t == record.TypeDNAME && other == t
+}
+
+// hasUserComments reports whether an op writes comments that users see.
+func hasUserComments(op *record.Op) bool {
+	if op.Kind != record.OpNote || len(op.Data[0]) == 0 {
+		return false
+	}
+	comments, _ := record.DecodeComments(op.Data[0]) // setNote reports an error
+	return len((&record.Note{Comments: comments}).UserComments()) > 0
+}

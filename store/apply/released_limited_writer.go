@@ -1,0 +1,189 @@
+package apply
+
+import (
+	"slices"
+
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/scan"
+)
+
+// This file has the rules for limited writers at feature level 6, which must not change. It skips
+// single ops, and disabled records have no owner. limited_writer.go has the current rules.
+
+// conflicts describes the ops of a limited writer that were skipped.
+type conflicts struct {
+	skipped, applied int // ops
+	first            *record.Op
+}
+
+// applyLimited applies an op of a limited writer.
+func (b *batchState) applyLimited(op *record.Op) error {
+	switch op.Kind {
+	case record.OpAdd, record.OpRemove, record.OpRemoveRRset, record.OpRemoveName, record.OpReplaceRRset:
+	case record.OpNote:
+		if op.Type == 0 {
+			return refuse(record.ReasonLimitedOp, op.Kind, op.Owner)
+		}
+	case record.OpZoneDelete, record.OpZoneReturn, record.OpZoneUndelete, record.OpLoadCommit, record.OpExpire:
+		return refuse(record.ReasonLimitedOp, op.Kind, op.Owner)
+	default:
+		return b.applyOp(op)
+	}
+	if !op.Owner.Valid() {
+		return b.applyOp(op) // reports the error
+	}
+	s, err := b.resolveSet(op)
+	if err != nil {
+		return err
+	}
+	if op.Kind != record.OpNote {
+		if _, err := b.checkRData(op.Type, op.Data); err != nil {
+			return err
+		}
+	}
+	ops, conflict := b.narrow(s, op)
+	if op.Kind == record.OpNote && len(op.Data) > 1 && !conflict {
+		if data, _ := b.recordsIn(s.z.id, s); len(data) == 0 { // the name would then count as one of others
+			return refuse(record.ReasonLimitedDisable, op.Owner, s.t, b.ch.writer.ID)
+		}
+	}
+	c := &b.ch.conflicts
+	if conflict {
+		if c.skipped++; c.first == nil {
+			c.first = op
+		}
+	} else if len(ops) == 0 {
+		b.ch.absentTargets++
+	}
+	if !conflict || len(ops) > 0 {
+		c.applied++
+	}
+	for i := range ops {
+		if err := b.applyOp(&ops[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// narrow returns the ops that have the effect of op on the writer's own records. conflict reports
+// whether op also addresses records or names of others.
+func (b *batchState) narrow(s claimedSet, op *record.Op) (ops []record.Op, conflict bool) {
+	if op.Kind != record.OpRemoveName && !record.Claimable(s.t, s.z.isApex(s.name)) {
+		return nil, true
+	}
+	adds := op.Kind == record.OpAdd || op.Kind == record.OpReplaceRRset && len(op.Data) > 0
+	hidesNames := adds && (s.t == record.TypeNS || s.t == record.TypeDNAME)
+	if !b.hasForeignRecords(s, hidesNames, adds && !s.t.IsKey()) {
+		return []record.Op{*op}, false
+	}
+	if op.Kind == record.OpRemoveName {
+		return b.removalsOfOwn(s, op)
+	}
+	// Until the end of the change, own includes the records that it has removed. The writer can
+	// therefore replace its records in two ops.
+	own := b.readClaims(s).OwnedBy(b.ch.writer.ID)
+	foreign := b.foreignRecords(s)
+	if op.Kind == record.OpNote {
+		if len(own) == 0 || len(foreign) > 0 {
+			return nil, true
+		}
+		return []record.Op{*op}, false
+	}
+	if len(own) == 0 && adds {
+		return nil, true
+	}
+	if len(foreign) == 0 && len(own) > 0 {
+		return []record.Op{*op}, false
+	}
+	data := record.WithoutRDataFold(s.t, record.SortRData(s.t, op.Data), foreign)
+	conflict = slices.ContainsFunc(op.Data, func(d []byte) bool { return record.HasRData(s.t, foreign, d) })
+	part := func(kind record.OpKind, data [][]byte) {
+		if len(data) > 0 {
+			flags := op.Flags&^record.OpNoted | record.OpKeepTTL
+			ops = append(ops, record.Op{Kind: kind, Flags: flags, Zone: op.Zone, Owner: op.Owner, Type: op.Type, TTL: op.TTL, Data: data})
+		}
+	}
+	switch {
+	case op.Kind == record.OpAdd, op.Kind == record.OpRemove:
+		part(op.Kind, data)
+	case adds:
+		part(record.OpRemove, record.WithoutRDataFold(s.t, own, data))
+		part(record.OpAdd, data)
+	default:
+		part(record.OpRemove, own)
+		conflict = len(own) == 0 && len(foreign) > 0
+	}
+	return ops, conflict
+}
+
+// removalsOfOwn narrows OpRemoveName at a name that has records of others.
+func (b *batchState) removalsOfOwn(s claimedSet, op *record.Op) (ops []record.Op, conflict bool) {
+	prefix := append(append(layout.AppendID(nil, layout.Claim, b.notesID(s.z)), s.name...), 0)
+	for key := range (scan.Reader{Root: b.tree.Root}).Prefix(prefix) {
+		_, _, s.t, _ = layout.SplitSet(key)
+		if own := b.readClaims(s).OwnedBy(b.ch.writer.ID); len(own) > 0 {
+			ops = append(ops, record.Op{Kind: record.OpRemove, Flags: op.Flags &^ record.OpNoted, Zone: s.z.apex, Owner: op.Owner, Type: s.t, Data: own})
+		}
+	}
+	return ops, len(ops) == 0
+}
+
+// foreignRecords returns the records of an RRset that the writer does not own and cannot take over.
+func (b *batchState) foreignRecords(s claimedSet) [][]byte {
+	if b.isGenerated(s) {
+		return nil // their POOL or ALIAS decides
+	}
+	claims := b.readClaims(s)
+	data, _ := b.recordsIn(s.z.id, s)
+	return slices.DeleteFunc(data, func(d []byte) bool {
+		owner := claims.Of(s.t, d).Owner
+		return owner == b.ch.writer.ID || owner == record.OwnerReverse
+	})
+}
+
+// hasForeignRecords reports whether a name has records that the writer does not own. Disabled
+// records count unless it owns a part of their RRset. With below, it includes the names below it.
+// With exceptApex, it ignores the SOA, NS and DNSSEC records of the apex.
+func (b *batchState) hasForeignRecords(at claimedSet, below, exceptApex bool) bool {
+	for _, space := range [...]byte{layout.RRset, layout.Maker, layout.Note} {
+		id := at.z.id
+		if space == layout.Note {
+			id = b.notesID(at.z)
+		}
+		prefix := append(layout.AppendID(nil, space, id), at.name...)
+		if !below {
+			prefix = append(prefix, 0)
+		}
+		for key, val := range (scan.Reader{Root: b.tree.Root}).Prefix(prefix) {
+			_, name, t, _ := layout.SplitSet(key)
+			switch s := (claimedSet{at.z, name, t}); {
+			case space == layout.Note:
+				if record.DisabledIn(val) > 0 && len(b.readClaims(s).OwnedBy(b.ch.writer.ID)) == 0 {
+					return true
+				}
+			case exceptApex && at.z.isApex(name) && (t == record.TypeSOA || t == record.TypeNS || record.MadeBySigning(t, true)):
+			case len(b.foreignRecords(s)) > 0:
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// checkConflicts refuses a change of which every op was skipped.
+func (b *batchState) checkConflicts() error {
+	if c := &b.ch.conflicts; c.skipped > 0 && c.applied == 0 {
+		return refuse(record.ReasonConflict, c.first.Owner, b.ch.writer.ID)
+	}
+	return nil
+}
+
+// reportConflicts adds the skipped ops to the result of a change that was applied.
+func (b *batchState) reportConflicts(res *record.Result) {
+	if c := &b.ch.conflicts; c.skipped > 0 {
+		res.Cause = record.CauseOwner
+		res.Reason, res.Coded = b.reason(record.NewReason(record.ReasonNoteConflict, c.first.Owner, b.ch.writer.ID, c.skipped))
+	}
+}

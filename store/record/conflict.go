@@ -1,0 +1,54 @@
+package record
+
+import (
+	"encoding/binary"
+	"time"
+)
+
+// ConflictRetention is the time for which a Conflict is reported after its last occurrence.
+const ConflictRetention = 24 * time.Hour
+
+// ConflictKind is the reason for a Conflict. The values are stored.
+type ConflictKind uint8
+
+// The kinds of conflicts.
+const (
+	ConflictTaken    ConflictKind = iota + 1 // records of others are in the way
+	ConflictZoneData                         // the records belong to the zone (Claimable)
+	ConflictDenied                           // no access rule allows the type (Grant.Denied)
+)
+
+// Conflict is an op of a limited writer because of which its ops on a name were skipped.
+type Conflict struct {
+	Kind       ConflictKind
+	Writer     OwnerID
+	Zone, Name Name
+	Type       Type  // 0: the op removes the name
+	Time       int64 // of the last occurrence, Unix seconds
+
+	// With ConflictTaken: an RRset with the records of others.
+	OtherName Name
+	OtherType Type
+}
+
+// IsRecent reports whether c is still reported at the time now, in Unix seconds.
+func (c *Conflict) IsRecent(now int64) bool { return now-c.Time < int64(ConflictRetention/time.Second) }
+
+// Append appends the encoding of c.
+func (c *Conflict) Append(dst []byte) []byte {
+	dst = binary.BigEndian.AppendUint64(append(dst, byte(c.Kind)), uint64(c.Time))
+	dst = binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(dst, uint16(c.Type)), uint16(c.OtherType))
+	for _, text := range [...]string{string(c.Writer), string(c.Zone), string(c.Name), string(c.OtherName)} {
+		dst = append(append(dst, byte(len(text))), text...)
+	}
+	return dst
+}
+
+// DecodeConflict is the inverse of Conflict.Append. ok is false if the encoding is invalid.
+func DecodeConflict(b []byte) (c Conflict, ok bool) {
+	r := reader{b: b}
+	text := func() string { return string(r.next(int(r.u8()))) }
+	c = Conflict{Kind: ConflictKind(r.u8()), Time: int64(r.u64()), Type: Type(r.u16()), OtherType: Type(r.u16())}
+	c.Writer, c.Zone, c.Name, c.OtherName = OwnerID(text()), Name(text()), Name(text()), Name(text())
+	return c, r.finish() == nil && c.Zone.Valid() && c.Name.Valid() && (c.Kind != ConflictTaken || c.OtherName.Valid())
+}
