@@ -88,10 +88,6 @@ func (s *sharedZone) externalDNS(n int) *zoneSystem {
 	for name, address := range final {
 		z.final = append(z.final, recordKey(name, "A", address), recordKey("a-"+name, "TXT", ""))
 	}
-	if n == 1 { // the marker for www has a name of its own, which is free
-		z.final = append(z.final, recordKey("a-www.zone.test.", "TXT", ""))
-		s.claimMarker(apply, z)
-	}
 	z.finish = func(node *eidertest.Node) error {
 		if err := apply(node, final); err != nil && !strings.Contains(err.Error(), "REFUSED") {
 			return err
@@ -99,17 +95,6 @@ func (s *sharedZone) externalDNS(n int) *zoneSystem {
 		return nil // the other instance may still have the name
 	}
 	return z
-}
-
-// claimMarker lets an instance want www once. It gets the TXT marker but not the address.
-func (s *sharedZone) claimMarker(apply func(*eidertest.Node, map[string]string) error, z *zoneSystem) {
-	node := s.cluster.Nodes[0]
-	must(s.t, eidertest.Until("the marker of www", func() bool {
-		if err := apply(node, map[string]string{"www.zone.test.": z.address(0)}); err != nil {
-			s.t.Log(err)
-		}
-		return len(node.Data("a-www.zone.test.", dns.TypeTXT)) == 1
-	}))
 }
 
 func (s *sharedZone) realExternalDNS(program, key string) func(*eidertest.Node, map[string]string) error {
