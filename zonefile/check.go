@@ -177,6 +177,7 @@ func (c *checker) checkZones() {
 			continue // the missing SOA is already reported
 		}
 		c.checkRRsets(n)
+		c.checkLimits(n)
 		c.checkCNAME(n)
 		c.checkOcclusion(n)
 		c.checkTargets(n)
@@ -290,8 +291,16 @@ func (c *checker) checkOcclusion(n *node) {
 	if atCut && n.owner.Wildcard() {
 		c.reportf(false, n.first(record.TypeNS), "the behavior of a wildcard delegation is undefined (RFC 4592 section 4.2)")
 	}
-	if ds := n.first(record.TypeDS); ds != nil && !atCut {
+	switch ds := n.first(record.TypeDS); {
+	case ds == nil || atCut:
+	case n.owner == n.apex:
+		c.reportf(!c.lenient, ds, "%s has a DS record at its apex; move it to the parent zone (RFC 4035 section 2.4)", ds.Owner)
+	default:
 		c.reportf(false, ds, "%s has a DS record but is not a delegation (RFC 4034 section 5)", ds.Owner)
+	}
+	if dname := n.first(record.TypeDNAME); dname != nil && atCut {
+		c.reportf(!c.lenient, dname, "%s is a zone cut, so it cannot have a DNAME (RFC 6672 section 2.3)", dname.Owner)
+		return
 	}
 	cut := c.findAncestor(n, record.TypeNS)
 	for i := range n.rrs {

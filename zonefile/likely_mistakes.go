@@ -46,6 +46,9 @@ func ownerMistake(zone, owner record.Name) string {
 	if strings.Contains(string(owner), "://") { // within a label
 		return fmt.Sprintf("%s starts like a URL; write only the host name", owner)
 	}
+	if len(owner) > 1 && owner[1] == '#' {
+		return fmt.Sprintf("the # is part of the name %s; in a zone file, comments start with a semicolon", owner)
+	}
 	end := len(owner) - len(zone)
 	start := end - (len(zone) - 1)
 	if zone.Labels() < 2 || start < 0 || !strings.EqualFold(string(owner[start:end]), string(zone[:len(zone)-1])) || !owner.In(zone) {

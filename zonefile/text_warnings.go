@@ -105,8 +105,16 @@ func dashOption(text string) bool {
 
 // checkTexts records the problems of all strings of a text.
 func (o *textWarnings) checkTexts(texts []token) {
-	for _, t := range texts {
+	for i, t := range texts {
 		o.check(t)
+		if i > 0 && !t.quoted && !t.raw && bytes.HasPrefix(t.text, []byte("#")) {
+			o.add("hash", "the # and the words after it are part of the text; in a zone file, comments start with a semicolon", t)
+		}
+	}
+	if word, _, more := bytes.Cut(texts[0].text, []byte(" ")); !texts[0].quoted && (more || len(texts) > 1) {
+		if _, isTTL := parseDuration(word); isTTL {
+			o.add("ttl", fmt.Sprintf("%s is part of the text; write a TTL before the type, or put the text in quotes", word), texts[0])
+		}
 	}
 	if len(texts) > 1 && !texts[0].quoted && !texts[0].raw && bytes.HasPrefix(texts[0].text, []byte("v=")) {
 		o.add("words", fmt.Sprintf("the text starting with %s has no quotes, so each word is a separate string; clients join the strings without spaces", texts[0]), texts[0])

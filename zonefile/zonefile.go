@@ -194,12 +194,15 @@ func Read(r io.Reader, o Options, emit func(RR) error) (Summary, error) {
 	if head, _ := br.Peek(len(rawMagic)); IsRaw(head) {
 		return Summary{}, &Error{File: o.Name, Line: 1, Column: 1, What: "expected text, got BIND's raw format; convert it with: named-compilezone -f raw -F text -o FILE.zone ZONE FILE"}
 	}
+	window, err := br.Peek(DetectWindow)
+	if err != nil && err != io.EOF {
+		return Summary{}, &Error{File: o.Name, What: err.Error(), Err: err}
+	}
+	if err := checkOtherFormat(o.Name, window); err != nil && o.Unread == nil {
+		return Summary{}, err
+	}
 	form := o.Form
 	if form == Auto {
-		window, err := br.Peek(DetectWindow)
-		if err != nil && err != io.EOF {
-			return Summary{}, &Error{File: o.Name, What: err.Error(), Err: err}
-		}
 		form = Detect(window, o.Origin)
 	}
 	if form == Legacy {

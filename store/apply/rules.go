@@ -31,23 +31,13 @@ const (
 	level7
 )
 
-// Limits of the state machine. They must be the same on all nodes, so they are constants.
+// Limits of the state machine; package record describes them.
 const (
-	// MaxSetRecords is the maximum number of records, and of signatures, in an RRset without
-	// OpLenient. Each record is copied into responses and compared with all others when one is
-	// added. Huge RRsets are a known attack (CVE-2024-1737).
-	MaxSetRecords = 1000
-	// MaxNameTypes is the maximum number of types of a name without OpLenient, for the same reason.
-	MaxNameTypes = 100
-	// maxMessage is the maximum size of a DNS message in bytes (RFC 1035, section 4.2.2). A larger
-	// RRset could not be sent.
-	maxMessage = 65535
-	// messageBase is the size of the rest of such a message: the header, the question with the
-	// longest name, and an OPT record with options.
-	messageBase = 12 + record.MaxName + 4 + 64
-	// messageRecord is the size of a record in a message without its rdata: compressed owner, type,
-	// class, TTL and length.
-	messageRecord = 12
+	MaxSetRecords = record.MaxSetRecords
+	MaxNameTypes  = record.MaxNameTypes
+	maxMessage    = record.MaxMessage
+	messageBase   = record.MessageBase
+	messageRecord = record.MessageRecord
 )
 
 // signaturePlaceholder has the size of the signatures of an RRset that the cluster signs: two by
