@@ -23,6 +23,7 @@ import (
 	"github.com/eider-dns/eider/store/dnssec/validator"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/zonemd"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -117,7 +118,24 @@ func checkDNSSEC(c *cli.Context) error {
 	for _, p := range found.Problems {
 		r.add(p)
 	}
+	r.addDigest(content)
 	return printDNSSECReport(c, &r)
+}
+
+// addDigest verifies the ZONEMD record of a zone, if it has one.
+func (r *dnssecReport) addDigest(content *draft.Content) {
+	p := validator.Problem{Owner: content.Apex(), Kind: validator.KindZONEMD}
+	switch outcome, err := zonemd.Verify(content.Apex(), content.RRsets()); {
+	case err != nil:
+		p.Text = fmt.Sprintf(": %v", err)
+		r.Errors++
+	case outcome == zonemd.Unknown:
+		p.Text, p.Warning = " has a ZONEMD record with an unknown scheme or algorithm, which was not verified", true
+		r.Warnings++
+	default:
+		return
+	}
+	r.add(p)
 }
 
 // validateContent validates a zone, or only its keys, with the DS records of --ds.

@@ -49,6 +49,8 @@ func TestDNSSECCheckOfAnyZone(t *testing.T) {
 		{"invalid DS", "", []string{"--file", file, "--ds", "missing"}, 2, "--ds"},
 		{"warning", extra.text(), []string{"--file", "-"}, 0, "next to a valid one"},
 		{"strict", extra.text(), []string{"--file", "-", "--strict"}, 1, "has DNSSEC warnings"},
+		{"wrong ZONEMD", s.sign(10, "@ ZONEMD 10 1 1 "+strings.Repeat("00", 48)).text(), []string{"--file", "-"}, 1, "does not match its ZONEMD record"},
+		{"unknown ZONEMD", s.sign(10, "@ ZONEMD 10 1 240 "+strings.Repeat("00", 48)).text(), []string{"--file", "-"}, 0, "was not verified"},
 		{"two chains", twoChains.text(), []string{"--file", "-", "--strict"}, 0, "OK"},
 		{"validity", "", []string{"--file", file, "--min-validity", "720h"}, 1, "expires too soon"},
 		{"unsigned", zone, []string{"--file", "-"}, 1, "is not signed"},

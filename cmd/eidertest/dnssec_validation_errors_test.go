@@ -318,6 +318,68 @@ func TestMixedOptOutFlags(t *testing.T) {
 	}
 }
 
+// Next to a valid signature, only a wrong one from a published key is an error.
+func TestSecondSignature(t *testing.T) {
+	t.Parallel()
+	s := newExternalSigner("z.test.")
+	for name, isError := range map[string]bool{"old-data": true, "labels": true, "expired": false, "future": false, "retired": false} {
+		v, id := s.sign(1, spoiledLines...), rrsetID{s.name("spoiled"), dns.TypeA}
+		valid := v.sigs[id]
+		signingErrors[name](v, nil)
+		v.sigs[id] = append(v.sigs[id], valid...)
+		content := v.content(t)
+		report, err := (&validator.External{Content: content.Indexed(), Apex: content.Apex(), Now: time.Now(), Limit: 5}).Validate(t.Context())
+		must(t, err)
+		if p := report.Problems; len(p) != 1 || p[0].Warning == isError {
+			t.Errorf("%s: %d errors in %v", name, report.Errors, p)
+		}
+	}
+}
+
+// An occluded name may be a link of the NSEC chain, which must then be correct.
+func TestOccludedNameInNSECChain(t *testing.T) {
+	t.Parallel()
+	s := newExternalSigner("z.test.")
+	cut, below := s.name("sub"), s.name("lab.sub")
+	plain := func(lines ...string) *signedVersion {
+		return s.sign(1, append(lines, "sub NS ns.test.", "lab.sub NS ns.test.", "www A 192.0.2.1")...)
+	}
+	linked := func(next string, lines ...string) *signedVersion {
+		v := plain(lines...)
+		editRecord(v, cut, dns.TypeNSEC, func(r *dns.NSEC) { r.NextDomain = below })
+		v.add(&dns.NSEC{Hdr: shortHeader(below, dns.TypeNSEC), NextDomain: s.name(next), TypeBitMap: typeBitmap(dns.TypeNS, dns.TypeRRSIG, dns.TypeNSEC)})
+		v.resign(below, dns.TypeNSEC, nil)
+		return v
+	}
+	unsigned, missing := linked("www"), linked("www")
+	delete(unsigned.sigs, rrsetID{below, dns.TypeNSEC})
+	missing.copyRRset(plain(), rrsetID{below, dns.TypeNSEC})
+	for _, tt := range []struct {
+		rule           string
+		previous, next *signedVersion
+		valid          bool
+	}{
+		{"the link is added", plain(), linked("www"), true},
+		{"the link is removed", linked("www"), plain(), true},
+		{"a new name follows it", linked("www"), linked("t", "t A 192.0.2.1"), true},
+		{"it denies a new name", linked("www"), linked("www", "t A 192.0.2.1"), false},
+		{"it has no signature", plain(), unsigned, false},
+		{"the chain points to a missing link", linked("www"), missing, false},
+	} {
+		before, after := tt.previous.content(t), tt.next.content(t)
+		touched := draft.Compare(after.Apex(), before.RRsets(), after.RRsets(), 0, true).Touched()
+		for _, incremental := range []bool{false, true} {
+			zone := validator.External{Content: after.Indexed(), Apex: after.Apex(), Now: time.Now(), Previous: before.Indexed(), Limit: 5}
+			zone.Incremental, zone.Touched = incremental, touched
+			report, err := zone.Validate(t.Context())
+			must(t, err)
+			if (report.Errors == 0) != tt.valid {
+				t.Errorf("%s, incremental=%v: %d errors in %v", tt.rule, incremental, report.Errors, report.Problems)
+			}
+		}
+	}
+}
+
 func compareRRsetIDs(a, b rrsetID) int {
 	return strings.Compare(fmt.Sprint(a), fmt.Sprint(b))
 }

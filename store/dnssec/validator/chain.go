@@ -69,7 +69,8 @@ func previousNSEC3(c Content, key []byte) []byte {
 // checkNSEC checks the NSEC of a name. c.nodes must hold its RRsets.
 func (c *checker) checkNSEC(key []byte, kind nameKind) {
 	owner, set := c.owner(key), c.Get(key, record.TypeNSEC)
-	wanted := kind != occluded && len(c.nodes) > 0
+	isOccludedLink := kind == occluded && set != nil && c.external != nil
+	wanted := (kind != occluded || isOccludedLink) && len(c.nodes) > 0
 	switch {
 	case set == nil && wanted:
 		c.report(owner, 0, " has no NSEC, so its existence can be denied")
@@ -84,11 +85,31 @@ func (c *checker) checkNSEC(key []byte, kind nameKind) {
 		c.report(owner, record.TypeNSEC, " is malformed or has more than one record")
 		return
 	}
-	if successor := c.owner(c.successor(key)); !next.Equal(successor) {
+	if successor := c.owner(c.nextLink(key)); !next.Equal(successor) {
 		c.report(owner, 0, ": its NSEC points to %s, but the next name is %s", displayName(next), displayName(successor))
+	} else if isOccludedLink { // no query is answered at this name, so its types do not matter
+		c.warn(KindUnused, owner, 0, " has an NSEC, although there is a delegation or DNAME above it")
 	} else if !sameTypes(set.First()[n:], c.bitmapTypes(kind, true)) {
 		c.report(owner, 0, ": its NSEC has the wrong type bitmap")
 	}
+}
+
+// nextLink returns the name to which the NSEC of key must point. The chain of an External zone may
+// include occluded names: PowerDNS links a delegation below another one. Resolvers accept such an
+// NSEC as a denial of the names that follow it, so it must be correct like any other link.
+func (c *checker) nextLink(key []byte) []byte {
+	next := c.successor(key)
+	if c.external == nil {
+		return next
+	}
+	link := c.After(OfNSEC, key, nil)
+	if link == nil || len(next) > len(c.apexKey) && bytes.Compare(link, next) >= 0 {
+		return next
+	}
+	if kind, _ := c.kindOf(link); kind != occluded {
+		return next
+	}
+	return link
 }
 
 // nsec3Key returns the lookup key of the NSEC3 for a name (RFC 5155 section 5).

@@ -198,6 +198,9 @@ func (c *checker) checkTouched() (done bool) {
 		}
 		if names = append(names, t.Key); c.param == nil {
 			names = append(names, c.predecessor(t.Key))
+			if link := c.Before(OfNSEC, t.Key, nil); link != nil { // it may be occluded (nextLink)
+				names = append(names, link)
+			}
 		}
 		isCut := t.Type == record.TypeNS || t.Type == record.TypeDNAME
 		if !isCut || (c.Get(t.Key, t.Type) == nil) == (c.external.Previous.Get(t.Key, t.Type) == nil) {

@@ -23,6 +23,7 @@ type externalResult struct {
 	expires   int64   // Unix time at which the last valid signature expires; 0 if there is none
 	validFrom int64   // Unix time of an inception in the future, or 0
 	failures  int
+	wrong     Problem // a signature from a published key that does not verify; Text is empty if there is none
 }
 
 func problemf(kind Kind, format string, args ...any) Problem {
@@ -30,7 +31,8 @@ func problemf(kind Kind, format string, args ...any) Problem {
 }
 
 // checkExternalSignatures checks that an RRset has a valid signature. Resolvers ignore further ones
-// that are invalid (RFC 6840 section 5.4).
+// that have expired or whose key is not published. They should also ignore a wrong one from a
+// published key (RFC 6840 section 5.4), but BIND stops at it since CVE-2023-50387.
 func (c *checker) checkExternalSignatures(s *signedSet, w *worker) {
 	r := &s.external
 	var algorithms []uint8 // with a valid signature
@@ -59,7 +61,10 @@ func (c *checker) checkExternalSignatures(s *signedSet, w *worker) {
 	left := time.Unix(r.expires, 0).Sub(c.external.Now)
 	required, optional := slices.IndexFunc(c.external.required, lacks), slices.IndexFunc(c.algorithms, lacks)
 	switch {
-	case invalid.Text != "" && (len(algorithms) == 0 || s.valid == 0 && r.failures > 0): // an unverified signature cannot excuse a wrong one
+	case r.wrong.Text != "":
+		r.problem = r.wrong
+		return
+	case invalid.Text != "" && len(algorithms) == 0:
 		r.problem = invalid
 		return
 	case len(algorithms) == 0:
@@ -97,13 +102,15 @@ func (c *checker) verifyExternal(s *signedSet, rrsig []byte, w *worker) (*Key, P
 	case inception > now+maxClockSkew:
 		s.external.validFrom = inception
 		return nil, problemf(KindTime, " has a signature that is not valid before %s", displayTime(inception))
-	case int(rrsig[labelsAt]) != labels(s.owner):
-		return nil, problemf(KindSignature, msgInvalidSignature+": its Labels field is %d", tag, rrsig[labelsAt])
 	}
 	published := false
 	for _, k := range c.keys {
 		if k.tag != tag || k.algorithm != algorithm || s.external.failures >= maxFailures {
 			continue
+		}
+		if int(rrsig[labelsAt]) != labels(s.owner) {
+			s.external.wrong = problemf(KindSignature, msgInvalidSignature+": its Labels field is %d", tag, rrsig[labelsAt])
+			return nil, s.external.wrong
 		}
 		if k.isUnverifiable() || w.verifies(k, s, rrsig, rrsig[at:]) {
 			return k, Problem{}
@@ -112,7 +119,8 @@ func (c *checker) verifyExternal(s *signedSet, rrsig []byte, w *worker) (*Key, P
 		s.external.failures++
 	}
 	if published {
-		return nil, problemf(KindSignature, msgInvalidSignature, tag)
+		s.external.wrong = problemf(KindSignature, msgInvalidSignature, tag)
+		return nil, s.external.wrong
 	}
 	return nil, problemf(KindSignature, " has a signature from key %d with algorithm %d, which the zone does not publish", tag, algorithm)
 }
