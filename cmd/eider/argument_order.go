@@ -1,6 +1,7 @@
 package main
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -41,8 +42,11 @@ func findCommand(app *cli.App, words []string) (found *cli.Command, rest []strin
 	return found, words
 }
 
-// splitFlags separates the flags that a command knows from its arguments. Unknown flags stay among
-// the arguments, so that cli reports them.
+// longFlag matches a word that can only be meant as a flag, unlike -all or -----BEGIN in a text.
+var longFlag = regexp.MustCompile(`^--[a-zA-Z][^\s=]*(=|$)`)
+
+// splitFlags separates the flags of a command from its arguments. An unknown --word counts as a
+// flag, so that cli reports it. If there is a "--", rest starts with it.
 func splitFlags(known []cli.Flag, args []string) (flags, rest []string) {
 	takesValue := make(map[string]bool)
 	for _, f := range append(known, cli.HelpFlag) {
@@ -54,14 +58,16 @@ func splitFlags(known []cli.Flag, args []string) (flags, rest []string) {
 	for i := 0; i < len(args); i++ {
 		arg := args[i]
 		if arg == "--" {
-			return flags, append(append(rest, arg), args[i+1:]...)
+			return flags, slices.Concat([]string{arg}, rest, args[i+1:])
 		}
 		name, _, inline := strings.Cut(strings.TrimLeft(arg, "-"), "=")
 		value, ok := takesValue[name]
 		switch {
-		case !strings.HasPrefix(arg, "-") || !ok:
+		case !strings.HasPrefix(arg, "-") || !ok && !longFlag.MatchString(arg):
 			rest = append(rest, arg)
-		case value && !inline && i+1 < len(args):
+		case value && !inline && i+1 == len(args):
+			return append(flags, arg), nil // it would take the first argument as its value
+		case value && !inline:
 			flags = append(flags, arg, args[i+1])
 			i++
 		default:

@@ -227,8 +227,12 @@ func onUsageError(c *cli.Context, err error, _ bool) error {
 // invalidFlagValue matches the errors of package flag for values it cannot parse.
 var invalidFlagValue = regexp.MustCompile(`^invalid value ("(?:[^"\\]|\\.)*") for flag -([^:]+): parse error$`)
 
-// explainFlagError adds a valid example to the error for an invalid flag value.
+// explainFlagError adds a valid example to the error for an invalid flag value, and the use of "--"
+// to that for an unknown flag.
 func explainFlagError(c *cli.Context, err error) error {
+	if strings.HasPrefix(err.Error(), "flag provided but not defined: ") && c.Command != nil && c.Command.ArgsUsage != "" {
+		return fmt.Errorf("%w; if it is an argument, write -- before it", err)
+	}
 	m := invalidFlagValue.FindStringSubmatch(err.Error())
 	if m == nil || c.Command == nil {
 		return err
