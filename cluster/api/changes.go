@@ -1,7 +1,9 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -39,6 +41,45 @@ type opBody struct {
 // RejectUnknownMembers makes endpoint.BoundedList decode steps strictly.
 func (opBody) RejectUnknownMembers() {}
 
+// opMembers lists the members that each operation has besides do and name.
+var opMembers = map[string][]string{
+	"replace":     {"type", "ttl", "records"},
+	"add":         {"type", "ttl", "records"},
+	"remove":      {"type", "records"},
+	"delete":      {"type"},
+	"comment":     {"type", "comments"},
+	"create-zone": {"servers", "template"},
+	"delete-zone": {"force"},
+	"set-zone":    {"settings"},
+}
+
+// checkMembers rejects an unknown operation, and members that the operation would ignore. Empty
+// members are accepted, since generated clients send all of them.
+func (b *opBody) checkMembers() error {
+	allowed, ok := opMembers[b.Do]
+	if !ok {
+		return endpoint.Invalidf("do: unknown operation %.40q; valid operations: %s", b.Do, strings.Join(slices.Sorted(maps.Keys(opMembers)), ", "))
+	}
+	for _, m := range []struct {
+		name, advice string
+		isSet        bool
+	}{
+		{"type", "use separate steps for records", b.Type != ""},
+		{"records", "use remove for single records, or add or replace", len(b.Records) > 0},
+		{"ttl", "only add and replace set a TTL", b.TTL != nil && *b.TTL != 0},
+		{"force", "to override a guard, use the parameter force=1", b.Force},
+		{"servers", "only create-zone has servers", len(b.Servers) > 0},
+		{"template", "only create-zone has a template", b.Template != ""},
+		{"comments", "add a comment step", len(b.Comments) > 0},
+		{"settings", "only set-zone has settings", len(b.Settings) > 0},
+	} {
+		if m.isSet && !slices.Contains(allowed, m.name) {
+			return endpoint.Invalidf("%s: %s has no member %q; %s", b.Name, b.Do, m.name, m.advice)
+		}
+	}
+	return nil
+}
+
 // addsRecordsTo reports whether the transaction adds records to the RRset of a step.
 func (b *changesBody) addsRecordsTo(op *opBody) bool {
 	return slices.ContainsFunc(b.Ops, func(s opBody) bool {
@@ -71,12 +112,14 @@ func postChanges(c *endpoint.Call) error {
 	}
 	for i := range body.Ops {
 		var ops []record.Op
-		var err error
-		switch b := &body.Ops[i]; b.Do {
-		case "comment":
+		b := &body.Ops[i]
+		err := b.checkMembers()
+		switch {
+		case err != nil:
+		case b.Do == "comment":
 			ops = make([]record.Op, 1)
 			ops[0], err = commentOp(c, view, b, body.addsRecordsTo(b))
-		case "create-zone":
+		case b.Do == "create-zone":
 			ops, err = b.createZoneOps(view)
 		default:
 			ops, err = b.ops()
@@ -197,14 +240,8 @@ func parseRecords(owner record.Name, t record.Type, records []string, isNew bool
 // ops returns the ops of a step: one, or one for each setting.
 func (b *opBody) ops() ([]record.Op, error) {
 	if b.Do != "set-zone" {
-		if b.Settings != nil {
-			return nil, endpoint.Invalidf("%s: only set-zone has settings", b.Name)
-		}
 		op, err := b.op()
 		return []record.Op{op}, err
-	}
-	if b.Type != "" || len(b.Records) > 0 {
-		return nil, endpoint.Invalidf("%s: set-zone only has a name and settings; use separate steps for records", b.Name)
 	}
 	apex, err := endpoint.ParseAbsoluteName("name", b.Name)
 	if err != nil {
@@ -218,16 +255,9 @@ func (b *opBody) ops() ([]record.Op, error) {
 }
 
 func (b *opBody) op() (op record.Op, err error) {
-	switch b.Do {
-	case "delete-zone":
-		if b.Type != "" || len(b.Records) > 0 {
-			return op, endpoint.Invalidf("%s: %s only has a name; use separate steps for records", b.Name, b.Do)
-		}
+	if b.Do == "delete-zone" {
 		apex, err := endpoint.ParseAbsoluteName("name", b.Name)
 		return endpoint.DeleteZoneOp(apex, b.Force), err
-	case "replace", "add", "remove", "delete":
-	default:
-		return op, endpoint.Invalidf("do: unknown operation %.40q; valid operations: replace, add, remove, delete, comment, create-zone, delete-zone, set-zone", b.Do)
 	}
 	owner, t, err := parseOwnerAndType(b.Name, b.Type)
 	if err != nil {
@@ -238,9 +268,6 @@ func (b *opBody) op() (op record.Op, err error) {
 		op.TTL = *b.TTL
 	}
 	if b.Do == "delete" {
-		if len(b.Records) > 0 {
-			return op, endpoint.Invalidf("%s %s: delete removes all records and must not list any; use remove for single records", b.Name, b.Type)
-		}
 		op.Kind = record.OpRemoveRRset
 		return op, nil
 	}
@@ -278,9 +305,10 @@ type preconditionBody struct {
 }
 
 func (b *preconditionBody) precondition() (p record.Precondition, err error) {
-	if b.Zone != "" {
-		if b.Serial == nil || b.Name != "" {
-			return p, endpoint.Invalidf(`%s: expected a zone with its serial, or the name, type and records of an RRset`, b.Zone)
+	if b.Zone != "" || b.Serial != nil {
+		hasRRset := b.Name != "" || b.Type != "" || b.Records != nil && len(*b.Records) > 0
+		if b.Zone == "" || b.Serial == nil || hasRRset {
+			return p, endpoint.Invalidf(`%s: expected a zone with its serial, or the name, type and records of an RRset`, cmp.Or(b.Zone, b.Name))
 		}
 		apex, err := endpoint.ParseAbsoluteName("zone", b.Zone)
 		return record.Precondition{Kind: record.PreSerialIs, Owner: apex, Serial: *b.Serial}, err
@@ -298,9 +326,6 @@ func (b *preconditionBody) precondition() (p record.Precondition, err error) {
 
 // createZoneOps returns the ops of a create-zone step.
 func (b *opBody) createZoneOps(view operator.Reader) ([]record.Op, error) {
-	if b.Type != "" || len(b.Records) > 0 {
-		return nil, endpoint.Invalidf("%s: create-zone only has a name, servers and a template; use separate steps for records", b.Name)
-	}
 	apex, err := endpoint.ParseAbsoluteName("name", b.Name)
 	if err != nil {
 		return nil, err

@@ -31,9 +31,6 @@ const maxJSONTime = 253402300799
 // commentOp returns the op of a comment step. Comments that exist already keep their time and
 // author. isCreated is true if another step adds records to the RRset.
 func commentOp(c *endpoint.Call, view operator.Reader, b *opBody, isCreated bool) (op record.Op, err error) {
-	if len(b.Records) > 0 || b.TTL != nil {
-		return op, endpoint.Invalidf("%s %s: comment does not change records; use separate steps for them", b.Name, b.Type)
-	}
 	owner, t, err := parseOwnerAndType(b.Name, b.Type)
 	if err != nil {
 		return op, err

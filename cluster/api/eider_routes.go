@@ -53,7 +53,7 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 
 		endpoint.NewRoute(get, endpoint.EiderPath+"/types", readRole, "list record types with the fields of their data", nil, nil, []zonefile.Written{}, 200, func(c *endpoint.Call) error { return c.WriteJSON(http.StatusOK, zonefile.AllWritten()) }).AllowRules(),
 
-		endpoint.NewRoute(get, endpoint.EiderPath+"/changes", readRole, "list the last changes of all zones, newest first", changesParameters, nil, changesPage{}, 200, getChanges).AllowRules(),
+		endpoint.NewRoute(get, endpoint.EiderPath+"/changes", readRole, "list the last changes of all zones, newest first", append([]endpoint.Parameter{{"zone", "only changes of this zone"}}, changesParameters...), nil, changesPage{}, 200, getChanges).AllowRules(),
 		endpoint.NewRoute(get, eiderZonePath+"/history", readRole, "list the last changes of a zone, newest first", changesParameters, nil, changesPage{}, 200, getHistory).AllowRules(),
 		endpoint.NewRoute(get, eiderZonePath+"/diff", readRole, "compare two serials of a zone", []endpoint.Parameter{{"from", "earlier serial"}, {"to", "later serial, by default the current one"}}, nil, history.ChangeEntry{}, 200, getDiff).AllowRules(),
 		endpoint.NewRoute(post, eiderZonePath+"/rollback", adminRole, "restore the records that a zone had at a serial, with a new serial", append([]endpoint.Parameter{{"serial", "serial to roll back to"}}, endpoint.ChangeParameters...), nil, endpoint.ChangeResult{}, 200, postRollback).AllowRules(),

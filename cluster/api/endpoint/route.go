@@ -1,9 +1,12 @@
 package endpoint
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"net/http"
+	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/operator"
@@ -23,6 +26,8 @@ type Route struct {
 	route.Route
 	handle       func(*Call) error
 	needsAdmin   bool         // the handler uses Env.Admin
+	anyQuery     bool         // unknown query parameters are ignored
+	repeatable   string       // the query parameter that may occur several times
 	checkVariant variantCheck // nil: the route does not accept IDs of zone variants
 }
 
@@ -46,36 +51,64 @@ func (r *Route) AllowRules() *Route {
 	return r
 }
 
-// Check rejects a request that the backend does not support, and parameters of a change that would
-// be ignored, such as a misspelled dry_run. PowerDNS clients may send other unknown parameters.
+// AllowAnyQuery marks a route that ignores unknown query parameters, since a third party adds them.
+func (r *Route) AllowAnyQuery() *Route {
+	r.anyQuery = true
+	return r
+}
+
+// AllowRepeated marks a route whose handler reads all values of a query parameter.
+func (r *Route) AllowRepeated(name string) *Route {
+	r.repeatable = name
+	return r
+}
+
+// Check rejects a request that the backend does not support, and parameters that would be ignored,
+// such as a misspelled filter or dry_run. PowerDNS clients may send other unknown parameters.
 func (r *Route) Check(env *Env, req *http.Request) error {
 	if r.needsAdmin && env.Admin == nil {
 		return errUnsupported
 	}
-	if r.Method == http.MethodGet {
+	isStrict := isEiderAPI(req) && !r.anyQuery
+	if r.Method == http.MethodGet && !isStrict {
 		return nil
 	}
-	for name := range req.URL.Query() {
+	query, err := url.ParseQuery(req.URL.RawQuery)
+	if err != nil && isStrict {
+		return Invalidf("invalid query: %v; nothing was changed", err)
+	}
+	for name, values := range query {
 		isDryRun := strings.NewReplacer("-", "", "_", "").Replace(strings.ToLower(name)) == "dryrun"
 		switch {
+		case isStrict && name != r.repeatable && slices.ContainsFunc(values, func(v string) bool { return v != values[0] }):
+			return Invalidf("the parameter %.40q has several values, expected one; nothing was changed", name)
 		case r.HasParameter(name), name == dryRunParam && !IsPreview(req):
 		case name == dryRunParam:
 			return Invalidf("%s %s does not support dry runs; nothing was changed", r.Method, r.Path)
 		case isDryRun:
 			return Invalidf("unknown parameter %.40q, use %s; nothing was changed", name, dryRunParam)
-		case isEiderAPI(req):
-			return Invalidf("%s %s has no parameter %.40q; nothing was changed", r.Method, r.Path, name)
+		case isStrict:
+			return Invalidf("%s %s has no parameter %.40q; valid parameters: %s; nothing was changed", r.Method, r.Path, name, r.parameterNames())
 		}
 	}
-	wait := req.URL.Query().Get("wait")
+	wait := query.Get("wait")
 	if r.HasParameter("wait") && wait != "" && wait != "all" && wait != "secondaries" {
 		return Invalidf("wait: invalid value %.40q, expected all or secondaries; nothing was changed", wait)
 	}
 	if r.HasParameter("within") {
-		_, err := parseWithin(req.URL.Query())
+		_, err := parseWithin(query)
 		return err
 	}
 	return nil
+}
+
+// parameterNames lists the query parameters for a message.
+func (r *Route) parameterNames() string {
+	var names []string
+	for _, p := range r.Query {
+		names = append(names, p[0])
+	}
+	return cmp.Or(strings.Join(names, ", "), "none")
 }
 
 // SkipLeaderCheck marks a route for administrators that reveals no secrets and has no effect, so

@@ -24,8 +24,8 @@ func Routes() []*endpoint.Route {
 		endpoint.NewRoute(del, endpoint.EiderPath+"/sessions/{id}", route.AnyRole, "end a browser session on all nodes", nil, nil, nil, 204, endSession).WithAdmin(),
 
 		endpoint.NewRoute(get, signInPath, noAuth, "list sign-in methods other than passwords, tokens and links", nil, nil, signInMethods{}, 200, getSignInMethods),
-		endpoint.NewRoute(get, openIDPath, noAuth, "redirect the browser to the OpenID provider", []endpoint.Parameter{{redirectedParam, "1: the browser was redirected to the external URL"}}, nil, nil, 302, startOpenID),
-		endpoint.NewRoute(get, openIDCallbackPath, noAuth, "complete a sign-in at the OpenID provider", []endpoint.Parameter{{"code", "authorization code"}, {"state", "state of the sign-in"}, {"error", "error code of the provider"}}, nil, nil, 302, finishOpenID).WithAdmin(),
+		endpoint.NewRoute(get, openIDPath, noAuth, "redirect the browser to the OpenID provider", []endpoint.Parameter{{redirectedParam, "1: the browser was redirected to the external URL"}}, nil, nil, 302, startOpenID).AllowAnyQuery(),
+		endpoint.NewRoute(get, openIDCallbackPath, noAuth, "complete a sign-in at the OpenID provider", []endpoint.Parameter{{"code", "authorization code"}, {"state", "state of the sign-in"}, {"error", "error code of the provider"}}, nil, nil, 302, finishOpenID).WithAdmin().AllowAnyQuery(),
 
 		endpoint.NewRoute(get, endpoint.EiderPath+"/account/factor", route.AnyRole, "generate a secret for a new second factor; it is not stored yet", nil, nil, factorEnrollment{}, 200, getFactor).WithAdmin(),
 		endpoint.NewRoute(post, endpoint.EiderPath+"/account/factor", route.AnyRole, "enable the second factor of the current user; only this response contains the recovery codes", nil, factorBody{}, recoveryCodes{}, 200, postFactor).WithAdmin(),
