@@ -48,7 +48,7 @@ func TestDeletedZoneErrorsAndHistory(t *testing.T) {
 			t.Errorf("%s: got %q", line, got[0])
 		}
 	}
-	if got := sendLines(t, s, "ADD: www.example.net A 192.0.2.1\n"); !strings.HasSuffix(got[0], "create its zone first: eider zone create example.net.") {
+	if got := sendLines(t, s, "ADD: www.example.net A 192.0.2.1\n"); !strings.Contains(got[0], "create its zone first: eider zone create example.net.") {
 		t.Errorf("a zone that never existed: %q", got[0])
 	}
 	if _, err := c.History(t.Context(), apex, 0, func(history.ChangeEntry) error { return nil }); err == nil || err.Error() != want {

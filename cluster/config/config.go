@@ -68,11 +68,14 @@ const (
 // Config is a cluster-config.json with all defaults filled in. It is immutable once loaded and safe
 // for concurrent use.
 type Config struct {
-	Cluster   string // name of the cluster
-	Nodes     []Node // sorted by SortIDs
-	AutoZone  bool   // adding a record outside all zones creates a zone
-	AutoJoin  bool   // admit nodes with a valid certificate automatically; requires TLS
-	Plaintext bool   // allow an unencrypted cluster port on other addresses than loopback
+	Cluster  string // name of the cluster
+	Nodes    []Node // sorted by SortIDs
+	AutoZone bool   // adding a record outside all zones creates a zone
+	// NoAutoZone means that auto_zone is false instead of unset, in which case a legacy zone file
+	// would enable it.
+	NoAutoZone bool
+	AutoJoin   bool // admit nodes with a valid certificate automatically; requires TLS
+	Plaintext  bool // allow an unencrypted cluster port on other addresses than loopback
 	// CAFile contains the CA certificates for mutual TLS on the cluster port and on TCP admin
 	// ports. If it is empty, they are unencrypted and limited to loopback.
 	CAFile string

@@ -26,7 +26,7 @@ func (c *Config) fields(shared *Node) fields {
 	return fields{
 		{"cluster", stringValue(&c.Cluster, `"eider"`)},
 		{"nodes", nodesValue(&c.Nodes).required(nodesExample)},
-		{"auto_zone", boolValue(&c.AutoZone, "true")},
+		{"auto_zone", c.autoZoneValue()},
 		{"auto_join", boolValue(&c.AutoJoin, "true").omitEmpty()},
 		// The default is omitted, so that older releases can read the output.
 		{"upgrade_after", durationUpTo(&c.UpgradeAfter, maxUpgradeAfter, "168h").omitIf(c.UpgradeAfter == DefaultUpgradeAfter)},
@@ -148,4 +148,15 @@ func prefixesValue(to *[]netip.Prefix) value {
 	return listValue(to, MaxPrefixes, "prefixes", `["192.0.2.0/24", "2001:db8::/32"]`, parsePrefix).then(func(*decoder, string) {
 		*to = append([]netip.Prefix{}, *to...)
 	})
+}
+
+// autoZoneValue binds auto_zone, which is true, false or unset.
+func (c *Config) autoZoneValue() value {
+	val := boolValue(&c.AutoZone, "true").omitIf(!c.AutoZone && !c.NoAutoZone)
+	decode := val.decode
+	val.decode = func(d *decoder, path string, v any) {
+		decode(d, path, v)
+		c.NoAutoZone = !c.AutoZone
+	}
+	return val
 }

@@ -13,7 +13,7 @@ func (c *Config) Reloaded(next *Config, id string) *Config {
 	out := *c
 	out.QueryACL, out.CheckAllow, out.Backup, out.AutoZone = next.QueryACL, next.CheckAllow, next.Backup, next.AutoZone
 	out.SecondFactor, out.OpenID, out.Resolvers = next.SecondFactor, next.OpenID, next.Resolvers
-	out.TopQueries = next.TopQueries
+	out.TopQueries, out.NoAutoZone = next.TopQueries, next.NoAutoZone
 	out.AutoJoin = next.AutoJoin && c.TLS() // the cluster port stays unencrypted until a restart
 	from, to := &next.Limits, &out.Limits
 	to.RRL, to.RRLSlip, to.RRLExempt = from.RRL, from.RRLSlip, from.RRLExempt

@@ -15,15 +15,12 @@ import (
 // zones, the first op creates a zone. The state machine checks again whether a zone exists, so
 // concurrent creation is safe.
 func (c *Console) withAutoZone(op record.Op, view operator.Reader) ([]record.Op, error) {
-	if !c.AutoZone.Load() || op.Kind != record.OpAdd && op.Kind != record.OpReplaceRRset || len(op.Data) == 0 || view == nil {
+	if !c.AutoZone.Load() {
 		return []record.Op{op}, nil
 	}
-	if _, ok := view.ZoneOf(op.Owner); ok {
+	apex, ok := missingZone(&op, view)
+	if !ok {
 		return []record.Op{op}, nil
-	}
-	apex := registrableDomain(op.Owner)
-	if apex == record.Root || apex.Labels() == 1 && diagnose.LacksKnownTLD(apex) {
-		return []record.Op{op}, nil // the root and unknown top-level domains are created explicitly only
 	}
 	data, err := zoneconfig.DefaultZoneData(apex)
 	if err != nil {
@@ -31,6 +28,42 @@ func (c *Console) withAutoZone(op record.Op, view operator.Reader) ([]record.Op,
 	}
 	ensure := record.Op{Kind: record.OpZoneEnsure, Zone: apex, Owner: op.Owner, TTL: zoneconfig.DefaultTTL, Data: data}
 	return []record.Op{ensure, op}, nil
+}
+
+// missingZone returns the zone that auto_zone creates for an op, if any.
+func missingZone(op *record.Op, view operator.Reader) (apex record.Name, ok bool) {
+	if op.Kind != record.OpAdd && op.Kind != record.OpReplaceRRset || len(op.Data) == 0 || view == nil {
+		return "", false
+	}
+	if _, ok := view.ZoneOf(op.Owner); ok {
+		return "", false
+	}
+	apex = registrableDomain(op.Owner)
+	if apex == record.Root || apex.Labels() == 1 && diagnose.LacksKnownTLD(apex) {
+		return "", false // the root and unknown top-level domains are created explicitly only
+	}
+	return apex, true
+}
+
+// explainNoZone extends the refusal of a name outside all zones. Unless the name is probably a
+// mistake, it mentions auto_zone.
+func (c *Console) explainNoZone(res record.Result, ops []record.Op) record.Result {
+	explained := diagnose.ExplainNoZone(c.Reader, res, ops)
+	if res.Cause != record.CauseNoZone || explained.Reason != res.Reason || c.AutoZone.Load() {
+		return explained
+	}
+	view := c.Reader()
+	if view == nil {
+		return res
+	}
+	defer view.Close()
+	for i := range ops {
+		if _, ok := missingZone(&ops[i], view); ok {
+			res.Reason += ` (or set "auto_zone": true in the configuration)`
+			break
+		}
+	}
+	return res
 }
 
 // registrableDomain returns the domain below a public suffix, which is probably the apex of the

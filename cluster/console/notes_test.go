@@ -19,9 +19,9 @@ func TestSuggestionsForRelativeNames(t *testing.T) {
 	}{
 		{"the zone was left out", false, "ADD: www2 A 192.0.2.1", "REFUSED: no zone of the cluster holds www2.; names are absolute; did you mean www2.example.org?"},
 		{"auto_zone creates no top-level zone", true, "ADD: www2 A 192.0.2.1", "REFUSED: no zone of the cluster holds www2.; names are absolute; did you mean www2.example.org?"},
-		{"the end of the zone was left out", false, "SET: www2.example A 192.0.2.1", "REFUSED: no zone of the cluster holds www2.example.; create its zone first: eider zone create www2.example."},
+		{"the end of the zone was left out", false, "SET: www2.example A 192.0.2.1", `REFUSED: no zone of the cluster holds www2.example.; create its zone first: eider zone create www2.example. (or set "auto_zone": true in the configuration)`},
 		{"two labels and no zone", false, "ADD: www2.sub A 192.0.2.1", "REFUSED: no zone of the cluster holds www2.sub.; names are absolute; did you mean www2.sub.example.org? If not, create its zone first: eider zone create www2.sub."},
-		{"a registrable domain", false, "ADD: www.example.net A 192.0.2.1", "REFUSED: no zone of the cluster holds www.example.net.; create its zone first: eider zone create example.net."},
+		{"a registrable domain", false, "ADD: www.example.net A 192.0.2.1", `REFUSED: no zone of the cluster holds www.example.net.; create its zone first: eider zone create example.net. (or set "auto_zone": true in the configuration)`},
 		{"a transaction names the owner without a zone", false, "BEGIN\nADD: a.example.org A 192.0.2.1\nADD: b A 192.0.2.1\nCOMMIT", "REFUSED: no zone of the cluster holds b.; names are absolute; did you mean b.example.org?"},
 		{"the response reports a zone created by auto_zone", true, "ADD: www.new.net A 192.0.2.1", `OK index=2 zone=new.net. serial=1 note="auto_zone created the zone new.net."`},
 		{"only the first response does", true, "ADD: www.new.net A 192.0.2.1\nADD: ftp.new.net A 192.0.2.1", "OK index=2 zone=new.net. serial=2"},

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -169,7 +168,7 @@ func (g changeGroup) respond(line string) {
 func (c *Console) setResponses(group changeGroup, res *record.Result, created *createdZones) {
 	if len(group) == 1 {
 		pending := group[0]
-		pending.response = formatResult(diagnose.ExplainNoZone(c.Reader, *res, pending.ops), append(pending.notes, created.notes(*res, pending.ops)...)...)
+		pending.response = formatResult(c.explainNoZone(*res, pending.ops), append(pending.notes, created.notes(*res, pending.ops)...)...)
 		return
 	}
 	lastSerial, lastResponse := record.ZoneSerial{}, "" // consecutive lines often have the same response
@@ -180,7 +179,7 @@ func (c *Console) setResponses(group changeGroup, res *record.Result, created *c
 			pending.response = lastResponse
 			continue
 		}
-		pending.response = formatResult(diagnose.ExplainNoZone(c.Reader, result, pending.ops), pending.notes...)
+		pending.response = formatResult(c.explainNoZone(result, pending.ops), pending.notes...)
 		if plain {
 			lastSerial, lastResponse = result.Zones[0], pending.response
 		}

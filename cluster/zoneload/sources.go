@@ -14,7 +14,6 @@ import (
 
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
-	"github.com/eider-dns/eider/zonefile/text"
 )
 
 // Source is a zone file to load.
@@ -198,12 +197,10 @@ func isZoneFile(path string) bool {
 	if _, isZoneFileName := zoneTextOf(path); !isZoneFileName && originFromFileName(path) == "" {
 		return false
 	}
-	file, err := os.Open(path)
+	head, err := readHead(path)
 	if err != nil {
 		return true // loading it reports the error
 	}
-	defer file.Close()
-	head, _ := io.ReadAll(io.LimitReader(text.NewReader(file), zonefile.DetectWindow))
 	if soaPattern.Match(head) || zonefile.IsRaw(head) {
 		return true
 	}

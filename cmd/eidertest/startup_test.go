@@ -92,6 +92,32 @@ func TestAutoZone(t *testing.T) {
 	}
 }
 
+// A zone file in the legacy format enables auto_zone if that is unset, also after a restart.
+func TestLegacyFileEnablesAutoZone(t *testing.T) {
+	t.Parallel()
+	const legacy = "# zones\nzone.test A 192.0.2.1\nzone.test SOA [\"ns1.zone.test\", \"dns.zone.test\"]\n"
+	for _, tt := range []struct {
+		rule, file string
+		config     map[string]any
+		want       string
+	}{
+		{"unset", legacy, nil, "OK"},
+		{"false", legacy, map[string]any{"auto_zone": false}, "REFUSED"},
+		{"a master file", zone, nil, "REFUSED"},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			c := newCluster(t, 1, tt.config)
+			file := writeFile(t, filepath.Join(c.Dir, "zf1.txt"), tt.file)
+			for _, name := range []string{"first.com", "second.com"} {
+				must(t, c.Nodes[0].Start("-z", file))
+				must(t, eidertest.Until("the file is loaded", func() bool { return servedSerial(c.Nodes[0], "zone.test.") != 0 }))
+				wantLine(t, c.Nodes[0], "ADD: "+name+" A 1.3.3.7", tt.want)
+				c.Nodes[0].Kill()
+			}
+		})
+	}
+}
+
 // An invalid zone file is skipped entirely. With --strict, the node exits.
 func TestBadZoneFileAtStart(t *testing.T) {
 	t.Parallel()

@@ -25,6 +25,7 @@ import (
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cluster/raftlog"
 	"github.com/eider-dns/eider/cluster/secrets"
+	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/nameserver"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/alias"
@@ -55,6 +56,7 @@ const witnessCheckpointChanges = 250
 // Node contains the components of a running node, in the order of their start.
 type Node struct {
 	settings          *Settings
+	hasLegacyFile     bool                         // a zone file of the settings has the legacy format
 	openID            atomic.Pointer[oidc.Client]  // identity provider for sign-ins; nil if there is none
 	active            atomic.Pointer[activeConfig] // reloadable configuration
 	reloading         sync.Mutex                   // held during a reload
@@ -102,6 +104,7 @@ func newNode(s *Settings) *Node {
 	secret := access.NewSecret(s.Config.SecretFile)
 	n := &Node{settings: s, stopSystemdStatus: func() {}, proposer: newDeferredProposer(), log: s.Log.With(slog.String("node", s.Node.ID)), secret: secret, access: access.NewCache(secret)}
 	n.active.Store(&activeConfig{s.Config, s.Node})
+	n.hasLegacyFile = zoneload.HasLegacyFile(s.Zones)
 	return n
 }
 

@@ -74,9 +74,15 @@ func Start(ctx context.Context, s Settings) (*Node, error) {
 // the process has to restart, or with the error of an invalid file if Strict is set. Call it once,
 // then Stop.
 func (n *Node) Run(ctx context.Context, in io.Reader, out io.Writer) error {
-	go n.serveInput(ctx, in, out)
-	imported := make(chan error, 1)
-	go func() { imported <- n.importZones(ctx) }()
+	imported, importEnded := make(chan error, 1), make(chan struct{})
+	go func() {
+		defer close(importEnded)
+		imported <- n.importZones(ctx)
+	}()
+	go func() {
+		n.waitForImport(ctx, importEnded)
+		n.serveInput(ctx, in, out)
+	}()
 	for {
 		select {
 		case <-ctx.Done():

@@ -1,0 +1,28 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/config"
+)
+
+// autoZone reports whether input lines create missing zones. If auto_zone is unset, they do on a
+// node that was started with a file of distributed-dns, whose users expect it.
+func (n *Node) autoZone(c *config.Config) bool {
+	return c.AutoZone || !c.NoAutoZone && n.hasLegacyFile
+}
+
+// waitForImport delays the lines on standard input until the zone files are loaded, at most by the
+// timeout of a change. Otherwise a line could create a zone first, and its file would be skipped.
+func (n *Node) waitForImport(ctx context.Context, imported <-chan struct{}) {
+	c := n.activeConfig().config
+	if !n.autoZone(c) {
+		return
+	}
+	select {
+	case <-imported:
+	case <-time.After(c.Timeouts.Propose):
+	case <-ctx.Done():
+	}
+}
