@@ -45,7 +45,7 @@ func TestChangeToPresignedZoneWarns(t *testing.T) {
 	}{
 		{"load the signed zone", 7, []string{"zone", "load", path}, false},
 		{"add a record", 0, []string{"record", "add", "www.signed.test", "A", "192.0.2.2"}, true},
-		{"reload with an old serial", 0, []string{"zone", "load", path}, true},
+		{"lenient reload with an old serial", 0, []string{"zone", "load", "--lenient", path}, true},
 		{"re-signed with a higher serial", 20, []string{"zone", "replace", "signed.test", path}, false},
 		{"rollback", 0, []string{"zone", "rollback", "signed.test", "9"}, true},
 		{"unsigned zone", 0, []string{"record", "add", "www.zone.test", "A", "192.0.2.2"}, false},

@@ -227,6 +227,8 @@ type zoneState struct {
 	// the signatures were not removed.
 	signedRoot *tree.Node
 
+	external externalVersion
+
 	guardSet      bool // its guard was set
 	digestChanged bool // the setting for its ZONEMD record was changed
 

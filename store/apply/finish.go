@@ -29,6 +29,9 @@ func (b *batchState) finish() error {
 		if err := b.checkAndAdaptViews(z, ch.touchedIn(z.id)); err != nil {
 			return err
 		}
+		if err := b.checkExternalSigner(z); err != nil {
+			return err
+		}
 		if err := b.checkValidated(z); err != nil {
 			return err
 		}

@@ -239,6 +239,8 @@ func (b *batchState) loadCommit(op *record.Op) error {
 		b.continueDeleted(&next)
 	}
 	next.recordOrigin(op.Flags)
+	next.external.arrived = (op.Flags|load.loadInfo.Flags)&(record.OpLenient|record.OpPulled) == 0
+	next.external.serialReplaced = serial != numbers.Serial
 	if serial != numbers.Serial {
 		b.writeSerial(&next, serial)
 	}

@@ -32,6 +32,7 @@ func (b *batchState) addTo(tg target) error {
 		return err
 	}
 	if tg.t == record.TypeRRSIG {
+		tg.z.external.arrived = tg.z.external.arrived || !tg.lenient && !tg.transferred
 		for t, sigs := range byCovered(tg.data) {
 			sig := tg
 			sig.t, sig.data = t, nil

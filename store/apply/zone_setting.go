@@ -125,6 +125,8 @@ func (b *batchState) zoneSetting(op *record.Op) error {
 		err = b.setSecondary(z, value)
 	case record.ZoneDNSSEC:
 		b.setSigning(z, value)
+	case record.ZoneReverse:
+		z.external.reverseSet = value != nil
 	case record.ZoneGuard:
 		value, err = b.setGuard(z, value)
 	case record.ZoneCatalog:

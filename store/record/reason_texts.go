@@ -296,6 +296,8 @@ const (
 	ReasonLimitedDisable
 	ReasonNoteOtherOwner
 	ReasonTypeDenied
+	ReasonSignedSerial
+	ReasonSignedReverse
 )
 
 // reasons has the cause and the message of each reason. The wording may change at any time.
@@ -597,4 +599,6 @@ var reasons = [...]struct {
 	ReasonLimitedDisable:     {CauseRule, nil, "cannot disable all records of %v %v: disabled records have no owner, and %q is limited to its own records; remove them instead"},
 	ReasonNoteOtherOwner:     {CauseNone, nil, "%v %v already exists and belongs to %q, so it keeps that owner and any lease; to take it over: eider owner set"},
 	ReasonTypeDenied:         {CauseOwner, nil, "cannot change %[1]v: no access rule allows %[2]q to write %[3]v records; add one with --type %[3]v"},
+	ReasonSignedSerial:       {CauseRule, nil, "cannot apply the signatures of zone %v: their serial is not later than %v, and a new one would invalidate the signature of the SOA record; sign the zone again with a later serial"},
+	ReasonSignedReverse:      {CauseRule, nil, "zone %v cannot have reverse=auto while another server signs it: the PTR records would have no signatures; set reverse=off, and maintain them at the signer"},
 }

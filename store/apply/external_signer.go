@@ -1,0 +1,41 @@
+package apply
+
+import (
+	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// externalVersion records what a change does that may conflict with the signatures of another
+// server.
+type externalVersion struct {
+	arrived        bool // it adds signatures or loads the zone, and is neither lenient nor a transfer
+	serialReplaced bool // the load did not keep its serial
+	reverseSet     bool // it sets record.ZoneReverse
+}
+
+// checkExternalSigner refuses changes after which the cluster itself would invalidate the
+// signatures of another server: by replacing the serial that they cover, or by maintaining PTR
+// records. Restores and rollbacks are lenient, so they remain possible.
+func (b *batchState) checkExternalSigner(z *zoneState) error {
+	v := z.external
+	if b.level < level7 || z.deleted || z.isLoad || !v.arrived && !v.reverseSet {
+		return nil
+	}
+	soa := names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeSOA)
+	if !b.externallySigned(z.apexKey, soa) || z.signingEnded || names.SetIn(b.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) == nil {
+		return nil
+	}
+	numbers, _ := record.ParseSOA(soa.First())
+	policy := b.zoneSettingValue(z.apexKey, record.ZoneValidation)
+	switch {
+	case b.zoneSettingValue(z.apexKey, record.ZoneReverse) != nil:
+		return refuse(record.ReasonSignedReverse, z.apex)
+	case !v.arrived:
+	case policy != nil && string(policy) != record.ValidationLog: // the validation refuses it, and raises an alert
+	case v.serialReplaced:
+		return refuse(record.ReasonSignedSerial, z.apex, z.previousSerial)
+	case !z.created && len(b.ch.touchedIn(z.id)) > 0 && !record.SerialLess(z.serial, numbers.Serial):
+		return refuse(record.ReasonSignedSerial, z.apex, z.serial)
+	}
+	return nil
+}
