@@ -75,6 +75,21 @@ func (n *CommitNotifier) recordAppended(id raft.ServerID, address raft.ServerAdd
 	n.notifyCommit(f)
 }
 
+// recordRejected discards the state of a follower that rejected a message, since it may have lost
+// its disk. Late responses on its pipeline only change the discarded state.
+func (n *CommitNotifier) recordRejected(id raft.ServerID, term uint64) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	f := n.followers[id]
+	if f == nil || f.term != term {
+		return
+	}
+	if f.pipeline != nil {
+		n.stopPipeline(f, f.pipeline)
+	}
+	delete(n.followers, id)
+}
+
 // OnCommit records a committed entry and notifies the followers. There are none on a node that is
 // not the leader.
 func (n *CommitNotifier) OnCommit(index, term uint64) {

@@ -137,7 +137,11 @@ func endIndex(m *raft.AppendEntriesRequest) uint64 { return m.PrevLogEntry + uin
 func (n *CommitNotifier) recordResponse(id raft.ServerID, f *follower, future raft.AppendFuture) bool {
 	err, resp, m := future.Error(), future.Response(), future.Request()
 	n.trans.recordExchange(id, future.Start(), err)
-	if err != nil || !resp.Success || resp.Term > m.Term {
+	if err != nil {
+		return false
+	}
+	if !resp.Success || resp.Term > m.Term {
+		n.recordRejected(id, m.Term)
 		return false
 	}
 	n.mu.Lock()

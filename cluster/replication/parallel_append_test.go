@@ -108,7 +108,7 @@ func TestEntriesAreSentWhileTheLeaderWrites(t *testing.T) {
 				for range int(last) - 5 {
 					sent = append(sent, answer(tt.resp))
 				}
-				until("the responses were not recorded", func(f *follower) bool { return f.match == last || f.pipeline == nil })
+				until("the responses were not recorded", func(f *follower) bool { return f == nil || f.match == last })
 			}
 			a.mu.Lock()
 			contact := a.lastExchange["b"]

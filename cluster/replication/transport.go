@@ -127,6 +127,9 @@ func (t *Transport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (ra
 // commit timeout would keep the followers attached to a leader that cannot commit anything.
 func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	args.Entries = fittingEntries(args.Entries) // the library sends the others next
+	// A follower commits up to the end of its log, which may have entries of an earlier leader after
+	// those of this message.
+	args.LeaderCommitIndex = min(args.LeaderCommitIndex, endIndex(args))
 	for _, e := range args.Entries {
 		if err := raftlog.CheckSendable(e); err != nil {
 			return err
@@ -148,7 +151,9 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	switch {
 	case err == nil && resp.Success:
 		t.Notifier.recordAppended(id, target, args)
-	case err != nil && (args.PrevLogEntry > 0 || len(args.Entries) > 0): // heartbeats have neither
+	case err == nil:
+		t.Notifier.recordRejected(id, args.Term)
+	case args.PrevLogEntry > 0 || len(args.Entries) > 0: // heartbeats have neither
 		t.waitUntilReachable(id, args.Term)
 	}
 	return err
