@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
 // syncLikeOctoDNS sends the requests of octoDNS and dnscontrol: it reads the zone, deletes the
@@ -90,5 +92,26 @@ func TestLimitedPowerDNSClientsShareZone(t *testing.T) {
 	}
 	if after := records(); after != before {
 		t.Errorf("the zone has changed from\n%s\nto\n%s", before, after)
+	}
+}
+
+// dnscontrol lists the keys of a zone before it plans, and skips the zone if that is refused.
+func TestLimitedClientListsPublicKeys(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	run(t, c, "key", "init-secret")
+	run(t, c, "zone", "set", "zone.test", "dnssec=on")
+	run(t, c, "zone", "create", "other.test")
+	client := apiClient{t, c.Nodes[0], apiToken(t, c, "control", "rules")}
+	run(t, c, "acl", "add", "--zone", "zone.test", "--token", "control", "--allow", "update", "--own", "-n", "0")
+	must(t, eidertest.Until("an active key is listed", func() bool {
+		status, text, _ := client.do("GET", ownersZonePath+"/cryptokeys", "")
+		if status != http.StatusOK {
+			t.Fatalf("%d %s", status, text)
+		}
+		return strings.Contains(text, `"active":true,"published":true`)
+	}))
+	if status, text, _ := client.do("GET", "/api/v1/servers/localhost/zones/other.test./cryptokeys", ""); status != http.StatusNotFound {
+		t.Errorf("a zone without a rule: %d %s", status, text)
 	}
 }

@@ -121,8 +121,10 @@ func cryptoKeys(state operator.Reader, z record.Zone) []cryptoKey {
 	return list
 }
 
+// getCryptoKeys lists the public keys for every caller that sees the zone. A limited caller does not
+// see the DNSKEY RRset, but would try to enable DNSSEC if the keys appeared to be inactive.
 func getCryptoKeys(c *endpoint.Call, state operator.Reader, z record.Zone) error {
-	return c.WriteJSON(http.StatusOK, cryptoKeys(state, z))
+	return c.WriteJSON(http.StatusOK, cryptoKeys(endpoint.Unrestricted(state), z))
 }
 
 // findKey returns the key in the path.

@@ -74,7 +74,7 @@ func Routes() []*endpoint.Route {
 		endpoint.NewRoute(get, serverPath+"/tsigkeys/{id}", admin, "show a TSIG key with its secret", nil, nil, tsigKey{}, 200, getKey),
 		endpoint.NewRoute(put, serverPath+"/tsigkeys/{id}", admin, "change the secret or algorithm of a TSIG key", nil, tsigKeyBody{}, tsigKey{}, 200, putKey),
 		endpoint.NewRoute(del, serverPath+"/tsigkeys/{id}", admin, "remove an unused TSIG key", nil, nil, nil, 204, deleteKey),
-		endpoint.NewRoute(get, zonePath+"/cryptokeys", read, "list the DNSSEC keys of a zone", nil, nil, []cryptoKey{}, 200, endpoint.OnZone(getCryptoKeys)).AllowVariants(checkVariant),
+		endpoint.NewRoute(get, zonePath+"/cryptokeys", read, "list the DNSSEC keys of a zone", nil, nil, []cryptoKey{}, 200, endpoint.OnZone(getCryptoKeys)).AllowRules().AllowVariants(checkVariant),
 		endpoint.NewRoute(post, zonePath+"/cryptokeys", admin, "enable DNSSEC for a zone", endpoint.ChangeParameters, cryptoKeyBody{}, cryptoKey{}, 201, postCryptoKey),
 		endpoint.NewRoute(get, zonePath+"/cryptokeys/{id}", read, "show a DNSSEC key of a zone", nil, nil, cryptoKey{}, 200, endpoint.OnZone(getCryptoKey)).AllowVariants(checkVariant),
 		endpoint.NewRoute(put, zonePath+"/cryptokeys/{id}", admin, "accept unchanged data; the cluster controls key rollovers", nil, cryptoKeyBody{}, nil, 204, putCryptoKey),
