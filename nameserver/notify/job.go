@@ -65,8 +65,12 @@ type addressHealth struct {
 	pause       time.Duration // pause before the message after that
 	logged      bool          // the failure was logged
 
-	timedOut bool // a NOTIFY was not answered for a minute
+	timedOut  bool      // a NOTIFY was not answered for a minute
+	resumedAt time.Time // when a transfer request last ended the pause
 }
+
+// isSilent reports whether messages to the address are slowed down.
+func (h *addressHealth) isSilent() bool { return h.timedOut || h.unanswered >= maxUnanswered }
 
 // findJob returns the job for a secondary, or nil.
 func (st *senderState) findJob(k jobKey) *job {

@@ -79,16 +79,20 @@ func (st *senderState) currentLag() *lag {
 	return out
 }
 
-// fetchLag fetches the lag from the leader, in the background.
+// fetchLag fetches the lag from the leader in the background, and reports recent transfer requests.
 func (st *senderState) fetchLag(ctx context.Context, now time.Time) {
-	if st.leading || st.fetchingLag || st.sender.options.Leader == nil || now.Sub(st.lagFetchedAt) < lagInterval {
+	if st.leading || st.fetchingLag || st.sender.options.Leader == nil || now.Sub(st.lagFetchedAt) < requestersInterval {
+		return
+	}
+	requesters := st.sender.takeRequesters()
+	if len(requesters) == 0 && now.Sub(st.lagFetchedAt) < lagInterval {
 		return
 	}
 	st.fetchingLag, st.lagFetchedAt = true, now
 	st.background.Go(func() {
 		ctx, cancel := context.WithTimeout(ctx, lagInterval)
 		defer cancel()
-		l, err := queryLeader[*lag](ctx, st.sender, leaderQuery{Lag: true})
+		l, err := queryLeader[*lag](ctx, st.sender, leaderQuery{Lag: true, Requesters: requesters})
 		if err != nil {
 			l = nil // during an election, or from an older release: keep the previous lag
 		}

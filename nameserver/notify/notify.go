@@ -69,7 +69,8 @@ const (
 	// timers fire only about a thousand times per second.
 	maxCatchUp           = 10 * time.Millisecond
 	maxParallelAddresses = 8
-	// recheckInterval is the minimum interval between two calls of recheckAddress for an address.
+	// recheckInterval is the minimum interval between two calls of recheckAddress for an address,
+	// and between two pauses that its transfer requests end.
 	recheckInterval = 10 * time.Second
 	// maxQueueTime is the longest time for which a new NOTIFY is queued. Secondaries for which it
 	// would take longer are found by a journalScan later.
@@ -143,7 +144,8 @@ type Sender struct {
 	mu          sync.Mutex // guards the fields below
 	changed     map[record.Name]struct{}
 	moreChanged bool
-	leading     bool // Changed wakes run; otherwise run polls
+	leading     bool                    // Changed wakes run; otherwise run polls
+	requesters  map[netip.Addr]struct{} // addresses of recent transfer requests (transfer_requests.go)
 }
 
 // New starts a Sender.

@@ -58,7 +58,7 @@ func (st *senderState) health(addr netip.AddrPort) *addressHealth {
 func (st *senderState) markResponsive(addr netip.AddrPort, now time.Time) {
 	health := st.failing[addr]
 	delete(st.failing, addr)
-	if health != nil && (health.timedOut || health.unanswered >= maxUnanswered) {
+	if health != nil && health.isSilent() {
 		st.resumeJobs(addr, now)
 	}
 }
@@ -70,7 +70,7 @@ func (st *senderState) markReachable(addr netip.AddrPort, now time.Time) {
 	if health == nil {
 		return
 	}
-	silent := health.timedOut || health.unanswered >= maxUnanswered
+	silent := health.isSilent()
 	*health = addressHealth{logged: health.logged}
 	if silent {
 		st.resumeJobs(addr, now)

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -78,6 +79,8 @@ type leaderQuery struct {
 	After  string        `json:"after,omitempty"`
 	Limit  int           `json:"limit,omitempty"`
 	Lag    bool          `json:"lag,omitempty"` // return the current lag
+
+	Requesters []netip.Addr `json:"requesters,omitempty"` // with Lag: addresses that requested a transfer from the follower
 }
 
 // runTask runs fn in the goroutine that owns the senderState.
@@ -120,6 +123,7 @@ func (s *Sender) HandleLeaderQuery(query []byte) ([]byte, error) {
 	err := s.runTask(context.Background(), func(st *senderState, now time.Time) {
 		switch isLeader = st.leading; {
 		case q.Lag:
+			st.resumeRequesters(q.Requesters, now)
 			out = st.currentLag()
 		case q.Want != nil:
 			list := []SecondaryStatus{}

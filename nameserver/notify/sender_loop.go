@@ -102,6 +102,9 @@ func (s *Sender) run(ctx context.Context) {
 			return
 		case <-pollTicker.C:
 			st.poll(time.Now())
+			if st.leading {
+				st.resumeRequesters(s.takeRequesters(), time.Now())
+			}
 			st.fetchLag(ctx, time.Now())
 		case <-s.wake:
 			st.takeChanges(time.Now())

@@ -77,6 +77,8 @@ type Options struct {
 	// Left returns the number of seconds until a secondary zone expires. If it is nil or returns
 	// false, the value in the SOA applies (RFC 7314).
 	Left func(zone uint32) (seconds uint32, ok bool)
+	// OnRequest is called with the address of each authorized query. It must not block, and may be nil.
+	OnRequest func(from netip.Addr)
 }
 
 // Server responds to transfer queries. Its methods are safe for concurrent use.
@@ -187,6 +189,9 @@ func (s *Server) Handle(msg []byte, from netip.AddrPort, t access.Transport, sen
 	case code != noError:
 		s.counters.refused.Add(1)
 		return a.sendError(code)
+	}
+	if s.options.OnRequest != nil {
+		s.options.OnRequest(from.Addr())
 	}
 	if s.options.CatchUp != nil && (a.sig != nil || !view.Resident()) {
 		view.Close()

@@ -1,0 +1,81 @@
+package notify
+
+import (
+	"context"
+	"net/netip"
+	"testing"
+	"time"
+)
+
+// newLeaderOfSilentSecondary returns a leader that has just started a pause of maxProbeDelay.
+func newLeaderOfSilentSecondary(t *testing.T) *simulation {
+	t.Helper()
+	s := newLeader(t, 20)
+	s.scheduleAll(s.now)
+	for end := s.now.Add(10 * time.Minute); s.now.Before(end); {
+		s.nextMessage(time.Hour)
+	}
+	return s
+}
+
+func TestTransferRequestEndsPause(t *testing.T) {
+	for _, tt := range []struct {
+		rule, from string
+		resumed    bool
+	}{
+		{"the address of the secondary", "127.0.0.1", true},
+		{"the same address on an IPv6 socket", "::ffff:127.0.0.1", true},
+		{"another address", "127.0.0.2", false},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			s := newLeaderOfSilentSecondary(t)
+			s.sender = &Sender{options: s.sender.options} // without a goroutine that takes the request
+			s.sender.TransferRequested(netip.MustParseAddr(tt.from))
+			s.resumeRequesters(s.sender.takeRequesters(), s.now)
+			if resumed := s.nextMessage(time.Second) != nil; resumed != tt.resumed {
+				t.Errorf("a message within a second: %v, want %v", resumed, tt.resumed)
+			}
+		})
+	}
+}
+
+// A secondary that requests transfers but never replies gets less than one message per second.
+func TestTransferRequestsCauseNoFlood(t *testing.T) {
+	s := newLeaderOfSilentSecondary(t)
+	const seconds = 60
+	messages := 0
+	for range seconds {
+		s.resumeRequesters([]netip.Addr{netip.MustParseAddr("127.0.0.1")}, s.now)
+		for end := s.now.Add(time.Second); s.nextMessage(end.Sub(s.now)) != nil; {
+			messages++
+		}
+	}
+	if messages > seconds/2 {
+		t.Errorf("%d messages in %d s", messages, seconds)
+	}
+}
+
+// The leader ends the pause after a request at any node.
+func TestTransferRequestReachesLeader(t *testing.T) {
+	leader := newTestSender(t)
+	leader.leading.Store(true)
+	options := leader.options
+	options.Leading = func() bool { return false }
+	options.Leader = func(_ context.Context, query []byte) ([]byte, error) { return leader.HandleLeaderQuery(query) }
+	follower := New(options)
+	t.Cleanup(follower.Close)
+	for address, node := range map[string]*Sender{"192.0.2.1:53": leader.Sender, "192.0.2.2:53": follower} {
+		to := netip.MustParseAddrPort(address)
+		pause := func(use func(*addressHealth)) {
+			if err := leader.runTask(t.Context(), func(st *senderState, _ time.Time) { use(st.health(to)) }); err != nil {
+				t.Fatal(err)
+			}
+		}
+		pause(func(h *addressHealth) { h.unanswered, h.pause = maxUnanswered, maxProbeDelay })
+		node.TransferRequested(to.Addr())
+		waitFor(t, "the pause of "+address+" ends", func() (ended bool) {
+			pause(func(h *addressHealth) { ended = h.pause == 0 })
+			return ended
+		})
+	}
+}
