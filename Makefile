@@ -29,7 +29,7 @@ EXTERNAL_DNS := v0.20.0
 FUZZTIME ?= 60s
 FUZZ     := $(shell grep -rl --include='*_test.go' '^func Fuzz' . 2>/dev/null | xargs -n1 dirname 2>/dev/null | sort -u)
 
-.PHONY: quick docs pages test-long test-all test-signed help-all clients secondaries damage conformance conformance-short build run demo test check fmt vet lint race fuzz fuzz-short chaos chaos-mutants bench overload bench-go bench-compare cluster cross clean help
+.PHONY: apidiff quick docs pages test-long test-all test-signed help-all clients secondaries damage conformance conformance-short build run demo test check fmt vet lint race fuzz fuzz-short chaos chaos-mutants bench overload bench-go bench-compare cluster cross clean help
 .DEFAULT_GOAL := build
 DAILY    := build|run|demo|quick|test|test-all|check|test-long|race|lint|fuzz-short|docs|help
 
@@ -94,7 +94,7 @@ test-signed: ## the end-to-end tests with every zone signed
 	EIDER_TEST_DNSSEC=1 $(TEST) -timeout 30m ./cmd/eidertest
 
 # The fastest checks run first. SKIP omits targets.
-check: $(filter-out $(SKIP),fmt vet cross lint test test-all race fuzz-short test-long) ## everything that CI runs; half an hour
+check: $(filter-out $(SKIP),fmt vet cross lint apidiff test test-all race fuzz-short test-long) ## everything that CI runs, and test-long; an hour
 
 fmt: ## fail if a file is not gofmt-ed
 	@out=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$out" ]; then echo "not gofmt-ed:"; echo "$$out"; exit 1; fi
@@ -105,8 +105,16 @@ vet: ## go vet
 lint: $(BIN)/golangci-lint pages ## golangci-lint, pinned; and the types of the web interface
 	$(BIN)/golangci-lint run ./...
 
-pages: ## check the types of the web interface's modules
-	@if $(MAKE) -s $(BIN)/node_modules; then $(BIN)/node_modules/.bin/tsc -p cluster/api/web; else echo "pages: npm or a package is missing; types are not checked"; fi
+pages: $(BIN)/node_modules ## check the types of the web interface's modules (needs npm)
+	$(BIN)/node_modules/.bin/tsc -p cluster/api/web
+
+RELEASES  = $(shell grep '^var releases = ' store/record/feature.go | grep -oE '[0-9a-f]{7,}')
+
+apidiff: $(BIN)/apidiff ## fail if an exported Go identifier of a release was removed or changed
+	$(BIN)/apidiff $(RELEASES)
+
+$(BIN)/apidiff: $(wildcard .ci/apidiff/*)
+	$(GO) build -C .ci/apidiff -o $(abspath $@) .
 
 # Type checker and accessibility checker for the web interface.
 $(BIN)/node_modules:

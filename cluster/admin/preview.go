@@ -69,6 +69,9 @@ func (s *Server) authorizeChange(caller operator.Caller, c record.Change) (recor
 // Preview is a Proposer that evaluates changes on a view without applying them.
 type Preview struct {
 	*store.Preview
+	// Deprecated: Use the field Preview.
+	Rehearsal *store.Preview
+
 	server *Server
 	view   operator.Reader
 	ctx    context.Context // contains the caller
@@ -85,7 +88,7 @@ func (s *Server) Preview(view operator.Reader, caller operator.Caller) (*Preview
 	if err != nil {
 		return nil, previewError(err)
 	}
-	return &Preview{preview, s, view, operator.WithCaller(s.ctx, caller)}, nil
+	return &Preview{preview, preview, s, view, operator.WithCaller(s.ctx, caller)}, nil
 }
 
 // Propose evaluates changes in order, including checks of the signer.
