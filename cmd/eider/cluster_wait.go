@@ -28,15 +28,26 @@ func waitForCluster(c *cli.Context) error {
 		}
 		f.Zone = apex
 	}
-	if f == (client.WaitFor{}) {
+	check := func(ctx context.Context, node *client.Client) (monitor.ClusterStatus, error) {
+		return node.Wait(ctx, f)
+	}
+	switch hasCondition := f != (client.WaitFor{}); {
+	case c.Bool("can-stop") && hasCondition:
+		return usageErrorf(c, "--can-stop cannot be combined with other conditions")
+	case c.Bool("can-stop"):
+		check = waitUntilStoppable
+	case !hasCondition:
 		f.Leader = true
+	}
+	if c.Duration("delay") < 0 {
+		return usageErrorf(c, "--delay: %v is negative; for example 5s", c.Duration("delay"))
 	}
 	ctx, cancel := context.WithTimeout(c.Context, c.Duration("timeout"))
 	defer cancel()
 	tick := time.NewTicker(waitPollInterval)
 	defer tick.Stop()
 	for {
-		st, err := waitOnce(ctx, c, f)
+		st, err := waitOnce(ctx, c, check)
 		var answered *client.RequestError
 		var misuse *usageError
 		var denied deniedError
@@ -61,11 +72,23 @@ func waitForCluster(c *cli.Context) error {
 	}
 }
 
-func waitOnce(ctx context.Context, c *cli.Context, f client.WaitFor) (monitor.ClusterStatus, error) {
+// waitCheck waits until a node reports the wanted state.
+type waitCheck = func(context.Context, *client.Client) (monitor.ClusterStatus, error)
+
+// waitOnce connects to the node, waits for the state, and then for --delay.
+func waitOnce(ctx context.Context, c *cli.Context, check waitCheck) (monitor.ClusterStatus, error) {
 	node, err := connect(c)
 	if err != nil {
 		return monitor.ClusterStatus{}, err
 	}
 	defer node.Close()
-	return node.Wait(ctx, f)
+	status, err := check(ctx, node)
+	if err != nil {
+		return status, err
+	}
+	select {
+	case <-time.After(c.Duration("delay")):
+	case <-c.Context.Done():
+	}
+	return status, c.Context.Err()
 }

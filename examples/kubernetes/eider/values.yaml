@@ -4,6 +4,9 @@
 # each pod needs its configuration.
 replicas: 3
 
+# `helm upgrade` is refused if pods are down and restarting another one would cost the quorum. true skips this check.
+allowQuorumLoss: false
+
 image:
   # Required: the repository to which you pushed the image, such as registry.example.org/eider.
   repository: ""

@@ -1,3 +1,4 @@
+{{- include "eider.checkQuorum" . }}
 {{- $name := include "eider.name" . }}
 {{- $probed := dict "port" "http" "scheme" (include "eider.scheme" . | upper) }}
 apiVersion: apps/v1
@@ -8,9 +9,10 @@ metadata:
 spec:
   serviceName: {{ $name }}-nodes
   replicas: {{ .Values.replicas }}
-  # Bootstrapping and recovery from a full outage need all pods at once. Upgrades are still rolling.
+  # Bootstrapping and recovery from a full outage need all pods at once. Upgrades are still rolling, but do not wait for
+  # pods that are down: eider.checkQuorum and the preStop hook protect the quorum.
   podManagementPolicy: Parallel
-  # A node is ready once it can answer from its disk, but rejoins the cluster slightly later. Only then may the next one stop.
+  # A node is ready once it can answer from its disk, but rejoins the cluster slightly later. Kubernetes 1.30 ignores this pause.
   minReadySeconds: 10
   # `kubectl scale --replicas=0` stops the cluster temporarily and must not delete its zones.
   persistentVolumeClaimRetentionPolicy: {whenScaled: Retain, whenDeleted: Retain}
@@ -33,7 +35,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 30
+      terminationGracePeriodSeconds: 330 # the preStop hook, and 30 s for the node
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -87,19 +89,23 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 720
+            terminationGracePeriodSeconds: 30
           # Must not depend on a quorum: a node without one still answers queries.
           livenessProbe:
             httpGet: {{- merge (dict "path" "/health") $probed | toYaml | nindent 14 }}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 30
           readinessProbe:
             httpGet: {{- merge (dict "path" "/ready") $probed | toYaml | nindent 14 }}
             periodSeconds: 2
             timeoutSeconds: 2
           lifecycle:
-            # Wait until no proxy sends queries to this pod.
-            preStop: {sleep: {seconds: 5}}
+            # Wait until the quorum does not need this pod, and then until no proxy sends queries to it. If all pods stop at
+            # once, the delay also lets each of them finish its check before the first one exits.
+            preStop:
+              exec: {command: [eider, cluster, wait, --can-stop, --timeout, 5m, --delay, 5s]}
           securityContext:
             readOnlyRootFilesystem: true
             allowPrivilegeEscalation: false
