@@ -1,17 +1,16 @@
 package validator
 
 import (
-	"bytes"
 	"crypto"
-	"crypto/ecdh"
 	"crypto/ecdsa"
 	"crypto/ed25519"
 	"crypto/elliptic"
 	"crypto/sha256"
 	"crypto/sha512"
+	"crypto/subtle"
+	"encoding/asn1"
 	"encoding/binary"
 	"math/big"
-	"math/rand/v2"
 
 	"github.com/cloudflare/circl/sign/ed448"
 )
@@ -49,10 +48,9 @@ type Key struct {
 	tag       uint16
 	public    crypto.PublicKey // nil if the algorithm or encoding is unsupported
 
-	// The private key allows faster verification with the same result.
-	curve  *curve
-	scalar *big.Int // blinded with a multiple of the order against timing attacks
-	seed   ed25519.PrivateKey
+	// private allows faster verification with the same result. Only the standard library computes
+	// with it, in constant time.
+	private crypto.Signer
 }
 
 // NewKey parses DNSKEY rdata.
@@ -91,24 +89,19 @@ func NewKey(dnskey []byte) *Key {
 // NewKeyPair is like NewKey, but uses the private key for faster verification if it matches.
 func NewKeyPair(dnskey []byte, private crypto.Signer) *Key {
 	k := NewKey(dnskey)
+	// The key is derived again from its secret, so that it shares no memory with that of the signer.
 	switch p := private.(type) {
 	case *ecdsa.PrivateKey:
-		c := &curve{Curve: ecdh.P256(), p: p.Params().P, n: p.Params().N, b: p.Params().B}
-		if k.algorithm == algP384 {
-			c.Curve = ecdh.P384()
-		}
 		scalar, err := p.Bytes()
 		if err != nil {
 			return k
 		}
-		pair, err := c.NewPrivateKey(scalar)
-		if err == nil && bytes.Equal(pair.PublicKey().Bytes()[1:], dnskey[publicAt:]) {
-			blind := new(big.Int).SetUint64(rand.Uint64() | 1<<63)
-			k.curve, k.scalar = c, blind.Mul(blind, c.n).Add(blind, new(big.Int).SetBytes(scalar))
+		if pair, err := ecdsa.ParseRawPrivateKey(p.Curve, scalar); err == nil && pair.PublicKey.Equal(k.public) {
+			k.private = pair
 		}
 	case ed25519.PrivateKey:
-		if pair := ed25519.NewKeyFromSeed(p.Seed()); bytes.Equal(pair[ed25519.SeedSize:], dnskey[publicAt:]) {
-			k.seed = pair
+		if pair := ed25519.NewKeyFromSeed(p.Seed()); pair.Public().(ed25519.PublicKey).Equal(k.public) {
+			k.private = pair
 		}
 	}
 	return k
@@ -135,27 +128,40 @@ func (k *Key) isUnverifiable() bool {
 
 func (k *Key) hasFlag(flag uint16) bool { return binary.BigEndian.Uint16(k.dnskey)&flag != 0 }
 
-// digest returns the hash of text for an ECDSA key.
-func (k *Key) digest(text []byte) []byte {
+// digest returns the hash of text for an ECDSA key, and the hash function.
+func (k *Key) digest(text []byte) ([]byte, crypto.Hash) {
 	if k.algorithm == algP256 {
 		sum := sha256.Sum256(text)
-		return sum[:]
+		return sum[:], crypto.SHA256
 	}
 	sum := sha512.Sum384(text)
-	return sum[:]
+	return sum[:], crypto.SHA384
+}
+
+// reproduces reports whether the private key creates the signature sig again, which is faster than
+// verification. Eider's signatures are deterministic (RFC 6979, RFC 8032 section 5.1.6), but those
+// of other signers may be valid although they differ.
+func (k *Key) reproduces(message []byte, hash crypto.Hash, sig []byte) bool {
+	if k.private == nil {
+		return false
+	}
+	own, err := k.private.Sign(nil, message, hash)
+	return err == nil && subtle.ConstantTimeCompare(own, sig) == 1
 }
 
 // verifies reports whether sig is the key's signature of text.
 func (k *Key) verifies(text, sig []byte) bool {
 	switch p := k.public.(type) {
 	case *ecdsa.PublicKey:
-		half := len(sig) / 2
-		return len(sig) == p.Params().BitSize/4 && ecdsa.Verify(p, k.digest(text), new(big.Int).SetBytes(sig[:half]), new(big.Int).SetBytes(sig[half:]))
-	case ed25519.PublicKey:
-		if k.seed != nil { // Ed25519 is deterministic (RFC 8032 section 5.1.6)
-			return bytes.Equal(ed25519.Sign(k.seed, text), sig)
+		if len(sig) != p.Params().BitSize/4 {
+			return false
 		}
-		return ed25519.Verify(p, text, sig)
+		r, s := new(big.Int).SetBytes(sig[:len(sig)/2]), new(big.Int).SetBytes(sig[len(sig)/2:])
+		encoded, err := asn1.Marshal([]*big.Int{r, s})
+		digest, hash := k.digest(text)
+		return err == nil && (k.reproduces(digest, hash, encoded) || ecdsa.VerifyASN1(p, digest, encoded))
+	case ed25519.PublicKey:
+		return k.reproduces(text, crypto.Hash(0), sig) || ed25519.Verify(p, text, sig)
 	case ed448.PublicKey:
 		return ed448.Verify(p, text, sig, "") // no context (RFC 8080 section 4)
 	case *rsaKey:

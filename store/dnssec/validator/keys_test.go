@@ -6,90 +6,95 @@ import (
 	"crypto/ed25519"
 	"crypto/elliptic"
 	"crypto/rand"
-	"fmt"
+	"encoding/asn1"
+	"io"
+	"math/big"
+	"slices"
 	"testing"
 )
 
-// Verification has the same result with and without the private key, singly and in pairs.
-func TestPrivateKeyVerificationMatchesPublic(t *testing.T) {
-	type pair struct {
-		algorithm uint8
-		private   crypto.Signer
-		public    []byte
-	}
-	var pairs []pair
-	for algorithm, curve := range map[uint8]elliptic.Curve{algP256: elliptic.P256(), algP384: elliptic.P384()} {
-		k, err := ecdsa.GenerateKey(curve, rand.Reader)
+// newTestKey returns a private key and its DNSKEY rdata.
+func newTestKey(t testing.TB, algorithm uint8) (private crypto.Signer, dnskey []byte) {
+	t.Helper()
+	dnskey = []byte{1, 1, 3, algorithm}
+	if algorithm == algEd25519 {
+		public, private, err := ed25519.GenerateKey(rand.Reader)
 		if err != nil {
 			t.Fatal(err)
 		}
-		public, err := k.PublicKey.Bytes()
-		if err != nil {
-			t.Fatal(err)
-		}
-		pairs = append(pairs, pair{algorithm, k, public[1:]})
+		return private, append(dnskey, public...)
 	}
-	public, private, err := ed25519.GenerateKey(rand.Reader)
+	k, err := ecdsa.GenerateKey(map[uint8]elliptic.Curve{algP256: elliptic.P256(), algP384: elliptic.P384()}[algorithm], rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
-	pairs = append(pairs, pair{algEd25519, private, public})
-	for _, p := range pairs {
-		dnskey := append([]byte{1, 1, 3, p.algorithm}, p.public...)
-		with, without := NewKeyPair(dnskey, p.private), NewKey(dnskey)
-		if with.curve == nil && with.seed == nil {
-			t.Fatalf("algorithm %d: the private key is not used", p.algorithm)
+	public, err := k.PublicKey.Bytes()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return k, append(dnskey, public[1:]...)
+}
+
+// testSignature returns a signature in the format of an RRSIG. It is deterministic if random is nil.
+func testSignature(t testing.TB, k *Key, private crypto.Signer, random io.Reader, text []byte) []byte {
+	t.Helper()
+	if p, ok := private.(ed25519.PrivateKey); ok {
+		return ed25519.Sign(p, text)
+	}
+	digest, hash := k.digest(text)
+	encoded, err := private.Sign(random, digest, hash)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var numbers []*big.Int
+	if _, err := asn1.Unmarshal(encoded, &numbers); err != nil {
+		t.Fatal(err)
+	}
+	return append(numbers[0].FillBytes(make([]byte, len(digest))), numbers[1].FillBytes(make([]byte, len(digest)))...)
+}
+
+// Verification has the same result with and without the private key.
+func TestPrivateKeyVerificationMatchesPublic(t *testing.T) {
+	text := []byte("text")
+	for _, algorithm := range []uint8{algP256, algP384, algEd25519} {
+		private, dnskey := newTestKey(t, algorithm)
+		other, _ := newTestKey(t, algorithm)
+		with, without, mismatched := NewKeyPair(dnskey, private), NewKey(dnskey), NewKeyPair(dnskey, other)
+		if with.private == nil || mismatched.private != nil {
+			t.Fatalf("algorithm %d: exactly the matching private key must be used", algorithm)
 		}
-		if p.algorithm == algEd25519 {
-			text := []byte("text")
-			sig := ed25519.Sign(private, text)
-			other := append([]byte{1}, sig[1:]...)
-			if !with.verifies(text, sig) || !without.verifies(text, sig) || with.verifies(text, other) || without.verifies(text, other) {
-				t.Error("algorithm 15: results differ")
-			}
-			continue
-		}
-		var valid, bad []claim
-		for i := range 9 {
-			text := fmt.Append(nil, "text", i)
-			r, s, err := ecdsa.Sign(rand.Reader, p.private.(*ecdsa.PrivateKey), with.digest(text))
-			if err != nil {
-				t.Fatal(err)
-			}
-			sig := make([]byte, len(p.public))
-			r.FillBytes(sig[:len(sig)/2])
-			s.FillBytes(sig[len(sig)/2:])
-			for _, at := range []int{-1, 3, len(sig) - 3} {
-				if at >= 0 {
-					sig[at]++
+		own := testSignature(t, with, private, nil, text)
+		modified := slices.Clone(own)
+		modified[len(modified)-3]++
+		for name, tt := range map[string]struct {
+			sig  []byte
+			want bool
+		}{
+			"deterministic": {own, true},
+			"random nonce":  {testSignature(t, with, private, rand.Reader, text), true},
+			"modified":      {modified, false},
+			"truncated":     {own[1:], false},
+			"zero":          {make([]byte, len(own)), false},
+			"another key":   {testSignature(t, with, other, nil, text), false},
+		} {
+			for i, k := range []*Key{with, without, mismatched} {
+				if got := k.verifies(text, tt.sig); got != tt.want {
+					t.Errorf("algorithm %d, %s, key %d: valid = %v", algorithm, name, i, got)
 				}
-				c, ok := with.newClaim(with.digest(text), sig)
-				c.set = &signedSet{valid: 1}
-				if accepted := without.verifies(text, sig); !ok || accepted != c.holds() || accepted != (at < 0) {
-					t.Errorf("algorithm %d, byte %d modified: valid = %v without the private key", p.algorithm, at, accepted)
-				}
-				if at < 0 {
-					valid = append(valid, c)
-				} else {
-					bad = append(bad, c)
-				}
 			}
 		}
-		for i := range valid[1:] {
-			if !bothHold(&valid[i], &valid[i+1]) || bothHold(&valid[i], &bad[i]) || bothHold(&bad[i], &valid[i]) || bothHold(&bad[i], &bad[i+1]) {
-				t.Errorf("algorithm %d: a pair has another result than its signatures", p.algorithm)
+	}
+}
+
+func BenchmarkVerify(b *testing.B) {
+	private, dnskey := newTestKey(b, algP256)
+	text := []byte("text")
+	for name, k := range map[string]*Key{"private": NewKeyPair(dnskey, private), "public": NewKey(dnskey)} {
+		sig := testSignature(b, k, private, nil, text)
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				k.verifies(text, sig)
 			}
-		}
-		verifyClaims(append(valid, bad...))
-		for _, c := range valid {
-			if c.set.valid != 1 || len(c.set.messages) != 0 {
-				t.Errorf("algorithm %d: a valid signature is rejected: %v", p.algorithm, c.set.messages)
-			}
-		}
-		for _, c := range bad {
-			if c.set.valid != 0 || len(c.set.messages) != 1 {
-				t.Errorf("algorithm %d: an invalid signature is accepted", p.algorithm)
-			}
-		}
+		})
 	}
 }

@@ -45,23 +45,14 @@ func (s *signedSet) report(format string, args ...any) {
 
 // worker holds the state of one verifying goroutine.
 type worker struct {
-	apex   record.Name
-	text   []byte
-	claims []claim // not yet verified
+	apex record.Name
+	text []byte
 }
 
-// verifies reports whether sig is k's signature of the RRset. If it queues a claim, true is
-// provisional.
+// verifies reports whether sig is k's signature of the RRset.
 func (w *worker) verifies(k *Key, s *signedSet, rrsig, sig []byte) bool {
 	w.text = appendSignedData(w.text[:0], w.apex, s, rrsig)
-	if k.curve == nil || len(sig) != 2*((k.curve.n.BitLen()+7)/8) {
-		return k.verifies(w.text, sig)
-	}
-	c, ok := k.newClaim(k.digest(w.text), sig)
-	if c.set = s; ok {
-		w.claims = append(w.claims, c)
-	}
-	return ok
+	return k.verifies(w.text, sig)
 }
 
 // msgInvalidSignature describes a signature that fails cryptographic verification.
@@ -83,7 +74,6 @@ func (c *checker) verifyQueued() {
 				c.checkSignatures(&c.sets[i], &w)
 			}
 		}
-		verifyClaims(w.claims)
 	}
 	var wg sync.WaitGroup
 	for n := runtime.GOMAXPROCS(0) / 2; n > 1 && len(c.sets) > maxSerialSets && !c.Verified; n-- {
