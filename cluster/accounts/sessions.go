@@ -64,13 +64,17 @@ func (m *Manager) SignOut(ctx context.Context, signedIn SignedIn) {
 	if m.sessionList == nil {
 		return
 	}
+	session, err := m.opts.Sessions.Verify(tokens.ForSession, signedIn.Text, m.now())
+	if err != nil {
+		return // it has expired
+	}
 	id := tokens.SessionID(signedIn.Text)
 	m.sessionList.EndLocally(id, signedIn.Until)
 	signedIn.Credential = nil // it is invalid on this node now, and the other nodes must learn that
 	end := func(ctx context.Context) bool {
 		ctx, cancel := context.WithTimeout(operator.WithCaller(ctx, signedIn.Caller), signOutTimeout)
 		defer cancel()
-		return m.sessionList.End(ctx, id, signedIn.Until) == nil
+		return m.sessionList.EndSession(ctx, id, &session, signedIn.Until) == nil
 	}
 	if end(ctx) {
 		return

@@ -76,6 +76,11 @@ func (m *Manager) startSession(session tokens.Session, from string) (SignedIn, e
 	session.Until = session.Until.UTC().Truncate(time.Second)
 	session.Nonce = make([]byte, nonceSize)
 	_, _ = rand.Read(session.Nonce) // never fails
+	if m.sessionList != nil {
+		if err := m.sessionList.Start(&session); err != nil {
+			return SignedIn{}, err
+		}
+	}
 	text, err := m.opts.Sessions.Sign(tokens.ForSession, session)
 	if err != nil {
 		return SignedIn{}, err
@@ -131,7 +136,7 @@ func (m *Manager) resume(text, from string) (SignedIn, error) {
 	if err != nil {
 		return SignedIn{}, err
 	}
-	if m.sessionList != nil && m.sessionList.HasEnded(tokens.SessionID(text)) {
+	if m.sessionList != nil && m.sessionList.IsEnded(tokens.SessionID(text), &session) {
 		return SignedIn{}, errSessionEnded
 	}
 	caller, err := m.ownerOf(&session)

@@ -136,6 +136,9 @@ func formatSession(value []byte) string {
 	if json.Unmarshal(value, &s) != nil {
 		return "session"
 	}
+	if s.NotBefore != 0 {
+		return "older sessions ended"
+	}
 	if s.Ended {
 		return "session " + s.ID + " ended"
 	}

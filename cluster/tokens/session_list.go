@@ -2,8 +2,8 @@ package tokens
 
 import (
 	"bytes"
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"maps"
 	"slices"
@@ -22,63 +22,51 @@ type ListedSession struct {
 	Begun   time.Time `json:"begun,omitzero"`
 	From    string    `json:"from,omitempty"`    // address of the client
 	Browser string    `json:"browser,omitempty"` // User-Agent
+
+	// NotBefore is set in an entry without an ID that replaces others of the identity in Session. The
+	// sessions of that identity with a lower Session.Started are ended, unless they are listed.
+	NotBefore int64 `json:"not_before,omitempty"`
 }
 
 // SessionList holds the sessions of the cluster and which of them were ended. A session is valid
 // unless the list says that it was ended, so that signing in needs no quorum. Its methods may be
 // called from any goroutine.
 type SessionList struct {
-	store *Store
+	store  *Store
+	adding chan struct{} // held by Add, so that concurrent sign-ins do not make each other's changes fail
 
 	mu           sync.Mutex
-	lastCounter  []byte               // value of record.SettingSessions when ended was read
-	ended        map[string]bool      // by ID
-	slots        map[string]uint16    // by ID; read with ended
+	lastCounter  []byte               // value of record.SettingSessions when index was read
+	index        *sessionIndex        // nil before the first read
 	endedLocally map[string]time.Time // expiry of the sessions ended on this node, by ID; the change may not be committed yet
 }
 
 // NewSessionList returns the session list that is stored through k.
 func NewSessionList(store *Store) *SessionList {
-	return &SessionList{store: store, endedLocally: map[string]time.Time{}}
+	return &SessionList{store: store, adding: make(chan struct{}, 1), endedLocally: map[string]time.Time{}}
 }
 
 // errUpToDate cancels an edit that changes nothing.
 var errUpToDate = errors.New("the session list is up to date")
 
-func readSession(view Reader, slot uint16) (s ListedSession, ok bool) {
-	b := view.Setting(record.SettingSession + record.Setting(slot))
-	return s, b != nil && json.Unmarshal(b, &s) == nil
-}
-
-// update replaces the entry with the given ID by the result of edit, unless that is nil. The
-// argument of edit is nil if the ID is not listed. New entries reuse the slots of expired ones.
-func (l *SessionList) update(ctx context.Context, id string, edit func(listed *ListedSession) *ListedSession) error {
-	_, err := l.store.edit(ctx, sessionList, func(view Reader, s *listState) (record.Op, error) {
-		slot, free := -1, -1
-		var listed *ListedSession
-		for i := range s.slots {
-			entry, ok := readSession(view, i)
-			switch {
-			case ok && entry.ID == id:
-				slot, listed = int(i), &entry
-			case free < 0 && (!ok || !l.store.now().Before(entry.Until)):
-				free = int(i)
-			}
+// update stores an entry. It replaces a listed one only to end the session.
+func (l *SessionList) update(ctx context.Context, entry *ListedSession) error {
+	_, err := l.store.editSlots(ctx, sessionList, func(view Reader, list *listState) ([]record.Op, error) {
+		index := l.indexOf(view)
+		if index.hasEnded(entry.ID, entry.Session) {
+			return nil, errUpToDate
 		}
-		entry := edit(listed)
-		if entry == nil {
-			return record.Op{}, errUpToDate
-		}
-		value, err := json.Marshal(entry)
+		slot, isListed := index.slots[entry.ID]
 		switch {
-		case err != nil:
-			return record.Op{}, err
-		case slot >= 0:
-			return s.set(uint16(slot), value), nil
-		case free >= 0:
-			return s.set(uint16(free), value), nil
+		case !isListed:
+			return index.insert(view, list, entry, l.store.now())
+		case !entry.Ended:
+			return nil, errUpToDate
 		}
-		return s.add(view, value)
+		ended := *entry
+		ended.Session = cmp.Or(entry.Session, index.entries[slot].Session).summary()
+		op, err := setSession(slot, &ended)
+		return []record.Op{op}, err
 	})
 	if errors.Is(err, errUpToDate) {
 		return nil
@@ -86,24 +74,50 @@ func (l *SessionList) update(ctx context.Context, id string, edit func(listed *L
 	return err
 }
 
-// Add adds a new session to the list. A session that was already ended stays ended.
+// Add adds a new session to the list. A session that was already ended stays ended. If its identity
+// has MaxIdentitySessions, an ended session or else the oldest one gives up its slot.
 func (l *SessionList) Add(ctx context.Context, s ListedSession) error {
-	return l.update(ctx, s.ID, func(listed *ListedSession) *ListedSession {
-		if listed != nil {
-			return nil
-		}
-		return &s
-	})
+	select {
+	case l.adding <- struct{}{}:
+		defer func() { <-l.adding }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	return l.update(ctx, &s)
 }
 
 // End ends a session on all nodes, even if it is not listed. It expires at until.
 func (l *SessionList) End(ctx context.Context, id string, until time.Time) error {
-	return l.update(ctx, id, func(listed *ListedSession) *ListedSession {
-		if listed != nil && listed.Ended {
-			return nil
-		}
-		return &ListedSession{ID: id, Until: until, Ended: true}
-	})
+	return l.EndSession(ctx, id, nil, until)
+}
+
+// EndSession is like End, but counts a session that is not listed toward the limit of its identity.
+func (l *SessionList) EndSession(ctx context.Context, id string, s *Session, until time.Time) error {
+	err := l.update(ctx, &ListedSession{ID: id, Until: until, Ended: true, Session: s.summary()})
+	if err == nil {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		delete(l.endedLocally, id) // this node has applied the change
+	}
+	return err
+}
+
+// Start sets the start of a new session, which is never before the "not before" time of its
+// identity. It returns ErrTooManySessions if the session could not be listed.
+func (l *SessionList) Start(s *Session) error {
+	now := l.store.now()
+	s.Started = now.UnixNano()
+	view := l.store.View()
+	if view == nil {
+		return nil
+	}
+	defer view.Close()
+	index := l.indexOf(view)
+	s.Started = max(s.Started, index.notBefore[s.identity()])
+	if !mayMergeSessions(view) && len(index.slotsOf(s.identity(), now)) >= MaxIdentitySessions {
+		return ErrTooManySessions
+	}
+	return nil
 }
 
 // EndLocally ends a session on this node only. It is used while no quorum is available.
@@ -113,76 +127,64 @@ func (l *SessionList) EndLocally(id string, until time.Time) {
 	l.endedLocally[id] = until
 }
 
-// HasEnded reports whether a session was ended.
-func (l *SessionList) HasEnded(id string) bool {
-	view := l.store.View()
-	if view != nil {
-		defer view.Close()
-	}
+// HasEnded reports whether the session with an ID is marked as ended. Only IsEnded also detects
+// sessions that have given up their slot.
+func (l *SessionList) HasEnded(id string) bool { return l.IsEnded(id, nil) }
+
+// IsEnded reports whether a session was ended.
+func (l *SessionList) IsEnded(id string, s *Session) bool {
 	l.mu.Lock()
-	defer l.mu.Unlock()
-	if view != nil {
-		l.refresh(view)
-	}
-	_, endedLocally := l.endedLocally[id]
-	return endedLocally || l.ended[id]
+	_, endedLocally := l.endedLocally[id] // first, since it is removed once the list has the change
+	l.mu.Unlock()
+	index, _ := l.currentIndex() // without data, no other session is known to be ended
+	return endedLocally || index.hasEnded(id, s)
 }
 
 // Unchanged returns a precondition that fails once a session is ended. For a session that is not
 // listed, it fails after any change of the list.
 func (l *SessionList) Unchanged(id string) record.Precondition {
 	return l.store.unchanged(sessionList, func(view Reader) (uint16, bool) {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		l.refresh(view)
-		slot, ok := l.slots[id]
+		slot, ok := l.indexOf(view).slots[id]
 		return slot, ok
 	})
 }
 
-// refresh reloads the list if it has changed.
-func (l *SessionList) refresh(view Reader) {
+// currentIndex returns the list of this node. It is empty if there is an error.
+func (l *SessionList) currentIndex() (*sessionIndex, error) {
+	view := l.store.View()
+	if view == nil {
+		return &sessionIndex{}, errNoView
+	}
+	defer view.Close()
+	return l.indexOf(view), nil
+}
+
+// indexOf returns the list in a view. It reads the list only if it has changed.
+func (l *SessionList) indexOf(view Reader) *sessionIndex {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	current := sessionList.read(view)
-	if l.ended != nil && bytes.Equal(current.encoded, l.lastCounter) {
-		return
+	if l.index == nil || !bytes.Equal(current.encoded, l.lastCounter) {
+		l.lastCounter, l.index = current.encoded, readSessionIndex(view, current.slots)
+		now := l.store.now()
+		maps.DeleteFunc(l.endedLocally, func(_ string, until time.Time) bool { return !now.Before(until) })
 	}
-	l.lastCounter, l.ended, l.slots = current.encoded, map[string]bool{}, map[string]uint16{}
-	for i := range current.slots {
-		if s, ok := readSession(view, i); ok {
-			l.ended[s.ID], l.slots[s.ID] = s.Ended, i
-		}
-	}
-	maps.DeleteFunc(l.endedLocally, func(id string, until time.Time) bool { return l.ended[id] || !l.store.now().Before(until) })
+	return l.index
 }
 
 // Has reports whether a session is listed, ended or not.
 func (l *SessionList) Has(id string) bool {
-	all, err := l.readAll()
-	return err == nil && slices.ContainsFunc(all, func(s ListedSession) bool { return s.ID == id })
+	index, _ := l.currentIndex()
+	_, ok := index.slots[id]
+	return ok
 }
 
 // Active returns the sessions that were neither ended nor expired, newest first.
 func (l *SessionList) Active() ([]ListedSession, error) {
-	all, err := l.readAll()
-	all = slices.DeleteFunc(all, func(s ListedSession) bool {
+	index, err := l.currentIndex()
+	all := slices.DeleteFunc(slices.Clone(index.entries), func(s ListedSession) bool {
 		return s.Ended || s.Session == nil || !l.store.now().Before(s.Until) || l.HasEnded(s.ID)
 	})
 	slices.SortStableFunc(all, func(a, b ListedSession) int { return b.Begun.Compare(a.Begun) })
 	return all, err
-}
-
-// readAll returns all entries of the list.
-func (l *SessionList) readAll() ([]ListedSession, error) {
-	view := l.store.View()
-	if view == nil {
-		return nil, errNoView
-	}
-	defer view.Close()
-	out := []ListedSession{}
-	for i := range sessionList.slotCount(view) {
-		if s, ok := readSession(view, i); ok {
-			out = append(out, s)
-		}
-	}
-	return out, nil
 }

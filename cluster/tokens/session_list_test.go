@@ -1,9 +1,12 @@
 package tokens
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/eider-dns/eider/store/record"
 )
 
 func TestSessionList(t *testing.T) {
@@ -57,4 +60,114 @@ func TestSessionList(t *testing.T) {
 		t.Errorf("new sessions must reuse the slots of expired ones: %d values, want %d", len(s.values), used)
 	}
 	open("expired sessions are not open", 3)
+}
+
+// sessionTester starts sessions in a cluster at a feature level.
+type sessionTester struct {
+	*testing.T
+	list     *SessionList
+	settings *testSettings
+	now      *time.Time
+	sessions map[string]*Session // by ID
+}
+
+func newSessionTester(t *testing.T, level byte) *sessionTester {
+	store, settings, now := newTestStore()
+	settings.values[record.SettingLevel] = string([]byte{0, level})
+	return &sessionTester{t, NewSessionList(store), settings, now, map[string]*Session{}}
+}
+
+func (s *sessionTester) signIn(name, id string) error {
+	session := &Session{Kind: ByToken, Name: name, Until: s.now.Add(time.Hour)}
+	if err := s.list.Start(session); err != nil {
+		return err
+	}
+	s.sessions[id] = session
+	if s.list.IsEnded(id, session) {
+		s.Errorf("the new session %s is ended", id)
+	}
+	return s.add(id)
+}
+
+func (s *sessionTester) add(id string) error {
+	return s.list.Add(s.Context(), ListedSession{ID: id, Until: s.sessions[id].Until, Session: s.sessions[id]})
+}
+
+func (s *sessionTester) must(err error) {
+	s.Helper()
+	if err != nil {
+		s.Fatal(err)
+	}
+}
+
+// expect checks whether a session has ended, on another node and after it was listed again.
+func (s *sessionTester) expect(id string, ended bool) {
+	s.Helper()
+	s.must(s.add(id))
+	if got := NewSessionList(s.list.store).IsEnded(id, s.sessions[id]); got != ended {
+		s.Errorf("session %s has ended: %v, want %v", id, got, ended)
+	}
+}
+
+// One identity cannot fill the list, and its ended sessions stay invalid without their slots.
+func TestSessionsAreLimitedPerIdentity(t *testing.T) {
+	const n = 3 * MaxIdentitySessions
+	for name, tt := range map[string]struct {
+		step    time.Duration
+		signOut bool
+	}{
+		"open sessions":            {time.Second, false},
+		"ended sessions":           {time.Second, true},
+		"the clock stands still":   {0, true},
+		"the clock goes backwards": {-time.Second, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSessionTester(t, record.SessionLimitLevel)
+			s.must(s.signIn("other", "other"))
+			s.must(s.signIn("viewer", "first"))
+			for i := range n {
+				*s.now = s.now.Add(tt.step)
+				id := fmt.Sprint(i)
+				s.must(s.signIn("viewer", id))
+				if tt.signOut {
+					s.must(s.list.End(t.Context(), id, s.sessions[id].Until))
+				}
+			}
+			s.expect("other", false)
+			s.expect("first", !tt.signOut)
+			for i := range n {
+				s.expect(fmt.Sprint(i), tt.signOut || i <= n-MaxIdentitySessions)
+			}
+			if used := sessionList.slotCount(s.settings); used != 1+MaxIdentitySessions {
+				t.Errorf("%d slots are used", used)
+			}
+		})
+	}
+}
+
+// If the list is full, the identity with the most sessions gives up a slot.
+func TestFullSessionListAcceptsOtherIdentities(t *testing.T) {
+	defer func(slots uint16) { sessionList.maxSlots = slots }(sessionList.maxSlots)
+	sessionList.maxSlots = 4
+	s := newSessionTester(t, record.SessionLimitLevel)
+	for _, id := range []string{"a1", "b1", "b2", "b3", "c1"} {
+		*s.now = s.now.Add(time.Second)
+		s.must(s.signIn(id[:1], id))
+	}
+	for id, ended := range map[string]bool{"a1": false, "b1": true, "b2": true, "b3": false, "c1": false} {
+		s.expect(id, ended)
+	}
+}
+
+// Nodes of earlier releases would accept a session that has lost its slot.
+func TestSessionsKeepTheirSlotsDuringUpgrade(t *testing.T) {
+	s := newSessionTester(t, record.SessionLimitLevel-1)
+	for i := range MaxIdentitySessions {
+		s.must(s.signIn("viewer", fmt.Sprint(i)))
+		s.must(s.list.End(t.Context(), fmt.Sprint(i), s.now.Add(time.Hour)))
+	}
+	if err := s.signIn("viewer", "more"); !errors.Is(err, ErrTooManySessions) || !s.list.HasEnded("0") {
+		t.Errorf("a session beyond the limit: %v", err)
+	}
+	s.must(s.signIn("other", "other"))
 }

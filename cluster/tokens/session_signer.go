@@ -32,7 +32,19 @@ type Session struct {
 
 	Groups []string `json:"g,omitempty"` // groups from the identity provider
 	Nonce  []byte   `json:"i,omitempty"` // distinguishes sessions of a user that started in the same second
+
+	// Started orders the sessions of an identity, in Unix nanoseconds. It is 0 in sessions of
+	// releases up to ff0ed9c0.
+	Started int64 `json:"s,omitempty"`
 }
+
+// identity is the token, user or operator that a session belongs to.
+type identity struct {
+	kind Kind
+	name string
+}
+
+func (s *Session) identity() identity { return identity{s.Kind, s.Name} }
 
 // Purpose is the purpose of a signature. A signature for one purpose is invalid for others.
 type Purpose string

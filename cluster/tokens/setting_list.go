@@ -106,23 +106,31 @@ func (s *listState) add(view Reader, value []byte) (record.Op, error) {
 // edit proposes the op that build returns for the current state. If the list changes in the
 // meantime, it calls build again.
 func (s *Store) edit(ctx context.Context, l settingList, build func(view Reader, list *listState) (record.Op, error)) (record.Result, error) {
+	return s.editSlots(ctx, l, func(view Reader, list *listState) ([]record.Op, error) {
+		op, err := build(view, list)
+		return []record.Op{op}, err
+	})
+}
+
+// editSlots is like edit for several ops.
+func (s *Store) editSlots(ctx context.Context, l settingList, build func(Reader, *listState) ([]record.Op, error)) (record.Result, error) {
 	return record.Edit(ctx, l.name, s.Propose, s.CatchUp, func() (record.Change, error) { return s.buildChange(l, build) })
 }
 
-func (s *Store) buildChange(l settingList, build func(view Reader, list *listState) (record.Op, error)) (record.Change, error) {
+func (s *Store) buildChange(l settingList, build func(Reader, *listState) ([]record.Op, error)) (record.Change, error) {
 	view := s.View()
 	if view == nil {
 		return record.Change{}, errNoView
 	}
 	defer view.Close()
 	list := l.read(view)
-	op, err := build(view, &list)
+	ops, err := build(view, &list)
 	if err != nil {
 		return record.Change{}, err
 	}
 	value := binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint64(nil, list.version+1), list.slots)
 	return record.Change{
 		Pre: []record.Precondition{settingIs(view, l.counter)},
-		Ops: []record.Op{op, {Kind: record.OpSetting, Type: l.counter, Data: [][]byte{value}}},
+		Ops: append(ops, record.Op{Kind: record.OpSetting, Type: l.counter, Data: [][]byte{value}}),
 	}, nil
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -32,6 +33,7 @@ func TestLimitsInManual(t *testing.T) {
 		{"access.md", "| TSIG keys | N |", record.MaxAccess},
 		{"access.md", "with a role | N |", config.MaxRoles},
 		{"access.md", "in the list | N |", record.MaxSessions},
+		{"access.md", "token or operator | N |", tokens.MaxIdentitySessions},
 		{"dynamic-update.md", "at most N rules", record.MaxAccess},
 		{"openid.md", "at most N of them", config.MaxRoles},
 		{"records.md", "at most N records", store.MaxSetRecords},

@@ -20,6 +20,10 @@ const (
 // of earlier releases.
 const CorrectedLevel = version6
 
+// SessionLimitLevel is the feature level from which nodes observe the "not before" times in the
+// list of sessions, which replace the entries of ended sessions.
+const SessionLimitLevel = version7
+
 // ValidationLevel is the feature level that ZoneValidation requires.
 const ValidationLevel = version6
 

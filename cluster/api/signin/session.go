@@ -172,7 +172,7 @@ func signInError(err error) error {
 	switch {
 	case errors.Is(err, tokens.ErrCodeRequired), errors.Is(err, tokens.ErrWrongCode), errors.Is(err, tokens.ErrUsedCode):
 		return &endpoint.Error{Status: http.StatusUnauthorized, Text: "Unauthorized: " + err.Error(), NeedsCode: true}
-	case errors.Is(err, tokens.ErrTooManyAttempts), errors.Is(err, tokens.ErrTooManyCodes):
+	case errors.Is(err, tokens.ErrTooManyAttempts), errors.Is(err, tokens.ErrTooManyCodes), errors.Is(err, tokens.ErrTooManySessions):
 		return endpoint.Errorf(http.StatusTooManyRequests, "%v", err)
 	case errors.Is(err, tokens.ErrInvalidPassword):
 		return endpoint.Invalidf("%v", err)

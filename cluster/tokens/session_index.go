@@ -1,0 +1,166 @@
+package tokens
+
+import (
+	"cmp"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// MaxIdentitySessions is the maximum number of entries of one token, user or operator in the list of
+// sessions, including ended sessions and the entry that replaces them.
+const MaxIdentitySessions = 32
+
+// ErrTooManySessions is returned below record.SessionLimitLevel, where no entry can be replaced.
+var ErrTooManySessions = fmt.Errorf("the limit of %d sessions for each user or token is reached; "+
+	"wait until one expires, or finish the upgrade of the cluster", MaxIdentitySessions)
+
+// sessionIndex is the decoded list of sessions. It is immutable.
+type sessionIndex struct {
+	entries   []ListedSession    // by slot; zero for an empty one
+	slots     map[string]uint16  // by ID
+	notBefore map[identity]int64 // ListedSession.NotBefore
+}
+
+func readSessionIndex(view Reader, slots uint16) *sessionIndex {
+	x := &sessionIndex{entries: make([]ListedSession, slots), slots: map[string]uint16{}, notBefore: map[identity]int64{}}
+	for i := range slots {
+		var e ListedSession
+		if json.Unmarshal(view.Setting(record.SettingSession+record.Setting(i)), &e) != nil {
+			continue
+		}
+		x.entries[i] = e
+		if e.ID != "" {
+			x.slots[e.ID] = i
+		} else if e.Session != nil {
+			x.notBefore[e.Session.identity()] = max(x.notBefore[e.Session.identity()], e.NotBefore)
+		}
+	}
+	return x
+}
+
+// hasEnded reports whether a session was ended. s may be nil.
+func (x *sessionIndex) hasEnded(id string, s *Session) bool {
+	if slot, ok := x.slots[id]; ok {
+		return x.entries[slot].Ended
+	}
+	return s != nil && s.Started < x.notBefore[s.identity()]
+}
+
+// slotsOf returns the slots of an identity that have not expired.
+func (x *sessionIndex) slotsOf(who identity, now time.Time) (slots []uint16) {
+	for i := range x.entries {
+		if e := &x.entries[i]; e.Session != nil && e.Session.identity() == who && now.Before(e.Until) {
+			slots = append(slots, uint16(i))
+		}
+	}
+	return slots
+}
+
+// largestIdentity returns the identity with the most entries.
+func (x *sessionIndex) largestIdentity() (largest identity) {
+	counts := map[identity]int{}
+	for i := range x.entries {
+		if s := x.entries[i].Session; s != nil {
+			if counts[s.identity()]++; counts[s.identity()] > counts[largest] {
+				largest = s.identity()
+			}
+		}
+	}
+	return largest
+}
+
+// mayMergeSessions reports whether all nodes observe ListedSession.NotBefore.
+func mayMergeSessions(view Reader) bool {
+	level := view.Setting(record.SettingLevel)
+	return len(level) == 2 && binary.BigEndian.Uint16(level) >= record.SessionLimitLevel
+}
+
+// insert returns the ops that store an entry which is not listed. It reuses the slots of expired
+// entries. If the identity has reached its limit, or the list is full, it merges two other entries.
+func (x *sessionIndex) insert(view Reader, list *listState, entry *ListedSession, now time.Time) ([]record.Op, error) {
+	var own []uint16
+	if entry.Session != nil {
+		own = x.slotsOf(entry.Session.identity(), now)
+	}
+	free := slices.IndexFunc(x.entries, func(e ListedSession) bool { return !now.Before(e.Until) })
+	switch isAtLimit := len(own) >= MaxIdentitySessions; {
+	case !mayMergeSessions(view):
+		if isAtLimit && !entry.Ended {
+			return nil, ErrTooManySessions
+		}
+	case isAtLimit:
+		return x.mergeAndInsert(own, entry)
+	case free < 0 && list.slots == list.maxSlots:
+		if slots := x.slotsOf(x.largestIdentity(), now); len(slots) > 1 {
+			return x.mergeAndInsert(slots, entry)
+		}
+	}
+	if free >= 0 {
+		op, err := setSession(uint16(free), entry)
+		return []record.Op{op}, err
+	}
+	value, err := json.Marshal(entry)
+	if err != nil {
+		return nil, err
+	}
+	op, err := list.add(view, value)
+	return []record.Op{op}, err
+}
+
+// mergeAndInsert returns the ops that replace two of the slots of an identity with a "not before"
+// time and the new entry. It prefers an earlier such time, then ended sessions, then the oldest.
+func (x *sessionIndex) mergeAndInsert(slots []uint16, entry *ListedSession) ([]record.Op, error) {
+	rank := func(e *ListedSession) int {
+		switch {
+		case e.ID == "":
+			return 0
+		case e.Ended:
+			return 1
+		}
+		return 2
+	}
+	slices.SortStableFunc(slots, func(i, j uint16) int {
+		a, b := &x.entries[i], &x.entries[j]
+		return cmp.Or(rank(a)-rank(b), cmp.Compare(a.Session.Started, b.Session.Started))
+	})
+	a, b := &x.entries[slots[0]], &x.entries[slots[1]]
+	merged := ListedSession{
+		Ended: true, Session: &Session{Kind: a.Session.Kind, Name: a.Session.Name},
+		Until: slices.MaxFunc([]time.Time{a.Until, b.Until}, time.Time.Compare), NotBefore: max(a.endingTime(), b.endingTime()),
+	}
+	first, err := setSession(slots[0], &merged)
+	if err != nil {
+		return nil, err
+	}
+	second, err := setSession(slots[1], entry)
+	return []record.Op{first, second}, err
+}
+
+// endingTime returns the lowest NotBefore that ends the sessions of an entry.
+func (s *ListedSession) endingTime() int64 {
+	switch {
+	case s.ID == "":
+		return s.NotBefore
+	case s.Session.Started == 0: // a node of an earlier release may have listed it without its start
+		return s.Until.UnixNano()
+	}
+	return s.Session.Started + 1
+}
+
+// summary returns the fields of a session that the entry of an ended one needs. s may be nil.
+func (s *Session) summary() *Session {
+	if s == nil {
+		return nil
+	}
+	return &Session{Kind: s.Kind, Name: s.Name, Until: s.Until, Started: s.Started}
+}
+
+func setSession(slot uint16, entry *ListedSession) (record.Op, error) {
+	value, err := json.Marshal(entry)
+	return sessionList.set(slot, value), err
+}
