@@ -95,6 +95,10 @@ func (m *memberManager) expectMember(ctx context.Context, r *raftInstance, op Me
 		return 0, fmt.Errorf("node %q cannot replace itself; if its disk was lost, start it with an empty one, which needs no approval", op.ID)
 	case op.By != "" && findServer(c, op.By) == nil:
 		return 0, unknownMemberError(op.By)
+	case op.By != "" && m.node.isWitness(op.ID):
+		if err := m.checkFullNodeRemains(c, op.By); err != nil {
+			return 0, err
+		}
 	}
 	vote := voteNo
 	if op.Vote {
@@ -130,6 +134,9 @@ func (m *memberManager) removeMember(ctx context.Context, r *raftInstance, id st
 	c, index := r.configuration()
 	server := findServer(c, id)
 	if server != nil {
+		if err := m.checkFullNodeRemains(c, id); err != nil {
+			return 0, err
+		}
 		if err := m.checkRemovable(ctx, r, c, server); err != nil {
 			return 0, err
 		}

@@ -71,6 +71,7 @@ func (m *memberManager) nextReconciliation(r *raftInstance) (id, reason string) 
 		case e.Replaces == "":
 		case replaced == nil:
 			return "", "a node was replaced"
+		case m.checkFullNodeRemains(c, e.Replaces) != nil: // its replacement is a witness, or has not joined yet
 		case server != nil && (server.Suffrage == raft.Voter || replaced.Suffrage == raft.Nonvoter && m.isCaughtUp(id)):
 			return e.Replaces, "node " + id + " replaces it"
 		}
@@ -80,7 +81,10 @@ func (m *memberManager) nextReconciliation(r *raftInstance) (id, reason string) 
 			return "", "nodes are missing from the member list"
 		}
 	}
-	return m.expiredMember(c, t.table.Cleanup)
+	if id, reason = m.expiredMember(c, t.table.Cleanup); reason == "" || m.checkFullNodeRemains(c, id) != nil {
+		return "", ""
+	}
+	return id, reason
 }
 
 // expiredMember returns a node that has been unreachable for longer than the cleanup limit.

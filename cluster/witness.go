@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
@@ -107,4 +108,25 @@ func (m *memberManager) restartCatchUp(servers []raft.Server) {
 			m.polled[string(s.ID)] = p
 		}
 	}
+}
+
+// checkFullNodeRemains returns an error if only witnesses would remain after the removal of a
+// member, or if the member is the last full node that is reachable. DNS service would stop, and a
+// removed data directory cannot join again.
+func (m *memberManager) checkFullNodeRemains(c raft.Configuration, id string) error {
+	full, witnesses := m.node.splitWitnesses(c.Servers)
+	others := slices.DeleteFunc(full, func(s raft.Server) bool { return string(s.ID) == id })
+	if len(witnesses) == 0 || m.node.isWitness(id) {
+		return nil
+	}
+	if len(others) == 0 {
+		return fmt.Errorf("node %s is the last full node, and witnesses answer no queries; add another full node first", id)
+	}
+	m.stateMu.Lock()
+	defer m.stateMu.Unlock()
+	isReachable := func(s raft.Server) bool { return m.unreachableSince[string(s.ID)].IsZero() }
+	if m.unreachableSince[id].IsZero() && !slices.ContainsFunc(others, isReachable) {
+		return fmt.Errorf("node %s is the last reachable full node, and witnesses answer no queries; start another full node first", id)
+	}
+	return nil
 }

@@ -174,3 +174,23 @@ func TestWitnessJoins(t *testing.T) {
 		t.Errorf("a witness without a cluster: %v: %s", err, out)
 	}
 }
+
+// The last full node stays in the cluster, since a witness answers no queries.
+func TestLastFullNodeCannotLeave(t *testing.T) {
+	t.Parallel()
+	c, witness, _ := newWitnessCluster(t)
+	startWitnessCluster(t, c)
+	last, other := waitFullLeader(t, c)
+	refused := func(want string, args ...string) {
+		t.Helper()
+		if out, err := c.Run(args...); err == nil || !strings.Contains(out, want) {
+			t.Fatalf("%v: %v: %s", args, err, out)
+		}
+	}
+	runEider(t, c, "cluster", "leave", socket(other))
+	refused("is the last full node", "cluster", "leave", socket(last))
+	refused("is the last full node", "cluster", "remove", last.ID, "--force", socket(witness))
+	refused("is the last full node", "cluster", "remove", last.ID, "--force", socket(last))
+	waitData(t, last, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	runEider(t, c, "cluster", "leave", socket(witness))
+}
