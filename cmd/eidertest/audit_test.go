@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/miekg/dns"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -98,5 +100,24 @@ func TestAuditPipeWithoutReader(t *testing.T) {
 	}))
 	if _, err := node.Stop(); err != nil {
 		t.Error(err)
+	}
+}
+
+// The line of a signed update has the address of the client as well as the key.
+func TestUpdatesAreAuditedWithTheirAddress(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	file := filepath.Join(c.Dir, "audit")
+	must(t, c.Nodes[0].Own(map[string]any{"audit_file": file}))
+	run(t, c, "key", "init-secret")
+	must(t, c.StartAll())
+	run(t, c, "cluster", "wait", "--all")
+	run(t, c, "zone", "create", "zone.test")
+	run(t, c, "key", "add", "dhcp", "--secret", updateSecret)
+	run(t, c, "acl", "add", "--zone", "zone.test", "--key", "dhcp", "--allow", "update")
+	keyClient{t, c.Nodes[0], "dhcp"}.update(nil, dns.RcodeSuccess, "", "+pc A 192.0.2.1")
+	text, err := os.ReadFile(file)
+	if must(t, err); !strings.Contains(string(text), `"who":"key dhcp.","from":"127.`) {
+		t.Errorf("audit log:\n%s", text)
 	}
 }

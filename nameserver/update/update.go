@@ -71,6 +71,8 @@ type Options struct {
 	// Propose applies changes like cluster.Node.Propose: before ctx ends or not at all, and only
 	// once even if several nodes propose a change with the same ID.
 	Propose func(ctx context.Context, changes []record.Change) ([]record.Result, error)
+	// WithClient returns the context for proposing the changes of a client. It may be nil.
+	WithClient func(ctx context.Context, from netip.AddrPort) context.Context
 	// CatchUp waits until View contains all changes that any node has confirmed. Nil if View is
 	// always current.
 	CatchUp func(ctx context.Context) error
@@ -148,6 +150,9 @@ func (s *Server) Handle(msgs [][]byte, from netip.AddrPort, t access.Transport) 
 		}
 	}
 	ctx := s.sharedContext()
+	if s.options.WithClient != nil {
+		ctx = s.options.WithClient(ctx, from)
+	}
 	isCurrent := s.options.CatchUp == nil
 	for tries := uint8(0); len(pending) > 0 && tries < maxTries; tries++ {
 		allowed, outdated := s.checkAll(pending, tries, isCurrent, replies)

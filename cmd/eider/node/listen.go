@@ -31,7 +31,8 @@ func (n *Node) listen(ctx context.Context) (err error) {
 	n.transfers, n.notifies = n.newTransfers(), n.newNotifies()
 	n.updates = update.New(update.Options{
 		View: func() update.View { return n.store.View() }, Access: n.access, Propose: n.proposer.Propose, Log: n.log,
-		CatchUp: func(ctx context.Context) error { _, err := n.proposer.ReadIndex(ctx); return err },
+		CatchUp:    func(ctx context.Context) error { _, err := n.proposer.ReadIndex(ctx); return err },
+		WithClient: withClientAddress,
 		LeaseLimits: func() update.LeaseLimits {
 			l := &n.activeConfig().config.Limits
 			return update.LeaseLimits{Min: l.UpdateLeaseMin, Max: l.UpdateLeaseMax, MaxKey: l.UpdateKeyLeaseMax}

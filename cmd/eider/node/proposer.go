@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"net/netip"
 	"strings"
 	"time"
 
@@ -86,6 +87,13 @@ func (l *deferredProposer) Propose(ctx context.Context, changes []record.Change)
 	l.audit.LogChanges(ctx, changes, results, err)
 	l.notifySecondaries(ctx, changes, results)
 	return results, err
+}
+
+// withClientAddress adds the address of a DNS client to the caller of ctx, for the audit log.
+func withClientAddress(ctx context.Context, from netip.AddrPort) context.Context {
+	caller := operator.CallerOf(ctx)
+	caller.From = netip.AddrPortFrom(from.Addr().Unmap(), from.Port()).String()
+	return operator.WithCaller(ctx, caller)
 }
 
 // notifySecondaries notifies the secondaries of zones whose notify setting has changed: new
