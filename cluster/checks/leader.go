@@ -276,7 +276,7 @@ func (state *poolState) splitBatches(names []poolName) (list [][]poolName) {
 	size := maxBatch
 	for _, name := range names {
 		n := 1
-		if p := state.pools[name]; p != nil {
+		for _, p := range state.pools[name] {
 			n += len(p.weights) / 8
 		}
 		if size += n; size > maxBatch {

@@ -64,8 +64,9 @@ func (c *Checker) newAddress(state *poolState, s record.Subject, names []poolNam
 	for _, pool := range names {
 		name := pool.owner.String()
 		out.Names = append(out.Names, name)
-		if a, err := netip.ParseAddr(address); err == nil && state.pools[pool] != nil {
-			if weight, has := state.pools[pool].weights[a]; has {
+		a, _ := netip.ParseAddr(address)                       // no pool has a weight for an invalid one
+		for _, p := range slices.Backward(state.pools[pool]) { // the pool for all clients takes precedence
+			if weight, has := p.weights[a]; has {
 				if out.Weights == nil {
 					out.Weights = map[string]int{}
 				}
@@ -171,21 +172,25 @@ func (c *Checker) KeptBy(a netip.Addr) (names []string) {
 		return nil
 	}
 	for _, name := range state.namesByAddress[a] {
-		p := state.pools[name]
-		isOnly := !p.emptyIfUnhealthy
-		for i, s := range p.subjects {
-			if p.addresses[i] == a {
-				isOnly = isOnly && state.observed[s].State != record.Down
-			} else {
-				isOnly = isOnly && state.state(s) != record.Up
-			}
-		}
-		if isOnly {
+		if slices.ContainsFunc(state.pools[name], func(p *parsedPool) bool { return state.isKept(p, a) }) {
 			names = append(names, name.owner.String())
 		}
 	}
 	slices.Sort(names)
 	return names
+}
+
+// isKept reports whether an address is the only healthy one of a pool that is never empty.
+func (state *poolState) isKept(p *parsedPool, a netip.Addr) bool {
+	isOnly := !p.emptyIfUnhealthy && slices.Contains(p.addresses, a)
+	for i, s := range p.subjects {
+		if p.addresses[i] == a {
+			isOnly = isOnly && state.observed[s].State != record.Down
+		} else {
+			isOnly = isOnly && state.state(s) != record.Up
+		}
+	}
+	return isOnly
 }
 
 // Changes returns the changes that apply an override: first the state itself, then the affected

@@ -53,7 +53,7 @@ type poolIndex struct {
 	namesByAddress     map[netip.Addr][]poolName     // by address in a pool
 	namesBySubject     map[record.Subject][]poolName // by pool address and check, whether probed or not
 	namesByAliasTarget map[record.Subject][]poolName // by ALIAS target
-	pools              map[poolName]*parsedPool      // nil for an ALIAS
+	pools              map[poolName][]*parsedPool    // one for all clients, and one for each view; empty with only ALIAS records
 }
 
 // checkTarget is an address with a health check.
@@ -100,7 +100,7 @@ func parsePool(rdata []byte) (*parsedPool, error) {
 
 // buildIndex returns the index of a view.
 func (p poolCache) buildIndex(v View) *poolIndex {
-	out := &poolIndex{targets: map[uint64]*checkTarget{}, namesByAddress: map[netip.Addr][]poolName{}, namesBySubject: map[record.Subject][]poolName{}, namesByAliasTarget: map[record.Subject][]poolName{}, pools: map[poolName]*parsedPool{}}
+	out := &poolIndex{targets: map[uint64]*checkTarget{}, namesByAddress: map[netip.Addr][]poolName{}, namesBySubject: map[record.Subject][]poolName{}, namesByAliasTarget: map[record.Subject][]poolName{}, pools: map[poolName][]*parsedPool{}}
 	for _, pool := range p {
 		pool.used = false
 	}
@@ -108,7 +108,10 @@ func (p poolCache) buildIndex(v View) *poolIndex {
 		name := poolName{m.Zone, m.Owner}
 		if m.Type != record.TypePool {
 			target := record.SubjectOfTarget(record.Name(m.RData))
-			out.namesByAliasTarget[target], out.pools[name] = append(out.namesByAliasTarget[target], name), nil
+			out.namesByAliasTarget[target] = appendName(out.namesByAliasTarget[target], name)
+			if out.pools[name] == nil {
+				out.pools[name] = []*parsedPool{}
+			}
 			return true
 		}
 		pool := p[string(m.RData)]
@@ -119,10 +122,10 @@ func (p poolCache) buildIndex(v View) *poolIndex {
 			}
 			p[string(m.RData)] = pool
 		}
-		pool.used, out.pools[name] = true, pool
+		pool.used, out.pools[name] = true, append(out.pools[name], pool)
 		for i, a := range pool.addresses {
-			out.namesByAddress[a] = append(out.namesByAddress[a], name)
-			out.namesBySubject[pool.subjects[i]] = append(out.namesBySubject[pool.subjects[i]], name)
+			out.namesByAddress[a] = appendName(out.namesByAddress[a], name)
+			out.namesBySubject[pool.subjects[i]] = appendName(out.namesBySubject[pool.subjects[i]], name)
 		}
 		for _, s := range pool.targets {
 			out.targets[s.key] = s
@@ -131,6 +134,15 @@ func (p poolCache) buildIndex(v View) *poolIndex {
 	})
 	maps.DeleteFunc(p, func(_ string, pool *parsedPool) bool { return !pool.used })
 	return out
+}
+
+// appendName appends a name unless it is the last one. The records of a name, which may have one
+// for each view, are read consecutively.
+func appendName(names []poolName, name poolName) []poolName {
+	if len(names) > 0 && names[len(names)-1] == name {
+		return names
+	}
+	return append(names, name)
 }
 
 // readObservations returns all observations of a view.
@@ -172,16 +184,17 @@ func (state *poolState) changedNames(before map[record.Subject]record.Observatio
 // reason returns the latest observation that affects a name. It is the reason for changes of its
 // addresses, even if another leader made the decision.
 func (state *poolState) reason(name poolName) string {
-	p := state.pools[name]
-	if p == nil {
+	if len(state.pools[name]) == 0 {
 		return "alias: new addresses of its target"
 	}
 	var last record.Observation
 	out := "check: updated addresses"
-	for i, a := range p.addresses {
-		for _, s := range []record.Subject{record.SubjectOf(a, nil), p.subjects[i]} {
-			if o, ok := state.observed[s]; ok && o.Since >= last.Since {
-				last, out = o, fmt.Sprintf("check: %v %v, %s", a, o.State, o.By)
+	for _, p := range state.pools[name] {
+		for i, a := range p.addresses {
+			for _, s := range []record.Subject{record.SubjectOf(a, nil), p.subjects[i]} {
+				if o, ok := state.observed[s]; ok && o.Since >= last.Since {
+					last, out = o, fmt.Sprintf("check: %v %v, %s", a, o.State, o.By)
+				}
 			}
 		}
 	}

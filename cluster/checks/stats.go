@@ -48,8 +48,8 @@ func (c *Checker) Stats() Stats {
 	for s := range state.namesBySubject {
 		out.Members[state.state(s).String()]++
 	}
-	for _, p := range state.pools {
-		if p != nil {
+	for _, pools := range state.pools {
+		for _, p := range pools {
 			out.Pools[state.activeGroup(p)]++
 		}
 	}

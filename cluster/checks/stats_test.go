@@ -57,11 +57,11 @@ func TestBatchSize(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w := &poolState{poolIndex: &poolIndex{pools: map[poolName]*parsedPool{}}}
+		w := &poolState{poolIndex: &poolIndex{pools: map[poolName][]*parsedPool{}}}
 		var names []poolName
 		for i := range 1000 {
 			at := poolName{"z.", record.Name(fmt.Sprint(i))}
-			names, w.pools[at] = append(names, at), p
+			names, w.pools[at] = append(names, at), []*parsedPool{p}
 		}
 		all := 0
 		list := w.splitBatches(names)

@@ -180,11 +180,10 @@ func proposeChecked(check func(*record.Change) error, changes []record.Change, p
 // checkChangedPools returns an error if a change contains a pool that is not allowed.
 func checkChangedPools(may func(*record.Pool) error, c *record.Change) error {
 	for i := range c.Ops {
-		op := &c.Ops[i]
-		if op.Type != record.TypePool || op.Kind != record.OpAdd && op.Kind != record.OpReplaceRRset && op.Kind != record.OpLoadAdd {
-			continue
-		}
-		for _, d := range op.Data {
+		for t, d := range c.Ops[i].AddressSources() {
+			if t != record.TypePool {
+				continue
+			}
 			if p, err := record.ParsePool(string(d)); err == nil { // the state machine reports invalid pools
 				if err := may(&p); err != nil {
 					return err

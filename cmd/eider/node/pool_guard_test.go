@@ -73,3 +73,18 @@ func TestProposeChecked(t *testing.T) {
 		})
 	}
 }
+
+// The pools of views are checked like all others.
+func TestPoolsInViewsAreChecked(t *testing.T) {
+	inView := func(t record.Type, data string) []byte {
+		return (&record.InView{View: "office", Type: t, RData: []byte(data)}).RDataOf()
+	}
+	data := [][]byte{inView(record.TypeTXT, "192.0.2.9"), inView(record.TypePool, ""), inView(record.TypePool, "192.0.2.1 check=tcp:80")}
+	for kind, want := range map[record.OpKind]int{record.OpAdd: 1, record.OpReplaceRRset: 1, record.OpLoadAdd: 1, record.OpRemove: 0} {
+		checked := 0
+		change := record.Change{Ops: []record.Op{{Kind: kind, Type: record.TypeView, Data: data}}}
+		if err := checkChangedPools(func(*record.Pool) error { checked++; return nil }, &change); err != nil || checked != want {
+			t.Errorf("%v: %d pools were checked, want %d: %v", kind, checked, want, err)
+		}
+	}
+}
