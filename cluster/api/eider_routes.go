@@ -69,7 +69,7 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 
 		endpoint.NewRoute(get, endpoint.EiderPath+"/export", readRole, "download the zone files of all zones as a ZIP archive", []endpoint.Parameter{textQuery}, nil, route.Body{Type: "application/zip"}, 200, getExports),
 		endpoint.NewRoute(post, endpoint.EiderPath+"/export", readRole, "download the zone files of the given zones as a ZIP archive", nil, exportBody{}, route.Body{Type: "application/zip"}, 200, postExports),
-		endpoint.NewRoute(get, eiderZonePath+"/queries", readRole, "count the queries of a zone on this node, starting now", []endpoint.Parameter{{"for", "duration, for example 2s; at most 10s"}}, nil, tail.QueryCounts{}, 200, getQueryCount).WithAdmin(),
+		endpoint.NewRoute(get, eiderZonePath+"/queries", readRole, "count the queries of a zone on this node, starting now; names only for the role admin", []endpoint.Parameter{{"for", "duration, for example 2s; at most 10s"}}, nil, tail.QueryCounts{}, 200, getQueryCount).WithAdmin(),
 
 		endpoint.NewRoute(get, endpoint.EiderPath+"/explain", readRole, "explain which response a client gets for a name", []endpoint.Parameter{{"name", "query name"}, {"from", "address of the client"}, {"type", "query type, by default all types of the name"}}, nil, diagnose.Explained{}, 200, getExplanation),
 		endpoint.NewRoute(get, endpoint.EiderPath+"/views", readRole, "list views, which give some clients other responses", nil, nil, []zoneconfig.CountedView{}, 200, endpoint.OnView(getViews)),

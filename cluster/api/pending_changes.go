@@ -27,30 +27,43 @@ func visibleTrials(c *endpoint.Call, view operator.Reader) []client.Trial {
 	return all
 }
 
-func postConfirm(c *endpoint.Call) error { return finishTrial(c, c.Admin.ConfirmTrial) }
+func postConfirm(c *endpoint.Call) error { return finishTrial(c, false) }
 
-func postUndo(c *endpoint.Call) error { return finishTrial(c, c.Admin.UndoTrial) }
+func postUndo(c *endpoint.Call) error { return finishTrial(c, true) }
+
+// trialCaller returns the caller as which to confirm or undo the pending change in the path.
+func trialCaller(c *endpoint.Call, isUndo bool) (operator.Caller, error) {
+	if !c.IsRestricted() {
+		return c.Caller, nil
+	}
+	view, err := c.OpenView()
+	if err != nil {
+		return c.Caller, err
+	}
+	defer view.Close()
+	id := c.R.PathValue("id")
+	if !slices.ContainsFunc(visibleTrials(c, view), func(t client.Trial) bool { return t.ID == id }) {
+		return c.Caller, endpoint.NotFoundf("%.20q: %v", id, admin.ErrNoTrial)
+	}
+	return c.TrialCaller(endpoint.Unrestricted(view), id, isUndo)
+}
 
 // finishTrial confirms or undoes the pending change in the path.
-func finishTrial(c *endpoint.Call, finish func(context.Context, operator.Caller, string) (record.Result, error)) error {
-	if c.IsRestricted() {
-		view, err := c.OpenView()
-		if err != nil {
-			return err
-		}
-		visible := visibleTrials(c, view)
-		view.Close()
-		if !slices.ContainsFunc(visible, func(t client.Trial) bool { return t.ID == c.R.PathValue("id") }) {
-			return endpoint.NotFoundf("%.20q: %v", c.R.PathValue("id"), admin.ErrNoTrial)
-		}
-	}
-	var err error
-	if c.Caller.Reason, err = c.Reason(record.Change{}); err != nil {
+func finishTrial(c *endpoint.Call, isUndo bool) error {
+	caller, err := trialCaller(c, isUndo)
+	if err != nil {
 		return err
+	}
+	if caller.Reason, err = c.Reason(record.Change{}); err != nil {
+		return err
+	}
+	finish := c.Admin.ConfirmTrial
+	if isUndo {
+		finish = c.Admin.UndoTrial
 	}
 	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.LargeChangeTimeout)
 	defer cancel()
-	res, err := finish(ctx, c.Caller, c.R.PathValue("id"))
+	res, err := finish(ctx, caller, c.R.PathValue("id"))
 	switch {
 	case errors.Is(err, admin.ErrNoTrial):
 		return endpoint.NotFoundf("%v", err)

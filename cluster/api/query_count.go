@@ -7,6 +7,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/tail"
+	"github.com/eider-dns/eider/cluster/tokens"
 )
 
 // getQueryCount counts the queries of a zone. It releases the slot of the request while it waits.
@@ -29,6 +30,9 @@ func getQueryCount(c *endpoint.Call) error {
 		return endpoint.Errorf(http.StatusTooManyRequests, "%v", err)
 	case err != nil:
 		return endpoint.NotFoundf("%v", err)
+	}
+	if c.Caller.Role != tokens.Admin { // names reveal what clients do
+		out.Names = []tail.TopEntry{}
 	}
 	return c.WriteJSON(http.StatusOK, out)
 }

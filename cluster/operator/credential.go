@@ -20,7 +20,7 @@ type Credential func() ([]record.Precondition, error)
 var (
 	// ErrRevoked: the token or session is no longer valid.
 	ErrRevoked = errors.New("access was revoked")
-	// ErrDemoted: the user no longer has the role with which the request was authorized.
+	// ErrDemoted: the caller no longer has the role or the access rules that authorized the request.
 	ErrDemoted = errors.New("the role was changed")
 )
 

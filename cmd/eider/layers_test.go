@@ -151,7 +151,7 @@ var allowedImports = map[string][]string{
 		"cluster/inspect",
 		"cluster/accounts", "cluster/admin", "cluster/client", "cluster/diagnose", "cluster/history", "cluster/monitor", "cluster/oidc",
 		"cluster/operator", "cluster/route", "cluster/tokens", "nameserver/access", "nameserver/notify", "store", "store/draft", "store/record", "zonefile",
-		"zonefile/wire",
+		"zonefile/wire", "cluster/zoneconfig",
 	},
 	"cluster/api/powerdns": {
 		"cluster/api/endpoint", "cluster/client", "cluster/operator", "cluster/route", "cluster/tokens", "cluster/zoneconfig",

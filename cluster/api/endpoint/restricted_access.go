@@ -15,7 +15,6 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/zonefile"
 )
 
 // IsRestricted reports whether access rules determine what the caller may see and change.
@@ -154,7 +153,7 @@ func (c *Call) checkPermission(change *record.Change) error {
 		return err
 	}
 	defer view.Close()
-	rules, identity := view.(*restrictedView).rules, c.AccessIdentity()
+	rules := view.(*restrictedView).rules
 	for i := range change.Pre {
 		if err := checkPrecondition(view, &change.Pre[i]); err != nil {
 			return err
@@ -165,9 +164,7 @@ func (c *Call) checkPermission(change *record.Change) error {
 		if op.Kind == record.OpConfirm || op.Kind == record.OpWriter { // any change may be pending; operator.Authorize checks the owner
 			continue
 		}
-		switch op.Kind {
-		case record.OpAdd, record.OpRemove, record.OpRemoveRRset, record.OpReplaceRRset, record.OpNote:
-		default:
+		if !isRecordOp(op) {
 			return Errorf(http.StatusForbidden, "%s can only change records that access rules allow; %s", c.Caller.Who, c.AdminContacts())
 		}
 		if op.Zone == "" {
@@ -177,9 +174,9 @@ func (c *Call) checkPermission(change *record.Change) error {
 		} else if _, ok := record.ZoneAt(view, op.Zone); !ok {
 			return ZoneNotFound(op.Zone)
 		}
-		isAllowed := op.Type != 0 && rules.Allows(identity, access.Update, op.Zone, op.Owner, op.Type)
-		if !isAllowed && !c.isConflict(view.(*restrictedView), op) {
-			return Errorf(http.StatusForbidden, "no access rule allows %s to change %s %s; %s", c.Caller.Who, op.Owner, zonefile.TypeString(op.Type), c.AdminContacts())
+		err := c.checkRRsets(rules, rrsetsToAuthorize(Unrestricted(view), op))
+		if err != nil && !c.isConflict(view.(*restrictedView), op) {
+			return err
 		}
 	}
 	change.Pre = append(change.Pre, rules.Precondition())

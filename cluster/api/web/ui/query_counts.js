@@ -4,6 +4,7 @@ import { chart } from './chart.js';
 import { displayName } from './dns.js';
 import { h } from './dom.js';
 import { emptyState, row, table, loadError } from './components.js';
+import { isAdmin } from './rights.js';
 import { redraw, state } from './state.js';
 import { nodeName, number, t } from './text.js';
 
@@ -43,5 +44,5 @@ export function queriesPage() {
     names.length > 0 ? table('asked', t.queriedNames, [t.queriedNames, t.colType, t.queriesTab], names.map(([of, n]) => {
       const cut = of.lastIndexOf(' ');
       return row({ key: of }, displayName(of.slice(0, cut)), h('span.mono', null, of.slice(cut + 1)), [number(n), h('span.by', null, ` ${Math.round((100 * n) / counts.sum)} %`)]);
-    })) : emptyState(t.noQueries, t.queriesHelp));
+    })) : isAdmin() ? emptyState(t.noQueries, t.queriesHelp) : h('p.muted', null, t.queryNamesHidden));
 }

@@ -665,6 +665,7 @@ export const t = {
   queriesTab: 'Queries',
   queriedNames: 'Queried names',
   noQueries: 'No queries yet',
+  queryNamesHidden: 'Only administrators can see the queried names.',
   queriesHelp: 'Queries to this node are counted while this page is open. The Statistics page has the history of all nodes.',
   ago: (/** @type {number} */ s) => (s < 1 ? '' : s < 100 ? `${s} s ago` : `${Math.round(s / 60)} min ago`),
   latency: 'Latency (99th percentile)',

@@ -1,0 +1,99 @@
+package endpoint
+
+import (
+	"net/http"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// TrialCaller returns the caller as which to confirm or undo a pending change. It returns an error
+// unless the current access rules allow the reverse change. The Credential of the result requires
+// that they still do when a change is applied. view is not restricted.
+func (c *Call) TrialCaller(view operator.Reader, id string, isUndo bool) (operator.Caller, error) {
+	caller := c.Caller
+	trials := history.OpenTrials(view)
+	i := slices.IndexFunc(trials, func(t history.OpenTrial) bool { return t.ID == id })
+	if i < 0 {
+		return caller, NotFoundf("%.20q: %v", id, admin.ErrNoTrial)
+	}
+	sets, err := c.trialRRsets(view, &trials[i], isUndo)
+	if err != nil {
+		return caller, err
+	}
+	check := func(rules *access.Snapshot) error {
+		if err := c.checkTrialZones(rules, &trials[i]); err != nil {
+			return err
+		}
+		return c.checkRRsets(rules, sets)
+	}
+	authenticate := caller.Credential
+	caller.Credential = func() (pre []record.Precondition, err error) {
+		if authenticate != nil {
+			if pre, err = authenticate(); err != nil {
+				return nil, err
+			}
+		}
+		current := c.Backend.Here()
+		if current == nil {
+			return nil, operator.ErrNoData
+		}
+		defer current.Close()
+		rules := c.Rules(current)
+		if err := check(rules); err != nil {
+			return nil, &operator.OutcomeError{Text: err.Error(), Kind: operator.ErrDemoted}
+		}
+		return append(pre, rules.Precondition()), nil
+	}
+	return caller, check(c.Rules(view))
+}
+
+// checkTrialZones returns an error unless the caller has an access rule for each zone of a pending
+// change. A rule that limits the caller to its own records covers only changes made as their owner.
+func (c *Call) checkTrialZones(rules *access.Snapshot, t *history.OpenTrial) error {
+	identity := c.AccessIdentity()
+	for _, z := range t.Zones {
+		apex, err := record.ParseName(z.Zone)
+		if err != nil || !rules.Allows(identity, access.Update, apex, "", 0) {
+			return Errorf(http.StatusForbidden, "no access rule allows %s to change %s; %s", c.Caller.Who, z.Zone, c.AdminContacts())
+		}
+		if w := rules.Writer(identity, apex); w.Limited && w.ID != t.Owner {
+			return Errorf(http.StatusForbidden, "%s is now limited to its own records in %s; %s", c.Caller.Who, apex, c.AdminContacts())
+		}
+	}
+	return nil
+}
+
+// trialRRsets returns the RRsets that the reverse of a pending change modifies. It returns an error
+// if that has effects which no access rule can allow.
+func (c *Call) trialRRsets(view operator.Reader, t *history.OpenTrial, isUndo bool) (sets []rrsetRef, err error) {
+	reverse, _, err := history.Undo(view, t, zoneconfig.SettingKey)
+	if err != nil {
+		if isUndo {
+			return nil, ChangeError(err)
+		}
+		reverse = record.Change{} // a change that cannot be undone yet can still be confirmed
+	}
+	hasSource := map[record.Name]bool{}
+	for i := range reverse.Ops {
+		switch op := &reverse.Ops[i]; {
+		case op.Kind.Marker(), op.Kind == record.OpTouch, history.EndsTrial(op):
+		case op.Kind == record.OpZoneReturn && !isUndo: // a large change of a signed zone was applied as a load
+		case isRecordOp(op):
+			sets = append(sets, rrsetsToAuthorize(view, op)...)
+			if op.Type.IsAddressSource() {
+				hasSource[op.Owner.Lower()] = true
+			}
+		default:
+			return nil, Errorf(http.StatusForbidden, "%s can only change records that access rules allow, but change %s affects a whole zone; %s",
+				c.Caller.Who, t.ID, c.AdminContacts())
+		}
+	}
+	// A POOL or ALIAS replaces the addresses of its name without a rule for their types.
+	return slices.DeleteFunc(sets, func(set rrsetRef) bool { return set.t.Address() && hasSource[set.name.Lower()] }), nil
+}
