@@ -27,16 +27,45 @@ type credentials struct {
 // maxTokenFile is the maximum size of a token file, in bytes.
 const maxTokenFile = 1024
 
-// parseCredentials reads the credentials that the flags refer to.
+// Environment variables for the credentials. They are not default values of the flags, since a flag
+// also takes precedence over the variables of the other kind of credential.
+const (
+	certVariable    = "EIDER_CERT"
+	certKeyVariable = "EIDER_CERT_KEY"
+	tokenVariable   = "EIDER_TOKEN_FILE"
+)
+
+// credentialFiles returns the files of the certificate, its key and the token, from the flags or
+// else from the environment.
+func credentialFiles(c *cli.Context) (cert, key, token string) {
+	value := func(flag, variable string, useVariable bool) string {
+		if c.IsSet(flag) || !useVariable {
+			return c.String(flag)
+		}
+		return os.Getenv(variable)
+	}
+	cert = value("cert", certVariable, c.String("token-file") == "")
+	token = value("token-file", tokenVariable, c.String("cert") == "")
+	otherCert := os.Getenv(certVariable) // the key in the environment belongs to it
+	key = value("cert-key", certKeyVariable, cert != "" && (otherCert == "" || otherCert == cert || sameFile(otherCert, cert)))
+	return cert, key, token
+}
+
+// parseCredentials reads the credentials that the flags or the environment refer to.
 func parseCredentials(c *cli.Context) (credentials, error) {
-	p := credentials{ca: c.String("ca"), cert: c.String("cert"), key: c.String("cert-key")}
-	if p.key != "" && p.cert == "" {
+	cert, key, file := credentialFiles(c)
+	p := credentials{ca: c.String("ca"), cert: cert, key: key}
+	switch {
+	case key != "" && cert == "":
 		return p, usageErrorf(c, "--cert-key requires --cert")
+	case cert != "" && file != "" && c.IsSet("cert"):
+		return p, usageErrorf(c, "--cert and --token-file name different identities; use one of them")
+	case cert != "" && file != "":
+		return p, usageErrorf(c, "$%s and $%s name different identities; unset one, or use --cert or --token-file", certVariable, tokenVariable)
+	case cert != "" && key == "":
+		p.key = strings.TrimSuffix(cert, ".pem") + ".key"
 	}
-	if p.cert != "" && p.key == "" {
-		p.key = strings.TrimSuffix(p.cert, ".pem") + ".key"
-	}
-	if file := c.String("token-file"); file != "" {
+	if file != "" {
 		text, err := readToken(c, file)
 		if err != nil {
 			return p, fmt.Errorf("--token-file: %w", err)
@@ -78,6 +107,10 @@ func (p credentials) clientFactory(c *cli.Context) (func(addr string) (*client.C
 	var conf *tls.Config
 	return func(addr string) (*client.Client, error) {
 		if network, _ := client.SplitAddr(addr); network == "unix" {
+			if c.String("token-file") != "" {
+				return nil, usageErrorf(c, "--token-file: the admin socket %s ignores tokens and allows everything; "+
+					"use the operator_loc of a node, or omit --token-file", addr)
+			}
 			return client.New(addr), nil // file permissions protect unix sockets
 		}
 		if conf == nil {

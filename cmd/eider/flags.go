@@ -121,9 +121,9 @@ func connectionFlags(more ...cli.Flag) []cli.Flag {
 func remoteFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "ca", EnvVars: []string{"EIDER_CA"}, Usage: "for remote nodes: `FILE` of the cluster's CA; default: the one in the configuration"},
-		&cli.StringFlag{Name: "cert", EnvVars: []string{"EIDER_CERT"}, Usage: "for remote nodes: `FILE` of an operator certificate"},
-		&cli.StringFlag{Name: "cert-key", EnvVars: []string{"EIDER_CERT_KEY"}, Usage: "private key `FILE` of the certificate; default: the --cert file with the extension .key"},
-		&cli.StringFlag{Name: "token-file", EnvVars: []string{"EIDER_TOKEN_FILE"}, Usage: "for remote nodes: `FILE` with a token, - for standard input"},
+		stringFlag("cert", "for remote nodes: `FILE` of an operator certificate; default: $"+certVariable),
+		stringFlag("cert-key", "private key `FILE` of the certificate; default: $"+certKeyVariable+", or the --cert file with .key"),
+		stringFlag("token-file", "for remote nodes: `FILE` with a token, - for standard input; default: $"+tokenVariable),
 	}
 }
 
