@@ -32,7 +32,7 @@ func Sanitize(s string) string {
 		plain = s[i] >= ' ' && s[i] < 0x7f
 	}
 	if !plain {
-		s = escapeUnprintable(s)
+		s = string(AppendEscaped(nil, []byte(s), ""))
 	}
 	if cut {
 		s += "..."
@@ -40,20 +40,22 @@ func Sanitize(s string) string {
 	return s
 }
 
-func escapeUnprintable(s string) string {
-	var b strings.Builder
-	for i := 0; i < len(s); {
-		r, n := utf8.DecodeRuneInString(s[i:])
-		if r == utf8.RuneError && n <= 1 || !unicode.IsPrint(r) {
-			for _, c := range []byte(s[i : i+n]) {
-				fmt.Fprintf(&b, "\\%03d", c)
-			}
+// AppendEscaped appends text with each byte of unprintable characters and invalid UTF-8 as \DDD.
+// The characters in except are not escaped.
+func AppendEscaped(dst, text []byte, except string) []byte {
+	for len(text) > 0 {
+		r, n := utf8.DecodeRune(text)
+		isValid := r != utf8.RuneError || n > 1
+		if isValid && (unicode.IsPrint(r) || strings.ContainsRune(except, r)) {
+			dst = append(dst, text[:n]...)
 		} else {
-			b.WriteString(s[i : i+n])
+			for _, c := range text[:n] {
+				dst = fmt.Appendf(dst, "\\%03d", c)
+			}
 		}
-		i += n
+		text = text[n:]
 	}
-	return b.String()
+	return dst
 }
 
 // Truncate shortens an input for an error message.

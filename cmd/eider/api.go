@@ -55,7 +55,7 @@ func callAPI(c *cli.Context) error {
 			return err
 		}
 		defer resp.Body.Close()
-		out := &lastByteWriter{w: c.App.Writer}
+		out := &lastByteWriter{w: unescaped(c.App.Writer)}
 		if _, err := io.Copy(out, resp.Body); err != nil {
 			return fmt.Errorf("connection lost while reading the response: %w", err)
 		}

@@ -68,7 +68,7 @@ func createBackup(c *cli.Context) error {
 	return withNode(c, func(ctx context.Context, node *client.Client) error {
 		path := c.Args().First()
 		if path == "-" {
-			return node.Backup(ctx, c.App.Writer)
+			return node.Backup(ctx, unescaped(c.App.Writer))
 		}
 		var made backupSummary
 		err := newfile.Replace(path, 0o600, func(w io.Writer) error {

@@ -46,10 +46,10 @@ func exportNodeFiles(c *cli.Context) error {
 	if dir := c.Args().Get(1); dir != "" {
 		return writeNodeFiles(dir, files)
 	}
-	if isTerminal(c.App.Writer) {
+	if isTerminal(unescaped(c.App.Writer)) {
 		return usageErrorf(c, "refusing to write an archive to a terminal; name a DIR, or use a pipe: eider cluster files %s | tar -tf -", node.ID)
 	}
-	return writeArchive(c.App.Writer, files)
+	return writeArchive(unescaped(c.App.Writer), files)
 }
 
 // nodeFile is a file that a node needs; path is relative to the directory of its configuration.

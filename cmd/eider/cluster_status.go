@@ -34,7 +34,7 @@ func watchClusterStatus(c *cli.Context) error {
 	defer tick.Stop()
 	for {
 		if !c.Bool("json") {
-			fmt.Fprint(c.App.Writer, clearScreen)
+			fmt.Fprint(unescaped(c.App.Writer), clearScreen)
 		}
 		if err := withNode(c, func(ctx context.Context, node *client.Client) error { return printClusterStatus(ctx, c, node) }); err != nil { // the connected node may restart
 			printLine(c, "%v", err)

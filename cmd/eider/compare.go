@@ -136,10 +136,8 @@ func runCompare(ctx context.Context, c *cli.Context, o compare.Options, source c
 
 // compareProgress shows the progress of a comparison on a terminal until stop is called.
 func compareProgress(c *cli.Context, run *compare.Comparison) (stop func()) {
-	in, ok := c.App.ErrWriter.(interface {
-		Read([]byte) (int, error)
-	})
-	if !ok || !isTerminal(in) {
+	terminal := unescaped(c.App.ErrWriter)
+	if !isTerminal(terminal) {
 		return func() {}
 	}
 	done, ended := make(chan struct{}), make(chan struct{})
@@ -150,11 +148,11 @@ func compareProgress(c *cli.Context, run *compare.Comparison) (stop func()) {
 		for last := uint64(0); ; {
 			select {
 			case <-done:
-				fmt.Fprint(c.App.ErrWriter, "\r\x1b[K")
+				fmt.Fprint(terminal, "\r\x1b[K")
 				return
 			case <-tick.C:
 				n, differences := run.Counts()
-				fmt.Fprintf(c.App.ErrWriter, "\r%s, %s, %s per second\x1b[K", formatCountOf(n, "query"), formatCountOf(differences, "difference"), formatCount(n-last))
+				fmt.Fprintf(terminal, "\r%s, %s, %s per second\x1b[K", formatCountOf(n, "query"), formatCountOf(differences, "difference"), formatCount(n-last))
 				last = n
 			}
 		}

@@ -132,8 +132,8 @@ func showConfig(c *cli.Context) error {
 		}
 		b = out.Bytes()
 	}
-	printLine(c, "%s", b)
-	return nil
+	_, err = fmt.Fprintf(unescaped(c.App.Writer), "%s\n", b)
+	return err
 }
 
 // maxShownValue is the maximum length of a printed value, in bytes. Longer values are only reported

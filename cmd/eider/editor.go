@@ -37,7 +37,7 @@ func openEditor(c *cli.Context, path string) error {
 		return err
 	}
 	cmd := exec.Command("sh", "-c", editor+` "$@"`, editor, path)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = c.App.Reader, c.App.Writer, c.App.ErrWriter
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = c.App.Reader, unescaped(c.App.Writer), unescaped(c.App.ErrWriter)
 	if err := cmd.Run(); err != nil {
 		if cmd.ProcessState != nil && cmd.ProcessState.ExitCode() == shellNotFound {
 			return fmt.Errorf("editor %s not found: set $EDITOR, for example to nano", editor)

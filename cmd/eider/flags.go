@@ -141,7 +141,7 @@ func newLogger(c *cli.Context, w io.Writer) (*slog.Logger, error) {
 	case "text":
 		return slog.New(slog.NewTextHandler(w, options)), nil
 	case "json":
-		return slog.New(slog.NewJSONHandler(w, options)), nil
+		return slog.New(slog.NewJSONHandler(unescaped(w), options)), nil
 	default:
 		return nil, fmt.Errorf("--log-format: unknown format %q; valid formats: text, json", format)
 	}

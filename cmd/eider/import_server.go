@@ -111,7 +111,7 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 		return err
 	}
 	if c.Bool("json") {
-		if err := t.WriteJSON(c.App.Writer); err != nil {
+		if err := t.WriteJSON(unescaped(c.App.Writer)); err != nil {
 			return err
 		}
 	} else {

@@ -113,7 +113,7 @@ func runNode(c *cli.Context) error {
 
 // wantsWelcome reports whether a user started a single node without a configuration on a terminal.
 func wantsWelcome(c *cli.Context) bool {
-	return c.String(flagConfig) == "" && !c.IsSet(flagJoin) && !c.Bool(flagWitness) && !c.Bool(flagSilent) && isTerminal(c.App.ErrWriter)
+	return c.String(flagConfig) == "" && !c.IsSet(flagJoin) && !c.Bool(flagWitness) && !c.Bool(flagSilent) && isTerminal(unescaped(c.App.ErrWriter))
 }
 
 // nodeError adds the command name to an error. It returns a usageError if a restart does not help.

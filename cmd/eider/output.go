@@ -12,7 +12,11 @@ import (
 // printStream prints the items that list returns, as they arrive: with --json one object a line,
 // else as formatted by show. With --show-index it appends the index of the read state.
 func printStream[T any](c *cli.Context, list func(each func(T) error) (index uint64, err error), show func(w io.Writer, item T) error) error {
-	out := bufio.NewWriter(c.App.Writer)
+	w := c.App.Writer
+	if c.Bool("json") {
+		w = unescaped(w)
+	}
+	out := bufio.NewWriter(w)
 	enc := json.NewEncoder(out)
 	enc.SetEscapeHTML(false)
 	index, err := list(func(item T) error {
@@ -41,7 +45,7 @@ func printIndex(c *cli.Context, w io.Writer, index uint64, err error) {
 
 // writeJSON prints a value as one line of JSON.
 func writeJSON(c *cli.Context, v any) error {
-	enc := json.NewEncoder(c.App.Writer)
+	enc := json.NewEncoder(unescaped(c.App.Writer))
 	enc.SetEscapeHTML(false)
 	return enc.Encode(v)
 }

@@ -54,7 +54,7 @@ func dumpZone(ctx context.Context, c *cli.Context, node *client.Client, apex rec
 	if path := c.String("output"); path != "" && path != "-" {
 		return newfile.Replace(path, 0o644, dump)
 	}
-	return dump(c.App.Writer)
+	return dump(unescaped(c.App.Writer))
 }
 
 // parseZoneListStart returns --after, the zone that precedes the first one to list.

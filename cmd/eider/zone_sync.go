@@ -116,7 +116,7 @@ func syncZones(ctx context.Context, c *cli.Context, node *client.Client, in sync
 		printNotice(c, "the plan has already been applied")
 	}
 	if c.Bool("json") {
-		err = plan.WriteJSON(c.App.Writer, results)
+		err = plan.WriteJSON(unescaped(c.App.Writer), results)
 	}
 	err = errors.Join(err, reportSyncResults(c, node, results))
 	if n := plan.Count().Conflicts; n > 0 {
