@@ -123,6 +123,7 @@ func (s *Store) buildChange(l settingList, build func(Reader, *listState) ([]rec
 		return record.Change{}, errNoView
 	}
 	defer view.Close()
+	unchanged := settingIs(view, l.counter) // read first, so that it fails after any change that build misses
 	list := l.read(view)
 	ops, err := build(view, &list)
 	if err != nil {
@@ -130,7 +131,7 @@ func (s *Store) buildChange(l settingList, build func(Reader, *listState) ([]rec
 	}
 	value := binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint64(nil, list.version+1), list.slots)
 	return record.Change{
-		Pre: []record.Precondition{settingIs(view, l.counter)},
+		Pre: []record.Precondition{unchanged},
 		Ops: append(ops, record.Op{Kind: record.OpSetting, Type: l.counter, Data: [][]byte{value}}),
 	}, nil
 }
