@@ -49,10 +49,15 @@ type (
 	SetChange     = view.SetChange
 	Totals        = view.Totals
 	ZoneVersion   = view.ZoneVersion
+
+	VersionAttributes = view.VersionAttributes
 )
 
 // Diff is the effect of one change on a zone.
 type Diff = journal.Diff
+
+// AttributeDiff is the effect of one change on the attributes of an RRset.
+type AttributeDiff = journal.AttributeDiff
 
 // Condense merges consecutive diffs into one. See package journal.
 func Condense(diffs iter.Seq[Diff]) (out Diff, ok bool) { return journal.Condense(diffs) }

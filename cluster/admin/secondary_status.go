@@ -65,7 +65,9 @@ func recentChanges(view operator.Reader, apex record.Name) (out []zoneChange) {
 		return nil
 	}
 	for entry := range v.Recent(apex) {
-		out = append(out, zoneChange{entry.Index, entry.To, time.Unix(0, entry.Time).UTC()})
+		if !entry.AttributesOnly() {
+			out = append(out, zoneChange{entry.Index, entry.To, time.Unix(0, entry.Time).UTC()})
+		}
 	}
 	return out
 }

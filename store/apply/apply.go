@@ -76,7 +76,7 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 	ch := &b.ch
 	ch.reset()
 	before := b.counters
-	b.by = attributionOf(c)
+	b.by, b.independent = attributionOf(c), c.Each
 	if c.Each {
 		return b.applyIndependent(c)
 	}
@@ -91,6 +91,7 @@ func (b *batchState) applyChange(c *record.Change) record.Result {
 		b.by.setOwner(ch.writer.ID)
 	}
 	ch.maintenance, ch.preconditions = b.isMaintenance(c), c.Pre
+	ch.ops, ch.restoring = c.Ops, c.Marked(record.OpRestoring)
 	ch.guardsOverridden = ch.maintenance || c.Marked(record.OpOverrule)
 	within := c.ConfirmWithin()
 	if ch.unconfirmed = within > 0; ch.unconfirmed {
@@ -211,7 +212,9 @@ func (b *batchState) applyOp(op *record.Op) error {
 		return b.regenerate(op)
 	case record.OpExpire:
 		return b.expireLeases(op)
-	case record.OpOverrule, record.OpConfirm, record.OpWriter:
+	case record.OpAttributes:
+		return b.setAttributes(op)
+	case record.OpOverrule, record.OpConfirm, record.OpWriter, record.OpRestoring:
 		return b.checkMarker(op)
 	}
 	return refuse(record.ReasonUnknownOp, op.Kind)

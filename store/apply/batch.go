@@ -64,6 +64,7 @@ type batchState struct {
 	reproducesOldBug bool        // the current op reproduces a bug of a released version: its panic is not reported
 	by               attribution // of the current change
 	hasEquivalentIDs bool        // request IDs may have equivalent ones (record.RequestID.Equivalents); true for changes with an author
+	independent      bool        // the ops of the current change are independent (record.Change.Each)
 	changeCount      int
 	at               position // the current change
 

@@ -27,6 +27,10 @@ type changeState struct {
 	absentTargets   int    // number of removing ops that found nothing
 	warning         error  // a record.Reason for the result of a change that is not refused
 
+	diffs        uint64 // number of diffs of the change so far
+	lastDiffZone uint32 // content ID of the last one
+
+	ops           []record.Op
 	preconditions []record.Precondition
 	writer        record.Writer
 	limited       *limitedPlan // of a limited writer
@@ -38,6 +42,7 @@ type changeState struct {
 	maintenance      bool // it only updates generated records or ends leases (isMaintenance)
 	guardsChecked    bool // guards and owners were checked for each op
 	unconfirmed      bool // it will be undone unless a user confirms it (record.OpConfirm)
+	restoring        bool // it is an undo or a rollback (record.OpRestoring)
 	contentLost      bool // some removed content was not stored and cannot be restored
 }
 
@@ -55,6 +60,7 @@ func (ch *changeState) reset() {
 	ch.changed, ch.settingsWritten, ch.removed, ch.absentTargets, ch.warning = false, false, 0, 0, nil
 	ch.guardsOverridden, ch.maintenance, ch.guardsChecked, ch.unconfirmed, ch.contentLost = false, false, false, false, false
 	ch.writer, ch.limited, ch.conflicts, ch.replacedType = record.Writer{}, nil, conflicts{}, 0
+	ch.ops, ch.restoring, ch.diffs = nil, false, 0
 }
 
 // save returns a copy of b that stays valid until the next change.
@@ -218,6 +224,8 @@ type zoneState struct {
 	checkNS          bool // an NS record was removed from the apex
 	transferred      bool // by ops with OpPulled
 	edited           bool // by other ops
+	annotated        bool // ops have written its notes or claims directly
+	hasAttributeDiff bool // only its attributes have changed, and the history has a diff for that
 	trimJournal      bool // the limits of its journal were set
 	needsSerial      bool // it gets a new serial even without changed records
 	signingEnded     bool // the cluster no longer signs it

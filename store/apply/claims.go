@@ -120,6 +120,9 @@ func (b *batchState) writeWithClaims(op *record.Op, write func(*record.Op) error
 	if op.Kind == record.OpReplaceRRset {
 		b.ch.replacedName, b.ch.replacedType = op.Owner, op.Type
 	}
+	if b.ch.restoring && !w.Limited && w.Lease == 0 {
+		return write(op)
+	}
 	if *w == (record.Writer{}) && !b.mayHaveClaims(op) || op.Flags&(record.OpSigner|record.OpPulled) != 0 || len(op.Data) == 0 {
 		return write(op)
 	}
@@ -161,12 +164,13 @@ func (b *batchState) writeWithClaims(op *record.Op, write func(*record.Op) error
 }
 
 // checkNewLeases refuses a lease for a permanent record in a zone with a guard, since guards do not
-// apply when a lease ends, and in an unconfirmed change, whose undo would not revert it.
+// apply when a lease ends. Below level7, it does so in an unconfirmed change, whose undo would not
+// revert it.
 func (b *batchState) checkNewLeases(s claimedSet, op *record.Op, old record.Claims, existing [][]byte) error {
 	isPermanent := func(d []byte) bool { return record.HasRData(s.t, existing, d) && old.Of(s.t, d).Expires == 0 }
 	switch {
 	case b.ch.writer.LeaseOf(s.t) == 0 || !slices.ContainsFunc(op.Data, isPermanent):
-	case b.ch.unconfirmed:
+	case b.ch.unconfirmed && b.level < level7:
 		return refuse(record.ReasonLeaseTrial, op.Owner, s.t)
 	case !b.ch.guardsOverridden && b.guardOf(s.z.apexKey) != nil:
 		return refuse(record.ReasonLeaseGuard, op.Owner, s.t, s.z.apex)
@@ -215,8 +219,12 @@ func (b *batchState) checkPermanentRecords(z *zoneState) error {
 func (b *batchState) claimRecords(s claimedSet, op *record.Op, old record.Claims) error {
 	w := &b.ch.writer
 	lease, start := int64(w.LeaseOf(s.t)), b.leaseStart()
+	disabled := b.disabledRecords(s)
 	written, _ := b.recordsIn(s.z.id, s)
-	if !s.t.IsAddressSource() { // a POOL or ALIAS is the only record of its RRset
+	if op.Kind == record.OpNote {
+		written = disabled
+	}
+	if !s.t.IsAddressSource() || op.Kind == record.OpNote { // a POOL or ALIAS is the only record of its RRset
 		given := record.SortRData(s.t, op.Data)
 		written = slices.DeleteFunc(written, func(d []byte) bool { return !record.HasRData(s.t, given, d) })
 	}
@@ -224,7 +232,7 @@ func (b *batchState) claimRecords(s claimedSet, op *record.Op, old record.Claims
 	keepsLeases := w.Reassign || op.Kind != record.OpAdd || op.Type == b.ch.replacedType && op.Owner.Equal(b.ch.replacedName)
 	list := slices.Clone(old)
 	if len(written) > 0 && !slices.ContainsFunc(written, func(d []byte) bool { return !old.Of(s.t, d).Excludes(w.ID) }) &&
-		!b.ch.guardsOverridden && b.ch.warning == nil {
+		!b.ch.guardsOverridden && b.ch.warning == nil && op.Kind != record.OpNote {
 		b.ch.warning = record.NewReason(record.ReasonNoteOtherOwner, op.Owner, s.t, old.Of(s.t, written[0]).Owner)
 	}
 	for _, d := range written {
@@ -240,14 +248,10 @@ func (b *batchState) claimRecords(s claimedSet, op *record.Op, old record.Claims
 		c.RData = d // its case may have changed
 		if lease != 0 {
 			c.Expires = start + lease
-		} else if !keepsLeases {
+		} else if !keepsLeases && !record.HasRData(s.t, disabled, d) { // enabling a record keeps its lease
 			c.Expires = 0
 		}
-		if at, found := list.Search(s.t, d); found {
-			list[at] = c
-		} else {
-			list = slices.Insert(list, at, c)
-		}
+		list = list.With(s.t, c)
 	}
 	return b.writeClaims(s, old, list)
 }
@@ -258,7 +262,11 @@ func (b *batchState) checkOwners(z *zoneState, writes []undo) error {
 	if z.deleted || z.isLoad {
 		return nil
 	}
-	if !b.noClaims && b.notesID(z) != 0 && b.anyClaims() {
+	if b.level >= level7 {
+		if err := b.settleAttributes(z); err != nil {
+			return err
+		}
+	} else if !b.noClaims && b.notesID(z) != 0 && b.anyClaims() {
 		check := b.checkWrittenClaims
 		if z.created {
 			check = b.checkAllClaims
@@ -270,7 +278,7 @@ func (b *batchState) checkOwners(z *zoneState, writes []undo) error {
 			return err
 		}
 	}
-	if z.loaded && !z.transferred {
+	if z.loaded && !z.transferred && !b.ch.restoring {
 		return b.claimLoaded(z)
 	}
 	return nil
@@ -421,5 +429,14 @@ func (b *batchState) expireLeases(op *record.Op) error {
 	if err := b.writeClaims(s, old, list); err != nil || len(ended) == 0 || isSecondary {
 		return err
 	}
-	return b.remove(&record.Op{Kind: record.OpRemove, Zone: op.Zone, Owner: op.Owner, Type: op.Type, Data: ended})
+	removal := record.Op{Kind: record.OpRemove, Zone: op.Zone, Owner: op.Owner, Type: op.Type, Data: ended}
+	if b.level >= level7 {
+		if err := b.updateNote(&removal); err != nil { // leases of disabled records end, too
+			return err
+		}
+		if b.isGenerated(s) {
+			return nil
+		}
+	}
+	return b.remove(&removal)
 }

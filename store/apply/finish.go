@@ -58,7 +58,9 @@ func (b *batchState) finish() error {
 			}
 			b.continueJournal(z)
 		default:
-			b.finishZone(z)
+			if !b.finishZone(z) {
+				b.appendAttributeDiff(z)
+			}
 			if z.trimJournal {
 				b.trimJournal(z)
 			}
@@ -94,12 +96,12 @@ func (b *batchState) finishCreated(z *zoneState) {
 }
 
 // finishZone increments the serial of a zone if the change has modified it, and adds the diff to
-// the journal.
-func (b *batchState) finishZone(z *zoneState) {
+// the journal. It reports whether it did so.
+func (b *batchState) finishZone(z *zoneState) bool {
 	ch := &b.ch
 	writes := ch.touchedIn(z.id)
 	if len(writes) == 0 && !z.digestChanged && !z.needsSerial {
-		return
+		return false
 	}
 	algorithm, digested := b.digestAlgorithm(z)
 	if !digested && b.becomesSigned(z, writes) {
@@ -107,10 +109,10 @@ func (b *batchState) finishZone(z *zoneState) {
 	}
 	if digested {
 		if writes = b.includeDigest(z, writes, algorithm); len(writes) == 0 && !z.needsSerial {
-			return
+			return false
 		}
 	} else if len(writes) == 0 && !z.needsSerial {
-		return
+		return false
 	}
 	soaKey := ch.save(layout.AppendSet(b.key[:0], layout.RRset, z.id, z.apexKey, record.TypeSOA))
 	val, _ := b.tree.Get(soaKey)
@@ -133,7 +135,8 @@ func (b *batchState) finishZone(z *zoneState) {
 	}
 	signed := z.signingEnded || b.clusterSigns(z.apexKey) || b.level >= level5 && b.changedSignedZone(z.apexKey) != nil
 	d := &b.diff
-	*d = journal.Writer{From: z.serial, To: serial, Signed: signed, Removed: d.Removed[:0], Added: d.Added[:0]}
+	d.Reset()
+	d.From, d.To, d.Signed = z.serial, serial, signed
 	b.stamp(d)
 	if z.signedRoot != nil { // most RRsets have lost their signatures, so secondaries should transfer the whole zone
 		d.Start, d.Like = true, z.serial
@@ -141,15 +144,17 @@ func (b *batchState) finishZone(z *zoneState) {
 	newSOA, _ := b.tree.Get(soaKey)
 	d.AddRRset(soaKey, oldSOA, newSOA, true, true)
 	b.fillDiff(d, z, writes, soaKey)
+	b.addWrittenAttributes(d, z)
 	z.serial, z.changed, ch.changed = serial, true, true
 	b.writeZone(z)
-	b.appendDiff(z, d)
+	b.appendDiff(z, b.numberPart(d, z.id, b.counters.NextDiff))
 	if d.Signed && b.signingScope != nil {
 		touched := b.signingScope.zone(z.apexKey)
 		for i := range writes {
 			touched.add(b.signingScope, writes[i].key)
 		}
 	}
+	return true
 }
 
 // fillDiff adds the modified RRsets of z to a diff, except for the key skip. It stops once the diff

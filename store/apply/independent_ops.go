@@ -121,7 +121,7 @@ func (b *batchState) checkIndependentOp(op *record.Op) error {
 func (b *batchState) changesRRsets(undos []undo) bool {
 	for i := range undos {
 		u := &undos[i]
-		if u.key[0] == layout.Claim {
+		if u.key[0] == layout.Claim || u.key[0] == layout.Note {
 			return true
 		}
 		if !layout.HoldsSet(u.key[0]) {

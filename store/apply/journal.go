@@ -3,6 +3,7 @@ package apply
 import (
 	"cmp"
 	"encoding/binary"
+	"math"
 
 	"github.com/eider-dns/eider/store/journal"
 	"github.com/eider-dns/eider/store/layout"
@@ -77,6 +78,10 @@ func (b *batchState) appendDiffTo(zone uint32, bounds record.JournalBounds, d *j
 			return
 		}
 		oldest := binary.BigEndian.Uint32(c.Val())
+		if b.isAttributeDiff(oldest, binary.BigEndian.Uint64(c.AppendKey(b.key[:0])[1:])) {
+			b.dropOldestAttributeDiff(oldest, false)
+			continue
+		}
 		h := b.journalHead(oldest)
 		b.dropOldest(oldest, &h)
 		b.setJournalHead(oldest, h)
@@ -150,6 +155,7 @@ func (b *batchState) dropOldest(zone uint32, h *journal.Head) {
 	h.Count--
 	h.Bytes -= size
 	b.counters.JournalBytes -= size
+	b.dropAttributeDiffsBefore(zone, seq)
 }
 
 // dropJournal removes all diffs of a zone.
@@ -157,4 +163,5 @@ func (b *batchState) dropJournal(zone uint32) {
 	for h := b.journalHead(zone); h.Count > 0; {
 		b.dropOldest(zone, &h)
 	}
+	b.dropAttributeDiffsBefore(zone, math.MaxUint64)
 }

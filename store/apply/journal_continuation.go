@@ -31,6 +31,11 @@ func (b *batchState) continueJournal(z *zoneState) {
 		b.reuseSignatures(z)
 	}
 	comparable := z.previousContent != 0 && record.SerialLess(z.previousSerial, z.serial) && b.compareContents(z)
+	var previous journal.AttributeSource
+	if b.level >= level7 && z.previousContent != 0 {
+		previous = b.previousAttributes(z)
+		comparable = comparable && b.compareAttributes(previous, z)
+	}
 	if signed && b.signingScope != nil {
 		b.markContentForSigning(z, comparable)
 	}
@@ -42,14 +47,25 @@ func (b *batchState) continueJournal(z *zoneState) {
 	}
 	d := &b.diff
 	d.From, d.To, d.Signed = z.previousSerial, z.serial, signed
-	b.appendDiff(z, b.stamp(d))
+	b.appendDiff(z, b.numberPart(b.stamp(d), z.id, b.counters.NextDiff))
 	switch {
 	case !z.replacesPrevious:
 	case comparable, z.transferred: // the journal or the primary has the previous content
 		b.dropContent(z.previousContent)
 	default:
-		b.retain(z.apexKey, codec.Retained{ID: z.previousContent, Serial: z.previousSerial, Signed: b.hasClusterSignatures(z.apexKey), Apex: z.apex})
+		k := codec.Retained{ID: z.previousContent, Serial: z.previousSerial, Signed: b.hasClusterSignatures(z.apexKey), Apex: z.apex}
+		if b.level >= level7 {
+			k.Settings = b.copyAttributes(previous)
+		}
+		b.retain(z.apexKey, k)
 	}
+}
+
+// compareAttributes adds the difference between some attributes and those of z to b.diff. It
+// returns false if the diff then exceeds the journal.
+func (b *batchState) compareAttributes(previous journal.AttributeSource, z *zoneState) bool {
+	current := journal.AttributeSource{Root: b.tree.Freeze(), ID: b.notesID(z)}
+	return previous.ID|current.ID == 0 || b.diff.CompareAttributes(previous, current, int(b.journalBounds(z.apexKey).Bytes))
 }
 
 // markContentForSigning marks the RRsets of new content that may lack signatures, in addition to
@@ -73,11 +89,15 @@ func (b *batchState) markContentForSigning(z *zoneState, compared bool) {
 // diffSinceRollback adds the effects of this change on restored content to b.diff. If they exceed
 // the journal, the content counts as new.
 func (b *batchState) diffSinceRollback(z *zoneState) {
+	d := &b.diff
+	if b.level >= level7 && !b.compareAttributes(retainedAttributes(b.stateBefore(), z, z.id), z) {
+		d.Attributes, d.Like = nil, 0
+		return
+	}
 	writes := b.ch.touchedIn(z.id)
 	if len(writes) == 0 {
 		return
 	}
-	d := &b.diff
 	soaKey := b.ch.save(layout.AppendSet(b.key[:0], layout.RRset, z.id, z.apexKey, record.TypeSOA))
 	soa, _ := b.tree.Get(soaKey)
 	before := bytes.Clone(soa)
@@ -94,35 +114,45 @@ func (b *batchState) diffSinceRollback(z *zoneState) {
 			val, has := b.tree.Get(u.key)
 			d.AddRRset(u.key, u.old, val, u.had, has)
 		}
-		if len(d.Removed)+len(d.Added) > maxBytes {
-			d.Removed, d.Added, d.Like = d.Removed[:0], d.Added[:0], 0
+		if d.Size() > maxBytes {
+			d.Removed, d.Added, d.Attributes, d.Like = d.Removed[:0], d.Added[:0], nil, 0
 			return
 		}
 	}
 }
 
-// moveJournal moves the journal of one content to another without a journal.
+// moveJournal moves the journals of one content to another without journals.
 func (b *batchState) moveJournal(from, to uint32) {
-	h := b.journalHead(from)
-	if h.Count == 0 {
+	if h := b.journalHead(from); h.Count > 0 {
+		b.moveDiffs(layout.Journal, from, to)
+		b.setJournalHead(to, h)
+	}
+	if b.level < level7 {
 		return
 	}
-	prefix := layout.AppendID(nil, layout.Journal, from)
+	if h := b.attributeHead(from); h != (journal.AttributeHead{}) {
+		b.moveDiffs(layout.AttributeJournal, from, to)
+		b.setAttributeHead(to, h)
+	}
+}
+
+// moveDiffs moves the diffs in one key space to another content, and removes their head.
+func (b *batchState) moveDiffs(space byte, from, to uint32) {
+	prefix := layout.AppendID(nil, space, from)
 	type entry struct{ key, val []byte }
-	entries := make([]entry, 0, h.Count)
+	var entries []entry
 	var c tree.Cursor
-	for ok := c.Seek(b.tree.Root, layout.AppendJournal(nil, from, 0)); ok && c.HasPrefix(prefix); ok = c.Next() {
+	for ok := c.Seek(b.tree.Root, layout.AppendDiff(nil, space, from, 0)); ok && c.HasPrefix(prefix); ok = c.Next() {
 		entries = append(entries, entry{c.AppendKey(nil), bytes.Clone(c.Val())})
 	}
-	b.tree.DeleteRange(prefix, layout.AppendID(nil, layout.Journal, from+1))
-	id := layout.AppendID(nil, layout.Journal, to)
+	b.deleteSpace(space, from)
+	id := layout.AppendID(nil, space, to)
 	for _, e := range entries {
 		copy(e.key, id)
 		b.tree.Put(e.key, e.val)
 		order := append([]byte{layout.Order}, e.key[layout.IDLen:]...)
 		b.tree.Put(order, id[1:])
 	}
-	b.setJournalHead(to, h)
 }
 
 // compareContents sets b.diff to the difference between the previous content and that of z. It

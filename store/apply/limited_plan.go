@@ -100,6 +100,10 @@ func (b *batchState) planOp(plan *limitedPlan, p *limitedOp) error {
 			return refuse(record.ReasonLimitedOp, p.Kind, p.Owner)
 		}
 		data = data[1:]
+	case record.OpAttributes:
+		if data = nil; p.Type == 0 {
+			return refuse(record.ReasonLimitedOp, p.Kind, p.Owner)
+		}
 	case record.OpZoneDelete, record.OpZoneReturn, record.OpZoneUndelete, record.OpLoadCommit, record.OpExpire:
 		return refuse(record.ReasonLimitedOp, p.Kind, p.Owner)
 	default:
@@ -195,6 +199,8 @@ func (b *batchState) obstacleTo(s claimedSet, p *limitedOp) *foreignSet {
 	}
 	added, comments := addedData(p.Op), hasUserComments(p.Op)
 	switch {
+	case p.Kind == record.OpAttributes: // it may restore disabled records; an earlier op for served ones has been checked
+		return n.find(func(f foreignSet) bool { return n.first == p && !n.hasOwn && !p.grant.Shared && !f.isZoneData })
 	case len(added) > 0 || comments:
 		if comments && same != nil || addresses(added, served) || addresses(added, disabled) {
 			return same

@@ -25,8 +25,12 @@ func (b *batchState) applyLimitedOps(ops []record.Op) error {
 		switch p := &plan.ops[i]; {
 		case p.name == nil:
 			err = b.applyOp(p.Op)
+		case p.name.isSkipped() && b.ch.restoring: // the history would call the change undone
+			err = refuse(record.ReasonConflict, p.Owner, requested.ID)
 		case p.name.isSkipped():
 			plan.skipped++
+		case p.Kind == record.OpAttributes:
+			err = b.applyOp(p.Op)
 		default:
 			lease := record.ShorterLease(requested.LeaseOf(p.Type), p.grant.MaxLease(p.Type))
 			b.ch.writer.Lease, b.ch.writer.KeyLease = lease, 0

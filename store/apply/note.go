@@ -8,6 +8,7 @@ import (
 	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/scan"
 	"github.com/eider-dns/eider/store/tree"
 )
 
@@ -70,7 +71,29 @@ func (b *batchState) setNote(op *record.Op) error {
 	if len(disabled) > 0 {
 		n.TTL, n.Disabled = op.TTL, union(op.Type, n.Disabled, disabled)
 	}
-	return b.writeNote(id, op.Owner, b.name, op.Type, &n)
+	z.annotated = true
+	if err := b.writeNote(id, op.Owner, b.name, op.Type, &n); err != nil || len(disabled) == 0 {
+		return err
+	}
+	return b.claimDisabled(claimedSet{z, op.Owner.Key(), op.Type}, op)
+}
+
+// claimDisabled gives the records that an OpNote disables the owner and the lease of the writer,
+// like records that it adds.
+func (b *batchState) claimDisabled(s claimedSet, op *record.Op) error {
+	w := &b.ch.writer
+	if b.level < level7 || *w == (record.Writer{}) || !record.Claimable(s.t, s.z.isApex(s.name)) {
+		return nil
+	}
+	return b.claimRecords(s, &record.Op{Kind: record.OpNote, Owner: op.Owner, Data: op.Data[1:]}, b.readClaims(s))
+}
+
+// disabledRecords returns the disabled records of an RRset that can have claims: none below level7.
+func (b *batchState) disabledRecords(s claimedSet) [][]byte {
+	if b.level < level7 {
+		return nil
+	}
+	return b.readNote(b.notesID(s.z), s.name, s.t).Disabled
 }
 
 // updateNote applies the flag OpNoted after an op.
@@ -88,6 +111,7 @@ func (b *batchState) updateNote(op *record.Op) error {
 	if val, ok := b.tree.Get(b.key); !ok || op.Kind != record.OpRemoveRRset && record.DisabledIn(val) == 0 {
 		return nil // most RRsets have none, or only comments
 	}
+	z.annotated = true
 	n := b.readNote(id, b.name, op.Type)
 	switch op.Kind {
 	case record.OpRemoveRRset:
@@ -138,6 +162,13 @@ func (b *batchState) dropNotes(apex record.Name) error {
 	id := b.notesID(z)
 	if id == 0 {
 		b.ch.absentTargets++
+		return nil
+	}
+	if b.level >= level7 { // one by one, so that the history has them
+		for key := range (scan.Reader{Root: b.tree.Freeze()}).Prefix(layout.AppendID(nil, layout.Note, id)) {
+			z.annotated, b.ch.changed = true, b.delete(key)
+			b.ch.removed++
+		}
 		return nil
 	}
 	b.savepoint()

@@ -32,6 +32,8 @@ func (b *batchState) checkPrecondition(p *record.Precondition) error {
 	switch p.Kind {
 	case record.PreZoneExists, record.PreZoneAbsent, record.PreSerialIs:
 		return b.checkZone(p, b.zoneAt(name))
+	case record.PreNamesUnchanged:
+		return b.checkNamesUnchanged(p, b.zoneAt(name))
 	case record.PreZoneSettingIs:
 		return b.checkZoneSettingIs(p, b.zoneAt(name))
 	}

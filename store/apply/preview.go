@@ -141,24 +141,28 @@ func (r *Preview) diffZone(apexKey []byte, maxBytes int) (out ZoneDiff, size int
 	before, after := r.base, r.m.tree.Root
 	previous, had := codec.ReadZone(before, apexKey)
 	current, has := codec.ReadZone(after, apexKey)
-	if previous.ID == current.ID && previous.Serial == current.Serial {
+	w := journal.Writer{From: previous.Serial, To: current.Serial, Index: r.at.Index, Time: r.now, Start: !had, Deleted: !has}
+	attributesFit := r.at.Level < level7 || !has || w.CompareAttributes(attributesOf(before, apexKey), attributesOf(after, apexKey), maxBytes/2)
+	sameRecords := previous.ID == current.ID && previous.Serial == current.Serial
+	if sameRecords && len(w.Attributes) == 0 {
 		return out, 0, false
 	}
-	w := journal.Writer{From: previous.Serial, To: current.Serial, Index: r.at.Index, Time: r.now, Start: !had, Deleted: !has}
 	w.By, w.Attribution = r.m.scratch.by.text, r.m.scratch.by.fields
 	out.Zone = current.Apex
 	if !has {
 		out.Zone, w.To = previous.Apex, previous.Serial
 	}
-	if previous.ID == current.ID {
+	switch {
+	case sameRecords:
+	case previous.ID == current.ID:
 		out.Cut = !r.diffContent(current.ID, apexKey, maxBytes, &w)
-	} else {
+	default:
 		c := journal.Comparison{Root: after, PreviousRoot: before, PreviousID: previous.ID, CurrentID: current.ID, MaxBytes: maxBytes, MaxRRsets: math.MaxInt, Diff: &w}
 		out.Cut = !c.Run(apexKey)
 	}
-
+	out.Cut = out.Cut || !attributesFit
 	out.Diff, _ = w.Append(nil).Decode() // cannot fail
-	return out, len(w.Removed) + len(w.Added), true
+	return out, w.Size(), true
 }
 
 // errStop ends a comparison of trees early.

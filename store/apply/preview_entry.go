@@ -184,6 +184,8 @@ func (m *Machine) opMayAffectSigned(op *record.Op, index *names.Indexer) bool {
 	switch op.Kind {
 	case record.OpSetting, record.OpZoneCreate, record.OpZoneEnsure, record.OpLoadBegin, record.OpLoadAdd, record.OpLoadAbort, record.OpNote, record.OpZoneImport, record.OpLoadSets, record.OpOverrule, record.OpConfirm, record.OpWriter, record.OpObserve:
 		return false
+	case record.OpAttributes, record.OpRestoring:
+		return false
 	case record.OpZoneDelete, record.OpLoadCommit: // names below the deleted zone then belong to another one
 		return true
 	case record.OpZoneSetting:

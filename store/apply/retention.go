@@ -90,7 +90,7 @@ func (b *batchState) retain(apexKey []byte, k codec.Retained) {
 // is false if there are more than maxBytes.
 func (b *batchState) measureContent(id uint32, maxBytes uint64) (records, size uint64, complete bool) {
 	for _, space := range layout.OfContent {
-		if space == layout.Journal {
+		if space == layout.Journal || space == layout.AttributeJournal {
 			continue
 		}
 		prefix := layout.AppendID(b.key[:0], space, id)

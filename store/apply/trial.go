@@ -120,10 +120,10 @@ func (b *batchState) trialZone(z *zoneState, before *tree.Node) (out record.Tria
 	if err != nil {
 		return out, false, err
 	}
-	if had && has && b.level >= level6 {
+	if had && has && b.level == level6 {
 		out.Notes = b.notesSince(z, before)
 	}
-	return out, !had || !has || out.From != out.To || len(out.Settings)+len(out.Notes) > 0, nil
+	return out, !had || !has || out.From != out.To || len(out.Settings)+len(out.Notes) > 0 || z.hasAttributeDiff, nil
 }
 
 // changedSettings returns the settings of a zone that differ between two states.

@@ -29,7 +29,8 @@ func (b *batchState) retainDeleted(z *zoneState, last uint32) {
 		k.ID, k.Serial = z.previousContent, z.previousSerial
 	}
 	b.restoreContent(k.ID)
-	b.appendDiffTo(k.ID, bounds, b.stamp(&journal.Writer{From: k.Serial, To: k.Serial, Deleted: true}))
+	deletion := b.stamp(&journal.Writer{From: k.Serial, To: k.Serial, Deleted: true})
+	b.appendDiffTo(k.ID, bounds, b.numberPart(deletion, k.ID, b.counters.NextDiff))
 	b.retain(z.apexKey, k)
 }
 
@@ -192,7 +193,7 @@ func (b *batchState) zoneRollback(op *record.Op) error {
 	old = b.zoneAt(apexKey) // looking up a catalog may have moved it
 	b.savepoint()
 	b.unlistRetained(apexKey, &k)
-	b.restoreNotes(apexKey, k.NotesID())
+	b.restoreNotes(apexKey, &k)
 	if k.Signed && !b.clusterSigns(apexKey) {
 		b.removeSignatures(k.ID, apexKey)
 	}
@@ -205,11 +206,12 @@ func (b *batchState) zoneRollback(op *record.Op) error {
 	return nil
 }
 
-// restoreNotes gives a zone the notes of a deleted version, unless it has notes of its own.
-func (b *batchState) restoreNotes(apexKey []byte, id uint32) {
-	switch {
+// restoreNotes gives a zone the notes of a deleted version, unless it has notes of its own or the
+// change restores attributes by record.OpAttributes.
+func (b *batchState) restoreNotes(apexKey []byte, k *codec.Retained) {
+	switch id := k.NotesID(); {
 	case id == 0:
-	case b.zoneSettingValue(apexKey, record.ZoneNotes) != nil:
+	case !k.Deleted, b.ch.restoring, b.zoneSettingValue(apexKey, record.ZoneNotes) != nil:
 		b.dropContent(id)
 	default:
 		b.put(codec.AppendZoneSettingKey(nil, apexKey, record.ZoneNotes), binary.BigEndian.AppendUint32(nil, id))

@@ -56,6 +56,10 @@ func Check(key, val []byte) error {
 		if _, ok = journal.DecodeHead(val); len(key) != layout.IDLen {
 			ok = len(key) == layout.IDLen+8 && len(val) >= journal.HeaderSize
 		}
+	case space == layout.AttributeJournal:
+		if _, ok = journal.DecodeAttributeHead(val); len(key) != layout.IDLen {
+			ok = len(key) == layout.IDLen+8 && len(val) >= journal.HeaderSize
+		}
 	case space == layout.Setting:
 		ok = len(key) == SettingKeyLen && len(val) > 0 && len(val) <= record.MaxSetting
 	case space == layout.ZoneSetting:

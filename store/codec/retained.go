@@ -21,7 +21,7 @@ type Retained struct {
 	Signed   bool   // by the cluster
 	By       string // the attribution of a change below record.AttributionLevel
 	Apex     record.Name
-	Settings []byte // of the zone, if deleted: number, length and value of each
+	Settings []byte // number, length and value of each: all of a deleted zone; else ZoneNotes, from record.AttributesLevel on
 
 	Attribution record.Attribution // replaces By from that level on
 }
@@ -103,8 +103,7 @@ func EachRetainedSetting(v []byte, fn func(n record.ZoneSetting, value []byte)) 
 	return true
 }
 
-// NotesID returns the ID under which the comments and disabled records of the deleted zone are
-// stored, or 0.
+// NotesID returns the ID under which the attributes of the version are stored, or 0.
 func (k *Retained) NotesID() (id uint32) {
 	EachRetainedSetting(k.Settings, func(n record.ZoneSetting, value []byte) {
 		if n == record.ZoneNotes {

@@ -84,6 +84,10 @@ type Counters struct {
 	NextLoad     uint64 // order of the next load
 	JournalBytes uint64 // size of all diffs
 	Signed       uint32 // number of zones with record.ZoneDNSSEC; not encoded if it is 0
+
+	// These two are not encoded if AttributeBytes is 0.
+	AttributeBytes     uint64 // size of all diffs in layout.AttributeJournal
+	FirstAttributeDiff uint64 // none of them has a lower sequence
 }
 
 const countersSize = 4 + 5*8
@@ -94,14 +98,21 @@ func (c *Counters) Append(dst []byte) []byte {
 	for _, v := range [5]uint64{c.NextDiff, c.NextRequest, c.FirstRequest, c.NextLoad, c.JournalBytes} {
 		dst = binary.BigEndian.AppendUint64(dst, v)
 	}
-	if c.Signed > 0 {
+	if c.Signed > 0 || c.AttributeBytes > 0 {
 		dst = binary.BigEndian.AppendUint32(dst, c.Signed)
+	}
+	if c.AttributeBytes > 0 {
+		dst = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, c.AttributeBytes), c.FirstAttributeDiff)
 	}
 	return dst
 }
 
 // DecodeCounters is the inverse of Counters.Append.
 func DecodeCounters(v []byte) (c Counters, ok bool) {
+	if len(v) == countersSize+4+2*8 {
+		c.AttributeBytes, c.FirstAttributeDiff = binary.BigEndian.Uint64(v[countersSize+4:]), binary.BigEndian.Uint64(v[countersSize+4+8:])
+		v = v[:countersSize+4]
+	}
 	if len(v) == countersSize+4 {
 		c.Signed = binary.BigEndian.Uint32(v[countersSize:])
 	} else if len(v) != countersSize {

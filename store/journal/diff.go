@@ -23,7 +23,19 @@ type Diff struct {
 	Removed, Added []record.RRset
 
 	Attribution record.Attribution
+	Attributes  []AttributeDiff // from record.AttributesLevel on
+	Part        uint64          // number of earlier diffs of the same change; they have the preceding sequence numbers
+	Continued   bool            // the change has another diff after this one
+	Change      uint64          // the number of the change, from 1; set by the view that returns the diff
 }
+
+// AttributesOnly reports whether the change altered nothing that is served, and has no serial.
+func (d *Diff) AttributesOnly() bool {
+	return len(d.Attributes) > 0 && d.From == d.To && !d.Start && !d.Deleted
+}
+
+// SetSequence sets Change from the sequence number of the diff.
+func (d *Diff) SetSequence(seq uint64) { d.Change = seq - d.Part + 1 }
 
 // MergeSigning adds the effects of a signing change. A diff that contains no records, such as a
 // deletion, gets no signatures either.

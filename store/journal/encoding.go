@@ -18,8 +18,12 @@ const (
 	diffDeleted  = 1 << 29
 	diffRestored = 1 << 28 // a serial follows the author
 	diffSigned   = 1 << 27
-	diffFlags    = diffBy | diffStart | diffDeleted | diffRestored | diffSigned
+	diffExtended = 1 << 26 // the part, and the length and encoding of the attributes precede the lists
+	diffFlags    = diffBy | diffStart | diffDeleted | diffRestored | diffSigned | diffExtended
 )
+
+// diffContinued is the flag in the index for Diff.Continued.
+const diffContinued = 1 << 63
 
 // Writer encodes a Diff: a header with the length of the first of two lists, which contain
 // owner, type, length and Set of each RRset.
@@ -33,7 +37,17 @@ type Writer struct {
 	Signed         bool
 	Like           uint32
 	Removed, Added []byte
+	Attributes     []byte
+	Part           uint64
 }
+
+// Reset empties d, and keeps its buffers.
+func (d *Writer) Reset() {
+	*d = Writer{Removed: d.Removed[:0], Added: d.Added[:0], Attributes: d.Attributes[:0]}
+}
+
+// Size returns the size of the records and attributes in bytes.
+func (d *Writer) Size() int { return len(d.Removed) + len(d.Added) + len(d.Attributes) }
 
 // AddRRset adds the change of the RRset at key from old (if had) to val (if has).
 func (d *Writer) AddRRset(key, old, val []byte, had, has bool) {
@@ -74,6 +88,9 @@ func (d *Writer) Append(dst []byte) Encoded {
 	if d.Signed {
 		length |= diffSigned
 	}
+	if len(d.Attributes) > 0 || d.Part > 0 {
+		length |= diffExtended
+	}
 	switch {
 	case d.By != "":
 		dst = binary.BigEndian.AppendUint32(dst, length|diffBy)
@@ -86,6 +103,10 @@ func (d *Writer) Append(dst []byte) Encoded {
 	}
 	if d.Like != 0 {
 		dst = binary.BigEndian.AppendUint32(dst, d.Like)
+	}
+	if len(d.Attributes) > 0 || d.Part > 0 {
+		dst = binary.AppendUvarint(dst, d.Part)
+		dst = append(binary.AppendUvarint(dst, uint64(len(d.Attributes))), d.Attributes...)
 	}
 	return append(append(dst, d.Removed...), d.Added...)
 }
@@ -137,7 +158,31 @@ func (v Encoded) From() uint32 { return binary.BigEndian.Uint32(v) }
 func (v Encoded) To() uint32 { return binary.BigEndian.Uint32(v[4:]) }
 
 // Index returns Diff.Index.
-func (v Encoded) Index() uint64 { return binary.BigEndian.Uint64(v[8:]) }
+func (v Encoded) Index() uint64 { return binary.BigEndian.Uint64(v[8:]) &^ diffContinued }
+
+// MarkContinued sets Diff.Continued in v, and returns v.
+func (v Encoded) MarkContinued() Encoded {
+	binary.BigEndian.PutUint64(v[8:], v.Index()|diffContinued)
+	return v
+}
+
+// IsAttributesOnly returns the result of Diff.AttributesOnly.
+func (v Encoded) IsAttributesOnly() bool {
+	return v.flags()&(diffSigned|diffStart|diffDeleted|diffExtended) == diffExtended && v.From() == v.To()
+}
+
+// Part returns Diff.Part.
+func (v Encoded) Part() uint64 {
+	_, _, rest, ok := v.cutAttribution()
+	if v.flags()&diffRestored != 0 {
+		rest = rest[min(len(rest), 4):]
+	}
+	if !ok || v.flags()&diffExtended == 0 {
+		return 0
+	}
+	part, _ := binary.Uvarint(rest)
+	return part
+}
 
 // Time returns Diff.Time.
 func (v Encoded) Time() int64 { return int64(binary.BigEndian.Uint64(v[16:])) }
@@ -194,6 +239,7 @@ func (v Encoded) Decode() (d Diff, ok bool) {
 		return d, false
 	}
 	d = Diff{From: v.From(), To: v.To(), Index: v.Index(), Time: v.Time(), Start: v.IsStart(), Deleted: v.IsDeleted(), Signed: v.IsSigned()}
+	d.Continued = binary.BigEndian.Uint64(v[8:])&diffContinued != 0
 	length := v.flags()
 	n := int(length &^ diffFlags)
 	if d.By, d.Attribution, v, ok = v.cutAttribution(); !ok {
@@ -205,6 +251,11 @@ func (v Encoded) Decode() (d Diff, ok bool) {
 		}
 		d.Like, v = binary.BigEndian.Uint32(v), v[4:]
 	}
+	if length&diffExtended != 0 {
+		if v, ok = d.decodeExtension(v); !ok {
+			return d, false
+		}
+	}
 	if n > len(v) {
 		return d, false
 	}
@@ -212,6 +263,19 @@ func (v Encoded) Decode() (d Diff, ok bool) {
 	added, okA := decodeDiffSets(v[n:])
 	d.Removed, d.Added = removed, added
 	return d, okR && okA
+}
+
+// decodeExtension decodes the part and the attributes at the start of v, and returns the rest.
+func (d *Diff) decodeExtension(v []byte) (rest []byte, ok bool) {
+	var n int
+	if d.Part, n = binary.Uvarint(v); n <= 0 {
+		return nil, false
+	}
+	attributes, rest, ok := cutField(v[n:])
+	if ok {
+		d.Attributes, ok = decodeAttributeDiffs(attributes)
+	}
+	return rest, ok
 }
 
 func decodeDiffSets(v []byte) (sets []record.RRset, ok bool) {
@@ -253,4 +317,25 @@ func DecodeHead(v []byte) (h Head, ok bool) {
 		return h, false
 	}
 	return Head{binary.BigEndian.Uint32(v), binary.BigEndian.Uint64(v[4:])}, true
+}
+
+// AttributeHead is the Head of the diffs of a zone that have no serial.
+type AttributeHead struct {
+	Head
+	CompleteFrom uint64 // such diffs with a lower sequence number may be missing between those with a serial
+}
+
+// Append appends the encoded head.
+func (h AttributeHead) Append(dst []byte) []byte {
+	return binary.BigEndian.AppendUint64(h.Head.Append(dst), h.CompleteFrom)
+}
+
+// DecodeAttributeHead is the inverse of AttributeHead.Append.
+func DecodeAttributeHead(v []byte) (h AttributeHead, ok bool) {
+	if len(v) != headSize+8 {
+		return h, false
+	}
+	h.Head, ok = DecodeHead(v[:headSize])
+	h.CompleteFrom = binary.BigEndian.Uint64(v[headSize:])
+	return h, ok
 }

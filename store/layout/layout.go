@@ -36,16 +36,18 @@ const (
 	Claim       = 'x' // notes id, owner, 0x00, type -> record.Claims (claims.go)
 	Lease       = 'y' // notes id, end of the first lease, owner, 0x00, type -> apex: an index of Claim
 	Zone        = 'z' // apex -> codec.Zone
+
+	AttributeJournal = 'i' // like Journal: diffs without a serial; zone id alone -> journal.AttributeHead (attribute_journal.go)
 )
 
 // OfContent lists the key spaces whose keys start with a content ID: those of zone data, notes
 // and claims.
-var OfContent = [...]byte{Journal, Note, Orphan, Maker, RRset, NSEC, NSEC3, InView, Claim, Lease}
+var OfContent = [...]byte{AttributeJournal, Journal, Note, Orphan, Maker, RRset, NSEC, NSEC3, InView, Claim, Lease}
 
 // IsContent reports whether space is in OfContent.
 func IsContent(space byte) bool {
 	switch space {
-	case Journal, Note, Orphan, Maker, RRset, NSEC, NSEC3, InView, Claim, Lease:
+	case AttributeJournal, Journal, Note, Orphan, Maker, RRset, NSEC, NSEC3, InView, Claim, Lease:
 		return true
 	}
 	return false
@@ -144,7 +146,12 @@ func AppendSeq(dst []byte, space byte, seq uint64) []byte {
 
 // AppendJournal appends the key of a diff in the journal of a zone.
 func AppendJournal(dst []byte, zone uint32, seq uint64) []byte {
-	return binary.BigEndian.AppendUint64(AppendID(dst, Journal, zone), seq)
+	return AppendDiff(dst, Journal, zone, seq)
+}
+
+// AppendDiff is AppendJournal for Journal or AttributeJournal.
+func AppendDiff(dst []byte, space byte, zone uint32, seq uint64) []byte {
+	return binary.BigEndian.AppendUint64(AppendID(dst, space, zone), seq)
 }
 
 // SplitSet is the inverse of AppendSet.

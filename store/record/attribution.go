@@ -2,6 +2,7 @@ package record
 
 import (
 	"encoding/binary"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 )
@@ -18,7 +19,7 @@ const MaxBy = 255
 const MaxChangeReason = 2048
 
 // maxAttribution is the maximum size of an encoded Attribution in bytes.
-const maxAttribution = 1 + 5*binary.MaxVarintLen16 + MaxBy + MaxChangeReason + MaxOwnerID + 2*trialIDLen
+const maxAttribution = 1 + 5*binary.MaxVarintLen16 + MaxBy + MaxChangeReason + MaxOwnerID + trialIDLen + maxChangeRef
 
 // Attribution is what the history knows about a change, apart from its effect.
 type Attribution struct {
@@ -26,7 +27,8 @@ type Attribution struct {
 	Reason string  // text from the client, which is only displayed
 	Owner  OwnerID // as which the change was made (Writer)
 	Trial  string  // ID of the change, if it needed confirmation
-	Undoes string  // ID of the unconfirmed change that this one undoes
+	Undoes string  // the change that this one undoes: a TrialID or a ChangeRef
+	Partly bool    // with Undoes: some of its effects remain
 
 	// FromText is set if the fields were parsed from the text of an earlier feature level, where a
 	// reason can imitate them. It is not encoded.
@@ -35,7 +37,7 @@ type Attribution struct {
 
 // Attribution returns the parts of the attribution that the proposer of c states.
 func (c *Change) Attribution() Attribution {
-	return Attribution{Author: c.By, Reason: c.Reason, Undoes: c.Undoes}
+	return Attribution{Author: c.By, Reason: c.Reason, Undoes: c.Undoes, Partly: c.Partly}
 }
 
 // String returns the author and the reason, for display.
@@ -72,11 +74,17 @@ func (a *Attribution) fields() [5]*string {
 	return [...]*string{&a.Author, &a.Reason, (*string)(&a.Owner), &a.Trial, &a.Undoes}
 }
 
+// attributionPartly is the bit for Attribution.Partly, after those of the fields.
+const attributionPartly = 1 << 5
+
 // Append appends the encoding of a: one bit for each field that is not empty, and then the length
 // and text of these fields.
 func (a *Attribution) Append(dst []byte) []byte {
 	present := len(dst)
 	dst = append(dst, 0)
+	if a.Partly {
+		dst[present] = attributionPartly
+	}
 	for i, field := range a.fields() {
 		if *field != "" {
 			dst[present] |= 1 << i
@@ -93,12 +101,13 @@ func CutAttribution(b []byte) (a Attribution, rest []byte, ok bool) {
 	for i, field := range a.fields() {
 		*field = string(texts[i])
 	}
+	a.Partly = ok && b[0]&attributionPartly != 0
 	return a, rest, ok
 }
 
 // splitAttribution is CutAttribution without allocations.
 func splitAttribution(b []byte) (texts [5][]byte, rest []byte, ok bool) {
-	if len(b) == 0 || b[0]>>len(texts) != 0 {
+	if len(b) == 0 || b[0] >= 2*attributionPartly {
 		return texts, nil, false
 	}
 	rest = b[1:]
@@ -119,7 +128,19 @@ func splitAttribution(b []byte) (texts [5][]byte, rest []byte, ok bool) {
 // ID of a trial.
 func (a *Attribution) isValidInChange() bool {
 	validReason := len(a.Reason) <= MaxChangeReason && utf8.ValidString(a.Reason)
-	return validReason && validAuthor(a.Author) && a.Owner == "" && a.Trial == "" && (a.Undoes == "" || isTrialID(a.Undoes))
+	validUndo := a.Undoes == "" && !a.Partly || isTrialID(a.Undoes) || isChangeRef(a.Undoes)
+	return validReason && validUndo && validAuthor(a.Author) && a.Owner == "" && a.Trial == ""
+}
+
+// maxChangeRef is the maximum length of a ChangeRef in bytes.
+const maxChangeRef = 1 + 20
+
+// ChangeRef returns the value of Attribution.Undoes for the change with this number in the history.
+func ChangeRef(number uint64) string { return "#" + strconv.FormatUint(number, 10) }
+
+func isChangeRef(s string) bool {
+	number, err := strconv.ParseUint(strings.TrimPrefix(s, "#"), 10, 64)
+	return err == nil && s == ChangeRef(number)
 }
 
 // Author returns s as a valid Change.By: printable ASCII of at most MaxBy bytes.

@@ -94,6 +94,12 @@ const (
 	OpWriter
 	// OpExpire removes the records of the RRset Owner/Type whose lease has ended (see Expire).
 	OpExpire
+	// OpAttributes replaces the Attributes of the RRset Owner/Type (SetAttributes). Without a Type,
+	// it restores those of a retained version (ReturnAttributes). It needs OpRestoring.
+	OpAttributes
+	// OpRestoring is a marker of an undo or a rollback: the records that the change adds get their
+	// owners and leases from OpAttributes, not from the Writer.
+	OpRestoring
 
 	opKinds // one more than the last
 )
@@ -102,7 +108,7 @@ var opNames = [opKinds]string{
 	"", "ADD", "REMOVE", "REMOVE-RRSET", "REMOVE-NAME", "REPLACE",
 	"ZONE-CREATE", "ZONE-ENSURE", "ZONE-DELETE", "LOAD-BEGIN", "LOAD-ADD", "LOAD-COMMIT", "LOAD-ABORT", "SETTING", "ZONE-SETTING",
 	"ZONE-UNDELETE", "ZONE-RETURN", "NOTE", "SIGN", "TOUCH", "ZONE-IMPORT", "LOAD-SETS", "OVERRULE", "CONFIRM",
-	"OBSERVE", "REMAKE", "WRITER", "EXPIRE",
+	"OBSERVE", "REMAKE", "WRITER", "EXPIRE", "ATTRIBUTES", "RESTORING",
 }
 
 func (k OpKind) String() string {
@@ -217,17 +223,18 @@ type PreKind uint8
 
 // The kinds of preconditions: the five of RFC 2136 section 2.4, followed by those of Eider.
 const (
-	PreRRsetExists   PreKind = iota + 1 // Owner/Type exists with any data
-	PreRRsetEquals                      // Owner/Type holds exactly Data
-	PreRRsetAbsent                      // Owner/Type does not exist
-	PreNameExists                       // Owner owns some data
-	PreNameAbsent                       // Owner owns no data
-	PreZoneExists                       // Owner is the apex of a zone
-	PreZoneAbsent                       // Owner is not the apex of a zone
-	PreSerialIs                         // the zone with apex Owner has serial Serial, or has only been re-signed since
-	PreSettingIs                        // the setting Type has the single value in Data, or is unset if Data is empty
-	PreZoneSettingIs                    // the same for a setting of the zone with apex Owner
-	PreRRsetAndTTL                      // like PreRRsetEquals, and its TTL is Serial; the serial of an SOA is ignored
+	PreRRsetExists    PreKind = iota + 1 // Owner/Type exists with any data
+	PreRRsetEquals                       // Owner/Type holds exactly Data
+	PreRRsetAbsent                       // Owner/Type does not exist
+	PreNameExists                        // Owner owns some data
+	PreNameAbsent                        // Owner owns no data
+	PreZoneExists                        // Owner is the apex of a zone
+	PreZoneAbsent                        // Owner is not the apex of a zone
+	PreSerialIs                          // the zone with apex Owner has serial Serial, or has only been re-signed since
+	PreSettingIs                         // the setting Type has the single value in Data, or is unset if Data is empty
+	PreZoneSettingIs                     // the same for a setting of the zone with apex Owner
+	PreRRsetAndTTL                       // like PreRRsetEquals, and its TTL is Serial; the serial of an SOA is ignored
+	PreNamesUnchanged                    // see NamesUnchanged
 	preKinds
 )
 
@@ -282,6 +289,9 @@ const (
 	// SettingTrials is the first of MaxTrials settings with one Trial each. Only the state machine
 	// sets them. Deleting one confirms its change.
 	SettingTrials Setting = 0x6000
+	// SettingPartlyUndone is the first of MaxPartlyUndone settings with one Trial each, which was
+	// not confirmed and could not be undone completely. Deleting one confirms the rest.
+	SettingPartlyUndone Setting = 0x6100
 	// SettingTemplate is the first of MaxTemplates settings with one zone template each.
 	SettingTemplate Setting = 0x7000
 	// SettingView is the first of MaxViews settings with one ClientView each.
@@ -345,7 +355,8 @@ type Change struct {
 	Each bool // the ops succeed or fail independently (independent_ops.go)
 
 	Reason string // text about the change in UTF-8, for the history
-	Undoes string // ID of the unconfirmed change that this one undoes (UndoReason)
+	Undoes string // the change that this one undoes: a TrialID (UndoReason) or a ChangeRef
+	Partly bool   // with Undoes: some of its effects remain
 
 	// Level is the feature level that the change requires, if that is 7 or higher. Otherwise it is
 	// 0. Code that adds a value which earlier levels do not support sets it.

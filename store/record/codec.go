@@ -266,7 +266,7 @@ func (r *reader) attribution(c *Change, version byte) {
 		if !ok || !a.isValidInChange() {
 			r.fail("the author or the reason of a change is invalid")
 		}
-		c.Level, c.By, c.Reason, c.Undoes, r.b = uint16(version), a.Author, a.Reason, a.Undoes, rest
+		c.Level, c.By, c.Reason, c.Undoes, c.Partly, r.b = uint16(version), a.Author, a.Reason, a.Undoes, a.Partly, rest
 	case version >= version2:
 		c.By = string(r.next(int(r.u8())))
 		if !validAuthor(c.By) {

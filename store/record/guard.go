@@ -107,7 +107,9 @@ func DecodeGuard(value []byte) (g Guard, err error) {
 
 // Marker reports whether ops of this kind only modify how the whole change is applied. Markers
 // follow all other ops.
-func (k OpKind) Marker() bool { return k == OpOverrule || k == OpConfirm || k == OpWriter }
+func (k OpKind) Marker() bool {
+	return k == OpOverrule || k == OpConfirm || k == OpWriter || k == OpRestoring
+}
 
 // Marked reports whether c has a marker of the given kind.
 func (c *Change) Marked(kind OpKind) bool { return c.marker(kind) != nil }

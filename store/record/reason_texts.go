@@ -298,6 +298,7 @@ const (
 	ReasonTypeDenied
 	ReasonSignedSerial
 	ReasonSignedReverse
+	ReasonNamesChanged
 )
 
 // reasons has the cause and the message of each reason. The wording may change at any time.
@@ -597,6 +598,7 @@ var reasons = [...]struct {
 	ReasonLeasesOnly:         {CauseGuard, nil, "cannot leave %[4]v with leased records only: zone %[1]v has the guard %[2]q, set by %[3]q; keep a permanent record, or override the guard with --force"},
 	ReasonLeaseTrial:         {CauseRule, nil, "cannot give %v %v a lease in a change with confirmation: the undo would not make the record permanent again; give it the lease in a separate change"},
 	ReasonLimitedDisable:     {CauseRule, nil, "cannot disable all records of %v %v: disabled records have no owner, and %q is limited to its own records; remove them instead"},
+	ReasonNamesChanged:       {CauseSerial, nil, "cannot restore records of %v: they were changed at the same time; try again"},
 	ReasonNoteOtherOwner:     {CauseNone, nil, "%v %v already exists and belongs to %q, so it keeps that owner and any lease; to take it over: eider owner set"},
 	ReasonTypeDenied:         {CauseOwner, nil, "cannot change %[1]v: no access rule allows %[2]q to write %[3]v records; add one with --type %[3]v"},
 	ReasonSignedSerial:       {CauseRule, nil, "cannot apply the signatures of zone %v: their serial is not later than %v, and a new one would invalidate the signature of the SOA record; sign the zone again with a later serial"},

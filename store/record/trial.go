@@ -12,12 +12,19 @@ import (
 const (
 	// MaxTrials is the maximum number of unconfirmed changes.
 	MaxTrials = 64
+	// MaxPartlyUndone is the maximum number of partly undone changes that wait for a user.
+	MaxPartlyUndone = 256
 	// MaxTrial is the longest time to wait for a confirmation.
 	MaxTrial = 24 * time.Hour
 )
 
 // IsTrialSetting reports whether a setting holds a Trial.
 func IsTrialSetting(n Setting) bool { return n >= SettingTrials && n < SettingTrials+MaxTrials }
+
+// IsPartlyUndoneSetting reports whether a setting holds a Trial that was partly undone.
+func IsPartlyUndoneSetting(n Setting) bool {
+	return n >= SettingPartlyUndone && n < SettingPartlyUndone+MaxPartlyUndone
+}
 
 // Trial is a change that is undone unless it is confirmed in time (OpConfirm). Until then, it is
 // the value of a setting from SettingTrials on.
@@ -29,6 +36,8 @@ type Trial struct {
 	Index  uint64      `json:"index"`            // of the log entry
 	Until  int64       `json:"until"`            // Unix nanoseconds
 	Zones  []TrialZone `json:"zones"`
+
+	Remains string `json:"remains,omitempty"` // in SettingPartlyUndone: the effects that were not undone, for display
 }
 
 // TrialZone holds the effects of a trial on one zone.
@@ -39,7 +48,7 @@ type TrialZone struct {
 	Made     bool           `json:"made,omitempty"`    // the change created the zone
 	Deleted  bool           `json:"deleted,omitempty"` // the change deleted the zone
 	Settings []TrialSetting `json:"settings,omitempty"`
-	Notes    []TrialNote    `json:"notes,omitempty"`
+	Notes    []TrialNote    `json:"notes,omitempty"` // below AttributesLevel; then the history has them
 }
 
 // TrialNote holds the comments and disabled records of an RRset before and after a trial. Each

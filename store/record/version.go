@@ -47,7 +47,7 @@ func (c *Change) AtLevel(level uint16) (adapted Change, required uint16) {
 		adapted.Level = max(c.Level, min(level, latestVersion))
 		return adapted, adapted.version()
 	}
-	adapted.By, adapted.Reason, adapted.Undoes = c.ReleasedText(), "", ""
+	adapted.By, adapted.Reason, adapted.Undoes, adapted.Partly = c.ReleasedText(), "", "", false
 	if level < version2 {
 		adapted.By = ""
 	}
@@ -57,7 +57,7 @@ func (c *Change) AtLevel(level uint16) (adapted Change, required uint16) {
 // version returns the version in which c is encoded.
 func (c *Change) version() uint16 {
 	stated := c.Level
-	if c.Reason != "" || c.Undoes != "" || c.Each && len(c.Pre) > 0 {
+	if c.Reason != "" || c.Undoes != "" || c.Each && len(c.Pre) > 0 || c.hasKindAfter(lastOp6, lastPre6) {
 		stated = max(stated, version7)
 	}
 	for i := range c.Ops {

@@ -45,8 +45,13 @@ type ClaimedSet struct {
 // Claims iterates over the RRsets of a zone that have claims, in canonical order, starting at the
 // name from, which may be empty.
 func (v *View) Claims(apex, from record.Name) iter.Seq[ClaimedSet] {
+	return v.claimsFrom(v.notesID(apex), from)
+}
+
+// claimsFrom is Claims for a notes ID.
+func (v *View) claimsFrom(id uint32, from record.Name) iter.Seq[ClaimedSet] {
 	return func(yield func(ClaimedSet) bool) {
-		prefix := layout.AppendID(nil, layout.Claim, v.notesID(apex)) // id 0 has no content
+		prefix := layout.AppendID(nil, layout.Claim, id) // id 0 has no content
 		start := prefix
 		if from != "" {
 			start = append(bytes.Clone(prefix), from.Key()...)

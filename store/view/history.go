@@ -78,8 +78,8 @@ func (v *View) Journal(apex record.Name, from uint32) (diffs iter.Seq[journal.Di
 	}, true
 }
 
-// History iterates over all diffs in the journal of a zone, oldest first, including new content and
-// deletions. It omits the cluster's signatures.
+// History iterates over all diffs in the journal of a zone, oldest first, including new content,
+// deletions and changes of attributes. It omits the cluster's signatures.
 func (v *View) History(apex record.Name) iter.Seq[journal.Diff] { return v.history(apex, false) }
 
 // SignedHistory is History with the cluster's signatures, each as part of the change that it was
@@ -96,15 +96,23 @@ func (v *View) history(apex record.Name, signatures bool) iter.Seq[journal.Diff]
 		}
 		var last journal.Diff // not yielded yet
 		signed := false
-		for _, val := range v.scanDiffs(z.ID, nil) {
+		var attributes []journal.Diff // changes of attributes after last, which a signing change may still follow
+		flush := func() bool {
+			return (last.Index == 0 || yield(last)) && !slices.ContainsFunc(attributes, func(d journal.Diff) bool { return !yield(d) })
+		}
+		for seq, val := range v.allDiffs(z.ID) {
 			before := signed
-			signed = val.IsSigned() || val.IsDeleted() && before
+			signed = val.IsSigned() || (val.IsDeleted() || val.IsAttributesOnly()) && before
 			if val.IsSigning() && !signatures {
 				continue
 			}
 			d, ok := val.Decode()
+			d.SetSequence(seq)
 			switch {
 			case !ok:
+				continue
+			case d.AttributesOnly():
+				attributes = append(attributes, d)
 				continue
 			case !signatures && before && !signed && last.Deleted: // the zone was created again without signing
 				d.Removed = slices.DeleteFunc(d.Removed, func(s record.RRset) bool {
@@ -119,16 +127,42 @@ func (v *View) history(apex record.Name, signatures bool) iter.Seq[journal.Diff]
 				last.MergeSigning(&d)
 				continue
 			}
-			if last.Index != 0 && !yield(last) {
+			if !flush() {
 				return
 			}
-			last = d
+			last, attributes = d, attributes[:0]
 		}
-		if last.Index != 0 {
-			yield(last)
-		}
+		flush()
 	}
 }
+
+// allDiffs iterates over the encoded diffs in both journals of a zone id with their sequence
+// numbers, oldest first.
+func (v *View) allDiffs(zone uint32) iter.Seq2[uint64, journal.Encoded] {
+	return func(yield func(uint64, journal.Encoded) bool) {
+		var seqs []uint64
+		var attributes []journal.Encoded
+		for key, val := range v.scanDiffs(zone, layout.AppendDiff(nil, layout.AttributeJournal, zone, 0)) {
+			seqs, attributes = append(seqs, sequenceIn(key)), append(attributes, val)
+		}
+		yieldAttributesBefore := func(end uint64) bool {
+			for ; len(seqs) > 0 && seqs[0] < end; seqs, attributes = seqs[1:], attributes[1:] {
+				if !yield(seqs[0], attributes[0]) {
+					return false
+				}
+			}
+			return true
+		}
+		for key, val := range v.scanDiffs(zone, nil) {
+			if seq := sequenceIn(key); !yieldAttributesBefore(seq) || !yield(seq, val) {
+				return
+			}
+		}
+		yieldAttributesBefore(math.MaxUint64)
+	}
+}
+
+func sequenceIn(diffKey []byte) uint64 { return binary.BigEndian.Uint64(diffKey[layout.IDLen:]) }
 
 // scanDiffs iterates over the encoded diffs of a zone id, starting at the given key.
 func (v *View) scanDiffs(zone uint32, from []byte) iter.Seq2[[]byte, journal.Encoded] {
@@ -173,6 +207,7 @@ func (v *View) DiffAt(apex record.Name, index uint64, serial uint32) (journal.Di
 		if val.Index() == index && val.To() == serial && !val.IsSigning() {
 			d, ok := val.Decode()
 			d.DropSignatures()
+			d.SetSequence(seq)
 			return d, ok
 		}
 		if limit = seq; limit == 0 {
@@ -184,11 +219,11 @@ func (v *View) DiffAt(apex record.Name, index uint64, serial uint32) (journal.Di
 
 // LastDiff returns the last diff of a zone, or false if its journal is empty.
 func (v *View) LastDiff(z record.Zone) (JournalEntry, bool) {
-	val, _ := v.diffUpTo(z.ID, math.MaxUint64)
+	val, seq := v.diffUpTo(z.ID, math.MaxUint64)
 	if val == nil {
 		return JournalEntry{}, false
 	}
-	return journalEntry(z.Apex, val, nil), true
+	return journalEntry(z.Apex, seq, val, nil), true
 }
 
 // LastChange returns the index and the leader's time, in Unix nanoseconds, of the last log entry

@@ -21,6 +21,7 @@ type JournalEntry struct {
 	Time  int64       // the agreed time when the change was proposed, Unix nanoseconds
 	By    string      // the author and the reason of the change, for display
 	val   journal.Encoded
+	seq   uint64
 
 	Attribution record.Attribution
 
@@ -32,7 +33,33 @@ type JournalEntry struct {
 func (k JournalEntry) Diff() (journal.Diff, bool) {
 	d, ok := k.val.Decode()
 	d.DropSignatures()
+	d.SetSequence(k.seq)
 	return d, ok
+}
+
+// Change returns the number of the change that the diff belongs to.
+func (k JournalEntry) Change() uint64 { return k.seq - k.val.Part() + 1 }
+
+// AttributesOnly reports whether the change altered nothing that is served, and has no serial.
+func (k JournalEntry) AttributesOnly() bool { return k.val.IsAttributesOnly() }
+
+// ChangeParts returns the diffs of the change with this number. complete is false if the journals
+// lack some or all of them.
+func (v *View) ChangeParts(number uint64) (parts []JournalEntry, complete bool) {
+	for seq := number - 1; ; seq++ {
+		zone, at, val, _ := v.anyDiffUpTo(seq)
+		if val == nil || at != seq || val.IsSigning() {
+			return parts, false
+		}
+		entry := journalEntry(v.apexOf(zone), seq, val, v.diffBefore(zone, seq))
+		d, ok := entry.Diff()
+		if !ok || d.Change != number || entry.Zone == "" {
+			return parts, false
+		}
+		if parts = append(parts, entry); !d.Continued {
+			return parts, true
+		}
+	}
 }
 
 // Recent iterates over the diffs of a zone, or of all zones if apex is empty, newest first. The
@@ -53,7 +80,7 @@ func (v *View) Recent(apex record.Name) iter.Seq[JournalEntry] {
 			if _, known := apexes[zone]; !known {
 				apexes[zone] = v.apexOf(zone)
 			}
-			if val != nil && !val.IsSigning() && apexes[zone] != "" && !yield(journalEntry(apexes[zone], val, v.diffBefore(zone, seq))) || seq == 0 {
+			if val != nil && !val.IsSigning() && apexes[zone] != "" && !yield(journalEntry(apexes[zone], seq, val, v.diffBefore(zone, seq))) || seq == 0 {
 				return
 			}
 		}
@@ -68,9 +95,10 @@ func (v *View) recentOf(apex record.Name) iter.Seq[JournalEntry] {
 			return
 		}
 		var all []journal.Encoded
-		for _, val := range v.scanDiffs(z.ID, nil) {
+		var seqs []uint64
+		for seq, val := range v.allDiffs(z.ID) {
 			if !val.IsSigning() {
-				all = append(all, val)
+				all, seqs = append(all, val), append(seqs, seq)
 			}
 		}
 		for i, val := range slices.Backward(all) {
@@ -78,19 +106,19 @@ func (v *View) recentOf(apex record.Name) iter.Seq[JournalEntry] {
 			if i > 0 {
 				before = all[i-1]
 			}
-			if !yield(journalEntry(z.Apex, val, before)) {
+			if !yield(journalEntry(z.Apex, seqs[i], val, before)) {
 				return
 			}
 		}
 	}
 }
 
-// journalEntry returns the diff val. before is the previous diff in the journal of the zone, or
-// nil.
-func journalEntry(apex record.Name, val, before journal.Encoded) JournalEntry {
+// journalEntry returns the diff val with the sequence number seq. before is the previous diff in
+// the journal of the zone, or nil.
+func journalEntry(apex record.Name, seq uint64, val, before journal.Encoded) JournalEntry {
 	again := before != nil && before.IsDeleted() && !val.IsDeleted()
 	by, a := val.Attribution()
-	return JournalEntry{Zone: apex, Index: val.Index(), To: val.To(), Time: val.Time(), By: by, Attribution: a, val: val, Again: again}
+	return JournalEntry{Zone: apex, Index: val.Index(), To: val.To(), Time: val.Time(), By: by, Attribution: a, val: val, seq: seq, Again: again}
 }
 
 // diffBefore returns the previous diff in the journal of a zone, or nil.
@@ -110,7 +138,10 @@ func (v *View) anyDiffUpTo(limit uint64) (zone uint32, seq uint64, val journal.E
 		return 0, 0, nil, false
 	}
 	zone, seq = binary.BigEndian.Uint32(id), binary.BigEndian.Uint64(key[1:])
-	if val, _ = v.data.Get(layout.AppendJournal(nil, zone, seq)); len(val) < journal.HeaderSize {
+	if val, ok = v.data.Get(layout.AppendJournal(nil, zone, seq)); !ok {
+		val, _ = v.data.Get(layout.AppendDiff(nil, layout.AttributeJournal, zone, seq))
+	}
+	if len(val) < journal.HeaderSize {
 		val = nil
 	}
 	return zone, seq, val, true
@@ -154,7 +185,7 @@ func (v *View) Since(index uint64) (list []JournalEntry, complete bool) {
 			apexes[zone] = v.apexOf(zone)
 		}
 		if apexes[zone] != "" && !val.IsSigning() {
-			list = append(list, journalEntry(apexes[zone], val, v.diffBefore(zone, seq)))
+			list = append(list, journalEntry(apexes[zone], seq, val, v.diffBefore(zone, seq)))
 		}
 		if last = seq; last == 0 {
 			break // the first diff ever

@@ -1,0 +1,253 @@
+package apply
+
+import (
+	"bytes"
+	"encoding/binary"
+	"maps"
+	"slices"
+
+	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/journal"
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/scan"
+	"github.com/eider-dns/eider/store/tree"
+)
+
+// From level7 on, a record is one value with its attributes. Ops write records, claims and notes
+// separately. At the end of a change, settleAttributes makes them agree, and checks the owners
+// against the net effect.
+
+// storedRRset is an RRset with its attributes at one time.
+type storedRRset struct {
+	name []byte // key
+	t    record.Type
+	set  record.Set
+	journal.StoredAttributes
+}
+
+// decodedRRset is a storedRRset that shares no memory with the tree.
+type decodedRRset struct {
+	t      record.Type
+	served [][]byte
+	ttl    uint32
+	record.Attributes
+}
+
+func (s *storedRRset) decode() decodedRRset {
+	out := decodedRRset{t: s.t}
+	out.served, out.ttl = recordsOf(bytes.Clone(s.set))
+	out.Attributes, _ = record.DecodeAttributes(bytes.Clone(s.Claims), bytes.Clone(s.Note))
+	return out
+}
+
+func (s *decodedRRset) serves(rdata []byte) bool { return record.HasRData(s.t, s.served, rdata) }
+
+func (s *decodedRRset) has(rdata []byte) bool {
+	return s.serves(rdata) || record.HasRData(s.t, s.Note.Disabled, rdata)
+}
+
+func (s *decodedRRset) hasRecords() bool { return len(s.served)+len(s.Note.Disabled) > 0 }
+
+// storedIn returns an RRset of some content, with its attributes under a notes ID.
+func storedIn(root *tree.Node, content, notes uint32, name []byte, t record.Type) *storedRRset {
+	return &storedRRset{name, t, names.SetIn(root, content, name, t), journal.AttributesIn(root, notes, name, t)}
+}
+
+// settleAttributes is checkOwners from level7 on.
+func (b *batchState) settleAttributes(z *zoneState) error {
+	if b.notesID(z) == 0 {
+		return nil
+	}
+	previous := b.writtenRRsets
+	if z.created {
+		previous = b.replacedRRsets
+	}
+	for _, was := range previous(z) {
+		if err := b.settleRRset(z, was); err != nil {
+			return err
+		}
+	}
+	if !b.anyClaims() {
+		return nil
+	}
+	return b.checkPermanentRecords(z)
+}
+
+// writtenRRsets returns the previous state of the RRsets whose records or attributes the change has
+// written, or the op if the ops are independent.
+func (b *batchState) writtenRRsets(z *zoneState) []*storedRRset {
+	notes, sets := b.notesID(z), map[string]*storedRRset{}
+	find := func(name []byte, t record.Type) *storedRRset {
+		key := string(record.AppendTypeKey(slices.Clip(name), t))
+		if sets[key] == nil {
+			sets[key] = storedIn(b.tree.Root, z.id, notes, name, t)
+			sets[key].detach()
+		}
+		return sets[key]
+	}
+	for _, u := range slices.Backward(b.ch.undo[b.ch.opStart:]) { // the first write has the previous value
+		id, name, t, ok := layout.SplitSet(u.key)
+		switch {
+		case !ok:
+		case u.key[0] == layout.Claim && id == notes:
+			find(name, t).Claims = u.old
+		case u.key[0] == layout.Note && id == notes:
+			find(name, t).Note = u.old
+		case u.key[0] == layout.Of(t) && id == z.id:
+			find(name, t).set = u.old
+			if t.IsAddressSource() { // it may generate the addresses that the name had
+				find(name, record.TypeA)
+				find(name, record.TypeAAAA)
+			}
+		}
+	}
+	list := make([]*storedRRset, 0, len(sets))
+	for _, key := range slices.Sorted(maps.Keys(sets)) {
+		list = append(list, sets[key])
+	}
+	return list
+}
+
+// detach copies the values, which later writes to the tree may move.
+func (s *storedRRset) detach() {
+	s.set, s.Claims, s.Note = bytes.Clone(s.set), bytes.Clone(s.Claims), bytes.Clone(s.Note)
+}
+
+// replacedRRsets is writtenRRsets for a zone with new content: it returns all RRsets that have or
+// had attributes.
+func (b *batchState) replacedRRsets(z *zoneState) (list []*storedRRset) {
+	var before journal.AttributeSource // nothing is protected in a zone that did not exist
+	var content uint32
+	current := journal.AttributeSource{Root: b.tree.Freeze(), ID: b.notesID(z)}
+	if before.Root = current.Root; z.replacesPrevious {
+		before, content = b.previousAttributes(z), z.previousContent
+	}
+	seen := map[string]bool{}
+	for _, source := range [...]journal.AttributeSource{before, current} {
+		for _, space := range [...]byte{layout.Claim, layout.Note} {
+			for key := range (scan.Reader{Root: source.Root}).Prefix(layout.AppendID(nil, space, source.ID)) {
+				if !seen[string(key[layout.IDLen:])] {
+					seen[string(key[layout.IDLen:])] = true
+					_, name, t, _ := layout.SplitSet(bytes.Clone(key))
+					list = append(list, storedIn(before.Root, content, before.ID, name, t))
+				}
+			}
+		}
+	}
+	return list
+}
+
+// settleRRset drops the attributes of records that are gone, and refuses changes of the records of
+// other owners.
+func (b *batchState) settleRRset(z *zoneState, previous *storedRRset) error {
+	s, id := claimedSet{z, previous.name, previous.t}, b.notesID(z)
+	current := storedIn(b.tree.Root, z.id, id, s.name, s.t)
+	if len(previous.Claims)+len(current.Claims)+len(current.Note) == 0 {
+		return nil
+	}
+	was, is := previous.decode(), current.decode()
+	stored := is.Attributes
+	is.Note.Disabled = record.WithoutRDataFold(s.t, is.Note.Disabled, is.served)
+	if b.isGenerated(s) {
+		is.served = nil // they belong to their POOL or ALIAS
+	} else if was.hasRecords() && !is.hasRecords() && slices.Equal(was.Note.Comments, is.Note.Comments) {
+		is.Note.Comments = nil
+	}
+	is.Claims = slices.DeleteFunc(slices.Clone(is.Claims), func(c record.Claim) bool { return !is.has(c.RData) })
+	if (z.edited || z.annotated) && !b.ch.guardsOverridden && !b.isMaintainedDS(s) { // not against the signer and the primary
+		if owner := b.otherOwnerAffected(&was, &is); owner != "" {
+			return refuse(record.ReasonOtherOwner, s.ownerName(), s.t, owner)
+		}
+	}
+	if len(is.Claims) != len(stored.Claims) {
+		if err := b.writeClaims(s, stored.Claims, is.Claims); err != nil {
+			return err
+		}
+	}
+	if is.Note.Equal(&stored.Note) {
+		return nil
+	}
+	return b.writeNote(id, s.ownerName(), s.name, s.t, &is.Note)
+}
+
+// otherOwnerAffected returns an owner other than the writer whose record was removed or changed, or
+// restored by an undo or a rollback. It returns "" if there is none.
+func (b *batchState) otherOwnerAffected(was, is *decodedRRset) record.OwnerID {
+	writer := b.ch.writer.ID
+	for _, c := range was.Claims {
+		if !c.Excludes(writer) || !was.has(c.RData) {
+			continue
+		}
+		now, served := is.Claims.Of(is.t, c.RData), is.serves(c.RData)
+		if !c.SameTerms(now) || c.Expires != now.Expires || served != was.serves(c.RData) || served && was.ttl != is.ttl {
+			return c.Owner
+		}
+	}
+	for _, c := range is.Claims {
+		if b.ch.restoring && c.Excludes(writer) && was.Claims.Of(is.t, c.RData).Owner != c.Owner {
+			return c.Owner
+		}
+	}
+	return ""
+}
+
+// stateBefore returns the state before the change. Nothing may be written to it.
+func (b *batchState) stateBefore() *tree.Node {
+	writes := b.ch.undo
+	b.tree.Freeze()
+	before := b.tree.Fork()
+	if i := slices.IndexFunc(writes, func(u undo) bool { return u.root != nil }); i >= 0 {
+		before.Back(writes[i].root, writes[i].entries)
+		writes = writes[:i]
+	}
+	for _, u := range slices.Backward(writes) {
+		if u.had {
+			before.Put(u.key, u.old)
+		} else {
+			before.Delete(u.key)
+		}
+	}
+	return before.Freeze()
+}
+
+// previousAttributes returns the attributes that belong to the previous content of a zone with new
+// content.
+func (b *batchState) previousAttributes(z *zoneState) journal.AttributeSource {
+	if !z.replacesPrevious {
+		return retainedAttributes(b.tree.Freeze(), z, z.previousContent)
+	}
+	return attributesOf(b.stateBefore(), z.apexKey)
+}
+
+// attributesOf returns the attributes of a zone in a state.
+func attributesOf(root *tree.Node, apexKey []byte) journal.AttributeSource {
+	value, _ := root.Get(codec.AppendZoneSettingKey(nil, apexKey, record.ZoneNotes))
+	return journal.AttributeSource{Root: root, ID: codec.NotesID(value)}
+}
+
+// retainedAttributes returns the attributes of a retained version of a zone in a state.
+func retainedAttributes(root *tree.Node, z *zoneState, content uint32) journal.AttributeSource {
+	value, _ := root.Get(codec.AppendRetainedKey(nil, z.apexKey, content))
+	k, _ := codec.DecodeRetained(value)
+	return journal.AttributeSource{Root: root, ID: k.NotesID()}
+}
+
+// copyAttributes stores a copy of the attributes for a retained version, and returns its settings.
+// The copy has no index of leases, since it never becomes that of a zone.
+func (b *batchState) copyAttributes(from journal.AttributeSource) (settings []byte) {
+	var id uint32
+	for _, space := range [...]byte{layout.Note, layout.Claim} {
+		for key, val := range (scan.Reader{Root: from.Root}).Prefix(layout.AppendID(nil, space, from.ID)) {
+			if id == 0 {
+				var err error
+				if id, err = b.newContentID(); err != nil {
+					return nil // the attributes of the version are unknown
+				}
+			}
+			b.tree.Put(append(layout.AppendID(nil, space, id), key[layout.IDLen:]...), val)
+		}
+	}
+	return codec.AppendRetainedSetting(nil, record.ZoneNotes, binary.BigEndian.AppendUint32(nil, id))
+}

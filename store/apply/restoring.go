@@ -1,0 +1,146 @@
+package apply
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math"
+	"slices"
+
+	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/journal"
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/tree"
+)
+
+// An undo or a rollback (record.OpRestoring) states the attributes of the records that it restores,
+// and requires that their names have not changed since it was built.
+
+// setAttributes applies OpAttributes.
+func (b *batchState) setAttributes(op *record.Op) error {
+	if !b.ch.restoring || op.Flags != 0 || op.Type.Meta() && !op.Type.Local() && op.Type != 0 {
+		return refuse(record.ReasonBadNote, op.Kind)
+	}
+	s, err := b.resolveSet(op)
+	if err != nil {
+		return err
+	}
+	s.z.annotated = true
+	if op.Type == 0 {
+		return b.returnAttributes(s.z, op.TTL)
+	}
+	a, err := op.Attributes()
+	if err != nil {
+		return refuseError(record.CauseFormat, err)
+	}
+	if _, err := b.checkRData(s.t, a.Note.Disabled); err != nil {
+		return err
+	}
+	for _, c := range a.Claims {
+		if err := record.CheckRData(s.t, c.RData); err != nil || !c.Owner.Valid() || !record.Claimable(s.t, s.z.isApex(s.name)) {
+			return refuse(record.ReasonBadNote, op.Kind)
+		}
+	}
+	a.Note.Disabled = record.SortRData(s.t, a.Note.Disabled)
+	return b.restoreAttributes(s, &a, nil)
+}
+
+// restoreAttributes replaces the attributes of an RRset, except for the claims in kept.
+func (b *batchState) restoreAttributes(s claimedSet, a *record.Attributes, kept record.Claims) error {
+	current := b.readClaims(s)
+	for _, c := range a.Claims {
+		kept = kept.With(s.t, c.Restored(current.Of(s.t, c.RData)))
+	}
+	if err := b.writeClaims(s, current, kept); err != nil || a.Note.Empty() && b.notesID(s.z) == 0 {
+		return err
+	}
+	id, err := b.ensureNotesID(s.z)
+	if err != nil {
+		return err
+	}
+	return b.writeNote(id, s.ownerName(), s.name, s.t, &a.Note)
+}
+
+// returnAttributes gives the records of a retained version their attributes. Other records keep
+// their claims, since later ops may add them again.
+func (b *batchState) returnAttributes(z *zoneState, serial uint32) error {
+	versions := b.retainedOf(z.apexKey)
+	at := slices.IndexFunc(versions, func(k codec.Retained) bool { return k.Serial == serial })
+	if at < 0 {
+		return refuse(record.ReasonNoVersion, z.apex, serial)
+	}
+	k, root := &versions[at], b.tree.Freeze()
+	from, to := journal.AttributeSource{Root: root, ID: b.notesID(z)}, journal.AttributeSource{Root: root, ID: k.NotesID()}
+	for _, key := range journal.DifferingAttributes(from, to) {
+		_, name, t, _ := layout.SplitSet(key)
+		s, past := claimedSet{z, name, t}, storedIn(root, k.ID, to.ID, name, t).decode()
+		kept := slices.DeleteFunc(b.readClaims(s), func(c record.Claim) bool { return past.has(c.RData) })
+		if err := b.restoreAttributes(s, &past.Attributes, kept); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkNamesUnchanged evaluates PreNamesUnchanged.
+func (b *batchState) checkNamesUnchanged(p *record.Precondition, z *zoneState) error {
+	if z == nil {
+		return refuse(record.ReasonNoSuchZone, p.Owner)
+	}
+	if len(p.Data) != 1 || len(p.Data[0]) != 8 {
+		return refuse(record.ReasonUnknownPre, p.Kind)
+	}
+	index, scope := binary.BigEndian.Uint64(p.Data[0]), scopeOf(b.ch.ops, z.apex)
+	serial, budget := z.serial, maxUnchangedDiffs
+	for _, space := range [...]byte{layout.Journal, layout.AttributeJournal} {
+		prefix := layout.AppendID(nil, space, z.id)
+		var c tree.Cursor
+		c.Seek(b.tree.Root, binary.BigEndian.AppendUint64(bytes.Clone(prefix), math.MaxUint64))
+		for c.Prev() && c.HasPrefix(prefix) && c.KeyLen() > len(prefix) && journal.Encoded(c.Val()).Index() > index {
+			d, ok := journal.Encoded(c.Val()).Decode()
+			if budget--; budget < 0 || !ok || scope.isAffectedBy(&d) {
+				return refuse(record.ReasonNamesChanged, p.Owner)
+			}
+			if space == layout.Journal {
+				serial = d.From
+			}
+		}
+	}
+	if serial != p.Serial { // the journal lacks later changes
+		return refuse(record.ReasonNamesChanged, p.Owner)
+	}
+	return nil
+}
+
+// changeScope is the part of a zone that a change affects.
+type changeScope struct {
+	names map[record.Name]bool // in lower case
+	soa   bool
+	all   bool
+}
+
+func scopeOf(ops []record.Op, apex record.Name) changeScope {
+	s := changeScope{names: map[record.Name]bool{}}
+	for i := range ops {
+		switch op := &ops[i]; {
+		case op.Kind == record.OpZoneReturn, op.Kind == record.OpZoneDelete:
+			s.all = s.all || op.Owner.Equal(apex)
+		case op.Zone.Equal(apex):
+			s.names[op.Owner.Lower()] = true
+			s.soa = s.soa || op.Type == record.TypeSOA
+		}
+	}
+	return s
+}
+
+func (s *changeScope) isAffectedBy(d *journal.Diff) bool {
+	d.DropSignatures()
+	isAffected := func(set record.RRset) bool {
+		if set.Type == record.TypeSOA || set.Type == record.TypeZONEMD { // they change with each serial
+			return s.soa
+		}
+		return s.all || s.names[set.Owner.Lower()]
+	}
+	return d.Start || d.Deleted || slices.ContainsFunc(d.Removed, isAffected) || slices.ContainsFunc(d.Added, isAffected) ||
+		slices.ContainsFunc(d.Attributes, func(a journal.AttributeDiff) bool { return s.all || s.names[a.Owner] })
+}

@@ -1,0 +1,155 @@
+package journal
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/scan"
+	"github.com/eider-dns/eider/store/tree"
+)
+
+// AttributeDiff is the effect of a change on the attributes of one RRset. Removed and Added contain
+// only the claims whose terms differ, and the whole notes if these differ.
+type AttributeDiff struct {
+	Owner          record.Name // in lower case
+	Type           record.Type
+	Removed, Added record.Attributes
+}
+
+// Reversed returns the difference that reverts d.
+func (d AttributeDiff) Reversed() AttributeDiff {
+	d.Removed, d.Added = d.Added, d.Removed
+	return d
+}
+
+// Apply returns the attributes after d. It does not modify a.
+func (d *AttributeDiff) Apply(a record.Attributes) record.Attributes {
+	a.Claims = slices.DeleteFunc(slices.Clone(a.Claims), func(c record.Claim) bool {
+		_, removed := d.Removed.Claims.Search(d.Type, c.RData)
+		return removed
+	})
+	for _, c := range d.Added.Claims {
+		a.Claims = a.Claims.With(d.Type, c)
+	}
+	if !d.Removed.Note.Equal(&d.Added.Note) {
+		a.Note = d.Added.Note
+	}
+	return a
+}
+
+// StoredAttributes are the values of an RRset in layout.Claim and layout.Note. Either may be nil.
+type StoredAttributes struct{ Claims, Note []byte }
+
+// AttributesIn returns the attributes of an RRset under a notes ID.
+func AttributesIn(root *tree.Node, id uint32, name []byte, t record.Type) (a StoredAttributes) {
+	key := layout.AppendSet(nil, layout.Claim, id, name, t)
+	a.Claims, _ = root.Get(key)
+	key[0] = layout.Note
+	a.Note, _ = root.Get(key)
+	return a
+}
+
+// AddAttributes adds the change of the attributes of an RRset, unless it only renews leases. name is
+// a record key.
+func (d *Writer) AddAttributes(name []byte, t record.Type, old, val StoredAttributes) {
+	was, _ := record.DecodeClaims(old.Claims)
+	is, _ := record.DecodeClaims(val.Claims)
+	removed, added := was.Without(t, is), is.Without(t, was)
+	if bytes.Equal(old.Note, val.Note) {
+		if len(removed)+len(added) == 0 {
+			return
+		}
+		old.Note, val.Note = nil, nil
+	}
+	for _, field := range [attributeFields][]byte{record.AppendTypeKey(bytes.Clone(name), t), removed.Append(nil), old.Note, added.Append(nil), val.Note} {
+		d.Attributes = append(binary.AppendUvarint(d.Attributes, uint64(len(field))), field...)
+	}
+}
+
+// attributeFields is the number of fields of an encoded AttributeDiff: the key of the RRset, then
+// claims and note before and after.
+const attributeFields = 5
+
+// cutField returns the length-prefixed field at the start of v, and the bytes after it.
+func cutField(v []byte) (field, rest []byte, ok bool) {
+	size, n := binary.Uvarint(v)
+	if n <= 0 || size > uint64(len(v)-n) {
+		return nil, nil, false
+	}
+	end := n + int(size)
+	return v[n:end:end], v[end:], true
+}
+
+func decodeAttributeDiffs(v []byte) (list []AttributeDiff, ok bool) {
+	for len(v) > 0 {
+		var fields [attributeFields][]byte
+		for i := range fields {
+			if fields[i], v, ok = cutField(v); !ok {
+				return nil, false
+			}
+		}
+		_, name, t, ok := layout.SplitSet(append(make([]byte, layout.IDLen), fields[0]...))
+		owner, nameErr := record.NameFromKey(name)
+		removed, removedErr := record.DecodeAttributes(fields[1], fields[2])
+		added, addedErr := record.DecodeAttributes(fields[3], fields[4])
+		if !ok || errors.Join(nameErr, removedErr, addedErr) != nil {
+			return nil, false
+		}
+		list = append(list, AttributeDiff{owner, t, removed, added})
+	}
+	return list, true
+}
+
+// AttributeSource locates the attributes of one version of a zone. ID 0 has none.
+type AttributeSource struct {
+	Root *tree.Node // must not be written to
+	ID   uint32     // the notes ID
+}
+
+// CompareAttributes adds the differences between the attributes of two versions of a zone. It
+// returns false if the diff exceeds maxBytes.
+func (d *Writer) CompareAttributes(from, to AttributeSource, maxBytes int) bool {
+	for _, key := range DifferingAttributes(from, to) {
+		if d.Size() > maxBytes {
+			return false
+		}
+		_, name, t, _ := layout.SplitSet(key)
+		d.AddAttributes(name, t, AttributesIn(from.Root, from.ID, name, t), AttributesIn(to.Root, to.ID, name, t))
+	}
+	return d.Size() <= maxBytes
+}
+
+var errEndOfSpace = errors.New("end of the key space")
+
+// DifferingAttributes returns the RRsets whose claims or notes differ, in order, as keys for
+// layout.SplitSet. If the IDs are equal, the cost depends on the size of the difference.
+func DifferingAttributes(from, to AttributeSource) (keys [][]byte) {
+	differing := map[string]struct{}{}
+	for _, space := range [...]byte{layout.Claim, layout.Note} {
+		if from.ID != to.ID {
+			for p := range scan.Pairs(from.Root, from.ID, to.Root, to.ID, space) {
+				if !bytes.Equal(p.Old, p.New) {
+					differing[string(p.Key[layout.IDLen:])] = struct{}{}
+				}
+			}
+			continue
+		}
+		prefix := layout.AppendID(nil, space, to.ID)
+		_ = tree.DiffFrom(from.Root, to.Root, prefix, func(key, _, _ []byte, _, _ bool) error {
+			if to.ID == 0 || !bytes.HasPrefix(key, prefix) {
+				return errEndOfSpace
+			}
+			differing[string(key[layout.IDLen:])] = struct{}{}
+			return nil
+		})
+	}
+	for _, suffix := range slices.Sorted(maps.Keys(differing)) {
+		keys = append(keys, append(make([]byte, layout.IDLen, layout.IDLen+len(suffix)), suffix...))
+	}
+	return keys
+}

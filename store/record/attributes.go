@@ -1,0 +1,108 @@
+package record
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+)
+
+// AttributesLevel is the feature level from which on the history stores the attributes of records.
+const AttributesLevel = version7
+
+// Attributes holds everything that is stored with an RRset besides its served records. From
+// AttributesLevel on, a record is either served or disabled, and has its claim in both states.
+type Attributes struct {
+	Claims Claims
+	Note   Note
+}
+
+// Empty reports whether a has no claims, comments or disabled records.
+func (a *Attributes) Empty() bool { return len(a.Claims) == 0 && a.Note.Empty() }
+
+// DecodeAttributes decodes the stored claims and note of an RRset. Either may be nil. The rdata
+// shares memory with them.
+func DecodeAttributes(claims, note []byte) (a Attributes, err error) {
+	if a.Claims, err = DecodeClaims(claims); err == nil && len(note) > 0 {
+		a.Note, err = DecodeNote(note)
+	}
+	return a, err
+}
+
+// SameTerms reports whether two claims have the same owner and rights, and are both leased or both permanent.
+// Claims that differ only by a renewal have the same terms.
+func (c Claim) SameTerms(other Claim) bool {
+	return c.Owner == other.Owner && c.Shared == other.Shared && (c.Expires == 0) == (other.Expires == 0)
+}
+
+// Restored returns c as it replaces the current claim of its record: a renewed lease stays.
+func (c Claim) Restored(current Claim) Claim {
+	if c.Expires != 0 {
+		c.Expires = max(c.Expires, current.Expires)
+	}
+	return c
+}
+
+// Without returns the claims for which other has none with the same terms.
+func (list Claims) Without(t Type, other Claims) (out Claims) {
+	for _, c := range list {
+		if !c.SameTerms(other.Of(t, c.RData)) {
+			out = append(out, c)
+		}
+	}
+	return out
+}
+
+// With returns the list with c in place of the claim of the same record. It may modify the list.
+func (list Claims) With(t Type, c Claim) Claims {
+	at, found := list.Search(t, c.RData)
+	if !found {
+		return slices.Insert(list, at, c)
+	}
+	list[at] = c
+	return list
+}
+
+// Equal reports whether two notes have the same comments and disabled records.
+func (n *Note) Equal(other *Note) bool {
+	return n.TTL == other.TTL && slices.Equal(n.Comments, other.Comments) && slices.EqualFunc(n.Disabled, other.Disabled, bytes.Equal)
+}
+
+// SetAttributes returns the op that replaces the attributes of an RRset.
+func SetAttributes(zone, name Name, t Type, a *Attributes) (Op, error) {
+	op := Op{Kind: OpAttributes, Zone: zone, Owner: name, Type: t, Data: [][]byte{{}}}
+	if !a.Note.Empty() {
+		note, err := a.Note.Append(nil)
+		if err != nil {
+			return op, err
+		}
+		op.Data[0] = note
+	}
+	for i := range a.Claims {
+		op.Data = append(op.Data, a.Claims[i:i+1].Append(nil))
+	}
+	return op, nil
+}
+
+// Attributes is the inverse of SetAttributes.
+func (o *Op) Attributes() (Attributes, error) {
+	if len(o.Data) == 0 {
+		return Attributes{}, NewReason(ReasonBadNote, o.Kind)
+	}
+	return DecodeAttributes(bytes.Join(o.Data[1:], nil), o.Data[0])
+}
+
+// ReturnAttributes returns the op that gives the records of the retained version with that serial
+// the attributes that they had. It precedes the op that restores these records.
+func ReturnAttributes(apex Name, serial uint32) Op {
+	return Op{Kind: OpAttributes, Zone: apex, Owner: apex, TTL: serial}
+}
+
+// Restoring returns the marker of an undo or a rollback.
+func Restoring() Op { return Op{Kind: OpRestoring, Owner: Root} }
+
+// NamesUnchanged returns the precondition that the names which a change affects in a zone have not
+// changed after the log entry index, when the zone had its given serial.
+func NamesUnchanged(zone Zone, index uint64) Precondition {
+	data := [][]byte{binary.BigEndian.AppendUint64(nil, index)}
+	return Precondition{Kind: PreNamesUnchanged, Owner: zone.Apex, Serial: zone.Serial, Data: data}
+}

@@ -1,0 +1,81 @@
+package view
+
+import (
+	"iter"
+
+	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/journal"
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// VersionAttributes reads the attributes of one version of a zone. It is valid while the View is
+// open. The zero value has none.
+type VersionAttributes struct {
+	view *View
+	id   uint32
+}
+
+// AttributesOf returns the attributes of the current or a retained version of a zone, given by its
+// zone ID. known is false for content that was replaced below record.AttributesLevel.
+func (v *View) AttributesOf(apex record.Name, content uint32) (a VersionAttributes, known bool) {
+	if z, ok := v.FindZone(apex); ok && z.ID == content {
+		return VersionAttributes{v, v.notesID(apex)}, true
+	}
+	val, _ := v.data.Get(codec.AppendRetainedKey(nil, apex.Key(), content))
+	k, _ := codec.DecodeRetained(val)
+	return VersionAttributes{v, k.NotesID()}, k.Deleted || len(k.Settings) > 0
+}
+
+// At returns the attributes of the RRsets of a name by their type.
+func (a VersionAttributes) At(name record.Name) map[record.Type]record.Attributes {
+	sets := map[record.Type]record.Attributes{}
+	if a.id == 0 {
+		return sets
+	}
+	for _, space := range [...]byte{layout.Claim, layout.Note} {
+		for key, val := range a.view.data.Prefix(append(append(layout.AppendID(nil, space, a.id), name.Key()...), 0)) {
+			_, _, t, _ := layout.SplitSet(key)
+			set := sets[t]
+			if space == layout.Claim {
+				set.Claims, _ = record.DecodeClaims(val)
+			} else {
+				set.Note, _ = record.DecodeNote(val)
+			}
+			sets[t] = set
+		}
+	}
+	return sets
+}
+
+// Claims iterates over the RRsets that have claims, in canonical order.
+func (a VersionAttributes) Claims() iter.Seq[ClaimedSet] {
+	if a.id == 0 {
+		return func(func(ClaimedSet) bool) {}
+	}
+	return a.view.claimsFrom(a.id, "")
+}
+
+// DifferingNames returns the names at which the attributes of two versions of the same View differ.
+// The View must be Resident.
+func (a VersionAttributes) DifferingNames(other VersionAttributes) (names []record.Name) {
+	if a.id == other.id {
+		return nil
+	}
+	root := a.view.data.Root
+	for _, key := range journal.DifferingAttributes(journal.AttributeSource{Root: root, ID: a.id}, journal.AttributeSource{Root: root, ID: other.id}) {
+		_, nameKey, _, _ := layout.SplitSet(key)
+		if name, err := record.NameFromKey(nameKey); err == nil {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// AttributesCompleteFrom returns the number of the first change from which on the history of a zone
+// lacks no change of attributes.
+func (v *View) AttributesCompleteFrom(z record.Zone) uint64 {
+	val, _ := v.data.Get(layout.AppendID(nil, layout.AttributeJournal, z.ID))
+	h, _ := journal.DecodeAttributeHead(val)
+	return h.CompleteFrom + 1
+}
