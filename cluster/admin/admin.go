@@ -76,6 +76,7 @@ type Options struct {
 	// this cluster; nil: timeouts are not scaled.
 	Patience func(near time.Duration) time.Duration
 	Log      *slog.Logger
+	Clock    func() time.Time // returns the time on which the nodes agree; nil: that of this host
 }
 
 // Server serves the operator interfaces of a node. Its methods are safe for concurrent use.
@@ -104,6 +105,7 @@ type Server struct {
 	timeout       time.Duration
 	scaleTimeout  func(time.Duration) time.Duration
 	log           *slog.Logger
+	clock         func() time.Time
 	console       console.Console
 	collector     monitor.Collector
 	observer      tail.Observer
@@ -148,6 +150,9 @@ func New(o Options) (*Server, error) {
 	}
 	if s.timeout <= 0 {
 		s.timeout = DefaultTimeout
+	}
+	if s.clock = o.Clock; s.clock == nil {
+		s.clock = time.Now
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.Manager = accounts.NewManager(s.ctx, accounts.Options{Tokens: o.Tokens, Sessions: o.Sessions, NeedsFactor: o.NeedsFactor, SSORole: o.Elsewhere, Cluster: o.Cluster, Keys: o.Keys, Log: s.log})

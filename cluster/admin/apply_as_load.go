@@ -46,7 +46,9 @@ func LostRace(c *record.Change, res record.Result) bool {
 // changesOnlyContent reports whether a change affects only the content of zones.
 func changesOnlyContent(c *record.Change) bool {
 	for i := range c.Ops {
-		if k := c.Ops[i].Kind; k > record.OpReplaceRRset && k != record.OpZoneReturn && k != record.OpNote && !k.Marker() && !history.EndsTrial(&c.Ops[i]) {
+		k := c.Ops[i].Kind
+		isContent := k <= record.OpReplaceRRset || k == record.OpZoneReturn || k == record.OpNote || k == record.OpAttributes
+		if !isContent && !k.Marker() && !history.EndsTrial(&c.Ops[i]) {
 			return false
 		}
 	}
@@ -109,14 +111,15 @@ type attributingProposer struct {
 func (p *attributingProposer) Propose(ctx context.Context, steps []record.Change) ([]record.Result, error) {
 	steps = slices.Clone(steps)
 	for i := range steps {
-		steps[i].Reason, steps[i].Undoes = p.change.Reason, p.change.Undoes
+		steps[i].Reason, steps[i].Undoes, steps[i].Partly = p.change.Reason, p.change.Undoes, p.change.Partly
 	}
 	return p.Proposer.Propose(ctx, steps)
 }
 
 // annotationOps returns the ops to apply after a load, which does not change comments and disabled
 // records. For each affected name, these are all ops in order, since they leave the loaded data
-// unchanged when applied again. Markers and the confirmation of a change are always included.
+// unchanged when applied again. Markers, restored attributes and the end of a trial are always
+// included.
 func annotationOps(view operator.Reader, apex record.Name, ops []record.Op) (out []record.Op) {
 	annotated := make(map[record.Name]bool)
 	for _, op := range ops {
@@ -127,7 +130,8 @@ func annotationOps(view operator.Reader, apex record.Name, ops []record.Op) (out
 		}
 	}
 	for _, op := range ops {
-		if op.Kind.Marker() || history.EndsTrial(&op) || annotated[op.Owner.Lower()] && op.Kind != record.OpZoneReturn {
+		always := op.Kind.Marker() || op.Kind == record.OpAttributes || history.EndsTrial(&op)
+		if always || annotated[op.Owner.Lower()] && op.Kind != record.OpZoneReturn {
 			out = append(out, op)
 		}
 	}

@@ -6,14 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
-	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -39,23 +37,26 @@ func isAuthor(t *history.OpenTrial, caller operator.Caller) bool {
 // ErrNoTrial is wrapped by errors about changes that are not waiting for confirmation.
 var ErrNoTrial = errors.New("this change is not waiting for confirmation; `eider changes` shows whether it was confirmed or reverted")
 
-func (s *Server) findTrial(id string) (history.OpenTrial, error) {
+// findTrial returns the change with this ID in one of the lists.
+func (s *Server) findTrial(id string, lists ...func(history.View) []history.OpenTrial) (history.OpenTrial, error) {
 	view, err := s.Now()
 	if err != nil {
 		return history.OpenTrial{}, err
 	}
 	defer view.Close()
-	for _, t := range history.OpenTrials(view) {
-		if t.ID == id {
-			return t, nil
+	for _, list := range lists {
+		for _, t := range list(view) {
+			if t.ID == id {
+				return t, nil
+			}
 		}
 	}
 	return history.OpenTrial{}, fmt.Errorf("%.20q: %w", id, ErrNoTrial)
 }
 
-// ConfirmTrial confirms a change.
+// ConfirmTrial confirms a change, or what remains of one that was partly undone.
 func (s *Server) ConfirmTrial(ctx context.Context, caller operator.Caller, id string) (record.Result, error) {
-	t, err := s.findTrial(id)
+	t, err := s.findTrial(id, history.OpenTrials, history.PartlyUndoneTrials)
 	if err != nil {
 		return record.Result{}, err
 	}
@@ -65,7 +66,7 @@ func (s *Server) ConfirmTrial(ctx context.Context, caller operator.Caller, id st
 
 // UndoTrial reverts an unconfirmed change now.
 func (s *Server) UndoTrial(ctx context.Context, caller operator.Caller, id string) (record.Result, error) {
-	t, err := s.findTrial(id)
+	t, err := s.findTrial(id, history.OpenTrials)
 	if err != nil {
 		return record.Result{}, err
 	}
@@ -105,14 +106,11 @@ func (s *Server) RevertExpiredTrials(ctx context.Context, now time.Time) (undone
 // undoExistingZones restores the content of the zones of a change that still exist. The rest of the
 // change can be reverted only after its deleted zone is restored.
 func (s *Server) undoExistingZones(ctx context.Context, t *history.OpenTrial) {
-	for _, zone := range t.Zones {
-		build := func(view operator.Reader) (record.Change, []string, error) { return history.UndoContent(view, t, zone) }
-		_, _, _ = s.applyUndo(ctx, operator.Caller{Who: history.AutomaticUndo}, t.Owner, record.MaxOps, build)
+	caller := operator.Caller{Who: history.AutomaticUndo}
+	for i := range t.Zones {
+		_, _, _ = s.applyPlan(ctx, caller, record.MaxOps, s.trialPlanner(caller, t, &t.Zones[i]))
 	}
 }
-
-// maxUndoAttempts limits the retries after concurrent changes.
-const maxUndoAttempts = 20
 
 // maxCombinedUndoOps is the maximum number of ops for reverting several zones in one change. For a
 // larger change, a busy host may take too long to determine that it needs too many signatures.
@@ -121,67 +119,38 @@ const maxCombinedUndoOps = 1000
 // undo reverts an unconfirmed change: in one change, or zone by zone if that would exceed the
 // limits on signatures or size.
 func (s *Server) undo(ctx context.Context, caller operator.Caller, t *history.OpenTrial) (record.Result, error) {
-	undoAll := func(view operator.Reader) (record.Change, []string, error) {
-		return history.Undo(view, t, zoneconfig.SettingKey)
-	}
 	maxOps := record.MaxOps
 	if len(t.Zones) > 1 {
 		maxOps = maxCombinedUndoOps
 	}
-	res, notUndone, err := s.applyUndo(ctx, caller, t.Owner, maxOps, undoAll)
-	if err == nil && res.Cause == record.CauseSignatures {
-		var allNotUndone []string
-		for _, zone := range t.Zones {
-			res, notUndone, err = s.applyUndo(ctx, caller, t.Owner, record.MaxOps, func(view operator.Reader) (record.Change, []string, error) { return history.UndoContent(view, t, zone) })
-			if err != nil || res.Status == record.Refused {
-				return res, err
-			}
-			allNotUndone = append(allNotUndone, notUndone...)
+	res, plan, err := s.applyPlan(ctx, caller, maxOps, s.trialPlanner(caller, t, nil))
+	if err != nil || res.Cause != record.CauseSignatures {
+		return plan.Annotate(res), err
+	}
+	var steps history.Plan
+	for i := range t.Zones {
+		res, plan, err = s.applyPlan(ctx, caller, record.MaxOps, s.trialPlanner(caller, t, &t.Zones[i]))
+		if err != nil || res.Status == record.Refused {
+			return res, err
 		}
-		t = t.WithoutContent()
-		res, notUndone, err = s.applyUndo(ctx, caller, t.Owner, record.MaxOps, undoAll)
-		notUndone = append(allNotUndone, notUndone...)
+		steps.Include(&plan)
 	}
-	if len(notUndone) > 0 && err == nil && res.Status != record.Refused {
-		res.Reason = "not reverted, since it was changed again: " + strings.Join(notUndone, ", ")
-	}
-	return res, err
+	res, plan, err = s.applyPlan(ctx, caller, record.MaxOps, s.trialPlanner(caller, t.WithoutContent(), nil))
+	steps.Include(&plan)
+	return steps.Annotate(res), err
 }
 
-// applyUndo proposes the change returned by build, unless it is empty. If it has more than maxOps
-// ops, it is refused. After conflicts with other changes, it is built again. The undo is made as
-// the owner of the unconfirmed change, who gets the removed records back.
-func (s *Server) applyUndo(ctx context.Context, caller operator.Caller, owner record.OwnerID, maxOps int, build func(operator.Reader) (record.Change, []string, error)) (res record.Result, notUndone []string, err error) {
-	for range maxUndoAttempts {
-		view, err := s.Now()
-		if err != nil {
-			return res, nil, err
+// trialPlanner returns the planner for the undo of an unconfirmed change, or of its records in one
+// zone. The undo is made as the owner of that change.
+func (s *Server) trialPlanner(caller operator.Caller, t *history.OpenTrial, zone *record.TrialZone) planner {
+	return func(view operator.Reader) (plan history.Plan, err error) {
+		if zone == nil {
+			plan, err = s.restorer(view).UndoTrial(t)
+		} else {
+			plan, err = s.restorer(view).UndoTrialContent(t, *zone)
 		}
-		change, notUndone, err := build(view)
-		view.Close()
-		if err != nil || len(change.Ops) == 0 {
-			return res, nil, err
-		}
-		change.SetWriter(record.Writer{ID: owner})
-		if caller.Token == "" && caller.Role != tokens.Rules { // the previous content may violate guards
-			change.Ops = append(change.Ops, record.Overrule())
-		}
-		tooLarge := change.Fits()
-		if tooLarge == nil && len(change.Ops) > maxOps {
-			tooLarge = errors.New("the change is too large")
-		}
-		if tooLarge != nil {
-			return record.Result{Status: record.Refused, Cause: record.CauseSignatures, Reason: tooLarge.Error()}, nil, nil
-		}
-		res, err = s.doOrLoad(ctx, caller, change)
-		if err != nil || res.Status != record.Refused || !isConflict(res.Cause) {
-			return res, notUndone, err
-		}
+		mayOverride := caller.Token == "" && caller.Role != tokens.Rules // the previous content may violate guards
+		operator.ChangeOptions{Owner: t.Owner, Force: mayOverride}.AddTo(&plan.Change)
+		return plan, err
 	}
-	return res, nil, err
-}
-
-// isConflict reports whether a change was refused because the zone has changed.
-func isConflict(c record.Cause) bool {
-	return c == record.CauseSerial || c == record.CauseNXRRset || c == record.CauseYXRRset || c == record.CauseExists || c == record.CauseNoZone
 }

@@ -9,7 +9,6 @@ import (
 	"net/http"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/secondary"
@@ -65,7 +64,7 @@ func (s *Server) serveChanges(r *request, propose func(context.Context, []record
 		if err := checkReservedSettings(&changes[i]); err != nil {
 			return nil, fmt.Errorf("change %d: %w", i, err)
 		}
-		changes[i].Undoes = "" // only this node states that a change is an undo
+		changes[i].Undoes, changes[i].Partly = "", false // only this node states that a change is an undo
 		operator.SetAuthor(r.Context(), &changes[i])
 	}
 	s.retainSigningSettings(changes...)
@@ -102,39 +101,6 @@ func (s *Server) postZone(r *request) (any, error) {
 	return changeResponse(s.Do(ctx, r.caller(), record.Change{Ops: ops}))
 }
 
-// postRollback restores the content that a zone had at a serial, with a new serial.
-func (s *Server) postRollback(r *request) (any, error) {
-	timeout, timeoutErr := r.timeout(s.changeTimeout())
-	serial, serialErr := r.number("serial", 0)
-	options, optionsErr := operator.ParseChangeOptions(r.query)
-	if r.query.Get("serial") == "" {
-		serialErr = errors.New("serial: missing serial to restore")
-	}
-	if err := cmp.Or(timeoutErr, serialErr, optionsErr); err != nil {
-		return nil, err
-	}
-	view, err := s.Now()
-	if err != nil {
-		return nil, withStatus(http.StatusServiceUnavailable, err)
-	}
-	defer view.Close()
-	zone, err := r.zone(view)
-	if err != nil {
-		return nil, err
-	}
-	change, err := history.Rollback(view, zone, serial)
-	switch {
-	case err != nil:
-		return nil, withStatus(http.StatusConflict, err)
-	case len(change.Ops) == 0:
-		return changeResponse(record.Result{Status: record.Unchanged, Index: view.Index(), Zones: []record.ZoneSerial{{Zone: zone.Apex, Serial: zone.Serial}}}, nil)
-	}
-	options.AddTo(&change)
-	ctx, cancel := context.WithTimeout(r.Context(), timeout)
-	defer cancel()
-	return changeResponse(s.doOrLoad(ctx, r.caller(), change))
-}
-
 // postEndTrial confirms or reverts an unconfirmed change.
 func (s *Server) postEndTrial(r *request) (any, error) {
 	end := s.ConfirmTrial
@@ -149,12 +115,12 @@ func (s *Server) postEndTrial(r *request) (any, error) {
 }
 
 // changeResponse returns the response to a change.
-func changeResponse(res record.Result, err error) (any, error) {
+func changeResponse(res record.Result, err error) (client.ChangeResult, error) {
 	switch {
 	case err != nil:
-		return nil, changeError(http.StatusBadRequest, err)
+		return client.ChangeResult{}, changeError(http.StatusBadRequest, err)
 	case res.Status == record.Refused:
-		return nil, &StatusError{http.StatusConflict, "refused: " + res.Reason}
+		return client.ChangeResult{}, &StatusError{http.StatusConflict, "refused: " + res.Reason}
 	}
 	out := client.ChangeResult{Status: res.Status.String(), Index: res.Index, Note: res.Reason}
 	for _, z := range res.Zones {
@@ -188,6 +154,9 @@ func (s *Server) postRefresh(r *request) (any, error) {
 // an invalid member list or feature level.
 func checkReservedSettings(c *record.Change) error {
 	for _, op := range c.Ops {
+		if op.Kind == record.OpRestoring {
+			return fmt.Errorf("%v is reserved for undos and rollbacks; use `eider undo` or `eider zone rollback`", op.Kind)
+		}
 		if op.Kind == record.OpSetting && (op.Type == record.SettingLevel || op.Type >= record.SettingMembers && op.Type < record.SettingMembers+record.MaxMemberParts) {
 			return fmt.Errorf("setting %#x is managed by the nodes; to change members, use `eider cluster`", uint16(op.Type))
 		}

@@ -50,6 +50,7 @@ var handlers = map[string]handler{
 	"GET /v1/dump":               withZone((*Server).getDump),
 	"POST /v1/zone":              (*Server).postZone,
 	"POST /v1/zone/rollback":     (*Server).postRollback,
+	"POST /v1/undo":              (*Server).postUndo,
 	"POST /v1/zone/refresh":      withDefaultTimeout((*Server).postRefresh),
 	"POST /v1/trials/end":        withTimeout((*Server).postEndTrial),
 	"POST /v1/propose":           (*Server).postPropose,

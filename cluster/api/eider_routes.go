@@ -57,6 +57,8 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 		endpoint.NewRoute(get, eiderZonePath+"/history", readRole, "list the last changes of a zone, newest first", changesParameters, nil, changesPage{}, 200, getHistory).AllowRules(),
 		endpoint.NewRoute(get, eiderZonePath+"/diff", readRole, "compare two serials of a zone", []endpoint.Parameter{{"from", "earlier serial"}, {"to", "later serial, by default the current one"}}, nil, history.ChangeEntry{}, 200, getDiff).AllowRules(),
 		endpoint.NewRoute(post, eiderZonePath+"/rollback", adminRole, "restore the records that a zone had at a serial, with a new serial", append([]endpoint.Parameter{{"serial", "serial to roll back to"}}, endpoint.ChangeParameters...), nil, endpoint.ChangeResult{}, 200, postRollback).AllowRules(),
+		endpoint.NewRoute(post, endpoint.EiderPath+"/changes/{change}/undo", adminRole, "reverse a change of the history, and keep later changes",
+			endpoint.ChangeParameters, nil, endpoint.ChangeResult{}, 200, postUndoChange).WithAdmin().AllowRules(),
 		endpoint.NewRoute(get, endpoint.EiderPath+"/trials", readRole, "list changes that are undone unless they are confirmed, earliest deadline first", nil, nil, []client.Trial{}, 200, endpoint.OnView(getTrials)).AllowRules(),
 		endpoint.NewRoute(post, endpoint.EiderPath+"/trials/{id}/confirm", adminRole, "confirm a pending change", nil, nil, endpoint.ChangeResult{}, 200, postConfirm).WithAdmin().AllowRules(),
 		endpoint.NewRoute(post, endpoint.EiderPath+"/trials/{id}/undo", adminRole, "undo a pending change now", nil, nil, endpoint.ChangeResult{}, 200, postUndo).WithAdmin().AllowRules(),

@@ -84,7 +84,8 @@ func listChanges(c *endpoint.Call, apex record.Name) error {
 			break
 		}
 		last = e.Index
-		lines += len(e.Changes)
+		endpoint.HideOthersAttributes(view, &e)
+		lines += len(e.Changes) + len(e.Attributes)
 		out.Changes = append(out.Changes, e)
 	}
 	return c.WriteJSON(http.StatusOK, out)
@@ -119,29 +120,6 @@ func getDiff(c *endpoint.Call) error {
 		return endpoint.Invalidf("%v", err)
 	}
 	return c.WriteJSON(http.StatusOK, diff)
-}
-
-func postRollback(c *endpoint.Call) error {
-	serial, err := uintParam(c, "serial", 32)
-	if err != nil {
-		return err
-	}
-	view, z, err := c.OpenZone()
-	if err != nil {
-		return err
-	}
-	defer view.Close()
-	if err := c.CheckUnlimited(view, z.Apex, "roll back the zone"); err != nil {
-		return err
-	}
-	if c.R.URL.Query().Get("serial") == "" {
-		return endpoint.Invalidf("serial: missing serial to roll back to; the current serial is %d", z.Serial)
-	}
-	change, err := history.Rollback(endpoint.Unrestricted(view), z, uint32(serial))
-	if err != nil {
-		return endpoint.Invalidf("%v", err)
-	}
-	return submitAndRespond(c, z.Apex, change)
 }
 
 func getDeleted(c *endpoint.Call, view operator.Reader) error {

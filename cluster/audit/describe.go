@@ -39,7 +39,7 @@ func formatOps(ops []record.Op) string {
 			text.WriteString(" " + formatSetting(&op))
 		case record.OpZoneSetting:
 			fmt.Fprintf(&text, " %s %s", op.Owner, zoneSettingName(op.Type))
-		case record.OpNote:
+		case record.OpNote, record.OpAttributes:
 			fmt.Fprintf(&text, " %s", op.Owner)
 			if op.Type != 0 {
 				fmt.Fprintf(&text, " %s", zonefile.TypeString(op.Type))
@@ -116,7 +116,9 @@ func formatSetting(op *record.Op) string {
 		return "part of the GeoIP database"
 	case t >= record.SettingToken && t < record.SettingToken+record.MaxTokens:
 		return numbered("token", record.SettingToken)
-	case record.IsTrialSetting(t):
+	case record.IsPartlyUndoneSetting(t) && value != nil:
+		return "remainder of an unconfirmed change"
+	case record.IsTrialSetting(t), record.IsPartlyUndoneSetting(t):
 		return "end of an unconfirmed change"
 	case t >= record.SettingUser && t < record.SettingUser+record.MaxUsers:
 		var user tokens.User

@@ -66,7 +66,7 @@ func ParseChangesFilter(q url.Values) (f history.Filter, err error) {
 			return f, fmt.Errorf("type: unknown record type %q; for example MX", operator.Truncate(text))
 		}
 	}
-	f.By, f.Diff = q.Get("by"), q.Get("diff") == "1"
+	f.By, f.Diff = q.Get("by"), q.Get("diff") == "1" || q.Get("diff") == "true"
 	return f, nil
 }
 
@@ -117,6 +117,24 @@ type ChangeResult struct {
 	Index  uint64     `json:"index"`
 	Zones  []ZoneInfo `json:"zones,omitempty"`
 	Note   string     `json:"note,omitempty"`
+
+	history.Omissions // of an undo or a rollback
+
+	DryRun bool                  `json:"dry_run,omitempty"` // nothing was applied
+	Diff   []history.ChangeEntry `json:"diff,omitempty"`    // with DryRun: the differences in each zone
+}
+
+// Undo reverses the change with this number in the history. With dryRun, it only returns the result.
+func (c *Client) Undo(ctx context.Context, number uint64, options operator.ChangeOptions, dryRun bool) (ChangeResult, error) {
+	q := url.Values{"change": {strconv.FormatUint(number, 10)}}
+	if options.SetParams(q); dryRun {
+		q.Set("dry_run", "1")
+	}
+	done, err := v1Undo.call(ctx, c, q, noBody{})
+	if isUnknownRoute(err) {
+		err = errors.New("this node runs an older release without undo; use an upgraded node or `eider zone rollback`")
+	}
+	return done, err
 }
 
 // Rollback restores the content that a zone had at a serial, with a new serial.

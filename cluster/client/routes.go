@@ -48,6 +48,14 @@ var (
 	v1Dump    = getFile("/v1/dump", readRole, "zone file of a zone", "text/dns", withConsistencyParams(zoneParam)) // RFC 4027
 
 	v1Rollback = postJSON[noBody, ChangeResult]("/v1/zone/rollback", "restore the content that a zone had at a serial, with a new serial", query{zoneParam, {"serial", "serial to restore"}, forceParam, {"owner", "make the change as this owner of records"}, {"confirm", "revert the rollback unless it is confirmed within this time, for example 10m"}, timeoutParam})
+	v1Undo     = postJSON[noBody, ChangeResult]("/v1/undo", "reverse a change of the history", query{
+		{"change", "number of the change"},
+		{"dry_run", "1: return the result and the differences without applying them"},
+		forceParam,
+		{"owner", "make the change as this owner of records"},
+		{"confirm", "revert the undo unless it is confirmed within this time, for example 10m"},
+		timeoutParam,
+	})
 	v1Trials   = getJSON[[]Trial]("/v1/trials", readRole, "changes that are reverted unless they are confirmed", consistencyParams)
 	v1EndTrial = postJSON[noBody, ChangeResult]("/v1/trials/end", "confirm or revert such a change", query{{"id", "ID of the change"}, {"undo", "1: revert it now"}, timeoutParam})
 	v1Refresh  = postJSON[noBody, struct{}]("/v1/zone/refresh", "check the primaries of a secondary zone for updates now", query{zoneParam, {"force", "1: transfer the whole zone"}})

@@ -67,3 +67,27 @@ func SplitAuthor(by string) (author string, owner record.OwnerID) {
 	a := record.ParseAttribution(by)
 	return a.String(), a.Owner
 }
+
+// Rollback returns the change that restores all records of a zone at a serial.
+//
+// Deprecated: use Restorer.Rollback.
+func Rollback(view View, zone record.Zone, serial uint32) (record.Change, error) {
+	plan, err := (&Restorer{View: view, Now: time.Now()}).Rollback(zone, serial, "", true)
+	return plan.Change, err
+}
+
+// Undo returns the change that undoes an unconfirmed one, and what it leaves alone.
+//
+// Deprecated: use Restorer.UndoTrial.
+func Undo(view View, t *OpenTrial, settings func(record.ZoneSetting) string) (c record.Change, notUndone []string, err error) {
+	plan, err := (&Restorer{View: view, Now: time.Now(), SettingName: settings}).UndoTrial(t)
+	return plan.Change, plan.NotUndone, err
+}
+
+// UndoContent returns the part of Undo that restores the records of a single zone.
+//
+// Deprecated: use Restorer.UndoTrialContent.
+func UndoContent(view View, t *OpenTrial, zone record.TrialZone) (c record.Change, notUndone []string, err error) {
+	plan, err := (&Restorer{View: view, Now: time.Now()}).UndoTrialContent(t, zone)
+	return plan.Change, plan.NotUndone, err
+}

@@ -14,9 +14,10 @@ import (
 // ChangeEntry describes the effect of one change on one zone, as shown by `eider changes`.
 type ChangeEntry struct {
 	Zone    string     `json:"zone"`
-	Index   uint64     `json:"index"`        // index of the log entry
-	Time    time.Time  `json:"time"`         // when the leader proposed it
-	By      string     `json:"by,omitempty"` // the author, followed by the reason
+	Change  uint64     `json:"change,omitempty"` // number of the change, for `eider undo`
+	Index   uint64     `json:"index"`            // index of the log entry
+	Time    time.Time  `json:"time"`             // when the leader proposed it
+	By      string     `json:"by,omitempty"`     // the author, followed by the reason
 	Reason  string     `json:"reason,omitempty"`
 	From    uint32     `json:"from"` // previous serial
 	To      uint32     `json:"to"`
@@ -28,10 +29,14 @@ type ChangeEntry struct {
 	RRsets  []string   `json:"rrsets,omitempty"`  // first affected RRsets
 	More    int        `json:"more,omitempty"`    // number of further RRsets
 	Changes []DiffLine `json:"changes,omitempty"` // all records, if requested
-	Trial   string     `json:"trial,omitempty"`   // status of a change that must be confirmed: pending, confirmed or undone
+	Trial   string     `json:"trial,omitempty"`   // status of a change that must be confirmed: pending, confirmed, undone or partly undone
+	Undone  string     `json:"undone,omitempty"`  // undone or partly undone, for any change
 	Partial bool       `json:"partial,omitempty"` // there are more differences than counted and listed here
 
 	OwnerID record.OwnerID `json:"owned_by,omitempty"` // owner as which the change was made
+
+	Annotated  int             `json:"annotated,omitempty"`  // number of RRsets whose attributes changed without their served records
+	Attributes []AttributeLine `json:"attributes,omitempty"` // if requested: the attributes that Changes does not show
 
 	Warnings []string `json:"warnings,omitempty"` // for previews: new warnings of `eider zone check`
 }
@@ -47,14 +52,15 @@ func newChangeEntry(apex record.Name, d *store.Diff, withRecords bool) ChangeEnt
 	a := &d.Attribution
 	e := ChangeEntry{
 		Zone: apex.String(), Index: d.Index, Time: time.Unix(0, d.Time).UTC(), From: d.From, To: d.To, Start: d.Start, Deleted: d.Deleted,
-		By: a.String(), Reason: a.Reason, OwnerID: a.Owner,
+		Change: d.Change, By: a.String(), Reason: a.Reason, OwnerID: a.Owner,
 	}
 	if a.Trial != "" {
 		e.Trial = trialPending
 	}
 	e.Changes = diffLines(d)
+	e.Attributes = attributeLines(d)
 	if e.Summarize(); !withRecords {
-		e.Changes = nil
+		e.Changes, e.Attributes = nil, nil
 	}
 	return e
 }
@@ -77,6 +83,13 @@ func (e *ChangeEntry) Summarize() {
 	}
 	slices.Sort(sets)
 	sets = slices.Compact(sets)
+	served := len(sets)
+	for _, l := range e.Attributes {
+		sets = append(sets, l.Owner+" "+l.Type)
+	}
+	slices.Sort(sets)
+	sets = slices.Compact(sets)
+	e.Annotated = len(sets) - served
 	e.RRsets = sets[:min(len(sets), maxRRsetsNamed)]
 	e.More = len(sets) - len(e.RRsets)
 }
@@ -88,8 +101,8 @@ type Record struct {
 	Type  string `json:"type"`
 	RData string `json:"rdata"`
 
-	OwnerID record.OwnerID `json:"owned_by,omitempty"` // owner of the record; only in lists of records
-	Expires time.Time      `json:"expires,omitzero"`   // end of its lease; only in lists of records
+	OwnerID record.OwnerID `json:"owned_by,omitempty"` // owner of the record; not in the difference between two serials
+	Expires time.Time      `json:"expires,omitzero"`   // end of its lease; not there either
 }
 
 // RecordsOf returns the records of an RRset and its RRSIG records, limited to the types that wants
@@ -120,12 +133,16 @@ func (l DiffLine) String() string {
 }
 
 func diffLines(d *store.Diff) (out []DiffLine) {
+	claims := claimsByRecord(d)
 	for _, side := range [2]struct {
 		sign string
 		sets []record.RRset
 	}{{"-", d.Removed}, {"+", d.Added}} {
 		for i := range side.sets {
 			for r := range RecordsOf(side.sets[i], func(record.Type) bool { return true }) {
+				if c, ok := claims[side.sign+claimKey(r)]; ok {
+					r.setClaim(c)
+				}
 				out = append(out, DiffLine{Sign: side.sign, Record: r})
 			}
 		}

@@ -49,7 +49,8 @@ func (f *Filter) matches(d *store.Diff) bool {
 	isMatch := func(set record.RRset) bool {
 		return (f.Name == "" || set.Owner.Equal(f.Name)) && (f.Type == 0 || set.Type == f.Type)
 	}
-	return slices.ContainsFunc(d.Removed, isMatch) || slices.ContainsFunc(d.Added, isMatch)
+	return slices.ContainsFunc(d.Removed, isMatch) || slices.ContainsFunc(d.Added, isMatch) ||
+		slices.ContainsFunc(d.Attributes, func(a store.AttributeDiff) bool { return isMatch(record.RRset{Owner: a.Owner, Type: a.Type}) })
 }
 
 // maxClockSkew is the maximum time by which a change may appear to be older than the previous one,
@@ -76,9 +77,9 @@ func List(view View, f Filter) (iter.Seq[ChangeEntry], error) {
 		return nil, ErrNoJournal
 	}
 	return func(yield func(ChangeEntry) bool) {
-		n, trials := uint32(0), newTrialStatus(view)
+		n, status := uint32(0), newUndoStatus(view)
 		for entry := range all {
-			trials.addLater(&entry.Attribution)
+			status.addLater(entry.Zone, entry.Change(), &entry.Attribution)
 			if at := time.Unix(0, entry.Time); at.Before(f.Since) {
 				if at.Add(maxClockSkew).Before(f.Since) {
 					return
@@ -94,7 +95,7 @@ func List(view View, f Filter) (iter.Seq[ChangeEntry], error) {
 			}
 			e := visibleChange(view, entry.Zone, &d, f.Diff)
 			e.Again = entry.Again
-			trials.setStatus(&e, entry.Attribution.Trial)
+			status.setStatus(&e, &entry.Attribution)
 			if !yield(e) {
 				return
 			}

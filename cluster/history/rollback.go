@@ -2,97 +2,107 @@ package history
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
-	"github.com/eider-dns/eider/store"
-	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Rollback returns the change that restores the content of a zone at a serial. Its precondition is
-// the current serial, so that it does not revert concurrent changes. If no diffs lead to the
-// serial, it starts with a retained version of the zone. If nothing needs to be changed, the result
-// has no operations.
-func Rollback(view View, zone record.Zone, serial uint32) (record.Change, error) {
-	s := versionsOf(view, zone)
-	to, err := s.find(serial)
+// Rollback returns the plan that restores the records of a zone as they last were at a serial, with
+// their attributes. Unless force is set, records that have or had another owner than the given one
+// stay as they are. The caller adds the owner and the override to the change.
+func (r *Restorer) Rollback(zone record.Zone, serial uint32, owner record.OwnerID, force bool) (Plan, error) {
+	s := versionsOf(r.View, zone)
+	at, err := s.find(serial)
 	if err != nil {
-		return record.Change{}, err
+		return Plan{}, err
 	}
-	c := record.Change{
-		Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: zone.Apex, Serial: zone.Serial}},
-		By:  fmt.Sprintf("rollback to %d", serial),
+	past, err := s.stateAt(at, owner)
+	if err != nil {
+		return Plan{}, err
 	}
-	previous, from, base := s.reachable(to), len(s.list)-1, zone
-	if previous[from] < 0 {
-		if from = s.latestRetained(previous); from < 0 {
-			return c, fmt.Errorf("serial %d of %s: %w: its content was removed when the zone was loaded or created again", serial, zone.Apex, ErrSerialUnavailable)
+	plan := Plan{Change: record.Change{By: fmt.Sprintf("rollback to %d", serial)}}
+	plan.Incomplete = s.lacksAttributesAfter(at)
+	z := rollback{r.newZoneRestore(&plan, s, past), owner, force}
+	names := nameSet{}
+	names.addChanged(past)
+	if z.returnsToVersion() {
+		names.addClaimed(past, func(c record.Claim) bool { return c.Expires != 0 || z.isForeign(c) })
+		names.addClaimed(z.current, z.isForeign)
+	}
+	for _, name := range names.sorted() {
+		if err := z.restoreName(name, past.at(name)); err != nil {
+			return Plan{}, err
 		}
-		base = record.Zone{Apex: zone.Apex, ID: s.list[from].id, Serial: s.list[from].serial}
-		c.Ops = []record.Op{{Kind: record.OpZoneReturn, Owner: zone.Apex, TTL: base.Serial}}
 	}
-	c.Ops = append(c.Ops, undoOps(view, base, s.path(previous, from).condense())...)
-	if err := c.Fits(); err != nil {
-		return c, fmt.Errorf("the change to restore serial %d of %s is too large: %w; restore it in steps, or load a zone file", serial, zone.Apex, err)
+	z.addToPlan(false)
+	r.finish(&plan)
+	if err := plan.Change.Fits(); err != nil {
+		advice := "restore it in steps, or load a zone file"
+		if plan.OtherOwners > 0 {
+			advice = "include the records of other owners with --owner NAME or --force, " + advice
+		}
+		return Plan{}, fmt.Errorf("the change to restore serial %d of %s is too large: %w; %s", serial, zone.Apex, err, advice)
 	}
-	return c, nil
+	return plan, nil
 }
 
-// undoOps returns the operations that revert a difference leading to the content of zone.
-func undoOps(view View, zone record.Zone, d store.Diff) []record.Op {
-	added, removed, names := make(map[string]record.RRset), make(map[string]record.RRset), make(map[string]record.RRset)
-	for _, set := range d.Added {
-		added[rrsetKey(set)], names[rrsetKey(set)] = set, set
-	}
-	for _, set := range d.Removed {
-		removed[rrsetKey(set)], names[rrsetKey(set)] = set, set
-	}
-	addAddressSources(names)
-	var current, previous []record.RRset // in canonical order
-	for _, name := range slices.Sorted(maps.Keys(names)) {
-		set := names[name]
-		currentSet := draft.RRsetIn(view, zone.ID, set.Owner, set.Type)
-		if len(currentSet.Data)+len(currentSet.Sigs) > 0 {
-			current = append(current, currentSet)
-		}
-		if restored := previousRRset(zone, currentSet, removed[name], added[name]); len(restored.Data)+len(restored.Sigs) > 0 {
-			previous = append(previous, restored)
-		}
-	}
-	generated := draft.GeneratedIn(view, zone.Apex)
-	return draft.Compare(zone.Apex, generated.Without(zone.Apex, slices.Values(current)), generated.Without(zone.Apex, slices.Values(previous)), record.OpLenient, false).Ops()
+// lacksAttributesAfter reports whether changes of attributes after a version may have been dropped
+// from the history.
+func (s *versions) lacksAttributesAfter(i int) bool {
+	v, ok := s.view.(attributeView)
+	return ok && i+1 < len(s.list) && s.list[i+1].entry != nil && s.list[i+1].entry.Change < v.AttributesCompleteFrom(s.zone)
 }
 
-var addressSourceTypes = [...]record.Type{record.TypePool, record.TypeAlias}
-
-// addAddressSources adds the POOL and ALIAS RRsets of names with addresses, since they determine
-// which addresses are generated.
-func addAddressSources(sets map[string]record.RRset) {
-	for _, set := range slices.Collect(maps.Values(sets)) {
-		for _, t := range addressSourceTypes {
-			source := record.RRset{Owner: set.Owner, Type: t}
-			if name := rrsetKey(source); set.Type.IsGenerated() && sets[name].Owner == "" {
-				sets[name] = source
-			}
-		}
-	}
+// rollback is the restore of a zone for Restorer.Rollback.
+type rollback struct {
+	*zoneRestore
+	owner record.OwnerID
+	force bool
 }
 
-func rrsetKey(s record.RRset) string { return string(record.AppendTypeKey(s.Owner.Key(), s.Type)) }
+func (z *rollback) isForeign(c record.Claim) bool { return !z.force && c.Excludes(z.owner) }
 
-// previousRRset returns an RRset without the added and with the removed records.
-func previousRRset(zone record.Zone, current, removed, added record.RRset) record.RRset {
-	if current.Type == record.TypeZONEMD && current.Owner.Equal(zone.Apex) {
-		removed = record.RRset{} // a digest is only valid for its serial, which is not restored
+func (z *rollback) restoreName(name record.Name, past nameState) error {
+	current, wanted := z.current.at(name), nameState{}
+	for _, id := range rrsetsOf(past, current) {
+		was, is := past[id], current[id]
+		wanted[id] = z.restoreRRset(id.t, &was, &is)
 	}
-	previous := current
-	if removed.Owner != "" {
-		previous.Owner, previous.TTL = removed.Owner, removed.TTL // in the original letter case
+	for _, id := range z.keepConsistent(name, wanted, past, current) {
+		z.plan.NotUndone = append(z.plan.NotUndone, id.describe(name))
 	}
-	previous.Data, previous.Sigs = record.PatchRData(current.Type, current.Data, added.Data, removed.Data), record.PatchRData(record.TypeRRSIG, current.Sigs, added.Sigs, removed.Sigs)
-	if current.Type == record.TypeSOA && len(removed.Data) == 1 {
-		previous.Data = [][]byte{record.WithSerial(removed.Data[0], zone.Serial)} // the serial increases
+	return z.write(name, wanted, current)
+}
+
+// restoreRRset returns the wanted state of an RRset.
+func (z *rollback) restoreRRset(t record.Type, past, current *rrsetState) rrsetState {
+	wanted := *past
+	wanted.records = current.records
+	for _, data := range rdataOf(t, past, current) {
+		was, is := past.written(t, data), current.written(t, data)
+		restored, leaseEnded := z.restoredRecord(was, is)
+		foreign := z.isForeign(was.Claim) || z.isForeign(is.Claim)
+		switch {
+		case leaseEnded && !is.exists:
+			z.plan.EndedLeases++
+		case foreign && (!was.same(is) || is.isServed() && past.ttl != current.ttl):
+			z.plan.OtherOwners++
+		case !foreign:
+			wanted.put(t, data, restored)
+		}
 	}
-	return previous
+	keepsTTL := func(r recordState) bool { return r.isServed() && z.isForeign(r.Claim) }
+	if !past.servesWritten() && len(past.sigs) == 0 || slices.ContainsFunc(wanted.records, keepsTTL) {
+		wanted.owner, wanted.ttl = current.owner, current.ttl
+	}
+	if !slices.ContainsFunc(past.records, func(r recordState) bool { return r.disabled }) {
+		wanted.disabledTTL = current.disabledTTL
+	}
+	switch {
+	case len(past.records) > 0 && len(wanted.records) == 0:
+		wanted.comments, wanted.sigs = nil, nil
+	case len(past.records) == 0 && len(wanted.records) > 0: // they describe records that stay
+		wanted.comments, wanted.sigs = current.comments, current.sigs
+	}
+	return wanted
 }

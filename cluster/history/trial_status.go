@@ -1,90 +1,117 @@
 package history
 
 import (
+	"cmp"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Status of a change that must be confirmed.
+// Status of a change in the history.
 const (
-	trialPending   = "pending"
-	trialConfirmed = "confirmed"
-	trialUndone    = "undone"
+	trialPending       = "pending"
+	trialConfirmed     = "confirmed"
+	statusUndone       = "undone"
+	statusPartlyUndone = "partly undone"
 )
 
 // AutomaticUndo is the author of the undo of a change that was not confirmed in time.
 const AutomaticUndo = "not confirmed"
 
-// trialStatus determines the status of unconfirmed changes from the attributions in the journal.
-type trialStatus struct {
-	open, undone map[string]bool
+// undoStatus determines the status of changes from the attributions of later ones.
+type undoStatus struct {
+	open   map[string]bool                 // IDs of trials
+	partly map[string]map[record.Name]bool // by Attribution.Undoes and zone: whether the last undo left effects
 }
 
-func newTrialStatus(view View) trialStatus {
-	s := trialStatus{map[string]bool{}, map[string]bool{}}
+func newUndoStatus(view View) undoStatus {
+	s := undoStatus{map[string]bool{}, map[string]map[record.Name]bool{}}
 	for _, t := range OpenTrials(view) {
 		s.open[t.ID] = true
 	}
 	return s
 }
 
-// addLater processes the attribution of a later change.
-func (s trialStatus) addLater(a *record.Attribution) {
-	if a.Undoes != "" {
-		s.undone[a.Undoes] = true
+// addLater processes a later change of a zone. The changes must be passed newest first.
+func (s undoStatus) addLater(zone record.Name, number uint64, a *record.Attribution) {
+	if a.Undoes == "" || s.undone(number, a) == statusUndone {
+		return
+	}
+	if s.partly[a.Undoes] == nil {
+		s.partly[a.Undoes] = map[record.Name]bool{}
+	}
+	if _, known := s.partly[a.Undoes][zone]; !known {
+		s.partly[a.Undoes][zone] = a.Partly
 	}
 }
 
-// undoneSince reports whether UndoContent has restored a zone after the change with this ID and log
-// index. If the attribution is a text, in which any reason may look like an undo, it relies only on
-// the cluster's own changes.
-func undoneSince(view View, apex record.Name, id string, index uint64) bool {
+// undone returns statusUndone, statusPartlyUndone or "" for a change.
+func (s undoStatus) undone(number uint64, a *record.Attribution) string {
+	if len(s.partly) == 0 {
+		return ""
+	}
+	zones := s.partly[record.ChangeRef(number)] // an undo by number follows that of the trial
+	if zones == nil {
+		zones = s.partly[a.Trial]
+	}
+	switch {
+	case zones == nil:
+		return ""
+	case slices.Contains(slices.Collect(maps.Values(zones)), true):
+		return statusPartlyUndone
+	}
+	return statusUndone
+}
+
+// setStatus sets the status in the entry of a change.
+func (s undoStatus) setStatus(e *ChangeEntry, a *record.Attribution) {
+	switch e.Undone = s.undone(e.Change, a); {
+	case a.Trial == "":
+	case s.open[a.Trial]:
+		e.Trial, e.Undone = trialPending, ""
+	default:
+		e.Trial = cmp.Or(e.Undone, trialConfirmed)
+	}
+}
+
+// undoSince returns the attribution of the UndoTrialContent that has restored a zone after the trial
+// with this ID and log index. If the attribution is a text, in which any reason may look like an
+// undo, it relies only on the cluster's own changes.
+func undoSince(view View, apex record.Name, id string, index uint64) (undo record.Attribution, ok bool) {
 	all, ok := recentEntries(view, apex)
 	if !ok {
-		return false
+		return undo, false
 	}
 	for entry := range all {
 		if entry.Index <= index {
 			break
 		}
-		if a := &entry.Attribution; a.Undoes == id && (!a.FromText || a.Author == AutomaticUndo) {
-			return true
+		if a := entry.Attribution; a.Undoes == id && (!a.FromText || a.Author == AutomaticUndo) {
+			return a, true
 		}
 	}
-	return false
+	return undo, false
 }
 
-// setStatus sets the status in an entry. id is that of its trial, or empty.
-func (s trialStatus) setStatus(e *ChangeEntry, id string) {
-	switch {
-	case id == "":
-	case s.open[id]:
-		e.Trial = trialPending
-	case s.undone[id]:
-		e.Trial = trialUndone
-	default:
-		e.Trial = trialConfirmed
-	}
-}
-
-// EndsTrial reports whether op is the operation returned by OpenTrial.EndOp.
+// EndsTrial reports whether op is one with which an undo or a confirmation ends a trial.
 func EndsTrial(op *record.Op) bool {
-	return op.Kind == record.OpSetting && record.IsTrialSetting(op.Type) && len(op.Data) == 0
+	return op.Kind == record.OpSetting && (record.IsTrialSetting(op.Type) && len(op.Data) == 0 || record.IsPartlyUndoneSetting(op.Type))
 }
 
 // OverdueTrials returns the IDs of unconfirmed changes that should have been undone some time ago.
 // It omits those that wait for a later one (ErrLaterTrial).
 func OverdueTrials(view View, now time.Time) (ids []string) {
 	list := OpenTrials(view)
+	r := Restorer{View: view, Now: now, SettingName: func(record.ZoneSetting) string { return "" }}
 	for i := range list {
 		t := &list[i]
 		if now.UnixNano()-t.Until < int64(undoTimeout) {
 			break
 		}
-		if _, _, err := Undo(view, t, func(record.ZoneSetting) string { return "" }); errors.Is(err, ErrZoneDeleted) {
+		if _, err := r.UndoTrial(t); errors.Is(err, ErrZoneDeleted) {
 			continue
 		}
 		if !slices.ContainsFunc(list, func(o OpenTrial) bool {
@@ -101,7 +128,5 @@ const undoTimeout = 15 * time.Second
 
 // sharesZone reports whether two changes affect the same zone.
 func (t *OpenTrial) sharesZone(o *OpenTrial) bool {
-	return slices.ContainsFunc(t.Zones, func(z record.TrialZone) bool {
-		return slices.ContainsFunc(o.Zones, func(other record.TrialZone) bool { return other.Zone == z.Zone })
-	})
+	return slices.ContainsFunc(t.Zones, func(z record.TrialZone) bool { return o.affects(z.Zone) })
 }

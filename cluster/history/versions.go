@@ -8,7 +8,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// versions contains the versions of a zone, one for each serial, and the diffs between consecutive
+// versions contains the versions of a zone, one for each change, and the diffs between consecutive
 // ones, which can be applied in both directions. After a load or a deletion there is no diff, but
 // two retained versions can be compared.
 type versions struct {
@@ -22,6 +22,7 @@ type version struct {
 	serial       uint32
 	id           uint32      // ID of the retained content, or 0
 	diff         *store.Diff // difference from the previous version, or nil
+	entry        *store.Diff // the change that led to this version, or nil
 	restoredFrom int         // index of the version that was restored here, or -1
 	changedSince *store.Diff // difference from that version except for the serial, or nil
 }
@@ -39,12 +40,12 @@ func versionsOf(view View, zone record.Zone) *versions {
 		if n := len(s.list); (n == 0 || s.list[n-1].serial != d.From) && (!d.Start || d.From != 0) {
 			add(version{serial: d.From, restoredFrom: -1})
 		}
-		next := version{serial: d.To, restoredFrom: -1}
+		next := version{serial: d.To, entry: &d, restoredFrom: -1}
 		switch {
 		case !d.Start:
 			next.diff = &d
 		case d.Like != 0:
-			if next.restoredFrom = s.indexOf(d.Like); next.restoredFrom >= 0 && len(d.Added)+len(d.Removed) > 0 {
+			if next.restoredFrom = s.indexOf(d.Like); next.restoredFrom >= 0 && len(d.Added)+len(d.Removed)+len(d.Attributes) > 0 {
 				next.changedSince = &d
 			}
 		}
@@ -83,13 +84,31 @@ func (s *versions) indexOf(serial uint32) int {
 	return -1
 }
 
-// find returns the index of the version with a serial specified by a user. It must be unambiguous.
+// span returns the indexes of the first and the last version that a change led to, or -1.
+func (s *versions) span(isPart func(*store.Diff) bool) (first, last int) {
+	first, last = -1, -1
+	for i, v := range s.list {
+		if v.entry != nil && isPart(v.entry) {
+			if last = i; first < 0 {
+				first = i
+			}
+		}
+	}
+	return first, last
+}
+
+// find returns the index of the last version with a serial specified by a user. Other versions with
+// that serial may only differ in their attributes.
 func (s *versions) find(serial uint32) (int, error) {
 	i := s.indexOf(serial)
 	if i < 0 {
 		return i, fmt.Errorf("serial %d of %s: %w, which range from %d to %d; `eider zone history` lists them", serial, s.zone.Apex, ErrSerialUnavailable, s.list[0].serial, s.zone.Serial)
 	}
-	if slices.ContainsFunc(s.list[:i], func(v version) bool { return v.serial == serial }) {
+	first := i
+	for first > 0 && s.list[first].diff != nil && s.list[first].diff.AttributesOnly() {
+		first--
+	}
+	if slices.ContainsFunc(s.list[:first], func(v version) bool { return v.serial == serial }) {
 		return i, fmt.Errorf("the zone %s had serial %d several times with different content", s.zone.Apex, serial)
 	}
 	return i, nil
@@ -162,12 +181,16 @@ func (s *versions) restoreDiff(from, to int) store.Diff {
 func reversed(d *store.Diff) store.Diff {
 	revert := *d
 	revert.From, revert.To, revert.Removed, revert.Added = d.To, d.From, d.Added, d.Removed
+	revert.Attributes = nil
+	for _, a := range d.Attributes {
+		revert.Attributes = append(revert.Attributes, a.Reversed())
+	}
 	return revert
 }
 
-// condense combines all diffs into one.
+// condense combines the records of all diffs into one.
 func (path diffPath) condense() store.Diff {
-	path = slices.Clone(path)
+	path = slices.DeleteFunc(slices.Clone(path), func(d store.Diff) bool { return d.AttributesOnly() })
 	for i := range path { // a step between identical versions only changes the serial
 		if len(path[i].Removed)+len(path[i].Added) > 0 {
 			continue

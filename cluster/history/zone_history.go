@@ -22,9 +22,7 @@ func OfZone(view View, apex record.Name, limit int, signed bool) iter.Seq[Change
 	}
 	var last []store.Diff                           // at most the journal of one zone
 	wasDeleted, deleted := map[uint64]bool{}, false // wasDeleted: log indexes of changes that follow a deletion
-	trials := newTrialStatus(view)
 	for d := range all(apex) {
-		trials.addLater(&d.Attribution)
 		if deleted {
 			wasDeleted[d.Index] = true
 		}
@@ -37,11 +35,13 @@ func OfZone(view View, apex record.Name, limit int, signed bool) iter.Seq[Change
 		last = last[len(last)-limit:]
 	}
 	return func(yield func(ChangeEntry) bool) {
+		status := newUndoStatus(view)
 		for i := len(last) - 1; i >= 0; i-- {
 			d := &last[i]
 			e := visibleChange(view, apex, d, true)
 			e.Again = !d.Deleted && wasDeleted[d.Index]
-			trials.setStatus(&e, d.Attribution.Trial)
+			status.setStatus(&e, &d.Attribution)
+			status.addLater(apex, d.Change, &d.Attribution)
 			if !yield(e) {
 				return
 			}

@@ -89,6 +89,10 @@ func (c *Collector) Fill(st *NodeStatus) {
 	if st.Role == "leader" {
 		st.NotUndone = history.OverdueTrials(view, cmp.Or(st.ClusterClock, time.Now()))
 		fillConflicts(st, view, cmp.Or(st.ClusterClock, time.Now()))
+		st.PartlyUndone = map[string]string{}
+		for _, t := range history.PartlyUndoneTrials(view) {
+			st.PartlyUndone[t.ID] = t.Remains
+		}
 		st.FormerServers = c.former.servers(view, st.Left, time.Now())
 	}
 }

@@ -113,6 +113,10 @@ type NodeStatus struct {
 	ApplyPanics uint64   `json:"apply_panics,omitempty"`
 	NotUndone   []string `json:"trials_not_undone,omitempty"` // IDs of expired unconfirmed changes that could not be reverted yet; reported by the leader
 
+	// PartlyUndone maps the IDs of unconfirmed changes that were partly undone to the effects that
+	// remain. The leader reports it.
+	PartlyUndone map[string]string `json:"trials_partly_undone,omitempty"`
+
 	ChecksPaused time.Time `json:"checks_paused,omitzero"` // time since which health checks cannot update pools for lack of a leader; zero: they can
 
 	ConfigDiffers string `json:"config_differs,omitempty"` // how the configuration file differs from the active configuration

@@ -2,7 +2,9 @@ package monitor
 
 import (
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -88,6 +90,10 @@ func (l *warningList) addNode(n *NodeStatus, now time.Time) {
 		l.add("change %s was not confirmed and cannot be reverted: `eider confirm --undo %s` shows the reason, `eider confirm %s` keeps the change", id, id, id)
 	}
 	l.addConflicts(n)
+	for _, id := range slices.Sorted(maps.Keys(n.PartlyUndone)) {
+		l.add("change %s was not confirmed and only partly undone, since others have changed %s; check these, then run `eider confirm %s`",
+			id, n.PartlyUndone[id], id)
+	}
 	for _, f := range n.FormerServers {
 		l.add("%s", f)
 	}

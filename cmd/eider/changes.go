@@ -16,7 +16,7 @@ import (
 
 func changesCommand() *cli.Command {
 	return readCommand("changes", "list recent changes of all zones", "",
-		helpText("Newest first. Columns: time, index, zone, serials, user, number of removed (-) and added (+) records, and the first changed RRsets.\nThe changes come from the journals of the zones (`eider zone set ZONE journal=...`). It does not need a quorum.",
+		helpText("Newest first. Columns: time, index, zone, serials, number of the change for `eider undo`, user, number of removed (-) and added (+) records,\nnumber of RRsets in which only owners, leases or comments changed (~), and the first changed RRsets.\nThe changes come from the journals of the zones (`eider zone set ZONE journal=...`). It does not need a quorum.",
 			"eider changes",
 			"eider changes --since 24h --by alice",
 			"eider changes --name www.example.com --since 7d",

@@ -172,7 +172,7 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 		Action:                    unknownCommand,
 		// Help sorts the categories by name.
 		Commands: slices.Concat(
-			category("Basics", nodeCommand(), zoneCommands(), recordCommands(), queryCommand(), webCommand(), changesCommand()),
+			category("Basics", nodeCommand(), zoneCommands(), recordCommands(), queryCommand(), webCommand(), changesCommand(), undoCommand()),
 			category("DNS features", dnssecCommands(), viewCommands(), checkCommand(), templateCommands(), ownerCommands(), confirmCommand()),
 			category("Migration and backup", importCommand(), compareCommand(), backupCommand(), restoreCommand()),
 			category("Operation", clusterCommands(), configCommands(), tailCommand(), verifyCommand()),

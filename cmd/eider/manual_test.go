@@ -47,7 +47,7 @@ var commandGroups = []struct {
 	page, title string
 	commands    []string
 }{
-	{"records", "Record commands", []string{"record", "owner", "console", "changes", "confirm"}},
+	{"records", "Record commands", []string{"record", "owner", "console", "changes", "undo", "confirm"}},
 	{"zones", "Zone commands", []string{"zone", "template"}},
 	{"dnssec", "DNSSEC commands", []string{"dnssec"}},
 	{"views", "View and failover commands", []string{"view", "check"}},

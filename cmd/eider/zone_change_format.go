@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
 )
 
 // printZoneChange prints a change of a zone, and with --diff its records. If withZone is set, the
@@ -17,12 +19,37 @@ func printZoneChange(c *cli.Context, w io.Writer, e history.ChangeEntry, others 
 	if _, err := fmt.Fprintln(w, formatZoneChange(e, others)); err != nil || !c.Bool("diff") {
 		return err
 	}
-	for _, l := range e.Changes {
+	for _, l := range formatDiffLines(&e) {
 		if _, err := fmt.Fprintf(w, "   %s\n", l); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// formatDiffLines returns the records and attributes that a change removed and added.
+func formatDiffLines(e *history.ChangeEntry) (lines []string) {
+	withComment := func(text string, words ...string) string {
+		if comment := strings.TrimSpace(strings.Join(words, " ")); comment != "" {
+			return text + " ; " + comment
+		}
+		return text
+	}
+	for _, l := range e.Changes {
+		lines = append(lines, withComment(l.String(), operator.DescribeClaim(l.OwnerID, l.Expires)))
+	}
+	for _, l := range e.Attributes {
+		text, state := l.Sign+" "+l.Owner+" "+l.Type, ""
+		if l.RData == "" {
+			lines = append(lines, fmt.Sprintf("%s ; comment %q", text, l.Comment))
+			continue
+		}
+		if l.Disabled {
+			state = "disabled"
+		}
+		lines = append(lines, withComment(text+" "+l.RData, state, operator.DescribeClaim(l.OwnerID, l.Expires)))
+	}
+	return lines
 }
 
 func formatZoneChange(e history.ChangeEntry, others bool) string {
@@ -34,6 +61,9 @@ func formatZoneChange(e history.ChangeEntry, others bool) string {
 		what = "created or loaded"
 	default:
 		what = formatRecordCounts(e.Again, e.Removed, e.Added)
+		if e.Annotated > 0 {
+			what = strings.TrimPrefix(fmt.Sprintf("%s ~%d", what, e.Annotated), "SOA ")
+		}
 		if others && len(e.RRsets) > 0 {
 			what += " " + strings.Join(e.RRsets, ", ")
 		}
@@ -47,14 +77,18 @@ func formatZoneChange(e history.ChangeEntry, others bool) string {
 	if e.OwnerID != "" {
 		what = "owner=" + string(e.OwnerID) + " " + what
 	}
-	switch e.Trial {
+	switch status := cmp.Or(e.Trial, e.Undone); status {
 	case "":
 	case "pending":
 		what += " (to be confirmed)"
 	default:
-		what += " (" + e.Trial + ")"
+		what += " (" + status + ")"
 	}
-	return fmt.Sprintf("%s index=%d%s serial=%d->%d by=%q %s", e.Time.Format(time.RFC3339), e.Index, zone, e.From, e.To, orDash(e.By), what)
+	start := fmt.Sprintf("%s index=%d%s serial=%d->%d", e.Time.Format(time.RFC3339), e.Index, zone, e.From, e.To)
+	if e.Change != 0 { // older releases have no numbers
+		start += fmt.Sprintf(" change=%d", e.Change)
+	}
+	return fmt.Sprintf("%s by=%q %s", start, orDash(e.By), what)
 }
 
 // formatRecordCounts formats the number of removed and added records, or the restoration of a

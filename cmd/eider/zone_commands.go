@@ -120,7 +120,7 @@ func zoneCommands() *cli.Command {
 			readFlags(jsonFlag()),
 			parseSerialRange, diffZone),
 		clientCommand("rollback", "restore an earlier version of a zone", "ZONE SERIAL",
-			helpText("The zone gets the content of the given serial under a new serial, as a normal change that can be rolled back, too. This also works across loads and after a zone\nwas deleted and created again, while the history is kept. If the zone changes concurrently, the command is refused. To preview the effect: `eider zone diff ZONE SERIAL`.",
+			helpText("The zone gets the content of the given serial under a new serial, as a normal change that can be rolled back, too. This also works across loads and after a zone\nwas deleted and created again, while the history is kept. Records return with their owners, leases and comments; ended leases do not.\nRecords of other owners stay as they are, unless you give --owner or --force. To see the differences: `eider zone diff ZONE SERIAL`.",
 				"eider zone rollback example.com 17"),
 			connectionFlags(recordFlags(timeoutFlag(defaultTimeout), jsonFlag())...),
 			parseRollback, rollbackZone),

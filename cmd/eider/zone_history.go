@@ -89,7 +89,7 @@ func rollbackZone(ctx context.Context, c *cli.Context, node *client.Client, v zo
 	if err != nil {
 		return err
 	}
-	if err := printChangeDone(c, done, fmt.Sprintf("%s index=%d", done.Status, done.Index)); err != nil {
+	if err := printRestored(c, done); err != nil {
 		return err
 	}
 	return waitForSecondaries(c, node, zoneSerials(done.Zones)...)

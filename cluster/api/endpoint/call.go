@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
 )
@@ -57,6 +58,17 @@ type Call struct {
 	// SkipsAliases makes an ALIAS that the rules of a limited caller do not allow a conflict of its
 	// name, so that the other names of the change are applied.
 	SkipsAliases bool
+
+	// Omissions is added to the result of an undo or a rollback.
+	Omissions history.Omissions
+}
+
+// AgreedTime returns the time on which the nodes agree, if the backend knows it.
+func (env *Env) AgreedTime() time.Time {
+	if env.Admin == nil {
+		return time.Now()
+	}
+	return env.Admin.AgreedTime()
 }
 
 // WriteJSON sends v as the response.

@@ -22,6 +22,8 @@ type ChangeResult struct {
 	Behind   []string              `json:"behind,omitempty"`   // nodes that do not serve it yet
 	Conflict bool                  `json:"conflict,omitempty"` // steps that address records of other owners were skipped; note describes them
 
+	history.Omissions // of an undo or a rollback
+
 	Secondaries *SecondaryStatus `json:"secondaries,omitempty"` // with wait=secondaries
 }
 
@@ -34,7 +36,9 @@ type zoneSerial struct {
 // NewChangeResult returns the part of a result that the caller may see: a change can also affect
 // other zones, such as the parent zone.
 func (c *Call) NewChangeResult(res record.Result, diff []history.ChangeEntry) ChangeResult {
+	res = c.Omissions.Annotate(res)
 	out := ChangeResult{Status: res.Status.String(), Index: res.Index, Zones: []zoneSerial{}, Diff: diff, Note: res.Reason, Conflict: res.HasConflict(), Serving: c.servingNodes, Behind: c.laggingNodes, Secondaries: c.secondaries}
+	out.Omissions = c.Omissions
 	if view := c.Backend.Here(); view != nil && c.IsRestricted() {
 		defer view.Close()
 		restricted := c.Restrict(view)

@@ -127,10 +127,22 @@ func visibleEntries(view operator.Reader, entries []history.ChangeEntry) []histo
 	if _, restricted := view.(*restrictedView); !restricted {
 		return entries
 	}
-	return slices.DeleteFunc(entries, func(e history.ChangeEntry) bool {
+	entries = slices.DeleteFunc(entries, func(e history.ChangeEntry) bool {
 		apex, err := record.ParseName(e.Zone)
 		return err != nil || !IsChangeVisible(view, apex, e.OwnerID)
 	})
+	for i := range entries {
+		HideOthersAttributes(view, &entries[i])
+	}
+	return entries
+}
+
+// HideOthersAttributes removes the comments and the records of others from a change of a limited
+// caller. Comments of others go with its last record.
+func HideOthersAttributes(view operator.Reader, e *history.ChangeEntry) {
+	if apex, _ := record.ParseName(e.Zone); IsLimited(view, apex) {
+		e.Attributes = slices.DeleteFunc(e.Attributes, func(l history.AttributeLine) bool { return l.OwnerID != e.OwnerID })
+	}
 }
 
 // Unrestricted returns the complete view behind a restrictedView.
@@ -161,7 +173,7 @@ func (c *Call) checkPermission(change *record.Change) error {
 	}
 	for i := range change.Ops {
 		op := &change.Ops[i]
-		if op.Kind == record.OpConfirm || op.Kind == record.OpWriter { // any change may be pending; operator.Authorize checks the owner
+		if op.Kind.Marker() && op.Kind != record.OpOverrule { // any change may be pending; operator.Authorize checks the owner
 			continue
 		}
 		if !isRecordOp(op) {
@@ -186,7 +198,7 @@ func (c *Call) checkPermission(change *record.Change) error {
 // checkPrecondition returns an error if a precondition refers to an invisible zone. It sets the
 // zone of the precondition.
 func checkPrecondition(view operator.Reader, pre *record.Precondition) error {
-	if pre.Kind == record.PreSerialIs {
+	if pre.Kind == record.PreSerialIs || pre.Kind == record.PreNamesUnchanged {
 		if _, ok := record.ZoneAt(view, pre.Owner); !ok {
 			return ZoneNotFound(pre.Owner)
 		}

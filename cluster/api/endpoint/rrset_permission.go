@@ -22,6 +22,8 @@ func isRecordOp(op *record.Op) bool {
 	switch op.Kind {
 	case record.OpAdd, record.OpRemove, record.OpRemoveRRset, record.OpReplaceRRset, record.OpNote:
 		return true
+	case record.OpAttributes:
+		return op.Type != 0
 	}
 	return false
 }

@@ -72,7 +72,8 @@ func (c *Call) checkTrialZones(rules *access.Snapshot, t *history.OpenTrial) err
 // trialRRsets returns the RRsets that the reverse of a pending change modifies. It returns an error
 // if that has effects which no access rule can allow.
 func (c *Call) trialRRsets(view operator.Reader, t *history.OpenTrial, isUndo bool) (sets []rrsetRef, err error) {
-	reverse, _, err := history.Undo(view, t, zoneconfig.SettingKey)
+	plan, err := (&history.Restorer{View: view, Now: c.AgreedTime(), SettingName: zoneconfig.SettingKey}).UndoTrial(t)
+	reverse := plan.Change
 	if err != nil {
 		if isUndo {
 			return nil, ChangeError(err)
@@ -83,7 +84,8 @@ func (c *Call) trialRRsets(view operator.Reader, t *history.OpenTrial, isUndo bo
 	for i := range reverse.Ops {
 		switch op := &reverse.Ops[i]; {
 		case op.Kind.Marker(), op.Kind == record.OpTouch, history.EndsTrial(op):
-		case op.Kind == record.OpZoneReturn && !isUndo: // a large change of a signed zone was applied as a load
+		case (op.Kind == record.OpZoneReturn || op.Kind == record.OpAttributes && op.Type == 0) && !isUndo:
+			// A large change of a signed zone was applied as a load.
 		case isRecordOp(op):
 			sets = append(sets, rrsetsToAuthorize(view, op)...)
 			if op.Type.IsAddressSource() {

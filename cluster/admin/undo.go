@@ -1,0 +1,185 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// AgreedTime returns the time on which the nodes agree.
+func (s *Server) AgreedTime() time.Time { return s.clock() }
+
+// restorer returns the builder of undos and rollbacks for a view.
+func (s *Server) restorer(view operator.Reader) *history.Restorer {
+	return &history.Restorer{View: view, Now: s.clock(), SettingName: zoneconfig.SettingKey}
+}
+
+// planner builds an undo or a rollback, including its options.
+type planner func(view operator.Reader) (history.Plan, error)
+
+// maxUndoAttempts limits the retries after concurrent changes.
+const maxUndoAttempts = 20
+
+// applyPlan proposes the change of a plan, unless it is empty. After a conflict with another change,
+// it builds the plan again. A change with more than maxOps ops is refused with CauseSignatures.
+func (s *Server) applyPlan(ctx context.Context, caller operator.Caller, maxOps int, build planner) (record.Result, history.Plan, error) {
+	for attempt := 1; ; attempt++ {
+		res, plan, err := s.attemptPlan(ctx, caller, maxOps, build)
+		if err != nil || res.Status != record.Refused || !isConflict(res.Cause) || attempt == maxUndoAttempts {
+			return res, plan, err
+		}
+	}
+}
+
+func (s *Server) attemptPlan(ctx context.Context, caller operator.Caller, maxOps int, build planner) (record.Result, history.Plan, error) {
+	view, err := s.confirmedView(ctx)
+	if err != nil {
+		return record.Result{}, history.Plan{}, err
+	}
+	defer view.Close()
+	plan, err := build(view)
+	if err != nil || !plan.HasEffect() {
+		return record.Result{Status: record.Unchanged, Index: view.Index()}, plan, err
+	}
+	tooLarge := plan.Change.Fits()
+	if tooLarge == nil && len(plan.Change.Ops) > maxOps {
+		tooLarge = errors.New("the change is too large")
+	}
+	if tooLarge != nil {
+		return record.Result{Status: record.Refused, Cause: record.CauseSignatures, Reason: tooLarge.Error()}, plan, nil
+	}
+	res, err := s.doOrLoad(ctx, caller, plan.Change)
+	return res, plan, err
+}
+
+// confirmedView returns a view with all acknowledged changes, which the caller must close.
+func (s *Server) confirmedView(ctx context.Context) (operator.Reader, error) {
+	view, confirmed, err := s.View(ctx)
+	if err == nil && !confirmed {
+		view.Close()
+		return nil, operator.ErrNoLeader
+	}
+	return view, err
+}
+
+// isConflict reports whether a change was refused because the zone has changed.
+func isConflict(c record.Cause) bool {
+	return c == record.CauseSerial || c == record.CauseNXRRset || c == record.CauseYXRRset || c == record.CauseExists || c == record.CauseNoZone
+}
+
+// PlanUndo returns the undo of a change. The options are not added to its change.
+func (s *Server) PlanUndo(view operator.Reader, c *history.Change, options operator.ChangeOptions) (history.Plan, error) {
+	if _, pending := c.Trial(view); pending && options.Confirm != 0 {
+		return history.Plan{}, fmt.Errorf("cannot undo change %d with confirmation: it is waiting for confirmation itself", c.Number)
+	}
+	return s.restorer(view).UndoChange(c)
+}
+
+// ParseChangeNumber parses the number of a change in the history.
+func ParseChangeNumber(text string) (uint64, error) {
+	number, err := strconv.ParseUint(text, 10, 63)
+	if err != nil || number == 0 {
+		return 0, fmt.Errorf("invalid change %q; give the number that `eider changes` shows as change=", operator.Truncate(text))
+	}
+	return number, nil
+}
+
+// postUndo reverses a change of the history.
+func (s *Server) postUndo(r *request) (any, error) {
+	number, err := ParseChangeNumber(r.query.Get("change"))
+	if err != nil {
+		return nil, err
+	}
+	return s.servePlan(r, s.applyPlan, func(view operator.Reader, options operator.ChangeOptions) (history.Plan, error) {
+		change, err := history.FindChange(view, number)
+		if err != nil {
+			return history.Plan{}, withStatus(http.StatusNotFound, err)
+		}
+		plan, err := s.PlanUndo(view, &change, options)
+		return plan, withStatus(http.StatusConflict, err)
+	})
+}
+
+// postRollback restores the content that a zone had at a serial, with a new serial.
+func (s *Server) postRollback(r *request) (any, error) {
+	serial, err := r.number("serial", 0)
+	if r.query.Get("serial") == "" {
+		err = errors.New("serial: missing serial to restore")
+	}
+	if err != nil {
+		return nil, err
+	}
+	var zone record.Zone
+	once := s.attemptPlan // another attempt would revert a change that the caller has not seen
+	out, err := s.servePlan(r, once, func(view operator.Reader, options operator.ChangeOptions) (plan history.Plan, err error) {
+		if zone, err = r.zone(view); err != nil {
+			return plan, err
+		}
+		owner, err := r.caller().ResolveOwner(options.Owner)
+		if err != nil {
+			return plan, err
+		}
+		plan, err = s.restorer(view).Rollback(zone, serial, owner, options.Force)
+		return plan, withStatus(http.StatusConflict, err)
+	})
+	if err == nil && len(out.Zones) == 0 { // it keeps its serial
+		out.Zones = []client.ZoneInfo{{Zone: zone.Apex.String(), Serial: zone.Serial}}
+	}
+	return out, err
+}
+
+// servePlan applies or previews a plan with the options of the request.
+func (s *Server) servePlan(r *request, apply func(context.Context, operator.Caller, int, planner) (record.Result, history.Plan, error),
+	plan func(operator.Reader, operator.ChangeOptions) (history.Plan, error),
+) (client.ChangeResult, error) {
+	timeout, timeoutErr := r.timeout(s.changeTimeout())
+	options, optionsErr := operator.ParseChangeOptions(r.query)
+	if err := cmp.Or(timeoutErr, optionsErr); err != nil {
+		return client.ChangeResult{}, err
+	}
+	build := func(view operator.Reader) (history.Plan, error) {
+		p, err := plan(view, options)
+		options.AddTo(&p.Change)
+		return p, err
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), timeout)
+	defer cancel()
+	if r.query.Get("dry_run") == "1" {
+		return s.previewPlan(ctx, r.caller(), build)
+	}
+	res, p, err := apply(ctx, r.caller(), record.MaxOps, build)
+	return planResponse(res, &p, err)
+}
+
+func (s *Server) previewPlan(ctx context.Context, caller operator.Caller, build planner) (client.ChangeResult, error) {
+	view, err := s.confirmedView(ctx)
+	if err != nil {
+		return changeResponse(record.Result{}, err)
+	}
+	defer view.Close()
+	res, diff := record.Result{Status: record.Unchanged}, []history.ChangeEntry(nil)
+	plan, err := build(view)
+	if err == nil && plan.HasEffect() {
+		res, diff, err = s.PreviewChange(view, caller, plan.Change)
+	}
+	out, err := planResponse(res, &plan, err)
+	out.Index, out.DryRun, out.Diff = view.Index(), true, diff
+	return out, err
+}
+
+// planResponse returns the response to an undo or a rollback.
+func planResponse(res record.Result, plan *history.Plan, err error) (client.ChangeResult, error) {
+	out, err := changeResponse(plan.Annotate(res), err)
+	out.Omissions = plan.Omissions
+	return out, err
+}

@@ -1,0 +1,103 @@
+package history
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// AttributeLine is a state before or after a change that is not visible in its served records: a
+// record with its attributes, or a comment of an RRset.
+type AttributeLine struct {
+	Sign     string         `json:"sign"` // "-" before, "+" after
+	Owner    string         `json:"owner"`
+	Type     string         `json:"type"`
+	RData    string         `json:"rdata,omitempty"`
+	OwnerID  record.OwnerID `json:"owned_by,omitempty"`
+	Expires  time.Time      `json:"expires,omitzero"`
+	Disabled bool           `json:"disabled,omitempty"`
+	Comment  string         `json:"comment,omitempty"`
+}
+
+func (r *Record) setClaim(c record.Claim) {
+	if r.OwnerID = c.Owner; c.Expires != 0 {
+		r.Expires = time.Unix(c.Expires, 0).UTC()
+	}
+}
+
+func claimKey(r Record) string { return strings.ToLower(r.Owner) + " " + r.Type + " " + r.RData }
+
+// signedAttributes returns the attributes before and after a change, each with its sign.
+func signedAttributes(a *store.AttributeDiff) map[string]*record.Attributes {
+	return map[string]*record.Attributes{"-": &a.Removed, "+": &a.Added}
+}
+
+// claimsByRecord returns the claims that a change removed and added, by sign and claimKey.
+func claimsByRecord(d *store.Diff) map[string]record.Claim {
+	claims := map[string]record.Claim{}
+	for i := range d.Attributes {
+		a := &d.Attributes[i]
+		for sign, side := range signedAttributes(a) {
+			for _, c := range side.Claims {
+				claims[sign+claimKey(recordOf(record.RRset{Owner: a.Owner, Type: a.Type}, c.RData))] = c
+			}
+		}
+	}
+	return claims
+}
+
+// attributeLines returns the changes of attributes that the lines of served records do not show.
+func attributeLines(d *store.Diff) (lines []AttributeLine) {
+	if len(d.Attributes) == 0 {
+		return nil
+	}
+	served := map[string][][]byte{} // by sign and rrsetKey
+	for sign, sets := range map[string][]record.RRset{"-": d.Removed, "+": d.Added} {
+		for _, set := range sets {
+			served[sign+rrsetKey(set.Owner, set.Type)] = set.Data
+		}
+	}
+	for i := range d.Attributes {
+		a := &d.Attributes[i]
+		key := rrsetKey(a.Owner, a.Type)
+		lines = appendAttributeLines(lines, "-", a, served["-"+key], served["+"+key])
+		reversed := a.Reversed()
+		lines = appendAttributeLines(lines, "+", &reversed, served["+"+key], served["-"+key])
+	}
+	return lines
+}
+
+// appendAttributeLines appends the lines for a.Removed. shown contains the served records that have
+// a line with this sign, and opposite those with the other sign.
+func appendAttributeLines(lines []AttributeLine, sign string, a *store.AttributeDiff, shown, opposite [][]byte) []AttributeLine {
+	this, other := &a.Removed, &a.Added
+	onlyHere := record.WithoutRData(a.Type, this.Note.Disabled, other.Note.Disabled)
+	if this.Note.TTL != other.Note.TTL {
+		onlyHere = this.Note.Disabled
+	}
+	data := slices.Clone(onlyHere)
+	for _, c := range this.Claims {
+		data = append(data, c.RData)
+	}
+	for _, c := range other.Claims { // a record that exists on both sides, here without a claim
+		if !record.HasRData(a.Type, opposite, c.RData) && !record.HasRData(a.Type, other.Note.Disabled, c.RData) {
+			data = append(data, c.RData)
+		}
+	}
+	for _, rdata := range record.WithoutRDataFold(a.Type, record.SortRData(a.Type, data), shown) {
+		r := recordOf(record.RRset{Owner: a.Owner, Type: a.Type}, rdata)
+		r.setClaim(this.Claims.Of(a.Type, rdata))
+		disabled := record.HasRData(a.Type, this.Note.Disabled, rdata)
+		lines = append(lines, AttributeLine{Sign: sign, Owner: r.Owner, Type: r.Type, RData: r.RData, OwnerID: r.OwnerID, Expires: r.Expires, Disabled: disabled})
+	}
+	for _, c := range this.Note.UserComments() {
+		if !slices.Contains(other.Note.Comments, c) {
+			lines = append(lines, AttributeLine{Sign: sign, Owner: a.Owner.String(), Type: zonefile.TypeString(a.Type), Comment: c.Text})
+		}
+	}
+	return lines
+}

@@ -1,0 +1,250 @@
+package history
+
+import (
+	"bytes"
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// nameState contains the RRsets of one name at one time, with their attributes. RRsets that the
+// cluster generates as a whole have only their comments.
+type nameState map[rrsetID]rrsetState
+
+// rrsetID identifies an RRset of a name. The records of each view and type are an RRset of their own.
+type rrsetID struct {
+	view string
+	t    record.Type
+}
+
+// rrsetState is an RRset with its attributes. The zero value is an RRset that does not exist.
+type rrsetState struct {
+	owner            record.Name // in its original letter case
+	ttl, disabledTTL uint32
+	records          []recordState // sorted by rdata
+	sigs             [][]byte      // by another server
+	comments         []record.Comment
+}
+
+// recordState is a record with its attributes. The zero value is a record that does not exist.
+type recordState struct {
+	record.Claim
+	exists, disabled bool
+	generated        bool // in an RRset that can also have records of users
+}
+
+// same reports whether two states of a record are equal, apart from the renewal of a lease.
+func (r recordState) same(other recordState) bool {
+	return r.exists == other.exists && r.disabled == other.disabled && r.SameTerms(other.Claim) && bytes.Equal(r.RData, other.RData)
+}
+
+func (r recordState) isServed() bool { return r.exists && !r.disabled }
+
+func (s *rrsetState) search(t record.Type, rdata []byte) (at int, found bool) {
+	return slices.BinarySearchFunc(s.records, rdata, func(r recordState, d []byte) int { return record.CompareRData(t, r.RData, d) })
+}
+
+// written returns the state of a record. A generated record counts as absent.
+func (s *rrsetState) written(t record.Type, rdata []byte) recordState {
+	if at, found := s.search(t, rdata); found && !s.records[at].generated {
+		return s.records[at]
+	}
+	return recordState{}
+}
+
+// put replaces the state of a record. It does not modify the records that s shares with its copies.
+func (s *rrsetState) put(t record.Type, rdata []byte, r recordState) {
+	at, found := s.search(t, rdata)
+	rest := s.records[at:]
+	if found {
+		rest = rest[1:]
+	}
+	if r.exists {
+		s.records = slices.Concat(s.records[:at], []recordState{r}, rest)
+	} else if found && !s.records[at].generated {
+		s.records = slices.Concat(s.records[:at], rest)
+	}
+}
+
+// served returns the rdata of the records that are not disabled.
+func (s *rrsetState) served() (data [][]byte) {
+	for _, r := range s.records {
+		if !r.disabled {
+			data = append(data, r.RData)
+		}
+	}
+	return data
+}
+
+// servesWritten reports whether the RRset has a served record that is not generated.
+func (s *rrsetState) servesWritten() bool {
+	return slices.ContainsFunc(s.records, func(r recordState) bool { return !r.disabled && !r.generated })
+}
+
+// attributes returns the claims and the note of the RRset as the store has them.
+func (s *rrsetState) attributes() record.Attributes {
+	a := record.Attributes{Note: record.Note{Comments: s.comments}}
+	for _, r := range s.records {
+		if r.Owner != "" || r.Expires != 0 {
+			a.Claims = append(a.Claims, r.Claim)
+		}
+		if r.disabled {
+			a.Note.TTL, a.Note.Disabled = s.disabledTTL, append(a.Note.Disabled, r.RData)
+		}
+	}
+	return a
+}
+
+// rdataOf returns the rdata of the records in any of the states, each once.
+func rdataOf(t record.Type, states ...*rrsetState) (data [][]byte) {
+	for _, s := range states {
+		for _, r := range s.records {
+			data = append(data, r.RData)
+		}
+	}
+	return record.SortRData(t, data)
+}
+
+// rrsetsOf returns the RRsets in any of the states, in order.
+func rrsetsOf(states ...nameState) (ids []rrsetID) {
+	for _, s := range states {
+		ids = slices.AppendSeq(ids, maps.Keys(s))
+	}
+	slices.SortFunc(ids, func(a, b rrsetID) int { return cmp.Or(cmp.Compare(a.view, b.view), cmp.Compare(a.t, b.t)) })
+	return slices.Compact(ids)
+}
+
+// storedType returns the type under which the store has an RRset.
+func (id rrsetID) storedType() record.Type {
+	if id.view != "" {
+		return record.TypeView
+	}
+	return id.t
+}
+
+// describe returns the RRset as users write it.
+func (id rrsetID) describe(name record.Name) string {
+	text, t := strings.TrimSuffix(name.String(), "."), zonefile.TypeString(id.t)
+	if id.view != "" {
+		text += "@" + id.view
+	}
+	if id.t == record.Nothing {
+		t = record.NothingText
+	}
+	return text + " " + t
+}
+
+// has reports whether the name has served records of a type outside of views.
+func (n nameState) has(t record.Type) bool {
+	set := n[rrsetID{t: t}]
+	return set.servesWritten()
+}
+
+// isInconsistent reports whether the records of a view exclude each other. The state machine does
+// not decide this for an undo, which is lenient so that it can restore whatever a zone contained.
+func (n nameState) isInconsistent(view string) bool {
+	var cnames, dnames, sources, addresses, all int
+	for id, set := range n {
+		if id.view != view || !set.servesWritten() || id.t == record.Nothing || id.t == record.TypeNSEC {
+			continue
+		}
+		count := len(set.served())
+		all += count
+		switch {
+		case id.t == record.TypeCNAME:
+			cnames += count
+		case id.t == record.TypeDNAME:
+			dnames += count
+		case id.t.IsAddressSource():
+			sources += count
+		case id.t.Address():
+			addresses += count
+		}
+	}
+	return cnames > 0 && all > 1 || dnames > 1 || sources > 0 && sources+addresses > 1
+}
+
+// servedRRsets returns the RRsets as the store has them, sorted by type.
+func (n nameState) servedRRsets(name record.Name) (sets []record.RRset) {
+	views := record.RRset{Owner: name, Type: record.TypeView}
+	for _, id := range rrsetsOf(n) {
+		set := n[id]
+		data := set.served()
+		if id.view == "" && len(data)+len(set.sigs) > 0 {
+			sets = append(sets, record.RRset{Owner: cmp.Or(set.owner, name), Type: id.t, TTL: set.ttl, Data: data, Sigs: set.sigs})
+		}
+		for i := 0; id.view != "" && i < len(data); i++ {
+			views.Owner = cmp.Or(set.owner, name)
+			views.Data = append(views.Data, (&record.InView{View: id.view, Type: id.t, TTL: set.ttl, RData: data[i]}).RDataOf())
+		}
+	}
+	if views.Data = record.SortRData(record.TypeView, views.Data); len(views.Data) > 0 {
+		sets = append(sets, views)
+	}
+	slices.SortFunc(sets, func(a, b record.RRset) int { return cmp.Compare(a.Type, b.Type) })
+	return sets
+}
+
+// addServed adds the records of a stored RRset.
+func (n nameState) addServed(set *record.RRset) {
+	if set.Type != record.TypeView {
+		s := rrsetState{owner: set.Owner, ttl: set.TTL, sigs: set.Sigs}
+		for _, data := range set.Data {
+			s.records = append(s.records, recordState{Claim: record.Claim{RData: data}, exists: true})
+		}
+		n[rrsetID{t: set.Type}] = s
+		return
+	}
+	for _, data := range set.Data {
+		v, _ := record.SplitInView(data)
+		id := rrsetID{v.View, v.Type}
+		s := n[id]
+		s.owner, s.ttl = set.Owner, v.TTL
+		s.put(v.Type, v.RData, recordState{Claim: record.Claim{RData: v.RData}, exists: true})
+		n[id] = s
+	}
+}
+
+// addAttributes adds the attributes of a stored RRset. Claims without a record are ignored.
+func (n nameState) addAttributes(t record.Type, a *record.Attributes) {
+	s := n[rrsetID{t: t}]
+	s.disabledTTL, s.comments = a.Note.TTL, a.Note.Comments
+	for _, data := range a.Note.Disabled {
+		if _, served := s.search(t, data); !served {
+			s.put(t, data, recordState{Claim: record.Claim{RData: data}, exists: true, disabled: true})
+		}
+	}
+	for i := range s.records {
+		r := &s.records[i]
+		claim := a.Claims.Of(t, r.RData)
+		claim.RData = r.RData // in its letter case
+		r.Claim = claim
+	}
+	n[rrsetID{t: t}] = s
+}
+
+// markGenerated applies the classes of the records of a zone.
+func (n nameState) markGenerated(name record.Name, classes record.Classifier) {
+	hasSource := n.has(record.TypePool) || n.has(record.TypeAlias)
+	classes.HasAddressSource = func(record.Name) bool { return hasSource }
+	for id, set := range n {
+		if id.view != "" {
+			continue
+		}
+		if classes.GeneratesRRset(name, id.t) {
+			set.records, set.sigs = slices.DeleteFunc(set.records, recordState.isServed), nil
+		}
+		if classes.GeneratesRRset(name, record.TypeRRSIG) {
+			set.sigs = nil
+		}
+		for i := range set.records {
+			r := &set.records[i]
+			r.generated = !r.disabled && classes.ClassOf(name, id.t, r.Claim) == record.ClassGenerated
+		}
+		n[id] = set
+	}
+}

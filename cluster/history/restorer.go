@@ -1,0 +1,268 @@
+package history
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Restorer builds the changes that restore earlier states: undos and rollbacks. Both determine the
+// wanted state of each name from its past and current states, and write the difference.
+type Restorer struct {
+	View View
+	Now  time.Time // the agreed time; leases that have ended by then are not restored
+
+	SettingName func(record.ZoneSetting) string // names the settings of a zone that an undo leaves alone
+}
+
+// Plan is an undo or a rollback. It shares memory with the view.
+type Plan struct {
+	Change record.Change
+	Omissions
+}
+
+// Omissions describes what an undo or a rollback does not restore.
+type Omissions struct {
+	NotUndone   []string `json:"not_undone,omitempty"`   // RRsets and settings that stay as they are because of later changes
+	OtherOwners int      `json:"other_owners,omitempty"` // number of records that a rollback leaves alone because of their owners
+	EndedLeases int      `json:"ended_leases,omitempty"` // number of records that are not restored because their leases have ended
+	Incomplete  bool     `json:"incomplete,omitempty"`   // the history lacks changes of attributes that a rollback should revert
+}
+
+// HasEffect reports whether the change has other operations than markers.
+func (p *Plan) HasEffect() bool { return len(p.Change.Ops) > 0 && !p.Change.Ops[0].Kind.Marker() }
+
+// Annotate returns the result of the change with a note about the omissions.
+func (p *Omissions) Annotate(res record.Result) record.Result {
+	if note := p.note(); note != "" && res.Status != record.Refused {
+		res.Reason = strings.TrimSuffix(note+"; "+res.Reason, "; ")
+	}
+	return res
+}
+
+// maxNotUndone is the maximum number of unreverted items that are listed.
+const maxNotUndone = 20
+
+// listNotUndone returns the first items of NotUndone as text.
+func (p *Omissions) listNotUndone() string {
+	if more := len(p.NotUndone) - maxNotUndone; more > 0 {
+		return fmt.Sprintf("%s, %d more", strings.Join(p.NotUndone[:maxNotUndone], ", "), more)
+	}
+	return strings.Join(p.NotUndone, ", ")
+}
+
+func (p *Omissions) note() string {
+	var notes []string
+	if len(p.NotUndone) > 0 {
+		notes = append(notes, "not reverted, since it was changed again: "+p.listNotUndone())
+	}
+	if p.OtherOwners > 0 {
+		notes = append(notes, fmt.Sprintf("records of other owners that were not rolled back: %d; "+
+			"to include them, use --owner NAME or --force", p.OtherOwners))
+	}
+	if p.EndedLeases > 0 {
+		notes = append(notes, fmt.Sprintf("records whose lease has ended and that were not restored: %d", p.EndedLeases))
+	}
+	if p.Incomplete {
+		notes = append(notes, "some changes of owners and comments are no longer in the history, and were not reverted")
+	}
+	return strings.Join(notes, "; ")
+}
+
+// Include adds what an earlier step of the same undo has not restored.
+func (p *Plan) Include(earlier *Plan) {
+	p.NotUndone = slices.Concat(earlier.NotUndone, p.NotUndone)
+	p.EndedLeases += earlier.EndedLeases
+}
+
+// hasAttributeLevel reports whether the cluster accepts changes with record.OpRestoring.
+func hasAttributeLevel(view View) bool {
+	level := setting(view, record.SettingLevel)
+	return len(level) == 2 && binary.BigEndian.Uint16(level) >= record.AttributesLevel
+}
+
+// setting returns the value of a setting of the cluster, or nil.
+func setting(view View, n record.Setting) []byte {
+	if v, ok := view.(interface{ Setting(record.Setting) []byte }); ok {
+		return v.Setting(n)
+	}
+	return nil
+}
+
+// finish adds the marker to the change of a plan.
+func (r *Restorer) finish(p *Plan) {
+	if len(p.Change.Ops) > 0 && hasAttributeLevel(r.View) {
+		p.Change.Ops = append(p.Change.Ops, record.Restoring())
+	}
+}
+
+// restoredRecord returns the state in which a record is restored. A renewed lease stays, and a
+// lease that has ended is not revived.
+func (r *Restorer) restoredRecord(past, current recordState) (restored recordState, leaseEnded bool) {
+	past.Claim = past.Restored(current.Claim)
+	if past.Expires != 0 && past.Expires <= r.Now.Unix() && current.Expires == 0 {
+		return recordState{}, true
+	}
+	return past, false
+}
+
+// zoneRestore collects the operations that restore the records of one zone.
+type zoneRestore struct {
+	*Restorer
+	plan    *Plan
+	current *zoneState
+	start   *zoneState // the state that the operations modify: current, or a retained version
+
+	attributeLevel               bool
+	pre                          []record.Precondition // on each RRset, below record.AttributesLevel
+	removals, others, attributes []record.Op
+}
+
+// newZoneRestore starts a restore. If the base of past is not nil and not current, the zone first
+// returns to it.
+func (r *Restorer) newZoneRestore(plan *Plan, s *versions, past *zoneState) *zoneRestore {
+	z := &zoneRestore{Restorer: r, plan: plan, current: s.storedState(len(s.list) - 1), attributeLevel: hasAttributeLevel(r.View)}
+	if z.start = z.current; past != nil && past.base.ID != s.zone.ID {
+		z.start = past.atBase()
+	}
+	return z
+}
+
+func (z *zoneRestore) returnsToVersion() bool { return z.start != z.current }
+
+// keepConsistent leaves those views of a name alone in which the wanted records could not exist
+// together, and returns their RRsets that should have changed.
+func (z *zoneRestore) keepConsistent(name record.Name, wanted, past, current nameState) (kept []rrsetID) {
+	ids := rrsetsOf(wanted, current)
+	invalid := map[string]bool{}
+	for _, id := range ids {
+		invalid[id.view] = wanted.isInconsistent(id.view) && !past.isInconsistent(id.view)
+	}
+	for _, id := range ids {
+		want, is := wanted[id], current[id]
+		if !invalid[id.view] && (id != rrsetID{t: record.TypeDS} || !z.addsStaleDS(name, &want, &is)) {
+			continue
+		}
+		if wanted[id] = is; !slices.EqualFunc(want.records, is.records, recordState.same) {
+			kept = append(kept, id)
+		}
+	}
+	return kept
+}
+
+// addsStaleDS reports whether the wanted RRset adds a DS record for a key that a child zone of this
+// cluster does not have. Validators might then reject that zone.
+func (z *zoneRestore) addsStaleDS(name record.Name, wanted, current *rrsetState) bool {
+	child, ok := record.ZoneAt(z.View, name)
+	if !ok || name.Equal(z.current.zone.Apex) {
+		return false
+	}
+	keys := draft.RRsetIn(z.View, child.ID, name, record.TypeDNSKEY).Data
+	return slices.ContainsFunc(record.WithoutRData(record.TypeDS, wanted.served(), current.served()), func(ds []byte) bool {
+		return !slices.ContainsFunc(keys, func(key []byte) bool { return len(ds) > 3 && string(record.DSOf(name, key, ds[3])) == string(ds) })
+	})
+}
+
+// write adds the operations that give a name the wanted state.
+func (z *zoneRestore) write(name record.Name, wanted, current nameState) error {
+	from := current
+	if z.returnsToVersion() {
+		from = z.start.at(name)
+	}
+	for id, set := range wanted {
+		if id.view == "" && !record.SurvivesReplacement(id.t, wanted.has) {
+			set.records = slices.DeleteFunc(slices.Clone(set.records), func(r recordState) bool { return r.generated })
+			wanted[id] = set
+		}
+	}
+	apex := z.current.zone.Apex
+	ops := draft.Compare(apex, slices.Values(from.servedRRsets(name)), slices.Values(wanted.servedRRsets(name)), record.OpLenient, false).Ops()
+	for _, op := range ops {
+		if op.Kind == record.OpRemove || op.Kind == record.OpRemoveRRset {
+			z.removals = append(z.removals, op)
+		} else {
+			z.others = append(z.others, op)
+		}
+		z.requireUnchanged(&op)
+	}
+	for _, id := range rrsetsOf(wanted, from) {
+		if id.view != "" {
+			continue
+		}
+		want, was, is := wanted[id], from[id], current[id]
+		staleClaims := z.returnsToVersion() && len(is.attributes().Claims) > 0 && len(want.records) > 0
+		if err := z.writeAttributes(name, id.t, &want, &was, staleClaims); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// writeAttributes adds the operations that give an RRset the wanted attributes, unless the state
+// machine does so by dropping those of removed records.
+func (z *zoneRestore) writeAttributes(name record.Name, t record.Type, wanted, from *rrsetState, always bool) error {
+	want, left := wanted.attributes(), from.attributes()
+	left.Claims = slices.DeleteFunc(left.Claims, func(c record.Claim) bool {
+		_, stays := wanted.search(t, c.RData)
+		return !stays
+	})
+	sameClaims := len(want.Claims.Without(t, left.Claims))+len(left.Claims.Without(t, want.Claims)) == 0
+	apex := z.current.zone.Apex
+	if z.attributeLevel && (always || !sameClaims || !want.Note.Equal(&left.Note)) {
+		op, err := record.SetAttributes(apex, name, t, &want)
+		z.attributes = append(z.attributes, op)
+		return err
+	}
+	if want.Note.Equal(&left.Note) {
+		return nil
+	}
+	enabled := record.WithoutRData(t, left.Note.Disabled, want.Note.Disabled)
+	if len(enabled) > 0 { // before they are added again
+		z.removals = append(z.removals, record.Op{Kind: record.OpRemove, Flags: record.OpNoted, Zone: apex, Owner: name, Type: t, Data: enabled})
+	}
+	op, err := record.NoteOp(apex, name, t, want.Note.TTL, append([]record.Comment{}, want.Note.Comments...), want.Note.Disabled)
+	z.attributes = append(z.attributes, op)
+	return err
+}
+
+// requireUnchanged adds the precondition that the RRset of an operation has its current records.
+func (z *zoneRestore) requireUnchanged(op *record.Op) {
+	if z.attributeLevel || op.Type == record.TypeRRSIG {
+		return
+	}
+	pre := record.Precondition{Kind: record.PreRRsetEquals, Zone: op.Zone, Owner: op.Owner, Type: op.Type}
+	if pre.Data = draft.RRsetIn(z.View, z.current.zone.ID, op.Owner, op.Type).Data; len(pre.Data) == 0 {
+		pre.Kind = record.PreRRsetAbsent
+	}
+	z.pre = append(z.pre, pre)
+}
+
+// addToPlan adds the operations and their preconditions to the plan. Below record.AttributesLevel,
+// these cover the RRsets if perRRset is set and they fit, and otherwise the whole zone.
+func (z *zoneRestore) addToPlan(perRRset bool) {
+	zone := z.current.zone
+	var ops []record.Op
+	if z.returnsToVersion() && z.start.ownAttributes {
+		ops = append(ops, record.ReturnAttributes(zone.Apex, z.start.base.Serial))
+	}
+	if z.returnsToVersion() {
+		ops = append(ops, record.Op{Kind: record.OpZoneReturn, Owner: zone.Apex, TTL: z.start.base.Serial})
+	}
+	ops = slices.Concat(ops, z.removals, z.others, z.attributes)
+	pre := z.pre
+	switch {
+	case len(ops) == 0:
+		return
+	case z.attributeLevel:
+		pre = []record.Precondition{record.NamesUnchanged(zone, z.View.Index())}
+	case !perRRset || z.returnsToVersion() || (&record.Change{Pre: pre, Ops: ops}).Size() > record.MaxChange/2:
+		pre = []record.Precondition{{Kind: record.PreSerialIs, Owner: zone.Apex, Serial: zone.Serial}}
+	}
+	c := &z.plan.Change
+	c.Pre, c.Ops = append(c.Pre, pre...), append(c.Ops, ops...)
+}

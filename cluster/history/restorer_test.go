@@ -1,0 +1,414 @@
+package history_test
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// sharedZone is the zone z.test at record.AttributesLevel. The time of each change is its index in
+// seconds.
+type sharedZone struct {
+	t *testing.T
+	*storetest.Store
+	apex record.Name
+}
+
+func newSharedZone(t *testing.T) *sharedZone {
+	z := &sharedZone{t, storetest.Open(t), record.MustName("z.test")}
+	z.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, record.AttributesLevel}}})
+	z.LoadText("$ORIGIN z.test.\n@" + apexData)
+	return z
+}
+
+// change builds a change from steps that are separated by "; ". A step is an option such as
+// owner=git, or a verb with a record whose name is relative to the zone.
+func (z *sharedZone) change(text string) (c record.Change) {
+	var w record.Writer
+	var markers []record.Op
+	for step := range strings.SplitSeq(text, "; ") {
+		verb, line, _ := strings.Cut(step, " ")
+		name, rest, _ := strings.Cut(line, " ")
+		op := func(kind record.OpKind) record.Op { return storetest.Op(z.t, kind, name+".z.test. "+rest) }
+		switch key, value, _ := strings.Cut(verb, "="); key {
+		case "owner":
+			w.ID = record.OwnerID(value)
+		case "lease":
+			_, _ = fmt.Sscan(value, &w.Lease)
+		case "reassign":
+			w.Reassign = true
+		case "force":
+			markers = append(markers, record.Overrule())
+		case "confirm":
+			markers = append(markers, record.Confirm(time.Minute))
+		case "add":
+			c.Ops = append(c.Ops, op(record.OpAdd))
+		case "set":
+			c.Ops = append(c.Ops, op(record.OpReplaceRRset))
+		case "remove":
+			c.Ops = append(c.Ops, op(record.OpRemove))
+		case "disable":
+			removal := op(record.OpRemove)
+			note, _ := record.NoteOp(z.apex, removal.Owner, removal.Type, 60, nil, removal.Data)
+			c.Ops = append(c.Ops, removal, note)
+		case "comment":
+			note, _ := record.NoteOp(z.apex, z.apex.Below(name), record.TypeA, 0, []record.Comment{{Text: rest}}, nil)
+			c.Ops = append(c.Ops, note)
+		case "expire":
+			c.Ops = append(c.Ops, record.Expire(z.apex, z.apex.Below(name), record.TypeA, z.now()))
+		default:
+			z.t.Fatalf("unknown step %q", step)
+		}
+	}
+	c.Ops, c.By, c.ID = append(c.Ops, markers...), "ann", record.RequestID{byte(z.Current().Index)}
+	c.SetWriter(w)
+	return c
+}
+
+func (z *sharedZone) now() time.Time { return time.Unix(int64(z.Current().Index)+1, 0) }
+
+func (z *sharedZone) apply(c record.Change) record.Result {
+	c.Level = record.AttributesLevel
+	return z.Apply(c)[0]
+}
+
+// run applies changes. "wait" lets ten seconds pass.
+func (z *sharedZone) run(changes ...string) {
+	z.t.Helper()
+	for _, text := range changes {
+		if text == "wait" {
+			for range 10 {
+				z.apply(record.Change{})
+			}
+		} else if res := z.apply(z.change(text)); res.Status != record.OK {
+			z.t.Fatalf("%s: %v %s", text, res.Status, res.Reason)
+		}
+	}
+}
+
+// content lists the records below the apex with their attributes, without the ends of leases.
+func (z *sharedZone) content() string {
+	v := z.View()
+	defer v.Close()
+	zone, _ := record.ZoneAt(v, z.apex)
+	var lines []string
+	add := func(set record.RRset, ttl uint32, data [][]byte, state string) {
+		for _, d := range data {
+			c := v.ClaimsOf(z.apex, set.Owner, set.Type).Of(set.Type, d)
+			line := fmt.Sprint(strings.TrimSuffix(set.Owner.String(), ".z.test."), " ", ttl, " ", zonefile.FormatRData(set.Type, d), " ", c.Owner, state)
+			if c.Expires != 0 {
+				line += " leased"
+			}
+			lines = append(lines, strings.Join(strings.Fields(line), " "))
+		}
+	}
+	for set := range v.RRsets(zone.ID, "") {
+		if !set.Owner.Equal(z.apex) {
+			add(set, set.TTL, set.Data, "")
+		}
+	}
+	for set := range v.Notes(z.apex, "") {
+		add(set.RRset, set.Note.TTL, set.Note.Disabled, " disabled")
+		for _, c := range set.Note.Comments {
+			lines = append(lines, "#"+c.Text)
+		}
+	}
+	slices.Sort(lines)
+	return strings.Join(lines, ", ")
+}
+
+func (z *sharedZone) limitJournal(apex record.Name, bounds record.JournalBounds) {
+	z.Must(record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneJournal, Data: [][]byte{bounds.Append(nil)}})
+}
+
+func (z *sharedZone) history() []history.ChangeEntry {
+	v := z.View()
+	defer v.Close()
+	return slices.Collect(history.OfZone(v, z.apex, 0, false))
+}
+
+// restore applies a plan with options.
+func (z *sharedZone) restore(options string, build func(*history.Restorer) (history.Plan, error)) (history.Plan, error) {
+	v := z.View()
+	defer v.Close()
+	plan, err := build(&history.Restorer{View: v, Now: z.now()})
+	if err != nil || !plan.HasEffect() {
+		return plan, err
+	}
+	if options != "" {
+		plan.Change.Ops = append(plan.Change.Ops, z.change(options).Ops...)
+	}
+	if res := z.apply(plan.Change); res.Status == record.Refused {
+		return plan, errors.New(res.Reason)
+	}
+	return plan, nil
+}
+
+func (z *sharedZone) undo(number uint64, options string) (history.Plan, error) {
+	return z.restore(options, func(r *history.Restorer) (history.Plan, error) {
+		c, err := history.FindChange(r.View, number)
+		if err != nil {
+			return history.Plan{}, err
+		}
+		return r.UndoChange(&c)
+	})
+}
+
+func (z *sharedZone) rollback(serial uint32, options string) (history.Plan, error) {
+	return z.restore(options, func(r *history.Restorer) (history.Plan, error) {
+		zone, _ := record.ZoneAt(r.View, z.apex)
+		owner, _ := strings.CutPrefix(options, "owner=")
+		return r.Rollback(zone, serial, record.OwnerID(strings.TrimPrefix(owner, "force")), options == "force")
+	})
+}
+
+const (
+	a1, a2, a3 = "www 60 A 192.0.2.1", "www 60 A 192.0.2.2", "www 60 A 192.0.2.3"
+	www1, www2 = "www 60 192.0.2.1", "www 60 192.0.2.2"
+	www3       = "www 60 192.0.2.3"
+)
+
+func TestUndoRestoresTheExactState(t *testing.T) {
+	start := []string{"add " + a1 + "; owner=git", "add " + a2 + "; owner=dhcp; lease=999", "add " + a3, "comment www rack 7"}
+	for _, change := range []string{
+		"set www 5 A 192.0.2.9; force",
+		"remove " + a1 + "; remove " + a2 + "; remove " + a3 + "; force",
+		"add " + a1 + "; add " + a2 + "; owner=other; reassign; force",
+		"add " + a2 + "; owner=dhcp",
+		"add " + a3 + "; lease=5; confirm",
+		"disable " + a2 + "; owner=dhcp",
+		"comment www rack 8",
+		"set www 60 POOL 192.0.2.7 192.0.2.8 check=tcp:80; force",
+	} {
+		z := newSharedZone(t)
+		z.run(start...)
+		before := z.content()
+		z.run(change)
+		changed := z.content()
+		if _, err := z.undo(z.history()[0].Change, "force"); err != nil || z.content() != before || changed == before {
+			t.Errorf("%s: %v\n got %s\nwant %s", change, err, z.content(), before)
+		}
+		if status := z.history()[1].Undone; status != "undone" {
+			t.Errorf("%s: the history says %q", change, status)
+		}
+		if _, err := z.undo(z.history()[0].Change, "force"); err != nil || z.content() != changed {
+			t.Errorf("%s, undo of the undo: %v\n got %s\nwant %s", change, err, z.content(), changed)
+		}
+	}
+}
+
+func TestUndoKeepsLaterChanges(t *testing.T) {
+	const mail = "add mail 60 A 192.0.2.9; "
+	for _, tt := range []struct {
+		rule, before, change string
+		later                []string
+		want, notUndone      string
+	}{
+		{"another record is no conflict", "add " + a1, "set " + a2, []string{"add " + a3}, www1 + ", " + www3, ""},
+		{"the TTL of a later record stays", "add " + a1, "add " + a2, []string{"add www 5 A 192.0.2.3"}, "www 5 192.0.2.1, www 5 192.0.2.3", ""},
+		{"the end of another lease is no conflict", "add " + a1 + "; lease=5", "add " + a2, []string{"wait", "expire www"}, "", ""},
+		{"the end of its own lease is no conflict", "add " + a1, "set " + a2 + "; lease=5", []string{"wait", "expire www"}, www1, ""},
+		{"an ended lease is not revived", "add " + a1 + "; lease=5", "set " + a2, []string{"wait"}, "", ""},
+		{"a renewed lease stays", "add " + a1 + "; lease=5", "add " + a1 + "; owner=x; reassign", []string{"add " + a1 + "; owner=x; lease=99", "wait"}, www1 + " leased", ""},
+		{"a replacement is a conflict", "add " + a1, mail + "set " + a2, []string{"set " + a3}, www3, "www.z.test A (ann)"},
+		{"the replacement of a lease is a conflict", "add " + a1, mail + "set " + a2 + "; lease=5", []string{"set " + a3, "wait"}, www3, "www.z.test A (ann)"},
+		{"a takeover is a conflict", "add " + a1, mail + "set " + a2, []string{"add " + a2 + "; owner=git"}, www2 + " git", "www.z.test A (ann)"},
+		{"a new TTL is a conflict", "add " + a1, mail + "set " + a2, []string{"set www 5 A 192.0.2.2"}, "www 5 192.0.2.2", "www.z.test A (ann)"},
+		{"a CNAME is a conflict", "add " + a1, mail + "remove " + a1, []string{"add www 60 CNAME x.test."}, "www 60 x.test.", "www.z.test A (ann)"},
+		{"a later comment stays", "add " + a1, "set " + a2 + "; comment www a", []string{"comment www b"}, "#b, " + www1, "the comments of www.z.test A (ann)"},
+	} {
+		z := newSharedZone(t)
+		z.run(tt.before, tt.change+"; confirm")
+		number := z.history()[0].Change
+		z.run(tt.later...)
+		plan, err := z.undo(number, "force")
+		if err != nil || z.content() != tt.want || strings.Join(plan.NotUndone, ",") != tt.notUndone {
+			t.Errorf("%s: %v, not undone: %q\n got %s\nwant %s", tt.rule, err, plan.NotUndone, z.content(), tt.want)
+		}
+		want, reported := "undone", 0
+		if tt.notUndone != "" {
+			want, reported = "partly undone", 1
+		}
+		entries, v := z.history(), z.View()
+		status := entries[slices.IndexFunc(entries, func(e history.ChangeEntry) bool { return e.Change == number })].Trial
+		if status != want || len(history.PartlyUndoneTrials(v)) != reported || len(history.OpenTrials(v)) > 0 {
+			t.Errorf("%s: the history says %q, and %d changes are reported", tt.rule, status, len(history.PartlyUndoneTrials(v)))
+		}
+		v.Close()
+	}
+}
+
+func TestUndoNeedsForceForOtherOwners(t *testing.T) {
+	for _, change := range []string{"remove " + a1 + "; force", "add " + a2 + "; owner=git", "disable " + a1 + "; force", "add " + a1 + "; reassign; force"} {
+		z := newSharedZone(t)
+		z.run("add "+a1+"; owner=git", change)
+		number := z.history()[0].Change
+		if _, err := z.undo(number, ""); err == nil || !strings.Contains(err.Error(), `belongs to "git"`) {
+			t.Errorf("%s: %v", change, err)
+		}
+		if _, err := z.undo(number, "owner=git"); err != nil || z.content() != www1+" git" {
+			t.Errorf("%s, as the owner: %v, %s", change, err, z.content())
+		}
+	}
+}
+
+func TestRollbackLeavesOtherOwnersAlone(t *testing.T) {
+	for _, tt := range []struct {
+		options, want string
+		others        int
+	}{
+		{"", "#rack 7, app 60 192.0.2.6 git, new 60 192.0.2.8 dhcp leased, " + www1, 3},
+		{"owner=git", "#rack 7, app 60 192.0.2.5 git, new 60 192.0.2.8 dhcp leased, " + www1, 1},
+		{"force", "#rack 7, app 60 192.0.2.5 git, " + www1, 0},
+	} {
+		for _, large := range []bool{false, true} {
+			z := newSharedZone(t)
+			z.run("add "+a1, "add app 60 A 192.0.2.5; owner=git", "add old 60 A 192.0.2.7; owner=dhcp; lease=5", "comment www rack 7")
+			serial := z.history()[0].To
+			z.run("wait", "expire old")
+			if large { // the journal has no diff for this load
+				z.limitJournal(z.apex, record.JournalBounds{Bytes: 3000})
+				z.load(200)
+			} else {
+				z.run("remove "+a1, "remove app 60 A 192.0.2.5; force")
+			}
+			z.run("add app 60 A 192.0.2.6; owner=git", "add new 60 A 192.0.2.8; owner=dhcp; lease=999")
+			plan, err := z.rollback(serial, tt.options)
+			if err != nil || z.content() != tt.want || plan.OtherOwners != tt.others || plan.EndedLeases != 1 {
+				t.Errorf("%q, large %v: %v, %+v\n got %s\nwant %s", tt.options, large, err, plan.Omissions, z.content(), tt.want)
+			}
+		}
+	}
+}
+
+// load replaces the content of the zone with count addresses.
+func (z *sharedZone) load(count int) {
+	id, text := record.LoadID{0xff, byte(z.Current().Index)}, "$ORIGIN z.test.\n@"+apexData
+	for i := range count {
+		text += fmt.Sprintf("h%d 60 A 192.0.2.1\n", i)
+	}
+	c := record.Change{Ops: []record.Op{{Kind: record.OpLoadBegin, Owner: z.apex, Load: id}}}
+	for _, set := range storetest.RRsets(z.t, text) {
+		c.Ops = append(c.Ops, record.Op{Kind: record.OpLoadAdd, Load: id, Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: set.Data})
+	}
+	c.Ops = append(c.Ops, record.Op{Kind: record.OpLoadCommit, Owner: z.apex, Load: id}, record.Overrule())
+	if res := z.apply(c); res.Status != record.OK {
+		z.t.Fatal(res.Reason)
+	}
+}
+
+func TestUndoOfLargeLoadKeepsLaterChanges(t *testing.T) {
+	z := newSharedZone(t)
+	z.limitJournal(z.apex, record.JournalBounds{Bytes: 3000})
+	z.run("add "+a1+"; owner=git", "add "+a2+"; lease=999", "comment www rack 7", "add "+a3, "disable "+a3)
+	before := z.content()
+	z.load(200)
+	load := z.history()[0]
+	z.run("add zz 60 A 192.0.2.8; owner=dhcp")
+	if _, err := z.undo(load.Change, "force"); err != nil || !load.Start || z.content() != before+", zz 60 192.0.2.8 dhcp" {
+		t.Errorf("%v\n got %s\nwant %s and the later record", err, z.content(), before)
+	}
+}
+
+func TestRollbackAcrossDeletionRestoresAttributes(t *testing.T) {
+	z := newSharedZone(t)
+	z.run("add "+a1+"; owner=git", "comment www rack 7")
+	before, serial := z.content(), z.history()[0].To
+	z.Must(record.Op{Kind: record.OpZoneDelete, Owner: z.apex})
+	z.load(1)
+	z.run("add " + a2 + "; owner=dhcp")
+	if _, err := z.rollback(serial, "force"); err != nil || z.content() != before {
+		t.Errorf("%v\n got %s\nwant %s", err, z.content(), before)
+	}
+}
+
+func TestAttributesFollowTheirRecords(t *testing.T) {
+	for _, tt := range []struct {
+		rule    string
+		changes []string
+		want    string
+	}{
+		{"disabling keeps the claim", []string{"add " + a1 + "; owner=x; lease=99", "disable " + a1 + "; owner=x"}, www1 + " x disabled leased"},
+		{"enabling keeps the claim", []string{"add " + a1 + "; lease=99", "disable " + a1, "add " + a1}, www1 + " leased"},
+		{"the lease of a disabled record ends", []string{"add " + a1 + "; lease=5", "disable " + a1, "wait", "expire www"}, ""},
+		{"comments go with the last record", []string{"add " + a1, "comment www a", "remove " + a1}, ""},
+		{"comments stay with a disabled record", []string{"add " + a1, "comment www a", "disable " + a1}, "#a, " + www1 + " disabled"},
+		{"comments survive a replacement", []string{"add " + a1, "comment www a", "remove " + a1 + "; add " + a2}, "#a, " + www2},
+	} {
+		z := newSharedZone(t)
+		if z.run(tt.changes...); z.content() != tt.want {
+			t.Errorf("%s:\n got %s\nwant %s", tt.rule, z.content(), tt.want)
+		}
+	}
+}
+
+func TestAttributeChangesDisplaceNoTransferDiffs(t *testing.T) {
+	z := newSharedZone(t)
+	z.limitJournal(z.apex, record.JournalBounds{Count: 3})
+	z.run("add "+a1+"; lease=99", "add "+a2)
+	first := z.history()[1]
+	entries := len(z.history())
+	if z.run("add " + a1 + "; lease=999"); len(z.history()) != entries {
+		t.Error("the history contains a renewal")
+	}
+	for i := range 10 {
+		z.run(fmt.Sprint("comment www ", i))
+	}
+	v := z.View()
+	defer v.Close()
+	if last := z.history()[0]; last.To != first.To+1 || last.Annotated != 1 || len(last.Attributes) != 2 {
+		t.Errorf("last entry: %+v", last)
+	}
+	if _, ok := v.Journal(z.apex, first.From); !ok {
+		t.Error("comments have displaced a diff")
+	}
+	if plan, err := z.rollback(first.To, ""); err != nil || !plan.Incomplete {
+		t.Errorf("the rollback does not mention the dropped entries: %v", err)
+	}
+}
+
+func TestRestoreIsRefusedAfterConcurrentChangeOfItsNames(t *testing.T) {
+	for concurrent, refused := range map[string]bool{
+		"add other 60 A 192.0.2.9": false, "add www 60 TXT x": true, "add " + a2 + "; owner=git": true, "comment www a": true,
+	} {
+		z := newSharedZone(t)
+		z.run("add "+a1, "set "+a2)
+		_, err := z.restore("force", func(r *history.Restorer) (history.Plan, error) {
+			c, _ := history.FindChange(r.View, z.history()[0].Change)
+			z.run(concurrent)
+			return r.UndoChange(&c)
+		})
+		if (err != nil) != refused {
+			t.Errorf("%s: %v", concurrent, err)
+		}
+	}
+}
+
+func TestUndoCoversAllZonesOfAChange(t *testing.T) {
+	for _, dropped := range []bool{false, true} {
+		z := newSharedZone(t)
+		z.LoadText("$ORIGIN y.test.\n@" + apexData)
+		c := z.change("add " + a1)
+		c.Ops = append(c.Ops, storetest.Add(t, "www.y.test. 60 A 192.0.2.1")...)
+		z.apply(c)
+		if dropped {
+			z.limitJournal(record.MustName("y.test"), record.JournalBounds{Count: 1})
+			z.Must(storetest.Add(t, "x.y.test. 60 A 192.0.2.1")...)
+		}
+		_, err := z.undo(z.history()[0].Change, "")
+		v := z.View()
+		remains := strings.Contains(storetest.Dump(v, "y.test"), "www")
+		v.Close()
+		if errors.Is(err, history.ErrNoChange) != dropped || remains != dropped || (z.content() != "") != dropped {
+			t.Errorf("dropped %v: %v, %q", dropped, err, z.content())
+		}
+	}
+}

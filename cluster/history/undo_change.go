@@ -1,0 +1,105 @@
+package history
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// ErrNoChange is wrapped by errors about a change that is not in the history, or not completely.
+var ErrNoChange = errors.New("`eider changes` lists the changes that can be undone")
+
+// Change is a change in the history: its effects on one or more zones.
+type Change struct {
+	Number      uint64
+	Parts       []store.JournalEntry
+	Attribution record.Attribution
+}
+
+// FindChange returns the change with this number.
+func FindChange(view View, number uint64) (Change, error) {
+	v, ok := view.(interface {
+		ChangeParts(number uint64) ([]store.JournalEntry, bool)
+	})
+	if !ok {
+		return Change{}, ErrNoJournal
+	}
+	parts, complete := v.ChangeParts(number)
+	switch {
+	case len(parts) == 0:
+		return Change{}, UnknownChangeError(number)
+	case !complete:
+		return Change{}, fmt.Errorf("change %d affected several zones, and the history of one no longer contains it; "+
+			"use `eider zone rollback`: %w", number, ErrNoChange)
+	}
+	return Change{number, parts, parts[0].Attribution}, nil
+}
+
+// UnknownChangeError returns the error about a change that is not in the history.
+func UnknownChangeError(number uint64) error {
+	return fmt.Errorf("change %d is not in the history, or only a part of it: %w", number, ErrNoChange)
+}
+
+// Trial returns the trial of a change that is waiting for confirmation.
+func (c *Change) Trial(view View) (OpenTrial, bool) {
+	for _, t := range OpenTrials(view) {
+		if t.ID == c.Attribution.Trial && t.Index == c.Parts[0].Index {
+			return t, true
+		}
+	}
+	return OpenTrial{}, false
+}
+
+// effects returns the effects of the change on each zone. The history has no settings.
+func (c *Change) effects() (zones []record.TrialZone) {
+	for _, part := range c.Parts {
+		d, _ := part.Diff()
+		at := slices.IndexFunc(zones, func(z record.TrialZone) bool { return z.Zone == part.Zone.String() })
+		if at < 0 {
+			at = len(zones)
+			zones = append(zones, record.TrialZone{Zone: part.Zone.String(), From: d.From, Made: part.Again || d.Start && d.From == 0})
+		}
+		zones[at].To, zones[at].Deleted = d.To, d.Deleted
+	}
+	return zones
+}
+
+// UndoChange returns the plan that reverses a change, except for RRsets in which a later change
+// conflicts with it. If the change is waiting for confirmation, the plan also ends its trial. The
+// caller adds the owner and the override to the change.
+func (r *Restorer) UndoChange(c *Change) (Plan, error) {
+	if t, pending := c.Trial(r.View); pending {
+		return r.UndoTrial(&t)
+	}
+	var plan Plan
+	for _, effects := range c.effects() {
+		u := zoneUndo{Restorer: r, plan: &plan, effects: &effects, owner: c.Attribution.Owner}
+		u.isPart = func(d *store.Diff) bool { return d.Change == c.Number }
+		if err := u.run(); err != nil {
+			return Plan{}, fmt.Errorf("cannot undo change %d: %w", c.Number, err)
+		}
+	}
+	if len(plan.Change.Ops) == 0 && len(plan.NotUndone) > 0 {
+		return Plan{}, fmt.Errorf("cannot undo change %d, since all that it did was changed again: %s; undo the later changes first",
+			c.Number, plan.listNotUndone())
+	}
+	plan.attribute(record.ChangeRef(c.Number), fmt.Sprintf("change %d", c.Number), c.Attribution.String())
+	r.finish(&plan)
+	if err := plan.Change.Fits(); err != nil {
+		return Plan{}, fmt.Errorf("the undo of change %d is too large: %w; use `eider zone rollback`, or load a zone file", c.Number, err)
+	}
+	return plan, nil
+}
+
+// attribute marks the change of a plan as the undo of another one. id is the value for
+// record.Change.Undoes, name the one for users, and by the author and reason of that change.
+func (p *Plan) attribute(id, name, by string) {
+	details := "of " + record.Shorten(by, record.MaxBy)
+	if len(p.NotUndone) > 0 {
+		details = "but for " + p.listNotUndone() + ", " + details
+	}
+	p.Change.Undoes, p.Change.Partly, p.Change.Reason = id, len(p.NotUndone) > 0, record.UndoReason(name, details)
+}

@@ -1,0 +1,120 @@
+package history
+
+import (
+	"slices"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// rrsetUndo reverses the effect of one change on one RRset, record by record.
+type rrsetUndo struct {
+	*Restorer
+	t                      record.Type
+	before, after, current rrsetState              // before and after the change, and now
+	expired                func(rdata []byte) bool // reports whether the end of its lease removed a record
+
+	wanted          rrsetState
+	endedLeases     int
+	changedAgain    bool // something that the change wrote or removed is no longer as it left it
+	conflict        bool // therefore, the RRset stays as it is
+	commentConflict bool // only its comments stay
+}
+
+// run sets wanted.
+func (u *rrsetUndo) run() {
+	u.wanted = u.current
+	overtaken := u.undoRecords()
+	reverts := !slices.EqualFunc(u.wanted.records, u.current.records, recordState.same)
+	u.conflict = u.conflict || overtaken && reverts // the removed record may have a replacement
+	u.undoTTLs()
+	if u.conflict {
+		u.wanted, u.endedLeases, u.changedAgain = u.current, 0, true
+		return
+	}
+	u.undoComments()
+	removed := record.WithoutRData(record.TypeRRSIG, u.before.sigs, u.after.sigs)
+	added := record.WithoutRData(record.TypeRRSIG, u.after.sigs, u.before.sigs)
+	u.wanted.sigs = record.PatchRData(record.TypeRRSIG, u.current.sigs, added, removed)
+	if len(u.wanted.served()) == 0 && len(u.current.served()) > 0 {
+		u.wanted.sigs = nil
+	}
+}
+
+// undoRecords restores the records that the change affected. overtaken reports whether a later
+// change has already reverted a record that it wrote.
+func (u *rrsetUndo) undoRecords() (overtaken bool) {
+	for _, data := range rdataOf(u.t, &u.before, &u.after) {
+		before, after, current := u.before.written(u.t, data), u.after.written(u.t, data), u.current.written(u.t, data)
+		switch {
+		case before.same(after):
+		case current.same(after):
+			restored, leaseEnded := u.restoredRecord(before, current)
+			u.wanted.put(u.t, data, restored)
+			if leaseEnded {
+				u.endedLeases++
+			}
+		case after.Expires != 0 && !current.exists && u.expired(data):
+			if before.Expires == 0 {
+				u.wanted.put(u.t, data, before)
+			}
+		case !after.exists: // it was added again
+			u.changedAgain = true
+		case current.same(before):
+			u.changedAgain, overtaken = true, true
+		default:
+			u.conflict = true
+		}
+	}
+	return overtaken
+}
+
+// undoTTLs restores the TTLs, unless a later change has set them.
+func (u *rrsetUndo) undoTTLs() {
+	hadDisabled := len(u.before.attributes().Note.Disabled) > 0
+	if hadDisabled && (u.current.disabledTTL == u.after.disabledTTL || u.current.disabledTTL == 0) {
+		u.wanted.disabledTTL = u.before.disabledTTL
+	}
+	hadRecords, leftRecords := u.before.servesWritten(), u.after.servesWritten()
+	changedTTL := hadRecords && leftRecords && u.before.ttl != u.after.ttl
+	switch {
+	case !u.current.servesWritten():
+		u.wanted.owner, u.wanted.ttl = u.before.owner, u.before.ttl
+		u.changedAgain = u.changedAgain || changedTTL
+	case !leftRecords:
+	case u.current.ttl == u.after.ttl:
+		if hadRecords {
+			u.wanted.ttl = u.before.ttl
+		}
+	case hadRecords && u.current.ttl == u.before.ttl, u.hasLaterRecord(): // adding a record sets the TTL of its RRset
+		u.changedAgain = u.changedAgain || changedTTL
+	default:
+		u.conflict = u.conflict || changedTTL || u.servesWrittenByChange()
+	}
+}
+
+// hasLaterRecord reports whether a record was added after the change.
+func (u *rrsetUndo) hasLaterRecord() bool {
+	return len(record.WithoutRDataFold(u.t, u.current.served(), u.after.served())) > 0
+}
+
+// servesWrittenByChange reports whether a record that the change added or enabled is still served.
+func (u *rrsetUndo) servesWrittenByChange() bool {
+	added := record.WithoutRData(u.t, u.after.served(), u.before.served())
+	return len(record.WithoutRData(u.t, added, u.current.served())) < len(added)
+}
+
+func (u *rrsetUndo) undoComments() {
+	before, after, current := u.before.comments, u.after.comments, u.current.comments
+	switch {
+	case len(u.wanted.records) == 0 && len(u.before.records) > 0: // they go with the last record
+		u.wanted.comments = nil
+	case slices.Equal(before, after):
+		if len(u.current.records) == 0 && len(u.after.records) > 0 {
+			u.wanted.comments = before
+		}
+	case slices.Equal(current, after):
+		u.wanted.comments = before
+	default:
+		u.changedAgain, u.commentConflict = true, !slices.Equal(current, before)
+	}
+}

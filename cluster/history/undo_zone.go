@@ -1,0 +1,316 @@
+package history
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// zoneUndo adds the undo of a change in one zone to a plan.
+type zoneUndo struct {
+	*Restorer
+	plan    *Plan
+	effects *record.TrialZone
+	owner   record.OwnerID         // as which the change was made
+	isPart  func(*store.Diff) bool // reports whether a diff belongs to the change
+
+	unconfirmed bool        // the change is a trial
+	contentDone bool        // an earlier step has restored the records
+	laterTrials []OpenTrial // later unconfirmed changes
+}
+
+// skip records a property of the whole zone that is not undone, since it was changed again.
+func (u *zoneUndo) skip(format string, args ...any) error {
+	text := fmt.Sprintf(format, args...)
+	if i := slices.IndexFunc(u.laterTrials, func(t OpenTrial) bool { return t.affects(u.effects.Zone) }); i >= 0 {
+		return laterTrialError(text, u.laterTrials[i].ID)
+	}
+	u.plan.NotUndone = append(u.plan.NotUndone, text)
+	return nil
+}
+
+func laterTrialError(what, id string) error {
+	return fmt.Errorf("%s was changed again by change %s, %w", what, id, ErrLaterTrial)
+}
+
+func (u *zoneUndo) add(pre record.Precondition, op record.Op) {
+	c := &u.plan.Change
+	c.Pre, c.Ops = append(c.Pre, pre), append(c.Ops, op)
+}
+
+func (u *zoneUndo) run() error {
+	apex, err := record.ParseName(u.effects.Zone)
+	if err != nil {
+		return err
+	}
+	zone, exists := record.ZoneAt(u.View, apex)
+	switch {
+	case u.effects.Deleted && exists:
+		return u.skip("the zone %s, which was created again", apex)
+	case u.effects.Deleted:
+		u.add(record.Precondition{Kind: record.PreZoneAbsent, Owner: apex}, record.Op{Kind: record.OpZoneUndelete, Owner: apex, TTL: u.effects.From})
+		return nil
+	case !exists:
+		err := u.skip("the zone %s, which was deleted", apex)
+		if err == nil && u.unconfirmed && len(u.View.KeptOf(apex)) > 0 {
+			err = fmt.Errorf("%s was deleted: %w", apex, ErrZoneDeleted)
+		}
+		return err
+	case u.effects.Made:
+		return u.undoCreation(zone)
+	}
+	if err := u.undoSettings(apex); err != nil || u.contentDone {
+		return err
+	}
+	return u.undoContent(zone)
+}
+
+// undoCreation deletes a zone, unless a user has changed it since.
+func (u *zoneUndo) undoCreation(zone record.Zone) error {
+	s := versionsOf(u.View, zone)
+	_, last := s.span(u.isPart)
+	if last < 0 {
+		last = s.indexOf(u.effects.To)
+	}
+	if last < 0 || !s.isCurrentContent(last) {
+		return u.skip("the zone %s", zone.Apex)
+	}
+	pre, op := record.Precondition{Kind: record.PreSerialIs, Owner: zone.Apex, Serial: zone.Serial}, record.Op{Kind: record.OpZoneDelete, Owner: zone.Apex}
+	if u.unconfirmed {
+		op.Flags = record.OpLenient
+	}
+	if hasAttributeLevel(u.View) {
+		pre = record.NamesUnchanged(zone, u.View.Index())
+	}
+	u.add(pre, op)
+	return nil
+}
+
+// isCurrentContent reports whether a version differs from the current one only in generated records.
+func (s *versions) isCurrentContent(i int) bool {
+	past, err := s.stateAt(i, "")
+	if err != nil || past.base.ID != s.zone.ID {
+		return false
+	}
+	for name := range past.changed {
+		was, is := past.at(name), past.atBase().at(name)
+		for _, id := range rrsetsOf(was, is) {
+			a, b := was[id], is[id]
+			differs := func(data []byte) bool { return !a.written(id.t, data).same(b.written(id.t, data)) }
+			if slices.ContainsFunc(rdataOf(id.t, &a, &b), differs) || a.servesWritten() && a.ttl != b.ttl || !slices.Equal(a.comments, b.comments) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// undoSettings restores the settings that have not changed since.
+func (u *zoneUndo) undoSettings(apex record.Name) error {
+	data := func(value []byte) [][]byte {
+		if value == nil {
+			return nil
+		}
+		return [][]byte{value}
+	}
+	for _, s := range u.effects.Settings {
+		if string(u.View.ZoneSetting(apex, s.Number)) == string(s.Is) {
+			u.add(record.Precondition{Kind: record.PreZoneSettingIs, Owner: apex, Type: s.Number, Data: data(s.Is)},
+				record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: s.Number, Data: data(s.Was)})
+		} else if err := u.skip("%s= of %s", u.SettingName(s.Number), apex); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// versionsAround returns the indexes of the versions before and after the change.
+func (u *zoneUndo) versionsAround(s *versions) (before, after int, err error) {
+	if first, last := s.span(u.isPart); first > 0 {
+		return first - 1, last, nil
+	}
+	if u.effects.From == u.effects.To {
+		return len(s.list) - 1, len(s.list) - 1, nil
+	}
+	if before, err = s.find(u.effects.From); err == nil {
+		after, err = s.find(u.effects.To)
+	}
+	return before, after, err
+}
+
+// undoContent restores the records and attributes that the change affected.
+func (u *zoneUndo) undoContent(zone record.Zone) error {
+	s := versionsOf(u.View, zone)
+	first, last, err := u.versionsAround(s)
+	if err != nil {
+		return err
+	}
+	c := contentUndo{zoneUndo: u, later: s.changesAfter(last)}
+	if c.before, err = s.stateAt(first, u.owner); err != nil {
+		return err
+	}
+	if c.after, err = s.stateAt(last, u.owner); err != nil {
+		return err
+	}
+	names := c.addReleasedNotes()
+	var returnTo *zoneState
+	switch previous := s.reachable(first); {
+	case previous[last] >= 0 && (c.before.base.ID == zone.ID || c.after.base.ID != zone.ID):
+		for _, d := range s.path(previous, last) {
+			names.addDiff(&d)
+		}
+	case c.after.base.ID == zone.ID: // a large load: return to the version before, and keep the later changes
+		returnTo = c.before
+		names.addChanged(c.before)
+		names.addChanged(c.after)
+		names.addClaimed(c.before, func(c record.Claim) bool { return c.Expires != 0 })
+	default:
+		if err := names.addDifference(c.before, c.after); err != nil {
+			return err
+		}
+	}
+	c.restore = u.newZoneRestore(u.plan, s, returnTo)
+	for _, name := range names.sorted() {
+		if err := c.undoName(name); err != nil {
+			return err
+		}
+	}
+	c.restore.addToPlan(true)
+	return nil
+}
+
+// addDifference adds the names that may differ between two versions with different bases.
+func (names nameSet) addDifference(a, b *zoneState) error {
+	d, ok := a.view.Difference(a.zone.Apex, a.base.ID, b.base.ID)
+	if !ok {
+		return fmt.Errorf("the versions of %s before and after the change have too many differences; use `eider zone rollback`", a.zone.Apex)
+	}
+	names.addDiff(&d)
+	names.addChanged(a)
+	names.addChanged(b)
+	for _, name := range a.baseAttributes.DifferingNames(b.baseAttributes) {
+		names[name] = true
+	}
+	return nil
+}
+
+// contentUndo reverses the effect of a change on the records of a zone.
+type contentUndo struct {
+	*zoneUndo
+	restore       *zoneRestore
+	before, after *zoneState
+	later         laterChanges
+}
+
+// addReleasedNotes adds the notes that a trial below record.AttributesLevel has stored to the
+// states, and returns their names.
+func (c *contentUndo) addReleasedNotes() nameSet {
+	names := nameSet{}
+	for _, n := range c.effects.Notes {
+		name, err := record.ParseName(n.Owner)
+		if err != nil {
+			continue
+		}
+		names[name.Lower()] = true
+		current := c.after.baseAttributes.At(name)[n.Type].Note
+		for state, stored := range map[*zoneState][]byte{c.before: n.Was, c.after: n.Is} {
+			past, _ := record.DecodeAttributes(nil, stored)
+			d := state.diffOf(name)
+			d.attributes = slices.Insert(d.attributes, 0, store.AttributeDiff{Type: n.Type, Removed: past, Added: record.Attributes{Note: current}})
+		}
+	}
+	return names
+}
+
+func (c *contentUndo) undoName(name record.Name) error {
+	before, after, current := c.before.at(name), c.after.at(name), c.restore.current.at(name)
+	wanted := maps.Clone(current)
+	var left []rrsetID
+	for _, id := range rrsetsOf(before, after) {
+		key := rrsetKey(name, id.storedType())
+		u := rrsetUndo{Restorer: c.Restorer, t: id.t, before: before[id], after: after[id], current: current[id]}
+		u.expired = func(rdata []byte) bool { return c.later.expired[key+string(rdata)] }
+		u.run()
+		wanted[id] = u.wanted
+		c.plan.EndedLeases += u.endedLeases
+		if u.changedAgain {
+			if err := c.checkLaterTrials(name, id); err != nil {
+				return err
+			}
+		}
+		if u.conflict {
+			left = append(left, id)
+		} else if u.commentConflict {
+			c.plan.NotUndone = append(c.plan.NotUndone, "the comments of "+c.describe(name, id))
+		}
+	}
+	for _, id := range c.restore.keepConsistent(name, wanted, before, current) {
+		left = append(left, id)
+		for _, other := range rrsetsOf(current) {
+			if err := c.checkLaterTrials(name, other); err != nil {
+				return err
+			}
+		}
+	}
+	for _, id := range left {
+		c.plan.NotUndone = append(c.plan.NotUndone, c.describe(name, id, rrsetsOf(current)...))
+	}
+	return c.restore.write(name, wanted, current)
+}
+
+// checkLaterTrials returns an error if an unconfirmed change has modified an RRset since.
+func (c *contentUndo) checkLaterTrials(name record.Name, id rrsetID) error {
+	for _, a := range c.later.authors[rrsetKey(name, id.storedType())] {
+		if slices.ContainsFunc(c.laterTrials, func(t OpenTrial) bool { return t.ID == a.Trial }) {
+			return laterTrialError(c.describe(name, id), a.Trial)
+		}
+	}
+	return nil
+}
+
+// describe returns an RRset with the author of its last change, or else of that of a neighbor.
+func (c *contentUndo) describe(name record.Name, id rrsetID, neighbors ...rrsetID) string {
+	for _, changed := range append([]rrsetID{id}, neighbors...) {
+		if authors := c.later.authors[rrsetKey(name, changed.storedType())]; len(authors) > 0 && authors[len(authors)-1].String() != "" {
+			return id.describe(name) + " (" + record.Shorten(authors[len(authors)-1].String(), record.MaxBy) + ")"
+		}
+	}
+	return id.describe(name)
+}
+
+func rrsetKey(name record.Name, t record.Type) string {
+	return string(record.AppendTypeKey(name.Key(), t))
+}
+
+// laterChanges describes the changes of a zone after the one that is undone.
+type laterChanges struct {
+	authors map[string][]*record.Attribution // by rrsetKey, oldest first
+	expired map[string]bool                  // by rrsetKey and rdata: whether the claim of a record first changed by the end of its lease
+}
+
+func (s *versions) changesAfter(i int) laterChanges {
+	later := laterChanges{map[string][]*record.Attribution{}, map[string]bool{}}
+	for _, v := range s.list[i+1:] {
+		d := v.entry
+		if d == nil {
+			continue
+		}
+		for _, set := range slices.Concat(d.Removed, d.Added) {
+			key := rrsetKey(set.Owner, set.Type)
+			later.authors[key] = append(later.authors[key], &d.Attribution)
+		}
+		for _, a := range d.Attributes {
+			key := rrsetKey(a.Owner, a.Type)
+			later.authors[key] = append(later.authors[key], &d.Attribution)
+			for _, c := range a.Removed.Claims {
+				if _, known := later.expired[key+string(c.RData)]; !known {
+					later.expired[key+string(c.RData)] = c.Expires != 0 && c.Expires <= d.Time/1e9
+				}
+			}
+		}
+	}
+	return later
+}

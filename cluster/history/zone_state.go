@@ -1,0 +1,211 @@
+package history
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// attributeView is a view whose history has attributes. *store.View implements it.
+type attributeView interface {
+	AttributesOf(apex record.Name, content uint32) (store.VersionAttributes, bool)
+	AttributesCompleteFrom(z record.Zone) uint64
+}
+
+// zoneState reads one version of a zone. It starts with a version whose content is stored, the
+// base, and reverts the diffs that lead there.
+type zoneState struct {
+	view    View
+	zone    record.Zone // the current version
+	classes record.Classifier
+
+	base           record.Zone
+	baseAttributes store.VersionAttributes
+	ownAttributes  bool // baseAttributes are those of the base, and not those of the current version
+
+	changed map[record.Name]*nameDiff // by name in lower case
+	// releasedOwner is the owner of the records that diffs without attributes have removed.
+	releasedOwner record.OwnerID
+}
+
+// nameDiff is the difference of one name between a version and its base.
+type nameDiff struct {
+	removed, added map[record.Type]record.RRset
+	attributes     []store.AttributeDiff // in the order from the version to the base
+	lacksOwners    bool                  // a diff without attributes has removed records
+}
+
+// stateAt returns the version with index i.
+func (s *versions) stateAt(i int, releasedOwner record.OwnerID) (*zoneState, error) {
+	previous := s.reachable(i)
+	base := s.latestRetained(previous)
+	if base < 0 {
+		return nil, fmt.Errorf("serial %d of %s: %w: its content was removed when the zone was loaded or created again",
+			s.list[i].serial, s.zone.Apex, ErrSerialUnavailable)
+	}
+	state := s.storedState(base)
+	state.releasedOwner = releasedOwner
+	path := s.path(previous, base)
+	net := path.condense()
+	for _, set := range net.Removed {
+		state.diffOf(set.Owner).removed[set.Type] = set
+	}
+	for _, set := range net.Added {
+		state.diffOf(set.Owner).added[set.Type] = set
+	}
+	for i := range path {
+		for _, a := range path[i].Attributes {
+			d := state.diffOf(a.Owner)
+			d.attributes = append(d.attributes, a)
+		}
+		for _, set := range path[i].Removed {
+			if path[i].Attribution.FromText && len(path[i].Attributes) == 0 {
+				state.diffOf(set.Owner).lacksOwners = true
+			}
+		}
+	}
+	return state, nil
+}
+
+// storedState returns the version with index i, whose content is current or retained.
+func (s *versions) storedState(i int) *zoneState {
+	state := &zoneState{
+		view: s.view, zone: s.zone, classes: record.NewClassifier(s.view, s.zone.Apex), changed: map[record.Name]*nameDiff{},
+		base: record.Zone{Apex: s.zone.Apex, ID: s.list[i].id, Serial: s.list[i].serial},
+	}
+	if v, ok := s.view.(attributeView); ok {
+		state.baseAttributes, state.ownAttributes = v.AttributesOf(s.zone.Apex, state.base.ID)
+		if state.ownAttributes = state.ownAttributes && hasAttributeLevel(s.view); !state.ownAttributes {
+			state.baseAttributes, _ = v.AttributesOf(s.zone.Apex, s.zone.ID)
+		}
+	}
+	return state
+}
+
+// atBase returns the state of the base itself.
+func (z *zoneState) atBase() *zoneState {
+	base := *z
+	base.changed = nil
+	return &base
+}
+
+func (z *zoneState) diffOf(name record.Name) *nameDiff {
+	name = name.Lower()
+	if z.changed[name] == nil {
+		z.changed[name] = &nameDiff{removed: map[record.Type]record.RRset{}, added: map[record.Type]record.RRset{}}
+	}
+	return z.changed[name]
+}
+
+// at returns the RRsets of a name in lower case.
+func (z *zoneState) at(name record.Name) nameState {
+	stored := map[record.Type]record.RRset{}
+	for set := range z.view.RRsets(z.base.ID, name) {
+		if !set.Owner.Equal(name) {
+			break
+		}
+		stored[set.Type] = set
+	}
+	sets, attributes := stored, z.baseAttributes.At(name)
+	if d := z.changed[name]; d != nil {
+		sets = d.revertRecords(z.zone.Apex, stored)
+		for _, a := range slices.Backward(d.attributes) {
+			a = a.Reversed()
+			attributes[a.Type] = a.Apply(attributes[a.Type])
+		}
+		if d.lacksOwners && z.releasedOwner != "" {
+			z.assumeOwner(attributes, d, stored)
+		}
+	}
+	state := nameState{}
+	for t, set := range sets {
+		if t == record.TypeSOA && len(set.Data) == 1 { // the serial is never restored
+			set.Data = [][]byte{record.WithSerial(set.Data[0], z.zone.Serial)}
+		}
+		state.addServed(&set)
+	}
+	for t, a := range attributes {
+		state.addAttributes(t, &a)
+	}
+	state.markGenerated(name, z.classes)
+	return state
+}
+
+// revertRecords returns the RRsets without the added and with the removed records.
+func (d *nameDiff) revertRecords(apex record.Name, stored map[record.Type]record.RRset) map[record.Type]record.RRset {
+	sets := maps.Clone(stored)
+	for _, side := range [...]map[record.Type]record.RRset{d.removed, d.added} {
+		for t, changed := range side {
+			set, removed, added := stored[t], d.removed[t], d.added[t]
+			if t == record.TypeZONEMD && changed.Owner.Equal(apex) {
+				removed = record.RRset{} // a digest is only valid for its serial, which is not restored
+			}
+			if removed.Owner != "" {
+				set.Owner, set.TTL = removed.Owner, removed.TTL
+			}
+			set.Type = t
+			set.Data = record.PatchRData(t, set.Data, added.Data, removed.Data)
+			set.Sigs = record.PatchRData(record.TypeRRSIG, set.Sigs, added.Sigs, removed.Sigs)
+			if t == record.TypeSOA && len(removed.Data) == 1 {
+				set.Data = removed.Data
+			}
+			sets[t] = set
+		}
+	}
+	return sets
+}
+
+// assumeOwner gives releasedOwner to the removed records that have no claim.
+func (z *zoneState) assumeOwner(attributes map[record.Type]record.Attributes, d *nameDiff, stored map[record.Type]record.RRset) {
+	for t, set := range d.removed {
+		a := attributes[t]
+		for _, data := range record.WithoutRDataFold(t, set.Data, stored[t].Data) {
+			if _, claimed := a.Claims.Search(t, data); !claimed && record.Claimable(t, set.Owner.Equal(z.zone.Apex)) {
+				a.Claims = a.Claims.With(t, record.Claim{RData: data, Owner: z.releasedOwner})
+			}
+		}
+		attributes[t] = a
+	}
+}
+
+// nameSet is a set of names in lower case.
+type nameSet map[record.Name]bool
+
+// addChanged adds the names that differ between a version and its base.
+func (names nameSet) addChanged(z *zoneState) {
+	for name := range z.changed {
+		names[name] = true
+	}
+}
+
+// addDiff adds the names in a diff.
+func (names nameSet) addDiff(d *store.Diff) {
+	for _, set := range slices.Concat(d.Removed, d.Added) {
+		names[set.Owner.Lower()] = true
+	}
+	for i := range d.Attributes {
+		names[d.Attributes[i].Owner] = true
+	}
+}
+
+// addClaimed adds the names at which the base of a version has a matching claim.
+func (names nameSet) addClaimed(z *zoneState, match func(record.Claim) bool) {
+	for set := range z.baseAttributes.Claims() {
+		if slices.ContainsFunc(set.Claims, match) {
+			names[set.Name] = true
+		}
+	}
+}
+
+// sorted returns the names in canonical order.
+func (names nameSet) sorted() []record.Name {
+	keys := make(map[record.Name][]byte, len(names))
+	for name := range names {
+		keys[name] = name.Key()
+	}
+	return slices.SortedFunc(maps.Keys(names), func(a, b record.Name) int { return bytes.Compare(keys[a], keys[b]) })
+}

@@ -1,0 +1,74 @@
+package main
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// exitPartlyUndone is the exit status of `undo` if later changes prevented a part of it.
+const exitPartlyUndone = 3
+
+func undoCommand() *cli.Command {
+	return clientCommand("undo", "reverse a change of the history", "CHANGE",
+		helpText("CHANGE is the number that `eider changes` shows as change=. The undo restores records with their owners, leases and comments.\n"+
+			"It keeps later changes. If one has modified the same records, their RRset stays as it is, and the exit status is 3.",
+			"eider undo 812 --dry-run",
+			"eider undo 812",
+			"eider undo 813 --owner git"),
+		connectionFlags(recordFlags(boolFlag("dry-run", "show the differences without changing anything"),
+			timeoutFlag(defaultTimeout), jsonFlag())...),
+		parseUndo, undoChange)
+}
+
+func parseUndo(c *cli.Context) (uint64, error) {
+	if err := checkArgs(c, 1, 1, "CHANGE"); err != nil {
+		return 0, err
+	}
+	number, err := admin.ParseChangeNumber(c.Args().First())
+	if err != nil {
+		return 0, usageErrorf(c, "%v", err)
+	}
+	return number, nil
+}
+
+func undoChange(ctx context.Context, c *cli.Context, node *client.Client, number uint64) error {
+	done, err := node.Undo(ctx, number, changeOptions(c), c.Bool("dry-run"))
+	if err != nil {
+		return err
+	}
+	if err := printRestored(c, done); err != nil {
+		return err
+	}
+	if err := waitForSecondaries(c, node, zoneSerials(done.Zones)...); err != nil || len(done.NotUndone) == 0 {
+		return err
+	}
+	return statusError(exitPartlyUndone)
+}
+
+// printRestored prints the result of an undo or a rollback, and the differences of a preview.
+func printRestored(c *cli.Context, done client.ChangeResult) error {
+	for i := 0; i < len(done.Diff) && !c.Bool("json"); i++ {
+		e := &done.Diff[i]
+		if e.Deleted {
+			printLine(c, "- zone %s", e.Zone)
+			continue
+		}
+		for _, line := range formatDiffLines(e) {
+			printLine(c, "%s", line)
+		}
+		if e.Partial {
+			printLine(c, "... and further differences in %s", e.Zone)
+		}
+	}
+	status := done.Status
+	if done.DryRun && status == record.OK.String() {
+		status = dryRun
+	}
+	return printChangeDone(c, done, fmt.Sprintf("%s index=%d", status, done.Index))
+}
