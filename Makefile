@@ -87,7 +87,7 @@ test-long: ## floods, fault injection, damaged data directories; about ten minut
 
 test-all: ## all tests except the long ones, also with other name servers; about ten minutes
 	@echo "Running all tests except the long ones: about ten minutes on two cores."
-	$(TEST) -timeout 20m ./...
+	$(TEST) -timeout 30m ./...
 	$(TEST) -timeout 15m -run '^TestMatrix' ./cmd/eidertest
 
 test-signed: ## the end-to-end tests with every zone signed

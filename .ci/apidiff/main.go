@@ -73,7 +73,10 @@ func loadCommit(commit string) (*types.Package, error) {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	for _, args := range [][]string{{"clone", "--quiet", "--shared", "--no-checkout", ".", dir}, {"-C", dir, "checkout", "--quiet", commit}} {
+	for _, args := range [][]string{
+		{"clone", "--quiet", "--shared", "--no-checkout", ".", dir},
+		{"-C", dir, "checkout", "--quiet", commit},
+	} {
 		if out, err := exec.Command("git", args...).CombinedOutput(); err != nil {
 			return nil, fmt.Errorf("%w: %s; a shallow clone needs git fetch --unshallow", err, strings.TrimSpace(string(out)))
 		}
