@@ -120,6 +120,7 @@ func (r *masterReader) read(src *source) error {
 func (r *masterReader) parseEntry(src *source, tokens []token, indented bool) error {
 	first := tokens[0]
 	if !indented && !first.quoted && len(first.text) > 1 && first.text[0] == '$' && !src.scanner.local {
+		src.scanner.marks = rrsetMarks{}
 		return r.parseDirective(src, first, tokens[1:])
 	}
 	return r.parseRR(src, tokens, indented)
@@ -185,6 +186,7 @@ func (r *masterReader) parseRR(src *source, tokens []token, indented bool) error
 			return parseErr
 		}
 	}
+	rr.Mark = src.scanner.marks.next(rr.Owner, rr.Type, data)
 	if rr.Type == record.TypeView && !r.opts.Part {
 		rr.TTL = 0 // the TTL is in the rdata
 	}

@@ -154,11 +154,12 @@ type tokenizer struct {
 	lines      lineReader
 	tokens     []token
 	comments   []lineComment // on the lines of the record, after its first word
-	local      bool          // the record starts with localPrefix
-	skip       int           // number of bytes to skip in the next line
-	indented   bool          // the record is indented and inherits the previous owner
-	singleLine bool          // the error of next affects only a record on a single line
-	text       []byte        // backing array of the tokens
+	marks      rrsetMarks
+	local      bool   // the record starts with localPrefix
+	skip       int    // number of bytes to skip in the next line
+	indented   bool   // the record is indented and inherits the previous owner
+	singleLine bool   // the error of next affects only a record on a single line
+	text       []byte // backing array of the tokens
 }
 
 // next tokenizes the next non-empty record, or returns io.EOF. The tokens are valid until the next
@@ -215,6 +216,8 @@ func (r *tokenizer) split(line []byte, depth int, open *token) (int, error) {
 		case ';':
 			if n := len(r.tokens); n > 0 {
 				r.comments = append(r.comments, newComment(line, i, r.lines.line, r.tokens[n-1], n-1))
+			} else if i == 0 {
+				r.marks.addComment(line)
 			}
 			return depth, nil
 		case '(':

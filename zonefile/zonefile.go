@@ -71,6 +71,7 @@ type RR struct {
 	File   string // Options.Name or an included file
 	Line   int    // first line of the record, starting at 1
 	Column int    // in bytes, starting at 1
+	Mark   *Mark  // the owner and the lease that a dump states; usually nil
 }
 
 // Options configure Read. The zero value reads a self-contained file.

@@ -90,7 +90,12 @@ func (s *Server) applyAsLoad(ctx context.Context, caller operator.Caller, c reco
 	apex := previewed[0].Zones[0].Zone
 	zone, _ := record.ZoneAt(view, apex)
 	content := draft.New(apex, draft.Bounds{})
-	for set := range draft.GeneratedIn(view, apex).Without(apex, preview.RRsets(apex)) {
+	generated := draft.GeneratedIn(view, apex)
+	sets := generated.Without(apex, preview.RRsets(apex))
+	if operator.FeatureLevel(view) >= record.KeepGeneratedLevel {
+		sets = generated.WithoutAutomaticPTRs(sets)
+	}
+	for set := range sets {
 		for _, data := range set.Data {
 			if err := content.Add(set.Owner, set.Type, set.TTL, data); err != nil {
 				return res, fmt.Errorf("content after the change: %w", err)

@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -141,6 +142,7 @@ func (s *Server) getRecords(r *request, view operator.Reader) (any, error) {
 			if !hasClaims && f.OwnerID != "" {
 				continue
 			}
+			classes := draft.ClassesIn(view, apex)
 			for set := range sets {
 				var claims record.Claims
 				if hasClaims && matchesType(set.Type) {
@@ -148,9 +150,12 @@ func (s *Server) getRecords(r *request, view operator.Reader) (any, error) {
 				}
 				i := 0 // signatures follow the records
 				for rec := range history.RecordsOf(set, matchesType) {
-					if len(claims) > 0 && i < len(set.Data) {
+					if matchesType(set.Type) && i < len(set.Data) {
 						claim := claims.Of(set.Type, set.Data[i])
 						rec.OwnerID, rec.Expires = claim.Owner, operator.LeaseEnd(claim)
+						rec.Generated = classes.ClassOf(set.Owner, set.Type, claim) == record.ClassGenerated
+					} else {
+						rec.Generated = classes.GeneratesRRset(set.Owner, record.TypeRRSIG)
 					}
 					if i++; (f.OwnerID == "" || rec.OwnerID == f.OwnerID) && !yield(rec) {
 						return

@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -27,6 +28,10 @@ type importFile struct {
 	content  *draft.Content
 	records  *sorted.Records // used instead of content if merge is set or the file is too large
 	warnings []importWarning
+
+	automatic      draft.RecordSet // those of records that a dump marks as automatic PTR records
+	firstAutomatic int             // line of the first such record, also of content; 0: none
+	skipsAutomatic bool            // the cluster maintains the PTR records of the zone
 }
 
 func (f *importFile) options() zonefile.Options {
@@ -39,6 +44,10 @@ func (f *importFile) read() error {
 	o := f.options()
 	o.Warn = f.addWarning
 	_, err := zonefile.Read(bytes.NewReader(f.text), o, func(rr zonefile.RR) error {
+		if rr.IsAutomatic() {
+			f.content.MarkAutomatic(rr.Owner, rr.Data)
+			f.firstAutomatic = cmp.Or(f.firstAutomatic, rr.Line)
+		}
 		if err := f.content.Add(rr.Owner, rr.Type, rr.TTL, rr.Data); err != nil {
 			return &zonefile.Error{Line: rr.Line, Column: rr.Column, What: err.Error(), Err: err}
 		}
@@ -84,6 +93,10 @@ func (f *importFile) readSorted(body io.Reader) error {
 			hasSOA = hasSOA || rr.Type == record.TypeSOA
 		}
 		hasNS = hasNS || rr.Type == record.TypeNS && rr.Owner.Equal(f.apex)
+		if rr.IsAutomatic() {
+			f.automatic.Add(rr.Owner, rr.Type, rr.Data)
+			f.firstAutomatic = cmp.Or(f.firstAutomatic, rr.Line)
+		}
 		count++
 		size += len(rr.Owner) + len(rr.Data)
 		if count > draft.MaxRecords || size > draft.MaxOctets {
@@ -125,6 +138,9 @@ func (f *importFile) change(view operator.Reader) (*draft.Draft, error) {
 	if f.lenient {
 		flags = record.OpLenient
 	}
+	if f.firstAutomatic != 0 && !f.skipsAutomatic && draft.GeneratedIn(view, f.apex).Reverse {
+		f.skipsAutomatic, f.warnings = true, append(f.warnings, importWarning{f.firstAutomatic, 1, zonefile.AutomaticSkipped})
+	}
 	if f.records != nil {
 		content := f.source
 		if f.merge {
@@ -144,7 +160,18 @@ func (f *importFile) change(view operator.Reader) (*draft.Draft, error) {
 
 // source calls fn with each record of the file, in canonical order.
 func (f *importFile) source(fn func(draft.Record) error) error {
-	return f.records.Each(func(rr zonefile.RR) error { return fn(draftRecord(&rr)) })
+	return f.eachRecord(func(rr zonefile.RR) error { return fn(draftRecord(&rr)) })
+}
+
+// eachRecord calls fn with the sorted records, except for automatic PTR records of a dump, which
+// would become manual records.
+func (f *importFile) eachRecord(fn func(zonefile.RR) error) error {
+	return f.records.Each(func(rr zonefile.RR) error {
+		if f.skipsAutomatic && f.automatic.Has(rr.Owner, rr.Type, rr.Data) {
+			return nil
+		}
+		return fn(rr)
+	})
 }
 
 func draftRecord(rr *zonefile.RR) draft.Record {

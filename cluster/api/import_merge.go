@@ -15,7 +15,7 @@ import (
 // owner are in memory at a time.
 func (f *importFile) merged(view operator.Reader, z record.Zone) draft.Source {
 	return func(fn func(draft.Record) error) error {
-		next, stop := iter.Pull(view.RRsets(z.ID, z.Apex))
+		next, stop := iter.Pull(draft.GeneratedIn(view, z.Apex).WithoutAutomaticPTRs(view.RRsets(z.ID, z.Apex)))
 		defer stop()
 		set, more := next()
 		var key []byte // sort key of the owner of set
@@ -58,7 +58,7 @@ func (f *importFile) merged(view operator.Reader, z record.Zone) draft.Source {
 			added = added[:0]
 			return draft.EachRecord(sets, fn)
 		}
-		err := f.records.Each(func(rr zonefile.RR) error {
+		err := f.eachRecord(func(rr zonefile.RR) error {
 			if len(added) > 0 && !added[0].Owner.Equal(rr.Owner) {
 				if err := flush(); err != nil {
 					return err

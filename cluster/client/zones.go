@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -60,14 +61,48 @@ func (c *Client) Zone(ctx context.Context, apex record.Name) (ZoneDetail, error)
 	return v1Zone.call(ctx, c, zoneQuery(apex), noBody{})
 }
 
-// GeneratedRecords returns which records of a zone the cluster generates.
+// GeneratedRecords returns which kinds of records of a zone the cluster generates.
 func (c *Client) GeneratedRecords(ctx context.Context, apex record.Name) (generated draft.Generated, err error) {
 	z, err := c.Zone(ctx, apex)
 	for _, s := range z.Settings {
 		generated.Digest = generated.Digest || s.Set && s.Key == "zonemd"
 		generated.Signatures = generated.Signatures || s.Set && s.Key == "dnssec"
+		generated.Reverse = generated.Reverse || s.Set && s.Key == "reverse"
+		generated.Catalog = generated.Catalog || s.Key == "catalog" && s.Value == record.CatalogProducer
 	}
 	return generated, err
+}
+
+// GeneratedContent is like GeneratedRecords, and also identifies the generated PTR and DS records
+// in current, the content of the zone.
+func (c *Client) GeneratedContent(ctx context.Context, current *draft.Content) (draft.Generated, error) {
+	generated, err := c.GeneratedRecords(ctx, current.Apex())
+	if err != nil {
+		return generated, err
+	}
+	types := map[record.Type]bool{}
+	for set := range current.RRsets() {
+		if set.Type == record.TypeDS || set.Type == record.TypePTR && generated.Reverse {
+			types[set.Type] = true
+		}
+	}
+	records := new(draft.RecordSet)
+	generated.Records = records
+	for t := range types {
+		_, err := c.Records(ctx, Filter{Zone: current.Apex(), Type: t}, func(rec history.Record) error {
+			if !rec.Generated && rec.OwnerID != record.OwnerReverse { // earlier releases send only the owner
+				return nil
+			}
+			name, nameErr := record.ParseName(rec.Owner)
+			data, dataErr := zonefile.ParseRData(t, rec.RData)
+			records.Add(name, t, data)
+			return cmp.Or(nameErr, dataErr)
+		})
+		if err != nil {
+			return generated, err
+		}
+	}
+	return generated, nil
 }
 
 // Refresh makes the leader check the primaries of a secondary zone. If force is set, it transfers

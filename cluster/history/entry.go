@@ -103,6 +103,8 @@ type Record struct {
 
 	OwnerID record.OwnerID `json:"owned_by,omitempty"` // owner of the record; not in the difference between two serials
 	Expires time.Time      `json:"expires,omitzero"`   // end of its lease; not there either
+
+	Generated bool `json:"generated,omitempty"` // the cluster maintains it (record.ClassGenerated); only in lists of records
 }
 
 // RecordsOf returns the records of an RRset and its RRSIG records, limited to the types that wants

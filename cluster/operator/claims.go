@@ -68,6 +68,7 @@ func DescribeClaim(id record.OwnerID, expires time.Time) string {
 // claimComments returns the comments that describe the claims of an RRset in a zone file: one if
 // they are the same for all its records, otherwise one for each claim.
 func claimComments(set *record.RRset, claims record.Claims) (texts []string) {
+	claims = slices.DeleteFunc(claims, func(c record.Claim) bool { return !record.HasRData(set.Type, set.Data, c.RData) }) // disabled
 	differs := func(c record.Claim) bool { return c.Owner != claims[0].Owner || c.Expires != claims[0].Expires }
 	if len(claims) > 0 && len(claims) == len(set.Data) && !slices.ContainsFunc(claims, differs) {
 		return []string{DescribeClaim(claims[0].Owner, LeaseEnd(claims[0]))}

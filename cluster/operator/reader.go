@@ -9,6 +9,7 @@ import (
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
 )
 
 // Reader is an immutable snapshot of the store, called a view, as *store.View is. The returned data
@@ -70,7 +71,7 @@ func CommentsOf(view Reader, apex record.Name) func(set *record.RRset) []string 
 	return func(set *record.RRset) (texts []string) {
 		note := view.NoteOf(apex, set.Owner, set.Type)
 		for _, c := range note.UserComments() {
-			texts = append(texts, c.Text)
+			texts = append(texts, zonefile.EscapeMarks(c.Text))
 		}
 		return append(texts, claimComments(set, ClaimsOf(view, apex, set.Owner, set.Type))...)
 	}

@@ -46,6 +46,14 @@ type Loader struct {
 	// settings; may be nil.
 	Settings func(apex record.Name) []record.Op
 
+	// KeepsAutomatic reports whether a load keeps the automatic PTR records of a zone. Those of a
+	// dump are then omitted, since they would become manual records. It is called concurrently, and
+	// only for files that have such records; may be nil.
+	KeepsAutomatic func(apex record.Name) (bool, error)
+
+	// Marks makes Load return the records that a dump marks with an owner or a lease (Loaded.Marked).
+	Marks bool
+
 	// Together has no effect: all loads combine small zones.
 	//
 	// Deprecated: it does nothing.
@@ -78,6 +86,7 @@ type Loaded struct {
 	Note      string // note of the state machine
 	Took      time.Duration
 	Err       error
+	Marked    []zonefile.RR // see Loader.Marks
 }
 
 // ErrRefused is wrapped by the error of a load that the state machine refused.
@@ -110,6 +119,7 @@ type loadRun struct {
 	versions   map[record.Name]ZoneVersion // by apex in lower case; used with Loader.Held
 
 	lenient        bool                 // the current file is loaded leniently, due to Loader.Lenient or its format
+	marked         []zonefile.RR        // of the current file
 	synthesizedSOA map[record.Name]bool // zones with a generated SOA record, in lower case
 
 	zones draft.Loader
@@ -131,7 +141,7 @@ func (r *loadRun) loadFile(ctx context.Context, f *readFile) error {
 		r.each(Loaded{Source: src, Zone: src.Zone, Unchanged: true})
 		return nil
 	}
-	r.lenient = r.Lenient || sum.Form == zonefile.Legacy
+	r.lenient, r.marked = r.Lenient || sum.Form == zonefile.Legacy, f.marked
 	err := f.err
 	if err == nil {
 		err = r.checkSOA(src, sum)
@@ -150,6 +160,9 @@ func (r *loadRun) loadFile(ctx context.Context, f *readFile) error {
 	}
 	if r.Warn != nil {
 		r.reportFindings(f)
+		if f.records.omitsAutomatic {
+			r.Warn(zonefile.Warning{File: src.Path, What: zonefile.AutomaticSkipped})
+		}
 	}
 	if len(sum.Apexes) != 1 || !f.records.fits() {
 		return r.loadLarge(ctx, src, sum, f.records, time.Now().Add(-f.duration))
@@ -228,8 +241,10 @@ func (r *loadRun) newZone(src Source, apex record.Name, reading time.Duration) *
 	if r.Settings != nil {
 		z.More = r.Settings(apex)
 	}
+	marked := r.marked
 	z.Done = func(z *draft.Zone) error {
 		outcome := LoadedZone(src, z)
+		outcome.Marked = marked
 		outcome.Took += reading
 		if r.recordResult(&outcome, z.Result); outcome.Err != nil {
 			return r.reportError(outcome)

@@ -16,6 +16,8 @@ type FileZone struct {
 	Apex    record.Name // as written
 	Content *draft.Content
 	Lenient bool // due to Loader.Lenient or the format of the file
+
+	Marked []zonefile.RR // see Loader.Marks; files with marks have one zone
 }
 
 // Read validates sources like Load, but passes their zones to each instead of proposing them. For an
@@ -57,7 +59,7 @@ func (r *loadRun) zonesOf(f *readFile) ([]FileZone, error) {
 	}
 	zones, contents := make([]FileZone, len(sum.Apexes)), map[record.Name]*draft.Content{}
 	for i, apex := range sum.Apexes {
-		zones[i] = FileZone{src.Path, apex, draft.New(apex, draft.Bounds{}), lenient}
+		zones[i] = FileZone{src.Path, apex, draft.New(apex, draft.Bounds{}), lenient, f.marked}
 		contents[apex.Lower()] = zones[i].Content
 	}
 	err := f.records.each(src.Path, src.options(r.Lenient), func(rr draft.Record) error {

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -29,6 +30,7 @@ type readFile struct {
 	err      error // reason why it cannot be loaded
 	exists   bool  // its zone exists, so the file was not read
 	records  *recordBuffer
+	marked   []zonefile.RR // with Loader.Marks
 	names    nameChecker
 	digests  digestChecker
 	warnings []zonefile.Warning // of the parser, at most zonefile.MaxFindings
@@ -75,8 +77,22 @@ func (r *loadRun) read(ctx context.Context, src Source, ahead bool) *readFile {
 
 // collect returns the callback that stores and checks the records of a file.
 func (r *loadRun) collect(ctx context.Context, f *readFile, ahead bool) func(zonefile.RR) error {
-	f.records = new(recordBuffer)
+	f.records, f.marked = new(recordBuffer), nil
+	var apex record.Name
+	keepsAutomatic := sync.OnceValues(func() (bool, error) { return r.KeepsAutomatic(apex) })
 	f.names = nameChecker{path: f.source.Path, next: func(rr zonefile.RR) error {
+		if rr.Type == record.TypeSOA {
+			apex = rr.Owner
+		}
+		if rr.IsAutomatic() && r.KeepsAutomatic != nil && apex != "" {
+			var err error
+			if f.records.omitsAutomatic, err = keepsAutomatic(); err != nil {
+				return err
+			}
+		}
+		if r.Marks && rr.Mark != nil && !f.records.omits(&rr) {
+			f.marked = append(f.marked, rr)
+		}
 		if err := f.records.add(rr); err != nil || !ahead || f.records.fits() {
 			return err
 		}

@@ -13,14 +13,19 @@ type recordBuffer struct {
 	packed    draft.Pack
 	sorted    *sorted.Records // nil: all records fit into packed, or were discarded
 	discarded bool            // there was not enough space
+
+	omitsAutomatic bool // see Loader.KeepsAutomatic
 }
+
+// omits reports whether a record of the file is not loaded.
+func (f *recordBuffer) omits(rr *zonefile.RR) bool { return f.omitsAutomatic && rr.IsAutomatic() }
 
 // fits reports whether all records fit into one change.
 func (f *recordBuffer) fits() bool { return f.sorted == nil && !f.discarded }
 
 func (f *recordBuffer) add(rr zonefile.RR) error {
 	switch {
-	case f.discarded:
+	case f.discarded, f.omits(&rr):
 	case f.sorted != nil:
 		f.discardOnError(f.sorted.Add(rr))
 	default:
@@ -53,7 +58,12 @@ func (f *recordBuffer) each(path string, o zonefile.Options, fn func(draft.Recor
 	if f.sorted != nil {
 		f.discardOnError(f.sorted.Sort())
 	}
-	emit := func(rr zonefile.RR) error { return fn(recordOf(rr)) }
+	emit := func(rr zonefile.RR) error {
+		if f.omits(&rr) {
+			return nil
+		}
+		return fn(recordOf(rr))
+	}
 	switch {
 	case f.discarded:
 		_, err := zonefile.ReadFile(path, o, emit)

@@ -18,11 +18,28 @@ type comparison struct {
 	plan  *ZonePlan
 	owner record.OwnerID
 
-	heldByOthers map[string]int // number of wanted records that exist but are not managed, by describeClaim
+	heldByOthers map[string]int  // number of wanted records that exist but are not managed, by describeClaim
+	skipped      draft.RecordSet // records whose lines are skipped
+	skippedSets  nameIndex       // RRsets that are skipped as a whole
+	notes        []string
+	unowned      int // number of records without an owner that stay in RRsets of the file
 }
 
 func newComparison(zone *zoneState, plan *ZonePlan, owner record.OwnerID) *comparison {
-	return &comparison{zone: zone, plan: plan, owner: owner, heldByOthers: map[string]int{}}
+	return &comparison{zone: zone, plan: plan, owner: owner, heldByOthers: map[string]int{}, skippedSets: nameIndex{}}
+}
+
+func (c *comparison) notef(format string, args ...any) {
+	c.notes = append(c.notes, fmt.Sprintf(format, args...))
+}
+
+// manages reports whether an existing record is removed unless the file has it.
+func (c *comparison) manages(set *claimedSet, data []byte) bool {
+	if !record.Claimable(set.Type, set.Owner.Equal(c.plan.Apex)) {
+		return true
+	}
+	claim := set.claims.Of(set.Type, data)
+	return claim.Owner == c.owner && claim.Expires == 0 && !set.isGenerated(data)
 }
 
 // compareFile fills the plan with the changes that make the zone match a file.
@@ -38,7 +55,7 @@ func (c *comparison) compareFile(file *draft.Content) {
 		if set.Type == record.TypeView { // as the state machine stores them
 			set.TTL, set.Data = 0, record.SortRData(set.Type, record.MergeInViews(nil, set.Data, false, false))
 		}
-		wanted.add(claimedSet{RRset: set})
+		wanted.add(claimedSet{RRset: c.withoutMarked(set)})
 	}
 	for name := range c.zone.names {
 		if _, ok := wanted[name]; !ok {
@@ -58,11 +75,8 @@ func (c *comparison) compareFile(file *draft.Content) {
 			continue
 		}
 		for i := range changes {
-			change, want := &changes[i], &sets[i]
-			if len(want.Data) > 0 && change.TTL != want.TTL {
-				plan.Notes = append(plan.Notes, fmt.Sprintf("%s %s keeps the TTL %d instead of %d, since it includes a record %s",
-					change.Name, zonefile.TypeString(change.Type), change.TTL, want.TTL, describeClaim(change.Others[0])))
-			}
+			change := &changes[i]
+			c.describeOthers(change, &sets[i].RRset)
 			if !change.isEmpty() {
 				plan.Changes = append(plan.Changes, *change)
 			}
@@ -70,23 +84,51 @@ func (c *comparison) compareFile(file *draft.Content) {
 	}
 	sortChanges(plan.Changes)
 	slices.Sort(plan.Conflicts)
-	slices.Sort(plan.Notes)
+	plan.Notes = slices.Sorted(slices.Values(c.notes))
 	for _, holder := range slices.Sorted(maps.Keys(c.heldByOthers)) {
 		plan.Notes = append(plan.Notes, fmt.Sprintf("not managed: %s of the file, already in the zone as records %s", operator.Count(c.heldByOthers[holder], "record"), holder))
 	}
 }
 
+// describeOthers adds notes about the records that stay in an RRset of the file.
+func (c *comparison) describeOthers(change *RRsetChange, want *record.RRset) {
+	if len(want.Data) == 0 {
+		return
+	}
+	if change.TTL != want.TTL {
+		holder := "that the cluster generates"
+		if len(change.Others) > 0 {
+			holder = describeClaim(change.Others[0])
+		}
+		c.notef("%s %s keeps the TTL %d instead of %d, since it includes a record %s",
+			change.Name, zonefile.TypeString(change.Type), change.TTL, want.TTL, holder)
+	}
+	for _, other := range change.Others {
+		if other.Owner == "" && !c.skipped.Has(change.Name, change.Type, other.RData) {
+			c.notef("%s is not in the file, and stays: a record %s", describeRecord(change.Name, change.Type, other.RData), describeClaim(other))
+			c.unowned++
+		}
+	}
+}
+
 // compareName returns a change, which may be empty, for each wanted RRset of a name. An RRset
 // without data is to be removed. If a new record cannot exist next to one that is not managed,
-// conflict describes both.
+// conflict describes both. compareName removes disabled records from wanted.
 func (c *comparison) compareName(name record.Name, wanted nameSets) (changes []RRsetChange, conflict string) {
-	current := c.zone.names[name]
-	isManaged := func(t record.Type, claim record.Claim) bool {
-		return !record.Claimable(t, name.Equal(c.plan.Apex)) || claim.Owner == c.owner && claim.Expires == 0 ||
-			claim.Owner == record.OwnerReverse && wanted.has(record.TypeCNAME) // a delegation as in RFC 2317 takes precedence
+	for i := range wanted {
+		wanted[i].Data = c.withoutDisabled(&wanted[i].RRset)
+	}
+	current, automatic := withoutReplacedPTRs(c.zone.names[name], wanted)
+	endsDelegation := c.endsDelegation(current, wanted)
+	isManaged := func(set *claimedSet, data []byte) bool {
+		return c.manages(set, data) || endsDelegation && set.Type == record.TypeDS && set.isGenerated(data)
 	}
 	for _, want := range wanted {
-		changes = append(changes, c.compareRRset(current.find(want.Type), want.RRset, isManaged))
+		change := c.compareRRset(current.find(want.Type), want.RRset, isManaged)
+		if len(change.Add) > 0 && want.Type.ReplacesAutomaticPTR() {
+			change.automatic = automatic
+		}
+		changes = append(changes, change)
 	}
 	for i := range changes {
 		added := &changes[i]
@@ -95,9 +137,10 @@ func (c *comparison) compareName(name record.Name, wanted nameSets) (changes []R
 				continue
 			}
 			for _, data := range set.Data {
-				if claim := set.claims.Of(set.Type, data); !isManaged(set.Type, claim) {
+				if !isManaged(&set, data) {
 					return nil, fmt.Sprintf("%s stays unchanged: its new %s record cannot exist next to %s %s, a record %s",
-						added.Name, zonefile.TypeString(added.Type), zonefile.TypeString(set.Type), zonefile.FormatRData(set.Type, data), describeClaim(claim))
+						added.Name, zonefile.TypeString(added.Type), zonefile.TypeString(set.Type), zonefile.FormatRData(set.Type, data),
+						describeClaim(set.claims.Of(set.Type, data)))
 				}
 			}
 		}
@@ -105,8 +148,29 @@ func (c *comparison) compareName(name record.Name, wanted nameSets) (changes []R
 	return changes, ""
 }
 
+// withoutReplacedPTRs returns the RRsets of a name without the automatic PTR records that wanted
+// records replace, and those records. They are replaced even if the cluster no longer maintains them.
+func withoutReplacedPTRs(current, wanted nameSets) (_ nameSets, automatic [][]byte) {
+	at := slices.IndexFunc(current, func(s claimedSet) bool { return s.Type == record.TypePTR })
+	if at < 0 || !slices.ContainsFunc(wanted, func(s claimedSet) bool { return len(s.Data) > 0 && s.Type.ReplacesAutomaticPTR() }) {
+		return current, nil
+	}
+	current = slices.Clone(current)
+	set := &current[at]
+	automatic = set.claims.OwnedBy(record.OwnerReverse)
+	set.Data = record.WithoutRDataFold(set.Type, set.Data, automatic)
+	return current, automatic
+}
+
+// endsDelegation reports whether a name loses all its NS records.
+func (c *comparison) endsDelegation(current, wanted nameSets) bool {
+	servers := current.find(record.TypeNS)
+	return slices.ContainsFunc(wanted, func(s claimedSet) bool { return s.Type == record.TypeNS && len(s.Data) == 0 }) &&
+		!slices.ContainsFunc(servers.Data, func(data []byte) bool { return !c.manages(&servers, data) })
+}
+
 // compareRRset returns the change that gives an RRset the wanted records.
-func (c *comparison) compareRRset(current claimedSet, want record.RRset, isManaged func(record.Type, record.Claim) bool) RRsetChange {
+func (c *comparison) compareRRset(current claimedSet, want record.RRset, isManaged func(*claimedSet, []byte) bool) RRsetChange {
 	t := want.Type
 	change := RRsetChange{Name: want.Owner, Type: t, OldTTL: want.TTL, TTL: want.TTL, Add: record.WithoutRDataFold(t, want.Data, current.Data)}
 	if t == record.TypeSOA && len(current.Data) == 1 {
@@ -116,13 +180,18 @@ func (c *comparison) compareRRset(current claimedSet, want record.RRset, isManag
 	for _, data := range current.Data {
 		claim := current.claims.Of(t, data)
 		_, isWanted := record.SearchRData(t, want.Data, data)
-		switch managed := isManaged(t, claim); {
-		case managed && isWanted:
+		switch managed, generated := isManaged(&current, data), current.isGenerated(data); {
+		case isWanted && (managed || generated):
 			change.Keep = append(change.Keep, data)
 		case managed:
 			change.Remove = append(change.Remove, data)
-		case isWanted && claim.Owner == "" && claim.Expires == 0:
+		case generated:
+			change.generated = append(change.generated, data)
+		case isWanted && (claim.Owner == "" || claim.Owner == c.owner):
 			change.Adopt = append(change.Adopt, data)
+			if claim.Expires != 0 {
+				c.notef("%s loses its lease and becomes permanent", describeRecord(want.Owner, t, data))
+			}
 		default:
 			if change.Others = append(change.Others, claim); isWanted {
 				c.heldByOthers[describeClaim(claim)]++
@@ -132,7 +201,7 @@ func (c *comparison) compareRRset(current claimedSet, want record.RRset, isManag
 	if len(current.Data) > 0 {
 		change.OldTTL = current.TTL
 	}
-	if len(change.Others) > 0 || len(want.Data) == 0 { // all records of an RRset share the TTL
+	if len(change.Others)+len(change.generated) > 0 || len(want.Data) == 0 { // all records of an RRset share the TTL
 		change.TTL = change.OldTTL
 	}
 	return change

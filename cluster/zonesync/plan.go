@@ -42,10 +42,14 @@ type RRsetChange struct {
 	OldTTL, TTL uint32 // equal unless the TTL changes
 
 	Remove, Add [][]byte
-	Adopt       [][]byte // records without an owner that get the owner of the plan
+	Adopt       [][]byte // records that get the owner of the plan, or become permanent
 	Keep        [][]byte // managed records that stay
 
 	Others record.Claims // records that are not managed and stay; only for display
+
+	// The cluster may change these at any time, so they are not part of the plan.
+	generated [][]byte // generated records that stay
+	automatic [][]byte // automatic PTR records of the name that Add replaces
 }
 
 // changesContent reports whether clients can see the change.

@@ -13,14 +13,18 @@ import (
 // zoneState is a zone of the cluster at one index.
 type zoneState struct {
 	ZoneHeader
-	names nameIndex
+	names    nameIndex
+	disabled nameIndex
 }
 
 // claimedSet is an RRset with the owners and leases of its records.
 type claimedSet struct {
 	record.RRset
-	claims record.Claims
+	claims    record.Claims
+	generated [][]byte // the records with record.ClassGenerated
 }
+
+func (s *claimedSet) isGenerated(data []byte) bool { return record.HasRData(s.Type, s.generated, data) }
 
 // nameSets holds the RRsets of one name.
 type nameSets []claimedSet
@@ -57,7 +61,7 @@ func (names nameIndex) add(set claimedSet) {
 	names[name] = sets
 }
 
-// writtenSets omits the records that the cluster generates.
+// writtenSets omits the records that the cluster generates from the zone itself.
 func writtenSets(apex record.Name, generated draft.Generated, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
 	return func(yield func(record.RRset) bool) {
 		for set := range draft.Written(generated.Without(apex, sets)) {

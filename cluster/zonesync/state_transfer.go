@@ -2,6 +2,7 @@ package zonesync
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -26,6 +27,8 @@ type StateLine struct {
 	Zone  *ZoneHeader `json:"zone,omitempty"`
 	RRset *WireRRset  `json:"rrset,omitempty"`
 
+	Disabled *WireRRset `json:"disabled,omitempty"` // the disabled records of an RRset
+
 	End    bool           `json:"end,omitempty"`    // set in the last line, so that clients detect truncation
 	Caller record.OwnerID `json:"caller,omitempty"` // in the last line: the identity of the caller as an owner
 }
@@ -38,6 +41,8 @@ type ZoneHeader struct {
 	Secondary bool   `json:"secondary,omitempty"`
 	Signed    bool   `json:"signed,omitempty"` // the cluster generates its DNSSEC records
 	Digest    bool   `json:"digest,omitempty"` // the cluster generates its ZONEMD record
+
+	KeepsGenerated bool `json:"keeps_generated,omitempty"` // the cluster has record.KeepGeneratedLevel
 }
 
 // WireRRset is an RRset with its name and data in wire format.
@@ -48,9 +53,12 @@ type WireRRset struct {
 	Data   [][]byte `json:"data,omitempty"`
 	Sigs   [][]byte `json:"sigs,omitempty"`
 	Claims []byte   `json:"claims,omitempty"` // record.Claims
+
+	Generated [][]byte `json:"generated,omitempty"` // the part of Data that has record.ClassGenerated
 }
 
-// WriteState writes zones without their generated records, with the owners and leases of the others.
+// WriteState writes zones with the attributes of their records. It omits the records that the cluster
+// generates from the zone itself.
 func WriteState(w io.Writer, view operator.Reader, caller operator.Caller, apexes []record.Name) error {
 	out := bufio.NewWriterSize(w, 64<<10)
 	enc := json.NewEncoder(out)
@@ -59,7 +67,7 @@ func WriteState(w io.Writer, view operator.Reader, caller operator.Caller, apexe
 		generated := draft.GeneratedIn(view, apex)
 		if err := enc.Encode(StateLine{Zone: &ZoneHeader{
 			Name: apex.String(), Exists: exists, Serial: z.Serial, Signed: generated.Signatures, Digest: generated.Digest,
-			Secondary: view.ZoneSetting(apex, record.ZoneSecondary) != nil,
+			Secondary: view.ZoneSetting(apex, record.ZoneSecondary) != nil, KeepsGenerated: operator.FeatureLevel(view) >= record.KeepGeneratedLevel,
 		}}); err != nil {
 			return err
 		}
@@ -67,8 +75,21 @@ func WriteState(w io.Writer, view operator.Reader, caller operator.Caller, apexe
 			continue
 		}
 		for set := range writtenSets(apex, generated, view.RRsets(z.ID, "")) {
-			claims := operator.ClaimsOf(view, apex, set.Owner, set.Type)
-			if err := enc.Encode(StateLine{RRset: &WireRRset{[]byte(set.Owner), uint16(set.Type), set.TTL, set.Data, set.Sigs, claims.Append(nil)}}); err != nil {
+			wire := WireRRset{Name: []byte(set.Owner), Type: uint16(set.Type), TTL: set.TTL, Data: set.Data, Sigs: set.Sigs}
+			wire.Claims = operator.ClaimsOf(view, apex, set.Owner, set.Type).Append(nil)
+			if !set.Type.IsGenerated() { // generated addresses were omitted
+				wire.Generated = generated.Records.GeneratedOf(&set)
+			}
+			if err := enc.Encode(StateLine{RRset: &wire}); err != nil {
+				return err
+			}
+		}
+		for set := range view.Notes(apex, "") {
+			if len(set.Note.Disabled) == 0 {
+				continue
+			}
+			wire := WireRRset{Name: []byte(set.Owner), Type: uint16(set.Type), TTL: set.Note.TTL, Data: set.Note.Disabled}
+			if err := enc.Encode(StateLine{Disabled: &wire}); err != nil {
 				return err
 			}
 		}
@@ -132,17 +153,22 @@ func (s *Syncer) requestZones(ctx context.Context, query string) (zones []*zoneS
 		if err := dec.Decode(&line); err != nil {
 			return nil, "", &operator.OutcomeError{Text: "the node's response was interrupted: " + err.Error(), Kind: operator.ErrNoLeader}
 		}
-		switch set := line.RRset; {
+		switch set := cmp.Or(line.RRset, line.Disabled); {
 		case line.End:
 			return zones, line.Caller, nil
 		case line.Zone != nil:
-			zones = append(zones, &zoneState{*line.Zone, nameIndex{}})
+			zones = append(zones, &zoneState{*line.Zone, nameIndex{}, nameIndex{}})
 		case set != nil:
 			claims, err := record.DecodeClaims(set.Claims)
 			if err != nil || len(zones) == 0 || !record.Name(set.Name).Valid() {
 				return nil, "", errors.New("the node's response contains an invalid RRset")
 			}
-			zones[len(zones)-1].names.add(claimedSet{record.RRset{Owner: record.Name(set.Name), Type: record.Type(set.Type), TTL: set.TTL, Data: set.Data, Sigs: set.Sigs}, claims})
+			index := zones[len(zones)-1].names
+			if set == line.Disabled {
+				index = zones[len(zones)-1].disabled
+			}
+			rrset := record.RRset{Owner: record.Name(set.Name), Type: record.Type(set.Type), TTL: set.TTL, Data: set.Data, Sigs: set.Sigs}
+			index.add(claimedSet{rrset, claims, set.Generated})
 		}
 	}
 }

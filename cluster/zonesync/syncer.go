@@ -38,7 +38,7 @@ func (s *Syncer) Plan(ctx context.Context, sources []zoneload.Source) (*Plan, er
 	var batch []zoneload.FileZone
 	var invalid []error
 	paths, records := map[record.Name]string{}, 0
-	loader := zoneload.Loader{Lenient: s.Lenient, Warn: s.Warn, Check: true}
+	loader := zoneload.Loader{Lenient: s.Lenient, Warn: s.Warn, Check: true, Marks: true}
 	err := loader.Read(ctx, sources, func(z zoneload.FileZone, err error) error {
 		if err != nil {
 			invalid = append(invalid, err)
@@ -79,14 +79,15 @@ func (s *Syncer) addZones(ctx context.Context, plan *Plan, files []zoneload.File
 	if err != nil {
 		return err
 	}
-	if plan.Owner == operator.OwnerSelf {
-		if plan.Owner = caller; caller == "" {
-			return errors.New(`cannot use the owner "self": the caller is neither a token nor a user; give a name instead`)
-		}
+	if plan.Owner, err = resolveOwner(plan.Owner, caller); err != nil {
+		return err
 	}
 	for i, f := range files {
 		z := &ZonePlan{Apex: f.Apex, File: f.Path, Lenient: f.Lenient, Serial: f.Content.Serial()}
-		newComparison(zones[i], z, plan.Owner).compareFile(f.Content)
+		c := newComparison(zones[i], z, plan.Owner)
+		c.skipMarked(f.Content, f.Marked)
+		c.compareFile(f.Content)
+		plan.Unresolved += c.unowned
 		if len(z.Changes)+len(z.Conflicts) == 0 {
 			plan.InSync++
 		}

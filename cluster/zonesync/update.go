@@ -83,8 +83,11 @@ func (u *update) changeFor(changes []RRsetChange) (change record.Change, ok bool
 	for i := range changes {
 		c := &changes[i]
 		op := record.Op{Kind: record.OpAdd, Flags: u.flags(), Zone: u.plan.Apex, Owner: c.Name, Type: c.Type, TTL: c.TTL, Data: c.wanted().Data}
+		if len(c.automatic) > 0 { // explicitly, for clusters below record.KeepGeneratedLevel
+			change.Ops = append(change.Ops, record.Op{Kind: record.OpRemove, Zone: op.Zone, Owner: c.Name, Type: record.TypePTR, Data: c.automatic})
+		}
 		switch {
-		case len(op.Data) > 0 && (c.Type == record.TypeSOA || c.Type.Local()):
+		case len(op.Data) > 0 && len(c.Adopt) == 0 && (c.Type == record.TypeSOA || c.Type.Local()): // replacing would keep a lease
 			switch op.Kind = record.OpReplaceRRset; c.Type {
 			case record.TypeSOA:
 				op.Data = [][]byte{record.WithSerial(op.Data[0], u.zone.Serial)}
@@ -136,7 +139,7 @@ func (u *update) precondition(c *RRsetChange, data [][]byte) record.Precondition
 
 // recordsAfter returns all records of an RRset after its change.
 func recordsAfter(c *RRsetChange) [][]byte {
-	data := c.wanted().Data
+	data := append(c.wanted().Data, c.generated...)
 	for _, other := range c.Others {
 		data = append(data, other.RData)
 	}
@@ -181,13 +184,18 @@ func (u *update) load() (*draft.Zone, *draft.Content, error) {
 	for i := range u.changes {
 		c := &u.changes[i]
 		name := c.Name.Lower()
-		others := slices.DeleteFunc(slices.Clone(names[name]), func(s claimedSet) bool { return s.Type == c.Type })
-		names[name] = append(others, claimedSet{RRset: record.RRset{Owner: c.Name, Type: c.Type, TTL: c.TTL, Data: recordsAfter(c)}})
+		after := claimedSet{RRset: record.RRset{Owner: c.Name, Type: c.Type, TTL: c.TTL, Data: recordsAfter(c)}, generated: c.generated}
+		others, _ := withoutReplacedPTRs(names[name], nameSets{{RRset: c.wanted()}})
+		others = slices.DeleteFunc(slices.Clone(others), func(s claimedSet) bool { return s.Type == c.Type })
+		names[name] = append(others, after)
 	}
 	content := draft.New(apex, draft.Bounds{})
 	for _, sets := range names {
 		for _, set := range sets {
 			for _, data := range set.Data {
+				if u.zone.KeepsGenerated && set.Type == record.TypePTR && set.isGenerated(data) {
+					continue // the load would make it a manual record
+				}
 				if set.Type == record.TypeSOA {
 					data = record.WithSerial(data, serial)
 				}

@@ -10,7 +10,7 @@ import (
 // often for a precondition on its serial.
 func TestChangeOfTTLIsAlwaysConditional(t *testing.T) {
 	apex, address := record.MustName("example.org."), [][]byte{{192, 0, 2, 1}}
-	zone := &zoneState{ZoneHeader{Exists: true, Serial: 7}, nameIndex{}}
+	zone := &zoneState{ZoneHeader: ZoneHeader{Exists: true, Serial: 7}, names: nameIndex{}}
 	zone.names.add(claimedSet{RRset: record.RRset{Owner: apex, Type: record.TypeA, TTL: 300, Data: address}})
 	for _, tt := range []struct {
 		ignoreSerial bool

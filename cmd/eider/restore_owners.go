@@ -31,6 +31,9 @@ func (r *restorer) restoreOwners(ctx context.Context) error {
 		hasClaims[apex.Lower()] = true
 	}
 	for _, zone := range r.zones {
+		if !zone.Apex.Equal(zone.originalName) && r.view.HasClaims(zone.originalName) {
+			printNotice(r.c, "the copy %s has no owners or leases: all its records are permanent", zone.Apex)
+		}
 		if !zone.Apex.Equal(zone.originalName) || r.setting(zone, record.ZoneSecondary) != nil ||
 			!hasClaims[zone.Apex.Lower()] && !r.view.HasClaims(zone.Apex) && zone.deletedVersion == nil {
 			continue

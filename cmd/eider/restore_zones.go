@@ -176,10 +176,10 @@ func (r *restorer) zoneContent(zone *savedZone) iter.Seq[record.RRset] {
 	if !r.isCatalogProducer(zone) {
 		return sets
 	}
-	own := [2]record.Name{zone.Apex.Lower().Below("zones"), zone.Apex.Lower().Below("version")}
+	catalog := record.Classifier{Apex: zone.Apex, Catalog: true}
 	return func(yield func(record.RRset) bool) {
 		for set := range sets {
-			if !set.Owner.In(own[0]) && !set.Owner.In(own[1]) && !yield(set) {
+			if !catalog.GeneratesRRset(set.Owner, set.Type) && !yield(set) {
 				return
 			}
 		}

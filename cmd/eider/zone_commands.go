@@ -6,6 +6,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 )
 
@@ -19,6 +20,7 @@ func zoneCommands() *cli.Command {
 				"eider zone load --if-absent /etc/zones"),
 			connectionFlags(boolFlag("if-absent", "skip zones that exist or have existed"),
 				boolFlag("force", "discard concurrent changes and override guards and owners"),
+				boolFlag("with-owners", "give records the owners and leases with which a dump marks them"),
 				ownerFlag(), confirmFlag(), waitFlag(), lenientFlag(), strictFlag("stop at the first invalid file"),
 				stringFlag("from-primary", "transfer the zone from `ADDR[@PORT]` instead of a file; with TLS: tls://ADDR[@PORT][#NAME]"),
 				stringFlag("ca-file", "`FILE` of the CAs that may certify NAME; default: the system's"),
@@ -44,8 +46,10 @@ func zoneCommands() *cli.Command {
 		readCommand("dump", "write a zone file", "ZONE",
 			helpText("The zone file recreates the same zone when loaded. The command reads from the connected node; at consistency level local it does not need a quorum.",
 				"eider zone dump example.com",
-				"eider zone dump -o example.com.zone example.com"),
-			readFlags(&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Usage: "write to `FILE`, which is created after the dump is complete"}),
+				"eider zone dump -o example.com.zone example.com",
+				"eider zone dump --owner git example.com"),
+			readFlags(&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Usage: "write to `FILE`, which is created after the dump is complete"},
+				checkedFlag("owner", "write only the records that zone sync manages as the owner `NAME`; needs a quorum", operator.ParseOwner)),
 			zoneArg, dumpZone),
 		readCommand("list", "list zones, their serials and types", "",
 			helpText("At consistency level local it does not need a quorum. --json prints one object a line. --deleted shows when and by whom a zone was deleted, and until when `eider zone undelete` can restore it.\nSecondary zones that have expired or were never transferred are listed as expired; queries for them return SERVFAIL.\n`eider cluster status` lists zones whose transfers fail.", "eider zone list", "eider zone list --json", "eider zone list --limit 100 --after example.com", "eider zone list --deleted"),

@@ -44,7 +44,7 @@ func newZoneEditor(ctx context.Context, c *cli.Context, node *client.Client, ape
 	if e.current, err = parseZone(bytes.NewReader(dump.text), apex); err != nil {
 		return nil, err
 	}
-	if e.generated, err = node.GeneratedRecords(ctx, apex); err != nil {
+	if e.generated, err = node.GeneratedContent(ctx, e.current); err != nil {
 		return nil, err
 	}
 	if text, other := e.editableText(); other {
@@ -70,7 +70,7 @@ func (e *zoneEditor) editableText() (text []byte, other bool) {
 	var out editBuffer
 	var makers []byte
 	others := func(yield func(record.RRset) bool) {
-		for set := range draft.Written(soaFirst(e.generated.Without(e.apex, e.current.RRsets()))) {
+		for set := range draft.Written(soaFirst(e.generated.Without(e.apex, e.generated.WithoutAutomaticPTRs(e.current.RRsets())))) {
 			if set.Type.Local() {
 				makers = zonefile.AppendRRset(makers, set)
 			} else if !yield(set) {
@@ -81,7 +81,7 @@ func (e *zoneEditor) editableText() (text []byte, other bool) {
 	if err := zonefile.Format(&out, e.apex, others); err != nil {
 		return nil, false // the text of the node is too large, too
 	}
-	return append(out.text, makers...), e.generated.Signatures || len(makers) > 0
+	return append(out.text, makers...), e.generated.Signatures || e.generated.Reverse || len(makers) > 0
 }
 
 // soaFirst yields the SOA record before all other RRsets, as required in zone files.

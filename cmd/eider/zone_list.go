@@ -11,8 +11,10 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/zonesync"
 	"github.com/eider-dns/eider/store/newfile"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
 )
 
 // errLimitReached stops a list at --limit.
@@ -50,6 +52,17 @@ func dumpZone(ctx context.Context, c *cli.Context, node *client.Client, apex rec
 		index, err := node.Dump(ctx, apex, w)
 		printIndex(c, w, index, err)
 		return err
+	}
+	if c.IsSet("owner") {
+		if c.Bool("show-index") {
+			return usageErrorf(c, "--owner cannot be combined with --show-index")
+		}
+		syncer := zonesync.Syncer{Node: node, Options: changeOptions(c)}
+		content, err := syncer.Managed(ctx, apex)
+		if err != nil {
+			return err
+		}
+		dump = func(w io.Writer) error { return zonefile.Format(w, apex, soaFirst(content.RRsets())) }
 	}
 	if path := c.String("output"); path != "" && path != "-" {
 		return newfile.Replace(path, 0o644, dump)

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"runtime/debug"
 	"strings"
@@ -29,6 +30,8 @@ type loadResult struct {
 
 func loadZones(c *cli.Context) error {
 	switch {
+	case c.Bool("with-owners") && (c.IsSet("from-primary") || c.IsSet("owner") || c.IsSet("confirm")):
+		return usageErrorf(c, "--with-owners cannot be combined with --from-primary, --owner or --confirm")
 	case c.IsSet("from-primary"):
 		return loadFromPrimary(c)
 	case c.IsSet("key"), c.IsSet("ca-file"):
@@ -61,7 +64,7 @@ func loadZones(c *cli.Context) error {
 				shown = time.Now()
 				printNotice(c, "%s: %d of %d records sent", p.Source.Path, p.Sent, p.Total)
 			},
-			Signing: signingProgress(c),
+			Signing: signingProgress(c), KeepsAutomatic: automaticPTRKeeper(ctx, node), Marks: c.Bool("with-owners"),
 		}
 		if !c.Bool("force") && !loader.IfAbsent { // a missing zone cannot have concurrent changes
 			loader.Held = (&zoneload.VersionReader{Node: node}).Held
@@ -70,6 +73,11 @@ func loadZones(c *cli.Context) error {
 			defer debug.SetGCPercent(debug.SetGCPercent(loadGCPercent))
 		}
 		err := loader.Load(ctx, sources, func(o zoneload.Loaded) {
+			if o.Err == nil && !o.Unchanged && len(o.Marked) > 0 {
+				if err := restoreMarks(ctx, c, node, &o); err != nil {
+					o.Err = fmt.Errorf("zone %s was loaded, but some records lack their owners and leases: %w", o.Zone, err)
+				}
+			}
 			if o.Err != nil {
 				told = o.Err
 			}

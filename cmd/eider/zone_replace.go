@@ -43,6 +43,9 @@ func readZoneFile(c *cli.Context, apex record.Name, path string) (*draft.Content
 	out := draft.New(apex, draft.Bounds{})
 	o := zonefile.Options{Origin: apex, DefaultTTL: zoneconfig.DefaultTTL, Lenient: c.Bool("lenient"), Warn: warningPrinter(c), IncludeAny: true}
 	sum, err := zonefile.ReadFile(path, o, func(r zonefile.RR) error {
+		if r.IsAutomatic() {
+			out.MarkAutomatic(r.Owner, r.Data)
+		}
 		if err := out.Add(r.Owner, r.Type, r.TTL, r.Data); err != nil {
 			return fmt.Errorf("%s:%d: %w", r.File, r.Line, err)
 		}
@@ -108,11 +111,15 @@ func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, next 
 	if c.Bool("lenient") {
 		flags = record.OpLenient
 	}
-	made, err := node.GeneratedRecords(ctx, apex) // the cluster updates generated records itself
+	generated, err := node.GeneratedContent(ctx, held)
 	if err != nil {
 		return err
 	}
-	d := draft.Of(held.RRsets(), held.Serial(), made, next, flags)
+	records := next.Records()
+	d := draft.Of(held.RRsets(), held.Serial(), generated, next, flags)
+	if next.Records() < records {
+		printWarning(c, "%s", zonefile.AutomaticSkipped)
+	}
 	out := replaceResult{Zone: apex.String(), Status: "OK", Serial: held.Serial()}
 	out.Removed, out.Added = d.Diff.Count()
 	warnLikelyMistakes(c, d.Diff, next)

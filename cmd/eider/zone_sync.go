@@ -35,6 +35,7 @@ func zoneSyncCommand() *cli.Command {
 			boolFlag("yes", "apply the plan without asking for confirmation", "y"),
 			boolFlag("dry-run", "show the plan without applying it"),
 			boolFlag("check", "like --dry-run, with status 3 if something would change"),
+			boolFlag("strict", "with --check: also count records without an owner in RRsets of the files, and zones without a file"),
 			stringFlag("out", "save the plan to `FILE` without applying it"),
 			stringFlag("plan", "use the plan saved in `FILE` instead of zone files"),
 			boolFlag("force", "override the guards of the zones"),
@@ -59,6 +60,8 @@ func parseSyncInput(c *cli.Context) (in syncInput, err error) {
 		return in, usageErrorf(c, "--yes cannot be combined with --dry-run, --check or --out, which apply nothing")
 	case c.Bool("json") && !c.Bool("yes") && !onlyShowsPlan(c):
 		return in, usageErrorf(c, "--json requires --yes, --dry-run, --check or --out")
+	case c.Bool("strict") && (!c.Bool("check") || c.IsSet("plan")):
+		return in, usageErrorf(c, "--strict requires --check and zone files")
 	case !c.IsSet("plan"):
 		if err := checkArgs(c, 1, -1, "DIR"); err != nil {
 			return in, err
@@ -121,6 +124,10 @@ func syncZones(ctx context.Context, c *cli.Context, node *client.Client, in sync
 	err = errors.Join(err, reportSyncResults(c, node, results))
 	if n := plan.Count().Conflicts; n > 0 {
 		err = errors.Join(err, fmt.Errorf("the files cannot be applied completely: the plan lists %s", operator.Count(n, "conflict")))
+	}
+	if c.Bool("strict") && plan.Unresolved > 0 {
+		printNotice(c, "--strict: the notes name %s that a sync does not resolve", operator.Count(plan.Unresolved, "difference"))
+		pending = true
 	}
 	if err == nil && pending && c.Bool("check") {
 		return statusError(exitWouldChange)

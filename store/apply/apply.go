@@ -165,6 +165,7 @@ func (b *batchState) applyOp(op *record.Op) error {
 		}
 		return b.updateNote(op)
 	}
+	b.replaceAutomaticPTRs(op)
 	switch op.Kind {
 	case record.OpAdd:
 		return b.writeWithClaims(op, b.addRecords)

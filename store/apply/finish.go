@@ -15,6 +15,9 @@ import (
 func (b *batchState) finish() error {
 	ch := &b.ch
 	for i := range ch.zones {
+		if err := b.keepGenerated(&ch.zones[i]); err != nil {
+			return err
+		}
 		if err := b.checkApex(&ch.zones[i]); err != nil {
 			return err
 		}

@@ -58,6 +58,8 @@ type Content struct {
 	size    int
 	sorted  bool
 	soa     []byte
+
+	automatic *RecordSet // see MarkAutomatic; may be nil
 }
 
 // Effective returns b with zero or excessive fields set to the maximum.

@@ -25,12 +25,14 @@ func (d *Diff) Empty() bool { return len(d.Removed)+len(d.Added) == 0 }
 // are set on the resulting ops. Unless exact is set, an SOA that only differs by an earlier serial
 // counts as unchanged.
 func Compare(apex record.Name, from, to iter.Seq[record.RRset], flags uint8, exact bool) *Diff {
-	return compare(apex, from, to, flags, exact, math.MaxInt)
+	return compare(apex, from, to, Generated{}, flags, exact, math.MaxInt)
 }
 
-// compare is like Compare, but returns nil if the difference has more than maxOps operations.
-func compare(apex record.Name, from, to iter.Seq[record.RRset], flags uint8, exact bool, maxOps int) *Diff {
+// compare is like Compare, but keeps generated records whose source remains. It returns nil if the
+// difference has more than maxOps operations.
+func compare(apex record.Name, from, to iter.Seq[record.RRset], generated Generated, flags uint8, exact bool, maxOps int) *Diff {
 	d := &Diff{Apex: apex}
+	from, to = generated.Without(apex, from), generated.Without(apex, to)
 	nextFrom, stopFrom := iter.Pull(byOwner(from))
 	defer stopFrom()
 	nextTo, stopTo := iter.Pull(byOwner(to))
@@ -49,13 +51,13 @@ func compare(apex record.Name, from, to iter.Seq[record.RRset], flags uint8, exa
 		}
 		switch {
 		case order < 0:
-			d.compareOwner(a, nil, flags, exact)
+			d.compareOwner(a, nil, generated, flags, exact)
 			a, okA = nextFrom()
 		case order > 0:
-			d.compareOwner(nil, b, flags, exact)
+			d.compareOwner(nil, b, generated, flags, exact)
 			b, okB = nextTo()
 		default:
-			d.compareOwner(a, b, flags, exact)
+			d.compareOwner(a, b, generated, flags, exact)
 			a, okA = nextFrom()
 			b, okB = nextTo()
 		}
@@ -67,8 +69,9 @@ func compare(apex record.Name, from, to iter.Seq[record.RRset], flags uint8, exa
 }
 
 // compareOwner records the differences between the RRsets of one owner.
-func (d *Diff) compareOwner(prev, next []record.RRset, flags uint8, exact bool) {
+func (d *Diff) compareOwner(prev, next []record.RRset, generated Generated, flags uint8, exact bool) {
 	prev, next = withoutGeneratedAddresses(prev, next)
+	prev, next = d.keepGenerated(generated, prev, next, flags)
 	for len(prev) > 0 || len(next) > 0 {
 		switch {
 		case len(next) == 0 || len(prev) > 0 && prev[0].Type < next[0].Type:

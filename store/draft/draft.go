@@ -10,6 +10,7 @@ package draft
 import (
 	"context"
 	"iter"
+	"math"
 	"slices"
 
 	"github.com/eider-dns/eider/store/record"
@@ -33,12 +34,14 @@ type Draft struct {
 }
 
 // Of returns a draft that replaces the current content of a zone, at the given serial, with next.
-// The draft is refused if the serial has changed in the meantime. Records that the cluster
-// generates are excluded from the diff.
+// The draft is refused if the serial has changed in the meantime. Generated records stay if their
+// source remains. Of may remove records from next (Content.MarkAutomatic).
 func Of(current iter.Seq[record.RRset], serial uint32, generated Generated, next *Content, flags uint8) *Draft {
-	from, to := generated.Without(next.apex, current), generated.Without(next.apex, next.RRsets())
+	if generated.Reverse {
+		next.removeAutomatic()
+	}
 	return &Draft{
-		Diff: Compare(next.apex, from, to, flags, false), Whole: next, Flags: flags,
+		Diff: compare(next.apex, current, next.RRsets(), generated, flags, false, math.MaxInt), Whole: next, Flags: flags,
 		Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: next.apex, Serial: serial}},
 	}
 }

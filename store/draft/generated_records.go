@@ -10,9 +10,11 @@ import (
 type Generated struct {
 	Digest     bool // the ZONEMD
 	Signatures bool // all DNSSEC records
+	Catalog    bool // the content of a catalog
+	Reverse    bool // PTR records
 
-	// Records identifies the generated records of the current version. If it is nil, there are none
-	// but those above and the addresses of a POOL or an ALIAS.
+	// Records identifies the automatic PTR records and the maintained DS records of the current
+	// version. It may be nil.
 	Records GeneratedRecords
 }
 
@@ -56,11 +58,19 @@ type claimView interface {
 	ClaimsOf(apex, name record.Name, t record.Type) record.Claims
 }
 
+// sourceView is a View that finds a POOL or an ALIAS without reading the other RRsets of its name.
+type sourceView interface {
+	HasAddressSource(zone record.Zone, name record.Name) bool
+}
+
 // ClassesIn returns the Classes of a zone.
 func ClassesIn(view View, apex record.Name) *Classes {
 	c := &Classes{record.NewClassifier(view, apex), view}
 	if zone, ok := record.ZoneAt(view, apex); ok {
 		c.HasAddressSource = func(name record.Name) bool {
+			if v, ok := view.(sourceView); ok {
+				return v.HasAddressSource(zone, name)
+			}
 			for set := range view.RRsets(zone.ID, name) {
 				if isOwn := set.Owner.Equal(name); !isOwn || set.Type.IsAddressSource() {
 					return isOwn

@@ -25,7 +25,7 @@ func OnSource(view View, apex record.Name, next Source, flags uint8) (*Draft, er
 	}
 	generated := GeneratedIn(view, zone.Apex)
 	var failed error
-	d.Diff = compare(d.apex, generated.Without(d.apex, view.RRsets(zone.ID, zone.Apex)), generated.Without(d.apex, next.rrsets(d.apex, &failed)), flags, false, record.MaxOps)
+	d.Diff = compare(d.apex, view.RRsets(zone.ID, zone.Apex), next.rrsets(d.apex, &failed), generated, flags, false, record.MaxOps)
 	d.Pre = []record.Precondition{{Kind: record.PreSerialIs, Owner: d.apex, Serial: zone.Serial}}
 	return d, failed
 }

@@ -1,6 +1,8 @@
 package record
 
-import "slices"
+// KeepGeneratedLevel is the feature level from which on a load keeps generated records, and makes
+// the PTR records that it contains manual records.
+const KeepGeneratedLevel = version7
 
 // Class determines who changes a record. Each record has exactly one.
 type Class uint8
@@ -69,14 +71,17 @@ func (c *Classifier) GeneratesRRset(name Name, t Type) bool {
 		return true
 	case c.Digest && t == TypeZONEMD && name.Equal(c.Apex):
 		return true
-	case c.Catalog && slices.ContainsFunc(catalogLabels[:], func(label string) bool { return name.In(c.Apex.Below(label)) }):
+	case c.isCatalogContent(name):
 		return true
 	}
 	return t.IsGenerated() && c.HasAddressSource != nil && c.HasAddressSource(name)
 }
 
-// catalogLabels are the labels below the apex of a catalog that contain its content (RFC 9432).
-var catalogLabels = [...]string{"zones", "version"}
+// isCatalogContent reports whether a name describes the version or a member of a catalog that the
+// cluster produces (RFC 9432).
+func (c *Classifier) isCatalogContent(name Name) bool {
+	return c.Catalog && (name.In(c.Apex.Below("zones")) || name.In(c.Apex.Below("version")))
+}
 
 // maintainsDS reports whether a DS record belongs to a key with which the cluster signs a child
 // zone, unless the user manages the DS records of that zone (ZoneParent).
@@ -104,13 +109,14 @@ func (c *Classifier) maintainsDS(child Name, ds []byte) bool {
 func (t Type) ReplacesAutomaticPTR() bool { return t == TypePTR || t == TypeCNAME }
 
 // SurvivesReplacement reports whether a generated record of type t stays if the content of its zone
-// is replaced by content that lacks it. has reports whether the new content has a type at the name
-// of the record. The result is false for records that are generated again from the new content.
+// is replaced. has reports whether the new content has a type at the name of the record. The result
+// is false for records that are generated again from the new content. It does not apply to the
+// content of a catalog, which always stays.
 func SurvivesReplacement(t Type, has func(Type) bool) bool {
-	switch {
-	case t == TypeDS:
+	switch t {
+	case TypeDS:
 		return has(TypeNS)
-	case t == TypePTR:
+	case TypePTR:
 		return !has(TypePTR) && !has(TypeCNAME)
 	}
 	return !t.IsGenerated() && !MadeBySigning(t, true)

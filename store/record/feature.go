@@ -27,6 +27,7 @@ var features = []struct {
 	{version7, "reasons of changes that are long or have letters outside ASCII"},
 	{version7, "access rules that share names or impose a lease (--shared, --expires)"},
 	{version7, "owners, leases, comments and disabled records in the history, and in undo and rollback"},
+	{version7, "loads that keep automatic PTR records and the DS records of child zones"},
 }
 
 // FeaturesUpTo returns the features that become available when the feature level rises from one

@@ -226,6 +226,16 @@ func (v *View) Observations() iter.Seq2[record.Subject, record.Observation] {
 	}
 }
 
+// HasAddressSource reports whether a name has a POOL or an ALIAS outside of views.
+func (v *View) HasAddressSource(zone record.Zone, name record.Name) bool {
+	for source := range v.AddressSourcesAt(zone, name) {
+		if source.View == "" {
+			return true
+		}
+	}
+	return false
+}
+
 // SameAddressSources reports whether two snapshots of one Store have the same POOL and ALIAS
 // records. It returns false while one of them reads from the file. It does not detect created and
 // deleted zones. The cost is at most that of all differences between the snapshots, and usually

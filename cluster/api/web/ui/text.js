@@ -476,7 +476,7 @@ export const t = {
   clone: 'Clone zone',
   cloneTitle: (/** @type {string} */ zone) => `Clone ${zone}`,
   cloneName: 'Name of the new zone',
-  cloneHow: 'It gets a copy of the records. Settings, comments, disabled records and DNSSEC records are not copied',
+  cloneHow: 'It gets a copy of the records. Settings, owners, comments, disabled records and DNSSEC records are not copied. Leased and automatic records become permanent',
   cloneRename: (/** @type {string} */ zone) => `Point host names in ${zone} to the new zone, except its nameservers`,
   cloneAs: (/** @type {string} */ zone) => `Create ${zone}`,
   cloneRecords: 'The new zone gets these records:',

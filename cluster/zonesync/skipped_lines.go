@@ -1,0 +1,97 @@
+package zonesync
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// A sync neither adds nor removes the records of two kinds of lines: those that a dump marks with
+// another owner or a lease, and those whose record is disabled.
+
+// skipMarked selects the lines to skip from those that a dump has marked, and adds notes for them.
+func (c *comparison) skipMarked(file *draft.Content, marked []zonefile.RR) {
+	if len(marked) == 0 || c.isSealed(file) {
+		return
+	}
+	byHolder := map[string][]*zonefile.RR{}
+	for i := range marked {
+		rr := &marked[i]
+		claim := record.Claim{Owner: rr.Mark.Owner, Expires: rr.Mark.Expires}
+		isOwn := claim.Owner == c.owner && claim.Expires == 0
+		if isOwn || !record.Claimable(rr.Type, rr.Owner.Equal(c.plan.Apex)) {
+			continue
+		}
+		c.skipped.Add(rr.Owner, rr.Type, rr.Data)
+		if rr.Mark.WholeRRset {
+			c.skippedSets.add(claimedSet{RRset: record.RRset{Owner: rr.Owner, Type: rr.Type, Data: [][]byte{rr.Data}}})
+		}
+		byHolder[describeClaim(claim)] = append(byHolder[describeClaim(claim)], rr)
+	}
+	for holder, list := range byHolder { // compareFile sorts the notes
+		c.notef("skipped: %s that the file marks as records %s, the first in line %d: %s %s",
+			operator.Count(len(list), "line"), holder, list[0].Line, list[0].Owner, zonefile.TypeString(list[0].Type))
+	}
+}
+
+// isSealed reports whether the zone gets the signatures or the digest of a file, which are only
+// valid with all its records.
+func (c *comparison) isSealed(file *draft.Content) bool {
+	for set := range (draft.Generated{Digest: c.zone.Digest, Signatures: c.zone.Signed}).Without(c.plan.Apex, file.RRsets()) {
+		if !set.Owner.Equal(c.plan.Apex) {
+			break
+		}
+		if set.Type == record.TypeZONEMD || set.Type == record.TypeSOA && len(set.Sigs) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// withoutMarked returns an RRset of the file without the skipped lines. Managed records that such a
+// line or its mark covers stay wanted, so that a misplaced mark removes nothing.
+func (c *comparison) withoutMarked(set record.RRset) record.RRset {
+	isSkipped := func(data []byte) bool { return c.skipped.Has(set.Owner, set.Type, data) }
+	if !slices.ContainsFunc(set.Data, isSkipped) {
+		return set
+	}
+	name := set.Owner.Lower()
+	current := c.zone.names[name].find(set.Type)
+	if set.Data = slices.DeleteFunc(slices.Clone(set.Data), isSkipped); len(set.Data) == 0 {
+		set.TTL = current.TTL
+	}
+	coversAll := len(set.Data) == 0 && c.skippedSets[name].has(set.Type)
+	for _, data := range current.Data {
+		if (coversAll || isSkipped(data)) && c.manages(&current, data) {
+			set.Data = append(set.Data, data)
+		}
+	}
+	set.Data = record.SortRData(set.Type, set.Data)
+	return set
+}
+
+// withoutDisabled returns the data of a wanted RRset without disabled records, and adds notes for
+// them.
+func (c *comparison) withoutDisabled(want *record.RRset) [][]byte {
+	name := want.Owner.Lower()
+	disabled := c.zone.disabled[name].find(want.Type).Data
+	if len(disabled) == 0 {
+		return want.Data
+	}
+	disabled = record.WithoutRDataFold(want.Type, disabled, c.zone.names[name].find(want.Type).Data)
+	return slices.DeleteFunc(slices.Clone(want.Data), func(data []byte) bool {
+		isDisabled := record.HasRData(want.Type, disabled, data)
+		if isDisabled {
+			c.notef("%s is disabled, and stays so", describeRecord(want.Owner, want.Type, data))
+		}
+		return isDisabled
+	})
+}
+
+func describeRecord(name record.Name, t record.Type, data []byte) string {
+	return fmt.Sprintf("%s %s %s", name, zonefile.TypeString(t), zonefile.FormatRData(t, data))
+}

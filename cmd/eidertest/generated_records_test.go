@@ -1,0 +1,146 @@
+package eidertest_test
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/store/record"
+)
+
+const zoneHead = "$TTL 1\n@ SOA ns1.zone.test. h 1 2h 15m 2w 1\n@ NS ns1.zone.test.\n"
+
+// replacements returns the commands that replace the content of a zone with a file, by their names.
+func replacements(t *testing.T, c *eidertest.Cluster, zone string) map[string]func(text string) {
+	file := func(text string) string { return writeFile(t, filepath.Join(c.Dir, zone+".zone"), text) }
+	return map[string]func(string){
+		"load":    func(text string) { runEider(t, c, "zone", "load", file(text)) },
+		"replace": func(text string) { runEider(t, c, "zone", "replace", zone, file(text)) },
+		"sync":    func(text string) { runEider(t, c, "zone", "sync", "--yes", file(text)) },
+		"import":  func(text string) { runEider(t, c, "api", "POST", "/eider/v1/zones/"+zone+"/import", text) },
+	}
+}
+
+// generatedAt returns the number of generated records of an RRset.
+func generatedAt(c *eidertest.Cluster, name, typ string) int {
+	out, _ := c.Run("record", "list", "--json", name, typ)
+	return strings.Count(out, `"generated":true`)
+}
+
+func TestReplacingAZoneKeepsAutomaticPTRs(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	runEider(t, c, "zone", "create", autoZone, "reverse=auto")
+	const name = "1." + autoZone
+	for command, replace := range replacements(t, c, autoZone) {
+		wantLine(t, c.Nodes[0], "ADD: mail.zone.test. 60 A 198.51.100.1", "OK")
+		waitPTR(t, c.Nodes, "198.51.100.1", "mail.zone.test.")
+		wantLine(t, c.Nodes[0], "ADD: a.zone.test. 60 A 198.51.100.1", "OK") // it would get a new record
+		dump := runEider(t, c, "zone", "dump", autoZone)
+		for _, text := range []string{zoneHead + "9 PTR manual.zone.test.\n", dump, zoneHead + "$GENERATE 1-5000 h$ TXT x\n", zoneHead} {
+			replace(text)
+			if generatedAt(c, name, "PTR") != 1 {
+				t.Fatalf("%s: the record is not automatic after\n%s", command, text)
+			}
+			waitPTR(t, c.Nodes, "198.51.100.1", "mail.zone.test.")
+		}
+		replace(zoneHead + "1 60 PTR mail.zone.test.\n")
+		if generatedAt(c, name, "PTR") != 0 {
+			t.Fatalf("%s: an equal record of the file is still automatic", command)
+		}
+		wantLine(t, c.Nodes[0], "REMOVE: a.zone.test. A", "OK")
+		replace(zoneHead)
+		waitPTR(t, c.Nodes, "198.51.100.1", "mail.zone.test.")
+		wantLine(t, c.Nodes[0], "REMOVE: mail.zone.test. A", "OK")
+		waitPTR(t, c.Nodes, "198.51.100.1")
+		replace(dump) // revives nothing
+		if out, _ := c.Run("record", "list", name); strings.Contains(out, "mail.zone.test.") {
+			t.Fatalf("%s: an old dump restored %s", command, out)
+		}
+	}
+	wantLine(t, c.Nodes[0], "ADD: mail.zone.test. 60 A 198.51.100.1", "OK")
+	waitPTR(t, c.Nodes, "198.51.100.1", "mail.zone.test.")
+	runEider(t, c, "api", "POST", "/eider/v1/zones/"+autoZone+"/import?mode=merge", "1 60 TXT x\n")
+	if generatedAt(c, name, "PTR") != 1 {
+		t.Error("the record is not automatic after a merge")
+	}
+}
+
+func TestReplacingAZoneKeepsTheDSOfItsChild(t *testing.T) {
+	t.Parallel()
+	skipIfSigned(t, "it creates its own secret")
+	c := startCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	runEider(t, c, "key", "init-secret")
+	const delegation = zoneHead + "sub NS ns1.zone.test.\n"
+	commands := replacements(t, c, "top.test")
+	commands["load"](delegation)
+	replacements(t, c, "sub.top.test")["load"](zoneHead)
+	for _, zone := range []string{"top.test", "sub.top.test"} {
+		runEider(t, c, "zone", "set", zone, "dnssec=on,propagation=1s")
+	}
+	waitDS := func() {
+		must(t, eidertest.Until("the parent has the DS record", func() bool { return generatedAt(c, "sub.top.test", "DS") == 1 }))
+	}
+	additions := func() int { return strings.Count(runEider(t, c, "changes", "--zone", "top.test"), "DS of") }
+	waitDS()
+	for command, replace := range commands {
+		before, texts := additions(), []string{delegation + command + " TXT x\n"}
+		if command == "load" { // it is signed in steps
+			texts = append(texts, delegation+"$GENERATE 1-4200 h$ TXT x\n", delegation)
+		}
+		for _, text := range texts {
+			replace(text)
+			if generatedAt(c, "sub.top.test", "DS") != 1 || additions() > before {
+				t.Fatalf("%s removed the DS record", command)
+			}
+			runEider(t, c, "dnssec", "check", "top.test")
+		}
+		if replace(zoneHead); generatedAt(c, "sub.top.test", "DS") != 0 {
+			t.Fatalf("%s kept the DS record without its delegation", command)
+		}
+		replace(delegation)
+		waitDS()
+	}
+}
+
+func TestReplacingACatalogKeepsItsMembers(t *testing.T) {
+	t.Parallel()
+	skipIfSigned(t, "catalogs are not signed")
+	c := startCluster(t, 1, nil)
+	runEider(t, c, "zone", "create", "catalog.test", "catalog=producer")
+	runEider(t, c, "zone", "set", "zone.test", "member=catalog.test")
+	dump := runEider(t, c, "zone", "dump", "catalog.test")
+	for command, replace := range replacements(t, c, "catalog.test") {
+		if command == "load" { // it is refused
+			continue
+		}
+		replace(dump)
+		replace(zoneHead)
+		if out := runEider(t, c, "zone", "dump", "catalog.test"); !strings.Contains(out, "PTR\tzone.test.") {
+			t.Errorf("%s removed the member:\n%s", command, out)
+		}
+	}
+}
+
+func TestZoneSyncLeavesDisabledRecordsDisabled(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	file := writeFile(t, filepath.Join(c.Dir, "off.test.zone"), zoneHead+"www A 192.0.2.1\nwww A 192.0.2.2\n")
+	runEider(t, c, "zone", "sync", "--yes", file)
+	name, address := record.MustName("www.off.test."), [][]byte{{192, 0, 2, 1}}
+	disable, err := record.NoteOp("", name, record.TypeA, 1, nil, address)
+	must(t, err)
+	node := client.New(c.Nodes[0].Socket)
+	defer node.Close()
+	remove := record.Op{Kind: record.OpRemove, Owner: name, Type: record.TypeA, Data: address}
+	_, err = node.Propose(t.Context(), []record.Change{{Ops: []record.Op{remove, disable}}})
+	must(t, err)
+	if out := runEider(t, c, "zone", "sync", "--yes", file); !strings.Contains(out, "192.0.2.1 is disabled") {
+		t.Errorf("no note:\n%s", out)
+	}
+	waitData(t, c.Nodes[0], "www.off.test.", dns.TypeA, "192.0.2.2")
+}

@@ -1,0 +1,165 @@
+package apply
+
+import (
+	"bytes"
+	"math"
+	"slices"
+
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/scan"
+	"github.com/eider-dns/eider/store/tree"
+)
+
+// The leader writes automatic PTR records and the DS records of child zones with ordinary ops. From
+// level7 on, loads keep them, and the records of users replace automatic PTR records.
+
+// The commit of a load that was signed in steps must sign the RRsets that it keeps, within the
+// limit for one entry. The leader generates further ones again. With NSEC3, each empty non-terminal
+// of a name needs signatures, too.
+const (
+	maxKeptWithNSEC  = 1000
+	maxKeptWithNSEC3 = 100
+)
+
+// keepGenerated copies the generated records that a load lacks from the previous content, if their
+// source remains. An automatic PTR record that the load contains becomes a record of its writer.
+func (b *batchState) keepGenerated(z *zoneState) error {
+	if b.level < level7 || !z.loaded || !z.replacesPrevious || z.deleted || z.transferred {
+		return nil
+	}
+	k := generatedKeeper{b: b, z: z, classifier: b.classifier(z), room: math.MaxInt}
+	if !k.classifier.Reverse && b.counters.Signed == 0 {
+		return nil
+	}
+	k.root = b.tree.Freeze()
+	hasOwnDigest := !k.classifier.GeneratesRRset(z.apex, record.TypeZONEMD) && names.SetIn(k.root, z.id, z.apexKey, record.TypeZONEMD) != nil
+	switch {
+	case hasOwnDigest || b.externallySigned(z.apexKey, names.SetIn(k.root, z.id, z.apexKey, record.TypeSOA)):
+		k.room = 0 // any further record would invalidate the zone
+	case k.classifier.Signed && scan.HasSets(k.root, layout.NSEC3, z.id):
+		k.room, k.signedInSteps = maxKeptWithNSEC3, true
+	case k.classifier.Signed && scan.HasSets(k.root, layout.NSEC, z.id):
+		k.room, k.signedInSteps = maxKeptWithNSEC, true
+	}
+	for key := range (scan.Reader{Root: k.root}).Prefix(append([]byte{layout.Zone}, z.apexKey...)) { // the zone and those below it
+		k.keep(claimedSet{z, bytes.Clone(key[1:]), record.TypeDS}, nil)
+	}
+	if !k.classifier.Reverse {
+		return nil
+	}
+	for _, s := range b.claimedPTRs(z, z.apexKey) {
+		claims := b.readClaims(s)
+		k.keep(s, claims)
+		if err := k.takeOver(s, claims); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// generatedKeeper is the state of keepGenerated.
+type generatedKeeper struct {
+	b             *batchState
+	z             *zoneState
+	root          *tree.Node // has the previous content, and the new one as it was loaded
+	classifier    record.Classifier
+	room          int // number of RRsets that may still be kept
+	signedInSteps bool
+}
+
+// keep copies the generated records of an RRset if they survive the load.
+func (k *generatedKeeper) keep(s claimedSet, claims record.Claims) {
+	previous := names.SetIn(k.root, k.z.previousContent, s.name, s.t)
+	if previous == nil || k.room == 0 {
+		return
+	}
+	name := previous.Owner(s.ownerName())
+	isLoaded := func(t record.Type) bool { return names.SetIn(k.root, k.z.id, s.name, t) != nil }
+	data, ttl := recordsOf(previous)
+	loaded, _ := recordsOf(names.SetIn(k.root, k.z.id, s.name, s.t))
+	data = slices.DeleteFunc(data, func(d []byte) bool {
+		return record.HasRData(s.t, loaded, d) || k.classifier.ClassOf(name, s.t, claims.Of(s.t, d)) != record.ClassGenerated
+	})
+	if len(data) == 0 || !record.SurvivesReplacement(s.t, isLoaded) {
+		return
+	}
+	if k.b.writeRRset(target{z: k.z, owner: name, name: s.name, t: s.t, ttl: ttl, keepTTL: true}, data, nil, true) != nil {
+		return // the load excludes it, for example by a DNAME record
+	}
+	k.room--
+	if scope := k.b.signingScope; scope != nil && k.signedInSteps {
+		scope.zone(k.z.apexKey).add(scope, layout.AppendSet(nil, layout.RRset, k.z.id, s.name, s.t))
+	}
+}
+
+// takeOver gives the generated records of an RRset that the load contains to its writer.
+func (k *generatedKeeper) takeOver(s claimedSet, claims record.Claims) error {
+	loaded, _ := recordsOf(names.SetIn(k.root, k.z.id, s.name, s.t))
+	if len(loaded) == 0 || k.b.ch.restoring { // an undo states the owners
+		return nil
+	}
+	list, changed := slices.Clone(claims), false
+	for i, c := range claims {
+		if record.HasRData(s.t, loaded, c.RData) && k.classifier.ClassOf(s.ownerName(), s.t, c) == record.ClassGenerated {
+			list[i].Owner, changed = k.b.ch.writer.ID, true
+		}
+	}
+	if !changed {
+		return nil
+	}
+	return k.b.writeClaims(s, claims, list)
+}
+
+// claimedPTRs returns the PTR RRsets with claims at and below a name.
+func (b *batchState) claimedPTRs(z *zoneState, name []byte) (sets []claimedSet) {
+	prefix := append(layout.AppendID(nil, layout.Claim, b.notesID(z)), name...)
+	for key := range (scan.Reader{Root: b.tree.Root}).Prefix(prefix) {
+		if _, name, t, _ := layout.SplitSet(key); t == record.TypePTR {
+			sets = append(sets, claimedSet{z, bytes.Clone(name), t})
+		}
+	}
+	return sets
+}
+
+// replaceAutomaticPTRs removes the automatic PTR records that are in the way of the records that an
+// op writes. Equal records stay; the op gives them to its writer.
+func (b *batchState) replaceAutomaticPTRs(op *record.Op) {
+	writes := (op.Kind == record.OpAdd || op.Kind == record.OpReplaceRRset) && len(op.Data) > 0
+	if b.level < level7 || !writes || !op.Type.ReplacesAutomaticPTR() && op.Type != record.TypeDNAME {
+		return
+	}
+	if b.ch.writer.ID == record.OwnerReverse || op.Flags&(record.OpSigner|record.OpPulled) != 0 || !b.mayHaveClaims(op) {
+		return
+	}
+	s, err := b.resolveSet(op)
+	if err != nil {
+		return // the op reports it
+	}
+	classifier := b.classifier(s.z)
+	if !classifier.Reverse {
+		return
+	}
+	sets := []claimedSet{{s.z, s.name, record.TypePTR}}
+	switch {
+	case op.Type == record.TypeDNAME:
+		sets = slices.DeleteFunc(b.claimedPTRs(s.z, s.name), func(below claimedSet) bool { return len(below.name) == len(s.name) })
+	case op.Type == record.TypeCNAME && b.findNeighbors(s.z, s.name, record.TypePTR).types > 0:
+		return // the op has no effect next to other types, or replaces a CNAME
+	}
+	for _, s := range sets {
+		name := s.ownerName()
+		var replaced [][]byte
+		for _, c := range b.readClaims(s) {
+			isWritten := op.Type == s.t && slices.ContainsFunc(op.Data, func(d []byte) bool { return record.EqualFold(d, c.RData) })
+			if !isWritten && classifier.ClassOf(name, s.t, c) == record.ClassGenerated {
+				replaced = append(replaced, c.RData)
+			}
+		}
+		existing, _ := b.recordsIn(s.z.id, s)
+		if slices.ContainsFunc(replaced, func(d []byte) bool { return record.HasRData(s.t, existing, d) }) {
+			b.removeFromRRset(target{z: s.z, owner: name, name: s.name, t: s.t}, s.t, replaced, nil)
+		}
+	}
+}
