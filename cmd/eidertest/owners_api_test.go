@@ -159,8 +159,9 @@ func TestOwnersInSignedZone(t *testing.T) {
 	var before struct{ Serial uint32 }
 	must(t, json.Unmarshal([]byte(eider("zone", "show", "--json", "zone.test")), &before))
 	eider("record", "add", "--owner", "git", "app.zone.test", "A", "192.0.2.2")
-	if text, err := c.Run("zone", "rollback", "zone.test", fmt.Sprint(before.Serial), "-c", c.Config, "-n", "0"); err == nil || !strings.Contains(text+err.Error(), `belongs to "git"`) {
-		t.Errorf("a rollback removed the record of an owner: %s, %v", text, err)
+	if text := eider("zone", "rollback", "--json", "zone.test", fmt.Sprint(before.Serial)); !strings.Contains(text, `"other_owners":1`) ||
+		!hasAddress("app.zone.test.", "192.0.2.2")(c.Nodes[0]) {
+		t.Errorf("a rollback removed the record of an owner, or did not count it: %s", text)
 	}
 	eider("zone", "rollback", "--force", "zone.test", fmt.Sprint(before.Serial))
 
