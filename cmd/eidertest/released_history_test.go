@@ -1,0 +1,46 @@
+package eidertest_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Changes that a release has made can be undone and rolled back, before and after the upgrade is
+// finished.
+func TestReleasedHistoryCanBeRestored(t *testing.T) {
+	t.Parallel()
+	for _, level := range releaseLevels {
+		t.Run(record.Release(level), func(t *testing.T) {
+			t.Parallel()
+			c := newCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+			unpackTarGz(t, releasedArchive(record.Release(level)), c.Dir)
+			node := c.Nodes[0]
+			must(t, node.Start())
+			leaderIndex(t, c)
+			var removal history.ChangeEntry
+			must(t, json.Unmarshal([]byte(run(t, c, "changes", "--name", "one.zone.test", "--limit", "1", "--json")), &removal))
+			for _, finished := range []bool{false, true} {
+				if finished {
+					run(t, c, "cluster", "upgrade", "finish")
+				}
+				run(t, c, "undo", fmt.Sprint(removal.Change))
+				waitData(t, node, "one.zone.test.", dns.TypeA, "192.0.2.11")
+				waitData(t, node, "two.zone.test.", dns.TypeTXT, `"Two"`)
+				current := zoneSerial(t, node, "zone.test.")
+				run(t, c, "zone", "rollback", "zone.test", fmt.Sprint(removal.To))
+				if out := run(t, c, "zone", "dump", "zone.test"); strings.Contains(out, "192.0.2.11") || strings.Contains(out, "Two") {
+					t.Errorf("upgrade finished: %v; the zone after the rollback:\n%s", finished, out)
+				}
+				run(t, c, "zone", "rollback", "zone.test", fmt.Sprint(current))
+				run(t, c, "record", "remove", "one.zone.test", "A")
+			}
+		})
+	}
+}
