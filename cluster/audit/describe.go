@@ -185,6 +185,7 @@ var settingNames = map[record.Setting]string{
 	record.SettingUpgrade:   "end of the upgrade",
 	record.SettingTemplates: "templates",
 	record.SettingViews:     "views",
+	record.SettingGrace:     "grace period for leases",
 	record.SettingMap:       "GeoIP database",
 }
 

@@ -36,6 +36,23 @@ type Comparison struct {
 	LastEntry func() time.Time
 }
 
+// middle returns the median of the clocks or, if their number is even, the two in the middle.
+func (c *Comparison) middle() (low, high time.Time) {
+	n := len(c.Clocks)
+	clocks := make([]time.Time, n)
+	for i, t := range c.Clocks {
+		clocks[i] = t.Round(0)
+	}
+	slices.SortFunc(clocks, time.Time.Compare)
+	return clocks[(n-1)/2], clocks[n/2]
+}
+
+// Now returns the bounds of the current time according to c, which must have a clock.
+func (c *Comparison) Now() Bounds {
+	low, high := c.middle()
+	return Bounds{low.Add(time.Since(c.End)), high.Add(time.Since(c.Begin))}
+}
+
 // Bounds is an interval that contains the true time, unless most clocks are wrong. Leases start at
 // Latest and end by Earliest, so that any doubt makes them longer.
 type Bounds struct{ Earliest, Latest time.Time }
@@ -96,19 +113,14 @@ func NewClock(compare func(context.Context)) *Clock {
 	return &Clock{compare: compare, comparing: make(chan struct{}, 1)}
 }
 
-// Observe sets the bounds to the median of the clocks or, if their number is even, to the two in
-// the middle. It ignores a comparison without other nodes, unless changes need none either.
+// Observe sets the bounds to the clocks in the middle. It ignores a comparison without other nodes,
+// unless changes need none either.
 func (c *Clock) Observe(cmp Comparison) {
 	n := len(cmp.Clocks)
 	if n == 0 || n == 1 && !cmp.SoleVoter {
 		return
 	}
-	clocks := make([]time.Time, n)
-	for i, t := range cmp.Clocks {
-		clocks[i] = t.Round(0)
-	}
-	slices.SortFunc(clocks, time.Time.Compare)
-	low, high := clocks[(n-1)/2], clocks[n/2]
+	low, high := cmp.middle()
 	took := cmp.End.Sub(cmp.Begin) // each clock was read between Begin and End
 	bounds := Bounds{low, high.Add(took)}
 	r := &reading{Bounds: bounds, likely: bounds, local: cmp.End, disputed: n == 1 && cmp.Nodes > 1}

@@ -32,7 +32,7 @@ const (
 	clockTimeout = 5 * time.Second
 )
 
-// Options are the dependencies of an Expirer. All are required.
+// Options are the dependencies of an Expirer. All but LastContact are required.
 type Options struct {
 	Clock     *Clock
 	View      func() *store.View
@@ -41,6 +41,10 @@ type Options struct {
 	Leading   func() bool                     // reports whether this node is the leader
 	HasLeader func() bool                     // reports whether this node is in contact with a leader, or is one
 	Log       *slog.Logger
+
+	// LastContact is the time of the last contact with a leader before this node was started; zero
+	// if it is unknown.
+	LastContact time.Time
 }
 
 // Expirer removes records whose lease has ended, while this node is the leader.
@@ -51,7 +55,7 @@ type Expirer struct {
 	expired atomic.Uint64
 
 	// Only used by run.
-	grace       gracePeriod
+	outages     outages
 	loggedGrace time.Time // end of the last grace period that was logged
 	knowsOutage bool      // any outage before the start of this node is accounted for
 	// refused holds the time of the next attempt for RRsets of refused changes. Each of them then
@@ -69,7 +73,10 @@ func Open(o Options) *Expirer {
 }
 
 func newExpirer(o Options) *Expirer {
-	return &Expirer{options: o, grace: gracePeriod{lastContact: time.Now()}, refused: map[view.LeasedSet]time.Time{}}
+	if o.LastContact.IsZero() {
+		o.LastContact = time.Now()
+	}
+	return &Expirer{options: o, outages: outages{lastContact: o.LastContact}, refused: map[view.LeasedSet]time.Time{}}
 }
 
 // Close stops the Expirer. A proposed removal may still be committed.
@@ -98,18 +105,20 @@ func (e *Expirer) step(ctx context.Context) time.Duration {
 	if !leading && !e.options.HasLeader() {
 		return idle
 	}
-	e.grace.recordContact(time.Now())
+	e.outages.recordContact(time.Now())
 	if !leading {
 		e.knowsOutage = true
 		clear(e.refused)
 		return idle
 	}
-	if e.knowsOutage && !e.hasLeases() {
-		return idle
-	}
 	clockCtx, cancel := context.WithTimeout(ctx, clockTimeout)
 	defer cancel()
-	if !e.knowsOutage && e.options.CatchUp(clockCtx) != nil {
+	mayStartGrace := !e.knowsOutage || time.Now().Before(e.outages.graceEnd)
+	if mayStartGrace && e.options.CatchUp(clockCtx) != nil {
+		return idle
+	}
+	if !e.hasLeases() {
+		e.knowsOutage, e.outages.graceEnd = true, time.Time{}
 		return idle
 	}
 	now, err := e.options.Clock.Now(clockCtx)
@@ -117,26 +126,49 @@ func (e *Expirer) step(ctx context.Context) time.Duration {
 		return idle
 	}
 	began := time.Now()
-	if !e.knowsOutage { // no node may have been running
-		e.grace.recordOutage(began, e.longestOverdue(now.Earliest))
+	grace := e.readGrace(now)
+	if !e.knowsOutage { // no node may have been running, and the local clock may have been reset
+		e.outages.recordOutage(began, min(e.longestOverdue(now.Earliest), now.Earliest.Sub(grace.end)))
 		e.knowsOutage = true
 	}
-	if e.inGracePeriod(began) {
+	if left := e.outages.graceEnd.Sub(began); left > 0 {
+		e.storeGrace(ctx, grace, now.Latest.Add(left))
 		return idle
 	}
-	if more := e.removeDue(ctx, now.Earliest); more {
+	if now.Earliest.Before(grace.end) {
+		e.logGrace(grace, now.Earliest)
+		return idle
+	}
+	if more := e.removeDue(ctx, now.Earliest, grace); more {
 		return 0
 	}
 	return time.Second - time.Duration(now.Earliest.Nanosecond()) - time.Since(began) // leases end at full seconds
 }
 
-func (e *Expirer) inGracePeriod(now time.Time) bool {
-	left := e.grace.end.Sub(now)
-	if left > 0 && !e.loggedGrace.Equal(e.grace.end) && e.hasLeases() {
-		e.loggedGrace = e.grace.end
-		e.options.Log.Info("suspended the end of leases after an outage", slog.Duration("for", left.Round(time.Second)))
+func (e *Expirer) readGrace(now Bounds) gracePeriod {
+	v := e.options.View()
+	defer v.Close()
+	return readGrace(v, now)
+}
+
+// storeGrace replicates the grace period for the outages of this node, unless the current one lasts
+// longer. After a failure, the next step tries again.
+func (e *Expirer) storeGrace(ctx context.Context, current gracePeriod, end time.Time) {
+	if end.After(current.end) {
+		change := record.Change{Pre: []record.Precondition{current.unchanged}, Ops: []record.Op{GraceOp(end)}}
+		results, err := e.options.Propose(ctx, []record.Change{change})
+		if err != nil || results[0].Status == record.Refused {
+			return
+		}
 	}
-	return left > 0
+	e.outages.graceEnd = time.Time{}
+}
+
+func (e *Expirer) logGrace(grace gracePeriod, now time.Time) {
+	if !e.loggedGrace.Equal(grace.end) {
+		e.loggedGrace = grace.end
+		e.options.Log.Info("suspended the end of leases after an outage", slog.Duration("for", grace.end.Sub(now).Round(time.Second)))
+	}
 }
 
 func (e *Expirer) hasLeases() bool {
@@ -159,16 +191,16 @@ func (e *Expirer) longestOverdue(now time.Time) time.Duration {
 	return now.Sub(time.Unix(oldest, 0))
 }
 
-// removeDue proposes the removal of records whose lease has ended at the time now. It reports
-// whether others can be removed at once.
-func (e *Expirer) removeDue(ctx context.Context, now time.Time) (more bool) {
+// removeDue proposes the removal of records whose lease has ended at the time now, unless
+// another grace period has started. It reports whether others can be removed at once.
+func (e *Expirer) removeDue(ctx context.Context, now time.Time, grace gracePeriod) (more bool) {
 	groups, more := e.dueGroups(now)
 	if len(groups) == 0 {
 		return false
 	}
 	changes := make([]record.Change, len(groups))
 	for i, group := range groups {
-		changes[i].By = Author
+		changes[i].By, changes[i].Pre = Author, []record.Precondition{grace.unchanged}
 		for _, set := range group {
 			changes[i].Ops = append(changes[i].Ops, record.Expire(set.Zone, set.Name, set.Type, now))
 		}
@@ -178,6 +210,8 @@ func (e *Expirer) removeDue(ctx context.Context, now time.Time) (more bool) {
 		switch group := groups[i]; {
 		case results[i].Status == record.OK:
 			e.expired.Add(uint64(len(group)))
+		case results[i].Cause == record.CauseSetting: // the next step reads the new grace period
+			more = false
 		case len(group) > 1:
 			for _, set := range group {
 				e.refused[set], more = time.Now(), true
@@ -227,19 +261,23 @@ func (e *Expirer) dueGroups(now time.Time) (groups [][]view.LeasedSet, more bool
 // Stats contains numbers of RRsets.
 type Stats struct {
 	Leased  int    // with a lease
-	Overdue int    // with a lease that ended more than a minute ago
+	Overdue int    // with a lease that ended more than a minute ago, as has the grace period
 	Expired uint64 // in removals that this node has committed as the leader
 }
 
 // Stats returns the current numbers. It reads all leases.
 func (e *Expirer) Stats() Stats {
 	stats := Stats{Expired: e.expired.Load()}
-	var limit int64
-	if r := e.options.Clock.last.Load(); r != nil {
-		limit = r.now().Latest.Add(-overdueAfter).Unix() // Latest, so that disputed clocks are noticed
-	}
 	v := e.options.View()
 	defer v.Close()
+	var limit int64
+	if r := e.options.Clock.last.Load(); r != nil {
+		now := r.now()
+		overdue := now.Latest.Add(-overdueAfter) // Latest, so that disputed clocks are noticed
+		if readGrace(v, now).end.Before(overdue) {
+			limit = overdue.Unix()
+		}
+	}
 	for set := range v.Leases(math.MaxInt64) {
 		stats.Leased++
 		if set.Expires < limit {

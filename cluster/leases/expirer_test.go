@@ -25,20 +25,28 @@ func newFixture(t *testing.T) *fixture {
 	f := &fixture{t: t, store: storetest.Open(t)}
 	f.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, record.OwnerLevel}}})
 	f.store.LoadText("zone.test. 60 SOA ns.zone.test. h.zone.test. 1 60 60 60 60\nzone.test. 60 NS ns.other.test.\n")
-	clock := NewClock(nil)
-	clock.Observe(comparison(0, 0, 0))
-	f.Expirer = newExpirer(Options{
-		Clock: clock, View: f.store.View, Propose: f.propose, CatchUp: func(context.Context) error { return nil },
-		Leading: func() bool { return true }, Log: slog.New(slog.DiscardHandler),
-	})
+	f.elect(time.Time{})
 	f.knowsOutage = true
 	return f
 }
 
+// elect replaces the Expirer with that of a node that has just started.
+func (f *fixture) elect(lastContact time.Time) {
+	clock := NewClock(nil)
+	clock.Observe(comparison(0, 0, 0))
+	f.Expirer = newExpirer(Options{
+		Clock: clock, View: f.store.View, Propose: f.propose, CatchUp: func(context.Context) error { return nil },
+		Leading: func() bool { return true }, Log: slog.New(slog.DiscardHandler), LastContact: lastContact,
+	})
+}
+
+// grace returns the stored grace period.
+func (f *fixture) grace() gracePeriod { return f.readGrace(Bounds{time.Now(), time.Now()}) }
+
 func (f *fixture) propose(_ context.Context, changes []record.Change) (results []record.Result, err error) {
 	f.proposals++
 	for _, c := range changes {
-		if slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Owner == f.refuse }) {
+		if slices.ContainsFunc(c.Ops, func(op record.Op) bool { return f.refuse != "" && op.Owner == f.refuse }) {
 			results = append(results, record.Result{Status: record.Refused})
 		} else {
 			results = append(results, f.store.Apply(c)...)
@@ -62,7 +70,7 @@ func (f *fixture) lease(prefix string, n int, d time.Duration) record.Name {
 
 // drain proposes removals until the Expirer would wait.
 func (f *fixture) drain() {
-	for f.removeDue(f.t.Context(), time.Now()) {
+	for f.removeDue(f.t.Context(), time.Now(), f.grace()) {
 	}
 }
 
@@ -97,32 +105,70 @@ func TestRefusedRemovalBlocksNoOtherAndIsRetriedLater(t *testing.T) {
 	}
 }
 
-func TestNoLeaseEndsDuringGracePeriod(t *testing.T) {
-	for name, outage := range map[string]func(*fixture){
-		"no quorum":         func(f *fixture) { f.grace.lastContact = time.Now().Add(-time.Hour) },
-		"all nodes stopped": func(f *fixture) { f.knowsOutage = false },
+func TestGracePeriodSurvivesElections(t *testing.T) {
+	for name, tt := range map[string]struct {
+		overdue time.Duration
+		outage  func(*fixture)
+	}{
+		"no quorum":                       {time.Hour, func(f *fixture) { f.outages.lastContact = time.Now().Add(-time.Hour) }},
+		"all nodes stopped":               {time.Second, func(f *fixture) { f.elect(time.Now().Add(-time.Hour)) }},
+		"the time of the stop is unknown": {time.Hour, func(f *fixture) { f.elect(time.Time{}) }},
 	} {
 		f := newFixture(t)
-		f.lease("old", 1, -time.Hour)
-		outage(f)
+		f.lease("old", 1, -tt.overdue)
+		tt.outage(f)
 		f.step(t.Context())
-		if f.proposals != 0 || time.Until(f.grace.end) > maxGrace {
-			t.Errorf("%s: %d proposals, grace period until %v", name, f.proposals, f.grace.end)
+		end := f.grace().end
+		if left := time.Until(end); left < MaxGrace-time.Minute {
+			t.Errorf("%s: a grace period of %v", name, left)
 		}
-		f.grace = gracePeriod{lastContact: time.Now().Add(time.Hour)}
+		f.elect(time.Now())
+		if f.step(t.Context()); f.proposals != 1 || !f.grace().end.Equal(end) || f.Stats() != (Stats{Leased: 1}) {
+			t.Errorf("%s: after a restart: %d proposals, %+v", name, f.proposals, f.Stats())
+		}
+		f.store.Must(GraceOp(time.Now().Add(-2 * time.Second)))
 		if f.step(t.Context()); f.Stats().Leased != 0 {
 			t.Errorf("%s: the lease did not end after the grace period", name)
 		}
 	}
 }
 
+func TestOutageDoesNotShortenGracePeriod(t *testing.T) {
+	f := newFixture(t)
+	f.lease("old", 1, -time.Hour)
+	f.store.Must(GraceOp(time.Now().Add(MaxGrace)))
+	f.elect(time.Now().Add(-time.Minute))
+	if f.step(t.Context()); f.proposals != 0 {
+		t.Errorf("%d proposals, grace period until %v", f.proposals, f.grace().end)
+	}
+}
+
+func TestRemovalLosesRaceWithGracePeriod(t *testing.T) {
+	f := newFixture(t)
+	f.lease("old", 2, -time.Hour)
+	outdated := f.grace()
+	f.store.Must(GraceOp(time.Now().Add(time.Minute)))
+	if more := f.removeDue(t.Context(), time.Now(), outdated); more || f.Stats().Leased != 2 || len(f.refused) != 0 {
+		t.Errorf("more: %v, %+v, refused: %v", more, f.Stats(), f.refused)
+	}
+}
+
+func TestGracePeriodOfWrongClockIsIgnored(t *testing.T) {
+	f := newFixture(t)
+	f.lease("old", 1, -time.Hour)
+	f.store.Must(GraceOp(time.Now().Add(40 * 24 * time.Hour)))
+	if f.step(t.Context()); f.Stats().Leased != 0 {
+		t.Error("the lease did not end")
+	}
+}
+
 func TestGracePeriodLastsAsLongAsOutage(t *testing.T) {
 	now := time.Now()
-	for outage, want := range map[time.Duration]time.Duration{3 * time.Second: 0, time.Minute: time.Minute, time.Hour: maxGrace} {
-		g := gracePeriod{lastContact: now.Add(-outage)}
+	for outage, want := range map[time.Duration]time.Duration{3 * time.Second: 0, time.Minute: time.Minute, time.Hour: MaxGrace} {
+		g := outages{lastContact: now.Add(-outage)}
 		g.recordContact(now)
 		g.recordContact(now.Add(time.Second))
-		if got := max(g.end.Sub(now), 0); got != want {
+		if got := max(g.graceEnd.Sub(now), 0); got != want {
 			t.Errorf("outage of %v: got %v, want %v", outage, got, want)
 		}
 	}

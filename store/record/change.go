@@ -275,6 +275,9 @@ const (
 	SettingMap Setting = 11
 	// SettingSessions is the version counter of sessions.
 	SettingSessions Setting = 12
+	// SettingGrace is the time before which no lease ends, as encoded by cluster/leases. Releases up
+	// to ff0ed9c0 store and ignore it.
+	SettingGrace Setting = 13
 	// SettingKeys is the first of MaxAccess settings with one TSIG key each. SettingRules is the
 	// same for access rules.
 	SettingKeys  Setting = 0x1000

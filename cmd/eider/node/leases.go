@@ -21,6 +21,7 @@ func (n *Node) newExpirer() *leases.Expirer {
 		Clock: n.clock, View: func() *store.View { return n.store.View() }, Propose: n.proposer.Propose,
 		CatchUp: func(ctx context.Context) error { _, err := n.proposer.ReadIndex(ctx); return err },
 		Leading: n.isLeader, HasLeader: n.hasLeader, Log: n.log,
+		LastContact: cluster.LastContact(n.settings.Node.DataDir),
 	})
 }
 
