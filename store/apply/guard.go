@@ -120,7 +120,7 @@ func (b *batchState) hasAny(id uint32, name []byte, types []record.Type) bool {
 
 // checkRemovals refuses a change if too many RRsets of the zone were removed recently.
 func (b *batchState) checkRemovals(z *zoneState, g *record.Guard, m *rrsetChanges) error {
-	if m.removed+len(m.addedHashes) == 0 && !m.newContent {
+	if m.removed+len(m.addedHashes)+len(m.returnedHashes) == 0 && !m.newContent {
 		return nil
 	}
 	key := codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneRemovals)
@@ -133,7 +133,7 @@ func (b *batchState) checkRemovals(z *zoneState, g *record.Guard, m *rrsetChange
 	before := window.count()
 	window.update(m, minuteOf(b.time), b.ch.guardsOverridden)
 	if removed := window.count(); removed > before && removed > 1 && !b.ch.guardsOverridden { // a single removal is always allowed, for tiny zones
-		remaining := b.countRRsetsUpTo(z, &window, removed*(100-g.Removals)/g.Removals+1)
+		remaining := b.countRRsetsUpTo(z, m.leases, &window, removed*(100-g.Removals)/g.Removals+1)
 		if removed*100 >= g.Removals*(remaining+removed) {
 			return refuse(record.ReasonGuardRemovals, z.apex, g.RemovalsText(), guardAuthor(g.By), removed, remaining+removed)
 		}
@@ -146,14 +146,15 @@ func (b *batchState) checkRemovals(z *zoneState, g *record.Guard, m *rrsetChange
 	return nil
 }
 
-// countRRsetsUpTo counts the RRsets of a zone. It may stop after enough.
-func (b *batchState) countRRsetsUpTo(z *zoneState, window *removalWindow, enough int) int {
+// countRRsetsUpTo counts the RRsets of a zone that do not count as removed. It may stop after
+// enough.
+func (b *batchState) countRRsetsUpTo(z *zoneState, leases *zoneLeases, window *removalWindow, enough int) int {
 	if window.minRRsets >= enough {
 		return window.minRRsets
 	}
 	window.minRRsets = 0
 	for key := range scan.SetsIn(b.tree.Root, layout.RRset, z.id) {
-		if countsAsRemoval(z, key) {
+		if countsAsRemoval(z, key) && !leases.isCountedAsRemoved(key, window) {
 			if window.minRRsets++; window.minRRsets >= 2*enough { // so that the next change need not count
 				break
 			}
@@ -173,6 +174,9 @@ func (b *batchState) checkDeletion(z *zoneState) error {
 
 // changedRRsets returns the RRsets of a zone that were removed and added.
 func (b *batchState) changedRRsets(z *zoneState, writes []undo) (m rrsetChanges) {
+	if leases := b.leasesOf(z); leases != nil {
+		return leases.changedRRsets(writes)
+	}
 	if z.replacesPrevious {
 		b.compareOwners(z, &m)
 		return m

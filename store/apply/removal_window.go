@@ -122,6 +122,9 @@ func (w *removalWindow) update(m *rrsetChanges, now uint32, overridden bool) {
 	for _, sum := range m.addedHashes {
 		w.track(sum, now, true, !m.newContent && len(m.addedHashes) <= maxTrackedAdditions)
 	}
+	for _, sum := range m.returnedHashes {
+		w.track(sum, now, true, false)
+	}
 	switch {
 	case overridden:
 	case m.removed > len(m.removedHashes):
@@ -190,7 +193,10 @@ type rrsetChanges struct {
 	removed                    int      // number of removals that count
 	removedHashes, addedHashes []uint64 // hashes of the first maxRecentRemovals RRsets
 	newContent                 bool     // the zone got new content
-	remaining                  int      // with newContent: number of remaining RRsets
+	remaining                  int      // with newContent: lower bound of the number of remaining RRsets
+
+	leases         *zoneLeases // nil if they do not affect the count
+	returnedHashes []uint64    // cancel removals like addedHashes, but are not tracked as additions
 }
 
 // add records an RRset that was removed (had) or added.
@@ -199,14 +205,24 @@ func (m *rrsetChanges) add(z *zoneState, key []byte, had bool) {
 	if !countsAsRemoval(z, key) {
 		return
 	}
-	list := &m.addedHashes
 	if had {
-		m.removed++
-		list = &m.removedHashes
+		m.addRemoval(rrsetHash(key))
+	} else {
+		m.addedHashes = appendTracked(m.addedHashes, rrsetHash(key))
 	}
-	if len(*list) < maxRecentRemovals {
-		*list = append(*list, rrsetHash(key))
+}
+
+func (m *rrsetChanges) addRemoval(sum uint64) {
+	m.removed++
+	m.removedHashes = appendTracked(m.removedHashes, sum)
+}
+
+// appendTracked appends a hash to a list that has fewer than maxRecentRemovals.
+func appendTracked(list []uint64, sum uint64) []uint64 {
+	if len(list) == maxRecentRemovals {
+		return list
 	}
+	return append(list, sum)
 }
 
 // countsAsRemoval reports whether removing an RRset counts, by its key. The SOA and DNSSEC records

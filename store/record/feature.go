@@ -28,6 +28,8 @@ var features = []struct {
 	{version7, "access rules that share names or impose a lease (--shared, --expires)"},
 	{version7, "owners, leases, comments and disabled records in the history, and in undo and rollback"},
 	{version7, "loads that keep automatic PTR records and the DS records of child zones"},
+	{version7, "guards that count records replaced by leased ones as removed"},
+	{version7, "zones that automatic PTR records do not use (reverse=exclude)"},
 }
 
 // FeaturesUpTo returns the features that become available when the feature level rises from one

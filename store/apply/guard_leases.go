@@ -1,0 +1,163 @@
+package apply
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/scan"
+)
+
+// Guards do not apply when a lease ends. From feature level 7 on, an RRset therefore counts as
+// removed as soon as only leased records remain of it. The removal window tracks a leased RRset
+// under another hash, so that adding it does not cancel the removal of the permanent one.
+
+// permanence is the state of an RRset for the count of removals.
+type permanence uint8
+
+const (
+	rrsetAbsent    permanence = iota
+	rrsetLeased               // all its records have a lease
+	rrsetPermanent            // it has a record without a lease
+)
+
+// leasedHash returns the hash under which the RRset with this hash is tracked while it is leased.
+func leasedHash(sum uint64) uint64 { return ^sum }
+
+// zoneLeases reads the leases of a zone before and after a change.
+type zoneLeases struct {
+	b        *batchState
+	z        *zoneState
+	notesID  uint32
+	written  [][]byte          // keys of the claims that the change has written, in that order
+	previous map[string][]byte // their values before the change
+	replaced map[uint64]bool   // hashes of the permanent RRsets that the change has left leased
+}
+
+// leasesOf returns the leases of a zone, or nil if they do not affect the count of removals.
+func (b *batchState) leasesOf(z *zoneState) *zoneLeases {
+	if b.level < level7 || b.notesID(z) == 0 {
+		return nil
+	}
+	l := &zoneLeases{b: b, z: z, notesID: b.notesID(z), previous: map[string][]byte{}, replaced: map[uint64]bool{}}
+	prefix := layout.AppendID(nil, layout.Claim, l.notesID)
+	for _, u := range b.ch.undo[b.ch.opStart:] {
+		if _, seen := l.previous[string(u.key)]; !seen && bytes.HasPrefix(u.key, prefix) {
+			l.previous[string(u.key)], l.written = u.old, append(l.written, u.key)
+		}
+	}
+	return l
+}
+
+func (l *zoneLeases) valueNow(key []byte) []byte {
+	value, _ := l.b.tree.Get(key)
+	return value
+}
+
+func (l *zoneLeases) claimsBefore(key []byte) []byte {
+	if value, written := l.previous[string(key)]; written {
+		return value
+	}
+	return l.valueNow(key)
+}
+
+// permanenceOf returns the state of the RRset with this key and value. valueOf reads claims.
+func (l *zoneLeases) permanenceOf(key []byte, set record.Set, valueOf func(key []byte) []byte) permanence {
+	if len(set) == 0 {
+		return rrsetAbsent
+	}
+	_, name, t, _ := layout.SplitSet(key)
+	claimsOf := func(t record.Type) record.Claims {
+		claims, _ := record.DecodeClaims(valueOf(layout.AppendSet(nil, layout.Claim, l.notesID, name, t)))
+		return claims
+	}
+	if t.Address() && (claimsOf(record.TypePool).FirstExpiry() != 0 || claimsOf(record.TypeAlias).FirstExpiry() != 0) {
+		return rrsetLeased // generated addresses end with their source
+	}
+	claims := claimsOf(t)
+	for it := set.Data(); it.Next(); {
+		if claims.Of(t, it.RData()).Expires == 0 {
+			return rrsetPermanent
+		}
+	}
+	return rrsetLeased
+}
+
+// changedRRsets is batchState.changedRRsets for a zone that may have leases.
+func (l *zoneLeases) changedRRsets(writes []undo) rrsetChanges {
+	z, m := l.z, rrsetChanges{leases: l, newContent: l.z.replacesPrevious}
+	if m.newContent {
+		for p := range scan.Pairs(l.b.tree.Root, z.previousContent, l.b.tree.Root, z.id, layout.RRset) {
+			if l.compare(&m, p.Key, p.Old, p.New) == rrsetPermanent && countsAsRemoval(z, p.Key) {
+				m.remaining++
+			}
+		}
+		return m
+	}
+	seen := map[string]bool{}
+	compareOnce := func(key, old []byte) {
+		if !seen[string(key)] {
+			seen[string(key)] = true
+			l.compare(&m, key, old, l.valueNow(key))
+		}
+	}
+	for _, u := range writes {
+		if u.root == nil && layout.HoldsSet(u.key[0]) && binary.BigEndian.Uint32(u.key[1:]) == z.id {
+			compareOnce(u.key, u.old)
+		}
+	}
+	if z.created {
+		return m
+	}
+	for _, claimKey := range l.written { // the records may be the same as before
+		_, name, t, _ := layout.SplitSet(claimKey)
+		types := []record.Type{t}
+		if t.IsAddressSource() {
+			types = []record.Type{record.TypeA, record.TypeAAAA}
+		}
+		for _, t := range types {
+			key := layout.AppendSet(nil, layout.RRset, z.id, name, t)
+			compareOnce(key, l.valueNow(key))
+		}
+	}
+	return m
+}
+
+// compare adds the change of one RRset to m, and returns its new state.
+func (l *zoneLeases) compare(m *rrsetChanges, key []byte, old, current record.Set) permanence {
+	was, is := l.permanenceOf(key, old, l.claimsBefore), l.permanenceOf(key, current, l.valueNow)
+	m.anyRemoved = m.anyRemoved || was != rrsetAbsent && is == rrsetAbsent
+	if was == is || !countsAsRemoval(l.z, key) {
+		return is
+	}
+	sum := rrsetHash(key)
+	switch {
+	case was == rrsetPermanent:
+		m.addRemoval(sum)
+	case is == rrsetAbsent:
+		m.addRemoval(leasedHash(sum))
+	}
+	switch {
+	case is == rrsetLeased:
+		m.addedHashes = appendTracked(m.addedHashes, leasedHash(sum))
+		l.replaced[sum] = was == rrsetPermanent
+	case is == rrsetPermanent && was == rrsetAbsent:
+		m.addedHashes = appendTracked(m.addedHashes, sum)
+		m.returnedHashes = appendTracked(m.returnedHashes, leasedHash(sum))
+	case is == rrsetPermanent:
+		m.returnedHashes = appendTracked(m.returnedHashes, sum)
+	}
+	return is
+}
+
+// isCountedAsRemoved reports whether an existing RRset is leased and has replaced a permanent one
+// within the window. l may be nil.
+func (l *zoneLeases) isCountedAsRemoved(key []byte, w *removalWindow) bool {
+	if l == nil || l.permanenceOf(key, l.valueNow(key), l.valueNow) != rrsetLeased {
+		return false
+	}
+	sum := rrsetHash(key)
+	return l.replaced[sum] || slices.ContainsFunc(w.recent, func(r recentRRset) bool { return r.hash == sum && !r.added })
+}
