@@ -88,7 +88,8 @@ var zoneSettings = []zoneSetting{
 	guardSetting,
 	{
 		key: "reverse", number: record.ZoneReverse, defaultText: "off",
-		help:  "auto: the PTR records of this reverse zone follow the A and AAAA records of the cluster; off: they remain as they are",
+		help: "auto: the PTR records of this reverse zone follow the A and AAAA records of the cluster; off: they remain as they are; " +
+			"exclude: the addresses of this forward zone get no PTR records",
 		parse: reverse.ParseSetting, format: formatText,
 	},
 	dnssecSetting,

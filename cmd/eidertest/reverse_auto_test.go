@@ -58,7 +58,7 @@ func TestReverseAutoNeedsPrimaryReverseZone(t *testing.T) {
 		"set 10.in-addr.arpa reverse=auto":                 "is a secondary zone",
 		"create 11.in-addr.arpa reverse=auto " + primaries: "a secondary zone",
 		"set " + autoZone + " " + primaries:                "also set reverse=off",
-		"set " + autoZone + " reverse=yes":                 "expected auto or off",
+		"set " + autoZone + " reverse=yes":                 "expected auto, off or exclude",
 	} {
 		if out, err := c.Run(strings.Fields("zone " + command)...); err == nil || !strings.Contains(out, want) {
 			t.Errorf("zone %s: %v, missing %q in:\n%s", command, err, want, out)

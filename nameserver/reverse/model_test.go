@@ -22,7 +22,7 @@ const (
 var (
 	modelForward = []string{"test.", "a.test.", "other."}
 	modelReverse = []string{"192.in-addr.arpa.", testZone, classlessZone, ipv6Zone}
-	modelHosts   = []string{"test.", "a.test.", "x.a.test.", "b.test.", "x.b.test.", "*.test.", "C.test.", "other.", "h.other."}
+	modelHosts   = []string{"test.", "a.test.", "x.a.test.", "b.test.", "x.b.test.", "*.test.", "C.test.", "other.", "h.other.", "_s.test."}
 	// modelNames lists the addresses and the names that their PTR records can have.
 	modelNames = map[string][]string{
 		"192.0.2.1": {"1." + testZone, "1." + classlessZone}, "192.0.2.9": {"9." + testZone}, "192.0.3.1": {"1.3.0.192.in-addr.arpa."},
@@ -92,7 +92,34 @@ func modelHostsOf(zones []modelZone, addr string) []record.RRset {
 	canonical := func(a, b record.RRset) int { return slices.Compare(a.Owner.Key(), b.Owner.Key()) }
 	slices.SortFunc(below, canonical)
 	slices.SortFunc(apexes, canonical)
-	return append(below, apexes...)
+	hosts := append(below, apexes...)
+	slices.SortStableFunc(hosts, func(a, b record.RRset) int { return modelRank(zones, b.Owner) - modelRank(zones, a.Owner) })
+	return hosts
+}
+
+func modelRank(zones []modelZone, name record.Name) int {
+	for _, z := range zones {
+		for _, s := range z.sets {
+			if s.Type == record.TypeMX && slices.ContainsFunc(s.Data, func(d []byte) bool { return name.Equal(record.Name(d[2:])) }) {
+				return 2
+			}
+		}
+	}
+	if strings.Contains(name.String(), "_") {
+		return 0
+	}
+	return 1
+}
+
+// modelChoice returns the host that replaces current, or current itself.
+func modelChoice(zones []modelZone, hosts []record.RRset, current record.RRset) record.RRset {
+	home := zones[slices.IndexFunc(zones, func(z modelZone) bool { return z.serves(zones, current.Owner) })]
+	for _, h := range hosts {
+		if home.serves(zones, h.Owner) && modelRank(zones, h.Owner) > modelRank(zones, current.Owner) {
+			return h
+		}
+	}
+	return current
 }
 
 // expectedRecords computes from scratch which automatic records must follow from a state.
@@ -121,6 +148,7 @@ func expectedRecords(v *store.View) map[ptrRecord]uint32 {
 				}
 				recordOf := func(s record.RRset) ptrRecord { return ptrRecord{apex, text, s.Owner.Lower().String()} }
 				chosen := hosts[max(0, slices.IndexFunc(hosts, func(s record.RRset) bool { return current[recordOf(s)] != 0 }))]
+				chosen = modelChoice(zones, hosts, chosen)
 				want[recordOf(chosen)] = chosen.TTL
 			}
 		}
@@ -146,7 +174,9 @@ func randomStep(f *fixture, r *rand.Rand) string {
 	name, reverseName, apex := pick(modelHosts...), pick(reverseNames...), pick(slices.Concat(modelForward, modelReverse)...)
 	kind := []record.OpKind{record.OpAdd, record.OpRemoveRRset, record.OpRemoveRRset}[r.IntN(3)]
 	var op record.Op
-	switch n := r.IntN(24); {
+	switch n := r.IntN(28); {
+	case n >= 24:
+		op = storetest.Op(f.t, kind, pick(modelForward...)+" 60 MX 5 "+name)
 	case n < 6:
 		op = storetest.Op(f.t, record.OpAdd, addressLine(name))
 	case n < 9:

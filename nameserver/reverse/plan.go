@@ -1,7 +1,6 @@
 package reverse
 
 import (
-	"bytes"
 	"net/netip"
 	"slices"
 
@@ -50,32 +49,29 @@ func (t *tracker) plan(z *zone, addr netip.Addr) (edit, bool) {
 }
 
 // chooseHost returns the target and the TTL for the PTR record of an address. The target is empty
-// if no host is eligible. A current target remains while it is eligible, so that a new name for an
-// address cannot displace the name of a mail server.
+// if no host is eligible. An eligible current target remains, unless its own zone has a name of a
+// higher rank: writers of other zones cannot displace it.
 func (t *tracker) chooseHost(z *zone, addr netip.Addr, current [][]byte) (target record.Name, ttl uint32) {
-	var best host
+	var kept host
 	for _, h := range t.index[addr] {
-		isCurrent := slices.ContainsFunc(current, func(d []byte) bool { return h.name.Equal(record.Name(d)) })
-		if !isCurrent && best.name != "" && !h.precedes(best) {
-			continue
-		}
-		if set := t.eligibleSet(z, h, addr); set != nil {
-			if best, ttl = h, set.TTL(); isCurrent {
+		if slices.ContainsFunc(current, func(d []byte) bool { return h.name.Equal(record.Name(d)) }) {
+			if set := t.eligibleSet(z, h, addr); set != nil {
+				kept, ttl = h, set.TTL()
 				break
 			}
 		}
 	}
-	return best.name, ttl
-}
-
-// precedes reports whether h is a better target than other: names below an apex come before
-// apexes, which usually share the address of a server, and then the canonical order decides.
-func (h host) precedes(other host) bool {
-	if isApex := h.name == h.zone; isApex != (other.name == other.zone) {
-		return !isApex
+	best := kept
+	for _, h := range t.index[addr] {
+		isCandidate := kept.name == "" || h.zone == kept.zone && t.rankOf(h) > t.rankOf(kept)
+		if !isCandidate || best.name != "" && !t.precedes(h, best) {
+			continue
+		}
+		if set := t.eligibleSet(z, h, addr); set != nil {
+			best, ttl = h, set.TTL()
+		}
 	}
-	var a, b [record.MaxKey]byte
-	return bytes.Compare(h.name.AppendKey(a[:0]), other.name.AppendKey(b[:0])) < 0
+	return best.name, ttl
 }
 
 // eligibleSet returns the RRset in which a host has an address, or nil if the zone z must not point
@@ -83,8 +79,11 @@ func (h host) precedes(other host) bool {
 func (t *tracker) eligibleSet(z *zone, h host, addr netip.Addr) record.Set {
 	v, key := t.view, h.name.Key()
 	source, exists := v.FindZone(h.zone)
-	if !exists || h.name.Wildcard() || !isAuthoritative(v, source, key) ||
-		v.ZoneSetting(h.zone, record.ZoneCatalog) != nil || !t.guards.OpenToAllOf(z.apex.Key(), h.zone.Key()) {
+	if !exists || h.name.Wildcard() || !isAuthoritative(v, source, key) {
+		return nil
+	}
+	isExcluded := v.ZoneSetting(h.zone, record.ZoneCatalog) != nil || string(v.ZoneSetting(h.zone, record.ZoneReverse)) == Exclude
+	if isExcluded || !t.guards.OpenToAllOf(z.apex.Key(), h.zone.Key()) {
 		return nil
 	}
 	for generator := range v.AddressSourcesAt(source, h.name) {

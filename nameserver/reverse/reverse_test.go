@@ -146,6 +146,38 @@ func TestZoneNamesMapToAddresses(t *testing.T) {
 	}
 }
 
+func TestHigherRankDisplacesNameOfSameZone(t *testing.T) {
+	const name = "1." + testZone
+	f := newFixture(t, "test.", "other.", testZone)
+	for _, step := range []struct{ line, want string }{
+		{"gc._msdcs.test. 60 A 192.0.2.1", "gc._msdcs.test."},
+		{"a.other. 60 A 192.0.2.1", "gc._msdcs.test."},
+		{"www.test. 60 A 192.0.2.1", "www.test."},
+		{"mail.test. 60 A 192.0.2.1", "www.test."},
+		{"other. 60 MX 5 a.other.", "www.test."},
+		{"other. 60 MX 5 MAIL.test.", "mail.test."},
+	} {
+		f.add(step.line)
+		f.wantPTR(name, step.want)
+	}
+	f.remove("mail.test. A 192.0.2.1")
+	f.wantPTR(name, "a.other.")
+}
+
+func TestExcludedZoneGetsNoRecords(t *testing.T) {
+	f := newFixture(t, "test.", testZone)
+	f.add("a.test. 60 A 192.0.2.1")
+	f.wantPTR("1."+testZone, "a.test.")
+	exclude := settingOp("test.", record.ZoneReverse, Exclude)
+	if CheckChange(f.View, &record.Change{Ops: []record.Op{exclude}}) == nil {
+		t.Errorf("the setting is accepted below feature level %d", ExcludeLevel)
+	}
+	f.Must(exclude)
+	f.wantPTR("1."+testZone, "")
+	f.Must(settingOp("test.", record.ZoneReverse, ""))
+	f.wantPTR("1."+testZone, "a.test.")
+}
+
 func TestManualRecordWinsRace(t *testing.T) {
 	const name = "1." + testZone
 	for race, prepare := range map[string]func(f *fixture){

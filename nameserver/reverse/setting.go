@@ -11,15 +11,22 @@ import (
 // Auto is the value of record.ZoneReverse that enables automatic PTR records.
 const Auto = "auto"
 
+// Exclude is the value of record.ZoneReverse for a forward zone whose addresses get no PTR records.
+// It needs the feature level ExcludeLevel.
+const (
+	Exclude      = "exclude"
+	ExcludeLevel = 7
+)
+
 // ParseSetting returns the value of record.ZoneReverse for its text. It is nil for "off".
 func ParseSetting(text string) ([]byte, error) {
 	switch text {
-	case Auto:
-		return []byte(Auto), nil
+	case Auto, Exclude:
+		return []byte(text), nil
 	case "off":
 		return nil, nil
 	}
-	return nil, errors.New("expected auto or off")
+	return nil, errors.New("expected auto, off or exclude")
 }
 
 // CheckChange returns an error if a change would leave the setting on a zone that cannot have it.
@@ -28,6 +35,12 @@ func CheckChange(view func() *store.View, c *record.Change) error {
 	for i := range c.Ops {
 		op := &c.Ops[i]
 		if op.Kind != record.OpZoneSetting || len(op.Data) == 0 || op.Type != record.ZoneReverse && op.Type != record.ZoneSecondary || !op.Owner.Valid() {
+			continue
+		}
+		if op.Type == record.ZoneReverse && string(op.Data[0]) == Exclude {
+			if err := checkExclude(view, op.Owner); err != nil {
+				return err
+			}
 			continue
 		}
 		if _, ok := rangeOf(op.Owner); !ok {
@@ -43,6 +56,18 @@ func CheckChange(view func() *store.View, c *record.Change) error {
 		default:
 			return fmt.Errorf("cannot make %s a secondary zone: it has reverse=auto; also set reverse=off", op.Owner)
 		}
+	}
+	return nil
+}
+
+func checkExclude(view func() *store.View, apex record.Name) error {
+	v := view()
+	defer v.Close()
+	switch {
+	case inReverseTree(apex):
+		return fmt.Errorf("cannot set reverse=exclude: %s is a reverse zone; set it on a forward zone, or use reverse=off", apex)
+	case v.Level() < ExcludeLevel:
+		return fmt.Errorf("cannot set reverse=exclude: it needs feature level %d; upgrade all nodes, and run `eider cluster upgrade finish`", ExcludeLevel)
 	}
 	return nil
 }

@@ -29,6 +29,9 @@ type tracker struct {
 	index  addressIndex // only the addresses that zones covers
 	tasks  []task       // a stack, so that a backlog does not delay new changes; may have duplicates
 
+	// mailServers is the number of MX records in forward zones, by their target in lower case.
+	mailServers map[record.Name]int
+
 	// written lists the edits that were applied after view. The next difference does not show
 	// those that another writer has reverted in the meantime.
 	written []task
@@ -38,7 +41,8 @@ type tracker struct {
 func (t *tracker) advance(v *store.View, guards *access.Guards) {
 	before, backlog := t.view, len(t.tasks)
 	var added []*zone
-	if !t.started || v.Reverses() != t.version {
+	settingsChanged := !t.started || v.Reverses() != t.version
+	if settingsChanged {
 		t.started, t.version = true, v.Reverses()
 		t.zones, added = readZones(v, t.zones)
 	}
@@ -49,7 +53,7 @@ func (t *tracker) advance(v *store.View, guards *access.Guards) {
 	if v == before {
 		return
 	}
-	checkAll := len(added) > 0 || guards != t.guards || v.Catalogs() != before.Catalogs()
+	checkAll := settingsChanged || guards != t.guards || v.Catalogs() != before.Catalogs()
 	t.view, t.guards = v, guards
 	t.tasks, t.written = append(t.tasks, t.written...), nil
 	whole := map[*zone]bool{} // zones to check completely
@@ -73,7 +77,7 @@ func (t *tracker) advance(v *store.View, guards *access.Guards) {
 
 // rebuildIndex reads the addresses of all forward zones.
 func (t *tracker) rebuildIndex() {
-	t.index = addressIndex{}
+	t.index, t.mailServers = addressIndex{}, map[record.Name]int{}
 	for z := range t.view.Zones() {
 		if !inReverseTree(z.Apex) {
 			t.compareForward(t.view, z.Apex.Lower(), 0, z.ID)
@@ -121,6 +125,8 @@ func (t *tracker) compareForward(before *store.View, apex record.Name, oldID, ne
 		switch {
 		case c.Type.Address():
 			t.compareAddresses(apex, &c, removed)
+		case c.Type == record.TypeMX:
+			t.compareMailServers(&c)
 		case oldID == 0 || newID == 0: // all its addresses have changed
 		case isCut(&c):
 			t.queueBelow(newID, nameOfKey(c.Key))

@@ -64,7 +64,8 @@ const (
 	ZoneValidation ZoneSetting = 23
 	// ZoneValidated holds the results of that validation.
 	ZoneValidated ZoneSetting = 24
-	// ZoneReverse makes the leader maintain the PTR records of a reverse zone (OwnerReverse).
+	// ZoneReverse makes the leader maintain the PTR records of a reverse zone (OwnerReverse), or
+	// excludes the addresses of a forward zone from them. The state machine does not interpret it.
 	ZoneReverse ZoneSetting = 25
 	// ZoneKey is the first of MaxZoneKeys settings with one signing key each. The signer writes
 	// them with OpSigner.
