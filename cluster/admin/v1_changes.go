@@ -64,6 +64,9 @@ func (s *Server) serveChanges(r *request, propose func(context.Context, []record
 		if err := checkReservedSettings(&changes[i]); err != nil {
 			return nil, fmt.Errorf("change %d: %w", i, err)
 		}
+		if err := s.access.CheckWorkingKeys(&changes[i]); err != nil {
+			return nil, withStatus(http.StatusConflict, err)
+		}
 		changes[i].Undoes, changes[i].Partly = "", false // only this node states that a change is an undo
 		operator.SetAuthor(r.Context(), &changes[i])
 	}

@@ -14,9 +14,11 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/leases"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cluster/zoneload"
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/backup"
@@ -65,7 +67,7 @@ func restore(c *cli.Context) error {
 	if err == nil {
 		err = withNode(c, func(ctx context.Context, node *client.Client) error {
 			r := &restorer{
-				c: c, node: node, view: view, backupTime: f.Made, startTime: time.Now(),
+				c: c, node: node, view: view, backupTime: f.Made,
 				savedZones: map[record.Name]*savedZone{}, currentZones: map[record.Name]*currentZone{},
 				keysUnreadable: map[record.Name]bool{}, failedZones: map[record.Name]bool{},
 			}
@@ -109,7 +111,9 @@ type restorer struct {
 	view           *store.View
 	zones          []*savedZone // zones to restore
 	backupTime     time.Time
-	startTime      time.Time
+	startTime      time.Time         // by the clocks of the nodes
+	clocks         leases.Comparison // see readClocks
+	level          uint16            // feature level of the cluster
 	savedZones     map[record.Name]*savedZone
 	currentZones   map[record.Name]*currentZone // zones that exist in the cluster
 	isSameCluster  bool                         // the backup is from this cluster
@@ -117,6 +121,8 @@ type restorer struct {
 	failedZones    map[record.Name]bool         // zones that could not be loaded or deleted
 	earlyZones     map[record.Name]bool         // see checkAccessLimits
 	workingKeys    []record.Name                // see access.RestoreOptions
+	permanent      map[recordID]bool            // see findPermanentRecords
+	copyRules      []access.Rule                // see planCopy
 	failures       int
 
 	isAccessDeferred bool         // finishAccess has keys or access rules to remove
@@ -130,9 +136,10 @@ func (r *restorer) isWhole() bool { return len(r.c.StringSlice("zone")) == 0 }
 // currentZone is the current state of a zone that is to be restored.
 type currentZone struct {
 	serial          uint32
-	isSigned        bool   // signed by this cluster
-	becameSecondary bool   // secondary now but not in the backup: it becomes primary with its content
-	keepsContent    bool   // the content comes from another source now and in the backup, so it is not restored
+	isSigned        bool // signed by this cluster
+	becameSecondary bool // secondary now but not in the backup: it becomes primary with its content
+	keepsContent    bool // the content comes from another source now and in the backup, so it is not restored
+	isSecondary     bool
 	awaitsTransfer  bool   // a secondary without data, which gets that of the backup
 	guard           string // in the format of `zone set`; empty if there is none
 }
@@ -167,7 +174,10 @@ func (r *restorer) inspectCluster(ctx context.Context, cluster string) error {
 	if err != nil {
 		return err
 	}
-	if _, err := r.node.FeatureLevel(ctx); err != nil { // a new cluster accepts only small changes until its feature level is set
+	if r.level, err = r.node.FeatureLevel(ctx); err != nil { // a new cluster accepts only small changes until its feature level is set
+		return err
+	}
+	if err := r.readClocks(ctx); err != nil {
 		return err
 	}
 	if err := r.checkKeys(ctx); err != nil {
@@ -177,7 +187,7 @@ func (r *restorer) inspectCluster(ctx context.Context, cluster string) error {
 		return err
 	}
 	if !r.isWhole() {
-		return r.warnUnrestrictedZones(ctx)
+		return r.inspectRestrictions(ctx)
 	}
 	return r.inspectTSIGKeys(ctx)
 }
@@ -210,7 +220,8 @@ func (r *restorer) compareZone(now *client.ZoneDetail, zone *savedZone) *current
 	// A new secondary zone has serial 0 even before the node has marked it as expired.
 	isEmpty := now.Secondary != nil && now.Secondary.Expires == 0 && (now.Secondary.Expired || now.Serial == 0)
 	isProducer := !pulled && set["catalog"] == record.CatalogProducer
-	here := &currentZone{serial: now.Serial, isSigned: set["dnssec"] != "", becameSecondary: pulled && !was, guard: set["guard"]}
+	here := &currentZone{serial: now.Serial, isSigned: set["dnssec"] != "", guard: set["guard"]}
+	here.isSecondary, here.becameSecondary = pulled, pulled && !was
 	if pulled && was {
 		here.awaitsTransfer = isEmpty && !r.neverTransferred(zone)
 		here.keepsContent = !here.awaitsTransfer
@@ -247,13 +258,17 @@ func (r *restorer) run(ctx context.Context) error {
 		do     func(context.Context) error
 	}{
 		{true, r.warnPendingChanges},
+		{true, r.warnUnconfirmedInBackup},
 		{true, r.warnOtherZoneKeys},
+		{true, r.findPermanentRecords},
+		{true, r.restrictCopy},
 		{true, r.restoreViews}, // before the access rules and records that refer to them
 		{true, r.restoreGeoIP},
 		{hasEarlyZones && exact, func(ctx context.Context) error { return r.removeExtraZones(ctx, true) }},
 		{hasEarlyZones, func(ctx context.Context) error { return r.loadZones(ctx, true) }},
 		{whole, r.restoreAccess}, // before the zones, which would otherwise be public for a moment
 		{true, func(ctx context.Context) error { return r.loadZones(ctx, false) }},
+		{true, r.startGracePeriod},
 		{true, r.restoreOwners}, // before reverse=auto, which would take automatic PTR records for manual ones
 		{true, r.restoreZoneSettings},
 		{!r.maySetGuards(), r.reportGuards},
@@ -262,7 +277,8 @@ func (r *restorer) run(ctx context.Context) error {
 		{true, r.restoreComments},
 		{whole, r.restoreTemplates},
 		{exact, func(ctx context.Context) error { return r.removeExtraZones(ctx, false) }},
-		{whole, r.finishAccess}, // last, since the replaced and deleted zones would otherwise be public for a moment
+		{whole, r.finishAccess},    // last, since the replaced and deleted zones would otherwise be public for a moment
+		{true, r.startGracePeriod}, // again, since clients may only now be able to renew
 	} {
 		if !step.wanted {
 			continue
@@ -316,8 +332,8 @@ func (r *restorer) loadZones(ctx context.Context, early bool) error {
 func (r *restorer) draftZone(zone *savedZone) *draft.Zone {
 	from := r.c.Args().First()
 	flags := record.OpLenient
-	if here := r.currentZones[zone.Apex.Lower()]; here != nil && here.awaitsTransfer {
-		flags |= record.OpPulled // the zone remains a secondary and gets the serial of its primary
+	if here := r.currentZones[zone.Apex.Lower()]; here != nil && here.awaitsTransfer || r.becomesSecondary(zone) {
+		flags |= record.OpPulled // the zone gets the serial of its primary
 	}
 	return &draft.Zone{
 		Apex: zone.Apex, Flags: flags, By: record.EscapeAuthor("backup " + from), More: r.settingsForContent(zone.Apex),

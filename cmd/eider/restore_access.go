@@ -77,15 +77,19 @@ func (r *restorer) finishAccess(ctx context.Context) error {
 	})
 }
 
-// warnUnrestrictedZones warns of zones that only some clients may query in the backup, but all
-// clients in the cluster. --zone does not restore access rules.
-func (r *restorer) warnUnrestrictedZones(ctx context.Context) error {
+// inspectRestrictions plans the access rules of a copy. It warns of other zones that only some
+// clients may query in the backup, but all clients in the cluster: --zone does not restore access
+// rules.
+func (r *restorer) inspectRestrictions(ctx context.Context) error {
 	rules, err := r.node.Rules(ctx)
 	if err != nil {
 		return err
 	}
 	saved := access.RulesIn(r.view)
 	for _, zone := range r.zones {
+		if zone.isCopy() {
+			return r.planCopy(ctx, zone, rules) // it is the only zone
+		}
 		if restrictsQueries(saved, zone.originalName) && !restrictsQueries(rules, zone.Apex) {
 			printNotice(r.c, "restore: warning: all clients may query zone %s, although the backup restricts its queries; "+
 				"to restrict them: eider acl add --zone %[1]s --allow query --prefix PREFIX", zone.Apex)

@@ -16,13 +16,9 @@ const commentsLevel = 4
 
 // restoreComments restores the comments and disabled records of each zone, and removes newer ones.
 func (r *restorer) restoreComments(ctx context.Context) error {
-	level, err := r.node.FeatureLevel(ctx)
-	if err != nil {
-		return err
-	}
 	for _, zone := range r.zones {
 		what := "comments and disabled records of zone " + zone.Apex.String()
-		ops, err := r.commentOps(ctx, zone, r.currentZones[zone.Apex.Lower()] != nil && level >= commentsLevel)
+		ops, err := r.commentOps(ctx, zone, r.currentZones[zone.Apex.Lower()] != nil && r.level >= commentsLevel)
 		if err != nil {
 			return fmt.Errorf("%s: %w", what, err)
 		}

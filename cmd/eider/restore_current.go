@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/backup"
@@ -83,6 +84,25 @@ func (r *restorer) warnPendingChanges(ctx context.Context) error {
 		}
 	}
 	return err
+}
+
+// warnUnconfirmedInBackup warns of the changes of the restored zones that were unconfirmed when the
+// backup was made. They may have been undone since.
+func (r *restorer) warnUnconfirmedInBackup(context.Context) error {
+	for _, change := range history.OpenTrials(r.view) {
+		var zones []string
+		for _, z := range change.Zones {
+			apex, _ := record.ParseName(z.Zone) // was formatted from a name
+			if r.isWhole() || slices.ContainsFunc(r.zones, func(zone *savedZone) bool { return zone.originalName.Equal(apex) }) {
+				zones = append(zones, z.Zone)
+			}
+		}
+		if len(zones) > 0 {
+			printNotice(r.c, "restore: warning: the backup contains the change %s by %q, which was not confirmed when the backup was made; "+
+				"the restore does not undo it, so check the data of %s", change.ID, change.By, strings.Join(zones, ", "))
+		}
+	}
+	return nil
 }
 
 // planFunc returns the changes that restore some settings. Their preconditions require current.

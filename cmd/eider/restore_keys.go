@@ -5,13 +5,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"net/http"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -21,6 +26,9 @@ import (
 
 // withoutKeys is the flag to restore without the secret file.
 const withoutKeys = "without-keys"
+
+// previewLevel is the first feature level at which all nodes can preview changes.
+const previewLevel = 4
 
 // checkKeys returns an error if the cluster could not sign a zone that was signed. With
 // --without-keys it records these zones in keysUnreadable instead.
@@ -154,7 +162,7 @@ func (r *restorer) inspectTSIGKeys(ctx context.Context) error {
 		return err
 	}
 	if ours := cmp.Or(st.SecretID, access.KeysFingerprint(current)); ours == "" || ours == theirs { // older nodes report no SecretID
-		return nil
+		return r.findForeignKeys(ctx, current)
 	}
 	keys, err := r.node.Keys(ctx)
 	if err != nil {
@@ -167,17 +175,45 @@ func (r *restorer) inspectTSIGKeys(ctx context.Context) error {
 		if err != nil || !key.Usable {
 			continue
 		}
-		r.workingKeys = append(r.workingKeys, name.Lower())
-		if access.HasKey(r.view, name) {
-			printNotice(r.c, "restore: warning: key %s is not restored: the cluster keeps its working key of that name; "+
-				"to get the key of the backup, repeat the restore after you have replaced the secret_file", name)
-		}
+		r.keepWorkingKey(name)
 	}
 	if len(r.workingKeys) > 0 && !r.c.Bool("exact") {
 		printNotice(r.c, "restore: warning: the TSIG keys of the cluster and of the backup are encrypted with different secret files; "+
 			"before you replace the secret_file, save the keys that you still need with `eider key export`")
 	}
 	return nil
+}
+
+// findForeignKeys keeps the working keys that the node refuses to replace: besides the keys of its
+// own secret, a backup can contain those of an earlier restore from another cluster.
+func (r *restorer) findForeignKeys(ctx context.Context, current *store.View) error {
+	if r.level < previewLevel {
+		return nil
+	}
+	replacements := access.KeyReplacements(current, r.view)
+	for _, name := range slices.Sorted(maps.Keys(replacements)) {
+		err := r.retryWithoutLeader(ctx, func() error {
+			_, err := r.node.Preview(ctx, record.Change{Ops: []record.Op{replacements[name]}})
+			return err
+		})
+		var refused *client.RequestError
+		if errors.As(err, &refused) && refused.Status == http.StatusConflict {
+			r.keepWorkingKey(name)
+		} else if err != nil {
+			return fmt.Errorf("key %s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+// keepWorkingKey prevents that the key of the backup with this name, if any, replaces the current
+// one.
+func (r *restorer) keepWorkingKey(name record.Name) {
+	r.workingKeys = append(r.workingKeys, name.Lower())
+	if access.HasKey(r.view, name) {
+		printNotice(r.c, "restore: warning: key %s is not restored: the cluster keeps its working key of that name; "+
+			"to get the key of the backup, repeat the restore after you have replaced the secret_file", name)
+	}
 }
 
 // retryWithoutLeader calls do, and repeats it for up to --retry-for while there is no leader.

@@ -4,26 +4,27 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// restoreOwners gives the restored records the owners and leases that they have in the backup. A
-// renamed zone gets none, since the owners do not maintain it.
-func (r *restorer) restoreOwners(ctx context.Context) error {
-	level, err := r.node.FeatureLevel(ctx)
+// restoresClaims reports whether a zone gets owners and leases. A copy gets none, since the owners
+// do not maintain it.
+func (r *restorer) restoresClaims(zone *savedZone) bool {
+	return !zone.isCopy() && r.setting(zone, record.ZoneSecondary) == nil
+}
+
+// restoreOwners gives the restored records the owners and leases that they have in the backup.
+func (r *restorer) restoreOwners(ctx context.Context) (err error) {
 	var counts []client.OwnerCount
-	if err == nil && level >= record.OwnerLevel {
-		counts, err = r.node.Owners(ctx, "")
-	}
-	if err != nil {
-		return err
+	if r.level >= record.OwnerLevel {
+		if counts, err = r.node.Owners(ctx, ""); err != nil {
+			return err
+		}
 	}
 	hasClaims := map[record.Name]bool{}
 	for _, count := range counts {
@@ -31,11 +32,10 @@ func (r *restorer) restoreOwners(ctx context.Context) error {
 		hasClaims[apex.Lower()] = true
 	}
 	for _, zone := range r.zones {
-		if !zone.Apex.Equal(zone.originalName) && r.view.HasClaims(zone.originalName) {
+		if zone.isCopy() && r.view.HasClaims(zone.originalName) {
 			printNotice(r.c, "the copy %s has no owners or leases: all its records are permanent", zone.Apex)
 		}
-		if !zone.Apex.Equal(zone.originalName) || r.setting(zone, record.ZoneSecondary) != nil ||
-			!hasClaims[zone.Apex.Lower()] && !r.view.HasClaims(zone.Apex) && zone.deletedVersion == nil {
+		if !r.restoresClaims(zone) || !hasClaims[zone.Apex.Lower()] && !r.view.HasClaims(zone.Apex) && zone.deletedVersion == nil {
 			continue
 		}
 		if err := r.restoreClaims(ctx, zone); err != nil { // a token may not restore owners, but everything else
@@ -56,32 +56,35 @@ func (r *restorer) savedClaim(zone *savedZone, op *record.Op) (claim record.Clai
 	return r.view.ClaimsOf(zone.Apex, op.Owner, op.Type).Of(op.Type, op.Data[0]), ok
 }
 
-// restoreClaims changes the claims of a zone that differ from the backup. A lease that has ended
-// since the backup ends again a second later.
-func (r *restorer) restoreClaims(ctx context.Context, zone *savedZone) error {
-	permanent, reassigned := writerChanges{}, writerChanges{}
-	now := time.Now().Unix()
+// eachSavedRecord calls fn for each current record of a zone that the backup has, with the op that
+// adds it and its claim in the backup.
+func (r *restorer) eachSavedRecord(ctx context.Context, zone *savedZone, fn func(*history.Record, record.Op, record.Claim)) error {
 	_, err := r.node.Records(ctx, client.Filter{Zone: zone.Apex}, func(rec history.Record) error {
 		rr, err := zonefile.ParseRR(rec.Owner+" "+rec.Type+" "+rec.RData, zonefile.LineOptions{})
 		if err != nil {
 			return nil //nolint:nilerr // a record that was loaded leniently cannot be added again
 		}
 		op := record.Op{Kind: record.OpAdd, Flags: record.OpKeepTTL | record.OpLenient, Zone: zone.Apex, Owner: rr.Owner, Type: rr.Type, TTL: rec.TTL, Data: [][]byte{rr.Data}}
-		saved, ok := r.savedClaim(zone, &op)
-		if !ok { // added since the load, for example by reverse=auto or a DHCP server
-			return nil
+		if saved, ok := r.savedClaim(zone, &op); ok { // others were added since, for example by reverse=auto or a DHCP server
+			fn(&rec, op, saved)
 		}
+		return nil
+	})
+	return err
+}
+
+// restoreClaims changes the claims of a zone that differ from the backup. It shortens no lease.
+func (r *restorer) restoreClaims(ctx context.Context, zone *savedZone) error {
+	permanent, reassigned := writerChanges{}, writerChanges{}
+	now := r.clocks.Now().Earliest
+	err := r.eachSavedRecord(ctx, zone, func(rec *history.Record, op record.Op, saved record.Claim) {
 		if saved.Expires == 0 && !rec.Expires.IsZero() {
 			permanent.add(record.Writer{ID: rec.OwnerID}, op)
 		}
-		w := record.Writer{ID: saved.Owner, Reassign: true}
-		if saved.Expires != 0 && !operator.LeaseEnd(saved).Equal(rec.Expires) {
-			w.Lease, w.Start = uint32(max(saved.Expires-now, 1)), now
-		}
+		w := record.Writer{ID: saved.Owner, Reassign: true, Lease: r.restoredLease(rec, &op, saved, now)}
 		if saved.Owner != rec.OwnerID || w.Lease != 0 {
 			reassigned.add(w, op)
 		}
-		return nil
 	})
 	if err != nil {
 		return err

@@ -42,6 +42,16 @@ func (r *restorer) hasOwnSerials(zone *savedZone) bool {
 	return r.isSignedHere(zone) || !r.wasSigned(zone)
 }
 
+// becomesSecondary reports whether a zone that is missing or primary becomes a secondary zone with
+// the serials of its primary. An ordinary load would give it a serial after its previous one, and
+// the zone would then ignore the versions of its primary.
+func (r *restorer) becomesSecondary(zone *savedZone) bool {
+	if here := r.currentZones[zone.Apex.Lower()]; here != nil && (here.isSecondary || here.isSigned) {
+		return false
+	}
+	return r.setting(zone, record.ZoneSecondary) != nil && !r.hasOwnSerials(zone)
+}
+
 // hasSavedVersion reports whether a zone whose serials come from another server already has the
 // serial and records of the backup, for example after an interrupted restore. Loading it again
 // would increase the serial.

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/reverse"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -90,7 +91,19 @@ func (r *restorer) settingsForContent(apex record.Name) []record.Op {
 			{Kind: record.OpZoneSetting, Owner: zone.Apex, Type: record.ZoneSecondary},
 		}
 	}
+	if r.becomesSecondary(zone) {
+		ops = []record.Op{{Kind: record.OpZoneSetting, Owner: zone.Apex, Type: record.ZoneSecondary, Data: [][]byte{r.setting(zone, record.ZoneSecondary)}}}
+		if v := secondary.Restored(r.setting(zone, record.ZoneRefresh)); v != nil {
+			ops = append(ops, record.Op{Kind: record.OpZoneSetting, Owner: zone.Apex, Type: record.ZoneRefresh, Data: [][]byte{v}})
+		}
+		if r.currentZones[apex.Lower()] != nil { // it may have reverse=auto, which a secondary zone cannot have
+			ops = append(ops, record.Op{Kind: record.OpZoneSetting, Owner: zone.Apex, Type: record.ZoneReverse})
+		}
+	}
 	settings := []record.ZoneSetting{record.ZoneNotify}
+	if string(r.setting(zone, record.ZoneReverse)) == reverse.Exclude {
+		settings = append(settings, record.ZoneReverse)
+	}
 	if !r.isCatalogProducer(zone) { // a producer has no members yet
 		settings = append(settings, record.ZoneCatalog)
 	}

@@ -129,14 +129,21 @@ func editDistance(a, b string) int {
 // setting returns a setting of a zone in the backup. A renamed zone is independent: it is neither
 // secondary nor a member of a catalog.
 func (r *restorer) setting(zone *savedZone, n record.ZoneSetting) []byte {
-	switch {
-	case !zone.Apex.Equal(zone.originalName) && !slices.Contains([]record.ZoneSetting{record.ZoneSerialPolicy, record.ZoneNotify, record.ZoneJournal, record.ZoneZONEMD}, n):
-		return nil
-	case zone.deletedVersion != nil:
-		return zone.deletedVersion.Setting(n)
+	value := r.view.ZoneSetting(zone.originalName, n)
+	if zone.deletedVersion != nil {
+		value = zone.deletedVersion.Setting(n)
 	}
-	return r.view.ZoneSetting(zone.originalName, n)
+	switch {
+	case n == record.ZoneReverse:
+		return r.reverseSetting(zone, value)
+	case zone.isCopy() && !slices.Contains(copiedSettings, n):
+		return nil
+	}
+	return value
 }
+
+// copiedSettings are the settings that a copy gets from its original.
+var copiedSettings = []record.ZoneSetting{record.ZoneSerialPolicy, record.ZoneNotify, record.ZoneJournal, record.ZoneZONEMD}
 
 // renameRRsets moves the RRsets of a zone to its new name and omits the old signatures.
 func renameRRsets(zone *savedZone, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {

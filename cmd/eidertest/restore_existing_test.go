@@ -11,7 +11,8 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// An existing secondary zone without data gets the records and the serial of the backup.
+// A secondary zone gets the records and the serial of the backup if it has no data, was deleted or
+// has become a primary zone.
 func TestRestoreFillsEmptySecondaryZone(t *testing.T) {
 	t.Parallel()
 	skipIfSigned(t, "the test compares serials")
@@ -32,6 +33,13 @@ func TestRestoreFillsEmptySecondaryZone(t *testing.T) {
 	waitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
 	if got, want := zoneSerial(t, c.Nodes[0], "zone.test."), zoneSerial(t, source.Nodes[0], "zone.test."); got != want {
 		t.Errorf("the secondary zone has serial %d, its primary %d", got, want)
+	}
+	for _, steps := range [][]string{{"zone delete zone.test"}, {"zone set zone.test primaries=", "record add new.zone.test A 192.0.2.9"}} {
+		runLines(t, c, steps...)
+		run(t, c, "restore", filepath.Join(source.Dir, "saved"))
+		if got, want := zoneSerial(t, c.Nodes[0], "zone.test."), zoneSerial(t, source.Nodes[0], "zone.test."); got != want {
+			t.Errorf("after %q, the secondary zone has serial %d, its primary %d", steps, got, want)
+		}
 	}
 }
 
@@ -105,4 +113,37 @@ func TestRestoreWarnsOfPendingChanges(t *testing.T) {
 		t.Errorf("no warning: %s", out)
 	}
 	run(t, c, "confirm", id)
+}
+
+// A restore names the changes of restored zones that were unconfirmed when the backup was made.
+func TestRestoreNamesUnconfirmedChangesOfBackup(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	runLines(t, c, "zone create other.test", "record add new.zone.test A 192.0.2.9 --confirm 1h", "backup saved")
+	id := strings.Fields(run(t, c, "confirm", "--list"))[0]
+	run(t, c, "confirm", "--undo", id)
+	if out := run(t, c, "restore", "--zone", "other.test", "saved"); strings.Contains(out, id) {
+		t.Errorf("a warning for another zone: %s", out)
+	}
+	if out := run(t, c, "restore", "saved"); !strings.Contains(out, id) {
+		t.Errorf("no warning: %s", out)
+	}
+}
+
+// A backup can have keys of two secrets. Only those that the cluster can decrypt replace its own.
+func TestRestoreOfMixedKeysKeepsWorkingKey(t *testing.T) {
+	t.Parallel()
+	source := startCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	runLines(t, source, "key init-secret", "key add foreign", "backup saved")
+	c := startCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	runLines(t, c, "key init-secret", "key add own", "restore "+filepath.Join(source.Dir, "saved"), "backup mixed")
+	own := run(t, c, "key", "export", "own")
+	runLines(t, c, "key remove foreign", "key add foreign", "key remove own", "key add own")
+	working := run(t, c, "key", "export", "foreign")
+	if out := run(t, c, "restore", "mixed"); !strings.Contains(out, "key foreign. is not restored") {
+		t.Errorf("no warning: %s", out)
+	}
+	if run(t, c, "key", "export", "foreign") != working || run(t, c, "key", "export", "own") != own {
+		t.Error("the working key was replaced, or the other one was not restored")
+	}
 }

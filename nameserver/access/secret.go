@@ -254,7 +254,10 @@ func (k *sealedKey) open(secret []byte) (*tsig.Key, error) {
 }
 
 func readKey(view Reader, slot uint16) (k sealedKey, ok bool) {
-	b := view.Setting(record.SettingKeys + record.Setting(slot))
+	return decodeKey(view.Setting(record.SettingKeys + record.Setting(slot)))
+}
+
+func decodeKey(b []byte) (k sealedKey, ok bool) {
 	if b == nil || json.Unmarshal(b, &k) != nil {
 		return k, false
 	}

@@ -1,0 +1,96 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/audit"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/reverse"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// A copy is a zone that --as restores under another name. It must neither reveal the records of a
+// restricted zone nor change the PTR records that clients get.
+
+// isCopy reports whether the zone is restored under another name.
+func (z *savedZone) isCopy() bool { return !z.Apex.Equal(z.originalName) }
+
+// reverseSetting returns the value of record.ZoneReverse for a zone whose original has saved.
+func (r *restorer) reverseSetting(zone *savedZone, saved []byte) []byte {
+	switch {
+	case !zone.isCopy() && string(saved) != reverse.Exclude:
+		return saved
+	case r.level < reverse.ExcludeLevel || zonefile.IsReverse(zone.Apex):
+		return nil
+	}
+	return []byte(reverse.Exclude)
+}
+
+// planCopy selects the access rules for a copy: the query restrictions that the original has in the
+// cluster, or otherwise in the backup. Rules that already restrict the new name apply instead.
+func (r *restorer) planCopy(ctx context.Context, zone *savedZone, rules []access.Rule) error {
+	if r.level == record.OwnerLevel && !zonefile.IsReverse(zone.Apex) {
+		printNotice(r.c, "restore: warning: zones with reverse=auto will use the addresses of %s; "+
+			"to prevent this, finish the upgrade and run: eider zone set %[1]s reverse=%s", zone.Apex, reverse.Exclude)
+	}
+	original := *zone
+	original.Apex = zone.originalName
+	isCatalog := r.setting(&original, record.ZoneCatalog) != nil
+	wanted := queryRules(rules, zone.originalName, isCatalog)
+	if len(wanted) == 0 {
+		wanted = queryRules(access.RulesIn(r.view), zone.originalName, isCatalog)
+	}
+	if len(wanted) == 0 && !isCatalog {
+		return nil
+	}
+	if restrictsQueries(rules, zone.Apex) {
+		printNotice(r.c, "restore: zone %s gets no access rules of %s, since it already has rules for queries", zone.Apex, zone.originalName)
+		return nil
+	}
+	keys, err := r.node.Keys(ctx)
+	if err != nil {
+		return err
+	}
+	for _, rule := range wanted {
+		if rule.Key == "" || slices.ContainsFunc(keys, func(key access.KeyInfo) bool { return key.Name == rule.Key.String() }) {
+			rule.Zone = zone.Apex
+			r.copyRules = append(r.copyRules, rule)
+		}
+	}
+	if len(r.copyRules) == 0 {
+		return fmt.Errorf("--as: the queries of zone %s are restricted, but it has no access rule that the copy can use; nothing was changed. "+
+			"Add one first: eider acl add --zone %s --allow query --prefix PREFIX", zone.originalName, zone.Apex)
+	}
+	return nil
+}
+
+// queryRules returns the rules by which clients may query a restricted zone, without their other
+// permissions. Clients that may transfer a catalog may also query it.
+func queryRules(rules []access.Rule, apex record.Name, isCatalog bool) (out []access.Rule) {
+	for _, r := range rules {
+		coversZone := r.Zone.Equal(apex) || r.Zone == access.EveryZone && r.Owner == ""
+		if coversZone && (r.Allow&access.Query != 0 || isCatalog && r.Allow&access.Transfer != 0 && !r.Own) {
+			out = append(out, access.Rule{Key: r.Key, Prefixes: r.Prefixes, TLS: r.TLS, Hidden: r.Hidden, Allow: access.Query})
+		}
+	}
+	return out
+}
+
+// restrictCopy adds the access rules that planCopy has selected.
+func (r *restorer) restrictCopy(ctx context.Context) error {
+	for i := range r.copyRules {
+		rule := &r.copyRules[i]
+		err := r.retryWithoutLeader(ctx, func() error {
+			_, err := r.node.AddRule(ctx, *rule)
+			return err
+		})
+		if err != nil {
+			return fmt.Errorf("access rules of zone %s: %w", rule.Zone, err)
+		}
+		printNotice(r.c, "restore: added an access rule for the copy: %s", audit.RuleText(rule))
+	}
+	return nil
+}

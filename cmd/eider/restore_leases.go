@@ -1,0 +1,107 @@
+package main
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/leases"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// readClocks compares the clocks of the nodes: that of the host of the command may be wrong.
+func (r *restorer) readClocks(ctx context.Context) error {
+	begin := time.Now()
+	st, err := r.node.Cluster(ctx)
+	if err != nil {
+		return err
+	}
+	r.clocks = leases.Comparison{Begin: begin, End: time.Now()}
+	for i := range st.Nodes {
+		if clock := st.Nodes[i].Clock; !clock.IsZero() {
+			r.clocks.Clocks = append(r.clocks.Clocks, clock)
+		}
+	}
+	if len(r.clocks.Clocks) == 0 { // older nodes do not report it
+		r.clocks.Clocks = []time.Time{r.clocks.End}
+	}
+	r.startTime = r.clocks.Now().Latest
+	return nil
+}
+
+// hasLeases reports whether a zone is restored with any lease.
+func (r *restorer) hasLeases(zone *savedZone) bool {
+	if !r.restoresClaims(zone) {
+		return false
+	}
+	if zone.deletedVersion != nil {
+		for set := range r.view.RRsets(zone.ID, "") {
+			if r.view.KeptClaimsOf(zone.deletedVersion, set.Owner, set.Type).FirstExpiry() != 0 {
+				return true
+			}
+		}
+		return false
+	}
+	for set := range r.view.Claims(zone.Apex, "") {
+		if set.Claims.FirstExpiry() != 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// startGracePeriod gives clients time to renew the leases that have ended since the backup.
+func (r *restorer) startGracePeriod(ctx context.Context) error {
+	if !slices.ContainsFunc(r.zones, r.hasLeases) {
+		return nil
+	}
+	return r.propose(ctx, "grace period for leases", []record.Op{leases.GraceOp(r.clocks.Now().Latest.Add(leases.MaxGrace))})
+}
+
+// recordID identifies a record by its zone and name in lower case, its type and its data.
+type recordID struct {
+	zone record.Name
+	rrsetID
+	data string
+}
+
+func recordIDOf(op *record.Op) recordID {
+	return recordID{op.Zone.Lower(), rrsetID{op.Owner.Lower(), op.Type}, string(op.Data[0])}
+}
+
+// findPermanentRecords records those that have a lease in the backup, and that their owner has made
+// permanent since. After the load, they cannot be distinguished from the records that it has added.
+func (r *restorer) findPermanentRecords(ctx context.Context) error {
+	r.permanent = map[recordID]bool{}
+	for _, zone := range r.zones {
+		if r.currentZones[zone.Apex.Lower()] == nil || !r.hasLeases(zone) {
+			continue
+		}
+		before := len(r.permanent)
+		err := r.eachSavedRecord(ctx, zone, func(rec *history.Record, op record.Op, saved record.Claim) {
+			if saved.Expires != 0 && rec.Expires.IsZero() && saved.Owner == rec.OwnerID {
+				op.Data = [][]byte{saved.RData} // the load restores its case
+				r.permanent[recordIDOf(&op)] = true
+			}
+		})
+		if err != nil {
+			return err
+		}
+		if n := len(r.permanent) - before; n > 0 {
+			printNotice(r.c, "restore: warning: zone %s has %s without the lease of the backup; a restore does not end permanent records",
+				zone.Apex, operator.Count(n, "record"))
+		}
+	}
+	return nil
+}
+
+// restoredLease returns the lease in seconds that a record gets, or 0 if it keeps its current one.
+// A lease that has ended since the backup ends again after the grace period.
+func (r *restorer) restoredLease(rec *history.Record, op *record.Op, saved record.Claim, now time.Time) uint32 {
+	if saved.Expires == 0 || !operator.LeaseEnd(saved).After(rec.Expires) || r.permanent[recordIDOf(op)] {
+		return 0
+	}
+	return uint32(min(max(saved.Expires-now.Unix(), 1), int64(record.MaxLease/time.Second)))
+}

@@ -1,0 +1,42 @@
+package eidertest_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+)
+
+// A copy has the query restrictions of its original, in the cluster or else in the backup.
+func TestRestoredCopyStaysRestricted(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	restoreFor := func(name, allowed string) {
+		t.Helper()
+		runLines(t, c, "restore --zone zone.test --as "+name+" saved")
+		for _, from := range []string{"127.0.0.1", "127.0.0.2", "127.0.0.3"} {
+			if _, got := queryFromClient(t, c.Nodes[0], from, "www."+name+".", dns.TypeA); (len(got) > 0) != (from == allowed) {
+				t.Errorf("%s returns %q to %s", name, got, from)
+			}
+		}
+	}
+	runLines(t, c, "acl add --zone zone.test --prefix 127.0.0.2 --allow query,update", "backup saved", "acl remove 1")
+	restoreFor("first.test", "127.0.0.2")
+	if rules := run(t, c, "acl", "list"); strings.Contains(rules, "update") {
+		t.Errorf("the copy accepts updates:\n%s", rules)
+	}
+	runLines(t, c, "acl add --zone zone.test --prefix 127.0.0.3 --allow query")
+	restoreFor("second.test", "127.0.0.3")
+}
+
+func TestRestoredCopyGetsNoPTRRecords(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	runLines(t, c, "record add gone.zone.test A 198.51.100.1", "backup saved", "record remove gone.zone.test A",
+		"zone create "+autoZone+" reverse=auto", "restore --zone zone.test --as copy.test saved", "record add new.zone.test A 198.51.100.1")
+	waitPTR(t, c.Nodes, "198.51.100.1", "new.zone.test.")
+	runLines(t, c, "record remove new.zone.test A")
+	waitPTR(t, c.Nodes, "198.51.100.1")
+	runLines(t, c, "zone set copy.test reverse=off")
+	waitPTR(t, c.Nodes, "198.51.100.1", "gone.copy.test.")
+}

@@ -1,0 +1,44 @@
+package eidertest_test
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+// A restore shortens no lease, and its grace period outlasts a restart.
+func TestRestoreEndsNoLease(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	node := c.Nodes[0]
+	leaseOf := func(name string) time.Duration {
+		var rec struct{ Expires time.Time }
+		must(t, json.Unmarshal([]byte(run(t, c, "record", "list", "--json", "--type", "A", name+".zone.test")), &rec))
+		return max(time.Until(rec.Expires), 0).Round(time.Hour)
+	}
+	for _, name := range []string{"renewed", "permanent", "removed"} {
+		runLines(t, c, "record add --owner dhcp --expires 2h "+name+".zone.test A 192.0.2.1")
+	}
+	runLines(t, c, "backup saved", "record add --owner dhcp --expires 9h renewed.zone.test A 192.0.2.1",
+		"record add --owner dhcp permanent.zone.test A 192.0.2.1", "record remove --owner dhcp removed.zone.test A", "restore saved")
+	for name, want := range map[string]time.Duration{"renewed": 9 * time.Hour, "permanent": 0, "removed": 2 * time.Hour} {
+		if got := leaseOf(name); got != want {
+			t.Errorf("%s has a lease of %v, want %v", name, got, want)
+		}
+	}
+
+	addLeased(t, node, "1s", "short.zone.test 60 A 192.0.2.2")
+	_, err := node.Stop()
+	must(t, err)
+	before := len(node.Log())
+	must(t, node.Start())
+	must(t, eidertest.Until("the grace period continues", func() bool {
+		return strings.Contains(node.Log()[before:], "suspended the end of leases")
+	}))
+	waitData(t, node, "short.zone.test.", dns.TypeA, "192.0.2.2")
+}
