@@ -1,11 +1,13 @@
 package eidertest_test
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/miekg/dns"
 
@@ -80,11 +82,22 @@ func writeOwnersAndTrials(t *testing.T, c *eidertest.Cluster) {
 	run(t, c, "confirm", "--undo", trialID(t, run(t, c, "record", "add", "undone.made.test", "A", "192.0.2.62", "--confirm", "1h")))
 }
 
+// releasedToken returns the token that the release has created, or a new one once that expires.
+func releasedToken(t *testing.T, c *eidertest.Cluster) string {
+	t.Helper()
+	var tokens []struct{ Expires time.Time }
+	must(t, json.Unmarshal([]byte(run(t, c, "token", "list", "--json")), &tokens))
+	if time.Until(tokens[0].Expires) < time.Hour {
+		return apiToken(t, c, "later", "admin")
+	}
+	token, err := os.ReadFile(filepath.Join(c.Dir, tokenFile))
+	must(t, err)
+	return string(token)
+}
+
 // verifyLaterFeatures verifies that the data of writeLaterFeatures still has the same effect.
 func verifyLaterFeatures(t *testing.T, c *eidertest.Cluster) {
 	t.Helper()
-	token, err := os.ReadFile(filepath.Join(c.Dir, tokenFile))
-	must(t, err)
 	node := c.Nodes[0]
 	if _, data := queryFromClient(t, node, officeIP, "www.made.test.", dns.TypeA); !slices.Equal(data, []string{"10.0.0.10"}) {
 		t.Errorf("a client in the view gets %q", data)
@@ -93,7 +106,7 @@ func verifyLaterFeatures(t *testing.T, c *eidertest.Cluster) {
 		t.Errorf("other clients get %q", data)
 	}
 	waitData(t, node, "pool.signed.test.", dns.TypeA, "192.0.2.14", "192.0.2.15")
-	if _, text, _ := (apiClient{t, node, string(token)}).do("GET", featureZonePath, ""); !strings.Contains(text, `"content":"192.0.2.50","disabled":true`) {
+	if _, text, _ := (apiClient{t, node, releasedToken(t, c)}).do("GET", featureZonePath, ""); !strings.Contains(text, `"content":"192.0.2.50","disabled":true`) {
 		t.Errorf("the disabled record is missing: %s", text)
 	}
 	if out, err := c.Run("record", "remove", "mail.made.test", "A", "-c", c.Config); err == nil {

@@ -21,7 +21,9 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
 )
 
 // Each testdata/released-COMMIT.tar.gz contains a data directory written by a release, and the
@@ -261,17 +263,40 @@ func TestReleasedDataDir(t *testing.T) {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
 			checkReleasedDataDir(t, commit)
+			checkReleasedDeletedZone(t, commit)
 		})
 	}
 }
 
+// checkReleasedDeletedZone restores the deleted zone of a release; 28f9352 retains none. It uses the
+// store without a node, which would discard the zone 30 days after the archive was written.
+func checkReleasedDeletedZone(t *testing.T, commit string) {
+	c := newCluster(t, 1, nil)
+	unpackTarGz(t, releasedArchive(commit), c.Dir)
+	s := storetest.Reopen(t, filepath.Join(c.Nodes[0].DataDir, "store.db"))
+	defer func() { must(t, s.Close()) }()
+	apex := record.MustName("deleted.test.")
+	undelete := record.Change{Level: record.AttributionLevel, Ops: []record.Op{{Kind: record.OpZoneUndelete, Owner: apex}}}
+	encoded, err := undelete.AppendBinary(nil)
+	must(t, err)
+	entry := store.Entry{Index: s.Current().Index + 1, Term: s.Current().Term, Level: record.Level(encoded), Changes: [][]byte{encoded}}
+	res := record.FormatReasons(s.Apply([]store.Entry{entry})[0])[0]
+	v := s.View()
+	defer v.Close()
+	_, restored := v.FindZone(apex)
+	if restored != (commit != "28f9352") || restored && !strings.Contains(storetest.Dump(v, "deleted.test."), "192.0.2.12") {
+		t.Errorf("undelete a zone that %s deleted: %v %s", commit, res.Status, res.Reason)
+	}
+}
+
+// checkReleasedDataDir must not depend on the date. It does not query pulled.test, which expires 14
+// days after the archive was written.
 func checkReleasedDataDir(t *testing.T, commit string) {
 	c := newCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	unpackTarGz(t, releasedArchive(commit), c.Dir)
 	node := c.Nodes[0]
 	must(t, node.Start())
 	waitData(t, node, "two.zone.test.", dns.TypeTXT, `"Two"`)
-	waitData(t, node, "www.pulled.test.", dns.TypeA, "192.0.2.5")
 	leaderIndex(t, c)
 	for _, q := range slices.Concat(releasedCommands, laterCommands) {
 		want, err := os.ReadFile(filepath.Join(c.Dir, outputFileName(q)))
@@ -289,12 +314,7 @@ func checkReleasedDataDir(t *testing.T, commit string) {
 	if commit == "ff0ed9c0" {
 		mustFail(t, c, "git", "record", "remove", "synced.made.test", "A", "-c", c.Config)
 	}
-	// Zones deleted by 28f9352 cannot be restored. Zones deleted later can.
 	runEider(t, c, "cluster", "upgrade", "finish", "-c", c.Config)
-	out, err := c.Run("zone", "undelete", "-c", c.Config, "deleted.test")
-	if gone := err != nil && strings.Contains(out, "cannot restore zone deleted.test.: no deleted version"); gone != (commit == "28f9352") || !gone && err != nil {
-		t.Errorf("undelete a zone that %s deleted: %v %s", commit, err, out)
-	}
 	before := runEider(t, c, "zone", "history", "--limit", "0", "-c", c.Config, "zone.test")
 	runEider(t, c, "zone", "delete", "-c", c.Config, "zone.test")
 	runEider(t, c, "zone", "undelete", "-c", c.Config, "zone.test")
