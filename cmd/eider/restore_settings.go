@@ -92,7 +92,8 @@ func (r *restorer) settingsForContent(apex record.Name) []record.Op {
 		}
 	}
 	if r.becomesSecondary(zone) {
-		ops = []record.Op{{Kind: record.OpZoneSetting, Owner: zone.Apex, Type: record.ZoneSecondary, Data: [][]byte{r.setting(zone, record.ZoneSecondary)}}}
+		primaries := r.setting(zone, record.ZoneSecondary)
+		ops = []record.Op{{Kind: record.OpZoneSetting, Owner: zone.Apex, Type: record.ZoneSecondary, Data: [][]byte{primaries}}}
 		if v := secondary.Restored(r.setting(zone, record.ZoneRefresh)); v != nil {
 			ops = append(ops, record.Op{Kind: record.OpZoneSetting, Owner: zone.Apex, Type: record.ZoneRefresh, Data: [][]byte{v}})
 		}

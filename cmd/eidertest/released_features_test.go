@@ -106,7 +106,8 @@ func verifyLaterFeatures(t *testing.T, c *eidertest.Cluster) {
 		t.Errorf("other clients get %q", data)
 	}
 	waitData(t, node, "pool.signed.test.", dns.TypeA, "192.0.2.14", "192.0.2.15")
-	if _, text, _ := (apiClient{t, node, releasedToken(t, c)}).do("GET", featureZonePath, ""); !strings.Contains(text, `"content":"192.0.2.50","disabled":true`) {
+	api := apiClient{t, node, releasedToken(t, c)}
+	if _, text, _ := api.do("GET", featureZonePath, ""); !strings.Contains(text, `"content":"192.0.2.50","disabled":true`) {
 		t.Errorf("the disabled record is missing: %s", text)
 	}
 	if out, err := c.Run("record", "remove", "mail.made.test", "A", "-c", c.Config); err == nil {
