@@ -9,7 +9,7 @@ import (
 )
 
 // Auto is the value of record.ZoneReverse that enables automatic PTR records.
-const Auto = "auto"
+const Auto = record.ReverseAuto
 
 // Exclude is the value of record.ZoneReverse for a forward zone whose addresses get no PTR records.
 // It needs the feature level ExcludeLevel.
@@ -67,7 +67,8 @@ func checkExclude(view func() *store.View, apex record.Name) error {
 	case inReverseTree(apex):
 		return fmt.Errorf("cannot set reverse=exclude: %s is a reverse zone; set it on a forward zone, or use reverse=off", apex)
 	case v.Level() < ExcludeLevel:
-		return fmt.Errorf("cannot set reverse=exclude: it needs feature level %d; upgrade all nodes, and run `eider cluster upgrade finish`", ExcludeLevel)
+		return fmt.Errorf("cannot set reverse=exclude: it needs feature level %d; "+
+			"upgrade all nodes, and run `eider cluster upgrade finish`", ExcludeLevel)
 	}
 	return nil
 }

@@ -28,7 +28,7 @@ func (b *batchState) checkExternalSigner(z *zoneState) error {
 	numbers, _ := record.ParseSOA(soa.First())
 	policy := b.zoneSettingValue(z.apexKey, record.ZoneValidation)
 	switch {
-	case b.zoneSettingValue(z.apexKey, record.ZoneReverse) != nil:
+	case string(b.zoneSettingValue(z.apexKey, record.ZoneReverse)) == record.ReverseAuto:
 		return refuse(record.ReasonSignedReverse, z.apex)
 	case !v.arrived:
 	case policy != nil && string(policy) != record.ValidationLog: // the validation refuses it, and raises an alert

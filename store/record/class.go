@@ -42,7 +42,7 @@ func NewClassifier(zones ZoneSettings, apex Name) Classifier {
 	c := Classifier{Apex: apex, Signed: has(ZoneDNSSEC), Digest: has(ZoneZONEMD)}
 	if !has(ZoneSecondary) {
 		c.Catalog = string(zones.ZoneSetting(apex, ZoneCatalog)) == CatalogProducer
-		c.Reverse, c.children = has(ZoneReverse), zones
+		c.Reverse, c.children = string(zones.ZoneSetting(apex, ZoneReverse)) == ReverseAuto, zones
 	}
 	return c
 }

@@ -65,12 +65,15 @@ const (
 	// ZoneValidated holds the results of that validation.
 	ZoneValidated ZoneSetting = 24
 	// ZoneReverse makes the leader maintain the PTR records of a reverse zone (OwnerReverse), or
-	// excludes the addresses of a forward zone from them. The state machine does not interpret it.
+	// excludes the addresses of a forward zone from them.
 	ZoneReverse ZoneSetting = 25
 	// ZoneKey is the first of MaxZoneKeys settings with one signing key each. The signer writes
 	// them with OpSigner.
 	ZoneKey ZoneSetting = 0x100
 )
+
+// ReverseAuto is the value of ZoneReverse that enables automatic PTR records.
+const ReverseAuto = "auto"
 
 // MaxZoneKeys is the maximum number of keys of a zone, including published and future ones.
 const MaxZoneKeys = 16
