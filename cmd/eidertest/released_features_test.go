@@ -85,10 +85,11 @@ func writeOwnersAndTrials(t *testing.T, c *eidertest.Cluster) {
 // releasedToken returns the token that the release has created, or a new one once that expires.
 func releasedToken(t *testing.T, c *eidertest.Cluster) string {
 	t.Helper()
-	var tokens []struct{ Expires time.Time }
+	newToken := apiToken(t, c, "new", "admin")
+	var tokens []struct{ Made, Expires time.Time } // ordered by name
 	must(t, json.Unmarshal([]byte(run(t, c, "token", "list", "--json")), &tokens))
-	if time.Until(tokens[0].Expires) < time.Hour {
-		return apiToken(t, c, "later", "admin")
+	if now := tokens[len(tokens)-1].Made; tokens[0].Expires.Sub(now) < time.Hour {
+		return newToken
 	}
 	token, err := os.ReadFile(filepath.Join(c.Dir, tokenFile))
 	must(t, err)
