@@ -260,7 +260,7 @@ var allowedImports = map[string][]string{
 		"nameserver/compare/questions", "nameserver/compare/reply", "nameserver/countries", "nameserver/parent", "nameserver/secondary", "nameserver/signer",
 		"nameserver/tsig", "store", "store/backup", "store/dnssec", "store/dnssec/validator", "store/draft", "store/newfile", "store/record", "zonefile",
 		"zonefile/text", "github.com/miekg/dns", "github.com/urfave/cli",
-		"cluster/zonesync", "store/zonemd",
+		"cluster/leases", "cluster/zonesync", "nameserver/reverse", "store/zonemd",
 	},
 	"cmd/eider-bench": {
 		"cluster/pki", "cluster/raftlog/segments", "cmd/eidertest", "cmd/eidertest/mesh", "cmd/eidertest/others", "github.com/miekg/dns",
