@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/history"
@@ -39,7 +38,7 @@ func (s *Server) PreviewChange(view operator.Reader, caller operator.Caller, c r
 	if err := adaptToLevel(view, &c); err != nil {
 		return record.Result{}, nil, err
 	}
-	now := time.Now().UnixNano()
+	now := s.clock().UnixNano()
 	preview, err := v.PreviewChange(c, now)
 	if err != nil {
 		return record.Result{}, nil, previewError(err)
@@ -84,7 +83,7 @@ func (s *Server) Preview(view operator.Reader, caller operator.Caller) (*Preview
 	if !ok {
 		return nil, errNoPreview
 	}
-	preview, err := v.Preview(time.Now().UnixNano())
+	preview, err := v.Preview(s.clock().UnixNano())
 	if err != nil {
 		return nil, previewError(err)
 	}
