@@ -19,8 +19,7 @@ func TestReleasedHistoryCanBeRestored(t *testing.T) {
 	for _, level := range releaseLevels {
 		t.Run(record.Release(level), func(t *testing.T) {
 			t.Parallel()
-			c := newCluster(t, 1, map[string]any{"secret_file": "secret.key"})
-			unpackTarGz(t, releasedArchive(record.Release(level)), c.Dir)
+			c := newReleasedCluster(t, record.Release(level))
 			node := c.Nodes[0]
 			must(t, node.Start())
 			leaderIndex(t, c)

@@ -291,9 +291,19 @@ func checkReleasedDeletedZone(t *testing.T, commit string) {
 
 // checkReleasedDataDir must not depend on the date. It does not query pulled.test, which expires 14
 // days after the archive was written.
-func checkReleasedDataDir(t *testing.T, commit string) {
-	c := newCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+// newReleasedCluster returns a stopped node with the data directory of a release. Its resolver is an
+// unused port, so that its ALIAS records cause no traffic outside the host.
+func newReleasedCluster(t *testing.T, commit string) *eidertest.Cluster {
+	t.Helper()
+	ports, err := eidertest.FreePorts(1)
+	must(t, err)
+	c := newCluster(t, 1, map[string]any{"secret_file": "secret.key", "resolvers": []string{fmt.Sprintf("127.0.0.1:%d", ports[0])}})
 	unpackTarGz(t, releasedArchive(commit), c.Dir)
+	return c
+}
+
+func checkReleasedDataDir(t *testing.T, commit string) {
+	c := newReleasedCluster(t, commit)
 	node := c.Nodes[0]
 	must(t, node.Start())
 	waitData(t, node, "two.zone.test.", dns.TypeTXT, `"Two"`)
