@@ -37,6 +37,7 @@ func postUndoChange(c *endpoint.Call) error {
 	if t, pending := change.Trial(all); pending && c.IsRestricted() {
 		return endpoint.Errorf(http.StatusConflict, "change %d is waiting for confirmation; use POST %s/trials/%s/undo", number, endpoint.EiderPath, t.ID)
 	}
+	change.Limited = endpoint.IsLimited(view, change.Parts[0].Zone)
 	plan, err := c.Admin.PlanUndo(all, &change, options)
 	if err != nil {
 		return endpoint.Errorf(http.StatusConflict, "%v", err)

@@ -43,6 +43,8 @@ func (z *sharedZone) change(text string) (c record.Change) {
 			w.ID = record.OwnerID(value)
 		case "lease":
 			_, _ = fmt.Sscan(value, &w.Lease)
+		case "limited":
+			w.ID, w.Limited = "token:k8s", true
 		case "reassign":
 			w.Reassign = true
 		case "force":
@@ -243,6 +245,31 @@ func TestUndoKeepsLaterChanges(t *testing.T) {
 			t.Errorf("%s: the history says %q, and %d changes are reported", tt.rule, status, len(history.PartlyUndoneTrials(v)))
 		}
 		v.Close()
+	}
+}
+
+func TestUndoOfLimitedWriterTakesNothingFromOthers(t *testing.T) {
+	const own, ns = www1 + " token:k8s", "www 60 NS ns.test."
+	for _, tt := range []struct {
+		rule   string
+		before []string
+		change string
+		later  string
+		want   string
+	}{
+		{"an RRset that was taken", []string{"add " + a1 + "; limited"}, "remove " + a1, "add " + a2, www2},
+		{"a name that was taken", []string{"add " + a1 + "; limited"}, "remove " + a1, "add www 60 TXT x", `www 60 "x"`},
+		{"a name below a delegation", []string{"add " + ns + "; limited"}, "remove " + ns, "add a.www 60 TXT x", `a.www 60 "x"`},
+		{"the TTL of others", []string{"add " + a1 + "; limited"}, "set www 5 A 192.0.2.1", "add www 5 A 192.0.2.2", "www 5 192.0.2.1 token:k8s, www 5 192.0.2.2"},
+		{"a name that it shared before", []string{"add " + a1 + "; limited", "add " + a2}, "remove " + a1, "add x 60 TXT x", own + ", " + www2 + `, x 60 "x"`},
+	} {
+		z := newSharedZone(t)
+		z.run(append(tt.before, tt.change+"; limited; confirm")...)
+		number := z.history()[0].Change
+		z.run(tt.later)
+		if _, err := z.undo(number, "force"); err != nil || z.content() != tt.want {
+			t.Errorf("%s: %v\n got %s\nwant %s", tt.rule, err, z.content(), tt.want)
+		}
 	}
 }
 

@@ -17,6 +17,10 @@ type Change struct {
 	Number      uint64
 	Parts       []store.JournalEntry
 	Attribution record.Attribution
+
+	// Limited is set by the caller if the owner of the change undoes it, and is limited to its own
+	// records.
+	Limited bool
 }
 
 // FindChange returns the change with this number.
@@ -35,7 +39,7 @@ func FindChange(view View, number uint64) (Change, error) {
 		return Change{}, fmt.Errorf("change %d affected several zones, and the history of one no longer contains it; "+
 			"use `eider zone rollback`: %w", number, ErrNoChange)
 	}
-	return Change{number, parts, parts[0].Attribution}, nil
+	return Change{Number: number, Parts: parts, Attribution: parts[0].Attribution}, nil
 }
 
 // UnknownChangeError returns the error about a change that is not in the history.
@@ -76,7 +80,7 @@ func (r *Restorer) UndoChange(c *Change) (Plan, error) {
 	}
 	var plan Plan
 	for _, effects := range c.effects() {
-		u := zoneUndo{Restorer: r, plan: &plan, effects: &effects, owner: c.Attribution.Owner}
+		u := zoneUndo{Restorer: r, plan: &plan, effects: &effects, owner: c.Attribution.Owner, limited: c.Limited}
 		u.isPart = func(d *store.Diff) bool { return d.Change == c.Number }
 		if err := u.run(); err != nil {
 			return Plan{}, fmt.Errorf("cannot undo change %d: %w", c.Number, err)

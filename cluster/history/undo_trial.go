@@ -121,7 +121,7 @@ func (r *Restorer) undoTrialZone(plan *Plan, t *OpenTrial, effects *record.Trial
 	if err != nil {
 		return err
 	}
-	u := zoneUndo{Restorer: r, plan: plan, effects: effects, owner: t.Owner, unconfirmed: true, laterTrials: later}
+	u := zoneUndo{Restorer: r, plan: plan, effects: effects, owner: t.Owner, limited: t.Limited, unconfirmed: true, laterTrials: later}
 	u.isPart = func(d *store.Diff) bool { return d.Index == t.Index && d.Attribution.Trial == t.ID }
 	step, hasStep := undoSince(r.View, apex, t.ID, t.Index)
 	if u.contentDone = hasStep || t.contentDone && hasOwnStep(effects); step.Partly {

@@ -17,6 +17,7 @@ type zoneUndo struct {
 	owner   record.OwnerID         // as which the change was made
 	isPart  func(*store.Diff) bool // reports whether a diff belongs to the change
 
+	limited     bool        // the owner is limited to its own records
 	unconfirmed bool        // the change is a trial
 	contentDone bool        // an earlier step has restored the records
 	laterTrials []OpenTrial // later unconfirmed changes
@@ -247,7 +248,11 @@ func (c *contentUndo) undoName(name record.Name) error {
 			c.plan.NotUndone = append(c.plan.NotUndone, "the comments of "+c.describe(name, id))
 		}
 	}
-	for _, id := range c.restore.keepConsistent(name, wanted, before, current) {
+	var kept []rrsetID
+	if c.limited {
+		kept = c.confine(name, wanted, after, current)
+	}
+	for _, id := range append(kept, c.restore.keepConsistent(name, wanted, before, current)...) {
 		left = append(left, id)
 		for _, other := range rrsetsOf(current) {
 			if err := c.checkLaterTrials(name, other); err != nil {

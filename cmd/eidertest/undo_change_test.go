@@ -98,7 +98,7 @@ func TestLimitedWriterUndoesOnlyItsOwnChanges(t *testing.T) {
 	limited.checkOwnerRequests(ownerRequest{"a removal", "POST", "/eider/v1/changes", addressStep("remove", "app", "192.0.2.1"), 200, ""})
 	removal := lastChange(t, c)
 	run(t, c, "record", "add", "app.zone.test", "TXT", "taken")
-	limited.checkOwnerRequests(ownerRequest{"a name that is taken", "POST", undo(removal), "", 409, "records of others"})
+	limited.checkOwnerRequests(ownerRequest{"a name that is taken", "POST", undo(removal), "", 409, "changed again"})
 	run(t, c, "record", "remove", "app.zone.test", "TXT")
 	limited.checkOwnerRequests(ownerRequest{"its own change", "POST", undo(removal), "", 200, `"owned_by":"token:k8s"`})
 	if got := run(t, c, "record", "list", "app.zone.test"); got != original {

@@ -65,6 +65,7 @@ func (b *batchState) requireConfirmation(c *record.Change, before *tree.Node, wi
 	if b.by.inFields {
 		t.By, t.Author = record.Shorten(b.by.fields.String(), record.MaxBy), c.By // the history has the whole reason
 	}
+	t.Limited = b.level >= level7 && b.ch.writer.Limited
 	var done [][]byte
 	for i := range b.ch.zones {
 		z := &b.ch.zones[i]

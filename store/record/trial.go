@@ -37,6 +37,7 @@ type Trial struct {
 	Until  int64       `json:"until"`            // Unix nanoseconds
 	Zones  []TrialZone `json:"zones"`
 
+	Limited bool   `json:"limited,omitempty"` // Writer.Limited; set from AttributesLevel on
 	Remains string `json:"remains,omitempty"` // in SettingPartlyUndone: the effects that were not undone, for display
 }
 
