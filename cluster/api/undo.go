@@ -38,6 +38,9 @@ func postUndoChange(c *endpoint.Call) error {
 		return endpoint.Errorf(http.StatusConflict, "change %d is waiting for confirmation; use POST %s/trials/%s/undo", number, endpoint.EiderPath, t.ID)
 	}
 	change.Limited = endpoint.IsLimited(view, change.Parts[0].Zone)
+	if change.Limited && change.Attribution.Author != record.Author(c.Caller.Who) {
+		return c.CheckUnlimited(view, change.Parts[0].Zone, "undo a change of "+change.Attribution.Author)
+	}
 	plan, err := c.Admin.PlanUndo(all, &change, options)
 	if err != nil {
 		return endpoint.Errorf(http.StatusConflict, "%v", err)

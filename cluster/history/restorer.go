@@ -2,7 +2,9 @@ package history
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -80,6 +82,16 @@ func (p *Plan) Include(earlier *Plan) {
 	p.EndedLeases += earlier.EndedLeases
 }
 
+var errTooLarge = errors.New("the change is too large")
+
+// checkSize returns an error that wraps errTooLarge unless the plan fits into one change.
+func (p *Plan) checkSize() error {
+	if p.Change.Fits() != nil {
+		return fmt.Errorf("%w: %d operations with %d bytes", errTooLarge, len(p.Change.Ops), p.Change.Size())
+	}
+	return nil
+}
+
 // hasAttributeLevel reports whether the cluster accepts changes with record.OpRestoring.
 func hasAttributeLevel(view View) bool {
 	level := setting(view, record.SettingLevel)
@@ -123,14 +135,29 @@ type zoneRestore struct {
 	removals, others, attributes []record.Op
 }
 
-// newZoneRestore starts a restore. If the base of past is not nil and not current, the zone first
-// returns to it.
-func (r *Restorer) newZoneRestore(plan *Plan, s *versions, past *zoneState) *zoneRestore {
-	z := &zoneRestore{Restorer: r, plan: plan, current: s.storedState(len(s.list) - 1), attributeLevel: hasAttributeLevel(r.View)}
-	if z.start = z.current; past != nil && past.base.ID != s.zone.ID {
-		z.start = past.atBase()
+func (r *Restorer) newZoneRestore(plan *Plan, s *versions) *zoneRestore {
+	current := s.storedState(len(s.list) - 1)
+	return &zoneRestore{Restorer: r, plan: plan, current: current, start: current, attributeLevel: hasAttributeLevel(r.View)}
+}
+
+// returnTo makes the zone first return to the base of a past state. It adds the names at which that
+// may have ended leases or outdated generated records.
+func (z *zoneRestore) returnTo(past *zoneState, names nameSet) {
+	z.start = past.atBase()
+	names.addClaimed(past, func(c record.Claim) bool { return c.Expires != 0 || c.Owner == record.OwnerReverse })
+	names.addClaimed(z.current, func(c record.Claim) bool { return c.Owner == record.OwnerReverse })
+	zones, ok := z.View.(interface {
+		ZonesAfter(apex record.Name) iter.Seq[record.Zone]
+	})
+	if !ok {
+		return
 	}
-	return z
+	for child := range zones.ZonesAfter(past.zone.Apex) { // for their DS records
+		if !child.Apex.In(past.zone.Apex) {
+			return
+		}
+		names[child.Apex.Lower()] = true
+	}
 }
 
 func (z *zoneRestore) returnsToVersion() bool { return z.start != z.current }

@@ -345,6 +345,35 @@ func TestUndoOfLargeLoadKeepsLaterChanges(t *testing.T) {
 	}
 }
 
+// The diff of such a load fits into the journal, but its reverse not into an ordinary change.
+func TestUndoOfLoadThatRemovesThousandsOfOwnedRecords(t *testing.T) {
+	z := newSharedZone(t)
+	for part := range 4 {
+		c := z.change("owner=git")
+		for i := range 1000 {
+			c.Ops = append(storetest.Add(t, fmt.Sprintf("h%d-%d.z.test. 60 A 192.0.2.1", part, i)), c.Ops...)
+		}
+		z.apply(c)
+	}
+	before := z.content()
+	z.load(1)
+	if _, err := z.undo(z.history()[0].Change, "force"); err != nil || z.content() != before {
+		t.Errorf("the records differ: %v", err)
+	}
+}
+
+func TestUndoOfLargeLoadGeneratesCurrentAddresses(t *testing.T) {
+	z := newSharedZone(t)
+	z.limitJournal(z.apex, record.JournalBounds{Bytes: 3000})
+	z.run("add www 60 POOL 192.0.2.7 192.0.2.8")
+	z.load(200)
+	load := z.history()[0].Change
+	z.Must(record.Observe("192.0.2.7", nil, &record.Observation{State: record.Down, By: "check"}))
+	if _, err := z.undo(load, "force"); err != nil || z.content() != "www 60 192.0.2.7 192.0.2.8, www 60 192.0.2.8" {
+		t.Errorf("%v: %s", err, z.content())
+	}
+}
+
 func TestRollbackAcrossDeletionRestoresAttributes(t *testing.T) {
 	z := newSharedZone(t)
 	z.run("add "+a1+"; owner=git", "comment www rack 7")

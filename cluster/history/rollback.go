@@ -1,6 +1,7 @@
 package history
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -20,30 +21,47 @@ func (r *Restorer) Rollback(zone record.Zone, serial uint32, owner record.OwnerI
 	if err != nil {
 		return Plan{}, err
 	}
-	plan := Plan{Change: record.Change{By: fmt.Sprintf("rollback to %d", serial)}}
-	plan.Incomplete = s.lacksAttributesAfter(at)
-	z := rollback{r.newZoneRestore(&plan, s, past), owner, force}
-	names := nameSet{}
-	names.addChanged(past)
-	if z.returnsToVersion() {
-		names.addClaimed(past, func(c record.Claim) bool { return c.Expires != 0 || z.isForeign(c) })
-		names.addClaimed(z.current, z.isForeign)
-	}
-	for _, name := range names.sorted() {
-		if err := z.restoreName(name, past.at(name)); err != nil {
-			return Plan{}, err
+	plan, err := r.rollbackTo(s, past, owner, force, past.base.ID != zone.ID)
+	if errors.Is(err, errTooLarge) && past.base.ID != zone.ID { // few records may need to be restored
+		if direct, directErr := r.rollbackTo(s, past, owner, force, false); directErr == nil {
+			plan, err = direct, nil
 		}
 	}
-	z.addToPlan(false)
-	r.finish(&plan)
-	if err := plan.Change.Fits(); err != nil {
+	if errors.Is(err, errTooLarge) {
 		advice := "restore it in steps, or load a zone file"
 		if plan.OtherOwners > 0 {
 			advice = "include the records of other owners with --owner NAME or --force, " + advice
 		}
-		return Plan{}, fmt.Errorf("the change to restore serial %d of %s is too large: %w; %s", serial, zone.Apex, err, advice)
+		return Plan{}, fmt.Errorf("cannot restore serial %d of %s: %w; %s", serial, zone.Apex, err, advice)
 	}
-	return plan, nil
+	plan.Change.By, plan.Incomplete = fmt.Sprintf("rollback to %d", serial), s.lacksAttributesAfter(at)
+	return plan, err
+}
+
+// rollbackTo returns the plan for a past state. With viaBase, the zone first returns to the base of
+// that state.
+func (r *Restorer) rollbackTo(s *versions, past *zoneState, owner record.OwnerID, force, viaBase bool) (plan Plan, err error) {
+	z := rollback{r.newZoneRestore(&plan, s), owner, force}
+	names := nameSet{}
+	names.addChanged(past)
+	switch {
+	case viaBase:
+		z.returnTo(past, names)
+		names.addClaimed(past, z.isForeign)
+		names.addClaimed(z.current, z.isForeign)
+	case past.base.ID != s.zone.ID:
+		if err := names.addDifference(past, z.current); err != nil {
+			return plan, err
+		}
+	}
+	for _, name := range names.sorted() {
+		if err := z.restoreName(name, past.at(name)); err != nil {
+			return plan, err
+		}
+	}
+	z.addToPlan(false)
+	r.finish(&plan)
+	return plan, plan.checkSize()
 }
 
 // lacksAttributesAfter reports whether changes of attributes after a version may have been dropped

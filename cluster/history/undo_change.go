@@ -92,8 +92,8 @@ func (r *Restorer) UndoChange(c *Change) (Plan, error) {
 	}
 	plan.attribute(record.ChangeRef(c.Number), fmt.Sprintf("change %d", c.Number), c.Attribution.String())
 	r.finish(&plan)
-	if err := plan.Change.Fits(); err != nil {
-		return Plan{}, fmt.Errorf("the undo of change %d is too large: %w; use `eider zone rollback`, or load a zone file", c.Number, err)
+	if err := plan.checkSize(); err != nil {
+		return Plan{}, fmt.Errorf("cannot undo change %d: %w; use `eider zone rollback --force`, or load a zone file", c.Number, err)
 	}
 	return plan, nil
 }

@@ -78,7 +78,9 @@ func (u *rrsetUndo) undoTTLs() {
 	changedTTL := hadRecords && leftRecords && u.before.ttl != u.after.ttl
 	switch {
 	case !u.current.servesWritten():
-		u.wanted.owner, u.wanted.ttl = u.before.owner, u.before.ttl
+		if hadRecords || len(u.current.served()) == 0 { // otherwise only generated records remain
+			u.wanted.owner, u.wanted.ttl = u.before.owner, u.before.ttl
+		}
 		u.changedAgain = u.changedAgain || changedTTL
 	case !leftRecords:
 	case u.current.ttl == u.after.ttl:

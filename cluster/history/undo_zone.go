@@ -18,6 +18,7 @@ type zoneUndo struct {
 	isPart  func(*store.Diff) bool // reports whether a diff belongs to the change
 
 	limited     bool        // the owner is limited to its own records
+	direct      bool        // do not return to a retained version
 	unconfirmed bool        // the change is a trial
 	contentDone bool        // an earlier step has restored the records
 	laterTrials []OpenTrial // later unconfirmed changes
@@ -142,8 +143,26 @@ func (u *zoneUndo) versionsAround(s *versions) (before, after int, err error) {
 	return before, after, err
 }
 
-// undoContent restores the records and attributes that the change affected.
+// undoContent restores the records and attributes that the change affected. After a large load, it
+// restores the differences of the load if these are fewer than the later changes.
 func (u *zoneUndo) undoContent(zone record.Zone) error {
+	empty := *u.plan
+	if err := u.planContent(zone); err != nil || u.plan.Change.Size() <= record.MaxChange {
+		return err
+	}
+	if !slices.ContainsFunc(u.plan.Change.Ops[len(empty.Change.Ops):], func(op record.Op) bool { return op.Kind == record.OpZoneReturn }) {
+		return nil
+	}
+	viaBase := *u.plan
+	empty.Change.Pre, empty.Change.Ops, empty.NotUndone = slices.Clip(empty.Change.Pre), slices.Clip(empty.Change.Ops), slices.Clip(empty.NotUndone)
+	*u.plan, u.direct = empty, true
+	if u.planContent(zone) != nil || u.plan.Change.Size() > viaBase.Change.Size() {
+		*u.plan = viaBase
+	}
+	return nil
+}
+
+func (u *zoneUndo) planContent(zone record.Zone) error {
 	s := versionsOf(u.View, zone)
 	first, last, err := u.versionsAround(s)
 	if err != nil {
@@ -157,23 +176,21 @@ func (u *zoneUndo) undoContent(zone record.Zone) error {
 		return err
 	}
 	names := c.addReleasedNotes()
-	var returnTo *zoneState
+	c.restore = u.newZoneRestore(u.plan, s)
 	switch previous := s.reachable(first); {
 	case previous[last] >= 0 && (c.before.base.ID == zone.ID || c.after.base.ID != zone.ID):
 		for _, d := range s.path(previous, last) {
 			names.addDiff(&d)
 		}
-	case c.after.base.ID == zone.ID: // a large load: return to the version before, and keep the later changes
-		returnTo = c.before
+	case c.after.base.ID == zone.ID && !u.direct: // a large load: return to the version before, and keep the later changes
+		c.restore.returnTo(c.before, names)
 		names.addChanged(c.before)
 		names.addChanged(c.after)
-		names.addClaimed(c.before, func(c record.Claim) bool { return c.Expires != 0 })
 	default:
 		if err := names.addDifference(c.before, c.after); err != nil {
 			return err
 		}
 	}
-	c.restore = u.newZoneRestore(u.plan, s, returnTo)
 	for _, name := range names.sorted() {
 		if err := c.undoName(name); err != nil {
 			return err

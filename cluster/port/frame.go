@@ -16,9 +16,9 @@ import (
 //	length[4] sequence[8] method-or-status[1] payload
 const (
 	frameHeaderSize = 8 + 1
-	// maxRequest is the maximum size of a request: a change of record.MaxChange, or many small
-	// ones.
-	maxRequest = 1 << 20
+	// maxRequest is the maximum size of a request: a change of record.MaxValidatedChange, or many
+	// small ones. Releases up to ff0ed9c0 accept 1 MiB.
+	maxRequest = 4 << 20
 	// maxResponse is the maximum size of a response: the longest results of all changes in a
 	// request.
 	maxResponse = 8 << 20

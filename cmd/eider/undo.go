@@ -42,6 +42,9 @@ func undoChange(ctx context.Context, c *cli.Context, node *client.Client, number
 	if err != nil {
 		return err
 	}
+	if done.Status == record.Unchanged.String() && done.Note == "" {
+		done.Note = "nothing to undo: the records of the change were already reverted or replaced, or the cluster generates them"
+	}
 	if err := printRestored(c, done); err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/eider-dns/eider/store/journal"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/scan"
 	"github.com/eider-dns/eider/store/tree"
 )
 
@@ -76,6 +77,24 @@ func (b *batchState) returnAttributes(z *zoneState, serial uint32) error {
 		s, past := claimedSet{z, name, t}, storedIn(root, k.ID, to.ID, name, t).decode()
 		kept := slices.DeleteFunc(b.readClaims(s), func(c record.Claim) bool { return past.has(c.RData) })
 		if err := b.restoreAttributes(s, &past.Attributes, kept); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// refreshSources generates the addresses of a retained version from the current observations. It
+// refuses a version with records of a view that was removed since.
+func (b *batchState) refreshSources(apex record.Name, content uint32) error {
+	for key, set := range scan.SetsIn(b.tree.Freeze(), layout.Maker, content) {
+		_, name, t, _ := layout.SplitSet(key)
+		for it := set.Data(); t == record.TypeView && it.Next(); {
+			if v, _ := record.SplitInView(it.RData()); !b.hasView(v.View) {
+				return refuse(record.ReasonNoView, v.View)
+			}
+		}
+		owner, _ := record.NameFromKey(name)
+		if err := b.regenerate(&record.Op{Kind: record.OpRemake, Zone: apex, Owner: owner}); err != nil {
 			return err
 		}
 	}

@@ -203,6 +203,9 @@ func (b *batchState) zoneRollback(op *record.Op) error {
 	b.replaceContent(&next, old)
 	b.writeSerial(&next, next.serial)
 	b.setZone(next)
+	if b.ch.restoring {
+		return b.refreshSources(next.apex, next.id)
+	}
 	return nil
 }
 

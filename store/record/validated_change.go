@@ -6,8 +6,8 @@ import "slices"
 const ValidationLog = "log"
 
 // MaxValidatedChange replaces MaxChange for a change that requires a value of ZoneValidation. The
-// parts of a signed version are not valid on their own, so it cannot be split. 64 such entries must
-// fit into one append to the log.
+// parts of a signed version are not valid on their own, so it cannot be split. It also applies to an
+// undo or a rollback, which may reverse a load. 64 such entries must fit into one append to the log.
 const MaxValidatedChange = 3 << 20
 
 // ValidatedWith returns the precondition with which a proposer declares that it has validated a
@@ -31,7 +31,7 @@ func (c *Change) requiresValidationPolicy() bool {
 
 // maxSize returns the limit of Size.
 func (c *Change) maxSize() int {
-	if c.requiresValidationPolicy() {
+	if c.requiresValidationPolicy() || c.Marked(OpRestoring) {
 		return MaxValidatedChange
 	}
 	return MaxChange
