@@ -66,11 +66,38 @@ func (s *Server) ConfirmTrial(ctx context.Context, caller operator.Caller, id st
 
 // UndoTrial reverts an unconfirmed change now.
 func (s *Server) UndoTrial(ctx context.Context, caller operator.Caller, id string) (record.Result, error) {
+	res, omissions, err := s.UndoTrialWithOmissions(ctx, caller, id)
+	return omissions.Annotate(res), err
+}
+
+// UndoTrialWithOmissions is UndoTrial, but returns the omissions separately instead of in a note.
+func (s *Server) UndoTrialWithOmissions(ctx context.Context, caller operator.Caller, id string) (record.Result, history.Omissions, error) {
 	t, err := s.findTrial(id, history.OpenTrials)
 	if err != nil {
-		return record.Result{}, err
+		return record.Result{}, history.Omissions{}, err
 	}
 	return s.undo(ctx, caller, &t)
+}
+
+// PreviewUndoTrial returns the expected result of UndoTrialWithOmissions, and its differences.
+func (s *Server) PreviewUndoTrial(view operator.Reader, caller operator.Caller, id string,
+) (record.Result, history.Omissions, []history.ChangeEntry, error) {
+	t, err := s.findTrial(id, history.OpenTrials)
+	if err != nil {
+		return record.Result{}, history.Omissions{}, nil, err
+	}
+	plan, err := s.trialPlanner(caller, &t, nil)(view)
+	if err != nil {
+		return record.Result{}, history.Omissions{}, nil, err
+	}
+	if plan.Change.Fits() == nil {
+		res, diff, err := s.PreviewChange(view, caller, plan.Change)
+		if err != nil || res.Cause != record.CauseSignatures {
+			return res, plan.Omissions, diff, err
+		}
+	}
+	res := record.Result{Status: record.OK, Reason: "the change is too large for a preview, and is undone zone by zone"}
+	return res, plan.Omissions, []history.ChangeEntry{}, nil
 }
 
 // RevertExpiredTrials reverts expired unconfirmed changes. The leader calls it periodically. The
@@ -86,7 +113,7 @@ func (s *Server) RevertExpiredTrials(ctx context.Context, now time.Time) (undone
 	var failures []error
 	for i := range expired {
 		t := &expired[i]
-		res, err := s.undo(ctx, operator.Caller{Who: history.AutomaticUndo}, t)
+		res, _, err := s.undo(ctx, operator.Caller{Who: history.AutomaticUndo}, t)
 		if errors.Is(err, history.ErrZoneDeleted) {
 			s.undoExistingZones(ctx, t)
 			continue
@@ -118,26 +145,26 @@ const maxCombinedUndoOps = 1000
 
 // undo reverts an unconfirmed change: in one change, or zone by zone if that would exceed the
 // limits on signatures or size.
-func (s *Server) undo(ctx context.Context, caller operator.Caller, t *history.OpenTrial) (record.Result, error) {
+func (s *Server) undo(ctx context.Context, caller operator.Caller, t *history.OpenTrial) (record.Result, history.Omissions, error) {
 	maxOps := record.MaxOps
 	if len(t.Zones) > 1 {
 		maxOps = maxCombinedUndoOps
 	}
 	res, plan, err := s.applyPlan(ctx, caller, maxOps, s.trialPlanner(caller, t, nil))
 	if err != nil || res.Cause != record.CauseSignatures {
-		return plan.Annotate(res), err
+		return res, plan.Omissions, err
 	}
 	var steps history.Plan
 	for i := range t.Zones {
 		res, plan, err = s.applyPlan(ctx, caller, record.MaxOps, s.trialPlanner(caller, t, &t.Zones[i]))
 		if err != nil || res.Status == record.Refused {
-			return res, err
+			return res, history.Omissions{}, err
 		}
 		steps.Include(&plan)
 	}
 	res, plan, err = s.applyPlan(ctx, caller, record.MaxOps, s.trialPlanner(caller, t.WithoutContent(), nil))
 	steps.Include(&plan)
-	return steps.Annotate(res), err
+	return res, steps.Omissions, err
 }
 
 // trialPlanner returns the planner for the undo of an unconfirmed change, or of its records in one

@@ -33,14 +33,14 @@ func postUndo(c *endpoint.Call) error { return finishTrial(c, true) }
 
 // trialCaller returns the caller as which to confirm or undo the pending change in the path.
 func trialCaller(c *endpoint.Call, isUndo bool) (operator.Caller, error) {
-	if !c.IsRestricted() {
-		return c.Caller, nil
-	}
-	view, err := c.OpenView()
+	view, err := c.OpenView() // also makes a node that lags catch up
 	if err != nil {
 		return c.Caller, err
 	}
 	defer view.Close()
+	if !c.IsRestricted() {
+		return c.Caller, nil
+	}
 	id := c.R.PathValue("id")
 	if !slices.ContainsFunc(visibleTrials(c, view), func(t client.Trial) bool { return t.ID == id }) {
 		return c.Caller, endpoint.NotFoundf("%.20q: %v", id, admin.ErrNoTrial)
@@ -57,21 +57,45 @@ func finishTrial(c *endpoint.Call, isUndo bool) error {
 	if caller.Reason, err = c.Reason(record.Change{}); err != nil {
 		return err
 	}
-	finish := c.Admin.ConfirmTrial
-	if isUndo {
-		finish = c.Admin.UndoTrial
+	if endpoint.IsPreview(c.R) { // only the route of the undo has the parameter
+		return previewTrialUndo(c, caller)
 	}
 	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.LargeChangeTimeout)
 	defer cancel()
-	res, err := finish(ctx, caller, c.R.PathValue("id"))
+	var res record.Result
+	if isUndo {
+		res, c.Omissions, err = c.Admin.UndoTrialWithOmissions(ctx, caller, c.R.PathValue("id"))
+	} else {
+		res, err = c.Admin.ConfirmTrial(ctx, caller, c.R.PathValue("id"))
+	}
+	if err := trialError(res, err); err != nil {
+		return err
+	}
+	return c.WriteResult(res)
+}
+
+// previewTrialUndo responds with the expected result of undoing the pending change in the path.
+func previewTrialUndo(c *endpoint.Call, caller operator.Caller) error {
+	view, err := c.OpenView()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	res, omissions, diff, err := c.Admin.PreviewUndoTrial(endpoint.Unrestricted(view), caller, c.R.PathValue("id"))
+	if err := trialError(res, err); err != nil {
+		return err
+	}
+	c.Omissions = omissions
+	return c.WriteJSON(http.StatusOK, c.PreviewResult(view, res, diff))
+}
+
+// trialError returns the HTTP error for the outcome of ending a pending change, or nil.
+func trialError(res record.Result, err error) error {
 	switch {
 	case errors.Is(err, admin.ErrNoTrial):
 		return endpoint.NotFoundf("%v", err)
 	case err != nil:
 		return endpoint.ChangeError(err)
 	}
-	if err := endpoint.RefusalError(res); err != nil {
-		return err
-	}
-	return c.WriteResult(res)
+	return endpoint.RefusalError(res)
 }

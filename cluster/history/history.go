@@ -77,3 +77,28 @@ func AppliedEntries(view View, res record.Result) (out []ChangeEntry) {
 	}
 	return out
 }
+
+// AppliedAttributeEntries is AppliedEntries for a change that altered only attributes. Its result
+// names no zone, so it is identified by its log index and its author. If the log entry has several
+// such changes of that author, it returns nothing.
+func AppliedAttributeEntries(view View, index uint64, author string) (out []ChangeEntry) {
+	all, ok := recentEntries(view, "")
+	if !ok {
+		return nil
+	}
+	for entry := range all {
+		if entry.Index < index {
+			break
+		}
+		if entry.Index > index || !entry.AttributesOnly() || entry.Attribution.Author != record.Author(author) {
+			continue
+		}
+		d, ok := entry.Diff()
+		if !ok || len(out) > 0 && out[0].Change != d.Change {
+			return nil
+		}
+		out = append(out, visibleChange(view, entry.Zone, &d, true))
+	}
+	slices.Reverse(out)
+	return out
+}

@@ -468,3 +468,27 @@ func TestUndoCoversAllZonesOfAChange(t *testing.T) {
 		}
 	}
 }
+
+func TestChangeWithoutSerialIsFoundByIndexAndAuthor(t *testing.T) {
+	z := newSharedZone(t)
+	z.run("add www A 192.0.2.1")
+	var changes []record.Change
+	for i, author := range []string{"ann", "bob", "bob"} {
+		c := z.change(fmt.Sprint("comment www number ", i))
+		c.By, c.ID, c.Level = author, record.RequestID{0xff, byte(i)}, record.AttributesLevel
+		changes = append(changes, c)
+	}
+	index := z.Apply(changes...)[0].Index
+	z.run("comment www later")
+	v := z.View()
+	defer v.Close()
+	for author, want := range map[string]string{"ann": "number 0", "bob": "", "carol": ""} {
+		got := ""
+		for _, e := range history.AppliedAttributeEntries(v, index, author) {
+			got += e.Attributes[len(e.Attributes)-1].Comment
+		}
+		if got != want {
+			t.Errorf("change of %s: comment %q, want %q", author, got, want)
+		}
+	}
+}

@@ -53,7 +53,21 @@ func (c *Call) NewChangeResult(res record.Result, diff []history.ChangeEntry) Ch
 
 // WriteResult responds with the result of a change and its differences.
 func (c *Call) WriteResult(res record.Result) error {
-	return c.WriteJSON(http.StatusOK, c.NewChangeResult(res, c.Backend.Different(res)))
+	return c.WriteJSON(http.StatusOK, c.NewChangeResult(res, c.appliedEntries(res)))
+}
+
+// appliedEntries returns the differences of the caller's change, also if it has no serial.
+func (c *Call) appliedEntries(res record.Result) []history.ChangeEntry {
+	entries := c.Backend.Different(res)
+	if res.Status != record.OK || len(res.Zones) > 0 {
+		return entries
+	}
+	view := c.Backend.Here()
+	if view == nil {
+		return entries
+	}
+	defer view.Close()
+	return append(entries, history.AppliedAttributeEntries(view, res.Index, c.Caller.Who)...)
 }
 
 // dryRunParam is the name of the parameter that only tests a change.

@@ -28,12 +28,15 @@ const maxHeaderValue = 255
 var ChangeParameters = []Parameter{
 	{"wait", "all: wait until all reachable nodes serve the change, at most 2 seconds; secondaries: wait until all notified secondaries have it"},
 	WithinParameter,
-	{dryRunParam, "1: test the change and return its result without applying it"},
+	DryRunParameter,
 	{"confirm", "undo the change unless it is confirmed within this time, for example 10m"},
 	{ForceParam, "1: override the guards of a zone and the owners of records (users only, not tokens); delete a zone although the parent zone may have a DS record for it"},
 	{"owner", "owner of the added records, whose records the change may remove: a name, or self for the token or user"},
 	{"expires", "remove the added records after this time, for example 24h or 7d"},
 }
+
+// DryRunParameter requests a preview.
+var DryRunParameter = Parameter{dryRunParam, "1: test the change and return its result without applying it"}
 
 // WithinParameter is the time to wait for secondaries.
 var WithinParameter = Parameter{"within", "time to wait for secondaries, for example 30s; 10s by default, at most 10m"}
