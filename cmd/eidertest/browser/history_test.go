@@ -33,7 +33,7 @@ func TestLongRecordHistory(t *testing.T) {
 	p.screenshot("record-history")
 	p.click("just now")
 	p.click("Undo this change")
-	p.waitForText("Review 1 change")
+	p.waitForText("1 record added, 1 removed")
 	p.click("Close")
 	p.typeInto(".narrow input", "other")
 	p.wait(`document.querySelector('.history').innerText.includes('other') && document.querySelectorAll('.history .entry').length === 2`)

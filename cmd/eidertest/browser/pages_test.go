@@ -115,7 +115,7 @@ func TestLongWebInterface(t *testing.T) {
 		p.waitServed(c.Nodes, "www.zone.test.", "192.0.2.81")
 		p.waitForText("served by every node")
 		p.click("Undo")
-		p.commit()
+		p.undo()
 		p.waitServed(c.Nodes, "www.zone.test.", "192.0.2.80")
 		p.wantNoErrors()
 	})

@@ -29,6 +29,9 @@ func TestLongPendingChanges(t *testing.T) {
 		p.waitForText("needs confirmation")
 		p.screenshot("pending")
 		p.click(tt.button)
+		if tt.button == "Undo now" {
+			p.undo()
+		}
 		p.waitForText(tt.message)
 		p.waitServed(c.Nodes, "www.zone.test.", tt.want)
 		p.wait(`!document.querySelector('main .notice .primary')`)

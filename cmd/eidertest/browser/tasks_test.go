@@ -128,7 +128,8 @@ func TestLongCommonTasks(t *testing.T) {
 				o.press("Who changed www A")
 				o.press("+1 ")
 				o.press("Undo this change")
-				o.commit()
+				o.press("Undo")
+				o.wait(`!document.querySelector('dialog')`)
 				waitForRecord("www."+zone("main"), dns.TypeA, oldAddress)
 			}},
 			{"replace an address in all zones", overview, 6, func(o *operator) {

@@ -82,8 +82,8 @@ type coverage struct {
 var componentRegexp = regexp.MustCompile(`\b(dialog|confirmAction|pageHeader|table|notice|loadError|emptyState)\(|'(div|p|details)\.notice`)
 
 // inspectedElsewhere lists the modules whose states need special nodes or a parent zone. The tests in
-// inspection_test.go inspect them.
-var inspectedElsewhere = []string{"statistics.js", "lookup.js", "delegation.js", "user_role.js"}
+// inspection_test.go and undo_test.go inspect them.
+var inspectedElsewhere = []string{"statistics.js", "lookup.js", "delegation.js", "user_role.js", "undo.js", "omissions.js"}
 
 // add adds the coverage of a tab since the previous call.
 func (c *coverage) add(p *tab) {

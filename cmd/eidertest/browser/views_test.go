@@ -129,7 +129,7 @@ func TestLongViews(t *testing.T) {
 		reviewAndCommit()
 		p.waitServed(c.Nodes, "www.zone.test.", "10.0.0.12")
 		p.click("Undo")
-		p.commit()
+		p.undo()
 		p.waitServed(c.Nodes, "www.zone.test.", "10.0.0.10", "10.0.0.11")
 		p.wantNoErrors(noGeoIP)
 	})
@@ -193,7 +193,7 @@ func TestLongViews(t *testing.T) {
 		p.clickSelector(".entry summary")
 		p.waitForText("www@home 1h A 10.9.9.9")
 		p.click("Undo this change")
-		p.commit()
+		p.undo()
 		p.waitServed(c.Nodes, "www.zone.test.", "10.0.0.10", "10.0.0.11")
 	})
 	step("explain the answer for a client", func(t *testing.T) {

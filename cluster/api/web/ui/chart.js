@@ -62,7 +62,7 @@ function path(values, most) {
       pen = 'M';
       return;
     }
-    d += `${pen}${((i / Math.max(1, values.length - 1)) * width).toFixed(1)} ${(height - 1 - (v / most) * (height - 2)).toFixed(1)}`;
+    d += `${pen}${((values.length > 1 ? i / (values.length - 1) : 1) * width).toFixed(1)} ${(height - 1 - (v / most) * (height - 2)).toFixed(1)}`;
     if (pen === 'M') d += 'h0'; // a single value becomes a dot
     pen = 'L';
   });

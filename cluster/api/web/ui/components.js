@@ -143,9 +143,9 @@ export const nodeDots = (index) =>
 
 /**
  * Lines of a diff.
- * @param {{sign: string, name: string, ttl: string, type: string, data: string}[]} list
+ * @param {{sign: string, name: string, ttl: string, type: string, data: string, mark?: string}[]} list mark: the attributes of the record
  */
-export const diffLines = (list) => list.map((l) => h('p.mono', { class: l.sign === '-' ? 'minus' : 'plus' }, h('b', null, l.sign === '-' ? '\u2212' : '+'), [l.name, l.ttl, l.type, l.data].filter(Boolean).join(' ')));
+export const diffLines = (list) => list.map((l) => h('p.mono', { class: l.sign === '-' ? 'minus' : 'plus' }, h('b', null, l.sign === '-' ? '\u2212' : '+'), [l.name, l.ttl, l.type, l.data].filter(Boolean).join(' '), l.mark && h('small', null, ` (${l.mark})`)));
 
 /**
  * A message for an empty list, with buttons to fill it.

@@ -1,117 +1,145 @@
 // Dialogs that preview and confirm an action other than an edit of records.
-import { requestJSON } from './api.js';
-import { displayName, shortTTL } from './dns.js';
+import { Failure, requestJSON } from './api.js';
+import { changeLines, significantLines } from './change_lines.js';
+import { displayName } from './dns.js';
 import { h } from './dom.js';
-import { relativeOwner } from './view_records.js';
-import { diffLines, formFooter, dialog } from './components.js';
+import { formFooter, dialog } from './components.js';
 import { equivalentCommand } from './controls.js';
+import { omissionsNotice } from './omissions.js';
 import { overrideLabel } from './owners.js';
 import { isUser, clearResult } from './review.js';
+import { isAdmin } from './rights.js';
 import { redraw, announce, showDialog, state } from './state.js';
 import { sentence, t } from './text.js';
 
 /**
- * @typedef {{changes?: {sign: string, owner: string, ttl: number, type: string, rdata: string}[],
- * removed: number, added: number, zone: string, from: number, start?: boolean}} ZoneDiff
+ * @typedef {import('./change_lines.js').ZoneDiff} ZoneDiff
  * @typedef {{title: string, text: string, button: string, danger?: boolean, method: string, path:
  * string, body?: unknown, headers?: Record<string, string>, about?: string[], back?: () => void, command?: string[],
- *   preview?: boolean, done: (got: any, stayed: boolean) => void}} Action
+ *   preview?: boolean, restores?: boolean, anySerial?: boolean, done: (got: any, stayed: boolean) => void}} Action
  * about: the affected zones; back: opens the previous form; preview: the server supports a dry run;
+ * restores: an undo or a rollback; anySerial: the action keeps the changes made after its preview;
  * command: the arguments of the equivalent command; stayed: the user is still on the same page
+ * @typedef {{act: Action, busy: boolean, ready: boolean, why: string, guarded: boolean, force: boolean, outdated: boolean, diff: ZoneDiff[],
+ *   outcome: import('./omissions.js').Outcome, warnings: {line: number, column: number, text: string}[], key: string}} Confirmation
+ * outdated: the zone changed, and the preview was replaced; outcome: the response to the dry run
  */
 
-/**
- * @type {{act: Action, busy: boolean, ready: boolean, why: string, guarded: boolean, diff: ZoneDiff[],
- * warnings: {line: number, column: number, text: string}[], key: string} | null}
- */
+/** @type {Confirmation | null} */
 let current = null;
-const maxLines = 300;
+const maxListed = 300; // zones or warnings
+const maxAttempts = 5;
 
 /** @param {Action} act */
 export async function confirmAction(act) {
-  current = { act, busy: false, ready: !act.preview, why: '', guarded: false, diff: [], warnings: [], key: crypto.randomUUID() };
+  current = { act, busy: false, ready: !act.preview, why: '', guarded: false, force: false, outdated: false, diff: [], outcome: {}, warnings: [], key: crypto.randomUUID() };
   showDialog(actionDialog);
   if (act.preview) await preview(current);
 }
 
-/** Requests a dry run and shows its changes. @param {NonNullable<typeof current>} mine */
+/** Requests a dry run and shows its changes. @param {Confirmation} mine */
 async function preview(mine) {
-  const { act } = mine;
+  Object.assign(mine, { ready: false, key: crypto.randomUUID() });
+  redraw();
   try {
-    const got = await send(mine, true);
+    mine.outcome = await send(mine, true);
+    const got = /** @type {{diff?: ZoneDiff[], warnings?: Confirmation['warnings']}} */ (mine.outcome);
     mine.diff = got.diff ?? [];
-    mine.warnings = got.warnings ?? [];
-    const [one, more] = mine.diff;
-    if (one && !more && !one.start) act.headers = { 'If-Match': `"${one.from}"`, ...act.headers }; // fails if the zone changes after the preview
+    mine.warnings = mine.act.restores ? mine.diff.flatMap((d) => d.warnings ?? []).map((text) => ({ line: 0, column: 0, text })) : got.warnings ?? [];
     mine.ready = true;
   } catch (e) {
+    Object.assign(mine, { diff: [], outcome: {}, warnings: [] });
     showFailure(mine, e);
   }
   redraw();
 }
 
-/** @param {NonNullable<typeof current>} mine @param {unknown} e */
+/** @param {Confirmation} mine @param {unknown} e */
 function showFailure(mine, e) {
-  const { message, body } = /** @type {import('./api.js').Failure} */ (e);
+  const { message, body } = /** @type {Failure} */ (e);
   Object.assign(mine, { why: message, guarded: Boolean(body?.rule) });
 }
 
 /** Repeats the action and overrides guards and owners. */
-function overrideGuard() {
-  if (!current) return;
-  current.act.path += `${current.act.path.includes('?') ? '&' : '?'}force=1`;
-  Object.assign(current, { why: '', guarded: false, key: crypto.randomUUID() });
+function override() {
+  if (!current || current.busy) return;
+  Object.assign(current, { why: '', guarded: false, force: true, key: crypto.randomUUID() });
   if (current.act.preview) preview(current);
   else redraw();
 }
 
-/** @param {NonNullable<typeof current>} one @param {boolean} dry */
-const send = ({ act, key }, dry) => requestJSON(act.method, act.path + (dry ? `${act.path.includes('?') ? '&' : '?'}dry_run=1` : ''), act.body, { 'Idempotency-Key': key, ...act.headers });
+/** Sends the action. It fails if its only zone has changed since the preview. @param {Confirmation} mine @param {boolean} dry */
+function send({ act, key, force, diff: [one, more] }, dry) {
+  const query = [force && 'force=1', dry && 'dry_run=1'].filter(Boolean).join('&');
+  const needsSerial = Boolean(one) && !dry && !act.anySerial && !more && !one.start;
+  return requestJSON(act.method, act.path + (query && `${act.path.includes('?') ? '&' : '?'}${query}`), act.body,
+    { 'Idempotency-Key': key, ...(needsSerial ? { 'If-Match': `"${one.from}"` } : {}), ...act.headers });
+}
+
+/**
+ * Applies the action. Programs change a shared zone all the time, so a rollback is repeated as long
+ * as a new preview has the lines that the user has seen. Otherwise it returns null.
+ * @param {Confirmation} mine
+ */
+async function apply(mine) {
+  const lines = () => JSON.stringify(mine.diff.map(significantLines));
+  const seen = lines();
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return { got: await send(mine, false) };
+    } catch (e) {
+      if (!mine.act.restores || !(e instanceof Failure && e.status === 412) || attempt === maxAttempts) throw e;
+    }
+    await preview(mine);
+    mine.outdated = mine.ready && lines() !== seen;
+    if (!mine.ready || mine.outdated) return null;
+  }
+}
 
 /** @param {Event} event */
 async function submit(event) {
   event.preventDefault();
   const mine = current;
   if (!mine || mine.busy) return;
-  mine.busy = true;
+  Object.assign(mine, { busy: true, why: '', outdated: false });
   redraw();
   const stayed = () => state.dialog === actionDialog && current === mine;
   try {
-    const got = await send(mine, false);
-    clearResult();
-    const there = stayed();
-    if (there) showDialog(null);
-    mine.act.done(got, there);
+    const applied = await apply(mine);
+    if (applied) {
+      clearResult();
+      const there = stayed();
+      if (there) showDialog(null);
+      mine.act.done(applied.got, there);
+    }
   } catch (e) {
     showFailure(mine, e);
-    if (!stayed()) announce(`${mine.act.title}: ${mine.why}`);
   }
+  if ((mine.why || mine.outdated) && !stayed()) announce(`${mine.act.title}: ${mine.why || t.previewOutdated}`);
   mine.busy = false;
   redraw();
 }
 
-/**
- * Formats changes as diff lines, without the SOA and other lines that every change has.
- * @param {ZoneDiff[]} list
- * @param {number} [most]
- */
-export function changeLines(list, most = maxLines) {
-  const all = list.flatMap((d) => (d.changes ?? []).filter((l) => l.type !== 'SOA' && l.type !== 'ZONEMD').map((l) => ({ sign: l.sign, name: relativeOwner(l.owner, d.zone), ttl: shortTTL(l.ttl), type: l.type, data: l.rdata })));
-  const order = new Map(all.map((l, i) => [l, i]));
-  all.sort((a, b) => (a.name === b.name ? a.type.localeCompare(b.type) || /** @type {number} */ (order.get(a)) - /** @type {number} */ (order.get(b)) : a.name < b.name ? -1 : 1));
-  return [...diffLines(all.slice(0, most)), all.length > most && h('p.muted', null, t.moreLines(all.length - most))];
-}
+/** The effect on one zone in a few words; empty if only attributes change. @param {ZoneDiff} d */
+const describeDiff = (d) => (d.deleted ? t.zoneWillBeDeleted(displayName(d.zone)) : d.added + d.removed > 0 ? t.counts(d.added, d.removed) : '');
 
 function actionDialog() {
   if (!current) return dialog('', {});
-  const { act, busy, ready, why } = current;
-  return dialog(act.title, { key: `act ${act.title}` }, !(act.preview && why) && h('p', null, act.text), act.about && h('p.muted', { key: 'about' }, act.about.slice(0, maxLines).map(displayName).join(', '), act.about.length > maxLines && ` ${t.andMore(act.about.length - maxLines)}`),
+  const { act, busy, ready, why, diff, outcome, force } = current;
+  const mayOverride = isAdmin() && isUser() && !force;
+  const counts = diff.map(describeDiff).filter(Boolean).join('; ');
+  const hasNoEffect = Boolean(act.restores) && outcome.status !== 'OK';
+  const hasNoLines = ready && !counts && !diff.some((d) => d.start || significantLines(d).length) && (hasNoEffect || !outcome.note);
+  return dialog(act.title, { key: `act ${act.title}` }, !(act.preview && why) && h('p', null, act.text), act.about && h('p.muted', { key: 'about' }, act.about.slice(0, maxListed).map(displayName).join(', '), act.about.length > maxListed && ` ${t.andMore(act.about.length - maxListed)}`),
     current.warnings.length > 0 && h('details.notice', { key: 'warnings' }, h('summary', null, h('b', null, t.warnings(current.warnings.length))),
-      current.warnings.slice(0, maxLines).map((w) => h('p', null, w.line > 0 && h('span.mono', null, `${w.line}:${w.column} `), w.text))),
+      current.warnings.slice(0, maxListed).map((w) => h('p', null, w.line > 0 && h('span.mono', null, `${w.line}:${w.column} `), w.text))),
     act.preview && !ready && !why && h('p.checked', { role: 'status' }, t.checking),
-    current.diff.length > 0 && h('p.muted', null, current.diff.map((d) => t.counts(d.added, d.removed)).join('; ')),
-    h('div.diff', { tabindex: act.preview ? 0 : null, role: 'group', 'aria-label': act.title }, changeLines(current.diff), act.preview && ready && !current.diff.length && h('p.muted', null, t.noDifference)),
-    why && h('div.notice.stop', { role: 'alert' }, h('p', null, h('b', null, t.refused), ' ', sentence(why)), current.guarded && isUser() && h('button', { type: 'button', onclick: overrideGuard }, overrideLabel(why))),
+    counts && h('p.muted', null, counts),
+    h('div.diff', { tabindex: act.preview ? 0 : null, role: 'group', 'aria-label': act.title }, changeLines(diff), act.preview && hasNoLines && h('p.muted', null, t.noDifference)),
+    act.restores && ready && omissionsNotice(outcome, mayOverride && override),
+    force && !why && h('p.muted', { key: 'forced' }, t.overridden),
+    current.outdated && h('p.bad', { key: 'outdated', role: 'alert' }, t.previewOutdated),
+    why && h('div.notice.stop', { role: 'alert' }, h('p', null, h('b', null, t.refused), ' ', sentence(why)), current.guarded && mayOverride && h('button', { type: 'button', onclick: override }, overrideLabel(why))),
     act.command && equivalentCommand(act.command),
-    h('form.commit', { id: 'commit', onsubmit: submit }, formFooter({ why: '', busy: busy || !ready }, act.button, { danger: act.danger, beside: h('button', { type: 'button', onclick: act.back ?? (() => showDialog(null)) }, act.back ? t.backToPassword : t.cancel) })));
+    h('form.commit', { id: 'commit', onsubmit: submit }, formFooter({ why: '', busy: busy || !ready || hasNoEffect }, act.button, { danger: act.danger || diff.some((d) => d.deleted), beside: h('button', { type: 'button', onclick: act.back ?? (() => showDialog(null)) }, act.back ? t.backToPassword : t.cancel) })));
 }

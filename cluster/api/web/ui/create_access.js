@@ -1,7 +1,7 @@
 // Forms that create tokens, users, TSIG keys and access rules. Secrets are shown once.
 import { lists, load } from './access.js';
 import { requestJSON, get } from './api.js';
-import { withoutDot, splitList, parsePrefixes } from './dns.js';
+import { withoutDot, splitList, parsePrefixes, parseTTL } from './dns.js';
 import { h } from './dom.js';
 import { icon } from './icons.js';
 import { formField, formFooter, dialog } from './components.js';
@@ -23,7 +23,7 @@ const defaults = {
   people: { name: '', role: 'admin' },
   reset: { name: '' },
   keys: { name: '', algorithm: 'hmac-sha256', secret: '' },
-  rules: { zone: '', who: '', prefixes: '', allow: 'update', scope: 'any', owner: '', types: '' },
+  rules: { zone: '', who: '', prefixes: '', allow: 'update', scope: 'any', owner: '', types: '', expires: '' },
 };
 
 /** @param {Kind} kind @param {string} [name] */
@@ -53,6 +53,9 @@ const needsName = () => form.fields.allow === 'update' && !['any', 'self'].inclu
 /** Whether the rule can be limited to own records. An address cannot own records. */
 const mayBeOwner = () => Boolean(form.fields.who) && ['update', 'transfer'].includes(form.fields.allow);
 
+/** Whether the rule lets a writer add its own records, so that they can be shared or leased. */
+const addsOwnRecords = () => mayBeOwner() && Boolean(form.fields.own) && form.fields.allow === 'update';
+
 /** The names of the rule in the syntax of the API. */
 function ruleNames() {
   const { allow, scope, owner } = form.fields;
@@ -69,6 +72,8 @@ function buildRequest() {
   return ['/eider/v1/rules', {
     zone: f.zone.trim() || '*', ...(name.length && { [kind]: name.join(' ') }), allow: [f.allow], owner: ruleNames(),
     ...(mayBeOwner() && f.own && { own: true }),
+    ...(addsOwnRecords() && f.shared && { shared: true }),
+    ...(addsOwnRecords() && f.expires && { expires: parseTTL(f.expires) }),
     ...(f.prefixes.trim() && { prefixes: parsePrefixes(f.prefixes) }),
     ...(f.allow === 'update' && f.types.trim() && { types: splitList(f.types.toUpperCase()) }),
   }];
@@ -148,7 +153,9 @@ const fields = {
     form.fields.allow === 'update' && selectField('scope', t.names, Object.entries(t.nameScopes)),
     needsName() && formField(form.fields, 'owner', t.colName, '', { required: true, placeholder: 'www.example.org' }),
     form.fields.allow === 'update' && formField(form.fields, 'types', t.ruleTypes, t.ruleTypesHow, { placeholder: 'TXT' }),
-    mayBeOwner() && h('div', { key: 'own' }, switchControl(form.fields, 'own', t.onlyOwnRecords), h('small', null, t.onlyOwnRecordsHow))],
+    mayBeOwner() && h('div', { key: 'own' }, switchControl(form.fields, 'own', t.onlyOwnRecords), h('small', null, t.onlyOwnRecordsHow)),
+    addsOwnRecords() && h('div', { key: 'shared' }, switchControl(form.fields, 'shared', t.shareNames), h('small', null, t.shareNamesHow)),
+    addsOwnRecords() && formField(form.fields, 'expires', t.maxLease, t.maxLeaseHow, { placeholder: '8d', pattern: '([1-9]\\d*[wdhms])+', title: t.maxLeaseFormat })],
 };
 
 const createDialog = () =>

@@ -1,31 +1,27 @@
 // The history of one or all zones, with undo and restore.
-import { confirmAction, changeLines } from './confirm_action.js';
 import { get, zonePath } from './api.js';
+import { changeLines, significantLines } from './change_lines.js';
 import { absoluteName, displayName, types } from './dns.js';
 import { h } from './dom.js';
-import { VIEW, typeName, rrsetOfLine, parseRRsetName, relativeOwner } from './view_records.js';
+import { VIEW, typeName, parseRRsetName, relativeOwner } from './view_records.js';
 import { toASCII } from './idna.js';
-import { emptyState, loadError } from './components.js';
+import { badge, emptyState, loadError } from './components.js';
 import { ownerName } from './owners.js';
-import { stageAndReview } from './review.js';
 import { isAdmin, mayChange } from './rights.js';
-import * as staged from './staged.js';
-import { redraw, announce, state } from './state.js';
+import { redraw, state } from './state.js';
 import { formatTime, number, relativeTime, t, userName } from './text.js';
-import { loadRRset, loadZone as openZone } from './zone.js';
+import { rollBack, undoChange } from './undo.js';
+import { loadZone as openZone } from './zone.js';
 
 /**
- * @typedef {import('./confirm_action.js').ZoneDiff} ZoneDiff
- * @typedef {{zone: string, index: number, time: string, by?: string, owned_by?: string, from: number, to: number,
- * start?: boolean, deleted?: boolean, again?: boolean,
- *   removed: number, added: number, rrsets?: string[], more?: number}} Entry
+ * @typedef {import('./change_lines.js').ZoneDiff & import('./undo.js').ChangeRef & {time: string, by?: string, owned_by?: string, to: number,
+ *   again?: boolean, annotated?: number, undone?: string, rrsets?: string[], more?: number}} Entry
  */
 
 const list = { of: '', entries: /** @type {Entry[]} */ ([]), next: 0, done: false, why: '' };
-/** The changes of opened entries, or an error. @type {Map<string, ZoneDiff | string>} */
+/** The opened entries with their lines, or an error. @type {Map<string, Entry | string>} */
 const opened = new Map();
 const pageSize = 50;
-const maxUndo = 200; // records
 
 /** The filter of the history; empty fields match everything. */
 const filters = { name: '', type: '', by: '', since: '', until: '' };
@@ -70,61 +66,54 @@ async function loadPage(apex, before) {
   redraw();
 }
 
-/** @param {Entry} e */
-const keyOf = (e) => `${e.index} ${e.zone} ${e.to}`;
+/** Identifies an entry. One log index can have several changes of a zone, even with the same serial. @param {Entry} e */
+export const keyOf = (e) => `${e.index} ${e.change} ${e.zone} ${e.from} ${e.to} ${Boolean(e.deleted)}`;
 
-/** @param {Entry} e */
-async function loadDiff(e) {
+/** Loads the lines of an entry. @param {Entry} e */
+async function loadLines(e) {
   const key = keyOf(e);
-  if (opened.has(key) || e.start || e.deleted) return;
+  if (typeof opened.get(key) === 'object' || e.start || e.deleted) return;
   try {
-    opened.set(key, await get(`${zonePath(e.zone)}/diff?from=${e.from}&to=${e.to}`));
+    /** @type {{changes: Entry[]}} */
+    const got = await get(`${zonePath(e.zone)}/history?diff=1&limit=1&before=${e.index + 1}`); // all changes of the log entry
+    opened.set(key, got.changes.find((one) => keyOf(one) === key) ?? t.leftHistory);
   } catch (error) {
     opened.set(key, /** @type {Error} */ (error).message);
   }
   redraw();
 }
 
-/** Stages the reverse of a change, based on the current records. @param {Entry} e */
-async function stageUndo(e) {
-  await loadDiff(e);
-  const did = opened.get(keyOf(e));
-  if (!did || typeof did === 'string') return;
-  const sets = /** @type {Map<string, {name: string, type: string, ttl: number, gone: string[], come: string[]}>} */ (new Map());
-  for (const l of did.changes ?? []) {
-    if (l.type === 'SOA' || l.type === 'ZONEMD') continue;
-    const { name, type, ttl, record } = rrsetOfLine(l);
-    const key = `${name.toLowerCase()} ${type}`;
-    const set = sets.get(key) ?? { name, type, ttl, gone: [], come: [] };
-    sets.set(key, set);
-    if (l.sign === '-') {
-      set.gone.push(record);
-      set.ttl = ttl;
-    } else set.come.push(record);
-  }
-  for (const set of sets.values()) {
-    const is = await loadRRset(e.zone, set);
-    const records = [...(is?.records ?? []).filter((r) => !set.come.includes(r) || set.gone.includes(r)), ...set.gone.filter((r) => !is?.records.includes(r))];
-    staged.stageSet(e.zone, { name: set.name, type: set.type, ttl: set.ttl, records }, is);
-  }
+/** Shows the effects of an undo or a rollback. */
+function reload() {
+  load(list.of);
+  if (state.route.zone) openZone(state.route.zone);
 }
-
-/** Restores the zone as it was before a change. @param {Entry} e */
-const rollBack = (e) => confirmAction({
-  title: t.restoreTitle(displayName(e.zone), e.from), text: t.restoreText, button: t.restore, method: 'POST', path: `${zonePath(e.zone)}/rollback?serial=${e.from}`, preview: true,
-  done: () => {
-    announce(t.zoneRestored);
-    load(list.of);
-    if (state.route.zone) openZone(e.zone);
-  },
-});
 
 /** A short summary of a change. @param {Entry} e */
 export function summarize(e) {
   if (e.deleted) return t.wasDeleted;
   if (e.again) return t.wasRestored;
   if (e.start) return t.wasCreated;
-  return [e.added > 0 && `+${number(e.added)}`, e.removed > 0 && `\u2212${number(e.removed)}`, e.rrsets?.map((s) => `${relativeOwner(s.split(' ')[0], '.')} ${s.split(' ')[1]}`).join(', '), e.more && t.andMore(e.more)].filter(Boolean).join(' ') || t.onlySerial;
+  return [e.annotated && !e.added && !e.removed && t.attributesOf, e.added > 0 && `+${number(e.added)}`, e.removed > 0 && `\u2212${number(e.removed)}`, e.rrsets?.map((s) => `${relativeOwner(s.split(' ')[0], '.')} ${s.split(' ')[1]}`).join(', '), e.more && t.andMore(e.more)].filter(Boolean).join(' ') || t.onlySerial;
+}
+
+/** A label for a change that is pending or was undone. @param {Entry} e */
+export function statusBadge(e) {
+  const text = t.changeStatuses[e.undone ?? e.trial ?? ''];
+  return text ? badge(text, e.undone === 'partly undone' ? 'stop' : '') : [];
+}
+
+/** The buttons of an entry. @param {Entry} e @param {Entry | string} [did] the entry with its lines */
+function entryActions(e, did) {
+  const sets = (e.rrsets ?? []).map(parseRRsetName);
+  const hasLines = sets.length > 0 || (typeof did === 'object' && significantLines(did).length > 0);
+  const isWholeZone = e.start || e.deleted;
+  const mayUndo = isAdmin() || (!isWholeZone && sets.length > 0 && sets.every((set) => mayChange(e.zone, set)));
+  const offersUndo = mayUndo && Boolean(e.change) && e.undone !== 'undone' && (hasLines || isWholeZone);
+  const offersRestore = isAdmin() && !isWholeZone && hasLines && e.from !== e.to; // a serial includes the later changes without one
+  return (offersUndo || offersRestore) && h('div.acts', null,
+    offersUndo && h('button', { key: 'undo', type: 'button', title: t.undoThisHow, onclick: () => undoChange(e, reload) }, t.undoThis),
+    offersRestore && h('button', { key: 'restore', type: 'button', title: t.restoreSerialHelp, onclick: () => rollBack(e.zone, e.from, reload) }, t.restoreSerial(e.from)));
 }
 
 /** Splits the author of a change from its reason. @param {string} [by] */
@@ -137,19 +126,15 @@ export const splitAuthor = (by = '') => {
 function historyEntry(e) {
   const did = opened.get(keyOf(e));
   const [who, why] = splitAuthor(e.by);
-  const sets = (e.rrsets ?? []).map(parseRRsetName);
-  const mayUndo = !e.start && !e.deleted && (isAdmin() || (!e.more && sets.length > 0 && sets.every((set) => mayChange(e.zone, set))));
-  return h('details.entry', { key: keyOf(e), ontoggle: (/** @type {any} */ event) => event.target.open && loadDiff(e) },
+  return h('details.entry', { key: keyOf(e), ontoggle: (/** @type {any} */ event) => event.target.open && loadLines(e) },
     h('summary', null,
       h('time', { datetime: e.time, title: formatTime(e.time) }, relativeTime(e.time)),
-      h('span.did', null, !list.of && h('b', null, displayName(e.zone), ' '), h('span', null, summarize(e)), why && h('span.why', null, ` ${why}`)),
+      h('span.did', null, !list.of && h('b', null, displayName(e.zone), ' '), h('span', null, summarize(e)), statusBadge(e), why && h('span.why', null, ` ${why}`)),
       h('span.by', null, who, e.owned_by && ownerName(e) !== who && t.asOwner(ownerName(e)))),
     h('div.what', null,
-      h('p.muted', null, t.serials(e.from, e.to)),
+      h('p.muted', null, e.change ? t.changeNumber(e.change) : '', e.from === e.to && !e.start && !e.deleted ? t.sameSerial(e.to) : t.serials(e.from, e.to)),
       e.start || e.deleted ? h('p.muted', null, t.noBefore) : typeof did === 'string' ? h('p.bad', null, did) : did ? changeLines([did]) : h('p.muted', null, t.loading),
-      mayUndo && h('div.acts', null,
-        e.added + e.removed > 0 && e.added + e.removed <= maxUndo && h('button', { type: 'button', title: t.undoThisHow, onclick: () => stageAndReview(() => stageUndo(e)) }, t.undoThis),
-        isAdmin() && h('button', { type: 'button', title: t.restoreSerialHelp, onclick: () => rollBack(e) }, t.restoreSerial(e.from)))));
+      entryActions(e, did)));
 }
 
 /**

@@ -5,13 +5,14 @@ import { chart } from './chart.js';
 import { displayName } from './dns.js';
 import { h } from './dom.js';
 import { firstSteps } from './first_steps.js';
-import { latestChanges, summarize, historyError, splitAuthor } from './history.js';
+import { keyOf, latestChanges, statusBadge, summarize, historyError, splitAuthor } from './history.js';
 import { leader, statusHistory } from './cluster_status.js';
 import { timeAgo, notice, row, table, pageHeader } from './components.js';
-import { isRestricted } from './rights.js';
+import { confirmTrial } from './pending_changes.js';
+import { isAdmin, isRestricted } from './rights.js';
 import { describeStep } from './signing.js';
 import { redraw, state } from './state.js';
-import { nodeName, number, t, capitalizeNode, userName } from './text.js';
+import { nodeName, number, t, capitalizeNode, userName, withLocalTimes } from './text.js';
 import { zoneLink } from './zones.js';
 
 /** @typedef {import('./state.js').NodeStatus} NodeStatus */
@@ -75,7 +76,14 @@ export const nodeAddresses = (n) => (n?.witness ? t.witness : h('span.mono', nul
 function changesSection() {
   const last = latestChanges(8);
   return last.length > 0 && h('section', { key: 'latest' }, h('h2', null, t.latest),
-    table('latest', t.latest, [t.zone, t.change, t.author, t.time], last.map((e) => row({ key: `${e.index} ${e.zone}` }, h('a', { href: zoneLink(e.zone) }, displayName(e.zone)), summarize(e), splitAuthor(e.by)[0], timeAgo(e.time)))));
+    table('latest', t.latest, [t.zone, t.change, t.author, t.time], last.map((e) => row({ key: keyOf(e) }, h('a', { href: zoneLink(e.zone) }, displayName(e.zone)), [summarize(e), ...statusBadge(e)], splitAuthor(e.by)[0], timeAgo(e.time)))));
+}
+
+/** A warning of the cluster. The one about a partly undone change stays until it is confirmed. @param {string} text */
+function warningNotice(text) {
+  const partlyUndone = (state.cluster?.nodes ?? []).flatMap((n) => Object.keys(n.trials_partly_undone ?? {}));
+  const id = isAdmin() && partlyUndone.find((one) => text.startsWith(`change ${one} `));
+  return notice('', t.needsAttention, withLocalTimes(shortError(text)), id && h('button', { type: 'button', onclick: () => confirmTrial(id) }, t.confirmRemains));
 }
 
 export function overviewPage() {
@@ -87,7 +95,7 @@ export function overviewPage() {
   const hasNoZones = Boolean(first) && cluster.nodes.every((n) => !n.zones);
   return h('div', { key: 'overview' },
     pageHeader('', t.overview, !state.nodeDown && h('p.muted', null, t.answer(up, cluster.nodes.length), first && `, ${t.leaderIs(first)}`)),
-    (cluster.needs ?? []).map((need) => notice('', t.needsAttention, shortError(need))),
+    (cluster.needs ?? []).map(warningNotice),
     historyError(),
     isRestricted() ? rightsSection() : [hasNoZones && firstSteps(), signingSection(), charts(), nodesTable()], changesSection(),
     h('p.me', null, userName(state.session?.who ?? ''), h('a.button', { href: '#/account' }, t.account)));

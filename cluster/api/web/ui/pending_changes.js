@@ -5,8 +5,9 @@ import { h } from './dom.js';
 import { onChange } from './cluster_status.js';
 import { redraw, announce, state } from './state.js';
 import { t } from './text.js';
+import { undoTrial } from './undo.js';
 
-/** @typedef {{id: string, mine: boolean, until: string, zones: string[]}} Trial */
+/** @typedef {import('./undo.js').Trial} Trial */
 
 let list = /** @type {Trial[]} */ ([]);
 let read = 0;
@@ -24,11 +25,11 @@ export async function load(now) {
 }
 onChange(() => load(true));
 
-/** @param {Trial} trial @param {'confirm' | 'undo'} how */
-async function finishTrial(trial, how) {
+/** Confirms a pending change, or what remains of one that was partly undone. @param {string} id */
+export async function confirmTrial(id) {
   try {
-    await requestJSON('POST', `/eider/v1/trials/${trial.id}/${how}`);
-    announce(how === 'undo' ? t.changeUndone : t.changeConfirmed);
+    await requestJSON('POST', `/eider/v1/trials/${id}/confirm`);
+    announce(t.changeConfirmed);
   } catch (e) {
     announce(/** @type {Error} */ (e).message);
   }
@@ -46,5 +47,5 @@ export function trialNotices() {
   load();
   return list.filter((one) => one.mine).map((one) => h('div.notice', { key: `trial ${one.id}`, role: 'region', 'aria-label': t.needsConfirmation(one.zones.map(displayName)) },
     h('p', null, h('b', null, t.needsConfirmation(one.zones.map(displayName))), ` ${t.undoneIn} `, h('span.mono', null, timeLeft(one))),
-    h('div.acts', null, h('button.primary', { type: 'button', onclick: () => finishTrial(one, 'confirm') }, t.confirm), h('button', { type: 'button', onclick: () => finishTrial(one, 'undo') }, t.trialUndo))));
+    h('div.acts', null, h('button.primary', { type: 'button', onclick: () => confirmTrial(one.id) }, t.confirm), h('button', { type: 'button', onclick: () => undoTrial(one, () => load(true)) }, t.trialUndo))));
 }

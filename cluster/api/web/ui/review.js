@@ -12,6 +12,7 @@ import { isAdmin } from './rights.js';
 import * as staged from './staged.js';
 import { redraw, announce, showDialog, state } from './state.js';
 import { relativeTime, sentence, t, userName } from './text.js';
+import { undoCommit } from './undo.js';
 import { reloadRRsets, zone } from './zone.js';
 
 /**
@@ -44,7 +45,10 @@ const commit = {
   conflicts: [],
   /** The conflicts interrupted a commit, which continues once they are resolved. */
   interrupted: false,
-  /** The last commit. @type {{n: number, index: number, serials: string, zones: string[], undo: Entry[]} | null} */
+  /**
+   * The last commit. `changes` identifies its parts in the history, and is empty if one is missing there.
+   * @type {{n: number, index: number, serials: string, zones: string[], entries: Entry[], changes: import('./undo.js').ChangeRef[]} | null}
+   */
   done: null,
 };
 
@@ -64,7 +68,7 @@ export function changeTray() {
   const waits = nodes.some((node) => node.role !== 'unreachable' && node.applied < done.index);
   return h('div.tray', { key: 'done', role: 'region', 'aria-label': t.committed(done.n) },
     h('p', null, h('b', null, t.committed(done.n)), ` ${t.toZones(done.zones)}`, done.serials && ` ${t.asSerial} ${done.serials}`, `, ${waits ? t.replicating : late.length ? t.servedSome(late) : t.servedByAll}`),
-    h('button.quiet', { type: 'button', onclick: stageUndo }, t.undoAll),
+    done.changes.length > 0 && h('button.quiet', { type: 'button', onclick: () => undoCommit(done.changes, () => reloadEntries(done.entries)) }, t.undoAll),
     iconButton('close', t.close, () => {
       commit.done = null;
       redraw();
@@ -114,16 +118,10 @@ async function dropEntry(e) {
   else showDialog(null);
 }
 
-/** Stages the reverse of the last commit. */
-function stageUndo() {
-  for (const e of commit.done?.undo ?? []) {
-    const now = staged.remainingRecords(e);
-    const had = now.length ? { name: e.name, type: e.type, ttl: e.ttl, records: now, comments: e.says?.map((text) => ({ text })) } : null;
-    const want = { name: e.name, type: e.type, ttl: e.had?.ttl ?? e.ttl, records: e.had?.records ?? [] };
-    staged.stageSet(e.zone, want, had);
-    if (e.says && e.had) staged.stageComments(e.zone, want, had, e.said ?? []);
-  }
-  openReview();
+/** Shows the current records of committed entries. @param {Entry[]} entries */
+async function reloadEntries(entries) {
+  await reloadRRsets(zone.apex, entries.filter((e) => e.zone === zone.apex)).catch(() => undefined);
+  if (state.route.page === 'zones' && !state.route.zone) refreshResults();
 }
 
 /**
@@ -244,6 +242,7 @@ async function commitChange() {
   const { parts } = commit;
   const [all, n, zones] = [staged.all(), staged.total(), staged.zones().map(displayName)];
   let got;
+  const changes = [];
   for (const [i, part] of parts.entries()) {
     Object.assign(commit, { step: 'send', why: '', progress: parts.length > 1 ? t.doneOf(i + 1, parts.length) : '' });
     redraw();
@@ -256,17 +255,16 @@ async function commitChange() {
       if (!state.dialog) showDialog(reviewDialog);
       return;
     }
+    if (got.status === 'OK') changes.push(got.diff[0]);
     if (i < parts.length - 1) staged.discard(part);
   }
-  await showCommitted({ n, index: got.index, serials: zones.length > 1 && parts.length > 1 ? '' : serials(got.zones), zones, undo: all }, parts[parts.length - 1]);
+  await showCommitted({ n, index: got.index, serials: zones.length > 1 && parts.length > 1 ? '' : serials(got.zones), zones, entries: all, changes: changes.every((one) => one?.change) ? changes : [] }, parts[parts.length - 1]);
 }
 
 /** @param {NonNullable<typeof commit.done>} done @param {Entry[]} lastPart is shown as staged until the records are reloaded */
 async function showCommitted(done, lastPart) {
-  const inZone = done.undo.filter((e) => e.zone === zone.apex);
-  await reloadRRsets(zone.apex, inZone).catch(() => undefined);
-  if (inZone.length) zone.index = Math.max(zone.index, done.index);
-  if (state.route.page === 'zones' && !state.route.zone) refreshResults();
+  await reloadEntries(done.entries);
+  if (done.entries.some((e) => e.zone === zone.apex)) zone.index = Math.max(zone.index, done.index);
   Object.assign(commit, { step: '', ok: false, reason: '', progress: '', done });
   staged.discard(lastPart);
   if (state.dialog === reviewDialog) showDialog(null);

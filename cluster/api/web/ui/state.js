@@ -8,7 +8,8 @@
  * number, applied: number, lag: number,
  *   staleness_seconds: number, queries_per_second: number, latency_p99_seconds?: number, rcodes?:
  * Record<string, number>, zones: number, query_addrs?: string[], error?: string,
- *   web?: string, labels?: Record<string, string>, raft_addr?: string, troubles?: string[], witness?: boolean}}
+ *   web?: string, labels?: Record<string, string>, raft_addr?: string, troubles?: string[], witness?: boolean,
+ *   trials_partly_undone?: Record<string, string>}}
  * NodeStatus
  * @typedef {{asked: string, nodes: NodeStatus[], needs?: string[]}} Cluster
  */

@@ -5,6 +5,12 @@ export const number = (n) => new Intl.NumberFormat('en').format(n);
 /** @param {number} n @param {string} one @param {string} [many] */
 const countOf = (n, one, many = `${one}s`) => `${number(n)} ${n === 1 ? one : many}`;
 
+/** A duration in its largest whole unit, such as "8 days". @param {number} seconds */
+function longDuration(seconds) {
+  const [unit, size] = Object.entries({ day: 86400, hour: 3600, minute: 60 }).find(([, n]) => seconds % n === 0) ?? ['second', 1];
+  return countOf(seconds / size, unit);
+}
+
 const ago = new Intl.RelativeTimeFormat('en', { numeric: 'auto', style: 'short' });
 
 /** A relative time, such as "5 min. ago". @param {string | number | Date} time */
@@ -21,6 +27,9 @@ export const formatTime = (time) => new Intl.DateTimeFormat(undefined, { dateSty
 
 /** @param {string | number | Date} time */
 export const formatDate = (time) => new Intl.DateTimeFormat(undefined, { dateStyle: 'medium' }).format(new Date(time));
+
+/** Shows the RFC 3339 times in a message of the server as local times. @param {string} text */
+export const withLocalTimes = (text) => text.replace(/\b\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ/g, (time) => (Number.isNaN(Date.parse(time)) ? time : formatTime(time)));
 
 /** A short date with hours and minutes. @param {number} time */
 export const formatMinute = (time) => new Intl.DateTimeFormat(undefined, { month: 'short', day: 'numeric', hour: 'numeric', minute: '2-digit' }).format(time);
@@ -348,10 +357,15 @@ export const t = {
   isAutomaticPTR: 'This record follows an A or AAAA record. If you change it, your record takes precedence.',
   hasLease: 'This record expires. If you change its data, the new record is permanent.',
   onlyOwnRecords: 'Only its own records',
-  onlyOwnRecordsHow: 'It owns the records that it adds. It cannot see or change others, or add records to their names.',
+  onlyOwnRecordsHow: 'It owns the records that it adds. It cannot see or change others. By default, it cannot use their names.',
+  shareNames: 'Also next to records of others',
+  shareNamesHow: 'It can add its records at the same name and in the same RRset, but never changes theirs.',
+  maxLease: 'Its records expire after',
+  maxLeaseHow: 'Default: never. Each update of a name renews the lease.',
+  maxLeaseFormat: 'A duration such as 12h or 8d',
   ownRecordsOnly: 'own records only',
   sharedNames: 'also next to records of others',
-  ruleLease: (/** @type {number} */ seconds) => `expiring after ${seconds % 86400 ? countOf(seconds, 'second') : countOf(seconds / 86400, 'day')}`,
+  ruleLease: (/** @type {number} */ seconds) => `expiring after ${longDuration(seconds)}`,
   undoUnlessConfirmed: 'Undo after 10 minutes unless confirmed',
   needsConfirmation: (/** @type {string[]} */ zones) => `Your change to ${zones.join(', ')} needs confirmation.`,
   undoneIn: 'It will be undone in',
@@ -359,6 +373,21 @@ export const t = {
   trialUndo: 'Undo now',
   changeConfirmed: 'Change confirmed.',
   changeUndone: 'Change undone.',
+  partlyUndone: 'The change was only partly undone',
+  confirmRemains: 'Confirm what remains',
+  undoTitle: (/** @type {number} */ change) => `Undo change ${change}`,
+  undoPendingTitle: 'Undo the pending change',
+  undoText: 'The change is reversed, and later changes are kept. These records will change:',
+  leftAlone: 'Left unchanged',
+  changedAgain: 'Changed again later:',
+  otherOwners: (/** @type {number} */ n) => `${countOf(n, 'record')} of other owners`,
+  endedLeases: (/** @type {number} */ n) => `${countOf(n, 'removed record')} whose lease has ended`,
+  incompleteHistory: 'Some owners and comments, whose changes are no longer in the history',
+  includeOtherOwners: 'Include records of other owners',
+  overridden: 'This overrides the owners of these records and the guards of the zone.',
+  previewOutdated: 'The zone has changed in the meantime, and nothing was committed. Check the new preview.',
+  nothingChanged: 'Nothing changed.',
+  zoneWillBeDeleted: (/** @type {string} */ zone) => `The zone ${zone} will be deleted.`,
   cannotCommit: 'Changes are not possible until more nodes are available.',
   committed: (/** @type {number} */ n) => `${countOf(n, 'change')} committed`,
   asSerial: 'as serial',
@@ -390,15 +419,25 @@ export const t = {
   wasCreated: 'created or imported',
   onlySerial: 'SOA, settings or signatures',
   andMore: (/** @type {number} */ n) => `and ${number(n)} more`,
-  serials: (/** @type {number} */ from, /** @type {number} */ to) => `Serial ${from} to ${to}`,
+  serials: (/** @type {number} */ from, /** @type {number} */ to) => `Serial ${from} to ${to}.`,
+  changeNumber: (/** @type {number} */ change) => `Change ${change}. `,
+  sameSerial: (/** @type {number} */ serial) => `No served record changed, so the serial stays ${serial}.`,
+  attributesOf: 'attributes of',
+  disabledMark: 'disabled',
+  ownerMark: (/** @type {string} */ owner) => `owner ${owner}`,
+  noOwnerMark: 'no owner',
+  leftHistory: 'This change is no longer in the history.',
+  /** @type {Record<string, string>} */
+  changeStatuses: { pending: 'to be confirmed', undone: 'undone', 'partly undone': 'partly undone' },
   undoThis: 'Undo this change',
-  undoThisHow: 'Stages the reverse of this change; later changes are kept',
+  undoThisHow: 'Reverses only this change, after a preview; later changes are kept',
   restoreSerial: (/** @type {number} */ serial) => `Restore serial ${serial}`,
   restoreSerialHelp: 'Restores the zone as it was before this change; later changes are undone, too',
   restoreTitle: (/** @type {string} */ zone, /** @type {number} */ serial) => `Restore ${zone} to serial ${serial}`,
   restoreText: 'The earlier content is restored with a new serial. These records will change:',
   restore: 'Restore',
   zoneRestored: 'Zone restored.',
+  partlyRestored: 'The zone was only partly restored',
   noHistory: 'No changes yet',
   noHistoryHow: 'Every change is listed here with its author.',
   older: 'Older changes',

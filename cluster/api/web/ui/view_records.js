@@ -58,17 +58,16 @@ export const joinOwner = (name, view) => (view ? `${name === '@' ? '' : name}@${
 /** Splits an absolute owner with a view, such as www.example.org.@office. @param {string} owner */
 const splitAbsolute = (owner) => (owner.endsWith('.') ? [owner, ''] : splitOwner(owner));
 
-/** The RRset of a diff line. @param {{owner: string, ttl: number, type: string, rdata: string}} line */
-export function rrsetOfLine({ owner, ttl, type, rdata }) {
+/** The RRset of a diff line. @param {{owner: string, type: string}} line */
+export function rrsetOfLine({ owner, type }) {
   const [name, view] = splitAbsolute(owner);
-  return { ...rrsetOf(name, type, view), ...formatRecord({ view, type, ttl, data: rdata }) };
+  return rrsetOf(name, type, view);
 }
 
 /** Parses "OWNER TYPE", the notation for changed RRsets. @param {string} text */
 export function parseRRsetName(text) {
   const [owner, type] = text.split(' ');
-  const [name, view] = splitAbsolute(owner);
-  return rrsetOf(name, type, view);
+  return rrsetOfLine({ owner, type });
 }
 
 /** The relative name of the owner, including its view. @param {string} owner @param {string} apex */

@@ -1,0 +1,51 @@
+// The differences that the server reports for a change, as diff lines.
+import { diffLines } from './components.js';
+import { displayName, shortTTL } from './dns.js';
+import { h } from './dom.js';
+import { ownerName } from './owners.js';
+import { formatTime, t } from './text.js';
+import { relativeOwner } from './view_records.js';
+
+/**
+ * A served record, or without a TTL: the attributes of a record, or a comment.
+ * @typedef {{sign: string, owner: string, ttl?: number, type: string, rdata?: string, owned_by?: string, expires?: string, disabled?: boolean, comment?: string}} Line
+ * @typedef {{zone: string, from: number, removed: number, added: number, start?: boolean, deleted?: boolean,
+ *   changes?: Line[], attributes?: Line[], warnings?: string[]}} ZoneDiff
+ */
+
+const maxLines = 300;
+
+/** @param {Line} soa */
+const withoutSerial = (soa) => [soa.ttl, ...(soa.rdata ?? '').split(' ').filter((_, i) => i !== 2)].join(' ');
+
+/** The lines of a difference, without those that change with each serial. @param {ZoneDiff} d */
+export function significantLines(d) {
+  const changes = d.changes ?? [];
+  const hasNewSOA = new Set(changes.filter((l) => l.type === 'SOA').map(withoutSerial)).size > 1;
+  return [...changes.filter((l) => l.type !== 'ZONEMD' && (l.type !== 'SOA' || hasNewSOA)), ...(d.attributes ?? [])];
+}
+
+/** @param {Line} l */
+function describeAttributes(l) {
+  const text = [l.disabled && t.disabledMark, l.owned_by && t.ownerMark(ownerName(l)), l.expires && t.leaseEnds(formatTime(l.expires))].filter(Boolean).join(', ');
+  return text || (l.ttl === undefined && !l.comment ? t.noOwnerMark : '');
+}
+
+/** The lines of one zone by name and type, the removed ones first. @param {ZoneDiff} d */
+const zoneLines = (d) => significantLines(d)
+  .map((l) => ({ line: l, name: relativeOwner(l.owner, d.zone) }))
+  .sort((a, b) => (a.name === b.name ? a.line.type.localeCompare(b.line.type) || Number(b.line.sign === '-') - Number(a.line.sign === '-') : a.name < b.name ? -1 : 1));
+
+/** Formats differences, with a heading for each zone if there are several. @param {ZoneDiff[]} list */
+export function changeLines(list) {
+  let total = 0;
+  const shown = list.flatMap((d) => {
+    const all = zoneLines(d);
+    const some = all.slice(0, Math.max(0, maxLines - total));
+    total += all.length;
+    return [list.length > 1 && some.length > 0 && h('h3', { key: d.zone }, displayName(d.zone)), ...diffLines(some.map(({ line, name }) => ({
+      sign: line.sign, name, ttl: line.ttl === undefined ? '' : shortTTL(line.ttl), type: line.type, data: line.comment ? `; ${line.comment}` : line.rdata ?? '', mark: describeAttributes(line),
+    })))];
+  });
+  return [...shown, total > maxLines && h('p.muted', null, t.moreLines(total - maxLines))];
+}
