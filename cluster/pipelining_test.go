@@ -1,11 +1,13 @@
 package cluster_test
 
 import (
+	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/clustertest"
+	"github.com/eider-dns/eider/store/record"
 )
 
 // With slow responses, a change does not wait for the previous ones: the leader appends and sends
@@ -26,9 +28,17 @@ func TestChangesArePipelined(t *testing.T) {
 		}
 		before := leader.Status()
 		var proposing sync.WaitGroup
-		followed := uint64(0)
+		followed, indexes := uint64(0), make([]uint64, changes)
 		for ; followed < changes && leader.IsLeader(); followed++ {
-			proposing.Go(func() { propose(t, leader, 1) })
+			index := &indexes[followed]
+			proposing.Go(func() {
+				results, err := leader.Propose(t.Context(), []record.Change{newChange()})
+				if err != nil {
+					t.Error(err)
+					return
+				}
+				*index = results[0].Index
+			})
 			for leader.IsLeader() && leader.Status().LastIndex <= before.LastIndex+followed {
 				time.Sleep(time.Millisecond)
 			}
@@ -37,7 +47,9 @@ func TestChangesArePipelined(t *testing.T) {
 		c.Heal()
 		proposing.Wait()
 		if after.Term == before.Term && after.LastIndex >= before.LastIndex+changes {
-			if after.Commit > before.LastIndex {
+			// Not before.LastIndex: followers may have acknowledged an entry of the node itself that
+			// the leader was still writing then.
+			if followed == changes && after.Commit >= slices.Min(indexes) {
 				t.Errorf("index %d was committed without a response", after.Commit)
 			}
 			return
