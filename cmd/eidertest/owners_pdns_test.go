@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/miekg/dns"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -93,6 +95,23 @@ func TestLimitedPowerDNSClientsShareZone(t *testing.T) {
 	if after := records(); after != before {
 		t.Errorf("the zone has changed from\n%s\nto\n%s", before, after)
 	}
+}
+
+// Unless it is told to ignore them, dnscontrol deletes the SOA and NS records in every run.
+func TestLimitedClientsDeleteAtTheApex(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	client := apiClient{t, c.Nodes[0], apiToken(t, c, "control", "rules")}
+	run(t, c, "acl", "add", "--zone", "zone.test", "--token", "control", "--allow", "update", "--own", "-n", "0")
+	client.syncLikeOctoDNS(map[string]string{"zone.test. TXT": `"own"`})
+	waitData(t, c.Nodes[0], "zone.test.", dns.TypeTXT, `"own"`)
+	const deletion = `{"name":"zone.test.","changetype":"DELETE","type":%q}`
+	body := fmt.Sprintf(`{"rrsets":[`+deletion+","+deletion+","+deletion+"]}", "SOA", "NS", "TXT")
+	if status, text, header := client.do("PATCH", ownersZonePath, body); status != http.StatusNoContent || header.Get("Eider-Warning") != "" {
+		t.Fatalf("%d %s %s", status, text, header.Get("Eider-Warning"))
+	}
+	waitData(t, c.Nodes[0], "zone.test.", dns.TypeTXT)
+	waitData(t, c.Nodes[0], "zone.test.", dns.TypeNS, "ns1.zone.test.")
 }
 
 // dnscontrol lists the keys of a zone before it plans, and skips the zone if that is refused.

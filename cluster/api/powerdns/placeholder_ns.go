@@ -3,6 +3,7 @@ package powerdns
 import (
 	"slices"
 
+	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -24,7 +25,9 @@ func (n *annotatedRRset) isPlaceholderNS(apex record.Name) bool {
 	return err == nil && record.EqualRData(record.TypeNS, n.Data[0], defaults[1])
 }
 
-// keepNameServer adds the placeholder if ops would remove the last name server of a zone.
+// keepNameServer adds the placeholder if ops would remove the last name server of a zone. For a
+// limited caller it drops the removal instead: dnscontrol sends one in every run, and the conflict
+// would skip its other deletions at the apex.
 func keepNameServer(apex record.Name, ops []record.Op, annotations *annotationReader) ([]record.Op, error) {
 	lastNS := -1
 	for i := range ops {
@@ -34,6 +37,9 @@ func keepNameServer(apex record.Name, ops []record.Op, annotations *annotationRe
 	}
 	if annotations == nil || lastNS < 0 || ops[lastNS].Kind != record.OpRemoveRRset {
 		return ops, nil
+	}
+	if endpoint.IsLimited(annotations.state, apex) {
+		return slices.Delete(ops, lastNS, lastNS+1), nil
 	}
 	data, err := zoneconfig.DefaultZoneData(apex)
 	if err != nil {
