@@ -60,7 +60,7 @@ func (b *batchState) applyNarrowed(p *limitedOp) error {
 		return err
 	}
 	known := b.ownRecords(s)
-	ops := b.narrowToOwn(s, p, known)
+	ops := append(b.narrowToOwn(s, p, known), b.disabledRemovals(s, p.Op)...)
 	if len(ops) == 0 {
 		b.ch.absentTargets++
 	}
@@ -139,6 +139,30 @@ func (b *batchState) narrowToOwn(s claimedSet, p *limitedOp, own [][]byte) (ops 
 	default:
 		part(record.OpRemove, record.WithoutRDataFold(s.t, own, given))
 		part(record.OpAdd, given)
+	}
+	return ops
+}
+
+// disabledRemovals returns the ops that extend a removal by DNS UPDATE to the writer's disabled
+// records, which it cannot address otherwise. Enabled later, an address whose DHCID is gone would
+// lock a DHCP server out of the name.
+func (b *batchState) disabledRemovals(at claimedSet, op *record.Op) (ops []record.Op) {
+	isRemoval := op.Kind == record.OpRemove || op.Kind == record.OpRemoveRRset || op.Kind == record.OpRemoveName
+	if !isRemoval || op.Flags&record.OpUpdate == 0 {
+		return nil
+	}
+	sets := []claimedSet{at}
+	if op.Kind == record.OpRemoveName {
+		sets = b.claimedSetsAt(at)
+	}
+	for _, s := range sets {
+		claims := b.readClaims(s)
+		data := slices.DeleteFunc(b.disabledRecords(s), func(d []byte) bool {
+			return claims.Of(s.t, d).Owner != b.ch.writer.ID || op.Kind == record.OpRemove && !contains(s.t, op.Data, d)
+		})
+		if len(data) > 0 {
+			ops = append(ops, record.Op{Kind: record.OpRemove, Flags: record.OpNoted, Zone: s.z.apex, Owner: op.Owner, Type: s.t, Data: data})
+		}
 	}
 	return ops
 }

@@ -159,6 +159,40 @@ func TestLimitedWritersLeaveNotesOfOthers(t *testing.T) {
 	}
 }
 
+func TestUpdatesOfLimitedWritersReachTheirDisabledRecords(t *testing.T) {
+	apex, host, own, standby := name(claimedApex), name("h."+claimedApex), []byte{192, 0, 2, 1}, []byte{192, 0, 2, 50}
+	for _, tt := range []struct {
+		steps    string
+		disabled [][]byte
+	}{
+		{"remove h 60 A 192.0.2.1", [][]byte{standby}},
+		{"clear h A", [][]byte{standby}},
+		{"clear h", [][]byte{standby}},
+		{"add h 60 A 192.0.2.1", [][]byte{standby}},
+		{"clear h A; add h 60 A 192.0.2.1", [][]byte{standby}},
+		{"remove h 60 A 192.0.2.2", [][]byte{own, standby}},
+		{"remove h 60 A 192.0.2.50", [][]byte{own, standby}},
+		{"clear h DHCID", [][]byte{own, standby}},
+	} {
+		s := openSharedZone(t)
+		disable, _ := record.NoteOp(apex, host, record.TypeA, 60, nil, [][]byte{own, standby})
+		s.Apply(record.Change{Level: record.GrantLevel, Ops: append(claimOps(t, "clear h A"), disable, record.Overrule())})
+		ops := claimOps(t, tt.steps)
+		for i := range ops {
+			ops[i].Flags = record.OpUpdate
+		}
+		res := applyGranted(s, record.Writer{ID: limitedID}, record.Grant{}, ops)
+		v := s.View()
+		if got := v.NoteOf(apex, host, record.TypeA).Disabled; res.HasConflict() || !slices.EqualFunc(got, tt.disabled, slices.Equal) {
+			t.Errorf("%s: %v %s, disabled: %v", tt.steps, res.Status, res.Reason, got)
+		}
+		v.Close()
+		if strings.Contains(tt.steps, "add") && claimedRecords(t, s)["h A 192.0.2.1"].owner != limitedID {
+			t.Errorf("%s: the address is not served with its owner", tt.steps)
+		}
+	}
+}
+
 func TestConflictsAreListedUntilTheyAreResolved(t *testing.T) {
 	s := openSharedZone(t)
 	check := func(after string, now time.Duration, want string) {
