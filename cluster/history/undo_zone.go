@@ -248,10 +248,8 @@ func (c *contentUndo) undoName(name record.Name) error {
 	wanted := maps.Clone(current)
 	var left []rrsetID
 	for _, id := range rrsetsOf(before, after) {
-		key := rrsetKey(name, id.storedType())
-		u := rrsetUndo{Restorer: c.Restorer, t: id.t, before: before[id], after: after[id], current: current[id]}
-		u.expired = func(rdata []byte) bool { return c.later.expired[key+string(rdata)] }
-		u.run()
+		u := c.undoRRset(name, id, before, after, current)
+		u.conflict = u.conflict || c.keepMarked(name, u)
 		wanted[id] = u.wanted
 		c.plan.EndedLeases += u.endedLeases
 		if u.changedAgain {
@@ -281,6 +279,15 @@ func (c *contentUndo) undoName(name record.Name) error {
 		c.plan.NotUndone = append(c.plan.NotUndone, c.describe(name, id, rrsetsOf(current)...))
 	}
 	return c.restore.write(name, wanted, current)
+}
+
+// undoRRset returns the undo of one RRset, regardless of all others.
+func (c *contentUndo) undoRRset(name record.Name, id rrsetID, before, after, current nameState) *rrsetUndo {
+	key := rrsetKey(name, id.storedType())
+	u := &rrsetUndo{Restorer: c.Restorer, t: id.t, before: before[id], after: after[id], current: current[id]}
+	u.expired = func(rdata []byte) bool { return c.later.expired[key+string(rdata)] }
+	u.run()
+	return u
 }
 
 // checkLaterTrials returns an error if an unconfirmed change has modified an RRset since.

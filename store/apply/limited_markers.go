@@ -1,32 +1,13 @@
 package apply
 
 import (
-	"bytes"
 	"slices"
-	"strings"
 
 	"github.com/eider-dns/eider/store/record"
 )
 
-// external-dns marks its records at NAME with a TXT record at TYPE-NAME. It never removes a marker
-// without its record, and never changes a record without its marker, so both are skipped together.
-
-// markerPrefixes are the starts of the first label of a marker.
-var markerPrefixes = [...]string{"a-", "aaaa-", "cname-", "mx-", "naptr-", "ns-", "ptr-", "srv-", "txt-"}
-
-// markedName returns the name that a marker at a name in lower case would mark, or "".
-func markedName(name record.Name) record.Name {
-	for _, prefix := range markerPrefixes {
-		if length := int(name[0]) - len(prefix); length > 0 && strings.HasPrefix(string(name[1:]), prefix) {
-			return record.Name([]byte{byte(length)}) + name[1+len(prefix):]
-		}
-	}
-	return ""
-}
-
-func isMarkerText(rdata []byte) bool { return bytes.Contains(rdata, []byte("heritage=external-dns")) }
-
-// linkMarkers extends the conflicts of a plan from names to their markers, and the reverse.
+// linkMarkers extends the conflicts of a plan from names to their markers, and the reverse, since
+// external-dns needs both or neither (record.MarkedRRset).
 func (b *batchState) linkMarkers(plan *limitedPlan) {
 	hasOtherTypes := map[*limitedName]bool{} // a host may have such a name, and its marker at the same name
 	for i := range plan.ops {
@@ -40,13 +21,13 @@ func (b *batchState) linkMarkers(plan *limitedPlan) {
 		if hasOtherTypes[p.name] || p.name == nil {
 			continue
 		}
-		name := markedName(p.name.name)
+		name, _ := record.MarkedRRset(p.name.name)
 		if name == "" || !name.In(p.name.apex) {
 			continue
 		}
 		s, _ := b.resolveSet(p.Op) // planOp has checked it
-		adds := slices.ContainsFunc(addedData(p.Op), isMarkerText)
-		if !adds && !slices.ContainsFunc(b.ownRecords(s), isMarkerText) {
+		adds := slices.ContainsFunc(addedData(p.Op), record.IsMarkerText)
+		if !adds && !slices.ContainsFunc(b.ownRecords(s), record.IsMarkerText) {
 			continue
 		}
 		if marked := plan.byName[zonedName{s.z.id, name}]; marked != nil {
