@@ -1,6 +1,7 @@
 package eidertest_test
 
 import (
+	"crypto/sha256"
 	"encoding/gob"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -98,9 +100,21 @@ func (s *sharedZone) externalDNS(n int) *zoneSystem {
 }
 
 func (s *sharedZone) realExternalDNS(program, key string) func(*eidertest.Node, map[string]string) error {
+	apply := externalDNSRunner(s.t, program)
+	return func(node *eidertest.Node, want map[string]string) error {
+		var list []*externalDNSEndpoint
+		for name, address := range want {
+			list = append(list, &externalDNSEndpoint{strings.TrimSuffix(name, "."), []string{address}, "A", 60})
+		}
+		return apply(list, append(rfc2136Options(s.t, node, key), "--registry=txt")...)
+	}
+}
+
+// externalDNSRunner returns a function that runs external-dns once, with a list of desired records.
+func externalDNSRunner(t *testing.T, program string) func(list []*externalDNSEndpoint, options ...string) error {
 	source, err := net.Listen("tcp", "127.0.0.1:0")
-	must(s.t, err)
-	s.t.Cleanup(func() { source.Close() })
+	must(t, err)
+	t.Cleanup(func() { source.Close() })
 	var endpoints atomic.Pointer[[]*externalDNSEndpoint]
 	go func() {
 		for {
@@ -112,17 +126,20 @@ func (s *sharedZone) realExternalDNS(program, key string) func(*eidertest.Node, 
 			_ = conn.Close()
 		}
 	}()
-	return func(node *eidertest.Node, want map[string]string) error {
-		var list []*externalDNSEndpoint
-		for name, address := range want {
-			list = append(list, &externalDNSEndpoint{strings.TrimSuffix(name, "."), []string{address}, "A", 60})
-		}
+	return func(list []*externalDNSEndpoint, options ...string) error {
 		endpoints.Store(&list)
-		host, port := hostPort(s.t, node)
-		return withOutput(runProgram(s.t, nil, "", program, "--provider=rfc2136", "--source=connector", "--connector-source-server="+source.Addr().String(), "--once",
-			"--policy=sync", "--registry=txt", "--txt-owner-id=default", "--domain-filter=zone.test", "--metrics-address=127.0.0.1:0", "--log-level=warning",
-			"--rfc2136-host="+host, "--rfc2136-port="+port, "--rfc2136-zone=zone.test", "--rfc2136-tsig-keyname="+key, "--rfc2136-tsig-secret="+updateSecret,
-			"--rfc2136-tsig-secret-alg=hmac-sha256", "--rfc2136-tsig-axfr"))
+		options = append(options, "--source=connector", "--connector-source-server="+source.Addr().String(), "--once", "--policy=sync",
+			"--txt-owner-id=default", "--domain-filter=zone.test", "--metrics-address=127.0.0.1:0", "--log-level=warning")
+		return withOutput(runProgram(t, nil, "", program, options...))
+	}
+}
+
+// rfc2136Options returns the options with which external-dns sends updates to a node.
+func rfc2136Options(t *testing.T, node *eidertest.Node, key string) []string {
+	host, port := hostPort(t, node)
+	return []string{
+		"--provider=rfc2136", "--rfc2136-host=" + host, "--rfc2136-port=" + port, "--rfc2136-zone=zone.test", "--rfc2136-tsig-axfr",
+		"--rfc2136-tsig-keyname=" + key, "--rfc2136-tsig-secret=" + updateSecret, "--rfc2136-tsig-secret-alg=hmac-sha256",
 	}
 }
 
@@ -163,10 +180,7 @@ func imitateExternalDNS(node *eidertest.Node, key string, want map[string]string
 func (s *sharedZone) kea(network int) *zoneSystem {
 	z := &zoneSystem{owner: "key:kea", network: network}
 	names := []string{"www", "host1", "host2", "host3", "host4", "host5", "host6", "host7"}
-	send := imitateKea
-	if program := optionalProgram(s.t, "kea-dhcp-ddns"); program != "" {
-		send = s.realKea(program)
-	}
+	send := startKea(s.t, s.cluster)
 	event := func(node *eidertest.Node, host int, add bool) error {
 		return send(node, names[host]+".zone.test.", z.address(host), add, host > 0)
 	}
@@ -186,21 +200,37 @@ func (s *sharedZone) kea(network int) *zoneSystem {
 	return z
 }
 
-func (s *sharedZone) realKea(program string) func(node *eidertest.Node, name, address string, add, checkConflicts bool) error {
-	t, dir := s.t, s.t.TempDir()
+// startKea returns a function that has Kea add or remove the address of a host, and waits for the
+// outcome.
+func startKea(t *testing.T, c *eidertest.Cluster) func(node *eidertest.Node, name, address string, add, checkConflicts bool) error {
+	program := optionalProgram(t, "kea-dhcp-ddns")
+	if program == "" {
+		return imitateKea
+	}
+	dir := t.TempDir()
+	logFile := filepath.Join(dir, "kea.log")
 	ports, err := eidertest.FreePorts(1)
 	must(t, err)
 	var servers []string
-	for _, node := range s.cluster.Nodes {
+	for _, node := range c.Nodes {
 		host, port := hostPort(t, node)
 		servers = append(servers, fmt.Sprintf(`{"ip-address": %q, "port": %s}`, host, port))
 	}
 	config := fmt.Sprintf(`{"DhcpDdns": {"ip-address": "127.0.0.1", "port": %d, "dns-server-timeout": 500,
  "tsig-keys": [{"name": "kea.", "algorithm": "HMAC-SHA256", "secret": %q}],
  "forward-ddns": {"ddns-domains": [{"name": "zone.test.", "key-name": "kea.", "dns-servers": [%s]}]},
- "loggers": [{"name": "kea-dhcp-ddns", "output_options": [{"output": "stdout"}], "severity": "INFO"}]}}`, ports[0], updateSecret, strings.Join(servers, ","))
+ "loggers": [{"name": "kea-dhcp-ddns", "output_options": [{"output": %q}], "severity": "DEBUG"}]}}`,
+		ports[0], updateSecret, strings.Join(servers, ","), logFile)
 	must(t, os.WriteFile(filepath.Join(dir, "d2.json"), []byte(config), 0o644))
-	startDaemon(t, []string{"KEA_PIDFILE_DIR=" + dir, "KEA_LOCKFILE_DIR=" + dir}, dir, program, "-c", filepath.Join(dir, "d2.json"))
+	env := []string{"KEA_PIDFILE_DIR=" + dir, "KEA_LOCKFILE_DIR=" + dir, "KEA_LOG_FILE_DIR=" + dir}
+	startDaemon(t, env, dir, program, "-c", filepath.Join(dir, "d2.json"))
+	logged := func(pattern *regexp.Regexp) []string {
+		text, _ := os.ReadFile(logFile) // it does not exist at first
+		return pattern.FindAllString(string(text), -1)
+	}
+	started := regexp.MustCompile(`DHCP_DDNS_QUEUE_MGR_STARTED`)
+	outcome := regexp.MustCompile(`DHCP_DDNS_(ADD|REMOVE)_(SUCCEEDED|FAILED).*`)
+	must(t, eidertest.Until("Kea is listening", func() bool { return len(logged(started)) > 0 }))
 	conn, err := net.Dial("udp", fmt.Sprintf("127.0.0.1:%d", ports[0]))
 	must(t, err)
 	t.Cleanup(func() { conn.Close() })
@@ -209,10 +239,19 @@ func (s *sharedZone) realKea(program string) func(node *eidertest.Node, name, ad
 		if add {
 			kind = 0
 		}
-		body := fmt.Sprintf(`{"change-type": %d, "forward-change": true, "reverse-change": false, "fqdn": %q, "ip-address": %q, "dhcid": "000001%056d%x", "lease-expires-on": "20401231235959", "lease-length": 600, "use-conflict-resolution": %t}`,
-			kind, name, address, 0, []byte(net.ParseIP(address).To4()), checkConflicts)
-		_, err := conn.Write(append([]byte{byte(len(body) >> 8), byte(len(body))}, body...))
-		return err
+		body := fmt.Sprintf(`{"change-type": %d, "forward-change": true, "reverse-change": false, "fqdn": %q, "ip-address": %q, "dhcid": "000001%x", "lease-expires-on": "20401231235959", "lease-length": 600, "use-conflict-resolution": %t}`,
+			kind, name, address, sha256.Sum256([]byte(name)), checkConflicts)
+		earlier := len(logged(outcome))
+		if _, err := conn.Write(append([]byte{byte(len(body) >> 8), byte(len(body))}, body...)); err != nil {
+			return err
+		}
+		if err := eidertest.Until("Kea has finished", func() bool { return len(logged(outcome)) > earlier }); err != nil {
+			return err
+		}
+		if line := logged(outcome)[earlier]; !strings.Contains(line, "_SUCCEEDED") {
+			return errors.New(line)
+		}
+		return nil
 	}
 }
 
@@ -225,6 +264,11 @@ func imitateKea(node *eidertest.Node, name, address string, add, checkConflicts 
 	switch {
 	case !checkConflicts:
 		m.RemoveRRset(records())
+	case add && len(node.Data(name, dns.TypeDHCID)) > 0:
+		m.Used(records()[1:])
+		m.RemoveRRset(records()[:1])
+		m.Insert(records()[:1])
+		return sendWithKey(node, "kea", m)
 	case add:
 		m.NameNotUsed(records()[:1])
 	default:
