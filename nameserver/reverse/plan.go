@@ -25,8 +25,14 @@ func (t *tracker) plan(z *zone, addr netip.Addr) (edit, bool) {
 	key := name.Key()
 	current := v.Get(stored.ID, key, record.TypePTR)
 	own := v.ClaimsOf(z.apex, name, record.TypePTR).OwnedBy(record.OwnerReverse)
+	disabled := v.NoteOf(z.apex, name, record.TypePTR).Disabled
+	if len(disabled) > 0 { // a disabled record keeps its owner
+		own = slices.DeleteFunc(own, func(d []byte) bool {
+			return current == nil || !record.HasRData(record.TypePTR, current.RRset(name, record.TypePTR).Data, d)
+		})
+	}
 	isManual := current != nil && current.Count() > len(own) ||
-		v.Get(stored.ID, key, record.TypeCNAME) != nil || len(v.NoteOf(z.apex, name, record.TypePTR).Disabled) > 0
+		v.Get(stored.ID, key, record.TypeCNAME) != nil || len(disabled) > 0
 	var target record.Name
 	var ttl uint32
 	if !isManual && isAuthoritative(v, stored, key) {
@@ -82,8 +88,7 @@ func (t *tracker) eligibleSet(z *zone, h host, addr netip.Addr) record.Set {
 	if !exists || h.name.Wildcard() || !isAuthoritative(v, source, key) {
 		return nil
 	}
-	isExcluded := v.ZoneSetting(h.zone, record.ZoneCatalog) != nil || string(v.ZoneSetting(h.zone, record.ZoneReverse)) == Exclude
-	if isExcluded || !t.guards.OpenToAllOf(z.apex.Key(), h.zone.Key()) {
+	if v.ZoneSetting(h.zone, record.ZoneCatalog) != nil || isExcluded(v, h.zone) || !t.guards.OpenToAllOf(z.apex.Key(), h.zone.Key()) {
 		return nil
 	}
 	for generator := range v.AddressSourcesAt(source, h.name) {
@@ -95,6 +100,11 @@ func (t *tracker) eligibleSet(z *zone, h host, addr netip.Addr) record.Set {
 		return v.Get(source.ID, key, record.TypeA)
 	}
 	return v.Get(source.ID, key, record.TypeAAAA)
+}
+
+// isExcluded reports whether a zone has the setting Exclude.
+func isExcluded(v *store.View, apex record.Name) bool {
+	return string(v.ZoneSetting(apex, record.ZoneReverse)) == Exclude
 }
 
 // isAuthoritative reports whether queries for a name are answered from its records in the zone z:

@@ -54,10 +54,14 @@ func isHostName(name record.Name) bool {
 	return true
 }
 
-// compareMailServers processes the change of an MX RRset.
-func (t *tracker) compareMailServers(c *store.SetChange) {
-	t.countMailServers(c.New, 1)
-	t.countMailServers(c.Old, -1)
+// compareMailServers processes the change of an MX RRset of a zone since the view before.
+func (t *tracker) compareMailServers(before *store.View, apex record.Name, c *store.SetChange) {
+	if !isExcluded(t.view, apex) {
+		t.countMailServers(c.New, 1)
+	}
+	if !isExcluded(before, apex) {
+		t.countMailServers(c.Old, -1)
+	}
 }
 
 // countMailServers adds delta to the counts of the targets of an MX RRset, which may be nil, and

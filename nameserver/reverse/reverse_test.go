@@ -178,6 +178,49 @@ func TestExcludedZoneGetsNoRecords(t *testing.T) {
 	f.wantPTR("1."+testZone, "a.test.")
 }
 
+func TestExcludedZoneNamesNoMailServers(t *testing.T) {
+	f := newFixture(t, "test.", "copy.", testZone)
+	f.add("app.test. 60 A 192.0.2.1", "app.test. 60 A 192.0.2.2", "copy. 60 MX 5 early.test.")
+	f.settle()
+	f.Must(settingOp("copy.", record.ZoneReverse, Exclude))
+	f.settle()
+	f.add("early.test. 60 A 192.0.2.1", "late.test. 60 A 192.0.2.2", "late.copy. 60 MX 5 late.test.")
+	f.wantPTR("1."+testZone, "app.test.")
+	f.wantPTR("2."+testZone, "app.test.")
+	f.Must(settingOp("copy.", record.ZoneReverse, ""))
+	f.wantPTR("1."+testZone, "early.test.")
+	f.wantPTR("2."+testZone, "late.test.")
+}
+
+func TestDisabledRecordWinsRace(t *testing.T) {
+	name := record.MustName("1." + testZone)
+	for race, prepare := range map[string]func(f *fixture){
+		"addition":    func(f *fixture) { f.add("m.test. 60 A 192.0.2.1") },
+		"replacement": func(f *fixture) { f.add("m.test. 60 A 192.0.2.1"); f.settle(); f.add("m.test. 90 A 192.0.2.1") },
+	} {
+		t.Run(race, func(t *testing.T) {
+			f := newFixture(t, "test.", testZone)
+			level := binary.BigEndian.AppendUint16(nil, record.AttributesLevel)
+			f.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{level}})
+			prepare(f)
+			apex := record.MustName(testZone)
+			disable, _ := record.NoteOp(apex, name, record.TypePTR, 60, nil, [][]byte{[]byte(record.MustName("m.test."))})
+			f.before = func() error {
+				f.before = nil
+				f.Must(record.Op{Kind: record.OpRemoveRRset, Owner: name, Type: record.TypePTR}, disable)
+				return nil
+			}
+			f.wantPTR(name.String(), "")
+			if n := f.wait(time.Minute); n != 0 || f.log.Len() > 0 {
+				t.Errorf("%d more proposals, log: %s", n, &f.log)
+			}
+			if len(f.View().NoteOf(apex, name, record.TypePTR).Disabled) != 1 {
+				t.Error("the disabled record is gone")
+			}
+		})
+	}
+}
+
 func TestManualRecordWinsRace(t *testing.T) {
 	const name = "1." + testZone
 	for race, prepare := range map[string]func(f *fixture){

@@ -29,7 +29,8 @@ type tracker struct {
 	index  addressIndex // only the addresses that zones covers
 	tasks  []task       // a stack, so that a backlog does not delay new changes; may have duplicates
 
-	// mailServers is the number of MX records in forward zones, by their target in lower case.
+	// mailServers is the number of MX records in forward zones without Exclude, by their target in
+	// lower case.
 	mailServers map[record.Name]int
 
 	// written lists the edits that were applied after view. The next difference does not show
@@ -40,11 +41,10 @@ type tracker struct {
 // advance moves to a later view, which must be resident. guards are its access rules for queries.
 func (t *tracker) advance(v *store.View, guards *access.Guards) {
 	before, backlog := t.view, len(t.tasks)
-	var added []*zone
 	settingsChanged := !t.started || v.Reverses() != t.version
 	if settingsChanged {
 		t.started, t.version = true, v.Reverses()
-		t.zones, added = readZones(v, t.zones)
+		t.zones = readZones(v, t.zones)
 	}
 	if len(t.zones.byApex) == 0 {
 		*t = tracker{version: t.version, started: true}
@@ -57,7 +57,7 @@ func (t *tracker) advance(v *store.View, guards *access.Guards) {
 	t.view, t.guards = v, guards
 	t.tasks, t.written = append(t.tasks, t.written...), nil
 	whole := map[*zone]bool{} // zones to check completely
-	if len(added) > 0 {
+	if settingsChanged {      // other addresses or MX records may count now
 		t.rebuildIndex()
 	} else {
 		t.compare(before, whole)
@@ -126,7 +126,7 @@ func (t *tracker) compareForward(before *store.View, apex record.Name, oldID, ne
 		case c.Type.Address():
 			t.compareAddresses(apex, &c, removed)
 		case c.Type == record.TypeMX:
-			t.compareMailServers(&c)
+			t.compareMailServers(before, apex, &c)
 		case oldID == 0 || newID == 0: // all its addresses have changed
 		case isCut(&c):
 			t.queueBelow(newID, nameOfKey(c.Key))

@@ -22,9 +22,9 @@ type zoneSet struct {
 	lengths  []int // of the keys of byPrefix
 }
 
-// readZones returns the zones of a view. It reuses those of previous, and also returns the others.
-func readZones(v *store.View, previous zoneSet) (s zoneSet, added []*zone) {
-	s = zoneSet{byApex: map[record.Name]*zone{}, byPrefix: map[netip.Prefix][]*zone{}}
+// readZones returns the zones of a view. It reuses those of previous.
+func readZones(v *store.View, previous zoneSet) zoneSet {
+	s := zoneSet{byApex: map[record.Name]*zone{}, byPrefix: map[netip.Prefix][]*zone{}}
 	for stored, value := range v.ZoneSettings(record.ZoneReverse) {
 		r, ok := rangeOf(stored.Apex)
 		if !ok || string(value) != Auto {
@@ -33,14 +33,13 @@ func readZones(v *store.View, previous zoneSet) (s zoneSet, added []*zone) {
 		z := previous.byApex[r.apex]
 		if z == nil {
 			z = &zone{addressRange: r}
-			added = append(added, z)
 		}
 		s.byApex[r.apex], s.byPrefix[r.prefix] = z, append(s.byPrefix[r.prefix], z)
 		if !slices.Contains(s.lengths, r.prefix.Bits()) {
 			s.lengths = append(s.lengths, r.prefix.Bits())
 		}
 	}
-	return s, added
+	return s
 }
 
 // containing iterates over the zones whose range contains an address.

@@ -148,6 +148,10 @@ func (b *batchState) settleRRset(z *zoneState, previous *storedRRset) error {
 		return nil
 	}
 	was, is := previous.decode(), current.decode()
+	isAutomatic := b.ch.writer.ID == record.OwnerReverse
+	if isAutomatic && len(was.Note.Disabled) > 0 && len(record.WithoutRDataFold(s.t, is.served, was.served)) > 0 {
+		return refuse(record.ReasonRRsetExists, s.ownerName(), s.t) // a user has disabled a record since the leader planned the change
+	}
 	stored := is.Attributes
 	is.Note.Disabled = record.WithoutRDataFold(s.t, is.Note.Disabled, is.served)
 	if b.isGenerated(s) {
