@@ -10,14 +10,19 @@ import (
 
 // Mark is the owner and the lease of a record, as a dump states them in a comment before its RRset:
 //
-//	; owner=NAME expires=TIME for DATA
+//	; owner=NAME expires=TIME shared for DATA
 //
-// The owner or the lease may be missing. Without DATA, the mark applies to the whole RRset.
+// The owner or the lease may be missing, and "shared" usually is. Without DATA, the mark applies to
+// the whole RRset.
 type Mark struct {
 	Owner      record.OwnerID
 	Expires    int64 // end of the lease in Unix seconds; 0: the record is permanent
+	Shared     bool  // see record.Claim
 	WholeRRset bool
 }
+
+// SharedMark is the word for Mark.Shared.
+const SharedMark = "shared"
 
 // IsAutomatic reports whether a dump marks rr as an automatic PTR record.
 func (rr *RR) IsAutomatic() bool {
@@ -51,6 +56,9 @@ func parseMark(text string) (m markLine, ok bool) {
 		if m.Expires = end.Unix(); err != nil || m.Expires <= 0 {
 			return m, false
 		}
+	}
+	if word, rest, _ := strings.Cut(text, " "); word == SharedMark && m.Owner != "" {
+		m.Shared, text = true, rest
 	}
 	var hasData bool
 	m.text, hasData = strings.CutPrefix(text, "for ")

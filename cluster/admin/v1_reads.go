@@ -152,7 +152,7 @@ func (s *Server) getRecords(r *request, view operator.Reader) (any, error) {
 				for rec := range history.RecordsOf(set, matchesType) {
 					if matchesType(set.Type) && i < len(set.Data) {
 						claim := claims.Of(set.Type, set.Data[i])
-						rec.OwnerID, rec.Expires = claim.Owner, operator.LeaseEnd(claim)
+						rec.OwnerID, rec.Expires, rec.Shared = claim.Owner, operator.LeaseEnd(claim), claim.Shared
 						rec.Generated = classes.ClassOf(set.Owner, set.Type, claim) == record.ClassGenerated
 					} else {
 						rec.Generated = classes.GeneratesRRset(set.Owner, record.TypeRRSIG)

@@ -103,6 +103,7 @@ type Record struct {
 
 	OwnerID record.OwnerID `json:"owned_by,omitempty"` // owner of the record; not in the difference between two serials
 	Expires time.Time      `json:"expires,omitzero"`   // end of its lease; not there either
+	Shared  bool           `json:"shared,omitempty"`   // see record.Claim; only in lists of records
 
 	Generated bool `json:"generated,omitempty"` // the cluster maintains it (record.ClassGenerated); only in lists of records
 }

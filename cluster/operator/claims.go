@@ -69,12 +69,21 @@ func DescribeClaim(id record.OwnerID, expires time.Time) string {
 // they are the same for all its records, otherwise one for each claim.
 func claimComments(set *record.RRset, claims record.Claims) (texts []string) {
 	claims = slices.DeleteFunc(claims, func(c record.Claim) bool { return !record.HasRData(set.Type, set.Data, c.RData) }) // disabled
-	differs := func(c record.Claim) bool { return c.Owner != claims[0].Owner || c.Expires != claims[0].Expires }
+	differs := func(c record.Claim) bool { return !c.SameTerms(claims[0]) || c.Expires != claims[0].Expires }
 	if len(claims) > 0 && len(claims) == len(set.Data) && !slices.ContainsFunc(claims, differs) {
-		return []string{DescribeClaim(claims[0].Owner, LeaseEnd(claims[0]))}
+		return []string{markOf(claims[0])}
 	}
 	for _, c := range claims {
-		texts = append(texts, DescribeClaim(c.Owner, LeaseEnd(c))+" for "+zonefile.FormatRData(set.Type, c.RData))
+		texts = append(texts, markOf(c)+" for "+zonefile.FormatRData(set.Type, c.RData))
 	}
 	return texts
+}
+
+// markOf returns a claim as a zonefile.Mark without data.
+func markOf(c record.Claim) string {
+	text := DescribeClaim(c.Owner, LeaseEnd(c))
+	if c.Shared && c.Owner != "" {
+		text += " " + zonefile.SharedMark
+	}
+	return text
 }

@@ -144,15 +144,19 @@ type currentZone struct {
 	guard           string // in the format of `zone set`; empty if there is none
 }
 
+// upToDateNode returns the client for a read after which the node has all acknowledged changes,
+// even if it lagged behind.
+func (r *restorer) upToDateNode() *client.Client {
+	return r.node.WithLevel(client.Level{Consistency: client.Linearizable, Wait: r.c.Duration(flagRetryFor)})
+}
+
 // inspectCluster reads the current state of the zones and checks whether the backup can be
 // restored. It changes nothing.
 func (r *restorer) inspectCluster(ctx context.Context, cluster string) error {
 	members, err := r.node.Members(ctx)
 	r.isSameCluster = err == nil && members.ClusterID == cluster // older nodes may not return it
 	var here []record.Name
-	// After this read, a node that lagged behind has all acknowledged changes.
-	upToDate := r.node.WithLevel(client.Level{Consistency: client.Linearizable, Wait: r.c.Duration(flagRetryFor)})
-	_, err = upToDate.Zones(ctx, func(z client.ZoneInfo) error {
+	_, err = r.upToDateNode().Zones(ctx, func(z client.ZoneInfo) error {
 		apex, err := record.ParseName(z.Zone)
 		if err == nil && r.savedZones[apex.Lower()] != nil {
 			here = append(here, apex)
@@ -269,12 +273,12 @@ func (r *restorer) run(ctx context.Context) error {
 		{whole, r.restoreAccess}, // before the zones, which would otherwise be public for a moment
 		{true, func(ctx context.Context) error { return r.loadZones(ctx, false) }},
 		{true, r.startGracePeriod},
-		{true, r.restoreOwners}, // before reverse=auto, which would take automatic PTR records for manual ones
+		{true, r.restoreComments}, // before the owners, which disabled records have, too
+		{true, r.restoreOwners},   // before reverse=auto, which would take automatic PTR records for manual ones
 		{true, r.restoreZoneSettings},
 		{!r.maySetGuards(), r.reportGuards},
 		{true, r.publishCatalogs},
 		{true, r.restoreSigning},
-		{true, r.restoreComments},
 		{whole, r.restoreTemplates},
 		{exact, func(ctx context.Context) error { return r.removeExtraZones(ctx, false) }},
 		{whole, r.finishAccess},    // last, since the replaced and deleted zones would otherwise be public for a moment
@@ -423,9 +427,11 @@ func chunkOps(ops []record.Op) iter.Seq[[]record.Op] {
 	}
 }
 
-// chunkLen returns the number of ops in the first part of chunkOps.
+// chunkLen returns the number of ops in the first part of chunkOps. It keeps the two ops that
+// disable a served record together.
 func chunkLen(ops []record.Op) (n int) {
-	for size := 0; n < len(ops) && size < maxSettingsData; n++ {
+	disables := func(n int) bool { return ops[n-1].Kind == record.OpRemove && ops[n].Kind == record.OpNote }
+	for size := 0; n < len(ops) && (size < maxSettingsData || disables(n)); n++ {
 		size += opOverhead + len(ops[n].Zone) + len(ops[n].Owner)
 		for _, d := range ops[n].Data {
 			size += len(d)

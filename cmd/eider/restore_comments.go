@@ -9,6 +9,7 @@ import (
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
 )
 
 // commentsLevel is the first feature level that supports comments and disabled records.
@@ -39,6 +40,9 @@ func (r *restorer) commentOps(ctx context.Context, zone *savedZone, replace bool
 		if err != nil {
 			return nil, err
 		}
+		if replace {
+			ops = append(ops, r.automaticPTRRemovals(zone, &set)...)
+		}
 		ops = append(ops, op)
 	}
 	if !replace {
@@ -65,6 +69,19 @@ func (r *restorer) commentOps(ctx context.Context, zone *savedZone, replace bool
 		}
 	}
 	return append(removals, ops...), nil
+}
+
+// automaticPTRRemovals returns the op that removes the served copies of the disabled PTR records of
+// a saved RRset, if any. reverse=auto may have added them, and they would displace the disabled ones.
+func (r *restorer) automaticPTRRemovals(zone *savedZone, set *store.NotedSet) []record.Op {
+	if r.level < record.AttributesLevel || set.Type != record.TypePTR || !zonefile.IsReverse(zone.Apex) || !r.restoresClaims(zone) {
+		return nil
+	}
+	data := record.WithoutRDataFold(set.Type, set.Note.Disabled, draft.RRsetIn(r.view, zone.ID, set.Owner, set.Type).Data)
+	if len(data) == 0 {
+		return nil
+	}
+	return []record.Op{{Kind: record.OpRemove, Zone: zone.Apex, Owner: set.Owner, Type: set.Type, Data: data}}
 }
 
 // rrsetID identifies an RRset by its name in lower case and its type.

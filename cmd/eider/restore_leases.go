@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/leases"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
@@ -37,8 +36,8 @@ func (r *restorer) hasLeases(zone *savedZone) bool {
 		return false
 	}
 	if zone.deletedVersion != nil {
-		for set := range r.view.RRsets(zone.ID, "") {
-			if r.view.KeptClaimsOf(zone.deletedVersion, set.Owner, set.Type).FirstExpiry() != 0 {
+		for set := range r.claimableRRsets(zone) {
+			if r.savedClaims(zone, set.Owner, set.Type).FirstExpiry() != 0 {
 				return true
 			}
 		}
@@ -67,8 +66,9 @@ type recordID struct {
 	data string
 }
 
-func recordIDOf(op *record.Op) recordID {
-	return recordID{op.Zone.Lower(), rrsetID{op.Owner.Lower(), op.Type}, string(op.Data[0])}
+// recordIDOf returns the ID of a record with the data of its saved claim, whose case a load restores.
+func recordIDOf(rec *claimedRecord, saved record.Claim) recordID {
+	return recordID{rec.zone.Lower(), rrsetID{rec.name.Lower(), rec.t}, string(saved.RData)}
 }
 
 // findPermanentRecords records those that have a lease in the backup, and that their owner has made
@@ -80,10 +80,9 @@ func (r *restorer) findPermanentRecords(ctx context.Context) error {
 			continue
 		}
 		before := len(r.permanent)
-		err := r.eachSavedRecord(ctx, zone, func(rec *history.Record, op record.Op, saved record.Claim) {
-			if saved.Expires != 0 && rec.Expires.IsZero() && saved.Owner == rec.OwnerID {
-				op.Data = [][]byte{saved.RData} // the load restores its case
-				r.permanent[recordIDOf(&op)] = true
+		err := r.eachSavedRecord(ctx, zone, func(rec *claimedRecord, saved record.Claim) {
+			if saved.Expires != 0 && rec.Expires == 0 && saved.Owner == rec.Owner {
+				r.permanent[recordIDOf(rec, saved)] = true
 			}
 		})
 		if err != nil {
@@ -95,13 +94,4 @@ func (r *restorer) findPermanentRecords(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// restoredLease returns the lease in seconds that a record gets, or 0 if it keeps its current one.
-// A lease that has ended since the backup ends again after the grace period.
-func (r *restorer) restoredLease(rec *history.Record, op *record.Op, saved record.Claim, now time.Time) uint32 {
-	if saved.Expires == 0 || !operator.LeaseEnd(saved).After(rec.Expires) || r.permanent[recordIDOf(op)] {
-		return 0
-	}
-	return uint32(min(max(saved.Expires-now.Unix(), 1), int64(record.MaxLease/time.Second)))
 }

@@ -2,8 +2,7 @@ package main
 
 import (
 	"context"
-	"errors"
-	"slices"
+	"iter"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
@@ -20,6 +19,10 @@ func (r *restorer) restoresClaims(zone *savedZone) bool {
 
 // restoreOwners gives the restored records the owners and leases that they have in the backup.
 func (r *restorer) restoreOwners(ctx context.Context) (err error) {
+	r.discardCurrent() // the zones have changed, and the node must have applied that
+	if _, err := r.upToDateNode().Zones(ctx, func(client.ZoneInfo) error { return nil }); err != nil {
+		return err
+	}
 	var counts []client.OwnerCount
 	if r.level >= record.OwnerLevel {
 		if counts, err = r.node.Owners(ctx, ""); err != nil {
@@ -46,81 +49,100 @@ func (r *restorer) restoreOwners(ctx context.Context) (err error) {
 	return nil
 }
 
-// savedClaim returns the claim of a record in the backup. ok is false if the backup does not have
-// the record.
-func (r *restorer) savedClaim(zone *savedZone, op *record.Op) (claim record.Claim, ok bool) {
-	_, ok = record.SearchRData(op.Type, draft.RRsetIn(r.view, zone.ID, op.Owner, op.Type).Data, op.Data[0])
+// savedClaims returns the claims of an RRset in the backup.
+func (r *restorer) savedClaims(zone *savedZone, name record.Name, t record.Type) record.Claims {
 	if zone.deletedVersion != nil {
-		return r.view.KeptClaimsOf(zone.deletedVersion, op.Owner, op.Type).Of(op.Type, op.Data[0]), ok
+		return r.view.KeptClaimsOf(zone.deletedVersion, name, t)
 	}
-	return r.view.ClaimsOf(zone.Apex, op.Owner, op.Type).Of(op.Type, op.Data[0]), ok
+	return r.view.ClaimsOf(zone.Apex, name, t)
 }
 
-// eachSavedRecord calls fn for each current record of a zone that the backup has, with the op that
-// adds it and its claim in the backup.
-func (r *restorer) eachSavedRecord(ctx context.Context, zone *savedZone, fn func(*history.Record, record.Op, record.Claim)) error {
+// savedClaim returns the claim of a served record in the backup. ok is false if the backup does not
+// have the record.
+func (r *restorer) savedClaim(zone *savedZone, name record.Name, t record.Type, rdata []byte) (claim record.Claim, ok bool) {
+	return r.savedClaims(zone, name, t).Of(t, rdata), record.HasRData(t, draft.RRsetIn(r.view, zone.ID, name, t).Data, rdata)
+}
+
+// claimableRRsets iterates over the served and then the disabled records of a zone in the backup
+// that can have claims.
+func (r *restorer) claimableRRsets(zone *savedZone) iter.Seq[record.RRset] {
+	return func(yield func(record.RRset) bool) {
+		visit := func(set record.RRset) bool {
+			return !record.Claimable(set.Type, set.Owner.Equal(zone.Apex)) || yield(set)
+		}
+		for set := range r.view.RRsets(zone.ID, "") {
+			if !visit(set) {
+				return
+			}
+		}
+		for set := range r.annotatedRRsets(zone) {
+			if !visit(record.RRset{Owner: set.Owner, Type: set.Type, Data: set.Note.Disabled}) {
+				return
+			}
+		}
+	}
+}
+
+// eachSavedRecord calls fn for each current record of a zone that the backup has, with its claim in
+// the backup. Others were added since, for example by reverse=auto or a DHCP server.
+func (r *restorer) eachSavedRecord(ctx context.Context, zone *savedZone, fn func(rec *claimedRecord, saved record.Claim)) error {
+	if r.level < record.AttributesLevel {
+		return r.eachSavedServedRecord(ctx, zone, fn)
+	}
+	current, err := r.currentState(ctx)
+	if err != nil {
+		return err
+	}
+	existing, _ := current.FindZone(zone.Apex)
+	for set := range r.claimableRRsets(zone) {
+		saved, claims := r.savedClaims(zone, set.Owner, set.Type), current.ClaimsOf(zone.Apex, set.Owner, set.Type)
+		if len(saved)+len(claims) == 0 {
+			continue
+		}
+		served := draft.RRsetIn(current, existing.ID, set.Owner, set.Type).Data
+		disabled := current.NoteOf(zone.Apex, set.Owner, set.Type).Disabled
+		for _, d := range set.Data {
+			if record.HasRData(set.Type, served, d) || record.HasRData(set.Type, disabled, d) {
+				fn(&claimedRecord{zone: zone.Apex, name: set.Owner, t: set.Type, Claim: claims.Of(set.Type, d)}, saved.Of(set.Type, d))
+			}
+		}
+	}
+	return nil
+}
+
+// eachSavedServedRecord is eachSavedRecord for clusters in which disabled records have no claims.
+func (r *restorer) eachSavedServedRecord(ctx context.Context, zone *savedZone, fn func(*claimedRecord, record.Claim)) error {
 	_, err := r.node.Records(ctx, client.Filter{Zone: zone.Apex}, func(rec history.Record) error {
 		rr, err := zonefile.ParseRR(rec.Owner+" "+rec.Type+" "+rec.RData, zonefile.LineOptions{})
 		if err != nil {
 			return nil //nolint:nilerr // a record that was loaded leniently cannot be added again
 		}
-		op := record.Op{Kind: record.OpAdd, Flags: record.OpKeepTTL | record.OpLenient, Zone: zone.Apex, Owner: rr.Owner, Type: rr.Type, TTL: rec.TTL, Data: [][]byte{rr.Data}}
-		if saved, ok := r.savedClaim(zone, &op); ok { // others were added since, for example by reverse=auto or a DHCP server
-			fn(&rec, op, saved)
+		if saved, ok := r.savedClaim(zone, rr.Owner, rr.Type, rr.Data); ok {
+			fn(&claimedRecord{zone.Apex, rr.Owner, rr.Type, rec.TTL, listedClaim(&rec, rr.Data)}, saved)
 		}
 		return nil
 	})
 	return err
 }
 
-// restoreClaims changes the claims of a zone that differ from the backup. It shortens no lease.
+// restoreClaims changes the claims of a zone that differ from the backup. It shortens no lease. A
+// lease that has ended since the backup ends again after the grace period.
 func (r *restorer) restoreClaims(ctx context.Context, zone *savedZone) error {
-	permanent, reassigned := writerChanges{}, writerChanges{}
-	now := r.clocks.Now().Earliest
-	err := r.eachSavedRecord(ctx, zone, func(rec *history.Record, op record.Op, saved record.Claim) {
-		if saved.Expires == 0 && !rec.Expires.IsZero() {
-			permanent.add(record.Writer{ID: rec.OwnerID}, op)
+	changes := newClaimChanges(r.level, r.clocks.Now().Earliest)
+	err := r.eachSavedRecord(ctx, zone, func(rec *claimedRecord, saved record.Claim) {
+		if r.permanent[recordIDOf(rec, saved)] {
+			saved.Expires = rec.Expires
 		}
-		w := record.Writer{ID: saved.Owner, Reassign: true, Lease: r.restoredLease(rec, &op, saved, now)}
-		if saved.Owner != rec.OwnerID || w.Lease != 0 {
-			reassigned.add(w, op)
-		}
+		changes.add(rec, saved)
 	})
 	if err != nil {
 		return err
 	}
-	for changes := range slices.Chunk(append(permanent.changes(), reassigned.changes()...), maxClaimChanges) {
-		var results []record.Result
-		err := r.retryWithoutLeader(ctx, func() (err error) {
-			results, err = r.forceProposer().Propose(ctx, changes)
+	return changes.apply(func(list []record.Change) (results []record.Result, err error) {
+		err = r.retryWithoutLeader(ctx, func() (err error) {
+			results, err = r.forceProposer().Propose(ctx, list)
 			return err
 		})
-		if i := slices.IndexFunc(results, func(res record.Result) bool { return res.Status == record.Refused }); i >= 0 {
-			err = errors.New(results[i].Reason)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// maxClaimChanges is the number of changes that restoreClaims proposes at once.
-const maxClaimChanges = 64
-
-// writerChanges groups ops by their writer.
-type writerChanges map[record.Writer][]record.Op
-
-func (m writerChanges) add(w record.Writer, op record.Op) { m[w] = append(m[w], op) }
-
-// changes returns the ops as changes of a limited size.
-func (m writerChanges) changes() (changes []record.Change) {
-	for w, ops := range m {
-		for part := range chunkOps(ops) {
-			change := record.Change{Ops: part}
-			change.SetWriter(w)
-			changes = append(changes, change)
-		}
-	}
-	return changes
+		return results, err
+	})
 }

@@ -15,7 +15,7 @@ func TestRestoreHasNoClaimForRecordsAddedAfterTheBackup(t *testing.T) {
 	for line, want := range map[string]bool{"www.example.org. 300 A 192.0.2.1": true, "www.example.org. 300 A 192.0.2.2": false, "new.example.org. 300 A 192.0.2.1": false} {
 		op := storetest.Op(t, record.OpAdd, line)
 		zone, _ := r.view.ZoneOf(op.Owner)
-		if _, ok := r.savedClaim(&savedZone{Zone: zone}, &op); ok != want {
+		if _, ok := r.savedClaim(&savedZone{Zone: zone}, op.Owner, op.Type, op.Data[0]); ok != want {
 			t.Errorf("%s: in the backup: %t, want %t", line, ok, want)
 		}
 	}

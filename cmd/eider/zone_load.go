@@ -49,6 +49,9 @@ func loadZones(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	if c.Bool("with-owners") && !c.Bool("quiet") {
+		printNotice(c, "zone load: note: comments and disabled records are not loaded; to restore them, use a backup: eider restore --zone")
+	}
 	return withNode(c, func(ctx context.Context, node *client.Client) error {
 		defer reportNoLeader(ctx, c, node)()
 		var told error

@@ -1,10 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
-	"slices"
 	"sync"
 	"time"
 
@@ -34,7 +34,7 @@ func automaticPTRKeeper(ctx context.Context, node *client.Client) func(record.Na
 }
 
 // restoreMarks gives the records of a loaded zone the owners and leases with which its file marks
-// them. It shortens no lease. A lease that has ended since the dump ends again a second later.
+// them. It shortens no lease. A lease that has ended since the dump ends again at once.
 func restoreMarks(ctx context.Context, c *cli.Context, node *client.Client, loaded *zoneload.Loaded) error {
 	type recordKey struct{ name, t, data string }
 	keyOf := func(name record.Name, t, data string) recordKey { return recordKey{string(name.Lower()), t, data} }
@@ -44,37 +44,26 @@ func restoreMarks(ctx context.Context, c *cli.Context, node *client.Client, load
 			marked[keyOf(rr.Owner, zonefile.TypeString(rr.Type), zonefile.FormatRData(rr.Type, rr.Data))] = rr
 		}
 	}
-	byWriter, now := writerChanges{}, time.Now().Unix()
-	_, err := node.Records(ctx, client.Filter{Zone: loaded.Zone}, func(rec history.Record) error {
+	level, err := node.FeatureLevel(ctx)
+	if err != nil {
+		return err
+	}
+	changes := newClaimChanges(level, time.Now())
+	_, err = node.Records(ctx, client.Filter{Zone: loaded.Zone}, func(rec history.Record) error {
 		name, _ := record.ParseName(rec.Owner) // was formatted from a name
 		rr := marked[keyOf(name, rec.Type, rec.RData)]
 		if rr == nil {
 			return nil
 		}
-		w := record.Writer{ID: rr.Mark.Owner, Reassign: true}
-		if rr.Mark.Expires != 0 && (rec.Expires.IsZero() || rec.Expires.Unix() < rr.Mark.Expires) {
-			w.Lease, w.Start = uint32(min(max(rr.Mark.Expires-now, 1), int64(record.MaxLease/time.Second))), now
-		}
-		if w.ID != rec.OwnerID || w.Lease != 0 {
-			byWriter.add(w, record.Op{
-				Kind: record.OpAdd, Flags: record.OpKeepTTL | record.OpLenient, Zone: loaded.Zone,
-				Owner: rr.Owner, Type: rr.Type, TTL: rec.TTL, Data: [][]byte{rr.Data},
-			})
-		}
+		current := listedClaim(&rec, rr.Data)
+		wanted := record.Claim{RData: rr.Data, Owner: rr.Mark.Owner, Expires: cmp.Or(rr.Mark.Expires, current.Expires), Shared: rr.Mark.Shared}
+		changes.add(&claimedRecord{loaded.Zone, rr.Owner, rr.Type, rec.TTL, current}, wanted)
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	var refusal error // the other owners are still restored
-	for changes := range slices.Chunk(byWriter.changes(), maxClaimChanges) {
-		results, err := changeOptions(c).WrapProposer(node).Propose(ctx, changes)
-		if err != nil {
-			return err
-		}
-		if i := slices.IndexFunc(results, func(res record.Result) bool { return res.Status == record.Refused }); i >= 0 {
-			refusal = errors.New(results[i].Reason)
-		}
-	}
-	return refusal
+	return changes.apply(func(list []record.Change) ([]record.Result, error) {
+		return changeOptions(c).WrapProposer(node).Propose(ctx, list)
+	})
 }

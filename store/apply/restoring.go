@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/journal"
@@ -19,7 +20,8 @@ import (
 
 // setAttributes applies OpAttributes.
 func (b *batchState) setAttributes(op *record.Op) error {
-	if !b.ch.restoring || op.Flags != 0 || op.Type.Meta() && !op.Type.Local() && op.Type != 0 {
+	setsOnlyClaims := op.Type != 0 && len(op.Data) > 0 && len(op.Data[0]) == 0 && !b.ch.writer.Limited
+	if !b.ch.restoring && !setsOnlyClaims || op.Flags != 0 || op.Type.Meta() && !op.Type.Local() && op.Type != 0 {
 		return refuse(record.ReasonBadNote, op.Kind)
 	}
 	s, err := b.resolveSet(op)
@@ -42,8 +44,35 @@ func (b *batchState) setAttributes(op *record.Op) error {
 			return refuse(record.ReasonBadNote, op.Kind)
 		}
 	}
+	if !b.ch.restoring {
+		return b.setClaims(s, a.Claims)
+	}
 	a.Note.Disabled = record.SortRData(s.t, a.Note.Disabled)
 	return b.restoreAttributes(s, &a, nil)
+}
+
+// setClaims gives records their claims (record.SetClaim), and leaves the rest of the RRset as it is.
+// The end of the change checks their previous owners.
+func (b *batchState) setClaims(s claimedSet, claims record.Claims) error {
+	current := b.readClaims(s)
+	served, _ := b.recordsIn(s.z.id, s)
+	disabled, list := b.disabledRecords(s), slices.Clone(current)
+	for _, c := range claims {
+		previous, isServed := current.Of(s.t, c.RData), record.HasRData(s.t, served, c.RData)
+		leasesPermanent := c.Expires != 0 && previous.Expires == 0 && isServed
+		switch {
+		case !isServed && !record.HasRData(s.t, disabled, c.RData):
+			continue
+		case b.ch.guardsOverridden:
+		case c.Owner != "" && c.Owner != b.ch.writer.ID:
+			return refuse(record.ReasonOtherOwner, s.ownerName(), s.t, c.Owner)
+		case leasesPermanent && b.guardOf(s.z.apexKey) != nil: // see checkNewLeases
+			return refuse(record.ReasonLeaseGuard, s.ownerName(), s.t, s.z.apex)
+		}
+		c.Expires = min(c.Expires, b.leaseStart()+int64(record.MaxLease/time.Second))
+		list = list.With(s.t, c.Restored(previous))
+	}
+	return b.writeClaims(s, current, list)
 }
 
 // restoreAttributes replaces the attributes of an RRset, except for the claims in kept.

@@ -83,6 +83,13 @@ func SetAttributes(zone, name Name, t Type, a *Attributes) (Op, error) {
 	return op, nil
 }
 
+// SetClaim returns the op that gives one served or disabled record exactly the claim c, except that
+// a later end of its lease stays. The change must not have OpRestoring. The owner must be that of
+// the Writer, unless the change overrides owners.
+func SetClaim(zone, name Name, t Type, c Claim) Op {
+	return Op{Kind: OpAttributes, Zone: zone, Owner: name, Type: t, Data: [][]byte{{}, Claims{c}.Append(nil)}}
+}
+
 // Attributes is the inverse of SetAttributes.
 func (o *Op) Attributes() (Attributes, error) {
 	if len(o.Data) == 0 {

@@ -95,7 +95,8 @@ const (
 	// OpExpire removes the records of the RRset Owner/Type whose lease has ended (see Expire).
 	OpExpire
 	// OpAttributes replaces the Attributes of the RRset Owner/Type (SetAttributes). Without a Type,
-	// it restores those of a retained version (ReturnAttributes). It needs OpRestoring.
+	// it restores those of a retained version (ReturnAttributes). Both need OpRestoring; without
+	// it, the op only sets the claims that it lists (SetClaim).
 	OpAttributes
 	// OpRestoring is a marker of an undo or a rollback: the records that the change adds get their
 	// owners and leases from OpAttributes, not from the Writer.
