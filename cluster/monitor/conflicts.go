@@ -3,6 +3,7 @@ package monitor
 import (
 	"fmt"
 	"iter"
+	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/operator"
@@ -16,7 +17,8 @@ type Conflict struct {
 	Writer record.OwnerID `json:"writer"`
 	Zone   string         `json:"zone"`
 	Name   string         `json:"name"`
-	Last   time.Time      `json:"last"` // time of the last attempt
+	Type   string         `json:"type,omitempty"` // empty if the writer tried to remove the name
+	Last   time.Time      `json:"last"`           // time of the last attempt
 	Why    string         `json:"why"`
 	Remedy string         `json:"remedy"`
 }
@@ -47,17 +49,30 @@ func fillConflicts(st *NodeStatus, view operator.Reader, now time.Time) {
 
 func describeConflict(c *record.Conflict) Conflict {
 	out := Conflict{Writer: c.Writer, Zone: c.Zone.String(), Name: c.Name.String(), Last: time.Unix(c.Time, 0).UTC()}
-	switch typeName := zonefile.TypeString(c.Type); {
+	typeName := zonefile.TypeString(c.Type)
+	if c.Type != 0 {
+		out.Type = typeName
+	}
+	const transfer = "to give them to the writer: eider owner set --force WRITER NAME"
+	switch {
 	case c.Kind == record.ConflictDenied:
 		out.Why = fmt.Sprintf("no access rule allows it to write %s records", typeName)
 		out.Remedy = "add a rule for the type " + typeName
 	case c.Kind == record.ConflictZoneData:
 		out.Why = fmt.Sprintf("the %s records belong to the zone", typeName)
 		out.Remedy = "configure the program to leave them out"
+	case c.Detail == record.DetailComment:
+		out.Why = "it writes comments, and the RRset has records of others"
+		out.Remedy = "configure the program to leave out the comments"
+	case c.Detail == record.DetailRecord:
+		out.Why = "it adds or removes records that exist and are not its own"
+		out.Remedy = "configure the program to leave them out; " + transfer
 	default:
 		out.Why = fmt.Sprintf("%v %s has records of others", c.OtherName, zonefile.TypeString(c.OtherType))
-		out.Remedy = "use another name, remove these records, or share the name with an access rule; " +
-			"to give them to the writer: eider owner set --force WRITER NAME"
+		out.Remedy = "use another name or remove these records; " + transfer
+		if c.Detail == record.DetailShareable {
+			out.Remedy = "use another name, remove these records, or share the name with an access rule; " + transfer
+		}
 	}
 	return out
 }
@@ -65,7 +80,8 @@ func describeConflict(c *record.Conflict) Conflict {
 // addConflicts adds a warning for each conflict that a node lists.
 func (l *warningList) addConflicts(n *NodeStatus) {
 	for i, c := range n.Conflicts {
-		l.add("%s cannot change %s (last attempt %s) because %s; %s", c.Writer, c.Name, c.Last.Format(time.RFC3339), c.Why, c.Remedy)
+		rrset := strings.TrimSpace(c.Name + " " + c.Type)
+		l.add("%s cannot change %s (last attempt %s) because %s; %s", c.Writer, rrset, c.Last.Format(time.RFC3339), c.Why, c.Remedy)
 		isLast := i+1 == len(n.Conflicts) || n.Conflicts[i+1].Writer != c.Writer
 		if omitted := n.ConflictCounts[c.Writer] - maxListedConflicts; isLast && omitted > 0 {
 			l.add("%s has %s", c.Writer, operator.Count(omitted, "more conflict"))

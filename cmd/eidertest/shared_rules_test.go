@@ -28,7 +28,7 @@ func TestRulesShareNamesAndImposeLeases(t *testing.T) {
 	}
 
 	dhcp.update(nil, dns.RcodeRefused, "has records of others", "+www TXT own")
-	const warning = "key:dhcp cannot change www.zone.test."
+	const warning = "key:dhcp cannot change www.zone.test. TXT "
 	if out := run(t, c, "cluster", "status"); !strings.Contains(out, warning) || !strings.Contains(out, "eider owner set") {
 		t.Errorf("the status lacks the conflict:\n%s", out)
 	}

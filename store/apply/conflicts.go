@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"errors"
+	"slices"
 
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
@@ -31,6 +32,26 @@ func (plan *limitedPlan) firstConflict() *record.Conflict {
 	return nil
 }
 
+// conflictDetail returns the detail of the conflict of an op with records of others.
+func (b *batchState) conflictDetail(s claimedSet, p *limitedOp) record.ConflictDetail {
+	served, disabled := b.othersIn(s)
+	data := addedData(p.Op)
+	if p.Kind == record.OpRemove {
+		data = p.Data
+	}
+	shared := *p
+	shared.grant.Shared = true
+	switch {
+	case slices.ContainsFunc(data, func(d []byte) bool { return record.HasRData(s.t, served, d) }):
+		return record.DetailRecord
+	case hasUserComments(p.Op) && len(served)+len(disabled) > 0:
+		return record.DetailComment
+	case len(addedData(p.Op)) > 0 && b.obstacleTo(s, &shared) == nil:
+		return record.DetailShareable
+	}
+	return record.DetailExclusive
+}
+
 // checkApplied refuses a finished change that has a conflict and no effect.
 func (b *batchState) checkApplied() error {
 	switch c := b.ch.limited.firstConflict(); {
@@ -38,6 +59,10 @@ func (b *batchState) checkApplied() error {
 		return nil
 	case c.Kind == record.ConflictDenied:
 		return refuse(record.ReasonTypeDenied, c.Name, c.Writer, c.Type)
+	case c.Detail == record.DetailComment:
+		return refuse(record.ReasonConflictComment, c.Name, c.Type, c.Writer)
+	case c.Detail == record.DetailRecord:
+		return refuse(record.ReasonConflictRecord, c.Name, c.Type, c.Writer)
 	default:
 		return refuse(record.ReasonConflict, c.Name, c.Writer)
 	}

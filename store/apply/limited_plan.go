@@ -134,6 +134,7 @@ func (b *batchState) planOp(plan *limitedPlan, p *limitedOp) error {
 	default:
 		if other := b.obstacleTo(s, p); other != nil {
 			n.conflict = b.newConflict(record.ConflictTaken, p, other)
+			n.conflict.Detail = b.conflictDetail(s, p)
 		}
 	}
 	return nil

@@ -219,6 +219,33 @@ func TestConflictsAreListedUntilTheyAreResolved(t *testing.T) {
 	check("sharing the name", 0, "")
 }
 
+func TestConflictsNameARemedyThatWorks(t *testing.T) {
+	comment, _ := record.NoteOp(name(claimedApex), name("j."+claimedApex), record.TypeTXT, 0, []record.Comment{{Text: "x"}}, nil)
+	for _, tt := range []struct {
+		rule   string
+		ops    []record.Op
+		detail record.ConflictDetail
+		advice string
+	}{
+		{"a name can be shared", claimOps(t, "add www 60 TXT x"), record.DetailShareable, "use another name"},
+		{"not by a delegation", claimOps(t, "add www 60 NS ns.test."), record.DetailExclusive, "use another name"},
+		{"not with a CNAME", claimOps(t, "add c 60 TXT x"), record.DetailExclusive, "use another name"},
+		{"a comment", []record.Op{comment}, record.DetailComment, "leave out the comments"},
+		{"an equal record", claimOps(t, "replace j 60 TXT admin"), record.DetailRecord, "leave out that record"},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			s := openSharedZone(t)
+			res := applyGranted(s, record.Writer{ID: limitedID}, record.Grant{}, tt.ops)
+			v := s.View()
+			defer v.Close()
+			conflicts := slices.Collect(v.Conflicts(time.Unix(0, 0)))
+			if len(conflicts) != 1 || conflicts[0].Detail != tt.detail || !strings.Contains(res.Reason, tt.advice) {
+				t.Errorf("conflicts: %+v, reason: %s", conflicts, res.Reason)
+			}
+		})
+	}
+}
+
 // Whatever their grants, limited writers leave the records of others as they are, and a name with a
 // conflict, too.
 func TestLimitedWritersNeverChangeOthers(t *testing.T) {

@@ -18,6 +18,17 @@ const (
 	ConflictDenied                           // no access rule allows the type (Grant.Denied)
 )
 
+// ConflictDetail distinguishes the cases of ConflictTaken by their remedies. The values are stored.
+type ConflictDetail uint8
+
+// The details of conflicts.
+const (
+	DetailExclusive ConflictDetail = iota // no access rule would allow the op
+	DetailShareable                       // a rule that shares the name would allow it (Grant.Shared)
+	DetailComment                         // it writes the comments of an RRset with records of others
+	DetailRecord                          // it adds or removes a record that others have
+)
+
 // Conflict is an op of a limited writer because of which its ops on a name were skipped.
 type Conflict struct {
 	Kind       ConflictKind
@@ -29,6 +40,7 @@ type Conflict struct {
 	// With ConflictTaken: an RRset with the records of others.
 	OtherName Name
 	OtherType Type
+	Detail    ConflictDetail
 }
 
 // IsRecent reports whether c is still reported at the time now, in Unix seconds.
@@ -36,7 +48,7 @@ func (c *Conflict) IsRecent(now int64) bool { return now-c.Time < int64(Conflict
 
 // Append appends the encoding of c.
 func (c *Conflict) Append(dst []byte) []byte {
-	dst = binary.BigEndian.AppendUint64(append(dst, byte(c.Kind)), uint64(c.Time))
+	dst = binary.BigEndian.AppendUint64(append(dst, byte(c.Kind), byte(c.Detail)), uint64(c.Time))
 	dst = binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(dst, uint16(c.Type)), uint16(c.OtherType))
 	for _, text := range [...]string{string(c.Writer), string(c.Zone), string(c.Name), string(c.OtherName)} {
 		dst = append(append(dst, byte(len(text))), text...)
@@ -48,7 +60,8 @@ func (c *Conflict) Append(dst []byte) []byte {
 func DecodeConflict(b []byte) (c Conflict, ok bool) {
 	r := reader{b: b}
 	text := func() string { return string(r.next(int(r.u8()))) }
-	c = Conflict{Kind: ConflictKind(r.u8()), Time: int64(r.u64()), Type: Type(r.u16()), OtherType: Type(r.u16())}
+	c = Conflict{Kind: ConflictKind(r.u8()), Detail: ConflictDetail(r.u8()), Time: int64(r.u64())}
+	c.Type, c.OtherType = Type(r.u16()), Type(r.u16())
 	c.Writer, c.Zone, c.Name, c.OtherName = OwnerID(text()), Name(text()), Name(text()), Name(text())
 	return c, r.finish() == nil && c.Zone.Valid() && c.Name.Valid() && (c.Kind != ConflictTaken || c.OtherName.Valid())
 }

@@ -299,6 +299,8 @@ const (
 	ReasonSignedSerial
 	ReasonSignedReverse
 	ReasonNamesChanged
+	ReasonConflictComment
+	ReasonConflictRecord
 )
 
 // reasons has the cause and the message of each reason. The wording may change at any time.
@@ -592,6 +594,8 @@ var reasons = [...]struct {
 	ReasonOtherOwner:         {CauseGuard, nil, "cannot change %v %v: the record belongs to %q; make the change as that owner, or override the owner with --force"},
 	ReasonLimitedOp:          {CauseOwner, nil, "cannot apply %v of %v: the writer is limited to its own records"},
 	ReasonConflict:           {CauseOwner, nil, "cannot change %v: the name has records of others, and %q is limited to its own records; use another name, or transfer the records with: eider owner set"},
+	ReasonConflictComment:    {CauseOwner, nil, "cannot change the comments of %v %v: the RRset has records of others, and %q is limited to its own records; leave out the comments"},
+	ReasonConflictRecord:     {CauseOwner, nil, "cannot change %v %v: the RRset has records of others, the request names one of them, and %q is limited to its own records; leave out that record, or transfer it with: eider owner set"},
 	ReasonNoteConflict:       {CauseNone, nil, "%[1]v has records of others, and %[2]q is limited to its own records; skipped operations: %[3]v; the rest was applied"},
 	ReasonNoteSharedTTL:      {CauseNone, nil, "%v %v keeps its TTL of %v, since the RRset has records of other owners"},
 	ReasonNotValidated:       {CauseSetting, nil, "cannot change zone %v: it was signed, or dnssec-validation was enabled, while the change was in progress; try again"},
