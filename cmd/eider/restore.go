@@ -121,7 +121,7 @@ type restorer struct {
 	failedZones    map[record.Name]bool         // zones that could not be loaded or deleted
 	earlyZones     map[record.Name]bool         // see checkAccessLimits
 	workingKeys    []record.Name                // see access.RestoreOptions
-	permanent      map[recordID]bool            // see findPermanentRecords
+	extendedLeases map[recordID]int64           // see findExtendedLeases
 	copyRules      []access.Rule                // see planCopy
 	failures       int
 
@@ -264,7 +264,7 @@ func (r *restorer) run(ctx context.Context) error {
 		{true, r.warnPendingChanges},
 		{true, r.warnUnconfirmedInBackup},
 		{true, r.warnOtherZoneKeys},
-		{true, r.findPermanentRecords},
+		{true, r.findExtendedLeases},
 		{true, r.restrictCopy},
 		{true, r.restoreViews}, // before the access rules and records that refer to them
 		{true, r.restoreGeoIP},

@@ -71,26 +71,32 @@ func recordIDOf(rec *claimedRecord, saved record.Claim) recordID {
 	return recordID{rec.zone.Lower(), rrsetID{rec.name.Lower(), rec.t}, string(saved.RData)}
 }
 
-// findPermanentRecords records those that have a lease in the backup, and that their owner has made
-// permanent since. After the load, they cannot be distinguished from the records that it has added.
-func (r *restorer) findPermanentRecords(ctx context.Context) error {
-	r.permanent = map[recordID]bool{}
+// findExtendedLeases stores the end of the leases that were renewed since the backup, and 0 for
+// records that their owner has made permanent. The load loses both: it adds records without a lease,
+// and removes those that the backup has disabled.
+func (r *restorer) findExtendedLeases(ctx context.Context) error {
+	r.extendedLeases = map[recordID]int64{}
 	for _, zone := range r.zones {
 		if r.currentZones[zone.Apex.Lower()] == nil || !r.hasLeases(zone) {
 			continue
 		}
-		before := len(r.permanent)
+		permanent := 0
 		err := r.eachSavedRecord(ctx, zone, func(rec *claimedRecord, saved record.Claim) {
-			if saved.Expires != 0 && rec.Expires == 0 && saved.Owner == rec.Owner {
-				r.permanent[recordIDOf(rec, saved)] = true
+			switch {
+			case saved.Expires == 0:
+			case rec.Expires > saved.Expires:
+				r.extendedLeases[recordIDOf(rec, saved)] = rec.Expires
+			case rec.Expires == 0 && saved.Owner == rec.Owner:
+				r.extendedLeases[recordIDOf(rec, saved)] = 0
+				permanent++
 			}
 		})
 		if err != nil {
 			return err
 		}
-		if n := len(r.permanent) - before; n > 0 {
+		if permanent > 0 {
 			printNotice(r.c, "restore: warning: zone %s has %s without the lease of the backup; a restore does not end permanent records",
-				zone.Apex, operator.Count(n, "record"))
+				zone.Apex, operator.Count(permanent, "record"))
 		}
 	}
 	return nil

@@ -130,8 +130,8 @@ func (r *restorer) eachSavedServedRecord(ctx context.Context, zone *savedZone, f
 func (r *restorer) restoreClaims(ctx context.Context, zone *savedZone) error {
 	changes := newClaimChanges(r.level, r.clocks.Now().Earliest)
 	err := r.eachSavedRecord(ctx, zone, func(rec *claimedRecord, saved record.Claim) {
-		if r.permanent[recordIDOf(rec, saved)] {
-			saved.Expires = rec.Expires
+		if end, ok := r.extendedLeases[recordIDOf(rec, saved)]; ok {
+			saved.Expires = max(end, rec.Expires)
 		}
 		changes.add(rec, saved)
 	})

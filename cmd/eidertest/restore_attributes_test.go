@@ -51,7 +51,13 @@ func TestRestoreKeepsDisabledRecordsWithTheirClaims(t *testing.T) {
 			t.Errorf("after %s, the owners are\n%swant\n%sreverse zone: %s", after, got, owners, zone)
 		}
 	}
+	patch(ownersZonePath+"?owner=dhcp&expires=9h", "off.zone.test.", "A", "192.0.2.1", false)
+	renewed := run(t, c, "record", "list", "off.zone.test")
+	check("a renewal")
 	patch(ownersZonePath+"?owner=dhcp", "off.zone.test.", "A", "192.0.2.1", false)
+	if got := run(t, c, "record", "list", "off.zone.test"); got != renewed {
+		t.Errorf("the renewed lease is lost: %s", got)
+	}
 	runLines(t, c, "owner release --from dhcp")
 	admin.checkOwnerRequests(ownerRequest{
 		"a removal", "PATCH", reversePath, `{"rrsets":[{"name":"` + ptr + `","type":"PTR","changetype":"DELETE"}]}`, 204, "",
