@@ -44,7 +44,7 @@ func actionRoute[In, Out any](method, path, summary string, status int, action f
 	}
 	return endpoint.NewRoute(method, path, tokens.Admin, summary, nil, requestBody, responseBody, status, func(c *endpoint.Call) error {
 		var in In
-		if c.R.Method == http.MethodPost && c.R.ContentLength != 0 {
+		if requestBody != nil && c.R.ContentLength != 0 {
 			if err := c.ReadJSON(&in); err != nil {
 				return err
 			}

@@ -304,6 +304,9 @@ type preconditionBody struct {
 	Records *[]string `json:"records"` // null or empty: the RRset must not exist
 }
 
+// RejectUnknownMembers makes endpoint.BoundedList decode preconditions strictly.
+func (preconditionBody) RejectUnknownMembers() {}
+
 func (b *preconditionBody) precondition() (p record.Precondition, err error) {
 	if b.Zone != "" || b.Serial != nil {
 		hasRRset := b.Name != "" || b.Type != "" || b.Records != nil && len(*b.Records) > 0

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"errors"
+	"io"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
@@ -95,11 +97,31 @@ func (r *Route) Check(env *Env, req *http.Request) error {
 	if r.HasParameter("wait") && wait != "" && wait != "all" && wait != "secondaries" {
 		return Invalidf("wait: invalid value %.40q, expected all or secondaries; nothing was changed", wait)
 	}
+	if isStrict && r.HasParameter("wait") && query.Get("within") != "" && wait != "secondaries" {
+		return Invalidf("within: only possible with wait=secondaries; nothing was changed")
+	}
 	if r.HasParameter("within") {
 		_, err := parseWithin(query)
 		return err
 	}
 	return nil
+}
+
+// maxEmptyBody is the maximum length in bytes of a body without content.
+const maxEmptyBody = 256
+
+// checkNoBody rejects a body with content if a route of the Eider API would ignore it. Generated
+// clients send {} or null.
+func (r *Route) checkNoBody(w http.ResponseWriter, req *http.Request) error {
+	if r.In != nil || req.ContentLength == 0 || !isEiderAPI(req) {
+		return nil
+	}
+	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(bodyTimeout)) // fails with a test recorder
+	body, err := io.ReadAll(http.MaxBytesReader(w, req.Body, maxEmptyBody))
+	if text := strings.Join(strings.Fields(string(body)), ""); err == nil && (text == "" || text == "{}" || text == "null") {
+		return nil
+	}
+	return Invalidf("%s %s takes no body; valid query parameters: %s; nothing was changed", r.Method, r.Path, r.parameterNames())
 }
 
 // parameterNames lists the query parameters for a message.
@@ -120,6 +142,9 @@ func (r *Route) SkipLeaderCheck() *Route {
 
 // Serve runs the handler for an authorized caller. The handler calls releaseSlot before a long wait.
 func (r *Route) Serve(env *Env, w http.ResponseWriter, req *http.Request, caller operator.Caller, releaseSlot func()) error {
+	if err := r.checkNoBody(w, req); err != nil {
+		return err
+	}
 	if env.Admin != nil {
 		if err := env.Admin.ConfirmCaller(req, &r.Route, caller, WriteLeaderWait); err != nil {
 			return ChangeError(err)
