@@ -33,7 +33,7 @@ func TestLimitsInManual(t *testing.T) {
 		{"access.md", "| TSIG keys | N |", record.MaxAccess},
 		{"access.md", "with a role | N |", config.MaxRoles},
 		{"access.md", "in the list | N |", record.MaxSessions},
-		{"access.md", "token or operator | N |", tokens.MaxIdentitySessions},
+		{"access.md", "token or operator | N |", tokens.MaxIdentitySessions - 1}, // one entry replaces the ended sessions
 		{"dynamic-update.md", "at most N rules", record.MaxAccess},
 		{"openid.md", "at most N of them", config.MaxRoles},
 		{"records.md", "at most N records", store.MaxSetRecords},
