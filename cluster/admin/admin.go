@@ -69,6 +69,10 @@ type Options struct {
 	RotateCookies func(ctx context.Context) (record.Result, error) // replaces the secrets of DNS Cookies
 	Reload        func() (client.Reloaded, error)                  // reloads the configuration; nil: unavailable
 
+	// CheckChange returns an error if Proposer would refuse a change before it proposes it. Previews
+	// call it. Nil: no such checks.
+	CheckChange func(*record.Change) error
+
 	Version  string        // of Eider
 	AutoZone bool          // create a zone when a record is added outside all zones
 	Timeout  time.Duration // of a change; 0: DefaultTimeout
@@ -95,6 +99,7 @@ type Server struct {
 	transfers     Puller
 	catalogs      Catalogs
 	signer        Signer
+	checkChange   func(*record.Change) error
 	checks        Checks
 	aliases       Aliases
 	secondaries   SecondaryTracker
@@ -141,7 +146,7 @@ func New(o Options) (*Server, error) {
 	s := &Server{
 		proposer: o.Proposer, reader: o.Reader, wait: o.Wait, readIndex: o.ReadIndex, localStatus: o.Local, nodes: o.Nodes,
 		members: o.Members, access: o.Access, audit: o.Audit, transfers: o.Puller, catalogs: o.Catalogs, signer: o.Signer, checks: o.Checks,
-		aliases: o.Aliases, secondaries: o.Arrivals, backup: o.Backup, rotateCookies: o.RotateCookies, reload: o.Reload,
+		aliases: o.Aliases, secondaries: o.Arrivals, backup: o.Backup, rotateCookies: o.RotateCookies, reload: o.Reload, checkChange: o.CheckChange,
 		version: o.Version, timeout: o.Timeout, scaleTimeout: o.Patience, log: cmp.Or(o.Log, slog.New(slog.DiscardHandler)),
 		collector:    monitor.Collector{Reader: o.Reader, Queries: o.Queries, Traffic: o.Traffic},
 		observer:     tail.Observer{Reader: o.Reader, Tap: o.Tap},

@@ -35,6 +35,9 @@ func (s *Server) PreviewChange(view operator.Reader, caller operator.Caller, c r
 	if err != nil {
 		return record.Result{}, nil, err
 	}
+	if res, refused := s.previewCheck(&c); refused {
+		return res, nil, nil
+	}
 	if err := adaptToLevel(view, &c); err != nil {
 		return record.Result{}, nil, err
 	}
@@ -98,6 +101,10 @@ func (p *Preview) Propose(ctx context.Context, changes []record.Change) (out []r
 		if changes[i], err = p.server.authorizeChange(operator.CallerOf(p.ctx), changes[i]); err != nil {
 			return out, err
 		}
+		if res, refused := p.server.previewCheck(&changes[i]); refused {
+			out = append(out, res)
+			continue
+		}
 		if err := adaptToLevel(p.view, &changes[i]); err != nil {
 			return out, err
 		}
@@ -115,6 +122,17 @@ func (p *Preview) Propose(ctx context.Context, changes []record.Change) (out []r
 		}
 	}
 	return out, nil
+}
+
+// previewCheck reports whether Options.CheckChange refuses a change, and the result.
+func (s *Server) previewCheck(c *record.Change) (res record.Result, refused bool) {
+	if s.checkChange == nil {
+		return res, false
+	}
+	if err := s.checkChange(c); err != nil {
+		return record.Result{Status: record.Refused, Cause: record.CauseRule, Reason: err.Error()}, true
+	}
+	return res, false
 }
 
 // previewSigning reports whether the signer would refuse a change after the preceding ones, and the

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -70,7 +71,7 @@ func printChecks(ctx context.Context, c *cli.Context, node *client.Client, _ str
 	fmt.Fprintln(w, "ADDRESS\tCHECK\tSTATE\tSINCE\tBY\tNODES\tNAMES\tERROR")
 	for i := range all {
 		a := &all[i]
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", a.Address, orDash(a.Check), a.State, formatSince(a), orDash(a.By), orDash(formatNodeStates(a.Nodes)), firstNames(namesWithWeight(a)), orDash(a.Note+a.Error))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", a.Address, orDash(a.Check), a.State, formatSince(a), orDash(a.By), orDash(formatNodeStates(a.Nodes)), firstNames(namesWithWeight(a)), orDash(cmp.Or(a.Note, a.Error)))
 	}
 	return w.Flush()
 }

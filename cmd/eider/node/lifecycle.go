@@ -131,6 +131,7 @@ func (n *Node) start(ctx context.Context) error {
 	n.clock = leases.NewClock(func(ctx context.Context) { n.clockOffset(ctx) })
 	n.proposer.startLeases = n.startLeases
 	n.proposer.check = n.checkChange
+	n.proposer.notePools = n.noteRestoredPools
 	n.proposer.validator = n.newValidator()
 	n.proposer.signatures = &soaSignatureCheck{view: func() *store.View { return n.store.View() }, log: n.log}
 	if err = n.openCertificates(); err != nil {

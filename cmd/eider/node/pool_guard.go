@@ -2,10 +2,12 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"net/netip"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -188,6 +190,44 @@ func checkChangedPools(may func(*record.Pool) error, c *record.Change) error {
 				if err := may(&p); err != nil {
 					return err
 				}
+			}
+		}
+	}
+	return nil
+}
+
+// noteRestoredPools adds a note to the result of each change that restored a version of a zone with
+// a pool that is not allowed. A refusal would lose the zone, whose pools cannot be edited before.
+func (n *Node) noteRestoredPools(changes []record.Change, results []record.Result) []record.Result {
+	for i := range results {
+		for _, op := range changes[i].Ops {
+			if op.Kind != record.OpZoneUndelete && op.Kind != record.OpZoneReturn || results[i].Status != record.OK {
+				continue
+			}
+			if err := n.checkZonePools(op.Owner); err != nil {
+				results = slices.Clone(results) // other goroutines may use the results
+				results[i].Reason = strings.TrimPrefix(results[i].Reason+"; "+err.Error(), "; ")
+			}
+		}
+	}
+	return results
+}
+
+// checkZonePools returns an error for the first pool of a zone that is not allowed.
+func (n *Node) checkZonePools(apex record.Name) error {
+	view := n.store.View()
+	defer view.Close()
+	zone, ok := view.FindZone(apex)
+	if !ok {
+		return nil
+	}
+	for source := range view.AddressSourcesOf(zone) {
+		if source.Type != record.TypePool {
+			continue
+		}
+		if p, err := record.ParsePool(string(source.RData)); err == nil {
+			if err := n.checkPool(&p); err != nil {
+				return fmt.Errorf("the POOL of %s is not probed and does not fail over: %w", source.Owner, err)
 			}
 		}
 	}

@@ -26,6 +26,7 @@ type deferredProposer struct {
 	notify     func(ctx context.Context, apex record.Name) error // notifies the secondaries of a zone
 
 	startLeases func(context.Context, []record.Change) ([]record.Change, error)
+	notePools   func([]record.Change, []record.Result) []record.Result
 }
 
 func newDeferredProposer() *deferredProposer { return &deferredProposer{ready: make(chan struct{})} }
@@ -84,6 +85,7 @@ func (l *deferredProposer) Propose(ctx context.Context, changes []record.Change)
 		})
 	}
 	results = operator.CorrectedReasons(l.signatures.addNotes(results))
+	results = l.notePools(changes, results)
 	l.audit.LogChanges(ctx, changes, results, err)
 	l.notifySecondaries(ctx, changes, results)
 	return results, err

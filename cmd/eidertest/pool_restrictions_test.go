@@ -1,0 +1,45 @@
+package eidertest_test
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+func TestForbiddenPoolInUndeleteAndDryRun(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, map[string]any{"check_allow": []string{"127.0.0.1/32"}})
+	node := c.Nodes[0]
+	ports, err := eidertest.FreePorts(1)
+	must(t, err)
+	pool := fmt.Sprintf("127.0.0.1 check=tcp:%d", ports[0])
+	wantLine(t, node, "ADD: p.zone.test. 60 POOL "+pool, "OK")
+	run(t, c, "zone", "delete", "zone.test")
+	must(t, node.Top(map[string]any{"check_allow": []string{}}))
+	runEider(t, c, "config", "reload")
+
+	if out := run(t, c, "zone", "undelete", "zone.test"); !strings.Contains(out, "the POOL of p.zone.test. is not probed") {
+		t.Errorf("zone undelete: %s", out)
+	}
+	var out string
+	must(t, eidertest.Until("the node has skipped a probe", func() bool {
+		out = run(t, c, "check", "--json")
+		return strings.Contains(out, "not probed: check_allow")
+	}))
+	if out = run(t, c, "check"); strings.Contains(out, "addressnot") {
+		t.Errorf("check: %s", out)
+	}
+
+	a := apiClient{t, node, apiToken(t, c, "robot", "admin")}
+	for path, body := range map[string]string{
+		"/eider/v1/changes?dry_run=1":                           `{"ops":[{"do":"add","name":"q.zone.test.","type":"POOL","records":["` + pool + `"]}]}`,
+		"/eider/v1/zones/zone.test/import?dry_run=1&mode=merge": "q.zone.test. 60 POOL " + pool + "\n",
+	} {
+		if status, text, _ := a.do("POST", path, body); status != http.StatusUnprocessableEntity || !strings.Contains(text, "check_allow") {
+			t.Errorf("%s: %d %s", path, status, text)
+		}
+	}
+}
