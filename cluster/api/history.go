@@ -85,6 +85,7 @@ func listChanges(c *endpoint.Call, apex record.Name) error {
 		}
 		last = e.Index
 		endpoint.HideOthersAttributes(view, &e)
+		endpoint.HideClosedNames(view, &e, false)
 		lines += len(e.Changes) + len(e.Attributes)
 		out.Changes = append(out.Changes, e)
 	}
@@ -119,6 +120,7 @@ func getDiff(c *endpoint.Call) error {
 	if err != nil {
 		return endpoint.Invalidf("%v", err)
 	}
+	endpoint.HideClosedNames(view, &diff, true)
 	return c.WriteJSON(http.StatusOK, diff)
 }
 

@@ -101,7 +101,7 @@ func getLookup(c *endpoint.Call, view operator.Reader) error {
 	}
 	q.IsVisible = func(owner record.Name, t record.Type) bool {
 		z, ok := record.ZoneFor(endpoint.Unrestricted(view), owner, t)
-		return !c.IsRestricted() || ok && endpoint.IsZoneVisible(view, z.Apex)
+		return !c.IsRestricted() || ok && endpoint.IsZoneVisible(view, z.Apex) && !endpoint.HasClosedNames(view, z.Apex, owner, t)
 	}
 	out, err := c.Inspector.Lookup(c.R.Context(), q)
 	if err != nil {

@@ -31,7 +31,8 @@ type Audiences interface {
 	// As returns the zones as the clients of a DNS view see them.
 	As(view string) lookup.Reader
 	// MayQuery reports whether all clients of an audience may query the zone with this apex key.
-	// Secondaries are clients, too; it suffices that they may transfer that zone.
+	// Secondaries are clients, too; it suffices that they may transfer that zone. So are tokens and
+	// users that may write an ALIAS; they must be able to read that zone over HTTP.
 	MayQuery(a record.Audience, apexKey []byte) bool
 }
 

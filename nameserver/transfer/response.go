@@ -231,7 +231,7 @@ func (a *session) sendUDP(view View, diffs iter.Seq[store.Diff]) error {
 		return a.sendSOA()
 	}
 	c, ok := condense(a.soa.owner, diffs, maxCondenseBytesUDP)
-	if !ok || !c.isBetterThanAXFR(view, a.zone) {
+	if !ok || !c.isBetterThanAXFR(view, a.zone) || a.mayRevealClosedData(view) {
 		return a.sendSOA()
 	}
 	a.packer = a.server.pool.Get().(*packer)

@@ -329,7 +329,7 @@ func (a *session) buildIXFR(view View, diffs iter.Seq[store.Diff]) (c ixfrBody, 
 	if c, ok = condense(a.soa.owner, diffs, maxCondenseBytes); !ok {
 		c = measureDiffs(a.soa.owner, diffs)
 	}
-	return c, c.isBetterThanAXFR(view, a.zone)
+	return c, c.isBetterThanAXFR(view, a.zone) && !a.mayRevealClosedData(view)
 }
 
 // acquireSlot waits for a free slot of the client and of the Server, up to slotWait.

@@ -69,7 +69,7 @@ func (v *restrictedView) RRsets(zone uint32, from record.Name) iter.Seq[record.R
 	}
 	sets := v.Reader.RRsets(zone, from)
 	if apex == "" || !v.writerIn(apex).Limited {
-		return sets
+		return WithoutClosedNames(v, apex, sets)
 	}
 	return func(yield func(record.RRset) bool) {
 		id := v.writerIn(apex).ID
@@ -151,7 +151,7 @@ func (v *restrictedView) Notes(apex, from record.Name) iter.Seq[store.NotedSet] 
 
 // ClaimsOf returns the claims of the visible records of an RRset. operator.ClaimsOf uses it.
 func (v *restrictedView) ClaimsOf(apex, name record.Name, t record.Type) record.Claims {
-	return visibleClaims(v.writerIn(apex), operator.ClaimsOf(v.Reader, apex, name, t))
+	return v.visibleClaims(v.writerIn(apex), t, operator.ClaimsOf(v.Reader, apex, name, t))
 }
 
 // Claims iterates over the claims of the visible records of a zone. operator.Claims uses it.
@@ -159,15 +159,15 @@ func (v *restrictedView) Claims(apex, from record.Name) iter.Seq[store.ClaimedSe
 	return func(yield func(store.ClaimedSet) bool) {
 		w := v.writerIn(apex)
 		for set := range operator.Claims(v.Reader, apex, from) {
-			if set.Claims = visibleClaims(w, set.Claims); len(set.Claims) > 0 && !yield(set) {
+			if set.Claims = v.visibleClaims(w, set.Type, set.Claims); len(set.Claims) > 0 && !yield(set) {
 				return
 			}
 		}
 	}
 }
 
-func visibleClaims(w record.Writer, list record.Claims) record.Claims {
-	return slices.DeleteFunc(list, func(c record.Claim) bool { return w.Limited && c.Owner != w.ID })
+func (v *restrictedView) visibleClaims(w record.Writer, t record.Type, list record.Claims) record.Claims {
+	return slices.DeleteFunc(list, func(c record.Claim) bool { return w.Limited && c.Owner != w.ID || v.isClosedClaim(t, c) })
 }
 
 // IsChangeVisible reports whether the view may reveal a change of a zone. owner is that of the
@@ -245,12 +245,16 @@ func (c *Call) isConflict(view *restrictedView, op *record.Op) bool {
 // widenPrecondition replaces a precondition that holds for the visible records of an RRset with one
 // for all its records, since the state machine compares all of them.
 func (v *restrictedView) widenPrecondition(pre *record.Precondition) {
-	if pre.Kind != record.PreRRsetEquals && pre.Kind != record.PreRRsetAbsent || !v.writerIn(pre.Zone).Limited {
+	comparesRRset := pre.Kind == record.PreRRsetEquals || pre.Kind == record.PreRRsetAbsent
+	if !comparesRRset || !v.writerIn(pre.Zone).Limited && !HasClosedNames(v, pre.Zone, pre.Owner, pre.Type) {
 		return
 	}
 	zone, _ := record.ZoneAt(v, pre.Zone)
 	all := draft.RRsetIn(v.Reader, zone.ID, pre.Owner, pre.Type).Data
 	own := ownedBy(v.writerIn(zone.Apex).ID, v.ClaimsOf(zone.Apex, pre.Owner, pre.Type), pre.Type, all)
+	if !v.writerIn(zone.Apex).Limited {
+		own = draft.RRsetIn(v, zone.ID, pre.Owner, pre.Type).Data
+	}
 	if len(all) == 0 || isZoneData(zone.Apex, pre.Owner, pre.Type) || !sameRecords(pre.Type, own, pre.Data) {
 		return
 	}

@@ -36,7 +36,7 @@ func (c *Call) Restrict(view operator.Reader) operator.Reader {
 	}
 	rules, identity := c.Rules(view), c.AccessIdentity()
 	return &restrictedView{
-		Reader: view, rules: rules,
+		Reader: view, rules: rules, identity: identity,
 		isVisible: func(apex record.Name) bool { return rules.Allows(identity, access.Update, apex, "", 0) },
 		writerIn:  func(apex record.Name) record.Writer { return rules.Writer(identity, apex) },
 	}
@@ -47,6 +47,7 @@ func (c *Call) Restrict(view operator.Reader) operator.Reader {
 type restrictedView struct {
 	operator.Reader
 	rules     *access.Snapshot
+	identity  access.Client
 	isVisible func(apex record.Name) bool
 	writerIn  func(apex record.Name) record.Writer // the limit to own records (limited_access.go)
 	onlyName  record.Name                          // see AtName; empty: all names
@@ -133,6 +134,7 @@ func visibleEntries(view operator.Reader, entries []history.ChangeEntry) []histo
 	})
 	for i := range entries {
 		HideOthersAttributes(view, &entries[i])
+		HideClosedNames(view, &entries[i], false)
 	}
 	return entries
 }

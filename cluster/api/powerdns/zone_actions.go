@@ -70,7 +70,7 @@ func getExport(c *endpoint.Call, state operator.Reader, z record.Zone) error {
 	}
 	sets := state.RRsets(z.ID, "")
 	if viewName := pathViewName(c); viewName != "" && !endpoint.IsLimited(state, z.Apex) {
-		sets = servedRRsets(endpoint.Unrestricted(state), z, viewName)
+		sets = endpoint.WithoutClosedNames(state, z.Apex, servedRRsets(endpoint.Unrestricted(state), z, viewName))
 	}
 	if err == nil {
 		err = zonefile.Format(out, z.Apex, sets) // without comments, as PowerDNS does

@@ -98,5 +98,5 @@ func (v aliasView) MayQuery(a record.Audience, apexKey []byte) bool {
 			prefixes = view.Prefixes
 		}
 	}
-	return rules.OpenToAudience(a, prefixes, apexKey)
+	return rules.OpenToAudience(a, prefixes, apexKey) && rules.OpenToAliasWriters(a.Zone, apexKey)
 }

@@ -1,0 +1,93 @@
+package endpoint
+
+import (
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Automatic PTR records copy names from forward zones. A caller of role rules does not see those
+// from a closed zone that it may not read. The records are still served to DNS clients.
+
+// closedNameText replaces such a name in the history.
+const closedNameText = "(hidden)"
+
+// isClosedName reports whether a name is in a closed zone that the caller may not read.
+func (v *restrictedView) isClosedName(name record.Name) bool {
+	zone, _ := v.Reader.ZoneOf(name)
+	return v.rules.IsNameClosedTo(v.identity, name, zone.Apex)
+}
+
+// isClosedClaim reports whether a claim is that of an automatic PTR record with such a name.
+func (v *restrictedView) isClosedClaim(t record.Type, c record.Claim) bool {
+	return t == record.TypePTR && c.Owner == record.OwnerReverse && v.isClosedName(record.Name(c.RData))
+}
+
+// HasClosedNames reports whether an RRset has automatic PTR records that the view hides.
+func HasClosedNames(view operator.Reader, apex, name record.Name, t record.Type) bool {
+	v, restricted := view.(*restrictedView)
+	return restricted && t == record.TypePTR &&
+		slices.ContainsFunc(operator.ClaimsOf(v.Reader, apex, name, t), func(c record.Claim) bool { return v.isClosedClaim(t, c) })
+}
+
+// WithoutClosedNames returns the RRsets of a zone without the automatic PTR records that the view
+// hides.
+func WithoutClosedNames(view operator.Reader, apex record.Name, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
+	v, restricted := view.(*restrictedView)
+	if !restricted {
+		return sets
+	}
+	return func(yield func(record.RRset) bool) {
+		for set := range sets {
+			if v.isPastEnd(set.Owner) {
+				return
+			}
+			if HasClosedNames(v, apex, set.Owner, set.Type) {
+				claims := operator.ClaimsOf(v.Reader, apex, set.Owner, set.Type)
+				isClosed := func(d []byte) bool { return v.isClosedClaim(set.Type, claims.Of(set.Type, d)) }
+				if set.Data, set.Sigs = slices.DeleteFunc(slices.Clone(set.Data), isClosed), nil; len(set.Data) == 0 {
+					continue
+				}
+			}
+			if !yield(set) {
+				return
+			}
+		}
+	}
+}
+
+// HideClosedNames replaces the closed names of PTR records in a change, except in records that are
+// known to be manual. Earlier changes do not record the owners of removed records, and the
+// difference between two serials (isSummary) has no owners at all.
+func HideClosedNames(view operator.Reader, e *history.ChangeEntry, isSummary bool) {
+	v, restricted := view.(*restrictedView)
+	if !restricted {
+		return
+	}
+	hide := func(t string, owner record.OwnerID, mayBeAutomatic bool, rdata *string) {
+		if t != "PTR" || owner != record.OwnerReverse && (owner != "" || !mayBeAutomatic) {
+			return
+		}
+		if name, err := record.ParseName(*rdata); err == nil && v.isClosedName(name) {
+			*rdata = closedNameText
+		}
+	}
+	allMayBeAutomatic := isSummary || e.Start || e.OwnerID == record.OwnerReverse
+	removed := map[[2]string]bool{} // a new TTL adds them again, without their owners
+	for i := range e.Changes {
+		l := &e.Changes[i]
+		key := [2]string{strings.ToLower(l.Owner), l.RData}
+		if l.Sign == "-" && l.Type == "PTR" {
+			removed[key] = true
+		}
+		hide(l.Type, l.OwnerID, allMayBeAutomatic || removed[key], &l.RData)
+	}
+	for i := range e.Attributes {
+		l := &e.Attributes[i]
+		hide(l.Type, l.OwnerID, false, &l.RData)
+	}
+}
