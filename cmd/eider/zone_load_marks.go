@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -34,7 +36,8 @@ func automaticPTRKeeper(ctx context.Context, node *client.Client) func(record.Na
 }
 
 // restoreMarks gives the records of a loaded zone the owners and leases with which its file marks
-// them. It shortens no lease. A lease that has ended since the dump ends again at once.
+// them. It shortens no lease, and gives none to a record that was permanent before the load. A lease
+// that has ended since the dump ends again at once.
 func restoreMarks(ctx context.Context, c *cli.Context, node *client.Client, loaded *zoneload.Loaded) error {
 	type recordKey struct{ name, t, data string }
 	keyOf := func(name record.Name, t, data string) recordKey { return recordKey{string(name.Lower()), t, data} }
@@ -48,7 +51,8 @@ func restoreMarks(ctx context.Context, c *cli.Context, node *client.Client, load
 	if err != nil {
 		return err
 	}
-	changes := newClaimChanges(level, time.Now())
+	changes, permanent := newClaimChanges(level, time.Now()), 0
+	newRecords := sync.OnceValues(func() (func(history.Record) bool, error) { return addedByLoad(ctx, node, loaded) })
 	_, err = node.Records(ctx, client.Filter{Zone: loaded.Zone}, func(rec history.Record) error {
 		name, _ := record.ParseName(rec.Owner) // was formatted from a name
 		rr := marked[keyOf(name, rec.Type, rec.RData)]
@@ -57,13 +61,60 @@ func restoreMarks(ctx context.Context, c *cli.Context, node *client.Client, load
 		}
 		current := listedClaim(&rec, rr.Data)
 		wanted := record.Claim{RData: rr.Data, Owner: rr.Mark.Owner, Expires: cmp.Or(rr.Mark.Expires, current.Expires), Shared: rr.Mark.Shared}
+		if wanted.Expires != 0 && current.Expires == 0 {
+			switch isNew, err := newRecords(); {
+			case err != nil:
+				wanted.Expires = 0
+				changes.err = fmt.Errorf("leases were not restored, since the records that the load has added are unknown: %w", err)
+			case !isNew(rec):
+				wanted.Expires = 0
+				permanent++
+			}
+		}
 		changes.add(&claimedRecord{loaded.Zone, rr.Owner, rr.Type, rec.TTL, current}, wanted)
 		return nil
 	})
 	if err != nil {
 		return err
 	}
+	if permanent > 0 {
+		printNotice(c, "%s: records that the file marks as leased stay permanent, as they were before the load: %d", loaded.Zone, permanent)
+	}
 	return changes.apply(func(list []record.Change) ([]record.Result, error) {
 		return changeOptions(c).WrapProposer(node).Propose(ctx, list)
 	})
+}
+
+// addedByLoad returns a function that reports whether a load has added a record to its zone.
+func addedByLoad(ctx context.Context, node *client.Client, loaded *zoneload.Loaded) (func(history.Record) bool, error) {
+	keyOf := func(rec history.Record) string { return strings.ToLower(rec.Owner + " " + rec.Type + " " + rec.RData) }
+	balance := map[string]int{} // a record with another TTL is both removed and added
+	isAdded := func(rec history.Record) bool { return balance[keyOf(rec)] > 0 }
+	if loaded.Unchanged {
+		return isAdded, nil
+	}
+	var load *history.ChangeEntry
+	_, err := node.Changes(ctx, history.Filter{Zone: loaded.Zone}, func(e history.ChangeEntry) error {
+		if e.Index == loaded.Index && e.To == loaded.Serial {
+			load = &e
+		}
+		return nil
+	})
+	switch {
+	case err != nil:
+		return nil, err
+	case load == nil:
+		return nil, errors.New("the history does not contain the load")
+	case load.From == 0 || load.Again: // the zone did not exist
+		return func(history.Record) bool { return true }, nil
+	}
+	_, err = node.Diff(ctx, loaded.Zone, load.From, &load.To, func(l history.DiffLine) error {
+		if l.Sign == "+" {
+			balance[keyOf(l.Record)]++
+		} else {
+			balance[keyOf(l.Record)]--
+		}
+		return nil
+	})
+	return isAdded, err
 }
