@@ -97,8 +97,13 @@ func postChanges(c *endpoint.Call) error {
 	}
 	change := record.Change{Reason: body.Reason}
 	var errs endpoint.ErrorList
+	level := uint16(0)
+	if here := c.Backend.Here(); here != nil {
+		level = operator.FeatureLevel(here)
+		here.Close()
+	}
 	for i := range body.Expect {
-		pre, err := body.Expect[i].precondition()
+		pre, err := body.Expect[i].precondition(level)
 		errs.Add(fmt.Sprintf("expect[%d]", i), err)
 		change.Pre = append(change.Pre, pre)
 	}
@@ -301,13 +306,21 @@ type preconditionBody struct {
 	Serial  *uint32   `json:"serial"`
 	Name    string    `json:"name"`
 	Type    string    `json:"type"`
-	Records *[]string `json:"records"` // null or empty: the RRset must not exist
+	Records *[]string `json:"records"`       // null or empty: the RRset must not exist
+	TTL     *uint32   `json:"ttl,omitempty"` // of the records
+
+	// These describe an RRset in responses, which clients send back. They are not compared.
+	By       string             `json:"by,omitempty"`
+	Time     string             `json:"time,omitempty"`
+	Comments []endpoint.Comment `json:"comments,omitempty"`
+	Claims   []endpoint.Claim   `json:"claims,omitempty"`
+	Answered []string           `json:"answered,omitempty"`
 }
 
 // RejectUnknownMembers makes endpoint.BoundedList decode preconditions strictly.
 func (preconditionBody) RejectUnknownMembers() {}
 
-func (b *preconditionBody) precondition() (p record.Precondition, err error) {
+func (b *preconditionBody) precondition(level uint16) (p record.Precondition, err error) {
 	if b.Zone != "" || b.Serial != nil {
 		hasRRset := b.Name != "" || b.Type != "" || b.Records != nil && len(*b.Records) > 0
 		if b.Zone == "" || b.Serial == nil || hasRRset {
@@ -324,7 +337,11 @@ func (b *preconditionBody) precondition() (p record.Precondition, err error) {
 		return record.Precondition{Kind: record.PreRRsetAbsent, Owner: owner, Type: t}, nil
 	}
 	data, err := parseRecords(owner, t, *b.Records, false)
-	return record.Precondition{Kind: record.PreRRsetEquals, Owner: owner, Type: t, Data: data}, err
+	p = record.Precondition{Kind: record.PreRRsetEquals, Owner: owner, Type: t, Data: data}
+	if b.TTL != nil && *b.TTL != 0 && t != record.TypeView && level >= record.CorrectedLevel { // generated clients send 0
+		p.Kind, p.Serial = record.PreRRsetAndTTL, *b.TTL
+	}
+	return p, err
 }
 
 // createZoneOps returns the ops of a create-zone step.

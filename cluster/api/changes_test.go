@@ -36,7 +36,7 @@ func TestUnknownInputIsRejected(t *testing.T) {
 		{"force in delete", "POST", changes, step(`"do":"delete","force":true}]}`), 422, "force=1"},
 		{"a serial of an RRset", "POST", changes, step(`"do":"delete"}],"expect":[{"name":"b.example.org.","type":"A","serial":9}]}`), 422, "a zone with its serial"},
 		{"misspelled records of a precondition", "POST", changes, step(`"do":"delete"}],"expect":[{"name":"b.example.org.","type":"A","record":["192.0.2.1"]}]}`), 422, `\"record\"`},
-		{"a TTL in a precondition", "POST", changes, step(`"do":"delete"}],"expect":[{"name":"b.example.org.","type":"A","ttl":1}]}`), 422, `\"ttl\"`},
+		{"a misspelled TTL in a precondition", "POST", changes, step(`"do":"delete"}],"expect":[{"name":"b.example.org.","type":"A","tll":1}]}`), 422, `\"tll\"`},
 		{"dry_run in the body", "POST", "/eider/v1/zones/example.org/rollback?serial=1", `{"dry_run":true}`, 422, "takes no body"},
 		{"a filter in the body", "GET", changes, `{"zone":"example.org"}`, 422, "takes no body"},
 		{"an empty object as the body", "GET", changes, "{ }\n", 200, "changes"},
@@ -54,7 +54,7 @@ func TestUnknownInputIsRejected(t *testing.T) {
 		{"invalid value of wait", "POST", changes + "?wait=every", step(`"do":"delete"}]}`), 422, "every"},
 		{"misspelled dry_run in the PowerDNS API", "PATCH", zones + "/example.org.?dry-run=1", patch, 422, "dry_run"},
 		{"If-Match for a missing zone", "POST", zones, `{"name":"new.test.","kind":"Native","nameservers":["ns."]}`, 412, "zone new.test. does not exist"},
-		{"current records after a failed precondition", "POST", changes, step(`"do":"delete"}],"expect":[{"name":"a.example.org.","type":"A","records":["192.0.2.1"]}]}`), 412, `"192.0.2.2"`},
+		{"current records after a failed precondition", "POST", changes, step(`"do":"delete"}],"expect":[{"name":"a.example.org.","type":"A","ttl":60,"records":["192.0.2.1"],"by":"x"}]}`), 412, `"192.0.2.2"`},
 		{"a route that only *admin.Server supports", "DELETE", "/eider/v1/checks/192.0.2.1", "", 404, "does not support"},
 		{"extra members and parameters of PowerDNS clients", "PATCH", zones + "/example.org.?rectify=true", `{"id":"x",` + patch[1:], 204, ""},
 	} {

@@ -189,3 +189,15 @@ func TestOwnersInSignedZone(t *testing.T) {
 	}
 	eider("dnssec", "check", "zone.test")
 }
+
+func TestExpectComparesTheTTL(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, nil)
+	run(t, c, "record", "add", "a.zone.test", "60", "A", "192.0.2.1")
+	const body = `{"ops":[{"do":"delete","name":"a.zone.test.","type":"A"}],` +
+		`"expect":[{"name":"a.zone.test.","type":"A","ttl":%d,"records":["192.0.2.1"],"by":"x"}]}`
+	apiClient{t, c.Nodes[0], apiToken(t, c, "robot", "admin")}.checkOwnerRequests(
+		ownerRequest{"another TTL", "POST", "/eider/v1/changes", fmt.Sprintf(body, 5), 412, `"ttl":60`},
+		ownerRequest{"the same TTL", "POST", "/eider/v1/changes", fmt.Sprintf(body, 60), 200, ""},
+	)
+}

@@ -245,7 +245,7 @@ func (c *Call) isConflict(view *restrictedView, op *record.Op) bool {
 // widenPrecondition replaces a precondition that holds for the visible records of an RRset with one
 // for all its records, since the state machine compares all of them.
 func (v *restrictedView) widenPrecondition(pre *record.Precondition) {
-	comparesRRset := pre.Kind == record.PreRRsetEquals || pre.Kind == record.PreRRsetAbsent
+	comparesRRset := pre.Kind == record.PreRRsetEquals || pre.Kind == record.PreRRsetAndTTL || pre.Kind == record.PreRRsetAbsent
 	if !comparesRRset || !v.writerIn(pre.Zone).Limited && !HasClosedNames(v, pre.Zone, pre.Owner, pre.Type) {
 		return
 	}
@@ -258,7 +258,9 @@ func (v *restrictedView) widenPrecondition(pre *record.Precondition) {
 	if len(all) == 0 || isZoneData(zone.Apex, pre.Owner, pre.Type) || !sameRecords(pre.Type, own, pre.Data) {
 		return
 	}
-	pre.Kind, pre.Data = record.PreRRsetEquals, nil
+	if pre.Data = nil; pre.Kind == record.PreRRsetAbsent {
+		pre.Kind = record.PreRRsetEquals
+	}
 	for _, data := range all {
 		pre.Data = append(pre.Data, bytes.Clone(data)) // the change outlives the view
 	}

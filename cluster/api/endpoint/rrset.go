@@ -81,9 +81,9 @@ func findCurrentState(view operator.Reader, pre []record.Precondition) *currentS
 			if z, ok := record.ZoneAt(view, p.Owner); ok && z.Serial != p.Serial {
 				out.Zones = append(out.Zones, zoneSerial{z.Apex.String(), z.Serial})
 			}
-		case record.PreRRsetEquals, record.PreRRsetAbsent:
+		case record.PreRRsetEquals, record.PreRRsetAndTTL, record.PreRRsetAbsent:
 			set, _, _ := operator.LookupRRset(view, p.Owner, p.Type)
-			if sameRecords(p.Type, set.Data, p.Data) {
+			if sameRecords(p.Type, set.Data, p.Data) && (p.Kind != record.PreRRsetAndTTL || set.TTL == p.Serial) {
 				continue
 			}
 			current := currentRRset{RRset: NewRRset(set)}
