@@ -107,12 +107,17 @@ func (s *Syncer) refresh(ctx context.Context, updates []*update) error {
 func (s *Syncer) Apply(ctx context.Context, plan *Plan) ([]Result, error) {
 	updates, err := s.prepare(ctx, plan)
 	if err == nil {
+		err = s.checkUndoable(ctx, updates)
+	}
+	if err == nil {
 		err = s.preview(ctx, updates)
 	}
 	if err != nil {
 		return nil, err
 	}
-	sender := draft.Sender{Proposer: operator.ChangeOptions{Force: s.Options.Force}.WrapProposer(s.Node), Patience: max(s.Patience, draft.DefaultTimeout), Signing: s.Signing}
+	trials := &trialTracker{Proposer: s.Node, ids: map[record.Name][]string{}}
+	proposer := operator.ChangeOptions{Force: s.Options.Force}.WrapProposer(trials)
+	sender := draft.Sender{Proposer: proposer, Patience: max(s.Patience, draft.DefaultTimeout), Signing: s.Signing}
 	pending := slices.Clone(updates)
 	for attempt := 1; len(pending) > 0; attempt++ {
 		propose(ctx, sender, pending)
@@ -131,7 +136,7 @@ func (s *Syncer) Apply(ctx context.Context, plan *Plan) ([]Result, error) {
 	}
 	results := make([]Result, len(updates))
 	for i, u := range updates {
-		results[i] = u.outcome()
+		results[i] = trials.withTrials(u, u.outcome())
 	}
 	return results, nil
 }
@@ -191,14 +196,22 @@ func proposeChanges(ctx context.Context, sender draft.Sender, changes []record.C
 		switch {
 		case i >= len(results):
 			u.err = err
-		case u.result.Status != record.Refused:
-			note := u.result.Reason // of the content, such as how to confirm it
-			if u.result = results[i]; u.result.Reason == "" {
-				u.result.Reason = note
-			}
+		default:
+			u.addResult(results[i])
 		}
 	}
 	return err
+}
+
+// addResult combines the result of a change with those of the preceding changes of the zone.
+func (u *update) addResult(res record.Result) {
+	switch previous := u.result; {
+	case previous.Status == record.Refused, previous.Status == record.OK && res.Status == record.Unchanged:
+	case previous.Status == record.OK && res.Status == record.OK: // adoptions have no serial
+		u.result.Index, u.result.Reason = res.Index, cmp.Or(res.Reason, previous.Reason)
+	default:
+		u.result = res
+	}
 }
 
 // lostRace reports whether a change was refused because the zone changed after it was verified.

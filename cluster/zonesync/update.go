@@ -36,7 +36,7 @@ func (u *update) changesContent() bool {
 	return slices.ContainsFunc(u.changes, func(c RRsetChange) bool { return c.changesContent() })
 }
 
-// markers returns the ops for the options of the change that updates the content.
+// markers returns the ops for the options of each change.
 func (u *update) markers() []record.Op { return u.options.WithoutForce().Ops() }
 
 func (u *update) serialPrecondition() record.Precondition {
@@ -71,7 +71,21 @@ func (u *update) contentChange() (change record.Change, ok bool, adoptions []RRs
 			return change, true, adoptions
 		}
 	}
-	return record.Change{}, false, slices.DeleteFunc(slices.Clone(u.changes), func(c RRsetChange) bool { return len(c.Adopt) == 0 })
+	_, adoptions = u.adoptionsOfLoad()
+	return record.Change{}, false, adoptions
+}
+
+// adoptionsOfLoad returns the ops with which the last change of a load adopts records, or else the
+// adoptions that must follow it, since they do not fit.
+func (u *update) adoptionsOfLoad() (ops []record.Op, following []RRsetChange) {
+	adoptions := slices.DeleteFunc(slices.Clone(u.changes), func(c RRsetChange) bool { return len(c.Adopt) == 0 })
+	if len(u.adoptionChanges(adoptions)) > 1 {
+		return nil, adoptions
+	}
+	for i := range adoptions {
+		ops = append(ops, u.adoptionOp(&adoptions[i]))
+	}
+	return ops, nil
 }
 
 // changeFor returns a change that is bound to the verified state of its RRsets. ok is false if it
@@ -146,16 +160,17 @@ func recordsAfter(c *RRsetChange) [][]byte {
 	return record.SortRData(c.Type, data)
 }
 
+func (u *update) adoptionOp(c *RRsetChange) record.Op {
+	return record.Op{Kind: record.OpAdd, Flags: u.flags() | record.OpKeepTTL, Zone: u.plan.Apex, Owner: c.Name, Type: c.Type, TTL: c.TTL, Data: c.Adopt}
+}
+
 // adoptionChanges returns changes that only give existing records the owner. They follow the
 // change of the content.
 func (u *update) adoptionChanges(adoptions []RRsetChange) (changes []record.Change) {
 	size := record.MaxEntry
 	for i := range adoptions {
 		c := &adoptions[i]
-		part := record.Change{
-			Pre: []record.Precondition{u.precondition(c, recordsAfter(c))},
-			Ops: []record.Op{{Kind: record.OpAdd, Flags: u.flags() | record.OpKeepTTL, Zone: u.plan.Apex, Owner: c.Name, Type: c.Type, TTL: c.TTL, Data: c.Adopt}},
-		}
+		part := record.Change{Pre: []record.Precondition{u.precondition(c, recordsAfter(c))}, Ops: []record.Op{u.adoptionOp(c)}}
 		if size += part.Size(); size > record.MaxEntry-reservedBytes {
 			changes, size = append(changes, record.Change{ID: operator.NewRequestID(), By: u.author()}), part.Size()
 		}
@@ -163,7 +178,7 @@ func (u *update) adoptionChanges(adoptions []RRsetChange) (changes []record.Chan
 		last.Pre, last.Ops = append(last.Pre, part.Pre...), append(last.Ops, part.Ops...)
 	}
 	for i := range changes {
-		changes[i].SetWriter(record.Writer{ID: u.options.Owner})
+		changes[i].Ops = append(changes[i].Ops, u.markers()...)
 	}
 	return changes
 }
@@ -172,7 +187,9 @@ func (u *update) adoptionChanges(adoptions []RRsetChange) (changes []record.Chan
 // the serial of the verified state, since it would discard any later change.
 func (u *update) load() (*draft.Zone, *draft.Content, error) {
 	apex := u.plan.Apex
-	z := &draft.Zone{Apex: apex, Flags: u.flags(), By: u.author(), More: u.markers(), Steps: u.tooManySignatures, Pre: []record.Precondition{u.serialPrecondition()}}
+	z := &draft.Zone{Apex: apex, Flags: u.flags(), By: u.author(), Steps: u.tooManySignatures, Pre: []record.Precondition{u.serialPrecondition()}}
+	adoptions, _ := u.adoptionsOfLoad()
+	z.More = slices.Concat(adoptions, u.markers())
 	if u.plan.Create {
 		z.Pre = []record.Precondition{{Kind: record.PreZoneAbsent, Owner: apex}}
 	}

@@ -1,0 +1,97 @@
+package zonesync
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// checkUndoable returns an error if the updates need confirmation, and the cluster could not undo
+// all of their changes.
+func (s *Syncer) checkUndoable(ctx context.Context, updates []*update) error {
+	if s.Options.Confirm == 0 {
+		return nil
+	}
+	var level uint16
+	var waiting int
+	err := s.retry(ctx, func() (err error) {
+		if level, err = s.Node.FeatureLevel(ctx); err != nil {
+			return err
+		}
+		trials, err := s.Node.Trials(ctx)
+		waiting = len(trials)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("reading the pending changes: %w", err)
+	}
+	return undoable(updates, level, waiting)
+}
+
+// undoable is checkUndoable for a cluster with this feature level and number of pending changes.
+func undoable(updates []*update, level uint16, waiting int) error {
+	needed := 0
+	for _, u := range updates {
+		if level < record.AttributesLevel && slices.ContainsFunc(u.changes, func(c RRsetChange) bool { return len(c.Adopt) > 0 }) {
+			return fmt.Errorf("the plan adopts records of %s, which can only be undone at feature level %d, and the cluster is at %d; "+
+				"finish the upgrade, or omit --confirm", u.plan.Apex, record.AttributesLevel, level)
+		}
+		if u.changesContent() {
+			needed++
+		}
+		_, _, adoptions := u.contentChange()
+		needed += len(u.adoptionChanges(adoptions))
+	}
+	if waiting+needed > record.MaxTrials {
+		return fmt.Errorf("the plan needs %s, and the cluster has room for %d of at most %d; "+
+			"sync fewer zones or adopt fewer records at a time, confirm other changes (eider confirm --list), or omit --confirm",
+			operator.Count(needed, "pending change"), record.MaxTrials-waiting, record.MaxTrials)
+	}
+	return nil
+}
+
+// trialTracker is a Proposer that collects the IDs of the applied changes that need confirmation.
+type trialTracker struct {
+	operator.Proposer
+
+	mu  sync.Mutex               // a loader proposes concurrently
+	ids map[record.Name][]string // by apex in lower case
+}
+
+func (t *trialTracker) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	results, err := t.Proposer.Propose(ctx, changes)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for i, res := range results {
+		c := &changes[i]
+		if res.Status != record.OK || c.ConfirmWithin() == 0 {
+			continue
+		}
+		apex := cmp.Or(c.Ops[0].Zone, c.Ops[0].Owner).Lower()
+		if id := record.TrialID(c.ID); !slices.Contains(t.ids[apex], id) { // a sender may repeat a change
+			t.ids[apex] = append(t.ids[apex], id)
+		}
+	}
+	return results, err
+}
+
+// withTrials returns the outcome of u with the IDs of all its pending changes.
+func (t *trialTracker) withTrials(u *update, out Result) Result {
+	ids := t.ids[u.plan.Apex.Lower()]
+	note := fmt.Sprintf("%s will be undone after %s without a confirmation: eider confirm %s",
+		operator.Count(len(ids), "change"), u.options.Confirm, strings.Join(ids, " "))
+	switch {
+	case len(ids) == 0:
+	case out.Status == StatusError:
+		out.Reason += "; " + note
+	case len(ids) > 1 || u.result.Status != record.OK: // otherwise the note of the cluster has the ID
+		out.Reason = note
+	}
+	return out
+}
