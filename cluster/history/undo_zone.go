@@ -134,6 +134,9 @@ func (u *zoneUndo) versionsAround(s *versions) (before, after int, err error) {
 	if first, last := s.span(u.isPart); first > 0 {
 		return first - 1, last, nil
 	}
+	if u.effects.Attributes {
+		u.plan.NotUndone = append(u.plan.NotUndone, "the owners, leases and comments of "+u.effects.Zone+", which the history no longer has")
+	}
 	if u.effects.From == u.effects.To {
 		return len(s.list) - 1, len(s.list) - 1, nil
 	}

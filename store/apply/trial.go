@@ -124,7 +124,8 @@ func (b *batchState) trialZone(z *zoneState, before *tree.Node) (out record.Tria
 	if had && has && b.level == level6 {
 		out.Notes = b.notesSince(z, before)
 	}
-	return out, !had || !has || out.From != out.To || len(out.Settings)+len(out.Notes) > 0 || z.hasAttributeDiff, nil
+	out.Attributes = z.hasAttributeDiff
+	return out, !had || !has || out.From != out.To || len(out.Settings)+len(out.Notes) > 0 || out.Attributes, nil
 }
 
 // changedSettings returns the settings of a zone that differ between two states.

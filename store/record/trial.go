@@ -50,6 +50,8 @@ type TrialZone struct {
 	Deleted  bool           `json:"deleted,omitempty"` // the change deleted the zone
 	Settings []TrialSetting `json:"settings,omitempty"`
 	Notes    []TrialNote    `json:"notes,omitempty"` // below AttributesLevel; then the history has them
+
+	Attributes bool `json:"attributes,omitempty"` // the change altered attributes, but not the serial
 }
 
 // TrialNote holds the comments and disabled records of an RRset before and after a trial. Each
