@@ -50,15 +50,15 @@ func apexOf(src Source) record.Name {
 	return apex
 }
 
-// apexesOf calls apexOf for all sources concurrently.
-func apexesOf(sources []Source) []record.Name {
-	out := make([]record.Name, len(sources))
+// mapSources calls read for all sources concurrently, and returns the results in their order.
+func mapSources[T any](sources []Source, read func(Source) T) []T {
+	out := make([]T, len(sources))
 	var next atomic.Int64
 	var reading sync.WaitGroup
 	for range min(runtime.GOMAXPROCS(0), maxReaders, len(sources)) {
 		reading.Go(func() {
 			for i := int(next.Add(1)) - 1; i < len(out); i = int(next.Add(1)) - 1 {
-				out[i] = apexOf(sources[i])
+				out[i] = read(sources[i])
 			}
 		})
 	}
@@ -74,7 +74,7 @@ func (f *finder) skipDuplicates() {
 		return
 	}
 	named, found := map[record.Name]*Source{}, map[record.Name]*Source{} // by apex in lower case
-	apexes := apexesOf(f.Sources)
+	apexes := mapSources(f.Sources, apexOf)
 	for i, apex := range apexes {
 		if src := &f.Sources[i]; src.directory == "" {
 			named[apex.Lower()] = src

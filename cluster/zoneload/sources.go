@@ -1,6 +1,7 @@
 package zoneload
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -82,7 +83,7 @@ func (l LeftOut) String() string {
 		if l.More > 0 {
 			omitted = fmt.Sprintf(" and %d more", l.More)
 		}
-		parts = append(parts, fmt.Sprintf("skipped, as these are not named like zone files, have no SOA record or repeat a zone: %s%s", strings.Join(l.Files, ", "), omitted))
+		parts = append(parts, fmt.Sprintf("skipped, as these are not named like zone files, have no SOA record, are included or repeat a zone: %s%s", strings.Join(l.Files, ", "), omitted))
 	}
 	if len(l.Backups) > 0 {
 		parts = append(parts, "skipped backup files: "+strings.Join(l.Backups, ", "))
@@ -98,8 +99,9 @@ func ParseSources(args []string) ([]Source, error) {
 
 // FindSources parses the arguments of -z and `zone load`: FILE, ZONE=FILE or a directory. A
 // directory stands for its zone files, sorted by name: *.zone, *.db, *.hosts, *.rev, *.dns, db.*,
-// and files named like their zone. Backup files are skipped, and two different files of one zone
-// cause a SameZoneError. FindSources reports all errors and returns the valid sources.
+// and files named like their zone. Backup files and included files are skipped, and two different
+// files of one zone cause a SameZoneError. FindSources reports all errors and returns the valid
+// sources.
 func FindSources(args []string) (Found, error) {
 	var f finder
 	for _, arg := range args {
@@ -174,7 +176,7 @@ func (f *finder) addDirectory(dir string) {
 	if len(skipped.Files)+len(skipped.Backups) > 0 {
 		f.LeftOut = append(f.LeftOut, skipped)
 	}
-	if len(f.Sources) == before {
+	if f.skipIncluded(before); len(f.Sources) == before {
 		f.addError(fmt.Errorf("the directory %s contains no zone file, such as example.com, example.com.zone, example.com.db, example.com.hosts or db.example.com", dir))
 	}
 }
@@ -182,19 +184,21 @@ func (f *finder) addDirectory(dir string) {
 // soaPattern matches an SOA record, which is near the start of a zone file.
 var soaPattern = regexp.MustCompile(`(?i)\sSOA\s`)
 
-// includePattern matches an $INCLUDE directive.
-var includePattern = regexp.MustCompile(`(?im)^\$INCLUDE\s`)
+// nsPattern matches an NS record.
+var nsPattern = regexp.MustCompile(`(?i)\sNS\s`)
 
-// errFoundSOA stops the search for an SOA record.
-var errFoundSOA = errors.New("found an SOA record")
+// errFoundApex stops the search for the records of an apex.
+var errFoundApex = errors.New("found a record of the apex")
 
-// isZoneFile reports whether a file in a directory is a zone file: its name ends in .zone, or it is
-// named like a zone file and has an SOA record, which may be in an included file.
+// isZoneFile reports whether a file in a directory is a zone file, valid or not: its name ends in
+// .zone, or it is named like a zone file and has an SOA record or NS records at the apex, which may
+// be in an included file.
 func isZoneFile(path string) bool {
 	if strings.EqualFold(filepath.Ext(path), zoneSuffixes[0]) {
 		return true
 	}
-	if _, isZoneFileName := zoneTextOf(path); !isZoneFileName && originFromFileName(path) == "" {
+	origin := originFromFileName(path)
+	if _, isZoneFileName := zoneTextOf(path); !isZoneFileName && origin == "" {
 		return false
 	}
 	head, err := readHead(path)
@@ -205,18 +209,19 @@ func isZoneFile(path string) bool {
 		return true
 	}
 	includes := includePattern.Match(head)
-	if !includes && len(head) < zonefile.DetectWindow {
+	hasNS := nsPattern.Match(head) && zonefile.Detect(head, origin) != zonefile.Legacy // a legacy file would get a generated SOA record
+	if !includes && !hasNS && len(head) < zonefile.DetectWindow {
 		return false
 	}
-	o := zonefile.Options{Form: zonefile.RFC1035, Origin: record.Root, Part: true, Lenient: true, IncludeAny: true}
+	o := zonefile.Options{Form: zonefile.RFC1035, Origin: cmp.Or(origin, record.Root), Part: true, Lenient: true, IncludeAny: true}
 	_, err = zonefile.ReadFile(path, o, func(rr zonefile.RR) error {
-		if rr.Type == record.TypeSOA {
-			return errFoundSOA
+		if rr.Type == record.TypeSOA || hasNS && rr.Type == record.TypeNS && origin != "" && rr.Owner.Equal(origin) {
+			return errFoundApex
 		}
 		return nil
 	})
-	// An error may hide the SOA record of an included file. Loading the file reports it.
-	return errors.Is(err, errFoundSOA) || err != nil && includes
+	// An error may hide the SOA record. Loading the file reports it.
+	return errors.Is(err, errFoundApex) || err != nil && (includes || hasNS)
 }
 
 // TextSource returns a source for zone file content that is not a file. Messages and the zone
