@@ -46,7 +46,7 @@ func AppendEscaped(dst, text []byte, except string) []byte {
 	for len(text) > 0 {
 		r, n := utf8.DecodeRune(text)
 		isValid := r != utf8.RuneError || n > 1
-		if isValid && (unicode.IsPrint(r) || strings.ContainsRune(except, r)) {
+		if isValid && (unicode.IsGraphic(r) || strings.ContainsRune(except, r)) {
 			dst = append(dst, text[:n]...)
 		} else {
 			for _, c := range text[:n] {

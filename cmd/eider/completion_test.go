@@ -40,7 +40,11 @@ func TestCompletionRunsNoCommand(t *testing.T) {
 	for _, start := range starts {
 		for _, end := range ends {
 			line = slices.Concat([]string{"eider"}, start, end, []string{completionFlag})
-			if status := runApp(t.Context(), app, line); status != exitOK {
+			want := exitOK
+			if slices.Contains(line, "--") { // it may be meant as an argument
+				want = exitUsage
+			}
+			if status := runApp(t.Context(), app, line); status != want {
 				t.Errorf("%q: status %d", line, status)
 			}
 		}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -26,6 +27,11 @@ const (
 	// maxCompletions limits the output; another letter narrows it down.
 	maxCompletions = 1000
 )
+
+// errCompletionAsArgument is reported if completionFlag follows "--". The command cannot run, since
+// the completion scripts of earlier releases pass the same words. They ignore the error.
+var errCompletionAsArgument = errors.New("nothing was done: the last word " + completionFlag +
+	` requests shell completion; as the text of a record, write '"` + completionFlag + `"'`)
 
 // safeZoneName matches names that are safe to complete: bash expands the words it receives, so a
 // zone name could otherwise run commands in the shell of another user.

@@ -38,15 +38,21 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 
 // runApp runs a command line, or completes it for a shell, and returns the exit status.
 func runApp(ctx context.Context, app *cli.App, args []string) int {
-	stdout, stderr := &escapingWriter{out: app.Writer}, &escapingWriter{out: app.ErrWriter}
+	stdout, stderr := &escapingWriter{out: unescaped(app.Writer)}, &escapingWriter{out: unescaped(app.ErrWriter)}
 	app.Writer, app.ErrWriter = stdout, stderr
 	defer stdout.flush()
 	defer stderr.flush()
 	if len(args) > 1 && args[len(args)-1] == completionFlag {
 		complete(ctx, app, args[1:len(args)-1])
+		if slices.Contains(args, "--") {
+			return exitStatus(&usageError{err: errCompletionAsArgument}, app.ErrWriter)
+		}
 		return exitOK
 	}
-	err := app.RunContext(ctx, normalizeArgs(app, args))
+	args, err := normalizeArgs(app, args)
+	if err == nil {
+		err = app.RunContext(ctx, args)
+	}
 	return exitStatus(err, app.ErrWriter)
 }
 

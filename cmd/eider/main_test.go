@@ -99,16 +99,57 @@ func TestNormalizeArgs(t *testing.T) {
 		{"a flag without its value takes no argument", "eider record add x TXT a --ttl", "eider record add --ttl"},
 		{"a command with subcommands and flags", "eider backup FILE -c f.json", "eider backup -c f.json FILE"},
 		{"its subcommand", "eider backup verify FILE --json", "eider backup verify --json FILE"},
+		{"flags before a subcommand", "eider check --socket s drain 192.0.2.1 --for 1h", "eider check drain --socket s --for 1h 192.0.2.1"},
+		{"flags and -- before a subcommand", "eider backup --json -- verify FILE", "eider backup verify --json -- FILE"},
+		{"a value that is named like a subcommand", "eider check --socket list", "eider check --socket list"},
+		{"-- within data is text", "eider record add x TXT a --json -- b", "eider record add --json -- x TXT a -- b"},
+		{"-- within a comment is text", "eider record comment x A a --", "eider record comment -- x A a --"},
+		{"-- before data is not", "eider record add x TXT -- a", "eider record add -- x TXT a"},
+		{"-- before a hyphen is not", "eider record add x TXT a -- --b", "eider record add -- x TXT a --b"},
+		{"help after arguments", "eider record add x TXT a --help", "eider record add --help"},
 		{"an unknown subcommand", "eider record bogus --json", "eider record bogus --json"},
 		{"help of a command", "eider help record add", "eider record add --help"},
 		{"no arguments", "eider", "eider"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			app := newApp(nil, nil, nil)
-			if got := strings.Join(normalizeArgs(app, strings.Fields(tt.line)), " "); got != tt.want {
-				t.Errorf("got %q, want %q", got, tt.want)
+			args, err := normalizeArgs(app, strings.Fields(tt.line))
+			if got := strings.Join(args, " "); err != nil || got != tt.want {
+				t.Errorf("got %q, %v; want %q", got, err, tt.want)
 			}
 		})
+	}
+}
+
+// Command lines that would not do what they seem to are refused, or cause a warning.
+func TestMisleadingArgumentsAreReported(t *testing.T) {
+	for line, want := range map[string]string{
+		"zone delete a.test --token-file ''":  "--token-file is empty",
+		"zone delete a.test --cert=":          "--cert is empty",
+		"check --socket '' drain 192.0.2.1":   "check drain: --socket is empty",
+		"record list -c ''":                   "-c is empty",
+		"node --node ''":                      "",
+		"zone list --after ''":                "",
+		"key add k --secret YQ==":             "",
+		"record add x TXT ''":                 "",
+		"record add x TXT a -- b --json":      "could be text or the end of the options",
+		"record add x TXT a -dry-run":         `warning: "-dry-run" is not an option`,
+		"record set x TXT a -expirse 1h":      `warning: "-expirse" is not an option`,
+		"record add x TXT a -- -dry-run":      "",
+		"record add x TXT v=spf1 -mx -all":    "",
+		"record add x TXT -----BEGIN -1 - ab": "",
+	} {
+		args := strings.Fields("eider " + line)
+		for i := range args {
+			args[i] = strings.Trim(args[i], "'")
+		}
+		var out strings.Builder
+		if _, err := normalizeArgs(newApp(nil, nil, &out), args); err != nil {
+			out.WriteString(err.Error())
+		}
+		if got := out.String(); !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%s: %q, want %q", line, got, want)
+		}
 	}
 }
 

@@ -131,9 +131,7 @@ func parseTail(c *cli.Context) (t tail.Filter, err error) {
 	}
 	q := url.Values{}
 	for _, flag := range []string{"zone", "type", "rcode", "from", "sample", "for"} {
-		if q.Set(flag, c.String(flag)); c.IsSet(flag) && c.String(flag) == "" {
-			return t, usageErrorf(c, "--%s is empty", flag)
-		}
+		q.Set(flag, c.String(flag))
 	}
 	if t, err = tail.Parse(q); err != nil {
 		return t, usageErrorf(c, "--%w", err)
