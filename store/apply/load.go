@@ -222,7 +222,15 @@ func (b *batchState) loadCommit(op *record.Op) error {
 	}
 	numbers, _ := record.ParseSOA(soa.First())
 	serial := numbers.Serial
-	if transferred := op.Flags&record.OpPulled != 0; (!transferred || b.hasOwnSerials(load.apexKey)) && (exists || tombstone) {
+	arrived := (op.Flags|load.loadInfo.Flags)&(record.OpLenient|record.OpPulled) == 0
+	needsOwnSerial := b.level >= level7 && arrived && b.externallySigned(load.apexKey, soa) // its signature covers the serial
+	repeated := needsOwnSerial && serial == last && b.repeatsLastVersion(&load, last)
+	switch transferred := op.Flags&record.OpPulled != 0; {
+	case repeated && exists:
+		b.discardRepeatedLoad(&load)
+		return nil
+	case repeated:
+	case (!transferred || b.hasOwnSerials(load.apexKey)) && (exists || tombstone):
 		serial = b.nextSerial(load.apexKey, last, serial, b.externallySigned(load.apexKey, soa))
 	}
 	if exists || tombstone { // otherwise all writes can be reverted by key, which is cheaper for many small zones
@@ -239,7 +247,7 @@ func (b *batchState) loadCommit(op *record.Op) error {
 		b.continueDeleted(&next)
 	}
 	next.recordOrigin(op.Flags)
-	next.external.arrived = (op.Flags|load.loadInfo.Flags)&(record.OpLenient|record.OpPulled) == 0
+	next.external.arrived = arrived
 	next.external.serialReplaced = serial != numbers.Serial
 	if serial != numbers.Serial {
 		b.writeSerial(&next, serial)
