@@ -17,7 +17,7 @@ func TestCopiedText(t *testing.T) {
 		{"www TXT \"Lava 👨\u200d🎨 ✅\"", ""},
 		{"www TXT \"the boys’ room\"", ""},
 		{"www TXT ‘v=spf1’", "warning: .*typographic quotes"},
-		{"www TXT \"v=spf1 —all\"", "warning: .*dash"},
+		{"www TXT \"v=spf1 —all\"", "warning: .*dash (U+2014)"},
 		{"www TXT \"from – to\"", ""},
 	} {
 		got := ""

@@ -59,8 +59,9 @@ func textProblem(t token) string {
 	case strings.ContainsRune(typographicQuotes, first), strings.ContainsRune(typographicQuotes, last),
 		strings.ContainsRune(singleQuotes, first) && strings.ContainsRune(singleQuotes, last):
 		return "has typographic quotes, which become part of the text; use \" to quote it"
-	case dashOption(text):
-		return "has a dash (U+2013) instead of a hyphen"
+	}
+	if dash, ok := optionDash(text); ok {
+		return fmt.Sprintf("has a dash (%U) instead of a hyphen", dash)
 	}
 	return ""
 }
@@ -87,20 +88,20 @@ func TextWarning(t record.Type, data []byte) string {
 	return warnings[0].message
 }
 
-// dashOption reports whether a word of text starts with a dash, like -all in an SPF policy after a
+// optionDash returns the dash with which a word of text starts, like -all in an SPF policy after a
 // word processor has replaced the hyphen.
-func dashOption(text string) bool {
+func optionDash(text string) (dash rune, ok bool) {
 	before := ' '
 	for i, c := range text {
 		if before == ' ' && (c >= '\u2010' && c <= '\u2015' || c == '\u2212') {
 			rest := text[i+utf8.RuneLen(c):]
 			if rest != "" && (rest[0] >= 'a' && rest[0] <= 'z' || rest[0] >= 'A' && rest[0] <= 'Z') {
-				return true
+				return c, true
 			}
 		}
 		before = c
 	}
-	return false
+	return 0, false
 }
 
 // checkTexts records the problems of all strings of a text.

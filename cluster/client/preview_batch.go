@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"net/http"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -17,6 +18,13 @@ func (s *BatchSize) Add(changes []record.Change) bool {
 		s.bytes += frameLengthSize + len(changes[i].By) + 1 + changes[i].Size()
 	}
 	return s.changes <= maxProposeChanges && s.bytes <= MaxProposeBody
+}
+
+// CannotPreview reports whether an error of PreviewChanges means that the client has no permission
+// for the preview, or that the node does not support it.
+func CannotPreview(err error) bool {
+	var reqErr *RequestError
+	return errors.As(err, &reqErr) && (reqErr.noRoute || reqErr.Status == http.StatusForbidden)
 }
 
 // PreviewChanges returns the results of changes without applying them. Each change sees the effects

@@ -110,7 +110,7 @@ func (s *Syncer) Apply(ctx context.Context, plan *Plan) ([]Result, error) {
 		err = s.checkUndoable(ctx, updates)
 	}
 	if err == nil {
-		err = s.preview(ctx, updates)
+		err = s.preview(ctx, updates, false)
 	}
 	if err != nil {
 		return nil, err

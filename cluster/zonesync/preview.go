@@ -2,11 +2,13 @@ package zonesync
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -22,9 +24,33 @@ func (r *recorder) Propose(_ context.Context, changes []record.Change) ([]record
 	return slices.Repeat([]record.Result{{Status: record.OK}}, len(changes)), nil
 }
 
+// Preview returns an error if the cluster would refuse a plan. It ignores guards, which the user may
+// override when applying the plan. If the node previews no changes for this client, Preview checks
+// only the sources of the changed zones, with zoneload.PreviewLoad.
+func (s *Syncer) Preview(ctx context.Context, plan *Plan, sources []zoneload.Source) error {
+	updates, err := s.prepare(ctx, plan)
+	if err == nil {
+		err = s.preview(ctx, updates, true)
+	}
+	if !client.CannotPreview(err) {
+		return err
+	}
+	changed := map[string]bool{}
+	for _, u := range updates {
+		changed[u.plan.File] = true
+	}
+	var errs []error
+	for _, src := range sources {
+		if changed[src.Path] {
+			errs = append(errs, zoneload.PreviewLoad(ctx, src, s.Lenient))
+		}
+	}
+	return errors.Join(errs...)
+}
+
 // preview returns an error if the cluster would refuse any update. The changes of a zone must be
 // in one request, so a zone that exceeds its size is not previewed.
-func (s *Syncer) preview(ctx context.Context, updates []*update) error {
+func (s *Syncer) preview(ctx context.Context, updates []*update, ignoreGuards bool) error {
 	var batch []record.Change
 	var origins []*update
 	var refusals []string
@@ -44,9 +70,12 @@ func (s *Syncer) preview(ctx context.Context, updates []*update) error {
 			if u == reported || res.Status != record.Refused || lostRace(res) || res.Cause == record.CauseSigning || res.Cause == record.CauseSignatures {
 				continue
 			}
-			if reported = u; res.Cause == record.CauseGuard && s.Options.Force && !batch[i].Marked(record.OpOverrule) {
+			reported = u
+			switch isGuard := res.Cause == record.CauseGuard; {
+			case isGuard && ignoreGuards:
+			case isGuard && s.Options.Force && !batch[i].Marked(record.OpOverrule):
 				guarded = append(guarded, u)
-			} else {
+			default:
 				refusals = append(refusals, fmt.Sprintf("%s (%s): %s", u.plan.Apex, u.plan.File, res.Reason))
 			}
 		}

@@ -95,7 +95,7 @@ var allowedImports = map[string][]string{
 	},
 	"nameserver/signer": {
 		"nameserver/access", "nameserver/parent", "nameserver/resolver", "nameserver/scheduling", "store", "store/dnssec",
-		"store/dnssec/rollover", "store/dnssec/validator", "store/record",
+		"store/dnssec/rollover", "store/dnssec/validator", "store/record", "store/zonemd",
 	},
 	"nameserver/tap":      {"nameserver/access", "nameserver/message", "store/record"},
 	"nameserver/transfer": {"nameserver/access", "nameserver/message", "nameserver/scheduling", "nameserver/tsig", "store", "store/record"},
@@ -248,8 +248,8 @@ var allowedImports = map[string][]string{
 		"cluster/client", "cluster/operator", "cluster/zoneload", "store/draft", "store/record", "zonefile", "zonefile/text",
 	},
 	"cluster/zoneload": {
-		"cluster/client", "cluster/diagnose", "cluster/operator", "cluster/zoneconfig", "store/draft", "store/record", "store/zonemd",
-		"zonefile", "zonefile/sorted", "zonefile/text", "zonefile/wire",
+		"cluster/client", "cluster/diagnose", "cluster/operator", "cluster/zoneconfig", "store/apply", "store/draft", "store/record",
+		"store/zonemd", "zonefile", "zonefile/sorted", "zonefile/text", "zonefile/wire",
 	},
 
 	"cmd/eider": {

@@ -32,6 +32,9 @@ func checkZoneFiles(c *cli.Context) error {
 	for _, src := range sources {
 		report, err := zoneload.CheckFile(src, c.Bool("lenient"))
 		if err = printFindings(c, src.Path, report, err); err == nil {
+			err = zoneload.PreviewLoad(c.Context, src, c.Bool("lenient"))
+		}
+		if err == nil {
 			err = checkGuard(src, &guard)
 		}
 		r := loadResult{File: src.Path, Status: "OK", Records: report.Summary.Records}

@@ -126,7 +126,7 @@ func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, next 
 	switch {
 	case c.Bool("dry-run"):
 		out.Status = "DRY-RUN"
-		return printDiff(c, d.Diff, out)
+		return errors.Join(printDiff(c, d.Diff, out), previewReplacement(ctx, c, node, d))
 	case d.Diff.Empty():
 		out.Status = "UNCHANGED"
 		return printReplaced(c, out)
@@ -150,6 +150,30 @@ func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, next 
 		return err
 	}
 	return waitForSecondaries(c, node, zoneSerial{out.Zone, out.Serial})
+}
+
+// previewReplacement returns an error if the cluster would refuse a difference for another reason
+// than a guard. It cannot preview a difference that is too large for one change.
+func previewReplacement(ctx context.Context, c *cli.Context, node *client.Client, d *draft.Draft) error {
+	if d.Diff.Empty() {
+		return nil
+	}
+	change, fits := d.Diff.Change(nil, changeOptions(c).Ops()...)
+	if !fits {
+		return nil
+	}
+	results, err := node.PreviewChanges(ctx, []record.Change{change})
+	switch {
+	case client.CannotPreview(err):
+		return nil
+	case err != nil:
+		return err
+	}
+	res := results[0]
+	if res.Status != record.Refused || res.Cause == record.CauseGuard || res.Cause == record.CauseSignatures {
+		return nil
+	}
+	return fmt.Errorf("the cluster would refuse the change: %s", res.Reason)
 }
 
 func printReplaced(c *cli.Context, out replaceResult) error {

@@ -100,7 +100,11 @@ func syncZones(ctx context.Context, c *cli.Context, node *client.Client, in sync
 	default:
 		pending, err = syncer.Verify(ctx, plan)
 	}
-	if err == nil && c.IsSet("out") {
+	var refusal error // the plan is still shown, but not saved
+	if err == nil && pending && onlyShowsPlan(c) {
+		refusal = syncer.Preview(ctx, plan, in.sources)
+	}
+	if err == nil && refusal == nil && c.IsSet("out") {
 		err = savePlan(plan, c.String("out"))
 	}
 	if err == nil && !c.Bool("json") {
@@ -121,7 +125,7 @@ func syncZones(ctx context.Context, c *cli.Context, node *client.Client, in sync
 	if c.Bool("json") {
 		err = plan.WriteJSON(unescaped(c.App.Writer), results)
 	}
-	err = errors.Join(err, reportSyncResults(c, node, results))
+	err = errors.Join(err, refusal, reportSyncResults(c, node, results))
 	if n := plan.Count().Conflicts; n > 0 {
 		err = errors.Join(err, fmt.Errorf("the files cannot be applied completely: the plan lists %s", operator.Count(n, "conflict")))
 	}

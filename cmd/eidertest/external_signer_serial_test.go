@@ -1,6 +1,7 @@
 package eidertest_test
 
 import (
+	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -30,6 +31,47 @@ func TestSignedFileNeedsLaterSerial(t *testing.T) {
 			t.Fatalf("%s of a later serial: %v\n%s", command[0], err, out)
 		}
 		waitServedSerial(t, c.Nodes[0], s.apex, serial)
+	}
+}
+
+// The same signed file can be loaded again, also after its zone was deleted. Another file with that
+// serial cannot, and previews report it.
+func TestSignedFileCanBeRepeated(t *testing.T) {
+	skipIfSigned(t, "another server signs the zone")
+	t.Parallel()
+	c, s := startCluster(t, 1, nil), newExternalSigner("signed.test.")
+	want := func(text string, succeeds bool, args ...string) {
+		t.Helper()
+		if out, err := c.Run(append(args, "-c", c.Config)...); (err == nil) != succeeds || !strings.Contains(out, text) {
+			t.Fatalf("%v: %v, want %q\n%s", args, err, text, out)
+		}
+	}
+	for i, names := range []int{1, 1000} { // one change, and several
+		serial, lines := uint32(10+i), []string{fmt.Sprintf("$GENERATE 1-%d h$ 1 A 192.0.2.1", names)}
+		file := writeFile(t, filepath.Join(c.Dir, "signed.test.zone"), s.sign(serial, lines...).text())
+		other := writeFile(t, filepath.Join(c.Dir, "other"), s.sign(serial, append(lines, "new A 192.0.2.2")...).text())
+		want("OK ", true, "zone", "load", file)
+		want("UNCHANGED", true, "zone", "load", file)
+		want("with a later serial", false, "zone", "sync", "--check", s.apex+"="+other)
+		if names == 1 {
+			want("with a later serial", false, "zone", "replace", "--dry-run", s.apex, other)
+		}
+		want("OK ", true, "zone", "delete", s.apex, "--force")
+		want("with a later serial", false, "zone", "load", s.apex+"="+other)
+		want(fmt.Sprintf("serial=%d ", serial), true, "zone", "load", file)
+		want("OK ", true, "dnssec", "check", s.apex)
+	}
+}
+
+// dnssec check verifies the ZONEMD record of a served zone.
+func TestServedDigestIsChecked(t *testing.T) {
+	skipIfSigned(t, "another server signs the zone")
+	t.Parallel()
+	c, s := startCluster(t, 1, nil), newExternalSigner("signed.test.")
+	version := s.sign(10, "@ ZONEMD 10 1 1 "+strings.Repeat("00", 48))
+	runEider(t, c, "zone", "load", "--lenient", writeFile(t, filepath.Join(c.Dir, "signed.test.zone"), version.text()))
+	if out, err := c.Run("dnssec", "check", s.apex, "-c", c.Config); err == nil || !strings.Contains(out, "does not match its ZONEMD") {
+		t.Errorf("%v\n%s", err, out)
 	}
 }
 

@@ -3,6 +3,7 @@ package signer
 import (
 	"github.com/eider-dns/eider/store/dnssec/validator"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/zonemd"
 )
 
 // Report is the result of validating a zone.
@@ -10,14 +11,14 @@ type Report struct {
 	Zone       string   `json:"zone"`
 	Serial     uint32   `json:"serial"`
 	Signatures int      `json:"signatures"`         // number of valid ones
-	Problems   []string `json:"problems,omitempty"` // at most maxReportedProblems of signatures and denials, then those of child zones
+	Problems   []string `json:"problems,omitempty"` // at most maxReportedProblems of signatures and denials, then those of the digest and of child zones
 }
 
 // maxReportedProblems limits the reported problems of signatures and denials.
 const maxReportedProblems = 100
 
-// Check validates all signatures and denials of a zone as this node serves it. Any server may have
-// signed it.
+// Check validates all signatures and denials of a zone as this node serves it, and its ZONEMD
+// record. Any server may have signed it.
 func (s *Signer) Check(apex record.Name) (Report, error) {
 	view := s.options.View()
 	defer view.Close()
@@ -27,6 +28,9 @@ func (s *Signer) Check(apex record.Name) (Report, error) {
 	}
 	out := Report{Zone: zone.Apex.String(), Serial: zone.Serial}
 	out.Signatures, out.Problems = validator.Verify(view.Content(zone.ID), zone.Apex, s.now().UnixNano(), maxReportedProblems)
+	if _, err := zonemd.Verify(zone.Apex, view.RRsets(zone.ID, "")); err != nil {
+		out.Problems = append(out.Problems, out.Zone+": "+err.Error())
+	}
 	if out.Signatures > 0 {
 		for _, child := range undelegatedChildren(view, zone) {
 			out.Problems = append(out.Problems, child+" is served as a separate zone, but "+out.Zone+" has no NS records for it: validating resolvers reject it")

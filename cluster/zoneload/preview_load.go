@@ -1,0 +1,67 @@
+package zoneload
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/eider-dns/eider/store/apply"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// PreviewLoad returns the error with which an empty cluster would refuse a zone file. It assumes that
+// the views of the file exist. It needs no node, and holds the zones of the file in memory.
+func PreviewLoad(ctx context.Context, src Source, lenient bool) error {
+	loader := Loader{Proposer: &emptyCluster{state: apply.NewEmptyPreview()}, Lenient: lenient, Strict: true}
+	err := loader.Load(ctx, []Source{src}, func(Loaded) {})
+	if errors.Is(err, ErrRefused) {
+		return fmt.Errorf("%s: %w", src.Path, err)
+	}
+	return err
+}
+
+// emptyCluster is a Proposer that applies changes to a private state.
+type emptyCluster struct {
+	mu    sync.Mutex
+	state *apply.Preview
+	views []string // names of the defined views
+}
+
+func (c *emptyCluster) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for i := range changes {
+		for _, op := range changes[i].Ops {
+			if err := c.defineViews(ctx, &op); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return c.state.Propose(ctx, changes)
+}
+
+// defineViews defines the views that an op refers to.
+func (c *emptyCluster) defineViews(ctx context.Context, op *record.Op) error {
+	if op.Type != record.TypeView {
+		return nil
+	}
+	for _, data := range op.Data {
+		v, ok := record.SplitInView(data)
+		if !ok || slices.Contains(c.views, v.View) || len(c.views) == record.MaxViews {
+			continue
+		}
+		value, err := json.Marshal(record.ClientView{Name: v.View})
+		if err != nil {
+			return err
+		}
+		define := record.Op{Kind: record.OpSetting, Type: record.SettingView + record.Setting(len(c.views)), Data: [][]byte{value}}
+		if _, err := c.state.Propose(ctx, []record.Change{{Ops: []record.Op{define}}}); err != nil {
+			return err
+		}
+		c.views = append(c.views, v.View)
+	}
+	return nil
+}

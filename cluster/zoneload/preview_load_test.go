@@ -1,0 +1,26 @@
+package zoneload
+
+import (
+	"errors"
+	"testing"
+)
+
+// The preview refuses the files that the state machine refuses, whether they need one change or many.
+func TestPreviewLoadAppliesTheRules(t *testing.T) {
+	for lines, refused := range map[string]bool{
+		"p POOL 192.0.2.1\nq@v A 192.0.2.1\nq@w CNAME x.test.\n": false,
+		"p POOL 192.0.2.1\np POOL 192.0.2.2\n":                   true,
+		"p POOL 192.0.2.1\np ALIAS a.test.\n":                    true,
+		"@ NS p\np POOL 192.0.2.1\n":                             true,
+		"@@v CNAME x.test.\n":                                    true,
+		"q@v CNAME x.test.\nq@v A 192.0.2.1\n":                   true,
+		"q DNAME x.test.\nb.q@v A 192.0.2.1\n":                   true,
+	} {
+		for _, zone := range []string{zoneFileText("big.test."), largeZoneFile(3000)} {
+			err := PreviewLoad(t.Context(), Source{Path: writeFile(t, t.TempDir(), "zone", zone+lines)}, false)
+			if refused != errors.Is(err, ErrRefused) || !refused && err != nil {
+				t.Errorf("%q after %d bytes: %v", lines, len(zone), err)
+			}
+		}
+	}
+}
