@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/eider-dns/eider/zonefile"
 	"github.com/eider-dns/eider/zonefile/text"
 )
 
@@ -19,7 +20,7 @@ var includePattern = regexp.MustCompile(`(?im)^\$INCLUDE[ \t]+(?:"([^"]*)"|([^\s
 const maxScannedLine = 1 << 20
 
 // skipIncluded skips the sources from index first on that another of them includes, directly or
-// not. They are parts of that zone, even if they have an SOA record.
+// not. They are parts of that zone, unless isAlsoZone.
 func (f *finder) skipIncluded(first int) {
 	sources := f.Sources[first:]
 	if len(sources) < 2 {
@@ -42,12 +43,21 @@ func (f *finder) skipIncluded(first int) {
 	sources = slices.DeleteFunc(sources, func(src Source) bool {
 		name := filepath.Base(src.Path)
 		includer, included := includers[filepath.Join(dir, name)]
-		if included {
-			f.reportSkipped(&src, fmt.Sprintf("%s (included by %s)", name, includer))
+		if !included || isAlsoZone(src.Path) {
+			return false
 		}
-		return included
+		f.reportSkipped(&src, fmt.Sprintf("%s (included by %s)", name, includer))
+		return true
 	})
 	f.Sources = f.Sources[:first+len(sources)]
+}
+
+// isAlsoZone reports whether an included file is named after a domain and has an SOA record of its
+// own. The files of further domains often include that of the main one.
+func isAlsoZone(path string) bool {
+	name, _ := zoneTextOf(path)
+	head, err := readHead(path)
+	return err == nil && soaPattern.Match(head) && originFromFileName(path).Labels() > 1 && zonefile.DomainSuffix(name)
 }
 
 // includedFiles returns the locations of the files that a source includes, directly or not. It only
