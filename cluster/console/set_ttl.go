@@ -52,13 +52,23 @@ func setTTL(c *record.Change, view operator.Reader) (response string) {
 			c.Pre = append(c.Pre, pre)
 			op.Data = data[:1]
 			if record.Claimable(op.Type, owner.Equal(zone.Apex)) && (c.Marked(record.OpWriter) || len(operator.ClaimsOf(view, zone.Apex, owner, op.Type)) > 0) {
-				op.Kind, op.Data = record.OpReplaceRRset, data // OpAdd would end the lease of one record
+				keepAttributes(op, data, view, zone.Apex)
 			}
 		}
 		previous[owner] = append(previous[owner], op)
 	}
 	c.Ops = ops
 	return ""
+}
+
+// keepAttributes makes a TTL change keep the owners and leases of the records of its RRset.
+func keepAttributes(op *record.Op, data [][]byte, view operator.Reader, apex record.Name) {
+	isAutomatic := len(operator.ClaimsOf(view, apex, op.Owner, op.Type).OwnedBy(record.OwnerReverse)) > 0
+	if isAutomatic || operator.FeatureLevel(view) < record.AttributesLevel {
+		op.Kind, op.Data = record.OpReplaceRRset, data // it keeps leases, and makes an automatic record manual
+		return
+	}
+	op.Flags |= record.OpIfAbsent
 }
 
 // applyToRRset returns the records of an RRset of type t after an op on the same name.

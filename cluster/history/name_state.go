@@ -144,6 +144,8 @@ func (n nameState) has(t record.Type) bool {
 	return set.servesWritten()
 }
 
+func (n nameState) hasAddressSource() bool { return n.has(record.TypePool) || n.has(record.TypeAlias) }
+
 // isInconsistent reports whether the records of a view exclude each other. The state machine does
 // not decide this for an undo, which is lenient so that it can restore whatever a zone contained.
 func (n nameState) isInconsistent(view string) bool {
@@ -214,7 +216,7 @@ func (n nameState) addAttributes(t record.Type, a *record.Attributes) {
 	s := n[rrsetID{t: t}]
 	s.disabledTTL, s.comments = a.Note.TTL, a.Note.Comments
 	for _, data := range a.Note.Disabled {
-		if _, served := s.search(t, data); !served {
+		if _, served := s.search(t, data); !served || t.Address() && n.hasAddressSource() { // an equal address may be generated
 			s.put(t, data, recordState{Claim: record.Claim{RData: data}, exists: true, disabled: true})
 		}
 	}
@@ -229,7 +231,7 @@ func (n nameState) addAttributes(t record.Type, a *record.Attributes) {
 
 // markGenerated applies the classes of the records of a zone.
 func (n nameState) markGenerated(name record.Name, classes record.Classifier) {
-	hasSource := n.has(record.TypePool) || n.has(record.TypeAlias)
+	hasSource := n.hasAddressSource()
 	classes.HasAddressSource = func(record.Name) bool { return hasSource }
 	for id, set := range n {
 		if id.view != "" {

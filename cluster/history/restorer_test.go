@@ -53,6 +53,9 @@ func (z *sharedZone) change(text string) (c record.Change) {
 			markers = append(markers, record.Confirm(time.Minute))
 		case "add":
 			c.Ops = append(c.Ops, op(record.OpAdd))
+		case "ttl":
+			c.Ops = append(c.Ops, op(record.OpAdd))
+			c.Ops[len(c.Ops)-1].Flags = record.OpIfAbsent
 		case "set":
 			c.Ops = append(c.Ops, op(record.OpReplaceRRset))
 		case "remove":
@@ -386,7 +389,18 @@ func TestRollbackAcrossDeletionRestoresAttributes(t *testing.T) {
 	}
 }
 
+func TestUndoRemovesDisabledAddressThatAPoolGenerates(t *testing.T) {
+	z := newSharedZone(t)
+	z.run("disable " + a1)
+	change := z.history()[0].Change
+	z.run("set www 60 POOL 192.0.2.1")
+	if _, err := z.undo(change, ""); err != nil || z.content() != www1+", "+www1 {
+		t.Errorf("%v\n got %s\nwant the pool and its address", err, z.content())
+	}
+}
+
 func TestAttributesFollowTheirRecords(t *testing.T) {
+	const pool, pooled = "www 60 POOL 192.0.2.1", www1 + ", " + www1 + " x, " + www1 + " x disabled"
 	for _, tt := range []struct {
 		rule    string
 		changes []string
@@ -397,6 +411,9 @@ func TestAttributesFollowTheirRecords(t *testing.T) {
 		{"the lease of a disabled record ends", []string{"add " + a1 + "; lease=5", "disable " + a1, "wait", "expire www"}, ""},
 		{"comments go with the last record", []string{"add " + a1, "comment www a", "remove " + a1}, ""},
 		{"comments stay with a disabled record", []string{"add " + a1, "comment www a", "disable " + a1}, "#a, " + www1 + " disabled"},
+		{"a pool keeps an equal disabled address", []string{"add " + a1 + "; owner=x", "disable " + a1 + "; owner=x", "set " + pool}, pooled},
+		{"a new TTL adopts no record", []string{"add " + a1 + "; lease=99", "ttl www 5 A 192.0.2.1; owner=x"}, "www 5 192.0.2.1 leased"},
+		{"an override does not make an addition change the TTL of others", []string{"add " + a1 + "; owner=x", "add www 5 A 192.0.2.2; force"}, www1 + " x, " + www2},
 		{"comments survive a replacement", []string{"add " + a1, "comment www a", "remove " + a1 + "; add " + a2}, "#a, " + www2},
 	} {
 		z := newSharedZone(t)

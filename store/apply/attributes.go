@@ -153,12 +153,12 @@ func (b *batchState) settleRRset(z *zoneState, previous *storedRRset) error {
 		return refuse(record.ReasonRRsetExists, s.ownerName(), s.t) // a user has disabled a record since the leader planned the change
 	}
 	stored := is.Attributes
-	is.Note.Disabled = record.WithoutRDataFold(s.t, is.Note.Disabled, is.served)
 	if b.isGenerated(s) {
 		is.served = nil // they belong to their POOL or ALIAS
 	} else if was.hasRecords() && !is.hasRecords() && slices.Equal(was.Note.Comments, is.Note.Comments) {
 		is.Note.Comments = nil
 	}
+	is.Note.Disabled = record.WithoutRDataFold(s.t, is.Note.Disabled, is.served)
 	is.Claims = slices.DeleteFunc(slices.Clone(is.Claims), func(c record.Claim) bool { return !is.has(c.RData) })
 	if (z.edited || z.annotated) && !b.ch.guardsOverridden && !b.isMaintainedDS(s) { // not against the signer and the primary
 		if owner := b.otherOwnerAffected(&was, &is); owner != "" {
@@ -185,7 +185,8 @@ func (b *batchState) otherOwnerAffected(was, is *decodedRRset) record.OwnerID {
 			continue
 		}
 		now, served := is.Claims.Of(is.t, c.RData), is.serves(c.RData)
-		if !c.SameTerms(now) || c.Expires != now.Expires || served != was.serves(c.RData) || served && was.ttl != is.ttl {
+		wasServed := !record.HasRData(was.t, was.Note.Disabled, c.RData) // a POOL may have generated an equal address
+		if !c.SameTerms(now) || c.Expires != now.Expires || served != wasServed || served && was.ttl != is.ttl {
 			return c.Owner
 		}
 	}

@@ -120,7 +120,8 @@ func (b *batchState) writeWithClaims(op *record.Op, write func(*record.Op) error
 	if op.Kind == record.OpReplaceRRset {
 		b.ch.replacedName, b.ch.replacedType = op.Owner, op.Type
 	}
-	if b.ch.restoring && !w.Limited && w.Lease == 0 {
+	setsTTL := b.level >= level7 && op.Kind == record.OpAdd && op.Flags&record.OpIfAbsent != 0
+	if (b.ch.restoring && w.Lease == 0 || setsTTL) && !w.Limited {
 		return write(op)
 	}
 	if *w == (record.Writer{}) && !b.mayHaveClaims(op) || op.Flags&(record.OpSigner|record.OpPulled) != 0 || len(op.Data) == 0 {
@@ -149,7 +150,8 @@ func (b *batchState) writeWithClaims(op *record.Op, write func(*record.Op) error
 		return err
 	}
 	isForeign := func(c record.Claim) bool { return c.Excludes(w.ID) && record.HasRData(s.t, before, c.RData) }
-	if op.Kind == record.OpAdd && op.Flags&record.OpKeepTTL == 0 && op.TTL != ttl && !b.ch.guardsOverridden && slices.ContainsFunc(old, isForeign) {
+	mayChangeTTL := b.ch.guardsOverridden && b.level < level7
+	if op.Kind == record.OpAdd && op.Flags&record.OpKeepTTL == 0 && op.TTL != ttl && !mayChangeTTL && slices.ContainsFunc(old, isForeign) {
 		shared := *op
 		shared.Flags |= record.OpKeepTTL
 		op, b.ch.warning = &shared, record.NewReason(record.ReasonNoteSharedTTL, op.Owner, s.t, ttl)
