@@ -1,0 +1,97 @@
+package model
+
+// File returns the content of a dump. The owners and leases of its records are their marks.
+func (z Zone) File() Zone {
+	file := Zone{z.Clone().Records, map[Set]string{}}
+	file.remove(func(_ Record, v Value) bool { return v.Disabled })
+	return file
+}
+
+// Load replaces the served records by those of a file. If asDifference is set, an RRset with another
+// TTL is replaced, which gives its unowned records to w.
+func (z Zone) Load(w Writer, file Zone, asDifference bool) (Zone, Outcome) {
+	next := z.Clone()
+	next.remove(func(r Record, v Value) bool { return !v.Disabled && file.Records[r].TTL == 0 })
+	for r, line := range file.Records {
+		v := z.Records[r]
+		isWritten := v.TTL == 0 || asDifference && v.TTL != line.TTL
+		if isWritten && v.Owner == "" && r.View == "" {
+			v.Owner = w.Owner
+		}
+		v.Disabled = false
+		next.Records[r] = v
+		next.setTTL(r.Set, line.TTL)
+	}
+	if w.Violates(z, next) {
+		return z, refused
+	}
+	return next.commit(z), Outcome{}
+}
+
+// Sync makes the records that an owner manages match a file.
+// marked contains the RRsets to which one mark of the file applies as a whole.
+func (z Zone) Sync(owner string, file Zone, marked map[Set]bool) (Zone, Outcome) {
+	w, next := Writer{Owner: owner}, z.Clone()
+	isSkipped := func(line Value) bool { return w.isForeign(line) || line.Lease != nil }
+	next.remove(func(r Record, v Value) bool {
+		if file.Has(func(line Record, mark Value) bool {
+			return line == r || line.Set == r.Set && marked[r.Set] && isSkipped(mark)
+		}) {
+			return false
+		}
+		if r.View != "" {
+			return owner == "" || file.Has(func(line Record, _ Value) bool { return line.Name == r.Name && line.View != "" })
+		}
+		return v.Owner == owner && v.Lease == nil && !v.Disabled
+	})
+	written := NewZone()
+	for r, line := range file.Records {
+		v := next.Records[r]
+		if isSkipped(line) || w.isForeign(v) || v.Disabled {
+			continue
+		}
+		written.Records[r] = Value{TTL: line.TTL}
+		if r.View == "" {
+			written.Records[r] = Value{TTL: line.TTL, Owner: owner}
+		}
+	}
+	for r, v := range written.Records {
+		if next.Has(func(other Record, v Value) bool {
+			return other.Set == r.Set && !v.Disabled && written.Records[other].TTL == 0
+		}) {
+			v.TTL = z.ttl(r.Set)
+		}
+		next.Records[r] = v
+	}
+	isPartial := next.keepValid(z)
+	return next.commit(z), Outcome{Partial: isPartial}
+}
+
+// Restore returns the version of a backup. No lease is shortened, and a record that its owner has
+// made permanent stays so.
+func (z Zone) Restore(backup Zone) Zone {
+	next := backup.Clone()
+	for r, v := range backup.Records {
+		current, exists := z.Records[r]
+		if !exists || v.Lease == nil {
+			continue
+		}
+		if current.Lease == nil && current.Owner == v.Owner || current.Lease != nil && current.Lease.End > v.Lease.End {
+			v.Lease = current.Lease
+			next.Records[r] = v
+		}
+	}
+	return next
+}
+
+// Frozen returns a copy of z that later renewals do not change.
+func (z Zone) Frozen() Zone {
+	z = z.Clone()
+	for r, v := range z.Records {
+		if v.Lease != nil {
+			v.Lease = &Lease{v.Lease.End}
+			z.Records[r] = v
+		}
+	}
+	return z
+}

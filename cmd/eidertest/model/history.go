@@ -1,0 +1,155 @@
+package model
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Change is an entry of the history.
+type Change struct {
+	Before, After Zone
+	Expired       map[Record]bool // the records that the end of a lease has removed since
+}
+
+// terms is the state of a record without its TTL and the end of its lease.
+type terms struct {
+	exists, isDisabled, isLeased bool
+	owner                        string
+}
+
+func (z Zone) terms(r Record) terms {
+	v, exists := z.Records[r]
+	return terms{exists, v.Disabled, v.Lease != nil, v.Owner}
+}
+
+// restore gives a record the value that it had in an earlier version, but revives no record whose
+// lease has ended and shortens no lease.
+func (z Zone) restore(earlier Zone, r Record, now int) {
+	v, existed := earlier.Records[r]
+	if current := z.Records[r].Lease; current != nil && v.Lease != nil && current.End >= v.Lease.End {
+		v.Lease = current
+	}
+	delete(z.Records, r)
+	if existed && !v.Lease.hasEnded(now) {
+		z.Records[r] = v
+	}
+}
+
+// Undo reverses a change record by record.
+func (z Zone) Undo(w Writer, c Change, now int) (Zone, Outcome) {
+	var out Outcome
+	next := z.Clone()
+	for _, set := range allSets(c.Before, c.After) {
+		records, ttl, ok := z.undoPlan(c, set)
+		if !ok {
+			out.Partial = true
+			continue
+		}
+		for _, r := range records {
+			next.restore(c.Before, r, now)
+		}
+		next.setTTL(set, ttl)
+		switch before, after, current := c.Before.Comments[set], c.After.Comments[set], z.Comments[set]; {
+		case current == after || before == after && !z.exists(set):
+			next.Comments[set] = before
+		case before != after && current != before && next.exists(set):
+			out.Partial = true
+		}
+	}
+	if w.Limited {
+		out.Partial = next.confine(w, z, c) || out.Partial
+	}
+	out.Partial = next.keepValid(z) || out.Partial
+	needsForce := next.Has(func(r Record, v Value) bool {
+		isNew := !z.terms(r).exists && w.Limited && z.conflicts(w, Op{Kind: Add, Set: r.Set, Data: []string{r.Data}})
+		return isNew || w.isForeign(v) && z.Records[r] != v
+	})
+	if w.Violates(z, next) || needsForce && !w.Force || out.Partial && next.tidy().Equal(z) {
+		return z, refused
+	}
+	return next.commit(z), out
+}
+
+// confine takes back the parts of a limited writer's undo that concern others: the TTL and comments
+// of a shared RRset, and names that others have taken since c. It reports whether there were any.
+func (z Zone) confine(w Writer, current Zone, c Change) bool {
+	wanted := z.Clone()
+	isTaken := func(match func(Record) bool) bool {
+		return current.Has(func(r Record, v Value) bool { return match(r) && w.isForeign(v) && !c.After.terms(r).exists }) &&
+			!current.Has(func(r Record, v Value) bool { return match(r) && !w.isForeign(v) })
+	}
+	for r := range wanted.Records {
+		if w.isForeign(current.Records[r]) && current.terms(r).exists {
+			z.setTTL(r.Set, cmp.Or(current.ttl(r.Set), z.ttl(r.Set)))
+			z.Comments[r.Set] = current.Comments[r.Set]
+		}
+		atName, inSet := func(o Record) bool { return o.Name == r.Name }, func(o Record) bool { return o.Set == r.Set }
+		if !current.terms(r).exists && (isTaken(atName) || isTaken(inSet)) {
+			z.copyName(current, r.Set)
+		}
+	}
+	return !z.tidy().Equal(wanted.tidy())
+}
+
+// undoPlan returns the records of an RRset that the undo of c restores, and its TTL afterwards. ok is
+// false if a later change conflicts with c.
+func (z Zone) undoPlan(c Change, set Set) (records []Record, ttl int, ok bool) {
+	isReverted := false
+	for _, r := range allRecords(c.Before, c.After) {
+		switch before, after, current := c.Before.terms(r), c.After.terms(r), z.terms(r); {
+		case r.Set != set || before == after:
+		case current == after:
+			records = append(records, r)
+		case after.isLeased && !current.exists && c.Expired[r]:
+			if before.exists && !before.isLeased {
+				records = append(records, r)
+			}
+		case !after.exists: // somebody has added it again
+		case current == before:
+			isReverted = true
+		default:
+			return nil, 0, false
+		}
+	}
+	ttl, ok = z.undoTTL(c, set)
+	return records, ttl, ok && (!isReverted || len(records) == 0)
+}
+
+// undoTTL returns the TTL of an RRset after the undo of c. A later TTL stays. It is a conflict if c
+// wrote the TTL or a record that has it, unless it came with another record.
+func (z Zone) undoTTL(c Change, set Set) (ttl int, ok bool) {
+	before, after, current := c.Before.ttl(set), c.After.ttl(set), z.ttl(set)
+	if current == 0 || current == after {
+		return cmp.Or(before, current), true
+	}
+	servesNew := func(since, until Zone) bool {
+		return slices.ContainsFunc(z.Served(set), func(data string) bool {
+			return !slices.Contains(since.Served(set), data) && slices.Contains(until.Served(set), data)
+		})
+	}
+	wrote := after != 0 && (before != 0 && before != after || servesNew(c.Before, c.After))
+	return current, !wrote || current == before || servesNew(c.After, z)
+}
+
+// Rollback returns the records that w may change to an earlier version.
+func (z Zone) Rollback(w Writer, earlier Zone, now int) (Zone, Outcome) {
+	next := z.Clone()
+	stays := func(r Record) bool { return !w.Force && (w.isForeign(z.Records[r]) || w.isForeign(earlier.Records[r])) }
+	for _, r := range allRecords(z, earlier) {
+		if !stays(r) {
+			next.restore(earlier, r, now)
+		}
+	}
+	for _, set := range allSets(z, earlier) {
+		if earlier.exists(set) {
+			next.Comments[set] = earlier.Comments[set]
+		}
+		ttl := earlier.ttl(set)
+		if z.Has(func(r Record, v Value) bool { return r.Set == set && stays(r) && w.isForeign(v) && !v.Disabled }) {
+			ttl = z.ttl(set)
+		}
+		next.setTTL(set, ttl)
+	}
+	isPartial := next.keepValid(z)
+	return next.commit(z), Outcome{Partial: isPartial}
+}

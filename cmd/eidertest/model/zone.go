@@ -1,0 +1,195 @@
+// Package model states the rules for records, their attributes and their history as plain functions
+// on maps. It follows the manual and imports nothing from Eider; package modeltest compares the two.
+package model
+
+import (
+	"maps"
+	"slices"
+)
+
+// Set identifies an RRset. View is empty for the default records.
+type Set struct{ Name, View, Type string }
+
+// Record identifies a record.
+type Record struct {
+	Set
+	Data string
+}
+
+// Lease is shared by the versions of a zone between which the attributes of its record have not changed.
+// A renewal changes End in place, so it is not in the history, and no undo or rollback reverses it.
+type Lease struct{ End int }
+
+// hasEnded reports whether l is a lease that has ended at the time now.
+func (l *Lease) hasEnded(now int) bool { return l != nil && l.End <= now }
+
+// Value holds the TTL and the attributes of a record.
+type Value struct {
+	TTL      int // the same for all served records of an RRset; 0 while the record is disabled
+	Owner    string
+	Lease    *Lease // nil if the record is permanent
+	Disabled bool
+}
+
+// Zone is a version of a zone, without its SOA, its NS records and generated records. Exported
+// methods return a new version.
+type Zone struct {
+	Records  map[Record]Value
+	Comments map[Set]string
+}
+
+// NewZone returns an empty zone.
+func NewZone() Zone { return Zone{map[Record]Value{}, map[Set]string{}} }
+
+// Clone returns a copy that shares the leases of z.
+func (z Zone) Clone() Zone { return Zone{maps.Clone(z.Records), maps.Clone(z.Comments)} }
+
+// Equal reports whether two versions differ in nothing but renewals.
+func (z Zone) Equal(other Zone) bool {
+	return maps.Equal(z.Records, other.Records) && maps.Equal(z.Comments, other.Comments)
+}
+
+// Has reports whether a record matches.
+func (z Zone) Has(match func(Record, Value) bool) bool {
+	for r, v := range z.Records {
+		if match(r, v) {
+			return true
+		}
+	}
+	return false
+}
+
+// Served returns the sorted data of the records of an RRset that are not disabled.
+func (z Zone) Served(set Set) (data []string) {
+	for r, v := range z.Records {
+		if r.Set == set && !v.Disabled {
+			data = append(data, r.Data)
+		}
+	}
+	slices.Sort(data)
+	return data
+}
+
+func (z Zone) remove(match func(Record, Value) bool) { maps.DeleteFunc(z.Records, match) }
+
+// exists reports whether an RRset has records, which may be disabled or generated.
+func (z Zone) exists(set Set) bool {
+	return z.isGenerated(set) || z.Has(func(r Record, _ Value) bool { return r.Set == set })
+}
+
+// ttl returns the TTL of an RRset, or 0 if it has no served records.
+func (z Zone) ttl(set Set) int {
+	for r, v := range z.Records {
+		if r.Set == set && !v.Disabled {
+			return v.TTL
+		}
+	}
+	return 0
+}
+
+func (z Zone) setTTL(set Set, ttl int) {
+	for r, v := range z.Records {
+		if r.Set == set && !v.Disabled {
+			v.TTL = ttl
+			z.Records[r] = v
+		}
+	}
+}
+
+// copyRecord gives a record the value that it has in another version, or removes it.
+func (z Zone) copyRecord(from Zone, r Record) {
+	delete(z.Records, r)
+	if v, ok := from.Records[r]; ok {
+		z.Records[r] = v
+	}
+}
+
+// copyName gives the name of an RRset the records and comments that its view has in another version.
+func (z Zone) copyName(from Zone, set Set) {
+	for _, r := range allRecords(z, from) {
+		if r.Name == set.Name && r.View == set.View {
+			z.copyRecord(from, r)
+			z.Comments[r.Set] = from.Comments[r.Set]
+		}
+	}
+}
+
+// tidy removes the comments of RRsets without records, and returns z.
+func (z Zone) tidy() Zone {
+	maps.DeleteFunc(z.Comments, func(set Set, text string) bool { return text == "" || !z.exists(set) })
+	return z
+}
+
+// commit completes the version z that follows before, and returns it.
+func (z Zone) commit(before Zone) Zone {
+	for r, v := range z.Records {
+		if v.Lease == nil {
+			continue
+		}
+		end := v.Lease.End
+		v.Lease = &Lease{}
+		if z.terms(r) == before.terms(r) { // at most a renewal
+			v.Lease = before.Records[r].Lease
+		}
+		v.Lease.End = end
+		z.Records[r] = v
+	}
+	return z.tidy()
+}
+
+// excludes reports whether two different records cannot both be served.
+func excludes(a, b Record) bool {
+	oneWay := func(a, b Record) bool {
+		return a.Type == "CNAME" || a.Type == "POOL" && (b.Type == "A" || b.Type == "POOL")
+	}
+	return a != b && a.Name == b.Name && a.View == b.View && (oneWay(a, b) || oneWay(b, a))
+}
+
+// invalidSets returns the RRsets with served records that exclude another one.
+func (z Zone) invalidSets() (sets []Set) {
+	for a, v := range z.Records {
+		if !v.Disabled && z.Has(func(b Record, w Value) bool { return !w.Disabled && excludes(a, b) }) {
+			sets = append(sets, a.Set)
+		}
+	}
+	return sets
+}
+
+// keepValid returns the invalid names of z to their previous state, and reports whether there were any.
+func (z Zone) keepValid(previous Zone) bool {
+	sets := z.invalidSets()
+	for _, set := range sets {
+		z.copyName(previous, set)
+	}
+	return len(sets) > 0
+}
+
+// allRecords returns the records that exist in any of the versions.
+func allRecords(versions ...Zone) []Record {
+	all := map[Record]Value{}
+	for _, z := range versions {
+		maps.Copy(all, z.Records)
+	}
+	return slices.Collect(maps.Keys(all))
+}
+
+// allSets returns the RRsets that exist in any of the versions.
+func allSets(versions ...Zone) []Set {
+	all := map[Set]bool{}
+	for _, r := range allRecords(versions...) {
+		all[r.Set] = true
+	}
+	for _, z := range versions {
+		for set := range z.Comments {
+			all[set] = true
+		}
+	}
+	return slices.Collect(maps.Keys(all))
+}
+
+// Expire removes the records whose lease has ended.
+func (z Zone) Expire(now int) Zone {
+	z = z.Clone()
+	z.remove(func(_ Record, v Value) bool { return v.Lease.hasEnded(now) })
+	return z.tidy()
+}
