@@ -399,6 +399,21 @@ func TestUndoRemovesDisabledAddressThatAPoolGenerates(t *testing.T) {
 	}
 }
 
+func TestLoadClaimsAddressThatReplacesAPool(t *testing.T) {
+	z := newSharedZone(t)
+	z.run("set www 60 POOL 192.0.2.1")
+	id := record.LoadID{1}
+	c := record.Change{Ops: []record.Op{{Kind: record.OpLoadBegin, Owner: z.apex, Load: id}}}
+	for _, set := range storetest.RRsets(t, "$ORIGIN z.test.\n@"+apexData+a1+"\n") {
+		c.Ops = append(c.Ops, record.Op{Kind: record.OpLoadAdd, Load: id, Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: set.Data})
+	}
+	c.Ops = append(c.Ops, record.Op{Kind: record.OpLoadCommit, Owner: z.apex, Load: id})
+	c.SetWriter(record.Writer{ID: "git"})
+	if res := z.apply(c); z.content() != www1+" git" {
+		t.Errorf("%v %s: got %s, want a record of git", res.Status, res.Reason, z.content())
+	}
+}
+
 func TestAttributesFollowTheirRecords(t *testing.T) {
 	const pool, pooled = "www 60 POOL 192.0.2.1", www1 + ", " + www1 + " x, " + www1 + " x disabled"
 	for _, tt := range []struct {

@@ -382,6 +382,11 @@ func (b *batchState) claimLoaded(z *zoneState) error {
 		for p := range scan.Pairs(root, previous, root, z.id, space) {
 			_, name, t, _ := layout.SplitSet(p.Key)
 			s := claimedSet{z, name, t}
+			if !p.Has && t.IsAddressSource() && b.level >= level7 {
+				if err := b.claimFormerlyGenerated(s); err != nil {
+					return err
+				}
+			}
 			if !p.Has || !record.Claimable(t, z.isApex(name)) || b.isGenerated(s) {
 				continue
 			}
@@ -397,6 +402,21 @@ func (b *batchState) claimLoaded(z *zoneState) error {
 			if err := b.claimRecords(s, &record.Op{Kind: record.OpReplaceRRset, Owner: s.ownerName(), Data: added}, b.readClaims(s)); err != nil {
 				return err
 			}
+		}
+	}
+	return nil
+}
+
+// claimFormerlyGenerated is claimLoaded for the addresses that replace a POOL or an ALIAS. They are
+// new even if it generated the same ones.
+func (b *batchState) claimFormerlyGenerated(s claimedSet) error {
+	for _, s.t = range [...]record.Type{record.TypeA, record.TypeAAAA} {
+		data, _ := b.recordsIn(s.z.id, s)
+		if len(data) == 0 || b.isGenerated(s) {
+			continue
+		}
+		if err := b.claimRecords(s, &record.Op{Kind: record.OpReplaceRRset, Owner: s.ownerName(), Data: data}, b.readClaims(s)); err != nil {
+			return err
 		}
 	}
 	return nil
