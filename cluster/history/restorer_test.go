@@ -399,6 +399,16 @@ func TestUndoRemovesDisabledAddressThatAPoolGenerates(t *testing.T) {
 	}
 }
 
+func TestRollbackRestoresNoCommentWithoutItsPool(t *testing.T) {
+	z := newSharedZone(t)
+	z.run("set www 60 POOL 192.0.2.1; owner=git", "comment www rack 7")
+	serial := z.history()[0].To
+	z.run("remove www 60 POOL 192.0.2.1; owner=git")
+	if _, err := z.rollback(serial, ""); err != nil || z.content() != "" {
+		t.Errorf("%v: got %s, want nothing", err, z.content())
+	}
+}
+
 func TestLoadClaimsAddressThatReplacesAPool(t *testing.T) {
 	z := newSharedZone(t)
 	z.run("set www 60 POOL 192.0.2.1")

@@ -89,6 +89,12 @@ func (z *rollback) restoreName(name record.Name, past nameState) error {
 	for _, id := range z.keepConsistent(name, wanted, past, current) {
 		z.plan.NotUndone = append(z.plan.NotUndone, id.describe(name))
 	}
+	for id, set := range wanted { // the comments of generated addresses go with their source
+		if id.t.Address() && len(set.records) == 0 && past.hasAddressSource() && !wanted.hasAddressSource() {
+			set.comments = nil
+			wanted[id] = set
+		}
+	}
 	return z.write(name, wanted, current)
 }
 
