@@ -242,10 +242,21 @@ func (e *episode) undoLast() bool {
 		return false
 	}
 	e.undoAs(overrider, c)
-	if got, want := describe(e.zones[c.apex], true), describe(c.Before, true); !slices.Equal(got, want) {
+	if got, want := describe(withoutLeaseEnds(e.zones[c.apex]), true), describe(withoutLeaseEnds(c.Before), true); !slices.Equal(got, want) {
 		failf("the undo did not restore the state:%s%s", missing("now:   ", got, want), missing("before:", want, got))
 	}
 	return true
+}
+
+// withoutLeaseEnds returns z with equal leases, since no undo reverses a renewal.
+func withoutLeaseEnds(z model.Zone) model.Zone {
+	z = z.Frozen()
+	for _, v := range z.Records {
+		if v.Lease != nil {
+			v.Lease.End = 0
+		}
+	}
+	return z
 }
 
 func (e *episode) rollback() bool {
