@@ -346,7 +346,9 @@ func (e *episode) wait() {
 				}
 			}
 		}
-		delete(e.versions[apex], e.serials[apex]) // changes without a serial may precede others
+		if z.Has(func(_ model.Record, v model.Value) bool { return v.Disabled && v.Lease != nil && v.Lease.End == e.now }) {
+			delete(e.versions[apex], e.serials[apex]) // a removal without a serial may precede others
+		}
 	}
 	e.targets = nil
 	e.compareZones(apexes, func(string) bool { return false })
