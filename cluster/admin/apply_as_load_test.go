@@ -78,7 +78,8 @@ func TestApplyAsLoadKeepsConfirmation(t *testing.T) {
 	}
 	v := d.store.View()
 	open := history.OpenTrials(v)
-	undo, _, err := history.Undo(v, &open[0], zoneconfig.SettingKey)
+	plan, err := (&history.Restorer{View: v, SettingName: zoneconfig.SettingKey}).UndoTrial(&open[0])
+	undo := plan.Change
 	v.Close()
 	if err != nil {
 		t.Fatal(err)

@@ -57,7 +57,7 @@ func (f *finder) skipIncluded(first int) {
 func isAlsoZone(path string) bool {
 	name, _ := zoneTextOf(path)
 	head, err := readHead(path)
-	return err == nil && soaPattern.Match(head) && originFromFileName(path).Labels() > 1 && zonefile.DomainSuffix(name)
+	return err == nil && soaPattern.Match(includePattern.ReplaceAll(head, nil)) && originFromFileName(path).Labels() > 1 && zonefile.DomainSuffix(name)
 }
 
 // includedFiles returns the locations of the files that a source includes, directly or not. It only

@@ -17,7 +17,15 @@ type FileZone struct {
 	Content *draft.Content
 	Lenient bool // due to Loader.Lenient or the format of the file
 
-	Marked []zonefile.RR // see Loader.Marks; files with marks have one zone
+	marked *[]zonefile.RR // a pointer keeps the type comparable
+}
+
+// Marked returns the records for Loader.Marks. Files with marks have one zone.
+func (z *FileZone) Marked() []zonefile.RR {
+	if z.marked == nil {
+		return nil
+	}
+	return *z.marked
 }
 
 // Read validates sources like Load, but passes their zones to each instead of proposing them. For an
@@ -59,7 +67,7 @@ func (r *loadRun) zonesOf(f *readFile) ([]FileZone, error) {
 	}
 	zones, contents := make([]FileZone, len(sum.Apexes)), map[record.Name]*draft.Content{}
 	for i, apex := range sum.Apexes {
-		zones[i] = FileZone{src.Path, apex, draft.New(apex, draft.Bounds{}), lenient, f.marked}
+		zones[i] = FileZone{src.Path, apex, draft.New(apex, draft.Bounds{}), lenient, &f.marked}
 		contents[apex.Lower()] = zones[i].Content
 	}
 	err := f.records.each(src.Path, src.options(r.Lenient), func(rr draft.Record) error {

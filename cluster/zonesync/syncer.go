@@ -85,7 +85,7 @@ func (s *Syncer) addZones(ctx context.Context, plan *Plan, files []zoneload.File
 	for i, f := range files {
 		z := &ZonePlan{Apex: f.Apex, File: f.Path, Lenient: f.Lenient, Serial: f.Content.Serial()}
 		c := newComparison(zones[i], z, plan.Owner)
-		c.skipMarked(f.Content, f.Marked)
+		c.skipMarked(f.Content, f.Marked())
 		c.compareFile(f.Content)
 		plan.Unresolved += c.unowned
 		if len(z.Changes)+len(z.Conflicts) == 0 {

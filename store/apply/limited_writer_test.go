@@ -89,8 +89,10 @@ func TestLimitedWritersChangeANameCompletelyOrNotAtAll(t *testing.T) {
 		{"so does a removal", expires, "clear h A", false, records{address: {}, dhcid: leased}},
 		{"a conflict renews nothing", expires, "add h 60 A 192.0.2.1; add h 60 TXT x", true, nil},
 		{
-			"other types stay permanent", record.Grant{Leases: []record.LeaseLimit{{Type: record.TypeA, Seconds: 100}}},
-			"add h 60 A 192.0.2.1", false, records{address: leased},
+			"other types stay permanent",
+			record.Grant{Leases: []record.LeaseLimit{{Type: record.TypeA, Seconds: 100}}},
+			"add h 60 A 192.0.2.1", false,
+			records{address: leased},
 		},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
