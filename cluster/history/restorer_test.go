@@ -60,6 +60,10 @@ func (z *sharedZone) change(text string) (c record.Change) {
 			c.Ops = append(c.Ops, op(record.OpReplaceRRset))
 		case "remove":
 			c.Ops = append(c.Ops, op(record.OpRemove))
+		case "prune":
+			removal := op(record.OpRemove)
+			removal.Flags = record.OpNoted
+			c.Ops = append(c.Ops, removal)
 		case "disable":
 			removal := op(record.OpRemove)
 			note, _ := record.NoteOp(z.apex, removal.Owner, removal.Type, 60, nil, removal.Data)
@@ -434,6 +438,7 @@ func TestAttributesFollowTheirRecords(t *testing.T) {
 		{"disabling keeps the claim", []string{"add " + a1 + "; owner=x; lease=99", "disable " + a1 + "; owner=x"}, www1 + " x disabled leased"},
 		{"enabling keeps the claim", []string{"add " + a1 + "; lease=99", "disable " + a1, "add " + a1}, www1 + " leased"},
 		{"the lease of a disabled record ends", []string{"add " + a1 + "; lease=5", "disable " + a1, "wait", "expire www"}, ""},
+		{"a disabled record next to a POOL can be removed", []string{"add " + a1, "disable " + a1, "add www 60 POOL 192.0.2.2", "prune " + a1}, www2 + ", " + www2},
 		{"comments go with the last record", []string{"add " + a1, "comment www a", "remove " + a1}, ""},
 		{"comments stay with a disabled record", []string{"add " + a1, "comment www a", "disable " + a1}, "#a, " + www1 + " disabled"},
 		{"a pool keeps an equal disabled address", []string{"add " + a1 + "; owner=x", "disable " + a1 + "; owner=x", "set " + pool}, pooled},

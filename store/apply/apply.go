@@ -158,6 +158,9 @@ func (b *batchState) applyOp(op *record.Op) error {
 		return refuse(record.ReasonOpWithoutOwner, op.Kind)
 	}
 	if op.Flags&record.OpNoted != 0 && op.Kind <= record.OpReplaceRRset {
+		if b.removesOnlyDisabled(op) {
+			return b.updateNote(op)
+		}
 		plain := *op
 		plain.Flags &^= record.OpNoted
 		if err := b.applyOp(&plain); err != nil {

@@ -103,7 +103,7 @@ func (b *batchState) narrowToOwn(s claimedSet, p *limitedOp, own [][]byte) (ops 
 	}
 	served, disabled := b.othersIn(s)
 	adds := len(addedData(&op)) > 0
-	if len(served)+len(disabled) == 0 && (isFree || adds || len(own) > 0) {
+	if len(served)+len(disabled) == 0 && (isFree || adds || len(own) > 0 && !b.isGenerated(s)) {
 		if len(own) == 0 && op.Kind == record.OpRemoveRRset {
 			op.Flags &^= record.OpNoted // its comments are not the writer's
 		}

@@ -96,6 +96,20 @@ func (b *batchState) disabledRecords(s claimedSet) [][]byte {
 	return b.readNote(b.notesID(s.z), s.name, s.t).Disabled
 }
 
+// removesOnlyDisabled reports whether an op removes disabled records next to a POOL or an ALIAS,
+// which would refuse any op on served ones.
+func (b *batchState) removesOnlyDisabled(op *record.Op) bool {
+	if b.level < level7 || op.Kind != record.OpRemove || len(op.Data) == 0 || !b.excludedBySource(op.Type) {
+		return false
+	}
+	s, err := b.resolveSet(op)
+	if err != nil || !b.hasSource(s.z, s.name) {
+		return false
+	}
+	_, err = b.checkRData(op.Type, op.Data)
+	return err == nil && len(record.WithoutRDataFold(op.Type, op.Data, b.disabledRecords(s))) == 0
+}
+
 // updateNote applies the flag OpNoted after an op.
 func (b *batchState) updateNote(op *record.Op) error {
 	b.name = op.Owner.AppendKey(b.name[:0])

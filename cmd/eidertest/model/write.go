@@ -142,8 +142,13 @@ func (z Zone) apply(w Writer, op Op) bool {
 		})
 	}
 	isExcluded := z.isGenerated(op.Set) || op.Type == "CNAME" && len(op.Data) > 0 && z.ttl(poolOf(op.Set)) != 0
-	if isExcluded && op.Kind != Comment { // a limited writer does not see the POOL of others
-		return w.Limited && z.Has(func(r Record, v Value) bool { return r.Set == poolOf(op.Set) && w.isForeign(v) })
+	isHidden := w.Limited && z.Has(func(r Record, v Value) bool { // a limited writer does not see the POOL of others
+		return r.Set == poolOf(op.Set) && w.isForeign(v)
+	})
+	onlyDisabled := op.Kind == Remove && op.WithDisabled &&
+		!slices.ContainsFunc(op.Data, func(data string) bool { return !z.Records[Record{op.Set, data}].Disabled })
+	if isExcluded && op.Kind != Comment && !onlyDisabled && !(isHidden && (op.Kind == Remove || op.Kind == Delete)) {
+		return isHidden
 	}
 	switch op.Kind {
 	case Remove:
