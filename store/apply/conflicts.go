@@ -54,8 +54,9 @@ func (b *batchState) conflictDetail(s claimedSet, p *limitedOp) record.ConflictD
 
 // checkApplied refuses a finished change that has a conflict and no effect.
 func (b *batchState) checkApplied() error {
+	hasEffect := func(z zoneState) bool { return z.changed || z.hasAttributeDiff } // ops may have reverted each other
 	switch c := b.ch.limited.firstConflict(); {
-	case c == nil, b.ch.changed, b.ch.limited.renewed:
+	case c == nil, slices.ContainsFunc(b.ch.zones, hasEffect), b.ch.limited.renewed:
 		return nil
 	case c.Kind == record.ConflictDenied:
 		return refuse(record.ReasonTypeDenied, c.Name, c.Writer, c.Type)
