@@ -56,6 +56,7 @@ var runbooks = map[string]string{
 	"kubernetes: access lists and rate limits treat":       "TestBehindDnsdist",
 	"kubernetes: `exec ... sh` fails":                      "TestImageContents",
 	"kubernetes: pods cannot find each other":              "- needs a network policy",
+	"kubernetes: a pod remains `Terminating`":              "TestLongAPIServerUpgradeKeepsQuorum",
 
 	"members: a new host":                         "TestManualMembers",
 	"members: a host is retired":                  "TestManualMembers",

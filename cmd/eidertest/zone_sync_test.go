@@ -101,7 +101,7 @@ func TestSyncStateEndsWithTheCaller(t *testing.T) {
 	c := startCluster(t, 1, nil)
 	api := apiClient{t, c.Nodes[0], apiToken(t, c, "ci", "read")}
 	status, body, _ := api.doWithRetry("GET", "/eider/v1/sync-state?zone=zone.test.&zone=missing.test.", "")
-	if want := `{"zone":{"name":"missing.test.","exists":false}}` + "\n" + `{"end":true,"caller":"token:ci"}` + "\n"; status != http.StatusOK || !strings.HasSuffix(body, want) {
+	if want := `{"zone":{"name":"missing.test.","exists":false,"keeps_generated":true}}` + "\n" + `{"end":true,"caller":"token:ci"}` + "\n"; status != http.StatusOK || !strings.HasSuffix(body, want) {
 		t.Errorf("status %d, want the end %s in\n%s", status, want, body)
 	}
 }
