@@ -112,7 +112,9 @@ func (z *rollback) restoreRRset(t record.Type, past, current *rrsetState) rrsetS
 		case foreign && (!was.same(is) || is.isServed() && past.ttl != current.ttl):
 			z.plan.OtherOwners++
 		case !foreign:
-			wanted.put(t, data, restored)
+			if wanted.put(t, data, restored); leaseEnded {
+				z.plan.EndedLeases++
+			}
 		}
 	}
 	keepsTTL := func(r recordState) bool { return r.isServed() && z.isForeign(r.Claim) }

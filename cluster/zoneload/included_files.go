@@ -9,7 +9,6 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/eider-dns/eider/zonefile"
 	"github.com/eider-dns/eider/zonefile/text"
 )
 
@@ -26,14 +25,14 @@ func (f *finder) skipIncluded(first int) {
 	if len(sources) < 2 {
 		return
 	}
-	includers := map[string]string{} // by the location of the included file
+	includers := map[string]Source{} // by the location of the included file
 	for i, included := range mapSources(sources, includedFiles) {
 		// A cycle must not hide all of its files. Loading them reports it.
 		if len(included) == 0 || slices.Contains(included, location(sources[i].Path)) {
 			continue
 		}
 		for _, path := range included {
-			includers[path] = filepath.Base(sources[i].Path)
+			includers[path] = sources[i]
 		}
 	}
 	if len(includers) == 0 {
@@ -43,21 +42,27 @@ func (f *finder) skipIncluded(first int) {
 	sources = slices.DeleteFunc(sources, func(src Source) bool {
 		name := filepath.Base(src.Path)
 		includer, included := includers[filepath.Join(dir, name)]
-		if !included || isAlsoZone(src.Path) {
+		if !included || isAlsoZone(src, includer) {
 			return false
 		}
-		f.reportSkipped(&src, fmt.Sprintf("%s (included by %s)", name, includer))
+		f.reportSkipped(&src, fmt.Sprintf("%s (included by %s)", name, filepath.Base(includer.Path)))
 		return true
 	})
 	f.Sources = f.Sources[:first+len(sources)]
 }
 
-// isAlsoZone reports whether an included file is named after a domain and has an SOA record of its
-// own. The files of further domains often include that of the main one.
-func isAlsoZone(path string) bool {
-	name, _ := zoneTextOf(path)
-	head, err := readHead(path)
-	return err == nil && soaPattern.Match(includePattern.ReplaceAll(head, nil)) && originFromFileName(path).Labels() > 1 && zonefile.DomainSuffix(name)
+// partSuffix is the usual suffix of included files. It is also a top-level domain.
+const partSuffix = ".inc"
+
+// isAlsoZone reports whether an included file has an SOA record of its own for another zone. The
+// files of further domains often include that of the main one.
+func isAlsoZone(src, includer Source) bool {
+	head, err := readHead(src.Path)
+	if err != nil || filepath.Ext(src.Path) == partSuffix || !soaPattern.Match(includePattern.ReplaceAll(head, nil)) {
+		return false
+	}
+	apex := apexOf(src)
+	return apex != "" && !apex.Equal(apexOf(includer))
 }
 
 // includedFiles returns the locations of the files that a source includes, directly or not. It only

@@ -209,7 +209,8 @@ func isZoneFile(path string) bool {
 		return true
 	}
 	includes := includePattern.Match(head)
-	hasNS := nsPattern.Match(head) && zonefile.Detect(head, origin) != zonefile.Legacy // a legacy file would get a generated SOA record
+	mayLackSOA := filepath.Ext(path) != partSuffix && nsPattern.Match(head)
+	hasNS := mayLackSOA && zonefile.Detect(head, origin) != zonefile.Legacy // a legacy file would get a generated SOA record
 	if !includes && !hasNS && len(head) < zonefile.DetectWindow {
 		return false
 	}
