@@ -94,7 +94,7 @@ func (b *batchState) narrowToOwn(s claimedSet, p *limitedOp, own [][]byte) (ops 
 	op, isFree := *p.Op, len(p.name.foreign) == 0
 	if op.Kind == record.OpRemoveName && !isFree {
 		for _, set := range b.claimedSetsAt(s) {
-			if data := b.ownRecords(set); len(data) > 0 {
+			if data := b.ownRecords(set); len(data) > 0 && !b.isGenerated(set) {
 				op.Kind, op.Flags, op.Zone, op.Type, op.Data = record.OpRemove, op.Flags&^record.OpNoted, s.z.apex, set.t, data
 				ops = append(ops, op)
 			}
@@ -121,6 +121,9 @@ func (b *batchState) narrowToOwn(s claimedSet, p *limitedOp, own [][]byte) (ops 
 	}
 	if len(served) > 0 {
 		op.Flags |= record.OpKeepTTL
+	}
+	if op.Flags&record.OpNoted == 0 && b.isGenerated(s) {
+		own = nil // they are disabled, and removing served addresses would be refused
 	}
 	part := func(kind record.OpKind, data [][]byte) {
 		if len(data) > 0 {

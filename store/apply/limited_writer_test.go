@@ -195,6 +195,35 @@ func TestUpdatesOfLimitedWritersReachTheirDisabledRecords(t *testing.T) {
 	}
 }
 
+func TestLimitedWritersRemoveAddressesNextToAPoolOfOthers(t *testing.T) {
+	apex, host := name(claimedApex), name("h."+claimedApex)
+	for _, tt := range []struct {
+		steps    string
+		flags    uint8
+		disabled int
+	}{
+		{"clear h A", 0, 1},
+		{"remove h 60 A 192.0.2.1", 0, 1},
+		{"clear h A", record.OpNoted, 0},
+		{"clear h A", record.OpUpdate, 0},
+		{"clear h", 0, 1},
+		{"clear h", record.OpUpdate, 0},
+	} {
+		s := openSharedZone(t)
+		disable, _ := record.NoteOp(apex, host, record.TypeA, 60, nil, [][]byte{{192, 0, 2, 1}})
+		s.Apply(record.Change{Level: record.GrantLevel, Ops: append(claimOps(t, "clear h A"), disable, record.Overrule())})
+		s.Must(claimOps(t, "add h 60 POOL 192.0.2.7")...)
+		ops := claimOps(t, tt.steps)
+		ops[0].Flags = tt.flags
+		res := applyGranted(s, record.Writer{ID: limitedID}, record.Grant{}, ops)
+		v := s.View()
+		if got := v.NoteOf(apex, host, record.TypeA).Disabled; res.Status == record.Refused || len(got) != tt.disabled {
+			t.Errorf("%s with flags %d: %v %s, disabled: %v", tt.steps, tt.flags, res.Status, res.Reason, got)
+		}
+		v.Close()
+	}
+}
+
 func TestConflictsAreListedUntilTheyAreResolved(t *testing.T) {
 	s := openSharedZone(t)
 	check := func(after string, now time.Duration, want string) {
