@@ -215,6 +215,7 @@ func TestUndoRestoresTheExactState(t *testing.T) {
 }
 
 func TestUndoKeepsLaterChanges(t *testing.T) {
+	const pool, pooled = "set www 60 POOL 192.0.2.3", "#b, " + www3 + ", " + www3
 	const mail = "add mail 60 A 192.0.2.9; "
 	for _, tt := range []struct {
 		rule, before, change string
@@ -232,6 +233,8 @@ func TestUndoKeepsLaterChanges(t *testing.T) {
 		{"a takeover is a conflict", "add " + a1, mail + "set " + a2, []string{"add " + a2 + "; owner=git"}, www2 + " git", "www.z.test A (ann)"},
 		{"a new TTL is a conflict", "add " + a1, mail + "set " + a2, []string{"set www 5 A 192.0.2.2"}, "www 5 192.0.2.2", "www.z.test A (ann)"},
 		{"a CNAME is a conflict", "add " + a1, mail + "remove " + a1, []string{"add www 60 CNAME x.test."}, "www 60 x.test.", "www.z.test A (ann)"},
+		{"the comment of a later pool stays", "add " + a1, mail + "add " + a2, []string{"comment www b", pool}, pooled, ""},
+		{"also if the change created the RRset", "add x 60 TXT x", mail + "add " + a2, []string{"comment www b", pool}, pooled + `, x 60 "x"`, ""},
 		{"a later comment stays", "add " + a1, "set " + a2 + "; comment www a", []string{"comment www b"}, "#b, " + www1, "the comments of www.z.test A (ann)"},
 	} {
 		z := newSharedZone(t)

@@ -107,11 +107,13 @@ func (u *rrsetUndo) servesWrittenByChange() bool {
 
 func (u *rrsetUndo) undoComments() {
 	before, after, current := u.before.comments, u.after.comments, u.current.comments
+	lostRecords := len(u.current.records) == 0 && len(u.after.records) > 0
+	outlived := lostRecords && len(current) > 0 // they describe the generated addresses that replaced the records
 	switch {
-	case len(u.wanted.records) == 0 && len(u.before.records) > 0: // they go with the last record
+	case len(u.wanted.records) == 0 && len(u.before.records) > 0 && !outlived: // they go with the last record
 		u.wanted.comments = nil
 	case slices.Equal(before, after):
-		if len(u.current.records) == 0 && len(u.after.records) > 0 {
+		if lostRecords && !outlived {
 			u.wanted.comments = before
 		}
 	case slices.Equal(current, after):
