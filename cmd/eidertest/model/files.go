@@ -1,5 +1,7 @@
 package model
 
+import "slices"
+
 // File returns the content of a dump. The owners and leases of its records are their marks.
 func (z Zone) File() Zone {
 	file := Zone{z.Clone().Records, map[Set]string{}}
@@ -33,6 +35,7 @@ func (z Zone) Load(w Writer, file Zone, asDifference bool) (Zone, Outcome) {
 func (z Zone) Sync(owner string, file Zone, marked map[Set]bool) (Zone, Outcome) {
 	w, next := Writer{Owner: owner}, z.Clone()
 	isSkipped := func(line Value) bool { return w.isForeign(line) || line.Lease != nil }
+	isManaged := func(v Value) bool { return v.Owner == owner && v.Lease == nil && !v.Disabled }
 	next.remove(func(r Record, v Value) bool {
 		if file.Has(func(line Record, mark Value) bool {
 			return line == r || line.Set == r.Set && marked[r.Set] && isSkipped(mark)
@@ -42,7 +45,7 @@ func (z Zone) Sync(owner string, file Zone, marked map[Set]bool) (Zone, Outcome)
 		if r.View != "" {
 			return owner == "" || file.Has(func(line Record, _ Value) bool { return line.Name == r.Name && line.View != "" })
 		}
-		return v.Owner == owner && v.Lease == nil && !v.Disabled
+		return isManaged(v)
 	})
 	written := NewZone()
 	for r, line := range file.Records {
@@ -57,14 +60,20 @@ func (z Zone) Sync(owner string, file Zone, marked map[Set]bool) (Zone, Outcome)
 	}
 	for r, v := range written.Records {
 		if next.Has(func(other Record, v Value) bool {
-			return other.Set == r.Set && !v.Disabled && written.Records[other].TTL == 0
+			return other.Set == r.Set && !v.Disabled && !isManaged(v) && written.Records[other].TTL == 0
 		}) {
 			v.TTL = z.ttl(r.Set)
 		}
 		next.Records[r] = v
+		next.setTTL(r.Set, v.TTL) // also of managed records whose lines are skipped
 	}
-	isPartial := next.keepValid(z)
-	return next.commit(z), Outcome{Partial: isPartial}
+	conflicts := next.invalidSets()
+	for _, set := range allSets(z, next) { // a conflict skips the name in all views
+		if slices.ContainsFunc(conflicts, func(c Set) bool { return c.Name == set.Name }) {
+			next.copyName(z, set)
+		}
+	}
+	return next.commit(z), Outcome{Partial: len(conflicts) > 0}
 }
 
 // Restore returns the version of a backup. No lease is shortened, and a record that its owner has

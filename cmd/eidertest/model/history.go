@@ -40,7 +40,7 @@ func (z Zone) Undo(w Writer, c Change, now int) (Zone, Outcome) {
 	var out Outcome
 	next := z.Clone()
 	for _, set := range allSets(c.Before, c.After) {
-		records, ttl, ok := z.undoPlan(c, set)
+		records, ttl, ok := z.undoPlan(c, set, now)
 		if !ok {
 			out.Partial = true
 			continue
@@ -93,11 +93,12 @@ func (z Zone) confine(w Writer, current Zone, c Change) bool {
 
 // undoPlan returns the records of an RRset that the undo of c restores, and its TTL afterwards. ok is
 // false if a later change conflicts with c.
-func (z Zone) undoPlan(c Change, set Set) (records []Record, ttl int, ok bool) {
+func (z Zone) undoPlan(c Change, set Set, now int) (records []Record, ttl int, ok bool) {
 	isReverted := false
 	for _, r := range allRecords(c.Before, c.After) {
 		switch before, after, current := c.Before.terms(r), c.After.terms(r), z.terms(r); {
 		case r.Set != set || before == after:
+		case !current.exists && !after.exists && c.Before.Records[r].Lease.hasEnded(now): // nothing to restore
 		case current == after:
 			records = append(records, r)
 		case after.isLeased && !current.exists && c.Expired[r]:
@@ -141,10 +142,11 @@ func (z Zone) Rollback(w Writer, earlier Zone, now int) (Zone, Outcome) {
 		}
 	}
 	for _, set := range allSets(z, earlier) {
-		if earlier.exists(set) {
+		hadRecords := earlier.Has(func(r Record, _ Value) bool { return r.Set == set })
+		if hadRecords || earlier.isGenerated(set) && next.isGenerated(set) { // comments of generated addresses go with their POOL
 			next.Comments[set] = earlier.Comments[set]
 		}
-		ttl := earlier.ttl(set)
+		ttl := cmp.Or(earlier.ttl(set), z.ttl(set))
 		if z.Has(func(r Record, v Value) bool { return r.Set == set && stays(r) && w.isForeign(v) && !v.Disabled }) {
 			ttl = z.ttl(set)
 		}

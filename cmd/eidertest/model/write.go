@@ -58,6 +58,9 @@ type Op struct {
 
 	// WithDisabled makes Replace, Remove and Delete include disabled records.
 	WithDisabled bool
+
+	// RemovesAutomatic is set if the operation removes an automatic PTR record, which then returns.
+	RemovesAutomatic bool
 }
 
 // Write applies the operations of one request.
@@ -91,7 +94,8 @@ func (z Zone) Write(w Writer, ops []Op) (Zone, Outcome) {
 			}
 		}
 	}
-	if out.Partial && next.tidy().Equal(z) {
+	removesAutomatic := slices.ContainsFunc(ops, func(op Op) bool { return op.RemovesAutomatic && !skipped[op.Name] })
+	if out.Partial && next.tidy().Equal(z) && !removesAutomatic {
 		return z, refused
 	}
 	return next.commit(z), out

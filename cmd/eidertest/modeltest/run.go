@@ -182,7 +182,8 @@ func (e *episode) run(o Options) (end *earlyEnd) {
 	return nil
 }
 
-// trace returns the last step, and the earlier ones that changed a name in the failure.
+// trace returns the last step, and the earlier ones that changed a name in the failure, or
+// any name if it has none.
 func (e *episode) trace(failure string) string {
 	var names, lines []string
 	for _, apex := range apexes {
@@ -193,7 +194,7 @@ func (e *episode) trace(failure string) string {
 		}
 	}
 	isUnrelated := func(line string) bool {
-		return !slices.ContainsFunc(names, func(name string) bool { return strings.Contains(line, name) })
+		return len(names) > 0 && !slices.ContainsFunc(names, func(name string) bool { return strings.Contains(line, name) })
 	}
 	for i, entry := range e.log {
 		step := strings.Split(entry, "\n")
