@@ -5,11 +5,39 @@ import (
 	"io"
 	"os"
 	"strings"
+	"sync"
 	"testing"
+
+	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/cmd/eidertest/modeltest"
 )
+
+// parsing guards the package variables to which urfave/cli writes while it parses a command line.
+var parsing sync.Mutex
+
+// runConcurrently runs a command line while others are running, and returns its exit status.
+func runConcurrently(ctx context.Context, out io.Writer, args ...string) int {
+	parsing.Lock()
+	parsed := sync.OnceFunc(parsing.Unlock)
+	defer parsed()
+	app := newApp(strings.NewReader(""), out, out)
+	var wrap func([]*cli.Command)
+	wrap = func(commands []*cli.Command) {
+		for _, cmd := range commands {
+			if action := cmd.Action; action != nil {
+				cmd.Action = func(c *cli.Context) error {
+					parsed()
+					return action(c)
+				}
+			}
+			wrap(cmd.Subcommands)
+		}
+	}
+	wrap(app.Commands)
+	return runApp(ctx, app, append([]string{"eider"}, args...))
+}
 
 // inProcess runs nodes and commands in the process of the test.
 type inProcess struct {
@@ -20,8 +48,8 @@ type inProcess struct {
 
 func (p *inProcess) Start(n *eidertest.Node) error {
 	ctx, cancel := context.WithCancel(p.t.Context())
-	app, exited := newApp(strings.NewReader(""), io.Discard, io.Discard), make(chan int, 1)
-	go func() { exited <- runApp(ctx, app, []string{"eider", "node", "-c", p.config, "-n", n.ID}) }()
+	exited := make(chan int, 1)
+	go func() { exited <- runConcurrently(ctx, io.Discard, "node", "-c", p.config, "-n", n.ID) }()
 	p.stop[n.ID] = func() {
 		cancel()
 		if status := <-exited; status != exitOK {
@@ -40,7 +68,7 @@ func (p *inProcess) Stop(n *eidertest.Node) {
 
 func (p *inProcess) Run(args ...string) (string, int) {
 	var out strings.Builder
-	status := runApp(p.t.Context(), newApp(strings.NewReader(""), &out, &out), append([]string{"eider"}, args...))
+	status := runConcurrently(p.t.Context(), &out, args...)
 	return out.String(), status
 }
 
