@@ -340,9 +340,12 @@ func (e *episode) wait() {
 	for apex, z := range e.zones {
 		if after := z.Expire(e.now); !after.Equal(z) {
 			e.set(apex, after)
-			for r := range z.Records {
+			for r, last := range z.Records {
+				if _, stays := after.Records[r]; stays {
+					continue
+				}
 				for _, c := range e.changes {
-					c.Expired[r] = c.Expired[r] || !after.Has(func(other model.Record, _ model.Value) bool { return other == r })
+					c.Expired[r] = c.Expired[r] || last.Owner == c.After.Records[r].Owner
 				}
 			}
 		}
