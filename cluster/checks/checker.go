@@ -80,6 +80,7 @@ type Checker struct {
 	// The fields below are only used by the goroutine of update.
 	lastView     View              // view from which state was read
 	lastRead     time.Time         // time at which all pools were read
+	readIndex    uint64            // log index of that read
 	readDuration time.Duration     // duration of reading all pools
 	staleNames   map[poolName]bool // names whose addresses may be outdated
 	lastFullScan time.Time         // on the leader: time at which all names were checked; zero: not yet
@@ -207,9 +208,12 @@ func (c *Checker) refreshState() *poolState {
 	if old == nil {
 		old = &poolState{}
 	}
+	// View.Same ignores created and deleted zones, so every entry is followed by a read, even if it
+	// is the last one.
+	isReadDue := c.readIndex != v.Applied() && now.Sub(c.lastRead) > max(poolReadInterval, poolReadShare*c.readDuration)
 	samePools, sameObservations := false, false
 	if c.lastView != nil {
-		if old.applied == v.Applied() {
+		if old.applied == v.Applied() && !isReadDue {
 			v.Close()
 			return old
 		}
@@ -218,9 +222,9 @@ func (c *Checker) refreshState() *poolState {
 	}
 	c.lastView = v
 	next := &poolState{v.Applied(), old.poolIndex, old.observed}
-	if !samePools || now.Sub(c.lastRead) > max(poolReadInterval, poolReadShare*c.readDuration) {
+	if !samePools || isReadDue {
 		next.poolIndex = c.cache.buildIndex(v)
-		c.lastRead, c.readDuration = now, c.o.Now().Sub(now)
+		c.lastRead, c.readIndex, c.readDuration = now, v.Applied(), c.o.Now().Sub(now)
 	}
 	if !sameObservations {
 		next.observed = readObservations(v)
