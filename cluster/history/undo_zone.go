@@ -53,7 +53,8 @@ func (u *zoneUndo) run() error {
 	case u.effects.Deleted && exists:
 		return u.skip("the zone %s, which was created again", apex)
 	case u.effects.Deleted:
-		u.add(record.Precondition{Kind: record.PreZoneAbsent, Owner: apex}, record.Op{Kind: record.OpZoneUndelete, Owner: apex, TTL: u.effects.From})
+		pre := record.Precondition{Kind: record.PreZoneAbsent, Owner: apex}
+		u.add(pre, record.Op{Kind: record.OpZoneUndelete, Owner: apex, TTL: u.effects.From})
 		return nil
 	case !exists:
 		err := u.skip("the zone %s, which was deleted", apex)
@@ -80,7 +81,8 @@ func (u *zoneUndo) undoCreation(zone record.Zone) error {
 	if last < 0 || !s.isCurrentContent(last) {
 		return u.skip("the zone %s", zone.Apex)
 	}
-	pre, op := record.Precondition{Kind: record.PreSerialIs, Owner: zone.Apex, Serial: zone.Serial}, record.Op{Kind: record.OpZoneDelete, Owner: zone.Apex}
+	pre := record.Precondition{Kind: record.PreSerialIs, Owner: zone.Apex, Serial: zone.Serial}
+	op := record.Op{Kind: record.OpZoneDelete, Owner: zone.Apex}
 	if u.unconfirmed {
 		op.Flags = record.OpLenient
 	}
@@ -157,7 +159,8 @@ func (u *zoneUndo) undoContent(zone record.Zone) error {
 		return nil
 	}
 	viaBase := *u.plan
-	empty.Change.Pre, empty.Change.Ops, empty.NotUndone = slices.Clip(empty.Change.Pre), slices.Clip(empty.Change.Ops), slices.Clip(empty.NotUndone)
+	empty.Change.Pre, empty.Change.Ops = slices.Clip(empty.Change.Pre), slices.Clip(empty.Change.Ops)
+	empty.NotUndone = slices.Clip(empty.NotUndone)
 	*u.plan, u.direct = empty, true
 	if u.planContent(zone) != nil || u.plan.Change.Size() > viaBase.Change.Size() {
 		*u.plan = viaBase

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// A directory stands for its zone files, even invalid ones, but not for the files that they include.
+// A directory expands to its zone files, even invalid ones, but not to the files that they include.
 func TestDirectorySkipsOnlyPartsOfZones(t *testing.T) {
 	const zone = "$TTL 300\n@ SOA ns.example.net. h.example.net. 1 7200 900 1209600 300\n@ NS ns.example.net.\n"
 	type files map[string]string

@@ -184,8 +184,8 @@ func (r *restorer) inspectTSIGKeys(ctx context.Context) error {
 	return nil
 }
 
-// findForeignKeys keeps the working keys that the node refuses to replace: besides the keys of its
-// own secret, a backup can contain those of an earlier restore from another cluster.
+// findForeignKeys keeps the working keys that the node refuses to replace: a backup can also
+// contain keys from an earlier restore of another cluster, which had a different secret.
 func (r *restorer) findForeignKeys(ctx context.Context, current *store.View) error {
 	if r.level < previewLevel {
 		return nil

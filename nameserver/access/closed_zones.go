@@ -51,7 +51,7 @@ func (s *Snapshot) IsNameClosedTo(client Client, name, apex record.Name) bool {
 
 // OpenToAliasWriters reports whether all tokens, users and groups that may write an ALIAS in a zone
 // may read the zone with this apex key. They choose the target and see its addresses over HTTP. An
-// empty zone stands for all zones.
+// empty zone means all zones.
 func (g *Guards) OpenToAliasWriters(zone record.Name, apexKey []byte) bool {
 	source, _ := record.NameFromKey(apexKey)
 	if g.OpenTo(nil, apexKey) || zone.Equal(source) {

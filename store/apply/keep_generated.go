@@ -123,7 +123,7 @@ func (b *batchState) claimedPTRs(z *zoneState, name []byte) (sets []claimedSet) 
 	return sets
 }
 
-// replaceAutomaticPTRs removes the automatic PTR records that are in the way of the records that an
+// replaceAutomaticPTRs removes the automatic PTR records that conflict with the records that an
 // op writes. Equal records stay; the op gives them to its writer.
 func (b *batchState) replaceAutomaticPTRs(op *record.Op) {
 	writes := (op.Kind == record.OpAdd || op.Kind == record.OpReplaceRRset) && len(op.Data) > 0

@@ -9,7 +9,7 @@ import (
 // AttributesLevel is the feature level from which on the history stores the attributes of records.
 const AttributesLevel = version7
 
-// Attributes holds everything that is stored with an RRset besides its served records. From
+// Attributes holds everything that is stored with an RRset except its served records. From
 // AttributesLevel on, a record is either served or disabled, and has its claim in both states.
 type Attributes struct {
 	Claims Claims

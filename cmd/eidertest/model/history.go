@@ -105,7 +105,7 @@ func (z Zone) undoPlan(c Change, set Set, now int) (records []Record, ttl int, o
 			if before.exists && !before.isLeased {
 				records = append(records, r)
 			}
-		case !after.exists: // somebody has added it again
+		case !after.exists: // a later change has added it again
 		case current == before:
 			isReverted = true
 		default:

@@ -48,7 +48,7 @@ func newCluster(o Options, dir string) *cluster {
 	return c
 }
 
-// dial connects to an HTTP port. Host names of the form localhost:N stand for the admin socket of
+// dial connects to an HTTP port. Host names of the form localhost:N select the admin socket of
 // node N.
 func (c *cluster) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	for _, n := range c.Nodes {
