@@ -105,8 +105,9 @@ vet: ## go vet
 lint: $(BIN)/golangci-lint pages ## golangci-lint, pinned; and the types of the web interface
 	$(BIN)/golangci-lint run ./...
 
-pages: $(BIN)/node_modules ## check the types of the web interface's modules (needs npm)
+pages: $(BIN)/node_modules ## check the types and the layout of the web interface's files (needs npm)
 	$(BIN)/node_modules/.bin/tsc -p cluster/api/web
+	$(BIN)/node_modules/.bin/prettier --log-level warn --check 'cluster/api/web/ui/*.{js,css}'
 
 RELEASES  = $(shell grep '^var releases = ' store/record/feature.go | grep -oE '[0-9a-f]{7,}')
 
@@ -116,10 +117,10 @@ apidiff: $(BIN)/apidiff ## fail if an exported Go identifier of a release was re
 $(BIN)/apidiff: $(wildcard .ci/apidiff/*)
 	$(GO) build -C .ci/apidiff -o $(abspath $@) .
 
-# Type checker and accessibility checker for the web interface.
+# Type checker, formatter and accessibility checker for the web interface.
 $(BIN)/node_modules:
 	@mkdir -p $(BIN)
-	npm install --no-audit --no-fund --silent --prefix $(BIN) typescript@7.1.2 axe-core@4.14.1
+	npm install --no-audit --no-fund --silent --prefix $(BIN) typescript@7.1.2 prettier@3.10.3 axe-core@4.14.1
 
 $(BIN)/golangci-lint:
 	@mkdir -p $(BIN)

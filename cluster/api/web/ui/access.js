@@ -24,8 +24,12 @@ import { formatDate, t } from './text.js';
  */
 
 export const lists = {
-  tokens: /** @type {Token[]} */ ([]), people: /** @type {User[]} */ ([]), keys: /** @type {Key[]} */ ([]), rules: /** @type {Rule[]} */ ([]),
-  done: false, why: '',
+  tokens: /** @type {Token[]} */ ([]),
+  people: /** @type {User[]} */ ([]),
+  keys: /** @type {Key[]} */ ([]),
+  rules: /** @type {Rule[]} */ ([]),
+  done: false,
+  why: '',
 };
 /** @typedef {'tokens' | 'people' | 'keys' | 'rules'} Kind */
 const kinds = /** @type {Kind[]} */ (['tokens', 'people', 'keys', 'rules']);
@@ -43,27 +47,50 @@ export async function load() {
 }
 
 /** @param {Kind} kind @param {string | number} id @param {string} name */
-const remove = (kind, id, name) => confirmAction({
-  title: t.removeOne(name), text: t.removeText[kind], button: t.removeButton, danger: true, method: 'DELETE', path: `/eider/v1/${kind}/${encodeURIComponent(id)}`,
-  done: () => {
-    announce(t.done);
-    load();
-  },
-});
+const remove = (kind, id, name) =>
+  confirmAction({
+    title: t.removeOne(name),
+    text: t.removeText[kind],
+    button: t.removeButton,
+    danger: true,
+    method: 'DELETE',
+    path: `/eider/v1/${kind}/${encodeURIComponent(id)}`,
+    done: () => {
+      announce(t.done);
+      load();
+    },
+  });
 
 /** @param {string} name */
-const removeFactor = (name) => confirmAction({
-  title: t.forgetFactor(name), text: t.forgetFactorHow, button: t.removeButton, danger: true, method: 'DELETE', path: `/eider/v1/people/${encodeURIComponent(name)}/factor`,
-  done: () => {
-    announce(t.done);
-    load();
-  },
-});
+const removeFactor = (name) =>
+  confirmAction({
+    title: t.forgetFactor(name),
+    text: t.forgetFactorHow,
+    button: t.removeButton,
+    danger: true,
+    method: 'DELETE',
+    path: `/eider/v1/people/${encodeURIComponent(name)}/factor`,
+    done: () => {
+      announce(t.done);
+      load();
+    },
+  });
 
 /** The token, user, group or addresses of a rule as text. @param {Rule} r */
-const ruleSubject = (r) => [r.token && `${t.token} ${r.token}`, r.person, r.group && `${t.group} ${r.group}`, r.key && `${t.key} ${withoutDot(r.key)}`, r.prefixes?.join(', '), r.tls && t.overTLS].filter(Boolean).join(', ');
+const ruleSubject = (r) =>
+  [
+    r.token && `${t.token} ${r.token}`,
+    r.person,
+    r.group && `${t.group} ${r.group}`,
+    r.key && `${t.key} ${withoutDot(r.key)}`,
+    r.prefixes?.join(', '),
+    r.tls && t.overTLS,
+  ]
+    .filter(Boolean)
+    .join(', ');
 /** The permissions of a rule as text. @param {Rule} r */
-const rulePermission = (r) => r.allow.map((a) => t.operations[a] ?? a).join(', ') + (r.owner === 'any' && !r.types?.length && !r.own ? '' : `: ${describeRule(r)}`);
+const rulePermission = (r) =>
+  r.allow.map((a) => t.operations[a] ?? a).join(', ') + (r.owner === 'any' && !r.types?.length && !r.own ? '' : `: ${describeRule(r)}`);
 /** @param {Rule} r */
 const ruleZone = (r) => (/^\*\.?$/.test(r.zone) ? t.everyZone : displayName(r.zone));
 
@@ -75,32 +102,103 @@ const tokenValidity = (x) => (!x.expires ? t.noExpiry : new Date(x.expires) < ne
  * @type {Record<Kind, {columns: string[], row: (x: any) => {id: string | number, name: string, cells: (Kid | Kid[])[], more?: Kid | Kid[]}}>}
  */
 const listColumns = {
-  tokens: { columns: [t.colName, t.role, t.valid], row: (x) => ({ id: x.name, name: x.name, cells: [t.roles[x.role] ?? x.role, tokenValidity(x)] }) },
-  people: { columns: [t.colName, t.role, t.password, t.factor], row: (x) => ({ id: x.name, name: x.name, cells: [t.roles[x.role] ?? x.role, x.password ? t.isSet : x.invited ? t.invited(formatDate(x.invited)) : t.notSet, [h('span.unit', null, `${t.factor} `), x.factor ? t.isOn : t.isOff]],
-    more: [iconButton('edit', t.changeRoleOf(x.name), () => openRoleForm(x, lists.rules.some((r) => r.person === x.name), load), { key: 'role' }), x.factor && iconButton('close', t.forgetFactor(x.name), () => removeFactor(x.name), { key: 'factor' }), iconButton('undo', t.reset(x.name), () => openCreate('reset', x.name), { key: 'reset' })] }) },
-  keys: { columns: [t.colName, t.algorithm], row: (x) => ({ id: x.name, name: withoutDot(x.name), cells: [x.algorithm], more: iconButton('copy', t.showSecret(withoutDot(x.name)), () => showKey(x.name)) }) },
-  rules: { columns: [t.appliesTo, t.may, t.zone], row: (x) => ({ id: x.id, name: ruleSubject(x), cells: [rulePermission(x), ruleZone(x)] }) },
+  tokens: {
+    columns: [t.colName, t.role, t.valid],
+    row: (x) => ({ id: x.name, name: x.name, cells: [t.roles[x.role] ?? x.role, tokenValidity(x)] }),
+  },
+  people: {
+    columns: [t.colName, t.role, t.password, t.factor],
+    row: (x) => ({
+      id: x.name,
+      name: x.name,
+      cells: [
+        t.roles[x.role] ?? x.role,
+        x.password ? t.isSet : x.invited ? t.invited(formatDate(x.invited)) : t.notSet,
+        [h('span.unit', null, `${t.factor} `), x.factor ? t.isOn : t.isOff],
+      ],
+      more: [
+        iconButton(
+          'edit',
+          t.changeRoleOf(x.name),
+          () =>
+            openRoleForm(
+              x,
+              lists.rules.some((r) => r.person === x.name),
+              load,
+            ),
+          { key: 'role' },
+        ),
+        x.factor && iconButton('close', t.forgetFactor(x.name), () => removeFactor(x.name), { key: 'factor' }),
+        iconButton('undo', t.reset(x.name), () => openCreate('reset', x.name), { key: 'reset' }),
+      ],
+    }),
+  },
+  keys: {
+    columns: [t.colName, t.algorithm],
+    row: (x) => ({
+      id: x.name,
+      name: withoutDot(x.name),
+      cells: [x.algorithm],
+      more: iconButton('copy', t.showSecret(withoutDot(x.name)), () => showKey(x.name)),
+    }),
+  },
+  rules: {
+    columns: [t.appliesTo, t.may, t.zone],
+    row: (x) => ({ id: x.id, name: ruleSubject(x), cells: [rulePermission(x), ruleZone(x)] }),
+  },
 };
 
 /** @param {Kind} kind */
 function section(kind) {
   const { columns } = listColumns[kind];
-  return h('section.access', { key: kind },
-    h('div.tools', null, h('h2', null, t.kinds[kind]), h('p.count', null, t.kindsHow[kind], !lists[kind].length && `; ${t.noneYet}`), h('button', { type: 'button', onclick: () => openCreate(kind) }, icon('add'), t.addKind[kind])),
-    lists[kind].length > 0 && table('', t.kinds[kind], [...columns, t.colActions], lists[kind].map((one) => {
-      const { id, name, cells, more } = listColumns[kind].row(one);
-      return row({ key: `${id}` }, name, ...cells, h('div.do', null, more, iconButton('remove', t.remove(name), () => remove(kind, id, name), { key: 'remove' })));
-    })));
+  return h(
+    'section.access',
+    { key: kind },
+    h(
+      'div.tools',
+      null,
+      h('h2', null, t.kinds[kind]),
+      h('p.count', null, t.kindsHow[kind], !lists[kind].length && `; ${t.noneYet}`),
+      h('button', { type: 'button', onclick: () => openCreate(kind) }, icon('add'), t.addKind[kind]),
+    ),
+    lists[kind].length > 0 &&
+      table(
+        '',
+        t.kinds[kind],
+        [...columns, t.colActions],
+        lists[kind].map((one) => {
+          const { id, name, cells, more } = listColumns[kind].row(one);
+          return row(
+            { key: `${id}` },
+            name,
+            ...cells,
+            h(
+              'div.do',
+              null,
+              more,
+              iconButton('remove', t.remove(name), () => remove(kind, id, name), { key: 'remove' }),
+            ),
+          );
+        }),
+      ),
+  );
 }
 
-const permissionQuery = { name: '', type: 'A', why: '', answer: /** @type {{zone: string, rules: {rule: Rule}[], tokens: Token[], people: User[]} | null} */ (null) };
+const permissionQuery = {
+  name: '',
+  type: 'A',
+  why: '',
+  answer: /** @type {{zone: string, rules: {rule: Rule}[], tokens: Token[], people: User[]} | null} */ (null),
+};
 
 /** @param {Event} event */
 async function queryPermissions(event) {
   event.preventDefault();
   Object.assign(permissionQuery, { why: '', answer: null });
   try {
-    permissionQuery.answer = await get(`/eider/v1/may?name=${encodeURIComponent(absoluteName(permissionQuery.name, '.'))}&type=${permissionQuery.type}`);
+    permissionQuery.answer = await get(
+      `/eider/v1/may?name=${encodeURIComponent(absoluteName(permissionQuery.name, '.'))}&type=${permissionQuery.type}`,
+    );
   } catch (e) {
     permissionQuery.why = /** @type {Error} */ (e).message;
   }
@@ -111,16 +209,54 @@ async function queryPermissions(event) {
 function permissionForm() {
   const { answer } = permissionQuery;
   const all = answer ? [...answer.people.map((p) => p.name), ...answer.tokens.map((x) => `${t.token} ${x.name}`)] : [];
-  return h('form.may', { key: 'may', onsubmit: queryPermissions },
-    h('label', null, h('span', null, t.whoCanChange), h('input.mono', { value: permissionQuery.name, required: true, placeholder: 'www.example.org', autocomplete: 'off', spellcheck: 'false', autocapitalize: 'off', oninput: (/** @type {any} */ e) => (permissionQuery.name = e.target.value) })),
-    h('label', null, h('span', null, t.colType), h('select.mono', { value: permissionQuery.type, onchange: (/** @type {any} */ e) => (permissionQuery.type = e.target.value) }, [...types, VIEW].map((type) => h('option', { value: type }, typeName(type))))),
+  return h(
+    'form.may',
+    { key: 'may', onsubmit: queryPermissions },
+    h(
+      'label',
+      null,
+      h('span', null, t.whoCanChange),
+      h('input.mono', {
+        value: permissionQuery.name,
+        required: true,
+        placeholder: 'www.example.org',
+        autocomplete: 'off',
+        spellcheck: 'false',
+        autocapitalize: 'off',
+        oninput: (/** @type {any} */ e) => (permissionQuery.name = e.target.value),
+      }),
+    ),
+    h(
+      'label',
+      null,
+      h('span', null, t.colType),
+      h(
+        'select.mono',
+        { value: permissionQuery.type, onchange: (/** @type {any} */ e) => (permissionQuery.type = e.target.value) },
+        [...types, VIEW].map((type) => h('option', { value: type }, typeName(type))),
+      ),
+    ),
     h('button', null, t.show),
-    h('div.answer', { role: 'status' }, permissionQuery.why && h('p.bad', null, permissionQuery.why),
+    h(
+      'div.answer',
+      { role: 'status' },
+      permissionQuery.why && h('p.bad', null, permissionQuery.why),
       answer && h('p', null, t.administrators, ' ', h('b', null, all.join(', ') || t.nobody)),
-      answer && h('p', null, t.byAccessRule, ' ', h('b', null, answer.rules.map(({ rule }) => ruleSubject(rule)).join('; ') || t.nobody))));
+      answer && h('p', null, t.byAccessRule, ' ', h('b', null, answer.rules.map(({ rule }) => ruleSubject(rule)).join('; ') || t.nobody)),
+    ),
+  );
 }
 
 export function accessPage() {
-  if (state.session?.role !== 'admin') return h('div', { key: 'access' }, pageHeader('', t.access), emptyState(t.administratorsOnly, t.administratorsOnlyHelp));
-  return h('div', { key: 'access' }, pageHeader('', t.access), loadError(lists.why), permissionForm(), lists.done && kinds.map(section), sessions(true));
+  if (state.session?.role !== 'admin')
+    return h('div', { key: 'access' }, pageHeader('', t.access), emptyState(t.administratorsOnly, t.administratorsOnlyHelp));
+  return h(
+    'div',
+    { key: 'access' },
+    pageHeader('', t.access),
+    loadError(lists.why),
+    permissionForm(),
+    lists.done && kinds.map(section),
+    sessions(true),
+  );
 }

@@ -14,16 +14,46 @@ import { zoneLink } from './zones.js';
 /** Lists the access rules of the signed-in user. */
 export function rightsSection() {
   const rules = state.session?.may ?? [];
-  return h('section.mine', { key: 'rights' }, h('h2', null, t.yourPermissions),
-    rules.length > 0 && table('', t.yourPermissions, [t.zone, t.youMayChange], rules.map((r) => row({ key: `${r.id}` }, /^\*\.?$/.test(r.zone) ? t.everyZone : h('a', { href: zoneLink(r.zone) }, displayName(r.zone)), describeRule(r)))),
-    h('p.muted', null, rules.length ? t.moreRights : t.noAccess, ' ', state.session?.ask, '.'));
+  return h(
+    'section.mine',
+    { key: 'rights' },
+    h('h2', null, t.yourPermissions),
+    rules.length > 0 &&
+      table(
+        '',
+        t.yourPermissions,
+        [t.zone, t.youMayChange],
+        rules.map((r) =>
+          row(
+            { key: `${r.id}` },
+            /^\*\.?$/.test(r.zone) ? t.everyZone : h('a', { href: zoneLink(r.zone) }, displayName(r.zone)),
+            describeRule(r),
+          ),
+        ),
+      ),
+    h('p.muted', null, rules.length ? t.moreRights : t.noAccess, ' ', state.session?.ask, '.'),
+  );
 }
 
 export function accountPage() {
   const { session: who } = state;
-  return h('div', { key: 'account' }, pageHeader(t.account, userName(who?.who ?? ''), h('button', { type: 'button', onclick: () => confirmDiscard(signOut) }, t.signOut)),
-    who?.role === 'unready' ? notice('', t.needsFactor, t.needsFactorHow) : isRestricted() ? rightsSection() : h('p.muted', { key: 'role' }, t.yourRole[who?.role ?? '']),
-    hasPassword() && h('section.mine', { key: 'password' }, h('h2', null, t.password), h('button', { type: 'button', onclick: changePassword }, t.changePassword)),
+  return h(
+    'div',
+    { key: 'account' },
+    pageHeader(t.account, userName(who?.who ?? ''), h('button', { type: 'button', onclick: () => confirmDiscard(signOut) }, t.signOut)),
+    who?.role === 'unready'
+      ? notice('', t.needsFactor, t.needsFactorHow)
+      : isRestricted()
+        ? rightsSection()
+        : h('p.muted', { key: 'role' }, t.yourRole[who?.role ?? '']),
+    hasPassword() &&
+      h(
+        'section.mine',
+        { key: 'password' },
+        h('h2', null, t.password),
+        h('button', { type: 'button', onclick: changePassword }, t.changePassword),
+      ),
     hasPassword() && factorSection(),
-    who?.role !== 'unready' && sessions(false));
+    who?.role !== 'unready' && sessions(false),
+  );
 }

@@ -45,7 +45,12 @@ async function stageRecord(event, save) {
       some.forEach((apex, i) => {
         const is = had[i];
         const beside = is?.records.map((r) => parseRecord(is, r)).find((one) => one.type === type && one.view === view);
-        const one = formatRecord({ view, type, ttl: parseTTL(got.ttl || '') || beside?.ttl || defaultTTL(type), data: completeData(type, got.data, apex) });
+        const one = formatRecord({
+          view,
+          type,
+          ttl: parseTTL(got.ttl || '') || beside?.ttl || defaultTTL(type),
+          data: completeData(type, got.data, apex),
+        });
         staged.stage(apex, at(apex), is, -1, one.record, one.ttl);
       });
     }
@@ -64,13 +69,54 @@ function showError(why) {
   redraw();
 }
 
-const addRecordDialog = () => dialog(t.addTo(t.zonesCount(form.zones.length)), { key: 'addall', focus: 'input' },
-  h('form.form', { onsubmit: stageRecord },
-    form.zones.length <= maxSaved && h('p.muted', null, form.zones.map(displayName).join(', ')),
-    h('label', null, h('b', null, t.record), h('small', null, t.addToHow), h('input.mono', { name: 'record', value: form.text, required: true, placeholder: '@ 1h MX 10 mail.example.net.', autocomplete: 'off', spellcheck: 'false', 'aria-invalid': form.why ? 'true' : null, oninput: (/** @type {any} */ e) => {
-      Object.assign(form, { text: e.target.value, why: '' });
-      redraw();
-    } })),
-    h('p', { class: form.why ? 'bad' : 'checked', role: 'status' }, form.why || (form.done >= 0 && t.doneOf(form.done, form.zones.length))),
-    h('footer', null, h('button', { key: 'stage', class: offersSave() ? '' : 'primary', title: t.stageHow, disabled: form.done >= 0 }, t.stageNew),
-      offersSave() && h('button.primary', { key: 'save', type: 'button', title: t.saveNowHow, disabled: form.done >= 0, onclick: (/** @type {Event} */ e) => stageRecord(e, true) }, t.saveNow))));
+const addRecordDialog = () =>
+  dialog(
+    t.addTo(t.zonesCount(form.zones.length)),
+    { key: 'addall', focus: 'input' },
+    h(
+      'form.form',
+      { onsubmit: stageRecord },
+      form.zones.length <= maxSaved && h('p.muted', null, form.zones.map(displayName).join(', ')),
+      h(
+        'label',
+        null,
+        h('b', null, t.record),
+        h('small', null, t.addToHow),
+        h('input.mono', {
+          name: 'record',
+          value: form.text,
+          required: true,
+          placeholder: '@ 1h MX 10 mail.example.net.',
+          autocomplete: 'off',
+          spellcheck: 'false',
+          'aria-invalid': form.why ? 'true' : null,
+          oninput: (/** @type {any} */ e) => {
+            Object.assign(form, { text: e.target.value, why: '' });
+            redraw();
+          },
+        }),
+      ),
+      h(
+        'p',
+        { class: form.why ? 'bad' : 'checked', role: 'status' },
+        form.why || (form.done >= 0 && t.doneOf(form.done, form.zones.length)),
+      ),
+      h(
+        'footer',
+        null,
+        h('button', { key: 'stage', class: offersSave() ? '' : 'primary', title: t.stageHow, disabled: form.done >= 0 }, t.stageNew),
+        offersSave() &&
+          h(
+            'button.primary',
+            {
+              key: 'save',
+              type: 'button',
+              title: t.saveNowHow,
+              disabled: form.done >= 0,
+              onclick: (/** @type {Event} */ e) => stageRecord(e, true),
+            },
+            t.saveNow,
+          ),
+      ),
+    ),
+  );

@@ -42,7 +42,8 @@ export async function requestJSON(method, path, body, headers = {}) {
     throw new Failure(0, t.incompleteResponse);
   }
   if (answer.ok) return out;
-  if (answer.status === 401 && state.session && !(method === 'POST' && path === '/eider/v1/session')) { // that form shows its own error
+  if (answer.status === 401 && state.session && !(method === 'POST' && path === '/eider/v1/session')) {
+    // that form shows its own error
     state.session = null;
     redraw();
   }
@@ -54,7 +55,10 @@ export async function requestJSON(method, path, body, headers = {}) {
  * use a command.
  * @param {string} text
  */
-export const shortError = (text) => text.replace(/([.;] ((?![.;] ).)*(`eider |: eider |--force)|: eider ).*$/gm, '').replace(/^(ops|expect)\[\d+\]: |^([A-Z][a-z]+ ?)+: |dial \w+ \S+: (connect: )?/gm, '');
+export const shortError = (text) =>
+  text
+    .replace(/([.;] ((?![.;] ).)*(`eider |: eider |--force)|: eider ).*$/gm, '')
+    .replace(/^(ops|expect)\[\d+\]: |^([A-Z][a-z]+ ?)+: |dial \w+ \S+: (connect: )?/gm, '');
 
 /** @param {string} path */
 export const get = (path) => requestJSON('GET', path);

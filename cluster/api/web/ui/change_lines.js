@@ -27,14 +27,23 @@ export function significantLines(d) {
 
 /** @param {Line} l */
 function describeAttributes(l) {
-  const text = [l.disabled && t.disabledMark, l.owned_by && t.ownerMark(ownerName(l)), l.expires && t.leaseEnds(formatTime(l.expires))].filter(Boolean).join(', ');
+  const text = [l.disabled && t.disabledMark, l.owned_by && t.ownerMark(ownerName(l)), l.expires && t.leaseEnds(formatTime(l.expires))]
+    .filter(Boolean)
+    .join(', ');
   return text || (l.ttl === undefined && !l.comment ? t.noOwnerMark : '');
 }
 
 /** The lines of one zone by name and type, the removed ones first. @param {ZoneDiff} d */
-const zoneLines = (d) => significantLines(d)
-  .map((l) => ({ line: l, name: relativeOwner(l.owner, d.zone) }))
-  .sort((a, b) => (a.name === b.name ? a.line.type.localeCompare(b.line.type) || Number(b.line.sign === '-') - Number(a.line.sign === '-') : a.name < b.name ? -1 : 1));
+const zoneLines = (d) =>
+  significantLines(d)
+    .map((l) => ({ line: l, name: relativeOwner(l.owner, d.zone) }))
+    .sort((a, b) =>
+      a.name === b.name
+        ? a.line.type.localeCompare(b.line.type) || Number(b.line.sign === '-') - Number(a.line.sign === '-')
+        : a.name < b.name
+          ? -1
+          : 1,
+    );
 
 /** Formats differences, with a heading for each zone if there are several. @param {ZoneDiff[]} list */
 export function changeLines(list) {
@@ -43,9 +52,19 @@ export function changeLines(list) {
     const all = zoneLines(d);
     const some = all.slice(0, Math.max(0, maxLines - total));
     total += all.length;
-    return [list.length > 1 && some.length > 0 && h('h3', { key: d.zone }, displayName(d.zone)), ...diffLines(some.map(({ line, name }) => ({
-      sign: line.sign, name, ttl: line.ttl === undefined ? '' : shortTTL(line.ttl), type: line.type, data: line.comment ? `; ${line.comment}` : line.rdata ?? '', mark: describeAttributes(line),
-    })))];
+    return [
+      list.length > 1 && some.length > 0 && h('h3', { key: d.zone }, displayName(d.zone)),
+      ...diffLines(
+        some.map(({ line, name }) => ({
+          sign: line.sign,
+          name,
+          ttl: line.ttl === undefined ? '' : shortTTL(line.ttl),
+          type: line.type,
+          data: line.comment ? `; ${line.comment}` : (line.rdata ?? ''),
+          mark: describeAttributes(line),
+        })),
+      ),
+    ];
   });
   return [...shown, total > maxLines && h('p.muted', null, t.moreLines(total - maxLines))];
 }

@@ -29,7 +29,7 @@ export function chart(title, lines, format, { every = 1, least = 1, start = 0 } 
   const most = axisMaximum(Math.max(top, least));
   const steps = Math.max(1, ...lines.map((l) => l.values.length)) - 1;
   const at = start && pointed.title === title ? pointed.index : -1;
-  const last = lines.map((l) => ({ name: l.name, value: start && at < 0 ? peak(l.values) : l.values.at(at) ?? null }));
+  const last = lines.map((l) => ({ name: l.name, value: start && at < 0 ? peak(l.values) : (l.values.at(at) ?? null) }));
   const heading = start > 0 && `${at < 0 ? t.peak : formatMinute(start + at * every * 1000)}:`;
   /** @param {any} e */
   const point = (e) => {
@@ -39,15 +39,40 @@ export function chart(title, lines, format, { every = 1, least = 1, start = 0 } 
     redraw();
   };
   const said = last.map((l) => `${l.name} ${l.value === null ? '-' : format(l.value)}`).join(', ');
-  return h('figure.chart', { key: title },
+  return h(
+    'figure.chart',
+    { key: title },
     h('figcaption', null, title),
-    h('div.plot', { 'aria-hidden': 'true' }, h('span', null, format(most)), h('span', null, '0'),
-      h('svg', { viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none', ...(start && { onpointermove: point, onpointerleave: point }) },
+    h(
+      'div.plot',
+      { 'aria-hidden': 'true' },
+      h('span', null, format(most)),
+      h('span', null, '0'),
+      h(
+        'svg',
+        { viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none', ...(start && { onpointermove: point, onpointerleave: point }) },
         h('path.grid', { d: `M0 1H${width}M0 ${height - 1}H${width}${at < 0 ? '' : `M${(at / steps) * width} 0V${height}`}` }),
-        lines.map((l, i) => h('path', { key: l.name, class: `line n${i % 6}`, d: path(l.values, most) }))),
-      h('span', null, start ? formatMinute(start) : t.ago(steps * every)), h('span', null, t.chartNow)),
+        lines.map((l, i) => h('path', { key: l.name, class: `line n${i % 6}`, d: path(l.values, most) })),
+      ),
+      h('span', null, start ? formatMinute(start) : t.ago(steps * every)),
+      h('span', null, t.chartNow),
+    ),
     h('p.sr', null, heading, ' ', said),
-    h('ul', { 'aria-hidden': 'true' }, heading && h('li.muted', null, heading), last.map((l, i) => h('li', { key: l.name }, h('i', { class: `n${i % 6}` }), h('span', null, l.name), h('b.mono', null, l.value === null ? '-' : format(l.value))))));
+    h(
+      'ul',
+      { 'aria-hidden': 'true' },
+      heading && h('li.muted', null, heading),
+      last.map((l, i) =>
+        h(
+          'li',
+          { key: l.name },
+          h('i', { class: `n${i % 6}` }),
+          h('span', null, l.name),
+          h('b.mono', null, l.value === null ? '-' : format(l.value)),
+        ),
+      ),
+    ),
+  );
 }
 
 /** @param {(number | null)[]} values */

@@ -24,12 +24,17 @@ export function openClone() {
 /** The records of the open zone as a zone file. @param {string} apex of the new zone */
 function zoneFile(apex) {
   const oldName = new RegExp(`(?<=^|[\\s.=])${withoutDot(zone.apex).replace(/\W/g, '\\$&')}(?=\\.?(\\s|$))`, 'gi');
-  return zone.sets.filter((set) => !boundToZone.includes(set.type)).flatMap((set) => set.records.map((record) => {
-    const { view, ttl, type, data } = parseRecord(set, record);
-    const owner = relativeName(set.name, zone.apex);
-    const keep = !form.rename || type === 'SOA' || type === 'TXT' || (type === 'NS' && owner === '@');
-    return `${joinOwner(owner, view)} ${ttl} ${type} ${keep ? data : data.replace(oldName, () => withoutDot(apex))}\n`;
-  })).join('');
+  return zone.sets
+    .filter((set) => !boundToZone.includes(set.type))
+    .flatMap((set) =>
+      set.records.map((record) => {
+        const { view, ttl, type, data } = parseRecord(set, record);
+        const owner = relativeName(set.name, zone.apex);
+        const keep = !form.rename || type === 'SOA' || type === 'TXT' || (type === 'NS' && owner === '@');
+        return `${joinOwner(owner, view)} ${ttl} ${type} ${keep ? data : data.replace(oldName, () => withoutDot(apex))}\n`;
+      }),
+    )
+    .join('');
 }
 
 /** @param {Event} event */
@@ -37,13 +42,32 @@ function previewClone(event) {
   event.preventDefault();
   const apex = toASCII(form.name.trim().replace(/\.?$/, '.'));
   confirmAction({
-    title: t.cloneAs(displayName(apex)), text: t.cloneRecords, button: t.createZone, method: 'POST', path: `${zonePath(apex)}/import?mode=create`, body: zoneFile(apex), preview: true, back: () => showDialog(cloneDialog),
+    title: t.cloneAs(displayName(apex)),
+    text: t.cloneRecords,
+    button: t.createZone,
+    method: 'POST',
+    path: `${zonePath(apex)}/import?mode=create`,
+    body: zoneFile(apex),
+    preview: true,
+    back: () => showDialog(cloneDialog),
     done: (_, stayed) => stayed && (location.hash = zoneLink(apex)),
   });
 }
 
-const cloneDialog = () => dialog(t.cloneTitle(displayName(zone.apex)), { key: 'clone', focus: 'input' },
-  h('form.form', { onsubmit: previewClone },
-    formField(form, 'name', t.cloneName, t.cloneHow, { required: true, placeholder: 'example.com' }),
-    h('label.check', null, h('input', { type: 'checkbox', checked: form.rename, onchange: (/** @type {any} */ e) => (form.rename = e.target.checked) }), t.cloneRename(displayName(zone.apex))),
-    formFooter({ why: '', busy: false }, t.importPreview)));
+const cloneDialog = () =>
+  dialog(
+    t.cloneTitle(displayName(zone.apex)),
+    { key: 'clone', focus: 'input' },
+    h(
+      'form.form',
+      { onsubmit: previewClone },
+      formField(form, 'name', t.cloneName, t.cloneHow, { required: true, placeholder: 'example.com' }),
+      h(
+        'label.check',
+        null,
+        h('input', { type: 'checkbox', checked: form.rename, onchange: (/** @type {any} */ e) => (form.rename = e.target.checked) }),
+        t.cloneRename(displayName(zone.apex)),
+      ),
+      formFooter({ why: '', busy: false }, t.importPreview),
+    ),
+  );

@@ -14,13 +14,26 @@ import { formatTime, nodeName, relativeTime, sentence, t, capitalizeNode } from 
  * @param {string} title
  * @param {...Kid} beside buttons
  */
-export const pageHeader = (above, title, ...beside) => h('header.top', null, h('div', null, above && h('p.crumb', null, above), h('h1', { tabindex: -1 }, title)), ...beside);
+export const pageHeader = (above, title, ...beside) =>
+  h('header.top', null, h('div', null, above && h('p.crumb', null, above), h('h1', { tabindex: -1 }, title)), ...beside);
 
 /** @param {string} label @param {string} value @param {(text: string) => void} change */
 export const searchField = (label, value, change) =>
-  h('label.search', { key: 'search' }, icon('search'), h('span.sr', null, t.search),
-    h('input', { type: 'search', placeholder: label, value, autocomplete: 'off', spellcheck: 'false', oninput: (/** @type {any} */ e) => change(e.target.value) }),
-    h('kbd', { 'aria-hidden': 'true' }, '/'));
+  h(
+    'label.search',
+    { key: 'search' },
+    icon('search'),
+    h('span.sr', null, t.search),
+    h('input', {
+      type: 'search',
+      placeholder: label,
+      value,
+      autocomplete: 'off',
+      spellcheck: 'false',
+      oninput: (/** @type {any} */ e) => change(e.target.value),
+    }),
+    h('kbd', { 'aria-hidden': 'true' }, '/'),
+  );
 
 /**
  * A button that only shows an icon.
@@ -29,7 +42,8 @@ export const searchField = (label, value, change) =>
  * @param {(event: Event) => void} onclick
  * @param {import('./dom.js').Props} [props]
  */
-export const iconButton = (name, title, onclick, props) => h('button.icon-only', { type: 'button', title, 'aria-label': title, onclick, ...props }, icon(name));
+export const iconButton = (name, title, onclick, props) =>
+  h('button.icon-only', { type: 'button', title, 'aria-label': title, onclick, ...props }, icon(name));
 
 /**
  * A dialog over the page.
@@ -38,11 +52,29 @@ export const iconButton = (name, title, onclick, props) => h('button.icon-only',
  * @param {...(Kid | Kid[])} kids
  */
 export const dialog = (title, props, ...kids) =>
-  h('dialog', { 'aria-labelledby': 'sheet-title', ...props, mounted: (/** @type {any} */ el) => {
-    el.showModal();
-    el.querySelector(props.focus ?? 'h2')?.focus();
-  }, onclose: (/** @type {any} */ e) => e.target.isConnected && showDialog(null) },
-  h('div.sheet', null, h('header', null, h('h2', { id: 'sheet-title', tabindex: -1 }, title), iconButton('close', t.close, () => showDialog(null))), ...kids));
+  h(
+    'dialog',
+    {
+      'aria-labelledby': 'sheet-title',
+      ...props,
+      mounted: (/** @type {any} */ el) => {
+        el.showModal();
+        el.querySelector(props.focus ?? 'h2')?.focus();
+      },
+      onclose: (/** @type {any} */ e) => e.target.isConnected && showDialog(null),
+    },
+    h(
+      'div.sheet',
+      null,
+      h(
+        'header',
+        null,
+        h('h2', { id: 'sheet-title', tabindex: -1 }, title),
+        iconButton('close', t.close, () => showDialog(null)),
+      ),
+      ...kids,
+    ),
+  );
 
 /**
  * A field of a form in a dialog. With `rows` it is a textarea.
@@ -54,11 +86,27 @@ export const dialog = (title, props, ...kids) =>
  * @param {import('./dom.js').Props} [props]
  */
 export const formField = (form, name, label, how, props) =>
-  h('label', { key: name }, h('b', null, label), how && h('small', null, how), h(props?.rows ? 'textarea.mono' : 'input.mono', { name, value: form[name], autocomplete: 'off', spellcheck: 'false', autocapitalize: 'off', 'aria-invalid': form.at === name ? 'true' : null, ...props, oninput: (/** @type {any} */ e) => {
-    form[name] = e.target.value;
-    if (form.at === name) Object.assign(form, { at: '', why: '' });
-    redraw();
-  } }), form.at === name && h('small.bad', { role: 'alert' }, form.why));
+  h(
+    'label',
+    { key: name },
+    h('b', null, label),
+    how && h('small', null, how),
+    h(props?.rows ? 'textarea.mono' : 'input.mono', {
+      name,
+      value: form[name],
+      autocomplete: 'off',
+      spellcheck: 'false',
+      autocapitalize: 'off',
+      'aria-invalid': form.at === name ? 'true' : null,
+      ...props,
+      oninput: (/** @type {any} */ e) => {
+        form[name] = e.target.value;
+        if (form.at === name) Object.assign(form, { at: '', why: '' });
+        redraw();
+      },
+    }),
+    form.at === name && h('small.bad', { role: 'alert' }, form.why),
+  );
 
 /**
  * The end of a form in a dialog: its error and the submit button.
@@ -67,16 +115,27 @@ export const formField = (form, name, label, how, props) =>
  * @param {{danger?: boolean, beside?: Kid}} [more]
  */
 export const formFooter = (form, button, { danger, beside } = {}) => [
-  form.why && !form.at && h('div', { key: 'refusal', mounted: (/** @type {HTMLElement} */ el) => el.scrollIntoView({ block: 'nearest' }) }, refusal(form.why)),
+  form.why &&
+    !form.at &&
+    h('div', { key: 'refusal', mounted: (/** @type {HTMLElement} */ el) => el.scrollIntoView({ block: 'nearest' }) }, refusal(form.why)),
   !canCommit() && offlineNotice(),
-  h('footer', { key: 'foot' }, beside || h('button', { key: 'cancel', type: 'button', onclick: () => showDialog(null) }, t.cancel), h(danger ? 'button.danger' : 'button.primary', { disabled: form.busy || !canCommit() }, button))];
+  h(
+    'footer',
+    { key: 'foot' },
+    beside || h('button', { key: 'cancel', type: 'button', onclick: () => showDialog(null) }, t.cancel),
+    h(danger ? 'button.danger' : 'button.primary', { disabled: form.busy || !canCommit() }, button),
+  ),
+];
 
 /** Explains why a change was rejected. @param {string} why */
 export const refusal = (why) => notice('stop', t.refused, sentence(why));
 
 /** Explains why data is missing or old. @param {string} why @param {(e: Event) => unknown} [retry] default: load the page again */
-export const loadError = (why, retry = () => dispatchEvent(new Event('reloadpage'))) => Boolean(why) && (state.nodeDown ? h('p.muted.offline', { key: 'offline' }, t.loadsLater)
-  : notice('stop', t.loadFailed, sentence(why), h('button', { type: 'button', onclick: retry }, t.tryAgain)));
+export const loadError = (why, retry = () => dispatchEvent(new Event('reloadpage'))) =>
+  Boolean(why) &&
+  (state.nodeDown
+    ? h('p.muted.offline', { key: 'offline' }, t.loadsLater)
+    : notice('stop', t.loadFailed, sentence(why), h('button', { type: 'button', onclick: retry }, t.tryAgain)));
 
 /** Explains why changes are not possible now. */
 export const offlineNotice = () => (state.nodeDown ? notice('stop', t.nodeDown) : notice('stop', t.noMajority, t.cannotCommit));
@@ -94,19 +153,41 @@ const isLoopback = (/** @type {string} */ host) => /^(localhost|127\.|\[::1\])/.
 
 /** Links to other nodes. They carry the staged changes. @returns {Kid[]} */
 function otherNodeLinks() {
-  const others = (state.cluster?.nodes ?? []).filter((n) => n.web && n.id !== state.session?.node && n.role !== 'unreachable' && (isLoopback(location.hostname) || !isLoopback(new URL(n.web).hostname)));
-  return others.length ? [` ${t.continueAt} `, ...others.map((n) => h('a.button', { key: n.id, href: `${n.web}/ui/#staged=${encodeURIComponent(serialize())}` }, nodeName(n.id)))] : [];
+  const others = (state.cluster?.nodes ?? []).filter(
+    (n) =>
+      n.web &&
+      n.id !== state.session?.node &&
+      n.role !== 'unreachable' &&
+      (isLoopback(location.hostname) || !isLoopback(new URL(n.web).hostname)),
+  );
+  return others.length
+    ? [
+        ` ${t.continueAt} `,
+        ...others.map((n) => h('a.button', { key: n.id, href: `${n.web}/ui/#staged=${encodeURIComponent(serialize())}` }, nodeName(n.id))),
+      ]
+    : [];
 }
 
 /** @param {string} kind @param {string} head @param {...Kid} more */
-export const notice = (kind, head, ...more) => h('p.notice', { class: kind, key: head, role: kind === 'stop' ? 'alert' : null }, h('b', null, head), ' ', ...more);
+export const notice = (kind, head, ...more) =>
+  h('p.notice', { class: kind, key: head, role: kind === 'stop' ? 'alert' : null }, h('b', null, head), ' ', ...more);
 
 /**
  * The header row of a table.
  * @param {string[]} names of its columns
  * @param {Kid} [all] the checkbox that selects all rows; it gets its own column
  */
-export const tableHead = (names, all) => h('thead', { key: 'head', role: 'rowgroup' }, h('tr', { role: 'row' }, all !== undefined && h('th.pick', { key: 'all', role: 'columnheader' }, all || h('span.sr', null, t.select(''))), names.map((name) => h('th', { key: name, role: 'columnheader', scope: 'col' }, name))));
+export const tableHead = (names, all) =>
+  h(
+    'thead',
+    { key: 'head', role: 'rowgroup' },
+    h(
+      'tr',
+      { role: 'row' },
+      all !== undefined && h('th.pick', { key: 'all', role: 'columnheader' }, all || h('span.sr', null, t.select(''))),
+      names.map((name) => h('th', { key: name, role: 'columnheader', scope: 'col' }, name)),
+    ),
+  );
 
 /**
  * A table whose first column holds names.
@@ -115,14 +196,21 @@ export const tableHead = (names, all) => h('thead', { key: 'head', role: 'rowgro
  * @param {string[]} columns
  * @param {Kid[]} rows made by `row`
  */
-export const table = (classes, label, columns, rows) => h('table.list', { class: classes, role: 'table', 'aria-label': label }, tableHead(columns), h('tbody', { role: 'rowgroup' }, rows));
+export const table = (classes, label, columns, rows) =>
+  h('table.list', { class: classes, role: 'table', 'aria-label': label }, tableHead(columns), h('tbody', { role: 'rowgroup' }, rows));
 
 /**
  * @param {import('./dom.js').Props} props must include a key
  * @param {Kid | Kid[]} name
  * @param {...(Kid | Kid[])} cells
  */
-export const row = (props, name, ...cells) => h('tr.first', { role: 'row', ...props }, h('th', { role: 'rowheader', scope: 'row' }, ...[name].flat()), cells.map((cell) => h('td', { role: 'cell' }, ...[cell].flat())));
+export const row = (props, name, ...cells) =>
+  h(
+    'tr.first',
+    { role: 'row', ...props },
+    h('th', { role: 'rowheader', scope: 'row' }, ...[name].flat()),
+    cells.map((cell) => h('td', { role: 'cell' }, ...[cell].flat())),
+  );
 
 /** Marks a record that belongs to a view. @param {string} view */
 export const viewLabel = (view) => view && [' ', h('span.view', { key: 'view' }, t.inView(view))];
@@ -135,17 +223,36 @@ export const timeAgo = (time) => h('span', { title: formatTime(time) }, relative
 
 /** A dot for each node, filled if the node has applied the log entry. @param {number} index */
 export const nodeDots = (index) =>
-  h('ul.nodes', null, servingNodes().map((n) => {
-    const how = n.role === 'unreachable' ? 'down' : n.applied >= index ? 'has' : 'late';
-    const said = { down: t.unreachable, has: t.serves, late: t.behind }[how];
-    return h('li', { key: n.id, class: how, title: `${capitalizeNode(nodeName(n.id))} ${said}` }, h('i'), n.id, h('span.sr', null, ` ${said}`));
-  }));
+  h(
+    'ul.nodes',
+    null,
+    servingNodes().map((n) => {
+      const how = n.role === 'unreachable' ? 'down' : n.applied >= index ? 'has' : 'late';
+      const said = { down: t.unreachable, has: t.serves, late: t.behind }[how];
+      return h(
+        'li',
+        { key: n.id, class: how, title: `${capitalizeNode(nodeName(n.id))} ${said}` },
+        h('i'),
+        n.id,
+        h('span.sr', null, ` ${said}`),
+      );
+    }),
+  );
 
 /**
  * Lines of a diff.
  * @param {{sign: string, name: string, ttl: string, type: string, data: string, mark?: string}[]} list mark: the attributes of the record
  */
-export const diffLines = (list) => list.map((l) => h('p.mono', { class: l.sign === '-' ? 'minus' : 'plus' }, h('b', null, l.sign === '-' ? '\u2212' : '+'), [l.name, l.ttl, l.type, l.data].filter(Boolean).join(' '), l.mark && h('small', null, ` (${l.mark})`)));
+export const diffLines = (list) =>
+  list.map((l) =>
+    h(
+      'p.mono',
+      { class: l.sign === '-' ? 'minus' : 'plus' },
+      h('b', null, l.sign === '-' ? '\u2212' : '+'),
+      [l.name, l.ttl, l.type, l.data].filter(Boolean).join(' '),
+      l.mark && h('small', null, ` (${l.mark})`),
+    ),
+  );
 
 /**
  * A message for an empty list, with buttons to fill it.
@@ -153,7 +260,8 @@ export const diffLines = (list) => list.map((l) => h('p.mono', { class: l.sign =
  * @param {string} more
  * @param {...Kid} ways
  */
-export const emptyState = (head, more, ...ways) => h('div.empty', null, h('h2', null, head), h('p', null, more), h('div.acts', null, ...ways));
+export const emptyState = (head, more, ...ways) =>
+  h('div.empty', null, h('h2', null, head), h('p', null, more), h('div.acts', null, ...ways));
 
 /** The modifier key of shortcuts on this system. */
 export const ctrlKey = /Mac|iPhone|iPad/.test(navigator.platform) ? '\u2318' : 'Ctrl';

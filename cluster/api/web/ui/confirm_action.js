@@ -32,7 +32,19 @@ const maxAttempts = 5;
 
 /** @param {Action} act */
 export async function confirmAction(act) {
-  current = { act, busy: false, ready: !act.preview, why: '', guarded: false, force: false, outdated: false, diff: [], outcome: {}, warnings: [], key: crypto.randomUUID() };
+  current = {
+    act,
+    busy: false,
+    ready: !act.preview,
+    why: '',
+    guarded: false,
+    force: false,
+    outdated: false,
+    diff: [],
+    outcome: {},
+    warnings: [],
+    key: crypto.randomUUID(),
+  };
   showDialog(actionDialog);
   if (act.preview) await preview(current);
 }
@@ -45,7 +57,9 @@ async function preview(mine) {
     mine.outcome = await send(mine, true);
     const got = /** @type {{diff?: ZoneDiff[], warnings?: Confirmation['warnings']}} */ (mine.outcome);
     mine.diff = got.diff ?? [];
-    mine.warnings = mine.act.restores ? mine.diff.flatMap((d) => d.warnings ?? []).map((text) => ({ line: 0, column: 0, text })) : got.warnings ?? [];
+    mine.warnings = mine.act.restores
+      ? mine.diff.flatMap((d) => d.warnings ?? []).map((text) => ({ line: 0, column: 0, text }))
+      : (got.warnings ?? []);
     mine.ready = true;
   } catch (e) {
     Object.assign(mine, { diff: [], outcome: {}, warnings: [] });
@@ -72,8 +86,11 @@ function override() {
 function send({ act, key, force, diff: [one, more] }, dry) {
   const query = [force && 'force=1', dry && 'dry_run=1'].filter(Boolean).join('&');
   const needsSerial = Boolean(one) && !dry && !act.anySerial && !more && !one.start;
-  return requestJSON(act.method, act.path + (query && `${act.path.includes('?') ? '&' : '?'}${query}`), act.body,
-    { 'Idempotency-Key': key, ...(needsSerial ? { 'If-Match': `"${one.from}"` } : {}), ...act.headers });
+  return requestJSON(act.method, act.path + (query && `${act.path.includes('?') ? '&' : '?'}${query}`), act.body, {
+    'Idempotency-Key': key,
+    ...(needsSerial ? { 'If-Match': `"${one.from}"` } : {}),
+    ...act.headers,
+  });
 }
 
 /**
@@ -121,7 +138,8 @@ async function submit(event) {
 }
 
 /** The effect on one zone in a few words; empty if only attributes change. @param {ZoneDiff} d */
-const describeDiff = (d) => (d.deleted ? t.zoneWillBeDeleted(displayName(d.zone)) : d.added + d.removed > 0 ? t.counts(d.added, d.removed) : '');
+const describeDiff = (d) =>
+  d.deleted ? t.zoneWillBeDeleted(displayName(d.zone)) : d.added + d.removed > 0 ? t.counts(d.added, d.removed) : '';
 
 function actionDialog() {
   if (!current) return dialog('', {});
@@ -130,16 +148,50 @@ function actionDialog() {
   const counts = diff.map(describeDiff).filter(Boolean).join('; ');
   const hasNoEffect = Boolean(act.restores) && outcome.status !== 'OK';
   const hasNoLines = ready && !counts && !diff.some((d) => d.start || significantLines(d).length) && (hasNoEffect || !outcome.note);
-  return dialog(act.title, { key: `act ${act.title}` }, !(act.preview && why) && h('p', null, act.text), act.about && h('p.muted', { key: 'about' }, act.about.slice(0, maxListed).map(displayName).join(', '), act.about.length > maxListed && ` ${t.andMore(act.about.length - maxListed)}`),
-    current.warnings.length > 0 && h('details.notice', { key: 'warnings' }, h('summary', null, h('b', null, t.warnings(current.warnings.length))),
-      current.warnings.slice(0, maxListed).map((w) => h('p', null, w.line > 0 && h('span.mono', null, `${w.line}:${w.column} `), w.text))),
+  return dialog(
+    act.title,
+    { key: `act ${act.title}` },
+    !(act.preview && why) && h('p', null, act.text),
+    act.about &&
+      h(
+        'p.muted',
+        { key: 'about' },
+        act.about.slice(0, maxListed).map(displayName).join(', '),
+        act.about.length > maxListed && ` ${t.andMore(act.about.length - maxListed)}`,
+      ),
+    current.warnings.length > 0 &&
+      h(
+        'details.notice',
+        { key: 'warnings' },
+        h('summary', null, h('b', null, t.warnings(current.warnings.length))),
+        current.warnings.slice(0, maxListed).map((w) => h('p', null, w.line > 0 && h('span.mono', null, `${w.line}:${w.column} `), w.text)),
+      ),
     act.preview && !ready && !why && h('p.checked', { role: 'status' }, t.checking),
     counts && h('p.muted', null, counts),
-    h('div.diff', { tabindex: act.preview ? 0 : null, role: 'group', 'aria-label': act.title }, changeLines(diff), act.preview && hasNoLines && h('p.muted', null, t.noDifference)),
+    h(
+      'div.diff',
+      { tabindex: act.preview ? 0 : null, role: 'group', 'aria-label': act.title },
+      changeLines(diff),
+      act.preview && hasNoLines && h('p.muted', null, t.noDifference),
+    ),
     act.restores && ready && omissionsNotice(outcome, mayOverride && override),
     force && !why && h('p.muted', { key: 'forced' }, t.overridden),
     current.outdated && h('p.bad', { key: 'outdated', role: 'alert' }, t.previewOutdated),
-    why && h('div.notice.stop', { role: 'alert' }, h('p', null, h('b', null, t.refused), ' ', sentence(why)), current.guarded && mayOverride && h('button', { type: 'button', onclick: override }, overrideLabel(why))),
+    why &&
+      h(
+        'div.notice.stop',
+        { role: 'alert' },
+        h('p', null, h('b', null, t.refused), ' ', sentence(why)),
+        current.guarded && mayOverride && h('button', { type: 'button', onclick: override }, overrideLabel(why)),
+      ),
     act.command && equivalentCommand(act.command),
-    h('form.commit', { id: 'commit', onsubmit: submit }, formFooter({ why: '', busy: busy || !ready || hasNoEffect }, act.button, { danger: act.danger || diff.some((d) => d.deleted), beside: h('button', { type: 'button', onclick: act.back ?? (() => showDialog(null)) }, act.back ? t.backToPassword : t.cancel) })));
+    h(
+      'form.commit',
+      { id: 'commit', onsubmit: submit },
+      formFooter({ why: '', busy: busy || !ready || hasNoEffect }, act.button, {
+        danger: act.danger || diff.some((d) => d.deleted),
+        beside: h('button', { type: 'button', onclick: act.back ?? (() => showDialog(null)) }, act.back ? t.backToPassword : t.cancel),
+      }),
+    ),
+  );
 }

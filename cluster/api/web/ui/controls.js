@@ -16,22 +16,48 @@ const assign = (draft, name) => (/** @type {any} */ e) => {
 };
 
 /** @param {any} draft @param {string} name @param {string} label @param {import('./dom.js').Props} [props] */
-export const textControl = (draft, name, label, props) => h('label.control', { key: name, class: props?.inputmode ? 'short' : '' }, h('span', null, label),
-  h('input.mono', { name, value: draft[name], autocomplete: 'off', spellcheck: 'false', autocapitalize: 'off', ...props, oninput: assign(draft, name) }));
+export const textControl = (draft, name, label, props) =>
+  h(
+    'label.control',
+    { key: name, class: props?.inputmode ? 'short' : '' },
+    h('span', null, label),
+    h('input.mono', {
+      name,
+      value: draft[name],
+      autocomplete: 'off',
+      spellcheck: 'false',
+      autocapitalize: 'off',
+      ...props,
+      oninput: assign(draft, name),
+    }),
+  );
 
 /** @param {any} draft @param {string} name @param {string} label @param {string} [placeholder] */
-export const numberControl = (draft, name, label, placeholder) => textControl(draft, name, label, { inputmode: 'numeric', pattern: '\\d*', title: t.wholeNumber, placeholder });
+export const numberControl = (draft, name, label, placeholder) =>
+  textControl(draft, name, label, { inputmode: 'numeric', pattern: '\\d*', title: t.wholeNumber, placeholder });
 
 /**
  * @param {any} draft @param {string} name @param {string} label
  * @param {Record<string, string>} options texts by value; an unknown current value is added
  * @param {boolean} [hideLabel] the label is only for screen readers
  */
-export const selectControl = (draft, name, label, options, hideLabel) => h('label.control', { key: name }, h('span', { class: hideLabel ? 'sr' : '' }, label),
-  h('select', { name, value: draft[name], onchange: assign(draft, name) }, Object.entries({ ...options, [draft[name]]: options[draft[name]] ?? draft[name] }).map(([value, text]) => h('option', { value }, text))));
+export const selectControl = (draft, name, label, options, hideLabel) =>
+  h(
+    'label.control',
+    { key: name },
+    h('span', { class: hideLabel ? 'sr' : '' }, label),
+    h(
+      'select',
+      { name, value: draft[name], onchange: assign(draft, name) },
+      Object.entries({ ...options, [draft[name]]: options[draft[name]] ?? draft[name] }).map(([value, text]) =>
+        h('option', { value }, text),
+      ),
+    ),
+  );
 
 /** @param {any} draft @param {string} name @param {string} label */
-export const switchControl = (draft, name, label) => h('label.check', { key: name }, h('input', { type: 'checkbox', name, checked: draft[name], onchange: assign(draft, name) }), label);
+export const switchControl = (draft, name, label) =>
+  h('label.check', { key: name }, h('input', { type: 'checkbox', name, checked: draft[name], onchange: assign(draft, name) }), label);
 
 /** A number with a unit. @typedef {{n: string, unit: string}} Amount */
 
@@ -46,8 +72,13 @@ export function parseDuration(text, unit) {
 export const formatAmount = ({ n, unit }) => n.trim() && `${n.trim()}${unit}`;
 
 /** @param {any} draft @param {string} name @param {string} label @param {Record<string, string>} units @param {string} [placeholder] */
-export const amountControl = (draft, name, label, units, placeholder) => h('div.amount', { key: name, 'data-name': name },
-  numberControl(draft[name], 'n', label, placeholder), selectControl(draft[name], 'unit', t.unitOf(label), units, true));
+export const amountControl = (draft, name, label, units, placeholder) =>
+  h(
+    'div.amount',
+    { key: name, 'data-name': name },
+    numberControl(draft[name], 'n', label, placeholder),
+    selectControl(draft[name], 'unit', t.unitOf(label), units, true),
+  );
 
 /** Controls next to each other. @param {string} key @param {...(Kid | Kid[])} controls */
 export const controlRow = (key, ...controls) => h('div.controls', { key }, ...controls);
@@ -68,13 +99,32 @@ export function listControl(items, noun, empty, controls) {
     redrawNow();
     (list.querySelector('.controls:last-of-type input') ?? list.lastElementChild).focus();
   };
-  return h('div.items', { key: `list ${noun}` },
-    items.map((item, i) => controlRow(`${i}`, controls(item), iconButton('remove', t.remove(`${noun} ${i + 1}`), update(() => items.splice(i, 1))))),
-    h('button.quiet', { key: 'add', type: 'button', onclick: update(() => items.push({ ...empty })) }, icon('add'), t.add(noun)));
+  return h(
+    'div.items',
+    { key: `list ${noun}` },
+    items.map((item, i) =>
+      controlRow(
+        `${i}`,
+        controls(item),
+        iconButton(
+          'remove',
+          t.remove(`${noun} ${i + 1}`),
+          update(() => items.splice(i, 1)),
+        ),
+      ),
+    ),
+    h('button.quiet', { key: 'add', type: 'button', onclick: update(() => items.push({ ...empty })) }, icon('add'), t.add(noun)),
+  );
 }
 
 /** Quotes a word for a POSIX shell. @param {string} word */
 export const shellWord = (word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
 
 /** The command that does the same as a form. @param {string[]} words its arguments */
-export const equivalentCommand = (words) => h('details.command', { key: 'command' }, h('summary', null, t.equivalentCommand), h('pre.mono', null, ['eider', ...words.map(shellWord)].join(' ')));
+export const equivalentCommand = (words) =>
+  h(
+    'details.command',
+    { key: 'command' },
+    h('summary', null, t.equivalentCommand),
+    h('pre.mono', null, ['eider', ...words.map(shellWord)].join(' ')),
+  );

@@ -12,7 +12,13 @@ export const continentName = (code) => t.continentNames[code] ?? code;
 export const countryName = (code) => (/^[A-Z]{2}$/.test(code) && localNames.of(code)) || code;
 
 /** Removes accents and punctuation. @param {string} text */
-const normalizeName = (text) => text.normalize('NFD').replace(/[\u0300-\u036f]/g, '').toLowerCase().replace(/[^\p{L}\p{M}\p{N}]+/gu, ' ').trim();
+const normalizeName = (text) =>
+  text
+    .normalize('NFD')
+    .replace(/[\u0300-\u036f]/g, '')
+    .toLowerCase()
+    .replace(/[^\p{L}\p{M}\p{N}]+/gu, ' ')
+    .trim();
 
 /** Maps the names and codes of all countries to their codes. @type {Map<string, string>} */
 const codes = new Map();
@@ -45,8 +51,13 @@ export const formatCountries = (list) => sortNames(list.map(listName)).join(', '
  * @param {string[]} [had] codes to accept even if this browser does not know them
  */
 export function parseCountries(text, had = []) {
-  const codeOf = (/** @type {string} */ s) => countryCodes().get(s.toLowerCase()) ?? countryCodes().get(normalizeName(s)) ?? had.find((code) => code === s) ?? '';
-  const parts = text.split(/[,;\n]/).map((s) => s.trim()).filter(Boolean).flatMap((s) => (!codeOf(s) && /^[a-z]{2}(\s+[a-z]{2})+$/i.test(s) ? s.split(/\s+/) : [s]));
+  const codeOf = (/** @type {string} */ s) =>
+    countryCodes().get(s.toLowerCase()) ?? countryCodes().get(normalizeName(s)) ?? had.find((code) => code === s) ?? '';
+  const parts = text
+    .split(/[,;\n]/)
+    .map((s) => s.trim())
+    .filter(Boolean)
+    .flatMap((s) => (!codeOf(s) && /^[a-z]{2}(\s+[a-z]{2})+$/i.test(s) ? s.split(/\s+/) : [s]));
   return { codes: [...new Set(parts.map(codeOf))], none: parts.find((s) => !codeOf(s)) };
 }
 
@@ -61,8 +72,15 @@ export function suggestCountries(text, some) {
   const [, before, last] = /** @type {RegExpExecArray} */ (/^(.*[,;\n]\s*|)(.*)$/s.exec(text));
   const start = normalizeName(last);
   if (!start) return [];
-  return [...new Set(some ?? countryCodes().values())].filter((code) => ` ${normalizeName(countryName(code))}`.includes(` ${start}`)).map((code) => before + listName(code)).sort().slice(0, maxSuggestions);
+  return [...new Set(some ?? countryCodes().values())]
+    .filter((code) => ` ${normalizeName(countryName(code))}`.includes(` ${start}`))
+    .map((code) => before + listName(code))
+    .sort()
+    .slice(0, maxSuggestions);
 }
 
 /** Replaces country and continent codes in a server message by names. @param {string} text */
-export const withPlaceNames = (text) => text.replace(/\b(country=|no address in )([A-Z]{2})\b/g, (_, how, code) => how.replace('country=', '') + countryName(code)).replace(/\bcontinent=([A-Z]{2})\b/g, (_, code) => continentName(code));
+export const withPlaceNames = (text) =>
+  text
+    .replace(/\b(country=|no address in )([A-Z]{2})\b/g, (_, how, code) => how.replace('country=', '') + countryName(code))
+    .replace(/\bcontinent=([A-Z]{2})\b/g, (_, code) => continentName(code));

@@ -43,7 +43,13 @@ function openForm(kind, known) {
 export function openRuleForm(zone, set) {
   const [person] = lists.people.filter((x) => x.role === 'rules');
   const [token] = lists.tokens.filter((x) => x.role === 'rules');
-  openForm('rules', { zone: withoutDot(zone), scope: 'exact', owner: withoutDot(set.name), types: set.type, who: person ? `person ${person.name}` : token ? `token ${token.name}` : '' });
+  openForm('rules', {
+    zone: withoutDot(zone),
+    scope: 'exact',
+    owner: withoutDot(set.name),
+    types: set.type,
+    who: person ? `person ${person.name}` : token ? `token ${token.name}` : '',
+  });
   load(); // for the choice of users and keys
 }
 
@@ -69,14 +75,20 @@ function buildRequest() {
   if (form.kind === 'reset') return [`/eider/v1/people/${encodeURIComponent(f.name)}/reset`, {}];
   if (form.kind !== 'rules') return [`/eider/v1/${form.kind}`, f];
   const [kind, ...name] = f.who.split(' ');
-  return ['/eider/v1/rules', {
-    zone: f.zone.trim() || '*', ...(name.length && { [kind]: name.join(' ') }), allow: [f.allow], owner: ruleNames(),
-    ...(mayBeOwner() && f.own && { own: true }),
-    ...(addsOwnRecords() && f.shared && { shared: true }),
-    ...(addsOwnRecords() && f.expires && { expires: parseTTL(f.expires) }),
-    ...(f.prefixes.trim() && { prefixes: parsePrefixes(f.prefixes) }),
-    ...(f.allow === 'update' && f.types.trim() && { types: splitList(f.types.toUpperCase()) }),
-  }];
+  return [
+    '/eider/v1/rules',
+    {
+      zone: f.zone.trim() || '*',
+      ...(name.length && { [kind]: name.join(' ') }),
+      allow: [f.allow],
+      owner: ruleNames(),
+      ...(mayBeOwner() && f.own && { own: true }),
+      ...(addsOwnRecords() && f.shared && { shared: true }),
+      ...(addsOwnRecords() && f.expires && { expires: parseTTL(f.expires) }),
+      ...(f.prefixes.trim() && { prefixes: parsePrefixes(f.prefixes) }),
+      ...(f.allow === 'update' && f.types.trim() && { types: splitList(f.types.toUpperCase()) }),
+    },
+  ];
 }
 
 /** Replaces a loopback address in a link by the address of this page, so that other users can open it. @param {string} link */
@@ -121,32 +133,91 @@ function showSecret(title, how, secret) {
 }
 
 const secretDialog = () =>
-  dialog(created.title, { key: 'once' }, h('p', null, created.how), created.secret && h('pre.mono', { tabindex: 0 }, created.secret),
-    created.secret && navigator.clipboard && h('div.acts', null, h('button.primary', { type: 'button', onclick: async () => {
-      await navigator.clipboard.writeText(created.secret);
-      created.copied = true;
-      announce(t.copied);
-    } }, icon('copy'), created.copied ? t.copied : t.copy)));
+  dialog(
+    created.title,
+    { key: 'once' },
+    h('p', null, created.how),
+    created.secret && h('pre.mono', { tabindex: 0 }, created.secret),
+    created.secret &&
+      navigator.clipboard &&
+      h(
+        'div.acts',
+        null,
+        h(
+          'button.primary',
+          {
+            type: 'button',
+            onclick: async () => {
+              await navigator.clipboard.writeText(created.secret);
+              created.copied = true;
+              announce(t.copied);
+            },
+          },
+          icon('copy'),
+          created.copied ? t.copied : t.copy,
+        ),
+      ),
+  );
 
 /** @param {string} name @param {string} label @param {[string, string][]} options */
 const selectField = (name, label, options) =>
-  h('label', { key: name }, h('b', null, label), h('select', { name, value: form.fields[name], onchange: (/** @type {any} */ e) => {
-    form.fields[name] = e.target.value;
-    redraw();
-  } }, options.map(([value, text]) => h('option', { value }, text))));
+  h(
+    'label',
+    { key: name },
+    h('b', null, label),
+    h(
+      'select',
+      {
+        name,
+        value: form.fields[name],
+        onchange: (/** @type {any} */ e) => {
+          form.fields[name] = e.target.value;
+          redraw();
+        },
+      },
+      options.map(([value, text]) => h('option', { value }, text)),
+    ),
+  );
 
 /** @param {string[]} names */
 const roleOptions = (names) => /** @type {[string, string][]} */ (names.map((r) => [r, t.roles[r]]));
 
 /** @type {Record<Kind, () => import('./dom.js').Kid[]>} */
 const fields = {
-  tokens: () => [formField(form.fields, 'name', t.colName, t.tokenName, { required: true }), selectField('role', t.role, roleOptions(['rules', 'admin', 'read', 'metrics'])),
-    selectField('life', t.valid, [['720h', t.days(30)], ['2160h', t.days(90)], ['8760h', t.days(365)], ['', t.noExpiry]])],
-  people: () => [formField(form.fields, 'name', t.colName, t.personName, { required: true }), selectField('role', t.role, roleOptions(['admin', 'read', 'rules']))],
+  tokens: () => [
+    formField(form.fields, 'name', t.colName, t.tokenName, { required: true }),
+    selectField('role', t.role, roleOptions(['rules', 'admin', 'read', 'metrics'])),
+    selectField('life', t.valid, [
+      ['720h', t.days(30)],
+      ['2160h', t.days(90)],
+      ['8760h', t.days(365)],
+      ['', t.noExpiry],
+    ]),
+  ],
+  people: () => [
+    formField(form.fields, 'name', t.colName, t.personName, { required: true }),
+    selectField('role', t.role, roleOptions(['admin', 'read', 'rules'])),
+  ],
   reset: () => [h('p', null, t.resetHow(form.fields.name))],
-  keys: () => [formField(form.fields, 'name', t.colName, t.keyName, { required: true }), selectField('algorithm', t.algorithm, ['hmac-sha256', 'hmac-sha512', 'hmac-sha384', 'hmac-sha224', 'hmac-sha1', 'hmac-md5'].map((a) => [a, a])), formField(form.fields, 'secret', t.secret, t.secretHow)],
+  keys: () => [
+    formField(form.fields, 'name', t.colName, t.keyName, { required: true }),
+    selectField(
+      'algorithm',
+      t.algorithm,
+      ['hmac-sha256', 'hmac-sha512', 'hmac-sha384', 'hmac-sha224', 'hmac-sha1', 'hmac-md5'].map((a) => [a, a]),
+    ),
+    formField(form.fields, 'secret', t.secret, t.secretHow),
+  ],
   rules: () => [
-    selectField('who', t.appliesTo, [['', t.anyone], ...lists.people.filter((x) => x.role === 'rules').map((x) => /** @type {[string, string]} */ ([`person ${x.name}`, x.name])), ...(state.session?.groups ?? []).map((name) => /** @type {[string, string]} */ ([`group ${name}`, `${t.group} ${name}`])), ...lists.tokens.filter((x) => x.role === 'rules').map((x) => /** @type {[string, string]} */ ([`token ${x.name}`, `${t.token} ${x.name}`])), ...lists.keys.map((k) => /** @type {[string, string]} */ ([`key ${k.name}`, `${t.key} ${withoutDot(k.name)}`]))]),
+    selectField('who', t.appliesTo, [
+      ['', t.anyone],
+      ...lists.people.filter((x) => x.role === 'rules').map((x) => /** @type {[string, string]} */ ([`person ${x.name}`, x.name])),
+      ...(state.session?.groups ?? []).map((name) => /** @type {[string, string]} */ ([`group ${name}`, `${t.group} ${name}`])),
+      ...lists.tokens
+        .filter((x) => x.role === 'rules')
+        .map((x) => /** @type {[string, string]} */ ([`token ${x.name}`, `${t.token} ${x.name}`])),
+      ...lists.keys.map((k) => /** @type {[string, string]} */ ([`key ${k.name}`, `${t.key} ${withoutDot(k.name)}`])),
+    ]),
     formField(form.fields, 'prefixes', t.from, t.fromHow, { placeholder: '192.0.2.0/24', required: !form.fields.who }),
     selectField('allow', t.may, Object.entries(t.operations)),
     formField(form.fields, 'zone', t.zone, t.ruleZone, { placeholder: 'example.org' }),
@@ -155,10 +226,18 @@ const fields = {
     form.fields.allow === 'update' && formField(form.fields, 'types', t.ruleTypes, t.ruleTypesHow, { placeholder: 'TXT' }),
     mayBeOwner() && h('div', { key: 'own' }, switchControl(form.fields, 'own', t.onlyOwnRecords), h('small', null, t.onlyOwnRecordsHow)),
     addsOwnRecords() && h('div', { key: 'shared' }, switchControl(form.fields, 'shared', t.shareNames), h('small', null, t.shareNamesHow)),
-    addsOwnRecords() && formField(form.fields, 'expires', t.maxLease, t.maxLeaseHow, { placeholder: '8d', pattern: '([1-9]\\d*[wdhms])+', title: t.maxLeaseFormat })],
+    addsOwnRecords() &&
+      formField(form.fields, 'expires', t.maxLease, t.maxLeaseHow, {
+        placeholder: '8d',
+        pattern: '([1-9]\\d*[wdhms])+',
+        title: t.maxLeaseFormat,
+      }),
+  ],
 };
 
 const createDialog = () =>
-  dialog(t.addKind[form.kind], { key: `grant ${form.kind}`, focus: 'input, select' },
-    h('form.form', { onsubmit: submit }, fields[form.kind](),
-      formFooter(form, t.addKind[form.kind])));
+  dialog(
+    t.addKind[form.kind],
+    { key: `grant ${form.kind}`, focus: 'input, select' },
+    h('form.form', { onsubmit: submit }, fields[form.kind](), formFooter(form, t.addKind[form.kind])),
+  );

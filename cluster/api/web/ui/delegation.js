@@ -24,7 +24,10 @@ async function verify() {
   if (verification.busy && verification.zone === apex) return;
   Object.assign(verification, { zone: apex, busy: true, why: '', report: null });
   redraw();
-  const result = await get(`${zonePath(apex)}/delegation`).then((report) => ({ report }), (e) => ({ why: e.message }));
+  const result = await get(`${zonePath(apex)}/delegation`).then(
+    (report) => ({ report }),
+    (e) => ({ why: e.message }),
+  );
   if (verification.zone === apex) Object.assign(verification, result, { busy: false, time: Date.now() });
   redraw();
 }
@@ -34,17 +37,37 @@ function verificationResult() {
   if (verification.zone !== zone.apex) return [];
   if (!report) return [busy ? h('p.muted', null, t.verifying) : loadError(why, verify)];
   return [
-    notice({ ok: 'good', error: 'stop' }[report.status] ?? '', t.delegationResults[report.status], t.verifiedAt(formatTime(verification.time))),
-    h('ul.steps.verified', null, report.checks.map((c) => h('li', { key: c.subject, class: c.status }, h('b', null, t.delegationStatuses[c.status]),
-      h('p', null, h('strong', null, t.delegationSubjects[c.subject], ': '), shortError(c.text), '.')))),
-    ...report.servers.filter((s) => s.error).map((s) => h('p.muted.forms', null, t.parentServerFailed(withoutDot(s.name), shortError(s.error ?? ''))))];
+    notice(
+      { ok: 'good', error: 'stop' }[report.status] ?? '',
+      t.delegationResults[report.status],
+      t.verifiedAt(formatTime(verification.time)),
+    ),
+    h(
+      'ul.steps.verified',
+      null,
+      report.checks.map((c) =>
+        h(
+          'li',
+          { key: c.subject, class: c.status },
+          h('b', null, t.delegationStatuses[c.status]),
+          h('p', null, h('strong', null, t.delegationSubjects[c.subject], ': '), shortError(c.text), '.'),
+        ),
+      ),
+    ),
+    ...report.servers
+      .filter((s) => s.error)
+      .map((s) => h('p.muted.forms', null, t.parentServerFailed(withoutDot(s.name), shortError(s.error ?? '')))),
+  ];
 }
 
 /** @param {string} apex */
 export async function load(apex) {
   if (view.zone !== apex) Object.assign(view, { zone: apex, signing: null, why: '' });
   view.read = Date.now();
-  const result = await get(`${zonePath(apex)}/dnssec`).then((signing) => ({ signing, why: '' }), (e) => ({ why: e.message }));
+  const result = await get(`${zonePath(apex)}/dnssec`).then(
+    (signing) => ({ signing, why: '' }),
+    (e) => ({ why: e.message }),
+  );
   if (view.zone === apex) Object.assign(view, result);
   redraw();
 }
@@ -61,30 +84,77 @@ const step = (title, ...kids) => h('section', { key: title }, h('h2', null, titl
 /** @param {import('./signing.js').Signing} z */
 function dsStep(z) {
   const isReady = Boolean(z.ds?.length) && !z.early && z.state === 'signed';
-  return step(t.delegationDS, h('p.muted', null, z.state === 'unsigned' ? t.delegationUnsigned : !isReady ? t.delegationNoDSYet : z.secure ? t.isSecureMore : t.delegationDSHow),
-    isReady && h('dl.copies', null, (z.ds ?? []).map((k) => copyLine(`${t.dsLine} ${k.tag}`, k.ds))),
-    h('div.acts.forms', null, h('a.button', { href: `${zoneLink(zone.apex)}/dnssec` }, z.state === 'unsigned' ? t.setUpDNSSEC : t.manageDNSSEC)));
+  return step(
+    t.delegationDS,
+    h(
+      'p.muted',
+      null,
+      z.state === 'unsigned' ? t.delegationUnsigned : !isReady ? t.delegationNoDSYet : z.secure ? t.isSecureMore : t.delegationDSHow,
+    ),
+    isReady &&
+      h(
+        'dl.copies',
+        null,
+        (z.ds ?? []).map((k) => copyLine(`${t.dsLine} ${k.tag}`, k.ds)),
+      ),
+    h(
+      'div.acts.forms',
+      null,
+      h('a.button', { href: `${zoneLink(zone.apex)}/dnssec` }, z.state === 'unsigned' ? t.setUpDNSSEC : t.manageDNSSEC),
+    ),
+  );
 }
 
 export function delegationPage() {
   if (view.zone && Date.now() - view.read > reloadInterval) load(view.zone);
   const why = loadError(zone.why || view.why);
-  if (why || !zone.done || !zone.sets.length) return h('div', { key: 'delegation' }, why || (!zone.why && h('p.muted', null, zone.done ? t.delegationAfterTransfer : t.loading)));
+  if (why || !zone.done || !zone.sets.length)
+    return h('div', { key: 'delegation' }, why || (!zone.why && h('p.muted', null, zone.done ? t.delegationAfterTransfer : t.loading)));
   const servers = recordsOf(zone.apex, 'NS');
-  const inZone = servers.filter((name) => isInZone(name, zone.apex)).map((name) => ({ name: withoutDot(name), addresses: [...recordsOf(name, 'A'), ...recordsOf(name, 'AAAA')] }));
+  const inZone = servers
+    .filter((name) => isInZone(name, zone.apex))
+    .map((name) => ({ name: withoutDot(name), addresses: [...recordsOf(name, 'A'), ...recordsOf(name, 'AAAA')] }));
   const glue = inZone.filter((s) => s.addresses.length);
-  const problems = [...inZone.filter((s) => !s.addresses.length).map((s) => t.serverWithoutAddress(s.name)), ...(servers.length < 2 ? [t.onlyOneServer] : [])];
+  const problems = [
+    ...inZone.filter((s) => !s.addresses.length).map((s) => t.serverWithoutAddress(s.name)),
+    ...(servers.length < 2 ? [t.onlyOneServer] : []),
+  ];
   const name = withoutDot(zone.apex);
-  return h('div.signing', { key: 'delegation' },
+  return h(
+    'div.signing',
+    { key: 'delegation' },
     problems.length > 0 && notice('', t.needsAttention, problems.join(' '), h('a.button', { href: zoneLink(zone.apex) }, t.editRecords)),
-    step(t.delegationServers, h('p.muted', null, t.delegationServersHow),
-      h('dl.copies', null, servers.map((server, i) => copyLine(t.nameserverNumber(i + 1), withoutDot(server)))),
+    step(
+      t.delegationServers,
+      h('p.muted', null, t.delegationServersHow),
+      h(
+        'dl.copies',
+        null,
+        servers.map((server, i) => copyLine(t.nameserverNumber(i + 1), withoutDot(server))),
+      ),
       glue.length > 0 && h('p.muted.forms', null, t.delegationGlue),
-      glue.length > 0 && h('dl.copies', null, glue.flatMap((s) => s.addresses.map((address) => copyLine(s.name, address))))),
-    step(t.delegationTest, h('p.muted', null, t.verifyDelegationHow),
+      glue.length > 0 &&
+        h(
+          'dl.copies',
+          null,
+          glue.flatMap((s) => s.addresses.map((address) => copyLine(s.name, address))),
+        ),
+    ),
+    step(
+      t.delegationTest,
+      h('p.muted', null, t.verifyDelegationHow),
       h('div.acts.forms', null, h('button.primary', { type: 'button', onclick: verify }, t.verifyDelegation)),
       h('div', { role: 'status' }, verificationResult()),
       h('p.muted.forms', null, t.delegationTestHow),
-      h('dl.copies', null, copyLine(t.parentZone, `dig +trace ${shellWord(name)} NS`), servers.map((server, i) => copyLine(t.nameserverNumber(i + 1), `dig +norecurse ${shellWord(`@${withoutDot(server)}`)} ${shellWord(name)} SOA`)))),
-    view.signing && dsStep(view.signing));
+      h(
+        'dl.copies',
+        null,
+        copyLine(t.parentZone, `dig +trace ${shellWord(name)} NS`),
+        servers.map((server, i) =>
+          copyLine(t.nameserverNumber(i + 1), `dig +norecurse ${shellWord(`@${withoutDot(server)}`)} ${shellWord(name)} SOA`),
+        ),
+      ),
+    ),
+    view.signing && dsStep(view.signing),
+  );
 }

@@ -28,7 +28,9 @@ async function load() {
   try {
     /** @type {{name: string, type: string, ttl: number, records: {content: string, disabled: boolean}[]}[]} */
     const sets = (await get(powerDNSPath(apex))).rrsets;
-    const records = sets.flatMap(({ name, type, ttl, records }) => records.filter((r) => r.disabled).map((r) => ({ name, type, ttl, data: r.content })));
+    const records = sets.flatMap(({ name, type, ttl, records }) =>
+      records.filter((r) => r.disabled).map((r) => ({ name, type, ttl, data: r.content })),
+    );
     if (list.apex === apex) Object.assign(list, { records, why: '' });
   } catch (e) {
     if (list.apex === apex) list.why = /** @type {Error} */ (e).message;
@@ -48,20 +50,36 @@ const describe = (one) => `${toUnicode(relativeName(one.name, zone.apex))} ${one
 function change(one, action, then) {
   const { apex } = zone;
   const { name, type, ttl, data } = one;
-  const rrset = { name, type, ttl, changetype: action === 'delete' ? 'PRUNE' : 'EXTEND', records: [{ content: data, disabled: action !== 'enable' }] };
-  confirmAction({ title: `${t[action]} ${describe(one)}`, text: t.disabledHelp[action], button: t[action], danger: action === 'delete', method: 'PATCH', path: powerDNSPath(apex), body: { rrsets: [rrset] }, done: () => {
-    list.open = true;
-    then?.();
-    announce(t.done);
-    reloadRRsets(apex, [one]).catch(() => undefined); // the event of the change reloads them, too
-  } });
+  const rrset = {
+    name,
+    type,
+    ttl,
+    changetype: action === 'delete' ? 'PRUNE' : 'EXTEND',
+    records: [{ content: data, disabled: action !== 'enable' }],
+  };
+  confirmAction({
+    title: `${t[action]} ${describe(one)}`,
+    text: t.disabledHelp[action],
+    button: t[action],
+    danger: action === 'delete',
+    method: 'PATCH',
+    path: powerDNSPath(apex),
+    body: { rrsets: [rrset] },
+    done: () => {
+      list.open = true;
+      then?.();
+      announce(t.done);
+      reloadRRsets(apex, [one]).catch(() => undefined); // the event of the change reloads them, too
+    },
+  });
 }
 
 /** @param {import('./record_rows.js').Row} record */
 export const canDisable = ({ set }) => !['SOA', 'POOL', VIEW].includes(set.type) && !staged.entryOf(zone.apex, set);
 
 /** @param {import('./record_rows.js').Row} record @param {() => void} then */
-export const disableRecord = ({ set, i }, then) => change({ name: set.name, type: set.type, ttl: set.ttl, data: set.records[i] }, 'disable', then);
+export const disableRecord = ({ set, i }, then) =>
+  change({ name: set.name, type: set.type, ttl: set.ttl, data: set.records[i] }, 'disable', then);
 
 /** The disabled records of the open zone. */
 export function disabledSection() {
@@ -70,14 +88,49 @@ export function disabledSection() {
   const isLarge = zone.sets.length > maxAutomatic;
   if (zone.done && (!isLarge || list.open) && !list.loading && list.version !== zone.version) load();
   const { records } = list;
-  return (isLarge || Boolean(records?.length || (list.why && !state.nodeDown))) && h('details.disabled', { key: 'disabled', open: list.open, ontoggle: (/** @type {any} */ e) => {
-    list.open = e.target.open;
-    redraw();
-  } }, h('summary', null, t.disabledRecords(records?.length)), loadError(list.why, load),
-  list.open && !records && !list.why && h('p.muted', { role: 'status' }, t.loading),
-  list.open && records && records.length > 0 && table('', t.disabledRecords(), [t.colName, t.colType, t.colTTL, t.colData, t.colActions], records.map((one) =>
-    row({ key: describe(one) }, toUnicode(relativeName(one.name, zone.apex)), h('span.mono', null, one.type), h('span.mono', null, shortTTL(one.ttl)), h('span.mono', null, unescapeBytes(one.data)),
-      mayChange(zone.apex, one) && h('div.acts', null,
-        h('button', { type: 'button', 'aria-label': `${t.enable} ${describe(one)}`, onclick: () => change(one, 'enable') }, t.enable),
-        iconButton('remove', `${t.delete} ${describe(one)}`, () => change(one, 'delete')))))));
+  return (
+    (isLarge || Boolean(records?.length || (list.why && !state.nodeDown))) &&
+    h(
+      'details.disabled',
+      {
+        key: 'disabled',
+        open: list.open,
+        ontoggle: (/** @type {any} */ e) => {
+          list.open = e.target.open;
+          redraw();
+        },
+      },
+      h('summary', null, t.disabledRecords(records?.length)),
+      loadError(list.why, load),
+      list.open && !records && !list.why && h('p.muted', { role: 'status' }, t.loading),
+      list.open &&
+        records &&
+        records.length > 0 &&
+        table(
+          '',
+          t.disabledRecords(),
+          [t.colName, t.colType, t.colTTL, t.colData, t.colActions],
+          records.map((one) =>
+            row(
+              { key: describe(one) },
+              toUnicode(relativeName(one.name, zone.apex)),
+              h('span.mono', null, one.type),
+              h('span.mono', null, shortTTL(one.ttl)),
+              h('span.mono', null, unescapeBytes(one.data)),
+              mayChange(zone.apex, one) &&
+                h(
+                  'div.acts',
+                  null,
+                  h(
+                    'button',
+                    { type: 'button', 'aria-label': `${t.enable} ${describe(one)}`, onclick: () => change(one, 'enable') },
+                    t.enable,
+                  ),
+                  iconButton('remove', `${t.delete} ${describe(one)}`, () => change(one, 'delete')),
+                ),
+            ),
+          ),
+        ),
+    )
+  );
 }

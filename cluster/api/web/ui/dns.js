@@ -5,7 +5,26 @@ import { NOTHING } from './view_records.js';
 import { toASCII, toUnicode, escapeBytes } from './idna.js';
 import { unfoldLines } from './zone_file.js';
 
-export const types = ['A', 'AAAA', 'ALIAS', 'CAA', 'CNAME', 'DNAME', 'DS', 'HTTPS', 'MX', 'NAPTR', 'NS', 'POOL', 'PTR', 'SRV', 'SSHFP', 'SVCB', 'TLSA', 'TXT'];
+export const types = [
+  'A',
+  'AAAA',
+  'ALIAS',
+  'CAA',
+  'CNAME',
+  'DNAME',
+  'DS',
+  'HTTPS',
+  'MX',
+  'NAPTR',
+  'NS',
+  'POOL',
+  'PTR',
+  'SRV',
+  'SSHFP',
+  'SVCB',
+  'TLSA',
+  'TXT',
+];
 
 /** @type {Record<string, number>} */
 const units = { w: 604800, d: 86400, h: 3600, m: 60, s: 1 };
@@ -78,11 +97,13 @@ export function completeData(type, data, apex) {
   if (type === 'TXT' && d && !d.startsWith('"')) return escapeBytes(quoteTXT(d));
   if (!(type in nameFields)) return escapeBytes(d);
   let i = 0;
-  return escapeBytes((d.includes('"') ? d : d.replace(/\s+/g, ' ')).replace(/\S+/g, (word) => {
-    if (!nameFields[type].includes(i++)) return word;
-    const name = toASCII(word);
-    return name === '@' ? apex : name.endsWith('.') ? name : name.includes('.') ? `${name}.` : absoluteName(name, apex);
-  }));
+  return escapeBytes(
+    (d.includes('"') ? d : d.replace(/\s+/g, ' ')).replace(/\S+/g, (word) => {
+      if (!nameFields[type].includes(i++)) return word;
+      const name = toASCII(word);
+      return name === '@' ? apex : name.endsWith('.') ? name : name.includes('.') ? `${name}.` : absoluteName(name, apex);
+    }),
+  );
 }
 
 /** Splits a text into quoted strings of at most 255 bytes for a TXT record. @param {string} text */
@@ -108,7 +129,10 @@ const v4 = /^(25[0-5]|2[0-4]\d|1?\d?\d)(\.(25[0-5]|2[0-4]\d|1?\d?\d)){3}$/;
 /** Whether the text is not a valid prefix. @param {string} text */
 export function isInvalidPrefix(text) {
   const [, address, bits] = /^([^/]+)\/(\d{1,3})$/.exec(text) ?? [];
-  return !address || !(v4.test(address) ? Number(bits) <= 32 : address.includes(':') && URL.canParse(`http://[${address}]/`) && Number(bits) <= 128);
+  return (
+    !address ||
+    !(v4.test(address) ? Number(bits) <= 32 : address.includes(':') && URL.canParse(`http://[${address}]/`) && Number(bits) <= 128)
+  );
 }
 
 /**

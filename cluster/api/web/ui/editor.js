@@ -41,8 +41,35 @@ const textModeKey = 'eider.text';
 /** @param {Row | null} row */
 export function startEdit(row) {
   if (suspended && suspended.row?.id === row?.id) editing = suspended;
-  else if (row) editing = { row, had: currentRRset(row.set.name, row.set.type), name: toUnicode(row.name), view: row.view, type: row.type, ttl: shortTTL(row.ttl), data: unescapeBytes(row.now ?? ''), parts: null, says: null, why: '', at: '' };
-  else editing = { row: null, had: null, name: '', view: '', type: 'A', ttl: '', usual: '', data: '', parts: null, says: null, why: '', at: '' };
+  else if (row)
+    editing = {
+      row,
+      had: currentRRset(row.set.name, row.set.type),
+      name: toUnicode(row.name),
+      view: row.view,
+      type: row.type,
+      ttl: shortTTL(row.ttl),
+      data: unescapeBytes(row.now ?? ''),
+      parts: null,
+      says: null,
+      why: '',
+      at: '',
+    };
+  else
+    editing = {
+      row: null,
+      had: null,
+      name: '',
+      view: '',
+      type: 'A',
+      ttl: '',
+      usual: '',
+      data: '',
+      parts: null,
+      says: null,
+      why: '',
+      at: '',
+    };
   suspended = null;
   fields.loadLayouts().then(() => updateParts(editing?.type));
   updateParts();
@@ -54,9 +81,15 @@ export function startEdit(row) {
  */
 function updateParts(type = editing?.type) {
   if (!editing || !type) return;
-  if (editing.type !== type && editing.parts && editing.data === fields.joinParts(editing.type, fields.splitData(editing.type, '', true) ?? [])) editing.data = ''; // nothing entered yet
+  if (
+    editing.type !== type &&
+    editing.parts &&
+    editing.data === fields.joinParts(editing.type, fields.splitData(editing.type, '', true) ?? [])
+  )
+    editing.data = ''; // nothing entered yet
   const parts = localStorage.getItem(textModeKey) ? null : fields.splitData(type, editing.data, editing.type !== type || !editing.data);
-  if (!parts || editing.type !== type || !editing.parts || fields.joinParts(type, editing.parts) !== editing.data) Object.assign(editing, { type, parts });
+  if (!parts || editing.type !== type || !editing.parts || fields.joinParts(type, editing.parts) !== editing.data)
+    Object.assign(editing, { type, parts });
   if (editing.parts) editing.data = fields.joinParts(type, editing.parts);
   redraw();
 }
@@ -66,7 +99,7 @@ function suggestTTL() {
   if (!editing || editing.row || editing.ttl !== editing.usual) return;
   const { view, type } = editing;
   const set = targetRRset(editing);
-  const beside = view ? siblingRecords(set.name, type, view)[0] : staged.entryOf(zone.apex, set) ?? currentRRset(set.name, set.type);
+  const beside = view ? siblingRecords(set.name, type, view)[0] : (staged.entryOf(zone.apex, set) ?? currentRRset(set.name, set.type));
   editing.ttl = editing.usual = shortTTL(beside?.ttl ?? defaultTTL(type));
 }
 
@@ -109,10 +142,14 @@ export function finishEdit(id = editing?.row?.id) {
   editing = null;
   redraw();
   if (id) revealRow(id);
-  requestAnimationFrame(() => requestAnimationFrame(() => {
-    if (document.activeElement !== document.body) return; // the user is already in another field
-    /** @type {HTMLElement | null} */ (document.querySelector(id ? `[data-edit="${CSS.escape(id)}"]` : '#add'))?.focus({ preventScroll: true });
-  }));
+  requestAnimationFrame(() =>
+    requestAnimationFrame(() => {
+      if (document.activeElement !== document.body) return; // the user is already in another field
+      /** @type {HTMLElement | null} */ (document.querySelector(id ? `[data-edit="${CSS.escape(id)}"]` : '#add'))?.focus({
+        preventScroll: true,
+      });
+    }),
+  );
 }
 
 /** Scrolls to a row. The table sets this function. @type {(id: string) => void} */
@@ -146,13 +183,23 @@ async function stageEdit(event, save) {
   const data = type === NOTHING ? '' : completeData(type, editing.data, zone.apex);
   if (!(ttl >= 0 && ttl < 2 ** 31)) return showError('ttl', t.dataErrors.ttl);
   if (!isInZone(name, zone.apex)) return showError('name', t.dataErrors.outside);
-  if (!mayChange(zone.apex, set)) return showError('name', t.changeNotAllowed(`${relativeName(name, zone.apex)} ${typeName(set.type)}`, state.session?.ask ?? ''));
+  if (!mayChange(zone.apex, set))
+    return showError('name', t.changeNotAllowed(`${relativeName(name, zone.apex)} ${typeName(set.type)}`, state.session?.ask ?? ''));
   const lacks = mine.parts ? fields.missingPart(type, mine.parts) : -1;
   if (lacks >= 0) return showError(`data${lacks}`, t.isMissing(fields.partLabel(fields.layout(type)?.parts[lacks].what ?? '')));
   const why = !mine.parts && dataError(type, data);
   if (why) return showError('data', t.dataErrors[why]);
   const notHost = data !== row?.now && hostError(type, data);
-  if (notHost) return showError(mine.parts ? `data${Math.max(0, mine.parts.findIndex((part) => /[.:/]/.test(part)))}` : 'data', t.dataErrors[notHost]);
+  if (notHost)
+    return showError(
+      mine.parts
+        ? `data${Math.max(
+            0,
+            mine.parts.findIndex((part) => /[.:/]/.test(part)),
+          )}`
+        : 'data',
+      t.dataErrors[notHost],
+    );
   const bad = ['A', 'AAAA', NOTHING].includes(type) ? null : await fields.validateData(type, name, data);
   if (editing !== mine) return; // closed in the meantime
   if (bad) return showError(mine.parts ? bad.at : 'data', bad.why);
@@ -162,11 +209,21 @@ async function stageEdit(event, save) {
   const had = there ? editing.had : currentRRset(name, set.type);
   const have = staged.entryOf(zone.apex, set)?.now ?? had?.records ?? [];
   const is = (/** @type {string} */ r) => formatRecord({ ...parseRecord({ ...set, ttl }, r), ttl }).record === one.record;
-  if (have.some((r, i) => r !== null && is(r) && !(same && i === row.i))) return showError(mine.parts ? 'data0' : 'data', t.dataErrors.there);
+  if (have.some((r, i) => r !== null && is(r) && !(same && i === row.i)))
+    return showError(mine.parts ? 'data0' : 'data', t.dataErrors.there);
   const isOnlyEdit = canSave();
   if (row && !same) staged.stage(zone.apex, row.set, editing.had, row.i, null, row.set.ttl);
   staged.stage(zone.apex, set, had, same ? row.i : -1, one.record, one.ttl);
-  if (mine.says !== null) staged.stageComments(zone.apex, { ...set, ttl: one.ttl, records: [] }, had, mine.says.split('\n').map((text) => text.trim()).filter(Boolean));
+  if (mine.says !== null)
+    staged.stageComments(
+      zone.apex,
+      { ...set, ttl: one.ttl, records: [] },
+      had,
+      mine.says
+        .split('\n')
+        .map((text) => text.trim())
+        .filter(Boolean),
+    );
   const at = staged.entryOf(zone.apex, set)?.now.indexOf(one.record) ?? 0;
   finishEdit(`${currentRRset(name, set.type)?.name ?? name} ${set.type} ${at}`);
   if (save && isOnlyEdit) await saveNow();
@@ -186,7 +243,12 @@ function fillFromLine(text, inName) {
   const line = editing && editing.row?.set.type !== 'SOA' && parseLine(text, inName ? '' : editing.type);
   if (!editing || !line) return false;
   const [name, view] = splitOwner(line.name);
-  Object.assign(editing, { type: line.type, data: line.data, parts: null, why: '', at: '' }, line.ttl && { ttl: line.ttl }, name && (inName || !editing.row) && { name, view });
+  Object.assign(
+    editing,
+    { type: line.type, data: line.data, parts: null, why: '', at: '' },
+    line.ttl && { ttl: line.ttl },
+    name && (inName || !editing.row) && { name, view },
+  );
   updateParts();
   return true;
 }
@@ -219,7 +281,8 @@ function validateLater() {
     const { data } = mine;
     const lacks = fields.missingPart(mine.type, mine.parts);
     const some = fields.joinParts(mine.type, lacks < 0 ? mine.parts : mine.parts.slice(0, lacks)); // up to the current field
-    const bad = some && (await fields.validateData(mine.type, absoluteName(mine.name, zone.apex), completeData(mine.type, some, zone.apex)));
+    const bad =
+      some && (await fields.validateData(mine.type, absoluteName(mine.name, zone.apex), completeData(mine.type, some, zone.apex)));
     if (!bad || bad.at === `data${lacks}` || editing !== mine || mine.data !== data || mine.why) return;
     Object.assign(mine, bad);
     redraw();
@@ -242,22 +305,42 @@ function partField(type, i) {
   const value = editing?.parts?.[i] ?? '';
   const what = l?.parts[i].what ?? '';
   const some = fields.choices(type, i);
-  const own = { ...fieldProps(`data${i}`), value, title: what, oninput: (/** @type {any} */ e) => {
-    if (!editing?.parts) return;
-    editing.parts[i] = e.target.value;
-    Object.assign(editing, { data: fields.joinParts(type, editing.parts), why: '', at: '' });
-    validateLater();
-    redraw();
-  }, mounted: i === 0 ? focusIf(Boolean(editing?.row)) : undefined };
-  return h('label', { key: `${type} ${i}`, class: some ? 'some' : /from \d|seconds/.test(what) ? 'number' : '' }, h('span', null, fields.partLabel(what)),
-    some ? h('select', own, value in some ? null : h('option', { value }, value), Object.entries(some).map(([word, means]) => h('option', { value: word }, `${word}: ${means}`)))
-      : h('input.mono', { ...own, onpaste: onPaste, onkeydown: nextField, placeholder: l?.example[i]?.replace(/^"|"$/g, '') ?? '' }));
+  const own = {
+    ...fieldProps(`data${i}`),
+    value,
+    title: what,
+    oninput: (/** @type {any} */ e) => {
+      if (!editing?.parts) return;
+      editing.parts[i] = e.target.value;
+      Object.assign(editing, { data: fields.joinParts(type, editing.parts), why: '', at: '' });
+      validateLater();
+      redraw();
+    },
+    mounted: i === 0 ? focusIf(Boolean(editing?.row)) : undefined,
+  };
+  return h(
+    'label',
+    { key: `${type} ${i}`, class: some ? 'some' : /from \d|seconds/.test(what) ? 'number' : '' },
+    h('span', null, fields.partLabel(what)),
+    some
+      ? h(
+          'select',
+          own,
+          value in some ? null : h('option', { value }, value),
+          Object.entries(some).map(([word, means]) => h('option', { value: word }, `${word}: ${means}`)),
+        )
+      : h('input.mono', { ...own, onpaste: onPaste, onkeydown: nextField, placeholder: l?.example[i]?.replace(/^"|"$/g, '') ?? '' }),
+  );
 }
 
 /** @param {string} field @returns {import('./dom.js').Props} */
 const fieldProps = (field) => ({
-  name: field, autocomplete: 'off', spellcheck: 'false', autocapitalize: 'off',
-  'aria-invalid': editing?.at === field ? 'true' : null, 'aria-describedby': 'remark',
+  name: field,
+  autocomplete: 'off',
+  spellcheck: 'false',
+  autocapitalize: 'off',
+  'aria-invalid': editing?.at === field ? 'true' : null,
+  'aria-describedby': 'remark',
   oninput: (/** @type {any} */ e) => {
     if (!editing) return;
     if (field === 'type') updateParts(e.target.value);
@@ -276,14 +359,25 @@ function commentText() {
 }
 
 /** A button that fills the form with an example. @param {[string, {name: string, data: string}]} example */
-const exampleButton = ([kind, { name, data }]) => h('button.quiet', { key: kind, type: 'button', title: t.mailExamples[kind], onclick: () => {
-  if (editing) Object.assign(editing, { name: editing.name || name, data, why: '', at: '' });
-  redraw();
-  /** @type {HTMLElement | null} */ (document.querySelector('.fields [name=data]'))?.focus();
-} }, kind);
+const exampleButton = ([kind, { name, data }]) =>
+  h(
+    'button.quiet',
+    {
+      key: kind,
+      type: 'button',
+      title: t.mailExamples[kind],
+      onclick: () => {
+        if (editing) Object.assign(editing, { name: editing.name || name, data, why: '', at: '' });
+        redraw();
+        /** @type {HTMLElement | null} */ (document.querySelector('.fields [name=data]'))?.focus();
+      },
+    },
+    kind,
+  );
 
 /** The names of all known views. @param {string} current is included, unless it is empty */
-export const viewNames = (current) => [...new Set([...list.views.map((v) => v.name), ...(state.session?.views ?? []), ...views, current])].filter(Boolean).sort();
+export const viewNames = (current) =>
+  [...new Set([...list.views.map((v) => v.name), ...(state.session?.views ?? []), ...views, current])].filter(Boolean).sort();
 
 /** The table row with the form. @param {number} [i] row number in the table */
 export function editorRow(i) {
@@ -295,46 +389,153 @@ export function editorRow(i) {
   const offered = some.includes(editing.type) ? some : [editing.type, ...some];
   const whom = fixed || !mayChange(zone.apex, { name: targetRRset(editing).name, type: VIEW }) ? [] : viewNames(editing.view);
   const [severity, hint] = recordHint(editing);
-  return h('tr.editing', { key: 'form', role: 'row', 'data-row': i },
-    h('td', { colspan: hasClaims ? 7 : 6, role: 'cell' },
-      h('form.fields', { class: editing.parts ? 'apart' : '', onsubmit: stageEdit, onkeydown: (/** @type {KeyboardEvent} */ e) => {
-        if (e.key === 'Escape') suspendEdit();
-        else if (e.key === 'Enter' && (e.ctrlKey || e.metaKey) && canSave()) stageEdit(e, true);
-        else return;
-        e.stopPropagation();
-      } },
-      h('label', null, h('span', null, t.colName), h('input.mono', { ...fieldProps('name'), value: editing.name, onpaste: onPaste, placeholder: '@', title: t.ownerHint, disabled: fixed, mounted: focusIf(!row) })),
-      h('label', null, h('span', null, t.colType), h('select.mono', { ...fieldProps('type'), value: editing.type, disabled: fixed }, offered.map((type) => h('option', { value: type }, type)))),
-      h('label', null, h('span', null, t.colTTL), h('input.mono', { ...fieldProps('ttl'), value: editing.ttl })),
-      editing.type === NOTHING ? h('p.wide.muted', { key: 'nothing' }, t.noRecordsInView) : editing.parts ? h('div.parts.wide', { key: 'parts' }, editing.parts.map((_, i) => partField(/** @type {Editing} */ (editing).type, i)))
-        : h('label.wide', { key: 'data' }, h('span', null, t.colData), h('input.mono', { ...fieldProps('data'), value: editing.data, onpaste: onPaste, placeholder: fields.exampleData(editing.type), mounted: focusIf(Boolean(row)) })),
-      whom.length > 0 && h('label.whom', { key: 'whom' }, h('span', null, t.forWhom), h('select', { ...fieldProps('view'), value: editing.view }, h('option', { value: '' }, t.everybody), whom.map((view) => h('option', { value: view }, t.inView(view))))),
-      h('label.note', { key: 'note' }, h('span', null, t.comment), h('textarea', { ...fieldProps('says'), value: commentText(), rows: commentText().split('\n').length, onkeydown: (/** @type {KeyboardEvent} */ e) => {
-        if (e.key !== 'Enter' || e.shiftKey || e.ctrlKey || e.metaKey) return;
-        e.preventDefault();
-        /** @type {HTMLTextAreaElement} */ (e.target).form?.requestSubmit();
-      } })),
-      h('div.acts', null,
-        canSave() && h('button.primary', { key: 'save', type: 'button', title: t.saveNowHow, onclick: (/** @type {Event} */ e) => stageEdit(e, true) }, t.saveNow, h('kbd', { 'aria-hidden': 'true' }, `${ctrlKey} \u23ce`)),
-        h('button', { key: 'stage', class: canSave() ? '' : 'primary', title: t.stageHow, disabled: saving }, row ? t.stageEdit : t.stageNew, h('kbd', { 'aria-hidden': 'true' }, '\u23ce')),
-        h('button', { type: 'button', onclick: () => finishEdit() }, t.cancel),
-        fields.layout(editing.type) && h('button.quiet', { key: 'turn', type: 'button', onclick: toggleMode }, editing.parts ? t.inText : t.inFields),
-        !row && editing.type === 'TXT' && !editing.data && Object.entries(mailExamples).map(exampleButton),
-        row && !fixed && h('button.danger', { type: 'button', onclick: () => {
-          stageRemoval(row);
-          finishEdit();
-        } }, t.removeButton),
-        row && canDisable(row) && h('button.quiet', { key: 'disable', type: 'button', onclick: () => disableRecord(row, () => finishEdit()) }, t.disable),
-        row && !fixed && isAdmin() && h('button.quiet', { type: 'button', onclick: () => openRuleForm(zone.apex, row.set) }, t.grantAccess)),
-      h('p', { id: 'remark', class: severity, 'aria-live': 'polite' }, hint))));
+  return h(
+    'tr.editing',
+    { key: 'form', role: 'row', 'data-row': i },
+    h(
+      'td',
+      { colspan: hasClaims ? 7 : 6, role: 'cell' },
+      h(
+        'form.fields',
+        {
+          class: editing.parts ? 'apart' : '',
+          onsubmit: stageEdit,
+          onkeydown: (/** @type {KeyboardEvent} */ e) => {
+            if (e.key === 'Escape') suspendEdit();
+            else if (e.key === 'Enter' && (e.ctrlKey || e.metaKey) && canSave()) stageEdit(e, true);
+            else return;
+            e.stopPropagation();
+          },
+        },
+        h(
+          'label',
+          null,
+          h('span', null, t.colName),
+          h('input.mono', {
+            ...fieldProps('name'),
+            value: editing.name,
+            onpaste: onPaste,
+            placeholder: '@',
+            title: t.ownerHint,
+            disabled: fixed,
+            mounted: focusIf(!row),
+          }),
+        ),
+        h(
+          'label',
+          null,
+          h('span', null, t.colType),
+          h(
+            'select.mono',
+            { ...fieldProps('type'), value: editing.type, disabled: fixed },
+            offered.map((type) => h('option', { value: type }, type)),
+          ),
+        ),
+        h('label', null, h('span', null, t.colTTL), h('input.mono', { ...fieldProps('ttl'), value: editing.ttl })),
+        editing.type === NOTHING
+          ? h('p.wide.muted', { key: 'nothing' }, t.noRecordsInView)
+          : editing.parts
+            ? h(
+                'div.parts.wide',
+                { key: 'parts' },
+                editing.parts.map((_, i) => partField(/** @type {Editing} */ (editing).type, i)),
+              )
+            : h(
+                'label.wide',
+                { key: 'data' },
+                h('span', null, t.colData),
+                h('input.mono', {
+                  ...fieldProps('data'),
+                  value: editing.data,
+                  onpaste: onPaste,
+                  placeholder: fields.exampleData(editing.type),
+                  mounted: focusIf(Boolean(row)),
+                }),
+              ),
+        whom.length > 0 &&
+          h(
+            'label.whom',
+            { key: 'whom' },
+            h('span', null, t.forWhom),
+            h(
+              'select',
+              { ...fieldProps('view'), value: editing.view },
+              h('option', { value: '' }, t.everybody),
+              whom.map((view) => h('option', { value: view }, t.inView(view))),
+            ),
+          ),
+        h(
+          'label.note',
+          { key: 'note' },
+          h('span', null, t.comment),
+          h('textarea', {
+            ...fieldProps('says'),
+            value: commentText(),
+            rows: commentText().split('\n').length,
+            onkeydown: (/** @type {KeyboardEvent} */ e) => {
+              if (e.key !== 'Enter' || e.shiftKey || e.ctrlKey || e.metaKey) return;
+              e.preventDefault();
+              /** @type {HTMLTextAreaElement} */ (e.target).form?.requestSubmit();
+            },
+          }),
+        ),
+        h(
+          'div.acts',
+          null,
+          canSave() &&
+            h(
+              'button.primary',
+              { key: 'save', type: 'button', title: t.saveNowHow, onclick: (/** @type {Event} */ e) => stageEdit(e, true) },
+              t.saveNow,
+              h('kbd', { 'aria-hidden': 'true' }, `${ctrlKey} \u23ce`),
+            ),
+          h(
+            'button',
+            { key: 'stage', class: canSave() ? '' : 'primary', title: t.stageHow, disabled: saving },
+            row ? t.stageEdit : t.stageNew,
+            h('kbd', { 'aria-hidden': 'true' }, '\u23ce'),
+          ),
+          h('button', { type: 'button', onclick: () => finishEdit() }, t.cancel),
+          fields.layout(editing.type) &&
+            h('button.quiet', { key: 'turn', type: 'button', onclick: toggleMode }, editing.parts ? t.inText : t.inFields),
+          !row && editing.type === 'TXT' && !editing.data && Object.entries(mailExamples).map(exampleButton),
+          row &&
+            !fixed &&
+            h(
+              'button.danger',
+              {
+                type: 'button',
+                onclick: () => {
+                  stageRemoval(row);
+                  finishEdit();
+                },
+              },
+              t.removeButton,
+            ),
+          row &&
+            canDisable(row) &&
+            h('button.quiet', { key: 'disable', type: 'button', onclick: () => disableRecord(row, () => finishEdit()) }, t.disable),
+          row &&
+            !fixed &&
+            isAdmin() &&
+            h('button.quiet', { type: 'button', onclick: () => openRuleForm(zone.apex, row.set) }, t.grantAccess),
+        ),
+        h('p', { id: 'remark', class: severity, 'aria-live': 'polite' }, hint),
+      ),
+    ),
+  );
 }
 
 /** @param {boolean} wanted */
-const focusIf = (wanted) => (wanted ? (/** @type {HTMLInputElement} */ el) => {
-  el.focus();
-  el.setSelectionRange(el.value.length, el.value.length);
-  el.closest('tr')?.scrollIntoView({ block: 'nearest' });
-} : undefined);
+const focusIf = (wanted) =>
+  wanted
+    ? (/** @type {HTMLInputElement} */ el) => {
+        el.focus();
+        el.setSelectionRange(el.value.length, el.value.length);
+        el.closest('tr')?.scrollIntoView({ block: 'nearest' });
+      }
+    : undefined;
 
 /** A label of the row for screen readers. @param {Row} row */
-export const describeRow = (row) => `${toUnicode(relativeName(row.set.name, zone.apex))} ${row.type} ${unescapeBytes(row.now ?? row.was ?? '')}${row.view && `, ${t.inView(row.view)}`}`;
+export const describeRow = (row) =>
+  `${toUnicode(relativeName(row.set.name, zone.apex))} ${row.type} ${unescapeBytes(row.now ?? row.was ?? '')}${row.view && `, ${t.inView(row.view)}`}`;

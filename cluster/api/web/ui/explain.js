@@ -30,17 +30,56 @@ async function submit(event) {
 }
 
 /** @param {'name' | 'from'} name @param {string} label @param {string} placeholder */
-const field = (name, label, placeholder) => h('label', { key: name }, h('span', null, label), h('input.mono', { name, value: query[name], required: true, placeholder, autocomplete: 'off', spellcheck: 'false', autocapitalize: 'off', 'aria-invalid': query.at === name ? 'true' : null, 'aria-describedby': 'explained', oninput: (/** @type {any} */ e) => (query[name] = e.target.value) }));
+const field = (name, label, placeholder) =>
+  h(
+    'label',
+    { key: name },
+    h('span', null, label),
+    h('input.mono', {
+      name,
+      value: query[name],
+      required: true,
+      placeholder,
+      autocomplete: 'off',
+      spellcheck: 'false',
+      autocapitalize: 'off',
+      'aria-invalid': query.at === name ? 'true' : null,
+      'aria-describedby': 'explained',
+      oninput: (/** @type {any} */ e) => (query[name] = e.target.value),
+    }),
+  );
 
 /** @param {Explanation} e */
-const rows = (e) => e.answers.flatMap((a) => (a.records.length ? a.records.map((r, i) => row({ key: `${a.type} ${i}` }, displayName(r.owner), h('span.mono', null, r.type), h('span.mono', null, shortTTL(r.ttl)), h('span.mono', null, unescapeBytes(r.rdata)), r.why))
-  : [row({ key: a.type }, displayName(e.name), h('span.mono', null, a.type), '', t.outcomes[a.outcome] ?? a.outcome, '')]));
+const rows = (e) =>
+  e.answers.flatMap((a) =>
+    a.records.length
+      ? a.records.map((r, i) =>
+          row(
+            { key: `${a.type} ${i}` },
+            displayName(r.owner),
+            h('span.mono', null, r.type),
+            h('span.mono', null, shortTTL(r.ttl)),
+            h('span.mono', null, unescapeBytes(r.rdata)),
+            r.why,
+          ),
+        )
+      : [row({ key: a.type }, displayName(e.name), h('span.mono', null, a.type), '', t.outcomes[a.outcome] ?? a.outcome, '')],
+  );
 
 export function explainForm() {
   const { answer: e, why } = query;
-  return h('form.may.client', { key: 'explain', onsubmit: submit },
-    field('name', t.explainName, 'www.example.org'), field('from', t.explainClient, '10.1.2.3'), h('button', null, t.show),
-    h('div.answer', { id: 'explained', role: 'status' }, why && h('p.bad', null, why),
+  return h(
+    'form.may.client',
+    { key: 'explain', onsubmit: submit },
+    field('name', t.explainName, 'www.example.org'),
+    field('from', t.explainClient, '10.1.2.3'),
+    h('button', null, t.show),
+    h(
+      'div.answer',
+      { id: 'explained', role: 'status' },
+      why && h('p.bad', null, why),
       e && h('p', null, e.view ? t.matchesView(e.from, e.view, withPlaceNames(e.because)) : t.matchesNoView(e.from)),
-      e && table('explained', t.answersOf(displayName(e.name)), [t.colName, t.colType, t.colTTL, t.colData, t.explanation], rows(e))));
+      e && table('explained', t.answersOf(displayName(e.name)), [t.colName, t.colType, t.colTTL, t.colData, t.explanation], rows(e)),
+    ),
+  );
 }

@@ -91,7 +91,10 @@ function formatParts(type, parts) {
 
 /** The short label of a part, from its description in error messages. @param {string} what */
 export function partLabel(what) {
-  const short = what.replace(/^(the|an?) /, '').replace(/( (from|such as|as|in|of letters)\b|,).*$/, '').replace(/^(number or )?name of (an?|the) /, '');
+  const short = what
+    .replace(/^(the|an?) /, '')
+    .replace(/( (from|such as|as|in|of letters)\b|,).*$/, '')
+    .replace(/^(number or )?name of (an?|the) /, '');
   return capitalize(short);
 }
 
@@ -110,7 +113,10 @@ export async function validateData(type, name, data) {
     const [first] = /** @type {Failure} */ (e).body?.errors ?? [];
     const [, column, why] = /^ops\[0\]: \S+ \S+ "(?:[^"\\]|\\.)*": (?:column (\d+): )?(.*)$/s.exec(first ?? '') ?? [];
     if (!why) return null; // the error is not about the data
-    return { why: capitalize(why).replace(/(, got the end of the record)?; for example:.*$/s, ''), at: fieldAt(type, data, Number(column ?? 0)) };
+    return {
+      why: capitalize(why).replace(/(, got the end of the record)?; for example:.*$/s, ''),
+      at: fieldAt(type, data, Number(column ?? 0)),
+    };
   }
   return null;
 }

@@ -7,20 +7,32 @@ import { openNewZone } from './new_zone.js';
 import { showDialog, state } from './state.js';
 import { t } from './text.js';
 
-const servers = [['BIND', '/etc/bind/named.conf'], ['Knot DNS', '/etc/knot/knot.conf'], ['NSD', '/etc/nsd/nsd.conf'], ['PowerDNS', '/etc/powerdns/pdns.conf']];
+const servers = [
+  ['BIND', '/etc/bind/named.conf'],
+  ['Knot DNS', '/etc/knot/knot.conf'],
+  ['NSD', '/etc/nsd/nsd.conf'],
+  ['PowerDNS', '/etc/powerdns/pdns.conf'],
+];
 
 /** Shows commands, since the import reads files on the host of the other server. */
-const migrateDialog = () => dialog(t.migrate, {},
-  h('p', null, t.migrateHow),
-  servers.map(([name, file]) => h('div', { key: name }, h('p.muted', null, name), h('pre', null, `eider import ${file} --dry-run`))),
-  h('p', null, t.migrateNext),
-  h('p', null, h('a.button', manualLink('migration.md'), t.migrateGuide)));
+const migrateDialog = () =>
+  dialog(
+    t.migrate,
+    {},
+    h('p', null, t.migrateHow),
+    servers.map(([name, file]) => h('div', { key: name }, h('p.muted', null, name), h('pre', null, `eider import ${file} --dry-run`))),
+    h('p', null, t.migrateNext),
+    h('p', null, h('a.button', manualLink('migration.md'), t.migrateGuide)),
+  );
 
 /** Offers administrators the ways to add a first zone. */
 export function firstSteps() {
   if (state.session?.role !== 'admin') return emptyState(t.noZones, t.noZonesAdmin);
-  return emptyState(t.noZones, t.noZonesHow,
+  return emptyState(
+    t.noZones,
+    t.noZonesHow,
     h('button.primary', { type: 'button', id: 'add', onclick: () => openNewZone() }, t.newZone),
     h('button', { type: 'button', onclick: () => openImport('') }, t.importZoneFile),
-    h('button', { type: 'button', onclick: () => showDialog(migrateDialog) }, t.migrate));
+    h('button', { type: 'button', onclick: () => showDialog(migrateDialog) }, t.migrate),
+  );
 }

@@ -46,29 +46,68 @@ async function upload(event) {
   redraw();
 }
 
-const uploadDialog = () => dialog(t.uploadGeoIP, { key: 'map', focus: 'input' },
-  h('form.form', { onsubmit: upload },
-    h('label', { key: 'file' }, h('b', null, t.geoipFile), h('small', null, t.geoipFileHelp), h('input', { type: 'file', name: 'file', accept: '.mmdb', required: true, 'aria-invalid': form.at ? 'true' : null, onchange: (/** @type {any} */ e) => {
-      Object.assign(form, { file: e.target.files[0] ?? null, at: '', why: '' });
-      redraw();
-    } }), form.at && h('small.bad', { role: 'alert' }, form.why)),
-    form.busy && h('p.checked', { key: 'busy', role: 'status' }, t.geoipCopying),
-    formFooter(form, t.upload)));
+const uploadDialog = () =>
+  dialog(
+    t.uploadGeoIP,
+    { key: 'map', focus: 'input' },
+    h(
+      'form.form',
+      { onsubmit: upload },
+      h(
+        'label',
+        { key: 'file' },
+        h('b', null, t.geoipFile),
+        h('small', null, t.geoipFileHelp),
+        h('input', {
+          type: 'file',
+          name: 'file',
+          accept: '.mmdb',
+          required: true,
+          'aria-invalid': form.at ? 'true' : null,
+          onchange: (/** @type {any} */ e) => {
+            Object.assign(form, { file: e.target.files[0] ?? null, at: '', why: '' });
+            redraw();
+          },
+        }),
+        form.at && h('small.bad', { role: 'alert' }, form.why),
+      ),
+      form.busy && h('p.checked', { key: 'busy', role: 'status' }, t.geoipCopying),
+      formFooter(form, t.upload),
+    ),
+  );
 
-const remove = () => confirmAction({
-  title: t.removeOne(t.geoipName), text: t.removeGeoIPHelp, button: t.removeButton, danger: true, method: 'DELETE', path: '/eider/v1/countries',
-  done: () => {
-    geoip.now = null;
-    announce(t.done);
-  },
-});
+const remove = () =>
+  confirmAction({
+    title: t.removeOne(t.geoipName),
+    text: t.removeGeoIPHelp,
+    button: t.removeButton,
+    danger: true,
+    method: 'DELETE',
+    path: '/eider/v1/countries',
+    done: () => {
+      geoip.now = null;
+      announce(t.done);
+    },
+  });
 
 const uploadButton = (/** @type {string} */ text) => isAdmin() && h('button', { key: 'bring', type: 'button', onclick: openUpload }, text);
 
 /** Warns that these views need a GeoIP database. @param {string[]} views */
-export const missingNotice = (views) => geoip.now === null && views.length > 0 && notice('', t.noGeoIP, t.countriesWithoutEffect(views), uploadButton(t.uploadGeoIP));
+export const missingNotice = (views) =>
+  geoip.now === null && views.length > 0 && notice('', t.noGeoIP, t.countriesWithoutEffect(views), uploadButton(t.uploadGeoIP));
 
 /** Shows the installed database and buttons to replace or remove it. */
-export const geoipSection = () => geoip.now !== undefined && h('section.access', { key: 'map' },
-  h('div.tools', null, h('h2', null, t.geoip), h('p.count', null, geoip.now ? t.geoipInfo(geoip.now.kind, formatDate(geoip.now.built), geoip.now.countries.length) : t.geoipMissing),
-    uploadButton(geoip.now ? t.replaceGeoIP : t.uploadGeoIP), geoip.now && isAdmin() && h('button.danger', { key: 'remove', type: 'button', onclick: remove }, t.removeButton)));
+export const geoipSection = () =>
+  geoip.now !== undefined &&
+  h(
+    'section.access',
+    { key: 'map' },
+    h(
+      'div.tools',
+      null,
+      h('h2', null, t.geoip),
+      h('p.count', null, geoip.now ? t.geoipInfo(geoip.now.kind, formatDate(geoip.now.built), geoip.now.countries.length) : t.geoipMissing),
+      uploadButton(geoip.now ? t.replaceGeoIP : t.uploadGeoIP),
+      geoip.now && isAdmin() && h('button.danger', { key: 'remove', type: 'button', onclick: remove }, t.removeButton),
+    ),
+  );

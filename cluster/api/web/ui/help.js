@@ -32,5 +32,10 @@ export const manualLink = (section) => ({ href: manual + section, target: '_blan
 /** The link to the manual for the current page. */
 export function helpLink() {
   const { page, zone, tab } = state.route;
-  return h('a.help', { key: 'help', title: t.helpHow, ...manualLink(sections[zone ? `zone/${tab}` : page] ?? 'web.md') }, icon('help'), t.help);
+  return h(
+    'a.help',
+    { key: 'help', title: t.helpHow, ...manualLink(sections[zone ? `zone/${tab}` : page] ?? 'web.md') },
+    icon('help'),
+    t.help,
+  );
 }

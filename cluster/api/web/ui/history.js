@@ -57,7 +57,9 @@ function filterQuery() {
 async function loadPage(apex, before) {
   const filter = filterQuery();
   try {
-    const got = await get(`${apex ? `${zonePath(apex)}/history` : '/eider/v1/changes'}?limit=${pageSize}${before ? `&before=${before}` : ''}${filter}`);
+    const got = await get(
+      `${apex ? `${zonePath(apex)}/history` : '/eider/v1/changes'}?limit=${pageSize}${before ? `&before=${before}` : ''}${filter}`,
+    );
     if (list.of !== apex || filter !== filterQuery()) return;
     Object.assign(list, { entries: before ? [...list.entries, ...got.changes] : got.changes, next: got.next ?? 0, done: true, why: '' });
   } catch (e) {
@@ -94,7 +96,17 @@ export function summarize(e) {
   if (e.deleted) return t.wasDeleted;
   if (e.again) return t.wasRestored;
   if (e.start) return t.wasCreated;
-  return [e.annotated && !e.added && !e.removed && t.attributesOf, e.added > 0 && `+${number(e.added)}`, e.removed > 0 && `\u2212${number(e.removed)}`, e.rrsets?.map((s) => `${relativeOwner(s.split(' ')[0], '.')} ${s.split(' ')[1]}`).join(', '), e.more && t.andMore(e.more)].filter(Boolean).join(' ') || t.onlySerial;
+  return (
+    [
+      e.annotated && !e.added && !e.removed && t.attributesOf,
+      e.added > 0 && `+${number(e.added)}`,
+      e.removed > 0 && `\u2212${number(e.removed)}`,
+      e.rrsets?.map((s) => `${relativeOwner(s.split(' ')[0], '.')} ${s.split(' ')[1]}`).join(', '),
+      e.more && t.andMore(e.more),
+    ]
+      .filter(Boolean)
+      .join(' ') || t.onlySerial
+  );
 }
 
 /** A label for a change that is pending or was undone. @param {Entry} e */
@@ -111,9 +123,20 @@ function entryActions(e, did) {
   const mayUndo = isAdmin() || (!isWholeZone && sets.length > 0 && sets.every((set) => mayChange(e.zone, set)));
   const offersUndo = mayUndo && Boolean(e.change) && e.undone !== 'undone' && (hasLines || isWholeZone);
   const offersRestore = isAdmin() && !isWholeZone && hasLines && e.from !== e.to; // a serial includes the later changes without one
-  return (offersUndo || offersRestore) && h('div.acts', null,
-    offersUndo && h('button', { key: 'undo', type: 'button', title: t.undoThisHow, onclick: () => undoChange(e, reload) }, t.undoThis),
-    offersRestore && h('button', { key: 'restore', type: 'button', title: t.restoreSerialHelp, onclick: () => rollBack(e.zone, e.from, reload) }, t.restoreSerial(e.from)));
+  return (
+    (offersUndo || offersRestore) &&
+    h(
+      'div.acts',
+      null,
+      offersUndo && h('button', { key: 'undo', type: 'button', title: t.undoThisHow, onclick: () => undoChange(e, reload) }, t.undoThis),
+      offersRestore &&
+        h(
+          'button',
+          { key: 'restore', type: 'button', title: t.restoreSerialHelp, onclick: () => rollBack(e.zone, e.from, reload) },
+          t.restoreSerial(e.from),
+        ),
+    )
+  );
 }
 
 /** Splits the author of a change from its reason. @param {string} [by] */
@@ -126,15 +149,42 @@ export const splitAuthor = (by = '') => {
 function historyEntry(e) {
   const did = opened.get(keyOf(e));
   const [who, why] = splitAuthor(e.by);
-  return h('details.entry', { key: keyOf(e), ontoggle: (/** @type {any} */ event) => event.target.open && loadLines(e) },
-    h('summary', null,
+  return h(
+    'details.entry',
+    { key: keyOf(e), ontoggle: (/** @type {any} */ event) => event.target.open && loadLines(e) },
+    h(
+      'summary',
+      null,
       h('time', { datetime: e.time, title: formatTime(e.time) }, relativeTime(e.time)),
-      h('span.did', null, !list.of && h('b', null, displayName(e.zone), ' '), h('span', null, summarize(e)), statusBadge(e), why && h('span.why', null, ` ${why}`)),
-      h('span.by', null, who, e.owned_by && ownerName(e) !== who && t.asOwner(ownerName(e)))),
-    h('div.what', null,
-      h('p.muted', null, e.change ? t.changeNumber(e.change) : '', e.from === e.to && !e.start && !e.deleted ? t.sameSerial(e.to) : t.serials(e.from, e.to)),
-      e.start || e.deleted ? h('p.muted', null, t.noBefore) : typeof did === 'string' ? h('p.bad', null, did) : did ? changeLines([did]) : h('p.muted', null, t.loading),
-      entryActions(e, did)));
+      h(
+        'span.did',
+        null,
+        !list.of && h('b', null, displayName(e.zone), ' '),
+        h('span', null, summarize(e)),
+        statusBadge(e),
+        why && h('span.why', null, ` ${why}`),
+      ),
+      h('span.by', null, who, e.owned_by && ownerName(e) !== who && t.asOwner(ownerName(e))),
+    ),
+    h(
+      'div.what',
+      null,
+      h(
+        'p.muted',
+        null,
+        e.change ? t.changeNumber(e.change) : '',
+        e.from === e.to && !e.start && !e.deleted ? t.sameSerial(e.to) : t.serials(e.from, e.to),
+      ),
+      e.start || e.deleted
+        ? h('p.muted', null, t.noBefore)
+        : typeof did === 'string'
+          ? h('p.bad', null, did)
+          : did
+            ? changeLines([did])
+            : h('p.muted', null, t.loading),
+      entryActions(e, did),
+    ),
+  );
 }
 
 /**
@@ -142,7 +192,19 @@ function historyEntry(e) {
  * @param {string} label
  * @param {import('./dom.js').Props} [props]
  */
-const field = (name, label, props) => h('label', { key: name }, h('span', null, label), h('input', { value: filters[name], autocomplete: 'off', spellcheck: 'false', ...props, oninput: (/** @type {any} */ e) => setFilter(name, e.target.value) }));
+const field = (name, label, props) =>
+  h(
+    'label',
+    { key: name },
+    h('span', null, label),
+    h('input', {
+      value: filters[name],
+      autocomplete: 'off',
+      spellcheck: 'false',
+      ...props,
+      oninput: (/** @type {any} */ e) => setFilter(name, e.target.value),
+    }),
+  );
 
 /** @param {keyof typeof filters} name @param {string} value */
 function setFilter(name, value) {
@@ -152,20 +214,41 @@ function setFilter(name, value) {
   redraw();
 }
 
-const filter = () => h('div.narrow', { key: 'narrow', role: 'search', 'aria-label': t.whoChanged },
-  field('name', t.colName, { placeholder: list.of ? 'www' : 'www.example.org' }),
-  h('label', { key: 'type' }, h('span', null, t.colType), h('select', { value: filters.type, onchange: (/** @type {any} */ e) => setFilter('type', e.target.value) }, ['', ...types, VIEW].map((type) => h('option', { value: type }, typeName(type) || t.allTypes)))),
-  field('by', t.author), field('since', t.from, { type: 'date' }), field('until', t.to, { type: 'date' }));
+const filter = () =>
+  h(
+    'div.narrow',
+    { key: 'narrow', role: 'search', 'aria-label': t.whoChanged },
+    field('name', t.colName, { placeholder: list.of ? 'www' : 'www.example.org' }),
+    h(
+      'label',
+      { key: 'type' },
+      h('span', null, t.colType),
+      h(
+        'select',
+        { value: filters.type, onchange: (/** @type {any} */ e) => setFilter('type', e.target.value) },
+        ['', ...types, VIEW].map((type) => h('option', { value: type }, typeName(type) || t.allTypes)),
+      ),
+    ),
+    field('by', t.author),
+    field('since', t.from, { type: 'date' }),
+    field('until', t.to, { type: 'date' }),
+  );
 
 /** An error notice if the history could not be loaded. */
 export const historyError = () => loadError(list.why);
 
 export const historyPage = () =>
-  h('section.history', { key: `history ${list.of}` }, filter(),
+  h(
+    'section.history',
+    { key: `history ${list.of}` },
+    filter(),
     historyError(),
     list.entries.map(historyEntry),
-    list.done && !list.entries.length && (filterQuery() ? emptyState(t.noMatchingChanges, t.noMatchingChangesHelp) : emptyState(t.noHistory, t.noHistoryHow)),
-    list.next > 0 && h('button', { type: 'button', onclick: () => loadPage(list.of, list.next) }, t.older));
+    list.done &&
+      !list.entries.length &&
+      (filterQuery() ? emptyState(t.noMatchingChanges, t.noMatchingChangesHelp) : emptyState(t.noHistory, t.noHistoryHow)),
+    list.next > 0 && h('button', { type: 'button', onclick: () => loadPage(list.of, list.next) }, t.older),
+  );
 
 /** The latest changes for the Overview page. @param {number} n */
 export const latestChanges = (n) => list.entries.slice(0, n);

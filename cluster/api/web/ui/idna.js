@@ -2,17 +2,25 @@
 // for text in zone files.
 
 /** Converts a name to punycode. Labels that the browser rejects are not changed. @param {string} name */
-export const toASCII = (name) => name.split(/[.\u3002]/).map((label) => {
-  if (/^[\0-\x7f]*$/.test(label)) return label;
-  try {
-    return new URL(`http://${label}.example/`).hostname.split('.')[0];
-  } catch {
-    return label;
-  }
-}).join('.');
+export const toASCII = (name) =>
+  name
+    .split(/[.\u3002]/)
+    .map((label) => {
+      if (/^[\0-\x7f]*$/.test(label)) return label;
+      try {
+        return new URL(`http://${label}.example/`).hostname.split('.')[0];
+      } catch {
+        return label;
+      }
+    })
+    .join('.');
 
 /** Decodes the punycode labels of a name. @param {string} name */
-export const toUnicode = (name) => name.split('.').map((label) => (/^xn--/i.test(label) ? decodePunycode(label) : label)).join('.');
+export const toUnicode = (name) =>
+  name
+    .split('.')
+    .map((label) => (/^xn--/i.test(label) ? decodePunycode(label) : label))
+    .join('.');
 
 /** The punycode name if it differs from the Unicode name, else empty. @param {string} name */
 export const asciiIfDifferent = (name) => (toUnicode(name) === name ? '' : name);
@@ -52,14 +60,16 @@ function decodePunycode(label) {
 }
 
 /** Escapes all bytes beyond ASCII as the server does. @param {string} data */
-export const escapeBytes = (data) => data.replace(/[^\0-\x7f]+/g, (text) => [...new TextEncoder().encode(text)].map((n) => `\\${n}`).join(''));
+export const escapeBytes = (data) =>
+  data.replace(/[^\0-\x7f]+/g, (text) => [...new TextEncoder().encode(text)].map((n) => `\\${n}`).join(''));
 
 /** Decodes escaped bytes that are valid UTF-8. @param {string} data */
-export const unescapeBytes = (data) => data.replace(/(?:\\(?:12[89]|1[3-9]\d|2[0-4]\d|25[0-5]))+/g, (run) => {
-  try {
-    const text = new TextDecoder('utf-8', { fatal: true }).decode(Uint8Array.from(run.slice(1).split('\\'), Number));
-    return /\p{C}/u.test(text) ? run : text;
-  } catch {
-    return run;
-  }
-});
+export const unescapeBytes = (data) =>
+  data.replace(/(?:\\(?:12[89]|1[3-9]\d|2[0-4]\d|25[0-5]))+/g, (run) => {
+    try {
+      const text = new TextDecoder('utf-8', { fatal: true }).decode(Uint8Array.from(run.slice(1).split('\\'), Number));
+      return /\p{C}/u.test(text) ? run : text;
+    } catch {
+      return run;
+    }
+  });

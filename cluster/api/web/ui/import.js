@@ -25,8 +25,14 @@ function submitPreview(event) {
   event.preventDefault();
   const name = form.name.trim().replace(/\.?$/, '.');
   confirmAction({
-    title: t.importInto(withoutDot(name)), text: form.mode === 'merge' ? t.importMerge : t.importReplace, button: t.importDo, method: 'POST',
-    path: `${zonePath(name)}/import?mode=${form.mode}`, body: form.file ?? form.text, preview: true, back: () => showDialog(importDialog),
+    title: t.importInto(withoutDot(name)),
+    text: form.mode === 'merge' ? t.importMerge : t.importReplace,
+    button: t.importDo,
+    method: 'POST',
+    path: `${zonePath(name)}/import?mode=${form.mode}`,
+    body: form.file ?? form.text,
+    preview: true,
+    back: () => showDialog(importDialog),
     done: (_, stayed) => {
       announce(t.imported(withoutDot(name)));
       if (state.route.zone && zone.apex === name) openZone(name);
@@ -55,24 +61,61 @@ function showChosenFile(input) {
 }
 
 /** @param {string} mode @param {string} text */
-const modeOption = (mode, text) => h('label.check', { key: mode }, h('input', { type: 'radio', name: 'mode', checked: form.mode === mode, onchange: () => {
-  form.mode = mode;
-  redraw();
-} }), text);
+const modeOption = (mode, text) =>
+  h(
+    'label.check',
+    { key: mode },
+    h('input', {
+      type: 'radio',
+      name: 'mode',
+      checked: form.mode === mode,
+      onchange: () => {
+        form.mode = mode;
+        redraw();
+      },
+    }),
+    text,
+  );
 
 const importDialog = () =>
-  dialog(t.importTitle, { key: 'import', class: 'wide', focus: 'input' },
-    h('form.form', { onsubmit: submitPreview },
-      h('label', null, h('b', null, t.importFile), h('input', { type: 'file', mounted: showChosenFile, onchange: (/** @type {any} */ e) => {
-        form.file = e.target.files[0] ?? null;
-        if (form.file) readFile(form.file);
-        redraw();
-      } })),
-      (form.file?.size ?? 0) <= maxEditable && h('label.grow', { key: 'text' }, h('b', null, form.file ? t.importContents : t.importText), h('textarea.mono', { value: form.text, spellcheck: 'false', placeholder: '$TTL 1h\n@   SOA  ns1 hostmaster 1 2h 15m 2w 5m\n@   NS   ns1\nns1 A    192.0.2.1', oninput: (/** @type {any} */ e) => {
-        Object.assign(form, { text: e.target.value, file: null, name: form.name || originOf(e.target.value) });
-        showChosenFile(e.target.form.querySelector('[type=file]'));
-        redraw();
-      } })),
+  dialog(
+    t.importTitle,
+    { key: 'import', class: 'wide', focus: 'input' },
+    h(
+      'form.form',
+      { onsubmit: submitPreview },
+      h(
+        'label',
+        null,
+        h('b', null, t.importFile),
+        h('input', {
+          type: 'file',
+          mounted: showChosenFile,
+          onchange: (/** @type {any} */ e) => {
+            form.file = e.target.files[0] ?? null;
+            if (form.file) readFile(form.file);
+            redraw();
+          },
+        }),
+      ),
+      (form.file?.size ?? 0) <= maxEditable &&
+        h(
+          'label.grow',
+          { key: 'text' },
+          h('b', null, form.file ? t.importContents : t.importText),
+          h('textarea.mono', {
+            value: form.text,
+            spellcheck: 'false',
+            placeholder: '$TTL 1h\n@   SOA  ns1 hostmaster 1 2h 15m 2w 5m\n@   NS   ns1\nns1 A    192.0.2.1',
+            oninput: (/** @type {any} */ e) => {
+              Object.assign(form, { text: e.target.value, file: null, name: form.name || originOf(e.target.value) });
+              showChosenFile(e.target.form.querySelector('[type=file]'));
+              redraw();
+            },
+          }),
+        ),
       formField(form, 'name', t.zone, '', { required: true, placeholder: 'example.com' }),
       h('fieldset', null, h('legend.sr', null, t.importTitle), modeOption('replace', t.modeReplace), modeOption('merge', t.modeMerge)),
-      h('footer', null, h('p', null, t.importHow), h('button.primary', { disabled: !form.file && !form.text.trim() }, t.importPreview))));
+      h('footer', null, h('p', null, t.importHow), h('button.primary', { disabled: !form.file && !form.text.trim() }, t.importPreview)),
+    ),
+  );

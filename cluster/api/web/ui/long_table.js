@@ -8,7 +8,13 @@ const overscan = 1200; // px rendered above and below the visible area
 const coveredEdge = 130; // px at the top and bottom of the window that bars can cover
 
 /** A spacer in place of hidden rows. @param {string} key @param {number} px */
-export const spacer = (key, px) => px > 0 && h('tbody.room', { key, role: 'presentation' }, h('tr', { role: 'presentation', style: { height: `${px}px` } }, h('td', { role: 'presentation' })));
+export const spacer = (key, px) =>
+  px > 0 &&
+  h(
+    'tbody.room',
+    { key, role: 'presentation' },
+    h('tr', { role: 'presentation', style: { height: `${px}px` } }, h('td', { role: 'presentation' })),
+  );
 
 const maxPrintedRows = 20_000; // rows; longer tables are not printed in full
 
@@ -35,9 +41,9 @@ export class LongTable {
   }
 
   /**
-     * The rows to render, and the spacer heights above and below them in px.
-     * @param {number} count all rows
-     */
+   * The rows to render, and the spacer heights above and below them in px.
+   * @param {number} count all rows
+   */
   visibleRange(count) {
     if (count < this.count) this.heights.length = Math.min(this.heights.length, Math.floor(count / blockSize));
     this.count = count;
@@ -76,7 +82,8 @@ export class LongTable {
    * @param {() => void} render renders the page immediately
    */
   scrollToRow(row, render) {
-    for (let attempt = 0; attempt < 4 && this.table; attempt++) { // each attempt replaces estimated heights with measured ones
+    for (let attempt = 0; attempt < 4 && this.table; attempt++) {
+      // each attempt replaces estimated heights with measured ones
       render();
       const box = this.table.querySelector(`tr[data-row="${row}"]`)?.getBoundingClientRect();
       if (box && box.top > coveredEdge && box.bottom < innerHeight - coveredEdge) return;

@@ -29,7 +29,9 @@ async function submit(event) {
   redraw();
   try {
     const name = absoluteName(query.name.trim(), '.');
-    view.result = await get(`/eider/v1/lookup?${new URLSearchParams({ name, type: query.type.trim() || 'A', node: query.node, from: isRestricted() ? '' : query.from.trim(), ...(query.dnssec && { dnssec: '1' }) })}`);
+    view.result = await get(
+      `/eider/v1/lookup?${new URLSearchParams({ name, type: query.type.trim() || 'A', node: query.node, from: isRestricted() ? '' : query.from.trim(), ...(query.dnssec && { dnssec: '1' }) })}`,
+    );
   } catch (e) {
     const [, at = '', why] = /^(?:(name|type|node|from): )?(.*)$/s.exec(/** @type {Error} */ (e).message) ?? [];
     Object.assign(view, { at, why });
@@ -59,11 +61,45 @@ function meaning({ rcode = '', records, authoritative, hidden }) {
 function responseSection(group) {
   const [r] = group;
   const nodes = capitalizeNode(group.map((n) => nodeName(n.node)).join(', '));
-  return h('section', { key: nodes }, h('h2', null, nodes),
-    h('p.forms', null, h('b', { class: r.rcode === 'NOERROR' ? '' : 'bad' }, r.rcode), ' ',
-      h('span.muted', null, [r.authoritative && t.authoritative, meaning(r), r.extended_error && t.extendedError(r.extended_error), r.hidden && t.hiddenRecords(r.hidden)].filter(Boolean).join(' '))),
-    r.records.length > 0 && table('response', nodes, [t.colName, t.section, t.colType, t.colTTL, t.colData], r.records.map((x, i) =>
-      row({ key: `${i}` }, displayName(x.owner), h('span.by', null, x.section), h('span.mono', null, x.type), h('span.mono', null, x.ttl), h('span.mono', null, unescapeBytes(x.rdata))))));
+  return h(
+    'section',
+    { key: nodes },
+    h('h2', null, nodes),
+    h(
+      'p.forms',
+      null,
+      h('b', { class: r.rcode === 'NOERROR' ? '' : 'bad' }, r.rcode),
+      ' ',
+      h(
+        'span.muted',
+        null,
+        [
+          r.authoritative && t.authoritative,
+          meaning(r),
+          r.extended_error && t.extendedError(r.extended_error),
+          r.hidden && t.hiddenRecords(r.hidden),
+        ]
+          .filter(Boolean)
+          .join(' '),
+      ),
+    ),
+    r.records.length > 0 &&
+      table(
+        'response',
+        nodes,
+        [t.colName, t.section, t.colType, t.colTTL, t.colData],
+        r.records.map((x, i) =>
+          row(
+            { key: `${i}` },
+            displayName(x.owner),
+            h('span.by', null, x.section),
+            h('span.mono', null, x.type),
+            h('span.mono', null, x.ttl),
+            h('span.mono', null, unescapeBytes(x.rdata)),
+          ),
+        ),
+      ),
+  );
 }
 
 /** @param {Result} result */
@@ -72,23 +108,61 @@ function resultSections({ name, type, nodes }) {
   const groups = groupResponses(responses);
   const question = `${displayName(name)} ${type}`;
   return [
-    ...nodes.filter((n) => n.error).map((n) => notice('stop', t.noResponseFrom(nodeName(n.node)), `${capitalize(shortError(n.error ?? ''))}.`)),
-    groups.length > 1 ? notice('', t.responsesDiffer(question), t.responsesDifferWhy) : responses.length > 1 && notice('good', t.sameResponse(responses.length, question)),
-    ...groups.map(responseSection)];
+    ...nodes
+      .filter((n) => n.error)
+      .map((n) => notice('stop', t.noResponseFrom(nodeName(n.node)), `${capitalize(shortError(n.error ?? ''))}.`)),
+    groups.length > 1
+      ? notice('', t.responsesDiffer(question), t.responsesDifferWhy)
+      : responses.length > 1 && notice('good', t.sameResponse(responses.length, question)),
+    ...groups.map(responseSection),
+  ];
 }
 
 export function lookupPage() {
   if (view.who !== state.session?.who) Object.assign(view, { at: '', why: '', result: null });
-  const invalid = (/** @type {string} */ name) => ({ 'aria-invalid': view.at === name ? 'true' : null, 'aria-describedby': view.at === name ? 'lookup-error' : null });
-  return h('div.signing', { key: 'lookup' }, pageHeader('', t.lookup),
-    h('form.controls.lookup', { onsubmit: submit },
+  const invalid = (/** @type {string} */ name) => ({
+    'aria-invalid': view.at === name ? 'true' : null,
+    'aria-describedby': view.at === name ? 'lookup-error' : null,
+  });
+  return h(
+    'div.signing',
+    { key: 'lookup' },
+    pageHeader('', t.lookup),
+    h(
+      'form.controls.lookup',
+      { onsubmit: submit },
       textControl(query, 'name', t.colName, { required: true, placeholder: 'www.example.org', ...invalid('name') }),
       textControl(query, 'type', t.colType, { list: 'lookup-types', placeholder: 'A', ...invalid('type') }),
-      h('label.control', null, h('span', null, t.node), h('select', { name: 'node', value: query.node, onchange: (/** @type {any} */ e) => (query.node = e.target.value) },
-        h('option', { key: 'all nodes', value: '' }, t.allNodes), (state.cluster?.nodes ?? []).map((n) => h('option', { key: n.id, value: n.id }, capitalizeNode(nodeName(n.id)))))),
+      h(
+        'label.control',
+        null,
+        h('span', null, t.node),
+        h(
+          'select',
+          { name: 'node', value: query.node, onchange: (/** @type {any} */ e) => (query.node = e.target.value) },
+          h('option', { key: 'all nodes', value: '' }, t.allNodes),
+          (state.cluster?.nodes ?? []).map((n) => h('option', { key: n.id, value: n.id }, capitalizeNode(nodeName(n.id)))),
+        ),
+      ),
       !isRestricted() && textControl(query, 'from', t.lookupClient, { placeholder: t.lookupClientOptional, ...invalid('from') }),
-      switchControl(query, 'dnssec', t.dnssec), h('button.primary', null, t.lookUp),
-      h('datalist', { id: 'lookup-types' }, commonTypes.map((value) => h('option', { value })))),
-    h('div', { role: 'status' }, view.busy ? h('p.muted', null, t.loading) : view.result ? resultSections(view.result)
-      : view.at ? h('p.bad', { id: 'lookup-error' }, capitalize(view.why)) : loadError(view.why, submit) || emptyState(t.lookupEmpty, t.lookupHow)));
+      switchControl(query, 'dnssec', t.dnssec),
+      h('button.primary', null, t.lookUp),
+      h(
+        'datalist',
+        { id: 'lookup-types' },
+        commonTypes.map((value) => h('option', { value })),
+      ),
+    ),
+    h(
+      'div',
+      { role: 'status' },
+      view.busy
+        ? h('p.muted', null, t.loading)
+        : view.result
+          ? resultSections(view.result)
+          : view.at
+            ? h('p.bad', { id: 'lookup-error' }, capitalize(view.why))
+            : loadError(view.why, submit) || emptyState(t.lookupEmpty, t.lookupHow),
+    ),
+  );
 }

@@ -26,7 +26,10 @@ const isDMARC = (text) => /^v\s*=\s*DMARC1\s*(;|$)/.test(text);
 function isValidTerm(term) {
   const [, family, prefix] = /^ip([46]):(.+)$/.exec(term) ?? [];
   if (family) return !isInvalidPrefix(parsePrefixes(prefix)[0] ?? '') && !prefix.includes(',') && prefix.includes(':') === (family === '6');
-  return /^(all|(include|exists):\S+|(a|mx)(:[^/\s]+)?(\/\d+)?(\/\/\d+)?|ptr(:\S+)?|[a-z][\w.-]*=\S*)$/.test(term) && !/^(include|ip[46]|v)=/.test(term);
+  return (
+    /^(all|(include|exists):\S+|(a|mx)(:[^/\s]+)?(\/\d+)?(\/\/\d+)?|ptr(:\S+)?|[a-z][\w.-]*=\S*)$/.test(term) &&
+    !/^(include|ip[46]|v)=/.test(term)
+  );
 }
 
 /** @param {string} text @returns {Finding} */
@@ -45,7 +48,8 @@ function checkSPF(text) {
 }
 
 /** Parses "tag=value; ...". @param {string} text @returns {Record<string, string | undefined>} */
-const parseTags = (text) => Object.fromEntries(text.split(';').map((tag) => [tag.split('=')[0].trim(), tag.slice(tag.indexOf('=') + 1).trim()]));
+const parseTags = (text) =>
+  Object.fromEntries(text.split(';').map((tag) => [tag.split('=')[0].trim(), tag.slice(tag.indexOf('=') + 1).trim()]));
 
 /** @param {string} text @returns {Finding} */
 function checkDMARC(text) {
@@ -53,7 +57,8 @@ function checkDMARC(text) {
   if (!isDMARC(text)) return ['warning', t.dmarc.version];
   if (!Object.hasOwn(t.dmarc.policies, p.toLowerCase())) return ['warning', t.dmarc.noPolicy];
   if (!/^(100|\d\d?)$/.test(pct)) return ['warning', t.dmarc.percent];
-  if ([rua, ruf].some((list) => list?.split(',').some((uri) => !/^mailto:[^\s@]+@\S+$/i.test(uri.trim())))) return ['warning', t.dmarc.address];
+  if ([rua, ruf].some((list) => list?.split(',').some((uri) => !/^mailto:[^\s@]+@\S+$/i.test(uri.trim()))))
+    return ['warning', t.dmarc.address];
   return ['', `${t.dmarc.policies[p.toLowerCase()]}${rua ? '' : ` ${t.dmarc.noReports}`}`];
 }
 

@@ -33,9 +33,33 @@ import { trialNotices } from './pending_changes.js';
 import * as views from './views.js';
 import * as zones from './zones.js';
 
-const pages = [['overview', t.overview], ['zones', t.zones], ['views', t.views], ['history', t.history], ['statistics', t.statistics], ['lookup', t.lookup], ['access', t.access], ['nodes', t.nodes]];
-const tabs = [['', t.records], ['pools', t.pools], ['history', t.history], ['queries', t.queriesTab], ['dnssec', t.dnssec], ['delegation', t.delegation], ['settings', t.settings]];
-const tabPages = new Map([['pools', pools.poolsPage], ['history', history.historyPage], ['queries', queryCounts.queriesPage], ['dnssec', signing.signingPage], ['delegation', delegation.delegationPage], ['settings', settings.settingsPage]]);
+const pages = [
+  ['overview', t.overview],
+  ['zones', t.zones],
+  ['views', t.views],
+  ['history', t.history],
+  ['statistics', t.statistics],
+  ['lookup', t.lookup],
+  ['access', t.access],
+  ['nodes', t.nodes],
+];
+const tabs = [
+  ['', t.records],
+  ['pools', t.pools],
+  ['history', t.history],
+  ['queries', t.queriesTab],
+  ['dnssec', t.dnssec],
+  ['delegation', t.delegation],
+  ['settings', t.settings],
+];
+const tabPages = new Map([
+  ['pools', pools.poolsPage],
+  ['history', history.historyPage],
+  ['queries', queryCounts.queriesPage],
+  ['dnssec', signing.signingPage],
+  ['delegation', delegation.delegationPage],
+  ['settings', settings.settingsPage],
+]);
 
 async function loadRoute() {
   if (/^#(link|invite|staged)=/.test(location.hash)) await loadSession();
@@ -70,7 +94,8 @@ function loadPage(find = '') {
   else if (tab === 'delegation') delegation.load(name);
   else if (tab === 'pools') pools.load(name);
   else if (tab === 'queries') queryCounts.load(name);
-  else if (tab === 'history' || state.route.page === 'history' || state.route.page === 'overview') history.load(name, decodeURIComponent(find));
+  else if (tab === 'history' || state.route.page === 'history' || state.route.page === 'overview')
+    history.load(name, decodeURIComponent(find));
   else if (state.route.page === 'nodes') members.load();
   else if (state.route.page === 'statistics') statistics.load();
   else if (state.route.page === 'access') {
@@ -85,18 +110,53 @@ function loadPage(find = '') {
 }
 
 function zonePage() {
-  if (zone.missing) return h('div', { key: 'missing' }, pageHeader('', t.noZone(displayName(state.route.zone))), h('a.button', { href: '#/zones' }, t.allZones));
-  return h('div', { key: 'zone' },
-    pageHeader(h('span', null, h('a', { href: '#/zones' }, t.zones), asciiIfDifferent(zone.apex) && h('span.mono', null, ` ${withoutDot(zone.apex)}`)), displayName(zone.apex),
-      !zone.why && h('dl', null, zone.serial > 0 && h('div', null, h('dt', null, t.serial), h('dd.mono', null, zone.serial)), h('div', null, h('dt', null, t.servedBy), h('dd', null, zone.serial || !zone.done ? nodeDots(zone.index) : t.notTransferred)))),
-    h('nav.tabs', { 'aria-label': t.tabs }, tabs.filter(([tab]) => !isRestricted() || !['pools', 'dnssec', 'delegation', 'settings', 'queries'].includes(tab)).map(([tab, text]) => h('a', { key: tab, href: `${zones.zoneLink(zone.apex)}${tab && `/${tab}`}`, 'aria-current': state.route.tab === tab ? 'page' : null }, text))),
-    (tabPages.get(state.route.tab) ?? records.recordsPage)());
+  if (zone.missing)
+    return h(
+      'div',
+      { key: 'missing' },
+      pageHeader('', t.noZone(displayName(state.route.zone))),
+      h('a.button', { href: '#/zones' }, t.allZones),
+    );
+  return h(
+    'div',
+    { key: 'zone' },
+    pageHeader(
+      h(
+        'span',
+        null,
+        h('a', { href: '#/zones' }, t.zones),
+        asciiIfDifferent(zone.apex) && h('span.mono', null, ` ${withoutDot(zone.apex)}`),
+      ),
+      displayName(zone.apex),
+      !zone.why &&
+        h(
+          'dl',
+          null,
+          zone.serial > 0 && h('div', null, h('dt', null, t.serial), h('dd.mono', null, zone.serial)),
+          h('div', null, h('dt', null, t.servedBy), h('dd', null, zone.serial || !zone.done ? nodeDots(zone.index) : t.notTransferred)),
+        ),
+    ),
+    h(
+      'nav.tabs',
+      { 'aria-label': t.tabs },
+      tabs
+        .filter(([tab]) => !isRestricted() || !['pools', 'dnssec', 'delegation', 'settings', 'queries'].includes(tab))
+        .map(([tab, text]) =>
+          h(
+            'a',
+            { key: tab, href: `${zones.zoneLink(zone.apex)}${tab && `/${tab}`}`, 'aria-current': state.route.tab === tab ? 'page' : null },
+            text,
+          ),
+        ),
+    ),
+    (tabPages.get(state.route.tab) ?? records.recordsPage)(),
+  );
 }
 
 function currentPage() {
   if (state.session?.role === 'unready') return accountPage();
   const { page: name, zone: apex } = state.route;
-  document.title = `${apex ? withoutDot(apex) : (pages.find(([one]) => one === name) ?? [])[1] ?? t.overview} - ${t.name}`;
+  document.title = `${apex ? withoutDot(apex) : ((pages.find(([one]) => one === name) ?? [])[1] ?? t.overview)} - ${t.name}`;
   if (apex) return zonePage();
   if (name === 'zones') return zones.zonesPage();
   if (name === 'history') return h('div', { key: 'history' }, pageHeader('', t.history), history.historyPage());
@@ -113,15 +173,49 @@ function renderFrame() {
   if (state.session === undefined) return [h('main', { key: 'wait', id: 'page', 'aria-busy': 'true' }, h('p.sr', null, t.loading))];
   if (state.session === null) return [signInPage()];
   return [
-    h('a.skip', { key: 'skip', href: '#page', onclick: (/** @type {Event} */ e) => {
-      e.preventDefault(); // the fragment holds the route
-      /** @type {HTMLElement | null} */ (document.querySelector('h1'))?.focus();
-    } }, t.skip),
-    h('nav.rail', { key: 'rail', 'aria-label': t.navigation },
+    h(
+      'a.skip',
+      {
+        key: 'skip',
+        href: '#page',
+        onclick: (/** @type {Event} */ e) => {
+          e.preventDefault(); // the fragment holds the route
+          /** @type {HTMLElement | null} */ (document.querySelector('h1'))?.focus();
+        },
+      },
+      t.skip,
+    ),
+    h(
+      'nav.rail',
+      { key: 'rail', 'aria-label': t.navigation },
       h('a.brand', { href: '#/' }, h('img', { src: 'icon.svg', alt: '', width: 28, height: 28 }), t.name),
-      pages.filter(([name]) => state.session?.role !== 'unready' && (!isRestricted() || !['views', 'statistics', 'access', 'nodes'].includes(name))).map(([name, text]) => h('a', { key: name, href: `#/${name}`, 'aria-current': state.route.page === name ? 'page' : null }, icon(name), text)),
-      h('div.who', null, h('span', null, userName(state.session.who), h('small', null, t.at(state.session.node), state.session.role === 'read' && `, ${t.readOnly}`)), h('a', { key: 'account', href: '#/account', 'aria-current': state.route.page === 'account' ? 'page' : null }, t.account), h('button.quiet', { key: 'out', type: 'button', onclick: () => confirmDiscard(signOut) }, t.signOut))),
-    h('main', { key: 'main', id: 'page' }, clusterNotices(), state.session.role !== 'unready' && trialNotices(), h('div.page', { key: 'page' }, currentPage(), helpLink())),
+      pages
+        .filter(
+          ([name]) => state.session?.role !== 'unready' && (!isRestricted() || !['views', 'statistics', 'access', 'nodes'].includes(name)),
+        )
+        .map(([name, text]) =>
+          h('a', { key: name, href: `#/${name}`, 'aria-current': state.route.page === name ? 'page' : null }, icon(name), text),
+        ),
+      h(
+        'div.who',
+        null,
+        h(
+          'span',
+          null,
+          userName(state.session.who),
+          h('small', null, t.at(state.session.node), state.session.role === 'read' && `, ${t.readOnly}`),
+        ),
+        h('a', { key: 'account', href: '#/account', 'aria-current': state.route.page === 'account' ? 'page' : null }, t.account),
+        h('button.quiet', { key: 'out', type: 'button', onclick: () => confirmDiscard(signOut) }, t.signOut),
+      ),
+    ),
+    h(
+      'main',
+      { key: 'main', id: 'page' },
+      clusterNotices(),
+      state.session.role !== 'unready' && trialNotices(),
+      h('div.page', { key: 'page' }, currentPage(), helpLink()),
+    ),
     changeTray(),
     state.dialog?.(),
     h('p.sr', { key: 'said', 'aria-live': 'polite' }, state.announcement),
@@ -138,18 +232,39 @@ function paintAll() {
   zones.measureTables();
 }
 setRenderer(paintAll);
-for (const [event, whole] of /** @type {[string, boolean][]} */ ([['beforeprint', true], ['afterprint', false]])) {
+for (const [event, whole] of /** @type {[string, boolean][]} */ ([
+  ['beforeprint', true],
+  ['afterprint', false],
+])) {
   addEventListener(event, () => {
     LongTable.printing = whole; // paper does not scroll
     redrawNow();
   });
 }
 
-const shortcutsDialog = () => dialog(t.keys, { key: 'keys' }, h('dl.keys', null, t.keysList.map(([key, does]) => h('div', { key }, h('dt', null, h('kbd', null, key)), h('dd', null, does)))),
-  h('label.check', null, h('input', { type: 'checkbox', checked: !localStorage.getItem('eider.noletters'), onchange: (/** @type {any} */ e) => {
-    if (e.target.checked) localStorage.removeItem('eider.noletters');
-    else localStorage.setItem('eider.noletters', '1');
-  } }), t.letters));
+const shortcutsDialog = () =>
+  dialog(
+    t.keys,
+    { key: 'keys' },
+    h(
+      'dl.keys',
+      null,
+      t.keysList.map(([key, does]) => h('div', { key }, h('dt', null, h('kbd', null, key)), h('dd', null, does))),
+    ),
+    h(
+      'label.check',
+      null,
+      h('input', {
+        type: 'checkbox',
+        checked: !localStorage.getItem('eider.noletters'),
+        onchange: (/** @type {any} */ e) => {
+          if (e.target.checked) localStorage.removeItem('eider.noletters');
+          else localStorage.setItem('eider.noletters', '1');
+        },
+      }),
+      t.letters,
+    ),
+  );
 
 addEventListener('keydown', (e) => {
   if (!state.session) return;
@@ -208,7 +323,8 @@ function onRemoteChange(change) {
     [remoteChanges, newestIndex] = [[], 0];
     if ((!which && index <= zone.index) || state.route.zone !== zone.apex) return; // a large change of this page, or another zone is open now
     if (index < Infinity) zone.index = Math.max(zone.index, index);
-    if (which) reloadRRsets(zone.apex, which).catch(() => loadZone(zone.apex)); // which shows the error
+    if (which)
+      reloadRRsets(zone.apex, which).catch(() => loadZone(zone.apex)); // which shows the error
     else loadZone(zone.apex);
   });
 }
@@ -219,4 +335,3 @@ document.body.replaceChildren();
 redraw();
 await loadSession();
 await loadRoute();
-

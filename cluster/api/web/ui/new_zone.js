@@ -20,7 +20,9 @@ export async function openNewZone() {
   const other = list.zones.find((z) => !z.secondary);
   if (form.servers || !other) return;
   const got = await get(`${zonePath(other.name)}/rrsets?type=NS&limit=1`).catch(() => null);
-  const servers = /** @type {string[]} */ (got?.rrsets[0]?.records ?? []).filter((s) => !s.endsWith(`.${other.name}`) || list.zones.length > 1);
+  const servers = /** @type {string[]} */ (got?.rrsets[0]?.records ?? []).filter(
+    (s) => !s.endsWith(`.${other.name}`) || list.zones.length > 1,
+  );
   if (!form.template) form.servers ||= form.guessed = servers.map(withoutDot).join(' ');
   redraw();
 }
@@ -37,7 +39,10 @@ async function createZone(event) {
   const masters = splitList(form.primaries);
   try {
     if (masters.length) await requestJSON('POST', '/api/v1/servers/localhost/zones?rrsets=false', { name, kind: 'Slave', masters });
-    else await requestJSON('POST', '/eider/v1/changes', { ops: [{ do: 'create-zone', name, servers: splitList(form.servers).map(withDot), template: form.template }] });
+    else
+      await requestJSON('POST', '/eider/v1/changes', {
+        ops: [{ do: 'create-zone', name, servers: splitList(form.servers).map(withDot), template: form.template }],
+      });
     showDialog(null);
     location.hash = zoneLink(name);
   } catch (e) {
@@ -50,32 +55,91 @@ async function createZone(event) {
 /** The choice of a template, if there are any. */
 function templateField() {
   const one = templates.templates.find((some) => some.name === form.template);
-  return h('label', { key: 'template' }, h('b', null, t.template), h('span.acts', null,
-    h('select', { name: 'template', value: form.template, onchange: (/** @type {any} */ e) => {
-      form.template = e.target.value;
-      if (form.template && form.servers === form.guessed) form.servers = ''; // the template may have its own
-      redraw();
-    } }, h('option', { value: '' }, t.templateNone), templates.templates.map((some) => h('option', { value: some.name }, some.name))),
-    one && h('button', { key: 'edit', type: 'button', onclick: () => templates.openTemplate(one, () => showDialog(newZoneDialog)) }, t.edit(''))));
+  return h(
+    'label',
+    { key: 'template' },
+    h('b', null, t.template),
+    h(
+      'span.acts',
+      null,
+      h(
+        'select',
+        {
+          name: 'template',
+          value: form.template,
+          onchange: (/** @type {any} */ e) => {
+            form.template = e.target.value;
+            if (form.template && form.servers === form.guessed) form.servers = ''; // the template may have its own
+            redraw();
+          },
+        },
+        h('option', { value: '' }, t.templateNone),
+        templates.templates.map((some) => h('option', { value: some.name }, some.name)),
+      ),
+      one &&
+        h(
+          'button',
+          { key: 'edit', type: 'button', onclick: () => templates.openTemplate(one, () => showDialog(newZoneDialog)) },
+          t.edit(''),
+        ),
+    ),
+  );
 }
 
 const newZoneDialog = () =>
-  dialog(t.newZone, { key: 'newzone', focus: 'input' },
-    h('form.form', { onsubmit: createZone },
+  dialog(
+    t.newZone,
+    { key: 'newzone', focus: 'input' },
+    h(
+      'form.form',
+      { onsubmit: createZone },
       formField(form, 'name', t.colName, t.newZoneName, { placeholder: 'example.com', required: true }),
       !form.primaries && templates.templates.length > 0 && templateField(),
-      !form.primaries && formField(form, 'servers', t.newZoneServers, form.template ? t.newZoneServersOf : t.newZoneServersHow, { placeholder: 'ns1.example.net ns2.example.net' }),
+      !form.primaries &&
+        formField(form, 'servers', t.newZoneServers, form.template ? t.newZoneServersOf : t.newZoneServersHow, {
+          placeholder: 'ns1.example.net ns2.example.net',
+        }),
       formField(form, 'primaries', t.newZonePrimaries, t.newZonePrimariesHow, { placeholder: '192.0.2.1' }),
-      formFooter(form, t.createZone)));
+      formFooter(form, t.createZone),
+    ),
+  );
 
 /** The deleted zones that can be restored. */
-export const deletedZones = () => list.deleted.length > 0 && h('details.deleted', { key: 'deleted' }, h('summary', null, t.deletedZones(list.deleted.length)),
-  table('', t.deletedZones(list.deleted.length), [t.colName, t.deletedWhen, t.colActions], list.deleted.map((z) =>
-    row({ key: `${z.zone} ${z.serial}` }, displayName(z.zone), [timeAgo(z.deleted), `, ${t.keptUntil(formatDate(z.until))}`],
-      h('button', { type: 'button', onclick: () => confirmAction({
-        title: t.undeleteTitle(displayName(z.zone)), text: t.undeleteText, button: t.undelete, method: 'POST', path: `${zonePath(z.zone)}/undelete?serial=${z.serial}`,
-        done: () => {
-          announce(t.undeleted(displayName(z.zone)));
-          load();
-        },
-      }) }, t.undelete)))));
+export const deletedZones = () =>
+  list.deleted.length > 0 &&
+  h(
+    'details.deleted',
+    { key: 'deleted' },
+    h('summary', null, t.deletedZones(list.deleted.length)),
+    table(
+      '',
+      t.deletedZones(list.deleted.length),
+      [t.colName, t.deletedWhen, t.colActions],
+      list.deleted.map((z) =>
+        row(
+          { key: `${z.zone} ${z.serial}` },
+          displayName(z.zone),
+          [timeAgo(z.deleted), `, ${t.keptUntil(formatDate(z.until))}`],
+          h(
+            'button',
+            {
+              type: 'button',
+              onclick: () =>
+                confirmAction({
+                  title: t.undeleteTitle(displayName(z.zone)),
+                  text: t.undeleteText,
+                  button: t.undelete,
+                  method: 'POST',
+                  path: `${zonePath(z.zone)}/undelete?serial=${z.serial}`,
+                  done: () => {
+                    announce(t.undeleted(displayName(z.zone)));
+                    load();
+                  },
+                }),
+            },
+            t.undelete,
+          ),
+        ),
+      ),
+    ),
+  );

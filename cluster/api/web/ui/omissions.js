@@ -23,11 +23,20 @@ const hasOmissions = (got) => Boolean(got.not_undone?.length || got.other_owners
 function omissionLines(got) {
   const kept = got.not_undone ?? [];
   return [
-    kept.length > 0 && h('p', { key: 'kept' }, t.changedAgain, ' ', h('span.mono', null, kept.slice(0, maxNamed).join(', ')), kept.length > maxNamed && ` ${t.andMore(kept.length - maxNamed)}`),
+    kept.length > 0 &&
+      h(
+        'p',
+        { key: 'kept' },
+        t.changedAgain,
+        ' ',
+        h('span.mono', null, kept.slice(0, maxNamed).join(', ')),
+        kept.length > maxNamed && ` ${t.andMore(kept.length - maxNamed)}`,
+      ),
     got.other_owners ? h('p', { key: 'owners' }, t.otherOwners(got.other_owners)) : null,
     got.ended_leases ? h('p', { key: 'leases' }, t.endedLeases(got.ended_leases)) : null,
     got.incomplete && h('p', { key: 'incomplete' }, t.incompleteHistory),
-    got.note && (got.conflict || !hasOmissions(got)) && h('p', { key: 'note' }, sentence(shortError(got.note)))];
+    got.note && (got.conflict || !hasOmissions(got)) && h('p', { key: 'note' }, sentence(shortError(got.note))),
+  ];
 }
 
 /**
@@ -35,9 +44,15 @@ function omissionLines(got) {
  * @param {Outcome} got
  * @param {(() => void) | false} includeOthers repeats the dry run with the records of other owners
  */
-export const omissionsNotice = (got, includeOthers) => (hasOmissions(got) || Boolean(got.note)) && h('div.notice', { key: 'omissions', role: 'status' },
-  hasOmissions(got) && h('b', null, t.leftAlone), omissionLines(got),
-  Boolean(got.other_owners) && includeOthers && h('button', { type: 'button', onclick: includeOthers }, t.includeOtherOwners));
+export const omissionsNotice = (got, includeOthers) =>
+  (hasOmissions(got) || Boolean(got.note)) &&
+  h(
+    'div.notice',
+    { key: 'omissions', role: 'status' },
+    hasOmissions(got) && h('b', null, t.leftAlone),
+    omissionLines(got),
+    Boolean(got.other_owners) && includeOthers && h('button', { type: 'button', onclick: includeOthers }, t.includeOtherOwners),
+  );
 
 /**
  * Reports the result of an undo or a rollback. A partial result opens a dialog.
@@ -49,7 +64,12 @@ export function reportOutcome(got, complete, partial) {
   if (!hasOmissions(got) && !got.conflict) return announce(got.status === 'OK' ? complete : t.nothingChanged);
   announce(partial);
   const interrupted = state.dialog; // the user has opened it while waiting
-  showDialog(() => dialog(partial, { key: 'partial', focus: 'footer button' },
-    h('div.notice', { role: 'alert' }, h('b', null, t.leftAlone), omissionLines(got)),
-    h('footer', null, h('button.primary', { type: 'button', onclick: () => showDialog(interrupted) }, t.close))));
+  showDialog(() =>
+    dialog(
+      partial,
+      { key: 'partial', focus: 'footer button' },
+      h('div.notice', { role: 'alert' }, h('b', null, t.leftAlone), omissionLines(got)),
+      h('footer', null, h('button.primary', { type: 'button', onclick: () => showDialog(interrupted) }, t.close)),
+    ),
+  );
 }

@@ -30,9 +30,28 @@ async function load() {
   redraw();
 }
 
-const signingSection = () => signingSteps.zones.length > 0 && h('section.waits', { key: 'signed' }, h('h2', null, t.signedNeeds),
-  h('ol.steps', null, signingSteps.zones.flatMap((z) => z.steps.map((s, i) => h('li.you', { key: `${z.zone} ${i}` }, h('a', { href: `${zoneLink(z.zone)}/dnssec` }, displayName(z.zone)), h('p', null, describeStep(s, z.zone)))))),
-  signingSteps.more && h('p.muted', null, t.moreZones));
+const signingSection = () =>
+  signingSteps.zones.length > 0 &&
+  h(
+    'section.waits',
+    { key: 'signed' },
+    h('h2', null, t.signedNeeds),
+    h(
+      'ol.steps',
+      null,
+      signingSteps.zones.flatMap((z) =>
+        z.steps.map((s, i) =>
+          h(
+            'li.you',
+            { key: `${z.zone} ${i}` },
+            h('a', { href: `${zoneLink(z.zone)}/dnssec` }, displayName(z.zone)),
+            h('p', null, describeStep(s, z.zone)),
+          ),
+        ),
+      ),
+    ),
+    signingSteps.more && h('p.muted', null, t.moreZones),
+  );
 
 /** A short status of a node. @param {NodeStatus} n */
 export function nodeStatus(n) {
@@ -56,34 +75,92 @@ function responseCodes() {
 
 function charts() {
   const nodes = state.cluster?.nodes ?? [];
-  const line = (/** @type {(n: NodeStatus) => number | undefined} */ of) => nodes.map((n) => ({ name: nodeName(n.id), values: statusHistory.map((c) => {
-    const then = c.nodes.find((one) => one.id === n.id);
-    return then && then.role !== 'unreachable' ? of(then) ?? null : null;
-  }) }));
-  return h('div.charts', { key: 'charts' },
-    chart(t.queries, line((n) => n.queries_per_second), (n) => number(Math.round(n))),
-    chart(t.latency, line((n) => n.latency_p99_seconds), t.micros, { least: 1e-5 }),
+  const line = (/** @type {(n: NodeStatus) => number | undefined} */ of) =>
+    nodes.map((n) => ({
+      name: nodeName(n.id),
+      values: statusHistory.map((c) => {
+        const then = c.nodes.find((one) => one.id === n.id);
+        return then && then.role !== 'unreachable' ? (of(then) ?? null) : null;
+      }),
+    }));
+  return h(
+    'div.charts',
+    { key: 'charts' },
+    chart(
+      t.queries,
+      line((n) => n.queries_per_second),
+      (n) => number(Math.round(n)),
+    ),
+    chart(
+      t.latency,
+      line((n) => n.latency_p99_seconds),
+      t.micros,
+      { least: 1e-5 },
+    ),
     chart(t.answers, responseCodes(), (n) => number(Math.round(n))),
-    chart(t.lag, line((n) => n.lag), (n) => number(n)));
+    chart(
+      t.lag,
+      line((n) => n.lag),
+      (n) => number(n),
+    ),
+  );
 }
 
-const nodesTable = () => table('nodes-list', t.nodes, [t.node, t.status, t.zones, t.address], (state.cluster?.nodes ?? []).map((n) => row({ key: n.id, class: n.role === 'unreachable' ? 'down' : '' },
-  capitalizeNode(nodeName(n.id)), nodeStatus(n), n.role !== 'unreachable' && [number(n.zones), h('span.unit', null, ` ${t.zones.toLowerCase()}`)], nodeAddresses(n))));
+const nodesTable = () =>
+  table(
+    'nodes-list',
+    t.nodes,
+    [t.node, t.status, t.zones, t.address],
+    (state.cluster?.nodes ?? []).map((n) =>
+      row(
+        { key: n.id, class: n.role === 'unreachable' ? 'down' : '' },
+        capitalizeNode(nodeName(n.id)),
+        nodeStatus(n),
+        n.role !== 'unreachable' && [number(n.zones), h('span.unit', null, ` ${t.zones.toLowerCase()}`)],
+        nodeAddresses(n),
+      ),
+    ),
+  );
 
 /** The addresses at which a node answers queries. @param {NodeStatus} [n] */
 export const nodeAddresses = (n) => (n?.witness ? t.witness : h('span.mono', null, (n?.query_addrs ?? []).join(' ')));
 
 function changesSection() {
   const last = latestChanges(8);
-  return last.length > 0 && h('section', { key: 'latest' }, h('h2', null, t.latest),
-    table('latest', t.latest, [t.zone, t.change, t.author, t.time], last.map((e) => row({ key: keyOf(e) }, h('a', { href: zoneLink(e.zone) }, displayName(e.zone)), [summarize(e), ...statusBadge(e)], splitAuthor(e.by)[0], timeAgo(e.time)))));
+  return (
+    last.length > 0 &&
+    h(
+      'section',
+      { key: 'latest' },
+      h('h2', null, t.latest),
+      table(
+        'latest',
+        t.latest,
+        [t.zone, t.change, t.author, t.time],
+        last.map((e) =>
+          row(
+            { key: keyOf(e) },
+            h('a', { href: zoneLink(e.zone) }, displayName(e.zone)),
+            [summarize(e), ...statusBadge(e)],
+            splitAuthor(e.by)[0],
+            timeAgo(e.time),
+          ),
+        ),
+      ),
+    )
+  );
 }
 
 /** A warning of the cluster. The one about a partly undone change stays until it is confirmed. @param {string} text */
 function warningNotice(text) {
   const partlyUndone = (state.cluster?.nodes ?? []).flatMap((n) => Object.keys(n.trials_partly_undone ?? {}));
   const id = isAdmin() && partlyUndone.find((one) => text.startsWith(`change ${one} `));
-  return notice('', t.needsAttention, withLocalTimes(shortError(text)), id && h('button', { type: 'button', onclick: () => confirmTrial(id) }, t.confirmRemains));
+  return notice(
+    '',
+    t.needsAttention,
+    withLocalTimes(shortError(text)),
+    id && h('button', { type: 'button', onclick: () => confirmTrial(id) }, t.confirmRemains),
+  );
 }
 
 export function overviewPage() {
@@ -93,10 +170,18 @@ export function overviewPage() {
   const up = cluster.nodes.filter((n) => n.role !== 'unreachable').length;
   const first = leader();
   const hasNoZones = Boolean(first) && cluster.nodes.every((n) => !n.zones);
-  return h('div', { key: 'overview' },
-    pageHeader('', t.overview, !state.nodeDown && h('p.muted', null, t.answer(up, cluster.nodes.length), first && `, ${t.leaderIs(first)}`)),
+  return h(
+    'div',
+    { key: 'overview' },
+    pageHeader(
+      '',
+      t.overview,
+      !state.nodeDown && h('p.muted', null, t.answer(up, cluster.nodes.length), first && `, ${t.leaderIs(first)}`),
+    ),
     (cluster.needs ?? []).map(warningNotice),
     historyError(),
-    isRestricted() ? rightsSection() : [hasNoZones && firstSteps(), signingSection(), charts(), nodesTable()], changesSection(),
-    h('p.me', null, userName(state.session?.who ?? ''), h('a.button', { href: '#/account' }, t.account)));
+    isRestricted() ? rightsSection() : [hasNoZones && firstSteps(), signingSection(), charts(), nodesTable()],
+    changesSection(),
+    h('p.me', null, userName(state.session?.who ?? ''), h('a.button', { href: '#/account' }, t.account)),
+  );
 }

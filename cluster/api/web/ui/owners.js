@@ -20,13 +20,18 @@ export function claimOf({ claims }, record) {
 }
 
 /** The display name of an owner, in the form of authors; empty if there is none. @param {{owned_by?: string}} [of] */
-export const ownerName = (of) => (of?.owned_by === reverseOwner ? t.automaticPTR : (of?.owned_by ?? '').replace(/^user:/, '').replace(/^(key|token):/, '$1 '));
+export const ownerName = (of) =>
+  of?.owned_by === reverseOwner ? t.automaticPTR : (of?.owned_by ?? '').replace(/^user:/, '').replace(/^(key|token):/, '$1 ');
 
 /** The remaining time of a lease in ms. @param {Claim} [claim] */
 const timeLeft = (claim) => (claim?.expires ? Date.parse(claim.expires) - Date.now() : Infinity);
 
 /** @param {Claim} [claim] */
-export const claimCell = (claim) => [ownerName(claim), claim?.expires && h('small', { title: formatTime(claim.expires) }, timeLeft(claim) < 60_000 ? t.leaseEndsSoon : t.leaseEnds(relativeTime(claim.expires)))];
+export const claimCell = (claim) => [
+  ownerName(claim),
+  claim?.expires &&
+    h('small', { title: formatTime(claim.expires) }, timeLeft(claim) < 60_000 ? t.leaseEndsSoon : t.leaseEnds(relativeTime(claim.expires))),
+];
 
 /** Explains the effect of editing a record. @param {Claim} [claim] */
 export function claimHint(claim) {

@@ -45,7 +45,19 @@ function timeLeft(trial) {
 /** The pending changes of the signed-in user. */
 export function trialNotices() {
   load();
-  return list.filter((one) => one.mine).map((one) => h('div.notice', { key: `trial ${one.id}`, role: 'region', 'aria-label': t.needsConfirmation(one.zones.map(displayName)) },
-    h('p', null, h('b', null, t.needsConfirmation(one.zones.map(displayName))), ` ${t.undoneIn} `, h('span.mono', null, timeLeft(one))),
-    h('div.acts', null, h('button.primary', { type: 'button', onclick: () => confirmTrial(one.id) }, t.confirm), h('button', { type: 'button', onclick: () => undoTrial(one, () => load(true)) }, t.trialUndo))));
+  return list
+    .filter((one) => one.mine)
+    .map((one) =>
+      h(
+        'div.notice',
+        { key: `trial ${one.id}`, role: 'region', 'aria-label': t.needsConfirmation(one.zones.map(displayName)) },
+        h('p', null, h('b', null, t.needsConfirmation(one.zones.map(displayName))), ` ${t.undoneIn} `, h('span.mono', null, timeLeft(one))),
+        h(
+          'div.acts',
+          null,
+          h('button.primary', { type: 'button', onclick: () => confirmTrial(one.id) }, t.confirm),
+          h('button', { type: 'button', onclick: () => undoTrial(one, () => load(true)) }, t.trialUndo),
+        ),
+      ),
+    );
 }

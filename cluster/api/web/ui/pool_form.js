@@ -34,24 +34,53 @@ export function parsePool(data) {
 }
 
 /** `had` is the RRset of the edited pool when the form was opened, and null for a new pool. */
-const form = { ...parsePool(''), name: '', view: '', ttl: '', had: /** @type {import('./state.js').RRset | null} */ (null), why: '', busy: false };
+const form = {
+  ...parsePool(''),
+  name: '',
+  view: '',
+  ttl: '',
+  had: /** @type {import('./state.js').RRset | null} */ (null),
+  why: '',
+  busy: false,
+};
 
 /** The words of the record data. */
 function dataWords() {
-  const groups = Object.keys(t.poolGroups).map((group) => form.members.filter((m) => m.group === group && m.address.trim()).map((m) => `${m.address.trim()}${m.weight && `*${m.weight}`}`));
-  const addresses = [...groups, form.nothing ? ['nothing'] : []].filter((group) => group.length).flatMap((group, i) => (i ? ['else', ...group] : group));
+  const groups = Object.keys(t.poolGroups).map((group) =>
+    form.members.filter((m) => m.group === group && m.address.trim()).map((m) => `${m.address.trim()}${m.weight && `*${m.weight}`}`),
+  );
+  const addresses = [...groups, form.nothing ? ['nothing'] : []]
+    .filter((group) => group.length)
+    .flatMap((group, i) => (i ? ['else', ...group] : group));
   const isHTTP = form.kind.startsWith('http');
   const options = form.kind && {
     check: `${form.kind}:${form.port}${isHTTP ? form.path.trim().replace(/^\/?/, '/') : ''}`,
-    ...(isHTTP && { name: form.host, status: form.status, word: form.word, redirects: form.redirects }), every: form.every && `${form.every}s`,
+    ...(isHTTP && { name: form.host, status: form.status, word: form.word, redirects: form.redirects }),
+    every: form.every && `${form.every}s`,
   };
-  return [...addresses, ...Object.entries({ ...options, ...form.unknown }).filter(([, value]) => value.trim()).map(([key, value]) => `${key}=${value.trim()}`)];
+  return [
+    ...addresses,
+    ...Object.entries({ ...options, ...form.unknown })
+      .filter(([, value]) => value.trim())
+      .map(([key, value]) => `${key}=${value.trim()}`),
+  ];
 }
 
 /** @param {import('./pools.js').Pool | null} pool null for a new one */
 export function openPoolForm(pool) {
-  const had = pool && (pool.view ? currentRRset(pool.name, rrsetOf(pool.name, 'POOL', pool.view).type) : { name: pool.name, type: 'POOL', ttl: pool.ttl, records: [pool.pool] });
-  Object.assign(form, parsePool(pool?.pool ?? 'check=https:/'), { had, view: pool?.view ?? '', name: pool ? toUnicode(relativeName(pool.name, zone.apex)) : '', ttl: shortTTL(pool?.ttl ?? defaultTTL('POOL')), why: '', busy: false });
+  const had =
+    pool &&
+    (pool.view
+      ? currentRRset(pool.name, rrsetOf(pool.name, 'POOL', pool.view).type)
+      : { name: pool.name, type: 'POOL', ttl: pool.ttl, records: [pool.pool] });
+  Object.assign(form, parsePool(pool?.pool ?? 'check=https:/'), {
+    had,
+    view: pool?.view ?? '',
+    name: pool ? toUnicode(relativeName(pool.name, zone.apex)) : '',
+    ttl: shortTTL(pool?.ttl ?? defaultTTL('POOL')),
+    why: '',
+    busy: false,
+  });
   if (!pool) form.members = [{ ...newMember }, { ...newMember }];
   showDialog(poolDialog);
 }
@@ -63,7 +92,9 @@ async function formError(ttl, data) {
   if (!(ttl >= 0 && ttl < 2 ** 31)) return t.dataErrors.ttl;
   if (!isInZone(ownerName(), zone.apex)) return t.dataErrors.outside;
   if (!form.had && siblingRecords(ownerName(), 'POOL', form.view).length) return t.poolExists;
-  return form.members.some((m) => m.address.trim()) ? (await validateData('POOL', ownerName(), data))?.why ?? '' : t.isMissing(t.ipAddress);
+  return form.members.some((m) => m.address.trim())
+    ? ((await validateData('POOL', ownerName(), data))?.why ?? '')
+    : t.isMissing(t.ipAddress);
 }
 
 /** Stages the pool. The RRset of a view also holds the other records of the name. @param {number} ttl @param {string} data */
@@ -98,19 +129,52 @@ async function savePool(event) {
 function checkControls() {
   const isHTTP = form.kind.startsWith('http');
   return [
-    controlRow('kind', selectControl(form, 'kind', t.protocol, t.checkKinds),
-      form.kind && numberControl(form, 'port', t.port, { http: '80', https: '443' }[form.kind]), form.kind && numberControl(form, 'every', t.checkInterval, '10')),
+    controlRow(
+      'kind',
+      selectControl(form, 'kind', t.protocol, t.checkKinds),
+      form.kind && numberControl(form, 'port', t.port, { http: '80', https: '443' }[form.kind]),
+      form.kind && numberControl(form, 'every', t.checkInterval, '10'),
+    ),
     isHTTP && controlRow('request', textControl(form, 'path', t.checkPath, { placeholder: '/' }), textControl(form, 'host', t.checkHost)),
-    isHTTP && controlRow('response', textControl(form, 'status', t.checkStatus, { placeholder: '200-299' }), textControl(form, 'word', t.checkWord), numberControl(form, 'redirects', t.checkRedirects, '0'))];
+    isHTTP &&
+      controlRow(
+        'response',
+        textControl(form, 'status', t.checkStatus, { placeholder: '200-299' }),
+        textControl(form, 'word', t.checkWord),
+        numberControl(form, 'redirects', t.checkRedirects, '0'),
+      ),
+  ];
 }
 
-const poolDialog = () => dialog(form.had ? `${t.editPool}${form.view && `, ${t.inView(form.view)}`}` : t.addPool, { key: 'pool', class: 'wide', focus: 'input:enabled' },
-  h('form.form', { onsubmit: savePool, oninput: () => (form.why = '') },
-    controlRow('name', textControl(form, 'name', t.colName, { placeholder: '@', disabled: Boolean(form.had) }), textControl(form, 'ttl', t.colTTL, { inputmode: 'text' }), viewControl()),
-    !form.had && ['A', 'AAAA'].some((type) => siblingRecords(ownerName(), type, form.view).length) && h('p.warning', { key: 'replaces', role: 'status' }, t.replacesAddresses),
-    h('fieldset', { key: 'members' }, h('legend', null, h('b', null, t.poolAddresses), h('small', null, t.poolAddressesHow)),
-      listControl(form.members, t.poolAddress, newMember, (m) => [textControl(m, 'address', t.ipAddress), selectControl(m, 'group', t.poolGroup, t.poolGroups), numberControl(m, 'weight', t.weight)]),
-      switchControl(form, 'nothing', t.poolNothing)),
-    h('fieldset', { key: 'check' }, h('legend', null, h('b', null, t.healthCheck), h('small', null, t.healthCheckHow)), checkControls()),
-    equivalentCommand(['record', 'set', `${ownerName()}${form.view && `@${form.view}`}`, form.ttl.trim(), 'POOL', ...dataWords()]),
-    formFooter({ why: form.why, busy: form.busy || saving }, canSave() ? t.saveNow : t.stageEdit)));
+const poolDialog = () =>
+  dialog(
+    form.had ? `${t.editPool}${form.view && `, ${t.inView(form.view)}`}` : t.addPool,
+    { key: 'pool', class: 'wide', focus: 'input:enabled' },
+    h(
+      'form.form',
+      { onsubmit: savePool, oninput: () => (form.why = '') },
+      controlRow(
+        'name',
+        textControl(form, 'name', t.colName, { placeholder: '@', disabled: Boolean(form.had) }),
+        textControl(form, 'ttl', t.colTTL, { inputmode: 'text' }),
+        viewControl(),
+      ),
+      !form.had &&
+        ['A', 'AAAA'].some((type) => siblingRecords(ownerName(), type, form.view).length) &&
+        h('p.warning', { key: 'replaces', role: 'status' }, t.replacesAddresses),
+      h(
+        'fieldset',
+        { key: 'members' },
+        h('legend', null, h('b', null, t.poolAddresses), h('small', null, t.poolAddressesHow)),
+        listControl(form.members, t.poolAddress, newMember, (m) => [
+          textControl(m, 'address', t.ipAddress),
+          selectControl(m, 'group', t.poolGroup, t.poolGroups),
+          numberControl(m, 'weight', t.weight),
+        ]),
+        switchControl(form, 'nothing', t.poolNothing),
+      ),
+      h('fieldset', { key: 'check' }, h('legend', null, h('b', null, t.healthCheck), h('small', null, t.healthCheckHow)), checkControls()),
+      equivalentCommand(['record', 'set', `${ownerName()}${form.view && `@${form.view}`}`, form.ttl.trim(), 'POOL', ...dataWords()]),
+      formFooter({ why: form.why, busy: form.busy || saving }, canSave() ? t.saveNow : t.stageEdit),
+    ),
+  );

@@ -42,8 +42,14 @@ export async function load(apex) {
 function toggleDrain(m) {
   const action = m.state === 'drained' ? 'undrain' : 'drain';
   confirmAction({
-    title: `${t[action]} ${m.address}`, text: t.drainHelp[action], about: m.names, button: t[action], command: ['check', action, m.address],
-    method: action === 'drain' ? 'PUT' : 'DELETE', path: `/eider/v1/checks/${encodeURIComponent(m.address)}`, body: action === 'drain' ? { state: 'drained' } : undefined,
+    title: `${t[action]} ${m.address}`,
+    text: t.drainHelp[action],
+    about: m.names,
+    button: t[action],
+    command: ['check', action, m.address],
+    method: action === 'drain' ? 'PUT' : 'DELETE',
+    path: `/eider/v1/checks/${encodeURIComponent(m.address)}`,
+    body: action === 'drain' ? { state: 'drained' } : undefined,
     done: () => {
       announce(t.done);
       load(view.zone);
@@ -55,22 +61,57 @@ function toggleDrain(m) {
 function memberRow(pool, m) {
   const { group = '0', weight = '' } = parsePool(pool.pool).members.find((one) => one.address === m.address) ?? {};
   const action = m.state === 'drained' ? t.undrain : t.drain;
-  return row({ key: m.address, class: m.state === 'down' ? 'down' : '' },
+  return row(
+    { key: m.address, class: m.state === 'down' ? 'down' : '' },
     [h('span.mono', null, m.address), h('small', null, ` ${t.poolGroups[group]}${weight && `, ${t.weight.toLowerCase()} ${weight}`}`)],
-    [m.state === 'up' && !m.check ? t.notChecked : t.memberStates[m.state] ?? m.state, h('small', null, pool.answers.includes(m.address) ? t.inResponses : t.notInResponses)],
-    [m.since && timeAgo(m.since), m.by && h('small', null, t.decidedBy(userName(m.by))), m.until && h('small', null, t.until(formatTime(m.until)))],
-    [m.error || m.note || (!m.check && t.noCheck), m.nodes && h('small', null, m.nodes.map((n) => `${nodeName(n.node)}: ${n.up ? t.probePassed : t.probeFailed}`).join(', '))],
-    isAdmin() && h('button', { type: 'button', 'aria-label': `${action} ${m.address}`, disabled: !canCommit(), onclick: () => toggleDrain(m) }, action));
+    [
+      m.state === 'up' && !m.check ? t.notChecked : (t.memberStates[m.state] ?? m.state),
+      h('small', null, pool.answers.includes(m.address) ? t.inResponses : t.notInResponses),
+    ],
+    [
+      m.since && timeAgo(m.since),
+      m.by && h('small', null, t.decidedBy(userName(m.by))),
+      m.until && h('small', null, t.until(formatTime(m.until))),
+    ],
+    [
+      m.error || m.note || (!m.check && t.noCheck),
+      m.nodes && h('small', null, m.nodes.map((n) => `${nodeName(n.node)}: ${n.up ? t.probePassed : t.probeFailed}`).join(', ')),
+    ],
+    isAdmin() &&
+      h(
+        'button',
+        { type: 'button', 'aria-label': `${action} ${m.address}`, disabled: !canCommit(), onclick: () => toggleDrain(m) },
+        action,
+      ),
+  );
 }
 
 /** @param {Pool} pool */
 function poolSection(pool) {
   const name = `${displayName(pool.name)}${pool.view ? `, ${t.inView(pool.view)}` : ''}`;
   const isStaged = Boolean(staged.entryOf(zone.apex, rrsetOf(pool.name, 'POOL', pool.view ?? '')));
-  return h('div.pool', { key: name },
-    h('div.tools', null, h('h2', null, displayName(pool.name), viewLabel(pool.view ?? '')), h('p.count', null, `${t.colTTL} ${shortTTL(pool.ttl)}`, isStaged && `, ${t.poolStaged}`),
-      mayEdit() && h('button', { type: 'button', 'aria-label': `${t.editPool} ${name}`, disabled: isStaged || !zone.done, onclick: () => openPoolForm(pool) }, t.editPool)),
-    table('members', name, [t.ipAddress, t.status, t.since, t.healthCheck, t.colActions], pool.members.map((m) => memberRow(pool, m))));
+  return h(
+    'div.pool',
+    { key: name },
+    h(
+      'div.tools',
+      null,
+      h('h2', null, displayName(pool.name), viewLabel(pool.view ?? '')),
+      h('p.count', null, `${t.colTTL} ${shortTTL(pool.ttl)}`, isStaged && `, ${t.poolStaged}`),
+      mayEdit() &&
+        h(
+          'button',
+          { type: 'button', 'aria-label': `${t.editPool} ${name}`, disabled: isStaged || !zone.done, onclick: () => openPoolForm(pool) },
+          t.editPool,
+        ),
+    ),
+    table(
+      'members',
+      name,
+      [t.ipAddress, t.status, t.since, t.healthCheck, t.colActions],
+      pool.members.map((m) => memberRow(pool, m)),
+    ),
+  );
 }
 
 const mayEdit = () => isAdmin() && !zone.secondary;
@@ -78,11 +119,36 @@ const mayEdit = () => isAdmin() && !zone.secondary;
 export function poolsPage() {
   const { pools } = view;
   if (view.zone && (Date.now() - view.read > reloadInterval || view.version !== zone.version)) load(view.zone);
-  const add = mayEdit() && h('button', { key: 'add', type: 'button', id: 'add', class: 'primary', onclick: () => openPoolForm(null) }, icon('add'), t.addPool);
-  return h('section.pools', { key: `pools ${view.zone}` }, loadError(view.why),
-    pools && (pools.length ? [h('div.tools', { key: 'tools' }, h('p.count', null, t.poolsCount(pools.length)), add), ...pools.slice(0, view.shown).map(poolSection)] : emptyState(t.noPools, t.noPoolsHow, add)),
-    pools && pools.length > view.shown && h('div.acts.end', { key: 'more' }, h('button', { type: 'button', onclick: () => {
-      view.shown += pageSize;
-      redraw();
-    } }, t.morePools)));
+  const add =
+    mayEdit() &&
+    h('button', { key: 'add', type: 'button', id: 'add', class: 'primary', onclick: () => openPoolForm(null) }, icon('add'), t.addPool);
+  return h(
+    'section.pools',
+    { key: `pools ${view.zone}` },
+    loadError(view.why),
+    pools &&
+      (pools.length
+        ? [
+            h('div.tools', { key: 'tools' }, h('p.count', null, t.poolsCount(pools.length)), add),
+            ...pools.slice(0, view.shown).map(poolSection),
+          ]
+        : emptyState(t.noPools, t.noPoolsHow, add)),
+    pools &&
+      pools.length > view.shown &&
+      h(
+        'div.acts.end',
+        { key: 'more' },
+        h(
+          'button',
+          {
+            type: 'button',
+            onclick: () => {
+              view.shown += pageSize;
+              redraw();
+            },
+          },
+          t.morePools,
+        ),
+      ),
+  );
 }

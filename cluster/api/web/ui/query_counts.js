@@ -39,10 +39,32 @@ export async function load(apex) {
 
 export function queriesPage() {
   const names = [...counts.names].sort((a, b) => b[1] - a[1]).slice(0, 50);
-  return h('section', { key: 'asked' }, loadError(counts.why),
-    h('div.charts', null, chart(t.queries, [{ name: nodeName(state.session?.node ?? ''), values: counts.past }], (n) => number(Math.round(n * 10) / 10), { every: interval })),
-    names.length > 0 ? table('asked', t.queriedNames, [t.queriedNames, t.colType, t.queriesTab], names.map(([of, n]) => {
-      const cut = of.lastIndexOf(' ');
-      return row({ key: of }, displayName(of.slice(0, cut)), h('span.mono', null, of.slice(cut + 1)), [number(n), h('span.by', null, ` ${Math.round((100 * n) / counts.sum)} %`)]);
-    })) : isAdmin() ? emptyState(t.noQueries, t.queriesHelp) : h('p.muted', null, t.queryNamesHidden));
+  return h(
+    'section',
+    { key: 'asked' },
+    loadError(counts.why),
+    h(
+      'div.charts',
+      null,
+      chart(t.queries, [{ name: nodeName(state.session?.node ?? ''), values: counts.past }], (n) => number(Math.round(n * 10) / 10), {
+        every: interval,
+      }),
+    ),
+    names.length > 0
+      ? table(
+          'asked',
+          t.queriedNames,
+          [t.queriedNames, t.colType, t.queriesTab],
+          names.map(([of, n]) => {
+            const cut = of.lastIndexOf(' ');
+            return row({ key: of }, displayName(of.slice(0, cut)), h('span.mono', null, of.slice(cut + 1)), [
+              number(n),
+              h('span.by', null, ` ${Math.round((100 * n) / counts.sum)} %`),
+            ]);
+          }),
+        )
+      : isAdmin()
+        ? emptyState(t.noQueries, t.queriesHelp)
+        : h('p.muted', null, t.queryNamesHidden),
+  );
 }

@@ -17,16 +17,24 @@ export function recordHint(one) {
   const { row, type, view, parts } = one;
   if (one.why) return ['bad', one.why];
   if (view && row && !row.view) return ['warning', t.removedForOthers];
-  if ((type === 'POOL' || type === 'ALIAS') && ['A', 'AAAA'].some((kind) => siblingRecords(targetRRset(one).name, kind, view).length)) return ['warning', t.replacesAddresses];
+  if ((type === 'POOL' || type === 'ALIAS') && ['A', 'AAAA'].some((kind) => siblingRecords(targetRRset(one).name, kind, view).length))
+    return ['warning', t.replacesAddresses];
   if (type === NOTHING || (parts && fields.missingPart(type, parts) >= 0)) return ['', ''];
   const data = completeData(type, one.data, zone.apex);
   const notHost = hostError(type, data);
   if (notHost) return ['bad', t.dataErrors[notHost]];
-  const has = (/** @type {string} */ name, /** @type {string} */ kind) => [view, ''].some((of) => siblingRecords(name, kind, of).length > 0);
+  const has = (/** @type {string} */ name, /** @type {string} */ kind) =>
+    [view, ''].some((of) => siblingRecords(name, kind, of).length > 0);
   const odd = !dataError(type, data) && dataWarning(type, data, zone.apex, has);
   if (odd) return ['warning', t.dataWarnings[odd]];
   const have = siblingRecords(targetRRset(one).name, type, view);
-  const mail = type === 'TXT' && checkMailRecord(targetRRset(one).name, data, have.map((other) => other.data).filter((other) => other !== row?.now));
+  const mail =
+    type === 'TXT' &&
+    checkMailRecord(
+      targetRRset(one).name,
+      data,
+      have.map((other) => other.data).filter((other) => other !== row?.now),
+    );
   const all = have.length + (row ? 0 : 1);
   const ttlHint = have.length > 0 && all > 1 && parseTTL(one.ttl) !== have[0].ttl ? t.ttlAll(all) : '';
   if (mail) return [mail[0], `${mail[1]} ${ttlHint}`];

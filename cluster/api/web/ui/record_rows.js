@@ -44,7 +44,11 @@ function cachedRows(set) {
   let m = cache.get(set);
   if (!m) {
     const name = relativeName(set.name, zone.apex);
-    m = { name, text: `${name}\n${set.records.join('\n')}`.toLowerCase(), rows: set.records.map((data, i) => newRow(set, i, name, data, data, set.ttl, set.ttl, '')) };
+    m = {
+      name,
+      text: `${name}\n${set.records.join('\n')}`.toLowerCase(),
+      rows: set.records.map((data, i) => newRow(set, i, name, data, data, set.ttl, set.ttl, '')),
+    };
     if (set.comments) {
       m.rows[0].says = staged.commentTexts(set);
       m.text += `\n${m.rows[0].says.join('\n')}`.toLowerCase();
@@ -67,7 +71,23 @@ function cachedRows(set) {
  * @returns {Row}
  */
 function newRow(set, i, name, was, now, ttl, hadTTL, how) {
-  const one = { id: `${set.name} ${set.type} ${i}`, set, i, name, view: '', type: set.type, was, now, ttl, hadTTL, how, first: false, last: false, says: [], claim: claimOf(set, was) };
+  const one = {
+    id: `${set.name} ${set.type} ${i}`,
+    set,
+    i,
+    name,
+    view: '',
+    type: set.type,
+    was,
+    now,
+    ttl,
+    hadTTL,
+    how,
+    first: false,
+    last: false,
+    says: [],
+    claim: claimOf(set, was),
+  };
   if (set.type !== VIEW) return one;
   const had = was === null ? null : parseRecord(set, was);
   const has = now === null ? had : parseRecord(set, now);
@@ -83,7 +103,10 @@ export function findRows({ find, type, whom: view, onlyOwn, sort, descending }) 
   const wanted = JSON.stringify([zone.apex, zone.version, staged.version, find, type, view, onlyOwn, sort, descending, state.session?.may]);
   if (wanted === key) return rows;
   key = wanted;
-  const needle = find.trim().toLowerCase().replace(`.${zone.apex.replace(/\.$/, '')}`, ''); // search relative names
+  const needle = find
+    .trim()
+    .toLowerCase()
+    .replace(`.${zone.apex.replace(/\.$/, '')}`, ''); // search relative names
   const mine = staged.all(zone.apex);
   const touched = new Set(mine.map((e) => `${e.name.toLowerCase()} ${e.type}`));
   const [ofTypes, ofViews] = [new Set(), new Set()];
@@ -109,7 +132,13 @@ export function findRows({ find, type, whom: view, onlyOwn, sort, descending }) 
     const named = !needle || m.name.toLowerCase().includes(needle);
     for (const one of all) {
       if (forViews && ((type && one.type !== type) || (view && one.view !== view))) continue;
-      if (!named && !one.how && !`${one.now ?? ''} ${one.view} ${ownerName(one.claim)}`.toLowerCase().includes(needle) && !one.says.join('\n').toLowerCase().includes(needle)) continue;
+      if (
+        !named &&
+        !one.how &&
+        !`${one.now ?? ''} ${one.view} ${ownerName(one.claim)}`.toLowerCase().includes(needle) &&
+        !one.says.join('\n').toLowerCase().includes(needle)
+      )
+        continue;
       rows.push(one);
     }
   }

@@ -53,7 +53,8 @@ export async function searchRecords(text) {
 
 /** Repeats the search after a change. The results, the selection and the form stay until it is complete. */
 export async function refreshResults() {
-  if (loading) outdated = true; // restarting would never finish while changes keep arriving
+  if (loading)
+    outdated = true; // restarting would never finish while changes keep arriving
   else await loadResults();
 }
 
@@ -65,7 +66,9 @@ async function loadResults() {
   let hits = [];
   try {
     for (let after = ''; loading;) {
-      const got = await get(`/eider/v1/rrsets?limit=2000&${new URLSearchParams(view ? { type: VIEW, q: `${view} *` } : { q })}&after=${encodeURIComponent(after)}`);
+      const got = await get(
+        `/eider/v1/rrsets?limit=2000&${new URLSearchParams(view ? { type: VIEW, q: `${view} *` } : { q })}&after=${encodeURIComponent(after)}`,
+      );
       if (mine !== reading) return;
       hits = hits.concat(got.rrsets.filter((/** @type {FoundRRset} */ set) => !(set.secondary && isPlaceholder(set))).flatMap(hitsOf));
       after = got.next ?? '';
@@ -85,9 +88,16 @@ async function loadResults() {
 /** The matching records of an RRset: all of them if its name matches. @param {FoundRRset} set @returns {Hit[]} */
 function hitsOf(set) {
   const q = results.q.toLowerCase();
-  const all = set.records.map((record, i) => ({ set, i, id: `${set.zone} ${set.name} ${set.type} ${record}`, one: parseRecord(set, record) }));
+  const all = set.records.map((record, i) => ({
+    set,
+    i,
+    id: `${set.zone} ${set.name} ${set.type} ${record}`,
+    one: parseRecord(set, record),
+  }));
   if (results.view) return all.filter((hit) => hit.one.view === results.view);
-  return /[*?]/.test(q) || [set.name, ...staged.commentTexts(set)].some((text) => text.toLowerCase().includes(q)) ? all : all.filter(({ one }) => `${one.data} ${one.view}`.toLowerCase().includes(q));
+  return /[*?]/.test(q) || [set.name, ...staged.commentTexts(set)].some((text) => text.toLowerCase().includes(q))
+    ? all
+    : all.filter(({ one }) => `${one.data} ${one.view}`.toLowerCase().includes(q));
 }
 
 /** Whether the user can change the record here. @param {Hit} hit */
@@ -117,7 +127,11 @@ function stageHits(hits, becomes, ttl) {
       const data = which.has(i) ? becomes(one.data) : one.data;
       if (data !== null) records.add(formatRecord({ ...one, data, ttl: which.has(i) && ttl !== undefined ? ttl : one.ttl }).record);
     });
-    staged.stageSet(set.zone, { name: set.name, type: set.type, ttl: set.type === VIEW ? 0 : ttl ?? set.ttl, records: [...records] }, set);
+    staged.stageSet(
+      set.zone,
+      { name: set.name, type: set.type, ttl: set.type === VIEW ? 0 : (ttl ?? set.ttl), records: [...records] },
+      set,
+    );
   }
   announce(t.stagedIn(hits.length, new Set([...sets.keys()].map((set) => set.zone)).size));
   edit.picked.clear();
@@ -132,40 +146,95 @@ const changeHits = (hits, becomes, ttl) => void stageAndReview(() => afterProgre
  * @param {string} label
  * @param {import('./dom.js').Props} [props]
  */
-const field = (name, label, props) => h('label', { key: name }, h('span', null, label), h('input.mono', { name, value: edit[name], autocomplete: 'off', spellcheck: 'false', ...props, oninput: (/** @type {any} */ e) => {
-  edit[name] = e.target.value;
-  redraw();
-} }));
+const field = (name, label, props) =>
+  h(
+    'label',
+    { key: name },
+    h('span', null, label),
+    h('input.mono', {
+      name,
+      value: edit[name],
+      autocomplete: 'off',
+      spellcheck: 'false',
+      ...props,
+      oninput: (/** @type {any} */ e) => {
+        edit[name] = e.target.value;
+        redraw();
+      },
+    }),
+  );
 
 /** @param {Hit[]} picked */
 function bulkForm(picked) {
   const fits = edit.to.trim() && edit.to !== edit.from ? picked.filter(({ one }) => replaceText(one.data) !== one.data) : [];
   const wrong = fits.find(({ one }) => dataError(one.type, replaceText(one.data)));
   const seconds = parseTTL(edit.ttl);
-  return h('form.everywhere', { key: 'bulk', onsubmit: (/** @type {Event} */ e) => {
-    e.preventDefault();
-    if (fits.length && !wrong) changeHits(fits, replaceText);
-  } },
-  h('b', { key: 'n', role: 'status' }, t.selected(picked.length)),
-  field('from', t.replaceFrom), field('to', t.replaceTo, { 'aria-invalid': wrong ? 'true' : null }),
-  h('button.primary', { key: 'do', disabled: !fits.length || Boolean(wrong) }, t.replaceIn(fits.length, new Set(fits.map((hit) => hit.set.zone)).size)),
-  field('ttl', t.colTTL, { placeholder: '5m' }),
-  h('button', { key: 'set', type: 'button', disabled: !(seconds >= 0), onclick: () => changeHits(picked, (data) => data, seconds) }, t.setTTL),
-  h('button.danger', { key: 'gone', type: 'button', onclick: () => changeHits(picked, () => null) }, t.removeButton));
+  return h(
+    'form.everywhere',
+    {
+      key: 'bulk',
+      onsubmit: (/** @type {Event} */ e) => {
+        e.preventDefault();
+        if (fits.length && !wrong) changeHits(fits, replaceText);
+      },
+    },
+    h('b', { key: 'n', role: 'status' }, t.selected(picked.length)),
+    field('from', t.replaceFrom),
+    field('to', t.replaceTo, { 'aria-invalid': wrong ? 'true' : null }),
+    h(
+      'button.primary',
+      { key: 'do', disabled: !fits.length || Boolean(wrong) },
+      t.replaceIn(fits.length, new Set(fits.map((hit) => hit.set.zone)).size),
+    ),
+    field('ttl', t.colTTL, { placeholder: '5m' }),
+    h(
+      'button',
+      { key: 'set', type: 'button', disabled: !(seconds >= 0), onclick: () => changeHits(picked, (data) => data, seconds) },
+      t.setTTL,
+    ),
+    h('button.danger', { key: 'gone', type: 'button', onclick: () => changeHits(picked, () => null) }, t.removeButton),
+  );
 }
 
 /** @param {Hit} hit @param {number} at */
 function hitRow(hit, at) {
   const { set, i, id, one } = hit;
   const name = displayName(set.name);
-  return h('tr.first', { key: id, role: 'row', 'data-row': at, 'aria-rowindex': at + 2 },
-    h('td.pick', { role: 'cell' }, isEditable(hit) && h('input', { type: 'checkbox', 'aria-label': t.select(`${name} ${one.type}${one.view && `, ${t.inView(one.view)}`}`), checked: edit.picked.has(id), onchange: (/** @type {any} */ e) => {
-      if (e.target.checked) edit.picked.add(id);
-      else edit.picked.delete(id);
-      redraw();
-    } })),
-    h('th', { role: 'rowheader', scope: 'row' }, h('a', { href: `${zoneLink(set.zone)}?${encodeURIComponent(relativeName(set.name, set.zone))}` }, name)),
-    h('td.mono.type', { role: 'cell' }, one.type), h('td.mono', { role: 'cell' }, shortTTL(one.ttl)), h('td.mono.data', { role: 'cell' }, unescapeBytes(one.data), viewLabel(one.view), h('span.claim', null, claimCell(claimOf(set, set.records[i]))), staged.entryOf(set.zone, set) && h('em', null, t.isStaged), i === 0 && staged.commentTexts(set).map((text, n) => h('small.said', { key: `said ${n}` }, text))));
+  return h(
+    'tr.first',
+    { key: id, role: 'row', 'data-row': at, 'aria-rowindex': at + 2 },
+    h(
+      'td.pick',
+      { role: 'cell' },
+      isEditable(hit) &&
+        h('input', {
+          type: 'checkbox',
+          'aria-label': t.select(`${name} ${one.type}${one.view && `, ${t.inView(one.view)}`}`),
+          checked: edit.picked.has(id),
+          onchange: (/** @type {any} */ e) => {
+            if (e.target.checked) edit.picked.add(id);
+            else edit.picked.delete(id);
+            redraw();
+          },
+        }),
+    ),
+    h(
+      'th',
+      { role: 'rowheader', scope: 'row' },
+      h('a', { href: `${zoneLink(set.zone)}?${encodeURIComponent(relativeName(set.name, set.zone))}` }, name),
+    ),
+    h('td.mono.type', { role: 'cell' }, one.type),
+    h('td.mono', { role: 'cell' }, shortTTL(one.ttl)),
+    h(
+      'td.mono.data',
+      { role: 'cell' },
+      unescapeBytes(one.data),
+      viewLabel(one.view),
+      h('span.claim', null, claimCell(claimOf(set, set.records[i]))),
+      staged.entryOf(set.zone, set) && h('em', null, t.isStaged),
+      i === 0 && staged.commentTexts(set).map((text, n) => h('small.said', { key: `said ${n}` }, text)),
+    ),
+  );
 }
 
 /** The search results and the form for bulk changes. */
@@ -175,16 +244,44 @@ export function resultsSection() {
   const can = hits.filter(isEditable);
   const picked = can.filter((hit) => edit.picked.has(hit.id));
   const { from, to, above, below } = longTable.visibleRange(hits.length);
-  const all = h('input', { type: 'checkbox', 'aria-label': t.selectAll, checked: can.length > 0 && picked.length === can.length, indeterminate: picked.length > 0 && picked.length < can.length, disabled: !can.length, onchange: (/** @type {any} */ e) => {
-    const chosen = e.target.checked ? can : [];
-    afterProgress(chosen.length, () => {
-      edit.picked = new Set(chosen.map((hit) => hit.id));
-      redraw();
-    });
-  } });
-  return h('section', { key: 'found' }, h('h2', null, t.recordsFound), h('p.muted', { role: 'status' }, t.foundIn(number(hits.length), new Set(hits.map((hit) => hit.set.zone)).size, !done)),
-    loadError(why), picked.length > 0 && bulkForm(picked),
-    hits.length > 0 && h('table.list.found', { role: 'table', 'aria-label': t.recordsFound, 'aria-rowcount': hits.length + 1, mounted: (/** @type {HTMLElement} */ el) => (longTable.table = el) },
-      tableHead([t.colName, t.colType, t.colTTL, t.colData], all),
-      spacer('above', above), h('tbody', { key: 'rows', role: 'rowgroup' }, hits.slice(from, to).map((hit, i) => hitRow(hit, from + i))), spacer('below', below)));
+  const all = h('input', {
+    type: 'checkbox',
+    'aria-label': t.selectAll,
+    checked: can.length > 0 && picked.length === can.length,
+    indeterminate: picked.length > 0 && picked.length < can.length,
+    disabled: !can.length,
+    onchange: (/** @type {any} */ e) => {
+      const chosen = e.target.checked ? can : [];
+      afterProgress(chosen.length, () => {
+        edit.picked = new Set(chosen.map((hit) => hit.id));
+        redraw();
+      });
+    },
+  });
+  return h(
+    'section',
+    { key: 'found' },
+    h('h2', null, t.recordsFound),
+    h('p.muted', { role: 'status' }, t.foundIn(number(hits.length), new Set(hits.map((hit) => hit.set.zone)).size, !done)),
+    loadError(why),
+    picked.length > 0 && bulkForm(picked),
+    hits.length > 0 &&
+      h(
+        'table.list.found',
+        {
+          role: 'table',
+          'aria-label': t.recordsFound,
+          'aria-rowcount': hits.length + 1,
+          mounted: (/** @type {HTMLElement} */ el) => (longTable.table = el),
+        },
+        tableHead([t.colName, t.colType, t.colTTL, t.colData], all),
+        spacer('above', above),
+        h(
+          'tbody',
+          { key: 'rows', role: 'rowgroup' },
+          hits.slice(from, to).map((hit, i) => hitRow(hit, from + i)),
+        ),
+        spacer('below', below),
+      ),
+  );
 }

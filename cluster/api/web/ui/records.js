@@ -27,15 +27,29 @@ import { zoneLink } from './zones.js';
 /** @typedef {import('./record_rows.js').Row} Row */
 
 const noFilter = { find: '', type: '', whom: '', onlyOwn: false };
-const view = { ...noFilter, sort: /** @type {import('./record_rows.js').Column} */ ('name'), descending: false, /** The row where a range starts. */ anchor: '', ttl: '', pulled: '', doing: '', picked: /** @type {Set<string>} */ (new Set()), /** Incremented when the selection changes. */ picks: 0 };
+const view = {
+  ...noFilter,
+  sort: /** @type {import('./record_rows.js').Column} */ ('name'),
+  descending: false,
+  /** The row where a range starts. */ anchor: '',
+  ttl: '',
+  pulled: '',
+  doing: '',
+  picked: /** @type {Set<string>} */ (new Set()),
+  /** Incremented when the selection changes. */ picks: 0,
+};
 /** The filter of the shown rows. In a large zone, it follows the controls once progress is shown. */
 let applied = { ...view };
 const toolbarHeight = 56; // px, as in ui.css
 const longTable = new LongTable(redraw);
-addEventListener('scroll', () => {
-  longTable.onScroll();
-  markPinned();
-}, { passive: true });
+addEventListener(
+  'scroll',
+  () => {
+    longTable.onScroll();
+    markPinned();
+  },
+  { passive: true },
+);
 addEventListener('resize', () => longTable.onScroll(), { passive: true });
 
 setRevealRow((id) => {
@@ -59,7 +73,8 @@ export function reset(find) {
 }
 
 /** The error of the last zone transfer, if it failed. */
-const transferProblem = () => shortError((state.cluster?.needs ?? []).find((need) => need.includes(`transfer of zone ${zone.apex} failed`)) ?? '');
+const transferProblem = () =>
+  shortError((state.cluster?.needs ?? []).find((need) => need.includes(`transfer of zone ${zone.apex} failed`)) ?? '');
 
 /** Requests a zone transfer from the primaries and shows the result. */
 async function refreshZone() {
@@ -106,22 +121,53 @@ function selected(rows) {
 const isFiltered = () => Boolean(applied.find || applied.type || applied.whom || applied.onlyOwn);
 
 /** @param {'type' | 'whom'} name @param {string} label @param {string[][]} options */
-const filter = (name, label, options) => h('label.filter', { key: name }, h('span.sr', null, label),
-  h('select', { value: view[name], onchange: (/** @type {any} */ e) => setFilter({ [name]: e.target.value }) }, options.map(([value, text]) => h('option', { value }, text))));
+const filter = (name, label, options) =>
+  h(
+    'label.filter',
+    { key: name },
+    h('span.sr', null, label),
+    h(
+      'select',
+      { value: view[name], onchange: (/** @type {any} */ e) => setFilter({ [name]: e.target.value }) },
+      options.map(([value, text]) => h('option', { value }, text)),
+    ),
+  );
 
 /** @param {Row[]} rows */
 function toolbar(rows) {
   const { picked } = selected(rows);
   const name = h('b.zone-name', { key: 'zone', 'aria-hidden': 'true' }, displayName(zone.apex));
   if (picked.length) return h('div.tools.sticky', { key: 'tools' }, name, bulkActions(picked));
-  return h('div.tools.sticky', { key: 'tools' }, name,
+  return h(
+    'div.tools.sticky',
+    { key: 'tools' },
+    name,
     searchField(hasClaims ? t.recordsFindOwner : t.recordsFind, view.find, (find) => setFilter({ find })),
     filter('type', t.typeFilter, [['', t.allTypes], ...types.map((type) => [type, type])]),
-    (views.length > 0 || view.whom) && filter('whom', t.viewFilter, [['', t.allViews], [noView, t.forEverybody], ...views.map((name) => [name, capitalize(t.inView(name))])]),
-    isRestricted() && mayEdit() && h('label.check', { key: 'own' }, h('input', { type: 'checkbox', name: 'own', checked: view.onlyOwn, onchange: (/** @type {any} */ e) => setFilter({ onlyOwn: e.target.checked }) }), t.onlyOwn),
+    (views.length > 0 || view.whom) &&
+      filter('whom', t.viewFilter, [
+        ['', t.allViews],
+        [noView, t.forEverybody],
+        ...views.map((name) => [name, capitalize(t.inView(name))]),
+      ]),
+    isRestricted() &&
+      mayEdit() &&
+      h(
+        'label.check',
+        { key: 'own' },
+        h('input', {
+          type: 'checkbox',
+          name: 'own',
+          checked: view.onlyOwn,
+          onchange: (/** @type {any} */ e) => setFilter({ onlyOwn: e.target.checked }),
+        }),
+        t.onlyOwn,
+      ),
     h('p.count', { role: 'status' }, t.recordsCount(isFiltered() ? rows.length : total, !zone.done)),
     mayEdit() && isAdmin() && h('button.quiet.text', { type: 'button', onclick: () => openText(rows, isFiltered()) }, t.asText),
-    mayEdit() && h('button', { type: 'button', id: 'add', class: editing ? '' : 'primary', onclick: () => startEdit(null) }, icon('add'), t.addRecord));
+    mayEdit() &&
+      h('button', { type: 'button', id: 'add', class: editing ? '' : 'primary', onclick: () => startEdit(null) }, icon('add'), t.addRecord),
+  );
 }
 
 /**
@@ -154,33 +200,65 @@ function bulkActions(picked) {
     view.ttl = view.doing = '';
   };
   /** @param {Row[]} rows @param {number | null} ttl */
-  const stage = (rows, ttl) => view.doing || saving || stageAndReview(async () => {
-    await stageAll(rows, ttl, (n) => {
-      view.doing = t.doneOf(n, rows.length);
+  const stage = (rows, ttl) =>
+    view.doing ||
+    saving ||
+    stageAndReview(async () => {
+      await stageAll(rows, ttl, (n) => {
+        view.doing = t.doneOf(n, rows.length);
+        redraw();
+      });
+      done();
       redraw();
     });
-    done();
-    redraw();
-  });
   const seconds = parseTTL(view.ttl);
-  return h('form.bulk', { onsubmit: (/** @type {Event} */ e) => {
-    e.preventDefault();
-    if (!(seconds >= 0)) return;
-    stage(picked, seconds);
-  } },
-  h('b', { role: 'status' }, view.doing || t.selected(picked.length)),
-  h('label', null, t.colTTL, h('input.mono', { value: view.ttl, placeholder: '5m', autocomplete: 'off', oninput: (/** @type {any} */ e) => {
-    view.ttl = e.target.value;
-    redraw();
-  } })),
-  h('button', { disabled: !(seconds >= 0) }, t.setTTL),
-  h('button.danger', { type: 'button', onclick: () => {
-    stage([...picked].reverse(), null); // new records are identified by position, so the last one goes first
-  } }, t.removeButton),
-  h('button.quiet', { type: 'button', onclick: () => {
-    done();
-    redraw();
-  } }, t.clearPicked));
+  return h(
+    'form.bulk',
+    {
+      onsubmit: (/** @type {Event} */ e) => {
+        e.preventDefault();
+        if (!(seconds >= 0)) return;
+        stage(picked, seconds);
+      },
+    },
+    h('b', { role: 'status' }, view.doing || t.selected(picked.length)),
+    h(
+      'label',
+      null,
+      t.colTTL,
+      h('input.mono', {
+        value: view.ttl,
+        placeholder: '5m',
+        autocomplete: 'off',
+        oninput: (/** @type {any} */ e) => {
+          view.ttl = e.target.value;
+          redraw();
+        },
+      }),
+    ),
+    h('button', { disabled: !(seconds >= 0) }, t.setTTL),
+    h(
+      'button.danger',
+      {
+        type: 'button',
+        onclick: () => {
+          stage([...picked].reverse(), null); // new records are identified by position, so the last one goes first
+        },
+      },
+      t.removeButton,
+    ),
+    h(
+      'button.quiet',
+      {
+        type: 'button',
+        onclick: () => {
+          done();
+          redraw();
+        },
+      },
+      t.clearPicked,
+    ),
+  );
 }
 
 /** Selects or deselects a row; with Shift, all rows since the previous click. @param {number} at @param {MouseEvent} event */
@@ -202,24 +280,85 @@ function recordRow(row, at) {
   const what = describeRow(row);
   const entry = row.how && staged.entryOf(zone.apex, row.set);
   const fixed = row.set.type === 'SOA';
-  return h('tr', { key: row.id, role: 'row', class: `${row.how} ${row.first ? 'first' : ''} ${row.last ? 'last' : ''}`, 'data-row': at, 'aria-rowindex': at + 2 },
-    h('td.pick', { role: 'cell' }, mayEdit(row.set) && !fixed && h('input', { type: 'checkbox', 'aria-label': t.select(what), checked: view.picked.has(row.id), onclick: (/** @type {MouseEvent} */ e) => selectRow(at, e) })),
-    h('th', { role: 'rowheader', scope: 'row' }, toUnicode(row.name), row.first && asciiIfDifferent(row.name) && h('small.mono', null, ` ${row.name}`)),
+  return h(
+    'tr',
+    {
+      key: row.id,
+      role: 'row',
+      class: `${row.how} ${row.first ? 'first' : ''} ${row.last ? 'last' : ''}`,
+      'data-row': at,
+      'aria-rowindex': at + 2,
+    },
+    h(
+      'td.pick',
+      { role: 'cell' },
+      mayEdit(row.set) &&
+        !fixed &&
+        h('input', {
+          type: 'checkbox',
+          'aria-label': t.select(what),
+          checked: view.picked.has(row.id),
+          onclick: (/** @type {MouseEvent} */ e) => selectRow(at, e),
+        }),
+    ),
+    h(
+      'th',
+      { role: 'rowheader', scope: 'row' },
+      toUnicode(row.name),
+      row.first && asciiIfDifferent(row.name) && h('small.mono', null, ` ${row.name}`),
+    ),
     h('td.type.mono', { role: 'cell' }, row.type),
-    h('td.ttl.mono', { role: 'cell' }, row.how === 'edited' && row.ttl !== row.hadTTL && h('del', null, shortTTL(row.hadTTL)), shortTTL(row.how === 'removed' ? row.hadTTL : row.ttl)),
-    h('td.data.mono', { role: 'cell' }, row.was !== null && row.was !== row.now && h('del', null, unescapeBytes(row.was)), row.type === NOTHING && row.how !== 'removed' ? h('i', null, t.noRecordsInView) : unescapeBytes(row.now ?? ''), viewLabel(row.view), row.how && h('em', null, t[row.how]), row.says.map((text, i) => h('small.said', { key: `said ${i}` }, text)), row.set.answered && !row.how && h('small.said', { key: 'answered' }, t.answeredNow(row.set.answered))),
-    hasClaims && h('td.owner', { key: 'owner', role: 'cell' }, row.claim?.owned_by && h('span.unit', null, `${t.colOwner} `), claimCell(row.claim)),
-    h('td.do', { role: 'cell' }, row.how !== 'added' && iconButton('history', t.whoChangedRecord(what), () => (location.hash = `${zoneLink(zone.apex)}/history?${encodeURIComponent(`${relativeName(row.set.name, zone.apex)} ${row.set.type}`)}`), { key: 'history' }), mayEdit(row.set) && [
-      entry && iconButton('undo', t.undo(what), () => staged.unstage(entry, row.i), { key: 'undo' }),
-      row.how !== 'removed' && iconButton('edit', t.edit(what), () => startEdit(row), { key: 'edit', 'data-edit': row.id }),
-      !row.how && !fixed && iconButton('remove', t.remove(what), () => stageRemoval(row), { key: 'remove' })]));
+    h(
+      'td.ttl.mono',
+      { role: 'cell' },
+      row.how === 'edited' && row.ttl !== row.hadTTL && h('del', null, shortTTL(row.hadTTL)),
+      shortTTL(row.how === 'removed' ? row.hadTTL : row.ttl),
+    ),
+    h(
+      'td.data.mono',
+      { role: 'cell' },
+      row.was !== null && row.was !== row.now && h('del', null, unescapeBytes(row.was)),
+      row.type === NOTHING && row.how !== 'removed' ? h('i', null, t.noRecordsInView) : unescapeBytes(row.now ?? ''),
+      viewLabel(row.view),
+      row.how && h('em', null, t[row.how]),
+      row.says.map((text, i) => h('small.said', { key: `said ${i}` }, text)),
+      row.set.answered && !row.how && h('small.said', { key: 'answered' }, t.answeredNow(row.set.answered)),
+    ),
+    hasClaims &&
+      h('td.owner', { key: 'owner', role: 'cell' }, row.claim?.owned_by && h('span.unit', null, `${t.colOwner} `), claimCell(row.claim)),
+    h(
+      'td.do',
+      { role: 'cell' },
+      row.how !== 'added' &&
+        iconButton(
+          'history',
+          t.whoChangedRecord(what),
+          () =>
+            (location.hash = `${zoneLink(zone.apex)}/history?${encodeURIComponent(`${relativeName(row.set.name, zone.apex)} ${row.set.type}`)}`),
+          { key: 'history' },
+        ),
+      mayEdit(row.set) && [
+        entry && iconButton('undo', t.undo(what), () => staged.unstage(entry, row.i), { key: 'undo' }),
+        row.how !== 'removed' && iconButton('edit', t.edit(what), () => startEdit(row), { key: 'edit', 'data-edit': row.id }),
+        !row.how && !fixed && iconButton('remove', t.remove(what), () => stageRemoval(row), { key: 'remove' }),
+      ],
+    ),
+  );
 }
 
 /** @param {import('./record_rows.js').Column} sort @param {string} title */
 function columnHeader(sort, title) {
   const isSorted = applied.sort === sort;
-  return h('th', { key: sort, role: 'columnheader', scope: 'col', 'aria-sort': isSorted && (applied.descending ? 'descending' : 'ascending') },
-    h('button.sort', { type: 'button', title: t.sortBy(title), onclick: () => setFilter({ sort, descending: isSorted && !view.descending }) }, title, icon('up')));
+  return h(
+    'th',
+    { key: sort, role: 'columnheader', scope: 'col', 'aria-sort': isSorted && (applied.descending ? 'descending' : 'ascending') },
+    h(
+      'button.sort',
+      { type: 'button', title: t.sortBy(title), onclick: () => setFilter({ sort, descending: isSorted && !view.descending }) },
+      title,
+      icon('up'),
+    ),
+  );
 }
 
 /** @param {Row[]} rows */
@@ -229,22 +368,51 @@ function table(rows) {
   if (editing && !editing.row) shown.push(editorRow());
   for (let i = from; i < to; i++) shown.push(editing?.row?.id === rows[i].id ? editorRow(i) : recordRow(rows[i], i));
   if (hasClaims) reloadIfExpired(rows.slice(from, to));
-  return h('table.records', { role: 'table', 'aria-label': t.records, 'aria-rowcount': rows.length + 1, mounted: (/** @type {HTMLElement} */ el) => (longTable.table = el) },
-    h('thead', { role: 'rowgroup' }, h('tr', { role: 'row' },
-      h('th.pick', { role: 'columnheader' }, mayEdit() ? h('input', { type: 'checkbox', 'aria-label': t.selectAll, checked: selected(rows).all, onchange: (/** @type {any} */ e) => {
-        const chosen = e.target.checked ? rows : [];
-        afterProgress(chosen.length, () => {
-          view.picked = new Set(chosen.filter(pickable).map((r) => r.id));
-          view.picks++;
-          redraw();
-        });
-      } }) : h('span.sr', null, t.select(''))),
-      columnHeader('name', t.colName), columnHeader('type', t.colType), columnHeader('ttl', t.colTTL), columnHeader('data', t.colData),
-      hasClaims && h('th.owner', { key: 'owner', role: 'columnheader', scope: 'col' }, t.colOwner),
-      h('th.actions', { role: 'columnheader' }, h('span.sr', null, t.colActions)))),
+  return h(
+    'table.records',
+    {
+      role: 'table',
+      'aria-label': t.records,
+      'aria-rowcount': rows.length + 1,
+      mounted: (/** @type {HTMLElement} */ el) => (longTable.table = el),
+    },
+    h(
+      'thead',
+      { role: 'rowgroup' },
+      h(
+        'tr',
+        { role: 'row' },
+        h(
+          'th.pick',
+          { role: 'columnheader' },
+          mayEdit()
+            ? h('input', {
+                type: 'checkbox',
+                'aria-label': t.selectAll,
+                checked: selected(rows).all,
+                onchange: (/** @type {any} */ e) => {
+                  const chosen = e.target.checked ? rows : [];
+                  afterProgress(chosen.length, () => {
+                    view.picked = new Set(chosen.filter(pickable).map((r) => r.id));
+                    view.picks++;
+                    redraw();
+                  });
+                },
+              })
+            : h('span.sr', null, t.select('')),
+        ),
+        columnHeader('name', t.colName),
+        columnHeader('type', t.colType),
+        columnHeader('ttl', t.colTTL),
+        columnHeader('data', t.colData),
+        hasClaims && h('th.owner', { key: 'owner', role: 'columnheader', scope: 'col' }, t.colOwner),
+        h('th.actions', { role: 'columnheader' }, h('span.sr', null, t.colActions)),
+      ),
+    ),
     spacer('above', above),
     h('tbody', { key: 'rows', role: 'rowgroup' }, shown),
-    spacer('below', below));
+    spacer('below', below),
+  );
 }
 
 /** Measures the row heights after rendering. */
@@ -260,19 +428,51 @@ function markPinned() {
 }
 
 /** @param {Row[]} rows */
-const list = (rows) => (rows.length > 0 || editing ? table(rows) : zone.done && isFiltered() && emptyState(t.nothingFound, t.nothingFoundHow, h('button', { type: 'button', onclick: () => setFilter(noFilter) }, t.clearSearch)));
+const list = (rows) =>
+  rows.length > 0 || editing
+    ? table(rows)
+    : zone.done &&
+      isFiltered() &&
+      emptyState(t.nothingFound, t.nothingFoundHow, h('button', { type: 'button', onclick: () => setFilter(noFilter) }, t.clearSearch));
 
 export function recordsPage() {
   const rows = currentRows();
   if (zone.why && !zone.sets.length) return loadError(zone.why);
-  const bareZone = zone.done && !isFiltered() && !editing && total > 0 && zone.sets.every((s) => s.type === 'SOA' || s.type === 'NS') && !staged.all(zone.apex).length;
-  return h('section', { key: `records ${zone.apex}` },
+  const bareZone =
+    zone.done &&
+    !isFiltered() &&
+    !editing &&
+    total > 0 &&
+    zone.sets.every((s) => s.type === 'SOA' || s.type === 'NS') &&
+    !staged.all(zone.apex).length;
+  return h(
+    'section',
+    { key: `records ${zone.apex}` },
     loadError(zone.why),
-    zone.secondary && h('div.notice', { key: 'pulled' }, h('p', null, h('b', null, t.isSecondary), ' ', t.isSecondaryHelp), h('p', null, transferProblem()),
-      isAdmin() && h('div.acts', null, h('button', { type: 'button', onclick: refreshZone }, t.refreshNow), h('span', { role: 'status' }, view.pulled))),
+    zone.secondary &&
+      h(
+        'div.notice',
+        { key: 'pulled' },
+        h('p', null, h('b', null, t.isSecondary), ' ', t.isSecondaryHelp),
+        h('p', null, transferProblem()),
+        isAdmin() &&
+          h(
+            'div.acts',
+            null,
+            h('button', { type: 'button', onclick: refreshZone }, t.refreshNow),
+            h('span', { role: 'status' }, view.pulled),
+          ),
+      ),
     ...(zone.done && !zone.sets.length ? [] : [disabledSection(), toolbar(rows), list(rows)]),
-    bareZone && isAdmin() && mayEdit() && emptyState(t.onlyServers, t.onlyServersHow,
-      h('button', { type: 'button', onclick: () => startEdit(null) }, t.addRecord),
-      h('button', { type: 'button', onclick: () => openImport(zone.apex) }, t.paste),
-      h('a.button', { href: `${zoneLink(zone.apex)}/delegation` }, t.setUpDelegation)));
+    bareZone &&
+      isAdmin() &&
+      mayEdit() &&
+      emptyState(
+        t.onlyServers,
+        t.onlyServersHow,
+        h('button', { type: 'button', onclick: () => startEdit(null) }, t.addRecord),
+        h('button', { type: 'button', onclick: () => openImport(zone.apex) }, t.paste),
+        h('a.button', { href: `${zoneLink(zone.apex)}/delegation` }, t.setUpDelegation),
+      ),
+  );
 }

@@ -57,22 +57,37 @@ export function changeTray() {
   const n = staged.batching ? 0 : staged.total();
   if (saving) return h('div.tray', { key: 'saving', role: 'status' }, h('p', null, commit.step === 'retry' ? t.retrying : t.saving));
   if (n > 0) {
-    return h('div.tray', { key: 'tray', role: 'region', 'aria-label': t.review }, h('p', null, h('b', null, t.staged(n)), ` ${t.stagedMore}`),
+    return h(
+      'div.tray',
+      { key: 'tray', role: 'region', 'aria-label': t.review },
+      h('p', null, h('b', null, t.staged(n)), ` ${t.stagedMore}`),
       h('button.quiet', { type: 'button', onclick: () => confirmDiscard(() => announce(t.discarded)) }, t.discard),
-      h('button.primary', { type: 'button', onclick: openReview }, t.review, ' ', h('kbd', { 'aria-hidden': 'true' }, `${ctrlKey} \u23ce`)));
+      h('button.primary', { type: 'button', onclick: openReview }, t.review, ' ', h('kbd', { 'aria-hidden': 'true' }, `${ctrlKey} \u23ce`)),
+    );
   }
   const { done } = commit;
   if (!done) return null;
   const nodes = servingNodes();
   const late = nodes.filter((node) => node.role === 'unreachable' || node.applied < done.index).map((node) => node.id);
   const waits = nodes.some((node) => node.role !== 'unreachable' && node.applied < done.index);
-  return h('div.tray', { key: 'done', role: 'region', 'aria-label': t.committed(done.n) },
-    h('p', null, h('b', null, t.committed(done.n)), ` ${t.toZones(done.zones)}`, done.serials && ` ${t.asSerial} ${done.serials}`, `, ${waits ? t.replicating : late.length ? t.servedSome(late) : t.servedByAll}`),
-    done.changes.length > 0 && h('button.quiet', { type: 'button', onclick: () => undoCommit(done.changes, () => reloadEntries(done.entries)) }, t.undoAll),
+  return h(
+    'div.tray',
+    { key: 'done', role: 'region', 'aria-label': t.committed(done.n) },
+    h(
+      'p',
+      null,
+      h('b', null, t.committed(done.n)),
+      ` ${t.toZones(done.zones)}`,
+      done.serials && ` ${t.asSerial} ${done.serials}`,
+      `, ${waits ? t.replicating : late.length ? t.servedSome(late) : t.servedByAll}`,
+    ),
+    done.changes.length > 0 &&
+      h('button.quiet', { type: 'button', onclick: () => undoCommit(done.changes, () => reloadEntries(done.entries)) }, t.undoAll),
     iconButton('close', t.close, () => {
       commit.done = null;
       redraw();
-    }));
+    }),
+  );
 }
 
 /** Hides the result of the last commit. */
@@ -102,13 +117,30 @@ async function followResult(done) {
 export function confirmDiscard(then) {
   const n = staged.total();
   if (!n) return then();
-  showDialog(() => dialog(t.discardAsk(n), { key: 'discard', focus: 'footer button' }, h('p', null, t.discardMore),
-    h('footer', null, h('button', { type: 'button', onclick: () => showDialog(null) }, t.cancel),
-      h('button.danger', { type: 'button', onclick: () => {
-        staged.discard(staged.all());
-        showDialog(null);
-        then();
-      } }, t.discard))));
+  showDialog(() =>
+    dialog(
+      t.discardAsk(n),
+      { key: 'discard', focus: 'footer button' },
+      h('p', null, t.discardMore),
+      h(
+        'footer',
+        null,
+        h('button', { type: 'button', onclick: () => showDialog(null) }, t.cancel),
+        h(
+          'button.danger',
+          {
+            type: 'button',
+            onclick: () => {
+              staged.discard(staged.all());
+              showDialog(null);
+              then();
+            },
+          },
+          t.discard,
+        ),
+      ),
+    ),
+  );
 }
 
 /** Removes an RRset from the staged changes. @param {Entry} e */
@@ -120,7 +152,10 @@ async function dropEntry(e) {
 
 /** Shows the current records of committed entries. @param {Entry[]} entries */
 async function reloadEntries(entries) {
-  await reloadRRsets(zone.apex, entries.filter((e) => e.zone === zone.apex)).catch(() => undefined);
+  await reloadRRsets(
+    zone.apex,
+    entries.filter((e) => e.zone === zone.apex),
+  ).catch(() => undefined);
   if (state.route.page === 'zones' && !state.route.zone) refreshResults();
 }
 
@@ -185,7 +220,11 @@ async function checkChange() {
   const parts = staged.split(all, maxRRsets);
   for (let i = 0, checked = 0; i < parts.length && mine === currentCheck;) {
     try {
-      addToPreview(preview, parts[i], await requestJSON('POST', `/eider/v1/changes?dry_run=1${commit.force ? '&force=1' : ''}`, staged.buildRequest(parts[i])));
+      addToPreview(
+        preview,
+        parts[i],
+        await requestJSON('POST', `/eider/v1/changes?dry_run=1${commit.force ? '&force=1' : ''}`, staged.buildRequest(parts[i])),
+      );
       checked += parts[i++].length;
       if (parts.length > 1) commit.progress = t.doneOf(checked, all.length);
       if (i === parts.length && mine === currentCheck) Object.assign(commit, { ok: true, step: '', preview, parts, progress: '' });
@@ -223,7 +262,10 @@ function addToPreview(preview, part, got) {
 /** Commits one transaction, and retries while there is no leader. @param {Entry[]} part */
 async function sendPart(part) {
   const body = { ...staged.buildRequest(part), reason: commit.reason.trim() };
-  const query = new URLSearchParams({ ...(commit.force && { force: '1' }), ...(commit.trial && commit.parts.length === 1 && { confirm: '10m' }) });
+  const query = new URLSearchParams({
+    ...(commit.force && { force: '1' }),
+    ...(commit.trial && commit.parts.length === 1 && { confirm: '10m' }),
+  });
   for (let attempt = 0; ; attempt++) {
     try {
       return await requestJSON('POST', `/eider/v1/changes?${query}`, body, { 'Idempotency-Key': staged.id });
@@ -258,7 +300,17 @@ async function commitChange() {
     if (got.status === 'OK') changes.push(got.diff[0]);
     if (i < parts.length - 1) staged.discard(part);
   }
-  await showCommitted({ n, index: got.index, serials: zones.length > 1 && parts.length > 1 ? '' : serials(got.zones), zones, entries: all, changes: changes.every((one) => one?.change) ? changes : [] }, parts[parts.length - 1]);
+  await showCommitted(
+    {
+      n,
+      index: got.index,
+      serials: zones.length > 1 && parts.length > 1 ? '' : serials(got.zones),
+      zones,
+      entries: all,
+      changes: changes.every((one) => one?.change) ? changes : [],
+    },
+    parts[parts.length - 1],
+  );
 }
 
 /** @param {NonNullable<typeof commit.done>} done @param {Entry[]} lastPart is shown as staged until the records are reloaded */
@@ -278,14 +330,24 @@ function errorsByRRset(errors, part) {
   return errors.map((text) => {
     const [, at, why] = /^(?:ops|expect)\[(\d+)\]: (.*)$/s.exec(text) ?? ['', '', text];
     const op = at ? ops[Number(at)] : undefined;
-    return { what: op ? `${withoutDot(op.name)} ${typeName(op.type)}` : '', why: shortError(op ? why.replace(`${op.name} ${op.type} `, '') : why) };
+    return {
+      what: op ? `${withoutDot(op.name)} ${typeName(op.type)}` : '',
+      why: shortError(op ? why.replace(`${op.name} ${op.type} `, '') : why),
+    };
   });
 }
 
 /** @param {Failure} e @param {Entry[]} part the entries of the failed request */
 function showFailure(e, part) {
   redraw();
-  Object.assign(commit, { step: '', ok: false, progress: '', why: e.message, guarded: Boolean(e.body?.rule), rrsetErrors: errorsByRRset(e.body?.errors ?? [], part) });
+  Object.assign(commit, {
+    step: '',
+    ok: false,
+    progress: '',
+    why: e.message,
+    guarded: Boolean(e.body?.rule),
+    rrsetErrors: errorsByRRset(e.body?.errors ?? [], part),
+  });
   commit.conflicts = [];
   for (const is of e.body?.now?.rrsets ?? []) {
     const entry = staged.all().find((one) => one.type === is.type && one.name.toLowerCase() === is.name.toLowerCase());
@@ -314,16 +376,42 @@ function conflictSection(c) {
   const mine = staged.remainingRecords(c.entry);
   const theirs = c.is.records;
   const had = c.entry.had?.records ?? [];
-  const both = [...theirs.filter((r) => mine.includes(r) || !had.includes(r)), ...mine.filter((r) => !theirs.includes(r) && !had.includes(r))]; // without the records that either side removed
+  const both = [
+    ...theirs.filter((r) => mine.includes(r) || !had.includes(r)),
+    ...mine.filter((r) => !theirs.includes(r) && !had.includes(r)),
+  ]; // without the records that either side removed
   const other = (/** @type {string[]} */ records) => records.length !== both.length || records.some((r) => !both.includes(r));
-  const list = (/** @type {string} */ head, /** @type {string[]} */ records) => h('div', { key: head }, h('h4', null, head), records.length ? records.map((r) => h('p.mono', null, c.entry.type === VIEW ? zoneFileLine('@', c.entry, r) : r)) : h('p', null, t.noRecords));
-  return h('section.conflict', { key: `${c.entry.name} ${c.entry.type}` },
-    h('h3', null, `${withoutDot(c.entry.name)} ${typeName(c.entry.type)}`, c.is.by && c.is.time && `, ${t.changedBy(userName(c.is.by), relativeTime(c.is.time))}`),
+  const list = (/** @type {string} */ head, /** @type {string[]} */ records) =>
+    h(
+      'div',
+      { key: head },
+      h('h4', null, head),
+      records.length
+        ? records.map((r) => h('p.mono', null, c.entry.type === VIEW ? zoneFileLine('@', c.entry, r) : r))
+        : h('p', null, t.noRecords),
+    );
+  return h(
+    'section.conflict',
+    { key: `${c.entry.name} ${c.entry.type}` },
+    h(
+      'h3',
+      null,
+      `${withoutDot(c.entry.name)} ${typeName(c.entry.type)}`,
+      c.is.by && c.is.time && `, ${t.changedBy(userName(c.is.by), relativeTime(c.is.time))}`,
+    ),
     h('div.versions', null, list(t.theirs, theirs), list(t.mine, mine)),
-    h('div.acts', null,
+    h(
+      'div.acts',
+      null,
       h('button', { type: 'button', onclick: () => resolveConflict(c, theirs) }, t.useTheirs),
       h('button', { type: 'button', onclick: () => resolveConflict(c, mine) }, t.useMine),
-      other(theirs) && other(mine) && c.entry.type !== 'CNAME' && c.entry.type !== 'SOA' && h('button', { type: 'button', onclick: () => resolveConflict(c, both) }, t.useBoth)));
+      other(theirs) &&
+        other(mine) &&
+        c.entry.type !== 'CNAME' &&
+        c.entry.type !== 'SOA' &&
+        h('button', { type: 'button', onclick: () => resolveConflict(c, both) }, t.useBoth),
+    ),
+  );
 }
 
 /** Whether a user signed in, not a token. */
@@ -338,11 +426,40 @@ function overrideGuard() {
 function checkStatus() {
   if (commit.step === 'retry') return h('p.checked', { role: 'status' }, t.retrying);
   if (commit.step === 'check') return h('p.checked', { role: 'status' }, `${t.checking} ${commit.progress}`);
-  if (commit.rrsetErrors.length) return h('div.notice.stop', { role: 'alert' }, h('b', null, t.refused), commit.rrsetErrors.map((f, i) => h('p', { key: `${i}` }, f.what && h('b.mono', null, f.what), ` ${f.why}`)));
-  if (commit.why) return h('div.notice.stop', { role: 'alert' }, h('p', null, h('b', null, t.refused), ' ', sentence(commit.why)), commit.guarded && isAdmin() && isUser() && h('button.danger', { type: 'button', onclick: overrideGuard }, overrideLabel(commit.why)));
+  if (commit.rrsetErrors.length)
+    return h(
+      'div.notice.stop',
+      { role: 'alert' },
+      h('b', null, t.refused),
+      commit.rrsetErrors.map((f, i) => h('p', { key: `${i}` }, f.what && h('b.mono', null, f.what), ` ${f.why}`)),
+    );
+  if (commit.why)
+    return h(
+      'div.notice.stop',
+      { role: 'alert' },
+      h('p', null, h('b', null, t.refused), ' ', sentence(commit.why)),
+      commit.guarded && isAdmin() && isUser() && h('button.danger', { type: 'button', onclick: overrideGuard }, overrideLabel(commit.why)),
+    );
   if (!canCommit()) return offlineNotice();
-  if (commit.preview?.notHosts.length) return h('div.notice.stop', { role: 'alert' }, h('b', null, t.wontResolve), commit.preview.notHosts.slice(0, maxUnchecked).map((text) => h('p', null, text)));
-  return commit.ok && h('p.checked', { role: 'status' }, h('i', { 'aria-hidden': 'true' }, '\u2713'), t.checked(state.cluster?.asked ?? ''), commit.parts.length === 1 && commit.preview?.zones.length ? [` ${t.asSerial} `, h('span.mono', { key: 'serials' }, serials(commit.preview.zones))] : null);
+  if (commit.preview?.notHosts.length)
+    return h(
+      'div.notice.stop',
+      { role: 'alert' },
+      h('b', null, t.wontResolve),
+      commit.preview.notHosts.slice(0, maxUnchecked).map((text) => h('p', null, text)),
+    );
+  return (
+    commit.ok &&
+    h(
+      'p.checked',
+      { role: 'status' },
+      h('i', { 'aria-hidden': 'true' }, '\u2713'),
+      t.checked(state.cluster?.asked ?? ''),
+      commit.parts.length === 1 && commit.preview?.zones.length
+        ? [` ${t.asSerial} `, h('span.mono', { key: 'serials' }, serials(commit.preview.zones))]
+        : null,
+    )
+  );
 }
 
 /** @param {{serial: number}[]} zones */
@@ -373,19 +490,41 @@ function changeList() {
     return [...out, more];
   }
   for (const entry of some) {
-    group(entry.name, [...(commit.preview.lines.get(rrsetKey(entry)) ?? []).map((l) => ({ sign: l.sign, name: relativeOwner(l.owner, entry.zone), ttl: shortTTL(l.ttl), type: l.type, data: l.rdata })), ...staged.commentLines(entry)]);
+    group(entry.name, [
+      ...(commit.preview.lines.get(rrsetKey(entry)) ?? []).map((l) => ({
+        sign: l.sign,
+        name: relativeOwner(l.owner, entry.zone),
+        ttl: shortTTL(l.ttl),
+        type: l.type,
+        data: l.rdata,
+      })),
+      ...staged.commentLines(entry),
+    ]);
     out.push(dropButton(entry));
   }
   return [...out, more];
 }
 
 /** Removes an RRset from the commit. @param {Entry} e */
-const dropButton = (e) => h('button.quiet.drop', { type: 'button', key: `drop ${e.zone} ${e.name} ${e.type}`, disabled: Boolean(commit.step), onclick: () => dropEntry(e) }, t.discardChange(`${relativeName(e.name, e.zone)} ${typeName(e.type)}`));
+const dropButton = (e) =>
+  h(
+    'button.quiet.drop',
+    { type: 'button', key: `drop ${e.zone} ${e.name} ${e.type}`, disabled: Boolean(commit.step), onclick: () => dropEntry(e) },
+    t.discardChange(`${relativeName(e.name, e.zone)} ${typeName(e.type)}`),
+  );
 
 /** New warnings of `eider zone check`. */
 function warningList() {
   const all = [...new Set(commit.preview?.warnings)];
-  return all.length > 0 && h('div.notice', { key: 'warned' }, h('b', null, t.warnings(all.length)), all.map((w) => h('p', { key: w }, sentence(w))));
+  return (
+    all.length > 0 &&
+    h(
+      'div.notice',
+      { key: 'warned' },
+      h('b', null, t.warnings(all.length)),
+      all.map((w) => h('p', { key: w }, sentence(w))),
+    )
+  );
 }
 
 /** Tells that earlier parts were committed before one failed. */
@@ -393,21 +532,67 @@ const partialNotice = () => !commit.step && commit.progress && h('p.bad', { key:
 
 function reviewDialog() {
   if (commit.conflicts.length) {
-    return dialog(t.reviewTitle(staged.total()), { key: 'review', class: 'review' },
-      h('p.notice', { role: 'alert' }, h('b', null, t.conflict), ' ', commit.progress || t.nothingCommitted, ' ', commit.interrupted ? t.chooseToCommit : t.chooseRecords),
-      h('div.diff', { tabindex: 0, role: 'group', 'aria-label': t.conflict }, commit.conflicts.map(conflictSection)));
+    return dialog(
+      t.reviewTitle(staged.total()),
+      { key: 'review', class: 'review' },
+      h(
+        'p.notice',
+        { role: 'alert' },
+        h('b', null, t.conflict),
+        ' ',
+        commit.progress || t.nothingCommitted,
+        ' ',
+        commit.interrupted ? t.chooseToCommit : t.chooseRecords,
+      ),
+      h('div.diff', { tabindex: 0, role: 'group', 'aria-label': t.conflict }, commit.conflicts.map(conflictSection)),
+    );
   }
-  return dialog(t.reviewTitle(staged.total()), { key: 'review', class: 'review' },
+  return dialog(
+    t.reviewTitle(staged.total()),
+    { key: 'review', class: 'review' },
     h('div.diff', { tabindex: 0, role: 'group', 'aria-label': t.review }, changeList()),
-    warningList(), partialNotice(), checkStatus(),
-    h('form.commit', { id: 'commit', onsubmit: (/** @type {Event} */ e) => {
-      e.preventDefault();
-      commitChange();
-    } },
-    h('label.reason', null, h('span', null, h('b', null, t.reason), ` ${t.reasonMore}`),
-      h('input', { value: commit.reason, placeholder: t.reasonHint, autocomplete: 'off', maxlength: 200, oninput: (/** @type {any} */ e) => (commit.reason = e.target.value) })),
-    commit.parts.length < 2 && h('label.check', null, h('input', { type: 'checkbox', checked: commit.trial, onchange: (/** @type {any} */ e) => (commit.trial = e.target.checked) }), ' ', t.undoUnlessConfirmed),
-    h('footer', null, h('p', null, commit.parts.length > 1 ? t.severalChanges(commit.parts.length) : t.oneChange),
-      h('button.primary', { disabled: Boolean(commit.step) || !commit.ok || !canCommit() }, isSending() ? `${t.committing} ${commit.progress}` : t.commitTo(staged.zones().map(displayName))))));
+    warningList(),
+    partialNotice(),
+    checkStatus(),
+    h(
+      'form.commit',
+      {
+        id: 'commit',
+        onsubmit: (/** @type {Event} */ e) => {
+          e.preventDefault();
+          commitChange();
+        },
+      },
+      h(
+        'label.reason',
+        null,
+        h('span', null, h('b', null, t.reason), ` ${t.reasonMore}`),
+        h('input', {
+          value: commit.reason,
+          placeholder: t.reasonHint,
+          autocomplete: 'off',
+          maxlength: 200,
+          oninput: (/** @type {any} */ e) => (commit.reason = e.target.value),
+        }),
+      ),
+      commit.parts.length < 2 &&
+        h(
+          'label.check',
+          null,
+          h('input', { type: 'checkbox', checked: commit.trial, onchange: (/** @type {any} */ e) => (commit.trial = e.target.checked) }),
+          ' ',
+          t.undoUnlessConfirmed,
+        ),
+      h(
+        'footer',
+        null,
+        h('p', null, commit.parts.length > 1 ? t.severalChanges(commit.parts.length) : t.oneChange),
+        h(
+          'button.primary',
+          { disabled: Boolean(commit.step) || !commit.ok || !canCommit() },
+          isSending() ? `${t.committing} ${commit.progress}` : t.commitTo(staged.zones().map(displayName)),
+        ),
+      ),
+    ),
+  );
 }
-

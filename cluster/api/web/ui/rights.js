@@ -43,7 +43,10 @@ function covers(r, set) {
  * @param {string} apex
  * @param {{name: string, type: string}} [set]
  */
-export const mayChange = (apex, set) => isAdmin() || (isRestricted() && (state.session?.may ?? []).some((r) => appliesToZone(r, apex) && (!set || (covers(r, set) && !(r.own && belongsToZone(apex, set))))));
+export const mayChange = (apex, set) =>
+  isAdmin() ||
+  (isRestricted() &&
+    (state.session?.may ?? []).some((r) => appliesToZone(r, apex) && (!set || (covers(r, set) && !(r.own && belongsToZone(apex, set))))));
 
 /** Whether no client can own an RRset. @param {string} apex @param {{name: string, type: string}} set */
 const belongsToZone = (apex, set) => set.type === 'SOA' || (set.type === 'NS' && set.name.toLowerCase() === apex.toLowerCase());
@@ -51,5 +54,23 @@ const belongsToZone = (apex, set) => set.type === 'SOA' || (set.type === 'NS' &&
 /** The names and types of a rule as text. @param {Rule} r */
 export function describeRule(r) {
   const [how, name] = ruleOwner(r);
-  return [how === 'any' ? t.everyName : how === 'subtree' ? t.andBelow(withoutDot(name)) : how === 'wildcard' ? t.allBelow(withoutDot(name)) : how === 'self' ? t.ownName : withoutDot(name), r.types?.length && `(${r.types.join(', ')})`].filter(Boolean).join(' ') + [r.own && t.ownRecordsOnly, r.shared && t.sharedNames, r.expires && t.ruleLease(r.expires)].map((text) => (text ? `, ${text}` : '')).join('');
+  return (
+    [
+      how === 'any'
+        ? t.everyName
+        : how === 'subtree'
+          ? t.andBelow(withoutDot(name))
+          : how === 'wildcard'
+            ? t.allBelow(withoutDot(name))
+            : how === 'self'
+              ? t.ownName
+              : withoutDot(name),
+      r.types?.length && `(${r.types.join(', ')})`,
+    ]
+      .filter(Boolean)
+      .join(' ') +
+    [r.own && t.ownRecordsOnly, r.shared && t.sharedNames, r.expires && t.ruleLease(r.expires)]
+      .map((text) => (text ? `, ${text}` : ''))
+      .join('')
+  );
 }

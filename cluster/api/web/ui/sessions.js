@@ -32,21 +32,51 @@ export function browserName(agent) {
 }
 
 /** @param {Session} s */
-const end = (s) => confirmAction({
-  title: t.endSession, text: t.endSessionHow(userName(s.who), browserName(s.browser ?? '')), button: t.signOut, danger: true, method: 'DELETE', path: `/eider/v1/sessions/${s.id}`,
-  done: () => {
-    announce(t.done);
-    load();
-  },
-});
+const end = (s) =>
+  confirmAction({
+    title: t.endSession,
+    text: t.endSessionHow(userName(s.who), browserName(s.browser ?? '')),
+    button: t.signOut,
+    danger: true,
+    method: 'DELETE',
+    path: `/eider/v1/sessions/${s.id}`,
+    done: () => {
+      announce(t.done);
+      load();
+    },
+  });
 
 /** @param {Session} s @param {boolean} everyone */
-const line = (s, everyone) => row({ key: s.id }, everyone ? userName(s.who) : browserName(s.browser ?? '') || t.unknownBrowser, everyone ? browserName(s.browser ?? '') : s.from, timeAgo(s.begun), timeAgo(s.until),
-  s.current ? t.thisBrowser : h('div.do', null, iconButton('close', t.endSessionOf(everyone ? userName(s.who) : browserName(s.browser ?? '')), () => end(s))));
+const line = (s, everyone) =>
+  row(
+    { key: s.id },
+    everyone ? userName(s.who) : browserName(s.browser ?? '') || t.unknownBrowser,
+    everyone ? browserName(s.browser ?? '') : s.from,
+    timeAgo(s.begun),
+    timeAgo(s.until),
+    s.current
+      ? t.thisBrowser
+      : h(
+          'div.do',
+          null,
+          iconButton('close', t.endSessionOf(everyone ? userName(s.who) : browserName(s.browser ?? '')), () => end(s)),
+        ),
+  );
 
 /** The list of open sessions. @param {boolean} everyone include the sessions of all users */
 export function sessions(everyone) {
   const list = view.list.filter((s) => everyone || s.who === state.session?.who);
-  return h('section', { key: 'sessions', class: everyone ? 'access' : 'mine access' }, h('h2', null, t.sessions), loadError(view.why),
-    list.length > 0 && table('', t.sessions, [everyone ? t.user : t.browser, everyone ? t.browser : t.clientAddress, t.signedInAt, t.expires, t.colActions], list.map((s) => line(s, everyone))));
+  return h(
+    'section',
+    { key: 'sessions', class: everyone ? 'access' : 'mine access' },
+    h('h2', null, t.sessions),
+    loadError(view.why),
+    list.length > 0 &&
+      table(
+        '',
+        t.sessions,
+        [everyone ? t.user : t.browser, everyone ? t.browser : t.clientAddress, t.signedInAt, t.expires, t.colActions],
+        list.map((s) => line(s, everyone)),
+      ),
+  );
 }

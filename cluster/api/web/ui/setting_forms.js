@@ -1,6 +1,16 @@
 // The form of each zone setting. A form parses the text of a setting into a draft, edits the draft,
 // and formats it again. The server validates the result.
-import { amountControl, controlRow, formatAmount, listControl, numberControl, parseDuration, selectControl, switchControl, textControl } from './controls.js';
+import {
+  amountControl,
+  controlRow,
+  formatAmount,
+  listControl,
+  numberControl,
+  parseDuration,
+  selectControl,
+  switchControl,
+  textControl,
+} from './controls.js';
 import { splitList } from './dns.js';
 import { t } from './text.js';
 
@@ -15,7 +25,8 @@ const joinWords = (words) => words.filter(Boolean).join(',');
 
 /** Parses [tls://]ADDR[@PORT][%KEY][#NAME]. @param {string} text @returns {Server} */
 export function parseServer(text) {
-  const [, tls, address = text, port = '', key = '', tlsName = ''] = /^(tls:\/\/)?([^@%#]*)(?:@([^%#]*))?(?:%([^#]*))?(?:#(.*))?$/.exec(text) ?? [];
+  const [, tls, address = text, port = '', key = '', tlsName = ''] =
+    /^(tls:\/\/)?([^@%#]*)(?:@([^%#]*))?(?:%([^#]*))?(?:#(.*))?$/.exec(text) ?? [];
   return { address, port, key, tls: Boolean(tls), tlsName };
 }
 
@@ -23,12 +34,24 @@ export function parseServer(text) {
 const prefixed = (prefix, value) => value.trim() && prefix + value.trim();
 
 /** @param {Server[]} servers */
-export const formatServers = (servers) => joinWords(servers.map((s) => s.address.trim() && `${s.tls ? 'tls://' : ''}${s.address.trim()}${prefixed('@', s.port)}${prefixed('%', s.key)}${s.tls ? prefixed('#', s.tlsName) : ''}`));
+export const formatServers = (servers) =>
+  joinWords(
+    servers.map(
+      (s) =>
+        s.address.trim() &&
+        `${s.tls ? 'tls://' : ''}${s.address.trim()}${prefixed('@', s.port)}${prefixed('%', s.key)}${s.tls ? prefixed('#', s.tlsName) : ''}`,
+    ),
+  );
 
 /** @param {Server[]} servers @param {{key?: boolean, tls?: boolean}} has */
-export const serverList = (servers, has, noun = t.server) => listControl(servers, noun, parseServer(''), (s) => [
-  textControl(s, 'address', t.ipAddress, { required: true }), numberControl(s, 'port', t.port, s.tls ? '853' : '53'),
-  has.key && textControl(s, 'key', t.tsigKey), has.tls && switchControl(s, 'tls', t.tls), s.tls && textControl(s, 'tlsName', t.tlsName, { placeholder: t.tlsUnverified })]);
+export const serverList = (servers, has, noun = t.server) =>
+  listControl(servers, noun, parseServer(''), (s) => [
+    textControl(s, 'address', t.ipAddress, { required: true }),
+    numberControl(s, 'port', t.port, s.tls ? '853' : '53'),
+    has.key && textControl(s, 'key', t.tsigKey),
+    has.tls && switchControl(s, 'tls', t.tls),
+    s.tls && textControl(s, 'tlsName', t.tlsName, { placeholder: t.tlsUnverified }),
+  ]);
 
 /** @param {Record<string, string>} options the empty value is the default @param {string} [defaultWord] @returns {SettingForm} */
 const choiceForm = (options, defaultWord) => ({
@@ -56,36 +79,80 @@ export const settingForms = {
   reverse: choiceForm(t.reverseOptions, 'off'),
   guard: {
     parse(text) {
-      const required = text.split(',').map((word) => word.trim().split(/\s+/)).filter((words) => words.length > 1);
-      return { required: required.map(([name, types]) => ({ name, types: types.replaceAll('|', ' ') })), removals: /removals<(\d+)%/.exec(text)?.[1] ?? '' };
+      const required = text
+        .split(',')
+        .map((word) => word.trim().split(/\s+/))
+        .filter((words) => words.length > 1);
+      return {
+        required: required.map(([name, types]) => ({ name, types: types.replaceAll('|', ' ') })),
+        removals: /removals<(\d+)%/.exec(text)?.[1] ?? '',
+      };
     },
-    format: (draft) => [
-      ...draft.required.map((/** @type {{name: string, types: string}} */ one) => one.types.trim() && `${one.name.trim() || '@'} ${splitList(one.types.replaceAll('|', ' ')).join('|').toUpperCase()}`),
-      draft.removals.trim() && `removals<${draft.removals.trim()}%`].filter(Boolean).join(', '),
+    format: (draft) =>
+      [
+        ...draft.required.map(
+          (/** @type {{name: string, types: string}} */ one) =>
+            one.types.trim() && `${one.name.trim() || '@'} ${splitList(one.types.replaceAll('|', ' ')).join('|').toUpperCase()}`,
+        ),
+        draft.removals.trim() && `removals<${draft.removals.trim()}%`,
+      ]
+        .filter(Boolean)
+        .join(', '),
     controls: (draft) => [
-      listControl(draft.required, t.requiredRecord, { name: '', types: '' }, (one) => [textControl(one, 'name', t.colName, { placeholder: '@' }), textControl(one, 'types', t.requiredTypes, { placeholder: 'A AAAA', required: true })]),
-      textControl(draft, 'removals', t.removalLimit, { pattern: '\\d*', title: t.wholeNumber, placeholder: t.noLimit })],
+      listControl(draft.required, t.requiredRecord, { name: '', types: '' }, (one) => [
+        textControl(one, 'name', t.colName, { placeholder: '@' }),
+        textControl(one, 'types', t.requiredTypes, { placeholder: 'A AAAA', required: true }),
+      ]),
+      textControl(draft, 'removals', t.removalLimit, { pattern: '\\d*', title: t.wholeNumber, placeholder: t.noLimit }),
+    ],
   },
   serial: choiceForm(t.serialOptions, 'increment'),
   journal: {
     parse(text) {
       const { count = '', age = '', bytes = '' } = Object.fromEntries(splitList(text).map((word) => word.split(':')));
-      return { count, age: parseDuration(age, 'd'), bytes: { n: bytes.replace(/[kM]$/, ''), unit: bytes ? bytes.replace(/^\d+/, '') : 'M' } };
+      return {
+        count,
+        age: parseDuration(age, 'd'),
+        bytes: { n: bytes.replace(/[kM]$/, ''), unit: bytes ? bytes.replace(/^\d+/, '') : 'M' },
+      };
     },
-    format: (draft) => joinWords([prefixed('count:', draft.count), prefixed('age:', formatAmount(draft.age)), prefixed('bytes:', formatAmount(draft.bytes))]),
-    controls: (draft) => [controlRow('limits', numberControl(draft, 'count', t.journalCount), amountControl(draft, 'age', t.journalAge, t.timeUnits), amountControl(draft, 'bytes', t.journalSize, t.sizeUnits))],
+    format: (draft) =>
+      joinWords([
+        prefixed('count:', draft.count),
+        prefixed('age:', formatAmount(draft.age)),
+        prefixed('bytes:', formatAmount(draft.bytes)),
+      ]),
+    controls: (draft) => [
+      controlRow(
+        'limits',
+        numberControl(draft, 'count', t.journalCount),
+        amountControl(draft, 'age', t.journalAge, t.timeUnits),
+        amountControl(draft, 'bytes', t.journalSize, t.sizeUnits),
+      ),
+    ],
   },
   notify: {
-    parse: (text) => ({ mode: text === 'off' ? 'off' : text.startsWith('only:') ? 'only' : '', servers: splitList(text.replace(/^(off$|only:)/, '')).map(parseServer) }),
-    format: ({ mode, servers }) => (mode === '' ? formatServers(servers) : (mode === 'only' && prefixed('only:', formatServers(servers))) || 'off'),
-    controls: (draft, title) => [selectControl(draft, 'mode', title, t.notifyOptions, true), draft.mode !== 'off' && serverList(draft.servers, { key: true })],
+    parse: (text) => ({
+      mode: text === 'off' ? 'off' : text.startsWith('only:') ? 'only' : '',
+      servers: splitList(text.replace(/^(off$|only:)/, '')).map(parseServer),
+    }),
+    format: ({ mode, servers }) =>
+      mode === '' ? formatServers(servers) : (mode === 'only' && prefixed('only:', formatServers(servers))) || 'off',
+    controls: (draft, title) => [
+      selectControl(draft, 'mode', title, t.notifyOptions, true),
+      draft.mode !== 'off' && serverList(draft.servers, { key: true }),
+    ],
   },
   primaries: primariesForm,
   'dnssec-validation': choiceForm(t.validationOptions, 'off'),
   parent: {
-    parse: (text) => (text in t.parentOptions ? { mode: text, servers: [parseServer('')] } : { mode: 'servers', servers: splitList(text).map(parseServer) }),
+    parse: (text) =>
+      text in t.parentOptions ? { mode: text, servers: [parseServer('')] } : { mode: 'servers', servers: splitList(text).map(parseServer) },
     format: ({ mode, servers }) => (mode === 'servers' ? formatServers(servers) : mode),
-    controls: (draft, title) => [selectControl(draft, 'mode', title, t.parentOptions, true), draft.mode === 'servers' && serverList(draft.servers, {})],
+    controls: (draft, title) => [
+      selectControl(draft, 'mode', title, t.parentOptions, true),
+      draft.mode === 'servers' && serverList(draft.servers, {}),
+    ],
   },
   zonemd: choiceForm(t.zonemdOptions, 'off'),
   catalog: choiceForm(t.catalogOptions),

@@ -68,13 +68,19 @@ async function save(event) {
 
 const zoneAPI = () => `/api/v1/servers/localhost/zones/${encodeURIComponent(view.zone)}`;
 
-const deleteZone = () => confirmAction({
-  title: t.deleteZone(displayName(view.zone)), text: t.deleteText, button: t.delete, danger: true, method: 'DELETE', path: zoneAPI(),
-  done: (_, stayed) => {
-    announce(t.deleted(displayName(view.zone)));
-    if (stayed) location.hash = '#/zones';
-  },
-});
+const deleteZone = () =>
+  confirmAction({
+    title: t.deleteZone(displayName(view.zone)),
+    text: t.deleteText,
+    button: t.delete,
+    danger: true,
+    method: 'DELETE',
+    path: zoneAPI(),
+    done: (_, stayed) => {
+      announce(t.deleted(displayName(view.zone)));
+      if (stayed) location.hash = '#/zones';
+    },
+  });
 
 /** Whether a setting applies to the zone. @param {Field} field */
 function isRelevant({ key, set }) {
@@ -87,34 +93,70 @@ function isRelevant({ key, set }) {
 /** @param {Field} field */
 function settingRow({ key, help, draft, set }) {
   const [title, how] = t.settingTexts[key] ?? [key, help];
-  return h('div.setting', { key, role: 'group', 'aria-labelledby': `setting-${key}`, 'data-setting': key },
+  return h(
+    'div.setting',
+    { key, role: 'group', 'aria-labelledby': `setting-${key}`, 'data-setting': key },
     h('div', null, h('b', { id: `setting-${key}` }, title), ' ', h('span.mono.muted', null, key), h('small', null, how)),
-    key === 'dnssec' ? h('div.acts', null, h('a.button', { href: `${zoneLink(view.zone)}/dnssec` }, set && draft.value !== 'off' ? t.manageDNSSEC : t.setUpDNSSEC))
-      : h('fieldset', { disabled: !isAdmin() || (key === 'guard' && !isUser()) }, formOf(key).controls(draft, title)));
+    key === 'dnssec'
+      ? h(
+          'div.acts',
+          null,
+          h('a.button', { href: `${zoneLink(view.zone)}/dnssec` }, set && draft.value !== 'off' ? t.manageDNSSEC : t.setUpDNSSEC),
+        )
+      : h('fieldset', { disabled: !isAdmin() || (key === 'guard' && !isUser()) }, formOf(key).controls(draft, title)),
+  );
 }
 
 /** The bar that saves the edits. It stays in the window once there are any. */
 function saveBar() {
   const changed = edits();
-  return h('div.save-bar', { key: 'save', class: changed.length || view.isSaved ? 'pending' : '' },
+  return h(
+    'div.save-bar',
+    { key: 'save', class: changed.length || view.isSaved ? 'pending' : '' },
     view.why && refusal(view.why),
-    isAdmin() && view.fields.length > 0 && h('div.acts', null,
-      h('button.primary', { disabled: view.busy || !changed.length || !canCommit() }, t.save),
-      changed.length > 0 && h('button', { key: 'reset', type: 'button', onclick: () => {
-        Object.assign(view, { fields: view.fields.map(newField), why: '' });
-        redraw();
-      } }, t.cancel),
-      h('span.muted', { role: 'status' }, changed.length ? t.unsavedSettings(changed.length) : view.isSaved && t.saved)),
-    changed.length > 0 && equivalentCommand(['zone', 'set', withoutDot(view.zone), ...changed.map((pair) => pair.join('='))]));
+    isAdmin() &&
+      view.fields.length > 0 &&
+      h(
+        'div.acts',
+        null,
+        h('button.primary', { disabled: view.busy || !changed.length || !canCommit() }, t.save),
+        changed.length > 0 &&
+          h(
+            'button',
+            {
+              key: 'reset',
+              type: 'button',
+              onclick: () => {
+                Object.assign(view, { fields: view.fields.map(newField), why: '' });
+                redraw();
+              },
+            },
+            t.cancel,
+          ),
+        h('span.muted', { role: 'status' }, changed.length ? t.unsavedSettings(changed.length) : view.isSaved && t.saved),
+      ),
+    changed.length > 0 && equivalentCommand(['zone', 'set', withoutDot(view.zone), ...changed.map((pair) => pair.join('='))]),
+  );
 }
 
 export const settingsPage = () =>
-  h('form.settings', { key: `settings ${view.zone}`, onsubmit: save }, loadError(view.loadWhy),
+  h(
+    'form.settings',
+    { key: `settings ${view.zone}`, onsubmit: save },
+    loadError(view.loadWhy),
     h('div.rows', null, view.fields.filter(isRelevant).map(settingRow)),
     saveBar(),
-    view.fields.length > 0 && h('div.acts.end', { key: 'zone' },
-      isAdmin() && h('button', { type: 'button', onclick: () => openImport(view.zone) }, t.importTitle),
-      h('a.button', { key: 'export', href: `${zoneAPI()}/export`, download: `${withoutDot(view.zone)}.zone` }, t.export),
-      isAdmin() && h('button', { key: 'clone', type: 'button', disabled: !zone.done || !zone.sets.length, onclick: openClone }, t.clone),
-      isAdmin() && zone.done && zone.sets.length < 100 && h('button', { key: 'template', type: 'button', onclick: templateFromZone }, t.templateOf),
-      isAdmin() && h('button.danger', { type: 'button', onclick: deleteZone }, t.deleteZone(''))));
+    view.fields.length > 0 &&
+      h(
+        'div.acts.end',
+        { key: 'zone' },
+        isAdmin() && h('button', { type: 'button', onclick: () => openImport(view.zone) }, t.importTitle),
+        h('a.button', { key: 'export', href: `${zoneAPI()}/export`, download: `${withoutDot(view.zone)}.zone` }, t.export),
+        isAdmin() && h('button', { key: 'clone', type: 'button', disabled: !zone.done || !zone.sets.length, onclick: openClone }, t.clone),
+        isAdmin() &&
+          zone.done &&
+          zone.sets.length < 100 &&
+          h('button', { key: 'template', type: 'button', onclick: templateFromZone }, t.templateOf),
+        isAdmin() && h('button.danger', { type: 'button', onclick: deleteZone }, t.deleteZone('')),
+      ),
+  );

@@ -7,7 +7,17 @@ import { all, setOwner, discard as forgetStaged, deserialize } from './staged.js
 import { redraw, announce, showDialog, state } from './state.js';
 import { capitalize, t } from './text.js';
 
-const form = { name: '', password: '', again: '', token: '', invite: '', why: '', busy: false, code: '', /** Ask for the second factor. */ second: false };
+const form = {
+  name: '',
+  password: '',
+  again: '',
+  token: '',
+  invite: '',
+  why: '',
+  busy: false,
+  code: '',
+  /** Ask for the second factor. */ second: false,
+};
 
 /** The host name of the OpenID provider; undefined before it is loaded. @type {string | undefined} */
 let provider;
@@ -116,7 +126,12 @@ async function submitPassword(event) {
     passwordForm.busy = true;
     redraw();
     try {
-      await requestJSON('POST', '/eider/v1/session', { name: state.session?.who.replace('person ', ''), password: passwordForm.old, new_password: passwordForm.fresh, ...(passwordForm.code && { code: passwordForm.code.trim() }) });
+      await requestJSON('POST', '/eider/v1/session', {
+        name: state.session?.who.replace('person ', ''),
+        password: passwordForm.old,
+        new_password: passwordForm.fresh,
+        ...(passwordForm.code && { code: passwordForm.code.trim() }),
+      });
       showDialog(null);
       announce(t.passwordChanged);
     } catch (e) {
@@ -128,12 +143,23 @@ async function submitPassword(event) {
 }
 
 /** @param {'old' | 'fresh' | 'again'} name @param {string} label @param {string} kind */
-const passwordField = (name, label, kind) => formField(passwordForm, name, label, '', { type: 'password', required: true, autocomplete: kind, minlength: name === 'old' ? null : 12 });
+const passwordField = (name, label, kind) =>
+  formField(passwordForm, name, label, '', { type: 'password', required: true, autocomplete: kind, minlength: name === 'old' ? null : 12 });
 
-const passwordDialog = () => dialog(t.changePassword, { key: 'password', focus: 'input' },
-  h('form.form', { onsubmit: submitPassword }, passwordField('old', t.currentPassword, 'current-password'), passwordField('fresh', t.newPassword, 'new-password'), passwordField('again', t.passwordAgain, 'new-password'),
-    state.session?.factor && codeField(passwordForm),
-    formFooter(passwordForm, t.changePassword)));
+const passwordDialog = () =>
+  dialog(
+    t.changePassword,
+    { key: 'password', focus: 'input' },
+    h(
+      'form.form',
+      { onsubmit: submitPassword },
+      passwordField('old', t.currentPassword, 'current-password'),
+      passwordField('fresh', t.newPassword, 'new-password'),
+      passwordField('again', t.passwordAgain, 'new-password'),
+      state.session?.factor && codeField(passwordForm),
+      formFooter(passwordForm, t.changePassword),
+    ),
+  );
 
 export async function signOut() {
   await requestJSON('DELETE', '/eider/v1/session').catch(() => undefined); // if the node is not responding, the session ends when it expires
@@ -153,37 +179,81 @@ function clearSession() {
  * @param {import('./dom.js').Props} props
  */
 const signInField = (field, label, props) =>
-  h('label', { key: field }, h('span', null, label), h('input', { name: field, type: 'password', value: form[field], 'aria-describedby': 'signin-why', oninput: (/** @type {any} */ e) => (form[field] = e.target.value), ...props }));
+  h(
+    'label',
+    { key: field },
+    h('span', null, label),
+    h('input', {
+      name: field,
+      type: 'password',
+      value: form[field],
+      'aria-describedby': 'signin-why',
+      oninput: (/** @type {any} */ e) => (form[field] = e.target.value),
+      ...props,
+    }),
+  );
 
 const focus = { mounted: (/** @type {HTMLElement} */ el) => el.focus() };
 
 /** Asks for a code after the password was accepted. */
-const codeStep = () => [signInField('code', t.code, { type: 'text', class: 'mono', autocomplete: 'one-time-code', required: true, ...focus }), h('p.muted', { key: 'codes' }, t.codeOrRecoveryCode)];
+const codeStep = () => [
+  signInField('code', t.code, { type: 'text', class: 'mono', autocomplete: 'one-time-code', required: true, ...focus }),
+  h('p.muted', { key: 'codes' }, t.codeOrRecoveryCode),
+];
 
 /** Redirects to the provider. It redirects back to this page, which then loads the session. */
-const providerButton = () => provider && [
-  h('a.button', { key: 'provider', href: '/eider/v1/signin/openid', onclick: () => localStorage.setItem(signedInKey, '1') }, t.signInAt(provider)),
-  h('p.or', { key: 'or' }, t.orUserName)];
+const providerButton = () =>
+  provider && [
+    h(
+      'a.button',
+      { key: 'provider', href: '/eider/v1/signin/openid', onclick: () => localStorage.setItem(signedInKey, '1') },
+      t.signInAt(provider),
+    ),
+    h('p.or', { key: 'or' }, t.orUserName),
+  ];
 
 export function signInPage() {
   const { invite } = form;
   loadProvider();
-  return h('main.signin', { key: 'signin', id: 'page' },
-    h('form', { onsubmit: submit },
+  return h(
+    'main.signin',
+    { key: 'signin', id: 'page' },
+    h(
+      'form',
+      { onsubmit: submit },
       h('img', { src: 'icon.svg', alt: '', width: 48, height: 48 }),
-      h('h1', { tabindex: -1 }, invite ? t.setPassword : t.signIn), h('p.muted', null, t.signInTo(location.host)),
+      h('h1', { tabindex: -1 }, invite ? t.setPassword : t.signIn),
+      h('p.muted', null, t.signInTo(location.host)),
       !invite && !form.second && providerButton(),
-      form.second ? codeStep() : invite ? [
-        signInField('password', t.newPassword, { autocomplete: 'new-password', required: true, minlength: 12, ...focus }),
-        signInField('again', t.passwordAgain, { autocomplete: 'new-password', required: true })] : [
-        signInField('name', t.colName, { type: 'text', autocomplete: 'username', autocapitalize: 'off', ...focus }),
-        signInField('password', t.password, { autocomplete: 'current-password' }),
-        signInField('token', t.orToken, { autocomplete: 'off', class: 'mono' })],
+      form.second
+        ? codeStep()
+        : invite
+          ? [
+              signInField('password', t.newPassword, { autocomplete: 'new-password', required: true, minlength: 12, ...focus }),
+              signInField('again', t.passwordAgain, { autocomplete: 'new-password', required: true }),
+            ]
+          : [
+              signInField('name', t.colName, { type: 'text', autocomplete: 'username', autocapitalize: 'off', ...focus }),
+              signInField('password', t.password, { autocomplete: 'current-password' }),
+              signInField('token', t.orToken, { autocomplete: 'off', class: 'mono' }),
+            ],
       h('p.bad', { key: 'why', id: 'signin-why', role: 'alert' }, form.why),
       h('button.primary', { disabled: form.busy }, invite ? t.setPassword : t.signIn),
-      form.second && h('button.quiet', { key: 'back', type: 'button', onclick: () => {
-        Object.assign(form, { second: false, code: '', why: '' });
-        redraw();
-      } }, t.backToPassword),
-      !invite && !form.second && h('p.muted', { key: 'how' }, t.noAccount), !invite && !form.second && h('code', null, t.linkCommand)));
+      form.second &&
+        h(
+          'button.quiet',
+          {
+            key: 'back',
+            type: 'button',
+            onclick: () => {
+              Object.assign(form, { second: false, code: '', why: '' });
+              redraw();
+            },
+          },
+          t.backToPassword,
+        ),
+      !invite && !form.second && h('p.muted', { key: 'how' }, t.noAccount),
+      !invite && !form.second && h('code', null, t.linkCommand),
+    ),
+  );
 }

@@ -75,10 +75,18 @@ const canChange = () => state.session?.role === 'admin';
  * @param {unknown} body
  * @param {() => void} [back]
  */
-const changeSigning = (words, method, path, body, back) => confirmAction({ ...words, back, method, path: `${zonePath(view.zone)}/${path}`, body, done: () => {
-  announce(t.done);
-  load(view.zone);
-} });
+const changeSigning = (words, method, path, body, back) =>
+  confirmAction({
+    ...words,
+    back,
+    method,
+    path: `${zonePath(view.zone)}/${path}`,
+    body,
+    done: () => {
+      announce(t.done);
+      load(view.zone);
+    },
+  });
 
 /**
  * @param {string} dnssec
@@ -89,7 +97,14 @@ const setDNSSEC = (dnssec, words, back) => changeSigning(words, 'PATCH', 'settin
 
 /** The choices of the dnssec setting. Other options of the setting are kept. */
 const choices = { algorithm: ['', 'ed25519'], keys: ['', 'ksk+zsk'], denial: ['', 'nsec3', 'nsec3-optout'] };
-const form = { algorithm: '', keys: '', denial: '', signers: /** @type {import('./setting_forms.js').Server[]} */ ([]), rest: /** @type {string[]} */ ([]), durations: /** @type {Record<string, import('./controls.js').Amount>} */ ({}) };
+const form = {
+  algorithm: '',
+  keys: '',
+  denial: '',
+  signers: /** @type {import('./setting_forms.js').Server[]} */ ([]),
+  rest: /** @type {string[]} */ ([]),
+  durations: /** @type {Record<string, import('./controls.js').Amount>} */ ({}),
+};
 /** The options that are durations, with their usual unit. */
 const durationUnits = { zsk: 'd', validity: 'd', propagation: 'h' };
 const signerOption = 'multi-signer=';
@@ -98,30 +113,57 @@ function openOptions() {
   const words = (view.is?.policy ?? 'on').split(',').filter((w) => w !== 'on' && w !== 'off' && w !== 'ecdsa' && w !== 'nsec');
   const has = (/** @type {string[]} */ of) => of.find((w) => w && words.includes(w)) ?? '';
   Object.assign(form, { algorithm: has(choices.algorithm), keys: has(choices.keys), denial: has(choices.denial) });
-  for (const [name, unit] of Object.entries(durationUnits)) form.durations[name] = parseDuration(words.find((w) => w.startsWith(`${name}=`))?.split('=')[1] ?? '', unit);
+  for (const [name, unit] of Object.entries(durationUnits))
+    form.durations[name] = parseDuration(words.find((w) => w.startsWith(`${name}=`))?.split('=')[1] ?? '', unit);
   form.signers = words.filter((w) => w.startsWith(signerOption)).map((w) => parseServer(w.slice(signerOption.length)));
-  form.rest = words.filter((w) => !w.startsWith(signerOption) && !Object.values(choices).flat().includes(w) && !(w.split('=')[0] in durationUnits));
+  form.rest = words.filter(
+    (w) => !w.startsWith(signerOption) && !Object.values(choices).flat().includes(w) && !(w.split('=')[0] in durationUnits),
+  );
   showDialog(optionsDialog);
 }
 
 /** @param {'algorithm' | 'keys' | 'denial'} name */
-const choice = (name) => h('label', { key: name }, h('b', null, t.signingChoices[name].name), h('small', null, t.signingChoices[name].how),
-  h('select', { value: form[name], onchange: (/** @type {any} */ e) => {
-    form[name] = e.target.value;
-    redraw();
-  } }, choices[name].map((value, i) => h('option', { value }, t.signingChoices[name].options[i]))));
+const choice = (name) =>
+  h(
+    'label',
+    { key: name },
+    h('b', null, t.signingChoices[name].name),
+    h('small', null, t.signingChoices[name].how),
+    h(
+      'select',
+      {
+        value: form[name],
+        onchange: (/** @type {any} */ e) => {
+          form[name] = e.target.value;
+          redraw();
+        },
+      },
+      choices[name].map((value, i) => h('option', { value }, t.signingChoices[name].options[i])),
+    ),
+  );
 
 /** The durations that apply. Only a separate ZSK has a rollover interval. */
 const durationNames = () => Object.keys(durationUnits).filter((name) => form.keys || name !== 'zsk');
 
 /** @param {string} name */
-const durationField = (name) => h('div.duration', { key: name }, amountControl(form.durations, name, t.signingDurations[name].name, t.timeUnits), h('small', null, t.signingDurations[name].how));
+const durationField = (name) =>
+  h(
+    'div.duration',
+    { key: name },
+    amountControl(form.durations, name, t.signingDurations[name].name, t.timeUnits),
+    h('small', null, t.signingDurations[name].how),
+  );
 
 /** The value of the dnssec setting. */
 function policy() {
   const denial = form.denial || (view.is?.policy?.includes('nsec') ? 'nsec' : '');
-  const durations = durationNames().filter((name) => formatAmount(form.durations[name])).map((name) => `${name}=${formatAmount(form.durations[name])}`);
-  const signers = form.signers.map((s) => formatServers([s])).filter(Boolean).map((s) => signerOption + s);
+  const durations = durationNames()
+    .filter((name) => formatAmount(form.durations[name]))
+    .map((name) => `${name}=${formatAmount(form.durations[name])}`);
+  const signers = form.signers
+    .map((s) => formatServers([s]))
+    .filter(Boolean)
+    .map((s) => signerOption + s);
   return ['on', form.algorithm, form.keys, denial, ...durations, ...signers, ...form.rest].filter(Boolean).join(',');
 }
 
@@ -129,32 +171,79 @@ function policy() {
 function submitOptions(event) {
   event.preventDefault();
   const fresh = view.is?.state === 'unsigned';
-  setDNSSEC(policy(), { title: t.signTitle(displayName(view.zone)), text: fresh ? t.signText : t.signingChange, button: fresh ? t.sign : t.save }, () => showDialog(optionsDialog));
+  setDNSSEC(
+    policy(),
+    { title: t.signTitle(displayName(view.zone)), text: fresh ? t.signText : t.signingChange, button: fresh ? t.sign : t.save },
+    () => showDialog(optionsDialog),
+  );
 }
 
-const optionsDialog = () => dialog(t.signingHow, { key: 'signing', focus: 'select' },
-  h('form.form', { onsubmit: submitOptions }, choice('algorithm'), choice('keys'), choice('denial'), durationNames().map(durationField),
-    h('fieldset', { key: 'signers' }, h('legend', null, h('b', null, t.otherSigners), h('small', null, t.otherSignersHow)), serverList(form.signers, {}, t.otherSigner)),
-    form.rest.length > 0 && h('p.muted', { key: 'rest' }, t.signingRest(form.rest.join(', '))),
-    equivalentCommand(['zone', 'set', withoutDot(view.zone), `dnssec=${policy()}`]),
-    formFooter({ why: '', busy: false }, t.next)));
+const optionsDialog = () =>
+  dialog(
+    t.signingHow,
+    { key: 'signing', focus: 'select' },
+    h(
+      'form.form',
+      { onsubmit: submitOptions },
+      choice('algorithm'),
+      choice('keys'),
+      choice('denial'),
+      durationNames().map(durationField),
+      h(
+        'fieldset',
+        { key: 'signers' },
+        h('legend', null, h('b', null, t.otherSigners), h('small', null, t.otherSignersHow)),
+        serverList(form.signers, {}, t.otherSigner),
+      ),
+      form.rest.length > 0 && h('p.muted', { key: 'rest' }, t.signingRest(form.rest.join(', '))),
+      equivalentCommand(['zone', 'set', withoutDot(view.zone), `dnssec=${policy()}`]),
+      formFooter({ why: '', busy: false }, t.next),
+    ),
+  );
 
 /** The button of a step. @param {Step} step @param {Signing} z */
 function stepButton(step, z) {
   if (!canChange()) return null;
   const tags = (z.keys ?? []).filter((k) => k.asked).map((k) => k.tag);
-  const saw = (/** @type {string} */ button, /** @type {string} */ text, /** @type {number[]} */ list) => h('button', { type: 'button', onclick: () => changeSigning({ title: button, text, button }, 'POST', 'dnssec/ds-seen', { tags: list, ttl: 86400 }) }, button);
+  const saw = (/** @type {string} */ button, /** @type {string} */ text, /** @type {number[]} */ list) =>
+    h(
+      'button',
+      {
+        type: 'button',
+        onclick: () => changeSigning({ title: button, text, button }, 'POST', 'dnssec/ds-seen', { tags: list, ttl: 86400 }),
+      },
+      button,
+    );
   if (step.what === 'ds') return saw(t.dsPublished, t.dsPublishedText(tags.join(', ')), tags);
   if (step.what === 'no-ds') return saw(t.dsRemoved, t.dsRemovedText, []);
   return null;
 }
 
 /** The text of a step, from text.js if available. @param {Step} step @param {string} zone */
-export const describeStep = (step, zone) => t.signingSteps[step.what]?.(displayName(zone), step.until ? formatTime(step.until) : '') ?? step.text;
+export const describeStep = (step, zone) =>
+  t.signingSteps[step.what]?.(displayName(zone), step.until ? formatTime(step.until) : '') ?? step.text;
 
 /** @param {Signing} z */
-const steps = (z) => (z.steps ?? []).length > 0 && h('section', { key: 'steps' }, h('h2', null, t.whatNext),
-  h('ol.steps', null, (z.steps ?? []).map((s, i) => h('li', { key: `${i}`, class: s.who }, h('b', null, t.stepWho[s.who] ?? s.who), h('p', null, describeStep(s, z.zone)), stepButton(s, z)))));
+const steps = (z) =>
+  (z.steps ?? []).length > 0 &&
+  h(
+    'section',
+    { key: 'steps' },
+    h('h2', null, t.whatNext),
+    h(
+      'ol.steps',
+      null,
+      (z.steps ?? []).map((s, i) =>
+        h(
+          'li',
+          { key: `${i}`, class: s.who },
+          h('b', null, t.stepWho[s.who] ?? s.who),
+          h('p', null, describeStep(s, z.zone)),
+          stepButton(s, z),
+        ),
+      ),
+    ),
+  );
 
 /** @param {string} text */
 async function copy(text) {
@@ -164,64 +253,214 @@ async function copy(text) {
 }
 
 /** @param {string} name @param {string} value */
-export const copyLine = (name, value) => h('div.copy', { key: name }, h('dt', null, name), h('dd.mono', null, value),
-  h('dd', null, navigator.clipboard && h('button.quiet', { type: 'button', 'aria-label': `${t.copy} ${name}`, onclick: () => copy(value) }, icon('copy'), view.copied === value ? t.copied : t.copy)));
+export const copyLine = (name, value) =>
+  h(
+    'div.copy',
+    { key: name },
+    h('dt', null, name),
+    h('dd.mono', null, value),
+    h(
+      'dd',
+      null,
+      navigator.clipboard &&
+        h(
+          'button.quiet',
+          { type: 'button', 'aria-label': `${t.copy} ${name}`, onclick: () => copy(value) },
+          icon('copy'),
+          view.copied === value ? t.copied : t.copy,
+        ),
+    ),
+  );
 
 /** @type {Record<string, (k: Forms) => [string, string][]>} */
 const forms = {
   ds: (k) => [[t.dsLine, k.ds]],
-  fields: (k) => [[t.keyTag, String(k.tag)], [t.algorithm, `${k.algorithm}`], [t.digestType, '2'], [t.digest, k.digest]],
-  dnskey: (k) => [[t.flags, String(k.flags)], [t.protocol, '3'], [t.algorithm, `${k.algorithm}`], [t.publicKey, k.public_key]],
+  fields: (k) => [
+    [t.keyTag, String(k.tag)],
+    [t.algorithm, `${k.algorithm}`],
+    [t.digestType, '2'],
+    [t.digest, k.digest],
+  ],
+  dnskey: (k) => [
+    [t.flags, String(k.flags)],
+    [t.protocol, '3'],
+    [t.algorithm, `${k.algorithm}`],
+    [t.publicKey, k.public_key],
+  ],
   sha384: (k) => [[t.dsLine, k.ds_sha384]],
 };
 
 /** @param {Signing} z */
-const dsSection = (z) => (z.ds ?? []).length > 0 && h('section', { key: 'ds' }, h('h2', null, t.dsForParent),
-  z.early ? notice('', t.dsEarly, z.until ? t.dsEarlyUntil(formatTime(z.until)) : t.dsEarlyMore) : h('p.muted', null, t.dsForParentHelp),
-  h('div.acts.forms', { role: 'group', 'aria-label': t.dsForms }, Object.keys(forms).map((f) => h('button', { key: f, type: 'button', 'aria-pressed': String(view.form === f), onclick: () => {
-    view.form = f;
-    redraw();
-  } }, t.dsForm[f]))),
-  (z.ds ?? []).map((k) => h('dl.copies', { key: `${k.tag}` }, forms[view.form](k).map(([name, value]) => copyLine(name, value)))));
+const dsSection = (z) =>
+  (z.ds ?? []).length > 0 &&
+  h(
+    'section',
+    { key: 'ds' },
+    h('h2', null, t.dsForParent),
+    z.early ? notice('', t.dsEarly, z.until ? t.dsEarlyUntil(formatTime(z.until)) : t.dsEarlyMore) : h('p.muted', null, t.dsForParentHelp),
+    h(
+      'div.acts.forms',
+      { role: 'group', 'aria-label': t.dsForms },
+      Object.keys(forms).map((f) =>
+        h(
+          'button',
+          {
+            key: f,
+            type: 'button',
+            'aria-pressed': String(view.form === f),
+            onclick: () => {
+              view.form = f;
+              redraw();
+            },
+          },
+          t.dsForm[f],
+        ),
+      ),
+    ),
+    (z.ds ?? []).map((k) =>
+      h(
+        'dl.copies',
+        { key: `${k.tag}` },
+        forms[view.form](k).map(([name, value]) => copyLine(name, value)),
+      ),
+    ),
+  );
 
 /** The type of a key. @param {Key} k */
 const keyPurpose = (k) => (k.ksk && k.zsk ? t.keyBoth : k.ksk ? t.keyKSK : t.keyZSK);
 /** The status of a key. @param {Key} k */
-const keyStatus = (k) => [k.other ? t.keyOther : k.signs ? t.keySigns : k.shown ? t.keyPublished : t.keyUnpublished, k.leaves && !k.other && t.keyRetiring].filter(Boolean).join(', ');
+const keyStatus = (k) =>
+  [k.other ? t.keyOther : k.signs ? t.keySigns : k.shown ? t.keyPublished : t.keyUnpublished, k.leaves && !k.other && t.keyRetiring]
+    .filter(Boolean)
+    .join(', ');
 /** @type {Record<number, string>} */
 const algorithms = { 8: 'RSA/SHA-256', 10: 'RSA/SHA-512', 13: 'ECDSA P-256', 14: 'ECDSA P-384', 15: 'Ed25519', 16: 'Ed448' };
 
 /** @param {Signing} z */
-const keys = (z) => (z.keys ?? []).length > 0 && h('section', { key: 'keys' }, h('h2', null, t.signingKeys),
-  table('', t.signingKeys, [t.keyTag, t.keyFor, t.algorithm, t.status, t.keyMade], (z.keys ?? []).map((k) =>
-    row({ key: `${k.tag} ${k.algorithm}` }, h('span.mono', null, k.tag), keyPurpose(k), algorithms[k.algorithm] ?? k.algorithm, keyStatus(k), k.made && timeAgo(k.made)))));
+const keys = (z) =>
+  (z.keys ?? []).length > 0 &&
+  h(
+    'section',
+    { key: 'keys' },
+    h('h2', null, t.signingKeys),
+    table(
+      '',
+      t.signingKeys,
+      [t.keyTag, t.keyFor, t.algorithm, t.status, t.keyMade],
+      (z.keys ?? []).map((k) =>
+        row(
+          { key: `${k.tag} ${k.algorithm}` },
+          h('span.mono', null, k.tag),
+          keyPurpose(k),
+          algorithms[k.algorithm] ?? k.algorithm,
+          keyStatus(k),
+          k.made && timeAgo(k.made),
+        ),
+      ),
+    ),
+  );
 
 /** @param {Signing} z */
-const signingSummary = (z) => (z.bogus ? ['stop', t.isBogus, t.isBogusMore] : z.secure ? ['good', t.isSecure, t.isSecureMore] : z.state === 'signed' ? ['', t.isSigned, t.isSignedMore] : ['', t.signingStates[z.state] ?? z.state, '']);
+const signingSummary = (z) =>
+  z.bogus
+    ? ['stop', t.isBogus, t.isBogusMore]
+    : z.secure
+      ? ['good', t.isSecure, t.isSecureMore]
+      : z.state === 'signed'
+        ? ['', t.isSigned, t.isSignedMore]
+        : ['', t.signingStates[z.state] ?? z.state, ''];
 
 function checkReport() {
   if (view.checking) return h('p.checked', { key: 'checking', role: 'status' }, t.checking);
   const r = view.report;
   if (!r) return null;
-  if (!r.problems?.length) return h('p.checked', { key: 'good', role: 'status' }, h('i', null, '\u2713'), t.signaturesGood(number(r.signatures)));
-  return notice('stop', t.signaturesBad(r.problems.length), h('ul', null, r.problems.map((p, i) => h('li', { key: `${i}` }, p))));
+  if (!r.problems?.length)
+    return h('p.checked', { key: 'good', role: 'status' }, h('i', null, '\u2713'), t.signaturesGood(number(r.signatures)));
+  return notice(
+    'stop',
+    t.signaturesBad(r.problems.length),
+    h(
+      'ul',
+      null,
+      r.problems.map((p, i) => h('li', { key: `${i}` }, p)),
+    ),
+  );
 }
 
 /** @param {Signing} z */
-const signingActions = (z) => h('div.acts', { key: 'acts' }, h('button', { type: 'button', onclick: check, disabled: view.checking }, t.checkNow),
-  canChange() && z.state === 'signed' && h('button', { type: 'button', disabled: !canCommit(), onclick: () => changeSigning({ title: t.rollTitle(displayName(z.zone)), text: t.rollText, button: t.roll }, 'POST', 'dnssec/roll', { ksk: true, zsk: true }) }, t.roll),
-  canChange() && z.state !== 'leaving' && z.state !== 'ending' && h('button', { type: 'button', onclick: openOptions }, t.signingHow),
-  canChange() && z.state !== 'leaving' && z.state !== 'ending' && h('button.danger', { type: 'button', disabled: !canCommit(), onclick: () => setDNSSEC('off', { title: t.unsignTitle(displayName(z.zone)), text: t.unsignText, button: t.unsign, danger: true }) }, t.unsign));
+const signingActions = (z) =>
+  h(
+    'div.acts',
+    { key: 'acts' },
+    h('button', { type: 'button', onclick: check, disabled: view.checking }, t.checkNow),
+    canChange() &&
+      z.state === 'signed' &&
+      h(
+        'button',
+        {
+          type: 'button',
+          disabled: !canCommit(),
+          onclick: () =>
+            changeSigning({ title: t.rollTitle(displayName(z.zone)), text: t.rollText, button: t.roll }, 'POST', 'dnssec/roll', {
+              ksk: true,
+              zsk: true,
+            }),
+        },
+        t.roll,
+      ),
+    canChange() && z.state !== 'leaving' && z.state !== 'ending' && h('button', { type: 'button', onclick: openOptions }, t.signingHow),
+    canChange() &&
+      z.state !== 'leaving' &&
+      z.state !== 'ending' &&
+      h(
+        'button.danger',
+        {
+          type: 'button',
+          disabled: !canCommit(),
+          onclick: () =>
+            setDNSSEC('off', { title: t.unsignTitle(displayName(z.zone)), text: t.unsignText, button: t.unsign, danger: true }),
+        },
+        t.unsign,
+      ),
+  );
 
 export function signingPage() {
   const z = view.is;
   if (z && Date.now() - view.read > every) load(view.zone);
   const why = loadError(view.why);
   if (!z || z.state === 'unsigned') {
-    return h('div.signing', { key: `signing ${view.zone}` }, why, z && emptyState(t.unsigned, t.unsignedMore,
-      canChange() && h('button.primary', { type: 'button', disabled: !canCommit(), onclick: () => setDNSSEC('on', { title: t.signTitle(displayName(z.zone)), text: t.signText, button: t.sign }) }, t.sign),
-      canChange() && h('button.quiet', { type: 'button', onclick: openOptions }, t.signingHow)));
+    return h(
+      'div.signing',
+      { key: `signing ${view.zone}` },
+      why,
+      z &&
+        emptyState(
+          t.unsigned,
+          t.unsignedMore,
+          canChange() &&
+            h(
+              'button.primary',
+              {
+                type: 'button',
+                disabled: !canCommit(),
+                onclick: () => setDNSSEC('on', { title: t.signTitle(displayName(z.zone)), text: t.signText, button: t.sign }),
+              },
+              t.sign,
+            ),
+          canChange() && h('button.quiet', { type: 'button', onclick: openOptions }, t.signingHow),
+        ),
+    );
   }
   const [kindOf, title, more] = signingSummary(z);
-  return h('div.signing', { key: `signing ${view.zone}` }, why, notice(kindOf, title, more, z.expires && ` ${t.goodUntil(formatTime(z.expires))}`), steps(z), dsSection(z), keys(z), checkReport(), signingActions(z));
+  return h(
+    'div.signing',
+    { key: `signing ${view.zone}` },
+    why,
+    notice(kindOf, title, more, z.expires && ` ${t.goodUntil(formatTime(z.expires))}`),
+    steps(z),
+    dsSection(z),
+    keys(z),
+    checkReport(),
+    signingActions(z),
+  );
 }

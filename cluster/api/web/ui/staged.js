@@ -113,7 +113,10 @@ function openEntry(zone, set, had, ttl) {
 }
 
 /** Whether an entry leaves its records unchanged. @param {Entry} e */
-const isUnchanged = (e) => (e.had ? e.ttl === e.had.ttl && e.now.length === e.had.records.length && e.now.every((r, i) => r === e.had?.records[i]) : remainingRecords(e).length === 0);
+const isUnchanged = (e) =>
+  e.had
+    ? e.ttl === e.had.ttl && e.now.length === e.had.records.length && e.now.every((r, i) => r === e.had?.records[i])
+    : remainingRecords(e).length === 0;
 
 /** @param {Entry} e */
 function saveEntry(e) {
@@ -135,7 +138,8 @@ export function stage(zone, set, had, i, data, ttl) {
   const before = e.had?.records.length ?? 0;
   if (i < 0) {
     const again = e.had?.records.indexOf(data ?? '') ?? -1;
-    if (again >= 0) e.now[again] = data; // it was removed before
+    if (again >= 0)
+      e.now[again] = data; // it was removed before
     else if (!e.now.includes(data)) e.now.push(data);
   } else if (data === null && i >= before) e.now.splice(i, 1);
   else e.now[i] = data;
@@ -154,7 +158,9 @@ export function stage(zone, set, had, i, data, ttl) {
 function unifyTTL(e, record) {
   if (e.type !== VIEW) return;
   const one = parseRecord(e, record);
-  e.now = e.now.map((other) => (other !== null && haveSameTTL(parseRecord(e, other), one) ? formatRecord({ ...parseRecord(e, other), ttl: one.ttl }).record : other));
+  e.now = e.now.map((other) =>
+    other !== null && haveSameTTL(parseRecord(e, other), one) ? formatRecord({ ...parseRecord(e, other), ttl: one.ttl }).record : other,
+  );
 }
 
 /** The comments of an RRset as text. @param {RRset | null} set */
@@ -269,13 +275,25 @@ export function entryLines(e) {
     const { view, ...one } = parseRecord({ type: e.type, ttl: seconds }, record);
     return { sign, name: joinOwner(relativeName(e.name, e.zone), view), ...one };
   };
-  return [...had.filter((r) => ttl || !now.includes(r)).map(line('-', e.had?.ttl ?? 0)), ...now.filter((r) => ttl || !had.includes(r)).map(line('+', e.ttl))];
+  return [
+    ...had.filter((r) => ttl || !now.includes(r)).map(line('-', e.had?.ttl ?? 0)),
+    ...now.filter((r) => ttl || !had.includes(r)).map(line('+', e.ttl)),
+  ];
 }
 
 /** The changes of the comments as diff lines. @param {Entry} e */
 export function commentLines(e) {
-  const line = (/** @type {string} */ sign) => (/** @type {string} */ text) => ({ sign, name: relativeName(e.name, e.zone), ttl: '', type: typeName(e.type), data: `; ${text}` });
-  return [...(e.says ? e.said ?? [] : []).filter((text) => !e.says?.includes(text)).map(line('-')), ...(e.says ?? []).filter((text) => !e.said?.includes(text)).map(line('+'))];
+  const line = (/** @type {string} */ sign) => (/** @type {string} */ text) => ({
+    sign,
+    name: relativeName(e.name, e.zone),
+    ttl: '',
+    type: typeName(e.type),
+    data: `; ${text}`,
+  });
+  return [
+    ...(e.says ? (e.said ?? []) : []).filter((text) => !e.says?.includes(text)).map(line('-')),
+    ...(e.says ?? []).filter((text) => !e.said?.includes(text)).map(line('+')),
+  ];
 }
 
 /** Serializes the staged changes for a link to another node. */
@@ -285,7 +303,13 @@ export const serialize = () => JSON.stringify({ id, entries: [...entries.values(
 const areStrings = (list) => Array.isArray(list) && list.every((text) => typeof text === 'string');
 
 /** Validates an entry from a link, which anyone can create. @param {any} e @returns {e is Entry} */
-const isValidEntry = (e) => areStrings([e?.zone, e?.name, e?.type]) && Number.isInteger(e.ttl) && Array.isArray(e.now) && areStrings(e.now.filter((/** @type {any} */ r) => r !== null)) && areStrings(e.said ?? []) && areStrings(e.says ?? []) &&
+const isValidEntry = (e) =>
+  areStrings([e?.zone, e?.name, e?.type]) &&
+  Number.isInteger(e.ttl) &&
+  Array.isArray(e.now) &&
+  areStrings(e.now.filter((/** @type {any} */ r) => r !== null)) &&
+  areStrings(e.said ?? []) &&
+  areStrings(e.says ?? []) &&
   (e.had === null || (Number.isInteger(e.had?.ttl) && areStrings(e.had.records)));
 
 /**

@@ -23,15 +23,24 @@ const reloadInterval = 15_000; // ms
 const maxRows = 8; // of the tables of rcodes, types and transports
 const maxRcodeLines = 4;
 
-const view = { period: 'day', read: 0, isLoading: false, why: '', all: /** @type {Statistics | null} */ (null), top: /** @type {Top | null} */ (null) };
+const view = {
+  period: 'day',
+  read: 0,
+  isLoading: false,
+  why: '',
+  all: /** @type {Statistics | null} */ (null),
+  top: /** @type {Top | null} */ (null),
+};
 let currentLoad = 0;
 
 export async function load() {
   const mine = ++currentLoad;
   view.read = Infinity; // no reload until this one has ended
   const query = `?period=${view.period}`;
-  const result = await Promise.all([get(`/eider/v1/statistics${query}`), isAdmin() ? get(`/eider/v1/statistics/top${query}`) : null])
-    .then(([all, top]) => ({ all, top, why: '' }), (e) => ({ all: null, top: null, why: e.message }));
+  const result = await Promise.all([get(`/eider/v1/statistics${query}`), isAdmin() ? get(`/eider/v1/statistics/top${query}`) : null]).then(
+    ([all, top]) => ({ all, top, why: '' }),
+    (e) => ({ all: null, top: null, why: e.message }),
+  );
   if (mine === currentLoad) Object.assign(view, result, { read: Date.now(), isLoading: false });
   redraw();
 }
@@ -63,50 +72,127 @@ function charts(all) {
     return sums;
   };
   const nodes = all.nodes.filter((n) => !n.error);
-  const perNode = (/** @type {(i: Interval) => number | undefined} */ of) => nodes.map((n) => ({ name: nodeName(n.node), values: values([n], of) }));
+  const perNode = (/** @type {(i: Interval) => number | undefined} */ of) =>
+    nodes.map((n) => ({ name: nodeName(n.node), values: values([n], of) }));
   const rate = (/** @type {Interval} */ i) => i.queries / i.seconds;
   const scale = { every: all.step_seconds, start, least: 0.01 };
-  return h('div.charts.wide', null,
+  return h(
+    'div.charts.wide',
+    null,
     chart(t.queries, [{ name: t.allNodes, values: values(nodes, rate) }], formatRate, scale),
     chart(t.queriesByNode, perNode(rate), formatRate, scale),
-    chart(t.answers, sorted(all.rcodes).slice(0, maxRcodeLines).map(([name]) => ({ name, values: values(nodes, (i) => (i.rcodes?.[name] ?? 0) / i.seconds) })), formatRate, scale),
-    chart(t.latency, perNode((i) => i.latency_p99_seconds), t.micros, { ...scale, least: 1e-5 }));
+    chart(
+      t.answers,
+      sorted(all.rcodes)
+        .slice(0, maxRcodeLines)
+        .map(([name]) => ({ name, values: values(nodes, (i) => (i.rcodes?.[name] ?? 0) / i.seconds) })),
+      formatRate,
+      scale,
+    ),
+    chart(
+      t.latency,
+      perNode((i) => i.latency_p99_seconds),
+      t.micros,
+      { ...scale, least: 1e-5 },
+    ),
+  );
 }
 
 /**
  * A table of counts with their shares of a total.
  * @param {string} title @param {[import('./dom.js').Kid, number][]} entries @param {number} total
  */
-const shareTable = (title, entries, total) => table('shares', title, [title, t.queriesTab], entries.map(([name, n], i) =>
-  row({ key: `${i}` }, name, [number(n), h('span.by', null, ` ${t.percent(n / total)}`)])));
+const shareTable = (title, entries, total) =>
+  table(
+    'shares',
+    title,
+    [title, t.queriesTab],
+    entries.map(([name, n], i) => row({ key: `${i}` }, name, [number(n), h('span.by', null, ` ${t.percent(n / total)}`)])),
+  );
 
 /** @param {Top} top */
 function topSection(top) {
   const disabled = top.nodes.filter((n) => !n.enabled && !n.error).map((n) => n.node);
   /** @param {string} title @param {TopEntry[]} list @param {(of: string) => import('./dom.js').Kid} format */
-  const topTable = (title, list, format) => shareTable(title, list.map((e) => [format(e.of), e.queries]), top.queries);
-  return h('section.most', null, h('h2', null, t.topQueries),
-    !top.since ? h('p.muted', null, t.topDisabled, ' ', h('a', manualLink('statistics.md#top-names-and-clients'), t.topEnableHow))
-      : h('p.muted', null, top.queries ? t.topSince(formatTime(top.since)) : t.topNone, disabled.length > 0 && ` ${t.topWithout(disabled)}`),
-    top.queries > 0 && h('div.columns', null, topTable(t.colName, top.names, displayName), topTable(t.client, top.clients, (of) => of),
-      topTable(t.zone, top.zones, (of) => (of ? h('a', { href: zoneLink(of) }, displayName(of)) : t.outsideZones))));
+  const topTable = (title, list, format) =>
+    shareTable(
+      title,
+      list.map((e) => [format(e.of), e.queries]),
+      top.queries,
+    );
+  return h(
+    'section.most',
+    null,
+    h('h2', null, t.topQueries),
+    !top.since
+      ? h('p.muted', null, t.topDisabled, ' ', h('a', manualLink('statistics.md#top-names-and-clients'), t.topEnableHow))
+      : h(
+          'p.muted',
+          null,
+          top.queries ? t.topSince(formatTime(top.since)) : t.topNone,
+          disabled.length > 0 && ` ${t.topWithout(disabled)}`,
+        ),
+    top.queries > 0 &&
+      h(
+        'div.columns',
+        null,
+        topTable(t.colName, top.names, displayName),
+        topTable(t.client, top.clients, (of) => of),
+        topTable(t.zone, top.zones, (of) => (of ? h('a', { href: zoneLink(of) }, displayName(of)) : t.outsideZones)),
+      ),
+  );
 }
 
 /** @param {Statistics} all */
 function content(all) {
-  const countTable = (/** @type {string} */ title, /** @type {Counts | undefined} */ counts) => shareTable(title, sorted(counts).slice(0, maxRows).map(([name, n]) => [name === 'other' ? name : name.toUpperCase(), n]), all.queries);
+  const countTable = (/** @type {string} */ title, /** @type {Counts | undefined} */ counts) =>
+    shareTable(
+      title,
+      sorted(counts)
+        .slice(0, maxRows)
+        .map(([name, n]) => [name === 'other' ? name : name.toUpperCase(), n]),
+      all.queries,
+    );
   return [
-    ...all.nodes.filter((n) => n.error).map((n) => notice('', t.missingNode(capitalizeNode(nodeName(n.node))), t.missingNodeWhy(shortError(n.error ?? '')))),
-    ...(all.queries ? [charts(all), h('div.columns', null, countTable(t.rcode, all.rcodes), countTable(t.queryType, all.types), countTable(t.transport, all.transports))] : [emptyState(t.noQueriesInPeriod, t.statisticsHow)]),
-    isAdmin() && view.top && topSection(view.top)];
+    ...all.nodes
+      .filter((n) => n.error)
+      .map((n) => notice('', t.missingNode(capitalizeNode(nodeName(n.node))), t.missingNodeWhy(shortError(n.error ?? '')))),
+    ...(all.queries
+      ? [
+          charts(all),
+          h(
+            'div.columns',
+            null,
+            countTable(t.rcode, all.rcodes),
+            countTable(t.queryType, all.types),
+            countTable(t.transport, all.transports),
+          ),
+        ]
+      : [emptyState(t.noQueriesInPeriod, t.statisticsHow)]),
+    isAdmin() && view.top && topSection(view.top),
+  ];
 }
 
 export function statisticsPage() {
   if (Date.now() - view.read > reloadInterval && !state.nodeDown) load();
   const { all } = view;
-  return h('div', { key: 'statistics' }, pageHeader('', t.statistics),
-    h('div.tools.periods', { role: 'group', 'aria-label': t.period },
-      Object.entries(t.periods).map(([period, text]) => h('button', { key: period, type: 'button', 'aria-pressed': String(period === view.period), onclick: () => selectPeriod(period) }, text)),
-      h('p.count', null, view.isLoading || !(all || view.why) ? t.loading : all && t.queryTotal(all.queries))),
-    loadError(view.why), all && content(all));
+  return h(
+    'div',
+    { key: 'statistics' },
+    pageHeader('', t.statistics),
+    h(
+      'div.tools.periods',
+      { role: 'group', 'aria-label': t.period },
+      Object.entries(t.periods).map(([period, text]) =>
+        h(
+          'button',
+          { key: period, type: 'button', 'aria-pressed': String(period === view.period), onclick: () => selectPeriod(period) },
+          text,
+        ),
+      ),
+      h('p.count', null, view.isLoading || !(all || view.why) ? t.loading : all && t.queryTotal(all.queries)),
+    ),
+    loadError(view.why),
+    all && content(all),
+  );
 }

@@ -25,7 +25,14 @@ const form = { name: '', records: '', settings: '', why: '', busy: false };
 
 /** Opens the form for a template. @param {Template} one @param {() => void} [then] called after it is saved */
 export function openTemplate(one, then = () => showDialog(null)) {
-  Object.assign(form, { ...one, settings: Object.entries(one.settings ?? {}).map((pair) => pair.join('=')).join(' '), why: '', busy: false });
+  Object.assign(form, {
+    ...one,
+    settings: Object.entries(one.settings ?? {})
+      .map((pair) => pair.join('='))
+      .join(' '),
+    why: '',
+    busy: false,
+  });
   onSaved = then;
   showDialog(templateDialog);
 }
@@ -34,7 +41,11 @@ let onSaved = () => {};
 /** Creates a template from the records of the open zone. {zone} replaces its name. */
 export function templateFromZone() {
   const apex = withoutDot(zone.apex);
-  const lines = zone.sets.filter((set) => set.type !== 'SOA').flatMap((set) => set.records.map((record) => `${zoneFileLine(relativeName(set.name, zone.apex), set, record.replaceAll(apex, '{zone}'))}\n`));
+  const lines = zone.sets
+    .filter((set) => set.type !== 'SOA')
+    .flatMap((set) =>
+      set.records.map((record) => `${zoneFileLine(relativeName(set.name, zone.apex), set, record.replaceAll(apex, '{zone}'))}\n`),
+    );
   openTemplate({ name: apex, records: lines.join('') });
 }
 
@@ -57,13 +68,49 @@ async function send(method, at, body) {
 /** @param {Event} event */
 function saveTemplate(event) {
   event.preventDefault();
-  const settings = Object.fromEntries(form.settings.split(/\s+/).filter(Boolean).map((word) => [word.split('=')[0], word.slice(word.indexOf('=') + 1)]));
+  const settings = Object.fromEntries(
+    form.settings
+      .split(/\s+/)
+      .filter(Boolean)
+      .map((word) => [word.split('=')[0], word.slice(word.indexOf('=') + 1)]),
+  );
   send('POST', path, { name: form.name.trim(), records: form.records, settings });
 }
 
-const templateDialog = () => dialog(t.template, { key: 'template', class: 'wide', focus: 'input' },
-  h('form.form', { onsubmit: saveTemplate },
-    formField(form, 'name', t.colName, '', { required: true }),
-    h('label.grow', null, h('b', null, t.records), h('small', null, t.templateHow), h('textarea.mono', { name: 'records', value: form.records, spellcheck: 'false', placeholder: '@ NS ns1.example.net.\n@ MX 10 mail.example.net.', oninput: (/** @type {any} */ e) => (form.records = e.target.value) })),
-    formField(form, 'settings', t.settings, '', { placeholder: 'dnssec=on' }),
-    formFooter(form, t.templateKeep, { beside: templates.some((one) => one.name === form.name) && h('button.danger', { type: 'button', disabled: form.busy || !canCommit(), onclick: () => send('DELETE', `${path}/${encodeURIComponent(form.name)}`) }, t.removeButton) })));
+const templateDialog = () =>
+  dialog(
+    t.template,
+    { key: 'template', class: 'wide', focus: 'input' },
+    h(
+      'form.form',
+      { onsubmit: saveTemplate },
+      formField(form, 'name', t.colName, '', { required: true }),
+      h(
+        'label.grow',
+        null,
+        h('b', null, t.records),
+        h('small', null, t.templateHow),
+        h('textarea.mono', {
+          name: 'records',
+          value: form.records,
+          spellcheck: 'false',
+          placeholder: '@ NS ns1.example.net.\n@ MX 10 mail.example.net.',
+          oninput: (/** @type {any} */ e) => (form.records = e.target.value),
+        }),
+      ),
+      formField(form, 'settings', t.settings, '', { placeholder: 'dnssec=on' }),
+      formFooter(form, t.templateKeep, {
+        beside:
+          templates.some((one) => one.name === form.name) &&
+          h(
+            'button.danger',
+            {
+              type: 'button',
+              disabled: form.busy || !canCommit(),
+              onclick: () => send('DELETE', `${path}/${encodeURIComponent(form.name)}`),
+            },
+            t.removeButton,
+          ),
+      }),
+    ),
+  );

@@ -16,7 +16,11 @@ const ago = new Intl.RelativeTimeFormat('en', { numeric: 'auto', style: 'short' 
 /** A relative time, such as "5 min. ago". @param {string | number | Date} time */
 export function relativeTime(time) {
   const s = (new Date(time).getTime() - Date.now()) / 1000;
-  for (const [unit, n] of /** @type {[Intl.RelativeTimeFormatUnit, number][]} */ ([['day', 86400], ['hour', 3600], ['minute', 60]])) {
+  for (const [unit, n] of /** @type {[Intl.RelativeTimeFormatUnit, number][]} */ ([
+    ['day', 86400],
+    ['hour', 3600],
+    ['minute', 60],
+  ])) {
     if (Math.abs(s) >= n) return ago.format(Math.trunc(s / n), unit);
   }
   return t.justNow;
@@ -29,10 +33,12 @@ export const formatTime = (time) => new Intl.DateTimeFormat(undefined, { dateSty
 export const formatDate = (time) => new Intl.DateTimeFormat(undefined, { dateStyle: 'medium' }).format(new Date(time));
 
 /** Shows the RFC 3339 times in a message of the server as local times. @param {string} text */
-export const withLocalTimes = (text) => text.replace(/\b\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ/g, (time) => (Number.isNaN(Date.parse(time)) ? time : formatTime(time)));
+export const withLocalTimes = (text) =>
+  text.replace(/\b\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ/g, (time) => (Number.isNaN(Date.parse(time)) ? time : formatTime(time)));
 
 /** A short date with hours and minutes. @param {number} time */
-export const formatMinute = (time) => new Intl.DateTimeFormat(undefined, { month: 'short', day: 'numeric', hour: 'numeric', minute: '2-digit' }).format(time);
+export const formatMinute = (time) =>
+  new Intl.DateTimeFormat(undefined, { month: 'short', day: 'numeric', hour: 'numeric', minute: '2-digit' }).format(time);
 
 /** The display name of a node: "node 0" for numeric IDs. @param {string} id */
 export const nodeName = (id) => (/^\d+$/.test(id) ? `node ${id}` : id);
@@ -70,8 +76,10 @@ export const t = {
   nodeDownHelp: 'Your staged changes are kept in this tab. The page reconnects automatically.',
   continueAt: 'Or continue with your staged changes on',
   noMajority: 'No majority.',
-  noMajorityHelp: (/** @type {string} */ id) => `${capitalizeNode(nodeName(id))} still answers queries from its own data. You can stage changes here and commit them when more nodes are available.`,
-  nodesDown: (/** @type {string[]} */ ids) => `${capitalizeNode(ids.map(nodeName).join(' and '))} ${ids.length === 1 ? 'is' : 'are'} not responding.`,
+  noMajorityHelp: (/** @type {string} */ id) =>
+    `${capitalizeNode(nodeName(id))} still answers queries from its own data. You can stage changes here and commit them when more nodes are available.`,
+  nodesDown: (/** @type {string[]} */ ids) =>
+    `${capitalizeNode(ids.map(nodeName).join(' and '))} ${ids.length === 1 ? 'is' : 'are'} not responding.`,
   nodesDownHelp: 'The other nodes still answer queries and accept changes.',
 
   signIn: 'Sign in',
@@ -94,7 +102,7 @@ export const t = {
   setPassword: 'Set password',
   changePassword: 'Change password',
   passwordChanged: 'Password changed. Other browsers are signed out.',
-  passwordsDiffer: 'Passwords don\'t match',
+  passwordsDiffer: "Passwords don't match",
   noAccount: 'No account yet? Run this command on a node to get a sign-in link:',
   linkCommand: 'eider web',
   signOut: 'Sign out',
@@ -115,7 +123,8 @@ export const t = {
   noZonesAdmin: 'An administrator can create or import zones.',
   importZoneFile: 'Import a zone file',
   migrate: 'Migrate from another server',
-  migrateHow: 'Run one of these commands on the host of your current server. It lists the zones, keys and permissions that Eider can import, and changes nothing.',
+  migrateHow:
+    'Run one of these commands on the host of your current server. It lists the zones, keys and permissions that Eider can import, and changes nothing.',
   migrateNext: 'Then run it without --dry-run. For a hosted DNS service, export a zone file and import that.',
   migrateGuide: 'Migration guide',
   noZoneFound: 'No matching zones or records',
@@ -189,9 +198,11 @@ export const t = {
   continentNames: { AF: 'Africa', AN: 'Antarctica', AS: 'Asia', EU: 'Europe', NA: 'North America', OC: 'Oceania', SA: 'South America' },
   continentsHow: 'For clients that match no prefix and no country',
   geoip: 'GeoIP database',
-  geoipInfo: (/** @type {string} */ kind, /** @type {string} */ day, /** @type {number} */ n) => `${kind}, built ${day}, ${countOf(n, 'country', 'countries')}`,
+  geoipInfo: (/** @type {string} */ kind, /** @type {string} */ day, /** @type {number} */ n) =>
+    `${kind}, built ${day}, ${countOf(n, 'country', 'countries')}`,
   noGeoIP: 'No GeoIP database is installed.',
-  countriesWithoutEffect: (/** @type {string[]} */ views) => `The countries of ${views.length === 1 ? 'view' : 'views'} ${new Intl.ListFormat('en').format(views)} have no effect.`,
+  countriesWithoutEffect: (/** @type {string[]} */ views) =>
+    `The countries of ${views.length === 1 ? 'view' : 'views'} ${new Intl.ListFormat('en').format(views)} have no effect.`,
   geoipMissing: 'not installed; needed for views by country',
   noGeoIPHelp: 'No GeoIP database is installed. Countries and continents have no effect until you upload one.',
   uploadGeoIP: 'Upload database',
@@ -212,7 +223,8 @@ export const t = {
   saveView: 'Save view',
   explanation: 'Reason',
   matchesNoView: (/** @type {string} */ from) => `${from} matches no view.`,
-  matchesView: (/** @type {string} */ from, /** @type {string} */ view, /** @type {string} */ why) => `${from} matches view ${view} (${why}).`,
+  matchesView: (/** @type {string} */ from, /** @type {string} */ view, /** @type {string} */ why) =>
+    `${from} matches view ${view} (${why}).`,
   /** @type {Record<string, string>} */
   outcomes: { NODATA: 'no such record', NXDOMAIN: 'no such name', REFUSED: 'refused: the client is not allowed to query' },
 
@@ -222,7 +234,8 @@ export const t = {
   stageHow: 'Collect several edits, then review and commit them together',
   disable: 'Disable',
   enable: 'Enable',
-  disabledRecords: (/** @type {number | undefined} */ n = undefined) => (n === undefined ? 'Disabled records' : countOf(n, 'disabled record')),
+  disabledRecords: (/** @type {number | undefined} */ n = undefined) =>
+    n === undefined ? 'Disabled records' : countOf(n, 'disabled record'),
   disabledHelp: {
     disable: 'All nodes stop serving this record now. It is kept under Disabled records, where you can enable it again.',
     enable: 'All nodes serve this record again.',
@@ -248,24 +261,30 @@ export const t = {
     address: 'This is an IP address. Enter a host name, or use an A or AAAA record',
     link: 'This is a URL. Enter only its host name, such as www.example.org',
   },
-  dataWarnings: {
-    alias: 'This name is a CNAME. Resolvers may not follow it',
-    missing: 'This name has no address in this zone',
-  },
+  dataWarnings: { alias: 'This name is a CNAME. Resolvers may not follow it', missing: 'This name has no address in this zone' },
 
   /** @type {Record<string, string>} */
-  mailExamples: { SPF: 'List the servers that send mail for this domain', DKIM: 'Publish the key that signs your mail', DMARC: 'Tell receivers what to do with forged mail' },
+  mailExamples: {
+    SPF: 'List the servers that send mail for this domain',
+    DKIM: 'Publish the key that signs your mail',
+    DMARC: 'Tell receivers what to do with forged mail',
+  },
   spf: {
     version: 'SPF: a space must follow v=spf1.',
     second: 'SPF: this name already has an SPF record. Two records fail every check; add the senders to the existing one.',
-    invalidTerm: (/** @type {string} */ term) => `SPF: \u201c${term}\u201d is invalid. Use mx, a, ip4:192.0.2.1, ip6:2001:db8::1 or include:example.net, separated by spaces.`,
+    invalidTerm: (/** @type {string} */ term) =>
+      `SPF: \u201c${term}\u201d is invalid. Use mx, a, ip4:192.0.2.1, ip6:2001:db8::1 or include:example.net, separated by spaces.`,
     tooManyLookups: (/** @type {number} */ n) => `SPF: this needs at least ${n} DNS lookups; receivers allow 10.`,
     noAll: 'SPF: end the record with ~all or -all. Otherwise it says nothing about other senders.',
     afterAll: 'SPF: receivers ignore the senders after \u201call\u201d.',
     passAll: 'SPF: this lets anyone send mail for the domain. Use ~all or -all.',
     redirect: 'SPF: the policy of the other domain applies to all other senders.',
     /** By the qualifier of "all". @type {Record<string, string>} */
-    others: { '-': 'SPF: mail from other senders fails.', '~': 'SPF: mail from other senders is marked as suspicious.', '?': 'SPF: no statement about other senders.' },
+    others: {
+      '-': 'SPF: mail from other senders fails.',
+      '~': 'SPF: mail from other senders is marked as suspicious.',
+      '?': 'SPF: no statement about other senders.',
+    },
   },
   dmarc: {
     name: 'DMARC: the name must start with _dmarc.',
@@ -276,7 +295,11 @@ export const t = {
     address: 'DMARC: write report addresses as mailto:reports@example.org.',
     noReports: 'To get reports, add \u201c; rua=mailto:ADDRESS\u201d.',
     /** @type {Record<string, string>} */
-    policies: { none: 'DMARC: mail that fails is delivered as usual.', quarantine: 'DMARC: mail that fails is treated as spam.', reject: 'DMARC: mail that fails is rejected.' },
+    policies: {
+      none: 'DMARC: mail that fails is delivered as usual.',
+      quarantine: 'DMARC: mail that fails is treated as spam.',
+      reject: 'DMARC: mail that fails is rejected.',
+    },
   },
   dkim: {
     name: 'DKIM: the name must be SELECTOR._domainkey, with the selector of your mail server.',
@@ -296,10 +319,21 @@ export const t = {
    * @type {Record<string, (Record<string, string> | null)[]>}
    */
   choices: {
-    CAA: [{ 0: 'a CA that does not support the tag ignores it', 128: 'a CA that does not support the tag must not issue' },
-      { issue: 'CA that may issue certificates', issuewild: 'CA for wildcard certificates', issuemail: 'CA for S/MIME certificates', issuevmc: 'CA for logo certificates', iodef: 'where to report violations' }],
-    TLSA: [{ 0: 'a public CA', 1: 'this certificate, issued by a public CA', 2: 'a private CA', 3: 'this certificate, from any issuer' },
-      { 0: 'full certificate', 1: 'public key' }, { 0: 'full data', 1: 'SHA-256 hash', 2: 'SHA-512 hash' }],
+    CAA: [
+      { 0: 'a CA that does not support the tag ignores it', 128: 'a CA that does not support the tag must not issue' },
+      {
+        issue: 'CA that may issue certificates',
+        issuewild: 'CA for wildcard certificates',
+        issuemail: 'CA for S/MIME certificates',
+        issuevmc: 'CA for logo certificates',
+        iodef: 'where to report violations',
+      },
+    ],
+    TLSA: [
+      { 0: 'a public CA', 1: 'this certificate, issued by a public CA', 2: 'a private CA', 3: 'this certificate, from any issuer' },
+      { 0: 'full certificate', 1: 'public key' },
+      { 0: 'full data', 1: 'SHA-256 hash', 2: 'SHA-512 hash' },
+    ],
   },
 
   exportZones: 'Export',
@@ -339,7 +373,8 @@ export const t = {
   reasonHint: 'CHG-1042: new web servers',
   oneChange: 'All changes are committed in one transaction.',
   severalChanges: (/** @type {number} */ n) => `Too large for one transaction: committed in ${n} parts.`,
-  partlyCommitted: (/** @type {number} */ n, /** @type {number} */ all) => `${n} of ${all} parts were committed. The other changes are still staged.`,
+  partlyCommitted: (/** @type {number} */ n, /** @type {number} */ all) =>
+    `${n} of ${all} parts were committed. The other changes are still staged.`,
   wontResolve: 'These records will not resolve.',
   toZones: (/** @type {string[]} */ zones) => `to ${zones.length === 1 ? zones[0] : countOf(zones.length, 'zone')}`,
   commitTo: (/** @type {string[]} */ zones) => `Commit to ${zones.length === 1 ? zones[0] : countOf(zones.length, 'zone')}`,
@@ -452,14 +487,23 @@ export const t = {
   /** The title and explanation of each zone setting. @type {Record<string, string[]>} */
   settingTexts: {
     dnssec: ['DNSSEC', 'Signatures let resolvers detect forged answers.'],
-    guard: ['Guards', 'Refuse changes that remove required records, or too many RRsets. Only users can set or override guards, not tokens.'],
+    guard: [
+      'Guards',
+      'Refuse changes that remove required records, or too many RRsets. Only users can set or override guards, not tokens.',
+    ],
     serial: ['Serial', 'How the serial increases with each change. It never decreases.'],
     journal: ['History', 'Limits of the changes that are kept for undo and incremental transfers. Default: 1,000 changes and 1\u00a0MiB.'],
     notify: ['Notify secondaries', 'These servers get a NOTIFY message after each change.'],
     primaries: ['Primaries', 'With primaries, this is a secondary zone: transfers replace its records. The first server is preferred.'],
-    'dnssec-validation': ['DNSSEC validation', 'If another server signs this zone, Eider can validate each new version before it is served.'],
+    'dnssec-validation': [
+      'DNSSEC validation',
+      'If another server signs this zone, Eider can validate each new version before it is served.',
+    ],
     parent: ['DS check', 'Where Eider looks for the DS record, to continue key rollovers and to validate new versions.'],
-    reverse: ['Automatic PTR records', 'Keeps the PTR records in step with the A and AAAA records of all zones. Records that you add take precedence.'],
+    reverse: [
+      'Automatic PTR records',
+      'Keeps the PTR records in step with the A and AAAA records of all zones. Records that you add take precedence.',
+    ],
     zonemd: ['Zone digest', 'A ZONEMD record lets secondaries verify the zone. For zones with up to 2,000 records, including signatures.'],
     catalog: ['Catalog', 'A catalog lists zones, so that secondaries add and remove them automatically.'],
     member: ['Catalog membership', 'Lists this zone in a catalog of this cluster.'],
@@ -468,11 +512,25 @@ export const t = {
   },
   serialOptions: { '': 'Add 1 (default)', unixtime: 'Unix time', dateserial: 'Date (YYYYMMDDnn)' },
   reverseOptions: { '': 'Off (default)', auto: 'On' },
-  validationOptions: { '': 'Off (default)', log: 'Report invalid versions, but serve them', enforce: 'Refuse invalid versions', 'enforce,on-expiry=accept': 'Refuse them until the old signatures expire' },
+  validationOptions: {
+    '': 'Off (default)',
+    log: 'Report invalid versions, but serve them',
+    enforce: 'Refuse invalid versions',
+    'enforce,on-expiry=accept': 'Refuse them until the old signatures expire',
+  },
   zonemdOptions: { '': 'Off (default)', sha384: 'SHA-384', sha512: 'SHA-512' },
-  catalogOptions: { '': 'Not a catalog (default)', producer: 'Producer: list zones for secondaries', consumer: 'Consumer: serve the listed zones' },
+  catalogOptions: {
+    '': 'Not a catalog (default)',
+    producer: 'Producer: list zones for secondaries',
+    consumer: 'Consumer: serve the listed zones',
+  },
   notifyOptions: { '': 'Nameservers and listed servers (default)', only: 'Only listed servers', off: 'No servers' },
-  parentOptions: { '': 'A parent zone on this cluster (default)', auto: 'Find the parent\'s nameservers', servers: 'Listed servers', off: 'Off: confirm manually' },
+  parentOptions: {
+    '': 'A parent zone on this cluster (default)',
+    auto: "Find the parent's nameservers",
+    servers: 'Listed servers',
+    off: 'Off: confirm manually',
+  },
   server: 'server',
   ipAddress: 'IP address',
   port: 'Port',
@@ -515,7 +573,8 @@ export const t = {
   clone: 'Clone zone',
   cloneTitle: (/** @type {string} */ zone) => `Clone ${zone}`,
   cloneName: 'Name of the new zone',
-  cloneHow: 'It gets a copy of the records. Settings, owners, comments, disabled records and DNSSEC records are not copied. Leased and automatic records become permanent',
+  cloneHow:
+    'It gets a copy of the records. Settings, owners, comments, disabled records and DNSSEC records are not copied. Leased and automatic records become permanent',
   cloneRename: (/** @type {string} */ zone) => `Point host names in ${zone} to the new zone, except its nameservers`,
   cloneAs: (/** @type {string} */ zone) => `Create ${zone}`,
   cloneRecords: 'The new zone gets these records:',
@@ -568,7 +627,8 @@ export const t = {
   replaceText: (/** @type {string} */ node) => `The new node copies all data. Then ${node} is removed permanently.`,
   removeNode: 'Remove',
   removeNodeTitle: (/** @type {string} */ node) => `Remove ${node}`,
-  removeNodeText: 'This is permanent: the node cannot join again with its current data. Do not remove a node that is only down for a while.',
+  removeNodeText:
+    'This is permanent: the node cannot join again with its current data. Do not remove a node that is only down for a while.',
   withdraw: 'Withdraw',
   withdrawText: (/** @type {string} */ node) => `${capitalizeNode(node)} can no longer join.`,
   makeLeader: 'Make leader',
@@ -612,7 +672,12 @@ export const t = {
   operations: { update: 'change records', transfer: 'transfer the zone', notify: 'send NOTIFY', query: 'query' },
   kinds: { tokens: 'Tokens', people: 'Users', keys: 'TSIG keys', rules: 'Access rules' },
   noneYet: 'none yet',
-  kindsHow: { tokens: 'for API clients', people: 'accounts for this web interface', keys: 'for nsupdate, DHCP and secondaries', rules: 'permissions of users, keys, tokens and addresses' },
+  kindsHow: {
+    tokens: 'for API clients',
+    people: 'accounts for this web interface',
+    keys: 'for nsupdate, DHCP and secondaries',
+    rules: 'permissions of users, keys, tokens and addresses',
+  },
   addKind: { tokens: 'Add token', people: 'Add user', keys: 'Add key', rules: 'Add rule', reset: 'Reset password' },
   whoCanChange: 'Who can change this name?',
   show: 'Show',
@@ -620,7 +685,8 @@ export const t = {
   byAccessRule: 'By access rule:',
   group: 'group',
   factor: 'Second factor',
-  factorOn: (/** @type {number} */ left) => `On: you need a code from your authenticator app to sign in. ${left ? `${countOf(left, 'recovery code')} left.` : 'No recovery codes left: remove the second factor and set it up again to get new ones.'}`,
+  factorOn: (/** @type {number} */ left) =>
+    `On: you need a code from your authenticator app to sign in. ${left ? `${countOf(left, 'recovery code')} left.` : 'No recovery codes left: remove the second factor and set it up again to get new ones.'}`,
   factorOff: 'Off: you sign in with your password only.',
   setUpFactor: 'Set up a second factor',
   scan: 'Scan this code with your authenticator app.',
@@ -653,7 +719,8 @@ export const t = {
   unknownBrowser: 'Unknown browser',
   endSession: 'End this session',
   endSessionOf: (/** @type {string} */ what) => `End the session of ${what}`,
-  endSessionHow: (/** @type {string} */ who, /** @type {string} */ browser) => `${who} will be signed out of ${browser || 'this browser'} on all nodes.`,
+  endSessionHow: (/** @type {string} */ who, /** @type {string} */ browser) =>
+    `${who} will be signed out of ${browser || 'this browser'} on all nodes.`,
   yourPermissions: 'What you can change',
   youMayChange: 'Names and types',
   everyName: 'all names',
@@ -678,13 +745,20 @@ export const t = {
   fromHow: 'Addresses or networks. With a key or token, both must match',
   ruleZone: 'Default: all zones, including new ones',
   names: 'Names',
-  nameScopes: { any: 'all names', exact: 'one name', subtree: 'a name and all names below it', wildcard: 'all names below a name', self: 'the name of the key' },
+  nameScopes: {
+    any: 'all names',
+    exact: 'one name',
+    subtree: 'a name and all names below it',
+    wildcard: 'all names below a name',
+    self: 'the name of the key',
+  },
   ruleTypes: 'Types',
   ruleTypesHow: 'Default: all',
   newToken: (/** @type {string} */ name) => `Token ${name}`,
   newTokenHelp: 'Copy the token now. It is not shown again.',
   inviteLink: (/** @type {string} */ name) => `Link for ${name}`,
-  inviteLinkHelp: (/** @type {string} */ until) => `Send this link to the user to set a password. It is valid until ${until} and is not shown again.`,
+  inviteLinkHelp: (/** @type {string} */ until) =>
+    `Send this link to the user to set a password. It is valid until ${until} and is not shown again.`,
   keySecret: (/** @type {string} */ name) => `Secret of ${name}`,
   keySecretHelp: 'For the other server, in base64:',
   copy: 'Copy',
@@ -747,7 +821,12 @@ export const t = {
   lookupEmpty: 'Test a name',
   lookupHow: 'See what the nodes of this cluster answer right now, and whether they agree.',
   /** @type {Record<string, string>} */
-  lookupMeanings: { NODATA: 'The name has no record of this type.', NXDOMAIN: 'The name does not exist.', referral: 'The name is delegated to other nameservers.', REFUSED: 'No zone contains the name, or the client is not allowed to query it.' },
+  lookupMeanings: {
+    NODATA: 'The name has no record of this type.',
+    NXDOMAIN: 'The name does not exist.',
+    referral: 'The name is delegated to other nameservers.',
+    REFUSED: 'No zone contains the name, or the client is not allowed to query it.',
+  },
   section: 'Section',
   authoritative: 'Authoritative.',
   extendedError: (/** @type {string} */ text) => `Extended error ${text}.`,
@@ -760,7 +839,11 @@ export const t = {
   changeRole: 'Change role',
   changeRoleOf: (/** @type {string} */ name) => `Change the role of ${name}`,
   /** @type {Record<string, string>} */
-  rolesHow: { admin: 'Can see and change everything.', read: 'Can see everything except secrets and client addresses.', rules: 'Can see and change what access rules allow.' },
+  rolesHow: {
+    admin: 'Can see and change everything.',
+    read: 'Can see everything except secrets and client addresses.',
+    rules: 'Can see and change what access rules allow.',
+  },
   roleAppliesNow: 'The role also applies to current sessions.',
   userWithoutRules: (/** @type {string} */ name) => `${name} has no access rules`,
   userWithoutRulesHow: 'and will see no zones until you add one.',
@@ -771,7 +854,12 @@ export const t = {
   verifyDelegationHow: 'Compares this zone with the nameservers, addresses and DS records in its parent zone.',
   verifying: 'Querying the parent zone\u2026',
   /** @type {Record<string, string>} */
-  delegationResults: { ok: 'The delegation matches this zone.', warning: 'The delegation is incomplete.', error: 'The delegation does not work yet.', unknown: 'The delegation could not be verified.' },
+  delegationResults: {
+    ok: 'The delegation matches this zone.',
+    warning: 'The delegation is incomplete.',
+    error: 'The delegation does not work yet.',
+    unknown: 'The delegation could not be verified.',
+  },
   /** @type {Record<string, string>} */
   delegationSubjects: { parent: 'Parent zone', ns: 'Nameservers', glue: 'Addresses', ds: 'DS record' },
   /** @type {Record<string, string>} */
@@ -791,17 +879,31 @@ export const t = {
   dnssec: 'DNSSEC',
   signedMark: 'signed',
   unsigned: 'This zone is not signed with DNSSEC',
-  unsignedMore: 'With DNSSEC, validating resolvers can detect forged answers. Eider creates the keys and renews all signatures automatically.',
+  unsignedMore:
+    'With DNSSEC, validating resolvers can detect forged answers. Eider creates the keys and renews all signatures automatically.',
   sign: 'Enable DNSSEC',
   signTitle: (/** @type {string} */ zone) => `Enable DNSSEC for ${zone}`,
-  signText: 'Eider creates keys and signs all records. Resolvers validate the zone once its DS record is in the parent zone; this page shows the DS record when it can be published.',
+  signText:
+    'Eider creates keys and signs all records. Resolvers validate the zone once its DS record is in the parent zone; this page shows the DS record when it can be published.',
   signingHow: 'Signing options',
   signingChange: 'Existing keys are kept until they are replaced. Other changes re-sign the zone.',
   signingRest: (/** @type {string} */ words) => `Other options that stay set: ${words}`,
   signingChoices: {
-    algorithm: { name: 'Algorithm of new keys', how: 'All resolvers support ECDSA P-256. Ed25519 is as strong but newer.', options: ['ECDSA P-256', 'Ed25519'] },
-    keys: { name: 'Keys', how: 'With separate keys, the ZSK can be replaced without a change in the parent zone.', options: ['One key (CSK)', 'Separate keys (KSK and ZSK)'] },
-    denial: { name: 'Denial of existence', how: 'With NSEC, anyone can list all names of the zone. NSEC3 hashes the names but needs more CPU time.', options: ['NSEC', 'NSEC3', 'NSEC3 with opt-out'] },
+    algorithm: {
+      name: 'Algorithm of new keys',
+      how: 'All resolvers support ECDSA P-256. Ed25519 is as strong but newer.',
+      options: ['ECDSA P-256', 'Ed25519'],
+    },
+    keys: {
+      name: 'Keys',
+      how: 'With separate keys, the ZSK can be replaced without a change in the parent zone.',
+      options: ['One key (CSK)', 'Separate keys (KSK and ZSK)'],
+    },
+    denial: {
+      name: 'Denial of existence',
+      how: 'With NSEC, anyone can list all names of the zone. NSEC3 hashes the names but needs more CPU time.',
+      options: ['NSEC', 'NSEC3', 'NSEC3 with opt-out'],
+    },
   },
   /** @type {Record<string, {name: string, how: string}>} */
   signingDurations: {
@@ -810,11 +912,13 @@ export const t = {
     propagation: { name: 'Propagation time', how: 'The maximum time until all secondaries have a change. Default: 1 hour.' },
   },
   otherSigners: 'Other signers',
-  otherSignersHow: 'Servers that also sign this zone with their own keys, for example during a migration (RFC 8901). Add their DNSKEY records to the zone first.',
+  otherSignersHow:
+    'Servers that also sign this zone with their own keys, for example during a migration (RFC 8901). Add their DNSKEY records to the zone first.',
   otherSigner: 'signer',
   unsign: 'Disable DNSSEC',
   unsignTitle: (/** @type {string} */ zone) => `Disable DNSSEC for ${zone}`,
-  unsignText: 'First, the DS record must be removed from the parent zone. The zone stays signed until no resolver expects signatures; this page shows the progress.',
+  unsignText:
+    'First, the DS record must be removed from the parent zone. The zone stays signed until no resolver expects signatures; this page shows the progress.',
   isSecure: 'Signed and validated.',
   isSecureMore: 'The parent zone has its DS record.',
   isSigned: 'Signed.',
@@ -822,7 +926,12 @@ export const t = {
   isBogus: 'Validating resolvers reject this zone.',
   isBogusMore: 'The DS record in the parent zone matches none of its keys.',
   /** @type {Record<string, string>} */
-  signingStates: { signing: 'Being signed.', leaving: 'DNSSEC is being disabled.', ending: 'Signatures are being removed.', failed: 'Signing failed.' },
+  signingStates: {
+    signing: 'Being signed.',
+    leaving: 'DNSSEC is being disabled.',
+    ending: 'Signatures are being removed.',
+    failed: 'Signing failed.',
+  },
   goodUntil: (/** @type {string} */ when) => `The first signature expires ${when}. All signatures are renewed long before they expire.`,
   whatNext: 'Next steps',
   /** @type {Record<string, string>} */
@@ -838,13 +947,15 @@ export const t = {
     unsigned: () => 'the zone is no longer signed',
   },
   dsPublished: 'DS record is published',
-  dsPublishedText: (/** @type {string} */ tags) => `Confirm this when \u201cdig DS\u201d shows the DS record with key tag ${tags}. Older keys are then removed from the zone.`,
+  dsPublishedText: (/** @type {string} */ tags) =>
+    `Confirm this when \u201cdig DS\u201d shows the DS record with key tag ${tags}. Older keys are then removed from the zone.`,
   dsRemoved: 'DS record is removed',
   dsRemovedText: 'Confirm this when \u201cdig DS\u201d shows no DS record. The signatures are then removed.',
   dsForParent: 'DS record for the parent zone',
   dsForParentHelp: 'Enter it at the registrar of the domain, or send it to the operator of the parent zone. Use the format they ask for.',
   dsEarly: 'Do not publish yet.',
-  dsEarlyUntil: (/** @type {string} */ when) => `Resolvers may still have unsigned records in their caches. Publish the DS record after ${when}.`,
+  dsEarlyUntil: (/** @type {string} */ when) =>
+    `Resolvers may still have unsigned records in their caches. Publish the DS record after ${when}.`,
   dsEarlyMore: 'Resolvers may still have unsigned records in their caches.',
   dsForms: 'Format',
   /** @type {Record<string, string>} */
@@ -888,7 +999,8 @@ export const t = {
   onlyOneServer: 'Most registries require at least two nameservers.',
   editRecords: 'Edit records',
   delegationTest: '2. Test the delegation',
-  delegationTestHow: 'To test that your nameservers are reachable, run these commands outside your network. The first must end with your nameservers; the others must return the SOA record.',
+  delegationTestHow:
+    'To test that your nameservers are reachable, run these commands outside your network. The first must end with your nameservers; the others must return the SOA record.',
   parentZone: 'Parent zone',
   delegationDS: '3. Add the DS record',
   delegationUnsigned: 'The zone is not signed, so the registrar must have no DS record. Enable DNSSEC after the delegation works.',
@@ -935,7 +1047,8 @@ export const t = {
   drain: 'Drain',
   undrain: 'Undrain',
   drainHelp: {
-    drain: 'The address is removed from all pools that have another healthy address. Wait for the TTL before you stop the server. It is used by:',
+    drain:
+      'The address is removed from all pools that have another healthy address. Wait for the TTL before you stop the server. It is used by:',
     undrain: 'The address returns to responses while it is healthy. It is used by:',
   },
 
@@ -949,10 +1062,12 @@ export const t = {
   replacesSetting: 'This replaces the current value in each zone.',
   setSetting: (/** @type {string} */ key, /** @type {string} */ value) => `The setting ${key} becomes \u201c${value}\u201d in these zones:`,
   resetSetting: (/** @type {string} */ key) => `The setting ${key} returns to its default.`,
-  foundIn: (/** @type {string} */ n, /** @type {number} */ zones, /** @type {boolean} */ more) => `${n} in ${countOf(zones, 'zone')}${more ? ' so far' : ''}`,
+  foundIn: (/** @type {string} */ n, /** @type {number} */ zones, /** @type {boolean} */ more) =>
+    `${n} in ${countOf(zones, 'zone')}${more ? ' so far' : ''}`,
   replaceFrom: 'Replace',
   replaceTo: 'With',
-  replaceIn: (/** @type {number} */ n, /** @type {number} */ zones) => (n ? `Stage ${countOf(n, 'record')} in ${countOf(zones, 'zone')}` : 'Stage'),
+  replaceIn: (/** @type {number} */ n, /** @type {number} */ zones) =>
+    n ? `Stage ${countOf(n, 'record')} in ${countOf(zones, 'zone')}` : 'Stage',
   stagedIn: (/** @type {number} */ n, /** @type {number} */ zones) => `${countOf(n, 'record')} staged in ${countOf(zones, 'zone')}`,
   isStaged: 'staged',
 
@@ -963,6 +1078,14 @@ export const t = {
   noMatchingChangesHelp: 'Remove a filter or search further back.',
 
   keys: 'Keyboard shortcuts',
-  keysList: [['/', 'search'], ['n', 'add a record'], ['Enter', 'stage the current edit'], ['Esc', 'close the editor and keep the draft'], ['Ctrl Enter', 'save the current edit; review, then commit staged changes'], ['Shift click', 'select a range of records'], ['?', 'show this list']],
+  keysList: [
+    ['/', 'search'],
+    ['n', 'add a record'],
+    ['Enter', 'stage the current edit'],
+    ['Esc', 'close the editor and keep the draft'],
+    ['Ctrl Enter', 'save the current edit; review, then commit staged changes'],
+    ['Shift click', 'select a range of records'],
+    ['?', 'show this list'],
+  ],
   letters: 'Single-key shortcuts',
 };

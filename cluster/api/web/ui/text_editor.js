@@ -24,10 +24,17 @@ export function openTextEditor(rows, part) {
   const width = Math.min(32, Math.max(4, ...names.map((name) => name.length)));
   Object.assign(editor, {
     value: lines.map((r, i) => `${names[i].padEnd(width)} ${shortTTL(r.ttl).padEnd(3)} ${r.type.padEnd(5)} ${r.now}\n`).join(''),
-    why: '', part, many, sets: new Set(lines.map((r) => keyOf(r.set))),
+    why: '',
+    part,
+    many,
+    sets: new Set(lines.map((r) => keyOf(r.set))),
   });
   shownRecords = new Map();
-  for (const r of lines) shownRecords.set(keyOf(r.set), [...(shownRecords.get(keyOf(r.set)) ?? []), formatRecord({ ...r, data: /** @type {string} */ (r.now) }).record]);
+  for (const r of lines)
+    shownRecords.set(keyOf(r.set), [
+      ...(shownRecords.get(keyOf(r.set)) ?? []),
+      formatRecord({ ...r, data: /** @type {string} */ (r.now) }).record,
+    ]);
   showDialog(textDialog);
 }
 /** The records of each RRset in the text. A filter may hide some records of an RRset. @type {Map<string, string[]>} */
@@ -99,22 +106,40 @@ function stageText() {
     const at = findPosition(zone.sets, { name, type });
     const had = at.there ? zone.sets[at.index] : null;
     const entry = staged.entryOf(zone.apex, { name, type });
-    const now = entry ? staged.remainingRecords(entry) : had?.records ?? [];
+    const now = entry ? staged.remainingRecords(entry) : (had?.records ?? []);
     const hidden = now.filter((r) => !shownRecords.get(key)?.includes(r));
     const records = [...(line?.records ?? []), ...hidden.filter((r) => !line?.records.includes(r))];
     const ttl = line?.ttl ?? entry?.ttl ?? had?.ttl ?? defaultTTL(type);
     const set = had ?? line ?? { name, type };
-    if (ttl !== (entry?.ttl ?? had?.ttl) || records.length !== now.length || records.some((r) => !now.includes(r))) staged.stageSet(zone.apex, { name: set.name, type, ttl, records }, had);
+    if (ttl !== (entry?.ttl ?? had?.ttl) || records.length !== now.length || records.some((r) => !now.includes(r)))
+      staged.stageSet(zone.apex, { name: set.name, type, ttl, records }, had);
   }
   showDialog(null);
 }
 
 const textDialog = () =>
-  dialog(t.textTitle(relativeName(zone.apex, '.')), { key: 'text', class: 'wide', focus: 'textarea' },
+  dialog(
+    t.textTitle(relativeName(zone.apex, '.')),
+    { key: 'text', class: 'wide', focus: 'textarea' },
     h('p.checked', null, editor.many ? t.textMany(maxRows) : editor.part ? `${t.textHow} ${t.textFiltered}` : t.textHow),
-    !editor.many && h('textarea.mono', { 'aria-label': t.records, 'aria-describedby': 'text-why', value: editor.value, spellcheck: 'false', autocapitalize: 'off', placeholder: 'www 5m A 192.0.2.10', oninput: (/** @type {any} */ e) => {
-      editor.value = e.target.value;
-      if (editor.why) redraw();
-      editor.why = '';
-    } }),
-    h('footer', null, h('p.bad', { id: 'text-why', role: 'alert' }, editor.why), !editor.many && h('button.primary', { type: 'button', onclick: stageText }, t.textStage)));
+    !editor.many &&
+      h('textarea.mono', {
+        'aria-label': t.records,
+        'aria-describedby': 'text-why',
+        value: editor.value,
+        spellcheck: 'false',
+        autocapitalize: 'off',
+        placeholder: 'www 5m A 192.0.2.10',
+        oninput: (/** @type {any} */ e) => {
+          editor.value = e.target.value;
+          if (editor.why) redraw();
+          editor.why = '';
+        },
+      }),
+    h(
+      'footer',
+      null,
+      h('p.bad', { id: 'text-why', role: 'alert' }, editor.why),
+      !editor.many && h('button.primary', { type: 'button', onclick: stageText }, t.textStage),
+    ),
+  );

@@ -13,13 +13,21 @@ import { t } from './text.js';
  */
 
 /** @param {string} title @param {string} path @param {() => void} then is called after the undo */
-const confirmUndo = (title, path, then) => confirmAction({
-  title, text: t.undoText, button: t.undoAll, method: 'POST', path, preview: true, restores: true, anySerial: true,
-  done: (got) => {
-    reportOutcome(got, t.changeUndone, t.partlyUndone);
-    then();
-  },
-});
+const confirmUndo = (title, path, then) =>
+  confirmAction({
+    title,
+    text: t.undoText,
+    button: t.undoAll,
+    method: 'POST',
+    path,
+    preview: true,
+    restores: true,
+    anySerial: true,
+    done: (got) => {
+      reportOutcome(got, t.changeUndone, t.partlyUndone);
+      then();
+    },
+  });
 
 /** Undoes a pending change. @param {Trial} trial @param {() => void} then */
 export const undoTrial = (trial, then) => confirmUndo(t.undoPendingTitle, `/eider/v1/trials/${trial.id}/undo`, then);
@@ -29,7 +37,8 @@ export async function undoChange(e, then) {
   /** @type {Trial[]} */
   const trials = e.trial === 'pending' ? await get('/eider/v1/trials').catch(() => []) : [];
   const [trial, another] = trials.filter((one) => one.mine && one.index === e.index && one.zones.includes(e.zone));
-  if (trial && !another) await undoTrial(trial, then); // restricted users can undo a pending change only this way
+  if (trial && !another)
+    await undoTrial(trial, then); // restricted users can undo a pending change only this way
   else await confirmUndo(t.undoTitle(e.change ?? 0), `/eider/v1/changes/${e.change}/undo`, then);
 }
 
@@ -46,10 +55,17 @@ export function undoCommit(parts, then) {
 }
 
 /** Restores the records that a zone had at a serial. @param {string} apex @param {number} serial @param {() => void} then */
-export const rollBack = (apex, serial, then) => confirmAction({
-  title: t.restoreTitle(displayName(apex), serial), text: t.restoreText, button: t.restore, method: 'POST', path: `${zonePath(apex)}/rollback?serial=${serial}`, preview: true, restores: true,
-  done: (got) => {
-    reportOutcome(got, t.zoneRestored, t.partlyRestored);
-    then();
-  },
-});
+export const rollBack = (apex, serial, then) =>
+  confirmAction({
+    title: t.restoreTitle(displayName(apex), serial),
+    text: t.restoreText,
+    button: t.restore,
+    method: 'POST',
+    path: `${zonePath(apex)}/rollback?serial=${serial}`,
+    preview: true,
+    restores: true,
+    done: (got) => {
+      reportOutcome(got, t.zoneRestored, t.partlyRestored);
+      then();
+    },
+  });

@@ -16,7 +16,7 @@ export function openRoleForm({ name, role }, hasRules, done) {
 
 /** Reloads the page's data if the role of the signed-in user has changed. */
 export async function reloadRole() {
-  const session = state.session && await get('/eider/v1/session').catch(() => null);
+  const session = state.session && (await get('/eider/v1/session').catch(() => null));
   if (!session || session.who !== state.session?.who || session.role === state.session?.role) return;
   state.session = session;
   dispatchEvent(new Event('hashchange'));
@@ -40,14 +40,34 @@ async function submit(event) {
   redraw();
 }
 
-const roleDialog = () => dialog(t.changeRoleOf(form.name), { key: 'role', focus: 'select' },
-  h('form.form', { onsubmit: submit },
-    h('label', null, h('b', null, t.role), h('select', { name: 'role', value: form.role, onchange: (/** @type {any} */ e) => {
-      form.role = e.target.value;
-      redraw();
-    } }, Object.keys(t.rolesHow).map((value) => h('option', { value }, t.roles[value])))),
-    h('p.muted', null, t.rolesHow[form.role], ' ', t.roleAppliesNow),
-    form.role === 'rules' && !form.hasRules && notice('', t.userWithoutRules(form.name), t.userWithoutRulesHow),
-    form.role !== 'admin' && state.session?.who === `person ${form.name}` && notice('', t.ownRole, t.ownRoleHow),
-    equivalentCommand(['user', 'set-role', form.name, form.role]),
-    formFooter({ why: form.why, busy: form.busy || form.role === form.before }, t.changeRole)));
+const roleDialog = () =>
+  dialog(
+    t.changeRoleOf(form.name),
+    { key: 'role', focus: 'select' },
+    h(
+      'form.form',
+      { onsubmit: submit },
+      h(
+        'label',
+        null,
+        h('b', null, t.role),
+        h(
+          'select',
+          {
+            name: 'role',
+            value: form.role,
+            onchange: (/** @type {any} */ e) => {
+              form.role = e.target.value;
+              redraw();
+            },
+          },
+          Object.keys(t.rolesHow).map((value) => h('option', { value }, t.roles[value])),
+        ),
+      ),
+      h('p.muted', null, t.rolesHow[form.role], ' ', t.roleAppliesNow),
+      form.role === 'rules' && !form.hasRules && notice('', t.userWithoutRules(form.name), t.userWithoutRulesHow),
+      form.role !== 'admin' && state.session?.who === `person ${form.name}` && notice('', t.ownRole, t.ownRoleHow),
+      equivalentCommand(['user', 'set-role', form.name, form.role]),
+      formFooter({ why: form.why, busy: form.busy || form.role === form.before }, t.changeRole),
+    ),
+  );

@@ -37,7 +37,8 @@ export function parseRecord(set, record) {
 export const rrsetOf = (name, type, view) => ({ name, type: view ? VIEW : type });
 
 /** Formats a record for its RRset and returns the TTL of the RRset. @param {DisplayRecord} one */
-export const formatRecord = ({ view, type, ttl, data }) => (view ? { ttl: 0, record: `${view} ${ttl} ${type}${data && ` ${data}`}` } : { ttl, record: data });
+export const formatRecord = ({ view, type, ttl, data }) =>
+  view ? { ttl: 0, record: `${view} ${ttl} ${type}${data && ` ${data}`}` } : { ttl, record: data };
 
 /** Whether two records of an RRset share one TTL. @param {DisplayRecord} a @param {DisplayRecord} b */
 export const haveSameTTL = (a, b) => a.view === b.view && a.type === b.type;

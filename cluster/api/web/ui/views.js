@@ -30,13 +30,31 @@ export async function load() {
   redraw();
 }
 
-const form = { was: /** @type {View | null} */ (null), name: '', prefixes: '', countries: '', continents: /** @type {string[]} */ ([]), at: '', why: '', busy: false };
+const form = {
+  was: /** @type {View | null} */ (null),
+  name: '',
+  prefixes: '',
+  countries: '',
+  continents: /** @type {string[]} */ ([]),
+  at: '',
+  why: '',
+  busy: false,
+};
 
 /** Opens the form for a view. @param {string} [name] default: a new view */
 async function openForm(name) {
   await load(); // load the latest version, because saving replaces the whole view
   const was = list.views.find((v) => v.name === name) ?? null;
-  Object.assign(form, { was, name: name ?? '', prefixes: (was?.prefixes ?? []).join('\n'), countries: places.formatCountries(was?.countries ?? []), continents: was?.continents ?? [], at: '', why: '', busy: false });
+  Object.assign(form, {
+    was,
+    name: name ?? '',
+    prefixes: (was?.prefixes ?? []).join('\n'),
+    countries: places.formatCountries(was?.countries ?? []),
+    continents: was?.continents ?? [],
+    at: '',
+    why: '',
+    busy: false,
+  });
   showDialog(viewDialog);
 }
 
@@ -60,13 +78,28 @@ async function save(event) {
   Object.assign(form, { busy: true, at: '', why: '' });
   redraw();
   try {
-    await requestJSON('POST', '/eider/v1/views', { ...form.was, name, prefixes: parsePrefixes(form.prefixes), countries: countries.codes, continents: form.continents });
+    await requestJSON('POST', '/eider/v1/views', {
+      ...form.was,
+      name,
+      prefixes: parsePrefixes(form.prefixes),
+      countries: countries.codes,
+      continents: form.continents,
+    });
     showDialog(null);
     announce(t.saved);
     load();
   } catch (e) {
     const why = /** @type {Error} */ (e).message;
-    return showError(/country|no address in/.test(why) ? 'countries' : /continent/.test(why) ? 'continents' : /prefix| in view /.test(why) ? 'prefixes' : '', places.withPlaceNames(why));
+    return showError(
+      /country|no address in/.test(why)
+        ? 'countries'
+        : /continent/.test(why)
+          ? 'continents'
+          : /prefix| in view /.test(why)
+            ? 'prefixes'
+            : '',
+      places.withPlaceNames(why),
+    );
   }
   form.busy = false;
   redraw();
@@ -75,46 +108,120 @@ async function save(event) {
 /** The fields for countries and continents. */
 const placeFields = () => [
   formField(form, 'countries', t.countries, t.countriesHow, { list: 'countries', placeholder: places.formatCountries(['DE', 'AT', 'CH']) }),
-  h('datalist', { key: 'countries', id: 'countries' }, places.suggestCountries(form.countries, countrymap.geoip.now?.countries).map((value) => h('option', { key: value, value }))),
-  h('fieldset.continents', { key: 'continents' }, h('legend', null, h('b', null, t.continents), h('small', null, t.continentsHow)),
-    Object.keys(t.continentNames).map((code) => h('label.check', { key: code }, h('input', { type: 'checkbox', name: 'continents', checked: form.continents.includes(code), 'aria-invalid': form.at === 'continents' ? 'true' : null, onchange: (/** @type {any} */ e) => {
-      form.continents = e.target.checked ? [...form.continents, code] : form.continents.filter((one) => one !== code);
-      if (form.at === 'continents') Object.assign(form, { at: '', why: '' });
-      redraw();
-    } }), places.continentName(code))),
-    form.at === 'continents' && h('small.bad', { key: 'bad', role: 'alert' }, form.why)),
-  countrymap.geoip.now === null && (form.countries.trim() || form.continents.length > 0) && h('p.checked', { key: 'nomap', role: 'status' }, t.noGeoIPHelp)];
+  h(
+    'datalist',
+    { key: 'countries', id: 'countries' },
+    places.suggestCountries(form.countries, countrymap.geoip.now?.countries).map((value) => h('option', { key: value, value })),
+  ),
+  h(
+    'fieldset.continents',
+    { key: 'continents' },
+    h('legend', null, h('b', null, t.continents), h('small', null, t.continentsHow)),
+    Object.keys(t.continentNames).map((code) =>
+      h(
+        'label.check',
+        { key: code },
+        h('input', {
+          type: 'checkbox',
+          name: 'continents',
+          checked: form.continents.includes(code),
+          'aria-invalid': form.at === 'continents' ? 'true' : null,
+          onchange: (/** @type {any} */ e) => {
+            form.continents = e.target.checked ? [...form.continents, code] : form.continents.filter((one) => one !== code);
+            if (form.at === 'continents') Object.assign(form, { at: '', why: '' });
+            redraw();
+          },
+        }),
+        places.continentName(code),
+      ),
+    ),
+    form.at === 'continents' && h('small.bad', { key: 'bad', role: 'alert' }, form.why),
+  ),
+  countrymap.geoip.now === null &&
+    (form.countries.trim() || form.continents.length > 0) &&
+    h('p.checked', { key: 'nomap', role: 'status' }, t.noGeoIPHelp),
+];
 
-const viewDialog = () => dialog(form.was ? t.changeView(form.was.name) : t.addView, { key: 'view', focus: form.was ? 'textarea' : 'input' },
-  h('form.form', { onsubmit: save },
-    !form.was && formField(form, 'name', t.colName, t.viewName, { required: true, placeholder: 'office' }),
-    formField(form, 'prefixes', t.prefixes, t.prefixesHow, { rows: 4, placeholder: '10.0.0.0/8\n2001:db8:5::/48' }),
-    placeFields(),
-    formFooter(form, form.was ? t.saveView : t.addView)));
+const viewDialog = () =>
+  dialog(
+    form.was ? t.changeView(form.was.name) : t.addView,
+    { key: 'view', focus: form.was ? 'textarea' : 'input' },
+    h(
+      'form.form',
+      { onsubmit: save },
+      !form.was && formField(form, 'name', t.colName, t.viewName, { required: true, placeholder: 'office' }),
+      formField(form, 'prefixes', t.prefixes, t.prefixesHow, { rows: 4, placeholder: '10.0.0.0/8\n2001:db8:5::/48' }),
+      placeFields(),
+      formFooter(form, form.was ? t.saveView : t.addView),
+    ),
+  );
 
 /** @param {string} name */
-const remove = (name) => confirmAction({
-  title: t.removeOne(t.inView(name)), text: t.removeView, button: t.removeButton, danger: true, method: 'DELETE', path: `/eider/v1/views/${encodeURIComponent(name)}`,
-  done: () => {
-    announce(t.done);
-    load();
-  },
-});
+const remove = (name) =>
+  confirmAction({
+    title: t.removeOne(t.inView(name)),
+    text: t.removeView,
+    button: t.removeButton,
+    danger: true,
+    method: 'DELETE',
+    path: `/eider/v1/views/${encodeURIComponent(name)}`,
+    done: () => {
+      announce(t.done);
+      load();
+    },
+  });
 
 /** The names of the countries and continents of a view. @param {View} v */
-const viewPlaces = (v) => [...places.sortNames((v.countries ?? []).map(places.countryName)), ...(v.continents ?? []).map(places.continentName)];
+const viewPlaces = (v) => [
+  ...places.sortNames((v.countries ?? []).map(places.countryName)),
+  ...(v.continents ?? []).map(places.continentName),
+];
 
 /** @param {View} v */
-const viewRow = (v) => row({ key: v.name }, v.name, [v.prefixes?.length && h('span.mono', null, v.prefixes.join(' ')), v.prefixes?.length && viewPlaces(v).length > 0 && ', ', viewPlaces(v).join(', ')],
-  [h('span.unit', null, `${t.ownRecords} `), v.names ? h('a', { href: `#/zones?${encodeURIComponent(`@${v.name}`)}` }, t.ownNames(v.names)) : t.noneYet],
-  ...(isAdmin() ? [h('div.do', null, iconButton('edit', t.changeView(v.name), () => openForm(v.name), { key: 'edit' }), iconButton('remove', t.removeOne(t.inView(v.name)), () => remove(v.name), { key: 'remove' }))] : []));
+const viewRow = (v) =>
+  row(
+    { key: v.name },
+    v.name,
+    [
+      v.prefixes?.length && h('span.mono', null, v.prefixes.join(' ')),
+      v.prefixes?.length && viewPlaces(v).length > 0 && ', ',
+      viewPlaces(v).join(', '),
+    ],
+    [
+      h('span.unit', null, `${t.ownRecords} `),
+      v.names ? h('a', { href: `#/zones?${encodeURIComponent(`@${v.name}`)}` }, t.ownNames(v.names)) : t.noneYet,
+    ],
+    ...(isAdmin()
+      ? [
+          h(
+            'div.do',
+            null,
+            iconButton('edit', t.changeView(v.name), () => openForm(v.name), { key: 'edit' }),
+            iconButton('remove', t.removeOne(t.inView(v.name)), () => remove(v.name), { key: 'remove' }),
+          ),
+        ]
+      : []),
+  );
 
 export function viewsPage() {
   const placed = list.views.filter((v) => viewPlaces(v).length).map((v) => v.name);
-  if (isRestricted()) return h('div', { key: 'views' }, pageHeader('', t.views), emptyState(t.administratorsOnly, t.administratorsOnlyHelp));
+  if (isRestricted())
+    return h('div', { key: 'views' }, pageHeader('', t.views), emptyState(t.administratorsOnly, t.administratorsOnlyHelp));
   const add = isAdmin() && h('button', { type: 'button', id: 'add', onclick: () => openForm() }, icon('add'), t.addView);
-  return h('div', { key: 'views' }, pageHeader('', t.views, list.views.length > 0 && add), loadError(list.why), countrymap.missingNotice(placed), explainForm(),
-    list.views.length > 0 && h('section.access', { key: 'list' }, table('views', t.views, [t.colName, t.clients, t.ownRecords, ...(isAdmin() ? [t.colActions] : [])], list.views.map(viewRow))),
+  return h(
+    'div',
+    { key: 'views' },
+    pageHeader('', t.views, list.views.length > 0 && add),
+    loadError(list.why),
+    countrymap.missingNotice(placed),
+    explainForm(),
+    list.views.length > 0 &&
+      h(
+        'section.access',
+        { key: 'list' },
+        table('views', t.views, [t.colName, t.clients, t.ownRecords, ...(isAdmin() ? [t.colActions] : [])], list.views.map(viewRow)),
+      ),
     (countrymap.geoip.now || (list.views.length > 0 && !placed.length)) && countrymap.geoipSection(),
-    list.done && !list.views.length && emptyState(t.noViews, t.noViewsHow, add));
+    list.done && !list.views.length && emptyState(t.noViews, t.noViewsHow, add),
+  );
 }

@@ -25,7 +25,8 @@ const firstPage = 200;
 const pageSize = 10_000;
 
 /** Whether the server stores the RRset in place of a secondary zone's first transfer. @param {RRset} set */
-export const isPlaceholder = (set) => set.ttl === 0 && (set.type === 'SOA' ? set.records[0] === '. . 0 0 0 0 0' : set.type === 'NS' && set.records[0] === '.');
+export const isPlaceholder = (set) =>
+  set.ttl === 0 && (set.type === 'SOA' ? set.records[0] === '. . 0 0 0 0 0' : set.type === 'NS' && set.records[0] === '.');
 
 /** Loads a zone. The previous records stay visible until the first page is loaded. @param {string} apex */
 export const loadZone = (apex) => (loading = loadPages(apex));
@@ -39,10 +40,13 @@ async function loadPages(apex) {
   /** @type {RRset[]} */
   let sets = [];
   const whole = zone.sets.length > firstPage; // avoids a short flash of a shorter list
-  get(zonePath(apex)).then((line) => {
-    if (mine === reading) zone.secondary = Boolean(line.secondary);
-    redraw();
-  }, () => undefined); // the request for the records reports the error
+  get(zonePath(apex)).then(
+    (line) => {
+      if (mine === reading) zone.secondary = Boolean(line.secondary);
+      redraw();
+    },
+    () => undefined,
+  ); // the request for the records reports the error
   try {
     for (let after = '', limit = firstPage; ; limit = pageSize) {
       const got = await get(`${zonePath(apex)}/rrsets?limit=${limit}&after=${encodeURIComponent(after)}`);
@@ -113,7 +117,8 @@ export function findPosition(sets, set) {
     if (compareNames(sets[mid], set) < 0) low = mid + 1;
     else high = mid;
   }
-  for (let i = low; i < sets.length && sets[i].name.toLowerCase() === name; i++) if (sets[i].type === set.type) return { index: i, there: true };
+  for (let i = low; i < sets.length && sets[i].name.toLowerCase() === name; i++)
+    if (sets[i].type === set.type) return { index: i, there: true };
   while (low < sets.length && sets[low].name.toLowerCase() === name) low++; // after the other types of this name
   return { index: low, there: false };
 }

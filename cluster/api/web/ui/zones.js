@@ -28,7 +28,10 @@ import { number, t, userName } from './text.js';
 export const list = {
   /** @type {{zone: string, serial: number, deleted: string, until: string}[]} */
   deleted: [],
-  zones: /** @type {Zone[]} */ ([]), done: false, why: '', find: '',
+  zones: /** @type {Zone[]} */ ([]),
+  done: false,
+  why: '',
+  find: '',
 };
 const longTable = new LongTable(redraw);
 addEventListener('scroll', () => longTable.onScroll(), { passive: true });
@@ -39,10 +42,14 @@ export async function load() {
   const mine = ++reading;
   list.why = '';
   everywhere.refreshResults();
-  if (!isRestricted()) get('/eider/v1/deleted').then((deleted) => {
-    list.deleted = deleted;
-    redraw();
-  }, () => undefined); // the request for the zones reports the error
+  if (!isRestricted())
+    get('/eider/v1/deleted').then(
+      (deleted) => {
+        list.deleted = deleted;
+        redraw();
+      },
+      () => undefined,
+    ); // the request for the zones reports the error
   try {
     for (let after = '', limit = 200; ; limit = 5000) {
       const got = await get(`/eider/v1/zones?limit=${limit}&after=${encodeURIComponent(after)}`);
@@ -76,13 +83,14 @@ export const zoneLink = (apex) => `#/zones/${encodeURIComponent(apex)}`;
 const picked = new Set();
 
 /** @param {string[]} names @param {boolean} on */
-const selectZones = (names, on) => afterProgress(names.length, () => {
-  for (const name of names) {
-    if (on) picked.add(name);
-    else picked.delete(name);
-  }
-  redraw();
-});
+const selectZones = (names, on) =>
+  afterProgress(names.length, () => {
+    for (const name of names) {
+      if (on) picked.add(name);
+      else picked.delete(name);
+    }
+    redraw();
+  });
 
 /**
  * A change of all selected zones, with a preview.
@@ -91,65 +99,207 @@ const selectZones = (names, on) => afterProgress(names.length, () => {
  * @param {(z: Zone) => object} step
  * @param {() => void} [back]
  */
-const changeZones = (some, words, step, back) => confirmAction({ ...words, back, about: some.map((z) => z.name), method: 'POST', path: '/eider/v1/changes', body: { ops: some.map(step) }, done: () => {
-  picked.clear();
-  announce(t.done);
-  load();
-} });
+const changeZones = (some, words, step, back) =>
+  confirmAction({
+    ...words,
+    back,
+    about: some.map((z) => z.name),
+    method: 'POST',
+    path: '/eider/v1/changes',
+    body: { ops: some.map(step) },
+    done: () => {
+      picked.clear();
+      announce(t.done);
+      load();
+    },
+  });
 
 /** @param {Zone[]} some */
 function bulkActions(some) {
   const unsigned = some.filter((z) => !z.signed);
-  return h('div.tools.chosen', { key: 'chosen' }, h('b', { role: 'status' }, t.selected(some.length)),
-    h('button', { type: 'button', disabled: !unsigned.length, onclick: () => changeZones(unsigned, { title: t.signTitle(t.zonesCount(unsigned.length)), text: t.signText, button: t.signZones }, (z) => ({ do: 'set-zone', name: z.name, settings: { dnssec: 'on' } })) }, t.signZones),
-    h('button', { type: 'button', onclick: () => addRecordToZones(some.filter((z) => !z.secondary).map((z) => z.name), () => picked.clear()), disabled: some.every((z) => z.secondary) }, t.addRecord),
+  return h(
+    'div.tools.chosen',
+    { key: 'chosen' },
+    h('b', { role: 'status' }, t.selected(some.length)),
+    h(
+      'button',
+      {
+        type: 'button',
+        disabled: !unsigned.length,
+        onclick: () =>
+          changeZones(unsigned, { title: t.signTitle(t.zonesCount(unsigned.length)), text: t.signText, button: t.signZones }, (z) => ({
+            do: 'set-zone',
+            name: z.name,
+            settings: { dnssec: 'on' },
+          })),
+      },
+      t.signZones,
+    ),
+    h(
+      'button',
+      {
+        type: 'button',
+        onclick: () =>
+          addRecordToZones(
+            some.filter((z) => !z.secondary).map((z) => z.name),
+            () => picked.clear(),
+          ),
+        disabled: some.every((z) => z.secondary),
+      },
+      t.addRecord,
+    ),
     h('button', { type: 'button', onclick: () => openSettingForm(some) }, t.settings),
-    h('button', { type: 'button', onclick: () => download('/eider/v1/export', { zones: some.map((z) => z.name) }, 'zones.zip').catch((e) => announce(e.message)) }, t.exportZones),
-    h('button.danger', { type: 'button', onclick: () => changeZones(some, { title: t.deleteZone(t.zonesCount(some.length)), text: t.deleteText, button: t.delete, danger: true }, (z) => ({ do: 'delete-zone', name: z.name })) }, t.delete),
-    h('button.quiet', { type: 'button', onclick: () => selectZones(some.map((z) => z.name), false) }, t.clearPicked));
+    h(
+      'button',
+      {
+        type: 'button',
+        onclick: () => download('/eider/v1/export', { zones: some.map((z) => z.name) }, 'zones.zip').catch((e) => announce(e.message)),
+      },
+      t.exportZones,
+    ),
+    h(
+      'button.danger',
+      {
+        type: 'button',
+        onclick: () =>
+          changeZones(
+            some,
+            { title: t.deleteZone(t.zonesCount(some.length)), text: t.deleteText, button: t.delete, danger: true },
+            (z) => ({ do: 'delete-zone', name: z.name }),
+          ),
+      },
+      t.delete,
+    ),
+    h(
+      'button.quiet',
+      {
+        type: 'button',
+        onclick: () =>
+          selectZones(
+            some.map((z) => z.name),
+            false,
+          ),
+      },
+      t.clearPicked,
+    ),
+  );
 }
 
 /** Asks for a setting and changes it in all selected zones. @param {Zone[]} some */
 async function openSettingForm(some) {
-  const all = /** @type {import('./settings.js').Setting[]} */ ((await get(`${zonePath(some[0].name)}/settings`).catch(() => ({ settings: [] }))).settings);
-  const fields = all.filter((s) => s.key !== 'from').map(({ key, help }) => ({ key, draft: formOf(key).parse(''), texts: (key in settingForms && t.settingTexts[key]) || [key, help ?? ''] }));
+  const all = /** @type {import('./settings.js').Setting[]} */ (
+    (await get(`${zonePath(some[0].name)}/settings`).catch(() => ({ settings: [] }))).settings
+  );
+  const fields = all
+    .filter((s) => s.key !== 'from')
+    .map(({ key, help }) => ({
+      key,
+      draft: formOf(key).parse(''),
+      texts: (key in settingForms && t.settingTexts[key]) || [key, help ?? ''],
+    }));
   const chosen = { key: 'serial' };
   const title = t.setFor(t.zonesCount(some.length));
   const view = () => {
     const field = fields.find((f) => f.key === chosen.key);
-    return dialog(title, { key: 'setall', focus: 'select' },
-      h('form.form', { onsubmit: (/** @type {Event} */ e) => {
-        e.preventDefault();
-        const value = formOf(chosen.key).format(field?.draft);
-        changeZones(some, { title, text: value ? t.setSetting(chosen.key, value) : t.resetSetting(chosen.key), button: t.save }, (z) => ({ do: 'set-zone', name: z.name, settings: { [chosen.key]: value } }), () => showDialog(view));
-      } },
-      selectControl(chosen, 'key', t.setting, Object.fromEntries(fields.map((f) => [f.key, f.texts[0]]))),
-      field && h('fieldset', { key: field.key }, h('legend', null, h('small', null, field.texts[1])), formOf(field.key).controls(field.draft, t.settingValue)),
-      h('p.muted', { key: 'replaces' }, t.replacesSetting),
-      formFooter({ why: '', busy: !field }, t.next)));
+    return dialog(
+      title,
+      { key: 'setall', focus: 'select' },
+      h(
+        'form.form',
+        {
+          onsubmit: (/** @type {Event} */ e) => {
+            e.preventDefault();
+            const value = formOf(chosen.key).format(field?.draft);
+            changeZones(
+              some,
+              { title, text: value ? t.setSetting(chosen.key, value) : t.resetSetting(chosen.key), button: t.save },
+              (z) => ({ do: 'set-zone', name: z.name, settings: { [chosen.key]: value } }),
+              () => showDialog(view),
+            );
+          },
+        },
+        selectControl(chosen, 'key', t.setting, Object.fromEntries(fields.map((f) => [f.key, f.texts[0]]))),
+        field &&
+          h(
+            'fieldset',
+            { key: field.key },
+            h('legend', null, h('small', null, field.texts[1])),
+            formOf(field.key).controls(field.draft, t.settingValue),
+          ),
+        h('p.muted', { key: 'replaces' }, t.replacesSetting),
+        formFooter({ why: '', busy: !field }, t.next),
+      ),
+    );
   };
   showDialog(view);
 }
 
 /** @param {Zone} z */
-const checkboxCell = (z) => h('td.pick', { role: 'cell' }, state.session?.role === 'admin' && h('input', { type: 'checkbox', 'aria-label': t.select(displayName(z.name)), checked: picked.has(z.name), onchange: (/** @type {any} */ e) => selectZones([z.name], e.target.checked) }));
+const checkboxCell = (z) =>
+  h(
+    'td.pick',
+    { role: 'cell' },
+    state.session?.role === 'admin' &&
+      h('input', {
+        type: 'checkbox',
+        'aria-label': t.select(displayName(z.name)),
+        checked: picked.has(z.name),
+        onchange: (/** @type {any} */ e) => selectZones([z.name], e.target.checked),
+      }),
+  );
 
 /** @param {Zone} z @param {number} i */
 const row = (z, i) =>
-  h('tr.first', { key: z.name, role: 'row', 'data-row': i, 'aria-rowindex': i + 2 }, checkboxCell(z),
-    h('th', { role: 'rowheader', scope: 'row' }, h('a', { href: zoneLink(z.name) }, displayName(z.name)), asciiIfDifferent(z.name) && h('small.mono', null, ` ${withoutDot(z.name)}`), z.secondary && badge(z.expired && z.serial ? t.expired : t.secondary, z.expired && z.serial ? 'stop' : ''), z.signed && badge(t.signedMark)),
+  h(
+    'tr.first',
+    { key: z.name, role: 'row', 'data-row': i, 'aria-rowindex': i + 2 },
+    checkboxCell(z),
+    h(
+      'th',
+      { role: 'rowheader', scope: 'row' },
+      h('a', { href: zoneLink(z.name) }, displayName(z.name)),
+      asciiIfDifferent(z.name) && h('small.mono', null, ` ${withoutDot(z.name)}`),
+      z.secondary && badge(z.expired && z.serial ? t.expired : t.secondary, z.expired && z.serial ? 'stop' : ''),
+      z.signed && badge(t.signedMark),
+    ),
     h('td', { role: 'cell' }, number(z.secondary && !z.serial ? 0 : z.rrsets), h('span.unit', null, ` ${t.rrsets}`)),
     h('td', { role: 'cell' }, z.serial ? [h('span.unit', null, `${t.serial} `), h('span.mono', null, z.serial)] : t.notTransferred),
-    h('td', { role: 'cell' }, z.changed && timeAgo(z.changed), z.by && h('span.by', { title: z.by }, ` ${userName(z.by.split(': ')[0])}`)));
+    h('td', { role: 'cell' }, z.changed && timeAgo(z.changed), z.by && h('span.by', { title: z.by }, ` ${userName(z.by.split(': ')[0])}`)),
+  );
 
 /** @param {Zone[]} zones */
 function table(zones) {
   const { from, to, above, below } = longTable.visibleRange(zones.length);
-  return h('table.list.zones', { role: 'table', 'aria-label': t.zones, 'aria-rowcount': zones.length + 1, mounted: (/** @type {HTMLElement} */ el) => (longTable.table = el) },
-    tableHead([t.colName, t.rrsets, t.serial, t.changed], state.session?.role === 'admin' && h('input', { type: 'checkbox', 'aria-label': t.selectAll, checked: zones.every((z) => picked.has(z.name)), onchange: (/** @type {any} */ e) => selectZones(zones.map((z) => z.name), e.target.checked) })),
+  return h(
+    'table.list.zones',
+    {
+      role: 'table',
+      'aria-label': t.zones,
+      'aria-rowcount': zones.length + 1,
+      mounted: (/** @type {HTMLElement} */ el) => (longTable.table = el),
+    },
+    tableHead(
+      [t.colName, t.rrsets, t.serial, t.changed],
+      state.session?.role === 'admin' &&
+        h('input', {
+          type: 'checkbox',
+          'aria-label': t.selectAll,
+          checked: zones.every((z) => picked.has(z.name)),
+          onchange: (/** @type {any} */ e) =>
+            selectZones(
+              zones.map((z) => z.name),
+              e.target.checked,
+            ),
+        }),
+    ),
     spacer('above', above),
-    h('tbody', { key: 'rows', role: 'rowgroup' }, zones.slice(from, to).map((z, i) => row(z, from + i))),
-    spacer('below', below));
+    h(
+      'tbody',
+      { key: 'rows', role: 'rowgroup' },
+      zones.slice(from, to).map((z, i) => row(z, from + i)),
+    ),
+    spacer('below', below),
+  );
 }
 
 export function measureTables() {
@@ -165,14 +315,26 @@ export function zonesPage() {
   const some = q ? list.zones.filter((z) => z.name.toLowerCase().includes(q) || toUnicode(z.name).toLowerCase().includes(q)) : list.zones;
   const nothing = list.done && !some.length && !everywhere.results.hits.length && !(q && everywhere.results.why);
   const chosen = picked.size ? some.filter((z) => picked.has(z.name)) : [];
-  return h('div', { key: 'zones' }, pageHeader('', t.zones),
+  return h(
+    'div',
+    { key: 'zones' },
+    pageHeader('', t.zones),
     loadError(list.why),
-    (list.zones.length > 0 || !list.done) && h('div.tools', null, searchField(t.zonesFind, list.find, searchZones), h('p.count', { role: 'status' }, t.zonesCount(some.length, !list.done)), state.session?.role === 'admin' && importZone, state.session?.role === 'admin' && newZone),
+    (list.zones.length > 0 || !list.done) &&
+      h(
+        'div.tools',
+        null,
+        searchField(t.zonesFind, list.find, searchZones),
+        h('p.count', { role: 'status' }, t.zonesCount(some.length, !list.done)),
+        state.session?.role === 'admin' && importZone,
+        state.session?.role === 'admin' && newZone,
+      ),
     chosen.length > 0 && bulkActions(chosen),
     some.length > 0 && table(some),
     q && everywhere.resultsSection(),
     nothing && !list.zones.length && isRestricted() && rightsSection(),
     nothing && !list.zones.length && !isRestricted() && firstSteps(),
     nothing && list.zones.length > 0 && (everywhere.results.done || q.length < 2) && emptyState(t.noZoneFound, ''),
-    !q && deletedZones());
+    !q && deletedZones(),
+  );
 }
