@@ -1,4 +1,5 @@
 // The Access page: tokens, users, TSIG keys, access rules and sessions.
+import { kinds, lists, load } from './access_lists.js';
 import { confirmAction } from './confirm_action.js';
 import { get } from './api.js';
 import { absoluteName, withoutDot, displayName, types } from './dns.js';
@@ -23,28 +24,7 @@ import { formatDate, t } from './text.js';
  * @typedef {import('./dom.js').Kid} Kid
  */
 
-export const lists = {
-  tokens: /** @type {Token[]} */ ([]),
-  people: /** @type {User[]} */ ([]),
-  keys: /** @type {Key[]} */ ([]),
-  rules: /** @type {Rule[]} */ ([]),
-  done: false,
-  why: '',
-};
-/** @typedef {'tokens' | 'people' | 'keys' | 'rules'} Kind */
-const kinds = /** @type {Kind[]} */ (['tokens', 'people', 'keys', 'rules']);
-
-export async function load() {
-  if (state.session?.role !== 'admin') return;
-  try {
-    const got = await Promise.all(kinds.map((kind) => get(`/eider/v1/${kind}`)));
-    kinds.forEach((kind, i) => Object.assign(lists, { [kind]: got[i] ?? [] }));
-    Object.assign(lists, { done: true, why: '' });
-  } catch (e) {
-    lists.why = /** @type {Error} */ (e).message;
-  }
-  redraw();
-}
+/** @typedef {import('./access_lists.js').Kind} Kind */
 
 /** @param {Kind} kind @param {string | number} id @param {string} name */
 const remove = (kind, id, name) =>

@@ -1,6 +1,7 @@
 // The Account page: permissions and credentials of the signed-in user.
 import { displayName } from './dns.js';
 import { h } from './dom.js';
+import { zoneLink } from './links.js';
 import { factorSection } from './second_factor.js';
 import { notice, row, table, pageHeader } from './components.js';
 import { isRestricted, describeRule } from './rights.js';
@@ -9,7 +10,6 @@ import { sessions } from './sessions.js';
 import { changePassword, hasPassword, signOut } from './signin.js';
 import { state } from './state.js';
 import { t, userName } from './text.js';
-import { zoneLink } from './zones.js';
 
 /** Lists the access rules of the signed-in user. */
 export function rightsSection() {

@@ -5,11 +5,11 @@ import { confirmAction } from './confirm_action.js';
 import { displayName, relativeName, withoutDot } from './dns.js';
 import { h } from './dom.js';
 import { toASCII } from './idna.js';
+import { zoneLink } from './links.js';
 import { showDialog } from './state.js';
 import { t } from './text.js';
 import { joinOwner, parseRecord } from './view_records.js';
 import { zone } from './zone.js';
-import { zoneLink } from './zones.js';
 
 /** Types whose data is only valid for the original zone. */
 const boundToZone = ['RRSIG', 'NSEC', 'NSEC3', 'NSEC3PARAM', 'DNSKEY', 'CDS', 'CDNSKEY', 'DS', 'ZONEMD'];

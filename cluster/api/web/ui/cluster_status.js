@@ -1,7 +1,7 @@
 // The status of the nodes, updated while the page is visible.
 import { get } from './api.js';
+import { reloadRole } from './rights.js';
 import { redraw, state } from './state.js';
-import { reloadRole } from './user_role.js';
 
 const pollInterval = 2000; // ms
 

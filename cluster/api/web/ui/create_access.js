@@ -1,5 +1,5 @@
 // Forms that create tokens, users, TSIG keys and access rules. Secrets are shown once.
-import { lists, load } from './access.js';
+import { lists, load } from './access_lists.js';
 import { requestJSON, get } from './api.js';
 import { withoutDot, splitList, parsePrefixes, parseTTL } from './dns.js';
 import { h } from './dom.js';
@@ -9,7 +9,7 @@ import { switchControl } from './controls.js';
 import { redraw, announce, showDialog, state } from './state.js';
 import { formatTime, t } from './text.js';
 
-/** @typedef {import('./access.js').Kind | 'reset'} Kind */
+/** @typedef {import('./access_lists.js').Kind | 'reset'} Kind */
 
 /** @type {{kind: Kind, fields: Record<string, string>, why: string, busy: boolean}} */
 const form = { kind: 'tokens', fields: {}, why: '', busy: false };

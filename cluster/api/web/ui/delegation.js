@@ -4,11 +4,11 @@ import { loadError, notice } from './components.js';
 import { shellWord } from './controls.js';
 import { isInZone, withoutDot } from './dns.js';
 import { h } from './dom.js';
+import { zoneLink } from './links.js';
 import { copyLine } from './signing.js';
 import { redraw } from './state.js';
 import { formatTime, t } from './text.js';
 import { findPosition, zone } from './zone.js';
-import { zoneLink } from './zones.js';
 
 const reloadInterval = 10_000; // ms; the DS record becomes ready without an event
 

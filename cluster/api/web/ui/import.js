@@ -4,10 +4,10 @@ import { zonePath } from './api.js';
 import { withoutDot } from './dns.js';
 import { h } from './dom.js';
 import { formField, dialog } from './components.js';
+import { zoneLink } from './links.js';
 import { redraw, announce, showDialog, state } from './state.js';
 import { t } from './text.js';
 import { loadZone as openZone, zone } from './zone.js';
-import { zoneLink } from './zones.js';
 
 const maxEditable = 256_000; // bytes; larger files are not shown
 

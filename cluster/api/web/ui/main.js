@@ -1,5 +1,7 @@
 // The page frame: navigation, routing, keyboard shortcuts and announcements.
-import * as access from './access.js';
+import { accessPage } from './access.js';
+import { load as loadAccess } from './access_lists.js';
+import { zoneLink } from './links.js';
 import * as queryCounts from './query_counts.js';
 import { accountPage } from './account.js';
 import * as delegation from './delegation.js';
@@ -99,7 +101,7 @@ function loadPage(find = '') {
   else if (state.route.page === 'nodes') members.load();
   else if (state.route.page === 'statistics') statistics.load();
   else if (state.route.page === 'access') {
-    access.load();
+    loadAccess();
     loadSessions();
   } else if (state.route.page === 'account') loadSessions();
   else if (state.route.page === 'views') views.load();
@@ -144,7 +146,7 @@ function zonePage() {
         .map(([tab, text]) =>
           h(
             'a',
-            { key: tab, href: `${zones.zoneLink(zone.apex)}${tab && `/${tab}`}`, 'aria-current': state.route.tab === tab ? 'page' : null },
+            { key: tab, href: `${zoneLink(zone.apex)}${tab && `/${tab}`}`, 'aria-current': state.route.tab === tab ? 'page' : null },
             text,
           ),
         ),
@@ -163,7 +165,7 @@ function currentPage() {
   if (name === 'nodes') return members.nodesPage();
   if (name === 'statistics') return statistics.statisticsPage();
   if (name === 'lookup') return lookupPage();
-  if (name === 'access') return access.accessPage();
+  if (name === 'access') return accessPage();
   if (name === 'views') return views.viewsPage();
   if (name === 'account') return accountPage();
   return overviewPage();

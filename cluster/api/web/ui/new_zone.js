@@ -5,10 +5,11 @@ import { withoutDot, displayName, splitList } from './dns.js';
 import { h } from './dom.js';
 import { toASCII } from './idna.js';
 import { timeAgo, formField, formFooter, row, dialog, table } from './components.js';
+import { zoneLink } from './links.js';
 import { redraw, announce, showDialog } from './state.js';
 import * as templates from './templates.js';
 import { formatDate, t } from './text.js';
-import { zoneLink, list, load } from './zones.js';
+import { list, loadZones } from './zone_list.js';
 
 const form = { name: '', servers: '', guessed: '', primaries: '', template: '', why: '', busy: false };
 
@@ -133,7 +134,7 @@ export const deletedZones = () =>
                   path: `${zonePath(z.zone)}/undelete?serial=${z.serial}`,
                   done: () => {
                     announce(t.undeleted(displayName(z.zone)));
-                    load();
+                    loadZones();
                   },
                 }),
             },

@@ -8,12 +8,12 @@ import { firstSteps } from './first_steps.js';
 import { keyOf, latestChanges, statusBadge, summarize, historyError, splitAuthor } from './history.js';
 import { leader, statusHistory } from './cluster_status.js';
 import { timeAgo, notice, row, table, pageHeader } from './components.js';
+import { zoneLink } from './links.js';
 import { confirmTrial } from './pending_changes.js';
 import { isAdmin, isRestricted } from './rights.js';
 import { describeStep } from './signing.js';
 import { redraw, state } from './state.js';
 import { nodeName, number, t, capitalizeNode, userName, withLocalTimes } from './text.js';
-import { zoneLink } from './zones.js';
 
 /** @typedef {import('./state.js').NodeStatus} NodeStatus */
 

@@ -2,6 +2,7 @@
 import { get } from './api.js';
 import { displayName, dataError, parseTTL, relativeName, shortTTL } from './dns.js';
 import { h } from './dom.js';
+import { zoneLink } from './links.js';
 import { VIEW, parseRecord, formatRecord } from './view_records.js';
 import { unescapeBytes } from './idna.js';
 import { LongTable, spacer } from './long_table.js';
@@ -14,7 +15,6 @@ import * as staged from './staged.js';
 import { redraw, announce } from './state.js';
 import { number, t } from './text.js';
 import { isPlaceholder } from './zone.js';
-import { zoneLink } from './zones.js';
 
 /**
  * @typedef {import('./state.js').RRset & {zone: string, secondary?: boolean}} FoundRRset

@@ -1,5 +1,6 @@
 // The records page of a zone.
 import { requestJSON, shortError } from './api.js';
+import { zoneLink } from './links.js';
 import { openTextEditor as openText } from './text_editor.js';
 import { disabledSection } from './disabled_records.js';
 import { displayName, parseTTL, relativeName, shortTTL } from './dns.js';
@@ -22,7 +23,6 @@ import { redraw, redrawNow, state } from './state.js';
 import { capitalize, t } from './text.js';
 import { load } from './views.js';
 import { zone } from './zone.js';
-import { zoneLink } from './zones.js';
 
 /** @typedef {import('./record_rows.js').Row} Row */
 

@@ -7,7 +7,6 @@ import { VIEW, parseRecord, typeName, zoneFileLine, rrsetOfLine, relativeOwner }
 import { canCommit, loadStatus, servingNodes } from './cluster_status.js';
 import { ctrlKey, diffLines, offlineNotice, dialog, iconButton } from './components.js';
 import { overrideLabel } from './owners.js';
-import { refreshResults } from './record_search.js';
 import { isAdmin } from './rights.js';
 import * as staged from './staged.js';
 import { redraw, announce, showDialog, state } from './state.js';
@@ -156,7 +155,7 @@ async function reloadEntries(entries) {
     zone.apex,
     entries.filter((e) => e.zone === zone.apex),
   ).catch(() => undefined);
-  if (state.route.page === 'zones' && !state.route.zone) refreshResults();
+  if (state.route.page === 'zones' && !state.route.zone) dispatchEvent(new Event('reloadpage'));
 }
 
 /**

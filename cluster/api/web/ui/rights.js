@@ -21,6 +21,14 @@ export async function reloadRights() {
   redraw();
 }
 
+/** Reloads the page's data if the role of the signed-in user has changed. */
+export async function reloadRole() {
+  const session = state.session && (await get('/eider/v1/session').catch(() => null));
+  if (!session || session.who !== state.session?.who || session.role === state.session?.role) return;
+  state.session = session;
+  dispatchEvent(new Event('hashchange'));
+}
+
 /** The owner names of a rule. @param {Rule} r @returns {[string, string]} the kind of match and the name */
 function ruleOwner(r) {
   const at = r.owner.indexOf(':');

@@ -8,6 +8,7 @@ import { openImport } from './import.js';
 import { canCommit } from './cluster_status.js';
 import { loadError, refusal } from './components.js';
 import { equivalentCommand } from './controls.js';
+import { zoneLink } from './links.js';
 import { isUser } from './review.js';
 import { isAdmin } from './rights.js';
 import { formOf, settingForms } from './setting_forms.js';
@@ -15,7 +16,6 @@ import { redraw, announce } from './state.js';
 import { templateFromZone } from './templates.js';
 import { t } from './text.js';
 import { zone } from './zone.js';
-import { zoneLink } from './zones.js';
 
 /** @typedef {{key: string, value: string, set?: boolean, help?: string}} Setting */
 

@@ -5,10 +5,10 @@ import { emptyState, loadError, notice, pageHeader, row, table } from './compone
 import { displayName } from './dns.js';
 import { h } from './dom.js';
 import { manualLink } from './help.js';
+import { zoneLink } from './links.js';
 import { isAdmin } from './rights.js';
 import { redraw, state } from './state.js';
 import { capitalizeNode, formatTime, nodeName, number, t } from './text.js';
-import { zoneLink } from './zones.js';
 
 /**
  * @typedef {Record<string, number>} Counts

@@ -1,8 +1,9 @@
-// Changing the role of a user, and applying a changed role to the open page.
-import { get, requestJSON } from './api.js';
+// The form that changes the role of a user.
+import { requestJSON } from './api.js';
 import { dialog, formFooter, notice } from './components.js';
 import { equivalentCommand } from './controls.js';
 import { h } from './dom.js';
+import { reloadRole } from './rights.js';
 import { announce, redraw, showDialog, state } from './state.js';
 import { t } from './text.js';
 
@@ -12,14 +13,6 @@ const form = { name: '', before: '', role: '', hasRules: false, why: '', busy: f
 export function openRoleForm({ name, role }, hasRules, done) {
   Object.assign(form, { name, before: role, role, hasRules, why: '', busy: false, done });
   showDialog(roleDialog);
-}
-
-/** Reloads the page's data if the role of the signed-in user has changed. */
-export async function reloadRole() {
-  const session = state.session && (await get('/eider/v1/session').catch(() => null));
-  if (!session || session.who !== state.session?.who || session.role === state.session?.role) return;
-  state.session = session;
-  dispatchEvent(new Event('hashchange'));
 }
 
 /** @param {Event} event */

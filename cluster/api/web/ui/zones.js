@@ -5,6 +5,7 @@ import { rightsSection } from './account.js';
 import { get, download, zonePath } from './api.js';
 import { withoutDot, displayName } from './dns.js';
 import { h } from './dom.js';
+import { zoneLink } from './links.js';
 import * as everywhere from './record_search.js';
 import { firstSteps } from './first_steps.js';
 import { icon } from './icons.js';
@@ -19,53 +20,19 @@ import { isRestricted } from './rights.js';
 import { formOf, settingForms } from './setting_forms.js';
 import { redraw, announce, showDialog, state } from './state.js';
 import { number, t, userName } from './text.js';
+import { list, loadZones } from './zone_list.js';
 
-/**
- * @typedef {{name: string, serial: number, secondary?: boolean, expired?: boolean,
- * signed?: boolean, rrsets: number, changed?: string, by?: string}} Zone
- */
+/** @typedef {import('./zone_list.js').Zone} Zone */
 
-export const list = {
-  /** @type {{zone: string, serial: number, deleted: string, until: string}[]} */
-  deleted: [],
-  zones: /** @type {Zone[]} */ ([]),
-  done: false,
-  why: '',
-  find: '',
-};
 const longTable = new LongTable(redraw);
 addEventListener('scroll', () => longTable.onScroll(), { passive: true });
 
-/** Loads all zones. */
-export async function load() {
-  const zones = [];
-  const mine = ++reading;
-  list.why = '';
+/** Loads the zones, and repeats the search for records. */
+export function load() {
   everywhere.refreshResults();
-  if (!isRestricted())
-    get('/eider/v1/deleted').then(
-      (deleted) => {
-        list.deleted = deleted;
-        redraw();
-      },
-      () => undefined,
-    ); // the request for the zones reports the error
-  try {
-    for (let after = '', limit = 200; ; limit = 5000) {
-      const got = await get(`/eider/v1/zones?limit=${limit}&after=${encodeURIComponent(after)}`);
-      if (mine !== reading) return;
-      zones.push(...got.zones);
-      after = got.next ?? '';
-      if (!after || zones.length > list.zones.length) Object.assign(list, { zones: [...zones], done: !after });
-      redraw();
-      if (!after) return;
-    }
-  } catch (e) {
-    list.why = /** @type {Error} */ (e).message;
-    redraw();
-  }
+  loadZones();
 }
-let reading = 0;
+
 let timer = 0;
 
 /** Searches zones and records. @param {string} text */
@@ -75,9 +42,6 @@ export function searchZones(text) {
   timer = setTimeout(() => everywhere.searchRecords(text), 250);
   afterProgress(list.zones.length, redraw);
 }
-
-/** @param {string} apex */
-export const zoneLink = (apex) => `#/zones/${encodeURIComponent(apex)}`;
 
 /** The names of the selected zones. */
 const picked = new Set();

@@ -1,0 +1,48 @@
+// The list of all zones. It is loaded page by page.
+import { get } from './api.js';
+import { isRestricted } from './rights.js';
+import { redraw } from './state.js';
+
+/**
+ * @typedef {{name: string, serial: number, secondary?: boolean, expired?: boolean,
+ * signed?: boolean, rrsets: number, changed?: string, by?: string}} Zone
+ */
+
+export const list = {
+  /** @type {{zone: string, serial: number, deleted: string, until: string}[]} */
+  deleted: [],
+  zones: /** @type {Zone[]} */ ([]),
+  done: false,
+  why: '',
+  find: '',
+};
+
+/** Loads all zones. */
+export async function loadZones() {
+  const zones = [];
+  const mine = ++reading;
+  list.why = '';
+  if (!isRestricted())
+    get('/eider/v1/deleted').then(
+      (deleted) => {
+        list.deleted = deleted;
+        redraw();
+      },
+      () => undefined,
+    ); // the request for the zones reports the error
+  try {
+    for (let after = '', limit = 200; ; limit = 5000) {
+      const got = await get(`/eider/v1/zones?limit=${limit}&after=${encodeURIComponent(after)}`);
+      if (mine !== reading) return;
+      zones.push(...got.zones);
+      after = got.next ?? '';
+      if (!after || zones.length > list.zones.length) Object.assign(list, { zones: [...zones], done: !after });
+      redraw();
+      if (!after) return;
+    }
+  } catch (e) {
+    list.why = /** @type {Error} */ (e).message;
+    redraw();
+  }
+}
+let reading = 0;
