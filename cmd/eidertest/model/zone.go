@@ -109,7 +109,11 @@ func (z Zone) copyName(from Zone, set Set) {
 	for _, r := range allRecords(z, from) {
 		if r.Name == set.Name && r.View == set.View {
 			z.copyRecord(from, r)
-			z.Comments[r.Set] = from.Comments[r.Set]
+		}
+	}
+	for _, s := range allSets(z, from) {
+		if s.Name == set.Name && s.View == set.View {
+			z.Comments[s] = from.Comments[s]
 		}
 	}
 }
