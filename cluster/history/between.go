@@ -13,7 +13,7 @@ var ErrSerialUnavailable = errors.New("not among the available serials")
 
 // Between returns the difference between two serials of a zone, with all records.
 func Between(view View, zone record.Zone, from, to uint32) (ChangeEntry, error) {
-	d, err := between(view, zone, from, to)
+	d, err := between(versionsOf(view, zone), from, to)
 	if err != nil {
 		return ChangeEntry{}, err
 	}
@@ -22,12 +22,38 @@ func Between(view View, zone record.Zone, from, to uint32) (ChangeEntry, error) 
 
 // DiffLines returns the difference between two serials as records, including generated ones.
 func DiffLines(view View, zone record.Zone, from, to uint32) ([]DiffLine, error) {
-	d, err := between(view, zone, from, to)
-	return diffLines(&d), err
+	s := versionsOf(view, zone)
+	d, err := between(s, from, to)
+	if err != nil {
+		return nil, err
+	}
+	lines := diffLines(&d)
+	enabled := s.disabledAmong(from, d.Added)
+	for i := 0; i < len(lines) && len(enabled) > 0; i++ {
+		lines[i].Enabled = lines[i].Sign == "+" && enabled[claimKey(lines[i].Record)]
+	}
+	return lines, nil
 }
 
-func between(view View, zone record.Zone, from, to uint32) (store.Diff, error) {
-	s := versionsOf(view, zone)
+// disabledAmong returns the claimKey of each record of sets that was disabled at a serial.
+func (s *versions) disabledAmong(serial uint32, sets []record.RRset) map[string]bool {
+	past, err := s.stateAt(s.indexOf(serial), "")
+	if err != nil { // only the diffs of that version are left
+		return nil
+	}
+	disabled := map[string]bool{}
+	for _, set := range sets {
+		was := past.at(set.Owner)[rrsetID{t: set.Type}]
+		for _, data := range set.Data {
+			if was.written(set.Type, data).disabled {
+				disabled[claimKey(recordOf(set, data))] = true
+			}
+		}
+	}
+	return disabled
+}
+
+func between(s *versions, from, to uint32) (store.Diff, error) {
 	a, err := s.find(from)
 	if err != nil {
 		return store.Diff{}, err
@@ -37,7 +63,7 @@ func between(view View, zone record.Zone, from, to uint32) (store.Diff, error) {
 		return store.Diff{}, err
 	}
 	if b < a {
-		return store.Diff{}, fmt.Errorf("serial %d of %s is older than serial %d; specify the older serial first", to, zone.Apex, from)
+		return store.Diff{}, fmt.Errorf("serial %d of %s is older than serial %d; specify the older serial first", to, s.zone.Apex, from)
 	}
 	return s.between(a, b)
 }

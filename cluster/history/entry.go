@@ -129,6 +129,7 @@ func RecordsOf(set record.RRset, wants func(record.Type) bool) iter.Seq[Record] 
 type DiffLine struct {
 	Sign string `json:"sign"` // "-" or "+"
 	Record
+	Enabled bool `json:"enabled,omitempty"` // the added record existed, but was disabled; only in the difference between two serials
 }
 
 func (l DiffLine) String() string {

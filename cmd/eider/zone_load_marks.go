@@ -94,7 +94,7 @@ func addedByLoad(ctx context.Context, node *client.Client, loaded *zoneload.Load
 		return isAdded, nil
 	}
 	var load *history.ChangeEntry
-	_, err := node.Changes(ctx, history.Filter{Zone: loaded.Zone, Diff: true}, func(e history.ChangeEntry) error {
+	_, err := node.Changes(ctx, history.Filter{Zone: loaded.Zone}, func(e history.ChangeEntry) error {
 		if e.Index == loaded.Index && e.To == loaded.Serial {
 			load = &e
 		}
@@ -108,13 +108,8 @@ func addedByLoad(ctx context.Context, node *client.Client, loaded *zoneload.Load
 	case load.From == 0 || load.Again: // the zone did not exist
 		return func(history.Record) bool { return true }, nil
 	}
-	for _, l := range load.Attributes {
-		if l.Sign == "-" && l.Disabled { // the load has enabled it
-			balance[keyOf(history.Record{Owner: l.Owner, Type: l.Type, RData: l.RData})]--
-		}
-	}
 	_, err = node.Diff(ctx, loaded.Zone, load.From, &load.To, func(l history.DiffLine) error {
-		if l.Sign == "+" {
+		if l.Sign == "+" && !l.Enabled {
 			balance[keyOf(l.Record)]++
 		} else {
 			balance[keyOf(l.Record)]--

@@ -67,3 +67,26 @@ func TestRestoreKeepsDisabledRecordsWithTheirClaims(t *testing.T) {
 	runLines(t, c, "zone delete zone.test", "zone delete "+autoZone)
 	check("a deletion")
 }
+
+// A record that was permanent and disabled before a load is not new, so an old dump gives it no lease.
+func TestLoadWithOwnersLeasesNoDisabledRecord(t *testing.T) {
+	t.Parallel()
+	for _, otherRecords := range []int{0, 30_000} { // the history has no diff of a large load
+		c := startCluster(t, 1, nil)
+		runLines(t, c, "record add --expires 2h lab.zone.test A 192.0.2.1")
+		dump := run(t, c, "zone", "dump", "zone.test")
+		if otherRecords > 0 {
+			dump += fmt.Sprintf("$GENERATE 1-%d host$.zone.test. 60 TXT %s\n", otherRecords, strings.Repeat("x", 120))
+		}
+		must(t, os.WriteFile(filepath.Join(c.Dir, "dump"), []byte(dump), 0o600))
+		runLines(t, c, "record add lab.zone.test A 192.0.2.1")
+		body := `{"rrsets":[{"name":"lab.zone.test.","type":"A","ttl":60,"changetype":"REPLACE",
+			"records":[{"content":"192.0.2.1","disabled":true}]}]}`
+		admin := apiClient{t, c.Nodes[0], apiToken(t, c, "all", "admin")}
+		admin.checkOwnerRequests(ownerRequest{"disable", "PATCH", ownersZonePath, body, 204, ""})
+		runLines(t, c, "zone load --with-owners --force zone.test=dump")
+		if out := run(t, c, "record", "list", "lab.zone.test"); !strings.Contains(out, "192.0.2.1") || strings.Contains(out, "expires=") {
+			t.Errorf("with %d other records, the record is not permanent: %s", otherRecords, out)
+		}
+	}
+}
