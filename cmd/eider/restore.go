@@ -121,7 +121,7 @@ type restorer struct {
 	failedZones    map[record.Name]bool         // zones that could not be loaded or deleted
 	earlyZones     map[record.Name]bool         // see checkAccessLimits
 	workingKeys    []record.Name                // see access.RestoreOptions
-	extendedLeases map[recordID]int64           // see findExtendedLeases
+	leaseEnds      map[recordID]int64           // see findLeaseEnds
 	copyRules      []access.Rule                // see planCopy
 	failures       int
 
@@ -264,7 +264,8 @@ func (r *restorer) run(ctx context.Context) error {
 		{true, r.warnPendingChanges},
 		{true, r.warnUnconfirmedInBackup},
 		{true, r.warnOtherZoneKeys},
-		{true, r.findExtendedLeases},
+		{true, r.findLeaseEnds},
+		{true, r.startGracePeriod}, // before the loads, which restore some leases
 		{true, r.restrictCopy},
 		{true, r.restoreViews}, // before the access rules and records that refer to them
 		{true, r.restoreGeoIP},
@@ -340,7 +341,8 @@ func (r *restorer) draftZone(zone *savedZone) *draft.Zone {
 		flags |= record.OpPulled // the zone gets the serial of its primary
 	}
 	return &draft.Zone{
-		Apex: zone.Apex, Flags: flags, By: record.EscapeAuthor("backup " + from), More: r.settingsForContent(zone.Apex),
+		Apex: zone.Apex, Flags: flags, By: record.EscapeAuthor("backup " + from),
+		More: append(r.settingsForContent(zone.Apex), r.leasesForContent(zone)...),
 		Done: func(z *draft.Zone) error {
 			o := zoneload.LoadedZone(zoneload.Source{Path: from}, z)
 			if o.Err != nil {
@@ -432,10 +434,16 @@ func chunkOps(ops []record.Op) iter.Seq[[]record.Op] {
 func chunkLen(ops []record.Op) (n int) {
 	disables := func(n int) bool { return ops[n-1].Kind == record.OpRemove && ops[n].Kind == record.OpNote }
 	for size := 0; n < len(ops) && (size < maxSettingsData || disables(n)); n++ {
-		size += opOverhead + len(ops[n].Zone) + len(ops[n].Owner)
-		for _, d := range ops[n].Data {
-			size += len(d)
-		}
+		size += opSize(&ops[n])
 	}
 	return n
+}
+
+// opSize returns an upper estimate of the encoded size of an op in bytes.
+func opSize(op *record.Op) int {
+	size := opOverhead + len(op.Zone) + len(op.Owner)
+	for _, d := range op.Data {
+		size += len(d)
+	}
+	return size
 }

@@ -71,11 +71,11 @@ func recordIDOf(rec *claimedRecord, saved record.Claim) recordID {
 	return recordID{rec.zone.Lower(), rrsetID{rec.name.Lower(), rec.t}, string(saved.RData)}
 }
 
-// findExtendedLeases stores the end of the leases that were renewed since the backup, and 0 for
-// records that their owner has made permanent. The load loses both: it adds records without a lease,
-// and removes those that the backup has disabled.
-func (r *restorer) findExtendedLeases(ctx context.Context) error {
-	r.extendedLeases = map[recordID]int64{}
+// findLeaseEnds stores the end that each existing record with a lease in the backup gets: a later
+// one after a renewal, and 0 if its owner has made it permanent. The load loses both: it adds records
+// without a lease, and removes those that the backup has disabled.
+func (r *restorer) findLeaseEnds(ctx context.Context) error {
+	r.leaseEnds = map[recordID]int64{}
 	for _, zone := range r.zones {
 		if r.currentZones[zone.Apex.Lower()] == nil || !r.hasLeases(zone) {
 			continue
@@ -84,11 +84,11 @@ func (r *restorer) findExtendedLeases(ctx context.Context) error {
 		err := r.eachSavedRecord(ctx, zone, func(rec *claimedRecord, saved record.Claim) {
 			switch {
 			case saved.Expires == 0:
-			case rec.Expires > saved.Expires:
-				r.extendedLeases[recordIDOf(rec, saved)] = rec.Expires
 			case rec.Expires == 0 && saved.Owner == rec.Owner:
-				r.extendedLeases[recordIDOf(rec, saved)] = 0
+				r.leaseEnds[recordIDOf(rec, saved)] = 0
 				permanent++
+			default:
+				r.leaseEnds[recordIDOf(rec, saved)] = max(rec.Expires, saved.Expires)
 			}
 		})
 		if err != nil {
@@ -100,4 +100,34 @@ func (r *restorer) findExtendedLeases(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// maxLoadedLeaseData is the maximum size in bytes of the result of leasesForContent. The rest of the
+// change is for the records of a small zone.
+const maxLoadedLeaseData = record.MaxChange - record.MaxEntry
+
+// leasesForContent returns the ops that give the unowned records which the load adds their leases in
+// the same change. Otherwise, a repeated restore could not tell them from records that a user has
+// made permanent.
+func (r *restorer) leasesForContent(zone *savedZone) (ops []record.Op) {
+	if r.level < record.AttributesLevel || !r.hasLeases(zone) || r.currentGuard(zone) != "" && !r.maySetGuards() {
+		return nil
+	}
+	size := 0
+	for set := range r.claimableRRsets(zone) {
+		for _, data := range set.Data {
+			saved := r.savedClaims(zone, set.Owner, set.Type).Of(set.Type, data)
+			_, exists := r.leaseEnds[recordIDOf(&claimedRecord{zone: zone.Apex, name: set.Owner, t: set.Type}, saved)]
+			if saved.Owner != "" || saved.Expires == 0 || exists {
+				continue
+			}
+			op := record.SetClaim(zone.Apex, set.Owner, set.Type, saved)
+			size += opSize(&op)
+			if size > maxLoadedLeaseData {
+				return ops
+			}
+			ops = append(ops, op)
+		}
+	}
+	return ops
 }

@@ -130,7 +130,7 @@ func (r *restorer) eachSavedServedRecord(ctx context.Context, zone *savedZone, f
 func (r *restorer) restoreClaims(ctx context.Context, zone *savedZone) error {
 	changes := newClaimChanges(r.level, r.clocks.Now().Earliest)
 	err := r.eachSavedRecord(ctx, zone, func(rec *claimedRecord, saved record.Claim) {
-		if end, ok := r.extendedLeases[recordIDOf(rec, saved)]; ok {
+		if end, ok := r.leaseEnds[recordIDOf(rec, saved)]; ok {
 			saved.Expires = max(end, rec.Expires)
 		}
 		changes.add(rec, saved)

@@ -42,3 +42,21 @@ func TestRestoreEndsNoLease(t *testing.T) {
 	}))
 	waitData(t, node, "short.zone.test.", dns.TypeA, "192.0.2.2")
 }
+
+// A repeated restore does not take the records that the interrupted one has added for permanent ones.
+func TestInterruptedRestoreKeepsUnownedLeases(t *testing.T) {
+	t.Parallel()
+	c := startSigningCluster(t, 1, "on")
+	runLines(t, c, "zone create deleted.test", "zone create changed.test")
+	zones := []string{"deleted.test", "changed.test", "zone.test"} // the last is signed
+	for _, zone := range zones {
+		runLines(t, c, "record add --expires 2h lab."+zone+" A 192.0.2.1")
+	}
+	runLines(t, c, "backup saved", "zone delete deleted.test", "record remove lab.changed.test A", "record remove lab.zone.test A")
+	restoreInSteps(t, c, func() {}, "saved")
+	for _, zone := range zones {
+		if out := run(t, c, "record", "list", "--type", "A", "lab."+zone); !strings.Contains(out, "expires=") {
+			t.Errorf("the record has no lease: %s", out)
+		}
+	}
+}
