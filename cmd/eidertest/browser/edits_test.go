@@ -137,14 +137,6 @@ func TestLongEdits(t *testing.T) {
 			p.typeInto("[name=data0]", data)
 			p.waitForText(warning)
 		}
-	})
-	t.Run("Escape keeps the draft", func(t *testing.T) {
-		p.T = t
-		p.typeInto("[name=data1]", "mail.example.net.")
-		eval[any](p, `document.querySelector('[name=data1]').dispatchEvent(new KeyboardEvent('keydown', { key: 'Escape', bubbles: true }))`)
-		p.wait(`!document.querySelector('[name=data1]')`)
-		p.click("Add record")
-		p.waitForValue("[name=data1]", "mail.example.net.")
 		p.click("Cancel")
 	})
 	t.Run("an open edit does not overwrite a concurrent change", func(t *testing.T) {

@@ -51,7 +51,7 @@ async function stageRecord(event, save) {
           ttl: parseTTL(got.ttl || '') || beside?.ttl || defaultTTL(type),
           data: completeData(type, got.data, apex),
         });
-        staged.stage(apex, at(apex), is, -1, one.record, one.ttl);
+        staged.stage(apex, at(apex), is, null, one.record, one.ttl);
       });
     }
   } catch (e) {

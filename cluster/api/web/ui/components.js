@@ -46,7 +46,7 @@ export const iconButton = (name, title, onclick, props) =>
   h('button.icon-only', { type: 'button', title, 'aria-label': title, onclick, ...props }, icon(name));
 
 /**
- * A dialog over the page.
+ * A dialog over the page. `props.oncancel` replaces the effect of Esc and of its close button.
  * @param {string} title
  * @param {import('./dom.js').Props} props
  * @param {...(Kid | Kid[])} kids
@@ -70,7 +70,7 @@ export const dialog = (title, props, ...kids) =>
         'header',
         null,
         h('h2', { id: 'sheet-title', tabindex: -1 }, title),
-        iconButton('close', t.close, () => showDialog(null)),
+        iconButton('close', t.close, props.oncancel ?? (() => showDialog(null))),
       ),
       ...kids,
     ),

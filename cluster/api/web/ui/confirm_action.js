@@ -5,10 +5,10 @@ import { displayName } from './dns.js';
 import { h } from './dom.js';
 import { formFooter, dialog } from './components.js';
 import { equivalentCommand } from './controls.js';
+import { clearResult } from './last_commit.js';
 import { omissionsNotice } from './omissions.js';
 import { overrideLabel } from './owners.js';
-import { isUser, clearResult } from './review.js';
-import { isAdmin } from './rights.js';
+import { isAdmin, isUser } from './rights.js';
 import { redraw, announce, showDialog, state } from './state.js';
 import { sentence, t } from './text.js';
 

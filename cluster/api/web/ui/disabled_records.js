@@ -78,8 +78,7 @@ function change(one, action, then) {
 export const canDisable = ({ set }) => !['SOA', 'POOL', VIEW].includes(set.type) && !staged.entryOf(zone.apex, set);
 
 /** @param {import('./record_rows.js').Row} record @param {() => void} then */
-export const disableRecord = ({ set, i }, then) =>
-  change({ name: set.name, type: set.type, ttl: set.ttl, data: set.records[i] }, 'disable', then);
+export const disableRecord = ({ set, key }, then) => change({ name: set.name, type: set.type, ttl: set.ttl, data: key }, 'disable', then);
 
 /** The disabled records of the open zone. */
 export function disabledSection() {

@@ -5,18 +5,20 @@ import { canDisable, disableRecord } from './disabled_records.js';
 import { h } from './dom.js';
 import * as fields from './fields.js';
 import { openRuleForm } from './create_access.js';
-import { NOTHING, VIEW, rrsetOf, typeName, splitOwner, parseRecord, formatRecord } from './view_records.js';
+import { NOTHING, VIEW, rrsetOf, typeName, splitOwner, parseRecord, formatRecord, recordKey } from './view_records.js';
 import { toUnicode, unescapeBytes } from './idna.js';
 import { mailExamples } from './mail_records.js';
+import { askToDiscard } from './drafts.js';
 import { recordHint } from './record_hint.js';
 import { canSave, saveNow, saving } from './review.js';
 import { isAdmin, mayChange } from './rights.js';
-import { hasClaims, views } from './record_rows.js';
+import { hasClaims, rowID, views } from './record_rows.js';
 import * as staged from './staged.js';
 import { redraw, state } from './state.js';
 import { t } from './text.js';
 import { list } from './views.js';
-import { findPosition, zone } from './zone.js';
+import { currentRRset, siblingRecords } from './staged_records.js';
+import { zone } from './zone.js';
 import { parseLine, unfoldLines } from './zone_file.js';
 
 /** @typedef {import('./record_rows.js').Row} Row */
@@ -32,16 +34,38 @@ import { parseLine, unfoldLines } from './zone_file.js';
  */
 /** @type {Editing | null} */
 export let editing = null;
-/** An edit that was closed without Stage or Cancel. Reopening the row restores it. @type {Editing | null} */
-let suspended = null;
 
 /** The localStorage key that is set if the user prefers a single data field. */
 const textModeKey = 'eider.text';
 
+/** The input of the form when it was opened. */
+let initialInput = '';
+/** The last position of the edited row in the table. */
+let position = 0;
+
+/** @param {Editing} one */
+const inputOf = (one) => JSON.stringify([one.name, one.data.replace(/\s+/g, ' '), one.says, one.row && [one.type, one.view, one.ttl]]);
+const hasInput = () => editing !== null && inputOf(editing) !== initialInput;
+
+/** Opens the form. @param {Row | null} row */
+export const startEdit = (row) => askToDiscard(hasInput(), () => openForm(row));
+
+/**
+ * The row that the form replaces, or the row before which it is shown; otherwise -1. The form stays
+ * in place if its record is removed or hidden by a filter.
+ * @param {Row[]} rows
+ */
+export function editorPosition(rows) {
+  const id = editing?.row?.id;
+  if (!id) return { replaces: -1, before: editing ? 0 : -1 };
+  const replaces = rows[position]?.id === id ? position : rows.findIndex((row) => row.id === id);
+  if (replaces >= 0) position = replaces;
+  return { replaces, before: replaces < 0 ? position : -1 };
+}
+
 /** @param {Row | null} row */
-export function startEdit(row) {
-  if (suspended && suspended.row?.id === row?.id) editing = suspended;
-  else if (row)
+function openForm(row) {
+  if (row)
     editing = {
       row,
       had: currentRRset(row.set.name, row.set.type),
@@ -70,9 +94,9 @@ export function startEdit(row) {
       why: '',
       at: '',
     };
-  suspended = null;
   fields.loadLayouts().then(() => updateParts(editing?.type));
   updateParts();
+  initialInput = inputOf(editing);
 }
 
 /**
@@ -104,20 +128,7 @@ function suggestTTL() {
 }
 
 /** The name and type of the edited RRset. @param {Editing} one */
-export const targetRRset = (one) => rrsetOf(absoluteName(one.name, zone.apex), one.type, one.view);
-
-/**
- * The records of a name, type and view, including staged changes.
- * @param {string} name
- * @param {string} type
- * @param {string} view
- */
-export function siblingRecords(name, type, view) {
-  const set = rrsetOf(name, type, view);
-  const entry = staged.entryOf(zone.apex, set);
-  const is = entry ? { ...set, ttl: entry.ttl, records: staged.remainingRecords(entry) } : currentRRset(name, set.type);
-  return is ? is.records.map((r) => parseRecord(is, r)).filter((one) => one.type === type && one.view === view) : [];
-}
+const targetRRset = (one) => rrsetOf(absoluteName(one.name, zone.apex), one.type, one.view);
 
 /** Switches between separate fields and text; keeps the input. */
 function toggleMode() {
@@ -129,13 +140,7 @@ function toggleMode() {
 }
 
 /** Discards the edit, for example when another zone is opened. */
-export const discardEdit = () => (editing = suspended = null);
-
-/** Closes the edit but keeps its input for the next time. */
-function suspendEdit() {
-  suspended = editing;
-  finishEdit();
-}
+export const discardEdit = () => (editing = null);
 
 /** Ends the edit. @param {string} [id] row that gets the focus */
 export function finishEdit(id = editing?.row?.id) {
@@ -156,12 +161,6 @@ export function finishEdit(id = editing?.row?.id) {
 let revealRow = () => {};
 /** @param {(id: string) => void} how scrolls to the row */
 export const setRevealRow = (how) => (revealRow = how);
-
-/** The last loaded version of an RRset. @param {string} name @param {string} type */
-export function currentRRset(name, type) {
-  const at = findPosition(zone.sets, { name, type });
-  return at.there ? zone.sets[at.index] : null;
-}
 
 /** @param {string} at name of the field @param {string} why */
 function showError(at, why) {
@@ -209,11 +208,11 @@ async function stageEdit(event, save) {
   const had = there ? editing.had : currentRRset(name, set.type);
   const have = staged.entryOf(zone.apex, set)?.now ?? had?.records ?? [];
   const is = (/** @type {string} */ r) => formatRecord({ ...parseRecord({ ...set, ttl }, r), ttl }).record === one.record;
-  if (have.some((r, i) => r !== null && is(r) && !(same && i === row.i)))
+  if (have.some((r) => r !== null && is(r) && !(same && row.now !== null && parseRecord({ ...set, ttl }, r).data === row.now)))
     return showError(mine.parts ? 'data0' : 'data', t.dataErrors.there);
   const isOnlyEdit = canSave();
-  if (row && !same) staged.stage(zone.apex, row.set, editing.had, row.i, null, row.set.ttl);
-  staged.stage(zone.apex, set, had, same ? row.i : -1, one.record, one.ttl);
+  if (row && !same) staged.stage(zone.apex, row.set, editing.had, row.key, null);
+  staged.stage(zone.apex, set, had, same ? row.key : null, one.record, one.ttl);
   if (mine.says !== null)
     staged.stageComments(
       zone.apex,
@@ -224,14 +223,13 @@ async function stageEdit(event, save) {
         .map((text) => text.trim())
         .filter(Boolean),
     );
-  const at = staged.entryOf(zone.apex, set)?.now.indexOf(one.record) ?? 0;
-  finishEdit(`${currentRRset(name, set.type)?.name ?? name} ${set.type} ${at}`);
+  finishEdit(same && row.was !== null ? row.id : rowID(set, recordKey(set, one.record)));
   if (save && isOnlyEdit) await saveNow();
 }
 
 /** @param {Row} row */
 export function stageRemoval(row) {
-  if (!saving) staged.stage(zone.apex, row.set, currentRRset(row.set.name, row.set.type), row.i, null, row.set.ttl);
+  if (!saving) staged.stage(zone.apex, row.set, row.set, row.key, null);
 }
 
 /**
@@ -388,10 +386,10 @@ export function editorRow(i) {
   const some = editing.view ? [...types.filter((type) => type !== 'DS'), NOTHING] : types; // DS records cannot depend on the view
   const offered = some.includes(editing.type) ? some : [editing.type, ...some];
   const whom = fixed || !mayChange(zone.apex, { name: targetRRset(editing).name, type: VIEW }) ? [] : viewNames(editing.view);
-  const [severity, hint] = recordHint(editing);
+  const [severity, hint] = recordHint(editing, targetRRset(editing).name);
   return h(
     'tr.editing',
-    { key: 'form', role: 'row', 'data-row': i },
+    { key: `form ${row?.id}`, role: 'row', 'data-row': i },
     h(
       'td',
       { colspan: hasClaims ? 7 : 6, role: 'cell' },
@@ -401,9 +399,10 @@ export function editorRow(i) {
           class: editing.parts ? 'apart' : '',
           onsubmit: stageEdit,
           onkeydown: (/** @type {KeyboardEvent} */ e) => {
-            if (e.key === 'Escape') suspendEdit();
+            if (e.key === 'Escape') askToDiscard(hasInput(), () => finishEdit());
             else if (e.key === 'Enter' && (e.ctrlKey || e.metaKey) && canSave()) stageEdit(e, true);
             else return;
+            e.preventDefault();
             e.stopPropagation();
           },
         },

@@ -3,14 +3,15 @@ import { dialog, formFooter } from './components.js';
 import { controlRow, equivalentCommand, listControl, numberControl, selectControl, switchControl, textControl } from './controls.js';
 import { absoluteName, defaultTTL, isInZone, parseTTL, relativeName, shortTTL } from './dns.js';
 import { h } from './dom.js';
-import { currentRRset, siblingRecords, viewNames } from './editor.js';
+import { viewNames } from './editor.js';
 import { validateData } from './fields.js';
 import { toUnicode } from './idna.js';
 import { canSave, saveNow, saving } from './review.js';
 import * as staged from './staged.js';
+import { currentRRset, siblingRecords } from './staged_records.js';
 import { redraw, showDialog, state } from './state.js';
 import { t } from './text.js';
-import { formatRecord, parseRecord, rrsetOf } from './view_records.js';
+import { formatRecord, haveSameTTL, parseRecord, recordKey, rrsetOf } from './view_records.js';
 import { zone } from './zone.js';
 
 const newMember = { address: '', group: '0', weight: '' };
@@ -101,9 +102,9 @@ async function formError(ttl, data) {
 function stagePool(ttl, data) {
   const { had, view } = form;
   const set = rrsetOf(ownerName(), 'POOL', view);
-  const at = had?.records.map((record) => parseRecord(had, record)).findIndex((one) => one.type === 'POOL' && one.view === view) ?? -1;
+  const old = had?.records.find((record) => haveSameTTL(parseRecord(had, record), { view, type: 'POOL' }));
   const one = formatRecord({ view, type: 'POOL', ttl, data });
-  staged.stage(zone.apex, set, had ?? currentRRset(set.name, set.type), at, one.record, one.ttl);
+  staged.stage(zone.apex, set, had ?? currentRRset(set.name, set.type), old ? recordKey(set, old) : null, one.record, one.ttl);
 }
 
 function viewControl() {

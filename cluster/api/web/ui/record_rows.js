@@ -1,6 +1,6 @@
 // The rows of a zone's table: its records, including staged changes, filtered by the search.
 import { relativeName } from './dns.js';
-import { VIEW, parseRecord } from './view_records.js';
+import { VIEW, parseRecord, recordKey } from './view_records.js';
 import { claimOf, ownerName } from './owners.js';
 import { isRestricted, mayChange } from './rights.js';
 import * as staged from './staged.js';
@@ -9,17 +9,17 @@ import { findPosition, zone } from './zone.js';
 
 /**
  * @typedef {import('./state.js').RRset} RRset
- * @typedef {{id: string, set: RRset, i: number, name: string, view: string, type: string,
+ * @typedef {{id: string, set: RRset, key: string, name: string, view: string, type: string,
  *   was: string | null, now: string | null, ttl: number, hadTTL: number,
  *   how: '' | 'added' | 'edited' | 'removed', first: boolean, last: boolean, says: string[], claim?: import('./owners.js').Claim, dataKey?: string}} Row
- * view, type, was, now and the TTLs are display values (see view_records.js). says are the comments
+ * key identifies the record in its RRset, and id in the zone. view, type, was, now and the TTLs are display values (see view_records.js). says are the comments
  * of the RRset, set for its first record only.
  * @typedef {'name' | 'type' | 'ttl' | 'data'} Column
  * @typedef {{find: string, type: string, whom: string, onlyOwn: boolean, sort: Column, descending: boolean}} Filter
  * whom is a view. onlyOwn hides the records that the user cannot change.
  */
 
-let key = '';
+let cacheKey = '';
 /** @type {Row[]} */
 let rows = [];
 /** The number of records in the zone. */
@@ -39,6 +39,9 @@ export const noView = '@';
  */
 const cache = new WeakMap();
 
+/** @param {{name: string, type: string}} set @param {string} record its key */
+export const rowID = (set, record) => `${set.name.toLowerCase()} ${set.type} ${record}`;
+
 /** @param {RRset} set */
 function cachedRows(set) {
   let m = cache.get(set);
@@ -47,7 +50,7 @@ function cachedRows(set) {
     m = {
       name,
       text: `${name}\n${set.records.join('\n')}`.toLowerCase(),
-      rows: set.records.map((data, i) => newRow(set, i, name, data, data, set.ttl, set.ttl, '')),
+      rows: set.records.map((data) => newRow(set, name, data, data, set.ttl, set.ttl, '')),
     };
     if (set.comments) {
       m.rows[0].says = staged.commentTexts(set);
@@ -61,7 +64,6 @@ function cachedRows(set) {
 
 /**
  * @param {RRset} set
- * @param {number} i
  * @param {string} name
  * @param {string | null} was the current record
  * @param {string | null} now the staged record
@@ -70,11 +72,12 @@ function cachedRows(set) {
  * @param {Row['how']} how
  * @returns {Row}
  */
-function newRow(set, i, name, was, now, ttl, hadTTL, how) {
+function newRow(set, name, was, now, ttl, hadTTL, how) {
+  const key = recordKey(set, was ?? now ?? '');
   const one = {
-    id: `${set.name} ${set.type} ${i}`,
+    id: rowID(set, key),
     set,
-    i,
+    key,
     name,
     view: '',
     type: set.type,
@@ -101,8 +104,8 @@ function newRow(set, i, name, was, now, ttl, hadTTL, how) {
  */
 export function findRows({ find, type, whom: view, onlyOwn, sort, descending }) {
   const wanted = JSON.stringify([zone.apex, zone.version, staged.version, find, type, view, onlyOwn, sort, descending, state.session?.may]);
-  if (wanted === key) return rows;
-  key = wanted;
+  if (wanted === cacheKey) return rows;
+  cacheKey = wanted;
   const needle = find
     .trim()
     .toLowerCase()
@@ -190,7 +193,7 @@ function stagedRows(set, e) {
     const was = e.had?.records[i] ?? null;
     const hadTTL = e.had?.ttl ?? e.ttl;
     const how = was === null ? 'added' : now === null ? 'removed' : now !== was || hadTTL !== e.ttl ? 'edited' : '';
-    return newRow(set, i, name, was, now, e.ttl, hadTTL, how);
+    return newRow(set, name, was, now, e.ttl, hadTTL, how);
   });
   if (rows.length) rows[0].says = e.says ?? staged.commentTexts(set);
   if (e.says && rows.length) rows[0].how ||= 'edited';

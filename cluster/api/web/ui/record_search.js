@@ -3,7 +3,7 @@ import { get } from './api.js';
 import { displayName, dataError, parseTTL, relativeName, shortTTL } from './dns.js';
 import { h } from './dom.js';
 import { zoneLink } from './links.js';
-import { VIEW, parseRecord, formatRecord } from './view_records.js';
+import { VIEW, parseRecord, formatRecord, recordKey } from './view_records.js';
 import { unescapeBytes } from './idna.js';
 import { LongTable, spacer } from './long_table.js';
 import { tableHead, viewLabel, loadError } from './components.js';
@@ -110,30 +110,28 @@ function replaceText(data) {
   return data.replace(new RegExp(`(?<![\\w-])${literal}(?![\\w-])`, 'gi'), () => edit.to);
 }
 
+/** A record after the staged changes; null if it is removed. @param {Hit} hit */
+function stagedRecord({ set, i }) {
+  const record = staged.stagedValue(set.zone, set, set.records[i]);
+  return record === null ? null : parseRecord(staged.entryOf(set.zone, set) ?? set, record);
+}
+
 /**
- * Stages changes of records, grouped by RRset.
+ * Stages changes of records, in addition to earlier ones.
  * @param {Hit[]} hits @param {(data: string) => string | null} becomes returns the new data, or null
  * to remove the record
  * @param {number} [ttl] of the RRsets
  */
 function stageHits(hits, becomes, ttl) {
-  /** @type {Map<FoundRRset, Set<number>>} */
-  const sets = new Map();
-  for (const hit of hits) sets.set(hit.set, (sets.get(hit.set) ?? new Set()).add(hit.i));
-  for (const [set, which] of sets) {
-    const records = new Set();
-    set.records.forEach((record, i) => {
-      const one = parseRecord(set, record);
-      const data = which.has(i) ? becomes(one.data) : one.data;
-      if (data !== null) records.add(formatRecord({ ...one, data, ttl: which.has(i) && ttl !== undefined ? ttl : one.ttl }).record);
-    });
-    staged.stageSet(
-      set.zone,
-      { name: set.name, type: set.type, ttl: set.type === VIEW ? 0 : (ttl ?? set.ttl), records: [...records] },
-      set,
-    );
+  for (const hit of hits) {
+    const { set } = hit;
+    const one = stagedRecord(hit);
+    if (!one) continue;
+    const data = becomes(one.data);
+    const now = data === null ? null : formatRecord({ ...one, data, ttl: ttl ?? one.ttl });
+    staged.stage(set.zone, set, set, recordKey(set, set.records[hit.i]), now && now.record, now?.ttl);
   }
-  announce(t.stagedIn(hits.length, new Set([...sets.keys()].map((set) => set.zone)).size));
+  announce(t.stagedIn(hits.length, new Set(hits.map((hit) => hit.set.zone)).size));
   edit.picked.clear();
   redraw();
 }
@@ -164,9 +162,15 @@ const field = (name, label, props) =>
     }),
   );
 
+/** Whether the replacement changes a record. @param {Hit} hit */
+function isReplaced(hit) {
+  const data = stagedRecord(hit)?.data ?? '';
+  return replaceText(data) !== data;
+}
+
 /** @param {Hit[]} picked */
 function bulkForm(picked) {
-  const fits = edit.to.trim() && edit.to !== edit.from ? picked.filter(({ one }) => replaceText(one.data) !== one.data) : [];
+  const fits = edit.to.trim() && edit.to !== edit.from ? picked.filter(isReplaced) : [];
   const wrong = fits.find(({ one }) => dataError(one.type, replaceText(one.data)));
   const seconds = parseTTL(edit.ttl);
   return h(

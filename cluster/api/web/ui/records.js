@@ -5,7 +5,7 @@ import { openTextEditor as openText } from './text_editor.js';
 import { disabledSection } from './disabled_records.js';
 import { displayName, parseTTL, relativeName, shortTTL } from './dns.js';
 import { h } from './dom.js';
-import { startEdit, editing, discardEdit, editorRow, describeRow, stageRemoval, setRevealRow } from './editor.js';
+import { startEdit, editing, discardEdit, editorRow, editorPosition, describeRow, stageRemoval, setRevealRow } from './editor.js';
 import { loadLayouts } from './fields.js';
 import { icon } from './icons.js';
 import { openImport } from './import.js';
@@ -182,9 +182,8 @@ async function stageAll(rows, ttl, shown) {
   for (let i = 0; i < rows.length && zone.apex === apex;) {
     for (const end = performance.now() + 16; i < rows.length && performance.now() < end; i++) {
       const row = rows[i];
-      const had = row.set.records.length ? row.set : null;
       const one = ttl === null || row.now === null ? null : formatRecord({ ...row, ttl, data: row.now });
-      if (one || ttl === null) staged.stage(apex, row.set, had, row.i, one && one.record, one ? one.ttl : row.set.ttl);
+      if (one || ttl === null) staged.stage(apex, row.set, row.set, row.key, one && one.record, one?.ttl);
     }
     shown(i);
     if (i < rows.length) await new Promise((next) => setTimeout(next));
@@ -237,16 +236,7 @@ function bulkActions(picked) {
       }),
     ),
     h('button', { disabled: !(seconds >= 0) }, t.setTTL),
-    h(
-      'button.danger',
-      {
-        type: 'button',
-        onclick: () => {
-          stage([...picked].reverse(), null); // new records are identified by position, so the last one goes first
-        },
-      },
-      t.removeButton,
-    ),
+    h('button.danger', { type: 'button', onclick: () => stage(picked, null) }, t.removeButton),
     h(
       'button.quiet',
       {
@@ -338,7 +328,7 @@ function recordRow(row, at) {
           { key: 'history' },
         ),
       mayEdit(row.set) && [
-        entry && iconButton('undo', t.undo(what), () => staged.unstage(entry, row.i), { key: 'undo' }),
+        entry && iconButton('undo', t.undo(what), () => staged.unstage(entry, row.key), { key: 'undo' }),
         row.how !== 'removed' && iconButton('edit', t.edit(what), () => startEdit(row), { key: 'edit', 'data-edit': row.id }),
         !row.how && !fixed && iconButton('remove', t.remove(what), () => stageRemoval(row), { key: 'remove' }),
       ],
@@ -365,8 +355,9 @@ function columnHeader(sort, title) {
 function table(rows) {
   const { from, to, above, below } = longTable.visibleRange(rows.length);
   const shown = [];
-  if (editing && !editing.row) shown.push(editorRow());
-  for (let i = from; i < to; i++) shown.push(editing?.row?.id === rows[i].id ? editorRow(i) : recordRow(rows[i], i));
+  const form = editorPosition(rows);
+  for (let i = from; i < to; i++) shown.push(form.replaces === i ? editorRow(i) : recordRow(rows[i], i));
+  if (form.before >= 0) shown.splice(Math.max(form.before - from, 0), 0, editorRow());
   if (hasClaims) reloadIfExpired(rows.slice(from, to));
   return h(
     'table.records',

@@ -6,8 +6,9 @@ import { h } from './dom.js';
 import { VIEW, parseRecord, typeName, zoneFileLine, rrsetOfLine, relativeOwner } from './view_records.js';
 import { canCommit, loadStatus, servingNodes } from './cluster_status.js';
 import { ctrlKey, diffLines, offlineNotice, dialog, iconButton } from './components.js';
+import { clearResult, lastCommit } from './last_commit.js';
 import { overrideLabel } from './owners.js';
-import { isAdmin } from './rights.js';
+import { isAdmin, isUser } from './rights.js';
 import * as staged from './staged.js';
 import { redraw, announce, showDialog, state } from './state.js';
 import { relativeTime, sentence, t, userName } from './text.js';
@@ -44,11 +45,6 @@ const commit = {
   conflicts: [],
   /** The conflicts interrupted a commit, which continues once they are resolved. */
   interrupted: false,
-  /**
-   * The last commit. `changes` identifies its parts in the history, and is empty if one is missing there.
-   * @type {{n: number, index: number, serials: string, zones: string[], entries: Entry[], changes: import('./undo.js').ChangeRef[]} | null}
-   */
-  done: null,
 };
 
 /** The tray at the bottom of each page: staged changes or the last commit. */
@@ -64,7 +60,7 @@ export function changeTray() {
       h('button.primary', { type: 'button', onclick: openReview }, t.review, ' ', h('kbd', { 'aria-hidden': 'true' }, `${ctrlKey} \u23ce`)),
     );
   }
-  const { done } = commit;
+  const { done } = lastCommit;
   if (!done) return null;
   const nodes = servingNodes();
   const late = nodes.filter((node) => node.role === 'unreachable' || node.applied < done.index).map((node) => node.id);
@@ -83,20 +79,17 @@ export function changeTray() {
     done.changes.length > 0 &&
       h('button.quiet', { type: 'button', onclick: () => undoCommit(done.changes, () => reloadEntries(done.entries)) }, t.undoAll),
     iconButton('close', t.close, () => {
-      commit.done = null;
+      lastCommit.done = null;
       redraw();
     }),
   );
 }
 
-/** Hides the result of the last commit. */
-export const clearResult = () => (commit.done = null);
-
 const resultTime = 10_000; // ms
 
 /**
  * Shows the replication of a commit. Then hides the result, but not under the pointer or the focus.
- * @param {NonNullable<typeof commit.done>} done
+ * @param {import('./last_commit.js').Commit} done
  */
 async function followResult(done) {
   for (let i = 0; i < 30 && state.cluster?.nodes.some((n) => n.role !== 'unreachable' && n.applied < done.index); i++) {
@@ -104,8 +97,8 @@ async function followResult(done) {
     await sleep(150);
   }
   do await sleep(resultTime);
-  while (commit.done === done && (document.querySelector('.tray:hover') || document.activeElement?.closest('.tray')));
-  if (commit.done === done) clearResult();
+  while (lastCommit.done === done && (document.querySelector('.tray:hover') || document.activeElement?.closest('.tray')));
+  if (lastCommit.done === done) clearResult();
   redraw();
 }
 
@@ -176,7 +169,10 @@ export async function openReview() {
   await checkChange();
 }
 
-const resetOptions = () => Object.assign(commit, { done: null, conflicts: [], interrupted: false, force: false, trial: false });
+function resetOptions() {
+  clearResult();
+  Object.assign(commit, { conflicts: [], interrupted: false, force: false, trial: false });
+}
 
 /** Whether Save is in progress. No other edit may be staged in the meantime. */
 export let saving = false;
@@ -312,11 +308,12 @@ async function commitChange() {
   );
 }
 
-/** @param {NonNullable<typeof commit.done>} done @param {Entry[]} lastPart is shown as staged until the records are reloaded */
+/** @param {import('./last_commit.js').Commit} done @param {Entry[]} lastPart is shown as staged until the records are reloaded */
 async function showCommitted(done, lastPart) {
   await reloadEntries(done.entries);
   if (done.entries.some((e) => e.zone === zone.apex)) zone.index = Math.max(zone.index, done.index);
-  Object.assign(commit, { step: '', ok: false, reason: '', progress: '', done });
+  Object.assign(commit, { step: '', ok: false, reason: '', progress: '' });
+  lastCommit.done = done;
   staged.discard(lastPart);
   if (state.dialog === reviewDialog) showDialog(null);
   announce(t.committed(done.n));
@@ -412,9 +409,6 @@ function conflictSection(c) {
     ),
   );
 }
-
-/** Whether a user signed in, not a token. */
-export const isUser = () => !state.session?.who.startsWith('token ');
 
 function overrideGuard() {
   commit.force = true;

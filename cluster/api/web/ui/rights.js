@@ -82,3 +82,6 @@ export function describeRule(r) {
       .join('')
   );
 }
+
+/** Whether a user signed in, not a token. */
+export const isUser = () => !state.session?.who.startsWith('token ');

@@ -4,7 +4,7 @@
 // Each entry covers one RRset, because this is the unit of conflicts. It holds the records when the
 // edit began and their new values.
 import { relativeName } from './dns.js';
-import { VIEW, haveSameTTL, typeName, parseRecord, formatRecord, joinOwner } from './view_records.js';
+import { VIEW, haveSameTTL, typeName, parseRecord, formatRecord, joinOwner, recordKey } from './view_records.js';
 import { redraw, announce } from './state.js';
 import { t } from './text.js';
 
@@ -108,7 +108,7 @@ export function changeCount(e) {
 function openEntry(zone, set, had, ttl) {
   const e = entryOf(zone, set);
   if (e) return e;
-  const before = had && { ttl: had.ttl, records: [...had.records] };
+  const before = !had?.records.length ? null : { ttl: had.ttl, records: [...had.records] };
   return { zone, name: set.name, type: set.type, had: before, ttl: before?.ttl ?? ttl, now: before ? [...before.records] : [] };
 }
 
@@ -126,28 +126,52 @@ function saveEntry(e) {
   changed();
 }
 
+/** The position of a record in `e.now`, or -1. A changed record keeps the key of its old value. @param {Entry} e @param {string} key */
+const positionOf = (e, key) => e.now.findIndex((now, i) => recordKey(e, e.had?.records[i] ?? now ?? '') === key);
+
+/**
+ * The value of a record after the staged changes; null if it is removed.
+ * @param {string} zone @param {{name: string, type: string}} set @param {string} record
+ */
+export function stagedValue(zone, set, record) {
+  const e = entryOf(zone, set);
+  const at = e ? positionOf(e, recordKey(set, record)) : -1;
+  return e && at >= 0 ? e.now[at] : record;
+}
+
 /**
  * Stages the change of one record.
- * @param {string} zone @param {{name: string, type: string}} set @param {RRset | null} had
- * @param {number} i index of the record, or -1 for a new one
+ * @param {string} zone @param {{name: string, type: string}} set
+ * @param {RRset | null} had the RRset as the user saw it
+ * @param {string | null} key of the record (`recordKey`), or null for a new one
  * @param {string | null} data null removes the record
- * @param {number} ttl of the RRset
+ * @param {number} [ttl] of the RRset; by default it stays
  */
-export function stage(zone, set, had, i, data, ttl) {
-  const e = openEntry(zone, set, had, ttl);
-  const before = e.had?.records.length ?? 0;
-  if (i < 0) {
-    const again = e.had?.records.indexOf(data ?? '') ?? -1;
-    if (again >= 0)
-      e.now[again] = data; // it was removed before
-    else if (!e.now.includes(data)) e.now.push(data);
-  } else if (data === null && i >= before) e.now.splice(i, 1);
-  else e.now[i] = data;
+export function stage(zone, set, had, key, data, ttl) {
+  const e = openEntry(zone, set, had, ttl ?? 0);
+  const at = key === null ? -1 : positionOf(e, key);
+  putRecord(e, at < 0 ? e.now.length : at, data);
   if (data !== null) {
-    e.ttl = ttl;
+    e.ttl = ttl ?? e.ttl;
     unifyTTL(e, data);
   }
   saveEntry(e);
+}
+
+/**
+ * Sets a value of `e.now`. A record that the RRset had returns to its own position, so that each key
+ * occurs once.
+ * @param {Entry} e @param {number} at @param {string | null} data
+ */
+function putRecord(e, at, data) {
+  const old = e.had?.records ?? [];
+  const key = data === null ? null : recordKey(e, data);
+  const isSame = (/** @type {string | null} */ other) => other !== null && recordKey(e, other) === key;
+  const now = e.now.map((other) => (isSame(other) ? null : other));
+  const home = old.findIndex(isSame);
+  now[at] = home < 0 ? data : now[home];
+  if (home >= 0) now[home] = data;
+  e.now = now.filter((other, i) => other !== null || i < old.length);
 }
 
 /**
@@ -202,15 +226,14 @@ export function stageSet(zone, want, had) {
   saveEntry(e);
 }
 
-/** Discards the staged change of a record. @param {Entry} e @param {number} i */
-export function unstage(e, i) {
-  const old = e.had?.records[i];
-  if (old === undefined) e.now.splice(i, 1);
-  else if (e.now[i] === old) Object.assign(e, { ttl: e.had?.ttl ?? e.ttl, says: undefined });
-  else {
-    e.now[i] = old;
-    unifyTTL(e, old);
-  }
+/** Discards the staged change of a record. @param {Entry} e @param {string} key */
+export function unstage(e, key) {
+  const at = positionOf(e, key);
+  if (at < 0) return;
+  const old = e.had?.records[at] ?? null;
+  if (e.now[at] === old) Object.assign(e, { ttl: e.had?.ttl ?? e.ttl, says: undefined });
+  else putRecord(e, at, old);
+  if (old !== null) unifyTTL(e, old);
   if (e.had && e.now.every((r, n) => r === e.had?.records[n])) e.ttl = e.had.ttl;
   saveEntry(e);
 }

@@ -176,6 +176,7 @@ export const t = {
   forEverybody: 'Default records',
   viewFilter: 'View',
   noRecordsInView: 'no records for this view',
+  recordIsGone: 'Someone else has changed or removed this record in the meantime.',
   removedForOthers: 'All other clients lose this record. Add a record to keep both.',
 
   views: 'Views',
@@ -361,6 +362,9 @@ export const t = {
   discardAsk: (/** @type {number} */ n) => `Discard ${countOf(n, 'change')}?`,
   discardMore: 'The staged changes are lost. They have not been committed.',
   discarded: 'Discarded',
+  discardInput: 'Discard what you typed?',
+  discardInputMore: 'It has not been staged or saved.',
+  keepEditing: 'Keep editing',
   storageFull: 'The browser cannot store this many staged changes. Commit them before you reload or leave the page.',
   notTransferred: 'not transferred yet',
   discardChange: (/** @type {string} */ what) => `Discard the change to ${what}`,

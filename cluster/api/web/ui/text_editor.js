@@ -3,6 +3,7 @@ import { absoluteName, completeData, dataError, parseTTL, relativeName, shortTTL
 import { h } from './dom.js';
 import { NOTHING, rrsetOf, splitOwner, formatRecord, joinOwner } from './view_records.js';
 import { dialog } from './components.js';
+import { askBeforeClosing } from './drafts.js';
 import * as staged from './staged.js';
 import { redraw, showDialog } from './state.js';
 import { t } from './text.js';
@@ -11,7 +12,7 @@ import { findPosition, zone } from './zone.js';
 /** @typedef {import('./state.js').RRset} RRset @typedef {import('./record_rows.js').Row} Row */
 
 const maxRows = 5000;
-const editor = { value: '', why: '', part: false, many: false, sets: /** @type {Set<string>} */ (new Set()) };
+const editor = { value: '', initial: '', why: '', part: false, many: false, sets: /** @type {Set<string>} */ (new Set()) };
 
 /** @param {{name: string, type: string}} set */
 const keyOf = (set) => `${set.name.toLowerCase()} ${set.type}`;
@@ -29,6 +30,7 @@ export function openTextEditor(rows, part) {
     many,
     sets: new Set(lines.map((r) => keyOf(r.set))),
   });
+  editor.initial = editor.value;
   shownRecords = new Map();
   for (const r of lines)
     shownRecords.set(keyOf(r.set), [
@@ -120,7 +122,7 @@ function stageText() {
 const textDialog = () =>
   dialog(
     t.textTitle(relativeName(zone.apex, '.')),
-    { key: 'text', class: 'wide', focus: 'textarea' },
+    { key: 'text', class: 'wide', focus: 'textarea', oncancel: askBeforeClosing(() => editor.value !== editor.initial) },
     h('p.checked', null, editor.many ? t.textMany(maxRows) : editor.part ? `${t.textHow} ${t.textFiltered}` : t.textHow),
     !editor.many &&
       h('textarea.mono', {

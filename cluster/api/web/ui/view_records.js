@@ -40,7 +40,14 @@ export const rrsetOf = (name, type, view) => ({ name, type: view ? VIEW : type }
 export const formatRecord = ({ view, type, ttl, data }) =>
   view ? { ttl: 0, record: `${view} ${ttl} ${type}${data && ` ${data}`}` } : { ttl, record: data };
 
-/** Whether two records of an RRset share one TTL. @param {DisplayRecord} a @param {DisplayRecord} b */
+/**
+ * Identifies a record within its RRset, whatever its position and its TTL.
+ * @param {{type: string}} set
+ * @param {string} record
+ */
+export const recordKey = (set, record) => (set.type === VIEW ? record.replace(/ \d+/, '') : record);
+
+/** Whether two records of an RRset share one TTL. @param {{view: string, type: string}} a @param {typeof a} b */
 export const haveSameTTL = (a, b) => a.view === b.view && a.type === b.type;
 
 /**

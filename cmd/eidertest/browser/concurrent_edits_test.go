@@ -1,0 +1,130 @@
+package browser_test
+
+import (
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+// save clicks Save and waits for the commit.
+func (p *tab) save() {
+	p.Helper()
+	p.click("Save")
+	p.waitForText("committed to")
+}
+
+// removeRecord commits the removal of a record.
+func (p *tab) removeRecord(label string) {
+	p.Helper()
+	p.click("Remove " + label)
+	p.click("Review")
+	p.commit()
+}
+
+// waitForNoText waits until the page no longer contains a text.
+func (p *tab) waitForNoText(text string) {
+	p.Helper()
+	p.wait("!document.body.innerText.includes(`" + text + "`)")
+}
+
+// The selection and the open form stay with their record while another user changes the RRset.
+func TestLongRowsKeepTheirRecords(t *testing.T) {
+	eidertest.Long(t)
+	t.Parallel()
+	b := startBrowser(t)
+	c, token := startCluster(t)
+	p, other := openSignedIn(t, b, c.Nodes[0], token), openSignedIn(t, b, c.Nodes[1], token)
+	const home = "#/zones/zone.test."
+	other.open(home)
+	reset := func(name string) {
+		runEider(t, c, "record", "set", name+".zone.test", "A", "192.0.2.11", "192.0.2.12", "192.0.2.13")
+	}
+
+	reset("ticked")
+	p.step("Remove stages the ticked record", home, func() {
+		p.clickSelector(`[aria-label="Select ticked A 192.0.2.12"]`)
+		other.removeRecord("ticked A 192.0.2.11")
+		p.waitForNoText("192.0.2.11")
+		p.clickSelector(".bulk .danger")
+		p.commit()
+		p.waitServed(c.Nodes, "ticked.zone.test.", "192.0.2.13")
+	})
+	reset("open")
+	p.step("the form stays open", home, func() {
+		p.click("Edit open A 192.0.2.13")
+		p.typeInto("[name=data]", "192.0.2.14")
+		other.removeRecord("open A 192.0.2.11")
+		p.waitForNoText("192.0.2.11")
+		p.waitForText("192.0.2.12")
+		other.removeRecord("open A 192.0.2.13")
+		p.waitForText("Someone else has changed or removed this record")
+		p.waitForValue("[name=data]", "192.0.2.14")
+		p.wait(`document.activeElement.name === 'data'`)
+		p.click("Save")
+		p.click("Keep both")
+		p.waitServed(c.Nodes, "open.zone.test.", "192.0.2.12", "192.0.2.14")
+	})
+	p.wantNoErrors("412")
+}
+
+// Neither a later edit nor a key loses what the user has entered.
+func TestLongInputIsKept(t *testing.T) {
+	eidertest.Long(t)
+	t.Parallel()
+	b := startBrowser(t)
+	c, token := startCluster(t)
+	p := openSignedIn(t, b, c.Nodes[0], token)
+	const home = "#/zones/zone.test."
+
+	runEider(t, c, "record", "set", "two.zone.test", "A", "192.0.2.11", "192.0.2.12")
+	runEider(t, c, "record", "set", "two.zone.test", "TXT", `"v=spf1 ip4:192.0.2.11 ip4:192.0.2.12 -all"`)
+	p.step("a second replacement in an RRset keeps the first", "#/zones", func() {
+		for _, last := range []string{"11", "12"} {
+			p.typeInto(".search input", "192.0.2."+last)
+			p.waitForText("2 in 1 zone")
+			p.clickSelector(".found thead input")
+			p.typeInto("[name=to]", "198.51.100."+last+"\n")
+			if last == "11" {
+				p.waitForText("ready to commit")
+				p.click("Close")
+			}
+		}
+		p.waitForText("3 changes staged")
+		p.click("Review")
+		p.waitForText("v=spf1 ip4:198.51.100.11 ip4:198.51.100.12 -all")
+		p.commit()
+		p.waitServed(c.Nodes, "two.zone.test.", "198.51.100.11", "198.51.100.12")
+	})
+	p.step("Esc and another row ask before they discard input", home, func() {
+		p.click("Edit www A")
+		p.run(chromedp.KeyEvent(kb.Escape))
+		p.wait(`!document.querySelector('.fields, dialog')`)
+		p.click("Edit www A")
+		p.typeInto("[name=data]", "192.0.2.81"+kb.Escape)
+		p.waitForText("Discard what you typed?")
+		p.inspect("discard-input")
+		p.click("Keep editing")
+		p.click("Edit ns1 A")
+		p.click("Keep editing")
+		p.waitForValue("[name=data]", "192.0.2.81")
+		p.click("Edit ns1 A")
+		p.click("Discard")
+		p.waitForValue("[name=data]", "192.0.2.1")
+		p.wait(`document.activeElement.name === 'data'`)
+	})
+	p.step("Esc asks before it closes the text editor", home, func() {
+		p.waitForText("192.0.2.80")
+		p.click("Edit as text")
+		p.typeInto("dialog textarea", "new A 192.0.2.5"+kb.Escape)
+		p.waitForText("Discard what you typed?")
+		p.click("Keep editing")
+		p.waitForValue("dialog textarea", "new A 192.0.2.5")
+		p.click("Close")
+		p.click("Discard")
+		p.wait(`!document.querySelector('dialog')`)
+	})
+	p.wantNoErrors()
+}
