@@ -5,6 +5,7 @@ import (
 
 	"github.com/eider-dns/eider/store/apply"
 	"github.com/eider-dns/eider/store/journal"
+	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/view"
 )
 
@@ -39,6 +40,8 @@ const (
 // View, and the types that its methods return. See package view.
 type (
 	View          = view.View
+	Reader        = view.Reader
+	Fallback      = view.Fallback
 	AddressSource = view.AddressSource
 	CachedTTLs    = view.CachedTTLs
 	ClaimedSet    = view.ClaimedSet
@@ -52,6 +55,9 @@ type (
 
 	VersionAttributes = view.VersionAttributes
 )
+
+// NewFallback returns a Fallback. See package view.
+func NewFallback(zones iter.Seq[record.Zone]) Fallback { return view.NewFallback(zones) }
 
 // Diff is the effect of one change on a zone.
 type Diff = journal.Diff

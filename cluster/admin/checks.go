@@ -4,14 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"net/netip"
 	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/checks"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -104,18 +102,9 @@ type Pool struct {
 	View    string       // empty: the pool is for all clients
 }
 
-// AddressReader is a Reader with pools, as *store.View is.
-type AddressReader interface {
-	AddressSourcesOf(zone record.Zone) iter.Seq[store.AddressSource]
-	ServedAddresses(p *record.Pool) []netip.Addr
-}
-
 // Pools returns the pools of a zone in canonical order.
 func Pools(view operator.Reader, z record.Zone) (out []Pool) {
-	reader, ok := view.(AddressReader)
-	if !ok {
-		return nil
-	}
+	reader := operator.Complete(view)
 	for source := range reader.AddressSourcesOf(z) {
 		if source.Type != record.TypePool {
 			continue

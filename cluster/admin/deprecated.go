@@ -537,7 +537,7 @@ func (s *Server) Try(view Reader, caller Caller, c record.Change) (record.Result
 
 // PoolReader is a Reader with pools.
 //
-// Deprecated: Use AddressReader.
+// Deprecated: Use store.Reader.
 type PoolReader interface {
 	MakersOf(zone record.Zone) iter.Seq[store.AddressSource]
 	Answered(p *record.Pool) []netip.Addr
@@ -616,4 +616,12 @@ func (p *Preview) Different() []history.ChangeEntry { return p.Differences() }
 // Deprecated: Use RevertExpiredTrials.
 func (s *Server) EndTrials(ctx context.Context, now time.Time) (undone []string, err error) {
 	return s.RevertExpiredTrials(ctx, now)
+}
+
+// AddressReader is a Reader with pools.
+//
+// Deprecated: Use store.Reader.
+type AddressReader interface {
+	AddressSourcesOf(zone record.Zone) iter.Seq[store.AddressSource]
+	ServedAddresses(p *record.Pool) []netip.Addr
 }

@@ -2,26 +2,17 @@ package admin
 
 import (
 	"context"
-	"iter"
 	"net/netip"
 
 	"github.com/eider-dns/eider/cluster/checks"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/nameserver/signer"
-	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Methods that a Reader, Checks, Puller or Signer may lack, since they are not part of the released
+// Methods that a Checks, Puller or Signer may lack, since they are not part of the released
 // interfaces. Without them, the functions that use them return less.
 type (
-	journalReader interface {
-		Recent(apex record.Name) iter.Seq[store.JournalEntry]
-	}
-	zoneSummaryReader interface {
-		CountRRsets(zone uint32) (int, bool)
-		LastDiff(z record.Zone) (store.JournalEntry, bool)
-	}
 	poolDetails interface {
 		KeptBy(address netip.Addr) (names []string) // names that still get a drained address
 		Outdated(most int) (first []checks.Outdated, all int)
@@ -37,10 +28,6 @@ type (
 // The implementations have these methods. Otherwise, renaming one of them would disable a function
 // without an error.
 var (
-	_ AddressReader       = (*store.View)(nil)
-	_ previewer           = (*store.View)(nil)
-	_ journalReader       = (*store.View)(nil)
-	_ zoneSummaryReader   = (*store.View)(nil)
 	_ poolDetails         = (*checks.Checker)(nil)
 	_ guardOverrider      = (*secondary.Puller)(nil)
 	_ signingActionLister = (*signer.Signer)(nil)

@@ -13,22 +13,11 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// previewer is a view that can evaluate changes without applying them, as *store.View can.
-type previewer interface {
-	PreviewChange(c record.Change, now int64) (store.Previewed, error)
-	Preview(now int64) (*store.Preview, error)
-}
-
-var errNoPreview = errors.New("changes cannot be previewed on this node")
-
 // PreviewChange returns the result that Do would return for a change, and the differences it would
 // cause. It evaluates the change on the view with the code of the state machine. It needs no
 // leader. Errors are the same as those of Do.
 func (s *Server) PreviewChange(view operator.Reader, caller operator.Caller, c record.Change) (record.Result, []history.ChangeEntry, error) {
-	v, ok := view.(previewer)
-	if !ok {
-		return record.Result{}, nil, errNoPreview
-	}
+	v := operator.Complete(view)
 	operator.SetAuthor(operator.WithCaller(s.ctx, caller), &c)
 	s.retainSigningSettings(c)
 	c, err := s.authorizeChange(caller, c)
@@ -82,11 +71,7 @@ type Preview struct {
 // Preview starts a preview of several changes. It must be used by one goroutine, while the view is
 // open.
 func (s *Server) Preview(view operator.Reader, caller operator.Caller) (*Preview, error) {
-	v, ok := view.(previewer)
-	if !ok {
-		return nil, errNoPreview
-	}
-	preview, err := v.Preview(s.clock().UnixNano())
+	preview, err := operator.Complete(view).Preview(s.clock().UnixNano())
 	if err != nil {
 		return nil, previewError(err)
 	}

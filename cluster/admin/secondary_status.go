@@ -60,11 +60,7 @@ type zoneChange struct {
 
 // recentChanges returns the changes in the journal of a zone, newest first.
 func recentChanges(view operator.Reader, apex record.Name) (out []zoneChange) {
-	v, ok := view.(journalReader)
-	if !ok {
-		return nil
-	}
-	for entry := range v.Recent(apex) {
+	for entry := range operator.Complete(view).Recent(apex) {
 		if !entry.AttributesOnly() {
 			out = append(out, zoneChange{entry.Index, entry.To, time.Unix(0, entry.Time).UTC()})
 		}

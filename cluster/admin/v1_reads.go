@@ -57,10 +57,7 @@ func (s *Server) getChanges(r *request, view operator.Reader) (any, error) {
 		return nil, err
 	}
 	entries, err := history.List(view, f)
-	switch {
-	case errors.Is(err, history.ErrNoJournal):
-		return nil, withStatus(http.StatusNotImplemented, err)
-	case err != nil:
+	if err != nil {
 		return nil, withStatus(http.StatusNotFound, err)
 	}
 	return writeItems(r, view, entries)

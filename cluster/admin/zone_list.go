@@ -54,10 +54,7 @@ func (s *Server) ZoneLine(view operator.Reader, z record.Zone) ZoneLine {
 	line := ZoneLine{Name: info.Zone, Serial: info.Serial, Secondary: info.Secondary, Expired: info.Expired}
 	policy, signed := zoneconfig.PolicyOf(view, z.Apex)
 	line.Signed = signed && !policy.Off
-	v, ok := view.(zoneSummaryReader)
-	if !ok {
-		return line
-	}
+	v := operator.Complete(view)
 	line.RRsets, _ = v.CountRRsets(z.ID)
 	if entry, ok := v.LastDiff(z); ok {
 		line.Changed = time.Unix(0, entry.Time).UTC()

@@ -2,13 +2,11 @@ package diagnose
 
 import (
 	"fmt"
-	"iter"
 	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 	"github.com/eider-dns/eider/zonefile/wire"
@@ -147,12 +145,11 @@ func replacedAddressWarnings(op *record.Op, view operator.Reader) (warnings []st
 
 // hasAddressSource reports whether a POOL or an ALIAS already generates the addresses of a name.
 func hasAddressSource(view operator.Reader, owner record.Name) bool {
-	v, ok := view.(addressSourceReader)
 	zone, inZone := view.ZoneOf(owner)
-	if !ok || !inZone {
+	if !inZone {
 		return false
 	}
-	for source := range v.AddressSourcesAt(zone, owner) {
+	for source := range operator.Complete(view).AddressSourcesAt(zone, owner) {
 		if source.View == "" {
 			return true
 		}
@@ -170,10 +167,3 @@ func addressesAt(view operator.Reader, owner record.Name, t record.Type) (list [
 	}
 	return list
 }
-
-// addressSourceReader is a Reader that finds POOL and ALIAS records.
-type addressSourceReader interface {
-	AddressSourcesAt(zone record.Zone, owner record.Name) iter.Seq[store.AddressSource]
-}
-
-var _ addressSourceReader = (*store.View)(nil)

@@ -7,21 +7,14 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// journalView is a view that can list the changes since another one. *store.View implements it.
-type journalView interface {
-	Since(index uint64) ([]store.JournalEntry, bool)
-	LastDiff(z record.Zone) (store.JournalEntry, bool)
-}
-
-// After returns the changes after a log index, oldest first, without their records. complete is
-// false if the journals do not reach back far enough.
-func After(view View, index uint64) (list []ChangeEntry, complete bool) {
-	v, ok := view.(journalView)
-	if !ok || index > view.Index() {
+// After returns the changes after a log index, oldest first, without their records. isComplete
+// is false if the journals do not reach back far enough.
+func After(view View, index uint64) (list []ChangeEntry, isComplete bool) {
+	if index > view.Index() {
 		return nil, false
 	}
-	entries, complete := v.Since(index)
-	if !complete {
+	entries, ok := complete(view).Since(index)
+	if !ok {
 		return nil, false
 	}
 	return entriesOf(view, entries), true
@@ -29,13 +22,9 @@ func After(view View, index uint64) (list []ChangeEntry, complete bool) {
 
 // Since returns the changes since an earlier view, like After. Below feature level 4, some changes
 // are not in the journals; they are found by comparing the views.
-func Since(view, before View) (list []ChangeEntry, complete bool) {
-	v, ok := view.(journalView)
+func Since(view, before View) (list []ChangeEntry, isComplete bool) {
+	entries, ok := complete(view).Since(before.Index())
 	if !ok {
-		return nil, false
-	}
-	entries, complete := v.Since(before.Index())
-	if !complete {
 		return nil, false
 	}
 	list = entriesOf(view, entries)
@@ -46,7 +35,7 @@ func Since(view, before View) (list []ChangeEntry, complete bool) {
 	}
 	zones, _ := current.ZonesSince(earlier)
 	for _, z := range zones {
-		if entry, ok := v.LastDiff(z); !ok || entry.To != z.Serial {
+		if entry, ok := current.LastDiff(z); !ok || entry.To != z.Serial {
 			list = append(list, serialOnlyEntry(view, z))
 		}
 	}

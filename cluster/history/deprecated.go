@@ -1,6 +1,7 @@
 package history
 
 import (
+	"errors"
 	"time"
 
 	"github.com/eider-dns/eider/store"
@@ -91,3 +92,8 @@ func UndoContent(view View, t *OpenTrial, zone record.TrialZone) (c record.Chang
 	plan, err := (&Restorer{View: view, Now: time.Now()}).UndoTrialContent(t, zone)
 	return plan.Change, plan.NotUndone, err
 }
+
+// ErrNoJournal was returned for a view without a journal.
+//
+// Deprecated: No function returns it.
+var ErrNoJournal = errors.New("this node has no journal")

@@ -35,6 +35,17 @@ type View interface {
 	Difference(apex record.Name, from, to uint32) (store.Diff, bool)
 }
 
+// complete converts the released interface, which cannot gain methods, to the complete one.
+func complete(v View) store.Reader {
+	if r, ok := v.(store.Reader); ok {
+		return r
+	}
+	return struct {
+		View
+		store.Fallback
+	}{v, store.NewFallback(nil)}
+}
+
 // visibleChange returns a difference as it is shown to users, without signatures and other records
 // generated for them.
 func visibleChange(view View, apex record.Name, d *store.Diff, withRecords bool) ChangeEntry {
@@ -64,14 +75,8 @@ func PreviewEntries(view View, zones []store.ZoneDiff) []ChangeEntry {
 
 // AppliedEntries returns the effect of a change on each zone, as far as the journals contain it.
 func AppliedEntries(view View, res record.Result) (out []ChangeEntry) {
-	v, ok := view.(interface {
-		DiffAt(apex record.Name, index uint64, serial uint32) (store.Diff, bool)
-	})
-	if !ok {
-		return nil
-	}
 	for _, z := range res.Zones {
-		if d, ok := v.DiffAt(z.Zone, res.Index, z.Serial); ok {
+		if d, ok := complete(view).DiffAt(z.Zone, res.Index, z.Serial); ok {
 			out = append(out, visibleChange(view, z.Zone, &d, true))
 		}
 	}
@@ -82,11 +87,7 @@ func AppliedEntries(view View, res record.Result) (out []ChangeEntry) {
 // names no zone, so it is identified by its log index and its author. If the log entry has several
 // such changes of that author, it returns nothing.
 func AppliedAttributeEntries(view View, index uint64, author string) (out []ChangeEntry) {
-	all, ok := recentEntries(view, "")
-	if !ok {
-		return nil
-	}
-	for entry := range all {
+	for entry := range complete(view).Recent("") {
 		if entry.Index < index {
 			break
 		}

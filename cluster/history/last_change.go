@@ -17,12 +17,8 @@ func LastChange(view View, owner record.Name, t record.Type) (by string, at time
 	if !ok {
 		return "", at
 	}
-	all, ok := recentEntries(view, z.Apex)
-	if !ok {
-		return "", at
-	}
 	n := 0
-	for entry := range all {
+	for entry := range complete(view).Recent(z.Apex) {
 		d, _ := entry.Diff()
 		for _, sets := range [2][]record.RRset{d.Removed, d.Added} {
 			for i := range sets {

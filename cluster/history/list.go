@@ -1,7 +1,6 @@
 package history
 
 import (
-	"errors"
 	"iter"
 	"slices"
 	"strings"
@@ -57,9 +56,6 @@ func (f *Filter) matches(d *store.Diff) bool {
 // after a node with a different clock became the leader.
 const maxClockSkew = time.Hour
 
-// ErrNoJournal is returned for a view without a journal.
-var ErrNoJournal = errors.New("this node has no journal")
-
 // List returns the latest changes of zones, newest first. It returns an error if the zone is
 // unknown.
 func List(view View, f Filter) (iter.Seq[ChangeEntry], error) {
@@ -72,13 +68,9 @@ func List(view View, f Filter) (iter.Seq[ChangeEntry], error) {
 			journalZone = "" // changes of deleted zones are only in the journal of all zones
 		}
 	}
-	all, ok := recentEntries(view, journalZone)
-	if !ok {
-		return nil, ErrNoJournal
-	}
 	return func(yield func(ChangeEntry) bool) {
 		n, status := uint32(0), newUndoStatus(view)
-		for entry := range all {
+		for entry := range complete(view).Recent(journalZone) {
 			status.addLater(entry.Zone, entry.Change(), &entry.Attribution)
 			if at := time.Unix(0, entry.Time); at.Before(f.Since) {
 				if at.Add(maxClockSkew).Before(f.Since) {
@@ -104,15 +96,4 @@ func List(view View, f Filter) (iter.Seq[ChangeEntry], error) {
 			}
 		}
 	}, nil
-}
-
-// recentEntries returns the diffs in the journal of one zone or of all zones, newest first.
-func recentEntries(view View, apex record.Name) (iter.Seq[store.JournalEntry], bool) {
-	v, ok := view.(interface {
-		Recent(apex record.Name) iter.Seq[store.JournalEntry]
-	})
-	if !ok {
-		return nil, false
-	}
-	return v.Recent(apex), true
 }

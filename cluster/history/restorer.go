@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -94,16 +93,8 @@ func (p *Plan) checkSize() error {
 
 // hasAttributeLevel reports whether the cluster accepts changes with record.OpRestoring.
 func hasAttributeLevel(view View) bool {
-	level := setting(view, record.SettingLevel)
+	level := complete(view).Setting(record.SettingLevel)
 	return len(level) == 2 && binary.BigEndian.Uint16(level) >= record.AttributesLevel
-}
-
-// setting returns the value of a setting of the cluster, or nil.
-func setting(view View, n record.Setting) []byte {
-	if v, ok := view.(interface{ Setting(record.Setting) []byte }); ok {
-		return v.Setting(n)
-	}
-	return nil
 }
 
 // finish adds the marker to the change of a plan.
@@ -146,13 +137,7 @@ func (z *zoneRestore) returnTo(past *zoneState, names nameSet) {
 	z.start = past.atBase()
 	names.addClaimed(past, func(c record.Claim) bool { return c.Expires != 0 || c.Owner == record.OwnerReverse })
 	names.addClaimed(z.current, func(c record.Claim) bool { return c.Owner == record.OwnerReverse })
-	zones, ok := z.View.(interface {
-		ZonesAfter(apex record.Name) iter.Seq[record.Zone]
-	})
-	if !ok {
-		return
-	}
-	for child := range zones.ZonesAfter(past.zone.Apex) { // for their DS records
+	for child := range complete(z.View).ZonesAfter(past.zone.Apex) { // for their DS records
 		if !child.Apex.In(past.zone.Apex) {
 			return
 		}

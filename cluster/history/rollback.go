@@ -67,8 +67,7 @@ func (r *Restorer) rollbackTo(s *versions, past *zoneState, owner record.OwnerID
 // lacksAttributesAfter reports whether changes of attributes after a version may have been dropped
 // from the history.
 func (s *versions) lacksAttributesAfter(i int) bool {
-	v, ok := s.view.(attributeView)
-	return ok && i+1 < len(s.list) && s.list[i+1].entry != nil && s.list[i+1].entry.Change < v.AttributesCompleteFrom(s.zone)
+	return i+1 < len(s.list) && s.list[i+1].entry != nil && s.list[i+1].entry.Change < complete(s.view).AttributesCompleteFrom(s.zone)
 }
 
 // rollback is the restore of a zone for Restorer.Rollback.

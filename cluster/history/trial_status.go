@@ -81,11 +81,7 @@ func (s undoStatus) setStatus(e *ChangeEntry, a *record.Attribution) {
 // with this ID and log index. If the attribution is a text, in which any reason may look like an
 // undo, it relies only on the cluster's own changes.
 func undoSince(view View, apex record.Name, id string, index uint64) (undo record.Attribution, ok bool) {
-	all, ok := recentEntries(view, apex)
-	if !ok {
-		return undo, false
-	}
-	for entry := range all {
+	for entry := range complete(view).Recent(apex) {
 		if entry.Index <= index {
 			break
 		}

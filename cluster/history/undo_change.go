@@ -25,17 +25,11 @@ type Change struct {
 
 // FindChange returns the change with this number.
 func FindChange(view View, number uint64) (Change, error) {
-	v, ok := view.(interface {
-		ChangeParts(number uint64) ([]store.JournalEntry, bool)
-	})
-	if !ok {
-		return Change{}, ErrNoJournal
-	}
-	parts, complete := v.ChangeParts(number)
+	parts, isComplete := complete(view).ChangeParts(number)
 	switch {
 	case len(parts) == 0:
 		return Change{}, UnknownChangeError(number)
-	case !complete:
+	case !isComplete:
 		return Change{}, fmt.Errorf("change %d affected several zones, and the history of one no longer contains it; "+
 			"use `eider zone rollback`: %w", number, ErrNoChange)
 	}

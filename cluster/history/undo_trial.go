@@ -30,7 +30,7 @@ func PartlyUndoneTrials(view View) []OpenTrial {
 
 func trialsIn(view View, first, count record.Setting) (list []OpenTrial) {
 	for n := first; n < first+count; n++ {
-		if value := setting(view, n); value != nil {
+		if value := complete(view).Setting(n); value != nil {
 			if t, err := record.DecodeTrial(value); err == nil {
 				list = append(list, OpenTrial{Trial: t, setting: n, value: slices.Clone(value)})
 			}
@@ -147,7 +147,7 @@ const maxRemains = 300
 // full, it replaces the oldest entry.
 func (r *Restorer) reportPartlyUndone(plan *Plan, t *OpenTrial) {
 	slot := record.SettingPartlyUndone
-	for record.IsPartlyUndoneSetting(slot) && setting(r.View, slot) != nil {
+	for record.IsPartlyUndoneSetting(slot) && complete(r.View).Setting(slot) != nil {
 		slot++
 	}
 	unchanged := record.Precondition{Kind: record.PreSettingIs, Type: slot}

@@ -7,18 +7,12 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// signedView is a view that includes the changes of the cluster's signer. *store.View implements
-// it.
-type signedView interface {
-	SignedHistory(apex record.Name) iter.Seq[store.Diff]
-}
-
 // OfZone returns the latest changes of a zone with all records, newest first. limit 0 returns all
 // changes in the journal. signed includes the changes of the cluster's signer.
 func OfZone(view View, apex record.Name, limit int, signed bool) iter.Seq[ChangeEntry] {
 	all := view.History
-	if v, ok := view.(signedView); ok && signed {
-		all = v.SignedHistory
+	if signed {
+		all = complete(view).SignedHistory
 	}
 	var last []store.Diff                           // at most the journal of one zone
 	wasDeleted, deleted := map[uint64]bool{}, false // wasDeleted: log indexes of changes that follow a deletion

@@ -10,12 +10,6 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// attributeView is a view whose history has attributes. *store.View implements it.
-type attributeView interface {
-	AttributesOf(apex record.Name, content uint32) (store.VersionAttributes, bool)
-	AttributesCompleteFrom(z record.Zone) uint64
-}
-
 // zoneState reads one version of a zone. It starts with a version whose content is stored, the
 // base, and reverts the diffs that lead there.
 type zoneState struct {
@@ -77,11 +71,11 @@ func (s *versions) storedState(i int) *zoneState {
 		view: s.view, zone: s.zone, classes: record.NewClassifier(s.view, s.zone.Apex), changed: map[record.Name]*nameDiff{},
 		base: record.Zone{Apex: s.zone.Apex, ID: s.list[i].id, Serial: s.list[i].serial},
 	}
-	if v, ok := s.view.(attributeView); ok {
-		state.baseAttributes, state.ownAttributes = v.AttributesOf(s.zone.Apex, state.base.ID)
-		if state.ownAttributes = state.ownAttributes && hasAttributeLevel(s.view); !state.ownAttributes {
-			state.baseAttributes, _ = v.AttributesOf(s.zone.Apex, s.zone.ID)
-		}
+	v := complete(s.view)
+	state.baseAttributes, state.ownAttributes = v.AttributesOf(s.zone.Apex, state.base.ID)
+	if !state.ownAttributes || !hasAttributeLevel(v) {
+		state.ownAttributes = false
+		state.baseAttributes, _ = v.AttributesOf(s.zone.Apex, s.zone.ID)
 	}
 	return state
 }

@@ -172,10 +172,8 @@ type zoneCounter struct {
 }
 
 func (z *zoneCounter) count(view operator.Reader) store.Totals {
-	if v, ok := view.(totalsReader); ok {
-		if t, known := v.Totals(); known {
-			return t
-		}
+	if t, known := operator.Complete(view).Totals(); known {
+		return t
 	}
 	z.mu.Lock()
 	defer z.mu.Unlock()
@@ -192,10 +190,3 @@ func (z *zoneCounter) count(view operator.Reader) store.Totals {
 	}
 	return z.Totals
 }
-
-// totalsReader is a Reader that knows the number of its zones.
-type totalsReader interface {
-	Totals() (store.Totals, bool)
-}
-
-var _ totalsReader = (*store.View)(nil)

@@ -2,12 +2,10 @@ package monitor
 
 import (
 	"fmt"
-	"iter"
 	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -26,21 +24,10 @@ type Conflict struct {
 // maxListedConflicts is the maximum number of conflicts of one writer in a status.
 const maxListedConflicts = 20
 
-// conflictReader is a Reader that has the conflicts of limited writers.
-type conflictReader interface {
-	Conflicts(now time.Time) iter.Seq[record.Conflict]
-}
-
-var _ conflictReader = (*store.View)(nil)
-
 // fillConflicts adds the unresolved conflicts to a status.
 func fillConflicts(st *NodeStatus, view operator.Reader, now time.Time) {
-	v, ok := view.(conflictReader)
-	if !ok {
-		return
-	}
 	st.ConflictCounts = map[record.OwnerID]int{}
-	for c := range v.Conflicts(now) {
+	for c := range operator.Complete(view).Conflicts(now) {
 		if st.ConflictCounts[c.Writer]++; st.ConflictCounts[c.Writer] <= maxListedConflicts {
 			st.Conflicts = append(st.Conflicts, describeConflict(&c))
 		}

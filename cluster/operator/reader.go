@@ -13,7 +13,7 @@ import (
 )
 
 // Reader is an immutable snapshot of the store, called a view, as *store.View is. The returned data
-// is valid until Close.
+// is valid until Close. Complete provides the other methods of a view.
 type Reader interface {
 	Index() uint64 // last applied index
 	Zone(key []byte) (record.ZoneRef, bool)
@@ -39,6 +39,17 @@ type Reader interface {
 	Difference(apex record.Name, from, to uint32) (store.Diff, bool)
 	Digest() [32]byte
 	Close()
+}
+
+// Complete converts the released interface, which cannot gain methods, to the complete one.
+func Complete(v Reader) store.Reader {
+	if r, ok := v.(store.Reader); ok {
+		return r
+	}
+	return struct {
+		Reader
+		store.Fallback
+	}{v, store.NewFallback(v.Zones())}
 }
 
 // ErrNoData: the node has just started and has no data yet.
@@ -80,21 +91,5 @@ func CommentsOf(view Reader, apex record.Name) func(set *record.RRset) []string 
 // ZonesAfter iterates over the zones after an apex in canonical order, or over all zones if apex is
 // empty.
 func ZonesAfter(view Reader, apex record.Name) iter.Seq[record.Zone] {
-	if v, ok := view.(orderedZoneReader); ok {
-		return v.ZonesAfter(apex)
-	}
-	return func(yield func(record.Zone) bool) {
-		for z := range view.Zones() {
-			if (apex == "" || string(apex.Key()) < string(z.Apex.Key())) && !yield(z) {
-				return
-			}
-		}
-	}
+	return Complete(view).ZonesAfter(apex)
 }
-
-// orderedZoneReader is a Reader that can start listing zones at any name.
-type orderedZoneReader interface {
-	ZonesAfter(apex record.Name) iter.Seq[record.Zone]
-}
-
-var _ orderedZoneReader = (*store.View)(nil)

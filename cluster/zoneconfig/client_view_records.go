@@ -4,7 +4,6 @@ import (
 	"iter"
 
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -35,11 +34,7 @@ func ListViewRecords(view operator.Reader, name string, limit int) []string {
 // viewRecords iterates over the view-specific records of all zones.
 func viewRecords(view operator.Reader) iter.Seq2[record.Name, record.InView] {
 	return func(yield func(record.Name, record.InView) bool) {
-		state, ok := view.(viewRecordReader)
-		if !ok {
-			return
-		}
-		for owner, data := range state.InViews() {
+		for owner, data := range operator.Complete(view).InViews() {
 			if v, ok := record.SplitInView(data); ok && !yield(owner, v) {
 				return
 			}
@@ -80,12 +75,8 @@ func HasViewRecords(view operator.Reader, z record.Zone, name string) bool {
 // viewOwners iterates over the names of a zone that have records for clients of a view.
 func viewOwners(view operator.Reader, z record.Zone, name string) iter.Seq[record.Name] {
 	return func(yield func(record.Name) bool) {
-		state, ok := view.(viewRecordReader)
-		if !ok {
-			return
-		}
 		var lastOwner record.Name
-		for owner, data := range state.InViewsOf(z) {
+		for owner, data := range operator.Complete(view).InViewsOf(z) {
 			if v, ok := record.SplitInView(data); ok && v.View == name && owner != lastOwner {
 				if lastOwner = owner; !yield(owner) {
 					return
@@ -104,11 +95,3 @@ func RemoveViewRecords(view operator.Reader, z record.Zone, name string) (ops []
 	}
 	return ops
 }
-
-// viewRecordReader is a Reader that lists view-specific records.
-type viewRecordReader interface {
-	InViews() iter.Seq2[record.Name, []byte]
-	InViewsOf(zone record.Zone) iter.Seq2[record.Name, []byte]
-}
-
-var _ viewRecordReader = (*store.View)(nil)

@@ -81,7 +81,7 @@ var allowedImports = map[string][]string{
 	"nameserver/lookup":                {"store/record"},
 	"nameserver/lookup/lookuptest":     {"nameserver/lookup", "store/record", "github.com/miekg/dns"},
 	"nameserver/message":               {"nameserver/lookup", "store/record"},
-	"nameserver/notify":                {"nameserver/access", "nameserver/message", "nameserver/scheduling", "nameserver/tsig", "store/record"},
+	"nameserver/notify":                {"nameserver/access", "nameserver/message", "nameserver/scheduling", "nameserver/tsig", "store", "store/record"},
 	"nameserver/parent":                {"nameserver/resolver", "store/record", "github.com/miekg/dns"},
 	"nameserver/prefixes":              {},
 	"nameserver/ratelimit":             {"golang.org/x/net", "golang.org/x/sys"},

@@ -1,10 +1,10 @@
 package notify
 
 import (
-	"iter"
 	"math"
 	"time"
 
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -19,13 +19,6 @@ const (
 	// the jobs are done.
 	maxJobsPerAddress = maxJobs / 4
 )
-
-// journalReader is implemented by views that know the latest changes, such as *store.View.
-type journalReader interface {
-	ChangeBefore(seq uint64) (zone record.Zone, at, index uint64, when int64, ok bool)
-	LastChange(zone record.Zone) (index uint64, when int64, ok bool)
-	ZonesAfter(apex record.Name) iter.Seq[record.Zone]
-}
 
 // journalScan searches for changes that may be missing at secondaries, the latest first. It reads
 // the journals of all zones and, if these are incomplete, also checks the zones without a journal.
@@ -74,20 +67,15 @@ func (st *senderState) scanStep(now time.Time) {
 		return
 	}
 	scan.next = now.Add(scanInterval)
-	view := st.sender.options.View()
+	view := complete(st.sender.options.View())
 	defer view.Close()
-	from, ok := view.(journalReader)
-	if !ok {
-		st.scan = nil
-		return
-	}
 	scan.nextJob = latest(now, scan.nextJob)
 	for range scanStepSize {
 		if st.isFull(now) {
 			return
 		}
 		if !scan.journalsDone {
-			if !st.scanPreviousChange(view, from, now) {
+			if !st.scanPreviousChange(view, now) {
 				scan.journalsDone = true
 			}
 			continue
@@ -102,12 +90,12 @@ func (st *senderState) scanStep(now time.Time) {
 		return
 	}
 	checked := 0
-	for zone := range from.ZonesAfter(scan.after) {
+	for zone := range view.ZonesAfter(scan.after) {
 		if checked++; checked > scanStepSize || st.isFull(now) {
 			return
 		}
 		scan.after = zone.Apex
-		if _, _, known := from.LastChange(zone); !known {
+		if _, _, known := view.LastChange(zone); !known {
 			st.checkSecondaries(view, zone, scan.lowestIndex(), time.Time{}, now)
 		}
 	}
@@ -122,9 +110,9 @@ func (st *senderState) isFull(now time.Time) bool {
 
 // scanPreviousChange checks the next change in the journals. It returns false if the remaining ones
 // have arrived.
-func (st *senderState) scanPreviousChange(view View, from journalReader, now time.Time) bool {
+func (st *senderState) scanPreviousChange(view store.Reader, now time.Time) bool {
 	scan := st.scan
-	zone, at, index, when, ok := from.ChangeBefore(scan.before)
+	zone, at, index, when, ok := view.ChangeBefore(scan.before)
 	if !ok {
 		scan.incomplete = true
 		return false
@@ -179,9 +167,6 @@ func (st *senderState) checkSecondaries(view View, zone record.Zone, index uint6
 
 // lastChange returns the index of the log entry that last changed a zone; 0 if unknown.
 func lastChange(view View, zone record.Zone) uint64 {
-	if from, ok := view.(journalReader); ok {
-		index, _, _ := from.LastChange(zone)
-		return index
-	}
-	return 0
+	index, _, _ := complete(view).LastChange(zone)
+	return index
 }

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -105,14 +106,20 @@ type View interface {
 	Close()
 }
 
+// complete converts the released interface, which cannot gain methods, to the complete one.
+func complete(v View) store.Reader {
+	if r, ok := v.(store.Reader); ok {
+		return r
+	}
+	return struct {
+		View
+		store.Fallback
+	}{v, store.NewFallback(v.Zones())}
+}
+
 // viewIndex returns the log index of a view. It is 1 for views without one, whose changes count as
 // served by all nodes.
-func viewIndex(view View) uint64 {
-	if v, ok := view.(interface{ Index() uint64 }); ok {
-		return max(v.Index(), 1)
-	}
-	return 1
-}
+func viewIndex(view View) uint64 { return max(complete(view).Index(), 1) }
 
 // Options are the dependencies of a Sender. Served, Own, Leader and Log are optional.
 type Options struct {

@@ -230,15 +230,8 @@ func (st *senderState) hasApplied(index uint64) bool {
 // checked.
 func (st *senderState) takeOver(now time.Time) {
 	from := st.previousLag
-	view := st.sender.options.View()
-	_, hasJournal := view.(journalReader)
-	view.Close()
 	if from == nil || !st.hasApplied(from.Unsent) { // unknown, or the cluster was recovered from an earlier state
 		from = &lag{Unsent: noIndex, Speculative: true}
-	}
-	if !hasJournal {
-		st.scheduleAll(now)
-		return
 	}
 	st.scheduleZones(func(yield func(record.Name) bool) {
 		for apex, at := range st.recentChanges {
@@ -273,17 +266,6 @@ func (st *senderState) takeChanges(now time.Time) {
 	st.scheduleZones(maps.Keys(changed), now)
 	if more {
 		st.deferred.All = min(st.deferred.All, st.recordedIndex+1)
-	}
-}
-
-// scheduleAll schedules NOTIFYs for all zones. New changes still go first. It is used with views
-// that do not know the latest changes.
-func (st *senderState) scheduleAll(now time.Time) {
-	view := st.sender.options.View()
-	defer view.Close()
-	due := now.Add(time.Duration(len(st.notifies.jobHeap)) * notifyInterval)
-	for zone := range view.Zones() {
-		due = st.scheduleZone(view, zone, now, due)
 	}
 }
 

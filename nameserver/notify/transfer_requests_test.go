@@ -11,7 +11,11 @@ import (
 func newLeaderOfSilentSecondary(t *testing.T) *simulation {
 	t.Helper()
 	s := newLeader(t, 20)
-	s.scheduleAll(s.now)
+	view, due := s.sender.options.View(), s.now
+	defer view.Close()
+	for zone := range view.Zones() {
+		due = s.scheduleZone(view, zone, s.now, due)
+	}
 	for end := s.now.Add(10 * time.Minute); s.now.Before(end); {
 		s.nextMessage(time.Hour)
 	}

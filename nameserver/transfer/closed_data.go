@@ -1,7 +1,6 @@
 package transfer
 
 import (
-	"iter"
 	"slices"
 
 	"github.com/eider-dns/eider/nameserver/access"
@@ -12,31 +11,20 @@ import (
 // Automatic PTR records and ALIAS copy data from other zones. If a secondary may not read such a
 // zone, the copies are removed, but an IXFR would still list them.
 
-// copyReader is a store snapshot that has the sources of generated records.
-type copyReader interface {
-	ZoneOf(name record.Name) (record.Zone, bool)
-	Recent(apex record.Name) iter.Seq[store.JournalEntry]
-	AddressSourcesAt(zone record.Zone, owner record.Name) iter.Seq[store.AddressSource]
-	Observation(record.Subject) (record.Observation, bool)
-}
-
-var _ copyReader = (*store.View)(nil)
-
 // mayRevealClosedData reports whether a record that was removed since the client's serial may come
 // from a closed zone that the client may not read. The journal does not record the origin of
 // records, so the result is true in case of doubt.
-func (a *session) mayRevealClosedData(view View) bool {
+func (a *session) mayRevealClosedData(view store.Reader) bool {
 	rules := a.server.options.Access.At(view)
-	v, ok := view.(copyReader)
-	if !ok || !rules.HasZonesClosedTo(a.client) {
+	if !rules.HasZonesClosedTo(a.client) {
 		return false
 	}
 	zone, _ := view.FindZone(a.req.apex)
 	isClosedName := func(rdata []byte) bool {
-		source, _ := v.ZoneOf(record.Name(rdata))
+		source, _ := view.ZoneOf(record.Name(rdata))
 		return rules.IsNameClosedTo(a.client, record.Name(rdata), source.Apex)
 	}
-	for entry := range v.Recent(zone.Apex) {
+	for entry := range view.Recent(zone.Apex) {
 		if entry.AttributesOnly() {
 			continue
 		}
@@ -48,7 +36,7 @@ func (a *session) mayRevealClosedData(view View) bool {
 			switch {
 			case set.Type == record.TypePTR && slices.ContainsFunc(set.Data, isClosedName),
 				set.Type == record.TypeAlias, // the zones that its target led to are unknown
-				set.Type.Address() && mayHaveClosedTarget(v, rules, zone, set.Owner):
+				set.Type.Address() && mayHaveClosedTarget(view, rules, zone, set.Owner):
 				return true
 			}
 		}
@@ -58,10 +46,10 @@ func (a *session) mayRevealClosedData(view View) bool {
 
 // mayHaveClosedTarget reports whether a name has an ALIAS whose addresses may have come from a closed
 // zone: its own zone is closed, which permits that, or the addresses were revoked.
-func mayHaveClosedTarget(v copyReader, rules *access.Snapshot, zone record.Zone, name record.Name) bool {
-	for source := range v.AddressSourcesAt(zone, name) {
+func mayHaveClosedTarget(view store.Reader, rules *access.Snapshot, zone record.Zone, name record.Name) bool {
+	for source := range view.AddressSourcesAt(zone, name) {
 		if source.Type == record.TypeAlias && source.View == "" {
-			target, _ := v.Observation(record.SubjectOfTarget(record.Name(source.RData).Lower()))
+			target, _ := view.Observation(record.SubjectOfTarget(record.Name(source.RData).Lower()))
 			return rules.IsClosed(zone.Apex) || target.State == record.Down
 		}
 	}

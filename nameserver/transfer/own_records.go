@@ -1,8 +1,6 @@
 package transfer
 
 import (
-	"iter"
-
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -11,31 +9,22 @@ import (
 // external-dns then never try to remove other records. Owners change without a new serial, so the
 // serial does not identify this content: every transfer is a full one, also for IXFR.
 
-// claimReader is a store snapshot that has the owners of records.
-type claimReader interface {
-	Claims(apex, from record.Name) iter.Seq[store.ClaimedSet]
-}
-
-var _ claimReader = (*store.View)(nil)
-
 // sendOwnRecords sends the records of a.ownerID in the format of an AXFR, without signatures. It
 // adds the NS records of the apex, because dnspython and others reject a zone without them.
-func (a *session) sendOwnRecords(view View, zone record.Zone) error {
+func (a *session) sendOwnRecords(view store.Reader, zone record.Zone) error {
 	if err := a.sendRecord(a.soa); err != nil {
 		return err
 	}
 	if err := a.sendSelected(view, zone.Apex, record.TypeNS, func([]byte) bool { return true }); err != nil {
 		return err
 	}
-	if v, ok := view.(claimReader); ok {
-		for set := range v.Claims(zone.Apex, "") {
-			if set.Type.Local() { // POOL and ALIAS do not exist in DNS messages
-				continue
-			}
-			isOwn := func(rdata []byte) bool { return set.Claims.Of(set.Type, rdata).Owner == a.ownerID }
-			if err := a.sendSelected(view, set.Name, set.Type, isOwn); err != nil {
-				return err
-			}
+	for set := range view.Claims(zone.Apex, "") {
+		if set.Type.Local() { // POOL and ALIAS do not exist in DNS messages
+			continue
+		}
+		isOwn := func(rdata []byte) bool { return set.Claims.Of(set.Type, rdata).Owner == a.ownerID }
+		if err := a.sendSelected(view, set.Name, set.Type, isOwn); err != nil {
+			return err
 		}
 	}
 	return a.sendRecord(a.soa)

@@ -13,16 +13,16 @@ import (
 
 // sendAXFR sends the whole zone between two copies of the SOA (RFC 5936 section 2.2), including
 // glue and occluded records (section 3.5). Signatures follow the RRset that they cover.
-func (a *session) sendAXFR(view View, zone uint32, apexKey []byte, soa record.Set) error {
+func (a *session) sendAXFR(view store.Reader, zone uint32, apexKey []byte, soa record.Set) error {
 	if err := a.sendRRset(a.soa.owner, record.TypeSOA, soa); err != nil {
 		return err
 	}
 	var names record.KeyNames
 	var err error
 	each := view.EachSet
-	if v, ok := view.(splitHorizonReader); ok && a.viewName != "" {
+	if a.viewName != "" {
 		each = func(zone uint32, fn func(name []byte, t record.Type, set record.Set) bool) {
-			v.EachInView(zone, a.viewName, fn)
+			view.EachInView(zone, a.viewName, fn)
 		}
 	}
 	each(zone, func(name []byte, t record.Type, set record.Set) bool {
@@ -40,12 +40,6 @@ func (a *session) sendAXFR(view View, zone uint32, apexKey []byte, soa record.Se
 		return err
 	}
 	return a.sendRecord(a.soa)
-}
-
-// splitHorizonReader is a store snapshot that can return a zone as the clients of a named DNS view
-// see it.
-type splitHorizonReader interface {
-	EachInView(zone uint32, view string, fn func(name []byte, t record.Type, set record.Set) bool)
 }
 
 func (a *session) sendRRset(owner []byte, t record.Type, set record.Set) error {
@@ -226,7 +220,7 @@ func (a *session) appendOptions(b, soa []byte) []byte {
 // sendUDP responds to an IXFR query with one message: the differences if they fit and are better
 // than an AXFR, otherwise only the SOA, so that the client repeats the query over TCP (RFC 1995
 // section 2).
-func (a *session) sendUDP(view View, diffs iter.Seq[store.Diff]) error {
+func (a *session) sendUDP(view store.Reader, diffs iter.Seq[store.Diff]) error {
 	if diffs == nil {
 		return a.sendSOA()
 	}

@@ -57,6 +57,17 @@ type View interface {
 	Close()
 }
 
+// complete converts the released interface, which cannot gain methods, to the complete one.
+func complete(v View) store.Reader {
+	if r, ok := v.(store.Reader); ok {
+		return r
+	}
+	return struct {
+		View
+		store.Fallback
+	}{v, store.NewFallback(nil)}
+}
+
 // Options are the options of a Server. View and Access are required.
 type Options struct {
 	View   func() View // nil if the node has no data yet
@@ -205,7 +216,7 @@ func (s *Server) Handle(msg []byte, from netip.AddrPort, t access.Transport, sen
 		s.counters.failed.Add(1)
 		return a.sendError(servFail)
 	}
-	return a.respond(view, zone)
+	return a.respond(complete(view), zone)
 }
 
 // authorize checks whether the client may transfer the zone. ok is false for a query without a
@@ -260,7 +271,7 @@ func keyText(key record.Name) string {
 }
 
 // respond sends the records that the client lacks (RFC 1995 sections 2 and 4).
-func (a *session) respond(view View, zone record.Zone) error {
+func (a *session) respond(view store.Reader, zone record.Zone) error {
 	apexKey := zone.Apex.Key()
 	soa := view.Get(zone.ID, apexKey, record.TypeSOA)
 	if soa == nil || soa.Count() == 0 {
@@ -322,7 +333,7 @@ func (a *session) respond(view View, zone record.Zone) error {
 }
 
 // buildIXFR creates the content of an IXFR; false: the whole zone must be sent.
-func (a *session) buildIXFR(view View, diffs iter.Seq[store.Diff]) (c ixfrBody, ok bool) {
+func (a *session) buildIXFR(view store.Reader, diffs iter.Seq[store.Diff]) (c ixfrBody, ok bool) {
 	if diffs == nil {
 		return c, false
 	}

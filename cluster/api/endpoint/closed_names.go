@@ -18,7 +18,7 @@ const closedNameText = "(hidden)"
 
 // isClosedName reports whether a name is in a closed zone that the caller may not read.
 func (v *restrictedView) isClosedName(name record.Name) bool {
-	zone, _ := v.Reader.ZoneOf(name)
+	zone, _ := v.all.ZoneOf(name)
 	return v.rules.IsNameClosedTo(v.identity, name, zone.Apex)
 }
 
@@ -31,7 +31,7 @@ func (v *restrictedView) isClosedClaim(t record.Type, c record.Claim) bool {
 func HasClosedNames(view operator.Reader, apex, name record.Name, t record.Type) bool {
 	v, restricted := view.(*restrictedView)
 	return restricted && t == record.TypePTR &&
-		slices.ContainsFunc(operator.ClaimsOf(v.Reader, apex, name, t), func(c record.Claim) bool { return v.isClosedClaim(t, c) })
+		slices.ContainsFunc(v.all.ClaimsOf(apex, name, t), func(c record.Claim) bool { return v.isClosedClaim(t, c) })
 }
 
 // WithoutClosedNames returns the RRsets of a zone without the automatic PTR records that the view
@@ -47,7 +47,7 @@ func WithoutClosedNames(view operator.Reader, apex record.Name, sets iter.Seq[re
 				return
 			}
 			if HasClosedNames(v, apex, set.Owner, set.Type) {
-				claims := operator.ClaimsOf(v.Reader, apex, set.Owner, set.Type)
+				claims := v.all.ClaimsOf(apex, set.Owner, set.Type)
 				isClosed := func(d []byte) bool { return v.isClosedClaim(set.Type, claims.Of(set.Type, d)) }
 				if set.Data, set.Sigs = slices.DeleteFunc(slices.Clone(set.Data), isClosed), nil; len(set.Data) == 0 {
 					continue

@@ -63,11 +63,11 @@ func (v *restrictedView) RRsetsAt(zone uint32, name record.Name) iter.Seq[record
 // RRsets iterates over the visible RRsets of a zone.
 func (v *restrictedView) RRsets(zone uint32, from record.Name) iter.Seq[record.RRset] {
 	var apex record.Name
-	for soa := range v.Reader.RRsets(zone, "") {
+	for soa := range v.all.RRsets(zone, "") {
 		apex = soa.Owner
 		break
 	}
-	sets := v.Reader.RRsets(zone, from)
+	sets := v.all.RRsets(zone, from)
 	if apex == "" || !v.writerIn(apex).Limited {
 		return WithoutClosedNames(v, apex, sets)
 	}
@@ -78,7 +78,7 @@ func (v *restrictedView) RRsets(zone uint32, from record.Name) iter.Seq[record.R
 				return
 			}
 			if set.Sigs = nil; !isZoneData(apex, set.Owner, set.Type) && !v.isGeneratedFor(id, apex, &set) {
-				set.Data = ownedBy(id, operator.ClaimsOf(v.Reader, apex, set.Owner, set.Type), set.Type, set.Data)
+				set.Data = ownedBy(id, v.all.ClaimsOf(apex, set.Owner, set.Type), set.Type, set.Data)
 			}
 			if len(set.Data) > 0 && !yield(set) {
 				return
@@ -103,7 +103,7 @@ func (v *restrictedView) isGeneratedFor(id record.OwnerID, apex record.Name, set
 }
 
 func (v *restrictedView) ownsAny(id record.OwnerID, apex, name record.Name, t record.Type) bool {
-	return len(operator.ClaimsOf(v.Reader, apex, name, t).OwnedBy(id)) > 0
+	return len(v.all.ClaimsOf(apex, name, t).OwnedBy(id)) > 0
 }
 
 // visibleNote returns the part of the note of an RRset that the caller sees. A limited caller sees
@@ -116,7 +116,7 @@ func (v *restrictedView) visibleNote(apex, name record.Name, t record.Type, note
 	if isZoneData(apex, name, t) {
 		return record.Note{}
 	}
-	claims := operator.ClaimsOf(v.Reader, apex, name, t)
+	claims := v.all.ClaimsOf(apex, name, t)
 	if len(claims.OwnedBy(w.ID)) == 0 {
 		return record.Note{}
 	}
@@ -124,7 +124,7 @@ func (v *restrictedView) visibleNote(apex, name record.Name, t record.Type, note
 		return note
 	}
 	zone, _ := record.ZoneAt(v, apex)
-	all := slices.Concat(draft.RRsetIn(v.Reader, zone.ID, name, t).Data, note.Disabled)
+	all := slices.Concat(draft.RRsetIn(v.all, zone.ID, name, t).Data, note.Disabled)
 	if len(ownedBy(w.ID, claims, t, all)) < len(all) {
 		note.Comments = nil
 	}
@@ -133,12 +133,12 @@ func (v *restrictedView) visibleNote(apex, name record.Name, t record.Type, note
 }
 
 func (v *restrictedView) NoteOf(apex, name record.Name, t record.Type) record.Note {
-	return v.visibleNote(apex, name, t, v.Reader.NoteOf(apex, name, t))
+	return v.visibleNote(apex, name, t, v.all.NoteOf(apex, name, t))
 }
 
 func (v *restrictedView) Notes(apex, from record.Name) iter.Seq[store.NotedSet] {
 	return func(yield func(store.NotedSet) bool) {
-		for set := range v.Reader.Notes(apex, from) {
+		for set := range v.all.Notes(apex, from) {
 			if v.isPastEnd(set.Owner) {
 				return
 			}
@@ -149,16 +149,16 @@ func (v *restrictedView) Notes(apex, from record.Name) iter.Seq[store.NotedSet] 
 	}
 }
 
-// ClaimsOf returns the claims of the visible records of an RRset. operator.ClaimsOf uses it.
+// ClaimsOf returns the claims of the visible records of an RRset.
 func (v *restrictedView) ClaimsOf(apex, name record.Name, t record.Type) record.Claims {
-	return v.visibleClaims(v.writerIn(apex), t, operator.ClaimsOf(v.Reader, apex, name, t))
+	return v.visibleClaims(v.writerIn(apex), t, v.all.ClaimsOf(apex, name, t))
 }
 
-// Claims iterates over the claims of the visible records of a zone. operator.Claims uses it.
+// Claims iterates over the claims of the visible records of a zone.
 func (v *restrictedView) Claims(apex, from record.Name) iter.Seq[store.ClaimedSet] {
 	return func(yield func(store.ClaimedSet) bool) {
 		w := v.writerIn(apex)
-		for set := range operator.Claims(v.Reader, apex, from) {
+		for set := range v.all.Claims(apex, from) {
 			if set.Claims = v.visibleClaims(w, set.Type, set.Claims); len(set.Claims) > 0 && !yield(set) {
 				return
 			}
@@ -250,7 +250,7 @@ func (v *restrictedView) widenPrecondition(pre *record.Precondition) {
 		return
 	}
 	zone, _ := record.ZoneAt(v, pre.Zone)
-	all := draft.RRsetIn(v.Reader, zone.ID, pre.Owner, pre.Type).Data
+	all := draft.RRsetIn(v.all, zone.ID, pre.Owner, pre.Type).Data
 	own := ownedBy(v.writerIn(zone.Apex).ID, v.ClaimsOf(zone.Apex, pre.Owner, pre.Type), pre.Type, all)
 	if !v.writerIn(zone.Apex).Limited {
 		own = draft.RRsetIn(v, zone.ID, pre.Owner, pre.Type).Data

@@ -5,13 +5,14 @@ import (
 	"testing"
 
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
 
 // countingReader counts the RRsets that are read.
 type countingReader struct {
-	operator.Reader
+	store.Reader
 	count int
 }
 
@@ -35,7 +36,7 @@ func TestLimitedLookupReadsOnlyItsName(t *testing.T) {
 	all := &countingReader{Reader: s.View()}
 	defer all.Close()
 	view := &restrictedView{
-		Reader: all, isVisible: func(record.Name) bool { return true },
+		all: all, isVisible: func(record.Name) bool { return true },
 		writerIn: func(record.Name) record.Writer { return record.Writer{ID: "token:a", Limited: true} },
 	}
 	if set, _, ok := operator.LookupRRset(view, record.MustName("b.z.test."), record.TypeA); !ok || len(set.Data) > 0 || all.count > 3 {

@@ -36,7 +36,7 @@ func (c *Call) Restrict(view operator.Reader) operator.Reader {
 	}
 	rules, identity := c.Rules(view), c.AccessIdentity()
 	return &restrictedView{
-		Reader: view, rules: rules, identity: identity,
+		all: operator.Complete(view), rules: rules, identity: identity,
 		isVisible: func(apex record.Name) bool { return rules.Allows(identity, access.Update, apex, "", 0) },
 		writerIn:  func(apex record.Name) record.Writer { return rules.Writer(identity, apex) },
 	}
@@ -45,7 +45,7 @@ func (c *Call) Restrict(view operator.Reader) operator.Reader {
 // restrictedView only contains the zones for which the caller has an access rule. Other zones and
 // deleted zones do not exist in it. A name in an invisible child zone belongs to the parent zone.
 type restrictedView struct {
-	operator.Reader
+	all       store.Reader // not embedded, so that each new method needs a decision (restricted_reads.go)
 	rules     *access.Snapshot
 	identity  access.Client
 	isVisible func(apex record.Name) bool
@@ -55,7 +55,7 @@ type restrictedView struct {
 
 func (v *restrictedView) ZoneOf(name record.Name) (record.Zone, bool) {
 	for {
-		z, ok := v.Reader.ZoneOf(name)
+		z, ok := v.all.ZoneOf(name)
 		if !ok || v.isVisible(z.Apex) {
 			return z, ok
 		}
@@ -66,11 +66,15 @@ func (v *restrictedView) ZoneOf(name record.Name) (record.Zone, bool) {
 	}
 }
 
-func (v *restrictedView) Zones() iter.Seq[record.Zone] { return v.visibleZones(v.Reader.Zones()) }
+func (v *restrictedView) FindZone(apex record.Name) (record.Zone, bool) {
+	return record.ZoneAt(v, apex)
+}
+
+func (v *restrictedView) Zones() iter.Seq[record.Zone] { return v.visibleZones(v.all.Zones()) }
 
 // ZonesAfter returns the zones after an apex.
 func (v *restrictedView) ZonesAfter(apex record.Name) iter.Seq[record.Zone] {
-	return v.visibleZones(operator.ZonesAfter(v.Reader, apex))
+	return v.visibleZones(v.all.ZonesAfter(apex))
 }
 
 func (v *restrictedView) visibleZones(zones iter.Seq[record.Zone]) iter.Seq[record.Zone] {
@@ -85,7 +89,7 @@ func (v *restrictedView) visibleZones(zones iter.Seq[record.Zone]) iter.Seq[reco
 
 func (v *restrictedView) Kept() iter.Seq[store.ZoneVersion] {
 	return func(yield func(store.ZoneVersion) bool) {
-		for k := range v.Reader.Kept() {
+		for k := range v.all.Kept() {
 			if v.isVisible(k.Apex) && !yield(k) {
 				return
 			}
@@ -97,19 +101,13 @@ func (v *restrictedView) KeptOf(apex record.Name) []store.ZoneVersion {
 	if !v.isVisible(apex) {
 		return nil
 	}
-	return v.Reader.KeptOf(apex)
+	return v.all.KeptOf(apex)
 }
 
-// Recent returns the last changes of a zone, or of all zones. history.List uses it.
+// Recent returns the last changes of a zone, or of all zones.
 func (v *restrictedView) Recent(apex record.Name) iter.Seq[store.JournalEntry] {
 	return func(yield func(store.JournalEntry) bool) {
-		recent, ok := v.Reader.(interface {
-			Recent(apex record.Name) iter.Seq[store.JournalEntry]
-		})
-		if !ok {
-			return
-		}
-		for k := range recent.Recent(apex) {
+		for k := range v.all.Recent(apex) {
 			if IsChangeVisible(v, k.Zone, k.Attribution.Owner) && !yield(k) {
 				return
 			}
@@ -150,7 +148,7 @@ func HideOthersAttributes(view operator.Reader, e *history.ChangeEntry) {
 // Unrestricted returns the complete view behind a restrictedView.
 func Unrestricted(view operator.Reader) operator.Reader {
 	if v, ok := view.(*restrictedView); ok {
-		return v.Reader
+		return v.all
 	}
 	return view
 }

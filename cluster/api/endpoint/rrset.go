@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
@@ -112,8 +111,8 @@ func sameRecords(t record.Type, a, b [][]byte) bool {
 func GeneratedAddresses(view operator.Reader, set *record.RRset, records []record.RRset) (out []string) {
 	if set.Type == record.TypePool && len(set.Data) == 1 {
 		p, err := record.ParsePool(string(set.Data[0]))
-		if from, ok := view.(admin.AddressReader); ok && err == nil && p.Weights != nil {
-			for _, a := range from.ServedAddresses(&p) {
+		if _, restricted := view.(*restrictedView); !restricted && err == nil && p.Weights != nil {
+			for _, a := range operator.Complete(view).ServedAddresses(&p) {
 				out = append(out, a.String())
 			}
 			return out

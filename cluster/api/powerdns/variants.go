@@ -172,14 +172,11 @@ func rrsetsInView(state operator.Reader, z record.Zone, from record.Name, viewNa
 // the SOA first, the others in canonical order.
 func servedRRsets(state operator.Reader, z record.Zone, viewName string) iter.Seq[record.RRset] {
 	return func(yield func(record.RRset) bool) {
-		viewReader, ok := state.(interface {
-			EachInView(zone uint32, viewName string, fn func(name []byte, t record.Type, set record.Set) bool)
-		})
 		soa := state.Get(z.ID, z.Apex.Key(), record.TypeSOA)
-		if !ok || soa == nil || !yield(soa.RRset(z.Apex, record.TypeSOA)) {
+		if soa == nil || !yield(soa.RRset(z.Apex, record.TypeSOA)) {
 			return
 		}
-		viewReader.EachInView(z.ID, viewName, func(name []byte, t record.Type, set record.Set) bool {
+		operator.Complete(state).EachInView(z.ID, viewName, func(name []byte, t record.Type, set record.Set) bool {
 			owner, err := record.NameFromKey(name)
 			return err == nil && (t == record.TypeSOA || yield(set.RRset(owner, t)))
 		})
