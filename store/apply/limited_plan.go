@@ -261,7 +261,7 @@ func (b *batchState) obstacleToAdding(s claimedSet, p *limitedOp, same *foreignS
 // would replace it.
 func excludes(t, other record.Type) bool {
 	if t == record.TypeCNAME || other == record.TypeCNAME {
-		return true
+		return other != record.TypeView // each view has its own records
 	}
 	if t.IsAddressSource() {
 		return other.Address() || other.IsAddressSource()

@@ -111,6 +111,24 @@ func TestLimitedWritersChangeANameCompletelyOrNotAtAll(t *testing.T) {
 	}
 }
 
+func TestLimitedWritersKeepTheirCNAMENextToAView(t *testing.T) {
+	s := openSharedZone(t)
+	w := record.Writer{ID: limitedID}
+	applyGranted(s, w, record.Grant{}, claimOps(t, "add own 60 CNAME x.test."))
+	s.Apply(record.Change{Ops: clientViews("office")})
+	inView := record.InView{View: "office", Type: record.TypeA, TTL: 60, RData: []byte{192, 0, 2, 1}}
+	for name, wantConflict := range map[string]bool{"own": false, "taken": true} {
+		ops := claimOps(t, "replace "+name+" 60 CNAME y.test.")
+		view := record.Op{Kind: record.OpAdd, Owner: ops[0].Owner, Type: record.TypeView, TTL: 60, Data: [][]byte{inView.RDataOf()}}
+		if res := s.Apply(record.Change{Ops: []record.Op{view}, Level: record.GrantLevel})[0]; res.Status != record.OK {
+			t.Fatalf("adding the record of the view: %+v", res)
+		}
+		if res := applyGranted(s, w, record.Grant{}, ops); (res.Status != record.OK) != wantConflict {
+			t.Errorf("%s: %+v, want a conflict: %t", name, res, wantConflict)
+		}
+	}
+}
+
 func TestRulesLimitRequestedLeases(t *testing.T) {
 	s := openSharedZone(t)
 	grant := record.Grant{Leases: []record.LeaseLimit{{Seconds: 100}}}
